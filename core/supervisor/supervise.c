@@ -243,7 +243,7 @@ static bool is_group_removed(const struct child *c, int status)
 }
 
 /* Reap everything that has ended, adopted orphans included. True when a child said that the configuration is wrong. */
-static bool reap(struct supervisor *s, bool is_stopping)
+static bool reap(struct supervisor *s)
 {
 	bool is_config_wrong = false;
 	char how[48], error[LAST_ERROR_SIZE];
@@ -258,7 +258,7 @@ static bool reap(struct supervisor *s, bool is_stopping)
 		c->pid = 0;
 		spawn_describe_status(status, how);
 		last_error_take(c->error_fd, error);
-		if (is_stopping) {
+		if (s->is_stopping) {
 			log_info(c->name, "stopped: %s", how);
 		} else if (c->is_unwanted || is_group_removed(c, status)) {
 			log_info(c->name, "stopped: its group was removed");
@@ -418,12 +418,14 @@ static void take_ask(struct supervisor *s, const struct restart_msg *m, int fd)
 		log_level_set(level);
 		return;
 	}
+	if (strncmp(m->name, "task ", 5) == 0 && fd >= 0)
+		run_task(s, m->name + 5, fd);
+	if (s->is_stopping) /* a child that is shutting down is not unresponsive */
+		return;
 	if (strncmp(m->name, "run ", 4) == 0)
 		run_dbd(s, m->name + 4);
 	else if (strncmp(m->name, "end ", 4) == 0)
 		end_dbd(s, m->name + 4);
-	else if (strncmp(m->name, "task ", 5) == 0 && fd >= 0)
-		run_task(s, m->name + 5, fd);
 	c = find_silent(s, m);
 	if (c == NULL || clock_now_ms() - c->started_ms < RESTART_EVERY_MS)
 		return;
@@ -493,7 +495,7 @@ static void leave(struct supervisor *s)
 			until = clock_now_ms() + HURRY_MS;
 		is_told = true;
 		wait_signal(s, until, &got);
-		reap(s, true);
+		reap(s);
 	}
 }
 
@@ -502,28 +504,28 @@ static void stop_all(struct supervisor *s)
 	int64_t begun;
 	int got;
 
-	/* Whoever is busy with ending is not silent. */
+	s->is_stopping = true;
+	leave(s);
 	if (s->ask_fd >= 0)
 		close(s->ask_fd);
 	s->ask_fd = -1;
-	leave(s);
 	begun = clock_now_ms();
 	signal_children(s, true, SIGTERM);
 	while (signal_children(s, true, 0) > 0 && clock_now_ms() < begun + STOP_FIRST_MS) {
 		wait_signal(s, begun + STOP_FIRST_MS, &got);
-		reap(s, true);
+		reap(s);
 	}
 	signal_children(s, false, SIGTERM);
 	while (signal_children(s, false, 0) > 0 && clock_now_ms() < begun + STOP_ALL_MS) {
 		wait_signal(s, begun + STOP_ALL_MS, &got);
-		reap(s, true);
+		reap(s);
 	}
 	if (signal_children(s, false, SIGKILL) > 0)
 		log_warn("node", "some child processes did not stop within %d s: killed", STOP_ALL_MS / 1000);
 	/* SIGKILL cannot be refused; bounded all the same, for a child in an uninterruptible sleep. */
 	while (signal_children(s, false, 0) > 0 && clock_now_ms() < begun + STOP_ALL_MS + 1000) {
 		wait_signal(s, clock_now_ms() + 100, &got);
-		reap(s, true);
+		reap(s);
 	}
 }
 
@@ -660,7 +662,7 @@ static int run_children(struct supervisor *s)
 			code = RUN_AGAIN;
 			break;
 		}
-		if (reap(s, false))
+		if (reap(s))
 			code = EXIT_CONFIG;
 		else
 			restart_due(s);

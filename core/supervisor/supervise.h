@@ -39,6 +39,7 @@ struct supervisor {
 	unsigned count;
 	int ask_fd, control_fd; /* the two ends of the socketpair with the control process (core/ipc/restart_msg.h) */
 	int signal_fd;
+	bool is_stopping;
 	bool is_terminating; /* a signal has told the node to stop */
 };
 
