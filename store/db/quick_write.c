@@ -72,12 +72,29 @@ static void note_error(sqlite3 *db, struct quick_written *ret)
 	str_copy(ret->message, sizeof(ret->message), hook_sqlite3_errmsg(db));
 }
 
+bool quick_execute(sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count, struct quick_written *ret)
+{
+	sqlite3_stmt *prepared = quick_find(db, sql);
+	bool is_done;
+
+	if (prepared == NULL)
+		prepared = quick_prepare(db, sql);
+	if (prepared == NULL) {
+		note_error(db, ret);
+		return false;
+	}
+	sqlite_value_bind(prepared, params, param_count);
+	is_done = hook_sqlite3_step(prepared) == SQLITE_DONE;
+	if (!is_done)
+		note_error(db, ret);
+	sqlite3_reset(prepared);
+	sqlite3_clear_bindings(prepared); /* borrowed values */
+	return is_done;
+}
+
 static bool execute(sqlite3 *db, const char *sql, struct quick_written *ret)
 {
-	if (sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK)
-		return true;
-	note_error(db, ret);
-	return false;
+	return quick_execute(db, sql, NULL, 0, ret);
 }
 
 static void step(sqlite3_stmt *prepared, const struct writer_stmt *stmt, struct quick_written *ret)
@@ -113,21 +130,21 @@ bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, 
 	sqlite3_reset(pin);
 	if (rc != SQLITE_OK)
 		return false;
+	ret->code = 0;
+	ret->message[0] = '\0';
+	if (!execute(db, "SAVEPOINT mha_quick", ret)) /* first: it can displace a statement from the cache */
+		return true;
 	prepared = prepare_bounded(db, schema_version, stmt->sql);
 	if (prepared == NULL) {
 		quick_note_slow(h, stmt->sql);
-		return false;
+		return !execute(db, "RELEASE mha_quick", ret);
 	}
-	ret->code = 0;
-	ret->message[0] = '\0';
-	if (!execute(db, "SAVEPOINT mha_quick", ret))
-		return true;
 	before = quick_limit(db);
 	step(prepared, stmt, ret);
 	if (!quick_unlimit(db, before) || ret->code != 0)
 		quick_note_slow(h, stmt->sql);
 	if (ret->code != 0)
-		return !execute(db, "ROLLBACK TO mha_quick; RELEASE mha_quick", ret);
+		return !execute(db, "ROLLBACK TO mha_quick", ret) || !execute(db, "RELEASE mha_quick", ret);
 	(void)execute(db, "RELEASE mha_quick", ret);
 	return true;
 }

@@ -1,5 +1,5 @@
-/* Short writes of an open transaction, on the loop (docs/adr/0060). They change only SQLite's cache; the COMMIT goes through
- * dqlite. An interrupt would roll the transaction back, so only a statement whose program has no loop is tried. If it fails, it
+/* Short writes of an open transaction, on the loop (docs/adr/0060). They change only SQLite's cache.
+ * An interrupt would roll the transaction back, so only a statement whose program has no loop is tried. If it fails, it
  * is undone, and dqlite runs it. */
 #ifndef STORE_QUICK_WRITE_H
 #define STORE_QUICK_WRITE_H
@@ -17,5 +17,8 @@ struct quick_written {
 /* db is from writer_borrow; schema_version differs after every change of the schema. False: nothing has changed; ask dqlite. */
 bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, const struct writer_stmt *stmt,
                  struct quick_written *ret);
+
+/* One of the store's own statements. False: it failed; ret keeps the first error. */
+bool quick_execute(sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count, struct quick_written *ret);
 
 #endif

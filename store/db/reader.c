@@ -281,6 +281,11 @@ static void query_cb(void *arg, const struct dq_result *result)
 	advance(c->reader);
 }
 
+struct quick *reader_quick(struct reader *r)
+{
+	return r->quick;
+}
+
 static bool answer_quickly(struct reader *r, struct reader_job *j)
 {
 	struct kept_rows rows = {0};

@@ -32,6 +32,9 @@ struct reader_job *reader_run(struct reader *r, const char *sql, const struct dq
 /* A new job fails with SQLITE_SCHEMA on another schema version (schema_check.h). */
 void reader_expect_schema(struct reader_job *j, uint32_t schema);
 
+/* For a short read of committed data that cannot wait for a job. */
+struct quick *reader_quick(struct reader *r);
+
 /* A new job begins without waiting for others. */
 void reader_expedite(struct reader_job *j);
 

@@ -88,6 +88,11 @@ static void set_state(struct tx *t, enum tx_state state)
 	uv_timer_stop(&t->timer);
 }
 
+static bool is_ahead(const struct tx *t)
+{
+	return t->unit != NULL && writer_is_ahead(t->source->writer);
+}
+
 static void drop_snapshot(struct tx *t)
 {
 	if (t->pin != NULL)
@@ -188,6 +193,24 @@ static bool give_back(struct tx *t, sqlite3 *db)
 	return !is_lost;
 }
 
+/* A query must not show what may still be lost. */
+static bool are_rows_committed(struct tx *t, const struct dq_result *rows)
+{
+	const struct writer_stmt *stmt = &t->stmt;
+	struct kept_rows committed = {0};
+	struct dq_result result;
+	bool is_same;
+
+	if (!is_ahead(t))
+		return true;
+	if (!quick_run(reader_quick(t->source->reader), stmt->schema, stmt->sql, stmt->params, stmt->param_count, &committed))
+		return false;
+	kept_rows_show(&committed, &result);
+	is_same = read_log_digest(0, &result) == read_log_digest(0, rows);
+	kept_rows_done(&committed);
+	return is_same;
+}
+
 /* True: the answer is on its way. */
 static bool read_quickly(struct tx *t)
 {
@@ -200,11 +223,26 @@ static bool read_quickly(struct tx *t)
 	is_done = quick_read(&t->source->quick, db, stmt->schema, stmt->sql, stmt->params, stmt->param_count, &t->rows);
 	if (!give_back(t, db))
 		return true;
-	if (is_done) {
-		answer_soon(t, 0);
-		kept_rows_show(&t->rows, &t->result);
+	if (!is_done)
+		return false;
+	kept_rows_show(&t->rows, &t->result);
+	if (!are_rows_committed(t, &t->result)) {
+		kept_rows_done(&t->rows);
+		return false;
 	}
-	return is_done;
+	uv_idle_start(&t->soon, soon_cb);
+	return true;
+}
+
+/* The error may be about an earlier transaction's rows, so it counts only if that one was committed. */
+static void write_failed_cb(void *arg, const struct dq_result *r)
+{
+	struct tx *t = arg;
+	struct dq_result own = {.code = t->written.code, .message = t->written.message, .is_last = true};
+
+	t->unit = NULL;
+	fail(t, TX_CONFLICT);
+	answer(t, r->code != 0 ? r : &own);
 }
 
 static bool write_quickly(struct tx *t)
@@ -219,10 +257,11 @@ static bool write_quickly(struct tx *t)
 		return !give_back(t, db);
 	interrupt_give_back(db);
 	writer_note_tables(t->unit, t->stmt.tables);
-	if (t->written.code != 0)
-		fail(t, TX_CONFLICT);
-	answer_soon(t, t->written.code);
-	t->result.message = t->written.message;
+	if (t->written.code != 0) {
+		writer_finish(t->unit, false, write_failed_cb, t);
+		return true;
+	}
+	answer_soon(t, 0);
 	t->result.changes = t->written.changes;
 	t->effect = t->written.effect;
 	return true;
@@ -239,6 +278,14 @@ static struct yield_holder as_holder(const struct tx *t, int64_t now_ms)
 	                             .waited_ms = writer_waited_ms(t->source->writer)};
 }
 
+/* Takes the result of a borrow, which succeeds only while the connection's transaction is open. */
+static bool is_open(sqlite3 *db)
+{
+	if (db != NULL)
+		interrupt_give_back(db);
+	return db != NULL;
+}
+
 static void pin(struct tx *t);
 
 static void yield_if_due(struct tx *t)
@@ -248,6 +295,11 @@ static void yield_if_due(struct tx *t)
 
 	if (t->state != STATE_UNDECIDED || t->pin != NULL || !yield_is_due(&t->source->yields, &holder, now_ms))
 		return;
+	if (is_ahead(t)) {
+		if (t->cb == NULL && !is_open(writer_borrow(t->unit)))
+			fail(t, DQ_NOT_LEADER);
+		return;
+	}
 	if (t->snapshot == NULL) {
 		pin(t);
 		return;
@@ -263,14 +315,6 @@ static void tick_cb(uv_timer_t *timer)
 }
 
 /* --- the snapshot --- */
-
-/* Takes the result of a borrow, which succeeds only while the connection's transaction is open. */
-static bool is_open(sqlite3 *db)
-{
-	if (db != NULL)
-		interrupt_give_back(db);
-	return db != NULL;
-}
 
 static void pinned_cb(void *arg, const struct dq_result *r)
 {
@@ -301,6 +345,7 @@ static void pinned_cb(void *arg, const struct dq_result *r)
 
 static void pin(struct tx *t)
 {
+	assert(!is_ahead(t));
 	t->snapshot = reader_snapshot_new(t->source->reader, pinned_cb, t, &t->pin);
 	if (t->unit != NULL)
 		reader_expedite(t->pin);
@@ -330,6 +375,30 @@ static bool may_misread_snapshot(const struct tx *t)
 	       t->schema_changes != writer_schema_changes(t->source->writer);
 }
 
+static void caught_up_cb(void *arg, const struct dq_result *r)
+{
+	struct tx *t = arg;
+
+	if (!r->is_last)
+		return;
+	uv_timer_again(&t->timer);
+	if (r->code == 0 && !t->is_canceled) {
+		run_read(t);
+		return;
+	}
+	if (r->code != 0 && r->code != SQLITE_INTERRUPT)
+		fail(t, DQ_NOT_LEADER);
+	answer_soon(t, t->is_canceled ? SQLITE_INTERRUPT : DQ_NOT_LEADER);
+}
+
+/* Waits until everything that the transaction sees is committed. It cannot yield meanwhile. */
+static void catch_up(struct tx *t)
+{
+	uv_timer_stop(&t->timer);
+	writer_run(t->unit, &(struct writer_stmt){.sql = "SELECT 1", .schema = SCHEMA_ANY, .returns_rows = true}, caught_up_cb,
+	           t);
+}
+
 /* A long read runs on the snapshot even while the transaction holds the slot, so that it can yield meanwhile. */
 static void run_read(struct tx *t)
 {
@@ -344,6 +413,10 @@ static void run_read(struct tx *t)
 	}
 	if (read_quickly(t)) {
 		read_log_add(&t->log, stmt, read_log_digest(0, &t->result));
+		return;
+	}
+	if (is_ahead(t)) {
+		catch_up(t);
 		return;
 	}
 	if (t->snapshot == NULL)
@@ -604,6 +677,11 @@ void tx_finish(struct tx *t, bool is_commit, dq_cb cb, void *arg)
 		struct yield_holder holder = as_holder(t, clock_now_ms());
 
 		yield_note_end(&t->source->yields, &holder);
+		if (is_ahead(t)) { /* its reads are consistent only if the earlier transactions commit */
+			t->source->wasted_ms += holder.held_ms;
+			set_state(t, STATE_WRITING);
+			is_commit = false;
+		}
 	}
 	if (t->state == STATE_WRITING)
 		writer_finish(t->unit, is_commit, finished_cb, t);

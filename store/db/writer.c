@@ -23,8 +23,9 @@
 
 /* A state leads to itself when its request is repeated. Every failure of dqlite takes one of these edges too. */
 static const unsigned transitions[] = {
-        [WRITER_IDLE] = TO(IDLE) | TO(LEARN) | TO(SINGLE) | TO(JOINED) | TO(GROUP) | TO(TX_BEGIN),
+        [WRITER_IDLE] = TO(IDLE) | TO(LEARN) | TO(UNLOCK) | TO(SINGLE) | TO(JOINED) | TO(GROUP) | TO(TX_BEGIN),
         [WRITER_LEARN] = TO(LEARN) | TO(IDLE),
+        [WRITER_UNLOCK] = TO(IDLE),
         [WRITER_SINGLE] = TO(SINGLE) | TO(IDLE),
         [WRITER_JOINED] = TO(JOINED) | TO(GROUP) | TO(IDLE),
         [WRITER_GROUP] = TO(GROUP) | TO(IDLE),
@@ -262,13 +263,29 @@ static void take_group(struct writer *w)
 	}
 }
 
+static void unlocked_cb(void *arg, const struct dq_result *r)
+{
+	struct writer *w = arg;
+
+	(void)writer_note_lost(w, r);
+	writer_set_state(w, WRITER_IDLE);
+	writer_advance(w);
+}
+
 void writer_advance(struct writer *w)
 {
 	struct writer_unit *u = TAILQ_FIRST(&w->waiting);
 
-	if (w->state != WRITER_IDLE || w->is_delivering || w->is_closing || u == NULL)
+	if (w->state != WRITER_IDLE || w->is_delivering || w->is_closing)
 		return;
 	w->taken_ms = clock_now_ms();
+	if (writer_chain_must_end(w)) {
+		writer_set_state(w, WRITER_UNLOCK);
+		dq_exec(w->dq, "ROLLBACK", NULL, 0, unlocked_cb, w);
+		return;
+	}
+	if (u == NULL)
+		return;
 	if (w->log.state == WRITER_LOG_UNKNOWN) {
 		learn(w);
 	} else if (u->is_tx) {
@@ -400,7 +417,7 @@ void writer_cancel(struct writer_unit *u)
 		writer_unit_complete(u, &interrupted);
 		return;
 	}
-	if (u == w->tx && w->state != WRITER_TX_RUN)
+	if (u->is_tx && (u != w->tx || w->state != WRITER_TX_RUN))
 		return;
 	u->is_to_stop = u->is_canceled = true;
 	if (u != w->tx)
@@ -448,6 +465,7 @@ static void timer_closed_cb(uv_handle_t *handle)
 	if (w->done_cb != NULL)
 		w->done_cb(w->done_arg);
 	buf_done(&w->tables);
+	free(w->chain);
 	free(w);
 }
 
@@ -471,6 +489,7 @@ void writer_close(struct writer *w, void (*done_cb)(void *arg), void *arg)
 		TAILQ_REMOVE(&w->waiting, u, link);
 		writer_unit_complete(u, &r);
 	}
+	writer_chain_close(w);
 	uv_timer_stop(&w->timer);
 	uv_close((uv_handle_t *)&w->split_timer, NULL); /* done before w is freed, which takes two rounds of the loop */
 	dq_close(w->dq, dq_closed_cb, w);

@@ -59,6 +59,13 @@ struct writer *writer_new(uv_loop_t *loop, const char *address, const char *data
 /* Before the first statement. Without events there are no revisions. */
 void writer_set_events(struct writer *w, const struct writer_events *events);
 
+/* Let transactions share their Raft commits. For one writer of a node, after it has got events with a change log. */
+void writer_share_commits(struct writer *w);
+
+/* The holder of the slot sees transactions that Raft has not committed. writer_run and writer_finish wait for them, and fail
+ * if they are lost. */
+bool writer_is_ahead(const struct writer *w);
+
 /* Every unit completes with DQ_DISCONNECTED first (was_sent tells whether it may have been applied). */
 void writer_close(struct writer *w, void (*done_cb)(void *arg), void *arg);
 

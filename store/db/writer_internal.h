@@ -1,5 +1,5 @@
 /* What the writer's parts share: writer.c (the queue, its life), writer_group.c (autocommit statements, alone and in groups),
- * writer_tx.c (interactive transactions). Inside writer. */
+ * writer_tx.c (interactive transactions), writer_chain.c (their shared commits). Inside writer. */
 #ifndef STORE_WRITER_INTERNAL_H
 #define STORE_WRITER_INTERNAL_H
 
@@ -18,6 +18,7 @@ TAILQ_HEAD(unit_list, writer_unit);
 enum writer_state {
 	WRITER_IDLE,
 	WRITER_LEARN,  /* whether changes are logged */
+	WRITER_UNLOCK, /* the empty transaction at the end of a chain is rolled back */
 	WRITER_SINGLE, /* one autocommit statement, its own transaction */
 	WRITER_JOINED, /* a group in one request */
 	WRITER_GROUP,  /* BEGIN, the statements of the group one by one, COMMIT */
@@ -42,6 +43,7 @@ struct writer {
 	bool is_splitting; /* the group was interrupted so that a canceled member can leave it */
 	uv_timer_t split_timer;
 	struct writer_unit *tx;
+	struct writer_chain *chain; /* NULL: transactions do not share commits */
 	struct writer_log log;
 	struct buf tables; /* that the group or the transaction writes */
 	bool has_ddl;      /* likewise */
@@ -89,5 +91,13 @@ void writer_group_split_soon(struct writer *w); /* a member was canceled, and an
 /* writer_tx.c */
 void writer_tx_begin(struct writer *w);    /* w->tx gets the slot */
 void writer_tx_rollback(struct writer *w); /* the holder of the slot is gone */
+void writer_tx_begun(void *arg, const struct dq_result *r);
+
+/* writer_chain.c */
+bool writer_chain_begin(struct writer *w);                  /* of w->tx; false: dqlite must do it */
+bool writer_chain_finish(struct writer *w, bool is_commit); /* likewise */
+bool writer_chain_must_end(const struct writer *w);         /* before the slot is taken again */
+sqlite3 *writer_chain_borrow(const struct writer *w, uint64_t id);
+void writer_chain_close(struct writer *w);
 
 #endif

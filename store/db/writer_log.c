@@ -47,3 +47,8 @@ void writer_log_put(struct writer_log *log, struct writer_text *t, uint64_t revi
 	buf_puts(&t->sql, "DELETE FROM mha_change WHERE revision <"
 	                  " (SELECT revision FROM mha_change ORDER BY revision DESC LIMIT 1 OFFSET " KEEP_ROWS ");");
 }
+
+bool writer_log_will_cut(const struct writer_log *log)
+{
+	return log->commits + 1 >= CUT_EVERY_COMMITS;
+}

@@ -41,5 +41,6 @@ void writer_text_done(struct writer_text *t);
 /* Append "INSERT INTO mha_change ...;" for these tables (borrowed until t is sent), and now and then what cuts off the oldest
  * rows. */
 void writer_log_put(struct writer_log *log, struct writer_text *t, uint64_t revision, const char *tables);
+bool writer_log_will_cut(const struct writer_log *log); /* in the next writer_log_put */
 
 #endif

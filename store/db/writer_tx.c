@@ -25,11 +25,11 @@ void writer_tx_rollback(struct writer *w)
 	writer_set_state(w, WRITER_TX_END);
 	if (w->is_closing)
 		tx_rollback_cb(w, NULL);
-	else
+	else if (!writer_chain_finish(w, false))
 		dq_exec(w->dq, "ROLLBACK", NULL, 0, tx_rollback_cb, w);
 }
 
-static void tx_begin_cb(void *arg, const struct dq_result *r)
+void writer_tx_begun(void *arg, const struct dq_result *r)
 {
 	struct writer *w = arg;
 	struct writer_unit *u = w->tx;
@@ -69,9 +69,11 @@ void writer_tx_begin(struct writer *w)
 		writer_advance(w);
 		return;
 	}
+	if (writer_chain_begin(w))
+		return;
 	interrupt_put_mark(&sql, w->tx->id); /* for writer_borrow */
 	buf_puts(&sql, "BEGIN IMMEDIATE");
-	dq_exec(w->dq, sql.data, NULL, 0, tx_begin_cb, w);
+	dq_exec(w->dq, sql.data, NULL, 0, writer_tx_begun, w);
 	buf_done(&sql);
 }
 
@@ -80,7 +82,7 @@ sqlite3 *writer_borrow(const struct writer_unit *u)
 	assert(u->w->tx == u && u->w->state == WRITER_TX_HELD);
 	if (u->w->has_ddl)
 		return NULL;
-	return interrupt_borrow_in_tx(u->id, SQLITE_TXN_WRITE);
+	return writer_chain_borrow(u->w, u->id);
 }
 
 void writer_note_tables(struct writer_unit *u, const char *tables)
@@ -168,10 +170,10 @@ void writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg)
 	u->cb = cb;
 	u->arg = arg;
 	writer_set_state(w, WRITER_TX_END);
-	if (is_commit)
-		tx_commit(w);
-	else
+	if (!is_commit)
 		writer_tx_rollback(w);
+	else if (!writer_chain_finish(w, true))
+		tx_commit(w);
 }
 
 bool writer_prepare_external(struct writer_unit *u, const char *tables, struct writer_text *log)

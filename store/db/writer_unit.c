@@ -104,6 +104,7 @@ void writer_unit_free(struct writer_unit *u)
 	(void)effect_take(&u->watch);
 	free((struct dq_value *)u->stmt.params);
 	free(u->message);
+	buf_done(&u->tables);
 	free(u);
 }
 

@@ -11,7 +11,7 @@
 #include <sys/queue.h>
 
 struct writer_unit {
-	TAILQ_ENTRY(writer_unit) link; /* in waiting, or in group */
+	TAILQ_ENTRY(writer_unit) link; /* in waiting, in group, or sealed */
 	struct writer *w;
 	struct writer_client client;
 	bool is_tx, is_abandoned, is_canceled;
@@ -31,6 +31,11 @@ struct writer_unit {
 	char *message;
 	uint64_t last_id, changes, revision;
 	bool was_sent;
+	/* Of a transaction that has ended in a chain (writer_chain.c). */
+	bool is_commit;
+	uint64_t entry;
+	int64_t sealed_ns;
+	struct buf tables;
 };
 
 struct writer_unit *writer_unit_new(struct writer *w, dq_cb cb, void *arg);

@@ -48,6 +48,8 @@ struct dq {
 	unsigned timeout_ms;
 	int (*connect)(void *arg, const char *address); /* NULL: dq_conn's own */
 	void *connect_arg;
+	enum dq_gate (*gate)(void *arg); /* NULL: always open */
+	void *gate_arg;
 	uv_timer_t deadline; /* of the request in flight */
 	uv_timer_t kick;
 	unsigned handles_open;
@@ -316,10 +318,21 @@ static void send_first(struct dq *d)
 	send_message(d, &copy);
 }
 
+static bool passes_gate(struct dq *d)
+{
+	enum dq_gate gate = d->gate != NULL ? d->gate(d->gate_arg) : DQ_GATE_OPEN;
+
+	if (gate == DQ_GATE_RESET) {
+		d->may_open = false;
+		dq_reset(d);
+	}
+	return gate == DQ_GATE_OPEN;
+}
+
 /* Do the next thing that can be done, if any. */
 static void advance(struct dq *d)
 {
-	if (d->waiting.first == NULL || d->is_in_flight)
+	if (d->waiting.first == NULL || d->is_in_flight || !passes_gate(d))
 		return;
 	if (d->is_tx_lost) {
 		d->is_tx_lost = false;
@@ -503,6 +516,17 @@ void dq_set_strict(struct dq *d)
 void dq_reopen(struct dq *d)
 {
 	d->may_open = true;
+}
+
+void dq_set_gate(struct dq *d, enum dq_gate (*gate)(void *arg), void *arg)
+{
+	d->gate = gate;
+	d->gate_arg = arg;
+}
+
+void dq_resume(struct dq *d)
+{
+	advance(d);
 }
 
 void dq_set_timeout(struct dq *d, unsigned timeout_ms)

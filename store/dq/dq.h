@@ -86,6 +86,12 @@ void dq_set_connect(struct dq *d, int (*connect)(void *arg, const char *address)
 void dq_set_strict(struct dq *d);
 void dq_reopen(struct dq *d);
 
+/* gate is asked before each request is sent. After DQ_GATE_WAIT it is asked again at dq_resume. DQ_GATE_RESET closes the
+ * connection, and the pending requests fail without having been sent. */
+enum dq_gate { DQ_GATE_OPEN, DQ_GATE_WAIT, DQ_GATE_RESET };
+void dq_set_gate(struct dq *d, enum dq_gate (*gate)(void *arg), void *arg);
+void dq_resume(struct dq *d);
+
 /* A request without an answer after this long breaks the connection (default 120 s). */
 void dq_set_timeout(struct dq *d, unsigned timeout_ms);
 

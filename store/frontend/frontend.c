@@ -109,6 +109,7 @@ int frontend_start(uv_loop_t *loop, const struct config *c, struct node *n, stru
 	open_database(f, &f->works.databases[0], "config", false);
 	open_database(f, &f->works.databases[1], "mha", true);
 	f->works.notify = notify_source_new(&f->works);
+	writer_share_commits(f->works.databases[0].writer);
 	f->works.news = news_new(&f->works);
 	f->works.statistics = statistics_new(&f->works, &f->works.databases[0]);
 	node_on_leader_change(n, leader_changed, f);

@@ -4,6 +4,7 @@
 #include "store/node/node_dqlite.h"
 #include "store/raft/front.h"
 #include "store/raft/raft_voter.h"
+#include "store/shim/raft_chain.h"
 #include "store/shim/raft_snapshot.h"
 
 #include <dqlite.h>
@@ -41,6 +42,7 @@ struct node_dqlite {
 	dqlite_node *node;
 	struct front *front;
 	struct voter *voter; /* NULL, like hook, without a marks_path */
+	struct raft_chain *chain;
 	struct raft_hook *hook;
 	struct raft_snapshot_policy *snapshots;
 };
@@ -170,6 +172,7 @@ static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p,
 	const struct err *cause;
 
 	d->snapshots = raft_snapshot_policy_new(d->node, p->is_small);
+	d->chain = raft_chain_new(d->node);
 	raft_hook_log_disk_errors(d->node);
 	if (d->voter == NULL)
 		return dqlite_node_start(d->node) == 0 ? 0 : fail(d->node, p, "start", e);
@@ -197,6 +200,8 @@ static int start_dqlite(struct node_dqlite *d, const struct node_dqlite_params *
 		d->node = NULL;
 		raft_snapshot_policy_free(d->snapshots);
 		d->snapshots = NULL;
+		raft_chain_free(d->chain);
+		d->chain = NULL;
 	}
 	return rc;
 }
@@ -268,6 +273,7 @@ void node_dqlite_stop(struct node_dqlite *d)
 		dqlite_node_destroy(d->node);
 	}
 	raft_snapshot_policy_free(d->snapshots);
+	raft_chain_free(d->chain);
 	voter_free(d->voter);
 	raft_hook_free(d->hook);
 	front_free(d->front); /* dqlite's threads dialled through it until now */

@@ -152,11 +152,13 @@ static int start_limiting(struct wrapper *w, sqlite3 *db)
 static int limit_pages(struct wrapper *w, const char *sql)
 {
 	bool is_exempt = begins_with(sql, "DELETE") || begins_with(sql, "DROP") || begins_with(sql, "INSERT INTO mha_change ");
+	bool is_control = begins_with(sql, "COMMIT") || begins_with(sql, "ROLLBACK") || begins_with(sql, "SAVEPOINT") ||
+	                  begins_with(sql, "RELEASE");
 	int64_t pages = is_exempt ? INT32_MAX : SIZE_LIMIT_DATABASE_MB * MB / PAGE_BYTES;
 	char pragma[96];
 	int rc;
 
-	if (pages == w->max_pages || begins_with(sql, "COMMIT") || begins_with(sql, "ROLLBACK") || is_system(w->db))
+	if (pages == w->max_pages || is_control || is_system(w->db))
 		return SQLITE_OK;
 	snprintf(pragma, sizeof pragma, INTERRUPT_GUEST "PRAGMA max_page_count = %lld", (long long)pages);
 	rc = sqlite3_exec(w->db, pragma, NULL, NULL, NULL);

@@ -1,5 +1,6 @@
 #include "tests/unit/store/db/writer_fixture.h"
 
+#include "store/db/writer_internal.h"
 #include "store/shim/interrupt.h"
 
 #include <setjmp.h>
@@ -47,10 +48,32 @@ bool interrupt_is_running(uint64_t id)
 	return false;
 }
 
-sqlite3 *interrupt_borrow_in_tx(uint64_t id, int state)
+/* These writers do not share commits. */
+sqlite3 *writer_chain_borrow(const struct writer *w, uint64_t id)
 {
-	(void)id, (void)state;
+	(void)w, (void)id;
 	return NULL;
+}
+
+bool writer_chain_must_end(const struct writer *w)
+{
+	return w->chain != NULL;
+}
+
+bool writer_chain_begin(struct writer *w)
+{
+	return w->chain != NULL;
+}
+
+bool writer_chain_finish(struct writer *w, bool is_commit)
+{
+	(void)is_commit;
+	return w->chain != NULL;
+}
+
+void writer_chain_close(struct writer *w)
+{
+	(void)w;
 }
 
 void interrupt_count(uint64_t id)

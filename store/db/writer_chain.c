@@ -1,0 +1,297 @@
+/* Transactions that share their Raft commits (docs/adr/0074). One ends with SQLite's own COMMIT on the loop, the next begins at
+ * once, and the answer waits for Raft. Every request to dqlite waits at a gate until the chain has ended. */
+#include "store/db/writer_internal.h"
+
+#include "core/base/clock.h"
+#include "store/db/quick_write.h"
+#include "store/dq/names.h"
+#include "store/dq/stats.h"
+#include "store/shim/interrupt.h"
+#include "store/shim/raft_chain.h"
+
+#include <assert.h>
+
+/* Checkpoints and other connections' writes wait for the write lock, so it is released after either of these. */
+#define LOCK_MAX_MS    200
+#define LOCK_MAX_PAGES 1000
+
+#define CACHE_MAX_BYTES (3 << 20) /* SQLite's cache exceeds its 2 MB only for a transaction that is too large for the loop */
+
+static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
+
+struct writer_chain {
+	struct raft_chain *raft; /* NULL: the connection is not in a chain */
+	uint64_t id;             /* by which the connection is borrowed */
+	struct unit_list sealed; /* ended, and waiting for their entries */
+	bool is_broken;          /* the connection must not be used again */
+	bool has_lost;           /* a transaction that the open one may have seen */
+	unsigned pages;          /* since dqlite took the write lock */
+	uv_timer_t expiry;       /* active for LOCK_MAX_MS from then */
+	uv_async_t news;
+	uv_idle_t soon;
+};
+
+static bool is_chained(const struct writer *w)
+{
+	return w->chain != NULL && w->chain->raft != NULL;
+}
+
+bool writer_is_ahead(const struct writer *w)
+{
+	return is_chained(w) && (!TAILQ_EMPTY(&w->chain->sealed) || w->chain->has_lost);
+}
+
+sqlite3 *writer_chain_borrow(const struct writer *w, uint64_t id)
+{
+	if (is_chained(w) && w->chain->is_broken)
+		return NULL;
+	return interrupt_borrow_in_tx(id, SQLITE_TXN_WRITE);
+}
+
+/* --- answers --- */
+
+static void answer_entry(struct writer *w)
+{
+	struct writer_chain *c = w->chain;
+	struct writer_unit *u = TAILQ_FIRST(&c->sealed);
+	uint64_t entry = u->entry;
+	int64_t sealed_ns = u->sealed_ns;
+	unsigned writes = 0;
+
+	while ((u = TAILQ_FIRST(&c->sealed)) != NULL && u->entry == entry) {
+		TAILQ_REMOVE(&c->sealed, u, link);
+		if (u->is_commit) {
+			writes++;
+			w->has_started_over = false;
+			w->events.committed(w->events.arg, u->revision, u->tables.data, false);
+		}
+		if (u->tables.len == 0)
+			u->revision = 0;
+		writer_unit_complete_kept(u);
+	}
+	if (writes > 0)
+		stats_committed(clock_now_ns() - sealed_ns, writes);
+}
+
+/* The commits of the entries up to `last` get this failure. All other transactions are rolled back for certain. */
+static void fail_sealed(struct writer *w, uint64_t last, const struct dq_result *failure)
+{
+	struct writer_chain *c = w->chain;
+	struct writer_unit *u;
+
+	c->is_broken = true;
+	while ((u = TAILQ_FIRST(&c->sealed)) != NULL) {
+		TAILQ_REMOVE(&c->sealed, u, link);
+		c->has_lost = true;
+		if (w->tx != NULL)
+			writer_unit_keep(w->tx, &lost);
+		writer_unit_complete(u, u->is_commit && u->entry <= last ? failure : &lost);
+	}
+}
+
+static void news_cb(uv_async_t *news)
+{
+	struct writer *w = news->data;
+	struct writer_chain *c = w->chain;
+
+	while (!TAILQ_EMPTY(&c->sealed)) {
+		struct raft_chain_progress p = raft_chain_progress(c->raft);
+		struct dq_result failure = {.code = p.code, .message = p.message, .is_last = true, .was_sent = true};
+
+		if (TAILQ_FIRST(&c->sealed)->entry <= p.committed)
+			answer_entry(w);
+		else if (p.code != 0)
+			fail_sealed(w, p.code == SQLITE_FULL ? UINT64_MAX : p.committed + 1, &failure);
+		else
+			return;
+	}
+	dq_resume(w->dq);
+}
+
+static enum dq_gate gate_cb(void *arg)
+{
+	struct writer *w = arg;
+	struct writer_chain *c = w->chain;
+	struct raft_chain *raft = c->raft;
+	sqlite3 *db;
+
+	if (raft == NULL)
+		return DQ_GATE_OPEN;
+	if (!TAILQ_EMPTY(&c->sealed))
+		return DQ_GATE_WAIT;
+	db = writer_chain_borrow(w, c->id);
+	raft_chain_detach(raft);
+	c->raft = NULL;
+	c->is_broken = c->has_lost = false;
+	if (db == NULL) {
+		if (w->tx != NULL)
+			w->tx->id = interrupt_next_id(); /* dqlite has yet to close the connection */
+		(void)writer_note_lost(w, &lost);
+		return DQ_GATE_RESET;
+	}
+	raft_chain_end(raft);
+	interrupt_give_back(db);
+	return DQ_GATE_OPEN;
+}
+
+/* --- the end of a transaction --- */
+
+static int status_of(sqlite3 *db, int what)
+{
+	int value = 0, unused;
+
+	(void)sqlite3_db_status(db, what, &value, &unused, false);
+	return value;
+}
+
+/* What may be slow or is going to fail is left to dqlite. */
+static bool may_commit(struct writer *w, sqlite3 *db)
+{
+	return status_of(db, SQLITE_DBSTATUS_DEFERRED_FKS) == 0 &&
+	       status_of(db, SQLITE_DBSTATUS_CACHE_USED) < CACHE_MAX_BYTES &&
+	       !(writer_log_is_due(w) && writer_log_will_cut(&w->log)) && writer_take_revision(w);
+}
+
+static bool commit(struct writer *w, sqlite3 *db, struct quick_written *ret)
+{
+	struct writer_text log = {0};
+
+	if (writer_log_is_due(w)) {
+		writer_log_put(&w->log, &log, w->revision, w->tables.data);
+		(void)quick_execute(db, log.sql.data, log.params, log.param_count, ret);
+		writer_text_done(&log);
+	}
+	return ret->code == 0 && quick_execute(db, "COMMIT", NULL, 0, ret);
+}
+
+/* False: the transaction has failed, and none of its pages will be sent. */
+static bool seal(struct writer *w, sqlite3 *db, bool is_commit)
+{
+	struct writer_chain *c = w->chain;
+	struct writer_unit *u = w->tx;
+	struct quick_written result = {0};
+
+	c->is_broken = is_commit ? !commit(w, db, &result) : !quick_execute(db, "ROLLBACK", NULL, 0, &result);
+	if (c->is_broken) {
+		writer_unit_keep(u, &(struct dq_result){.code = result.code, .message = result.message});
+		return false;
+	}
+	u->entry = raft_chain_seal(c->raft, &c->pages);
+	u->sealed_ns = clock_now_ns();
+	u->is_commit = is_commit;
+	if (is_commit) {
+		u->revision = w->revision;
+		names_add_all(&u->tables, w->tables.data);
+	}
+	TAILQ_INSERT_TAIL(&c->sealed, u, link);
+	c->is_broken = !quick_execute(db, "BEGIN IMMEDIATE", NULL, 0, &result);
+	return true;
+}
+
+bool writer_chain_finish(struct writer *w, bool is_commit)
+{
+	struct writer_chain *c = w->chain;
+	struct raft_chain_progress p;
+	bool is_sealed;
+	sqlite3 *db;
+
+	if (c == NULL || w->is_closing || w->has_ddl || (!is_commit && c->raft == NULL))
+		return false;
+	db = writer_chain_borrow(w, w->tx->id);
+	if (db == NULL)
+		return false;
+	if (is_commit && !may_commit(w, db)) {
+		interrupt_give_back(db);
+		return false;
+	}
+	if (c->raft == NULL)
+		c->raft = raft_chain_begin(db, &c->news);
+	c->id = w->tx->id;
+	is_sealed = seal(w, db, is_commit);
+	interrupt_give_back(db);
+	if (!is_sealed) {
+		writer_tx_rollback(w);
+		return true;
+	}
+	raft_chain_send(c->raft);
+	p = raft_chain_progress(c->raft);
+	if (w->tx->entry <= p.committed || p.code != 0)
+		uv_async_send(&c->news);
+	w->tx = NULL;
+	writer_set_state(w, WRITER_IDLE);
+	writer_advance(w);
+	return true;
+}
+
+/* --- the beginning of the next --- */
+
+static void expired_cb(uv_timer_t *expiry)
+{
+	writer_advance(expiry->data);
+}
+
+static void begun_cb(uv_idle_t *soon)
+{
+	uv_idle_stop(soon);
+	writer_tx_begun(soon->data, &(struct dq_result){.message = "", .is_last = true});
+}
+
+bool writer_chain_begin(struct writer *w)
+{
+	struct writer_chain *c = w->chain;
+
+	if (is_chained(w)) {
+		w->tx->id = c->id;
+		uv_idle_start(&c->soon, begun_cb);
+	} else if (c != NULL) {
+		c->pages = 0;
+		uv_timer_start(&c->expiry, expired_cb, LOCK_MAX_MS, 0);
+	}
+	return is_chained(w);
+}
+
+bool writer_chain_must_end(const struct writer *w)
+{
+	const struct writer_chain *c = w->chain;
+	const struct writer_unit *next = TAILQ_FIRST(&w->waiting);
+
+	if (!is_chained(w))
+		return false;
+	if (c->is_broken || raft_chain_progress(c->raft).code != 0 || w->log.state == WRITER_LOG_UNKNOWN)
+		return true;
+	return (next != NULL && !next->is_tx) || c->pages >= LOCK_MAX_PAGES || !uv_is_active((const uv_handle_t *)&c->expiry);
+}
+
+/* --- life --- */
+
+void writer_share_commits(struct writer *w)
+{
+	struct writer_chain *c = w->chain = mem_alloc(sizeof(*c));
+
+	assert(w->events.has_log);
+	TAILQ_INIT(&c->sealed);
+	uv_timer_init(w->timer.loop, &c->expiry);
+	uv_async_init(w->timer.loop, &c->news, news_cb);
+	uv_idle_init(w->timer.loop, &c->soon);
+	c->expiry.data = c->news.data = c->soon.data = w;
+	dq_set_gate(w->dq, gate_cb, w);
+}
+
+/* The handles are closed before the writer is freed, which takes two rounds of the loop. */
+void writer_chain_close(struct writer *w)
+{
+	static const struct dq_result stopping = {.code = DQ_DISCONNECTED,
+	                                          .message = "the store is stopping",
+	                                          .is_last = true,
+	                                          .was_sent = true};
+	struct writer_chain *c = w->chain;
+
+	if (c == NULL)
+		return;
+	if (c->raft != NULL)
+		raft_chain_detach(c->raft);
+	fail_sealed(w, UINT64_MAX, &stopping);
+	uv_close((uv_handle_t *)&c->expiry, NULL);
+	uv_close((uv_handle_t *)&c->news, NULL);
+	uv_close((uv_handle_t *)&c->soon, NULL);
+}
