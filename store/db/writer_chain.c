@@ -12,7 +12,7 @@
 #include <assert.h>
 
 /* Checkpoints and other connections' writes wait for the write lock, so it is released after either of these. */
-#define LOCK_MAX_MS    200
+#define LOCK_MAX_MS    200 /* once no entry is in flight */
 #define LOCK_MAX_PAGES 1000
 
 #define CACHE_MAX_BYTES (3 << 20) /* SQLite's cache exceeds its 2 MB only for a transaction that is too large for the loop */
@@ -23,10 +23,11 @@ struct writer_chain {
 	struct raft_chain *raft; /* NULL: the connection is not in a chain */
 	uint64_t id;             /* by which the connection is borrowed */
 	struct unit_list sealed; /* ended, and waiting for their entries */
-	bool is_broken;          /* the connection must not be used again */
-	bool has_lost;           /* a transaction that the open one may have seen */
-	unsigned pages;          /* since dqlite took the write lock */
-	uv_timer_t expiry;       /* active for LOCK_MAX_MS from then */
+	uint64_t last_entry;
+	bool is_broken;    /* the connection must not be used again */
+	bool has_lost;     /* a transaction that the open one may have seen */
+	unsigned pages;    /* since dqlite took the write lock */
+	uv_timer_t expiry; /* active for LOCK_MAX_MS from then */
 	uv_async_t news;
 	uv_idle_t soon;
 };
@@ -106,6 +107,7 @@ static void news_cb(uv_async_t *news)
 			return;
 	}
 	dq_resume(w->dq);
+	writer_advance(w);
 }
 
 static enum dq_gate gate_cb(void *arg)
@@ -176,7 +178,7 @@ static bool seal(struct writer *w, sqlite3 *db, bool is_commit)
 		writer_unit_keep(u, &(struct dq_result){.code = result.code, .message = result.message});
 		return false;
 	}
-	u->entry = raft_chain_seal(c->raft, &c->pages);
+	u->entry = c->last_entry = raft_chain_seal(c->raft, &c->pages);
 	u->sealed_ns = clock_now_ns();
 	u->is_commit = is_commit;
 	if (is_commit) {
@@ -254,12 +256,16 @@ bool writer_chain_must_end(const struct writer *w)
 {
 	const struct writer_chain *c = w->chain;
 	const struct writer_unit *next = TAILQ_FIRST(&w->waiting);
+	struct raft_chain_progress p;
 
 	if (!is_chained(w))
 		return false;
-	if (c->is_broken || raft_chain_progress(c->raft).code != 0 || w->log.state == WRITER_LOG_UNKNOWN)
+	p = raft_chain_progress(c->raft);
+	if (c->is_broken || p.code != 0 || w->log.state == WRITER_LOG_UNKNOWN)
 		return true;
-	return (next != NULL && !next->is_tx) || c->pages >= LOCK_MAX_PAGES || !uv_is_active((const uv_handle_t *)&c->expiry);
+	if ((next != NULL && !next->is_tx) || c->pages >= LOCK_MAX_PAGES)
+		return true;
+	return p.committed == c->last_entry && !uv_is_active((const uv_handle_t *)&c->expiry);
 }
 
 /* --- life --- */

@@ -1,12 +1,17 @@
 /* An application with an embedded store. Reads one command per line: "open DIRECTORY", "close", "backup FILE",
- * "restore FILE<tab>DIRECTORY" or an SQL statement. Answers each with a line: the return code, then the error message or the
- * first value of the result. */
+ * "restore FILE<tab>DIRECTORY", "transact STATEMENT" or an SQL statement. Answers each with a line: the return code, then the
+ * error message or the first value of the result. */
 #include "store/client/mha4rdb.h"
 
 #include <stdio.h>
 #include <string.h>
 
 static mha *store;
+
+static int work(mha_tx *tx, void *sql)
+{
+	return mha_tx_exec(tx, sql, NULL, 0, NULL);
+}
 
 static int run(char *line, mha_result **ret)
 {
@@ -17,6 +22,8 @@ static int run(char *line, mha_result **ret)
 		return mha_backup(store, line + 7);
 	if (strncmp(line, "restore ", 8) == 0)
 		return mha_restore(line + 8, second);
+	if (strncmp(line, "transact ", 9) == 0)
+		return mha_transact(store, work, line + 9);
 	if (strncmp(line, "open ", 5) == 0)
 		return mha_open(line + 5, "log=stderr timeout=60000", &store);
 	if (strcmp(line, "close") != 0)

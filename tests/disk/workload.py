@@ -28,7 +28,7 @@ class Refused(Exception):
 
 
 class Workload:
-    """One trial in the directory `base`. A subclass has PROGRAM, STAGES, an `injector`, and run(), sql(), back_up() and kill()."""
+    """One trial in the directory `base`. A subclass has PROGRAM, STAGES, an `injector`, and run(), sql(), transact(), back_up() and kill()."""
 
     def __init__(self, base, stage, fault):
         self.base, self.stage, self.fault = base, stage, fault
@@ -75,7 +75,7 @@ class Workload:
     def insert(self):
         self.last_id += 1
         try:
-            self.sql(INSERT.format(self.last_id))
+            (self.sql if self.last_id % 3 == 0 else self.transact)(INSERT.format(self.last_id))
         except Refused as error:
             if error.may_have_applied:
                 self.uncertain.add(self.last_id)

@@ -103,6 +103,15 @@ class Cluster(Workload):
     def sql(self, statement):
         self.leader().ask(statement)
 
+    def transact(self, statement):
+        leader = self.leader()
+        try:
+            leader.ask(f"BEGIN; {statement}; COMMIT")
+        except Refused:
+            with contextlib.suppress(Refused):
+                leader.ask("ROLLBACK")
+            raise
+
     def lead(self, node):
         leader = self.leader()
         if leader is not node:

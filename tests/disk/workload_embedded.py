@@ -45,6 +45,9 @@ class Embedded(Workload):
             raise Refused(text, int(code) == MHA_EAMBIGUOUS)
         return text
 
+    def transact(self, statement):
+        self.sql("transact " + statement)
+
     def open(self):
         self.retry(self.sql, f"open {self.directory}")
 

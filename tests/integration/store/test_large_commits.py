@@ -1,5 +1,6 @@
 """A commit is all or nothing in a large, busy store with faults (tests/lib/bank.py, tests/lib/listappend.py)."""
 import contextlib
+import itertools
 import os
 import random
 import time
@@ -8,6 +9,7 @@ import bank
 import library
 import listappend
 import pytest
+from chain import Chain
 from seed import SEED
 from storecluster import fill, own_disk, store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
@@ -22,6 +24,8 @@ def snapshots(node):
 class Faults:
     def __init__(self, cluster, accounts, lists):
         self.cluster, self.accounts, self.lists = cluster, accounts, lists
+        self.entries = []  # the appends of each entry whose outcome is unknown
+        self.victims = itertools.cycle([lambda chain: chain.followers, lambda chain: [chain.leader], lambda chain: []])
 
     def wait(self, condition, what):
         def check():
@@ -71,6 +75,30 @@ class Faults:
             return self.accounts.counts["large 53100"] > before
         self.wait(is_refused, "a refused commit")
 
+    def fail_a_shared_entry(self, *_):
+        """When the leader steps down, only the transactions of the entry in flight get 08007, so their number shows the sharing."""
+        def is_shared():
+            leader = leader_of(self.cluster.nodes)
+            appends = [(i % listappend.KEYS, next(self.lists.numbers)) for i in range(12)]
+            history = [listappend.Transaction(time.monotonic(), steps=[append]) for append in appends]
+            self.lists.history.extend(history)
+            with Chain(leader, [n for n in self.cluster.nodes if n is not leader]) as chain:
+                commits = chain.commit([listappend.APPEND % (f"' {number}'", key) for key, number in appends], queue_s=1)
+                chain.commit_first_entry()
+                results = [commit.result(120) for commit in commits]
+                for n in next(self.victims)(chain):
+                    n.kill()
+                    n.start()
+            print("shared entry:", results)
+            for t, result in zip(history, results):
+                if result == "ok":
+                    t.outcome, t.end = "committed", time.monotonic()
+                elif result in bank.ROLLED_BACK:
+                    t.outcome = "aborted"
+            self.entries.append([append for append, result in zip(appends, results) if result == "08007"])
+            return len(self.entries[-1]) >= 5
+        self.wait(is_shared, "a shared entry in flight")
+
     def miss_a_snapshot(self, leader, followers):
         followers[0].kill()
         before = snapshots(leader)
@@ -92,7 +120,7 @@ def test_every_read_is_consistent_and_every_node_intact(seconds):
         connectors = [n.tcp for n in nodes]
         with bank.Bank(connectors, SEED) as accounts, listappend.Workload(connectors, SEED, 0.15, bank.ROLLED_BACK) as lists:
             faults, end = Faults(cluster, accounts, lists), time.monotonic() + seconds
-            kinds = [faults.transfer, faults.crash, faults.lose_quorum, faults.fill_disks, faults.miss_a_snapshot]
+            kinds = [faults.transfer, faults.crash, faults.lose_quorum, faults.fill_disks, faults.miss_a_snapshot, faults.fail_a_shared_entry]
             due = rng.sample(kinds, len(kinds))
             while due or time.monotonic() < end:
                 faults.wait_progress()
@@ -108,7 +136,9 @@ def test_every_read_is_consistent_and_every_node_intact(seconds):
             with contextlib.closing(n.control()) as c:
                 c.cursor().execute("SET mha.read_consistency = stale")  # the node's own copy
                 accounts.check(c.cursor())
-                assert listappend.anomaly(lists.history, listappend.final_lists(c.cursor())) is None
+                final = listappend.final_lists(c.cursor())
+                assert listappend.anomaly(lists.history, final) is None
+                assert all(len({number in final[key] for key, number in entry}) <= 1 for entry in faults.entries)
 
 
 def test_an_embedded_store_keeps_nothing_of_a_refused_commit(tmp_path):

@@ -1,0 +1,121 @@
+"""Transactions share their Raft entries, and nobody sees what may still be lost (docs/adr/0074)."""
+import concurrent.futures
+import contextlib
+import json
+
+import pytest
+from chain import Chain, outcome, thaw
+from storecluster import store_cluster
+from storenode import NEEDS_STORED, leader_of, wait_for
+
+pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+
+ROWS = 8
+INSERTS = [f"INSERT INTO vm VALUES ({i}, NULL)" for i in range(ROWS)]
+IDS = "SELECT id FROM vm ORDER BY id"
+# What the next transaction does, and its result if the earlier ones commit.
+NEXT = {
+    "query": ("SELECT count(*) FROM vm", [(ROWS,)]),
+    "long query": ("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000) SELECT count(DISTINCT id) FROM vm, n", [(ROWS,)]),
+    "query after a write": ("INSERT INTO vm VALUES (100, NULL); SELECT count(*) FROM vm", [(ROWS + 1,)]),
+    "returning": ("DELETE FROM vm WHERE id = 3 RETURNING id", [(3,)]),
+    "duplicate": ("INSERT INTO vm VALUES (3, NULL)", "23505"),
+    "or rollback": ("INSERT OR ROLLBACK INTO vm VALUES (3, NULL)", "23505"),
+    "deferred key": ("INSERT INTO vm VALUES (100, 999); COMMIT", "23503"),
+    "schema change": ("DROP TABLE vm", "ok"),
+    "reader's commit": ("COMMIT", "ok"),
+}
+
+
+@pytest.fixture(scope="module", name="cluster")
+def three_nodes():
+    with store_cluster(3, profile="relaxed") as nodes:
+        nodes.form()[0].do("CREATE TABLE host (id INTEGER PRIMARY KEY);"
+                           "CREATE TABLE vm (id INTEGER PRIMARY KEY, host INTEGER REFERENCES host DEFERRABLE INITIALLY DEFERRED)")
+        yield nodes
+
+
+@pytest.fixture(name="chain")
+def empty_table(cluster, request):
+    cluster.write(request.node.name)
+    leader = leader_of(cluster.nodes)
+    leader.do("DELETE FROM vm")
+    with Chain(leader, [n for n in cluster.nodes if n is not leader]) as chain:
+        yield chain
+
+
+def entries(node):
+    return json.loads(node.do("SHOW mha.stats")[0][0])["commits"]
+
+
+def pile_up(chain, sql):
+    """The inserts' commits and then sql are waiting."""
+    outside, holder = chain.cursor(), chain.cursor()
+    for query in IDS, "SELECT count(*) FROM t":
+        outside.execute(query)
+    commits = chain.commit(INSERTS)
+    holder.execute("BEGIN; SELECT count(*) FROM t")  # unaffected rows need not wait
+    last = chain.start(holder, sql)
+    assert outcome(outside, IDS) == outcome(outside, "BEGIN READ ONLY; " + IDS) == []
+    assert not concurrent.futures.wait([*commits, last], 0.2).done
+    outside.connection.close()
+    return commits, last, holder
+
+
+def stored_ids(cluster):
+    """Which must be the same in every node's own copy."""
+    cluster.write(f"check {len(cluster.written)}")
+    cluster.wait_same()
+    copies = []
+    for n in cluster.nodes:
+        with contextlib.closing(n.control()) as c:
+            assert outcome(c.cursor(), "SET mha.read_consistency = stale; PRAGMA integrity_check") == [("ok",)]
+            copies.append({i for i, in outcome(c.cursor(), IDS)})
+    assert copies == [copies[0]] * 3
+    return copies[0]
+
+
+@pytest.mark.parametrize("name", NEXT)
+def test_the_next_transaction_waits_and_does_not_harm_the_earlier_ones(cluster, chain, name):
+    before = entries(chain.leader)
+    commits, last, holder = pile_up(chain, NEXT[name][0])
+    thaw(*chain.followers)
+    assert [commit.result(60) for commit in commits] == ["ok"] * ROWS
+    assert last.result(60) == NEXT[name][1]
+    assert entries(chain.leader) - before <= 3, "two entries, and perhaps the planner's statistics"
+    holder.connection.close()
+    assert stored_ids(cluster) == set(range(ROWS))
+
+
+def test_a_cancellation_affects_only_its_own_transaction(cluster, chain):
+    commits, last, holder = pile_up(chain, "WITH RECURSIVE n(i) AS (SELECT 100 UNION ALL SELECT i FROM n) DELETE FROM vm WHERE id IN n")
+    holder.connection.cancel()
+    thaw(*chain.followers)
+    assert [future.result(60) for future in (*commits, last)] == ["ok"] * ROWS + ["57014"]
+    holder.connection.close()
+    assert stored_ids(cluster) == set(range(ROWS))
+
+
+def test_watchers_hear_of_each_transaction_after_the_quorum(chain):
+    watcher = chain.cursor()
+    watcher.execute('LISTEN "table:vm"')
+    commits, _, _ = pile_up(chain, "COMMIT")
+
+    def revisions():
+        watcher.connection.poll()
+        return [json.loads(n.payload)["rev"] for n in watcher.connection.notifies]
+    assert revisions() == []
+    thaw(*chain.followers)
+    assert [commit.result(60) for commit in commits] == ["ok"] * ROWS
+    wait_for(lambda: len(revisions()) == ROWS, "the notifications")
+    assert [(r,) for r in revisions()] == outcome(watcher, "SELECT revision FROM mha_change WHERE table_name = 'vm' ORDER BY 1")
+
+
+@pytest.mark.parametrize("name", [name if name == "or rollback" else pytest.param(name, marks=pytest.mark.long) for name in NEXT])
+def test_without_a_quorum_the_whole_chain_fails(cluster, chain, name):
+    commits, last, _ = pile_up(chain, NEXT[name][0])
+    results = [commit.result(60) for commit in commits]
+    assert last.result(60) == "40001"
+    assert {"08007"} <= set(results) <= {"08007", "40001"}
+    thaw(*chain.followers)
+    assert stored_ids(cluster) in (set(), {i for i, result in enumerate(results) if result == "08007"})
