@@ -4,6 +4,7 @@
 #include "drivers/pgbase/server/server.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -134,12 +135,30 @@ int pg_read_control_within(struct driver_ctx *ctx, const char *data_dir, int lim
 	return rc;
 }
 
+/* The identifier is the first field of the control file in every version. This saves a failover the run of pg_controldata. */
+static bool runs_on_system(const struct driver_ctx *ctx, const char *system_id)
+{
+	char path[DRIVER_PATH_SIZE];
+	uint64_t own;
+	bool is_same;
+	int fd;
+
+	if (ctx->server_pid == 0)
+		return false;
+	fd = open(pg_data_path(ctx, "global/pg_control", path), O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	is_same = read(fd, &own, sizeof own) == (ssize_t)sizeof own && own == strtoull(system_id, NULL, 10);
+	close(fd);
+	return is_same;
+}
+
 int pg_check_system_id(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_control c;
 	int rc;
 
-	if (order->system_id[0] == '\0')
+	if (order->system_id[0] == '\0' || runs_on_system(ctx, order->system_id))
 		return ERR_OK;
 	rc = pg_read_control(ctx, ctx->inst->data_dir, &c, e);
 	if (rc == ERR_OK && strcmp(c.system_id, order->system_id) != 0)

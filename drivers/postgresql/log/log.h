@@ -23,6 +23,11 @@ uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx);
 bool pg_timelines_is_begun(const struct driver_ctx *ctx, uint32_t timeline);
 /* Remove the files of a timeline on which a stopped server has not accepted any write. */
 int pg_timelines_discard(const struct driver_ctx *ctx, uint32_t timeline, struct err *e) MUST_USE;
+/* A new primary's first commit waits until a replica has created its first segment of the new timeline. From the next reload,
+ * this replica creates segments without filling them with zeros. The second function, of pg_upkeep, ends that after a moment.
+ */
+int pg_timelines_expect(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+int pg_timelines_stop_expecting(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* Write mha.parent for the next start or reload. */
 int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struct err *e) MUST_USE;
 /* Clients of a primary find the timeline that it left in its setting mha.parent, a moment later. Of pg_upkeep too: a promotion

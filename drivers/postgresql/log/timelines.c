@@ -16,7 +16,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
+
+#define EXPECTING   "wal_init_zero = off\n"
+#define EXPECTING_S 3
 
 #define TAKEN       "# taken by mha4rdb: another node may have begun this timeline\n"
 #define HISTORY_MAX (1 << 20)
@@ -166,17 +170,48 @@ static int pg_timelines_fork(const struct driver_ctx *ctx, uint32_t timeline, st
 }
 
 /* Not synced: the next start forgets it. */
-static int write_fork_conf(const struct driver_ctx *ctx, uint32_t parent, const char *more, struct err *e)
+static int put_fork_conf(const struct driver_ctx *ctx, const char *text, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	FILE *f = fopen(driver_path(ctx, PG_FORK_CONF, path), "we");
 	int rc = ERR_OK;
 
-	if (f == NULL || fprintf(f, "mha.parent = '%08" PRIX32 "'\n%s", parent, more) < 0 || fflush(f) != 0)
+	if (f == NULL || fputs(text, f) < 0 || fflush(f) != 0)
 		rc = err_sys(e, errno, "%s", path);
 	if (f != NULL)
 		fclose(f);
 	return rc;
+}
+
+int pg_timelines_expect(const struct driver_ctx *ctx, struct err *e)
+{
+	return put_fork_conf(ctx, EXPECTING, e);
+}
+
+int pg_timelines_stop_expecting(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf text = {0};
+	struct stat st;
+	bool is_due;
+	int rc;
+
+	is_due = stat(driver_path(ctx, PG_FORK_CONF, path), &st) == 0 && llabs(time(NULL) - st.st_mtime) > EXPECTING_S &&
+	         file_read_tail(path, sizeof EXPECTING, &text, NULL) == ERR_OK && text.len > 0 &&
+	         strcmp(text.data, EXPECTING) == 0;
+	buf_done(&text);
+	if (!is_due)
+		return ERR_OK;
+	rc = put_fork_conf(ctx, "", e);
+	return rc == ERR_OK ? pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e) : rc;
+}
+
+static int write_fork_conf(const struct driver_ctx *ctx, uint32_t parent, const char *more, struct err *e)
+{
+	char text[128];
+
+	snprintf(text, sizeof text, "mha.parent = '%08" PRIX32 "'\n%s", parent, more);
+	return put_fork_conf(ctx, text, e);
 }
 
 int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struct err *e)

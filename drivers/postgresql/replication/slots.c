@@ -391,7 +391,7 @@ int pg_upkeep(struct driver_ctx *ctx, struct err *e)
 	                                                                  pg_database_keep,    pg_certificate_keep,
 	                                                                  keep_slots,          keep_layout,
 	                                                                  pg_local_slots_warn, pg_restore_command_keep,
-	                                                                  pg_wraparound_keep};
+	                                                                  pg_wraparound_keep,  pg_timelines_stop_expecting};
 	int rc = ERR_OK;
 	size_t i;
 

@@ -49,6 +49,8 @@ int pg_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = pg_timelines_release(ctx, e)) != ERR_OK)
 		return rc;
 	pg_slot_claim(ctx, order, &role);
+	if ((rc = pg_timelines_expect(ctx, e)) != ERR_OK)
+		return rc;
 	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)
 		return rc;
 	return wait_repointed(ctx, &role, e);
