@@ -732,6 +732,15 @@ def test_a_slot_that_is_missing_is_made_though_the_follower_could_not_ask(user, 
     wait_slots(user, p, {"mha_n2": True})
 
 
+def test_segments_are_filled_with_zeros_again_soon_after_a_change_of_upstream(user, node):
+    p = primary(node)
+    n = replica(node, p, 2)
+    with user.connect(n) as conn:
+        n.follow(p)
+        for value in "off", "on":
+            n.wait(lambda _, v=value: conn.execute("SHOW wal_init_zero").fetchone()[0] == v)
+
+
 def put_document(n, name, text):
     """As the control process does; see core/jobs/group_doc.h for the lines."""
     folder = n.dir + "/state/config/main"
