@@ -140,9 +140,18 @@ def chart(results, contestants, faults, about):
     return barchart.draw("Write outage", "seconds, median; logarithmic scale", groups, about)
 
 
+def too_close_to_patroni(results):
+    for fault, target in ("switchover", 7), ("postmaster-kill", 14):
+        trials = [results.get(name, {}).get(fault) for name in ("patroni-lowest", "mha4rdb-default")]
+        if all(trials):
+            theirs, ours = (statistics.median(s for s, _ in t) for t in trials)
+            if theirs < target * ours:
+                yield "%s: %.1f instead of %d times as fast as Patroni with its lowest timers" % (FAULTS[fault], theirs / ours, target)
+
+
 def missed(results, contestants, faults):
     """Of what we promise; None: we did not take part."""
-    out = []
+    out = list(too_close_to_patroni(results))
     ours = [c for c in contestants if isinstance(c, Ours)]
     for c, fault in ((c, f) for c in ours for f in faults):
         trials, where = results[c.name].get(fault, []), "%s, %s" % (c.title, FAULTS[fault])

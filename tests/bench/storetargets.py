@@ -12,13 +12,13 @@ Target = collections.namedtuple("Target", "work clients name peer key how limit 
 
 TARGETS = (
     Target("insert", 1, "plain", "etcd", "p50_us", "x", 1.3),
+    Target("insert", 1, "plain", "etcd", "ops_per_s", "x", 1),
     Target("insert", 1, "plain", "dqlite", "p50_us", "+", 150),
     Target("insert", 64, "plain", "etcd", "ops_per_s", "x", 2),
     Target("insert", 64, "plain", "etcd", "p50_us", "x", 1),
     Target("insert", 64, "plain", "etcd", "p99_us", "x", 1),
-    Target("insert", 256, "plain", "etcd", "ops_per_s", "x", 2.5),
+    Target("insert", 256, "plain", "etcd", "ops_per_s", "x", 3),
     Target("insert", 64, "plain", "etcd", "ops_per_s", "x", 3, True),
-    Target("insert", 256, "plain", "etcd", "ops_per_s", "x", 3, True),
     Target("typed", 64, "plain", "etcd", "ops_per_s", "x", 1.5),
     Target("typed", 256, "plain", "etcd", "ops_per_s", "x", 2),
     Target("select", 1, "plain", "postgresql", "ops_per_s", "x", 0.5),

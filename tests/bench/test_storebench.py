@@ -52,7 +52,7 @@ def test_targets_are_judged_at_their_number_of_clients_and_where_the_peer_took_p
     played = rounds((2100, 1000), names=("plain", "etcd"))
     judged = storetargets.judge({"insert": {1: played, 64: played, 256: played}})
     assert [(t.clients, t.key, t.limit, value) for t, value in judged if t.key == "ops_per_s"] == [
-        (64, "ops_per_s", 2, 2.1), (256, "ops_per_s", 2.5, 2.1), (64, "ops_per_s", 3, 2.1), (256, "ops_per_s", 3, 2.1)]
+        (1, "ops_per_s", 1, 2.1), (64, "ops_per_s", 2, 2.1), (256, "ops_per_s", 3, 2.1), (64, "ops_per_s", 3, 2.1)]
     assert not [t for t, _ in judged if t.peer != "etcd"]
 
 
@@ -78,8 +78,8 @@ def test_the_table_says_what_the_store_is_worth():
 
 def test_targets_that_are_missed_are_named():
     judged = storetargets.judge({"insert": {256: rounds((1500, 1000), names=("plain", "etcd"))}})
-    assert storebench.missed(judged) == ["insert, 256 clients, plain: ops/s at least 2.5 times that of etcd: 1.50"]
-    assert storebench.missed(storetargets.judge({"insert": {256: rounds((2500, 1000), names=("plain", "etcd"))}})) == []
+    assert storebench.missed(judged) == ["insert, 256 clients, plain: ops/s at least 3 times that of etcd: 1.50"]
+    assert storebench.missed(storetargets.judge({"insert": {256: rounds((3000, 1000), names=("plain", "etcd"))}})) == []
     assert storebench.missed([]) is None
 
 

@@ -125,6 +125,8 @@ class Result:
     recovery_s: float = 0.0                        # until full redundancy is back after the fault is lifted
     moves: bool = None                             # as the fault says
     spares: tuple = ()
+    resumed_at: dict = field(default_factory=dict)  # target -> the end of its outage, monotonic
+    after_lease_s: float = None
     wrong_verdicts: list = field(default_factory=list)  # as VerdictWatch.violations() returns them
 
     @property
@@ -223,7 +225,8 @@ def summary(lab, result, probes, window):
     """Fills in `result` from what the probes recorded. The first one wrote through the VIP."""
     report = probes[0].report()
     for target in probes[0].targets:
-        result.outage_s[target] = report.outage(target, since=window[0], until=window[1])[0]
+        result.outage_s[target], start = report.outage(target, since=window[0], until=window[1])
+        result.resumed_at[target] = start + result.outage_s[target]
         result.acked[target] = len(report.acks(target))
         result.errors[target] = [e["text"] for e in report.errors(target) if window[0] <= e["at"] <= window[1]]
     for inside in probes[1:]:  # one history: what the cut-off server acknowledged to its neighbours counts like everything else
