@@ -20,6 +20,8 @@
 #define SLOW_MS        2 /* the loop has others to serve */
 #define SLOW_FOR_NS    (30000 * CLOCK_NS_PER_MS)
 
+#define OVERRUN_EVERY_MS 1000
+
 struct quick {
 	struct dq *dq;
 	uint64_t id; /* of the statement by which dqlite's side of dq is known; 0: it is not */
@@ -201,11 +203,16 @@ struct quick_limits quick_limit(sqlite3 *db)
 	                             sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, PATTERN_MAX)};
 }
 
-bool quick_unlimit(sqlite3 *db, struct quick_limits before)
+bool quick_unlimit(struct quick_history *h, sqlite3 *db, struct quick_limits before)
 {
+	int64_t last_ms = h->overrun_ms;
+
 	sqlite3_limit(db, SQLITE_LIMIT_LENGTH, before.length);
 	sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, before.pattern_length);
-	return interrupt_end_budget() <= SLOW_MS;
+	if (interrupt_end_budget() <= SLOW_MS)
+		return true;
+	h->overrun_ms = clock_now_ms();
+	return h->overrun_ms - last_ms > OVERRUN_EVERY_MS;
 }
 
 /* Another connection had a lock, or has changed the schema. */
@@ -233,7 +240,7 @@ bool quick_read(struct quick_history *h, sqlite3 *db, uint32_t schema, const cha
 	sqlite3_progress_handler(db, STEPS_PER_LOOK, stop, &steps);
 	rc = run(db, schema, sql, params, param_count, ret);
 	sqlite3_progress_handler(db, 0, NULL, NULL);
-	if (!quick_unlimit(db, before) || (rc != SQLITE_DONE && !is_passing(rc)))
+	if (!quick_unlimit(h, db, before) || (rc != SQLITE_DONE && !is_passing(rc)))
 		quick_note_slow(h, sql);
 	if (rc != SQLITE_DONE)
 		kept_rows_done(ret);

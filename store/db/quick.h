@@ -23,6 +23,7 @@ struct quick_history {
 		int64_t until_ns;
 	} slow[QUICK_SLOW_MAX];
 	unsigned next_slow;
+	int64_t overrun_ms; /* when a statement last took too long */
 };
 
 struct quick *quick_new(uv_loop_t *loop, const char *address, const char *database);
@@ -54,11 +55,12 @@ bool quick_mentions_printf(const char *text);
 sqlite3_stmt *quick_find(sqlite3 *db, const char *sql);
 sqlite3_stmt *quick_prepare(sqlite3 *db, const char *sql);
 
-/* Between these two, large values and long functions fail. False: the time was too long for the loop. */
+/* Between these two, large values and long functions fail. False: the time was too long for the loop, and not for the
+ * first time within a second: loading the schema, or a stalled host, makes any statement slow once. */
 struct quick_limits {
 	int length, pattern_length;
 };
 struct quick_limits quick_limit(sqlite3 *db);
-bool quick_unlimit(sqlite3 *db, struct quick_limits before);
+bool quick_unlimit(struct quick_history *h, sqlite3 *db, struct quick_limits before);
 
 #endif

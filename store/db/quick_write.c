@@ -141,7 +141,7 @@ bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, 
 	}
 	before = quick_limit(db);
 	step(prepared, stmt, ret);
-	if (!quick_unlimit(db, before) || (ret->code != 0 && (ret->code & 0xff) != SQLITE_CONSTRAINT))
+	if (!quick_unlimit(h, db, before) || (ret->code != 0 && (ret->code & 0xff) != SQLITE_CONSTRAINT))
 		quick_note_slow(h, stmt->sql);
 	if (ret->code != 0)
 		return !execute(db, "ROLLBACK TO mha_quick", ret) || !execute(db, "RELEASE mha_quick", ret);

@@ -49,7 +49,7 @@ class Bank:
         self.committed: set[int] = set()
         self.refused: set[int] = set()
         self.numbers, self.large_sizes = itertools.count(1), itertools.cycle(LARGE_SIZES)
-        self.stop = threading.Event()
+        self.stop, self.migrating = threading.Event(), threading.Lock()
         self.pauses_s = {self.small: 0.02, self.large: 0.7, self.audit: 0.1, self.migrate: 0.7, self.purge: 0.1, self.confirm: 0.1}
         self.threads = [threading.Thread(target=self.run, args=(step, random.Random(f"{seed}/{step.__name__}"))) for step in self.pauses_s]
 
@@ -102,11 +102,12 @@ class Bank:
             self.faults.append(f"accounts, total, moves and booked moves are {found}")
 
     def migrate(self, cursor: Any, rng: random.Random) -> None:
-        cursor.execute("BEGIN IMMEDIATE; SELECT 1 FROM pragma_table_info('account') WHERE name = 'closed_at'")
-        for sql in ("SET mha.dialect = postgresql", *MIGRATIONS[cursor.rowcount]):
-            cursor.execute(sql)
-        time.sleep(rng.uniform(0, 0.3))  # others queue behind it
-        cursor.execute("COMMIT")
+        with self.migrating:
+            cursor.execute("BEGIN IMMEDIATE; SELECT 1 FROM pragma_table_info('account') WHERE name = 'closed_at'")
+            for sql in ("SET mha.dialect = postgresql", *MIGRATIONS[cursor.rowcount]):
+                cursor.execute(sql)
+            time.sleep(rng.uniform(0, 0.3))  # others queue behind it
+            cursor.execute("COMMIT")
 
     def purge(self, cursor: Any, rng: random.Random) -> None:
         """No account is ever closed."""

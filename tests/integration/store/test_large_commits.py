@@ -97,7 +97,8 @@ class Faults:
                     t.outcome = "aborted"
             self.entries.append([append for append, result in zip(appends, results) if result == "08007"])
             return len(self.entries[-1]) >= 5
-        self.wait(is_shared, "a shared entry in flight")
+        with self.accounts.migrating:  # a statement that has waited for a migration is not chained
+            self.wait(is_shared, "a shared entry in flight")
 
     def miss_a_snapshot(self, leader, followers):
         followers[0].kill()

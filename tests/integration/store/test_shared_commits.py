@@ -1,4 +1,5 @@
 """Transactions share their Raft entries, and nobody sees what may still be lost (docs/adr/0074)."""
+import collections
 import concurrent.futures
 import contextlib
 import json
@@ -10,6 +11,7 @@ from storenode import NEEDS_STORED, leader_of, wait_for
 
 pytestmark = [NEEDS_STORED, pytest.mark.parallel]
 
+Pile = collections.namedtuple("Pile", "chain commits last holder outside entries")
 ROWS = 8
 INSERTS = [f"INSERT INTO vm VALUES ({i}, NULL)" for i in range(ROWS)]
 IDS = "SELECT id FROM vm ORDER BY id"
@@ -35,31 +37,32 @@ def three_nodes():
         yield nodes
 
 
-@pytest.fixture(name="chain")
-def empty_table(cluster, request):
-    cluster.write(request.node.name)
-    leader = leader_of(cluster.nodes)
-    leader.do("DELETE FROM vm")
-    with Chain(leader, [n for n in cluster.nodes if n is not leader]) as chain:
-        yield chain
-
-
 def entries(node):
     return json.loads(node.do("SHOW mha.stats")[0][0])["commits"]
 
 
-def pile_up(chain, sql):
-    """The inserts' commits and then sql are waiting."""
-    outside, holder = chain.cursor(), chain.cursor()
-    for query in IDS, "SELECT count(*) FROM t":
-        outside.execute(query)
-    commits = chain.commit(INSERTS)
-    holder.execute("BEGIN; SELECT count(*) FROM t")  # unaffected rows need not wait
-    last = chain.start(holder, sql)
-    assert outcome(outside, IDS) == outcome(outside, "BEGIN READ ONLY; " + IDS) == []
-    assert not concurrent.futures.wait([*commits, last], 0.2).done
-    outside.connection.close()
-    return commits, last, holder
+@pytest.fixture(name="pile_up")
+def piles(cluster):
+    """Returns a chain in which the inserts' commits, and then a statement of the next transaction, are waiting."""
+    def attempt(sql, watch):
+        stack.close()
+        cluster.write(f"attempt {len(cluster.written)}")
+        leader = leader_of(cluster.nodes)
+        leader.do("DELETE FROM vm")
+        chain = stack.enter_context(Chain(leader, [n for n in cluster.nodes if n is not leader]))
+        outside, holder = chain.cursor(), chain.cursor()
+        outside.execute('LISTEN "table:vm"' if watch else IDS)
+        before = entries(leader)
+        commits = chain.commit(INSERTS)
+        # Unaffected rows need not wait. This fails if the machine was so slow that the leader has stepped down.
+        holder.execute("BEGIN; SELECT count(*) FROM host")
+        last = chain.start(holder, sql)
+        assert outcome(outside, IDS) == outcome(outside, "BEGIN READ ONLY; " + IDS) == []
+        outside.execute("COMMIT")
+        assert not concurrent.futures.wait([*commits, last], 0.2).done
+        return Pile(chain, commits, last, holder, outside, before)
+    with contextlib.ExitStack() as stack:
+        yield lambda sql, watch=False: wait_for(lambda: attempt(sql, watch), "a chain", limit_s=90)
 
 
 def stored_ids(cluster):
@@ -76,19 +79,18 @@ def stored_ids(cluster):
 
 
 @pytest.mark.parametrize("name", NEXT)
-def test_the_next_transaction_waits_and_does_not_harm_the_earlier_ones(cluster, chain, name):
-    before = entries(chain.leader)
-    commits, last, holder = pile_up(chain, NEXT[name][0])
+def test_the_next_transaction_waits_and_does_not_harm_the_earlier_ones(cluster, pile_up, name):
+    chain, commits, last, holder, _, before = pile_up(NEXT[name][0])
     thaw(*chain.followers)
     assert [commit.result(60) for commit in commits] == ["ok"] * ROWS
     assert last.result(60) == NEXT[name][1]
-    assert entries(chain.leader) - before <= 3, "two entries, and perhaps the planner's statistics"
+    assert entries(chain.leader) - before <= 2
     holder.connection.close()
     assert stored_ids(cluster) == set(range(ROWS))
 
 
-def test_a_cancellation_affects_only_its_own_transaction(cluster, chain):
-    commits, last, holder = pile_up(chain, "WITH RECURSIVE n(i) AS (SELECT 100 UNION ALL SELECT i FROM n) DELETE FROM vm WHERE id IN n")
+def test_a_cancellation_affects_only_its_own_transaction(cluster, pile_up):
+    chain, commits, last, holder, *_ = pile_up("WITH RECURSIVE n(i) AS (SELECT 100 UNION ALL SELECT i FROM n) DELETE FROM vm WHERE id IN n")
     holder.connection.cancel()
     thaw(*chain.followers)
     assert [future.result(60) for future in (*commits, last)] == ["ok"] * ROWS + ["57014"]
@@ -96,10 +98,8 @@ def test_a_cancellation_affects_only_its_own_transaction(cluster, chain):
     assert stored_ids(cluster) == set(range(ROWS))
 
 
-def test_watchers_hear_of_each_transaction_after_the_quorum(chain):
-    watcher = chain.cursor()
-    watcher.execute('LISTEN "table:vm"')
-    commits, _, _ = pile_up(chain, "COMMIT")
+def test_watchers_hear_of_each_transaction_after_the_quorum(pile_up):
+    chain, commits, _, _, watcher, _ = pile_up("COMMIT", watch=True)
 
     def revisions():
         watcher.connection.poll()
@@ -108,12 +108,12 @@ def test_watchers_hear_of_each_transaction_after_the_quorum(chain):
     thaw(*chain.followers)
     assert [commit.result(60) for commit in commits] == ["ok"] * ROWS
     wait_for(lambda: len(revisions()) == ROWS, "the notifications")
-    assert [(r,) for r in revisions()] == outcome(watcher, "SELECT revision FROM mha_change WHERE table_name = 'vm' ORDER BY 1")
+    assert [(r,) for r in revisions()] == outcome(watcher, "SELECT revision FROM mha_change WHERE table_name = 'vm' ORDER BY 1")[-ROWS:]
 
 
 @pytest.mark.parametrize("name", [name if name == "or rollback" else pytest.param(name, marks=pytest.mark.long) for name in NEXT])
-def test_without_a_quorum_the_whole_chain_fails(cluster, chain, name):
-    commits, last, _ = pile_up(chain, NEXT[name][0])
+def test_without_a_quorum_the_whole_chain_fails(cluster, pile_up, name):
+    chain, commits, last, *_ = pile_up(NEXT[name][0])
     results = [commit.result(60) for commit in commits]
     assert last.result(60) == "40001"
     assert {"08007"} <= set(results) <= {"08007", "40001"}
