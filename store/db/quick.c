@@ -123,7 +123,7 @@ sqlite3_stmt *quick_find(sqlite3 *db, const char *sql)
 	while ((stmt = sqlite3_next_stmt(db, stmt)) != NULL) {
 		const char *text = sqlite3_sql(stmt);
 
-		if (strncmp(text, INTERRUPT_GUEST, prefix) != 0)
+		if (text == NULL || strncmp(text, INTERRUPT_GUEST, prefix) != 0) /* NULL: a virtual table's blob handle */
 			continue;
 		if (strcmp(text + prefix, sql) == 0)
 			return stmt;

@@ -52,7 +52,9 @@ struct tx {
 	struct writer_redefinitions redefined;
 	struct read_log log;
 	const struct read_entry *repeated;
-	bool may_differ; /* the data, from what it has read */
+	bool may_differ;     /* the data, from what it has read */
+	bool is_catching_up; /* it waits until the earlier transactions of its chain are committed */
+	bool is_pin_behind;  /* the snapshot may lack them */
 	uint32_t shape;
 	int64_t asked_ms, held_since_ms, idle_since_ms;
 	int64_t wasted_ms; /* of the source, at asked_ms */
@@ -193,22 +195,29 @@ static bool give_back(struct tx *t, sqlite3 *db)
 	return !is_lost;
 }
 
+/* Frees the rows. */
+static uint64_t take_digest(struct kept_rows *rows)
+{
+	struct dq_result result;
+	uint64_t digest;
+
+	kept_rows_show(rows, &result);
+	digest = read_log_digest(0, &result);
+	kept_rows_done(rows);
+	return digest;
+}
+
 /* A query must not show what may still be lost. */
 static bool are_rows_committed(struct tx *t, const struct dq_result *rows)
 {
 	const struct writer_stmt *stmt = &t->stmt;
 	struct kept_rows committed = {0};
-	struct dq_result result;
-	bool is_same;
 
 	if (!is_ahead(t))
 		return true;
 	if (!quick_run(reader_quick(t->source->reader), stmt->schema, stmt->sql, stmt->params, stmt->param_count, &committed))
 		return false;
-	kept_rows_show(&committed, &result);
-	is_same = read_log_digest(0, &result) == read_log_digest(0, rows);
-	kept_rows_done(&committed);
-	return is_same;
+	return take_digest(&committed) == read_log_digest(0, rows);
 }
 
 /* True: the answer is on its way. */
@@ -278,28 +287,30 @@ static struct yield_holder as_holder(const struct tx *t, int64_t now_ms)
 	                             .waited_ms = writer_waited_ms(t->source->writer)};
 }
 
-/* Takes the result of a borrow, which succeeds only while the connection's transaction is open. */
-static bool is_open(sqlite3 *db)
-{
-	if (db != NULL)
-		interrupt_give_back(db);
-	return db != NULL;
-}
-
 static void pin(struct tx *t);
+
+/* The earlier transactions of its chain have stalled or failed, so a reader goes on without them. */
+static void pin_behind(struct tx *t)
+{
+	t->is_pin_behind = true;
+	pin(t);
+}
 
 static void yield_if_due(struct tx *t)
 {
 	int64_t now_ms = clock_now_ms();
 	struct yield_holder holder = as_holder(t, now_ms);
 
-	if (t->state != STATE_UNDECIDED || t->pin != NULL || !yield_is_due(&t->source->yields, &holder, now_ms))
+	if (t->state != STATE_UNDECIDED || t->pin != NULL)
 		return;
-	if (is_ahead(t)) {
-		if (t->cb == NULL && !is_open(writer_borrow(t->unit)))
-			fail(t, DQ_NOT_LEADER);
-		return;
+	if (is_ahead(t) && holder.held_ms >= YIELD_LIMIT_MS) {
+		if (t->is_catching_up)
+			writer_cancel(t->unit);
+		else
+			pin_behind(t);
 	}
+	if (is_ahead(t) || t->is_catching_up || !yield_is_due(&t->source->yields, &holder, now_ms))
+		return;
 	if (t->snapshot == NULL) {
 		pin(t);
 		return;
@@ -315,6 +326,57 @@ static void tick_cb(uv_timer_t *timer)
 }
 
 /* --- the snapshot --- */
+
+/* Takes the result of a borrow, which succeeds only while the connection's transaction is open. */
+static bool is_open(sqlite3 *db)
+{
+	if (db != NULL)
+		interrupt_give_back(db);
+	return db != NULL;
+}
+
+/* All reads in a chain are short. */
+static bool reads_match_snapshot(struct tx *t)
+{
+	sqlite3 *db = reader_snapshot_borrow(t->snapshot);
+	bool is_same = !t->log.is_incomplete;
+
+	if (db == NULL)
+		return false;
+	for (const struct read_entry *entry = t->log.entries; entry != NULL && is_same; entry = entry->hh.next) {
+		const struct writer_stmt *stmt = &entry->stmt;
+		struct kept_rows rows = {0};
+
+		is_same = quick_read(&(struct quick_history){0}, db, SCHEMA_ANY, stmt->sql, stmt->params, stmt->param_count,
+		                     &rows) &&
+		          take_digest(&rows) == entry->digest;
+	}
+	interrupt_give_back(db);
+	return is_same;
+}
+
+static void leave_chain(struct tx *t)
+{
+	t->is_pin_behind = false;
+	if (!is_ahead(t) && is_open(writer_borrow(t->unit))) { /* they have been committed after all */
+		drop_snapshot(t);
+	} else if (reads_match_snapshot(t)) {
+		t->intent = TX_INTENT_READ;
+		drop_slot(t);
+		set_state(t, STATE_READING);
+	} else {
+		fail(t, TX_CONFLICT);
+	}
+}
+
+/* The read or the COMMIT that has waited. */
+static void resume(struct tx *t)
+{
+	if (t->state == STATE_FAILED || t->is_finishing)
+		answer_soon(t, t->failure);
+	else
+		run_read(t);
+}
 
 static void pinned_cb(void *arg, const struct dq_result *r)
 {
@@ -332,20 +394,18 @@ static void pinned_cb(void *arg, const struct dq_result *r)
 		return;
 	}
 	/* The snapshot shows what the transaction has seen so far only if SQLite's write lock was held throughout. */
-	if (r->code != 0 || !is_open(writer_borrow(t->unit))) {
+	if (r->code == 0 && t->is_pin_behind)
+		leave_chain(t);
+	else if (r->code != 0 || !is_open(writer_borrow(t->unit)))
 		fail(t, r->code == READER_TOO_OLD ? r->code : DQ_NOT_LEADER);
-		if (has_read)
-			answer_soon(t, t->failure);
-		return;
-	}
 	if (has_read)
-		run_read(t);
+		resume(t);
 	yield_if_due(t);
 }
 
 static void pin(struct tx *t)
 {
-	assert(!is_ahead(t));
+	assert(t->snapshot == NULL && (!is_ahead(t) || t->is_pin_behind));
 	t->snapshot = reader_snapshot_new(t->source->reader, pinned_cb, t, &t->pin);
 	if (t->unit != NULL)
 		reader_expedite(t->pin);
@@ -381,20 +441,24 @@ static void caught_up_cb(void *arg, const struct dq_result *r)
 
 	if (!r->is_last)
 		return;
-	uv_timer_again(&t->timer);
-	if (r->code == 0 && !t->is_canceled) {
-		run_read(t);
-		return;
-	}
-	if (r->code != 0 && r->code != SQLITE_INTERRUPT)
-		fail(t, DQ_NOT_LEADER);
-	answer_soon(t, t->is_canceled ? SQLITE_INTERRUPT : DQ_NOT_LEADER);
+	t->is_catching_up = false;
+	if (r->code != 0 && (r->code != SQLITE_INTERRUPT || !t->is_canceled))
+		pin_behind(t);
+	if (t->is_canceled)
+		answer_soon(t, SQLITE_INTERRUPT);
+	else if (t->pin != NULL)
+		t->awaits_pin = true;
+	else
+		resume(t);
 }
 
-/* Waits until everything that the transaction sees is committed. It cannot yield meanwhile. */
+/* Waits until everything that the transaction sees is committed. */
 static void catch_up(struct tx *t)
 {
-	uv_timer_stop(&t->timer);
+	t->awaits_pin = t->pin != NULL;
+	if (t->awaits_pin)
+		return;
+	t->is_catching_up = true;
 	writer_run(t->unit, &(struct writer_stmt){.sql = "SELECT 1", .schema = SCHEMA_ANY, .returns_rows = true}, caught_up_cb,
 	           t);
 }
@@ -677,13 +741,13 @@ void tx_finish(struct tx *t, bool is_commit, dq_cb cb, void *arg)
 		struct yield_holder holder = as_holder(t, clock_now_ms());
 
 		yield_note_end(&t->source->yields, &holder);
-		if (is_ahead(t)) { /* its reads are consistent only if the earlier transactions commit */
-			t->source->wasted_ms += holder.held_ms;
-			set_state(t, STATE_WRITING);
-			is_commit = false;
+		/* Each of its reads has shown committed data, but perhaps not of the same moment. */
+		if (is_commit && (is_ahead(t) || t->is_pin_behind) && HASH_COUNT(t->log.entries) > 1) {
+			catch_up(t);
+			return;
 		}
 	}
-	if (t->state == STATE_WRITING)
+	if (t->state == STATE_WRITING && (is_commit || !is_ahead(t)))
 		writer_finish(t->unit, is_commit, finished_cb, t);
 	else
 		answer_soon(t, t->failure);
@@ -717,7 +781,7 @@ struct effect tx_effect(const struct tx *t)
 
 bool tx_is_waiting(const struct tx *t)
 {
-	return t->unit != NULL && writer_is_waiting(t->unit);
+	return t->unit != NULL && (writer_is_waiting(t->unit) || (t->state >= STATE_REPEATING && is_ahead(t)));
 }
 
 struct tx_source *tx_source_new(uv_loop_t *loop, struct writer *w, struct reader *r)

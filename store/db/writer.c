@@ -178,7 +178,7 @@ void writer_tell_committed(struct writer *w)
 	if (w->has_ddl && w->has_redefined)
 		for (struct writer_redefinitions *r = LIST_FIRST(&w->redefinitions); r != NULL; r = LIST_NEXT(r, link))
 			names_add_all(&r->tables, w->tables.data);
-	w->has_started_over = false;
+	w->has_started_over = w->has_lost_chain = false;
 	stats_committed(clock_now_ns() - w->begun_ns, w->tx != NULL ? 1 : w->group_count);
 	w->schema_changes += w->has_ddl ? 1 : 0;
 	if (w->events.committed != NULL)
@@ -417,7 +417,7 @@ void writer_cancel(struct writer_unit *u)
 		writer_unit_complete(u, &interrupted);
 		return;
 	}
-	if (u->is_tx && (u != w->tx || w->state != WRITER_TX_RUN))
+	if (u->is_tx && (u != w->tx || w->state != WRITER_TX_RUN || writer_chain_withdraw(w)))
 		return;
 	u->is_to_stop = u->is_canceled = true;
 	if (u != w->tx)

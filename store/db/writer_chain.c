@@ -83,7 +83,7 @@ static void fail_sealed(struct writer *w, uint64_t last, const struct dq_result 
 	c->is_broken = true;
 	while ((u = TAILQ_FIRST(&c->sealed)) != NULL) {
 		TAILQ_REMOVE(&c->sealed, u, link);
-		c->has_lost = true;
+		c->has_lost = w->has_lost_chain = true;
 		if (w->tx != NULL)
 			writer_unit_keep(w->tx, &lost);
 		writer_unit_complete(u, u->is_commit && u->entry <= last ? failure : &lost);
@@ -134,6 +134,15 @@ static enum dq_gate gate_cb(void *arg)
 	raft_chain_end(raft);
 	interrupt_give_back(db);
 	return DQ_GATE_OPEN;
+}
+
+bool writer_chain_withdraw(struct writer *w)
+{
+	if (!is_chained(w))
+		return false;
+	w->tx->id = w->chain->id;
+	dq_withdraw(w->dq);
+	return true;
 }
 
 /* --- the end of a transaction --- */
@@ -197,7 +206,7 @@ bool writer_chain_finish(struct writer *w, bool is_commit)
 	bool is_sealed;
 	sqlite3 *db;
 
-	if (c == NULL || w->is_closing || w->has_ddl || (!is_commit && c->raft == NULL))
+	if (c == NULL || w->is_closing || w->has_ddl || w->has_lost_chain || (!is_commit && c->raft == NULL))
 		return false;
 	db = writer_chain_borrow(w, w->tx->id);
 	if (db == NULL)

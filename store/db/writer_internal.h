@@ -54,6 +54,7 @@ struct writer {
 	uint64_t commit_id; /* the mark of a joined request's COMMIT */
 	bool is_delivering, is_closing;
 	bool has_started_over; /* since the last commit */
+	bool has_lost_chain;   /* likewise: the disk may be full, so no other one begins */
 	int64_t busy_limit_ms; /* when to stop retrying; 0: not retrying */
 	void (*retry)(struct writer *w);
 	uv_timer_t timer;
@@ -98,6 +99,7 @@ bool writer_chain_begin(struct writer *w);                  /* of w->tx; false: 
 bool writer_chain_finish(struct writer *w, bool is_commit); /* likewise */
 bool writer_chain_must_end(const struct writer *w);         /* before the slot is taken again */
 sqlite3 *writer_chain_borrow(const struct writer *w, uint64_t id);
+bool writer_chain_withdraw(struct writer *w); /* the statement of w->tx; false: dqlite has it */
 void writer_chain_close(struct writer *w);
 
 #endif

@@ -529,6 +529,13 @@ void dq_resume(struct dq *d)
 	advance(d);
 }
 
+void dq_withdraw(struct dq *d)
+{
+	assert(!d->is_in_flight);
+	if (d->waiting.first != NULL)
+		doom(d, pop(&d->waiting), SQLITE_INTERRUPT, "interrupted");
+}
+
 void dq_set_timeout(struct dq *d, unsigned timeout_ms)
 {
 	d->timeout_ms = timeout_ms;

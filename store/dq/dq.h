@@ -91,6 +91,7 @@ void dq_reopen(struct dq *d);
 enum dq_gate { DQ_GATE_OPEN, DQ_GATE_WAIT, DQ_GATE_RESET };
 void dq_set_gate(struct dq *d, enum dq_gate (*gate)(void *arg), void *arg);
 void dq_resume(struct dq *d);
+void dq_withdraw(struct dq *d); /* the request that waits at the gate, if any, fails with SQLITE_INTERRUPT */
 
 /* A request without an answer after this long breaks the connection (default 120 s). */
 void dq_set_timeout(struct dq *d, unsigned timeout_ms);

@@ -130,7 +130,7 @@ static void finalize_guests(sqlite3 *db)
 
 	for (stmt = sqlite3_next_stmt(db, NULL); stmt != NULL; stmt = next) {
 		next = sqlite3_next_stmt(db, stmt);
-		if (strncmp(sqlite3_sql(stmt), INTERRUPT_GUEST, strlen(INTERRUPT_GUEST)) == 0)
+		if (sqlite3_sql(stmt) != NULL && strncmp(sqlite3_sql(stmt), INTERRUPT_GUEST, strlen(INTERRUPT_GUEST)) == 0)
 			sqlite3_finalize(stmt);
 	}
 }

@@ -25,14 +25,14 @@ NEXT = {
     "or rollback": ("INSERT OR ROLLBACK INTO vm VALUES (3, NULL)", "23505"),
     "deferred key": ("INSERT INTO vm VALUES (100, 999); COMMIT", "23503"),
     "schema change": ("DROP TABLE vm", "ok"),
-    "reader's commit": ("COMMIT", "ok"),
+    "empty commit": ("COMMIT", "ok"),
 }
 
 
 @pytest.fixture(scope="module", name="cluster")
 def three_nodes():
     with store_cluster(3, profile="relaxed") as nodes:
-        nodes.form()[0].do("CREATE TABLE host (id INTEGER PRIMARY KEY);"
+        nodes.form()[0].do("CREATE TABLE host (id INTEGER PRIMARY KEY); CREATE TABLE ballast (id INTEGER PRIMARY KEY, b BLOB);"
                            "CREATE TABLE vm (id INTEGER PRIMARY KEY, host INTEGER REFERENCES host DEFERRABLE INITIALLY DEFERRED)")
         yield nodes
 
@@ -44,7 +44,7 @@ def entries(node):
 @pytest.fixture(name="pile_up")
 def piles(cluster):
     """Returns a chain in which the inserts' commits, and then a statement of the next transaction, are waiting."""
-    def attempt(sql, watch):
+    def attempt(sql, begin="BEGIN IMMEDIATE", watch=False, is_patient=True):
         stack.close()
         cluster.write(f"attempt {len(cluster.written)}")
         leader = leader_of(cluster.nodes)
@@ -52,17 +52,19 @@ def piles(cluster):
         chain = stack.enter_context(Chain(leader, [n for n in cluster.nodes if n is not leader]))
         outside, holder = chain.cursor(), chain.cursor()
         outside.execute('LISTEN "table:vm"' if watch else IDS)
+        if is_patient:  # after a large entry, the leader waits several seconds longer for its followers
+            leader.do("REPLACE INTO ballast SELECT value, randomblob(1000000) FROM json_each('[1, 2, 3, 4, 5, 6, 7, 8]')")
         before = entries(leader)
         commits = chain.commit(INSERTS)
         # Unaffected rows need not wait. This fails if the machine was so slow that the leader has stepped down.
-        holder.execute("BEGIN; SELECT count(*) FROM host")
+        holder.execute(begin + "; SELECT count(*) FROM host")
         last = chain.start(holder, sql)
         assert outcome(outside, IDS) == outcome(outside, "BEGIN READ ONLY; " + IDS) == []
         outside.execute("COMMIT")
-        assert not concurrent.futures.wait([*commits, last], 0.2).done
+        assert not concurrent.futures.wait([*commits, last] if begin == "BEGIN IMMEDIATE" else commits, 0.2).done
         return Pile(chain, commits, last, holder, outside, before)
     with contextlib.ExitStack() as stack:
-        yield lambda sql, watch=False: wait_for(lambda: attempt(sql, watch), "a chain", limit_s=90)
+        yield lambda sql, **options: wait_for(lambda: attempt(sql, **options), "a chain", limit_s=90)
 
 
 def stored_ids(cluster):
@@ -92,10 +94,44 @@ def test_the_next_transaction_waits_and_does_not_harm_the_earlier_ones(cluster, 
 def test_a_cancellation_affects_only_its_own_transaction(cluster, pile_up):
     chain, commits, last, holder, *_ = pile_up("WITH RECURSIVE n(i) AS (SELECT 100 UNION ALL SELECT i FROM n) DELETE FROM vm WHERE id IN n")
     holder.connection.cancel()
+    assert (last.result(60), outcome(holder, "ROLLBACK")) == ("57014", "ok")
     thaw(*chain.followers)
-    assert [future.result(60) for future in (*commits, last)] == ["ok"] * ROWS + ["57014"]
+    assert [commit.result(60) for commit in commits] == ["ok"] * ROWS
     holder.connection.close()
     assert stored_ids(cluster) == set(range(ROWS))
+
+
+@pytest.mark.parametrize("sql, expected", [
+    ("SET statement_timeout = 100; DELETE FROM vm RETURNING id", "57014"),
+    ("SET lock_timeout = 100; SELECT id FROM vm FOR UPDATE", "55P03"),
+    ("SELECT count(*) FROM vm", [(0,)]),
+    ("SELECT max(id) FROM host; COMMIT", "ok"),
+], ids=["statement_timeout", "lock_timeout", "reader", "reader's commit"])
+def test_a_stalled_commit_delays_others_only_for_their_limit(pile_up, sql, expected):
+    chain, commits, last, *_ = pile_up(sql, begin="BEGIN")
+    assert last.result(60) == expected
+    thaw(*chain.followers)
+    assert [commit.result(60) for commit in commits] == ["ok"] * ROWS
+
+
+def test_a_reader_that_has_left_the_chain_cannot_write_on_outdated_reads(pile_up):
+    chain, _, last, holder, *_ = pile_up("SELECT count(*) FROM vm", begin="BEGIN")
+    assert last.result(60) == [(0,)]
+    thaw(*chain.followers)
+    assert outcome(holder, "INSERT INTO vm VALUES (100, NULL)") == "40001"
+
+
+def test_transactions_on_a_full_text_index(cluster):
+    cluster.write("full text")
+    leader = leader_of(cluster.nodes)
+    leader.do("CREATE VIRTUAL TABLE note USING fts5(body)")
+    with contextlib.closing(leader.tcp()) as c:
+        c.cursor().execute("INSERT INTO note VALUES ('kept')")
+        c.commit()
+        c.cursor().execute("INSERT INTO note VALUES ('lost')")
+        cluster.lead(next(n for n in cluster.nodes if n is not leader))
+    assert leader_of(cluster.nodes).do("SELECT body FROM note") == [("kept",)]
+    assert cluster.alive() == cluster.nodes
 
 
 def test_watchers_hear_of_each_transaction_after_the_quorum(pile_up):
@@ -113,7 +149,7 @@ def test_watchers_hear_of_each_transaction_after_the_quorum(pile_up):
 
 @pytest.mark.parametrize("name", [name if name == "or rollback" else pytest.param(name, marks=pytest.mark.long) for name in NEXT])
 def test_without_a_quorum_the_whole_chain_fails(cluster, pile_up, name):
-    chain, commits, last, *_ = pile_up(NEXT[name][0])
+    chain, commits, last, *_ = pile_up(NEXT[name][0], is_patient=False)
     results = [commit.result(60) for commit in commits]
     assert last.result(60) == "40001"
     assert {"08007"} <= set(results) <= {"08007", "40001"}

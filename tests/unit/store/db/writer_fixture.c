@@ -60,6 +60,11 @@ bool writer_chain_must_end(const struct writer *w)
 	return w->chain != NULL;
 }
 
+bool writer_chain_withdraw(struct writer *w)
+{
+	return w->chain != NULL;
+}
+
 bool writer_chain_begin(struct writer *w)
 {
 	return w->chain != NULL;
