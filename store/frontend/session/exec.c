@@ -288,6 +288,8 @@ static struct work_stmt stmt_to_run(const struct session *s)
 
 	if (!stmt.is_readonly)
 		stmt.lock_timeout_ms = (int32_t)settings_get_ms(&s->settings, "lock_timeout");
+	if (s->op.in.st->info.slot == SLOT_NOWAIT) /* with the slot, it can still wait for earlier commits */
+		stmt.lock_timeout_ms = NOWAIT_MS;
 	return stmt;
 }
 

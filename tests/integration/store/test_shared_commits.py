@@ -104,9 +104,10 @@ def test_a_cancellation_affects_only_its_own_transaction(cluster, pile_up):
 @pytest.mark.parametrize("sql, expected", [
     ("SET statement_timeout = 100; DELETE FROM vm RETURNING id", "57014"),
     ("SET lock_timeout = 100; SELECT id FROM vm FOR UPDATE", "55P03"),
+    ("ROLLBACK; BEGIN; SELECT id FROM vm FOR UPDATE NOWAIT", "55P03"),
     ("SELECT count(*) FROM vm", [(0,)]),
     ("SELECT max(id) FROM host; COMMIT", "ok"),
-], ids=["statement_timeout", "lock_timeout", "reader", "reader's commit"])
+], ids=["statement_timeout", "lock_timeout", "nowait", "reader", "reader's commit"])
 def test_a_stalled_commit_delays_others_only_for_their_limit(pile_up, sql, expected):
     chain, commits, last, *_ = pile_up(sql, begin="BEGIN")
     assert last.result(60) == expected
