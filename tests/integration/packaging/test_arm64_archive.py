@@ -32,6 +32,7 @@ ln -s /run root/var/run
 INSTALL = """
 echo "$(uname -m) with pages of $(getconf PAGESIZE) bytes"
 /mha4rdb-*/install
+mha-qualify --help
 """
 # A row fills a page of SQLite, so one statement on all rows needs a second region of the WAL index (4,062 pages) and a checkpoint.
 ROWS = 5000
