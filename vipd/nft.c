@@ -13,6 +13,7 @@
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -455,12 +456,17 @@ int nft_probe(struct err *e)
 	static const struct allow nothing;
 	struct nft n = {.allow = &nothing};
 	struct err ignored = ERR_INIT;
+	sigset_t all, before;
 	int rc;
 
+	/* Ctrl-C waits until the tables are removed. */
+	sigfillset(&all);
+	sigprocmask(SIG_BLOCK, &all, &before);
 	snprintf(n.name, sizeof n.name, "mha_probe%d", (int)getpid());
 	rc = load(&n, e);
 	nft_close(&n);
 	(void)!nft_unload(n.name, &ignored); /* these tables block nothing */
+	sigprocmask(SIG_SETMASK, &before, NULL);
 	return rc;
 }
 

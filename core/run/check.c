@@ -64,7 +64,7 @@ static int ask_vipd(const struct config *c, const char *bin_dir, const char *con
 	o.user = geteuid() == 0 ? c->user : NULL;
 	if (supervise_has_vipd_caps())
 		o.ambient_caps = UINT64_C(1) << CAP_NET_ADMIN | UINT64_C(1) << CAP_NET_RAW;
-	o.parent_death_signal = SIGKILL;
+	o.parent_death_signal = SIGTERM; /* lets it remove its temporary tables */
 	rc = spawn_start(&o, &proc, e);
 	if (rc != ERR_OK)
 		return rc;

@@ -962,6 +962,16 @@ def test_a_check_does_not_disturb_a_lease(net):
     assert control.call(STATUS)["flags"] == HELD | FENCE
 
 
+def test_an_interrupted_check_removes_its_tables(net):
+    nft = net.a.dir / "nft"
+    run("cp", "/usr/sbin/nft", f"{nft}.real")
+    nft.write_text(f'#!/bin/sh\n{nft}.real "$@" && kill -TERM $PPID\n')
+    nft.chmod(0o755)
+    child = net.a.spawn("unshare", "--mount", "sh", "-c", 'mount --bind "$0" /usr/sbin/nft && exec "$@"', nft, VIPD, "--check")
+    assert child.wait(60) == -signal.SIGTERM
+    assert net.a.nft("list", "tables") == ""
+
+
 def test_one_failed_transaction_ends_neither_a_start_nor_a_lease(net):
     failures = net.a.dir / "failures"
     failures.write_text("x")
