@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
@@ -83,12 +84,27 @@ static struct logs find_logs(const char *root, const struct buf *list)
 	return (struct logs){root, (void *)found.data, found.len / sizeof(struct log)};
 }
 
+/* A copy to another file system loses both. The age decides which logs are removed first. */
+static void restore_age_and_mode(const char *root, const char *relative, const struct stat *st)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/%s", root, relative);
+	(void)utimensat(AT_FDCWD, path, (const struct timespec[]){st->st_atim, st->st_mtim}, 0);
+	(void)chmod(path, st->st_mode & ACCESSPERMS);
+}
+
 static int link_logs(const struct driver_ctx *ctx, const struct logs *logs, const char *to, struct err *e)
 {
 	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < logs->count; i++)
-		rc = set_aside_link(ctx, logs->root, to, logs->files[i].path + strlen(logs->root) + 1, e);
+	for (size_t i = 0; rc == ERR_OK && i < logs->count; i++) {
+		const char *relative = logs->files[i].path + strlen(logs->root) + 1;
+
+		rc = set_aside_link(ctx, logs->root, to, relative, e);
+		if (rc == ERR_OK)
+			restore_age_and_mode(to, relative, &logs->files[i].st);
+	}
 	return rc;
 }
 

@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import tempfile
 
 import pytest
 
@@ -115,6 +116,39 @@ def test_the_oldest_logs_make_room_and_audit_files_stay(user, node):
     n.start().do(START)
     n.wait_note("of old server logs")
     assert [path.stat().st_size if path.exists() else None for path in paths] == [size, 0 if user.engine == "mariadb" else None, size]
+
+
+@engines("postgresql")
+def test_a_log_that_the_server_has_open_is_emptied_and_not_removed(user, node):
+    n = node(1).start_with("logging_collector=on").start_with("log_destination='stderr,csvlog'")
+    n.do(CREATE)
+    n.promote(1)
+    n.kill_guard()
+    log = max(pathlib.Path(n.data).glob("log/*.csv"))
+    os.truncate(log, shutil.disk_usage(n.data).total // 9)
+    os.utime(write(n, "log/newer.log", ""), (2**32, 2**32))
+    n.start()
+    wait_for("the limit", lambda: not log.exists() or log.stat().st_size < 2**20)
+    assert log.exists()
+
+
+@pytest.mark.long
+@engines("postgresql")
+def test_logs_keep_any_name_and_their_age_and_mode_if_held_on_another_disk(user, node):
+    p = primary(node)
+    with tempfile.TemporaryDirectory(dir="/var/tmp" if p.dir.startswith("/dev/shm") else "/dev/shm") as other:
+        os.chmod(other, 0o777)
+        node(2, lines=["set_aside_dir: " + other]).start_with("log_filename='server_log.%a'")
+        n = replica_of(p, node, 2)
+        n.do(STOP, mode=FAST)
+        write(p, "log/server_log.Mon", "the peer's")
+        paths = [write(n, name, "own") for name in ("log/server_log.Mon", "log/a.log")]
+        for path in paths:
+            path.chmod(0o640)
+            os.utime(path, (1, 1))
+        n.do(REBUILD, **p.peer())
+    found = [(path.read_text(encoding="ascii"), path.stat().st_mtime, path.stat().st_mode & 0o777) for path in paths]
+    assert found == [("own", 1, 0o640)] * 2, found
 
 
 @engines("fake", "opengauss")

@@ -8,6 +8,7 @@
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -110,20 +111,65 @@ char *pg_server_log_path(const struct driver_ctx *ctx, char *buf)
 	return buf;
 }
 
+/* The collector has one file open for each log_destination. Removing one would free nothing, and lose its later lines. */
+static void add_open_logs(const struct driver_ctx *ctx, struct buf *list)
+{
+	char path[DRIVER_PATH_SIZE];
+	FILE *current = fopen(pg_data_path(ctx, "current_logfiles", path), "re");
+
+	if (current == NULL)
+		return;
+	while (fscanf(current, "%*s %255[^\n]", path) == 1) {
+		char *slash = strrchr(path, '/');
+
+		if (slash == NULL)
+			continue;
+		*slash = '\0';
+		own_logs_add(ctx, list, OWN_LOG_SINGLE, path, slash + 1);
+	}
+	fclose(current);
+}
+
+/* The files of a log_filename such as "server_log.%a". Not directly in the data directory, where "pg_%a" matches too much. */
+static void add_named_logs(const struct driver_ctx *ctx, struct buf *list, const char *dir, const char *name)
+{
+	char version[PATH_MAX];
+	struct buf pattern = {0};
+
+	snprintf(version, sizeof version, "%s/%s/PG_VERSION", dir[0] == '/' ? "" : ctx->inst->data_dir, dir);
+	if (name == NULL || !isalpha((unsigned char)name[0]) || strchr(name, '/') != NULL || file_exists(version))
+		return;
+	for (; *name != '\0'; name++)
+		if (name[0] == '%' && name[1] != '\0') {
+			buf_puts(&pattern, "*");
+			name++;
+		} else {
+			buf_printf(&pattern, "\\%c", *name);
+		}
+	buf_puts(&pattern, "?(.old)");
+	own_logs_add(ctx, list, OWN_LOG_SERIES, dir, pattern.data);
+	buf_done(&pattern);
+}
+
 /* The default directories count too: they keep their files after a setting has changed. */
 void pg_list_own_logs(const struct driver_ctx *ctx, struct buf *list)
 {
-	static const char logs[] = "@(*.log|*.log.*|*.csv|*.json|postgresql-*)", audit[] = "@(*_adt*|index_table*)";
+	static const char logs[] = "@(*.log|*.log.*|*.@(csv|json)?(.old)|postgresql-*)", audit[] = "@(*_adt*|index_table*)";
 	struct buf conf = {0};
+	const char *dir;
 
 	pg_conf_add_all(&conf, ctx);
 	own_logs_add(ctx, list, OWN_LOG_AUDIT, "pg_audit", audit);
 	if (pg_conf_get(&conf, "audit_directory") != NULL)
 		own_logs_add(ctx, list, OWN_LOG_AUDIT, pg_conf_get(&conf, "audit_directory"), audit);
+	add_open_logs(ctx, list);
 	own_logs_add(ctx, list, OWN_LOG_SERIES, "log", logs);
 	own_logs_add(ctx, list, OWN_LOG_SERIES, "pg_log", logs);
-	if (pg_conf_get(&conf, "log_directory") != NULL)
-		own_logs_add(ctx, list, OWN_LOG_SERIES, pg_conf_get(&conf, "log_directory"), logs);
+	dir = pg_conf_get(&conf, "log_directory");
+	if (dir == NULL)
+		dir = "log";
+	own_logs_add(ctx, list, OWN_LOG_SERIES, dir, logs);
+	add_named_logs(ctx, list, dir, pg_conf_get(&conf, "log_filename"));
 	buf_done(&conf);
 }
 
