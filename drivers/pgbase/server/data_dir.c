@@ -131,7 +131,8 @@ static void add_open_logs(const struct driver_ctx *ctx, struct buf *list)
 }
 
 /* The files of a log_filename such as "server_log.%a". Not directly in the data directory, where "pg_%a" matches too much. */
-static void add_named_logs(const struct driver_ctx *ctx, struct buf *list, const char *dir, const char *name)
+static void add_named_logs(const struct driver_ctx *ctx, struct buf *list, enum own_log_kind kind, const char *dir,
+                           const char *name)
 {
 	char version[PATH_MAX];
 	struct buf pattern = {0};
@@ -147,7 +148,7 @@ static void add_named_logs(const struct driver_ctx *ctx, struct buf *list, const
 			buf_printf(&pattern, "\\%c", *name);
 		}
 	buf_puts(&pattern, "?(.old)");
-	own_logs_add(ctx, list, OWN_LOG_SERIES, dir, pattern.data);
+	own_logs_add(ctx, list, kind, dir, pattern.data);
 	buf_done(&pattern);
 }
 
@@ -156,20 +157,25 @@ void pg_list_own_logs(const struct driver_ctx *ctx, struct buf *list)
 {
 	static const char logs[] = "@(*.log|*.log.*|*.@(csv|json)?(.old)|postgresql-*)", audit[] = "@(*_adt*|index_table*)";
 	struct buf conf = {0};
-	const char *dir;
+	enum own_log_kind kind = OWN_LOG_SERIES;
+	const char *dir, *libraries;
 
 	pg_conf_add_all(&conf, ctx);
 	own_logs_add(ctx, list, OWN_LOG_AUDIT, "pg_audit", audit);
 	if (pg_conf_get(&conf, "audit_directory") != NULL)
 		own_logs_add(ctx, list, OWN_LOG_AUDIT, pg_conf_get(&conf, "audit_directory"), audit);
-	add_open_logs(ctx, list);
-	own_logs_add(ctx, list, OWN_LOG_SERIES, "log", logs);
-	own_logs_add(ctx, list, OWN_LOG_SERIES, "pg_log", logs);
+	libraries = pg_conf_get(&conf, "shared_preload_libraries");
+	if (libraries != NULL && strstr(libraries, "pgaudit") != NULL) /* it writes to the ordinary log */
+		kind = OWN_LOG_AUDIT;
+	else
+		add_open_logs(ctx, list);
+	own_logs_add(ctx, list, kind, "log", logs);
+	own_logs_add(ctx, list, kind, "pg_log", logs);
 	dir = pg_conf_get(&conf, "log_directory");
 	if (dir == NULL)
 		dir = "log";
-	own_logs_add(ctx, list, OWN_LOG_SERIES, dir, logs);
-	add_named_logs(ctx, list, dir, pg_conf_get(&conf, "log_filename"));
+	own_logs_add(ctx, list, kind, dir, logs);
+	add_named_logs(ctx, list, kind, dir, pg_conf_get(&conf, "log_filename"));
 	buf_done(&conf);
 }
 
