@@ -20,7 +20,8 @@
 #define SLOW_MS        2 /* the loop has others to serve */
 #define SLOW_FOR_NS    (30000 * CLOCK_NS_PER_MS)
 
-#define OVERRUN_EVERY_MS 1000
+#define OVERRUN_DEBT 20 /* one run in so many may exceed SLOW_MS */
+#define DEBT_MAX     (3 * OVERRUN_DEBT)
 
 struct quick {
 	struct dq *dq;
@@ -205,14 +206,17 @@ struct quick_limits quick_limit(sqlite3 *db)
 
 bool quick_unlimit(struct quick_history *h, sqlite3 *db, struct quick_limits before)
 {
-	int64_t last_ms = h->overrun_ms;
-
 	sqlite3_limit(db, SQLITE_LIMIT_LENGTH, before.length);
 	sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, before.pattern_length);
-	if (interrupt_end_budget() <= SLOW_MS)
+	if (interrupt_end_budget() <= SLOW_MS) {
+		if (h->debt > 0)
+			h->debt--;
 		return true;
-	h->overrun_ms = clock_now_ms();
-	return h->overrun_ms - last_ms > OVERRUN_EVERY_MS;
+	}
+	if (h->debt >= DEBT_MAX)
+		return false;
+	h->debt += OVERRUN_DEBT;
+	return true;
 }
 
 /* Another connection had a lock, or has changed the schema. */

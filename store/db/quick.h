@@ -23,7 +23,7 @@ struct quick_history {
 		int64_t until_ns;
 	} slow[QUICK_SLOW_MAX];
 	unsigned next_slow;
-	int64_t overrun_ms; /* when a statement last took too long */
+	unsigned debt; /* grows with each run that takes too long, and shrinks with the others */
 };
 
 struct quick *quick_new(uv_loop_t *loop, const char *address, const char *database);
@@ -55,8 +55,8 @@ bool quick_mentions_printf(const char *text);
 sqlite3_stmt *quick_find(sqlite3 *db, const char *sql);
 sqlite3_stmt *quick_prepare(sqlite3 *db, const char *sql);
 
-/* Between these two, large values and long functions fail. False: the time was too long for the loop, and not for the
- * first time within a second: loading the schema, or a stalled host, makes any statement slow once. */
+/* Between these two, large values and long functions fail. False: the time was too long for the loop, and that has been
+ * frequent. Loading the schema, or a stalled virtual machine, makes any statement slow now and then. */
 struct quick_limits {
 	int length, pattern_length;
 };
