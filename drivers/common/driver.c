@@ -131,7 +131,7 @@ int driver_set_libraries(const struct driver_ctx *ctx, const char *list, bool ha
 			buf_printf(&value, ":$ORIGIN/../%s", real + len);
 		else if (has_others || dir == copy)
 			buf_printf(&value, ":%s", dir);
-	if (setenv("LD_LIBRARY_PATH", value.data + 1, 1) != 0)
+	if (value.data != NULL && setenv("LD_LIBRARY_PATH", value.data + 1, 1) != 0)
 		rc = err_sys(e, errno, "environment");
 	buf_done(&value);
 	free(copy);
