@@ -62,6 +62,15 @@ int pthread_cond_timedwait(pthread_cond_t *restrict cond, pthread_mutex_t *restr
 	return pthread_cond_clockwait(cond, lock, CLOCK_REALTIME, &real);
 }
 
+/* Likewise: openGauss exits if this times out. */
+int pthread_timedjoin_np(pthread_t thread, void **ret, const struct timespec *until)
+{
+	struct timespec real = *until;
+
+	real.tv_sec -= strtol(ahead, NULL, 10);
+	return pthread_clockjoin_np(thread, ret, CLOCK_REALTIME, &real);
+}
+
 time_t time(time_t *ret)
 {
 	struct timespec ts;
