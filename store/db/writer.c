@@ -17,6 +17,8 @@
 #define BUSY_RETRY_MS 5 /* another connection writes (a migration, a dying one): it ends soon */
 #define BUSY_LIMIT_MS 10000
 
+const struct dq_result writer_lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
+
 /* --- states --- */
 
 #define TO(state) (1U << WRITER_##state)

@@ -17,8 +17,6 @@
 
 #define CACHE_MAX_BYTES (3 << 20) /* SQLite's cache exceeds its 2 MB only for a transaction that is too large for the loop */
 
-static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
-
 struct writer_chain {
 	struct raft_chain *raft; /* NULL: the connection is not in a chain */
 	uint64_t id;             /* by which the connection is borrowed */
@@ -85,8 +83,8 @@ static void fail_sealed(struct writer *w, uint64_t last, const struct dq_result 
 		TAILQ_REMOVE(&c->sealed, u, link);
 		c->has_lost = w->has_lost_chain = true;
 		if (w->tx != NULL)
-			writer_unit_keep(w->tx, &lost);
-		writer_unit_complete(u, u->is_commit && u->entry <= last ? failure : &lost);
+			writer_unit_keep(w->tx, &writer_lost);
+		writer_unit_complete(u, u->is_commit && u->entry <= last ? failure : &writer_lost);
 	}
 }
 
@@ -128,7 +126,7 @@ static enum dq_gate gate_cb(void *arg)
 	if (db == NULL) {
 		if (w->tx != NULL)
 			w->tx->id = interrupt_next_id(); /* dqlite has yet to close the connection */
-		(void)writer_note_lost(w, &lost);
+		(void)writer_note_lost(w, &writer_lost);
 		return DQ_GATE_RESET;
 	}
 	raft_chain_end(raft);

@@ -13,8 +13,6 @@
 #define SPLIT_MS     100
 #define PLAIN_GROUPS 32 /* after a merged one that failed: where one row is refused, others will be */
 
-static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
-
 static void run_begin(struct writer *w);
 static void run_joined(struct writer *w);
 
@@ -130,7 +128,7 @@ static void commit(struct writer *w)
 	if (writer_take_revision(w))
 		writer_send_commit(w, commit_cb);
 	else
-		deliver_after_rollback(w, &lost);
+		deliver_after_rollback(w, &writer_lost);
 }
 
 static void commit_cb(void *arg, const struct dq_result *r)
@@ -143,7 +141,7 @@ static void commit_cb(void *arg, const struct dq_result *r)
 		deliver_committed(w);
 	} else if (writer_note_lost(w, r)) {
 		/* Ambiguous for all of them, or nothing at all. */
-		deliver(w, r->code == DQ_NOT_LEADER || !r->was_sent ? &lost : r);
+		deliver(w, r->code == DQ_NOT_LEADER || !r->was_sent ? &writer_lost : r);
 	} else {
 		deliver_after_rollback(w, r);
 	}
@@ -169,7 +167,7 @@ static void probe_cb(void *arg, const struct dq_result *r)
 	if (r->code == 0)
 		roll_back(w, rollback_cb);
 	else if (writer_note_lost(w, r))
-		deliver(w, &lost);
+		deliver(w, &writer_lost);
 	else
 		next(w);
 }
@@ -189,7 +187,7 @@ static void stmt_cb(void *arg, const struct dq_result *r)
 		return;
 	writer_unit_note_answer(u, r);
 	if (writer_note_lost(w, r)) {
-		deliver(w, &lost);
+		deliver(w, &writer_lost);
 		return;
 	}
 	if (w->is_splitting) {
@@ -229,7 +227,7 @@ static void begin_cb(void *arg, const struct dq_result *r)
 	if (r->code == 0)
 		run_current(w);
 	else
-		deliver(w, writer_note_lost(w, r) ? &lost : r);
+		deliver(w, writer_note_lost(w, r) ? &writer_lost : r);
 }
 
 static void run_begin(struct writer *w)
@@ -271,7 +269,7 @@ static void joined_cb(void *arg, const struct dq_result *r)
 	else if (outcome == JOIN_FAILED)
 		roll_back(w, failed_cb);
 	else
-		deliver(w, writer_note_lost(w, r) && outcome == JOIN_LOST ? &lost : r);
+		deliver(w, writer_note_lost(w, r) && outcome == JOIN_LOST ? &writer_lost : r);
 }
 
 static void run_joined(struct writer *w)
@@ -281,7 +279,7 @@ static void run_joined(struct writer *w)
 	if (writer_take_revision(w))
 		w->is_merged = writer_join_send(w, w->plain_groups == 0, joined_cb);
 	else
-		deliver(w, &lost);
+		deliver(w, &writer_lost);
 }
 
 /* --- alone, without a transaction around it --- */

@@ -63,6 +63,8 @@ struct writer {
 };
 
 /* writer.c */
+extern const struct dq_result writer_lost; /* nothing was applied */
+
 void writer_set_state(struct writer *w, enum writer_state state); /* asserts the transition and the invariants */
 void writer_advance(struct writer *w);                            /* the slot is free, or something waits: begin the next */
 

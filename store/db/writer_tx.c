@@ -151,14 +151,12 @@ static void tx_commit_cb(void *arg, const struct dq_result *r)
 
 static void tx_commit(struct writer *w)
 {
-	static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
-
 	w->begun_ns = clock_now_ns();
 	if (writer_take_revision(w)) {
 		writer_send_commit(w, tx_commit_cb);
 		return;
 	}
-	writer_unit_keep(w->tx, &lost);
+	writer_unit_keep(w->tx, &writer_lost);
 	writer_tx_rollback(w);
 }
 
