@@ -256,7 +256,7 @@ static int find_test(struct nft *n)
 	            NO_TIMEOUT);
 	b->last->nlmsg_flags |= NLM_F_ACK;
 	n->seq = b->seq;
-	if (mnl_socket_sendto(n->request, b->last, b->last->nlmsg_len) < 0) /* alone: a query is no transaction */
+	if (mnl_socket_sendto(n->request, b->last, b->last->nlmsg_len) < 0) /* a query must not be part of a batch */
 		return errno;
 	return read_answers(n, b->last->nlmsg_seq);
 }
