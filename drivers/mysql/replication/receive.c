@@ -108,17 +108,25 @@ int my_executed(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
 	return rc;
 }
 
+/* Once it is killed, only its id identifies the receiver: its command is listed as "Killed". */
+static int find_receiver_thread(struct driver_ctx *ctx, long long killed, long long *ret, struct err *e)
+{
+	char sql[160];
+
+	snprintf(sql, sizeof sql, "%s OR id = %lld", my_of(ctx)->f->receiver_thread, killed);
+	return my_query_number(ctx, sql, ret, e);
+}
+
 /* Told to stop, MariaDB's receiver waits for the rest of its time-out first, and then it makes a call. */
 static int end_receiver_thread(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
-	const struct my_flavour *f = my_of(ctx)->f;
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	long long id = 0, was = 0;
 	unsigned looks = 0;
 	char kill[48];
 	int rc;
 
-	while ((rc = my_query_number(ctx, f->receiver_thread, &id, e)) == ERR_OK && id != 0 && clock_now_ms() < until_ms) {
+	while ((rc = find_receiver_thread(ctx, was, &id, e)) == ERR_OK && id != 0 && clock_now_ms() < until_ms) {
 		snprintf(kill, sizeof kill, "KILL %lld", id);
 		if (id != was && my_query(ctx, kill, MY_QUERY_MS, NULL, NULL) != ERR_OK)
 			return ERR_OK; /* it has ended by itself */
