@@ -319,8 +319,9 @@ static void describe_exit(const struct guard *g, char *buf, size_t size)
 void server_on_pidfd(struct guard *g)
 {
 	struct server *s = &g->server;
-	/* In a restart it is the worker that stops it. */
-	bool was_ordered = s->phase == DBD_PROC_STOPPING || (g->verb.type == DBD_RESTART && s->since_ns < g->verb.since_ns);
+	/* In a restart it is the worker that stops it. It may also restart a server to make it a replica. */
+	bool was_ordered = s->phase == DBD_PROC_STOPPING || (g->verb.type == DBD_RESTART && s->since_ns < g->verb.since_ns) ||
+	                   (g->verb.type == DBD_FOLLOW && s->exit_status == 0);
 
 	if (s->pid == 0)
 		return;
