@@ -16,7 +16,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define MAX_MOVES 4 /* rules that can follow one another within one step */
+#define MAX_MOVES 4    /* rules that can follow one another within one step */
+#define REASON_MS 5000 /* how often a lasting rule's reason is brought up to date */
 
 void fsm_reply(struct ctl *c, const struct reply_due *r)
 {
@@ -383,7 +384,7 @@ static void make_commit(struct ctl *c, struct group *g, const struct rule *rule,
 	g->pending.id = ++c->last_commit;
 	g->pending.record = g->next;
 	g->pending.old_epoch = g->rec.epoch;
-	g->pending.is_event = rule->action != DO_STAY || strcmp(reason, g->rec.reason) != 0;
+	g->pending.is_event = rule->action != DO_STAY || (rule->number != g->rec.rule && strcmp(reason, g->rec.reason) != 0);
 	g->pending.severity = rule->severity;
 	g->pending.notice = rule_notice(rule);
 	g->pending.node = node_of_notice(g);
@@ -464,6 +465,7 @@ void fsm_run(struct ctl *c, struct group *g)
 	for (moves = 0; moves < MAX_MOVES && !g->is_committing && c->now_ms >= g->retry_ms; moves++) {
 		fact_set facts = facts_of(c, g);
 		const struct rule *rule;
+		bool is_lasting;
 
 		if (handover_watch(c, g, facts)) {
 			facts = facts_of(c, g);
@@ -472,9 +474,13 @@ void fsm_run(struct ctl *c, struct group *g)
 		plan_sync(c, g, facts);
 		rule = rules_find(g->rec.state, facts);
 		assert(rule != NULL);
-		if (rule->action == DO_STAY && rule->number == g->rec.rule)
+		is_lasting = rule->action == DO_STAY && rule->number == g->rec.rule;
+		if (is_lasting && c->now_ms < g->reason_ms + REASON_MS)
 			return;
+		g->reason_ms = c->now_ms;
 		reason_fill(c, g, rule->reason, reason, sizeof reason, message);
+		if (is_lasting && strcmp(reason, g->rec.reason) == 0)
+			return;
 		if (rule->action == DO_REFUSE) {
 			answer_command(c, g, ERR_REFUSED, reason, message);
 			continue;

@@ -114,6 +114,7 @@ struct group {
 	bool is_moved;         /* the pending commit changes the state */
 	bool is_commit_queued; /* the pending commit did not fit into the last update */
 	int64_t retry_ms;      /* no commit before */
+	int64_t reason_ms;     /* when the reason's details were last filled in */
 	int64_t since_ms;      /* when rec.state was entered */
 	unsigned vain_stops;   /* switchovers of this epoch that failed after writes were stopped */
 	struct command cmd;

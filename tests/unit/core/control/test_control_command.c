@@ -60,6 +60,20 @@ static void with_backups_a_restore_is_named_before_force(void **state)
 	assert_non_null(strstr(bench_record(b)->reason, "`group restore` or `group failover --force`"));
 }
 
+static void a_lasting_reason_follows_its_cause(void **state)
+{
+	struct bench *b = *state;
+
+	bench_lose_primary(b);
+	lose_standby(b);
+	bench_run(b, 5000);
+	assert_non_null(strstr(bench_record(b)->reason, "n3 is not reachable"));
+	b->is_cut[N3] = false;
+	b->reports[N3].process = PROC_STOPPED;
+	bench_run(b, 10000);
+	assert_non_null(strstr(bench_record(b)->reason, "n3 has no running server"));
+}
+
 static void a_switchover_from_a_silent_primary_does_not_bar_the_failover(void **state)
 {
 	struct bench *b = *state;
@@ -168,6 +182,7 @@ static void a_group_without_a_primary_answers_commands(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        CTL_TEST(a_lasting_reason_follows_its_cause),
 	        CTL_TEST(a_switchover_from_a_silent_primary_does_not_bar_the_failover),
 	        CTL_TEST(with_backups_a_restore_is_named_before_force),
 	        CTL_TEST(a_silent_primary_that_replicas_still_hear_is_replaced_if_the_operator_says_so),
