@@ -95,6 +95,8 @@ class Cluster:
                 f.write(YAML % dict(vars(n), profile=args.profile, nodes=listed,
                                     instances="".join(INSTANCE % (i, n.dir, i, 20000 + i) for i in range(1, groups + 1))))
         self.servers = []
+        # A replica whose port is closed is no failover candidate. The backlog holds the other nodes' probes.
+        self.ports = [socket.create_server((n.address, 20000 + i), backlog=4096) for n in self.nodes for i in range(1, groups + 1)]
 
     def __enter__(self):
         try:
@@ -115,6 +117,8 @@ class Cluster:
         for server in self.servers:
             server.process.kill()
             server.process.wait()
+        for port in self.ports:
+            port.close()
         self.instances.stdin.close()
         self.instances.wait(10)
 
