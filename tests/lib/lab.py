@@ -2,6 +2,7 @@
 
 import contextlib
 import ctypes
+import http.client
 import json
 import os
 import shlex
@@ -16,7 +17,7 @@ import time
 
 from crashes import CrashLog, assert_no_crash
 from prober import Report
-from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX
+from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX, PSQL
 
 REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 LAB = os.path.join(REPO, "contrib", "lab")
@@ -65,7 +66,7 @@ def first_line(path):
         return f.readline()
 
 
-def wait_for(what, condition, seconds=DEADLINE_S, every=0.05):
+def wait_for(what, condition, seconds=DEADLINE_S, every=0.1):
     """Call condition() until it returns something true, and return that. `what` completes the sentence 'waited for ...'."""
     end = time.monotonic() + seconds
     while True:
@@ -329,20 +330,26 @@ class Lab:
         """mha-shell on a host, over its own API address. With check, an election, during which nobody can say how things are, is waited for."""
         return self.run_again("exit code 4\n", "exec", host, "mha-shell", "--node", self.url(host), *args, check=check, timeout=timeout)
 
+    def status_from(self, host):
+        """None without an answer. Tests poll this, so it starts no process."""
+        try:
+            with self.connect(host, self.env["LAB_PEER_PORT"], timeout=3) as plain, self.secure(plain) as sock:
+                connection = http.client.HTTPConnection(*sock.getpeername())
+                connection.sock = sock
+                connection.request("GET", "/v1/status")
+                with connection.getresponse() as answer:
+                    return json.load(answer) if answer.status == 200 else None
+        except (OSError, http.client.HTTPException):
+            return None
+
     def status(self):
         """`cluster status` as a dict. An election, during which no host answers with one, is waited for; {} when it lasts."""
         end = time.monotonic() + 20
         while True:
             for host in self.hosts:
-                if host in self.away:
-                    continue
-                done = self.run("client", "timeout", "5", "mha-shell", "--node", self.url(host), "-f", "json", "cluster", "status", check=False)
-                try:
-                    found = json.loads(done.stdout)
-                    if "seen_by" not in found:  # the view of one host without a controller
-                        return found
-                except ValueError:
-                    pass
+                found = host not in self.away and self.status_from(host)
+                if found and "seen_by" not in found:  # the view of one host without a controller
+                    return found
             if time.monotonic() > end:
                 return {}
             time.sleep(0.1)
@@ -422,7 +429,7 @@ class Lab:
         address = self.env.get("LAB_ADDRESS_" + host, host)
         dsn = "host=%s port=%s user=%s dbname=%s connect_timeout=3" % (
             address, port or self.env["LAB_DB_PORT"], user or self.env["LAB_USER"], database or self.env["LAB_DATABASE"])
-        return self.run_again("Connection refused", "client", "psql", "-XqAtv", "ON_ERROR_STOP=1", dsn, "-c", sql, check=check).stdout.strip()
+        return self.run_again("Connection refused", "client", PSQL, "-XqAtv", "ON_ERROR_STOP=1", dsn, "-c", sql, check=check).stdout.strip()
 
     def database_sql(self, host, sql, check=True):
         """The same for whatever engine the lab has."""
