@@ -10,7 +10,8 @@ import time
 import pytest
 
 from conftest import USERS, why_not
-from dbd import CREATE, DETACH, FAST, FOLLOW, IMMEDIATE, REBUILD, REPO, REWIND, STOP, UNREACHABLE
+from dbd import CREATE, DETACH, FAST, FOLLOW, IMMEDIATE, REBUILD, REWIND, STOP, UNREACHABLE
+from guide import set_aside_commands
 from serverdirs import PG_BIN
 from test_contract import replica_of, wait_holds
 from test_postgresql import as_postgres
@@ -65,12 +66,9 @@ def owned_dir(path):
 
 
 def follow_runbook(n, section, **variables):
-    """Runs the section's commands and those that read the copy. Returns the dump."""
-    with open(REPO + "/docs/runbooks/set-aside.md", encoding="utf-8") as f:
-        text = f.read()
-    blocks = [re.search(r"### %s\n.*?```sh\n(.*?)```" % title, text, re.S).group(1) for title in (section, "Reading the copy")]
+    """Returns the dump."""
     work = owned_dir(n.dir + "/work")
-    script = "cd %s\ntrap 'pg_ctl -D copy -m immediate stop || true' EXIT\n%s" % (work, "".join(blocks))
+    script = "cd %s\ntrap 'pg_ctl -D copy -m immediate stop || true' EXIT\n%s" % (work, set_aside_commands(section))
     as_postgres("/bin/sh", "-ec", script, env=dict(variables, PATH=PG_BIN + ":/usr/bin:/bin"))
     with open(work + "/recovered.sql", encoding="utf-8") as f:
         return f.read()

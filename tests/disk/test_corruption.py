@@ -8,10 +8,11 @@ import tarfile
 
 import pytest
 
-from lab import Lab
-from raftfiles import BIN, BLOCK, Application, Failed, batches, closed_segments, crc, open_segments, overwrite
+from raftfiles import BLOCK, Application, Failed, batches, closed_segments, crc, open_segments, overwrite
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, wait_for
+from test_backup_runbooks import page as manual_page
+from test_runbooks import Operator
 
 pytestmark = NEEDS_STORED
 
@@ -199,38 +200,38 @@ def test_nodes_that_are_corrupt_alike_keep_serving_and_reindex_clears_the_report
 
 
 @pytest.mark.lab
-def test_a_cluster_with_a_corrupt_system_database_is_rebuilt():
-    def mhad(*words):
-        return lab.run("exec", "n1", BIN / "mhad", *words, "--config", f"{lab.dir}/n1/node.yaml", check=False)
-
+@pytest.mark.long
+def test_a_cluster_with_a_corrupt_system_database_is_rebuilt(tmp_path):
     def reporting():
-        reasons = lab.status().get("health", {}).get("reasons", [])
+        reasons = json.loads(n1.call("mha-shell", "-f", "json", "cluster", "status").stdout or "{}").get("health", {}).get("reasons", [])
         return {r["node"] for r in reasons if r["code"] == "store_failed" and "database mha is corrupt" in r["text"]}
 
-    with Lab(engine="none") as lab:
-        stores = [pathlib.Path(lab.dir, host, "state/store") for host in lab.hosts]
-        lab.store_sql("CREATE TABLE t AS SELECT 'kept' AS v")
-        lab.run("exec", "n1", "psql", "-X", "-h", f"{lab.dir}/n1/run", "-p", lab.env["LAB_SQL_PORT"], "-d", "config", "-c", SCHEMA[-1])
+    def systemctl(verb, names):
+        for name in names:
+            operator.systemctl(operator.hosts[name], verb)
+
+    with contextlib.ExitStack() as stack:
+        operator = Operator(stack, tmp_path)
+        n1 = operator.create_cluster(3)
+        stores = [pathlib.Path(f"/proc/{host.init}/root/var/lib/mha4rdb/store") for host in operator.hosts.values()]
+        n1.run("mha-shell", "sql", "-c", SCHEMA[-1])
         for store in stores:
             wait_for(lambda s=store: b"joanna" in b"".join(contents(s / "raft").values()), "the commit to arrive")
-        for host in lab.hosts:
-            lab.crash(host)
-        for host, store in zip(lab.hosts, stores):
+        systemctl("stop", ["n3", "n2", "n1"])
+        for store in stores:
             corrupt(store, *replace(INDEX_LEAF, b"joanna", b"joanne"))
-            lab.start(host)
-        wait_for(lambda: reporting() == set(lab.hosts), "the verdict")
-        for host in lab.hosts:
-            lab.crash(host)
-        assert "Database mha is corrupt" in mhad("repair").stdout
-        assert "mhad recover --repair" in mhad("repair", "--apply").stderr
-        done = mhad("recover", "--repair", "--yes-i-know-the-cluster", "lab")
-        assert done.returncode == 0 and "rows kept" in done.stdout, done.stderr
-        assert "needs no repair" in mhad("repair").stdout
-        lab.start("n1")
-        lab.wait_redundant()
-        for host in "n2", "n3":
-            lab.wipe(host)
-            lab.start(host)
-            lab.join(host)
-        wait_for(lambda: lab.status().get("health", {}).get("status") == "ok", "the verdict to clear")
-        assert lab.store_sql("SELECT v FROM t", "n3") == "kept"
+        systemctl("start", operator.hosts)
+        wait_for(lambda: reporting() == set(operator.hosts), "the verdict")
+
+        systemctl("stop", ["n3", "n2", "n1"])
+        assert "Database mha is corrupt" in n1.call("mhad", "repair").stdout
+        assert "mhad recover --repair" in n1.call("mhad", "repair", "--apply").stderr
+        compare, recover, invite, join = manual_page("runbooks/lost-majority.md")
+        for name in operator.hosts:
+            operator.execute(operator.hosts[name], compare.commands[1])
+        assert "rows kept" in operator.type("n1", f"cd /srv/desk; {recover.commands.pop(0)} --repair")
+        assert "needs no repair" in n1.call("mhad", "repair").stdout
+        operator.perform(recover)
+        for join.place in "n2", "n3":
+            operator.perform(invite, join)
+        operator.check()

@@ -41,6 +41,12 @@ def chapter(name, page="getting-started.md"):
     return blocks_of(re.search(rf"^## {name}\n(.*?)(^## |\Z)", text, re.M | re.S)[1], f"{page}, {name}")
 
 
+def set_aside_commands(section):
+    """Those of the runbook's section, and those that read the copy."""
+    text = pathlib.Path(REPO, "docs/runbooks/set-aside.md").read_text(encoding="utf-8")
+    return "".join(re.search(rf"### {title}\n.*?```sh\n(.*?)```", text, re.S)[1] for title in (section, "Reading the copy"))
+
+
 def status(host):
     return json.loads(host.run("mha-shell", "-f", "json", "cluster", "status"))
 

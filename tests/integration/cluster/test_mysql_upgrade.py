@@ -144,25 +144,27 @@ def test_a_group_is_upgraded_and_its_old_backup_restored(old):
     shell(old, "group", "edit-config", "copy", "--set", "max_connections=99")
 
 
-def test_the_runbook_on_hosts_of_mhad_init(tmp_path):
-    if not os.path.isdir(VERSIONS["mariadb-11.8"]):
+@pytest.mark.parametrize("engine", SERIES)
+def test_the_runbook_on_hosts_of_mhad_init(tmp_path, engine):
+    old, new = (VERSIONS[f"{engine}-{series}"] + "/usr" for series in SERIES[engine])
+    if not os.path.isdir(new):
         pytest.skip("the other versions are not installed: contrib/setup mysql-versions")
     client = ("mariadb", "--no-defaults", "-S", "/run/mha4rdb/main/mysql.sock", "-NBe")
     prepare, *upgrade = page("runbooks/mysql-upgrade.md")
     with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
         n1, n2, _ = guide.hosts.values()
         for host in n1, n2:
-            host.run("mount", "--mkdir", "--bind", "/usr", "/srv/installed")
-        guide.type("n1", "mhad init --vip 10.77.0.100 --engine mariadb --bin-dir /srv/installed/sbin")
+            host.run("mount", "--mkdir", "--bind", old, "/srv/installed")
+        guide.type("n1", f"mhad init --vip 10.77.0.100 --engine {engine} --bin-dir /srv/installed/sbin")
         guide.type("n2", "mhad join TOKEN --bin-dir /srv/installed/sbin")
         guide.type("n3", "mhad join TOKEN --role arbiter")
         n1.run(*client, "CREATE DATABASE app; CREATE TABLE app.t AS SELECT 42 AS v")
         follow(guide, *page("backup.md"), prepare)
         for host in n2, n1:
-            host.run("mount", "--bind", VERSIONS["mariadb-11.8"] + "/usr", "/srv/installed")
+            host.run("mount", "--bind", new, "/srv/installed")
         follow(guide, *upgrade)
         for host in n1, n2:
-            assert host.run(*client, "SELECT LEFT(@@version, 4), v FROM app.t").split() == ["11.8", "42"]
+            assert host.run(*client, "SELECT SUBSTRING_INDEX(@@version, '.', 2), v FROM app.t").split() == [SERIES[engine][1], "42"]
 
 
 @pytest.mark.parametrize("old", ["mariadb"], indirect=True)

@@ -14,9 +14,10 @@ import pytest
 import yaml
 
 from barehost import BareHost, Switch
-from guide import Guide, blocks_of, chapter, status
+from guide import Guide, blocks_of, chapter, set_aside_commands, status
 from lab import REPO, incomplete, wait_for
 from ledgerclient import Client
+from serverdirs import PG_BIN
 from test_backup_runbooks import page, sql
 from test_init_and_join import REFUSED, VIP, stop
 
@@ -26,9 +27,9 @@ LOOKS = re.compile(r"mha-shell (cluster|store) (status|topology)|mha-shell node 
 NOT_READY = (3, 4)  # mha-shell's exit codes: nobody answers, no quorum
 WAIT_S = 240
 ONLINE = ["alerts.md", "full-disk.md", "no-primary.md", "snapshots.md", "stuck-replica.md"]
-OTHERS = ["replace-a-dead-node.md", "maintenance.md", "upgrade.md", "store-file.md", "leave.md", "lost-majority.md", "damaged-store.md"]
-# by test_set_aside.py, test_major_upgrade.py, test_readdress.py, test_backup_runbooks.py, test_corruption.py and test_mysql_upgrade.py
-FOLLOWED_ELSEWHERE = ["set-aside.md", "major-upgrade.md", "change-subnet.md", "undo-mistake.md", "rebuild.md", "corrupt-store.md", "mysql-upgrade.md"]
+OTHERS = ["replace-a-dead-node.md", "maintenance.md", "upgrade.md", "store-file.md", "leave.md", "lost-majority.md", "damaged-store.md", "set-aside.md"]
+# by test_major_upgrade.py, test_readdress.py, test_backup_runbooks.py, test_corruption.py and test_mysql_upgrade.py
+FOLLOWED_ELSEWHERE = ["major-upgrade.md", "change-subnet.md", "undo-mistake.md", "rebuild.md", "corrupt-store.md", "mysql-upgrade.md"]
 
 
 class Database:
@@ -233,6 +234,27 @@ def test_loss_of_the_majority(operator):
     operator.perform(*chapter("2. Add the new host", "runbooks/replace-a-dead-node.md"))
     operator.check()
     n1.run("mha-shell", "sql", "-c", "SELECT * FROM missed_by_n2")
+
+
+@pytest.mark.long
+def test_recovering_what_a_former_primary_set_aside(operator):
+    def as_postgres(script):
+        return n1.run("runuser", "-u", "postgres", "--", "sh", "-ec", f"cd /var/lib/postgresql; PATH={PG_BIN}:$PATH; {script}")
+
+    n1 = operator.create_cluster(3)
+    n2 = operator.hosts["n2"]
+    as_postgres(r"""psql -XAt -h /run/mha4rdb/main -c "SELECT pg_backup_start('old', true)" -c '\! cp -a mha/main backup; rm backup/postmaster.pid' \
+        -c '\o backup/backup_label' -c 'SELECT labelfile FROM pg_backup_stop(false)'; rm backup/pg_wal/0*; cp -a mha/main/pg_wal archive""")
+    n1.run("ip", "link", "set", "eth0", "down")
+    sql(n1, "SET synchronous_commit = local; CREATE TABLE t AS SELECT 'only on n1' AS v")
+    wait_for("a failover", lambda: "10.77.0.100" in "".join(operator.hosts[name].run("ip", "address") for name in ("n2", "n3")), WAIT_S)
+    n1.run("ip", "link", "set", "eth0", "up")
+    operator.check()
+    event = re.compile(r"on n1: set aside \d+ MB in (\S+): .* timeline (\d+)")
+    entry, timeline = wait_for("the event", lambda: event.search(n2.run("mha-shell", "-f", "csv", "cluster", "events"))).groups()
+    as_postgres(f"ENTRY={entry} TIMELINE={timeline} BACKUP=backup ARCHIVE=$PWD/archive\n" + set_aside_commands("From WAL"))
+    assert "only on n1" in as_postgres("cat recovered.sql")
+    operator.check()
 
 
 @pytest.mark.long
