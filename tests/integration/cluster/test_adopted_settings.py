@@ -106,7 +106,8 @@ def test_postgresql_that_was_started_by_hand(boot, is_running):
     if not is_running:
         sh(n1, f"{PG_BIN}/pg_ctl -D /srv/pg/data stop", "postgres")
     sh(n1, "echo 'shared_preload_libraries = nope' >/srv/pg/data/postgresql.auto.conf", "postgres")
-    assert "would not start with its current settings" in n1.run(*POSTGRESQL, "--data-dir", "/srv/pg/data", check=False)
+    refusal = n1.run(*POSTGRESQL, "--data-dir", "/srv/pg/data", check=False)
+    assert "cannot adopt the database in /srv/pg/data" in refusal and 'could not access file "nope"' in refusal
     sh(n1, ": >/srv/pg/data/postgresql.auto.conf", "postgres")
     for slip in ("work_mem = 7 MB", "wrok_mem = 7MB"):
         sh(n1, f"echo '{slip}' >>/srv/pg/data/more.conf", "postgres")
