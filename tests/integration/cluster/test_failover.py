@@ -48,8 +48,8 @@ def test_no_acknowledged_row_is_lost_and_nothing_has_two_owners(lab, name):
     assert_promises(lab, BY_NAME[name])
 
 
-@pytest.mark.parametrize("name", ["host-crash", "host-cut", "switchover", pytest.param("postmaster-kill", marks=pytest.mark.long),
-                                  pytest.param("control-freeze", marks=pytest.mark.long)])
+@pytest.mark.parametrize("name", ["host-crash", "switchover",
+                                  *(pytest.param(name, marks=pytest.mark.long) for name in ("host-cut", "postmaster-kill", "control-freeze"))])
 def test_two_nodes_and_an_arbiter_keep_the_same_promises(small_lab, name):
     assert_promises(small_lab, BY_NAME[name])
 

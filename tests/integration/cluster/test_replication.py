@@ -73,6 +73,7 @@ def others(lab):
     return [first] + [h for h in lab.data_hosts if h != first]
 
 
+@pytest.mark.long
 def test_a_replica_follows_another_one_as_long_as_that_can_be(lab):
     first, near, far = others(lab)
     edit(lab, far + ":follow=" + near)

@@ -114,6 +114,7 @@ def test_a_crashed_host_comes_back_as_a_member():
         assert lab.store_sql("SELECT count(*) FROM while_away", "n3") == "0"
 
 
+@pytest.mark.long
 def test_without_a_majority_nothing_is_written_and_status_says_so():
     with Lab(nodes=3, engine="none") as lab:
         lab.store_sql("CREATE TABLE t (id INTEGER PRIMARY KEY) STRICT")

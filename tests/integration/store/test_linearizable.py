@@ -101,10 +101,11 @@ def strike(lab, clients, fault):
     clients.wait_writing()
 
 
-def test_clients_see_one_order_while_leaders_fail():
+@pytest.mark.parametrize("rounds", [1, pytest.param(ROUNDS, marks=pytest.mark.long)])
+def test_clients_see_one_order_while_leaders_fail(rounds):
     with Lab(engine="none", profile="fast") as lab, Recorders(lab) as clients:
         clients.wait_writing()
-        for fault in (kill, frozen, cut_off) * ROUNDS:
+        for fault in (kill, frozen, cut_off) * rounds:
             strike(lab, clients, fault)
         wait_for("5000 operations", lambda: sum(o.outcome == OK for o in clients.history.settled()) > 5000, every=1)
         history = clients.history.settled()
@@ -179,6 +180,7 @@ def broken_programs(monkeypatch):
         yield
 
 
+@pytest.mark.long
 def test_a_store_without_the_lease_is_found_out(broken_programs):
     with Lab(engine="none", profile="fast") as lab, Recorders(lab) as clients:
         objection = objection_with_two_leaders(lab, clients, HUNT_ROUNDS)
