@@ -1,5 +1,6 @@
 """Shared by all Python tests: where the helpers are, a time limit per test, and an honest skip where there can be no lab."""
 
+import ctypes
 import os
 import signal
 import subprocess
@@ -16,6 +17,7 @@ from crashes import assert_no_crash  # noqa: E402
 from lab import Lab, REPO  # noqa: E402
 from parts import part_of  # noqa: E402
 
+CLONE_NEWNET = 0x40000000
 TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
 # Parallel workers take whole files in order. These go first, so that none of them is left to run alone at the end.
 SLOWEST = ("test_sqllogictest.py", "test_clients.py", "test_bad_input.py", "test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py",
@@ -27,8 +29,10 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    # Tests use fixed loopback addresses and ports, so each parallel worker gets a network namespace of its own.
+    if hasattr(config, "workerinput") and ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0:
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     config.addinivalue_line("markers", "lab: needs root, network namespaces and the built programs")
-    config.addinivalue_line("markers", "parallel: needs no lab and no fixed address or port, so contrib/check runs it while labs wait")
     config.addinivalue_line("markers", "timing: a lab with a short lease, which contrib/check runs before the other labs load the machine")
     config.addinivalue_line("markers", "long: run only by its part of contrib/check; its subject has a shorter test as well")
     config.addinivalue_line("markers", "may_skip: its subject does not exist on every host, so a skip does not fail its part")

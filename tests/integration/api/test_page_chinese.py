@@ -10,7 +10,7 @@ import pytest
 
 from lab import REPO
 
-pytestmark = [pytest.mark.parallel, pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")]
+pytestmark = [pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")]
 TOP = pathlib.Path(REPO)
 CONTROL = TOP / "core/control"
 ADVICE = "add the Chinese wording to core/api/ui/chinese.js"

@@ -8,7 +8,7 @@ import pytest
 from storenode import NEEDS_STORED
 from test_tools import drop_tables, servers  # noqa: F401
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 ROOT = programs.OUT / "debian"
 RADIUS = ROOT / "etc/freeradius/3.0/mods-config/sql"

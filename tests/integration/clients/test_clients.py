@@ -19,8 +19,6 @@ from scenarios import CLIENTS, SCENARIOS, By, Fails, Has, runs_with  # noqa: E40
 from servers import SERVERS  # noqa: E402
 from storenode import STORED  # noqa: E402
 
-pytestmark = pytest.mark.parallel
-
 TYPES = {"{blob}": {"postgresql": "BYTEA", "store": "BLOB"}}
 LEFTOVERS = ("u", "t", "child", "parent")
 ESCAPES = str.maketrans({"\\": "\\\\", "\t": "\\t", "\n": "\\n", "\r": "\\r"})

@@ -15,7 +15,7 @@ import pytest
 from servers import SERVERS
 from storenode import NEEDS_STORED
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "tools"
 STEPS = ["migrate", "alter", "crud", "bulk", "introspect"]

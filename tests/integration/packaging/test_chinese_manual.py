@@ -9,7 +9,6 @@ import pytest
 from lab import REPO
 from test_manuals import links
 
-pytestmark = pytest.mark.parallel
 TOP = pathlib.Path(REPO)
 DOCS = TOP / "docs"
 PAGES = [DOCS / "getting-started.md", DOCS / "concepts.md", DOCS / "deployment.md", DOCS / "opengauss.md", DOCS / "backup.md",

@@ -12,7 +12,7 @@ from pgwire import Reference
 from sqlfixtures import node, node_survives  # noqa: F401
 from storenode import NEEDS_STORED
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 TYPES = {"i": "bigint", "t": "text", "d": "date", "s": "timestamp", "z": "timestamptz", "b": "boolean", "f": "double precision", "n": "numeric",
          "u": "uuid", "x": "bytea", "j": "json"}

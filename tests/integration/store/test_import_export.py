@@ -7,7 +7,7 @@ import pytest
 from sqlfixtures import node, node_survives  # noqa: F401
 from storenode import BIN, NEEDS_STORED, wait_for
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 SCHEMA = '''
 CREATE TABLE disk(id INTEGER PRIMARY KEY AUTOINCREMENT, host TEXT REFERENCES host(name), size INT, twice INT AS (size * 2));

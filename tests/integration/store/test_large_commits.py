@@ -14,7 +14,7 @@ from seed import SEED
 from storecluster import fill, own_disk, store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel, pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")]
+pytestmark = [NEEDS_STORED, pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")]
 
 
 def snapshots(node):

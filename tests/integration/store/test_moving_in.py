@@ -8,7 +8,7 @@ from sqlfixtures import node, node_survives, trio  # noqa: F401
 from sqlreference import answer, reference  # noqa: F401
 from storenode import BIN, NEEDS_STORED
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 DIALECT = "-c mha.dialect=postgresql"
 SOURCE = r"""

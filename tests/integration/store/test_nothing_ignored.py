@@ -7,7 +7,7 @@ from sqlfixtures import node, node_survives  # noqa: F401
 from sqlreference import answer, reference  # noqa: F401
 from storenode import BIN, NEEDS_STORED
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 COMMANDS = """BEGIN; BEGIN WORK; BEGIN TRANSACTION; START TRANSACTION READ WRITE, ISOLATION LEVEL READ COMMITTED; COMMIT; END WORK;
 COMMIT AND NO CHAIN; ROLLBACK; ABORT TRANSACTION; SAVEPOINT b; RELEASE a; ROLLBACK TO a; SET application_name = x; SET application_name TO DEFAULT;

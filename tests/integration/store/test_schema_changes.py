@@ -8,7 +8,7 @@ from sqlfixtures import node, node_survives  # noqa: F401
 from sqlreference import answer, reference  # noqa: F401
 from storenode import NEEDS_STORED
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 SETUP = """
 CREATE TABLE host (id serial PRIMARY KEY, name varchar(10), cpu text DEFAULT '1', rack int, UNIQUE (name))

@@ -9,7 +9,7 @@ from chain import Chain, outcome, thaw
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 Pile = collections.namedtuple("Pile", "chain commits last holder outside entries")
 ROWS = 8
@@ -61,8 +61,9 @@ def piles(cluster):
         last = chain.start(holder, sql)
         assert outcome(outside, IDS) == outcome(outside, "BEGIN READ ONLY; " + IDS) == []
         outside.execute("COMMIT")
-        assert not concurrent.futures.wait([*commits, last] if begin == "BEGIN IMMEDIATE" else commits, 0.2).done
-        return Pile(chain, commits, last, holder, outside, before)
+        done = concurrent.futures.wait([*commits, last] if begin == "BEGIN IMMEDIATE" else commits, 0.2).done
+        assert all(future.result() in ("08007", "40001") for future in done), "only the loss of the leadership ends the wait"
+        return None if done else Pile(chain, commits, last, holder, outside, before)
     with contextlib.ExitStack() as stack:
         yield lambda sql, **options: wait_for(lambda: attempt(sql, **options), "a chain", limit_s=90)
 

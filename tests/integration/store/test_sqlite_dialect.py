@@ -8,7 +8,7 @@ from sqlfixtures import node, node_survives  # noqa: F401
 from sqlreference import answer
 from storenode import BIN, NEEDS_STORED
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 UUID = "550e8400-e29b-41d4-a716-446655440000"
 

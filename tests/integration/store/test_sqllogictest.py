@@ -34,7 +34,6 @@ VIEWS = "evidence-slt_lang_createview.test"
 TEMPORARY = {(VIEWS, line) for line in (48, 52, 115, 119)}
 
 pytestmark = [
-    pytest.mark.parallel,
     pytest.mark.skipif(not STORED.exists(), reason=f"{STORED} is not built (MHA_BIN)"),
     pytest.mark.skipif(not FILES, reason=f"THE SQL GATE DID NOT RUN: no *.test in {CORPUS} (MHA_SQLLOGICTEST)"),
 ]

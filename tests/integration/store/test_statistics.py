@@ -4,7 +4,7 @@ from sqlclient import value
 from sqlfixtures import node, node_survives  # noqa: F401 (fixtures)
 from storenode import NEEDS_STORED, wait_for
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 TABLE = '''"the ""port's"""'''
 # It overflows if the plan visits the rows of another network.
 QUERY = f"SELECT count(*) FROM {TABLE} WHERE abs(trap) = 0 AND net = 0 AND deleted = 0"

@@ -5,7 +5,7 @@ from sqlfixtures import node, node_survives, trio  # noqa: F401
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, wait_for
 
-pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+pytestmark = NEEDS_STORED
 
 PARAMS = 32766
 INT8 = 20
