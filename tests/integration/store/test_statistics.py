@@ -1,5 +1,4 @@
 """The store keeps the query planner's statistics by itself."""
-import pytest
 from sqlclient import value
 from sqlfixtures import node, node_survives  # noqa: F401 (fixtures)
 from storenode import NEEDS_STORED, wait_for
