@@ -121,6 +121,7 @@ def test_the_oldest_logs_make_room_and_audit_files_stay(user, node):
 @engines("postgresql")
 def test_a_log_that_the_server_has_open_is_emptied_and_not_removed(user, node):
     n = node(1).start_with("logging_collector=on").start_with("log_destination='stderr,csvlog'")
+    n.start_with("log_rotation_size=0").start_with("log_rotation_age=0")  # or the server would close the large file
     n.do(CREATE)
     n.promote(1)
     n.kill_guard()
