@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from dbd import DETACH, FAULT_NONE, IMMEDIATE, REPLICATION_OK, START, STOP, STOPPED, SYNC_SET
+from lab import wait_for
 from test_contract import primary, replica_of, wait_holds
 from test_mysql import admin, pymysql, run, user  # noqa: F401
 from test_mysql_managed import as_root, unmanaged_server
@@ -119,8 +120,8 @@ def test_changed_accounts_are_restored(user, node):  # noqa: F811
     pair.fail_over(pair.crash())
 
 
-@pytest.mark.parametrize("is_restarted", [False, True])
-def test_a_replica_is_promoted_with_repeated_drops_in_its_relay_log(user, node, is_restarted):  # noqa: F811
+@pytest.mark.parametrize("applier", ["blocked", "failed", "restarted"])
+def test_a_replica_is_promoted_with_repeated_drops_in_its_relay_log(user, node, applier):  # noqa: F811
     pair = Pair(user, node)
     with admin(pair.n) as reader, reader.cursor() as c:
         c.execute("LOCK TABLES app.t READ")
@@ -131,7 +132,11 @@ def test_a_replica_is_promoted_with_repeated_drops_in_its_relay_log(user, node, 
         user.write(pair.p)
         held = pair.crash()
         pair.n.do(DETACH)
-        if is_restarted:
+        if applier == "failed":
+            with without_repairs(pair.n):
+                c.execute("UNLOCK TABLES")
+                wait_for("the second drop to fail", lambda: c.execute("SHOW REPLICA STATUS") and 1396 in c.fetchone(), every=0.01)
+        elif applier == "restarted":
             pair.n.do(STOP, mode=IMMEDIATE)
             pair.n.do(START)
     pair.fail_over(held)

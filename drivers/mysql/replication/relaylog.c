@@ -5,6 +5,7 @@
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
 
@@ -78,6 +79,8 @@ static int open_reader(struct driver_ctx *ctx, MYSQL **ret, struct err *e)
 	long long configured;
 	int restored, rc = my_query_number(ctx, "SELECT @@global.max_allowed_packet", &configured, e);
 
+	if (rc == ERR_OK) /* the applier may just have dropped the account */
+		rc = admin_ensure(ctx, e);
 	if (rc != ERR_OK)
 		return rc;
 	if ((rc = set_packet_limit(ctx, PACKET_MAX, e)) == ERR_OK)

@@ -300,7 +300,7 @@ int my_accounts(struct driver_ctx *ctx, const struct my_role *role, bool is_prim
 	unsigned left = 1;
 	int rc;
 
-	if (admin_check(ctx, MY_QUERY_MS, NULL) == ERR_REFUSED && (rc = admin_restore(ctx, e)) != ERR_OK)
+	if ((rc = admin_ensure(ctx, e)) != ERR_OK)
 		return rc;
 	rc = compare(ctx, role, is_primary, &a, e);
 	if (rc == ERR_OK && (is_damaged(&a) || a.extra.len > 0))
@@ -381,7 +381,7 @@ bool my_restore_replica_accounts(struct driver_ctx *ctx)
 
 	if (find_damage(ctx, &nobody, false, &is_due, &why) == ERR_OK && is_due)
 		return restore(ctx, &nobody, false, &why) == ERR_OK;
-	return admin_check(ctx, MY_QUERY_MS, &why) == ERR_REFUSED && admin_restore(ctx, &why) == ERR_OK;
+	return admin_check(ctx, MY_QUERY_MS, &why) == ERR_REFUSED && admin_ensure(ctx, &why) == ERR_OK;
 }
 
 int my_renew_accounts(struct driver_ctx *ctx, struct err *e)

@@ -94,10 +94,13 @@ static int restore(struct driver_ctx *ctx, MYSQL *conn, const void *unused, stru
 	return run_statements(ctx, conn, e);
 }
 
-int admin_restore(struct driver_ctx *ctx, struct err *e)
+int admin_ensure(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = admin_run_unlogged(ctx, restore, NULL, e);
+	int rc;
 
+	if (admin_check(ctx, MY_QUERY_MS, NULL) != ERR_REFUSED)
+		return ERR_OK;
+	rc = admin_run_unlogged(ctx, restore, NULL, e);
 	if (rc != ERR_OK) {
 		err_wrap(e, "cannot restore the account '%s'@'localhost'", my_of(ctx)->user);
 		return rc;

@@ -35,8 +35,7 @@ static int restore_admin(struct driver_ctx *ctx, struct err *e)
 	usleep(MY_SETTLE_MS * 1000);
 	if ((rc = my_lock(ctx, &fd, e)) != ERR_OK)
 		return rc;
-	if (admin_check(ctx, MY_QUERY_MS, NULL) == ERR_REFUSED)
-		rc = admin_restore(ctx, e);
+	rc = admin_ensure(ctx, e);
 	close(fd);
 	return rc;
 }
