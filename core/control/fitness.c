@@ -12,6 +12,7 @@
 #define BEHIND_MS           1500
 #define SILENT_MS           500   /* twice the interval of a server's probes */
 #define PORT_PROBES_MS      15000 /* a port that has opened is known to be open by then */
+#define INSPECTION_MS       35000 /* a database is inspected again within this time */
 
 /* Returns true. why may be NULL. */
 __attribute__((format(printf, 2, 3))) static bool unfit(char *why, const char *format, ...)
@@ -193,11 +194,10 @@ static bool is_stopgap(const struct ctl *c, const struct group *g, int successor
 	int primary = g->rec.primary;
 	int64_t receiving_ms = g->inst[successor].receiving_ms;
 
-	if (g->inst[primary].r.is_stopgap)
-		return true;
+	/* Both may have had the defect. If it was repaired on both, the successor may be the first to notice. */
 	if (g->rec.unfit_epoch != g->rec.epoch)
-		return false;
-	if ((g->failed_verify & node_bit(primary)) != 0)
+		return g->inst[primary].r.is_stopgap && c->now_ms - g->inst[successor].sound_ms > INSPECTION_MS;
+	if (g->inst[primary].r.is_stopgap || (g->failed_verify & node_bit(primary)) != 0)
 		return true;
 	return is_port_closed(c, g, primary, NULL) && receiving_ms != 0 && c->now_ms - receiving_ms > PORT_PROBES_MS;
 }

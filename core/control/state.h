@@ -69,6 +69,7 @@ struct view_instance {
 	uint32_t reinit_after; /* or until it has finished more rebuilds than these, so that the next request is seen as new */
 	int64_t leased_ms;     /* when it last reported the lease of the present epoch */
 	int64_t receiving_ms;  /* since when it has been receiving; 0: it is not */
+	int64_t sound_ms;      /* since when its inspections have found no defect; 0: they have */
 	int64_t deaf_ms;       /* since when another replica that it follows has sent it nothing; 0: it does */
 	int64_t direct_until_ms; /* it follows the primary until then, whatever the operator says */
 	bool is_rolled_back;     /* proved by this run of its node; a restarted node may have another disk */

@@ -177,6 +177,10 @@ static void take_report(struct ctl *c, int node, const struct instance_report *r
 		g->inst[node].progress_ms = c->now_ms;
 	g->inst[node].r = *r;
 	upstream_note(&g->inst[node], r, g->rec.primary, c->now_ms);
+	if (!r->is_inspected || r->defects.count > 0)
+		g->inst[node].sound_ms = 0;
+	else if (g->inst[node].sound_ms == 0)
+		g->inst[node].sound_ms = c->now_ms;
 	if (r->is_leased || r->promoted_epoch != g->rec.epoch)
 		g->inst[node].leased_ms = c->now_ms;
 	if (node == g->rec.primary) {

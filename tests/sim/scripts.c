@@ -438,6 +438,20 @@ static void all_replicas_are_unfit(struct world *w)
 	UNTIL(w, group(w)->primary != N1 && liveness_is_served(w, 0));
 }
 
+/* A repair moves the primary only if the primary still has the defect when it is inspected again. */
+static void shared_defect_is_repaired(struct world *w)
+{
+	for (int node = N1; node <= N3; node++)
+		unfit_set_flaw(w, node, FLAW_DATABASE);
+	run(w, 2 * REACTION);
+	operator_switch_over(w, 0, N2);
+	require_primary(w, N2, 2);
+	unfit_set_flaw(w, N1, FLAW_NONE);
+	run(w, 30 * SECOND - REACTION);
+	require_primary(w, N2, 2);
+	require_primary(w, N1, 3);
+}
+
 static void switchover_to_a_busy_replica(struct world *w)
 {
 	unfit_set_flaw(w, N2, FLAW_REPLAY);
@@ -704,6 +718,7 @@ const struct script scripts[] = {
         {SCRIPT(last_resort_has_a_closed_port, 3)},
         {SCRIPT(only_willing_node_was_promoted_unnoticed, 5)},
         {SCRIPT(all_replicas_are_unfit, 3)},
+        {SCRIPT(shared_defect_is_repaired, 3)},
         {SCRIPT(switchover_to_a_busy_replica, 3)},
         {SCRIPT(replica_has_another_history, 3)},
         {SCRIPT(primary_has_another_history, 3)},
