@@ -64,7 +64,7 @@ class Link:
         self.row = None
         self.sent = None
         self.is_ready = False
-        self.is_slow = False
+        self.is_slow = self.has_asked = False
         self.deadline = now + CONNECT_DEADLINE_S
         self.conn = psycopg2.connect(dsn, async_=1)
         self.cursor = None
@@ -116,7 +116,7 @@ class MysqlLink:
 
     def __init__(self, dsn, now):
         self.row = self.sent = self.error = self.conn = None
-        self.is_ready = self.is_slow = self.is_done = False
+        self.is_ready = self.is_slow = self.has_asked = self.is_done = False
         self.deadline = now + CONNECT_DEADLINE_S
         self.who = ("", "")
         self.done, self.done_there = socket.socketpair()
@@ -240,6 +240,9 @@ class Writer:
         self.next_attempt = now + self.slowdown * (PATIENT_EVERY_S if is_patient else ATTEMPT_EVERY_S * len(self.dsns))
         if connecting >= MAX_CONNECTING:
             return
+        if select.select(self.links, [], [], 0)[0]:  # this process is late, and each login costs it a SCRAM computation
+            self.next_attempt = now
+            return
         if self.kind == "opengauss" and sum(not x.is_ready for x in self.links) >= MAX_SLOW and any(x.is_slow for x in self.links):
             return  # it works through abandoned logins too, and would never catch up
         try:
@@ -263,8 +266,9 @@ class Writer:
         try:
             events = link.advance()
             if events:
-                if link.is_slow:  # a login that makes progress is not given up
+                if link.is_slow or link.has_asked and not link.is_ready:  # a login that makes progress is not given up
                     link.deadline = time.monotonic() + LOGIN_DEADLINE_S
+                link.has_asked = events == select.POLLIN
                 self.loop.watch(link, events, lambda: self.step(link))
                 return
             self.loop.forget(link)
