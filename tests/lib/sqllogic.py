@@ -211,7 +211,7 @@ class Wire:
                 return True
             self.more()
 
-    def answer(self, rows_of=None):
+    def answer(self, rows_of=None, is_ordered=True):
         """Everything up to ReadyForQuery. rows_of(oids): the DataRows that are expected behind a RowDescription. What else comes is in
         Answer.rows."""
         sqlstate, text, oids, rows = None, "", [], []
@@ -225,6 +225,8 @@ class Wire:
                 expected = rows_of(oids) if rows_of else b""
                 if not self.skip(expected):
                     rows.append(b"expected: " + expected[:200])
+            elif kind == b"C" and rows and not is_ordered and sorted(rows[1:]) == sorted(bodies(expected)):
+                rows = []
             elif kind == b"E":
                 fields = {f[:1]: f[1:].decode() for f in body.split(b"\0") if f}
                 sqlstate, text = fields[b"C"], fields[b"M"]
@@ -233,6 +235,14 @@ class Wire:
 
     def send(self, texts, form):
         self.socket.sendall(b"".join(form(sql) for sql in texts))
+
+
+def bodies(messages):
+    at = 0
+    while at < len(messages):
+        end = at + 1 + int.from_bytes(messages[at + 1 : at + 5], "big")
+        yield messages[at + 5 : end]
+        at = end
 
 
 def types(body):

@@ -89,7 +89,8 @@ class Far:
             states = [self.wire.answer().sqlstate for _ in range(3)]
             return None if states == ["42601", None, None] else f"two statements in one Parse: {states}"
         try:
-            answer = self.wire.answer(lambda oids: self.encoder.rows(rows, oids))
+            # The store analyzes its tables, so it may choose another plan than SQLite does here.
+            answer = self.wire.answer(lambda oids: self.encoder.rows(rows, oids), record.sort == "nosort" or "ORDER BY" in record.sql)
         except (struct.error, TypeError) as error:
             raise AssertionError(f"{key}: {record.sql}: a column has a type that its value does not fit: {error}") from error
         if key in TEMPORARY:
