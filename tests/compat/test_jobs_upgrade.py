@@ -92,7 +92,7 @@ def test_a_restore_waits_for_the_last_node_and_other_jobs_do_not():
         lab.wait_redundant()
         lab.hand_over("n2")
         wait_for("the new leader", lambda: lab.status().get("leader") == "n2", WAIT_S)
-        assert "all nodes are upgraded" in listing(lab)["running"]["error"]
+        assert "all nodes are upgraded" in wait_for("it to take up the job", lambda: listing(lab)["running"].get("error"), WAIT_S)
         refused(lab, "all nodes are upgraded", *restore)
         shell(lab, "group", "verify", "main")
         shell(lab, "-y", "group", "restart", "main", "n1")

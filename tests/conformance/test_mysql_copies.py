@@ -43,7 +43,7 @@ def test_a_base_backup_waits_for_another_clone(node):
         wait_for("the first clone", lambda: run(p, "SELECT state FROM performance_schema.clone_status") == ["In Progress"])
         with repo.begin("base") as order:
             refusals = "SELECT sum_error_raised FROM performance_schema.events_errors_summary_global_by_error WHERE error_number = 3634"
-            wait_for("the server to refuse the second", lambda: run(p, refusals)[0], 120, 0.3)
+            p.wait(lambda r: run(p, refusals)[0], 120)  # this renews the lease
             run(p, "SET GLOBAL clone_max_data_bandwidth = 0")
             assert "error" not in final_answer(order)
         other.result()

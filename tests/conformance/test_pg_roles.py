@@ -42,6 +42,7 @@ def test_a_clean_dump_replaces_the_database_that_we_use(user, node):  # noqa: F8
     p = primary(node)
     user.write(p)
     n = replica_of(p, node, 2)
+    p.wait(lambda r: r.has_activity)  # the session that notices the DROP DATABASE is open
     script = client(p, "pg_dumpall", "--clean").stdout
     foreign = "".join(line for line in script.splitlines(True) if "replicator" not in line)
     for dump in (script, foreign):
