@@ -16,7 +16,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(60 * FAULTS
 def test_nothing_is_lost_under_random_faults(nodes, arbiter):
     with Lab(nodes=nodes, arbiter=arbiter, profile="default", disks=True) as lab:
         tally = soak(lab, FAULTS, SEED)
-    assert tally.violations == [], str(tally)
+    print(tally)
+    assert tally.violations == []
 
 
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb"])
@@ -25,7 +26,8 @@ def test_commands_and_faults_need_no_operator(engine):
         pytest.skip(why_not(engine))
     with Lab(engine=engine, disks=True, more_groups=True) as lab:
         tally = soak_commands(lab, 200, SEED)
-        assert tally.violations == [], str(tally)
+        print(tally)
+        assert tally.violations == []
 
 
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb"])
@@ -34,4 +36,5 @@ def test_twelve_years_need_no_operator(engine):
         pytest.skip(why_not(engine))
     with AgedLab(engine=engine, disks=True) as lab:
         tally = soak_aged(lab, 24, SEED)
-        assert tally.violations == [], str(tally)
+        print(tally)
+        assert tally.violations == []
