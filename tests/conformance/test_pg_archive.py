@@ -173,6 +173,7 @@ def test_a_start_and_a_promotion_do_not_run_restore_command(user, node):  # noqa
     assert user.holds(n) == 1
 
 
+@pytest.mark.long
 def test_a_timeline_that_was_lost_with_its_primary_blocks_neither_archive_nor_restore(user, node):  # noqa: F811
     """The lost one has archived its history. The next primary has none, and the archive refuses what it offers in its place."""
     p, archive = archiving(user, node, NEVER_TWICE)

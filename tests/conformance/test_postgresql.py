@@ -472,6 +472,7 @@ def test_a_member_that_was_away_finds_its_wal_at_the_next_primary(user, node):
         time.sleep(0.05)
 
 
+@pytest.mark.long
 def test_a_member_that_is_away_too_long_loses_its_slot(user, node):
     p = primary(node, lines=["slot_ttl_s: 4", "slots: [archive]"])
     n = replica(node, p, 2)
@@ -621,6 +622,7 @@ def test_a_promotion_does_not_wait_for_a_reader_that_blocks_replay(user, node):
     assert "sessions on the replica" in n.log()
 
 
+@pytest.mark.long
 def test_a_clone_command_that_fails_or_hangs_gives_way_to_the_usual_one(user, node):
     p = primary(node)
     user.write(p)
@@ -655,6 +657,7 @@ def test_a_clone_is_taken_from_a_replica_that_receives(user, node):
     assert "is not a streaming replica without a delay" in n3.log()
 
 
+@pytest.mark.long
 def test_a_replica_that_lost_wal_is_told_to_rebuild_in_seconds_and_says_that_it_starves(user, node):
     p = primary(node)
     n = replica(node, p, 2)

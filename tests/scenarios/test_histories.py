@@ -45,7 +45,7 @@ def back_up(group):
     return target
 
 
-@scenario(empty={SIMULATED: "their logs cannot be compared, so the replicas are always copied again"}, short=["postgresql-arbiter"])
+@scenario(empty={SIMULATED: "their logs cannot be compared, so the replicas are always copied again"})
 def test_a_group_that_is_created_again_reuses_its_replicas(group):
     def inodes():
         return [os.stat(group.data_dir(host) + group.pick(postgresql="/PG_VERSION", mysql="/ibdata1")).st_ino for host in group.replicas]

@@ -27,7 +27,7 @@ def reinit(group, host):
     wait_for("the failure to be cleared", lambda: state(group).get("failed_nodes") == [])
 
 
-@scenario(layouts=THREE, short=("postgresql-three",))
+@scenario(layouts=THREE)
 def test_equal_copies_pass_while_clients_write(group):
     objects = group.pick(postgresql="SELECT (SELECT count(*) FROM pg_class), (SELECT count(*) FROM pg_proc), count(*) FROM pg_extension",
                          mysql="SELECT count(*) FROM information_schema.tables")

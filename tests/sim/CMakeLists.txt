@@ -162,3 +162,5 @@ sim_caught(settle model voters_join_during_a_partition "two ")
 sim_caught(verdict model durability_goes_off_and_on "the verdict is still ok")
 sim_caught(tolerance model random "only as many hosts have failed as the verdict tolerated")
 sim_caught(timeline model new_primary_dies_unseen ".* begins timeline .* a second time")
+set_tests_properties(sim_broken_fence_is_caught sim_broken_boots_shared_is_caught sim_broken_guard_is_caught sim_broken_tolerance_is_caught
+                     PROPERTIES LABELS long)

@@ -183,6 +183,7 @@ def test_it_fits_a_phone_and_has_dark_colours_and_speaks_chinese(page):
     page.click("[data-switch=language]")
 
 
+@pytest.mark.long
 def test_a_failover_is_seen_as_it_happens(lab, page):
     page.wait(".verdict", "Healthy", 60)
     lab.crash("n2")

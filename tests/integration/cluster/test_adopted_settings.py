@@ -119,7 +119,8 @@ def test_postgresql_that_was_started_by_hand(boot, is_running):
     assert n2.run("ls", "/var/lib/postgresql/mha/main/logs")
 
 
-@pytest.mark.parametrize("engine", ["mariadb", pytest.param("mysql", marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("engine", ["mariadb", "mysql"])
 def test_options_from_every_source_reach_the_replica(boot, engine):
     if why_not(engine):
         pytest.skip(why_not(engine))

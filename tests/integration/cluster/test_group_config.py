@@ -208,6 +208,7 @@ def test_a_replica_alone_is_restarted_without_touching_the_primary(lab):
     assert started(lab, replica) > before[replica] and started(lab, primary) == before[primary] and lab.primary() == primary
 
 
+@pytest.mark.long
 def test_a_server_that_cannot_start_ends_a_rolling_restart_at_the_first_replica(lab):
     """A library is removed after the validation. The primary is never touched, no copy is taken, and a rollback heals the replica."""
     lab.wait_redundant()
@@ -249,6 +250,7 @@ def test_a_node_that_was_away_gets_the_newest_version(lab):
     assert show(lab, away, "SHOW maintenance_work_mem") == "11MB"
 
 
+@pytest.mark.long
 def test_a_lone_primary_is_restarted_in_place():
     with Lab(nodes=1) as lab:
         before = started(lab, "n1")

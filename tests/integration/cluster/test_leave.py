@@ -108,6 +108,7 @@ def admin_sql(lab, host, sql):
     return lab.psql(host, sql, user="postgres")
 
 
+@pytest.mark.long
 def test_a_created_postgresql_group():
     with Lab(nodes=2, arbiter=True) as lab:
         leaver = Leaver(lab, "n2")

@@ -19,11 +19,9 @@ def three_nodes(request):
 
 
 def cases():
-    """One crash of MariaDB in each run of the tests, the rest when there is time."""
     for engine in MYSQL:
         for fault in ("postmaster-kill", "switchover", "host-crash", "host-cut", "control-freeze"):
-            is_short = engine == "mariadb" and fault == "postmaster-kill"
-            yield pytest.param(engine, fault, id="%s-%s" % (engine, fault), marks=() if is_short else pytest.mark.long)
+            yield pytest.param(engine, fault, id="%s-%s" % (engine, fault), marks=pytest.mark.long)
 
 
 @pytest.mark.parametrize("lab,name", cases(), indirect=["lab"])

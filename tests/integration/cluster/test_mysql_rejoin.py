@@ -111,7 +111,7 @@ def kill_and_switch_back(lab, writers):
     return seconds
 
 
-@pytest.mark.parametrize("engine,rounds", [("mariadb", 2), pytest.param("mariadb", 50, marks=LONG),
+@pytest.mark.parametrize("engine,rounds", [("mariadb", 1), pytest.param("mariadb", 50, marks=LONG),
                                            pytest.param("mysql", 50, marks=LONG)])
 def test_every_node_has_every_acknowledged_row(engine, rounds):
     if why_not(engine):

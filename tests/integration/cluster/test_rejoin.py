@@ -55,6 +55,7 @@ def test_a_fresh_copy_is_made_on_request_and_only_of_a_replica(lab):
     assert lab.primary() == primary
 
 
+@pytest.mark.long
 def test_a_host_that_was_away_for_too_long_comes_back_by_itself(lab):
     lab.wait_redundant()
     primary, host = lab.wait_primary(), replica(lab)

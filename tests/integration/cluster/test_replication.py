@@ -91,6 +91,7 @@ def test_a_replica_follows_another_one_as_long_as_that_can_be(lab):
     wait_for("the primary as upstream", lambda: instance(lab, far).get("upstream") == first)
 
 
+@pytest.mark.long
 def test_a_delayed_replica_takes_nothing_over(lab):
     first, _, late = others(lab)
     edit(lab, late + ":delay=1h")
@@ -129,6 +130,7 @@ def make_lag(lab, first, replicas):
         lab.signal(frozen, signal.SIGCONT)
 
 
+@pytest.mark.long
 def test_a_slot_has_its_consumers_wal_after_a_switchover_and_a_failover_that_only_force_could_do(lab):
     edit(lab, "slot:archive=physical", *LITTLE_WAL)
     wait_for("the slot everywhere", lambda: all(slot_at(lab, h) for h in lab.data_hosts))

@@ -173,6 +173,7 @@ def test_a_command_that_fails_is_seen(operator):
         blocks_of("Look:\n\n```sh\ntrue\n```\n")
 
 
+@pytest.mark.long
 def test_while_applications_write(operator):
     operator.create_cluster(3)
     for name in ONLINE:

@@ -139,6 +139,7 @@ def kill_server(lab):
     return old, lab.wait_primary()
 
 
+@pytest.mark.long
 def test_a_limit_blocks_failovers_until_an_operator_lifts_it(lab):
     shell(lab, "group", "unblock", "main")
     shell(lab, "group", "policy", "main", "failover_limit=1/30m")
@@ -160,6 +161,7 @@ def timeline(lab):
     return int(lab.psql(lab.wait_primary(), "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"), 16)
 
 
+@pytest.mark.long
 def test_restart_first_has_a_limit_too(lab):
     shell(lab, "group", "policy", "main", "on_failure=restart")
     shell(lab, "group", "policy", "main", "restart_limit=1/30m")

@@ -205,6 +205,7 @@ def ride(lab, watcher, rounds, name):
         return check_told(lab, w, name)
 
 
+@pytest.mark.long
 def test_programs_ride_through_a_failover_and_a_switchover(lab, watcher):
     ride(lab, watcher, 1, "ride")
 

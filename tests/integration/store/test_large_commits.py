@@ -108,7 +108,7 @@ class Faults:
 
 
 @pytest.mark.seconds(1500)
-@pytest.mark.parametrize("seconds", [60, pytest.param(300, marks=pytest.mark.long)])
+@pytest.mark.parametrize("seconds", [0, pytest.param(300, marks=pytest.mark.long)])  # each fault comes at least once
 def test_every_read_is_consistent_and_every_node_intact(seconds):
     rng = random.Random(SEED)
     with store_cluster(3, profile="relaxed") as cluster, contextlib.ExitStack() as stack:

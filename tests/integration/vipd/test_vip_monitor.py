@@ -89,6 +89,7 @@ def firewall(lab, rule):
             lab.run("exec", host, "nft", "delete", "table", "inet", "hardened")
 
 
+@pytest.mark.long
 def test_a_pulled_cable_moves_the_primary_once_another_node_is_better_placed(lab):
     primary, replica = roles(lab)
     with lab.probe("cable", targets=("postgresql",)) as probe, VerdictWatch(lab) as verdicts:
