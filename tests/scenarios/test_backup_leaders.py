@@ -8,11 +8,18 @@ from lab import wait_for
 from scenario import ENGINES, scenario
 
 
+def is_worker_stored(group, verb):
+    sql = "SELECT json_extract(value, '$.worker.op') FROM policy WHERE value LIKE '%\"worker\"%'"
+    op = group.psql(group.first, sql, database="mha", port=group.env["LAB_SQL_PORT"], check=False)
+    return op and (op == "base") == (verb == "backup")
+
+
 def change_leader_during(group, verb, phase):
     """The same restic process has to finish the work."""
     pid = wait_restic(group, group.first, verb, "base")
     os.kill(pid, signal.SIGSTOP)
     wait_for("the worker's report", lambda: listing(group)["running"]["phase"] == phase)
+    wait_for("the worker's record", lambda: is_worker_stored(group, verb))
     before = group.status()
     for store in group.pids(before["leader"], "mha-stored"):
         os.kill(int(store), signal.SIGKILL)
