@@ -267,8 +267,11 @@ def test_the_logs_of_a_crashed_server_are_shipped_without_its_other_files(user, 
     run(n, "INSERT app.t (i) VALUES (1); FLUSH BINARY LOGS")
     insert(n, 2, 3)
     log = open_log(n)
+    with connect(n) as conn, conn.cursor() as c:
+        c.execute("SHOW BINLOG EVENTS IN %s", [log.name])
+        committed = max(end for _, _, kind, _, end, _ in c if kind == "Xid")  # MariaDB may add a checkpoint
     n.do(STOP, mode=IMMEDIATE)
-    log.write_bytes(log.read_bytes()[:-6] + bytes(4096))
+    log.write_bytes(log.read_bytes()[:committed - 6] + bytes(4096))
     log.with_suffix(".000099").touch()
     for name in (first.name, "binlog.index", "ibdata1", "mha.base"):
         os.unlink(os.path.join(n.data, name))
