@@ -12,13 +12,15 @@ import time
 import psycopg2
 
 import nodecerts
-from storenode import STORED, Node, Pulse, free_ports, init, leader_of, move, wait_for
+from storenode import FAR, STORED, Node, Pulse, free_ports, init, leader_of, move, wait_for
 
 ELECTIONS_S = 2  # with profile fast, time for at least three elections
 
 
 class Member(Node):
     """A node with a disk that can be copied and put back."""
+
+    grantees = []  # the processes that got the lease, in order
 
     def __init__(self, *args):
         super().__init__(*args)
@@ -36,6 +38,12 @@ class Member(Node):
         self.process.kill()
         self.process.wait()
         self.log.close()
+
+    def grant(self, deadline=FAR, generation=1):
+        """As with mhad, each leader gets a higher generation. Otherwise its revisions would repeat those of the previous one."""
+        if self.grantees[-1:] != [self.process]:
+            self.grantees.append(self.process)
+        super().grant(deadline, generation + len(self.grantees))
 
     def snapshot(self):
         """Of a running node: as of one instant."""
