@@ -381,7 +381,7 @@ bool my_restore_replica_accounts(struct driver_ctx *ctx)
 
 	if (find_damage(ctx, &nobody, false, &is_due, &why) == ERR_OK && is_due)
 		return restore(ctx, &nobody, false, &why) == ERR_OK;
-	return admin_check(ctx, MY_QUERY_MS, &why) == ERR_REFUSED && admin_ensure(ctx, &why) == ERR_OK;
+	return admin_check(ctx, MY_QUERY_MS, &why) == ERR_REFUSED && admin_restore(ctx, &why) == ERR_OK;
 }
 
 int my_renew_accounts(struct driver_ctx *ctx, struct err *e)

@@ -94,17 +94,19 @@ static int restore(struct driver_ctx *ctx, MYSQL *conn, const void *unused, stru
 	return run_statements(ctx, conn, e);
 }
 
-int admin_ensure(struct driver_ctx *ctx, struct err *e)
+int admin_restore(struct driver_ctx *ctx, struct err *e)
 {
-	int rc;
+	int rc = admin_run_unlogged(ctx, restore, NULL, e);
 
-	if (admin_check(ctx, MY_QUERY_MS, NULL) != ERR_REFUSED)
-		return ERR_OK;
-	rc = admin_run_unlogged(ctx, restore, NULL, e);
 	if (rc != ERR_OK) {
 		err_wrap(e, "cannot restore the account '%s'@'localhost'", my_of(ctx)->user);
 		return rc;
 	}
 	driver_note(ctx, ERR_REFUSED, "restored the account '%s'@'localhost', which mha-dbd needs", my_of(ctx)->user);
 	return ERR_OK;
+}
+
+int admin_ensure(struct driver_ctx *ctx, struct err *e)
+{
+	return admin_check(ctx, MY_QUERY_MS, NULL) == ERR_REFUSED ? admin_restore(ctx, e) : ERR_OK;
 }

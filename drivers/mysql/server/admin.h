@@ -17,8 +17,10 @@ void admin_add_statements(struct driver_ctx *ctx, struct buf *out);
 /* ERR_REFUSED: a new session is refused or lacks privileges, or will after FLUSH PRIVILEGES. */
 int admin_check(struct driver_ctx *ctx, int limit_ms, struct err *e) MUST_USE;
 
-/* If admin_check is refused, restore the account through the worker's open session, which has kept its privileges. ERR_SQL: the
- * server refuses that. */
+/* Restore the account through the worker's open session, which has kept its privileges. ERR_SQL: the server refuses that. */
+int admin_restore(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* admin_restore, if admin_check is refused. */
 int admin_ensure(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* Run statements on the worker's session so that they are not logged, also on a read-only server. `change` must use conn. */
