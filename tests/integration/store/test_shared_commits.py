@@ -62,9 +62,8 @@ def piles(cluster):
         assert outcome(outside, IDS) == outcome(outside, "BEGIN READ ONLY; " + IDS) == []
         outside.execute("COMMIT")
         done = concurrent.futures.wait([*commits, last] if begin == "BEGIN IMMEDIATE" else commits, 0.2).done
-        early = [future.result() if future in done else "waits" for future in (*commits, last)]
-        assert all(result in ("waits", "08007", "40001") for result in early), f"only the loss of the leadership ends the wait: {early}"
-        return None if done else Pile(chain, commits, last, holder, outside, before)
+        assert [future.result() for future in done] == []
+        return Pile(chain, commits, last, holder, outside, before)
     with contextlib.ExitStack() as stack:
         yield lambda sql, **options: wait_for(lambda: attempt(sql, **options), "a chain", limit_s=90)
 
