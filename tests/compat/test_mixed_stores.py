@@ -1,8 +1,11 @@
 """Released and current stores replicate and elect each other in every mix, also after a downgrade."""
 
+import time
+
 import pytest
 
 import released
+from raftfiles import snapshot_index, snapshots
 from storecluster import store_cluster
 from storenode import STORED
 
@@ -29,3 +32,31 @@ def test_each_node_leads_and_is_succeeded_in_every_mix(release, tls):
                 leader.start()
         cluster.assert_recovers()
         assert [n.name for n in cluster.nodes if "this node: " in n.log_text()] == []
+
+
+def newest_snapshot(n):
+    return max(map(snapshot_index, snapshots(n.store / "raft")), default=0)
+
+
+@pytest.mark.long
+@pytest.mark.seconds(3600)
+def test_a_follower_accepts_entries_that_begin_before_its_snapshot():
+    """A released leader goes back to its own snapshot when it cannot reach a follower."""
+    with store_cluster(3, profile="default") as cluster:
+        for n in cluster.nodes[:2]:
+            n.command = [released.programs_of(released.RELEASES[-1]) / "mha-stored"]
+        first, second, away = cluster.form()
+        away.kill()
+        while min(map(newest_snapshot, (first, second))) < 2000:  # each node has its own interval
+            cluster.write(f"row {len(cluster.written)}")
+        older, newer = sorted((first, second), key=newest_snapshot)
+        cluster.lead(newer)
+        away.start()
+        cluster.write("after the snapshot")
+        cluster.wait_same()
+        assert newest_snapshot(away) == newest_snapshot(newer)
+        away.kill()
+        cluster.lead(older)
+        time.sleep(1)  # many heartbeats fail
+        away.start()
+        cluster.assert_recovers()

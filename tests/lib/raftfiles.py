@@ -59,8 +59,12 @@ def open_segments(raft):
     return sorted(raft.glob("open-*"), key=lambda path: int(path.name[5:]))
 
 
+def snapshot_index(path):
+    return int(path.name.split("-")[2])
+
+
 def snapshots(raft):
-    return sorted(raft.glob("snapshot-*[0-9]"), key=lambda path: int(path.name.split("-")[2]))
+    return sorted(raft.glob("snapshot-*[0-9]"), key=snapshot_index)
 
 
 def batches(path):
