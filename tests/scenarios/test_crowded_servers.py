@@ -21,7 +21,7 @@ def fill(group, host):
     return clients
 
 
-@scenario(short=["postgresql-arbiter"], spoils=True, max_connections=CONNECTIONS)
+@scenario(spoils=True, max_connections=CONNECTIONS)
 def test_a_promotion_ends_the_readers(group):
     readers = {host: fill(group, host) for host in group.replicas}
     group.crash(group.first)

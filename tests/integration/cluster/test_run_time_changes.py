@@ -94,6 +94,7 @@ def check_refusals(lab):
     wait_for("the checks to leave nothing fenced", lambda: all(x not in fence(lab, h) for x in (PORT, THIRD) for h in lab.data_hosts))
 
 
+@pytest.mark.long
 def test_a_group_and_its_vips_come_and_go_under_a_writer():
     with Lab(nodes=2, arbiter=True, more_groups=True) as lab, undisturbed_writer(lab):
         before = control_pids(lab)

@@ -26,6 +26,7 @@ def test_a_stall_of_all_disks_causes_no_failover_and_no_restart(disks):
         wait_for("a write", lambda: disks.lab.psql(disks.lab.vip, "CREATE TABLE IF NOT EXISTS t (); SELECT 1", check=False) == "1")
 
 
+@pytest.mark.long
 def test_a_frozen_store_and_a_killed_helper_are_replaced_with_an_event(disks):
     lab = disks.lab
     host = next(h for h in lab.hosts if h != lab.wait_primary())
