@@ -361,7 +361,7 @@ int ctl_check_goal(const struct ctl *c, const char *group, enum goal_kind kind, 
 
 uint64_t ctl_new_copy_id(const struct ctl *c, const char *group)
 {
-	return history_id_next(c, view_group(c, group));
+	return history_id_for_copy(c, view_group(c, group));
 }
 
 bool ctl_is_committed(const struct ctl *c, const char *group, uint64_t copy)

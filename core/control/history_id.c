@@ -16,7 +16,12 @@ uint64_t history_id_next(const struct ctl *c, const struct group *g)
 	for (size_t i = 0; i < sizeof used / sizeof used[0]; i++)
 		if (id < (int64_t)used[i] + FIRST_ID)
 			id = (int64_t)used[i] + FIRST_ID;
-	return (uint64_t)id;
+	return (uint64_t)(id - id % 2);
+}
+
+uint64_t history_id_for_copy(const struct ctl *c, const struct group *g)
+{
+	return history_id_next(c, g) + 1;
 }
 
 void history_id_begin(const struct group *g, uint64_t id, struct group_record *next)

@@ -8,6 +8,10 @@
 /* Higher than every id that the group or one of its copies has had. */
 uint64_t history_id_next(const struct ctl *c, const struct group *g);
 
+/* The same for a restored copy, whose id the group's record lacks until the switch. Only these ids are odd, so that a history
+ * that begins meanwhile has another. */
+uint64_t history_id_for_copy(const struct ctl *c, const struct group *g);
+
 /* Begins a new history with the data of next->primary. The same commit must reset the marks. */
 void history_id_begin(const struct group *g, uint64_t id, struct group_record *next);
 

@@ -87,12 +87,33 @@ static void the_next_controller_recognizes_a_committed_switch(void **state)
 	assert_true(restore.is_switched);
 }
 
+/* While the clock is behind the last id, both new ids follow from that one. */
+static void a_history_that_begins_meanwhile_is_not_taken_for_the_copy(void **state)
+{
+	const uint64_t future = UINT64_C(1) << 50;
+	struct bench *b = *state;
+	struct group_record g = *bench_record(b);
+
+	g.state = STATE_NEW;
+	for (g.history = future; g.history < future + 2; g.history++) {
+		uint64_t copy;
+
+		bench_begin_again(b, 0, &g);
+		copy = ctl_new_copy_id(b->ctl, "main");
+		assert_int_equal(bench_record(b)->history, g.history);
+		bench_run(b, 400);
+		assert_true(bench_record(b)->history > g.history);
+		assert_false(ctl_is_committed(b->ctl, "main", copy));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        CTL_TEST(a_lost_node_is_replaced_by_an_eligible_one),
 	        CTL_TEST(a_released_copy_does_not_stop_the_group),
 	        CTL_TEST(the_next_controller_recognizes_a_committed_switch),
+	        CTL_TEST(a_history_that_begins_meanwhile_is_not_taken_for_the_copy),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
