@@ -120,16 +120,24 @@ bool restore_is_redundant(const struct world *w)
 	return true;
 }
 
-/* All hosts lose power and the primary's comes back last, on a snapshot that is newer than its mark. */
+/* All hosts lose power and the primary's comes back last, on a snapshot that is newer than its mark. That cannot be detected
+ * on a replica, so the host's replicas keep their disks. */
 static void on_blackout(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
+	struct host *h = &w->hosts[e->a];
 
 	if (!restore_is_redundant(w) || w->store.rec[0].primary != e->a)
 		return;
 	for (int i = 0; i < w->node_count; i++)
 		host_crash(w, i);
-	restore_disks(w, e->a, &w->hosts[e->a].snapshot, (unsigned)e->b);
+	for (int g = 0; g < w->group_count; g++) {
+		if (w->store.rec[g].primary == e->a)
+			continue;
+		h->snapshot.servers[g] = h->servers[g];
+		h->snapshot.guards[g] = h->guards[g];
+	}
+	restore_disks(w, e->a, &h->snapshot, (unsigned)e->b);
 	for (int i = 1; i <= w->node_count; i++)
 		host_boot(w, (e->a + i) % w->node_count);
 }
