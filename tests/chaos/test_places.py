@@ -32,16 +32,18 @@ def test_a_wall_clock_that_jumps_an_hour_disturbs_nobody(clocks):
     replica = next(h for h in lab.data_hosts if h != primary)
     with lab.probe("clock", connections=CONNECTIONS) as probe, VerdictWatch(lab) as verdicts:
         probe.wait_writing()
-        for host, seconds in ((primary, 3600), (replica, -3600), (primary, -3600), (replica, 0)):
+        for host, seconds in ((primary, 3600), (replica, -3600), (primary, -3600), (replica, 0), (primary, 0)):
             lab.set_clock(host, seconds)
             time.sleep(6)  # longer than a lease
             probe.wait_writing()
             assert probe.report().errors("postgresql") == [] and lab.primary() == primary, (host, seconds)
         lab.wait_redundant()
         assert broken_promises(lab, probe, verdicts) == []
+        assert any("60 min apart" in reason for sample in verdicts.samples for reason in sample.reasons)
+    lab.set_clock(primary, -3600)  # the verdict stays degraded from here on
     for fault in ("host-crash", "control-kill"):  # and with clocks two hours apart the rest works as ever
         lab.set_clock(replica, 3600)
-        assert trial(lab, BY_NAME[fault], CONNECTIONS, switch_back=True, check_verdict=True).violations == []
+        assert trial(lab, BY_NAME[fault], CONNECTIONS, switch_back=True).violations == []
 
 
 def copy_text(source, target, changes):
