@@ -1,9 +1,10 @@
 """The switch to restored data: until it is committed, any failure leads back to the old data."""
 
 import pathlib
+import re
 
 from backups import WAIT_S, assert_everywhere, init, listing, refused, restore, start_job, wait_job
-from lab import wait_for
+from lab import MYSQL, wait_for
 from scenario import ENGINES, NO_BACKUPS, scenario
 from verification import shell
 
@@ -79,7 +80,12 @@ def test_a_host_that_dies_during_the_switch_is_not_needed(group):
 def test_a_restore_on_the_node_of_a_replica_can_be_undone(group):
     restore(group, [1], group.replicas[0], *back_up(group))
     assert group.primary() == group.replicas[0]
-    restore(group, [1, 2], "--undo")
+    target = ["--undo"]
+    if group.engine in MYSQL:  # a replica logs only what it has applied, so an undo cannot promise every commit
+        refusal = shell(group, "-y", "group", "restore", "main", "--undo", check=False).stderr
+        assert group.values() == [1]
+        target = ["--time", re.search(r"has the replaced data only up to (\S+Z)", refusal)[1]]
+    restore(group, [1, 2], *target)
 
 
 @scenario(**{**ROW, "empty": {tuple(engine for engine in ENGINES if engine != "mariadb"): "needs positions that are easy to lengthen"}})
