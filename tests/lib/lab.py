@@ -2,6 +2,7 @@
 
 import contextlib
 import ctypes
+import functools
 import http.client
 import json
 import os
@@ -76,6 +77,16 @@ def wait_for(what, condition, seconds=DEADLINE_S, every=0.1):
         if time.monotonic() > end:
             raise Timeout("waited %.0f s for %s; last seen: %r" % (seconds, what, value))
         time.sleep(every)
+
+
+@functools.lru_cache(maxsize=8)
+def tls_context(ca, certificate, key, _changed_at):
+    """Loading the files takes several milliseconds, and tests poll the status."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.load_verify_locations(ca)
+    context.load_cert_chain(certificate, key)
+    return context
 
 
 def incomplete(status):
@@ -415,11 +426,8 @@ class Lab:
         if self.env["LAB_TLS"] == "off":
             return sock
         folder = self.env["LAB_TLS_DIR"]
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname = False
-        context.load_verify_locations(folder + "/ca.pem")
-        context.load_cert_chain(folder + "/admin.pem", folder + "/admin.key")
-        return context.wrap_socket(sock)
+        files = [os.path.join(folder, name) for name in ("ca.pem", "admin.pem", "admin.key")]
+        return tls_context(*files, max(os.stat(path).st_ctime_ns for path in files)).wrap_socket(sock)
 
     # --- SQL ---
 
