@@ -21,7 +21,8 @@ CLONE_NEWNET = 0x40000000
 TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
 # Parallel workers take whole files in order. These go first, so that none of them is left to run alone at the end.
 SLOWEST = ("test_sqllogictest.py", "test_clients.py", "test_bad_input.py", "test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py",
-           "test_group_config.py", "test_fencing.py", "test_mysql_rejoin.py", "test_postgresql_dialect.py", "test_events.py")
+           "test_group_config.py", "test_fencing.py", "test_mysql_rejoin.py", "test_postgresql_dialect.py", "test_events.py", "test_repair.py",
+           "test_unfit_replicas.py", "test_histories.py", "test_verify.py", "test_sick_replicas.py", "test_drain.py", "test_vipd.py")
 
 
 def pytest_addoption(parser):

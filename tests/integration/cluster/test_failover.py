@@ -43,7 +43,8 @@ def assert_promises(lab, fault):
     assert trial(lab, replace(fault, hold_s=lab.lease_s + 1.5), CONNECTIONS).violations == []
 
 
-@pytest.mark.parametrize("name", [f.name for f in FAULTS if f.moves is not False])
+@pytest.mark.parametrize("name", [pytest.param(f.name, marks=[pytest.mark.long] if f.name.startswith(("mhad-", "vipd-", "worker-")) else [])
+                                  for f in FAULTS if f.moves is not False])
 def test_no_acknowledged_row_is_lost_and_nothing_has_two_owners(lab, name):
     assert_promises(lab, BY_NAME[name])
 
