@@ -282,23 +282,52 @@ static void work(struct supervisor *s)
 	tell_news(s);
 }
 
-/* A clean stop first, which has its time; then mha-dbd, which would give the server a second. */
-static void stop_database(struct supervisor *s)
+/* Starts at most one mha-dbd. */
+static void reconnect_dbd(struct supervisor *s, int64_t until_ms)
 {
-	int64_t until_ms = clock_now_ms() + (int64_t)s->inst->stop_limit_s * 1000 + STOP_MS;
+	struct err e = ERR_INIT;
+	bool may_start = true;
+
+	while (s->sock < 0 && (s->dbd.pid != 0 || may_start) && clock_now_ms() < until_ms) {
+		if (s->dbd.pid != 0) {
+			connect_dbd(s);
+		} else {
+			may_start = false;
+			if (start_dbd(s, &e) != ERR_OK)
+				lose_dbd(s, &e, true);
+		}
+		wait_for_news(s, CONNECT_MS);
+	}
+}
+
+static void order_stop(struct supervisor *s, int64_t until_ms)
+{
 	struct dbd_msg stop = {.version = DBD_MSG_VERSION,
 	                       .type = DBD_STOP,
 	                       .mode = DBD_STOP_FAST,
 	                       .seq = s->keep.seq + 1,
 	                       .epoch = s->keep.report.epoch};
 
-	close_fd(&s->wake_fd);
-	s->keep.state = KEEP_GIVEN_UP;
 	s->keep.verb = DBD_STOP;
 	s->keep.verb_seq = stop.seq;
 	send_order(s, &stop);
 	while (s->sock >= 0 && s->keep.verb == DBD_STOP && clock_now_ms() < until_ms)
 		wait_for_news(s, LOOK_MS);
+}
+
+/* A clean stop first, which has its time; then mha-dbd, which would give the server a second. */
+static void stop_database(struct supervisor *s)
+{
+	int64_t until_ms = clock_now_ms() + (int64_t)s->inst->stop_limit_s * 1000 + STOP_MS;
+
+	close_fd(&s->wake_fd);
+	s->keep.state = KEEP_GIVEN_UP;
+	order_stop(s, until_ms);
+	/* The server outlives a crashed mha-dbd, and only the next one can stop it. */
+	if (s->sock < 0 && s->keep.report.process != DBD_PROC_ABSENT && s->keep.report.process != DBD_PROC_STOPPED) {
+		reconnect_dbd(s, until_ms);
+		order_stop(s, until_ms);
+	}
 	if (s->dbd.pid == 0)
 		return;
 	kill(s->dbd.pid, SIGTERM);
