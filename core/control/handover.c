@@ -18,14 +18,19 @@ static int origin_of(const struct group *g)
 
 /* A promotion begins a timeline before it accepts a write, and the port opens only when promoted_epoch has been raised.
  * A restored disk may be from before the promotion, so its report proves nothing. */
-static bool is_unpromoted(const struct ctl *c, const struct group *g)
+static bool reports_unpromoted(const struct ctl *c, const struct group *g)
 {
 	const struct instance_report *p = &g->inst[g->rec.primary].r;
 	uint32_t timeline = g->rec.handover.start.timeline;
 
 	return timeline != 0 && view_is_fresh(c, g, g->rec.primary) && p->timeline != 0 && p->fault == FAULT_NONE &&
 	       !g->marks[g->rec.primary].is_rolled_back && p->role != ROLE_PRIMARY && p->promoted_epoch < g->rec.epoch &&
-	       timeline_newest(c, g) <= timeline;
+	       p->timeline <= timeline;
+}
+
+static bool is_unpromoted(const struct ctl *c, const struct group *g)
+{
+	return reports_unpromoted(c, g) && timeline_newest(c, g) <= g->rec.handover.start.timeline;
 }
 
 /* The new primary could not replay all that it had received, and no replica has confirmed anything for it. After a reboot an
@@ -221,7 +226,7 @@ static node_set unnoticed_primaries(const struct ctl *c, const struct group *g)
 		return 0;
 	for (int node = 0; node < c->node_count; node++)
 		if (node != g->rec.primary && g->inst[node].r.promoted_epoch != 0 &&
-		    g->inst[node].r.timeline == g->rec.handover.start.timeline && is_unpromoted(c, g))
+		    g->inst[node].r.timeline == timeline_newest(c, g) && reports_unpromoted(c, g))
 			nodes |= node_bit(node);
 	return nodes;
 }
