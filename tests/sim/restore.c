@@ -45,15 +45,19 @@ void restore_disks(struct world *w, int node, const struct snapshot *from, unsig
 }
 
 /* A snapshot that is as new as the committed mark cannot be told from the real disk. That limit is documented. */
+static bool is_behind_mark(const struct world *w, int node, int group, const struct snapshot *from)
+{
+	struct content has = from->servers[group].has;
+	struct log_position at = {(uint32_t)w->timelines[has.tl].number, has.pos};
+
+	return !log_position_reaches(at, w->store.rec[group].marks[node].high);
+}
+
 static bool is_detectable(const struct world *w, int node, const struct snapshot *from)
 {
-	for (int g = 0; g < w->group_count && !w->hosts[node].is_arbiter; g++) {
-		struct content has = from->servers[g].has;
-		struct log_position at = {(uint32_t)w->timelines[has.tl].number, has.pos};
-
-		if (log_position_reaches(at, w->store.rec[g].marks[node].high))
+	for (int g = 0; g < w->group_count && !w->hosts[node].is_arbiter; g++)
+		if (!is_behind_mark(w, node, g, from))
 			return false;
-	}
 	return true;
 }
 
@@ -120,8 +124,8 @@ bool restore_is_redundant(const struct world *w)
 	return true;
 }
 
-/* All hosts lose power and the primary's comes back last, on a snapshot that is newer than its mark. That cannot be detected
- * on a replica, so the host's replicas keep their disks. */
+/* All hosts lose power and the primary's comes back last, on a snapshot that may be newer than its mark. That cannot be
+ * detected on a replica, so such a replica keeps its disk. */
 static void on_blackout(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
@@ -132,7 +136,7 @@ static void on_blackout(void *world, const struct sim_event *e)
 	for (int i = 0; i < w->node_count; i++)
 		host_crash(w, i);
 	for (int g = 0; g < w->group_count; g++) {
-		if (w->store.rec[g].primary == e->a)
+		if (w->store.rec[g].primary == e->a || is_behind_mark(w, e->a, g, &h->snapshot))
 			continue;
 		h->snapshot.servers[g] = h->servers[g];
 		h->snapshot.guards[g] = h->guards[g];
