@@ -40,10 +40,10 @@ def test_a_wall_clock_that_jumps_an_hour_disturbs_nobody(clocks):
         lab.wait_redundant()
         assert broken_promises(lab, probe, verdicts) == []
         assert any("60 min apart" in reason for sample in verdicts.samples for reason in sample.reasons)
-    lab.set_clock(primary, -3600)  # the verdict stays degraded from here on
+    lab.set_clock(primary, -3600)
     for fault in ("host-crash", "control-kill"):  # and with clocks two hours apart the rest works as ever
         lab.set_clock(replica, 3600)
-        assert trial(lab, BY_NAME[fault], CONNECTIONS, switch_back=True).violations == []
+        assert trial(lab, BY_NAME[fault], CONNECTIONS, switch_back=True, check_verdict=True, stays_degraded=True).violations == []
 
 
 def copy_text(source, target, changes):

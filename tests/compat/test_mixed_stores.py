@@ -40,11 +40,12 @@ def newest_snapshot(n):
 
 @pytest.mark.long
 @pytest.mark.seconds(3600)
-def test_a_follower_accepts_entries_that_begin_before_its_snapshot():
+@pytest.mark.parametrize("leader", ["0.2.0", "current"])
+def test_a_follower_accepts_entries_that_begin_before_its_snapshot(leader):
     """A leader of 0.2.0 goes back to its own snapshot when it cannot reach a follower."""
     with store_cluster(3, profile="default") as cluster:
         for n in cluster.nodes[:2]:
-            n.command = [released.programs_of(released.THIRD) / "mha-stored"]
+            n.command = [released.programs_of(released.THIRD) / "mha-stored" if leader == "0.2.0" else STORED]
         first, second, away = cluster.form()
         away.kill()
         while min(map(newest_snapshot, (first, second))) < 2000:  # each node has its own interval

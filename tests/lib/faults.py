@@ -150,11 +150,11 @@ class Result:
         return out
 
 
-def trial(lab, fault, connections=1, switch_back=False, ledger=None, check_verdict=False):
+def trial(lab, fault, connections=1, switch_back=False, ledger=None, check_verdict=False, stays_degraded=False):
     """One fault while applications write. Raises only when the cluster does not come back; promises broken stand in Result.violations.
 
     switch_back: a primary that the fault replaced becomes the primary again before the rows are compared. ledger: also gets the rows.
-    check_verdict: the health verdict must not be ok during a long outage, and must be ok afterwards.
+    check_verdict: the health verdict must not be ok during a long outage, and must be ok afterwards unless it `stays_degraded`.
     """
     status = wait_for_leader(lab)
     primary, leader = lab.group(status)["primary"], status["leader"]
@@ -169,7 +169,7 @@ def trial(lab, fault, connections=1, switch_back=False, ledger=None, check_verdi
             wait_for("a write on %s" % primary, lambda: has_written(probes[1]) or lab.primary() != primary, every=0.1)
         probes[0].wait_writing(since=0, rows=ROWS)
         window, recovery = suffer(lab, fault, primary, leader, probes[0])
-        if verdicts:
+        if verdicts and not stays_degraded:
             verdicts.wait_ok()
         after = lab.wait_primary()
         if switch_back and after != primary:
