@@ -16,8 +16,7 @@ def preloaded():
     with tempfile.TemporaryDirectory(prefix="mha-slow-") as folder:
         os.chmod(folder, 0o755)
         subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", folder + "/slow.so", pathlib.Path(__file__).with_suffix(".c")], check=True)
-        with unittest.mock.patch.dict(os.environ, LD_PRELOAD=folder + "/slow.so", SLOWDISK=folder + "/title",
-                                      ASAN_OPTIONS="verify_asan_link_order=0"):
+        with unittest.mock.patch.dict(os.environ, LD_PRELOAD=folder + "/slow.so", SLOWDISK=folder + "/title"):
             yield pathlib.Path(folder, "title")
 
 

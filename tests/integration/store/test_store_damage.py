@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from raftfiles import closed_segments, snapshots
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, STORED, leader_of, wait_for
 
@@ -22,24 +23,16 @@ def cut(path):
         f.truncate(path.stat().st_size // 2 + 3)
 
 
-def segments(raft):
-    return sorted(raft.glob("0*-0*"))
-
-
-def snapshot(raft):
-    return max((p for p in raft.glob("snapshot-*") if p.suffix != ".meta"), key=lambda p: int(p.name.split("-")[2]))
-
-
 DAMAGES = {
-    "corrupt segment": lambda raft: overwrite(segments(raft)[0]),
-    "truncated segment": lambda raft: cut(segments(raft)[0]),
-    "missing segments": lambda raft: [p.unlink() for p in segments(raft)],
+    "corrupt segment": lambda raft: overwrite(closed_segments(raft)[0]),
+    "truncated segment": lambda raft: cut(closed_segments(raft)[0]),
+    "missing segments": lambda raft: [p.unlink() for p in closed_segments(raft)],
     "corrupt metadata": lambda raft: overwrite(raft / "metadata1", 0),
 }
 SNAPSHOT_DAMAGES = {
-    "corrupt snapshot": lambda raft: overwrite(snapshot(raft), 200),
-    "truncated snapshot": lambda raft: cut(snapshot(raft)),
-    "corrupt snapshot metadata": lambda raft: overwrite(snapshot(raft).with_suffix(".meta"), 40),
+    "corrupt snapshot": lambda raft: overwrite(snapshots(raft)[-1], 200),
+    "truncated snapshot": lambda raft: cut(snapshots(raft)[-1]),
+    "corrupt snapshot metadata": lambda raft: overwrite(snapshots(raft)[-1].with_suffix(".meta"), 40),
 }
 
 
@@ -116,7 +109,7 @@ def test_a_node_with_a_damaged_snapshot_uses_its_log_or_rejoins(cluster):
         node.kill()
         node.restore()
         node.start()
-        assert_rejoins(cluster, node, lambda raft: (damage(raft), segments(raft)[0].unlink()))
+        assert_rejoins(cluster, node, lambda raft: (damage(raft), closed_segments(raft)[0].unlink()))
 
 
 def test_a_node_without_its_files_elects_no_leader_that_lacks_a_write(cluster):
@@ -148,9 +141,9 @@ def test_the_only_copy_stays_in_place():
         node, = cluster.form()
         close_segment(cluster, node)
         node.kill()
-        overwrite(segments(node.store / "raft")[0])
+        overwrite(closed_segments(node.store / "raft")[0])
         assert "no other node has a copy: restore it from a backup" in refusal(node)
-        assert segments(node.store / "raft") and not list(node.store.glob("raft.damaged*"))
+        assert closed_segments(node.store / "raft") and not list(node.store.glob("raft.damaged*"))
 
 
 @pytest.mark.parametrize("count", [1, 3])

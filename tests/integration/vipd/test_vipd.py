@@ -939,7 +939,7 @@ def with_defect(host, defect):
     if defect == "no-nft":
         return "unshare", "--mount", "sh", "-c", 'mount --bind /dev/null /usr/sbin/nft && exec "$@"', "sh"
     run("cc", "-shared", "-fPIC", "-o", f"{host.dir}/badkernel.so", str(pathlib.Path(__file__).with_name("badkernel.c")))
-    return "env", f"LD_PRELOAD={host.dir}/badkernel.so", f"DEFECT={defect}", "ASAN_OPTIONS=verify_asan_link_order=0"
+    return "env", f"LD_PRELOAD={host.dir}/badkernel.so", f"DEFECT={defect}"
 
 
 @pytest.mark.parametrize("defect, reason", [("no-nft", "nft is not installed"), ("no-renewal", "cannot be renewed"),
