@@ -97,6 +97,7 @@ def test_text_from_users_is_shown_unchanged(lab, page):
     assert any("user %s was created" % name in text for text in page.run("return page.locator('.events li').allInnerTexts()"))
 
 
+@pytest.mark.long
 def test_an_alert_is_shown_and_acknowledged(lab, page):
     lab.run("exec", "n1", "mha-shell", "alert", "rule", "paged", 'mha_node_online{node="n2"} > 0 info')
     page.wait(".alerts li", "paged node=n2")
@@ -169,6 +170,7 @@ def test_a_switchover_is_confirmed_first_and_seen_as_it_happens(lab, page):
     page.wait(".events li", "n2 is the primary")
 
 
+@pytest.mark.long
 def test_it_fits_a_phone_and_has_dark_colours_and_speaks_chinese(page):
     light = page.run("return page.evaluate(() => getComputedStyle(document.body).backgroundColor)")
     page.run("""await page.setViewportSize(size);

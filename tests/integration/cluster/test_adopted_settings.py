@@ -22,6 +22,7 @@ def differences(said):
     return said.partition("what will differ")[2]
 
 
+@pytest.mark.long
 def test_a_debian_cluster_keeps_its_settings_on_both_hosts(boot):
     n1, n2 = boot(1), boot(2)
     sh(n1, r"""

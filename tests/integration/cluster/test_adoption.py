@@ -97,7 +97,8 @@ def test_a_running_database_is_taken_over_when_the_cluster_is_made(lab):
     mhad.wait(30)
 
 
-@pytest.mark.parametrize("port", [5460, pytest.param(5440, marks=pytest.mark.long)], ids=["port line", "port-range"])
+@pytest.mark.parametrize("port", [5460, 5440], ids=["port line", "port-range"])
+@pytest.mark.long
 def test_a_member_leaves_a_database_and_its_port_alone_until_it_can_be_adopted(port):
     def is_served():
         return lab.run("client", PG_BIN + "/pg_isready", "-t", "2", "-h", lab.env["LAB_ADDRESS_n1"], "-p", str(port), check=False).returncode == 0

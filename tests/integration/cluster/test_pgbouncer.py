@@ -72,6 +72,7 @@ def test_pgbouncer_resumes_when_the_subscriber_is_killed(lab, pooler):
         assert not pooler.is_paused()
 
 
+@pytest.mark.long
 def test_unused_databases_of_the_wildcard_entry_are_paused_and_resumed(lab):
     lab.wait_redundant()
     with Pooler(lab, "*") as pooler, pooler.subscriber("--database", lab.env["LAB_DATABASE"], "--database", "unused"):

@@ -37,6 +37,7 @@ def started(lab, host):
         return None
 
 
+@pytest.mark.long
 def test_a_fresh_copy_is_made_on_request_and_only_of_a_replica(lab):
     lab.wait_redundant()
     primary, host = lab.wait_primary(), replica(lab)

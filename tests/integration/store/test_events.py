@@ -217,6 +217,7 @@ def test_programs_ride_through_twenty_of_each(lab, watcher):
     assert late[len(late) // 2] < SOON_MS
 
 
+@pytest.mark.long
 def test_a_recovery_is_said_until_somebody_acknowledges_it(lab, watcher):
     """Also after a change of the leader, to programs that were not there when it happened."""
     lab.wait_redundant()

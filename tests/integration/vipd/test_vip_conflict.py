@@ -37,6 +37,7 @@ def http_status(lab, vip, path):
                    "-w", "%{http_code}", url, check=False).stdout
 
 
+@pytest.mark.long
 def test_the_status_page_is_served_at_every_vip(lab):
     for vip in lab.vips:
         wait_for("the page at " + vip, lambda vip=vip: http_status(lab, vip, "/") == "200", every=0.3)
