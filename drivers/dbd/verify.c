@@ -381,6 +381,9 @@ static void throttle(struct verify *v, int64_t bytes)
 	if (v->rate <= 0)
 		return;
 	v->paced_ms = MAX(v->paced_ms + bytes * 1000 / v->rate, clock_now_ms());
+	/* Progress is reported at the start of a long pause, as soon as a report is due. */
+	idle(&v->scan, -1, MIN(v->paced_ms, v->reported_ms + REPORT_MS));
+	report(v, false);
 	idle(&v->scan, -1, v->paced_ms);
 }
 
