@@ -242,7 +242,7 @@ int main(int argc, char **argv)
 		rc = load_allow(&a, c, &allow, &e);
 		is_configuration = rc != ERR_OK;
 	}
-	if (rc == ERR_OK && !a.is_unload && !a.is_check)
+	if (rc == ERR_OK && c != NULL && !a.is_check)
 		rc = serve(&a, c, &allow, &is_configuration, &e);
 	/* Without the capabilities a node runs no mha-vipd, and its files can still be checked. */
 	if (rc == ERR_OK && a.is_check && sandbox_check_capabilities(&e) == ERR_OK) {

@@ -448,7 +448,7 @@ static void prepare_again(struct session *s)
 {
 	struct prepared *p = s->extended.running->prepared;
 
-	if (p != extended_find(s, "") || p->is_described || p->refs > 2) {
+	if (p->is_described || p->refs > 2 || p != extended_find(s, "")) {
 		prepare_declared(s, p, prepared_again_cb);
 		return;
 	}
