@@ -84,6 +84,14 @@ static bool is_conclusive(const struct ctl *c, const struct group *g, int node)
 	return r->role == ROLE_PRIMARY ? node == g->rec.primary : r->is_detached;
 }
 
+/* A replica has the timeline that this restart began, and the primary's host has not rebooted. So a report from before the
+ * restart was only delayed. The floor in the primary's order still applies. */
+static bool is_overtaken(const struct ctl *c, const struct group *g, int node, struct log_position goal)
+{
+	return goal.timeline == g->rec.timeline && g->ordered_boot != 0 && c->nodes[node].boot == g->ordered_boot &&
+	       has_reached(g, node, g->marks[node].high);
+}
+
 static void detect_rollback(const struct ctl *c, struct group *g, int node)
 {
 	struct view_instance *v = &g->inst[node];
@@ -94,7 +102,7 @@ static void detect_rollback(const struct ctl *c, struct group *g, int node)
 		v->is_rolled_back = m->is_rolled_back = false;
 		return;
 	}
-	if (v->r.is_rejoining || !is_conclusive(c, g, node))
+	if (v->r.is_rejoining || !is_conclusive(c, g, node) || is_overtaken(c, g, node, goal))
 		return;
 	v->is_rolled_back = true;
 	m->high = goal;
