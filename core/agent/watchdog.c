@@ -29,11 +29,12 @@ bool watchdog_allows(struct agent *a, struct instance *in, struct agent_update *
 
 	if (w->mode == WATCHDOG_OFF || w->is_armed)
 		return true;
+	/* watchdog_work() tries the device again, but only while the lease outlasts its timeout. */
+	if (w->mode == WATCHDOG_AUTOMATIC && w->error[0] != '\0')
+		return true;
 	arm(a, u);
 	if (w->error[0] == '\0')
 		return false; /* the answer comes at once */
-	if (w->mode == WATCHDOG_AUTOMATIC)
-		return true;
 	str_copy(in->error, sizeof in->error, w->error);
 	in->error_step = in->order.step;
 	return false;
