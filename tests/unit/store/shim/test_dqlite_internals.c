@@ -203,6 +203,32 @@ static void a_running_statement_can_be_interrupted(void **state)
 	interrupt_forget(id);
 }
 
+static bool has_rows(void *unused)
+{
+	(void)unused;
+	return t.answer.rows > 0;
+}
+
+static bool has_inserted(void *unused)
+{
+	(void)unused;
+	return exec("INSERT INTO t VALUES (2, 2)") == 0;
+}
+
+static void closing_a_connection_during_a_result_ends_its_transaction(void **state)
+{
+	(void)state;
+	assert_int_equal(exec("BEGIN; INSERT INTO t VALUES (1, 1)"), 0);
+	dq_query(t.dq, "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) SELECT n FROM r", NULL, 0, answer_dq_cb,
+	         new_answer());
+	assert_true(fixture_wait(&t.loop, has_rows, NULL, WAIT_MS));
+	dq_reset(t.dq);
+	assert_int_equal(wait_code(), DQ_DISCONNECTED);
+	assert_true(fixture_wait(&t.loop, has_inserted, NULL, WAIT_MS));
+	assert_int_equal(query("SELECT group_concat(a) FROM t"), 0);
+	assert_string_equal(t.answer.cells[0], "2");
+}
+
 static void changed_rows_are_counted(void **state)
 {
 	uint64_t id = send_marked("INSERT INTO t VALUES (1, 1), (2, 2), (3, 3) RETURNING a"), changes;
@@ -332,6 +358,7 @@ int main(int argc, char **argv)
 	        WITH_NODE(an_error_after_some_rows_keeps_its_code_and_text),
 	        WITH_NODE(opening_a_connection_reads_no_page),
 	        WITH_NODE(a_running_statement_can_be_interrupted),
+	        WITH_NODE(closing_a_connection_during_a_result_ends_its_transaction),
 	        WITH_NODE(changed_rows_are_counted),
 	        WITH_NODE(connections_have_their_settings),
 	        WITH_NODE(a_former_leader_lends_no_connection),
