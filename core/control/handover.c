@@ -39,14 +39,13 @@ static bool has_ended_short(const struct ctl *c, const struct group *g)
 {
 	const struct view_instance *p = &g->inst[g->rec.primary];
 	const struct log_position *start = &g->rec.handover.start;
-	bool is_same_boot = g->ordered_boot != 0 && c->nodes[g->rec.primary].boot == g->ordered_boot;
 
 #ifdef HANDOVER_BREAK_SHORT /* the simulator's self-test must notice */
 	return false;
 #endif
 	if (g->rec.state != STATE_FENCING || !p->is_rolled_back || p->r.position >= start->position)
 		return false;
-	if (p->r.timeline <= start->timeline && !is_same_boot)
+	if (p->r.timeline <= start->timeline && !view_is_ordered_boot(c, g, g->rec.primary))
 		return false;
 	for (int node = 0; node < c->node_count; node++) {
 		if (g->marks[node].high.timeline > start->timeline)

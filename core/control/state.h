@@ -202,6 +202,8 @@ void view_explain_block(const struct ctl *c, const struct group *g, char *buf, s
 bool view_is_detached(const struct ctl *c, const struct group *g, int node);
 /* The node as such was heard recently and does not stop. */
 bool view_is_online(const struct ctl *c, int node);
+/* This controller gave rec.timeline to the node, and its host has not rebooted since. */
+bool view_is_ordered_boot(const struct ctl *c, const struct group *g, int node);
 /* By its name; NULL: there is none. */
 struct group *view_group(const struct ctl *c, const char *name);
 /* The primary reports. */

@@ -26,7 +26,7 @@ static bool is_last_unused(const struct ctl *c, const struct group *g)
 {
 	const struct view_instance *v = &g->inst[g->rec.primary];
 
-	if (g->rec.state != STATE_FENCING || g->ordered_boot == 0 || c->nodes[g->rec.primary].boot != g->ordered_boot)
+	if (g->rec.state != STATE_FENCING || !view_is_ordered_boot(c, g, g->rec.primary))
 		return false;
 	return v->is_rolled_back || (handover_is_final(c, g) && v->r.timeline != 0 && v->r.fault == FAULT_NONE);
 }

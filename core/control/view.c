@@ -7,6 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
+bool view_is_ordered_boot(const struct ctl *c, const struct group *g, int node)
+{
+	return g->ordered_boot != 0 && c->nodes[node].boot == g->ordered_boot;
+}
+
 bool view_is_online(const struct ctl *c, int node)
 {
 	const struct view_node *n;
