@@ -10,6 +10,7 @@ import signal
 
 from contestants import POSTGRESQL, SETUP_HINT, Unavailable, wait_for
 from hostnet import Hosts
+from lab import Lab
 from peerprograms import find, with_version
 
 DATA_HOSTS = ["n1", "n2", "n3"]
@@ -68,7 +69,7 @@ class Manager:
     def postmaster(self, host):
         """The oldest server process there."""
         pids = [p for p in self.net.pids(host) if os.path.basename(os.readlink("/proc/%d/exe" % p)) == "postgres"]
-        return next(p for p in pids if parent_of(p) not in pids)
+        return next(p for p in pids if Lab.parent_of(p) not in pids)
 
     def strike(self, fault, primary):
         if fault == "host-crash":
@@ -95,11 +96,6 @@ class Manager:
 def command_line(pid):
     with open("/proc/%d/cmdline" % pid, encoding="utf-8", errors="replace") as f:
         return f.read().replace("\0", " ")
-
-
-def parent_of(pid):
-    with open("/proc/%d/stat" % pid, encoding="ascii", errors="replace") as f:
-        return int(f.read().rpartition(")")[2].split()[1])
 
 
 class Patroni(Manager):

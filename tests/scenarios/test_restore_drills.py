@@ -168,7 +168,7 @@ def fault(group, victim, restic):
         group.start(leader)
     else:
         with contextlib.suppress(OSError):
-            group.signal([restic if victim == "restic" else int(group.parent_of(restic))])
+            group.signal([restic if victim == "restic" else group.parent_of(restic)])
         yield
 
 

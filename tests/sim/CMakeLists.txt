@@ -77,6 +77,7 @@ if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
 endif()
 
 # A report from a host's boot reaches the next leader late; a group is stopped, or restored, while it is created on a chosen copy.
+# A promoted node is silent while all others refuse; a restarting primary's report is delayed; a watchdog device appears late.
 foreach(seed 20817002067 20818030968 20818131048 1798692176001593 1798701022004161 1798701022013029)
   add_test(NAME sim_seed_${seed} COMMAND sim_cluster --one --seed ${seed})
 endforeach()

@@ -82,10 +82,6 @@ instances:
         return None
 
 
-def parent_of(pid):
-    return int(pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[1])
-
-
 def is_running(pid):
     try:
         return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
@@ -166,7 +162,7 @@ def test_the_mha_dbd_of_an_earlier_run_gets_no_orders(appliance):
 def test_a_killed_mha_dbd_does_not_disturb_the_server(appliance):
     appliance.start().up()
     server = appliance.postmaster()
-    os.kill(parent_of(server), signal.SIGKILL)
+    os.kill(Lab.parent_of(server), signal.SIGKILL)
     wait_for(lambda: subprocess.run(["pgrep", "-f", f"^{appliance.folder}/mha-dbd .*--group main$"], capture_output=True, check=False).returncode == 0,
              "the next mha-dbd")
     assert appliance.sql("SELECT 1") == [(1,)] and appliance.postmaster() == server
@@ -180,7 +176,7 @@ def test_the_server_ends_with_its_program_while_mha_dbd_restarts(appliance):
     dbd.rename(dbd.with_suffix(".real"))
     dbd.write_text('#!/bin/sh\nsleep 1\nexec $0.real "$@"\n')
     dbd.chmod(0o755)
-    os.kill(parent_of(server), signal.SIGKILL)
+    os.kill(Lab.parent_of(server), signal.SIGKILL)
     assert appliance.end() == 0 and not is_running(server)
 
 
