@@ -88,7 +88,8 @@ static bool is_conclusive(const struct ctl *c, const struct group *g, int node)
  * restart was only delayed. The floor in the primary's order still applies. */
 static bool is_overtaken(const struct ctl *c, const struct group *g, int node, struct log_position goal)
 {
-	return goal.timeline == g->rec.timeline && view_is_ordered_boot(c, g, node) && has_reached(g, node, g->marks[node].high);
+	return goal.timeline == g->rec.timeline && view_is_ordered_boot(c, g, node) &&
+	       has_reached(g, node, g->marks[node].high);
 }
 
 static void detect_rollback(const struct ctl *c, struct group *g, int node)
