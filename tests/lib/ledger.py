@@ -3,6 +3,7 @@
 import contextlib
 
 from lab import MYSQL, Timeout, wait_for
+from serverdirs import PSQL
 
 CATCH_UP_S = 60  # without progress; a host restored from an old snapshot may take longer in all
 
@@ -29,7 +30,7 @@ class Ledger:
                     "-u", env["LAB_USER"], "-e", sql, env["LAB_DATABASE"]]
         port, database = (env["LAB_SQL_PORT"], "config") if target == "store" else (env["LAB_DB_PORT"], env["LAB_DATABASE"])
         local_copy = ["-c", "SET mha.read_consistency = 'stale'"] if target == "store" and host != "client" else []
-        return ["psql", "-XqAtF", "\t", "-v", "ON_ERROR_STOP=1", *local_copy, "-c", sql,
+        return [PSQL, "-XqAtF", "\t", "-v", "ON_ERROR_STOP=1", *local_copy, "-c", sql,
                 f"host={address} port={port} user={env['LAB_USER']} dbname={database} connect_timeout=10"]
 
     def read_missing(self, target, host):

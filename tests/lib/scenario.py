@@ -10,6 +10,7 @@ import subprocess
 import pytest
 
 from lab import DEADLINE_S, MYSQL, Lab, gauss_home, wait_for
+from serverdirs import PSQL
 
 SIMULATED = ("opengauss", "vastbase")
 ENGINES = ("postgresql", *MYSQL, *SIMULATED)
@@ -92,11 +93,11 @@ class Group(Lab):
         address, port, database = self.env.get("LAB_ADDRESS_" + host, host), self.env["LAB_DB_PORT"], self.env["LAB_DATABASE"]
         if admin and self.engine in SIMULATED:  # the initial user can log in only on the socket
             node = host if host in self.hosts else self.group()["primary"]
-            return ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", "psql", "-XqAtv", "ON_ERROR_STOP=1",
+            return ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", PSQL, "-XqAtv", "ON_ERROR_STOP=1",
                     "host=%s/%s/run/main port=%s user=postgres dbname=%s connect_timeout=10" % (self.dir, node, port, database)]
         if not self.is_mysql:
             user = "postgres" if admin else self.env["LAB_USER"]
-            return ["psql", "-XqAtv", "ON_ERROR_STOP=1", "host=%s port=%s user=%s dbname=%s connect_timeout=10" % (address, port, user, database)]
+            return [PSQL, "-XqAtv", "ON_ERROR_STOP=1", "host=%s port=%s user=%s dbname=%s connect_timeout=10" % (address, port, user, database)]
         login = ["-h", address, "-P", port, "-u", self.env["LAB_USER"]]
         if admin:
             login = ["--socket=%s/%s/run/main/mysql.sock" % (self.dir, host), "-u", "root", "--password="]

@@ -16,6 +16,7 @@ import psycopg2
 import pytest
 
 from ports import free_ports  # noqa: F401 (for those who make nodes)
+from serverdirs import PSQL
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("MHA_BIN", REPO / "build/dev/bin"))
@@ -123,7 +124,7 @@ class Node:
 
     def psql(self, *args, db="config"):
         return subprocess.run(
-            ["psql", "-X", "-h", str(self.run), "-p", str(self.port), "-d", db, *args], capture_output=True, text=True, timeout=30
+            [PSQL, "-X", "-h", str(self.run), "-p", str(self.port), "-d", db, *args], capture_output=True, text=True, timeout=30
         )
 
 
