@@ -10,7 +10,7 @@ from lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timing]
 
-SHORT = ("primary/freeze", "failover/promoting/new")  # these run always
+SHORT = ("failover/promoting/new",)  # runs always
 SINGLE = [one(role, action, hold_s=4, may_stop=action == "loss-20") for role in ("primary", "replica") for action in ACTIONS]
 LONG_OUTAGE = both(one("primary", "power"), one("replica", "power"), 0, hold_s=10)  # long enough for the verdict to be judged
 WIDE = [BLACKOUT, HEADLESS, LONG_OUTAGE, *TWICE]

@@ -240,6 +240,7 @@ def test_what_a_former_primary_has_left_to_archive_does_not_block_wal(user, node
     assert rows == 2, log
 
 
+@pytest.mark.long
 def test_a_replica_that_archives_too_is_not_blocked_either(user, node):  # noqa: F811
     p, archive = archiving(user, node, COPY)
     with user.connect(p) as conn:

@@ -69,6 +69,7 @@ def test_a_hardened_server_is_cloned_fails_over_and_is_rewound(user, node):
         assert_layout(one)
 
 
+@pytest.mark.long
 def test_it_works_without_the_database_postgres(user, node):
     p = primary(node)
     run(user, p, "CREATE DATABASE shop")

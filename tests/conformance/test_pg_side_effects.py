@@ -93,6 +93,7 @@ def test_sessions_lose_the_protection_from_the_oom_killer_and_outside_changes_ar
         p.wait(lambda r: b"all 24 client connections are in use" in r.failure)
 
 
+@pytest.mark.long
 def test_replication_auth_is_switched_on_without_a_restart_and_keeps_the_users_certificate(user, node, tmp_path):  # noqa: F811
     ca = Authority(str(tmp_path / "ca"), "cluster")
     p, n = node(1, tls=MANAGED_TLS), node(2, tls=MANAGED_TLS)

@@ -3,6 +3,7 @@
 import os
 import time
 
+import pytest
 from dbd import CONFIG_TRY, DETACH, FAST, IMMEDIATE, OK, RESTART, REWIND, STOP
 from serverdirs import pg_major
 from test_postgresql import configure, primary, put_document, replica, user, value, wait_slots  # noqa: F401
@@ -35,6 +36,7 @@ def read_changes(user, n):  # noqa: F811
     return value(user, n, "SELECT count(*) FROM pg_logical_slot_get_binary_changes('cdc', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')")
 
 
+@pytest.mark.long
 def test_a_logical_slot_is_never_made_anew_behind_its_consumers_back(user, node):  # noqa: F811
     p = primary(node)
     put_document(p, "candidate", "version 1\n" + cdc(1))
@@ -206,6 +208,7 @@ def test_a_copy_that_cannot_be_vouched_for_is_no_slot_after_a_promotion(user, no
         n.receive(0.2)
 
 
+@pytest.mark.long
 def test_a_copy_whose_catalogue_was_cleaned_up_meanwhile_is_not_trusted_until_it_has_moved_on(user, node):  # noqa: F811
     p, n = with_slot(user, node)
     n.do(RESTART)

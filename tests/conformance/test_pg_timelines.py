@@ -40,6 +40,7 @@ def test_an_old_primary_gives_up_a_timeline_that_nobody_else_has_seen(user, node
     assert value(user, lost, WRITERS) == value(user, new, WRITERS)
 
 
+@pytest.mark.long
 def test_a_replica_that_was_away_follows_across_numbers_that_nobody_began(user, node):  # noqa: F811
     """It asks its upstream for the history of each timeline."""
     p = primary(node)
@@ -57,6 +58,7 @@ def test_a_replica_that_was_away_follows_across_numbers_that_nobody_began(user, 
 
 
 @pytest.mark.parametrize("is_running", [True, False])
+@pytest.mark.long
 def test_a_promotion_that_came_to_nothing_takes_no_timeline(user, node, is_running):  # noqa: F811
     """Killed after it had taken the numbers before its own, of which the primary's next one is the first."""
     p = primary(node)

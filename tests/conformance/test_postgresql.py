@@ -63,6 +63,7 @@ def test_a_setting_of_ours_that_is_overridden_while_running_is_an_error_that_say
     assert m.rc != OK and b"ALTER SYSTEM" in m.text
 
 
+@pytest.mark.long
 def test_a_lowered_setting_does_not_keep_the_server_down(user, node):
     p = primary(node)
     p.do(STOP, mode=FAST)
@@ -92,6 +93,7 @@ def wait_replicate(n, wanted, seconds=40):
         time.sleep(0.02)
 
 
+@pytest.mark.long
 def test_a_replica_that_has_less_than_its_primary_starts_again_with_as_much(user, node):
     p = primary(node)
     n = replica(node, p, 2)
@@ -242,6 +244,7 @@ def test_a_tablespace_that_another_server_uses_is_left_alone(user, node):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root to give a path two meanings")
+@pytest.mark.long
 def test_tablespaces_are_cloned_rewound_and_replaced(user, node):
     p = primary(node)
     place, other = p.dir + "/run/main/space", p.dir + "/run/main/other"
@@ -299,6 +302,7 @@ def test_an_interrupted_rewind_must_be_rebuilt(user, node):
     n.wait(lambda r: r.is_receiving)
 
 
+@pytest.mark.long
 def test_a_rebuild_that_was_killed_can_be_repeated(user, node):
     p, n = primary(node), node(2)
     n.epoch = 1
@@ -326,6 +330,7 @@ def test_a_database_directory_of_strangers_does_not_start_by_a_stale_pid_file(us
     user.write(p)
 
 
+@pytest.mark.long
 def test_a_replica_restarts_while_its_primary_is_away(user, node):
     p, n = primary(node), node(2)
     user.write(p)
@@ -450,6 +455,7 @@ def wait_slots(user, n, wanted, seconds=40):
         time.sleep(0.2)
 
 
+@pytest.mark.long
 def test_a_member_that_was_away_finds_its_wal_at_the_next_primary(user, node):
     p = primary(node, lines=["slots: [archive]"])
     keep_little_wal(user, p)  # the clones take it along
@@ -487,6 +493,7 @@ def test_a_member_that_is_away_too_long_loses_its_slot(user, node):
     wait_slots(user, p, {"archive": False, "mha_n2": True})
 
 
+@pytest.mark.long
 def test_a_server_without_room_for_slots_is_followed_without(user, node):
     p = primary(node)
     with user.connect(p) as conn:
@@ -550,6 +557,7 @@ def test_a_copy_that_has_no_room_is_not_begun(user, node):
         subprocess.run(["umount", "-l", n.data], check=True)
 
 
+@pytest.mark.long
 def test_a_group_can_begin_with_a_command_and_a_member_be_cloned_by_one(user, node):
     other = primary(node, 3)
     user.write(other)
@@ -577,6 +585,7 @@ def test_a_main_process_that_hangs_is_reported_though_open_sessions_go_on(user, 
         p.wait(lambda r: r.is_accepting and r.last_error == b"")
 
 
+@pytest.mark.long
 def test_a_clean_stop_does_not_wait_for_a_hanging_archive_command(user, node):
     p = primary(node, lines=["stop_limit_s: 4"])
     with user.connect(p) as conn:
@@ -633,6 +642,7 @@ def test_a_clone_command_that_fails_or_hangs_gives_way_to_the_usual_one(user, no
     assert subprocess.run(["pgrep", "-f", "^sleep 987"]).returncode == 1, "it would go on writing"
 
 
+@pytest.mark.long
 def test_a_clone_is_taken_from_the_named_replica_when_that_can_be(user, node):
     p = primary(node)
     user.write(p)
@@ -641,6 +651,7 @@ def test_a_clone_is_taken_from_the_named_replica_when_that_can_be(user, node):
     assert user.holds(n3) == 1
 
 
+@pytest.mark.long
 def test_a_clone_is_taken_from_a_replica_that_receives(user, node):
     p = primary(node)
     user.write(p)
@@ -689,6 +700,7 @@ def test_a_replica_that_lost_wal_is_told_to_rebuild_in_seconds_and_says_that_it_
     n.wait(lambda r: r.is_receiving)
 
 
+@pytest.mark.long
 def test_a_group_can_begin_at_a_point_in_time(user, node):
     old = node(3)
     archive = old.dir + "/run/main/archive"
@@ -723,6 +735,7 @@ def test_a_group_can_begin_at_a_point_in_time(user, node):
     user.write(n)
 
 
+@pytest.mark.long
 def test_a_slot_that_is_missing_is_made_though_the_follower_could_not_ask(user, node):
     p = primary(node)
     n = replica(node, p, 2)
@@ -735,6 +748,7 @@ def test_a_slot_that_is_missing_is_made_though_the_follower_could_not_ask(user, 
     wait_slots(user, p, {"mha_n2": True})
 
 
+@pytest.mark.long
 def test_segments_are_filled_with_zeros_again_soon_after_a_change_of_upstream(user, node):
     p = primary(node)
     n = replica(node, p, 2)

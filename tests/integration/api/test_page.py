@@ -132,6 +132,7 @@ def test_the_group_shows_its_version_and_port(lab, page):
     assert re.search(r" 5432 +%s\n" % version, lab.run("exec", "n1", "mha-shell", "cluster", "status").stdout)
 
 
+@pytest.mark.long
 def test_the_text_of_many_tiles_stays_inside_them(lab, page):
     status = lab.wait_redundant()
     status["vips"] = [dict(status["vips"][0], address="192.168.200.20%d" % n) for n in range(3)]
@@ -153,6 +154,7 @@ def test_lag_is_shown_in_the_unit_of_the_engine(page):
     })""") == ["2.0 KB", "2.0 KB", "2048 transactions", "2048 transactions"]
 
 
+@pytest.mark.long
 def test_a_switchover_is_confirmed_first_and_seen_as_it_happens(lab, page):
     page.wait(".verdict", "Healthy", 60)
     begin = "await page.click('.group .menu summary'); await page.click('[data-action=switchover]'); await page.selectOption('#choice', 'n2')"

@@ -101,6 +101,7 @@ def test_the_status_waits_while_leadership_follows_a_switchover(calm_lab):
         moved.result()
 
 
+@pytest.mark.long
 def test_the_loss_of_the_arbiter_disturbs_nobody(calm_lab):
     assert_promises(calm_lab, Fault("arbiter-crash", "the arbiter's host crashes", lambda lab, *_: lab.crash("arb"), undo=lambda lab, *_: lab.start("arb"),
                                     moves=False, spares=("postgresql", "store")))

@@ -72,6 +72,7 @@ def set_failsafe(lab, value):
     lab.wait_redundant()
 
 
+@pytest.mark.long
 def test_a_candidate_whose_check_fails_is_passed_over(lab):
     primary = lab.wait_primary()
     refusing, willing = others(lab, primary)

@@ -14,7 +14,7 @@ from lab import MYSQL, Lab, wait_for, why_not
 pymysql = pytest.importorskip("pymysql", reason="`contrib/setup --engines` installs the engines and their clients")
 pytestmark = pytest.mark.lab
 
-LONG = (pytest.mark.long, pytest.mark.seconds(5400))
+ROUNDS = 50
 WRITERS = 4
 PATIENCE_S = 600  # a MySQL node is cloned in most rounds
 
@@ -111,9 +111,10 @@ def kill_and_switch_back(lab, writers):
     return seconds
 
 
-@pytest.mark.parametrize("engine,rounds", [("mariadb", 1), pytest.param("mariadb", 50, marks=LONG),
-                                           pytest.param("mysql", 50, marks=LONG)])
-def test_every_node_has_every_acknowledged_row(engine, rounds):
+@pytest.mark.long
+@pytest.mark.seconds(5400)
+@pytest.mark.parametrize("engine", ["mariadb", "mysql"])
+def test_every_node_has_every_acknowledged_row(engine):
     if why_not(engine):
         pytest.skip(why_not(engine))
     # On a disk: in /dev/shm MariaDB maps its redo log, so a killed server loses no commit record and recovery truncates nothing.
@@ -121,7 +122,7 @@ def test_every_node_has_every_acknowledged_row(engine, rounds):
         lab.database_sql(lab.vip, "CREATE TABLE rounds (id bigint PRIMARY KEY)")
         lab.wait_redundant(PATIENCE_S)
         with Writers(lab) as writers:
-            for number in range(1, rounds + 1):
+            for number in range(1, ROUNDS + 1):
                 seconds = wait_for("a failover", lambda: kill_and_switch_back(lab, writers), PATIENCE_S)
                 check_every_node(lab, writers.acknowledged)
                 print("%s round %d: redundant after %.1f s, %d rows acknowledged" % (engine, number, seconds, len(writers.acknowledged)), flush=True)

@@ -216,6 +216,7 @@ def test_what_cannot_work_is_said_at_once(appliance):
 
 
 @pytest.mark.lab
+@pytest.mark.long
 def test_a_cluster_takes_the_database_over():
     """The same node.yaml, read by mhad."""
     with Lab(nodes=1) as lab:
