@@ -218,7 +218,7 @@ def test_a_removed_node_counts_neither_for_the_data_nor_for_the_configuration(gr
     refused(group, "has no instance", "group", "edit-config", "main", "--set", "n9:%s=1" % setting)
 
 
-@scenario(layouts=["arbiter"])
+@scenario(layouts=["arbiter"], empty=NO_BACKUPS)
 def test_leadership_follows_the_primary_only_after_a_running_command(group):
     shell(group, "-y", "group", "switchover", "main")
     backups.init(group)
