@@ -100,13 +100,6 @@ def write_for(group, seconds, writes):
     return times[0], times[-1]
 
 
-def write_at_true_time(group, writes):
-    """The repository knows that the clock was right only from a batch of logs that was stamped meanwhile."""
-    first, last = write_for(group, 5, writes)
-    wait_for("a batch with the true time", lambda: any(last <= r["to"] / 1000 <= time.time() for r in listing(group)["ranges"]), WAIT_S, 1)
-    return first, last
-
-
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
 def test_random_instants_with_clock_steps_have_their_rows_or_are_refused(group):
     """The clock is far ahead and far behind, each time for one base backup. At last it repeats a few seconds."""
@@ -117,13 +110,13 @@ def test_random_instants_with_clock_steps_have_their_rows_or_are_refused(group):
     init(group, "log_interval=3s")
     writes, periods = {}, []
     for offset_s in (8 * 3600, -1800):  # any further back, the new certificates would not be valid yet
-        periods.append(write_at_true_time(group, writes))
+        periods.append(write_for(group, 5, writes))
         group.set_clock(group.first, offset_s)
         write_for(group, 2, writes)
         shell(group, "backup", "create", "main")
         write_for(group, 2, writes)
         group.set_clock(group.first, 0)
-    periods.append(write_at_true_time(group, writes))
+    periods.append(write_for(group, 5, writes))
     _, stepped = write_for(group, 12, writes)
     group.set_clock(group.first, -10)
     write_for(group, 12, writes)
