@@ -176,7 +176,9 @@ def test_history_rows_are_compared_and_transaction_ids_are_not(group):
 
 @scenario(layouts=THREE)
 def test_throttle_cancel_and_schedule(group):
-    fill(group, 50000)
+    fill(group, 25000)
+    group.database_sql(group.vip, "ALTER TABLE big RENAME TO big_too")  # openGauss reads a table as one range
+    fill(group, 25000)
     for words, cause in ((("verify", "main", "--rate", "fast"), "fast"), (("verify", "other"), "other"),
                          (("policy", "main", "verify_interval=often"), "often"), (("cancel", "main"), "nothing")):
         refused = shell(group, "group", *words, check=False)
@@ -187,7 +189,7 @@ def test_throttle_cancel_and_schedule(group):
     wait_no_workers(group)
     last = state(group)["last"]
     assert last["result"] == "cancelled"
-    assert last["rows"] < 50000 or group.engine in SIMULATED  # these read a table as one range
+    assert last["rows"] < 50000
     shell(group, "group", "verify", "main", "--at", "+1h")
     assert "scheduled: verify at" in shell(group, "cluster", "status").stdout
     shell(group, "group", "verify", "main", "--at", "+5s")
@@ -197,6 +199,7 @@ def test_throttle_cancel_and_schedule(group):
     wait_for("the periodic run", lambda: state(group).get("last", last)["id"] > last["id"])
     shell(group, "group", "policy", "main", "verify_interval=none")
     shell(group, "group", "cancel", "main", check=False)
+    group.database_sql(group.vip, "DROP TABLE big_too")
 
 
 @scenario(layouts=THREE)
