@@ -642,7 +642,6 @@ def test_a_clone_command_that_fails_or_hangs_gives_way_to_the_usual_one(user, no
     assert subprocess.run(["pgrep", "-f", "^sleep 987"]).returncode == 1, "it would go on writing"
 
 
-@pytest.mark.long
 def test_a_clone_is_taken_from_the_named_replica_when_that_can_be(user, node):
     p = primary(node)
     user.write(p)
@@ -700,7 +699,6 @@ def test_a_replica_that_lost_wal_is_told_to_rebuild_in_seconds_and_says_that_it_
     n.wait(lambda r: r.is_receiving)
 
 
-@pytest.mark.long
 def test_a_group_can_begin_at_a_point_in_time(user, node):
     old = node(3)
     archive = old.dir + "/run/main/archive"
