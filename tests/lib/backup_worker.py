@@ -12,6 +12,7 @@ import tempfile
 import time
 
 from lab import gauss_home, wait_for
+from serverdirs import PSQL
 
 PACKET = 48 * 1024
 
@@ -116,7 +117,7 @@ class Repository(Orders):
             client = ["mariadb", "--no-defaults", door, "-NB", database, "-e", sql]
         else:
             server = [program, "-D", data, "-k", self.dir, "-h", " ", "-p", "5432"]
-            client = ["psql", "-XAt", "-h", self.dir, "-p", "5432", database, "-c", sql]
+            client = [PSQL, "-XAt", "-h", self.dir, "-p", "5432", database, "-c", sql]
         if home := gauss_home(group.engine):
             server = ["env", "GAUSSHOME=" + home, "LD_LIBRARY_PATH=%s/lib" % home, *server, "-c", "synchronous_standby_names="]
         with contextlib.ExitStack() as stack:

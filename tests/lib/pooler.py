@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 
 from lab import wait_for
+from serverdirs import PSQL
 from storenode import BIN
 
 PGBOUNCER = shutil.which("pgbouncer", path=os.environ["PATH"] + ":/usr/sbin")
@@ -104,7 +105,7 @@ class Pooler:
         self.stack.close()
 
     def console(self, command, check=True):
-        return self.lab.run("client", "psql", "-XqA", self.login + " dbname=pgbouncer", "-c", command, check=check).stdout
+        return self.lab.run("client", PSQL, "-XqA", self.login + " dbname=pgbouncer", "-c", command, check=check).stdout
 
     def is_paused(self):
         """For a subscriber with --database."""

@@ -86,10 +86,9 @@ static uint64_t send_marked(const char *sql)
 	return id;
 }
 
-static bool has_created_table(void *unused)
+static bool has_executed(void *sql)
 {
-	(void)unused;
-	return exec("CREATE TABLE t (a DATETIME, b BOOLEAN)") == 0;
+	return exec(sql) == 0;
 }
 
 static int setup(void **state)
@@ -100,7 +99,7 @@ static int setup(void **state)
 	interrupt_install();
 	start_server(&t.first, 1);
 	t.dq = dq_new(&t.loop, t.first.address, "config");
-	assert_true(fixture_wait(&t.loop, has_created_table, NULL, WAIT_MS));
+	assert_true(fixture_wait(&t.loop, has_executed, (void *)"CREATE TABLE t (a DATETIME, b BOOLEAN)", WAIT_MS));
 	return 0;
 }
 
@@ -209,12 +208,6 @@ static bool has_rows(void *unused)
 	return t.answer.rows > 0;
 }
 
-static bool has_inserted(void *unused)
-{
-	(void)unused;
-	return exec("INSERT INTO t VALUES (2, 2)") == 0;
-}
-
 static void closing_a_connection_during_a_result_ends_its_transaction(void **state)
 {
 	(void)state;
@@ -224,7 +217,7 @@ static void closing_a_connection_during_a_result_ends_its_transaction(void **sta
 	assert_true(fixture_wait(&t.loop, has_rows, NULL, WAIT_MS));
 	dq_reset(t.dq);
 	assert_int_equal(wait_code(), DQ_DISCONNECTED);
-	assert_true(fixture_wait(&t.loop, has_inserted, NULL, WAIT_MS));
+	assert_true(fixture_wait(&t.loop, has_executed, (void *)"INSERT INTO t VALUES (2, 2)", WAIT_MS));
 	assert_int_equal(query("SELECT group_concat(a) FROM t"), 0);
 	assert_string_equal(t.answer.cells[0], "2");
 }
