@@ -99,8 +99,9 @@ static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_
 	if (rc != ERR_OK)
 		return rc;
 	p->time_ms = time_ms;
+	/* Logs that ended while the clock was behind would not show that it then jumped over the time. */
 	for (const struct manifest *at = s->all + s->count; at-- > s->all + after;)
-		if (at->kind == MANIFEST_LOGS && at->last == m->last && !at->is_covered)
+		if (at->kind == MANIFEST_LOGS && at->last == m->last && !at->is_covered && at->at_ms > time_ms)
 			m = at;
 	if (m < p->last || !precedes(s, p->base, time_ms, before) ||
 	    (m < s->all + after && !was_idle_until(s, p->base, time_ms)))

@@ -390,6 +390,18 @@ static void a_time_that_the_clock_showed_twice_is_refused(void **state)
 	assert_plan(7 * MINUTE, "one ab");
 }
 
+static void the_logs_of_a_plan_do_not_end_while_the_clock_is_behind(void **state)
+{
+	(void)state;
+	add_base("one", 100 * MINUTE, "a", "a");
+	add_logs(101 * MINUTE, "a", "ab");
+	add_logs(103 * MINUTE, "ab", "abc");
+	add_logs(74 * MINUTE, "ab", "abcd");
+	add_logs(105 * MINUTE, "abcd", "abcde");
+	add_logs(106 * MINUTE, "abcde", "abcdef");
+	assert_plan(102 * MINUTE, "one ab abcd abcde");
+}
+
 static void a_newer_format_is_refused(void **state)
 {
 	(void)state;
@@ -427,6 +439,7 @@ int main(void)
 	        cmocka_unit_test_teardown(a_base_stamped_in_the_past_is_neither_chosen_nor_a_boundary, clear),
 	        cmocka_unit_test_teardown(a_stamp_in_the_future_cuts_nothing_off_and_holds_nothing_back, clear),
 	        cmocka_unit_test_teardown(a_time_that_the_clock_showed_twice_is_refused, clear),
+	        cmocka_unit_test_teardown(the_logs_of_a_plan_do_not_end_while_the_clock_is_behind, clear),
 	        cmocka_unit_test_teardown(a_newer_format_is_refused, clear),
 	        cmocka_unit_test_teardown(a_truncated_list_is_an_error, clear),
 	};
