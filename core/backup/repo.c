@@ -19,7 +19,7 @@
 #define EXIT_MS   3000 /* for a worker whose connection has ended */
 
 static struct {
-	json_t *settings;
+	json_t *settings, *former;
 	int64_t schema;
 	char *deferred; /* an address */
 	bool has_moved; /* the settings that were read last name another repository */
@@ -178,6 +178,11 @@ static void put_row(struct buf *sql, const char *name, json_t *row)
 json_t *repo_settings(void)
 {
 	return repo.settings;
+}
+
+const json_t *repo_former_settings(void)
+{
+	return repo.former;
 }
 
 bool repo_is_on(void)
@@ -404,6 +409,8 @@ void repo_begin(const json_t *records)
 
 	repo.schema = object_number(records, "schema");
 	repo.settings = read_row(REPO_ROW);
+	json_decref(repo.former);
+	repo.former = repo.settings == NULL ? json_loads(policy_row(REPO_ROW), 0, NULL) : NULL;
 	repo.has_moved = strcmp(object_text(before, "repository"), object_text(repo.settings, "repository")) != 0;
 	job_rows_forget(&subject_type, is_outdated);
 	json_decref(before);

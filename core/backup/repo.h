@@ -47,6 +47,8 @@ const struct instance_report *repo_instance(const char *group, int node);
 /* "repository", "credentials", "token", "checked" (the subjects that `backup init` has set up), "mode" (on, stopped or
  * read_only) and the durations. NULL before `backup init`. */
 json_t *repo_settings(void);
+/* Those of the cluster whose store was restored here, until `backup init`; else NULL. */
+const json_t *repo_former_settings(void);
 bool repo_is_on(void);
 bool repo_is_supported(void);
 /* ERR_REFUSED until all nodes can restore. */

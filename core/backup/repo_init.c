@@ -112,9 +112,11 @@ int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct e
 	settings = json_pack("{s:s,s:O,s:s,s:s,s:{}}", "repository", address, "credentials", credentials, "token", token,
 	                     "mode", is_read_only ? "read_only" : "on", "checked");
 	json_object_update_missing(settings, repo_settings());
-	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;)
-		json_object_update_missing_new(settings,
-		                               json_pack("{s:s}", p->name, policy_read(POLICY_BACKUP, p->name, "").text));
+	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;) {
+		struct policy_value v = policy_read(POLICY_BACKUP, p->name, object_text(repo_former_settings(), p->name));
+
+		json_object_update_missing_new(settings, json_pack("{s:s}", p->name, v.text));
+	}
 	rc = repo_init_set(settings, json_object_get(request, "settings"), e);
 	if (rc != ERR_OK) {
 		json_decref(settings);

@@ -70,8 +70,12 @@ static void find_problem(const struct repo_subject *s, struct buf *ret)
 
 void repo_status_problem(const char *name, struct buf *ret)
 {
-	if (repo_settings() != NULL && leader_view() != NULL)
+	if (leader_view() == NULL)
+		return;
+	if (repo_settings() != NULL)
 		find_problem(repo_subject(name), ret);
+	else if (name[0] == '\0' && strcmp(object_text(repo_former_settings(), "mode"), "on") == 0)
+		buf_puts(ret, "backups are off since the store was restored: run `mha-shell backup init`");
 }
 
 bool repo_status_is_copy(const char *name)

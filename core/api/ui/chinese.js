@@ -319,6 +319,7 @@ const health = [
   ['the store tolerates {} host failures, but this group only {}: {+}', '内置存储可容忍 {1} 台主机故障，而该组只能容忍 {2} 台：{3}'],
   ['it has too few replicas', '备库数量不足'],
   ['the group is paused: automatic failover and restart are disabled', '该组已暂停，不会自动故障切换或重启'],
+  ['backups are off since the store was restored: run `mha-shell backup init`', '内置存储恢复后备份处于关闭状态：请执行 `mha-shell backup init`'],
   ['backups are off since the rebuild: run `mha-shell backup init`', '集群重建后备份处于关闭状态：请执行 `mha-shell backup init`'],
   ['logs are not reaching the repository: it is slow or not responding', '日志未能写入备份仓库：仓库很慢或没有响应'],
   ['logs are not reaching the repository: {}', '日志未能写入备份仓库：{1}'],
