@@ -331,8 +331,8 @@ int job_list_as_writer(struct job *j, struct err *e)
 	if (rc == ERR_OK && manifests_are_foreign(&j->manifests, json_object_get(j->order, "tickets")))
 		return err_set(e, ERR_EXISTS,
 		               "the repository has backups that this cluster did not write, so one of two copies of it was "
-		               "cloned or "
-		               "restored from a snapshot: run `mha-shell backup init --force` on the copy that is to continue");
+		               "cloned or restored from a snapshot: repeat `mha-shell backup init` with --force on the copy "
+		               "that is to continue");
 	return rc;
 }
 

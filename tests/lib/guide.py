@@ -7,7 +7,7 @@ import re
 from lab import REPO, incomplete
 
 TOKEN = re.compile(r"mhad join (mha1\.\S+)")
-PLACE = re.compile(r"\b(?:[Oo]n (n\d(?: and n\d)*|the leader's node|the last primary|each node|every host)|[Ii]n (the sources)):$")
+PLACE = re.compile(r"\b(?:[Oo]n (n\d(?: and n\d)*|the leader's node|the last primary|each node|every host|each host to reset)|[Ii]n (the sources)):$")
 
 
 class Block:

@@ -5,6 +5,7 @@ systemctl and apt-get. It also copies files between hosts, and waits where the t
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -99,7 +100,7 @@ class Operator(Guide):
                     self.execute(self.hosts[host], command)
 
     def places(self, place):
-        if place in ("each node", "every host"):
+        if place in ("each node", "every host", "each host to reset"):
             return list(self.hosts)
         if place == "the leader's node":
             return [status(self.hosts["n1"])["leader"]]
@@ -217,6 +218,27 @@ def test_restoring_the_store_from_a_file_and_leaving(operator):
     group.address = "10.77.0.11"
     group.check()
     assert not n1.run("nft", "list", "tables")
+
+
+@pytest.mark.long
+def test_restoring_the_store_from_the_repository_keeps_the_databases(operator):
+    n1 = operator.create_cluster(3)
+    _, store = operator.clients
+    saved = list(store.acknowledged)
+    operator.perform(*page("backup.md"))
+    n1.run("mha-shell", "backup", "set", "keep=90d")
+    n1.run("mha-shell", "backup", "create")
+    fetch = re.search(r"^    (restic .*)", (RUNBOOKS / "store-file.md").read_text(encoding="utf-8"), re.M)[1]
+    n1.run("sh", "-aec", ". /etc/backup.env; " + fetch)
+    operator.perform(*page("runbooks/store-file.md")[1:])
+    store.acknowledged[:] = saved
+    assert "backups are off" in n1.call("mha-shell", "cluster", "status").stdout
+    n1.run("mha-shell", "-y", "backup", "stop")
+    operator.check()
+    operator.perform(*chapter("3. Continue the backups", "runbooks/rebuild.md"))
+    operator.check()
+    assert json.loads(n1.run("mha-shell", "-f", "json", "backup", "list"))["settings"]["keep"] == "90d"
+    n1.run("mha-shell", "backup", "drill", "main")
 
 
 @pytest.mark.long
