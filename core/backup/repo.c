@@ -165,14 +165,18 @@ static json_t *read_row(const char *name)
 	return NULL;
 }
 
-static void put_row(struct buf *sql, const char *name, json_t *row)
+static void put_json(struct buf *sql, const char *name, const json_t *row)
 {
-	char *text;
+	char *text = json_dumps(row, JSON_COMPACT);
 
-	json_object_set_new(row, "cluster", json_string(this_node->member.uuid));
-	text = json_dumps(row, JSON_COMPACT);
 	policy_put(sql, name, "%s", text);
 	free(text);
+}
+
+static void put_row(struct buf *sql, const char *name, json_t *row)
+{
+	json_object_set_new(row, "cluster", json_string(this_node->member.uuid));
+	put_json(sql, name, row);
 }
 
 json_t *repo_settings(void)
@@ -249,6 +253,14 @@ int repo_put_settings(struct buf *sql, json_t *settings, struct err *e)
 	mem_free_secret(plain);
 	free(stored);
 	return rc;
+}
+
+void repo_put_former_stopped(struct buf *sql)
+{
+	json_auto_t *row = json_copy(repo.former);
+
+	json_object_set_new(row, "mode", json_string("stopped"));
+	put_json(sql, REPO_ROW, row);
 }
 
 /* --- subjects --- */

@@ -61,6 +61,8 @@ int64_t repo_duration_ms(const char *name);
 json_t *repo_durations(void);
 /* Appends the statement that stores the settings. They take effect with leader_refresh. */
 int repo_put_settings(struct buf *sql, json_t *settings, struct err *e) MUST_USE;
+/* Marks the former settings as stopped. They remain the other cluster's, so this one does not use its repository. */
+void repo_put_former_stopped(struct buf *sql);
 
 /* --- subjects: the store and the groups --- */
 

@@ -13,11 +13,9 @@
 #include "core/base/clock.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
-#include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define STOPPED "stopped the backups; the repository is kept"
@@ -107,27 +105,16 @@ void api_backup_password(struct http_request *r, const json_t *body)
 		record_settings(r, settings, "began to change the password of the backup repository");
 }
 
-/* The row stays that of the other cluster, so this one does not use its repository. */
-static void stop_former(struct http_request *r)
-{
-	json_auto_t *row = json_deep_copy(repo_former_settings());
-	struct buf sql = {0};
-	char *text;
-
-	json_object_set_new(row, "mode", json_string("stopped"));
-	text = json_dumps(row, JSON_COMPACT);
-	policy_put(&sql, REPO_ROW, "%s", text);
-	free(text);
-	change_record(r, &sql, STOPPED, CHANGE_BARRIER);
-}
-
 void api_backup_stop(struct http_request *r, const json_t *body)
 {
 	json_t *settings;
 
 	(void)body;
 	if (repo_former_settings() != NULL) {
-		stop_former(r);
+		struct buf sql = {0};
+
+		repo_put_former_stopped(&sql);
+		change_record(r, &sql, STOPPED, CHANGE_BARRIER);
 		return;
 	}
 	if (!is_set_up(r))
