@@ -31,13 +31,10 @@ static bool is_in_series(const struct manifests *s, const struct manifest *m, co
 	return m->kind == MANIFEST_LOGS && manifest_is_related(m, base);
 }
 
-/* *ret_after: the index of the first snapshot of the series that was written after the time. *ret_before: of the earlier ones,
- * that whose stamp is closest before the time, or NULL. Stamps between the two are from a clock that was wrong. */
-static int locate(const struct manifests *s, const struct manifest *base, int64_t time_ms, const struct manifest **ret_before,
-                  uint64_t *ret_after, struct err *e)
+/* The places of the result are indexes of snapshots. */
+static struct crossing read_stamps(const struct manifests *s, const struct manifest *base, int64_t time_ms)
 {
 	struct crossing c = {.time_ms = time_ms};
-	int rc;
 
 	for (size_t i = 0; i < s->count; i++) {
 		const struct manifest *m = &s->all[i];
@@ -48,16 +45,36 @@ static int locate(const struct manifests *s, const struct manifest *base, int64_
 			crossing_add(&c, time_ms, i);
 		crossing_add(&c, m->at_ms, i);
 	}
-	rc = crossing_find(&c, s->count, ret_after, e);
-	*ret_before = NULL;
-	for (size_t i = 0; rc == ERR_OK && i < *ret_after; i++) {
-		const struct manifest *m = &s->all[i];
+	return c;
+}
 
-		if (is_in_series(s, m, base) && m->at_ms <= time_ms &&
-		    (*ret_before == NULL || m->at_ms >= (*ret_before)->at_ms))
-			*ret_before = m;
+/* Of the series up to the index `end`, the snapshot whose stamp is closest before the time, or NULL. Stamps between it and
+ * `end` are from a clock that was wrong. */
+static const struct manifest *closest_before(const struct manifests *s, const struct manifest *base, int64_t time_ms,
+                                             uint64_t end)
+{
+	const struct manifest *before = NULL;
+
+	for (const struct manifest *m = s->all; m < s->all + end; m++)
+		if (is_in_series(s, m, base) && m->at_ms <= time_ms && (before == NULL || m->at_ms >= before->at_ms))
+			before = m;
+	return before;
+}
+
+/* The indexes at which the series crosses the time first and last. */
+static void span_crossings(const struct manifests *s, const struct manifest *base, int64_t time_ms, uint64_t *ret_first,
+                           uint64_t *ret_last)
+{
+	*ret_first = s->count;
+	*ret_last = 0;
+	for (size_t i = 0; i < s->count; i++) {
+		if (!is_in_series(s, &s->all[i], base))
+			continue;
+		if (s->all[i].at_ms <= time_ms)
+			*ret_last = i + 1;
+		else if (i < *ret_first)
+			*ret_first = i;
 	}
-	return rc;
 }
 
 /* After the newest batch of a history the database was idle. After any other chain there is a gap. */
@@ -90,27 +107,35 @@ static bool precedes(const struct manifests *s, const struct manifest *base, int
 	return before == NULL || base->at_ms >= before->at_ms;
 }
 
+/* Pruning leaves few batches. If their stamps cannot decide, the plan covers every crossing, and the commits' stamps do. */
 static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
 {
-	const struct manifest *before, *m = p->base->last;
-	uint64_t after;
-	int rc = locate(s, p->base, time_ms, &before, &after, e);
+	struct crossing stamps = read_stamps(s, p->base, time_ms);
+	const struct manifest *m = p->base->last;
+	uint64_t first, after;
+	int rc = crossing_find(&stamps, s->count, &after, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	if (rc == ERR_OK) {
+		first = after;
+	} else {
+		span_crossings(s, p->base, time_ms, &first, &after);
+		if (!crossing_is_sparse(&stamps) || p->base > s->all + first)
+			return rc;
+		p->clock_step_ms = stamps.step_ms;
+	}
 	p->time_ms = time_ms;
 	/* Logs that ended while the clock was behind would not show that it then jumped over the time. */
 	for (const struct manifest *at = s->all + s->count; at-- > s->all + after;)
 		if (at->kind == MANIFEST_LOGS && at->last == m->last && !at->is_covered && at->at_ms > time_ms)
 			m = at;
-	if (m < p->last || !precedes(s, p->base, time_ms, before) ||
+	if (m < p->last || !precedes(s, p->base, time_ms, closest_before(s, p->base, time_ms, first)) ||
 	    (m < s->all + after && !was_idle_until(s, p->base, time_ms)))
-		return ERR_NOTFOUND;
+		return rc == ERR_OK ? ERR_NOTFOUND : rc;
 	p->last = m;
 	return ERR_OK;
 }
 
-/* ERR_NOTFOUND: another base may reach the target. */
+/* ERR_NOTFOUND: another base may reach the target. ERR_AMBIGUOUS: only an earlier one of the same history may. */
 static int plan_from(const struct manifests *s, const struct manifest *base, const json_t *target, struct restore_plan *p,
                      struct err *e)
 {
@@ -196,11 +221,16 @@ static int refuse(const json_t *target, const struct manifest *newest, const str
 /* Each backup of the store is a state of its own, so none can stand in for another. */
 static int plan_store(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e)
 {
-	uint64_t after;
-
 	*ret = (struct restore_plan){0};
-	if (has(target, "time"))
-		return locate(s, NULL, object_number(target, "time"), &ret->base, &after, e);
+	if (has(target, "time")) {
+		struct crossing stamps = read_stamps(s, NULL, object_number(target, "time"));
+		uint64_t after;
+		int rc = crossing_find(&stamps, s->count, &after, e);
+
+		if (rc == ERR_OK)
+			ret->base = closest_before(s, NULL, stamps.time_ms, after);
+		return rc;
+	}
 	for (size_t i = 0; i < s->count; i++)
 		if (s->all[i].kind == MANIFEST_BASE && (!has(target, "backup") || strcmp(s->all[i].name, name_of(target)) == 0))
 			ret->base = &s->all[i];
@@ -221,12 +251,12 @@ int manifests_plan(const struct manifests *s, const json_t *target, struct resto
 {
 	const struct manifest *newest = NULL, *candidate = NULL, *failed = NULL;
 	const char *name = name_of(target);
+	int rc = ERR_NOTFOUND;
 
 	if (s->contains == NULL)
 		return plan_store(s, target, ret, e);
 	for (size_t i = s->count; i-- > 0;) {
 		const struct manifest *base = &s->all[i];
-		int rc;
 
 		if (base->kind != MANIFEST_BASE || (name[0] != '\0' && strcmp(base->name, name) != 0) ||
 		    (has(target, "history") && base->history != object_number(target, "history")))
@@ -244,8 +274,10 @@ int manifests_plan(const struct manifests *s, const json_t *target, struct resto
 		if (plan_is_latest(target) && !has(target, "history") && !has_latest_data(s, base))
 			continue;
 		rc = plan_from(s, base, target, ret, e);
-		if (rc != ERR_NOTFOUND)
+		if (rc == ERR_OK)
 			return rc;
+		if (rc == ERR_AMBIGUOUS)
+			failed = base;
 	}
-	return refuse(target, newest, candidate, e);
+	return rc == ERR_AMBIGUOUS ? rc : refuse(target, newest, candidate, e);
 }

@@ -7,7 +7,7 @@
 /* How to reach a target. */
 struct restore_plan {
 	const struct manifest *base, *last; /* last: the last batch that is needed */
-	int64_t time_ms;                    /* as in struct backup_recovery */
+	int64_t time_ms, clock_step_ms;     /* as in struct backup_recovery */
 	const char *position;
 };
 

@@ -46,6 +46,8 @@ struct backup_recovery {
 	/* The target. With neither of these it is `end`. */
 	int64_t time_ms;
 	const char *position;
+	/* If not 0, the clock was set back over time_ms by about this much, and the commits must show where. */
+	int64_t clock_step_ms;
 	bool must_check; /* read every page of the recovered data */
 	bool is_drill;   /* the result will not be installed */
 	bool is_copy;    /* the source may still be running, so the result must start nothing that reaches outside */

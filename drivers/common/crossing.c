@@ -32,23 +32,36 @@ void crossing_add(struct crossing *c, int64_t stamp_ms, uint64_t place)
 	c->last_ms = stamp_ms;
 }
 
+/* A series that ends before the time crosses it at its end. */
+static struct crossing finish(struct crossing c, uint64_t end)
+{
+	if (c.stamps > 0 && c.last_ms <= c.time_ms)
+		cross(&c, c.time_ms - c.last_ms, end);
+	return c;
+}
+
+bool crossing_is_sparse(const struct crossing *c)
+{
+	return c->step_ms >= JUMP_MS && finish(*c, 0).gap_ms >= c->step_ms / 2;
+}
+
 /* A clock that was wrong for a while has jumped forward at least as far as it is seen to step back. So a crossing with such a
  * gap is that jump, and the clock did not show the time there. */
 int crossing_find(const struct crossing *series, uint64_t end, uint64_t *ret_place, struct err *e)
 {
-	struct crossing c = *series;
+	struct crossing c = finish(*series, end);
+	int64_t step_ms = c.count > 1 ? c.step_ms : c.known_step_ms;
+	bool is_jump = c.step_ms >= JUMP_MS && c.gap_ms < c.step_ms / 2 && c.second_gap_ms >= c.step_ms - c.gap_ms;
 	char time[32];
 
-	if (c.stamps > 0 && c.last_ms <= c.time_ms)
-		cross(&c, c.time_ms - c.last_ms, end);
 	clock_format_wall(c.time_ms, time);
 	if (c.count == 0)
 		return err_set(e, ERR_NOTFOUND, "%s is outside the restorable range: see `backup list`", time);
-	if (c.count > 1 && (c.step_ms < JUMP_MS || c.gap_ms >= c.step_ms / 2 || c.second_gap_ms < c.step_ms - c.gap_ms))
+	if (step_ms != 0 && !is_jump)
 		return err_set(e, ERR_AMBIGUOUS,
 		               "%s is ambiguous, because the clock was set back by about %lld s and may have shown it twice: "
 		               "choose another time, a backup or a position",
-		               time, (long long)(c.step_ms / 1000));
+		               time, (long long)(step_ms / 1000));
 	*ret_place = c.place;
 	return ERR_OK;
 }

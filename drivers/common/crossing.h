@@ -5,11 +5,13 @@
 
 #include "core/base/err.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
-/* Set time_ms, and zero the rest. */
+/* Set the first two members, and zero the rest. */
 struct crossing {
 	int64_t time_ms;
+	int64_t known_step_ms;  /* a step back over time_ms that another series has shown, or 0 */
 	uint64_t stamps, count; /* how many were added, and how often they crossed */
 	int64_t last_ms;
 	uint64_t place;                /* of the crossing with the smallest gap between its two stamps */
@@ -23,5 +25,8 @@ void crossing_add(struct crossing *c, int64_t stamp_ms, uint64_t place);
 /* *ret_place: that of the first stamp after the time, or `end` if the series ends before it. ERR_AMBIGUOUS: the clock may have
  * shown the time twice. ERR_NOTFOUND: all stamps are later. */
 int crossing_find(const struct crossing *c, uint64_t end, uint64_t *ret_place, struct err *e) MUST_USE;
+
+/* Whether the time is ambiguous only because the stamps are too far apart, so that a denser series may decide. */
+bool crossing_is_sparse(const struct crossing *c);
 
 #endif

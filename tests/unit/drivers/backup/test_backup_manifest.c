@@ -402,6 +402,40 @@ static void the_logs_of_a_plan_do_not_end_while_the_clock_is_behind(void **state
 	assert_plan(102 * MINUTE, "one ab abcd abcde");
 }
 
+static void sparse_batches_leave_a_clock_step_to_the_commits(void **state)
+{
+	json_auto_t *target = json_pack("{si}", "time", (int)(102 * MINUTE));
+	struct restore_plan plan;
+
+	(void)state;
+	add_base("one", 10 * MINUTE, "a", "a");
+	add_logs(11 * MINUTE, "a", "ab");
+	add_logs(104 * MINUTE, "ab", "abc");
+	add_base("behind", 74 * MINUTE, "abc", "abc");
+	add_logs(74 * MINUTE, "abc", "abcd");
+	add_logs(106 * MINUTE, "abcd", "abcde");
+	add_logs(107 * MINUTE, "abcde", "abcdef");
+	assert_plan(102 * MINUTE, "one ab abc abcd abcde");
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_int_equal(plan.clock_step_ms, 30 * MINUTE);
+	json_object_set_new(target, "base", json_string("behind"));
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
+}
+
+static void a_gap_between_two_crossings_is_ambiguous(void **state)
+{
+	json_auto_t *target = json_pack("{si}", "time", (int)(102 * MINUTE));
+	struct restore_plan plan;
+
+	(void)state;
+	add_base("one", 10 * MINUTE, "a", "a");
+	add_logs(11 * MINUTE, "a", "ab");
+	add_logs(104 * MINUTE, "ab", "abc");
+	add_logs(74 * MINUTE, "abcd", "abcde");
+	add_logs(106 * MINUTE, "abcde", "abcdef");
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
+}
+
 static void a_newer_format_is_refused(void **state)
 {
 	(void)state;
@@ -425,6 +459,8 @@ int main(void)
 	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
 	        cmocka_unit_test_teardown(a_base_with_lost_commits_is_restored_only_by_name, clear),
 	        cmocka_unit_test_teardown(a_gap_is_refused, clear),
+	        cmocka_unit_test_teardown(sparse_batches_leave_a_clock_step_to_the_commits, clear),
+	        cmocka_unit_test_teardown(a_gap_between_two_crossings_is_ambiguous, clear),
 	        cmocka_unit_test_teardown(retention_keeps_the_base_before_the_cutoff, clear),
 	        cmocka_unit_test_teardown(a_merged_batch_replaces_its_parts, clear),
 	        cmocka_unit_test_teardown(the_parts_remain_if_the_next_primary_lacks_the_merged_batch, clear),

@@ -14,13 +14,14 @@
 #define AMBIGUOUS (-1)
 
 /* How many commits are restored. A "*" marks one that began before the others. */
-static int find(const char *stamps, int64_t end_s)
+static int find_with_step(const char *stamps, int64_t end_s, int64_t known_step_s)
 {
 	struct err e = ERR_INIT;
 	struct commit_times t;
 	uint64_t count;
 
 	commit_times_init(&t, TARGET_MS, TARGET_MS - 600000, TARGET_MS + end_s * 1000);
+	t.crossing.known_step_ms = known_step_s * 1000;
 	for (char *end; *stamps != '\0'; stamps = end + (*end == '*')) {
 		int64_t ms = TARGET_MS + strtoll(stamps, &end, 10) * 1000;
 
@@ -31,6 +32,11 @@ static int find(const char *stamps, int64_t end_s)
 		return (int)count;
 	assert_int_equal(e.code, ERR_AMBIGUOUS);
 	return AMBIGUOUS;
+}
+
+static int find(const char *stamps, int64_t end_s)
+{
+	return find_with_step(stamps, end_s, 0);
 }
 
 static void a_long_statement_follows_the_commits_that_overtook_it(void **state)
@@ -65,6 +71,14 @@ static void a_time_that_was_shown_twice_is_refused(void **state)
 	assert_int_equal(find("-1 1 300 -30", 10), AMBIGUOUS);
 }
 
+static void the_commits_must_explain_a_known_step(void **state)
+{
+	(void)state;
+	assert_int_equal(find_with_step("-1 1 5 -1795 -1790 12", 20, 1800), 1);
+	assert_int_equal(find_with_step("-1 1 5 -1795 -300 12", 20, 1800), AMBIGUOUS);
+	assert_int_equal(find_with_step("-300 -1 1", 20, 1800), AMBIGUOUS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -72,6 +86,7 @@ int main(void)
 	        cmocka_unit_test(a_time_that_a_session_has_set_is_no_step),
 	        cmocka_unit_test(a_clock_that_was_ahead_cuts_off_nothing),
 	        cmocka_unit_test(a_time_that_was_shown_twice_is_refused),
+	        cmocka_unit_test(the_commits_must_explain_a_known_step),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
