@@ -141,8 +141,12 @@ static int end_receiver_thread(struct driver_ctx *ctx, int limit_ms, struct err 
 int my_stop_receiver(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	int rc = f->receiver_thread != NULL ? end_receiver_thread(ctx, limit_ms, e) : ERR_OK;
+	int rc = ERR_OK;
 
+	if (f->receiver_thread != NULL)
+		rc = end_receiver_thread(ctx, limit_ms, e);
+	else /* MySQL takes 2 s to stop a receiver that is reconnecting to a dead host */
+		my_hang_up(ctx->server_pid, ctx->inst->port);
 	return rc == ERR_OK ? my_query(ctx, f->stop_io, limit_ms, NULL, e) : rc;
 }
 
