@@ -225,7 +225,7 @@ def test_the_read_only_vip_leaves_an_unfit_replica(group):
     repair = break_database(group, host)
     wait_for("the other replica to take the VIP", lambda: vip_of(group, address).get("holder") in set(group.replicas) - {host}, every=0.5)
     route = group.run("exec", host, "curl", "-si", "--unix-socket", os.path.join(group.dir, host, "run", "api.sock"), "http://x/replica").stdout
-    assert " 503" in route and "does not open" in route
+    assert " 503" in route and ("is missing" if group.engine == "mysql" else "does not open") in route
     repair()
 
 
