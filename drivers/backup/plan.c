@@ -2,7 +2,6 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
-#include "drivers/common/crossing.h"
 
 #include <string.h>
 
@@ -119,9 +118,8 @@ static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_
 		first = after;
 	} else {
 		span_crossings(s, p->base, time_ms, &first, &after);
-		if (!crossing_is_sparse(&stamps) || p->base > s->all + first)
+		if (!crossing_defer(&stamps, &p->doubt) || p->base > s->all + first)
 			return rc;
-		p->clock_step_ms = stamps.step_ms;
 	}
 	p->time_ms = time_ms;
 	/* Logs that ended while the clock was behind would not show that it then jumped over the time. */

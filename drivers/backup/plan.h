@@ -3,12 +3,14 @@
 #define DRIVERS_BACKUP_PLAN_H
 
 #include "drivers/backup/manifest.h"
+#include "drivers/common/crossing.h"
 
 /* How to reach a target. */
 struct restore_plan {
 	const struct manifest *base, *last; /* last: the last batch that is needed */
-	int64_t time_ms, clock_step_ms;     /* as in struct backup_recovery */
+	int64_t time_ms;                    /* as in struct backup_recovery */
 	const char *position;
+	struct crossing_doubt doubt;
 };
 
 bool plan_is_latest(const json_t *target);

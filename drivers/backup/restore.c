@@ -245,7 +245,7 @@ static int follow_plan(struct job *j, const struct restore_plan *plan, struct ba
 	r->end = plan->last->to;
 	r->end_ms = plan->last->at_ms;
 	r->time_ms = plan->time_ms;
-	r->clock_step_ms = plan->clock_step_ms;
+	r->doubt = plan->doubt;
 	r->position = plan->position;
 	backup_path(j->work_dir, "data", r->data_dir);
 	json_object_set_new(j->answer, "backup", json_string(base->name));

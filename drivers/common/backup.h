@@ -6,6 +6,7 @@
 #define DRIVERS_COMMON_BACKUP_H
 
 #include "core/base/str.h"
+#include "drivers/common/crossing.h"
 #include "drivers/common/driver.h"
 
 #include <jansson.h>
@@ -46,8 +47,8 @@ struct backup_recovery {
 	/* The target. With neither of these it is `end`. */
 	int64_t time_ms;
 	const char *position;
-	/* If not 0, the clock was set back over time_ms by about this much, and the commits must show where. */
-	int64_t clock_step_ms;
+	/* The batches' stamps show a step of the clock over time_ms, which the commits must explain. */
+	struct crossing_doubt doubt;
 	bool must_check; /* read every page of the recovered data */
 	bool is_drill;   /* the result will not be installed */
 	bool is_copy;    /* the source may still be running, so the result must start nothing that reaches outside */

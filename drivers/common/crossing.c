@@ -2,6 +2,8 @@
 
 #include "core/base/clock.h"
 
+#include <sys/param.h>
+
 #define JITTER_MS 2000  /* concurrent commits are not logged in the order of their stamps */
 #define JUMP_MS   60000 /* a smaller step cannot be told from a pause between two commits */
 
@@ -40,9 +42,10 @@ static struct crossing finish(struct crossing c, uint64_t end)
 	return c;
 }
 
-bool crossing_is_sparse(const struct crossing *c)
+bool crossing_defer(const struct crossing *c, struct crossing_doubt *ret)
 {
-	return c->step_ms >= JUMP_MS && finish(*c, 0).gap_ms >= c->step_ms / 2;
+	*ret = (struct crossing_doubt){c->step_ms, finish(*c, 0).second_gap_ms};
+	return ret->step_ms >= JUMP_MS && ret->second_gap_ms >= JUMP_MS;
 }
 
 /* A clock that was wrong for a while has jumped forward at least as far as it is seen to step back. So a crossing with such a
@@ -50,8 +53,9 @@ bool crossing_is_sparse(const struct crossing *c)
 int crossing_find(const struct crossing *series, uint64_t end, uint64_t *ret_place, struct err *e)
 {
 	struct crossing c = finish(*series, end);
-	int64_t step_ms = c.count > 1 ? c.step_ms : c.known_step_ms;
-	bool is_jump = c.step_ms >= JUMP_MS && c.gap_ms < c.step_ms / 2 && c.second_gap_ms >= c.step_ms - c.gap_ms;
+	int64_t step_ms = c.count > 1 ? c.step_ms : c.doubt.step_ms;
+	int64_t second_gap_ms = c.doubt.step_ms != 0 ? MIN(c.second_gap_ms, c.doubt.second_gap_ms) : c.second_gap_ms;
+	bool is_jump = c.step_ms >= JUMP_MS && c.gap_ms < c.step_ms / 2 && second_gap_ms >= c.step_ms - c.gap_ms;
 	char time[32];
 
 	clock_format_wall(c.time_ms, time);

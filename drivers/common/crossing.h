@@ -8,10 +8,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* What a sparser series of the same clock has left undecided; all zero if nothing. The members are as in struct crossing. */
+struct crossing_doubt {
+	int64_t step_ms, second_gap_ms;
+};
+
 /* Set the first two members, and zero the rest. */
 struct crossing {
 	int64_t time_ms;
-	int64_t known_step_ms;  /* a step back over time_ms that another series has shown, or 0 */
+	struct crossing_doubt doubt;
 	uint64_t stamps, count; /* how many were added, and how often they crossed */
 	int64_t last_ms;
 	uint64_t place;                /* of the crossing with the smallest gap between its two stamps */
@@ -26,7 +31,7 @@ void crossing_add(struct crossing *c, int64_t stamp_ms, uint64_t place);
  * shown the time twice. ERR_NOTFOUND: all stamps are later. */
 int crossing_find(const struct crossing *c, uint64_t end, uint64_t *ret_place, struct err *e) MUST_USE;
 
-/* Whether the time is ambiguous only because the stamps are too far apart, so that a denser series may decide. */
-bool crossing_is_sparse(const struct crossing *c);
+/* For a series that crossing_find has refused: whether a denser one may decide. */
+bool crossing_defer(const struct crossing *c, struct crossing_doubt *ret);
 
 #endif

@@ -42,7 +42,7 @@ void commit_times_add(struct commit_times *t, const struct commit_stamp *stamp)
 {
 	bool is_doubtful = !stamp->is_exact && t->crossing.count > 0 && t->crossing.last_ms > t->crossing.time_ms;
 
-	if (t->crossing.known_step_ms != 0) /* any stamp may be from the clock that was set back */
+	if (t->crossing.doubt.step_ms != 0) /* any stamp may be from the clock that was set back */
 		is_doubtful = false;
 	if (!is_doubtful || !was_overtaken(t, stamp)) {
 		if (is_doubtful && stamp->ms < t->before_ms - ROUNDING_MS)

@@ -121,7 +121,7 @@ static int find_time(const struct backup_recovery *r, struct pass *replay, struc
 
 	gtid_add_all(&position, replay->position);
 	commit_times_init(&times, r->time_ms, r->base_ms, r->end_ms);
-	times.crossing.known_step_ms = r->clock_step_ms;
+	times.crossing.doubt = r->doubt;
 	rc = read_all(r, &p, e);
 	gtid_done(&position);
 	if (rc != ERR_OK)

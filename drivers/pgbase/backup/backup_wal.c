@@ -120,7 +120,7 @@ static bool has_passed_time(const struct backup_recovery *r, const struct pg_sca
 int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *r, struct pg_scan *ret, struct err *e)
 {
 	struct pg_scan base = pg_backup_scan_from(w, pg_position_parse(r->base_from).position), rest;
-	struct crossing stamps = {.time_ms = r->time_ms, .known_step_ms = r->clock_step_ms};
+	struct crossing stamps = {.time_ms = r->time_ms, .doubt = r->doubt};
 	char locations[PATH_MAX];
 	uint64_t last;
 	int rc;

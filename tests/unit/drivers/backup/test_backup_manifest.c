@@ -375,6 +375,17 @@ static void a_stamp_in_the_future_cuts_nothing_off_and_holds_nothing_back(void *
 	assert_kept(DAY, "----kk");
 }
 
+/* As a restore of commits at these minutes would decide. The list ends with 0. */
+static int find_among_commits(const struct restore_plan *plan, const int *minutes)
+{
+	struct crossing c = {.time_ms = plan->time_ms, .doubt = plan->doubt};
+	uint64_t place;
+
+	for (; *minutes != 0; minutes++)
+		crossing_add(&c, *minutes * MINUTE, 0);
+	return crossing_find(&c, 0, &place, NULL);
+}
+
 static void a_time_that_the_clock_showed_twice_is_refused(void **state)
 {
 	json_auto_t *target = json_pack("{si}", "time", (int)(15 * MINUTE));
@@ -386,7 +397,10 @@ static void a_time_that_the_clock_showed_twice_is_refused(void **state)
 	add_logs(20 * MINUTE, "ab", "abc");
 	add_logs(70 * MINUTE, "abc", "abcd");
 	add_logs(12 * MINUTE, "abcd", "abcde");
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_int_equal(find_among_commits(&plan, (int[]){5, 10, 20, 70, 12, 0}), ERR_AMBIGUOUS);
+	assert_int_equal(find_among_commits(&plan, (int[]){5, 10, 70, 12, 0}), ERR_AMBIGUOUS);
+	assert_int_equal(find_among_commits(&plan, (int[]){5, 10, 12, 0}), ERR_AMBIGUOUS);
 	assert_plan(7 * MINUTE, "one ab");
 }
 
@@ -417,7 +431,8 @@ static void sparse_batches_leave_a_clock_step_to_the_commits(void **state)
 	add_logs(107 * MINUTE, "abcde", "abcdef");
 	assert_plan(102 * MINUTE, "one ab abc abcd abcde");
 	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
-	assert_int_equal(plan.clock_step_ms, 30 * MINUTE);
+	assert_int_equal(plan.doubt.step_ms, 30 * MINUTE);
+	assert_int_equal(find_among_commits(&plan, (int[]){10, 101, 103, 74, 105, 0}), ERR_OK);
 	json_object_set_new(target, "base", json_string("behind"));
 	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
 }
