@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#define BATCH_SPACING_MS 86400000 /* pruning can leave one batch for each daily base backup */
+
 static const struct manifest *batch_with(const struct manifests *s, const struct manifest *m, const char *position)
 {
 	while (m != NULL && !s->contains(m->to, position))
@@ -33,7 +35,7 @@ static bool is_in_series(const struct manifests *s, const struct manifest *m, co
 /* The places of the result are indexes of snapshots. */
 static struct crossing read_stamps(const struct manifests *s, const struct manifest *base, int64_t time_ms)
 {
-	struct crossing c = {.time_ms = time_ms};
+	struct crossing c = {.time_ms = time_ms, .spacing_ms = s->contains != NULL ? BATCH_SPACING_MS : 0};
 
 	for (size_t i = 0; i < s->count; i++) {
 		const struct manifest *m = &s->all[i];

@@ -72,6 +72,22 @@ static size_t find_oldest(const struct manifests *s, size_t old_count)
 	return usable < checked ? usable : checked;
 }
 
+/* A restore to a time learns that the clock was set back from the two batches around the step, so they stay even if covered. */
+static void keep_clock_steps(struct manifests *s, size_t oldest)
+{
+	struct manifest *previous = NULL;
+
+	for (size_t i = oldest; i < s->count; i++) {
+		struct manifest *m = &s->all[i];
+
+		if (m->kind != MANIFEST_LOGS)
+			continue;
+		if (previous != NULL && m->at_ms < previous->at_ms)
+			previous->is_expired = m->is_expired = false;
+		previous = m;
+	}
+}
+
 void manifests_expire(struct manifests *s, int64_t cutoff_ms, int64_t now_ms)
 {
 	const struct manifest *owner = manifests_newest(s, MANIFEST_OWNER), *batch = manifests_newest(s, MANIFEST_LOGS);
@@ -88,6 +104,7 @@ void manifests_expire(struct manifests *s, int64_t cutoff_ms, int64_t now_ms)
 	for (size_t i = oldest; i < s->count; i++)
 		for (struct manifest *m = s->all[i].first; m != NULL; m = m->next)
 			m->is_expired = false;
+	keep_clock_steps(s, oldest);
 	if (s->contains == NULL)
 		thin_out(s, oldest, now_ms);
 	for (size_t i = 0; i < s->count; i++) {

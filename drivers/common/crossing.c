@@ -50,18 +50,29 @@ bool crossing_defer(const struct crossing *c, struct crossing_doubt *ret)
 
 /* A clock that was wrong for a while has jumped forward at least as far as it is seen to step back. So a crossing with such a
  * gap is that jump, and the clock did not show the time there. */
+static bool is_jump(const struct crossing *c)
+{
+	int64_t second_gap_ms = c->second_gap_ms;
+
+	if (c->doubt.step_ms != 0) {
+		if (c->step_ms < c->doubt.step_ms / 2) /* this is another step */
+			return false;
+		second_gap_ms = MIN(second_gap_ms, c->doubt.second_gap_ms);
+	}
+	return c->step_ms >= MAX(JUMP_MS, c->spacing_ms) && c->gap_ms < c->step_ms / 2 &&
+	       second_gap_ms >= c->step_ms - c->gap_ms;
+}
+
 int crossing_find(const struct crossing *series, uint64_t end, uint64_t *ret_place, struct err *e)
 {
 	struct crossing c = finish(*series, end);
 	int64_t step_ms = c.count > 1 ? c.step_ms : c.doubt.step_ms;
-	int64_t second_gap_ms = c.doubt.step_ms != 0 ? MIN(c.second_gap_ms, c.doubt.second_gap_ms) : c.second_gap_ms;
-	bool is_jump = c.step_ms >= JUMP_MS && c.gap_ms < c.step_ms / 2 && second_gap_ms >= c.step_ms - c.gap_ms;
 	char time[32];
 
 	clock_format_wall(c.time_ms, time);
 	if (c.count == 0)
 		return err_set(e, ERR_NOTFOUND, "%s is outside the restorable range: see `backup list`", time);
-	if (step_ms != 0 && !is_jump)
+	if (step_ms != 0 && !is_jump(&c))
 		return err_set(e, ERR_AMBIGUOUS,
 		               "%s is ambiguous, because the clock was set back by about %lld s and may have shown it twice: "
 		               "choose another time, a backup or a position",

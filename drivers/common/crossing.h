@@ -13,9 +13,10 @@ struct crossing_doubt {
 	int64_t step_ms, second_gap_ms;
 };
 
-/* Set the first two members, and zero the rest. */
+/* Set the first three members, and zero the rest. */
 struct crossing {
 	int64_t time_ms;
+	int64_t spacing_ms; /* stamps may be this far apart only because those between them were removed */
 	struct crossing_doubt doubt;
 	uint64_t stamps, count; /* how many were added, and how often they crossed */
 	int64_t last_ms;

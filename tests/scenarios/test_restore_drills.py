@@ -100,6 +100,16 @@ def write_for(group, seconds, writes):
     return times[0], times[-1]
 
 
+def write_until_shipped(group, writes):
+    """As write_for(), and then until a batch of logs bears the present time. Without one, these times would count as ambiguous."""
+    batches = pathlib.Path(prepare(group)[0], "group-main/logs/snapshots")
+    before = set(batches.iterdir())
+    period = write_for(group, 5, writes)
+    # The first new batch may have been stamped before the clock's last step.
+    wait_for("two batches of logs", lambda: write_for(group, 1, writes) and len(set(batches.iterdir()) - before) >= 2, WAIT_S)
+    return period
+
+
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
 def test_random_instants_with_clock_steps_have_their_rows_or_are_refused(group):
     """The clock is far ahead and far behind, each time for one base backup. At last it repeats a few seconds."""
@@ -110,13 +120,13 @@ def test_random_instants_with_clock_steps_have_their_rows_or_are_refused(group):
     init(group, "log_interval=3s")
     writes, periods = {}, []
     for offset_s in (8 * 3600, -1800):  # any further back, the new certificates would not be valid yet
-        periods.append(write_for(group, 5, writes))
+        periods.append(write_until_shipped(group, writes))
         group.set_clock(group.first, offset_s)
         write_for(group, 2, writes)
         shell(group, "backup", "create", "main")
         write_for(group, 2, writes)
         group.set_clock(group.first, 0)
-    periods.append(write_for(group, 5, writes))
+    periods.append(write_until_shipped(group, writes))
     _, stepped = write_for(group, 12, writes)
     group.set_clock(group.first, -10)
     write_for(group, 12, writes)

@@ -437,6 +437,35 @@ static void sparse_batches_leave_a_clock_step_to_the_commits(void **state)
 	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
 }
 
+static void covered_batches_around_a_clock_step_are_kept(void **state)
+{
+	(void)state;
+	add_base("one", 5 * MINUTE, "a", "a");
+	add_logs(10 * MINUTE, "a", "ab");
+	add_logs(71 * MINUTE, "ab", "abc");
+	add_logs(12 * MINUTE, "abc", "abcd");
+	add_logs(13 * MINUTE, "abcd", "abcde");
+	add_logs(80 * MINUTE, "a", "abcdef");
+	assert_kept(0, "k-kk-k");
+}
+
+static void pruned_batches_do_not_pass_for_a_jump_of_the_clock(void **state)
+{
+	json_auto_t *target = json_pack("{si}", "time", (int)(60 * MINUTE));
+	struct restore_plan plan;
+
+	(void)state;
+	add_base("one", 5 * MINUTE, "a", "a");
+	add_logs(10 * MINUTE, "a", "ab");
+	add_logs(69 * MINUTE, "ab", "abc");
+	add_logs(59 * MINUTE, "abc", "abcd");
+	add_base("two", 59 * MINUTE, "abcd", "abcd");
+	add_logs(61 * MINUTE, "abcd", "abcde");
+	assert_plan(60 * MINUTE, "one ab abc abcd abcde");
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_int_equal(find_among_commits(&plan, (int[]){5, 59, 61, 69, 59, 61, 0}), ERR_AMBIGUOUS);
+}
+
 static void a_gap_between_two_crossings_is_ambiguous(void **state)
 {
 	json_auto_t *target = json_pack("{si}", "time", (int)(102 * MINUTE));
@@ -474,6 +503,8 @@ int main(void)
 	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
 	        cmocka_unit_test_teardown(a_base_with_lost_commits_is_restored_only_by_name, clear),
 	        cmocka_unit_test_teardown(a_gap_is_refused, clear),
+	        cmocka_unit_test_teardown(covered_batches_around_a_clock_step_are_kept, clear),
+	        cmocka_unit_test_teardown(pruned_batches_do_not_pass_for_a_jump_of_the_clock, clear),
 	        cmocka_unit_test_teardown(sparse_batches_leave_a_clock_step_to_the_commits, clear),
 	        cmocka_unit_test_teardown(a_gap_between_two_crossings_is_ambiguous, clear),
 	        cmocka_unit_test_teardown(retention_keeps_the_base_before_the_cutoff, clear),

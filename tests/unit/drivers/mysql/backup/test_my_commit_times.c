@@ -76,6 +76,7 @@ static void the_commits_must_explain_a_known_step(void **state)
 	(void)state;
 	assert_int_equal(find_with_step("-1 1 5 -1795 -1790 12", 20, 1800), 1);
 	assert_int_equal(find_with_step("-1 1 5 -1795 -300 12", 20, 1800), AMBIGUOUS);
+	assert_int_equal(find_with_step("-1 1 60 -30* 61 1200 -600 -60 60", 1200, 1800), AMBIGUOUS);
 	assert_int_equal(find_with_step("-300 -1 1", 20, 1800), AMBIGUOUS);
 }
 
