@@ -38,6 +38,11 @@ class AgedLab(Lab):
     def url(self, host):
         return "unix:%s/%s/run/api.sock" % (self.dir, host)
 
+    def status_from(self, host):
+        path = self.url(host).removeprefix("unix:")
+        done = self.run("exec", host, "curl", "-sfm3", "--unix-socket", path, "http://localhost/v1/status", check=False)
+        return json.loads(done.stdout) if done.returncode == 0 else None
+
     def start(self, host):
         self.run("start", host, env=self.boot_env)
 
