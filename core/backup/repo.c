@@ -165,18 +165,10 @@ static json_t *read_row(const char *name)
 	return NULL;
 }
 
-static void put_json(struct buf *sql, const char *name, const json_t *row)
-{
-	char *text = json_dumps(row, JSON_COMPACT);
-
-	policy_put(sql, name, "%s", text);
-	free(text);
-}
-
 static void put_row(struct buf *sql, const char *name, json_t *row)
 {
 	json_object_set_new(row, "cluster", json_string(this_node->member.uuid));
-	put_json(sql, name, row);
+	policy_put_json(sql, name, row);
 }
 
 json_t *repo_settings(void)
@@ -260,7 +252,7 @@ void repo_put_former_stopped(struct buf *sql)
 	json_auto_t *row = json_copy(repo.former);
 
 	json_object_set_new(row, "mode", json_string("stopped"));
-	put_json(sql, REPO_ROW, row);
+	policy_put_json(sql, REPO_ROW, row);
 }
 
 /* --- subjects --- */

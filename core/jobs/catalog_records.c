@@ -7,7 +7,6 @@
 #include "core/records/policy_rows.h"
 #include "core/trust/trust.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define NUMBER_POLICY "catalog_number"
@@ -15,10 +14,7 @@
 
 void catalog_records_put_group(struct buf *b, const json_t *group)
 {
-	char *text = json_dumps(group, JSON_COMPACT);
-
-	policy_put(b, policy_name(object_text(group, "name"), NULL, ENTRY_KEY), "%s", text);
-	free(text);
+	policy_put_json(b, policy_name(object_text(group, "name"), NULL, ENTRY_KEY), group);
 }
 
 void catalog_records_count_change(struct buf *b)

@@ -309,7 +309,6 @@ static void put(const void *state, struct buf *sql)
 	json_t *o = json_pack("{s:I,s:I,s:O*,s:o}", "id", (json_int_t)v->id, "ok_at", (json_int_t)v->ok_at, "last", v->last,
 	                      "failed", failed);
 	bool is_running = job_is_running(&v->job);
-	char *text;
 
 	for (int node = 0; node < MAX_NODES; node++)
 		if ((v->failed & node_bit(node)) != 0)
@@ -321,9 +320,7 @@ static void put(const void *state, struct buf *sql)
 	if (v->planned_at != 0)
 		json_object_set_new(o, is_running ? "planned" : "request",
 		                    json_pack("{s:I,s:s}", "at", (json_int_t)v->planned_at, "rate", v->planned_rate));
-	text = json_dumps(o, JSON_COMPACT);
-	policy_put(sql, policy_name(v->row.group, NULL, VERIFY_ROW), "%s", text);
-	free(text);
+	policy_put_json(sql, policy_name(v->row.group, NULL, VERIFY_ROW), o);
 	json_decref(o);
 }
 

@@ -34,6 +34,14 @@ void policy_put(struct buf *b, const char *name, const char *format, ...)
 	free(value);
 }
 
+void policy_put_json(struct buf *b, const char *name, const json_t *value)
+{
+	char *text = json_dumps(value, JSON_COMPACT);
+
+	policy_put(b, name, "%s", text);
+	free(text);
+}
+
 void policy_drop(struct buf *b, const char *name)
 {
 	sql_add(b, "DELETE FROM policy WHERE name = ?;", name);

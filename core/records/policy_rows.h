@@ -12,6 +12,7 @@
 const char *policy_name(const char *group, const char *node, const char *key);
 /* Append the statement that sets or deletes the row of that name. */
 void policy_put(struct buf *b, const char *name, const char *format, ...) __attribute__((format(printf, 3, 4)));
+void policy_put_json(struct buf *b, const char *name, const json_t *value);
 void policy_drop(struct buf *b, const char *name);
 
 /* This node keeps the rows that it has read last: an object of names and values, which is borrowed. */
