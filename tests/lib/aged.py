@@ -18,6 +18,7 @@ from lab import MYSQL, Lab, Timeout, wait_for
 from ledger import Ledger, describe
 from operators import COMMAND_S, DATABASE, SETTLE_S, WRITE_EVERY_MS, start_backups
 from soak import NotWhole, Tally, draw, say
+from verdictwatch import read_status
 
 UPTIME_S = 2**32 // 1000 - 20  # at each boot: a 32-bit count of milliseconds wraps soon after it
 AGE_S = 12 * 365 * 86400
@@ -39,9 +40,7 @@ class AgedLab(Lab):
         return "unix:%s/%s/run/api.sock" % (self.dir, host)
 
     def status_from(self, host):
-        path = self.url(host).removeprefix("unix:")
-        done = self.run("exec", host, "curl", "-sfm3", "--unix-socket", path, "http://localhost/v1/status", check=False)
-        return json.loads(done.stdout) if done.returncode == 0 else None
+        return read_status(self.url(host).removeprefix("unix:"))
 
     def start(self, host):
         self.run("start", host, env=self.boot_env)

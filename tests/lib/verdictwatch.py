@@ -17,19 +17,24 @@ EVERY_S = 0.5
 Sample = namedtuple("Sample", "host asked answered status reasons")  # times are time.monotonic(), as in the prober's records
 
 
-def read_health(path):
-    """The verdict that the node with this API socket gives; None if it gives none."""
+def read_status(path):
+    """The status that the node with this API socket gives; None if it gives none."""
     connection = http.client.HTTPConnection("localhost")
     try:
         connection.sock = socket.socket(socket.AF_UNIX)
         connection.sock.settimeout(3)
         connection.sock.connect(path)
         connection.request("GET", "/v1/status")
-        return json.load(connection.getresponse()).get("health")
+        response = connection.getresponse()
+        return json.load(response) if response.status == 200 else None
     except (OSError, ValueError, http.client.HTTPException):
         return None
     finally:
         connection.close()
+
+
+def read_health(path):
+    return (read_status(path) or {}).get("health")
 
 
 def false_oks(samples, ack_times, target):
