@@ -1,6 +1,6 @@
-/* Told to stop receiving, MariaDB calls its upstream once more to say goodbye, and waits for seconds when that host is gone.
- * The call is cut short here: a failover waits for it. This needs Linux 5.6 and what a debugger needs; otherwise it takes
- * those seconds. */
+/* Stopping the receiver takes seconds if the upstream's host is gone: MariaDB connects to it once more, and MySQL waits for a
+ * reconnection in progress. A failover waits for that stop, so the connection is closed here. This needs Linux 5.6 and
+ * permission to trace the server; otherwise the delay remains. */
 #include "core/base/process.h"
 #include "drivers/host/sockets.h"
 #include "drivers/mysql/replication/replication.h"
