@@ -108,6 +108,17 @@ static bool precedes(const struct manifests *s, const struct manifest *base, int
 	return before == NULL || base->at_ms >= before->at_ms;
 }
 
+/* A base inside the batch that crosses the time may be from after a step, and would hide the commits that show it. */
+static bool needs_earlier_base(const struct manifests *s, const struct manifest *base, const struct manifest *before)
+{
+	if (before != NULL && s->contains(before->to, base->to))
+		return false;
+	for (const struct manifest *m = s->all; m < base; m++)
+		if (m->kind == MANIFEST_BASE && manifest_is_related(m, base))
+			return true;
+	return false;
+}
+
 /* Pruning leaves few batches. If their stamps cannot decide, the plan covers every crossing, and the commits' stamps do. */
 static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
 {
@@ -120,7 +131,8 @@ static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_
 		first = after;
 	} else {
 		span_crossings(s, p->base, time_ms, &first, &after);
-		if (!crossing_defer(&stamps, &p->doubt) || p->base > s->all + first)
+		if (!crossing_defer(&stamps, &p->doubt) || p->base > s->all + first ||
+		    needs_earlier_base(s, p->base, closest_before(s, p->base, time_ms, first)))
 			return rc;
 	}
 	p->time_ms = time_ms;

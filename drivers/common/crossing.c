@@ -57,6 +57,8 @@ static bool is_jump(const struct crossing *c)
 	if (c->doubt.step_ms != 0) {
 		if (c->step_ms < c->doubt.step_ms / 2) /* this is another step */
 			return false;
+		if (second_gap_ms > c->step_ms + JUMP_MS) /* a pause explains this gap as well as a jump does */
+			return false;
 		second_gap_ms = MIN(second_gap_ms, c->doubt.second_gap_ms);
 	}
 	return c->step_ms >= MAX(JUMP_MS, c->spacing_ms) && c->gap_ms < c->step_ms / 2 &&

@@ -432,9 +432,22 @@ static void sparse_batches_leave_a_clock_step_to_the_commits(void **state)
 	assert_plan(102 * MINUTE, "one ab abc abcd abcde");
 	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
 	assert_int_equal(plan.doubt.step_ms, 30 * MINUTE);
-	assert_int_equal(find_among_commits(&plan, (int[]){10, 101, 103, 74, 105, 0}), ERR_OK);
+	assert_int_equal(find_among_commits(&plan, (int[]){10, 101, 103, 74, 104, 0}), ERR_OK);
+	assert_int_equal(find_among_commits(&plan, (int[]){10, 104, 74, 101, 103, 106, 0}), ERR_AMBIGUOUS);
 	json_object_set_new(target, "base", json_string("behind"));
 	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
+}
+
+static void a_base_does_not_hide_the_commits_that_show_a_clock_step(void **state)
+{
+	(void)state;
+	add_base("one", 10 * MINUTE, "a", "a");
+	add_logs(40 * MINUTE, "a", "ab");
+	add_base("behind", 63 * MINUTE, "abc", "abc");
+	add_logs(80 * MINUTE, "ab", "abcd");
+	add_logs(25 * MINUTE, "abcd", "abcde");
+	add_logs(90 * MINUTE, "abcde", "abcdef");
+	assert_plan(70 * MINUTE, "one ab abcd abcde abcdef");
 }
 
 static void covered_batches_around_a_clock_step_are_kept(void **state)
@@ -503,6 +516,7 @@ int main(void)
 	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
 	        cmocka_unit_test_teardown(a_base_with_lost_commits_is_restored_only_by_name, clear),
 	        cmocka_unit_test_teardown(a_gap_is_refused, clear),
+	        cmocka_unit_test_teardown(a_base_does_not_hide_the_commits_that_show_a_clock_step, clear),
 	        cmocka_unit_test_teardown(covered_batches_around_a_clock_step_are_kept, clear),
 	        cmocka_unit_test_teardown(pruned_batches_do_not_pass_for_a_jump_of_the_clock, clear),
 	        cmocka_unit_test_teardown(sparse_batches_leave_a_clock_step_to_the_commits, clear),
