@@ -14,6 +14,7 @@
 #define RETRY_MS  500
 
 static struct job_row *rows;
+static struct job_row *by_group; /* the first row of each group */
 
 struct job_time job_rows_now(void)
 {
@@ -31,16 +32,24 @@ int job_rows_check_group(const char *group, struct err *e)
 
 void *job_rows_find(const struct job_row_type *type, const char *group)
 {
-	struct job_row *row = rows;
+	struct job_row *first, *row;
 
-	while (row != NULL && (row->type != type || strcmp(row->group, group) != 0))
-		row = row->next;
+	HASH_FIND_STR(by_group, group, first);
+	row = first;
+	while (row != NULL && row->type != type)
+		row = row->sibling;
 	if (row == NULL) {
 		assert(type->size >= sizeof *row);
 		row = mem_alloc(type->size);
 		*row = (struct job_row){.type = type, .next = rows};
 		str_copy(row->group, sizeof row->group, group);
 		rows = row;
+		if (first == NULL) {
+			HASH_ADD_STR(by_group, group, row);
+		} else {
+			row->sibling = first->sibling;
+			first->sibling = row;
+		}
 	}
 	if (!row->is_loaded) {
 		row->is_loaded = true;

@@ -8,6 +8,7 @@
 #include "core/control/model/names.h"
 
 #include <jansson.h>
+#include <uthash.h>
 
 /* A state is a struct whose first member is a struct job_row. */
 struct job_row_type {
@@ -26,7 +27,9 @@ struct job_row {
 	bool is_loaded, is_writing;
 	int64_t retry_ms;
 	struct buf events; /* statements for the next write */
+	struct job_row *sibling; /* the next row of this group */
 	struct job_row *next;
+	UT_hash_handle hh;
 };
 
 /* Loads the state if necessary. Its memory is never freed, so callbacks may point to it; a forgotten state is zeroed. */
