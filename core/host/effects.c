@@ -81,9 +81,11 @@ static void send_vip(const struct agent_action *x)
 		(void)child_sock_send(helpers_vipd(), &m); /* an unanswered request is noticed by the agent */
 }
 
+/* A helper is not at fault if this process has been too busy to read its answer. */
 static void kill_helper(const char *name, const struct child_sock *sock)
 {
-	restart_ask(name, sock != NULL ? child_sock_peer(sock) : 0, "is not responding");
+	if (sock != NULL && !child_sock_has_unread(sock))
+		restart_ask(name, child_sock_peer(sock), "is not responding");
 }
 
 static void kill_dbd(int index)

@@ -3,6 +3,7 @@
 #include "core/ipc/seqsock.h"
 #include "core/base/str.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -176,6 +177,11 @@ bool child_sock_is_up(const struct child_sock *s)
 pid_t child_sock_peer(const struct child_sock *s)
 {
 	return s->peer_pid;
+}
+
+bool child_sock_has_unread(const struct child_sock *s)
+{
+	return poll(&(struct pollfd){.fd = s->fd, .events = POLLIN}, 1, 0) > 0;
 }
 
 bool child_sock_send(struct child_sock *s, const void *msg)

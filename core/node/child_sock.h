@@ -23,6 +23,7 @@ struct child_sock *child_sock_adopt(uv_loop_t *loop, int fd, size_t msg_size, co
 void child_sock_close(struct child_sock *s); /* frees */
 bool child_sock_is_up(const struct child_sock *s);
 pid_t child_sock_peer(const struct child_sock *s); /* 0 while down */
+bool child_sock_has_unread(const struct child_sock *s);
 
 /* False when it is down or the other side does not read (then it is told down and connected again). */
 bool child_sock_send(struct child_sock *s, const void *msg);

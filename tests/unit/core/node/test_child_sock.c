@@ -219,11 +219,26 @@ static void it_may_be_closed_from_inside_a_message(void **state)
 
 #define test(f) cmocka_unit_test_setup_teardown(f, start, end)
 
+static void a_message_is_unread_until_the_loop_delivers_it(void **state)
+{
+	(void)state;
+	assert_false(child_sock_has_unread(sock));
+	listen_again();
+	assert_true(run_until(&seen.ups, 1));
+	accept_one();
+	assert_false(child_sock_has_unread(sock));
+	assert_int_equal(seq_send(server_fd, &(struct msg){0}, sizeof(struct msg), NULL), ERR_OK);
+	assert_true(child_sock_has_unread(sock));
+	assert_true(run_until(&seen.messages, 1));
+	assert_false(child_sock_has_unread(sock));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        test(it_connects_when_the_other_side_appears_and_again_when_it_is_restarted),
 	        test(messages_go_both_ways),
+	        test(a_message_is_unread_until_the_loop_delivers_it),
 	        test(side_that_does_not_read_is_given_up_and_connected_again),
 	        test(packet_of_another_size_ends_the_connection),
 	        test(it_may_be_closed_from_inside_a_message),
