@@ -6,6 +6,7 @@
  * serves a group that has lost its primary, "GROUP NODE ms" is printed. The end of the input ends the program. For
  * contrib/bench scale. */
 #include "core/base/clock.h"
+#include "core/base/priority.h"
 #include "core/ipc/dbd_msg.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/str.h"
@@ -369,6 +370,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "usage: instances GROUPS NODE=RUN_DIR...\n");
 		return 2;
 	}
+	priority_raise(); /* as the real programs do */
 	signal(SIGPIPE, SIG_IGN);
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	setvbuf(stdin, NULL, _IONBF, 0);

@@ -23,6 +23,7 @@ from ports import free_ports
 NAMES = ("n1", "n2", "n3")
 START_S = 120
 SETTLE_S = 5
+POLL_S = 0.5  # a status with hundreds of groups is itself a load
 TARGET_GROUPS, TARGET_CPU = 100, 5  # so many groups take at most so much of a core
 BYTES = "mha_link_sent_bytes_total"
 STEP_SUM, STEP_COUNT = "mha_controller_step_seconds_total", "mha_controller_steps_total"
@@ -107,7 +108,7 @@ class Cluster:
                 n.control = Server([self.bin + "/mhad", "--control", "--config", n.dir + "/node.yaml"], n.dir + "/control.log")
                 self.servers += [n.control, n.store]
             wait_for("`cluster init`", self.init, START_S)
-            wait_for("%d steady groups" % self.groups, self.is_whole, START_S)
+            wait_for("%d steady groups" % self.groups, self.is_whole, START_S, POLL_S)
         except BaseException:
             self.__exit__()
             raise
@@ -135,8 +136,10 @@ class Cluster:
     def is_whole(self):
         for server in self.servers:
             server.check()
+        if self.instances.poll() is not None:
+            raise RuntimeError("the simulated servers have exited with %d" % self.instances.returncode)
         status = self.status()
-        return len(status.get("groups", [])) == self.groups and not incomplete(status)
+        return [len(g["instances"]) for g in status.get("groups", [])] == [len(NAMES)] * self.groups and not incomplete(status)
 
     def fail(self, group):
         """End the server of the group's primary. Seconds until another node serves it."""
@@ -180,7 +183,7 @@ def failover_time(cluster, args):
     times = []
     for i in range(args.failovers):
         times.append(cluster.fail(1 + i % cluster.groups))
-        wait_for("the groups to be whole again", cluster.is_whole)
+        wait_for("the groups to be whole again", cluster.is_whole, every=POLL_S)
     return statistics.median(times)
 
 
