@@ -1,6 +1,6 @@
 """mha-stored as a process of its own, outside any lab: start it, initialise it, talk to its control session and its SQL port.
 
-Programs are taken from $MHA_BIN (default: build/dev/bin of this checkout).
+Programs are taken from $MHA_BIN (default: build/release/bin of this checkout, else build/dev/bin).
 """
 import os
 import pathlib
@@ -19,7 +19,8 @@ from ports import free_ports  # noqa: F401 (for those who make nodes)
 from serverdirs import PSQL
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
-BIN = pathlib.Path(os.environ.get("MHA_BIN", REPO / "build/dev/bin"))
+RELEASE_BIN = REPO / "build/release/bin"
+BIN = pathlib.Path(os.environ.get("MHA_BIN", RELEASE_BIN if RELEASE_BIN.is_dir() else REPO / "build/dev/bin"))
 STORED = BIN / "mha-stored"
 FAR = 9 * 10**18  # a lease that outlives the test
 LIMIT_S = 60
