@@ -808,6 +808,9 @@ def test_what_waits_for_a_restart_is_named_until_then(user, node):
         assert time.monotonic() < end, p.log()
         p.receive(0.2)
     assert value(user, p, "SHOW max_connections") == "44"
+    for document in ("version 3\n", "version 4\nall set work_mem = '6MB'\n"):  # no restart can lower it again
+        r = configure(p, document)
+        assert not r.is_restart_pending and r.config_text.startswith(b"max_connections = 44 is kept")
 
 
 REFUSED_LINES = [

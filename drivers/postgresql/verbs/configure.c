@@ -86,6 +86,9 @@ static int configure_running(struct driver_ctx *ctx, struct dbd_report *ret, str
 		rc = group_conf_write(ctx, !is_standby, mark, e);
 	if (rc == ERR_OK)
 		rc = pg_query_text(ctx, "SELECT current_setting('mha.config', true)", now, sizeof now, e);
+	/* A value that no restart can lower is kept before the reload, which would report it as waiting for one. */
+	if (rc == ERR_OK && strtoull(mark, NULL, 10) != strtoull(pg_of(ctx)->applied, NULL, 10))
+		(void)pg_learn_needed(ctx);
 	is_edited = pg_hba_is_modified(ctx);
 	if (is_edited) /* the reload is due even if this call fails after it has restored the file */
 		pg_of(ctx)->applied[0] = '\0';
