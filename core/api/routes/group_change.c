@@ -217,6 +217,13 @@ static int take_documents(struct change *g, const PGresult *res, struct err *e)
 	return rc;
 }
 
+static const char *hint_for(const struct change *g, const struct err *e)
+{
+	if (e->code == ERR_REFUSED)
+		return "reload the configuration and repeat the change";
+	return g->is_rollback ? "`mha-shell group history` lists the versions" : "docs/groups.md describes the document";
+}
+
 static void current_read(void *arg, const struct store_answer *got)
 {
 	struct change *g = arg;
@@ -232,9 +239,7 @@ static void current_read(void *arg, const struct store_answer *got)
 		return;
 	}
 	if (check_base(g, &e) != ERR_OK || make_document(g, &e) != ERR_OK) {
-		refuse(g, &e,
-		       e.code == ERR_REFUSED ? "reload the configuration and repeat the change"
-		                             : "docs/groups.md describes the document");
+		refuse(g, &e, hint_for(g, &e));
 		return;
 	}
 	g->changes = group_doc_diff(g->old, g->doc);
