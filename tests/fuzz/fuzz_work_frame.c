@@ -7,11 +7,16 @@
 /* What was understood can be said again, and is then the same to the byte. */
 static void check_same(struct buf *out, const struct msg_in *m)
 {
+	static const uint32_t absent[2];
 	struct msg_in again;
 	size_t size;
 	const char *why;
 
 	FUZZ_CHECK(msg_next_frame(out->data, out->len, &again, &size, &why) == FRAME_OK && size == out->len);
+	/* A node before 0.3.0 omits a request's last two fields, which are then encoded as zeros. */
+	if (m->type == FRAME_ASK && again.len == m->len + sizeof absent &&
+	    memcmp(again.body + m->len, absent, sizeof absent) == 0)
+		again.len = m->len;
 	FUZZ_CHECK(again.type == m->type && again.len <= m->len && memcmp(again.body, m->body, again.len) == 0);
 	buf_done(out);
 }
