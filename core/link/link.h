@@ -16,6 +16,9 @@ struct http_request;
 /* As the reason of a hello handler: close the connection without a refusal, so that the peer dials again soon. */
 #define LINK_TRY_LATER "an earlier link of this node is still up"
 
+/* A peer drops the link if it receives a larger frame. The status of MAX_GROUPS groups of three instances fits. */
+#define LINK_FRAME_MAX (1024 * 1024)
+
 struct link_handlers {
 	void *arg;
 	void (*frame)(void *arg, const char *peer, const char *json, size_t len); /* one JSON text from peer */

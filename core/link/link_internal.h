@@ -22,7 +22,6 @@
 #define LINK_HANDSHAKE_MS      1000 /* from the TCP connection to the welcome */
 #define LINK_SILENCE_MS        1500 /* the owner sends heartbeats every 300 ms */
 #define LINK_USER_TIMEOUT_MS   1000
-#define LINK_FRAME_MAX         (1024 * 1024) /* a heartbeat or a status of MAX_GROUPS groups takes less than half of it */
 #define LINK_QUEUE_MAX         (2 * 1024 * 1024)
 #define LINK_CONNS_MAX         512
 #define LINK_GUESTS_MAX        64   /* of them whose user is not known (yet) */

@@ -22,7 +22,6 @@
 #define GET_MS          45000  /* a long poll takes up to 30 s */
 #define POST_MS         175000 /* mha-shell waits 180 s for a switchover */
 #define REQUEST_MAX     (160 * 1024)
-#define REPLY_MAX       (512 * 1024)  /* the status of MAX_GROUPS groups; quotes are doubled on the way */
 #define LINK_FILLED_MAX (1024 * 1024) /* beyond 2 MiB the link is dropped, and heartbeats need room too */
 
 /* A request of ours that the controller works on. */
@@ -204,37 +203,48 @@ void forward_tick(void)
 
 /* --- the controller --- */
 
-static void send_reply(const char *node, json_int_t id, json_t *o)
+/* Takes o. Returns NULL if o is NULL. */
+static char *encode_reply(json_int_t id, json_t *o)
 {
 	char *json;
 
 	json_object_set_new(o, "t", json_string("api-reply"));
 	json_object_set_new(o, "id", json_integer(id));
 	json = json_dumps(o, JSON_COMPACT);
+	json_decref(o);
+	return json;
+}
+
+static void send_reply(const char *node, json_int_t id, json_t *o)
+{
+	char *json = encode_reply(id, o);
+
 	/* A link that is down has told the other side all it will hear. */
 	if (json != NULL)
 		(void)link_send(this_node->hub, node, json, strlen(json));
 	free(json);
-	json_decref(o);
 }
 
 static void answered(void *arg, int status, const char *content_type, const char *body)
 {
 	struct foreign *x = arg;
-	json_t *o;
+	char *json = encode_reply(x->id, json_pack("{s:i,s:s,s:s}", "status", status, "type", content_type, "body", body));
+	json_t *error = NULL;
 
-	if (strlen(body) > REPLY_MAX)
-		o = error_reply(500, ERR_IO,
-		                "the response exceeds 512 KiB: request less (limit=...), or connect to the leader directly");
-	else if (link_queued(this_node->hub, x->node) + strlen(body) > LINK_FILLED_MAX)
-		o = error_reply(504, ERR_AMBIGUOUS,
-		                "the connection to the leader is busy: the request completed, but its response could not be "
-		                "sent");
+	if (json == NULL)
+		error = error_reply(500, ERR_IO, "the response is not valid UTF-8");
+	else if (strlen(json) > LINK_FRAME_MAX)
+		error = error_reply(500, ERR_IO,
+		                    "the response exceeds 1 MiB: request less (limit=...), or connect to the leader directly");
+	else if (link_queued(this_node->hub, x->node) + strlen(json) > LINK_FILLED_MAX)
+		error = error_reply(504, ERR_AMBIGUOUS,
+		                    "the connection to the leader is busy: the request completed, but its response could not "
+		                    "be sent");
+	if (error != NULL)
+		send_reply(x->node, x->id, error);
 	else
-		o = json_pack("{s:i,s:s,s:s}", "status", status, "type", content_type, "body", body);
-	if (o == NULL)
-		o = error_reply(500, ERR_IO, "the response is not valid UTF-8");
-	send_reply(x->node, x->id, o);
+		(void)link_send(this_node->hub, x->node, json, strlen(json));
+	free(json);
 	free(x);
 }
 

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <sys/utsname.h>
 
-#define LOG_BYTES (40 * 1024) /* an answer that is passed on has 512 KiB, and quotes are doubled */
+#define LOG_BYTES (40 * 1024) /* an answer that is passed on has 1 MiB, and quotes are doubled */
 
 /* NAME=VALUE; the value only if anybody may see it. */
 static json_t *setting_text(const char *text)
