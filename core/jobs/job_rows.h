@@ -26,7 +26,7 @@ struct job_row {
 	const struct job_row_type *type;
 	bool is_loaded, is_writing;
 	int64_t retry_ms;
-	struct buf events; /* statements for the next write */
+	struct buf events;       /* statements for the next write */
 	struct job_row *sibling; /* the next row of this group */
 	struct job_row *next;
 	UT_hash_handle hh;
