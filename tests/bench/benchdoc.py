@@ -15,7 +15,7 @@ import benchsummary
 CORES = os.cpu_count()
 ENGINES = {"postgresql": "PostgreSQL", "mariadb": "MariaDB", "mysql": "MySQL", "opengauss": "openGauss (double)", "vastbase": "Vastbase (double)"}
 ENGINES.update({engine: ENGINES[engine].split()[0] for engine in ("opengauss", "vastbase") if os.environ.get("MHA_" + engine.upper())})
-OUTPUT = ("bench", "run", "write", "svg", "json", "saved", "dir", "bin")  # options that change nothing of what is measured
+OUTPUT = ("bench", "run", "write", "svg", "json", "saved", "dir", "bin", "resume")  # options that change nothing of what is measured
 
 # notes: how to read the tables, "" for nothing; tables: lists of rows; missed: in words, None when there was nothing to judge;
 # draw: (one line on where and when) -> SVG; None for a benchmark without a chart
