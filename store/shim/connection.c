@@ -12,6 +12,7 @@
 #define EXTENSIONS_MAX 8
 #define RESERVE_BYTES  ((size_t)16 << 20)
 #define COMMIT_COPIES  3
+#define BLOOM_FILTERS  0x80000U /* SQLITE_BloomFilter in sqliteInt.h, since 3.38 */
 
 typedef void (*extension_fn)(void);
 
@@ -45,6 +46,9 @@ int connection_open(const char *name, sqlite3 **ret, int flags, const char *vfs)
 	rc = sqlite3_open_v2(name, ret, flags | SQLITE_OPEN_PRIVATECACHE, vfs);
 	if (rc != SQLITE_OK)
 		return rc;
+	/* With statistics, SQLite 3.40 fills the Bloom filter of an index on an expression with rowids, so joins lose rows.
+	 * This turns the filters off for this connection only. */
+	sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, *ret, BLOOM_FILTERS);
 	/* Not as an extension, which the application's connections would get too. */
 	rc = search_register(*ret);
 	if (rc == SQLITE_OK)

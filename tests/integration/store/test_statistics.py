@@ -1,4 +1,5 @@
 """The store keeps the query planner's statistics by itself."""
+import pytest
 from sqlclient import value
 from sqlfixtures import node, node_survives  # noqa: F401 (fixtures)
 from storenode import NEEDS_STORED, wait_for
@@ -34,3 +35,24 @@ def test_an_index_with_one_value_still_serves_a_search_for_another(node):  # noq
         c.execute("CREATE TABLE job (state, trap); CREATE INDEX by_state ON job (state)")
         c.execute("WITH RECURSIVE g(i) AS (SELECT 1 UNION ALL SELECT i FROM g LIMIT 50000) INSERT INTO job SELECT 'done', 1 << 63 FROM g; ANALYZE")
         assert value(c, "SELECT count(*) FROM job WHERE abs(trap) = 0 AND state = 'new'") == 0
+
+
+@pytest.mark.parametrize("dialect, key", [("sqlite", "lower(%s)"), ("postgresql", "coalesce(%s, '')")], ids=["sqlite", "postgresql"])
+def test_statistics_do_not_change_the_rows_of_a_join_on_an_indexed_expression(node, dialect, key):  # noqa: F811
+    live = f"SELECT l.id FROM lease l JOIN nic n ON {key % 'n.mac'} = {key % 'l.mac'} WHERE n.state = 'up'"
+    count = f"SELECT count(*) FROM ({live}) j"
+    with node.pg3(options="-c mha.dialect=" + dialect) as c, node.pg3() as admin:
+        c.execute("DROP TABLE IF EXISTS nic; DROP TABLE IF EXISTS lease")
+        c.execute(f"CREATE TABLE nic (id integer PRIMARY KEY, mac text, state text); CREATE UNIQUE INDEX nic_mac ON nic ({key % 'mac'});"
+                  "CREATE TABLE lease (id integer PRIMARY KEY, mac text)")
+        c.execute("INSERT INTO nic VALUES " + ",".join(f"({i}, '52:54:00:AB:{i:05X}', 'up')" for i in range(1, 301)))
+        c.execute("INSERT INTO lease SELECT a.id * 10 + b.id, a.mac FROM nic a, nic b WHERE b.id <= 10")
+        c.execute("UPDATE nic SET state = 'down' WHERE id = 17")
+        admin.execute("ANALYZE")
+        assert value(c, count) == 2990
+        with c.transaction():
+            assert value(c, count) == 2990
+        assert c.execute(f"DELETE FROM lease WHERE id NOT IN ({live})").rowcount == 10
+        c.execute("SET mha.read_consistency = stale")
+        wait_for(lambda: value(c, "SELECT count(*) FROM lease") == 2990, "the local copy")
+        assert value(c, count) == 2990
