@@ -24,9 +24,12 @@
 #define NOWAIT_MS       1000    /* a transaction that has only read yields the slot sooner */
 #define OUTDATED        "0A000" /* of rows: they have other columns than the statement was prepared for */
 
+/* A transaction block may write what it has read, so it never reads the local copy. */
 static bool is_stale(const struct session *s)
 {
-	return !s->has_slot && strcmp(settings_get(&s->settings, SETTING_READ_CONSISTENCY), "stale") == 0;
+	if (s->tx == TX_EXPLICIT || s->has_slot)
+		return false;
+	return strcmp(settings_get(&s->settings, SETTING_READ_CONSISTENCY), "stale") == 0;
 }
 
 struct work_for exec_who(const struct session *s)

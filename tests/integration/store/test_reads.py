@@ -5,6 +5,7 @@ Run: /usr/bin/python3 -m pytest tests/integration/store/test_reads.py
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import psycopg2
 import pytest
@@ -77,6 +78,21 @@ def test_stale_reads_are_a_little_old_and_outlive_the_majority(trio):  # noqa: F
     leader_of(trio).grant()
     for c in (writer, reader):
         c.close()
+
+
+@pytest.mark.parametrize("begin", ["BEGIN", "BEGIN IMMEDIATE", "BEGIN ISOLATION LEVEL SERIALIZABLE", "BEGIN ISOLATION LEVEL READ COMMITTED"])
+def test_a_transaction_of_a_stale_session_loses_no_update(trio, begin):  # noqa: F811
+    with closing(session(leader_of(trio))) as other:
+        run(other, "CREATE TABLE IF NOT EXISTS counter(n INTEGER)")
+        for n in trio:
+            run(other, "DELETE FROM counter; INSERT INTO counter VALUES (0)")
+            with closing(stale(n)) as c:
+                wait_for(lambda: run(c, "SELECT n FROM counter"), "the copy")
+                for _ in range(20):
+                    run(c, begin)
+                    run(c, "UPDATE counter SET n = %s", run(c, "SELECT n FROM counter")[0][0] + 1)
+                    run(c, "COMMIT")
+                assert run(other, "SELECT n FROM counter") == run(c, "BEGIN READ ONLY; SELECT n FROM counter") == [(20,)]
 
 
 # --- transactions that have only read ---
