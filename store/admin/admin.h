@@ -48,7 +48,8 @@ void admin_set_user_revision(struct admin *a, uint64_t revision);
 
 /* --- the controller's lease, as the control session last told it --- */
 
-/* deadline_ns is CLOCK_BOOTTIME. A lower generation than the last is ignored: only the newest controller may extend a lease. */
+/* deadline_ns is CLOCK_BOOTTIME. A lower generation than the last is ignored: only the newest controller may extend a lease.
+ * The deadline 0 releases the lease, and only a higher generation gets it again. */
 void admin_set_lease(struct admin *a, uint64_t generation, int64_t deadline_ns);
 /* When the control session last set a lease, valid or not: its sign of life. CLOCK_BOOTTIME ms, 0: never. */
 int64_t admin_control_ms(const struct admin *a);

@@ -186,3 +186,19 @@ def test_a_write_that_changes_nothing_is_a_read(node):  # noqa: F811
     assert without_lease(50, "INSERT INTO met VALUES (1, 1)", 4.5) == ("57P03", False)
     run(c, "ROLLBACK")
     c.close()
+
+
+# --- the end of the lease ---
+
+
+def test_a_delayed_renewal_does_not_undo_a_release(node):  # noqa: F811
+    """The renewal comes from a connection that the control process has given up."""
+    with closing(node.control()) as abandoned, closing(session(node)) as c:
+        renewal = f"SET mha.lease = '100 {FAR}'"
+        run(abandoned, renewal)
+        run(c, "CREATE TABLE released(a INTEGER)")
+        node.grant(deadline=0, generation=100)
+        run(abandoned, renewal)
+        assert code_of(c.cursor(), "SELECT a FROM released") == "57P03"
+        node.grant(generation=101)
+        assert run(c, "SELECT a FROM released") == []
