@@ -8,11 +8,8 @@
 #include "core/node/heartbeats.h"
 #include "core/records/records.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
-#define LEASE_MS    2000
 #define TRANSFER_MS 3000
 #define SIGN_MS     250
 
@@ -54,12 +51,9 @@ uint32_t leader_vips_hold(uint64_t generation, int64_t deadline_ms)
 
 void leader_lease_renew(uint64_t generation, int64_t deadline_ms)
 {
-	char lease[48];
-
 	if (!node_has_generation() || generation != this_node->generation)
 		return;
-	snprintf(lease, sizeof lease, "%" PRIu64 " %" PRId64, generation, deadline_ms * CLOCK_NS_PER_MS);
-	records_urgent(sql_bind("SET mha.lease = ?", lease), LEASE_MS);
+	records_set_lease(generation, deadline_ms, NULL, NULL);
 	sign_ms = clock_now_ms();
 	(void)leader_vips_hold(generation, deadline_ms);
 }
@@ -74,7 +68,7 @@ void leader_lease_tick(void)
 	if (!this_node->is_leader || this_node->is_stopping || now - sign_ms < every_ms)
 		return;
 	sign_ms = now;
-	records_urgent("SET mha.lease = '0 0'", TRANSFER_MS);
+	records_set_lease(0, 0, NULL, NULL);
 }
 
 static void transferred(void *arg, const struct store_answer *got)

@@ -10,12 +10,8 @@
 #include "core/node/outbox.h"
 #include "core/records/records.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-#define STATEMENT_MS 3000
 
 /* The controller lease on its way back to the voters (release.c). */
 struct release {
@@ -24,7 +20,7 @@ struct release {
 	uint32_t vip_seq; /* of the request to vipd to give up the addresses, until it is answered; 0: nothing to wait for */
 };
 
-/* The store's process that the control session is or was connected to. */
+/* The store's process that the lease session is or was connected to. */
 struct store_process {
 	uv_poll_t *poll; /* of its pidfd; NULL: nobody knows whether it lives */
 	bool has_ended;
@@ -68,11 +64,9 @@ static void store_answered(void *arg, const struct store_answer *got)
 static void ask_store(int transfer_to)
 {
 	struct revocation *v = mem_alloc(sizeof *v);
-	char lease[32];
 
 	*v = (struct revocation){release.generation, transfer_to};
-	snprintf(lease, sizeof lease, "%" PRIu64 " 0", v->generation);
-	records_query(sql_bind("SET mha.lease = ?", lease), STATEMENT_MS, store_answered, v);
+	records_set_lease(v->generation, 0, store_answered, v);
 }
 
 void release_begin(uint64_t generation, int transfer_to)

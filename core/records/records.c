@@ -1,11 +1,16 @@
 #include "core/records/records.h"
 
+#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/node/node.h"
 
-#define READ_MS 5000
+#include <inttypes.h>
+#include <stdio.h>
 
-static struct store_session *session, *ledger;
+#define READ_MS  5000
+#define LEASE_MS 2000
+
+static struct store_session *session, *lease, *ledger;
 
 static void ledger_lost(void *arg, const char *reason)
 {
@@ -13,8 +18,16 @@ static void ledger_lost(void *arg, const char *reason)
 	log_debug("store", "lost the ledger session: %s", reason);
 }
 
-void records_start(const struct store_handlers *h)
+static void lease_lost(void *arg, const char *reason)
 {
+	(void)arg;
+	log_debug("store", "lost the lease session: %s", reason);
+}
+
+void records_start(const struct store_handlers *h, void (*lease_connected)(void *arg))
+{
+	lease = store_session_new(this_node->loop, this_node->config, "mha",
+	                          &(struct store_handlers){h->arg, lease_connected, lease_lost, NULL});
 	session = store_session_new(this_node->loop, this_node->config, "mha", h);
 	ledger = store_session_new(this_node->loop, this_node->config, "mha",
 	                           &(struct store_handlers){.disconnected = ledger_lost});
@@ -23,6 +36,7 @@ void records_start(const struct store_handlers *h)
 void records_stop(void)
 {
 	store_session_close(session);
+	store_session_close(lease);
 }
 
 void records_query(const char *sql, int limit_ms, store_cb cb, void *arg)
@@ -30,14 +44,14 @@ void records_query(const char *sql, int limit_ms, store_cb cb, void *arg)
 	store_session_query(session, sql, limit_ms, cb, arg);
 }
 
-void records_urgent(const char *sql, int limit_ms)
-{
-	store_session_urgent(session, sql, limit_ms);
-}
-
 bool records_is_connected(void)
 {
 	return store_session_is_connected(session);
+}
+
+bool records_is_busy(void)
+{
+	return store_session_is_busy(session);
 }
 
 uint64_t records_unknowns(void)
@@ -45,9 +59,17 @@ uint64_t records_unknowns(void)
 	return store_session_unknowns(session);
 }
 
+void records_set_lease(uint64_t generation, int64_t deadline_ms, store_cb cb, void *arg)
+{
+	char value[48];
+
+	snprintf(value, sizeof value, "%" PRIu64 " %" PRId64, generation, deadline_ms * CLOCK_NS_PER_MS);
+	store_session_query(lease, sql_bind("SET mha.lease = ?", value), LEASE_MS, cb, arg);
+}
+
 pid_t records_server(void)
 {
-	return store_session_server(session);
+	return store_session_server(lease);
 }
 
 void records_look(const char *sql, int limit_ms, store_cb cb, void *arg)

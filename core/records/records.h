@@ -1,5 +1,6 @@
-/* The two sessions with this node's store. The control session carries decisions and the lease. The ledger carries what is only
- * recorded or looked up (audit, tokens, metrics, alerts), so that no decision waits behind it. See store_session.h. */
+/* The three sessions with this node's store. The control session carries decisions. The lease has its own, so that it never
+ * waits behind a commit. The ledger carries what is only recorded or looked up (audit, tokens, metrics, alerts), so that no
+ * decision waits behind it. See store_session.h. */
 #ifndef RECORDS_RECORDS_H
 #define RECORDS_RECORDS_H
 
@@ -9,14 +10,18 @@
 #include <jansson.h>
 #include <sys/types.h>
 
-void records_start(const struct store_handlers *h); /* h: of the control session */
+/* h: of the control session. */
+void records_start(const struct store_handlers *h, void (*lease_connected)(void *arg));
 void records_stop(void);
 
 /* On the control session. */
 void records_query(const char *sql, int limit_ms, store_cb cb, void *arg);
-void records_urgent(const char *sql, int limit_ms);
 bool records_is_connected(void);
+bool records_is_busy(void);
 uint64_t records_unknowns(void);
+
+/* On the lease session, in the order of the calls. The deadline 0 releases the generation's lease permanently. */
+void records_set_lease(uint64_t generation, int64_t deadline_ms, store_cb cb, void *arg);
 pid_t records_server(void);
 
 /* On the ledger. */

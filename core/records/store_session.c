@@ -20,7 +20,6 @@ struct statement {
 	store_cb cb;
 	void *arg;
 	bool is_sent;
-	bool is_urgent;
 	/* Filled while its results arrive. */
 	PGresult *result;
 	bool is_failed;
@@ -62,24 +61,6 @@ static void append(struct statement **first, struct statement **last, struct sta
 	else
 		*first = st;
 	*last = st;
-}
-
-/* Behind the one that the server works on, and behind other urgent ones. */
-static void push_urgent(struct store_session *s, struct statement *st)
-{
-	struct statement *before = NULL, *next = s->first;
-
-	while (next != NULL && (next->is_sent || next->is_urgent)) {
-		before = next;
-		next = next->next;
-	}
-	st->next = next;
-	if (before != NULL)
-		before->next = st;
-	else
-		s->first = st;
-	if (next == NULL)
-		s->last = st;
 }
 
 static struct statement *pop(struct statement **first, struct statement **last)
@@ -441,25 +422,9 @@ bool store_session_is_connected(const struct store_session *s)
 	return s->state == SESSION_UP;
 }
 
-static struct statement *new_statement(const char *sql, int limit_ms)
+bool store_session_is_busy(const struct store_session *s)
 {
-	struct statement *st = mem_alloc(sizeof *st);
-
-	st->sql = mem_strdup(sql);
-	st->limit_ms = limit_ms;
-	return st;
-}
-
-void store_session_urgent(struct store_session *s, const char *sql, int limit_ms)
-{
-	struct statement *st;
-
-	if (s->is_closed || s->state != SESSION_UP)
-		return;
-	st = new_statement(sql, limit_ms);
-	st->is_urgent = true;
-	push_urgent(s, st);
-	send_first(s);
+	return s->first != NULL;
 }
 
 void store_session_query(struct store_session *s, const char *sql, int limit_ms, store_cb cb, void *arg)
@@ -468,7 +433,9 @@ void store_session_query(struct store_session *s, const char *sql, int limit_ms,
 
 	if (s->is_closed)
 		return;
-	st = new_statement(sql, limit_ms);
+	st = mem_alloc(sizeof *st);
+	st->sql = mem_strdup(sql);
+	st->limit_ms = limit_ms;
 	st->cb = cb;
 	st->arg = arg;
 	if (s->state != SESSION_UP) {

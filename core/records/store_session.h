@@ -48,6 +48,7 @@ struct store_session *store_session_new(uv_loop_t *loop, const struct config *c,
                                         const struct store_handlers *h);
 void store_session_close(struct store_session *s); /* pending statements complete as STORE_UNKNOWN; frees */
 bool store_session_is_connected(const struct store_session *s);
+bool store_session_is_busy(const struct store_session *s);      /* a statement awaits its answer */
 uint64_t store_session_unknowns(const struct store_session *s); /* statements that the store answered with STORE_UNKNOWN */
 pid_t store_session_server(const struct store_session *s);      /* the process at the other end; 0: there is none */
 
@@ -57,9 +58,5 @@ pid_t store_session_server(const struct store_session *s);      /* the process a
  * applied: STORE_FAILED 08003. cb may be NULL; from inside a callback that store_session_close makes a query is ignored. COPY
  * is not supported. */
 void store_session_query(struct store_session *s, const char *sql, int limit_ms, store_cb cb, void *arg);
-
-/* The same ahead of everything that waits, and without an answer: for signs of life, which must not wait behind the decisions
- * about hundreds of groups. Two of these keep their order. */
-void store_session_urgent(struct store_session *s, const char *sql, int limit_ms);
 
 #endif

@@ -67,9 +67,14 @@ static void store_connected(void *arg)
 	(void)arg;
 	records_query("LISTEN mha_leader", 5000, NULL, NULL);
 	records_query("LISTEN " STORE_ASK_CHANNEL, 5000, NULL, NULL);
-	release_store_connected();
 	nodes_tell_store();
 	upgrade_connected();
+}
+
+static void lease_connected(void *arg)
+{
+	(void)arg;
+	release_store_connected();
 }
 
 static void store_disconnected(void *arg, const char *reason)
@@ -91,12 +96,13 @@ static void store_notified(void *arg, const char *channel, const char *payload)
 
 /* --- time --- */
 
-/* The voters hold the controller's lease for this node until they hear that it has given it back. */
+/* The voters hold the controller's lease for this node until they hear that it has given it back. The last decisions and
+ * the transfer of the leadership may still be on the control session then. */
 static bool is_stop_over(int64_t now)
 {
 	int64_t since_ms = now - run.stop_ms;
 
-	if (!this_node->is_stopping || (release_is_pending() && since_ms < RELEASE_MS))
+	if (!this_node->is_stopping || ((release_is_pending() || records_is_busy()) && since_ms < RELEASE_MS))
 		return false;
 	return host_agent() == NULL || agent_is_stopped(host_agent()) ||
 	       since_ms > config_stop_ms(this_node->config) + STOP_LIMIT_MS;
@@ -204,7 +210,7 @@ static int start(struct config *config, bool has_vipd, struct err *e)
 		return rc;
 	member_set_hello();
 	helpers_connect();
-	records_start(&sh);
+	records_start(&sh, lease_connected);
 	(void)member_load(NULL);
 	uv_signal_start(&run.sigterm, stop_asked, SIGTERM);
 	uv_signal_start(&run.sigint, stop_asked, SIGINT);

@@ -45,17 +45,22 @@ def unbind(path, source):
 
 
 @contextlib.contextmanager
-def stallable(lab, size):
-    """Reboots all hosts onto their own disks."""
+def stallable(lab, size, device=False):
+    """Reboots all hosts onto their own disks. device: a stall holds up the block device, so writes are accepted but do not complete."""
     disks = Disks(lab)
     with contextlib.ExitStack() as stack:
         for host in lab.hosts:
             lab.crash(host)
         for host in lab.hosts:
-            os.mkdir(disks.path(host))
-            stack.callback(Volume(disks.path(host), size).remove)
+            root = disks.path(host)
+            os.mkdir(root)
+            stack.callback(Volume(root, size).remove)
+            if device:  # its image is on the file system that is frozen
+                root = os.path.join(root, "device")
+                os.mkdir(root)
+                stack.callback(Volume(root, size).remove)
             for part in PARTS:
-                path, source = disks.path(host, part), os.path.join(disks.path(host), part)
+                path, source = disks.path(host, part), os.path.join(root, part)
                 subprocess.run(["mv", path, source], check=True)
                 os.mkdir(path)
                 subprocess.run(["mount", "--bind", source, path], check=True)

@@ -52,10 +52,10 @@ void leader_lease_hand_to(int node)
 	handed_to = node;
 }
 
-void records_query(const char *sql, int limit_ms, store_cb cb, void *arg)
+void records_set_lease(uint64_t generation, int64_t deadline_ms, store_cb cb, void *arg)
 {
-	(void)limit_ms;
-	assert_memory_equal(sql, "SET mha.lease = '", 17);
+	assert_int_equal(generation, release.generation);
+	assert_int_equal(deadline_ms, 0);
 	assert_null(store_answer);
 	store_answer = cb;
 	store_arg = arg;

@@ -287,18 +287,17 @@ static void statements_are_answered_in_their_order(void **state)
 	assert_true(a[0].order < a[1].order && a[1].order < a[2].order && a[2].order < a[3].order);
 }
 
-static void urgent_statements_overtake_what_waits_in_their_order(void **state)
+static void a_session_is_busy_until_its_last_answer(void **state)
 {
 	struct answer a, b;
 
 	(void)state;
 	connect_now();
-	query("SELECT pg_sleep(0.1)", 5000, &a);
-	query("SELECT current_setting('mha.sign', true)", 5000, &b);
-	store_session_urgent(session, "SET mha.sign = 'first'", 5000);
-	store_session_urgent(session, "SET mha.sign = 'second'", 5000);
+	query("SELECT 1", 5000, &a);
+	query("SELECT 2", 5000, &b);
+	assert_true(store_session_is_busy(session));
 	assert_true(run_until(&seen.answers, 2));
-	assert_string_equal(b.value, "second");
+	assert_false(store_session_is_busy(session));
 }
 
 static void large_text_is_sent_whole(void **state)
@@ -452,7 +451,7 @@ int main(void)
 	        test(before_it_is_connected_a_query_fails_with_08003),
 	        test(it_connects_by_itself_when_the_server_comes),
 	        test(statements_are_answered_in_their_order),
-	        test(urgent_statements_overtake_what_waits_in_their_order),
+	        test(a_session_is_busy_until_its_last_answer),
 	        test(large_text_is_sent_whole),
 	        test(failed_statement_has_its_sqlstate_and_the_next_one_works),
 	        test(notify_arrives),
