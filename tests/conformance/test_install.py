@@ -11,37 +11,15 @@ import subprocess
 import pytest
 
 import dbd
-from backup_worker import Orders, receive
+from backup_worker import receive
 from dbd import CREATE, FAST, FOLLOW, IMMEDIATE, INSTALL, NOTFOUND, OK, PROMOTE, REBUILD, REFUSED, REVERT, RUNNING, START, STOP
 from lab import wait_for
+from node_backups import COPY, OLD, Repository, make_dir, promote
 
 pytestmark = pytest.mark.long
 
-OLD, COPY = 70, 2**62 + 1
 all_engines = pytest.mark.parametrize("user", ["postgresql", "mariadb", "mysql"], indirect=True)
 postgresql_only = pytest.mark.parametrize("user", ["postgresql"], indirect=True)
-
-
-def promote(n, history, mode=dbd.PROMOTE_CONTINUE):
-    n.epoch += 1
-    n.note_lease(dbd.LONG_LEASE_MS)
-    return n.do(PROMOTE, deadline_ns=dbd.now_ns() + dbd.LONG_LEASE_MS * 1000000, history=history, mode=mode)
-
-
-class Repository(Orders):
-    def __init__(self, n):
-        super().__init__(os.path.dirname(n.dir), n.name, make_dir(n, "../backups"), OLD)
-
-    def begin(self, op, host=None, **more):
-        dbd.renew_leases(None)
-        return super().begin(op, host, **more)
-
-
-def make_dir(n, name):
-    path = pathlib.Path(n.dir, name).resolve()
-    path.mkdir(0o700)
-    shutil.chown(path, n.instance["os_user"])
-    return path
 
 
 def run_sql(user, n, *statements):
