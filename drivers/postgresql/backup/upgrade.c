@@ -28,9 +28,12 @@
 
 enum column { C_ENCODING, C_COLLATE, C_CTYPE, C_SEGMENT_MB, C_CHECKSUMS, C_SETTINGS, C_BYTES, C_MAIN_BYTES, C_WARNING };
 
+/* The settings for pg_upgrade's servers start no background worker. A subscription's worker would take changes from the
+ * publisher, and write them with transaction ids that the new database has not reached. */
 static const char source_sql[] =
         "SELECT pg_encoding_to_char(encoding), datcollate, datctype, pg_size_bytes(current_setting('wal_segment_size')) >> 20, "
-        "current_setting('data_checksums')::bool, (SELECT string_agg(format(E'%s = %L\\n', name, setting), '') "
+        "current_setting('data_checksums')::bool, (SELECT string_agg(format(E'%s = %L\\n', name, setting), '') || "
+        "E'max_logical_replication_workers = 0\\nmax_worker_processes = 0\\n' "
         "FROM pg_settings WHERE name IN ('shared_preload_libraries', 'dynamic_library_path', 'max_locks_per_transaction', "
         "'max_connections', 'max_prepared_transactions', 'max_replication_slots', 'wal_level')), "
         "(SELECT sum(pg_database_size(oid)) FROM pg_database) + (SELECT sum(size) FROM pg_ls_waldir()), "
