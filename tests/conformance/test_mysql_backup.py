@@ -13,9 +13,8 @@ import pytest
 from backup_worker import now_ms
 from dbd import CREATE, FAST, IMMEDIATE, STOP
 from lab import wait_for
-from test_install import COPY, OLD, Repository, add_replica, make_dir, promote
-
-pytestmark = pytest.mark.long
+from node_backups import COPY, OLD, Repository, make_dir, promote
+from test_install import add_replica
 
 both = pytest.mark.parametrize("user", ["mariadb", "mysql"], indirect=True)
 mariadb_only = pytest.mark.parametrize("user", ["mariadb"], indirect=True)
@@ -229,6 +228,46 @@ def test_a_copy_gets_the_settings_of_its_backup_and_is_tried_with_its_own(user, 
     other.start_with("default_time_zone=Nowhere")
     repo.run("drill", host=other.name)
     assert "Nowhere" in repo.ask("restore", host=other.name, copy_id=COPY, copy=True)["error"]
+
+
+ZONE = "-09:30"
+ORDERS = "CREATE TABLE orders (id serial, placed timestamp NOT NULL, stored_day date AS (DATE(placed)) STORED, day date AS (DATE(placed)), KEY (day))"
+COUNTS = " UNION ALL ".join("SELECT count(*) FROM app.orders " + rows for rows in (
+    "WHERE stored_day = '2026-03-02'", "FORCE INDEX (day) WHERE day = '2026-03-02'", "FORCE INDEX (day) WHERE day > '2026-01-01'"))
+
+
+def restore_orders(repo, n):
+    """Adds an order for each hour of a day, and moves them to the next. Returns the restore's warning, and the result of COUNTS."""
+    hours = ",".join("('2026-03-01 %d:00')" % hour for hour in range(24))
+    # The log has the zone only if the transaction's first statement uses it.
+    run(n, "USE app; BEGIN; INSERT t (i) VALUES (1); INSERT orders (placed) VALUES %s; COMMIT" % hours)
+    run(n, "USE app; BEGIN; INSERT t (i) VALUES (2); UPDATE orders SET placed = placed + INTERVAL 1 DAY; COMMIT")
+    assert run(n, COUNTS) == [24, 24, 24]
+    repo.ship()
+    warning = repo.run("restore", copy_id=COPY).get("warning", "")
+    return warning, serve(n, take_copy(repo, n), COUNTS, ["--default-time-zone=" + ZONE])
+
+
+@both
+@pytest.mark.parametrize("source", ["option", pytest.param("statement", marks=pytest.mark.long), pytest.param("environment", marks=pytest.mark.long)])
+def test_logs_are_replayed_in_the_time_zone_of_the_source(user, node, source):
+    n = node(1, lines=["environment: [TZ=Pacific/Marquesas]"] if source == "environment" else [])
+    if source == "option":
+        n.start_with("default_time_zone=" + ZONE)
+    repo = backed_up(n, ORDERS + (";SET GLOBAL time_zone = '%s'" % ZONE if source == "statement" else ""))
+    assert restore_orders(repo, n) == ("", [24, 24, 24])
+
+
+@both
+def test_logs_are_replayed_in_a_time_zone_that_was_set_after_the_base_backup(user, node, request):
+    n = node(1)
+    repo = backed_up(n, ORDERS)
+    n.do(STOP, mode=FAST)
+    promote(n.start_with("default_time_zone=" + ZONE), OLD)
+    warning, counts = restore_orders(repo, n)
+    assert counts == [24, 24, 24] or "default_time_zone has changed" in warning
+    request.applymarker(pytest.mark.xfail(strict=True, reason="the logs are replayed in the base backup's zone"))
+    assert counts == [24, 24, 24]
 
 
 @mariadb_only

@@ -14,6 +14,9 @@
 #define RECORD  "mha.settings" /* {"configured": {NAME: VALUE}, "running": {NAME: VALUE}} */
 #define PLUGINS "plugin_load_add"
 
+/* The applier computes generated columns again, and row events carry no time zone. The source's running value applies. */
+#define ZONE "default_time_zone"
+
 /* The format of the files, and defaults of DDL that the log omits. The source's running values apply. */
 #define FORMAT                                                                                                                 \
 	"lower_case_table_names|innodb_@(page_size|data_file_path|default_row_format|file_per_table|compression_default)|"     \
@@ -25,15 +28,15 @@
 	"*ft_*stopword*|myisam_@(block|data_pointer)_size|explicit_defaults_for_timestamp|old_@(mode|passwords)|"              \
 	"*password_check*|validate_password*|mysql_native_password|default_authentication_plugin|authentication_policy|"       \
 	"partial_revokes|automatic_sp_privileges|restrict_fk_on_non_standard_key|system_versioning_alter_history|"             \
-	"div_precision_increment|group_concat_max_len|max_sp_recursion_depth|default_week_format|block_encryption_mode"
+	"div_precision_increment|group_concat_max_len|max_sp_recursion_depth|default_week_format|block_encryption_mode|" ZONE
 /* What a server needs on this host. Not recorded. */
 #define HOST                                                                                                                   \
 	"basedir|lc_messages_dir|character_sets_dir|secure_file_priv|thread_stack|open_files_limit|"                           \
 	"innodb_@(use_native_aio|flush_method|log_file_size|redo_log_capacity)"
 /* A replay does not depend on these, but a copy needs them to answer queries as its source does. */
 #define QUERIES                                                                                                                \
-	"sql_mode|default_time_zone|transaction_isolation|max_allowed_packet|skip_name_resolve|autocommit|lc_time_names|log_"  \
-	"bin_trust_function_creators|" CHARACTERS
+	"sql_mode|transaction_isolation|max_allowed_packet|skip_name_resolve|autocommit|lc_time_names|"                        \
+	"log_bin_trust_function_creators|" CHARACTERS
 #define CHARACTERS "character_set_server|collation_server"
 
 #define IS_ONE_OF(name, patterns) (fnmatch("@(" patterns ")", name, FNM_EXTMATCH) == 0)
@@ -101,9 +104,12 @@ int recovery_settings_record(struct driver_ctx *ctx, const char *copy, struct er
 	put_matching(json_object_get(record, "configured"), present, "@(" FORMAT "|" NEEDED "|" QUERIES ")");
 	if (rc == ERR_OK)
 		rc = my_query(ctx, "SHOW GLOBAL VARIABLES", BACKUP_SQL_MS, &variables, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(variables)) != NULL)
-		if (row[1] != NULL && IS_ONE_OF(row[0], FORMAT "|partial_revokes"))
-			put(json_object_get(record, "running"), row[0], row[1]);
+	while (rc == ERR_OK && (row = mysql_fetch_row(variables)) != NULL) {
+		const char *name = strcmp(row[0], "time_zone") == 0 ? ZONE : row[0];
+
+		if (row[1] != NULL && IS_ONE_OF(name, FORMAT "|partial_revokes|" ZONE))
+			put(json_object_get(record, "running"), name, row[1]);
+	}
 	if (rc == ERR_OK)
 		rc = my_write_json(backup_path(copy, RECORD, path), record, e);
 	mysql_free_result(variables);
@@ -135,6 +141,20 @@ static int find_lacking(json_t *configured, const json_t *present, json_t *lacki
 	return ERR_OK;
 }
 
+/* The logs do not show when the zone was changed. A copy without a zone inherits the recorded one. */
+static void warn_of_changed_zone(const struct backup_recovery *r, const json_t *record, const json_t *present)
+{
+	const char *running = object_text(json_object_get(record, "running"), ZONE);
+	const char *then = object_text(json_object_get(record, "configured"), ZONE), *now = object_text(present, ZONE);
+
+	if (running[0] == '\0' || strcmp(now, then) == 0 || strcmp(now, running) == 0 || (r->is_copy && now[0] == '\0'))
+		return;
+	snprintf(r->outcome->warning, sizeof r->outcome->warning,
+	         ZONE " has changed since the base backup, and the logs were replayed with its earlier value \"%s\": "
+	              "check generated columns that depend on the time zone",
+	         running);
+}
+
 int recovery_settings_take(struct driver_ctx *ctx, const struct backup_recovery *r, json_t *scratch, json_t *lacking,
                            struct err *e)
 {
@@ -146,6 +166,7 @@ int recovery_settings_take(struct driver_ctx *ctx, const struct backup_recovery 
 	put_matching(scratch, configured, "@(" NEEDED ")");
 	put_matching(scratch, present, "@(" FORMAT "|" NEEDED "|" HOST ")");
 	put_matching(scratch, json_object_get(record, "running"), "@(" FORMAT "|" NEEDED ")");
+	warn_of_changed_zone(r, record, present);
 	if (rc == ERR_OK && r->is_copy)
 		rc = find_lacking(configured, present, lacking, e);
 	if (rc == ERR_OK)
