@@ -162,3 +162,14 @@ sim_caught(settle model voters_join_during_a_partition "two ")
 sim_caught(verdict model durability_goes_off_and_on "the verdict is still ok")
 sim_caught(tolerance model random "only as many hosts have failed as the verdict tolerated")
 sim_caught(timeline model new_primary_dies_unseen ".* begins timeline .* a second time")
+
+# sim_known_fault(NAME INVARIANT ARGS...): a strict expected failure of the product. The test fails once that violation is gone.
+function(sim_known_fault name invariant)
+  add_test(NAME sim_known_fault_${name} COMMAND sim_cluster ${ARGN})
+  set_tests_properties(sim_known_fault_${name} PROPERTIES TIMEOUT 900 PASS_REGULAR_EXPRESSION "INVARIANT > ${invariant}")
+endfunction()
+
+# A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
+sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)
+# A group is restored, removed and created again before a replica has been copied. That replica is then promoted with the replaced data.
+sim_known_fault(replaced_data ".* neither the old nor the requested data" --one --seed 102032)

@@ -125,7 +125,7 @@ bool restore_is_redundant(const struct world *w)
 }
 
 /* All hosts lose power and the primary's comes back last, on a snapshot that may be newer than its mark. That cannot be
- * detected on a replica, so such a replica keeps its disk. */
+ * detected on a replica, so such a replica keeps its disk unless the run asks for that known fault. */
 static void on_blackout(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
@@ -136,7 +136,7 @@ static void on_blackout(void *world, const struct sim_event *e)
 	for (int i = 0; i < w->node_count; i++)
 		host_crash(w, i);
 	for (int g = 0; g < w->group_count; g++) {
-		if (w->store.rec[g].primary == e->a || is_behind_mark(w, e->a, g, &h->snapshot))
+		if (w->has_recent_snapshots || w->store.rec[g].primary == e->a || is_behind_mark(w, e->a, g, &h->snapshot))
 			continue;
 		h->snapshot.servers[g] = h->servers[g];
 		h->snapshot.guards[g] = h->guards[g];

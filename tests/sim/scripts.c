@@ -204,6 +204,21 @@ static void blackout_with_a_late_replica(struct world *w)
 	run(w, REACTION);
 }
 
+/* n2 alone has received the last commit, and returns without it, before the primary. */
+static void blackout_with_a_restored_replica(struct world *w)
+{
+	restore_snapshot(w, N2, &w->hosts[N2].snapshot);
+	if (!w->has_recent_snapshots)
+		UNTIL(w, group(w)->marks[N2].high.position > w->hosts[N2].snapshot.servers[0].has.pos);
+	commit_only_on(w, node_bit(N2));
+	for (int node = N1; node <= N3; node++)
+		liveness_lose_host(w, node);
+	restore(w, N2);
+	host_boot(w, N2);
+	host_boot(w, N3);
+	run(w, PATIENCE);
+}
+
 static void new_primary_dies_unseen(struct world *w)
 {
 	liveness_lose_host(w, N1);
@@ -699,6 +714,7 @@ const struct script scripts[] = {
         {SCRIPT(durability_goes_off_and_on, 3)},
         {SCRIPT(copies_are_incomplete, 3)},
         {SCRIPT(blackout_with_a_late_replica, 3)},
+        {SCRIPT(blackout_with_a_restored_replica, 3)},
         {SCRIPT(new_primary_dies_unseen, 5)},
         {SCRIPT(switchover_fails_with_a_silent_origin, 3)},
         {SCRIPT(primary_cannot_renew_its_lease, 5)},

@@ -1,7 +1,8 @@
 /* sim_cluster: whole clusters in virtual time. `sim_cluster --hours 1000 --jobs 2 --seed S` runs S, S+1, ... until 1000 hours
  * of cluster time have passed; a seed that breaks an invariant is run again with its trace. --broken NAME takes a safety
  * measure away: then the violation is what is expected. --every-rule fails when a rule of the controller has never fired.
- * --script NAME, or `all`, plays scripts.c instead of random faults. --lifecycle runs only the seeds of lifecycle.h. */
+ * --script NAME, or `all`, plays scripts.c instead of random faults. --lifecycle runs only the seeds of lifecycle.h.
+ * --recent-snapshots adds the rollbacks of replicas that the product cannot detect. */
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/scripts.h"
 
@@ -29,7 +30,7 @@ static const struct {
 
 struct options {
 	uint64_t seed, hours, jobs;
-	bool is_traced, is_single, is_every_rule, is_lifecycle;
+	bool is_traced, is_single, is_every_rule, is_lifecycle, has_recent_snapshots;
 	const char *broken;
 	const char *script;
 	const char *program;
@@ -41,8 +42,9 @@ static void print_violation(struct world *w, const struct options *o, uint64_t s
 	w->trace.is_all = o->is_traced;
 	world_run(w, seed, RUN_LENGTH);
 	trace_print(&w->trace);
-	printf("violation in seed %llu: %s\nreplay: %s --one --trace%s%s --seed %llu\n", (unsigned long long)seed, w->violation,
-	       o->program, o->broken != NULL ? " --broken " : "", o->broken != NULL ? o->broken : "", (unsigned long long)seed);
+	printf("violation in seed %llu: %s\nreplay: %s --one --trace%s%s%s --seed %llu\n", (unsigned long long)seed, w->violation,
+	       o->program, o->has_recent_snapshots ? " --recent-snapshots" : "",
+	       o->broken != NULL ? " --broken " : "", o->broken != NULL ? o->broken : "", (unsigned long long)seed);
 	fflush(stdout);
 }
 
@@ -146,6 +148,7 @@ static int run_jobs(const struct options *o, unsigned broken)
 			if (w == NULL)
 				exit(3);
 			w->broken = broken;
+			w->has_recent_snapshots = o->has_recent_snapshots;
 			status = o->script != NULL ? run_scripts(w, o, o->script) : run_seeds(w, o, job);
 			if (status == 0 && o->is_every_rule && job == 0)
 				status = run_scripts(w, o, "all");
@@ -163,7 +166,7 @@ static int run_jobs(const struct options *o, unsigned broken)
 
 static int usage(const char *program)
 {
-	fprintf(stderr, "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--lifecycle] [--broken", program);
+	fprintf(stderr, "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--lifecycle] [--recent-snapshots] [--broken", program);
 	for (size_t i = 0; i < sizeof measures / sizeof measures[0]; i++)
 		fprintf(stderr, "%s%s", i > 0 ? "|" : " ", measures[i].name);
 	fprintf(stderr, "]\n");
@@ -177,7 +180,8 @@ int main(int argc, char **argv)
 	        {"jobs", required_argument, NULL, 'j'}, {"one", no_argument, NULL, '1'},
 	        {"trace", no_argument, NULL, 't'},      {"broken", required_argument, NULL, 'b'},
 	        {"every-rule", no_argument, NULL, 'e'}, {"script", required_argument, NULL, 'c'},
-	        {"lifecycle", no_argument, NULL, 'l'},  {NULL, 0, NULL, 0},
+	        {"lifecycle", no_argument, NULL, 'l'},  {"recent-snapshots", no_argument, NULL, 'r'},
+	        {NULL, 0, NULL, 0},
 	};
 	struct options o = {.seed = sim_default_seed(), .hours = 10, .jobs = 2, .program = argv[0]};
 	unsigned broken = 0;
@@ -200,6 +204,8 @@ int main(int argc, char **argv)
 			o.script = optarg;
 		else if (c == 'l')
 			o.is_lifecycle = true;
+		else if (c == 'r')
+			o.has_recent_snapshots = true;
 		else if (c == 'e')
 			o.is_every_rule = true;
 		else

@@ -248,6 +248,7 @@ struct world {
 	struct trace trace;
 	uint64_t seed;
 	unsigned broken;
+	bool has_recent_snapshots; /* a blackout also rolls replicas back by less than their marks can show */
 	const struct profile *profile;
 	int node_count, group_count;
 	bool has_vipd, is_calm; /* is_calm: no more faults */
