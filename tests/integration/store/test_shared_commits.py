@@ -44,9 +44,9 @@ def entries(node):
 @pytest.fixture(name="pile_up")
 def piles(cluster):
     """Returns a chain in which the inserts' commits, and then a statement of the next transaction, are waiting."""
-    def attempt(sql, begin="BEGIN IMMEDIATE", watch=False, is_patient=True):
-        stack.close()
-        cluster.write(f"attempt {len(cluster.written)}")
+    def pile_up(sql, begin="BEGIN IMMEDIATE", watch=False, is_patient=True):
+        cluster.write(f"chain {len(cluster.written)}")
+        cluster.wait_same()
         leader = leader_of(cluster.nodes)
         leader.do("DELETE FROM vm")
         chain = stack.enter_context(Chain(leader, [n for n in cluster.nodes if n is not leader]))
@@ -56,7 +56,7 @@ def piles(cluster):
             leader.do("REPLACE INTO ballast SELECT value, randomblob(1000000) FROM json_each('[1, 2, 3, 4, 5, 6, 7, 8]')")
         before = entries(leader)
         commits = chain.commit(INSERTS)
-        # Unaffected rows need not wait. This fails if the machine was so slow that the leader has stepped down.
+        # Unaffected rows need not wait.
         holder.execute(begin + "; SELECT count(*) FROM host")
         last = chain.start(holder, sql)
         assert outcome(outside, IDS) == outcome(outside, "BEGIN READ ONLY; " + IDS) == []
@@ -65,7 +65,7 @@ def piles(cluster):
         assert [future.result() for future in done] == []
         return Pile(chain, commits, last, holder, outside, before)
     with contextlib.ExitStack() as stack:
-        yield lambda sql, **options: wait_for(lambda: attempt(sql, **options), "a chain", limit_s=90)
+        yield pile_up
 
 
 def stored_ids(cluster):
