@@ -101,7 +101,7 @@ def write_for(group, seconds, writes):
 
 
 def write_until_shipped(group, writes):
-    """As write_for(), and then until a batch of logs bears the present time. Without one, these times would count as ambiguous."""
+    """As write_for(), and then until a batch of logs bears the present time."""
     batches = pathlib.Path(prepare(group)[0], "group-main/logs/snapshots")
     before = set(batches.iterdir())
     period = write_for(group, 5, writes)
@@ -110,29 +110,29 @@ def write_until_shipped(group, writes):
     return period
 
 
-@scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
-def test_random_instants_with_clock_steps_have_their_rows_or_are_refused(group):
-    """The clock is far ahead and far behind, each time for one base backup. At last it repeats a few seconds."""
+def restore_around_clock_steps(group, log_interval, write_period):
+    """The clock is far ahead and far behind, each time for one base backup. At last it repeats a few seconds.
+
+    Restores to times that the clock has shown only once, checks their rows, and returns the refusals."""
     group.crash(group.first)
     group.set_clock(group.first, 0)
     group.start(group.first)
     group.wait_writable(WAIT_S)
-    init(group, "log_interval=3s")
+    init(group, "log_interval=" + log_interval)
     writes, periods = {}, []
     for offset_s in (8 * 3600, -1800):  # any further back, the new certificates would not be valid yet
-        periods.append(write_until_shipped(group, writes))
+        periods.append(write_period(writes))
         group.set_clock(group.first, offset_s)
         write_for(group, 2, writes)
         shell(group, "backup", "create", "main")
         write_for(group, 2, writes)
         group.set_clock(group.first, 0)
-    periods.append(write_until_shipped(group, writes))
+    periods.append(write_period(writes))
     _, stepped = write_for(group, 12, writes)
     group.set_clock(group.first, -10)
     write_for(group, 12, writes)
     group.set_clock(group.first, 0)
     write_for(group, 1, writes)
-    wait_restorable(group)
 
     refused(group, "clock", "group", "restore", "main", "--time", "@%.3f" % (stepped - 4))
     generator, precision_s = random.Random(SEED), group.pick(mariadb=1, mysql=0.001, postgresql=0.001)
@@ -149,7 +149,19 @@ def test_random_instants_with_clock_steps_have_their_rows_or_are_refused(group):
         required = {value for value, (_, acked) in writes.items() if acked < at - precision_s}
         allowed = {value for value, (sent, _) in writes.items() if sent <= at + 0.001}
         assert required <= set(group.values()) <= allowed
-    assert len(refusals) < INSTANTS / 2, "the clock has shown each of these times only once"
+    return refusals
+
+
+@scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
+def test_random_instants_with_clock_steps_have_their_rows(group, request):
+    refusals = restore_around_clock_steps(group, "1h", lambda writes: write_for(group, 5, writes))
+    request.applymarker(pytest.mark.xfail(strict=True, reason="without a batch of logs between two steps, these times count as ambiguous"))
+    assert refusals == []
+
+
+@scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
+def test_random_instants_with_clock_steps_between_batches_have_their_rows(group):
+    assert restore_around_clock_steps(group, "3s", lambda writes: write_until_shipped(group, writes)) == []
 
 
 def restic_runs(group, host):

@@ -3,6 +3,8 @@
 import pathlib
 import re
 
+import pytest
+
 from backups import WAIT_S, assert_everywhere, init, listing, refused, restore, start_job, wait_job
 from lab import MYSQL, wait_for
 from scenario import ENGINES, NO_BACKUPS, scenario
@@ -77,15 +79,20 @@ def test_a_host_that_dies_during_the_switch_is_not_needed(group):
 
 
 @scenario(**ROW)
-def test_a_restore_on_the_node_of_a_replica_can_be_undone(group):
+def test_a_restore_on_the_node_of_a_replica_can_be_undone(group, request):
     restore(group, [1], group.replicas[0], *back_up(group))
     assert group.primary() == group.replicas[0]
-    target = ["--undo"]
-    if group.engine in MYSQL:  # a replica logs only what it has applied, so an undo cannot promise every commit
-        refusal = shell(group, "-y", "group", "restore", "main", "--undo", check=False).stderr
-        assert group.values() == [1]
-        target = ["--time", re.search(r"has the replaced data only up to (\S+Z)", refusal)[1]]
-    restore(group, [1, 2], *target)
+    if group.is_mysql:
+        request.applymarker(pytest.mark.xfail(strict=True, raises=RuntimeError, reason="a replica's logs are not known to have every commit"))
+    restore(group, [1, 2], "--undo")
+
+
+@scenario(**{**ROW, "empty": {tuple(set(ENGINES) - set(MYSQL)): "the undo is not refused"}})
+def test_a_refused_undo_changes_nothing_and_names_a_time_that_works(group):
+    restore(group, [1], group.replicas[0], *back_up(group))
+    refusal = shell(group, "-y", "group", "restore", "main", "--undo", check=False).stderr
+    assert group.values() == [1]
+    restore(group, [1, 2], "--time", re.search(r"has the replaced data only up to (\S+Z)", refusal)[1])
 
 
 @scenario(**{**ROW, "empty": {tuple(engine for engine in ENGINES if engine != "mariadb"): "needs positions that are easy to lengthen"}})
