@@ -15,7 +15,7 @@ sys.path += [os.path.join(os.path.dirname(os.path.abspath(__file__)), "integrati
 
 from crashes import assert_no_crash  # noqa: E402
 from lab import Lab, REPO  # noqa: E402
-from parts import part_of  # noqa: E402
+from parts import part_of, traits  # noqa: E402
 
 CLONE_NEWNET = 0x40000000
 TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
@@ -37,6 +37,7 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "timing: a lab with a short lease, which contrib/check runs before the other labs load the machine")
     config.addinivalue_line("markers", "long: run only by its part of contrib/check; its subject has a shorter test as well")
     config.addinivalue_line("markers", "may_skip: its subject does not exist on every host, so a skip does not fail its part")
+    config.addinivalue_line("markers", "topic(name): lets contrib/parts.txt give the test another part than the rest of its file")
     config.addinivalue_line("markers", "seconds(n): the time limit of this test, instead of %d" % TEST_SECONDS)
 
 
@@ -55,7 +56,7 @@ def why_no_lab():
 
 def pytest_collection_modifyitems(config, items):
     if config.getoption("part"):
-        items[:] = [item for item in items if part_of(item.path, item.name) == config.getoption("part")]
+        items[:] = [item for item in items if part_of(item.path, traits(item)) == config.getoption("part")]
     items.sort(key=lambda item: item.path.name not in SLOWEST)
     marked = [i for i in items if i.get_closest_marker("lab")]
     reason = why_no_lab() if marked else None

@@ -33,6 +33,7 @@ def mysql_lab():
 
 
 @pytest.mark.parametrize("fault", each(SELECTION, SHORT))
+@pytest.mark.topic("mariadb")
 def test_mariadb_survives(mariadb, fault):
     assert_survived(mariadb, fault)
 

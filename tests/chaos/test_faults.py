@@ -46,6 +46,7 @@ def assert_survived(lab, fault):
 
 
 @pytest.mark.parametrize("fault", each(SINGLE + WIDE + STEPS + COPIES, SHORT))
+@pytest.mark.topic("three")
 def test_three_nodes_survive(lab, fault):
     assert_survived(lab, fault)
 

@@ -21,6 +21,7 @@ def test_nothing_is_lost_under_random_faults(nodes, arbiter):
 
 
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb"])
+@pytest.mark.topic("commands")
 def test_commands_and_faults_need_no_operator(engine):
     if why_not(engine):
         pytest.skip(why_not(engine))
@@ -31,6 +32,7 @@ def test_commands_and_faults_need_no_operator(engine):
 
 
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb"])
+@pytest.mark.topic("aged")
 def test_twelve_years_need_no_operator(engine):
     if why_not(engine):
         pytest.skip(why_not(engine))

@@ -77,6 +77,7 @@ def test_cluster_init_resumes_after_a_disk_error(pattern, monkeypatch):
 @pytest.mark.seconds(1800)
 @pytest.mark.parametrize("duration", ["once", "lasting"])
 @pytest.mark.parametrize("name", WORKLOADS)
+@pytest.mark.topic("sweep")
 def test_no_fault_loses_a_row(name, duration):
     sweep = sweep_of(name)
     assert_survives(sweep, sweep.faults(f" {duration}$"), 0.9)

@@ -20,7 +20,13 @@ def read_patterns():
 PATTERNS = read_patterns()
 
 
-def part_of(path, name):
+def traits(item):
+    """@TOPIC[PARAMETERS] of a pytest item. Its name is left out, so that a rename does not move it to another part."""
+    topic = item.get_closest_marker("topic")
+    return ("@" + topic.args[0] if topic else "") + item.name.removeprefix(item.originalname)
+
+
+def part_of(path, suffix=""):
     """None if the test belongs to no part."""
-    test = f"{path.resolve().relative_to(TESTS)}::{name}"
+    test = f"{path.resolve().relative_to(TESTS)}{suffix}"
     return next((part for part, pattern in PATTERNS if pattern.match(test)), None)

@@ -82,6 +82,7 @@ def prepare_victim(group, root, kind):
 @pytest.mark.parametrize("harm", HARMS)
 @pytest.mark.parametrize("part", ["group-main/base", "group-main/logs", "store"])
 @scenario(**ONE_ENGINE)
+@pytest.mark.topic("sweep")
 def test_sweep_of_damaged_files(group, part, harm):
     start_backups(group)
     shell(group, "backup", "set", "log_interval=2s")

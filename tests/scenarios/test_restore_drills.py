@@ -59,6 +59,7 @@ def fail_over(group, writes):
 
 
 @scenario(layouts=("three",), empty=NO_BACKUPS, spoils=True)
+@pytest.mark.topic("instants")
 def test_random_instants_have_exactly_the_rows_committed_by_then(group):
     init(group, "log_interval=3s")
     with writer(group) as writes:
@@ -153,6 +154,7 @@ def restore_around_clock_steps(group, log_interval, write_period):
 
 
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
+@pytest.mark.topic("clock")
 def test_random_instants_with_clock_steps_have_their_rows(group, request):
     refusals = restore_around_clock_steps(group, "1h", lambda writes: write_for(group, 5, writes))
     request.applymarker(pytest.mark.xfail(strict=True, reason="without a batch of logs between two steps, these times count as ambiguous"))
@@ -160,6 +162,7 @@ def test_random_instants_with_clock_steps_have_their_rows(group, request):
 
 
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
+@pytest.mark.topic("clock")
 def test_random_instants_with_clock_steps_between_batches_have_their_rows(group):
     assert restore_around_clock_steps(group, "3s", lambda writes: write_until_shipped(group, writes)) == []
 
@@ -220,6 +223,7 @@ def assert_no_operator_is_needed(group):
 
 @pytest.mark.parametrize("victim", ["restic", "worker", "repository", "leader"])
 @scenario(layouts=("three",), empty=POSTGRESQL_ONLY, spoils=True)
+@pytest.mark.topic("backup")
 def test_a_backup_that_is_interrupted_at_any_step(group, victim):
     init(group, "log_interval=1h")
     for step in itertools.count(1):

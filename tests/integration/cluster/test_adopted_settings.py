@@ -206,6 +206,7 @@ END
 
 
 @pytest.mark.long
+@pytest.mark.topic("opengauss")
 def test_opengauss_replicas_get_the_adopted_settings(boot):
     n1, n2 = boot(1), boot(2)
     for host in (n1, n2):

@@ -238,6 +238,7 @@ def test_hosts_join_a_cluster_that_was_set_up_by_hand(boot):
 
 @pytest.mark.long
 @pytest.mark.skipif(why_not("mariadb") is not None, reason=str(why_not("mariadb")))
+@pytest.mark.topic("mariadb")
 def test_mariadb_with_an_ipv6_vip(boot):
     n1, n2, vip = boot(1), boot(2), "fd77::100"
     for number, host in enumerate((n1, n2), 11):

@@ -185,6 +185,7 @@ def test_a_group_with_accounts(engine):
 
 
 @pytest.mark.long
+@pytest.mark.topic("opengauss")
 def test_an_opengauss_group():
     with Lab(nodes=2, arbiter=True, engine="opengauss") as lab:
         leaver = Leaver(lab, "n1")

@@ -51,6 +51,7 @@ def test_a_new_opengauss_database_and_its_build_survive_a_power_cut():
 
 
 @pytest.mark.parametrize("engine", GAUSS)
+@pytest.mark.topic("server")
 def test_init_and_join_lead_to_a_login(boot, engine):
     home = gauss_home(engine) or pytest.skip("needs a real server: the simulator checks no passwords")
     n1, n2 = boot(1), boot(2)
@@ -67,6 +68,7 @@ def test_init_and_join_lead_to_a_login(boot, engine):
 
 @pytest.mark.seconds(1500)
 @pytest.mark.parametrize("engine", GAUSS)
+@pytest.mark.topic("server")
 def test_ten_minutes_of_overload_cause_no_failover(engine):
     if not gauss_home(engine):
         pytest.skip("needs a real server")

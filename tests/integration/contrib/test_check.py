@@ -1,6 +1,7 @@
 """The parts of contrib/check."""
 
 import os
+import re
 import subprocess
 import sys
 
@@ -15,7 +16,13 @@ def run(*command, **env):
 
 
 def test_every_test_file_belongs_to_a_part():
-    assert [path for path in TESTS.rglob("test_*.py") if part_of(path, "test") is None] == []
+    assert [path for path in TESTS.rglob("test_*.py") if part_of(path) is None] == []
+
+
+def test_every_pattern_names_a_file():
+    """Otherwise the tests of a renamed file would move to the part that has the rest of the directory."""
+    words = [word for line in (TESTS.parent / "contrib/parts.txt").read_text().splitlines() if line.startswith(" ") for word in line.split()]
+    assert [word for word in words if not list(TESTS.glob(re.split(r"[*@]", word)[0] + "*"))] == []
 
 
 def test_the_list_names_every_part():

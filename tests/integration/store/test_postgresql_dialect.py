@@ -91,6 +91,7 @@ def test_random_statements(store, reference):  # noqa: F811
 @pytest.mark.long
 @pytest.mark.seconds(3600)
 @pytest.mark.parametrize("quarter", range(4))
+@pytest.mark.topic("million")
 def test_a_million_random_statements(store, reference, quarter):  # noqa: F811
     first = int(os.environ.get("MHA_TEST_SEED", 5))
     compare(store, reference, range(first + quarter, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // PER_SEED, 4))
