@@ -15,12 +15,13 @@ sys.path += [os.path.join(os.path.dirname(os.path.abspath(__file__)), "integrati
 
 from crashes import assert_no_crash  # noqa: E402
 from lab import Lab, REPO  # noqa: E402
-from parts import part_of, traits  # noqa: E402
+from parts import TESTS, part_of, traits  # noqa: E402
 
 CLONE_NEWNET = 0x40000000
 TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
 # Parallel workers take whole files in order. These go first, so that none of them is left to run alone at the end.
-SLOWEST = ("test_sqllogictest.py", "test_clients.py", "test_bad_input.py", "test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py",
+SLOWEST = ("test_restore_switch.py", "test_large_commits.py", "test_stalled_disks.py", "test_stop.py", "test_lost_primary.py", "test_dead_ends.py",
+           "test_sqllogictest.py", "test_clients.py", "test_bad_input.py", "test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py",
            "test_group_config.py", "test_fencing.py", "test_mysql_rejoin.py", "test_postgresql_dialect.py", "test_events.py", "test_repair.py",
            "test_unfit_replicas.py", "test_histories.py", "test_verify.py", "test_sick_replicas.py", "test_drain.py", "test_vipd.py")
 
@@ -70,9 +71,18 @@ def refuse_skip(node, report):
         report.longrepr = "cannot run: " + report.longrepr[2].removeprefix("Skipped: ")
 
 
+def record_pass(item, report):
+    """For contrib/check, which compares the file with required.txt."""
+    if "MHA_PASSED" in os.environ and report.when == "call" and report.passed and not hasattr(report, "wasxfail"):
+        with open(os.environ["MHA_PASSED"], "a", encoding="utf-8") as passed:
+            passed.write(f"{item.path.resolve().relative_to(TESTS)}::{item.name}\n")
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item):
-    refuse_skip(item, (yield).get_result())
+    report = (yield).get_result()
+    refuse_skip(item, report)
+    record_pass(item, report)
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -244,7 +244,6 @@ def test_a_tablespace_that_another_server_uses_is_left_alone(user, node):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root to give a path two meanings")
-@pytest.mark.long
 def test_tablespaces_are_cloned_rewound_and_replaced(user, node):
     p = primary(node)
     place, other = p.dir + "/run/main/space", p.dir + "/run/main/other"
@@ -302,7 +301,6 @@ def test_an_interrupted_rewind_must_be_rebuilt(user, node):
     n.wait(lambda r: r.is_receiving)
 
 
-@pytest.mark.long
 def test_a_rebuild_that_was_killed_can_be_repeated(user, node):
     p, n = primary(node), node(2)
     n.epoch = 1

@@ -169,7 +169,6 @@ def test_what_is_not_kept_is_reported(app, damage, said):
     assert app.do("SELECT count(*) FROM keyed") == str(ROWS)
 
 
-@pytest.mark.long
 def test_an_unreadable_schema_does_not_stop_the_store(app):
     app.do("open")
     app.do("INSERT INTO wide VALUES (zeroblob(5000000))")  # its replay causes a checkpoint

@@ -21,7 +21,7 @@ def events(lab, host):
     return lab.shell(host, "cluster", "events", "--limit", "200", check=False).stdout
 
 
-@scenario(layouts=["arbiter"], spoils=True)
+@scenario(layouts=["arbiter"], short=["postgresql-arbiter"], spoils=True)
 def test_a_switchover_that_every_hook_refuses_returns_to_the_old_primary(group):
     for host in group.data_hosts:
         group.wait_redundant()

@@ -36,7 +36,7 @@ def test_a_backup_on_the_replicas_does_not_hold_up_the_failover(group):
     assert group.values() == [1]
 
 
-@scenario()
+@scenario(short=["postgresql-three"])
 def test_a_primary_whose_disk_hangs_is_replaced_and_comes_back(group):
     old = group.first
     probe = os.path.join(group.dir, old, "pg", "data", "mha.disk")

@@ -49,7 +49,7 @@ def assert_old_data_serves(group):
         assert not [*data.glob(".mha-kept-*"), *data.parent.glob("data.set-aside/.re*"), *data.parent.glob("data.set-aside/*-data")]
 
 
-@scenario(**ROW)
+@scenario(**ROW, short=("postgresql-arbiter", "mariadb-arbiter"))
 def test_a_refused_switch_leaves_the_old_data_and_the_next_one_succeeds(group):
     before_next_promotion(group, group.first, "echo storage is not ready; exit 1")
     target = back_up(group)

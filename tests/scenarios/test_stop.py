@@ -50,7 +50,7 @@ def copy_values(group):
     return list(map(int, values))
 
 
-@scenario()
+@scenario(short=["postgresql-arbiter"])
 def test_a_stopped_cluster_boots_without_its_primary(group):
     assert group.write(1)
     assert warnings(group, "cluster", "stop") == [] and not servers(group)

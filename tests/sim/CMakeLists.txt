@@ -60,7 +60,7 @@ foreach(rule exclusivity restart_wait count_late set_two set_wait set_proof set_
   string(TOUPPER ${rule} define)
   sim_lease_program(sim_lease_broken_${rule} LEASE_BREAK_${define})
   add_test(NAME sim_lease_broken_${rule}_is_caught COMMAND sim_lease_broken_${rule} -b -s 1 -r 60000)
-  set_tests_properties(sim_lease_broken_${rule}_is_caught PROPERTIES TIMEOUT 300 LABELS long
+  set_tests_properties(sim_lease_broken_${rule}_is_caught PROPERTIES TIMEOUT 300
     PASS_REGULAR_EXPRESSION "INVARIANT > two valid holders")
 endforeach()
 set_tests_properties(sim_lease_broken_every_is_caught PROPERTIES PASS_REGULAR_EXPRESSION "INVARIANT > .* is free to grant")
@@ -102,7 +102,7 @@ function(sim_caught name how script invariant)
     set(seed ${ARGN})
   endif()
   add_test(NAME sim_broken_${name}_is_caught COMMAND ${command} --seed ${seed} --hours 400 --jobs 1)
-  set_tests_properties(sim_broken_${name}_is_caught PROPERTIES TIMEOUT 900 LABELS long PASS_REGULAR_EXPRESSION "INVARIANT > ${invariant}")
+  set_tests_properties(sim_broken_${name}_is_caught PROPERTIES TIMEOUT 900 PASS_REGULAR_EXPRESSION "INVARIANT > ${invariant}")
 endfunction()
 
 set(LOST ".* (without a write that was acknowledged|that a later primary lacks)")
@@ -162,6 +162,9 @@ sim_caught(settle model voters_join_during_a_partition "two ")
 sim_caught(verdict model durability_goes_off_and_on "the verdict is still ok")
 sim_caught(tolerance model random "only as many hosts have failed as the verdict tolerated")
 sim_caught(timeline model new_primary_dies_unseen ".* begins timeline .* a second time")
+# These search for a long time.
+set_tests_properties(sim_lease_broken_set_disk_is_caught sim_lease_broken_old_set_is_caught sim_broken_fence_is_caught
+                     sim_broken_boots_shared_is_caught sim_broken_guard_is_caught sim_broken_tolerance_is_caught PROPERTIES LABELS long)
 
 # sim_known_fault(NAME INVARIANT ARGS...): a strict expected failure of the product. The test fails once that violation is gone.
 function(sim_known_fault name invariant)

@@ -9,7 +9,7 @@ import pytest
 from lab import Lab, wait_for
 from openapi import Description
 
-pytestmark = [pytest.mark.lab, pytest.mark.long]
+pytestmark = pytest.mark.lab
 
 
 @pytest.fixture(scope="module", name="lab")
@@ -54,6 +54,7 @@ def test_a_pulled_cable_is_down_when_the_primary_cannot_move(lab):
     assert wait_verdict(lab, "arb", "ok")["health"]["failures_tolerated"] == 1
 
 
+@pytest.mark.long
 def test_a_node_without_a_store_is_not_healthy(lab):
     wait_verdict(lab, "n1", "ok")
     supervisor = lab.pids("arb", "mhad")[:1]
@@ -68,6 +69,7 @@ def test_a_node_without_a_store_is_not_healthy(lab):
     wait_verdict(lab, "n1", "ok")
 
 
+@pytest.mark.long
 def test_a_node_without_a_leader_is_down_and_alerts(lab):
     lab.shell("n1", "alert", "rule", "no-leader", 'mha_health_reason{reason="no_leader"} > 0 for 1s critical')
     lab.crash("arb")

@@ -102,7 +102,6 @@ def test_the_leader_and_primary_leaves():
             wait_roles(lab, {"n2": "voter", "n3": "voter"})
 
 
-@pytest.mark.long
 def test_a_dead_node_is_replaced():
     with Lab(nodes=3, engine="none") as lab:
         with Writer(lab, "replace"):

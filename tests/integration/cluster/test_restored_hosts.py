@@ -168,7 +168,6 @@ def write_and_read_marks(lab):
         return [int(peer["index"]) for peer in json.load(marks)["peers"]] or [0]
 
 
-@pytest.mark.long
 def test_a_restored_voter_waits_for_the_one_that_has_the_write_and_says_so():
     with Lab(engine="none") as lab:
         lab.snapshot("n2")

@@ -19,7 +19,6 @@ def lab_on_disks():
         yield disks
 
 
-@pytest.mark.long
 def test_a_stall_of_all_disks_causes_no_failover_and_no_restart(disks):
     with undisturbed(disks.lab) as hosts:
         disks.stall(hosts, HUNG_S)

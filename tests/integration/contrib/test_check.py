@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 
@@ -42,3 +43,43 @@ def test_a_test_that_cannot_run_fails_its_part(tmp_path):
     assert run(*command, MHA_SQLLOGICTEST=str(tmp_path)).returncode == 0
     done = run(*command, "--part=sql", MHA_SQLLOGICTEST=str(tmp_path))
     assert done.returncode == 1 and "cannot run: " in done.stdout
+
+
+@pytest.fixture(name="checkout")
+def small_checkout(tmp_path):
+    """contrib/check in a repository that has nothing to build. Its ctest reports one simulation."""
+    for name in ("contrib/check", "contrib/parts.txt", "tests/conftest.py"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        shutil.copy(TESTS.parent / name, tmp_path / name)
+    shutil.copytree(TESTS / "lib", tmp_path / "tests/lib", ignore=shutil.ignore_patterns("__pycache__"))
+    for name in ("unit", "bench", "integration", "compat", "disk", "chaos", "scenarios"):
+        (tmp_path / "tests" / name).mkdir()
+    for name in ("setup", "cmake", "lint", "include-rules", "call-rules", "sql-rules"):
+        write_script(tmp_path, name, "")
+    write_script(tmp_path, "sudo", 'shift; exec "$@"')
+    write_script(tmp_path, "ctest", "echo ' 1/1 Test  #1: sim_one .......   Passed    0.10 sec'")
+    (tmp_path / "core").mkdir()
+    (tmp_path / "core/main.c").write_text("/* no system() */\n")
+    (tmp_path / ".gitignore").write_text("build\n")
+    subprocess.run(["git", "init", "-q", tmp_path], check=True)
+    return tmp_path
+
+
+def write_script(checkout, name, text):
+    (checkout / "contrib" / name).write_text(f"#!/bin/sh\n{text}\n")
+    (checkout / "contrib" / name).chmod(0o755)
+
+
+def check(checkout, *words):
+    """In a process group of its own, which a test may kill."""
+    return run("setsid", checkout / "contrib/check", *words, PATH=f"{checkout}/contrib:{os.environ['PATH']}", MHA_CHECK_RESULTS="")
+
+
+def test_the_default_run_fails_unless_each_required_test_has_passed(checkout):
+    marks = {"passes": "timing", "skipped": "skip", "deselected": "long", "excused": "xfail"}
+    (checkout / "tests/unit/test_a.py").write_text("import pytest\n" + "".join(f"@pytest.mark.{m}\ndef test_{n}(): pass\n" for n, m in marks.items()))
+    passed, *missing = [f"unit/test_a.py::test_{name}" for name in [*marks, "renamed"]] + ["sim_two"]
+    (checkout / "tests/required.txt").write_text("\n".join(["# a promise", passed, "sim_one", "", *missing]))
+    done = check(checkout)
+    assert done.returncode == 1 and "check: failed: required tests\n" in done.stdout, done.stdout
+    assert done.stdout.split("were not selected:")[1].split("==")[0].split() == missing

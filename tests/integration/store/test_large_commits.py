@@ -108,8 +108,8 @@ class Faults:
 
 
 @pytest.mark.seconds(1500)
-@pytest.mark.long
-def test_every_read_is_consistent_and_every_node_intact():
+@pytest.mark.parametrize("seconds", [0, pytest.param(300, marks=pytest.mark.long)])
+def test_every_read_is_consistent_and_every_node_intact(seconds):
     rng = random.Random(SEED)
     with store_cluster(3, profile="relaxed") as cluster, contextlib.ExitStack() as stack:
         for n in cluster.nodes:
@@ -120,7 +120,7 @@ def test_every_read_is_consistent_and_every_node_intact():
             listappend.create(c.cursor())
         connectors = [n.tcp for n in nodes]
         with bank.Bank(connectors, SEED) as accounts, listappend.Workload(connectors, SEED, 0.15, bank.ROLLED_BACK) as lists:
-            faults, end = Faults(cluster, accounts, lists), time.monotonic() + 300
+            faults, end = Faults(cluster, accounts, lists), time.monotonic() + seconds
             kinds = [faults.transfer, faults.crash, faults.lose_quorum, faults.fill_disks, faults.miss_a_snapshot, faults.fail_a_shared_entry]
             due = rng.sample(kinds, len(kinds))  # each fault comes at least once
             while due or time.monotonic() < end:
