@@ -32,7 +32,8 @@ def test_the_list_names_every_part():
 
 
 @pytest.mark.parametrize("words, cause", [(["unit", "engine=oracle"], '"engine=oracle" is not a part'), (["*"], '"*" is not a part'),
-                                          (["--fats"], '"--fats" is not an option'), (["--fast", "unit"], "give one option")])
+                                          (["--fats"], '"--fats" is not an option'), (["--fast", "unit"], "give one option"),
+                                          (["nightly", "unit"], "give one option or tier")])
 def test_a_mistake_is_refused_before_anything_runs(words, cause):
     done = run("contrib/check", *words)
     assert done.returncode == 2 and done.stdout.startswith("check: " + cause)
@@ -83,3 +84,40 @@ def test_the_default_run_fails_unless_each_required_test_has_passed(checkout):
     done = check(checkout)
     assert done.returncode == 1 and "check: failed: required tests\n" in done.stdout, done.stdout
     assert done.stdout.split("were not selected:")[1].split("==")[0].split() == missing
+
+
+def test_the_tiers_name_every_part_and_nothing_else():
+    names = set(" ".join(re.findall(r"^(?:nightly|release) (.*)", (TESTS.parent / "contrib/tiers.txt").read_text(), re.M)).split())
+    parts = re.findall(r"^[a-z]\S*", (TESTS.parent / "contrib/parts.txt").read_text(), re.M)
+    assert [part for part in parts if not names & {part, part.split("=")[0]}] == []
+    assert names <= {*parts, *(part.split("=")[0] for part in parts)}
+
+
+def test_a_tier_runs_in_order_and_continues_where_it_stopped(checkout):
+    def commit():
+        git = ["git", "-C", checkout, "-c", "user.name=test", "-c", "user.email=test@example.org"]
+        subprocess.run([*git, "add", "."], check=True)
+        subprocess.run([*git, "commit", "--allow-empty", "-qm", "a change"], check=True)
+        return run(*git, "rev-parse", "HEAD").stdout[:8]
+
+    def tier(name, faults=""):
+        (checkout / "build/faults").write_text(f"case $1 in {faults} esac")
+        done = check(checkout, name)
+        return done.returncode == 0, re.findall(r"^installs (.*)", done.stdout, re.M)
+
+    (checkout / "build").mkdir()
+    (checkout / "contrib/parts.txt").write_text("unit unit - last\narm64=char char - second\nsim sim - first\n")
+    (checkout / "contrib/tiers.txt").write_text("nightly sim\nrelease arm64\nnightly unit\n")
+    write_script(checkout, "setup", "echo installs $1; . build/faults")
+    first = commit()
+    assert tier("release", "sim) exit 1;; unit) kill -KILL 0;;") == (False, ["sim", "char", "unit"])
+    assert tier("release", "sim) exit 1;;") == (False, ["unit", "sim"])
+    assert tier("nightly") == (True, ["sim"])
+    assert tier("release") == (True, [])
+    commit()
+    assert check(checkout, "--list").stdout.count(f"[last passed on {first}]") == 3
+    assert tier("nightly", "unit) kill -KILL 0;;") == (False, ["sim", "unit"])
+    commit()
+    assert tier("nightly") == (True, ["unit", "sim"])
+    (checkout / "uncommitted").touch()
+    assert tier("nightly") == tier("nightly") == (True, ["sim", "unit"])
