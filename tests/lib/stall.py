@@ -54,7 +54,7 @@ def stallable(lab, size, device=False):
         for host in lab.hosts:
             root = disks.path(host)
             os.mkdir(root)
-            stack.callback(Volume(root, size).remove)
+            stack.callback(Volume(root, size).remove, lazy=device)  # a loop device closes its image some time after the unmount
             if device:  # its image is on the file system that is frozen
                 root = os.path.join(root, "device")
                 os.mkdir(root)

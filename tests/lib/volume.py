@@ -68,8 +68,8 @@ class Volume:
             if os.path.exists(os.path.join(self.path, name)):
                 os.unlink(os.path.join(self.path, name))
 
-    def remove(self):
+    def remove(self, lazy=False):
         self.stop_eating()
         if self.is_mounted:
-            subprocess.run(["umount", self.path], check=True)
+            subprocess.run(["umount", *(["--lazy"] if lazy else []), self.path], check=True)
             self.is_mounted = False
