@@ -167,6 +167,7 @@ set_tests_properties(sim_lease_broken_set_disk_is_caught sim_lease_broken_old_se
                      sim_broken_boots_shared_is_caught sim_broken_guard_is_caught sim_broken_tolerance_is_caught PROPERTIES LABELS long)
 
 # sim_known_fault(NAME INVARIANT ARGS...): a strict expected failure of the product. The test fails once that violation is gone.
+# A random seed can also lose it through an unrelated change: then find another, or write a script.
 function(sim_known_fault name invariant)
   add_test(NAME sim_known_fault_${name} COMMAND sim_cluster ${ARGN})
   set_tests_properties(sim_known_fault_${name} PROPERTIES TIMEOUT 900 PASS_REGULAR_EXPRESSION "INVARIANT > ${invariant}")
@@ -174,5 +175,6 @@ endfunction()
 
 # A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
 sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)
+sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 104751)
 # A group is restored, removed and created again before a replica has been copied. That replica is then promoted with the replaced data.
 sim_known_fault(replaced_data ".* neither the old nor the requested data" --one --seed 102032)
