@@ -6,7 +6,7 @@ import shutil
 
 import dbd
 from backup_worker import Orders
-from dbd import PROMOTE
+from dbd import PROMOTE, REBUILD
 
 OLD, COPY = 70, 2**62 + 1  # history ids
 
@@ -31,3 +31,11 @@ def make_dir(n, name):
     path.mkdir(0o700)
     shutil.chown(path, n.instance["os_user"])
     return path
+
+
+def add_replica(user, n, primary, history):
+    n.epoch = primary.epoch
+    n.do(REBUILD, history=history, **primary.peer())
+    n.follow(primary, history=history)
+    n.wait(lambda r: r.is_receiving and user.holds(n) == user.holds(primary))
+    return n

@@ -12,9 +12,9 @@ import pytest
 
 import dbd
 from backup_worker import receive
-from dbd import CREATE, FAST, FOLLOW, IMMEDIATE, INSTALL, NOTFOUND, OK, PROMOTE, REBUILD, REFUSED, REVERT, RUNNING, START, STOP
+from dbd import CREATE, FAST, FOLLOW, IMMEDIATE, INSTALL, NOTFOUND, OK, PROMOTE, REFUSED, REVERT, RUNNING, START, STOP
 from lab import wait_for
-from node_backups import COPY, OLD, Repository, make_dir, promote
+from node_backups import COPY, OLD, Repository, add_replica, make_dir, promote
 
 pytestmark = pytest.mark.long
 
@@ -76,14 +76,6 @@ def try_copy(n, copy=COPY):
     assert (report.on_trial, report.history) == (copy, copy)
     n.do(START, history=copy)
     n.wait(lambda r: r.process == RUNNING and r.is_accepting and r.role == dbd.REPLICA and r.on_trial == copy)
-
-
-def add_replica(user, n, primary, history):
-    n.epoch = primary.epoch
-    n.do(REBUILD, history=history, **primary.peer())
-    n.follow(primary, history=history)
-    n.wait(lambda r: r.is_receiving and user.holds(n) == user.holds(primary))
-    return n
 
 
 @all_engines

@@ -13,8 +13,7 @@ import pytest
 from backup_worker import now_ms
 from dbd import CREATE, FAST, IMMEDIATE, STOP
 from lab import wait_for
-from node_backups import COPY, OLD, Repository, make_dir, promote
-from test_install import add_replica
+from node_backups import COPY, OLD, Repository, add_replica, make_dir, promote
 
 both = pytest.mark.parametrize("user", ["mariadb", "mysql"], indirect=True)
 mariadb_only = pytest.mark.parametrize("user", ["mariadb"], indirect=True)
