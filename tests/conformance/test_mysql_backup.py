@@ -235,13 +235,13 @@ COUNTS = " UNION ALL ".join("SELECT count(*) FROM app.orders " + rows for rows i
     "WHERE stored_day = '2026-03-02'", "FORCE INDEX (day) WHERE day = '2026-03-02'", "FORCE INDEX (day) WHERE day > '2026-01-01'"))
 
 
-def restore_orders(repo, n):
+def restore_orders(repo, n, begin="BEGIN"):
     """Adds an order for each hour of a day, and moves them to the next. Returns the restore's warning, and the result of COUNTS."""
     hours = ",".join("('2026-03-01 %d:00')" % hour for hour in range(24))
     # The log has the zone only if the transaction's first statement uses it.
-    run(n, "USE app; BEGIN; INSERT t (i) VALUES (1); INSERT orders (placed) VALUES %s; COMMIT" % hours)
-    run(n, "USE app; BEGIN; INSERT t (i) VALUES (2); UPDATE orders SET placed = placed + INTERVAL 1 DAY; COMMIT")
-    assert run(n, COUNTS) == [24, 24, 24]
+    run(n, begin + "; USE app; INSERT t (i) VALUES (1); INSERT orders (placed) VALUES %s; COMMIT" % hours)
+    run(n, begin + "; USE app; INSERT t (i) VALUES (2); UPDATE orders SET placed = placed + INTERVAL 1 DAY; COMMIT")
+    assert run(n, begin + ";" + COUNTS) == [24, 24, 24]
     repo.ship()
     warning = repo.run("restore", copy_id=COPY).get("warning", "")
     return warning, serve(n, take_copy(repo, n), COUNTS, ["--default-time-zone=" + ZONE])
@@ -266,6 +266,14 @@ def test_logs_are_replayed_in_a_time_zone_that_was_set_after_the_base_backup(use
     warning, counts = restore_orders(repo, n)
     assert counts == [24, 24, 24] or "default_time_zone has changed" in warning
     request.applymarker(pytest.mark.xfail(strict=True, reason="the logs are replayed in the base backup's zone"))
+    assert counts == [24, 24, 24]
+
+
+@both
+def test_logs_are_replayed_in_the_time_zone_of_the_session(user, node, request):
+    n = node(1)
+    _, counts = restore_orders(backed_up(n, ORDERS), n, "SET time_zone = '%s'; BEGIN" % ZONE)
+    request.applymarker(pytest.mark.xfail(strict=True, reason="the server does not log a session's zone with its rows"))
     assert counts == [24, 24, 24]
 
 

@@ -152,6 +152,15 @@ def test_who_waits_for_a_lease_is_told_when_another_node_leads(trio):  # noqa: F
     assert watch.is_within(2000)
 
 
+@pytest.mark.xfail(strict=True, raises=pytest.fail.Exception, reason="an implicit transaction begins only with its first write")
+def test_a_read_in_the_same_message_as_begin_belongs_to_the_transaction(node):  # noqa: F811
+    with closing(session(node)) as c, closing(session(node)) as other:
+        run(c, "CREATE TABLE implicit(n INTEGER); INSERT INTO implicit VALUES (0)")
+        run(c, "SELECT n FROM implicit; BEGIN")
+        run(other, "UPDATE implicit SET n = n + 1")
+        assert code_of(c.cursor(), "UPDATE implicit SET n = 1") == "40001"
+
+
 # --- what a write has only read ---
 
 

@@ -56,3 +56,10 @@ def test_statistics_do_not_change_the_rows_of_a_join_on_an_indexed_expression(no
         c.execute("SET mha.read_consistency = stale")
         wait_for(lambda: value(c, "SELECT count(*) FROM lease") == 2990, "the local copy")
         assert value(c, count) == 2990
+
+
+def test_a_join_by_an_automatic_index_keeps_its_collation(node):  # noqa: F811
+    with node.pg3() as c:
+        c.execute("CREATE TABLE bare (name TEXT COLLATE RTRIM); CREATE TABLE padded (name TEXT COLLATE RTRIM)")
+        c.execute("INSERT INTO bare VALUES ('a'), ('b'); INSERT INTO padded SELECT name || '  ' FROM bare")
+        assert value(c, "SELECT count(*) FROM bare JOIN padded USING (name)") == 2
