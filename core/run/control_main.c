@@ -98,11 +98,11 @@ static void store_notified(void *arg, const char *channel, const char *payload)
 
 /* The voters hold the controller's lease for this node until they hear that it has given it back. The last decisions and
  * the transfer of the leadership may still be on the control session then. */
-static bool is_stop_over(int64_t now)
+static bool is_stop_over(int64_t now, bool is_session_busy)
 {
 	int64_t since_ms = now - run.stop_ms;
 
-	if (!this_node->is_stopping || ((release_is_pending() || records_is_busy()) && since_ms < RELEASE_MS))
+	if (!this_node->is_stopping || ((release_is_pending() || is_session_busy) && since_ms < RELEASE_MS))
 		return false;
 	return host_agent() == NULL || agent_is_stopped(host_agent()) ||
 	       since_ms > config_stop_ms(this_node->config) + STOP_LIMIT_MS;
@@ -121,11 +121,13 @@ static void back_up_before_stop(int64_t now)
 
 static void timer_fired(uv_timer_t *t)
 {
+	bool is_session_busy = records_is_busy(); /* before the tick, which may poll the store each time */
+
 	(void)t;
 	run.worked_ms = clock_now_ms();
 	parts_tick();
 	back_up_before_stop(run.worked_ms);
-	if (is_stop_over(run.worked_ms))
+	if (is_stop_over(run.worked_ms, is_session_busy))
 		uv_stop(this_node->loop);
 	node_wake();
 }

@@ -43,8 +43,7 @@ void admin_set_lease(struct admin *a, uint64_t generation, int64_t deadline_ns)
 	a->control_ms = clock_now_ms();
 	if (generation < a->lease_generation)
 		return;
-	/* The voters may have granted the lease to another node. A renewal can still arrive from a connection that timed out.
-	 */
+	/* After a release another node may hold the lease, but a renewal can still arrive on an abandoned connection. */
 	if (generation == a->lease_generation && a->lease_deadline_ns == 0)
 		return;
 	a->lease_generation = generation;
