@@ -399,6 +399,13 @@ class Lab:
                 raise Timeout("the cluster is not complete after %.0f s: %s" % (seconds, why))
             time.sleep(0.2)
 
+    def wait_primary_leads(self):
+        """The status, once the leadership is on the primary's node, where it stays."""
+        def check():
+            status = self.wait_redundant()
+            return status["leader"] == self.group(status)["primary"] and status
+        return wait_for("the primary's node to lead", check, every=0.3)
+
     def hand_over(self, host):
         """Makes `host` the primary. A switchover may be refused or abandoned, for example during an election; it is then requested again."""
         def is_primary():

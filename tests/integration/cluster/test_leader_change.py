@@ -20,10 +20,7 @@ def transfer_command(lab, status, to):
 
 def roles(lab):
     """The status and the two replicas, once the leadership is on the primary's node, where it stays."""
-    def settled():
-        status = lab.wait_redundant()
-        return status["leader"] == lab.group(status)["primary"] and status
-    status = wait_for("the primary's node to lead", settled, every=0.5)
+    status = lab.wait_primary_leads()
     return status, *(host for host in lab.data_hosts if host != status["leader"])
 
 

@@ -17,14 +17,6 @@ pytestmark = pytest.mark.lab
 STALL_S = 1.5
 
 
-def settled(lab):
-    """The status, once the leadership is on the primary's node, where it stays."""
-    def check():
-        status = lab.wait_redundant()
-        return status["leader"] == lab.group(status)["primary"] and status
-    return wait_for("the primary's node to lead", check, every=0.3)
-
-
 def follow_log(lab, host):
     """Returns a function that reads what the host has logged since this call."""
     path = pathlib.Path(lab.dir, host, "log/mhad.log")
@@ -40,7 +32,7 @@ FROZEN = [pytest.mark.long, pytest.mark.xfail(strict=True, raises=AssertionError
 def test_a_slow_commit_does_not_depose_the_leader(layer):
     """The leader commits the primary's position every second while that is written to."""
     with Lab(nodes=3, profile="default") as lab, stallable(lab, "1G", device=layer == "device") as disks:
-        before = settled(lab)
+        before = lab.wait_primary_leads()
         log = follow_log(lab, before["leader"])
         with lab.probe("load", targets=("postgresql",), arp=False, interval_ms=50) as probe:
             for _ in range(3):
@@ -54,7 +46,7 @@ def test_a_slow_commit_does_not_depose_the_leader(layer):
 @pytest.mark.long
 def test_a_leader_whose_own_disk_hangs_replaces_its_primary():
     with Lab(nodes=3) as lab, stallable(lab, "1G", device=True) as disks, lab.probe("load", arp=False, interval_ms=50) as probe:
-        old = settled(lab)["leader"]
+        old = lab.wait_primary_leads()["leader"]
         with disks.stalled([old], 300):
             lab.wait_primary(not_this=old)
             probe.wait_writing()
@@ -78,13 +70,13 @@ def test_renewals_and_the_release_share_a_session_that_carries_nothing_else(tmp_
     trace = tmp_path / "trace"
     trace.touch()
     with Lab(nodes=2, arbiter=True) as lab:
-        status = settled(lab)
+        status = lab.wait_primary_leads()
         control, = lab.children_of_program(status["leader"], "mhad")
         with subprocess.Popen(["strace", "-qe", "sendto", "-s", "100", "-o", trace, "-p", str(control)]) as strace:
             try:
                 wait_for("a renewal", lambda: f"mha.lease = '{status['generation']} " in trace.read_text())
                 lab.hand_over(next(host for host in lab.data_hosts if host != status["leader"]))
-                settled(lab)
+                lab.wait_primary_leads()
             finally:
                 strace.terminate()
     sockets = {socket for socket, sql in sent() if "mha.lease" in sql}
