@@ -111,29 +111,34 @@ def write_until_shipped(group, writes):
     return period
 
 
-def restore_around_clock_steps(group, log_interval, write_period):
+def restore_around_clock_steps(group, ships_often):
     """The clock is far ahead and far behind, each time for one base backup. At last it repeats a few seconds.
 
     Restores to times that the clock has shown only once, checks their rows, and returns the refusals."""
+    def write_period():
+        return write_until_shipped(group, writes) if ships_often else write_for(group, 5, writes)
+
     group.crash(group.first)
     group.set_clock(group.first, 0)
     group.start(group.first)
     group.wait_writable(WAIT_S)
-    init(group, "log_interval=" + log_interval)
+    init(group, "log_interval=3s" if ships_often else "log_interval=1h")
     writes, periods = {}, []
     for offset_s in (8 * 3600, -1800):  # any further back, the new certificates would not be valid yet
-        periods.append(write_period(writes))
+        periods.append(write_period())
         group.set_clock(group.first, offset_s)
         write_for(group, 2, writes)
         shell(group, "backup", "create", "main")
         write_for(group, 2, writes)
         group.set_clock(group.first, 0)
-    periods.append(write_period(writes))
+    periods.append(write_period())
     _, stepped = write_for(group, 12, writes)
     group.set_clock(group.first, -10)
     write_for(group, 12, writes)
     group.set_clock(group.first, 0)
     write_for(group, 1, writes)
+    if ships_often:
+        wait_restorable(group)
 
     refused(group, "clock", "group", "restore", "main", "--time", "@%.3f" % (stepped - 4))
     generator, precision_s = random.Random(SEED), group.pick(mariadb=1, mysql=0.001, postgresql=0.001)
@@ -156,7 +161,7 @@ def restore_around_clock_steps(group, log_interval, write_period):
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
 @pytest.mark.topic("clock")
 def test_random_instants_with_clock_steps_have_their_rows(group, request):
-    refusals = restore_around_clock_steps(group, "1h", lambda writes: write_for(group, 5, writes))
+    refusals = restore_around_clock_steps(group, ships_often=False)
     request.applymarker(pytest.mark.xfail(strict=True, reason="without a batch of logs between two steps, these times count as ambiguous"))
     assert refusals == []
 
@@ -164,7 +169,7 @@ def test_random_instants_with_clock_steps_have_their_rows(group, request):
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
 @pytest.mark.topic("clock")
 def test_random_instants_with_clock_steps_between_batches_have_their_rows(group):
-    assert restore_around_clock_steps(group, "3s", lambda writes: write_until_shipped(group, writes)) == []
+    assert restore_around_clock_steps(group, ships_often=True) == []
 
 
 def restic_runs(group, host):
