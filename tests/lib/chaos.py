@@ -3,6 +3,8 @@
 tests/chaos runs them one by one, `contrib/bench soak` in random order; the trial and its checks are those of faults.py.
 """
 
+import collections
+import contextlib
 import os
 import re
 import signal
@@ -10,10 +12,12 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from disturbances import frozen, stunned
 from faults import Fault
 from lab import DEADLINE_S, LAB, server_name, wait_for
 
-PROGRAMS = ("mhad", "control", "mha-stored", "mha-dbd", "mha-vipd", "postmaster")
+OWN_PROGRAMS = ("mhad", "control", "mha-stored", "mha-dbd", "mha-vipd")
+PROGRAMS = (*OWN_PROGRAMS, "postmaster")
 
 
 def processes(lab, host, program):
@@ -37,10 +41,16 @@ def send_one(pid, number):
         pass  # it has ended or was replaced meanwhile
 
 
+FROZEN = collections.defaultdict(contextlib.ExitStack)  # by (lab's directory, host); closing one thaws
+
+
 def freeze_host(lab, host):
     """As a paused virtual machine: nothing runs, and nothing knows about it afterwards."""
-    for pid in lab.all_pids(host):
-        send_one(pid, signal.SIGSTOP)
+    FROZEN[lab.dir, host].enter_context(stunned(lab, [host]))
+
+
+def freeze_server(lab, host):
+    FROZEN[lab.dir, host].enter_context(frozen(lambda: processes(lab, host, "postmaster")))
 
 
 TOLD = set()  # (lab's directory, host) whose mhad was told to stop
@@ -65,7 +75,8 @@ ACTIONS = {  # what happens to a host
     "silence": lambda lab, host: lab.run("silence", host),
     "freeze": freeze_host,
     **{p + "-kill": send(p, signal.SIGKILL) for p in PROGRAMS},
-    **{p + "-freeze": send(p, signal.SIGSTOP) for p in PROGRAMS},
+    **{p + "-freeze": send(p, signal.SIGSTOP) for p in OWN_PROGRAMS},
+    "postmaster-freeze": freeze_server,
 }
 ROLES = ("primary", "replica", "other", "arbiter")
 ARBITER_LACKS = ("mha-dbd", "mha-vipd", "postmaster")
@@ -89,8 +100,9 @@ def is_on(lab, host):
 def restore(lab, _primary=None, hosts=None):
     """Ends whatever the actions began."""
     for host in sorted(set(hosts or lab.hosts)):
-        for pid in lab.all_pids(host):
-            send_one(pid, signal.SIGCONT)
+        FROZEN[lab.dir, host].close()
+        # Only mha-dbd may resume a server that it has suspended.
+        lab.signal([pid for program in OWN_PROGRAMS for pid in processes(lab, host, program)], signal.SIGCONT)
         if (lab.dir, host) in TOLD:
             TOLD.discard((lab.dir, host))
             wait_for("mhad on %s to stop" % host, lambda h=host: not is_on(lab, h), 120)

@@ -147,6 +147,9 @@ class Lab:
     def command(self, *args):
         return [LAB, "--dir", self.dir, *args]
 
+    def namespace(self, host):
+        return self.env["LAB_NETNS_PREFIX"] + host
+
     def url(self, host):
         return "%s://%s:%s" % ("https" if self.env["LAB_TLS"] == "on" else "http", self.env["LAB_ADDRESS_" + host], self.env["LAB_PEER_PORT"])
 
