@@ -71,6 +71,16 @@ struct vip_set {
 	port_mask ports;
 };
 
+static inline bool vip_set_is_empty(struct vip_set s)
+{
+	return s.vips == 0 && s.ports == 0;
+}
+
+static inline struct vip_set vip_set_minus(struct vip_set a, struct vip_set b)
+{
+	return (struct vip_set){a.vips & ~b.vips, a.ports & ~b.ports};
+}
+
 /* Read the file. ERR_NOTFOUND, ERR_REFUSED (somebody else may write it), ERR_INVAL (names the line). */
 int allow_load(const char *path, struct allow *ret, struct err *e) MUST_USE;
 

@@ -66,11 +66,9 @@ void claims_sweep(struct claims *c)
 	struct vip_set gone = c->unused;
 	struct err e = ERR_INIT;
 
-	for (unsigned i = 0; (gone.vips != 0 || gone.ports != 0) && i < LEASE_MAX_OWNERS; i++) {
-		gone.vips &= ~c->watch->leases->leases[i].what.vips;
-		gone.ports &= ~c->watch->leases->leases[i].what.ports;
-	}
-	if (gone.vips == 0 && gone.ports == 0)
+	if (!vip_set_is_empty(gone))
+		gone = vip_set_minus(gone, lease_kept(c->watch->leases));
+	if (vip_set_is_empty(gone))
 		return;
 	for (unsigned vip = 0; vip < c->allow->vip_count; vip++)
 		if ((gone.vips >> vip & 1) != 0)

@@ -9,6 +9,7 @@
 #include "vipd/cut.h"
 #include "vipd/lease.h"
 #include "vipd/nft.h"
+#include "vipd/owners.h"
 #include "vipd/peers.h"
 #include "vipd/protocol.h"
 #include "vipd/sandbox.h"
@@ -25,6 +26,7 @@
 
 #define OBJ             "vipd"
 #define ADDRESS_TICK_MS 1000
+#define ADDRESS_EXTRA_S 2 /* covers the rounding to seconds, and the renewals until the next tick */
 #define CONFLICT_SAY_MS 1000
 #define OWN_MAC_CHECKS  64 /* per tick: a flood of ARP must not keep the loop from its timers */
 
@@ -46,6 +48,9 @@ static struct {
 	int64_t conflict_said_ns[ALLOW_MAX_VIPS];
 	int64_t probe_ns;
 	unsigned own_mac_checks;
+	int owners_fd;
+	pid_t supervisor;
+	bool is_node_stopping;
 } d;
 
 /* --- saying it: the log and the control process hear the same words --- */
@@ -102,11 +107,18 @@ static int op_fence_close(void *ctx, const struct vip_set *what, struct err *e)
 	return nft_close_lease(&d.nft, what, e);
 }
 
+/* The address outlasts the lease, so that a stalled or restarting mha-vipd interrupts nobody. */
 static int op_address_set(void *ctx, unsigned vip, struct err *e)
 {
-	int rc = netlink_set_address(&d.net, &d.allow.vips[vip], e);
+	const struct lease *l = lease_of_vip(&d.leases, vip);
+	int64_t left_ms = l != NULL ? (l->deadline_ns - clock_now_ns()) / CLOCK_NS_PER_MS : 0;
+	unsigned lifetime_s = ADDRESS_EXTRA_S + (left_ms > 0 ? (unsigned)(left_ms / 1000) : 0);
+	int rc;
 
 	(void)ctx;
+	if (!nft_is_active(&d.nft))
+		return err_set(e, ERR_IO, "could not add %s: the firewall rules were removed", d.allow.vips[vip].text);
+	rc = netlink_set_address(&d.net, &d.allow.vips[vip], lifetime_s, e);
 	d.watch.addresses[vip] = rc == ERR_OK ? VIP_F_HELD : VIP_F_FAILED;
 	return rc;
 }
@@ -124,7 +136,11 @@ static void op_cut_clients(void *ctx, const struct vip_set *what)
 	unsigned count = 0;
 
 	(void)ctx;
+	if (nft_begin_reset(&d.nft, what->ports, &e) != ERR_OK)
+		log_warn(OBJ, "%s", e.text);
 	if (cut_clients(&d.cut, &d.allow, what, &count, &e) != ERR_OK)
+		log_warn(OBJ, "%s", e.text);
+	if (nft_end_reset(&d.nft, what->ports, &e) != ERR_OK)
 		log_warn(OBJ, "%s", e.text);
 	if (count > 0)
 		log_info(OBJ, "%u client connections reset", count);
@@ -154,6 +170,12 @@ static void op_lapsed(void *ctx, const struct lease *l)
 	tell(l, -1, 0, NULL, text);
 }
 
+static void op_save(void *ctx, const struct lease *l)
+{
+	(void)ctx;
+	owners_save(d.owners_fd, &d.leases, l);
+}
+
 static const struct lease_ops lease_ops = {
         .now_ns = op_now_ns,
         .fence_open = op_fence_open,
@@ -164,6 +186,7 @@ static const struct lease_ops lease_ops = {
         .announce = op_announce,
         .complain = op_complain,
         .lapsed = op_lapsed,
+        .save = op_save,
 };
 
 static bool is_ours(void *ctx, unsigned vip)
@@ -238,17 +261,12 @@ static void release(const struct vip_msg *m, struct vip_msg *reply)
 static void report(const struct vip_msg *m, struct vip_msg *reply)
 {
 	const struct lease *l = lease_find(&d.leases, m->owner);
-	unsigned i;
 
 	reply->epoch = 0;
 	reply->deadline_ns = 0;
 	reply->addr_count = reply->port_count = 0;
-	for (i = 0; l != NULL && i < d.allow.vip_count && reply->addr_count < VIP_MSG_ADDRS; i++)
-		if ((l->what.vips >> i & 1) != 0)
-			reply->addrs[reply->addr_count++] = d.allow.vips[i].addr;
-	for (i = 0; l != NULL && i < d.allow.port_count && reply->port_count < VIP_MSG_PORTS; i++)
-		if ((l->what.ports >> i & 1) != 0)
-			reply->ports[reply->port_count++] = d.allow.ports[i];
+	if (l != NULL)
+		protocol_put_set(reply, &d.allow, &l->what);
 	fill_reply(reply, m->owner, ERR_OK, NULL);
 }
 
@@ -456,22 +474,29 @@ static void signal_cb(struct loop_io *io)
 {
 	struct signalfd_siginfo info;
 
-	if (read(io->fd, &info, sizeof info) == (ssize_t)sizeof info)
-		loop_stop(&d.loop);
+	if (read(io->fd, &info, sizeof info) != (ssize_t)sizeof info)
+		return;
+	/* After a SIGTERM from anybody else, the supervisor starts this process again. */
+	d.is_node_stopping = info.ssi_signo == SIGINT || (pid_t)info.ssi_pid == d.supervisor;
+	loop_stop(&d.loop);
 }
 
 /* --- start and end --- */
 
-/* An earlier mha-vipd may have been killed while it held something. The fence has closed it already. */
+/* Closes what an earlier mha-vipd has left without a known owner, because no release would ever close it. */
 static int remove_leftovers(struct err *e)
 {
-	struct vip_set all = allow_all(&d.allow);
+	struct vip_set unowned = vip_set_minus(allow_all(&d.allow), lease_kept(&d.leases));
 	bool was_there;
 	unsigned i;
-	int rc;
+	int rc = nft_close_lease(&d.nft, &unowned, e);
 
-	op_cut_clients(NULL, &all);
+	if (rc != ERR_OK)
+		return rc;
+	op_cut_clients(NULL, &unowned);
 	for (i = 0; i < d.allow.vip_count; i++) {
+		if ((unowned.vips >> i & 1) == 0)
+			continue;
 		rc = netlink_remove_address(&d.net, &d.allow.vips[i], &was_there, e);
 		if (rc != ERR_OK)
 			return rc;
@@ -485,6 +510,7 @@ static int open_signals(struct err *e)
 {
 	sigset_t set;
 
+	d.supervisor = getppid();
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
@@ -546,7 +572,8 @@ int daemon_start(const struct daemon_options *o, bool *ret_is_unfit, struct err 
 	d.watch = (struct watch){.leases = &d.leases, .net = &d.net, .protocol = &d.protocol};
 	d.claims = (struct claims){.allow = &d.allow, .nft = &d.nft, .conflict = &d.conflict, .watch = &d.watch};
 	peers_start(&d.allow, o->peers, o->peer_count);
-	rc = nft_open(&d.nft, &d.allow, o->table, e);
+	d.owners_fd = owners_open(o->owners_path, &d.leases);
+	rc = nft_open(&d.nft, &d.allow, o->table, !vip_set_is_empty(lease_kept(&d.leases)), e);
 	*ret_is_unfit = rc == ERR_REFUSED;
 	if (rc == ERR_OK)
 		rc = open_network(e);
@@ -570,12 +597,14 @@ int daemon_run(struct err *e)
 
 	if (rc == ERR_OK && d.nft.is_lost) {
 		rc = err_set(e, ERR_IO,
-		             "another process removed the firewall rules of tables %s: releasing all leases; the rules are "
-		             "reloaded at the next start",
+		             "another process removed the firewall rules of tables %s: exiting so that a restart reloads them",
 		             d.nft.name);
 		tell(NULL, -1, 0, NULL, e->text);
 	}
-	lease_drop_all(&d.leases);
+	if (d.is_node_stopping)
+		lease_release_all(&d.leases);
+	else if (d.nft.is_lost) /* the kernel no longer enforces the deadlines */
+		lease_block_all(&d.leases);
 	return rc;
 }
 
@@ -588,5 +617,7 @@ void daemon_stop(void)
 	nft_close(&d.nft);
 	tickle_close(&d.tickle);
 	cut_close(&d.cut);
+	if (d.owners_fd >= 0)
+		close(d.owners_fd);
 	loop_done(&d.loop);
 }

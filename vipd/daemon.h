@@ -8,7 +8,7 @@
 #include <netinet/in.h>
 
 struct daemon_options {
-	const char *socket_path;
+	const char *socket_path, *owners_path;
 	const struct allow *allow; /* with the claims that were last known here */
 	const char *table;         /* name of the firewall's tables */
 	/* The cluster's other hosts as they were last known here; those inside a peer-net of the file are peers from the start.
@@ -17,11 +17,12 @@ struct daemon_options {
 	unsigned peer_count;
 };
 
-/* Load the fence, close and clean everything, listen, enter the sandbox. Everything in *o is borrowed.
+/* Load the fence, close what has no owner, listen, enter the sandbox. Everything in *o is borrowed.
  * *ret_is_unfit is set if this host cannot fence, so that a restart would not help. */
 int daemon_start(const struct daemon_options *o, bool *ret_is_unfit, struct err *e) MUST_USE;
 
-/* Until SIGTERM or SIGINT (then everything that is held is released; the fence stays), or until the fence is lost (ERR_IO). */
+/* Until SIGTERM or SIGINT, or until the fence is lost (ERR_IO). SIGINT and the parent's SIGTERM release everything; otherwise
+ * the connections are left to the next mha-vipd. The fence stays. */
 int daemon_run(struct err *e) MUST_USE;
 
 void daemon_stop(void);

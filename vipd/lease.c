@@ -45,32 +45,58 @@ const struct lease *lease_of_vip(const struct lease_table *t, unsigned vip)
 	return NULL;
 }
 
-/* Connections are reset while the VIP may still send; then the gate closes; the address goes last (nobody can reach it). */
+static void stop_announcing(struct lease_table *t, uint32_t vips)
+{
+	for (unsigned i = 0; i < t->allow->vip_count; i++)
+		if ((vips >> i & 1) != 0)
+			t->ops->announce(t->ctx, i, false);
+}
+
+/* The fence closes first, so nobody can reach the address when it is removed. */
 static void close_set(struct lease_table *t, const char *owner, const struct vip_set *what)
 {
 	struct err e = ERR_INIT;
-	unsigned i;
 
-	if (what->vips == 0 && what->ports == 0)
-		return;
-	for (i = 0; i < t->allow->vip_count; i++)
-		if ((what->vips >> i & 1) != 0)
-			t->ops->announce(t->ctx, i, false);
-	t->ops->cut_clients(t->ctx, what);
 	if (t->ops->fence_close(t->ctx, what, &e) != ERR_OK)
 		t->ops->complain(t->ctx, owner, &e);
-	for (i = 0; i < t->allow->vip_count; i++)
+	for (unsigned i = 0; i < t->allow->vip_count; i++)
 		if ((what->vips >> i & 1) != 0 && t->ops->address_remove(t->ctx, i, &e) != ERR_OK)
 			t->ops->complain(t->ctx, owner, &e);
 }
 
-static void drop(struct lease_table *t, struct lease *l)
+static void block(struct lease_table *t, struct lease *l)
 {
-	struct vip_set what = l->what;
-
+	stop_announcing(t, l->what.vips);
 	l->is_held = false;
 	l->what = (struct vip_set){0, 0};
-	close_set(t, l->owner, &what);
+	if (!vip_set_is_empty(l->kept))
+		close_set(t, l->owner, &l->kept);
+}
+
+/* Resets the owner's clients and closes their addresses and ports, except those in `rest`. */
+static void cut_except(struct lease_table *t, struct lease *l, struct vip_set rest)
+{
+	struct vip_set gone = vip_set_minus(l->kept, rest);
+	uint32_t removed_vips = gone.vips & ~l->what.vips;
+
+	if (vip_set_is_empty(gone))
+		return;
+	stop_announcing(t, gone.vips & l->what.vips);
+	l->what = vip_set_minus(l->what, gone);
+	l->kept = vip_set_minus(l->kept, gone);
+	/* The kernel sends a reset only from an address that it has. The fence lets nothing else out. */
+	for (unsigned i = 0; i < t->allow->vip_count; i++)
+		if ((removed_vips >> i & 1) != 0)
+			(void)t->ops->address_set(t->ctx, i, NULL);
+	t->ops->cut_clients(t->ctx, &gone);
+	close_set(t, l->owner, &gone);
+	t->ops->save(t->ctx, l);
+}
+
+static void drop(struct lease_table *t, struct lease *l)
+{
+	l->is_held = false;
+	cut_except(t, l, (struct vip_set){0, 0});
 }
 
 static int check_epoch(const struct lease *l, uint64_t epoch, struct err *e)
@@ -114,6 +140,30 @@ static int find_slot(struct lease_table *t, const char *owner, struct lease **re
 		               LEASE_MAX_OWNERS);
 	*ret = &t->leases[i];
 	return ERR_OK;
+}
+
+void lease_inherit(struct lease_table *t, const char *owner, const struct vip_set *what)
+{
+	struct lease *l = NULL;
+
+	if (vip_set_is_empty(*what) || find_slot(t, owner, &l, NULL) != ERR_OK)
+		return;
+	str_copy(l->owner, sizeof l->owner, owner);
+	l->kept = vip_set_minus(*what, lease_kept(t));
+	l->deadline_ns = t->ops->now_ns(t->ctx);
+}
+
+/* Makes `what` the owner's set. Connections never pass from one owner to another. */
+static void assign(struct lease_table *t, struct lease *l, struct vip_set what)
+{
+	cut_except(t, l, what);
+	if (vip_set_is_empty(vip_set_minus(what, l->kept)))
+		return;
+	for (struct lease *other = t->leases; other < t->leases + LEASE_MAX_OWNERS; other++)
+		if (other != l)
+			cut_except(t, other, vip_set_minus(other->kept, what));
+	l->kept = what;
+	t->ops->save(t->ctx, l);
 }
 
 static int open_addresses(struct lease_table *t, uint32_t vips, struct err *e)
@@ -167,7 +217,6 @@ static int open_set(struct lease_table *t, struct lease *l, uint32_t new_vips, s
 
 int lease_take(struct lease_table *t, const struct lease_request *r, struct err *e)
 {
-	struct vip_set gone;
 	struct lease *l = NULL;
 	uint32_t new_vips;
 	int rc;
@@ -178,18 +227,21 @@ int lease_take(struct lease_table *t, const struct lease_request *r, struct err 
 		rc = find_slot(t, r->owner, &l, e);
 	if (rc != ERR_OK)
 		return rc;
-	gone = (struct vip_set){l->what.vips & ~r->what.vips, l->what.ports & ~r->what.ports};
 	new_vips = r->what.vips & ~l->what.vips;
 	str_copy(l->owner, sizeof l->owner, r->owner);
 	l->epoch = r->epoch;
+	if (r->deadline_ns <= t->ops->now_ns(t->ctx)) {
+		block(t, l);
+		return err_set(e, ERR_TIMEOUT, "the lease of %s has expired", l->owner);
+	}
+	assign(t, l, r->what);
 	l->deadline_ns = r->deadline_ns;
 	l->what = r->what;
 	l->is_held = true;
-	close_set(t, l->owner, &gone);
 	rc = open_set(t, l, new_vips, e);
 	/* Half a lease is nobody's intention. */
 	if (rc != ERR_OK)
-		drop(t, l);
+		block(t, l);
 	return rc;
 }
 
@@ -205,8 +257,7 @@ int lease_release(struct lease_table *t, const char *owner, uint64_t epoch, stru
 	if (rc != ERR_OK)
 		return rc;
 	l->epoch = epoch;
-	if (l->is_held)
-		drop(t, l);
+	drop(t, l);
 	return ERR_OK;
 }
 
@@ -218,20 +269,36 @@ void lease_expire(struct lease_table *t)
 	for (i = 0; i < LEASE_MAX_OWNERS; i++) {
 		struct lease *l = &t->leases[i];
 
-		if (!l->is_held || l->deadline_ns > now)
-			continue;
-		drop(t, l);
-		t->ops->lapsed(t->ctx, l);
+		if (l->is_held && l->deadline_ns <= now) {
+			block(t, l);
+			t->ops->lapsed(t->ctx, l);
+		}
+		if (now - l->deadline_ns >= LEASE_KEEP_MS * CLOCK_NS_PER_MS)
+			drop(t, l);
 	}
 }
 
-void lease_drop_all(struct lease_table *t)
+void lease_block_all(struct lease_table *t)
 {
-	unsigned i;
+	for (unsigned i = 0; i < LEASE_MAX_OWNERS; i++)
+		block(t, &t->leases[i]);
+}
 
-	for (i = 0; i < LEASE_MAX_OWNERS; i++)
-		if (t->leases[i].is_held)
-			drop(t, &t->leases[i]);
+void lease_release_all(struct lease_table *t)
+{
+	for (unsigned i = 0; i < LEASE_MAX_OWNERS; i++)
+		drop(t, &t->leases[i]);
+}
+
+struct vip_set lease_kept(const struct lease_table *t)
+{
+	struct vip_set all = {0, 0};
+
+	for (unsigned i = 0; i < LEASE_MAX_OWNERS; i++) {
+		all.vips |= t->leases[i].kept.vips;
+		all.ports |= t->leases[i].kept.ports;
+	}
+	return all;
 }
 
 void lease_refresh_addresses(struct lease_table *t)

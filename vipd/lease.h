@@ -1,6 +1,7 @@
 /* Who holds which addresses and ports until when. Pure bookkeeping and order of steps: the clock, the kernel and the wire are
  * behind struct lease_ops, so that tests can watch the order.
- * Promise kept here: nothing is open for an owner at or after its deadline, and nothing is open for two owners. */
+ * Promise kept here: nothing is open for an owner at or after its deadline, and nothing is open for two owners.
+ * Expiry only blocks: the connections are kept, and continue under the owner's next lease. */
 #ifndef VIPD_LEASE_H
 #define VIPD_LEASE_H
 
@@ -10,6 +11,8 @@
 #define LEASE_OWNER_SIZE 72
 /* A deadline further away than this is a mistake of the caller, not a lease. */
 #define LEASE_MAX_MS 30000
+/* How long connections are kept after an expiry. It exceeds the time for which mha-dbd keeps a server suspended. */
+#define LEASE_KEEP_MS 90000
 
 struct lease;
 
@@ -31,6 +34,8 @@ struct lease_ops {
 	void (*complain)(void *ctx, const char *owner, const struct err *e);
 	/* The lease ended because its deadline passed; everything of it is closed. */
 	void (*lapsed)(void *ctx, const struct lease *l);
+	/* l->kept has changed. Called before anything new is opened. */
+	void (*save)(void *ctx, const struct lease *l);
 };
 
 struct lease {
@@ -38,7 +43,8 @@ struct lease {
 	uint64_t epoch;               /* highest seen, kept when the lease is gone */
 	int64_t deadline_ns;
 	bool is_held;
-	struct vip_set what;
+	struct vip_set what; /* open; empty unless the lease is held */
+	struct vip_set kept; /* has connections of this owner; equal to `what` while the lease is held */
 };
 
 struct lease_table {
@@ -58,16 +64,25 @@ struct lease_request {
 /* allow and ops are borrowed. */
 void lease_init(struct lease_table *t, const struct allow *allow, const struct lease_ops *ops, void *ctx);
 
+/* Keeps the connections that the owner had under the previous mha-vipd. The lease is not held, but whatever remains of it in
+ * the kernel runs on to its deadline, unless it is renewed or released. */
+void lease_inherit(struct lease_table *t, const char *owner, const struct vip_set *what);
+
 /* Acquire or renew. On failure nothing of the owner stays open (it is not held any more), except that a request that is
  * refused (ERR_REFUSED, ERR_INVAL) leaves what was held as it was. ERR_TIMEOUT: the deadline has passed meanwhile. */
 int lease_take(struct lease_table *t, const struct lease_request *r, struct err *e) MUST_USE;
 
-/* Give everything of the owner up now. ERR_REFUSED for a lower epoch; success when nothing is held. */
+/* Give everything of the owner up now and reset its clients, also after an expiry. ERR_REFUSED for a lower epoch; success when
+ * nothing is held. */
 int lease_release(struct lease_table *t, const char *owner, uint64_t epoch, struct err *e) MUST_USE;
 
-/* Drop every lease whose deadline has passed. */
+/* Block every lease whose deadline has passed, and reset its clients LEASE_KEEP_MS later. */
 void lease_expire(struct lease_table *t);
-void lease_drop_all(struct lease_table *t);
+void lease_block_all(struct lease_table *t);
+void lease_release_all(struct lease_table *t);
+
+/* What all owners keep. */
+struct vip_set lease_kept(const struct lease_table *t);
 
 /* Renew the lifetime of every held address; one that cannot be renewed is complained of. */
 void lease_refresh_addresses(struct lease_table *t);

@@ -8,6 +8,7 @@
 #include "vipd/sandbox.h"
 
 #include <getopt.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -197,7 +198,7 @@ static int serve(const struct arguments *a, struct config *c, struct allow *allo
 {
 	struct daemon_options o = {.allow = allow, .table = a->table};
 	struct vip_addr peers[CONFIG_NODES_MAX];
-	char path[108];
+	char path[108], owners_path[PATH_MAX];
 	int rc;
 
 	if (a->is_waiting) {
@@ -210,6 +211,8 @@ static int serve(const struct arguments *a, struct config *c, struct allow *allo
 	o.peers = peers;
 	o.peer_count = list_peers(c, peers);
 	o.socket_path = config_path_vipd(c, path);
+	snprintf(owners_path, sizeof owners_path, "%s/vipd.owners", c->run_dir);
+	o.owners_path = owners_path;
 	rc = daemon_start(&o, ret_is_unfit, e);
 	if (rc != ERR_OK)
 		return rc;

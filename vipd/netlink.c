@@ -291,9 +291,9 @@ static bool lacks_ipv6(int error)
 	return error == EOPNOTSUPP || error == ENXIO;
 }
 
-int netlink_set_address(struct netlink *n, const struct allow_vip *vip, struct err *e)
+int netlink_set_address(struct netlink *n, const struct allow_vip *vip, unsigned lifetime_s, struct err *e)
 {
-	struct ifa_cacheinfo life = {.ifa_valid = NETLINK_ADDRESS_LIFETIME_S, .ifa_prefered = 0};
+	struct ifa_cacheinfo life = {.ifa_valid = lifetime_s, .ifa_prefered = 0};
 	const struct netlink_link *link = netlink_find(n, vip->dev);
 	char buf[256];
 	struct nlmsghdr *h;

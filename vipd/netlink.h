@@ -5,9 +5,6 @@
 
 #include "vipd/allow.h"
 
-/* The address outlives its last renewal by this; renewed every second. Whole seconds only (facts of the kernel). */
-#define NETLINK_ADDRESS_LIFETIME_S 2
-
 struct netlink_link {
 	char name[IFNAMSIZ];
 	int index; /* 0: there is no such interface now */
@@ -51,8 +48,8 @@ const struct netlink_link *netlink_find(const struct netlink *n, const char *nam
 /* Whether any interface of this host has this MAC address. Asks the kernel. */
 bool netlink_has_mac(struct netlink *n, const uint8_t mac[6]);
 
-/* Add the address (/32 or /128) with the lifetime above, or renew it. ERR_NOTFOUND: no such interface. */
-int netlink_set_address(struct netlink *n, const struct allow_vip *vip, struct err *e) MUST_USE;
+/* Add the address (/32 or /128) for lifetime_s, or renew it. ERR_NOTFOUND: no such interface. */
+int netlink_set_address(struct netlink *n, const struct allow_vip *vip, unsigned lifetime_s, struct err *e) MUST_USE;
 
 /* Remove it. *ret_was_there (may be NULL) says whether there was anything to remove. */
 int netlink_remove_address(struct netlink *n, const struct allow_vip *vip, bool *ret_was_there, struct err *e) MUST_USE;

@@ -20,8 +20,8 @@
 
 #define READ_SIZE 16384
 #define MAX_READS 64
-/* All vips in two tables and all ports, three messages of at most 128 bytes each. */
-#define BATCH_SIZE ((2 * ALLOW_MAX_VIPS + ALLOW_MAX_PORTS) * 3 * 128 + 4096)
+/* All vips in two tables and all ports in two sets, three messages of at most 128 bytes each. */
+#define BATCH_SIZE ((2 * ALLOW_MAX_VIPS + 2 * ALLOW_MAX_PORTS) * 3 * 128 + 4096)
 #define NO_TIMEOUT INT64_C(0)
 #define CLOSE_NOW  INT64_C(0)
 /* The longest kernel tick. Older kernels round a timeout down to ticks, and an element with 0 ticks never expires. */
@@ -62,7 +62,7 @@ static void end_message(struct batch *b, const struct nlmsghdr *h)
 
 struct element {
 	uint8_t family;
-	const char *table;
+	const char *table, *set;
 	uint8_t key[16];
 	uint16_t key_len;
 };
@@ -81,8 +81,7 @@ static struct nlmsghdr *put_change(struct batch *b, enum nf_tables_msg_types ver
 
 static void put_element(struct batch *b, enum nf_tables_msg_types verb, const struct element *el, int64_t timeout_ms)
 {
-	struct nlmsghdr *h =
-	        put_change(b, verb, el->family, el->table, el->key_len == sizeof(struct in6_addr) ? "lease6" : "lease");
+	struct nlmsghdr *h = put_change(b, verb, el->family, el->table, el->set);
 	struct nlattr *list, *item, *key;
 
 	list = mnl_attr_nest_start(h, NFTA_SET_ELEM_LIST_ELEMENTS);
@@ -111,6 +110,7 @@ static void put_vip(struct batch *b, const struct nft *n, struct vip_addr addr, 
 {
 	struct element el = {.family = NFPROTO_INET, .table = n->name, .key_len = (uint16_t)vip_addr_size(addr)};
 
+	el.set = vip_addr_family(addr) == AF_INET ? "lease" : "lease6";
 	memcpy(el.key, vip_addr_bytes(&addr), el.key_len);
 	put_lease(b, &el, timeout_ms);
 	el.family = NFPROTO_ARP;
@@ -118,15 +118,22 @@ static void put_vip(struct batch *b, const struct nft *n, struct vip_addr addr, 
 		put_lease(b, &el, timeout_ms);
 }
 
-static void put_port(struct batch *b, const struct nft *n, uint16_t port, int64_t timeout_ms)
+static void put_port(struct batch *b, const struct nft *n, const char *set, uint16_t port, int64_t timeout_ms)
 {
 	char db[RULESET_NAME_SIZE + 4];
-	struct element el = {.family = NFPROTO_INET, .table = db, .key_len = 2};
+	struct element el = {.family = NFPROTO_INET, .table = db, .set = set, .key_len = 2};
 	uint16_t key = htons(port);
 
 	snprintf(db, sizeof db, "%s_db", n->name);
 	memcpy(el.key, &key, 2);
 	put_lease(b, &el, timeout_ms);
+}
+
+static void put_ports(struct batch *b, const struct nft *n, const char *set, port_mask ports, int64_t timeout_ms)
+{
+	for (unsigned i = 0; i < n->allow->port_count; i++)
+		if ((ports >> i & 1) != 0)
+			put_port(b, n, set, n->allow->ports[i], timeout_ms);
 }
 
 static void put_set(struct batch *b, const struct nft *n, const struct vip_set *what, int64_t timeout_ms)
@@ -136,9 +143,9 @@ static void put_set(struct batch *b, const struct nft *n, const struct vip_set *
 	for (i = 0; i < n->allow->vip_count; i++)
 		if ((what->vips >> i & 1) != 0)
 			put_vip(b, n, n->allow->vips[i].addr, timeout_ms);
-	for (i = 0; i < n->allow->port_count; i++)
-		if ((what->ports >> i & 1) != 0)
-			put_port(b, n, n->allow->ports[i], timeout_ms);
+	put_ports(b, n, "lease", what->ports, timeout_ms);
+	if (timeout_ms != NO_TIMEOUT)
+		put_ports(b, n, "kept", what->ports, timeout_ms + RULESET_KEPT_MS);
 }
 
 /* A removal without elements empties the set. Both are one transaction, so no packet sees the set half filled. */
@@ -243,7 +250,7 @@ static int send_test(struct nft *n, int64_t timeout_ms)
 
 	put_vip(b, n, vip_addr_from(AF_INET, &in6addr_any), timeout_ms);
 	put_vip(b, n, vip_addr_from(AF_INET6, &in6addr_any), timeout_ms);
-	put_port(b, n, 0, timeout_ms);
+	put_port(b, n, "lease", 0, timeout_ms);
 	return send_batch(n, b);
 }
 
@@ -252,8 +259,8 @@ static int find_test(struct nft *n)
 {
 	struct batch *b = begin_batch(n);
 
-	put_element(b, NFT_MSG_GETSETELEM, &(struct element){.family = NFPROTO_INET, .table = n->name, .key_len = 4},
-	            NO_TIMEOUT);
+	put_element(b, NFT_MSG_GETSETELEM,
+	            &(struct element){.family = NFPROTO_INET, .table = n->name, .set = "lease", .key_len = 4}, NO_TIMEOUT);
 	b->last->nlmsg_flags |= NLM_F_ACK;
 	n->seq = b->seq;
 	if (mnl_socket_sendto(n->request, b->last, b->last->nlmsg_len) < 0) /* a query must not be part of a batch */
@@ -295,7 +302,9 @@ int nft_open_lease(struct nft *n, const struct vip_set *what, int64_t deadline_n
 
 int nft_close_lease(struct nft *n, const struct vip_set *what, struct err *e)
 {
-	return nft_is_active(n) ? commit(n, what, CLOSE_NOW, e) : ERR_OK;
+	int rc = commit(n, what, CLOSE_NOW, e); /* also if rules were lost: the sets may still exist */
+
+	return n->is_lost ? ERR_OK : rc;
 }
 
 static int commit_members(struct nft *n, struct batch *b, const char *what, struct err *e)
@@ -305,6 +314,29 @@ static int commit_members(struct nft *n, struct batch *b, const char *what, stru
 	if (error == ENOENT)
 		n->is_lost = true;
 	return error == 0 ? ERR_OK : err_sys(e, error, "could not update the %s in firewall table %s", what, n->name);
+}
+
+int nft_begin_reset(struct nft *n, port_mask ports, struct err *e)
+{
+	struct batch *b;
+
+	if (!nft_is_active(n) || ports == 0)
+		return ERR_OK;
+	b = begin_batch(n);
+	put_ports(b, n, "resetting", ports, RULESET_KEPT_MS);
+	return commit_members(n, b, "ports", e);
+}
+
+int nft_end_reset(struct nft *n, port_mask ports, struct err *e)
+{
+	struct batch *b;
+
+	if (!nft_is_active(n) || ports == 0)
+		return ERR_OK;
+	b = begin_batch(n);
+	put_ports(b, n, "kept", ports, NO_TIMEOUT);
+	put_ports(b, n, "resetting", ports, NO_TIMEOUT);
+	return commit_members(n, b, "ports", e);
 }
 
 int nft_set_peers(struct nft *n, struct err *e)
@@ -409,12 +441,15 @@ static int probe_leases(struct nft *n, struct err *e)
 	               "a lease in nftables cannot be renewed: %s", strerror(error));
 }
 
-static int load_once(struct nft *n, struct err *e)
+static int load_once(struct nft *n, bool keeps_leases, struct err *e)
 {
 	struct buf script = {0};
 	int rc;
 
-	ruleset_load(n->allow, n->name, &script);
+	if (keeps_leases)
+		ruleset_reload(n->allow, n->name, &script);
+	else
+		ruleset_load(n->allow, n->name, &script);
 	rc = nft_program_run(&script, e);
 	buf_done(&script);
 	if (rc == ERR_OK)
@@ -434,18 +469,18 @@ static int load(struct nft *n, struct err *e)
 	int rc = ERR_REFUSED;
 
 	for (int i = 0; rc == ERR_REFUSED && i < ATTEMPTS; i++)
-		rc = load_once(n, e);
+		rc = load_once(n, false, e);
 	return rc == ERR_REFUSED ? err_wrap(e, "this host cannot fence") : rc;
 }
 
-int nft_open(struct nft *n, const struct allow *allow, const char *name, struct err *e)
+int nft_open(struct nft *n, const struct allow *allow, const char *name, bool keeps_leases, struct err *e)
 {
 	int rc;
 
 	*n = (struct nft){.allow = allow};
 	if (!str_copy(n->name, sizeof n->name, name))
 		return err_set(e, ERR_INVAL, "table name \"%s\" is too long", name);
-	rc = load(n, e);
+	rc = keeps_leases && load_once(n, true, e) == ERR_OK ? ERR_OK : load(n, e);
 	if (rc == ERR_OK)
 		n->has_refusals = load_refusals(name);
 	return rc;

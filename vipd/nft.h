@@ -19,9 +19,9 @@ struct nft {
 	bool is_lost;         /* somebody removed the rules: nothing here is fenced any more */
 };
 
-/* Load the rules (replacing older ones; everything is closed afterwards) and prove that leases can be renewed and expire.
- * allow is borrowed. ERR_REFUSED: this host cannot fence, and the error says why. Other errors may pass. */
-int nft_open(struct nft *n, const struct allow *allow, const char *name, struct err *e) MUST_USE;
+/* Load the rules (replacing older ones; their leases survive only with keeps_leases) and prove that leases can be renewed and
+ * expire. allow is borrowed. ERR_REFUSED: this host cannot fence, and the error says why. Other errors may pass. */
+int nft_open(struct nft *n, const struct allow *allow, const char *name, bool keeps_leases, struct err *e) MUST_USE;
 void nft_close(struct nft *n);
 bool nft_is_active(const struct nft *n);
 
@@ -35,6 +35,11 @@ int nft_unload(const char *name, struct err *e) MUST_USE;
  * computation: check the clock again afterwards). ERR_TIMEOUT: less than 10 ms are left. */
 int nft_open_lease(struct nft *n, const struct vip_set *what, int64_t deadline_ns, struct err *e) MUST_USE;
 int nft_close_lease(struct nft *n, const struct vip_set *what, struct err *e) MUST_USE;
+
+/* Call these before and after resetting the clients of `ports`. From the first on, a port without a lease answers every packet
+ * with a reset. Its outgoing data stays blocked until the second. */
+int nft_begin_reset(struct nft *n, port_mask ports, struct err *e) MUST_USE;
+int nft_end_reset(struct nft *n, port_mask ports, struct err *e) MUST_USE;
 
 /* Put the peers of `allow` as they are now into force, in one transaction. */
 int nft_set_peers(struct nft *n, struct err *e) MUST_USE;

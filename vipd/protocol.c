@@ -83,6 +83,17 @@ int protocol_check(const struct vip_msg *m, const struct allow *a, struct vip_se
 	return rc;
 }
 
+void protocol_put_set(struct vip_msg *m, const struct allow *a, const struct vip_set *what)
+{
+	m->addr_count = m->port_count = 0;
+	for (unsigned i = 0; i < a->vip_count && m->addr_count < VIP_MSG_ADDRS; i++)
+		if ((what->vips >> i & 1) != 0)
+			m->addrs[m->addr_count++] = a->vips[i].addr;
+	for (unsigned i = 0; i < a->port_count && m->port_count < VIP_MSG_PORTS; i++)
+		if ((what->ports >> i & 1) != 0)
+			m->ports[m->port_count++] = a->ports[i];
+}
+
 static void hang_up(struct protocol *p)
 {
 	if (p->peer.fd < 0)

@@ -42,4 +42,7 @@ bool protocol_state(struct protocol *p, struct vip_msg *state);
  * port and the file). */
 int protocol_check(const struct vip_msg *m, const struct allow *a, struct vip_set *ret_what, struct err *e) MUST_USE;
 
+/* Replaces the addresses and ports of the message with those of `what`. */
+void protocol_put_set(struct vip_msg *m, const struct allow *a, const struct vip_set *what);
+
 #endif

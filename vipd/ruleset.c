@@ -23,11 +23,13 @@ static void put_addresses(struct buf *out, const char *set, int family, const st
 	buf_puts(out, listed > 0 ? " }\n\t}\n" : "\t}\n");
 }
 
-static void put_ports(struct buf *out, const struct allow *a)
+static void put_ports(struct buf *out, const char *set, const struct allow *a, int timeout_ms)
 {
 	unsigned i;
 
-	buf_puts(out, "\tset ports {\n\t\ttype inet_service\n");
+	buf_printf(out, "\tset %s {\n\t\ttype inet_service\n", set);
+	if (timeout_ms > 0)
+		buf_printf(out, "\t\tflags timeout\n\t\ttimeout %ds\n", timeout_ms / 1000);
 	for (i = 0; i < a->port_count; i++)
 		buf_printf(out, "%s%u", i == 0 ? "\t\telements = { " : ", ", a->ports[i]);
 	buf_puts(out, a->port_count > 0 ? " }\n\t}\n" : "\t}\n");
@@ -46,12 +48,11 @@ static void put_vips(struct buf *out, const struct allow *a, int family)
 	put_lease(out, family == AF_INET ? "lease" : "lease6", family == AF_INET ? "ipv4_addr" : "ipv6_addr");
 }
 
-void ruleset_load(const struct allow *a, const char *name, struct buf *out)
+static void put_tables(const struct allow *a, const char *name, struct buf *out)
 {
 	struct vip_addr peers[ALLOW_ALL_PEERS];
 	unsigned peer_count = allow_peers(a, peers);
 
-	ruleset_unload(name, out);
 	/* Both directions: one packet that a former owner sends from the VIP poisons its neighbours' caches again. Refusals
 	 * pass; ARP in its name stays closed. The kernel answers a neighbor solicitation from the solicited address, so
 	 * the output chain also does for IPv6 what the arp table does for IPv4. */
@@ -72,15 +73,42 @@ void ruleset_load(const struct allow *a, const char *name, struct buf *out)
 	              "\t\tarp daddr ip @vips arp daddr ip != @lease counter drop\n\t}\n"
 	              "\tchain out {\n\t\ttype filter hook output priority 0; policy accept;\n"
 	              "\t\tarp saddr ip @vips arp saddr ip != @lease counter drop\n\t}\n}\n");
-	/* Every packet is checked, not only the first of a connection, so established clients are cut as well. */
+	/* Without a lease, a port that is `kept` drops the packets of established connections, and any other port resets them.
+	 * All ports are kept until mha-vipd has reset those without an owner. While it is `resetting` a port, a client that has
+	 * missed data answers with an ACK and needs a second reset (RFC 5961), but the server's data must still not get out. */
 	buf_printf(out, "table inet %s_db {\n", name);
-	put_ports(out, a);
+	put_ports(out, "ports", a, 0);
+	put_ports(out, "kept", a, RULESET_KEPT_MS);
+	put_lease(out, "resetting", "inet_service");
 	put_lease(out, "lease", "inet_service");
 	put_addresses(out, "peers", AF_INET, peers, peer_count);
 	put_addresses(out, "peers6", AF_INET6, peers, peer_count);
 	buf_puts(out, "\tchain in {\n\t\ttype filter hook input priority -5; policy accept;\n"
 	              "\t\tiifname \"lo\" accept\n\t\tip6 saddr @peers6 accept\n\t\tip saddr @peers accept\n"
-	              "\t\ttcp dport @ports tcp dport != @lease counter reject with tcp reset\n\t}\n}\n");
+	              "\t\ttcp dport @kept tcp dport != @lease tcp dport != @resetting tcp flags & syn == 0 counter drop\n"
+	              "\t\ttcp dport @ports tcp dport != @lease counter reject with tcp reset\n\t}\n"
+	              "\tchain out {\n\t\ttype filter hook output priority -5; policy accept;\n"
+	              "\t\toifname \"lo\" accept\n\t\tip6 daddr @peers6 accept\n\t\tip daddr @peers accept\n"
+	              "\t\ttcp sport @kept tcp sport != @lease tcp flags & rst == 0 counter drop\n\t}\n}\n");
+}
+
+void ruleset_load(const struct allow *a, const char *name, struct buf *out)
+{
+	ruleset_unload(name, out);
+	put_tables(a, name, out);
+}
+
+/* Flushing a table removes its rules, but not the elements of its sets. */
+void ruleset_reload(const struct allow *a, const char *name, struct buf *out)
+{
+	static const char *const port_sets[] = {"ports", "kept", "resetting", "peers", "peers6"};
+
+	buf_printf(out, "flush table inet %s\nflush set inet %s vips\nflush set inet %s vips6\n", name, name, name);
+	buf_printf(out, "flush table arp %s\nflush set arp %s vips\n", name, name);
+	buf_printf(out, "flush table inet %s_db\n", name);
+	for (size_t i = 0; i < sizeof port_sets / sizeof port_sets[0]; i++)
+		buf_printf(out, "flush set inet %s_db %s\n", name, port_sets[i]);
+	put_tables(a, name, out);
 }
 
 /* Before routing, because the address is no longer this host's. Only what was sent to our own MAC: what a bridge of this host
@@ -93,6 +121,8 @@ void ruleset_load_refusals(const char *name, struct buf *out)
 	           "\t\tether daddr @macs ip daddr @vips ip daddr != @lease tcp flags & (syn | ack) == syn "
 	           "counter reject with tcp reset\n"
 	           "\t\tether daddr @macs ip6 daddr @vips6 ip6 daddr != @lease6 tcp flags & (syn | ack) == syn "
-	           "counter reject with tcp reset\n\t}\n}\n",
+	           "counter reject with tcp reset\n"
+	           "\t\tether daddr @macs ip daddr @vips ip daddr != @lease meta l4proto tcp counter drop\n"
+	           "\t\tether daddr @macs ip6 daddr @vips6 ip6 daddr != @lease6 meta l4proto tcp counter drop\n\t}\n}\n",
 	           name);
 }

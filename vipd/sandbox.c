@@ -35,6 +35,9 @@ static const int allowed_calls[] = {
         SCMP_SYS(write),
         SCMP_SYS(close),
         SCMP_SYS(geteuid),
+        /* the file of lease owners, which is already open */
+        SCMP_SYS(pwrite64),
+        SCMP_SYS(ftruncate),
         /* memory, and dying in an orderly way (a failed assertion must be readable) */
         SCMP_SYS(brk),
         SCMP_SYS(mmap),

@@ -313,7 +313,7 @@ static void acquire(struct vip *v)
 	connection_table_inherit(&v->table, v->acquired_ms + INHERIT_MS);
 	send_acks();
 	if (count > 0)
-		log_info("vip", "resetting %zu connections to the previous holder of %s", count, v->text);
+		log_info("vip", "probing %zu connections to %s; those of a previous holder are reset", count, v->text);
 	clients.accepted = 0;
 	uv_timer_start(&clients.timer, timer_cb, POLL_MS, POLL_MS);
 }

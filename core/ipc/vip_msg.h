@@ -17,11 +17,14 @@
 #define VIP_CONFLICT_PROBE_MS 2000
 
 enum vip_msg_type {
-	VIP_LEASE =
-	        1, /* hold `addrs` and `ports` for `owner` under `epoch` until `deadline_ns`; acquires or renews, idempotent */
-	VIP_RELEASE, /* give everything of `owner` up now (epoch checked like a lease's); idempotent */
-	VIP_PROBE,   /* does another machine answer for addrs[0]? reply: flags VIP_F_CONFLICT and mac */
-	VIP_STATUS,  /* reply: what is held for `owner` */
+	/* Hold `addrs` and `ports` for `owner` under `epoch` until `deadline_ns`; acquires or renews, idempotent. Expiry only
+	   blocks the connections. They continue under the owner's next lease, if it names their address and port. */
+	VIP_LEASE = 1,
+	/* Give everything of `owner` up now and reset its clients, also after an expiry or a restart of mha-vipd. The epoch is
+	   checked like a lease's. Idempotent. */
+	VIP_RELEASE,
+	VIP_PROBE,  /* does another machine answer for addrs[0]? reply: flags VIP_F_CONFLICT and mac */
+	VIP_STATUS, /* reply: what is held for `owner` */
 	VIP_REPLY,
 	VIP_EVENT,
 	/* addrs: the cluster's data nodes as the roster has them (owner, ports, epoch and deadline are not looked at). From now

@@ -100,8 +100,14 @@ static void lapsed(void *ctx, const struct lease *l)
 	FUZZ_CHECK(l->deadline_ns <= ((struct world *)ctx)->now_ns);
 }
 
+static void save(void *ctx, const struct lease *l)
+{
+	(void)ctx;
+	FUZZ_CHECK(vip_set_is_empty(vip_set_minus(l->what, l->kept)));
+}
+
 static const struct lease_ops ops = {now_ns,      fence_open, fence_close, address_set, address_remove,
-                                     cut_clients, announce,   complain,    lapsed};
+                                     cut_clients, announce,   complain,    lapsed,      save};
 
 static void check(const struct world *w)
 {

@@ -535,20 +535,20 @@ def test_a_frozen_or_killed_vipd_loses_everything_at_the_deadline(net, how):
     deadline = keep(control, 0.5, ms=4000)
     net.a.vipd.send_signal(how)
     last_reply = 0
-    with pytest.raises(ConnectionResetError):
+    session.settimeout(2)
+    with pytest.raises(socket.timeout):
         while boot_ns() < deadline + int(3e9):
             sent = boot_ns()
             session.sendall(b"2")
             assert session.recv(1) == b"2"
             last_reply = sent
             time.sleep(0.001)
-    reset_after_ms = (boot_ns() - deadline) / 1e6
     assert net.is_refused(net.a.address)
     assert net.arp_macs() == []
     ticks = net.ticks(ticker)
     last_ms = (ticks[-1] - deadline) / 1e6
-    print(f"\nlast VIP answer {last_ms:.1f} ms, last answer of the port {(last_reply - deadline) / 1e6:.1f} ms, "
-          f"reset {reset_after_ms:.1f} ms relative to the deadline")
+    print(f"\nlast VIP answer {last_ms:.1f} ms, last answer of the port {(last_reply - deadline) / 1e6:.1f} ms "
+          "relative to the deadline")
     assert last_ms < 20 and (last_reply - deadline) / 1e6 < 20
     wait_for(lambda: not net.a.has_vip(), "the address goes by itself")
 
@@ -805,16 +805,13 @@ def test_an_address_that_somebody_removes_comes_back(net):
     assert net.a.has_vip() and net.answers()
 
 
-def test_an_address_lives_on_beyond_its_lifetime_while_the_lease_does(net):
+def test_an_address_lives_slightly_longer_than_its_lease(net):
     net.a.start_vipd()
     control = net.a.control()
-    end = time.monotonic() + 4.5
+    control.lease(ms=5000)
     control.lease(ms=20000)
-    while time.monotonic() < end:
-        assert net.a.has_vip()
-        time.sleep(0.05)
-    shown = net.a.ip("-4", "address", "show", "dev", "eth0")
-    assert re.search(rf"{VIP}/32.*\n\s*valid_lft [12]sec preferred_lft 0sec", shown), shown
+    lifetime = rf"{VIP}/32.*\n\s*valid_lft (1\d|2[01])sec preferred_lft 0sec"
+    wait_for(lambda: re.search(lifetime, net.a.ip("-4", "address", "show", "dev", "eth0")), "a renewed lifetime")
     assert not select.select([control.sock], [], [], 0)[0], "and nothing is reported"
 
 
@@ -850,7 +847,7 @@ def test_a_probe_finds_another_owner_and_does_not_hold_up_others(net):
     assert m["flags"] & CONFLICT and m["mac"] == net.b.mac, m
 
 
-def test_left_overs_of_a_killed_vipd_are_removed_at_start(net):
+def test_left_overs_without_a_known_owner_are_removed_at_start(net):
     net.a.start_vipd()
     net.a.echo()
     control = net.a.control()
@@ -858,6 +855,7 @@ def test_left_overs_of_a_killed_vipd_are_removed_at_start(net):
     net.a.vipd.kill()
     net.a.vipd.wait(60)
     assert net.a.has_vip() and VIP in net.a.nft("list", "set", "inet", "mha", "lease")
+    (net.a.dir / "vipd.owners").unlink()
     net.a.start_vipd()
     assert not net.a.has_vip() and VIP not in net.a.nft("list", "set", "inet", "mha", "lease")
     assert not net.answers(timeout=0.3) and net.is_refused(net.a.address)

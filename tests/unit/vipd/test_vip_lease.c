@@ -16,7 +16,7 @@ struct fake {
 	int64_t now_ms;
 	int64_t step_ms;     /* time that each opening of the fence takes */
 	const char *failing; /* the step that fails */
-	struct vip_set closed, opened;
+	struct vip_set closed, opened, saved;
 	int64_t deadline_ms;
 };
 
@@ -102,8 +102,14 @@ static void lapsed(void *ctx, const struct lease *l)
 	assert_int_equal(step("lapsed", NULL), ERR_OK);
 }
 
+static void save(void *ctx, const struct lease *l)
+{
+	(void)ctx;
+	k.saved = l->kept;
+}
+
 static const struct lease_ops ops = {now_ns, fence_open, fence_close, address_set, address_remove,
-                                     cut,    announce,   complain,    lapsed};
+                                     cut,    announce,   complain,    lapsed,      save};
 
 static int reset(void **state)
 {
@@ -187,7 +193,7 @@ static void a_lease_of_ports_alone_touches_no_address(void **state)
 	k.now_ms += 800;
 	k.trace[0] = '\0';
 	lease_expire(&t);
-	assert_string_equal(k.trace, "cut close lapsed");
+	assert_string_equal(k.trace, "close lapsed");
 	assert_int_equal(k.closed.ports, 1);
 }
 
@@ -204,7 +210,7 @@ static void a_lease_ends_at_its_deadline_not_after_it(void **state)
 	k.now_ms += 1;
 	assert_null(lease_of_vip(&t, 0));
 	lease_expire(&t);
-	assert_string_equal(k.trace, "hush cut close del0 lapsed");
+	assert_string_equal(k.trace, "hush close del0 lapsed");
 	k.trace[0] = '\0';
 	lease_expire(&t);
 	lease_refresh_addresses(&t);
@@ -262,7 +268,7 @@ static void standing_still_between_the_clock_and_the_kernel_revokes(void **state
 	(void)state;
 	k.step_ms = 900;
 	assert_int_equal(take("group:main", 1, 800, first, &e), ERR_TIMEOUT);
-	assert_string_equal(k.trace, "open add0 tell hush cut close del0");
+	assert_string_equal(k.trace, "open add0 tell hush close del0");
 	assert_null(lease_of_vip(&t, 0));
 	assert_int_equal(lease_next_deadline(&t), 0);
 }
@@ -276,7 +282,7 @@ static void a_deadline_that_has_passed_opens_nothing_and_ends_what_is_held(void 
 	assert_null(strstr(k.trace, "open"));
 	assert_int_equal(take("group:main", 1, 800, first, &e), ERR_OK);
 	assert_int_equal(take("group:main", 1, -1, first, &e), ERR_TIMEOUT);
-	assert_string_equal(k.trace, "hush cut close del0");
+	assert_string_equal(k.trace, "hush close del0");
 	assert_int_equal(take("group:main", 1, LEASE_MAX_MS + 1, first, &e), ERR_INVAL);
 	assert_string_equal(k.trace, "");
 }
@@ -288,12 +294,12 @@ static void a_step_that_fails_leaves_nothing_open(void **state)
 	(void)state;
 	k.failing = "add1";
 	assert_int_equal(take("group:main", 1, 800, (struct vip_set){3, 1}, &e), ERR_IO);
-	assert_string_equal(k.trace, "open add0 add1 hush hush cut close del0 del1");
+	assert_string_equal(k.trace, "open add0 add1 hush hush close del0 del1");
 	k.failing = NULL;
 	assert_int_equal(take("group:main", 1, 800, first, &e), ERR_OK);
 	k.failing = "open";
 	assert_int_equal(take("group:main", 1, 800, first, &e), ERR_IO);
-	assert_string_equal(k.trace, "open hush cut close del0");
+	assert_string_equal(k.trace, "open hush close del0");
 	assert_null(lease_of_vip(&t, 0));
 }
 
@@ -310,8 +316,8 @@ static void addresses_are_renewed_only_while_leased(void **state)
 	k.now_ms += 300;
 	k.trace[0] = '\0';
 	lease_refresh_addresses(&t);
-	assert_string_equal(k.trace, "hush cut close del1 lapsed add0");
-	lease_drop_all(&t);
+	assert_string_equal(k.trace, "hush close del1 lapsed add0");
+	lease_release_all(&t);
 	assert_null(lease_of_vip(&t, 0));
 }
 
@@ -332,6 +338,49 @@ static void owners_are_never_forgotten_for_others(void **state)
 	assert_int_equal(take("group:g0", 5, 10, port_only, &e), ERR_OK);
 }
 
+static void take_and_expire(struct vip_set what)
+{
+	assert_int_equal(take("group:main", 1, 800, what, NULL), ERR_OK);
+	k.now_ms += 800;
+	lease_expire(&t);
+	k.trace[0] = '\0';
+}
+
+static void the_next_lease_cuts_only_what_it_does_not_name(void **state)
+{
+	(void)state;
+	take_and_expire((struct vip_set){3, 3});
+	assert_int_equal(take("group:main", 1, -LEASE_KEEP_MS, second, NULL), ERR_TIMEOUT);
+	assert_null(strstr(k.trace, "cut"));
+	assert_int_equal(take("group:main", 2, 800, first, NULL), ERR_OK);
+	assert_string_equal(k.trace, "add1 cut close del1 open add0 tell");
+	assert_int_equal(k.closed.ports, 2);
+	assert_int_equal(k.saved.ports, 1);
+}
+
+static void connections_do_not_pass_to_another_owner(void **state)
+{
+	(void)state;
+	take_and_expire(first);
+	assert_int_equal(take("leader", 1, 800, first, NULL), ERR_OK);
+	assert_int_equal(lease_release(&t, "group:main", 1, NULL), ERR_OK);
+	assert_string_equal(k.trace, "add0 cut close del0 open add0 tell");
+}
+
+static void connections_that_nobody_releases_are_cut_after_a_time_limit(void **state)
+{
+	(void)state;
+	take_and_expire(first);
+	lease_inherit(&t, "leader", &second);
+	k.now_ms += LEASE_KEEP_MS - 1;
+	lease_refresh_addresses(&t);
+	assert_string_equal(k.trace, "");
+	k.now_ms++;
+	lease_refresh_addresses(&t);
+	assert_string_equal(k.trace, "add0 cut close del0 add1 cut close del1");
+	assert_true(vip_set_is_empty(lease_kept(&t)));
+}
+
 #define TEST(f) cmocka_unit_test_setup(f, reset)
 
 int main(void)
@@ -350,6 +399,9 @@ int main(void)
 	        TEST(a_deadline_that_has_passed_opens_nothing_and_ends_what_is_held),
 	        TEST(a_step_that_fails_leaves_nothing_open),
 	        TEST(addresses_are_renewed_only_while_leased),
+	        TEST(the_next_lease_cuts_only_what_it_does_not_name),
+	        TEST(connections_do_not_pass_to_another_owner),
+	        TEST(connections_that_nobody_releases_are_cut_after_a_time_limit),
 	        TEST(owners_are_never_forgotten_for_others),
 	};
 

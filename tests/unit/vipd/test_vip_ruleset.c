@@ -33,7 +33,8 @@ static void tables_are_replaced_in_one_transaction_with_empty_lease_sets(void **
 	has(&b, "table inet mha_db {\n\tset ports {\n\t\ttype inet_service\n\t\telements = { 5432, 3306 }\n\t}\n");
 	has(&b, "set lease {\n\t\ttype inet_service\n\t\tflags timeout\n\t}\n");
 	has(&b, "set peers {\n\t\ttype ipv4_addr\n\t\telements = { 10.77.0.11 }\n\t}\n");
-	has(&b, "ip saddr @peers accept\n\t\ttcp dport @ports tcp dport != @lease counter reject with tcp reset\n");
+	has(&b, "ip saddr @peers accept\n\t\ttcp dport @kept ");
+	has(&b, "counter drop\n\t\ttcp dport @ports tcp dport != @lease counter reject with tcp reset\n");
 	buf_done(&b);
 }
 
