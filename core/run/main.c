@@ -7,6 +7,7 @@
 #include "core/config/config_hosts.h"
 #include "core/config/roster.h"
 #include "core/os/kernel.h"
+#include "core/os/memory_lock.h"
 #include "core/os/secrecy.h"
 #include "core/run/check.h"
 #include "core/run/control_main.h"
@@ -116,6 +117,7 @@ static int run_control(struct config *c, const struct options *o)
 	log_writer_start();
 	priority_raise();
 	priority_forbid();
+	memory_lock();
 	return control_main(c, !o->is_without_vipd);
 }
 
@@ -203,6 +205,7 @@ static int run_parent(struct config *c, const struct options *o)
 	if (log_level_share(c->run_dir, &e) != ERR_OK)
 		log_warn("node", "the log level cannot be changed at run time: %s", e.text);
 	priority_permit();
+	memory_lock_permit();
 	if ((has_data && launcher_start(&e) != ERR_OK) || unit_confine(&e) != ERR_OK ||
 	    privileges_reduce(c->engines_count > 0, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
