@@ -22,9 +22,9 @@
 
 enum dbd_msg_type {
 	/* answered by the guard at once */
-	DBD_LEASE = 1,  /* the primary of `epoch` may run until deadline_ns; then the guard stops it `immediate`, then SIGKILL.
-	                   grace_ms: wait so much longer before stopping (port fence is active and the group is synchronous).
-	                   deadline_ns <= now: fence now. Refused when epoch is lower than the stored one. */
+	DBD_LEASE = 1,  /* the primary of `epoch` may run until deadline_ns; mode (enum dbd_lease_mode) says what happens then.
+	                   grace_ms: wait so much longer (port fence is active and the group is synchronous).
+	                   deadline_ns <= now: it expires now. Refused when epoch is lower than the stored one. */
 	DBD_REPORT_NOW, /* answered with a fresh probe's DBD_REPORT after at most 100 ms, then DBD_REPLY. For grace_ms, a
 	                 * replica is probed often until it stops streaming */
 	/* verbs, answered when done */
@@ -115,6 +115,15 @@ enum dbd_replication {
 	DBD_REPLICATION_LOGIN_REFUSED    /* the same, because the upstream denies access */
 };
 
+enum dbd_lease_mode {
+	DBD_LEASE_STOP = 0, /* at expiry the primary is stopped `immediate`, then with SIGKILL */
+	/* At expiry it is suspended. DBD_STOP, a higher epoch and DBD_SUSPEND_LIMIT_MS then kill it. Other verbs are refused as
+	   busy, and a new deadline alone changes nothing. */
+	DBD_LEASE_SUSPEND,
+	DBD_LEASE_RESUME /* the same, and a suspended primary continues */
+};
+#define DBD_SUSPEND_LIMIT_MS 60000
+
 enum dbd_stop_mode { DBD_STOP_FAST = 1, DBD_STOP_IMMEDIATE };
 
 enum dbd_process {
@@ -151,6 +160,7 @@ struct dbd_report {
 	uint8_t is_detached; /* DETACH done and nothing received since */
 	uint8_t verb;        /* enum dbd_msg_type in progress, 0: none */
 	uint8_t standby_count;
+	uint8_t is_suspended;         /* the rest is as last seen before that */
 	int32_t probe_age_ms;         /* since the last successful probe, or since the server was found; -1: none runs */
 	int32_t received_age_ms;      /* since the last message from the upstream; -1: none */
 	uint32_t verb_seconds;        /* how long the verb in progress has run */

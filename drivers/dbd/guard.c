@@ -5,6 +5,7 @@
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
 #include "core/ipc/task_msg.h"
+#include "core/os/memory_lock.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
 #include "drivers/host/file.h"
@@ -173,6 +174,7 @@ static void begin_exit(struct guard *g)
 	g->is_exiting = true;
 	g->run.type = 0;
 	log_info(g->obj, "shutting down%s", g->server.pid != 0 ? " -> stopping the server" : "");
+	suspend_kill(g, "mha-dbd is shutting down");
 	server_stop(g, g->driver->fast_signal, now_ns + EXIT_IMMEDIATE_AFTER_MS * MS, now_ns + EXIT_KILL_AFTER_MS * MS);
 }
 
@@ -327,6 +329,7 @@ int guard_run(const struct config *cfg, const char *config_path, const char *gro
 	log_writer_start();
 	priority_raise();
 	priority_forbid();
+	memory_lock();
 	if (guard_init(&g, &e) != ERR_OK) {
 		log_error(g.obj, "cannot start: %s", e.text);
 		return 1;

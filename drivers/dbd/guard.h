@@ -42,6 +42,7 @@ struct server {
 	int64_t immediate_at_ns; /* the present stop becomes immediate, then SIGKILL */
 	int64_t kill_at_ns;
 	int64_t leftovers_at_ns; /* children of a dead server are being killed: look again then */
+	int64_t suspend_again_ns;
 	int exit_status;         /* of the last one, as from waitpid; -1: unknown */
 };
 
@@ -195,12 +196,22 @@ void server_adopt(struct guard *g, bool is_first); /* is_first: no order for thi
 void server_run(struct guard *g, const struct work_msg *ask);
 void server_stop(struct guard *g, int signal, int64_t immediate_at_ns, int64_t kill_at_ns);
 bool server_is_primary(const struct guard *g);
-/* Stop a primary whose lease has lapsed; else arm the timer for when it will. Call after every change of lease, role or
- * process. */
+/* Suspend or stop a primary whose lease has expired; else arm the timer for when it will. Call after every change of lease,
+ * role or process. */
 void server_check_lease(struct guard *g);
 void server_on_pidfd(struct guard *g);
 void server_tick(struct guard *g, int64_t now_ns);
 int64_t server_due_ns(const struct guard *g);
+
+/* guard_suspend.c */
+bool suspend_is_active(const struct guard *g);
+bool suspend_is_possible(const struct guard *g);
+void suspend_begin(struct guard *g, int64_t now_ns);
+/* Keeps a suspended server suspended, or kills it if that is due. */
+void suspend_enforce(struct guard *g, int64_t now_ns);
+/* These two do nothing unless the server is suspended. Resuming also needs a valid lease. */
+void suspend_resume(struct guard *g);
+void suspend_kill(struct guard *g, const char *why);
 
 /* guard_helper.c: the workers */
 void helper_init(struct helper *h, const char *task);

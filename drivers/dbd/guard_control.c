@@ -129,6 +129,7 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->promoted_epoch = l->promoted_epoch;
 	r->may_write = g->server.pid != 0 && l->may_write != 0;
 	r->is_lease_expired = g->server.is_lease_expired;
+	r->is_suspended = suspend_is_active(g);
 	r->disk = upkeep_disk(g, now_ns);
 	r->disk_age_ms = g->server.pid != 0
 	                         ? age_ms(g->disk_ok_ns > g->server.since_ns ? g->disk_ok_ns : g->server.since_ns, now_ns)
@@ -265,7 +266,12 @@ static void on_lease(struct guard *g, const struct dbd_msg *m)
 
 	if (rc == ERR_OK) {
 		l->expires_ns = expires_ns;
+		l->may_suspend = m->mode != DBD_LEASE_STOP;
 		server_check_lease(g);
+		if (m->mode == DBD_LEASE_RESUME) {
+			suspend_resume(g);
+			server_check_lease(g);
+		}
 	}
 	reply(g, m->seq, rc, e.text);
 }
@@ -383,12 +389,13 @@ void control_halted(struct guard *g, int rc, const char *text)
 /* The one verb that needs no worker, so that it works whatever hangs. */
 static void on_stop(struct guard *g, const struct dbd_msg *m)
 {
-	bool is_fast = m->mode == DBD_STOP_FAST, was_draining = g->verb.is_waiting_drain;
+	bool is_fast = m->mode == DBD_STOP_FAST && !suspend_is_active(g), was_draining = g->verb.is_waiting_drain;
 
 	if (m->mode != DBD_STOP_FAST && m->mode != DBD_STOP_IMMEDIATE) {
 		reply(g, m->seq, ERR_INVAL, "stop: the mode must be fast or immediate");
 		return;
 	}
+	suspend_kill(g, "a stop was requested");
 	g->verb.is_interrupted = true;
 	if (g->verb.type == DBD_STOP)
 		control_verb_done(g, ERR_REFUSED, "superseded by a newer stop command");
@@ -433,10 +440,13 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 
 	if (g->verb.type == DBD_DIAGNOSE && m->type != DBD_DIAGNOSE) /* it may be waiting for a primary that has failed */
 		helper_kill(g, &g->worker, "interrupted by another command");
-	if (g->verb.type != 0) {
+	if (g->verb.type != 0 || suspend_is_active(g)) {
 		struct dbd_msg busy = {.type = DBD_REPLY, .seq = m->seq, .rc = ERR_REFUSED, .mode = DBD_REPLY_BUSY};
 
-		snprintf(busy.text, sizeof busy.text, "busy with %s", driver_verb_name(g->verb.type));
+		if (suspend_is_active(g))
+			str_copy(busy.text, sizeof busy.text, "the server is suspended because its lease expired");
+		else
+			snprintf(busy.text, sizeof busy.text, "busy with %s", driver_verb_name(g->verb.type));
 		if (m->seq != 0)
 			send_msg(g, &busy);
 		return;

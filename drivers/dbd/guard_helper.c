@@ -620,6 +620,8 @@ static void tick_one(struct guard *g, struct helper *h, int64_t now_ns)
 
 void helper_tick(struct guard *g, int64_t now_ns)
 {
+	if (suspend_is_active(g))
+		return;
 	overload_tick(g, now_ns);
 	tick_one(g, &g->prober, now_ns);
 	tick_one(g, &g->worker, now_ns);
@@ -647,6 +649,8 @@ int64_t helper_due_ns(const struct guard *g)
 	int64_t due = due_of(g, &g->prober), worker = due_of(g, &g->worker), keeper = due_of(g, &g->keeper);
 	int64_t hooker = hook_is_wanted(g) ? due_of(g, &g->hooker) : GUARD_NEVER;
 
+	if (suspend_is_active(g))
+		return GUARD_NEVER;
 	if (helper_is_up(&g->prober) && g->prober.seq == 0 && g->next_probe_ns < due)
 		due = g->next_probe_ns;
 	due = keeper < due ? keeper : due;

@@ -65,10 +65,14 @@ void server_check_lease(struct guard *g)
 {
 	int64_t now_ns = clock_now_ns(), expires_ns = g->lease.map->expires_ns;
 
-	if (server_is_primary(g) && expires_ns <= now_ns)
-		fence(g, now_ns);
-	else
+	if (suspend_is_active(g))
+		suspend_enforce(g, now_ns);
+	else if (!server_is_primary(g) || expires_ns > now_ns)
 		arm_lease_timer(g, expires_ns > now_ns ? expires_ns : 0);
+	else if (suspend_is_possible(g))
+		suspend_begin(g, now_ns);
+	else
+		fence(g, now_ns);
 }
 
 static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
@@ -82,6 +86,8 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 	s->is_fenced = s->is_lease_expired = false;
 	s->exit_status = -1;
 	s->immediate_at_ns = s->kill_at_ns = GUARD_NEVER;
+	if (g->lease.map->server_pid != pid)
+		g->lease.map->suspended_ns = g->lease.map->may_suspend = 0;
 	g->lease.map->server_pid = pid;
 	g->probed_at_ns = 0;
 	g->report.role = DBD_ROLE_UNKNOWN;
@@ -396,5 +402,7 @@ int64_t server_due_ns(const struct guard *g)
 
 	if (s->pid != 0)
 		due = s->immediate_at_ns < s->kill_at_ns ? s->immediate_at_ns : s->kill_at_ns;
+	if (suspend_is_active(g))
+		due = s->suspend_again_ns;
 	return due;
 }

@@ -20,6 +20,10 @@ struct lease {
 	uint64_t sync_since;
 	int32_t server_pid;
 	uint32_t may_write; /* this server was told to become primary; stays until its process has ended */
+
+	/* Zero in the shorter file of an earlier release. */
+	int64_t suspended_ns; /* since when this server has been suspended; 0: it is not */
+	uint32_t may_suspend; /* at expiry, instead of stopping it */
 };
 
 struct lease_file {

@@ -19,7 +19,7 @@ TIMES = []
 DOUBLES = {}  # engine: folder of its programs
 DOUBLED = ("opengauss", "vastbase")
 # These run on a real server if MHA_OPENGAUSS or MHA_VASTBASE names one. The other files use the simulator's faults and internals.
-PORTABLE = ("test_contract.py", "test_restart.py", "test_set_aside.py")
+PORTABLE = ("test_contract.py", "test_restart.py", "test_set_aside.py", "test_suspension.py")
 # These engines run all scenarios with `-m long`, else only these: some have but a double, others need seconds to make a database.
 SHORT = {"opengauss": ["test_create_then_start_is_fenced_and_not_writable", "test_detach_stops_receiving_and_reports_a_final_position",
                        "test_a_promotion_that_is_only_claimed_is_no_success", "test_a_document_of_settings_is_refused_with_the_way_out",

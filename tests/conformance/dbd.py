@@ -16,6 +16,7 @@ NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 5
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
  PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE, CHECK_ADOPTION, INSTALL, REVERT, DIAGNOSE) = range(1, 24)
 FAST, IMMEDIATE = 1, 2
+LEASE_STOP, LEASE_SUSPEND, LEASE_RESUME = range(3)
 PROMOTE_PLAIN, PROMOTE_CONTINUE = range(2)
 FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_RESET, FAULT_NOT_DURABLE = range(5)
 REPLICATION_OK, ERRANT, APPLIER_STOPPED, APPLIER_PAUSED, APPLIER_STUCK, RECEIVER_FAILED, LOGIN_REFUSED = range(7)
@@ -58,7 +59,7 @@ class ServerReport(c.Structure):
 
 class Report(ServerReport):
     _fields_ = [
-        *fields_of(c.c_uint8, "process role is_detached verb standby_count"),
+        *fields_of(c.c_uint8, "process role is_detached verb standby_count is_suspended"),
         ("probe_age_ms", c.c_int32), ("received_age_ms", c.c_int32), ("verb_seconds", c.c_uint32), ("sync_since", c.c_uint64),
         ("epoch", c.c_uint64), ("upstream", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
         ("standbys", Standby * STANDBYS), ("last_error", c.c_char * 192), *fields_of(c.c_uint8, "disk is_starved may_write"),
@@ -260,9 +261,9 @@ class Dbd:
         else:
             LEASED.pop(self, None)
 
-    def lease(self, ms, grace_ms=0):
+    def lease(self, ms, grace_ms=0, mode=LEASE_STOP):
         self.note_lease(ms)
-        return self.do(LEASE, deadline_ns=now_ns() + ms * 1000000, grace_ms=grace_ms)
+        return self.do(LEASE, deadline_ns=now_ns() + ms * 1000000, grace_ms=grace_ms, mode=mode)
 
     def promote(self, epoch, lease_ms=LONG_LEASE_MS, members="", count=0, timeline=0, mode=0):
         self.epoch = epoch
