@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define STOP_LIMIT_MS 8000
-#define RESUME_MS     3000 /* paused hosts resume within this time of each other; an election follows */
 
 struct agent_action *agent_add(struct agent_update *u, enum agent_action_type type)
 {
@@ -189,6 +189,7 @@ static void beat(struct agent *a, struct agent_update *u)
 	hb->is_leaving = a->leave.is_begun;
 	hb->is_stopping = a->is_stopping;
 	hb->generation = a->controller.value;
+	hb->disturbance = a->disturbance;
 	hb->asks = a->asks;
 	hb->reports = a->reports;
 	ask(a, &a->controller, false);
@@ -232,8 +233,7 @@ static void take_vipd_link(struct agent *a, bool is_up)
 
 	a->is_vipd_up = is_up;
 	a->vip_asked_ms = 0;
-	/* A new vipd has revoked what the old one held, and holds nothing until it is asked again; the kernel's lease ends by
-	 * itself. */
+	a->is_beat_due = true; /* a new vipd knows no lease until the next renewal */
 	for (i = 0; i < a->instance_count; i++) {
 		a->instances[i].is_vip_released = false;
 		a->instances[i].reads.release_seq = 0;
@@ -282,6 +282,7 @@ static void take_event(struct agent *a, const struct agent_event *e, struct agen
 	case AGENT_TICK:
 		break;
 	case AGENT_HEARTBEAT:
+		a->heard_ms[e->u.heartbeat->node] = a->now_ms;
 		boots_learn(&a->boots, e->u.heartbeat, a->now_ms);
 		agent_learn_voters(a, &e->u.heartbeat->voters, u);
 		agent_vote(a, e->u.heartbeat, u);
@@ -344,7 +345,7 @@ static void watch_helpers(struct agent *a, struct agent_update *u)
 {
 	int i;
 
-	if (a->is_vipd_up && a->vip_asked_ms != 0 && a->now_ms - a->vip_asked_ms > VIPD_PATIENCE_MS) {
+	if (a->is_vipd_up && a->vip_asked_ms != 0 && a->now_ms - a->vip_asked_ms > a->profile->lease_ms / 2) {
 		agent_add(u, AGENT_KILL_VIPD);
 		a->vip_asked_ms = 0;
 	}
@@ -402,6 +403,18 @@ static void forgive_pause(struct agent *a, int64_t now_ms)
 		a->instances[i].dbd_heard_ms = now_ms;
 }
 
+/* Heartbeats that were queued during a pause look like a majority, so the pause counts by itself. */
+static void note_disturbance(struct agent *a, int64_t now_ms)
+{
+	int64_t isolation_ms = disturbance_isolation_ms(a->voter.set.members, a->self, a->heard_ms, now_ms);
+	bool was_settled = a->disturbance.settled_ms <= now_ms;
+
+	disturbance_note(&a->disturbance, a->profile, now_ms, now_ms - a->now_ms);
+	disturbance_note(&a->disturbance, a->profile, now_ms, MIN(isolation_ms, now_ms - a->voter.start_ms));
+	if (was_settled && a->disturbance.settled_ms > now_ms)
+		a->is_beat_due = true;
+}
+
 /* The one instance that an event is about; NULL: any of them may have something to do now. */
 static struct instance *find_subject(struct agent *a, const struct agent_event *e)
 {
@@ -430,8 +443,7 @@ int agent_step(struct agent *a, const struct agent_event *e, struct agent_update
 
 	u->count = 0;
 	forgive_pause(a, e->now_ms);
-	if (profile_is_pause(a->profile, e->now_ms - a->now_ms))
-		a->paused_until_ms = e->now_ms + RESUME_MS + 2 * a->profile->lease_ms;
+	note_disturbance(a, e->now_ms);
 	a->now_ms = e->now_ms;
 	agent_learn_voters(a, NULL, u);
 	take_event(a, e, u);

@@ -12,7 +12,6 @@
 #define RETRY_DOUBLINGS  6    /* a clone costs its source a checkpoint and a lot of reading: tried again after up to a minute */
 #define ORDER_FRESH_MS   3000 /* an older order says nothing about how the primary is now */
 #define STALL_MEMORY_MS  10000 /* after a disk stall, hosts need different times to work off their backlog */
-#define VIPD_PATIENCE_MS 400   /* an unanswered request */
 #define DBD_PATIENCE_MS  2000  /* silence of a guard that reports every 400 ms */
 #define STORE_PATIENCE_MS                                                                                                      \
 	10000 /* without an order, which comes every second: the store has no quorum, this is no election any more */
@@ -38,6 +37,7 @@ struct instance {
 	struct dbd_report report;
 	node_set sync_members;    /* as the report names them */
 	int64_t stalled_until_ms; /* a disk stall is reported until then */
+	struct disturbance pause; /* of a primary: its replicas need time to reconnect */
 	bool is_left;             /* its server has ended, and no verb was the reason */
 
 	bool is_ordered;
@@ -119,7 +119,8 @@ struct agent {
 	struct lease_ask asks[MAX_ASKS];
 	struct instance_report reports[AGENT_MAX_INSTANCES];
 
-	int64_t paused_until_ms; /* a pause of this process is reported until then */
+	int64_t heard_ms[MAX_NODES]; /* each node's last heartbeat; 0: none */
+	struct disturbance disturbance;
 	struct watchdog watchdog;
 	bool has_vipd, is_vipd_up, is_fence_active;
 	uint32_t seq;         /* last used, dbd and vipd */
@@ -131,7 +132,6 @@ struct agent {
 		bool has_stopped;             /* a server, for a switchover */
 		int64_t since_ms, handing_ms; /* when a switchover was last seen under way */
 		bool is_backup_due, awaits_backup;
-		int64_t heard_ms[MAX_NODES];
 		node_set others;   /* that are leaving too */
 		int64_t needed_ms; /* when one of them last asked for a group's lease */
 	} leave;
@@ -187,6 +187,8 @@ node_set keeper_needs(const struct agent *a, const struct instance *in);
 int64_t keeper_deadline_ms(const struct agent *a, const struct instance *in);
 /* How much longer than that it lets this server run. */
 int32_t keeper_grace_ms(const struct agent *a, const struct instance *in);
+/* An expiry suspends this server instead of stopping it. */
+bool keeper_may_suspend(const struct agent *a, const struct instance *in);
 /* Adds a request to vipd, of type AGENT_SEND_VIP_LEASE or AGENT_SEND_VIP_RELEASE. */
 struct agent_action *keeper_ask_vipd(struct agent *a, enum agent_action_type type, const char *owner, uint64_t epoch,
                                      struct agent_update *u);

@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define WATCH_MS 1000
 #define START_S  10 /* a halt lets a start finish for this long: MariaDB can miss a signal while it starts */
@@ -84,6 +85,8 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 		if (o->role == ORDER_REPLICA && !o->is_rejoin && in->is_dbd_up && in->report.is_receiving)
 			watch_streaming(a, in, u);
 	}
+	if (a->now_ms - in->ordered_ms > STORE_PATIENCE_MS) /* failsafe no longer limits the lease */
+		a->is_beat_due = true;
 	/* The same wish comes with several orders. */
 	if (o->is_reinit && !(in->is_ordered && in->order.is_reinit)) {
 		in->is_reinit = true;
@@ -112,7 +115,7 @@ static bool is_news(const struct dbd_report *old, const struct dbd_report *new)
 	       old->is_accepting != new->is_accepting || old->promoted_epoch != new->promoted_epoch ||
 	       old->is_clean != new->is_clean || old->is_receiving != new->is_receiving ||
 	       strcmp(old->sync_members, new->sync_members) != 0 || old->sync_count != new->sync_count ||
-	       old->standby_count != new->standby_count || old->fault != new->fault;
+	       old->standby_count != new->standby_count || old->fault != new->fault || old->is_suspended != new->is_suspended;
 }
 
 /* Also finds a stall that began and ended between two reports. */
@@ -125,6 +128,14 @@ static void note_disk_stall(const struct agent *a, struct instance *in, const st
 		in->stalled_until_ms = a->now_ms + STALL_MEMORY_MS;
 }
 
+static void note_pause(const struct agent *a, struct instance *in, const struct dbd_report *r)
+{
+	if (r->is_suspended || (r->is_lease_expired && in->order.role == ORDER_PRIMARY))
+		disturbance_note(&in->pause, a->profile, a->now_ms, DISTURBANCE_LONG_MS);
+	else if (r->role == DBD_ROLE_PRIMARY && r->disk_age_ms > DISK_STALL_MS)
+		disturbance_note(&in->pause, a->profile, a->now_ms, MAX(r->disk_age_ms - DISK_WRITE_MS, r->probe_age_ms));
+}
+
 static void take_report(struct agent *a, struct instance *in, const struct dbd_report *r)
 {
 	bool was_running = in->is_report_known && instance_is_running(in);
@@ -133,9 +144,12 @@ static void take_report(struct agent *a, struct instance *in, const struct dbd_r
 		a->is_beat_due = true;
 	if (!in->is_report_known || strcmp(in->report.sync_members, r->sync_members) != 0)
 		in->sync_members = agent_parse_set(a, r->sync_members);
+	if (r->is_suspended && !in->report.is_suspended) /* a deadline that arrived too late must be sent again */
+		in->lease_pushed_ms = 0;
 	if (in->report.process == DBD_PROC_ABSENT && r->process != DBD_PROC_ABSENT)
 		in->error[0] = '\0'; /* that there is none */
 	note_disk_stall(a, in, r);
+	note_pause(a, in, r);
 	repair_observe(&in->repair, r, a->now_ms);
 	in->report = *r;
 	in->is_report_known = true;
@@ -654,6 +668,11 @@ void instance_drive(struct agent *a, struct instance *in, struct agent_update *u
 
 	if (!in->is_dbd_up || !in->is_report_known)
 		return;
+	if (in->report.is_suspended) {
+		if (is_ending || !keeper_may_suspend(a, in))
+			stop_server(a, in, DBD_STOP_IMMEDIATE, u);
+		return;
+	}
 	if (in->is_ordered && instance_is_primary(in)) {
 		in->primary_step = in->order.step;
 		in->primary_timeline = in->report.timeline;

@@ -129,13 +129,17 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->is_detached = d->is_detached != 0 && in->is_ordered && in->detached_step == in->order.step;
 	r->detach_epoch = in->is_ordered ? in->order.epoch : 0;
 	r->is_leased = is_serving(a, in) || (in->vip_until_ms > a->now_ms && in->vip_epoch != 0);
+	r->is_leased = r->is_leased && !d->is_suspended;
 	r->lease_epoch = in->lease.value != 0 ? in->lease.value : in->vip_epoch;
 	r->is_checkpointed = in->is_ordered && in->checkpointed_step == in->order.step;
 	r->upstream = d->upstream[0] != '\0' ? agent_find_node(a, d->upstream) : NODE_NONE;
 	r->disk = (enum inst_disk)d->disk;
 	r->disk_age_ms = d->disk_age_ms > 0 ? aged(a, in, d->disk_age_ms) : 0;
 	r->was_disk_stalled = in->stalled_until_ms != 0 && a->now_ms < in->stalled_until_ms;
-	r->was_paused = a->paused_until_ms != 0 && a->now_ms < a->paused_until_ms;
+	r->was_paused = a->now_ms < a->disturbance.settled_ms || a->now_ms < in->pause.settled_ms;
+	r->is_suspended = d->is_suspended != 0;
+	if (r->is_suspended && lease_is_valid(&in->lease, a->now_ms))
+		r->tenure = in->lease.tenure;
 	r->probe_age_ms = aged(a, in, d->probe_age_ms);
 	r->received_age_ms = aged(a, in, d->received_age_ms);
 	r->durable = (struct log_position){d->durable_timeline, d->durable_position};

@@ -35,7 +35,7 @@ static void say_without_store(struct agent *a, struct instance *in, struct agent
 	static const char *const ways[FAILSAFE_COUNT] = {
 	        [FAILSAFE_MAJORITY] = "it keeps serving while a majority of the voters grants its lease",
 	        [FAILSAFE_ON] = "it keeps serving only while every member acknowledges it",
-	        [FAILSAFE_OFF] = "it stops when its lease expires",
+	        [FAILSAFE_OFF] = "it is suspended when its lease expires",
 	};
 	bool is_said = is_without_store(a, in) && in->lease.value != 0;
 
@@ -65,7 +65,7 @@ static uint64_t wanted_epoch(const struct agent *a, const struct instance *in)
 	}
 	if (in->order.role != ORDER_PRIMARY)
 		return 0;
-	return in->order.is_bring_up || instance_is_primary(in) ? in->order.epoch : 0;
+	return in->order.is_bring_up || instance_is_primary(in) || in->report.is_suspended ? in->order.epoch : 0;
 }
 
 /* The kernel may still let clients through to this host for the group. */
@@ -113,9 +113,10 @@ struct agent_action *keeper_ask_vipd(struct agent *a, enum agent_action_type typ
 	return x;
 }
 
+/* Also after an expiry, which leaves the clients' connections waiting. */
 static void close_vip(struct agent *a, struct instance *in, struct agent_update *u)
 {
-	if (!is_open(a, in) || in->is_vip_released || !a->is_vipd_up)
+	if (in->vip_until_ms == 0 || in->is_vip_released || !a->is_vipd_up)
 		return;
 	/* An earlier run of this process may have opened it: any epoch so far. */
 	in->vip_release_seq = keeper_ask_vipd(a, AGENT_SEND_VIP_RELEASE, in->resource, in->epoch, u)->seq;
@@ -179,10 +180,10 @@ static bool may_serve(const struct agent *a, const struct instance *in)
 
 	return in->is_ordered && (in->order.role == ORDER_PRIMARY || is_draining) && lease_is_valid(&in->lease, a->now_ms) &&
 	       in->lease.value == in->order.epoch && in->is_dbd_up && in->is_report_known && instance_is_primary(in) &&
-	       (in->report.is_accepting || is_serving) && (!a->is_stopping || a->is_patient);
+	       !in->report.is_suspended && (in->report.is_accepting || is_serving) && (!a->is_stopping || a->is_patient);
 }
 
-/* Behind a closed port a synchronous primary harms nobody: a hiccup then costs a closed port, not a crash recovery. */
+/* Behind a closed port a synchronous primary harms nobody, so it outlasts a short expiry without a decision of the leader. */
 int32_t keeper_grace_ms(const struct agent *a, const struct instance *in)
 {
 	return in->is_ordered && in->order.is_sync && a->is_fence_active && !a->watchdog.is_armed
@@ -195,11 +196,33 @@ int64_t keeper_deadline_ms(const struct agent *a, const struct instance *in)
 	return in->lease.until_ms - (a->watchdog.is_armed ? WATCHDOG_EARLY_MS : 0);
 }
 
+/* An armed watchdog is not fed beyond the lease while a primary exists, so a suspension would reset the host. */
+bool keeper_may_suspend(const struct agent *a, const struct instance *in)
+{
+#ifdef SUSPEND_BREAK_WATCHDOG /* the simulator's self-test must notice */
+	return !in->is_ordered || in->order.may_suspend;
+#endif
+	return !a->watchdog.is_armed && (!in->is_ordered || in->order.may_suspend);
+}
+
+/* Promises 1 and 2: grants alone do not prove that nobody took over, because a restarted voter forgets the highest epoch.
+ * The leader has committed during this tenure that this is still the primary. So there was no successor before that commit, and
+ * none can have held the lease since. */
+static bool may_resume(const struct instance *in)
+{
+#ifdef SUSPEND_BREAK_DECISION /* the simulator's self-test must notice */
+	return in->report.is_suspended;
+#endif
+	return in->report.is_suspended && in->is_ordered && in->order.resume == in->lease.tenure;
+}
+
 static void push_to_guard(struct agent *a, struct instance *in, struct agent_update *u)
 {
 	struct agent_action *x;
 
 	if (!in->is_dbd_up || keeper_deadline_ms(a, in) <= a->now_ms || in->lease.until_ms <= in->lease_pushed_ms)
+		return;
+	if (in->report.is_suspended && !may_resume(in))
 		return;
 	x = agent_add(u, AGENT_SEND_DBD);
 	x->index = (int)(in - a->instances);
@@ -211,6 +234,8 @@ static void push_to_guard(struct agent *a, struct instance *in, struct agent_upd
 	x->u.dbd.epoch = in->lease.value;
 	x->u.dbd.deadline_ns = keeper_deadline_ms(a, in) * CLOCK_NS_PER_MS;
 	x->u.dbd.grace_ms = keeper_grace_ms(a, in);
+	if (keeper_may_suspend(a, in))
+		x->u.dbd.mode = may_resume(in) ? DBD_LEASE_RESUME : DBD_LEASE_SUSPEND;
 	in->lease_pushed_ms = in->lease.until_ms;
 }
 
@@ -232,7 +257,7 @@ static bool must_close(const struct agent *a, const struct instance *in, uint64_
 	return !(in->order.role == ORDER_STOP && in->order.is_fast && is_primary_running(in));
 }
 
-/* Returns until when the server may have clients; 0: it may not. */
+/* Returns until when the server may have clients. After that time their connections wait; 0: they are reset. */
 static int64_t keep_port(struct agent *a, struct instance *in, uint64_t epoch, struct agent_update *u)
 {
 	enum reads_port reads = in->lease.value == 0 ? reads_port(a, in) : READS_PORT_CLOSE;
@@ -245,10 +270,10 @@ static int64_t keep_port(struct agent *a, struct instance *in, uint64_t epoch, s
 		open_for_reads(a, in, u);
 		return in->is_vip_released ? 0 : in->vip_until_ms;
 	}
-	if (reads == READS_PORT_KEEP)
-		return in->reads.is_leased ? in->reads.until_ms : 0;
-	if (must_close(a, in, epoch))
+	if (reads != READS_PORT_KEEP && must_close(a, in, epoch))
 		close_vip(a, in, u);
+	else if (in->reads.is_leased && in->order.role != ORDER_STOP)
+		return in->reads.until_ms;
 	return 0;
 }
 
@@ -305,8 +330,10 @@ void keeper_answer(struct agent *a, const struct lease_reply *r, struct agent_up
 			h->until_ms = 0;
 			return;
 		}
-		if (!was_valid)
+		if (!was_valid) {
+			h->tenure = r->number;
 			a->is_beat_due = true;
+		}
 		if (h == &a->controller) {
 			struct agent_action *x = agent_add(u, AGENT_STORE_LEASE);
 

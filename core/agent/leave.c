@@ -32,7 +32,7 @@ static bool has_heirs(const struct agent *a)
 	int i;
 
 	for (i = 0; i < a->node_count; i++)
-		if (i != a->self && a->now_ms - a->leave.heard_ms[i] <= a->profile->silence_ms)
+		if (i != a->self && a->now_ms - a->heard_ms[i] <= a->profile->silence_ms)
 			rest |= members & ~a->leave.others & node_bit(i);
 	return 2 * node_set_count(rest) > node_set_count(members);
 }
@@ -42,7 +42,6 @@ void leave_hear(struct agent *a, const struct heartbeat *hb)
 	bool is_leaving = hb->is_leaving || hb->is_stopping;
 	size_t i;
 
-	a->leave.heard_ms[hb->node] = a->now_ms;
 	a->leave.others = is_leaving ? a->leave.others | node_bit(hb->node) : a->leave.others & ~node_bit(hb->node);
 	for (i = 0; is_leaving && hb->node != a->self && i < hb->ask_count; i++)
 		if (strncmp(hb->asks[i].resource, "group:", 6) == 0)

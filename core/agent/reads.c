@@ -42,10 +42,10 @@ static bool is_isolated(const struct agent *a, const struct instance *in)
 
 enum reads_port reads_port(const struct agent *a, const struct instance *in)
 {
-	if (!has_replica_order(a, in) || !in->order.is_readable || is_isolated(a, in))
+	if (!has_replica_order(a, in) || !in->order.is_readable)
 		return READS_PORT_CLOSE;
 	if (reads_is_readable(a, in))
-		return READS_PORT_RENEW;
+		return is_isolated(a, in) ? READS_PORT_KEEP : READS_PORT_RENEW;
 	if (!in->is_dbd_up || !in->is_report_known || (instance_is_running(in) && in->report.role == DBD_ROLE_UNKNOWN))
 		return in->is_open_for_reads ? READS_PORT_KEEP : READS_PORT_CLOSE;
 	return READS_PORT_CLOSE;
@@ -93,8 +93,9 @@ static void close_addresses(struct agent *a, struct instance *in, struct agent_u
 	struct reads *r = &in->reads;
 	bool is_in_the_way = r->lease.value != 0 || (in->is_ordered && in->order.role == ORDER_PRIMARY &&
 	                                             in->order.is_bring_up && in->order.is_readable);
+	bool has_clients = r->is_leased && r->until_ms != 0; /* after an expiry they wait */
 
-	if (are_addresses_open(a, in) && (r->is_leased || is_in_the_way) && r->release_seq == 0 && a->is_vipd_up)
+	if ((has_clients || (is_in_the_way && are_addresses_open(a, in))) && r->release_seq == 0 && a->is_vipd_up)
 		r->release_seq = keeper_ask_vipd(a, AGENT_SEND_VIP_RELEASE, r->resource, in->epoch, u)->seq;
 }
 
@@ -125,7 +126,7 @@ void reads_work(struct agent *a, struct instance *in, int64_t serving_until_ms, 
 	if (instance_may_write(in))
 		serving_until_ms = INT64_MAX;
 #endif
-	value = in->is_ordered && a->has_vipd && serving_until_ms > a->now_ms ? in->order.read_lease : 0;
+	value = in->is_ordered && a->has_vipd && serving_until_ms != 0 ? in->order.read_lease : 0;
 	if (value == 0 || (r->lease.value != 0 && r->lease.value != value)) {
 		close_addresses(a, in, u);
 		give_up(a, in, u);

@@ -10,7 +10,7 @@ bool reads_is_readable(const struct agent *a, const struct instance *in);
 
 enum reads_port {
 	READS_PORT_CLOSE,
-	READS_PORT_KEEP, /* mha-dbd was restarted and knows nothing yet: the deadline decides */
+	READS_PORT_KEEP, /* the node is isolated, or a new mha-dbd knows nothing yet: the deadline decides */
 	READS_PORT_RENEW
 };
 enum reads_port reads_port(const struct agent *a, const struct instance *in);
@@ -18,7 +18,8 @@ enum reads_port reads_port(const struct agent *a, const struct instance *in);
 /* Clients that came to read may still reach this host. The server must not be promoted until that has ended. */
 bool reads_bar_promotion(const struct agent *a, const struct instance *in);
 
-/* Holds or gives up the read-only VIPs. serving_until_ms: until when the server may have clients; 0: it may not. */
+/* Holds or gives up the read-only VIPs. serving_until_ms: until when the server may have clients. After that time their
+ * connections wait; 0: they are reset. */
 void reads_work(struct agent *a, struct instance *in, int64_t serving_until_ms, struct agent_update *u);
 
 void reads_vip_reply(struct instance *in, const struct agent_event *e);

@@ -34,6 +34,8 @@ static const struct policy policies[] = {
         {POLICY_GROUP, POLICY_LIMIT, "restart_limit", "3/10m", "none", "1/1s", "10/366d", "restarts before a failover instead"},
         /* Off by default, because a limit costs availability. */
         {POLICY_GROUP, POLICY_LIMIT, "failover_limit", "none", "none", "1/1s", "10/366d", "automatic failovers in a period"},
+        {POLICY_GROUP, POLICY_MS, "failover_delay", "none", "none", "0s", "10m",
+         "how long an unreachable host keeps its roles"},
         {POLICY_GROUP, POLICY_CHOICE, "replication_auth", "", "off|preferred|required",
          .help = "whether servers need a certificate to replicate"},
         /* New transactions cannot run during a drain. */

@@ -11,6 +11,7 @@
 #include "core/control/vip.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 const char *fact_words(enum fact_index i)
 {
@@ -80,6 +81,7 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	const struct view_instance *v;
 	const struct instance_report *r;
 	fact_set f = 0;
+	int64_t observed_ms;
 	bool is_up;
 
 	if (g->rec.primary == NODE_NONE)
@@ -88,19 +90,22 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	r = &v->r;
 	f |= when(v->is_known, F_KNOWN);
 	if (!view_is_fresh(c, g, g->rec.primary))
-		return f;
+		return f | when(stall_is_delayed(c, g, g->rec.primary), F_DELAYED);
 	f |= F_FRESH;
 	if (!v->is_known)
 		return f;
-	is_up = r->process == PROC_RUNNING && r->role == ROLE_PRIMARY && r->promoted_epoch == g->rec.epoch;
+	is_up = r->process == PROC_RUNNING && r->role == ROLE_PRIMARY && r->promoted_epoch == g->rec.epoch && !r->is_suspended;
 	/* A restart keeps the epoch, and a new controller may hold a report from before the server stopped. */
 	is_up = is_up && (g->rec.state != STATE_RESTARTING || took_step(g, g->rec.primary));
 	f |= when(is_up, F_UP);
 	f |= when(r->process == PROC_ABSENT && g->rec.epoch < g->rec.restored_epoch, F_DATA_MISSING);
 	f |= when(r->is_leased && r->lease_epoch == g->rec.epoch, F_LEASED);
 	f |= when(r->process == PROC_STOPPED || r->process == PROC_ABSENT, F_DOWN);
-	f |= when((is_up || is_unheard(g, r)) && r->probe_age_ms > STUCK_PROBE_MS, F_STUCK);
-	f |= when(is_up && c->now_ms - v->leased_ms > UNSERVED_MS, F_UNSERVED);
+	observed_ms = stall_observed_ms(c, g, g->rec.primary);
+	f |= when((is_up || is_unheard(g, r)) && MIN(r->probe_age_ms, observed_ms) > STUCK_PROBE_MS, F_STUCK);
+	f |= when((is_up || r->is_suspended) && MIN(c->now_ms - v->leased_ms, observed_ms) > UNSERVED_MS, F_UNSERVED);
+	f |= when(r->is_suspended, F_SUSPENDED);
+	f |= when(r->tenure != 0 && r->tenure != g->rec.resumed && r->promoted_epoch == g->rec.epoch, F_RESUMABLE);
 	f |= when(r->is_lease_expired, F_EXPIRED);
 	f |= when(fence_is_released(c, g), F_FENCED);
 	f |= when(r->fault == FAULT_RESET, F_RESET);
@@ -197,7 +202,7 @@ static bool awaits_progress(const struct ctl *c, const struct group *g)
 /* Replay takes as long as it takes. So does the recovery of a replica, if the only alternative is to accept a loss. */
 bool facts_is_late(const struct ctl *c, const struct group *g)
 {
-	int64_t since = g->since_ms;
+	int64_t since = MAX(g->since_ms, c->disturbance.seen_ms);
 
 	if ((g->rec.state == STATE_FENCING || g->rec.state == STATE_RESTARTING) && g->inst[g->rec.primary].is_rolled_back &&
 	    is_replica_starting(c, g))
@@ -322,6 +327,8 @@ static node_set desired_sync(const struct ctl *c, const struct group *g)
 			continue;
 		if (is_streaming(c, g, node) && ((members & node_bit(node)) != 0 || !stall_is_catching_up(g, node)))
 			s |= node_bit(node);
+		if (stall_awaits_replica(c, g, node))
+			s |= members & node_bit(node);
 	}
 	return fitness_choose_sync(c, g, s);
 }
@@ -470,7 +477,7 @@ fact_set facts_of(const struct ctl *c, const struct group *g)
 	f |= when(is_collected(c, g), F_COLLECTED);
 	f |= when(facts_is_late(c, g), F_LATE);
 	f |= when((f & F_STUCK) != 0 && stall_is_shared(c, g), F_ALL_STALLED);
-	f |= when(stall_is_resuming(c, g), F_RESUMING);
+	f |= when(stall_is_settling(c), F_SETTLING);
 	if ((f & F_UP) != 0 && (f & F_FRESH) != 0 && group_is_sync(g)) {
 		f |= when(facts_sync_step(c, g).is_commit, F_SYNC_MOVES);
 		f |= when(g->rec.sync_set == 0 && node_set_count(g->rec.instances) > 1, F_UNPROTECTED);

@@ -65,7 +65,10 @@
 	X(F_STARTABLE, "a forced failover can start a stopped instance")                                                       \
 	X(F_WAITS, "commits wait for a replica")                                                                               \
 	X(F_ALL_STALLED, "the disks of the primary and all candidates are stalled")                                            \
-	X(F_RESUMING, "the hosts were paused together")                                                                        \
+	X(F_SETTLING, "the leader has just been paused or without a majority")                                                 \
+	X(F_DELAYED, "primary's node has been unreachable for less than failover_delay")                                       \
+	X(F_SUSPENDED, "primary is suspended")                                                                                 \
+	X(F_RESUMABLE, "suspended primary holds the lease again")                                                              \
 	X(F_EXPIRED, "primary's server was stopped because its lease expired")                                                 \
 	X(F_TARGET_BUSY, "target or a synchronous replica lags")                                                               \
 	X(F_RELIEF, "primary was promoted with defects, and the target has none")                                              \

@@ -129,7 +129,7 @@ static void begin_op(const struct ctl *c, struct group *g, enum op_kind kind)
 	g->pending.is_op_begin = true;
 	g->outage_ms = group_is_halted(&g->rec) || group_is_halted(&g->next) ? 0 : outage_since_ms(c, g);
 	g->pending.detection_ms = g->outage_ms != 0 ? c->now_ms - g->outage_ms : 0;
-	if (kind == OP_RESTART)
+	if (kind == OP_RESTART && !g->inst[g->rec.primary].r.is_lease_expired)
 		limit_note(&g->next.restarts, c->now_ms + c->wall_ahead_ms);
 	else if (kind == OP_FAILOVER)
 		limit_note(&g->next.failovers, c->now_ms + c->wall_ahead_ms);
@@ -275,6 +275,9 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 	case DO_RESTART:
 		next->target = NODE_NONE;
 		begin_op(c, g, OP_RESTART);
+		break;
+	case DO_CONTINUE:
+		next->resumed = g->inst[g->rec.primary].r.tenure;
 		break;
 	case DO_FENCE:
 		next->target = NODE_NONE;
@@ -585,6 +588,8 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 	}
 	if (g->is_moved && (g->next.state == STATE_PROMOTING || g->next.state == STATE_RESTARTING))
 		g->ordered_boot = c->nodes[g->next.primary].boot;
+	if (g->next.resumed != g->rec.resumed) /* the next report follows immediately, and this one is outdated */
+		g->retry_ms = c->now_ms + TICK_MS;
 	g->is_skip_due = g->is_skip_due || g->next.skipped_ms != g->rec.skipped_ms;
 	if (p->is_op_end)
 		forget_op(g);
@@ -628,6 +633,7 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 {
 	struct reply_due r = {.request_id = cmd->request_id, .code = ERR_REFUSED};
 	enum op_kind busy = g->rec.op != OP_NONE ? g->rec.op : g->rec.state == STATE_STEADY ? OP_SWITCHOVER : OP_RESTART;
+	bool is_free;
 
 	snprintf(r.group, sizeof r.group, "%s", g->rec.name);
 	if (group_is_halted(&g->rec) || g->rec.state == STATE_CREATING) {
@@ -654,10 +660,11 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 		fsm_reply(c, &r);
 		return;
 	}
+	is_free = g->rec.state == STATE_STEADY || (view_is_paused_restart(g) && cmd->kind == COMMAND_RESUME);
 	if (joins_operation(g, cmd)) {
 		answer_command(c, g, ERR_REFUSED, "superseded by a forced failover", "");
 		g->asked_for = 0;
-	} else if (g->cmd.request_id != 0 || g->rec.state != STATE_STEADY) { /* no rule would look at it */
+	} else if (g->cmd.request_id != 0 || !is_free) { /* no rule would look at it */
 		snprintf(r.text, sizeof r.text, "group \"%s\" is busy with a %s: wait until it has finished", g->rec.name,
 		         op_kind_name(busy));
 		fsm_reply(c, &r);

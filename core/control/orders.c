@@ -25,6 +25,8 @@ static void order_primary(const struct ctl *c, const struct group *g, struct ord
 	o->is_create = s == STATE_CREATING;
 	o->is_bring_up = s == STATE_CREATING || s == STATE_RESTARTING || s == STATE_PROMOTING;
 	o->is_checkpoint = s == STATE_CHECKPOINT;
+	o->may_suspend = !o->is_bring_up;
+	o->resume = g->rec.resumed;
 	o->timeline = g->rec.timeline;
 	/* Early promotion never opens anything: the port fence waits for the lease all the same. */
 	o->is_early = (g->rec.is_early || is_first || s == STATE_RESTARTING) && !reboot_is_checked(c, g);
@@ -59,7 +61,7 @@ bool order_is_primary_up(const struct ctl *c, const struct group *g)
 	const struct instance_report *p = &g->inst[g->rec.primary].r;
 
 	return g->rec.state == STATE_STEADY && view_is_fresh(c, g, g->rec.primary) && p->process == PROC_RUNNING &&
-	       p->role == ROLE_PRIMARY && p->promoted_epoch == g->rec.epoch;
+	       p->role == ROLE_PRIMARY && p->promoted_epoch == g->rec.epoch && !p->is_suspended;
 }
 
 static void order_replica(const struct ctl *c, const struct group *g, int node, struct order *o)
@@ -80,7 +82,9 @@ static void order_replica(const struct ctl *c, const struct group *g, int node, 
 		o->is_bring_up = is_wanted || (g->rec.sync_set & node_bit(node)) != 0 || g->inst[node].r.promoted_epoch == 0;
 	}
 	/* There is nothing to follow yet, or the operator wants nothing touched. */
-	if (g->rec.state == STATE_CREATING || (g->rec.is_paused && (g->rec.state == STATE_STEADY || group_is_halted(&g->rec)))) {
+	if (g->rec.state == STATE_CREATING ||
+	    (g->rec.is_paused && (g->rec.state == STATE_STEADY || group_is_halted(&g->rec))) ||
+	    (view_is_paused_restart(g) && o->role == ORDER_REPLICA)) {
 		o->role = ORDER_HOLD;
 		o->is_bring_up = g->rec.is_paused;
 	}

@@ -4,6 +4,7 @@
 #include "core/config/config.h"
 #include "core/control/fitness.h"
 #include "core/control/rank.h"
+#include "core/control/stall.h"
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
 
@@ -12,9 +13,17 @@
 
 #define SETTLE_MS      5000 /* a replica must qualify for so long before clients are moved to it from a working primary */
 #define UNREACHABLE_MS 2000 /* the nodes' probe results arrive up to a round apart */
+#define SAMPLE_AGE_MS  1000 /* half of the lowest read_lag_limit */
 #define WHY_SIZE       200
 
 /* --- lag --- */
+
+static bool can_send_log(const struct ctl *c, const struct group *g)
+{
+	const struct instance_report *p = &g->inst[g->rec.primary].r;
+
+	return order_is_primary_up(c, g) && !p->was_paused && p->probe_age_ms <= SAMPLE_AGE_MS;
+}
 
 /* How far behind a replica's data is, in time: the controller samples the primary's position, and notes which samples each
  * replica has applied. This needs no clock on the servers, and means the same for every engine. */
@@ -23,8 +32,7 @@ static void take_sample(const struct ctl *c, struct group *g)
 	struct read_view *v = &g->reads;
 	int64_t interval_ms = g->rec.reads.lag_limit_ms / (LAG_SAMPLES - 2); /* so that the samples span more than the limit */
 
-	if (g->written == 0 ||
-	    (v->sample_count > 0 && (!order_is_primary_up(c, g) || c->now_ms - v->samples[0].at_ms < interval_ms)))
+	if (g->written == 0 || (v->sample_count > 0 && (!can_send_log(c, g) || c->now_ms - v->samples[0].at_ms < interval_ms)))
 		return;
 	memmove(v->samples + 1, v->samples, (LAG_SAMPLES - 1) * sizeof v->samples[0]);
 	v->samples[0] = (struct lag_sample){c->now_ms, g->written};
@@ -299,6 +307,18 @@ static void commit_holder(struct ctl *c, struct group *g, int node, const char *
 	g->reads.outage_ms = 0;
 }
 
+/* A holder that has just returned needs a moment to answer a probe and to catch up. */
+static bool awaits_holder(const struct ctl *c, const struct group *g)
+{
+	int node = chosen(g);
+
+	if (node == NODE_NONE || g->inst[node].r.process == PROC_STOPPED)
+		return false;
+	if (!view_is_fresh(c, g, node))
+		return stall_is_settling(c) || stall_is_delayed(c, g, node);
+	return stall_is_settling(c) || stall_observed_ms(c, g, node) <= STUCK_PROBE_MS || stall_is_shared_by(c, g, node);
+}
+
 void read_vip_run(struct ctl *c, struct group *g)
 {
 	char why[WHY_SIZE];
@@ -307,7 +327,11 @@ void read_vip_run(struct ctl *c, struct group *g)
 	if (g->rec.read_vips.count == 0)
 		return;
 	read_lag_update(c, g);
-	if (g->is_committing || c->now_ms < g->retry_ms || c->now_ms < c->resuming_until_ms)
+	if (awaits_holder(c, g)) {
+		g->reads.outage_ms = 0;
+		return;
+	}
+	if (g->is_committing || c->now_ms < g->retry_ms)
 		return;
 	node = choose(c, g, why);
 	if (node != chosen(g))

@@ -10,6 +10,7 @@ enum rule_action {
 	DO_SYNC_SET,       /* commit the next synchronous set */
 	DO_CREATE,         /* first epoch for the assigned primary */
 	DO_RESTART,        /* bring the primary up again, same epoch */
+	DO_CONTINUE,       /* confirm the suspended primary, which then continues */
 	DO_FENCE,          /* begin (or begin again) a failover: old primary stops, replicas detach */
 	DO_PROMOTE_BEST,   /* new epoch for the best candidate */
 	DO_PROMOTE_SAME,   /* new epoch for the same primary, on its rolled-back disk */

@@ -4,6 +4,7 @@
 #include "core/control/rank.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 /* Replicas whose disks stall again and again must not keep a dead primary in place for ever. */
 #define LIMIT_MS 300000
@@ -33,22 +34,58 @@ bool stall_is_shared(const struct ctl *c, const struct group *g)
 	return true;
 }
 
-bool stall_is_resuming(const struct ctl *c, const struct group *g)
+bool stall_is_shared_by(const struct ctl *c, const struct group *g, int node)
 {
-	int primary = g->rec.primary;
+	const struct view_instance *v = &g->inst[node];
 
-	if (primary == NODE_NONE)
+	return v->r.probe_age_ms > LATE_PROBE_MS && v->r.probe_age_ms <= LIMIT_MS && is_stalled(c, v) &&
+	       view_is_fresh(c, g, g->rec.primary) && is_stalled(c, &g->inst[g->rec.primary]);
+}
+
+/* The agent observes the same, but reports it up to a heartbeat later. A decision that an isolated leader took meanwhile could
+ * be committed when the network returns. */
+void stall_note_disturbance(struct ctl *c, int64_t now_ms)
+{
+	int64_t heard_ms[MAX_NODES];
+
+	for (int node = 0; node < MAX_NODES; node++)
+		heard_ms[node] = c->nodes[node].is_heard ? c->nodes[node].heard_ms : c->start_ms;
+	if (profile_is_pause(c->profile, now_ms - c->now_ms))
+		disturbance_note(&c->disturbance, c->profile, now_ms, now_ms - c->now_ms);
+	disturbance_note(&c->disturbance, c->profile, now_ms, disturbance_isolation_ms(c->voters, c->self, heard_ms, now_ms));
+}
+
+bool stall_is_settling(const struct ctl *c)
+{
+	return c->now_ms < c->disturbance.settled_ms;
+}
+
+bool stall_is_delayed(const struct ctl *c, const struct group *g, int node)
+{
+	const struct view_instance *v = &g->inst[node];
+	bool has_exited = v->is_known && v->r.process == PROC_STOPPED;
+
+	if (view_is_fresh(c, g, node) || has_exited || c->nodes[node].is_stopping)
 		return false;
-	/* Heartbeats that waited in this controller's sockets look new, but were sent before the pause. */
-	if (c->now_ms < c->resuming_until_ms && (primary == c->self || !view_is_fresh(c, g, primary)))
-		return true;
-	if (view_is_fresh(c, g, primary) && !g->inst[primary].r.was_paused)
-		return false;
-	/* If the paused primary's node still leads, no other majority has been running meanwhile. */
-	for (int node = 0; node < c->node_count; node++)
-		if ((node != primary || node == c->self) && view_is_fresh(c, g, node) && g->inst[node].r.was_paused)
-			return true;
+	return c->now_ms - MAX(v->seen_ms, c->disturbance.seen_ms) < g->rec.failover_delay_ms;
+}
+
+int64_t stall_observed_ms(const struct ctl *c, const struct group *g, int node)
+{
+	int64_t since_ms = MAX(g->inst[node].returned_ms, c->disturbance.seen_ms);
+
+	return since_ms != 0 ? c->now_ms - since_ms : INT64_MAX;
+}
+
+/* Promise 2: without it the commits that have waited through the disturbance would be acknowledged unreplicated. */
+bool stall_awaits_replica(const struct ctl *c, const struct group *g, int node)
+{
+#ifdef STALL_BREAK_REPLICA /* the simulator's self-test must notice */
 	return false;
+#endif
+	if (!view_is_fresh(c, g, node))
+		return stall_is_settling(c);
+	return g->inst[node].r.process == PROC_RUNNING && (stall_is_settling(c) || g->inst[g->rec.primary].r.was_paused);
 }
 
 /* It receives through a connection that does not acknowledge, and may have to apply its backlog before it can change that. */

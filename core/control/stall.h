@@ -8,8 +8,23 @@
 /* The disks of the primary and of every candidate are stalled, or were a moment ago. */
 bool stall_is_shared(const struct ctl *c, const struct group *g);
 
-/* Another host was paused a moment ago, and the primary's was too or has not been heard since. */
-bool stall_is_resuming(const struct ctl *c, const struct group *g);
+/* The replica does not respond, and the primary's disk is stalled as well as its own. */
+bool stall_is_shared_by(const struct ctl *c, const struct group *g, int node);
+
+/* Call at the start of every step, while c->now_ms is still that of the previous one. */
+void stall_note_disturbance(struct ctl *c, int64_t now_ms);
+
+/* The leader was paused or heard no majority a moment ago, so a node that is unreachable may be about to return. */
+bool stall_is_settling(const struct ctl *c);
+
+/* The node is unreachable, but not yet for as long as failover_delay allows. */
+bool stall_is_delayed(const struct ctl *c, const struct group *g, int node);
+
+/* The time since the leader's last disturbance or the node's return, whichever is later. Timeouts count from then. */
+int64_t stall_observed_ms(const struct ctl *c, const struct group *g, int node);
+
+/* A disturbance explains why the replica does not stream, and it has not had the time to reconnect. */
+bool stall_awaits_replica(const struct ctl *c, const struct group *g, int node);
 
 /* For each streaming standby in a new report of the primary, before the view takes the standby's position. */
 void stall_note_standby(struct group *g, const struct standby_report *s, int64_t now_ms);

@@ -54,6 +54,7 @@ struct lead {
 struct view_instance {
 	bool is_known;       /* reported at least once */
 	int64_t seen_ms;     /* when; before the first report the start of this leadership */
+	int64_t returned_ms; /* when it last reported after having been unreachable; 0: never */
 	int64_t streamed_ms; /* when its primary last reported it streaming */
 	uint64_t flushed;    /* what it has on disk, as its primary last reported */
 	int64_t moved_ms;    /* when that last grew, or was all there is */
@@ -166,7 +167,8 @@ struct ctl {
 	int self;
 	uint64_t generation;
 	int64_t start_ms, now_ms;
-	int64_t resuming_until_ms; /* this process was paused; what it hears until then may be old */
+	node_set voters; /* as this node's agent knows them */
+	struct disturbance disturbance;
 	int64_t wall_ahead_ms;
 	int64_t transfer_ms; /* when leadership was given away last */
 	bool is_lost;        /* a commit was lost: nothing leaves any more */
@@ -194,7 +196,9 @@ static inline bool group_is_sync(const struct group *g)
 
 /* The instance's node was heard with a report recently enough to decide on it. */
 bool view_is_fresh(const struct ctl *c, const struct group *g, int node);
-/* Too many failovers lately: no other is begun unless an operator asks. One that has begun goes on. */
+/* The primary of a paused group is being restarted after its lease expired. Nothing else may be touched. */
+bool view_is_paused_restart(const struct group *g);
+/* That, or too many failovers lately: no other is begun unless an operator asks. One that has begun goes on. */
 bool view_is_blocked(const struct ctl *c, const struct group *g);
 /* "failovers are blocked until ... because ..."; buf of size bytes. */
 void view_explain_block(const struct ctl *c, const struct group *g, char *buf, size_t size);

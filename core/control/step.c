@@ -3,6 +3,7 @@
 #include "core/control/marks.h"
 #include "core/control/rank.h"
 #include "core/control/read_vip.h"
+#include "core/control/stall.h"
 #include "core/control/timeline.h"
 #include "core/control/vip.h"
 
@@ -241,8 +242,7 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 	u->commit_count = u->action_count = 0;
 	if (c->is_lost)
 		return 0;
-	if (profile_is_pause(c->profile, e->now_ms - c->now_ms))
-		c->resuming_until_ms = e->now_ms + c->profile->silence_ms;
+	stall_note_disturbance(c, e->now_ms);
 	c->now_ms = e->now_ms;
 	take_event(c, e);
 	vip_watch(c, NULL);

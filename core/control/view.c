@@ -61,17 +61,27 @@ static int64_t wall_ms(const struct ctl *c)
 	return c->now_ms + c->wall_ahead_ms;
 }
 
+bool view_is_paused_restart(const struct group *g)
+{
+	return g->rec.is_paused && g->rec.state == STATE_RESTARTING && g->rec.op == OP_RESTART;
+}
+
 bool view_is_blocked(const struct ctl *c, const struct group *g)
 {
 	bool is_begun = g->rec.state != STATE_STEADY && (g->rec.state != STATE_RESTARTING || g->rec.op != OP_RESTART);
 
-	return !is_begun && g->cmd.request_id == 0 && limit_until(&g->rec.failovers, wall_ms(c)) != 0;
+	return !is_begun && g->cmd.request_id == 0 &&
+	       (view_is_paused_restart(g) || limit_until(&g->rec.failovers, wall_ms(c)) != 0);
 }
 
 void view_explain_block(const struct ctl *c, const struct group *g, char *buf, size_t size)
 {
 	char when[32], limit[48];
 
+	if (view_is_paused_restart(g)) {
+		snprintf(buf, size, "automatic failover is disabled until the group is resumed");
+		return;
+	}
 	snprintf(buf, size, "automatic failover is blocked until %s because the failover limit (%s) was reached",
 	         limit_time_text(limit_until(&g->rec.failovers, wall_ms(c)), when, sizeof when),
 	         limit_text(&g->rec.failovers, limit, sizeof limit));
@@ -174,6 +184,8 @@ static void take_report(struct ctl *c, int node, const struct instance_report *r
 	if (g == NULL)
 		return;
 	outage_note(c, g, node, r);
+	if (g->inst[node].is_known && !view_is_fresh(c, g, node))
+		g->inst[node].returned_ms = c->now_ms;
 	g->inst[node].is_known = true;
 	g->inst[node].seen_ms = c->now_ms;
 	if (r->backlog < g->inst[node].r.backlog)
@@ -186,7 +198,7 @@ static void take_report(struct ctl *c, int node, const struct instance_report *r
 		g->inst[node].sound_ms = 0;
 	else if (g->inst[node].sound_ms == 0)
 		g->inst[node].sound_ms = c->now_ms;
-	if (r->is_leased || r->promoted_epoch != g->rec.epoch)
+	if (r->is_leased || r->tenure != 0 || r->promoted_epoch != g->rec.epoch)
 		g->inst[node].leased_ms = c->now_ms;
 	if (node == g->rec.primary) {
 		note_streaming(g, r, c->now_ms);
@@ -229,6 +241,10 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	n = &c->nodes[hb->node];
 	for (i = 0; i < c->group_count && n->incarnation != hb->incarnation; i++)
 		c->groups[i].inst[hb->node].is_rolled_back = false;
+	if (hb->node == c->self) {
+		c->voters = hb->voters.members;
+		disturbance_merge(&c->disturbance, &hb->disturbance);
+	}
 	n->is_heard = true;
 	n->boot = hb->boot;
 	n->heard_ms = c->now_ms;

@@ -1,5 +1,7 @@
 #include "core/control/vip.h"
 
+#include "core/control/stall.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -285,7 +287,7 @@ void vip_watch(struct ctl *c, struct group *g)
 {
 	int64_t *since_ms = g != NULL ? &g->vip_outage_ms : &c->vip_outage_ms;
 
-	if ((g != NULL && g->rec.state != STATE_STEADY) || find_outage(c, g) == NULL)
+	if ((g != NULL && g->rec.state != STATE_STEADY) || stall_is_settling(c) || find_outage(c, g) == NULL)
 		*since_ms = 0;
 	else if (*since_ms == 0)
 		*since_ms = c->now_ms;

@@ -201,6 +201,7 @@ static void read_policies(struct group_record *r)
 		r->failsafe = FAILSAFE_OFF;
 	r->is_blocking = strcmp(policy_of_group(r->name, "on_standby_loss").text, "block") == 0;
 	r->auth = (int)replication_auth_parse(policy_of_group(r->name, REPLICATION_AUTH_POLICY).text);
+	r->failover_delay_ms = policy_of_group(r->name, "failover_delay").number;
 	r->drain_limit_ms = policy_of_group(r->name, "drain_limit").number;
 	r->prepare_limit_ms = policy_of_group(r->name, "prepare_limit").number;
 	r->reads.is_on = strcmp(policy_of_group(r->name, "replica_reads").text, "on") == 0;

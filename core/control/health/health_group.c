@@ -44,9 +44,11 @@ static const char *primary_failure(const struct subject *s, fact_set facts)
 		return "has an mha-dbd that does not report the state of the server";
 	if (rec->state == STATE_FENCING || rec->state == STATE_STOPPING || rec->state == STATE_HALTING)
 		return "is being stopped";
+	if ((facts & F_SUSPENDED) != 0)
+		return "is suspended because its lease expired";
 	if ((facts & F_UP) == 0)
 		return "is not running as the primary";
-	if ((facts & F_STUCK) != 0 || s->g->inst[rec->primary].r.probe_age_ms < 0)
+	if (!rank_is_working(s->g, rec->primary) || s->g->inst[rec->primary].r.probe_age_ms < 0)
 		return "has a server that is not responding";
 	return (facts & F_LEASED) == 0 ? "does not hold the lease" : NULL;
 }

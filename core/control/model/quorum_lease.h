@@ -81,6 +81,7 @@ struct lease_holder {
 	uint64_t value;   /* 0: not wanted */
 	int64_t term_ms;  /* L */
 	int64_t until_ms; /* valid while now < until_ms; 0: never yet */
+	uint64_t tenure;  /* the round since which it has been valid without a gap; set by the agent */
 	int64_t retry_ms; /* a voter said busy: the earliest time at which asking again can help; 0: none */
 	node_set
 	        every; /* besides the majority each of these must have granted a round, voter or not; 0: the majority will do */

@@ -4,6 +4,7 @@
 #define CONTROL_REPORT_H
 
 #include "core/base/server_report.h"
+#include "core/control/model/disturbance.h"
 #include "core/control/model/names.h"
 #include "core/control/model/quorum_lease.h"
 #include "core/control/model/vip_report.h"
@@ -59,6 +60,7 @@ struct standby_report {
 #define LATE_PROBE_MS  1500
 
 /* mha-dbd writes to the data directory's disk every 2 s. Below STUCK_PROBE_MS, so that a stall shows before its effect. */
+#define DISK_WRITE_MS 2000
 #define DISK_STALL_MS 2700
 
 /* One instance as its node sees it now. */
@@ -95,7 +97,10 @@ struct instance_report {
 
 	int disk_age_ms;       /* since a synchronous write last completed; 0: no server runs, or the first release */
 	bool was_disk_stalled; /* that exceeded DISK_STALL_MS in the last seconds */
-	bool was_paused;       /* its host did not run for a while in the last seconds */
+	bool was_paused;       /* in the last seconds its host was paused or isolated, or this primary could not send its log */
+
+	bool is_suspended; /* a primary whose lease has expired */
+	uint64_t tenure;   /* of the lease that a suspended primary holds again; 0: it holds none */
 
 	enum inst_replication replication; /* of a running replica */
 
@@ -157,6 +162,7 @@ struct heartbeat {
 	struct vip_reports
 	        *vips; /* borrowed or owned like the lists; NULL: not reported (the first release, or just started) */
 	bool is_store_voting, is_store_diverged;
+	struct disturbance disturbance; /* for the sender's own controller; not sent to other nodes */
 };
 
 /* The answer to one ask, sent back to the asker only. */
@@ -221,6 +227,8 @@ struct order {
 	bool is_sync;       /* a synchronous group: the guard may wait one more L behind an active port fence */
 	bool is_held;       /* PRIMARY: do not promote yet */
 	bool is_return;     /* PRIMARY: it takes the role back from a successor that did not come up */
+	bool may_suspend;   /* PRIMARY: this controller would resume it; releases up to 0.3 never do */
+	uint64_t resume;    /* PRIMARY: a suspended server continues if its lease still has this tenure; 0: no */
 	uint32_t drain_ms;  /* STOP, with is_fast: open transactions get this long to finish, and keep their VIPs */
 	node_set successor; /* STOP, with is_fast: the one replica that must receive everything; 0: all */
 	bool is_halt;       /* STOP, with is_fast: the whole group stops, so a clean shutdown may take its time */

@@ -6,7 +6,9 @@ import time
 
 import pytest
 
+from disturbances import switch_outage
 from lab import Lab, wait_for
+from suspension import is_stopped
 
 pytestmark = pytest.mark.lab
 
@@ -157,7 +159,7 @@ def test_without_the_store_a_primary_goes_on_while_every_member_answers(lab):
             # One member less: the majority that is left would do for the lease, and does not do for failsafe.
             lab.cut(others(lab, primary)[1])
             cut_at = time.monotonic()
-            wait_for("the primary to be ended", lambda: not lab.pids(primary, "postgres"))
+            wait_for("the primary to be suspended", lambda: is_stopped(lab.postmaster(primary)))
             assert not probe.report().acked_since("postgresql", cut_at + lab.lease_s + 2)
             lab.heal(others(lab, primary)[1])
         lab.wait_redundant()
@@ -211,14 +213,35 @@ def test_a_watchdog_is_fed_by_a_primary_and_disarmed_when_its_server_has_ended()
 
 
 @pytest.mark.long
-def test_without_the_store_and_failsafe_off_a_primary_ends(lab):
+@pytest.mark.timing
+def test_a_switch_outage_resets_no_host_with_a_watchdog():
+    with Lab(nodes=3, profile="default") as lab:
+        before = lab.group(lab.wait_redundant())
+        dog = Dog(os.path.join(lab.dir, before["primary"], "watchdog"))
+        lab.shell("n1", "-y", "group", "pause", "main")
+        configure(lab, before["primary"], "watchdog: {mode: required, device: %s/%s/watchdog}\n" % (lab.dir, before["primary"]))
+        lab.shell("n1", "-y", "group", "resume", "main")
+        lab.wait_redundant()
+        dog.read()
+        wait_for("a keepalive", lambda: set(dog.read()) == {"+"})
+        assert "resets this host after 1 s" in log_of(lab, before["primary"])
+        with switch_outage(lab):
+            wait_for("the watchdog to be disarmed", lambda: "V" in wait_for("a write within its timeout", dog.read, 1, 0.005), every=0)
+            assert not lab.pids(before["primary"], "postgres")
+            time.sleep(3)
+        wait_for("the server", lambda: lab.psql(lab.vip, "SELECT 1", check=False))
+        assert lab.group(lab.wait_redundant())["epoch"] == before["epoch"]
+
+
+@pytest.mark.long
+def test_without_the_store_and_failsafe_off_a_primary_is_suspended(lab):
     set_failsafe(lab, "off")
     primary = lab.wait_primary()
     with lab.probe("failsafe-off", targets=("postgresql",)) as probe:
         probe.wait_writing()
         with store_outage(lab, others(lab, primary)):
             struck_at = time.monotonic()
-            wait_for("the primary to be ended", lambda: not lab.pids(primary, "postgres"), PATIENCE_S + 20)
+            wait_for("the primary to be suspended", lambda: is_stopped(lab.postmaster(primary)), PATIENCE_S + 20)
             assert probe.report().acked_since("postgresql", struck_at + PATIENCE_S / 2)  # not before it was time
         lab.wait_redundant()
         probe.wait_writing()

@@ -85,11 +85,17 @@ static void a_replica_that_is_promoted_by_hand_is_closed(void **state)
 static void a_replica_without_a_leader_is_closed_when_it_stops_streaming(void **state)
 {
 	struct bench *b = open_port(state);
+	int64_t deadline_ms;
 
 	run(b, 12000);
 	assert_false(b->is_vip_released);
 	b->report.is_receiving = 0;
 	bench_report(b);
+	deadline_ms = b->vip_deadline_ms;
+	run(b, 2000);
+	assert_true(b->vip_deadline_ms == deadline_ms && deadline_ms < b->now_ms);
+	assert_false(b->is_vip_released); /* its clients wait */
+	command(b, ORDER_STOP, 2);
 	assert_true(b->is_vip_released);
 }
 

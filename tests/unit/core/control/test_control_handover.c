@@ -235,7 +235,7 @@ static void a_forced_failover_is_refused_when_no_instance_starts(void **state)
 	assert_non_null(strstr(b->reply, "n2 has no running server"));
 }
 
-static void an_expired_lease_is_named_and_the_failover_counts_from_it(void **state)
+static void an_expired_lease_is_named_and_the_outage_counts_from_it(void **state)
 {
 	struct bench *b = *state;
 	struct heartbeat hb = {.node = N1, .number = 999, .incarnation = 1, .reports = &b->reports[N1], .report_count = 1};
@@ -248,7 +248,8 @@ static void an_expired_lease_is_named_and_the_failover_counts_from_it(void **sta
 	e.now_ms = b->now_ms;
 	ctl_step(b->ctl, &e, &b->u);
 	assert_int_equal(b->u.commit_count, 1);
-	assert_string_equal(b->u.commits[0].event_text, "the server on n1 was stopped because its lease expired -> fail over");
+	assert_string_equal(b->u.commits[0].event_text, "the server on n1 was stopped because its lease expired, and was not "
+	                                                "replaced -> restart it in place");
 	assert_int_equal(b->u.commits[0].detection_ms, 800);
 }
 
@@ -264,7 +265,7 @@ int main(void)
 	        CTL_TEST(a_candidate_whose_disk_was_restored_may_have_been_promoted),
 	        CTL_TEST(a_forced_failover_starts_a_stopped_instance),
 	        CTL_TEST(a_forced_failover_is_refused_when_no_instance_starts),
-	        CTL_TEST(an_expired_lease_is_named_and_the_failover_counts_from_it),
+	        CTL_TEST(an_expired_lease_is_named_and_the_outage_counts_from_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

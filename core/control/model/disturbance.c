@@ -1,0 +1,42 @@
+#include "core/control/model/disturbance.h"
+
+#include <sys/param.h>
+
+#define STAGGER_MS 3000 /* paused hosts and switch ports return within this time of each other; an election follows */
+
+void disturbance_note(struct disturbance *d, const struct profile *p, int64_t now_ms, int64_t length_ms)
+{
+	/* In proportion, so that the frequent short gaps of a busy host do not add up to a failover that never comes. */
+	int64_t settle_ms = MIN(2 * length_ms, STAGGER_MS + 2 * p->lease_ms);
+
+	/* Half a lease is the shortest time after which the controller acts on a fault of a VIP. */
+	if (profile_is_pause(p, length_ms) || length_ms >= p->lease_ms / 2)
+		disturbance_merge(d, &(struct disturbance){now_ms, now_ms + settle_ms});
+}
+
+void disturbance_merge(struct disturbance *d, const struct disturbance *other)
+{
+	d->seen_ms = MAX(d->seen_ms, other->seen_ms);
+	d->settled_ms = MAX(d->settled_ms, other->settled_ms);
+}
+
+int64_t disturbance_isolation_ms(node_set voters, int self, const int64_t heard_ms[MAX_NODES], int64_t now_ms)
+{
+	node_set missing = voters & ~node_bit(self);
+	int64_t majority_ms = now_ms;
+
+#ifdef DISTURBANCE_BREAK_MAJORITY /* the simulator's self-test must notice */
+	missing = 0;
+#endif
+	/* Add voters, the most recently heard first, until they are a majority. */
+	while (missing != 0 && 2 * node_set_count(missing) >= node_set_count(voters)) {
+		int newest = __builtin_ctz(missing);
+
+		for (int node = newest + 1; missing >> node != 0; node++)
+			if ((missing & node_bit(node)) != 0 && heard_ms[node] > heard_ms[newest])
+				newest = node;
+		missing &= ~node_bit(newest);
+		majority_ms = heard_ms[newest];
+	}
+	return now_ms - majority_ms;
+}
