@@ -68,6 +68,8 @@ set_tests_properties(sim_lease_broken_every_is_caught PROPERTIES PASS_REGULAR_EX
 sim_program(sim_cluster)
 add_test(NAME sim_thirty_hours COMMAND sim_cluster --seed 20812000000 --hours 30 --jobs 2)
 set_tests_properties(sim_thirty_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS decisions)
+add_test(NAME sim_disturbances COMMAND sim_cluster --stalls --seed 20812000000 --hours 20 --jobs 1)
+set_tests_properties(sim_disturbances PROPERTIES TIMEOUT 900 LABELS decisions)
 if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
   add_test(NAME sim_two_hundred_hours COMMAND sim_cluster --seed 20812000000 --hours 200 --jobs 2 --every-rule)
   set_tests_properties(sim_two_hundred_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS long)
@@ -139,6 +141,13 @@ sim_caught(revert TRIAL_BREAK_REVERT restore_is_cancelled_during_its_trial "time
 sim_caught(trial_start TRIAL_BREAK_START restore_beside_a_silent_replica ".* from a copy on trial")
 sim_caught(source TRIAL_BREAK_SOURCE restored_data_vanishes ".* neither the old nor the requested data")
 sim_caught(stall STALL_BREAK_SHARED random ".* although all hosts stalled together")
+# Disturbances. resume, recover: grants alone resume a primary; majority: silence always counts; reconnect: the synchronous set does
+# not wait for its replicas; suspend: a primary is suspended under an armed watchdog.
+sim_caught(resume SUSPEND_BREAK_DECISION suspended_primary_meets_a_restarted_voter "n1 resumes g1 after a successor has served")
+sim_caught(recover SUSPEND_BREAK_DECISION cluster_is_recovered_during_a_suspension "n1 resumes g1 after a successor has served")
+sim_caught(majority DISTURBANCE_BREAK_MAJORITY switch_is_away ".* although all hosts stalled together")
+sim_caught(reconnect STALL_BREAK_REPLICA replicas_reconnect_late "n1 acknowledges an unreplicated commit")
+sim_caught(suspend SUSPEND_BREAK_WATCHDOG switch_is_away_under_a_watchdog "n1 is reset by its watchdog")
 # Reads from replicas. evidence: the command alone opens a replica's port; promotion: it does not wait for that port to close; history: a
 # former primary is read before its rewind; deadline: the read-only VIP outlasts the primary's lease; release: its grants go back before
 # the address is gone; value: all its holders get the same lease value.

@@ -3,6 +3,7 @@
 #include "tests/sim/world.h"
 
 #include "tests/sim/reads.h"
+#include "tests/sim/stalls.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -113,6 +114,8 @@ static void check_leases(struct world *w)
 		for (int g = 0; g < w->group_count && h->agent != NULL; g++) {
 			if (!agent_lease_is_valid(h->agent, g == 0 ? "group:g1" : "group:g2", now_ms))
 				continue;
+			if ((w->dismissed & node_bit(i)) != 0) /* its voters are other ones; it must not serve */
+				continue;
 			if (holder[g] != NODE_NONE)
 				violate(w, "two valid holders of the lease of g%d: %s and %s", g + 1, w->hosts[holder[g]].name,
 				        h->name);
@@ -212,6 +215,12 @@ void check_served(struct world *w, int node, int group)
 			        w->hosts[node].name, group + 1, t, (unsigned long long)w->timelines[t].acked);
 }
 
+void check_resumed(struct world *w, int node, int group)
+{
+	if (w->newest_tl[group] > w->hosts[node].servers[group].has.tl)
+		violate(w, "%s resumes g%d after a successor has served", w->hosts[node].name, group + 1);
+}
+
 void check_forget(struct world *w, int group, const struct content *kept)
 {
 	for (int t = 0; t < w->timeline_count; t++) {
@@ -242,6 +251,8 @@ void check_alone(struct world *w, int node, int group)
 {
 	const struct group_record *rec = &w->store.rec[group];
 
+	if (rec->is_sync)
+		stalls_check_harm(w, node, "acknowledges an unreplicated commit");
 	if (rec->is_sync && rec->is_blocking && !w->is_rewired)
 		violate(w, "%s acknowledges a write of g%d without a standby, which its policy forbids", w->hosts[node].name,
 		        group + 1);

@@ -39,12 +39,18 @@ static void cut_off(struct world *w, int node, int64_t length)
 	}
 }
 
+void fault_switch_outage(struct world *w, int64_t length, int64_t stagger)
+{
+	for (int node = 0; node < w->node_count; node++)
+		cut_off(w, node, length + rng_range(&w->rng, 0, stagger));
+}
+
 static void cut_some(struct world *w, int node)
 {
 	int other = (int)rng_range(&w->rng, 0, w->node_count - 1);
 	int64_t length = fault_length(w);
 
-	switch (rng_range(&w->rng, 0, 4)) {
+	switch (rng_range(&w->rng, 0, 5)) {
 	case 0:
 		LOG(w, node, "is not heard by %s for %lld ms", w->hosts[other].name, (long long)(length / MS));
 		fault_cut(w, node, other, length);
@@ -63,6 +69,9 @@ static void cut_some(struct world *w, int node)
 		LOG(w, node, "hears nobody for %lld ms", (long long)(length / MS));
 		for (other = 0; other < w->node_count; other++)
 			fault_cut(w, other, node, length);
+		return;
+	case 4:
+		fault_switch_outage(w, length, 100 * MS);
 		return;
 	default:
 		cut_off(w, node, length);

@@ -17,6 +17,11 @@ static bool is_primary(const struct guard *gu, const struct server *s)
 	return s->run != 0 && (gu->may_write || gu->report.role == DBD_ROLE_PRIMARY);
 }
 
+static bool is_suspended(const struct server *s)
+{
+	return s->suspended_us != 0 && s->phase == DBD_PROC_RUNNING;
+}
+
 /* To the control process: a message, or that the guard came or went. */
 static void on_notice(void *world, const struct sim_event *e)
 {
@@ -89,7 +94,9 @@ static void probe(struct world *w, int node, int group)
 	str_copy(r->upstream, sizeof r->upstream, s->upstream == NODE_NONE ? "" : w->hosts[s->upstream].name);
 	r->history = s->history;
 	r->on_trial = s->on_trial;
-	r->is_accepting = s->run != 0 && s->phase == DBD_PROC_RUNNING && s->frozen_until <= w->q.now_us;
+	r->is_accepting = s->run != 0 && s->phase == DBD_PROC_RUNNING && s->frozen_until <= w->q.now_us && s->suspended_us == 0;
+	if (s->suspended_us != 0)
+		gu->probed_us = local_us(w, node);
 	if (s->run != 0 && !r->is_accepting)
 		return;
 	if (s->run != 0) {
@@ -124,7 +131,7 @@ static bool is_disk_full(const struct world *w, int node)
 {
 	int64_t slot = w->q.now_us / (40 * SECOND);
 
-	return w->seed % 4 == 0 && w->scenario != SCENARIO_CLONES && !w->is_calm &&
+	return w->seed % 4 == 0 && w->scenario != SCENARIO_CLONES && w->scenario != SCENARIO_STALLS && !w->is_calm &&
 	       (slot % 11 == 5 || (slot + node * 5) % 7 == 0);
 }
 
@@ -146,6 +153,7 @@ static void fill(struct world *w, int node, int group, struct dbd_report *r)
 	r->epoch = gu->seen_epoch;
 	r->promoted_epoch = gu->promoted_epoch;
 	r->may_write = s->run != 0 && gu->may_write;
+	r->is_suspended = is_suspended(s);
 	r->sync_since = r->role == DBD_ROLE_PRIMARY ? s->sync_since : 0;
 	str_copy(r->last_error, sizeof r->last_error, gu->last_error);
 }
@@ -222,6 +230,37 @@ static void fence(struct world *w, int node, int group)
 	guard_report(w, node, group);
 }
 
+static void expire(struct world *w, int node, int group)
+{
+	struct guard *gu = &w->hosts[node].guards[group];
+	struct server *s = &w->hosts[node].servers[group];
+
+	if (!gu->may_suspend || !s->is_writable || s->phase != DBD_PROC_RUNNING || gu->verb == DBD_PROMOTE) {
+		fence(w, node, group);
+		return;
+	}
+	LOG(w, node, "guard of g%d: the lease has expired -> the primary is suspended", group + 1);
+	s->suspended_us = local_us(w, node);
+	s->is_writable = false;
+	w->suspensions++;
+	guard_report(w, node, group);
+}
+
+static void resume(struct world *w, int node, int group)
+{
+	struct server *s = &w->hosts[node].servers[group];
+
+	if (!is_suspended(s) || w->hosts[node].guards[group].expires_us <= local_us(w, node))
+		return;
+	LOG(w, node, "guard of g%d: the primary is resumed", group + 1);
+	s->suspended_us = 0;
+	s->is_writable = true;
+	w->resumptions++;
+	w->dirty = 1;
+	check_resumed(w, node, group);
+	guard_report(w, node, group);
+}
+
 static void on_timer(void *world, const struct sim_event *e);
 
 static void check_lease(struct world *w, int node, int group)
@@ -231,9 +270,15 @@ static void check_lease(struct world *w, int node, int group)
 
 	if ((w->broken & BROKEN_GUARD) != 0)
 		return;
+	if (is_suspended(&h->servers[group])) {
+		if (gu->seen_epoch > gu->promoted_epoch ||
+		    local_us(w, node) - h->servers[group].suspended_us >= DBD_SUSPEND_LIMIT_MS * MS)
+			fence(w, node, group);
+		return;
+	}
 	if (gu->expires_us <= local_us(w, node)) {
 		if (is_primary(gu, &h->servers[group]))
-			fence(w, node, group);
+			expire(w, node, group);
 		return;
 	}
 	if (!is_primary(gu, &h->servers[group]))
@@ -266,7 +311,7 @@ static void on_report_time(void *world, const struct sim_event *e)
 	if (!gu->proc.is_up || gu->proc.run != e->u || put_back(w, e, gu->proc.frozen_until))
 		return;
 	guard_report(w, e->a, e->b);
-	if (role != gu->report.role)
+	if (role != gu->report.role || is_suspended(&w->hosts[e->a].servers[e->b]))
 		check_lease(w, e->a, e->b);
 	sim_post(&w->q, w->q.now_us + REPORT_EVERY, *e);
 }
@@ -314,7 +359,10 @@ static void on_disk(void *world, const struct sim_event *e)
 static void take_request(struct world *w, int node, int group, const struct dbd_msg *m)
 {
 	struct guard *gu = &w->hosts[node].guards[group];
+	const struct server *s = &w->hosts[node].servers[group];
 
+	if (gu->expires_us <= local_us(w, node))
+		check_lease(w, node, group);
 	if (m->epoch < gu->seen_epoch) {
 		send(w, node, group, DBD_REPLY, m->seq, ERR_REFUSED, "the epoch is older than one seen here");
 		return;
@@ -330,11 +378,16 @@ static void take_request(struct world *w, int node, int group, const struct dbd_
 	}
 	if (m->type == DBD_LEASE) {
 		(void)take_expiry(w, node, group, m);
+		gu->may_suspend = m->mode != DBD_LEASE_STOP && (w->outdated & node_bit(node)) == 0;
+		if (m->mode == DBD_LEASE_RESUME && gu->seen_epoch == gu->promoted_epoch)
+			resume(w, node, group);
 		check_lease(w, node, group);
 		send(w, node, group, DBD_REPLY, m->seq, 0, "");
 		return;
 	}
-	if (gu->verb != 0 && gu->verb != DBD_DIAGNOSE && m->type != DBD_STOP) {
+	if (m->type == DBD_STOP && is_suspended(s))
+		fence(w, node, group);
+	if (is_suspended(s) || (gu->verb != 0 && gu->verb != DBD_DIAGNOSE && m->type != DBD_STOP)) {
 		send(w, node, group, DBD_REPLY, m->seq, ERR_REFUSED, busy);
 		return;
 	}
@@ -464,7 +517,7 @@ void guard_server_ended(struct world *w, int node, int group, bool is_ordered)
 {
 	struct guard *gu = &w->hosts[node].guards[group];
 
-	gu->may_write = false;
+	gu->may_write = gu->may_suspend = false;
 	gu->is_fenced = false;
 	gu->probed_us = 0;
 	if (!is_ordered)

@@ -215,6 +215,10 @@ static void run_ctl_action(struct world *w, int node, const struct action *a)
 	case ACTION_ORDER:
 		m = msg_new(w, MSG_ORDER);
 		m->u.order = a->order;
+		if ((w->outdated & (node_bit(node) | node_bit(a->node))) != 0) {
+			m->u.order.may_suspend = false;
+			m->u.order.resume = 0;
+		}
 		w->store.ordered_us = w->q.now_us;
 		net_send(w, node, a->node, m, 0);
 		break;

@@ -133,6 +133,7 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 	planned_ms = rec->planned_ms;
 	planned_target = rec->planned_target;
 	*rec = c->record;
+	rec->resumed = 0; /* not stored */
 	rec->tags = tags; /* operators' to write, not the controller's */
 	rec->sync_count = sync_count;
 	rec->max_lag = max_lag;
@@ -496,6 +497,8 @@ void raft_start(struct world *w)
 			r->is_sync = true;
 			r->is_blocking = false;
 		}
+		if (w->seed % 13 == 6 && w->scenario <= SCENARIO_RESTORES)
+			r->failover_delay_ms = 5000;
 		r->vip_count = 1;
 		snprintf(r->vips[0], sizeof r->vips[0], "10.0.0.%d", g + 1);
 	}

@@ -2,6 +2,7 @@
 
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/liveness.h"
+#include "tests/sim/stalls.h"
 #include "tests/sim/unfit.h"
 
 #include <stdio.h>
@@ -238,13 +239,12 @@ static void switchover_fails_with_a_silent_origin(struct world *w)
 	UNTIL(w, group(w)->primary == N3 && group(w)->state == STATE_STEADY);
 }
 
-/* Only the leader hears n1, whose server goes on running behind its closed port. */
+/* Only the leader hears n1, whose server is suspended. */
 static void primary_cannot_renew_its_lease(struct world *w)
 {
 	lead_from(w, N2);
 	cut_links(w, node_bit(N1), ALL & ~node_bit(N1) & ~node_bit(N2));
 	UNTIL(w, !port_is_open(w, N1, 0));
-	w->hosts[N1].guards[0].expires_us += REACTION;
 	UNTIL(w, group(w)->rule == 334);
 	UNTIL(w, group(w)->primary != N1);
 }
@@ -700,6 +700,172 @@ static void unheard_host_appears_after_a_stop(struct world *w)
 	host_crash(w, N2);
 }
 
+static void switch_is_away(struct world *w)
+{
+	static const int lengths_s[] = {1, 2, 3, 5, 12, 45};
+
+	serve_reads_on(w, N2);
+	w->is_only_disturbed = true;
+	for (size_t i = 0; i < sizeof lengths_s / sizeof lengths_s[0]; i++) {
+		fault_switch_outage(w, lengths_s[i] * SECOND, lengths_s[i] < 3 ? 0 : 2 * SECOND);
+		run(w, lengths_s[i] * SECOND);
+		require_primary(w, N1, 1);
+	}
+}
+
+static void switch_is_away_under_a_watchdog(struct world *w)
+{
+	switch_is_away(w);
+}
+
+/* The control processes hear each other again some seconds before replication does. */
+static void replicas_reconnect_late(struct world *w)
+{
+	w->is_only_disturbed = true;
+	fault_switch_outage(w, 10 * SECOND, 0);
+	server(w, N2)->frozen_until = server(w, N3)->frozen_until = w->q.now_us + 14 * SECOND;
+	require_primary(w, N1, 1);
+}
+
+static void outlast_the_suspension_while_paused(struct world *w)
+{
+	group(w)->is_paused = true;
+	apply_policies(w);
+	fault_switch_outage(w, 70 * SECOND, 0);
+	run(w, 65 * SECOND);
+	if (server(w, N1)->run != 0)
+		violate(w, "a server has stayed suspended beyond the limit");
+	UNTIL(w, group(w)->state == STATE_RESTARTING);
+}
+
+static void paused_group_is_disturbed(struct world *w)
+{
+	outlast_the_suspension_while_paused(w);
+	require_primary(w, N1, 1);
+	switch_is_away(w);
+	operator_pause(w, 0);
+	UNTIL(w, !group(w)->is_paused);
+}
+
+static void paused_primary_dies_during_its_restart(struct world *w)
+{
+	outlast_the_suspension_while_paused(w);
+	liveness_lose_host(w, N1);
+	run(w, PATIENCE);
+	if (group(w)->state != STATE_RESTARTING)
+		violate(w, "a paused group has failed over");
+	operator_pause(w, 0);
+	UNTIL(w, !group(w)->is_paused);
+	UNTIL(w, group(w)->primary != N1);
+}
+
+static void switch_is_away_during_a_checkpoint(struct world *w)
+{
+	uint64_t process = server(w, N1)->run;
+
+	unfit_set_flaw(w, N2, FLAW_REPLAY);
+	run(w, 4 * SECOND);
+	operator_switch_over(w, 0, N2);
+	UNTIL(w, group(w)->state == STATE_CHECKPOINT);
+	fault_switch_outage(w, 5 * SECOND, 0);
+	require_primary(w, N1, 1);
+	UNTIL(w, server(w, N1)->run == process);
+}
+
+static void failover_is_delayed(struct world *w)
+{
+	int64_t since_us;
+
+	group(w)->failover_delay_ms = 10000;
+	serve_reads_on(w, N2);
+	w->is_only_disturbed = true;
+	for (int node = N1; node <= N2; node++) {
+		stalls_pause_hosts(w, node_bit(node), 8 * SECOND, 0);
+		run(w, 8 * SECOND);
+		require_primary(w, N1, 1);
+	}
+	w->is_only_disturbed = false;
+	since_us = w->q.now_us;
+	server_end(w, N1, 0, false);
+	UNTIL(w, group(w)->epoch == 2);
+	if (w->q.now_us - since_us > 3 * SECOND)
+		violate(w, "the failover after a server's exit was delayed");
+	run(w, REACTION);
+	UNTIL(w, restore_is_redundant(w));
+	liveness_lose_host(w, group(w)->primary);
+	UNTIL(w, group(w)->epoch == 3);
+}
+
+static void supervisors_restart_during_a_suspension(struct world *w)
+{
+	w->is_only_disturbed = true;
+	fault_switch_outage(w, 12 * SECOND, 0);
+	UNTIL(w, server(w, N1)->suspended_us != 0);
+	guard_crash(w, N1, 0);
+	vip_crash(w, N1);
+	control_crash(w, N1);
+	require_primary(w, N1, 1);
+}
+
+/* Returns the node that is neither n1 nor its successor. */
+static int replace_the_suspended_primary(struct world *w)
+{
+	group(w)->failsafe = FAILSAFE_MAJORITY;
+	lead_from(w, N2);
+	cut_links(w, node_bit(N1), node_bit(N2) | node_bit(N3));
+	UNTIL(w, group(w)->epoch == 2 && group(w)->state == STATE_STEADY && server(w, N1)->suspended_us != 0);
+	run(w, SECOND);
+	return group(w)->primary == N2 ? N3 : N2;
+}
+
+/* n1 and a voter that has forgotten the successor's epoch are a majority. */
+static void suspended_primary_meets_a_restarted_voter(struct world *w)
+{
+	int voter = replace_the_suspended_primary(w);
+
+	raft_lose_quorum(w, PATIENCE);
+	liveness_lose_host(w, group(w)->primary);
+	control_crash(w, voter);
+	memset(w->unlinked, 0, sizeof w->unlinked);
+	UNTIL(w, agent_lease_is_valid(w->hosts[N1].agent, "group:g1", local_ms(w, N1)));
+	run(w, REACTION);
+}
+
+/* `mhad recover` makes n2 the only voter. n1 and n3, whose stores are down, then find each other again. */
+static void cluster_is_recovered_during_a_suspension(struct world *w)
+{
+	group(w)->failsafe = FAILSAFE_MAJORITY;
+	lead_from(w, N2);
+	cut_links(w, node_bit(N1), node_bit(N2) | node_bit(N3));
+	cut_links(w, node_bit(N2), node_bit(N3));
+	UNTIL(w, server(w, N1)->suspended_us != 0);
+	w->leaving = w->dismissed = node_bit(N1) | node_bit(N3);
+	w->voters = w->hosts[N2].disk_voters = (struct voter_set){w->voters.number + 1, node_bit(N2)};
+	control_crash(w, N2);
+	run(w, REACTION);
+	operator_force(w, 0);
+	UNTIL(w, group(w)->primary == N2 && liveness_is_served(w, 0));
+	w->unlinked[N1] = w->unlinked[N3] = node_bit(N2);
+	UNTIL(w, agent_lease_is_valid(w->hosts[N1].agent, "group:g1", local_ms(w, N1)));
+	UNTIL(w, server(w, N1)->run == 0);
+	w->leaving = 0;
+}
+
+/* A leader of release 0.3 never resumes a primary. */
+static void outdated_node_leads_after_a_suspension(struct world *w)
+{
+	uint64_t process = server(w, N1)->run;
+
+	cut_links(w, node_bit(N1), node_bit(N2) | node_bit(N3));
+	raft_lose_quorum(w, 8 * SECOND);
+	UNTIL(w, server(w, N1)->suspended_us != 0);
+	w->outdated = ALL;
+	memset(w->unlinked, 0, sizeof w->unlinked);
+	run(w, REACTION);
+	if (!liveness_is_served(w, 0) || server(w, N1)->run == process)
+		violate(w, "a suspended primary has waited for a leader that cannot resume it");
+}
+
 #define SCRIPT(function, nodes) .name = #function, .play = (function), .node_count = (nodes)
 
 const struct script scripts[] = {
@@ -751,6 +917,17 @@ const struct script scripts[] = {
         {SCRIPT(stale_replicas_boot_first, 3)},
         {SCRIPT(paused_group_boots_without_its_data, 3)},
         {SCRIPT(unheard_host_appears_after_a_stop, 3)},
+        {SCRIPT(switch_is_away, 3)},
+        {SCRIPT(switch_is_away_under_a_watchdog, 3), .watchdog = WATCHDOG_REQUIRED},
+        {SCRIPT(replicas_reconnect_late, 3)},
+        {SCRIPT(paused_group_is_disturbed, 3)},
+        {SCRIPT(paused_primary_dies_during_its_restart, 3)},
+        {SCRIPT(switch_is_away_during_a_checkpoint, 3)},
+        {SCRIPT(failover_is_delayed, 3)},
+        {SCRIPT(supervisors_restart_during_a_suspension, 3)},
+        {SCRIPT(suspended_primary_meets_a_restarted_voter, 3)},
+        {SCRIPT(cluster_is_recovered_during_a_suspension, 3)},
+        {SCRIPT(outdated_node_leads_after_a_suspension, 3)},
         {.name = NULL},
 };
 
@@ -766,6 +943,7 @@ void script_run(struct world *w, const struct script *script, uint64_t seed)
 	script->play(w);
 	if (w->violation[0] != '\0')
 		return;
+	w->is_only_disturbed = false;
 	w->starved = 0;
 	w->store.down_until = 0;
 	memset(w->unlinked, 0, sizeof w->unlinked);

@@ -174,7 +174,7 @@ static void try_connect(struct world *w, int node, int group)
 	if (from == NODE_NONE || from == node || net_is_cut(w, node, from) || net_is_cut(w, from, node))
 		return;
 	up = &w->hosts[from].servers[group];
-	if (up->run == 0 || up->phase != DBD_PROC_RUNNING || up->frozen_until > w->q.now_us)
+	if (up->run == 0 || up->phase != DBD_PROC_RUNNING || up->suspended_us != 0 || up->frozen_until > w->q.now_us)
 		return;
 	/* Histories that have parted do not connect. */
 	if (!content_has(w, &up->has, s->has.tl, s->has.pos))
@@ -196,7 +196,7 @@ static void work_replica(struct world *w, int node, int group)
 	struct server *up = from == NODE_NONE ? NULL : &w->hosts[from].servers[group];
 
 	if (s->is_connected && up != NULL &&
-	    ((up->run != s->upstream_run && !net_is_cut(w, from, node)) ||
+	    (((up->run != s->upstream_run || !up->standby[w->hosts[node].node].is_streaming) && !net_is_cut(w, from, node)) ||
 	     local_us(w, node) - s->received_us > RECEIVER_TIMEOUT))
 		server_disconnect(w, node, group);
 	if (!s->is_connected && s->phase == DBD_PROC_RUNNING)
@@ -211,14 +211,14 @@ void server_pump(void *world, const struct sim_event *e)
 
 	if (s->run != e->u || put_back(w, e, s->frozen_until))
 		return;
-	if (s->is_primary) {
+	if (s->is_primary && s->suspended_us == 0) {
 		if (s->is_writable && port_is_open(w, e->a, e->b) && s->phase == DBD_PROC_RUNNING) {
 			check_served(w, e->a, e->b);
 			s->has.pos += (uint64_t)rng_range(&w->rng, 1, 1000);
 		}
 		send_wal(w, e->a, e->b);
 		server_settle_acks(w, e->a, e->b);
-	} else {
+	} else if (!s->is_primary) {
 		work_replica(w, e->a, e->b);
 		send_wal(w, e->a, e->b); /* to those who follow it */
 	}
@@ -240,7 +240,7 @@ void server_start(struct world *w, int node, int group, int upstream)
 	struct server *s = &w->hosts[node].servers[group];
 
 	s->run = ++w->last_run;
-	s->frozen_until = 0;
+	s->frozen_until = s->suspended_us = 0;
 	s->phase = DBD_PROC_STARTING;
 	s->is_primary = s->is_writable = s->is_clean = s->is_detached = false;
 	s->upstream = upstream;
@@ -264,7 +264,7 @@ void server_end(struct world *w, int node, int group, bool is_clean)
 
 	server_disconnect(w, node, group);
 	s->run = 0;
-	s->frozen_until = 0;
+	s->frozen_until = s->suspended_us = 0;
 	s->phase = DBD_PROC_STOPPED;
 	s->was_primary = s->is_primary;
 	s->is_primary = s->is_writable = s->is_detached = false;

@@ -1,10 +1,11 @@
 /* sim_cluster: whole clusters in virtual time. `sim_cluster --hours 1000 --jobs 2 --seed S` runs S, S+1, ... until 1000 hours
  * of cluster time have passed; a seed that breaks an invariant is run again with its trace. --broken NAME takes a safety
  * measure away: then the violation is what is expected. --every-rule fails when a rule of the controller has never fired.
- * --script NAME, or `all`, plays scripts.c instead of random faults. --lifecycle runs only the seeds of lifecycle.h.
- * --recent-snapshots adds the rollbacks of replicas that the product cannot detect. */
+ * --script NAME, or `all`, plays scripts.c instead of random faults. --lifecycle runs only the seeds of lifecycle.h,
+ * --stalls those of stalls.h. --recent-snapshots adds the rollbacks of replicas that the product cannot detect. */
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/scripts.h"
+#include "tests/sim/stalls.h"
 
 #include <getopt.h>
 #include <signal.h>
@@ -30,7 +31,7 @@ static const struct {
 
 struct options {
 	uint64_t seed, hours, jobs;
-	bool is_traced, is_single, is_every_rule, is_lifecycle, has_recent_snapshots;
+	bool is_traced, is_single, is_every_rule, is_lifecycle, is_stalls, has_recent_snapshots;
 	const char *broken;
 	const char *script;
 	const char *program;
@@ -84,6 +85,8 @@ static int run_seeds(struct world *w, const struct options *o, uint64_t job)
 	uint64_t done = 0;
 
 	for (uint64_t seed = o->seed, i = 0; i < runs; seed++) {
+		if (o->is_stalls && !stalls_is_in(seed))
+			continue;
 		if ((o->is_lifecycle && !lifecycle_is_in(seed)) || i++ % o->jobs != job)
 			continue;
 		if (o->is_traced)
@@ -100,11 +103,12 @@ static int run_seeds(struct world *w, const struct options *o, uint64_t job)
 	took = sim_wall_seconds() - start;
 	printf("job %llu: %llu runs, %.1f cluster-hours in %.1f s (%.0f x real time); %llu events, %llu faults, %llu commits "
 	       "(%llu lost), %llu epochs, "
-	       "%llu promotions, %llu acknowledged writes, %llu voter sets; no violation\n",
+	       "%llu promotions, %llu acknowledged writes, %llu voter sets, %llu suspensions (%llu resumed); no violation\n",
 	       (unsigned long long)job, (unsigned long long)done, (double)done * RUN_LENGTH / SECOND / 3600, took,
 	       (double)done * RUN_LENGTH / SECOND / took, (unsigned long long)w->events, (unsigned long long)w->faults,
 	       (unsigned long long)w->commits, (unsigned long long)w->lost_commits, (unsigned long long)w->failovers,
-	       (unsigned long long)w->promotions, (unsigned long long)w->acks, (unsigned long long)w->set_changes);
+	       (unsigned long long)w->promotions, (unsigned long long)w->acks, (unsigned long long)w->set_changes,
+	       (unsigned long long)w->suspensions, (unsigned long long)w->resumptions);
 	fflush(stdout);
 	return 0;
 }
@@ -166,7 +170,10 @@ static int run_jobs(const struct options *o, unsigned broken)
 
 static int usage(const char *program)
 {
-	fprintf(stderr, "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--lifecycle] [--recent-snapshots] [--broken", program);
+	fprintf(stderr,
+	        "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--lifecycle] "
+	        "[--stalls] [--recent-snapshots] [--broken",
+	        program);
 	for (size_t i = 0; i < sizeof measures / sizeof measures[0]; i++)
 		fprintf(stderr, "%s%s", i > 0 ? "|" : " ", measures[i].name);
 	fprintf(stderr, "]\n");
@@ -181,7 +188,7 @@ int main(int argc, char **argv)
 	        {"trace", no_argument, NULL, 't'},      {"broken", required_argument, NULL, 'b'},
 	        {"every-rule", no_argument, NULL, 'e'}, {"script", required_argument, NULL, 'c'},
 	        {"lifecycle", no_argument, NULL, 'l'},  {"recent-snapshots", no_argument, NULL, 'r'},
-	        {NULL, 0, NULL, 0},
+	        {"stalls", no_argument, NULL, 'd'},     {NULL, 0, NULL, 0},
 	};
 	struct options o = {.seed = sim_default_seed(), .hours = 10, .jobs = 2, .program = argv[0]};
 	unsigned broken = 0;
@@ -204,6 +211,8 @@ int main(int argc, char **argv)
 			o.script = optarg;
 		else if (c == 'l')
 			o.is_lifecycle = true;
+		else if (c == 'd')
+			o.is_stalls = true;
 		else if (c == 'r')
 			o.has_recent_snapshots = true;
 		else if (c == 'e')

@@ -1,5 +1,7 @@
 #include "tests/sim/stalls.h"
 
+#include <sys/param.h>
+
 #define WRITE_EVERY (2 * SECOND)
 
 int32_t stalls_disk_age_ms(const struct world *w, int node)
@@ -29,13 +31,15 @@ static void stall_disks(struct world *w, int64_t length)
 	}
 }
 
-static void pause_hosts(struct world *w, int64_t length)
+void stalls_pause_hosts(struct world *w, node_set nodes, int64_t length, int64_t stagger)
 {
-	trace_line(&w->trace, "world", "all hosts are paused for %lld ms", (long long)(length / MS));
+	trace_line(&w->trace, "world", "hosts %x are paused for %lld ms", nodes, (long long)(length / MS));
 	for (int node = 0; node < w->node_count; node++) {
 		struct host *h = &w->hosts[node];
-		int64_t until = w->q.now_us + length + rng_range(&w->rng, 0, 2 * SECOND);
+		int64_t until = w->q.now_us + length + rng_range(&w->rng, 0, stagger);
 
+		if ((nodes & node_bit(node)) == 0)
+			continue;
 		h->frozen_until = h->control.frozen_until = h->vipd.frozen_until = until;
 		for (int g = 0; g < w->group_count; g++)
 			h->guards[g].proc.frozen_until = h->servers[g].frozen_until = until;
@@ -45,23 +49,40 @@ static void pause_hosts(struct world *w, int64_t length)
 static void on_stall(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
-	int64_t length = rng_range(&w->rng, 3 * SECOND, 20 * SECOND);
+	int64_t length = rng_long_tail(&w->rng, 500 * MS, 45 * SECOND);
+	int64_t stagger = MIN(length * 2 / 3, 2 * SECOND);
 
 	if (w->q.now_us + length > w->calm_us)
 		return;
 	w->faults++;
+	w->is_only_disturbed = true;
 	/* A watchdog resets a paused host, and without a port fence nothing holds back a paused primary. */
-	if (w->has_vipd && w->watchdog == WATCHDOG_OFF && rng_one_in(&w->rng, 2))
-		pause_hosts(w, length);
+	if (w->has_vipd && w->watchdog == WATCHDOG_OFF && rng_one_in(&w->rng, 3))
+		stalls_pause_hosts(w, (1U << w->node_count) - 1, length, stagger);
+	else if (rng_one_in(&w->rng, 2))
+		fault_switch_outage(w, length, stagger);
 	else
-		stall_disks(w, length);
+		stall_disks(w, MAX(length, 3 * SECOND));
 	sim_post(&w->q, w->q.now_us + length + rng_range(&w->rng, 20 * SECOND, 40 * SECOND), *e);
+}
+
+void stalls_check_harm(struct world *w, int node, const char *what)
+{
+	if (w->is_only_disturbed)
+		violate(w, "%s %s although all hosts stalled together", w->hosts[node].name, what);
 }
 
 void stalls_check_commit(struct world *w, const struct commit *c)
 {
-	if (w->scenario == SCENARIO_STALLS && c->is_op_begin && c->record.state == STATE_FENCING)
-		violate(w, "%s failed over although all hosts stalled together: %s", c->record.name, c->event_text);
+	if (c->record.state == STATE_RESTARTING && w->watchdog == WATCHDOG_OFF)
+		stalls_check_harm(w, c->record.primary, "is restarted");
+	else if (c->record.state != STATE_RESTARTING && c->record.state != STATE_STEADY)
+		stalls_check_harm(w, c->record.primary, "is replaced");
+}
+
+bool stalls_is_in(uint64_t seed)
+{
+	return seed >= SIM_SCENARIO_SEED && seed % 49 == 5;
 }
 
 void stalls_start(struct world *w)

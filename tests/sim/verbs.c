@@ -131,7 +131,7 @@ static void promote_running(struct world *w, int node, int group)
 		fail(w, node, group, "it is the primary of another epoch: stop it first");
 		return;
 	}
-	if (!w->is_calm && rng_one_in(&w->rng, 30)) {
+	if (!w->is_calm && !w->is_only_disturbed && rng_one_in(&w->rng, 30)) {
 		if (!gu->was_writable)
 			gu->may_write = false;
 		fail(w, node, group, "the server refuses to be promoted");
@@ -386,7 +386,7 @@ static void stop(struct world *w, int node, int group, const struct dbd_msg *m)
 		return;
 	}
 	s->phase = DBD_PROC_STOPPING;
-	if (m->mode == DBD_STOP_FAST) {
+	if (m->mode == DBD_STOP_FAST && s->suspended_us == 0) {
 		if (!is_frozen)
 			s->is_writable = false;
 		if (m->grace_ms > 0)

@@ -1,6 +1,7 @@
 #include "tests/sim/world.h"
 
 #include "core/ipc/vip_msg.h"
+#include "tests/sim/stalls.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -88,9 +89,8 @@ void vip_start(struct world *w, int node)
 	struct host *h = &w->hosts[node];
 
 	h->vipd = (struct proc){.is_up = true, .run = ++w->last_run};
-	/* It revokes what its predecessor held, and has forgotten the epochs. */
+	/* It has forgotten the epochs. The kernel's leases run on. */
 	memset(h->vip_seen, 0, sizeof h->vip_seen);
-	memset(h->vip_until_us, 0, sizeof h->vip_until_us);
 	w->dirty = 1;
 	vip_connect(w, node);
 }
@@ -122,6 +122,8 @@ static void serve(struct world *w, int node, int owner, const struct vip_request
 
 	if (r->epoch > h->vip_seen[owner])
 		h->vip_seen[owner] = r->epoch;
+	if (r->is_release && h->vip_until_us[owner] != 0 && w->watchdog == WATCHDOG_OFF)
+		stalls_check_harm(w, node, "resets its clients");
 	if (!is_refused) {
 		h->vip_until_us[owner] = r->is_release ? 0 : r->deadline_ms * MS;
 		h->vip_has_address[owner] = r->has_address;

@@ -1,4 +1,5 @@
 /* The kernel's watchdog of a host: it counts whatever processes do, and cuts everything when nobody feeds it in time. */
+#include "tests/sim/stalls.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
@@ -15,6 +16,7 @@ static void on_count(void *world, const struct sim_event *e)
 		return;
 	}
 	LOG(w, e->a, "is reset by its watchdog");
+	stalls_check_harm(w, e->a, "is reset by its watchdog");
 	w->resets++;
 	host_crash(w, e->a);
 }
@@ -34,7 +36,8 @@ static void on_answer(void *world, const struct sim_event *e)
 static void arm(struct world *w, int node, int timeout_s)
 {
 	struct host *h = &w->hosts[node];
-	bool is_broken = timeout_s == 0 || (!w->is_calm && rng_one_in(&w->rng, 10)), was_counting = h->dog_until_us != 0;
+	bool is_broken = timeout_s == 0 || (!w->is_calm && !w->is_only_disturbed && rng_one_in(&w->rng, 10)),
+	     was_counting = h->dog_until_us != 0;
 
 	/* Without a device nothing is promised: one that is found later answers for leases from then on. */
 	if (is_broken && !was_counting)

@@ -32,7 +32,8 @@ static void forget(struct world *w)
 	memset(w->cut, 0, sizeof w->cut);
 	memset(w->arrival, 0, sizeof w->arrival);
 	memset(w->unlinked, 0, sizeof w->unlinked);
-	w->starved = 0;
+	w->starved = w->outdated = w->dismissed = 0;
+	w->is_only_disturbed = false;
 	w->violation[0] = '\0';
 	w->timeline_count = w->program_count = 0;
 	w->is_calm = w->is_slow_disk = false;
@@ -87,6 +88,8 @@ static void choose(struct world *w)
 	w->fence = w->seed % 8 != 6 || w->scenario == SCENARIO_CLONES ? FENCE_NONE
 	           : w->seed / 8 % 4 == 0                             ? FENCE_OPTIONAL
 	                                                              : FENCE_REQUIRED;
+	if (w->seed % 11 == 4 && w->scenario != SCENARIO_STALLS)
+		w->outdated = (node_set)(w->seed / 11) % (1U << w->node_count);
 	add_hosts(w, shape >= 2 && shape < 5);
 }
 
@@ -95,7 +98,7 @@ static enum scenario choose_scenario(uint64_t seed)
 	static const enum scenario scenarios[] = {SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_RESTORES, SCENARIO_CLONES,
 	                                          SCENARIO_RESTORES};
 
-	if (seed >= SIM_SCENARIO_SEED && seed % 49 == 5)
+	if (stalls_is_in(seed))
 		return SCENARIO_STALLS;
 	if (seed >= SIM_SCENARIO_SEED && seed % 7 == 5 && seed % 4 != 0)
 		return SCENARIO_TRIALS;

@@ -92,6 +92,7 @@ struct server {
 	enum dbd_process phase;
 	bool is_primary;
 	bool is_writable;        /* its sessions can commit */
+	int64_t suspended_us;    /* since when its guard has stopped it, local clock; 0: it runs */
 	uint64_t order_epoch;    /* of the order to be primary, 0: none since the start */
 	uint32_t order_timeline; /* the number that this order gave */
 	bool is_clean, is_detached, is_broken;
@@ -134,7 +135,7 @@ struct guard {
 	uint64_t control_run; /* the control process that is connected, 0: none */
 	uint64_t seen_epoch, disk_epoch, promoted_epoch;
 	int64_t expires_us; /* local clock */
-	bool may_write;
+	bool may_write, may_suspend;
 	bool is_fenced; /* a fence is under way */
 	uint16_t verb;
 	uint32_t verb_seq;
@@ -274,6 +275,9 @@ struct world {
 	int64_t arrival[SIM_HOSTS][SIM_HOSTS];
 	node_set unlinked[SIM_HOSTS]; /* whose control processes do not hear that of this host */
 	node_set starved;             /* replicas that are sent no log */
+	node_set outdated;            /* hosts of release 0.3, which neither suspend nor resume */
+	node_set dismissed;           /* by `mhad recover`, of which they know nothing */
+	bool is_only_disturbed;       /* nothing goes wrong but what all hosts share (stalls.h) */
 	struct store store;
 	struct timeline timelines[SIM_TIMELINES];
 	int timeline_count;
@@ -289,7 +293,7 @@ struct world {
 	char violation[256];
 	/* statistics over all runs */
 	uint64_t events, failovers, switchovers, promotions, faults, acks, commits, lost_commits, set_changes;
-	uint64_t resets;
+	uint64_t resets, suspensions, resumptions;
 	uint64_t dirty; /* something that an invariant looks at may have changed */
 };
 
@@ -394,6 +398,8 @@ void faults_heal(struct world *w);
 int64_t after_lull(const struct world *w, int64_t pause);
 /* A server hangs for longer than a failover waits. */
 void fault_hang(struct world *w, int node, int group);
+/* The switch forwards nothing for so long, and its ports return within `stagger` of each other. */
+void fault_switch_outage(struct world *w, int64_t length, int64_t stagger);
 /* Nothing of `from` reaches `to` for so long. */
 void fault_cut(struct world *w, int from, int to, int64_t length);
 
@@ -445,6 +451,7 @@ void check_alone(struct world *w, int node, int group);
 void check_replaced(struct world *w, int node, int group);
 /* The server begins the timeline with this number. */
 void check_timeline(struct world *w, int node, int group, int number);
+void check_resumed(struct world *w, int node, int group);
 void check_served(struct world *w, int node, int group);
 /* An operator has accepted that what `kept` lacks may be lost: that of a new primary, or nothing (tl -1). */
 void check_forget(struct world *w, int group, const struct content *kept);
