@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/setup/local_api.h"
+#include "core/setup/system/host.h"
 #include "core/setup/system/service.h"
 
 #include <stdio.h>
@@ -118,6 +119,19 @@ static void add_group(struct buf *b, const struct config *c, const json_t *statu
 	add_connect(b, c, status, group);
 }
 
+/* Only on the first host, so that it is said once. */
+static void add_failover_delay(struct buf *b, const json_t *status)
+{
+	const json_t *group = object_find(json_object_get(status, "groups"), "failover_delay", "none");
+
+	if (group == NULL || json_array_size(json_object_get(status, "nodes")) > 1 || !host_is_virtual_machine())
+		return;
+	buf_printf(b,
+	           "\nThis host is a virtual machine. A snapshot or a migration that pauses only the primary's host causes a "
+	           "failover. To wait for that host instead:\n  mha-shell group policy %s failover_delay=10s\n",
+	           object_text(group, "name"));
+}
+
 static void add_store(struct buf *b, const struct config *c, const json_t *status)
 {
 	const json_t *vip = json_array_get(json_object_get(status, "vips"), 0);
@@ -159,6 +173,7 @@ int summary_wait_and_print(const struct progress *p, const char *config_path, st
 	{
 		add_group(&text, p->config, status, group);
 	}
+	add_failover_delay(&text, status);
 	if (!config_is_arbiter(p->config))
 		add_store(&text, p->config, status);
 	if (service_is_background())

@@ -44,6 +44,13 @@ bool host_has_systemd(void)
 	return access("/run/systemd/system", F_OK) == 0;
 }
 
+/* The CPU flag covers x86 hosts without systemd. */
+bool host_is_virtual_machine(void)
+{
+	return HOST_RUN(NULL, "systemd-detect-virt", "--vm", "--quiet") == ERR_OK ||
+	       HOST_RUN(NULL, "grep", "-qw", "hypervisor", "/proc/cpuinfo") == ERR_OK;
+}
+
 bool host_is_empty(const char *dir, const char *except)
 {
 	DIR *d = opendir(dir);

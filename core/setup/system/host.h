@@ -19,6 +19,7 @@ int host_run(const char *const *argv, struct buf *out, struct err *e) MUST_USE;
 char *host_program(const char *name, char ret[PATH_MAX]);
 
 bool host_has_systemd(void);
+bool host_is_virtual_machine(void);
 
 /* Whether dir is missing, or has no entries other than lost+found and `except`, which may be NULL. */
 bool host_is_empty(const char *dir, const char *except);
