@@ -1,0 +1,152 @@
+"""A disturbance in which nothing fails costs no session, no restart and no failover. A primary that is replaced meanwhile serves nobody."""
+
+import contextlib
+import pathlib
+import subprocess
+import time
+
+import pytest
+
+from disturbances import stunned, switch_outage
+from lab import wait_for
+from readers import add_read_vip, wait_holder
+from scenario import scenario
+from suspension import is_stopped
+from transactions import hold
+
+
+@contextlib.contextmanager
+def harmless(group):
+    """Yields the primary's main process. The sessions, the servers and the epoch outlast the block, and commits stay synchronous."""
+    def state():
+        status = group.group(group.wait_redundant())
+        logs = "".join(pathlib.Path(group.dir, host, "log/mhad.log").read_text(errors="replace") for host in group.hosts)
+        return status["epoch"], [group.postmaster(host) for host in group.data_hosts], logs.count("synchronous replicas: none")
+
+    before = state()
+    with hold(group) as through_vip, hold(group, group.env["LAB_ADDRESS_" + group.first]) as direct:
+        yield group.postmaster(group.first)
+        group.wait_writable()
+        assert through_vip.survived(), through_vip.error
+        assert direct.survived(), direct.error
+    assert state() == before
+
+
+def wait_suspended(pid):
+    wait_for("the primary to be suspended", lambda: is_stopped(pid))
+
+
+@scenario(short=["postgresql-three", "mariadb-arbiter"])
+def test_a_switch_outage_only_suspends_the_primary(group):
+    with harmless(group) as pid, switch_outage(group):
+        wait_suspended(pid)
+    assert "resume its suspended server" in group.shell("n1", "cluster", "events").stdout
+
+
+@scenario(layouts=["three"])
+def test_a_paused_group_continues_after_a_switch_outage(group):
+    group.shell("n1", "-y", "group", "pause", "main")
+    group.cleanup.callback(group.shell, "n1", "-y", "group", "resume", "main")
+    with harmless(group) as pid, switch_outage(group):
+        wait_suspended(pid)
+
+
+@scenario(layouts=["three"])
+def test_a_paused_group_restarts_in_place_after_the_time_limit(group):
+    epoch, pid = group.group()["epoch"], group.postmaster(group.first)
+    group.shell("n1", "-y", "group", "pause", "main")
+    group.cleanup.callback(group.shell, "n1", "-y", "group", "resume", "main")
+    with switch_outage(group):
+        wait_for("the suspended server to be killed", lambda: pid not in group.all_pids(group.first))
+    group.wait_writable()
+    assert group.group(group.wait_redundant())["epoch"] == epoch
+
+
+@scenario(layouts=["three"])
+def test_a_suspension_outlasts_the_processes_that_keep_it(group):
+    with harmless(group) as pid, switch_outage(group):
+        wait_suspended(pid)
+        group.signal([group.pids(group.first, "mha-dbd")[0], *group.pids(group.first, "mha-vipd"), *group.children_of_program(group.first, "mhad")])
+        time.sleep(group.lease_s)
+        assert is_stopped(pid)
+
+
+@scenario(layouts=["three"], spoils=True)
+def test_readers_keep_their_sessions_through_a_switch_outage(group):
+    address = add_read_vip(group)
+    holder = wait_holder(group, address)
+    with harmless(group), hold(group, address, writes=False) as reader:
+        with switch_outage(group):
+            time.sleep(20)  # after 10 s an isolated replica lets its port's lease expire
+        group.wait_health("ok")
+        assert reader.survived(), reader.error
+    assert wait_holder(group, address) == holder
+
+
+@pytest.mark.timing
+@scenario(layouts=["three", "arbiter", "single"], profile="default")
+def test_hosts_are_stunned_or_cut_off_together(group):
+    for seconds in (1, 2, 5):
+        with harmless(group), stunned(group, group.hosts):
+            time.sleep(seconds)
+        with harmless(group), switch_outage(group):
+            time.sleep(seconds)
+
+
+@pytest.mark.timing
+@scenario(layouts=["three"], profile="default")
+def test_failover_delay_waits_for_a_host_but_not_for_a_server(group):
+    group.set_policy("failover_delay", "600s")
+    with harmless(group), stunned(group, [group.first]):
+        group.away.add(group.first)
+        group.wait_reason("waiting for failover_delay")
+        time.sleep(4)
+        group.away.clear()
+    group.wait_health("ok")
+    group.signal(group.postmaster(group.first))
+    second = group.wait_primary(not_this=group.first)
+    group.set_policy("failover_delay", "3s")
+    group.wait_health("ok")
+    group.crash(second)
+    group.wait_primary(not_this=second)
+
+
+@scenario(layouts=["three"], durability="async")
+def test_an_asynchronous_primary_keeps_what_its_replicas_missed(group):
+    with harmless(group) as pid, switch_outage(group, group.replicas):
+        assert group.write(1)
+        wait_suspended(pid)
+    assert group.values() == [1]
+
+
+def open_transaction(group, via):
+    """A client on the host `via` that has inserted a row on the primary's own address."""
+    command, env = group.shortcut(["exec", via, *group.client_command(group.first, False)])
+    client = group.cleanup.enter_context(subprocess.Popen(command, env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0))
+    group.cleanup.callback(client.kill)
+    client.stdin.write(b"BEGIN; INSERT INTO t (v) VALUES (1); SELECT 'ready';\n")
+    assert client.stdout.readline() == b"ready\n"
+    return client
+
+
+@scenario(layouts=["three"], durability="async", short=["postgresql-three"])
+def test_a_suspended_primary_that_was_replaced_acknowledges_nothing(group):
+    """No replica holds these commits back, and local and peer clients pass the firewall. Only the leases and the store are cut off."""
+    old, pid = group.first, group.postmaster(group.first)
+    clients = [open_transaction(group, via) for via in ("client", old, group.replicas[0])]
+    ports = "{ %s, 7401 }" % group.env["LAB_PEER_PORT"]
+    group.run("exec", old, "nft", "table inet outage { chain in { type filter hook input priority -300; tcp dport %s drop; tcp sport %s drop; }; }" % (ports, ports))
+    group.away.add(old)
+    wait_suspended(pid)
+    group.wait_primary(not_this=old)
+    for client in clients:
+        client.stdin.write(b"COMMIT; SELECT 'acknowledged';\n")
+    guard = group.pids(old, "mha-dbd")[0]
+    group.signal(guard)
+    wait_for("a new mha-dbd", lambda: group.pids(old, "mha-dbd")[:1] not in ([], [guard]))
+    assert group.write(2) and is_stopped(pid)
+
+    group.run("exec", old, "nft", "delete table inet outage")
+    for client in clients:
+        assert client.communicate(timeout=90)[0] == b"" and client.returncode != 0
+    assert group.values() == [2]
