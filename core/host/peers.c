@@ -5,6 +5,7 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/host/clones.h"
+#include "core/host/effects.h"
 #include "core/host/member.h"
 #include "core/host/nodes.h"
 #include "core/host/own_catalog.h"
@@ -149,6 +150,7 @@ void peers_up(void *arg, const char *peer)
 	nodes_link_up(peer);
 	own_catalog_link_up(peer);
 	vip_clients_link_up(codec_node(this_node->config, peer));
+	effects_agent(&(struct agent_event){.type = AGENT_NEWS, .now_ms = clock_now_ms()}); /* sends a heartbeat */
 }
 
 void peers_refused(void *arg, const char *peer, const char *reason)

@@ -1,6 +1,7 @@
 /* The life of a connection. */
 #include "core/link/link_internal.h"
 
+#include "core/base/clock.h"
 #include "core/base/log.h"
 
 #include <stdlib.h>
@@ -40,10 +41,9 @@ void conn_drop(struct conn *c, const char *reason)
 	c->peer = NULL;
 	if (p == NULL)
 		return;
-	if (p->dialling == c)
-		p->dialling = NULL;
 	if (p->up == c) {
 		p->up = NULL;
+		p->lost_ms = clock_now_ms();
 		link_hurry(l);
 		l->h.down(l->h.arg, p->name, reason);
 	}

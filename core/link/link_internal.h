@@ -18,7 +18,8 @@
 #define LINK_CALM_TICK_MS      500  /* else */
 #define LINK_REDIAL_MS         100  /* from one attempt to the next while a peer is down */
 #define LINK_REDIAL_REFUSED_MS 1000 /* after a refusal: only the other side's state can change the answer */
-#define LINK_CONNECT_MS        250 /* TCP connect; short, because a SYN that got lost in a partition is repeated only after 1 s */
+#define LINK_CONNECT_MS        1000 /* TCP connect of the oldest attempt; the others get LINK_REDIAL_MS */
+#define LINK_NEIGHBOR_MS       60000 /* for so long after a link is lost, the peer's MAC address is kept */
 #define LINK_HANDSHAKE_MS      1000 /* from the TCP connection to the welcome */
 #define LINK_SILENCE_MS        1500 /* the owner sends heartbeats every 300 ms */
 #define LINK_USER_TIMEOUT_MS   1000
@@ -58,7 +59,7 @@ struct conn {
 	char why[256];   /* it may not do what an administrator may */
 	bool is_node;    /* its certificate may open a peer link */
 	bool is_dialled;
-	bool is_met;         /* dialled: TCP is connected, TLS has begun */
+	bool is_met;         /* dialled: TCP is connected */
 	bool is_open;        /* upgraded: frames may be written */
 	bool is_accepted;    /* we have accepted their hello */
 	bool is_welcomed;    /* they have accepted ours */
@@ -81,9 +82,9 @@ struct peer {
 	bool is_there; /* a peer: listed, not removed, not this node */
 	bool is_removed;
 	bool is_ours_to_dial;
-	struct conn *dialling; /* until it is up */
 	struct conn *up;
 	int64_t next_dial_ms;
+	int64_t lost_ms, confirmed_ms; /* when its link went down (0: never), and the last link_keep_neighbor */
 	char refusal[256]; /* last one logged */
 };
 
@@ -189,6 +190,8 @@ int link_listen_local(struct link_hub *l, struct err *e) MUST_USE; /* the unix s
 void link_listen_vips(struct link_hub *l); /* follows the VIPs of the configuration; at most once in a turn of the loop */
 void link_unlisten(struct link_hub *l);
 void link_set_socket_options(int fd);
+/* Tells the kernel that the cached MAC address of this host is still valid. Nothing is sent. */
+void link_keep_neighbor(const char *address, uint16_t port);
 
 /* link_guest.c */
 /* fd is taken: handed to libwebsockets, or closed. */

@@ -22,9 +22,24 @@ void link_set_socket_options(int fd)
 	int on = 1;
 	unsigned timeout_ms = LINK_USER_TIMEOUT_MS;
 
-	/* Neither can fail on a TCP socket, and without them the link still works, only later. */
+	/* None can fail on a TCP socket, and without them the link still works, only later. */
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on); /* no exponential back-off */
+}
+
+/* Otherwise the entry expires during a long outage, and all traffic to that host then waits for the next ARP request, which
+ * comes once a second. A host whose MAC address has changed corrects the entry with its own first request. */
+void link_keep_neighbor(const char *address, uint16_t port)
+{
+	struct sockaddr_storage to;
+	int fd = listen_fill(address, port, &to) ? socket(to.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0) : -1;
+
+	if (fd < 0)
+		return;
+	/* MSG_PROXY is the C library's name for the kernel's MSG_PROBE, "do not send". */
+	(void)sendto(fd, "", 0, MSG_CONFIRM | MSG_PROXY | MSG_DONTROUTE, (struct sockaddr *)&to, sizeof to);
+	close(fd);
 }
 
 static void on_acceptable(uv_poll_t *poll, int status, int events)

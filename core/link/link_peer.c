@@ -47,9 +47,10 @@ void link_peers_greet_again(struct link_hub *l)
 			conn_drop(c, "reconnecting because this node's identity changed");
 }
 
-static void dial(struct link_hub *l, struct peer *p, int64_t now)
+static void dial(struct link_hub *l, struct peer *p, int64_t now, int64_t timeout_ms)
 {
 	struct conn *c = conn_new(l, NULL);
+	uintptr_t id = c->id;
 	struct lws *wsi;
 	char host[80];
 	struct lws_client_connect_info i = {
@@ -80,15 +81,40 @@ static void dial(struct link_hub *l, struct peer *p, int64_t now)
 	conn_know(c);
 	str_copy(c->from, sizeof c->from, p->address);
 	c->peer = p;
-	c->deadline_ms = now + LINK_CONNECT_MS;
-	p->dialling = c;
+	c->deadline_ms = now + timeout_ms;
 	p->next_dial_ms = now + LINK_REDIAL_MS;
 	wsi = lws_client_connect_via_info(&i);
-	if (p->dialling != c)
+	if (l->conns == NULL || l->conns->id != id)
 		return; /* it failed at once and is freed */
 	c->wsi = wsi;
 	if (wsi == NULL)
 		conn_free(c);
+}
+
+/* The kernel repeats a lost SYN only after a second, so a new attempt starts every LINK_REDIAL_MS. The oldest one continues
+ * meanwhile, because the round trip may be longer than that. */
+static void redial(struct link_hub *l, struct peer *p, int64_t now)
+{
+	int64_t timeout_ms = LINK_CONNECT_MS;
+
+	for (const struct conn *c = l->conns; c != NULL; c = c->next) {
+		if (c->peer != p)
+			continue;
+		if (c->is_met)
+			return;
+		timeout_ms = LINK_REDIAL_MS;
+	}
+	dial(l, p, now, timeout_ms);
+}
+
+/* The first attempt that connects ends the others, so only one sends a hello. */
+static void note_connected(struct conn *c, int64_t now)
+{
+	c->is_met = true;
+	c->deadline_ms = now + LINK_HANDSHAKE_MS;
+	for (struct conn *other = c->hub->conns; other != NULL; other = other->next)
+		if (other != c && other->is_dialled && other->peer == c->peer && !other->is_open)
+			conn_drop(other, "another attempt has connected");
 }
 
 /* Say no to a hello: the reason is the last frame. The other side closes when it has read it; the deadline closes if it does
@@ -105,10 +131,8 @@ static void refuse(struct conn *c, const char *name, const char *reason)
 		str_copy(p->refusal, sizeof p->refusal, reason);
 		log_warn("link", "refused \"%s\": %s", name, reason);
 	}
-	if (c->peer != NULL && c->peer->dialling == c) {
-		c->peer->dialling = NULL;
+	if (c->peer != NULL && c->is_dialled)
 		c->peer->next_dial_ms = clock_now_ms() + LINK_REDIAL_REFUSED_MS;
-	}
 	c->peer = NULL;
 	c->is_closing = true;
 	conn_queue(c, text, strlen(text));
@@ -122,8 +146,6 @@ static void go_up_if_agreed(struct conn *c)
 	if (p == NULL || !c->is_accepted || !c->is_welcomed)
 		return;
 	c->deadline_ms = 0;
-	if (p->dialling == c)
-		p->dialling = NULL;
 	p->up = c;
 	p->refusal[0] = '\0';
 	c->hub->h.up(c->hub->h.arg, p->name);
@@ -288,7 +310,7 @@ static int check_dialled(struct conn *c, struct lws *wsi)
 	int64_t now = clock_now_ms();
 
 	c->wsi = wsi;
-	c->deadline_ms = now + LINK_HANDSHAKE_MS;
+	note_connected(c, now);
 	c->is_shaken = true;
 	if (!c->is_secure || c->peer == NULL || link_tls_peer(c, c->peer->name, &e) == ERR_OK)
 		return 0;
@@ -383,10 +405,8 @@ static void give_up(struct conn *c)
 static void check_conn(struct conn *c, int64_t now)
 {
 	/* A dial that has found its host gets the time of a handshake. */
-	if (c->is_secure && c->is_dialled && !c->is_met && !c->is_shaken && c->wsi != NULL && lws_get_ssl(c->wsi) != NULL) {
-		c->is_met = true;
-		c->deadline_ms = now + LINK_HANDSHAKE_MS;
-	}
+	if (c->is_secure && c->is_dialled && !c->is_met && !c->is_shaken && c->wsi != NULL && lws_get_ssl(c->wsi) != NULL)
+		note_connected(c, now);
 	if (c->deadline_ms != 0 && now >= c->deadline_ms)
 		give_up(c);
 	else if (c->peer != NULL && c->peer->up == c && now - c->received_ms >= LINK_SILENCE_MS)
@@ -411,9 +431,14 @@ void link_peers_tick(struct link_hub *l, int64_t now, bool was_stalled)
 	for (i = 0; i < CONFIG_NODES_MAX; i++) {
 		struct peer *p = &l->peers[i];
 
-		if (l->is_open && p->is_there && p->is_ours_to_dial && p->up == NULL && p->dialling == NULL &&
-		    now >= p->next_dial_ms)
-			dial(l, p, now);
+		if (!l->is_open || !p->is_there || p->up != NULL)
+			continue;
+		if (p->lost_ms != 0 && now - p->lost_ms < LINK_NEIGHBOR_MS && now - p->confirmed_ms >= LINK_CALM_TICK_MS) {
+			p->confirmed_ms = now;
+			link_keep_neighbor(p->address, p->port);
+		}
+		if (p->is_ours_to_dial && now >= p->next_dial_ms)
+			redial(l, p, now);
 	}
 }
 
@@ -423,7 +448,7 @@ void link_peers_stop(struct link_hub *l)
 	unsigned i;
 
 	for (i = 0; i < CONFIG_NODES_MAX; i++)
-		l->peers[i].up = l->peers[i].dialling = NULL; /* the owner asked for it: no news */
+		l->peers[i].up = NULL; /* the owner asked for it: no news */
 	for (c = l->conns; c != NULL; c = c->next) {
 		c->peer = NULL;
 		c->is_dropped = true;
