@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "store/shim/raft_traffic.h"
 #include "store/shim/size_limit.h"
 
 #include <pthread.h>
@@ -14,10 +15,12 @@
 #include <src/raft/progress.h>
 #include <src/server.h>
 
-/* An entry of this size delays the heartbeats behind it, and its handling blocks each node's thread. The time allowed for that
- * is LARGE_AFTER_MS, and a second for every LARGE_BYTES_PER_S. */
+#define REDIAL_MS 75 /* after an attempt to connect has failed */
+
+/* Handling an entry or a snapshot of this size blocks each node's thread. A node whose host still answers may pause its
+ * transfer for LARGE_AFTER_MS, plus a second for every LARGE_BYTES_PER_S. After that it counts as hung. */
 #define LARGE_BYTES       ((size_t)1 << 20)
-#define LARGE_BYTES_PER_S ((size_t)2 << 20)
+#define LARGE_BYTES_PER_S ((size_t)8 << 20)
 #define LARGE_AFTER_MS    1500 /* for the snapshot that may follow */
 #define LARGE_MAX_MS      30000
 
@@ -32,6 +35,7 @@ struct raft_hook {
 	struct {
 		raft_term term;
 		_Atomic raft_time until_ms; /* monotonic */
+		uint64_t pause_ms;
 		raft_index index;           /* UINT64_MAX: it has not arrived */
 	} large;                            /* the latest large entry */
 };
@@ -43,18 +47,44 @@ static _Thread_local struct raft_hook *current;
 
 /* --- large entries: no election while one is under way. That delays a failover, but cannot make it unsafe. --- */
 
+static void extend_large(struct raft_hook *h, raft_time from_ms)
+{
+	if (from_ms + h->large.pause_ms > h->large.until_ms)
+		h->large.until_ms = from_ms + h->large.pause_ms;
+}
+
 static void expect_large(struct raft_hook *h, uint64_t bytes, raft_index index)
 {
 	uint64_t ms = LARGE_AFTER_MS + bytes / (LARGE_BYTES_PER_S / 1000);
-	raft_time until_ms = h->io.time(h->raft->io) + (ms < LARGE_MAX_MS ? ms : LARGE_MAX_MS);
 
 	h->large.term = h->raft->current_term;
-	h->large.until_ms = until_ms > h->large.until_ms ? until_ms : h->large.until_ms;
 	h->large.index = index;
+	h->large.pause_ms = ms < LARGE_MAX_MS ? ms : LARGE_MAX_MS;
+	extend_large(h, h->io.time(h->raft->io));
 }
 
-/* The same timer makes a follower campaign and a leader step down. A follower stops waiting soon after it has applied the
- * entry; the leader also waits for the followers to do so. */
+/* When a transfer from or to this node last advanced. The proxy's thread may have read the clock later than this one. */
+static raft_time transfer_time(const struct raft_hook *h)
+{
+	raft_time now_ms = h->io.time(h->raft->io);
+	raft_time ms = h->raft->state == RAFT_LEADER ? h->p.traffic->sent_ms : h->p.traffic->received_ms;
+
+	return ms < now_ms ? ms : now_ms;
+}
+
+/* Heartbeats queue behind a long message, so its progress takes their place. The same timer makes a follower campaign and a
+ * leader step down. */
+static void count_transfer(struct raft_hook *h)
+{
+	struct raft *r = h->raft;
+	raft_time ms = transfer_time(h);
+
+	if (r->state != RAFT_CANDIDATE && ms > r->election_timer_start)
+		r->election_timer_start = ms;
+}
+
+/* A follower stops waiting when the leader's connection is lost, or soon after it has applied the entry. The leader also waits
+ * for the followers to apply it. */
 static void wait_for_large(struct raft_hook *h)
 {
 	struct raft *r = h->raft;
@@ -62,8 +92,12 @@ static void wait_for_large(struct raft_hook *h)
 
 	if (now_ms >= h->large.until_ms || r->current_term != h->large.term || r->state == RAFT_CANDIDATE)
 		return;
+	if (r->state == RAFT_FOLLOWER && !h->p.traffic->has_leader_link)
+		return;
 	r->election_timer_start = now_ms;
-	if (r->state == RAFT_FOLLOWER && r->last_applied >= h->large.index && h->large.until_ms > now_ms + LARGE_AFTER_MS)
+	if (r->state == RAFT_LEADER || r->last_applied < h->large.index)
+		extend_large(h, transfer_time(h));
+	else if (h->large.until_ms > now_ms + LARGE_AFTER_MS)
 		h->large.until_ms = now_ms + LARGE_AFTER_MS;
 }
 
@@ -221,6 +255,7 @@ static void tick_cb(struct raft_io *io)
 	if (h->raft->state == RAFT_UNAVAILABLE || !h->p.tick(h->p.arg))
 		return;
 	announce_early(h);
+	count_transfer(h);
 	wait_for_large(h);
 	if (h->raft->state == RAFT_FOLLOWER && raft_hook_view(h).is_sole_voter && convertToCandidate(h->raft, false) != 0)
 		convertToUnavailable(h->raft); /* as at dqlite's start: a sole voter need not wait for a timeout */
@@ -235,10 +270,14 @@ static void first_tick_cb(uv_timer_t *timer)
 
 static int send_filtered(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m, raft_io_send_cb cb)
 {
-	const struct raft_hook *h = current;
+	struct raft_hook *h = current;
 	struct raft_envelope v = envelope_of(m);
 
-	return h->p.send(h->p.arg, &v) ? h->io.send(io, req, m, cb) : RAFT_NOCONNECTION;
+	if (!h->p.send(h->p.arg, &v))
+		return RAFT_NOCONNECTION;
+	if (m->type == RAFT_IO_INSTALL_SNAPSHOT && m->install_snapshot.data.len >= LARGE_BYTES)
+		expect_large(h, m->install_snapshot.data.len, m->install_snapshot.last_index);
+	return h->io.send(io, req, m, cb);
 }
 
 static int start_filtered(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb tick, raft_io_recv_cb recv)
@@ -264,7 +303,7 @@ int raft_hook_start(struct dqlite_node *n, const struct raft_hook_params *p, str
 	n->raft_io.start = start_filtered;
 	n->raft_io.send = send_filtered;
 	n->raft_io.append = append_noted;
-	raft_uv_set_connect_retry_delay(&n->raft_io, p->redial_ms);
+	raft_uv_set_connect_retry_delay(&n->raft_io, REDIAL_MS);
 	pthread_mutex_lock(&start_lock);
 	starting = h;
 	rc = dqlite_node_start(n); /* returns when its thread has started Raft */

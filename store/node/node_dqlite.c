@@ -31,12 +31,12 @@
 /* raft allocates segments of 8 MiB ahead of need, two at a time, and a snapshot stands beside the old one for a while. */
 #define DISK_NEEDED_BYTES ((uint64_t)32 << 20)
 
-/* dqlite derives them from the latency: a heartbeat each 1.5, an election timeout of 15. Dialling must give up before that. */
+/* dqlite derives them from the latency: a heartbeat each 1.5, an election timeout of 15. */
 #define ELECTION_LATENCIES     15
-#define DIAL_LATENCIES         10
-#define DIAL_MIN_MS            200
 #define USER_TIMEOUT_LATENCIES 30
 #define USER_TIMEOUT_MIN_MS    1500
+
+#define DIAL_MS 50
 
 struct node_dqlite {
 	dqlite_node *node;
@@ -177,6 +177,7 @@ static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p,
 	if (d->voter == NULL)
 		return dqlite_node_start(d->node) == 0 ? 0 : fail(d->node, p, "start", e);
 	hooks = voter_hooks(d->voter, d->node);
+	hooks.traffic = front_traffic(d->front);
 	if (raft_hook_start(d->node, &hooks, &d->hook) == 0)
 		return 0;
 	cause = voter_start_error(d->voter);
@@ -219,7 +220,7 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 	        .on_election = p->on_election,
 	        .arg = p->arg,
 	        .turn_ms = p->latency_ms * ELECTION_LATENCIES / 4,
-	        .dial_ms = at_least(p->latency_ms * DIAL_LATENCIES, DIAL_MIN_MS),
+	        .dial_ms = DIAL_MS,
 	};
 	struct voter_params voter = {.id = p->id,
 	                             .boot_id = p->boot_id,

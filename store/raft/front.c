@@ -167,6 +167,7 @@ static void stop(struct front *f)
 		uv_close((uv_handle_t *)&f->listener, NULL);
 	uv_close((uv_handle_t *)&f->wake, NULL);
 	uv_close((uv_handle_t *)&f->tick, NULL);
+	uv_close((uv_handle_t *)&f->watch, NULL);
 }
 
 static void wake_cb(uv_async_t *wake)
@@ -222,7 +223,7 @@ static void tick_cb(uv_timer_t *tick)
 	unsigned nodes_number, number = f->tls != NULL ? tls_refresh(f->tls) : 0;
 
 	link_check_deadlines(f, now_ms);
-	link_check_sleepers(f, now_ms);
+	front_close_parked(f, now_ms - STRANGER_MS);
 	pthread_mutex_lock(&f->lock);
 	nodes_number = f->nodes_number;
 	pthread_mutex_unlock(&f->lock);
@@ -233,6 +234,11 @@ static void tick_cb(uv_timer_t *tick)
 	refusal_tick(&f->refusals, now_ms);
 	if (f->is_paused)
 		f->is_paused = uv_poll_start(&f->listener, UV_READABLE, accept_cb) != 0;
+}
+
+const struct raft_traffic *front_traffic(const struct front *f)
+{
+	return &f->traffic;
 }
 
 static int listen_fd(const char *address, int *ret, struct err *e)
@@ -284,11 +290,13 @@ int front_open(const struct front_params *p, struct front **ret, struct err *e)
 	uv_loop_init(&f->loop);
 	uv_async_init(&f->loop, &f->wake, wake_cb);
 	uv_timer_init(&f->loop, &f->tick);
+	uv_timer_init(&f->loop, &f->watch);
 	pthread_mutex_init(&f->lock, NULL);
 	TAILQ_INIT(&f->strangers);
 	TAILQ_INIT(&f->open);
 	STAILQ_INIT(&f->dials);
-	f->wake.data = f->tick.data = f;
+	STAILQ_INIT(&f->parked);
+	f->wake.data = f->watch.data = f->tick.data = f;
 	f->listen_fd = -1;
 	f->tls = p->tls;
 	f->address = mem_strdup(p->address);
@@ -343,6 +351,7 @@ void front_free(struct front *f)
 {
 	if (f == NULL)
 		return;
+	front_close_parked(f, INT64_MAX);
 	pthread_mutex_destroy(&f->lock);
 	free(f->address);
 	free(f->raft);

@@ -11,6 +11,7 @@
 #include "core/config/config.h"
 #include "core/base/err.h"
 #include "core/crypto/tls.h"
+#include "store/shim/raft_traffic.h"
 
 #define FRONT_SQL      "MHASQL1\n"
 #define FRONT_NAME_CAP 33
@@ -23,7 +24,7 @@ struct front_params {
 	struct tls *tls;        /* borrowed; NULL: plaintext, everybody is let in */
 	unsigned user_timeout_ms;
 	/* dqlite speaks to a peer as another than before (candidate, leader, follower): another node may lead. Called from the
-	 * front's thread, only with TLS; NULL is fine. */
+	 * front's thread; NULL is fine. */
 	void (*on_election)(void *arg);
 	void *arg;
 	unsigned turn_ms; /* between two candidates to succeed a leader (succession.h) */
@@ -55,7 +56,11 @@ bool front_find_node(struct front *f, const char *address, char *ret_name);
 /* From any thread. Where a Raft member of a readdressed cluster is (NET_ADDRESS_CAP). False: where Raft's log says. */
 bool front_locate(struct front *f, uint64_t id, char *ret_address);
 
-/* dqlite's connect function; front is a struct front. From any thread; blocks for dial_ms at most. errno values. */
+/* Borrowed until front_free. */
+const struct raft_traffic *front_traffic(const struct front *f);
+
+/* dqlite's connect function; front is a struct front. From any thread; blocks for dial_ms at most. errno values.
+ * After ETIMEDOUT the attempt continues, and a later call for the same address can complete it. */
 int front_dial(void *front, const char *address, int *ret_fd);
 
 /* Without blocking: a unix socket whose other end leads to `address`, or to nowhere: then it is closed in some seconds. preface

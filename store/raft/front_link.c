@@ -117,7 +117,7 @@ void link_check_deadlines(struct front *f, int64_t now_ms)
 		if (now_ms < l->deadline_ms)
 			continue;
 		if (l->state == LINK_CONNECTING)
-			link_unreachable(l);
+			link_close(l);
 		else
 			link_refuse(l, l->state == LINK_HANDSHAKE ? "no TLS handshake within 3 s" : "no request within 3 s");
 	}
@@ -134,7 +134,7 @@ static void watch_or_close(struct link *l, bool is_alive)
 		pump_watch(l);
 	else if (l->outside.ssl != NULL && ERR_GET_REASON(code) >= ALERT_REASONS) /* a client hears it after its handshake */
 		link_refuse(l, tls_error(l->outside.ssl, -1, why, sizeof why));
-	else if (!link_sleep(l) && !succession_begin(l))
+	else if (!succession_begin(l))
 		link_close(l);
 }
 
@@ -208,6 +208,7 @@ static void lead_inside(struct link *l)
 		flow_hold(&l->in, l->greeting, GREETING_BYTES);
 		raft_stream_read(&l->heard, l->greeting, GREETING_BYTES);
 		l->in.heard = &l->heard;
+		link_watch_raft(l);
 	}
 	open_link(l);
 }
@@ -288,7 +289,7 @@ static void run_handshake(struct link *l)
 	else if (kind == SSL_ERROR_WANT_READ || kind == SSL_ERROR_WANT_WRITE)
 		side_watch(&l->outside, kind == SSL_ERROR_WANT_READ ? UV_READABLE : UV_WRITABLE);
 	else if (l->out.raft != NULL && is_broken_off(kind))
-		link_unreachable(l); /* its process has ended just now */
+		link_close(l); /* its process has ended just now */
 	else
 		link_refuse(l, tls_error(l->outside.ssl, n, why, sizeof why));
 }
@@ -376,6 +377,7 @@ void link_dialled(struct front *f, const struct dial *d)
 	if (is_dqlites) {
 		l->out.raft = &l->raft;
 		is_ready = side_open(&l->outside, l, d->outside_fd) && is_ready;
+		link_watch_raft(l);
 	}
 	if (!is_ready || !front_find_node(f, d->address, l->expected) || net_parse(d->address, &l->peer, NULL) != 0 ||
 	    (!is_dqlites && link_connect(l) != 0))
@@ -392,7 +394,7 @@ static void end_connect(struct link *l)
 	socklen_t len = sizeof so_error;
 
 	if (getsockopt(l->outside.fd, SOL_SOCKET, SO_ERROR, &so_error, &len) != 0 || so_error != 0)
-		link_unreachable(l);
+		link_close(l);
 	else
 		connected(l);
 }
@@ -400,7 +402,7 @@ static void end_connect(struct link *l)
 void link_event(struct link *l, struct side *s, int status, int events)
 {
 	if (status < 0 && (l->state == LINK_HANDSHAKE || l->state == LINK_GREETING)) {
-		link_unreachable(l);
+		link_close(l);
 		return;
 	}
 	switch (l->state) {
@@ -415,9 +417,6 @@ void link_event(struct link *l, struct side *s, int status, int events)
 		break;
 	case LINK_OPEN:
 		watch_or_close(l, pump_run(l, s, events));
-		break;
-	case LINK_ASLEEP:
-		link_stir(l);
 		break;
 	case LINK_BEREFT:
 		succession_asked(l);

@@ -5,7 +5,6 @@
  *   HANDSHAKE   TLS
  *   GREETING    accepted: its first 8 bytes decide where it leads
  *   OPEN        bytes pass in both directions
- *   ASLEEP      dialled by dqlite, and the other end is gone: front_sleep.c dials again
  *   BEREFT      accepted, and the leader at the other end is gone (succession.h)
  *
  * Until it is open a link is a stranger: it has a deadline, and of accepted ones no more than STRANGERS_MAX are kept. */
@@ -55,7 +54,7 @@ struct flow {
 	bool is_over;              /* nothing more comes */
 };
 
-enum link_state { LINK_CONNECTING, LINK_HANDSHAKE, LINK_GREETING, LINK_OPEN, LINK_ASLEEP, LINK_BEREFT };
+enum link_state { LINK_CONNECTING, LINK_HANDSHAKE, LINK_GREETING, LINK_OPEN, LINK_BEREFT };
 
 TAILQ_HEAD(link_list, link);
 
@@ -70,7 +69,8 @@ struct link {
 	char expected[FRONT_NAME_CAP]; /* "": any node */
 	char name[FRONT_NAME_CAP];     /* by its certificate; "": not known */
 	int64_t deadline_ms;
-	int64_t dialled_ms; /* by front_sleep.c */
+	uint64_t stalled_ms; /* since when TCP has been retrying without an answer; 0: it is not */
+	int queued_bytes;    /* in the kernel, at the last check */
 	char greeting[GREETING_BYTES];
 	size_t greeting_len;
 	bool is_stamped;
@@ -94,6 +94,7 @@ struct dial {
 	STAILQ_ENTRY(dial) entry;
 	char address[NET_ADDRESS_CAP], preface[GREETING_BYTES + 1];
 	int inside_fd, outside_fd; /* outside_fd -1: still to be connected */
+	int64_t parked_ms;
 };
 STAILQ_HEAD(dial_list, dial);
 
@@ -110,12 +111,14 @@ struct front {
 	uv_poll_t listener;
 	bool is_paused; /* no descriptors are left: accepting waits for the next tick */
 	uv_async_t wake;
-	uv_timer_t tick;
+	uv_timer_t tick, watch;
 	struct link_list strangers, open; /* strangers: the oldest first */
 	unsigned stranger_count /* accepted ones */, link_count;
 	struct refusals refusals;
 	unsigned checked_number; /* tls_refresh's, when the open links were last checked */
 	uint64_t snapshot_index; /* where the last snapshot ends that a leader has sent; 0: none */
+	uint64_t leader_term;    /* the highest in which a leader has sent something */
+	struct raft_traffic traffic;
 	char scratch[FRONT_BUFFER];
 
 	pthread_mutex_t lock; /* of what follows */
@@ -123,6 +126,7 @@ struct front {
 	struct roster roster;
 	unsigned node_count, nodes_number, nodes_checked;
 	struct dial_list dials;
+	struct dial_list parked; /* unfinished attempts of front_dial, the oldest first */
 	bool is_stopping;
 };
 
@@ -152,19 +156,18 @@ void link_refuse(struct link *l, const char *why); /* and say it in the log */
 void link_check_deadlines(struct front *f, int64_t now_ms);
 void link_check_peers(struct front *f);
 
-/* --- front_sleep.c: a connection of dqlite's outlives its other end --- */
+/* --- front_watch.c --- */
 
-/* The other end of an open link is gone. False: it was not dqlite's, or stopped within a message. */
-bool link_sleep(struct link *l);
+/* For a link that carries Raft: it is closed if it stalls, and counts in f->traffic. */
+void link_watch_raft(const struct link *l);
 
-/* Nobody answers: back to sleep, without what was to be said. Links that cannot sleep are closed. */
-void link_unreachable(struct link *l);
+/* Call it after l->heard has read more bytes. */
+void link_note_received(const struct link *l);
 
-/* For the state LINK_ASLEEP: dqlite says something, or has closed. */
-void link_stir(struct link *l);
+/* --- front_dial.c --- */
 
-/* From time to time: so that the connection stands when it is needed. */
-void link_check_sleepers(struct front *f, int64_t now_ms);
+/* Closes the attempts that were parked before this time. From any thread. */
+void front_close_parked(struct front *f, int64_t before_ms);
 
 /* --- front_pump.c --- */
 
@@ -182,7 +185,6 @@ void side_watch(struct side *s, int events);
 bool flow_run(struct flow *w);
 void flow_hold(struct flow *w, const char *data, size_t len); /* nothing is held yet */
 void flow_forget(struct flow *w);                             /* what is held */
-bool flow_drop(struct flow *w);                               /* and what dqlite has said since. False: it has closed */
 void pump_watch(struct link *l);
 bool pump_run(struct link *l, struct side *s, int events);
 

@@ -178,22 +178,9 @@ static void hear(struct flow *w, const char *data, size_t len)
 	uint64_t snapshot_index = s->snapshot_index;
 
 	raft_stream_read(s, data, len);
+	link_note_received(w->from->link);
 	if (s->snapshot_index != snapshot_index)
 		w->from->link->front->snapshot_index = s->snapshot_index;
-}
-
-bool flow_drop(struct flow *w)
-{
-	char *scratch = w->from->link->front->scratch;
-	ssize_t n = 1;
-
-	flow_forget(w);
-	for (int i = 0; i < ROUNDS && n > 0; i++) {
-		n = fill(w->from, scratch);
-		if (n > 0)
-			read_raft(w, scratch, (size_t)n);
-	}
-	return n >= 0;
 }
 
 bool flow_run(struct flow *w)

@@ -23,9 +23,6 @@ static void end_header(struct raft_stream *s)
 /* dqlite's greeting: its protocol's version, then one request, whose first half word is its length in words. */
 static void take_greeting(struct raft_stream *s, uint64_t word)
 {
-	if (s->greeting_len < sizeof s->greeting)
-		memcpy(s->greeting + s->greeting_len, s->word, sizeof s->word);
-	s->greeting_len += sizeof s->word;
 	if (s->at == 1)
 		s->words = 2 + (word & UINT32_MAX);
 	s->at++;

@@ -16,8 +16,6 @@
  * AppendEntries this word counts the entries; two words for each follow, and one that is not used. */
 #define RAFT_ENTRY_COUNT 6
 
-#define RAFT_GREETING_MAX 256
-
 /* Begins as zeros. */
 struct raft_stream {
 	unsigned turns;                   /* how often the next two have changed: each role has its own messages */
@@ -25,8 +23,6 @@ struct raft_stream {
 	uint64_t last_index, last_term;   /* where the receiver's log ends once it has taken the last AppendEntries */
 	uint64_t snapshot_index;          /* where the last InstallSnapshot's ends */
 	bool is_lost;                     /* not understood: nothing above counts */
-	char greeting[RAFT_GREETING_MAX]; /* dqlite's: the sender's id and address */
-	size_t greeting_len;              /* more than RAFT_GREETING_MAX: the greeting is not known */
 
 	/* The reader's own. */
 	bool is_greeted; /* dqlite's own greeting is over, Raft's messages have begun */

@@ -621,7 +621,6 @@ struct raft_hook_params voter_hooks(struct voter *v, struct dqlite_node *n)
 {
 	storage_init(&v->storage, n);
 	return (struct raft_hook_params){
-	        .redial_ms = v->p.election_ms / 3, /* a peer that starts is reached before it stops waiting for us */
 	        .arg = v,
 	        .loaded = loaded_cb,
 	        .tick = tick_cb,

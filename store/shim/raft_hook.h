@@ -14,6 +14,7 @@
 
 struct dqlite_node;
 struct raft_hook;
+struct raft_traffic;
 
 enum raft_kind {
 	RAFT_KIND_LOG,          /* AppendEntries or InstallSnapshot */
@@ -53,7 +54,7 @@ struct raft_view {
 };
 
 struct raft_hook_params {
-	unsigned redial_ms; /* after a connection to a peer has failed */
+	const struct raft_traffic *traffic; /* borrowed */
 	void *arg;
 	/* Term and log are loaded and nothing has been sent. False: the node does not start. */
 	bool (*loaded)(void *arg, struct raft_hook *h);

@@ -6,7 +6,6 @@
 #include <endian.h>
 #include <errno.h>
 #include <openssl/ssl.h>
-#include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -195,69 +194,31 @@ static void nobody_stands_for_election_with_a_snapshot_alone(void **state)
 	host_start(&t.a, "n1", 1, false);
 }
 
-/* dqlite writes on as if nothing had happened, and the new process hears who speaks. The first words may be lost: they may come
- * before the end of the old process was seen. */
-static void a_connection_outlives_a_restart_of_the_other_end(void **state)
+/* dqlite must learn of it before it has a vote to send. */
+static void an_idle_connection_is_closed_with_its_other_end(void **state)
 {
-	const uint64_t greeting[] = {htole64(1), htole64(2), htole64(4711), htole64(4712)};
 	int fd = lead(&t.a, &t.b, 7);
-	struct pollfd p = {.fd = fd, .events = POLLIN};
-	char back[1 + sizeof greeting];
+	char byte;
 
 	(void)state;
 	host_stop(&t.b);
-	host_start(&t.b, "n2", 2, false);
-	for (uint64_t commit = 101; commit < 1000 && poll(&p, 1, 20) == 0; commit++)
-		SAY(fd, APPEND_ENTRIES, 48, 7, 103, 7, commit, 0, 0);
-	assert_int_equal(take(fd, back, sizeof back), sizeof back);
-	assert_int_equal(back[0], 'r');
-	assert_memory_equal(back + 1, greeting, sizeof greeting);
+	assert_int_equal(take(fd, &byte, 1), 0);
 	close(fd);
-}
-
-static void ask_for_a_vote(int fd, uint64_t term)
-{
-	SAY(fd, REQUEST_VOTE, 40, term, 4711, 103, 7, 1);
-}
-
-/* The first vote is asked for while nobody is there; what counts is the next one. */
-static void check_vote_after_restart(bool is_reset)
-{
-	struct pollfd p = {.fd = lead(&t.a, &t.b, 7), .events = POLLIN};
-
-	if (is_reset)
-		reset_instead_of_closing(&t.b);
-	host_stop(&t.b);
-	usleep(50000);
-	ask_for_a_vote(p.fd, 8);
-	assert_int_equal(poll(&p, 1, 200), 0); /* dqlite would not notice the end */
-	front_forget();
 	host_start(&t.b, "n2", 2, false);
-	wait_heard(GREETING); /* the connection stands before it is needed */
-	ask_for_a_vote(p.fd, 9);
-	wait_heard(REQUEST_VOTE, 40, 9, 4711);
-	close(p.fd);
 }
 
-static void a_vote_is_heard_after_one_that_was_not(void **state)
+static void only_the_latest_leaders_connection_counts(void **state)
 {
-	(void)state;
-	check_vote_after_restart(false);
-	check_vote_after_restart(true);
-}
-
-/* With nobody there to hear it, a leader would repeat all of its news with every heartbeat. */
-static void a_leader_notices_that_nobody_is_there(void **state)
-{
-	struct pollfd p = {.fd = lead(&t.a, &t.b, 7), .events = POLLIN};
+	const struct raft_traffic *traffic = front_traffic(t.b.front);
+	int former = lead(&t.a, &t.b, 7), latest = lead(&t.a, &t.b, 8);
 
 	(void)state;
-	host_stop(&t.b);
-	for (uint64_t commit = 101; commit < 1000 && poll(&p, 1, 20) == 0; commit++)
-		SAY(p.fd, APPEND_ENTRIES, 48, 7, 103, 7, commit, 0, 0);
-	assert_true((p.revents & POLLHUP) != 0);
-	close(p.fd);
-	host_start(&t.b, "n2", 2, false);
+	assert_true(traffic->has_leader_link);
+	close(latest);
+	for (int64_t end_ms = clock_now_ms() + LIMIT_MS; traffic->has_leader_link && clock_now_ms() < end_ms;)
+		usleep(1000);
+	assert_false(traffic->has_leader_link);
+	close(former);
 }
 
 int main(void)
@@ -268,9 +229,8 @@ int main(void)
 	        FRONT_TEST(a_port_that_closes_slowly_is_asked_again),
 	        FRONT_TEST(a_candidate_is_given_time_to_win),
 	        FRONT_TEST(nobody_stands_for_election_with_a_snapshot_alone),
-	        FRONT_TEST(a_connection_outlives_a_restart_of_the_other_end),
-	        FRONT_TEST(a_vote_is_heard_after_one_that_was_not),
-	        FRONT_TEST(a_leader_notices_that_nobody_is_there),
+	        FRONT_TEST(an_idle_connection_is_closed_with_its_other_end),
+	        FRONT_TEST(only_the_latest_leaders_connection_counts),
 	};
 
 	signal(SIGPIPE, SIG_IGN);

@@ -103,8 +103,6 @@ static void messages_are_found_however_the_stream_is_cut(void **state)
 
 		read_in_pieces(&r, &s, size);
 		assert_true(raft_stream_is_between(&r));
-		assert_int_equal(r.greeting_len, 40);
-		assert_memory_equal(r.greeting, s.data, 40);
 		assert_int_equal(r.said, APPEND_ENTRIES);
 		assert_int_equal(r.last_index, 103);
 		assert_int_equal(r.last_term, 7);

@@ -1,0 +1,102 @@
+/* Watches Raft's connections from outside dqlite's thread, which sees only complete messages.
+ *
+ * TCP doubles its retransmission timeout during an outage, so a connection may stay silent for long after the network is back.
+ * Raft tolerates lost messages, so a stalled connection is closed, and dqlite connects again at a constant rate. */
+#include "store/raft/front_link.h"
+
+#include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#define WATCH_MS      100
+#define KEEPALIVE_S   1
+#define BUSY_PEER_MS  10000 /* a peer's kernel answers, but its dqlite does not read */
+#define STALL_MS      50    /* plus two round trips, after a retransmission or a probe */
+#define BACKLOG_BYTES 16384 /* more unacknowledged data than this is a transfer */
+
+static bool is_from_leader(const struct link *l)
+{
+	const struct raft_stream *s = &l->heard;
+
+	return (s->said == RAFT_APPEND_ENTRIES || s->said == RAFT_INSTALL_SNAPSHOT) && s->term >= l->front->leader_term;
+}
+
+void link_note_received(const struct link *l)
+{
+	struct front *f = l->front;
+
+	if (!is_from_leader(l))
+		return;
+	f->leader_term = l->heard.term;
+	f->traffic.has_leader_link = true;
+	if (!raft_stream_is_between(&l->heard))
+		f->traffic.received_ms = uv_now(&f->loop);
+}
+
+/* A transfer saturates the network, so it loses packets, and it is expensive to repeat. It gets more time. */
+static bool is_stalled(struct link *l, const struct tcp_info *tcp, uint64_t now_ms)
+{
+	uint64_t limit_ms = l->queued_bytes > BACKLOG_BYTES ? l->front->user_timeout_ms : STALL_MS;
+
+	if (tcp->tcpi_retransmits == 0 && tcp->tcpi_probes == 0) {
+		l->stalled_ms = 0;
+		return false;
+	}
+	if (l->stalled_ms == 0 || tcp->tcpi_last_ack_recv < now_ms - l->stalled_ms)
+		l->stalled_ms = now_ms;
+	return now_ms - l->stalled_ms > limit_ms + 2 * tcp->tcpi_rtt / 1000;
+}
+
+static void watch_outgoing(struct link *l)
+{
+	struct front *f = l->front;
+	uint64_t now_ms = uv_now(&f->loop);
+	int fd = l->outside.fd, before_bytes = l->queued_bytes;
+	struct tcp_info tcp;
+	bool has_advanced;
+
+	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &tcp, &(socklen_t){sizeof tcp}) != 0 ||
+	    ioctl(fd, SIOCOUTQ, &l->queued_bytes) != 0)
+		return;
+	/* The ACKs of a peer that has stopped reading leave the queue as it is. */
+	has_advanced = tcp.tcpi_last_ack_recv <= WATCH_MS && (tcp.tcpi_unacked > 0 || l->queued_bytes < before_bytes);
+	if (before_bytes > BACKLOG_BYTES && has_advanced)
+		f->traffic.sent_ms = now_ms;
+	if (!is_stalled(l, &tcp, now_ms))
+		return;
+	(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
+	link_close(l);
+}
+
+static void watch_cb(uv_timer_t *timer)
+{
+	struct front *f = timer->data;
+	struct link_list *lists[] = {&f->strangers, &f->open};
+	bool has_leader_link = false;
+	struct link *next;
+
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+		for (struct link *l = TAILQ_FIRST(lists[i]); l != NULL; l = next) {
+			next = TAILQ_NEXT(l, entry);
+			if (l->out.raft != NULL)
+				watch_outgoing(l);
+			else if (l->state == LINK_OPEN && is_from_leader(l))
+				has_leader_link = true;
+		}
+	}
+	f->traffic.has_leader_link = has_leader_link;
+}
+
+void link_watch_raft(const struct link *l)
+{
+	int fd = l->outside.fd;
+
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){KEEPALIVE_S}, sizeof(int));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &(int){KEEPALIVE_S}, sizeof(int));
+	if (l->is_dialled)
+		(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){BUSY_PEER_MS}, sizeof(int));
+	if (!uv_is_active((uv_handle_t *)&l->front->watch)) /* a single node never needs it */
+		uv_timer_start(&l->front->watch, watch_cb, WATCH_MS, WATCH_MS);
+}
