@@ -2,6 +2,7 @@
 
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
+#include "core/os/memory_lock.h"
 
 #include <errno.h>
 #include <seccomp.h>
@@ -141,5 +142,6 @@ int sandbox_enter(struct err *e)
 		return err_sys(e, errno, "no_new_privs");
 	log_writer_start();
 	priority_raise();
+	memory_lock();
 	return filter_calls(e);
 }
