@@ -6,6 +6,7 @@
 #include "core/base/str.h"
 #include "core/crypto/rotation.h"
 #include "core/crypto/tls_creds.h"
+#include "core/crypto/trust_watch.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -27,6 +28,7 @@ struct tls {
 	unsigned number;
 	bool is_looking;
 	int64_t looked_ms;
+	unsigned files_seen;
 	struct creds_stamp stamp, refused;
 	bool was_logged; /* that `refused` does not fit */
 };
@@ -55,7 +57,7 @@ static bool begin_look(struct tls *t)
 	bool is_due;
 
 	pthread_mutex_lock(&t->lock);
-	is_due = !t->is_looking && now_ms - t->looked_ms >= LOOK_MS;
+	is_due = !t->is_looking && now_ms - t->looked_ms >= LOOK_MS && trust_watch_has_changed(&t->files_seen);
 	if (is_due) {
 		t->is_looking = true;
 		t->looked_ms = now_ms;
@@ -112,6 +114,7 @@ static void look(struct tls *t)
 	if (memcmp(&stamp, &t->stamp, sizeof stamp) == 0)
 		return;
 	if (creds_load(t->config, true, &k, &e) != ERR_OK) {
+		t->files_seen = 0; /* the same files may become valid later */
 		refuse(t, &stamp, &e);
 		return;
 	}

@@ -33,7 +33,7 @@ bool tls_is_off(const struct config *c);
 
 /* Look at the files now if the last look is more than a second ago. Returns a number that grows whenever something was taken
  * over, so that owners of open connections know when to check them again. Files that do not fit are logged once and the old
- * credentials stay. */
+ * credentials stay. After trust_watch_start, unchanged files are not touched. */
 unsigned tls_refresh(struct tls *t);
 
 /* Prepare a context made by somebody else (libwebsockets). Certificate, key, CA and revocation are looked up for each new

@@ -27,6 +27,14 @@ static struct {
 	bool is_said;
 } disk;
 
+/* statvfs can wait for a stalled disk, so it runs in the thread pool. */
+static struct {
+	uv_work_t work;
+	bool is_running;
+	char path[512];
+	struct statvfs fs; /* f_blocks 0: unknown */
+} query;
+
 static bool is_low(uint64_t free_mb, uint64_t percent, bool was_low)
 {
 	uint64_t mb = (uint64_t)policy_of_cluster("disk_warning_mb").number;
@@ -36,15 +44,23 @@ static bool is_low(uint64_t free_mb, uint64_t percent, bool was_low)
 	return (free_mb != 0 || percent != 0) && (percent < min_percent || free_mb < min_mb);
 }
 
-static void look(void)
+static void query_work(uv_work_t *work)
+{
+	(void)work;
+	if (statvfs(query.path, &query.fs) != 0)
+		query.fs.f_blocks = 0;
+}
+
+static void query_cb(uv_work_t *work, int status)
 {
 	struct hb_extra *own = heartbeats_own();
-	struct statvfs fs;
-	char path[512];
+	const struct statvfs fs = query.fs;
+	const char *path = query.path;
 	bool was = disk.is_said;
 
-	snprintf(path, sizeof path, "%s/store", this_node->config->state_dir);
-	if (statvfs(path, &fs) != 0 || fs.f_blocks == 0)
+	(void)work;
+	query.is_running = false;
+	if (status != 0 || fs.f_blocks == 0)
 		return;
 	own->disk_free_mb = (uint64_t)fs.f_bavail * fs.f_frsize >> 20;
 	own->disk_percent = (uint64_t)fs.f_bavail * 100 / fs.f_blocks;
@@ -59,6 +75,14 @@ static void look(void)
 	else if (was && !disk.is_said)
 		log_info("disk", "%" PRIu64 " MB (%" PRIu64 " %%) are free again under %s", own->disk_free_mb,
 		         own->disk_percent, path);
+}
+
+static void look(void)
+{
+	if (query.is_running)
+		return;
+	snprintf(query.path, sizeof query.path, "%s/store", this_node->config->state_dir);
+	query.is_running = uv_queue_work(this_node->loop, &query.work, query_work, query_cb) == 0;
 }
 
 static void write_event(int node, bool is_alarm, const struct hb_extra *x)

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/crypto/pki.h"
 #include "core/crypto/trust_files.h"
+#include "core/crypto/trust_watch.h"
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
 #include "core/records/records.h"
@@ -23,14 +24,19 @@ struct expiry {
 
 static struct expiry first_file, first_admin;
 static int64_t next_event_ms;
+static unsigned files_seen;
 
 static void look_at_file(const char *setting, const char *path)
 {
 	char *pem = NULL;
 	int64_t at_s;
 
-	if (path == NULL || trust_read_file(path, &pem, NULL) != ERR_OK)
+	if (path == NULL)
 		return;
+	if (trust_read_file(path, &pem, NULL) != ERR_OK) {
+		files_seen = 0;
+		return;
+	}
 	at_s = pki_expiry_s(pem);
 	mem_free_secret(pem);
 	if (at_s == 0 || (first_file.at_s != 0 && first_file.at_s <= at_s))
@@ -55,7 +61,7 @@ static void look(int64_t now_ms)
 {
 	const struct config *c = this_node->config;
 
-	if (now_ms >= first_file.next_look_ms) {
+	if (now_ms >= first_file.next_look_ms && trust_watch_has_changed(&files_seen)) {
 		first_file = (struct expiry){.next_look_ms = now_ms + FILES_MS};
 		look_at_file("tls.cert", c->tls.cert);
 		look_at_file("tls.ca", c->tls.ca);

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/crypto/trust_watch.h"
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
 #include "core/node/outbox.h"
@@ -24,6 +25,7 @@ struct recipient {
 static struct {
 	struct recipient nodes[MAX_NODES];
 	int64_t sync_ms;
+	unsigned files_seen;
 	char complaint[NOTE_SIZE]; /* the last one */
 } sharing;
 
@@ -80,10 +82,12 @@ void key_sharing_tick(void)
 
 	if (!this_node->member.is_member || config_is_arbiter(this_node->config))
 		return;
-	if (now >= sharing.sync_ms) {
+	if (now >= sharing.sync_ms && trust_watch_has_changed(&sharing.files_seen)) {
 		sharing.sync_ms = now + SYNC_MS;
-		if (secrets_sync(&e) != ERR_OK)
+		if (secrets_sync(&e) != ERR_OK) {
+			sharing.files_seen = 0;
 			complain(&e);
+		}
 	}
 	for (int i = 0; this_node->hub != NULL && i < (int)this_node->config->nodes_count; i++)
 		if (key_sharing_is_due(i))

@@ -10,6 +10,7 @@
 #include "core/crypto/tls.h"
 #include "core/crypto/tls_creds.h"
 #include "core/crypto/trust_files.h"
+#include "core/crypto/trust_watch.h"
 #include "core/host/nodes.h"
 #include "core/host/own_catalog.h"
 #include "core/node/heartbeats.h"
@@ -46,6 +47,7 @@ static struct {
 	struct pki_info ca;
 	char *ca_pem; /* what it was read from; owned */
 	int64_t look_ms, renewed_ms;
+	unsigned files_seen;             /* 0: read the files at the next tick, even if they are unchanged */
 	uint32_t marked;                 /* the rotation in this node's mark */
 	unsigned revocations;            /* nodes_revocations() when that was read */
 	int64_t signed_ms[MAX_NODES][2]; /* for the node, for its servers */
@@ -57,6 +59,7 @@ void trust_start(void)
 	trust.revocations = UINT_MAX;
 	trust.own.kind = PKI_NODE;
 	trust.server.kind = PKI_SERVER;
+	trust_watch_start(this_node->config);
 }
 
 static void forget_request(struct held *h)
@@ -72,6 +75,7 @@ void trust_instances_changed(void)
 	mem_free_secret(trust.server.pem);
 	trust.server.pem = NULL;
 	trust.look_ms = 0;
+	trust.files_seen = 0;
 }
 
 void trust_stop(void)
@@ -146,6 +150,7 @@ static int read_ca(char **ret, struct err *e)
 
 	if (!trust_is_managed() || trust_files_load(c, TRUST_NEXT_CA, ret, NULL) != ERR_OK)
 		return read_cert(TRUST_CA, c->tls.ca, ret, e);
+	trust.files_seen = 0;
 	if (are_all_upgraded() && trust_files_save(c, TRUST_CA, *ret, NULL) == ERR_OK)
 		trust_files_remove(c, TRUST_NEXT_CA);
 	return ERR_OK;
@@ -235,6 +240,8 @@ static void look_at_server(void)
 		mem_free_secret(all.data);
 	else if (rc == ERR_OK)
 		rc = take_server(all.data, &e);
+	if (rc != ERR_OK)
+		trust.files_seen = 0;
 	if (rc != ERR_OK && rc != ERR_NOTFOUND) {
 		(void)err_wrap(&e, "%s", name_of(&trust.server));
 		complain(&trust.server, e.text);
@@ -320,6 +327,7 @@ static bool is_server_waiting(void)
 void trust_tick(void)
 {
 	int64_t now = clock_now_ms(), now_s = clock_wall_ms() / 1000;
+	bool has_changed;
 
 	/* The servers of a new member wait for their certificate. */
 	if (trust.look_ms != 0 && now - trust.look_ms < (is_server_waiting() ? HURRY_MS : LOOK_MS))
@@ -329,10 +337,14 @@ void trust_tick(void)
 	dates_tick();
 	if (tls_is_off(this_node->config))
 		return;
-	look_at_own();
-	if (!trust.has_own || !this_node->member.is_member)
+	has_changed = trust_watch_has_changed(&trust.files_seen);
+	if (has_changed)
+		look_at_own();
+	if (!trust.has_own || !this_node->member.is_member) {
+		trust.files_seen = 0;
 		return;
-	if (trust.has_servers)
+	}
+	if (has_changed && trust.has_servers)
 		look_at_server();
 	if (!trust_is_managed())
 		return;
@@ -389,6 +401,7 @@ static void new_one_came(struct held *h, const json_t *o)
 	h->is_wanted = false;
 	h->complaint[0] = '\0';
 	trust.renewed_ms = clock_now_ms();
+	trust.files_seen = 0;
 	if (h->kind == PKI_SERVER && trust.ca_pem != NULL)
 		look_at_server(); /* servers that wait for it have it at once */
 }
