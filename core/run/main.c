@@ -15,6 +15,7 @@
 #include "core/setup/join.h"
 #include "core/setup/readdress.h"
 #include "core/setup/unmanage.h"
+#include "core/supervisor/backup_mounts.h"
 #include "core/supervisor/launcher.h"
 #include "core/supervisor/privileges.h"
 #include "core/supervisor/supervise.h"
@@ -188,6 +189,7 @@ static int run_parent(struct config *c, const struct options *o)
 		log_error("node", "configuration file \"%s\" no longer exists", o->config_path);
 		return EXIT_CONFIG;
 	}
+	backup_mounts_make_writable();
 	if (has_data && unit_enter_host_mounts(&e) != ERR_OK)
 		log_warn("node", "%s -> database servers can write only to the ReadWritePaths= of mhad.service", e.text);
 	/* Said before anything is started or changed: a server that is not installed would be missed in the middle of a

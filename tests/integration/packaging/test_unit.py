@@ -1,5 +1,7 @@
 """mhad.service with the built programs, on a host that has adopted the distribution's PostgreSQL. tests/hosts covers the packages."""
 
+import shutil
+
 import pytest
 
 import machine
@@ -71,3 +73,41 @@ def test_our_processes_are_confined_also_after_a_restart_which_is_a_warning(host
     crash, = host.crashes()
     warnings = host.journal("--priority=warning")
     assert crash.startswith("{") and crash in warnings and '"level":"info"' not in warnings
+
+
+def restart(host):
+    host.sh("timeout 90 systemctl restart mhad")
+    wait_for("a commit", lambda: sql(host, "UPDATE t SET i = i", check=False) == "", every=0.5)
+
+
+def test_the_places_for_backups_have_the_hosts_mount_options(host):
+    host.sh("mkdir -p /mnt/{plain,'a disk',read-only,later} /mnt2 /data/linked; ln -sT /data/linked /srv/backup;"
+            "mount -t tmpfs -o noexec,nosuid disk '/mnt/a disk'; mount -t tmpfs -o ro disk /mnt/read-only; mount -t tmpfs disk /mnt2")
+    before = host.run("cat", "/proc/1/mounts")
+    restart(host)
+    assert host.run("cat", "/proc/1/mounts") == before
+    host.sh("mount -t tmpfs disk /mnt/later")
+    inside = "nsenter --mount --target $(pgrep --exact mha-stored) "
+    files = "/mnt/{plain,'a disk',later}/file /srv/backup/file /var/backups/file"
+    host.sh(f"{inside} touch {files}; rm {files} /srv/backup")
+    host.sh(f"for path in /mnt/read-only /mnt2 /srv /data; do {inside} test ! -w $path; done")
+    assert host.sh(inside + "grep /mnt/a /proc/mounts | tail -1").split()[3].startswith("rw,nosuid,noexec")
+    host.check_confinement()
+    host.sh("umount /mnt/{'a disk',read-only,later}; rmdir /mnt/{plain,'a disk',read-only,later}")
+
+
+@pytest.mark.skipif(not shutil.which("bindfs"), reason="bindfs is not installed")
+@pytest.mark.parametrize("mount", ["/srv/backup", "/mnt", "/mnt/nfs"])
+def test_a_hung_backup_mount_does_not_block_a_start(host, mount):
+    """bindfs stands for the file server."""
+    host.sh(f"test -e /dev/fuse || mknod /dev/fuse c 10 229; rm -rf {mount} /exported; mkdir {mount}; mkdir -m 1777 /exported;"
+            f"systemd-run --service-type=forking --unit=files bindfs -o attr_timeout=0,entry_timeout=0 /exported {mount};"
+            f"sed -i '/^backup:/d' /etc/mha4rdb/node.yaml; echo 'backup: {{dir: {mount}/store}}' >>/etc/mha4rdb/node.yaml;"
+            "systemctl kill --signal=STOP files")
+    try:
+        restart(host)
+        host.sh("systemctl kill --signal=CONT files")
+        wait_for("the leader's lease", lambda: "leader lease" not in host.run("mha-shell", "store", "backup", check=False), every=0.5)
+        assert host.run("ls", "/exported/store").endswith(".mhabackup")
+    finally:
+        host.sh("systemctl stop files")
