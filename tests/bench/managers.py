@@ -3,6 +3,7 @@
 A manager starts, says which host is the primary, switches over, and tells how its clients find the primary.
 """
 
+import contextlib
 import json
 import os
 import shutil
@@ -68,8 +69,12 @@ class Manager:
 
     def postmaster(self, host):
         """The oldest server process there."""
-        pids = [p for p in self.net.pids(host) if os.path.basename(os.readlink("/proc/%d/exe" % p)) == "postgres"]
-        return next(p for p in pids if Lab.parent_of(p) not in pids)
+        parents = {}
+        for pid in self.net.pids(host):
+            with contextlib.suppress(OSError):  # a session has exited meanwhile
+                if os.path.basename(os.readlink("/proc/%d/exe" % pid)) == "postgres":
+                    parents[pid] = Lab.parent_of(pid)
+        return next(pid for pid, parent in parents.items() if parent not in parents)
 
     def strike(self, fault, primary):
         if fault == "host-crash":

@@ -10,11 +10,11 @@ from volume import Volume
 PARTS = ("pg", "state", "log")  # the run directory is in memory on a real host
 # One shell freezes and thaws, so the disks come back even if the test is killed. Closing its input ends the stall early.
 STALL = """
-seconds=$1; shift
+seconds=$1 gap=$2; shift 2
 for disk; do fsfreeze -f "$disk" & done; wait
 echo frozen
 read -r -t "$seconds"
-for disk; do fsfreeze -u "$disk"; sleep 0.7; done
+for disk; do fsfreeze -u "$disk"; sleep "$gap"; done
 """
 
 
@@ -26,9 +26,10 @@ class Disks:
         return os.path.join(self.lab.dir, host, name)
 
     @contextlib.contextmanager
-    def stalled(self, hosts, limit_s):
-        """The disks stall until the block ends, for limit_s at most, and recover in the order of `hosts`. Yields the process that waits."""
-        with subprocess.Popen(["bash", "-c", STALL, "stall", str(limit_s), *map(self.path, hosts)],
+    def stalled(self, hosts, limit_s, gap_s=0.7):
+        """The disks stall until the block ends, for limit_s at most, and recover in the order of `hosts`, gap_s apart. Yields the process that waits."""
+        assert all(os.path.ismount(self.path(host)) for host in hosts), "fsfreeze would stall a file system of this machine"
+        with subprocess.Popen(["bash", "-c", STALL, "stall", str(limit_s), str(gap_s), *map(self.path, hosts)],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
             assert process.stdout.readline() == "frozen\n"
             yield process

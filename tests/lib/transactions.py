@@ -8,16 +8,17 @@ import threading
 from lab import DEADLINE_S, MYSQL, enter_namespace
 
 
-def connect(lab, address=None):
-    """A DB-API connection with default settings, from the client host through the VIP or to the address."""
+def connect(lab, address=None, to_store=False, **options):
+    """A DB-API connection with default settings but for `options`, from the client host through the VIP or to the address."""
     env, made = lab.env, []
+    port, database = (env["LAB_SQL_PORT"], "config") if to_store else (env["LAB_DB_PORT"], env["LAB_DATABASE"])
 
     def work():
         enter_namespace("/run/netns/%sclient" % env["LAB_NETNS_PREFIX"])
-        module = __import__("pymysql" if lab.engine in MYSQL else "psycopg2")
+        module = __import__("pymysql" if lab.engine in MYSQL and not to_store else "psycopg2")
         try:
-            made.append(module.connect(host=address or lab.vip, port=int(env["LAB_DB_PORT"]), user=env["LAB_USER"], password=env["LAB_PASSWORD"],
-                                       database=env["LAB_DATABASE"]))
+            made.append(module.connect(host=address or lab.vip, port=int(port), user=env["LAB_USER"], password=env["LAB_PASSWORD"],
+                                       database=database, **options))
         except module.Error as error:
             made.append(error)
     thread = threading.Thread(target=work)
@@ -95,3 +96,10 @@ class Session:
 def hold(lab, address=None, writes=True):
     """A Session on the lab's database, through the VIP or to the address."""
     return Session(connect(lab, address), writes)
+
+
+def hold_on_store(lab):
+    """A Session on the store through the VIP. It has no open transaction, which an election may abort."""
+    connection = connect(lab, to_store=True)
+    connection.autocommit = True
+    return Session(connection, writes=False)

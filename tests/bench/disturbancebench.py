@@ -1,0 +1,292 @@
+"""`contrib/bench disturbances`: what a switch outage, stunned hosts and stalled disks cost the clients, compared with Patroni."""
+
+import contextlib
+import dataclasses
+import functools
+import itertools
+import math
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from argparse import Namespace
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import rounds
+from benchdoc import ENGINES, Result
+from disturbances import frozen, stunned, switch_outage
+from idlebench import first, opened
+from lab import Lab
+from managers import DATA_HOSTS, DATABASE, PORT, USER, Patroni
+from stall import Disks
+from transactions import Session, connect, hold
+
+IDLE_SESSIONS = 4
+COMMIT_EVERY_S = 0.05
+ATTEMPT_EVERY_S, MAX_ATTEMPTS = 0.1, 30
+NEVER_S = 60
+TARGET_S = 2.0
+Context = contextlib.AbstractContextManager[object]
+
+
+class ManagedCluster(Lab):
+    settle_s = 5  # a late reaction to a disturbance has happened by then
+
+    def __init__(self, engine: str, directory: str, nodes: int) -> None:
+        super().__init__(tempfile.mkdtemp(prefix="mha-lab-", dir=directory), nodes=nodes, engine=engine, profile="default", disks=True)
+
+    def wait_whole(self) -> str:
+        return str(self.group(self.wait_redundant())["primary"])
+
+    def set_paused(self, is_paused: bool) -> None:
+        self.shell("n1", "-y", "group", "pause" if is_paused else "resume", "main")
+
+    def set_failover_delay(self, seconds: int) -> None:
+        self.shell("n1", "-y", "group", "policy", "main", f"failover_delay={seconds}s")
+
+    def power_off(self, host: str) -> None:
+        """Unlike crash(), this does not wait for the host's disk to be mounted again."""
+        self.cut(host)
+        self.signal(self.all_pids(host))
+
+    def power_on(self, host: str) -> None:
+        self.crash(host)
+        self.start(host)
+
+
+class PatroniCluster(Patroni):
+    """In failsafe mode, on the same kind of disks as a lab, and with the attributes of a Lab that the clients use."""
+
+    engine, hosts = "postgresql", DATA_HOSTS
+    settle_s = Patroni.timers["loop_wait"] + 2
+
+    def __init__(self, directory: str, mounts: contextlib.ExitStack) -> None:
+        super().__init__(directory)
+        self.mounts, self.namespace, self.vip = mounts, self.net.namespace, ""
+        self.env = {"LAB_NETNS_PREFIX": self.net.prefix, "LAB_DB_PORT": PORT, "LAB_USER": USER, "LAB_PASSWORD": "",
+                    "LAB_DATABASE": DATABASE}
+
+    def config(self, host: str) -> Any:
+        config = super().config(host)
+        config["bootstrap"]["dcs"]["failsafe_mode"] = True
+        return config
+
+    def start(self) -> None:
+        for host in self.hosts:
+            disk = Disks(self).path(host)
+            os.mkdir(disk)
+            subprocess.run(["mkfs.xfs", "-q", "-d", f"file,name={disk}.img,size=8g"], check=True)
+            subprocess.run(["mount", "-o", "loop,discard", disk + ".img", disk], check=True)
+            self.mounts.callback(subprocess.run, ["umount", "--lazy", disk], check=True)
+            for part in "data", "etcd":
+                os.mkdir(f"{disk}/{part}", 0o700)
+                shutil.chown(f"{disk}/{part}", "postgres", "postgres")
+                os.symlink(f"{disk}/{part}", f"{self.dir}/{host}/{part}")
+        super().start()
+
+    def whole(self) -> Any:
+        """Clients list the primary first, so that a dead replica does not delay them."""
+        primary = super().whole()
+        if primary:
+            self.vip = ",".join(map(self.net.address, first(primary, self.hosts)))
+        return primary
+
+    def set_paused(self, is_paused: bool) -> None:
+        self.net.run("client", "curl", "-sSf", "-XPATCH", "-d", f'{{"pause": {str(is_paused).lower()}}}',
+                     f"http://{self.net.address('n1')}:8008/config")
+        time.sleep(self.settle_s)
+
+    def power_off(self, host: str) -> None:
+        self.strike("host-crash", host)
+
+    def power_on(self, host: str) -> None:
+        self.undo("host-crash", host)
+
+
+Cluster = ManagedCluster | PatroniCluster
+
+
+@contextlib.contextmanager
+def open_patroni(directory: str, _nodes: int) -> Iterator[PatroniCluster]:
+    with (tempfile.TemporaryDirectory(prefix="mha-bench-", dir=directory) as folder, contextlib.ExitStack() as mounts,
+          PatroniCluster(opened(folder), mounts) as cluster):
+        yield cluster
+
+
+SYSTEMS: dict[str, Callable[[str, int], Any]] = {
+    "postgresql": functools.partial(ManagedCluster, "postgresql"),
+    "mariadb": functools.partial(ManagedCluster, "mariadb"),
+    "patroni": open_patroni,
+}
+
+
+@dataclasses.dataclass
+class Trial:
+    """Each method prepares a disturbance and returns the context in which it lasts. `undo` runs after the measurement."""
+
+    cluster: Cluster
+    primary: str
+    undo: contextlib.ExitStack
+
+    def replicas(self) -> list[str]:
+        return [host for host in self.cluster.hosts if host != self.primary]
+
+    def switch(self) -> Context:
+        return switch_outage(self.cluster)
+
+    def switch_while_paused(self) -> Context:
+        self.cluster.set_paused(True)
+        self.undo.callback(self.cluster.set_paused, False)
+        return self.switch()
+
+    def stun_all(self) -> Context:
+        return stunned(self.cluster, self.cluster.hosts)
+
+    def stun_replicas(self) -> Context:
+        return stunned(self.cluster, self.replicas())
+
+    def stun_primary(self) -> Context:
+        return stunned(self.cluster, [self.primary])
+
+    def stun_primary_with_delay(self) -> Context:
+        assert isinstance(self.cluster, ManagedCluster)
+        self.cluster.set_failover_delay(10)
+        self.undo.callback(self.cluster.set_failover_delay, 0)
+        return self.stun_primary()
+
+    def stall_disks(self) -> Context:
+        return Disks(self.cluster).stalled(self.cluster.hosts, NEVER_S, gap_s=0)
+
+    def stall_disks_without_replica(self) -> Context:
+        dead = self.replicas()[-1]
+        self.cluster.power_off(dead)
+        self.undo.callback(self.cluster.power_on, dead)
+        return self.stall_disks()
+
+    def stall_vipd(self) -> Context:
+        assert isinstance(self.cluster, ManagedCluster)
+        return frozen(functools.partial(self.cluster.pids, self.primary, "mha-vipd"))
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    name: str
+    title: str
+    seconds: int
+    disturb: Callable[[Trial], Context]
+    nodes: int = 3
+    has_patroni: bool = True
+    has_target: bool = True
+
+
+ROWS = {row.name: row for row in [
+    *(Row(f"switch-{s}", f"switch outage, {s} s", s, Trial.switch) for s in (1, 2, 3, 10, 45)),
+    Row("paused-8", "switch outage, 8 s, group paused", 8, Trial.switch_while_paused),
+    *(Row(f"all-{s}", f"all hosts stunned, {s} s", s, Trial.stun_all) for s in (5, 45)),
+    Row("replicas-5", "both replicas stunned, 5 s", 5, Trial.stun_replicas),
+    Row("delay-5", "primary stunned, 5 s, `failover_delay=10s`", 5, Trial.stun_primary_with_delay, has_patroni=False),
+    Row("primary-5", "primary stunned, 5 s", 5, Trial.stun_primary, has_target=False),
+    *(Row(f"disks-{s}", f"all disks stalled, {s} s", s, Trial.stall_disks) for s in (5, 30)),
+    Row("degraded-20", "a replica dies and all disks stall, 20 s", 20, Trial.stall_disks_without_replica),
+    Row("vipd-1", "`mha-vipd` stalled, 1 s", 1, Trial.stall_vipd, has_patroni=False),
+    Row("single-4", "single node stunned, 4 s", 4, Trial.stun_all, nodes=1, has_patroni=False),
+]}
+
+
+@dataclasses.dataclass
+class Outcome:
+    write_s: float
+    sessions: list[bool]  # whether each was kept
+    server: str  # "restart", "failover", or "" if it kept running
+
+    def meets_target(self) -> bool:
+        return self.write_s <= TARGET_S and all(self.sessions) and not self.server
+
+    def __str__(self) -> str:
+        write = "never" if math.isinf(self.write_s) else f"{self.write_s:.1f} s"
+        return ", ".join(filter(None, [write, f"{sum(self.sessions)}/{len(self.sessions)}", self.server]))
+
+
+def seconds_until_write(cluster: Cluster) -> float:
+    """Attempts overlap, so that the client's own timeouts do not count."""
+    started, finished = time.monotonic(), []
+    slots = threading.Semaphore(MAX_ATTEMPTS)
+    options = {"target_session_attrs": "read-write"} if isinstance(cluster, PatroniCluster) else {}
+
+    def attempt() -> None:
+        with contextlib.suppress(Exception), contextlib.closing(connect(cluster, connect_timeout=2, **options)) as connection:
+            connection.cursor().execute("INSERT INTO held VALUES (%s)", [time.time_ns()])
+            connection.commit()
+            finished.append(time.monotonic())
+        slots.release()
+
+    while not finished and time.monotonic() < started + NEVER_S:
+        if slots.acquire(blocking=False):
+            threading.Thread(target=attempt, daemon=True).start()
+        time.sleep(ATTEMPT_EVERY_S)
+    return min(finished, default=math.inf) - started
+
+
+def keep_committing(session: Session, done: threading.Event) -> bool:
+    while session.survived(2 * NEVER_S):
+        if done.wait(COMMIT_EVERY_S):
+            return True
+    return False
+
+
+def measure(cluster: Cluster, row: Row) -> Outcome:
+    primary = cluster.wait_whole()
+    server, done = cluster.postmaster(primary), threading.Event()
+    with contextlib.ExitStack() as undo:
+        busy, *idle = (undo.enter_context(hold(cluster)) for _ in range(1 + IDLE_SESSIONS))
+        pool = undo.enter_context(ThreadPoolExecutor(1 + IDLE_SESSIONS))
+        undo.callback(busy.abort)
+        committing = pool.submit(keep_committing, busy, done)
+        time.sleep(1)
+        with row.disturb(Trial(cluster, primary, undo)):
+            time.sleep(row.seconds)
+        write_s = seconds_until_write(cluster)
+        time.sleep(cluster.settle_s)
+        done.set()
+        sessions = [*pool.map(lambda session: session.survived(NEVER_S), idle), committing.result()]
+    if cluster.wait_whole() != primary:
+        return Outcome(write_s, sessions, "failover")
+    return Outcome(write_s, sessions, "" if cluster.postmaster(primary) == server else "restart")
+
+
+def measure_system(system: str, rows: list[Row], directory: str) -> dict[Row, Outcome]:
+    """The rows share a cluster. One that does not recover is replaced, and that row has no outcome."""
+    outcomes = {}
+    pending = [row for row in rows if row.has_patroni or system != "patroni"]
+    for nodes, group in itertools.groupby(pending, lambda row: row.nodes):
+        remaining = iter(list(group))
+        for first_row in remaining:
+            Lab.keep_logs = False
+            with rounds.optional(system), SYSTEMS[system](directory, nodes) as cluster:
+                for row in itertools.chain([first_row], remaining):
+                    began = time.strftime("%H:%M:%S")
+                    outcomes[row] = measure(cluster, row)
+                    Lab.keep_logs |= row.has_target and not outcomes[row].meets_target()
+                    print(f"  {began} {system}, {row.name}: {outcomes[row]}; load {os.getloadavg()[0]:.1f}", file=sys.stderr, flush=True)
+    return outcomes
+
+
+def run(args: Namespace) -> Result:
+    systems = rounds.choice(args.only, SYSTEMS, "system")
+    rows = [ROWS[name] for name in rounds.choice(args.rows, ROWS, "row")]
+    results = {system: measure_system(system, rows, args.dir) for system in systems}
+    table = [["", *(Patroni.title() if system == "patroni" else "mha4rdb, " + ENGINES[system] for system in systems)]]
+    table += [[row.title, *(str(results[system].get(row, "-")) for system in systems)] for row in rows]
+    managed = [system for system in systems if system != "patroni"]
+    missed = []
+    for system, row in itertools.product(managed, rows):
+        outcome = results[system].get(row)
+        if outcome is None or (row.has_target and not outcome.meets_target()):
+            missed.append(f"{ENGINES[system]}, {row.title}: {outcome or 'no result'}")
+    notes = "One run each: time until a new connection writes, sessions kept, and any restart or failover."
+    return Result(notes, [table], missed if managed else None, None)
