@@ -12,9 +12,10 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from disturbances import frozen, stunned
+from disturbances import frozen, stunned, switch_outage
 from faults import Fault
 from lab import DEADLINE_S, LAB, server_name, wait_for
+from stall import Disks
 
 OWN_PROGRAMS = ("mhad", "control", "mha-stored", "mha-dbd", "mha-vipd")
 PROGRAMS = (*OWN_PROGRAMS, "postmaster")
@@ -185,6 +186,27 @@ TWICE = [wide("twice/%s-back" % back, "the primary fails, then its successor; th
          for back in ("first", "last")]
 # Nothing on the host is left that could stop the old primary but the kernel's deadline; then it is connected again, and goes on.
 HEADLESS = both(both(one("primary", "mha-dbd-freeze"), one("primary", "mhad-freeze"), 0), one("primary", "cut"), 0)
+
+# --- passing disturbances, in a lab with disks ---
+
+DISTURBANCES = {  # (lab, the hosts other than the primary's) -> the context in which it lasts
+    "switch-outage": lambda lab, others: switch_outage(lab),
+    "switch-outage/others": switch_outage,
+    "stun": lambda lab, others: stunned(lab, lab.hosts),
+    "stun/others": stunned,
+    "disk-stall": lambda lab, others: Disks(lab).stalled(lab.hosts, DEADLINE_S, gap_s=0),
+}
+
+
+def disturbance(kind, seconds):
+    """No majority can replace the primary meanwhile, so it must keep its role and its sessions."""
+    def strike(lab, primary, _leader):
+        with DISTURBANCES[kind](lab, [host for host in lab.hosts if host != primary]):
+            time.sleep(seconds)
+        time.sleep(2 * lab.lease_s)  # for a late reaction
+    name = "%s for %.1f s" % (kind, seconds)
+    return Fault(name, name, strike, moves=False, is_cut=True, hold_s=0, keeps_sessions=True)
+
 
 # --- full disks, in a lab with disks ---
 

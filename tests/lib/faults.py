@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from arpwatch import Owners
 from lab import wait_for
 from ledger import Ledger, count, describe
+from transactions import hold, hold_on_store
 from verdictwatch import VerdictWatch
 
 CONNECTIONS = 4  # of the writers in tests and the soak; benches measure what one client sees
@@ -33,6 +34,7 @@ class Fault:
     limit_s: float = 3.0   # the longest outage that the project promises for it; contrib/bench checks it
     hold_s: float = None   # how long it lasts; None: as long as OBSERVE_S says
     may_stop: bool = False # writing need not go on before it is undone
+    keeps_sessions: bool = False  # nothing fails, so open transactions must survive
 
 
 def kill_postmaster(lab, primary, leader):
@@ -128,6 +130,7 @@ class Result:
     resumed_at: dict = field(default_factory=dict)  # target -> the end of its outage, monotonic
     after_lease_s: float = None
     wrong_verdicts: list = field(default_factory=list)  # as VerdictWatch.violations() returns them
+    lost_sessions: list = field(default_factory=list)   # their errors
 
     @property
     def lost(self):
@@ -137,7 +140,7 @@ class Result:
     @property
     def violations(self):
         """Promises that were broken, in words; empty is the only good result."""
-        out = describe(self.missing) + self.wrong_verdicts
+        out = describe(self.missing) + self.wrong_verdicts + ["a session was lost although nothing failed: " + e for e in self.lost_sessions]
         for old, new, seconds in self.overlaps:
             out.append("%s still acknowledged %.3f s after %s had begun to" % (old, seconds, new))
         if self.doubles:
@@ -168,16 +171,20 @@ def trial(lab, fault, connections=1, switch_back=False, ledger=None, check_verdi
             # It writes only while this host is the primary.
             wait_for("a write on %s" % primary, lambda: has_written(probes[1]) or lab.primary() != primary, every=0.1)
         probes[0].wait_writing(since=0, rows=ROWS)
+        sessions = {}
+        if fault.keeps_sessions:
+            sessions = {"database": running.enter_context(hold(lab)), "store": running.enter_context(hold_on_store(lab))}
         window, recovery = suffer(lab, fault, primary, leader, probes[0])
         if verdicts and not stays_degraded:
             verdicts.wait_ok()
         after = lab.wait_primary()
+        lost_sessions = ["%s: %s" % (target, session.error) for target, session in sessions.items() if not session.survived()]
         if switch_back and after != primary:
             lab.hand_over(primary)
         probes[0].wait_writing(rows=ROWS)
     for probe in probes if ledger else []:
         ledger.add(probe)
-    result = Result(fault.name, primary, after, recovery_s=recovery, moves=fault.moves, spares=fault.spares)
+    result = Result(fault.name, primary, after, recovery_s=recovery, moves=fault.moves, spares=fault.spares, lost_sessions=lost_sessions)
     result.wrong_verdicts = verdicts.violations(probes[0]) if verdicts else []
     return summary(lab, result, probes, window)
 

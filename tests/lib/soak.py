@@ -9,15 +9,16 @@ import subprocess
 import sys
 import time
 
-from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, LATE_PRIMARY, STEPS, TWICE, both, cloned, full_disk, one, restored
+from chaos import (ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, DISTURBANCES, HEADLESS, LATE_PRIMARY, STEPS, TWICE, both, cloned, disturbance,
+                   full_disk, one, restored)
 from faults import CONNECTIONS, trial
 from lab import wait_for
 from ledger import Ledger, describe
 from operators import NO_FAULT, Operators
 
-# Kinds of fault and their shares in percent: one action on one host, two at once, power lost in a step of a failover or switchover,
-# several hosts, a restored disk, a cloned machine, a power cut on one or all hosts, a full disk.
-KINDS = {"single": 40, "double": 12, "step": 12, "wide": 5, "restore": 11, "clone": 4, "power": 8, "full": 8}
+# Kinds of fault and their weights: one action on one host, two at once, power lost in a step of a failover or switchover,
+# several hosts, a restored disk, a cloned machine, a power cut on one or all hosts, a full disk, a passing disturbance.
+KINDS = {"single": 40, "double": 12, "step": 12, "wide": 5, "restore": 11, "clone": 4, "power": 8, "full": 8, "disturbance": 25}
 SWITCH_BACK = 0.2  # the share of faults after which a replaced primary gets its role back
 
 
@@ -50,6 +51,8 @@ def draw(rng, has_arbiter, kinds, blackout=BLACKOUT):
     roles = ["primary", "primary", "replica"] + (["arbiter"] if has_arbiter else ["other"])
     hold_s = round(rng.choice((0.2, 0.7, 1.5, 3.0)) * rng.uniform(0.5, 1.5), 2)
     kind, role, may_reuse = rng.choices(kinds, [KINDS[k] for k in kinds])[0], rng.choice(roles), rng.random() < 0.5
+    if kind == "disturbance":
+        return disturbance(rng.choice(sorted(DISTURBANCES)), 45 ** (rng.random() ** 1.5))  # 1 to 45 s, half of them under 4 s
     if kind == "wide":
         return rng.choice([BLACKOUT, HEADLESS, TWICE[1]] if has_arbiter else [BLACKOUT, HEADLESS, *TWICE])
     if kind == "step":

@@ -2,9 +2,9 @@
 
 import contextlib
 import os
-import signal
 import time
 
+from disturbances import stunned
 from faults import CONNECTIONS, broken_promises
 from scenario import scenario
 from stall import stallable
@@ -25,12 +25,11 @@ def test_after_a_pause_of_all_hosts_the_same_primary_continues(group):
     before = group.group()
     for hosts in ([*group.replicas, group.first], [group.first, *group.replicas]):
         with promises_kept(group, "paused-" + hosts[0]) as probe:
-            pids = {host: group.all_pids(host) for host in hosts}
-            group.signal([pid for host in hosts for pid in pids[host]], signal.SIGSTOP)
-            time.sleep(3 * group.lease_s)
-            for host in hosts:
-                group.signal(pids[host], signal.SIGCONT)
-                time.sleep(0.8)
+            with contextlib.ExitStack() as thaw_in_order:
+                for host in reversed(hosts):
+                    thaw_in_order.callback(time.sleep, 0.8)
+                    thaw_in_order.enter_context(stunned(group, [host]))
+                time.sleep(3 * group.lease_s)
             probe.wait_writing()
             after = group.group(group.wait_redundant())
             assert (after["primary"], after["epoch"]) == (before["primary"], before["epoch"])
