@@ -224,6 +224,8 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 			ret->sync_count = (uint16_t)role->sync_count;
 		}
 		my_read_standbys(ctx, driver_probe_ms(ctx), ret);
+		if (my->f->is_mariadb && ret->sync_count > 0 && ret->standby_count > 0)
+			my_end_dead_dumps(ctx, driver_probe_ms(ctx));
 	}
 	relay_sync_report(ctx, ret);
 	if (ret->is_accepting && my->conn != NULL)

@@ -11,6 +11,9 @@ int acknowledge_again(struct driver_ctx *ctx, const char *node, const struct cal
 /* donor.c: give a copy to the nodes that ask for one. */
 int my_serve_clones(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* dead_dumps.c: call at every probe of a primary. limit_ms is for each statement. */
+void my_end_dead_dumps(struct driver_ctx *ctx, int limit_ms);
+
 /* hangup.c: the server gives up a connection to this port of another host that nobody has answered yet. */
 void my_hang_up(pid_t server, unsigned port);
 
