@@ -3,7 +3,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "vipd/netlink.h"
-#include "vipd/nft_program.h"
 #include "vipd/nlsock.h"
 
 #include <arpa/inet.h>
@@ -410,7 +409,7 @@ static bool load_refusals(const char *name)
 	int rc;
 
 	ruleset_load_refusals(name, &script);
-	rc = nft_program_run(&script, &e);
+	rc = ruleset_run(&script, &e);
 	buf_done(&script);
 	if (rc != ERR_OK)
 		log_warn("firewall", "new connections to a VIP that has left this host will not be reset: %s", e.text);
@@ -450,7 +449,7 @@ static int load_once(struct nft *n, bool keeps_leases, struct err *e)
 		ruleset_reload(n->allow, n->name, &script);
 	else
 		ruleset_load(n->allow, n->name, &script);
-	rc = nft_program_run(&script, e);
+	rc = ruleset_run(&script, e);
 	buf_done(&script);
 	if (rc == ERR_OK)
 		rc = nlsock_open(NETLINK_NETFILTER, 0, &n->request, e);
@@ -522,7 +521,7 @@ int nft_unload(const char *name, struct err *e)
 	int rc;
 
 	ruleset_unload(name, &script);
-	rc = nft_program_run(&script, e);
+	rc = ruleset_run(&script, e);
 	buf_done(&script);
 	return rc;
 }

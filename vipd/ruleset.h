@@ -1,4 +1,4 @@
-/* The fixed firewall rules of the fence as text for the `nft` program. */
+/* The fixed firewall rules of the fence as text, and the call of the `nft` program that loads them. */
 #ifndef VIPD_RULESET_H
 #define VIPD_RULESET_H
 
@@ -25,5 +25,9 @@ void ruleset_load_refusals(const char *name, struct buf *out);
 
 /* One atomic transaction that removes the three tables, also when they are not there. */
 void ruleset_unload(const char *name, struct buf *out);
+
+/* Runs a script, which is one transaction, and waits for its end. ERR_REFUSED: the program is not installed, or
+ * rejects the script. */
+int ruleset_run(const struct buf *script, struct err *e) MUST_USE;
 
 #endif
