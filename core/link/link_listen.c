@@ -25,7 +25,10 @@ void link_set_socket_options(int fd)
 	/* None can fail on a TCP socket, and without them the link still works, only later. */
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
-	(void)setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on); /* no exponential back-off */
+	/* No exponential back-off. That applies only after slow start, which BBR never leaves on a link with so little traffic.
+	 * Reno is always available. */
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on);
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "reno", sizeof "reno");
 }
 
 /* Otherwise the entry expires during a long outage, and all traffic to that host then waits for the next ARP request, which
