@@ -53,7 +53,7 @@ void leader_lease_renew(uint64_t generation, int64_t deadline_ms)
 {
 	if (!node_has_generation() || generation != this_node->generation)
 		return;
-	records_set_lease(generation, deadline_ms, NULL, NULL);
+	records_renew_lease(generation, deadline_ms);
 	sign_ms = clock_now_ms();
 	(void)leader_vips_hold(generation, deadline_ms);
 }

@@ -22,6 +22,9 @@ uint64_t records_unknowns(void);
 
 /* On the lease session, in the order of the calls. The deadline 0 releases the generation's lease permanently. */
 void records_set_lease(uint64_t generation, int64_t deadline_ms, store_cb cb, void *arg);
+/* The store's answer also restarts the time limit on the control session. The store runs and no other node has taken over, so
+ * a waiting statement is only behind a large commit or a slow disk, and a new session would wait there too. */
+void records_renew_lease(uint64_t generation, int64_t deadline_ms);
 pid_t records_server(void);
 
 /* On the ledger. */

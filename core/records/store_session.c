@@ -10,6 +10,7 @@
 #define RETRY_FIRST_MS      20
 #define RETRY_MAX_MS        200
 #define CONNECT_DEADLINE_MS 1000
+#define DEADLINE_STEP_MS    250
 
 enum session_state { SESSION_DOWN, SESSION_CONNECTING, SESSION_UP };
 
@@ -17,6 +18,7 @@ struct statement {
 	struct statement *next;
 	char *sql;
 	int limit_ms;
+	int waited_ms;
 	store_cb cb;
 	void *arg;
 	bool is_sent;
@@ -228,11 +230,14 @@ static void continue_connect(struct store_session *s)
 	}
 }
 
+/* Counts in steps, so that a pause of the whole host uses up only one of them. */
 static void on_deadline(uv_timer_t *timer)
 {
 	struct store_session *s = timer->data;
 
-	drop(s, "timed out waiting for the store");
+	s->first->waited_ms += DEADLINE_STEP_MS;
+	if (s->first->waited_ms >= s->first->limit_ms)
+		drop(s, "timed out waiting for the store");
 }
 
 static void collect(struct statement *st, PGresult *res)
@@ -325,7 +330,7 @@ static void send_first(struct store_session *s)
 	if (st == NULL || st->is_sent || s->state != SESSION_UP)
 		return;
 	st->is_sent = true;
-	uv_timer_start(&s->deadline, on_deadline, (uint64_t)st->limit_ms, 0);
+	uv_timer_start(&s->deadline, on_deadline, DEADLINE_STEP_MS, DEADLINE_STEP_MS);
 	/* A failure here is the connection's; it shows as readable with an error at once. */
 	if (PQsendQuery(s->conn, st->sql) == 1 && PQflush(s->conn) >= 0)
 		watch(s, UV_READABLE | UV_WRITABLE);
@@ -445,6 +450,12 @@ void store_session_query(struct store_session *s, const char *sql, int limit_ms,
 	}
 	append(&s->first, &s->last, st);
 	send_first(s);
+}
+
+void store_session_extend(struct store_session *s)
+{
+	if (s->first != NULL)
+		s->first->waited_ms = 0;
 }
 
 pid_t store_session_server(const struct store_session *s)

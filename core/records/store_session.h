@@ -59,4 +59,7 @@ pid_t store_session_server(const struct store_session *s);      /* the process a
  * is not supported. */
 void store_session_query(struct store_session *s, const char *sql, int limit_ms, store_cb cb, void *arg);
 
+/* Restarts the time limit of the statement that the store works on. */
+void store_session_extend(struct store_session *s);
+
 #endif
