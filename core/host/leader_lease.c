@@ -9,12 +9,15 @@
 #include "core/records/records.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define TRANSFER_MS 3000
 #define SIGN_MS     250
+#define LEASE_WAITS 2 /* in lease terms; the grants to a predecessor last for one */
 
 static struct leader_vips vips;
 static int64_t sign_ms; /* when the store last got a sign of life */
+static int64_t unleased_ms; /* how long this generation has gone without a renewal */
 
 const struct leader_vips *leader_vips(void)
 {
@@ -55,7 +58,16 @@ void leader_lease_renew(uint64_t generation, int64_t deadline_ms)
 		return;
 	records_renew_lease(generation, deadline_ms);
 	sign_ms = clock_now_ms();
+	unleased_ms = 0;
 	(void)leader_vips_hold(generation, deadline_ms);
+}
+
+/* Raft and the lease use different ports, so a node can win elections although it reaches no voter of the lease. */
+static bool should_step_down(void)
+{
+	if (config_is_arbiter(this_node->config))
+		return true;
+	return node_has_generation() && unleased_ms > LEASE_WAITS * this_node->member.profile->lease_ms;
 }
 
 /* A leading store gives the leadership away when its control process is silent. Whose lease is renewed with each heartbeat has
@@ -65,10 +77,14 @@ void leader_lease_tick(void)
 	int64_t now = clock_now_ms(),
 	        every_ms = this_node->member.profile != NULL ? this_node->member.profile->heartbeat_ms * 6 / 5 : SIGN_MS;
 
+	if (!node_has_generation())
+		unleased_ms = 0;
 	if (!this_node->is_leader || this_node->is_stopping || now - sign_ms < every_ms)
 		return;
+	unleased_ms += MIN(now - sign_ms, 2 * every_ms); /* a pause of this process does not count */
 	sign_ms = now;
-	records_set_lease(0, 0, NULL, NULL);
+	if (!should_step_down())
+		records_set_lease(0, 0, NULL, NULL);
 }
 
 static void transferred(void *arg, const struct store_answer *got)

@@ -10,7 +10,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define LOOK_MS 200 /* while another node leads */
+#define LOOK_MS 200
 
 struct watch {
 	uv_timer_t timer;
@@ -19,8 +19,9 @@ struct watch {
 	struct node *node;
 	const struct admin *admin;
 	uint64_t change;    /* leadership looked at last */
-	int64_t since_ms;   /* when it began, or when it was last offered away */
-	int64_t doubted_ms; /* the start of the last silence that got a second look */
+	int64_t heard_ms;   /* the last sign of life that was seen */
+	int64_t silent_ms;  /* since then, or since the leadership began or was last offered away */
+	int64_t step_ms;    /* the interval that the timer was set to */
 	bool is_handing_over;
 	bool is_stopped;
 };
@@ -50,34 +51,30 @@ static void handed_over_cb(void *arg)
 	struct watch *w = arg;
 
 	w->is_handing_over = false;
-	w->since_ms = clock_now_ms();
+	w->silent_ms = 0;
 	if (w->is_stopped)
 		close_watch(w);
 }
 
-/* How much longer the control process may be silent. Only who leads has to count. */
+/* Returns the time until the next look. Silence is counted in the timer's steps: while this thread is stalled or the host is
+ * paused, no message of the control process can be read. */
 static int64_t look(struct watch *w)
 {
 	const struct node_leader *l = node_leader(w->node);
-	int64_t now = clock_now_ms(), heard = admin_control_ms(w->admin);
+	int64_t heard_ms = admin_control_ms(w->admin);
 
-	if (l->change_count != w->change || !l->is_self) {
-		w->change = l->change_count;
-		w->since_ms = now;
-		return LOOK_MS;
-	}
-	if (heard < w->since_ms)
-		heard = w->since_ms;
-	if (w->is_handing_over)
-		return LOOK_MS;
-	if (now - heard <= patience_ms(w))
-		return heard + patience_ms(w) + 1 - now;
-	/* This thread may be the one that has stalled, with the messages of the control process unread. */
-	if (w->doubted_ms != heard) {
-		w->doubted_ms = heard;
-		return MIN(now - heard - patience_ms(w) + 1, LOOK_MS);
-	}
-	log_warn("store", "the control process of this node is not responding -> transferring leadership");
+	if (l->change_count != w->change || !l->is_self || w->is_handing_over)
+		w->silent_ms = 0;
+	else if (heard_ms != w->heard_ms)
+		w->silent_ms = MIN(clock_now_ms() - heard_ms, w->step_ms);
+	else
+		w->silent_ms += w->step_ms;
+	w->change = l->change_count;
+	w->heard_ms = heard_ms;
+	if (w->silent_ms <= patience_ms(w))
+		return MIN(patience_ms(w) + 1 - w->silent_ms, LOOK_MS);
+	log_warn("store", "the control process of this node is not responding or cannot get the leader's lease -> transferring "
+	                  "leadership");
 	w->is_handing_over = true;
 	stepdown_run(w->loop, w->node, w->config, handed_over_cb, w);
 	return LOOK_MS;
@@ -86,14 +83,14 @@ static int64_t look(struct watch *w)
 static void look_cb(uv_timer_t *timer)
 {
 	struct watch *w = timer->data;
-	int64_t next_ms = look(w);
 
+	w->step_ms = look(w);
 	if (node_needs_restart(w->node)) {
 		log_error("store", "the initialization was interrupted by an error -> restarting");
 		_exit(EXIT_FAILURE);
 	}
 	if (!w->is_stopped)
-		uv_timer_start(timer, look_cb, (uint64_t)next_ms, 0);
+		uv_timer_start(timer, look_cb, (uint64_t)w->step_ms, 0);
 }
 
 struct watch *watch_start(uv_loop_t *loop, const struct config *c, struct node *n, const struct admin *a)
@@ -104,7 +101,6 @@ struct watch *watch_start(uv_loop_t *loop, const struct config *c, struct node *
 	w->config = c;
 	w->node = n;
 	w->admin = a;
-	w->since_ms = clock_now_ms();
 	uv_timer_init(loop, &w->timer);
 	w->timer.data = w;
 	uv_timer_start(&w->timer, look_cb, LOOK_MS, 0);

@@ -1,6 +1,7 @@
 /* A leader whose control process is silent (frozen, or dying again and again) would leave the cluster without a controller for
  * as long as its dqlite node lives. So the store gives the leadership away when nothing came from the control session for as
- * long as a node may be silent. The watch also exits the process if node_needs_restart. */
+ * long as a node may be silent. A control process that cannot get the lease stays silent on purpose. The watch also exits the
+ * process if node_needs_restart. */
 #ifndef STORE_WATCH_H
 #define STORE_WATCH_H
 

@@ -1,4 +1,5 @@
 #include "core/base/log.h"
+#include "core/base/random.h"
 #include "core/base/str.h"
 #include "store/dq/dq.h"
 #include "store/dq/net.h"
@@ -91,16 +92,19 @@ static void transferred_cb(void *arg, const struct dq_result *r)
 	end(s);
 }
 
-/* Data nodes before the arbiter, which would only hand over again. */
+/* Data nodes before the arbiter, which would only hand over again. The first one is random, so that repeated attempts get past
+ * a node that is down or cannot lead either. */
 static void members_cb(void *arg, const struct dq_result *r)
 {
 	struct stepdown *s = arg;
+	uint16_t first;
 
 	if (s->is_over)
 		return;
+	random_fill(&first, sizeof first);
 	for (int want_arbiter = 0; r->code == 0 && want_arbiter <= 1; want_arbiter++) {
 		for (size_t i = 0; i < r->row_count && s->count < CANDIDATES_MAX; i++) {
-			const struct dq_value *v = &r->values[i * r->column_count];
+			const struct dq_value *v = &r->values[(first + i) % r->row_count * r->column_count];
 			bool is_other_voter = v[2].u.i == ROLE_VOTER && (uint64_t)v[0].u.i != node_id(s->node);
 
 			if (is_other_voter && is_arbiter(s->config, v[1].u.s.data) == (want_arbiter == 1))
