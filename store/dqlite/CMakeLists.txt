@@ -59,7 +59,7 @@ file(REMOVE_RECURSE ${STAGE})
 
 # --- raft_hook: our code, but it calls functions that are local to DQLITE_PRIVATE, so it becomes part of that object ---
 
-add_library(raft_hook OBJECT raft_chain.c raft_digest.c raft_disk.c raft_file.c raft_hook.c raft_pages.c raft_scrub.c raft_snapshot.c)
+add_library(raft_hook OBJECT raft_chain.c raft_digest.c raft_disk.c raft_file.c raft_hook.c raft_pages.c raft_scrub.c raft_snapshot.c raft_timer.c)
 target_include_directories(raft_hook SYSTEM PRIVATE ${SOURCE})
 target_link_libraries(raft_hook PRIVATE PkgConfig::LZ4 PkgConfig::SQLITE PkgConfig::UV)
 target_compile_definitions(raft_hook PRIVATE _FILE_OFFSET_BITS=64 RAFT_API=)
@@ -98,7 +98,7 @@ add_custom_command(
   OUTPUT ${PRIVATE}
   COMMAND ${CMAKE_LINKER} -r -o ${PRIVATE}.plain $<TARGET_OBJECTS:raft_hook> --whole-archive $<TARGET_FILE:dqlite_plain>
   COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=dqlite_* --keep-global-symbol=raft_hook_* --keep-global-symbol=raft_chain_*
-    --keep-global-symbol=raft_digester_* --keep-global-symbol=raft_disk_* --keep-global-symbol=raft_scrub_* --keep-global-symbol=raft_pages_*
+    --keep-global-symbol=raft_digester_* --keep-global-symbol=raft_disk_* --keep-global-symbol=raft_scrub_* --keep-global-symbol=raft_pages_* --keep-global-symbol=raft_timer_*
     --keep-global-symbol=raft_file_* --keep-global-symbol=raft_snapshot_policy_* ${HOOKS} ${PRIVATE}.plain ${PRIVATE}
   DEPENDS dqlite_plain raft_hook $<TARGET_OBJECTS:raft_hook>
   COMMAND_EXPAND_LISTS VERBATIM)

@@ -1,6 +1,5 @@
 #include "store/raft/raft_peer.h"
 
-#define REPORT_MS 500
 #define LIVE_MS   1600 /* three reports are missing: the peer is gone. No host reboots faster. */
 /* The first message to a peer that has restarted is lost on the old connection, so reports are more frequent for a while. */
 #define EAGER_MS        1000
@@ -102,7 +101,7 @@ bool peer_is_report_due(const struct raft_peer *p, int64_t start_ms, int64_t now
 
 	/* A legacy peer sends the first report itself once it is upgraded. */
 	return p->is_wanted && !p->is_legacy &&
-	       (p->is_outdated || now_ms - p->sent_ms >= (is_eager ? EAGER_REPORT_MS : REPORT_MS));
+	       (p->is_outdated || now_ms - p->sent_ms >= (is_eager ? EAGER_REPORT_MS : PEER_REPORT_MS));
 }
 
 bool peer_is_live(const struct raft_peer *p, int64_t now_ms)

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define PEER_REPORT_MS 500
+
 /* Starts as zeros, apart from record and address. */
 struct raft_peer {
 	struct raft_record record;

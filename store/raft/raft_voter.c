@@ -5,10 +5,12 @@
 #include "core/base/priority.h"
 #include "core/base/str.h"
 #include "store/raft/front.h"
+#include "store/raft/raft_incumbent.h"
 #include "store/raft/raft_marks_file.h"
 #include "store/raft/raft_peer.h"
 #include "store/raft/raft_storage.h"
 #include "store/shim/raft_disk.h"
+#include "store/dqlite/raft_timer.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -26,6 +28,7 @@ struct voter {
 	struct err start_error;
 	struct raft_self self;
 	struct raft_storage storage;
+	struct incumbent incumbent;
 	struct raft_view view; /* as of the last refresh */
 	int64_t now_ms;        /* same */
 	int64_t start_ms, save_ms;
@@ -487,6 +490,7 @@ static bool receive_cb(void *arg, const struct raft_envelope *m)
 	struct raft_peer *p = peer_of(v, &m->peer);
 
 	refresh(v);
+	incumbent_receive(&v->incumbent, &v->view, v->now_ms);
 	p->is_wanted = true;
 	switch (m->kind) {
 	case RAFT_KIND_REPORT:
@@ -502,8 +506,14 @@ static bool receive_cb(void *arg, const struct raft_envelope *m)
 	case RAFT_KIND_ACK:
 		return peer_is_admitted(p, v->now_ms);
 	case RAFT_KIND_VOTE_REQUEST:
-		return peer_is_admitted(p, v->now_ms) && may_elect(v, p->is_best && peer_is_live(p, v->now_ms));
+		if (!peer_is_admitted(p, v->now_ms))
+			return false;
+		raft_timer_note_candidate(v->storage.node, m);
+		return may_elect(v, p->is_best && peer_is_live(p, v->now_ms));
 	case RAFT_KIND_VOTE:
+		/* A legacy follower sends no reports, so its silence is normal. */
+		if (!p->is_legacy && incumbent_is_awaited(&v->incumbent, &v->view, v->now_ms))
+			return false;
 		return peer_is_admitted(p, v->now_ms) && may_elect(v, v->is_best);
 	case RAFT_KIND_TIMEOUT_NOW: /* dqlite takes it only from its leader, who may have restarted since (succession.h) */
 		return may_elect(v, v->is_best);
@@ -521,6 +531,16 @@ static bool send_cb(void *arg, const struct raft_envelope *m)
 	v->now_ms = clock_now_ms();
 	p->is_wanted = true;
 	return peer_is_admitted(p, v->now_ms) && (m->kind != RAFT_KIND_VOTE_REQUEST || may_elect(v, v->is_best));
+}
+
+static void favor_incumbent(struct voter *v)
+{
+	enum incumbent_action action = incumbent_tick(&v->incumbent, &v->view, v->now_ms);
+
+	if (action == INCUMBENT_RESTART_TIMER)
+		raft_timer_restart(v->storage.node);
+	else if (action == INCUMBENT_CAMPAIGN)
+		raft_timer_expire(v->storage.node);
 }
 
 static bool tick_cb(void *arg)
@@ -543,6 +563,7 @@ static bool tick_cb(void *arg)
 	if (v->self.is_behind)
 		catch_up(v);
 	send_reports(v);
+	favor_incumbent(v);
 	if ((v->is_unsaved || marks_file_is_failing(v->file)) && v->now_ms - v->save_ms >= SAVE_MS) {
 		struct raft_marks m = marks_of(v);
 
@@ -590,6 +611,7 @@ struct voter *voter_new(const struct voter_params *p)
 
 	v->p = *p;
 	v->p.marks_path = NULL;
+	v->incumbent.election_ms = p->election_ms;
 	v->file = marks_file_new(p->marks_path);
 	v->status.state = "ok";
 	pthread_mutex_init(&v->lock, NULL);
