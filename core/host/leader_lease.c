@@ -13,9 +13,11 @@
 
 #define TRANSFER_MS 3000
 #define SIGN_MS     250
+#define EXPIRED_MS  1 /* a deadline in the past */
 #define LEASE_WAITS 2 /* in lease terms; the grants to a predecessor last for one */
 
 static struct leader_vips vips;
+static uint64_t vips_generation; /* under which they were last leased; 0: they are released */
 static int64_t sign_ms; /* when the store last got a sign of life */
 static int64_t unleased_ms; /* how long this generation has gone without a renewal */
 
@@ -26,23 +28,24 @@ const struct leader_vips *leader_vips(void)
 
 void leader_vips_set(const struct leader_vips *to)
 {
-	if (to->count == 0 && node_has_generation()) /* no later renewal would drop them */
-		(void)leader_vips_hold(this_node->generation, 0);
+	if (to->count == 0) /* no later renewal would drop them */
+		(void)leader_vips_release();
 	vips = *to;
 }
 
-uint32_t leader_vips_hold(uint64_t generation, int64_t deadline_ms)
+/* The deadline 0 releases them. */
+static uint32_t send_vips(int64_t deadline_ms)
 {
 	struct vip_msg m;
 	int i;
 
-	if (vips.count == 0 || helpers_vipd() == NULL)
+	if (vips.count == 0 || vips_generation == 0 || helpers_vipd() == NULL)
 		return 0;
 	memset(&m, 0, sizeof m);
 	m.version = VIP_MSG_VERSION;
 	m.type = deadline_ms > 0 ? VIP_LEASE : VIP_RELEASE;
 	m.seq = helpers_next_seq();
-	m.epoch = generation;
+	m.epoch = vips_generation;
 	m.deadline_ns = deadline_ms * CLOCK_NS_PER_MS;
 	str_copy(m.owner, sizeof m.owner, "leader");
 	m.addr_count = deadline_ms > 0 ? (uint16_t)vips.count : 0;
@@ -52,6 +55,19 @@ uint32_t leader_vips_hold(uint64_t generation, int64_t deadline_ms)
 	return m.seq;
 }
 
+uint32_t leader_vips_block(void)
+{
+	return send_vips(EXPIRED_MS);
+}
+
+uint32_t leader_vips_release(void)
+{
+	uint32_t seq = send_vips(0);
+
+	vips_generation = 0;
+	return seq;
+}
+
 void leader_lease_renew(uint64_t generation, int64_t deadline_ms)
 {
 	if (!node_has_generation() || generation != this_node->generation)
@@ -59,7 +75,8 @@ void leader_lease_renew(uint64_t generation, int64_t deadline_ms)
 	records_renew_lease(generation, deadline_ms);
 	sign_ms = clock_now_ms();
 	unleased_ms = 0;
-	(void)leader_vips_hold(generation, deadline_ms);
+	vips_generation = generation;
+	(void)send_vips(deadline_ms);
 }
 
 /* Raft and the lease use different ports, so a node can win elections although it reaches no voter of the lease. */

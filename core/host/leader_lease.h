@@ -14,9 +14,10 @@ struct leader_vips {
 
 const struct leader_vips *leader_vips(void);
 void leader_vips_set(const struct leader_vips *to);
-/* Take or renew the controller's own addresses until deadline_ms, 0: give them up. The number of the request, which vipd
- * answers; 0: there are none. */
-uint32_t leader_vips_hold(uint64_t generation, int64_t deadline_ms);
+/* Both take the VIPs off this node. They return the number of the request, which mha-vipd answers; 0: nothing was sent.
+ * Blocking keeps the clients' connections for this node's next generation. Releasing resets them, also after blocking. */
+uint32_t leader_vips_block(void);
+uint32_t leader_vips_release(void);
 
 void leader_lease_renew(uint64_t generation, int64_t deadline_ms);
 void leader_lease_tick(void);

@@ -71,9 +71,11 @@ static void ask_store(int transfer_to)
 
 void release_begin(uint64_t generation, int transfer_to)
 {
+	bool is_leaving = transfer_to != NODE_NONE || this_node->is_stopping;
+
 	release = (struct release){.generation = generation,
 	                           .is_store_closed = store_process.has_ended,
-	                           .vip_seq = leader_vips_hold(generation, 0)};
+	                           .vip_seq = is_leaving ? leader_vips_release() : leader_vips_block()};
 	ask_store(transfer_to);
 	give_back_if_closed();
 }
@@ -132,7 +134,10 @@ void release_store_connected(void)
 
 void release_vip_answered(const struct vip_msg *m)
 {
-	if (release.vip_seq == 0 || m->seq != release.vip_seq || m->rc != 0 || (m->flags & VIP_F_HELD) != 0)
+	/* mha-vipd answers a request to block with "the lease has expired". */
+	bool is_closed = (m->rc == ERR_OK || m->rc == ERR_TIMEOUT) && (m->flags & VIP_F_HELD) == 0;
+
+	if (release.vip_seq == 0 || m->seq != release.vip_seq || !is_closed)
 		return;
 	release.vip_seq = 0;
 	give_back_if_closed();

@@ -137,6 +137,8 @@ static const struct heartbeat *mark_earlier(const struct heartbeat *hb)
 
 void leader_heard(const struct heartbeat *hb, int64_t now_ms)
 {
+	if (!node_has_generation() && hb->generation > this_node->generation)
+		(void)leader_vips_release(); /* another node has taken over */
 	if (leader.ctl != NULL)
 		leader_step(&(struct event){.type = EVENT_HEARTBEAT, .now_ms = now_ms, .u.heartbeat = mark_earlier(hb)});
 }
@@ -346,7 +348,7 @@ void leadership_notified(const char *payload)
 	node_set_raft_leader(is_self, change);
 	json_decref(o);
 	if (this_node->leadership != LEADERSHIP_NONE && (!is_self || is_news))
-		leadership_lost(is_self ? "leadership was lost and regained" : "another node is the leader");
+		leadership_lost(is_self ? "leadership was lost and regained" : "this node no longer leads the store");
 	if (is_self)
 		leader.retry_ms = 0;
 	seek_generation();

@@ -30,7 +30,7 @@ void leadership_tell_heard(struct ctl *ctl); /* the last heartbeats, before its 
 /* Revoke what hangs on the controller lease, then release it, then hand Raft leadership to node. */
 void leadership_transfer(int node, const char *why);
 void leadership_resign(const char *why); /* the same, to whoever can go on */
-/* Reads the records again under a new generation, which gives the lease and the leader's VIPs back for a moment. */
+/* Reads the records again under a new generation, which gives the lease back and blocks the leader's VIPs for a moment. */
 void leader_reload(const char *why);
 /* Reads them again and keeps the generation, the lease and the VIPs: for tags, policies, plans and maintenance. */
 void leader_refresh(const char *why);

@@ -21,13 +21,19 @@ static uint32_t vip_seq; /* of the next request to vipd; 0: there are no address
 static int released;     /* how many nodes were told */
 static uint64_t released_generation;
 static int handed_to;
+static bool are_clients_reset;
 static store_cb store_answer; /* to the question that the store has not answered yet */
 static void *store_arg;
 
-uint32_t leader_vips_hold(uint64_t generation, int64_t deadline_ms)
+uint32_t leader_vips_block(void)
 {
-	(void)generation;
-	assert_int_equal(deadline_ms, 0);
+	are_clients_reset = false;
+	return vip_seq;
+}
+
+uint32_t leader_vips_release(void)
+{
+	are_clients_reset = true;
 	return vip_seq;
 }
 
@@ -93,6 +99,7 @@ static void both_must_have_closed(void **state)
 
 	(void)state;
 	release_begin(4, 2);
+	assert_true(are_clients_reset);
 	release_vip_answered(&held);
 	release_vip_answered(&other);
 	release_vip_answered(&failed);
@@ -103,6 +110,18 @@ static void both_must_have_closed(void **state)
 	assert_int_equal(released, 3);
 	assert_int_equal(released_generation, 4);
 	release_vip_answered(&closed);
+	assert_int_equal(released, 3);
+}
+
+static void without_a_successor_the_vips_are_only_blocked(void **state)
+{
+	(void)state;
+	release_begin(4, NODE_NONE);
+	assert_false(are_clients_reset);
+	answer(STORE_DONE);
+	release_vip_answered(&(struct vip_msg){.seq = 7, .rc = ERR_TIMEOUT, .flags = VIP_F_HELD});
+	assert_int_equal(released, 0);
+	release_vip_answered(&(struct vip_msg){.seq = 7, .rc = ERR_TIMEOUT});
 	assert_int_equal(released, 3);
 }
 
@@ -153,6 +172,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test_setup(both_must_have_closed, setup),
+	        cmocka_unit_test_setup(without_a_successor_the_vips_are_only_blocked, setup),
 	        cmocka_unit_test_setup(a_store_that_died_is_asked_again, setup),
 	        cmocka_unit_test_setup(a_store_that_has_ended_need_not_answer, setup),
 	        cmocka_unit_test_setup(an_answer_about_an_older_generation_frees_nothing, setup),
