@@ -27,22 +27,41 @@
 #define BACKLOG_BYTES  (1024 * 1024) /* no more is read while the session is busy */
 #define STRANGER_BYTES 16384         /* nor this much from somebody who has not logged in */
 
+/* How long an unreachable client may block others. */
+#define SILENT_WRITER_MS      5000
+#define SILENT_LOCK_HOLDER_MS 30000
+
+/* Keeps the session if it can, because the network may return. Advisory locks end only with their session. */
+static void unblock_writers(struct session *s)
+{
+	if (s->advisory.held != NULL || s->cancel_text != NULL || s->is_writing)
+		session_close(s);
+	else if (s->is_busy || copy_is_reading(s))
+		limit_cancel(s, "canceling statement because the client was unreachable");
+	else
+		work_lose(s->tx_work);
+}
+
 static void probe_cb(uv_timer_t *timer)
 {
 	struct session *s = timer->data;
-	bool can_block = s->tx_work != NULL && (s->tx_has_written || !s->has_slot);
+	bool can_block = s->tx_work != NULL && !exec_has_lost_tx(s) && (s->tx_has_written || !s->has_slot);
+	bool is_urgent = can_block || s->advisory.held != NULL;
 
-	keepalive_set(&s->io.tcp, can_block);
-	if (!can_block)
+	keepalive_set(&s->io.tcp, is_urgent);
+	s->silent_ms = is_urgent ? keepalive_count_silence(&s->io.tcp, s->silent_ms) : 0;
+	if (!is_urgent)
 		uv_timer_stop(timer);
-	else if (keepalive_has_failed(&s->io.tcp))
+	else if (s->silent_ms >= SILENT_LOCK_HOLDER_MS)
 		session_close(s);
+	else if (can_block && s->silent_ms >= SILENT_WRITER_MS)
+		unblock_writers(s);
 }
 
 /* A transaction that holds or awaits the write slot ends within seconds if its client's host dies. */
 static void watch_client(struct session *s)
 {
-	if (s->tx != TX_NONE && !s->is_unix && !uv_is_active((uv_handle_t *)&s->probe))
+	if ((s->tx != TX_NONE || s->advisory.held != NULL) && !s->is_unix && !uv_is_active((uv_handle_t *)&s->probe))
 		uv_timer_start(&s->probe, probe_cb, KEEPALIVE_TICK_MS, KEEPALIVE_TICK_MS);
 }
 
@@ -145,6 +164,8 @@ static void idle_tx_cb(struct session *s)
 {
 	struct sqlerr e = SQLERR_INIT;
 
+	if (idle_limit_ms(s) == 0) /* the transaction was lost meanwhile, and blocks nobody */
+		return;
 	sqlerr_set(&e, "25P03", "terminating connection due to idle-in-transaction timeout");
 	sqlerr_hint(&e, "%s is %s, because an open transaction can block other writers.", SETTING_IDLE_TX_TIMEOUT,
 	            settings_get(&s->settings, SETTING_IDLE_TX_TIMEOUT));

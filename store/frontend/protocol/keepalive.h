@@ -9,7 +9,8 @@
 
 void keepalive_set(uv_tcp_t *tcp, bool is_urgent);
 
-/* Several probes or retransmissions have had no answer. A client that is only slow to read still acknowledges them. */
-bool keepalive_has_failed(const uv_tcp_t *tcp);
+/* How long probes or retransmissions have had no answer; 0 until several have had none. A client that is only slow to read
+ * still acknowledges them. Call it at each tick with its last result: it counts ticks, and so not a pause of this host. */
+int keepalive_count_silence(const uv_tcp_t *tcp, int silent_ms);
 
 #endif

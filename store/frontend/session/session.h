@@ -53,6 +53,7 @@ struct session {
 	void (*timer_cb)(struct session *s);
 	uv_timer_t limit;        /* statement_timeout: runs beside what the statement waits for */
 	uv_timer_t probe;        /* while it can block other sessions */
+	int silent_ms;           /* how long its client has been unreachable */
 	const char *cancel_text; /* why the statement that runs was told to stop; NULL: it was not */
 	unsigned handles_open;
 	unsigned refs; /* requests to admin that cannot be called back */

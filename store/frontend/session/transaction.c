@@ -46,7 +46,7 @@ void transaction_forget(struct session *s)
 void exec_lose_tx(struct session *s, struct sqlerr *e)
 {
 	transaction_forget(s);
-	sqlerr_set(e, "40001", "the leader changed: the transaction was rolled back");
+	sqlerr_set(e, "40001", "the leader changed or the network was interrupted: the transaction was rolled back");
 	sqlerr_hint(e, "Retry the transaction.");
 }
 

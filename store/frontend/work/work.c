@@ -237,6 +237,14 @@ bool work_is_lost(const struct work *w)
 	return w->is_lost;
 }
 
+void work_lose(struct work *w)
+{
+	if (!work_is_idle_tx(w))
+		return;
+	w->place->leave(w);
+	w->is_lost = true;
+}
+
 void work_pause(struct work *w, bool is_paused)
 {
 	if (w->place != NULL && w->place->pause != NULL)

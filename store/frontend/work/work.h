@@ -80,6 +80,8 @@ void work_run(struct work *w, const struct work_stmt *st, work_cb cb, void *arg)
 void work_finish(struct work *w, bool is_commit, work_cb cb, void *arg);
 /* The transaction is gone (the leadership changed while nothing ran). */
 bool work_is_lost(const struct work *w);
+/* Rolls an idle transaction back, with the same effect. One that runs a statement is left alone. */
+void work_lose(struct work *w);
 
 /* The rows of the read that runs are not wanted for the moment, or again: a hint, some may come all the same. Only reads of
  * the leader outside transactions can wait. */
