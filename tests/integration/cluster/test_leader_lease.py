@@ -7,14 +7,14 @@ import subprocess
 
 import pytest
 
-from lab import Lab, wait_for
+from lab import PSQL, Lab, wait_for
 from stall import stallable
+from transactions import hold
 
 pytestmark = pytest.mark.lab
 
-# The second disk returns 0.7 s after the first. That is longer than the store waits for its control process (1.1 s), and shorter
-# than the time limit of the controller's commits (3 s).
-STALL_S = 1.5
+# Longer than the store waits for its control process (1.1 s), and than the time limit of a commit without a lease (3 s).
+STALL_S = 4.5
 
 
 def follow_log(lab, host):
@@ -35,7 +35,7 @@ def test_a_slow_commit_does_not_depose_the_leader(layer):
         before = lab.wait_primary_leads()
         log = follow_log(lab, before["leader"])
         with lab.probe("load", targets=("postgresql",), arp=False, interval_ms=50) as probe:
-            for _ in range(3):
+            for _ in range(2):
                 probe.wait_writing()
                 disks.stall(sorted(lab.hosts, key=lambda host: host != before["leader"]), STALL_S)
             probe.wait_writing()
@@ -61,6 +61,46 @@ def test_a_leader_whose_store_hangs_is_replaced():
         wait_for("the generation to end", lambda: f"generation {before['generation']} ended" in log())
         wait_for("another leader", lambda: lab.status().get("leader", old) != old)
         lab.crash(old)
+
+
+@pytest.mark.long
+@pytest.mark.timing
+def test_a_large_commit_on_a_slow_link_does_not_stop_the_primary():
+    """The commit takes longer than the 10 s without commands after which the failsafe needs the member that is off."""
+    with Lab(nodes=2, arbiter=True, profile="default") as lab:
+        lab.store_sql("CREATE TABLE image (data BLOB)")
+        before = lab.wait_primary_leads()
+        lab.crash("arb")
+        lab.run("exec", before["leader"], *"tc qdisc add dev eth0 root tbf rate 25mbit burst 128k latency 20ms".split())
+        with lab.probe("load", targets=("postgresql",), arp=False, interval_ms=200) as probe, hold(lab) as session:
+            probe.wait_writing()
+            lab.store_sql("WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 55) "
+                          "INSERT INTO image SELECT randomblob(1000000) FROM g")
+            assert session.survived(), session.error
+        assert lab.status()["generation"] == before["generation"]
+
+
+@pytest.mark.parametrize("role", ["arbiter", pytest.param("data", marks=pytest.mark.long)])
+def test_a_leader_that_cannot_get_the_lease_steps_down(role):
+    """Its Raft port is reachable, and its peer port is not."""
+    with Lab(nodes=2, arbiter=True, engine="none", profile="default") as lab:
+        def ask(host, sql):
+            return lab.run("exec", host, PSQL, "-XqAt", "-h", f"{lab.dir}/{host}/run", "-p", lab.env["LAB_SQL_PORT"], "mha", "-c", sql).stdout
+
+        def has_new_leader():
+            status = lab.status_from(old) or {}
+            return status.get("quorum") and status["generation"] > before["generation"] and status["leader"] != victim
+
+        before = lab.wait_redundant()
+        old = before["leader"]
+        victim = "arb" if role == "arbiter" else next(host for host in lab.data_hosts if host != old)
+        log = follow_log(lab, victim)
+        rules = "".join(f"tcp {end} {lab.env['LAB_PEER_PORT']} drop; " for end in ("sport", "dport"))
+        lab.run("exec", victim, "nft", f"table inet wall {{ chain in {{ type filter hook input priority 0; {rules} }}; }}")
+        wait_for("the links to be lost", lambda: all(f"lost the connection to {host}" in log() for host in lab.hosts if host != victim))
+        ask(old, "CALL mha_transfer('%s')" % ask(victim, "SHOW mha.node").split("|")[1])
+        wait_for("a leader with a lease", has_new_leader)
+        lab.store_sql("CREATE TABLE t (i INTEGER)", old)
 
 
 def test_renewals_and_the_release_share_a_session_that_carries_nothing_else(tmp_path):

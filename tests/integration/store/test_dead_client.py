@@ -1,26 +1,16 @@
 """A client whose host has died does not keep the store's writers waiting."""
 import contextlib
-from concurrent.futures import ThreadPoolExecutor
 
-import psycopg
 import pytest
-from lab import Lab, enter_namespace
+from lab import Lab
 from sqlclient import start
+from storesessions import connect
 
 pytestmark = pytest.mark.lab
 
 
-def connect(lab, source, target):
-    def in_namespace():
-        enter_namespace(f"/run/netns/{lab.env['LAB_NETNS_PREFIX']}{source}")
-        return psycopg.connect(host=lab.env["LAB_ADDRESS_" + target], port=lab.env["LAB_SQL_PORT"], user=lab.env["LAB_USER"],
-                               password=lab.env["LAB_PASSWORD"], dbname="config", autocommit=True)
-    with ThreadPoolExecutor(1) as pool:
-        return contextlib.closing(pool.submit(in_namespace).result())
-
-
 def test_the_transactions_of_a_dead_host_end_together():
-    """The lock timeout is below the 30 s after which any dead connection is closed, and below 5 s for each transaction."""
+    """The lock timeout is below the 90 s after which any dead connection is closed, and below 5 s for each transaction."""
     with Lab(nodes=3, engine="none") as lab, contextlib.ExitStack() as stack:
         leader = lab.wait_redundant()["leader"]
         victim = next(host for host in lab.hosts if host != leader)
