@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #define STOP_LIMIT_MS 8000
 
@@ -410,7 +409,7 @@ static void note_disturbance(struct agent *a, int64_t now_ms)
 	bool was_settled = a->disturbance.settled_ms <= now_ms;
 
 	disturbance_note(&a->disturbance, a->profile, now_ms, now_ms - a->now_ms);
-	disturbance_note(&a->disturbance, a->profile, now_ms, MIN(isolation_ms, now_ms - a->voter.start_ms));
+	disturbance_note(&a->disturbance, a->profile, now_ms, ms_min(isolation_ms, now_ms - a->voter.start_ms));
 	if (was_settled && a->disturbance.settled_ms > now_ms)
 		a->is_beat_due = true;
 }

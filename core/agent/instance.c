@@ -8,7 +8,6 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 
 #define WATCH_MS 1000
 #define START_S  10 /* a halt lets a start finish for this long: MariaDB can miss a signal while it starts */
@@ -133,7 +132,7 @@ static void note_pause(const struct agent *a, struct instance *in, const struct 
 	if (r->is_suspended || (r->is_lease_expired && in->order.role == ORDER_PRIMARY))
 		disturbance_note(&in->pause, a->profile, a->now_ms, DISTURBANCE_LONG_MS);
 	else if (r->role == DBD_ROLE_PRIMARY && r->disk_age_ms > DISK_STALL_MS)
-		disturbance_note(&in->pause, a->profile, a->now_ms, MAX(r->disk_age_ms - DISK_WRITE_MS, r->probe_age_ms));
+		disturbance_note(&in->pause, a->profile, a->now_ms, ms_max(r->disk_age_ms - DISK_WRITE_MS, r->probe_age_ms));
 }
 
 static void take_report(struct agent *a, struct instance *in, const struct dbd_report *r)

@@ -11,7 +11,6 @@
 #include "core/control/vip.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 const char *fact_words(enum fact_index i)
 {
@@ -102,8 +101,8 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	f |= when(r->is_leased && r->lease_epoch == g->rec.epoch, F_LEASED);
 	f |= when(r->process == PROC_STOPPED || r->process == PROC_ABSENT, F_DOWN);
 	observed_ms = stall_observed_ms(c, g, g->rec.primary);
-	f |= when((is_up || is_unheard(g, r)) && MIN(r->probe_age_ms, observed_ms) > STUCK_PROBE_MS, F_STUCK);
-	f |= when((is_up || r->is_suspended) && MIN(c->now_ms - v->leased_ms, observed_ms) > UNSERVED_MS, F_UNSERVED);
+	f |= when((is_up || is_unheard(g, r)) && ms_min(r->probe_age_ms, observed_ms) > STUCK_PROBE_MS, F_STUCK);
+	f |= when((is_up || r->is_suspended) && ms_min(c->now_ms - v->leased_ms, observed_ms) > UNSERVED_MS, F_UNSERVED);
 	f |= when(r->is_suspended, F_SUSPENDED);
 	f |= when(r->tenure != 0 && r->tenure != g->rec.resumed && r->promoted_epoch == g->rec.epoch, F_RESUMABLE);
 	f |= when(r->is_lease_expired, F_EXPIRED);
@@ -202,7 +201,7 @@ static bool awaits_progress(const struct ctl *c, const struct group *g)
 /* Replay takes as long as it takes. So does the recovery of a replica, if the only alternative is to accept a loss. */
 bool facts_is_late(const struct ctl *c, const struct group *g)
 {
-	int64_t since = MAX(g->since_ms, c->disturbance.seen_ms);
+	int64_t since = ms_max(g->since_ms, c->disturbance.seen_ms);
 
 	if ((g->rec.state == STATE_FENCING || g->rec.state == STATE_RESTARTING) && g->inst[g->rec.primary].is_rolled_back &&
 	    is_replica_starting(c, g))

@@ -4,7 +4,6 @@
 #include "core/control/rank.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 /* Replicas whose disks stall again and again must not keep a dead primary in place for ever. */
 #define LIMIT_MS 300000
@@ -67,12 +66,12 @@ bool stall_is_delayed(const struct ctl *c, const struct group *g, int node)
 
 	if (view_is_fresh(c, g, node) || has_exited || c->nodes[node].is_stopping)
 		return false;
-	return c->now_ms - MAX(v->seen_ms, c->disturbance.seen_ms) < g->rec.failover_delay_ms;
+	return c->now_ms - ms_max(v->seen_ms, c->disturbance.seen_ms) < g->rec.failover_delay_ms;
 }
 
 int64_t stall_observed_ms(const struct ctl *c, const struct group *g, int node)
 {
-	int64_t since_ms = MAX(g->inst[node].returned_ms, c->disturbance.seen_ms);
+	int64_t since_ms = ms_max(g->inst[node].returned_ms, c->disturbance.seen_ms);
 
 	return since_ms != 0 ? c->now_ms - since_ms : INT64_MAX;
 }

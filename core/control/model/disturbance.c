@@ -1,13 +1,11 @@
 #include "core/control/model/disturbance.h"
 
-#include <sys/param.h>
-
 #define STAGGER_MS 3000 /* paused hosts and switch ports return within this time of each other; an election follows */
 
 void disturbance_note(struct disturbance *d, const struct profile *p, int64_t now_ms, int64_t length_ms)
 {
 	/* In proportion, so that the frequent short gaps of a busy host do not add up to a failover that never comes. */
-	int64_t settle_ms = MIN(2 * length_ms, STAGGER_MS + 2 * p->lease_ms);
+	int64_t settle_ms = ms_min(2 * length_ms, STAGGER_MS + 2 * p->lease_ms);
 
 	/* Half a lease is the shortest time after which the controller acts on a fault of a VIP. */
 	if (profile_is_pause(p, length_ms) || length_ms >= p->lease_ms / 2)
@@ -16,8 +14,8 @@ void disturbance_note(struct disturbance *d, const struct profile *p, int64_t no
 
 void disturbance_merge(struct disturbance *d, const struct disturbance *other)
 {
-	d->seen_ms = MAX(d->seen_ms, other->seen_ms);
-	d->settled_ms = MAX(d->settled_ms, other->settled_ms);
+	d->seen_ms = ms_max(d->seen_ms, other->seen_ms);
+	d->settled_ms = ms_max(d->settled_ms, other->settled_ms);
 }
 
 int64_t disturbance_isolation_ms(node_set voters, int self, const int64_t heard_ms[MAX_NODES], int64_t now_ms)

@@ -17,4 +17,14 @@ const struct profile *profile_find(const char *name);
 /* A process that has not run for so long may have been taken for unreachable. */
 bool profile_is_pause(const struct profile *p, int64_t gap_ms);
 
+static inline int64_t ms_min(int64_t a, int64_t b)
+{
+	return a < b ? a : b;
+}
+
+static inline int64_t ms_max(int64_t a, int64_t b)
+{
+	return a > b ? a : b;
+}
+
 #endif
