@@ -19,7 +19,8 @@ void reads_start(struct world *w)
 		struct group_record *r = &w->store.rec[g];
 
 		r->reads = (struct read_policy){.is_on = variant % 11 < 8, .has_fallback = variant % 13 < 7};
-		r->reads.lag_limit_ms = variant % 17 < 8 ? 2000 : 10000;
+		/* Stalled hosts return up to 3 s apart, which really exceeds the lower limit. */
+		r->reads.lag_limit_ms = variant % 17 < 8 && w->scenario != SCENARIO_STALLS ? 2000 : 10000;
 		r->read_vips.count = 1;
 		snprintf(r->read_vips.list[0], sizeof r->read_vips.list[0], "10.0.1.%d", g + 1);
 	}
