@@ -23,7 +23,7 @@ WORDS = {"stopped": "was stopped because its lease expired", "why": "n2 is not r
          "unfit": "n2 is not streaming from n1", "vip": "n1 cannot serve VIP 10.0.0.9: interface eth0 has no carrier",
          "vip_stay": "n2 is not known to be better placed yet", "risk": "at least 12 bytes", "operation": "switchover",
          "setback": "n2 was not promoted in time", "took": ", 1.2 s after the failure"}
-UNTRANSLATED = re.compile(r"`[^`]*`|on_failure 为 restart|on_standby_loss 为 block|nofailover|epoch|eth0")
+UNTRANSLATED = re.compile(r"`[^`]*`|on_failure 为 restart|on_standby_loss 为 block|nofailover|failover_delay|Leader|epoch|eth0")
 
 
 @pytest.fixture(scope="module", name="evaluate")
