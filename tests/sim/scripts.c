@@ -618,6 +618,23 @@ static void restored_primary_is_lost(struct world *w)
 	UNTIL(w, lifecycle_result(0) == JOB_OK && liveness_is_served(w, 0));
 }
 
+/* n3 has an earlier state of the restored data. The new group admits it, and promotes it before it has caught up. */
+static void restored_group_is_created_again(struct world *w)
+{
+	group(w)->is_sync = false;
+	group(w)->tags.nofailover = node_bit(N2);
+	w->starved = w->stalling = node_bit(N3);
+	apply_policies(w);
+	run(w, PATIENCE);
+	lifecycle_restore(w, 0, N1);
+	UNTIL(w, lifecycle_result(0) == JOB_OK);
+	lifecycle_ask(w, 0, GOAL_REMOVE);
+	UNTIL(w, !lifecycle_is_asking(0) && group(w)->state == STATE_STEADY);
+	run(w, REACTION);
+	liveness_lose_host(w, N1);
+	run(w, REACTION);
+}
+
 static void stop_and_power_off(struct world *w, enum goal_kind goal)
 {
 	lifecycle_ask(w, 0, goal);
@@ -912,6 +929,7 @@ const struct script scripts[] = {
         {SCRIPT(restore_beside_a_silent_replica, 3)},
         {SCRIPT(restored_data_vanishes, 3)},
         {SCRIPT(restored_primary_is_lost, 3)},
+        {SCRIPT(restored_group_is_created_again, 3), .is_known_fault = true},
         {SCRIPT(cluster_boots_without_its_primary, 3)},
         {SCRIPT(stopped_group_outlasts_a_boot, 3)},
         {SCRIPT(stale_replicas_boot_first, 3)},
