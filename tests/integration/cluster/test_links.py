@@ -77,6 +77,10 @@ def slow_leader(lab, rate):
     return leader
 
 
+def sent_bytes(lab, host):
+    return int(run(lab, host, "tc", "-s", "qdisc", "show", "dev", "eth0").split("Sent")[1].split()[0])
+
+
 def test_a_distant_node_connects():
     with Lab(nodes=2, arbiter=True, profile="default") as lab:
         leader, far = lab.wait_primary_leads()["leader"], lab.hosts[-1]
@@ -118,12 +122,29 @@ def test_a_slow_transfer_costs_no_election_and_no_link():
 
 
 @pytest.mark.long
+def test_a_leader_stays_while_its_only_follower_catches_up_slowly():
+    with Lab(profile="default") as lab:
+        leader = slow_leader(lab, "10gbit")
+        behind, other = (h for h in lab.hosts if h != leader)
+        lab.crash(behind)
+        for _ in range(14):  # more than the log that is kept after a snapshot
+            lab.store_sql("DELETE FROM image")
+            insert_megabytes(lab, 8)
+        run(lab, leader, "tc", "qdisc", "change", "dev", "eth0", "root", "tbf", "rate", "4mbit", "burst", "128k", "latency", "20ms")
+        sent = sent_bytes(lab, leader)
+        lab.start(behind)
+        wait_for("the transfer", lambda: sent_bytes(lab, leader) > sent + 4e6)
+        lab.crash(other)
+        lab.store_sql("INSERT INTO image VALUES (NULL)")  # fails if the leader steps down
+
+
+@pytest.mark.long
 def test_a_leader_that_dies_during_a_large_commit_is_replaced():
     with Lab(nodes=2, arbiter=True, profile="default") as lab:
         leader = slow_leader(lab, "100mbit")
         commit = threading.Thread(target=insert_megabytes, args=(lab, 55, False))
         commit.start()
-        wait_for("the transfer", lambda: int(run(lab, leader, "tc", "-s", "qdisc", "show", "dev", "eth0").split("Sent")[1].split()[0]) > 2e6)
+        wait_for("the transfer", lambda: sent_bytes(lab, leader) > 2e6)
         lab.crash(leader)
         other = next(h for h in lab.hosts if h != leader)
         wait_for("the failover", lambda: lab.group(lab.status_from(other) or {}).get("primary") == other, seconds=20)
