@@ -184,6 +184,6 @@ endfunction()
 
 # A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
 sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)
-sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 104751)
+sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 106921)
 # A group is restored, removed and created again before a replica has been copied. That replica is then promoted with the replaced data.
 sim_known_fault(replaced_data ".* neither the old nor the requested data" --script restored_group_is_created_again --seed 1)

@@ -623,13 +623,16 @@ static void restored_group_is_created_again(struct world *w)
 {
 	group(w)->is_sync = false;
 	group(w)->tags.nofailover = node_bit(N2);
-	w->starved = w->stalling = node_bit(N3);
+	w->starved = node_bit(N3);
+	liveness_lose_host(w, N3);
 	apply_policies(w);
-	run(w, PATIENCE);
 	lifecycle_restore(w, 0, N1);
 	UNTIL(w, lifecycle_result(0) == JOB_OK);
 	lifecycle_ask(w, 0, GOAL_REMOVE);
-	UNTIL(w, !lifecycle_is_asking(0) && group(w)->state == STATE_STEADY);
+	UNTIL(w, group(w)->state == STATE_CREATING);
+	w->store.wishes++; /* the next controller does not know where the history has forked */
+	UNTIL(w, group(w)->state == STATE_STEADY);
+	host_boot(w, N3);
 	run(w, REACTION);
 	liveness_lose_host(w, N1);
 	run(w, REACTION);
