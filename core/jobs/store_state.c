@@ -60,14 +60,6 @@ void store_state_exited(const char *cause)
 	str_copy(store_states.failure, sizeof store_states.failure, cause);
 }
 
-/* A store of the first release lacks these columns. */
-static const char *column(const PGresult *res, const char *name)
-{
-	int number = PQfnumber(res, name);
-
-	return number >= 0 ? PQgetvalue(res, 0, number) : "";
-}
-
 static struct store_state observe(int64_t now_ms)
 {
 	int64_t since_ms = store_states.answered_ms != 0 ? store_states.answered_ms : this_node->start_ms;
@@ -93,11 +85,11 @@ static void answer_cb(void *arg, const struct store_answer *got)
 	store_states.is_asking = false;
 	if (!store_has_row(got))
 		return;
-	str_copy(store_states.answer.name, sizeof store_states.answer.name, column(got->res, "state"));
-	str_copy(store_states.answer.detail, sizeof store_states.answer.detail, column(got->res, "detail"));
-	str_copy(store_states.answer.blocker, sizeof store_states.answer.blocker, column(got->res, "blocker"));
-	store_states.answer.is_full = strcmp(column(got->res, "is_full"), "t") == 0;
-	store_states.answer.is_voting = strcmp(column(got->res, "is_voting"), "t") == 0;
+	str_copy(store_states.answer.name, sizeof store_states.answer.name, records_column(got->res, "state"));
+	str_copy(store_states.answer.detail, sizeof store_states.answer.detail, records_column(got->res, "detail"));
+	str_copy(store_states.answer.blocker, sizeof store_states.answer.blocker, records_column(got->res, "blocker"));
+	store_states.answer.is_full = strcmp(records_column(got->res, "is_full"), "t") == 0;
+	store_states.answer.is_voting = strcmp(records_column(got->res, "is_voting"), "t") == 0;
 	store_states.failure[0] = '\0';
 	store_states.answered_ms = clock_now_ms();
 	heartbeats_own()->store = observe(store_states.answered_ms);

@@ -22,6 +22,7 @@
 #include <string.h>
 
 #define WIN_MS           3000
+#define SHOW_MS          3000
 #define READDRESS_MS     500
 #define WIN_RETRY_MS     50
 #define ARBITER_RETRY_MS 100
@@ -68,6 +69,19 @@ bool leader_is_known(void)
 	return heartbeats_controller() != NODE_NONE;
 }
 
+/* A transfer ends this generation, and the next one would wait behind a large commit while no node sends commands. Moving to
+ * the primary's node is optional, and the controller asks for it again. */
+static void follow_primary_cb(void *arg, const struct store_answer *got)
+{
+	struct action *transfer = arg;
+	const struct group_record *g = leader.ctl != NULL ? ctl_group(leader.ctl, 0) : NULL;
+	bool is_wanted = g != NULL && g->state == STATE_STEADY && g->primary == transfer->node;
+
+	if (is_wanted && store_has_row(got) && strcmp(records_column(got->res, "is_busy"), "t") != 0 && !leader.is_busy())
+		leadership_transfer(transfer->node, transfer->text);
+	free(transfer);
+}
+
 static void controller_effect(const struct action *a)
 {
 	switch (a->type) {
@@ -84,8 +98,10 @@ static void controller_effect(const struct action *a)
 		decisions_warn(a->group, a->text);
 		break;
 	case ACTION_TRANSFER:
-		if (a->group[0] == '\0' || !leader.is_busy())
+		if (a->group[0] == '\0')
 			leadership_transfer(a->node, a->text);
+		else
+			records_query("SHOW mha.node", SHOW_MS, follow_primary_cb, memcpy(mem_alloc(sizeof *a), a, sizeof *a));
 		break;
 	}
 }

@@ -106,6 +106,13 @@ int64_t records_number(const PGresult *res, int row, int column)
 	return strtoll(PQgetvalue(res, row, column), NULL, 10);
 }
 
+const char *records_column(const PGresult *res, const char *name)
+{
+	int number = PQfnumber(res, name);
+
+	return number >= 0 ? PQgetvalue(res, 0, number) : "";
+}
+
 json_t *records_value(const struct store_answer *got)
 {
 	return store_has_row(got) ? json_loads(PQgetvalue(got->res, 0, 0), 0, NULL) : NULL;

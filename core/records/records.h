@@ -34,6 +34,8 @@ bool records_can_look(void);
 void records_look_local(const char *sql, store_cb cb, void *arg);
 
 int64_t records_number(const PGresult *res, int row, int column);
+/* Of the first row; "" if the store's release has no such column. */
+const char *records_column(const PGresult *res, const char *name);
 /* The JSON that an answer consists of; NULL: there is none. json_decref. */
 json_t *records_value(const struct store_answer *got);
 

@@ -22,7 +22,8 @@ void admin_show_node(struct call *call)
 	static const char *const columns[] = {"name",      "id",        "address",        "cluster_uuid",
 	                                      "profile",   "leader_id", "leader_address", "is_leader",
 	                                      "revision",  "state",     "detail",         "committed_index",
-	                                      "is_voting", "blocker",   "user_revision",  "is_full"};
+	                                      "is_voting", "blocker",   "user_revision",  "is_full",
+	                                      "is_busy"};
 	struct admin *a = call->admin;
 	const struct node_leader *l = node_leader(a->node);
 	struct raft_status status = node_status(a->node);
@@ -42,7 +43,8 @@ void admin_show_node(struct call *call)
 	                     status.is_voting ? "t" : "f",
 	                     blocker,
 	                     user_revision,
-	                     a->is_full && l->is_self ? "t" : "f"};
+	                     a->is_full && l->is_self ? "t" : "f",
+	                     node_is_busy(a->node) ? "t" : "f"};
 	struct admin_result r = {
 	        .sqlstate = "00000",
 	        .message = "",

@@ -528,6 +528,11 @@ struct raft_status node_status(const struct node *n)
 	return status;
 }
 
+bool node_is_busy(const struct node *n)
+{
+	return node_dqlite_is_busy(n->dqlite);
+}
+
 const struct node_leader *node_leader(const struct node *n)
 {
 	return &n->leader;

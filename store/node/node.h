@@ -77,4 +77,7 @@ const struct node_leader *node_leader(const struct node *n);
 void node_on_leader_change(struct node *n, void (*cb)(void *arg, const struct node_leader *l), void *arg);
 void node_forget_leader_change(struct node *n, const void *arg); /* every listener with this arg */
 
+/* A large commit is being replicated. */
+bool node_is_busy(const struct node *n);
+
 #endif

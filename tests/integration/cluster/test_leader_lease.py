@@ -9,6 +9,7 @@ import pytest
 
 from lab import PSQL, Lab, wait_for
 from stall import stallable
+from storesessions import connect
 from transactions import hold
 
 pytestmark = pytest.mark.lab
@@ -65,19 +66,27 @@ def test_a_leader_whose_store_hangs_is_replaced():
 
 @pytest.mark.long
 @pytest.mark.timing
-def test_a_large_commit_on_a_slow_link_does_not_stop_the_primary():
-    """The commit takes longer than the 10 s without commands after which the failsafe needs the member that is off."""
+@pytest.mark.parametrize("after_switchover", [False, True])
+def test_a_large_commit_on_a_slow_link_does_not_stop_the_primary(after_switchover):
+    """The commit takes longer than the 10 s without commands after which the failsafe needs the member that is off.
+    After a switchover, the leadership is due to follow the primary during the commit."""
     with Lab(nodes=2, arbiter=True, profile="default") as lab:
         lab.store_sql("CREATE TABLE image (data BLOB)")
         before = lab.wait_primary_leads()
         lab.crash("arb")
         lab.run("exec", before["leader"], *"tc qdisc add dev eth0 root tbf rate 25mbit burst 128k latency 20ms".split())
-        with lab.probe("load", targets=("postgresql",), arp=False, interval_ms=200) as probe, hold(lab) as session:
-            probe.wait_writing()
-            lab.store_sql("WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 55) "
+        with lab.probe("load", targets=("postgresql",), arp=False, interval_ms=200) as probe, connect(lab, "client", before["leader"]) as store:
+            probe.wait_writing(rows=2)
+            store.execute("BEGIN; WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 55) "
                           "INSERT INTO image SELECT randomblob(1000000) FROM g")
-            assert session.survived(), session.error
-        assert lab.status()["generation"] == before["generation"]
+            if after_switchover:
+                lab.shell(before["leader"], "-y", "cluster", "set", "disk_warning_mb", "100")  # restarts the 5 s before a transfer
+                lab.shell(before["leader"], "-y", "switchover")
+            with hold(lab) as session:
+                store.execute("COMMIT")
+                assert lab.status()["generation"] == before["generation"]
+                assert session.survived(), session.error
+        wait_for("the primary's node to lead", lambda: lab.status().get("leader") == lab.primary())
 
 
 @pytest.mark.parametrize("role", ["arbiter", pytest.param("data", marks=pytest.mark.long)])
