@@ -66,6 +66,15 @@ static void record(const PGresult *res, bool is_ok)
 	txn_commit(&q, CALL_MS, NULL, NULL);
 }
 
+static void refused(const char *why)
+{
+	backups.is_running = false;
+	backups.retry_ms = clock_now_ms() + RETRY_MS;
+	if (backups.http == NULL)
+		log_warn("backup", "could not start: %s", why);
+	answer_error(ERR_REFUSED, why);
+}
+
 static void ended(const PGresult *res)
 {
 	bool is_ok = strcmp(PQgetvalue(res, 0, 0), "ok") == 0;
@@ -101,6 +110,8 @@ static void polled(void *arg, const struct store_answer *got)
 	} else if (strcmp(PQgetvalue(got->res, 0, 0), "none") == 0) {
 		backups.is_running = false; /* mha-stored was restarted */
 		answer_error(ERR_IO, "the store was restarted during the backup");
+	} else if (strcmp(PQgetvalue(got->res, 0, 0), "refused") == 0) {
+		refused(PQgetvalue(got->res, 0, 7));
 	} else if (strcmp(PQgetvalue(got->res, 0, 0), "running") != 0) {
 		ended(got->res);
 	} else if (PQnfields(got->res) >= 10) {
@@ -123,13 +134,8 @@ static void begun(void *arg, const struct store_answer *got)
 {
 	(void)arg;
 	backups.is_asking = false;
-	if (got->outcome == STORE_DONE)
-		return;
-	backups.is_running = false;
-	backups.retry_ms = clock_now_ms() + RETRY_MS;
-	if (backups.http == NULL)
-		log_warn("backup", "could not start: %s", got->message);
-	answer_error(ERR_REFUSED, got->message);
+	if (got->outcome != STORE_DONE)
+		refused(got->message);
 }
 
 void backups_begin(const char *to, struct http_request *r)

@@ -34,6 +34,7 @@ struct backup {
 	uv_process_t process; /* the operator's command */
 	uv_timer_t limit;     /* of the command */
 	int output_fd;        /* collects the command's output */
+	bool is_prepared;
 	bool is_timed_out;
 	bool is_closing;
 	void (*done)(void *arg);
@@ -42,7 +43,7 @@ struct backup {
 
 const char *backup_state_name(enum backup_state s)
 {
-	static const char *const names[] = {"none", "running", "ok", "failed"};
+	static const char *const names[] = {"none", "running", "ok", "failed", "refused"};
 
 	return names[s];
 }
@@ -82,6 +83,8 @@ static void end(struct backup *b, const struct err *e)
 	s->took_ms = clock_now_ms() - b->start_ms;
 	s->phase = "";
 	s->state = e->code == 0 ? BACKUP_OK : BACKUP_FAILED;
+	if (!b->is_prepared)
+		s->state = BACKUP_REFUSED;
 	str_copy(s->reason, sizeof s->reason, e->code == 0 ? "" : e->text);
 	if (e->code == 0)
 		log_info("backup", "%s: %" PRIu64 " bytes, verified, in %" PRId64 " ms; %u old backups removed", s->path,
@@ -219,8 +222,9 @@ static void read_cb(uv_work_t *w)
 {
 	struct backup *b = w->data;
 	struct backup_job *j = b->job;
-	int rc = 0;
+	int rc = backup_job_prepare(j, &j->e);
 
+	b->is_prepared = rc == 0;
 	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++) {
 		size_t bytes = 0;
 
@@ -303,6 +307,8 @@ int backup_alone(const struct config *c, const struct node *n, const char *path,
 	struct dq_sync *s = dq_sync_new(node_local_address(n), NULL);
 	int rc = backup_job_place(j, path, e);
 
+	if (rc == 0)
+		rc = backup_job_prepare(j, e);
 	if (rc == ERR_EXISTS)
 		rc = e->code = ERR_INVAL;
 	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++) {

@@ -13,7 +13,7 @@
 
 struct backup;
 
-enum backup_state { BACKUP_NONE, BACKUP_RUNNING, BACKUP_OK, BACKUP_FAILED };
+enum backup_state { BACKUP_NONE, BACKUP_RUNNING, BACKUP_OK, BACKUP_FAILED, BACKUP_REFUSED /* by its destination */ };
 
 /* Of the newest one since this program started. */
 struct backup_status {

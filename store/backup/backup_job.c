@@ -47,6 +47,13 @@ int backup_job_place(struct backup_job *j, const char *to, struct err *e)
 	    sizeof j->path - 16)
 		return err_set(e, ERR_INVAL, "the path of the backup is too long");
 	j->is_in_dir = !is_absolute;
+	return 0;
+}
+
+int backup_job_prepare(const struct backup_job *j, struct err *e)
+{
+	const char *dir = j->config->backup.dir;
+
 	if (j->is_in_dir && mkdir(dir, 0700) != 0 && errno != EEXIST)
 		return err_sys(e, errno, "cannot create %s: create it with the node's user as owner (see backup in node.yaml)",
 		               dir);

@@ -25,6 +25,9 @@ struct backup_job {
  */
 int backup_job_place(struct backup_job *j, const char *to, struct err *e) MUST_USE;
 
+/* Creates backup.dir if needed, and checks that the name is free. It blocks while that file system hangs. */
+int backup_job_prepare(const struct backup_job *j, struct err *e) MUST_USE;
+
 /* Written beside (.part), synced, read back and checked with PRAGMA integrity_check; only then it gets its name. The outcome is
  * in j->e. */
 void backup_job_run(struct backup_job *j);

@@ -1,5 +1,6 @@
 """The leader's lease reaches its store on a session of its own."""
 
+import contextlib
 import pathlib
 import re
 import signal
@@ -8,9 +9,10 @@ import subprocess
 import pytest
 
 from lab import PSQL, Lab, wait_for
-from stall import stallable
+from stall import Disks, stallable
 from storesessions import connect
 from transactions import hold
+from volume import Volume
 
 pytestmark = pytest.mark.lab
 
@@ -81,7 +83,7 @@ def test_a_large_commit_on_a_slow_link_does_not_stop_the_primary(after_switchove
                           "INSERT INTO image SELECT randomblob(1000000) FROM g")
             if after_switchover:
                 lab.shell(before["leader"], "-y", "cluster", "set", "disk_warning_mb", "100")  # restarts the 5 s before a transfer
-                lab.shell(before["leader"], "-y", "switchover")
+                lab.shell(before["leader"], "-y", "group", "switchover", "main")
             with hold(lab) as session:
                 store.execute("COMMIT")
                 assert lab.status()["generation"] == before["generation"]
@@ -134,3 +136,21 @@ def test_renewals_and_the_release_share_a_session_that_carries_nothing_else(tmp_
     assert [sql for sql in statements if "SET mha.lease" not in sql] == []
     *renewals, release = map(int, re.findall(rf"'{status['generation']} (\d+)'", "".join(statements)))
     assert release == 0 < renewals[0] and renewals == sorted(renewals)
+
+
+@pytest.mark.long
+def test_a_hung_backup_directory_does_not_stop_the_store():
+    with Lab(nodes=1, engine="none") as lab, contextlib.ExitStack() as stack:
+        disks = Disks(lab)
+        lab.crash("n1")
+        pathlib.Path(disks.path("n1")).mkdir()
+        stack.callback(Volume(disks.path("n1"), "64M").remove)
+        pathlib.Path(disks.path("n1")).chmod(0o777)
+        with open(f"{lab.dir}/n1/node.yaml", "a", encoding="ascii") as config:
+            config.write("backup: {dir: %s/backups, every_s: 2}\n" % disks.path("n1"))
+        stack.callback(lab.crash, "n1")
+        with disks.stalled(["n1"], 60) as stall:
+            lab.start("n1")
+            wait_for("the backup to begin", lambda: lab.store_sql("SHOW mha.backup", check=False).startswith("running"), seconds=30)
+            lab.store_sql("CREATE TABLE t (i INTEGER)")
+            assert stall.poll() is None

@@ -267,8 +267,8 @@ def test_retention_names_and_the_operators_command(base):
     done = backup(node, "mine.mhabackup")
     assert done["state"] == "failed" and "exit status 1" in done["reason"], done
     assert verify(base[0] / "b/mine.mhabackup").returncode == 0
-    with pytest.raises(psycopg2.Error, match="already exists"):
-        node.do("CALL mha_backup('mine.mhabackup')")
+    done = backup(node, "mine.mhabackup")
+    assert done["state"] == "refused" and "already exists" in done["reason"], done
     with pytest.raises(psycopg2.Error, match="absolute path"):
         node.do("CALL mha_backup('../x')")
 
@@ -299,5 +299,5 @@ def test_a_node_without_the_lease_makes_no_backup(base):
 
 def test_where_nothing_can_be_written_the_reason_is_told(base):
     node = ready(base, "backup: {dir: /proc/nowhere}\n")
-    with pytest.raises(psycopg2.Error, match="cannot create /proc/nowhere"):
-        node.do("CALL mha_backup('')")
+    done = backup(node)
+    assert done["state"] == "refused" and "cannot create /proc/nowhere" in done["reason"], done
