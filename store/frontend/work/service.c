@@ -10,6 +10,7 @@
 #define TICK_MS     50   /* while a request waits */
 #define DEADLOCK_MS 1000 /* PostgreSQL's deadlock_timeout */
 #define RELEASE_MS  200  /* a release on another node can still be on its way when its client has been answered */
+#define INTERRUPTED_MS 60000 /* how long a subscription waits for this node to lead again */
 
 static int64_t number(const struct work *w, enum service_param param)
 {
@@ -165,6 +166,27 @@ static void serve_notify(struct service *sv, struct work *w)
 	work_answer(w, &done);
 }
 
+/* A notification needs a leader with a lease, and so a generation. If the next generation is this node's too, its own sessions
+ * have missed nothing. False: the subscription must end. */
+static bool keep_subscription(const struct service *sv, struct work *w)
+{
+	const struct node_leader *leader = node_leader(sv->ws->node);
+	struct service_request *r = &w->request;
+	uint64_t generation = admin_lease_generation(sv->ws->admin);
+
+	if (r->kind != REQUEST_LISTEN || !r->is_granted || w->is_guest || (leader->id != 0 && !leader->is_self))
+		return false;
+	if (r->interrupted_ms == 0) {
+		r->interrupted_ms = clock_now_ms();
+		r->generation = generation;
+	}
+	if (!gate_is_open(sv->ws, GATE_LEADER | GATE_LEASE))
+		return clock_now_ms() - r->interrupted_ms < INTERRUPTED_MS;
+	r->interrupted_ms = 0;
+	r->leadership = leader->change_count;
+	return generation <= r->generation + 1;
+}
+
 /* --- the queue --- */
 
 /* Only a leader that holds the lease grants: no other node can have granted anything since. */
@@ -173,7 +195,8 @@ static void serve(struct service *sv, struct work *w)
 	const struct node_leader *leader = node_leader(sv->ws->node);
 
 	if (!leader->is_self || leader->change_count != w->request.leadership) {
-		refuse(w, "57P03", "the leader changed: retry shortly", true);
+		if (!keep_subscription(sv, w))
+			refuse(w, "57P03", "the leader changed: retry shortly", true);
 	} else if (w->request.is_granted) {
 		return;
 	} else if (w->is_canceled) {
@@ -202,7 +225,7 @@ void service_poll(struct service *sv)
 		sv->next = TAILQ_NEXT(w, request.link);
 		serve(sv, w);
 	}
-	for (w = TAILQ_FIRST(&sv->requests); w != NULL && w->request.is_granted;)
+	for (w = TAILQ_FIRST(&sv->requests); w != NULL && w->request.is_granted && w->request.interrupted_ms == 0;)
 		w = TAILQ_NEXT(w, request.link);
 	if (w != NULL && !uv_is_active((uv_handle_t *)&sv->timer))
 		uv_timer_start(&sv->timer, timer_cb, TICK_MS, 0);

@@ -30,16 +30,21 @@ def lab_fixture(request):
 
 @contextlib.contextmanager
 def surviving_sessions(lab):
-    """Idle sessions on the VIP and on each node. Yields one more on the VIP, whose transaction has written."""
+    """Idle sessions on each node, and one on the VIP that listens. Yields one more on the VIP, whose transaction has written."""
     before = lab.wait_redundant() if lab.engine == "none" else lab.wait_primary_leads()
     with contextlib.ExitStack() as stack:
         sessions = [stack.enter_context(connect(lab, "client", target)) for target in (lab.vip, lab.vip, *lab.data_hosts)]
+        notified = []
+        sessions[1].add_notify_handler(notified.append)
+        sessions[1].execute("LISTEN news")
         sessions[0].execute("DELETE FROM t")
         sessions[0].execute("BEGIN; INSERT INTO t VALUES (1)")
         yield sessions[0]
         for session in sessions:
             wait_for("a read", lambda s=session: value(s, "SELECT count(*) FROM t") != "57P03")
             session.execute("INSERT INTO t VALUES (2)")
+        sessions[-1].execute("NOTIFY news")
+        wait_for("the notification", lambda: sessions[1].execute("SELECT 1") and notified)
     assert lab.status()["leader"] == before["leader"]
 
 
