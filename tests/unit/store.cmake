@@ -1,6 +1,7 @@
 # The SQL front end lists its own tests in store_frontend.cmake.
 mha_unit_test(test_dq_codec SOURCES unit/store/dq/test_dq_codec.c LIBS store)
 mha_unit_test(test_raft_copies SOURCES unit/store/raft/test_raft_copies.c LIBS store)
+mha_unit_test(test_raft_incumbent SOURCES unit/store/raft/test_raft_incumbent.c LIBS store)
 mha_unit_test(test_raft_peer SOURCES unit/store/raft/test_raft_peer.c LIBS store)
 mha_unit_test(test_raft_stream SOURCES unit/store/raft/test_raft_stream.c LIBS store)
 mha_unit_test(test_dqlite_internals SOURCES unit/store/shim/test_dqlite_internals.c unit/store/store_fixture.c LIBS store)

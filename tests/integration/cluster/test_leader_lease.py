@@ -147,7 +147,7 @@ def test_a_hung_backup_directory_does_not_stop_the_store():
         stack.callback(Volume(disks.path("n1"), "64M").remove)
         pathlib.Path(disks.path("n1")).chmod(0o777)
         with open(f"{lab.dir}/n1/node.yaml", "a", encoding="ascii") as config:
-            config.write("backup: {dir: %s/backups, every_s: 2}\n" % disks.path("n1"))
+            config.write("backup: {dir: %s/backups, every: 1m}\n" % disks.path("n1"))
         stack.callback(lab.crash, "n1")
         with disks.stalled(["n1"], 60) as stall:
             lab.start("n1")

@@ -1,6 +1,7 @@
 """What belongs to one session: the last id and the counters, row locks, advisory locks and notifications. Through a follower as on the leader."""
 import concurrent.futures
 import contextlib
+import signal
 
 import psycopg
 import pytest
@@ -143,3 +144,24 @@ def test_a_change_of_the_leader_ends_the_sessions_that_hold_a_lock_or_listen(con
         with pytest.raises(psycopg.OperationalError):
             c.execute("INSERT INTO vm DEFAULT VALUES")
     assert one(bystander, "SELECT count(*) FROM vm") == 0
+
+
+def test_a_listener_survives_an_election_unless_a_generation_was_skipped(trio):  # noqa: F811
+    def elect_again(old, new):
+        leader.grant(deadline=1, generation=old)
+        with contextlib.ExitStack() as stack:
+            for node in trio:
+                if node is not leader:
+                    node.process.send_signal(signal.SIGSTOP)
+                    stack.callback(node.process.send_signal, signal.SIGCONT)
+            wait_for(lambda: leader.info()["is_leader"] == "f", "the leader to step down")
+        assert leader_of(trio) is leader
+        leader.grant(generation=new)
+
+    leader = leader_of(trio)
+    with leader.pg3() as listener:
+        listener.execute("LISTEN news")
+        elect_again(1, 2)
+        listener.execute("NOTIFY news")
+        elect_again(2, 4)
+        wait_for(lambda: listener.closed or not listener.execute("SHOW timezone"), "the session to be terminated")
