@@ -5,6 +5,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/link/message.h"
+#include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/records/txn.h"
 
@@ -187,7 +188,7 @@ static void keep_schedule(int64_t now)
 {
 	const struct config_backup *k = &this_node->config->backup;
 
-	if (k->every_s == 0 || !node_is_controller())
+	if (k->every_s == 0 || !node_is_controller() || !leader_is_known())
 		return;
 	if (backups.generation != this_node->generation) {
 		backups.is_asking = true;
