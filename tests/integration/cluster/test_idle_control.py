@@ -33,7 +33,7 @@ def test_the_control_loop_uses_no_file(lab):
     wait_for("a trace without a file", is_quiet, 5 * TRACE_S)
 
 
-@pytest.mark.parametrize("program", ["mhad"])
+@pytest.mark.parametrize("program", ["mhad", "mha-dbd", "mha-vipd"])
 def test_code_is_locked_in_memory(lab, program):
     pid = lab.children_of_program("n1", program)[0] if program == "mhad" else lab.pids("n1", program)[0]
     mappings = pathlib.Path(f"/proc/{pid}/smaps").read_text()
