@@ -38,7 +38,6 @@ struct server {
 	uint8_t phase;           /* enum dbd_process */
 	int64_t since_ns;        /* when it was started or found */
 	bool is_fenced;          /* a fence is under way */
-	bool is_lease_expired;   /* it began the stop; kept until the next start */
 	int64_t immediate_at_ns; /* the present stop becomes immediate, then SIGKILL */
 	int64_t kill_at_ns;
 	int64_t leftovers_at_ns; /* children of a dead server are being killed: look again then */

@@ -128,7 +128,7 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->epoch = l->seen_epoch;
 	r->promoted_epoch = l->promoted_epoch;
 	r->may_write = g->server.pid != 0 && l->may_write != 0;
-	r->is_lease_expired = g->server.is_lease_expired;
+	r->is_lease_expired = l->is_expired != 0;
 	r->is_suspended = suspend_is_active(g);
 	r->disk = upkeep_disk(g, now_ns);
 	r->disk_age_ms = g->server.pid != 0

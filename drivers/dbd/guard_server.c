@@ -47,7 +47,8 @@ static void fence(struct guard *g, int64_t now_ns)
 	struct server *s = &g->server;
 	bool is_new = !s->is_fenced;
 
-	s->is_lease_expired = s->is_lease_expired || s->phase != DBD_PROC_STOPPING;
+	if (s->phase != DBD_PROC_STOPPING)
+		g->lease.map->is_expired = 1;
 	s->is_fenced = true;
 	s->phase = DBD_PROC_STOPPING;
 	s->immediate_at_ns = GUARD_NEVER;
@@ -83,11 +84,11 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 	s->pidfd = pidfd;
 	s->since_ns = clock_now_ns();
 	s->phase = DBD_PROC_STARTING;
-	s->is_fenced = s->is_lease_expired = false;
+	s->is_fenced = false;
 	s->exit_status = -1;
 	s->immediate_at_ns = s->kill_at_ns = GUARD_NEVER;
 	if (g->lease.map->server_pid != pid)
-		g->lease.map->suspended_ns = g->lease.map->may_suspend = 0;
+		g->lease.map->suspended_ns = g->lease.map->may_suspend = g->lease.map->is_expired = 0;
 	g->lease.map->server_pid = pid;
 	g->probed_at_ns = 0;
 	g->report.role = DBD_ROLE_UNKNOWN;

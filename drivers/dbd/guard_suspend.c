@@ -81,8 +81,9 @@ void suspend_kill(struct guard *g, const char *why)
 {
 	if (!suspend_is_active(g))
 		return;
+	g->lease.map->is_expired = 1;
 	end_suspension(g, SIGKILL);
-	g->server.is_fenced = g->server.is_lease_expired = true;
+	g->server.is_fenced = true;
 	g->server.phase = DBD_PROC_STOPPING;
 	log_warn(g->obj, "%s -> killing the suspended primary", why);
 }

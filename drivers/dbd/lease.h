@@ -24,6 +24,7 @@ struct lease {
 	/* Zero in the shorter file of an earlier release. */
 	int64_t suspended_ns; /* since when this server has been suspended; 0: it is not */
 	uint32_t may_suspend; /* at expiry, instead of stopping it */
+	uint32_t is_expired;  /* that is why the server was stopped; kept until the next start */
 };
 
 struct lease_file {

@@ -54,8 +54,9 @@ def test_a_suspended_server_is_killed(user, node, cause):
         p.lease(40000, mode=LEASE_RESUME)
     elif cause == "exit":
         p.proc.terminate()
-    if cause != "exit":
-        report = p.wait(lambda r: r.process == STOPPED, 90)
-        assert report.is_lease_expired and not report.is_suspended and not report.is_clean
+        p.proc.wait(60)
+        p.start()
+    report = p.wait(lambda r: r.process == STOPPED, 90)
+    assert report.is_lease_expired and not report.is_suspended and not report.is_clean
     for pid in pids:
         wait_exit(pid)
