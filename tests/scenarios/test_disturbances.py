@@ -40,6 +40,7 @@ def wait_suspended(pid):
 def test_a_switch_outage_only_suspends_the_primary(group):
     with harmless(group) as pid, switch_outage(group):
         wait_suspended(pid)
+        wait_for("its node's status", lambda: "suspended" in group.shell(group.first, "cluster", "status", check=False).stdout, 20)
     assert "resume its suspended server" in group.shell("n1", "cluster", "events").stdout
 
 

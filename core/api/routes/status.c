@@ -183,6 +183,8 @@ static const char *instance_state(const struct instance_report *r)
 {
 	static const char *const names[] = {"absent", "stopped", "starting", "running", "stopping"};
 
+	if (r->is_suspended)
+		return "suspended";
 	if (r->process == PROC_RUNNING && r->probe_age_ms > STUCK_PROBE_MS)
 		return "not responding";
 	if (r->process == PROC_RUNNING && r->role == ROLE_REPLICA && !r->is_receiving)

@@ -90,6 +90,7 @@ const texts = {
   'state:absent': ['absent', '不存在'], 'state:unreachable': ['unreachable', '无法访问'], 'state:unknown': ['unknown', '状态未知'],
   'state:not receiving': ['not streaming', '未在复制'], 'state:rebuild': ['reinitializing', '正在重建'],
   'state:not responding': ['not responding', '无响应'], 'state:not applying': ['not applying', '未在回放'], 'state:rewind': ['rewinding', '正在回退'],
+  'state:suspended': ['suspended', '已冻结'],
   'state:create': ['initializing', '正在初始化'], 'state:start': ['starting', '正在启动'], 'state:stop': ['stopping', '正在停止'],
   'state:follow': ['connecting to its primary', '正在连接主库'],
   /* nodes */
