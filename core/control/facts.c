@@ -201,7 +201,7 @@ static bool awaits_progress(const struct ctl *c, const struct group *g)
 /* Replay takes as long as it takes. So does the recovery of a replica, if the only alternative is to accept a loss. */
 bool facts_is_late(const struct ctl *c, const struct group *g)
 {
-	int64_t since = ms_max(g->since_ms, c->disturbance.seen_ms);
+	int64_t since = g->since_ms;
 
 	if ((g->rec.state == STATE_FENCING || g->rec.state == STATE_RESTARTING) && g->inst[g->rec.primary].is_rolled_back &&
 	    is_replica_starting(c, g))
@@ -212,7 +212,7 @@ bool facts_is_late(const struct ctl *c, const struct group *g)
 		since += g->rec.drain_limit_ms;
 	if (awaits_progress(c, g) && g->inst[g->rec.primary].progress_ms > since)
 		since = g->inst[g->rec.primary].progress_ms;
-	return c->now_ms - since > facts_state_limit(g->rec.state);
+	return disturbance_elapsed_ms(&c->disturbance, since, c->now_ms) > facts_state_limit(g->rec.state);
 }
 
 static bool is_collected(const struct ctl *c, const struct group *g)
@@ -282,6 +282,7 @@ static fact_set target_facts(const struct ctl *c, const struct group *g)
 	f |= when(fitness_can_relieve(c, g, target) && c->now_ms - g->since_ms >= UPKEEP_PAUSE_MS, F_RELIEF);
 	/* The stopped primary's position is where its shutdown record begins: whoever has that much has every commit. */
 	f |= when(p->process == PROC_STOPPED && p->is_clean && p->position > 0 && t->position >= p->position, F_TARGET_HAS_ALL);
+	f |= when(p->process == PROC_STOPPED && p->verb[0] == '\0' && !t->is_receiving, F_STREAM_ENDED);
 	return f;
 }
 

@@ -29,6 +29,7 @@
 	X(F_FORCED, "operator accepts loss")                                                                                   \
 	X(F_TARGET_READY, "target can take over")                                                                              \
 	X(F_TARGET_HAS_ALL, "target has caught up")                                                                            \
+	X(F_STREAM_ENDED, "old primary has stopped and the target receives nothing more")                                      \
 	X(F_CHECKPOINTED, "checkpoint done")                                                                                   \
 	X(F_STOPPED_CLEAN, "old primary stopped cleanly")                                                                      \
 	X(F_FAILED, "the server cannot be started or promoted")                                                                \

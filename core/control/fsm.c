@@ -569,7 +569,8 @@ static void forget_op(struct group *g)
 void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 {
 	struct commit *p = &g->pending;
-	bool is_promoted = g->rec.state == STATE_PROMOTING && g->next.state == STATE_STEADY;
+	bool is_promoted =
+	        (g->rec.state == STATE_PROMOTING || g->rec.state == STATE_RESTARTING) && g->next.state == STATE_STEADY;
 
 	assert(g->is_committing && p->old_epoch == g->rec.epoch);
 	g->is_committing = false;

@@ -239,7 +239,7 @@ static int64_t find_outage(const struct ctl *c, const struct group *g, char *why
 		if (status.state == VIP_STATE_FAULTY)
 			return c->profile->lease_ms / 2;
 		if (status.state == VIP_STATE_UNREACHABLE)
-			return UNREACHABLE_MS;
+			return c->now_ms < g->vip_doubt.disturbance.settled_ms ? 0 : UNREACHABLE_MS;
 	}
 	snprintf(why, WHY_SIZE, "%s does not hold the lease", view_node_name(c, chosen(g)));
 	return read_vip_holder(c, g) == NODE_NONE ? 3 * c->profile->lease_ms : 0;

@@ -193,6 +193,8 @@ const struct rule rules[] = {
      "{target} has caught up -> new primary"},
     {820, STATE_STOPPING, F_CANDIDATE, F_FRESH | F_SETTLING, STATE_FENCING, DO_FENCE, 2, "{primary} became unreachable during the switchover -> fail over"},
     {825, STATE_STOPPING, F_TARGET_LOST, 0, STATE_RESTARTING, DO_ABANDON, 1, "switchover abandoned: {unfit} -> {primary} remains the primary"},
+    {826, STATE_STOPPING, F_SETTLING | F_FENCED | F_STREAM_ENDED, 0, STATE_RESTARTING, DO_ABANDON, 1,
+     "switchover abandoned: the nodes were cut off or paused before {target} had caught up -> {primary} remains the primary"},
     {828, STATE_STOPPING, F_LATE, F_STOPPED_CLEAN, STATE_RESTARTING, DO_ABANDON, 1,
      "switchover abandoned: the server on {primary} did not stop cleanly in time -> {primary} remains the primary"},
     {830, STATE_STOPPING, F_LATE, 0, STATE_RESTARTING, DO_ABANDON, 1, "switchover abandoned: {target} did not catch up in time -> {primary} remains the primary"},

@@ -66,7 +66,7 @@ bool stall_is_delayed(const struct ctl *c, const struct group *g, int node)
 
 	if (view_is_fresh(c, g, node) || has_exited || c->nodes[node].is_stopping)
 		return false;
-	return c->now_ms - ms_max(v->seen_ms, c->disturbance.seen_ms) < g->rec.failover_delay_ms;
+	return disturbance_elapsed_ms(&c->disturbance, v->seen_ms, c->now_ms) < g->rec.failover_delay_ms;
 }
 
 int64_t stall_observed_ms(const struct ctl *c, const struct group *g, int node)

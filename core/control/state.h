@@ -94,6 +94,12 @@ struct read_view {
 	int64_t outage_ms;               /* since when clients cannot reach their holder; 0: they can */
 };
 
+/* A time in which no node reached the VIPs or another node on the client network, as during an outage of its switch. */
+struct vip_doubt {
+	int64_t since_ms; /* 0: it is over */
+	struct disturbance disturbance;
+};
+
 struct command {
 	uint64_t request_id; /* 0: none */
 	enum command_kind kind;
@@ -146,6 +152,7 @@ struct group {
 	node_set asked_for;    /* the target that an operator has named for this switchover */
 	char setback[192];     /* what first went wrong in this operation; "" */
 	int64_t vip_outage_ms; /* since when clients cannot reach the primary (vip.h); 0: they can */
+	struct vip_doubt vip_doubt;
 	struct read_view reads;
 	node_set failed_verify;      /* `group verify` found their data different or damaged */
 	struct goal_request request; /* to stop, remove or start */
@@ -182,6 +189,7 @@ struct ctl {
 	int leader_vip_count;
 	char leader_vips[MAX_VIPS][48];
 	int64_t vip_outage_ms; /* as a group's, for the leader's VIPs */
+	struct vip_doubt vip_doubt;
 };
 
 /* Promise 2 holds for what was acknowledged synchronously until the store has given up the synchronous set, whatever the

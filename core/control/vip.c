@@ -283,10 +283,28 @@ static const char *find_outage(const struct ctl *c, const struct group *g)
 	return NULL;
 }
 
+static void watch_doubt(const struct ctl *c, const struct group *g, struct vip_doubt *doubt)
+{
+	bool is_suspect = false;
+
+	for (int i = 0; i < address_count(c, g) && !is_suspect; i++) {
+		struct probes p = collect_probes(c, address_at(c, g, i), holder_of(c, g));
+
+		is_suspect = state_of(c, address_at(c, g, i), holder_of(c, g), &p) == VIP_STATE_SUSPECT;
+	}
+	if (!is_suspect)
+		doubt->since_ms = 0;
+	else if (doubt->since_ms == 0)
+		doubt->since_ms = c->now_ms;
+	else /* a fault of the holder alone looks the same until all probe results have arrived */
+		disturbance_note(&doubt->disturbance, c->profile, c->now_ms, c->now_ms - doubt->since_ms - UNREACHABLE_MS);
+}
+
 void vip_watch(struct ctl *c, struct group *g)
 {
 	int64_t *since_ms = g != NULL ? &g->vip_outage_ms : &c->vip_outage_ms;
 
+	watch_doubt(c, g, g != NULL ? &g->vip_doubt : &c->vip_doubt);
 	if ((g != NULL && g->rec.state != STATE_STEADY) || stall_is_settling(c) || find_outage(c, g) == NULL)
 		*since_ms = 0;
 	else if (*since_ms == 0)
@@ -307,13 +325,14 @@ bool vip_is_out(const struct ctl *c, const struct group *g)
 {
 	int64_t since_ms = g != NULL ? g->vip_outage_ms : c->vip_outage_ms, wait_ms = c->profile->lease_ms / 2;
 	const char *address = since_ms != 0 ? find_outage(c, g) : NULL;
+	const struct vip_doubt *doubt = g != NULL ? &g->vip_doubt : &c->vip_doubt;
 	enum vip_fault fault;
 
 	if (address == NULL)
 		return false;
 	fault = fault_of(c, holder_of(c, g), address);
 	if (fault == VIP_FAULT_NONE)
-		wait_ms = UNREACHABLE_MS;
+		wait_ms = UNREACHABLE_MS + ms_max(doubt->disturbance.settled_ms - since_ms, 0);
 	else if (fault == VIP_FAULT_VIPD_DOWN)
 		wait_ms = VIPD_RESTART_MS;
 	return c->now_ms - since_ms >= wait_ms && (fault != VIP_FAULT_VIPD_OFF || is_supported(c, address));

@@ -792,6 +792,21 @@ static void switch_is_away_during_a_checkpoint(struct world *w)
 	UNTIL(w, server(w, N1)->run == process);
 }
 
+static void switch_is_away_while_the_primary_stops(struct world *w)
+{
+	operator_switch_over(w, 0, N2);
+	w->starved = ALL;
+	UNTIL(w, group(w)->state == STATE_STOPPING && server(w, N1)->phase == DBD_PROC_STOPPING);
+	fault_switch_outage(w, 6 * SECOND, 0);
+	w->starved = 0;
+	run(w, 9 * SECOND);
+	if (group(w)->state == STATE_STOPPING)
+		violate(w, "a switchover waits for a target that cannot catch up");
+	UNTIL(w, group(w)->state == STATE_STEADY);
+	w->is_only_disturbed = true;
+	run(w, REACTION);
+}
+
 static void failover_is_delayed(struct world *w)
 {
 	int64_t since_us;
@@ -813,7 +828,11 @@ static void failover_is_delayed(struct world *w)
 	run(w, REACTION);
 	UNTIL(w, restore_is_redundant(w));
 	liveness_lose_host(w, group(w)->primary);
-	UNTIL(w, group(w)->epoch == 3);
+	run(w, 7 * SECOND);
+	fault_switch_outage(w, SECOND, 0);
+	run(w, 8 * SECOND);
+	if (group(w)->epoch != 3)
+		violate(w, "a short outage has started failover_delay again");
 }
 
 static void supervisors_restart_during_a_suspension(struct world *w)
@@ -944,6 +963,7 @@ const struct script scripts[] = {
         {SCRIPT(paused_group_is_disturbed, 3)},
         {SCRIPT(paused_primary_dies_during_its_restart, 3)},
         {SCRIPT(switch_is_away_during_a_checkpoint, 3)},
+        {SCRIPT(switch_is_away_while_the_primary_stops, 3)},
         {SCRIPT(failover_is_delayed, 3)},
         {SCRIPT(supervisors_restart_during_a_suspension, 3)},
         {SCRIPT(suspended_primary_meets_a_restarted_voter, 3)},

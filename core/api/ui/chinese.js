@@ -116,6 +116,7 @@ export const messagesById = {
   'rule.790': '主备切换前，在 {primary} 上执行检查点',
   'rule.810': '{target} 已追平 → 成为新主库',
   'rule.825': '已放弃主备切换：{unfit} → {primary} 仍是主库',
+  'rule.826': '已放弃主备切换：{target} 追上之前各节点断网或被挂起 → {primary} 仍为主库',
   'rule.828': '已放弃主备切换：{primary} 上的实例未能及时正常停止 → {primary} 仍是主库',
   'rule.830': '已放弃主备切换：{target} 未能及时追平 → {primary} 仍是主库',
   'rule.890': '{primary} 正在停止，{target} 正在追平',

@@ -9,13 +9,22 @@ void disturbance_note(struct disturbance *d, const struct profile *p, int64_t no
 
 	/* Half a lease is the shortest time after which the controller acts on a fault of a VIP. */
 	if (profile_is_pause(p, length_ms) || length_ms >= p->lease_ms / 2)
-		disturbance_merge(d, &(struct disturbance){now_ms, now_ms + settle_ms});
+		disturbance_merge(d, &(struct disturbance){now_ms, length_ms, now_ms + settle_ms});
 }
 
 void disturbance_merge(struct disturbance *d, const struct disturbance *other)
 {
+	if (other->seen_ms > d->seen_ms)
+		d->length_ms = other->length_ms;
 	d->seen_ms = ms_max(d->seen_ms, other->seen_ms);
 	d->settled_ms = ms_max(d->settled_ms, other->settled_ms);
+}
+
+int64_t disturbance_elapsed_ms(const struct disturbance *d, int64_t since_ms, int64_t now_ms)
+{
+	int64_t overlap_ms = ms_min(d->length_ms, d->seen_ms - since_ms);
+
+	return now_ms - since_ms - ms_max(overlap_ms, 0);
 }
 
 int64_t disturbance_isolation_ms(node_set voters, int self, const int64_t heard_ms[MAX_NODES], int64_t now_ms)

@@ -9,6 +9,7 @@
 /* Times are by this host's clock. Zero-initialized: there was none. */
 struct disturbance {
 	int64_t seen_ms;    /* when it was last observed */
+	int64_t length_ms;  /* how long it had lasted then */
 	int64_t settled_ms; /* by then everything that is healthy has returned */
 };
 
@@ -19,6 +20,9 @@ struct disturbance {
 void disturbance_note(struct disturbance *d, const struct profile *p, int64_t now_ms, int64_t length_ms);
 
 void disturbance_merge(struct disturbance *d, const struct disturbance *other);
+
+/* The time since since_ms, without the part that the last disturbance took. */
+int64_t disturbance_elapsed_ms(const struct disturbance *d, int64_t since_ms, int64_t now_ms);
 
 /* For how long `self` has heard no majority of the voters, given when it last heard each node. 0 if no voter is known. */
 int64_t disturbance_isolation_ms(node_set voters, int self, const int64_t heard_ms[MAX_NODES], int64_t now_ms);

@@ -156,6 +156,19 @@ static void a_silent_fault_moves_the_primary_only_with_a_witness(void **state)
 
 	at(N2)->reach = at(N3)->reach = VIP_REACH_NO_ARP;
 	assert_stays(b, VIP_STATE_SUSPECT);
+	/* The switch's ports return one after the other, so the holder gets some more time. */
+	at(N2)->links = node_bit(N3);
+	bench_run(b, 5000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	assert_moves_to(b, N2, 2400);
+}
+
+static void a_silent_fault_of_the_holder_alone_is_not_waited_for(void **state)
+{
+	struct bench *b = begin(state);
+
+	at(N2)->reach = at(N3)->reach = VIP_REACH_NO_ARP;
+	bench_run(b, 2000);
 	at(N2)->links = node_bit(N3);
 	assert_moves_to(b, N2, 2400);
 }
@@ -323,6 +336,7 @@ int main(void)
 	        CTL_TEST(a_paused_group_does_not_move),
 	        CTL_TEST(the_hold_down_doubles_and_outlives_the_controller),
 	        CTL_TEST(a_silent_fault_moves_the_primary_only_with_a_witness),
+	        CTL_TEST(a_silent_fault_of_the_holder_alone_is_not_waited_for),
 	        CTL_TEST(a_firewall_moves_nothing),
 	        CTL_TEST(a_port_without_a_listener_is_reported),
 	        CTL_TEST(a_node_that_cannot_serve_is_refused_with_the_reason),
