@@ -13,7 +13,7 @@ VERSION = ".".join(re.findall(r"^#define MHA_VERSION_\w+ (\d+)", pathlib.Path(RE
 
 
 @pytest.mark.parametrize("path, pattern", [("debian/changelog", r"^mha4rdb \((.*?)\)"), ("contrib/rpm/mha4rdb.spec", r"^Version: +(\S+)"),
-                                           ("contrib/rpm/mha4rdb.spec", r"^\* .* - (\S+)-\d+$"), ("CHANGELOG.md", r"^## (\S+)")])
+                                           ("contrib/rpm/mha4rdb.spec", r"^\* .* - (\S+)-\d+$"), ("CHANGELOG.md", r"^## (?!Unreleased)(\S+)")])
 def test_the_newest_entry_has_the_version(path, pattern):
     assert re.search(pattern, pathlib.Path(REPO, path).read_text(), re.M)[1] == VERSION
 
