@@ -10,6 +10,8 @@
 #define READ_NEEDS  (GATE_LEADER | GATE_LEASE)
 #define WRITE_NEEDS (GATE_LEADER | GATE_LEASE_SEEN)
 
+#define PREEMPT_MS 2000 /* how long a client's transaction may keep the control process waiting */
+
 static void run(struct work *w);
 
 static unsigned with_control(const struct work *w, unsigned needs)
@@ -230,6 +232,35 @@ static void lock_timeout_cb(struct gate_waiter *g, bool is_open)
 		work_cancel(w);
 }
 
+/* An administrator's open transaction on the system database would hold up every failover. */
+static void preempt_cb(struct gate_waiter *g, bool is_open)
+{
+	struct work *w = work_of(g), *other = TAILQ_FIRST(&w->who.ws->held);
+	const struct writer_client *holder = writer_holder(w->who.db->writer);
+	int64_t again_ms = clock_now_ms() + PREEMPT_MS;
+
+	(void)is_open;
+	gate_wait(w->who.ws, g, GATE_NOTHING, again_ms, again_ms, preempt_cb);
+	if (holder == NULL)
+		return;
+	while (other != NULL && (other->who.db != w->who.db || other->st.client.pid != holder->pid))
+		other = TAILQ_NEXT(other, held);
+	if (other == NULL || other->who.is_control)
+		return;
+	if (other->is_busy)
+		work_cancel(other);
+	else
+		work_lose(other);
+}
+
+static void start_preemption(struct work *w)
+{
+	int64_t at_ms = clock_now_ms() + PREEMPT_MS;
+
+	if (w->who.is_control && w->who.db->is_system)
+		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, at_ms, at_ms, preempt_cb);
+}
+
 /* Until the statement's first answer. */
 static void start_lock_timeout(struct work *w)
 {
@@ -237,6 +268,8 @@ static void start_lock_timeout(struct work *w)
 
 	if (w->st.lock_timeout_ms > 0)
 		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, at_ms, at_ms, lock_timeout_cb);
+	else
+		start_preemption(w);
 }
 
 static void write_cb(void *arg, const struct dq_result *r)
@@ -267,6 +300,7 @@ static void begun_cb(void *arg, const struct dq_result *r)
 {
 	struct work *w = arg;
 
+	gate_leave(w->who.ws, &w->waiter);
 	if (r->code != 0) {
 		w->tx = NULL;
 		answer_failure(w, r);
@@ -364,6 +398,7 @@ static void run(struct work *w)
 		w->unit = writer_submit(w->who.db->writer, &stmt, write_cb, w);
 		break;
 	case WORK_BEGIN:
+		start_preemption(w);
 		w->tx = tx_begin(w->who.db->transactions, w->st.intent, &w->st.client, begun_cb, w);
 		break;
 	case WORK_RUN:

@@ -146,6 +146,18 @@ def test_a_change_of_the_leader_ends_the_sessions_that_hold_a_lock_or_listen(con
     assert one(bystander, "SELECT count(*) FROM vm") == 0
 
 
+@pytest.mark.parametrize("on_leader", [True, False])
+def test_a_transaction_in_the_system_database_gives_way_to_the_control_process(trio, on_leader):  # noqa: F811
+    def session(node, name):
+        return psycopg.connect(host=str(node.run), port=node.port, dbname="mha", user="root", application_name=name, autocommit=True)
+
+    leader = leader_of(trio)
+    with session(next(n for n in trio if (n is leader) == on_leader), "psql") as admin, session(leader, "mha-control") as control:
+        admin.execute("BEGIN; UPDATE controller SET since = 1")
+        control.execute("UPDATE controller SET since = 2; SELECT 1")
+        assert sqlstate(admin, "COMMIT") == "40001"
+
+
 def test_a_listener_survives_an_election_unless_a_generation_was_skipped(trio):  # noqa: F811
     def elect_again(old, new):
         leader.grant(deadline=1, generation=old)
