@@ -18,8 +18,8 @@
 
 static struct leader_vips vips;
 static uint64_t vips_generation; /* under which they were last leased; 0: they are released */
-static int64_t sign_ms; /* when the store last got a sign of life */
-static int64_t unleased_ms; /* how long this generation has gone without a renewal */
+static int64_t sign_ms;          /* when the store last got a sign of life */
+static int64_t unleased_ms;      /* how long this generation has gone without a renewal */
 
 const struct leader_vips *leader_vips(void)
 {

@@ -36,8 +36,8 @@ struct raft_hook {
 		raft_term term;
 		_Atomic raft_time until_ms; /* monotonic */
 		uint64_t pause_ms;
-		raft_index index;           /* UINT64_MAX: it has not arrived */
-	} large;                            /* the latest large entry */
+		raft_index index; /* UINT64_MAX: it has not arrived */
+	} large;                  /* the latest large entry */
 };
 
 /* dqlite's callbacks have no argument for us. Each node has a thread of its own, which takes its hook from `starting`. */

@@ -1,6 +1,6 @@
 #include "store/raft/raft_peer.h"
 
-#define LIVE_MS   1600 /* three reports are missing: the peer is gone. No host reboots faster. */
+#define LIVE_MS 1600 /* three reports are missing: the peer is gone. No host reboots faster. */
 /* The first message to a peer that has restarted is lost on the old connection, so reports are more frequent for a while. */
 #define EAGER_MS        1000
 #define EAGER_REPORT_MS 50

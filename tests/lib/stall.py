@@ -27,7 +27,8 @@ class Disks:
 
     @contextlib.contextmanager
     def stalled(self, hosts, limit_s, gap_s=0.7):
-        """The disks stall until the block ends, for limit_s at most, and recover in the order of `hosts`, gap_s apart. Yields the process that waits."""
+        """The disks stall until the block ends, for limit_s at most, and recover in the order of `hosts`, gap_s apart.
+        Yields the process that waits."""
         assert all(os.path.ismount(self.path(host)) for host in hosts), "fsfreeze would stall a file system of this machine"
         with subprocess.Popen(["bash", "-c", STALL, "stall", str(limit_s), str(gap_s), *map(self.path, hosts)],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:

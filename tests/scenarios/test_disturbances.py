@@ -136,7 +136,8 @@ def test_a_suspended_primary_that_was_replaced_acknowledges_nothing(group):
     old, pid = group.first, group.postmaster(group.first)
     clients = [open_transaction(group, via) for via in ("client", old, group.replicas[0])]
     ports = "{ %s, 7401 }" % group.env["LAB_PEER_PORT"]
-    group.run("exec", old, "nft", "table inet outage { chain in { type filter hook input priority -300; tcp dport %s drop; tcp sport %s drop; }; }" % (ports, ports))
+    rules = "tcp dport %s drop; tcp sport %s drop;" % (ports, ports)
+    group.run("exec", old, "nft", "table inet outage { chain in { type filter hook input priority -300; %s }; }" % rules)
     group.away.add(old)
     wait_suspended(pid)
     group.wait_primary(not_this=old)

@@ -37,11 +37,14 @@ int64_t disturbance_isolation_ms(node_set voters, int self, const int64_t heard_
 #endif
 	/* Add voters, the most recently heard first, until they are a majority. */
 	while (missing != 0 && 2 * node_set_count(missing) >= node_set_count(voters)) {
-		int newest = __builtin_ctz(missing);
+		int newest = 0;
 
-		for (int node = newest + 1; missing >> node != 0; node++)
-			if ((missing & node_bit(node)) != 0 && heard_ms[node] > heard_ms[newest])
+		for (int node = 1; node < MAX_NODES; node++) {
+			bool is_newer = (missing & node_bit(newest)) == 0 || heard_ms[node] > heard_ms[newest];
+
+			if ((missing & node_bit(node)) != 0 && is_newer)
 				newest = node;
+		}
 		missing &= ~node_bit(newest);
 		majority_ms = heard_ms[newest];
 	}

@@ -7,9 +7,9 @@
 #include <assert.h>
 #include <string.h>
 
-#define TICK_MS     50   /* while a request waits */
-#define DEADLOCK_MS 1000 /* PostgreSQL's deadlock_timeout */
-#define RELEASE_MS  200  /* a release on another node can still be on its way when its client has been answered */
+#define TICK_MS        50    /* while a request waits */
+#define DEADLOCK_MS    1000  /* PostgreSQL's deadlock_timeout */
+#define RELEASE_MS     200   /* a release on another node can still be on its way when its client has been answered */
 #define INTERRUPTED_MS 60000 /* how long a subscription waits for this node to lead again */
 
 static int64_t number(const struct work *w, enum service_param param)

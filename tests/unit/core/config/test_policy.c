@@ -41,26 +41,16 @@ static void values_are_stored_as_earlier_releases_read_them(void **state)
 {
 	/* Name, typed, and stored or NULL if it is refused. */
 	static const char *const cases[][3] = {
-	        {"failover_delay", "0", "0"},
-	        {"failover_delay", "10s", "10000"},
-	        {"failover_delay", "11m", NULL},
-	        {"drain_limit", "2", "2000"},
-	        {"drain_limit", "none", "0"},
-	        {"drain_limit", "11s", NULL},
-	        {"read_lag_limit", "none", NULL},
-	        {"read_lag_limit", "", NULL},
-	        {"restart_limit", "3/10m", "3/600"},
-	        {"restart_limit", "none", "0/0"},
-	        {"restart_limit", "3", NULL},
-	        {"restart_limit", "0/1m", NULL},
-	        {"sync_count", "auto", "auto"},
-	        {"sync_count", "0", NULL},
-	        {"failsafe", "on|off", NULL},
-	        {"failsafe", "", NULL},
-	        {"verify_rate", "5MB/s", "5MB/s"},
-	        {"verify_rate", "1023", NULL},
-	        {"verify_interval", "1w", "1w"},
-	        {"verify_interval", "1w                                  x", NULL},
+	        {"failover_delay", "0", "0"},        {"failover_delay", "10s", "10000"},
+	        {"failover_delay", "11m", NULL},     {"drain_limit", "2", "2000"},
+	        {"drain_limit", "none", "0"},        {"drain_limit", "11s", NULL},
+	        {"read_lag_limit", "none", NULL},    {"read_lag_limit", "", NULL},
+	        {"restart_limit", "3/10m", "3/600"}, {"restart_limit", "none", "0/0"},
+	        {"restart_limit", "3", NULL},        {"restart_limit", "0/1m", NULL},
+	        {"sync_count", "auto", "auto"},      {"sync_count", "0", NULL},
+	        {"failsafe", "on|off", NULL},        {"failsafe", "", NULL},
+	        {"verify_rate", "5MB/s", "5MB/s"},   {"verify_rate", "1023", NULL},
+	        {"verify_interval", "1w", "1w"},     {"verify_interval", "1w                                  x", NULL},
 	};
 
 	(void)state;
