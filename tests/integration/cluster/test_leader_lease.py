@@ -5,6 +5,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import threading
 
 import pytest
 
@@ -89,6 +90,29 @@ def test_a_large_commit_on_a_slow_link_does_not_stop_the_primary(after_switchove
                 assert lab.status()["generation"] == before["generation"]
                 assert session.survived(), session.error
         wait_for("the primary's node to lead", lambda: lab.status().get("leader") == lab.primary())
+
+
+@pytest.mark.long
+@pytest.mark.xfail(strict=True, raises=pytest.fail.Exception, reason="a decision waits behind the commit in the Raft log")
+def test_a_large_commit_does_not_delay_the_failover_of_a_killed_server():
+    with Lab(nodes=2, arbiter=True) as lab:
+        def sent_bytes():
+            return int(re.search(r"Sent (\d+)", lab.run("exec", old, *"tc -s qdisc show dev eth0".split()).stdout)[1])
+
+        lab.store_sql("CREATE TABLE image (data BLOB)")
+        old = lab.wait_primary_leads()["leader"]
+        new, = set(lab.data_hosts) - {old}
+        lab.run("exec", old, *"tc qdisc add dev eth0 root tbf rate 25mbit burst 128k latency 20ms".split())
+        sql = "WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 55) INSERT INTO image SELECT randomblob(1000000) FROM g"
+        commit = threading.Thread(target=lab.store_sql, args=(sql, old, False))
+        commit.start()
+        wait_for("the commit to be under way", lambda: sent_bytes() > 2e6)
+        lab.signal(lab.postmaster(old))
+        wait_for("the successor", lambda: lab.psql(new, "SELECT pg_is_in_recovery()", check=False) == "f", every=0.5)
+        has_waited = sent_bytes() > 55e6
+        commit.join()
+    if has_waited:
+        pytest.fail("the failover waited for the whole commit")
 
 
 @pytest.mark.parametrize("role", ["arbiter", pytest.param("data", marks=pytest.mark.long)])
