@@ -69,10 +69,8 @@ def test_a_common_stun_also_keeps_transactions_locks_and_the_generation(lab, sec
         assert lab.wait_redundant()["generation"] == generation
 
 
+@pytest.mark.parametrize("lab", ["store"], indirect=True)  # only there can another node take the leader's VIP
 def test_a_replaced_leader_closes_the_sessions_on_its_vip(lab):
-    if lab.engine != "none" or len(lab.hosts) == 1:
-        pytest.skip("no other node can take the leader's VIP")
-
     def sessions():
         return lab.run("exec", old, "ss", "-Htn", "state", "established", "src", lab.vip).stdout
 
