@@ -34,7 +34,6 @@ macro(mha_require prefix title module minimum)
   endif()
 endmacro()
 
-mha_require(SQLITE SQLite sqlite3 3.38)
 mha_require(LIBSSL OpenSSL libssl 3.0)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.34)

@@ -4,7 +4,7 @@ add_compile_definitions(MHA_VERSION="${PROJECT_VERSION}")
 mha_layer(term)
 mha_layer(client LIBS PkgConfig::CURL PkgConfig::PQ)
 mha_layer(commands)
-mha_layer(dump LIBS PkgConfig::SQLITE)
+mha_layer(dump LIBS sqlite)
 mha_layer(LIBS PkgConfig::EDIT)
 add_library(shell_core ALIAS shell)
 

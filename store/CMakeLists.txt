@@ -1,6 +1,8 @@
 # mha-stored: the dqlite node, its network front, and the SQL front end.
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8>=10.32)
+include(${CMAKE_SOURCE_DIR}/contrib/pinned.cmake)
+add_subdirectory(sqlite)
 add_subdirectory(dqlite)
 
 # Every layer is part of libmha4rdb too, which shows nothing but its own calls.
@@ -11,7 +13,7 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 mha_embed(migrations_mha.c migrations ${CMAKE_SOURCE_DIR}/schema/mha/[0-9][0-9][0-9]_*.sql)
 mha_embed(catalog_sql.c texts frontend/shadow/*.sql)
 
-mha_layer(shim LIBS PkgConfig::SQLITE PkgConfig::UV Threads::Threads)
+mha_layer(shim LIBS sqlite PkgConfig::UV Threads::Threads)
 
 add_library(store_dqlite STATIC ${DQLITE_PRIVATE})
 set_source_files_properties(${DQLITE_PRIVATE} PROPERTIES GENERATED ON EXTERNAL_OBJECT ON)

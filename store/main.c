@@ -19,7 +19,6 @@
 #include "store/offline/renew.h"
 #include "store/offline/repair.h"
 #include "store/shim/memory_limit.h"
-#include "store/shim/sqlite_version.h"
 #include "store/shim/workers.h"
 
 #include <getopt.h>
@@ -203,10 +202,6 @@ int main(int argc, char **argv)
 	int rc = 0;
 	const char *path;
 
-	if (sqlite_version_check(&e) != ERR_OK) {
-		fprintf(stderr, "mha-stored: %s\n", e.text);
-		return EXIT_CONFIG;
-	}
 	memory_limit_install();
 	function_install(); /* a schema may use the front end's collations */
 	if (argc > 1 && strcmp(argv[1], "recover") == 0)

@@ -1,4 +1,5 @@
-# For distributions with RPM. `contrib/fetch-dqlite SOURCES` provides Source1. tests/integration/packaging/test_rpm.py builds this with Debian's rpmbuild,
+# For distributions with RPM. `contrib/fetch-dqlite SOURCES` provides Source1 and Source2.
+# tests/integration/packaging/test_rpm.py builds this with Debian's rpmbuild,
 # which lacks systemd's macros: hence the questions after %%{?.
 %{!?_unitdir: %global _unitdir %{_prefix}/lib/systemd/system}
 %{!?_sysusersdir: %global _sysusersdir %{_prefix}/lib/sysusers.d}
@@ -12,9 +13,10 @@ Summary:        High availability for databases, with a replicated SQL store
 License:        Apache-2.0 AND LGPL-3.0-only WITH LGPL-3.0-linking-exception
 Source0:        %{name}-%{version}.tar.gz
 Source1:        dqlite_1.18.7.orig.tar.gz
+Source2:        sqlite3_3.53.4.orig.tar.xz
 
 BuildRequires:  cmake >= 3.21, ninja-build, gcc, patch, systemd-rpm-macros
-BuildRequires:  pkgconfig(sqlite3) >= 3.38, pkgconfig(libuv), pkgconfig(liblz4), pkgconfig(libzstd), pkgconfig(libpcre2-8), pkgconfig(openssl) >= 3.0
+BuildRequires:  make, pkgconfig(libuv), pkgconfig(liblz4), pkgconfig(libzstd), pkgconfig(libpcre2-8), pkgconfig(openssl) >= 3.0
 BuildRequires:  pkgconfig(libwebsockets), pkgconfig(libcurl), pkgconfig(jansson), pkgconfig(libcyaml), pkgconfig(libcap)
 BuildRequires:  pkgconfig(libpq), pkgconfig(libmariadb), pkgconfig(libmnl), pkgconfig(libseccomp), pkgconfig(libedit), uthash-devel
 Requires:       nftables
@@ -55,7 +57,8 @@ Pauses PgBouncer while a group switches over, so that clients see no error.
 %build
 %{?set_build_flags}
 cmake -G Ninja -B build -DCMAKE_BUILD_TYPE=None -DCMAKE_INSTALL_PREFIX=%{_prefix} -DCMAKE_INSTALL_LIBDIR=%{_lib} \
-  -DMHA_DQLITE_ARCHIVE=%{SOURCE1} -DMHA_TESTS=OFF -DMHA_UNIT_DIR=%{_unitdir} -DMHA_ZSH_DIR=share/zsh/site-functions
+  -DMHA_DQLITE_ARCHIVE=%{SOURCE1} -DMHA_SQLITE_ARCHIVE=%{SOURCE2} \
+  -DMHA_TESTS=OFF -DMHA_UNIT_DIR=%{_unitdir} -DMHA_ZSH_DIR=share/zsh/site-functions
 cmake --build build %{?_smp_mflags}
 
 %install

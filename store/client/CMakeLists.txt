@@ -15,12 +15,12 @@ target_include_directories(mha4rdb INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL
 set_target_properties(mha4rdb PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINKER_LANGUAGE C
   LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 
-# The static library is one object whose inner names are local: an application may have a log_init, or a dqlite, of its own.
+# The static library is one object whose inner names are local: an application may have a log_init, a SQLite or a dqlite of its own.
 set(STATIC ${CMAKE_BINARY_DIR}/lib/libmha4rdb.a)
 set(WHOLE ${CMAKE_CURRENT_BINARY_DIR}/mha4rdb.o)
 get_directory_property(INSIDE DIRECTORY .. BUILDSYSTEM_TARGETS)
 list(FILTER INSIDE INCLUDE REGEX "^store_")
-list(APPEND INSIDE core_crypto core_config core_ipc core_sql core_os base)
+list(APPEND INSIDE core_crypto core_config core_ipc core_sql core_os base sqlite)
 list(TRANSFORM INSIDE REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE ARCHIVES)
 add_custom_command(
   OUTPUT ${STATIC}
@@ -35,7 +35,7 @@ add_custom_target(mha4rdb_static ALL DEPENDS ${STATIC})
 # --- for others: cmake --install build/release --component library ---
 
 # What the store inside needs, for those who link statically.
-set(STATIC_LIBS -lpq -lsqlite3 -luv -ljansson -lcyaml -lyaml -llz4 -lzstd -lpcre2-8 -lssl -lcrypto -lcap -lm -lpthread)
+set(STATIC_LIBS -lpq -luv -ljansson -lcyaml -lyaml -llz4 -lzstd -lpcre2-8 -lssl -lcrypto -lcap -lm -lpthread)
 add_library(mha4rdb_archive INTERFACE) # to link the static library in this tree
 target_link_libraries(mha4rdb_archive INTERFACE ${STATIC} ${STATIC_LIBS})
 add_dependencies(mha4rdb_archive mha4rdb_static)

@@ -1,8 +1,6 @@
 #include "store/client/process.h"
 
 #include "store/client/internal.h"
-#include "store/shim/connection.h"
-#include "store/shim/sqlite_version.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -51,13 +49,10 @@ static int check_descriptors(void)
 
 int process_check_for_store(void)
 {
-	struct err e = ERR_INIT;
 	int rc = process_reserve_stdio();
 
 	if (rc != MHA_OK)
 		return rc;
-	if (sqlite_version_check(&e) != ERR_OK || connection_check(&e) != ERR_OK)
-		return fail_err(&e);
 	return check_descriptors();
 }
 

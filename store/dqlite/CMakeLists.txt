@@ -5,63 +5,13 @@
 include(GNUInstallDirs)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET GLOBAL liblz4>=1.7.1)
 
-set(MHA_DQLITE_ARCHIVE "" CACHE FILEPATH "dqlite's source archive; empty: contrib/fetch-dqlite finds it")
-option(MHA_DQLITE_UNPINNED "for developers: accept any version of dqlite in MHA_DQLITE_ARCHIVE" OFF)
-
-# --- source ---
-
-set(ARCHIVE "${MHA_DQLITE_ARCHIVE}")
-if(NOT ARCHIVE)
-  set(ARCHIVE "$ENV{MHA_DQLITE_ARCHIVE}")
-endif()
-if(MHA_DQLITE_UNPINNED)
-  if(NOT EXISTS "${ARCHIVE}")
-    message(FATAL_ERROR "MHA_DQLITE_UNPINNED needs -DMHA_DQLITE_ARCHIVE=FILE")
-  endif()
-  message(WARNING "${ARCHIVE} is not verified against the pin. Use this build for development only.")
-else()
-  execute_process(COMMAND ${CMAKE_COMMAND} -E env "MHA_DQLITE_ARCHIVE=${ARCHIVE}" ${CMAKE_SOURCE_DIR}/contrib/fetch-dqlite
-    OUTPUT_VARIABLE ARCHIVE OUTPUT_STRIP_TRAILING_WHITESPACE RESULT_VARIABLE FAILED)
-  if(FAILED)
-    message(FATAL_ERROR "The source of the pinned dqlite is not available; the reason is above.")
-  endif()
-endif()
-
-set(STAGE ${CMAKE_CURRENT_BINARY_DIR}/stage)
-file(REMOVE_RECURSE ${STAGE})
-file(ARCHIVE_EXTRACT INPUT "${ARCHIVE}" DESTINATION ${STAGE})
-file(GLOB TOP ${STAGE}/*)
-if(NOT EXISTS "${TOP}/include/dqlite.h")
-  message(FATAL_ERROR "${ARCHIVE} does not contain a source tree of dqlite")
-endif()
-
-# Our fixes, in the order of their numbers. Each file starts with its reason and names its test.
-find_program(PATCH_PROGRAM patch REQUIRED)
-file(GLOB PATCHES CONFIGURE_DEPENDS patches/*.patch)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PATCHES})
-foreach(PATCH IN LISTS PATCHES)
-  execute_process(COMMAND ${PATCH_PROGRAM} -p1 --force --fuzz=0 --no-backup-if-mismatch --input=${PATCH}
-    WORKING_DIRECTORY ${TOP} OUTPUT_VARIABLE OUTPUT ERROR_VARIABLE OUTPUT RESULT_VARIABLE FAILED)
-  if(FAILED)
-    message(FATAL_ERROR "${PATCH} does not apply to ${ARCHIVE}:\n${OUTPUT}")
-  endif()
-endforeach()
-
-# Only the files that have changed get a new modification time, so only they are compiled again.
-set(SOURCE ${CMAKE_CURRENT_BINARY_DIR}/source)
-file(GLOB_RECURSE FILES RELATIVE ${TOP} ${TOP}/src/* ${TOP}/include/*)
-foreach(FILE IN LISTS FILES ITEMS LICENSE Makefile.am)
-  get_filename_component(PARENT ${SOURCE}/${FILE} DIRECTORY)
-  file(MAKE_DIRECTORY ${PARENT})
-  file(COPY_FILE ${TOP}/${FILE} ${SOURCE}/${FILE} ONLY_IF_DIFFERENT)
-endforeach()
-file(REMOVE_RECURSE ${STAGE})
+mha_pinned_source(dqlite include/dqlite.h src/* test/* LICENSE Makefile.am)
 
 # --- raft_hook: our code, but it calls functions that are local to DQLITE_PRIVATE, so it becomes part of that object ---
 
 add_library(raft_hook OBJECT raft_chain.c raft_digest.c raft_disk.c raft_file.c raft_hook.c raft_pages.c raft_scrub.c raft_snapshot.c raft_timer.c)
 target_include_directories(raft_hook SYSTEM PRIVATE ${SOURCE})
-target_link_libraries(raft_hook PRIVATE PkgConfig::LZ4 PkgConfig::SQLITE PkgConfig::UV)
+target_link_libraries(raft_hook PRIVATE PkgConfig::LZ4 sqlite PkgConfig::UV)
 target_compile_definitions(raft_hook PRIVATE _FILE_OFFSET_BITS=64 RAFT_API=)
 target_compile_options(raft_hook PRIVATE -fno-lto)
 set_target_properties(raft_hook PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
@@ -77,7 +27,7 @@ list(TRANSFORM FILES PREPEND ${SOURCE}/)
 set_directory_properties(PROPERTIES COMPILE_OPTIONS "" INCLUDE_DIRECTORIES "") # our warnings are for our code
 add_library(dqlite_plain STATIC ${FILES})
 target_include_directories(dqlite_plain SYSTEM INTERFACE ${SOURCE}/include)
-target_link_libraries(dqlite_plain PUBLIC PkgConfig::SQLITE PkgConfig::UV PkgConfig::LZ4 Threads::Threads)
+target_link_libraries(dqlite_plain PUBLIC sqlite PkgConfig::UV PkgConfig::LZ4 Threads::Threads)
 target_compile_definitions(dqlite_plain PRIVATE _FILE_OFFSET_BITS=64 RAFT_API= LZ4_AVAILABLE LZ4_ENABLED
   DQLITE_ASSERT_WITH_BACKTRACE HAVE_EXECINFO_H HAVE_LINUX_AIO_ABI_H)
 # No LTO: objcopy cannot rename symbols in intermediate code, and the hooks would be bypassed.
@@ -88,7 +38,7 @@ set_target_properties(dqlite_plain PROPERTIES POSITION_INDEPENDENT_CODE ON C_VIS
 # --- DQLITE_PRIVATE ---
 
 set(HOOKS_H ${CMAKE_SOURCE_DIR}/store/shim/dqlite_hooks.h)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS pin ${HOOKS_H})
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${HOOKS_H})
 file(READ ${HOOKS_H} HOOKS)
 string(REGEX MATCHALL "hook_(sqlite3|uv)_[a-z0-9_]+" HOOKS "${HOOKS}")
 list(TRANSFORM HOOKS REPLACE "^hook_(.+)$" "--redefine-sym=\\1=hook_\\1")

@@ -12,7 +12,6 @@
 #define EXTENSIONS_MAX 8
 #define RESERVE_BYTES  ((size_t)16 << 20)
 #define COMMIT_COPIES  3
-#define BLOOM_FILTERS  0x80000U /* SQLITE_BloomFilter in sqliteInt.h, since 3.38 */
 
 typedef void (*extension_fn)(void);
 
@@ -46,9 +45,6 @@ int connection_open(const char *name, sqlite3 **ret, int flags, const char *vfs)
 	rc = sqlite3_open_v2(name, ret, flags | SQLITE_OPEN_PRIVATECACHE, vfs);
 	if (rc != SQLITE_OK)
 		return rc;
-	/* With statistics, SQLite 3.40 fills the Bloom filter of an index on an expression with rowids, so joins lose rows.
-	 * This turns the filters off for this connection only. */
-	sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, *ret, BLOOM_FILTERS);
 	/* Not as an extension, which the application's connections would get too. */
 	rc = search_register(*ret);
 	if (rc == SQLITE_OK)
@@ -61,23 +57,6 @@ bool connection_has_heap(size_t commit_bytes)
 	sqlite3_int64 limit = sqlite3_hard_heap_limit64(-1);
 
 	return limit <= 0 || limit - sqlite3_memory_used() >= (sqlite3_int64)(RESERVE_BYTES + COMMIT_COPIES * commit_bytes);
-}
-
-int connection_check(struct err *e)
-{
-	sqlite3 *db;
-	int rc = ERR_OK;
-
-	if (!connection_has_heap(0))
-		return err_set(e, ERR_INVAL, CONNECTION_HEAP_TEXT);
-	if (connection_open(":memory:", &db, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
-		rc = err_set(e, ERR_INVAL, "SQLite cannot open a connection in this process: %s", sqlite3_errmsg(db));
-	else if (sqlite3_db_mutex(db) == NULL)
-		rc = err_set(e, ERR_INVAL, "the store uses SQLite from several threads: remove SQLITE_CONFIG_SINGLETHREAD");
-	else if (sqlite3_vfs_find("unix") == NULL)
-		rc = err_set(e, ERR_INVAL, "the store needs SQLite's VFS \"unix\", which was unregistered");
-	sqlite3_close(db);
-	return rc;
 }
 
 int hook_sqlite3_auto_extension(extension_fn init)

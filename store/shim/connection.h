@@ -20,7 +20,4 @@ int connection_open(const char *name, sqlite3 **ret, int flags, const char *vfs)
 bool connection_has_heap(size_t commit_bytes);
 #define CONNECTION_HEAP_TEXT "the store needs more memory than sqlite3_hard_heap_limit64 allows: raise that limit"
 
-/* ERR_INVAL: the store cannot run with SQLite as it is configured now. */
-int connection_check(struct err *e) MUST_USE;
-
 #endif

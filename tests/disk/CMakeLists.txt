@@ -4,7 +4,7 @@ get_target_property(DQLITE_SOURCE raft_hook INCLUDE_DIRECTORIES)
 list(REMOVE_ITEM DQLITE_SOURCE ${CMAKE_SOURCE_DIR})
 target_include_directories(disk_faults SYSTEM PRIVATE ${DQLITE_SOURCE})
 set_source_files_properties(small_log.c PROPERTIES COMPILE_DEFINITIONS "_FILE_OFFSET_BITS=64;RAFT_API=")
-target_link_libraries(disk_faults PUBLIC PkgConfig::SQLITE PkgConfig::UV ${CMAKE_DL_LIBS})
+target_link_libraries(disk_faults PUBLIC sqlite PkgConfig::UV ${CMAKE_DL_LIBS})
 target_link_options(disk_faults INTERFACE -Wl,--wrap=dqlite_node_create,--wrap=dqlite_node_set_snapshot_params_v2)
 
 add_executable(sweep-stored ${CMAKE_SOURCE_DIR}/store/main.c)

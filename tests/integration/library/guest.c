@@ -527,28 +527,34 @@ static void sqlite_soft_heap_limit(void)
 
 static void sqlite_hard_heap_limit(void)
 {
-	int count = 0;
-
 	sqlite3_hard_heap_limit64(1 << 20);
-	CHECK(mha_open("d", PATIENT, &m) == MHA_EINVAL && strstr(mha_errmsg(), "heap_limit") != NULL);
-	sqlite3_hard_heap_limit64(28 << 20);
 	open_store("d");
-	while (count < 300 && run("INSERT INTO t (v) VALUES (zeroblob(300000))") == MHA_OK)
-		count++;
-	CHECK(count > 0 && strstr(mha_errmsg(), "heap_limit") != NULL);
-	sqlite3_hard_heap_limit64(0);
-	CHECK(run(INSERT) == MHA_OK);
-	mha_close(m);
-	open_store("d");
-	CHECK(rows() == count + 1);
+	CHECK(run("INSERT INTO t (v) VALUES (zeroblob(3000000))") == MHA_OK);
+	CHECK(sqlite3_memory_used() == 0);
 }
 
 static void sqlite_single_thread(void)
 {
 	CHECK(sqlite3_config(SQLITE_CONFIG_SINGLETHREAD) == SQLITE_OK);
-	CHECK(mha_open("d", NULL, &m) == MHA_EINVAL && strstr(mha_errmsg(), "SINGLETHREAD") != NULL);
-	CHECK(sqlite3_shutdown() == SQLITE_OK && sqlite3_config(SQLITE_CONFIG_SERIALIZED) == SQLITE_OK);
 	open_and_work();
+}
+
+static int refuse_connection(void)
+{
+	return SQLITE_ERROR;
+}
+
+static void sqlite_is_separate(void)
+{
+	sqlite3 *own;
+
+	CHECK(sqlite3_auto_extension((void (*)(void))refuse_connection) == SQLITE_OK);
+	open_store("d");
+	CHECK(sqlite3_cancel_auto_extension((void (*)(void))refuse_connection) == 1);
+	CHECK(sqlite3_open(":memory:", &own) == SQLITE_OK);
+	CHECK(sqlite3_exec(own, "SELECT 'a' < 'b' COLLATE mha_inet", NULL, NULL, NULL) == SQLITE_ERROR);
+	CHECK(sqlite3_close(own) == SQLITE_OK && sqlite3_shutdown() == SQLITE_OK);
+	work();
 }
 
 static void sqlite_extensions_reset(void)
@@ -584,6 +590,7 @@ int main(int argc, char **argv)
 	        {"sqlite_soft_heap_limit", sqlite_soft_heap_limit},
 	        {"sqlite_single_thread", sqlite_single_thread},
 	        {"sqlite_extensions_reset", sqlite_extensions_reset},
+	        {"sqlite_is_separate", sqlite_is_separate},
 	        {"sqlite_hard_heap_limit", sqlite_hard_heap_limit},
 	        {"no_descriptors", no_descriptors},
 	        {"no_threads", no_threads},

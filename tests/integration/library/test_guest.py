@@ -41,7 +41,8 @@ def guest(tmp_path_factory):
 @pytest.mark.parametrize("scenario", [
     "few_descriptors", "closed_stdio", "signals", "file_size_limit", "changed_directory", "small_stacks", "nothing_is_left", "forked_child",
     "reopened_in_child", "full_libuv_pool", "jansson_allocator", "sqlite_shared_cache", "sqlite_tuned", "sqlite_soft_heap_limit",
-    "sqlite_single_thread", "sqlite_extensions_reset", "sqlite_hard_heap_limit", "client_without_descriptor", "exit_without_close"])
+    "sqlite_single_thread", "sqlite_extensions_reset", "sqlite_hard_heap_limit", "sqlite_is_separate",
+    "client_without_descriptor", "exit_without_close"])
 def test_the_application_and_its_store_work(guest, scenario):
     assert guest(scenario)
 

@@ -1,10 +1,12 @@
-"""contrib/fetch-dqlite and the checks at configure time. A server on loopback stands in for Debian's mirror and for upstream."""
+"""contrib/fetch-source and the checks at configure time. A server on loopback stands in for Debian's mirror and for upstream."""
 
 import functools
+import hashlib
 import http.server
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tarfile
 import threading
@@ -14,6 +16,7 @@ import pytest
 from lab import REPO
 
 FETCH = REPO + "/contrib/fetch-dqlite"
+FETCH_SQLITE = [REPO + "/contrib/fetch-source", "sqlite"]
 VERSION = re.search(r"^DQLITE_VERSION=(.*)", pathlib.Path(REPO, "store/dqlite/pin").read_text(), re.M)[1]
 NAME = f"dqlite_{VERSION}.orig.tar.gz"
 DEBIAN, UPSTREAM = "debian/pool/main/d/dqlite/" + NAME, f"upstream/v{VERSION}.tar.gz"
@@ -25,7 +28,8 @@ class Site:
     def __init__(self, folder, url):
         self.folder, self.cache = folder, folder / "cache"
         self.env = {**os.environ, "MHA_DQLITE_ARCHIVE": "", "MHA_CACHE": str(self.cache), "MHA_DEBIAN_MIRROR": url + "/debian/",
-                    "MHA_DQLITE_UPSTREAM": url + "/upstream", "no_proxy": "127.0.0.1"}
+                    "MHA_DQLITE_UPSTREAM": url + "/upstream", "MHA_SQLITE_ARCHIVE": "", "MHA_DEBIAN_SNAPSHOT": url + "/snapshot",
+                    "no_proxy": "127.0.0.1"}
 
     def put(self, path, content):
         target = self.folder / path
@@ -56,6 +60,21 @@ def pinned_archive():
     return pathlib.Path(subprocess.run([FETCH], capture_output=True, text=True, check=True).stdout.strip()).read_bytes()
 
 
+@pytest.fixture(name="sqlite", scope="module")
+def pinned_sqlite():
+    return pathlib.Path(subprocess.run(FETCH_SQLITE, capture_output=True, text=True, check=True).stdout.strip())
+
+
+def test_sqlite_is_found_after_the_mirrors_have_dropped_it(site, sqlite):
+    content = sqlite.read_bytes()
+    permanent = "snapshot/file/" + hashlib.sha1(content).hexdigest()
+    site.put(permanent, content + b"\0")
+    done = site.run(*FETCH_SQLITE)
+    assert done.returncode == 1 and "its SHA-256 is" in done.stderr and "MHA_SQLITE_ARCHIVE" in done.stderr
+    site.put(permanent, content)
+    assert site.run(*FETCH_SQLITE).stdout == f"{site.cache / sqlite.name}\n"
+
+
 @pytest.mark.parametrize("source", [DEBIAN, UPSTREAM])
 def test_it_is_downloaded_once(site, pinned, source):
     served = site.put(source, pinned)
@@ -82,16 +101,19 @@ def test_nothing_unverified_is_kept(site, pinned):
     assert list(site.cache.iterdir()) == []
 
 
-def test_setup_saves_it_for_an_offline_build(site, pinned):
-    served, saved = site.put(DEBIAN, pinned), site.folder / "a directory"
+def test_setup_saves_both_for_an_offline_build(site, pinned, sqlite):
+    site.put(DEBIAN, pinned)
+    site.put("debian/pool/main/s/sqlite3/" + sqlite.name, sqlite.read_bytes())
+    saved = site.folder / "a directory"
     saved.mkdir()
     assert site.run(REPO + "/contrib/setup", "--dqlite", saved).returncode == 0
-    served.unlink()
-    (site.cache / NAME).unlink()
+    shutil.rmtree(site.folder / "debian")
+    shutil.rmtree(site.cache)
     assert site.configure(MHA_DQLITE_ARCHIVE=str(saved / NAME)) == (0, "")
 
 
-def test_another_version_is_refused_unless_a_developer_asks(site, pinned):
+def test_another_version_is_refused_unless_a_developer_asks(site, pinned, sqlite):
+    site.env["MHA_SQLITE_ARCHIVE"] = str(sqlite)
     other = site.folder / "other.tar"
     with tarfile.open(site.put(DEBIAN, pinned)) as source, tarfile.open(other, "w") as target:
         for member in source:
@@ -103,7 +125,7 @@ def test_another_version_is_refused_unless_a_developer_asks(site, pinned):
     assert code == 0 and "not verified" in said
 
 
-@pytest.mark.parametrize("module, version, needed", [("sqlite3", "3.37.2", "SQLite 3.38"), ("libssl", "1.1.1w", "OpenSSL 3.0")])
+@pytest.mark.parametrize("module, version, needed", [("libssl", "1.1.1w", "OpenSSL 3.0")])
 def test_an_old_library_is_refused_with_the_version_needed(site, module, version, needed):
     old = site.put(f"pkgconfig/{module}.pc", f"Name: {module}\nDescription: old\nVersion: {version}\n".encode())
     code, said = site.configure(PKG_CONFIG_PATH=str(old.parent))

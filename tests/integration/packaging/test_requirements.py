@@ -138,11 +138,7 @@ def test_a_kernel_that_lacks_a_feature_is_refused(host):
         assert done.returncode != 0 and "this host does not provide timers on CLOCK_BOOTTIME" in done.stdout, done.stdout
 
 
-def test_an_old_sqlite_is_refused(host):
-    shim = host.folder / "old.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", shim], check=True, text=True,
-                   input='const char *sqlite3_libversion(void) { return "3.37.2"; }')
-    for command in [BIN / "mha-stored", "--config", host.config], host.library:
-        done = host.run(*command, env={"LD_PRELOAD": str(shim)})
-        assert done.returncode != 0 and "SQLite 3.38 or later is required; the loaded libsqlite3 is 3.37.2" in done.stdout
-    assert not (host.folder / "state").exists()
+def test_nothing_imports_or_exports_sqlite():
+    for path in BIN / "mha-stored", BIN / "mha-shell", BIN / "../lib/libmha4rdb.so", BIN / "../lib/libmha4rdb.a":
+        symbols = subprocess.run(["nm", "-g" if path.suffix == ".a" else "-D", path], check=True, capture_output=True, text=True).stdout
+        assert "malloc" in symbols and " sqlite3" not in symbols, path
