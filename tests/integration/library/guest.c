@@ -552,7 +552,7 @@ static void sqlite_is_separate(void)
 	open_store("d");
 	CHECK(sqlite3_cancel_auto_extension((void (*)(void))refuse_connection) == 1);
 	CHECK(sqlite3_open(":memory:", &own) == SQLITE_OK);
-	CHECK(sqlite3_exec(own, "SELECT 'a' < 'b' COLLATE mha_inet", NULL, NULL, NULL) == SQLITE_ERROR);
+	CHECK(sqlite3_exec(own, "SELECT 'a' < 'b' COLLATE mha_pg_inet", NULL, NULL, NULL) == SQLITE_ERROR);
 	CHECK(sqlite3_close(own) == SQLITE_OK && sqlite3_shutdown() == SQLITE_OK);
 	work();
 }
