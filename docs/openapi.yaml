@@ -573,7 +573,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, cluster, uuid], properties: {version: {type: integer}, cluster: {type: string}, uuid: {type: string}}}
+              schema: {type: object, required: [version, cluster, uuid], properties: {version: {type: integer}, cluster: {type: string}, uuid: {type: string}, warnings: {type: array, items: {type: string}, description: what to do about credentials after a restore}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/cluster/stop:
     post:

@@ -77,11 +77,16 @@ int progress_post(const struct progress *p, const char *path, const json_t *body
 {
 	struct waiting w = {0};
 	struct err reason = ERR_INIT;
+	json_auto_t *reply = NULL;
+	const json_t *warnings;
 	int rc;
 
-	while ((rc = local_api_call(p->config, path, body, NULL, &reason)) == ERR_UNREACHABLE || rc == ERR_NOQUORUM)
+	while ((rc = local_api_call(p->config, path, body, &reply, &reason)) == ERR_UNREACHABLE || rc == ERR_NOQUORUM)
 		if (wait_a_moment(p, &w, &reason, e) != ERR_OK)
 			return e->code;
+	warnings = json_object_get(reply, "warnings");
+	for (size_t i = 0; i < json_array_size(warnings); i++)
+		dialog_say("warning: %s", json_string_value(json_array_get(warnings, i)));
 	return rc == ERR_OK || rc == ERR_EXISTS ? ERR_OK : err_set(e, reason.code, "%s", reason.text);
 }
 

@@ -48,6 +48,7 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 	json_t *body = json_object(), *reply;
 	/* The first node only: when it is down, making a second cluster of the next one would be the worst answer. */
 	struct api_call c = {.path = "/v1/cluster/init", .body = body, .timeout_ms = INIT_TIMEOUT_MS, .is_first_only = true};
+	const json_t *warnings;
 	char name[32], uuid[32];
 	int rc;
 
@@ -67,6 +68,9 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 	if (rc != ERR_OK)
 		return rc;
 	wait_for_lease(sh);
+	warnings = json_object_get(reply, "warnings");
+	for (size_t i = 0; i < json_array_size(warnings); i++)
+		shell_say("warning: %s", json_string_value(json_array_get(warnings, i)));
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
 	else if (sh->out.format == OUT_CSV)

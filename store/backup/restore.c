@@ -16,10 +16,24 @@
 #define LATENCY_MS 20
 #define LEADER_MS  30000
 
-/* In one transaction. What is left out of `mha` belongs to the old cluster alone: its members could otherwise act on this one's
- * records, or its certificates speak to it. */
+/* What the operator must do about credentials: each query returns one `text`, or NULL. They run before `settle` and become
+ * events, which `cluster init` returns (core/api/routes/init.c). */
+static const char *const warnings[] = {
+        "SELECT 'API tokens are not restored; create those that you still need with `mha-shell token add`: ' || "
+        "group_concat(name || ' (' || role || ')', ', ') AS text FROM (SELECT name, role FROM secret_token ORDER BY name)",
+        "SELECT 'the cluster has a new CA; issue the administrator certificates that you still need with `mha-shell cert "
+        "issue`: ' || group_concat(name, ', ') AS text FROM (SELECT DISTINCT name FROM certificate, secret_ca WHERE kind = "
+        "'admin' AND revoked_at = 0 AND secret_ca.key <> '' ORDER BY name)",
+        "SELECT 'certificates from your own CA stay valid unless they were revoked before the backup: revoke those of lost "
+        "hosts with `mha-shell cert revoke`' AS text FROM secret_ca WHERE key = ''",
+        "SELECT 'these SQL users are restored with the passwords and privileges that they had in the backup: ' || "
+        "group_concat(name, ', ') AS text FROM (SELECT name FROM secret_role ORDER BY name)",
+        "SELECT 'revocations, dropped users and password changes after the backup are not restored: repeat them' AS text",
+};
+
+/* Removes what belongs to the old cluster alone. Any of its tokens may have been dropped since the backup. Revocations stay,
+ * because an external CA outlives the cluster. */
 static const char *const settle[] = {
-        "UPDATE controller SET generation = generation + " NUMBER_STEP ", node = '', since = 0",
         "UPDATE number_floor SET number = number + " NUMBER_STEP,
         "INSERT OR REPLACE INTO number_floor (name, number) SELECT 'epoch:' || name, epoch + " NUMBER_STEP " FROM db_group",
         "INSERT OR REPLACE INTO number_floor (name, number) SELECT 'voter_set', coalesce(max(number), 0) + " NUMBER_STEP
@@ -37,24 +51,31 @@ static const char *const settle[] = {
         "DELETE FROM decision_guard",
         "DELETE FROM secret_ca",
         "DELETE FROM secret_join",
-        "DELETE FROM certificate",
+        "DELETE FROM secret_token",
+        "DELETE FROM certificate WHERE revoked_at = 0",
         "DELETE FROM roster",
         "DELETE FROM policy WHERE name = '" MAPPING_ROW "'",
         "DELETE FROM backup",
 };
 
-static int write_event(struct dq_sync *s, const struct backup_info *info, struct err *e)
+static int write_events(struct dq_sync *s, const struct backup_info *info, struct err *e)
 {
 	char text[400], at[32];
 	struct dq_value params[2] = {dq_param_integer(clock_wall_ms())};
+	struct buf sql = {0};
+	int rc;
 
 	snprintf(text, sizeof text, "restored from a backup of cluster %s (%s) taken on %s at %s", info->cluster, info->uuid,
 	         info->node, clock_format_wall(info->at_ms, at));
 	params[1] = dq_param_text(text);
-	return dq_sync_exec(s,
-	                    "INSERT INTO event (at, generation, severity, text) SELECT ?1, generation, 'warning', ?2 FROM "
-	                    "controller",
-	                    params, 2, e);
+	buf_puts(&sql, "INSERT INTO event (at, generation, severity, text) SELECT ?1, generation, 'warning', text FROM "
+	               "controller, (SELECT ?2 AS text");
+	for (size_t i = 0; i < sizeof warnings / sizeof *warnings; i++)
+		buf_printf(&sql, " UNION ALL %s", warnings[i]);
+	buf_puts(&sql, ") WHERE text IS NOT NULL");
+	rc = dq_sync_exec(s, sql.data, params, 2, e);
+	buf_done(&sql);
+	return rc;
 }
 
 static int settle_mha(struct dq_sync *s, const struct backup_info *info, struct err *e)
@@ -63,10 +84,13 @@ static int settle_mha(struct dq_sync *s, const struct backup_info *info, struct 
 
 	if (rc == 0)
 		rc = dq_sync_exec(s, "BEGIN IMMEDIATE", NULL, 0, e);
+	if (rc == 0)
+		rc = dq_sync_exec(s, "UPDATE controller SET generation = generation + " NUMBER_STEP ", node = '', since = 0",
+		                  NULL, 0, e);
+	if (rc == 0)
+		rc = write_events(s, info, e);
 	for (size_t i = 0; rc == 0 && i < sizeof settle / sizeof *settle; i++)
 		rc = dq_sync_exec(s, settle[i], NULL, 0, e);
-	if (rc == 0)
-		rc = write_event(s, info, e);
 	return rc == 0 ? dq_sync_exec(s, "COMMIT", NULL, 0, e) : rc;
 }
 

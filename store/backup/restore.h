@@ -20,9 +20,9 @@ struct restore {
 };
 
 /* The database config is taken whole and compared with the backup afterwards. Of mha stay: the users' accounts and policies,
- * and the history of events; the members, certificates, voters and groups of the old cluster go. Numbers that hosts may have
- * seen go on from NUMBER_STEP above those of the backup (table number_floor, controller.generation, roster_number), so that
- * they never go backwards. */
+ * revocations and the history of events; the members, tokens, other certificates, voters and groups of the old cluster go.
+ * Numbers that hosts may have seen go on from NUMBER_STEP above those of the backup (table number_floor, controller.generation,
+ * roster_number), so that they never go backwards. */
 void restore_run(struct restore *r);
 
 /* After restore_load. ERR_INVAL: the store's database of this name is corrupt, or differs from `from`. */

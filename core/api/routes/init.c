@@ -31,6 +31,11 @@
 #define INIT_MS    30000
 #define RESTORE_MS 3600000
 
+/* The events that the latest restore wrote together with its own (store/backup/restore.c), as a JSON array. */
+#define RESTORE_WARNINGS_SQL                                                                                                   \
+	"SELECT json_group_array(text) FROM event JOIN (SELECT id, at, generation FROM event WHERE text GLOB 'restored from "  \
+	"a backup of *' ORDER BY id DESC LIMIT 1) AS restore USING (at, generation) WHERE event.id <> restore.id"
+
 static bool is_initialising; /* a `cluster init` is being carried out */
 
 struct init_job {
@@ -137,7 +142,9 @@ static void registered(void *arg, const struct store_answer *got)
 	} else {
 		trust_files_remove(this_node->config, TRUST_INIT);
 		log_info("cluster", "initialized cluster %s", j->uuid);
-		api_json(j->http, 200, json_pack("{s:s,s:s}", "cluster", this_node->config->cluster, "uuid", j->uuid));
+		api_json(j->http, 200,
+		         json_pack("{s:s,s:s,s:o*}", "cluster", this_node->config->cluster, "uuid", j->uuid, "warnings",
+		                   json_loads(PQgetvalue(got->res, 0, 0), 0, NULL)));
 		leader_reload("the cluster was initialized; reloading the cluster state");
 		roster_refresh();
 	}
@@ -237,7 +244,7 @@ static void register_all(struct init_job *j)
 	        "on ' || ?);",
 	        now, c->cluster, c->node);
 	audit_put(j->http, &b);
-	buf_puts(&b, "SELECT 1");
+	buf_puts(&b, RESTORE_WARNINGS_SQL);
 	records_query(b.data, INIT_MS, registered, j);
 	explicit_bzero(b.data, b.len);
 	buf_done(&b);

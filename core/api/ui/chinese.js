@@ -413,6 +413,11 @@ const store = [
   ['backup of the store failed on {}: {+}', '在 {1} 上备份内置存储失败：{2}'],
   ['the store was restarted during the backup', '备份期间内置存储发生了重启'],
   ['the schema of the store was upgraded from version {} to {}', '内置存储的表结构已从版本 {1} 升级到 {2}'],
+  ['API tokens are not restored; create those that you still need with `mha-shell token add`: {*}', 'API 令牌不会恢复；请用 `mha-shell token add` 重新创建仍然需要的令牌：{1}'],
+  ['the cluster has a new CA; issue the administrator certificates that you still need with `mha-shell cert issue`: {*}', '集群使用新的 CA；请用 `mha-shell cert issue` 重新签发仍然需要的管理员证书：{1}'],
+  ['certificates from your own CA stay valid unless they were revoked before the backup: revoke those of lost hosts with `mha-shell cert revoke`', '自有 CA 签发的证书仍然有效，备份前已吊销的除外：请用 `mha-shell cert revoke` 吊销丢失主机的证书'],
+  ['these SQL users are restored with the passwords and privileges that they had in the backup: {*}', '以下 SQL 用户已恢复，密码和权限与备份时相同：{1}'],
+  ['revocations, dropped users and password changes after the backup are not restored: repeat them', '备份之后的吊销、用户删除和密码修改不会恢复：请重新执行'],
   ['restored from a backup of cluster {} ({}) taken on {} at {*}', '已从集群 {1}（{2}）的备份恢复，该备份于 {4} 在 {3} 上生成'],
   ['recovered on {} as a single node after quorum loss', '丢失多数派后，已在 {1} 上恢复为单节点集群'],
 ];

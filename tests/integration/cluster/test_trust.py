@@ -470,6 +470,29 @@ def test_own_certificates_are_used_and_watched(make, own_ca):
     assert list(reasons(n1, "certificate_expiring")) == ["n1"]
 
 
+@pytest.mark.parametrize("is_managed", [True, False], ids=["managed", "files"])
+def test_a_restore_drops_tokens_keeps_revocations_and_says_so(make, own_ca, tmp_path, is_managed):
+    old, new = (make(number, "" if is_managed else own_ca("n%d" % number)) for number in (1, 2))
+    old.init()
+    old.shell("token", "add", "deploy", "--role", "admin")
+    old.shell("sql", "-c", "CREATE USER shop PASSWORD 'long enough'")
+    serial = "abcd"
+    if is_managed:
+        for name in ("ann", "bob"):
+            old.shell("cert", "issue", name, "--out", str(tmp_path / name))
+        serial = next(c["serial"] for c in old.certs() if c["name"] == "bob")
+    old.shell("-y", "cert", "revoke", serial)
+    backup = json.loads(old.shell("-f", "json", "store", "backup").stdout)["path"]
+    old.stop()
+
+    said = new.shell("-y", "cluster", "init", "--restore", backup).stderr
+    assert "token add`: deploy (admin)\n" in said and "backup: shop\n" in said and "repeat them" in said
+    assert ("cert issue`: ann\n" in said, "your own CA" in said) == (is_managed, not is_managed)
+    assert "deploy" not in new.shell("token", "list").stdout
+    revoked = new.dir / "state/tls/revoked"
+    wait_for("the revocation", lambda: revoked.exists() and serial in revoked.read_text().split())
+
+
 def test_an_init_that_failed_can_be_repeated(make):
     node = make(1)
     tls = node.dir / "state" / "tls"
