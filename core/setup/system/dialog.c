@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -17,14 +18,16 @@ static volatile sig_atomic_t is_interrupted;
 
 void dialog_say(const char *fmt, ...)
 {
-	char text[LINE_BYTES];
 	struct buf line = {0};
+	char *text;
 	va_list ap;
 
 	va_start(ap, fmt);
-	vsnprintf(text, sizeof text, fmt, ap);
+	if (vasprintf(&text, fmt, ap) < 0)
+		abort(); /* no memory */
 	va_end(ap);
 	buf_add_escaped(&line, text, "\n");
+	free(text);
 	buf_puts(&line, "\n");
 	fputs(line.data, stderr);
 	buf_done(&line);
