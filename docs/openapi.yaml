@@ -435,14 +435,14 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens:
     get:
-      summary: List the API tokens
+      summary: List the API tokens and the unused join tokens
       x-role: admin
       responses:
         "200":
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, tokens], properties: {version: {type: integer}, tokens: {type: array, items: {$ref: "#/components/schemas/Token"}}}}
+              schema: {type: object, required: [version, tokens], properties: {version: {type: integer}, tokens: {type: array, items: {$ref: "#/components/schemas/Token"}}, join_tokens: {type: array, items: {type: object, required: [name, role, expires_at], properties: {name: {type: string, description: "join:NODE, or join:ID if the token names no node"}, role: {type: string, enum: [data, arbiter]}, created_at: {type: string}, created_by: {type: string}, expires_at: {type: string}}}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens/add:
     post:
@@ -461,7 +461,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens/drop:
     post:
-      summary: Delete an API token
+      summary: Revoke an API token or an unused join token
       x-role: admin
       requestBody:
         content:

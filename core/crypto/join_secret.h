@@ -7,6 +7,8 @@
 #define JOIN_SECRET_BYTES  4096
 #define JOIN_SECRET_ID_LEN 32 /* the id of a random token is shorter */
 
+#define JOIN_SECRET_NEVER_MS INT64_C(253402300799000) /* the expiry of a derived token: the end of the year 9999 */
+
 /* Reads a file or a pipe in ASCII, UTF-8 or UTF-16, without white space and comments. ERR_INVAL: it is unreadable or weak. The
  * caller wipes ret, also after a failure. */
 int join_secret_read(const char *path, char ret[JOIN_SECRET_BYTES], struct err *e) MUST_USE;

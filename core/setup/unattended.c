@@ -77,6 +77,30 @@ static int invite(const struct progress *p, const struct token *t, struct err *e
 	return progress_post(p, "/v1/nodes", body, e);
 }
 
+/* They are not revoked, because a set-up may name its hosts in several runs. */
+static void warn_about_other_names(const struct unattended *u, const struct progress *p)
+{
+	json_auto_t *reply = NULL;
+	struct err e = ERR_INIT;
+	const json_t *tokens;
+
+	if (local_api_call(p->config, "/v1/tokens", NULL, &reply, &e) != ERR_OK)
+		dialog_say("warning: could not list the unused join tokens: %s", e.text);
+	tokens = json_object_get(reply, "join_tokens");
+	for (size_t i = 0; i < json_array_size(tokens); i++) {
+		const json_t *token = json_array_get(tokens, i);
+		const char *node = object_text(token, "name") + strlen("join:");
+		bool is_named = false;
+
+		for (const struct token *t = u->hosts; t < u->hosts + u->count; t++)
+			is_named |= strcmp(t->node, node) == 0;
+		if (!is_named && object_text(token, "expires_at")[0] == '\0')
+			dialog_say("warning: the secret of an earlier run still admits node %s: to revoke that, run `mha-shell "
+			           "token drop join:%s`",
+			           node, node);
+	}
+}
+
 int unattended_invite(struct unattended *u, const struct progress *p, struct err *e)
 {
 	json_auto_t *body = json_pack("{s:s}", "lookup", p->config->node);
@@ -92,6 +116,8 @@ int unattended_invite(struct unattended *u, const struct progress *p, struct err
 		derive(u->secret, identity, t);
 		rc = invite(p, t, e);
 	}
+	if (rc == ERR_OK)
+		warn_about_other_names(u, p);
 	return rc;
 }
 

@@ -6,14 +6,23 @@
 #include "shell/term/text.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static const char *const keys[] = {"name", "role", "created_at", "created_by", "expires_at", NULL};
+
+static void print_tokens(const struct out *o, const json_t *reply)
+{
+	json_auto_t *all = json_deep_copy(reply);
+
+	json_array_extend(json_object_get(all, "tokens"), json_object_get(all, "join_tokens"));
+	states_list(o, all, "tokens", keys);
+}
 
 int token_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	(void)o;
 	(void)args;
-	return states_show(sh, "/v1/tokens", "tokens", keys, e);
+	return states_show_with(sh, "/v1/tokens", "tokens", keys, print_tokens, e);
 }
 
 /* body is taken. The token goes to stdout alone, so that it can be piped into a file or to the new host. */
@@ -82,6 +91,8 @@ int token_drop(struct shell *sh, const struct options *o, const char *const *arg
 	char said[100];
 
 	(void)o;
+	if (strchr(args[0], ':') != NULL)
+		return api_post(sh, "/v1/tokens/drop", json_pack("{s:s}", "name", args[0]), "revoked the join token", e);
 	snprintf(said, sizeof said, "revoked API token %.40s; all nodes reject it within seconds", args[0]);
 	return api_post(sh, "/v1/tokens/drop", json_pack("{s:s}", "name", args[0]), said, e);
 }

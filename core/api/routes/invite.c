@@ -14,7 +14,6 @@
 
 #define TTL_DEFAULT_S 3600
 #define TTL_MAX_S     (7 * 86400)
-#define NEVER_MS      INT64_C(253402300799000) /* the end of the year 9999 */
 #define RENAME_HINT                                                                                                            \
 	"to replace a lost host, remove it first (`mha-shell node remove NAME`); nodes cannot be renamed: remove the old "     \
 	"name and add the new one"
@@ -128,7 +127,7 @@ static int choose_secret(struct invite_job *j, const json_t *body, struct err *e
 		return err_set(e, ERR_INVAL, "a derived join token needs a name, a proof of 32 digits and a hash of 64");
 	str_copy(j->token.id, sizeof j->token.id, proof);
 	str_copy(j->hash, sizeof j->hash, hash);
-	j->expires_ms = NEVER_MS;
+	j->expires_ms = JOIN_SECRET_NEVER_MS;
 	return ERR_OK;
 }
 

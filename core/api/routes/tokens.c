@@ -1,4 +1,5 @@
-/* Tokens for clients of the API that have no certificate: scripts, Prometheus, an appliance's own pages. */
+/* Tokens for clients of the API that have no certificate: scripts, Prometheus, an appliance's own pages. Unused join tokens are
+ * listed and revoked here too. */
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/known.h"
@@ -6,6 +7,7 @@
 #include "core/base/clock.h"
 #include "core/base/random.h"
 #include "core/crypto/digest.h"
+#include "core/crypto/join_secret.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -14,6 +16,10 @@
 
 #define READ_MS   3000
 #define TTL_MAX_S (3650LL * 86400)
+
+/* A join token is named after its node, or else its ID. No API token's name contains a colon. */
+#define JOIN_PREFIX   "join:"
+#define JOIN_NAME_SQL "'" JOIN_PREFIX "' || iif(node = '', id, node)"
 
 struct token_job {
 	struct http_request *http;
@@ -37,15 +43,31 @@ static json_t *row_json(const PGresult *res, int row)
 	                 "expires_at", when(records_number(res, row, 4)));
 }
 
+static bool is_join_token(const char *name)
+{
+	return strncmp(name, JOIN_PREFIX, strlen(JOIN_PREFIX)) == 0 && str_is_name(name + strlen(JOIN_PREFIX));
+}
+
 static void listed(void *arg, const struct store_answer *got)
 {
-	api_rows(arg, got, "tokens", row_json);
+	json_t *tokens, *join_tokens;
+
+	if (!api_has_answer(arg, got))
+		return;
+	tokens = json_array();
+	join_tokens = json_array();
+	for (int i = 0; i < PQntuples(got->res); i++)
+		json_array_append_new(is_join_token(PQgetvalue(got->res, i, 0)) ? join_tokens : tokens, row_json(got->res, i));
+	api_json(arg, 200, json_pack("{s:o,s:o}", "tokens", tokens, "join_tokens", join_tokens));
 }
 
 void api_tokens(struct http_request *r)
 {
-	records_look("SELECT name, role, created_at, created_by, expires_at FROM secret_token ORDER BY name", READ_MS, listed,
-	             r);
+	records_look(sql_bind("SELECT name, role, created_at, created_by, expires_at FROM secret_token UNION ALL "
+	                      "SELECT " JOIN_NAME_SQL ", role, 0, '', iif(expires_at = ?, 0, expires_at) FROM secret_join "
+	                                              "WHERE used_at = 0 AND expires_at > ? ORDER BY 1",
+	                      JOIN_SECRET_NEVER_MS, clock_wall_ms()),
+	             READ_MS, listed, r);
 }
 
 static void changed(void *arg, const struct err *e, const char *result)
@@ -126,12 +148,40 @@ void api_tokens_add(struct http_request *r, const json_t *body)
 	           changed, j);
 }
 
+static void join_token_dropped(void *arg, const struct err *e, const char *name)
+{
+	if (e->code == ERR_REFUSED)
+		api_error(arg, ERR_NOTFOUND, "the join token does not exist or has been used, or the leader has just changed",
+		          "see `mha-shell token list` and `mha-shell node list`");
+	else if (e->code != ERR_OK)
+		api_error(arg, e->code, e->text, "see `mha-shell token list`");
+	else
+		api_json(arg, 200, json_pack("{s:s}", "name", name));
+}
+
+/* A join checks the row in its own transaction, so this takes effect with the commit. */
+static void drop_join_token(struct http_request *r, const char *name)
+{
+	struct buf sql = {0};
+	char event[160];
+
+	txn_begin(&sql);
+	txn_require(&sql, "EXISTS (SELECT 1 FROM secret_join WHERE used_at = 0 AND " JOIN_NAME_SQL " = ?)", name);
+	sql_add(&sql, "DELETE FROM secret_join WHERE " JOIN_NAME_SQL " = ?;", name);
+	snprintf(event, sizeof event, "revoked join token %s, requested by %.40s", name, http_name(r));
+	txn_submit(&sql, event, sql_bind("SELECT ?", name), join_token_dropped, r);
+}
+
 void api_tokens_drop(struct http_request *r, const json_t *body)
 {
 	struct buf sql = {0};
 	char event[160];
 	struct token_job *j;
 
+	if (is_join_token(object_text(body, "name"))) {
+		drop_join_token(r, object_text(body, "name"));
+		return;
+	}
 	if (!str_is_name(object_text(body, "name"))) {
 		api_errorf(r, ERR_INVAL, "see `mha-shell token list`", "invalid name \"%.40s\": " NAME_RULE,
 		           object_text(body, "name"));

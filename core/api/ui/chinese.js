@@ -531,6 +531,7 @@ const administration = [
   ['created API token {} with role {}, requested by {}', '已创建角色为 {2} 的 API 令牌 {1}，操作人 {3}'],
   ['revoked API token {}, requested by {}', '已吊销 API 令牌 {1}，操作人 {2}'],
   ['issued a certificate for administrator {*}, requested by {}', '已为管理员 {1} 签发证书，操作人 {2}'],
+  ['revoked join token {}, requested by {}', '已吊销加入令牌 {1}，操作人 {2}'],
   ['revoked certificate {}, requested by {}', '已吊销证书 {1}，操作人 {2}'],
   ['set policy {} to {}, requested by {}', '已将策略 {1} 设为 {2}，操作人 {3}'],
   ['set the log level of node {} to {} until it restarts, requested by {}', '已将节点 {1} 的日志级别设为 {2}（重启前有效），操作人 {3}'],

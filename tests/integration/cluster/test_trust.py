@@ -425,6 +425,22 @@ def test_a_revoked_certificate_is_refused(n1, tmp_path):
     assert "renew it first" in refusal_of(n1.shell("-y", "cert", "revoke", own, check=False))
 
 
+def test_unused_join_tokens_are_listed_and_revoked(make, n1):
+    def listed(kind="join_tokens"):
+        return [token["name"] for token in json.loads(n1.shell("-f", "json", "token", "list").stdout)[kind]]
+    n2 = make(2)
+    n1.shell("token", "add", "n2")
+    for node in ["n2"], []:
+        token = n1.shell("node", "add", *node).stdout
+        name, = listed()
+        assert name in n1.shell("token", "list").stdout
+        n1.shell("token", "drop", name)
+        refusal_of(n2.join(token))
+    assert n2.join(n1.invite("n2")).returncode == 0
+    assert (listed(), listed("tokens")) == ([], ["n2"])
+    assert "has been used" in refusal_of(n1.shell("token", "drop", "join:n2", check=False), 1)
+
+
 def test_secrets_are_in_files_of_their_owner_only(n1, tmp_path):
     n1.shell("cert", "issue", "ann", "--out", str(tmp_path / "admin"))
     for path in [*(n1.dir / "state" / "tls").iterdir(), *(tmp_path / "admin").iterdir()]:
