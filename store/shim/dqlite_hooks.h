@@ -12,7 +12,6 @@ __typeof__(sqlite3_column_decltype) hook_sqlite3_column_decltype;
 __typeof__(sqlite3_column_name) hook_sqlite3_column_name;
 
 /* connection.c */
-__typeof__(sqlite3_auto_extension) hook_sqlite3_auto_extension;
 __typeof__(sqlite3_open_v2) hook_sqlite3_open_v2;
 
 /* stream_listen.c */

@@ -1,6 +1,5 @@
 #include "store/shim/interrupt.h"
 
-#include "store/shim/connection.h"
 #include "store/shim/dqlite_hooks.h"
 #include "store/shim/effect.h"
 #include "store/shim/row_limit.h"
@@ -187,7 +186,8 @@ static int extension_init(sqlite3 *db, const char **message, const struct sqlite
 
 void interrupt_install(void)
 {
-	connection_add_extension((void (*)(void))extension_init);
+	if (sqlite3_auto_extension((void (*)(void))extension_init) != SQLITE_OK)
+		abort(); /* out of memory */
 }
 
 uint64_t interrupt_next_id(void)
@@ -393,18 +393,16 @@ int64_t interrupt_end_budget(void)
 	return read_clock_ms(CLOCK_THREAD_CPUTIME_ID) - inside.begun_ms;
 }
 
-/* sqlite3_is_interrupted needs SQLite 3.41. The parser looks at the same flag. */
 bool interrupt_is_due(sqlite3 *db)
 {
 	int64_t now_ms = read_clock_ms(CLOCK_MONOTONIC_COARSE);
-	sqlite3_stmt *none;
 
 	if (now_ms == inside.looked_ms)
 		return false;
 	inside.looked_ms = now_ms;
 	if (inside.check != NULL)
 		return inside.check(inside.arg) != 0;
-	return sqlite3_prepare_v2(db, " ", -1, &none, NULL) == SQLITE_INTERRUPT;
+	return sqlite3_is_interrupted(db) != 0;
 }
 
 /* SQLITE_INTERRUPT in a write rolls back the transaction. A borrower only wants to run the statement elsewhere. */

@@ -1,6 +1,5 @@
 #include "store/shim/size_limit.h"
 
-#include "store/shim/connection.h"
 #include "store/shim/dqlite_hooks.h"
 #include "store/shim/interrupt.h"
 #include "store/shim/memory_limit.h"
@@ -66,10 +65,6 @@ static int write_log(sqlite3_file *file, const void *data, int bytes, sqlite3_in
 	if ((written + (size_t)bytes) / MB != written / MB)
 		atomic_store(&commit_bytes, written + (size_t)bytes);
 	written += (size_t)bytes;
-	if (w->db != NULL && !connection_has_heap(written)) {
-		write_refusal = CONNECTION_HEAP_TEXT;
-		return SQLITE_FULL;
-	}
 	if (spills == 0)
 		return w->inner->xWrite(file, data, bytes, offset);
 	write_refusal = transaction_text;

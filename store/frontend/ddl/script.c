@@ -5,11 +5,11 @@
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/text/ddl.h"
 #include "store/frontend/text/table_def.h"
-#include "store/shim/connection.h"
 #include "store/shim/vfs_name.h"
 
 #include <jansson.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Every function here reports its own failure to ctx and returns false. */
@@ -305,5 +305,6 @@ static int extension_init(sqlite3 *db, const char **message, const struct sqlite
 
 void script_install(void)
 {
-	connection_add_extension((void (*)(void))extension_init);
+	if (sqlite3_auto_extension((void (*)(void))extension_init) != SQLITE_OK)
+		abort(); /* out of memory */
 }

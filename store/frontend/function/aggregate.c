@@ -108,7 +108,7 @@ static void single_final_cb(sqlite3_context *ctx)
 	sqlite3_value_free(*kept);
 }
 
-/* --- aggregates with ORDER BY, which SQLite lacks before 3.44 --- */
+/* --- aggregates with ORDER BY, in the form that nodes of every release send and understand --- */
 
 struct row {
 	size_t number;

@@ -2,7 +2,6 @@
 
 #include "store/frontend/function/call.h"
 #include "store/frontend/value/input.h"
-#include "store/shim/connection.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -177,5 +176,6 @@ static int register_cb(sqlite3 *db, const char **message, const struct sqlite3_a
 
 void function_install(void)
 {
-	connection_add_extension((void (*)(void))register_cb);
+	if (sqlite3_auto_extension((void (*)(void))register_cb) != SQLITE_OK)
+		abort(); /* out of memory */
 }

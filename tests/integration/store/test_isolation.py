@@ -335,6 +335,8 @@ def test_an_expensive_function_can_be_interrupted(connect, expression):
     ("hex(zeroblob(5000000)) LIKE '%' || hex(zeroblob(20000)) || '1'", "57014"),
     ("hex(zeroblob(5000000)) GLOB '*[' || hex(zeroblob(20000)) || ']1'", "57014"),
     ("printf('%s%%%5d%.*c%.2000000000c', 1, 2, 2000000000, 'a', 'b')", "54000"),
+    ("unhex(printf('%.1000000c', 'x'), printf('%.1000000cx', 'y'))", "54000"),
+    ("jsonb_patch('{}', jsonb_group_object('k' || a.key || '.' || b.key, 1)) FROM numbers a, numbers b", "54000"),
     ("json_patch(d, d) FROM (SELECT json_group_object('k' || a.key || '.' || b.key, 1) AS d FROM numbers a, numbers b)", "54000"),
 ])
 def test_sqlites_expensive_functions_end(connect, expression, expected):
