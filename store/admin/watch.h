@@ -14,7 +14,7 @@
 struct watch;
 
 /* All borrowed until watch_stop. */
-struct watch *watch_start(uv_loop_t *loop, const struct config *c, struct node *n, const struct admin *a);
+struct watch *watch_start(uv_loop_t *loop, const struct config *c, struct node *n, struct admin *a);
 void watch_stop(struct watch *w); /* frees, on a later turn of the loop */
 
 #endif

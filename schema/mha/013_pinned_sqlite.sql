@@ -1,0 +1,1 @@
+-- Changes no table. This version shows that no node uses its host's SQLite, so the store may hold what only the pinned one can read.
