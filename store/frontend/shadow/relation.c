@@ -142,6 +142,23 @@ static void read_spellings(struct shadow *sh, const char *table, struct relation
 	sqlite3_finalize(stmt);
 }
 
+static void read_indexes(struct shadow *sh, const char *table, struct relation_column *c)
+{
+	static const char sql[] = "SELECT count(*), max(k.seqno = 0 AND NOT i.partial AND k.coll = 'BINARY')"
+	                          " FROM pragma_index_list(?1) i, pragma_index_xinfo(i.name) k WHERE k.key AND k.name = ?2";
+	sqlite3_stmt *stmt = NULL;
+
+	if (sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL) != SQLITE_OK)
+		return;
+	sqlite3_bind_text(stmt, 1, table, -1, SQLITE_STATIC);
+	sqlite3_bind_text(stmt, 2, c->name, -1, SQLITE_STATIC);
+	if (sqlite3_step(stmt) == SQLITE_ROW) {
+		c->is_indexed = sqlite3_column_int(stmt, 0) != 0;
+		c->leads_index = sqlite3_column_int(stmt, 1) != 0;
+	}
+	sqlite3_finalize(stmt);
+}
+
 static void read_columns(struct shadow *sh, const char *database, const char *table, struct relation *r)
 {
 	static const char sql[] = "SELECT name, type, \"notnull\", dflt_value, pk, hidden,"
@@ -161,11 +178,14 @@ static void read_columns(struct shadow *sh, const char *database, const char *ta
 		}
 	}
 	sqlite3_finalize(stmt);
-	if (definition != NULL && !r->is_catalog)
+	if (definition != NULL && !r->is_catalog) {
 		read_spellings(sh, table, r);
-	sh->is_trusted = false;
-	if (definition != NULL && !r->is_catalog)
 		read_annotations(r, definition);
+	}
+	for (size_t i = 0; i < r->column_count; i++)
+		if (r->columns[i].type.oid == OID_BPCHAR)
+			read_indexes(sh, table, &r->columns[i]);
+	sh->is_trusted = false;
 	free(definition);
 }
 

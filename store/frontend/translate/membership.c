@@ -2,6 +2,7 @@
 
 #include "store/frontend/function/function.h"
 #include "store/frontend/pg/types_array.h"
+#include "store/frontend/translate/char_key.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/operator.h"
 #include "store/frontend/translate/select.h"
@@ -65,13 +66,19 @@ static struct expr in_rows(struct translator *t, const struct term *term)
 static struct expr in_list(struct translator *t, struct expr *items, size_t count)
 {
 	uint32_t oid = operator_comparison_type(t, "=", &items[0], &items[1]);
-	bool is_stored = oid == OID_NUMERIC;
+	bool is_stored = oid == OID_NUMERIC, searches = oid == OID_BPCHAR && char_key_can_search(t, &items[0]);
 	struct buf sql = {0};
 	size_t i;
 
 	for (i = 0; i < count; i++) {
 		items[i] = coerce_to(t, items[i], oid);
 		is_stored = is_stored && items[i].stored != NULL;
+		searches = searches && (i == 0 || items[i].constant != NULL || items[i].param != 0);
+	}
+	if (searches) {
+		for (i = 1; i < count; i++)
+			buf_printf(&sql, "%s(%s)", i > 1 ? ", " : "VALUES ", items[i].sql);
+		return char_key_in(t, &items[0], sql_take(t, &sql));
 	}
 	for (i = 1; i < count; i++)
 		buf_printf(&sql, "%s%s", i > 1 ? ", " : "", is_stored ? items[i].stored : items[i].sql);
@@ -163,6 +170,11 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 	}
 	for (i = 0; i < fields.count; i++)
 		pair(t, &list, lefts[i], selection_expr(&s, i), false);
+	if (fields.count == 1 && !term->is_all && selection_expr(&s, 0)->type.oid == OID_BPCHAR &&
+	    char_key_can_search(t, &lefts[0])) {
+		buf_done(&list);
+		return char_key_in(t, &lefts[0], selection_sql(t, &s, false));
+	}
 	return expr_of(OID_BOOL, sql_format(t, "((%s) %sIN (%s))", sql_take(t, &list), term->is_all ? "NOT " : "",
 	                                    selection_sql(t, &s, true)));
 }

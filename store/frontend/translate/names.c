@@ -59,6 +59,10 @@ struct source *names_add_table(struct translator *t, const char *name, const str
 		sql = sql_name != NULL ? sql_format(t, "%s.%s", sql_name, sql) : sql;
 		c = column_new(t, r->columns[i].name, expr_of_column(t, sql, r->columns[i].type));
 		c->is_key = r->columns[i].is_key;
+		if (sql_name != NULL) {
+			c->expr.relation = r;
+			c->expr.column = &r->columns[i];
+		}
 		list_add(&t->arena, &columns, c);
 	}
 	return names_add_source(t, name, columns);

@@ -3,6 +3,7 @@
 #include "store/frontend/function/function.h"
 #include "store/frontend/text/glob_sql.h"
 #include "store/frontend/text/time_sql.h"
+#include "store/frontend/translate/char_key.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/signature.h"
 #include "store/frontend/value/network.h"
@@ -51,7 +52,7 @@ static struct expr cut_literal(struct translator *t, struct expr x, uint32_t oth
 	return x;
 }
 
-struct expr operator_compare(struct translator *t, const char *op, struct expr a, struct expr b)
+static struct expr compare(struct translator *t, const char *op, struct expr a, struct expr b)
 {
 	uint32_t oid = operator_comparison_type(t, op[0] == 'I' ? "=" : op, &a, &b);
 	bool needs_order = (op[0] == '<' && op[1] != '>') || op[0] == '>';
@@ -67,7 +68,7 @@ struct expr operator_compare(struct translator *t, const char *op, struct expr a
 	}
 	if (oid == OID_NUMERIC && a.stored != NULL && b.stored != NULL)
 		return expr_of(OID_BOOL, sql_format(t, "(%s %s %s)", a.stored, op, b.stored));
-	/* The plus signs keep SQLite from joining by an automatic index, whose Bloom filter ignores the collation in 3.40. */
+	/* The plus signs are for released schemas and leaders (store/sqlite/patches/0016-index-collated-joins.patch). */
 	if (oid == OID_NUMERIC || oid == OID_INTERVAL || oid == OID_JSONB || oid == OID_BPCHAR)
 		return expr_of(OID_BOOL, sql_format(t, "(+%s %s +%s)", expr_collated(t, &a, needs_order), op, b.sql));
 	if (!sqltype_is_timestamp(oid) || op[0] == 'I' || t->in->is_stored ||
@@ -80,7 +81,18 @@ struct expr operator_compare(struct translator *t, const char *op, struct expr a
 	return expr_of(OID_BOOL, sql_take(t, &sql));
 }
 
-/* SQLite's parser nests about 30 calls, so a longer chain adds its steps to the last call. */
+struct expr operator_compare(struct translator *t, const char *op, struct expr a, struct expr b)
+{
+	struct expr result = compare(t, op, a, b);
+	const char *ranges;
+
+	if (strcmp(op, "=") != 0 || (a.type.oid != OID_BPCHAR && b.type.oid != OID_BPCHAR))
+		return result;
+	ranges = sql_format(t, "%s%s", char_key_range(t, &a, &b), char_key_range(t, &b, &a));
+	return ranges[0] != '\0' ? expr_of(OID_BOOL, sql_format(t, "(%s%s)", result.sql, ranges)) : result;
+}
+
+/* Older leaders' SQLite nests about 30 calls, so a longer chain adds its steps to the last call. */
 #define NESTED_STEPS   16
 #define STEPS_PER_CALL 32
 

@@ -18,6 +18,8 @@ struct expr {
 	unsigned param;                  /* n, if it is $n alone */
 	unsigned math_steps;             /* the length of a + b - c ..., if it is such a chain */
 	bool is_now, is_table_column;
+	const struct relation *relation; /* of a table's column in a query */
+	const struct relation_column *column;
 };
 
 struct name_scope;

@@ -63,3 +63,41 @@ def test_a_join_by_an_automatic_index_keeps_its_collation(node):  # noqa: F811
         c.execute("CREATE TABLE bare (name TEXT COLLATE RTRIM); CREATE TABLE padded (name TEXT COLLATE RTRIM)")
         c.execute("INSERT INTO bare VALUES ('a'), ('b'); INSERT INTO padded SELECT name || '  ' FROM bare")
         assert value(c, "SELECT count(*) FROM bare JOIN padded USING (name)") == 2
+
+
+def test_statistics_do_not_turn_a_join_into_a_cross_join(node):  # noqa: F811
+    with node.pg3(options="-c mha.dialect=postgresql") as c:
+        c.execute("CREATE TABLE vm (id int PRIMARY KEY, power text); CREATE TABLE tag (id int PRIMARY KEY, vm text, n int);"
+                  "INSERT INTO vm SELECT g, 'on' FROM generate_series(1, 1000) g;"
+                  "INSERT INTO tag SELECT g, (g % 1000 + 1)::text, g % 1000 + 1 FROM generate_series(1, 20000) g; ANALYZE")
+        # It divides by zero if the plan pairs a tag with another machine.
+        assert value(c, "SELECT count(*) FROM tag t, vm v WHERE 1 / (t.n = v.id)::int = 1 AND t.vm = v.id::text AND v.power = 'on'") == 20000
+
+
+@pytest.fixture(name="keys", scope="module")
+def char_keys(node):  # noqa: F811
+    with node.pg3(options="-c mha.dialect=postgresql") as c, node.pg3() as plain:
+        c.execute("CREATE TABLE keyed (id char(8) PRIMARY KEY, n int); CREATE TABLE wanted (id char(6), name varchar(9));"
+                  "INSERT INTO keyed SELECT 'k' || g, 0 FROM generate_series(1, 2000) g; INSERT INTO keyed VALUES ('a', 1), ('a b', 1);"
+                  "INSERT INTO wanted VALUES ('a', 'a '), ('b', 'b'), (NULL, NULL)")
+        plain.execute("INSERT INTO keyed VALUES ('b', 1), ('b  ', 1), ('b           ', 1); ANALYZE")
+        yield c
+
+
+@pytest.mark.parametrize("rest, args, count", [
+    ("k.id = 'b '", (), 3), ("k.id = %s", ("a",), 1), ("k.id = %s::text", ("a",), 1), ("k.id IN ('a', %s, NULL)", ("b",), 4),
+    ("k.id = ANY (%s)", (["a", "b"],), 4), ("k.id IN (SELECT id FROM wanted)", (), 4), ("k.id = w.id", (), 4), ("w.name = k.id", (), 4)])
+def test_a_char_key_is_searched_in_its_index(keys, rest, args, count):
+    # It divides by zero if the plan visits the other rows.
+    trap = "1 / (k.id < 'k')::int = 1"
+    assert value(keys, f"SELECT count(*) FROM keyed k{', wanted w' if 'w.' in rest else ''} WHERE {trap} AND {rest}", *args) == count
+
+
+def test_a_char_column_without_an_index_gets_an_automatic_one(keys):
+    keys.execute("CREATE TABLE unkeyed (id char(9)); INSERT INTO unkeyed SELECT id FROM keyed WHERE n = 0")
+    assert value(keys, "SELECT count(u.id) FROM keyed k LEFT JOIN unkeyed u ON 1 / (u.id::text = k.id::text)::int = 1 AND u.id = k.id") == 2000
+
+
+def test_a_char_key_that_is_being_written_is_found_in_a_list(keys):
+    assert keys.execute("INSERT INTO keyed VALUES ('x', 1), ('y', 1) RETURNING id IN ('x', 'y')").fetchall() == [(True,)] * 2
+    assert keys.execute("DELETE FROM keyed WHERE id IN ('x', 'y') RETURNING id IN ('x', 'y')").fetchall() == [(True,)] * 2
