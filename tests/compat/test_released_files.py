@@ -82,6 +82,7 @@ def assert_data_users_and_policies_are_kept(release, lab):
 def test_a_node_starts_from_its_state_directory(release, lab):
     host = replace_host(release, lab)
     released.unpack(release, "state.tar.xz", host)
+    assert "needs no repair" in released.run(BIN / "mhad", "repair", "--config", host / "node.yaml")
     lab.start("n1")
     newest = len(list(pathlib.Path(REPO, "schema/mha").glob("*.sql")))
     wait_for("the newest schema", lambda: read_store(lab, "mha", lambda run: run("SELECT max(version) FROM schema_version")) == [(newest,)], 60)
@@ -124,8 +125,10 @@ def test_mha_dbd_remembers_its_epochs(release, folder):
 
 def test_an_embedded_store_opens(release, folder):
     released.unpack(release, "embedded.tar.xz", folder, "--no-same-owner")
+    assert "needs no repair" in released.run(BIN / "mhad", "repair", "--directory", folder / "embedded")
     with library.load().open_store(str(folder / "embedded")) as store:
         assert contents.user_data(store.execute) == release.expected["embedded"]
+        assert store.execute("PRAGMA integrity_check") == [("ok",)]
         store.execute("DELETE FROM sample WHERE id = 1")
     with library.load().open_store(str(folder / "embedded")) as store:
         assert store.execute("SELECT n FROM counter") == [(release.expected["embedded"]["counter"] - 1,)]
