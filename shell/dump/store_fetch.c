@@ -187,7 +187,9 @@ static int fetch_all(struct fetch *f, struct err *e)
 	if (PQresultStatus(schema) != PGRES_TUPLES_OK)
 		return sql_connection_check(f->sh, schema, schema_query, e);
 	f->schema = schema;
-	rc = script_exec(f->to, "PRAGMA foreign_keys = OFF; PRAGMA ignore_check_constraints = ON; BEGIN", e);
+	rc = script_exec(f->to,
+	                 "PRAGMA foreign_keys = OFF; PRAGMA ignore_check_constraints = ON; PRAGMA verbatim_rows = ON; BEGIN",
+	                 e);
 	if (rc == ERR_OK)
 		rc = create_objects(f, true, e);
 	if (rc == ERR_OK)

@@ -25,10 +25,8 @@ int backup_db_open(void *data, size_t size, struct backup_db *ret, struct err *e
 		bytes[WRITE_VERSION_AT] = bytes[READ_VERSION_AT] = LEGACY_VERSION;
 		rc = sqlite3_deserialize(db, "main", data, (sqlite3_int64)size, (sqlite3_int64)size,
 		                         SQLITE_DESERIALIZE_READONLY);
-		/* A CHECK that reads the clock held when its row was written, and need not hold now. */
 		if (rc == SQLITE_OK)
-			rc = sqlite3_exec(db, "PRAGMA ignore_check_constraints = ON; SELECT count(*) FROM sqlite_schema", NULL,
-			                  NULL, NULL);
+			rc = sqlite3_exec(db, NODE_INTEGRITY_VERBATIM "; SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL);
 	} else if (rc == SQLITE_OK && size != 0) {
 		rc = SQLITE_NOTADB;
 	}
@@ -68,24 +66,14 @@ static int each_row(sqlite3 *db, const char *sql, bool (*row)(void *arg, sqlite3
 	return rc == SQLITE_DONE ? 0 : ERR_INVAL;
 }
 
-static bool copy_verdict(void *arg, sqlite3_stmt *st)
-{
-	const char *row = (const char *)sqlite3_column_text(st, 0);
-
-	if (!node_integrity_is_finding(row))
-		return true;
-	str_copy(arg, 200, row);
-	return false;
-}
-
+/* Another release may have computed other keys, and a restore builds the indexes again. */
 int backup_db_check(const struct backup_db *d, struct err *e)
 {
-	char verdict[200] = "";
-	int rc = each_row(d->db, NODE_INTEGRITY_QUERY, copy_verdict, verdict, e);
+	struct err finding = ERR_INIT;
 
-	if (rc == 0 && verdict[0] != '\0')
-		rc = err_set(e, ERR_INVAL, "integrity check failed: %s", verdict);
-	return rc;
+	if (node_integrity_run(d->db, "PRAGMA skip_computed_indexes = ON", &finding) == ERR_OK)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "integrity check failed: %s", finding.text);
 }
 
 static bool copy_number(void *arg, sqlite3_stmt *st)
@@ -124,6 +112,10 @@ static bool count_table(void *arg, sqlite3_stmt *st)
 	c->counts->tables++;
 	c->counts->rows += backup_db_number(&d, sql, 0);
 	sqlite3_free(sql);
+	/* This fails for a foreign key whose parent has no such key, which SQLite accepts in a schema. */
+	sql = sqlite3_mprintf("PRAGMA main.foreign_key_check(%Q)", sqlite3_column_text(st, 0));
+	(void)each_row(c->db, sql, count_orphan, c->counts, NULL);
+	sqlite3_free(sql);
 	return true;
 }
 
@@ -136,10 +128,57 @@ int backup_db_count(const struct backup_db *d, struct backup_counts *ret, struct
 	                  count_table, &c, e);
 
 	if (rc == 0)
-		rc = each_row(d->db, "PRAGMA foreign_key_check", count_orphan, &counts, e);
-	if (rc == 0)
 		*ret = counts;
 	return rc;
+}
+
+/* --- the rows of a table --- */
+
+/* The stored columns, with the rowid under a name that is free; the key of a table WITHOUT ROWID. */
+static const char describe_sql[] =
+        "WITH t AS (SELECT name, wr FROM pragma_table_list(%Q) WHERE schema = 'main'),"
+        " c AS (SELECT x.name, x.hidden FROM t, pragma_table_xinfo(t.name, 'main') x),"
+        " r AS (SELECT column1 AS name FROM t, (VALUES ('rowid'), ('_rowid_'), ('oid'))"
+        "  WHERE NOT wr AND column1 NOT IN (SELECT lower(name) FROM c) LIMIT 1)"
+        " SELECT group_concat('\"' || replace(name, '\"', '\"\"') || '\"'), group_concat('?'),"
+        "  (SELECT i.name FROM t, pragma_index_list(t.name, 'main') i WHERE wr AND origin = 'pk'), %Q"
+        " FROM (SELECT name FROM r UNION ALL SELECT name FROM c WHERE hidden = 0)";
+
+static bool copy_description(void *arg, sqlite3_stmt *st)
+{
+	const unsigned char *key = sqlite3_column_text(st, 2), *name = sqlite3_column_text(st, 3);
+	struct backup_table *t = arg;
+
+	if (sqlite3_column_type(st, 0) == SQLITE_NULL)
+		return false;
+	t->columns = mem_strdup((const char *)sqlite3_column_text(st, 0));
+	t->params = mem_strdup((const char *)sqlite3_column_text(st, 1));
+	t->has_rowid = key == NULL;
+	if (t->has_rowid)
+		t->select = sqlite3_mprintf("SELECT %s FROM \"%w\" NOT INDEXED", t->columns, name);
+	else
+		t->select = sqlite3_mprintf("SELECT %s FROM \"%w\" INDEXED BY \"%w\"", t->columns, name, key);
+	return false;
+}
+
+int backup_table_describe(sqlite3 *db, const char *name, struct backup_table *ret, struct err *e)
+{
+	char *sql = sqlite3_mprintf(describe_sql, name, name);
+	int rc;
+
+	*ret = (struct backup_table){0};
+	rc = each_row(db, sql, copy_description, ret, e);
+	sqlite3_free(sql);
+	if (rc == ERR_OK && ret->columns == NULL)
+		return err_set(e, ERR_NOTFOUND, "table %s does not exist", name);
+	return rc;
+}
+
+void backup_table_done(struct backup_table *t)
+{
+	free(t->columns);
+	free(t->params);
+	sqlite3_free(t->select);
 }
 
 /* --- digest --- */
@@ -147,6 +186,7 @@ int backup_db_count(const struct backup_db *d, struct backup_counts *ret, struct
 struct digest {
 	sqlite3 *db;
 	EVP_MD_CTX *md;
+	struct err failure;
 };
 
 static bool add_row(void *arg, sqlite3_stmt *st)
@@ -179,22 +219,19 @@ static bool add_table(void *arg, sqlite3_stmt *st)
 {
 	struct digest *g = arg;
 	const char *name = (const char *)sqlite3_column_text(st, 0);
-	/* A table without rowids comes in the order of its primary key, and rowid is no name in it. */
-	char *sql = sqlite3_mprintf(sqlite3_column_int(st, 1) ? "SELECT * FROM \"%w\""
-	                                                      : "SELECT rowid, * FROM \"%w\" ORDER BY rowid",
-	                            name);
+	struct backup_table t;
+	int rc = backup_table_describe(g->db, name, &t, &g->failure);
 
 	EVP_DigestUpdate(g->md, name, strlen(name));
-	/* A virtual table without rowids; its content lies in tables of its own. */
-	if (each_row(g->db, sql, add_row, g, NULL) != 0)
-		EVP_DigestUpdate(g->md, "?", 1);
-	sqlite3_free(sql);
-	return true;
+	if (rc == ERR_OK)
+		rc = each_row(g->db, t.select, add_row, g, &g->failure);
+	backup_table_done(&t);
+	return rc == ERR_OK;
 }
 
 int backup_db_digest(const struct backup_db *d, char *buf, struct err *e)
 {
-	struct digest g = {d->db, EVP_MD_CTX_new()};
+	struct digest g = {.db = d->db, .md = EVP_MD_CTX_new()};
 	unsigned char sum[32];
 	int rc;
 
@@ -206,11 +243,13 @@ int backup_db_digest(const struct backup_db *d, char *buf, struct err *e)
 	              add_row, &g, e);
 	if (rc == 0)
 		rc = each_row(d->db,
-		              "SELECT s.name, t.wr FROM sqlite_schema s JOIN pragma_table_list t ON t.name = s.name AND "
+		              "SELECT s.name FROM sqlite_schema s JOIN pragma_table_list t ON t.name = s.name AND "
 		              "t.schema = "
 		              "'main' WHERE s.type = 'table' AND s.name NOT LIKE 'sqlite\\_stat%' ESCAPE '\\' AND t.type <> "
 		              "'virtual' ORDER BY s.name",
 		              add_table, &g, e);
+	if (g.failure.code != ERR_OK)
+		rc = err_set(e, ERR_INVAL, "%s", g.failure.text);
 	EVP_DigestFinal_ex(g.md, sum, NULL);
 	EVP_MD_CTX_free(g.md);
 	str_hex(sum, sizeof sum, buf);

@@ -92,7 +92,7 @@ static int read_sources(struct rebuild *r, struct err *e)
 	if (rc == ERR_OK) /* a commit shows that the whole log is applied */
 		rc = dq_sync_exec(s, "CREATE TABLE barrier (a)", NULL, 0, e);
 	for (int i = 0; rc == ERR_OK && i < DATABASES; i++) {
-		int found = node_integrity_check(node_dqlite_node(node), names[i], 0, NULL, &r->findings[i]);
+		int found = node_integrity_check(node_dqlite_node(node), names[i], 0, NULL, NULL, &r->findings[i]);
 
 		if (found == NODE_INTEGRITY_CORRUPT)
 			r->is_corrupt = true;

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #define BATCH_VALUES 2000
 #define BATCH_BYTES  ((size_t)1 << 20)
@@ -205,7 +204,7 @@ static int select_rows(struct load *l, struct batch *b, const char *sql, sqlite3
 	return rc;
 }
 
-/* --- columns --- */
+/* --- tables --- */
 
 static void quote(struct buf *b, const char *name)
 {
@@ -213,46 +212,6 @@ static void quote(struct buf *b, const char *name)
 
 	buf_puts(b, s);
 	sqlite3_free(s);
-}
-
-/* The names of the columns that can be written, and whether one is called `name`. */
-static int list_columns(struct load *l, const char *table, struct buf *ret, unsigned *ret_taken)
-{
-	static const char *const rowids[] = {"rowid", "_rowid_", "oid"};
-	sqlite3_stmt *st = NULL;
-
-	if (sqlite3_prepare_v2(l->from, "SELECT name, hidden FROM pragma_table_xinfo(?)", -1, &st, NULL) != SQLITE_OK)
-		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(l->from));
-	sqlite3_bind_text(st, 1, table, -1, SQLITE_STATIC);
-	while (sqlite3_step(st) == SQLITE_ROW) {
-		const char *name = (const char *)sqlite3_column_text(st, 0);
-
-		for (unsigned i = 0; i < 3; i++)
-			if (strcasecmp(name, rowids[i]) == 0)
-				*ret_taken |= 1U << i;
-		if (sqlite3_column_int(st, 1) != 0) /* generated, or of a virtual table */
-			continue;
-		buf_puts(ret, ret->len > 0 ? ", " : "");
-		quote(ret, name);
-	}
-	sqlite3_finalize(st);
-	return 0;
-}
-
-/* "rowid" in front where the table has one and a name for it is left. */
-static void add_rowid(struct buf *columns, unsigned taken)
-{
-	static const char *const rowids[] = {"rowid", "_rowid_", "oid"};
-	struct buf all = {0};
-	unsigned i = 0;
-
-	while (i < 3 && (taken & (1U << i)) != 0)
-		i++;
-	if (i == 3)
-		return;
-	buf_printf(&all, "%s%s%s", rowids[i], columns->len > 0 ? ", " : "", columns->len > 0 ? columns->data : "");
-	buf_done(columns);
-	*columns = all;
 }
 
 static int delete_other_rows(struct load *l, const char *table, const char *select)
@@ -269,37 +228,31 @@ static int delete_other_rows(struct load *l, const char *table, const char *sele
 	return rc;
 }
 
-static int copy_table(struct load *l, const char *table, bool has_rowid)
+static int copy_table(struct load *l, const char *table)
 {
 	sqlite3 *present = names_have(l->kept.compared, table) ? l->kept.present->db : NULL;
 	struct batch *b = mem_alloc(sizeof *b);
-	struct buf columns = {0}, sql = {0};
-	unsigned taken = 0;
-	int rc = list_columns(l, table, &columns, &taken);
+	struct backup_table t;
+	int rc = backup_table_describe(l->from, table, &t, l->e);
 
 	if (rc == 0) {
-		if (has_rowid)
-			add_rowid(&columns, taken);
-		buf_puts(&b->head, "INSERT INTO ");
+		buf_puts(&b->head, "INSERT OR ABORT INTO ");
 		quote(&b->head, table);
-		buf_printf(&b->head, " (%s) VALUES ", columns.data);
-		buf_printf(&sql, "SELECT %s FROM ", columns.data);
-		quote(&sql, table);
+		buf_printf(&b->head, " (%s) VALUES ", t.columns);
 	}
 	if (rc == 0 && present != NULL)
-		rc = delete_other_rows(l, table, sql.data);
+		rc = delete_other_rows(l, table, t.select);
 	if (rc == 0)
-		rc = select_rows(l, b, sql.data, l->from, present);
-	buf_done(&columns);
-	buf_done(&sql);
+		rc = select_rows(l, b, t.select, l->from, present);
+	backup_table_done(&t);
 	batch_done(b);
 	return rc;
 }
 
 /* --- schema --- */
 
-/* Calls one for (name, sql or kind) of each row. */
-static int each_object(struct load *l, const char *list, int (*one)(struct load *l, const char *name, const char *second))
+/* Calls one for (name, sql) of each row. */
+static int each_object(struct load *l, const char *list, int (*one)(struct load *l, const char *name, const char *sql))
 {
 	sqlite3_stmt *st = NULL;
 	int rc = 0;
@@ -332,25 +285,27 @@ static int create_unless_kept(struct load *l, const char *table, const char *sql
 	return create(l, table, sql);
 }
 
-/* What CREATE VIRTUAL TABLE, AUTOINCREMENT or ANALYZE has put there by itself gives way. */
-static int empty_and_fill(struct load *l, const char *table, const char *kind)
+/* What AUTOINCREMENT or ANALYZE has put there by itself gives way. */
+static int empty_and_fill(struct load *l, const char *table, const char *definition)
 {
 	struct buf sql = {0};
 	int rc = ensure_transaction(l);
 
+	(void)definition;
 	buf_puts(&sql, "DELETE FROM ");
 	quote(&sql, table);
 	if (rc == 0)
 		rc = dq_sync_exec(l->to, sql.data, NULL, 0, l->e);
 	buf_done(&sql);
-	return rc == 0 ? copy_table(l, table, strcmp(kind, "rowid") == 0) : rc;
+	return rc == 0 ? copy_table(l, table) : rc;
 }
 
-static int fill(struct load *l, const char *table, const char *kind)
+static int fill(struct load *l, const char *table, const char *definition)
 {
+	(void)definition;
 	if (names_have(l->kept.ignored, table))
 		return 0;
-	return copy_table(l, table, strcmp(kind, "rowid") == 0);
+	return copy_table(l, table);
 }
 
 static int set_pragma(struct load *l, const char *name)
@@ -363,33 +318,20 @@ static int set_pragma(struct load *l, const char *name)
 	return dq_sync_exec(l->to, sql, NULL, 0, l->e);
 }
 
-#define TABLES                                                                                                                 \
-	"FROM sqlite_schema s JOIN pragma_table_list t ON t.schema = 'main' AND t.name = s.name COLLATE BINARY WHERE s.type "  \
-	"= "                                                                                                                   \
-	"'table' AND "
-#define KIND "CASE t.wr WHEN 0 THEN 'rowid' ELSE 'key' END "
+#define TABLES "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND "
 
 static int load_all(struct load *l)
 {
 	const struct backup_db d = {.db = l->from};
-	int rc =
-	        each_object(l, "SELECT s.name, s.sql " TABLES "t.type <> 'shadow' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'",
-	                    create_unless_kept);
+	int rc = each_object(l, TABLES "name NOT GLOB 'sqlite_*'", create_unless_kept);
 
 	/* sqlite_sequence outlives the last table that uses it, and cannot be created directly. */
 	if (rc == 0 && backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_sequence'", 0) > 0)
 		rc = create(l, "", "CREATE TABLE mha_counted (id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE mha_counted");
-	/* SQLite recognizes a virtual table's own tables by their names, so one of them may not have been created with it. */
 	if (rc == 0)
-		rc = each_object(l, "SELECT s.name, 'CREATE TABLE IF NOT EXISTS' || substr(s.sql, 13) " TABLES "t.type = 'shadow'",
-		                 create);
+		rc = each_object(l, TABLES "rootpage <> 0 AND name NOT GLOB 'sqlite_*'", fill);
 	if (rc == 0)
-		rc = each_object(l,
-		                 "SELECT s.name, " KIND TABLES "t.type = 'table' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'",
-		                 fill);
-	if (rc == 0)
-		rc = each_object(l, "SELECT s.name, " KIND TABLES "(t.type = 'shadow' OR s.name = 'sqlite_sequence')",
-		                 empty_and_fill);
+		rc = each_object(l, TABLES "name = 'sqlite_sequence'", empty_and_fill);
 	if (rc == 0)
 		rc = each_object(l, "SELECT tbl_name, sql FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL",
 		                 create_unless_kept);
@@ -401,8 +343,7 @@ static int load_all(struct load *l)
 	if (rc == 0 && backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'", 0) > 0) {
 		rc = create(l, "sqlite_stat1", "ANALYZE sqlite_schema");
 		if (rc == 0)
-			rc = each_object(l, "SELECT s.name, " KIND TABLES "s.name LIKE 'sqlite\\_stat%' ESCAPE '\\'",
-			                 empty_and_fill);
+			rc = each_object(l, TABLES "name GLOB 'sqlite_stat*'", empty_and_fill);
 	}
 	if (rc == 0)
 		rc = set_pragma(l, "user_version");
@@ -429,6 +370,8 @@ int restore_load(const struct backup_db *from, struct dq_sync *to, struct restor
 	rc = dq_sync_exec(to, RESTORE_LOAD_PRAGMAS, NULL, 0, e);
 	if (rc == 0)
 		rc = load_all(&l);
+	if (rc == 0) /* migrations may follow */
+		rc = dq_sync_exec(to, "PRAGMA verbatim_rows = OFF", NULL, 0, e);
 	return rc;
 }
 

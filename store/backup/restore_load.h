@@ -4,6 +4,7 @@
 
 #include "store/backup/backup_check.h"
 #include "store/dq/dq_sync.h"
+#include "store/node/node_integrity.h"
 
 #include <stdatomic.h>
 
@@ -25,7 +26,7 @@ struct restore_kept {
 };
 
 /* restore_load inside the caller's transaction, which must have begun after RESTORE_LOAD_PRAGMAS. */
-#define RESTORE_LOAD_PRAGMAS "PRAGMA foreign_keys = OFF; PRAGMA ignore_check_constraints = ON"
+#define RESTORE_LOAD_PRAGMAS "PRAGMA foreign_keys = OFF; " NODE_INTEGRITY_VERBATIM
 int restore_load_over(const struct backup_db *from, const struct restore_kept *kept, struct dq_sync *to,
                       struct restore_progress *p, struct err *e) MUST_USE;
 

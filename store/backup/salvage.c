@@ -2,6 +2,7 @@
  * by putting it in the place of the root. Indexes are not read. See SQLite's file format for the offsets. */
 #include "store/backup/salvage.h"
 
+#include "store/backup/restore_load.h"
 #include "store/shim/connection.h"
 
 #include <assert.h>
@@ -281,31 +282,15 @@ static void copy_detached_rows(struct salvage *s)
 
 /* --- the schema --- */
 
-/* The stored columns, with the rowid under a name that is free; as many parameters; the key of a table WITHOUT ROWID. */
-static const char describe_sql[] = "WITH t AS (SELECT name, wr FROM pragma_table_list(%Q) WHERE schema = 'main'),"
-                                   " c AS (SELECT x.name, x.hidden FROM t, pragma_table_xinfo(t.name, 'main') x),"
-                                   " r AS (SELECT column1 AS name FROM t, (VALUES ('rowid'), ('_rowid_'), ('oid'))"
-                                   "  WHERE NOT wr AND column1 NOT IN (SELECT lower(name) FROM c) LIMIT 1)"
-                                   " SELECT group_concat('\"' || replace(name, '\"', '\"\"') || '\"'), group_concat('?'),"
-                                   "  (SELECT i.name FROM t, pragma_index_list(t.name, 'main') i WHERE wr AND origin = 'pk')"
-                                   " FROM (SELECT name FROM r UNION ALL SELECT name FROM c WHERE hidden = 0)";
-
-static void prepare_table(struct salvage *s, struct table *t, const char *name, sqlite3_stmt *description)
+static void prepare_table(struct salvage *s, struct table *t, const char *name, const struct backup_table *description)
 {
-	const unsigned char *columns = sqlite3_column_text(description, 0), *params = sqlite3_column_text(description, 1);
-	const unsigned char *key = sqlite3_column_text(description, 2);
+	const char *columns = description->columns, *params = description->params;
 	const char *prefix = strcmp(name, "sqlite_sequence") == 0 ? "_" : ""; /* that name is reserved */
 
-	if (columns == NULL) /* statistics, or a lost table, whose rows count as detached */
-		return;
-	if (key != NULL) {
+	if (!description->has_rowid)
 		t->tree = KEY_TREE;
-		t->select =
-		        prepare(s, s->from, "SELECT %s FROM \"%w\" INDEXED BY \"%w\" LIMIT -1 OFFSET ?", columns, name, key);
-	} else {
-		t->select = prepare(s, s->from, "SELECT %s FROM \"%w\" NOT INDEXED LIMIT -1 OFFSET ?", columns, name);
-	}
-	run(s, prepare(s, s->to, "DELETE FROM main.\"%w\"", name)); /* what AUTOINCREMENT or a virtual table has put there */
+	t->select = prepare(s, s->from, "%s LIMIT -1 OFFSET ?", description->select);
+	run(s, prepare(s, s->to, "DELETE FROM main.\"%w\"", name)); /* what AUTOINCREMENT has put there */
 	run(s, prepare(s, s->to, "CREATE TABLE " SALVAGE_REJECTED ".\"%s%w\" (%s)", prefix, name, columns));
 	t->insert = prepare(s, s->to, "INSERT OR ABORT INTO main.\"%w\" (%s) VALUES (%s)", name, columns, params);
 	t->reject = prepare(s, s->to, "INSERT INTO " SALVAGE_REJECTED ".\"%s%w\" VALUES (%s)", prefix, name, params);
@@ -314,13 +299,15 @@ static void prepare_table(struct salvage *s, struct table *t, const char *name, 
 static void copy_table(struct salvage *s, const char *name, sqlite3_stmt *object)
 {
 	struct table t = {.root = (uint32_t)sqlite3_column_int64(object, 1), .tree = ROWID_TREE};
-	sqlite3_stmt *description = prepare(s, s->to, describe_sql, name);
+	struct backup_table description;
+	struct err e = ERR_INIT;
+	int rc = backup_table_describe(s->to, name, &description, &e);
 
-	if (sqlite3_step(description) == SQLITE_ROW)
-		prepare_table(s, &t, name, description);
-	else
-		fail(s, s->to);
-	sqlite3_finalize(description);
+	if (rc == ERR_OK)
+		prepare_table(s, &t, name, &description);
+	else if (rc != ERR_NOTFOUND) /* statistics, or a lost table, whose rows count as detached */
+		s->failure = e;
+	backup_table_done(&description);
 	if (s->failure.code == ERR_OK && (t.select != NULL || sqlite3_strglob("sqlite_*", name) == 0))
 		walk(s, &t, t.root, 0);
 	if (sqlite3_column_count(t.select) > s->width)
@@ -347,20 +334,12 @@ static void create_object(struct salvage *s, const char *name, sqlite3_stmt *obj
 		fail(s, s->to);
 }
 
-/* A virtual table has created its own tables already. */
-static void create_table(struct salvage *s, const char *name, sqlite3_stmt *object)
-{
-	if (sqlite3_table_column_metadata(s->to, "main", name, NULL, NULL, NULL, NULL, NULL, NULL) != SQLITE_OK)
-		create_object(s, name, object);
-}
-
 /* Indexes come before the rows, so that they reject duplicates, and triggers after them. */
 static const struct {
 	const char *condition;
 	void (*run)(struct salvage *s, const char *name, sqlite3_stmt *object);
 } steps[] = {
-        {"type = 'table' AND rootpage = 0", create_object},
-        {"type = 'table' AND rootpage <> 0 AND name NOT GLOB 'sqlite_*'", create_table},
+        {"type = 'table' AND name NOT GLOB 'sqlite_*'", create_object},
         {"type = 'index'", create_object},
         {"type = 'table' AND rootpage <> 0 AND name <> 'sqlite_sequence'", copy_table},
         {"name = 'sqlite_sequence'", copy_table},
@@ -388,8 +367,8 @@ static void copy_database(struct salvage *s)
 
 	open_image(s);
 	run(s, prepare(s, s->from, "PRAGMA writable_schema = ON")); /* tolerates bad definitions and a wrong page count */
-	run(s, prepare(s, s->to, "PRAGMA foreign_keys = OFF"));
-	run(s, prepare(s, s->to, "PRAGMA ignore_check_constraints = ON"));
+	if (sqlite3_exec(s->to, RESTORE_LOAD_PRAGMAS, NULL, NULL, NULL) != SQLITE_OK)
+		fail(s, s->to);
 	run(s, prepare(s, s->to, "PRAGMA user_version = %d", (int)get32(s->image + USER_VERSION_AT)));
 	run(s, prepare(s, s->to, "PRAGMA application_id = %d", (int)get32(s->image + APPLICATION_AT)));
 	run(s, prepare(s, s->to, "ATTACH ':memory:' AS " SALVAGE_REJECTED));

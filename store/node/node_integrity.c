@@ -64,50 +64,69 @@ static void make_printable(char *text)
 			*text = '?';
 }
 
-/* SQLite 3.40 reports each row that is older than a column with TEXT DEFAULT false. Its findings have no codes. */
-bool node_integrity_is_finding(const char *row)
-{
-	static const char harmless[] = "NUMERIC value in ";
-
-	return strcmp(row, "ok") != 0 && strncmp(row, harmless, strlen(harmless)) != 0;
-}
-
 /* A finding about the b-trees has a heading line. */
-static int finding_cb(void *arg, int count, char **values, char **names)
+static int read_verdict(sqlite3_stmt *check, struct err *e)
 {
-	const char *newline = strrchr(values[0], '\n');
+	const char *row = (const char *)sqlite3_column_text(check, 0), *newline;
 
-	(void)count;
-	(void)names;
-	if (!node_integrity_is_finding(values[0]))
-		return 0;
-	return err_set(arg, NODE_INTEGRITY_CORRUPT, "%s", newline != NULL ? newline + 1 : values[0]);
+	if (row == NULL)
+		return err_set(e, ERR_SQL, "out of memory");
+	if (strcmp(row, "ok") == 0)
+		return ERR_OK;
+	newline = strrchr(row, '\n');
+	return err_set(e, NODE_INTEGRITY_CORRUPT, "%s", newline != NULL ? newline + 1 : row);
 }
 
-int node_integrity_check(struct dqlite_node *n, const char *database, uint64_t min_index, const atomic_bool *is_canceled,
-                         struct err *e)
+int node_integrity_run(sqlite3 *db, const char *pragmas, struct err *e)
 {
-	/* A CHECK that reads the clock held when its row was written, and need not hold now. */
-	static const char sql[] = "PRAGMA ignore_check_constraints = ON; PRAGMA cache_size = 64; " NODE_INTEGRITY_QUERY;
-	struct source s = {.pages = raft_pages_pin(n, database, min_index), .is_canceled = is_canceled};
-	sqlite3 *db = NULL;
-	int rc;
+	sqlite3_stmt *check = NULL;
+	int rc = sqlite3_exec(db, pragmas, NULL, NULL, NULL);
+	bool has_expression_failed;
 
-	if (s.pages == NULL)
-		return err_set(e, ERR_REFUSED, "the node is not ready");
-	rc = open_source(&s, &db);
-	if (rc == SQLITE_OK && raft_pages_bytes(s.pages) > 0)
-		rc = sqlite3_exec(db, sql, finding_cb, e, NULL);
-	if (s.has_failed)
-		rc = err_set(e, ERR_REFUSED, "the check was interrupted");
-	else if (rc == SQLITE_ABORT)
-		rc = NODE_INTEGRITY_CORRUPT;
-	else if (rc == SQLITE_CORRUPT || rc == SQLITE_NOTADB)
+	if (rc == SQLITE_OK)
+		rc = sqlite3_prepare_v2(db, "PRAGMA integrity_check(1)", -1, &check, NULL);
+	if (rc == SQLITE_OK)
+		rc = sqlite3_step(check);
+	has_expression_failed = check != NULL && rc == SQLITE_ERROR;
+	if (rc == SQLITE_ROW)
+		rc = read_verdict(check, e);
+	else if (rc == SQLITE_CORRUPT || rc == SQLITE_NOTADB || has_expression_failed)
 		rc = err_set(e, NODE_INTEGRITY_CORRUPT, "%s", sqlite3_errmsg(db));
-	else if (rc != SQLITE_OK)
+	else
 		rc = err_set(e, ERR_SQL, "%s", sqlite3_errmsg(db));
 	if (rc != ERR_OK)
 		make_printable(e->text);
+	sqlite3_finalize(check);
+	return rc;
+}
+
+/* Findings have no codes. So after a finding, the check runs again without the rules that accepted rows can break. */
+static int check_source(sqlite3 *db, struct err *ret_warning, struct err *e)
+{
+	/* A CHECK that reads the clock held when its row was written, and need not hold now. */
+	if (node_integrity_run(db, "PRAGMA ignore_check_constraints = ON; PRAGMA cache_size = 64", ret_warning) == ERR_OK)
+		return ERR_OK;
+	return node_integrity_run(db, NODE_INTEGRITY_VERBATIM, e);
+}
+
+int node_integrity_check(struct dqlite_node *n, const char *database, uint64_t min_index, const atomic_bool *is_canceled,
+                         struct err *ret_warning, struct err *e)
+{
+	struct source s = {.pages = raft_pages_pin(n, database, min_index), .is_canceled = is_canceled};
+	struct err warning = ERR_INIT;
+	sqlite3 *db = NULL;
+	int rc = ERR_OK;
+
+	if (s.pages == NULL)
+		return err_set(e, ERR_REFUSED, "the node is not ready");
+	if (open_source(&s, &db) != SQLITE_OK)
+		rc = err_set(e, ERR_SQL, "%s", sqlite3_errmsg(db));
+	else if (raft_pages_bytes(s.pages) > 0)
+		rc = check_source(db, &warning, e);
+	if (s.has_failed)
+		rc = err_set(e, ERR_REFUSED, "the check was interrupted");
+	if (rc == ERR_OK && ret_warning != NULL)
+		*ret_warning = warning;
 	sqlite3_close(db);
 	raft_pages_free(s.pages);
 	return rc;

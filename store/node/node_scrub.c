@@ -170,7 +170,14 @@ static int64_t check_databases(struct node_scrub *s)
 	int rc = ERR_OK;
 
 	for (size_t i = 0; rc == ERR_OK && i < sizeof names / sizeof *names; i++) {
-		rc = node_integrity_check(s->files.node, names[i], s->start_index, &s->is_check_canceled, &e);
+		struct err warning = ERR_INIT;
+
+		rc = node_integrity_check(s->files.node, names[i], s->start_index, &s->is_check_canceled, &warning, &e);
+		if (warning.code != ERR_OK)
+			log_warn("store",
+			         "database %s has data that does not match its schema (%.200s): see \"Warnings\" in "
+			         "corrupt-store.md",
+			         names[i], warning.text);
 		if (rc == NODE_INTEGRITY_CORRUPT)
 			snprintf(detail, sizeof detail,
 			         "its store's database %s is corrupt (%.100s): see \"The store is corrupt\" in the manual; "

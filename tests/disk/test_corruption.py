@@ -126,6 +126,27 @@ def test_a_repair_keeps_everything_if_the_tables_are_intact(app, damage):
     app.do("DROP USER joanna")
 
 
+@pytest.mark.parametrize("last", ["CREATE VIEW v AS SELECT 1", "CREATE VIRTUAL TABLE v USING dbstat"])
+def test_an_object_without_pages_does_not_hide_the_free_list(tmp_path, last):
+    with Application(tmp_path) as app:
+        for line in "open", "CREATE TABLE t (a)", last, "close":
+            app.do(line)
+        corrupt(tmp_path / "store", ord("S"), last.encode(), put(36, 9))
+        repair(app)
+
+
+@pytest.mark.parametrize("index", ["(lower(j))", "(j ->> 'k')", "(id) WHERE j LIKE '%early%'"])
+def test_a_computed_index_that_differs_is_reported_and_stops_no_backup(tmp_path, index):
+    with Application(tmp_path) as app:
+        for line in "open", "CREATE TABLE t (id, j)", f"CREATE INDEX i ON t {index}", "INSERT INTO t VALUES (1, json_object('k', 'early'))", "close":
+            app.do(line)
+        corrupt(tmp_path / "store", *replace(TABLE_LEAF, b"early", b"later"))
+        for line in "open", "backup", "close":
+            app.do(line)
+        (tmp_path / "backup").unlink()
+        assert "table t: 1 rows kept" in repair(app)
+
+
 def test_a_boolean_default_of_a_text_column_is_not_corruption(app):
     for line in "open", "ALTER TABLE wide ADD flag TEXT DEFAULT false", "backup", "close":
         app.do(line)
