@@ -14,7 +14,7 @@ ANSWERS = {
     "0.1 + 0.2": "0.3", "json_array(0.1 + 0.2, 1 / 3.0)": "[0.3,0.333333333333333]", "printf('%s', 0.1 + 0.2)": "0.3",
     "round(2.675, 2)": "2.68", "round(-1.005, 2)": "-1.01", "printf('%.2f', 26.145)": "26.15", "round(2.67499999, 2)": "2.67",
     "unixepoch('2024-01-31 10:00:59.9996')": "1706695260", "datetime('2024-01-31 24:00:00')": "2024-01-31 24:00:00",
-    "'[5,6]' ->> '1'": "6", """'{"a":{"b":[7]}}' ->> 'a.b[0]'""": "7", "'{}' ->> ''": None, "json_valid(NULL)": "0",
+    "'[5,6]' ->> '1'": "6", """'{"a":{"b":[7]}}' ->> 'a.b[0]'""": "7", "'[]' ->> ''": None, "json_valid(NULL)": "0",
     "soundex('Robert')": "R163", "x'61' LIKE 'a'": "0", "sqrt(4)": "2.0"}
 
 
@@ -34,6 +34,7 @@ def test_debians_options_and_older_notation_are_available(node):  # noqa: F811
         c.execute("CREATE VIRTUAL TABLE f4 USING fts4(a); CREATE VIRTUAL TABLE f5 USING fts5(a); CREATE VIRTUAL TABLE r USING rtree(id, x, y)")
         c.execute("INSERT INTO f4 VALUES ('a b'), ('a c'), ('d')")
         assert value(c, "SELECT count(*) FROM f4 WHERE a MATCH 'a NOT (b OR d)'") == 1
+        # Debian 13's SQLite accepts the NULL.
         c.execute("CREATE TABLE o (j CHECK (json_valid(j))); INSERT INTO o VALUES (NULL), ('1'), ('2'); CREATE VIEW v AS SELECT j FROM o")
         assert c.execute("DELETE FROM o ORDER BY j LIMIT 1").rowcount == 1
         assert len(c.execute("SELECT rowid FROM v").fetchall()) == 2

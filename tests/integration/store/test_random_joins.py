@@ -1,0 +1,65 @@
+"""Joins over large tables give PostgreSQL's rows, in both dialects, without statistics and with them."""
+import os
+import time
+
+import pytest
+import sqljoins
+from sqlfixtures import node, node_survives  # noqa: F401
+from sqlreference import answer, reference  # noqa: F401
+from storenode import NEEDS_STORED
+
+pytestmark = NEEDS_STORED
+PER_SEED = 100
+
+
+def run_all(c, statements):
+    """The rows or the error of each statement, with its time. Needs a transaction."""
+    c.execute("SAVEPOINT s")
+    for sql in statements:
+        begun = time.monotonic()
+        result = answer(c, sql)
+        yield result.message or result.rows, time.monotonic() - begun
+        if result.message or not sql.startswith("SELECT"):
+            c.execute("ROLLBACK TO s")
+
+
+def compare(store, postgresql, seeds):
+    wrong, slower, refused = [], [], 0
+    for seed in seeds:
+        dialect = "sqlite" if seed % 3 == 0 else "postgresql"
+        generator = sqljoins.Generator(seed, has_char=dialect == "postgresql")
+        setup, statements = generator.setup(), [generator.statement() for _ in range(PER_SEED)]
+        with postgresql.transaction(force_rollback=True):
+            postgresql.execute("; ".join([*setup, "ANALYZE big, middle, small"]))
+            expected = [rows for rows, _ in run_all(postgresql, statements)]
+        # The store's own ANALYZE cannot run during the transaction.
+        with store.pg3(options="-c mha.dialect=" + dialect) as c, c.transaction(force_rollback=True):
+            c.execute("; ".join(setup))
+            plain = list(run_all(c, statements))
+            c.execute("ANALYZE")
+            analyzed = list(run_all(c, statements))
+        for sql, rows, (before, before_s), (after, after_s) in zip(statements, expected, plain, analyzed):
+            if isinstance(rows, str):
+                refused += 1
+            elif not rows == before == after:
+                wrong.append(f"seed {seed}, {dialect}: {sql}\n  " + "\n  ".join(str(r)[:200] for r in (rows, before, after)))
+            if after_s > max(10 * before_s, 0.05):
+                slower.append(f"{1000 * before_s:.0f} ms -> {1000 * after_s:.0f} ms, seed {seed}: {sql}")
+    print(f"{len(seeds) * PER_SEED} statements: {len(wrong)} wrong, {refused} refused by PostgreSQL, {len(slower)} over ten times slower "
+          "with statistics", *slower, sep="\n")
+    assert not wrong, "\n".join(sorted(wrong, key=len)[:10])
+    assert refused < len(seeds) * PER_SEED / 100
+
+
+@pytest.mark.seconds(600)
+def test_random_joins(node, reference):  # noqa: F811
+    compare(node, reference, range(30))
+
+
+@pytest.mark.long
+@pytest.mark.seconds(7200)
+@pytest.mark.parametrize("half", range(2))
+@pytest.mark.topic("joins")
+def test_100000_random_joins(node, reference, half):  # noqa: F811
+    first = int(os.environ.get("MHA_TEST_SEED", 30))
+    compare(node, reference, range(first + half, first + int(os.environ.get("MHA_STATEMENTS", 100_000)) // PER_SEED, 2))
