@@ -161,6 +161,23 @@ static int decide_place(const struct shadow *sh, sqlite3_stmt *stmt, struct shad
 	return ERR_SQL;
 }
 
+/* SQLite can take RETURNING for the INSTEAD OF trigger that a write to a view needs, and then drop the write. */
+static int check_view(struct shadow *sh, const char *sql, const struct shadow_info *info, struct sqlerr *e)
+{
+	const char *target = names_first(info->tables);
+	struct words w = words_in(sql, info->size);
+	sqlite3_stmt *plain;
+
+	if (target == NULL || sqlite3_table_column_metadata(sh->db, NULL, target, NULL, NULL, NULL, NULL, NULL, NULL) == SQLITE_OK)
+		return ERR_OK;
+	if (!words_seek(&w, "RETURNING"))
+		return ERR_OK;
+	if (sqlite3_prepare_v2(sh->db, sql, (int)(w.t.at - sql), &plain, NULL) != SQLITE_OK)
+		return prepare_error(sh, sql, e);
+	sqlite3_finalize(plain);
+	return ERR_OK;
+}
+
 static char *take_tables(struct shadow *sh)
 {
 	char *tables = sh->tables.len > 0 ? sh->tables.data : NULL;
@@ -206,6 +223,8 @@ int shadow_prepare(struct shadow *sh, const char *sql, size_t len, struct shadow
 		if (rc == ERR_OK && !info.is_local && sqlite3_column_count(stmt) > COLUMN_MAX_COUNT)
 			rc = sqlerr_set(e, "54011", "the result has too many columns: %d (maximum %d)",
 			                sqlite3_column_count(stmt), COLUMN_MAX_COUNT);
+		if (rc == ERR_OK && sqlite3_column_count(stmt) > 0)
+			rc = check_view(sh, sql, &info, e);
 		if (rc == ERR_OK)
 			describe_columns(stmt, &info);
 		if (rc == ERR_OK && (info.is_local || (info.uses & (USES_SEQUENCE | USES_NEXTVAL)) != 0))
