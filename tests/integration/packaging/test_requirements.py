@@ -1,4 +1,4 @@
-"""What a node needs from its host: a PostgreSQL installation, a recent kernel, a recent SQLite."""
+"""What a node needs from its host: a PostgreSQL installation and a recent kernel."""
 
 import os
 import shutil
