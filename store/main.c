@@ -18,7 +18,6 @@
 #include "store/offline/recover.h"
 #include "store/offline/renew.h"
 #include "store/offline/repair.h"
-#include "store/shim/memory_limit.h"
 #include "store/shim/workers.h"
 
 #include <getopt.h>
@@ -202,7 +201,6 @@ int main(int argc, char **argv)
 	int rc = 0;
 	const char *path;
 
-	memory_limit_install();
 	function_install(); /* a schema may use the front end's collations */
 	if (argc > 1 && strcmp(argv[1], "recover") == 0)
 		return recover_main(argc - 1, argv + 1);

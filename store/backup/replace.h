@@ -4,14 +4,16 @@
 
 #include "core/base/str.h"
 #include "store/backup/restore_load.h"
+#include "store/shim/memory_limit.h"
 
 /* The transaction creates this table with its id, so that the next leader can tell whether it has committed. */
 #define REPLACE_RECEIPT      "mha_restore"
 #define REPLACE_DROP_RECEIPT "DROP TABLE IF EXISTS " REPLACE_RECEIPT
 
-/* The caller sets `address`, and zeroes the rest. After an error, only replace_done may follow. */
+/* The caller sets `address` and `tightest_peer`, and zeroes the rest. After an error, only replace_done may follow. */
 struct replace {
 	const char *address; /* of the leader in this process; borrowed */
+	struct memory_of_node tightest_peer;
 	struct dq_sync *to;
 	struct restore_progress progress;
 	struct buf tables; /* the users' tables and views, old and new (store/dq/names.h) */
@@ -19,6 +21,7 @@ struct replace {
 
 /* ERR_EXISTS: the transaction earlier_id has committed. After ERR_OK it never will. */
 int replace_begin(struct replace *r, const char *earlier_id, struct err *e) MUST_USE;
+/* ERR_REFUSED: a node lacks the memory to load or to commit it. */
 int replace_load(struct replace *r, const char *path, struct err *e) MUST_USE;
 /* After an error the outcome is unknown. */
 int replace_commit(struct replace *r, const char *id, struct err *e) MUST_USE;

@@ -2,6 +2,7 @@
 
 #include "core/base/str.h"
 #include "store/dq/names.h"
+#include "store/shim/memory_limit.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #define BATCH_VALUES 2000
 #define BATCH_BYTES  ((size_t)1 << 20)
 #define TX_BYTES     ((size_t)4 << 20)
+#define LOAD_COPIES  3 /* at least: the new database, and the two ends of the dump that restore_compare reads */
 
 struct load {
 	sqlite3 *from;
@@ -364,10 +366,15 @@ static void count_rows(struct load *l)
 int restore_load(const struct backup_db *from, struct dq_sync *to, struct restore_progress *p, struct err *e)
 {
 	struct load l = {.from = from->db, .to = to, .progress = p, .e = e};
-	int rc;
+	int64_t bytes = backup_db_number(from,
+	                                 "SELECT (page_count - freelist_count) * page_size"
+	                                 " FROM pragma_page_count, pragma_freelist_count, pragma_page_size",
+	                                 0);
+	int rc = memory_limit_require(LOAD_COPIES * bytes, NULL, e);
 
 	count_rows(&l);
-	rc = dq_sync_exec(to, RESTORE_LOAD_PRAGMAS, NULL, 0, e);
+	if (rc == 0)
+		rc = dq_sync_exec(to, RESTORE_LOAD_PRAGMAS, NULL, 0, e);
 	if (rc == 0)
 		rc = load_all(&l);
 	if (rc == 0) /* migrations may follow */

@@ -1,5 +1,9 @@
 #include "store/shim/memory_limit.h"
 
+#include "core/os/memory_available.h"
+
+#include <inttypes.h>
+#include <malloc.h>
 #include <sqlite3.h>
 #include <stdatomic.h>
 #include <stddef.h>
@@ -7,9 +11,11 @@
 
 #define LIMIT_BYTES ((int64_t)512 << 20)
 #define READS_BYTES ((int64_t)1 << 30)
-#define SHARE_BYTES ((int64_t)4 << 20) /* a read has so much to itself, and reserves more in such steps */
+#define SHARE_BYTES ((int64_t)4 << 20)  /* a statement has so much to itself, and reserves more in such steps */
+#define SPARE_BYTES ((int64_t)32 << 20) /* stays available for Raft, small statements and the node's other processes */
 
-const char memory_limit_text[] = "the statement exceeds the memory limit of 512 MB, or of 1 GB for all running reads";
+const char memory_limit_text[] = "the statement exceeds the memory limit of 512 MB, of 1 GB for all running reads, or of half "
+                                 "the memory that is available to the node";
 
 static sqlite3_mem_methods inner;
 static atomic_int shares_taken;
@@ -20,18 +26,47 @@ static _Thread_local struct {
 	int64_t bytes; /* allocated less freed, since the beginning */
 } budget;
 
+bool memory_limit_has(int64_t bytes)
+{
+	if (bytes + SPARE_BYTES <= memory_available_bytes())
+		return true;
+	malloc_trim(0); /* the kernel counts freed memory as used until then */
+	return bytes + SPARE_BYTES <= memory_available_bytes();
+}
+
+int memory_limit_require(int64_t bytes, const struct memory_of_node *other, struct err *e)
+{
+	struct memory_of_node node = {.name = "this node"};
+
+	if (other != NULL && other->available_bytes != 0 && bytes + SPARE_BYTES > other->available_bytes)
+		node = *other;
+	else if (!memory_limit_has(bytes))
+		node.available_bytes = memory_available_bytes();
+	else
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "this needs about %" PRId64 " MB of memory, but only %" PRId64 " MB are available on %s: free some "
+	               "memory, or raise the limit of its cgroup",
+	               (bytes + SPARE_BYTES) >> 20, node.available_bytes >> 20, node.name);
+}
+
+/* The kernel counts memory only once it is touched, so all shares must fit into what is still available. Statements therefore
+ * get about half of it. A write counts only its own shares, so that reads cannot starve it. */
 static bool reserve(int64_t total_bytes)
 {
-	int more = (int)(total_bytes / SHARE_BYTES) - budget.shares;
+	int more = (int)(total_bytes / SHARE_BYTES) - budget.shares, all = budget.shares + more;
 
-	if (!budget.is_read || more <= 0)
+	if (more <= 0)
 		return true;
-	if (atomic_fetch_add(&shares_taken, more) + more > READS_BYTES / SHARE_BYTES) {
-		atomic_fetch_sub(&shares_taken, more);
-		return false;
+	if (budget.is_read)
+		all = atomic_fetch_add(&shares_taken, more) + more;
+	if (all * SHARE_BYTES <= READS_BYTES && memory_limit_has(all * SHARE_BYTES)) {
+		budget.shares += more;
+		return true;
 	}
-	budget.shares += more;
-	return true;
+	if (budget.is_read)
+		atomic_fetch_sub(&shares_taken, more);
+	return false;
 }
 
 static bool may_grow(int64_t bytes)
@@ -63,7 +98,8 @@ static void release(void *p)
 	inner.xFree(p);
 }
 
-void memory_limit_install(void)
+/* SQLite takes an allocator only before its first use, and the library has no single entry point. */
+__attribute__((constructor)) static void install(void)
 {
 	sqlite3_mem_methods methods;
 
@@ -87,7 +123,7 @@ void memory_limit_begin(bool is_read)
 bool memory_limit_end(void)
 {
 	budget.is_active = false;
-	if (budget.shares > 0)
+	if (budget.is_read && budget.shares > 0)
 		atomic_fetch_sub(&shares_taken, budget.shares);
 	budget.shares = 0;
 	return budget.has_refused;

@@ -27,6 +27,8 @@ static const char database_text[] =
         "the database has reached its size limit of " IN_MB(SIZE_LIMIT_DATABASE_MB) ": delete rows or drop tables";
 static const char temporary_text[] = "the statement exceeds the limit of " IN_MB(SIZE_LIMIT_TEMPORARY_MB) " of temporary data";
 static const char result_text[] = "the result exceeds the limit of " IN_MB(SIZE_LIMIT_RESULT_MB);
+static const char commit_text[] =
+        "the commit exceeds the memory that is available to the node: split it into smaller transactions";
 static const char outdated_text[] = SCHEMA_CHECK_TEXT;
 static const char row_text[] = "a row of the result exceeds the limit of " IN_MB(ROW_MAX_MB);
 
@@ -45,6 +47,12 @@ static _Atomic(__typeof__(((sqlite3_vfs *)NULL)->xOpen)) dqlite_open; /* the sam
 static _Thread_local const char *write_refusal;                       /* during the current step */
 static _Thread_local size_t written;                                  /* likewise */
 static _Atomic size_t commit_bytes;
+static atomic_int exempt_bytes;
+
+static bool is_system(sqlite3 *db)
+{
+	return strcmp(sqlite3_db_filename(db, "main"), "mha") == 0;
+}
 
 /* --- files --- */
 
@@ -58,13 +66,20 @@ static struct wrapper *wrapper_of(const sqlite3_file *file)
 static int write_log(sqlite3_file *file, const void *data, int bytes, sqlite3_int64 offset)
 {
 	const struct wrapper *w = wrapper_of(file);
+	size_t total = written + (size_t)bytes;
 	int spills = 0, unused;
 
 	if (w->db != NULL)
 		(void)sqlite3_db_status(w->db, SQLITE_DBSTATUS_CACHE_SPILL, &spills, &unused, true);
-	if ((written + (size_t)bytes) / MB != written / MB)
-		atomic_store(&commit_bytes, written + (size_t)bytes);
-	written += (size_t)bytes;
+	if (total / MB != written / MB) {
+		atomic_store(&commit_bytes, total);
+		/* The log that has been written is one of the copies. */
+		if (w->db != NULL && !is_system(w->db) && !memory_limit_has((MEMORY_COMMIT_COPIES - 1) * (int64_t)total)) {
+			write_refusal = commit_text;
+			return SQLITE_FULL;
+		}
+	}
+	written = total;
 	if (spills == 0)
 		return w->inner->xWrite(file, data, bytes, offset);
 	write_refusal = transaction_text;
@@ -118,11 +133,6 @@ static struct wrapper *state_of(sqlite3 *db)
 static bool begins_with(const char *sql, const char *prefix)
 {
 	return strncasecmp(sql, prefix, strlen(prefix)) == 0;
-}
-
-static bool is_system(sqlite3 *db)
-{
-	return strcmp(sqlite3_db_filename(db, "main"), "mha") == 0;
 }
 
 /* With secure_delete, as Debian builds SQLite, DROP TABLE would write every page that it frees. The system database has it,
@@ -230,6 +240,19 @@ int size_limit_prepare(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **r
 	return sqlite3_prepare_v2(db, sql, bytes, ret, tail); /* the check has cleared the error */
 }
 
+static void note_exempt_write(sqlite3 *db)
+{
+	int bytes = 0, unused;
+
+	(void)sqlite3_db_status(db, SQLITE_DBSTATUS_CACHE_USED, &bytes, &unused, false);
+	atomic_store(&exempt_bytes, bytes);
+}
+
+int64_t size_limit_exempt_bytes(void)
+{
+	return atomic_load(&exempt_bytes);
+}
+
 static int step_within_limits(sqlite3_stmt *stmt)
 {
 	sqlite3 *db = sqlite3_db_handle(stmt);
@@ -247,6 +270,8 @@ static int step_within_limits(sqlite3_stmt *stmt)
 	memory_limit_begin(sqlite3_stmt_readonly(stmt) && sqlite3_txn_state(db, NULL) != SQLITE_TXN_WRITE && !is_system(db));
 	rc = sqlite3_step(stmt);
 	is_out_of_memory = memory_limit_end();
+	if (w != NULL && w->db == NULL && sqlite3_txn_state(db, NULL) == SQLITE_TXN_WRITE && !is_system(db))
+		note_exempt_write(db);
 	if (w == NULL || rc == SQLITE_DONE)
 		return rc;
 	if (rc == SQLITE_ROW)

@@ -6,6 +6,7 @@
 
 #include <sqlite3.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #define SIZE_LIMIT_TRANSACTION_MB 64
 #define SIZE_LIMIT_DATABASE_MB    512
@@ -17,6 +18,9 @@ void size_limit_wrap_vfs(sqlite3_vfs *vfs);
 
 /* How much a commit has written so far, if that has passed another megabyte since the last call; else 0. Any thread. */
 size_t size_limit_take_commit_bytes(void);
+
+/* The page cache of the last exempt transaction on config, which has all pages that a restore has changed. Any thread. */
+int64_t size_limit_exempt_bytes(void);
 
 /* sqlite3_prepare_v2 for dqlite. A statement that is invalid because the schema has changed fails with SQLITE_SCHEMA. */
 int size_limit_prepare(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, const char **tail);
