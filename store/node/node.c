@@ -6,6 +6,7 @@
 #include "core/base/str.h"
 #include "core/crypto/tls.h"
 #include "core/os/uuid.h"
+#include "core/os/memory_available.h"
 #include "store/dq/dq.h"
 #include "store/node/node.h"
 #include "store/node/node_damage.h"
@@ -25,6 +26,7 @@
 
 #define LISTENERS_MAX 8
 #define NODE_SQL_CAP  32
+#define MEMORY_MS     5000
 #define OUTVOTED_MS   2000 /* for the verdict to show it, and the others to take a snapshot */
 
 #define EMBEDDED_TEXT                                                                                                          \
@@ -46,6 +48,7 @@ struct node {
 	struct node_hint *hint;
 	struct node_scrub *scrub;
 	int64_t outvoted_ms; /* since when; 0: its copy is not known to be wrong */
+	int64_t memory_bytes, memory_ms; /* available, and when that was read */
 	bool needs_restart;
 	bool is_alone; /* in its application: no port */
 	struct node_leader leader;
@@ -96,9 +99,9 @@ static void replace_wrong_copy(struct node *n)
 {
 	struct err e = ERR_INIT;
 
-	if (n->outvoted_ms == 0 && node_dqlite_status(n->dqlite).is_outvoted)
+	if (n->outvoted_ms == 0)
 		n->outvoted_ms = clock_now_ms();
-	if (n->outvoted_ms == 0 || clock_now_ms() - n->outvoted_ms < OUTVOTED_MS || !node_damage_has_room(&n->disk))
+	if (clock_now_ms() - n->outvoted_ms < OUTVOTED_MS || !node_damage_has_room(&n->disk))
 		return;
 	(void)err_set(&e, ERR_IO, "its data differed from that of the majority");
 	(void)node_damage_set_aside(&n->disk, &e);
@@ -108,12 +111,28 @@ static void replace_wrong_copy(struct node *n)
 	n->outvoted_ms = clock_now_ms();
 }
 
+/* An intact copy is replaced only by one that is known to be intact. */
+static void exchange_facts(struct node *n)
+{
+	struct raft_status status = node_dqlite_status(n->dqlite);
+	enum scrub_verdict own = node_scrub_check_after(n->scrub, status.check_index);
+
+	if (clock_now_ms() - n->memory_ms >= MEMORY_MS) {
+		n->memory_bytes = memory_available_bytes() | 1; /* 0 would mean unknown */
+		n->memory_ms = clock_now_ms();
+	}
+	node_dqlite_set_facts(n->dqlite, own == SCRUB_INTACT ? status.check_index : 0, (uint64_t)n->memory_bytes);
+	if (status.is_outvoted && (status.is_leader_intact || own == SCRUB_CORRUPT))
+		replace_wrong_copy(n);
+}
+
 static bool told_cb(void *arg, uint64_t id, const char *address)
 {
 	struct node *n = arg;
 
 	note_membership(n);
-	replace_wrong_copy(n);
+	if (!n->is_alone)
+		exchange_facts(n);
 	if (address == NULL && node_dqlite_is_busy(n->dqlite))
 		return true; /* it is only slow: the leader has not changed */
 	if (id == 0)
@@ -517,7 +536,7 @@ struct raft_status node_status(const struct node *n)
 {
 	struct raft_status status = node_dqlite_status(n->dqlite);
 
-	if (status.is_outvoted && !node_damage_has_room(&n->disk))
+	if (status.is_outvoted && n->outvoted_ms != 0 && !node_damage_has_room(&n->disk))
 		str_copy(status.detail, sizeof status.detail,
 		         "its store's data differs from that of the majority again: check the disk and the memory, then delete "
 		         "raft.damaged.* under state_dir to continue");

@@ -297,6 +297,12 @@ struct raft_status node_dqlite_status(struct node_dqlite *d)
 	                                     : (struct raft_status){.state = "ok", .is_voting = d != NULL};
 }
 
+void node_dqlite_set_facts(struct node_dqlite *d, uint64_t intact_index, uint64_t memory_bytes)
+{
+	if (d != NULL && d->voter != NULL)
+		voter_set_facts(d->voter, intact_index, memory_bytes);
+}
+
 bool node_dqlite_is_busy(const struct node_dqlite *d)
 {
 	return d != NULL && d->hook != NULL && raft_hook_is_busy(d->hook);

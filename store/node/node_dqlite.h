@@ -62,4 +62,7 @@ struct front *node_dqlite_front(struct node_dqlite *d);       /* borrowed */
 struct raft_status node_dqlite_status(struct node_dqlite *d); /* NULL is fine */
 bool node_dqlite_is_busy(const struct node_dqlite *d);        /* with a large commit; NULL is fine */
 
+/* For the reports to the peers: see struct raft_storage_facts. */
+void node_dqlite_set_facts(struct node_dqlite *d, uint64_t intact_index, uint64_t memory_bytes);
+
 #endif

@@ -33,19 +33,20 @@ struct node_scrub {
 	struct raft_scrub files;
 	const struct node_disk *disk;
 	pthread_t thread;
-	atomic_bool has_identity, is_damaged, is_check_canceled;
+	atomic_bool has_identity, is_damaged, is_stopping;
 	uint64_t start_index; /* the end of the log at the start */
+	_Atomic uint64_t wanted_index, checked_index; /* see node_scrub_check_after */
 
 	pthread_mutex_t lock; /* of what follows */
 	pthread_cond_t changed;
-	bool is_stopping, is_done;
+	bool is_woken, is_done;
 	char cause[128];
 	char corruption[RAFT_DETAIL_CAP]; /* "": none is known */
 	int64_t repaired_ms;              /* 0: never */
 };
 
-/* Returns *flag, when it is set or after limit_ms. */
-static bool wait_for(struct node_scrub *s, const bool *flag, uint64_t limit_ms)
+/* Returns and clears *flag, when it is set or after limit_ms. */
+static bool wait_for(struct node_scrub *s, bool *flag, uint64_t limit_ms)
 {
 	struct timespec until;
 	bool is_set;
@@ -57,6 +58,7 @@ static bool wait_for(struct node_scrub *s, const bool *flag, uint64_t limit_ms)
 	while (!*flag && rc == 0)
 		rc = pthread_cond_timedwait(&s->changed, &s->lock, &until);
 	is_set = *flag;
+	*flag = false;
 	pthread_mutex_unlock(&s->lock);
 	return is_set;
 }
@@ -165,6 +167,7 @@ static int64_t check_databases(struct node_scrub *s)
 {
 	static const char *const names[] = {"mha", "config"};
 	int64_t start_ms = clock_now_ms(), took_ms;
+	uint64_t index = s->wanted_index;
 	char detail[RAFT_DETAIL_CAP] = "";
 	struct err e = ERR_INIT;
 	int rc = ERR_OK;
@@ -172,7 +175,7 @@ static int64_t check_databases(struct node_scrub *s)
 	for (size_t i = 0; rc == ERR_OK && i < sizeof names / sizeof *names; i++) {
 		struct err warning = ERR_INIT;
 
-		rc = node_integrity_check(s->files.node, names[i], s->start_index, &s->is_check_canceled, &warning, &e);
+		rc = node_integrity_check(s->files.node, names[i], MAX(s->start_index, index), &s->is_stopping, &warning, &e);
 		if (warning.code != ERR_OK)
 			log_warn("store",
 			         "database %s has data that does not match its schema (%.200s): see \"Warnings\" in "
@@ -185,10 +188,12 @@ static int64_t check_databases(struct node_scrub *s)
 			         names[i], e.text);
 	}
 	took_ms = clock_now_ms() - start_ms;
-	if (rc == ERR_OK || rc == NODE_INTEGRITY_CORRUPT)
+	if (rc == ERR_OK || rc == NODE_INTEGRITY_CORRUPT) {
 		note_corruption(s, detail);
-	else if (rc != ERR_REFUSED)
+		s->checked_index = index;
+	} else if (rc != ERR_REFUSED) {
 		log_warn("store", "could not check the integrity of the databases: %s", e.text);
+	}
 	if (rc != ERR_OK)
 		return MIN(took_ms * CORRUPT_FACTOR, INTACT_PAUSE_MS);
 	log_info("store", "the databases passed the integrity check in %lld ms", (long long)took_ms);
@@ -205,7 +210,9 @@ static void *run(void *arg)
 	while (!is_last) {
 		int64_t pause_ms = MIN(files_due_ms, check_due_ms);
 
-		is_last = wait_for(s, &s->is_stopping, (uint64_t)pause_ms);
+		if (wait_for(s, &s->is_woken, (uint64_t)pause_ms))
+			pause_ms = check_due_ms = 0;
+		is_last = s->is_stopping;
 		files_due_ms -= pause_ms;
 		check_due_ms -= pause_ms;
 		if (is_last || files_due_ms == 0) {
@@ -254,13 +261,31 @@ void node_scrub_add_identity(struct node_scrub *s)
 		s->has_identity = true;
 }
 
+enum scrub_verdict node_scrub_check_after(struct node_scrub *s, uint64_t index)
+{
+	bool is_corrupt;
+
+	if (s == NULL || index == 0)
+		return SCRUB_PENDING;
+	if (index > s->wanted_index) {
+		s->wanted_index = index;
+		raise_flag(s, &s->is_woken);
+	}
+	if (s->checked_index < index)
+		return SCRUB_PENDING;
+	pthread_mutex_lock(&s->lock);
+	is_corrupt = s->corruption[0] != '\0';
+	pthread_mutex_unlock(&s->lock);
+	return is_corrupt ? SCRUB_CORRUPT : SCRUB_INTACT;
+}
+
 void node_scrub_stop(struct node_scrub *s, bool is_only_copy)
 {
 	if (s == NULL)
 		return;
-	s->is_check_canceled = true;
 	s->files.is_canceled = !is_only_copy;
-	raise_flag(s, &s->is_stopping);
+	s->is_stopping = true;
+	raise_flag(s, &s->is_woken);
 	if (!wait_for(s, &s->is_done, LAST_PASS_MS) && s->is_damaged)
 		(void)wait_for(s, &s->is_done, LAST_REPAIR_MS);
 	s->files.is_canceled = true;

@@ -18,6 +18,11 @@ struct node_scrub *node_scrub_start(struct dqlite_node *n, const struct node_dis
 /* d's identity is saved and no longer changes, so node.json is checked too. */
 void node_scrub_add_identity(struct node_scrub *s);
 
+enum scrub_verdict { SCRUB_PENDING, SCRUB_INTACT, SCRUB_CORRUPT };
+
+/* The result of the last integrity check, if that began after this entry was applied. Otherwise such a check is started. */
+enum scrub_verdict node_scrub_check_after(struct node_scrub *s, uint64_t index);
+
 /* With is_only_copy it first spends up to some seconds on a last check and repair. */
 void node_scrub_stop(struct node_scrub *s, bool is_only_copy);
 

@@ -118,6 +118,11 @@ static void storage_fields(struct codec *c, json_t *o, struct raft_storage_facts
 	number(c, o, "digest", &s->digest.value);
 	flag(c, o, "failing", &s->is_failing);
 	flag(c, o, "full", &s->is_full);
+	if (!c->is_writing && json_object_get(o, "outvoted") == NULL)
+		return;
+	flag(c, o, "outvoted", &s->is_outvoted);
+	number(c, o, "intact_index", &s->intact_index);
+	number(c, o, "memory_bytes", &s->memory_bytes);
 }
 
 static void report_fields(struct codec *c, json_t *o, struct raft_report *r)

@@ -79,7 +79,13 @@ struct raft_status raft_status_of(const struct raft_findings *f)
 
 	if (f->is_outvoted) {
 		s = status("damaged", "its store's data differs from that of the majority, and will be copied from the leader");
+		if (!f->is_leader_intact)
+			s = status("damaged",
+			           "its store's data differs from that of the majority. It keeps its copy and does not vote "
+			           "until the leader's copy passes the integrity check: see \"The store is corrupt\" in the "
+			           "manual");
 		s.is_outvoted = true;
+		s.is_leader_intact = f->is_leader_intact;
 		return s;
 	}
 	if (f->foreign != NULL)

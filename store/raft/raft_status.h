@@ -2,6 +2,8 @@
 #ifndef STORE_RAFT_STATUS_H
 #define STORE_RAFT_STATUS_H
 
+#include "store/shim/memory_limit.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -12,9 +14,12 @@ struct raft_status {
 	 * "damaged", "diverged", "disk_full", "disk_error". It takes part, but may be wrong: "disputed", "corrupt". */
 	const char *state;
 	bool is_voting;               /* it works and is a voter */
-	bool is_outvoted;             /* its copy is wrong, and must be replaced */
+	bool is_outvoted;             /* its copy differs from that of the majority */
+	bool is_leader_intact;        /* the leader's copy has passed an integrity check since then */
 	char detail[RAFT_DETAIL_CAP]; /* "" when there is nothing to tell */
 	uint64_t committed_index;     /* the last entry of its log that this node knows to be committed */
+	uint64_t check_index;         /* a member waits for an integrity check that begins after this entry */
+	struct memory_of_node tightest_peer;
 };
 
 /* Node names are borrowed; NULL: there is no such node. */
@@ -32,6 +37,7 @@ struct raft_findings {
 	uint64_t fork_index;
 	const char *differing; /* a member with the same log and other data */
 	bool is_outvoted;      /* that member belongs to a majority */
+	bool is_leader_intact;
 	int disk_errnum;
 	bool is_disk_full, are_marks_unsaved, do_marks_lack_space;
 };

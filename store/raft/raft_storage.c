@@ -82,6 +82,36 @@ static void compare_copies(struct raft_storage *s, const struct members *m)
 	}
 }
 
+/* A majority can be corrupt alike, so agreeing digests alone do not justify replacing a copy. */
+static void follow_checks(struct raft_storage *s, const struct members *m)
+{
+	s->facts.intact_index = s->intact_index;
+	s->facts.is_outvoted = s->verdict == COPY_OUTVOTED;
+	s->is_leader_intact = false;
+	if (s->facts.is_outvoted)
+		s->check_index = s->facts.digest.index;
+	for (unsigned i = 0; i < m->count; i++) {
+		const struct raft_storage_facts *peer = &m->peers[i]->storage;
+
+		if (peer->is_outvoted && !s->facts.is_outvoted && peer->digest.index > s->check_index)
+			s->check_index = peer->digest.index;
+		if (m->peers[i]->is_leader && !peer->is_outvoted && s->facts.is_outvoted)
+			s->is_leader_intact = peer->intact_index >= s->check_index;
+	}
+}
+
+static void compare_memory(struct raft_storage *s, const struct members *m)
+{
+	s->facts.memory_bytes = s->memory_bytes;
+	s->tightest = NULL;
+	for (unsigned i = 0; i < m->count; i++) {
+		uint64_t bytes = m->peers[i]->storage.memory_bytes;
+
+		if (bytes != 0 && (s->tightest == NULL || bytes < s->tightest->storage.memory_bytes))
+			s->tightest = m->peers[i];
+	}
+}
+
 static void watch_own_disk(struct raft_storage *s, int64_t now_ms)
 {
 	int errnum = raft_disk_error(s->node);
@@ -128,6 +158,9 @@ bool storage_tick(struct raft_storage *s, const struct raft_hook *h, const struc
 	struct raft_storage_facts before = s->facts;
 	int errnum = raft_disk_log_error(s->node);
 
+	find_members(h, peers, count, &m);
+	follow_checks(s, &m);
+	compare_memory(s, &m);
 	if (s->verdict == COPY_OUTVOTED)
 		return false;
 	s->facts.digest = raft_digester_latest(s->digester);
@@ -135,7 +168,6 @@ bool storage_tick(struct raft_storage *s, const struct raft_hook *h, const struc
 	s->facts.is_full = raft_disk_is_full_error(errnum);
 	if (s->facts.digest.index != before.digest.index)
 		s->digest_ms = now_ms;
-	find_members(h, peers, count, &m);
 	watch_own_disk(s, now_ms);
 	compare_disks(s, &m);
 	compare_copies(s, &m);

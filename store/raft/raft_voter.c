@@ -365,6 +365,7 @@ static void publish_status(struct voter *v)
 	        .diverged = name_of(v, diverged, names[4]),
 	        .differing = name_of(v, v->storage.other, names[5]),
 	        .is_outvoted = is_outvoted(v),
+	        .is_leader_intact = v->storage.is_leader_intact,
 	        .disk_errnum = v->storage.disk_errnum,
 	        .is_disk_full = raft_disk_is_full_error(v->storage.disk_errnum),
 	        .are_marks_unsaved = marks_file_is_failing(v->file),
@@ -372,6 +373,11 @@ static void publish_status(struct voter *v)
 	        .fork_index = diverged != NULL ? diverged->record.fork_index : 0,
 	});
 	s.committed_index = history_last(&v->self.history);
+	s.check_index = v->storage.check_index;
+	if (v->storage.tightest != NULL) {
+		str_copy(s.tightest_peer.name, sizeof s.tightest_peer.name, name_of(v, v->storage.tightest, names[0]));
+		s.tightest_peer.available_bytes = (int64_t)v->storage.tightest->storage.memory_bytes;
+	}
 	if (s.detail[0] != '\0' && strcmp(s.detail, v->status.detail) != 0 && strcmp(s.state, "no_leader") != 0)
 		log_warn("store", "this node: %s", s.detail);
 	pthread_mutex_lock(&v->lock);
@@ -389,6 +395,12 @@ struct raft_status voter_status(struct voter *v)
 	s.committed_index = v->status.committed_index;
 	pthread_mutex_unlock(&v->lock);
 	return s;
+}
+
+void voter_set_facts(struct voter *v, uint64_t intact_index, uint64_t memory_bytes)
+{
+	v->storage.intact_index = intact_index;
+	v->storage.memory_bytes = memory_bytes;
 }
 
 /* --- incoming messages --- */

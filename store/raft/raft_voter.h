@@ -37,5 +37,6 @@ const struct err *voter_start_error(const struct voter *v);
 
 /* From any thread. */
 struct raft_status voter_status(struct voter *v);
+void voter_set_facts(struct voter *v, uint64_t intact_index, uint64_t memory_bytes); /* see struct raft_storage_facts */
 
 #endif

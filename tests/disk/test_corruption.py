@@ -4,13 +4,14 @@ import json
 import pathlib
 import sqlite3
 import struct
+import subprocess
 import tarfile
 
 import pytest
 
 from raftfiles import BLOCK, Application, Failed, batches, closed_segments, crc, open_segments, overwrite
 from storecluster import store_cluster
-from storenode import NEEDS_STORED, wait_for
+from storenode import NEEDS_STORED, leader_of, wait_for
 from test_backup_runbooks import page as manual_page
 from test_runbooks import Operator
 
@@ -218,6 +219,30 @@ def test_nodes_that_are_corrupt_alike_keep_serving_and_reindex_clears_the_report
         nodes[0].do("REINDEX")
         cluster.assert_recovers()
         assert not [path for node in nodes for path in node.store.glob("raft.*")]
+
+
+@pytest.mark.long
+def test_an_intact_copy_is_replaced_only_after_the_majority_is_repaired():
+    with store_cluster(3) as cluster:
+        a, b, intact = cluster.form()
+        cluster.lead(a)
+        a.do("CREATE INDEX t_v ON t (v)")
+        cluster.wait_marks()
+        cluster.kill()
+        for node in a, b:
+            corrupt(node.store, *replace(INDEX_LEAF, b"first", b"frost"))
+        for node in cluster.nodes:
+            node.start()
+        wait_for(lambda: a.state() == b.state() == "corrupt" and "differs" in intact.log_text(), "the verdicts")
+        cluster.write("second")  # replicates the corrupt page
+        with pytest.raises(subprocess.TimeoutExpired):
+            intact.process.wait(10)
+        assert "keeps its copy" in intact.detail() and not list(intact.store.glob("raft.*"))
+        assert intact.do("SET mha.read_consistency = stale; SELECT v FROM t INDEXED BY t_v") == [("first",)]
+        leader_of([a, b]).do("REINDEX")
+        wait_for(lambda: not intact.is_alive(), "the copy to be replaced")
+        intact.start()
+        cluster.assert_recovers()
 
 
 @pytest.mark.lab
