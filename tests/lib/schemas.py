@@ -13,7 +13,8 @@ TYPES = {
                    "timestamptz": ["'2030-01-31 14:29:50.5+08'", "now()"], "integer[]": ["'{}'", "'{1,NULL}'"]},
 }
 EXPRESSIONS = {
-    "sqlite": ["{}", "{} * 1.1", "abs({})", "lower({})", "length({})", "json_extract({}, '$.k')", "CAST({} AS REAL)", "round({}, 2)", "{} / 3.0 || ''"],
+    "sqlite": ["{}", "{} * 1.1", "abs({})", "lower({})", "length({})", "json_extract({}, '$.k')", "CAST({} AS REAL)",
+               "round({}, 2)", "{} / 3.0 || ''"],
     "postgresql": ["{}", "{} * 2", "lower({}::text)", "length({}::text)", "{} ->> 'k'", "{} IS NULL"],
 }
 OBJECTS = {
