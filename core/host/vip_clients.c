@@ -12,6 +12,7 @@
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
 #include "core/node/outbox.h"
+#include "core/os/tcp_counter.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -164,7 +165,7 @@ static void scan_if_changed(int64_t now_ms)
 
 	if (now_ms < clients.next_scan_ms)
 		return;
-	accepted = tcp_sockets_accepted();
+	accepted = tcp_counter_read(TCP_COUNTER_ACCEPTED);
 	if (accepted == 0 || accepted != clients.accepted || now_ms - clients.scanned_ms >= RESCAN_MS)
 		scan(now_ms);
 	clients.accepted = accepted;

@@ -1,7 +1,6 @@
 #include "core/host/system/tcp_sockets.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
@@ -11,9 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define READ_BYTES          32768
-#define PASSIVE_OPENS_FIELD 6 /* of the line "Tcp:" in /proc/net/snmp */
-#define STATES              (1U << TCP_ESTABLISHED | 1U << TCP_CLOSE_WAIT | 1U << TCP_FIN_WAIT1 | 1U << TCP_LAST_ACK)
+#define READ_BYTES 32768
+#define STATES     (1U << TCP_ESTABLISHED | 1U << TCP_CLOSE_WAIT | 1U << TCP_FIN_WAIT1 | 1U << TCP_LAST_ACK)
 
 static void report(const struct inet_diag_msg *m, tcp_socket_cb cb)
 {
@@ -70,22 +68,4 @@ int tcp_sockets_list(tcp_socket_cb cb, struct err *e)
 	if (fd >= 0)
 		close(fd);
 	return error == 0 ? ERR_OK : err_sys(e, error, "could not list TCP connections");
-}
-
-uint64_t tcp_sockets_accepted(void)
-{
-	static int fd = -1; /* stays open: it is read ten times a second */
-	char text[8192];
-	const char *at;
-	ssize_t got;
-
-	if (fd < 0)
-		fd = open("/proc/net/snmp", O_RDONLY | O_CLOEXEC);
-	got = pread(fd, text, sizeof text - 1, 0);
-	text[got > 0 ? got : 0] = '\0';
-	at = strstr(text, "\nTcp:"); /* the names; the values are on the next line */
-	at = at != NULL ? strchr(at + 1, '\n') : NULL;
-	for (int field = 0; at != NULL && field < PASSIVE_OPENS_FIELD; field++)
-		at = strchr(at + 1, ' ');
-	return at != NULL ? strtoull(at, NULL, 10) : 0;
 }

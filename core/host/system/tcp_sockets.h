@@ -10,7 +10,4 @@ typedef void (*tcp_socket_cb)(struct vip_addr local, const struct vip_connection
 /* Calls cb for every connection whose other end has not acknowledged its closing. The kernel walks its whole hash table. */
 int tcp_sockets_list(tcp_socket_cb cb, struct err *e) MUST_USE;
 
-/* A counter of the connections that this host has accepted; much cheaper than the list. 0: unknown. */
-uint64_t tcp_sockets_accepted(void);
-
 #endif

@@ -4,7 +4,7 @@
  * back-off delays by up to the length of the outage. Meanwhile commits, new sessions and KILL itself hang. So the old
  * connection must be gone before the replica returns, and before the server is suspended. */
 #include "core/base/log.h"
-#include "drivers/host/procs.h"
+#include "core/os/tcp_counter.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 
@@ -13,25 +13,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DEAD_TIMEOUTS       2  /* in a row: about 0.6 s on a LAN */
-#define RETRANSMITTED_FIELD 12 /* of the line "Tcp:" in /proc/net/snmp */
+#define DEAD_TIMEOUTS 2 /* in a row: about 0.6 s on a LAN */
 
 /* This counter is much cheaper to read than the list of sockets. */
 static bool has_host_retransmitted(void)
 {
 	static uint64_t seen;
 	uint64_t before = seen;
-	char text[8192];
-	const char *at;
 
-	procs_read("/proc/self/net/snmp", text, sizeof text);
-	at = strstr(text, "\nTcp:"); /* the names; the values are on the next line */
-	if (at != NULL)
-		at = strchr(at + 1, '\n');
-	for (int field = 0; at != NULL && field < RETRANSMITTED_FIELD; field++)
-		at = strchr(at + 1, ' ');
-	if (at != NULL)
-		seen = strtoull(at, NULL, 10);
+	seen = tcp_counter_read(TCP_COUNTER_RETRANSMITTED);
 	return seen != before;
 }
 
