@@ -199,6 +199,7 @@ bool server_is_primary(const struct guard *g);
  * role or process. */
 void server_check_lease(struct guard *g);
 void server_on_pidfd(struct guard *g);
+void server_signal_all(const struct guard *g, int sig);
 void server_tick(struct guard *g, int64_t now_ns);
 int64_t server_due_ns(const struct guard *g);
 

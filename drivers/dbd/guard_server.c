@@ -28,6 +28,13 @@ static void signal_server(const struct guard *g, int sig)
 	process_signal(&g->server.process, sig);
 }
 
+/* The main process comes first, so that it starts no further sessions. */
+void server_signal_all(const struct guard *g, int sig)
+{
+	process_signal(&g->server.process, sig);
+	procs_signal(g->real_dir, g->driver->program, sig, g->server.pid);
+}
+
 bool server_is_primary(const struct guard *g)
 {
 	return g->server.pid != 0 && (g->lease.map->may_write != 0 || g->report.role == DBD_ROLE_PRIMARY);
@@ -55,8 +62,7 @@ static void fence(struct guard *g, int64_t now_ns)
 	if (!is_new)
 		return;
 	s->kill_at_ns = now_ns + FENCE_KILL_AFTER_MS * MS;
-	signal_server(g, g->driver->immediate_signal);
-	procs_signal(g->real_dir, g->driver->program, g->driver->immediate_signal, s->pid);
+	server_signal_all(g, g->driver->immediate_signal);
 	log_warn(g->obj, "the lease of epoch %llu expired %lld ms ago -> stopping the primary immediately",
 	         (unsigned long long)g->lease.map->promoted_epoch, (long long)((now_ns - g->lease.map->expires_ns) / MS));
 	control_report(g);
@@ -376,8 +382,7 @@ void server_tick(struct guard *g, int64_t now_ns)
 	if (s->pid != 0 && now_ns >= s->kill_at_ns) {
 		s->kill_at_ns = now_ns + FENCE_KILL_AFTER_MS * MS;
 		log_warn(g->obj, "the server is still running -> killing all its processes");
-		signal_server(g, SIGKILL);
-		procs_signal(g->real_dir, g->driver->program, SIGKILL, s->pid);
+		server_signal_all(g, SIGKILL);
 	}
 	end_stranger(g, now_ns);
 	if (s->pid == 0 && now_ns >= s->leftovers_at_ns) {

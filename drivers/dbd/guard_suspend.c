@@ -3,7 +3,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/dbd/guard.h"
-#include "drivers/host/procs.h"
 
 #include <signal.h>
 #include <sys/param.h>
@@ -24,17 +23,10 @@ bool suspend_is_possible(const struct guard *g)
 	       g->verb.type != DBD_STOP;
 }
 
-/* The main process comes first, so that it starts no further sessions. */
-static void signal_all(const struct guard *g, int sig)
-{
-	process_signal(&g->server.process, sig);
-	procs_signal(g->real_dir, g->driver->program, sig, g->server.pid);
-}
-
 void suspend_begin(struct guard *g, int64_t now_ns)
 {
 	g->lease.map->suspended_ns = now_ns;
-	signal_all(g, SIGSTOP);
+	server_signal_all(g, SIGSTOP);
 	g->server.suspend_again_ns = now_ns + REPEAT_MIN_MS * MS;
 	log_warn(g->obj, "the lease of epoch %llu expired %lld ms ago -> suspending the primary",
 	         (unsigned long long)g->lease.map->promoted_epoch, (long long)((now_ns - g->lease.map->expires_ns) / MS));
@@ -56,7 +48,7 @@ static void end_suspension(struct guard *g, int sig)
 	struct helper *waiting[] = {&g->prober, &g->worker, &g->keeper};
 	int64_t now_ns = clock_now_ns();
 
-	signal_all(g, sig);
+	server_signal_all(g, sig);
 	excuse_silence(g, now_ns);
 	for (size_t i = 0; i < sizeof waiting / sizeof waiting[0]; i++)
 		if (waiting[i]->until_ns != GUARD_NEVER)
@@ -100,7 +92,7 @@ void suspend_enforce(struct guard *g, int64_t now_ns)
 		suspend_kill(g, "no leader has confirmed this primary within the time limit");
 	} else if (now_ns >= g->server.suspend_again_ns) {
 		/* Repeated for a session that was being forked, and in case another program sends SIGCONT. */
-		signal_all(g, SIGSTOP);
+		server_signal_all(g, SIGSTOP);
 		g->server.suspend_again_ns = now_ns + MIN(REPEAT_MIN_MS * MS + length_ns, REPEAT_MAX_MS * MS);
 	}
 }
