@@ -26,8 +26,9 @@ struct tls {
 	pthread_mutex_t lock;        /* of what follows; never held while files are read */
 	struct creds *creds;
 	unsigned number;
-	bool is_looking;
+	bool is_looking, is_look_due;
 	int64_t looked_ms;
+	char *unsaved; /* revocations that the file may lack; NULL: none */
 	unsigned files_seen;
 	struct creds_stamp stamp, refused;
 	bool was_logged; /* that `refused` does not fit */
@@ -57,9 +58,11 @@ static bool begin_look(struct tls *t)
 	bool is_due;
 
 	pthread_mutex_lock(&t->lock);
-	is_due = !t->is_looking && now_ms - t->looked_ms >= LOOK_MS && trust_watch_has_changed(&t->files_seen);
+	is_due = !t->is_looking &&
+	         (t->is_look_due || (now_ms - t->looked_ms >= LOOK_MS && trust_watch_has_changed(&t->files_seen)));
 	if (is_due) {
 		t->is_looking = true;
+		t->is_look_due = false;
 		t->looked_ms = now_ms;
 	}
 	pthread_mutex_unlock(&t->lock);
@@ -70,6 +73,8 @@ static void take_over(struct tls *t, struct creds *k, const struct creds_stamp *
 {
 	struct creds *old;
 
+	if (t->unsaved != NULL)
+		(void)!creds_add_revoked(k, t->unsaved, NULL);
 	pthread_mutex_lock(&t->lock);
 	old = t->creds;
 	t->creds = k;
@@ -140,6 +145,23 @@ unsigned tls_refresh(struct tls *t)
 	return number;
 }
 
+void tls_refresh_soon(struct tls *t)
+{
+	pthread_mutex_lock(&t->lock);
+	t->is_look_due = true;
+	pthread_mutex_unlock(&t->lock);
+}
+
+void tls_add_revoked(struct tls *t, const char *lines)
+{
+	free(t->unsaved);
+	t->unsaved = mem_strdup(lines);
+	/* No file has this size, so the list counts as changed. */
+	t->stamp.files[CREDS_REVOKED].size_bytes = -1;
+	t->refused.files[CREDS_REVOKED].size_bytes = -1;
+	tls_refresh_soon(t);
+}
+
 /* --- who is there --- */
 
 static int check_cluster(const struct creds *k, struct pki_info *info, struct err *e)
@@ -155,7 +177,7 @@ static int check_cluster(const struct creds *k, struct pki_info *info, struct er
 	if (k->is_managed ? strcmp(uuid, own) != 0 : own[0] != '\0' && uuid[0] != '\0' && strcmp(uuid, own) != 0)
 		return err_set(e, ERR_REFUSED, "the peer certificate \"%s\" belongs to another cluster (%s)",
 		               info->subject.name, uuid[0] != '\0' ? uuid : "not issued by mha4rdb");
-	if (info->subject.kind == PKI_OTHER) /* the operator's own: whoever the CA calls by a node's name is that node */
+	if (info->subject.kind == PKI_OTHER) /* from the operator's CA: tls_admit looks at the name */
 		info->subject.kind = PKI_NODE;
 	return ERR_OK;
 }
@@ -246,13 +268,26 @@ int tls_peer(struct tls *t, SSL *ssl, const char *expected, struct pki_info *ret
 	return rc;
 }
 
-bool tls_is_replaced(struct tls *t, const struct pki_subject *peer)
+int tls_admit(struct tls *t, const struct pki_subject *peer, enum tls_membership membership, bool allows_replaced,
+              struct err *e)
 {
 	struct creds *k = creds_now(t);
-	bool is_replaced = is_behind(k, peer, 0);
+	bool is_replaced = is_behind(k, peer, 0), is_managed = k->is_managed;
 
 	creds_unref(k);
-	return is_replaced;
+	if (peer->kind != PKI_NODE)
+		return err_set(e, ERR_REFUSED,
+		               "\"%s\" presented an administrator certificate, but peer connections require a node certificate",
+		               peer->name);
+	if (membership == TLS_REMOVED)
+		return err_set(e, ERR_REFUSED, "node \"%s\" has been removed from the cluster", peer->name);
+	/* The cluster's own CA signs a node's name only when it joins. Another CA's signature proves no join. */
+	if (membership == TLS_UNLISTED || (membership == TLS_MAYBE_NEW && !is_managed))
+		return err_set(e, ERR_REFUSED, "\"%s\" is not in this node's member list (see docs/trust.md if it has joined)",
+		               peer->name);
+	if (is_replaced && !allows_replaced)
+		return err_set(e, ERR_REFUSED, "the certificate of \"%s\" has been replaced and revoked", peer->name);
+	return ERR_OK;
 }
 
 bool tls_is_revoked(struct tls *t, const char *serial)
@@ -365,6 +400,7 @@ void tls_free(struct tls *t)
 	for (int i = 0; i < 2; i++)
 		SSL_CTX_free(t->server[i]);
 	creds_unref(t->creds);
+	free(t->unsaved);
 	pthread_mutex_destroy(&t->lock);
 	free(t);
 }

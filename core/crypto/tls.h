@@ -47,12 +47,28 @@ SSL *tls_new_client(struct tls *t);
 
 /* Who is at the other end, after the handshake. expected: the node's name that must be there, NULL for anybody. ERR_REFUSED
  * says why: no certificate, of another cluster, revoked, or another name than expected (it names both). A certificate of the
- * operator's own CA speaks for its CN as a node. */
+ * operator's own CA has the kind PKI_NODE, and tls_admit decides whether it is a member's. */
 int tls_peer(struct tls *t, SSL *ssl, const char *expected, struct pki_info *ret, struct err *e) MUST_USE;
 
-/* Has the node changed to a newer certificate? tls_peer still accepts the last few, because open connections outlast a
- * rotation. Call this before admitting a new connection. */
-bool tls_is_replaced(struct tls *t, const struct pki_subject *peer);
+/* What this node's member list says about a name. */
+enum tls_membership {
+	TLS_UNLISTED,
+	TLS_MAYBE_NEW, /* not listed, but this node may have missed the join */
+	TLS_REMOVED,
+	TLS_MEMBER
+};
+
+/* Decides whether a peer that tls_peer has identified may use the peer links, Raft and forwarded SQL. allows_replaced admits
+ * a member's last few certificates too, because open connections and snapshots outlast a rotation. ERR_REFUSED says why not. */
+int tls_admit(struct tls *t, const struct pki_subject *peer, enum tls_membership membership, bool allows_replaced,
+              struct err *e) MUST_USE;
+
+/* Makes the next tls_refresh examine the files without delay. */
+void tls_refresh_soon(struct tls *t);
+
+/* Enforces revocations that could not be saved, from the next tls_refresh on. lines has the file's format and is copied.
+ * Only for a `tls` that a single thread uses. */
+void tls_add_revoked(struct tls *t, const char *lines);
 
 bool tls_is_revoked(struct tls *t, const char *serial);
 

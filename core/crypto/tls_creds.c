@@ -4,6 +4,7 @@
 #include "core/crypto/pki_read.h"
 #include "core/base/str.h"
 #include "core/crypto/rotation.h"
+#include "core/crypto/serial.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -134,7 +135,7 @@ static int load_key(const struct config *c, EVP_PKEY **ret, struct err *e)
 
 static int compare_serials(const void *a, const void *b)
 {
-	return strcmp(a, b);
+	return serial_compare(a, b);
 }
 
 /* One line of `revoked`. */
@@ -157,10 +158,26 @@ static bool add_serial(struct creds *k, const char *line, size_t len)
 	return true;
 }
 
+int creds_add_revoked(struct creds *k, const char *lines, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (const char *line = lines; rc == ERR_OK && *line != '\0';) {
+		size_t len = strcspn(line, "\n");
+
+		if (!add_serial(k, line, len))
+			rc = err_set(e, ERR_INVAL, "\"%.*s\" is not a serial number (hexadecimal, one per line)",
+			             (int)(len < 60 ? len : 60), line);
+		line += len + (line[len] == '\n');
+	}
+	if (k->revoked_count > 0)
+		qsort(k->revoked, k->revoked_count, sizeof *k->revoked, compare_serials);
+	return rc;
+}
+
 static int load_revoked(const struct config *c, struct creds *k, struct err *e)
 {
 	char path[PATH_CAP], *text = NULL;
-	const char *line;
 	int rc = read_file(creds_path(c, CREDS_REVOKED, path), REVOKED_MAX_BYTES, false, &text, e);
 
 	if (rc == ERR_NOTFOUND) {
@@ -170,17 +187,10 @@ static int load_revoked(const struct config *c, struct creds *k, struct err *e)
 	}
 	if (rc != ERR_OK)
 		return rc;
-	for (line = text; rc == ERR_OK && *line != '\0';) {
-		size_t len = strcspn(line, "\n");
-
-		if (!add_serial(k, line, len))
-			rc = err_set(e, ERR_INVAL, "%s: \"%.*s\" is not a serial number (hexadecimal, one per line)", path,
-			             (int)(len < 60 ? len : 60), line);
-		line += len + (line[len] == '\n');
-	}
+	rc = creds_add_revoked(k, text, e);
 	free(text);
-	if (k->revoked_count > 0)
-		qsort(k->revoked, k->revoked_count, sizeof *k->revoked, compare_serials);
+	if (rc != ERR_OK && e != NULL)
+		(void)err_wrap(e, "%s", path);
 	return rc;
 }
 

@@ -48,6 +48,9 @@ int creds_reload_revoked(const struct config *c, const struct creds *old, struct
 struct creds *creds_ref(struct creds *k);
 void creds_unref(struct creds *k); /* NULL is fine */
 
+/* Adds serials, one per line, before k is shared. ERR_INVAL quotes a line that is none. */
+int creds_add_revoked(struct creds *k, const char *lines, struct err *e) MUST_USE;
+
 bool creds_is_revoked(const struct creds *k, const char *serial);
 
 /* The rotation that this node is known to have reached; 0: none. */

@@ -5,12 +5,14 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
 #include "core/config/roster.h"
 #include "core/host/helpers.h"
 #include "core/host/member.h"
 #include "core/host/revoked.h"
 #include "core/ipc/vip_msg.h"
 #include "core/node/child_sock.h"
+#include "core/node/heartbeats.h"
 #include "core/node/node.h"
 #include "core/records/records.h"
 
@@ -20,10 +22,12 @@
 
 #define STATEMENT_MS 3000
 #define FAREWELL_MS  500
+#define NO_LEADER_MS 5000
 
 static struct roster taken; /* last; number 0: none yet */
 static bool is_unsaved;
 static struct revoked revoked;
+static unsigned saves_sent, saves_loaded; /* revoked.saves when the store was last notified, and what it has confirmed */
 static int64_t relink_ms; /* when the links are brought in line with the roster; 0: they are */
 
 /* --- what the other programs of this host make of it --- */
@@ -73,10 +77,22 @@ void nodes_tell_vipd(void)
 	(void)child_sock_send(helpers_vipd(), &v);
 }
 
+static void store_told_cb(void *arg, const struct store_answer *got)
+{
+	if (got->outcome == STORE_DONE)
+		saves_loaded = (unsigned)(uintptr_t)arg;
+}
+
 void nodes_tell_store(void)
 {
+	saves_sent = revoked.saves;
 	if (taken.number > 0)
-		records_query("CALL mha_roster()", STATEMENT_MS, NULL, NULL);
+		records_query("CALL mha_roster()", STATEMENT_MS, store_told_cb, (void *)(uintptr_t)saves_sent);
+}
+
+bool nodes_store_has_revocations(void)
+{
+	return !revoked.is_unsaved && saves_loaded == revoked.saves;
 }
 
 static void tell_host(void)
@@ -225,16 +241,18 @@ static bool is_removed_linked(void)
 	return false;
 }
 
-void nodes_tick(void)
+static void update_links(void)
 {
-	if (is_unsaved)
-		save_roster();
-	if (revoked.is_unsaved)
-		revoked_save(&revoked);
+	char *unsaved = NULL;
+
 	if (relink_ms == 0 || clock_now_ms() < relink_ms || this_node->hub == NULL)
 		return;
 	relink_ms = 0;
 	link_peers_changed(this_node->hub);
+	if (revoked.is_unsaved)
+		unsaved = revoked_lines(&revoked);
+	link_revocations_changed(this_node->hub, unsaved);
+	free(unsaved);
 }
 
 static void take(const struct roster *r, const json_t *serials)
@@ -249,9 +267,47 @@ static void take(const struct roster *r, const json_t *serials)
 	tell_peers();
 	/* A node that was removed shall get to read that before its link goes. */
 	relink_ms = clock_now_ms() + (is_removed_linked() ? FAREWELL_MS : 0);
-	nodes_tick();
+	update_links();
 	tell_host();
 	leave_if_removed();
+}
+
+static void local_list_cb(void *arg, const struct store_answer *got)
+{
+	json_auto_t *all = records_value(got);
+	const json_t *roster = json_object_get(all, "roster");
+
+	(void)arg;
+	/* After `mhad readdress`, the store has the old addresses until there is a leader. */
+	if ((uint64_t)object_number(roster, "number") > taken.number && strcmp(object_text(roster, "uuid"), taken.uuid) == 0 &&
+	    strcmp(object_text(roster, "readdressed"), taken.readdressed) == 0)
+		nodes_read(all);
+}
+
+/* If every running peer has joined while this node was off, no link brings the member list, but Raft does. */
+static void look_for_new_members(void)
+{
+	static int64_t since_ms;
+	int64_t now_ms = clock_now_ms();
+
+	if (since_ms == 0 || !this_node->member.is_member || node_has_generation() || heartbeats_controller() != NODE_NONE)
+		since_ms = now_ms;
+	if (now_ms - since_ms < NO_LEADER_MS)
+		return;
+	since_ms = now_ms;
+	records_look_local("SELECT json_object(" NODES_SQL ")", local_list_cb, NULL);
+}
+
+void nodes_tick(void)
+{
+	if (is_unsaved)
+		save_roster();
+	if (revoked.is_unsaved)
+		revoked_save(&revoked);
+	if (!revoked.is_unsaved && saves_sent != revoked.saves)
+		nodes_tell_store();
+	update_links();
+	look_for_new_members();
 }
 
 void nodes_revoke_before(const char *mark)

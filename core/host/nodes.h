@@ -37,6 +37,7 @@ void nodes_fill_agent(struct agent_node *nodes); /* MAX_NODES places */
 void nodes_tell_dbd(int index);
 void nodes_tell_vipd(void);
 void nodes_tell_store(void);
+bool nodes_store_has_revocations(void); /* the Raft port enforces all that this node knows of */
 /* The roster or the revocations in the store have changed: read them, keep them, tell everybody. Controller only. */
 void roster_refresh(void);
 /* Adds a mark (core/crypto/rotation.h) to the revocation list of all nodes. */

@@ -22,25 +22,31 @@ static bool is_serial(const char *s)
 	return s != NULL && s[0] != '\0' && strlen(s) < 48 && strspn(s, "0123456789abcdef") == strlen(s);
 }
 
-void revoked_save(struct revoked *r)
+char *revoked_lines(const struct revoked *r)
 {
-	json_t *list = json_loads(r->list, 0, NULL);
-	bool was_unsaved = r->is_unsaved;
-	char dir[512], path[528];
-	struct err e = ERR_INIT;
+	json_auto_t *list = json_loads(r->list, 0, NULL);
 	struct buf b = {0};
 	const json_t *o;
 	size_t i;
 
+	json_array_foreach(list, i, o) buf_printf(&b, "%s\n", json_string_value(o));
+	return b.data != NULL ? b.data : mem_strdup("");
+}
+
+void revoked_save(struct revoked *r)
+{
+	char *lines = revoked_lines(r);
+	bool was_unsaved = r->is_unsaved;
+	char dir[512], path[528];
+	struct err e = ERR_INIT;
+
 	snprintf(dir, sizeof dir, "%s/tls", this_node->config->state_dir);
 	snprintf(path, sizeof path, "%s/revoked", dir);
-	json_array_foreach(list, i, o) buf_printf(&b, "%s\n", json_string_value(o));
-	r->is_unsaved = !save_is_absent(dir) && save_file(path, b.data != NULL ? b.data : "", b.len, 0640, &e) != ERR_OK;
+	r->is_unsaved = !save_is_absent(dir) && save_file(path, lines, strlen(lines), 0640, &e) != ERR_OK;
 	r->saves++;
 	if (r->is_unsaved && !was_unsaved)
 		log_error("trust", "could not save the revoked certificates: %s -> retrying", e.text);
-	json_decref(list);
-	buf_done(&b);
+	free(lines);
 }
 
 /* Keeps only the newest mark of each node. False: `mark` is not newer. */

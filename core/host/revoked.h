@@ -14,6 +14,7 @@ struct revoked {
 
 void revoked_load(struct revoked *r);
 void revoked_save(struct revoked *r);
+char *revoked_lines(const struct revoked *r); /* the file's text; returned: free() */
 /* heard: a list of serials; anything else is ignored. True: some are new. */
 bool revoked_take(struct revoked *r, const json_t *heard);
 

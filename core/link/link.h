@@ -5,6 +5,7 @@
 
 #include "core/config/config.h"
 #include "core/base/err.h"
+#include "core/crypto/serial.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -60,6 +61,22 @@ void link_drop(struct link_hub *l, const char *peer, const char *reason);
  * called from within. */
 void link_peers_changed(struct link_hub *l);
 
+/* Applies the revocation list now, also to open connections. unsaved: its lines if they could not be saved, else NULL. */
+void link_revocations_changed(struct link_hub *l, const char *unsaved);
+bool link_is_revoked(const struct link_hub *l, const char *serial);
+
+/* What a peer or client has authenticated with. Empty for root on the Unix socket, and without TLS. */
+struct credential {
+	char token[65];                            /* the SHA-256 of an API token, which overrides the certificate */
+	char serial[SERIAL_SIZE], fingerprint[65]; /* of a certificate */
+	int64_t not_after_s;
+};
+
+/* Borrowed until the next turn of the loop; NULL if the peer is not linked. */
+const struct credential *link_credential(const struct link_hub *l, const char *peer);
+/* Borrowed until the reply. The owner of the request fills in the token. */
+struct credential *http_credential(struct http_request *r);
+
 /* Who asks. An administrator's name is that of the certificate, the OS user at the unix socket, or "insecure" when the
  * configuration has switched authentication off. */
 enum http_who {
@@ -79,6 +96,8 @@ const char *http_from(const struct http_request *r);  /* the numeric address it 
 /* What the request shows instead of a certificate, "Authorization: Bearer ..."; "". Borrowed. */
 const char *http_bearer(const struct http_request *r);
 void http_set_who(struct http_request *r, enum http_who who, const char *name);
+/* Makes the sender HTTP_NOBODY, with this text for http_why. */
+void http_set_refused(struct http_request *r, const char *why);
 #define HTTP_ID_SIZE 65
 /* Names the request in logs, errors, the audit and every answer's X-Request-Id: the client's own X-Request-Id when it is up to
  * 64 of [A-Za-z0-9._:-], else made here. Borrowed. */
@@ -109,6 +128,7 @@ struct http_copy {
 	const char *id, *trace;          /* NULL: a new one; none */
 	const char *args[HTTP_ARGS_MAX]; /* decoded "name=value" */
 	unsigned args_count;
+	struct credential credential;
 	enum http_who who;
 	int64_t at_ms; /* as http_at_ms; 0: now */
 };

@@ -173,6 +173,8 @@ void guest_identify(struct conn *c)
 		return;
 	c->is_asked = true;
 	c->who = HTTP_NOBODY;
+	c->is_node = false;
+	c->is_removed = false;
 	if (c->is_local) {
 		identify_local(c);
 		return;

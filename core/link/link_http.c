@@ -146,8 +146,10 @@ static void set_sender(struct http_request *r, struct conn *c)
 		return;
 	}
 	r->who = c->who;
+	r->credential = c->credential;
 	str_copy(r->name, sizeof r->name, c->name);
-	str_copy(r->why, sizeof r->why, c->why);
+	if (c->who == HTTP_NOBODY)
+		str_copy(r->why, sizeof r->why, c->why);
 }
 
 static int start_request(struct link_hub *l, struct lws *wsi, struct http_session *s, const char *path)

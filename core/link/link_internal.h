@@ -55,9 +55,10 @@ struct conn {
 	bool is_known;     /* not a guest: who it is has been shown, or nobody asks in this cluster */
 	enum http_who who;
 	char name[33];
-	char serial[48]; /* of its certificate; "" none */
+	struct credential credential;
 	char why[256];   /* it may not do what an administrator may */
 	bool is_node;    /* its certificate may open a peer link */
+	bool is_removed; /* its certificate names a removed node, which may connect to learn that */
 	bool is_dialled;
 	bool is_met;         /* dialled: TCP is connected */
 	bool is_open;        /* upgraded: frames may be written */
@@ -159,6 +160,7 @@ struct http_request {
 	int status;
 	char *content_type, *reply;
 	enum http_who who;
+	struct credential credential;
 	int64_t since_ms, at_ms;
 	char name[33], from[64], why[256];
 	char id[HTTP_ID_SIZE], trace[HTTP_TRACE_SIZE], bearer[HTTP_BEARER_SIZE], version[40];
@@ -180,7 +182,7 @@ void link_hurry(struct link_hub *l);
 int link_open(struct link_hub *l, struct err *e) MUST_USE;
 void link_tls_tick(struct link_hub *l, int64_t now);
 int link_tls_server_context(struct link_hub *l, SSL_CTX *ctx); /* nonzero: it cannot be used */
-/* Sets who, name and serial of c by its certificate. ERR_REFUSED says what is wrong with it. */
+/* Sets who, name and credential of c by its certificate. ERR_REFUSED says what is wrong with it. */
 int link_tls_peer(struct conn *c, const char *expected, struct err *e) MUST_USE;
 void link_tls_failed(struct conn *c); /* it ends and its handshake was not done: note why */
 

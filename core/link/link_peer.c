@@ -161,7 +161,7 @@ static void receive_hello(struct conn *c, const char *name, const char *hello)
 	if (strcmp(name, l->config->node) == 0)
 		snprintf(reason, sizeof reason, "the name \"%s\" is already used by this node: node names must be unique",
 		         name);
-	else if (p == NULL && was_removed(l, name))
+	else if (c->is_removed || (p == NULL && was_removed(l, name)))
 		snprintf(reason, sizeof reason,
 		         "node \"%s\" was removed from the cluster: to rejoin, empty its state directory and add it again",
 		         name);
@@ -296,8 +296,8 @@ static int check_upgrade(struct conn *c)
 	}
 	if (lws_hdr_copy(c->wsi, uri, sizeof uri, WSI_TOKEN_GET_URI) <= 0 || strcmp(uri, LINK_PATH) != 0)
 		return -1;
-	if (c->is_secure && !c->is_node) {
-		refusal_note(c->hub, c->from, "peer connections require a node certificate");
+	if (c->is_secure && !c->is_node && !c->is_removed) {
+		refusal_note(c->hub, c->from, c->why[0] != '\0' ? c->why : "peer connections require a node certificate");
 		return -1;
 	}
 	return 0;
@@ -488,6 +488,13 @@ bool link_is_up(const struct link_hub *l, const char *peer)
 	const struct peer *p = find_peer((struct link_hub *)(uintptr_t)l, peer);
 
 	return p != NULL && p->up != NULL;
+}
+
+const struct credential *link_credential(const struct link_hub *l, const char *peer)
+{
+	const struct peer *p = find_peer((struct link_hub *)(uintptr_t)l, peer);
+
+	return p != NULL && p->up != NULL ? &p->up->credential : NULL;
 }
 
 int64_t link_round_trip_ns(const struct link_hub *l, const char *peer)

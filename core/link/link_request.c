@@ -69,6 +69,7 @@ void http_describe(const struct http_request *r, struct http_copy *ret)
 	ret->name = r->name;
 	ret->from = r->from;
 	ret->who = r->who;
+	ret->credential = r->credential;
 	ret->at_ms = r->at_ms;
 	ret->id = r->id;
 	ret->trace = r->trace;
@@ -92,6 +93,7 @@ struct http_request *http_request_new(struct link_hub *l, const struct http_copy
 	r->answer = answer;
 	r->answer_arg = arg;
 	r->who = from->who;
+	r->credential = from->credential;
 	r->at_ms = from->at_ms != 0 ? from->at_ms : r->at_ms;
 	str_copy(r->path, sizeof r->path, from->path);
 	str_copy(r->name, sizeof r->name, from->name);
@@ -147,6 +149,18 @@ void http_set_who(struct http_request *r, enum http_who who, const char *name)
 	str_copy(r->name, sizeof r->name, name);
 	if (c != NULL)
 		conn_know(c); /* an open page is no guest that a newer one may push out */
+}
+
+void http_set_refused(struct http_request *r, const char *why)
+{
+	r->who = HTTP_NOBODY;
+	r->name[0] = '\0';
+	str_copy(r->why, sizeof r->why, why);
+}
+
+struct credential *http_credential(struct http_request *r)
+{
+	return &r->credential;
 }
 
 const char *http_id(const struct http_request *r)

@@ -117,11 +117,31 @@ static void check_everybody(struct link_hub *l)
 	struct conn *c;
 
 	for (c = l->conns; c != NULL && !l->is_stopping; c = c->next) {
-		if (c->serial[0] == '\0' || c->is_dropped || !tls_is_revoked(l->tls, c->serial))
+		if (c->credential.serial[0] == '\0' || c->is_dropped)
+			continue;
+		c->is_asked = false; /* its next request is identified again */
+		/* A running request gets its response: it may be the one that has revoked the certificate. */
+		if (!tls_is_revoked(l->tls, c->credential.serial) || link_http_is_busy(l, c->wsi))
 			continue;
 		refusal_note(l, c->from, "its certificate was revoked");
 		conn_drop(c, "its certificate was revoked");
 	}
+}
+
+void link_revocations_changed(struct link_hub *l, const char *unsaved)
+{
+	if (l->tls == NULL)
+		return;
+	if (unsaved != NULL)
+		tls_add_revoked(l->tls, unsaved);
+	tls_refresh_soon(l->tls);
+	l->tls_number = tls_refresh(l->tls);
+	check_everybody(l);
+}
+
+bool link_is_revoked(const struct link_hub *l, const char *serial)
+{
+	return l->tls != NULL && tls_is_revoked(l->tls, serial);
 }
 
 void link_tls_tick(struct link_hub *l, int64_t now)
@@ -155,12 +175,29 @@ void link_tls_failed(struct conn *c)
 		c->peer->next_dial_ms = clock_now_ms() + LINK_REDIAL_REFUSED_MS;
 }
 
+static enum tls_membership membership_of(const struct config_node *node)
+{
+	if (node == NULL)
+		return TLS_UNLISTED;
+	return node->is_removed ? TLS_REMOVED : TLS_MEMBER;
+}
+
+static enum http_who role_of(struct link_hub *l, const struct pki_subject *s, enum tls_membership membership)
+{
+	if (s->kind == PKI_ADMIN)
+		return HTTP_ADMIN;
+	/* Load balancers and monitors use other certificates of the operator's CA. */
+	if (membership == TLS_UNLISTED && s->uuid[0] == '\0')
+		return HTTP_NODE;
+	return tls_admit(l->tls, s, membership, false, NULL) == ERR_OK ? HTTP_NODE : HTTP_NOBODY;
+}
+
 int link_tls_peer(struct conn *c, const char *expected, struct err *e)
 {
 	struct pki_info info = {0};
 	SSL *ssl = c->wsi != NULL ? lws_get_ssl(c->wsi) : NULL;
 	const struct config_node *node;
-	bool is_replaced;
+	bool is_at_home;
 	int rc;
 
 	if (ssl == NULL)
@@ -168,22 +205,19 @@ int link_tls_peer(struct conn *c, const char *expected, struct err *e)
 	rc = tls_peer(c->hub->tls, ssl, expected, &info, e);
 	if (rc != ERR_OK)
 		return rc;
-	if (info.subject.kind == PKI_CA || (expected != NULL && info.subject.kind == PKI_ADMIN))
-		return err_set(e, ERR_REFUSED, "its certificate is not a node certificate");
 	/* A host that was restored from a snapshot asks for a new certificate over its peer link, and gets nothing else. */
 	node = config_find_node(c->hub->config, info.subject.name);
-	is_replaced = tls_is_replaced(c->hub->tls, &info.subject);
-	if (is_replaced && (node == NULL || !resolve_is_same(node->address, c->from)))
-		return err_set(e, ERR_REFUSED, "the certificate of \"%s\" has been replaced and revoked", info.subject.name);
-	c->is_node = info.subject.kind == PKI_NODE;
-	if (!c->is_node)
-		c->who = HTTP_ADMIN;
-	else if (is_replaced || (node != NULL && node->is_removed))
-		c->who = HTTP_NOBODY;
-	else
-		c->who = HTTP_NODE;
+	is_at_home = node != NULL && resolve_is_same(node->address, c->from);
+	c->is_node = tls_admit(c->hub->tls, &info.subject, membership_of(node), is_at_home, e) == ERR_OK;
+	c->is_removed = info.subject.kind == PKI_NODE && membership_of(node) == TLS_REMOVED;
+	c->who = role_of(c->hub, &info.subject, membership_of(node));
+	if (!c->is_node && !c->is_removed && (expected != NULL || c->who == HTTP_NOBODY))
+		return ERR_REFUSED;
+	str_copy(c->why, sizeof c->why, c->is_node ? "" : e->text);
 	str_copy(c->name, sizeof c->name, info.subject.name);
-	str_copy(c->serial, sizeof c->serial, info.serial);
+	str_copy(c->credential.serial, sizeof c->credential.serial, info.serial);
+	str_copy(c->credential.fingerprint, sizeof c->credential.fingerprint, info.fingerprint);
+	c->credential.not_after_s = info.not_after_s;
 	conn_know(c);
 	return ERR_OK;
 }

@@ -137,7 +137,11 @@ static bool told_cb(void *arg, uint64_t id, const char *address)
 		return true; /* it is only slow: the leader has not changed */
 	if (id == 0)
 		id = node_hint_poll(n->hint, &address);
-	set_leader(n, id, id != 0 && address != NULL ? address : "");
+	if (id == 0 || address == NULL)
+		address = "";
+	if (!n->is_alone)
+		front_set_leader(node_dqlite_front(n->dqlite), address);
+	set_leader(n, id, address);
 	return id != 0;
 }
 

@@ -25,6 +25,8 @@ void front_set_nodes(struct front *f, const struct config *c)
 	struct roster roster;
 	bool has_roster = c->state_dir != NULL && roster_load(c, &roster, NULL) == ERR_OK;
 
+	if (f->tls != NULL)
+		tls_refresh_soon(f->tls); /* a name that joins again comes with revocations */
 	pthread_mutex_lock(&f->lock);
 	if (has_roster)
 		f->roster = roster;
@@ -105,15 +107,34 @@ bool front_is_removed_host(struct front *f, const char *host)
 	return is_removed && !is_member;
 }
 
-bool front_is_removed(struct front *f, const char *name)
+void front_set_leader(struct front *f, const char *address)
 {
-	bool is_removed = false;
+	pthread_mutex_lock(&f->lock);
+	str_copy(f->leader, sizeof f->leader, address);
+	pthread_mutex_unlock(&f->lock);
+}
+
+/* A listed leader sends its member list over the peer link, so the list can stay outdated only without one. */
+enum tls_membership front_membership(struct front *f, const char *name, const char *dialled)
+{
+	enum tls_membership membership = TLS_MAYBE_NEW;
 
 	pthread_mutex_lock(&f->lock);
-	for (unsigned i = 0; i < f->node_count; i++)
-		is_removed |= f->nodes[i].is_removed && strcmp(f->nodes[i].name, name) == 0;
+	/* Only members say where the leader is. A node that cannot save the list still forwards SQL to a new one. */
+	if (dialled != NULL && strcmp(dialled, f->leader) == 0)
+		membership = TLS_MEMBER;
+	for (unsigned i = 0; i < f->node_count; i++) {
+		const struct front_node *n = &f->nodes[i];
+
+		if (strcmp(n->name, name) == 0) {
+			membership = n->is_removed ? TLS_REMOVED : TLS_MEMBER;
+			break;
+		}
+		if (!n->is_removed && strcmp(n->address, f->leader) == 0)
+			membership = TLS_UNLISTED;
+	}
 	pthread_mutex_unlock(&f->lock);
-	return is_removed;
+	return membership;
 }
 
 /* --- what other threads ask for --- */
@@ -227,7 +248,7 @@ static void tick_cb(uv_timer_t *tick)
 	pthread_mutex_lock(&f->lock);
 	nodes_number = f->nodes_number;
 	pthread_mutex_unlock(&f->lock);
-	if (number != f->checked_number || nodes_number != f->nodes_checked)
+	if (number != f->checked_number || nodes_number != f->nodes_checked || f->has_unlisted_peer)
 		link_check_peers(f);
 	f->checked_number = number;
 	f->nodes_checked = nodes_number;

@@ -49,6 +49,9 @@ void front_free(struct front *f);
  * answer there. */
 void front_set_nodes(struct front *f, const struct config *c);
 
+/* From any thread. The Raft address of the leader, or "" if none is known. */
+void front_set_leader(struct front *f, const char *address);
+
 /* From any thread. *ret_name (FRONT_NAME_CAP): who must answer at the address, "" when it is not listed. False: a removed
  * node's. */
 bool front_find_node(struct front *f, const char *address, char *ret_name);

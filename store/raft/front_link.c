@@ -164,19 +164,16 @@ static void open_link(struct link *l)
 static int check_peer(struct link *l, struct err *e)
 {
 	struct pki_info info;
+	enum tls_membership membership;
 	int rc = tls_peer(l->front->tls, l->outside.ssl, l->expected[0] != '\0' ? l->expected : NULL, &info, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	if (info.subject.kind != PKI_NODE)
-		return err_set(e, ERR_REFUSED, "\"%s\" presented an administrator certificate, but this port is for nodes",
-		               info.subject.name);
 	str_copy(l->name, sizeof l->name, info.subject.name);
-	if (l->state != LINK_OPEN && tls_is_replaced(l->front->tls, &info.subject))
-		return err_set(e, ERR_REFUSED, "the certificate of \"%s\" has been replaced and revoked", info.subject.name);
-	if (front_is_removed(l->front, info.subject.name))
-		return err_set(e, ERR_REFUSED, "node \"%s\" has been removed from the cluster", info.subject.name);
-	return ERR_OK;
+	membership = front_membership(l->front, l->name, l->is_dialled ? l->address : NULL);
+	if (membership == TLS_MAYBE_NEW)
+		l->front->has_unlisted_peer = true;
+	return tls_admit(l->front->tls, &info.subject, membership, l->state == LINK_OPEN, e);
 }
 
 void link_check_peers(struct front *f)
@@ -184,6 +181,7 @@ void link_check_peers(struct front *f)
 	struct link *l, *next;
 	struct err e = ERR_INIT;
 
+	f->has_unlisted_peer = false;
 	for (l = TAILQ_FIRST(&f->open); l != NULL; l = next) {
 		next = TAILQ_NEXT(l, entry);
 		if (l->outside.ssl != NULL && check_peer(l, &e) != ERR_OK)

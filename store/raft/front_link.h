@@ -114,6 +114,7 @@ struct front {
 	uv_timer_t tick, watch;
 	struct link_list strangers, open; /* strangers: the oldest first */
 	unsigned stranger_count /* accepted ones */, link_count;
+	bool has_unlisted_peer; /* the open links are checked at every tick */
 	struct refusals refusals;
 	unsigned checked_number; /* tls_refresh's, when the open links were last checked */
 	uint64_t snapshot_index; /* where the last snapshot ends that a leader has sent; 0: none */
@@ -124,6 +125,7 @@ struct front {
 	pthread_mutex_t lock; /* of what follows */
 	struct front_node nodes[CONFIG_NODES_MAX];
 	struct roster roster;
+	char leader[NET_ADDRESS_CAP]; /* "": none is known */
 	unsigned node_count, nodes_number, nodes_checked;
 	struct dial_list dials;
 	struct dial_list parked; /* unfinished attempts of front_dial, the oldest first */
@@ -193,7 +195,8 @@ int front_connect_inside(const char *name);
 
 /* --- front.c --- */
 
-bool front_is_removed(struct front *f, const char *name);
+/* dialled: the address at which this node has reached the peer; NULL for an accepted connection. */
+enum tls_membership front_membership(struct front *f, const char *name, const char *dialled);
 /* Without encryption there is nothing but the address to tell a removed node by. host is numeric. */
 bool front_is_removed_host(struct front *f, const char *host);
 
