@@ -425,13 +425,13 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, required: [serial], properties: {serial: {type: string}}}
+            schema: {type: object, required: [serial], properties: {serial: {type: string, description: "hexadecimal, as OpenSSL or a browser prints it"}}}
       responses:
         "200":
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, serial, name], properties: {version: {type: integer}, serial: {type: string}, name: {type: string}}}
+              schema: {type: object, required: [version, serial, name], properties: {version: {type: integer}, serial: {type: string}, name: {type: string}, unconfirmed: {$ref: "#/components/schemas/UnconfirmedPorts"}, warnings: {type: array, items: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens:
     get:
@@ -457,7 +457,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, name, role, token, expires_at], properties: {version: {type: integer}, name: {type: string}, role: {type: string}, token: {type: string}, expires_at: {type: string}, replaced: {type: boolean, description: an old token of this name was revoked}}}
+              schema: {type: object, required: [version, name, role, token, expires_at], properties: {version: {type: integer}, name: {type: string}, role: {type: string}, token: {type: string}, expires_at: {type: string}, replaced: {type: boolean, description: an old token of this name was revoked}, unconfirmed: {$ref: "#/components/schemas/UnconfirmedPorts"}, warnings: {type: array, items: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens/drop:
     post:
@@ -472,7 +472,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}}}
+              schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}, unconfirmed: {$ref: "#/components/schemas/UnconfirmedPorts"}, warnings: {type: array, items: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/users:
     get:
@@ -1222,6 +1222,10 @@ components:
     BackupSettings:
       type: object
       properties: {keep: {type: string}, interval: {type: string}, log_interval: {type: string}, drill_interval: {type: string}, stall_limit: {type: string}}
+    UnconfirmedPorts:
+      type: array
+      description: the ports that have not confirmed a revocation
+      items: {type: object, required: [node, port], properties: {node: {type: string}, port: {type: integer}}}
     RestoreTarget:
       type: object
       description: at most one of time, backup, position and undo; none for the latest state. base names the backup to start from.

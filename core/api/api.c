@@ -2,6 +2,7 @@
 #include "core/api/api.h"
 
 #include "core/api/request/audit.h"
+#include "core/api/request/credential.h"
 #include "core/api/request/dispatch.h"
 #include "core/api/request/forward.h"
 #include "core/api/request/known.h"
@@ -51,8 +52,6 @@ static bool refuse_stranger(struct http_request *r, const struct route_rule *rul
 		snprintf(text, sizeof text, "permission denied for %s: role %s is required", name, routes_role(least));
 	else if (who == HTTP_NODE)
 		snprintf(text, sizeof text, "permission denied for node %s: an administrator certificate is required", name);
-	else if (http_bearer(r)[0] != '\0')
-		snprintf(text, sizeof text, "invalid or expired API token");
 	else if (http_why(r)[0] != '\0')
 		snprintf(text, sizeof text, "%s", http_why(r));
 	else
@@ -63,6 +62,25 @@ static bool refuse_stranger(struct http_request *r, const struct route_rule *rul
 	                   "--out DIR`",
 	                   "request", http_id(r)));
 	return true;
+}
+
+static void refuse_unverified(struct http_request *r)
+{
+	if (!postpone(r))
+		api_error(r, ERR_NOQUORUM, "this node cannot verify the credential without a leader",
+		          "try again, or run mha-shell as root on the node");
+}
+
+static bool goes_to_leader(const struct route_rule *rule)
+{
+	return rule != NULL && rule->place == ROUTE_CONTROLLER && !node_is_controller() && heartbeats_controller() != NODE_NONE;
+}
+
+/* Monitoring works without a leader, and changes are checked later. Other reads may reveal secrets. */
+static bool is_unverified_read(struct http_request *r, const struct route_rule *rule)
+{
+	return rule->least > HTTP_READER && strcmp(rule->method, "GET") == 0 && !goes_to_leader(rule) &&
+	       known_lacks_certificate(r);
 }
 
 /* --- where it goes --- */
@@ -157,8 +175,8 @@ static bool is_ours(const char *method, const char *path)
 	       strcmp(route.name, this_node->config->node) == 0;
 }
 
-/* Only the controller can write to the audit, so a change of one node goes by it. Without one it is carried out all the same:
- * then logs are needed most. */
+/* Only the controller can write to the audit, so a change of one node goes by it. Without one it is still carried out for
+ * root: then logs are needed most. */
 static void ask_node(struct http_request *r, const struct route_rule *rule, const struct api_route *route)
 {
 	bool is_post = strcmp(http_method(r), "POST") == 0, is_controller = node_is_controller();
@@ -166,6 +184,10 @@ static void ask_node(struct http_request *r, const struct route_rule *rule, cons
 
 	if (controller != NODE_NONE) {
 		pass_to_controller(r, controller);
+		return;
+	}
+	if (is_post && !is_controller && credential_is_presented(r)) {
+		refuse_unverified(r);
 		return;
 	}
 	if (is_post && is_controller && !audit_begin(r))
@@ -180,14 +202,9 @@ static void ask_node(struct http_request *r, const struct route_rule *rule, cons
 static void serve(struct http_request *r)
 {
 	const struct route_rule *rule = routes_find(http_method(r), http_path(r));
-	const char *name = "";
-	enum http_who who = HTTP_NOBODY;
 	struct api_route route;
 
-	if (http_who(r, NULL) == HTTP_NOBODY && http_bearer(r)[0] != '\0')
-		who = known_token(http_bearer(r), &name);
-	if (who != HTTP_NOBODY)
-		http_set_who(r, who, name);
+	credential_identify(r, goes_to_leader(rule));
 	if (refuse_stranger(r, rule))
 		return;
 	if (rule != NULL && rule->place == ROUTE_PAGE)
@@ -196,6 +213,8 @@ static void serve(struct http_request *r)
 		refuse_method(r);
 	else if (!rule->is_health && strcmp(http_method(r), "OPTIONS") == 0)
 		tell_methods(r);
+	else if (is_unverified_read(r, rule))
+		refuse_unverified(r);
 	else if (rule->place == ROUTE_HERE)
 		call_handler(r, rule, &route);
 	else if (rule->place == ROUTE_NODE)

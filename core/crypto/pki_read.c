@@ -91,9 +91,19 @@ int pki_read_key(const char *pem, EVP_PKEY **ret, struct err *e)
 
 /* --- who --- */
 
+/* Ends the text with an ellipsis after a whole UTF-8 character. It has at least cap bytes, and then fewer. */
+static void shorten(unsigned char *text, size_t cap)
+{
+	size_t len = cap - sizeof "...";
+
+	while ((text[len] & 0xc0) == 0x80)
+		len--;
+	memcpy(text + len, "...", sizeof "...");
+}
+
 /* Text of one entry of the subject's name. False when it is missing, there twice, too long or holds a NUL: half a name could be
- * another's. */
-static bool subject_entry(X509 *x, int nid, char *buf, size_t cap)
+ * another's. A label decides nothing, so a long one is shortened. */
+static bool subject_entry(X509 *x, int nid, bool is_label, char *buf, size_t cap)
 {
 	const X509_NAME *name = X509_get_subject_name(x);
 	int at = X509_NAME_get_index_by_NID(name, nid, -1);
@@ -104,9 +114,11 @@ static bool subject_entry(X509 *x, int nid, char *buf, size_t cap)
 	if (at < 0 || X509_NAME_get_index_by_NID(name, nid, at) >= 0)
 		return false;
 	len = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, at)));
-	fits = len > 0 && strlen((char *)text) == (size_t)len && (size_t)len < cap;
+	fits = len > 0 && strlen((char *)text) == (size_t)len && (is_label || (size_t)len < cap);
+	if (fits && (size_t)len >= cap)
+		shorten(text, cap);
 	if (fits)
-		memcpy(buf, text, (size_t)len + 1);
+		str_copy(buf, cap, (char *)text);
 	OPENSSL_free(text);
 	return fits;
 }
@@ -199,7 +211,7 @@ static int read_subject(X509 *x, struct pki_subject *ret, struct err *e)
 	            : has_unit(x, PKI_ADMIN_UNIT)  ? PKI_ADMIN
 	            : has_unit(x, PKI_SERVER_UNIT) ? PKI_SERVER
 	                                           : PKI_OTHER;
-	if (subject_entry(x, NID_commonName, ret->name, sizeof ret->name) || ret->kind == PKI_CA)
+	if (subject_entry(x, NID_commonName, ret->kind == PKI_ADMIN, ret->name, sizeof ret->name) || ret->kind == PKI_CA)
 		return ERR_OK;
 	return err_set(e, ERR_INVAL, "the subject must have one CN of 1 to %zu bytes: the node name", sizeof ret->name - 1);
 }

@@ -9,6 +9,7 @@
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/records/txn.h"
+#include "core/trust/trust.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -66,7 +67,10 @@ static void put_dismissed(struct buf *b)
 	sql_add(b, "DELETE FROM db_instance WHERE node = ?; DELETE FROM node WHERE name = ?;", name, name);
 	kept_data_forget_node(b, name);
 	sql_add(b, "UPDATE roster SET removed_at = ?, leaving_at = 0 WHERE name = ?;", now, name);
-	sql_add(b, "UPDATE certificate SET revoked_at = ? WHERE kind <> 'admin' AND name = ? AND revoked_at = 0;", now, name);
+	/* A host may join again with its certificate from the operator's CA, so only the next join revokes that. */
+	if (trust_is_managed())
+		sql_add(b, "UPDATE certificate SET revoked_at = ? WHERE kind <> 'admin' AND name = ? AND revoked_at = 0;", now,
+		        name);
 	sql_add(b, "UPDATE secret_join SET expires_at = 0 WHERE node = ? AND used_at = 0;", name);
 }
 

@@ -3,6 +3,7 @@
 
 #include "core/api/api.h"
 #include "core/api/request/forward.h"
+#include "core/api/request/known.h"
 #include "core/api/store_ask.h"
 #include "core/backup/repo.h"
 #include "core/backup/repo_flush.h"
@@ -57,6 +58,7 @@ static void peer_down(void *arg, const char *peer, const char *reason)
 	(void)arg;
 	log_info("peer", "lost the connection to %s: %s", peer, reason);
 	forward_link_down(peer);
+	known_link_down(codec_node(this_node->config, peer));
 	task_relay_link_down(codec_node(this_node->config, peer));
 }
 

@@ -5,6 +5,7 @@
 #include "core/api/request/forward.h"
 #include "core/api/request/known.h"
 #include "core/api/request/postpone.h"
+#include "core/api/request/revocation.h"
 #include "core/api/routes/handlers.h"
 #include "core/api/routes/reinit.h"
 #include "core/backup/backups.h"
@@ -51,6 +52,7 @@
 #include "core/telemetry/tracer.h"
 #include "core/trust/encryption.h"
 #include "core/trust/key_sharing.h"
+#include "core/trust/presented.h"
 #include "core/trust/trust.h"
 
 #include <string.h>
@@ -93,6 +95,7 @@ static const struct part parts[] = {
          .end = membership_end},
         {.start = nodes_start, .tick = nodes_tick, .frames = "roster", .frame = nodes_frame},
         {.start = trust_start, .tick = trust_tick, .frames = "cert", .frame = trust_frame, .stop = trust_stop},
+        {.tick = presented_tick, .frames = "cert-in-use", .frame = presented_frame},
         {.tick = own_configs_tick, .frames = "config", .frame = own_config_frame},
         {.tick = group_configs_tick,
          .frames = "config-tried",
@@ -125,7 +128,8 @@ static const struct part parts[] = {
         {.start = watchdog_run_start, .tick = watchdog_run_tick},
         {.tick = fencing_tick, .stop = fencing_stop},
         {.tick = forward_tick, .frames = "api", .frame = forward_frame},
-        {.tick = known_tick},
+        {.tick = known_tick, .frames = "api-access", .frame = known_frame},
+        {.tick = revocation_tick, .frames = "api-revocation", .frame = revocation_frame},
         {.start = gauge_start, .tick = gauge_tick},
         {.tick = tracer_tick},
         {.start = alerts_start, .tick = alerts_tick},

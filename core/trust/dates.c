@@ -7,6 +7,7 @@
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
 #include "core/records/records.h"
+#include "core/trust/trust.h"
 
 #include <stdio.h>
 
@@ -68,7 +69,7 @@ static void look(int64_t now_ms)
 		look_at_file("tls.server", c->tls.server);
 		look_at_file("sql.cert", c->sql.cert);
 	}
-	if (!node_is_controller()) {
+	if (!node_is_controller() || !trust_is_managed()) {
 		first_admin = (struct expiry){0};
 	} else if (now_ms >= first_admin.next_look_ms) {
 		first_admin.next_look_ms = now_ms + ADMINS_MS;

@@ -95,6 +95,11 @@ const struct pki_info *trust_own(void)
 	return trust.has_own ? &trust.own.info : NULL;
 }
 
+const struct pki_info *trust_server(void)
+{
+	return trust.server.info.serial[0] != '\0' ? &trust.server.info : NULL;
+}
+
 bool trust_ca(struct pki_info *ret)
 {
 	if (trust.ca.serial[0] == '\0')
@@ -190,14 +195,21 @@ const char *trust_first_ca(void)
 static void keep_mark(int64_t now)
 {
 	const struct pki_subject *self = &trust.own.info.subject;
-	char mark[ROTATION_MARK_SIZE];
 
 	if (trust.revocations != nodes_revocations())
 		trust.marked = creds_find_rotation(this_node->config, self);
 	trust.revocations = nodes_revocations();
-	if (self->rotation <= trust.marked || !are_all_upgraded() || now - trust.renewed_ms < SETTLE_MS)
+	if (self->rotation > trust.marked && now - trust.renewed_ms >= SETTLE_MS)
+		trust_revoke_earlier(self);
+}
+
+void trust_revoke_earlier(const struct pki_subject *node)
+{
+	char mark[ROTATION_MARK_SIZE];
+
+	if (!trust_is_managed() || !are_all_upgraded())
 		return;
-	rotation_mark(self, mark);
+	rotation_mark(node, mark);
 	nodes_revoke_before(mark);
 }
 
@@ -290,6 +302,8 @@ static bool needs_renewal(const struct held *h, int64_t now_s)
 {
 	if (h->kind == PKI_NODE && h->info.subject.rotation < trust.marked)
 		return true; /* this host was restored from a snapshot */
+	if (h->kind == PKI_SERVER && link_is_revoked(this_node->hub, h->info.serial))
+		return true;
 	if ((!pki_is_undated(&h->info) || !pki_is_undated(&trust.ca)) && can_get_undated())
 		return true;
 	if (h->info.subject.address[0] != '\0' && !resolve_is_same(h->info.subject.address, this_node->config->address))

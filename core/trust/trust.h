@@ -14,6 +14,10 @@
 
 #define TRUST_LIFETIME_POLICY "cert_lifetime_s" /* of certificates issued from now on */
 
+/* The fingerprint of an administrator's row in `certificate`; '' if an older release has issued it. It is kept in `policy`,
+ * so that it needs no newer schema and is recorded during an upgrade too. */
+#define TRUST_FINGERPRINT_SQL "coalesce((SELECT value FROM policy p WHERE p.name = 'fingerprint:' || serial), '')"
+
 void trust_start(void);
 void trust_stop(void);
 void trust_instances_changed(void); /* new instances get the servers' certificate too */
@@ -24,11 +28,15 @@ bool trust_is_managed(void);
 
 void trust_frame(int node, const char *type, const json_t *o);
 
+/* Revokes what the cluster's CA has signed for this node's name before this rotation, with or without a row. */
+void trust_revoke_earlier(const struct pki_subject *node);
+
 /* Have a node renew its certificate now; false: it cannot be reached. Controller only. */
 bool trust_ask_to_rotate(int node);
 
 /* This node's certificate as last read. Borrowed; NULL: none. */
 const struct pki_info *trust_own(void);
+const struct pki_info *trust_server(void); /* the same for its database servers */
 /* The CA's certificate as `cluster init` created it. Join tokens name it, and nodes send it after their own. Borrowed. */
 const char *trust_first_ca(void);
 bool trust_ca(struct pki_info *ret); /* false: not read yet, or there is none */

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 #define READ_MS     3000
-#define KEEP_ADMINS 1000 /* rows of expired certificates: the clock may be wrong, and only what has a row can be revoked */
+#define KEEP_ADMINS 1000 /* rows of expired certificates: the clock may be wrong, and only what has a row is accepted */
 
 struct issue_job {
 	struct trust_issue issue; /* its strings are this job's */
@@ -55,6 +55,12 @@ void trust_certificate_row(struct buf *b, const struct pki_info *info)
 {
 	sql_add(b, "INSERT INTO certificate (serial, kind, name, issued_at, not_after) VALUES (?, ?, ?, ?, ?);", info->serial,
 	        pki_kind_name(info->subject.kind), info->subject.name, clock_wall_ms(), info->not_after_s * 1000);
+	if (info->subject.kind == PKI_ADMIN)
+		sql_add(b,
+		        "DELETE FROM policy WHERE name GLOB 'fingerprint:*' AND name NOT IN (SELECT 'fingerprint:' || serial "
+		        "FROM certificate WHERE revoked_at = 0);"
+		        "INSERT INTO policy (name, value) VALUES ('fingerprint:' || ?, ?);",
+		        info->serial, info->fingerprint);
 }
 
 /* A node's mark keeps out the certificates whose rows go here. It may be two rotations behind the new one. */

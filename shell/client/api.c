@@ -207,6 +207,18 @@ int api_change(struct shell *sh, const char *path, json_t *body, json_t **ret, s
 	return api_call(sh, &(struct api_call){.path = path, .body = body, .timeout_ms = API_CHANGE_TIMEOUT_MS}, ret, e);
 }
 
+void api_say_warnings(const json_t *reply)
+{
+	const json_t *warning;
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "warnings"), i, warning)
+	{
+		if (json_is_string(warning))
+			shell_say("warning: %s", json_string_value(warning));
+	}
+}
+
 int api_post(struct shell *sh, const char *path, json_t *body, const char *said, struct err *e)
 {
 	char text[32];
@@ -219,6 +231,7 @@ int api_post(struct shell *sh, const char *path, json_t *body, const char *said,
 		out_json(&sh->out, reply);
 	else
 		shell_say("%s", said != NULL ? said : api_text(reply, "text", text));
+	api_say_warnings(reply);
 	json_decref(reply);
 	return ERR_OK;
 }

@@ -61,4 +61,7 @@ const char *api_string(const json_t *object, const char *key);
 /* Is the instance's driver working on it: creating, copying, starting or stopping it? */
 bool api_is_busy(const json_t *instance);
 
+/* Prints the "warnings" of a response, which may be NULL. */
+void api_say_warnings(const json_t *reply);
+
 #endif

@@ -47,9 +47,7 @@ static int post_until_answered(struct shell *sh, const char *path, json_t **ret,
 static int pursue(struct shell *sh, const char *path, const char *removed, struct err *e)
 {
 	json_auto_t *reply = NULL;
-	const json_t *warning;
 	bool was_lost = false;
-	size_t i;
 	int rc = post_until_answered(sh, path, &reply, &was_lost, e);
 
 	if (rc == ERR_NOTFOUND && was_lost && removed != NULL) {
@@ -58,11 +56,7 @@ static int pursue(struct shell *sh, const char *path, const char *removed, struc
 	} else if (rc != ERR_OK) {
 		return rc;
 	}
-	json_array_foreach(json_object_get(reply, "warnings"), i, warning)
-	{
-		if (json_is_string(warning))
-			shell_say("warning: %s", json_string_value(warning));
-	}
+	api_say_warnings(reply);
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
 	else

@@ -80,6 +80,7 @@ int token_add(struct shell *sh, const struct options *o, const char *const *args
 	rc = create_token(sh, "/v1/tokens/add", body, o->ttl, "3650d", &reply, e);
 	if (rc == ERR_OK && api_bool(reply, "replaced"))
 		shell_say("warning: this revokes the old API token %s; --if-not-exists keeps an existing token", args[0]);
+	api_say_warnings(reply);
 	if (rc == ERR_OK)
 		shell_say("this API token is shown only once; enter it on the status page (https://NODE:7400/), send it as "
 		          "\"Authorization: Bearer ...\", or set $MHA_TOKEN for mha-shell");
@@ -93,6 +94,6 @@ int token_drop(struct shell *sh, const struct options *o, const char *const *arg
 	(void)o;
 	if (strchr(args[0], ':') != NULL)
 		return api_post(sh, "/v1/tokens/drop", json_pack("{s:s}", "name", args[0]), "revoked the join token", e);
-	snprintf(said, sizeof said, "revoked API token %.40s; all nodes reject it within seconds", args[0]);
+	snprintf(said, sizeof said, "revoked API token %.40s", args[0]);
 	return api_post(sh, "/v1/tokens/drop", json_pack("{s:s}", "name", args[0]), said, e);
 }

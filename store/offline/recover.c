@@ -100,7 +100,8 @@ static int settle(struct dq_sync *s, const struct identity *id, const char *host
 	        {2, "INSERT INTO voter_set (number, members, committed_at) SELECT coalesce(max(number), 0) + " NUMBER_STEP
 	            ", ?1, ?2 FROM voter_set"},
 	        {2, "UPDATE roster SET removed_at = ?2 WHERE name <> ?1 AND removed_at = 0"},
-	        {2, "UPDATE certificate SET revoked_at = ?2 WHERE kind <> 'admin' AND name <> ?1 AND revoked_at = 0"},
+	        {2, "UPDATE certificate SET revoked_at = ?2 WHERE kind <> 'admin' AND name <> ?1 AND revoked_at = 0"
+	            " AND (SELECT key FROM secret_ca) <> ''"},
 	        {1, "DELETE FROM node WHERE name <> ?1"},
 	        {5, "UPDATE node SET raft_id = ?3, address = ?4, raft_address = ?5 WHERE name = ?1"},
 	        {4, "UPDATE roster SET address = ?4 WHERE name = ?1"},

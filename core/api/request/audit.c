@@ -1,6 +1,7 @@
 #include "core/api/request/audit.h"
 
 #include "core/api/request/audit_detail.h"
+#include "core/api/request/credential.h"
 #include "core/api/request/dispatch.h"
 #include "core/api/request/postpone.h"
 #include "core/api/request/rows.h"
@@ -9,7 +10,7 @@
 #include "core/base/object.h"
 #include "core/config/secret.h"
 #include "core/link/message.h"
-#include "core/records/records.h"
+#include "core/records/txn.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -116,6 +117,12 @@ static void written(void *arg, const struct store_answer *got)
 		dispatcher.serve(e->http);
 		return;
 	}
+	if (strcmp(got->sqlstate, TXN_GUARD_FAILED) == 0) {
+		api_json(e->http, 401,
+		         json_pack("{s:s,s:s,s:s}", "error", err_name(ERR_REFUSED), "message",
+		                   "the certificate or API token is no longer valid", "request", e->id));
+		return;
+	}
 	if (code == ERR_AMBIGUOUS) /* for the row: the change has not begun */
 		code = ERR_NOQUORUM;
 	if (code == ERR_NOQUORUM && postpone(e->http))
@@ -133,6 +140,7 @@ bool audit_begin(struct http_request *r)
 		return true;
 	if (e == NULL)
 		e = add_entry(r);
+	credential_require(r, &b);
 	add_row(e, &b);
 	buf_puts(&b, "DELETE FROM audit WHERE id <= (SELECT max(id) FROM audit) - " KEEP_ROWS);
 	records_query(b.data, WRITE_MS, written, e);

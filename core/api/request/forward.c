@@ -1,9 +1,11 @@
 /* A request that only the controller can answer goes to it over the peer link, and its answer comes back the same way:
  * {"t":"api","id":7,"method":"POST","path":"/v1/...","args":["name=value"],"body":"...","from":"10.0.0.9","who":["admin","alice"],
- *  "request":"...","trace":"...","at":1767225600000}
+ *  "request":"...","trace":"...","at":1767225600000,
+ *  "credential":{"token":"HASH","serial":"...","fingerprint":"...","not_after":1798761600}}
  * {"t":"api-reply","id":7,"status":200,"type":"application/json","body":"..."}; with "again":true nothing was done, and another
  * node is the controller or will be.
- * Only members' links carry them (the hub links with nobody else), and the node that forwards has checked who asks. */
+ * Only members' links carry them (the hub links with nobody else), and the node that forwards has seen the credential.
+ * The controller decides whether it is still valid. Older releases send none, and their "who" is believed. */
 #include "core/api/request/forward.h"
 
 #include "core/api/request/dispatch.h"
@@ -87,6 +89,7 @@ static void give_up(struct forwarded *w, const char *why)
 
 static char *encode(const struct http_copy *h, uint64_t id)
 {
+	const struct credential *c = &h->credential;
 	json_t *args = json_array(), *o;
 	char *text;
 	unsigned i;
@@ -96,6 +99,10 @@ static char *encode(const struct http_copy *h, uint64_t id)
 	o = json_pack("{s:s,s:I,s:s,s:s,s:o,s:s,s:s,s:[s,s],s:s,s:s,s:I}", "t", "api", "id", (json_int_t)id, "method",
 	              h->method, "path", h->path, "args", args, "body", h->body, "from", h->from, "who", who_names[h->who],
 	              h->name, "request", h->id, "trace", h->trace, "at", (json_int_t)h->at_ms);
+	if (!node_is_controller()) /* which has authorized what it passes on */
+		json_object_set_new(o, "credential",
+		                    json_pack("{s:s,s:s,s:s,s:I}", "token", c->token, "serial", c->serial, "fingerprint",
+		                              c->fingerprint, "not_after", (json_int_t)c->not_after_s));
 	text = o != NULL ? json_dumps(o, JSON_COMPACT) : NULL; /* NULL: not UTF-8 */
 	json_decref(o);
 	return text;
@@ -248,6 +255,14 @@ static void answered(void *arg, int status, const char *content_type, const char
 	free(x);
 }
 
+static void decode_credential(const json_t *o, struct credential *ret)
+{
+	str_copy(ret->token, sizeof ret->token, object_text(o, "token"));
+	str_copy(ret->serial, sizeof ret->serial, object_text(o, "serial"));
+	str_copy(ret->fingerprint, sizeof ret->fingerprint, object_text(o, "fingerprint"));
+	ret->not_after_s = object_number(o, "not_after");
+}
+
 static bool decode(const json_t *o, struct http_copy *ret)
 {
 	const json_t *args = json_object_get(o, "args"), *who = json_object_get(o, "who"), *arg;
@@ -263,6 +278,7 @@ static bool decode(const json_t *o, struct http_copy *ret)
 	ret->id = json_string_value(json_object_get(o, "request"));
 	ret->trace = json_string_value(json_object_get(o, "trace"));
 	ret->at_ms = object_number(o, "at");
+	decode_credential(json_object_get(o, "credential"), &ret->credential);
 	json_array_foreach(args, i, arg) if (json_is_string(arg) && ret->args_count < HTTP_ARGS_MAX)
 	        ret->args[ret->args_count++] = json_string_value(arg);
 	while (kind != NULL && ret->who < HTTP_ADMIN && strcmp(kind, who_names[ret->who]) != 0)

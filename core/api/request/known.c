@@ -5,52 +5,178 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/crypto/digest.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
 #include "core/node/node.h"
+#include "core/node/outbox.h"
 #include "core/records/policy_rows.h"
 #include "core/records/records.h"
+#include "core/trust/trust.h"
 
+#include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
-#define FRESH_MS    5000 /* a token that was dropped works no longer than this */
+#define FRESH_MS       5000
 #define UNKNOWN_MS  1000 /* for a token that may be new */
 #define PATIENCE_MS 1000 /* then the request is answered with what there is */
 #define READ_MS     5000
+#define LIST_MAX_BYTES (LINK_FRAME_MAX / 2)
+
+struct response {
+	struct response *next;
+	struct http_request *http;
+	json_t *body;
+};
 
 static struct {
-	json_t *all; /* as READ gives it; NULL: nothing was read yet */
+	json_t *tags, *access; /* as read_sql gives them; NULL: not known yet */
+	int source;            /* the leader that has read the access list, or NODE_NONE */
+	uint64_t generation;   /* of the last such leader */
+	node_set sent_to;
+	unsigned changes, asked_changes; /* calls of known_forget: so far, and before the running read */
+	uint64_t asked_generation;       /* 0: that read is of the local copy */
 	int64_t read_ms;
 	bool is_asking;
 	int64_t until_ms;
 	struct waiting waiting;
+	struct response *responses;
 	void (*next)(struct http_request *r);
-} known;
+} known = {.source = NODE_NONE};
 
 static const char read_sql[] =
-        "SELECT json_object('tokens', (SELECT json_group_object(hash, json_object('name', name, 'role', role, 'expires', "
-        "expires_at)) FROM secret_token), 'tags', (SELECT json_group_object(name, value) FROM policy WHERE name GLOB "
-        "'instance:*'))";
+        "SELECT json_object('access', json_object('version', (SELECT max(id) FROM event), "
+        "'tokens', (SELECT json_group_object(hash, json_object('name', name, 'role', role, 'expires', expires_at)) "
+        "FROM secret_token), "
+        "'admins', (SELECT json_group_object(serial, " TRUST_FINGERPRINT_SQL ") "
+        "FROM certificate WHERE kind = 'admin' AND revoked_at = 0)), "
+        "'tags', (SELECT json_group_object(name, value) FROM policy WHERE name GLOB 'instance:*'))";
+
+bool known_is_current(void)
+{
+	if (node_has_generation())
+		return known.source == this_node->self && known.generation == this_node->generation;
+	return known.source != NODE_NONE && known.source == heartbeats_controller();
+}
+
+int64_t known_version(void)
+{
+	return object_number(known.access, "version");
+}
+
+static void replace(json_t **kept, json_t *value)
+{
+	json_decref(*kept);
+	*kept = json_incref(value);
+}
+
+static void send_access(void)
+{
+	if (!node_is_controller() || !known_is_current())
+		return;
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		json_t *frame;
+
+		if ((known.sent_to & node_bit(node)) != 0 || !link_is_up(this_node->hub, node_name(node)))
+			continue;
+		known.sent_to |= node_bit(node);
+		frame = json_pack("{s:s,s:I}", "t", "api-access", "generation", (json_int_t)known.generation);
+		if (json_dumpb(known.access, NULL, 0, JSON_COMPACT) <= LIST_MAX_BYTES)
+			json_object_set(frame, "access", known.access);
+		outbox_send_object(node, frame);
+	}
+}
+
+void known_frame(int node, const char *type, const json_t *o)
+{
+	uint64_t generation = (uint64_t)object_number(o, "generation");
+	json_t *access = json_object_get(o, "access");
+
+	(void)type;
+	if (generation < known.generation)
+		return;
+	known.generation = generation;
+	known.source = NODE_NONE;
+	if (access == NULL)
+		return; /* too large: the local copy of the store has to do */
+	known.source = node;
+	replace(&known.access, access);
+}
+
+void known_link_down(int node)
+{
+	known.sent_to &= ~node_bit(node);
+	if (known.source == node)
+		known.source = NODE_NONE;
+}
+
+static void take_access(json_t *access)
+{
+	if (node_has_generation() && known.asked_generation == this_node->generation) {
+		if (!known_is_current() || !json_equal(access, known.access))
+			known.sent_to = 0;
+		known.source = this_node->self;
+		known.generation = this_node->generation;
+		replace(&known.access, access);
+		send_access();
+	} else if (!known_is_current() && (known.generation == 0 || object_number(access, "version") > known_version())) {
+		replace(&known.access, access);
+	}
+}
+
+void known_respond(struct http_request *r, json_t *response)
+{
+	struct response *held = mem_alloc(sizeof *held);
+
+	assert(known.is_asking);
+	*held = (struct response){known.responses, r, response};
+	known.responses = held;
+}
+
+static void send_responses(void)
+{
+	while (known.responses != NULL) {
+		struct response *held = known.responses;
+
+		known.responses = held->next;
+		api_json(held->http, 200, held->body);
+		free(held);
+	}
+}
+
+static void ask(void);
 
 static void read_cb(void *arg, const struct store_answer *got)
 {
-	json_t *all = records_value(got);
+	json_auto_t *all = records_value(got);
 
 	(void)arg;
 	known.is_asking = false;
+	if (known.asked_changes != known.changes) {
+		ask();
+		return;
+	}
 	if (all != NULL) {
-		json_decref(known.all);
-		known.all = all;
+		replace(&known.tags, json_object_get(all, "tags"));
+		take_access(json_object_get(all, "access"));
 	} else {
-		log_debug("api", "could not read API tokens and tags, using cached values: %s %s", got->sqlstate, got->message);
+		log_debug("api", "could not read the access list and tags, using cached values: %s %s", got->sqlstate,
+		          got->message);
 	}
 	known.read_ms = clock_now_ms();
+	send_responses();
 	waiting_serve(&known.waiting, known.next);
 }
 
 /* The controller sees what was committed last; others go by the copy of their own node, which needs no leader. */
 static void ask(void)
 {
+	if (known.is_asking)
+		return;
 	known.is_asking = true;
-	if (node_is_controller())
+	known.asked_changes = known.changes;
+	known.asked_generation = node_has_generation() ? this_node->generation : 0;
+	if (known.asked_generation != 0)
 		records_look(read_sql, READ_MS, read_cb, NULL);
 	else
 		records_look_local(read_sql, read_cb, NULL);
@@ -76,52 +202,76 @@ static bool is_about_replicas(const struct http_request *r)
 	return strcmp(path, "/replica") == 0 || strcmp(path, "/read-only") == 0 || strcmp(path, "/synchronous") == 0;
 }
 
+bool known_lacks_certificate(struct http_request *r)
+{
+	const struct credential *c = http_credential(r);
+	const char *fingerprint = json_string_value(json_object_get(json_object_get(known.access, "admins"), c->serial));
+
+	if (!trust_is_managed() || http_who(r, NULL) != HTTP_ADMIN || c->serial[0] == '\0' || c->token[0] != '\0')
+		return false;
+	return fingerprint == NULL || (fingerprint[0] != '\0' && strcmp(fingerprint, c->fingerprint) != 0);
+}
+
+static bool is_older(int64_t limit_ms)
+{
+	return known.read_ms == 0 || clock_now_ms() - known.read_ms >= limit_ms;
+}
+
+static bool needs_access_list(struct http_request *r)
+{
+	struct credential c = *http_credential(r);
+
+	if (known_is_current())
+		return false;
+	if (http_bearer(r)[0] != '\0')
+		digest_hex(http_bearer(r), c.token);
+	if (known_lacks_certificate(r) || (c.token[0] != '\0' && known_token(c.token, NULL) == HTTP_NOBODY))
+		return node_has_generation() || is_older(UNKNOWN_MS);
+	return c.token[0] != '\0' && is_older(FRESH_MS);
+}
+
 bool known_wait(struct http_request *r, void (*next)(struct http_request *r))
 {
-	const char *bearer = http_bearer(r);
-	int64_t now = clock_now_ms(), limit = FRESH_MS;
+	bool needs_tags = is_about_replicas(r) && is_older(FRESH_MS);
 	/* A load balancer takes a late answer for a bad one: it is told what was read last, while that is read anew. */
-	bool is_waiting = bearer[0] != '\0' || has_tag_filter(r) || known.read_ms == 0;
+	bool is_waiting = needs_access_list(r) || (needs_tags && (has_tag_filter(r) || known.read_ms == 0));
 
-	if (bearer[0] == '\0' && !is_about_replicas(r))
-		return false;
-	if (bearer[0] != '\0' && known_token(bearer, NULL) == HTTP_NOBODY)
-		limit = UNKNOWN_MS;
-	if ((known.read_ms != 0 && now - known.read_ms < limit) || !this_node->member.is_member ||
-	    (is_waiting && !waiting_add(&known.waiting, r)))
+	if ((!is_waiting && !needs_tags) || !this_node->member.is_member || (is_waiting && !waiting_add(&known.waiting, r)))
 		return false;
 	if (is_waiting && known.waiting.count == 1)
-		known.until_ms = now + PATIENCE_MS;
+		known.until_ms = clock_now_ms() + PATIENCE_MS;
 	known.next = next;
-	if (!known.is_asking)
-		ask();
+	ask();
 	return is_waiting;
 }
 
 void known_tick(void)
 {
-	int64_t now_ms = clock_now_ms();
-
-	if (known.waiting.count > 0 && now_ms >= known.until_ms)
+	if (node_is_controller() && !known_is_current() && is_older(UNKNOWN_MS))
+		ask();
+	send_access();
+	if (known.waiting.count > 0 && clock_now_ms() >= known.until_ms)
 		waiting_serve(&known.waiting, known.next);
 }
 
 void known_forget(void)
 {
 	known.read_ms = 0;
+	known.changes++;
+	if (known.source == this_node->self)
+		known.source = NODE_NONE;
+	ask();
 }
 
-enum http_who known_token(const char *bearer, const char **ret_name)
+enum http_who known_token(const char *hash, const char **ret_name)
 {
 	static const enum http_who roles[] = {HTTP_READER, HTTP_OPERATOR, HTTP_ADMIN};
 	static const char *const names[] = {"read", "operate", "admin"};
 	const json_t *token;
 	int64_t expires_ms;
-	char hash[65];
 	int i;
 
-	digest_hex(bearer, hash);
-	token = json_object_get(json_object_get(known.all, "tokens"), hash);
+	token = json_object_get(json_object_get(known.access, "tokens"), hash);
 	expires_ms = object_number(token, "expires");
 	if (token == NULL || (expires_ms != 0 && clock_wall_ms() >= expires_ms))
 		return HTTP_NOBODY;
@@ -135,5 +285,5 @@ enum http_who known_token(const char *bearer, const char **ret_name)
 
 const char *known_tag(const char *group, const char *node, const char *tag)
 {
-	return object_text(json_object_get(known.all, "tags"), policy_name(group, node, tag));
+	return object_text(known.tags, policy_name(group, node, tag));
 }

@@ -1,6 +1,8 @@
 /* Certificates: what was issued, new ones for administrators and nodes, rotation, revocation. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/known.h"
+#include "core/api/request/revocation.h"
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
@@ -19,7 +21,7 @@
 
 struct certs_job {
 	struct http_request *http;
-	char name[96];
+	char serial[SERIAL_SIZE];
 };
 
 /* --- listing --- */
@@ -39,7 +41,7 @@ static int64_t replaced_at_ms(const PGresult *res, int row)
 	struct pki_subject node = {0};
 	char first[PKI_SERIAL_DIGITS];
 
-	if (strcmp(PQgetvalue(res, row, 1), "node") != 0)
+	if (strcmp(PQgetvalue(res, row, 1), "node") != 0 || !trust_is_managed())
 		return 0;
 	str_copy(node.name, sizeof node.name, PQgetvalue(res, row, 0));
 	str_copy(node.uuid, sizeof node.uuid, this_node->member.uuid);
@@ -86,8 +88,11 @@ static void listed(void *arg, const struct store_answer *got)
 
 void api_certs(struct http_request *r)
 {
-	records_look("SELECT name, kind, serial, not_after, revoked_at, lead(issued_at, 1, issued_at) OVER (PARTITION BY kind, "
-	             "name ORDER BY rowid) FROM certificate ORDER BY kind DESC, name, not_after, rowid",
+	/* The certificate of a removed node is refused by its name, even if its row is not revoked. */
+	records_look("SELECT name, kind, serial, not_after, iif(revoked_at > 0 OR kind <> 'node', revoked_at, "
+	             "(SELECT removed_at FROM roster r WHERE r.name = certificate.name)), "
+	             "lead(issued_at, 1, issued_at) OVER (PARTITION BY kind, name ORDER BY rowid) "
+	             "FROM certificate ORDER BY kind DESC, name, not_after, rowid",
 	             READ_MS, listed, r);
 }
 
@@ -98,6 +103,7 @@ static void issued_one(void *arg, const struct err *e, const struct trust_issued
 	struct http_request *r = arg;
 	json_t *o;
 
+	known_forget();
 	if (issued == NULL) {
 		api_error(r, e->code, e->text, NULL);
 	} else {
@@ -105,7 +111,7 @@ static void issued_one(void *arg, const struct err *e, const struct trust_issued
 		json_object_set_new(o, "cert", json_string(issued->cert));
 		json_object_set_new(o, "ca", json_string(issued->undated_ca));
 		dates_admins_changed();
-		api_json(r, 200, o);
+		known_respond(r, o);
 	}
 }
 
@@ -197,25 +203,42 @@ void api_certs_rotate(struct http_request *r, const json_t *body)
 
 /* --- revoking --- */
 
+static json_t *describe_revocation(const char *serial, const json_t *row)
+{
+	json_t *o = json_pack("{s:s,s:s}", "serial", serial, "name", object_text(row, "name"));
+
+	if (object_text(row, "name")[0] == '\0')
+		revocation_warn(o, "the cluster has no record of a certificate with this serial: check that it is the right "
+		                   "one, and not that of a CA");
+	if (strcmp(object_text(row, "kind"), "server") == 0 && !trust_is_managed())
+		revocation_warn(o, "the node uses this certificate until you replace the file that tls.server names");
+	if (object_number(row, "groups") > 0)
+		revocation_warn(o, "the database ports check no revocation list: they may still accept this certificate for "
+		                   "replication, but only from a data node's address");
+	return o;
+}
+
 static void revoked(void *arg, const struct err *e, const char *result)
 {
 	struct certs_job *j = arg;
+	json_auto_t *row = json_loads(result, 0, NULL);
 
-	if (e->code == ERR_REFUSED) {
+	known_forget();
+	roster_refresh();
+	if (e->code == ERR_REFUSED && trust_is_managed() && link_is_revoked(this_node->hub, j->serial)) {
 		api_error(j->http, ERR_NOTFOUND, "the certificate does not exist or is already revoked",
 		          "see `mha-shell cert show`");
 	} else if (e->code != ERR_OK) {
 		api_error(j->http, e->code, e->text, NULL);
 	} else {
-		log_warn("tls", "revoked certificate %s of %s", j->name, result);
-		api_json(j->http, 200, json_pack("{s:s,s:s}", "serial", j->name, "name", result));
-		roster_refresh();
+		log_warn("tls", "revoked certificate %s of %s", j->serial, object_text(row, "name"));
+		revocation_confirm(j->http, j->serial, describe_revocation(j->serial, row));
 		dates_admins_changed();
 	}
 	free(j);
 }
 
-/* Certificates of the operator's own CA have no row yet: one is made. */
+/* A certificate may have no row: the operator's CA, a clone or `mhad renew` can have issued it. */
 static void record_revocation(struct http_request *r, const char *serial)
 {
 	struct buf sql = {0};
@@ -224,34 +247,37 @@ static void record_revocation(struct http_request *r, const char *serial)
 	char event[160];
 
 	j->http = r;
-	str_copy(j->name, sizeof j->name, serial);
+	str_copy(j->serial, sizeof j->serial, serial);
 	txn_begin(&sql);
 	if (trust_is_managed())
-		txn_require(&sql, "EXISTS (SELECT 1 FROM certificate WHERE serial = ? AND revoked_at = 0)", serial);
-	else
-		sql_add(&sql,
-		        "INSERT OR IGNORE INTO certificate (serial, kind, name, issued_at, not_after) VALUES (?, 'node', '', "
-		        "?, ?);",
-		        serial, now, now + (int64_t)MAX_DAYS * 86400000);
+		txn_require(&sql, "NOT EXISTS (SELECT 1 FROM certificate WHERE serial = ? AND revoked_at > 0)", serial);
+	sql_add(&sql,
+	        "INSERT OR IGNORE INTO certificate (serial, kind, name, issued_at, not_after) VALUES (?, 'node', '', ?, ?);",
+	        serial, now, now + (int64_t)MAX_DAYS * 86400000);
 	sql_add(&sql, "UPDATE certificate SET revoked_at = ? WHERE serial = ?;", now, serial);
 	snprintf(event, sizeof event, "revoked certificate %s, requested by %.40s", serial, http_name(r));
-	txn_submit(&sql, event, sql_bind("SELECT name FROM certificate WHERE serial = ?", serial), revoked, j);
+	txn_submit(&sql, event,
+	           sql_bind("SELECT json_object('name', name, 'kind', kind, 'groups', (SELECT count(*) FROM db_group)) FROM "
+	                    "certificate WHERE serial = ?",
+	                    serial),
+	           revoked, j);
 }
 
 void api_certs_revoke(struct http_request *r, const json_t *body)
 {
 	const struct pki_info *own = trust_own();
-	const char *serial;
-	size_t len;
+	char serial[SERIAL_SIZE];
+	struct pki_info ca;
 
-	serial = object_text(body, "serial");
-	len = strlen(serial);
-	if (len == 0 || len > 40 || strspn(serial, "0123456789abcdef") != len)
-		api_error(r, ERR_INVAL, "serial must be a certificate serial number in lower-case hexadecimal",
-		          "see `mha-shell cert show`");
-	else if (own != NULL && strcmp(own->serial, serial) == 0)
+	if (!serial_parse(object_text(body, "serial"), serial))
+		api_error(r, ERR_INVAL, "serial must be a certificate serial number in hexadecimal",
+		          "see `mha-shell cert show` or `openssl x509 -noout -serial -in FILE`");
+	else if (own != NULL && serial_compare(own->serial, serial) == 0)
 		api_error(r, ERR_REFUSED, "cannot revoke the certificate that the leader is using",
 		          "renew it first (`mha-shell cert rotate NODE`), then revoke the old one");
+	else if (trust_is_managed() && trust_ca(&ca) && serial_compare(ca.serial, serial) == 0)
+		api_error(r, ERR_REFUSED, "cannot revoke the certificate of the CA",
+		          "docs/trust.md describes how to replace the CA");
 	else
 		record_revocation(r, serial);
 }

@@ -11,6 +11,7 @@
 #include "core/host/nodes.h"
 #include "core/jobs/join_layout.h"
 #include "core/records/txn.h"
+#include "core/trust/presented.h"
 #include "core/trust/trust.h"
 
 #include <arpa/inet.h>
@@ -137,6 +138,7 @@ static void let_in(void *arg, const struct err *e, const struct trust_issued *is
 		         json_pack("{s:s,s:s,s:s,s:s,s:o}", "cert", issued->cert, "ca", issued->ca, "uuid", issued->uuid,
 		                   "profile", this_node->member.profile->name, "roster",
 		                   json_incref(json_object_get(all, "roster"))));
+		trust_revoke_earlier(&issued->info.subject);
 		roster_refresh();
 	}
 	json_decref(all);
@@ -162,6 +164,7 @@ static void record(struct join_job *j)
 	                                    .peer_port = j->peer_port,
 	                                    .raft_port = j->raft_port,
 	                                    .sql_port = j->sql_port});
+	presented_put_join(&sql, j->node, http_credential(j->http));
 	buf_puts(&sql, "UPDATE roster_number SET number = number + 1;");
 	snprintf(event, sizeof event, "admitted node %s (%s) at %s with a join token", j->node, j->role, j->address);
 	str_copy(i.subject.name, sizeof i.subject.name, j->node);

@@ -9,6 +9,7 @@
 #include "core/jobs/membership.h"
 #include "core/leader/leadership.h"
 #include "core/records/sql.h"
+#include "core/trust/presented.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -82,7 +83,13 @@ void api_node_remove(struct http_request *r, int node)
 		           "without node %s the online voters would not form a quorum", n->name);
 		return;
 	}
-	snprintf(text, sizeof text, "removing node %s from the cluster", n->name);
+	if (presented_is_missing(node))
+		snprintf(text, sizeof text,
+		         "removing node %s from the cluster; unless `mha-shell cert show` lists its certificate, run "
+		         "`mha-shell cert revoke SERIAL` before another host takes the name",
+		         n->name);
+	else
+		snprintf(text, sizeof text, "removing node %s from the cluster", n->name);
 	commit_change(r, n, sql_bind("UPDATE roster SET leaving_at = ? WHERE name = ?;", clock_wall_ms(), n->name), text);
 }
 

@@ -3,6 +3,7 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/known.h"
+#include "core/api/request/revocation.h"
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/random.h"
@@ -70,6 +71,12 @@ void api_tokens(struct http_request *r)
 	             READ_MS, listed, r);
 }
 
+static json_t *new_token_json(const struct token_job *j, bool is_replacement)
+{
+	return json_pack("{s:s,s:s,s:s,s:o,s:b}", "name", j->name, "role", j->role, "token", j->token, "expires_at",
+	                 when(j->expires_ms), "replaced", is_replacement);
+}
+
 static void changed(void *arg, const struct err *e, const char *result)
 {
 	struct token_job *j = arg;
@@ -85,11 +92,11 @@ static void changed(void *arg, const struct err *e, const char *result)
 	else if (e->code != ERR_OK)
 		api_error(j->http, e->code, e->text, "see `mha-shell token list`");
 	else if (j->token[0] == '\0')
-		api_json(j->http, 200, json_pack("{s:s}", "name", j->name));
+		revocation_confirm(j->http, "", json_pack("{s:s}", "name", j->name));
+	else if (strcmp(result, "1") == 0)
+		revocation_confirm(j->http, "", new_token_json(j, true));
 	else
-		api_json(j->http, 200,
-		         json_pack("{s:s,s:s,s:s,s:o,s:b}", "name", j->name, "role", j->role, "token", j->token, "expires_at",
-		                   when(j->expires_ms), "replaced", strcmp(result, "1") == 0));
+		known_respond(j->http, new_token_json(j, false));
 	explicit_bzero(j->token, sizeof j->token);
 	free(j);
 }

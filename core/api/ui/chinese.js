@@ -532,6 +532,8 @@ const administration = [
   ['revoked API token {}, requested by {}', '已吊销 API 令牌 {1}，操作人 {2}'],
   ['issued a certificate for administrator {*}, requested by {}', '已为管理员 {1} 签发证书，操作人 {2}'],
   ['revoked join token {}, requested by {}', '已吊销加入令牌 {1}，操作人 {2}'],
+  ['removing node {} from the cluster; unless `mha-shell cert show` lists its certificate, run `mha-shell cert revoke SERIAL` before another host takes the name',
+    '正在从集群中移除节点 {1}；如果 `mha-shell cert show` 未列出其证书，请在其他主机使用该名称之前运行 `mha-shell cert revoke SERIAL`'],
   ['revoked certificate {}, requested by {}', '已吊销证书 {1}，操作人 {2}'],
   ['set policy {} to {}, requested by {}', '已将策略 {1} 设为 {2}，操作人 {3}'],
   ['set the log level of node {} to {} until it restarts, requested by {}', '已将节点 {1} 的日志级别设为 {2}（重启前有效），操作人 {3}'],

@@ -97,6 +97,10 @@ def context(paths=None):
     return c
 
 
+def member_context(authority):
+    return context((authority.ca, authority.dir / "n3.pem", authority.dir / "n3.key"))
+
+
 def is_refused(node, ctx, first=SQL, source=STRANGER):
     """True when nothing but the end (or an alert) comes back."""
     try:
@@ -128,7 +132,7 @@ def refused_once(node, ctx, reason, source):
 def test_a_node_of_the_cluster_gets_in(cluster):
     """What the refusals below are worth: the same client with a good certificate is served."""
     nodes, authority, _ = cluster
-    ctx = context(authority.issue("n9", STRANGER))
+    ctx = member_context(authority)
     with ctx.wrap_socket(connect(leader_of(nodes))) as s:
         s.sendall(SQL + startup())
         assert s.recv(4096)[:1] == b"H"  # the greeting for the work of other nodes
@@ -153,6 +157,7 @@ def test_certificates_that_do_not_count_are_refused_and_logged_once(cluster):
     refused_once(node, context(other.issue("n1", STRANGER)), "was rejected", "127.0.0.73")
     refused_once(node, context(authority.issue("n8", STRANGER, days="-1")), "expired", "127.0.0.74")
     refused_once(node, context(authority.issue("ann", STRANGER, unit="mha4rdb-admin")), "administrator", "127.0.0.75")
+    refused_once(node, context(authority.issue("n9", STRANGER)), "member list", "127.0.0.76")
 
 
 def test_a_dead_nodes_place_is_not_taken_by_another_name(cluster):
@@ -200,7 +205,7 @@ def test_oversized_and_truncated_frames_close_their_own_connection_only(cluster)
                     pass
             except OSError:  # closed already
                 pass
-    ctx = context(authority.issue("n9", STRANGER))  # a node's own certificate, and nonsense for raft and for SQL
+    ctx = member_context(authority)  # a node's own certificate, and nonsense for raft and for SQL
     for first in (b"\xff" * 8, (1).to_bytes(8, "little") + b"\xff" * 64, SQL + b"\x7f\xff\xff\xff", SQL + rng.randbytes(4096), SQL[:5]):
         with ctx.wrap_socket(connect(node)) as s:
             s.sendall(first)

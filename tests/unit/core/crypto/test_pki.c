@@ -1,4 +1,5 @@
 #include "core/crypto/pki.h"
+#include "core/crypto/serial.h"
 #include "tests/unit/core/crypto/tls_fixture.h"
 
 #include "core/base/str.h"
@@ -282,6 +283,36 @@ static void a_name_that_does_not_fit_is_no_name(void **state)
 	assert_int_equal(pki_describe(none.cert, &info, &e), ERR_INVAL);
 }
 
+static void a_long_name_of_an_administrator_is_shortened(void **state)
+{
+	struct tls_leaf l = tls_foreign(NULL, "annabel.featherstonehaugh@db.example.com", "mha4rdb-admin", false);
+
+	(void)state;
+	assert_string_equal(describe(l.cert).subject.name, "annabel.featherstonehaugh@db....");
+}
+
+static void serials_are_read_as_other_tools_print_them(void **state)
+{
+	static const char *const same[] = {"0a1b",        "a1b",   "000A1B",       "0A:1B", " 00 0a 1b\n",
+	                                   "serial=0A1B", "0xa1b", "2587 (0xa1b)", "-0A1B", "\u200e0a 1b"};
+	static const char *const invalid[] = {"",  ":",   "0x",      "()",
+	                                      "(", "ann", "12 (0xc", "1234567890123456789012345678901234567890123456"};
+	char serial[SERIAL_SIZE];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
+		assert_true(serial_parse(same[i], serial));
+		assert_string_equal(serial, "0a1b");
+	}
+	for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
+		assert_false(serial_parse(invalid[i], serial));
+	assert_true(serial_parse("00:C0:00", serial));
+	assert_string_equal(serial, "c000");
+	assert_true(serial_parse("00", serial));
+	assert_string_equal(serial, "0");
+	assert_int_equal(serial_compare("a1b", "000a1b"), 0);
+}
+
 static void too_long_a_text_is_refused(void **state)
 {
 	struct tls_ca ca = tls_ca(TLS_UUID);
@@ -316,6 +347,8 @@ int main(void)
 	        cmocka_unit_test(a_node_cannot_sign_for_others),
 	        cmocka_unit_test(certificates_of_others_speak_by_cn_and_ou),
 	        cmocka_unit_test(a_name_that_does_not_fit_is_no_name),
+	        cmocka_unit_test(a_long_name_of_an_administrator_is_shortened),
+	        cmocka_unit_test(serials_are_read_as_other_tools_print_them),
 	        cmocka_unit_test(too_long_a_text_is_refused),
 	};
 
