@@ -14,7 +14,8 @@ BIN = next((f for f in FOLDERS if f and os.access(f + "/mhad", os.X_OK)), None)
 class Node:
     """One node on a loopback address of its own."""
 
-    def __init__(self, base, number, ports, tls=""):
+    def __init__(self, base, number, ports, tls="", programs=BIN):
+        self.programs = str(programs)
         self.dir, self.name, self.address = base / ("n%d" % number), "n%d" % number, "127.0.7.%d" % number
         self.dir.mkdir()
         self.config = self.dir / "node.yaml"
@@ -28,7 +29,7 @@ class Node:
 
     def spawn(self):
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([BIN + "/mhad", "--config", str(self.config)], stdin=subprocess.DEVNULL, stderr=log, env=self.env)
+            self.process = subprocess.Popen([self.programs + "/mhad", "--config", str(self.config)], stdin=subprocess.DEVNULL, stderr=log, env=self.env)
 
     def start(self):
         self.spawn()
@@ -40,7 +41,7 @@ class Node:
         return self.process.wait(30)
 
     def shell(self, *words, check=True):
-        done = subprocess.run([BIN + "/mha-shell", "--node", "unix:%s/run/api.sock" % self.dir, *words], capture_output=True, text=True,
+        done = subprocess.run([self.programs + "/mha-shell", "--node", "unix:%s/run/api.sock" % self.dir, *words], capture_output=True, text=True,
                               timeout=60, check=False)
         assert not check or done.returncode == 0, done.stderr
         return done
@@ -56,11 +57,11 @@ class Node:
         return self.shell("node", "add", name, *options).stdout.strip()
 
     def join(self, token, *options):
-        return subprocess.run([BIN + "/mhad", "join", "-", "--config", str(self.config), *options], input=token, capture_output=True, text=True,
+        return subprocess.run([self.programs + "/mhad", "join", "-", "--config", str(self.config), *options], input=token, capture_output=True, text=True,
                               timeout=90, check=False, env=self.env)
 
     def renew(self):
-        return subprocess.run([BIN + "/mhad", "renew", "--config", str(self.config)], capture_output=True, text=True, timeout=90, check=False,
+        return subprocess.run([self.programs + "/mhad", "renew", "--config", str(self.config)], capture_output=True, text=True, timeout=90, check=False,
                               env=self.env)
 
     def with_clock(self, library, days=0):

@@ -1,0 +1,219 @@
+"""Each kind of credential and each way to lose it, on each port, with both kinds of CA."""
+
+import shutil
+import subprocess
+
+import pytest
+
+import nodecerts
+from access import ADMIN, CAS, CLIENT, MEMBER, MONITOR, NOTHING, READER, Credential, Site, ask, check, new_token, wait_settled
+from lab import wait_for
+from volume import Volume
+
+pytestmark = pytest.mark.seconds(600)
+
+
+@pytest.fixture(name="site", params=CAS)
+def site_with_either_ca(request):
+    with Site(request.param) as site:
+        yield site
+
+
+def row_of(node, credential):
+    return next((row for row in node.certs() if "serial=" + row["serial"].upper() == credential.serial), None)
+
+
+def psql(node, *statements):
+    command = ["psql", "-XqAt", "-h", node.dir / "run", "-p", str(node.peer_port + 2), "-d", "config"]
+    return subprocess.run(command + ["-c" + sql for sql in statements], capture_output=True, text=True, timeout=60, check=False).stdout
+
+
+def fill_disk(site, node, leader):
+    """Returns when the node's store has stopped following. Raft has allocated some of its log in advance."""
+    node.stop()
+    volume = Volume(str(node.dir / "state"), "200M")
+    site.callback(volume.remove)
+    site.callback(node.stop)
+    node.start()
+    wait_for("the node", lambda: node.name in node.online())
+    psql(leader, "CREATE TABLE t (b blob)")
+    volume.eat()
+
+    def is_behind():
+        written = psql(leader, "INSERT INTO t VALUES (randomblob(1000000))", "SELECT count(*) FROM t")
+        return int(written or 0) > int(psql(node, "SET mha.read_consistency = 'stale'", "SELECT count(*) FROM t") or 0) + 10
+    wait_for("a stale store", is_behind)
+    with open(node.dir / "state/ballast", "ab", buffering=0) as ballast, pytest.raises(OSError):
+        for _ in range(100000):  # the last blocks would hold a small file
+            ballast.write(bytes(512))
+    return volume
+
+
+def lost_history(site, node):
+    """What a single node issues after a snapshot that is then restored. A clone's credentials are no different."""
+    node.stop()
+    snapshot = shutil.copytree(node.dir / "state", site.new_path())
+    node.start()
+    wait_settled([node])
+    guest = site.join(node, 9)
+    rows = {"token of a lost history": (new_token(node, "lost", "admin"), NOTHING),
+            "administrator of a lost history": (site.admin(node, "lost"), ADMIN if site.company else NOTHING),
+            "node of a lost history": (site.certificate_of(guest), MONITOR if site.company else NOTHING)}
+    guest.stop()
+    node.stop()
+    shutil.rmtree(node.dir / "state")
+    snapshot.rename(node.dir / "state")
+    node.start()
+    wait_settled([node])
+    return rows
+
+
+def replaced_host(site, leader, number):
+    """Removes a host that has had two certificates. With the cluster's CA, it signs the second itself, which leaves no row."""
+    old = site.join(leader, number)
+    first = site.certificate_of(old)
+    if site.company:
+        site.issue(old.name).pem.replace(old.dir.parent / "own.pem")
+        wait_for("the renewal's row", lambda: row_of(leader, site.certificate_of(old)))
+    old.stop()
+    leader.shell("-y", "node", "remove", old.name)
+    assert site.company or old.renew().returncode == 0
+    return {"replaced host": (first, NOTHING), "replaced host, renewed": (site.certificate_of(old), NOTHING)}
+
+
+def outsiders(site):
+    other = nodecerts.Authority(site.new_path(), "Other")
+    rows = {"no credential": (Credential(), NOTHING), "node of another CA": (site.keep(*other.issue("n2", CLIENT)[1:]), NOTHING)}
+    if site.company:
+        rows |= {"laptop or load balancer": (site.issue("laptop-17"), MONITOR),
+                 "database server": (site.issue("n2", "mha4rdb-server"), NOTHING),
+                 "administrator with a node's name": (site.issue("n2", "mha4rdb-admin"), ADMIN),
+                 "administrator with a long name": (site.issue("annabel.featherstonehaugh@db.example.com", "mha4rdb-admin"), ADMIN),
+                 "expired administrator": (site.keep(*site.company.issue("eve", CLIENT, "mha4rdb-admin", "-1")[1:]), NOTHING)}
+    return rows
+
+
+def after_restore(site, table):
+    """Tokens and the cluster's own CA are gone. Certificates of the company's CA stay as they were, but for the old members."""
+    if not site.company:
+        return {name: (credential, NOTHING) for name, (credential, _) in table.items()}
+    return {name: (credential, NOTHING if credential.token else opened - (MEMBER - MONITOR)) for name, (credential, opened) in table.items()}
+
+
+@pytest.mark.lab
+@pytest.mark.long
+def test_each_credential_opens_exactly_what_it_should(site):
+    first, = site.cluster(1)
+    table = outsiders(site) | lost_history(site, first) | replaced_host(site, first, 2)
+    nodes = [first, site.join(first, 2), site.join(first, 3)]
+    wait_settled(nodes)
+    leader_name = ask(first, "cluster", "status")["leader"]
+    leader, follower, stale = sorted(nodes, key=lambda node: node.name != leader_name)
+    spare = site.certificate_of(follower)
+    if site.company:
+        spare = site.issue(follower.name)
+    else:
+        leader.shell("cert", "rotate", follower.name)
+        wait_for("the rotation", lambda: row_of(leader, spare)["revoked"])
+    table |= {"member": (site.certificate_of(follower), MEMBER),
+              "administrator": (site.admin(leader, "ann"), ADMIN),
+              "read token": (new_token(leader, "grafana", "read"), READER),
+              "expired token": (new_token(leader, "brief", "admin", "--ttl", "1s"), NOTHING)}
+    bob = site.admin(leader, "bob")
+    to_lose = {"revoked administrator": (bob, ADMIN),
+               "dropped token": (new_token(leader, "dropped", "admin"), ADMIN),
+               "replaced token": (new_token(leader, "deploy", "admin"), ADMIN)}
+    volume = fill_disk(site, stale, leader)
+    check(to_lose, nodes)
+    wait_for("the administrator's row", lambda: row_of(leader, bob))
+
+    assert ask(leader, "token", "drop", "dropped")["unconfirmed"] == []
+    table |= {"new token": (new_token(leader, "deploy", "admin"), ADMIN), "new administrator": (site.admin(leader, "cy"), ADMIN)}
+    assert ask(leader, "cert", "revoke", bob.serial)["unconfirmed"] == [{"node": stale.name, "port": site.port + 1}]
+    assert f"{stale.name} port {site.port + 1}" in leader.shell("-y", "cert", "revoke", spare.serial).stderr
+    table |= {name: (credential, NOTHING) for name, (credential, _) in to_lose.items()}
+    revoked_node = {"revoked node": (spare, NOTHING)}
+    check(table | revoked_node, [leader, follower])
+    check(table, [stale])
+    check(revoked_node, [stale], unconfirmed={"raft", "sql"})
+    volume.clear()
+    wait_for("the revocation on the Raft port", lambda: not spare.opens(stale))
+
+    backup = ask(leader, "store", "backup")["path"]
+    for node in nodes:
+        node.stop()
+    restored = site.host(5)
+    restored.shell("-y", "cluster", "init", "--restore", backup)
+    wait_settled([restored])
+    check(after_restore(site, table | revoked_node), [restored])
+
+
+def test_a_revocation_has_taken_effect_when_it_returns(site):
+    nodes = n1, n2 = site.cluster(2)
+    ann, token = site.admin(n1, "ann"), new_token(n1, "deploy", "admin")
+    check({"administrator": (ann, ADMIN), "token": (token, ADMIN)} | outsiders(site), nodes)
+    assert ann.http(n2, "/v1/certs/revoke", {"serial": ann.serial}) == 200
+    assert token.http(n2, "/v1/tokens/drop", {"name": "deploy"}) == 200
+    check({"administrator": (ann, NOTHING), "token": (token, NOTHING)}, nodes)
+    n2.stop()
+    said = n1.shell("-y", "cert", "revoke", "00:AB:CD").stderr
+    assert "no record" in said and f"on n2 port {site.port}, n2 port {site.port + 1}:" in said
+
+
+def test_the_store_decides_a_change_when_every_cached_list_is_outdated(site):
+    nodes = n1, _ = site.cluster(2)
+    ann, token = site.admin(n1, "ann"), new_token(n1, "deploy", "admin")
+    check({"administrator": (ann, ADMIN), "token": (token, ADMIN)}, nodes)
+    wait_for("the administrator's row", lambda: row_of(n1, ann))
+    other_key = "UPDATE policy SET value = 'other' WHERE name GLOB 'fingerprint:*'"
+    revocation = "UPDATE certificate SET revoked_at = 1 WHERE name = 'ann'"
+    subprocess.run(["psql", "-X", f"host={n1.dir}/run port={site.port + 2} dbname=mha application_name=mha-control",
+                    "-c", "DELETE FROM secret_token; " + (revocation if site.company else other_key)], check=True)
+    for node in nodes:
+        assert not (ann.opens(node) | token.opens(node)) & {"change", "node change"}
+
+
+@pytest.mark.long
+def test_without_a_leader_monitoring_works_and_only_root_changes_anything(site):
+    n1, n2 = site.cluster(2)
+    credentials = site.admin(n1, "ann"), new_token(n1, "deploy", "admin")
+    n1.stop()
+    wait_for("no leader", lambda: not n2.online())
+    for credential in credentials:
+        assert credential.opens(n2) == MONITOR | {"support"}
+        assert credential.http(n2, "/v1/status") == 503
+    n2.shell("node", "log-level", "n2", "debug")
+
+
+@pytest.mark.long
+def test_a_node_forms_a_quorum_with_those_that_joined_while_it_was_off(site):
+    n1, n2, n3 = site.cluster(3)
+    n3.stop()
+    n4 = site.join(n1, 4)
+    n5 = site.join(n1, 5)
+    wait_for("five voters", lambda: n1.online() and all(node["role"] == "voter" for node in ask(n1, "cluster", "status")["nodes"]))
+    n1.stop()
+    n2.stop()
+    if site.company:  # the manual's step: a company's certificate proves no join
+        shutil.copy(n4.dir / "state/roster/nodes.json", n3.dir / "state/roster")
+    n3.start()
+    wait_settled([n3, n4, n5])
+
+
+@pytest.mark.long
+def test_a_host_joins_again_with_its_company_certificate_after_a_removal_or_recovery():
+    with Site("company") as site:
+        n1, n2 = site.cluster(2)
+        certificate = site.certificate_of(n2)
+        n2.stop()
+        n1.shell("-y", "node", "remove", "n2")
+        wait_for("the refusal", lambda: certificate.opens(n1) <= {"link"})
+        assert row_of(n1, certificate)["revoked"]
+        n2 = site.join(n1, 2, certificate)
+        n2.stop()
+        n1.stop()
+        subprocess.run([n1.programs + "/mhad", "recover", "--config", n1.config, "--yes-i-know-the-cluster", "t"], check=True)
+        n1.start()
+        wait_settled([n1])
+        site.join(n1, 2, certificate)
+        check({"member": (certificate, MEMBER)}, [n1])
