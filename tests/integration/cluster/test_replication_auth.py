@@ -36,3 +36,15 @@ def test_an_existing_group_switches_to_certificates_without_downtime():
             probe.stop()
             assert not probe.missing("postgresql", lab.vip)
         assert lab.group()["replication_auth"] == "required" and [lab.postmaster(host) for host in lab.data_hosts] == servers
+
+
+@pytest.mark.long
+def test_a_revoked_database_certificate_is_replaced():
+    with Lab(nodes=1) as lab:
+        def served():
+            chain = lab.run("exec", "n1", "sh", "-c", f"openssl s_client -starttls postgres -connect {lab.vip}:{lab.env['LAB_DB_PORT']} </dev/null"
+                            " | openssl x509 -noout -serial", check=False)
+            return chain.stdout.strip()
+        revoked = wait_for("the certificate", served)
+        assert "the database ports check no revocation list" in lab.shell("n1", "-y", "cert", "revoke", revoked).stderr
+        wait_for("another certificate", lambda: served() not in ("", revoked), every=0.5)
