@@ -99,18 +99,13 @@ void quick_note_slow(struct quick_history *h, const char *sql)
 	h->slow[at].until_ns = clock_now_ns() + SLOW_FOR_NS;
 }
 
-bool quick_mentions_printf(const char *text)
-{
-	return strcasestr(text, "printf") != NULL || strcasestr(text, "format(") != NULL;
-}
-
-/* Beyond the lowered length limit, a parameter and the result of printf() become NULL without an error. */
+/* Beyond the lowered length limit, a parameter becomes NULL without an error. */
 bool quick_may_try(const struct quick_history *h, const char *sql, const struct dq_value *params, size_t param_count)
 {
 	size_t len = strnlen(sql, QUICK_TEXT_MAX);
 
 	return len < QUICK_TEXT_MAX && !is_slow(h, str_hash(sql, len), clock_now_ns()) &&
-	       kept_values_size(params, param_count) < RESULT_MAX && !quick_mentions_printf(sql);
+	       kept_values_size(params, param_count) < RESULT_MAX;
 }
 
 /* --- statements --- */

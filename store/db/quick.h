@@ -49,7 +49,6 @@ int64_t quick_wal_bytes(struct quick *q);
 
 bool quick_may_try(const struct quick_history *h, const char *sql, const struct dq_value *params, size_t param_count);
 void quick_note_slow(struct quick_history *h, const char *sql);
-bool quick_mentions_printf(const char *text);
 
 /* The connection's cache of statements. NULL: it is not there, or it is not one valid statement. */
 sqlite3_stmt *quick_find(sqlite3 *db, const char *sql);

@@ -24,12 +24,11 @@ static bool is_unbounded(sqlite3_stmt *explain)
 	static const char *const opcodes[] = {"Next",    "Prev",    "Rewind",  "SorterNext", "RowSetRead", "InitCoroutine",
 	                                      "Program", "VFilter", "VUpdate", "Clear",      "Count"};
 	const char *opcode = (const char *)sqlite3_column_text(explain, EXPLAIN_OPCODE);
-	const char *operand = (const char *)sqlite3_column_text(explain, EXPLAIN_P4);
 
 	for (size_t i = 0; i < sizeof(opcodes) / sizeof(opcodes[0]); i++)
 		if (opcode == NULL || strcmp(opcode, opcodes[i]) == 0)
 			return true;
-	return operand != NULL && quick_mentions_printf(operand); /* in a constraint, an index or a default */
+	return false;
 }
 
 static bool is_bounded(sqlite3 *db, const char *sql)

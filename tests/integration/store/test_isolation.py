@@ -428,3 +428,8 @@ def test_a_prefix_search_uses_an_index(connect):
 def test_a_short_read_sees_long_values(connect):
     assert value(connect(), "SELECT length(%s)", "x" * 100000) == 100000
     assert value(connect(), "SELECT length(printf('%100000d', 1))") == 100000
+    c = connect("CREATE TABLE wide (n INTEGER PRIMARY KEY, t AS (printf('%*d', n, 1)) STORED)", "BEGIN")
+    for n in 1, 2, 100000:
+        c.execute("INSERT INTO wide (n) VALUES (%s)", (n,))
+    assert value(c, "SELECT sum(length(t)) FROM wide") == 100003
+    c.execute("ROLLBACK")
