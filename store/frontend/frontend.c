@@ -164,6 +164,7 @@ static void close_parts(struct frontend *f)
 	notify_source_stop(f->works.notify);
 	f->closing = 3 * FRONTEND_DATABASES + 2;
 	guest_close_all(&f->works);
+	work_drop_abandoned(&f->works);
 	link_close_all(&f->works);
 	gate_close(&f->works.gate, gate_closed_cb);
 	service_close(&f->works.service, service_closed_cb);

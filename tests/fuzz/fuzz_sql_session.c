@@ -120,6 +120,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	for (turn = 0; turn < TURNS_MAX && !world_is_idle(); turn++) /* the users, read for whoever has gone meanwhile */
 		(void)world_turn(&frontend);
+	work_drop_abandoned(&frontend.works); /* a commit can still be waiting for a leader */
+	FUZZ_CHECK(LIST_EMPTY(&frontend.works.commits));
 	FUZZ_CHECK(frontend.session_count == 0 && TAILQ_EMPTY(&frontend.sessions) && TAILQ_EMPTY(&frontend.works.gate.waiting));
 	FUZZ_CHECK(TAILQ_EMPTY(&frontend.works.held) && world_is_idle());
 	return 0;

@@ -3,6 +3,7 @@
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/work/service.h"
+#include "store/frontend/work/work_frame.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,9 +55,9 @@ static int add(struct session *s, struct channel_message **list, const char *con
 	return ERR_OK;
 }
 
-static struct work *request(struct channel_message *m, const char *sql, work_cb cb)
+static struct work *subscribe(struct channel_message *m, work_cb cb)
 {
-	struct work_stmt st = {.sql = sql,
+	struct work_stmt st = {.sql = SERVICE_LISTEN,
 	                       .params = m->params,
 	                       .param_count = SERVICE_PARAM_COUNT,
 	                       .returns_rows = true,
@@ -119,7 +120,7 @@ void channel_listen(struct session *s, const char *channel)
 	else if (m == NULL)
 		local_finish(s, "LISTEN");
 	else
-		s->op.work = request(m, SERVICE_LISTEN, listen_cb);
+		s->op.work = subscribe(m, listen_cb);
 }
 
 void channel_unlisten(struct session *s, const char *channel)
@@ -150,29 +151,24 @@ int channel_notify(void *arg, const char *channel, const char *payload, struct s
 		return sqlerr_set(e, "42501", "permission denied: only the store notifies channel \"%s\"", channel);
 	if (strlen(payload) > PAYLOAD_MAX_BYTES)
 		return sqlerr_set(e, "22023", "payload string too long");
+	if (s->tx == TX_NONE) /* only a commit sends it */
+		s->tx = TX_IMPLICIT;
 	return add(s, &s->channels.queued, (const char *[]){channel, payload}, &m, e);
 }
 
-/* If no leader took it, no session is listening any more. */
-static void sent_cb(void *arg, const struct work_result *r)
+void channel_put_queued(const struct session *s, struct buf *list)
 {
-	struct channel_message *m = arg;
-
-	if (!r->is_last)
-		return;
-	session_unref(m->s);
-	free(m);
+	for (const struct channel_message *m = s->channels.queued; m != NULL; m = m->next)
+		work_frame_put_notification(list, m->params);
 }
 
-static void send_message(struct channel_message *m)
+static void notify_sender(const struct channel_message *m)
 {
 	const struct channel_message *own;
 
 	for (own = m->s->channels.subscriptions; own != NULL; own = own->next)
 		if (strcmp(own->channel, m->channel) == 0)
 			(void)notify_add(m->s, m->s->pid, m->channel, m->payload); /* LIST_MAX of them fit */
-	m->s->refs++; /* it is sent even if the client disconnects now */
-	(void)request(m, SERVICE_NOTIFY, sent_cb);
 }
 
 void channel_unwind(struct session *s, size_t depth, bool is_kept)
@@ -187,8 +183,7 @@ void channel_unwind(struct session *s, size_t depth, bool is_kept)
 		}
 		*link = m->next;
 		if (is_kept)
-			send_message(m);
-		else
-			free(m);
+			notify_sender(m);
+		free(m);
 	}
 }

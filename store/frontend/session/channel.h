@@ -3,6 +3,7 @@
 #ifndef STORE_FRONTEND_CHANNEL_H
 #define STORE_FRONTEND_CHANNEL_H
 
+#include "core/base/str.h"
 #include "store/frontend/pg/sqlstate.h"
 
 #include <stdbool.h>
@@ -23,7 +24,10 @@ void channel_unlisten(struct session *s, const char *channel); /* NULL: all */
 /* Queue a notification. For struct shadow_session; arg is the session. */
 int channel_notify(void *arg, const char *channel, const char *payload, struct sqlerr *e) MUST_USE;
 
-/* As advisory_unwind. What is kept at depth 0 is sent. */
+/* Append the queued notifications, for work_commit. */
+void channel_put_queued(const struct session *s, struct buf *list);
+
+/* As advisory_unwind. What is kept at depth 0 has been committed, and the session gets those that it listens to. */
 void channel_unwind(struct session *s, size_t depth, bool is_kept);
 
 #endif

@@ -64,10 +64,29 @@ static void ended_cb(void *arg, const struct work_result *r)
 {
 	struct session *s = arg;
 
+	if (!r->is_last)
+		return;
 	s->tx_work = NULL;
 	s->has_slot = false;
 	forget_schema(s);
 	s->op.ended(s, r->error);
+}
+
+static void commit_and_notify(struct session *s)
+{
+	struct work_stmt st = {.client.pid = s->pid};
+	struct work_for who = exec_who(s);
+	struct buf list = {0};
+
+	channel_put_queued(s, &list);
+	st.notifications = list.data;
+	st.notification_bytes = list.len;
+	who.is_stale = false;
+	if (s->has_slot)
+		work_commit(s->tx_work, &st, ended_cb, s);
+	else
+		s->tx_work = work_notify(&who, &st, ended_cb, s);
+	buf_done(&list);
 }
 
 void exec_end_tx(struct session *s, bool is_commit, void (*ended)(struct session *s, const struct sqlerr *e))
@@ -78,6 +97,8 @@ void exec_end_tx(struct session *s, bool is_commit, void (*ended)(struct session
 	if (is_commit && exec_has_lost_tx(s)) {
 		exec_lose_tx(s, &e);
 		ended(s, &e);
+	} else if (is_commit && s->channels.queued != NULL) {
+		commit_and_notify(s);
 	} else if (!s->has_slot) {
 		transaction_forget(s);
 		ended(s, NULL);

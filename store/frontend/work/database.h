@@ -80,6 +80,7 @@ struct works {
 	struct gate gate;
 	struct service service;
 	TAILQ_HEAD(, work) held;    /* transactions that have begun on this node */
+	LIST_HEAD(, work) commits;  /* in flight, here or on the leader; autocommit writes too */
 	TAILQ_HEAD(, link) links;   /* to nodes that lead or led */
 	TAILQ_HEAD(, guest) guests; /* nodes whose work is done here */
 	TAILQ_HEAD(, feed) feeds;   /* those of them that are told of changes */

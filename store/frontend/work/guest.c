@@ -134,8 +134,10 @@ static bool continue_work(struct guest *g, const struct work_ask *q, char *text,
 	gw->values = values;
 	if (q->kind == WORK_RUN)
 		work_run(gw->work, &q->st, answer_cb, gw);
+	else if (q->kind == WORK_COMMIT)
+		work_commit(gw->work, &q->st, answer_cb, gw);
 	else
-		work_finish(gw->work, q->kind == WORK_COMMIT, answer_cb, gw);
+		work_finish(gw->work, false, answer_cb, gw);
 	return true;
 }
 
@@ -242,7 +244,7 @@ void guest_accept(struct works *ws, uv_stream_t *server)
 		guest_close(g);
 		return;
 	}
-	msg_put_simple(wire_out(g->wire), FRAME_HELLO, NULL);
+	msg_put_simple(wire_out(g->wire), FRAME_HELLO, FEATURE_PUBLISH);
 	wire_flush(g->wire);
 }
 

@@ -21,6 +21,7 @@ struct link {
 	uint64_t leader_id;
 	struct wire *wire;
 	bool is_ready; /* the leader has greeted: until then nothing has left */
+	bool can_publish; /* FEATURE_PUBLISH */
 	struct buf early;
 	struct work *works; /* uthash, by id */
 	uint32_t last_id;
@@ -58,7 +59,7 @@ static void answer_cut(struct work *w, bool was_sent)
 		sqlerr_set(&e, "40001", "connection to the leader lost: the transaction was rolled back");
 		sqlerr_hint(&e, "Retry the transaction.");
 		work_answer_error(w, &e, true, false);
-	} else if (was_sent && (w->kind == WORK_WRITE || w->kind == WORK_COMMIT)) {
+	} else if (was_sent && (w->kind == WORK_WRITE || w->is_committing)) {
 		sqlerr_set(&e, "08007", "connection to the leader lost during commit: the outcome is unknown");
 		sqlerr_hint(&e, "Check whether the transaction was applied before you retry it.");
 		work_answer_error(w, &e, true, false);
@@ -91,6 +92,23 @@ static void cut(struct link *l)
 
 /* --- answers --- */
 
+/* A leader up to 0.3.0 gets the notifications after the commit. Its answers to them are ignored. */
+static void send_notifications(struct link *l, const struct work *commit)
+{
+	struct msg_in list = {.body = commit->notifications.data, .len = commit->notifications.len};
+	struct dq_value values[SERVICE_PARAM_COUNT];
+	struct work_ask q = {.kind = WORK_READ,
+	                     .database = (unsigned)(commit->who.db - l->ws->databases),
+	                     .st = {.sql = SERVICE_NOTIFY, .params = values, .param_count = SERVICE_PARAM_COUNT}};
+
+	q.st.returns_rows = q.st.is_readonly = true;
+	while (work_frame_get_notification(&list, values)) {
+		q.id = ++l->last_id;
+		work_frame_put_ask(wire_out(l->wire), &q);
+	}
+	wire_flush(l->wire);
+}
+
 static void take_answer(struct link *l, struct msg_in *m)
 {
 	struct work_result r;
@@ -101,8 +119,11 @@ static void take_answer(struct link *l, struct msg_in *m)
 
 	if (work_frame_get_answer(m, &id, &r, &e, &memory))
 		HASH_FIND(hh, l->works, &id, sizeof(id), w);
-	if (w != NULL && w->is_busy) /* else it was left in the meantime */
+	if (w != NULL && w->is_busy) { /* else it was left in the meantime */
+		if (!l->can_publish && r.is_last && r.error == NULL)
+			send_notifications(l, w);
 		work_answer(w, &r);
+	}
 	free(memory);
 }
 
@@ -136,6 +157,7 @@ static void frame_cb(void *arg, struct msg_in *m)
 		take_news(l, m);
 	} else if (m->type == FRAME_HELLO && !l->is_ready) {
 		l->is_ready = true;
+		l->can_publish = strstr(msg_get_string(m), FEATURE_PUBLISH) != NULL;
 		buf_add(wire_out(l->wire), l->early.data, l->early.len);
 		buf_clear(&l->early);
 		wire_flush(l->wire);

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "store/frontend/work/database.h"
+#include "store/frontend/work/work_frame.h"
 #include "store/frontend/work/work_place.h"
 
 #include <assert.h>
@@ -144,26 +145,68 @@ void service_list_waiting(const struct service *sv, void (*cb)(void *arg, int32_
 	}
 }
 
+bool service_is_held_lock(const struct work *w)
+{
+	return w->kind == WORK_READ && w->has_answered && strcmp(w->st.sql, SERVICE_LOCK) == 0;
+}
+
+void service_copy_lock(struct work *w)
+{
+	size_t size = w->st.params[SERVICE_NAME].u.s.len + 1;
+	struct dq_value *params = mem_alloc(SERVICE_PARAM_COUNT * sizeof(*params) + size);
+
+	memcpy(params, w->st.params, SERVICE_PARAM_COUNT * sizeof(*params));
+	params[SERVICE_NAME].u.s.data = memcpy(params + SERVICE_PARAM_COUNT, params[SERVICE_NAME].u.s.data, size);
+	w->st.params = w->request.own_params = params;
+	w->st.sql = SERVICE_LOCK;
+}
+
 /* --- notifications --- */
 
-static void serve_notify(struct service *sv, struct work *w)
+/* The sender notifies itself, so that its notification arrives before its ReadyForQuery under every leader. */
+static bool is_recipient(const struct work *w, const struct database *db, const struct dq_value *notification)
+{
+	return w->request.kind == REQUEST_LISTEN && w->request.is_granted && w->who.db == db &&
+	       number(w, SERVICE_OWNER) != notification[SERVICE_OWNER].u.i &&
+	       strcmp(w->st.params[SERVICE_NAME].u.s.data, notification[SERVICE_NAME].u.s.data) == 0;
+}
+
+static void publish(struct service *sv, const struct database *db, const struct dq_value *notification)
 {
 	static const char *const columns[SERVICE_PARAM_COUNT] = {"owner", "channel", "pid", "payload"};
 	const struct work_result row = {.column_count = SERVICE_PARAM_COUNT,
 	                                .row_count = 1,
 	                                .columns = columns,
-	                                .values = w->st.params};
-	const struct work_result done = {.is_last = true};
-	struct work *listener;
+	                                .values = notification};
 
-	for (listener = TAILQ_FIRST(&sv->requests); listener != NULL; listener = sv->next_listener) {
-		sv->next_listener = TAILQ_NEXT(listener, request.link);
-		/* The sender notifies itself, so that its notification arrives before its ReadyForQuery. */
-		if (listener->request.kind == REQUEST_LISTEN && listener->request.is_granted && has_same_name(w, listener) &&
-		    !has_same_owner(w, listener))
-			work_answer(listener, &row);
+	for (struct work *w = TAILQ_FIRST(&sv->requests); w != NULL; w = sv->next_listener) {
+		sv->next_listener = TAILQ_NEXT(w, request.link);
+		if (is_recipient(w, db, notification))
+			work_answer(w, &row);
 	}
-	work_answer(w, &done);
+}
+
+void service_publish(const struct work *commit)
+{
+	struct msg_in list = {.body = commit->notifications.data, .len = commit->notifications.len};
+	struct dq_value notification[SERVICE_PARAM_COUNT];
+
+	while (work_frame_get_notification(&list, notification))
+		publish(&commit->who.ws->service, commit->who.db, notification);
+}
+
+void service_end_listeners(const struct work *commit)
+{
+	struct msg_in list = {.body = commit->notifications.data, .len = commit->notifications.len};
+	struct service *sv = &commit->who.ws->service;
+	struct dq_value notification[SERVICE_PARAM_COUNT];
+
+	while (work_frame_get_notification(&list, notification)) {
+		for (struct work *w = TAILQ_FIRST(&sv->requests); w != NULL; w = TAILQ_NEXT(w, request.link))
+			if (is_recipient(w, commit->who.db, notification))
+				w->request.may_have_missed = true;
+		service_wake(sv);
+	}
 }
 
 /* A notification needs a leader with a lease, and so a generation. If the next generation is this node's too, its own sessions
@@ -194,7 +237,9 @@ static void serve(struct service *sv, struct work *w)
 {
 	const struct node_leader *leader = node_leader(sv->ws->node);
 
-	if (!leader->is_self || leader->change_count != w->request.leadership) {
+	if (w->request.may_have_missed) {
+		refuse(w, "57P03", "the outcome of a commit is unknown", false);
+	} else if (!leader->is_self || leader->change_count != w->request.leadership) {
 		if (!keep_subscription(sv, w))
 			refuse(w, "57P03", "the leader changed: retry shortly", true);
 	} else if (w->request.is_granted) {
@@ -204,7 +249,8 @@ static void serve(struct service *sv, struct work *w)
 	} else if (w->request.kind == REQUEST_INVALID) {
 		refuse(w, "0A000", "the leader does not support this request: upgrade all nodes", false);
 	} else if (w->request.kind == REQUEST_NOTIFY) {
-		serve_notify(sv, w);
+		publish(sv, w->who.db, w->st.params);
+		work_answer(w, &(struct work_result){.is_last = true});
 	} else if (w->request.kind == REQUEST_LISTEN) {
 		grant(w);
 	} else if (gate_is_open(sv->ws, GATE_LEADER | GATE_LEASE)) {

@@ -15,7 +15,7 @@
 #define SERVICE_PREFIX "SELECT mha_service_"
 #define SERVICE_LOCK   SERVICE_PREFIX "lock(?, ?, ?, ?)"
 #define SERVICE_LISTEN SERVICE_PREFIX "listen(?, ?, ?, ?)"
-#define SERVICE_NOTIFY SERVICE_PREFIX "notify(?, ?, ?, ?)"
+#define SERVICE_NOTIFY SERVICE_PREFIX "notify(?, ?, ?, ?)" /* only to and from nodes up to 0.3.0: see work_commit */
 
 enum service_param {
 	SERVICE_OWNER,    /* integer: the session, unique in the cluster */
@@ -31,6 +31,7 @@ enum service_lock_flag {
 	SERVICE_BLOCKS_WRITERS = 4 /* the session's transaction holds the writer's slot and cannot yield it */
 };
 
+struct dq_value;
 struct work;
 struct works;
 
@@ -43,6 +44,8 @@ struct service_request {
 	uint64_t leadership, visit;
 	int64_t interrupted_ms; /* a subscription: when its leadership ended; 0: it has not */
 	uint64_t generation;    /* the last one of that leadership */
+	bool may_have_missed;   /* a subscription: a commit that notifies its channel has an unknown outcome */
+	struct dq_value *own_params; /* of service_copy_lock; freed with the work */
 };
 
 struct service {
@@ -59,6 +62,14 @@ void service_close(struct service *sv, uv_close_cb cb); /* no request may be lef
 bool service_is_request(const struct work *w);
 void service_start(struct work *w);
 void service_leave(struct work *w); /* harmless for other work */
+
+bool service_is_held_lock(const struct work *w);
+void service_copy_lock(struct work *w); /* so that it borrows nothing from its caller */
+
+/* The commit has succeeded: send its notifications to the listeners. */
+void service_publish(const struct work *commit);
+/* Its outcome is unknown: end the subscriptions that it would have notified. */
+void service_end_listeners(const struct work *commit);
 
 /* The sessions that wait for an advisory lock, each with one that it waits for. */
 void service_list_waiting(const struct service *sv, void (*cb)(void *arg, int32_t pid, int32_t blocker), void *arg);

@@ -20,10 +20,25 @@ struct work *work_of(struct gate_waiter *g)
 
 /* --- answers --- */
 
+static void free_one(struct work *w)
+{
+	if (w->place != NULL)
+		w->place->leave(w);
+	if (w->is_committing || w->is_retained)
+		LIST_REMOVE(w, commit_link);
+	gate_leave(w->who.ws, &w->waiter);
+	buf_done(&w->notifications);
+	free(w->request.own_params);
+	free(w);
+}
+
 static void free_work(struct work *w)
 {
-	gate_leave(w->who.ws, &w->waiter);
-	free(w);
+	for (struct work *lock = LIST_FIRST(&w->locks), *next; lock != NULL; lock = next) {
+		next = LIST_NEXT(lock, commit_link);
+		free_one(lock);
+	}
+	free_one(w);
 }
 
 static bool is_end(const struct work *w, const struct work_result *r)
@@ -47,11 +62,10 @@ static void deliver(struct work *w, const struct work_result *r)
 		w->is_lost = true;
 	if (is_end(w, r)) {
 		w->is_tx = false;
-		if (w->place != NULL)
-			w->place->leave(w);
 		free_work(w);
 	}
-	cb(arg, r);
+	if (cb != NULL)
+		cb(arg, r);
 }
 
 static void again_cb(struct gate_waiter *g, bool is_open)
@@ -150,7 +164,7 @@ static void choose(struct work *w)
 
 static void ask(struct work *w, enum work_kind kind, const struct work_stmt *st, work_cb cb, void *arg)
 {
-	assert(!w->is_busy);
+	assert(!w->is_busy && !w->is_committing);
 	w->kind = kind;
 	if (st != NULL)
 		w->st = *st;
@@ -159,6 +173,16 @@ static void ask(struct work *w, enum work_kind kind, const struct work_stmt *st,
 	w->until_ms = clock_now_ms() + (w->who.is_control ? CONTROL_WAIT_MS : FRONTEND_WAIT_MS);
 	w->is_busy = true;
 	w->has_answered = w->is_canceled = w->has_timed_out = false;
+	if (w->st.notification_bytes > 0 && (kind == WORK_COMMIT || kind == WORK_READ)) {
+		buf_add(&w->notifications, w->st.notifications, w->st.notification_bytes);
+		w->st.notifications = w->notifications.data;
+	}
+	if (kind == WORK_READ)
+		w->is_committing = w->notifications.len > 0 && !service_is_request(w);
+	else
+		w->is_committing = kind == WORK_COMMIT || (kind == WORK_WRITE && !w->st.is_readonly);
+	if (w->is_committing)
+		LIST_INSERT_HEAD(&w->who.ws->commits, w, commit_link);
 }
 
 static struct work *work_new(const struct work_for *who, enum work_kind kind, const struct work_stmt *st, work_cb cb, void *arg)
@@ -166,6 +190,7 @@ static struct work *work_new(const struct work_for *who, enum work_kind kind, co
 	struct work *w = mem_alloc(sizeof(*w));
 
 	w->who = *who;
+	w->pid = st->client.pid;
 	ask(w, kind, st, cb, arg);
 	return w;
 }
@@ -203,7 +228,7 @@ struct work *work_await_migration(const struct work_for *who, const struct work_
 {
 	struct work_stmt nothing = *st;
 
-	nothing.sql = "SELECT 1 WHERE 0";
+	nothing.sql = WORK_EMPTY_QUERY;
 	nothing.is_readonly = true;
 	return start(who, WORK_WRITE, &nothing, cb, arg);
 }
@@ -225,6 +250,24 @@ void work_finish(struct work *w, bool is_commit, work_cb cb, void *arg)
 	assert(w->is_tx);
 	ask(w, is_commit ? WORK_COMMIT : WORK_ROLLBACK, NULL, cb, arg);
 	w->place->start(w);
+}
+
+void work_commit(struct work *w, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	w->st.notifications = st->notifications;
+	w->st.notification_bytes = st->notification_bytes;
+	work_finish(w, true, cb, arg);
+}
+
+/* The notifications travel with an empty read, which every leader accepts. */
+struct work *work_notify(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	struct work_stmt empty = *st;
+
+	assert(!who->is_stale);
+	empty.sql = WORK_EMPTY_QUERY;
+	empty.is_readonly = empty.returns_rows = true;
+	return start(who, WORK_READ, &empty, cb, arg);
 }
 
 bool work_is_idle_tx(const struct work *w)
@@ -263,11 +306,55 @@ void work_cancel(struct work *w)
 		w->place->cancel(w);
 }
 
+/* --- abandoning --- */
+
+/* A node before 0.2.0 sends no process ids, but abandons a session's commit just before its locks. */
+static bool is_same_session(const struct work *commit, const struct work *lock)
+{
+	return commit->pid == lock->pid && (lock->pid != 0 || commit->cb == NULL);
+}
+
+/* The lock's next holder must see what this session is committing. The leader does this for a node that has died or runs an
+ * older version, and the session's node does it for an older leader. */
+static bool retain_lock(struct work *lock)
+{
+	struct work *commit = LIST_FIRST(&lock->who.ws->commits);
+
+	if (!service_is_held_lock(lock))
+		return false;
+	while (commit != NULL && !is_same_session(commit, lock))
+		commit = LIST_NEXT(commit, commit_link);
+	if (commit == NULL)
+		return false;
+	service_copy_lock(lock);
+	lock->is_retained = true;
+	LIST_INSERT_HEAD(&commit->locks, lock, commit_link);
+	return true;
+}
+
 void work_abandon(struct work *w)
 {
 	if (w == NULL)
 		return;
-	if (w->place != NULL)
-		w->place->leave(w);
-	free_work(w);
+	w->cb = NULL;
+	if (w->is_committing) {
+		/* These were borrowed. A canceled write is never started again. */
+		w->st.sql = WORK_EMPTY_QUERY;
+		w->st.tables = NULL;
+		w->st.params = NULL;
+		w->st.param_count = 0;
+		if (w->kind == WORK_WRITE)
+			work_cancel(w);
+	} else if (!retain_lock(w)) {
+		free_work(w);
+	}
+}
+
+void work_drop_abandoned(struct works *ws)
+{
+	for (struct work *w = LIST_FIRST(&ws->commits), *next; w != NULL; w = next) {
+		next = LIST_NEXT(w, commit_link);
+		if (w->cb == NULL)
+			free_work(w);
+	}
 }

@@ -14,6 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define WORK_EMPTY_QUERY "SELECT 1 WHERE 0"
+
 struct works;
 struct database;
 struct work;
@@ -37,6 +39,9 @@ struct work_stmt {
 	/* Since 0.3.0; see struct writer_stmt. */
 	uint32_t schema;
 	bool is_unlogged;
+	/* Of work_commit (work_frame_put_notification); copied. A leader up to 0.3.0 ignores them. */
+	const char *notifications;
+	size_t notification_bytes;
 };
 
 struct work_result {
@@ -78,6 +83,10 @@ void work_run(struct work *w, const struct work_stmt *st, work_cb cb, void *arg)
 /* COMMIT or ROLLBACK; the work is gone with the answer. Errors of a COMMIT: what SQLite said, 40001 (not applied), 08007 (not
  * known). */
 void work_finish(struct work *w, bool is_commit, work_cb cb, void *arg);
+/* A COMMIT with which the leader publishes st's notifications, so that listeners get them in commit order. It can also fail
+ * with 57P03 (not applied). work_notify is for a transaction that has not begun on the leader. */
+void work_commit(struct work *w, const struct work_stmt *st, work_cb cb, void *arg);
+struct work *work_notify(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
 /* The transaction is gone (the leadership changed while nothing ran). */
 bool work_is_lost(const struct work *w);
 /* Rolls an idle transaction back, with the same effect. One that runs a statement is left alone. */
@@ -90,7 +99,11 @@ void work_pause(struct work *w, bool is_paused);
 /* Stop what runs: its answer comes soon, with 57014 if it did not end just before. */
 void work_cancel(struct work *w);
 
-/* No answer of it comes any more, and w is gone. What has not begun never will; a transaction is rolled back. NULL is fine. */
+/* No answer of it comes any more, and w is gone. What has not begun never will; a transaction is rolled back. NULL is fine.
+ * A commit in flight continues, and its session's advisory locks, even abandoned ones, stay held until it ends. */
 void work_abandon(struct work *w);
+
+/* At shutdown: stop waiting for the abandoned commits. */
+void work_drop_abandoned(struct works *ws);
 
 #endif

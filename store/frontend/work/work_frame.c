@@ -104,6 +104,24 @@ static const char *get_names(struct msg_in *m)
 	return set;
 }
 
+/* --- notifications --- */
+
+void work_frame_put_notification(struct buf *list, const struct dq_value *values)
+{
+	for (size_t i = 0; i < SERVICE_PARAM_COUNT; i++)
+		put_value(list, &values[i]);
+}
+
+bool work_frame_get_notification(struct msg_in *list, struct dq_value *ret_values)
+{
+	if (list->len == 0)
+		return false;
+	for (size_t i = 0; i < SERVICE_PARAM_COUNT; i++)
+		get_value(list, &ret_values[i]);
+	return !list->is_bad && ret_values[SERVICE_OWNER].type == DQ_INTEGER && ret_values[SERVICE_NAME].type == DQ_TEXT &&
+	       ret_values[SERVICE_NUMBER].type == DQ_INTEGER && ret_values[SERVICE_ARGUMENT].type == DQ_TEXT;
+}
+
 /* --- asking --- */
 
 static void put_client(struct buf *out, const struct work_stmt *st)
@@ -114,6 +132,10 @@ static void put_client(struct buf *out, const struct work_stmt *st)
 	put_byte(out, st->intent);
 	msg_put_i32(out, (int32_t)st->schema);
 	msg_put_i32(out, (int32_t)st->client.shape);
+	if (st->notification_bytes > 0) {
+		msg_put_i32(out, (int32_t)st->notification_bytes);
+		buf_add(out, st->notifications, st->notification_bytes);
+	}
 }
 
 /* The end of a request, unless a released node has sent it. False: the frame is broken. */
@@ -131,6 +153,10 @@ static bool get_client(struct msg_in *m, struct work_stmt *st)
 	if (m->len > 0) {
 		st->schema = (uint32_t)msg_get_i32(m);
 		st->client.shape = (uint32_t)msg_get_i32(m);
+	}
+	if (m->len > 0) {
+		st->notification_bytes = (uint32_t)msg_get_i32(m);
+		st->notifications = msg_get_bytes(m, st->notification_bytes);
 	}
 	return !m->is_bad && st->intent <= TX_INTENT_WRITE && strlen(label) < sizeof(st->client.label);
 }
@@ -156,7 +182,7 @@ void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 		if (q->st.last_id != 0)
 			msg_put_i64(out, q->st.last_id);
 	}
-	if (q->st.client.pid != 0 || q->st.schema != SCHEMA_ANY)
+	if (q->st.client.pid != 0 || q->st.schema != SCHEMA_ANY || q->st.notification_bytes > 0)
 		put_client(out, &q->st);
 	msg_end(out, start);
 }

@@ -8,7 +8,7 @@
 #include "store/frontend/work/work_place.h"
 
 enum work_frame_type {
-	FRAME_HELLO = 'H',  /* from the leader's side, first: it listens */
+	FRAME_HELLO = 'H',  /* from the leader's side, first: it listens. After 0.3.0 with a string of features */
 	FRAME_ASK = 'Q',    /* struct work_ask */
 	FRAME_CANCEL = 'X', /* id */
 	FRAME_LEAVE = 'L',  /* id: no answer is wanted any more */
@@ -23,6 +23,8 @@ enum work_frame_type {
 	FRAME_LIVE = 'V' /* struct watch_ask: what was missed has been told up to there; from here on changes come as they are
 	                    made */
 };
+
+#define FEATURE_PUBLISH "N" /* the leader publishes the notifications that come with a commit */
 
 struct work_ask {
 	uint32_t id;
@@ -49,6 +51,10 @@ bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **
 
 /* An answer; what r points to lies in m's bytes, in e, and in *ret_memory: returned, free it (also after false). */
 bool work_frame_get_answer(struct msg_in *m, uint32_t *ret_id, struct work_result *r, struct sqlerr *e, void **ret_memory);
+
+/* One notification of a commit: the values of enum service_param. False: the list has ended or is broken. */
+void work_frame_put_notification(struct buf *list, const struct dq_value *values);
+bool work_frame_get_notification(struct msg_in *list, struct dq_value *ret_values);
 
 void work_frame_put_watch(struct buf *out, enum work_frame_type type, const struct watch_ask *a);
 bool work_frame_get_watch(struct msg_in *m, struct watch_ask *ret);

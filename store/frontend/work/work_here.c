@@ -87,6 +87,7 @@ static void answer_failure(struct work *w, const struct dq_result *r)
 		sqlerr_set(&e, "57P03", "a leader change is in progress: retry shortly");
 		work_answer_error(w, &e, false, true);
 	} else {
+		service_end_listeners(w);
 		answer_unknown(w, "a leader change or a disk error interrupted the commit: the outcome is unknown");
 	}
 }
@@ -113,11 +114,20 @@ static void answer_done(struct work *w)
 
 /* --- waiting for the lease --- */
 
+static bool has_lost_leadership(const struct work *w)
+{
+	return w->is_lost || w->change != node_leader(w->who.ws->node)->change_count;
+}
+
 static void admitted_cb(struct gate_waiter *g, bool is_open)
 {
 	struct work *w = work_of(g);
 	struct sqlerr e = SQLERR_INIT;
 
+	if (w->is_tx && has_lost_leadership(w)) {
+		answer_lost(w);
+		return;
+	}
 	if (is_open && !w->is_canceled) {
 		run(w);
 		return;
@@ -194,6 +204,8 @@ static void read_cb(void *arg, const struct dq_result *r)
 	if (r->code != 0) {
 		answer_failure(w, r);
 	} else if (accept_rows(w, r)) {
+		if (r->is_last)
+			service_publish(w);
 		answer_rows(w, r);
 	} else {
 		drop_job(w);
@@ -311,11 +323,6 @@ static void begun_cb(void *arg, const struct dq_result *r)
 	answer_done(w);
 }
 
-static bool has_lost_leadership(const struct work *w)
-{
-	return w->is_lost || w->change != node_leader(w->who.ws->node)->change_count;
-}
-
 static void shown_cb(struct gate_waiter *g, bool is_open)
 {
 	struct work *w = work_of(g);
@@ -366,12 +373,14 @@ static void finished_cb(void *arg, const struct dq_result *r)
 	struct work *w = arg;
 
 	w->tx = NULL;
-	if (w->kind == WORK_ROLLBACK)
+	if (w->kind == WORK_ROLLBACK) {
 		answer_done(w);
-	else if (r->code != 0)
+	} else if (r->code != 0) {
 		answer_failure(w, r);
-	else
+	} else {
+		service_publish(w); /* the writer answers in commit order */
 		acknowledge(w);
+	}
 }
 
 /* --- the place --- */
@@ -389,7 +398,7 @@ static void run(struct work *w)
 		}
 		w->job = reader_run(w->who.db->reader, w->st.sql, w->st.params, w->st.param_count, read_cb, w);
 		reader_expect_schema(w->job, w->st.schema);
-		if (w->who.is_control)
+		if (w->who.is_control || w->is_committing)
 			reader_expedite(w->job);
 		break;
 	case WORK_WRITE:
@@ -431,6 +440,8 @@ static void here_start(struct work *w)
 		admit(w, WRITE_NEEDS);
 	else if (has_lost_leadership(w))
 		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, 0, 0, lost_cb);
+	else if (w->notifications.len > 0) /* without the lease, sessions may be listening to another leader */
+		admit(w, READ_NEEDS);
 	else
 		run(w);
 }

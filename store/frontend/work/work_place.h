@@ -32,7 +32,7 @@ struct work {
 	struct work_for who;
 	enum work_kind kind;
 	struct work_stmt st;
-	work_cb cb;
+	work_cb cb; /* NULL: abandoned */
 	void *arg;
 	const struct work_place *place; /* NULL: none yet */
 	struct gate_waiter waiter;
@@ -42,6 +42,12 @@ struct work {
 	bool is_lost, is_canceled;
 	bool has_answered; /* rows have been passed on: no other try */
 	bool is_guest;     /* another node's: it looks for another place itself */
+	int32_t pid;       /* of its session; 0: not known */
+	bool is_committing;           /* it is in works.commits */
+	bool is_retained;             /* an abandoned lock in the `locks` of a commit */
+	LIST_ENTRY(work) commit_link; /* in either list */
+	LIST_HEAD(, work) locks;
+	struct buf notifications;
 	/* here */
 	struct reader_job *job;
 	struct writer_unit *unit;
