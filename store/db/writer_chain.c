@@ -26,6 +26,7 @@ struct writer_chain {
 	bool has_lost;     /* a transaction that the open one may have seen */
 	unsigned pages;    /* since dqlite took the write lock */
 	uv_timer_t expiry; /* active for LOCK_MAX_MS from then */
+	uv_timer_t deadline; /* fires no later than the time limit of the first sealed transaction */
 	uv_async_t news;
 	uv_idle_t soon;
 };
@@ -104,6 +105,30 @@ static void news_cb(uv_async_t *news)
 		else
 			return;
 	}
+	dq_resume(w->dq);
+	writer_advance(w);
+}
+
+/* As for a COMMIT through dqlite, the connection is closed and the outcome is unknown. Until dqlite has closed it, the next
+ * entry can still be sent too. */
+static void deadline_cb(uv_timer_t *deadline)
+{
+	static const struct dq_result late = {.code = DQ_DISCONNECTED,
+	                                      .message = "the store node is not responding",
+	                                      .is_last = true,
+	                                      .was_sent = true};
+	struct writer *w = deadline->data;
+	const struct writer_unit *first = TAILQ_FIRST(&w->chain->sealed);
+	int64_t left_ms;
+
+	if (first == NULL)
+		return;
+	left_ms = DQ_TIMEOUT_MS - (clock_now_ns() - first->sealed_ns) / CLOCK_NS_PER_MS;
+	if (left_ms > 0) {
+		uv_timer_start(deadline, deadline_cb, (uint64_t)left_ms, 0);
+		return;
+	}
+	fail_sealed(w, UINT64_MAX, &late);
 	dq_resume(w->dq);
 	writer_advance(w);
 }
@@ -193,6 +218,8 @@ static bool seal(struct writer *w, sqlite3 *db, bool is_commit)
 		names_add_all(&u->tables, w->tables.data);
 	}
 	TAILQ_INSERT_TAIL(&c->sealed, u, link);
+	if (!uv_is_active((uv_handle_t *)&c->deadline))
+		uv_timer_start(&c->deadline, deadline_cb, DQ_TIMEOUT_MS, 0);
 	c->is_broken = !quick_execute(db, "BEGIN IMMEDIATE", NULL, 0, &result);
 	return true;
 }
@@ -284,9 +311,10 @@ void writer_share_commits(struct writer *w)
 	assert(w->events.has_log);
 	TAILQ_INIT(&c->sealed);
 	uv_timer_init(w->timer.loop, &c->expiry);
+	uv_timer_init(w->timer.loop, &c->deadline);
 	uv_async_init(w->timer.loop, &c->news, news_cb);
 	uv_idle_init(w->timer.loop, &c->soon);
-	c->expiry.data = c->news.data = c->soon.data = w;
+	c->expiry.data = c->deadline.data = c->news.data = c->soon.data = w;
 	dq_set_gate(w->dq, gate_cb, w);
 }
 
@@ -305,6 +333,7 @@ void writer_chain_close(struct writer *w)
 		raft_chain_detach(c->raft);
 	fail_sealed(w, UINT64_MAX, &stopping);
 	uv_close((uv_handle_t *)&c->expiry, NULL);
+	uv_close((uv_handle_t *)&c->deadline, NULL);
 	uv_close((uv_handle_t *)&c->news, NULL);
 	uv_close((uv_handle_t *)&c->soon, NULL);
 }

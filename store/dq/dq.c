@@ -8,8 +8,6 @@
 #include <string.h>
 #include <strings.h>
 
-#define TIMEOUT_DEFAULT_MS 120000
-
 /* What a statement does to the connection's transaction when it succeeds. */
 enum tx_effect { TX_NONE, TX_BEGIN, TX_END };
 
@@ -493,7 +491,7 @@ struct dq *dq_new(uv_loop_t *loop, const char *address, const char *database)
 	d->loop = loop;
 	d->address = mem_strdup(address);
 	d->database = database != NULL ? mem_strdup(database) : NULL;
-	d->timeout_ms = TIMEOUT_DEFAULT_MS;
+	d->timeout_ms = DQ_TIMEOUT_MS;
 	uv_timer_init(loop, &d->deadline);
 	uv_timer_init(loop, &d->kick);
 	d->deadline.data = d;

@@ -18,6 +18,8 @@
 #define DQ_NO_DATABASE     1002 /* of DUMP: nobody has written to it yet */
 #define DQ_DISCONNECTED    (-1) /* the connection broke before the answer came: ambiguous for a write */
 
+#define DQ_TIMEOUT_MS 120000
+
 enum dq_type {
 	DQ_INTEGER = 1,
 	DQ_FLOAT = 2,
@@ -93,7 +95,7 @@ void dq_set_gate(struct dq *d, enum dq_gate (*gate)(void *arg), void *arg);
 void dq_resume(struct dq *d);
 void dq_withdraw(struct dq *d); /* the request that waits at the gate, if any, fails with SQLITE_INTERRUPT */
 
-/* A request without an answer after this long breaks the connection (default 120 s). */
+/* A request without an answer after this long breaks the connection (default DQ_TIMEOUT_MS). */
 void dq_set_timeout(struct dq *d, unsigned timeout_ms);
 
 /* Values are copied. The callback comes exactly once for exec, once or more (last: is_last) for query.

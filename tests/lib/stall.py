@@ -18,6 +18,16 @@ for disk; do fsfreeze -u "$disk"; sleep "$gap"; done
 """
 
 
+@contextlib.contextmanager
+def frozen(paths, limit_s, gap_s):
+    """As Disks.stalled, for mount points."""
+    assert all(map(os.path.ismount, paths)), "fsfreeze would stall a file system of this machine"
+    with subprocess.Popen(["bash", "-c", STALL, "stall", str(limit_s), str(gap_s), *paths],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
+        assert process.stdout.readline() == "frozen\n"
+        yield process
+
+
 class Disks:
     def __init__(self, lab):
         self.lab = lab
@@ -25,15 +35,10 @@ class Disks:
     def path(self, host, name="disk"):
         return os.path.join(self.lab.dir, host, name)
 
-    @contextlib.contextmanager
     def stalled(self, hosts, limit_s, gap_s=0.7):
         """The disks stall until the block ends, for limit_s at most, and recover in the order of `hosts`, gap_s apart.
         Yields the process that waits."""
-        assert all(os.path.ismount(self.path(host)) for host in hosts), "fsfreeze would stall a file system of this machine"
-        with subprocess.Popen(["bash", "-c", STALL, "stall", str(limit_s), str(gap_s), *map(self.path, hosts)],
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
-            assert process.stdout.readline() == "frozen\n"
-            yield process
+        return frozen([self.path(host) for host in hosts], limit_s, gap_s)
 
     def stall(self, hosts, seconds):
         with self.stalled(hosts, seconds) as process:

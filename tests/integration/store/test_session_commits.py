@@ -1,24 +1,37 @@
 """Advisory locks and notifications follow the commit: in its order, and also if the client or its node is gone."""
 import concurrent.futures
+import contextlib
 import uuid
 
 import pytest
-from chain import Chain, freeze, thaw
+from chain import Chain, freeze
 from commiteffects import allocate_and_leave, listen, sessions
 from sqlclient import is_running, outcome, start, value
+from stall import frozen
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
+from volume import Volume
 
 pytestmark = NEEDS_STORED
 
 
 @pytest.fixture(scope="module", name="cluster")
-def two_voters_and_a_learner():
-    """Freezing the second voter stalls commits, while the learner still forwards its sessions' statements."""
-    with store_cluster(3, profile="relaxed") as cluster:
-        cluster.form(2)[0].do("CREATE TABLE address (n INTEGER); CREATE TABLE ballast (id INTEGER PRIMARY KEY, b BLOB)")
+def three_nodes():
+    """The first two are the voters, and have disks of their own."""
+    with store_cluster(3, profile="relaxed") as cluster, contextlib.ExitStack() as stack:
+        for n in cluster.nodes[:2]:
+            (n.dir / "device").mkdir()
+            stack.callback(Volume(str(n.dir / "device"), "500M").remove, lazy=True)
+            (n.dir / "state.volume").symlink_to("device/image")
+            stack.callback(Volume(str(n.dir / "state"), "400M").remove, lazy=True)
+        cluster.form(2)[0].do("CREATE TABLE address (n INTEGER)")
         cluster.add(cluster.nodes[2], "standby")
         yield cluster
+
+
+def stalled(node):
+    """Writes are accepted but do not complete, so a leader keeps leading."""
+    return frozen([node.dir / "device"], 200, 0)
 
 
 @pytest.fixture(name="nodes")
@@ -57,29 +70,44 @@ def test_clients_that_leave_after_sending_commit(nodes, sender):
     ("SELECT pg_advisory_lock(7)", "INSERT INTO address VALUES ('{}')"),
 ], ids=["shared", "unshared", "autocommit"])
 def test_a_stalled_commit_keeps_its_locks_and_notifications(nodes, connect, before, last, sender, end):
-    leader, voter, _ = nodes
+    leader = nodes[0]
     client, other, heard = connect(nodes[sender]), connect(leader), listen(connect(leader))
-    # After a large entry, the leader waits several seconds longer for its followers.
-    other.execute("REPLACE INTO ballast SELECT value, randomblob(1000000) FROM json_each('[1, 2, 3, 4, 5, 6, 7, 8]')")
     killer, mark = connect(nodes[sender]), str(uuid.uuid4())
     client.execute(before.format(mark))
-    with Chain(leader, [voter]):
-        freeze(voter)
+    with stalled(leader):
         start(client, last.format(mark))
-        wait_for(lambda: is_in_log(leader, mark), "the commit to reach the log")
+        wait_for(lambda: is_in_log(nodes[1], mark), "the commit to reach the log")
         if end == "close":
             client.close()
         elif end == "kill":
             nodes[sender].kill()
         else:
-            start(killer, f"SELECT pg_terminate_backend({client.info.backend_pid})")
-            wait_for(lambda: not is_running(client), "the session to be terminated")
+            assert value(killer, f"SELECT pg_terminate_backend({client.info.backend_pid})")
         assert value(other, "SET lock_timeout = 200; SELECT pg_advisory_xact_lock(7)") == "55P03"
         assert value(other, "SELECT pg_try_advisory_xact_lock(8)") and heard() == []
-        thaw(voter)
-        other.execute("SELECT pg_advisory_lock(7)")
-        assert value(other, "SELECT count(*) FROM address") == 1
-        assert heard() == (["a"] if last == "COMMIT" else [])
+    other.execute("SELECT pg_advisory_lock(7)")
+    assert value(other, "SELECT count(*) FROM address") == 1
+    assert heard() == (["a"] if last == "COMMIT" else [])
+
+
+@pytest.mark.long
+@pytest.mark.seconds(600)
+def test_a_shared_commit_has_a_time_limit(cluster, nodes, connect):
+    leader = nodes[0]
+    first, second, third = (connect(leader) for _ in range(3))
+    first.execute("BEGIN; INSERT INTO address VALUES (1)")
+    elections = leader.log_text().count("no leader is known")
+    with stalled(leader):
+        start(first, "COMMIT")
+        second.execute("BEGIN; INSERT INTO address VALUES (2)")
+        start(second, "COMMIT")
+        wait_for(lambda: not is_running(first), "the time limit", 150)
+        assert [outcome(first), outcome(second)] == ["08007", "08007"]
+    cluster.write("after the time limit")
+    assert leader.log_text().count("no leader is known") == elections
+    third.execute("BEGIN; INSERT INTO address VALUES (3); COMMIT")
+    assert value(third, "SELECT group_concat(n) FROM address") in ("3", "1,3", "1,2,3")
+    cluster.assert_recovers()
 
 
 def test_a_write_that_was_only_queued_ends_with_its_client(nodes, connect):
@@ -115,10 +143,13 @@ def test_a_notification_without_a_write_is_published_before_it_is_acknowledged(n
 
 def test_a_commit_with_an_unknown_outcome_terminates_its_listeners(nodes, connect):
     leader, voter, _ = nodes
-    client, listener = connect(leader), connect(leader)
+    client, listener, bystander = (connect(leader) for _ in range(3))
+    bystander.execute("LISTEN other")
     listener.execute("LISTEN news")
     client.execute("BEGIN; INSERT INTO address VALUES (1); NOTIFY news")
     with Chain(leader, [voter]):
         freeze(voter)
         assert outcome(start(client, "COMMIT")) == "08007"
         wait_for(lambda: listener.closed or not listener.execute("SHOW timezone"), "the session to be terminated", 20)
+        wait_for(lambda: leader.info()["is_leader"] == "f", "the leader to step down")
+        bystander.execute("SHOW timezone")
