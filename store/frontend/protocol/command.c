@@ -124,6 +124,7 @@ void command_end_tx(struct session *s, bool is_committed)
 	struct command *c = &s->command;
 
 	c->tx_start = 0;
+	s->ahead = AHEAD_UNCHECKED;
 	settings_end_tx(&s->settings, is_committed, &s->out);
 	unwind(s, 0, is_committed);
 	if (c->cursors != NULL)

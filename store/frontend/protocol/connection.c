@@ -45,7 +45,7 @@ static void unblock_writers(struct session *s)
 static void probe_cb(uv_timer_t *timer)
 {
 	struct session *s = timer->data;
-	bool can_block = s->tx_work != NULL && !exec_has_lost_tx(s) && (s->tx_has_written || !s->has_slot);
+	bool can_block = s->tx_work != NULL && !exec_has_lost_tx(s) && (s->tx_may_block || !s->has_slot);
 	bool is_urgent = can_block || s->advisory.held != NULL;
 
 	keepalive_set(&s->io.tcp, is_urgent);
@@ -154,7 +154,7 @@ static int64_t idle_limit_ms(const struct session *s)
 {
 	int64_t ms = settings_get_ms(&s->settings, SETTING_IDLE_TX_TIMEOUT);
 
-	return ((s->tx_has_written || s->savepoints > 0) && s->has_slot && !exec_has_lost_tx(s)) ||
+	return ((s->tx_may_block || s->savepoints > 0) && s->has_slot && !exec_has_lost_tx(s)) ||
 	                       ((s->tx == TX_EXPLICIT || s->tx == TX_FAILED) && ms < SETTINGS_IDLE_TX_MAX_MS)
 	               ? ms
 	               : 0;

@@ -4,6 +4,7 @@
 #include "store/frontend/protocol/connection.h"
 #include "store/frontend/protocol/cursor.h"
 #include "store/frontend/protocol/limit.h"
+#include "store/frontend/protocol/lookahead.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/schema.h"
 #include "store/frontend/statement/portal.h"
@@ -384,7 +385,11 @@ static void open_implicit_tx(struct session *s, const struct statement *st)
 	bool is_alone = s->in.len > s->in_at && s->in.data[s->in_at] == 'S';
 	bool can_write = (st->kind == STATEMENT_SQL && !st->info.is_readonly) || st->kind == STATEMENT_EXECUTE;
 
-	if (s->tx == TX_NONE && can_write && !is_alone)
+	if (is_alone)
+		return;
+	if (lookahead_is_needed(s, st))
+		s->ahead = lookahead_pipeline(s);
+	if (s->tx == TX_NONE && (can_write || s->ahead >= AHEAD_WRITE))
 		s->tx = TX_IMPLICIT;
 }
 

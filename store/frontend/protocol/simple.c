@@ -5,6 +5,7 @@
 #include "store/frontend/protocol/cursor.h"
 #include "store/frontend/protocol/extended.h"
 #include "store/frontend/protocol/limit.h"
+#include "store/frontend/protocol/lookahead.h"
 #include "store/frontend/text/rewrite.h"
 
 #include <stdlib.h>
@@ -108,6 +109,8 @@ static void open_implicit_tx(struct session *s)
 
 	if (s->tx == TX_NONE && !is_own && statement_follows(q->text + q->at, q->len - q->at))
 		s->tx = TX_IMPLICIT;
+	if (lookahead_is_needed(s, &q->st))
+		s->ahead = lookahead_text(q->text + q->at, q->len - q->at);
 }
 
 static void prepared_cb(struct session *s, struct statement *st, const struct sqlerr *e)

@@ -99,7 +99,7 @@ bool advisory_wait(struct session *s, void (*again)(struct session *s))
 	if (l == NULL)
 		return false;
 	flags = (l->call.is_shared ? SERVICE_SHARED : 0) | (l->call.is_try ? SERVICE_TRY : 0) |
-	        (s->tx_has_written ? SERVICE_BLOCKS_WRITERS : 0);
+	        (s->tx_may_block ? SERVICE_BLOCKS_WRITERS : 0);
 	l->params[SERVICE_OWNER] = (struct dq_value){DQ_INTEGER, .u.i = s->owner_id};
 	l->params[SERVICE_NAME] = (struct dq_value){DQ_TEXT, .u.s = {l->call.key, strlen(l->call.key)}};
 	l->params[SERVICE_NUMBER] = (struct dq_value){DQ_INTEGER, .u.i = flags};

@@ -27,7 +27,7 @@
 /* A transaction block may write what it has read, so it never reads the local copy. */
 static bool is_stale(const struct session *s)
 {
-	if (s->tx == TX_EXPLICIT || s->has_slot)
+	if (s->tx == TX_EXPLICIT || s->has_slot || s->ahead == AHEAD_WRITE)
 		return false;
 	return strcmp(settings_get(&s->settings, SETTING_READ_CONSISTENCY), "stale") == 0;
 }
@@ -43,7 +43,7 @@ struct work_for exec_who(const struct session *s)
  * transaction holds the slot, so there are no other commits to see. */
 static bool reads_committed(const struct session *s)
 {
-	return s->tx != TX_NONE && !s->tx_has_written && !s->tx_is_immediate && settings_is_read_committed(&s->settings);
+	return s->tx != TX_NONE && !s->tx_has_written && settings_is_read_committed(&s->settings);
 }
 
 bool exec_reads_snapshot(const struct session *s)
@@ -134,7 +134,8 @@ void exec_succeed(struct session *s)
 {
 	const struct statement *st = s->op.in.st;
 
-	counters_note(s);
+	if (st->kind != STATEMENT_BEGIN)
+		counters_note(s);
 	statement_format_tag(st, statement_counts_rows(st) ? s->op.row_count : s->op.changes, s->op.tag, sizeof(s->op.tag));
 	exec_finish(s, NULL);
 }
@@ -312,17 +313,26 @@ static void read_committed(struct session *s)
 
 /* --- beginning a transaction --- */
 
+bool exec_may_write(const struct session *s)
+{
+	return (s->is_admin || (s->right >= RIGHT_READWRITE && !s->db->is_system)) && !settings_is_readonly(&s->settings);
+}
+
+/* The only BEGIN that goes to the leader is BEGIN IMMEDIATE. */
+static bool takes_slot(const struct statement *st)
+{
+	return st->kind == STATEMENT_BEGIN || statement_writes_or_locks(st);
+}
+
 /* Only a write may keep the control process from the system database. */
 static enum tx_intent intent_of(const struct session *s)
 {
-	bool may_write = s->is_admin || (s->right >= RIGHT_READWRITE && !s->db->is_system);
-
-	if (statement_writes_or_locks(s->op.in.st))
+	if (takes_slot(s->op.in.st))
 		return TX_INTENT_WRITE;
-	if (!may_write || settings_is_readonly(&s->settings) || reads_committed(s))
+	if (!exec_may_write(s) || reads_committed(s))
 		return TX_INTENT_READ;
-	if (s->tx_is_immediate)
-		return TX_INTENT_WRITE;
+	if (s->tx == TX_IMPLICIT && s->ahead == AHEAD_OPEN && !s->writes_after_open)
+		return TX_INTENT_READ; /* most likely an autocommit read, which must not wait */
 	return s->db->is_system && !s->is_control ? TX_INTENT_READ : TX_INTENT_UNKNOWN;
 }
 
@@ -344,12 +354,12 @@ static void timed_out_cb(struct session *s)
 	exec_cancel(s);
 }
 
-/* The leader limits the wait of a transaction that has yielded the slot. */
+/* The leader limits the wait of a transaction that has yielded the slot. A read stops waiting by itself. */
 static void limit_wait(struct session *s)
 {
 	int64_t ms = 0;
 
-	if (!s->has_slot && intent_of(s) != TX_INTENT_READ)
+	if (!s->has_slot && takes_slot(s->op.in.st))
 		ms = settings_get_ms(&s->settings, "lock_timeout");
 	if (s->op.in.st->info.slot == SLOT_NOWAIT && !s->tx_has_written)
 		ms = NOWAIT_MS;
@@ -567,9 +577,11 @@ static void tx_run(struct session *s)
 {
 	struct work_stmt stmt = stmt_to_run(s);
 
-	s->op.is_first_write = !s->tx_has_written && statement_writes_or_locks(s->op.in.st);
+	s->op.is_first_write = !s->tx_has_written && takes_slot(s->op.in.st);
 	if (s->op.is_first_write)
-		s->tx_has_written = true;
+		s->tx_has_written = s->tx_may_block = true;
+	if (s->op.is_first_write && s->ahead == AHEAD_OPEN)
+		s->writes_after_open = true;
 	work_run(s->tx_work, &stmt, tx_cb, s);
 }
 
@@ -577,17 +589,21 @@ static void tx_begun_cb(void *arg, const struct work_result *r)
 {
 	struct session *s = arg;
 
-	if (r->error == NULL) {
-		s->has_slot = true;
-		s->tx_has_written = intent_of(s) == TX_INTENT_WRITE;
-		if (end_wait(s))
-			tx_run(s);
-		else
-			fail(s, "57014", s->cancel_text);
+	if (r->error != NULL) {
+		s->tx_work = NULL;
+		exec_fail_work(s, r);
 		return;
 	}
-	s->tx_work = NULL;
-	exec_fail_work(s, r);
+	s->has_slot = true;
+	s->tx_has_written = s->tx_may_block = takes_slot(s->op.in.st);
+	if (!end_wait(s)) {
+		fail(s, "57014", s->cancel_text);
+	} else if (s->op.in.st->kind == STATEMENT_BEGIN) {
+		transaction_note(s);
+		exec_succeed(s);
+	} else {
+		tx_run(s);
+	}
 }
 
 bool exec_has_lost_tx(const struct session *s)
@@ -679,7 +695,7 @@ static void start_sql(struct session *s)
 		read_start(s);
 	else if (!statement_writes_or_locks(st) && statement_returns_rows(st) && reads_committed(s))
 		read_committed(s);
-	else if (s->tx == TX_EXPLICIT || (s->tx == TX_IMPLICIT && (s->has_slot || writes)))
+	else if (s->tx == TX_EXPLICIT || (s->tx == TX_IMPLICIT && (s->has_slot || writes || s->ahead >= AHEAD_WRITE)))
 		exec_in_tx(s);
 	else if (writes && may_lack_form(&s->op))
 		own_start(s);

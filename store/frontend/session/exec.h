@@ -77,6 +77,9 @@ bool exec_has_lost_tx(const struct session *s);
 /* ERR_SQL: the session may not run it, and e says why: no right, or a read-only transaction. */
 int exec_check(const struct session *s, const struct statement *st, struct sqlerr *e) MUST_USE;
 
+/* It has the privilege, and its transaction is not read-only. */
+bool exec_may_write(const struct session *s);
+
 /* Its transaction has begun and has not written, so its reads see the data as they were then. */
 bool exec_reads_snapshot(const struct session *s);
 

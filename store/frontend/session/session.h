@@ -39,6 +39,14 @@ enum session_tx {
 	TX_FAILED    /* only ROLLBACK gets out */
 };
 
+/* What follows a read that is outside a transaction block, up to the end of its message or pipeline. */
+enum session_ahead {
+	AHEAD_UNCHECKED,
+	AHEAD_READS, /* or nothing: each runs by itself */
+	AHEAD_WRITE, /* or BEGIN: the read begins the transaction */
+	AHEAD_OPEN   /* not known, as before a pipeline's Sync has arrived: the read begins it too, unless it is stale */
+};
+
 struct session {
 	TAILQ_ENTRY(session) link;
 	struct frontend *f;
@@ -82,7 +90,10 @@ struct session {
 
 	enum session_tx tx;
 	size_t in_excess; /* bytes still to be dropped of a message that is too long */
-	bool tx_is_immediate, tx_has_ddl, tx_has_written;
+	bool tx_has_ddl, tx_has_written;
+	bool tx_may_block; /* it has written, or has tried to and may have got the slot before it was canceled */
+	enum session_ahead ahead;
+	bool writes_after_open; /* one of its transactions has written after a read with AHEAD_OPEN */
 	unsigned savepoints;
 	struct work *tx_work; /* the transaction on the leader, begun or asked for */
 	bool has_slot;        /* it has begun; only one that has written is sure to hold the writer's slot */

@@ -31,7 +31,7 @@ static void forget_schema(struct session *s)
 		schema_outdate(s->db);
 		s->db->owner = NULL;
 	}
-	s->tx_has_ddl = s->tx_has_written = false;
+	s->tx_has_ddl = s->tx_has_written = s->tx_may_block = false;
 	s->schema.snapshot = SCHEMA_ANY;
 }
 
@@ -56,7 +56,6 @@ void exec_lose_tx(struct session *s, struct sqlerr *e)
 static void reset(struct session *s)
 {
 	s->tx = TX_NONE;
-	s->tx_is_immediate = false;
 	s->savepoints = 0;
 }
 
@@ -122,12 +121,18 @@ static void begin(struct session *s)
 	}
 	if (s->tx == TX_EXPLICIT)
 		warn(s, "25001", "there is already a transaction in progress");
-	s->tx = TX_EXPLICIT;
 	if (token_is_word(&mode, "TRANSACTION"))
 		mode = words_start(s->op.in.st->sql, 2).t;
-	s->tx_is_immediate = token_is_word(&mode, "IMMEDIATE") || token_is_word(&mode, "EXCLUSIVE");
 	if (words_find_access_mode(words_start(s->op.in.st->sql, 1), &is_readonly))
 		settings_set_readonly(&s->settings, is_readonly);
+	if ((token_is_word(&mode, "IMMEDIATE") || token_is_word(&mode, "EXCLUSIVE")) && exec_may_write(s)) {
+		if (s->tx == TX_NONE) /* if it fails, no transaction block has begun */
+			s->tx = TX_IMPLICIT;
+		s->op.sql = WORK_EMPTY_QUERY; /* sent as a write if the transaction has already read */
+		exec_in_tx(s);
+		return;
+	}
+	s->tx = TX_EXPLICIT;
 	finish_tag(s, s->op.in.st->tag);
 }
 
@@ -165,6 +170,9 @@ static void savepoint(struct session *s)
 void transaction_note(struct session *s)
 {
 	switch (s->op.in.st->kind) {
+	case STATEMENT_BEGIN:
+		s->tx = TX_EXPLICIT;
+		break;
 	case STATEMENT_SAVEPOINT:
 		s->savepoints++;
 		break;

@@ -14,6 +14,7 @@ from storenode import NEEDS_STORED, leader_of, move, wait_for
 
 pytestmark = NEEDS_STORED
 POSTGRESQL = "SET mha.dialect = postgresql"
+SOME_THEN_ENDLESS = "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) SELECT n FROM r WHERE n < 3000"
 MEDIUM = "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r WHERE n < 5000) SELECT max(n) + (SELECT sum(v) FROM a) FROM r"
 
 
@@ -288,7 +289,7 @@ def test_the_longest_idle_snapshot_makes_room(connect):
 @pytest.mark.parametrize("setting, expected", [("lock_timeout", "55P03"), ("statement_timeout", "57014")])
 def test_every_wait_for_the_slot_obeys_the_timeouts(connect, setting, expected):
     yielded = connect("BEGIN", "SELECT v FROM b")
-    holder = connect("BEGIN IMMEDIATE", "SELECT v FROM a")
+    holder = connect("BEGIN IMMEDIATE")
     limit = f"SET {setting} = 100"
     for sql in ("UPDATE b SET v = 1", "CREATE TABLE never(a)", "BEGIN; UPDATE b SET v = 1", "SELECT v FROM b FOR UPDATE"):
         assert value(connect(limit), sql) == expected, sql
@@ -296,6 +297,43 @@ def test_every_wait_for_the_slot_obeys_the_timeouts(connect, setting, expected):
     assert value(yielded, limit + "; UPDATE b SET v = 1") == expected
     holder.execute("COMMIT")
     assert value(holder, "SELECT v FROM b") == 0
+
+
+@pytest.mark.parametrize("begin", ["BEGIN IMMEDIATE", "BEGIN EXCLUSIVE TRANSACTION", "SELECT v FROM a; BEGIN IMMEDIATE"])
+def test_begin_immediate_takes_the_slot_or_begins_nothing(connect, begin):
+    holder, other = connect("INSERT INTO a VALUES (5, 0)", begin), connect("SET lock_timeout = 800")  # a reader would yield sooner
+    assert (value(other, begin), other.info.transaction_status.name) == ("55P03", "IDLE")
+    assert holder.execute("SELECT last_insert_rowid(), changes()").fetchone() == (5, 1)
+    holder.execute("COMMIT")
+    other.execute(begin)
+    assert other.info.transaction_status.name == "INTRANS"
+
+
+@pytest.mark.parametrize("begin", ["BEGIN", "BEGIN; SAVEPOINT s"])
+def test_lock_timeout_does_not_fail_a_read(connect, begin):
+    connect("BEGIN", "UPDATE a SET v = 1")
+    reader = connect("SET lock_timeout = 50", begin)
+    assert [value(reader, sql) for sql in ("SELECT v FROM a", "UPDATE b SET v = 1")] == [0, "55P03"]
+
+
+@pytest.mark.parametrize("sql", [
+    f"UPDATE a SET v = ({ENDLESS})",
+    f"INSERT INTO a (v) {SOME_THEN_ENDLESS}",
+    f"INSERT OR IGNORE INTO a (v) {SOME_THEN_ENDLESS}",
+    f"INSERT INTO a (v) {SOME_THEN_ENDLESS} RETURNING id",
+    f"INSERT INTO words {SOME_THEN_ENDLESS}",
+    f"CREATE TABLE partial AS {SOME_THEN_ENDLESS}",
+    "DELETE FROM b",
+], ids=["update", "insert", "no statement journal", "returning", "full text", "create", "trigger"])
+def test_a_timeout_in_a_write_keeps_the_savepoints(connect, sql):
+    c = connect("DROP TABLE IF EXISTS words; CREATE VIRTUAL TABLE words USING fts5(w); CREATE INDEX a_v ON a (v)",
+                f"CREATE TRIGGER endless AFTER DELETE ON b BEGIN DELETE FROM a; SELECT ({ENDLESS}); END")
+    for end, kept in ("COMMIT", 0), ("ROLLBACK TO s; COMMIT", 1):
+        c.execute("BEGIN; UPDATE a SET v = 1; INSERT INTO words VALUES ('kept'); SAVEPOINT s; UPDATE b SET v = 1; SET LOCAL statement_timeout = 150")
+        assert [value(c, sql), value(c, "RELEASE s"), value(c, end)] == ["57014", "25P02", None]
+        assert c.execute("SELECT a.v, b.v, (SELECT count(*) FROM words('kept OR 1')) FROM a, b").fetchall() == [(kept, 0, kept)]
+    c.execute("CREATE TABLE partial (n); DROP TABLE partial; INSERT INTO words (words) VALUES ('integrity-check')")
+    assert value(c, "PRAGMA integrity_check") == "ok"
 
 
 @pytest.mark.parametrize("is_first", [True, False])

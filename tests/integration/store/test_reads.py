@@ -2,13 +2,16 @@
 
 Run: /usr/bin/python3 -m pytest tests/integration/store/test_reads.py
 """
+import itertools
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
+import psycopg
 import psycopg2
 import pytest
+from sqlclient import value
 from sqlfixtures import ENDLESS, cancelling, code_of, is_at_rest, node, trio  # noqa: F401 (fixtures)
 from stopwatch import Stopwatch
 from storenode import FAR, NEEDS_STORED, boottime_ns, leader_of, move, wait_for
@@ -152,13 +155,64 @@ def test_who_waits_for_a_lease_is_told_when_another_node_leads(trio):  # noqa: F
     assert watch.is_within(2000)
 
 
-@pytest.mark.xfail(strict=True, raises=pytest.fail.Exception, reason="an implicit transaction begins only with its first write")
-def test_a_read_in_the_same_message_as_begin_belongs_to_the_transaction(node):  # noqa: F811
-    with closing(session(node)) as c, closing(session(node)) as other:
-        run(c, "CREATE TABLE implicit(n INTEGER); INSERT INTO implicit VALUES (0)")
-        run(c, "SELECT n FROM implicit; BEGIN")
+READ = "SELECT n FROM implicit"
+
+
+@pytest.fixture(name="other")
+def with_a_counter(node):  # noqa: F811
+    with closing(session(node)) as c:
+        run(c, "CREATE TABLE IF NOT EXISTS implicit(n INTEGER); DELETE FROM implicit; INSERT INTO implicit VALUES (0)")
+        yield c
+
+
+def send(c, way, statements):
+    """As one message or one pipeline."""
+    if way == "message":
+        c.execute("; ".join(statements))
+    elif way == "flushed":
+        with c.pipeline():
+            c.execute(statements[0]).fetchall()
+            for sql in statements[1:]:
+                c.execute(sql)
+    else:
+        texts, results = [sql.encode() for sql in statements], []
+        for text in texts:
+            c.pgconn.prepare(text, text)
+        with c.pipeline():  # libpq sends them together with the Sync
+            for text in texts:
+                (c.pgconn.send_query_prepared if way == "prepared" else c.pgconn.send_query_params)(text, None)
+            c.pgconn.pipeline_sync()
+            for _ in range(2 * len(texts) + 1):
+                results.append(c.pgconn.get_result())
+        if errors := [r.error_message for r in results if r and r.error_message]:
+            raise psycopg.OperationalError(errors)
+
+
+@pytest.mark.parametrize("way, consistency", [*itertools.product(["message", "pipeline", "prepared"], ["linearizable", "stale"]),
+                                              ("flushed", "linearizable")])
+def test_a_read_in_the_same_message_as_begin_belongs_to_the_transaction(node, other, way, consistency):  # noqa: F811
+    with closing(node.pg3(options=f"-c mha.read_consistency={consistency}")) as c:
+        wait_for(lambda: c.execute(READ), "the copy")
+        send(c, way, [READ, "SHOW timezone", "BEGIN"])
         run(other, "UPDATE implicit SET n = n + 1")
-        assert code_of(c.cursor(), "UPDATE implicit SET n = 1") == "40001"
+        assert [value(c, READ), value(c, "UPDATE implicit SET n = 1")] == [0, "40001"]
+
+
+def test_a_read_and_a_write_in_one_message_are_serializable(node, other):  # noqa: F811
+    def count(_):
+        with closing(node.pg3()) as c:
+            return [value(c, READ + "; UPDATE implicit SET n = n + 1") for _ in range(25)]
+    with ThreadPoolExecutor(4) as pool:
+        seen = sorted(n for ns in pool.map(count, range(4)) for n in ns if n != "40001")
+    assert seen == list(range(run(other, READ)[0][0])) != []
+
+
+@pytest.mark.parametrize("way", ["message", "pipeline", "prepared", "flushed"])
+def test_reads_in_one_message_do_not_wait_for_a_writer(node, other, way):  # noqa: F811
+    with closing(node.pg3()) as c:
+        run(other, "BEGIN IMMEDIATE")
+        c.execute("SET statement_timeout = 600")  # a plain transaction waits for 700 ms
+        wait_for(lambda: send(c, way, [READ, READ + " LIMIT 1"]) is None, "reads that do not time out", 20)
 
 
 # --- what a write has only read ---

@@ -66,7 +66,8 @@ def test_clients_that_leave_after_sending_commit(nodes, sender):
 @pytest.mark.parametrize("sender, end", [(0, "close"), (0, "terminate"), (2, "close"), (2, "terminate"), (2, "kill")])
 @pytest.mark.parametrize("before, last", [
     ("BEGIN; SELECT pg_advisory_xact_lock(7); INSERT INTO address VALUES ('{}'); NOTIFY news, 'a'", "COMMIT"),
-    ("BEGIN; SELECT pg_advisory_xact_lock_shared(7); CREATE TABLE x (a); DROP TABLE x; INSERT INTO address VALUES ('{}'); NOTIFY news, 'a'", "COMMIT"),
+    ("BEGIN; SELECT pg_advisory_xact_lock_shared(7); CREATE TABLE x (a); DROP TABLE x; INSERT INTO address VALUES ('{}'); NOTIFY news, 'a'",
+     "COMMIT"),
     ("SELECT pg_advisory_lock(7)", "INSERT INTO address VALUES ('{}')"),
 ], ids=["shared", "unshared", "autocommit"])
 def test_a_stalled_commit_keeps_its_locks_and_notifications(nodes, connect, before, last, sender, end):
@@ -133,7 +134,8 @@ def test_notifications_arrive_in_commit_order(nodes, connect):
     assert [heard() for heard in listeners] == [order] * 3
 
 
-@pytest.mark.parametrize("sql", ["NOTIFY news, '{}'", "SELECT pg_notify('news', '{}')", "BEGIN READ ONLY; SELECT * FROM t; NOTIFY news, '{}'; COMMIT"])
+@pytest.mark.parametrize("sql", ["NOTIFY news, '{}'", "SELECT pg_notify('news', '{}')",
+                                 "BEGIN READ ONLY; SELECT * FROM t; NOTIFY news, '{}'; COMMIT"])
 def test_a_notification_without_a_write_is_published_before_it_is_acknowledged(nodes, connect, sql):
     senders, heard = [connect(n) for n in nodes], listen(connect(nodes[0]))
     for n in range(90):
