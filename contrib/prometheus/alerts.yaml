@@ -190,6 +190,13 @@ groups:
         annotations:
           summary: "a certificate expires within 30 days, or has expired"
           runbook: docs/runbooks/alerts.md#mhacertificateexpiring-certificate-expiring
+      - alert: MhaCertificateRefused
+        expr: max without (instance) (mha_health_reason{reason="certificate_refused"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "a certificate file of {{ $labels.node }} is not usable"
+          runbook: docs/runbooks/alerts.md#mhacertificaterefused-certificate-refused
       - alert: MhaHelperFailed
         expr: max without (instance) (mha_health_reason{reason="helper_failed"} > 0)
         for: 1m

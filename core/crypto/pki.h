@@ -72,8 +72,14 @@ int pki_sign(const char *ca_cert, const char *ca_key, const char *request, const
 /* What the first certificate of a PEM text says. ERR_INVAL. */
 int pki_describe(const char *cert, struct pki_info *ret, struct err *e) MUST_USE;
 
-/* When the first certificate of a PEM text expires, whatever its subject. 0: there is none. */
-int64_t pki_expiry_s(const char *cert);
+/* The first certificate of a chain to expire. */
+struct pki_expiry {
+	int64_t at_s; /* 0: there is none */
+	char ca[65];  /* its name if it is an issuer's; else "" */
+};
+
+/* For the first certificate of a PEM text and its issuers in that text. */
+struct pki_expiry pki_find_expiry(const char *pem);
 
 /* Does the private key belong to the certificate, and was that signed by the CA? ERR_INVAL says which of the two is wrong. */
 int pki_check(const char *ca_cert, const char *cert, const char *key, struct err *e) MUST_USE;

@@ -285,15 +285,50 @@ int pki_describe(const char *cert, struct pki_info *ret, struct err *e)
 	return rc;
 }
 
-int64_t pki_expiry_s(const char *cert)
+/* Of a CA that was renewed with the same key, the certificate that lasts longest. NULL: none. */
+static X509 *find_issuer(X509 *cert, STACK_OF(X509) * others)
+{
+	X509 *best = NULL;
+
+	for (int i = 0; i < sk_X509_num(others); i++) {
+		X509 *x = sk_X509_value(others, i);
+
+		if (X509_check_issued(x, cert) != X509_V_OK || X509_verify(cert, X509_get0_pubkey(x)) != 1)
+			continue;
+		if (best == NULL || ASN1_TIME_compare(X509_get0_notAfter(x), X509_get0_notAfter(best)) > 0)
+			best = x;
+	}
+	ERR_clear_error();
+	return best;
+}
+
+struct pki_expiry pki_chain_expiry(X509 *cert, STACK_OF(X509) * others)
+{
+	struct pki_expiry first = {.at_s = seconds_of(X509_get0_notAfter(cert))};
+
+	/* The count ends the loop if two CAs have signed each other. */
+	for (int i = 0; i < sk_X509_num(others) && X509_self_signed(cert, 0) != 1; i++) {
+		cert = find_issuer(cert, others);
+		if (cert == NULL)
+			break;
+		if (seconds_of(X509_get0_notAfter(cert)) >= first.at_s)
+			continue;
+		first.at_s = seconds_of(X509_get0_notAfter(cert));
+		if (!subject_entry(cert, NID_commonName, true, first.ca, sizeof first.ca))
+			str_copy(first.ca, sizeof first.ca, "unnamed");
+	}
+	return first;
+}
+
+struct pki_expiry pki_find_expiry(const char *pem)
 {
 	STACK_OF(X509) *list = NULL;
-	int64_t at_s = 0;
+	struct pki_expiry first = {0};
 
-	if (pki_read_certs(cert, &list, NULL) == ERR_OK)
-		at_s = seconds_of(X509_get0_notAfter(sk_X509_value(list, 0)));
+	if (pki_read_certs(pem, &list, NULL) == ERR_OK)
+		first = pki_chain_expiry(sk_X509_value(list, 0), list);
 	sk_X509_pop_free(list, X509_free);
-	return at_s;
+	return first;
 }
 
 /* --- what belongs together --- */

@@ -27,6 +27,9 @@ int pki_describe_x509(X509 *x, struct pki_info *ret, struct err *e) MUST_USE;
 /* Is certs[0] signed, over the rest of `certs` where needed, by one of `ca`? Times do not count. */
 int pki_check_chain(STACK_OF(X509) * ca, STACK_OF(X509) * certs, struct err *e) MUST_USE;
 
+/* For cert and its issuers among `others`, which may be NULL. Unrelated and renewed CA certificates do not count. */
+struct pki_expiry pki_chain_expiry(X509 *cert, STACK_OF(X509) * others);
+
 /* For every PEM_read_...: nobody is there to type a passphrase, and OpenSSL's own way is to ask on the terminal, whoever sent
  * the text. Refuses. */
 int pki_no_passphrase(char *buf, int size, int is_write, void *arg);

@@ -12,7 +12,7 @@
 
 #define SCAN_US          500000
 #define OWN_FILES        7
-#define CONFIGURED_FILES 5
+#define CONFIGURED_FILES 6
 
 struct watched_file {
 	char *path; /* NULL: not configured */
@@ -60,7 +60,8 @@ void trust_watch_start(const struct config *c)
 {
 	const char *const own[OWN_FILES] = {TRUST_CA,     TRUST_NEXT_CA, TRUST_CERT, TRUST_KEY,
 	                                    TRUST_SERVER, KEYRING_FILE,  "revoked"};
-	const char *const configured[CONFIGURED_FILES] = {c->tls.ca, c->tls.cert, c->tls.key, c->tls.server, c->sql.cert};
+	const char *const configured[CONFIGURED_FILES] = {c->tls.ca,     c->tls.cert, c->tls.key,
+	                                                  c->tls.server, c->sql.cert, c->sql.key};
 	sigset_t all, old;
 	pthread_t thread;
 

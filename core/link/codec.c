@@ -257,6 +257,7 @@ static const struct field extra_fields[] = {
         {FIELD("note_text", note_text, TEXT)},
         {FIELD("clock", clock_s, UINT)},
         {FIELD("expiring", expiring, TEXT)},
+        {FIELD("refused_file", refused_file, TEXT)},
         {0},
 };
 #undef RECORD

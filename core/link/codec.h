@@ -41,6 +41,7 @@ struct hb_extra {
 	char catalog_conflict[NOTE_SIZE]; /* where its files disagree with the catalog */
 	uint64_t clock_s;                 /* its wall clock; 0: it does not say */
 	char expiring[NOTE_SIZE];         /* a certificate that expires soon; "": none */
+	char refused_file[NOTE_SIZE];     /* why a certificate file cannot be used; "": none */
 	const struct vip_reports *vips;   /* like the subscribers; NULL: none */
 };
 

@@ -2,13 +2,15 @@
 
 #include "core/base/listen.h"
 #include "core/config/bin_dir.h"
-#include "core/crypto/tls_creds.h"
+#include "core/crypto/cert_files.h"
+#include "core/crypto/trust_files.h"
 
 #include <errno.h>
 #include <grp.h>
 #include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -118,24 +120,55 @@ static int check_server(const struct config *c, struct config_instance *inst, bo
 	return rc == ERR_OK ? rc : err_wrap(e, is_engine ? "engines: \"%s\"" : "instances: group \"%s\"", inst->group);
 }
 
+static int check_node_certificate(const struct config *c, struct err *e)
+{
+	struct pki_expiry expiry;
+	struct err dates = ERR_INIT;
+	int rc = cert_files_check_node(c, false, &expiry, e);
+
+	if (rc == ERR_OK && cert_files_check_node(c, true, &expiry, &dates) != ERR_OK)
+		fprintf(stderr, "mhad: warning: %s\n", dates.text); /* a node starts with a certificate that is out of date */
+	return rc;
+}
+
+static int check_server_certificate(const struct config *c, struct err *e)
+{
+	char *server = NULL, *ca = NULL, *joined = NULL;
+	int rc = trust_read_file(c->tls.server, &server, e);
+
+	if (rc == ERR_OK)
+		rc = trust_read_file(c->tls.ca, &ca, e);
+	if (rc == ERR_OK)
+		rc = cert_files_join_server(server, ca, &joined, e);
+	if (rc == ERR_OK)
+		rc = cert_files_check_server(c, joined, e);
+	mem_free_secret(joined);
+	mem_free_secret(server);
+	free(ca);
+	return rc == ERR_OK ? rc : err_wrap(e, "tls: server: \"%s\"", c->tls.server);
+}
+
+static bool can_read(const char *path)
+{
+	return path != NULL && access(path, R_OK) == 0;
+}
+
 static int check_certificates(const struct config *c, struct err *e)
 {
 	const char *const files[][2] = {{"tls: ca", c->tls.ca},         {"tls: cert", c->tls.cert}, {"tls: key", c->tls.key},
 	                                {"tls: server", c->tls.server}, {"sql: cert", c->sql.cert}, {"sql: key", c->sql.key}};
-	struct creds *k;
+	struct pki_expiry expiry;
 	int rc = ERR_OK;
 
 	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++)
 		rc = check_access(files[i][0], files[i][1], c->user, R_OK, e);
-	if (rc != ERR_OK || c->tls.key == NULL || access(c->tls.key, R_OK) != 0)
-		return rc;
-	rc = creds_load(c, true, &k, e);
-	if (rc == ERR_OK)
-		creds_unref(k);
-	if (rc != ERR_REFUSED)
-		return rc;
-	fprintf(stderr, "mhad: warning: %s\n", e->text); /* a node starts with a certificate that is out of date */
-	return ERR_OK;
+	if (rc == ERR_OK && can_read(c->tls.key))
+		rc = check_node_certificate(c, e);
+	if (rc == ERR_OK && can_read(c->tls.server))
+		rc = check_server_certificate(c, e);
+	if (rc == ERR_OK && can_read(c->sql.key))
+		rc = cert_files_check_sql(c, &expiry, e);
+	return rc;
 }
 
 /* mhad creates the default backup directory itself. */

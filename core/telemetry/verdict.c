@@ -41,6 +41,7 @@ static struct health_node_input node_input(int node, bool is_voter, int64_t now_
 	        .is_cloned = agent_is_duplicated(host_agent(), node, now_ms),
 	        .clock_s = verdict_clock_s(node),
 	        .expiring = extra_of(node)->expiring,
+	        .refused_file = extra_of(node)->refused_file,
 	};
 	bool is_working = strcmp(store->name, "ok") == 0 || strncmp(store->name, "peer_", strlen("peer_")) == 0;
 

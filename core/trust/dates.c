@@ -1,8 +1,7 @@
 #include "core/trust/dates.h"
 
 #include "core/base/clock.h"
-#include "core/crypto/pki.h"
-#include "core/crypto/trust_files.h"
+#include "core/crypto/cert_files.h"
 #include "core/crypto/trust_watch.h"
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
@@ -12,38 +11,82 @@
 #include <stdio.h>
 
 #define WARN_S    (30LL * 86400)
-#define FILES_MS  5000
+#define SETTLE_MS 3000 /* a key and its certificate are not replaced at the same instant */
 #define ADMINS_MS 300000
 #define EVENT_MS  (24LL * 3600 * 1000)
 #define READ_MS   3000
 
 struct expiry {
 	int64_t at_s; /* 0: nothing expires */
-	char what[112];
+	char what[144];
 	int64_t next_look_ms;
 };
 
-static struct expiry first_file, first_admin;
+enum { FILE_NODE, FILE_SERVER, FILE_SQL, FILE_COUNT };
+
+/* Every process keeps its previous certificate when a file is refused, so the expiry stays too. */
+static struct file {
+	const char *setting;
+	struct pki_expiry in_use;
+	struct err refusal;
+	int64_t refused_ms;
+} files[FILE_COUNT] = {{.setting = "tls.cert"}, {.setting = "tls.server"}, {.setting = "sql.cert"}};
+
+static struct expiry first_admin;
 static int64_t next_event_ms;
 static unsigned files_seen;
 
-static void look_at_file(const char *setting, const char *path)
+static void note_outcome(struct file *f, const struct err *outcome)
 {
-	char *pem = NULL;
-	int64_t at_s;
+	if (f->refusal.code == ERR_OK)
+		f->refused_ms = clock_now_ms();
+	f->refusal = *outcome;
+}
 
-	if (path == NULL)
-		return;
-	if (trust_read_file(path, &pem, NULL) != ERR_OK) {
+void dates_note_server(const char *in_use, const struct err *outcome)
+{
+	files[FILE_SERVER].in_use = pki_find_expiry(in_use != NULL ? in_use : "");
+	note_outcome(&files[FILE_SERVER], outcome);
+}
+
+static void look_at_files(void)
+{
+	const struct config *c = this_node->config;
+	struct err node = ERR_INIT, sql = ERR_INIT;
+	bool is_reload = files[FILE_NODE].in_use.at_s != 0; /* a node starts with a certificate of any date */
+
+	if (c->tls.cert != NULL && cert_files_check_node(c, is_reload, &files[FILE_NODE].in_use, &node) != ERR_OK)
 		files_seen = 0;
-		return;
+	if (c->sql.cert != NULL && cert_files_check_sql(c, &files[FILE_SQL].in_use, &sql) != ERR_OK)
+		files_seen = 0;
+	note_outcome(&files[FILE_NODE], &node);
+	note_outcome(&files[FILE_SQL], &sql);
+}
+
+static struct expiry find_first_file(void)
+{
+	const char *node = this_node->config->node;
+	struct expiry first = {0};
+
+	for (const struct file *f = files; f < files + FILE_COUNT; f++) {
+		if (f->in_use.at_s == 0 || (first.at_s != 0 && first.at_s <= f->in_use.at_s))
+			continue;
+		first.at_s = f->in_use.at_s;
+		if (f->in_use.ca[0] != '\0')
+			snprintf(first.what, sizeof first.what, "CA \"%s\" in the chain of node %s (%s)", f->in_use.ca, node,
+			         f->setting);
+		else
+			snprintf(first.what, sizeof first.what, "node %s (%s)", node, f->setting);
 	}
-	at_s = pki_expiry_s(pem);
-	mem_free_secret(pem);
-	if (at_s == 0 || (first_file.at_s != 0 && first_file.at_s <= at_s))
-		return;
-	first_file.at_s = at_s;
-	snprintf(first_file.what, sizeof first_file.what, "node %s (%s)", this_node->config->node, setting);
+	return first;
+}
+
+static void report_refusal(int64_t now_ms, struct hb_extra *own)
+{
+	own->refused_file[0] = '\0';
+	for (const struct file *f = files; f < files + FILE_COUNT && own->refused_file[0] == '\0'; f++)
+		if (f->refusal.code != ERR_OK && now_ms - f->refused_ms >= SETTLE_MS)
+			str_copy(own->refused_file, sizeof own->refused_file, f->refusal.text);
 }
 
 static void admins_cb(void *arg, const struct store_answer *got)
@@ -60,15 +103,8 @@ static void admins_cb(void *arg, const struct store_answer *got)
 
 static void look(int64_t now_ms)
 {
-	const struct config *c = this_node->config;
-
-	if (now_ms >= first_file.next_look_ms && trust_watch_has_changed(&files_seen)) {
-		first_file = (struct expiry){.next_look_ms = now_ms + FILES_MS};
-		look_at_file("tls.cert", c->tls.cert);
-		look_at_file("tls.ca", c->tls.ca);
-		look_at_file("tls.server", c->tls.server);
-		look_at_file("sql.cert", c->sql.cert);
-	}
+	if (trust_watch_has_changed(&files_seen))
+		look_at_files();
 	if (!node_is_controller() || !trust_is_managed()) {
 		first_admin = (struct expiry){0};
 	} else if (now_ms >= first_admin.next_look_ms) {
@@ -99,8 +135,11 @@ void dates_tick(void)
 {
 	int64_t now_ms = clock_now_ms(), now_s = clock_wall_ms() / 1000;
 	struct hb_extra *own = heartbeats_own();
+	struct expiry first_file;
 
 	look(now_ms);
+	first_file = find_first_file();
+	report_refusal(now_ms, own);
 	own->clock_s = now_s > 0 ? (uint64_t)now_s : 1;
 	own->expiring[0] = '\0';
 	if (!warn(&first_file, now_s, own)) {

@@ -6,6 +6,7 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/config/catalog.h"
+#include "core/crypto/cert_files.h"
 #include "core/crypto/rotation.h"
 #include "core/crypto/tls.h"
 #include "core/crypto/tls_creds.h"
@@ -43,6 +44,7 @@ struct held {
 
 static struct {
 	bool has_own, has_servers;
+	bool is_server_shared; /* every instance has server.pem */
 	struct held own, server;
 	struct pki_info ca;
 	char *ca_pem; /* what it was read from; owned */
@@ -72,8 +74,9 @@ static void forget_request(struct held *h)
 void trust_instances_changed(void)
 {
 	trust.has_servers = trust_has_servers(this_node->config);
-	mem_free_secret(trust.server.pem);
-	trust.server.pem = NULL;
+	trust.is_server_shared = false;
+	if (!trust.has_servers)
+		dates_note_server(NULL, &(struct err)ERR_INIT);
 	trust.look_ms = 0;
 	trust.files_seen = 0;
 }
@@ -165,9 +168,15 @@ static void look_at_own(void)
 {
 	const struct config_tls *files = &this_node->config->tls;
 	struct err e = ERR_INIT;
+	struct pki_expiry expiry;
 	char *pem = NULL;
-	int rc = read_ca(&pem, &e);
+	int rc;
 
+	if (trust.has_own && !trust_is_managed() && cert_files_check_node(this_node->config, true, &expiry, NULL) != ERR_OK) {
+		trust.files_seen = 0; /* the previous certificate is still in use */
+		return;
+	}
+	rc = read_ca(&pem, &e);
 	if (rc == ERR_OK)
 		rc = note_cert(pem, &trust.ca_pem, &trust.ca, &e);
 	if (rc == ERR_OK)
@@ -213,51 +222,55 @@ void trust_revoke_earlier(const struct pki_subject *node)
 	nodes_revoke_before(mark);
 }
 
-/* all is taken: key, certificate and CA in one file, so that they always fit each other. */
-static int take_server(char *all, struct err *e)
+static int check_server(const char *pem, struct err *e)
+{
+	if (trust_is_managed())
+		return ERR_OK;
+	return cert_files_check_server(this_node->config, pem, e);
+}
+
+/* A file that peers would reject never replaces one that they accept. Otherwise it is used despite the error, because a server
+ * does not start without one. */
+static int load_server(struct err *e)
 {
 	struct held *h = &trust.server;
-	struct pki_info info;
-	int rc = pki_check(trust.ca_pem, all, all, e);
+	char *pem = NULL, *joined = NULL;
+	int rc = read_cert(TRUST_SERVER, this_node->config->tls.server, &pem, e);
 
 	if (rc == ERR_OK)
-		rc = pki_describe(all, &info, e);
-	/* A node's would make a node of everybody who reads files through the database. */
-	if (rc == ERR_OK && info.subject.kind != PKI_SERVER)
-		rc = err_set(e, ERR_INVAL, "its OU must be mha4rdb-server, so that it cannot authenticate as a node");
-	if (rc == ERR_OK) {
-		h->info = info;
-		rc = trust_share_server(this_node->config, all, e);
-	}
-	if (rc != ERR_OK) {
-		mem_free_secret(all);
+		rc = cert_files_join_server(pem, trust.ca_pem, &joined, e);
+	mem_free_secret(pem);
+	if (rc != ERR_OK)
+		return rc;
+	rc = check_server(joined, e);
+	if (h->pem != NULL && (strcmp(joined, h->pem) == 0 || (rc != ERR_OK && check_server(h->pem, NULL) == ERR_OK))) {
+		mem_free_secret(joined);
 		return rc;
 	}
 	mem_free_secret(h->pem);
-	h->pem = all;
-	return ERR_OK;
+	h->pem = joined;
+	trust.is_server_shared = false;
+	if (pki_describe(joined, &h->info, e) != ERR_OK)
+		return e->code;
+	return rc;
 }
 
 static void look_at_server(void)
 {
+	const struct config *c = this_node->config;
 	struct err e = ERR_INIT;
-	struct buf all = {0};
-	char *pem = NULL;
-	int rc = read_cert(TRUST_SERVER, this_node->config->tls.server, &pem, &e);
+	int rc = load_server(&e);
 
-	if (rc == ERR_OK)
-		buf_printf(&all, "%s%s", pem, trust.ca_pem);
-	mem_free_secret(pem);
-	if (rc == ERR_OK && trust.server.pem != NULL && strcmp(all.data, trust.server.pem) == 0)
-		mem_free_secret(all.data);
-	else if (rc == ERR_OK)
-		rc = take_server(all.data, &e);
-	if (rc != ERR_OK)
+	if (trust.server.pem != NULL && !trust.is_server_shared)
+		trust.is_server_shared = trust_share_server(c, trust.server.pem, &e) == ERR_OK;
+	if (e.code != ERR_OK) {
 		trust.files_seen = 0;
-	if (rc != ERR_OK && rc != ERR_NOTFOUND) {
-		(void)err_wrap(&e, "%s", name_of(&trust.server));
-		complain(&trust.server, e.text);
+		(void)err_wrap(&e, "%s", trust_is_managed() ? name_of(&trust.server) : c->tls.server);
+		if (rc != ERR_NOTFOUND)
+			complain(&trust.server, e.text);
 	}
+	if (!trust_is_managed())
+		dates_note_server(trust.server.pem, &e);
 }
 
 /* After two thirds of the key's time. The clock may also have been set back by that much, but a flat battery must

@@ -78,6 +78,9 @@ static void judge_dates(const struct ctl *c, const struct health_input *in, stru
 		const struct health_node_input *n = &in->nodes[node];
 		long long ahead_s = n->clock_s - in->nodes[best].clock_s;
 
+		if (n->refused_file != NULL && n->refused_file[0] != '\0')
+			health_add(h, HEALTH_CERT_REFUSED, HEALTH_NO_INDEX, node, "a certificate file of %s is not usable: %s",
+			           view_node_name(c, node), n->refused_file);
 		if (n->expiring != NULL && n->expiring[0] != '\0')
 			health_add(h, HEALTH_CERT_EXPIRING, HEALTH_NO_INDEX, node, "%s", n->expiring);
 		if (n->clock_s == 0)

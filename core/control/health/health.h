@@ -58,6 +58,7 @@ enum health_reach {
 	X(HEALTH_MAINTENANCE, "maintenance", HEALTH_DEGRADED, REACH_GROUPS, "node-maintenance")                                \
 	X(HEALTH_UNKNOWN, "unknown", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "health-unknown")                            \
 	X(HEALTH_CLOCK_WRONG, "clock_wrong", HEALTH_DEGRADED, REACH_NONE, "clock-wrong")                                       \
+	X(HEALTH_CERT_REFUSED, "certificate_refused", HEALTH_DEGRADED, REACH_NONE, "certificate-refused")                      \
 	X(HEALTH_CERT_EXPIRING, "certificate_expiring", HEALTH_OK, REACH_NONE, "certificate-expiring")                         \
 	X(HEALTH_TOLERANCE_LIMITED, "tolerance_limited", HEALTH_OK, REACH_NONE, "")                                            \
 	X(HEALTH_READ_FALLBACK, "read_vip_on_primary", HEALTH_OK, REACH_NONE, "")                                              \
@@ -111,6 +112,7 @@ struct health_node_input {
 	bool is_cloned;
 	int64_t clock_s;      /* what its wall clock shows now; 0: unknown */
 	const char *expiring; /* borrowed: a certificate that expires soon; NULL or "": none */
+	const char *refused_file; /* same: why a certificate file cannot be used */
 };
 
 /* Zeroed nodes have nothing to report. */

@@ -173,7 +173,7 @@ static void only_administrators_have_dates(void **state)
 	(void)state;
 	for (size_t i = 0; i < 3; i++) {
 		assert_int_equal(describe(undated[i]).not_before_s, 0);
-		assert_int_equal(pki_expiry_s(undated[i]), 253402300799);
+		assert_int_equal(pki_find_expiry(undated[i]).at_s, 253402300799);
 	}
 	assert_int_equal(admin.not_after_s - admin.not_before_s, TLS_DAY_S + 3600);
 }

@@ -422,6 +422,9 @@ static void cause(enum health_reason reason)
 	case HEALTH_CLOCK_WRONG:
 		heartbeats_own()->clock_s = 946684800;
 		break;
+	case HEALTH_CERT_REFUSED:
+		strcpy(heartbeats_own()->refused_file, "could not read n1.key");
+		break;
 	case HEALTH_STORE_BLOCKED:
 		str_copy(t.stores[N1].blocker, sizeof t.stores[N1].blocker, "4711");
 		break;
@@ -482,6 +485,7 @@ static void every_problem_fires_its_default_alert(void **state)
 		if (!has_finding(reason) || t.written.data == NULL || strstr(t.written.data, reasons[reason].insert) == NULL)
 			fail_msg("%s is not found or fires no alert", health_reason_code(reason));
 		heartbeats_own()->clock_s = 0;
+		heartbeats_own()->refused_file[0] = '\0';
 		end();
 	}
 }
