@@ -945,6 +945,7 @@ paths:
                 credentials: {type: object, description: "texts: RESTIC_PASSWORD, the AWS_ variables, SSH_KEY, SSH_KNOWN_HOSTS, CA_CERT"}
                 force: {type: boolean, description: take over another cluster's repository}
                 read_only: {type: boolean, description: only restore from it}
+                must_exist: {type: boolean, description: fail unless the credentials open an existing repository}
                 settings: {$ref: "#/components/schemas/BackupSettings"}
       responses:
         "200": {description: success, content: {application/json: {schema: {type: object, properties: {version: {type: integer}, text: {type: string}}}}}}

@@ -19,7 +19,8 @@
 static struct {
 	json_t *settings; /* NULL: no init is running */
 	bool is_forced;
-	size_t step; /* two for each subject: init, then check */
+	bool must_open; /* before the first step, the credentials have to open the store's repository */
+	size_t step;    /* two for each subject: init, then check */
 	struct repo_run run;
 	struct repo_subject *subject; /* whose other writers wait */
 	repo_init_cb *cb;
@@ -124,6 +125,7 @@ int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct e
 	}
 	init.settings = settings;
 	init.is_forced = json_is_true(json_object_get(request, "force"));
+	init.must_open = json_is_true(json_object_get(request, "must_exist"));
 	init.step = 0;
 	init.cb = cb;
 	init.arg = arg;
@@ -171,7 +173,10 @@ static bool start_step(void)
 
 	if (s == NULL || strcmp(object_text(init.settings, "mode"), "on") != 0)
 		return false;
-	if (init.step % 2 == 0) {
+	if (init.must_open) {
+		repo_run_start(&init.run, "", LANE_BACKUP_INIT, node_bit(repo_writer("")),
+		               repo_order(init.settings, "", "list"));
+	} else if (init.step % 2 == 0) {
 		init.subject = s;
 		s->is_in_init = true;
 		repo_abandon(s, &s->logs);
@@ -202,7 +207,9 @@ void repo_init_tick(void)
 	}
 	if (repo_run_poll(&init.run, &e) == STEP_DONE) {
 		end_step();
-		init.step++;
+		if (!init.must_open)
+			init.step++;
+		init.must_open = false;
 	} else if (clock_now_ms() - init.run.begun_ms > ORDER_MS) {
 		(void)err_set(&e, ERR_REFUSED, "the repository did not respond within %d s", ORDER_MS / 1000);
 	}

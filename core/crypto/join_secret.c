@@ -36,20 +36,22 @@ static bool looks_random(const char *text)
 }
 
 /* Drops what editors add, in place. False: the rest is not printable ASCII. */
-static bool normalize(char *text, size_t len)
+static bool normalize(char *text, size_t len, bool *ret_has_comment)
 {
 	/* White space, DOS's end of file, and the bytes of byte order marks and of no-break and zero-width spaces. */
 	static const char ignored[] = " \t\r\n\x1a\xef\xbb\xbf\xff\xfe\xc2\xa0\xe2\x80\x8b";
-	bool is_comment = false, is_line_start = true;
+	bool is_comment = false, is_line_start = true, is_after_space = false;
 	char *to = text;
 
 	for (const char *at = text; at < text + len; at++) {
 		is_line_start |= *at == '\n' || *at == '\r';
+		is_after_space |= *at == ' ' || *at == '\t';
 		if (*at == '\0' || strchr(ignored, *at) != NULL) /* UTF-16 pads ASCII with zeros */
 			continue;
 		if (is_line_start)
 			is_comment = *at == '#';
-		is_line_start = false;
+		*ret_has_comment |= !is_comment && is_after_space && *at == '#';
+		is_line_start = is_after_space = false;
 		if (is_comment)
 			continue;
 		if (*at < '!' || *at > '~')
@@ -60,17 +62,21 @@ static bool normalize(char *text, size_t len)
 	return true;
 }
 
-int join_secret_read(const char *path, char ret[JOIN_SECRET_BYTES], struct err *e)
+int join_secret_read(const char *path, bool is_new, char ret[JOIN_SECRET_BYTES], struct err *e)
 {
 	FILE *file = fopen(path, "re");
+	bool has_comment = false;
 	size_t len;
 
 	if (file == NULL)
 		return err_set(e, ERR_INVAL, "could not open %s: %s", path, strerror(errno));
 	len = fread(ret, 1, JOIN_SECRET_BYTES, file);
 	fclose(file);
-	if (len == JOIN_SECRET_BYTES || !normalize(ret, len))
+	if (len == JOIN_SECRET_BYTES || !normalize(ret, len, &has_comment))
 		return err_set(e, ERR_INVAL, "the secret in %s must be less than 4 kB of ASCII text: " ADVICE, path);
+	if (is_new && has_comment)
+		return err_set(e, ERR_INVAL, "a comment would become part of the secret in %s: move it to a line of its own",
+		               path);
 	if (strlen(ret) < MIN_LEN)
 		return err_set(e, ERR_INVAL,
 		               "the secret in %s is too weak: it has %zu characters outside # comments, and needs %d; " ADVICE,

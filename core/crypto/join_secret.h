@@ -9,9 +9,9 @@
 
 #define JOIN_SECRET_NEVER_MS INT64_C(253402300799000) /* the expiry of a derived token: the end of the year 9999 */
 
-/* Reads a file or a pipe in ASCII, UTF-8 or UTF-16, without white space and comments. ERR_INVAL: it is unreadable or weak. The
- * caller wipes ret, also after a failure. */
-int join_secret_read(const char *path, char ret[JOIN_SECRET_BYTES], struct err *e) MUST_USE;
+/* Reads a file or a pipe in ASCII, UTF-8 or UTF-16, without white space and comments. ERR_INVAL: it is unreadable or weak, or
+ * is_new and followed by a comment on its line. The caller wipes ret, also after a failure. */
+int join_secret_read(const char *path, bool is_new, char ret[JOIN_SECRET_BYTES], struct err *e) MUST_USE;
 
 /* Computes t's id and secret from its cluster, uuid, ca, node and role. The id is public: it proves that a holder of the shared
  * secret has chosen these five. */

@@ -3,6 +3,7 @@
 #include "core/base/object.h"
 #include "core/base/str.h"
 #include "core/crypto/digest.h"
+#include "core/crypto/password_text.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -114,29 +115,51 @@ static char *trim(char *text)
 	return text + strspn(text, " \t");
 }
 
+/* The reading of a value must never change, because it may be the password of a repository. Ambiguities are only noted. */
+struct reader {
+	json_t *credentials;
+	struct err *ambiguity; /* the first one; may be NULL */
+};
+
+static void note_ambiguity(const struct reader *r, const char *where, const char *cause)
+{
+	if (cause != NULL && r->ambiguity != NULL && r->ambiguity->code == ERR_OK)
+		(void)err_set(r->ambiguity, ERR_INVAL, "%s: %s", where, cause);
+}
+
 /* Leaves out carriage returns. */
-static int read_text(const char *path, char ret[CREDENTIALS_BYTES], struct err *e)
+static int read_text(const struct reader *r, const char *path, char ret[CREDENTIALS_BYTES], struct err *e)
 {
 	FILE *f = fopen(path, "re");
+	struct buf raw = {0};
+	const char *cause = NULL;
 	int c, rc = ERR_OK;
 	size_t len = 0;
 
 	ret[0] = '\0';
 	if (f == NULL)
 		return err_sys(e, errno, "could not open \"%s\"", path);
-	while ((c = getc(f)) > 0 && len < CREDENTIALS_BYTES - 1)
+	while ((c = getc(f)) > 0 && len < CREDENTIALS_BYTES - 1) {
+		buf_printf(&raw, "%c", c);
 		if (c != '\r')
 			ret[len++] = (char)c;
+	}
 	ret[len] = '\0';
+	if (raw.len > 0)
+		cause = password_check_bytes(raw.data, raw.len);
+	mem_free_secret(raw.data);
+	note_ambiguity(r, path, cause);
 	if (ferror(f))
 		rc = err_sys(e, errno, "could not read \"%s\"", path);
+	else if (c == '\0')
+		rc = err_set(e, ERR_INVAL, "\"%s\" is UTF-16 or binary: save it as UTF-8", path);
 	else if (c != EOF)
-		rc = err_set(e, ERR_INVAL, "\"%s\" is not a UTF-8 text of at most %d bytes", path, CREDENTIALS_BYTES);
+		rc = err_set(e, ERR_INVAL, "\"%s\" is longer than %d bytes", path, CREDENTIALS_BYTES);
 	fclose(f);
 	return rc;
 }
 
-static int take(json_t *credentials, const char *name, const char *value, struct err *e)
+static int take(const struct reader *r, const char *name, const char *value, struct err *e)
 {
 	const struct credential *c = find(name, "_FILE");
 	char text[CREDENTIALS_BYTES];
@@ -144,18 +167,21 @@ static int take(json_t *credentials, const char *name, const char *value, struct
 	if (value == NULL)
 		return ERR_OK;
 	if (c != NULL) {
-		if (read_text(value, text, e) != ERR_OK)
+		if (read_text(r, value, text, e) != ERR_OK)
 			return err_wrap(e, "%s", name);
-		name = c->name;
 		value = trim(text);
+		if (strcmp(c->name, "RESTIC_PASSWORD") == 0)
+			note_ambiguity(r, name, password_check_value(value, false));
+		name = c->name;
 	}
-	if (json_object_set_new(credentials, name, json_string(value)) != 0)
+	if (json_object_set_new(r->credentials, name, json_string(value)) != 0)
 		return err_set(e, ERR_INVAL, "%s is not valid UTF-8", name);
 	return ERR_OK;
 }
 
-static int take_line(json_t *credentials, char *line, struct err *e)
+static int take_line(const struct reader *r, char *line, struct err *e)
 {
+	bool has_quote, is_quoted;
 	char *name, *value;
 	size_t len;
 
@@ -173,39 +199,49 @@ static int take_line(json_t *credentials, char *line, struct err *e)
 		               "AWS_DEFAULT_REGION, SSH_KEY_FILE, SSH_KNOWN_HOSTS_FILE or CA_CERT_FILE");
 	value = trim(line);
 	len = strlen(value);
-	if (len >= 2 && (value[0] == '"' || value[0] == '\'') && value[len - 1] == value[0]) {
+	has_quote = value[0] == '"' || value[0] == '\'';
+	is_quoted = has_quote && strchr(value + 1, value[0]) == value + len - 1;
+	if (has_quote && len >= 2 && value[len - 1] == value[0]) {
 		value[len - 1] = '\0';
 		value++;
 	}
-	return take(credentials, name, value, e);
+	note_ambiguity(r, name, password_check_value(value, is_quoted));
+	if (has_quote && !is_quoted)
+		note_ambiguity(r, name,
+		               "a quote or comment would become part of the value: the line must end at the closing quote");
+	return take(r, name, value, e);
 }
 
-static int read_environment(json_t *credentials, struct err *e)
+static int read_environment(const struct reader *r, struct err *e)
 {
 	char name[40];
 	int rc = ERR_OK;
 
 	for (const struct credential *c = known; rc == ERR_OK && c->name != NULL; c++) {
 		snprintf(name, sizeof name, "%s_FILE", c->name);
-		rc = take(credentials, c->name, getenv(c->name), e);
+		rc = take(r, c->name, getenv(c->name), e);
 		if (rc == ERR_OK)
-			rc = take(credentials, name, getenv(name), e);
+			rc = take(r, name, getenv(name), e);
 	}
 	return rc;
 }
 
-int repository_read_credentials(const char *path, json_t *credentials, struct err *e)
+int repository_read_credentials(const char *path, json_t *credentials, struct err *ret_ambiguity, struct err *e)
 {
+	const struct reader r = {credentials, ret_ambiguity};
 	char text[CREDENTIALS_BYTES], *rest = text;
 	int rc;
 
 	if (path == NULL)
-		return read_environment(credentials, e);
-	rc = read_text(path, text, e);
+		return read_environment(&r, e);
+	rc = read_text(&r, path, text, e);
 	for (int line = 1; rc == ERR_OK && rest != NULL; line++)
-		if (take_line(credentials, trim(strsep(&rest, "\n")), e) != ERR_OK)
+		if (take_line(&r, trim(strsep(&rest, "\n")), e) != ERR_OK)
 			rc = err_wrap(e, "%s, line %d", path, line);
 	explicit_bzero(text, sizeof text);
+	/* With CR line ends, the first line swallows the password. */
+	if (ret_ambiguity != NULL && ret_ambiguity->code != ERR_OK && !has(credentials, "RESTIC_PASSWORD"))
+		return err_set(e, ERR_INVAL, "%s", ret_ambiguity->text);
 	return rc;
 }
 

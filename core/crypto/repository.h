@@ -18,8 +18,9 @@
 int repository_check(const char *address, json_t *credentials, char ret[REPOSITORY_ADDRESS_SIZE], struct err *e) MUST_USE;
 
 /* Adds the NAME=VALUE lines of a file to credentials, or the environment's variables if path is NULL. NAME_FILE names a file
- * that holds the value. */
-int repository_read_credentials(const char *path, json_t *credentials, struct err *e) MUST_USE;
+ * that holds the value. ret_ambiguity (may be NULL) is set if the author may have meant another value: such credentials may
+ * open a repository, but must not set a password. */
+int repository_read_credentials(const char *path, json_t *credentials, struct err *ret_ambiguity, struct err *e) MUST_USE;
 
 /* The member "repo" of a worker's order. group: "" for the store. Returned: json_decref. */
 json_t *repository_of(const char *address, const json_t *credentials, const char *group);

@@ -131,7 +131,7 @@ int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 		return err_set(e, ERR_INVAL,
 		               "--from takes the cluster's name and groups from the backup: omit the options for them");
 	r->credentials = json_object();
-	if ((rc = repository_read_credentials(o->credentials, r->credentials, e)) != ERR_OK ||
+	if ((rc = repository_read_credentials(o->credentials, r->credentials, NULL, e)) != ERR_OK ||
 	    (rc = repository_check(o->from, r->credentials, r->address, e)) != ERR_OK)
 		return rc;
 	if (mkdtemp(dir) == NULL)

@@ -55,7 +55,7 @@ int unattended_read(struct unattended *u, const struct setup_options *o, struct 
 	if (o->secret_file == NULL || u->count == 0)
 		return err_set(e, ERR_INVAL,
 		               "give both --secret-file and --hosts, which names the hosts that the secret admits");
-	return join_secret_read(o->secret_file, u->secret, e);
+	return join_secret_read(o->secret_file, access(o->config, F_OK) != 0, u->secret, e);
 }
 
 static bool was_admitted(const struct roster *r, const char *name)
@@ -219,7 +219,7 @@ int unattended_token(const struct setup_options *o, struct token *t, struct err 
 
 	if (o->token[1] != NULL || token_parse(o->token[0], t, NULL) == ERR_OK)
 		return err_set(e, ERR_INVAL, "with --secret-file, give the address or name of the first host, and no token");
-	rc = join_secret_read(o->secret_file, secret, e);
+	rc = join_secret_read(o->secret_file, false, secret, e);
 	if (rc == ERR_OK)
 		rc = find_token(o, secret, t, e);
 	explicit_bzero(secret, sizeof secret);

@@ -322,18 +322,21 @@ static int add_setting(json_t *settings, const char *text, struct err *e)
 int backup_init(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	json_t *credentials = json_object(), *settings = json_object();
-	int rc = repository_read_credentials(o->credentials, credentials, e);
+	struct err ambiguity = ERR_INIT;
+	int rc = repository_read_credentials(o->credentials, credentials, &ambiguity, e);
 	const char *const all[] = {NULL};
 
 	for (unsigned i = 0; rc == ERR_OK && i < o->set_count; i++)
 		rc = add_setting(settings, o->sets[i], e);
 	if (rc == ERR_OK)
 		rc = post(sh, "/v1/backup/init",
-		          json_pack("{s:s,s:O,s:O,s:b}", "repository", args[0], "credentials", credentials, "settings",
-		                    settings, "force", o->force),
+		          json_pack("{s:s,s:O,s:O,s:b,s:b}", "repository", args[0], "credentials", credentials, "settings",
+		                    settings, "force", o->force, "must_exist", ambiguity.code != ERR_OK),
 		          NULL, e);
 	json_decref(credentials);
 	json_decref(settings);
+	if (rc != ERR_OK && rc != ERR_INVAL && ambiguity.code != ERR_OK)
+		shell_hint(sh, "an ambiguous file cannot set the password of a new repository: %s", ambiguity.text);
 	if (rc != ERR_OK)
 		return rc;
 	shell_say(
@@ -373,10 +376,13 @@ int backup_password(struct shell *sh, const struct options *o, const char *const
 	static const char done[] = "the password is in effect. Keep it outside the cluster: a rebuild needs it.";
 	struct poll p = {"/v1/backup", LIMIT_MS, look_at_password, sh, "the change of the password"};
 	json_auto_t *credentials = json_object(), *reply = NULL;
-	int rc = repository_read_credentials(o->credentials, credentials, e);
+	struct err ambiguity = ERR_INIT;
+	int rc = repository_read_credentials(o->credentials, credentials, &ambiguity, e);
 	const char *password = api_string(credentials, "RESTIC_PASSWORD");
 
 	(void)args;
+	if (rc == ERR_OK && ambiguity.code != ERR_OK)
+		rc = err_set(e, ERR_INVAL, "%s", ambiguity.text);
 	if (rc == ERR_OK && password[0] == '\0')
 		rc = err_set(e, ERR_INVAL, "set the new RESTIC_PASSWORD in the environment or in the file of --credentials");
 	if (rc == ERR_OK)

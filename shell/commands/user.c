@@ -1,5 +1,6 @@
 /* user: who may log in to the SQL port, and what they may do there. Passwords are typed or piped in; only what the store
  * compares with leaves this program. */
+#include "core/crypto/password_text.h"
 #include "core/crypto/scram.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #define PASSWORD_SIZE 256
+#define BOM           "\ufeff"
 
 static const char *const keys[] = {"name", "login", "superuser", "config", "mha", "connection_limit", "valid_until", NULL};
 
@@ -28,8 +30,11 @@ int user_list(struct shell *sh, const struct options *o, const char *const *args
 /* One line of standard input; on a terminal asked for, and not shown. */
 static int read_line(const char *question, char *ret, struct err *e)
 {
-	bool is_terminal = isatty(STDIN_FILENO) != 0, is_read;
+	bool is_terminal = isatty(STDIN_FILENO) != 0;
 	struct termios before, silent;
+	const char *cause;
+	size_t len = 0;
+	int c = EOF;
 
 	if (is_terminal && tcgetattr(STDIN_FILENO, &before) == 0) {
 		silent = before;
@@ -39,16 +44,25 @@ static int read_line(const char *question, char *ret, struct err *e)
 	} else {
 		is_terminal = false;
 	}
-	is_read = fgets(ret, PASSWORD_SIZE, stdin) != NULL;
+	while (len < PASSWORD_SIZE - 1 && (c = getchar()) != EOF && c != '\n')
+		ret[len++] = (char)c;
+	ret[len] = '\0';
 	if (is_terminal) {
 		(void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
 		fputc('\n', stderr);
 	}
-	if (!is_read)
+	if (len == 0 && c == EOF)
 		return err_set(e, ERR_INVAL, "no password on standard input");
-	if (strchr(ret, '\n') == NULL && strlen(ret) == PASSWORD_SIZE - 1)
+	if (len == PASSWORD_SIZE - 1)
 		return err_set(e, ERR_INVAL, "the password is longer than %d bytes", PASSWORD_SIZE - 2);
-	ret[strcspn(ret, "\r\n")] = '\0';
+	cause = password_check_bytes(ret, len);
+	ret[strcspn(ret, "\r")] = '\0';
+	if (strncmp(ret, BOM, strlen(BOM)) == 0)
+		memmove(ret, ret + strlen(BOM), strlen(ret) - strlen(BOM) + 1);
+	if (cause == NULL)
+		cause = password_check_value(ret, is_terminal);
+	if (cause != NULL)
+		return err_set(e, ERR_INVAL, "ambiguous password on standard input: %s", cause);
 	return ERR_OK;
 }
 

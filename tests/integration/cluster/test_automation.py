@@ -68,6 +68,8 @@ def test_weak_secrets_and_wrong_options_are_refused(boot):
         save(n1, weak.encode())
         expect(n1, init + " --hosts n2", USAGE, "too weak")
         expect(n1, JOIN, USAGE, "too weak")
+    save(n1, f"{SECRET} # for the office\n".encode())
+    expect(n1, init + " --hosts n2", USAGE, "a comment")
     for content in bytes.fromhex(SECRET), SECRET.encode() * 64:
         save(n1, content)
         expect(n1, JOIN, USAGE, "ASCII text")
