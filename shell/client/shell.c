@@ -5,6 +5,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 int shell_init(struct shell *sh, const struct options *o, struct err *e)
@@ -49,11 +50,13 @@ enum shell_exit shell_exit_of(enum err_code code)
 static void __attribute__((format(printf, 2, 0))) print_message(const char *prefix, const char *fmt, va_list ap)
 {
 	struct buf b = {0};
-	char text[2048];
+	char *text;
 
-	vsnprintf(text, sizeof text, fmt, ap);
+	if (vasprintf(&text, fmt, ap) < 0)
+		abort(); /* no memory */
 	buf_puts(&b, prefix);
 	text_add_safe(&b, text);
+	free(text);
 	buf_puts(&b, "\n");
 	fputs(b.data, stderr);
 	buf_done(&b);
