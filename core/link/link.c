@@ -15,6 +15,9 @@
 #define STOP_TICKS   5
 #define STOP_TICK_MS 1
 
+/* More than a TLS record. libwebsockets 4.1 may not return to what a shorter read has left in OpenSSL's buffer. */
+#define READ_BYTES (20 * 1024)
+
 static const struct lws_protocols protocols[] = {
         {.name = "http",
          .callback = link_http_callback,
@@ -47,6 +50,8 @@ static struct lws_context_creation_info describe_context(struct link_hub *l, voi
 	        .fd_limit_per_thread = LINK_CONNS_MAX + 64,
 	        .max_http_header_pool2 =
 	                LINK_CONNS_MAX + 64, /* a waiting request keeps its headers; links must not queue behind it */
+	        .max_http_header_data2 = HTTP_HEADERS_BUFFER,
+	        .pt_serv_buf_size = READ_BYTES,
 	        .timeout_secs = 10,
 	        .keepalive_timeout = 30,
 	        .server_string = "mhad",

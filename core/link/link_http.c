@@ -152,6 +152,24 @@ static void set_sender(struct http_request *r, struct conn *c)
 		str_copy(r->why, sizeof r->why, c->why);
 }
 
+static uint64_t count_tls_bytes(struct lws *wsi)
+{
+	const SSL *ssl = lws_get_ssl(wsi);
+
+	return ssl != NULL ? BIO_number_read(SSL_get_rbio(ssl)) : 0;
+}
+
+/* libwebsockets 4.1 can only measure the headers that it knows by name. The bytes read through TLS cover the others, but also
+ * the handshake and up to one record (16 KiB) of the body. */
+static bool are_headers_too_large(const struct conn *c, struct lws *wsi)
+{
+	int known_bytes = 0;
+
+	for (int token = 0; token < WSI_TOKEN_COUNT; token++)
+		known_bytes += lws_hdr_total_length(wsi, (enum lws_token_indexes)token);
+	return known_bytes > HTTP_HEADERS_MAX || count_tls_bytes(wsi) - c->answered_bytes > HTTP_HEADERS_MAX;
+}
+
 static int start_request(struct link_hub *l, struct lws *wsi, struct http_session *s, const char *path)
 {
 	struct conn *c = conn_of(wsi);
@@ -168,6 +186,12 @@ static int start_request(struct link_hub *l, struct lws *wsi, struct http_sessio
 	str_copy(r->path, sizeof r->path, path);
 	read_args(r);
 	read_headers(r);
+	if (are_headers_too_large(c, wsi)) {
+		r->must_close = true;
+		set_reply(r, 431, "application/json",
+		          "{\"version\":1,\"error\":\"invalid\",\"message\":\"the headers are too large\"}");
+		return 0;
+	}
 	r->is_too_large = length > HTTP_BODY_MAX;
 	r->must_close = length < 0 || length > SWALLOW_MAX;
 	if (length < 0)
@@ -190,6 +214,8 @@ static int add_headers(const struct http_request *r, size_t len, unsigned char *
 
 	if (lws_add_http_common_headers(r->wsi, (unsigned)r->status, r->content_type, len, p, end) != 0 ||
 	    add_header(r, "x-request-id:", r->id, p, end) != 0)
+		return -1;
+	if (r->must_close && add_header(r, "connection:", "close", p, end) != 0)
 		return -1;
 	for (i = 0; i < r->headers_count; i++)
 		if (add_header(r, r->headers[i].name, r->headers[i].value, p, end) != 0)
@@ -229,6 +255,7 @@ static int write_reply(struct lws *wsi, struct http_session *s)
 {
 	struct http_request *r = s->request;
 	size_t len = strlen(r->reply);
+	struct conn *c = conn_of(wsi);
 	bool must_close = r->must_close;
 	int rc;
 
@@ -247,6 +274,8 @@ static int write_reply(struct lws *wsi, struct http_session *s)
 	detach_request(s);
 	if (rc != 0 || must_close)
 		return -1;
+	if (c != NULL)
+		c->answered_bytes = count_tls_bytes(wsi);
 	return lws_http_transaction_completed(wsi) != 0 ? -1 : 0;
 }
 

@@ -28,6 +28,8 @@
 #define LINK_GUESTS_MAX        64   /* of them whose user is not known (yet) */
 #define LINK_GREETING_MS       3000 /* from the TCP connection to its first request or upgrade, TLS handshake included */
 #define HTTP_BODY_MAX          (64 * 1024)
+#define HTTP_HEADERS_MAX       (32 * 1024)
+#define HTTP_HEADERS_BUFFER    UINT16_MAX /* beyond it, libwebsockets closes the connection without a callback */
 #define HTTP_TRACE_SIZE        56 /* version, trace, parent, flags */
 #define HTTP_BEARER_SIZE       80
 #define LINK_HTTP_SESSION_SIZE sizeof(void *)
@@ -73,6 +75,7 @@ struct conn {
 	struct buf rx;
 	struct frame *first, *last;
 	size_t queued_bytes;
+	uint64_t answered_bytes; /* read through TLS before the current HTTP request */
 };
 
 /* One place of the configuration's nodes. Name and address are copies: the configuration may replace its texts. */

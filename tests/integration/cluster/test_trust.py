@@ -2,6 +2,7 @@
 (nothing)."""
 
 import base64
+import http.client
 import json
 import os
 import pathlib
@@ -361,6 +362,18 @@ def test_unused_join_tokens_are_listed_and_revoked(make, n1):
     assert n2.join(n1.invite("n2")).returncode == 0
     assert (listed(), listed("tokens")) == ([], ["n2"])
     assert "has been used" in refusal_of(n1.shell("token", "drop", "join:n2", check=False), 1)
+
+
+def test_oversized_headers_get_status_431(n1):
+    context = ssl.create_default_context(cafile=n1.dir / "state/tls/ca.pem")
+    for name in "Cookie", "Authorization", "X-Unknown":
+        for size in 33000, 65000:
+            connection = http.client.HTTPSConnection(n1.address, n1.peer_port, context=context, timeout=60)
+            for length, body, status in [(8192, "x" * 60000, 401), (8192, "x" * 60000, 401), (size, "", 431)]:
+                connection.request("POST", "/v1/tokens/add", body, {name: "x" * length})
+                response = connection.getresponse()
+                assert (response.status, "message" in json.load(response)) == (status, True)
+            connection.close()
 
 
 def test_secrets_are_in_files_of_their_owner_only(n1, tmp_path):
