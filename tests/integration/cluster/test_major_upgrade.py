@@ -131,6 +131,22 @@ def test_an_adopted_database_outlives_the_old_package(tmp_path):
         assert sql(n1, VERSION, "second", 5440) == ["17"]
 
 
+def test_a_table_that_cannot_be_analyzed_does_not_stop_the_others(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = guide.hosts["n1"]
+        guide.follow("Create the cluster")
+        install_new(n1)
+        sql(n1, "CREATE TABLE odd AS SELECT 1 v; CREATE TABLE rest AS SELECT 1 v;"
+                "CREATE FUNCTION g() RETURNS int LANGUAGE sql AS 'SELECT 1';"
+                "CREATE FUNCTION f(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN g(); END'; CREATE INDEX ON odd (f(v))")
+        sql(n1, "CREATE DATABASE shop")
+        in_shop = ["runuser", "-u", "postgres", "--", "psql", "-XqAt", "-h", "/run/mha4rdb/main", "shop", "-c"]
+        n1.run(*in_shop, "CREATE TABLE later AS SELECT 1 v")
+        assert "statistics" in n1.run("mha-shell", *UPGRADE)
+        analyzed = "SELECT tablename FROM pg_stats WHERE schemaname = 'public'"
+        assert (sql(n1, analyzed), n1.run(*in_shop, analyzed)) == (["rest"], "later")
+
+
 # The command line at which each step is held.
 STEPS = {"check": "pg_upgrade*--check*", "convert": "pg_upgrade*--link*", "install": "postgres?--single*", "trial": "postgres*--fsync=on*",
          "copy": "pg_basebackup*", "analyze": "vacuumdb*"}
