@@ -1,7 +1,7 @@
 pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
 add_compile_definitions(MHA_VERSION="${PROJECT_VERSION}")
 
-mha_layer(term)
+mha_layer(term LIBS yaml)
 mha_layer(client LIBS PkgConfig::CURL PkgConfig::PQ)
 mha_layer(commands)
 mha_layer(dump LIBS sqlite)

@@ -26,6 +26,8 @@ struct bundle {
 	FILE *f;
 	int64_t now_s;
 	unsigned count;
+	bool has_server_logs;
+	redact_fn *messages; /* the filter for our own logs and messages */
 	uid_t owner; /* of the files that may be added; 0: anybody */
 };
 
@@ -53,30 +55,36 @@ static const struct {
         {"host/system.txt", {"/usr/bin/env", "uname", "-a"}},
 };
 
-static void add(struct bundle *b, const char *name, const char *text, size_t len, bool is_config)
+/* safe is taken. */
+static void add_filtered(struct bundle *b, const char *name, struct buf *safe)
+{
+	tar_add(b->f, name, safe->data != NULL ? safe->data : "", safe->len, b->now_s);
+	b->count++;
+	buf_done(safe);
+}
+
+/* text may be NULL. */
+static void add(struct bundle *b, const char *name, const char *text, redact_fn *filter)
 {
 	struct buf safe = {0};
 
-	redact_add(&safe, text, len, is_config);
-	tar_add(b->f, name, safe.data != NULL ? safe.data : "", safe.len, b->now_s);
-	b->count++;
-	buf_done(&safe);
+	filter(&safe, text != NULL ? text : "");
+	add_filtered(b, name, &safe);
 }
 
 /* What cannot be had is in the bundle as the reason why. Returned: json_decref; NULL. */
 static json_t *add_answer(struct shell *sh, struct bundle *b, const char *name, const char *path)
 {
 	struct err e = ERR_INIT;
+	struct buf safe = {0};
 	json_t *reply;
-	char *text;
 
 	if (api_get(sh, path, &reply, &e) != ERR_OK) {
-		add(b, name, e.text, strlen(e.text), false);
+		add(b, name, e.text, b->messages);
 		return NULL;
 	}
-	text = json_dumps(reply, JSON_INDENT(1));
-	add(b, name, text, strlen(text), false);
-	free(text);
+	redact_answer(&safe, reply, b->messages);
+	add_filtered(b, name, &safe);
 	return reply;
 }
 
@@ -120,6 +128,9 @@ static void read_all(int fd, struct buf *text)
 	while ((n = read(fd, chunk, sizeof chunk)) > 0)
 		if (text->len < MAX_FILE_BYTES)
 			buf_add(text, chunk, (size_t)n);
+	for (size_t i = 0; i < text->len; i++) /* a power failure leaves zeros in a log */
+		if (text->data[i] == '\0')
+			text->data[i] = ' ';
 }
 
 static void add_command(struct bundle *b, const char *name, const char *const *argv)
@@ -130,12 +141,12 @@ static void add_command(struct bundle *b, const char *name, const char *const *a
 
 	if (tool_run(&t, &text, &e) != ERR_OK)
 		buf_printf(&text, "\n%s\n", e.text);
-	add(b, name, text.data != NULL ? text.data : "", text.len, false);
+	add(b, name, text.data, b->messages);
 	buf_done(&text);
 }
 
 /* The end of a file, if there is one. */
-static void add_file(struct bundle *b, const char *name, const char *path, bool is_config)
+static void add_file(struct bundle *b, const char *name, const char *path, redact_fn *filter)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	struct buf text = {0};
@@ -146,8 +157,10 @@ static void add_file(struct bundle *b, const char *name, const char *path, bool 
 		return;
 	if (fd < 0) {
 		buf_printf(&text, "%s: %s\n", path, strerror(errno));
+		filter = buf_puts;
 	} else if (b->owner != 0 && (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_uid != b->owner)) {
 		buf_printf(&text, "%s: not a file of the database's user\n", path);
+		filter = buf_puts;
 		close(fd);
 	} else {
 		size = lseek(fd, 0, SEEK_END);
@@ -155,7 +168,7 @@ static void add_file(struct bundle *b, const char *name, const char *path, bool 
 		read_all(fd, &text);
 		close(fd);
 	}
-	add(b, name, text.data != NULL ? text.data : "", text.len, is_config);
+	add(b, name, text.data, filter);
 	buf_done(&text);
 }
 
@@ -170,12 +183,16 @@ static void add_instance_files(struct bundle *b, const struct config *c, const s
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
 		snprintf(path, sizeof path, "%s/%s", dir, names[i]);
 		snprintf(name, sizeof name, "databases/%.40s/%s", inst->group, names[i]);
-		add_file(b, name, path, strstr(names[i], ".log") == NULL);
+		if (strstr(names[i], ".log") == NULL)
+			add_file(b, name, path, redact_settings);
+		else if (b->has_server_logs)
+			add_file(b, name, path, redact_passwords);
 	}
-	server_logs_find(inst, dir, &logs);
+	if (b->has_server_logs)
+		server_logs_find(inst, dir, &logs);
 	for (size_t at = 0; at < logs.len; at += strlen(logs.data + at) + 1) {
 		snprintf(name, sizeof name, "databases/%.40s/log/%.40s", inst->group, strrchr(logs.data + at, '/') + 1);
-		add_file(b, name, logs.data + at, false);
+		add_file(b, name, logs.data + at, redact_passwords);
 	}
 	buf_done(&logs);
 }
@@ -204,6 +221,23 @@ static void add_instance(struct bundle *b, const struct config *c, const struct 
 	b->owner = 0;
 }
 
+static void drop_comments(struct buf *b, const char *text)
+{
+	while (*text != '\0') {
+		size_t len = strcspn(text, "#");
+
+		buf_add(b, text, len);
+		text += len + strcspn(text + len, "\n");
+	}
+}
+
+/* The message may quote any value of node.yaml. */
+static void add_config_error(struct bundle *b, struct err *e)
+{
+	e->text[strcspn(e->text, "\"")] = '\0';
+	add(b, "host/configuration-error.txt", e->text, redact_messages);
+}
+
 /* Of this host; without a configuration there is only what the cluster and the system say. */
 static void add_host(struct bundle *b, const char *config_path)
 {
@@ -213,14 +247,14 @@ static void add_host(struct bundle *b, const char *config_path)
 
 	for (i = 0; i < sizeof commands / sizeof commands[0]; i++)
 		add_command(b, commands[i].name, commands[i].argv);
-	add_file(b, "host/node.yaml", config_path, true);
+	add_file(b, "host/node.yaml", config_path, redact_yaml);
 	if (config_load(config_path, &c, &e) != ERR_OK) {
-		add(b, "host/configuration-error.txt", e.text, strlen(e.text), false);
+		add_config_error(b, &e);
 		return;
 	}
-	add_file(b, "host/vip.allow", c->vip_allow, true);
+	add_file(b, "host/vip.allow", c->vip_allow, drop_comments);
 	if (catalog_apply(c, NULL, &e) != ERR_OK)
-		add(b, "host/configuration-error.txt", e.text, strlen(e.text), false);
+		add_config_error(b, &e);
 	for (i = 0; i < c->instances_count; i++)
 		add_instance(b, c, &c->instances[i]);
 	config_free(c);
@@ -234,7 +268,8 @@ int support_bundle(struct shell *sh, const struct options *o, const char *const 
 	time_t now = (time_t)b.now_s;
 	int fd;
 
-	(void)o;
+	b.has_server_logs = o->server_logs;
+	b.messages = o->server_logs ? redact_passwords : redact_messages;
 	if (name == NULL) {
 		(void)gethostname(host, sizeof host - 1);
 		snprintf(path, sizeof path, "mha4rdb-%.64s-", host);
@@ -245,15 +280,17 @@ int support_bundle(struct shell *sh, const struct options *o, const char *const 
 	b.f = fd >= 0 ? fdopen(fd, "w") : NULL;
 	if (b.f == NULL)
 		return err_sys(e, errno, "cannot write %s", name);
-	add(&b, "version.txt", "mha4rdb " MHA_VERSION, strlen("mha4rdb " MHA_VERSION), false);
+	add(&b, "version.txt", "mha4rdb " MHA_VERSION "\n", buf_puts);
 	add_answers(sh, &b);
 	add_host(&b, args[0] != NULL && args[1] != NULL ? args[1] : CONFIG_DEFAULT_PATH);
 	tar_end(b.f);
 	if ((ferror(b.f) != 0) | (fclose(b.f) != 0))
 		return err_sys(e, errno, "cannot write %s", name);
-	shell_say("collected %u files; passwords and commands are redacted, but names, addresses and statements in logs are "
-	          "not: review the bundle before sharing it",
-	          b.count);
+	shell_say("collected %u files, which contain names and addresses: review the bundle before sharing it", b.count);
+	if (o->server_logs)
+		shell_say("warning: the servers' logs may contain statements, data and passwords");
+	else
+		shell_say("the database servers' logs and messages are left out; --server-logs adds them");
 	fprintf(sh->out.stream, "%s\n", name);
 	return ERR_OK;
 }

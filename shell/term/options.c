@@ -77,6 +77,8 @@ static const struct option_row rows[] = {
          TEXT(ttl)},
         {OPT_IF_NOT_EXISTS, 0, 0, "--if-not-exists", "", "succeed without a change if the same thing exists already",
          FLAG(if_not_exists)},
+        {OPT_SERVER_LOGS, 0, 0, "--server-logs", "", "add the database servers' logs, which may contain data and passwords",
+         FLAG(server_logs)},
         {OPT_OUT, 0, 1, "--out", "DIR", "output directory", TEXT(out_dir)},
         {OPT_DAYS, 0, 1, "--days", "N", "validity in days (default: the cluster policy)", CHECKED},
         {OPT_SET, 0, 1, "--set", "NAME=VALUE", "set a parameter, or remove it with NAME= (repeatable)", CHECKED},

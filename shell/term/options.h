@@ -57,6 +57,7 @@ enum option_bit {
 #define OPT_CHECK       (UINT64_C(1) << 39)
 
 #define OPT_IF_NOT_EXISTS (UINT64_C(1) << 40)
+#define OPT_SERVER_LOGS   (UINT64_C(1) << 41)
 
 /* Taken by every command. */
 #define OPT_GLOBAL                                                                                                             \
@@ -76,7 +77,7 @@ struct options {
 	const char *confirm; /* the name that a forced failover asks for */
 	const char *role, *ttl, *out_dir;
 	unsigned days; /* 0: not said */
-	bool if_not_exists;
+	bool if_not_exists, server_logs;
 	const char *restore;
 	const char *credentials, *time, *backup, *position, *as;
 	const char *engine, *port, *vip;

@@ -1,16 +1,24 @@
-/* Text that leaves the house: without what opens doors. */
+/* Filters for the support bundle. Each appends to b, with "[hidden]" in place of what it removes. */
 #ifndef SHELL_REDACT_H
 #define SHELL_REDACT_H
 
 #include "core/base/str.h"
 
-#include <stdbool.h>
-#include <stddef.h>
+#include <jansson.h>
 
-/* Append text[len] with the values of passwords, secrets, tokens and the like replaced by "[hidden]", and passwords in URLs
- * too. Whatever follows such a word and = : or a quote goes, to the end of the line. In a configuration commands and
- * connection strings are hidden as well, since they may have secrets in them, and so are the more indented lines below
- * something hidden. In a server's log, quoted SQL statements are hidden. */
-void redact_add(struct buf *b, const char *text, size_t len, bool is_config);
+typedef void redact_fn(struct buf *b, const char *text);
+
+/* Hides the rest of a line after a word such as password=, and passwords in URLs. This does not make arbitrary text safe. */
+redact_fn redact_passwords;
+
+/* For our own messages: also hides the rest of a line from where it quotes a value or another program. */
+redact_fn redact_messages;
+
+/* For NAME=VALUE lines and for node.yaml: keeps the names, and only values that are known to be harmless. Drops comments. */
+redact_fn redact_settings;
+redact_fn redact_yaml;
+
+/* An answer of the API, which is borrowed. Settings in it are filtered as above, and other texts by `filter`. */
+void redact_answer(struct buf *b, json_t *answer, redact_fn *filter);
 
 #endif

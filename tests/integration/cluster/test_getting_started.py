@@ -30,7 +30,7 @@ def test_three_fresh_hosts_become_a_cluster():
 
         # What such a cluster says when it is asked for help.
         n2.run("tee", "/srv/node.yaml", text=n2.run("cat", "/etc/mha4rdb/node.yaml") + '\nbackup: {keep: 3, command: "curl -u joe:geheim"}\n')
-        n2.run("mha-shell", "support-bundle", "/srv/bundle.tar", "/srv/node.yaml")
+        n2.run("mha-shell", "support-bundle", "--server-logs", "/srv/bundle.tar", "/srv/node.yaml")
         assert {"cluster/status.json", "host/node.yaml", "databases/main/server.log"} <= set(n2.run("tar", "-tf", "/srv/bundle.tar").split())
         text = n2.run("tar", "-xOf", "/srv/bundle.tar")
         assert "keep: 3" in text and "geheim" not in text

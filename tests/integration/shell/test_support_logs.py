@@ -1,4 +1,4 @@
-"""The support bundle has the logs that a server writes itself, and none of root's files."""
+"""The support bundle has a server's logs only on request, and none of root's files."""
 
 import os
 import pathlib
@@ -24,10 +24,11 @@ def put(path, text, owner="nobody"):
     subprocess.run(["install", "-D", "-o", owner, "-m", "640", "/dev/stdin", path], input=text.encode(), check=True)
 
 
-def bundle(top, engine):
+def bundle(top, engine, *options):
+    (top / "b.tar").unlink(missing_ok=True)
     (top / "node.yaml").write_text(f"cluster: c\nnode: n1\naddress: 127.0.0.1\nstate_dir: {top}/state\nrun_dir: {top}/run\ninstances:\n"
                                    f"  - {{group: main, engine: {engine}, data_dir: {top}/data, port: 26000, bin_dir: /usr/bin, os_user: nobody}}\n")
-    subprocess.run([BIN / "mha-shell", "--node", f"unix:{top}/none", "support-bundle", top / "b.tar", top / "node.yaml"], check=True, timeout=120)
+    subprocess.run([BIN / "mha-shell", "--node", f"unix:{top}/none", "support-bundle", *options, top / "b.tar", top / "node.yaml"], check=True, timeout=120)
     with tarfile.open(top / "b.tar") as tar:
         return b"".join(tar.extractfile(member).read() for member in tar if "databases/" in member.name).decode()
 
@@ -38,10 +39,15 @@ def bundle(top, engine):
     ("postgresql", "data/current_logfiles", "stderr logs/Monday", "data/logs/Monday"),
     ("mariadb", "state/dbd/main/server.cnf", "log-error={}/errors", "errors.err"),
     ("mysql", "state/dbd/main/server.cnf", "log_error", "data/host.err")])
-def test_the_servers_own_log_is_included_without_secrets(top, engine, conf, line, log):
+def test_the_servers_own_log_is_included_only_on_request(top, engine, conf, line, log):
     put(top / conf, line.format(top) + "\n")
     put(top / log, 'ERROR: the cause\nLOG: parameter "repl_uuid" changed to "abc123"\n')
+    for name in "server.log", "server.log.old", "command.log", "clone.log":
+        put(top / "state/dbd/main" / name, "a statement\n")
     text = bundle(top, engine)
+    assert "the cause" not in text and "a statement" not in text
+    text = bundle(top, engine, "--server-logs")
+    assert text.count("a statement") == 4
     assert "the cause" in text and "abc123" not in text
 
 
@@ -52,5 +58,5 @@ def test_links_and_settings_do_not_lead_to_files_of_root(top):
     (top / "data/pg_log").symlink_to(top / "private")
     (top / "state/dbd").mkdir(parents=True)
     (top / "state/dbd/main").symlink_to(top / "private")
-    text = bundle(top, "postgresql")
+    text = bundle(top, "postgresql", "--server-logs")
     assert "the cause" in text and "only for root" not in text

@@ -13,11 +13,11 @@
 
 #include "shell/term/tar.h"
 
-static void check(const char *text, bool is_config, const char *expected)
+static void check(const char *text, redact_fn *filter, const char *expected)
 {
 	struct buf b = {0};
 
-	redact_add(&b, text, strlen(text), is_config);
+	filter(&b, text);
 	assert_string_equal(b.data, expected);
 	buf_done(&b);
 }
@@ -25,41 +25,52 @@ static void check(const char *text, bool is_config, const char *expected)
 static void values_of_secrets_are_hidden(void **state)
 {
 	(void)state;
-	check("user=joe password=geheim host=n1\n", false, "user=joe password=[hidden]\n");
-	check("ALTER USER joe PASSWORD 'geheim'", false, "ALTER USER joe PASSWORD '[hidden]\n");
-	check("{\"join_token\": \"geheim\"}\n", false, "{\"join_token\"[hidden]\n");
-	check("password_script=/etc/x\n", false, "password_script=[hidden]\n");
-	check("at postgresql://joe:geheim@n1/app and http://x:y@z\n", false,
+	check("user=joe password=geheim host=n1\n", redact_messages, "user=joe password=[hidden]\n");
+	check("ALTER USER joe PASSWORD 'geheim'\n", redact_messages, "ALTER USER joe PASSWORD '[hidden]\n");
+	check("{\"join_token\": \"geheim\"}\n", redact_messages, "{\"join_token\"[hidden]\n");
+	check("password_script=/etc/x\n", redact_messages, "password_script=[hidden]\n");
+	check("at postgresql://joe:geheim@n1/app and http://x:y@z\n", redact_messages,
 	      "at postgresql://joe:[hidden]@n1/app and http://x:[hidden]@z\n");
 }
 
-static void statements_in_server_logs_are_hidden(void **state)
+static void messages_lose_what_they_quote(void **state)
 {
 	(void)state;
-	check("2026-01-02 3:04:05 7 [ERROR] Slave SQL: failed. Query: 'create user ed\nidentified by 'geheim'', Gtid 0-1-5\n"
-	      "2026-01-02 3:04:06 7 [Note] next\n",
-	      false, "2026-01-02 3:04:05 7 [ERROR] Slave SQL: failed. Query: [hidden]\n2026-01-02 3:04:06 7 [Note] next\n");
-	check("[12] STATEMENT:  ALTER ROLE joe PASSWORD\n\t$$geheim$$\n[12] LOG:  next\n", false,
-	      "[12] STATEMENT:  [hidden]\n[12] LOG:  next\n");
+	check("n2's applier: Duplicate entry 'geheim' for key 1\nnext", redact_messages,
+	      "n2's applier: Duplicate entry '[hidden]\nnext");
+	check("before_promote: exit 1: geheim", redact_messages, "before_promote: exit 1: [hidden]");
+	check("invalid value for \"x\": \"geheim\"", redact_messages, "invalid value for \"x\": \"[hidden]");
+	check("version 2 saved by root: app.key: geheim", redact_messages, "version 2 saved by root: [hidden]");
 }
 
 static void what_logs_are_read_for_stays(void **state)
 {
 	(void)state;
-	check("FATAL:  password authentication failed for user joe\n\nnext\n", false,
+	check("FATAL:  password authentication failed for user joe\n\nnext\n", redact_passwords,
 	      "FATAL:  password authentication failed for user joe\n\nnext\n");
-	check("archive command failed: exit 1, see http://x/y:80 or a@b\n", false,
+	check("archive command failed: exit 1, see http://x/y:80 or a@b\n", redact_messages,
 	      "archive command failed: exit 1, see http://x/y:80 or a@b\n");
 }
 
-static void commands_of_a_configuration_are_hidden_whole(void **state)
+static void configurations_keep_only_harmless_values(void **state)
 {
+	json_auto_t *answer = json_pack("{s:s,s:s,s:[s,s],s:{s:{s:i}}}", "action", "POST", "result", "a: geheim", "set",
+	                                "a=geheim", "b=1", "config", "settings", "app.pin", 4711);
+	struct buf b = {0};
+
 	(void)state;
-	check("backup:\n  command: |\n    curl -u joe:geheim\n\n    x\n  keep: 7\nfence: {command: /sbin/f, options: [\"-p "
-	      "geheim\"]}\n",
-	      true, "backup:\n  command:[hidden]\n  keep: 7\nfence: {command:[hidden]\n");
-	check("options:\n  - password=geheim\n  - ip=1\n", true, "options:\n  - password=[hidden]\n  - ip=1\n");
-	check("primary_conninfo = 'host=n1 user=joe'\nport = 5432\n", true, "primary_conninfo =[hidden]\nport = 5432\n");
+	check("backup: # geheim\n  command: |\n    curl -u joe:geheim\n\n    x\n  keep: 7\nfence: {options: [-p geheim], new: "
+	      "geheim}\nsettings: [a=geheim]",
+	      redact_yaml,
+	      "\nbackup: \n  command: [hidden]\n  keep: 7\nfence: \n  options: [hidden]\n  new: [hidden]\nsettings: \n  - "
+	      "a=[hidden]\n");
+	check("a: [geheim}", redact_yaml, "invalid YAML in line 1\n");
+	check("primary_conninfo = 'host=n1'\nwork_mem = '4MB'\n# geheim\napp.pin=4711\ninit_connect=geheim\nwal_level=replica",
+	      redact_settings,
+	      "primary_conninfo = [hidden]\nwork_mem = '4MB'\n\napp.pin=[hidden]\ninit_connect=[hidden]\nwal_level=replica");
+	redact_answer(&b, answer, redact_messages);
+	assert_true(strstr(b.data, "b=1") != NULL && strstr(b.data, "geheim") == NULL && strstr(b.data, "4711") == NULL);
+	buf_done(&b);
 }
 
 static void an_archive_has_whole_blocks_and_a_checksum(void **state)
@@ -86,9 +97,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(values_of_secrets_are_hidden),
-	        cmocka_unit_test(statements_in_server_logs_are_hidden),
+	        cmocka_unit_test(messages_lose_what_they_quote),
 	        cmocka_unit_test(what_logs_are_read_for_stays),
-	        cmocka_unit_test(commands_of_a_configuration_are_hidden_whole),
+	        cmocka_unit_test(configurations_keep_only_harmless_values),
 	        cmocka_unit_test(an_archive_has_whole_blocks_and_a_checksum),
 	};
 
