@@ -101,6 +101,7 @@ def test_a_rebuild_restores_every_group_that_has_a_backup(tmp_path):
         n1.run("tee", "/etc/backup.env", text=credentials)
         output = n1.run(*page("runbooks/rebuild.md")[0].commands[0].split(), check=False)
         assert "group a was not restored" in output and output.count("is restored to") == 3, output
+        assert "warning: revocations, dropped users and password changes" in output
         assert sql(n1, "TABLE t") == sql(n1, "TABLE t", "c", 5436) == ["1"]
 
 

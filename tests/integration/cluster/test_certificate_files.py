@@ -11,6 +11,7 @@ from lab import wait_for
 from serverdirs import PG_BIN
 from test_trust import BIN, make_nodes, openssl, reasons  # noqa: F401
 
+PORTS = iter(range(29400, 29500, 10))
 AUTHORITY = "basicConstraints=critical,CA:TRUE"
 BOTH = "extendedKeyUsage=serverAuth,clientAuth"
 

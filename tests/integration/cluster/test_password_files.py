@@ -6,6 +6,8 @@ import pytest
 
 from test_trust import BIN, initialised_node, make_nodes  # noqa: F401
 
+PORTS = iter(range(29500, 29600, 10))
+
 
 def refusal(tmp_path, *words, content=b""):
     done = subprocess.run([BIN + "/mha-shell", "--node", f"unix:{tmp_path}/none", "-y", *words], input=content, capture_output=True, check=False)

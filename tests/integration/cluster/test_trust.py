@@ -29,9 +29,10 @@ PORTS = iter(range(28400, 29400, 10))
 
 
 @pytest.fixture(name="make")
-def make_nodes():
+def make_nodes(request):
+    """Each file that uses it has its own PORTS, because files run in parallel."""
     base = pathlib.Path(tempfile.mkdtemp(prefix="mha-trust-", dir="/tmp"))  # short: sockets have little room for their paths
-    nodes, port = [], next(PORTS)
+    nodes, port = [], next(request.module.PORTS)
 
     def make(number, tls=""):
         nodes.append(Node(base, number, port, tls))
