@@ -101,9 +101,9 @@ static void shorten(unsigned char *text, size_t cap)
 	memcpy(text + len, "...", sizeof "...");
 }
 
-/* Text of one entry of the subject's name. False when it is missing, there twice, too long or holds a NUL: half a name could be
- * another's. A label decides nothing, so a long one is shortened. */
-static bool subject_entry(X509 *x, int nid, bool is_label, char *buf, size_t cap)
+/* Text of one entry of the subject's name. False when it is missing, there twice or holds a NUL: half a name could be
+ * another's. A long one is shortened, and then is no node's name because those have no dots. */
+static bool subject_entry(X509 *x, int nid, char *buf, size_t cap)
 {
 	const X509_NAME *name = X509_get_subject_name(x);
 	int at = X509_NAME_get_index_by_NID(name, nid, -1);
@@ -114,7 +114,7 @@ static bool subject_entry(X509 *x, int nid, bool is_label, char *buf, size_t cap
 	if (at < 0 || X509_NAME_get_index_by_NID(name, nid, at) >= 0)
 		return false;
 	len = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, at)));
-	fits = len > 0 && strlen((char *)text) == (size_t)len && (is_label || (size_t)len < cap);
+	fits = len > 0 && strlen((char *)text) == (size_t)len;
 	if (fits && (size_t)len >= cap)
 		shorten(text, cap);
 	if (fits)
@@ -211,9 +211,9 @@ static int read_subject(X509 *x, struct pki_subject *ret, struct err *e)
 	            : has_unit(x, PKI_ADMIN_UNIT)  ? PKI_ADMIN
 	            : has_unit(x, PKI_SERVER_UNIT) ? PKI_SERVER
 	                                           : PKI_OTHER;
-	if (subject_entry(x, NID_commonName, ret->kind == PKI_ADMIN, ret->name, sizeof ret->name) || ret->kind == PKI_CA)
+	if (subject_entry(x, NID_commonName, ret->name, sizeof ret->name) || ret->kind == PKI_CA)
 		return ERR_OK;
-	return err_set(e, ERR_INVAL, "the subject must have one CN of 1 to %zu bytes: the node name", sizeof ret->name - 1);
+	return err_set(e, ERR_INVAL, "the subject must have exactly one CN");
 }
 
 static int64_t seconds_of(const ASN1_TIME *t)
@@ -314,7 +314,7 @@ struct pki_expiry pki_chain_expiry(X509 *cert, STACK_OF(X509) * others)
 		if (seconds_of(X509_get0_notAfter(cert)) >= first.at_s)
 			continue;
 		first.at_s = seconds_of(X509_get0_notAfter(cert));
-		if (!subject_entry(cert, NID_commonName, true, first.ca, sizeof first.ca))
+		if (!subject_entry(cert, NID_commonName, first.ca, sizeof first.ca))
 			str_copy(first.ca, sizeof first.ca, "unnamed");
 	}
 	return first;

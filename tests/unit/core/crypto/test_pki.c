@@ -278,9 +278,9 @@ static void a_name_that_does_not_fit_is_no_name(void **state)
 	struct pki_info info;
 
 	(void)state;
-	assert_int_equal(pki_describe(l.cert, &info, &e), ERR_INVAL);
-	assert_says(&e, "CN");
+	assert_false(str_is_name(describe(l.cert).subject.name));
 	assert_int_equal(pki_describe(none.cert, &info, &e), ERR_INVAL);
+	assert_says(&e, "CN");
 }
 
 static void a_long_name_of_an_administrator_is_shortened(void **state)
