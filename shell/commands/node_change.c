@@ -19,6 +19,22 @@ struct waiting {
 	char said[160]; /* the last reason */
 };
 
+static void warn_of_outdated_nodes(const json_t *reply, const char *removed)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "nodes"), i, node)
+	{
+		if (strcmp(api_string(node, "state"), "offline") == 0)
+			shell_say("warning: %s is offline: its peer and Raft ports may accept %s until it reconnects",
+			          api_string(node, "name"), removed);
+		else if (strncmp(api_string(node, "store_state"), "disk_", strlen("disk_")) == 0)
+			shell_say("warning: the Raft port of %s may accept %s until its disk works again",
+			          api_string(node, "name"), removed);
+	}
+}
+
 /* Until the node is listed no more; what keeps it is said once. */
 static enum poll_state look_at_removal(const json_t *reply, void *arg, struct err *e)
 {
@@ -26,8 +42,10 @@ static enum poll_state look_at_removal(const json_t *reply, void *arg, struct er
 	const json_t *node = object_find(json_object_get(reply, "nodes"), "name", w->node);
 	const char *why = api_string(node, "reason");
 
-	if (node == NULL)
+	if (node == NULL) {
+		warn_of_outdated_nodes(reply, w->node);
 		return POLL_FINISHED;
+	}
 	if (json_is_false(json_object_get(node, "leaving"))) {
 		(void)err_set(e, ERR_REFUSED, "the removal of node %s was cancelled", w->node);
 		return POLL_FINISHED;

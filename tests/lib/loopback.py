@@ -21,7 +21,8 @@ class Node:
         self.config = self.dir / "node.yaml"
         self.peer_port = ports
         self.config.write_text(
-            "cluster: t\nnode: %s\naddress: %s\nports: {peer: %d, raft: %d, sql: %d}\nstate_dir: %s/state\nrun_dir: %s/run\nprofile: default\nsql: {auth: off}\n%s"
+            "cluster: t\nnode: %s\naddress: %s\nports: {peer: %d, raft: %d, sql: %d}\n"
+            "state_dir: %s/state\nrun_dir: %s/run\nprofile: default\nsql: {auth: off}\n%s"
             % (self.name, self.address, ports, ports + 1, ports + 2, self.dir, self.dir, tls))
         self.log = self.dir / "log"
         self.process, self.env = None, None
@@ -29,7 +30,8 @@ class Node:
 
     def spawn(self):
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([self.programs + "/mhad", "--config", str(self.config)], stdin=subprocess.DEVNULL, stderr=log, env=self.env)
+            self.process = subprocess.Popen([self.programs + "/mhad", "--config", str(self.config)], stdin=subprocess.DEVNULL,
+                                            stderr=log, env=self.env)
 
     def start(self):
         self.spawn()
@@ -57,12 +59,12 @@ class Node:
         return self.shell("node", "add", name, *options).stdout.strip()
 
     def join(self, token, *options):
-        return subprocess.run([self.programs + "/mhad", "join", "-", "--config", str(self.config), *options], input=token, capture_output=True, text=True,
-                              timeout=90, check=False, env=self.env)
+        return subprocess.run([self.programs + "/mhad", "join", "-", "--config", str(self.config), *options], input=token, capture_output=True,
+                              text=True, timeout=90, check=False, env=self.env)
 
     def renew(self):
-        return subprocess.run([self.programs + "/mhad", "renew", "--config", str(self.config)], capture_output=True, text=True, timeout=90, check=False,
-                              env=self.env)
+        return subprocess.run([self.programs + "/mhad", "renew", "--config", str(self.config)], capture_output=True, text=True, timeout=90,
+                              check=False, env=self.env)
 
     def with_clock(self, library, days=0):
         """Starts again, with a wall clock that can be set."""

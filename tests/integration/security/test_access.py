@@ -86,6 +86,7 @@ def outsiders(site):
     rows = {"no credential": (Credential(), NOTHING), "node of another CA": (site.keep(*other.issue("n2", CLIENT)[1:]), NOTHING)}
     if site.company:
         rows |= {"laptop or load balancer": (site.issue("laptop-17"), MONITOR),
+                 "monitor with a long name": (site.issue("prometheus-01.monitoring.db.example.com"), MONITOR),
                  "database server": (site.issue("n2", "mha4rdb-server"), NOTHING),
                  "administrator with a node's name": (site.issue("n2", "mha4rdb-admin"), ADMIN),
                  "administrator with a long name": (site.issue("annabel.featherstonehaugh@db.example.com", "mha4rdb-admin"), ADMIN),
@@ -136,6 +137,8 @@ def test_each_credential_opens_exactly_what_it_should(site):
     check(table | revoked_node, [leader, follower])
     check(table, [stale])
     check(revoked_node, [stale], unconfirmed={"raft", "sql"})
+    site.join(leader, 4).stop()
+    assert f"the Raft port of {stale.name} may accept n4" in leader.shell("-y", "node", "remove", "n4").stderr
     volume.clear()
     wait_for("the revocation on the Raft port", lambda: not spare.opens(stale))
 
@@ -206,7 +209,10 @@ def test_a_host_joins_again_with_its_company_certificate_after_a_removal_or_reco
         n1, n2 = site.cluster(2)
         certificate = site.certificate_of(n2)
         n2.stop()
-        n1.shell("-y", "node", "remove", "n2")
+        n1.stop()
+        n1.start()  # this leader has not seen the certificate
+        wait_settled([n1])
+        assert "cert revoke" in n1.shell("-y", "node", "remove", "n2").stderr
         wait_for("the refusal", lambda: certificate.opens(n1) <= {"link"})
         assert row_of(n1, certificate)["revoked"]
         n2 = site.join(n1, 2, certificate)
