@@ -1,4 +1,5 @@
 """Joins over large tables give PostgreSQL's rows, in both dialects, without statistics and with them."""
+import ctypes
 import os
 import time
 
@@ -12,19 +13,27 @@ pytestmark = NEEDS_STORED
 PER_SEED = 100
 
 
-def run_all(c, statements):
+def cpu_clock(pid):
+    """Unlike the elapsed time, it does not depend on the machine's load."""
+    clock = ctypes.c_int()
+    assert ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) == 0
+    return clock.value
+
+
+def run_all(c, statements, clock=time.CLOCK_MONOTONIC):
     """The rows or the error of each statement, with its time. Needs a transaction."""
     c.execute("SAVEPOINT s")
     for sql in statements:
-        begun = time.monotonic()
+        begun = time.clock_gettime(clock)
         result = answer(c, sql)
-        yield result.message or result.rows, time.monotonic() - begun
+        yield result.message or result.rows, time.clock_gettime(clock) - begun
         if result.message or not sql.startswith("SELECT"):
             c.execute("ROLLBACK TO s")
 
 
 def compare(store, postgresql, seeds):
     wrong, slower, refused = [], [], 0
+    clock = cpu_clock(store.process.pid)
     for seed in seeds:
         dialect = "sqlite" if seed % 3 == 0 else "postgresql"
         generator = sqljoins.Generator(seed, has_char=dialect == "postgresql")
@@ -35,9 +44,9 @@ def compare(store, postgresql, seeds):
         # The store's own ANALYZE cannot run during the transaction.
         with store.pg3(options="-c mha.dialect=" + dialect) as c, c.transaction(force_rollback=True):
             c.execute("; ".join(setup))
-            plain = list(run_all(c, statements))
+            plain = list(run_all(c, statements, clock))
             c.execute("ANALYZE")
-            analyzed = list(run_all(c, statements))
+            analyzed = list(run_all(c, statements, clock))
         for sql, rows, (before, before_s), (after, after_s) in zip(statements, expected, plain, analyzed):
             if isinstance(rows, str):
                 refused += 1
