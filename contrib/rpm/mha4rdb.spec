@@ -93,7 +93,7 @@ fi
 
 %files
 %license LICENSE LICENSE.dqlite
-%doc README.md CHANGELOG.md docs contrib/examples contrib/prometheus contrib/grafana
+%doc README.md CHANGELOG.md SECURITY.md docs contrib/examples contrib/prometheus contrib/grafana
 %dir %{_sysconfdir}/mha4rdb
 %config(noreplace) %{_sysconfdir}/logrotate.d/mha4rdb
 %config(noreplace) %{_sysconfdir}/needrestart/conf.d/mha4rdb.conf
