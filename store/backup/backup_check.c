@@ -66,12 +66,11 @@ static int each_row(sqlite3 *db, const char *sql, bool (*row)(void *arg, sqlite3
 	return rc == SQLITE_DONE ? 0 : ERR_INVAL;
 }
 
-/* Another release may have computed other keys, and a restore builds the indexes again. */
 int backup_db_check(const struct backup_db *d, struct err *e)
 {
 	struct err finding = ERR_INIT;
 
-	if (node_integrity_run(d->db, "PRAGMA skip_computed_indexes = ON", &finding) == ERR_OK)
+	if (node_integrity_check_db(d->db, &finding) == ERR_OK)
 		return ERR_OK;
 	return err_set(e, ERR_INVAL, "integrity check failed: %s", finding.text);
 }

@@ -551,6 +551,11 @@ struct raft_status node_status(const struct node *n)
 	return status;
 }
 
+char *node_take_stale_table(struct node *n)
+{
+	return node_scrub_take_stale_table(n->scrub);
+}
+
 bool node_is_busy(const struct node *n)
 {
 	return node_dqlite_is_busy(n->dqlite);

@@ -3,6 +3,7 @@
 #define STORE_NODE_INTEGRITY_H
 
 #include "core/base/err.h"
+#include "core/base/str.h"
 
 #include <sqlite3.h>
 #include <stdatomic.h>
@@ -16,13 +17,19 @@
 
 struct dqlite_node;
 
-/* Blocks. NODE_INTEGRITY_CORRUPT: e has the first finding. Any other error says nothing about the database: for example, the
- * node has not applied min_index yet, or *is_canceled was set. After ERR_OK, *ret_warning has the first finding that is not
- * corruption, or the code ERR_OK. is_canceled and ret_warning may be NULL. */
-int node_integrity_check(struct dqlite_node *n, const char *database, uint64_t min_index, const atomic_bool *is_canceled,
-                         struct err *ret_warning, struct err *e) MUST_USE;
+/* What the check finds in a database that is not corrupt. */
+struct integrity_warnings {
+	struct err first;        /* ERR_OK: nothing */
+	struct buf stale_tables; /* with an index whose computed keys differ from their rows (store/dq/names.h) */
+};
 
-/* Runs the pragmas on db, then SQLite's check. Errors as above. */
-int node_integrity_run(sqlite3 *db, const char *pragmas, struct err *e) MUST_USE;
+/* Blocks. NODE_INTEGRITY_CORRUPT: e has the first finding. Any other error says nothing about the database: for example, the
+ * node has not applied min_index yet, or *is_canceled was set. The caller zeroes and frees *warnings, which is valid after
+ * ERR_OK. is_canceled and warnings may be NULL. */
+int node_integrity_check(struct dqlite_node *n, const char *database, uint64_t min_index, const atomic_bool *is_canceled,
+                         struct integrity_warnings *warnings, struct err *e) MUST_USE;
+
+/* The same without warnings, for any connection. It leaves NODE_INTEGRITY_VERBATIM set. */
+int node_integrity_check_db(sqlite3 *db, struct err *e) MUST_USE;
 
 #endif

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "store/dq/names.h"
 #include "store/dqlite/raft_pages.h"
 #include "store/node/node_damage.h"
 #include "store/node/node_integrity.h"
@@ -41,6 +42,8 @@ struct node_scrub {
 	pthread_cond_t changed;
 	bool is_woken, is_done;
 	char cause[128];
+	struct buf stale_tables;          /* of config, as of the last check */
+	const char *next_stale;           /* among them; NULL: none is left */
 	char corruption[RAFT_DETAIL_CAP]; /* "": none is known */
 	int64_t repaired_ms;              /* 0: never */
 };
@@ -162,6 +165,25 @@ static void note_corruption(struct node_scrub *s, const char *detail)
 	pthread_mutex_unlock(&s->lock);
 }
 
+static int check_database(struct node_scrub *s, const char *name, uint64_t min_index, struct err *e)
+{
+	struct integrity_warnings warnings = {0};
+	int rc = node_integrity_check(s->files.node, name, min_index, &s->is_stopping, &warnings, e);
+
+	if (rc == ERR_OK && warnings.first.code != ERR_OK)
+		log_warn("store",
+		         "database %s has data that does not match its schema (%.200s): see \"Warnings\" in corrupt-store.md",
+		         name, warnings.first.text);
+	if (rc != ERR_OK || strcmp(name, "config") != 0)
+		buf_done(&warnings.stale_tables);
+	pthread_mutex_lock(&s->lock);
+	buf_done(&s->stale_tables);
+	s->stale_tables = warnings.stale_tables;
+	s->next_stale = names_first(s->stale_tables.data);
+	pthread_mutex_unlock(&s->lock);
+	return rc;
+}
+
 /* Returns the pause before the next check. Nothing is set aside or stopped, because all copies may be alike. */
 static int64_t check_databases(struct node_scrub *s)
 {
@@ -173,14 +195,7 @@ static int64_t check_databases(struct node_scrub *s)
 	int rc = ERR_OK;
 
 	for (size_t i = 0; rc == ERR_OK && i < sizeof names / sizeof *names; i++) {
-		struct err warning = ERR_INIT;
-
-		rc = node_integrity_check(s->files.node, names[i], MAX(s->start_index, index), &s->is_stopping, &warning, &e);
-		if (warning.code != ERR_OK)
-			log_warn("store",
-			         "database %s has data that does not match its schema (%.200s): see \"Warnings\" in "
-			         "corrupt-store.md",
-			         names[i], warning.text);
+		rc = check_database(s, names[i], MAX(s->start_index, index), &e);
 		if (rc == NODE_INTEGRITY_CORRUPT)
 			snprintf(detail, sizeof detail,
 			         "its store's database %s is corrupt (%.100s): see \"The store is corrupt\" in the manual; "
@@ -229,6 +244,7 @@ static void *run(void *arg)
 
 static void scrub_free(struct node_scrub *s)
 {
+	buf_done(&s->stale_tables);
 	pthread_cond_destroy(&s->changed);
 	pthread_mutex_destroy(&s->lock);
 	free(s);
@@ -277,6 +293,21 @@ enum scrub_verdict node_scrub_check_after(struct node_scrub *s, uint64_t index)
 	is_corrupt = s->corruption[0] != '\0';
 	pthread_mutex_unlock(&s->lock);
 	return is_corrupt ? SCRUB_CORRUPT : SCRUB_INTACT;
+}
+
+char *node_scrub_take_stale_table(struct node_scrub *s)
+{
+	char *name = NULL;
+
+	if (s == NULL)
+		return NULL;
+	pthread_mutex_lock(&s->lock);
+	if (s->next_stale != NULL) {
+		name = mem_strdup(s->next_stale);
+		s->next_stale = names_next(s->next_stale);
+	}
+	pthread_mutex_unlock(&s->lock);
+	return name;
 }
 
 void node_scrub_stop(struct node_scrub *s, bool is_only_copy)

@@ -23,6 +23,8 @@ enum scrub_verdict { SCRUB_PENDING, SCRUB_INTACT, SCRUB_CORRUPT };
 /* The result of the last integrity check, if that began after this entry was applied. Otherwise such a check is started. */
 enum scrub_verdict node_scrub_check_after(struct node_scrub *s, uint64_t index);
 
+char *node_scrub_take_stale_table(struct node_scrub *s); /* see node_take_stale_table */
+
 /* With is_only_copy it first spends up to some seconds on a last check and repair. */
 void node_scrub_stop(struct node_scrub *s, bool is_only_copy);
 

@@ -15,6 +15,11 @@ void connection_set_old_readers(bool has_any)
 	has_old_readers = has_any;
 }
 
+bool connection_has_old_readers(void)
+{
+	return has_old_readers != 0;
+}
+
 int connection_open(const char *name, sqlite3 **ret, int flags, const char *vfs)
 {
 	int rc = sqlite3_open_v2(name, ret, flags, vfs);

@@ -136,16 +136,24 @@ def test_an_object_without_pages_does_not_hide_the_free_list(tmp_path, last):
         repair(app)
 
 
-@pytest.mark.parametrize("index", ["(lower(j))", "(j ->> 'k')", "(id) WHERE j LIKE '%early%'"])
-def test_a_computed_index_that_differs_is_reported_and_stops_no_backup(tmp_path, index):
+@pytest.mark.long
+def test_computed_indexes_that_differ_are_not_corruption_and_are_rebuilt(tmp_path):
+    indexes = {"clash": "(lower(v))", "lowered": "(lower(v))", "part": "(id) WHERE v LIKE 'early'"}
     with Application(tmp_path) as app:
-        for line in "open", "CREATE TABLE t (id, j)", f"CREATE INDEX i ON t {index}", "INSERT INTO t VALUES (1, json_object('k', 'early'))", "close":
-            app.do(line)
-        corrupt(tmp_path / "store", *replace(TABLE_LEAF, b"early", b"later"))
-        for line in "open", "backup", "close":
-            app.do(line)
-        (tmp_path / "backup").unlink()
-        assert "table t: 1 rows kept" in repair(app)
+        app.do("open")
+        for table, index in indexes.items():
+            app.do(f"CREATE TABLE {table} (id, v)")
+            app.do(f"CREATE UNIQUE INDEX {table}_i ON {table} {index}")
+            app.do(f"INSERT INTO {table} VALUES (1, 'EARLY')")
+        app.do("INSERT INTO clash VALUES (2, 'later')")
+        app.do("close")
+        corrupt(tmp_path / "store", *replace(TABLE_LEAF, b"EARLY", b"LATER"))
+        assert app.do("check") == ""
+        app.do("open")
+        app.do("backup")
+        wait_for(lambda: app.do("SELECT count(*) FROM part INDEXED BY part_i WHERE v LIKE 'early'") == "0", "the last index to be rebuilt")
+        assert app.do("SELECT v FROM lowered WHERE lower(v) = 'later'") == "LATER"
+        assert app.do("SELECT count(v) FROM clash") == "2" and health(app)["status"] == "ok"
 
 
 def test_a_boolean_default_of_a_text_column_is_not_corruption(app):

@@ -1,6 +1,7 @@
 """Whatever the store or a release of it accepted survives the integrity check, a backup, each restore and a repair (docs/adr/0078)."""
 import contextlib
 import sys
+import time
 import uuid
 
 import psycopg2
@@ -35,6 +36,7 @@ IRREGULAR = [
     "ALTER TABLE flagged DROP b", "ALTER TABLE flagged ADD g TEXT DEFAULT true", "CREATE INDEX flagged_g ON flagged (g)",
     "CREATE TABLE parsed (t TEXT, r AS (CAST(t AS REAL)) STORED)", "CREATE INDEX parsed_t ON parsed (CAST(t AS REAL))",
     f"{NUMBERS} INSERT INTO parsed SELECT (i / 15 * 7919) || '.123456789012345678e-' || (100 + i / 15) FROM n",
+    "CREATE TABLE printed (r)", "CREATE INDEX printed_r ON printed (quote(r))", "INSERT INTO printed VALUES (0.1 + 0.2)",
     "DROP TABLE source"]
 # Only older versions of SQLite accept these.
 MISTYPED = [
@@ -163,11 +165,22 @@ def test_a_generated_schema_survives(seed, release, dialect):
 
 
 @pytest.mark.long
-def test_irregular_rows_cause_a_warning():
-    with written_by(None) as cluster:
+@pytest.mark.seconds(3600)
+def test_the_indexes_of_a_release_cause_a_warning_and_are_rebuilt_after_the_upgrade():
+    def stale():
+        return [table for table in ("flagged", "parsed", "printed") if "index" in str(node.do(f"PRAGMA integrity_check({table})"))]
+
+    with written_by(released.FOURTH) as cluster:
         node = cluster.nodes[0]
+        node.do("CALL mha_migrate()")
         attempt(node, IRREGULAR)
         node.stop()
+        node.command = [STORED]
         start(node)
+        rows, before = contents(node), stale()
         wait_for(lambda: "passed the integrity check" in node.log_text().partition("does not match its schema")[2], "the warning")
-        assert node.state() == "ok"
+        time.sleep(15)  # a round of maintenance
+        assert node.state() == "ok" and stale() == before != []
+        node.do("CALL mha_migrate()")
+        wait_for(lambda: not stale(), "the indexes to be rebuilt")
+        assert contents(node) == rows and "indexes of table label" not in node.log_text()

@@ -1,9 +1,11 @@
 #include "store/frontend/work/statistics.h"
 
 #include "core/base/clock.h"
+#include "core/base/log.h"
 #include "store/dq/names.h"
 #include "store/frontend/work/database.h"
 #include "store/frontend/work/work.h"
+#include "store/shim/connection.h"
 #include "store/shim/size_limit.h"
 
 #include <stdlib.h>
@@ -44,6 +46,7 @@ struct statistics {
 	bool has_stat_table, is_due;
 	json_t *counted,
 	        *counted_before; /* by table: its rows when this node analyzed it, since the statistics only estimate */
+	char *stale_table;       /* whose indexes are to be rebuilt */
 	char *sql;
 	struct work *work;
 };
@@ -150,13 +153,52 @@ static void listed_cb(void *arg, const struct work_result *r)
 		check_table(s, names_first(s->tables.data));
 }
 
+/* After a failure other than a lock timeout, the next integrity check names the table again. */
+static void reindexed_cb(void *arg, const struct work_result *r)
+{
+	struct statistics *s = arg;
+
+	if (!take_answer(s, r))
+		return;
+	if (r->error != NULL && strcmp(r->error->sqlstate, "55P03") == 0) {
+		uv_timer_start(&s->timer, tick_cb, PAUSE_MS, PAUSE_MS);
+		return;
+	}
+	if (r->error != NULL) {
+		log_warn("store", "could not rebuild the indexes of table %s: %s", s->stale_table, r->error->text);
+	} else {
+		log_info("store", "rebuilt the indexes of table %s, whose computed keys differed from its rows",
+		         s->stale_table);
+		database_committed(s->who.ws, s->who.db, false);
+	}
+	free(s->stale_table);
+	s->stale_table = NULL;
+	uv_timer_start(&s->timer, tick_cb, 0, PAUSE_MS);
+}
+
+/* An older node would report the new keys as corruption. */
+static bool start_reindex(struct statistics *s)
+{
+	struct work_stmt reindex = {.is_alone = true, .is_unlogged = true, .lock_timeout_ms = LOCK_TIMEOUT_MS};
+
+	if (s->stale_table == NULL && !connection_has_old_readers())
+		s->stale_table = node_take_stale_table(s->who.ws->node);
+	if (s->stale_table != NULL)
+		reindex.sql = s->sql = sqlite3_mprintf("REINDEX main.\"%w\"", s->stale_table);
+	if (s->sql == NULL)
+		return false;
+	uv_timer_stop(&s->timer);
+	s->work = work_write(&s->who, &reindex, reindexed_cb, s);
+	return true;
+}
+
 static void tick_cb(uv_timer_t *timer)
 {
 	static const struct work_stmt query = {.sql = TABLES, .is_readonly = true, .returns_rows = true};
 	struct statistics *s = timer->data;
 	uint64_t commits = writer_commit_attempts(s->who.db->writer), leadership = node_leader(s->who.ws->node)->change_count;
 
-	if (!gate_is_open(s->who.ws, GATE_LEADER | GATE_LEASE))
+	if (!gate_is_open(s->who.ws, GATE_LEADER | GATE_LEASE) || start_reindex(s))
 		return;
 	if (commits == s->commits && leadership == s->leadership && !s->has_failed)
 		return;
@@ -190,6 +232,7 @@ static void closed_cb(uv_handle_t *timer)
 void statistics_close(struct statistics *s)
 {
 	work_abandon(s->work);
+	free(s->stale_table);
 	json_decref(s->counted);
 	json_decref(s->counted_before);
 	sqlite3_free(s->sql);
