@@ -35,7 +35,7 @@ struct node_scrub {
 	const struct node_disk *disk;
 	pthread_t thread;
 	atomic_bool has_identity, is_damaged, is_stopping;
-	uint64_t start_index; /* the end of the log at the start */
+	uint64_t start_index;                         /* the end of the log at the start */
 	_Atomic uint64_t wanted_index, checked_index; /* see node_scrub_check_after */
 
 	pthread_mutex_t lock; /* of what follows */
