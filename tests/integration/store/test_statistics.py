@@ -98,6 +98,11 @@ def test_a_char_column_without_an_index_gets_an_automatic_one(keys):
     assert value(keys, "SELECT count(u.id) FROM keyed k LEFT JOIN unkeyed u ON 1 / (u.id::text = k.id::text)::int = 1 AND u.id = k.id") == 2000
 
 
+def test_a_char_key_in_a_subquery_gets_an_automatic_index(keys):
+    rest = "(SELECT * FROM keyed WHERE n = 0) s ON 1 / (s.id::text = k.id::text)::int = 1 AND s.id = k.id"
+    assert value(keys, "SELECT count(s.id) FROM keyed k LEFT JOIN " + rest) == 2000
+
+
 def test_a_char_key_that_is_being_written_is_found_in_a_list(keys):
     assert keys.execute("INSERT INTO keyed VALUES ('x', 1), ('y', 1) RETURNING id IN ('x', 'y')").fetchall() == [(True,)] * 2
     assert keys.execute("DELETE FROM keyed WHERE id IN ('x', 'y') RETURNING id IN ('x', 'y')").fetchall() == [(True,)] * 2
