@@ -1,5 +1,6 @@
 """Seeded random joins over large, indexed tables. Without char(n) they mean the same in both dialects and in PostgreSQL."""
 import random
+import re
 
 TABLES = "big", "middle", "small"
 # Keys of one family can be compared with each other. "{}" stands for the table's prefix.
@@ -89,6 +90,9 @@ class Generator:
         others, tables = ([], tables) if self.maybe(0.3) else (tables[2:], tables[:2])
         source, keys = self.joined(tables)
         conditions = [self.condition(self.pick(tables)) for _ in range(self.pick([0, 1, 1, 2]))]
+        if self.maybe(0.15):  # SQLite substitutes such a constant in the other conditions
+            column = self.pick(re.findall(r"\w+\.\w+", " ".join(keys)))
+            conditions.append(f"{column} = '{self.pick(self.pool[:25])}'")
         if others and self.maybe(0.35):
             conditions.append(self.semijoin(self.pick(tables), others))
         elif others == ["small"] and self.maybe(0.1):

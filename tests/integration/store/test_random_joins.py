@@ -60,6 +60,23 @@ def compare(store, postgresql, seeds):
     assert refused < len(seeds) * PER_SEED / 100
 
 
+FOUND_SCHEMA = """CREATE TABLE a (id int, k int, t text); CREATE TABLE b (id int, k int, t text, u text);
+    CREATE INDEX b_text ON b (coalesce(t, u)); CREATE INDEX b_k ON b (k); CREATE INDEX b_id ON b (coalesce(id, 0));
+    INSERT INTO a VALUES (1, 5, 'p'), (2, 5, 'q'); INSERT INTO b VALUES (1, 5, NULL, 'x'), (2, 6, 'p', 'y')"""
+
+
+@pytest.mark.parametrize("dialect", ["sqlite", "postgresql"])
+@pytest.mark.parametrize("sql", [
+    "SELECT a.k, count(coalesce(b.t, b.u)) FROM a RIGHT JOIN b ON coalesce(b.t, b.u) = a.t || '' GROUP BY 1 ORDER BY 1 NULLS LAST",
+    "SELECT count(*) FROM a RIGHT JOIN b ON coalesce(b.t, b.u) = a.t || '' WHERE (b.k, b.id) IN (SELECT k, id FROM a)",
+    "SELECT count(*) FROM a CROSS JOIN b WHERE coalesce(a.id, 0) = coalesce(b.id, 0) AND b.id = 2"], ids=["grouped", "row", "constant"])
+def test_joins_that_need_our_patches_of_sqlite(node, reference, dialect, sql):  # noqa: F811
+    with node.pg3(options="-c mha.dialect=" + dialect) as c, c.transaction(force_rollback=True), reference.transaction(force_rollback=True):
+        c.execute(FOUND_SCHEMA)
+        reference.execute(FOUND_SCHEMA)
+        assert c.execute(sql).fetchall() == reference.execute(sql).fetchall()
+
+
 @pytest.mark.seconds(600)
 def test_random_joins(node, reference):  # noqa: F811
     compare(node, reference, range(30))
