@@ -13,6 +13,7 @@ add_subdirectory(conformance)
 add_subdirectory(bench)
 add_subdirectory(fuzz)
 add_subdirectory(disk)
+add_subdirectory(dqlite)
 
 # Variants of mha-stored. Their own objects come before the libraries', which the linker then leaves out.
 # Without the lease: for the test that shows what the lease protects against.

@@ -31,7 +31,8 @@ target_link_libraries(dqlite_plain PUBLIC sqlite PkgConfig::UV PkgConfig::LZ4 Th
 target_compile_definitions(dqlite_plain PRIVATE _FILE_OFFSET_BITS=64 RAFT_API= LZ4_AVAILABLE LZ4_ENABLED
   DQLITE_ASSERT_WITH_BACKTRACE HAVE_EXECINFO_H HAVE_LINUX_AIO_ABI_H)
 # No LTO: objcopy cannot rename symbols in intermediate code, and the hooks would be bypassed.
-target_compile_options(dqlite_plain PRIVATE -O2 -UNDEBUG -fno-strict-aliasing -fno-lto -fno-sanitize=all)
+# No TSan: it does not recognize the C11 mutexes that dqlite uses.
+target_compile_options(dqlite_plain PRIVATE -O2 -UNDEBUG -fno-strict-aliasing -fno-lto -fno-sanitize=thread)
 set_target_properties(dqlite_plain PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden
   ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR} EXPORT_COMPILE_COMMANDS OFF)
 
