@@ -24,19 +24,12 @@ __typeof__(uv_queue_work) hook_uv_queue_work;
 __typeof__(sqlite3_progress_handler) hook_sqlite3_progress_handler;
 
 /* size_limit.c */
+__typeof__(sqlite3_prepare_v2) hook_sqlite3_prepare_v2;
 __typeof__(sqlite3_step) hook_sqlite3_step;
 __typeof__(sqlite3_extended_errcode) hook_sqlite3_extended_errcode;
 __typeof__(sqlite3_errmsg) hook_sqlite3_errmsg;
 
 /* vfs_name.c */
 __typeof__(sqlite3_vfs_register) hook_sqlite3_vfs_register;
-
-/* postpone.c */
-__typeof__(sqlite3_exec) hook_sqlite3_exec;
-__typeof__(sqlite3_prepare_v2) hook_sqlite3_prepare_v2;
-__typeof__(sqlite3_wal_checkpoint_v2) hook_sqlite3_wal_checkpoint_v2;
-__typeof__(sqlite3_set_authorizer) hook_sqlite3_set_authorizer;
-__typeof__(sqlite3_close) hook_sqlite3_close;
-__typeof__(sqlite3_close_v2) hook_sqlite3_close_v2;
 
 #endif

@@ -226,11 +226,17 @@ static int check_schema(sqlite3 *db, const char *sql, sqlite3_stmt **ret_pin)
 	return rc;
 }
 
-int size_limit_prepare(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, const char **tail)
+/* A statement that is invalid because the schema has changed fails with SQLITE_SCHEMA. */
+int hook_sqlite3_prepare_v2(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, const char **tail)
 {
-	int rc = sqlite3_prepare_v2(db, sql, bytes, ret, tail);
 	sqlite3_stmt *pin;
+	int rc = SQLITE_OK;
 
+	if (state_of(db) == NULL) /* any read opens the log */
+		rc = sqlite3_exec(db, INTERRUPT_GUEST "PRAGMA schema_version", NULL, NULL, NULL);
+	if (rc != SQLITE_OK)
+		return rc;
+	rc = sqlite3_prepare_v2(db, sql, bytes, ret, tail);
 	if (rc == SQLITE_OK)
 		return rc;
 	rc = check_schema(db, sql, &pin);

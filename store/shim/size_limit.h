@@ -22,7 +22,4 @@ size_t size_limit_take_commit_bytes(void);
 /* The page cache of the last exempt transaction on config, which has all pages that a restore has changed. Any thread. */
 int64_t size_limit_exempt_bytes(void);
 
-/* sqlite3_prepare_v2 for dqlite. A statement that is invalid because the schema has changed fails with SQLITE_SCHEMA. */
-int size_limit_prepare(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, const char **tail);
-
 #endif

@@ -147,6 +147,7 @@ static void a_row_over_the_limit_is_refused(void **state)
 	char sql[96];
 
 	(void)state;
+	dq_reset(t.dq); /* the limit also applies before a connection has read a page */
 	snprintf(sql, sizeof sql, "SELECT zeroblob(%d), zeroblob(%d)", ROW_MAX_BYTES / 2, ROW_MAX_BYTES / 2 + 1);
 	assert_int_equal(query(sql), SQLITE_TOOBIG);
 	assert_int_equal(query("SELECT 1"), 0);
@@ -179,11 +180,9 @@ static void opening_a_connection_reads_no_page(void **state)
 	pages_read_on_open = -1;
 	assert_int_equal(sqlite3_auto_extension((void (*)(void))count_pages_read), SQLITE_OK);
 	dq_reset(t.dq);
-	assert_int_equal(query("PRAGMA synchronous"), 0);
+	assert_int_equal(query("SELECT 1"), 0);
 	sqlite3_cancel_auto_extension((void (*)(void))count_pages_read);
 	assert_int_equal(pages_read_on_open, 0);
-	assert_string_equal(t.answer.cells[0], "0");                    /* the postponed statement has run by now, */
-	assert_int_equal(exec("PRAGMA synchronous=FULL"), SQLITE_AUTH); /* and dqlite's authorizer is back */
 }
 
 static bool has_started(void *id)
@@ -265,9 +264,17 @@ static int read_option(sqlite3 *db, int option)
 static void assert_settings(bool is_system)
 {
 	static const char *const pragmas[][2] = {
-	        {"wal_autocheckpoint", "0"}, {"journal_mode", "wal"}, {"synchronous", "0"},      {"page_size", "4096"},
-	        {"locking_mode", "normal"},  {"foreign_keys", "1"},   {"read_uncommitted", "0"}, {"busy_timeout", "0"},
-	        {"recursive_triggers", "0"}, {"auto_vacuum", "0"},    {"encoding", "UTF-8"},     {"threads", "0"},
+	        {"wal_autocheckpoint", "0"},
+	        {"journal_mode", "wal"},
+	        {"page_size", "4096"},
+	        {"locking_mode", "normal"},
+	        {"foreign_keys", "1"},
+	        {"read_uncommitted", "0"},
+	        {"busy_timeout", "0"},
+	        {"recursive_triggers", "0"},
+	        {"auto_vacuum", "0"},
+	        {"encoding", "UTF-8"},
+	        {"threads", "0"},
 	        {"cache_spill", "15857"}, /* 64 MB, with SQLite's overhead for each page */
 	};
 	uint64_t id = send_marked("SELECT count(*) FROM sqlite_schema");
