@@ -2,9 +2,9 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "store/shim/raft_traffic.h"
 #include "store/shim/size_limit.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,7 +31,15 @@ struct raft_hook {
 	raft_io_tick_cb tick;
 	raft_io_recv_cb recv;
 	uv_loop_t *loop;
-	uv_timer_t first_tick;
+	uv_timer_t first_tick, alarm;
+	raft_id announced_leader; /* at the last call of on_election */
+	struct {
+		const void *link; /* NULL: lost */
+		raft_id id;
+		raft_term term;
+		raft_index end_index;  /* of its last complete message */
+		raft_time received_ms; /* when part of a message last arrived */
+	} leader;                      /* the incoming connection of the latest leader */
 	struct {
 		raft_term term;
 		_Atomic raft_time until_ms; /* monotonic */
@@ -67,7 +75,7 @@ static void expect_large(struct raft_hook *h, uint64_t bytes, raft_index index)
 static raft_time transfer_time(const struct raft_hook *h)
 {
 	raft_time now_ms = h->io.time(h->raft->io);
-	raft_time ms = h->raft->state == RAFT_LEADER ? h->p.traffic->sent_ms : h->p.traffic->received_ms;
+	raft_time ms = h->raft->state == RAFT_LEADER ? *h->p.sent_ms : h->leader.received_ms;
 
 	return ms < now_ms ? ms : now_ms;
 }
@@ -92,7 +100,7 @@ static void wait_for_large(struct raft_hook *h)
 
 	if (now_ms >= h->large.until_ms || r->current_term != h->large.term || r->state == RAFT_CANDIDATE)
 		return;
-	if (r->state == RAFT_FOLLOWER && !h->p.traffic->has_leader_link)
+	if (r->state == RAFT_FOLLOWER && h->leader.link == NULL)
 		return;
 	r->election_timer_start = now_ms;
 	if (r->state == RAFT_LEADER || r->last_applied < h->large.index)
@@ -236,16 +244,69 @@ static void drop(struct raft_message *m)
 	}
 }
 
+static raft_id leader_id(const struct raft *r)
+{
+	if (r->state == RAFT_FOLLOWER)
+		return r->follower_state.current_leader.id;
+	return r->state == RAFT_LEADER ? r->id : 0;
+}
+
+static void announce_leader(struct raft_hook *h)
+{
+	raft_id id = leader_id(h->raft);
+
+	if (id != h->announced_leader && h->p.on_election != NULL)
+		h->p.on_election(h->p.election_arg);
+	h->announced_leader = id;
+}
+
+static void header_cb(const void *link, const struct raft_message *m)
+{
+	struct raft_hook *h = current;
+	raft_term term;
+
+	if (kind_of(m) != RAFT_KIND_LOG)
+		return;
+	term = envelope_of(m).term;
+	if (term < h->leader.term)
+		return;
+	h->leader.link = link;
+	h->leader.id = m->server_id;
+	h->leader.term = term;
+}
+
+static void partial_cb(const void *link)
+{
+	struct raft_hook *h = current;
+
+	if (link == h->leader.link)
+		h->leader.received_ms = h->io.time(h->raft->io);
+}
+
+static void lost_cb(const void *link)
+{
+	struct raft_hook *h = current;
+
+	if (link != h->leader.link)
+		return;
+	h->leader.link = NULL;
+	if (raft_hook_view(h).may_succeed)
+		h->p.leader_lost(h->p.arg, h->raft->follower_state.current_leader.address, h->leader.term);
+}
+
 static void recv_cb(struct raft_io *io, struct raft_message *m)
 {
 	struct raft_hook *h = current;
 	struct raft_envelope v = envelope_of(m);
 
+	if (v.kind == RAFT_KIND_LOG && v.term == h->leader.term)
+		h->leader.end_index = v.end_index;
 	if (h->raft->state != RAFT_UNAVAILABLE && !take_announcement(h, m) && h->p.receive(h->p.arg, &v) &&
 	    v.kind < RAFT_KIND_REPORT)
 		h->recv(io, m);
 	else
 		drop(m);
+	announce_leader(h);
 }
 
 static void tick_cb(struct raft_io *io)
@@ -260,12 +321,26 @@ static void tick_cb(struct raft_io *io)
 	if (h->raft->state == RAFT_FOLLOWER && raft_hook_view(h).is_sole_voter && convertToCandidate(h->raft, false) != 0)
 		convertToUnavailable(h->raft); /* as at dqlite's start: a sole voter need not wait for a timeout */
 	h->tick(io);
+	announce_leader(h);
 }
 
+static void close_with_alarm(struct raft_io *io, raft_io_close_cb cb)
+{
+	struct raft_hook *h = current;
+
+	uv_close((uv_handle_t *)&h->alarm, NULL);
+	h->io.close(io, cb);
+}
+
+/* The start has succeeded, so this thread is also the one that will close the node. */
 static void first_tick_cb(uv_timer_t *timer)
 {
+	struct raft_hook *h = current;
+
 	uv_close((uv_handle_t *)timer, NULL);
-	tick_cb(current->raft->io);
+	uv_timer_init(h->loop, &h->alarm);
+	h->raft->io->close = close_with_alarm;
+	tick_cb(h->raft->io);
 }
 
 static int send_filtered(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m, raft_io_send_cb cb)
@@ -303,6 +378,9 @@ int raft_hook_start(struct dqlite_node *n, const struct raft_hook_params *p, str
 	n->raft_io.start = start_filtered;
 	n->raft_io.send = send_filtered;
 	n->raft_io.append = append_noted;
+	n->raft_io.header_cb = header_cb;
+	n->raft_io.partial_cb = partial_cb;
+	n->raft_io.lost_cb = lost_cb;
 	raft_uv_set_connect_retry_delay(&n->raft_io, REDIAL_MS);
 	pthread_mutex_lock(&start_lock);
 	starting = h;
@@ -340,13 +418,17 @@ struct raft_view raft_hook_view(const struct raft_hook *h)
 	        .last_term = logLastTerm(r->log),
 	        .committed_index = r->commit_index < r->last_stored ? r->commit_index : r->last_stored,
 	        .is_leader = r->state == RAFT_LEADER,
-	        .has_leader =
-	                r->state == RAFT_LEADER || (r->state == RAFT_FOLLOWER && r->follower_state.current_leader.id != 0),
+	        .has_leader = leader_id(r) != 0,
 	};
 
 	v.voter_count = configurationVoterCount(&r->configuration);
 	v.is_voter = configurationIndexOfVoter(&r->configuration, r->id) < r->configuration.n;
 	v.is_sole_voter = v.voter_count == 1 && v.is_voter;
+	if (r->state == RAFT_FOLLOWER && v.has_leader) {
+		v.may_succeed = v.is_voter && leader_id(r) == h->leader.id && h->leader.link == NULL &&
+		                v.last_index >= h->leader.end_index;
+		v.is_storing = r->follower_state.append_in_flight_count > 0 || r->last_stored < v.last_index;
+	}
 	return v;
 }
 
@@ -391,6 +473,17 @@ void raft_hook_step_down(struct raft_hook *h)
 		convertToFollower(h->raft);
 }
 
+void raft_hook_campaign(struct raft_hook *h)
+{
+	int rc;
+
+	assert(raft_hook_view(h).may_succeed && !raft_hook_view(h).is_storing);
+	rc = convertToCandidate(h->raft, true);
+	if (rc != 0)
+		convertAfterError(h->raft, rc);
+	announce_leader(h);
+}
+
 bool raft_hook_raise_term(struct raft_hook *h, uint64_t term, bool is_vote_used)
 {
 	struct raft *r = h->raft;
@@ -428,6 +521,17 @@ void raft_hook_limit_progress(struct raft_hook *h, uint64_t id, uint64_t last_in
 }
 
 /* --- requests --- */
+
+static void alarm_cb(uv_timer_t *timer)
+{
+	(void)timer;
+	current->p.alarm(current->p.arg);
+}
+
+void raft_hook_set_alarm(struct raft_hook *h, unsigned delay_ms)
+{
+	uv_timer_start(&h->alarm, alarm_cb, delay_ms, 0);
+}
 
 void raft_hook_send_report(struct raft_hook *h, uint64_t id, const char *address, const char *text)
 {

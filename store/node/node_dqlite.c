@@ -177,7 +177,9 @@ static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p,
 	if (d->voter == NULL)
 		return dqlite_node_start(d->node) == 0 ? 0 : fail(d->node, p, "start", e);
 	hooks = voter_hooks(d->voter, d->node);
-	hooks.traffic = front_traffic(d->front);
+	hooks.sent_ms = front_sent_ms(d->front);
+	hooks.on_election = p->on_election;
+	hooks.election_arg = p->arg;
 	if (raft_hook_start(d->node, &hooks, &d->hook) == 0)
 		return 0;
 	cause = voter_start_error(d->voter);
@@ -217,9 +219,6 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 	        .sql = p->sql,
 	        .tls = p->tls,
 	        .user_timeout_ms = at_least(p->latency_ms * USER_TIMEOUT_LATENCIES, USER_TIMEOUT_MIN_MS),
-	        .on_election = p->on_election,
-	        .arg = p->arg,
-	        .turn_ms = p->latency_ms * ELECTION_LATENCIES / 4,
 	        .dial_ms = DIAL_MS,
 	};
 	struct voter_params voter = {.id = p->id,

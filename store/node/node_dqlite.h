@@ -27,7 +27,7 @@ struct node_dqlite_params {
 	struct tls *tls;             /* borrowed; NULL: plaintext */
 	const char *sql;             /* "@name": where relayed sessions are served (front.h) */
 	const struct config *config; /* borrowed: the nodes; front_set_nodes when they change */
-	void (*on_election)(void *); /* as front.h says; NULL: nobody wants to know */
+	void (*on_election)(void *); /* as raft_hook.h says; NULL: nobody wants to know */
 	void *arg;
 	bool has_peers; /* as in node_check.h */
 	bool is_small;  /* keeps and replays less of the log, for slower commits now and then */

@@ -257,9 +257,29 @@ static void tick_cb(uv_timer_t *tick)
 		f->is_paused = uv_poll_start(&f->listener, UV_READABLE, accept_cb) != 0;
 }
 
-const struct raft_traffic *front_traffic(const struct front *f)
+const _Atomic uint64_t *front_sent_ms(const struct front *f)
 {
-	return &f->traffic;
+	return &f->sent_ms;
+}
+
+int front_turn(struct front *f, const char *leader)
+{
+	bool is_known = false, is_candidate = false;
+	int turn = 0;
+
+	pthread_mutex_lock(&f->lock);
+	for (const struct front_node *n = f->nodes; n < f->nodes + f->node_count; n++) {
+		if (n->is_removed)
+			continue;
+		if (strcmp(n->address, leader) == 0)
+			is_known = f->tls != NULL;
+		else if (strcmp(n->address, f->address) == 0)
+			is_candidate = !n->is_arbiter && !f->is_stopping;
+		else if (!n->is_arbiter && strcmp(n->address, f->address) < 0)
+			turn++;
+	}
+	pthread_mutex_unlock(&f->lock);
+	return is_known && is_candidate ? turn : -1;
 }
 
 static int listen_fd(const char *address, int *ret, struct err *e)
@@ -325,9 +345,6 @@ int front_open(const struct front_params *p, struct front **ret, struct err *e)
 	f->sql = mem_strdup(p->sql);
 	f->user_timeout_ms = p->user_timeout_ms;
 	f->dial_ms = p->dial_ms;
-	f->turn_ms = p->turn_ms;
-	f->on_election = p->on_election;
-	f->arg = p->arg;
 	uv_timer_start(&f->tick, tick_cb, TICK_MS, TICK_MS);
 	rc = listen_on(f, p->address, e);
 	if (rc != 0) {

@@ -11,7 +11,8 @@
 #include "core/config/config.h"
 #include "core/base/err.h"
 #include "core/crypto/tls.h"
-#include "store/shim/raft_traffic.h"
+
+#include <stdint.h>
 
 #define FRONT_SQL      "MHASQL1\n"
 #define FRONT_NAME_CAP 33
@@ -23,11 +24,6 @@ struct front_params {
 	const char *raft, *sql; /* "@name": the abstract sockets of dqlite and of the SQL front end, both of this process */
 	struct tls *tls;        /* borrowed; NULL: plaintext, everybody is let in */
 	unsigned user_timeout_ms;
-	/* dqlite speaks to a peer as another than before (candidate, leader, follower): another node may lead. Called from the
-	 * front's thread; NULL is fine. */
-	void (*on_election)(void *arg);
-	void *arg;
-	unsigned turn_ms; /* between two candidates to succeed a leader (succession.h) */
 	unsigned dial_ms; /* must stay below the election timeout: dialling blocks a thread that raft's disk work shares */
 };
 
@@ -59,8 +55,16 @@ bool front_find_node(struct front *f, const char *address, char *ret_name);
 /* From any thread. Where a Raft member of a readdressed cluster is (NET_ADDRESS_CAP). False: where Raft's log says. */
 bool front_locate(struct front *f, uint64_t id, char *ret_address);
 
-/* Borrowed until front_free. */
-const struct raft_traffic *front_traffic(const struct front *f);
+/* When a peer last acknowledged part of a backlog, by uv_now(), which is also Raft's clock. Borrowed until front_free. */
+const _Atomic uint64_t *front_sent_ms(const struct front *f);
+
+/* From any thread. How many nodes come before this one in succeeding the leader at this address (succession.h). -1: this node
+ * takes no turn, because it is an arbiter or is stopping, or the leader is unknown or unauthenticated. */
+int front_turn(struct front *f, const char *leader);
+
+/* From any thread, without blocking. Tests whether a TCP connection is accepted: 0 or an errno value. *fd starts as -1, and
+ * stays open only after EINPROGRESS: then call again, or close it. */
+int front_probe(const struct front *f, const char *address, int *fd);
 
 /* dqlite's connect function; front is a struct front. From any thread; blocks for dial_ms at most. errno values.
  * After ETIMEDOUT the attempt continues, and a later call for the same address can complete it. */

@@ -81,7 +81,7 @@ static int wait_connected(int fd, unsigned wait_ms)
 }
 
 /* As wait_connected. The caller closes *fd, also after a failure. */
-static int attempt(const struct front *f, const char *address, int *fd)
+static int attempt(const struct front *f, const char *address, unsigned wait_ms, int *fd)
 {
 	struct sockaddr_storage ss;
 
@@ -93,7 +93,18 @@ static int attempt(const struct front *f, const char *address, int *fd)
 	net_tune(*fd, f->user_timeout_ms);
 	if (connect(*fd, (struct sockaddr *)&ss, sizeof ss) != 0 && errno != EINPROGRESS)
 		return errno;
-	return wait_connected(*fd, f->dial_ms);
+	return wait_connected(*fd, wait_ms);
+}
+
+int front_probe(const struct front *f, const char *address, int *fd)
+{
+	int rc = *fd < 0 ? attempt(f, address, 0, fd) : wait_connected(*fd, 0);
+
+	if (rc != EINPROGRESS && *fd >= 0) {
+		close(*fd);
+		*fd = -1;
+	}
+	return rc;
 }
 
 /* The kernel repeats a lost SYN only after a second, so every call sends a new one. The oldest attempt is kept between the
@@ -111,7 +122,7 @@ static int connect_tcp(struct front *f, const char *address, int *ret_fd)
 		close(older);
 		older = -1;
 	}
-	rc = attempt(f, address, &fd);
+	rc = attempt(f, address, f->dial_ms, &fd);
 	if (rc == EINPROGRESS) {
 		park(f, address, older >= 0 ? older : fd);
 		if (older >= 0)

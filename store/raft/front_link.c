@@ -3,7 +3,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "store/raft/succession.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -35,7 +34,7 @@ static struct link *link_new(struct front *f, bool is_dialled)
 	return l;
 }
 
-void link_enter(struct link *l, enum link_state state)
+static void link_enter(struct link *l, enum link_state state)
 {
 	struct front *f = l->front;
 	bool was_open = l->state >= LINK_OPEN, is_open = state >= LINK_OPEN;
@@ -61,8 +60,6 @@ void link_close(struct link *l)
 	f->link_count--;
 	side_close(&l->outside);
 	side_close(&l->inside);
-	if (l->timer != NULL)
-		uv_close((uv_handle_t *)l->timer, link_handle_closed);
 	free(l->in.held);
 	free(l->out.held);
 	if (l->handles_open == 0)
@@ -134,7 +131,7 @@ static void watch_or_close(struct link *l, bool is_alive)
 		pump_watch(l);
 	else if (l->outside.ssl != NULL && ERR_GET_REASON(code) >= ALERT_REASONS) /* a client hears it after its handshake */
 		link_refuse(l, tls_error(l->outside.ssl, -1, why, sizeof why));
-	else if (!succession_begin(l))
+	else
 		link_close(l);
 }
 
@@ -204,8 +201,6 @@ static void lead_inside(struct link *l)
 	}
 	if (!is_sql) {
 		flow_hold(&l->in, l->greeting, GREETING_BYTES);
-		raft_stream_read(&l->heard, l->greeting, GREETING_BYTES);
-		l->in.heard = &l->heard;
 		link_watch_raft(l);
 	}
 	open_link(l);
@@ -286,7 +281,7 @@ static void run_handshake(struct link *l)
 		end_handshake(l);
 	else if (kind == SSL_ERROR_WANT_READ || kind == SSL_ERROR_WANT_WRITE)
 		side_watch(&l->outside, kind == SSL_ERROR_WANT_READ ? UV_READABLE : UV_WRITABLE);
-	else if (l->out.raft != NULL && is_broken_off(kind))
+	else if (l->sends_raft && is_broken_off(kind))
 		link_close(l); /* its process has ended just now */
 	else
 		link_refuse(l, tls_error(l->outside.ssl, n, why, sizeof why));
@@ -344,7 +339,7 @@ static void connected(struct link *l)
 	run_handshake(l);
 }
 
-int link_connect(struct link *l)
+static int link_connect(struct link *l)
 {
 	int fd = socket(l->peer.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
@@ -373,7 +368,7 @@ void link_dialled(struct front *f, const struct dial *d)
 		flow_hold(&l->out, d->preface, GREETING_BYTES);
 	is_ready = side_open(&l->inside, l, d->inside_fd);
 	if (is_dqlites) {
-		l->out.raft = &l->raft;
+		l->sends_raft = true;
 		is_ready = side_open(&l->outside, l, d->outside_fd) && is_ready;
 		link_watch_raft(l);
 	}
@@ -415,9 +410,6 @@ void link_event(struct link *l, struct side *s, int status, int events)
 		break;
 	case LINK_OPEN:
 		watch_or_close(l, pump_run(l, s, events));
-		break;
-	case LINK_BEREFT:
-		succession_asked(l);
 		break;
 	}
 }

@@ -5,7 +5,6 @@
  *   HANDSHAKE   TLS
  *   GREETING    accepted: its first 8 bytes decide where it leads
  *   OPEN        bytes pass in both directions
- *   BEREFT      accepted, and the leader at the other end is gone (succession.h)
  *
  * Until it is open a link is a stranger: it has a deadline, and of accepted ones no more than STRANGERS_MAX are kept. */
 #ifndef STORE_FRONT_LINK_H
@@ -15,7 +14,6 @@
 #include "store/dq/net.h"
 #include "store/raft/front.h"
 #include "store/raft/front_refusal.h"
-#include "store/raft/raft_stream.h"
 
 #include <openssl/ssl.h>
 #include <pthread.h>
@@ -49,12 +47,9 @@ struct flow {
 	struct side *from, *to;
 	char *held; /* [at, len) */
 	size_t at, len;
-	struct raft_stream *raft;  /* what dqlite says to a peer; NULL: something else */
-	struct raft_stream *heard; /* what a peer's says to it; same */
-	bool is_over;              /* nothing more comes */
 };
 
-enum link_state { LINK_CONNECTING, LINK_HANDSHAKE, LINK_GREETING, LINK_OPEN, LINK_BEREFT };
+enum link_state { LINK_CONNECTING, LINK_HANDSHAKE, LINK_GREETING, LINK_OPEN };
 
 TAILQ_HEAD(link_list, link);
 
@@ -63,6 +58,7 @@ struct link {
 	struct front *front;
 	enum link_state state;
 	bool is_dialled, is_closed;
+	bool sends_raft; /* dialled by dqlite */
 	struct sockaddr_storage peer;
 	char who[80];                  /* for the log: "connection from 10.0.0.2" */
 	const char *address;           /* the end of it */
@@ -76,11 +72,6 @@ struct link {
 	bool is_stamped;
 	struct side outside, inside; /* TCP, this process */
 	struct flow in, out;         /* towards the inside, towards the outside */
-	struct raft_stream raft;     /* out.raft is this one, or NULL */
-	struct raft_stream heard;    /* in.heard is this one, or NULL */
-	uv_timer_t *timer;           /* LINK_BEREFT: until the next step; else NULL */
-	unsigned turn, asks;         /* same (succession.c) */
-	uint64_t term;               /* same: the last candidate's that is known */
 	unsigned handles_open;
 };
 
@@ -101,9 +92,7 @@ STAILQ_HEAD(dial_list, dial);
 struct front {
 	struct tls *tls;
 	char *address, *raft, *sql;
-	unsigned user_timeout_ms, dial_ms, turn_ms;
-	void (*on_election)(void *arg);
-	void *arg;
+	unsigned user_timeout_ms, dial_ms;
 	uv_loop_t loop;
 	uv_thread_t thread;
 	bool is_running;
@@ -117,9 +106,7 @@ struct front {
 	bool has_unlisted_peer; /* the open links are checked at every tick */
 	struct refusals refusals;
 	unsigned checked_number; /* tls_refresh's, when the open links were last checked */
-	uint64_t snapshot_index; /* where the last snapshot ends that a leader has sent; 0: none */
-	uint64_t leader_term;    /* the highest in which a leader has sent something */
-	struct raft_traffic traffic;
+	_Atomic uint64_t sent_ms; /* see front_sent_ms */
 	char scratch[FRONT_BUFFER];
 
 	pthread_mutex_t lock; /* of what follows */
@@ -139,17 +126,8 @@ void link_dialled(struct front *f, const struct dial *d);
 /* What a readdressed node sends before anything else: STAMP_MARK and a hash of its mappings. False: it has none. */
 bool front_stamp(struct front *f, char ret[GREETING_BYTES + 1]);
 
-/* Dial l->peer as the link's other end, without blocking. 0, or at once an errno value. */
-int link_connect(struct link *l);
-
-/* For uv_close of a handle of the link, which frees it; counted in handles_open. */
-void link_handle_closed(uv_handle_t *h);
-
 /* Something can be read, written, or has failed (status < 0). */
 void link_event(struct link *l, struct side *s, int status, int events);
-
-/* The only way from one state to another. */
-void link_enter(struct link *l, enum link_state state);
 
 void link_close(struct link *l);                   /* without a word */
 void link_refuse(struct link *l, const char *why); /* and say it in the log */
@@ -160,11 +138,8 @@ void link_check_peers(struct front *f);
 
 /* --- front_watch.c --- */
 
-/* For a link that carries Raft: it is closed if it stalls, and counts in f->traffic. */
+/* For a link that carries Raft: it is closed if it stalls, and counts in f->sent_ms. */
 void link_watch_raft(const struct link *l);
-
-/* Call it after l->heard has read more bytes. */
-void link_note_received(const struct link *l);
 
 /* --- front_dial.c --- */
 

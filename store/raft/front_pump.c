@@ -1,6 +1,5 @@
 /* Bytes between two descriptors, one of them perhaps encrypted. Everything is written straight away; only what a full socket
  * refuses is kept. */
-#include "core/base/log.h"
 #include "core/base/str.h"
 #include "store/raft/front_link.h"
 
@@ -15,7 +14,7 @@
 
 /* --- one end --- */
 
-void link_handle_closed(uv_handle_t *h)
+static void link_handle_closed(uv_handle_t *h)
 {
 	struct link *l = h->data;
 
@@ -158,31 +157,6 @@ static ssize_t fill(struct side *s, char *buf)
 	return len > 0 ? (ssize_t)len : n;
 }
 
-static void read_raft(struct flow *w, const char *data, size_t len)
-{
-	const struct link *l = w->from->link;
-	const struct front *f = l->front;
-	unsigned turns = w->raft->turns;
-	bool was_lost = w->raft->is_lost;
-
-	raft_stream_read(w->raft, data, len);
-	if (w->raft->is_lost && !was_lost)
-		log_warn("store", "%s: dqlite sent a message of an unknown type; elections may be slower", l->who);
-	if (w->raft->turns != turns && f->on_election != NULL)
-		f->on_election(f->arg);
-}
-
-static void hear(struct flow *w, const char *data, size_t len)
-{
-	struct raft_stream *s = w->heard;
-	uint64_t snapshot_index = s->snapshot_index;
-
-	raft_stream_read(s, data, len);
-	link_note_received(w->from->link);
-	if (s->snapshot_index != snapshot_index)
-		w->from->link->front->snapshot_index = s->snapshot_index;
-}
-
 bool flow_run(struct flow *w)
 {
 	char *scratch = w->from->link->front->scratch;
@@ -195,14 +169,8 @@ bool flow_run(struct flow *w)
 		if (w->len > 0)
 			return true;
 		n = fill(w->from, scratch);
-		if (n <= 0) {
-			w->is_over = n < 0;
+		if (n <= 0)
 			return n == 0;
-		}
-		if (w->heard != NULL)
-			hear(w, scratch, (size_t)n);
-		if (w->raft != NULL)
-			read_raft(w, scratch, (size_t)n);
 		written = side_write(w->to, scratch, (size_t)n);
 		if (written < 0)
 			return false;

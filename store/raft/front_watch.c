@@ -1,4 +1,4 @@
-/* Watches Raft's connections from outside dqlite's thread, which sees only complete messages.
+/* Watches the TCP state of Raft's connections.
  *
  * TCP doubles its retransmission timeout during an outage, so a connection may stay silent for long after the network is back.
  * Raft tolerates lost messages, so a stalled connection is closed, and dqlite connects again at a constant rate. */
@@ -15,25 +15,6 @@
 #define BUSY_PEER_MS  10000 /* a peer's kernel answers, but its dqlite does not read */
 #define STALL_MS      50    /* plus two round trips, after a retransmission or a probe */
 #define BACKLOG_BYTES 16384 /* more unacknowledged data than this is a transfer */
-
-static bool is_from_leader(const struct link *l)
-{
-	const struct raft_stream *s = &l->heard;
-
-	return (s->said == RAFT_APPEND_ENTRIES || s->said == RAFT_INSTALL_SNAPSHOT) && s->term >= l->front->leader_term;
-}
-
-void link_note_received(const struct link *l)
-{
-	struct front *f = l->front;
-
-	if (!is_from_leader(l))
-		return;
-	f->leader_term = l->heard.term;
-	f->traffic.has_leader_link = true;
-	if (!raft_stream_is_between(&l->heard))
-		f->traffic.received_ms = uv_now(&f->loop);
-}
 
 /* A transfer saturates the network, so it loses packets, and it is expensive to repeat. It gets more time. */
 static bool is_stalled(struct link *l, const struct tcp_info *tcp, uint64_t now_ms)
@@ -63,7 +44,7 @@ static void watch_outgoing(struct link *l)
 	/* The ACKs of a peer that has stopped reading leave the queue as it is. */
 	has_advanced = tcp.tcpi_last_ack_recv <= WATCH_MS && (tcp.tcpi_unacked > 0 || l->queued_bytes < before_bytes);
 	if (before_bytes > BACKLOG_BYTES && has_advanced)
-		f->traffic.sent_ms = now_ms;
+		f->sent_ms = now_ms;
 	if (!is_stalled(l, &tcp, now_ms))
 		return;
 	(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
@@ -74,19 +55,15 @@ static void watch_cb(uv_timer_t *timer)
 {
 	struct front *f = timer->data;
 	struct link_list *lists[] = {&f->strangers, &f->open};
-	bool has_leader_link = false;
 	struct link *next;
 
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
 		for (struct link *l = TAILQ_FIRST(lists[i]); l != NULL; l = next) {
 			next = TAILQ_NEXT(l, entry);
-			if (l->out.raft != NULL)
+			if (l->sends_raft)
 				watch_outgoing(l);
-			else if (l->state == LINK_OPEN && is_from_leader(l))
-				has_leader_link = true;
 		}
 	}
-	f->traffic.has_leader_link = has_leader_link;
 }
 
 void link_watch_raft(const struct link *l)

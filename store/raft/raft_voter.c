@@ -9,6 +9,7 @@
 #include "store/raft/raft_marks_file.h"
 #include "store/raft/raft_peer.h"
 #include "store/raft/raft_storage.h"
+#include "store/raft/succession.h"
 #include "store/shim/raft_disk.h"
 #include "store/dqlite/raft_timer.h"
 
@@ -29,6 +30,7 @@ struct voter {
 	struct raft_self self;
 	struct raft_storage storage;
 	struct incumbent incumbent;
+	struct succession succession;
 	struct raft_view view; /* as of the last refresh */
 	int64_t now_ms;        /* same */
 	int64_t start_ms, save_ms;
@@ -527,7 +529,7 @@ static bool receive_cb(void *arg, const struct raft_envelope *m)
 		if (!p->is_legacy && incumbent_is_awaited(&v->incumbent, &v->view, v->now_ms))
 			return false;
 		return peer_is_admitted(p, v->now_ms) && may_elect(v, v->is_best);
-	case RAFT_KIND_TIMEOUT_NOW: /* dqlite takes it only from its leader, who may have restarted since (succession.h) */
+	case RAFT_KIND_TIMEOUT_NOW: /* dqlite takes it only from its leader */
 		return may_elect(v, v->is_best);
 	}
 	return false;
@@ -543,6 +545,31 @@ static bool send_cb(void *arg, const struct raft_envelope *m)
 	v->now_ms = clock_now_ms();
 	p->is_wanted = true;
 	return peer_is_admitted(p, v->now_ms) && (m->kind != RAFT_KIND_VOTE_REQUEST || may_elect(v, v->is_best));
+}
+
+static void alarm_cb(void *arg)
+{
+	struct voter *v = arg;
+	char name[FRONT_NAME_CAP];
+	int next;
+
+	refresh(v);
+	next = succession_step(&v->succession, &v->view);
+	if (next > 0)
+		raft_hook_set_alarm(v->hook, (unsigned)next);
+	if (next != SUCCESSION_CAMPAIGN || !may_elect(v, v->is_best))
+		return;
+	(void)front_find_node(v->p.front, v->succession.leader, name);
+	log_info("store", "the leader's process on %s has exited -> this node may start an election", name);
+	raft_hook_campaign(v->hook);
+}
+
+static void leader_lost_cb(void *arg, const char *address, uint64_t term)
+{
+	struct voter *v = arg;
+
+	succession_begin(&v->succession, address, term);
+	alarm_cb(v);
 }
 
 static void favor_incumbent(struct voter *v)
@@ -624,6 +651,7 @@ struct voter *voter_new(const struct voter_params *p)
 	v->p = *p;
 	v->p.marks_path = NULL;
 	v->incumbent.election_ms = p->election_ms;
+	succession_init(&v->succession, p->front, p->election_ms);
 	v->file = marks_file_new(p->marks_path);
 	v->status.state = "ok";
 	pthread_mutex_init(&v->lock, NULL);
@@ -646,6 +674,7 @@ void voter_free(struct voter *v)
 	if (v->hook != NULL)
 		save_or_warn(v);
 	marks_file_free(v->file);
+	succession_done(&v->succession);
 	storage_done(&v->storage);
 	pthread_mutex_destroy(&v->lock);
 	free(v);
@@ -660,6 +689,8 @@ struct raft_hook_params voter_hooks(struct voter *v, struct dqlite_node *n)
 	        .tick = tick_cb,
 	        .receive = receive_cb,
 	        .send = send_cb,
+	        .leader_lost = leader_lost_cb,
+	        .alarm = alarm_cb,
 	};
 }
 

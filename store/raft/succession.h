@@ -1,19 +1,36 @@
-/* Raft notices a dead leader after an election timeout, which is 15 times what a message may take. But when only its process
- * has ended, its host says so at once: the connection ends, and nobody listens at its port. Then no follower needs to wait: our
- * dqlite is told what a leader tells the one that shall follow it (TimeoutNow, as mha_transfer lets it do), in the name of the
- * dead one. docs/adr/0020 says what that gains, and why it is safe. All on the front's thread. */
+/* Raft notices a dead leader only after an election timeout. If just the leader's process has exited, its host shows that
+ * immediately: the connection ends, and the port refuses new ones. The followers then campaign in turn, without waiting for the
+ * timeout (docs/adr/0020). */
 #ifndef STORE_SUCCESSION_H
 #define STORE_SUCCESSION_H
 
+#include "store/dq/net.h"
+#include "store/shim/raft_hook.h"
+
 #include <stdbool.h>
+#include <stdint.h>
 
-struct link;
+#define SUCCESSION_OVER     (-1)
+#define SUCCESSION_CAMPAIGN 0
 
-/* The other side of an open link has ended. False: it was no leader's. Else the link has another purpose now, and closes
- * itself. */
-bool succession_begin(struct link *l);
+struct front;
 
-/* For the state LINK_BEREFT: whether somebody listens there is known. */
-void succession_asked(struct link *l);
+struct succession {
+	struct front *front; /* borrowed */
+	int turn_ms;         /* between two candidates */
+	char leader[NET_ADDRESS_CAP];
+	uint64_t term; /* the leader's, or the latest candidate's */
+	int probe_fd, probes;
+	bool has_exited;
+};
+
+void succession_init(struct succession *s, struct front *front, unsigned election_ms);
+void succession_done(struct succession *s);
+
+/* The connection from the leader of this term, at this address, has ended. */
+void succession_begin(struct succession *s, const char *leader, uint64_t term);
+
+/* Returns the milliseconds until the next step, or one of the two final results above. Does not block. */
+int succession_step(struct succession *s, const struct raft_view *view);
 
 #endif

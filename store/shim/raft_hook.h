@@ -14,7 +14,6 @@
 
 struct dqlite_node;
 struct raft_hook;
-struct raft_traffic;
 
 enum raft_kind {
 	RAFT_KIND_LOG,          /* AppendEntries or InstallSnapshot */
@@ -51,10 +50,16 @@ struct raft_view {
 	uint64_t committed_index; /* stored and committed; 0 while a snapshot is installed */
 	unsigned voter_count;
 	bool is_leader, has_leader, is_voter, is_sole_voter;
+	bool may_succeed; /* a voting follower that has lost its leader's connection, and has all that the leader sent */
+	bool is_storing;  /* its leader's entries or snapshot are not on disk yet */
 };
 
 struct raft_hook_params {
-	const struct raft_traffic *traffic; /* borrowed */
+	const _Atomic uint64_t *sent_ms; /* borrowed: front_sent_ms */
+	/* The leader that this node knows has changed. May be NULL. */
+	void (*on_election)(void *election_arg);
+	void *election_arg;
+
 	void *arg;
 	/* Term and log are loaded and nothing has been sent. False: the node does not start. */
 	bool (*loaded)(void *arg, struct raft_hook *h);
@@ -64,6 +69,10 @@ struct raft_hook_params {
 	/* False: the message is dropped. Reports and their rejections never reach dqlite. */
 	bool (*receive)(void *arg, const struct raft_envelope *m);
 	bool (*send)(void *arg, const struct raft_envelope *m);
+	/* The leader's connection has ended, and this node may succeed it. */
+	void (*leader_lost)(void *arg, const char *address, uint64_t term);
+	/* See raft_hook_set_alarm. */
+	void (*alarm)(void *arg);
 };
 
 /* dqlite_node_start with the filter in place, and its result. *ret is returned also after a failure: raft_hook_free, after
@@ -97,6 +106,12 @@ void raft_hook_send_report(struct raft_hook *h, uint64_t id, const char *address
  * changes nothing. False: the change could not be written to disk. */
 bool raft_hook_raise_term(struct raft_hook *h, uint64_t term, bool is_vote_used);
 void raft_hook_step_down(struct raft_hook *h);
+
+/* Starts an election without a pre-vote, as in a transfer. The view must have may_succeed, and not is_storing. */
+void raft_hook_campaign(struct raft_hook *h);
+
+/* Calls the alarm function once, unless the node stops first. Replaces an earlier alarm. */
+void raft_hook_set_alarm(struct raft_hook *h, unsigned delay_ms);
 
 /* A follower's log ends at last_index. A leader that counted on more starts over with that follower. */
 void raft_hook_limit_progress(struct raft_hook *h, uint64_t id, uint64_t last_index);

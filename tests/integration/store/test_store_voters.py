@@ -470,8 +470,8 @@ def test_a_clone_forms_no_majority_with_a_node_that_has_lost_the_original(make):
 # --- elections are as before ---
 
 def test_a_killed_leader_is_succeeded_without_waiting_for_the_election_timeout(make):
-    """docs/adr/0020. The test asks who caused the election, not how long it took: dqlite skips the pre-vote after a TimeoutNow
-    only, so a follower that is alone raises its term only then."""
+    """docs/adr/0020. The test asks who caused the election, not how long it took: only the early election skips the
+    pre-vote, so a follower that is alone raises its term only then."""
     cluster = make(2, tls=True)
     a, b = cluster.form()
     cluster.lead(a)

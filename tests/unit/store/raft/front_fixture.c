@@ -19,29 +19,6 @@
 
 /* --- what stands for dqlite and the SQL front end: says its letter, then what it hears --- */
 
-static struct {
-	pthread_mutex_t lock;
-	char data[4096];
-	size_t len;
-} heard = {.lock = PTHREAD_MUTEX_INITIALIZER};
-
-void front_forget(void)
-{
-	pthread_mutex_lock(&heard.lock);
-	heard.len = 0;
-	pthread_mutex_unlock(&heard.lock);
-}
-
-bool front_has_heard(const void *data, size_t len)
-{
-	bool has;
-
-	pthread_mutex_lock(&heard.lock);
-	has = memmem(heard.data, heard.len, data, len) != NULL;
-	pthread_mutex_unlock(&heard.lock);
-	return has;
-}
-
 static void *echo_one(void *arg)
 {
 	int fd = (int)(intptr_t)arg;
@@ -49,12 +26,6 @@ static void *echo_one(void *arg)
 	ssize_t n;
 
 	while ((n = recv(fd, buf, sizeof buf, 0)) > 0) {
-		pthread_mutex_lock(&heard.lock);
-		if (heard.len + (size_t)n <= sizeof heard.data) {
-			memcpy(heard.data + heard.len, buf, (size_t)n);
-			heard.len += (size_t)n;
-		}
-		pthread_mutex_unlock(&heard.lock);
 		for (ssize_t at = 0, m; at < n; at += m)
 			if ((m = send(fd, buf + at, (size_t)(n - at), MSG_NOSIGNAL)) <= 0)
 				break;
@@ -110,7 +81,7 @@ struct front_bench t;
 void host_start(struct host *h, const char *name, unsigned number, bool is_plain)
 {
 	struct tls_leaf leaf = tls_leaf(&t.ca, PKI_NODE, name, TLS_UUID);
-	struct front_params p = {.user_timeout_ms = 5000, .dial_ms = 2000, .turn_ms = 500};
+	struct front_params p = {.user_timeout_ms = 5000, .dial_ms = 2000};
 	struct err e = ERR_INIT;
 
 	tls_host_init(&h->files, name);

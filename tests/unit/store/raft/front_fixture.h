@@ -41,10 +41,6 @@ int front_teardown(void **state);
 void host_start(struct host *h, const char *name, unsigned number, bool is_plain);
 void host_stop(struct host *h);
 
-/* What all echoes have heard since front_forget, first 4 kB. */
-void front_forget(void);
-bool front_has_heard(const void *data, size_t len);
-
 /* Exactly len bytes, unless the end comes first. Returns how many. */
 size_t take(int fd, char *buf, size_t len);
 /* front_connect, which must work. */

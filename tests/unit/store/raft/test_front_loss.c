@@ -1,9 +1,9 @@
-/* What the front does when the other end of a connection between two dqlites is gone. */
+/* What the front and the succession do when the other end of a connection between two dqlites is gone. */
 #include "core/base/clock.h"
 #include "tests/unit/store/raft/front_fixture.h"
 #include "store/dq/net.h"
+#include "store/raft/succession.h"
 
-#include <endian.h>
 #include <errno.h>
 #include <openssl/ssl.h>
 #include <setjmp.h>
@@ -18,7 +18,7 @@
 
 #include <cmocka.h>
 
-enum { APPEND_ENTRIES = 1, REQUEST_VOTE = 3, INSTALL_SNAPSHOT = 5, TIMEOUT_NOW = 6 };
+#define TURN_MS 500
 
 /* --- what differs when a process is killed --- */
 
@@ -59,178 +59,108 @@ static void reset_instead_of_closing(const struct host *listener)
 	}
 }
 
-/* --- what dqlite says --- */
-
-static void say(int fd, const uint64_t *words, size_t count)
-{
-	uint64_t le[32];
-
-	for (size_t i = 0; i < count; i++)
-		le[i] = htole64(words[i]);
-	assert_int_equal(send(fd, le, count * sizeof *le, MSG_NOSIGNAL), count * sizeof *le);
-}
-
-#define SAY(fd, ...) say(fd, (const uint64_t[]){__VA_ARGS__}, sizeof((const uint64_t[]){__VA_ARGS__}) / sizeof(uint64_t))
-#define GREETING     1, 2, 4711, 4712
-
-/* As dqlite does: a leader of this term, whose follower's log ends with entry 103 once it has taken this. */
-static int lead(struct host *from, const struct host *to, uint64_t term)
-{
-	char back[1 + 32 + 88 + 16];
-	int fd = -1;
-
-	assert_int_equal(front_dial(from->front, to->address, &fd), 0);
-	SAY(fd, GREETING);
-	SAY(fd, APPEND_ENTRIES, 72, term, 102, term - 1, 100, 1, term, (uint64_t)16 << 32 | 1, 0, 0);
-	SAY(fd, 12, 34);
-	assert_int_equal(take(fd, back, sizeof back), sizeof back);
-	return fd;
-}
-
-/* Any dqlite has heard this beginning of a message. */
-static bool is_heard(uint64_t type, uint64_t bytes, uint64_t term, uint64_t index)
-{
-	const uint64_t words[] = {htole64(type), htole64(bytes), htole64(term), htole64(index)};
-
-	return front_has_heard(words, sizeof words);
-}
-
-static void wait_heard(uint64_t type, uint64_t bytes, uint64_t term, uint64_t index)
-{
-	for (int64_t end_ms = clock_now_ms() + LIMIT_MS; !is_heard(type, bytes, term, index) && clock_now_ms() < end_ms;)
-		usleep(1000);
-	assert_true(is_heard(type, bytes, term, index));
-}
-
-#define PROPOSAL(term) TIMEOUT_NOW, 24, term, 103
-
 /* --- the tests --- */
 
-/* A leader that closes a connection, and lives, has no successor: nothing was said when the next one's is proposed. */
-static void only_a_leader_whose_process_has_ended_is_succeeded(void **state)
-{
-	int fd;
+static struct succession succession;
+static struct raft_view view;
 
-	(void)state;
-	front_forget();
-	close(lead(&t.a, &t.b, 7));
-	usleep(300000); /* its port is asked for a while */
-	fd = lead(&t.a, &t.b, 8);
-	host_stop(&t.a);
-	wait_heard(PROPOSAL(8));
-	assert_false(is_heard(PROPOSAL(7)));
-	close(fd);
-	host_start(&t.a, "n1", 1, false);
+static void lose_leader(void)
+{
+	view = (struct raft_view){.term = 7, .may_succeed = true};
+	succession_init(&succession, t.b.front, 4 * TURN_MS);
+	succession_begin(&succession, t.a.address, view.term);
 }
 
-static void a_leader_is_succeeded_however_its_connection_ends(void **state)
+/* Runs the steps up to the result or the wait for another candidate. */
+static int run(void)
 {
-	int fd = lead(&t.a, &t.b, 7);
+	int64_t end_ms = clock_now_ms() + LIMIT_MS;
+	int next;
 
+	while ((next = succession_step(&succession, &view)) > 0 && next < TURN_MS && clock_now_ms() < end_ms)
+		usleep(1000);
+	return next;
+}
+
+static void only_a_leader_whose_process_has_ended_is_succeeded(void **state)
+{
 	(void)state;
-	front_forget();
-	reset_instead_of_closing(&t.b);
+	lose_leader();
+	assert_int_equal(run(), SUCCESSION_OVER);
 	host_stop(&t.a);
-	wait_heard(PROPOSAL(7));
-	close(fd);
+	lose_leader();
+	assert_int_equal(run(), SUCCESSION_CAMPAIGN);
 	host_start(&t.a, "n1", 1, false);
 }
 
 static void a_port_that_closes_slowly_is_asked_again(void **state)
 {
-	int fd = lead(&t.a, &t.b, 7);
-
 	(void)state;
-	front_forget();
-	atomic_store(&resets, 10);
 	host_stop(&t.a);
-	wait_heard(PROPOSAL(7));
-	close(fd);
+	atomic_store(&resets, 10);
+	lose_leader();
+	assert_int_equal(run(), SUCCESSION_CAMPAIGN);
+	assert_int_equal(atomic_load(&resets), 0);
 	host_start(&t.a, "n1", 1, false);
 }
 
 /* Its votes may be on their way. */
 static void a_candidate_is_given_time_to_win(void **state)
 {
-	struct host c;
-	int leader = lead(&t.a, &t.b, 7), candidate = -1;
-
 	(void)state;
-	front_forget();
-	host_start(&c, "n3", 3, false);
-	assert_int_equal(front_dial(c.front, t.b.address, &candidate), 0);
-	SAY(candidate, GREETING);
-	SAY(candidate, REQUEST_VOTE, 40, 8, 4713, 103, 7, 1);
-	wait_heard(REQUEST_VOTE, 40, 8, 4713);
 	host_stop(&t.a);
-	usleep(100000);
-	SAY(candidate, APPEND_ENTRIES, 48, 8, 103, 7, 103, 0, 0);
-	usleep(700000);
-	assert_false(is_heard(PROPOSAL(8)));
-	close(leader);
-	close(candidate);
-	host_stop(&c);
+	for (int has_won = 0; has_won <= 1; has_won++) {
+		lose_leader();
+		view.term++;
+		assert_int_equal(run(), TURN_MS);
+		view.may_succeed = !has_won;
+		assert_int_equal(run(), has_won ? SUCCESSION_OVER : SUCCESSION_CAMPAIGN);
+	}
 	host_start(&t.a, "n1", 1, false);
 }
 
-/* dqlite might still install it, and an election would end its process. Also when the connection broke in the meantime. */
-static void nobody_stands_for_election_with_a_snapshot_alone(void **state)
+/* An election during the installation of a snapshot fails an assertion of dqlite. */
+static void a_follower_stores_its_log_before_it_campaigns(void **state)
 {
-	int first = lead(&t.a, &t.b, 7), second = lead(&t.a, &t.b, 7);
-
 	(void)state;
-	front_forget();
-	SAY(first, INSTALL_SNAPSHOT, 56, 7, 200, 7, 1, 8, 0, 16, 12, 34);
-	SAY(first, APPEND_ENTRIES, 48, 7, 200, 7, 200, 0, 0);
-	wait_heard(APPEND_ENTRIES, 48, 7, 200);
-	front_forget();
-	SAY(second, APPEND_ENTRIES, 48, 7, 200, 7, 200, 0, 0);
-	wait_heard(APPEND_ENTRIES, 48, 7, 200);
 	host_stop(&t.a);
-	usleep(300000);
-	assert_false(is_heard(TIMEOUT_NOW, 24, 7, 200));
-	close(first);
-	close(second);
+	lose_leader();
+	view.is_storing = true;
+	for (int i = 0; i < 100; i++)
+		assert_true(succession_step(&succession, &view) > 0);
+	view.is_storing = false;
+	assert_int_equal(run(), SUCCESSION_CAMPAIGN);
 	host_start(&t.a, "n1", 1, false);
 }
 
-/* dqlite must learn of it before it has a vote to send. */
-static void an_idle_connection_is_closed_with_its_other_end(void **state)
+/* dqlite must learn of it to succeed a leader, and before it has a vote to send. */
+static void an_idle_connection_is_closed_however_its_other_end_goes(void **state)
 {
-	int fd = lead(&t.a, &t.b, 7);
-	char byte;
-
 	(void)state;
-	host_stop(&t.b);
-	assert_int_equal(take(fd, &byte, 1), 0);
-	close(fd);
-	host_start(&t.b, "n2", 2, false);
-}
+	for (int is_reset = 0; is_reset <= 1; is_reset++) {
+		char back[1 + 8];
+		int fd = -1;
 
-static void only_the_latest_leaders_connection_counts(void **state)
-{
-	const struct raft_traffic *traffic = front_traffic(t.b.front);
-	int former = lead(&t.a, &t.b, 7), latest = lead(&t.a, &t.b, 8);
-
-	(void)state;
-	assert_true(traffic->has_leader_link);
-	close(latest);
-	for (int64_t end_ms = clock_now_ms() + LIMIT_MS; traffic->has_leader_link && clock_now_ms() < end_ms;)
-		usleep(1000);
-	assert_false(traffic->has_leader_link);
-	close(former);
+		assert_int_equal(front_dial(t.a.front, t.b.address, &fd), 0);
+		assert_int_equal(send(fd, "greeting", 8, MSG_NOSIGNAL), 8);
+		assert_int_equal(take(fd, back, sizeof back), sizeof back);
+		if (is_reset)
+			reset_instead_of_closing(&t.b);
+		host_stop(&t.b);
+		assert_int_equal(take(fd, back, 1), 0);
+		close(fd);
+		host_start(&t.b, "n2", 2, false);
+	}
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        FRONT_TEST(only_a_leader_whose_process_has_ended_is_succeeded),
-	        FRONT_TEST(a_leader_is_succeeded_however_its_connection_ends),
 	        FRONT_TEST(a_port_that_closes_slowly_is_asked_again),
 	        FRONT_TEST(a_candidate_is_given_time_to_win),
-	        FRONT_TEST(nobody_stands_for_election_with_a_snapshot_alone),
-	        FRONT_TEST(an_idle_connection_is_closed_with_its_other_end),
-	        FRONT_TEST(only_the_latest_leaders_connection_counts),
+	        FRONT_TEST(a_follower_stores_its_log_before_it_campaigns),
+	        FRONT_TEST(an_idle_connection_is_closed_however_its_other_end_goes),
 	};
 
 	signal(SIGPIPE, SIG_IGN);
