@@ -294,6 +294,18 @@ static void lost_cb(const void *link)
 		h->p.leader_lost(h->p.arg, h->raft->follower_state.current_leader.address, h->leader.term);
 }
 
+/* Raft refuses candidates while it has a leader, but learns of one only from a complete message. After a restart, the first
+ * message can be a whole snapshot. */
+static bool disturbs_transfer(const struct raft_hook *h, const struct raft_message *m)
+{
+	const struct raft *r = h->raft;
+
+	if (m->type != RAFT_IO_REQUEST_VOTE || m->request_vote.disrupt_leader || m->server_id == h->leader.id)
+		return false;
+	return leader_id(r) == 0 && h->leader.link != NULL && h->leader.term >= r->current_term &&
+	       h->io.time(r->io) - h->leader.received_ms < r->election_timeout;
+}
+
 static void recv_cb(struct raft_io *io, struct raft_message *m)
 {
 	struct raft_hook *h = current;
@@ -302,7 +314,7 @@ static void recv_cb(struct raft_io *io, struct raft_message *m)
 	if (v.kind == RAFT_KIND_LOG && v.term == h->leader.term)
 		h->leader.end_index = v.end_index;
 	if (h->raft->state != RAFT_UNAVAILABLE && !take_announcement(h, m) && h->p.receive(h->p.arg, &v) &&
-	    v.kind < RAFT_KIND_REPORT)
+	    v.kind < RAFT_KIND_REPORT && !disturbs_transfer(h, m))
 		h->recv(io, m);
 	else
 		drop(m);

@@ -3,6 +3,7 @@
 import contextlib
 import heapq
 import os
+import pathlib
 import select
 import socket
 import subprocess
@@ -133,7 +134,16 @@ def test_a_leader_stays_while_its_only_follower_catches_up_slowly():
         run(lab, leader, "tc", "qdisc", "change", "dev", "eth0", "root", "tbf", "rate", "4mbit", "burst", "128k", "latency", "20ms")
         sent = sent_bytes(lab, leader)
         lab.start(behind)
-        wait_for("the transfer", lambda: sent_bytes(lab, leader) > sent + 4e6)
+        wait_for("the transfer", lambda: sent_bytes(lab, leader) > sent + 2e6)
+        # The other follower misses its heartbeats, and asks the one that is catching up for its vote.
+        log = pathlib.Path(lab.dir, other, "log/mhad.log")
+        seen = len(log.read_text())
+        address = outgoing(lab, leader, RAFT_PORT).pop()[0].split(":")[0]
+        rule = f"ip saddr {address} tcp dport {RAFT_PORT} drop"
+        run(lab, other, "nft", f"table ip deaf {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}")
+        wait_for("its campaign", lambda: "no leader is known" in log.read_text()[seen:] or "(this node)" in log.read_text()[seen:])
+        wait_for("more of the transfer", lambda: sent_bytes(lab, leader) > sent + 4e6)
+        assert "(this node)" not in log.read_text()[seen:]
         lab.crash(other)
         lab.store_sql("INSERT INTO image VALUES (NULL)")  # fails if the leader steps down
 
