@@ -167,7 +167,7 @@ static bool are_headers_too_large(const struct conn *c, struct lws *wsi)
 
 	for (int token = 0; token < WSI_TOKEN_COUNT; token++)
 		known_bytes += lws_hdr_total_length(wsi, (enum lws_token_indexes)token);
-	return known_bytes > HTTP_HEADERS_MAX || count_tls_bytes(wsi) - c->answered_bytes > HTTP_HEADERS_MAX;
+	return known_bytes > HTTP_HEADER_BYTES_MAX || count_tls_bytes(wsi) - c->answered_bytes > HTTP_HEADER_BYTES_MAX;
 }
 
 static int start_request(struct link_hub *l, struct lws *wsi, struct http_session *s, const char *path)

@@ -28,7 +28,7 @@
 #define LINK_GUESTS_MAX        64   /* of them whose user is not known (yet) */
 #define LINK_GREETING_MS       3000 /* from the TCP connection to its first request or upgrade, TLS handshake included */
 #define HTTP_BODY_MAX          (64 * 1024)
-#define HTTP_HEADERS_MAX       (32 * 1024)
+#define HTTP_HEADER_BYTES_MAX  (32 * 1024)
 #define HTTP_HEADERS_BUFFER    UINT16_MAX /* beyond it, libwebsockets closes the connection without a callback */
 #define HTTP_TRACE_SIZE        56 /* version, trace, parent, flags */
 #define HTTP_BEARER_SIZE       80

@@ -57,6 +57,7 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                     "a conflict",
 	                     1798000000,
 	                     "a certificate expires",
+	                     "a file is refused",
 	                     NULL};
 	struct err e = ERR_INIT;
 	char *json;
