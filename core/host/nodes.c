@@ -28,7 +28,7 @@ static struct roster taken; /* last; number 0: none yet */
 static bool is_unsaved;
 static struct revoked revoked;
 static unsigned saves_sent, saves_loaded; /* revoked.saves when the store was last notified, and what it has confirmed */
-static int64_t relink_ms; /* when the links are brought in line with the roster; 0: they are */
+static int64_t relink_ms;                 /* when the links are brought in line with the roster; 0: they are */
 
 /* --- what the other programs of this host make of it --- */
 

@@ -14,14 +14,14 @@
 
 #define LINK_PROTOCOL          "mha-peer-1"
 #define LINK_PATH              "/v1/peer"
-#define LINK_TICK_MS           25   /* while a link is to be made */
-#define LINK_CALM_TICK_MS      500  /* else */
-#define LINK_REDIAL_MS         100  /* from one attempt to the next while a peer is down */
-#define LINK_REDIAL_REFUSED_MS 1000 /* after a refusal: only the other side's state can change the answer */
-#define LINK_CONNECT_MS        1000 /* TCP connect of the oldest attempt; the others get LINK_REDIAL_MS */
+#define LINK_TICK_MS           25    /* while a link is to be made */
+#define LINK_CALM_TICK_MS      500   /* else */
+#define LINK_REDIAL_MS         100   /* from one attempt to the next while a peer is down */
+#define LINK_REDIAL_REFUSED_MS 1000  /* after a refusal: only the other side's state can change the answer */
+#define LINK_CONNECT_MS        1000  /* TCP connect of the oldest attempt; the others get LINK_REDIAL_MS */
 #define LINK_NEIGHBOR_MS       60000 /* for so long after a link is lost, the peer's MAC address is kept */
-#define LINK_HANDSHAKE_MS      1000 /* from the TCP connection to the welcome */
-#define LINK_SILENCE_MS        1500 /* the owner sends heartbeats every 300 ms */
+#define LINK_HANDSHAKE_MS      1000  /* from the TCP connection to the welcome */
+#define LINK_SILENCE_MS        1500  /* the owner sends heartbeats every 300 ms */
 #define LINK_USER_TIMEOUT_MS   1000
 #define LINK_QUEUE_MAX         (2 * 1024 * 1024)
 #define LINK_CONNS_MAX         512
@@ -30,7 +30,7 @@
 #define HTTP_BODY_MAX          (64 * 1024)
 #define HTTP_HEADER_BYTES_MAX  (32 * 1024)
 #define HTTP_HEADERS_BUFFER    UINT16_MAX /* beyond it, libwebsockets closes the connection without a callback */
-#define HTTP_TRACE_SIZE        56 /* version, trace, parent, flags */
+#define HTTP_TRACE_SIZE        56         /* version, trace, parent, flags */
 #define HTTP_BEARER_SIZE       80
 #define LINK_HTTP_SESSION_SIZE sizeof(void *)
 #define HTTP_PATH_SIZE         1024
@@ -89,7 +89,7 @@ struct peer {
 	struct conn *up;
 	int64_t next_dial_ms;
 	int64_t lost_ms, confirmed_ms; /* when its link went down (0: never), and the last link_keep_neighbor */
-	char refusal[256]; /* last one logged */
+	char refusal[256];             /* last one logged */
 };
 
 struct listener {

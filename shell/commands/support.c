@@ -28,7 +28,7 @@ struct bundle {
 	unsigned count;
 	bool has_server_logs;
 	redact_fn *messages; /* the filter for our own logs and messages */
-	uid_t owner; /* of the files that may be added; 0: anybody */
+	uid_t owner;         /* of the files that may be added; 0: anybody */
 };
 
 static const struct {

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <yaml.h>
 
-#define HIDDEN "[hidden]"
+#define HIDDEN    "[hidden]"
 #define DEPTH_MAX 8 /* of node.yaml; an alias can form a cycle */
 
 /* The keys of node.yaml whose values are shown. */

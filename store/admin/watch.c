@@ -18,10 +18,10 @@ struct watch {
 	const struct config *config;
 	struct node *node;
 	struct admin *admin;
-	uint64_t change;    /* leadership looked at last */
-	int64_t heard_ms;   /* the last sign of life that was seen */
-	int64_t silent_ms;  /* since then, or since the leadership began or was last offered away */
-	int64_t step_ms;    /* the interval that the timer was set to */
+	uint64_t change;   /* leadership looked at last */
+	int64_t heard_ms;  /* the last sign of life that was seen */
+	int64_t silent_ms; /* since then, or since the leadership began or was last offered away */
+	int64_t step_ms;   /* the interval that the timer was set to */
 	bool is_handing_over;
 	bool is_stopped;
 };

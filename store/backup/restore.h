@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 struct restore {
-	char path[PATH_MAX]; /* of the backup */
-	char dir[PATH_MAX];  /* from node_init_begin */
+	char path[PATH_MAX];         /* of the backup */
+	char dir[PATH_MAX];          /* from node_init_begin */
 	const struct config *config; /* borrowed */
 	uint64_t id;
 	char address[64], node[33];

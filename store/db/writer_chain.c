@@ -22,10 +22,10 @@ struct writer_chain {
 	uint64_t id;             /* by which the connection is borrowed */
 	struct unit_list sealed; /* ended, and waiting for their entries */
 	uint64_t last_entry;
-	bool is_broken;    /* the connection must not be used again */
-	bool has_lost;     /* a transaction that the open one may have seen */
-	unsigned pages;    /* since dqlite took the write lock */
-	uv_timer_t expiry; /* active for LOCK_MAX_MS from then */
+	bool is_broken;      /* the connection must not be used again */
+	bool has_lost;       /* a transaction that the open one may have seen */
+	unsigned pages;      /* since dqlite took the write lock */
+	uv_timer_t expiry;   /* active for LOCK_MAX_MS from then */
 	uv_timer_t deadline; /* fires no later than the time limit of the first sealed transaction */
 	uv_async_t news;
 	uv_idle_t soon;

@@ -47,7 +47,7 @@ struct node {
 	struct node_poll *poll;
 	struct node_hint *hint;
 	struct node_scrub *scrub;
-	int64_t outvoted_ms; /* since when; 0: its copy is not known to be wrong */
+	int64_t outvoted_ms;             /* since when; 0: its copy is not known to be wrong */
 	int64_t memory_bytes, memory_ms; /* available, and when that was read */
 	bool needs_restart;
 	bool is_alone; /* in its application: no port */

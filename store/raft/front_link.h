@@ -105,7 +105,7 @@ struct front {
 	unsigned stranger_count /* accepted ones */, link_count;
 	bool has_unlisted_peer; /* the open links are checked at every tick */
 	struct refusals refusals;
-	unsigned checked_number; /* tls_refresh's, when the open links were last checked */
+	unsigned checked_number;  /* tls_refresh's, when the open links were last checked */
 	_Atomic uint64_t sent_ms; /* see front_sent_ms */
 	char scratch[FRONT_BUFFER];
 

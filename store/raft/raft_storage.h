@@ -8,12 +8,12 @@
 #include "store/shim/raft_hook.h"
 
 struct raft_storage {
-	struct raft_storage_facts facts; /* for this node's reports */
-	enum copy_verdict verdict;       /* never COPY_PENDING; COPY_OUTVOTED is final */
-	const struct raft_peer *other;   /* has a different copy, unless the verdict is COPY_UNCHALLENGED */
-	int disk_errnum;                 /* of an error that has lasted; 0: none */
-	uint64_t check_index;            /* the latest digest by which a member was outvoted */
-	bool is_leader_intact;           /* its copy has passed an integrity check since this node's digest */
+	struct raft_storage_facts facts;  /* for this node's reports */
+	enum copy_verdict verdict;        /* never COPY_PENDING; COPY_OUTVOTED is final */
+	const struct raft_peer *other;    /* has a different copy, unless the verdict is COPY_UNCHALLENGED */
+	int disk_errnum;                  /* of an error that has lasted; 0: none */
+	uint64_t check_index;             /* the latest digest by which a member was outvoted */
+	bool is_leader_intact;            /* its copy has passed an integrity check since this node's digest */
 	const struct raft_peer *tightest; /* has the least memory; NULL: unknown */
 
 	_Atomic uint64_t intact_index, memory_bytes; /* for facts; set by any thread */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COMPARISONS_MAX 200000000           /* about a second */
+#define COMPARISONS_MAX 200000000 /* about a second */
 
 struct builtin {
 	const char *name;
@@ -16,7 +16,7 @@ struct builtin {
 /* One for each function of a connection. */
 struct forwarder {
 	const struct builtin *builtin;
-	sqlite3 *db;        /* opened by the first call */
+	sqlite3 *db; /* opened by the first call */
 	sqlite3_stmt *stmt;
 };
 

@@ -18,9 +18,9 @@
 #include <string.h>
 
 #define FRESH_MS       5000
-#define UNKNOWN_MS  1000 /* for a token that may be new */
-#define PATIENCE_MS 1000 /* then the request is answered with what there is */
-#define READ_MS     5000
+#define UNKNOWN_MS     1000 /* for a token that may be new */
+#define PATIENCE_MS    1000 /* then the request is answered with what there is */
+#define READ_MS        5000
 #define LIST_MAX_BYTES (LINK_FRAME_MAX / 2)
 
 struct response {

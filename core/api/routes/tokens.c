@@ -66,7 +66,7 @@ void api_tokens(struct http_request *r)
 {
 	records_look(sql_bind("SELECT name, role, created_at, created_by, expires_at FROM secret_token UNION ALL "
 	                      "SELECT " JOIN_NAME_SQL ", role, 0, '', iif(expires_at = ?, 0, expires_at) FROM secret_join "
-	                                              "WHERE used_at = 0 AND expires_at > ? ORDER BY 1",
+	                      "WHERE used_at = 0 AND expires_at > ? ORDER BY 1",
 	                      JOIN_SECRET_NEVER_MS, clock_wall_ms()),
 	             READ_MS, listed, r);
 }

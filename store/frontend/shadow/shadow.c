@@ -168,7 +168,8 @@ static int check_view(struct shadow *sh, const char *sql, const struct shadow_in
 	struct words w = words_in(sql, info->size);
 	sqlite3_stmt *plain;
 
-	if (target == NULL || sqlite3_table_column_metadata(sh->db, NULL, target, NULL, NULL, NULL, NULL, NULL, NULL) == SQLITE_OK)
+	if (target == NULL ||
+	    sqlite3_table_column_metadata(sh->db, NULL, target, NULL, NULL, NULL, NULL, NULL, NULL) == SQLITE_OK)
 		return ERR_OK;
 	if (!words_seek(&w, "RETURNING"))
 		return ERR_OK;

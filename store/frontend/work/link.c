@@ -20,7 +20,7 @@ struct link {
 	struct works *ws;
 	uint64_t leader_id;
 	struct wire *wire;
-	bool is_ready; /* the leader has greeted: until then nothing has left */
+	bool is_ready;    /* the leader has greeted: until then nothing has left */
 	bool can_publish; /* FEATURE_PUBLISH */
 	struct buf early;
 	struct work *works; /* uthash, by id */

@@ -42,9 +42,9 @@ struct service_request {
 	bool is_granted, is_checked; /* is_checked: for a deadlock */
 	int64_t since_ms;
 	uint64_t leadership, visit;
-	int64_t interrupted_ms; /* a subscription: when its leadership ended; 0: it has not */
-	uint64_t generation;    /* the last one of that leadership */
-	bool may_have_missed;   /* a subscription: a commit that notifies its channel has an unknown outcome */
+	int64_t interrupted_ms;      /* a subscription: when its leadership ended; 0: it has not */
+	uint64_t generation;         /* the last one of that leadership */
+	bool may_have_missed;        /* a subscription: a commit that notifies its channel has an unknown outcome */
 	struct dq_value *own_params; /* of service_copy_lock; freed with the work */
 };
 

@@ -40,9 +40,9 @@ struct work {
 	bool is_busy;     /* an answer is owed */
 	bool is_tx;       /* begun */
 	bool is_lost, is_canceled;
-	bool has_answered; /* rows have been passed on: no other try */
-	bool is_guest;     /* another node's: it looks for another place itself */
-	int32_t pid;       /* of its session; 0: not known */
+	bool has_answered;            /* rows have been passed on: no other try */
+	bool is_guest;                /* another node's: it looks for another place itself */
+	int32_t pid;                  /* of its session; 0: not known */
 	bool is_committing;           /* it is in works.commits */
 	bool is_retained;             /* an abandoned lock in the `locks` of a commit */
 	LIST_ENTRY(work) commit_link; /* in either list */

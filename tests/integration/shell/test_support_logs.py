@@ -28,7 +28,8 @@ def bundle(top, engine, *options):
     (top / "b.tar").unlink(missing_ok=True)
     (top / "node.yaml").write_text(f"cluster: c\nnode: n1\naddress: 127.0.0.1\nstate_dir: {top}/state\nrun_dir: {top}/run\ninstances:\n"
                                    f"  - {{group: main, engine: {engine}, data_dir: {top}/data, port: 26000, bin_dir: /usr/bin, os_user: nobody}}\n")
-    subprocess.run([BIN / "mha-shell", "--node", f"unix:{top}/none", "support-bundle", *options, top / "b.tar", top / "node.yaml"], check=True, timeout=120)
+    subprocess.run([BIN / "mha-shell", "--node", f"unix:{top}/none", "support-bundle", *options, top / "b.tar", top / "node.yaml"],
+                   check=True, timeout=120)
     with tarfile.open(top / "b.tar") as tar:
         return b"".join(tar.extractfile(member).read() for member in tar if "databases/" in member.name).decode()
 
