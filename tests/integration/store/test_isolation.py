@@ -336,6 +336,14 @@ def test_a_timeout_in_a_write_keeps_the_savepoints(connect, sql):
     assert value(c, "PRAGMA integrity_check") == "ok"
 
 
+@pytest.mark.parametrize("sql", ["INSERT INTO box VALUES (2, 0, 1)", "SELECT * FROM box"])
+def test_a_timeout_after_using_an_rtree_can_be_rolled_back(connect, sql):
+    c = connect("DROP TABLE IF EXISTS box; CREATE VIRTUAL TABLE box USING rtree(id, low, high)",
+                "BEGIN; INSERT INTO box VALUES (1, 0, 1); SAVEPOINT s", sql, "SET LOCAL statement_timeout = 150")
+    assert [value(c, f"SELECT ({ENDLESS}) FROM a"), value(c, "ROLLBACK TO s; COMMIT")] == ["57014", None]
+    assert connect().execute("DELETE FROM box").rowcount == 1
+
+
 @pytest.mark.parametrize("is_first", [True, False])
 def test_a_write_can_be_canceled_in_a_group_with_an_endless_one(connect, node, is_first):  # noqa: F811
     small, endless, bystander = (connect("SELECT v FROM a") for _ in range(3))
