@@ -142,10 +142,13 @@ static void read_spellings(struct shadow *sh, const char *table, struct relation
 	sqlite3_finalize(stmt);
 }
 
+/* A view's column counts as indexed, because its table's may be. */
 static void read_indexes(struct shadow *sh, const char *table, struct relation_column *c)
 {
-	static const char sql[] = "SELECT count(*), max(k.seqno = 0 AND NOT i.partial AND k.coll = 'BINARY')"
-	                          " FROM pragma_index_list(?1) i, pragma_index_xinfo(i.name) k WHERE k.key AND k.name = ?2";
+	static const char sql[] =
+	        "SELECT count(*) OR ?1 COLLATE NOCASE IN (SELECT name FROM main.sqlite_master WHERE type = 'view'),"
+	        " max(k.seqno = 0 AND NOT i.partial AND k.coll = 'BINARY')"
+	        " FROM pragma_index_list(?1) i, pragma_index_xinfo(i.name) k WHERE k.key AND k.name = ?2";
 	sqlite3_stmt *stmt = NULL;
 
 	if (sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL) != SQLITE_OK)

@@ -23,9 +23,10 @@ bool char_key_can_search(const struct translator *t, const struct expr *column)
 	return is_key(column) && column->column->leads_index && !t->in->is_stored && column->relation != t->hidden;
 }
 
+/* The names are fixed, because GROUP BY and DISTINCT compare the text of expressions. */
 struct expr char_key_in(struct translator *t, const struct expr *column, const char *query)
 {
-	const char *values = sql_alias(t), *forms = sql_alias(t), *name = sql_quote(t, column->column->name, '"');
+	const char *values = "mha_values", *forms = "mha_forms", *name = sql_quote(t, column->column->name, '"');
 	const char *next = sql_format(t, "SELECT min(k.%s) FROM %s k WHERE k.%s > f.form AND k.%s < f.value || '!'", name,
 	                              column->relation->sql, name, name);
 	struct buf sql = {0};

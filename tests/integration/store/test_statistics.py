@@ -93,6 +93,22 @@ def test_a_char_key_is_searched_in_its_index(keys, rest, args, count):
     assert value(keys, f"SELECT count(*) FROM keyed k{', wanted w' if 'w.' in rest else ''} WHERE {trap} AND {rest}", *args) == count
 
 
+@pytest.mark.parametrize("rest", ["item WHERE {} AND id = 'k7' AND state = 'on'", "item WHERE {} AND site = 'a' AND code = 'c7'",
+                                  "items WHERE {} AND id = 'k7'"], ids=["two indexes", "composite", "view"])
+def test_the_most_selective_char_key_is_searched(keys, rest):
+    with keys.transaction(force_rollback=True):
+        keys.execute("CREATE TABLE item (id char(8) PRIMARY KEY, state char(3), site char(3), code char(8), UNIQUE (site, code));"
+                     "CREATE INDEX ON item (state); CREATE VIEW items AS SELECT * FROM item;"
+                     "INSERT INTO item SELECT 'k' || g, 'on', 'a', 'c' || g FROM generate_series(1, 2000) g; ANALYZE item")
+        assert value(keys, "SELECT count(*) FROM " + rest.format("1 / (code::text = 'c7')::int = 1")) == 1
+
+
+def test_a_list_of_char_keys_can_be_grouped_and_sorted(keys):
+    assert keys.execute("SELECT id IN ('a', 'b'), count(*) FROM keyed GROUP BY id IN ('a', 'b') ORDER BY 2").fetchone() == (True, 4)
+    assert keys.execute("SELECT DISTINCT id IN ('a', 'b') FROM keyed ORDER BY id IN ('a', 'b')").fetchall() == [(False,), (True,)]
+    assert value(keys, "SELECT count(*) FROM keyed WHERE id IN (SELECT id FROM keyed WHERE id IN ('a', 'b'))") == 4
+
+
 def test_a_char_column_without_an_index_gets_an_automatic_one(keys):
     keys.execute("CREATE TABLE unkeyed (id char(9)); INSERT INTO unkeyed SELECT id FROM keyed WHERE n = 0")
     assert value(keys, "SELECT count(u.id) FROM keyed k LEFT JOIN unkeyed u ON 1 / (u.id::text = k.id::text)::int = 1 AND u.id = k.id") == 2000
