@@ -43,6 +43,26 @@ def test_debians_options_and_older_notation_are_available(node):  # noqa: F811
         assert value(c, "DELETE FROM o") == "P0001"
 
 
+def test_a_union_keeps_the_types_of_its_first_select(node):  # noqa: F811
+    with node.pg3() as c, node.pg3(options="-c mha.dialect=postgresql") as postgresql:
+        c.execute("CREATE TABLE unit (id INTEGER, up INTEGER, name TEXT); INSERT INTO unit VALUES (1, NULL, 'a'), (2, 1, '007');"
+                  "CREATE VIEW total AS SELECT id, name FROM unit UNION ALL SELECT sum(id), max(name) FROM unit;"
+                  "CREATE VIEW mixed AS SELECT id FROM unit UNION ALL SELECT name FROM unit")
+        assert postgresql.execute("SELECT * FROM total WHERE name = 'a'").fetchall() == [(1, "a"), (3, "a")]
+        assert value(c, "WITH RECURSIVE tree AS (SELECT id, id AS root FROM unit UNION ALL SELECT u.id, root FROM unit u JOIN tree ON up = tree.id)"
+                        " SELECT count(*) FROM tree WHERE root = '1'") == 2
+        assert value(c, "SELECT type FROM pragma_table_info('mixed')") == "INTEGER"
+        assert value(c, "WITH m AS MATERIALIZED (SELECT id FROM mixed) SELECT group_concat(id) FROM m") == "1,2,a,007"
+
+
+def test_a_full_text_table_passes_the_check_after_each_write(node):  # noqa: F811
+    with node.pg3() as c:
+        c.execute("CREATE VIRTUAL TABLE words USING fts5(w)")
+        for _ in range(3):
+            c.execute("INSERT INTO words VALUES ('a')")
+            assert value(c, "PRAGMA integrity_check") == "ok"
+
+
 NEWER = [
     "CREATE VIEW v1 AS SELECT group_concat(v ORDER BY v) FROM t", "CREATE INDEX i1 ON t (octet_length(v))", "CREATE TABLE t1 (a CHECK (a < 1_000))",
     "CREATE TABLE t2 (a DEFAULT (unixepoch('subsec')))", "CREATE TABLE t3 (a, b AS (strftime('%F', a)))", "CREATE VIEW v2 AS SELECT iif(v, 1) FROM t",
