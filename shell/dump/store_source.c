@@ -74,8 +74,12 @@ static int check(sqlite3 *db, struct err *e)
 {
 	int rc = script_query(db, sqlite3_mprintf("SELECT count(*) FROM sqlite_schema"), refuse_empty, NULL, e);
 
+	if (rc == ERR_OK) /* a full-text index need not match its external content (docs/adr/0078) */
+		rc = script_exec(db, "PRAGMA verbatim_rows = ON", e);
 	if (rc == ERR_OK)
 		rc = script_query(db, sqlite3_mprintf("PRAGMA quick_check(1)"), check_verdict, NULL, e);
+	if (rc == ERR_OK)
+		rc = script_exec(db, "PRAGMA verbatim_rows = OFF", e);
 	return rc == ERR_OK ? script_query(db, sqlite3_mprintf("PRAGMA foreign_key_check"), refuse_orphan, NULL, e) : rc;
 }
 

@@ -106,6 +106,12 @@ def test_a_dump_that_was_saved_on_windows(shell, old, command):
     assert content(from_script(shell("store", "export", "-").stdout)) == content(sqlite3.connect(old))
 
 
+def test_a_full_text_index_need_not_cover_its_external_content(shell):
+    done = shell("store", "import", "-", input=b"CREATE TABLE t(v, w AS (v) STORED); INSERT INTO t VALUES ('draft');"
+                                               b"CREATE VIRTUAL TABLE notes USING fts4(v, content=t);")
+    assert done.returncode == 0, done.stderr
+
+
 def test_a_dump_of_a_newer_sqlite(shell):
     assert shell("store", "import", "-", input=rb"CREATE TABLE t(v); INSERT INTO t VALUES(unistr('a\u000ab\\'));").returncode == 0
     assert content(from_script(shell("store", "export", "-").stdout))[1]["t"] == repr([("a\nb\\",)])
