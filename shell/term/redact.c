@@ -39,10 +39,10 @@ struct pattern {
 static struct pattern plain_value = {.text = "^['\"]?(-?[0-9.]+ ?([kmgt]?b?|[um]?s|min|h|d)|on|off|true|false|yes|no)?['\"]?$",
                                      .flags = REG_ICASE};
 
-static struct pattern quotation = {.text = "(exit [0-9]+|signal [0-9]+ \\([^)]*\\)|last output): " /* a program's output */
-                                           "|(ERROR|FATAL|PANIC):|\\[ERROR]|during startup: "      /* a server's message */
-                                           "|[ (=]'|: \\\\?\""                                     /* a value in an error */
-                                           "| saved by [^:]*: |-> 400: "}; /* saved or rejected settings */
+static struct pattern quotation = {.text = "(exit [0-9]+|signal [0-9]+ \\([^)]*\\)|output|exited): " /* a program's output */
+                                           "|(ERROR|FATAL|PANIC):|\\[ERROR]|during startup: "        /* a server's message */
+                                           "|[ (=]'|: \\\\?\""                                       /* a value in an error */
+                                           "| saved by [^:]*: |-> [0-9]{3}: "}; /* settings; a request's result */
 
 /* Where the first match ends; -1 if there is none. */
 static int match(struct pattern *p, const char *text)
