@@ -16,6 +16,7 @@
 #define TRUST_SERVER  "server.pem" /* key and certificate of the database servers (replication_tls) */
 #define TRUST_INIT    "init.key"   /* the CA's key from `cluster init` until the store has it */
 #define TRUST_REVOKED "revoked"
+#define TRUST_ACCESS  "access.json" /* core/api/request/known.h */
 
 /* state_dir, tls (0700) and roster (0755) with the owner that the node's processes have. For `mhad join`; mhad's parent makes
  * them for itself. */

@@ -215,7 +215,8 @@ static int start(struct config *config, bool has_vipd, struct err *e)
 	member_set_hello();
 	helpers_connect();
 	records_start(&sh, lease_connected);
-	(void)member_load(NULL);
+	if (member_load(NULL))
+		known_load();
 	uv_signal_start(&run.sigterm, stop_asked, SIGTERM);
 	uv_signal_start(&run.sigint, stop_asked, SIGINT);
 	uv_prepare_start(&run.before_wait, prepare_to_wait);

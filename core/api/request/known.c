@@ -5,6 +5,8 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/crypto/digest.h"
+#include "core/crypto/tls.h"
+#include "core/crypto/trust_files.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"
 #include "core/node/node.h"
@@ -14,6 +16,7 @@
 #include "core/trust/trust.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +24,7 @@
 #define UNKNOWN_MS     1000 /* for a token that may be new */
 #define PATIENCE_MS    1000 /* then the request is answered with what there is */
 #define READ_MS        5000
+#define SAVE_RETRY_MS  5000
 #define LIST_MAX_BYTES (LINK_FRAME_MAX / 2)
 
 struct response {
@@ -34,6 +38,8 @@ static struct {
 	int source;            /* the leader that has read the access list, or NODE_NONE */
 	uint64_t generation;   /* of the last such leader */
 	node_set sent_to;
+	json_t *saved; /* the access list on disk, apart from its version; NULL: none */
+	int64_t save_retry_ms;
 	unsigned changes, asked_changes; /* calls of known_forget: so far, and before the running read */
 	uint64_t asked_generation;       /* 0: that read is of the local copy */
 	int64_t read_ms;
@@ -70,6 +76,50 @@ static void replace(json_t **kept, json_t *value)
 	*kept = json_incref(value);
 }
 
+void known_load(void)
+{
+	json_auto_t *file = NULL;
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/tls/" TRUST_ACCESS, this_node->config->state_dir);
+	file = json_load_file(path, 0, NULL);
+	if (strcmp(object_text(file, "uuid"), this_node->member.uuid) != 0)
+		return;
+	replace(&known.saved, json_object_get(file, "access"));
+	replace(&known.access, known.saved);
+}
+
+static bool is_saved(const char *key)
+{
+	return json_equal(json_object_get(known.access, key), json_object_get(known.saved, key));
+}
+
+/* A store that starts without a quorum has only its last snapshot, which lacks new tokens and still has dropped ones.
+ * A new version alone is not saved, so that a failover does not wait for the disk. */
+static void save_access(void)
+{
+	struct err e = ERR_INIT;
+
+	if (known.saved == known.access || !known_is_current() || !this_node->member.is_member ||
+	    tls_is_off(this_node->config) || clock_now_ms() < known.save_retry_ms)
+		return;
+	if (!is_saved("tokens") || !is_saved("admins")) {
+		json_auto_t *file = json_pack("{s:s,s:O}", "uuid", this_node->member.uuid, "access", known.access);
+		char *text = json_dumps(file, JSON_COMPACT);
+		int rc = trust_files_save(this_node->config, TRUST_ACCESS, text, &e);
+
+		free(text);
+		if (rc != ERR_OK) {
+			if (known.save_retry_ms == 0)
+				log_warn("api", "could not save the access list: %s -> retrying", e.text);
+			known.save_retry_ms = clock_now_ms() + SAVE_RETRY_MS;
+			return;
+		}
+	}
+	known.save_retry_ms = 0;
+	replace(&known.saved, known.access);
+}
+
 static void send_access(void)
 {
 	if (!node_is_controller() || !known_is_current())
@@ -101,6 +151,7 @@ void known_frame(int node, const char *type, const json_t *o)
 		return; /* too large: the local copy of the store has to do */
 	known.source = node;
 	replace(&known.access, access);
+	save_access();
 }
 
 void known_link_down(int node)
@@ -119,7 +170,7 @@ static void take_access(json_t *access)
 		known.generation = this_node->generation;
 		replace(&known.access, access);
 		send_access();
-	} else if (!known_is_current() && (known.generation == 0 || object_number(access, "version") > known_version())) {
+	} else if (!known_is_current() && (known.access == NULL || object_number(access, "version") > known_version())) {
 		replace(&known.access, access);
 	}
 }
@@ -250,6 +301,7 @@ void known_tick(void)
 	if (node_is_controller() && !known_is_current() && is_older(UNKNOWN_MS))
 		ask();
 	send_access();
+	save_access();
 	if (known.waiting.count > 0 && clock_now_ms() >= known.until_ms)
 		waiting_serve(&known.waiting, known.next);
 }

@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+void known_load(void); /* at the start of a member: the last list that a leader has sent */
 void known_tick(void);
 void known_frame(int node, const char *type, const json_t *o);
 void known_link_down(int node);
