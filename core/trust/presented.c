@@ -140,14 +140,22 @@ void presented_by_admin(const char *name, const struct credential *credential)
 	     credential->not_after_s);
 }
 
-void presented_put_join(struct buf *sql, const char *name, const struct credential *credential)
+void presented_put_join(struct buf *sql, const char *name, const char *serial, int64_t not_after_s)
 {
 	struct certificate c = {0};
 
-	note(&c, PKI_NODE, name, credential->serial, credential->not_after_s);
+	note(&c, PKI_NODE, name, serial, not_after_s);
 	/* An older release forwards no serial, and the host may have returned with the certificate that it had. */
 	if (!is_enabled() || !c.needs_row)
 		return;
+	/* A new CA may repeat the serials of the old one, and a revocation must not hit another member. */
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		const struct certificate *used = &presented.nodes[node];
+
+		if (!this_node->config->nodes[node].is_removed)
+			sql_add(sql, "UPDATE certificate SET name = ?, not_after = ? * 1000 WHERE serial = ? AND name = ?;",
+			        used->name, used->not_after_s, used->serial, name);
+	}
 	sql_add(sql,
 	        "UPDATE certificate SET revoked_at = ? WHERE kind = 'node' AND name = ? AND serial <> ? AND revoked_at = 0;",
 	        clock_wall_ms(), name, c.serial);

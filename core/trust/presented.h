@@ -18,6 +18,6 @@ bool presented_is_missing(int node);
 void presented_by_admin(const char *name, const struct credential *credential);
 
 /* Appends the statements for a join with this certificate: they record it, and revoke the others of that name. */
-void presented_put_join(struct buf *sql, const char *name, const struct credential *credential);
+void presented_put_join(struct buf *sql, const char *name, const char *serial, int64_t not_after_s);
 
 #endif

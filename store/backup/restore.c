@@ -31,8 +31,8 @@ static const char *const warnings[] = {
         "SELECT 'revocations, dropped users and password changes after the backup are not restored: repeat them' AS text",
 };
 
-/* Removes what belongs to the old cluster alone. Any of its tokens may have been dropped since the backup. Revocations stay,
- * because an external CA outlives the cluster. */
+/* Removes what belongs to the old cluster alone. Any of its tokens may have been dropped since the backup. An external CA
+ * outlives the cluster, so its certificates stay listed, and revocations stay. */
 static const char *const settle[] = {
         "UPDATE number_floor SET number = number + " NUMBER_STEP,
         "INSERT OR REPLACE INTO number_floor (name, number) SELECT 'epoch:' || name, epoch + " NUMBER_STEP " FROM db_group",
@@ -49,12 +49,12 @@ static const char *const settle[] = {
         "DELETE FROM vip",
         "DELETE FROM operation",
         "DELETE FROM decision_guard",
+        "DELETE FROM certificate WHERE revoked_at = 0 AND (SELECT key FROM secret_ca) <> ''",
         "DELETE FROM secret_ca",
         "DELETE FROM secret_join",
         "DELETE FROM secret_token",
         "UPDATE certificate SET revoked_at = (SELECT removed_at FROM roster r WHERE r.name = certificate.name) WHERE kind = "
         "'node' AND revoked_at = 0 AND name IN (SELECT name FROM roster WHERE removed_at > 0)",
-        "DELETE FROM certificate WHERE revoked_at = 0",
         "DELETE FROM policy WHERE name GLOB 'fingerprint:*'",
         "DELETE FROM roster",
         "DELETE FROM policy WHERE name = '" MAPPING_ROW "'",

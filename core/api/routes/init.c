@@ -23,6 +23,7 @@
 #include "core/records/policy_rows.h"
 #include "core/records/records.h"
 #include "core/records/secrets.h"
+#include "core/trust/presented.h"
 #include "core/trust/trust.h"
 
 #include <stdlib.h>
@@ -155,6 +156,7 @@ static void add_trust(struct init_job *j, struct buf *b)
 {
 	const struct config *c = this_node->config;
 	struct pki_info info;
+	struct creds *creds;
 
 	nodes_add_row(b, "INSERT " ROSTER_ROW ";",
 	              &(struct config_node){.name = c->node,
@@ -169,8 +171,13 @@ static void add_trust(struct init_job *j, struct buf *b)
 		return;
 	sql_add(b, "INSERT INTO secret_ca (id, cert, key, created_at) VALUES (1, ?, ?, ?);", j->ca != NULL ? j->ca : "",
 	        j->ca_key != NULL ? j->ca_key : "", clock_wall_ms());
-	if (j->cert != NULL && pki_describe(j->cert, &info, NULL) == ERR_OK)
+	if (j->cert != NULL && pki_describe(j->cert, &info, NULL) == ERR_OK) {
+		buf_puts(b, "DELETE FROM certificate WHERE revoked_at = 0;"); /* restored rows of an external CA */
 		trust_certificate_row(b, &info);
+	} else if (creds_load(c, false, &creds, NULL) == ERR_OK) {
+		presented_put_join(b, c->node, creds->own.serial, creds->own.not_after_s);
+		creds_unref(creds);
+	}
 }
 
 static void add_cluster(struct init_job *j, struct buf *b, int64_t now)

@@ -164,7 +164,7 @@ static void record(struct join_job *j)
 	                                    .peer_port = j->peer_port,
 	                                    .raft_port = j->raft_port,
 	                                    .sql_port = j->sql_port});
-	presented_put_join(&sql, j->node, http_credential(j->http));
+	presented_put_join(&sql, j->node, http_credential(j->http)->serial, http_credential(j->http)->not_after_s);
 	buf_puts(&sql, "UPDATE roster_number SET number = number + 1;");
 	snprintf(event, sizeof event, "admitted node %s (%s) at %s with a join token", j->node, j->role, j->address);
 	str_copy(i.subject.name, sizeof i.subject.name, j->node);
