@@ -23,6 +23,7 @@
 #define FORWARDS_MAX    64
 #define GET_MS          45000  /* a long poll takes up to 30 s */
 #define POST_MS         175000 /* mha-shell waits 180 s for a switchover */
+#define RELINK_MS       4000   /* longer than the leader waits for the confirmations of a revocation */
 #define REQUEST_MAX     (160 * 1024)
 #define LINK_FILLED_MAX (1024 * 1024) /* beyond 2 MiB the link is dropped, and heartbeats need room too */
 
@@ -187,9 +188,17 @@ void forward_link_down(const char *peer)
 	unsigned i;
 
 	snprintf(why, sizeof why, "lost the connection to the leader, %s", peer);
-	for (i = 0; i < FORWARDS_MAX; i++)
-		if (forwards.list[i].id != 0 && strcmp(forwards.list[i].node, peer) == 0)
-			give_up(&forwards.list[i], why);
+	for (i = 0; i < FORWARDS_MAX; i++) {
+		struct forwarded *w = &forwards.list[i];
+
+		if (w->id == 0 || strcmp(w->node, peer) != 0)
+			continue;
+		/* Revoking a replaced certificate closes the links that were opened with it. The response uses the next one. */
+		if (strcmp(http_path(w->http), "/v1/certs/revoke") == 0)
+			w->until_ms = clock_now_ms() + RELINK_MS;
+		else
+			give_up(w, why);
+	}
 }
 
 void forward_tick(void)

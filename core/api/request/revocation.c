@@ -22,6 +22,7 @@ struct revocation {
 	json_t *response;
 	char serial[SERIAL_SIZE];
 	node_set peer_ports, raft_ports; /* that have confirmed */
+	node_set reachable;              /* at the start: the revocation may close links, which then reconnect */
 	int64_t ask_ms, deadline_ms;
 };
 
@@ -43,6 +44,9 @@ void revocation_confirm(struct http_request *r, const char *serial, json_t *resp
 	str_copy(v->serial, sizeof v->serial, serial);
 	if (serial[0] == '\0')
 		v->raft_ports = ~v->raft_ports; /* they accept no tokens */
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
+		if (node == this_node->self || link_is_up(this_node->hub, node_name(node)))
+			v->reachable |= node_bit(node);
 	LIST_INSERT_HEAD(&revocations, v, entry);
 }
 
@@ -84,8 +88,7 @@ static bool ask_nodes(const struct revocation *v)
 	if (!known_is_current())
 		return true; /* its version is from before the revocation */
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
-		if ((v->peer_ports & v->raft_ports & node_bit(node)) != 0 ||
-		    (node != this_node->self && !link_is_up(this_node->hub, node_name(node))))
+		if ((v->peer_ports & v->raft_ports & node_bit(node)) != 0 || (v->reachable & node_bit(node)) == 0)
 			continue;
 		is_waiting = true;
 		outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:I}", "t", "api-revocation", "id", v->id, "serial", v->serial,
