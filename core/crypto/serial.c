@@ -18,11 +18,13 @@ static const char *skip(const char *text, const char *prefix)
 bool serial_parse(const char *text, char ret[SERIAL_SIZE])
 {
 	const char *end = text + strlen(text);
-	const char *bracket = text + strspn(text, "-0123456789 ");
+	const char *bracket;
 	char digits[SERIAL_SIZE] = "00";
 	size_t count = 0;
 	bool has_digit = false;
 
+	text = skip(text, "Serial Number:");
+	bracket = text + strspn(text, "-0123456789 ");
 	if (*bracket == '(' && end[-1] == ')') {
 		text = bracket + 1;
 		end--;

@@ -293,8 +293,10 @@ static void a_long_name_of_an_administrator_is_shortened(void **state)
 
 static void serials_are_read_as_other_tools_print_them(void **state)
 {
-	static const char *const same[] = {"0a1b",        "a1b",   "000A1B",       "0A:1B", " 00 0a 1b\n",
-	                                   "serial=0A1B", "0xa1b", "2587 (0xa1b)", "-0A1B", "\u200e0a 1b"};
+	static const char *const same[] = {"0a1b",  "a1b",          "000A1B",
+	                                   "0A:1B", " 00 0a 1b\n",  "serial=0A1B",
+	                                   "0xa1b", "2587 (0xa1b)", "  Serial Number: 2587 (0xa1b)",
+	                                   "-0A1B", "\u200e0a 1b"};
 	static const char *const invalid[] = {"",  ":",   "0x",      "()",
 	                                      "(", "ann", "12 (0xc", "1234567890123456789012345678901234567890123456"};
 	char serial[SERIAL_SIZE];
