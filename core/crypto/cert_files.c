@@ -12,11 +12,15 @@
 int cert_files_check_node(const struct config *c, bool needs_valid_dates, struct pki_expiry *ret, struct err *e)
 {
 	STACK_OF(X509) * issuers;
-	struct creds *k;
+	struct creds *k = NULL;
 	int rc = creds_load(c, needs_valid_dates, &k, e);
 
-	if (rc != ERR_OK)
+	if (rc == ERR_OK)
+		rc = creds_check_unrevoked(c, k, e);
+	if (rc != ERR_OK) {
+		creds_unref(k);
 		return rc;
+	}
 	issuers = sk_X509_dup(k->ca);
 	if (issuers != NULL && X509_add_certs(issuers, k->chain, X509_ADD_FLAG_DEFAULT) == 1)
 		*ret = pki_chain_expiry(k->cert, issuers);

@@ -118,7 +118,8 @@ static void look(struct tls *t)
 	creds_look(t->config, &stamp);
 	if (memcmp(&stamp, &t->stamp, sizeof stamp) == 0)
 		return;
-	if (creds_load(t->config, true, &k, &e) != ERR_OK) {
+	if (creds_load(t->config, true, &k, &e) != ERR_OK || creds_check_unrevoked(t->config, k, &e) != ERR_OK) {
+		creds_unref(k);
 		t->files_seen = 0; /* the same files may become valid later */
 		refuse(t, &stamp, &e);
 		return;

@@ -281,6 +281,13 @@ static int check_cert(const struct config *c, const struct creds *k, struct err 
 	return check_owner(c, k, e);
 }
 
+int creds_check_unrevoked(const struct config *c, const struct creds *k, struct err *e)
+{
+	if (k->is_managed || !creds_is_revoked(k, k->own.serial))
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "%s: the certificate has been revoked: get a new one from your CA", c->tls.cert);
+}
+
 static int check_all(const struct config *c, bool needs_valid_dates, struct creds *k, struct err *e)
 {
 	char path[PATH_CAP], other[PATH_CAP];

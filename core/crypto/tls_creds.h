@@ -43,6 +43,9 @@ void creds_look(const struct config *c, struct creds_stamp *ret); /* missing fil
  * *ret is returned with one reference: creds_unref. */
 int creds_load(const struct config *c, bool needs_valid_dates, struct creds **ret, struct err *e) MUST_USE;
 
+/* ERR_REFUSED: the node's own certificate is from the operator's CA, and revoked. */
+int creds_check_unrevoked(const struct config *c, const struct creds *k, struct err *e) MUST_USE;
+
 /* The same certificates with `revoked` read again: it counts also while the other files do not fit each other. */
 int creds_reload_revoked(const struct config *c, const struct creds *old, struct creds **ret, struct err *e) MUST_USE;
 struct creds *creds_ref(struct creds *k);

@@ -150,8 +150,11 @@ int admit_node(const struct config *c, const struct token *t, struct join_reply 
 		rc = join_post(c, t, body, reply, e);
 	}
 	if (rc == ERR_AMBIGUOUS)
-		str_copy(reply->hint, sizeof reply->hint,
-		         "if `mha-shell node list` shows this node, remove it and use a new join token");
+		snprintf(reply->hint, sizeof reply->hint,
+		         "if `mha-shell node list` shows this node, remove it and use a new join token%s",
+		         strcmp(t->mode, "files") == 0
+		                 ? "; otherwise check whether tls.cert has expired or is revoked (`mha-shell cert show`)"
+		                 : "");
 	if (rc == ERR_OK) {
 		rc = take_answer(c, t, reply->text, key, e);
 		free(reply->text);
