@@ -1,5 +1,6 @@
 """Each kind of credential and each way to lose it, on each port, with both kinds of CA."""
 
+import json
 import shutil
 import subprocess
 
@@ -194,7 +195,11 @@ def test_a_node_forms_a_quorum_with_those_that_joined_while_it_was_off(site):
     n3.stop()
     n4 = site.join(n1, 4)
     n5 = site.join(n1, 5)
-    wait_for("five voters", lambda: n1.online() and all(node["role"] == "voter" for node in ask(n1, "cluster", "status")["nodes"]))
+
+    def are_all_voters():
+        done = n1.shell("-f", "json", "cluster", "status", check=False)
+        return done.returncode == 0 and all(node["role"] == "voter" for node in json.loads(done.stdout)["nodes"])
+    wait_for("five voters", are_all_voters)
     n1.stop()
     n2.stop()
     if site.company:  # the manual's step: a company's certificate proves no join
@@ -223,3 +228,86 @@ def test_a_host_joins_again_with_its_company_certificate_after_a_removal_or_reco
         wait_settled([n1])
         site.join(n1, 2, certificate)
         check({"member": (certificate, MEMBER)}, [n1])
+
+
+def test_a_node_that_restarts_without_a_quorum_knows_the_tokens():
+    with Site("managed") as site:
+        n1, n2 = site.cluster(2)
+        kept, dropped = new_token(n1, "kept", "read"), new_token(n1, "dropped", "read")
+        assert ask(n1, "token", "drop", "dropped")["unconfirmed"] == []
+        n2.stop()
+        n1.stop()
+        n2.start()
+        wait_for("the store", lambda: psql(n2, "SHOW mha.node"))
+        assert [token.http(n2, "/metrics") for token in (kept, dropped, kept)] == [200, 401, 200]
+
+
+@pytest.mark.long
+def test_lost_hosts_stay_out_when_a_restored_cluster_uses_their_names():
+    with Site("company") as site:
+        old = n1, _ = site.cluster(2)
+        lost = [site.certificate_of(node) for node in old]
+        ann = site.admin(n1, "ann")
+        assert ann.http(n1, "/v1/status") == 200
+        wait_for("the rows", lambda: all(row_of(n1, credential) for credential in (ann, *lost)))
+        backup = ask(n1, "store", "backup")["path"]
+        for node in old:
+            node.stop()
+        n1 = site.host(1)
+        n1.shell("-y", "cluster", "init", "--restore", backup)
+        wait_settled([n1])
+        assert row_of(n1, ann) and row_of(n1, lost[1])
+        n2 = site.join(n1, 2)
+        check({"old n1": (lost[0], NOTHING), "old n2": (lost[1], NOTHING), "administrator": (ann, ADMIN)}, [n1, n2])
+
+
+def renew(site, node):
+    """Returns when both ports use the new certificate."""
+    if site.company:
+        site.issue(node.name).pem.replace(node.dir.parent / "own.pem")
+    else:
+        node.shell("cert", "rotate", node.name)
+    wait_for("the renewal", lambda: node.log.read_text().count("using certificate") >= 2)
+
+
+@pytest.mark.long
+def test_a_join_revokes_no_serial_that_another_member_uses():
+    with Site("company") as site:
+        n1, = site.cluster(1)
+        counter = site.dir / "ca/ca.srl"
+        counter.write_text("10\n")
+        site.join(n1, 2).stop()
+        counter.write_text("10\n")  # as with a new CA
+        renew(site, n1)
+        n1.shell("-y", "node", "remove", "n2")
+        n2 = site.join(n1, 2)
+        check({"member": (site.certificate_of(n1), MEMBER)}, [n2])
+
+
+@pytest.mark.long
+def test_a_follower_revokes_the_certificate_that_its_link_was_opened_with(site):
+    nodes = _, n2 = site.cluster(2)
+    for node in nodes:
+        old = site.certificate_of(node)
+        renew(site, node)
+        if site.company:
+            wait_for("the new row", lambda node=node: row_of(node, site.certificate_of(node)))
+        else:
+            wait_for("the rotation", lambda old=old: row_of(n2, old)["revoked"])
+        assert ask(n2, "cert", "revoke", old.serial)["unconfirmed"] == []
+        check({"replaced": (old, NOTHING)}, nodes)
+
+
+@pytest.mark.long
+def test_a_revoked_certificate_file_is_refused_and_reported():
+    with Site("company") as site:
+        n1, = site.cluster(1)
+        first, second = site.issue("n1"), site.issue("n2")
+        n1.shell("-y", "cert", "revoke", first.serial)
+        first.pem.replace(n1.dir.parent / "own.pem")
+        wait_for("the health reason", lambda: "has been revoked" in n1.shell("cluster", "status").stdout)
+        done = subprocess.run([n1.programs + "/mhad", "--check", "--config", n1.config], capture_output=True, text=True, check=False)
+        assert done.returncode != 0 and "has been revoked" in done.stderr
+        assert ask(n1, "cert", "revoke", second.serial)["unconfirmed"] == []
+        assert "is revoked (`mha-shell cert show`)" in site.host(2, second).join(n1.invite("n2")).stderr
+        wait_settled([n1, site.join(n1, 3)])
