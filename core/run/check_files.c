@@ -164,7 +164,7 @@ static int check_certificates(const struct config *c, struct err *e)
 		rc = check_access(files[i][0], files[i][1], c->user, R_OK, e);
 	if (rc == ERR_OK && can_read(c->tls.key))
 		rc = check_node_certificate(c, e);
-	if (rc == ERR_OK && can_read(c->tls.server))
+	if (rc == ERR_OK && can_read(c->tls.server) && c->instances_count + c->engines_count > 0)
 		rc = check_server_certificate(c, e);
 	if (rc == ERR_OK && can_read(c->sql.key))
 		rc = cert_files_check_sql(c, &expiry, e);
