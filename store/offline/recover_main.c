@@ -106,7 +106,7 @@ static int ask(const struct request *r, const struct recover_entry *own, struct 
 	fprintf(stderr,
 	        "Node %s is at term %" PRIu64 ", entry %" PRIu64 " of cluster %s (compared with %u other survivors).\n"
 	        "Writes that exist only on the lost nodes will be lost, even if acknowledged.\n"
-	        "The other members will be removed and their certificates revoked.\n"
+	        "The other members will be removed and their certificates refused.\n"
 	        "To rejoin them, empty their state directories and run `mha-shell node add`.\n",
 	        own->node, own->term, own->index, own->cluster, r->with_count);
 	if (r->known_cluster == NULL && isatty(STDIN_FILENO)) {
