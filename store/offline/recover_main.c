@@ -25,9 +25,12 @@ struct request {
 };
 
 static const struct option longs[] = {
-        {"config", required_argument, NULL, 'c'}, {"compare", no_argument, NULL, 'p'},
-        {"with", required_argument, NULL, 'w'},   {"yes-i-know-the-cluster", required_argument, NULL, 'y'},
-        {"help", no_argument, NULL, 'h'},         {"repair", no_argument, NULL, 'r'},
+        {"config", required_argument, NULL, 'c'},
+        {"compare", no_argument, NULL, 'p'},
+        {"with", required_argument, NULL, 'w'},
+        {"yes-i-know-the-cluster", required_argument, NULL, 'y'},
+        {"help", no_argument, NULL, 'h'},
+        {"repair", no_argument, NULL, 'r'},
         {NULL, 0, NULL, 0},
 };
 

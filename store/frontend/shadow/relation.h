@@ -16,8 +16,8 @@ struct relation_column {
 	uint32_t canonical_oid; /* sqltype_canonical_oid() */
 	bool is_key, is_not_null, is_generated;
 	bool is_indexed, leads_index; /* of a char(n) only; leads: an index of all rows begins with it */
-	bool keeps_spelling; /* a boolean or bytea that the sqlite dialect must not convert (text/spelling.h) */
-	bool is_rowid;       /* NULL gives it the next number */
+	bool keeps_spelling;          /* a boolean or bytea that the sqlite dialect must not convert (text/spelling.h) */
+	bool is_rowid;                /* NULL gives it the next number */
 };
 
 struct relation {
