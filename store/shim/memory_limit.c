@@ -110,6 +110,8 @@ __attribute__((constructor)) static void install(void)
 	methods.xRealloc = resize;
 	methods.xFree = release;
 	(void)sqlite3_config(SQLITE_CONFIG_MALLOC, &methods); /* allowed whenever the first call is */
+	/* Nothing reads these statistics, and they take a global mutex for every allocation. */
+	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
 }
 
 void memory_limit_begin(bool is_read)
