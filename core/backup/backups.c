@@ -4,12 +4,14 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/jobs/job_rows.h"
 #include "core/link/message.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define CALL_MS  5000
@@ -17,35 +19,21 @@
 #define RETRY_MS 600000 /* after a failure */
 #define KEPT     "100"
 
+/* The job is not stored, because mha-stored on this node does the work. */
 static struct {
+	struct job job;
+	struct job_saving saving;
+	char *to;
 	struct http_request *http; /* who waits for the end, NULL */
-	bool is_running;           /* mha_backup was asked for, its end was not seen */
-	bool is_asking;
 	backups_dump_cb *dumped;   /* NULL: the running one is an ordinary backup */
+	bool is_asking;
+	enum step_outcome outcome; /* of the step's last query */
+	struct err error;
 	int64_t poll_ms, retry_ms; /* CLOCK_BOOTTIME */
 	uint64_t generation;       /* under which last_wall_ms was read */
 	int64_t last_wall_ms;      /* begin of the newest good one, of any node */
-	int64_t begun_ms;          /* of the running one */
-	char phase[16];            /* same: reading, writing, command; "" not known yet */
-	uint64_t data_bytes;       /* same: of the databases in it */
-} backups;
-
-static bool end_dump(const char *error, int64_t begun_at, int64_t dump_ms)
-{
-	if (backups.dumped == NULL)
-		return false;
-	backups.dumped(error, begun_at, dump_ms);
-	backups.dumped = NULL;
-	return true;
-}
-
-static void answer_error(enum err_code code, const char *text)
-{
-	end_dump(text[0] != '\0' ? text : "the store did not respond", 0, 0);
-	if (backups.http != NULL)
-		api_error(backups.http, code, text, "see the log of this node and `mha-shell store status`");
-	backups.http = NULL;
-}
+	PGresult *status;          /* of the running one: the last row of SHOW mha.backup; NULL: none yet */
+} backups = {.job = {.saving = &backups.saving}};
 
 /* --- what came of it --- */
 
@@ -67,91 +55,160 @@ static void record(const PGresult *res, bool is_ok)
 	txn_commit(&q, CALL_MS, NULL, NULL);
 }
 
-static void refused(const char *why)
+static void respond(const PGresult *res, const char *error)
 {
-	backups.is_running = false;
-	backups.retry_ms = clock_now_ms() + RETRY_MS;
-	if (backups.http == NULL)
-		log_warn("backup", "could not start: %s", why);
-	answer_error(ERR_REFUSED, why);
-}
-
-static void ended(const PGresult *res)
-{
-	bool is_ok = strcmp(PQgetvalue(res, 0, 0), "ok") == 0;
-
-	backups.is_running = false;
-	if (end_dump(PQgetvalue(res, 0, 7), records_number(res, 0, 4), records_number(res, 0, 5)))
-		return;
-	if (is_ok)
-		backups.last_wall_ms = records_number(res, 0, 4);
+	if (error[0] != '\0')
+		api_error(backups.http, backups.error.code, error, "see the log of this node and `mha-shell store status`");
 	else
-		backups.retry_ms = clock_now_ms() + RETRY_MS;
-	record(res, is_ok);
-	if (!is_ok) {
-		answer_error(ERR_IO, PQgetvalue(res, 0, 7));
-		return;
-	}
-	if (backups.http != NULL)
 		api_json(backups.http, 200,
 		         json_pack("{s:s,s:s,s:I,s:I,s:I}", "node", this_node->config->node, "path", PQgetvalue(res, 0, 1),
 		                   "bytes", (json_int_t)records_number(res, 0, 2), "dump_ms",
 		                   (json_int_t)records_number(res, 0, 5), "took_ms", (json_int_t)records_number(res, 0, 6)));
+}
+
+static void ended(void *owner)
+{
+	const PGresult *res = backups.status;
+	const char *error = backups.job.record.error;
+
+	(void)owner;
+	if (backups.error.code == ERR_REFUSED) {
+		backups.retry_ms = backups.job.now_ms + RETRY_MS;
+		if (backups.http == NULL)
+			log_warn("backup", "could not start: %s", error);
+	}
+	if (backups.dumped != NULL && res == NULL)
+		backups.dumped(error, 0, 0);
+	else if (backups.dumped != NULL)
+		backups.dumped(error, records_number(res, 0, 4), records_number(res, 0, 5));
+	else if (backups.http != NULL)
+		respond(res, error);
+	backups.dumped = NULL;
 	backups.http = NULL;
+	PQclear(backups.status);
+	backups.status = NULL;
+	free(backups.to);
+}
+
+json_t *backups_progress(void)
+{
+	bool is_known = PQnfields(backups.status) >= 10;
+
+	if (!job_is_running(&backups.job))
+		return json_null();
+	return json_pack("{s:s,s:I,s:I}", "phase", is_known ? PQgetvalue(backups.status, 0, 8) : "", "data_bytes",
+	                 (json_int_t)(is_known ? records_number(backups.status, 0, 9) : 0), "running_ms",
+	                 (json_int_t)(clock_now_ms() - backups.job.begun_ms));
+}
+
+/* --- the steps --- */
+
+static void fail(enum err_code code, const char *text)
+{
+	(void)err_set(&backups.error, code, "%s", text[0] != '\0' ? text : "the store did not respond");
+	backups.outcome = STEP_FAILED;
+}
+
+/* Repeats the query until its callback has set an outcome. */
+static enum step_outcome ask(const char *sql, store_cb cb, struct err *e)
+{
+	if (backups.job.is_first_call) {
+		backups.outcome = STEP_WAITING;
+		backups.poll_ms = 0;
+	}
+	if (backups.outcome == STEP_WAITING && !backups.is_asking && backups.job.now_ms >= backups.poll_ms) {
+		backups.is_asking = true;
+		backups.poll_ms = backups.job.now_ms + POLL_MS;
+		job_note_progress(&backups.job, backups.job.now_ms);
+		records_query(sql, CALL_MS, cb, NULL);
+	}
+	*e = backups.error;
+	return backups.outcome;
+}
+
+static void begun(void *arg, const struct store_answer *got)
+{
+	(void)arg;
+	backups.is_asking = false;
+	backups.outcome = STEP_DONE;
+	if (got->outcome != STORE_DONE)
+		fail(ERR_REFUSED, got->message);
+}
+
+static enum step_outcome start_writing(void *owner, struct err *e)
+{
+	(void)owner;
+	return ask(sql_bind("CALL mha_backup(?)", backups.to), begun, e);
 }
 
 static void polled(void *arg, const struct store_answer *got)
 {
 	(void)arg;
 	backups.is_asking = false;
-	backups.poll_ms = clock_now_ms() + POLL_MS;
 	if (!store_has_row(got) || PQnfields(got->res) < 8) {
-		backups.is_running = false;
-		answer_error(ERR_IO, got->message);
+		fail(ERR_IO, got->message);
 	} else if (strcmp(PQgetvalue(got->res, 0, 0), "none") == 0) {
-		backups.is_running = false; /* mha-stored was restarted */
-		answer_error(ERR_IO, "the store was restarted during the backup");
+		fail(ERR_IO, "the store was restarted during the backup");
 	} else if (strcmp(PQgetvalue(got->res, 0, 0), "refused") == 0) {
-		refused(PQgetvalue(got->res, 0, 7));
-	} else if (strcmp(PQgetvalue(got->res, 0, 0), "running") != 0) {
-		ended(got->res);
-	} else if (PQnfields(got->res) >= 10) {
-		str_copy(backups.phase, sizeof backups.phase, PQgetvalue(got->res, 0, 8));
-		backups.data_bytes = records_number(got->res, 0, 9);
+		fail(ERR_REFUSED, PQgetvalue(got->res, 0, 7));
+	} else {
+		PQclear(backups.status);
+		backups.status = PQcopyResult(got->res, PG_COPYRES_TUPLES);
+		if (strcmp(PQgetvalue(got->res, 0, 0), "running") != 0)
+			backups.outcome = STEP_DONE;
 	}
 }
 
-json_t *backups_progress(void)
+static enum step_outcome await_file(void *owner, struct err *e)
 {
-	if (!backups.is_running)
-		return json_null();
-	return json_pack("{s:s,s:I,s:I}", "phase", backups.phase, "data_bytes", (json_int_t)backups.data_bytes, "running_ms",
-	                 (json_int_t)(clock_now_ms() - backups.begun_ms));
+	(void)owner;
+	if (!backups.job.is_first_call && !records_is_connected())
+		return STEP_WAITING;
+	return ask("SHOW mha.backup", polled, e);
 }
+
+static enum step_outcome record_result(void *owner, struct err *e)
+{
+	bool is_ok = strcmp(PQgetvalue(backups.status, 0, 0), "ok") == 0;
+
+	(void)owner;
+	if (backups.dumped == NULL) {
+		record(backups.status, is_ok);
+		if (is_ok)
+			backups.last_wall_ms = records_number(backups.status, 0, 4);
+		else
+			backups.retry_ms = backups.job.now_ms + RETRY_MS;
+	}
+	if (is_ok)
+		return STEP_DONE;
+	fail(ERR_IO, PQgetvalue(backups.status, 0, 7));
+	*e = backups.error;
+	return STEP_FAILED;
+}
+
+static const struct job_step steps[] = {
+        {start_writing, "starting", 0, 0},
+        {await_file, "waiting for the store", 0, 0},
+        {record_result, "recording", 0, 0},
+        {0},
+};
+
+static const struct job_type backup_type = {.steps = steps, .end = ended};
 
 /* --- begin --- */
 
-static void begun(void *arg, const struct store_answer *got)
-{
-	(void)arg;
-	backups.is_asking = false;
-	if (got->outcome != STORE_DONE)
-		refused(got->message);
-}
-
 void backups_begin(const char *to, struct http_request *r)
 {
-	if (backups.is_running || backups.is_asking) {
+	if (backups_is_busy()) {
 		if (r != NULL)
 			api_error(r, ERR_REFUSED, "a backup is already in progress", "see `mha-shell store status`");
 		return;
 	}
 	backups.http = r;
-	backups.is_running = backups.is_asking = true;
-	backups.begun_ms = clock_now_ms();
-	backups.phase[0] = '\0';
-	backups.data_bytes = 0;
-	records_query(sql_bind("CALL mha_backup(?)", to), CALL_MS, begun, NULL);
+	backups.to = mem_strdup(to);
+	backups.error = (struct err){.code = ERR_IO};
+	job_start(&backups.job, &backup_type, 0, true, job_rows_now());
+	job_tick(&backups.job, job_rows_now());
 }
 
 void backups_dump(const char *path, backups_dump_cb *cb)
@@ -162,7 +219,7 @@ void backups_dump(const char *path, backups_dump_cb *cb)
 
 bool backups_is_busy(void)
 {
-	return backups.is_running || backups.is_asking;
+	return job_is_running(&backups.job) || backups.is_asking;
 }
 
 bool backups_is_dumping(void)
@@ -204,15 +261,9 @@ static void keep_schedule(int64_t now)
 
 void backups_tick(void)
 {
-	int64_t now = clock_now_ms();
+	struct job_time t = job_rows_now();
 
-	if (backups.is_asking || now < backups.poll_ms || !records_is_connected())
-		return;
-	backups.poll_ms = now + POLL_MS;
-	if (!backups.is_running) {
-		keep_schedule(now);
-		return;
-	}
-	backups.is_asking = true;
-	records_query("SHOW mha.backup", CALL_MS, polled, NULL);
+	job_tick(&backups.job, t);
+	if (!backups_is_busy() && t.now_ms >= backups.poll_ms && records_is_connected())
+		keep_schedule(t.now_ms);
 }

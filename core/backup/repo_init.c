@@ -3,7 +3,6 @@
 #include "core/backup/repo.h"
 #include "core/backup/repo_jobs.h"
 #include "core/backup/repo_ticket.h"
-#include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/random.h"
 #include "core/config/policy.h"
@@ -16,16 +15,156 @@
 
 #define ORDER_MS 120000
 
+/* The job is not stored: under a new leader, the command is repeated. Its steps run once for each subject. */
 static struct {
-	json_t *settings; /* NULL: no init is running */
+	struct job job;
+	struct job_saving saving;
+	json_t *settings;
 	bool is_forced;
-	bool must_open; /* before the first step, the credentials have to open the store's repository */
-	size_t step;    /* two for each subject: init, then check */
+	bool must_exist; /* the credentials have to open the store's repository before anything is written */
+	size_t turn;
 	struct repo_run run;
 	struct repo_subject *subject; /* whose other writers wait */
+	enum err_code code;           /* of a failure */
 	repo_init_cb *cb;
 	void *arg;
-} init;
+} init = {.job = {.saving = &init.saving, .stall_ms = ORDER_MS}};
+
+/* --- the job --- */
+
+/* The store comes last. Its backups change rarely, so it may be only a group that shows this cluster to be a copy.
+ * NULL: none is left. */
+static struct repo_subject *subject_in_turn(void)
+{
+	struct repo_subject *group;
+
+	if (repo_subject_at(init.turn) == NULL || strcmp(object_text(init.settings, "mode"), "on") != 0)
+		return NULL;
+	group = repo_subject_at(init.turn + 1);
+	return group != NULL ? group : repo_subject("");
+}
+
+static enum step_outcome follow(struct err *e)
+{
+	enum step_outcome outcome;
+
+	if (init.run.task == NULL)
+		return STEP_DONE;
+	outcome = repo_run_poll(&init.run, e);
+	if (outcome == STEP_DONE)
+		return outcome;
+	if (outcome == STEP_WAITING)
+		(void)err_set(e, ERR_REFUSED, "the repository did not respond");
+	(void)err_wrap(e, "%s", repo_label(init.run.task->group));
+	init.code = e->code;
+	return outcome == STEP_WAITING ? STEP_WAITING : STEP_FAILED;
+}
+
+static enum step_outcome open_store(void *owner, struct err *e)
+{
+	(void)owner;
+	if (init.job.is_first_call && init.must_exist && init.turn == 0 && subject_in_turn() != NULL)
+		repo_run_start(&init.run, "", LANE_BACKUP_INIT, node_bit(repo_writer("")),
+		               repo_order(init.settings, "", "list"));
+	return follow(e);
+}
+
+static enum step_outcome create_repository(void *owner, struct err *e)
+{
+	struct repo_subject *s = subject_in_turn();
+	json_t *order;
+
+	(void)owner;
+	if (!init.job.is_first_call || s == NULL)
+		return follow(e);
+	init.subject = s;
+	s->is_in_init = true;
+	repo_abandon(s, &s->logs);
+	order = repo_order(init.settings, s->name, "init");
+	repo_ticket_add(s, order);
+	json_object_set_new(order, "take_over", json_boolean(init.is_forced));
+	json_object_set_new(order, "unlock", json_boolean(init.is_forced && !repo_is_on()));
+	repo_run_start(&init.run, s->name, LANE_BACKUP_INIT, node_bit(repo_writer(s->name)), order);
+	return follow(e);
+}
+
+static enum step_outcome check_other_nodes(void *owner, struct err *e)
+{
+	const struct repo_subject *s = subject_in_turn();
+
+	(void)owner;
+	if (init.job.is_first_call && s != NULL) {
+		json_object_set_new(json_object_get(init.settings, "checked"), s->name, json_true());
+		repo_run_start(&init.run, s->name, LANE_BACKUP_INIT, repo_nodes(s->name) & ~node_bit(repo_writer(s->name)),
+		               repo_order(init.settings, s->name, "check"));
+	}
+	return follow(e);
+}
+
+static enum step_outcome take_next_subject(void *owner, struct err *e)
+{
+	struct repo_subject *s;
+
+	(void)owner;
+	(void)e;
+	init.turn++;
+	if (subject_in_turn() != NULL)
+		return STEP_REPEAT;
+	/* New backups follow, and those under the old settings would be in their way. */
+	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
+		if (repo_is_running(s, REPO_BACKUP))
+			repo_jobs_cancel(s);
+	return STEP_DONE;
+}
+
+static enum step_outcome require_leader(void *owner, struct err *e)
+{
+	(void)owner;
+	if (leader_view() != NULL)
+		return STEP_DONE;
+	init.code = err_set(e, ERR_REFUSED, "the leader changed during the check of the repository: try again");
+	return STEP_FAILED;
+}
+
+static void leave_step(void *owner, bool is_done)
+{
+	(void)owner;
+	(void)is_done;
+	if (init.subject != NULL)
+		init.subject->is_in_init = false;
+	init.subject = NULL;
+	repo_run_end(&init.run);
+}
+
+static void respond(void *owner)
+{
+	struct err e = ERR_INIT;
+
+	(void)owner;
+	if (init.job.record.result != JOB_OK)
+		(void)err_set(&e, init.code, "%s", init.job.record.error);
+	init.cb(init.arg, init.settings, &e);
+	json_decref(init.settings);
+	init.settings = NULL;
+}
+
+static const struct job_step steps[] = {
+        {open_store, "checking", 0, 0},
+        {create_repository, "preparing", 0, 0},
+        {check_other_nodes, "checking", 0, 0},
+        {take_next_subject, "checking", 0, 0},
+        {0},
+};
+
+static const struct job_type init_type = {.steps = steps, .check = require_leader, .leave = leave_step, .end = respond};
+
+void repo_init_tick(void)
+{
+	if (this_node->leadership != LEADERSHIP_REFRESHING)
+		job_tick(&init.job, job_rows_now());
+}
+
+/* --- the request --- */
 
 int repo_init_set(json_t *settings, json_t *changes, struct err *e)
 {
@@ -61,7 +200,7 @@ static int check_cluster(const char *address, struct err *e)
 	if (!repo_is_supported())
 		return err_set(e, ERR_REFUSED,
 		               "backups cannot be set up until all nodes are upgraded: see `mha-shell store status`");
-	if (init.settings != NULL)
+	if (repo_init_is_running())
 		return err_set(e, ERR_REFUSED, "another `backup init` is in progress");
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
 		if (node != this_node->self && nodes_is_member(node_name(node)) && (repo_nodes("") & node_bit(node)) == 0 &&
@@ -94,7 +233,7 @@ static int keep_change(const char *address, json_t *credentials, struct err *e)
 
 bool repo_init_is_running(void)
 {
-	return init.settings != NULL;
+	return job_is_running(&init.job);
 }
 
 int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct err *e)
@@ -125,96 +264,10 @@ int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct e
 	}
 	init.settings = settings;
 	init.is_forced = json_is_true(json_object_get(request, "force"));
-	init.must_open = json_is_true(json_object_get(request, "must_exist"));
-	init.step = 0;
+	init.must_exist = json_is_true(json_object_get(request, "must_exist"));
+	init.turn = 0;
 	init.cb = cb;
 	init.arg = arg;
+	job_start(&init.job, &init_type, 0, true, job_rows_now());
 	return ERR_OK;
-}
-
-static void end_step(void)
-{
-	if (init.subject != NULL)
-		init.subject->is_in_init = false;
-	init.subject = NULL;
-	repo_run_end(&init.run);
-}
-
-static void finish(struct err *e)
-{
-	struct repo_subject *s;
-
-	/* New backups follow, and those under the old settings would be in their way. */
-	for (size_t i = 0; e->code == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
-		if (repo_is_running(s, REPO_BACKUP))
-			repo_jobs_cancel(s);
-	end_step();
-	init.cb(init.arg, init.settings, e);
-	json_decref(init.settings);
-	init.settings = NULL;
-}
-
-/* The store comes last. Its backups change rarely, so it may be only a group that shows this cluster to be a copy. */
-static struct repo_subject *subject_in_turn(size_t turn)
-{
-	struct repo_subject *group;
-
-	if (repo_subject_at(turn) == NULL)
-		return NULL;
-	group = repo_subject_at(turn + 1);
-	return group != NULL ? group : repo_subject("");
-}
-
-/* False: no step is left. */
-static bool start_step(void)
-{
-	struct repo_subject *s = subject_in_turn(init.step / 2);
-	json_t *order;
-
-	if (s == NULL || strcmp(object_text(init.settings, "mode"), "on") != 0)
-		return false;
-	if (init.must_open) {
-		repo_run_start(&init.run, "", LANE_BACKUP_INIT, node_bit(repo_writer("")),
-		               repo_order(init.settings, "", "list"));
-	} else if (init.step % 2 == 0) {
-		init.subject = s;
-		s->is_in_init = true;
-		repo_abandon(s, &s->logs);
-		order = repo_order(init.settings, s->name, "init");
-		repo_ticket_add(s, order);
-		json_object_set_new(order, "take_over", json_boolean(init.is_forced));
-		json_object_set_new(order, "unlock", json_boolean(init.is_forced && !repo_is_on()));
-		repo_run_start(&init.run, s->name, LANE_BACKUP_INIT, node_bit(repo_writer(s->name)), order);
-	} else {
-		json_object_set_new(json_object_get(init.settings, "checked"), s->name, json_true());
-		repo_run_start(&init.run, s->name, LANE_BACKUP_INIT, repo_nodes(s->name) & ~node_bit(repo_writer(s->name)),
-		               repo_order(init.settings, s->name, "check"));
-	}
-	return true;
-}
-
-void repo_init_tick(void)
-{
-	struct err e = ERR_INIT;
-
-	if (init.settings == NULL || this_node->leadership == LEADERSHIP_REFRESHING)
-		return;
-	if (leader_view() == NULL)
-		(void)err_set(&e, ERR_REFUSED, "the leader changed during the check of the repository: try again");
-	if (leader_view() == NULL || (init.run.task == NULL && !start_step())) {
-		finish(&e);
-		return;
-	}
-	if (repo_run_poll(&init.run, &e) == STEP_DONE) {
-		end_step();
-		if (!init.must_open)
-			init.step++;
-		init.must_open = false;
-	} else if (clock_now_ms() - init.run.begun_ms > ORDER_MS) {
-		(void)err_set(&e, ERR_REFUSED, "the repository did not respond within %d s", ORDER_MS / 1000);
-	}
-	if (e.code != ERR_OK) {
-		(void)err_wrap(&e, "%s", repo_label(init.run.task->group));
-		finish(&e);
-	}
 }

@@ -27,8 +27,10 @@
 #define RETRY_MS       3000 /* for each failure in a row; an abandoned worker exits within it */
 #define RETRY_MAX_MS   60000
 
-/* One pass over all repositories, which either adds or removes keys. */
+/* One pass over all repositories, which either adds or removes keys. After a failure, a new job continues the pass. */
 static struct {
+	struct job job;
+	struct job_saving saving;
 	json_t *credentials;                        /* those that it began with */
 	json_t *owners;                             /* {GROUP: user ID}, as `node` sees them; NULL: not read yet */
 	json_t *finished;                           /* {SUBJECT: the number of its repositories that are done} */
@@ -37,7 +39,7 @@ static struct {
 	int node, failures;
 	int64_t retry_ms;
 	struct err error;
-} pass;
+} pass = {.job = {.saving = &pass.saving, .stall_ms = STALL_MS}};
 
 static json_t *credentials(void)
 {
@@ -195,21 +197,122 @@ static bool has_new_group(void)
 	return false;
 }
 
-static void end_run(void)
+static enum step_outcome follow(struct err *e)
 {
+	enum step_outcome outcome = repo_run_poll(&pass.run, e);
+
+	job_note_progress(&pass.job, repo_run_progress_ms(&pass.run));
+	if (outcome == STEP_WAITING)
+		(void)err_set(e, ERR_TIMEOUT, "the repository did not respond");
+	return outcome == STEP_RETRY ? STEP_FAILED : outcome;
+}
+
+static enum step_outcome wait_for_others(void)
+{
+	job_note_progress(&pass.job, pass.job.now_ms);
+	return STEP_WAITING;
+}
+
+static enum step_outcome list_owners(void *owner, struct err *e)
+{
+	enum step_outcome outcome;
+
+	(void)owner;
+	if (pass.run.task == NULL && pass.owners != NULL && !has_new_group())
+		return STEP_DONE;
+	if (pass.run.task == NULL) {
+		forget_owners();
+		start_listing();
+	}
+	outcome = follow(e);
+	if (outcome == STEP_DONE)
+		pass.owners = json_incref(json_object_get(pass.run.task->report, "groups"));
+	return outcome;
+}
+
+static enum step_outcome rekey_next(void *owner, struct err *e)
+{
+	enum step_outcome outcome;
+
+	(void)owner;
+	if (pass.run.task == NULL) {
+		if (has_new_group())
+			return STEP_REPEAT;
+		if (next_subject() == NULL)
+			return STEP_DONE;
+		str_copy(pass.subject, sizeof pass.subject, next_subject());
+		if (!is_idle(repo_subject(pass.subject)))
+			return wait_for_others();
+		start_rekeying(repo_subject(pass.subject));
+	}
+	outcome = follow(e);
+	if (outcome != STEP_DONE)
+		return outcome;
+	json_object_set_new(pass.finished, pass.subject, json_integer(object_number(pass.finished, pass.subject) + 1));
+	if (strcmp(pass.subject, pass.failed) == 0)
+		pass.failures = 0;
+	return STEP_REPEAT;
+}
+
+/* Ends the controller. The next one reads whether this was committed. */
+static enum step_outcome record_pass(void *owner, struct err *e)
+{
+	json_auto_t *settings = json_deep_copy(repo_settings());
+	json_t *next = json_object_get(settings, "credentials");
+	struct buf sql = {0};
+
+	(void)owner;
+	txn_begin(&sql);
+	json_object_set(next, PASSWORD, json_object_get(change(), "wanted"));
+	if (is_removing()) {
+		json_object_del(next, REPO_CHANGE);
+		txn_event(&sql, "info", "", "changed the password of the backup repository");
+	}
+	if (repo_put_settings(&sql, settings, e) != ERR_OK) {
+		buf_done(&sql);
+		return STEP_FAILED;
+	}
+	pass.retry_ms = pass.job.now_ms + RETRY_MS / 3;
+	decisions_flush();
+	txn_commit(&sql, COMMIT_MS, NULL, NULL);
+	leader_refresh("the password of the backup repository is being changed");
+	return STEP_DONE;
+}
+
+/* Also a worker of a replaced change runs to its end, so that no two remove each other's keys. */
+static bool is_replaced(void)
+{
+	return pass.run.task == NULL && !json_equal(pass.credentials, credentials());
+}
+
+static enum step_outcome check_turn(void *owner, struct err *e)
+{
+	(void)owner;
+	(void)e;
+	if (is_replaced() || (pass.run.task == NULL && repo_init_is_running()))
+		return wait_for_others();
+	return STEP_DONE;
+}
+
+static void leave_step(void *owner, bool is_done)
+{
+	(void)owner;
+	(void)is_done;
 	repo_run_end(&pass.run);
 	repo_run_defer(NULL);
 }
 
-static void fail(const struct err *e, bool has_answered)
+static void schedule_retry(void *owner)
 {
-	pass.error = *e;
+	(void)owner;
+	if (pass.job.record.result != JOB_FAILED)
+		return;
 	str_copy(pass.failed, sizeof pass.failed, pass.subject);
-	(void)err_wrap(&pass.error, "%s", repo_label(pass.subject));
+	(void)err_set(&pass.error, ERR_REFUSED, "%s: %s", repo_label(pass.subject), pass.job.record.error);
 	log_warn("backup", "could not change the password: %s -> retrying", pass.error.text);
 	pass.failures++;
-	pass.retry_ms = clock_now_ms() + MIN((int64_t)pass.failures * RETRY_MS, RETRY_MAX_MS);
-	if (!has_answered)
+	pass.retry_ms = pass.job.now_ms + MIN((int64_t)pass.failures * RETRY_MS, RETRY_MAX_MS);
+	if (pass.run.task != NULL && object_text(pass.run.task->report, "error")[0] == '\0') /* it may still run */
 		pass.retry_ms += TASK_SILENCE_MS;
 	pass.node = (pass.node + 1) % MAX_NODES;
 	forget_owners();
@@ -217,71 +320,19 @@ static void fail(const struct err *e, bool has_answered)
 		json_object_clear(pass.finished);
 }
 
-static void follow(void)
-{
-	struct err e = ERR_INIT;
-	enum step_outcome outcome = repo_run_poll(&pass.run, &e);
+static const struct job_step steps[] = {
+        {list_owners, "listing", 0, 0},
+        {rekey_next, "rekeying", 0, 0},
+        {record_pass, "recording", 0, 0},
+        {0},
+};
 
-	if (outcome == STEP_WAITING && clock_now_ms() - repo_run_progress_ms(&pass.run) < STALL_MS)
-		return;
-	if (outcome == STEP_WAITING)
-		(void)err_set(&e, ERR_TIMEOUT, "the repository did not respond within %d s", STALL_MS / 1000);
-	if (outcome != STEP_DONE) {
-		fail(&e, outcome == STEP_FAILED);
-	} else if (pass.owners == NULL) {
-		pass.owners = json_incref(json_object_get(pass.run.task->report, "groups"));
-	} else {
-		json_object_set_new(pass.finished, pass.subject, json_integer(object_number(pass.finished, pass.subject) + 1));
-		if (strcmp(pass.subject, pass.failed) == 0)
-			pass.failures = 0;
-	}
-	end_run();
-}
-
-/* Ends the controller. The next one reads whether this was committed. */
-static void record_pass(void)
-{
-	json_auto_t *settings = json_deep_copy(repo_settings());
-	json_t *next = json_object_get(settings, "credentials");
-	struct err e = ERR_INIT;
-	struct buf sql = {0};
-
-	txn_begin(&sql);
-	json_object_set(next, PASSWORD, json_object_get(change(), "wanted"));
-	if (is_removing()) {
-		json_object_del(next, REPO_CHANGE);
-		txn_event(&sql, "info", "", "changed the password of the backup repository");
-	}
-	if (repo_put_settings(&sql, settings, &e) != ERR_OK) {
-		buf_done(&sql);
-		fail(&e, true);
-		return;
-	}
-	pass.retry_ms = clock_now_ms() + RETRY_MS / 3;
-	decisions_flush();
-	txn_commit(&sql, COMMIT_MS, NULL, NULL);
-	leader_refresh("the password of the backup repository is being changed");
-}
-
-static void advance(void)
-{
-	const char *name = next_subject();
-
-	if (pass.owners == NULL || has_new_group()) {
-		forget_owners();
-		start_listing();
-	} else if (name == NULL) {
-		record_pass();
-	} else {
-		str_copy(pass.subject, sizeof pass.subject, name);
-		if (is_idle(repo_subject(name)))
-			start_rekeying(repo_subject(name));
-	}
-}
+static const struct job_type pass_type = {.steps = steps, .check = check_turn, .leave = leave_step, .end = schedule_retry};
 
 static void begin_pass(const json_t *with)
 {
-	end_run();
+	if (job_is_running(&pass.job))
+		job_end(&pass.job, JOB_CANCELLED, "", job_rows_now());
 	forget_owners();
 	json_decref(pass.credentials);
 	json_decref(pass.finished);
@@ -293,21 +344,18 @@ static void begin_pass(const json_t *with)
 
 void repo_password_tick(void)
 {
+	struct job_time t = job_rows_now();
 	struct err e = ERR_INIT;
 
 	if (!node_has_generation() && pass.credentials != NULL)
 		begin_pass(NULL);
 	if (leader_view() == NULL || repo_settings() == NULL || repo_require(&e) != ERR_OK)
 		return;
-	/* Also a worker of a replaced change runs to its end, so that no two remove each other's keys. */
-	if (pass.run.task != NULL) {
-		follow();
-		return;
-	}
-	if (!json_equal(pass.credentials, credentials()))
+	if (is_replaced())
 		begin_pass(credentials());
-	if (change() != NULL && !repo_init_is_running() && clock_now_ms() >= pass.retry_ms)
-		advance();
+	if (!job_is_running(&pass.job) && change() != NULL && t.now_ms >= pass.retry_ms)
+		job_start(&pass.job, &pass_type, 0, true, t);
+	job_tick(&pass.job, t);
 }
 
 /* --- the status --- */
