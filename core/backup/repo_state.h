@@ -3,7 +3,7 @@
 #ifndef BACKUP_REPO_STATE_H
 #define BACKUP_REPO_STATE_H
 
-#include "core/control/restore/restore_job.h"
+#include "core/jobs/data/restore_job.h"
 
 #include <jansson.h>
 

@@ -1,10 +1,10 @@
-/* Keeps the state of each group's jobs (core/control/model/job.h) in memory, and stores its changes and events. Within one
+/* Keeps the state of each group's jobs (core/jobs/runner/job.h) in memory, and stores its changes and events. Within one
  * generation, the state in memory is the newer one. Controller only. */
 #ifndef JOBS_JOB_ROWS_H
 #define JOBS_JOB_ROWS_H
 
 #include "core/base/str.h"
-#include "core/control/model/job.h"
+#include "core/jobs/runner/job.h"
 #include "core/control/model/names.h"
 
 #include <jansson.h>

@@ -17,7 +17,8 @@ function(sim_lease_program name)
 endfunction()
 
 # The cluster's simulator. Core is compiled again here, so that it is optimised and can be broken.
-file(GLOB_RECURSE SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c)
+file(GLOB_RECURSE SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c
+     ${CMAKE_SOURCE_DIR}/core/jobs/runner/*.c ${CMAKE_SOURCE_DIR}/core/jobs/data/*.c)
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
 set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c lifecycle.c liveness.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})

@@ -1,7 +1,7 @@
 #include "tests/sim/lifecycle.h"
 
 #include "core/base/str.h"
-#include "core/control/restore/restore_job.h"
+#include "core/jobs/data/restore_job.h"
 
 #include <string.h>
 

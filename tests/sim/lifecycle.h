@@ -3,7 +3,7 @@
 #ifndef SIM_LIFECYCLE_H
 #define SIM_LIFECYCLE_H
 
-#include "core/control/model/job.h"
+#include "core/jobs/runner/job.h"
 #include "tests/sim/world.h"
 
 /* Whether the run with this seed generates these commands. */

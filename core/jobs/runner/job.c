@@ -1,4 +1,4 @@
-#include "core/control/model/job.h"
+#include "core/jobs/runner/job.h"
 
 #include "core/base/str.h"
 

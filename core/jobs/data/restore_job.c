@@ -1,4 +1,4 @@
-#include "core/control/restore/restore_job.h"
+#include "core/jobs/data/restore_job.h"
 
 #include <assert.h>
 

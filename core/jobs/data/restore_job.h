@@ -6,11 +6,11 @@
  *   retry, end   restore_job_release
  *
  * The next controller resumes at the checkpoint if is_staged was stored. */
-#ifndef CONTROL_RESTORE_JOB_H
-#define CONTROL_RESTORE_JOB_H
+#ifndef JOBS_RESTORE_JOB_H
+#define JOBS_RESTORE_JOB_H
 
 #include "core/control/control.h"
-#include "core/control/model/job.h"
+#include "core/jobs/runner/job.h"
 
 #define RESTORE_SWITCH_MS 3600000 /* the controller's own limits come first */
 

@@ -1,7 +1,7 @@
 /* The runner of backups, drills, restores, verifications and rolling restarts (ADR 0061). A job is a table of steps that can
  * start again from the first. The runner is pure: time is an input, and only the steps have effects. */
-#ifndef CONTROL_JOB_H
-#define CONTROL_JOB_H
+#ifndef JOBS_JOB_H
+#define JOBS_JOB_H
 
 #include "core/base/err.h"
 
