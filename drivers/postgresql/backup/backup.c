@@ -12,7 +12,7 @@
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/backup/isolate.h"
 #include "drivers/postgresql/backup/pages.h"
-#include "drivers/postgresql/backup/upgrade.h"
+#include "drivers/postgresql/upgrade/upgrade.h"
 #include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/replication.h"

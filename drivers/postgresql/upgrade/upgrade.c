@@ -1,4 +1,4 @@
-#include "drivers/postgresql/backup/upgrade.h"
+#include "drivers/postgresql/upgrade/upgrade.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"

@@ -1,6 +1,6 @@
 /* Runs pg_upgrade for the steps of a major upgrade (drivers/common/backup.h). */
-#ifndef DRIVERS_POSTGRESQL_BACKUP_UPGRADE_H
-#define DRIVERS_POSTGRESQL_BACKUP_UPGRADE_H
+#ifndef DRIVERS_POSTGRESQL_UPGRADE_UPGRADE_H
+#define DRIVERS_POSTGRESQL_UPGRADE_UPGRADE_H
 
 #include "drivers/common/backup.h"
 
