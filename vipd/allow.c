@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -346,16 +347,29 @@ int allow_claim_vip(struct allow *a, struct vip_addr addr, struct err *e)
 	return ERR_OK;
 }
 
+uint16_t allow_next_port(const struct allow *a, uint16_t port)
+{
+	uint16_t distance = UINT16_MAX; /* modulo 65536 */
+
+	if (a->listed_ports + a->port_range_count == 0)
+		return 0;
+	for (unsigned i = 0; i < a->listed_ports; i++)
+		distance = MIN(distance, (uint16_t)(a->ports[i] - port));
+	for (unsigned i = 0; i < a->port_range_count; i++) {
+		if (port >= a->port_ranges[i].first && port <= a->port_ranges[i].last)
+			return port;
+		distance = MIN(distance, (uint16_t)(a->port_ranges[i].first - port));
+	}
+	return (uint16_t)(port + distance);
+}
+
 int allow_claim_port(struct allow *a, uint16_t port, struct err *e)
 {
 	unsigned slot = a->listed_ports;
-	bool is_permitted = false;
 
 	if (allow_find_port(a, port) >= 0)
 		return ERR_OK;
-	for (unsigned i = 0; i < a->port_range_count; i++)
-		is_permitted |= port >= a->port_ranges[i].first && port <= a->port_ranges[i].last;
-	if (!is_permitted)
+	if (port == 0 || allow_next_port(a, port) != port)
 		return err_set(e, ERR_REFUSED, "port %u is not listed in %s: add the line \"port %u\" and restart mhad", port,
 		               a->path, port);
 	while (slot < a->port_count && a->ports[slot] != 0)

@@ -94,6 +94,8 @@ int allow_refuse_vip(const struct allow *a, struct vip_addr addr, struct err *e)
 /* Gives the address or port a slot, unless it has one. ERR_REFUSED: the file does not permit it, or all slots are in use. */
 int allow_claim_vip(struct allow *a, struct vip_addr addr, struct err *e) MUST_USE;
 int allow_claim_port(struct allow *a, uint16_t port, struct err *e) MUST_USE;
+/* The first port that the file permits, counting from this one and starting over after the highest; 0: none. */
+uint16_t allow_next_port(const struct allow *a, uint16_t port);
 /* Makes a `port` line a permission that must be claimed. Only before the first claim. */
 void allow_defer_port(struct allow *a, uint16_t port);
 struct vip_set allow_claimed(const struct allow *a);

@@ -303,6 +303,8 @@ static bool handle_request(void *ctx, const struct vip_msg *m, const struct vip_
 		break;
 	case VIP_CLAIM:
 		reply->rc = claims_take(&d.claims, m, &e);
+		if (m->port_count == 1)
+			reply->ports[0] = allow_next_port(&d.allow, m->ports[0]);
 		str_copy(reply->text, sizeof reply->text, e.text);
 		break;
 	case VIP_TICKLE:

@@ -42,6 +42,9 @@ bool catalog_is_template(const struct config *c, const struct config_instance *s
 uint16_t catalog_port(const struct config *c, const json_t *group);
 char *catalog_data_dir(const struct config *c, const json_t *group); /* returned: free() */
 
+/* The next port, counting from `first`, at which a server of this engine would share none with this node or its instances. */
+uint16_t catalog_free_port(const struct config *c, const char *engine, unsigned first);
+
 /* ERR_REFUSED: the instance would share its port or data directory with another one. The group must have a source. */
 int catalog_check_room(const struct config *c, const json_t *group, struct err *e) MUST_USE;
 

@@ -31,6 +31,7 @@ struct check {
 	bool has_asked;   /* mha-vipd */
 	unsigned pending; /* replies from mha-vipd */
 	struct err e;     /* the first refusal */
+	uint16_t port, other_port; /* of the group, and the one to try instead if this host cannot use it; 0: none */
 };
 
 /* --- the instance --- */
@@ -96,8 +97,13 @@ static int check_group(const json_t *group, struct check *k)
 	const char *engine = object_text(group, "engine_name");
 
 	k->runs_group = source != NULL;
-	if (source != NULL)
+	if (source != NULL) {
+		k->port = catalog_port(this_node->config, group);
+		if (catalog_free_port(this_node->config, source->engine, k->port) != k->port ||
+		    listen_is_in_use("0.0.0.0", k->port))
+			k->other_port = catalog_free_port(this_node->config, source->engine, k->port + 1U);
 		return check_instance(group, source, &k->e);
+	}
 	if (engine[0] == '\0' || config_is_arbiter(this_node->config))
 		return ERR_OK;
 	return err_set(&k->e, ERR_REFUSED, "`engines` in node.yaml has no entry named \"%s\": add one and restart mhad",
@@ -112,8 +118,8 @@ static void answer(struct check *k)
 
 	if (k->has_asked)
 		vip_claims_send(); /* ends the claims of this check */
-	outbox_send_object(k->leader, json_pack("{s:s,s:I,s:s,s:b}", "t", "proposal-checked", "id", k->id, "refusal", text,
-	                                        "runs", k->runs_group));
+	outbox_send_object(k->leader, json_pack("{s:s,s:I,s:s,s:b,s:i}", "t", "proposal-checked", "id", k->id, "refusal", text,
+	                                        "runs", k->runs_group, "other_port", k->other_port));
 	free(text);
 	json_decref(k->frame);
 	free(k);
@@ -127,6 +133,8 @@ static void replied(void *arg, const struct vip_msg *reply)
 		(void)err_set(&k->e, ERR_TIMEOUT, "mha-vipd is not responding");
 	else if (k->e.code == ERR_OK && (reply->rc != ERR_OK || (reply->flags & VIP_F_CONFLICT) != 0))
 		(void)err_set(&k->e, ERR_REFUSED, "%s", reply->text);
+	if (reply != NULL && reply->port_count == 1 && reply->ports[0] != k->port)
+		k->other_port = reply->ports[0];
 	if (--k->pending > 0)
 		return;
 	answer(k);
@@ -143,12 +151,12 @@ static void ask(struct check *k, struct vip_msg *m)
 }
 
 /* Claiming shows whether vip.allow permits it, and a probe whether another machine uses an address. */
-static void ask_vipd(struct check *k, const json_t *group, const json_t *vips)
+static void ask_vipd(struct check *k, const json_t *vips)
 {
 	struct vip_msg claim = {.type = VIP_CLAIM};
 
 	if (k->runs_group)
-		claim.ports[claim.port_count++] = catalog_port(this_node->config, group);
+		claim.ports[claim.port_count++] = k->port;
 	for (size_t i = 0; i < json_array_size(vips) && i < VIP_MSG_ADDRS; i++)
 		vip_addr_fill(&claim.addrs[claim.addr_count++], json_string_value(json_array_get(vips, i)));
 	ask(k, &claim);
@@ -200,7 +208,7 @@ static void check(const json_t *frame, struct check *k)
 	if (group != NULL ? !k->runs_group : !catalog_is_served(this_node->config, &(struct config_vip){.owner = owner}))
 		return;
 	if (helpers_vipd() != NULL)
-		ask_vipd(k, group, vips);
+		ask_vipd(k, vips);
 	else if (json_array_size(vips) > 0)
 		(void)err_set(&k->e, ERR_REFUSED,
 		              "VIP support is off: it requires root, and an entry of `engines`, `instances` or `vips` in "

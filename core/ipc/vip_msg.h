@@ -41,7 +41,7 @@ enum vip_msg_type {
 	/* The cluster uses `addrs` and `ports`. Those within vip.allow's `vip-net` and `port-range` lines are fenced from now
 	   on, and can be leased and probed. The reply describes the first one that is not permitted; the others are claimed all
 	   the same. The messages from VIP_F_FIRST to VIP_F_LAST are a complete list: other claims end once they are not leased.
-	 */
+	   If a single port is not permitted, the reply has the next permitted one in its place, or 0. */
 	VIP_CLAIM,
 	/* Reset `connections`, which clients had with the previous holder of addrs[0]. The list ends before the first entry
 	   with port 0. ERR_REFUSED unless the address is leased here. */

@@ -26,6 +26,7 @@ static struct {
 	int64_t until_ms, answered_ms;
 	node_set asked, answered, running;
 	struct err refusal;
+	uint16_t other_port;
 } proposal;
 
 bool proposals_is_busy(void)
@@ -68,8 +69,10 @@ void proposals_frame(int node, const char *type, const json_t *frame)
 	proposal.answered_ms = clock_now_ms();
 	if (json_is_true(json_object_get(frame, "runs")))
 		proposal.running |= node_bit(node);
-	if (refusal[0] != '\0' && proposal.refusal.code == ERR_OK)
+	if (refusal[0] != '\0' && proposal.refusal.code == ERR_OK) {
 		(void)err_set(&proposal.refusal, ERR_REFUSED, "node %s: %s", node_name(node), refusal);
+		proposal.other_port = (uint16_t)object_number(frame, "other_port");
+	}
 }
 
 /* Promise 1: a node that the leader cannot reach may still hold the address for a former owner. Its lease needs a grant from a
@@ -89,12 +92,12 @@ static bool judge(int64_t now_ms, struct err *e)
 	node_set voters = agent_voters(host_agent())->members;
 
 	*e = proposal.refusal;
-	if (e->code != ERR_OK)
-		return true;
 	if (!node_has_generation() || this_node->generation != proposal.generation ||
 	    object_number(own_catalog(), "number") != proposal.catalog_number)
 		return err_set(e, ERR_NOQUORUM, "the cluster changed while the nodes were checking the request: try again") !=
 		       0;
+	if (e->code != ERR_OK)
+		return true;
 	if (!node_is_controller())
 		return false;
 	for (int node = 0; node < MAX_NODES; node++) {
@@ -117,5 +120,5 @@ void proposals_tick(void)
 	if (cb == NULL || !judge(clock_now_ms(), &e))
 		return;
 	proposal.cb = NULL;
-	cb(proposal.arg, &e, proposal.running);
+	cb(proposal.arg, &e, proposal.running, proposal.other_port);
 }

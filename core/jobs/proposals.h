@@ -9,8 +9,9 @@
 #include <stdbool.h>
 
 /* running: the nodes that would run the proposed group. ERR_NOQUORUM: the leader or the catalog has changed meanwhile, or too
- * few nodes answered; nothing speaks against trying again. With ERR_OK this node is the controller. */
-typedef void (*proposal_cb)(void *arg, const struct err *e, node_set running);
+ * few nodes answered; nothing speaks against trying again. With ERR_OK this node is the controller.
+ * other_port: the node that refused cannot use the group's port, and suggests this one; 0: no suggestion. */
+typedef void (*proposal_cb)(void *arg, const struct err *e, node_set running, uint16_t other_port);
 
 /* One at a time. */
 bool proposals_is_busy(void);

@@ -17,10 +17,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define PORT_TRIES 64
+
 struct change {
 	struct http_request *http;
 	json_t *proposal;
 	catalog_accepted_cb accepted;
+	uint16_t tried[PORT_TRIES];
+	size_t tried_count;
 };
 
 bool catalog_change_may_begin(struct http_request *r)
@@ -91,10 +95,30 @@ int catalog_change_add_vip(json_t *vips, const char *address, const char *owner,
 	return ERR_OK;
 }
 
-static void checked(void *arg, const struct err *e, node_set running)
+/* Only each host knows which ports its vip.allow permits, and which ones other programs use. */
+static bool take_other_port(struct change *change, uint16_t port)
+{
+	json_t *group = json_object_get(change->proposal, "group");
+
+	if (port == 0 || !json_is_true(json_object_get(change->proposal, "any_port")) || change->tried_count == PORT_TRIES)
+		return false;
+	change->tried[change->tried_count++] = (uint16_t)object_number(group, "port");
+	port = catalog_free_port(this_node->config, object_text(group, "engine"), port);
+	for (size_t i = 0; i < change->tried_count; i++)
+		if (change->tried[i] == port)
+			return false;
+	json_object_set_new(group, "port", json_integer(port));
+	return true;
+}
+
+static void checked(void *arg, const struct err *e, node_set running, uint16_t other_port)
 {
 	struct change *change = arg;
 
+	if (e->code == ERR_REFUSED && take_other_port(change, other_port)) {
+		proposals_begin(json_copy(change->proposal), checked, change);
+		return;
+	}
 	if (e->code == ERR_OK)
 		change->accepted(change->http, change->proposal, running);
 	else if (e->code != ERR_NOQUORUM || !postpone(change->http))
@@ -107,7 +131,7 @@ void catalog_change_propose(struct http_request *r, json_t *proposal, catalog_ac
 {
 	struct change *change = mem_alloc(sizeof *change);
 
-	*change = (struct change){r, proposal, accepted};
+	*change = (struct change){.http = r, .proposal = proposal, .accepted = accepted};
 	proposals_begin(json_copy(proposal), checked, change);
 }
 

@@ -17,7 +17,8 @@ bool catalog_change_may_serve_reads(struct http_request *r);
 /* Appends the address in its canonical form to vips, the new VIPs of owner. Fails if the cluster cannot have it. */
 int catalog_change_add_vip(json_t *vips, const char *address, const char *owner, struct err *e) MUST_USE;
 
-/* Has the nodes check the proposal (core/jobs/proposals.h), which is taken. If all accept it, `accepted` must answer r. */
+/* Has the nodes check the proposal (core/jobs/proposals.h), which is taken. If all accept it, `accepted` must answer r.
+ * With "any_port", the group's port is changed until all nodes can use it. */
 typedef void (*catalog_accepted_cb)(struct http_request *r, const json_t *proposal, node_set running);
 void catalog_change_propose(struct http_request *r, json_t *proposal, catalog_accepted_cb accepted);
 

@@ -291,23 +291,6 @@ static int take_vips(json_t *vips, const json_t *given, const char *owner, struc
 	return rc;
 }
 
-/* The lowest port above the source group's that no instance of this node has. */
-static json_int_t next_port(const struct config_instance *source)
-{
-	const struct config *c = this_node->config;
-	int span = (int)config_port_span(source->engine);
-
-	for (int port = source->port + span;; port++) {
-		bool is_free = c->ports.sql < port || c->ports.sql >= port + span;
-
-		for (const struct config_instance *i = c->instances; i < c->instances + c->instances_count; i++)
-			if (port < i->port + (int)config_port_span(i->engine) && i->port < port + span)
-				is_free = false;
-		if (is_free)
-			return port;
-	}
-}
-
 /* A group that is restored from another one has that one's engine. It is its own source when a cluster is rebuilt. */
 static int take_restore(json_t *group, const json_t *restore, struct err *e)
 {
@@ -335,7 +318,8 @@ static int take_restore(json_t *group, const json_t *restore, struct err *e)
 	json_object_set_new(group, "copy_of", json_string(from));
 	json_object_set_new(group, "engine_name", json_string(engine[0] != '\0' ? engine : object_text(source, "engine")));
 	if (inst != NULL)
-		json_object_set_new(group, "port", json_integer(next_port(inst)));
+		json_object_set_new(group, "port",
+		                    json_integer(catalog_free_port(this_node->config, inst->engine, inst->port)));
 	return ERR_OK;
 }
 
@@ -350,6 +334,8 @@ static void propose(struct http_request *r, const char *name, const json_t *body
 	json_object_set(proposal, "restore", json_object_get(body, "restore"));
 	if (take_restore(group, json_object_get(body, "restore"), &e) == ERR_OK && take_group(group, body, &e) == ERR_OK &&
 	    take_vips(vips, json_object_get(body, "vips"), owner, &e) == ERR_OK) {
+		if (json_object_get(group, "copy_of") != NULL && json_object_get(body, "port") == NULL)
+			json_object_set_new(proposal, "any_port", json_true());
 		catalog_change_propose(r, proposal, accepted);
 		return;
 	}

@@ -236,6 +236,9 @@ static void only_the_ranges_can_be_claimed(void **state)
 	assert_int_equal(claim(&a, "10.77.0.11"), ERR_REFUSED);
 	assert_int_equal(allow_claim_port(&a, 5439, NULL), ERR_REFUSED);
 	assert_int_equal(allow_claim_port(&a, 5442, NULL), ERR_REFUSED);
+	assert_int_equal(allow_next_port(&a, 5434), 5440);
+	assert_int_equal(allow_next_port(&a, 5441), 5441);
+	assert_int_equal(allow_next_port(&a, 5442), 5440);
 	for (int round = 0; round < 2 * ALLOW_MAX_PORTS; round++) { /* slots are reused */
 		assert_int_equal(claim(&a, "10.1.0.1"), ERR_OK);
 		assert_int_equal(claim(&a, "10.77.0.101"), ERR_OK);
