@@ -233,6 +233,8 @@ int init_main(int argc, char **argv)
 			keep(&n);
 		undo_all();
 	}
+	if (n.group.is_adopted && n.options.dry_run == NULL && (rc == ERR_OK || n.is_kept))
+		packaged_unregister(object_text(json_array_get(n.plan->instances, 0), "data_dir"));
 	if (rc != ERR_OK && n.is_kept)
 		dialog_say("hint: the node keeps running; see `mha-shell cluster status` and %s, then run this command again",
 		           service_log());

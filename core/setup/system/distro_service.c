@@ -78,6 +78,10 @@ static int plan_cluster(const struct config_instance *inst, struct distro_servic
 	snprintf(s->path, sizeof s->path, "/usr/lib/postgresql/%s/bin/postgres", p->version);
 	if (access(s->path, X_OK) != 0)
 		return err_set(e, ERR_REFUSED, "Debian's package postgresql-%s is not installed" BY_HAND, p->version);
+	if (packaged_find_unregistered(inst->data_dir, p)) {
+		set_cluster_path(s);
+		return ERR_OK;
+	}
 	str_copy(name, sizeof p->cluster, inst->group);
 	for (; *name != '\0'; name++)
 		if (*name == '-') /* the unit takes it for a slash */

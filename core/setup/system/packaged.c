@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@
 #define LINE_BYTES      8192
 #define PGDG_OLDEST     10
 #define PGDG_NEWEST     24
+#define FORMER_CONF     "before-mha.conf" /* pg_conftool requires the suffix */
 
 static const char *start_conf(const struct packaged *p, char buf[PATH_MAX])
 {
@@ -304,4 +306,51 @@ int packaged_disable(const struct packaged *p, struct err *e)
 	if (disable_triggers(p->unit, e) != ERR_OK)
 		return ERR_IO;
 	return HOST_RUN(e, "systemctl", "disable", "--now", p->unit);
+}
+
+void packaged_unregister(const char *data_dir)
+{
+	char conf[PATH_MAX], former[PATH_MAX];
+	struct packaged p;
+
+	if (!find_cluster(0, data_dir, &p))
+		return;
+	snprintf(conf, sizeof conf, "/etc/postgresql/%s/%s/postgresql.conf", p.version, p.cluster);
+	snprintf(former, sizeof former, "/etc/postgresql/%s/%s/" FORMER_CONF, p.version, p.cluster);
+	dialog_say("renaming the unused %s to " FORMER_CONF ", so that purging PostgreSQL cannot delete the database", conf);
+	if (rename(conf, former) != 0)
+		dialog_say("warning: could not rename %s: %s", conf, strerror(errno));
+}
+
+static bool names_data_dir(const char *conf, const char *data_dir)
+{
+	struct buf value = {0};
+	bool is_named = false;
+
+	buf_puts(&value, "");
+	if (host_run((const char *const[]){"pg_conftool", "-s", conf, "show", "data_directory", NULL}, &value, NULL) ==
+	    ERR_OK) {
+		value.data[strcspn(value.data, "\n")] = '\0';
+		is_named = host_is_same_file(value.data, data_dir);
+	}
+	buf_done(&value);
+	return is_named;
+}
+
+bool packaged_find_unregistered(const char *data_dir, struct packaged *p)
+{
+	char path[PATH_MAX];
+	bool is_found = false;
+	glob_t files = {0};
+
+	snprintf(path, sizeof path, "/etc/postgresql/%s/*/" FORMER_CONF, p->version);
+	glob(path, 0, NULL, &files);
+	for (size_t i = 0; !is_found && i < files.gl_pathc; i++) {
+		if (sscanf(files.gl_pathv[i], "/etc/postgresql/%*[^/]/%63[^/]", p->cluster) != 1)
+			continue;
+		snprintf(path, sizeof path, "/etc/postgresql/%s/%s/postgresql.conf", p->version, p->cluster);
+		is_found = access(path, F_OK) != 0 && names_data_dir(files.gl_pathv[i], data_dir);
+	}
+	globfree(&files);
+	return is_found;
 }

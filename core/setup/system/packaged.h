@@ -34,4 +34,11 @@ void packaged_add_environment(const struct packaged *p, json_t *variables);
 /* Stops it, and keeps it from starting at boot. Its data is kept. Records how to undo both. */
 int packaged_disable(const struct packaged *p, struct err *e) MUST_USE;
 
+/* Removes the Debian cluster that has this data directory from pg_lsclusters, because purging a version deletes the data of
+ * its clusters. All files are kept. */
+void packaged_unregister(const char *data_dir);
+
+/* Sets p->cluster to the name that such a cluster of p->version had, unless another one has it now. */
+bool packaged_find_unregistered(const char *data_dir, struct packaged *p);
+
 #endif

@@ -108,6 +108,7 @@ def test_an_adopted_database_outlives_the_old_package(tmp_path):
         n1.start_packaged_postgresql()
         n1.run("mhad", "init", "--profile", "relaxed", "--vip", "none", "--engine", "postgresql", "--data-dir", data)
         install_new(n1)
+        n1.run("sh", "-ec", f"cd /etc/postgresql/{OLD}/main; mv before-mha.conf postgresql.conf")  # as 0.3.0 left it
         n1.run("sh", "-ec", refusal(n1, "--check").split("`")[1])
 
         n1.run("install", "-d", "-o", "postgres", data + "/near")

@@ -124,6 +124,8 @@ def test_a_new_host_by_the_document(packages):
         assert host.run("psql", "-XAtq", "host=/run/mha4rdb port=5433 dbname=config user=root", "-c", "SELECT 1+1") == "2"
         wait_for("the address", lambda: "10.77.0.100" in host.run("ip", "address", "show", "dev", "eth0"), 30, 0.3)
 
+        assert "group main is running on postgresql-15" in host.run("apt-get", "purge", "postgresql-15", check=False)
+
         pid = host.run("systemctl", "show", "--value", "-p", "MainPID", "mhad")
         owners = host.run(*DIRECTORIES)
         host.run("dpkg", "-i", node)
