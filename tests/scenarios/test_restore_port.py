@@ -13,7 +13,7 @@ LISTEN = "import socket, sys; held = [socket.create_server(('', int(port))) for 
 
 @contextlib.contextmanager
 def listening(group, host, ports):
-    command, env = group.lab.shortcut(("exec", host, sys.executable, "-c", LISTEN, *map(str, ports)))
+    command, env = group.shortcut(("exec", host, sys.executable, "-c", LISTEN, *map(str, ports)))
     with subprocess.Popen(command, env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as program:
         assert program.stdout.readline()
         yield
