@@ -2,7 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "core/link/fields.h"
+#include "core/ipc/fields.h"
 #include "core/node/node.h"
 
 #include <string.h>

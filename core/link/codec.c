@@ -2,7 +2,7 @@
 
 #include "core/base/str.h"
 #include "core/config/replication_auth.h"
-#include "core/link/fields.h"
+#include "core/ipc/field_rows.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,14 +11,6 @@
 #define DIGITS "0123456789"
 
 /* NOLINTBEGIN(bugprone-macro-parentheses,bugprone-sizeof-expression): the macros take member names, also of pointers */
-
-/* The start of a row for a member of RECORD. */
-#define SIZE_OF(member) sizeof(((RECORD *)0)->member)
-#define FIELD(name, member, kind)                                                                                              \
-	.key = (name), .offset = offsetof(RECORD, member), .size = SIZE_OF(member), .type = FIELD_##kind
-#define ELEMENTS(name, member, kind, count)                                                                                    \
-	FIELD(name, member, kind), .element_size = SIZE_OF(member[0]), .count_offset = offsetof(RECORD, count),                \
-	                           .count_size = SIZE_OF(count)
 
 /* The first release waits for one standby and sends no count. */
 static int sync_count(int sent, node_set members)
@@ -332,46 +324,21 @@ static const struct field release_fields[] = {
 
 /* NOLINTEND(bugprone-macro-parentheses,bugprone-sizeof-expression) */
 
+_Static_assert(NODE_NONE == FIELDS_NO_NODE, "the tables store nodes as the controller does");
+
 int codec_node(const struct config *c, const char *name)
 {
-	unsigned i;
-
-	for (i = 0; i < c->nodes_count; i++)
-		if (strcmp(c->nodes[i].name, name) == 0)
-			return (int)i;
-	return NODE_NONE;
+	return fields_node(c, name);
 }
 
 char *codec_set_format(const struct config *c, node_set s, char *buf, size_t size)
 {
-	size_t len = 0;
-	unsigned i;
-
-	buf[0] = '\0';
-	for (i = 0; i < c->nodes_count && len < size; i++)
-		if ((s & node_bit((int)i)) != 0)
-			len += (size_t)snprintf(buf + len, size - len, "%s%s", len > 0 ? "," : "", c->nodes[i].name);
-	return buf;
+	return fields_set_format(c, s, buf, size);
 }
 
 bool codec_set_parse(const struct config *c, const char *names, node_set *ret)
 {
-	node_set s = 0;
-
-	while (*names != '\0') {
-		char name[NAME_SIZE];
-		size_t len = strcspn(names, ",");
-		int node;
-
-		snprintf(name, sizeof name, "%.*s", (int)len, names);
-		node = codec_node(c, name);
-		if (node == NODE_NONE)
-			return false;
-		s |= node_bit(node);
-		names += len + (names[len] == ',' ? 1 : 0);
-	}
-	*ret = s;
-	return true;
+	return fields_set_parse(c, names, ret);
 }
 
 static char *dump(json_t *o)

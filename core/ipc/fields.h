@@ -2,8 +2,8 @@
  *
  * Zero, false and "" are not sent. A missing key reads as zero and an unknown key is ignored, so releases can add fields.
  * A number above the reader's maximum rejects the frame: a new value of a released enum needs a new key. */
-#ifndef LINK_FIELDS_H
-#define LINK_FIELDS_H
+#ifndef IPC_FIELDS_H
+#define IPC_FIELDS_H
 
 #include "core/base/err.h"
 #include "core/config/config.h"
@@ -12,6 +12,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#define FIELDS_NO_NODE (-1)
 
 enum field_type {
 	FIELD_BOOL,      /* bool or uint8_t */
@@ -47,5 +49,10 @@ int fields_read(const struct config *c, const struct field *table, const json_t 
 
 /* Makes the FIELD_TEXT members valid UTF-8, as sending them would. Does not descend into elements. */
 void fields_make_utf8(const struct field *table, void *object);
+
+/* A node is its index in the configuration, and a set has one bit for each. They are sent as "n1" and "n1,n2". */
+int fields_node(const struct config *c, const char *name);
+char *fields_set_format(const struct config *c, uint32_t s, char *buf, size_t size);
+bool fields_set_parse(const struct config *c, const char *names, uint32_t *ret) MUST_USE;
 
 #endif

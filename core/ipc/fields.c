@@ -1,11 +1,53 @@
-#include "core/link/fields.h"
+#include "core/ipc/fields.h"
 
 #include "core/base/str.h"
-#include "core/link/codec.h"
 
+#include <stdio.h>
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define NAME_SIZE 40
+
+int fields_node(const struct config *c, const char *name)
+{
+	for (unsigned i = 0; i < c->nodes_count; i++)
+		if (strcmp(c->nodes[i].name, name) == 0)
+			return (int)i;
+	return FIELDS_NO_NODE;
+}
+
+char *fields_set_format(const struct config *c, uint32_t s, char *buf, size_t size)
+{
+	size_t len = 0;
+	unsigned i;
+
+	buf[0] = '\0';
+	for (i = 0; i < c->nodes_count && len < size; i++)
+		if ((s & (1U << i)) != 0)
+			len += (size_t)snprintf(buf + len, size - len, "%s%s", len > 0 ? "," : "", c->nodes[i].name);
+	return buf;
+}
+
+bool fields_set_parse(const struct config *c, const char *names, uint32_t *ret)
+{
+	uint32_t s = 0;
+
+	while (*names != '\0') {
+		char name[NAME_SIZE];
+		size_t len = strcspn(names, ",");
+		int node;
+
+		snprintf(name, sizeof name, "%.*s", (int)len, names);
+		node = fields_node(c, name);
+		if (node == FIELDS_NO_NODE)
+			return false;
+		s |= 1U << node;
+		names += len + (names[len] == ',' ? 1 : 0);
+	}
+	*ret = s;
+	return true;
+}
 
 union integer {
 	uint8_t u8;
@@ -95,7 +137,7 @@ static json_t *write_elements(const struct config *c, const struct field *f, con
 static json_t *write_field(const struct config *c, const struct field *f, const char *object)
 {
 	const void *member = object + f->offset;
-	char names[MAX_NODES * NAME_SIZE];
+	char names[CONFIG_NODES_MAX * NAME_SIZE];
 	uint64_t n;
 
 	switch (f->type) {
@@ -116,7 +158,7 @@ static json_t *write_field(const struct config *c, const struct field *f, const 
 		return n < c->nodes_count ? write_string(c->nodes[n].name) : NULL;
 	case FIELD_SET:
 	case FIELD_KNOWN_SET:
-		return write_string(codec_set_format(c, *(const node_set *)member, names, sizeof names));
+		return write_string(fields_set_format(c, *(const uint32_t *)member, names, sizeof names));
 	case FIELD_ARRAY:
 	case FIELD_LIST:
 	case FIELD_OBJECT:
@@ -169,11 +211,11 @@ static bool read_scalar(const struct config *c, const struct field *f, const jso
 		return text != NULL;
 	case FIELD_NODE:
 		if (text != NULL && text[0] != '\0')
-			*(int *)member = codec_node(c, text);
+			*(int *)member = fields_node(c, text);
 		return text != NULL;
 	case FIELD_SET:
 	case FIELD_KNOWN_SET:
-		return text != NULL && (codec_set_parse(c, text, member) || f->type == FIELD_KNOWN_SET);
+		return text != NULL && (fields_set_parse(c, text, member) || f->type == FIELD_KNOWN_SET);
 	default:
 		abort();
 	}
@@ -227,7 +269,7 @@ static int read_field(const struct config *c, const struct field *f, const json_
 	if (f->type == FIELD_ARRAY || f->type == FIELD_LIST)
 		return read_elements(c, f, value, object, e);
 	if (f->type == FIELD_NODE)
-		*(int *)member = NODE_NONE;
+		*(int *)member = FIELDS_NO_NODE;
 	if (value == NULL && f->type != FIELD_AGE)
 		return ERR_OK;
 	if (f->type == FIELD_OBJECT) {
