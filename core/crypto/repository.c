@@ -15,16 +15,16 @@
 
 static const struct credential {
 	const char *name;
-	const char *member; /* of "repo"; NULL: it is an environment variable */
+	size_t offset; /* in struct backup_repo */
 } known[] = {
-        {"RESTIC_PASSWORD", "password"},
-        {"AWS_ACCESS_KEY_ID", NULL},
-        {"AWS_SECRET_ACCESS_KEY", NULL},
-        {"AWS_DEFAULT_REGION", NULL},
-        {"SSH_KEY", "ssh_key"},
-        {"SSH_KNOWN_HOSTS", "known_hosts"},
-        {"CA_CERT", "ca"},
-        {NULL, NULL},
+        {"RESTIC_PASSWORD", offsetof(struct backup_repo, password)},
+        {"AWS_ACCESS_KEY_ID", offsetof(struct backup_repo, aws.key_id)},
+        {"AWS_SECRET_ACCESS_KEY", offsetof(struct backup_repo, aws.secret_key)},
+        {"AWS_DEFAULT_REGION", offsetof(struct backup_repo, aws.region)},
+        {"SSH_KEY", offsetof(struct backup_repo, ssh_key)},
+        {"SSH_KNOWN_HOSTS", offsetof(struct backup_repo, known_hosts)},
+        {"CA_CERT", offsetof(struct backup_repo, ca)},
+        {NULL, 0},
 };
 
 static bool begins(const char *text, const char *prefix)
@@ -245,27 +245,32 @@ int repository_read_credentials(const char *path, json_t *credentials, struct er
 	return rc;
 }
 
-json_t *repository_of(const char *address, const json_t *credentials, const char *group)
+struct backup_repo *repository_for(const char *address, const json_t *credentials, const char *group)
 {
-	json_t *env = json_object(), *repo = json_pack("{s:s+,s:o}", "address", address, "/store", "env", env);
-	struct buf text = {0};
+	struct backup_repo *repo = mem_alloc(sizeof *repo);
+	struct buf path = {0}, text = {0};
 	char password[65];
 
-	for (const struct credential *c = known; c->name != NULL; c++) {
-		if (c->member != NULL)
-			json_object_set(repo, c->member, json_object_get(credentials, c->name));
-		else
-			json_object_set(env, c->name, json_object_get(credentials, c->name));
-	}
-	if (has(repo, "ssh_key")) /* OpenSSH requires the last newline */
-		json_object_set_new(repo, "ssh_key", json_sprintf("%s\n", object_text(repo, "ssh_key")));
+	for (const struct credential *c = known; c->name != NULL; c++)
+		backup_text_set((const char **)((char *)repo + c->offset),
+		                json_string_value(json_object_get(credentials, c->name)));
+	buf_printf(&path, "%s/%s%s", address, group[0] != '\0' ? "group-" : "store", group);
+	repo->address = path.data;
 	if (group[0] == '\0')
 		return repo;
 	/* A database's OS user must not be able to read the store's backups, which contain the cluster's keys. */
-	buf_printf(&text, "%s:%s", group, object_text(repo, "password"));
+	buf_printf(&text, "%s:%s", group, object_text(credentials, "RESTIC_PASSWORD"));
 	digest_hex(text.data, password);
-	explicit_bzero(text.data, text.len);
-	buf_done(&text);
-	json_object_update_new(repo, json_pack("{s:s++,s:s}", "address", address, "/group-", group, "password", password));
+	mem_free_secret(text.data);
+	backup_text_set(&repo->password, password);
 	return repo;
+}
+
+json_t *repository_of(const char *address, const json_t *credentials, const char *group)
+{
+	struct backup_repo *repo = repository_for(address, credentials, group);
+	json_t *o = backup_repo_json(repo);
+
+	backup_repo_set(&repo, NULL);
+	return o;
 }

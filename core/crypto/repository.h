@@ -3,6 +3,7 @@
 #ifndef CRYPTO_REPOSITORY_H
 #define CRYPTO_REPOSITORY_H
 
+#include "core/ipc/backup_msg.h"
 #include "core/base/err.h"
 
 #include <jansson.h>
@@ -22,7 +23,9 @@ int repository_check(const char *address, json_t *credentials, char ret[REPOSITO
  * open a repository, but must not set a password. */
 int repository_read_credentials(const char *path, json_t *credentials, struct err *ret_ambiguity, struct err *e) MUST_USE;
 
-/* The member "repo" of a worker's order. group: "" for the store. Returned: json_decref. */
+/* For a worker's order. group: "" for the store. Returned: backup_repo_set(&p, NULL). */
+struct backup_repo *repository_for(const char *address, const json_t *credentials, const char *group);
+/* The same as JSON. Returned: json_decref. */
 json_t *repository_of(const char *address, const json_t *credentials, const char *group);
 
 #endif

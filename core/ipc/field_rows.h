@@ -13,6 +13,11 @@
 #define ELEMENTS(name, member, kind, count)                                                                                    \
 	FIELD(name, member, kind), .element_size = SIZE_OF(member[0]), .count_offset = offsetof(RECORD, count),                \
 	                           .count_size = SIZE_OF(count)
+#define OBJECT(name, member, table) FIELD(name, member, OBJECT), .element_size = SIZE_OF(member[0]), .fields = (table)
+
+/* The end of a row. */
+#define ALWAYS           .presence = FIELD_ALWAYS
+#define PRESENT_IF(flag) .presence = FIELD_IF_FLAG, .flag_offset = offsetof(RECORD, flag)
 
 /* NOLINTEND(bugprone-macro-parentheses) */
 

@@ -2,6 +2,7 @@
 
 #include "core/base/str.h"
 
+#include <sys/param.h>
 #include <stdio.h>
 #include <assert.h>
 #include <stdlib.h>
@@ -85,6 +86,19 @@ static void store(void *member, size_t size, uint64_t value)
 	memcpy(member, &n, size);
 }
 
+static void *load_pointer(const void *member)
+{
+	void *pointer;
+
+	memcpy((void *)&pointer, member, sizeof pointer);
+	return pointer;
+}
+
+static void store_pointer(void *member, const void *pointer)
+{
+	memcpy(member, (const void *)&pointer, sizeof pointer);
+}
+
 static json_t *write_string(const char *text)
 {
 	json_t *value;
@@ -119,7 +133,7 @@ static json_t *write_elements(const struct config *c, const struct field *f, con
 	json_t *list;
 
 	if (f->type != FIELD_ARRAY)
-		memcpy(&elements, object + f->offset, sizeof elements);
+		elements = load_pointer(elements);
 	if (elements == NULL)
 		return NULL;
 	if (f->type == FIELD_OBJECT)
@@ -133,7 +147,7 @@ static json_t *write_elements(const struct config *c, const struct field *f, con
 	return list;
 }
 
-/* NULL if the key is to be omitted. */
+/* NULL if the member is zero or empty. */
 static json_t *write_field(const struct config *c, const struct field *f, const char *object)
 {
 	const void *member = object + f->offset;
@@ -143,6 +157,15 @@ static json_t *write_field(const struct config *c, const struct field *f, const 
 	switch (f->type) {
 	case FIELD_BOOL:
 		return *(const uint8_t *)member != 0 ? json_true() : NULL;
+	case FIELD_ENUM:
+		return write_string(f->names[load(member, f->size)]);
+	case FIELD_HEAP:
+		return load_pointer(member) != NULL ? write_string(load_pointer(member)) : NULL;
+	case FIELD_MAP:
+		return json_deep_copy(load_pointer(member));
+	case FIELD_STRUCT:
+		return write_element(c, f, member);
+	case FIELD_INT:
 	case FIELD_UINT:
 		n = load(member, f->size);
 		return n != 0 ? json_integer((json_int_t)n) : NULL;
@@ -167,11 +190,39 @@ static json_t *write_field(const struct config *c, const struct field *f, const 
 	abort();
 }
 
+static json_t *write_zero(const struct field *f)
+{
+	switch (f->type) {
+	case FIELD_BOOL:
+		return json_false();
+	case FIELD_INT:
+	case FIELD_UINT:
+		return json_integer(0);
+	case FIELD_STRING:
+	case FIELD_TEXT:
+	case FIELD_HEAP:
+		return json_string("");
+	case FIELD_ARRAY:
+	case FIELD_LIST:
+		return json_array();
+	default:
+		abort();
+	}
+}
+
 void fields_write(const struct config *c, const struct field *table, const void *object, json_t *o)
 {
-	for (const struct field *f = table; f->key != NULL; f++) {
-		json_t *value = write_field(c, f, object);
+	const char *bytes = object;
 
+	for (const struct field *f = table; f->key != NULL; f++) {
+		bool is_string_set = f->type == FIELD_HEAP && load_pointer(bytes + f->offset) != NULL;
+		json_t *value;
+
+		if (f->presence == FIELD_IF_FLAG && load(bytes + f->flag_offset, sizeof(bool)) == 0)
+			continue;
+		value = write_field(c, f, object);
+		if (value == NULL && (f->presence != FIELD_UNLESS_ZERO || is_string_set))
+			value = write_zero(f);
 		if (value != NULL)
 			json_object_set_new_nocheck(o, f->key, value);
 	}
@@ -196,6 +247,22 @@ static bool read_scalar(const struct config *c, const struct field *f, const jso
 			return false;
 		store(member, f->size, (uint64_t)n);
 		return load(member, f->size) == (uint64_t)n;
+	case FIELD_INT:
+		assert(f->size == sizeof(int64_t));
+		store(member, f->size, (uint64_t)n);
+		return json_is_integer(value);
+	case FIELD_ENUM:
+		for (size_t i = 0; text != NULL && f->names[i] != NULL; i++)
+			if (strcmp(text, f->names[i]) == 0)
+				store(member, f->size, i);
+		return text != NULL;
+	case FIELD_HEAP:
+		if (text != NULL)
+			store_pointer(member, mem_strdup(text));
+		return text != NULL;
+	case FIELD_MAP:
+		store_pointer(member, json_deep_copy(value));
+		return json_is_object(value);
 	case FIELD_AGE:
 		if (n > INT32_MAX)
 			n = INT32_MAX;
@@ -234,7 +301,7 @@ static void *allocate(const struct field *f, char *object, size_t count)
 {
 	void *elements = mem_alloc(count * f->element_size);
 
-	memcpy(object + f->offset, &elements, sizeof elements);
+	store_pointer(object + f->offset, elements);
 	return elements;
 }
 
@@ -251,8 +318,10 @@ static int read_elements(const struct config *c, const struct field *f, const js
 		char *element = elements + count * f->element_size;
 		int rc = read_element(c, f, json_array_get(list, i), element, e);
 
-		if (rc != ERR_OK)
+		if (rc != ERR_OK) {
+			store(object + f->count_offset, f->count_size, count + 1); /* for fields_free() */
 			return rc;
+		}
 		if (f->accept == NULL || f->accept(element))
 			count++;
 		else
@@ -272,6 +341,10 @@ static int read_field(const struct config *c, const struct field *f, const json_
 		*(int *)member = FIELDS_NO_NODE;
 	if (value == NULL && f->type != FIELD_AGE)
 		return ERR_OK;
+	if (f->presence == FIELD_IF_FLAG)
+		store(object + f->flag_offset, sizeof(bool), true);
+	if (f->type == FIELD_STRUCT)
+		return read_element(c, f, value, member, e);
 	if (f->type == FIELD_OBJECT) {
 		if (!json_is_object(value))
 			return ERR_OK;
@@ -289,6 +362,98 @@ int fields_read(const struct config *c, const struct field *table, const json_t 
 	for (const struct field *f = table; f->key != NULL && rc == ERR_OK; f++)
 		rc = read_field(c, f, json_object_get(o, f->key), object, e);
 	return rc;
+}
+
+static const struct config no_nodes;
+
+json_t *fields_json(const struct field *table, const void *object)
+{
+	if (object == NULL)
+		return NULL;
+	return write_element(&no_nodes, &(struct field){.fields = table}, object);
+}
+
+void *fields_new(const struct field *table, const json_t *o, size_t size, struct err *e)
+{
+	void *object;
+
+	if (!json_is_object(o)) {
+		(void)err_set(e, ERR_PROTOCOL, "expected a JSON object");
+		return NULL;
+	}
+	object = mem_alloc(size);
+	if (fields_read(&no_nodes, table, o, object, e) == ERR_OK)
+		return object;
+	fields_free(table, object);
+	return NULL;
+}
+
+static bool is_pointer(const struct field *f)
+{
+	return f->type == FIELD_HEAP || f->type == FIELD_MAP || f->type == FIELD_LIST || f->type == FIELD_OBJECT;
+}
+
+static size_t count_elements(const struct field *f, const char *object)
+{
+	return f->count_size != 0 ? (size_t)load(object + f->count_offset, f->count_size) : 1;
+}
+
+/* Replaces each pointer by one to a copy. */
+static void copy_members(const struct field *table, char *object)
+{
+	for (const struct field *f = table; f->key != NULL; f++) {
+		char *member = object + f->offset;
+		void *value = is_pointer(f) ? load_pointer(member) : member;
+		size_t count = count_elements(f, object);
+
+		if (value == NULL)
+			continue;
+		if (f->type == FIELD_HEAP)
+			store_pointer(member, mem_strdup(value));
+		else if (f->type == FIELD_MAP)
+			store_pointer(member, json_deep_copy(value));
+		else if (is_pointer(f))
+			value = memcpy(allocate(f, object, MAX(count, 1)), value, count * f->element_size);
+		for (size_t i = 0; f->fields != NULL && i < count; i++)
+			copy_members(f->fields, (char *)value + i * f->element_size);
+	}
+}
+
+void *fields_copy(const struct field *table, const void *object, size_t size)
+{
+	void *copy;
+
+	if (object == NULL)
+		return NULL;
+	copy = memcpy(mem_alloc(size), object, size);
+	copy_members(table, copy);
+	return copy;
+}
+
+static void free_members(const struct field *table, char *object)
+{
+	for (const struct field *f = table; f->key != NULL; f++) {
+		char *member = object + f->offset;
+		void *value = is_pointer(f) ? load_pointer(member) : member;
+
+		if (value == NULL)
+			continue;
+		for (size_t i = 0; f->fields != NULL && i < count_elements(f, object); i++)
+			free_members(f->fields, (char *)value + i * f->element_size);
+		if (f->type == FIELD_HEAP)
+			mem_free_secret(value);
+		else if (f->type == FIELD_MAP)
+			json_decref(value);
+		else if (is_pointer(f))
+			free(value);
+	}
+}
+
+void fields_free(const struct field *table, void *object)
+{
+	if (object != NULL)
+		free_members(table, object);
+	free(object);
 }
 
 void fields_make_utf8(const struct field *table, void *object)
