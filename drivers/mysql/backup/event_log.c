@@ -6,117 +6,20 @@
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/server/connect.h"
 
-#include <ctype.h>
 #include <string.h>
-
-#define NO_ESCAPES_BIT 20 /* of sql_mode */
-#define UTF8           33 /* a collation's id */
 
 #define DATABASE_KEY(name) "HEX(IF(@@lower_case_table_names, LOWER(" name "), " name "))"
 #define EVENT_KEY(name)    "HEX(WEIGHT_STRING(CONVERT(" name " USING utf8mb4) COLLATE utf8mb4_general_ci))"
-
-enum variable { VAR_SQL_MODE = 1, VAR_CHARSET = 4, VAR_TIME_ZONE = 5, VAR_CATALOG = 6 };
 
 static const char list_sql[] =
         "SELECT " DATABASE_KEY("event_schema") ", " EVENT_KEY("event_name") ", status, " EVENTS_KEY
                                                                             " FROM information_schema.events";
 
-struct statement {
+struct parser {
 	struct event_log *log;
-	const char *token, *at, *end; /* the current token ends at `at` */
-	const char *database;
-	unsigned collation;
-	bool has_escapes;
+	struct statement sql;
 	struct buf database_key, event_key; /* of the last name */
 };
-
-/* Only the status variables that the servers write before the character set are known. */
-static void read_variables(struct statement *s, const unsigned char *v, size_t size)
-{
-	static const unsigned char sizes[] = {4, 8, 0, 4, 6, 1, 1};
-
-	for (size_t at = 0; at + 3 < size && v[at] < sizeof sizes;) {
-		unsigned code = v[at++];
-
-		if (code == VAR_SQL_MODE)
-			s->has_escapes = (v[at + NO_ESCAPES_BIT / 8] >> NO_ESCAPES_BIT % 8 & 1) == 0;
-		if (code == VAR_CHARSET)
-			s->collation = v[at] + ((unsigned)v[at + 1] << 8);
-		at += (size_t)sizes[code] + (code == VAR_TIME_ZONE || code == VAR_CATALOG ? v[at] : 0);
-	}
-}
-
-static bool skip(struct statement *s, const char *text)
-{
-	size_t len = strlen(text);
-
-	if ((size_t)(s->end - s->at) < len || memcmp(s->at, text, len) != 0)
-		return false;
-	s->at += len;
-	return true;
-}
-
-static void skip_past(struct statement *s, const char *text)
-{
-	while (s->at < s->end && !skip(s, text))
-		s->at++;
-}
-
-/* The server logs a version comment that it did not execute as a plain one. */
-static void skip_blanks(struct statement *s)
-{
-	while (s->at < s->end) {
-		if (skip(s, "/*!") || (s->log->is_mariadb && skip(s, "/*M!"))) {
-			while (s->at < s->end && isdigit((unsigned char)*s->at))
-				s->at++;
-		} else if (skip(s, "/*")) {
-			skip_past(s, "*/");
-		} else if (skip(s, "#") || (s->end - s->at > 2 && (unsigned char)s->at[2] <= ' ' && skip(s, "--"))) {
-			skip_past(s, "\n");
-		} else if (isspace((unsigned char)*s->at)) {
-			s->at++;
-		} else if (!skip(s, "*/")) {
-			return;
-		}
-	}
-}
-
-static bool is_in_word(char c)
-{
-	return isalnum((unsigned char)c) || c == '_' || c == '$' || c == '@' || (unsigned char)c >= 0x80;
-}
-
-static bool next_token(struct statement *s)
-{
-	char first;
-
-	skip_blanks(s);
-	s->token = s->at;
-	if (s->at == s->end)
-		return false;
-	first = *s->at++;
-	if (first == '\'' || first == '"' || first == '`') {
-		while (s->at < s->end && (*s->at++ != first || skip(s, (char[]){first, '\0'})))
-			if (s->at[-1] == '\\' && first != '`' && s->has_escapes && s->at < s->end)
-				s->at++;
-	}
-	while (is_in_word(first) && s->at < s->end && is_in_word(*s->at))
-		s->at++;
-	return true;
-}
-
-static bool is(const struct statement *s, const char *word)
-{
-	return (size_t)(s->at - s->token) == strlen(word) && strncasecmp(s->token, word, strlen(word)) == 0;
-}
-
-static bool take(struct statement *s, const char *word)
-{
-	if (!is(s, word))
-		return false;
-	next_token(s);
-	return true;
-}
 
 /* Has the server convert a name to the key that the query makes of @name. */
 static int make_key(MYSQL *conn, const char *name, size_t len, unsigned collation, const char *query, struct buf *ret,
@@ -141,34 +44,35 @@ static int make_key(MYSQL *conn, const char *name, size_t len, unsigned collatio
 	return rc;
 }
 
-static int take_key(struct statement *s, const char *query, struct buf *ret, struct err *e)
+static int take_key(struct parser *s, const char *query, struct buf *ret, struct err *e)
 {
-	int rc = make_key(s->log->conn, s->token, (size_t)(s->at - s->token), s->collation, query, ret, e);
+	int rc = make_key(s->log->conn, s->sql.token, (size_t)(s->sql.at - s->sql.token), s->sql.collation, query, ret, e);
 
-	next_token(s);
+	statement_next(&s->sql);
 	return rc;
 }
 
-static int take_name(struct statement *s, struct err *e)
+static int take_name(struct parser *s, struct err *e)
 {
 	static const char database_sql[] = "SELECT " DATABASE_KEY("@name");
-	struct statement ahead = *s;
+	struct statement ahead = s->sql;
 	int rc;
 
-	if (next_token(&ahead) && is(&ahead, "."))
+	if (statement_next(&ahead) && statement_is(&ahead, "."))
 		rc = take_key(s, database_sql, &s->database_key, e);
 	else
-		rc = make_key(s->log->conn, s->database, strlen(s->database), UTF8, database_sql, &s->database_key, e);
-	take(s, ".");
+		rc = make_key(s->log->conn, s->sql.database, strlen(s->sql.database), STATEMENT_UTF8, database_sql,
+		              &s->database_key, e);
+	statement_take(&s->sql, ".");
 	return rc == ERR_OK ? take_key(s, "SELECT " EVENT_KEY("@name"), &s->event_key, e) : rc;
 }
 
-static bool take_condition(struct statement *s)
+static bool take_condition(struct parser *s)
 {
-	if (!take(s, "IF"))
+	if (!statement_take(&s->sql, "IF"))
 		return false;
-	take(s, "NOT");
-	return take(s, "EXISTS");
+	statement_take(&s->sql, "NOT");
+	return statement_take(&s->sql, "EXISTS");
 }
 
 static json_t *events_of(const struct event_log *log, const char *database_key)
@@ -177,7 +81,7 @@ static json_t *events_of(const struct event_log *log, const char *database_key)
 	return json_object_get(log->statuses, database_key);
 }
 
-static int follow_event(struct statement *s, bool is_create, bool is_drop, struct err *e)
+static int follow_event(struct parser *s, bool is_create, bool is_drop, struct err *e)
 {
 	bool is_conditional = take_condition(s);
 	int rc = take_name(s, e);
@@ -191,46 +95,47 @@ static int follow_event(struct statement *s, bool is_create, bool is_drop, struc
 		return ERR_OK;
 	str_copy(status, sizeof status, is_create ? "ENABLED" : object_text(events, s->event_key.data));
 	json_object_del(events, s->event_key.data);
-	while (rc == ERR_OK && s->token < s->end && !is(s, "DO")) {
-		if (take(s, "RENAME") && take(s, "TO"))
+	while (rc == ERR_OK && s->sql.token < s->sql.end && !statement_is(&s->sql, "DO")) {
+		if (statement_take(&s->sql, "RENAME") && statement_take(&s->sql, "TO"))
 			rc = take_name(s, e);
-		else if (take(s, "ENABLE"))
+		else if (statement_take(&s->sql, "ENABLE"))
 			str_copy(status, sizeof status, "ENABLED");
-		else if (take(s, "DISABLE"))
-			str_copy(status, sizeof status, is(s, "ON") ? "" : "DISABLED");
+		else if (statement_take(&s->sql, "DISABLE"))
+			str_copy(status, sizeof status, statement_is(&s->sql, "ON") ? "" : "DISABLED");
 		else
-			next_token(s);
+			statement_next(&s->sql);
 	}
 	if (!is_drop)
 		json_object_set_new(events_of(s->log, s->database_key.data), s->event_key.data, json_string(status));
 	return rc;
 }
 
-static void skip_definer(struct statement *s)
+static void skip_definer(struct parser *s)
 {
-	if (!take(s, "DEFINER") || !take(s, "="))
+	if (!statement_take(&s->sql, "DEFINER") || !statement_take(&s->sql, "="))
 		return;
-	while (next_token(s) && !is(s, "EVENT") && !is(s, "VIEW") && !is(s, "TRIGGER") && !is(s, "PROCEDURE") &&
-	       !is(s, "FUNCTION") && !is(s, "PACKAGE"))
+	while (statement_next(&s->sql) && !statement_is(&s->sql, "EVENT") && !statement_is(&s->sql, "VIEW") &&
+	       !statement_is(&s->sql, "TRIGGER") && !statement_is(&s->sql, "PROCEDURE") && !statement_is(&s->sql, "FUNCTION") &&
+	       !statement_is(&s->sql, "PACKAGE"))
 		;
 }
 
 /* MariaDB's SET STATEMENT may come before the verb. */
-static int follow(struct statement *s, struct err *e)
+static int follow(struct parser *s, struct err *e)
 {
 	bool is_create, is_drop, is_replace;
 	int rc;
 
-	while (!is(s, "ALTER") && !is(s, "CREATE") && !is(s, "DROP"))
-		if (!next_token(s))
+	while (!statement_is(&s->sql, "ALTER") && !statement_is(&s->sql, "CREATE") && !statement_is(&s->sql, "DROP"))
+		if (!statement_next(&s->sql))
 			return ERR_OK;
-	is_create = is(s, "CREATE");
-	is_drop = is(s, "DROP");
-	is_replace = next_token(s) && take(s, "OR") && take(s, "REPLACE");
+	is_create = statement_is(&s->sql, "CREATE");
+	is_drop = statement_is(&s->sql, "DROP");
+	is_replace = statement_next(&s->sql) && statement_take(&s->sql, "OR") && statement_take(&s->sql, "REPLACE");
 	skip_definer(s);
-	if (take(s, "EVENT"))
+	if (statement_take(&s->sql, "EVENT"))
 		return follow_event(s, is_create, is_drop, e);
-	if ((!is_drop && !is_replace) || (!take(s, "DATABASE") && !take(s, "SCHEMA")))
+	if ((!is_drop && !is_replace) || (!statement_take(&s->sql, "DATABASE") && !statement_take(&s->sql, "SCHEMA")))
 		return ERR_OK;
 	take_condition(s);
 	rc = take_key(s, "SELECT " DATABASE_KEY("@name"), &s->database_key, e);
@@ -238,15 +143,11 @@ static int follow(struct statement *s, struct err *e)
 	return rc;
 }
 
-int event_log_follow(struct event_log *log, const struct binlog_statement *statement, const struct buf *text, struct err *e)
+int event_log_follow(struct event_log *log, const struct statement *statement, struct err *e)
 {
-	struct statement s = {.log = log, .database = statement->database, .collation = UTF8};
-	int rc;
+	struct parser s = {.log = log, .sql = *statement};
+	int rc = follow(&s, e);
 
-	read_variables(&s, statement->variables, statement->variables_len);
-	s.token = s.at = text->data;
-	s.end = text->data + text->len;
-	rc = follow(&s, e);
 	buf_done(&s.database_key);
 	buf_done(&s.event_key);
 	return rc;

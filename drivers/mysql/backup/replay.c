@@ -198,44 +198,17 @@ static int apply_collected(struct replay *p, struct err *e)
 	return run(p, p->f->forget, e);
 }
 
-/* The first byte tells how many follow with the length, highest first. UNCOMPRESS wants four, lowest first. */
-static int uncompress_text(MYSQL *conn, const unsigned char *data, size_t size, struct buf *ret, struct err *e)
-{
-	size_t count = size > 8 ? data[0] & 7U : 0;
-	struct buf sql = {0};
-	int rc;
-
-	buf_puts(&sql, "SELECT UNCOMPRESS(x'");
-	for (size_t i = 0; i < 4; i++)
-		buf_printf(&sql, "%02x", i < count ? data[count - i] : 0);
-	for (size_t i = 1 + count; i < size; i++)
-		buf_printf(&sql, "%02x", data[i]);
-	buf_puts(&sql, "')");
-	rc = my_text(conn, sql.data, BACKUP_SQL_MS, ret, e);
-	buf_done(&sql);
-	return rc;
-}
-
 static int follow_statement(struct replay *p, const struct binlog_file *f, const struct binlog_transaction *t, size_t at,
                             struct err *e)
 {
-	const unsigned char *event = f->data + at;
-	size_t size = binlog_event_size(f->data, f->size, at) - binlog_trailer_size(f);
-	struct binlog_statement s = {.is_compressed = event[4] == EVENT_QUERY_COMPRESSED_MARIADB};
-	struct buf text = {0};
-	int rc = ERR_OK;
+	struct statement s;
+	int rc = statement_read(p->conn, f, t, at, &s, e);
 
-	if (size < HEADER_SIZE || !binlog_parse_query(event, size, &s) || s.text[-1] != '\0')
-		return err_set(e, ERR_PROTOCOL, "the log has a damaged statement");
-	if (s.is_compressed)
-		rc = uncompress_text(p->conn, s.text, s.text_len, &text, e);
-	else
-		buf_add(&text, s.text, s.text_len);
-	if (rc == ERR_OK && text.len > 0)
-		rc = emptied_follow(&p->emptied, s.database, text.data, at == t->last, e);
-	if (rc == ERR_OK && text.len > 0 && at == t->last && little(event + HEADER_SIZE + 9, 2) == 0) /* the error code */
-		rc = event_log_follow(&p->events, &s, &text, e);
-	buf_done(&text);
+	if (rc == ERR_OK && s.text.len > 0)
+		rc = emptied_follow(&p->emptied, s.database, s.text.data, at == t->last, e);
+	if (rc == ERR_OK && at == t->last && !s.has_failed)
+		rc = event_log_follow(&p->events, &s, e);
+	buf_done(&s.text);
 	return rc;
 }
 
@@ -349,7 +322,7 @@ static int read_overdue_events(const struct backup_recovery *r, struct buf *ret,
 
 int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_recovery *r, struct err *e)
 {
-	struct replay p = {conn, f, r, .events = {conn, f->is_mariadb, json_object()}, .emptied.conn = conn};
+	struct replay p = {conn, f, r, .events = {conn, json_object()}, .emptied.conn = conn};
 	struct buf overdue = {0};
 	int rc = read_overdue_events(r, &overdue, e);
 

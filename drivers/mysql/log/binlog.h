@@ -61,7 +61,6 @@ struct binlog_statement {
 	const char *database;
 	const unsigned char *variables, *text;
 	size_t variables_len, text_len;
-	bool is_compressed;
 };
 
 #endif

@@ -1,0 +1,31 @@
+/* Reads a logged statement token by token. */
+#ifndef DRIVERS_MYSQL_BACKUP_STATEMENT_H
+#define DRIVERS_MYSQL_BACKUP_STATEMENT_H
+
+#include "drivers/mysql/log/binlog_file.h"
+#include "drivers/mysql/server/state.h"
+
+#define STATEMENT_UTF8 33 /* a collation's id */
+
+/* A copy shares the text, and can read ahead. */
+struct statement {
+	struct buf text;
+	const char *token, *at, *end; /* the current token ends at `at` */
+	const char *database;
+	unsigned collation;
+	bool is_mariadb, has_escapes;
+	bool has_failed; /* on the primary, after it had changed something */
+};
+
+/* The query event of t at the offset `at`, before its first token. Any server's connection serves to uncompress it. Free
+ * ret->text with buf_done, also after a failure. */
+int statement_read(MYSQL *conn, const struct binlog_file *f, const struct binlog_transaction *t, size_t at,
+                   struct statement *ret, struct err *e) MUST_USE;
+
+/* Move to the next token. False: there is none. */
+bool statement_next(struct statement *s);
+/* Whether the current token is this unquoted word. statement_take then moves on. */
+bool statement_is(const struct statement *s, const char *word);
+bool statement_take(struct statement *s, const char *word);
+
+#endif
