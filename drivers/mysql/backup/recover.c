@@ -1,5 +1,4 @@
 #include "drivers/host/file.h"
-#include "drivers/host/procs.h"
 #include "drivers/mysql/backup/backup.h"
 #include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/check/check.h"
@@ -7,6 +6,7 @@
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/temporary.h"
 #include "drivers/mysql/verbs/series.h"
 #include "drivers/mysql/verbs/verbs.h"
 
@@ -21,10 +21,6 @@
 #define START_POLL_MS 100
 #define POOL_MIN_MB   128
 #define LOG_TAIL      (1 << 20)
-
-/* These engines would repeat their changes on another server. */
-#define WITHOUT_REMOTE_TABLES                                                                                                  \
-	"loose_plugin_federated=OFF\nloose_plugin_spider=OFF\nloose_plugin_connect=OFF\nloose_plugin_s3=OFF\n"
 
 struct scratch {
 	struct driver_ctx *ctx;
@@ -109,12 +105,10 @@ static uint64_t choose_pool_mb(const struct scratch *s)
 static int write_options(const struct scratch *s, const char *path, struct err *e)
 {
 	static const char fixed[] =
-	        "skip_networking=ON\nread_only=OFF\nloose_super_read_only=OFF\nevent_scheduler=OFF\n"
-	        "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\ntransaction_read_only=OFF\n"
-	        "performance_schema=OFF\ngeneral_log=OFF\nslow_query_log=OFF\nmax_allowed_packet=1G\n"
+	        "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\nperformance_schema=OFF\nmax_allowed_packet=1G\n"
 	        "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n"
 	        "max_heap_table_size=64G\ninnodb_buffer_pool_load_at_startup=OFF\n"
-	        "loose_gtid_strict_mode=OFF\nreplicate_same_server_id=ON\ninnodb_strict_mode=OFF\n" WITHOUT_REMOTE_TABLES;
+	        "loose_gtid_strict_mode=OFF\nreplicate_same_server_id=ON\ninnodb_strict_mode=OFF\n";
 	static const char *const places[][2] = {{"tmpdir", "."},           {"pid_file", "pid"},
 	                                        {"log_bin", "binlog"},     {"log_bin_index", "binlog.index"},
 	                                        {"relay_log", "relay"},    {"relay_log_index", "relay.index"},
@@ -145,17 +139,20 @@ static int explain_exit(const struct scratch *s, struct err *e)
 
 static int start(struct scratch *s, struct err *e)
 {
-	char program[MY_PATH_SIZE], path[PATH_MAX], conf[PATH_MAX + 32];
-	const char *argv[] = {program, conf, MY_PLAIN_SESSIONS, NULL};
+	char conf[PATH_MAX], log[PATH_MAX];
+	struct temporary t = {.data = TEMPORARY_COPY,
+	                      .conf = backup_path(s->r->work_dir, MY_CONF, conf),
+	                      .ret_process = &s->process,
+	                      .output_path = backup_path(s->r->work_dir, MY_LOG, log)};
 	struct call_address address = {.socket = s->socket, .user = my_of(s->ctx)->user};
 	int rc;
 
 	snprintf(s->socket, sizeof s->socket, "%.90s/%.10s.sock", s->ctx->socket_dir, s->r->name);
-	snprintf(conf, sizeof conf, "--defaults-file=%s", backup_path(s->r->work_dir, MY_CONF, path));
-	if ((rc = my_find_program(s->ctx, my_of(s->ctx)->f->program, program, e)) != ERR_OK ||
-	    (rc = write_options(s, path, e)) != ERR_OK || (rc = write_init_file(s, e)) != ERR_OK)
-		return rc;
-	rc = procs_start_scratch(argv, backup_path(s->r->work_dir, MY_LOG, path), &s->process, e);
+	rc = write_options(s, conf, e);
+	if (rc == ERR_OK)
+		rc = write_init_file(s, e);
+	if (rc == ERR_OK)
+		rc = temporary_start(s->ctx, &t, e);
 	if (rc != ERR_OK)
 		return rc;
 	while ((rc = my_open(&address, DRIVER_COPY_MS, &s->conn, e)) == ERR_UNREACHABLE)

@@ -1,4 +1,3 @@
-#include "core/base/tool.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
@@ -6,6 +5,7 @@
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/temporary.h"
 
 #include <fnmatch.h>
 #include <stdio.h>
@@ -22,11 +22,10 @@
 #define ERROR_LOG  "?(loose?)log?error?(*( )=*)"
 
 /* What needs the database or much space. startable.c checks these options. */
-static const char replacements[] =
-        "default_time_zone=SYSTEM\ndefault_storage_engine=InnoDB\ndefault_tmp_storage_engine=InnoDB\n"
-        "innodb_buffer_pool_size=32M\ninnodb_log_buffer_size=2M\nloose_innodb_log_file_size=8M\n"
-        "loose_innodb_redo_log_capacity=8M\ninnodb_data_file_path=ibdata1:12M:autoextend\n"
-        "large_pages=OFF\nmemlock=OFF\nskip_networking\nsocket=trial.sock\npid_file=trial.pid\n";
+static const char replacements[] = "default_storage_engine=InnoDB\ndefault_tmp_storage_engine=InnoDB\n"
+                                   "innodb_buffer_pool_size=32M\ninnodb_log_buffer_size=2M\nloose_innodb_log_file_size=8M\n"
+                                   "loose_innodb_redo_log_capacity=8M\ninnodb_data_file_path=ibdata1:12M:autoextend\n"
+                                   "large_pages=OFF\nmemlock=OFF\nsocket=trial.sock\n";
 
 static bool is_tried(const char *line)
 {
@@ -74,7 +73,7 @@ static int prepare(struct driver_ctx *ctx, MYSQL *server, json_t *settings, stru
 	    (rc = file_update(driver_path(ctx, TRIAL_SQL, path), is_mariadb ? "SHUTDOWN;\n" : "DO 1;\n", NULL, e)) != ERR_OK)
 		return rc;
 	rc = add_options(ctx, settings, &b, e);
-	buf_printf(&b, "%sinit_file=%s\n", replacements, path);
+	buf_puts(&b, replacements);
 	buf_printf(&b, "tmpdir=%s\n", driver_path(ctx, TRIAL, path));
 	buf_printf(&b, "datadir=%s\n", driver_path(ctx, TRIAL_DATA, path));
 	if (rc == ERR_OK && is_mariadb && server != NULL)
@@ -89,16 +88,17 @@ static int prepare(struct driver_ctx *ctx, MYSQL *server, json_t *settings, stru
 /* MariaDB runs without system tables. MySQL does not, and takes seconds to create them. */
 static int run(struct driver_ctx *ctx, struct err *e)
 {
-	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	char conf[DRIVER_PATH_SIZE], sql[DRIVER_PATH_SIZE];
 	const char *mode = my_of(ctx)->f->is_mariadb ? "--skip-grant-tables" : "--initialize-insecure", *cause;
-	const char *argv[] = {program, conf, MY_PLAIN_SESSIONS, mode, NULL};
-	struct tool t = {.argv = argv, .limit_ms = TRIAL_LIMIT_MS};
 	struct buf output = {0};
-	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+	struct temporary t = {.data = TEMPORARY_EMPTY,
+	                      .conf = driver_path(ctx, TRIAL_CONF, conf),
+	                      .init_file = driver_path(ctx, TRIAL_SQL, sql),
+	                      .more = {mode},
+	                      .limit_ms = TRIAL_LIMIT_MS,
+	                      .ret_output = &output};
+	int rc = temporary_start(ctx, &t, e);
 
-	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, TRIAL_CONF, path));
-	if (rc == ERR_OK)
-		rc = tool_run(&t, &output, e);
 	if (rc == ERR_IO && (cause = failed_start_cause(output.data)) != NULL)
 		rc = err_set(e, ERR_INVAL, "%.*s", (int)strcspn(cause, "\n"), cause);
 	buf_done(&output);

@@ -31,11 +31,6 @@
 #define MY_BASE     "mha.base"     /* the transactions that it had at its last start or halt: its logs may begin later */
 #define MY_SEED     "mha.seed"     /* a clone's transactions, until its first start */
 
-/* For the command line of a server that runs statements of its own or of ours, whatever `settings` has for applications. */
-#define MY_PLAIN_SESSIONS                                                                                                      \
-	"--transaction-read-only=OFF", "--autocommit=ON", "--sql-mode=", "--max-join-size=18446744073709551615",               \
-	        "--loose-sql-safe-updates=OFF", "--loose-max-statement-time=0", "--completion-type=NO_CHAIN"
-
 /* The group_concat_max_len of our sessions. Other nodes recognize them by it: they can read only a session's variables. */
 #define MY_SESSION_MARK "65641"
 

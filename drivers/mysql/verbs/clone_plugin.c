@@ -1,14 +1,13 @@
 /* A copy of a running MySQL by its CLONE statement. The statement runs in a server, and the instance's own may be damaged or
  * missing: so it runs in an empty one that lives for this statement only, and writes to a directory of its own. */
 #include "core/base/clock.h"
-#include "core/base/tool.h"
 #include "drivers/common/document.h"
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
-#include "drivers/host/procs.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/temporary.h"
 #include "drivers/mysql/server/tls.h"
 #include "drivers/mysql/verbs/verbs.h"
 
@@ -81,40 +80,32 @@ static int write_options(struct driver_ctx *ctx, const struct dbd_msg *order, co
 
 static int make_empty(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
 {
-	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], option[MY_PATH_SIZE + 16];
-	const char *argv[] = {program, conf, option, MY_PLAIN_SESSIONS, "--skip-log-bin", "--initialize-insecure", NULL};
-	struct tool t = {.argv = argv, .limit_ms = INSTALL_LIMIT_MS};
-	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+	char path[DRIVER_PATH_SIZE];
+	struct temporary t = {.data = TEMPORARY_EMPTY,
+	                      .conf = driver_path(ctx, RECIPIENT_CONF, path),
+	                      .data_dir = dir,
+	                      .more = {"--skip-log-bin", "--initialize-insecure"},
+	                      .limit_ms = INSTALL_LIMIT_MS};
+	int rc;
 
-	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, RECIPIENT_CONF, path));
-	snprintf(option, sizeof option, "--datadir=%s", dir);
-	if (rc != ERR_OK || (rc = write_options(ctx, order, path, e)) != ERR_OK ||
-	    (rc = file_remove_tree(dir, true, e)) != ERR_OK || (rc = file_make_dirs(dir, 0700, e)) != ERR_OK)
+	if ((rc = write_options(ctx, order, path, e)) != ERR_OK || (rc = file_remove_tree(dir, true, e)) != ERR_OK ||
+	    (rc = file_make_dirs(dir, 0700, e)) != ERR_OK)
 		return rc;
-	return tool_run(&t, NULL, e);
+	return temporary_start(ctx, &t, e);
 }
 
 static int start_empty(struct driver_ctx *ctx, const char *dir, const char *socket, struct spawned *ret, struct err *e)
 {
-	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], data[MY_PATH_SIZE + 16], door[128];
-	const char *argv[] = {program,
-	                      conf,
-	                      data,
-	                      door,
-	                      "--skip-networking",
-	                      "--skip-log-bin",
-	                      "--read-only=OFF",
-	                      "--super-read-only=OFF",
-	                      MY_PLAIN_SESSIONS,
-	                      NULL};
-	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+	char conf[DRIVER_PATH_SIZE], log[DRIVER_PATH_SIZE];
+	struct temporary t = {.data = TEMPORARY_EMPTY,
+	                      .conf = driver_path(ctx, RECIPIENT_CONF, conf),
+	                      .data_dir = dir,
+	                      .socket = socket,
+	                      .more = {"--skip-log-bin"},
+	                      .ret_process = ret,
+	                      .output_path = driver_path(ctx, "clone.log", log)};
 
-	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, RECIPIENT_CONF, path));
-	snprintf(data, sizeof data, "--datadir=%s", dir);
-	snprintf(door, sizeof door, "--socket=%s", socket);
-	if (rc != ERR_OK)
-		return rc;
-	return procs_start_scratch(argv, driver_path(ctx, "clone.log", path), ret, e);
+	return temporary_start(ctx, &t, e);
 }
 
 static int set_certificate(const struct driver_ctx *ctx, MYSQL *conn, struct err *e)

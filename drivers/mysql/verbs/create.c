@@ -1,5 +1,4 @@
 #include "core/base/random.h"
-#include "core/base/tool.h"
 #include "drivers/common/history_id.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
@@ -10,6 +9,7 @@
 #include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/temporary.h"
 #include "drivers/mysql/verbs/verbs.h"
 
 #include <stdio.h>
@@ -19,12 +19,14 @@
 #define BOOTSTRAP_LIMIT_MS (60 * 60000) /* crash recovery of an adopted database */
 
 /* These programs say much, and what matters is rarely in the last line. */
-static int run_logged(struct driver_ctx *ctx, const struct tool *t, struct err *e)
+static int run_logged(struct driver_ctx *ctx, struct temporary t, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct buf said = {0};
-	int rc = tool_run(t, &said, e);
+	int rc;
 
+	t.ret_output = &said;
+	rc = temporary_start(ctx, &t, e);
 	if (rc != ERR_OK && said.data != NULL &&
 	    file_write(driver_path(ctx, "command.log", path), said.data, said.len, NULL) == ERR_OK)
 		rc = err_wrap(e, "(full output in \"%s\")", path);
@@ -36,20 +38,19 @@ static int run_logged(struct driver_ctx *ctx, const struct tool *t, struct err *
 static int make_database(struct driver_ctx *ctx, struct err *e)
 {
 	const char *const *install = my_of(ctx)->f->install, *dir = ctx->inst->data_dir;
-	char program[MY_PATH_SIZE], marker[DRIVER_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], data[MY_PATH_SIZE];
-	const char *argv[] = {program, conf, data, MY_PLAIN_SESSIONS, install[1], install[2], NULL};
-	const char *fresh = data + strlen("--datadir=");
-	struct tool t = {.argv = argv, .limit_ms = INSTALL_LIMIT_MS};
+	char marker[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE], fresh[MY_PATH_SIZE];
+	struct temporary t = {.conf = driver_path(ctx, MY_CONF, path),
+	                      .program = install[0],
+	                      .data_dir = my_data_path(ctx, SWAP_NEW, fresh),
+	                      .more = {install[1], install[2]},
+	                      .limit_ms = INSTALL_LIMIT_MS};
 	int rc;
 
 	driver_path(ctx, MY_CREATING, marker);
-	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
-	snprintf(data, sizeof data, "--datadir=%s/" SWAP_NEW, dir);
-	if ((rc = my_find_program(ctx, install[0], program, e)) != ERR_OK ||
-	    (!file_exists(marker) && (rc = layout_require_unused(ctx, e)) != ERR_OK) ||
+	if ((!file_exists(marker) && (rc = layout_require_unused(ctx, e)) != ERR_OK) ||
 	    (rc = swap_claim(dir, marker, e)) != ERR_OK || (rc = file_make_dirs(dir, 0700, e)) != ERR_OK ||
 	    (rc = file_make_dirs(fresh, 0700, e)) != ERR_OK || (rc = options_write_scratch(ctx, path, NULL, e)) != ERR_OK ||
-	    (rc = run_logged(ctx, &t, e)) != ERR_OK)
+	    (rc = run_logged(ctx, t, e)) != ERR_OK)
 		return rc;
 	rc = tree_sync(&(struct tree){fresh, NULL}, e); /* MariaDB leaves some of its system tables unflushed */
 	if (rc != ERR_OK || (rc = layout_swap(ctx, fresh, e)) != ERR_OK || (rc = swap_remove_old(dir, e)) != ERR_OK)
@@ -60,28 +61,18 @@ static int make_database(struct driver_ctx *ctx, struct err *e)
 /* In a server that nobody can reach, which ends after them. */
 static int run_statements(struct driver_ctx *ctx, const char *sql, struct err *e)
 {
-	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], file[MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
-	const char *argv[] = {program,
-	                      conf,
-	                      file,
-	                      "--skip-networking",
-	                      "--skip-log-bin",
-	                      "--read-only=OFF",
-	                      "--loose-super-read-only=OFF",
-	                      MY_PLAIN_SESSIONS,
-	                      "--event-scheduler=OFF",
-	                      "--loose-persisted-globals-load=OFF",
-	                      NULL};
-	struct tool t = {.argv = argv, .limit_ms = BOOTSTRAP_LIMIT_MS};
+	char conf[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	struct temporary t = {.conf = driver_path(ctx, MY_CONF, conf),
+	                      .init_file = driver_path(ctx, "statements.sql", path),
+	                      .more = {"--skip-log-bin"},
+	                      .limit_ms = BOOTSTRAP_LIMIT_MS};
 	struct buf text = {0};
-	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+	int rc;
 
-	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
 	buf_printf(&text, "%sSHUTDOWN;\n", sql);
-	driver_path(ctx, "statements.sql", path);
-	snprintf(file, sizeof file, "--init-file=%s", path);
-	if (rc == ERR_OK && (rc = file_write(path, text.data, text.len, e)) == ERR_OK)
-		rc = run_logged(ctx, &t, e);
+	rc = file_write(path, text.data, text.len, e);
+	if (rc == ERR_OK)
+		rc = run_logged(ctx, t, e);
 	buf_done(&text);
 	return rc;
 }

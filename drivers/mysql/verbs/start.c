@@ -18,6 +18,7 @@
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/persisted.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/temporary.h"
 #include "drivers/mysql/verbs/series.h"
 #include "drivers/mysql/verbs/verbs.h"
 
@@ -36,7 +37,7 @@
 #define ANSWER_LIMIT_MS  (23 * 60 * 60000) /* crash recovery */
 #define STOP_LIMIT_MS    60000
 #define CA_DIR           "/etc/ssl/certs"
-#define ARGS_MAX         16
+#define ARGS_MAX         32
 
 static int wait_answer(struct driver_ctx *ctx, struct err *e)
 {
@@ -217,7 +218,7 @@ static int launch(struct driver_ctx *ctx, const char *const *extra, struct err *
  * does not keep it down, and the next start tries again. */
 static int upgrade(struct driver_ctx *ctx, struct err *e)
 {
-	static const char *const options[] = {"--skip-networking", "--enforce-storage-engine=", MY_PLAIN_SESSIONS, NULL};
+	static const char *const options[] = {TEMPORARY_OPTIONS, "--enforce-storage-engine=", NULL};
 	struct err why = ERR_INIT;
 	char socket[108];
 	int rc = my_spoil_start(ctx, e);

@@ -1,5 +1,3 @@
-#include "core/base/spawn.h"
-#include "core/base/tool.h"
 #include "core/config/catalog_removed.h"
 #include "drivers/common/standalone.h"
 #include "drivers/host/file.h"
@@ -8,6 +6,7 @@
 #include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/temporary.h"
 #include "drivers/mysql/server/tls.h"
 #include "drivers/mysql/verbs/verbs.h"
 
@@ -70,41 +69,30 @@ static int write_statements(struct driver_ctx *ctx, const char *path, const char
 	return rc;
 }
 
-/* The arguments of a server that drops our accounts and that no client can reach. */
-struct private_server {
-	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], init[MY_PATH_SIZE], log[MY_PATH_SIZE];
-};
-
-#define PRIVATE_ARGUMENTS(s)                                                                                                   \
-	(s).program, (s).conf, (s).init, (s).log, "--skip-networking", "--loose-mysqlx=OFF", "--event-scheduler=OFF",          \
-	        "--loose-persisted-globals-load=OFF", MY_PLAIN_SESSIONS
-
-static int prepare_server(struct driver_ctx *ctx, const char *conf, const char *last, struct private_server *ret, struct err *e)
+/* Starts a server that drops our accounts, and then runs `last`. */
+static int start_server(struct driver_ctx *ctx, struct temporary t, const char *last, struct err *e)
 {
-	char path[DRIVER_PATH_SIZE];
-	int rc = my_find_program(ctx, my_of(ctx)->f->program, ret->program, e);
+	char sql[DRIVER_PATH_SIZE], log[DRIVER_PATH_SIZE];
+	int rc = write_statements(ctx, driver_path(ctx, "statements.sql", sql), last, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	snprintf(ret->conf, sizeof ret->conf, "--defaults-file=%s", conf);
-	snprintf(ret->log, sizeof ret->log, "--log-error=%s", driver_path(ctx, MY_LOG, path));
-	snprintf(ret->init, sizeof ret->init, "--init-file=%s", driver_path(ctx, "statements.sql", path));
-	return write_statements(ctx, path, last, e);
+	t.init_file = sql;
+	t.error_log = driver_path(ctx, MY_LOG, log);
+	return temporary_start(ctx, &t, e);
 }
 
 /* This also proves that the server starts with the new options. The binary log stays on: a primary is killed at its stop, and
  * recovery commits the prepared transactions that it finds there. */
 static int drop_accounts(struct driver_ctx *ctx, struct err *e)
 {
-	struct private_server s;
-	const char *argv[] = {PRIVATE_ARGUMENTS(s), "--socket=mha.sock", "--pid-file=mha.pid", NULL};
-	const struct tool t = {.argv = argv, .limit_ms = SERVER_LIMIT_MS};
 	char path[MY_PATH_SIZE];
-	int rc = prepare_server(ctx, my_data_path(ctx, STANDALONE_OPTIONS, path), "SHUTDOWN;\n", &s, e);
+	struct temporary t = {.conf = my_data_path(ctx, STANDALONE_OPTIONS, path),
+	                      .socket = "mha.sock",
+	                      .more = {"--pid-file=mha.pid"},
+	                      .limit_ms = SERVER_LIMIT_MS};
 
-	if (rc != ERR_OK)
-		return rc;
-	if (tool_run(&t, NULL, e) != ERR_OK)
+	if (start_server(ctx, t, "SHUTDOWN;\n", e) != ERR_OK)
 		return err_wrap(e, "the server failed with its new options (see \"%s\")", driver_path(ctx, MY_LOG, path));
 	return ERR_OK;
 }
@@ -123,17 +111,13 @@ int my_unmanage(struct driver_ctx *ctx, struct err *e)
  * recovers from a kill, for which the old service may lack the binary log. */
 static int revert_start(struct driver_ctx *ctx, struct err *e)
 {
-	struct private_server s;
-	const char *argv[] = {PRIVATE_ARGUMENTS(s), "--read-only=OFF", "--loose-super-read-only=OFF", NULL};
-	struct spawn_opts o = SPAWN_INIT;
+	char conf[DRIVER_PATH_SIZE], output[DRIVER_PATH_SIZE];
 	struct spawned server;
-	char path[DRIVER_PATH_SIZE];
-	int rc = prepare_server(ctx, driver_path(ctx, MY_CONF, path), "", &s, e);
+	struct temporary t = {.conf = driver_path(ctx, MY_CONF, conf),
+	                      .ret_process = &server,
+	                      .output_path = driver_path(ctx, "revert.log", output)};
+	int rc = start_server(ctx, t, "", e);
 
-	o.argv = argv;
-	o.parent_death_signal = SIGKILL;
-	if (rc == ERR_OK)
-		rc = spawn_start(&o, &server, e);
 	if (rc != ERR_OK)
 		return rc;
 	close(server.pidfd);
