@@ -1,0 +1,138 @@
+#include "drivers/postgresql/upgrade/upgrade.h"
+
+#include "core/base/tool.h"
+#include "core/config/bin_dir.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
+#include "drivers/pgbase/backup/backup_spaces.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/upgrade/work.h"
+
+#include <glob.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define OLD      UPGRADE_WORK "/old"
+#define TEXT_MAX (1 << 20)
+
+/* pg_upgrade needs tablespaces to be links. */
+static int link_space(const char *path, const char *oid, const void *work, struct err *e)
+{
+	char location[PATH_MAX];
+	int rc = file_move_into(path, work, oid, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return file_set_link(path, backup_path(work, oid, location), e);
+}
+
+/* Gives an upgraded tablespace the form that it has in a recovered copy (backup_spaces.h). */
+static int gather_space(const char *path, const char *oid, const void *arg, struct err *e)
+{
+	const struct upgrade *u = arg;
+	char files[PATH_MAX], name[PATH_MAX], link[PATH_MAX], location[PATH_MAX];
+	glob_t found = {0};
+	int rc;
+
+	snprintf(name, sizeof name, "PG_%u_*", bin_dir_data_major(u->copy));
+	if (!file_read_link(path, files) || glob(backup_path(files, name, link), 0, NULL, &found) != 0)
+		return err_set(e, ERR_IO, "the upgraded tablespace %s is missing", oid);
+	rc = file_remove(path, e);
+	if (rc == ERR_OK)
+		rc = file_make_dirs(path, 0700, e);
+	if (rc == ERR_OK)
+		rc = file_move_into(found.gl_pathv[0], path, strrchr(found.gl_pathv[0], '/') + 1, e);
+	globfree(&found);
+	backup_path("pg_tblspc", strrchr(files, '/') + 1, name);
+	if (rc != ERR_OK || !file_read_link(pg_data_path(u->ctx, name, link), location))
+		return rc;
+	return file_set_link(backup_path(u->copy, backup_path(PG_LOCATIONS, oid, name), link), location, e);
+}
+
+static int copy_text(const char *from, const char *to, const char *name, struct err *e)
+{
+	char path[PATH_MAX];
+	struct buf text = {0};
+	int rc;
+
+	buf_puts(&text, "");
+	rc = file_read_tail(backup_path(from, name, path), TEXT_MAX, &text, e);
+	if (rc == ERR_OK || rc == ERR_NOTFOUND)
+		rc = file_write(backup_path(to, name, path), text.data, text.len, e);
+	buf_done(&text);
+	return rc;
+}
+
+/* pg_upgrade starts the old server as a primary, so it gets a copy, with the scratch settings of the new one. */
+static int copy_old(const struct upgrade *u, const char *old, struct err *e)
+{
+	static const char *const followed[] = {"pg_*", "global", "base", "base/*", "pg_tblspc/*", NULL};
+	static const char *const settings[] = {"postgresql.conf", "postgresql.auto.conf", "pg_hba.conf", NULL};
+	char path[PATH_MAX], work[PATH_MAX];
+	int rc = file_make_dirs(old, 0700, e);
+
+	if (rc == ERR_OK)
+		rc = tree_copy(&(struct tree){u->ctx->inst->data_dir, followed}, old, e);
+	for (const char *const *name = settings; rc == ERR_OK && *name != NULL; name++)
+		rc = copy_text(u->copy, old, *name, e);
+	if (rc == ERR_OK)
+		rc = file_remove(backup_path(old, "standby.signal", path), e);
+	if (rc == ERR_OK)
+		rc = file_each_entry(backup_path(old, "pg_tblspc", path), link_space, backup_path(u->copy, UPGRADE_WORK, work),
+		                     e);
+	return rc;
+}
+
+/* Our own grant (login.c) names a function that version 15 has removed. pg_upgrade reports it if it remains. */
+static void revoke_grant(const struct driver_ctx *ctx, const char *old, const char *database)
+{
+	char program[DRIVER_PATH_SIZE], sql[256];
+	const char *argv[] = {program, "--single", "-D", old, "--default_transaction_read_only=off", database, NULL};
+
+	snprintf(sql, sizeof sql, "REVOKE ALL ON FUNCTION pg_start_backup FROM \"%s\"\n", ctx->inst->replication_user);
+	if (bin_dir_data_major(old) < 15 && pg_find_program(ctx, "postgres", program, NULL) == ERR_OK)
+		(void)!tool_run(&(struct tool){.argv = argv, .input = sql, .limit_ms = DRIVER_STALL_MS}, NULL, NULL);
+}
+
+static int convert(const struct upgrade *u, struct err *e)
+{
+	char old[PATH_MAX], path[PATH_MAX];
+	int rc = copy_old(u, backup_path(u->copy, OLD, old), e);
+
+	if (rc != ERR_OK)
+		return rc;
+	revoke_grant(u->ctx, old, "postgres");
+	revoke_grant(u->ctx, old, PG_OWN_DATABASE);
+	rc = upgrade_run_pg_upgrade(u, old, "--link", "--jobs=2", e);
+	if (rc == ERR_OK)
+		rc = file_each_entry(backup_path(u->copy, "pg_tblspc", path), gather_space, u, e);
+	if (rc == ERR_OK)
+		rc = copy_text(u->ctx->inst->data_dir, u->copy, "postgresql.auto.conf", e);
+	if (rc == ERR_OK)
+		rc = tree_sync(&(struct tree){u->copy, NULL}, e);
+	if (rc == ERR_OK) /* from here on the copy can be installed */
+		rc = file_remove_tree(backup_path(u->copy, UPGRADE_WORK, path), true, e);
+	return rc;
+}
+
+/* Promise 2: the data has every commit if it is that of this epoch's primary, after a clean shutdown. */
+int pg_upgrade_finish(struct driver_ctx *ctx, const char *copy, uint64_t epoch, struct err *e)
+{
+	struct pg_control control;
+	char path[PATH_MAX];
+	int rc;
+
+	if (!file_exists(backup_path(copy, UPGRADE_WORK, path)))
+		return ERR_OK;
+	if (rmdir(upgrade_epoch_path(copy, epoch, path)) != 0)
+		return err_set(e, ERR_REFUSED, "the upgrade was interrupted, or the primary has changed");
+	rc = file_sync(backup_path(copy, UPGRADE_WORK, path), e);
+	if (rc == ERR_OK)
+		rc = pg_read_control_within(ctx, ctx->inst->data_dir, BACKUP_SQL_MS, &control, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (strcmp(control.state, PG_SHUT_DOWN) != 0)
+		return err_set(e, ERR_REFUSED, "the primary did not shut down cleanly for the upgrade");
+	return convert(&(struct upgrade){ctx, copy}, e);
+}
