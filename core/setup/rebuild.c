@@ -31,28 +31,32 @@
 
 /* --- the repository --- */
 
-static json_t *exchange(int fd, const json_t *order)
+static struct backup_answer *exchange(int fd, const struct backup_order *order)
 {
+	json_auto_t *request = backup_order_json(order);
+	struct backup_answer *answer = NULL;
 	struct buf text = {0};
-	json_t *answer = NULL;
 	struct task_msg m;
 	bool is_up = true;
 
-	task_msg_split(order, &text);
+	task_msg_split(request, &text);
 	for (size_t at = 0; is_up && at < text.len; at += sizeof m)
 		is_up = send(fd, text.data + at, sizeof m, MSG_NOSIGNAL) > 0;
 	buf_clear(&text);
 	while (is_up && recv(fd, &m, sizeof m, 0) > 0) {
-		if (task_msg_join(&text, &m, &answer) && json_is_true(json_object_get(answer, "done")))
+		json_auto_t *message = NULL;
+
+		if (task_msg_join(&text, &m, &message))
+			answer = backup_answer_read(message);
+		if (answer != NULL && answer->is_done)
 			break;
-		json_decref(answer);
-		answer = NULL;
+		backup_answer_set(&answer, NULL);
 	}
 	buf_done(&text);
 	return answer;
 }
 
-static int ask_worker(const json_t *order, json_t **ret, struct err *e)
+static int ask_worker(const struct backup_order *order, struct backup_answer **ret, struct err *e)
 {
 	char program[PATH_MAX];
 	const char *argv[] = {host_program("mha-dbd", program), "--store-task", NULL};
@@ -77,8 +81,8 @@ static int ask_worker(const json_t *order, json_t **ret, struct err *e)
 	waitpid(worker.pid, NULL, 0);
 	if (*ret == NULL)
 		return err_set(e, ERR_IO, "mha-dbd exited before it had read the repository");
-	if (object_text(*ret, "error")[0] != '\0')
-		return err_set(e, ERR_REFUSED, "%s", object_text(*ret, "error"));
+	if ((*ret)->error[0] != '\0')
+		return err_set(e, ERR_REFUSED, "%s", (*ret)->error);
 	return ERR_OK;
 }
 
@@ -123,7 +127,8 @@ static int replace_vips(json_t *layout, const char *option, struct err *e)
 int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 {
 	char dir[] = "/var/tmp/mha4rdb-rebuild-XXXXXX", path[PATH_MAX], at[32];
-	json_t *order, *answer = NULL;
+	struct backup_order order = {.op = BACKUP_OP_GET, .work_dir = dir, .dir = path, .name = o->backup};
+	struct backup_answer *answer = NULL;
 	int rc;
 
 	if (o->engine != NULL || o->cluster != NULL || o->group != NULL || o->port_text != NULL || o->data_dir != NULL ||
@@ -137,15 +142,13 @@ int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 	if (mkdtemp(dir) == NULL)
 		return err_sys(e, errno, "could not create a directory in /var/tmp");
 	str_copy(r->dir, sizeof r->dir, dir);
-	order = json_pack("{s:s,s:o,s:s,s:s+}", "op", "get", "repo", repository_of(r->address, r->credentials, ""), "work_dir",
-	                  dir, "dir", dir, "/files");
-	if (o->backup != NULL && json_object_set_new(order, "name", json_string(o->backup)) != 0)
-		rc = err_set(e, ERR_INVAL, "the name of the backup is not valid UTF-8");
-	else
-		rc = ask_worker(order, &answer, e);
-	clock_format_wall(object_number(answer, "at"), at);
-	json_decref(order);
-	json_decref(answer);
+	snprintf(path, sizeof path, "%s/files", dir);
+	order.repo = repository_for(r->address, r->credentials, "");
+	rc = ask_worker(&order, &answer, e);
+	if (rc == ERR_OK)
+		clock_format_wall(answer->at_ms, at);
+	backup_repo_set(&order.repo, NULL);
+	backup_answer_set(&answer, NULL);
 	if (rc != ERR_OK)
 		return rc;
 	snprintf(path, sizeof path, "%s/files/" REPOSITORY_LAYOUT_FILE, dir);

@@ -1,7 +1,5 @@
 #include "drivers/backup/access.h"
 
-#include "core/base/object.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,11 +23,9 @@ static int check_directory(const char *dir, struct err *e)
 static int check_remote(const struct restic *r, struct err *e)
 {
 	const char *args[] = {"cat", "config", NULL};
-	int rc = restic_run(r, args, NULL, e);
+	enum restic_outcome outcome = restic_try(r, args, NULL, NULL, e);
 
-	if (rc != ERR_OK && restic_cause(e->text) == RESTIC_LOCKED)
-		return ERR_OK;
-	return rc;
+	return outcome == RESTIC_OK || outcome == RESTIC_LOCKED ? ERR_OK : ERR_IO;
 }
 
 static int check_writing(const struct restic *r, bool is_quick, struct err *e)
@@ -51,7 +47,7 @@ static bool is_still_there(const struct restic *r, const char *id)
 
 static int check_contents(struct job *j, struct err *e)
 {
-	const char *name = object_text(j->order, "name");
+	const char *name = j->order->name;
 	int rc = job_list_as_owner(j, e);
 
 	if (rc != ERR_OK)
@@ -59,8 +55,8 @@ static int check_contents(struct job *j, struct err *e)
 	for (size_t i = 0; i < j->manifests.count; i++) {
 		const struct manifest *m = &j->manifests.all[i];
 
-		if (name[0] == '\0' || strcmp(m->name, name) == 0) {
-			json_object_set_new(j->answer, "seen", json_string(m->id));
+		if (name == NULL || strcmp(m->name, name) == 0) {
+			str_copy(j->answer->seen, sizeof j->answer->seen, m->id);
 			return ERR_OK;
 		}
 	}
@@ -70,7 +66,7 @@ static int check_contents(struct job *j, struct err *e)
 
 int access_check(struct job *j, struct err *e)
 {
-	const char *seen = object_text(j->order, "seen");
+	const char *seen = j->order->seen;
 	bool is_quick = seen[0] != '\0' && is_still_there(&j->restic, seen);
 	int rc = check_writing(&j->restic, is_quick, e);
 

@@ -2,7 +2,6 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "drivers/backup/directory.h"
 
 #include <stdio.h>
@@ -11,11 +10,11 @@
 #define HOUR_MS    3600000
 #define WEEK_HOURS 168
 
-static int dump(const struct restic *r, const char *id, struct err *e)
+static enum restic_outcome dump(const struct restic *r, const char *id, struct err *e)
 {
 	const char *args[] = {"dump", "--no-lock", "--no-cache", id, "/", NULL};
 
-	return restic_run(r, args, NULL, e);
+	return restic_try(r, args, NULL, NULL, e);
 }
 
 /* Whether its data is known to be gone or corrupt. Any other error may pass. */
@@ -23,20 +22,21 @@ static bool is_lost(const struct restic *r, const char *id)
 {
 	struct err e = ERR_INIT;
 
-	return dump(r, id, &e) != ERR_OK && restic_cause(e.text) == RESTIC_LOST;
+	return dump(r, id, &e) == RESTIC_LOST;
 }
 
 int audit_read(const struct restic *r, const char *id, bool *ret_is_intact, struct err *e)
 {
 	struct err cause = ERR_INIT;
+	enum restic_outcome outcome = dump(r, id, &cause);
 	int64_t sum;
 
-	*ret_is_intact = dump(r, id, &cause) == ERR_OK;
+	*ret_is_intact = outcome == RESTIC_OK;
 	if (*ret_is_intact)
 		return ERR_OK;
 	if (job_check(e) != ERR_OK)
 		return ERR_REFUSED;
-	if (restic_cause(cause.text) == RESTIC_DENIED)
+	if (outcome == RESTIC_DENIED)
 		return err_set(e, ERR_IO, "%s", cause.text);
 	return restic_sum_snapshots(r, &sum, e);
 }
@@ -47,13 +47,13 @@ void audit_record(struct job *j, const struct manifest *m, enum finding finding,
 	struct manifest check = job_manifest(j, MANIFEST_CHECK);
 	struct err e = ERR_INIT;
 
-	if (owner == NULL || strcmp(owner->cluster, object_text(j->order, "cluster")) != 0)
+	if (owner == NULL || strcmp(owner->cluster, j->order->cluster) != 0)
 		return;
 	check.name = m->kind == MANIFEST_BASE ? m->data : m->id;
 	check.finding = finding;
 	check.at_ms = at_ms;
 	if (job_store_manifest(j, &check, &e) == ERR_OK)
-		json_object_set_new(j->answer, "recorded", json_true());
+		j->answer->is_recorded = true;
 	else
 		log_warn("backup", "could not record the check of snapshot %.8s: %s", check.name, e.text);
 }
@@ -68,7 +68,7 @@ int audit_files(struct job *j, const struct manifest *m, bool *ret_is_intact, st
 	if (rc != ERR_OK)
 		return rc;
 	if (!*ret_is_intact)
-		json_object_set_new(j->answer, "damaged", json_true());
+		j->answer->is_damaged = true;
 	if (*ret_is_intact == (m->damage != NULL))
 		audit_record(j, m, *ret_is_intact ? FINDING_READABLE : FINDING_UNREADABLE, clock_wall_ms());
 	return ERR_OK;
@@ -149,14 +149,14 @@ static int audit_snapshots(struct job *j, const struct restic *r, bool has_passe
 }
 
 /* Reads all data in the course of a week. */
-static int check(const struct restic *r, struct err *e)
+static enum restic_outcome check(const struct restic *r, struct err *e)
 {
 	char subset[48];
 	const char *args[] = {"check", "--no-lock", "--no-cache", subset, NULL};
 
 	snprintf(subset, sizeof subset, "--read-data-subset=%d/%d", (int)(clock_wall_ms() / HOUR_MS % WEEK_HOURS) + 1,
 	         WEEK_HOURS);
-	return restic_run(r, args, NULL, e);
+	return restic_try(r, args, NULL, NULL, e);
 }
 
 /* restic stores nothing that its index lists, so every later backup would lack what a lost file had. A corrupt data file may
@@ -177,25 +177,25 @@ static int repair(struct job *j, const struct restic *r, bool is_spoiling, struc
 
 int audit_repository(struct job *j, const struct restic *r, bool *ret_is_intact, struct err *e)
 {
-	bool is_spoiling = json_is_true(json_object_get(j->order, "spoiling"));
+	bool is_spoiling = j->order->is_spoiling;
 	struct err found = ERR_INIT;
-	bool has_passed = check(r, &found) == ERR_OK;
+	enum restic_outcome outcome = check(r, &found);
+	bool has_passed = outcome == RESTIC_OK;
 	int rc;
 
-	if (!has_passed && restic_cause(found.text) == RESTIC_DENIED) /* a new index would omit intact files */
+	if (outcome == RESTIC_DENIED) /* a new index would omit intact files */
 		return err_set(e, ERR_IO, "%s", found.text);
 	if (!has_passed || is_spoiling) {
 		rc = repair(j, r, is_spoiling, e);
 		if (rc != ERR_OK)
 			return rc;
 		if (!has_passed)
-			job_answer_text(j, "found", found.text);
-		has_passed = check(r, &found) == ERR_OK;
+			str_copy(j->answer->found, sizeof j->answer->found, found.text);
+		has_passed = check(r, &found) == RESTIC_OK;
 	}
 	*ret_is_intact = true;
 	rc = audit_snapshots(j, r, has_passed, ret_is_intact, e);
-	if (rc != ERR_OK ||
-	    (has_passed && json_object_get(j->answer, "recorded") == NULL && json_object_get(j->answer, "damaged") == NULL))
+	if (rc != ERR_OK || (has_passed && !j->answer->is_recorded && !j->answer->is_damaged))
 		return rc;
 	return job_list_as_owner(j, e);
 }

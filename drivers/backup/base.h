@@ -8,7 +8,7 @@
 /* Store a group's files. The answer has "base" for base_complete. */
 job_fn base_copy;
 /* Store the manifest, unless j->manifests has it. They must be current, and are not afterwards. */
-int base_complete(struct job *j, const json_t *base, struct err *e) MUST_USE;
+int base_complete(struct job *j, const struct backup_base *base, struct err *e) MUST_USE;
 
 /* Both at once, for the store's files in the order's "dir". */
 job_fn base_put;

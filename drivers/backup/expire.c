@@ -1,7 +1,6 @@
 #include "drivers/backup/expire.h"
 
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/directory.h"
 #include "drivers/backup/retention.h"
@@ -35,9 +34,9 @@ static int forget_old(struct job *j, size_t *ret_count, struct err *e)
 {
 	int64_t now_ms = clock_wall_ms();
 
-	if (json_object_get(j->order, "now") != NULL)
-		now_ms = object_number(j->order, "now");
-	manifests_expire(&j->manifests, MIN(now_ms, clock_wall_ms()) - object_number(j->order, "keep_ms"), now_ms);
+	if (j->order->now_ms != 0)
+		now_ms = j->order->now_ms;
+	manifests_expire(&j->manifests, MIN(now_ms, clock_wall_ms()) - j->order->keep_ms, now_ms);
 	return forget(&j->restic, &j->manifests, ret_count, e);
 }
 

@@ -2,7 +2,6 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "drivers/backup/locks.h"
 #include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
@@ -14,7 +13,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <signal.h>
@@ -36,9 +34,8 @@ static atomic_bool is_disk_full;
 
 static struct {
 	pthread_mutex_t lock; /* also keeps the messages of two threads apart */
-	const char *phase;
-	json_int_t bytes, total_bytes, activity;
-} report = {.lock = PTHREAD_MUTEX_INITIALIZER, .phase = ""};
+	struct backup_answer progress;
+} report = {.lock = PTHREAD_MUTEX_INITIALIZER, .progress.has_activity = true};
 
 uint64_t job_free_bytes(const char *dir)
 {
@@ -77,8 +74,7 @@ static void watch(void)
 
 static void send_report(void)
 {
-	task_send(NULL, json_pack("{ss sI sI sI}", "phase", report.phase, "bytes", report.bytes, "total_bytes",
-	                          report.total_bytes, "activity", report.activity));
+	task_send(NULL, backup_answer_json(&report.progress));
 }
 
 /* MySQL's server writes a base copy itself. */
@@ -97,7 +93,7 @@ static void report_activity(void)
 	bool has_worked = progress_has_worked() || has_work_dir_changed();
 
 	pthread_mutex_lock(&report.lock);
-	report.activity += has_worked;
+	report.progress.activity += has_worked;
 	send_report();
 	pthread_mutex_unlock(&report.lock);
 }
@@ -125,20 +121,19 @@ static void remove_dir(const char *dir, bool with_itself)
 /* A drill has a cache of its own, because the shared one could hide damage. */
 static int run_locked(struct job *j, const char *root, job_fn *fn, struct err *e)
 {
-	const char *op = object_text(j->order, "op");
-	const json_t *repo = json_object_get(j->order, "repo");
+	const struct backup_repo *repo = j->order->repo;
 	char cache[PATH_MAX];
 	int rc = ERR_OK;
 
 	remove_dir(j->private_dir, false);
-	backup_path(strcmp(op, "drill") == 0 ? j->private_dir : root, "cache", cache);
-	if (fnmatch("@(hold|discard|upgrade|analyze)", op, FNM_EXTMATCH) != 0 &&
+	backup_path(j->order->op == BACKUP_OP_DRILL ? j->private_dir : root, "cache", cache);
+	if (j->uses_repository &&
 	    (rc = restic_init(&j->restic, repo, j->ctx != NULL ? "/logs" : "", j->private_dir, cache, e)) == ERR_OK)
 		rc = restic_init(&j->bases, repo, j->ctx != NULL ? "/base" : "", j->private_dir, cache, e);
 	if (rc == ERR_OK)
 		rc = run_reporting(j, fn, e);
 	if (rc != ERR_OK && is_disk_full) {
-		json_object_set_new(j->answer, "no_space", json_true());
+		j->answer->has_no_space = true;
 		rc = job_check(e);
 	}
 	remove_dir(j->private_dir, false);
@@ -151,12 +146,12 @@ static int run_locked(struct job *j, const char *root, job_fn *fn, struct err *e
 
 int job_run(struct job *j, const char *name, job_fn *fn, struct err *e)
 {
-	const char *parent = j->ctx != NULL ? j->ctx->state_dir : object_text(j->order, "work_dir");
+	const char *parent = j->ctx != NULL ? j->ctx->state_dir : j->order->work_dir;
 	struct periodic watcher;
 	char root[PATH_MAX];
 	int fd, rc;
 
-	if (parent[0] != '/')
+	if (parent == NULL || parent[0] != '/')
 		return err_set(e, ERR_INVAL, "the backup order names no work directory");
 	backup_path(backup_path(parent, "restic", root), name, j->private_dir);
 	if ((rc = file_make_dirs(j->private_dir, 0700, e)) != ERR_OK)
@@ -197,20 +192,23 @@ int job_lock(const struct driver_ctx *ctx, const char *name, bool may_wait, int 
 void job_progress(const char *phase, int64_t bytes, int64_t total_bytes)
 {
 	pthread_mutex_lock(&report.lock);
-	report.phase = phase;
-	report.bytes = bytes;
-	report.total_bytes = total_bytes;
-	report.activity++;
+	str_copy(report.progress.phase, sizeof report.progress.phase, phase);
+	report.progress.bytes = bytes;
+	report.progress.total_bytes = total_bytes;
+	report.progress.activity++;
 	send_report();
 	pthread_mutex_unlock(&report.lock);
 }
 
-void job_answer_text(struct job *j, const char *key, const char *text)
+void job_warn(struct job *j, const char *text)
 {
-	char *valid = str_utf8(text);
+	struct buf all = {0};
 
-	json_object_set_new(j->answer, key, json_string(valid));
-	free(valid);
+	if (j->answer->warning[0] != '\0')
+		buf_printf(&all, "%s; ", j->answer->warning);
+	buf_puts(&all, text);
+	str_copy(j->answer->warning, sizeof j->answer->warning, all.data);
+	buf_done(&all);
 }
 
 int job_admit(const struct job *j, struct err *e)
@@ -237,7 +235,7 @@ int job_require_space(struct job *j, const char *dir, uint64_t bytes, struct err
 
 	if (available >= bytes + RESERVE_BYTES)
 		return ERR_OK;
-	json_object_set_new(j->answer, "no_space", json_true());
+	j->answer->has_no_space = true;
 	return err_set(e, ERR_REFUSED, "not enough space in \"%s\": %" PRIu64 " MB needed, %" PRIu64 " MB free", dir,
 	               (bytes + RESERVE_BYTES) >> 20, available >> 20);
 }
@@ -286,7 +284,7 @@ int job_list(struct job *j, struct err *e)
 		j->manifests.contains = j->steps->contains;
 	rc = job_read(&j->restic, &j->manifests, e);
 	if (j->manifests.is_incomplete)
-		json_object_set_new(j->answer, "damaged", json_true());
+		j->answer->is_damaged = true;
 	return rc;
 }
 
@@ -297,10 +295,10 @@ static int replace_lost_owner(struct job *j, struct err *e)
 	int rc;
 
 	if (manifests_newest(&j->manifests, MANIFEST_OWNER) != NULL || manifests_last_write(&j->manifests) == NULL ||
-	    manifests_are_foreign(&j->manifests, json_object_get(j->order, "tickets")))
+	    manifests_are_foreign(&j->manifests, j->order))
 		return ERR_OK;
-	owner.cluster = object_text(j->order, "cluster");
-	owner.name = object_text(j->order, "token");
+	owner.cluster = j->order->cluster;
+	owner.name = j->order->token;
 	rc = job_store_manifest(j, &owner, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -319,7 +317,7 @@ int job_list_as_owner(struct job *j, struct err *e)
 	owner = manifests_newest(&j->manifests, MANIFEST_OWNER);
 	if (owner == NULL)
 		return err_set(e, ERR_NOTFOUND, "the repository has not been set up: run `backup init`");
-	if (strcmp(owner->cluster, object_text(j->order, "cluster")) != 0)
+	if (strcmp(owner->cluster, j->order->cluster) != 0)
 		return err_set(e, ERR_EXISTS, "the repository belongs to another cluster (%s)", owner->cluster);
 	return ERR_OK;
 }
@@ -328,7 +326,7 @@ int job_list_as_writer(struct job *j, struct err *e)
 {
 	int rc = job_list_as_owner(j, e);
 
-	if (rc == ERR_OK && manifests_are_foreign(&j->manifests, json_object_get(j->order, "tickets")))
+	if (rc == ERR_OK && manifests_are_foreign(&j->manifests, j->order))
 		return err_set(e, ERR_EXISTS,
 		               "the repository has backups that this cluster did not write, so one of two copies of it was "
 		               "cloned or restored from a snapshot: repeat `mha-shell backup init` with --force on the copy "
@@ -338,17 +336,17 @@ int job_list_as_writer(struct job *j, struct err *e)
 
 int job_unlock(const struct job *j, const struct restic *r, struct err *e)
 {
-	return locks_remove_dead(r, json_is_true(json_object_get(j->order, "unlock")), e);
+	return locks_remove_dead(r, j->order->may_unlock, e);
 }
 
 struct manifest job_manifest(const struct job *j, enum manifest_kind kind)
 {
 	struct manifest m = {.kind = kind, .term = 1, .serial = 1, .at_ms = clock_wall_ms()};
 
-	m.history = object_number(j->order, "history");
-	m.epoch = object_number(j->order, "epoch");
+	m.history = j->order->history;
+	m.epoch = j->order->epoch;
 	if (kind == MANIFEST_LOGS || kind == MANIFEST_BASE)
-		m.ticket = object_text(j->order, "ticket");
+		m.ticket = j->order->ticket;
 	if (j->manifests.count > 0) {
 		m.term = j->manifests.all[j->manifests.count - 1].term;
 		m.serial += j->manifests.all[j->manifests.count - 1].serial;

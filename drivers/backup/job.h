@@ -10,8 +10,9 @@
 struct job {
 	struct driver_ctx *ctx; /* NULL for the store, like steps */
 	const struct backup_steps *steps;
-	const json_t *order;
-	json_t *answer;
+	const struct backup_order *order;
+	struct backup_answer *answer; /* owns what it points to */
+	bool uses_repository;
 	/* A group has two repositories, so that neither copying nor pruning a base backup holds its logs up. The store has one.
 	 */
 	struct restic restic;       /* the manifests and the logs */
@@ -36,8 +37,8 @@ int job_check(struct err *e) MUST_USE;
 /* Sent now and then every second, with "activity", which grows while the job works. phase: a constant. */
 void job_progress(const char *phase, int64_t bytes, int64_t total_bytes);
 
-/* text may be invalid UTF-8. */
-void job_answer_text(struct job *j, const char *key, const char *text);
+/* Append to the answer's warning. */
+void job_warn(struct job *j, const char *text);
 
 /* The driver's step `admit`, if there is one. */
 int job_admit(const struct job *j, struct err *e) MUST_USE;

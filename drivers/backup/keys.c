@@ -29,11 +29,11 @@ static void add_directories(const char *store_dir, json_t *groups)
 
 int keys_find_owners(struct job *j, struct err *e)
 {
-	json_t *groups = json_deep_copy(json_object_get(j->order, "groups")), *owner;
+	json_t *groups = json_deep_copy(j->order->groups), *owner;
 	const char *store_dir = restic_directory(&j->restic), *name;
 	int rc = access_check(j, e);
 
-	json_object_set_new(j->answer, "groups", groups);
+	j->answer->groups = groups;
 	if (rc != ERR_OK || store_dir == NULL)
 		return rc;
 	add_directories(store_dir, groups);
@@ -53,26 +53,33 @@ int keys_find_owners(struct job *j, struct err *e)
 
 static int use_password(const char *password, struct err *e)
 {
+	if (password == NULL)
+		return err_set(e, ERR_INVAL, "the backup order lacks a password");
 	if (setenv("RESTIC_PASSWORD", password, 1) != 0)
 		return err_sys(e, errno, "environment");
 	return ERR_OK;
 }
 
-/* A key that the password opens; ERR_NOTFOUND if there is none. Later runs of restic use this password. */
+/* A key that the password opens; ERR_NOTFOUND if there is none, and ERR_UNREACHABLE if there is no repository. Later runs of
+ * restic use this password. */
 static int find_key(const struct restic *r, const char *password, char ret[ID_SIZE], struct err *e)
 {
 	const char *args[] = {"key", "list", "--no-lock", "--json", NULL};
 	json_auto_t *keys = NULL;
 	struct buf out = {0};
+	enum restic_outcome outcome;
 	int rc = use_password(password, e);
 
-	if (rc == ERR_OK)
-		rc = restic_run(r, args, &out, e);
-	if (rc == ERR_OK)
+	if (rc != ERR_OK)
+		return rc;
+	outcome = restic_try(r, args, NULL, &out, e);
+	if (outcome == RESTIC_OK)
 		keys = json_loads(strstr(out.data, "[{"), JSON_DISABLE_EOF_CHECK, NULL);
 	buf_done(&out);
-	if (rc != ERR_OK)
-		return restic_cause(e->text) == RESTIC_WRONG_PASSWORD ? ERR_NOTFOUND : ERR_IO;
+	if (outcome == RESTIC_NO_REPOSITORY)
+		return ERR_UNREACHABLE;
+	if (outcome != RESTIC_OK)
+		return outcome == RESTIC_WRONG_PASSWORD ? ERR_NOTFOUND : ERR_IO;
 	for (size_t i = 0; i < json_array_size(keys); i++)
 		if (json_is_true(json_object_get(json_array_get(keys, i), "current")))
 			return object_copy(json_array_get(keys, i), "id", ret, ID_SIZE, e);
@@ -86,8 +93,8 @@ static int add_key(struct job *j, const char *password, struct err *e)
 	char id[ID_SIZE];
 	int rc = job_unlock(j, &j->restic, e);
 
-	if (rc == ERR_OK)
-		rc = restic_feed(&j->restic, args, password, NULL, e);
+	if (rc == ERR_OK && restic_try(&j->restic, args, password, NULL, e) != RESTIC_OK)
+		rc = ERR_IO;
 	if (rc == ERR_OK)
 		rc = find_key(&j->restic, password, id, e);
 	return rc;
@@ -112,28 +119,22 @@ static int remove_keys(struct job *j, const char *password, const char *retired,
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-static bool is_absent(const struct err *e)
-{
-	return restic_cause(e->text) == RESTIC_ABSENT && strstr(e->text, "unable to open config file") != NULL;
-}
-
 int keys_change(struct job *j, struct err *e)
 {
-	const char *password = object_text(json_object_get(j->order, "repo"), "password");
-	const json_t *others = json_object_get(j->order, "others");
+	const char *password = j->order->repo->password;
 	char id[ID_SIZE];
 	int rc = find_key(&j->restic, password, id, e);
 	bool has_key = rc == ERR_OK;
 
-	for (size_t i = 0; rc == ERR_NOTFOUND && i < json_array_size(others); i++)
-		rc = find_key(&j->restic, object_text(json_array_get(others, i), "password"), id, e);
-	if (rc != ERR_OK && !json_is_true(json_object_get(j->order, "required")) && (rc == ERR_NOTFOUND || is_absent(e)))
+	for (size_t i = 0; rc == ERR_NOTFOUND && i < j->order->other_count; i++)
+		rc = find_key(&j->restic, j->order->others[i].password, id, e);
+	if (!j->order->is_required && (rc == ERR_NOTFOUND || rc == ERR_UNREACHABLE))
 		return ERR_OK;
 	if (rc == ERR_OK && !has_key)
 		rc = add_key(j, password, e);
-	if (!json_is_true(json_object_get(j->order, "remove")))
+	if (!j->order->must_remove)
 		return rc;
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(others); i++)
-		rc = remove_keys(j, password, object_text(json_array_get(others, i), "password"), e);
+	for (size_t i = 0; rc == ERR_OK && i < j->order->other_count; i++)
+		rc = remove_keys(j, password, j->order->others[i].password, e);
 	return rc;
 }

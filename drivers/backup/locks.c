@@ -58,6 +58,7 @@ static int examine(const struct restic *r, const char *id, bool *is_used, struct
 	json_auto_t *lock = NULL;
 	struct buf out = {0};
 	char path[PATH_MAX];
+	enum restic_outcome outcome;
 	struct stat st;
 
 	if (restic_directory(r) != NULL) {
@@ -67,10 +68,11 @@ static int examine(const struct restic *r, const char *id, bool *is_used, struct
 		if (access(path, R_OK) != 0 && errno == EACCES)
 			return is_stale(st.st_mtime) ? ERR_OK : refuse_unreadable(id, e);
 	}
-	if (restic_run(r, args, &out, &reading) == ERR_OK)
+	outcome = restic_try(r, args, NULL, &out, &reading);
+	if (outcome == RESTIC_OK)
 		lock = json_loads(out.data + strcspn(out.data, "{"), JSON_DISABLE_EOF_CHECK, NULL);
 	buf_done(&out);
-	if (restic_cause(reading.text) == RESTIC_DENIED)
+	if (outcome == RESTIC_DENIED)
 		return refuse_unreadable(id, e);
 	time = object_text(lock, "time");
 	if (lock == NULL || strstr(time, RESTIC_OWN_ZONE) != NULL || has_expired(time) || has_exited(lock))

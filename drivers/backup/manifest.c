@@ -307,16 +307,16 @@ const struct manifest *manifests_last_write(const struct manifests *s)
 	return NULL;
 }
 
-static bool has_text(const json_t *array, const char *text)
+static bool has_ticket(const struct backup_order *order, const char *ticket)
 {
-	for (size_t i = 0; i < json_array_size(array); i++)
-		if (json_is_string(json_array_get(array, i)) && strcmp(json_string_value(json_array_get(array, i)), text) == 0)
+	for (size_t i = 0; i < order->ticket_count; i++)
+		if (strcmp(order->tickets[i], ticket) == 0)
 			return true;
 	return false;
 }
 
 /* Two copies that write at the same moment use the same serial, and both stop. */
-bool manifests_are_foreign(const struct manifests *s, const json_t *tickets)
+bool manifests_are_foreign(const struct manifests *s, const struct backup_order *order)
 {
 	const struct manifest *last = manifests_last_write(s);
 
@@ -324,7 +324,7 @@ bool manifests_are_foreign(const struct manifests *s, const json_t *tickets)
 		const struct manifest *m = &s->all[i];
 
 		if (m->term == last->term && m->serial == last->serial && m->epoch == last->epoch && m->ticket[0] != '\0' &&
-		    !has_text(tickets, m->ticket))
+		    !has_ticket(order, m->ticket))
 			return true;
 	}
 	return false;
@@ -366,12 +366,18 @@ const struct manifest *manifests_newest_batch(const struct manifests *s, int64_t
 	return NULL;
 }
 
-/* The store's summary has no ranges, which leaves room for more backups. */
-static void append_bounded(const struct manifests *s, json_t *array, json_t *value)
+/* Returns the list, which drops its oldest element when it is full. The store's summary has no ranges, which leaves room for
+ * more backups. */
+static void *append_bounded(const struct manifests *s, void *list, size_t *count, const void *element, size_t size)
 {
-	json_array_append_new(array, value);
-	if (json_array_size(array) > (s->contains != NULL ? SUMMARY_MAX : 2 * SUMMARY_MAX))
-		json_array_remove(array, 0);
+	char *bytes = list;
+
+	if (*count == (s->contains != NULL ? SUMMARY_MAX : 2 * SUMMARY_MAX))
+		memmove(bytes, bytes + size, (*count - 1) * size);
+	else
+		bytes = mem_resize(bytes, ++*count * size);
+	memcpy(bytes + (*count - 1) * size, element, size);
+	return bytes;
 }
 
 const char *manifest_fault(const struct manifest *base)
@@ -383,54 +389,56 @@ const char *manifest_fault(const struct manifest *base)
 	return "its logs are missing or damaged";
 }
 
-static json_t *describe_base(const struct manifest *m)
+static void add_base(const struct manifests *s, const struct manifest *m, struct backup_summary *summary)
 {
-	json_t *o = json_pack("{ss sI sI sI sI sb}", "name", m->name, "at", (json_int_t)m->at_ms, "history",
-	                      (json_int_t)m->history, "bytes", (json_int_t)m->bytes, "added_bytes", (json_int_t)m->added_bytes,
-	                      "checked", manifest_is_checked(m));
+	struct backup_entry entry = {.at_ms = m->at_ms,
+	                             .history = m->history,
+	                             .bytes = m->bytes,
+	                             .added_bytes = m->added_bytes,
+	                             .is_checked = manifest_is_checked(m),
+	                             .is_abandoned = m->is_abandoned};
 
-	if (m->is_abandoned)
-		json_object_set_new(o, "abandoned", json_true());
-	if (!m->is_usable)
-		json_object_set_new(o, "fault", json_string(manifest_fault(m)));
-	return o;
+	str_copy(entry.name, sizeof entry.name, m->name);
+	if (m->is_usable) {
+		summary->backups = append_bounded(s, summary->backups, &summary->backup_count, &entry, sizeof entry);
+	} else {
+		str_copy(entry.fault, sizeof entry.fault, manifest_fault(m));
+		summary->refuted = append_bounded(s, summary->refuted, &summary->refuted_count, &entry, sizeof entry);
+	}
 }
 
 /* A base joins the range of the previous one, which takes over its stamps only where they agree with the order. */
-static void add_range(const struct manifests *s, const struct manifest *previous, const struct manifest *base, json_t *ranges)
+static void add_range(const struct manifests *s, const struct manifest *previous, const struct manifest *base,
+                      struct backup_summary *summary)
 {
-	json_t *range = json_array_get(ranges, json_array_size(ranges) - 1);
-	json_int_t end_ms = manifest_end_ms(base);
+	struct backup_range range = {.history = base->history, .from_ms = base->at_ms, .to_ms = manifest_end_ms(base)};
 
 	if (previous == NULL || previous->last != base->last || previous->finding == FINDING_LIMITED ||
-	    end_ms < object_number(range, "from"))
-		append_bounded(s, ranges,
-		               json_pack("{sI sI sI}", "history", (json_int_t)base->history, "from", (json_int_t)base->at_ms,
-		                         "to", end_ms));
+	    range.to_ms < summary->ranges[summary->range_count - 1].from_ms)
+		summary->ranges = append_bounded(s, summary->ranges, &summary->range_count, &range, sizeof range);
 	else
-		json_object_set_new(range, "to", json_integer(end_ms));
+		summary->ranges[summary->range_count - 1].to_ms = range.to_ms;
 }
 
-json_t *manifests_summary(const struct manifests *s, int64_t history)
+struct backup_summary *manifests_summary(const struct manifests *s, int64_t history)
 {
 	const struct manifest *previous = NULL, *newest = manifests_newest_batch(s, history);
-	json_t *backups = json_array(), *refuted = json_array(), *ranges = json_array();
-	bool needs_base = true, is_damaged = false;
+	struct backup_summary *summary = mem_alloc(sizeof *summary);
 
+	summary->needs_base = true;
 	for (size_t i = 0; i < s->count; i++) {
 		const struct manifest *m = &s->all[i];
 
-		is_damaged |= manifests_await_base(s, m);
+		summary->is_damaged |= manifests_await_base(s, m);
 		if (m->kind == MANIFEST_BASE)
-			append_bounded(s, m->is_usable ? backups : refuted, describe_base(m));
+			add_base(s, m, summary);
 		if (!m->is_usable || m->is_abandoned)
 			continue;
 		if (m->last == newest)
-			needs_base = m->finding == FINDING_LIMITED;
+			summary->needs_base = m->finding == FINDING_LIMITED;
 		if (m->last != NULL)
-			add_range(s, previous, m, ranges);
+			add_range(s, previous, m, summary);
 		previous = m;
 	}
-	return json_pack("{so so so sb sb}", "backups", backups, "refuted", refuted, "ranges", ranges, "needs_base", needs_base,
-	                 "damaged", is_damaged);
+	return summary;
 }

@@ -4,8 +4,7 @@
 #define DRIVERS_BACKUP_MANIFEST_H
 
 #include "core/base/str.h"
-
-#include <jansson.h>
+#include "core/ipc/backup_msg.h"
 
 /* A snapshot cannot be empty, so those without files of their own get this one. */
 #define MANIFEST_FILE "mha.manifest"
@@ -105,10 +104,10 @@ bool manifests_await_base(const struct manifests *s, const struct manifest *m);
 /* The newest snapshot with a ticket; NULL: there is none. */
 const struct manifest *manifests_last_write(const struct manifests *s);
 
-/* Whether another copy of the cluster wrote last. tickets: an array with those of this copy. */
-bool manifests_are_foreign(const struct manifests *s, const json_t *tickets);
+/* Whether another copy of the cluster wrote last. The order has the tickets of this copy. */
+bool manifests_are_foreign(const struct manifests *s, const struct backup_order *order);
 
-/* The backups and restorable ranges, and whether this history needs a base backup. Returned: json_decref. */
-json_t *manifests_summary(const struct manifests *s, int64_t history);
+/* The backups and restorable ranges, and whether this history needs a base backup. Returned: backup_summary_set(&p, NULL). */
+struct backup_summary *manifests_summary(const struct manifests *s, int64_t history);
 
 #endif

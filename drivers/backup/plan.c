@@ -1,7 +1,6 @@
 #include "drivers/backup/plan.h"
 
 #include "core/base/clock.h"
-#include "core/base/object.h"
 
 #include <string.h>
 
@@ -12,16 +11,6 @@ static const struct manifest *batch_with(const struct manifests *s, const struct
 	while (m != NULL && !s->contains(m->to, position))
 		m = m->next;
 	return m;
-}
-
-static bool has(const json_t *target, const char *key)
-{
-	return json_object_get(target, key) != NULL;
-}
-
-bool plan_is_latest(const json_t *target)
-{
-	return !has(target, "time") && !has(target, "backup") && !has(target, "position") && !has(target, "final");
 }
 
 /* The store has no logs, so its backups take their place. */
@@ -148,30 +137,30 @@ static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_
 }
 
 /* ERR_NOTFOUND: another base may reach the target. ERR_AMBIGUOUS: only an earlier one of the same history may. */
-static int plan_from(const struct manifests *s, const struct manifest *base, const json_t *target, struct restore_plan *p,
-                     struct err *e)
+static int plan_from(const struct manifests *s, const struct manifest *base, const struct backup_target *target,
+                     struct restore_plan *p, struct err *e)
 {
 	bool is_reached;
 
 	*p = (struct restore_plan){.base = base, .last = batch_with(s, base->first, base->to)};
-	if (has(target, "time"))
-		return plan_time(s, object_number(target, "time"), p, e);
-	if (has(target, "backup")) {
+	if (target->has_time)
+		return plan_time(s, target->time_ms, p, e);
+	if (target->backup != NULL) {
 		p->position = base->to;
 		return ERR_OK;
 	}
-	if (has(target, "position")) {
-		p->position = object_text(target, "position");
+	if (target->position != NULL) {
+		p->position = target->position;
 		p->last = batch_with(s, p->last, p->position);
 		is_reached = p->last != NULL && !s->contains(base->to, p->position);
 	} else {
 		p->last = base->last;
-		is_reached = reaches_present(s, base) && (!has(target, "final") || base->last->is_final);
+		is_reached = reaches_present(s, base) && (!target->is_final || base->last->is_final);
 	}
 	return is_reached ? ERR_OK : ERR_NOTFOUND;
 }
 
-json_t *manifests_origin(const struct manifests *s)
+struct backup_target *manifests_origin(const struct manifests *s)
 {
 	const struct manifest *batch = manifests_newest(s, MANIFEST_LOGS);
 
@@ -180,24 +169,27 @@ json_t *manifests_origin(const struct manifests *s)
 	for (size_t i = 0; i < s->count; i++)
 		if (s->all[i].kind == MANIFEST_BASE && manifest_is_related(&s->all[i], batch))
 			return NULL;
-	return json_loads(batch->origin, 0, NULL);
+	return backup_target_parse(batch->origin);
 }
 
-static const char *name_of(const json_t *target)
+static const char *name_of(const struct backup_target *target)
 {
-	return object_text(target, has(target, "base") ? "base" : "backup");
+	if (target->base != NULL)
+		return target->base;
+	return target->backup != NULL ? target->backup : "";
 }
 
 /* An operator may name a refuted base, which can still be better than none. */
-static bool is_candidate(const struct manifest *base, const json_t *target)
+static bool is_candidate(const struct manifest *base, const struct backup_target *target)
 {
-	if (base->first == NULL || base->has_failed || (base->is_abandoned && !has(target, "backup")))
+	if (base->first == NULL || base->has_failed || (base->is_abandoned && target->backup == NULL))
 		return false;
 	return base->is_usable || name_of(target)[0] != '\0';
 }
 
 /* newest: of the bases that were considered, and of the candidates among them; either may be NULL. */
-static int refuse(const json_t *target, const struct manifest *newest, const struct manifest *candidate, struct err *e)
+static int refuse(const struct backup_target *target, const struct manifest *newest, const struct manifest *candidate,
+                  struct err *e)
 {
 	char time[32];
 
@@ -206,20 +198,18 @@ static int refuse(const json_t *target, const struct manifest *newest, const str
 	if (candidate == NULL && newest != NULL && !newest->is_usable)
 		return err_set(e, ERR_REFUSED, "backup %s is not restorable, because %s: see `backup list`", newest->name,
 		               manifest_fault(newest));
-	if (has(target, "position"))
-		return err_set(e, ERR_REFUSED, "position \"%s\" is invalid or outside the restorable range",
-		               object_text(target, "position"));
-	if (has(target, "time"))
+	if (target->position != NULL)
+		return err_set(e, ERR_REFUSED, "position \"%s\" is invalid or outside the restorable range", target->position);
+	if (target->has_time)
 		return err_set(e, ERR_REFUSED, "%s is outside the restorable range%s: see `backup list`",
-		               clock_format_wall(object_number(target, "time"), time),
-		               has(target, "base") ? " of that backup" : "");
-	if (candidate == NULL && has(target, "final"))
+		               clock_format_wall(target->time_ms, time), target->base != NULL ? " of that backup" : "");
+	if (candidate == NULL && target->is_final)
 		return err_set(e, ERR_REFUSED,
 		               "the repository has no backup of the replaced data: use the data that was set aside");
 	if (candidate == NULL)
 		return err_set(e, ERR_NOTFOUND, "the repository has no complete backup to restore");
 	clock_format_wall(manifest_end_ms(candidate), time);
-	if (has(target, "final"))
+	if (target->is_final)
 		return err_set(e, ERR_REFUSED,
 		               "the repository has the replaced data only up to %s: restore to that time with --time; later "
 		               "commits are only in the data that was set aside",
@@ -231,11 +221,11 @@ static int refuse(const json_t *target, const struct manifest *newest, const str
 }
 
 /* Each backup of the store is a state of its own, so none can stand in for another. */
-static int plan_store(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e)
+static int plan_store(const struct manifests *s, const struct backup_target *target, struct restore_plan *ret, struct err *e)
 {
 	*ret = (struct restore_plan){0};
-	if (has(target, "time")) {
-		struct crossing stamps = read_stamps(s, NULL, object_number(target, "time"));
+	if (target->has_time) {
+		struct crossing stamps = read_stamps(s, NULL, target->time_ms);
 		uint64_t after;
 		int rc = crossing_find(&stamps, s->count, &after, e);
 
@@ -244,7 +234,7 @@ static int plan_store(const struct manifests *s, const json_t *target, struct re
 		return rc;
 	}
 	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].kind == MANIFEST_BASE && (!has(target, "backup") || strcmp(s->all[i].name, name_of(target)) == 0))
+		if (s->all[i].kind == MANIFEST_BASE && (target->backup == NULL || strcmp(s->all[i].name, name_of(target)) == 0))
 			ret->base = &s->all[i];
 	return ret->base != NULL ? ERR_OK : refuse(target, NULL, NULL, e);
 }
@@ -259,7 +249,7 @@ static bool has_latest_data(const struct manifests *s, const struct manifest *ba
 	return manifest_is_related(base, batch);
 }
 
-int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e)
+int manifests_plan(const struct manifests *s, const struct backup_target *target, struct restore_plan *ret, struct err *e)
 {
 	const struct manifest *newest = NULL, *candidate = NULL, *failed = NULL;
 	const char *name = name_of(target);
@@ -271,7 +261,7 @@ int manifests_plan(const struct manifests *s, const json_t *target, struct resto
 		const struct manifest *base = &s->all[i];
 
 		if (base->kind != MANIFEST_BASE || (name[0] != '\0' && strcmp(base->name, name) != 0) ||
-		    (has(target, "history") && base->history != object_number(target, "history")))
+		    (target->has_history && base->history != target->history))
 			continue;
 		if (newest == NULL)
 			newest = base;
@@ -279,11 +269,11 @@ int manifests_plan(const struct manifests *s, const json_t *target, struct resto
 			failed = base;
 		/* A target means something else in another history. */
 		if (!is_candidate(base, target) || (failed != NULL && !manifest_is_related(base, failed)) ||
-		    (has(target, "position") && !manifest_is_related(base, newest)))
+		    (target->position != NULL && !manifest_is_related(base, newest)))
 			continue;
 		if (candidate == NULL)
 			candidate = base;
-		if (plan_is_latest(target) && !has(target, "history") && !has_latest_data(s, base))
+		if (backup_target_is_latest(target) && !target->has_history && !has_latest_data(s, base))
 			continue;
 		rc = plan_from(s, base, target, ret, e);
 		if (rc == ERR_OK)

@@ -13,13 +13,12 @@ struct restore_plan {
 	struct crossing_doubt doubt;
 };
 
-bool plan_is_latest(const json_t *target);
+/* The target for the latest state if that is a restore's result without a base backup yet; else NULL. Returned:
+ * backup_target_set(&p, NULL). */
+struct backup_target *manifests_origin(const struct manifests *s);
 
-/* The target for the latest state if that is a restore's result without a base backup yet; else NULL. Returned: json_decref. */
-json_t *manifests_origin(const struct manifests *s);
-
-/* target may have "history", and one of "time", "backup", "position" and "final" (the very end of that history). "base"
- * names the backup to start from. Bases that have failed are skipped. The plan borrows from s and target. */
-int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e) MUST_USE;
+/* Bases that have failed are skipped. The plan borrows from s and target. */
+int manifests_plan(const struct manifests *s, const struct backup_target *target, struct restore_plan *ret,
+                   struct err *e) MUST_USE;
 
 #endif

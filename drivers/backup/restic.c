@@ -35,6 +35,11 @@ struct retries {
 	char cause[400];    /* the line that made us give up */
 };
 
+static bool is_set(const char *text)
+{
+	return text != NULL && text[0] != '\0';
+}
+
 static int find_program(struct restic *r, struct err *e)
 {
 	/* The self-contained archive's comes first, because the host's may be too old. */
@@ -48,22 +53,22 @@ static int find_program(struct restic *r, struct err *e)
 }
 
 /* ssh rejects a key without a final newline or with carriage returns. */
-static int write_member(const json_t *repo, const char *key, const char *dir, char path[PATH_MAX], struct err *e)
+static int write_secret(const char *secret, const char *name, const char *dir, char path[PATH_MAX], struct err *e)
 {
 	struct buf text = {0};
 	int rc;
 
-	for (const char *at = object_text(repo, key); *at != '\0'; at++)
+	for (const char *at = secret; *at != '\0'; at++)
 		if (*at != '\r')
 			buf_add(&text, at, 1);
 	buf_puts(&text, "\n");
-	rc = file_write(backup_path(dir, key, path), text.data, text.len, e);
+	rc = file_write(backup_path(dir, name, path), text.data, text.len, e);
 	buf_done(&text);
 	return rc;
 }
 
 /* address: "USER@HOST:PATH" or "//USER@HOST:PORT/PATH". restic 0.14 can only replace the whole ssh command. */
-static int set_ssh(struct restic *r, const json_t *repo, const char *address, const char *dir, struct err *e)
+static int set_ssh(struct restic *r, const struct backup_repo *repo, const char *address, const char *dir, struct err *e)
 {
 	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@.-_:[]";
 	size_t len = strcspn(address, ":");
@@ -77,12 +82,12 @@ static int set_ssh(struct restic *r, const json_t *repo, const char *address, co
 	if (len == 0 || strspn(address, allowed) < len || address[0] == '-')
 		return err_set(e, ERR_INVAL, "invalid SFTP address: use sftp:USER@HOST:/PATH or sftp://USER@HOST:PORT//PATH");
 	buf_puts(&r->ssh_option, "--option=sftp.command=ssh -oBatchMode=yes -oConnectTimeout=10 -oServerAliveInterval=10");
-	if (object_text(repo, "ssh_key")[0] != '\0') {
-		rc = write_member(repo, "ssh_key", dir, path, e);
+	if (is_set(repo->ssh_key)) {
+		rc = write_secret(repo->ssh_key, "ssh_key", dir, path, e);
 		buf_printf(&r->ssh_option, " -oIdentitiesOnly=yes -i '%s'", path);
 	}
-	if (rc == ERR_OK && object_text(repo, "known_hosts")[0] != '\0') {
-		rc = write_member(repo, "known_hosts", dir, path, e);
+	if (rc == ERR_OK && is_set(repo->known_hosts)) {
+		rc = write_secret(repo->known_hosts, "known_hosts", dir, path, e);
 		buf_printf(&r->ssh_option, " -oStrictHostKeyChecking=yes '-oUserKnownHostsFile=%s'", path);
 	}
 	buf_printf(&r->ssh_option, " -s ssh://%.*s sftp", (int)len, address);
@@ -90,21 +95,27 @@ static int set_ssh(struct restic *r, const json_t *repo, const char *address, co
 }
 
 /* The order comes from the store, which must not be able to name a program: so no rclone, and no arbitrary variables. */
-static int set_environment(const json_t *repo, const char *private_dir, const char *cache_dir, struct err *e)
+static int set_environment(const struct backup_repo *repo, const char *private_dir, const char *cache_dir, struct err *e)
 {
-	static const char *const passed[] = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN",
-	                                     "AWS_DEFAULT_REGION"};
-	const char *address = object_text(repo, "address");
+	const struct {
+		const char *name, *value;
+	} passed[] = {
+	        {"RESTIC_PASSWORD", repo->password},
+	        {"AWS_ACCESS_KEY_ID", repo->aws.key_id},
+	        {"AWS_SECRET_ACCESS_KEY", repo->aws.secret_key},
+	        {"AWS_SESSION_TOKEN", repo->aws.session_token},
+	        {"AWS_DEFAULT_REGION", repo->aws.region},
+	};
+	const char *address = repo->address;
 
 	if (address[0] != '/' && strncmp(address, "sftp:", 5) != 0 && strncmp(address, "s3:", 3) != 0)
 		return err_set(e, ERR_INVAL, "a repository must be an absolute path, or begin with sftp: or s3:");
 	for (size_t i = 0; i < sizeof passed / sizeof passed[0]; i++)
-		if (setenv(passed[i], object_text(json_object_get(repo, "env"), passed[i]), 1) != 0)
+		if (setenv(passed[i].name, is_set(passed[i].value) ? passed[i].value : "", 1) != 0)
 			return err_sys(e, errno, "environment");
-	if (unsetenv("RESTIC_REPOSITORY") != 0 || setenv("RESTIC_PASSWORD", object_text(repo, "password"), 1) != 0 ||
-	    setenv("RESTIC_CACHE_DIR", cache_dir, 1) != 0 || setenv("TMPDIR", private_dir, 1) != 0 ||
-	    unsetenv("RESTIC_REPOSITORY_FILE") != 0 || unsetenv("RESTIC_PASSWORD_FILE") != 0 ||
-	    unsetenv("RESTIC_PASSWORD_COMMAND") != 0)
+	if (unsetenv("RESTIC_REPOSITORY") != 0 || setenv("RESTIC_CACHE_DIR", cache_dir, 1) != 0 ||
+	    setenv("TMPDIR", private_dir, 1) != 0 || unsetenv("RESTIC_REPOSITORY_FILE") != 0 ||
+	    unsetenv("RESTIC_PASSWORD_FILE") != 0 || unsetenv("RESTIC_PASSWORD_COMMAND") != 0)
 		return err_sys(e, errno, "environment");
 	return ERR_OK;
 }
@@ -123,13 +134,15 @@ static int set_zone(struct restic *r, struct err *e)
 	return ERR_OK;
 }
 
-int restic_init(struct restic *r, const json_t *repo, const char *suffix, const char *private_dir, const char *cache_dir,
-                struct err *e)
+int restic_init(struct restic *r, const struct backup_repo *repo, const char *suffix, const char *private_dir,
+                const char *cache_dir, struct err *e)
 {
-	const char *address = object_text(repo, "address");
+	const char *address = repo != NULL ? repo->address : NULL;
 	char path[PATH_MAX];
 	int rc;
 
+	if (address == NULL)
+		return err_set(e, ERR_INVAL, "the backup order names no repository");
 	if ((rc = find_program(r, e)) != ERR_OK || (rc = set_environment(repo, private_dir, cache_dir, e)) != ERR_OK)
 		return rc;
 	rc = set_zone(r, e);
@@ -138,8 +151,8 @@ int restic_init(struct restic *r, const json_t *repo, const char *suffix, const 
 	buf_printf(&r->repo_option, "--repo=%s%s", address, suffix);
 	if (strncmp(address, "sftp:", 5) == 0)
 		return set_ssh(r, repo, address + 5, private_dir, e);
-	if (object_text(repo, "ca")[0] != '\0') {
-		rc = write_member(repo, "ca", private_dir, path, e);
+	if (is_set(repo->ca)) {
+		rc = write_secret(repo->ca, "ca", private_dir, path, e);
 		buf_printf(&r->ca_option, "--cacert=%s", path);
 	}
 	return rc;
@@ -160,26 +173,31 @@ const char *restic_directory(const struct restic *r)
 	return address[0] == '/' ? address : NULL;
 }
 
-enum restic_cause restic_cause(const char *text)
+/* restic 0.14 has one exit status for all failures, so only its words tell them apart. */
+static enum restic_outcome classify(const char *text)
 {
 	static const struct {
 		const char *words;
-		enum restic_cause cause;
+		enum restic_outcome outcome;
 	} causes[] = {
 	        {"repository is already locked", RESTIC_LOCKED},
 	        {"wrong password or no key found", RESTIC_WRONG_PASSWORD},
 	        {"permission denied", RESTIC_DENIED},
-	        {"no such file or directory", RESTIC_ABSENT},
-	        {"file does not exist", RESTIC_ABSENT},
-	        {"key does not exist", RESTIC_ABSENT},
+	        {"no such file or directory", RESTIC_NO_FILE},
+	        {"file does not exist", RESTIC_NO_FILE},
+	        {"key does not exist", RESTIC_NO_FILE},
 	        {"not found in repository", RESTIC_LOST},
 	        {"ciphertext verification failed", RESTIC_LOST},
 	};
 
-	for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
-		if (strstr(text, causes[i].words) != NULL)
-			return causes[i].cause;
-	return RESTIC_OTHER;
+	for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
+		if (strstr(text, causes[i].words) == NULL)
+			continue;
+		if (causes[i].outcome == RESTIC_NO_FILE && strstr(text, "unable to open config file") != NULL)
+			return RESTIC_NO_REPOSITORY;
+		return causes[i].outcome;
+	}
+	return RESTIC_FAILED;
 }
 
 /* A line is "REQUEST returned error, retrying after 720ms: CAUSE", or has "5.2s" or "1m3s". */
@@ -210,7 +228,7 @@ static bool should_give_up(void *arg, const struct buf *out)
 
 /* A long run is worth waiting for, and a repair continues after a file that it cannot read. A check would retry every lost file
  * in turn, although the first one is its answer. */
-static int run_once(struct tool t, const char *command, struct buf *out, struct err *e)
+static enum restic_outcome run_once(struct tool t, const char *command, struct buf *out, struct err *e)
 {
 	struct retries retries = {.patient_ms = clock_now_ms() + LONG_AFTER_MS};
 	int rc;
@@ -225,27 +243,26 @@ static int run_once(struct tool t, const char *command, struct buf *out, struct 
 	buf_puts(out, "");
 	rc = tool_run(&t, out, e);
 	if (retries.cause[0] == '\0')
-		return rc;
+		return rc == ERR_OK ? RESTIC_OK : classify(out->data);
 	if (t.ret_status != NULL)
 		*t.ret_status = -1;
 	buf_clear(out);
 	buf_puts(out, retries.cause);
-	return ERR_IO;
+	return classify(out->data);
 }
 
 /* The cause is in restic's first lines. */
-static int explain(const char *command, const struct buf *out, struct err *e)
+static void explain(const char *command, enum restic_outcome outcome, const struct buf *out, struct err *e)
 {
-	if (out->len == 0)
-		return ERR_IO;
-	err_set(e, ERR_IO, "restic %s: %.*s", command, (int)str_border(out->data, strnlen(out->data, 300)), out->data);
+	if (out->len > 0)
+		err_set(e, ERR_IO, "restic %s: %.*s", command, (int)str_border(out->data, strnlen(out->data, 300)), out->data);
 	for (char *at = e->text; (at = strchr(at, '\n')) != NULL;)
 		*at = ' ';
-	return ERR_IO;
+	e->code = outcome == RESTIC_WRONG_PASSWORD ? ERR_INVAL : ERR_IO;
 }
 
-static int run_in(const struct restic *r, const char *dir, const char *const *args, const char *input, struct buf *out,
-                  int *ret_status, struct err *e)
+static enum restic_outcome run_in(const struct restic *r, const char *dir, const char *const *args, const char *input,
+                                  struct buf *out, int *ret_status, struct err *e)
 {
 	const char *head[] = {"/usr/bin/env",
 	                      "-C",
@@ -267,7 +284,7 @@ static int run_in(const struct restic *r, const char *dir, const char *const *ar
 	int64_t until_ms = clock_now_ms() + LOCK_WAIT_MS;
 	size_t count = 0, used = 0;
 	const char **argv;
-	int rc;
+	enum restic_outcome outcome;
 
 	while (args[count] != NULL)
 		count++;
@@ -278,33 +295,31 @@ static int run_in(const struct restic *r, const char *dir, const char *const *ar
 	for (size_t i = 0; i < count; i++)
 		argv[used++] = args[i];
 	t.argv = argv;
-	rc = run_once(t, args[0], out, e);
+	outcome = run_once(t, args[0], out, e);
 	/* Another node may be checking its access. restic 0.14 has no --retry-lock. */
-	while (rc != ERR_OK && restic_cause(out->data) == RESTIC_LOCKED && clock_now_ms() < until_ms) {
+	while (outcome == RESTIC_LOCKED && clock_now_ms() < until_ms) {
 		usleep(LOCK_POLL_US);
-		rc = run_once(t, args[0], out, e);
+		outcome = run_once(t, args[0], out, e);
 	}
 	free((void *)argv);
-	return rc;
+	if (outcome != RESTIC_OK)
+		explain(args[0], outcome, out, e);
+	return outcome;
 }
 
 int restic_run(const struct restic *r, const char *const *args, struct buf *out, struct err *e)
 {
-	return restic_feed(r, args, NULL, out, e);
+	return restic_try(r, args, NULL, out, e) == RESTIC_OK ? ERR_OK : (int)e->code;
 }
 
-int restic_feed(const struct restic *r, const char *const *args, const char *input, struct buf *out, struct err *e)
+enum restic_outcome restic_try(const struct restic *r, const char *const *args, const char *input, struct buf *out,
+                               struct err *e)
 {
 	struct buf own = {0};
-	int rc;
+	enum restic_outcome outcome = run_in(r, "/", args, input, out != NULL ? out : &own, NULL, e);
 
-	if (out == NULL)
-		out = &own;
-	rc = run_in(r, "/", args, input, out, NULL, e);
-	if (rc != ERR_OK)
-		rc = explain(args[0], out, e);
 	buf_done(&own);
-	return rc;
+	return outcome;
 }
 
 static bool has_vanished(const struct backup_files *files, const char *item)
@@ -376,13 +391,11 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 		args[count++] = *pattern;
 	}
 	rc = add_tags(own_tags, args, &count, e);
-	if (rc == ERR_OK)
-		rc = run_in(r, files->dir, args, files->names.data, &out, &status, e);
+	if (rc == ERR_OK && run_in(r, files->dir, args, files->names.data, &out, &status, e) != RESTIC_OK)
+		rc = ERR_IO;
 	free(own_tags);
 	if (rc == ERR_OK || (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE))
 		rc = read_messages(files, out.data, ret, e);
-	else
-		rc = explain(args[0], &out, e);
 	buf_done(&out);
 	return rc;
 }

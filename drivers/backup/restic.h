@@ -2,9 +2,8 @@
 #ifndef DRIVERS_BACKUP_RESTIC_H
 #define DRIVERS_BACKUP_RESTIC_H
 
+#include "core/ipc/backup_msg.h"
 #include "drivers/common/backup.h"
-
-#include <jansson.h>
 
 /* A lock has no field for the program that took it, and an administrator may use the same host and OS user. So our restic runs
  * in a time zone that no place has, and the time in its locks ends with this. */
@@ -22,23 +21,31 @@ struct restic_stored {
 	char id[65]; /* or its beginning */
 };
 
-/* repo: the member of an order. suffix is appended to its address. Secrets go into this process's environment and into files in
+/* suffix is appended to the address. Secrets go into this process's environment and into files in
  * private_dir. */
-int restic_init(struct restic *r, const json_t *repo, const char *suffix, const char *private_dir, const char *cache_dir,
-                struct err *e) MUST_USE;
+int restic_init(struct restic *r, const struct backup_repo *repo, const char *suffix, const char *private_dir,
+                const char *cache_dir, struct err *e) MUST_USE;
 void restic_done(struct restic *r);
 
 /* The repository's directory; NULL if it is remote. Borrowed. */
 const char *restic_directory(const struct restic *r);
 
-/* args is NULL-terminated; out may be NULL. Waits a few seconds for a lock, and cuts restic's own retries short. */
-int restic_run(const struct restic *r, const char *const *args, struct buf *out, struct err *e) MUST_USE;
-/* The same with a standard input. */
-int restic_feed(const struct restic *r, const char *const *args, const char *input, struct buf *out, struct err *e) MUST_USE;
+enum restic_outcome {
+	RESTIC_OK,
+	RESTIC_FAILED, /* for another reason than those below */
+	RESTIC_LOCKED,
+	RESTIC_WRONG_PASSWORD,
+	RESTIC_DENIED,
+	RESTIC_NO_REPOSITORY,
+	RESTIC_NO_FILE,
+	RESTIC_LOST /* data is corrupt, or missing from the index */
+};
 
-/* restic 0.14 has one exit status for all failures, so only its words tell them apart. An unknown text is RESTIC_OTHER. */
-enum restic_cause { RESTIC_OTHER, RESTIC_LOCKED, RESTIC_WRONG_PASSWORD, RESTIC_DENIED, RESTIC_ABSENT, RESTIC_LOST };
-enum restic_cause restic_cause(const char *text);
+/* args is NULL-terminated; input and out may be NULL. Waits a few seconds for a lock, and cuts restic's own retries short. */
+enum restic_outcome restic_try(const struct restic *r, const char *const *args, const char *input, struct buf *out,
+                               struct err *e) MUST_USE;
+/* The same with an error code: ERR_INVAL for a wrong password, else ERR_IO. */
+int restic_run(const struct restic *r, const char *const *args, struct buf *out, struct err *e) MUST_USE;
 
 /* Create a snapshot. tags: separated by commas. A failure may leave an incomplete snapshot. */
 int restic_store(const struct restic *r, const struct backup_files *files, const char *tags, struct restic_stored *ret,

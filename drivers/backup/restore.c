@@ -2,7 +2,6 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "core/base/tool.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/install.h"
@@ -110,15 +109,16 @@ static int fetch_logs(struct job *j, const struct restore_plan *plan, struct bac
 }
 
 /* The latest state is not the one that a restore has replaced. */
-static int make_plan(struct job *j, const json_t *target, struct restore_plan *ret, struct err *e)
+static int make_plan(struct job *j, const struct backup_target *target, struct restore_plan *ret, struct err *e)
 {
-	json_t *origin = plan_is_latest(target) ? manifests_origin(&j->manifests) : NULL;
+	struct backup_target *origin = backup_target_is_latest(target) ? manifests_origin(&j->manifests) : NULL;
 
 	if (origin == NULL)
 		return manifests_plan(&j->manifests, target, ret, e);
-	if (json_object_get(origin, "backup") == NULL)
-		json_object_set(origin, "base", json_object_get(target, "base"));
-	json_object_set_new(j->answer, "origin", origin); /* the plan borrows from it */
+	if (origin->backup == NULL && target->base != NULL)
+		backup_text_set(&origin->base, target->base);
+	backup_target_set(&j->answer->origin, NULL);
+	j->answer->origin = origin; /* the plan borrows from it */
 	if (manifests_plan(&j->manifests, origin, ret, e) != ERR_OK)
 		return err_wrap(e, "the latest state is the result of a restore that cannot be repeated, so give a time or a "
 		                   "backup");
@@ -152,7 +152,7 @@ static int require_space(struct job *j, const struct manifest *base, bool is_dri
 		audit_record(j, base, FINDING_READABLE, clock_wall_ms());
 		return ERR_REFUSED;
 	}
-	json_object_del(j->answer, "no_space");
+	j->answer->has_no_space = false;
 	if (rc != ERR_OK)
 		return rc;
 	return err_set(e, ERR_IO, "the files of backup %s are damaged", base->name);
@@ -172,23 +172,12 @@ static void record_fault(struct job *j, const struct manifest *base, const struc
 		audit_record(j, base, FINDING_LIMITED, limit_ms);
 }
 
-static void warn(struct job *j, const char *text)
-{
-	struct buf all = {0};
-
-	if (json_object_get(j->answer, "warning") != NULL)
-		buf_printf(&all, "%s; ", object_text(j->answer, "warning"));
-	buf_puts(&all, text);
-	job_answer_text(j, "warning", all.data);
-	buf_done(&all);
-}
-
 /* Until a rebuilt cluster has taken the repository over, the original may still be running. */
 static bool is_rehearsal(const struct job *j)
 {
 	const struct manifest *owner = manifests_newest(&j->manifests, MANIFEST_OWNER);
 
-	return owner != NULL && strcmp(owner->cluster, object_text(j->order, "cluster")) != 0;
+	return owner != NULL && strcmp(owner->cluster, j->order->cluster) != 0;
 }
 
 static int replay(struct job *j, struct manifest *base, struct backup_recovery r, struct err *e)
@@ -215,12 +204,12 @@ static int replay(struct job *j, struct manifest *base, struct backup_recovery r
 	if (r.is_drill && base->finding != FINDING_PROVEN && (is_whole || base->finding != FINDING_LIMITED))
 		audit_record(j, base, FINDING_PROVEN, clock_wall_ms());
 	if (!r.must_check && base->finding == FINDING_BROKEN)
-		warn(j, "this backup has failed a check, so the data may have damaged pages");
+		job_warn(j, "this backup has failed a check, so the data may have damaged pages");
 	if (outcome.warning[0] != '\0')
-		warn(j, outcome.warning);
-	json_object_set_new(j->answer, "settings", outcome.settings);
-	json_object_set_new(j->answer, "commit_at", json_integer(outcome.commit_ms));
-	json_object_set_new(j->answer, "reached_at", json_integer(outcome.commit_ms != 0 ? outcome.commit_ms : base->at_ms));
+		job_warn(j, outcome.warning);
+	j->answer->settings = outcome.settings;
+	j->answer->commit_ms = outcome.commit_ms;
+	j->answer->reached_ms = outcome.commit_ms != 0 ? outcome.commit_ms : base->at_ms;
 	return ERR_OK;
 }
 
@@ -236,7 +225,7 @@ static int follow_plan(struct job *j, const struct restore_plan *plan, struct ba
 	rc = require_space(j, base, r->is_drill, e);
 	if (rc != ERR_OK)
 		return rc;
-	r->name = object_text(j->order, "op");
+	r->name = backup_op_names[j->order->op];
 	r->work_dir = j->work_dir;
 	r->base_from = base->from;
 	r->base_to = base->to;
@@ -248,7 +237,7 @@ static int follow_plan(struct job *j, const struct restore_plan *plan, struct ba
 	r->doubt = plan->doubt;
 	r->position = plan->position;
 	backup_path(j->work_dir, "data", r->data_dir);
-	json_object_set_new(j->answer, "backup", json_string(base->name));
+	str_copy(j->answer->backup, sizeof j->answer->backup, base->name);
 
 	job_progress("fetching", 0, base->bytes);
 	rc = fetch_base(j, base, r->data_dir, e);
@@ -264,12 +253,13 @@ static int follow_plan(struct job *j, const struct restore_plan *plan, struct ba
 /* A restore falls back to earlier bases. A drill reports the first failure. */
 static int recover(struct job *j, struct backup_recovery *r, struct err *e)
 {
-	const json_t *target = json_object_get(j->order, "target");
+	static const struct backup_target latest;
+	const struct backup_target *target = j->order->target != NULL ? j->order->target : &latest;
 	struct err later = ERR_INIT;
 	struct restore_plan plan;
 	int rc = job_list(j, e);
 
-	if (rc == ERR_OK && plan_is_latest(target))
+	if (rc == ERR_OK && backup_target_is_latest(target))
 		rc = job_require_complete(&j->manifests, e);
 	if (rc == ERR_OK)
 		rc = make_plan(j, target, &plan, e);
@@ -281,7 +271,7 @@ static int recover(struct job *j, struct backup_recovery *r, struct err *e)
 		if (follow_plan(j, &plan, r, &later) != ERR_OK)
 			continue;
 		err_wrap(e, "an earlier backup and more logs were used");
-		warn(j, e->text);
+		job_warn(j, e->text);
 		return ERR_OK;
 	}
 	return rc;
@@ -333,8 +323,8 @@ static int wait_for_trial(const struct job *j, struct err *e)
 
 int restore_stage(struct job *j, struct err *e)
 {
-	struct backup_recovery r = {.is_copy = json_is_true(json_object_get(j->order, "copy"))};
-	uint64_t id = (uint64_t)object_number(j->order, "copy_id");
+	struct backup_recovery r = {.is_copy = j->order->is_copy};
+	uint64_t id = j->order->copy_id;
 	int rc = wait_for_trial(j, e);
 
 	if (rc == ERR_OK)
@@ -350,14 +340,13 @@ int restore_stage(struct job *j, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (id == 0)
-		return staged_put(j->ctx, r.data_dir, STAGED_FOR_EPOCH, (uint64_t)object_number(j->order, "create_epoch"), e);
+		return staged_put(j->ctx, r.data_dir, STAGED_FOR_EPOCH, j->order->create_epoch, e);
 	return staged_put(j->ctx, r.data_dir, STAGED_AS_COPY, id, e);
 }
 
 int restore_stage_upgrade(struct job *j, struct err *e)
 {
-	struct backup_upgrade u = {.major = (unsigned)object_number(j->order, "major"),
-	                           .epoch = (uint64_t)object_number(j->order, "epoch")};
+	struct backup_upgrade u = {.major = j->order->major, .epoch = (uint64_t)j->order->epoch};
 	int rc;
 
 	if (j->steps->prepare_upgrade == NULL)
@@ -377,13 +366,13 @@ int restore_stage_upgrade(struct job *j, struct err *e)
 	if (rc == ERR_OK)
 		rc = check_install_space(j, &(struct tree){u.dir, NULL}, e);
 	if (u.warning[0] != '\0')
-		warn(j, u.warning);
-	if (rc != ERR_OK || strcmp(object_text(j->order, "node"), j->ctx->cfg->node) != 0)
+		job_warn(j, u.warning);
+	if (rc != ERR_OK || strcmp(j->order->node, j->ctx->cfg->node) != 0)
 		return rc;
 	rc = tail_prepare(j, e);
 	if (rc != ERR_OK)
 		return rc;
-	return staged_put(j->ctx, u.dir, STAGED_AS_COPY, (uint64_t)object_number(j->order, "copy_id"), e);
+	return staged_put(j->ctx, u.dir, STAGED_AS_COPY, j->order->copy_id, e);
 }
 
 /* No cluster is left to list them. */
@@ -409,21 +398,21 @@ static int add_names(const struct job *j, struct err *e)
 
 static int fetch_store(struct job *j, const char *dir, struct err *e)
 {
-	const json_t *name = json_object_get(j->order, "name");
-	json_auto_t *target = json_pack("{sO* sO*}", "backup", name, "time", json_object_get(j->order, "time"));
+	const char *name = j->order->name;
+	struct backup_target target = {.backup = name, .has_time = j->order->time_ms != 0, .time_ms = j->order->time_ms};
 	struct restore_plan plan;
 	int rc = job_list(j, e);
 
 	if (rc == ERR_OK && name == NULL)
 		rc = job_require_complete(&j->manifests, e);
 	if (rc == ERR_OK)
-		rc = manifests_plan(&j->manifests, target, &plan, e);
+		rc = manifests_plan(&j->manifests, &target, &plan, e);
 	if (rc == ERR_NOTFOUND && name != NULL)
-		err_set(e, ERR_NOTFOUND, "the store has no backup \"%.40s\"", object_text(j->order, "name"));
+		err_set(e, ERR_NOTFOUND, "the store has no backup \"%.40s\"", j->order->name);
 	if (rc != ERR_OK)
 		return add_names(j, e);
-	json_object_set_new(j->answer, "name", json_string(plan.base->name));
-	json_object_set_new(j->answer, "at", json_integer(plan.base->at_ms));
+	str_copy(j->answer->name, sizeof j->answer->name, plan.base->name);
+	j->answer->at_ms = plan.base->at_ms;
 	rc = job_require_space(j, j->private_dir, (uint64_t)plan.base->bytes, e);
 	if (rc == ERR_OK && fetch_base(j, &j->manifests.all[plan.base - j->manifests.all], dir, e) != ERR_OK)
 		return add_names(j, e);
@@ -432,7 +421,9 @@ static int fetch_store(struct job *j, const char *dir, struct err *e)
 
 int restore_store(struct job *j, struct err *e)
 {
-	return fetch_store(j, object_text(j->order, "dir"), e);
+	if (j->order->dir == NULL)
+		return err_set(e, ERR_INVAL, "the backup order names no directory");
+	return fetch_store(j, j->order->dir, e);
 }
 
 int restore_drill_store(struct job *j, struct err *e)
@@ -445,8 +436,10 @@ int restore_drill_store(struct job *j, struct err *e)
 	if (readlink("/proc/self/exe", self, sizeof self - 1) < 0)
 		return err_sys(e, errno, "find mha-stored");
 	backup_path(dirname(self), "mha-stored", program);
-	if ((rc = fetch_store(j, backup_path(j->private_dir, "files", dir), e)) != ERR_OK ||
-	    (rc = object_copy(j->order, "file", self, sizeof self, e)) != ERR_OK)
+	if (j->order->file == NULL || !str_copy(self, sizeof self, j->order->file))
+		return err_set(e, ERR_INVAL, "the backup order names no file");
+	rc = fetch_store(j, backup_path(j->private_dir, "files", dir), e);
+	if (rc != ERR_OK)
 		return rc;
 	backup_path(dir, basename(self), file);
 	rc = tool_run(&t, NULL, e);

@@ -1,7 +1,6 @@
 #include "drivers/backup/serve.h"
 
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "drivers/backup/access.h"
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
@@ -27,7 +26,7 @@ static int create_repository(const struct restic *r, struct err *e)
 	const char *args[] = {"init", NULL};
 	struct err opening = *e, creating = ERR_INIT;
 
-	if (restic_cause(opening.text) == RESTIC_WRONG_PASSWORD)
+	if (opening.code == ERR_INVAL)
 		return err_set(e, ERR_IO, "wrong password for the existing repository; `mha-shell backup password` changes it");
 	if (restic_run(r, args, NULL, &creating) == ERR_OK)
 		return ERR_OK;
@@ -56,16 +55,16 @@ static int run_init(struct job *j, struct err *e)
 	if (job_admit(j, e) == ERR_REFUSED)
 		return ERR_REFUSED;
 	rc = job_list_as_writer(j, e);
-	is_taking_over = rc == ERR_EXISTS && json_is_true(json_object_get(j->order, "take_over"));
-	if (rc == ERR_IO)
+	is_taking_over = rc == ERR_EXISTS && j->order->may_take_over;
+	if (rc == ERR_IO || rc == ERR_INVAL)
 		rc = create_repository(&j->restic, e);
 	else if (rc == ERR_OK || rc == ERR_NOTFOUND || is_taking_over)
 		rc = job_unlock(j, &j->restic, e);
 	if (rc != ERR_OK || (rc = open_bases(j, e)) != ERR_OK)
 		return rc;
 	owner = job_manifest(j, MANIFEST_OWNER);
-	owner.cluster = object_text(j->order, "cluster");
-	owner.name = object_text(j->order, "token");
+	owner.cluster = j->order->cluster;
+	owner.name = j->order->token;
 	if (is_taking_over) {
 		owner.term++;
 		owner.ticket = owner.name;
@@ -80,7 +79,7 @@ static int run_check(struct job *j, struct err *e)
 	if (job_list(j, e) != ERR_OK)
 		return err_wrap(e, "every node must reach the same repository");
 	owner = manifests_newest(&j->manifests, MANIFEST_OWNER);
-	if (owner == NULL || strcmp(owner->name, object_text(j->order, "token")) != 0)
+	if (owner == NULL || strcmp(owner->name, j->order->token) != 0)
 		return err_set(e, ERR_REFUSED,
 		               "every node must reach the same repository, but this node has another one there");
 	return ERR_OK;
@@ -91,7 +90,7 @@ static int run_list(struct job *j, struct err *e)
 	int rc = job_list(j, e);
 
 	if (rc == ERR_OK)
-		json_object_set_new(j->answer, "summary", manifests_summary(&j->manifests, object_number(j->order, "history")));
+		j->answer->summary = manifests_summary(&j->manifests, j->order->history);
 	return rc;
 }
 
@@ -101,7 +100,7 @@ static int run_put(struct job *j, struct err *e)
 
 	if (rc != ERR_OK || (rc = run_list(j, e)) != ERR_OK)
 		return rc;
-	json_object_set(j->answer, "ticket", json_object_get(j->order, "ticket"));
+	str_copy(j->answer->ticket, sizeof j->answer->ticket, j->order->ticket);
 	return ERR_OK;
 }
 
@@ -112,33 +111,38 @@ static int run_analyze(struct job *j, struct err *e)
 
 static int dispatch(struct job *j, struct err *e)
 {
-	enum { STORE = 1, GROUP = 2 };
-	static const struct {
-		const char *op, *job;
-		job_fn *run;
-		int subjects;
-	} ops[] = {
-	        {"init", "logs", run_init, STORE | GROUP},
-	        {"check", "check", run_check, STORE | GROUP},
-	        {"list", "list", run_list, STORE | GROUP},
-	        {"expire", "logs", expire_store, STORE},
-	        {"expire", "base", expire_bases, GROUP},
-	        {"put", "logs", run_put, STORE},
-	        {"get", "get", restore_store, STORE},
-	        {"drill", "drill", restore_drill_store, STORE},
-	        {"logs", "logs", ship_logs, GROUP},
-	        {"hold", "logs", ship_hold, GROUP},
-	        {"base", "base", base_copy, GROUP},
-	        {"drill", "drill", restore_drill, GROUP},
-	        {"restore", "restore", restore_stage, GROUP},
-	        {"discard", "restore", restore_discard, GROUP},
-	        {"upgrade", "restore", restore_stage_upgrade, GROUP},
-	        {"analyze", "analyze", run_analyze, GROUP},
-	        {"access", "access", access_check, STORE | GROUP},
-	        {"owners", "keys", keys_find_owners, STORE},
-	        {"rekey", "keys", keys_change, STORE},
+	enum {
+		STORE = 1,
+		GROUP = 2,
+		LOCAL = 4, /* does not use the repository */
+		LIVE = 8   /* must not take a copy on trial for the group's data */
 	};
-	const char *op = object_text(j->order, "op");
+	static const struct {
+		enum backup_op op;
+		int flags;
+		const char *name;
+		job_fn *run;
+	} ops[] = {
+	        {BACKUP_OP_INIT, STORE | GROUP, "logs", run_init},
+	        {BACKUP_OP_CHECK, STORE | GROUP, "check", run_check},
+	        {BACKUP_OP_LIST, STORE | GROUP, "list", run_list},
+	        {BACKUP_OP_EXPIRE, STORE, "logs", expire_store},
+	        {BACKUP_OP_EXPIRE, GROUP, "base", expire_bases},
+	        {BACKUP_OP_PUT, STORE, "logs", run_put},
+	        {BACKUP_OP_GET, STORE, "get", restore_store},
+	        {BACKUP_OP_DRILL, STORE, "drill", restore_drill_store},
+	        {BACKUP_OP_LOGS, GROUP | LIVE, "logs", ship_logs},
+	        {BACKUP_OP_HOLD, GROUP | LOCAL | LIVE, "logs", ship_hold},
+	        {BACKUP_OP_BASE, GROUP | LIVE, "base", base_copy},
+	        {BACKUP_OP_DRILL, GROUP, "drill", restore_drill},
+	        {BACKUP_OP_RESTORE, GROUP, "restore", restore_stage},
+	        {BACKUP_OP_DISCARD, GROUP | LOCAL, "restore", restore_discard},
+	        {BACKUP_OP_UPGRADE, GROUP | LOCAL, "restore", restore_stage_upgrade},
+	        {BACKUP_OP_ANALYZE, GROUP | LOCAL, "analyze", run_analyze},
+	        {BACKUP_OP_ACCESS, STORE | GROUP, "access", access_check},
+	        {BACKUP_OP_OWNERS, STORE, "keys", keys_find_owners},
+	        {BACKUP_OP_REKEY, STORE, "keys", keys_change},
+	};
 	int subject = STORE;
 
 	if (j->ctx != NULL) {
@@ -148,63 +152,89 @@ static int dispatch(struct job *j, struct err *e)
 			return err_set(e, ERR_REFUSED, "built-in backups do not support %s: use the engine's own backup tools",
 			               j->ctx->inst->engine);
 	}
-	/* A copy on trial must not be taken for the group's data. */
-	if (subject == GROUP && (strcmp(op, "logs") == 0 || strcmp(op, "hold") == 0 || strcmp(op, "base") == 0) &&
-	    install_on_trial(j->ctx) != 0)
-		return err_set(e, ERR_REFUSED, "a restore is replacing the data of this instance");
-	for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++)
-		if (strcmp(op, ops[i].op) == 0 && (ops[i].subjects & subject) != 0)
-			return job_run(j, ops[i].job, ops[i].run, e);
-	return err_set(e, ERR_PROTOCOL, "unknown backup operation \"%s\"", op);
-}
-
-static void serve_order(struct driver_ctx *ctx, const json_t *order)
-{
-	struct job j = {.ctx = ctx, .order = order, .answer = json_pack("{sb}", "done", true)};
-	struct err e = ERR_INIT;
-	int rc = dispatch(&j, &e);
-
-	if (rc != ERR_OK) {
-		char *text = str_utf8(e.text);
-
-		json_object_set_new(j.answer, "error", json_string(text));
-		json_object_set_new(j.answer, "code", json_integer(rc));
-		free(text);
+	for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++) {
+		if (ops[i].op != j->order->op || (ops[i].flags & subject) == 0)
+			continue;
+		if ((ops[i].flags & LIVE) != 0 && install_on_trial(j->ctx) != 0)
+			return err_set(e, ERR_REFUSED, "a restore is replacing the data of this instance");
+		j->uses_repository = (ops[i].flags & LOCAL) == 0;
+		return job_run(j, ops[i].name, ops[i].run, e);
 	}
-	task_send(NULL, j.answer);
+	return err_set(e, ERR_PROTOCOL, "unknown backup operation \"%s\"", backup_op_names[j->order->op]);
 }
 
-static json_t *receive_order(void)
+static struct backup_answer *dispatch_order(struct driver_ctx *ctx, const struct backup_order *order)
 {
+	struct backup_answer *answer = mem_alloc(sizeof *answer);
+	struct job j = {.ctx = ctx, .order = order, .answer = answer};
+	struct err e = ERR_INIT;
+
+	answer->code = (enum err_code)dispatch(&j, &e);
+	answer->is_done = true;
+	if (answer->code != ERR_OK)
+		str_copy(answer->error, sizeof answer->error, e.text);
+	return answer;
+}
+
+static void serve_order(struct driver_ctx *ctx, const struct backup_order *order)
+{
+	struct backup_answer *answer = dispatch_order(ctx, order);
+
+	task_send(NULL, backup_answer_json(answer));
+	backup_answer_set(&answer, NULL);
+}
+
+/* NULL: none has come, or an invalid one has been refused. */
+static struct backup_order *receive_order(void)
+{
+	struct backup_answer refusal = {.is_done = true, .code = ERR_PROTOCOL};
+	json_auto_t *message = NULL;
+	struct backup_order *order;
+	struct err e = ERR_INIT;
+
 	procs_reset_oom_score(getpid());
-	return task_poll(WORK_FD, -1) ? task_receive() : NULL;
+	if (task_poll(WORK_FD, -1))
+		message = task_receive();
+	order = backup_order_read(message, &e);
+	if (order == NULL && message != NULL) {
+		str_copy(refusal.error, sizeof refusal.error, e.text);
+		task_send(NULL, backup_answer_json(&refusal));
+	}
+	return order;
 }
 
 void backup_serve(struct driver_ctx *ctx)
 {
-	json_auto_t *order = receive_order();
+	struct backup_order *order = receive_order();
 
 	if (order != NULL)
 		serve_order(ctx, order);
+	backup_order_set(&order, NULL);
 }
 
 /* The order must not choose where this user writes its temporary files. */
-void backup_serve_keys(void)
+static void serve_rekey(struct backup_order order)
 {
-	json_auto_t *order = receive_order();
 	char dir[] = "/tmp/mha4rdb-keys-XXXXXX";
 	struct err e = ERR_INIT;
 
-	if (strcmp(object_text(order, "op"), "rekey") != 0)
-		return;
 	if (mkdtemp(dir) == NULL) {
 		log_error("backup", "could not create a directory in /tmp: %s", strerror(errno));
 		return;
 	}
-	json_object_set_new(order, "work_dir", json_string(dir));
-	serve_order(NULL, order);
+	order.work_dir = dir;
+	serve_order(NULL, &order);
 	if (file_remove_tree(dir, true, &e) != ERR_OK)
 		log_warn("backup", "could not remove temporary files: %s", e.text);
+}
+
+void backup_serve_keys(void)
+{
+	struct backup_order *order = receive_order();
+
+	if (order != NULL && order->op == BACKUP_OP_REKEY)
+		serve_rekey(*order);
+	backup_order_set(&order, NULL);
 }
 
 static int sweep_job(const struct driver_ctx *ctx, const char *job, uint64_t epoch, struct err *e)

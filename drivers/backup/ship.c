@@ -5,7 +5,6 @@
 #include "drivers/backup/ship.h"
 
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
 #include "drivers/backup/tail.h"
@@ -25,32 +24,28 @@
 
 struct round {
 	struct job *job;
-	json_t *cursor;  /* is brought up to date */
-	bool is_listed;  /* the manifests were read, so the order's summary may be outdated */
-	bool is_stopped; /* the logs are read without asking the server */
-	bool is_salvage; /* the group has no primary, and this node may have more logs than the repository */
+	struct backup_cursor *cursor; /* is brought up to date */
+	bool is_listed;               /* the manifests were read, so the order's summary may be outdated */
+	bool is_stopped;              /* the logs are read without asking the server */
+	bool is_salvage;              /* the group has no primary, and this node may have more logs than the repository */
 	struct manifest batch;
 	struct backup_files files;
 };
 
-/* NULL: there is none for this history. */
-static const json_t *cursor_of(const struct job *j)
+/* An empty one if the order has none for this history. */
+static const struct backup_cursor *cursor_of(const struct job *j)
 {
-	const json_t *cursor = json_object_get(json_object_get(j->order, "summary"), "cursor");
+	static const struct backup_cursor empty;
+	const struct backup_summary *summary = j->order->summary;
 
-	if (object_number(cursor, "history") != object_number(j->order, "history"))
-		return NULL;
-	return cursor;
+	if (summary == NULL || summary->cursor == NULL || summary->cursor->history != j->order->history)
+		return &empty;
+	return summary->cursor;
 }
 
-static const char *position_of(const json_t *cursor, const char *key)
+static void clear_cursor(struct round *r)
 {
-	return json_string_value(json_object_get(cursor, key));
-}
-
-static void set_number(json_t *cursor, const char *key, int64_t value)
-{
-	json_object_set_new(cursor, key, json_integer(value));
+	backup_cursor_set(&r->cursor, &(struct backup_cursor){0});
 }
 
 static uint64_t free_bytes(const struct job *j)
@@ -61,10 +56,10 @@ static uint64_t free_bytes(const struct job *j)
 	return job_free_bytes(backup_path(j->ctx->inst->data_dir, log_dir != NULL ? log_dir : ".", dir));
 }
 
-static int hold(struct job *j, const json_t *cursor, struct err *e)
+static int hold(struct job *j, const struct backup_cursor *cursor, struct err *e)
 {
 	uint64_t bytes = 0;
-	int rc = j->steps->hold_logs(j->ctx, position_of(cursor, "anchor"), &bytes, e);
+	int rc = j->steps->hold_logs(j->ctx, cursor->anchor, &bytes, e);
 
 	if (rc != ERR_OK || bytes <= log_space_limit(j->ctx, j->ctx->driver->log_dir, bytes))
 		return rc;
@@ -75,7 +70,7 @@ static int hold(struct job *j, const json_t *cursor, struct err *e)
 
 int ship_hold(struct job *j, struct err *e)
 {
-	if (json_is_true(json_object_get(j->order, "release")))
+	if (j->order->is_release)
 		return j->steps->release_logs(j->ctx, e);
 	return hold(j, cursor_of(j), e);
 }
@@ -125,18 +120,18 @@ static void withdraw(struct job *j, const struct manifest *batch)
 		log_error(j->ctx->obj, "could not remove the incomplete snapshot %.8s: %s", m->id, e.text);
 }
 
-static void set_anchor(json_t *cursor, const char *position)
+static void set_anchor(struct backup_cursor *cursor, const char *position)
 {
-	json_object_set_new(cursor, "anchor", json_string(position));
-	set_number(cursor, "batches", 0);
-	set_number(cursor, "bytes", 0);
+	backup_text_set(&cursor->anchor, position);
+	cursor->batches = 0;
+	cursor->bytes = 0;
 }
 
 static bool is_merge_due(const struct round *r)
 {
-	int64_t bytes = object_number(r->cursor, "bytes");
+	int64_t bytes = r->cursor->bytes;
 
-	return object_number(r->cursor, "batches") + 1 >= MERGE_BATCHES || bytes >= MERGE_BYTES ||
+	return r->cursor->batches + 1 >= MERGE_BATCHES || bytes >= MERGE_BYTES ||
 	       (uint64_t)bytes > free_bytes(r->job) / MERGE_SHARE;
 }
 
@@ -157,14 +152,14 @@ static int list_files(struct round *r, const char *after, struct err *e)
 
 static int store_batch(struct round *r, const char *after, struct err *e)
 {
-	int64_t batches = object_number(r->cursor, "batches");
+	int64_t batches = r->cursor->batches;
 	bool is_merging = !r->is_stopped && is_merge_due(r);
 	struct restic_stored stored;
 	struct job *j = r->job;
 	int rc;
 
 	if (is_merging)
-		after = position_of(r->cursor, "anchor");
+		after = r->cursor->anchor;
 	if ((rc = list_files(r, after, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->files.from.data;
@@ -175,12 +170,12 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 	if (is_merging || after == NULL || (batches == 0 && stored.bytes >= LARGE_BYTES)) {
 		set_anchor(r->cursor, r->batch.to);
 	} else {
-		set_number(r->cursor, "batches", batches + 1);
-		set_number(r->cursor, "bytes", object_number(r->cursor, "bytes") + stored.bytes);
+		r->cursor->batches = batches + 1;
+		r->cursor->bytes += stored.bytes;
 	}
-	set_number(r->cursor, "serial", r->batch.serial);
-	set_number(r->cursor, "sum", object_number(r->cursor, "sum") + manifest_id_number(stored.id));
-	json_object_set_new(j->answer, "ticket", json_string(r->batch.ticket));
+	r->cursor->serial = r->batch.serial;
+	r->cursor->id_sum += manifest_id_number(stored.id);
+	str_copy(j->answer->ticket, sizeof j->answer->ticket, r->batch.ticket);
 	return ERR_OK;
 }
 
@@ -194,12 +189,12 @@ static int list(struct round *r, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	next = job_manifest(r->job, MANIFEST_LOGS);
-	set_number(r->cursor, "history", next.history);
-	set_number(r->cursor, "term", next.term);
-	set_number(r->cursor, "serial", next.serial - 1);
-	set_number(r->cursor, "sum", s->id_sum);
+	r->cursor->history = next.history;
+	r->cursor->term = next.term;
+	r->cursor->serial = next.serial - 1;
+	r->cursor->id_sum = s->id_sum;
 	if (manifests_last_write(s) != NULL)
-		json_object_set_new(r->job->answer, "ticket", json_string(manifests_last_write(s)->ticket));
+		str_copy(r->job->answer->ticket, sizeof r->job->answer->ticket, manifests_last_write(s)->ticket);
 	r->is_listed = true;
 	return ERR_OK;
 }
@@ -212,10 +207,10 @@ static int begin(struct round *r, struct err *e)
 	int64_t sum;
 	int rc;
 
-	if (position_of(r->cursor, "position") != NULL) {
-		if ((rc = restic_sum_snapshots(&j->restic, &sum, e)) != ERR_OK || sum == object_number(r->cursor, "sum"))
+	if (r->cursor->position != NULL) {
+		if ((rc = restic_sum_snapshots(&j->restic, &sum, e)) != ERR_OK || sum == r->cursor->id_sum)
 			return rc;
-		json_object_clear(r->cursor);
+		clear_cursor(r);
 	}
 	if ((rc = list(r, e)) != ERR_OK || (rc = job_unlock(j, &j->restic, e)) != ERR_OK ||
 	    (rc = tail_store(j, &was_stored, e)) != ERR_OK || !was_stored)
@@ -250,18 +245,18 @@ static int find_end(struct round *r, const char *after, char mark[BACKUP_MARK_SI
 
 static int ship(struct round *r, struct err *e)
 {
-	const char *after = position_of(r->cursor, "position");
+	const char *after = r->cursor->position;
 	struct job *j = r->job;
-	const struct manifest *newest = manifests_newest_batch(&j->manifests, object_number(j->order, "history"));
+	const struct manifest *newest = manifests_newest_batch(&j->manifests, j->order->history);
 	char mark[BACKUP_MARK_SIZE] = "";
 	int rc;
 
 	r->batch = job_manifest(j, MANIFEST_LOGS);
-	r->batch.origin = json_string_value(json_object_get(j->order, "origin"));
-	r->batch.term = object_number(r->cursor, "term");
-	r->batch.serial = object_number(r->cursor, "serial") + 1;
-	if (!json_is_true(json_object_get(j->order, "requested")))
-		str_copy(mark, sizeof mark, object_text(r->cursor, "mark"));
+	r->batch.origin = j->order->origin;
+	r->batch.term = r->cursor->term;
+	r->batch.serial = r->cursor->serial + 1;
+	if (!j->order->is_requested)
+		str_copy(mark, sizeof mark, r->cursor->mark);
 	if ((rc = find_end(r, after, mark, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->batch.to = r->files.to.data;
@@ -273,10 +268,11 @@ static int ship(struct round *r, struct err *e)
 		set_anchor(r->cursor, after);
 	if (after == NULL || !j->steps->contains(after, r->batch.to)) {
 		rc = store_batch(r, after, e);
-		if (rc == ERR_OK && (r->is_listed || !j->steps->contains(position_of(r->cursor, "position"), r->batch.from)))
+		if (rc == ERR_OK && (r->is_listed || !j->steps->contains(r->cursor->position, r->batch.from)))
 			rc = list(r, e);
 	}
-	json_object_update_new(r->cursor, json_pack("{ss ss}", "position", r->batch.to, "mark", mark));
+	backup_text_set(&r->cursor->position, r->batch.to);
+	str_copy(r->cursor->mark, sizeof r->cursor->mark, mark);
 	return rc;
 }
 
@@ -286,20 +282,20 @@ static int expire(struct round *r, struct err *e)
 	struct err expiry = ERR_INIT;
 	struct job *j = r->job;
 	int rc = job_list_as_writer(j, e);
-	bool is_cursor_valid = j->manifests.id_sum == object_number(r->cursor, "sum");
+	bool is_cursor_valid = j->manifests.id_sum == r->cursor->id_sum;
 
 	if (rc != ERR_OK)
 		return rc;
-	json_object_set_new(j->answer, "expired", json_true());
+	j->answer->has_expired = true;
 	if (expire_logs(j, &expiry) != ERR_OK)
-		job_answer_text(j, "expiry_error", expiry.text);
-	if (is_cursor_valid && json_object_get(j->answer, "found") == NULL && json_object_get(j->answer, "damaged") == NULL)
+		str_copy(j->answer->expiry_error, sizeof j->answer->expiry_error, expiry.text);
+	if (is_cursor_valid && j->answer->found[0] == '\0' && !j->answer->is_damaged)
 		return list(r, e);
-	json_object_clear(r->cursor);
+	clear_cursor(r);
 	return ERR_OK;
 }
 
-static int record_base(struct round *r, const json_t *base, struct err *e)
+static int record_base(struct round *r, const struct backup_base *base, struct err *e)
 {
 	int rc = r->is_listed ? ERR_OK : list(r, e);
 
@@ -313,13 +309,13 @@ static int record_base(struct round *r, const json_t *base, struct err *e)
 /* Whether nothing was committed since the last round. An error is left to the full round. */
 static bool is_idle(struct round *r)
 {
-	const char *last = position_of(r->cursor, "position");
+	const char *last = r->cursor->position;
 	struct err ignored = ERR_INIT;
 	char mark[BACKUP_MARK_SIZE];
 	bool is_same;
 
 	r->batch = job_manifest(r->job, MANIFEST_LOGS);
-	str_copy(mark, sizeof mark, object_text(r->cursor, "mark"));
+	str_copy(mark, sizeof mark, r->cursor->mark);
 	is_same =
 	        last != NULL && find_end(r, last, mark, &ignored) == ERR_OK && r->job->steps->contains(last, r->files.to.data);
 	buf_done(&r->files.to);
@@ -328,12 +324,13 @@ static bool is_idle(struct round *r)
 
 static int run_round(struct round *r, struct err *e)
 {
-	const json_t *order = r->job->order, *base = json_object_get(order, "base");
+	const struct backup_order *order = r->job->order;
+	const struct backup_base *base = order->base;
 	int rc = ERR_OK;
 
-	if (json_object_get(order, "keep_ms") != NULL)
+	if (order->has_expiry)
 		rc = expire(r, e);
-	else if (json_is_true(json_object_get(order, "may_rest")) && base == NULL && is_idle(r))
+	else if (order->may_rest && base == NULL && is_idle(r))
 		return ERR_OK;
 	if (rc == ERR_OK)
 		rc = begin(r, e);
@@ -347,39 +344,37 @@ static int run_round(struct round *r, struct err *e)
 }
 
 /* Nothing was committed between the last batch and this round, so the range reaches up to the round. */
-static json_t *summarize(const struct round *r)
+static struct backup_summary *summarize(const struct round *r)
 {
-	json_t *summary = r->is_listed ? manifests_summary(&r->job->manifests, r->batch.history)
-	                               : json_deep_copy(json_object_get(r->job->order, "summary"));
-	const json_t *ranges = json_object_get(summary, "ranges");
+	struct backup_summary *summary = NULL;
+	struct backup_range *range;
 
-	for (size_t i = json_array_size(ranges); json_is_false(json_object_get(summary, "needs_base")) && i-- > 0;) {
-		json_t *range = json_array_get(ranges, i);
-
-		if (object_number(range, "history") != r->batch.history)
-			continue;
-		if (object_number(range, "to") < r->batch.at_ms)
-			set_number(range, "to", r->batch.at_ms);
-		break;
-	}
-	json_object_set(summary, "cursor", r->cursor);
+	if (r->is_listed)
+		summary = manifests_summary(&r->job->manifests, r->batch.history);
+	else
+		backup_summary_set(&summary, r->job->order->summary);
+	range = backup_summary_range(summary, r->batch.history);
+	if (range != NULL && !summary->needs_base && range->to_ms < r->batch.at_ms)
+		range->to_ms = r->batch.at_ms;
+	backup_cursor_set(&summary->cursor, r->cursor);
 	return summary;
 }
 
 int ship_logs(struct job *j, struct err *e)
 {
-	struct round r = {.job = j, .cursor = cursor_of(j) != NULL ? json_deep_copy(cursor_of(j)) : json_object()};
+	struct round r = {.job = j};
 	int rc = ERR_OK;
 
-	r.is_stopped = json_is_true(json_object_get(j->order, "stopped"));
-	r.is_salvage = json_is_true(json_object_get(j->order, "salvage"));
+	backup_cursor_set(&r.cursor, cursor_of(j));
+	r.is_stopped = j->order->is_stopped;
+	r.is_salvage = j->order->is_salvage;
 	if (!r.is_stopped)
 		rc = hold(j, r.cursor, e);
 	if (rc == ERR_OK)
 		rc = run_round(&r, e);
 	if (rc == ERR_OK)
-		json_object_set_new(j->answer, "summary", summarize(&r));
+		j->answer->summary = summarize(&r);
 	backup_files_done(&r.files);
-	json_decref(r.cursor);
+	backup_cursor_set(&r.cursor, NULL);
 	return rc;
 }

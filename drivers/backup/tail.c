@@ -1,8 +1,8 @@
 #include "drivers/backup/tail.h"
 
+#include "core/ipc/field_rows.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "core/base/save.h"
 #include "drivers/common/history_id.h"
 #include "drivers/common/set_aside.h"
@@ -21,15 +21,38 @@
 #define NEXT_FILE   "restore.next"   /* these two, before tail_confirm */
 #define NEXT_DIR    "next"
 
-static json_t *load(const struct driver_ctx *ctx, const char *name)
+/* The content of the three files. */
+struct tail {
+	int64_t history, term;
+	const char *position;  /* the end of the stored logs */
+	const char *from, *to; /* of the kept logs */
+	int64_t at_ms;
+};
+
+#define RECORD struct tail
+static const struct field tail_fields[] = {
+        {FIELD("history", history, INT)},
+        {FIELD("term", term, INT)},
+        {FIELD("position", position, HEAP), ALWAYS},
+        {FIELD("from", from, HEAP)},
+        {FIELD("to", to, HEAP)},
+        {FIELD("at", at_ms, INT)},
+        {0},
+};
+#undef RECORD
+
+/* NULL: it is missing or invalid. Returned: fields_free. */
+static struct tail *load(const struct driver_ctx *ctx, const char *name)
 {
 	char path[DRIVER_PATH_SIZE];
+	json_auto_t *value = json_load_file(driver_path(ctx, name, path), 0, NULL);
 
-	return json_load_file(driver_path(ctx, name, path), 0, NULL);
+	return fields_new(tail_fields, value, sizeof(struct tail), NULL);
 }
 
-static int save(const struct driver_ctx *ctx, const char *name, const json_t *value, struct err *e)
+static int save(const struct driver_ctx *ctx, const char *name, const struct tail *tail, struct err *e)
 {
+	json_auto_t *value = fields_json(tail_fields, tail);
 	char path[DRIVER_PATH_SIZE], *text = json_dumps(value, JSON_COMPACT);
 	int rc = file_write(driver_path(ctx, name, path), text, strlen(text), e);
 
@@ -50,11 +73,12 @@ static int clear(const struct driver_ctx *ctx, const char *file, const char *pur
 
 int tail_prepare(struct job *j, struct err *e)
 {
-	const json_t *cursor = json_object_get(j->order, "cursor");
+	const struct backup_cursor *c = j->order->cursor;
 	char path[DRIVER_PATH_SIZE];
 
-	if (json_is_object(cursor))
-		return save(j->ctx, CURSOR_FILE, cursor, e);
+	if (c != NULL)
+		return save(j->ctx, CURSOR_FILE,
+		            &(struct tail){.history = c->history, .term = c->term, .position = c->position}, e);
 	return file_remove(driver_path(j->ctx, CURSOR_FILE, path), e);
 }
 
@@ -73,23 +97,23 @@ static int link_files(const struct backup_files *files, const char *dir, struct 
 	return tree_sync(&(struct tree){dir, NULL}, e);
 }
 
-static int keep(struct driver_ctx *ctx, json_t *cursor, struct backup_files *files, struct err *e)
+static int keep(struct driver_ctx *ctx, struct tail *cursor, struct backup_files *files, struct err *e)
 {
 	const struct backup_steps *steps = ctx->driver->backup;
-	const char *after = object_text(cursor, "position");
+	const char *after = cursor->position;
 	char dir[PATH_MAX];
 	uint64_t history;
 	int rc = steps->last_logs(ctx, after, files, e);
 
 	if (rc != ERR_OK || (rc = history_id_read(ctx->inst->data_dir, &history, e)) != ERR_OK)
 		return rc;
-	if (history != (uint64_t)object_number(cursor, "history") || files->names.len == 0 ||
-	    !steps->contains(files->to.data, after))
+	if (history != (uint64_t)cursor->history || files->names.len == 0 || !steps->contains(files->to.data, after))
 		return err_set(e, ERR_REFUSED, "they do not continue the stored ones");
 	if ((rc = clear(ctx, NEXT_FILE, NEXT_DIR, dir, e)) != ERR_OK || (rc = link_files(files, dir, e)) != ERR_OK)
 		return rc;
-	json_object_update_new(cursor, json_pack("{ss ss sI}", "from", files->from.data, "to", files->to.data, "at",
-	                                         (json_int_t)clock_wall_ms()));
+	backup_text_set(&cursor->from, files->from.data);
+	backup_text_set(&cursor->to, files->to.data);
+	cursor->at_ms = clock_wall_ms();
 	return save(ctx, NEXT_FILE, cursor, e);
 }
 
@@ -102,15 +126,15 @@ int tail_drop(const struct driver_ctx *ctx, struct err *e)
 
 int tail_keep(struct driver_ctx *ctx, struct err *e)
 {
-	json_t *cursor = load(ctx, CURSOR_FILE);
+	struct tail *cursor = load(ctx, CURSOR_FILE);
 	struct backup_files files = {0};
 	struct err why = ERR_INIT;
 	int rc = tail_drop(ctx, e);
 
-	if (rc == ERR_OK && cursor != NULL && keep(ctx, cursor, &files, &why) != ERR_OK)
+	if (rc == ERR_OK && cursor != NULL && cursor->position != NULL && keep(ctx, cursor, &files, &why) != ERR_OK)
 		log_warn(ctx->obj, "could not keep the last logs of the replaced data for an undo: %s", why.text);
 	backup_files_done(&files);
-	json_decref(cursor);
+	fields_free(tail_fields, cursor);
 	return rc;
 }
 
@@ -140,14 +164,13 @@ int tail_confirm(const struct driver_ctx *ctx, struct err *e)
 }
 
 /* Whether it continues the newest batch of its history, in the present term. */
-static bool is_current(const struct job *j, const json_t *tail, const struct manifest *batch)
+static bool is_current(const struct job *j, const struct tail *tail, const struct manifest *batch)
 {
 	for (size_t i = j->manifests.count; i-- > 0;) {
 		const struct manifest *m = &j->manifests.all[i];
 
 		if (m->kind == MANIFEST_LOGS && m->history == batch->history)
-			return m->term == batch->term && object_number(tail, "term") == m->term &&
-			       j->steps->contains(batch->to, m->to);
+			return m->term == batch->term && tail->term == m->term && j->steps->contains(batch->to, m->to);
 	}
 	return false;
 }
@@ -155,7 +178,7 @@ static bool is_current(const struct job *j, const json_t *tail, const struct man
 int tail_store(struct job *j, bool *ret_was_stored, struct err *e)
 {
 	struct manifest batch = job_manifest(j, MANIFEST_LOGS);
-	json_t *tail = load(j->ctx, TAIL_FILE);
+	struct tail *tail = load(j->ctx, TAIL_FILE);
 	struct backup_files files = {0};
 	int rc;
 
@@ -164,16 +187,16 @@ int tail_store(struct job *j, bool *ret_was_stored, struct err *e)
 		return ERR_OK;
 	rc = set_aside_work_dir(j->ctx, TAIL_DIR, files.dir, PATH_MAX, e);
 	batch.is_final = true;
-	batch.history = object_number(tail, "history");
-	batch.at_ms = object_number(tail, "at");
-	batch.from = object_text(tail, "from");
-	batch.to = object_text(tail, "to");
-	if (rc == ERR_OK && !file_is_empty_dir(files.dir))
+	batch.history = tail->history;
+	batch.at_ms = tail->at_ms;
+	batch.from = tail->from;
+	batch.to = tail->to;
+	if (rc == ERR_OK && tail->to != NULL && !file_is_empty_dir(files.dir))
 		*ret_was_stored = is_current(j, tail, &batch);
 	if (*ret_was_stored)
 		rc = job_store(j, &files, &batch, NULL, e);
 	if (rc == ERR_OK)
 		rc = clear(j->ctx, TAIL_FILE, TAIL_DIR, files.dir, e);
-	json_decref(tail);
+	fields_free(tail_fields, tail);
 	return rc;
 }

@@ -1,4 +1,3 @@
-#include "core/base/object.h"
 #include "drivers/backup/plan.h"
 #include "drivers/backup/retention.h"
 
@@ -69,14 +68,13 @@ static void add_check(const char *subject, enum finding what, int64_t at_ms)
 
 static void assert_ranges(const char *expected)
 {
-	json_auto_t *summary = manifests_summary(&found, 0);
-	const json_t *ranges = json_object_get(summary, "ranges");
+	struct backup_summary *summary = manifests_summary(&found, 0);
 	struct buf text = {0};
 
-	buf_puts(&text, json_is_true(json_object_get(summary, "needs_base")) ? "needs base" : "whole");
-	for (size_t i = 0; i < json_array_size(ranges); i++)
-		buf_printf(&text, " %lld-%lld", object_number(json_array_get(ranges, i), "from"),
-		           object_number(json_array_get(ranges, i), "to"));
+	buf_puts(&text, summary->needs_base ? "needs base" : "whole");
+	for (size_t i = 0; i < summary->range_count; i++)
+		buf_printf(&text, " %lld-%lld", (long long)summary->ranges[i].from_ms, (long long)summary->ranges[i].to_ms);
+	backup_summary_set(&summary, NULL);
 	assert_string_equal(text.data, expected);
 	buf_done(&text);
 }
@@ -84,19 +82,18 @@ static void assert_ranges(const char *expected)
 /* expected: the base and the end of each batch, or "" for a refusal. */
 static void assert_plan(int time_ms, const char *expected)
 {
-	json_t *target = json_pack("{si}", "time", time_ms);
+	struct backup_target target = {.has_time = true, .time_ms = time_ms};
 	struct restore_plan plan;
 	struct buf text = {0};
 
 	buf_puts(&text, "");
-	if (manifests_plan(&found, target, &plan, NULL) == ERR_OK) {
+	if (manifests_plan(&found, &target, &plan, NULL) == ERR_OK) {
 		buf_puts(&text, plan.base->name);
 		for (const struct manifest *m = plan.base->first; m != plan.last->next; m = m->next)
 			buf_printf(&text, " %s", m->to);
 	}
 	assert_string_equal(text.data, expected);
 	buf_done(&text);
-	json_decref(target);
 }
 
 static int clear(void **state)
@@ -146,7 +143,8 @@ static void what_the_next_primary_lacks_is_not_restored(void **state)
 
 static void a_base_with_lost_commits_is_restored_only_by_name(void **state)
 {
-	json_t *named = json_pack("{ss}", "backup", "lost"), *summary;
+	struct backup_target named = {.backup = "lost"};
+	struct backup_summary *summary;
 	struct restore_plan plan;
 
 	(void)state;
@@ -155,18 +153,17 @@ static void a_base_with_lost_commits_is_restored_only_by_name(void **state)
 	add_logs(20, "ab", "abx");
 	add_base("lost", 15, "abx", "abx");
 	add_logs(30, "ab", "abc");
-	assert_int_equal(manifests_plan(&found, NULL, &plan, NULL), ERR_OK);
+	assert_int_equal(manifests_plan(&found, &(struct backup_target){0}, &plan, NULL), ERR_OK);
 	assert_string_equal(plan.last->to, "abc");
 	assert_plan(18, "one ab abc");
-	assert_int_equal(manifests_plan(&found, named, &plan, NULL), ERR_OK);
+	assert_int_equal(manifests_plan(&found, &named, &plan, NULL), ERR_OK);
 	assert_string_equal(plan.last->to, "abx");
 	assert_kept(99, "kkkkk");
 	add_base("two", 35, "abc", "abc");
 	summary = manifests_summary(&found, 0);
-	assert_int_equal(json_array_size(json_object_get(summary, "ranges")), 1);
+	assert_int_equal(summary->range_count, 1);
 	assert_kept(99, "----kk");
-	json_decref(summary);
-	json_decref(named);
+	backup_summary_set(&summary, NULL);
 }
 
 static void a_gap_is_refused(void **state)
@@ -236,41 +233,39 @@ static void equal_positions_of_two_terms_do_not_mix(void **state)
 
 static void a_write_of_another_copy_is_noticed(void **state)
 {
-	json_t *ours = json_pack("[s]", "ours"), *theirs = json_pack("[ss]", "ours", "theirs");
+	char tickets[][BACKUP_TICKET_SIZE] = {"ours", "theirs"};
+	struct backup_order ours = {.tickets = tickets, .ticket_count = 1}, theirs = {.tickets = tickets, .ticket_count = 2};
 
 	(void)state;
-	assert_false(manifests_are_foreign(&found, ours));
+	assert_false(manifests_are_foreign(&found, &ours));
 	ticket = "ours";
 	add_logs(10, "", "a");
-	assert_false(manifests_are_foreign(&found, ours));
+	assert_false(manifests_are_foreign(&found, &ours));
 	ticket = "theirs";
 	add_logs(20, "a", "ab");
 	ticket = NULL;
 	add(MANIFEST_OWNER, "token", 21, NULL, NULL);
-	assert_true(manifests_are_foreign(&found, ours));
-	assert_false(manifests_are_foreign(&found, theirs));
+	assert_true(manifests_are_foreign(&found, &ours));
+	assert_false(manifests_are_foreign(&found, &theirs));
 	serial -= 2; /* both wrote at the same moment */
 	ticket = "ours";
 	add_logs(22, "a", "ab");
-	assert_true(manifests_are_foreign(&found, ours));
-	json_decref(ours);
-	json_decref(theirs);
+	assert_true(manifests_are_foreign(&found, &ours));
 }
 
 static void an_undo_needs_the_final_logs(void **state)
 {
-	json_t *target = json_pack("{sb}", "final", true);
+	struct backup_target target = {.is_final = true};
 	struct restore_plan plan;
 
 	(void)state;
 	add_base("one", 5, "a", "a");
 	add_logs(10, "a", "ab");
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_REFUSED);
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_REFUSED);
 	is_final = true;
 	add_logs(20, "ab", "abc");
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_OK);
 	assert_string_equal(plan.last->to, "abc");
-	json_decref(target);
 }
 
 static void the_older_backups_of_the_store_are_thinned_out(void **state)
@@ -335,18 +330,18 @@ static void a_refuted_range_is_not_listed(void **state)
 
 static void the_latest_state_is_refused_beyond_a_gap(void **state)
 {
-	json_auto_t *target = json_pack("{ss}", "base", "one");
+	struct backup_target target = {.base = "one"};
 	struct restore_plan plan;
 
 	(void)state;
 	add_two_bases();
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_OK);
 	assert_string_equal(plan.base->name, "one");
 	assert_string_equal(plan.last->to, "abcd");
 	add_check("3.", FINDING_UNREADABLE, 31);
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_REFUSED);
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_REFUSED);
 	add_check("5.", FINDING_UNREADABLE, 31);
-	assert_int_equal(manifests_plan(&found, NULL, &plan, NULL), ERR_REFUSED);
+	assert_int_equal(manifests_plan(&found, &(struct backup_target){0}, &plan, NULL), ERR_REFUSED);
 }
 
 static void a_base_stamped_in_the_past_is_neither_chosen_nor_a_boundary(void **state)
@@ -388,7 +383,7 @@ static int find_among_commits(const struct restore_plan *plan, const int *minute
 
 static void a_time_that_the_clock_showed_twice_is_refused(void **state)
 {
-	json_auto_t *target = json_pack("{si}", "time", (int)(15 * MINUTE));
+	struct backup_target target = {.has_time = true, .time_ms = 15 * MINUTE};
 	struct restore_plan plan;
 
 	(void)state;
@@ -397,7 +392,7 @@ static void a_time_that_the_clock_showed_twice_is_refused(void **state)
 	add_logs(20 * MINUTE, "ab", "abc");
 	add_logs(70 * MINUTE, "abc", "abcd");
 	add_logs(12 * MINUTE, "abcd", "abcde");
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_OK);
 	assert_int_equal(find_among_commits(&plan, (int[]){5, 10, 20, 70, 12, 0}), ERR_AMBIGUOUS);
 	assert_int_equal(find_among_commits(&plan, (int[]){5, 10, 70, 12, 0}), ERR_AMBIGUOUS);
 	assert_int_equal(find_among_commits(&plan, (int[]){5, 10, 12, 0}), ERR_AMBIGUOUS);
@@ -418,7 +413,7 @@ static void the_logs_of_a_plan_do_not_end_while_the_clock_is_behind(void **state
 
 static void sparse_batches_leave_a_clock_step_to_the_commits(void **state)
 {
-	json_auto_t *target = json_pack("{si}", "time", (int)(102 * MINUTE));
+	struct backup_target target = {.has_time = true, .time_ms = 102 * MINUTE};
 	struct restore_plan plan;
 
 	(void)state;
@@ -430,12 +425,12 @@ static void sparse_batches_leave_a_clock_step_to_the_commits(void **state)
 	add_logs(106 * MINUTE, "abcd", "abcde");
 	add_logs(107 * MINUTE, "abcde", "abcdef");
 	assert_plan(102 * MINUTE, "one ab abc abcd abcde");
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_OK);
 	assert_int_equal(plan.doubt.step_ms, 30 * MINUTE);
 	assert_int_equal(find_among_commits(&plan, (int[]){10, 101, 103, 74, 104, 0}), ERR_OK);
 	assert_int_equal(find_among_commits(&plan, (int[]){10, 104, 74, 101, 103, 106, 0}), ERR_AMBIGUOUS);
-	json_object_set_new(target, "base", json_string("behind"));
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
+	target.base = "behind";
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_AMBIGUOUS);
 }
 
 static void a_base_does_not_hide_the_commits_that_show_a_clock_step(void **state)
@@ -464,7 +459,7 @@ static void covered_batches_around_a_clock_step_are_kept(void **state)
 
 static void pruned_batches_do_not_pass_for_a_jump_of_the_clock(void **state)
 {
-	json_auto_t *target = json_pack("{si}", "time", (int)(60 * MINUTE));
+	struct backup_target target = {.has_time = true, .time_ms = 60 * MINUTE};
 	struct restore_plan plan;
 
 	(void)state;
@@ -475,13 +470,13 @@ static void pruned_batches_do_not_pass_for_a_jump_of_the_clock(void **state)
 	add_base("two", 59 * MINUTE, "abcd", "abcd");
 	add_logs(61 * MINUTE, "abcd", "abcde");
 	assert_plan(60 * MINUTE, "one ab abc abcd abcde");
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_OK);
 	assert_int_equal(find_among_commits(&plan, (int[]){5, 59, 61, 69, 59, 61, 0}), ERR_AMBIGUOUS);
 }
 
 static void a_gap_between_two_crossings_is_ambiguous(void **state)
 {
-	json_auto_t *target = json_pack("{si}", "time", (int)(102 * MINUTE));
+	struct backup_target target = {.has_time = true, .time_ms = 102 * MINUTE};
 	struct restore_plan plan;
 
 	(void)state;
@@ -490,7 +485,7 @@ static void a_gap_between_two_crossings_is_ambiguous(void **state)
 	add_logs(104 * MINUTE, "ab", "abc");
 	add_logs(74 * MINUTE, "abcd", "abcde");
 	add_logs(106 * MINUTE, "abcde", "abcdef");
-	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
+	assert_int_equal(manifests_plan(&found, &target, &plan, NULL), ERR_AMBIGUOUS);
 }
 
 static void a_newer_format_is_refused(void **state)
