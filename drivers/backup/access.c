@@ -1,5 +1,7 @@
 #include "drivers/backup/access.h"
 
+#include "drivers/backup/snapshots.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -45,18 +47,18 @@ static bool is_still_there(const struct restic *r, const char *id)
 	return access(path, R_OK) == 0;
 }
 
-static int check_contents(struct job *j, struct err *e)
+static int check_contents(struct operation *op, struct err *e)
 {
-	const char *name = j->order->name;
-	int rc = job_list_as_owner(j, e);
+	const char *name = op->order->name;
+	int rc = snapshots_list_as_owner(op, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	for (size_t i = 0; i < j->manifests.count; i++) {
-		const struct manifest *m = &j->manifests.all[i];
+	for (size_t i = 0; i < op->manifests.count; i++) {
+		const struct manifest *m = &op->manifests.all[i];
 
 		if (name == NULL || strcmp(m->name, name) == 0) {
-			str_copy(j->answer->seen, sizeof j->answer->seen, m->id);
+			str_copy(op->answer->seen, sizeof op->answer->seen, m->id);
 			return ERR_OK;
 		}
 	}
@@ -64,15 +66,15 @@ static int check_contents(struct job *j, struct err *e)
 	               name);
 }
 
-int access_check(struct job *j, struct err *e)
+int access_check(struct operation *op, struct err *e)
 {
-	const char *seen = j->order->seen;
-	bool is_quick = seen[0] != '\0' && is_still_there(&j->restic, seen);
-	int rc = check_writing(&j->restic, is_quick, e);
+	const char *seen = op->order->seen;
+	bool is_quick = seen[0] != '\0' && is_still_there(&op->restic, seen);
+	int rc = check_writing(&op->restic, is_quick, e);
 
-	if (rc == ERR_OK && j->ctx != NULL)
-		rc = check_writing(&j->bases, is_quick, e);
+	if (rc == ERR_OK && op->ctx != NULL)
+		rc = check_writing(&op->bases, is_quick, e);
 	if (rc != ERR_OK || is_quick)
 		return rc;
-	return check_contents(j, e);
+	return check_contents(op, e);
 }

@@ -2,10 +2,10 @@
 #ifndef DRIVERS_BACKUP_ACCESS_H
 #define DRIVERS_BACKUP_ACCESS_H
 
-#include "drivers/backup/job.h"
+#include "drivers/backup/operation.h"
 
 /* The repository must be this cluster's, be writable, and have the backup "name" if the order gives one. The answer "seen" is
  * the id of a snapshot. An order that repeats it asks only for the checks that need no run of restic. */
-int access_check(struct job *j, struct err *e) MUST_USE;
+int access_check(struct operation *op, struct err *e) MUST_USE;
 
 #endif

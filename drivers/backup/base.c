@@ -1,5 +1,6 @@
 #include "drivers/backup/base.h"
 
+#include "drivers/backup/snapshots.h"
 #include "core/base/clock.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/directory.h"
@@ -10,39 +11,39 @@
 #include <time.h>
 
 /* The time in UTC, with the serial if that name is taken. */
-static void choose_name(const struct job *j, const struct manifest *m, char name[BACKUP_NAME_SIZE])
+static void choose_name(const struct operation *op, const struct manifest *m, char name[BACKUP_NAME_SIZE])
 {
 	time_t now = m->at_ms / 1000;
 	struct tm tm;
 	size_t len = strftime(name, BACKUP_NAME_SIZE, "%Y%m%d-%H%M%S", gmtime_r(&now, &tm));
 
-	for (size_t i = 0; i < j->manifests.count; i++)
-		if (strcmp(j->manifests.all[i].name, name) == 0)
+	for (size_t i = 0; i < op->manifests.count; i++)
+		if (strcmp(op->manifests.all[i].name, name) == 0)
 			snprintf(name + len, BACKUP_NAME_SIZE - len, "-%lld", (long long)m->serial);
 }
 
-static int store_files(struct job *j, struct backup_files *files, struct err *e)
+static int store_files(struct operation *op, struct backup_files *files, struct err *e)
 {
-	struct manifest m = job_manifest(j, MANIFEST_DATA);
+	struct manifest m = snapshots_new_manifest(op, MANIFEST_DATA);
 	struct restic_stored data, extra = {0};
 	struct backup_files extras = {0};
 	struct backup_base base = {.term = m.term, .history = m.history};
 	int rc;
 
-	if (j->order->at_ms != 0)
-		m.at_ms = j->order->at_ms;
-	directory_keep_reserve(&j->restic);
-	directory_keep_reserve(&j->bases);
-	choose_name(j, &m, base.name);
+	if (op->order->at_ms != 0)
+		m.at_ms = op->order->at_ms;
+	directory_keep_reserve(&op->restic);
+	directory_keep_reserve(&op->bases);
+	choose_name(op, &m, base.name);
 	m.name = base.name;
-	if ((rc = job_store(j, files, &m, &data, e)) != ERR_OK)
+	if ((rc = snapshots_store(op, files, &m, &data, e)) != ERR_OK)
 		return rc;
-	if (j->steps != NULL && j->steps->end_base != NULL) {
-		if ((rc = file_make_dirs(backup_path(j->private_dir, "extra", extras.dir), 0700, e)) != ERR_OK ||
-		    (rc = j->steps->end_base(j->ctx, extras.dir, files, e)) != ERR_OK)
+	if (op->steps != NULL && op->steps->end_base != NULL) {
+		if ((rc = file_make_dirs(backup_path(op->private_dir, "extra", extras.dir), 0700, e)) != ERR_OK ||
+		    (rc = op->steps->end_base(op->ctx, extras.dir, files, e)) != ERR_OK)
 			return rc;
 		m.at_ms = clock_wall_ms();
-		if ((rc = job_store(j, &extras, &m, &extra, e)) != ERR_OK)
+		if ((rc = snapshots_store(op, &extras, &m, &extra, e)) != ERR_OK)
 			return rc;
 		base.extra = extra.id;
 	}
@@ -52,29 +53,29 @@ static int store_files(struct job *j, struct backup_files *files, struct err *e)
 	base.at_ms = m.at_ms;
 	base.bytes = data.bytes;
 	base.added_bytes = data.added_bytes;
-	str_copy(j->answer->name, sizeof j->answer->name, base.name);
-	backup_base_set(&j->answer->base, &base);
+	str_copy(op->answer->name, sizeof op->answer->name, base.name);
+	backup_base_set(&op->answer->base, &base);
 	return ERR_OK;
 }
 
-int base_copy(struct job *j, struct err *e)
+int base_copy(struct operation *op, struct err *e)
 {
 	struct backup_files files = {0};
 	int rc;
 
-	if ((rc = job_admit(j, e)) != ERR_OK || (rc = job_list_as_owner(j, e)) != ERR_OK ||
-	    (rc = job_unlock(j, &j->bases, e)) != ERR_OK || (rc = job_make_work_dir(j, e)) != ERR_OK)
+	if ((rc = operation_admit(op, e)) != ERR_OK || (rc = snapshots_list_as_owner(op, e)) != ERR_OK ||
+	    (rc = snapshots_unlock(op, &op->bases, e)) != ERR_OK || (rc = operation_make_work_dir(op, e)) != ERR_OK)
 		return rc;
-	job_progress("copying", 0, 0);
-	if ((rc = j->steps->begin_base(j->ctx, j->work_dir, &files, e)) == ERR_OK)
-		rc = store_files(j, &files, e);
+	operation_progress("copying", 0, 0);
+	if ((rc = op->steps->begin_base(op->ctx, op->work_dir, &files, e)) == ERR_OK)
+		rc = store_files(op, &files, e);
 	backup_files_done(&files);
 	return rc;
 }
 
-int base_complete(struct job *j, const struct backup_base *base, struct err *e)
+int base_complete(struct operation *op, const struct backup_base *base, struct err *e)
 {
-	struct manifest m = job_manifest(j, MANIFEST_BASE);
+	struct manifest m = snapshots_new_manifest(op, MANIFEST_BASE);
 
 	if (base->data == NULL || base->term != m.term || base->history != m.history)
 		return ERR_OK;
@@ -86,34 +87,34 @@ int base_complete(struct job *j, const struct backup_base *base, struct err *e)
 	m.at_ms = base->at_ms;
 	m.bytes = base->bytes;
 	m.added_bytes = base->added_bytes;
-	m.is_pinned = j->order->is_pinned;
-	m.was_read = j->ctx == NULL;
-	if (j->ctx != NULL)
-		m.engine = j->ctx->inst->engine;
-	for (size_t i = 0; i < j->manifests.count; i++)
-		if (strcmp(j->manifests.all[i].data, m.data) == 0)
+	m.is_pinned = op->order->is_pinned;
+	m.was_read = op->ctx == NULL;
+	if (op->ctx != NULL)
+		m.engine = op->ctx->inst->engine;
+	for (size_t i = 0; i < op->manifests.count; i++)
+		if (strcmp(op->manifests.all[i].data, m.data) == 0)
 			return ERR_OK;
-	return job_store_manifest(j, &m, e);
+	return snapshots_store_manifest(op, &m, e);
 }
 
-int base_put(struct job *j, struct err *e)
+int base_put(struct operation *op, struct err *e)
 {
 	struct backup_files files = {0};
 	const struct backup_base *base;
 	bool is_intact;
 	int rc;
 
-	if (j->order->dir == NULL || !str_copy(files.dir, sizeof files.dir, j->order->dir))
+	if (op->order->dir == NULL || !str_copy(files.dir, sizeof files.dir, op->order->dir))
 		return err_set(e, ERR_INVAL, "the backup order names no directory");
-	if ((rc = job_list_as_writer(j, e)) != ERR_OK || (rc = job_unlock(j, &j->restic, e)) != ERR_OK ||
-	    (rc = store_files(j, &files, e)) != ERR_OK)
+	if ((rc = snapshots_list_as_writer(op, e)) != ERR_OK || (rc = snapshots_unlock(op, &op->restic, e)) != ERR_OK ||
+	    (rc = store_files(op, &files, e)) != ERR_OK)
 		return rc;
-	base = j->answer->base;
-	rc = audit_read(&j->bases, base->data, &is_intact, e);
+	base = op->answer->base;
+	rc = audit_read(&op->bases, base->data, &is_intact, e);
 	if (rc != ERR_OK)
 		return rc;
 	if (is_intact)
-		return base_complete(j, base, e);
-	j->answer->is_damaged = true;
+		return base_complete(op, base, e);
+	op->answer->is_damaged = true;
 	return err_set(e, ERR_IO, "the backup could not be read back, because the repository is damaged");
 }

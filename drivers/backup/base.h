@@ -3,14 +3,14 @@
 #ifndef DRIVERS_BACKUP_BASE_H
 #define DRIVERS_BACKUP_BASE_H
 
-#include "drivers/backup/job.h"
+#include "drivers/backup/operation.h"
 
 /* Store a group's files. The answer has "base" for base_complete. */
-job_fn base_copy;
-/* Store the manifest, unless j->manifests has it. They must be current, and are not afterwards. */
-int base_complete(struct job *j, const struct backup_base *base, struct err *e) MUST_USE;
+operation_fn base_copy;
+/* Store the manifest, unless op->manifests has it. They must be current, and are not afterwards. */
+int base_complete(struct operation *op, const struct backup_base *base, struct err *e) MUST_USE;
 
 /* Both at once, for the store's files in the order's "dir". */
-job_fn base_put;
+operation_fn base_put;
 
 #endif

@@ -72,6 +72,6 @@ void directory_use_reserve(const struct restic *r)
 {
 	char path[PATH_MAX];
 
-	if (path_of(r, RESERVE_FILE, path) != NULL && job_free_bytes(path) < RESERVE_BYTES)
+	if (path_of(r, RESERVE_FILE, path) != NULL && operation_free_bytes(path) < RESERVE_BYTES)
 		unlink(path);
 }

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_BACKUP_DIRECTORY_H
 #define DRIVERS_BACKUP_DIRECTORY_H
 
-#include "drivers/backup/job.h"
+#include "drivers/backup/operation.h"
 
 /* Move the corrupt files of one of restic's subdirectories to "mha.damaged". */
 int directory_set_aside(const struct restic *r, const char *kind, struct err *e) MUST_USE;

@@ -1,5 +1,6 @@
 #include "drivers/backup/expire.h"
 
+#include "drivers/backup/snapshots.h"
 #include "core/base/clock.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/directory.h"
@@ -30,35 +31,35 @@ static int forget(const struct restic *r, const struct manifests *s, size_t *ret
 }
 
 /* A backup must be old both by this host's clock and by the controller's, which ignores jumps. */
-static int forget_old(struct job *j, size_t *ret_count, struct err *e)
+static int forget_old(struct operation *op, size_t *ret_count, struct err *e)
 {
 	int64_t now_ms = clock_wall_ms();
 
-	if (j->order->now_ms != 0)
-		now_ms = j->order->now_ms;
-	manifests_expire(&j->manifests, MIN(now_ms, clock_wall_ms()) - j->order->keep_ms, now_ms);
-	return forget(&j->restic, &j->manifests, ret_count, e);
+	if (op->order->now_ms != 0)
+		now_ms = op->order->now_ms;
+	manifests_expire(&op->manifests, MIN(now_ms, clock_wall_ms()) - op->order->keep_ms, now_ms);
+	return forget(&op->restic, &op->manifests, ret_count, e);
 }
 
-static int forget_unused(struct job *j, size_t *ret_count, struct err *e)
+static int forget_unused(struct operation *op, size_t *ret_count, struct err *e)
 {
 	struct manifests files = {0};
-	int rc = job_read(&j->bases, &files, e);
+	int rc = snapshots_read(&op->bases, &files, e);
 
 	if (rc == ERR_OK)
-		rc = job_list_as_owner(j, e);
+		rc = snapshots_list_as_owner(op, e);
 	if (rc == ERR_OK)
-		rc = job_require_complete(&j->manifests, e);
+		rc = snapshots_require_complete(&op->manifests, e);
 	if (rc == ERR_OK) {
-		manifests_expire_data(&j->manifests, &files);
-		rc = forget(&j->bases, &files, ret_count, e);
+		manifests_expire_data(&op->manifests, &files);
+		rc = forget(&op->bases, &files, ret_count, e);
 	}
 	manifests_done(&files);
 	return rc;
 }
 
 /* The first prune needs almost no space, and also removes what failed uploads have left. */
-static int expire(struct job *j, const struct restic *r, struct err *e)
+static int expire(struct operation *op, const struct restic *r, struct err *e)
 {
 	const char *prune[] = {"prune", "--max-repack-size=0", NULL}, *repack[] = {"prune", NULL};
 	bool is_intact = false;
@@ -68,13 +69,13 @@ static int expire(struct job *j, const struct restic *r, struct err *e)
 	directory_use_reserve(r);
 	rc = directory_set_aside(r, "locks", e);
 	if (rc == ERR_OK)
-		rc = job_unlock(j, r, e);
+		rc = snapshots_unlock(op, r, e);
 	if (rc == ERR_OK)
-		rc = audit_repository(j, r, &is_intact, e);
-	if (rc == ERR_OK && (r == &j->restic || j->ctx == NULL))
-		rc = forget_old(j, &count, e);
-	if (rc == ERR_OK && r == &j->bases)
-		rc = forget_unused(j, &count, e);
+		rc = audit_repository(op, r, &is_intact, e);
+	if (rc == ERR_OK && (r == &op->restic || op->ctx == NULL))
+		rc = forget_old(op, &count, e);
+	if (rc == ERR_OK && r == &op->bases)
+		rc = forget_unused(op, &count, e);
 	if (rc == ERR_OK && is_intact)
 		rc = restic_run(r, prune, NULL, e);
 	if (rc == ERR_OK && is_intact && count > 0)
@@ -83,25 +84,25 @@ static int expire(struct job *j, const struct restic *r, struct err *e)
 	return rc;
 }
 
-int expire_logs(struct job *j, struct err *e)
+int expire_logs(struct operation *op, struct err *e)
 {
-	return expire(j, &j->restic, e);
+	return expire(op, &op->restic, e);
 }
 
-int expire_bases(struct job *j, struct err *e)
+int expire_bases(struct operation *op, struct err *e)
 {
-	int rc = job_list_as_owner(j, e);
+	int rc = snapshots_list_as_owner(op, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	return expire(j, &j->bases, e);
+	return expire(op, &op->bases, e);
 }
 
-int expire_store(struct job *j, struct err *e)
+int expire_store(struct operation *op, struct err *e)
 {
-	int rc = job_list_as_writer(j, e);
+	int rc = snapshots_list_as_writer(op, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	return expire(j, &j->bases, e);
+	return expire(op, &op->bases, e);
 }

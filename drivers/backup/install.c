@@ -18,9 +18,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define TRIAL_FILE  "restore.trial"  /* in state_dir: "PHASE COPY EPOCH" */
-#define PLACES_FILE "restore.places" /* in state_dir: those of the snapshot */
-#define TRIAL_SIZE  64
+#define TRIAL_FILE   "restore.trial"  /* in state_dir: "PHASE COPY EPOCH" */
+#define PLACES_FILE  "restore.places" /* in state_dir: those of the snapshot */
+#define TRIAL_SIZE   64
+#define TRIAL_WAIT_S 60
 
 /* The files in state_dir that describe the data. The others belong to the node, and must not go back in time. */
 #define STATE_FILES "!(epoch*|peers*|unused|*.log|*.log.*|*.lock|restore.*|restic|set-aside|tmp|try|trial|recipient)"
@@ -81,6 +82,31 @@ uint64_t install_on_trial(const struct driver_ctx *ctx)
 	if (read_trial(ctx, &t, NULL) != ERR_OK)
 		return DBD_HISTORY_DIVERGED;
 	return is_open(&t) ? t.copy : 0;
+}
+
+int install_check_space(struct operation *op, const char *copy, struct err *e)
+{
+	const char *data_dir = op->ctx->inst->data_dir;
+	uint64_t bytes;
+	int rc;
+
+	if ((rc = tree_measure(&(struct tree){copy, NULL}, data_dir, &bytes, e)) != ERR_OK ||
+	    (rc = operation_require_space(op, data_dir, bytes, e)) != ERR_OK)
+		return rc;
+	/* Other errors come from files that the running server removes meanwhile. */
+	if (op->steps->set_aside(op->ctx, NULL, e) == ERR_UNREACHABLE)
+		return err_wrap(e, "the current data could not be kept");
+	return ERR_OK;
+}
+
+int install_await_trial(const struct operation *op, struct err *e)
+{
+	for (int waited_s = 0; install_on_trial(op->ctx) != 0; waited_s++) {
+		if (waited_s == TRIAL_WAIT_S || operation_check(e) != ERR_OK)
+			return err_set(e, ERR_REFUSED, "the copy of an earlier restore is still installed on this node");
+		sleep(1);
+	}
+	return ERR_OK;
 }
 
 static int with_places(const struct driver_ctx *ctx, int (*fn)(const struct buf *places, struct err *e), struct err *e)
@@ -167,7 +193,7 @@ static int begin(struct driver_ctx *ctx, struct trial *t, uint64_t copy, struct 
 	int lock, rc = staged_require(ctx, STAGED_AS_COPY, copy, e);
 
 	if (rc == ERR_OK)
-		rc = job_lock(ctx, JOB_RESTORE, true, &lock, e);
+		rc = operation_lock(ctx, OPERATION_RESTORE, true, &lock, e);
 	if (rc != ERR_OK)
 		return rc;
 	*t = (struct trial){.copy = copy};

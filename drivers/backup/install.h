@@ -3,10 +3,15 @@
 #ifndef DRIVERS_BACKUP_INSTALL_H
 #define DRIVERS_BACKUP_INSTALL_H
 
-#include "drivers/common/driver.h"
+#include "drivers/backup/operation.h"
 
 /* The id of the copy on trial; 0: none. A record that cannot be read gives an id that no copy has. */
 uint64_t install_on_trial(const struct driver_ctx *ctx);
+
+/* Before a copy is staged: a restore that has just failed may still be returning to the old data. */
+int install_await_trial(const struct operation *op, struct err *e) MUST_USE;
+/* Whether there is space to install this directory and keep the current data. Checked while the group still serves. */
+int install_check_space(struct operation *op, const char *copy, struct err *e) MUST_USE;
 
 /* Exchange the files for those of the copy order->history, and run the driver's `create`. The caller completes the installation
  * by writing the history id. */

@@ -1,5 +1,6 @@
 #include "drivers/backup/keys.h"
 
+#include "drivers/backup/snapshots.h"
 #include "core/base/object.h"
 #include "drivers/backup/access.h"
 
@@ -27,13 +28,13 @@ static void add_directories(const char *store_dir, json_t *groups)
 	closedir(dir);
 }
 
-int keys_find_owners(struct job *j, struct err *e)
+int keys_find_owners(struct operation *op, struct err *e)
 {
-	json_t *groups = json_deep_copy(j->order->groups), *owner;
-	const char *store_dir = restic_directory(&j->restic), *name;
-	int rc = access_check(j, e);
+	json_t *groups = json_deep_copy(op->order->groups), *owner;
+	const char *store_dir = restic_directory(&op->restic), *name;
+	int rc = access_check(op, e);
 
-	j->answer->groups = groups;
+	op->answer->groups = groups;
 	if (rc != ERR_OK || store_dir == NULL)
 		return rc;
 	add_directories(store_dir, groups);
@@ -87,54 +88,54 @@ static int find_key(const struct restic *r, const char *password, char ret[ID_SI
 }
 
 /* The password goes through the standard input, because restic trims one that it reads from a file. */
-static int add_key(struct job *j, const char *password, struct err *e)
+static int add_key(struct operation *op, const char *password, struct err *e)
 {
 	const char *args[] = {"key", "add", NULL};
 	char id[ID_SIZE];
-	int rc = job_unlock(j, &j->restic, e);
+	int rc = snapshots_unlock(op, &op->restic, e);
 
-	if (rc == ERR_OK && restic_try(&j->restic, args, password, NULL, e) != RESTIC_OK)
+	if (rc == ERR_OK && restic_try(&op->restic, args, password, NULL, e) != RESTIC_OK)
 		rc = ERR_IO;
 	if (rc == ERR_OK)
-		rc = find_key(&j->restic, password, id, e);
+		rc = find_key(&op->restic, password, id, e);
 	return rc;
 }
 
 /* restic runs with the password that stays, and refuses to remove the key that it uses. So that key always remains. */
-static int remove_keys(struct job *j, const char *password, const char *retired, struct err *e)
+static int remove_keys(struct operation *op, const char *password, const char *retired, struct err *e)
 {
 	char id[ID_SIZE];
 	const char *args[] = {"key", "remove", id, NULL};
 	int rc;
 
-	while ((rc = find_key(&j->restic, retired, id, e)) == ERR_OK) {
+	while ((rc = find_key(&op->restic, retired, id, e)) == ERR_OK) {
 		rc = use_password(password, e);
 		if (rc == ERR_OK)
-			rc = job_unlock(j, &j->restic, e);
+			rc = snapshots_unlock(op, &op->restic, e);
 		if (rc == ERR_OK)
-			rc = restic_run(&j->restic, args, NULL, e);
+			rc = restic_run(&op->restic, args, NULL, e);
 		if (rc != ERR_OK)
 			return rc;
 	}
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-int keys_change(struct job *j, struct err *e)
+int keys_change(struct operation *op, struct err *e)
 {
-	const char *password = j->order->repo->password;
+	const char *password = op->order->repo->password;
 	char id[ID_SIZE];
-	int rc = find_key(&j->restic, password, id, e);
+	int rc = find_key(&op->restic, password, id, e);
 	bool has_key = rc == ERR_OK;
 
-	for (size_t i = 0; rc == ERR_NOTFOUND && i < j->order->other_count; i++)
-		rc = find_key(&j->restic, j->order->others[i].password, id, e);
-	if (!j->order->is_required && (rc == ERR_NOTFOUND || rc == ERR_UNREACHABLE))
+	for (size_t i = 0; rc == ERR_NOTFOUND && i < op->order->other_count; i++)
+		rc = find_key(&op->restic, op->order->others[i].password, id, e);
+	if (!op->order->is_required && (rc == ERR_NOTFOUND || rc == ERR_UNREACHABLE))
 		return ERR_OK;
 	if (rc == ERR_OK && !has_key)
-		rc = add_key(j, password, e);
-	if (!j->order->must_remove)
+		rc = add_key(op, password, e);
+	if (!op->order->must_remove)
 		return rc;
-	for (size_t i = 0; rc == ERR_OK && i < j->order->other_count; i++)
-		rc = remove_keys(j, password, j->order->others[i].password, e);
+	for (size_t i = 0; rc == ERR_OK && i < op->order->other_count; i++)
+		rc = remove_keys(op, password, op->order->others[i].password, e);
 	return rc;
 }

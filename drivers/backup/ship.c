@@ -4,6 +4,7 @@
  * one batch has all of them again. The small batches then expire. */
 #include "drivers/backup/ship.h"
 
+#include "drivers/backup/snapshots.h"
 #include "core/base/log.h"
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
@@ -23,7 +24,7 @@
 #define MERGE_SHARE   8                   /* logs that wait to be merged take at most this fraction of the free space */
 
 struct round {
-	struct job *job;
+	struct operation *op;
 	struct backup_cursor *cursor; /* is brought up to date */
 	bool is_listed;               /* the manifests were read, so the order's summary may be outdated */
 	bool is_stopped;              /* the logs are read without asking the server */
@@ -33,12 +34,12 @@ struct round {
 };
 
 /* An empty one if the order has none for this history. */
-static const struct backup_cursor *cursor_of(const struct job *j)
+static const struct backup_cursor *cursor_of(const struct operation *op)
 {
 	static const struct backup_cursor empty;
-	const struct backup_summary *summary = j->order->summary;
+	const struct backup_summary *summary = op->order->summary;
 
-	if (summary == NULL || summary->cursor == NULL || summary->cursor->history != j->order->history)
+	if (summary == NULL || summary->cursor == NULL || summary->cursor->history != op->order->history)
 		return &empty;
 	return summary->cursor;
 }
@@ -48,41 +49,41 @@ static void clear_cursor(struct round *r)
 	backup_cursor_set(&r->cursor, &(struct backup_cursor){0});
 }
 
-static uint64_t free_bytes(const struct job *j)
+static uint64_t free_bytes(const struct operation *op)
 {
-	const char *log_dir = j->ctx->driver->log_dir;
+	const char *log_dir = op->ctx->driver->log_dir;
 	char dir[PATH_MAX];
 
-	return job_free_bytes(backup_path(j->ctx->inst->data_dir, log_dir != NULL ? log_dir : ".", dir));
+	return operation_free_bytes(backup_path(op->ctx->inst->data_dir, log_dir != NULL ? log_dir : ".", dir));
 }
 
-static int hold(struct job *j, const struct backup_cursor *cursor, struct err *e)
+static int hold(struct operation *op, const struct backup_cursor *cursor, struct err *e)
 {
 	uint64_t bytes = 0;
-	int rc = j->steps->hold_logs(j->ctx, cursor->anchor, &bytes, e);
+	int rc = op->steps->hold_logs(op->ctx, cursor->anchor, &bytes, e);
 
-	if (rc != ERR_OK || bytes <= log_space_limit(j->ctx, j->ctx->driver->log_dir, bytes))
+	if (rc != ERR_OK || bytes <= log_space_limit(op->ctx, op->ctx->driver->log_dir, bytes))
 		return rc;
-	log_warn(j->ctx->obj, "%" PRIu64 " MB of logs are waiting for the backup repository -> no longer keeping them",
+	log_warn(op->ctx->obj, "%" PRIu64 " MB of logs are waiting for the backup repository -> no longer keeping them",
 	         bytes >> 20);
-	return j->steps->release_logs(j->ctx, e);
+	return op->steps->release_logs(op->ctx, e);
 }
 
-int ship_hold(struct job *j, struct err *e)
+int ship_hold(struct operation *op, struct err *e)
 {
-	if (j->order->is_release)
-		return j->steps->release_logs(j->ctx, e);
-	return hold(j, cursor_of(j), e);
+	if (op->order->is_release)
+		return op->steps->release_logs(op->ctx, e);
+	return hold(op, cursor_of(op), e);
 }
 
 /* The end of the newest batch in this server's past. A former primary may have stored more than its successor received. */
-static const char *find_stored(const struct job *j, const struct manifest *batch)
+static const char *find_stored(const struct operation *op, const struct manifest *batch)
 {
-	for (size_t i = j->manifests.count; i-- > 0;) {
-		const struct manifest *m = &j->manifests.all[i];
+	for (size_t i = op->manifests.count; i-- > 0;) {
+		const struct manifest *m = &op->manifests.all[i];
 
 		if (m->kind == MANIFEST_LOGS && m->damage == NULL && m->term == batch->term && m->history == batch->history &&
-		    j->steps->contains(batch->to, m->to))
+		    op->steps->contains(batch->to, m->to))
 			return m->to;
 	}
 	return NULL;
@@ -104,20 +105,20 @@ static int check_files(const struct backup_files *files, struct err *e)
 }
 
 /* restic also saves a snapshot of which it could not read every file. */
-static void withdraw(struct job *j, const struct manifest *batch)
+static void withdraw(struct operation *op, const struct manifest *batch)
 {
 	const char *args[] = {"forget", NULL, NULL};
 	const struct manifest *m;
 	struct err e = ERR_INIT;
 
-	if (job_check(&e) != ERR_OK || job_list(j, &e) != ERR_OK)
+	if (operation_check(&e) != ERR_OK || snapshots_list(op, &e) != ERR_OK)
 		return;
-	m = manifests_newest(&j->manifests, MANIFEST_LOGS);
+	m = manifests_newest(&op->manifests, MANIFEST_LOGS);
 	if (m == NULL || m->at_ms != batch->at_ms)
 		return;
 	args[1] = m->id;
-	if (restic_run(&j->restic, args, NULL, &e) != ERR_OK)
-		log_error(j->ctx->obj, "could not remove the incomplete snapshot %.8s: %s", m->id, e.text);
+	if (restic_run(&op->restic, args, NULL, &e) != ERR_OK)
+		log_error(op->ctx->obj, "could not remove the incomplete snapshot %.8s: %s", m->id, e.text);
 }
 
 static void set_anchor(struct backup_cursor *cursor, const char *position)
@@ -132,18 +133,18 @@ static bool is_merge_due(const struct round *r)
 	int64_t bytes = r->cursor->bytes;
 
 	return r->cursor->batches + 1 >= MERGE_BATCHES || bytes >= MERGE_BYTES ||
-	       (uint64_t)bytes > free_bytes(r->job) / MERGE_SHARE;
+	       (uint64_t)bytes > free_bytes(r->op) / MERGE_SHARE;
 }
 
 static int list_files(struct round *r, const char *after, struct err *e)
 {
-	struct job *j = r->job;
+	struct operation *op = r->op;
 	struct backup_files last = {0};
 	int rc;
 
 	if (!r->is_stopped)
-		return j->steps->list_logs(j->ctx, after, &r->files, e);
-	rc = j->steps->last_logs(j->ctx, after, &last, e);
+		return op->steps->list_logs(op->ctx, after, &r->files, e);
+	rc = op->steps->last_logs(op->ctx, after, &last, e);
 	buf_done(&last.to);
 	last.to = r->files.to;
 	r->files = last;
@@ -155,7 +156,7 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 	int64_t batches = r->cursor->batches;
 	bool is_merging = !r->is_stopped && is_merge_due(r);
 	struct restic_stored stored;
-	struct job *j = r->job;
+	struct operation *op = r->op;
 	int rc;
 
 	if (is_merging)
@@ -163,8 +164,9 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 	if ((rc = list_files(r, after, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->files.from.data;
-	if ((rc = job_store(j, &r->files, &r->batch, &stored, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK) {
-		withdraw(j, &r->batch);
+	if ((rc = snapshots_store(op, &r->files, &r->batch, &stored, e)) != ERR_OK ||
+	    (rc = check_files(&r->files, e)) != ERR_OK) {
+		withdraw(op, &r->batch);
 		return rc;
 	}
 	if (is_merging || after == NULL || (batches == 0 && stored.bytes >= LARGE_BYTES)) {
@@ -175,26 +177,26 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 	}
 	r->cursor->serial = r->batch.serial;
 	r->cursor->id_sum += manifest_id_number(stored.id);
-	str_copy(j->answer->ticket, sizeof j->answer->ticket, r->batch.ticket);
+	str_copy(op->answer->ticket, sizeof op->answer->ticket, r->batch.ticket);
 	return ERR_OK;
 }
 
 /* Read the manifests, and describe them in the cursor. */
 static int list(struct round *r, struct err *e)
 {
-	const struct manifests *s = &r->job->manifests;
-	int rc = job_list_as_writer(r->job, e);
+	const struct manifests *s = &r->op->manifests;
+	int rc = snapshots_list_as_writer(r->op, e);
 	struct manifest next;
 
 	if (rc != ERR_OK)
 		return rc;
-	next = job_manifest(r->job, MANIFEST_LOGS);
+	next = snapshots_new_manifest(r->op, MANIFEST_LOGS);
 	r->cursor->history = next.history;
 	r->cursor->term = next.term;
 	r->cursor->serial = next.serial - 1;
 	r->cursor->id_sum = s->id_sum;
 	if (manifests_last_write(s) != NULL)
-		str_copy(r->job->answer->ticket, sizeof r->job->answer->ticket, manifests_last_write(s)->ticket);
+		str_copy(r->op->answer->ticket, sizeof r->op->answer->ticket, manifests_last_write(s)->ticket);
 	r->is_listed = true;
 	return ERR_OK;
 }
@@ -202,18 +204,18 @@ static int list(struct round *r, struct err *e)
 /* A cursor counts only while no snapshot has come or gone without it. */
 static int begin(struct round *r, struct err *e)
 {
-	struct job *j = r->job;
+	struct operation *op = r->op;
 	bool was_stored;
 	int64_t sum;
 	int rc;
 
 	if (r->cursor->position != NULL) {
-		if ((rc = restic_sum_snapshots(&j->restic, &sum, e)) != ERR_OK || sum == r->cursor->id_sum)
+		if ((rc = restic_sum_snapshots(&op->restic, &sum, e)) != ERR_OK || sum == r->cursor->id_sum)
 			return rc;
 		clear_cursor(r);
 	}
-	if ((rc = list(r, e)) != ERR_OK || (rc = job_unlock(j, &j->restic, e)) != ERR_OK ||
-	    (rc = tail_store(j, &was_stored, e)) != ERR_OK || !was_stored)
+	if ((rc = list(r, e)) != ERR_OK || (rc = snapshots_unlock(op, &op->restic, e)) != ERR_OK ||
+	    (rc = tail_store(op, &was_stored, e)) != ERR_OK || !was_stored)
 		return rc;
 	return list(r, e);
 }
@@ -221,22 +223,22 @@ static int begin(struct round *r, struct err *e)
 /* Sets r->files.to. */
 static int find_end(struct round *r, const char *after, char mark[BACKUP_MARK_SIZE], struct err *e)
 {
-	struct job *j = r->job;
+	struct operation *op = r->op;
 	struct backup_files last = {0};
 	int rc;
 
 	if (!r->is_stopped) {
-		rc = job_admit(j, e);
+		rc = operation_admit(op, e);
 		if (rc != ERR_OK)
 			return rc;
-		return j->steps->close_log(j->ctx, after, mark, &r->files.to, e);
+		return op->steps->close_log(op->ctx, after, mark, &r->files.to, e);
 	}
 	mark[0] = '\0';
-	if (history_id_differs(j->ctx->inst->data_dir, &(struct dbd_msg){.history = (uint64_t)r->batch.history}))
+	if (history_id_differs(op->ctx->inst->data_dir, &(struct dbd_msg){.history = (uint64_t)r->batch.history}))
 		return err_set(e, ERR_REFUSED, "the stopped server's data has another history than the group");
-	rc = r->is_salvage ? ERR_OK : driver_require_stopped(j->ctx, e);
+	rc = r->is_salvage ? ERR_OK : driver_require_stopped(op->ctx, e);
 	if (rc == ERR_OK)
-		rc = j->steps->last_logs(j->ctx, NULL, &last, e);
+		rc = op->steps->last_logs(op->ctx, NULL, &last, e);
 	if (rc == ERR_OK)
 		buf_puts(&r->files.to, last.to.data);
 	backup_files_done(&last);
@@ -246,29 +248,29 @@ static int find_end(struct round *r, const char *after, char mark[BACKUP_MARK_SI
 static int ship(struct round *r, struct err *e)
 {
 	const char *after = r->cursor->position;
-	struct job *j = r->job;
-	const struct manifest *newest = manifests_newest_batch(&j->manifests, j->order->history);
+	struct operation *op = r->op;
+	const struct manifest *newest = manifests_newest_batch(&op->manifests, op->order->history);
 	char mark[BACKUP_MARK_SIZE] = "";
 	int rc;
 
-	r->batch = job_manifest(j, MANIFEST_LOGS);
-	r->batch.origin = j->order->origin;
+	r->batch = snapshots_new_manifest(op, MANIFEST_LOGS);
+	r->batch.origin = op->order->origin;
 	r->batch.term = r->cursor->term;
 	r->batch.serial = r->cursor->serial + 1;
-	if (!j->order->is_requested)
+	if (!op->order->is_requested)
 		str_copy(mark, sizeof mark, r->cursor->mark);
 	if ((rc = find_end(r, after, mark, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->batch.to = r->files.to.data;
-	if (r->is_salvage && newest != NULL && !j->steps->contains(r->batch.to, newest->to))
+	if (r->is_salvage && newest != NULL && !op->steps->contains(r->batch.to, newest->to))
 		return err_set(e, ERR_REFUSED, "its logs do not continue the stored ones");
-	if (after != NULL && !j->steps->contains(r->batch.to, after))
+	if (after != NULL && !op->steps->contains(r->batch.to, after))
 		return err_set(e, ERR_REFUSED, "the server's log does not continue the stored one");
-	if (after == NULL && (after = find_stored(j, &r->batch)) != NULL)
+	if (after == NULL && (after = find_stored(op, &r->batch)) != NULL)
 		set_anchor(r->cursor, after);
-	if (after == NULL || !j->steps->contains(after, r->batch.to)) {
+	if (after == NULL || !op->steps->contains(after, r->batch.to)) {
 		rc = store_batch(r, after, e);
-		if (rc == ERR_OK && (r->is_listed || !j->steps->contains(r->cursor->position, r->batch.from)))
+		if (rc == ERR_OK && (r->is_listed || !op->steps->contains(r->cursor->position, r->batch.from)))
 			rc = list(r, e);
 	}
 	backup_text_set(&r->cursor->position, r->batch.to);
@@ -280,16 +282,16 @@ static int ship(struct round *r, struct err *e)
 static int expire(struct round *r, struct err *e)
 {
 	struct err expiry = ERR_INIT;
-	struct job *j = r->job;
-	int rc = job_list_as_writer(j, e);
-	bool is_cursor_valid = j->manifests.id_sum == r->cursor->id_sum;
+	struct operation *op = r->op;
+	int rc = snapshots_list_as_writer(op, e);
+	bool is_cursor_valid = op->manifests.id_sum == r->cursor->id_sum;
 
 	if (rc != ERR_OK)
 		return rc;
-	j->answer->has_expired = true;
-	if (expire_logs(j, &expiry) != ERR_OK)
-		str_copy(j->answer->expiry_error, sizeof j->answer->expiry_error, expiry.text);
-	if (is_cursor_valid && j->answer->found[0] == '\0' && !j->answer->is_damaged)
+	op->answer->has_expired = true;
+	if (expire_logs(op, &expiry) != ERR_OK)
+		str_copy(op->answer->expiry_error, sizeof op->answer->expiry_error, expiry.text);
+	if (is_cursor_valid && op->answer->found[0] == '\0' && !op->answer->is_damaged)
 		return list(r, e);
 	clear_cursor(r);
 	return ERR_OK;
@@ -300,7 +302,7 @@ static int record_base(struct round *r, const struct backup_base *base, struct e
 	int rc = r->is_listed ? ERR_OK : list(r, e);
 
 	if (rc == ERR_OK)
-		rc = base_complete(r->job, base, e);
+		rc = base_complete(r->op, base, e);
 	if (rc != ERR_OK)
 		return rc;
 	return list(r, e);
@@ -314,17 +316,16 @@ static bool is_idle(struct round *r)
 	char mark[BACKUP_MARK_SIZE];
 	bool is_same;
 
-	r->batch = job_manifest(r->job, MANIFEST_LOGS);
+	r->batch = snapshots_new_manifest(r->op, MANIFEST_LOGS);
 	str_copy(mark, sizeof mark, r->cursor->mark);
-	is_same =
-	        last != NULL && find_end(r, last, mark, &ignored) == ERR_OK && r->job->steps->contains(last, r->files.to.data);
+	is_same = last != NULL && find_end(r, last, mark, &ignored) == ERR_OK && r->op->steps->contains(last, r->files.to.data);
 	buf_done(&r->files.to);
 	return is_same;
 }
 
 static int run_round(struct round *r, struct err *e)
 {
-	const struct backup_order *order = r->job->order;
+	const struct backup_order *order = r->op->order;
 	const struct backup_base *base = order->base;
 	int rc = ERR_OK;
 
@@ -337,7 +338,7 @@ static int run_round(struct round *r, struct err *e)
 	if (rc == ERR_OK)
 		rc = ship(r, e);
 	if (rc == ERR_OK && !r->is_stopped)
-		rc = hold(r->job, r->cursor, e);
+		rc = hold(r->op, r->cursor, e);
 	if (rc == ERR_OK && base != NULL)
 		rc = record_base(r, base, e);
 	return rc;
@@ -350,9 +351,9 @@ static struct backup_summary *summarize(const struct round *r)
 	struct backup_range *range;
 
 	if (r->is_listed)
-		summary = manifests_summary(&r->job->manifests, r->batch.history);
+		summary = manifests_summary(&r->op->manifests, r->batch.history);
 	else
-		backup_summary_set(&summary, r->job->order->summary);
+		backup_summary_set(&summary, r->op->order->summary);
 	range = backup_summary_range(summary, r->batch.history);
 	if (range != NULL && !summary->needs_base && range->to_ms < r->batch.at_ms)
 		range->to_ms = r->batch.at_ms;
@@ -360,20 +361,20 @@ static struct backup_summary *summarize(const struct round *r)
 	return summary;
 }
 
-int ship_logs(struct job *j, struct err *e)
+int ship_logs(struct operation *op, struct err *e)
 {
-	struct round r = {.job = j};
+	struct round r = {.op = op};
 	int rc = ERR_OK;
 
-	backup_cursor_set(&r.cursor, cursor_of(j));
-	r.is_stopped = j->order->is_stopped;
-	r.is_salvage = j->order->is_salvage;
+	backup_cursor_set(&r.cursor, cursor_of(op));
+	r.is_stopped = op->order->is_stopped;
+	r.is_salvage = op->order->is_salvage;
 	if (!r.is_stopped)
-		rc = hold(j, r.cursor, e);
+		rc = hold(op, r.cursor, e);
 	if (rc == ERR_OK)
 		rc = run_round(&r, e);
 	if (rc == ERR_OK)
-		j->answer->summary = summarize(&r);
+		op->answer->summary = summarize(&r);
 	backup_files_done(&r.files);
 	backup_cursor_set(&r.cursor, NULL);
 	return rc;

@@ -2,8 +2,8 @@
 #ifndef DRIVERS_BACKUP_SHIP_H
 #define DRIVERS_BACKUP_SHIP_H
 
-#include "drivers/backup/job.h"
+#include "drivers/backup/operation.h"
 
-job_fn ship_hold, ship_logs;
+operation_fn ship_hold, ship_logs;
 
 #endif

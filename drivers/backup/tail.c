@@ -1,5 +1,6 @@
 #include "drivers/backup/tail.h"
 
+#include "drivers/backup/snapshots.h"
 #include "core/ipc/field_rows.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
@@ -71,15 +72,15 @@ static int clear(const struct driver_ctx *ctx, const char *file, const char *pur
 	return file_remove_tree(dir, true, e);
 }
 
-int tail_prepare(struct job *j, struct err *e)
+int tail_prepare(struct operation *op, struct err *e)
 {
-	const struct backup_cursor *c = j->order->cursor;
+	const struct backup_cursor *c = op->order->cursor;
 	char path[DRIVER_PATH_SIZE];
 
 	if (c != NULL)
-		return save(j->ctx, CURSOR_FILE,
+		return save(op->ctx, CURSOR_FILE,
 		            &(struct tail){.history = c->history, .term = c->term, .position = c->position}, e);
-	return file_remove(driver_path(j->ctx, CURSOR_FILE, path), e);
+	return file_remove(driver_path(op->ctx, CURSOR_FILE, path), e);
 }
 
 static int link_files(const struct backup_files *files, const char *dir, struct err *e)
@@ -164,39 +165,39 @@ int tail_confirm(const struct driver_ctx *ctx, struct err *e)
 }
 
 /* Whether it continues the newest batch of its history, in the present term. */
-static bool is_current(const struct job *j, const struct tail *tail, const struct manifest *batch)
+static bool is_current(const struct operation *op, const struct tail *tail, const struct manifest *batch)
 {
-	for (size_t i = j->manifests.count; i-- > 0;) {
-		const struct manifest *m = &j->manifests.all[i];
+	for (size_t i = op->manifests.count; i-- > 0;) {
+		const struct manifest *m = &op->manifests.all[i];
 
 		if (m->kind == MANIFEST_LOGS && m->history == batch->history)
-			return m->term == batch->term && tail->term == m->term && j->steps->contains(batch->to, m->to);
+			return m->term == batch->term && tail->term == m->term && op->steps->contains(batch->to, m->to);
 	}
 	return false;
 }
 
-int tail_store(struct job *j, bool *ret_was_stored, struct err *e)
+int tail_store(struct operation *op, bool *ret_was_stored, struct err *e)
 {
-	struct manifest batch = job_manifest(j, MANIFEST_LOGS);
-	struct tail *tail = load(j->ctx, TAIL_FILE);
+	struct manifest batch = snapshots_new_manifest(op, MANIFEST_LOGS);
+	struct tail *tail = load(op->ctx, TAIL_FILE);
 	struct backup_files files = {0};
 	int rc;
 
 	*ret_was_stored = false;
 	if (tail == NULL)
 		return ERR_OK;
-	rc = set_aside_work_dir(j->ctx, TAIL_DIR, files.dir, PATH_MAX, e);
+	rc = set_aside_work_dir(op->ctx, TAIL_DIR, files.dir, PATH_MAX, e);
 	batch.is_final = true;
 	batch.history = tail->history;
 	batch.at_ms = tail->at_ms;
 	batch.from = tail->from;
 	batch.to = tail->to;
 	if (rc == ERR_OK && tail->to != NULL && !file_is_empty_dir(files.dir))
-		*ret_was_stored = is_current(j, tail, &batch);
+		*ret_was_stored = is_current(op, tail, &batch);
 	if (*ret_was_stored)
-		rc = job_store(j, &files, &batch, NULL, e);
+		rc = snapshots_store(op, &files, &batch, NULL, e);
 	if (rc == ERR_OK)
-		rc = clear(j->ctx, TAIL_FILE, TAIL_DIR, files.dir, e);
+		rc = clear(op->ctx, TAIL_FILE, TAIL_DIR, files.dir, e);
 	fields_free(tail_fields, tail);
 	return rc;
 }

@@ -3,10 +3,10 @@
 #ifndef DRIVERS_BACKUP_TAIL_H
 #define DRIVERS_BACKUP_TAIL_H
 
-#include "drivers/backup/job.h"
+#include "drivers/backup/operation.h"
 
 /* While a restore is staged: note the order's "cursor", from which logs are needed. Without one, none will be kept. */
-job_fn tail_prepare;
+operation_fn tail_prepare;
 
 /* Before the stopped server's data is replaced. Unreadable logs are no error, because damage is a reason to restore. */
 int tail_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
@@ -15,7 +15,7 @@ int tail_confirm(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* The old data is back. */
 int tail_drop(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
-/* Store what was kept, if anything. j->manifests must be current. */
-int tail_store(struct job *j, bool *ret_was_stored, struct err *e) MUST_USE;
+/* Store what was kept, if anything. op->manifests must be current. */
+int tail_store(struct operation *op, bool *ret_was_stored, struct err *e) MUST_USE;
 
 #endif

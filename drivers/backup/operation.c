@@ -1,0 +1,239 @@
+#include "drivers/backup/operation.h"
+
+#include "core/base/log.h"
+#include "drivers/common/progress.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/common/task.h"
+#include "drivers/host/file.h"
+#include "drivers/host/periodic.h"
+#include "drivers/host/procs.h"
+#include "drivers/host/tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define WATCH_MS      100
+#define REPORT_MS     1000
+#define KILL_TICKS    7                     /* restic needs a moment to remove its lock */
+#define EXIT_TICKS    50                    /* for removing the directories, unless the operation waits for a statement */
+#define RESERVE_BYTES (UINT64_C(128) << 20) /* left to a server on the same disk */
+
+static _Atomic(const char *) watched_dir;
+static atomic_bool is_disk_full;
+
+static struct {
+	pthread_mutex_t lock; /* also keeps the messages of two threads apart */
+	struct backup_answer progress;
+} report = {.lock = PTHREAD_MUTEX_INITIALIZER, .progress.has_activity = true};
+
+uint64_t operation_free_bytes(const char *dir)
+{
+	struct statvfs fs;
+
+	if (statvfs(dir, &fs) != 0)
+		return UINT64_MAX;
+	return (uint64_t)fs.f_bavail * fs.f_frsize;
+}
+
+int operation_check(struct err *e)
+{
+	if (is_disk_full)
+		return err_set(e, ERR_REFUSED, "the disk of \"%s\" is almost full: free up space or change set_aside_dir",
+		               watched_dir);
+	if (task_has_ended())
+		return err_set(e, ERR_REFUSED, "cancelled");
+	return ERR_OK;
+}
+
+static void watch(void)
+{
+	static int ticks;
+
+	if (watched_dir != NULL && operation_free_bytes(watched_dir) < RESERVE_BYTES)
+		is_disk_full = true;
+	if (operation_check(NULL) == ERR_OK)
+		return;
+	if (ticks++ == 0)
+		kill(-getpid(), SIGINT);
+	if (ticks > KILL_TICKS)
+		procs_kill_group();
+	if (ticks > EXIT_TICKS && task_has_ended())
+		_exit(0);
+}
+
+static void send_report(void)
+{
+	task_send(NULL, backup_answer_json(&report.progress));
+}
+
+/* MySQL's server writes a base copy itself. */
+static bool has_work_dir_changed(void)
+{
+	static uint64_t bytes;
+	uint64_t before = bytes;
+
+	if (watched_dir == NULL || tree_measure(&(struct tree){watched_dir, NULL}, NULL, &bytes, NULL) != ERR_OK)
+		return false;
+	return bytes != before;
+}
+
+static void report_activity(void)
+{
+	bool has_worked = progress_has_worked() || has_work_dir_changed();
+
+	pthread_mutex_lock(&report.lock);
+	report.progress.activity += has_worked;
+	send_report();
+	pthread_mutex_unlock(&report.lock);
+}
+
+static int run_reporting(struct operation *op, operation_fn *fn, struct err *e)
+{
+	struct periodic reporter;
+	int rc = periodic_start(&reporter, REPORT_MS, report_activity, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = fn(op, e);
+	periodic_stop(&reporter);
+	return rc;
+}
+
+static void remove_dir(const char *dir, bool with_itself)
+{
+	struct err e = ERR_INIT;
+
+	if (dir[0] != '\0' && file_remove_tree(dir, with_itself, &e) != ERR_OK)
+		log_warn("backup", "could not remove temporary files: %s", e.text);
+}
+
+/* A drill has a cache of its own, because the shared one could hide damage. */
+static int run_locked(struct operation *op, const char *root, operation_fn *fn, struct err *e)
+{
+	const struct backup_repo *repo = op->order->repo;
+	char cache[PATH_MAX];
+	int rc = ERR_OK;
+
+	remove_dir(op->private_dir, false);
+	backup_path(op->order->op == BACKUP_OP_DRILL ? op->private_dir : root, "cache", cache);
+	if (op->uses_repository &&
+	    (rc = restic_init(&op->restic, repo, op->ctx != NULL ? "/logs" : "", op->private_dir, cache, e)) == ERR_OK)
+		rc = restic_init(&op->bases, repo, op->ctx != NULL ? "/base" : "", op->private_dir, cache, e);
+	if (rc == ERR_OK)
+		rc = run_reporting(op, fn, e);
+	if (rc != ERR_OK && is_disk_full) {
+		op->answer->has_no_space = true;
+		rc = operation_check(e);
+	}
+	remove_dir(op->private_dir, false);
+	remove_dir(op->work_dir, true);
+	manifests_done(&op->manifests);
+	restic_done(&op->restic);
+	restic_done(&op->bases);
+	return rc;
+}
+
+int operation_run(struct operation *op, const char *name, operation_fn *fn, struct err *e)
+{
+	const char *parent = op->ctx != NULL ? op->ctx->state_dir : op->order->work_dir;
+	struct periodic watcher;
+	char root[PATH_MAX];
+	int fd, rc;
+
+	if (parent == NULL || parent[0] != '/')
+		return err_set(e, ERR_INVAL, "the backup order names no work directory");
+	backup_path(backup_path(parent, "restic", root), name, op->private_dir);
+	if ((rc = file_make_dirs(op->private_dir, 0700, e)) != ERR_OK)
+		return rc;
+	fd = open(op->private_dir, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return err_sys(e, errno, "open \"%s\"", op->private_dir);
+	setpgid(0, 0); /* fails if this process leads a session, and so a group, already */
+	signal(SIGINT, SIG_IGN);
+	if ((rc = periodic_start(&watcher, WATCH_MS, watch, e)) == ERR_OK) {
+		if (flock(fd, LOCK_EX) != 0)
+			rc = err_sys(e, errno, "lock \"%s\"", op->private_dir);
+		else if ((rc = operation_check(e)) == ERR_OK)
+			rc = run_locked(op, root, fn, e);
+		periodic_stop(&watcher);
+	}
+	procs_kill_group();
+	close(fd);
+	return rc;
+}
+
+int operation_lock(const struct driver_ctx *ctx, const char *name, bool may_wait, int *ret_fd, struct err *e)
+{
+	char root[DRIVER_PATH_SIZE], dir[PATH_MAX];
+	int rc, fd = open(backup_path(driver_path(ctx, "restic", root), name, dir), O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return err_sys(e, errno, "open \"%s\"", dir);
+	if (flock(fd, may_wait ? LOCK_EX : LOCK_EX | LOCK_NB) != 0) {
+		rc = err_sys(e, errno, "lock \"%s\"", dir);
+		close(fd);
+		return rc;
+	}
+	*ret_fd = fd;
+	return ERR_OK;
+}
+
+void operation_progress(const char *phase, int64_t bytes, int64_t total_bytes)
+{
+	pthread_mutex_lock(&report.lock);
+	str_copy(report.progress.phase, sizeof report.progress.phase, phase);
+	report.progress.bytes = bytes;
+	report.progress.total_bytes = total_bytes;
+	report.progress.activity++;
+	send_report();
+	pthread_mutex_unlock(&report.lock);
+}
+
+void operation_warn(struct operation *op, const char *text)
+{
+	struct buf all = {0};
+
+	if (op->answer->warning[0] != '\0')
+		buf_printf(&all, "%s; ", op->answer->warning);
+	buf_puts(&all, text);
+	str_copy(op->answer->warning, sizeof op->answer->warning, all.data);
+	buf_done(&all);
+}
+
+int operation_admit(const struct operation *op, struct err *e)
+{
+	if (op->steps == NULL || op->steps->admit == NULL)
+		return ERR_OK;
+	return op->steps->admit(op->ctx, e);
+}
+
+int operation_make_work_dir(struct operation *op, struct err *e)
+{
+	int rc;
+
+	if ((rc = set_aside_work_dir(op->ctx, strrchr(op->private_dir, '/') + 1, op->work_dir, PATH_MAX, e)) != ERR_OK ||
+	    (rc = file_remove_tree(op->work_dir, true, e)) != ERR_OK)
+		return rc;
+	watched_dir = op->work_dir;
+	return file_make_dirs(op->work_dir, 0700, e);
+}
+
+int operation_require_space(struct operation *op, const char *dir, uint64_t bytes, struct err *e)
+{
+	uint64_t available = operation_free_bytes(dir);
+
+	if (available >= bytes + RESERVE_BYTES)
+		return ERR_OK;
+	op->answer->has_no_space = true;
+	return err_set(e, ERR_REFUSED, "not enough space in \"%s\": %" PRIu64 " MB needed, %" PRIu64 " MB free", dir,
+	               (bytes + RESERVE_BYTES) >> 20, available >> 20);
+}

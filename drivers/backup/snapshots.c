@@ -1,0 +1,152 @@
+#include "drivers/backup/snapshots.h"
+
+#include "core/base/clock.h"
+#include "drivers/backup/locks.h"
+#include "drivers/host/file.h"
+
+#include <string.h>
+
+/* restic skips an unreadable snapshot with a warning, and succeeds. */
+static int read_once(const struct restic *r, struct manifests *ret, struct err *e)
+{
+	const char *args[] = {"snapshots", "--no-lock", "--json", NULL};
+	struct buf out = {0};
+	int64_t sum;
+	int rc = restic_run(r, args, &out, e);
+
+	if (rc == ERR_OK)
+		rc = manifests_parse(ret, out.data, e);
+	if (rc == ERR_OK && strcspn(out.data, "\n") + 1 < out.len) {
+		rc = restic_sum_snapshots(r, &sum, e);
+		ret->is_incomplete = sum != ret->id_sum;
+	}
+	buf_done(&out);
+	return rc;
+}
+
+/* Another operation may have added or removed a snapshot meanwhile. */
+int snapshots_read(const struct restic *r, struct manifests *ret, struct err *e)
+{
+	int rc = read_once(r, ret, e);
+
+	if (rc == ERR_OK && ret->is_incomplete)
+		rc = read_once(r, ret, e);
+	return rc;
+}
+
+int snapshots_require_complete(const struct manifests *s, struct err *e)
+{
+	if (!s->is_incomplete)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "a snapshot in the repository is damaged: if that lasts, remove the file that `restic check` names");
+}
+
+int snapshots_list(struct operation *op, struct err *e)
+{
+	int rc;
+
+	if (op->steps != NULL)
+		op->manifests.contains = op->steps->contains;
+	rc = snapshots_read(&op->restic, &op->manifests, e);
+	if (op->manifests.is_incomplete)
+		op->answer->is_damaged = true;
+	return rc;
+}
+
+/* The last write shows whose repository it is. */
+static int replace_lost_owner(struct operation *op, struct err *e)
+{
+	struct manifest owner = snapshots_new_manifest(op, MANIFEST_OWNER);
+	int rc;
+
+	if (manifests_newest(&op->manifests, MANIFEST_OWNER) != NULL || manifests_last_write(&op->manifests) == NULL ||
+	    manifests_are_foreign(&op->manifests, op->order))
+		return ERR_OK;
+	owner.cluster = op->order->cluster;
+	owner.name = op->order->token;
+	rc = snapshots_store_manifest(op, &owner, e);
+	if (rc != ERR_OK)
+		return rc;
+	return snapshots_list(op, e);
+}
+
+int snapshots_list_as_owner(struct operation *op, struct err *e)
+{
+	const struct manifest *owner;
+	int rc = snapshots_list(op, e);
+
+	if (rc == ERR_OK)
+		rc = replace_lost_owner(op, e);
+	if (rc != ERR_OK)
+		return rc;
+	owner = manifests_newest(&op->manifests, MANIFEST_OWNER);
+	if (owner == NULL)
+		return err_set(e, ERR_NOTFOUND, "the repository has not been set up: run `backup init`");
+	if (strcmp(owner->cluster, op->order->cluster) != 0)
+		return err_set(e, ERR_EXISTS, "the repository belongs to another cluster (%s)", owner->cluster);
+	return ERR_OK;
+}
+
+int snapshots_list_as_writer(struct operation *op, struct err *e)
+{
+	int rc = snapshots_list_as_owner(op, e);
+
+	if (rc == ERR_OK && manifests_are_foreign(&op->manifests, op->order))
+		return err_set(e, ERR_EXISTS,
+		               "the repository has backups that this cluster did not write, so one of two copies of it was "
+		               "cloned or restored from a snapshot: repeat `mha-shell backup init` with --force on the copy "
+		               "that is to continue");
+	return rc;
+}
+
+int snapshots_unlock(const struct operation *op, const struct restic *r, struct err *e)
+{
+	return locks_remove_dead(r, op->order->may_unlock, e);
+}
+
+struct manifest snapshots_new_manifest(const struct operation *op, enum manifest_kind kind)
+{
+	struct manifest m = {.kind = kind, .term = 1, .serial = 1, .at_ms = clock_wall_ms()};
+
+	m.history = op->order->history;
+	m.epoch = op->order->epoch;
+	if (kind == MANIFEST_LOGS || kind == MANIFEST_BASE)
+		m.ticket = op->order->ticket;
+	if (op->manifests.count > 0) {
+		m.term = op->manifests.all[op->manifests.count - 1].term;
+		m.serial += op->manifests.all[op->manifests.count - 1].serial;
+	}
+	return m;
+}
+
+int snapshots_store(struct operation *op, const struct backup_files *files, const struct manifest *m, struct restic_stored *ret,
+                    struct err *e)
+{
+	struct restic_stored stored = {0};
+	struct buf tags = {0};
+	int rc = operation_check(e);
+
+	manifest_format(m, &tags);
+	if (rc == ERR_OK)
+		rc = restic_store(m->kind == MANIFEST_DATA ? &op->bases : &op->restic, files, tags.data, &stored, e);
+	if (ret != NULL)
+		*ret = stored;
+	buf_done(&tags);
+	return rc;
+}
+
+int snapshots_store_manifest(struct operation *op, const struct manifest *m, struct err *e)
+{
+	struct backup_files files = {0};
+	struct buf text = {0};
+	char path[PATH_MAX];
+	int rc;
+
+	manifest_format(m, &text);
+	if ((rc = file_make_dirs(backup_path(op->private_dir, "manifest", files.dir), 0700, e)) == ERR_OK &&
+	    (rc = file_write(backup_path(files.dir, MANIFEST_FILE, path), text.data, text.len, e)) == ERR_OK)
+		rc = snapshots_store(op, &files, m, NULL, e);
+	buf_done(&text);
+	return rc;
+}

@@ -1,0 +1,30 @@
+/* Lists and stores the snapshots of an operation's repositories, and checks who may write to them. */
+#ifndef DRIVERS_BACKUP_SNAPSHOTS_H
+#define DRIVERS_BACKUP_SNAPSHOTS_H
+
+#include "drivers/backup/operation.h"
+
+int snapshots_read(const struct restic *r, struct manifests *ret, struct err *e) MUST_USE;
+/* Fails if a snapshot could not be read, because it may be the newest one, or name files that look unused. */
+int snapshots_require_complete(const struct manifests *s, struct err *e) MUST_USE;
+/* Read op->manifests. */
+int snapshots_list(struct operation *op, struct err *e) MUST_USE;
+/* The same, but ERR_EXISTS if the repository belongs to another cluster. */
+int snapshots_list_as_owner(struct operation *op, struct err *e) MUST_USE;
+/* The same, but also ERR_EXISTS if another copy of this cluster has written to it. No other operation may be writing manifests.
+ */
+int snapshots_list_as_writer(struct operation *op, struct err *e) MUST_USE;
+
+/* Before a write: locks_remove_dead. The order says whether our other workers are gone. */
+int snapshots_unlock(const struct operation *op, const struct restic *r, struct err *e) MUST_USE;
+
+/* A manifest for now, which follows everything in op->manifests. */
+struct manifest snapshots_new_manifest(const struct operation *op, enum manifest_kind kind);
+
+/* Store a snapshot in the repository of its kind. ret may be NULL. */
+int snapshots_store(struct operation *op, const struct backup_files *files, const struct manifest *m, struct restic_stored *ret,
+                    struct err *e) MUST_USE;
+/* The same for one without files. */
+int snapshots_store_manifest(struct operation *op, const struct manifest *m, struct err *e) MUST_USE;
+
+#endif

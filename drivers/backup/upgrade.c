@@ -1,0 +1,43 @@
+#include "drivers/backup/upgrade.h"
+
+#include "drivers/backup/install.h"
+#include "drivers/backup/staged.h"
+#include "drivers/backup/tail.h"
+
+#include <string.h>
+
+int upgrade_stage(struct operation *op, struct err *e)
+{
+	struct backup_upgrade u = {.major = op->order->major, .epoch = (uint64_t)op->order->epoch};
+	int rc;
+
+	if (op->steps->prepare_upgrade == NULL)
+		return err_set(e, ERR_REFUSED, "%s cannot be upgraded in this way", op->ctx->inst->engine);
+	rc = install_await_trial(op, e);
+	if (rc == ERR_OK)
+		rc = staged_discard(op->ctx, e);
+	if (rc == ERR_OK)
+		rc = operation_make_work_dir(op, e);
+	backup_path(op->work_dir, "data", u.dir);
+	if (rc == ERR_OK)
+		rc = op->steps->prepare_upgrade(op->ctx, &u, e);
+	if (rc == ERR_OK)
+		rc = operation_require_space(op, op->work_dir, u.bytes, e);
+	if (rc == ERR_OK)
+		rc = operation_require_space(op, op->ctx->inst->data_dir, u.main_bytes, e);
+	if (rc == ERR_OK)
+		rc = install_check_space(op, u.dir, e);
+	if (u.warning[0] != '\0')
+		operation_warn(op, u.warning);
+	if (rc != ERR_OK || strcmp(op->order->node, op->ctx->cfg->node) != 0)
+		return rc;
+	rc = tail_prepare(op, e);
+	if (rc != ERR_OK)
+		return rc;
+	return staged_put(op->ctx, u.dir, STAGED_AS_COPY, op->order->copy_id, e);
+}
+
+int upgrade_analyze(struct operation *op, struct err *e)
+{
+	return op->steps->analyze != NULL ? op->steps->analyze(op->ctx, e) : ERR_OK;
+}
