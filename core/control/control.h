@@ -36,7 +36,18 @@ const char *group_state_name(enum group_state s);
 /* STATE_COUNT when there is no such name. */
 enum group_state group_state_parse(const char *name);
 
-enum op_kind { OP_NONE, OP_CREATE, OP_RESTART, OP_FAILOVER, OP_SWITCHOVER, OP_STOP, OP_START, OP_RESTORE, OP_KIND_COUNT };
+enum op_kind {
+	OP_NONE,
+	OP_CREATE,
+	OP_RESTART,
+	OP_FAILOVER,
+	OP_SWITCHOVER,
+	OP_STOP,
+	OP_START,
+	OP_RESTORE,
+	OP_UPGRADE,
+	OP_KIND_COUNT
+};
 const char *op_kind_name(enum op_kind k);
 
 /* What a decision means to programs that listen: the kind of its event (docs/watch.md). */
@@ -102,10 +113,25 @@ enum goal_kind {
 	GOAL_RESTORE
 };
 
+/* Where a staged copy comes from. The numbers are stored. */
+enum copy_origin {
+	COPY_RESTORED, /* from the repository */
+	COPY_UPGRADED,
+	COPY_KEPT /* from data that an earlier copy had replaced (ADR 0085) */
+};
+
 struct goal {
 	enum goal_kind kind;
 	int node;      /* GOAL_RESTORE: it has the staged copy, and becomes the primary */
 	uint64_t copy; /* GOAL_RESTORE: from ctl_new_copy_id; becomes the group's history id */
+	enum copy_origin origin;
+};
+
+/* How the data ended that a copy has replaced. */
+struct data_end {
+	uint64_t epoch;          /* its last one; 0: unknown */
+	struct log_position log; /* of the primary; unknown unless that has stopped cleanly */
+	node_set primary;        /* 0: it may have lacked commits */
 };
 
 /* Releases before this schema version of the store do not know the states that goals lead to. */
@@ -185,8 +211,11 @@ struct group_record {
 	struct id_list boots;             /* of the hosts at that time */
 	struct id_list earlier_histories; /* the former values of replaced_history, the newest first */
 	enum data_source source;          /* of the last creation */
+	struct data_end replaced;         /* by goal.copy */
 };
 
+/* The state's name for users. An upgrade shares the states of a restore, but not their names. */
+const char *group_phase_name(const struct group_record *g);
 /* The group was created for a restore, and has no data yet. */
 bool group_awaits_restore(const struct group_record *g);
 /* Its servers are stopped, or are being stopped, for a goal. */

@@ -76,7 +76,7 @@
 	X(F_RESET, "primary's GTID history was erased")                                                                        \
 	X(F_HALT_DUE, "a stop, removal or restore is requested, and an operation in progress has had 10 s")                    \
 	X(F_HALTED, "primary has stopped or is unreachable, and the replicas have received the rest")                          \
-	X(F_FOR_RESTORE, "for a restore")                                                                                      \
+	X(F_FOR_RESTORE, "for a restore or upgrade")                                                                           \
 	X(F_FOR_REMOVAL, "for a removal")                                                                                      \
 	X(F_UNTIL_BOOT, "stopped with the cluster")                                                                            \
 	X(F_START_DUE, "a start is requested, or a host has booted since the cluster was stopped")                             \

@@ -177,7 +177,7 @@ static void finish_op(const struct ctl *c, struct group *g)
 
 	if (g->rec.op == OP_START)
 		is_failed = false;
-	else if (g->rec.op == OP_RESTORE)
+	else if (goal_is_replacing(&g->rec))
 		is_failed = g->rec.history != g->rec.goal.copy;
 	end_op(g, is_failed);
 	if (g->fork.timeline != 0 || g->rec.state == STATE_CREATING)
@@ -215,7 +215,7 @@ static void halt(const struct ctl *c, struct group *g)
 	end_op(g, true);
 	g->next.handover = g->rec.handover;
 	if (g->rec.state != STATE_STOPPED)
-		begin_op(c, g, g->next.goal.kind == GOAL_RESTORE ? OP_RESTORE : OP_STOP);
+		begin_op(c, g, g->next.goal.kind == GOAL_RESTORE ? goal_copy_op(&g->next.goal) : OP_STOP);
 }
 
 /* Any replica that has everything can become the primary at the next start, also in an asynchronous group. */
@@ -241,7 +241,8 @@ static void apply_goal_action(const struct ctl *c, struct group *g, enum rule_ac
 		break;
 	case DO_INSTALL:
 		stop_all(c, g);
-		begin_op(c, g, OP_RESTORE);
+		begin_op(c, g, goal_copy_op(&g->rec.goal));
+		g->next.replaced = goal_data_end(c, g);
 		g->restore_error[0] = '\0';
 		break;
 	case DO_PROMOTE_COPY:

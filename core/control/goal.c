@@ -35,6 +35,23 @@ bool group_awaits_restore(const struct group_record *g)
 	return running_state(g) == STATE_NEW && g->is_paused;
 }
 
+const char *group_phase_name(const struct group_record *g)
+{
+	if (g->op == OP_UPGRADE && (g->state == STATE_RESTORING || g->state == STATE_CREATING))
+		return "upgrading";
+	return group_state_name(g->state);
+}
+
+enum op_kind goal_copy_op(const struct goal *goal)
+{
+	return goal->origin == COPY_UPGRADED ? OP_UPGRADE : OP_RESTORE;
+}
+
+bool goal_is_replacing(const struct group_record *g)
+{
+	return g->op == OP_RESTORE || g->op == OP_UPGRADE;
+}
+
 /* --- requests --- */
 
 static bool is_live(const struct ctl *c, const struct goal_request *r)
@@ -69,12 +86,11 @@ static int check_restore(const struct ctl *c, const struct group *g, const struc
 	if (check_goal(g, GOAL_RESTORE, e) != ERR_OK)
 		return ERR_REFUSED;
 	if (goal->copy == g->withdrawn)
-		return err_set(e, ERR_REFUSED, "the restore was cancelled");
+		return err_set(e, ERR_REFUSED, "the %s was cancelled", op_kind_name(goal_copy_op(goal)));
 	if (goal->copy <= g->rec.history || goal->copy <= g->rec.goal.copy)
 		return err_set(e, ERR_REFUSED, "the group's data was replaced while the copy was staged");
 	if ((g->rec.instances & node_bit(goal->node)) == 0 || !view_is_fresh(c, g, goal->node))
-		return err_set(e, ERR_REFUSED, "%s, which has the restored copy, is unreachable",
-		               view_node_name(c, goal->node));
+		return err_set(e, ERR_REFUSED, "%s, which has the new data, is unreachable", view_node_name(c, goal->node));
 	return ERR_OK;
 }
 
@@ -116,8 +132,10 @@ void goal_adopt(const struct ctl *c, const struct group *g, struct group_record 
 	const struct goal *goal = &find_request(c, g)->goal;
 
 	next->goal.kind = goal->kind;
-	if (goal->kind == GOAL_RESTORE)
+	if (goal->kind == GOAL_RESTORE) {
 		next->goal = *goal;
+		next->replaced = (struct data_end){0};
+	}
 	next->halted_from = running_state(&g->rec);
 	next->target = NODE_NONE;
 	next->boots = (struct id_list){0};
@@ -164,13 +182,33 @@ static bool is_catching_up(const struct ctl *c, const struct group *g)
 	return false;
 }
 
+/* The primary's last report has the end of the group's log. */
+static bool has_stopped_cleanly(const struct ctl *c, const struct group *g)
+{
+	const struct instance_report *p = &g->inst[g->rec.primary].r;
+
+	return g->rec.halted_from == STATE_STEADY && (unstopped(c, g) & node_bit(g->rec.primary)) == 0 && p->is_clean &&
+	       p->position != 0 && rank_is_reliable(g, g->rec.primary) && c->nodes[g->rec.primary].boot == g->rec.boot;
+}
+
+struct data_end goal_data_end(const struct ctl *c, const struct group *g)
+{
+	const struct instance_report *p = &g->inst[g->rec.primary].r;
+	struct data_end end = {.epoch = g->rec.epoch};
+
+	if (has_stopped_cleanly(c, g))
+		end.log = (struct log_position){p->timeline, p->position};
+	if (rank_is_reliable(g, g->rec.primary))
+		end.primary = node_bit(g->rec.primary);
+	return end;
+}
+
 node_set goal_complete_replicas(const struct ctl *c, const struct group *g)
 {
 	const struct instance_report *p = &g->inst[g->rec.primary].r;
 	node_set nodes = 0;
 
-	if (g->rec.halted_from != STATE_STEADY || (unstopped(c, g) & node_bit(g->rec.primary)) != 0 || !p->is_clean ||
-	    p->position == 0 || !rank_is_reliable(g, g->rec.primary) || c->nodes[g->rec.primary].boot != g->rec.boot)
+	if (!has_stopped_cleanly(c, g))
 		return 0;
 	for (int node = 0; node < c->node_count; node++) {
 		const struct instance_report *r = &g->inst[node].r;
@@ -190,7 +228,8 @@ node_set goal_trial_start(const struct ctl *c, const struct group *g)
 #endif
 	if (g->rec.state != STATE_RESTORING || (unstopped(c, g) & ~node_bit(g->rec.goal.node)) != 0)
 		return 0;
-	return node_bit(g->rec.goal.node);
+	/* The start on trial is that of a replica, which empties unlogged tables. Only a backup has none. */
+	return g->rec.goal.origin == COPY_RESTORED ? node_bit(g->rec.goal.node) : 0;
 }
 
 static fact_set restore_facts(const struct ctl *c, const struct group *g)

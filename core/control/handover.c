@@ -200,8 +200,8 @@ node_set handover_forced_starts(const struct ctl *c, const struct group *g)
 static node_set former_primaries(const struct ctl *c, const struct group *g)
 {
 	bool is_sync = group_is_sync(g);
-	bool is_waiting =
-	        g->rec.state == (is_sync ? STATE_STEADY : STATE_PROMOTING) || g->rec.op == OP_START || g->rec.op == OP_RESTORE;
+	bool is_waiting = g->rec.state == (is_sync ? STATE_STEADY : STATE_PROMOTING) || g->rec.op == OP_START ||
+	                  goal_is_replacing(&g->rec);
 	node_set nodes = 0;
 
 	if (!is_waiting || view_is_online(c, g->rec.primary))

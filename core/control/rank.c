@@ -411,7 +411,9 @@ const char *rank_way_out(const struct ctl *c, const struct group *g, int node, b
 
 	for (int i = 0; i < c->node_count && !is_able && !view_is_fresh(c, g, g->rec.primary); i++)
 		if (g->rec.source == SOURCE_STAGED && rank_check(c, g, i, true) == RANK_HISTORY)
-			return "; bring the primary's host back, or use `group restore`";
+			return g->rec.goal.origin == COPY_UPGRADED
+			               ? "; bring the primary's host back, or use `group restore --undo`"
+			               : "; bring the primary's host back, or use `group restore`";
 	if (g->rec.has_backups && !view_is_fresh(c, g, g->rec.primary) && node == NODE_NONE && !is_able)
 		return "; bring the primary's host back, or use `group restore`";
 	if (!is_able || is_forced)

@@ -80,6 +80,10 @@ static void fill_history(const struct ctl *c, const struct group *g, const char 
 		         g->inst[g->rec.primary].r.is_lease_expired ? "was stopped because its lease expired" : "has stopped");
 	else if (strcmp(word, "operation") == 0)
 		snprintf(buf, size, "%s", op_kind_name(g->rec.op));
+	else if (strcmp(word, "change") == 0)
+		snprintf(buf, size, "%s", op_kind_name(goal_copy_op(&g->rec.goal)));
+	else if (strcmp(word, "undo") == 0)
+		snprintf(buf, size, "%s", g->rec.goal.origin == COPY_UPGRADED ? " --undo" : "");
 	else if (strcmp(word, "copy") == 0)
 		snprintf(buf, size, "%s", view_node_name(c, g->rec.goal.node));
 	else if (strcmp(word, "copy_error") == 0)

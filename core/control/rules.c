@@ -12,12 +12,15 @@ const struct rule rules[] = {
     {190, STATE_NEW, 0, 0, STATE_NEW, DO_STAY, 0, "waiting for a report from {primary}, the first primary"},
 
     /* creating: the first primary comes up */
+    {208, STATE_CREATING, F_UP | F_LEASED | F_FOR_RESTORE, 0, STATE_STEADY, DO_FINISH, 0, "{primary} is up as the primary after the {change}"},
     {210, STATE_CREATING, F_UP | F_LEASED, 0, STATE_STEADY, DO_FINISH, 0, "{primary} is up as the first primary"},
     {212, STATE_CREATING, F_HALT_DUE, 0, STATE_HALTING, DO_HALT, 1, "stopping the servers at the operator's request"},
     {214, STATE_CREATING, F_FOR_RESTORE, F_FRESH, STATE_CREATING, DO_STAY, 2,
-     "{primary} is unreachable, and may have accepted writes on the restored or upgraded data: bring it back, or run `group restore` again"},
+     "{primary} is unreachable, and may have accepted writes since the {change}: bring it back, or use `group restore{undo}`"},
+    {218, STATE_CREATING, F_FAILED | F_FOR_RESTORE, 0, STATE_CREATING, DO_STAY, 2, "{primary} cannot start as the primary after the {change}: {error}"},
     {220, STATE_CREATING, F_FAILED, 0, STATE_CREATING, DO_STAY, 2, "{primary} cannot create the first primary: {error}"},
     {230, STATE_CREATING, F_LATE, 0, STATE_CREATING, DO_STAY, 2, "{primary} has not started within two minutes: see its log"},
+    {280, STATE_CREATING, F_FOR_RESTORE, 0, STATE_CREATING, DO_STAY, 0, "{primary} is starting as the primary after the {change}"},
     {290, STATE_CREATING, 0, 0, STATE_CREATING, DO_STAY, 0, "{primary} is being created"},
 
     /* steady: one primary serves */
@@ -201,7 +204,7 @@ const struct rule rules[] = {
     {890, STATE_STOPPING, 0, 0, STATE_STOPPING, DO_STAY, 0, "{primary} is stopping and {target} is catching up"},
 
     /* halting: the primary stops cleanly, and the replicas receive the rest */
-    {910, STATE_HALTING, F_HALTED | F_FOR_RESTORE, 0, STATE_RESTORING, DO_INSTALL, 1, "switching to the restored or upgraded data on {copy}"},
+    {910, STATE_HALTING, F_HALTED | F_FOR_RESTORE, 0, STATE_RESTORING, DO_INSTALL, 1, "the {change} is in progress on {copy}"},
     {920, STATE_HALTING, F_HALTED, 0, STATE_STOPPED, DO_STOP_ALL, 0, "stopping the replicas"},
     {990, STATE_HALTING, 0, 0, STATE_HALTING, DO_STAY, 0, "waiting for the server on {primary} to shut down"},
 
@@ -221,9 +224,9 @@ const struct rule rules[] = {
     /* restoring: one node tries the staged copy, which accepts no write; the record still describes the old data */
     {1210, STATE_RESTORING, F_COPY_FAILED | F_WAS_NEW, 0, STATE_NEW, DO_REVERT, 2, "the restore was abandoned: {copy_error}"},
     {1212, STATE_RESTORING, F_COPY_FAILED | F_WAS_CREATING, 0, STATE_CREATING, DO_REVERT, 2, "the restore was abandoned: {copy_error}"},
-    {1214, STATE_RESTORING, F_COPY_FAILED, 0, STATE_FENCING, DO_REVERT, 2, "the restore or upgrade was abandoned, and the group keeps its old data: {copy_error}"},
-    {1220, STATE_RESTORING, F_COPY_READY, F_UNCONFIRMED, STATE_CREATING, DO_PROMOTE_COPY, 1, "{copy} has installed the restored or upgraded data -> new primary"},
-    {1290, STATE_RESTORING, 0, 0, STATE_RESTORING, DO_STAY, 0, "switching to the restored or upgraded data on {copy}"},
+    {1214, STATE_RESTORING, F_COPY_FAILED, 0, STATE_FENCING, DO_REVERT, 2, "the {change} was abandoned, and the group keeps its old data: {copy_error}"},
+    {1220, STATE_RESTORING, F_COPY_READY, F_UNCONFIRMED, STATE_CREATING, DO_PROMOTE_COPY, 1, "{copy} has installed the data of the {change} -> new primary"},
+    {1290, STATE_RESTORING, 0, 0, STATE_RESTORING, DO_STAY, 0, "the {change} is in progress on {copy}"},
 };
 /* clang-format on */
 

@@ -237,6 +237,12 @@ bool id_list_has(const struct id_list *list, uint64_t id);
 void goal_adopt(const struct ctl *c, const struct group *g, struct group_record *next);
 /* The replicas that have everything that the cleanly stopped primary has. */
 node_set goal_complete_replicas(const struct ctl *c, const struct group *g);
+/* For the record of a group that has just halted. */
+struct data_end goal_data_end(const struct ctl *c, const struct group *g);
+/* OP_RESTORE or OP_UPGRADE. */
+enum op_kind goal_copy_op(const struct goal *goal);
+/* The operation in progress is one of these. */
+bool goal_is_replacing(const struct group_record *g);
 /* The node that may start its installed copy now, if any. */
 node_set goal_trial_start(const struct ctl *c, const struct group *g);
 /* The cause of F_COPY_FAILED. */

@@ -34,7 +34,8 @@ enum group_state group_state_parse(const char *name)
 
 const char *op_kind_name(enum op_kind k)
 {
-	static const char *const names[] = {"", "create", "restart", "failover", "switchover", "stop", "start", "restore"};
+	static const char *const names[] = {"",     "create", "restart", "failover", "switchover",
+	                                    "stop", "start",  "restore", "upgrade"};
 
 	return names[k];
 }

@@ -44,12 +44,12 @@ static void write_operation(struct buf *b, const struct commit *k, int64_t now)
 		        "INSERT INTO operation (group_name, kind, from_node, to_node, generation, epoch, phase, started_at, "
 		        "reason) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?);",
 		        r->name, op_kind_name(r->op), node_name(r->primary), node_name(r->target), this_node->generation,
-		        r->epoch, group_state_name(r->state), now - k->detection_ms, k->event_text);
+		        r->epoch, group_phase_name(r), now - k->detection_ms, k->event_text);
 		return;
 	}
 	if (r->op_id == 0 && !k->is_op_end)
 		return;
-	sql_add(b, "UPDATE operation SET phase = ?, to_node = ?, epoch = ?", group_state_name(r->state), node_name(r->primary),
+	sql_add(b, "UPDATE operation SET phase = ?, to_node = ?, epoch = ?", group_phase_name(r), node_name(r->primary),
 	        r->epoch);
 	if (r->op != OP_NONE)
 		sql_add(b, ", kind = ?", op_kind_name(r->op));
@@ -67,7 +67,7 @@ static void write_phase(struct buf *b, const struct commit *k, int64_t now)
 		return;
 	buf_puts(b, "INSERT OR IGNORE INTO operation_phase (operation, step, phase, started_at, reason) SELECT ");
 	buf_puts(b, k->is_op_begin ? "max(id)" : "id");
-	sql_add(b, ", ?, ?, ?, ? FROM operation", r->step, group_state_name(r->state), now - k->detection_ms, k->event_text);
+	sql_add(b, ", ?, ?, ?, ? FROM operation", r->step, group_phase_name(r), now - k->detection_ms, k->event_text);
 	if (!k->is_op_begin) {
 		sql_add(b, " WHERE id = (SELECT operation FROM db_group WHERE name = ?)", r->name);
 	}
@@ -112,6 +112,8 @@ static void write_group(struct buf *b, const struct commit *k)
 		state_rows_write(b, r, ROW_EARLIER_HISTORIES);
 	if (r->state == STATE_CREATING || group_is_halted(r))
 		state_rows_write(b, r, ROW_GOAL);
+	if (r->goal.kind == GOAL_RESTORE)
+		state_rows_write(b, r, ROW_COPY);
 	if (r->goal.kind == GOAL_STOP_UNTIL_BOOT)
 		state_rows_write(b, r, ROW_BOOTS);
 	if (r->epoch != k->old_epoch && r->unfit_epoch != 0)

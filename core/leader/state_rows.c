@@ -52,6 +52,8 @@ static const struct {
     [ROW_PLAN] = {"switchover_at", {RECORD(MS, planned_ms), RECORD(NODE, planned_target)}},
     [ROW_GOAL] = {"goal", {RECORD(INT, goal.kind), RECORD(INT, halted_from), RECORD(INT, source), RECORD(U64, goal.copy),
         RECORD(NODE, goal.node)}},
+    [ROW_COPY] = {"copy", {RECORD(U64, goal.copy), RECORD(INT, goal.origin), RECORD(U64, replaced.epoch),
+        RECORD(U32, replaced.log.timeline), RECORD(U64, replaced.log.position), RECORD(NODE_BIT, replaced.primary)}},
     [ROW_BOOTS] = {"boots", {RECORD(IDS, boots)}},
     [ROW_EARLIER_HISTORIES] = {"earlier_histories", {RECORD(IDS, earlier_histories)}},
 };
@@ -186,7 +188,9 @@ static int read_row(const json_t *policies, const char *key, const struct field 
 		rc = err_set(e, ERR_INVAL, "unknown goal");
 	if (rc != ERR_OK)
 		return err_wrap(e, "row \"%s\" of table policy is malformed", name);
-	*r = parsed;
+	/* An earlier release begins a restore without updating this row. */
+	if (fields != rows[ROW_COPY].fields || parsed.goal.copy == r->goal.copy)
+		*r = parsed;
 	return ERR_OK;
 }
 

@@ -70,7 +70,7 @@ static int write_durability(const struct group_record *g, const char *value, str
 	if (g->state != STATE_STEADY)
 		return err_set(e, ERR_REFUSED,
 		               "group %s is in state %s: durability cannot be changed while an operation is in progress",
-		               g->name, group_state_name(g->state));
+		               g->name, group_phase_name(g));
 	txn_require(b, "EXISTS (SELECT 1 FROM db_group WHERE name = ? AND state = 'steady')", g->name);
 	sql_add(b, "UPDATE db_group SET durability = ? WHERE name = ?;", is_sync ? "sync" : "async", g->name);
 	if (is_quorum)

@@ -321,7 +321,7 @@ static json_t *operation_json(const struct group_record *g)
 	if (g->op == OP_NONE)
 		return json_null();
 	return json_pack("{s:I,s:s,s:s,s:s,s:s}", "id", (json_int_t)g->op_id, "kind", op_kind_name(g->op), "phase",
-	                 group_state_name(g->state), "from", node_name(g->primary), "to", node_name(g->target));
+	                 group_phase_name(g), "from", node_name(g->primary), "to", node_name(g->target));
 }
 
 /* "switchover to n2 at 2026-01-02 03:04:05 UTC", "restart at ...", "" */
@@ -406,7 +406,7 @@ static json_t *group_json(const struct ctl *ctl, const struct health *h, const s
 			json_array_append_new(instances, instance_json(ctl, h, g, order[i]));
 	(void)ctl_is_blocked(ctl, group_index(ctl, g), blocked, sizeof blocked);
 	o = json_pack("{s:s,s:s,s:s,s:o,s:I,s:s,s:s,s:s,s:b,s:o,s:o,s:s,s:s,s:s,s:s,s:i,s:s,s:I,s:I,s:o}", "name", g->name,
-	              "engine", g->engine, "state", group_state_name(g->state), "reason", api_text(g->reason), "epoch",
+	              "engine", g->engine, "state", group_phase_name(g), "reason", api_text(g->reason), "epoch",
 	              (json_int_t)g->epoch, "primary", node_name(g->primary), "durability", g->is_sync ? "sync" : "async",
 	              "on_failure", g->is_restart_first ? "restart" : "failover", "paused", g->is_paused, "operation",
 	              operation_json(g), "instances", instances, "planned", plan_text(g, planned, sizeof planned), "blocked",

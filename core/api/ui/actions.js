@@ -43,7 +43,7 @@ function mayDo(me, route) {
 
 /* A menu of what `me` may do with a group or a node; null when there is nothing. */
 export function menu(me, of, subject) {
-  if (of === 'group' && ['halting', 'stopped', 'removing', 'restoring'].includes(subject.state)) return null; /* all would be refused */
+  if (of === 'group' && ['halting', 'stopped', 'removing', 'restoring', 'upgrading'].includes(subject.state)) return null; /* all would be refused */
   const items = Object.entries(actions).filter(([, a]) => a.of === of && a.is(subject) && mayDo(me, a.route));
   return items.length === 0 ? null : el('details', { class: 'menu', 'data-key': `menu ${subject.name}` },
     el('summary', { 'aria-label': t('actionsOn', { name: subject.name }) }, of === 'group' ? t('actions') : '⋯'),

@@ -74,7 +74,7 @@ const texts = {
   steady: ['no operation in progress', '无进行中的操作'], new: ['new', '新建'], creating: ['creating', '创建'], restarting: ['restarting', '重启'], fencing: ['fencing', '隔离'],
   promoting: ['promoting', '提升'], checkpoint: ['checkpoint', '检查点'], stopping: ['stopping', '停止'],
   halting: ['shutting down', '正在关闭'], stopped: ['stopped', '已停止'], removing: ['removing', '正在移除'], restoring: ['restoring', '正在恢复'],
-  stop: ['stop', '停止'], start: ['start', '启动'], restore: ['restore', '恢复'],
+  stop: ['stop', '停止'], start: ['start', '启动'], restore: ['restore', '恢复'], upgrade: ['upgrade', '升级'], upgrading: ['upgrading', '正在升级'],
   backups: ['Backups', '备份'], noBackup: ['No backup yet', '尚无备份'], restorable: ['Restorable from {from} to {to}', '可恢复范围：{from} 至 {to}'],
   'job:backup': ['Base backup', '基础备份'], 'job:drill': ['Drill', '恢复演练'], 'job:restore': ['Restore', '恢复'], 'job:upgrade': ['Upgrade or its check', '升级或升级检查'],
   'job:ok': ['succeeded', '成功'], 'job:failed': ['failed', '失败'], 'job:cancelled': ['cancelled', '已取消'], 'job:skipped': ['skipped', '已跳过'],

@@ -151,6 +151,8 @@ static void judge_instance(const struct subject *s, int node)
 {
 	const struct instance_report *r = &s->g->inst[node].r;
 	const char *name = view_node_name(s->c, node);
+	/* Its node hides the position of a copy on trial, so that no failover chooses it. */
+	bool is_on_trial = goal_is_replacing(&s->g->rec) && node == s->g->rec.goal.node && r->fault == FAULT_NO_POSITION;
 
 	judge_fitness(s, node);
 	if (r->failure[0] != '\0')
@@ -161,7 +163,7 @@ static void judge_instance(const struct subject *s, int node)
 		health_add(s->h, HEALTH_WRAPAROUND, s->index, node, "on %s, %s", name, r->wraparound_text);
 	if (r->fault == FAULT_NOT_DURABLE)
 		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name, r->fault_text);
-	else if (r->fault != FAULT_NONE)
+	else if (r->fault != FAULT_NONE && !is_on_trial)
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "the copy on %s is unusable: %s", name,
 		           r->fault_text);
 	if (node == s->g->rec.primary && (s->g->failed_verify & node_bit(node)) != 0)
