@@ -24,6 +24,16 @@ char *backup_batch_dir(const struct backup_recovery *r, size_t index, char buf[P
 	return backup_path(r->work_dir, name, buf);
 }
 
+int backup_fetch_batch(const struct backup_recovery *r, size_t index, char ret_dir[PATH_MAX], struct err *e)
+{
+	char path[PATH_MAX];
+	int rc = file_make_dirs(backup_batch_dir(r, index, ret_dir), 0700, e);
+
+	while (rc == ERR_OK && r->logs != NULL)
+		rc = r->logs->fetch(r->logs, index, path, e);
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+}
+
 int backup_move_entry(const char *path, const char *name, const void *dir, struct err *e)
 {
 	return file_move_into(path, dir, name, e);

@@ -8,6 +8,7 @@
 #include "core/base/str.h"
 #include "drivers/common/crossing.h"
 #include "drivers/common/driver.h"
+#include "drivers/common/tar_stream.h"
 
 #include <jansson.h>
 #include <limits.h>
@@ -35,6 +36,17 @@ struct backup_outcome {
 	json_t *settings;  /* after a success, returned: what a copy needs in its group's configuration; NULL: nothing */
 };
 
+/* Fetches the logs of a recovery, which may be far larger than the disk. */
+struct backup_logs {
+	/* Fetch the next file of a batch into backup_batch_dir, in the order of their names. The caller moves or removes it.
+	 * ERR_NOTFOUND: the batch has no more. After that, or after a call for another batch, it begins again. Ascending
+	 * batches are fastest. After any other error, outcome->fault is ignored. */
+	int (*fetch)(struct backup_logs *self, size_t index, char ret_path[PATH_MAX], struct err *e);
+	/* Make the next fetch begin with the first file of its batch. */
+	void (*rewind)(struct backup_logs *self);
+	const char **from; /* the position at which each batch begins */
+};
+
 struct backup_recovery {
 	const char *name;                /* one word that no concurrent recovery of this instance has */
 	const char *work_dir;            /* for the driver's temporary files */
@@ -42,6 +54,7 @@ struct backup_recovery {
 	const char *base_from, *base_to; /* its positions */
 	int64_t base_ms;                 /* and when it ended */
 	size_t batch_count;              /* of logs, see backup_batch_dir; they may overlap */
+	struct backup_logs *logs;
 	const char *end;                 /* the position at which the last batch ends */
 	int64_t end_ms;                  /* and when it was closed */
 	/* The target. With neither of these it is `end`. */
@@ -53,6 +66,14 @@ struct backup_recovery {
 	bool is_drill;   /* the result will not be installed */
 	bool is_copy;    /* the source may still be running, so the result must start nothing that reaches outside */
 	struct backup_outcome *outcome;
+};
+
+/* A base copy that is checked while it is read from the repository. */
+struct backup_stream {
+	struct tar_stream *files; /* what begin_base has named, in the order of the names */
+	const char *from, *to;    /* the copy's positions */
+	const char *work_dir;     /* for small files */
+	bool has_bad_pages;       /* result */
 };
 
 struct backup_upgrade {
@@ -92,6 +113,18 @@ struct backup_steps {
 	 * target was reached, and leaves a cleanly stopped database without replication state. Fails if `create`, or the
 	 * settings that it will run under, would be refused. */
 	int (*recover)(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e);
+	/* For a node without space for `recover`. Succeeds only if all pages were checked, except for those that a recovery
+	 * replaces. Fails with has_bad_pages if one is damaged, and without it if they cannot be checked. May be NULL. */
+	int (*check_stream)(struct driver_ctx *ctx, struct backup_stream *s, struct err *e);
+	/* The version that the instance's data needs, as a number of the driver's choice; 0: unknown. May be NULL. */
+	unsigned (*data_version)(struct driver_ctx *ctx);
+	/* Fails if a program is missing that `recover` needs for data of this version, or with 0 for the instance's own. Must
+	 * be quick, and work without a server or data. May be NULL. */
+	int (*check_programs)(struct driver_ctx *ctx, unsigned version, struct err *e);
+	/* This host is a clone (`mhad readdress --clone`). Durably turn off what would act as the original, as for is_copy, and
+	 * report that with driver_note. The server is stopped, may have any role, and may have no data. Repeated before each
+	 * start until one has succeeded. May be NULL. */
+	int (*isolate_clone)(struct driver_ctx *ctx, struct err *e);
 	/* Call snapshot_add for all files outside the data directory that set_aside, install of this copy, or its server would
 	 * create, replace or remove. None of them may write to an old file in place. */
 	int (*list_places)(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e);
@@ -114,6 +147,9 @@ char *backup_path(const char *dir, const char *name, char buf[PATH_MAX]);
 
 /* The directory with the files of one batch of logs, oldest first. Returns buf. */
 char *backup_batch_dir(const struct backup_recovery *r, size_t index, char buf[PATH_MAX]);
+
+/* Fetch a whole batch into that directory, which the caller removes. */
+int backup_fetch_batch(const struct backup_recovery *r, size_t index, char ret_dir[PATH_MAX], struct err *e) MUST_USE;
 
 /* For file_each_entry: moves the entry into dir. */
 int backup_move_entry(const char *path, const char *name, const void *dir, struct err *e);

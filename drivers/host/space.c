@@ -1,0 +1,42 @@
+#include "drivers/host/space.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
+
+#define RESERVE_MIN_BYTES (UINT64_C(128) << 20)
+#define RESERVE_MAX_BYTES (UINT64_C(2) << 30) /* twice the default size of PostgreSQL's WAL, or of a binary log */
+#define RESERVE_PERCENT   5
+
+static bool measure(const char *dir, uint64_t *ret_free, uint64_t *ret_reserve)
+{
+	struct statvfs fs;
+	uint64_t share;
+
+	if (statvfs(dir, &fs) != 0)
+		return false;
+	share = (uint64_t)fs.f_blocks * fs.f_frsize / 100 * RESERVE_PERCENT;
+	*ret_free = (uint64_t)fs.f_bavail * fs.f_frsize;
+	*ret_reserve = MIN(MAX(share, RESERVE_MIN_BYTES), RESERVE_MAX_BYTES);
+	return true;
+}
+
+uint64_t space_spare_bytes(const char *dir)
+{
+	uint64_t available, reserve;
+
+	if (!measure(dir, &available, &reserve))
+		return UINT64_MAX;
+	return available - MIN(available, reserve);
+}
+
+int space_require(const char *dir, uint64_t bytes, struct err *e)
+{
+	uint64_t available, reserve;
+
+	if (!measure(dir, &available, &reserve) || available >= bytes + reserve)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "not enough space in \"%s\": %" PRIu64 " MB needed, %" PRIu64 " MB free", dir,
+	               (bytes + reserve) >> 20, available >> 20);
+}

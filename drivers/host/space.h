@@ -1,0 +1,16 @@
+/* The disk space that our copies may take. A reserve is always left to the servers: 5% of the file system, but at least 128 MB
+ * and at most 2 GB. */
+#ifndef DRIVERS_HOST_SPACE_H
+#define DRIVERS_HOST_SPACE_H
+
+#include "core/base/err.h"
+
+#include <stdint.h>
+
+/* The free space beyond the reserve; UINT64_MAX if it is unknown. */
+uint64_t space_spare_bytes(const char *dir);
+
+/* ERR_REFUSED unless so much is spare. */
+int space_require(const char *dir, uint64_t bytes, struct err *e) MUST_USE;
+
+#endif
