@@ -1,6 +1,5 @@
 #include "drivers/postgresql/backup/backup.h"
 
-#include "core/base/tool.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_conf.h"
 #include "drivers/pgbase/backup/backup_end.h"
@@ -16,6 +15,7 @@
 #include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/server/scratch.h"
 #include "drivers/postgresql/server/settings.h"
 
 #include <errno.h>
@@ -30,9 +30,6 @@
 #define ORIGINS            "20000" /* more than any source has; the scratch server needs a few hundred bytes for each */
 #define RECOVERY_CONF      "mha.recovery.conf" /* in a base copy: the source's settings that its recovery needs */
 #define OUR_SLOT           " FROM pg_replication_slots WHERE slot_name = '" PG_BACKUP_SLOT "'"
-
-/* In RECOVERY_CONF, besides max_prepared_transactions. The last two only tell what a copy must not start. */
-#define RECORDED "'track_commit_timestamp', 'max_locks_per_transaction', 'archive_mode', 'shared_preload_libraries'"
 
 /* As in pg_basebackup, and our own files. */
 static const char *const emptied[] = {"pg_wal",      "pg_replslot",  "pg_dynshmem", "pg_notify", "pg_serial",
@@ -177,15 +174,15 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 
 static int end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e)
 {
-	char sql[512], path[PATH_MAX];
+	char sql[1024], path[PATH_MAX];
 	struct pg_source s;
 	PGresult *r;
 	int rc;
 
 	snprintf(sql, sizeof sql,
-	         "SELECT lsn, labelfile, (SELECT string_agg(format(E'%%s = %%L\\n', name, setting), '') FROM pg_settings "
-	         "WHERE name IN (" RECORDED ")) || format(E'max_prepared_transactions = %%s\\n', "
+	         "SELECT lsn, labelfile, %s || format(E'max_prepared_transactions = %%s\\n', "
 	         "current_setting('max_prepared_transactions')::int + 1000) FROM %s",
+	         PG_SCRATCH_SETTINGS_SQL,
 	         PQserverVersion(pg_of(ctx)->conn) < 150000 ? "pg_stop_backup(false, false)" : "pg_backup_stop(false)");
 	if ((rc = pg_backup_spaces_record(ctx, extra_dir, e)) != ERR_OK ||
 	    (rc = pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e)) != ERR_OK)
@@ -223,32 +220,33 @@ static int prepare_wal(struct driver_ctx *scratch, const struct backup_recovery 
 	return ERR_OK;
 }
 
-/* Single-user mode opens no socket, and starts neither an archiver nor a background worker. */
 static int run_scratch(struct driver_ctx *ctx, const struct backup_recovery *r, const struct pg_scan *scan, unsigned major,
                        struct buf *out, struct err *e)
 {
-	char program[DRIVER_PATH_SIZE], path[PATH_MAX], conf[PATH_MAX + 16], lsn[64], timeline[64];
+	char path[PATH_MAX], conf[PATH_MAX], lsn[64], timeline[64];
 	bool has_spaces = !file_is_empty_dir(backup_path(r->data_dir, PG_LOCATIONS, path)) ||
 	                  !file_is_empty_dir(backup_path(r->data_dir, "pg_tblspc", path));
-	const char *argv[] = {program, "--single", "-D", r->data_dir, conf, lsn, timeline, "--recovery_target_inclusive=on",
-	                      "--recovery_target_action=promote", "--restore_command=false", "--lc_messages=C",
-	                      "--exit_on_error=on", "--lock_timeout=10s", "--archive_mode=off", "--hot_standby=off",
-	                      "--shared_preload_libraries=", "--shared_buffers=64MB", "--huge_pages=off",
-	                      "--max_worker_processes=0", "--wal_recycle=off", "--fsync=off", "--log_min_messages=fatal",
-	                      major >= 18 ? "--max_active_replication_origins=" ORIGINS : "--max_replication_slots=" ORIGINS,
-	                      /* Releases before August 2022 lack this setting. */
-	                      has_spaces ? "--allow_in_place_tablespaces=on" : "-F", "template0", NULL};
-	struct tool t = {.argv = argv, .input = "", .limit_ms = DRIVER_COPY_MS};
+	const char *options[] = {lsn, timeline, "--recovery_target_inclusive=on", "--recovery_target_action=promote",
+	                         "--restore_command=false", "--lc_messages=C", "--exit_on_error=on", "--lock_timeout=10s",
+	                         "--hot_standby=off", "--shared_preload_libraries=", "--shared_buffers=64MB",
+	                         "--wal_recycle=off", "--fsync=off", "--log_min_messages=fatal",
+	                         major >= 18 ? "--max_active_replication_origins=" ORIGINS : "--max_replication_slots=" ORIGINS,
+	                         /* Releases before August 2022 lack this setting. */
+	                         has_spaces ? "--allow_in_place_tablespaces=on" : NULL, NULL};
+	struct pg_scratch server = {.kind = PG_SCRATCH_COPY,
+	                            .data_dir = r->data_dir,
+	                            .conf = backup_path(r->data_dir, RECOVERY_CONF, conf),
+	                            .options = options,
+	                            .database = "template0",
+	                            .tool = {.input = "", .limit_ms = DRIVER_COPY_MS}};
 	int rc;
 
 	if (r->is_copy)
-		t.input = pg_isolate_sql;
-	snprintf(conf, sizeof conf, "--config_file=%s", backup_path(r->data_dir, RECOVERY_CONF, path));
+		server.tool.input = pg_isolate_sql;
 	snprintf(lsn, sizeof lsn, "--recovery_target_lsn=" PG_LSN, PG_LSN_PARTS(scan->last));
 	snprintf(timeline, sizeof timeline, "--recovery_target_timeline=%u", scan->timeline);
-	if ((rc = pg_find_program(ctx, "postgres", program, e)) != ERR_OK ||
-	    (rc = file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e)) != ERR_OK ||
-	    (rc = tool_run(&t, out, e)) != ERR_OK)
+	if ((rc = file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e)) != ERR_OK ||
+	    (rc = pg_scratch_run(ctx, &server, out, e)) != ERR_OK)
 		return rc;
 	if (file_exists(path)) /* a server that is interrupted exits with 0 too */
 		return err_set(e, ERR_IO, "the recovery stopped before its target");

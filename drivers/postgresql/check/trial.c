@@ -1,4 +1,3 @@
-#include "core/base/tool.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/host/file.h"
@@ -6,6 +5,7 @@
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/check/check.h"
+#include "drivers/postgresql/server/scratch.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -56,7 +56,7 @@ static int write_settings(const struct driver_ctx *ctx, const char *conf_name, c
 	add_line(&b, "include_if_exists", pg_data_path(ctx, "postgresql.auto.conf", path));
 	add_paths(ctx, &conf, &b);
 	add_line(&b, "unix_socket_directories", ".");
-	buf_puts(&b, "listen_addresses = ''\nport = 1\nlog_destination = stderr\n");
+	buf_puts(&b, "port = 1\nlog_destination = stderr\n");
 	if (strcmp(copy, ctx->inst->data_dir) != 0) /* the server that it will replace has them now */
 		buf_puts(&b, "huge_pages = off\n");
 	add_line(&b, "external_pid_file", driver_path(ctx, TRIAL "/pid", path));
@@ -95,18 +95,17 @@ static const char *find_cause(const struct buf *said)
 /* The startup process begins by creating pg_wal/archive_status. */
 static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbosity, const char *more, struct err *e)
 {
-	char program[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
-	char conf[DRIVER_PATH_SIZE + 32], data[DRIVER_PATH_SIZE + 32];
-	const char *argv[] = {program, "-D", dir, conf, data, verbosity, more, NULL};
-	struct tool t = {.argv = argv, .limit_ms = TRIAL_LIMIT_MS, .is_session = true};
+	char dir[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	const char *options[] = {verbosity, more, NULL};
+	struct pg_scratch server = {.kind = PG_SCRATCH_TRIAL,
+	                            .data_dir = driver_path(ctx, TRIAL, dir),
+	                            .conf = driver_path(ctx, conf_name, path),
+	                            .options = options,
+	                            .tool = {.limit_ms = TRIAL_LIMIT_MS, .is_session = true}};
 	struct buf said = {0};
 	const char *cause;
-	int rc = pg_find_program_of(ctx, bin_dir_data_major(driver_path(ctx, TRIAL, dir)), "postgres", program, e);
+	int rc = pg_scratch_run(ctx, &server, &said, e);
 
-	snprintf(data, sizeof data, "--data_directory=%s", dir);
-	snprintf(conf, sizeof conf, "--config_file=%s", driver_path(ctx, conf_name, path));
-	if (rc == ERR_OK)
-		rc = tool_run(&t, &said, e);
 	if (file_exists(driver_path(ctx, TRIAL "/pg_wal/archive_status", path)))
 		rc = ERR_OK;
 	else if (rc == ERR_IO && (cause = find_cause(&said)) != NULL)

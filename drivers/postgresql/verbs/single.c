@@ -1,7 +1,7 @@
-#include "core/base/tool.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/server/restore_command.h"
+#include "drivers/postgresql/server/scratch.h"
 #include "drivers/postgresql/server/settings.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
@@ -13,38 +13,34 @@
 /* ERR_EXISTS: recovery has succeeded, but there is no such database. */
 static int run_in(struct driver_ctx *ctx, const char *database, const char *statements, int limit_ms, struct err *e)
 {
-	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
+	char path[DRIVER_PATH_SIZE];
 	/* With hot_standby a recovery to a point in time takes the place of the one session, and PostgreSQL 18 exits. Without
 	 * it, the default action at the target is to shut down. */
-	const char *argv[] = {program,
-	                      "--single",
-	                      "-D",
-	                      ctx->inst->data_dir,
-	                      "-c",
-	                      conf,
-	                      "--exit_on_error=off",
-	                      "--hot_standby=off",
-	                      "--recovery_target_action=promote",
-	                      "--synchronous_standby_names=",
-	                      "--lc_messages=C",
-	                      "--log_line_prefix=[%e] ",
-	                      "--log_min_messages=warning",
-	                      "--default_transaction_read_only=off",
-	                      "--search_path=pg_catalog",
-	                      "--standard_conforming_strings=on",
-	                      "--statement_timeout=0",
-	                      pg_of(ctx)->major >= 17 ? "--transaction_timeout=0" : "--lock_timeout=0",
-	                      database,
-	                      NULL};
-	struct tool t = {.argv = argv, .input = statements, .limit_ms = limit_ms};
+	const char *options[] = {"--exit_on_error=off",
+	                         "--hot_standby=off",
+	                         "--recovery_target_action=promote",
+	                         "--lc_messages=C",
+	                         "--log_line_prefix=[%e] ",
+	                         "--log_min_messages=warning",
+	                         "--default_transaction_read_only=off",
+	                         "--search_path=pg_catalog",
+	                         "--standard_conforming_strings=on",
+	                         "--statement_timeout=0",
+	                         pg_of(ctx)->major >= 17 ? "--transaction_timeout=0" : "--lock_timeout=0",
+	                         NULL};
+	struct pg_scratch server = {.kind = PG_SCRATCH_OWN,
+	                            .data_dir = ctx->inst->data_dir,
+	                            .conf = driver_path(ctx, PG_CONF, path),
+	                            .options = options,
+	                            .database = database,
+	                            .tool = {.input = statements, .limit_ms = limit_ms}};
 	struct buf said = {0};
 	int rc;
 
-	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, PG_CONF, path));
-	if ((rc = pg_find_program(ctx, "postgres", program, e)) != ERR_OK || (rc = pg_settings_write(ctx, e)) != ERR_OK ||
-	    (rc = pg_restore_command_prepare(ctx, false, e)) != ERR_OK || (rc = pg_remove_stale_pid_file(ctx, e)) != ERR_OK)
+	if ((rc = pg_settings_write(ctx, e)) != ERR_OK || (rc = pg_restore_command_prepare(ctx, false, e)) != ERR_OK ||
+	    (rc = pg_remove_stale_pid_file(ctx, e)) != ERR_OK)
 		return rc;
-	rc = tool_run(&t, &said, e);
+	rc = pg_scratch_run(ctx, &server, &said, e);
 	if (rc == ERR_IO && said.data != NULL && strstr(said.data, NO_SUCH_DATABASE) != NULL)
 		rc = ERR_EXISTS;
 	else if (rc == ERR_IO)
