@@ -12,7 +12,7 @@
 #define SUMMARY_MAX 100
 
 static const char *const kinds[MANIFEST_KINDS] = {"owner", "logs", "data", "base", "check"};
-static const char *const findings[FINDING_COUNT] = {"", "proven", "broken", "limited", "readable", "unreadable"};
+static const char *const findings[FINDING_COUNT] = {"", "proven", "verified", "broken", "limited", "readable", "unreadable"};
 
 int64_t manifest_id_number(const char *id)
 {
@@ -58,6 +58,8 @@ void manifest_format(const struct manifest *m, struct buf *out)
 		add_text(out, "finding", findings[m->finding]);
 	if (m->kind == MANIFEST_BASE)
 		buf_printf(out, ",bytes=%" PRId64 ",added=%" PRId64, m->bytes, m->added_bytes);
+	if (m->version != 0)
+		buf_printf(out, ",version=%u", m->version);
 	add_text(out, "name", m->name);
 	add_text(out, "ticket", m->ticket);
 	add_text(out, "cluster", m->cluster);
@@ -105,8 +107,10 @@ static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err 
 	m.at_ms = strtoll(tag(&m, "at="), NULL, 10);
 	m.bytes = strtoll(tag(&m, "bytes="), NULL, 10);
 	m.added_bytes = strtoll(tag(&m, "added="), NULL, 10);
+	m.version = (unsigned)strtoul(tag(&m, "version="), NULL, 10);
 	m.is_final = tag(&m, "final=")[0] == '1';
 	m.was_read = tag(&m, "read=")[0] == '1';
+	m.has_sound_pages = m.was_read; /* the store checks its dump, and restic what it reads back */
 	m.is_pinned = tag(&m, "pinned=")[0] == '1';
 	for (enum finding f = FINDING_NONE; f < FINDING_COUNT; f++)
 		if (strcmp(tag(&m, "finding="), findings[f]) == 0)
@@ -228,10 +232,14 @@ static void apply_check(const struct manifests *s, const struct manifest *check)
 		return;
 	m->was_read = check->finding != FINDING_UNREADABLE;
 	m->damage = m->was_read ? NULL : check;
-	if (m->was_read && check->finding != FINDING_READABLE) {
-		m->finding = check->finding;
-		m->limit_ms = check->at_ms;
-	}
+	if (!m->was_read || check->finding == FINDING_READABLE)
+		return;
+	if (check->finding != FINDING_LIMITED)
+		m->has_sound_pages = check->finding != FINDING_BROKEN;
+	if (check->finding == FINDING_VERIFIED && m->finding != FINDING_NONE) /* a recovery has found out more */
+		return;
+	m->finding = check->finding;
+	m->limit_ms = check->at_ms;
 }
 
 static void link_all(struct manifests *s)
@@ -347,13 +355,13 @@ int64_t manifest_end_ms(const struct manifest *base)
 
 bool manifest_is_checked(const struct manifest *base)
 {
-	return base->is_usable && base->was_read;
+	return base->is_usable && base->has_sound_pages;
 }
 
 bool manifests_await_base(const struct manifests *s, const struct manifest *m)
 {
 	for (const struct manifest *later = m->damage; later != NULL && later < s->all + s->count; later++)
-		if (manifest_is_checked(later))
+		if (later->is_usable && later->was_read)
 			return false;
 	return m->damage != NULL;
 }

@@ -21,6 +21,7 @@ enum manifest_kind {
 enum finding {
 	FINDING_NONE,
 	FINDING_PROVEN,   /* the base was recovered, and its pages are intact */
+	FINDING_VERIFIED, /* its pages are intact, but there was no space to recover it */
 	FINDING_BROKEN,   /* it could not be recovered, or has damaged pages */
 	FINDING_LIMITED,  /* its logs can be replayed only up to the check's at_ms */
 	FINDING_READABLE, /* these two concern only the repository's files, which can be repaired */
@@ -35,6 +36,7 @@ struct manifest {
 	int64_t history, epoch;
 	int64_t at_ms; /* logs: they hold every commit up to then; base: its first restorable instant */
 	int64_t bytes, added_bytes;
+	unsigned version;     /* base: of its data (struct backup_steps); 0: unknown */
 	bool is_final;        /* logs: the server stopped here, and a restore replaced its data */
 	bool was_read;        /* its files were read back; a check sets this too */
 	bool is_pinned;       /* base of the store: it is not thinned out */
@@ -54,6 +56,7 @@ struct manifest {
 	struct manifest *first;        /* base: the first batch that it needs; NULL: it is missing */
 	const struct manifest *damage; /* logs, base: the check that found them unreadable */
 	int64_t limit_ms;              /* base with FINDING_LIMITED */
+	bool has_sound_pages;          /* base: a check has found them intact, and no later one has refuted that */
 	bool has_failed;               /* base: in the running restore */
 	bool is_usable;                /* base: it has its logs, and no check has refuted it */
 	bool is_abandoned;             /* usable base: it has commits that a failover lost, and is restored only by name */
@@ -96,9 +99,9 @@ int64_t manifest_end_ms(const struct manifest *base);
 struct manifest *manifests_subject(const struct manifests *s, const struct manifest *check);
 /* Why a base is not usable. */
 const char *manifest_fault(const struct manifest *base);
-/* Whether a base is usable, and has been read back from the repository. */
+/* Whether a base is usable, and the pages of its stored copy have been checked. */
 bool manifest_is_checked(const struct manifest *base);
-/* Whether m is unreadable, and no base has been taken and checked since that was found. */
+/* Whether m is unreadable, and no base has been taken and read back since that was found. */
 bool manifests_await_base(const struct manifests *s, const struct manifest *m);
 
 /* The newest snapshot with a ticket; NULL: there is none. */

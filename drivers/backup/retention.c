@@ -47,11 +47,11 @@ static size_t count_old(const struct manifests *s, int64_t cutoff_ms, int64_t no
 	return count;
 }
 
-/* The index of the newest old base, but none after the last one that has passed a check. If every base is refuted, those stand
- * in. */
+/* The index of the newest old base, but none after the last one whose pages were checked or, without one, that was
+ * read back. If every base is refuted, those stand in. */
 static size_t find_oldest(const struct manifests *s, size_t old_count)
 {
-	size_t usable = 0, refuted = 0, checked = s->count;
+	size_t usable = 0, refuted = 0, checked = s->count, read = s->count;
 	bool has_usable = false;
 
 	for (size_t i = 0; i < s->count; i++) {
@@ -62,6 +62,8 @@ static size_t find_oldest(const struct manifests *s, size_t old_count)
 		has_usable |= m->is_usable;
 		if (manifest_is_checked(m))
 			checked = i;
+		if (m->is_usable && m->was_read)
+			read = i;
 		if (i < old_count && m->is_usable)
 			usable = i;
 		else if (i < old_count && m->first != NULL && m->damage == NULL)
@@ -69,6 +71,8 @@ static size_t find_oldest(const struct manifests *s, size_t old_count)
 	}
 	if (!has_usable)
 		return refuted;
+	if (checked == s->count)
+		checked = read;
 	return usable < checked ? usable : checked;
 }
 

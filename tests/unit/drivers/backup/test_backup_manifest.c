@@ -317,6 +317,21 @@ static void the_last_checked_base_outlives_unchecked_ones(void **state)
 	assert_kept(99, "---kk-k");
 }
 
+static void a_base_that_was_only_read_is_not_checked(void **state)
+{
+	(void)state;
+	add_two_bases();
+	add_check("one", FINDING_PROVEN, 31);
+	add_check("two", FINDING_READABLE, 32);
+	assert_false(manifest_is_checked(manifests_newest(&found, MANIFEST_BASE)));
+	assert_kept(99, "kkkkkkk");
+	add_check("two", FINDING_VERIFIED, 33);
+	assert_kept(99, "---kk-kk");
+	add_check("two", FINDING_BROKEN, 34);
+	add_check("two", FINDING_VERIFIED, 35);
+	assert_false(manifest_is_checked(manifests_newest(&found, MANIFEST_BASE)));
+}
+
 static void a_refuted_range_is_not_listed(void **state)
 {
 	(void)state;
@@ -525,6 +540,7 @@ int main(void)
 	        cmocka_unit_test_teardown(the_older_backups_of_the_store_are_thinned_out, clear),
 	        cmocka_unit_test_teardown(a_refuted_base_gives_way_to_an_earlier_one, clear),
 	        cmocka_unit_test_teardown(the_last_checked_base_outlives_unchecked_ones, clear),
+	        cmocka_unit_test_teardown(a_base_that_was_only_read_is_not_checked, clear),
 	        cmocka_unit_test_teardown(a_refuted_range_is_not_listed, clear),
 	        cmocka_unit_test_teardown(the_latest_state_is_refused_beyond_a_gap, clear),
 	        cmocka_unit_test_teardown(a_base_stamped_in_the_past_is_neither_chosen_nor_a_boundary, clear),
