@@ -19,6 +19,8 @@ const char *const backup_op_names[BACKUP_OP_COUNT + 1] = {
         [BACKUP_OP_DISCARD] = "discard", [BACKUP_OP_UPGRADE] = "upgrade", [BACKUP_OP_ANALYZE] = "analyze",
 };
 
+static const char *const audit_names[] = {"", "none", "repair", "all", NULL};
+
 /* NOLINTBEGIN(bugprone-sizeof-expression): the macros also take pointers */
 
 #define RECORD struct backup_target
@@ -140,6 +142,7 @@ static const struct field order_fields[] = {
         {FIELD("salvage", is_salvage, BOOL)},
         {FIELD("release", is_release, BOOL)},
         {FIELD("keep_ms", keep_ms, INT), PRESENT_IF(has_expiry)},
+        {FIELD("audit", audit, ENUM), .names = audit_names},
         {FIELD("now", now_ms, INT)},
         {FIELD("spoiling", is_spoiling, BOOL)},
         {OBJECT("target", target, target_fields)},
@@ -177,6 +180,7 @@ static const struct field answer_fields[] = {
         {FIELD("no_space", has_no_space, BOOL)},
         {FIELD("damaged", is_damaged, BOOL)},
         {FIELD("recorded", is_recorded, BOOL)},
+        {FIELD("audit_due", is_audit_due, BOOL)},
         {FIELD("found", found, TEXT)},
         {OBJECT("summary", summary, summary_fields)},
         {FIELD("ticket", ticket, STRING)},

@@ -44,6 +44,14 @@ enum backup_op {
 /* As they are sent and stored; NULL-terminated. */
 extern const char *const backup_op_names[];
 
+/* How far an expiry looks for damage (ADR 0082). Earlier releases know only the first. */
+enum backup_audit {
+	BACKUP_AUDIT_OWN,    /* audit the repository that is pruned */
+	BACKUP_AUDIT_NONE,   /* for a routine round of shipping */
+	BACKUP_AUDIT_REPAIR, /* before a backup: repair the index if necessary, but read no backups */
+	BACKUP_AUDIT_ALL     /* EXPIRE: also audit a group's logs. No round may have an expiry meanwhile */
+};
+
 /* The state to restore: a time, a backup, a position, is_undo or is_final. With none of them it is the latest state. */
 struct backup_target {
 	bool has_time;
@@ -133,6 +141,7 @@ struct backup_order {
 	/* LOGS, EXPIRE */
 	bool has_expiry; /* keep_ms is set */
 	int64_t keep_ms;
+	enum backup_audit audit;
 	int64_t now_ms;   /* the controller's calendar; 0: the worker's clock */
 	bool is_spoiling; /* damage in the repository has spoilt a new backup */
 
@@ -173,9 +182,10 @@ struct backup_answer {
 	char error[512]; /* "" after a success. The other members may be set in both cases */
 	char warning[1024];
 	bool has_no_space;
-	bool is_damaged;  /* files in the repository could not be read */
-	bool is_recorded; /* a finding was stored, so the summary is outdated */
-	char found[512];  /* the damage for which the index was rebuilt */
+	bool is_damaged;   /* files in the repository could not be read */
+	bool is_recorded;  /* a finding was stored, so the summary is outdated */
+	bool is_audit_due; /* damage remains to be examined */
+	char found[512];   /* the damage for which the index was rebuilt */
 
 	struct backup_summary *summary;
 	char ticket[BACKUP_TICKET_SIZE]; /* of the newest manifest */
