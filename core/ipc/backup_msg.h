@@ -38,6 +38,8 @@ enum backup_op {
 	BACKUP_OP_DISCARD,
 	BACKUP_OP_UPGRADE,
 	BACKUP_OP_ANALYZE,
+	BACKUP_OP_FIND_KEPT, /* data that a restore or an upgrade has replaced */
+	BACKUP_OP_RESTORE_KEPT,
 	BACKUP_OP_COUNT
 };
 
@@ -154,6 +156,9 @@ struct backup_order {
 	unsigned major;
 	char node[BACKUP_NAME_SIZE]; /* UPGRADE: the one that stages the new database */
 
+	/* FIND_KEPT and RESTORE_KEPT, with cursor and copy_id: the replaced data's history and last epoch */
+	uint64_t kept_history, kept_epoch;
+
 	/* PUT, GET, and the store's DRILL */
 	const char *dir, *file;
 	int64_t at_ms; /* PUT: the time of the dump; 0: now */
@@ -195,6 +200,11 @@ struct backup_answer {
 	char name[BACKUP_NAME_SIZE]; /* of the backup that BASE or PUT stored, or that was fetched of the store */
 	int64_t at_ms;               /* of the fetched one */
 	struct backup_base *base;
+
+	/* FIND_KEPT, RESTORE_KEPT */
+	uint32_t kept_timeline;
+	uint64_t kept_position; /* 0: the node has no such data */
+	bool has_shipped_logs;  /* it reaches the order's cursor */
 
 	/* A group's DRILL and RESTORE */
 	char backup[BACKUP_NAME_SIZE];

@@ -5,6 +5,7 @@
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
 #include "drivers/backup/install.h"
+#include "drivers/backup/kept.h"
 #include "drivers/backup/keys.h"
 #include "drivers/backup/restore.h"
 #include "drivers/backup/ship.h"
@@ -123,6 +124,8 @@ static int dispatch(struct operation *op, struct err *e)
 	        {BACKUP_OP_BASE, GROUP | LIVE, "base", base_copy},
 	        {BACKUP_OP_DRILL, GROUP, "drill", restore_drill},
 	        {BACKUP_OP_RESTORE, GROUP, "restore", restore_stage},
+	        {BACKUP_OP_FIND_KEPT, GROUP | LOCAL, "kept", kept_find},
+	        {BACKUP_OP_RESTORE_KEPT, GROUP | LOCAL, "restore", kept_stage},
 	        {BACKUP_OP_DISCARD, GROUP | LOCAL, "restore", restore_discard},
 	        {BACKUP_OP_UPGRADE, GROUP | LOCAL, "restore", upgrade_stage},
 	        {BACKUP_OP_ANALYZE, GROUP | LOCAL, "analyze", upgrade_analyze},

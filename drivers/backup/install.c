@@ -94,7 +94,7 @@ int install_check_space(struct operation *op, const char *copy, struct err *e)
 	    (rc = operation_require_space(op, data_dir, bytes, e)) != ERR_OK)
 		return rc;
 	/* Other errors come from files that the running server removes meanwhile. */
-	if (op->steps->set_aside(op->ctx, NULL, e) == ERR_UNREACHABLE)
+	if (set_aside_give_up(op->steps->set_aside(op->ctx, NULL, e), e) == ERR_UNREACHABLE)
 		return err_wrap(e, "the current data could not be kept");
 	return ERR_OK;
 }
@@ -148,7 +148,7 @@ static int keep_old_data(struct driver_ctx *ctx, const struct dbd_msg *order, st
 		rc = tree_measure(&(struct tree){ctx->inst->data_dir, NULL}, NULL, &bytes, e);
 	if (rc != ERR_OK || bytes == 0)
 		return rc;
-	return ctx->driver->backup->set_aside(ctx, order, e);
+	return set_aside_give_up(ctx->driver->backup->set_aside(ctx, order, e), e);
 }
 
 /* The staged files are linked, not moved, so that an interrupted exchange can begin again. */

@@ -3,6 +3,7 @@
 #include "core/base/file.h"
 #include "drivers/common/failed_start.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -59,6 +60,47 @@ void backup_files_done(struct backup_files *files)
 	buf_done(&files->names);
 	buf_done(&files->from);
 	buf_done(&files->to);
+}
+
+int backup_each_match(const char *dir, const char *pattern, file_entry_fn *fn, const void *arg, struct err *e)
+{
+	struct buf full = {0};
+	glob_t found = {0};
+	int rc = ERR_OK, result;
+
+	for (const char *at = dir; *at != '\0'; at++)
+		buf_printf(&full, "%s%c", strchr("\\*?[{", *at) != NULL ? "\\" : "", *at);
+	buf_printf(&full, "/%s", pattern);
+	result = glob(full.data, GLOB_BRACE, NULL, &found);
+	if (result != 0 && result != GLOB_NOMATCH)
+		rc = err_set(e, ERR_IO, "could not list the files in \"%s\"", dir);
+	for (size_t i = 0; rc == ERR_OK && i < found.gl_pathc; i++) {
+		char *path = found.gl_pathv[i], *slash = strrchr(path, '/');
+
+		if (slash[1] == '\0') /* the pattern selects directories */
+			*slash = '\0';
+		rc = fn(path, basename(path), arg, e);
+	}
+	globfree(&found);
+	buf_done(&full);
+	return rc;
+}
+
+int backup_remove_entry(const char *path, const char *name, const void *arg, struct err *e)
+{
+	(void)name;
+	(void)arg;
+	return unlink(path) == 0 ? ERR_OK : file_remove_tree(path, true, e);
+}
+
+int backup_refuse_link(const char *path, const char *name, const void *arg, struct err *e)
+{
+	char target[PATH_MAX] = "";
+
+	(void)arg;
+	if (readlink(path, target, sizeof target - 1) < 0)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "\"%s\" is only a symbolic link to \"%s\"", name, target);
 }
 
 int backup_explain_exit(const char *log_path, struct err *e)

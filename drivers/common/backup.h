@@ -5,6 +5,7 @@
 #ifndef DRIVERS_COMMON_BACKUP_H
 #define DRIVERS_COMMON_BACKUP_H
 
+#include "core/base/file.h"
 #include "core/base/str.h"
 #include "drivers/common/crossing.h"
 #include "drivers/common/driver.h"
@@ -47,6 +48,16 @@ struct backup_logs {
 	const char **from; /* the position at which each batch begins */
 };
 
+/* A stopped server's data that a restore or an upgrade has replaced (ADR 0085). */
+struct backup_kept {
+	char dir[DRIVER_PATH_SIZE - 64];
+	bool is_live; /* it is the instance's data directory, not a set-aside entry */
+	/* Where its log ends: as in the instance's reports, and as a position. */
+	uint32_t timeline;
+	uint64_t position;
+	struct buf end;
+};
+
 struct backup_recovery {
 	const char *name;                /* one word that no concurrent recovery of this instance has */
 	const char *work_dir;            /* for the driver's temporary files */
@@ -66,6 +77,9 @@ struct backup_recovery {
 	bool is_drill;   /* the result will not be installed */
 	bool is_copy;    /* the source may still be running, so the result must start nothing that reaches outside */
 	struct backup_outcome *outcome;
+	/* If set, there is neither a base nor batches. data_dir has a copy of this (set_aside_copy_data), whose own log leads
+	 * to `end`. */
+	const struct backup_kept *kept;
 };
 
 /* A base copy that is checked while it is read from the repository. */
@@ -130,6 +144,9 @@ struct backup_steps {
 	int (*list_places)(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e);
 	/* Set the stopped server's data aside. With order NULL, only check that there is space for that. */
 	int (*set_aside)(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
+	/* Find the end of k->dir's log, without changing any file. */
+	int (*read_kept)(struct driver_ctx *ctx, struct backup_kept *k, struct err *e);
+	const char *const *linked_dirs; /* the links in a data directory that a copy must follow (struct tree); may be NULL */
 	/* Replace the data by the recovered copy at <data_dir>/SWAP_NEW, ready for `create`. */
 	int (*install)(struct driver_ctx *ctx, const char *copy, struct err *e);
 
@@ -153,6 +170,11 @@ int backup_fetch_batch(const struct backup_recovery *r, size_t index, char ret_d
 
 /* For file_each_entry: moves the entry into dir. */
 int backup_move_entry(const char *path, const char *name, const void *dir, struct err *e);
+
+/* Call fn for each path below dir that matches the glob pattern, which may have braces. */
+int backup_each_match(const char *dir, const char *pattern, file_entry_fn *fn, const void *arg, struct err *e) MUST_USE;
+/* For these two functions: remove the file or directory; fail if it is a symbolic link. */
+file_entry_fn backup_remove_entry, backup_refuse_link;
 
 /* The error for a scratch server that has exited, with the cause from its log. */
 int backup_explain_exit(const char *log_path, struct err *e);

@@ -9,9 +9,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -27,6 +29,10 @@
 #define EXPIRING_FILE "EXPIRING"      /* in an entry whose removal has been announced */
 #define KEEP_FILE     "KEEP"          /* created by an operator: the entry never expires */
 #define PROVISIONAL   "replaced"      /* a work directory */
+
+#define LINKS_FILE "SET-ASIDE.links" /* in an entry: "\nPATH -> TARGET" for each link that was followed */
+#define LINKS_MAX  (1 << 20)
+#define WAITING    "waiting for space to set aside diverged data"
 
 char *set_aside_preferred_dir(const struct config_instance *inst, char *buf)
 {
@@ -111,9 +117,17 @@ static int check_space(const struct driver_ctx *ctx, const char *root, uint64_t 
 	if (bytes == 0 || available >= bytes + RESERVE_BYTES)
 		return ERR_OK;
 	return err_set(e, ERR_UNREACHABLE,
-	               "waiting for space to set aside diverged data (%" PRIu64 " MB needed, %" PRIu64
-	               " MB free): change set_aside_dir or free up space in %s",
+	               WAITING " (%" PRIu64 " MB needed, %" PRIu64 " MB free): change set_aside_dir or free up space in %s",
 	               megabytes(bytes + RESERVE_BYTES), available >> 20, root);
+}
+
+int set_aside_give_up(int rc, struct err *e)
+{
+	struct err cause = *e;
+
+	if (rc != ERR_UNREACHABLE || strncmp(cause.text, WAITING, strlen(WAITING)) != 0)
+		return rc;
+	return err_set(e, ERR_UNREACHABLE, "not enough space to set the present data aside%s", cause.text + strlen(WAITING));
 }
 
 /* Creates the directory and removes what an interrupted attempt has left in it. */
@@ -255,6 +269,96 @@ static bool has_entry(const struct driver_ctx *ctx, const char *root, uint64_t e
 	return is_found;
 }
 
+static int record_links(const struct tree *data, const char *entry, struct err *e)
+{
+	char path[PATH_MAX];
+	struct buf text = {0};
+	int rc = ERR_OK;
+
+	for (const char *const *pattern = data->follow; pattern != NULL && *pattern != NULL; pattern++) {
+		glob_t found = {0};
+
+		snprintf(path, sizeof path, "%s/%s", data->root, *pattern);
+		(void)glob(path, 0, NULL, &found);
+		for (size_t i = 0; i < found.gl_pathc; i++)
+			if (file_read_link(found.gl_pathv[i], path))
+				buf_printf(&text, "\n%s -> %s", found.gl_pathv[i] + strlen(data->root) + 1, path);
+		globfree(&found);
+	}
+	snprintf(path, sizeof path, "%s/" LINKS_FILE, entry);
+	if (text.len > 0)
+		rc = file_write(path, text.data, text.len, e);
+	buf_done(&text);
+	return rc;
+}
+
+bool set_aside_read_link(const char *copy, const char *relative, char *ret)
+{
+	char path[PATH_MAX], key[PATH_MAX];
+	const char *line = NULL;
+	struct buf text = {0};
+	bool is_found;
+
+	snprintf(path, sizeof path, "%s/" LINKS_FILE, copy);
+	snprintf(key, sizeof key, "\n%s -> ", relative);
+	if (file_read_tail(path, LINKS_MAX, &text, NULL) == ERR_OK && text.len > 0)
+		line = strstr(text.data, key);
+	is_found = line != NULL;
+	if (is_found)
+		snprintf(ret, PATH_MAX, "%.*s", (int)strcspn(line + strlen(key), "\n"), line + strlen(key));
+	buf_done(&text);
+	return is_found;
+}
+
+static void list_data_in(const struct driver_ctx *ctx, const char *root, uint64_t epoch, struct buf *ret)
+{
+	const struct dirent *d;
+	DIR *dir = opendir(root);
+
+	if (dir == NULL)
+		return;
+	while ((d = readdir(dir)) != NULL) {
+		char *at = is_own_entry(ctx, d->d_name) ? strstr(d->d_name + strlen(ctx->inst->group), "-epoch") : NULL;
+
+		if (at != NULL && strtoull(at + strlen("-epoch"), &at, 10) > epoch && fnmatch("-data*", at, 0) == 0)
+			buf_printf(ret, "%s/%s%c", root, d->d_name, '\0');
+	}
+	closedir(dir);
+}
+
+void set_aside_list_data(const struct driver_ctx *ctx, uint64_t epoch, struct buf *ret)
+{
+	char root[DRIVER_PATH_SIZE];
+
+	list_data_in(ctx, set_aside_preferred_dir(ctx->inst, root), epoch, ret);
+	list_data_in(ctx, driver_path(ctx, "set-aside", root), epoch, ret);
+}
+
+int set_aside_copy_data(const char *from, const char *const *follow, const char *to, struct err *e)
+{
+	const struct tree data = {from, follow};
+	int rc = file_make_dirs(to, 0700, e);
+
+	if (rc == ERR_OK)
+		rc = tree_copy(&data, to, e);
+	if (rc == ERR_OK)
+		rc = record_links(&data, to, e);
+	return rc;
+}
+
+int set_aside_strip(const char *copy, struct err *e)
+{
+	static const char *const files[] = {INFO_FILE, LINKS_FILE, EXPIRING_FILE, KEEP_FILE};
+	char path[PATH_MAX];
+
+	for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+		snprintf(path, sizeof path, "%s/%s", copy, files[i]);
+		if (unlink(path) != 0 && errno != ENOENT && errno != EISDIR) /* a directory is a database of MySQL */
+			return err_sys(e, errno, "remove \"%s\"", path);
+	}
+	return ERR_OK;
+}
+
 int set_aside_before_rewind(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *follow, struct err *e)
 {
 	const struct tree data = {ctx->inst->data_dir, follow};
@@ -271,7 +375,7 @@ int set_aside_before_rewind(const struct driver_ctx *ctx, const struct dbd_msg *
 	if ((rc = tree_measure(&data, NULL, &bytes, e)) != ERR_OK ||
 	    (rc = set_aside_begin(ctx, order, "data", bytes, &s, e)) != ERR_OK)
 		return rc;
-	if ((rc = tree_copy(&data, s.dir, e)) != ERR_OK ||
+	if ((rc = set_aside_copy_data(data.root, follow, s.dir, e)) != ERR_OK ||
 	    (rc = set_aside_commit(ctx, &s, "the data directory from before an unfit replica took over", e)) != ERR_OK)
 		set_aside_abort(&s);
 	return rc;
@@ -286,7 +390,7 @@ int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order
 	if ((rc = set_aside_check_space(ctx, follow, e)) != ERR_OK ||
 	    (rc = set_aside_begin(ctx, order, "data", 0, &s, e)) != ERR_OK)
 		return rc;
-	if ((rc = tree_link(&data, s.dir, e)) != ERR_OK ||
+	if ((rc = tree_link(&data, s.dir, e)) != ERR_OK || (rc = record_links(&data, s.dir, e)) != ERR_OK ||
 	    (rc = set_aside_commit(ctx, &s, "the old data directory", e)) != ERR_OK)
 		set_aside_abort(&s);
 	return rc;

@@ -73,6 +73,19 @@ int set_aside_link(const struct driver_ctx *ctx, const char *from, const char *t
 /* Check before a long copy that set_aside_data_dir will have the space it needs. Fails like set_aside_begin. */
 int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follow, struct err *e) MUST_USE;
 
+/* Reword the error of a lack of space for a caller that does not try again. Returns rc. */
+int set_aside_give_up(int rc, struct err *e);
+
+/* Append the paths of the whole data directories that were set aside after this epoch, each followed by a NUL. */
+void set_aside_list_data(const struct driver_ctx *ctx, uint64_t epoch, struct buf *ret);
+
+/* Copy such an entry, or a data directory, into the new directory `to`, in the form of an entry. */
+int set_aside_copy_data(const char *from, const char *const *follow, const char *to, struct err *e) MUST_USE;
+/* Where a followed link of such a copy pointed; false if it was none. ret: PATH_MAX. */
+bool set_aside_read_link(const char *copy, const char *relative, char *ret);
+/* Remove the files that describe the entry from such a copy. */
+int set_aside_strip(const char *copy, struct err *e) MUST_USE;
+
 /* For a full data disk: a message with the size and place of this instance's entries on it, or "" if there are none. */
 void set_aside_describe_usage(const struct driver_ctx *ctx, char *buf, size_t size);
 

@@ -4,6 +4,7 @@
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/batch.h"
+#include "drivers/mysql/backup/kept.h"
 #include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/log/held_logs.h"
@@ -155,6 +156,11 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	return recovery_settings_record(ctx, ret->dir, e);
 }
 
+static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
+{
+	return r->kept != NULL ? my_kept_recover(ctx, r, e) : my_recover(ctx, r, e);
+}
+
 static int list_places(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e)
 {
 	(void)copy; /* all its tables are inside */
@@ -193,8 +199,9 @@ const struct backup_steps my_backup_steps = {
         .list_logs = batch_list,
         .last_logs = batch_list_last,
         .begin_base = begin_base,
-        .recover = my_recover,
+        .recover = recover,
         .list_places = list_places,
         .set_aside = set_aside,
+        .read_kept = my_kept_read,
         .install = install,
 };

@@ -344,6 +344,49 @@ int layout_check_space(const struct driver_ctx *ctx, struct err *e)
 	return layout_set_aside(ctx, NULL, e);
 }
 
+struct gathering {
+	const struct place *place;
+	const char *copy;
+};
+
+static int gather_file(const char *path, const char *name, const void *arg, struct err *e)
+{
+	const struct gathering *g = arg;
+	char to[FULL_SIZE];
+	struct stat st;
+
+	if (!matches(g->place, name))
+		return ERR_OK;
+	if (!g->place->is_outside)
+		return file_move_into(path, g->copy, name, e);
+	if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
+		return set_aside_copy_data(path, NULL, join(g->copy, name, to), e);
+	return file_copy(path, join(g->copy, name, to), e);
+}
+
+int layout_gather(const struct driver_ctx *ctx, const char *copy, bool is_live, struct err *e)
+{
+	char path[FULL_SIZE], data[PATH_MAX];
+	struct place p;
+	int rc = ERR_OK;
+
+	if (realpath(ctx->inst->data_dir, data) == NULL)
+		return err_sys(e, errno, "cannot resolve \"%s\"", ctx->inst->data_dir);
+	for (size_t i = 0; rc == ERR_OK && i < PLACE_COUNT; i++) {
+		if (!find_place(ctx, i, &p) || p.real[0] == '\0')
+			continue;
+		if (!p.is_outside)
+			rc = file_each_entry(join(copy, below(p.real, data), path), gather_file, &(struct gathering){&p, copy},
+			                     e);
+		else if (is_live)
+			rc = file_each_entry(p.real, gather_file, &(struct gathering){&p, copy}, e);
+		/* What remains is a link to the instance's files, or a second copy of them. */
+		if (rc == ERR_OK && p.is_outside && p.top[0] != '\0' && unlink(join(copy, p.top, path)) != 0)
+			rc = file_remove_tree(path, true, e);
+	}
+	return rc;
+}
+
 void layout_list_places(const struct driver_ctx *ctx, struct buf *places)
 {
 	struct place p;

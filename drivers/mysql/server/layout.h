@@ -41,4 +41,7 @@ int layout_keep(const struct driver_ctx *ctx, const struct dbd_msg *order, struc
 
 void layout_list_own_logs(const struct driver_ctx *ctx, struct buf *list);
 
+/* Bring the logs directly into a copy of a set-aside entry, or with is_live of the data directory, as in a base backup. */
+int layout_gather(const struct driver_ctx *ctx, const char *copy, bool is_live, struct err *e) MUST_USE;
+
 #endif

@@ -8,6 +8,7 @@
 #include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/server/session.h"
 #include "drivers/pgbase/backup/backup_end.h"
+#include "drivers/pgbase/backup/backup_kept.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/connect.h"
@@ -284,5 +285,7 @@ const struct backup_steps og_backup_steps = {
         .recover = og_recover,
         .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,
+        .read_kept = pg_kept_read,
+        .linked_dirs = pg_linked_dirs,
         .install = og_recover_install,
 };

@@ -7,6 +7,7 @@
 #include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/verbs/verbs.h"
 #include "drivers/pgbase/backup/backup_conf.h"
+#include "drivers/pgbase/backup/backup_kept.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/layout.h"
@@ -59,6 +60,48 @@ static int recover_to_target(struct driver_ctx *scratch, const struct buf *sourc
 	return file_remove_tree(path, false, e); /* the WAL may have created slots again */
 }
 
+/* The server needs links. Kept data has the files of a relative tablespace a second time, in pg_location. */
+static int link_space(const char *path, const char *oid, const void *copy, struct err *e)
+{
+	char name[PATH_MAX], record[PATH_MAX], location[PATH_MAX] = "", files[PATH_MAX];
+	const char *tail;
+	int rc;
+
+	(void)file_read_link(backup_path(copy, backup_path(PG_LOCATIONS, oid, name), record), location);
+	tail = strstr(location, "/pg_location/");
+	if (tail != NULL && file_exists(backup_path(copy, tail + 1, files))) {
+		rc = file_remove_tree(path, true, e);
+		if (rc == ERR_OK)
+			rc = file_remove(record, e);
+	} else {
+		rc = file_make_dirs(backup_path(copy, "pg_location", name), 0700, e);
+		if (rc == ERR_OK)
+			rc = file_move_into(path, name, oid, e);
+		backup_path(name, oid, files);
+	}
+	return rc == ERR_OK ? file_set_link(path, files, e) : rc;
+}
+
+static int recover_kept(struct driver_ctx *scratch, const struct buf *source, const struct backup_recovery *r, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct pg_control control;
+	struct pg_wal wal;
+	int rc = og_terms_open(scratch, r->data_dir, &wal, &control, e);
+
+	if (rc == ERR_OK)
+		rc = pg_kept_prepare(r->kept, &wal, &control, e);
+	if (rc == ERR_OK)
+		rc = backup_each_match(r->data_dir, "pg_tblspc/*", link_space, r->data_dir, e);
+	if (rc == ERR_OK)
+		rc = og_scratch_run(scratch, source, r, e);
+	if (rc == ERR_OK)
+		rc = pg_kept_check_recovered(scratch, r->kept, e);
+	if (rc == ERR_OK) /* the WAL may have created slots again */
+		rc = file_remove_tree(pg_data_path(scratch, "pg_replslot", path), false, e);
+	return rc;
+}
+
 /* A tablespace with an absolute location was a relative one during the recovery. */
 static int move_space(const char *path, const char *oid, const void *copy, struct err *e)
 {
@@ -96,8 +139,12 @@ int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 	inst.data_dir = dir;
 	scratch.inst = &inst;
 	og_scratch_settings(ctx, dir, &settings);
-	if ((rc = og_conf_read(&scratch, &source, e)) == ERR_OK &&
-	    (rc = recover_to_target(&scratch, &settings, r, e)) == ERR_OK) {
+	rc = og_conf_read(&scratch, &source, e);
+	if (rc == ERR_OK && r->kept != NULL)
+		rc = recover_kept(&scratch, &settings, r, e);
+	else if (rc == ERR_OK)
+		rc = recover_to_target(&scratch, &settings, r, e);
+	if (rc == ERR_OK) {
 		if (r->is_copy)
 			isolate(&source, r->outcome);
 		rc = og_survey_write_shared(&scratch, source.text.data, e);

@@ -96,6 +96,13 @@ int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)
 		c.page_bytes = (uint32_t)strtoul(number, NULL, 10);
 	if (find_value(text, "Database block size:", number, sizeof number))
 		c.block_bytes = (uint32_t)strtoul(number, NULL, 10);
+	(void)find_lsn(text, "Latest checkpoint's REDO location:", &c.redo);
+	if (find_value(text, "max_prepared_xacts setting:", number, sizeof number))
+		c.max_prepared = (uint32_t)strtoul(number, NULL, 10);
+	if (find_value(text, "max_locks_per_xact setting:", number, sizeof number))
+		c.max_locks = (uint32_t)strtoul(number, NULL, 10);
+	if (find_value(text, "track_commit_timestamp setting:", number, sizeof number))
+		c.has_commit_timestamps = strcmp(number, "on") == 0;
 	c.has_checksums = find_value(text, "Data page checksum version:", number, sizeof number) && number[0] != '0';
 	if (min > checkpoint && strtoul(min_tli, NULL, 10) > c.timeline)
 		c.timeline = (uint32_t)strtoul(min_tli, NULL, 10);

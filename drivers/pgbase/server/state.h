@@ -47,6 +47,9 @@ struct pg_control {
 	uint32_t segment_bytes, page_bytes; /* of the WAL; 0: not stated */
 	uint32_t block_bytes;
 	bool has_checksums;
+	uint64_t redo;                    /* of the checkpoint */
+	uint32_t max_prepared, max_locks; /* the settings that a recovery needs */
+	bool has_commit_timestamps;
 };
 
 struct pg_slot_seen {

@@ -3,6 +3,7 @@
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_conf.h"
 #include "drivers/pgbase/backup/backup_end.h"
+#include "drivers/pgbase/backup/backup_kept.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/auto_conf.h"
@@ -10,6 +11,7 @@
 #include "drivers/pgbase/server/layout.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/backup/isolate.h"
+#include "drivers/postgresql/backup/kept.h"
 #include "drivers/postgresql/backup/pages.h"
 #include "drivers/postgresql/upgrade/upgrade.h"
 #include "drivers/postgresql/check/check.h"
@@ -330,9 +332,14 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 	scratch.inst = &inst;
 	if (used < pg_position_parse(r->end).timeline)
 		used = pg_position_parse(r->end).timeline;
-	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
-	    (rc = prepare_wal(&scratch, r, &scan, e)) != ERR_OK || (rc = pg_timelines_take(&scratch, used + 1, e)) != ERR_OK ||
-	    (rc = replay(&scratch, r, &scan, major, e)) != ERR_OK)
+	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK)
+		return rc;
+	if (r->kept != NULL)
+		rc = pg_kept_replay(&scratch, r, used, e);
+	else if ((rc = prepare_wal(&scratch, r, &scan, e)) == ERR_OK &&
+	         (rc = pg_timelines_take(&scratch, used + 1, e)) == ERR_OK)
+		rc = replay(&scratch, r, &scan, major, e);
+	if (rc != ERR_OK)
 		return rc;
 	used = pg_timelines_newest(&scratch);
 	if ((rc = file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e)) != ERR_OK)
@@ -383,6 +390,8 @@ const struct backup_steps pg_backup_steps = {
         .recover = recover,
         .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,
+        .read_kept = pg_kept_read,
+        .linked_dirs = pg_linked_dirs,
         .install = install,
         .prepare_upgrade = prepare_upgrade,
         .finish_upgrade = pg_upgrade_finish,
