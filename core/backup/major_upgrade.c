@@ -1,11 +1,8 @@
 #include "core/backup/major_upgrade.h"
 
+#include "core/backup/group_restore.h"
 #include "core/backup/repo_logs.h"
-#include "core/backup/repo_restore.h"
 #include "core/backup/repo_steps.h"
-#include "core/base/object.h"
-#include "core/leader/leadership.h"
-#include "core/node/node.h"
 
 #include <string.h>
 
@@ -13,35 +10,36 @@
 
 int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err *e)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
-	node_set offline = g->instances & ~repo_nodes(s->name);
+	const struct group_record *g = repo_group(s);
+	node_set offline = g->instances & ~repo_nodes(s);
 
 	if (strcmp(g->engine, "postgresql") != 0)
 		return err_set(e, ERR_REFUSED, "group %s runs %s, and only PostgreSQL is upgraded in this way", g->name,
 		               g->engine);
-	if (repo_require_upgrade(NULL) != ERR_OK)
+	if (repo_require_upgrade(s->context, NULL) != ERR_OK)
 		return err_set(e, ERR_REFUSED, "upgrade mha4rdb on all nodes first: see `mha-shell store status`");
-	if (ctl_check_goal(leader_view(), g->name, GOAL_RESTORE, e) != ERR_OK)
+	if (ctl_check_goal(s->context->view, g->name, GOAL_RESTORE, e) != ERR_OK)
 		return ERR_REFUSED;
 	if (offline != 0)
-		return err_set(e, ERR_REFUSED, "node %s is offline: start or remove it", node_name(__builtin_ctz(offline)));
+		return err_set(e, ERR_REFUSED, "node %s is offline: start or remove it",
+		               repo_node_name(s->context, __builtin_ctz(offline)));
 	if (!repo_logs_is_serving(s))
 		return err_set(e, ERR_REFUSED, "group %s has no running primary", g->name);
-	if (repo_primary(g->name)->major >= major)
-		return err_set(e, ERR_REFUSED, "group %s already runs PostgreSQL %u", g->name, repo_primary(g->name)->major);
+	if (repo_primary(s)->major >= major)
+		return err_set(e, ERR_REFUSED, "group %s already runs PostgreSQL %u", g->name, repo_primary(s)->major);
 	return ERR_OK;
 }
 
 /* Each node's check asks its own server. */
 static int check_servers(const struct repo_subject *s, struct err *e)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	const struct group_record *g = repo_group(s);
 
 	for (int node = 0; node < MAX_NODES; node++) {
-		const struct instance_report *r = repo_instance(s->name, node);
+		const struct instance_report *r = repo_instance(s, node);
 
 		if ((g->instances & node_bit(node)) != 0 && (r == NULL || r->process != PROC_RUNNING))
-			return err_set(e, ERR_REFUSED, "the server on %s is not running", node_name(node));
+			return err_set(e, ERR_REFUSED, "the server on %s is not running", repo_node_name(s->context, node));
 	}
 	return ERR_OK;
 }
@@ -50,7 +48,7 @@ static enum step_outcome await_group(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
-	s->state.restore.wanted_node = ctl_find_group(leader_view(), s->name)->primary;
+	s->state.restore.wanted_node = repo_group(s)->primary;
 	if (major_upgrade_check(s, s->state.details.major, e) != ERR_OK || check_servers(s, e) != ERR_OK)
 		return STEP_WAITING;
 	return STEP_DONE;
@@ -60,30 +58,33 @@ static enum step_outcome await_group(void *owner, struct err *e)
 static enum step_outcome check_nodes(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	const struct group_record *g = repo_group(s);
 	enum step_outcome outcome;
-	const char *warning;
+	const struct backup_answer *answer;
 
 	if (s->run.task == NULL) {
-		json_t *order = repo_steps_start(s, "upgrade", g->instances);
+		struct backup_order *order = repo_steps_order(s, BACKUP_OP_UPGRADE);
 
-		json_object_update_new(order, json_pack("{s:i,s:I,s:O*}", "major", (int)s->state.details.major, "copy_id",
-		                                        (json_int_t)s->state.restore.copy, "cursor",
-		                                        json_object_get(s->summary, "cursor")));
+		order->major = s->state.details.major;
+		order->copy_id = s->state.restore.copy;
+		backup_cursor_set(&order->cursor, repo_summary(s)->cursor);
 		if (!s->state.details.is_check)
-			json_object_set_new(order, "node", json_string(node_name(g->primary)));
+			str_copy(order->node, sizeof order->node, repo_node_name(s->context, g->primary));
+		repo_steps_start(s, order, g->instances);
 	}
-	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
 	outcome = repo_run_poll(&s->run, e);
-	warning = object_text(s->run.task->reports[g->primary], "warning");
-	if (outcome == STEP_DONE && warning[0] != '\0')
-		repo_steps_warn(s, warning);
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
+	answer = s->run.answers[g->primary];
+	if (outcome == STEP_DONE && answer != NULL && answer->warning[0] != '\0')
+		repo_steps_warn(s, answer->warning);
 	return outcome;
 }
 
 static enum step_outcome ship(void *owner, struct err *e)
 {
-	return repo_is_on() ? repo_steps_try_to_ship(owner, e) : STEP_DONE;
+	struct repo_subject *s = owner;
+
+	return repo_is_on(s->context) ? repo_steps_try_to_ship(s, e) : STEP_DONE;
 }
 
 static enum step_outcome store_copy(void *owner, struct err *e)
@@ -91,9 +92,8 @@ static enum step_outcome store_copy(void *owner, struct err *e)
 	struct repo_subject *s = owner;
 
 	(void)e;
-	s->state.staged_undo = (int64_t)ctl_find_group(leader_view(), s->name)->history;
-	json_decref(s->state.staged_target);
-	s->state.staged_target = NULL;
+	s->state.staged_undo = (int64_t)repo_group(s)->history;
+	backup_target_set(&s->state.staged_target, NULL);
 	return restore_job_store(&s->state.restore, &s->state.job);
 }
 
@@ -106,9 +106,9 @@ static enum step_outcome analyze(void *owner, struct err *e)
 	if (s->run.task == NULL && !repo_logs_is_serving(s) && s->state.job.now_ms - s->state.job.step_ms < SETTLE_MS)
 		return STEP_WAITING;
 	if (s->run.task == NULL)
-		repo_steps_start(s, "analyze", node_bit(repo_writer(s->name)));
-	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
+		repo_steps_start(s, repo_steps_order(s, BACKUP_OP_ANALYZE), node_bit(repo_writer(s)));
 	outcome = repo_run_poll(&s->run, e);
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
 	if (outcome == STEP_WAITING || outcome == STEP_DONE)
 		return outcome;
 	(void)err_wrap(e, "run `vacuumdb --all --analyze-only`, because statistics are missing");
@@ -125,10 +125,10 @@ const struct job_step major_upgrade_check_steps[] = {
 const struct job_step major_upgrade_steps[] = {
         {await_group, "waiting", SETTLE_MS, 0},
         {ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
-        {repo_restore_choose, "checking", REPO_WAIT_MS, 0},
+        {group_restore_choose, "checking", REPO_WAIT_MS, 0},
         {check_nodes, "checking", 0, 0},
         {store_copy, "upgrading", JOB_SAVE_MS, 0},
-        {repo_restore_switch, "upgrading", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
+        {group_restore_switch, "upgrading", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
         {analyze, "analyzing", 0, STEP_OPTIONAL},
         {0},
 };

@@ -1,8 +1,8 @@
 /* A major upgrade is a restore whose copy is created from the stopped primary (ADR 0071). It needs no repository. */
-#ifndef BACKUP_MAJOR_UPGRADE_H
-#define BACKUP_MAJOR_UPGRADE_H
+#ifndef JOBS_MAJOR_UPGRADE_H
+#define JOBS_MAJOR_UPGRADE_H
 
-#include "core/backup/repo.h"
+#include "core/backup/repo_subject.h"
 
 /* Refuses what the controller knows would fail. */
 int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err *e) MUST_USE;

@@ -4,8 +4,8 @@
 #include "core/base/object.h"
 #include "core/jobs/group_config.h"
 #include "core/leader/leadership.h"
-#include "core/records/txn.h"
 #include "core/records/group_secrets.h"
+#include "core/records/txn.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -27,9 +27,9 @@ struct copy {
 
 static void finish(struct copy *c, const char *error)
 {
-	if (c->subject->config_copy == c) { /* else its job has ended */
-		c->subject->config_copy = NULL;
-		(void)err_set(&c->subject->config_error, error[0] != '\0' ? ERR_REFUSED : ERR_OK, "%s", error);
+	if (c->subject->restore.config_copy == c) { /* else its job has ended */
+		c->subject->restore.config_copy = NULL;
+		(void)err_set(&c->subject->restore.config_error, error[0] != '\0' ? ERR_REFUSED : ERR_OK, "%s", error);
 	}
 	json_decref(c->doc);
 	json_decref(c->added);
@@ -140,8 +140,8 @@ static void begin(struct repo_subject *s, const char *source, json_t *added)
 	c->added = json_incref(added);
 	str_copy(c->group, sizeof c->group, s->name);
 	c->subject = s;
-	s->config_copy = c;
-	c->has_scheduler = config_counts_transactions(ctl_find_group(leader_view(), s->name)->engine); /* MariaDB and MySQL */
+	s->restore.config_copy = c;
+	c->has_scheduler = config_counts_transactions(repo_group(s)->engine); /* MariaDB and MySQL */
 	records_query(sql_bind("SELECT (SELECT document FROM group_config WHERE group_name = ? ORDER BY version DESC LIMIT 1), "
 	                       "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = ?) "
 	                       "WHERE ? = ? OR NOT EXISTS (SELECT 1 FROM group_config WHERE group_name = ? AND who = '" WHO
@@ -150,13 +150,14 @@ static void begin(struct repo_subject *s, const char *source, json_t *added)
 	              STORE_MS, was_read, c);
 }
 
-static enum step_outcome follow(const struct repo_subject *s, struct err *e)
+static enum step_outcome follow(struct repo_subject *s, struct err *e)
 {
-	if (s->config_copy != NULL)
+	if (s->restore.config_copy != NULL)
 		return STEP_WAITING;
-	if (s->config_error.code == ERR_OK)
+	if (s->restore.config_error.code == ERR_OK)
 		return STEP_DONE;
-	(void)err_set(e, ERR_REFUSED, "could not copy the configuration of group %s: %s", repo_source(s), s->config_error.text);
+	(void)err_set(e, ERR_REFUSED, "could not copy the configuration of group %s: %s", repo_source(s)->name,
+	              s->restore.config_error.text);
 	return STEP_RETRY;
 }
 
@@ -164,25 +165,25 @@ enum step_outcome repo_config_copy(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
-	if (strcmp(repo_source(s), s->name) == 0)
+	if (repo_source(s) == s)
 		return STEP_DONE;
 	if (s->state.job.is_first_call)
-		begin(s, repo_source(s), NULL);
+		begin(s, repo_source(s)->name, NULL);
 	return follow(s, e);
 }
 
 enum step_outcome repo_config_extend(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	const struct group_record *g = repo_group(s);
 	const struct instance_report *report;
 	enum step_outcome outcome;
 	size_t index = 0;
 
-	if (s->copy_settings == NULL)
+	if (s->restore.settings == NULL)
 		return STEP_DONE;
 	if (s->state.job.is_first_call)
-		begin(s, s->name, s->copy_settings);
+		begin(s, s->name, s->restore.settings);
 	outcome = follow(s, e);
 	if (outcome != STEP_DONE)
 		return outcome;

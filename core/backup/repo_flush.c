@@ -1,9 +1,11 @@
 #include "core/backup/repo_flush.h"
 
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_logs.h"
+#include "core/backup/repo.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_schedule.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 
@@ -24,10 +26,10 @@ static enum flush_outcome flush_store(struct repo_subject *s, int64_t asked_ms, 
 {
 	const struct job *j = &s->state.job;
 
-	s->flush_ms = clock_now_ms();
-	if (s->backup_ms >= asked_ms && repo_jobs_failure(s, REPO_BACKUP) == NULL)
+	s->backup.flush_ms = clock_now_ms();
+	if (s->backup.last_ms >= asked_ms && repo_jobs_failure(s, REPO_BACKUP) == NULL)
 		return FLUSH_DONE;
-	if (s->backup_ms >= asked_ms) {
+	if (s->backup.last_ms >= asked_ms) {
 		(void)err_set(e, ERR_IO, "%s", repo_jobs_failure(s, REPO_BACKUP));
 		return FLUSH_FAILED;
 	}
@@ -39,12 +41,12 @@ static enum flush_outcome flush_store(struct repo_subject *s, int64_t asked_ms, 
 
 static enum flush_outcome flush_logs(struct repo_subject *s, const struct group_record *g, int64_t asked_ms, struct err *e)
 {
-	bool is_answered = s->answered_ms >= asked_ms;
+	bool is_answered = s->shipping.answered_ms >= asked_ms;
 
 	if (!group_has_served(g))
 		return FLUSH_DONE;
-	if (is_answered && s->round_error.code != ERR_OK) {
-		*e = s->round_error;
+	if (is_answered && s->shipping.error.code != ERR_OK) {
+		*e = s->shipping.error;
 		return FLUSH_FAILED;
 	}
 	if (is_answered && repo_logs_range(s) != NULL)
@@ -57,11 +59,11 @@ static enum flush_outcome flush_logs(struct repo_subject *s, const struct group_
 		(void)err_set(e, ERR_REFUSED, "the data of its last primary, %s, is not available", node_name(g->primary));
 		return FLUSH_FAILED;
 	}
-	if (s->answered == s->requests) {
+	if (s->shipping.answered == s->shipping.requests) {
 		repo_logs_request(s);
-		s->flush_ms = clock_now_ms();
+		s->backup.flush_ms = clock_now_ms();
 	}
-	return await_progress(asked_ms, MAX(s->flush_ms, repo_run_progress_ms(&s->logs)), e);
+	return await_progress(asked_ms, MAX(s->backup.flush_ms, repo_run_progress_ms(&s->shipping.run)), e);
 }
 
 enum flush_outcome repo_flush(const char *name, int64_t asked_ms, struct err *e)
@@ -75,12 +77,12 @@ enum flush_outcome repo_flush(const char *name, int64_t asked_ms, struct err *e)
 	if (repo_require(e) != ERR_OK)
 		return FLUSH_FAILED;
 	s = repo_subject(name);
-	if (repo_is_on() && name[0] == '\0')
+	if (repo_is_on(repo_context()) && s->is_store)
 		outcome = flush_store(s, asked_ms, e);
-	else if (repo_is_on() && g != NULL)
+	else if (repo_is_on(repo_context()) && g != NULL)
 		outcome = flush_logs(s, g, asked_ms, e);
 	/* A removed group has no workers that could discard a staged copy. */
-	if (repo_jobs_leftovers(s) != 0 && await_progress(asked_ms, s->chore.progress_ms, NULL) == FLUSH_PENDING)
+	if (repo_schedule_leftovers(s) != 0 && await_progress(asked_ms, s->chore.progress_ms, NULL) == FLUSH_PENDING)
 		return FLUSH_PENDING;
 	return outcome;
 }
@@ -92,7 +94,7 @@ bool repo_flush_all(int64_t asked_ms)
 	bool is_pending = repo_flush("", asked_ms, &e) == FLUSH_PENDING;
 
 	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++)
-		if (repo_primary(g->name) != NULL && repo_flush(g->name, asked_ms, &e) == FLUSH_PENDING)
+		if (repo_primary(repo_subject(g->name)) != NULL && repo_flush(g->name, asked_ms, &e) == FLUSH_PENDING)
 			is_pending = true;
 	if (!is_pending && e.code != ERR_OK)
 		log_warn("backup", "the last changes before this shutdown were not backed up: %s", e.text);

@@ -1,13 +1,13 @@
 #include "core/backup/repo_init.h"
 
 #include "core/backup/repo.h"
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_ticket.h"
 #include "core/base/object.h"
 #include "core/base/random.h"
 #include "core/config/policy.h"
 #include "core/crypto/repository.h"
 #include "core/host/nodes.h"
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_ticket.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 
@@ -44,6 +44,18 @@ static struct repo_subject *subject_in_turn(void)
 	return group != NULL ? group : repo_subject("");
 }
 
+/* For the new settings, which are not in effect yet. */
+static struct backup_order *new_order(const struct repo_subject *s, enum backup_op op)
+{
+	struct backup_order *order = repo_order(s, op);
+
+	str_copy(order->token, sizeof order->token, object_text(init.settings, "token"));
+	backup_repo_set(&order->repo, NULL);
+	order->repo = repository_for(object_text(init.settings, "repository"), json_object_get(init.settings, "credentials"),
+	                             s->name);
+	return order;
+}
+
 static enum step_outcome follow(struct err *e)
 {
 	enum step_outcome outcome;
@@ -55,7 +67,7 @@ static enum step_outcome follow(struct err *e)
 		return outcome;
 	if (outcome == STEP_WAITING)
 		(void)err_set(e, ERR_REFUSED, "the repository did not respond");
-	(void)err_wrap(e, "%s", repo_label(init.run.task->group));
+	(void)err_wrap(e, "%s", repo_subject(init.run.group)->label);
 	init.code = e->code;
 	return outcome == STEP_WAITING ? STEP_WAITING : STEP_FAILED;
 }
@@ -64,27 +76,27 @@ static enum step_outcome open_store(void *owner, struct err *e)
 {
 	(void)owner;
 	if (init.job.is_first_call && init.must_exist && init.turn == 0 && subject_in_turn() != NULL)
-		repo_run_start(&init.run, "", LANE_BACKUP_INIT, node_bit(repo_writer("")),
-		               repo_order(init.settings, "", "list"));
+		repo_run_start(&init.run, repo_context(), "", LANE_BACKUP_INIT, node_bit(repo_writer(repo_subject(""))),
+		               new_order(repo_subject(""), BACKUP_OP_LIST));
 	return follow(e);
 }
 
 static enum step_outcome create_repository(void *owner, struct err *e)
 {
 	struct repo_subject *s = subject_in_turn();
-	json_t *order;
+	struct backup_order *order;
 
 	(void)owner;
 	if (!init.job.is_first_call || s == NULL)
 		return follow(e);
 	init.subject = s;
 	s->is_in_init = true;
-	repo_abandon(s, &s->logs);
-	order = repo_order(init.settings, s->name, "init");
+	repo_abandon(s, &s->shipping.run);
+	order = new_order(s, BACKUP_OP_INIT);
 	repo_ticket_add(s, order);
-	json_object_set_new(order, "take_over", json_boolean(init.is_forced));
-	json_object_set_new(order, "unlock", json_boolean(init.is_forced && !repo_is_on()));
-	repo_run_start(&init.run, s->name, LANE_BACKUP_INIT, node_bit(repo_writer(s->name)), order);
+	order->may_take_over = init.is_forced;
+	order->may_unlock = init.is_forced && !repo_is_on(repo_context());
+	repo_run_start(&init.run, repo_context(), s->name, LANE_BACKUP_INIT, node_bit(repo_writer(s)), order);
 	return follow(e);
 }
 
@@ -95,8 +107,8 @@ static enum step_outcome check_other_nodes(void *owner, struct err *e)
 	(void)owner;
 	if (init.job.is_first_call && s != NULL) {
 		json_object_set_new(json_object_get(init.settings, "checked"), s->name, json_true());
-		repo_run_start(&init.run, s->name, LANE_BACKUP_INIT, repo_nodes(s->name) & ~node_bit(repo_writer(s->name)),
-		               repo_order(init.settings, s->name, "check"));
+		repo_run_start(&init.run, repo_context(), s->name, LANE_BACKUP_INIT, repo_nodes(s) & ~node_bit(repo_writer(s)),
+		               new_order(s, BACKUP_OP_CHECK));
 	}
 	return follow(e);
 }
@@ -161,7 +173,7 @@ static const struct job_type init_type = {.steps = steps, .check = require_leade
 void repo_init_tick(void)
 {
 	if (this_node->leadership != LEADERSHIP_REFRESHING)
-		job_tick(&init.job, job_rows_now());
+		job_tick(&init.job, repo_context()->time);
 }
 
 /* --- the request --- */
@@ -203,7 +215,8 @@ static int check_cluster(const char *address, struct err *e)
 	if (repo_init_is_running())
 		return err_set(e, ERR_REFUSED, "another `backup init` is in progress");
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
-		if (node != this_node->self && nodes_is_member(node_name(node)) && (repo_nodes("") & node_bit(node)) == 0 &&
+		if (node != this_node->self && nodes_is_member(node_name(node)) &&
+		    (repo_nodes(repo_subject("")) & node_bit(node)) == 0 &&
 		    strcmp(this_node->config->nodes[node].role, "arbiter") != 0)
 			return err_set(e, ERR_REFUSED, "node %s is offline, and every data node must check the repository",
 			               node_name(node));

@@ -3,11 +3,13 @@
 #ifndef JOBS_REPO_JOBS_H
 #define JOBS_REPO_JOBS_H
 
-#include "core/backup/repo.h"
+#include "core/backup/repo_subject.h"
 
-void repo_jobs_tick(void);
-/* For the running job of a subject that has just been loaded. */
-void repo_jobs_resume(struct repo_subject *s);
+/* Fills a zeroed subject from its stored rows, which may be NULL, and resumes its job. group: NULL for the store. */
+void repo_jobs_load(struct repo_subject *s, struct repo_context *c, const char *group, struct job_saving *saving,
+                    const json_t *state, const json_t *tickets);
+/* Ends its workers, except one that the next controller can adopt, and frees what it owns. The view is not used. */
+void repo_jobs_unload(struct repo_subject *s);
 
 /* Whether a job of this kind can begin. Scheduled jobs do not block it. */
 int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct err *e) MUST_USE;
@@ -17,11 +19,12 @@ int64_t repo_jobs_add(struct repo_subject *s, const struct repo_details *details
 int repo_jobs_check_cancel(const struct repo_subject *s, struct err *e) MUST_USE;
 void repo_jobs_cancel(struct repo_subject *s);
 
-/* The online nodes that have a restore's files which are no longer needed. */
-node_set repo_jobs_leftovers(const struct repo_subject *s);
-
-/* The running job with its progress; NULL: none. Returned: json_decref. */
-json_t *repo_jobs_progress(const struct repo_subject *s);
+/* Whether its running or last job is a restore or an upgrade. */
+bool repo_jobs_replaces_data(const struct repo_subject *s);
+/* Restored data that does not come up can be replaced by another restore. */
+bool repo_jobs_is_switch_failing(const struct repo_subject *s);
+/* The `leave` of each job type. */
+void repo_jobs_leave(void *owner, bool is_done);
 
 /* The error of the last job of this kind that succeeded or failed; NULL: there is none. */
 const char *repo_jobs_failure(const struct repo_subject *s, enum repo_kind kind);

@@ -1,12 +1,8 @@
 #include "core/backup/repo_logs.h"
 
 #include "core/backup/repo_ticket.h"
-#include "core/base/clock.h"
-#include "core/base/log.h"
-#include "core/base/object.h"
-#include "core/leader/leadership.h"
 
-#include <stdlib.h>
+#include <assert.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -16,243 +12,235 @@
 
 bool repo_logs_is_initialized(const struct repo_subject *s)
 {
-	return s->state.token[0] != '\0' && strcmp(s->state.token, object_text(repo_settings(), "token")) == 0;
+	return s->state.token[0] != '\0' && strcmp(s->state.token, s->context->settings.token) == 0;
 }
 
 bool repo_logs_is_serving(const struct repo_subject *s)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
-	const struct instance_report *r = repo_primary(s->name);
+	const struct group_record *g = repo_group(s);
+	const struct instance_report *r = repo_primary(s);
 
 	return g == NULL || (g->state == STATE_STEADY && r != NULL && r->process == PROC_RUNNING && r->role == ROLE_PRIMARY);
 }
 
 bool repo_logs_needs_base(const struct repo_subject *s)
 {
-	return s->name[0] != '\0' && repo_is_on() && repo_logs_is_serving(s) && s->round_error.code == ERR_OK &&
-	       json_is_true(json_object_get(s->summary, "needs_base"));
+	return !s->is_store && repo_is_on(s->context) && repo_logs_is_serving(s) && s->shipping.error.code == ERR_OK &&
+	       repo_summary(s)->needs_base;
 }
 
-const json_t *repo_logs_range(const struct repo_subject *s)
+const struct backup_range *repo_logs_range(const struct repo_subject *s)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
-	const json_t *ranges = json_object_get(s->summary, "ranges");
+	const struct group_record *g = repo_group(s);
 
-	for (size_t i = json_array_size(ranges); g != NULL && i-- > 0;)
-		if ((uint64_t)object_number(json_array_get(ranges, i), "history") == g->history)
-			return json_array_get(ranges, i);
-	return NULL;
+	return g != NULL ? backup_summary_range(s->summary, (int64_t)g->history) : NULL;
 }
 
-void repo_logs_add_unlock(const struct repo_subject *s, json_t *order)
+void repo_logs_add_unlock(const struct repo_subject *s, struct backup_order *order)
 {
-	json_object_set_new(order, "unlock", json_boolean(clock_now_ms() >= s->quiet_ms));
+	order->may_unlock = repo_is_quiet(s);
 }
 
 bool repo_logs_is_expiry_due(const struct repo_subject *s)
 {
-	int64_t every_ms = MIN(repo_duration_ms("keep") / 2, EXPIRY_MS);
+	int64_t every_ms = MIN(s->context->settings.keep_ms / 2, EXPIRY_MS);
 
-	if (s->state.expired_at == 0 || clock_now_ms() < s->quiet_ms || repo_is_being_read(s))
+	if (s->state.expired_at == 0 || !repo_is_quiet(s) || repo_is_being_read(s))
 		return false;
-	if (s->round_error.code != ERR_OK || s->expiry_error.code != ERR_OK || s->sweep_error.code != ERR_OK)
-		every_ms = MIN(every_ms, RETRY_ROUNDS * repo_duration_ms("log_interval"));
-	return s->is_expiry_wanted || job_has_passed(s->state.expired_at, every_ms, clock_wall_ms());
+	if (s->shipping.error.code != ERR_OK || s->expiry.logs_error.code != ERR_OK || s->expiry.sweep_error.code != ERR_OK)
+		every_ms = MIN(every_ms, RETRY_ROUNDS * s->context->settings.log_interval_ms);
+	return s->expiry.is_wanted || job_has_passed(s->state.expired_at, every_ms, repo_wall_ms(s));
 }
 
 static void note_expiry(struct repo_subject *s)
 {
-	job_calendar_advance(&s->state.calendar, repo_duration_ms("keep"), job_rows_now());
-	s->state.expired_at = clock_wall_ms();
-	job_mark_unsaved(&s->row.saving);
+	job_calendar_advance(&s->state.calendar, s->context->settings.keep_ms, s->context->time);
+	s->state.expired_at = repo_wall_ms(s);
+	job_mark_unsaved(s->state.job.saving);
 }
 
-void repo_logs_add_expiry(struct repo_subject *s, json_t *order)
+void repo_logs_add_expiry(struct repo_subject *s, struct backup_order *order)
 {
+	assert(!repo_is_being_read(s));
 	note_expiry(s);
-	s->is_expiry_wanted = false;
-	json_object_update_new(order, json_pack("{s:I,s:I,s:b}", "keep_ms", (json_int_t)repo_duration_ms("keep"), "now",
-	                                        (json_int_t)s->state.calendar.at, "spoiling", s->repair == REPAIR_SPOILT));
+	s->expiry.is_wanted = false;
+	order->has_expiry = true;
+	order->keep_ms = s->context->settings.keep_ms;
+	order->now_ms = s->state.calendar.at;
+	order->is_spoiling = s->backup.repair == REPAIR_SPOILT;
 }
 
-void repo_logs_take_findings(struct repo_subject *s, const json_t *answer)
+void repo_logs_take_findings(struct repo_subject *s, const struct backup_answer *answer)
 {
-	struct buf text = {0};
-
-	if (json_is_true(json_object_get(answer, "recorded")))
+	if (answer->is_recorded)
 		repo_logs_request(s);
-	if (json_object_get(answer, "found") == NULL)
-		return;
-	buf_printf(&text, "the backup repository of %s was damaged, and its index was rebuilt: %s", repo_label(s->name),
-	           object_text(answer, "found"));
-	job_rows_add_event(&s->row, true, text.data);
-	buf_done(&text);
+	if (answer->found[0] != '\0')
+		repo_report(s, REPO_EVENT_WARNING, "the backup repository of %s was damaged, and its index was rebuilt: %s",
+		            s->label, answer->found);
 }
 
-void repo_logs_take_summary(struct repo_subject *s, const json_t *answer)
+void repo_logs_take_summary(struct repo_subject *s, const struct backup_answer *answer)
 {
-	if (json_object_get(answer, "summary") == NULL)
-		return;
-	json_decref(s->summary);
-	s->summary = json_incref(json_object_get(answer, "summary"));
+	if (answer->summary != NULL)
+		backup_summary_set(&s->summary, answer->summary);
 }
 
 unsigned repo_logs_request(struct repo_subject *s)
 {
-	return ++s->requests;
+	return ++s->shipping.requests;
 }
 
 static bool has_logs(const struct repo_subject *s)
 {
-	return ctl_find_group(leader_view(), s->name) != NULL && repo_is_on() && repo_logs_is_initialized(s);
+	return repo_group(s) != NULL && repo_is_on(s->context) && repo_logs_is_initialized(s);
 }
 
 static bool has_stopped_primary(const struct repo_subject *s)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
-	const struct instance_report *r = repo_primary(s->name);
+	const struct group_record *g = repo_group(s);
+	const struct instance_report *r = repo_primary(s);
 
 	return r != NULL && r->process == PROC_STOPPED && (g->state == STATE_STOPPED || g->state == STATE_REMOVING);
 }
 
 bool repo_logs_can_answer(const struct repo_subject *s)
 {
-	return !has_logs(s) || repo_logs_is_serving(s) || has_stopped_primary(s) || s->salvage != 0;
+	return !has_logs(s) || repo_logs_is_serving(s) || has_stopped_primary(s) || s->shipping.salvage != 0;
 }
 
-static void add_origin(const struct repo_subject *s, json_t *order)
+static void start_holding(struct repo_subject *s, node_set replicas)
 {
-	char *text = json_dumps(s->state.origin, JSON_COMPACT);
+	struct backup_order *order = repo_order(s, BACKUP_OP_HOLD);
 
-	if (text != NULL && repo_logs_range(s) == NULL)
-		json_object_set_new(order, "origin", json_string(text));
-	free(text);
+	backup_summary_set(&order->summary, s->summary);
+	repo_run_start(&s->shipping.holds, s->context, s->name, LANE_BACKUP_HOLD, replicas, order);
 }
 
 static void start_shipping(struct repo_subject *s, const struct group_record *g)
 {
-	json_t *order = repo_order(repo_settings(), s->name, "logs"), *hold = repo_order(repo_settings(), s->name, "hold");
-	bool is_salvage = s->salvage != 0 && !repo_logs_is_serving(s), is_stopped = is_salvage || has_stopped_primary(s);
-	bool is_requested = s->answered < s->requests;
+	struct backup_order *order = repo_order(s, BACKUP_OP_LOGS);
+	struct repo_shipping *shipping = &s->shipping;
 
-	if (s->is_summary_exact && s->round_epoch == g->epoch && !is_salvage)
-		json_object_set(order, "summary", s->summary);
-	if (is_stopped)
-		json_object_update_new(order, json_pack("{s:b,s:b}", "stopped", true, "salvage", is_salvage));
-	if (is_requested)
-		json_object_set_new(order, "requested", json_true());
-	if (!is_requested && clock_now_ms() - s->asked_ms < REST_ROUNDS * repo_duration_ms("log_interval"))
-		json_object_set_new(order, "may_rest", json_true());
+	assert(shipping->run.task == NULL && s->tickets.next == TICKET_READY);
+	order->is_salvage = shipping->salvage != 0 && !repo_logs_is_serving(s);
+	order->is_stopped = order->is_salvage || has_stopped_primary(s);
+	order->is_requested = shipping->answered < shipping->requests;
+	if (shipping->is_summary_exact && shipping->epoch == g->epoch && !order->is_salvage)
+		backup_summary_set(&order->summary, s->summary);
+	if (!order->is_requested && repo_now_ms(s) - shipping->asked_ms < REST_ROUNDS * s->context->settings.log_interval_ms)
+		order->may_rest = true;
 	else
-		s->asked_ms = clock_now_ms();
-	if ((!is_requested || s->repair != REPAIR_NONE) && repo_logs_is_expiry_due(s))
+		shipping->asked_ms = repo_now_ms(s);
+	if ((!order->is_requested || s->backup.repair != REPAIR_NONE) && repo_logs_is_expiry_due(s))
 		repo_logs_add_expiry(s, order);
-	json_object_set(order, "base", s->base);
-	add_origin(s, order);
+	backup_base_set(&order->base, s->backup.base);
+	if (repo_logs_range(s) == NULL)
+		order->origin = backup_target_format(s->state.origin);
 	repo_ticket_add(s, order);
-	json_object_set(hold, "summary", s->summary);
 	repo_logs_add_unlock(s, order);
-	s->is_summary_exact = !is_salvage;
-	s->released = 0;
-	repo_run_start(&s->logs, s->name, LANE_BACKUP_LOGS, is_salvage ? s->salvage : node_bit(g->primary), order);
-	if (is_stopped)
-		json_decref(hold);
-	else
-		repo_run_start(&s->holds, s->name, LANE_BACKUP_HOLD, repo_nodes(s->name) & ~node_bit(g->primary), hold);
+	shipping->is_summary_exact = !order->is_salvage;
+	shipping->released = 0;
+	repo_run_start(&shipping->run, s->context, s->name, LANE_BACKUP_LOGS,
+	               order->is_salvage ? shipping->salvage : node_bit(g->primary), order);
+	if (!order->is_stopped)
+		start_holding(s, repo_nodes(s) & ~node_bit(g->primary));
 }
 
 static void start_release(struct repo_subject *s)
 {
-	node_set nodes = repo_nodes(s->name) & ~s->released;
-	json_t *order;
+	node_set nodes = repo_nodes(s) & ~s->shipping.released;
+	struct backup_order *order;
 
-	if (nodes == 0 || strcmp(object_text(repo_settings(), "mode"), "stopped") != 0)
+	if (nodes == 0 || s->context->settings.mode != REPO_STOPPED)
 		return;
-	order = repo_order(repo_settings(), s->name, "hold");
-	json_object_set_new(order, "release", json_true());
-	repo_run_start(&s->holds, s->name, LANE_BACKUP_HOLD, nodes, order);
+	order = repo_order(s, BACKUP_OP_HOLD);
+	order->is_release = true;
+	repo_run_start(&s->shipping.holds, s->context, s->name, LANE_BACKUP_HOLD, nodes, order);
 }
 
 static void start_round(struct repo_subject *s, const struct group_record *g)
 {
-	bool is_wanted = s->answered < s->requests && repo_logs_can_answer(s), is_ready = repo_logs_is_initialized(s);
+	bool is_wanted = s->shipping.answered < s->shipping.requests && repo_logs_can_answer(s),
+	     is_ready = repo_logs_is_initialized(s);
 	bool can_ship = g != NULL && has_logs(s) && (is_wanted || repo_logs_is_serving(s));
 
-	if (!is_wanted && s->round_ms != 0 && clock_now_ms() - s->round_ms < repo_duration_ms("log_interval") &&
-	    !(can_ship && (s->round_epoch != g->epoch || (s->is_expiry_wanted && repo_logs_is_expiry_due(s)))))
+	if (!is_wanted && s->shipping.round_ms != 0 &&
+	    repo_now_ms(s) - s->shipping.round_ms < s->context->settings.log_interval_ms &&
+	    !(can_ship && (s->shipping.epoch != g->epoch || (s->expiry.is_wanted && repo_logs_is_expiry_due(s)))))
 		return;
 	if (can_ship && !repo_ticket_is_ready(s))
 		return;
-	s->round_ms = clock_now_ms();
-	s->answering = is_wanted ? s->requests : s->answered;
+	s->shipping.round_ms = repo_now_ms(s);
+	s->shipping.answering = is_wanted ? s->shipping.requests : s->shipping.answered;
 	if (can_ship) {
 		start_shipping(s, g);
-		s->round_epoch = g->epoch;
+		s->shipping.epoch = g->epoch;
 		return;
 	}
 	if (g != NULL)
 		start_release(s);
-	s->is_summary_exact = false;
-	if (is_wanted || (s->summary == NULL && (is_ready || !repo_is_on())))
-		repo_run_start(&s->logs, s->name, LANE_BACKUP_LOGS, node_bit(repo_writer(s->name)),
-		               repo_order(repo_settings(), s->name, "list"));
+	s->shipping.is_summary_exact = false;
+	if (is_wanted || (s->summary == NULL && (is_ready || !repo_is_on(s->context))))
+		repo_run_start(&s->shipping.run, s->context, s->name, LANE_BACKUP_LOGS, node_bit(repo_writer(s)),
+		               repo_order(s, BACKUP_OP_LIST));
 }
 
 /* Earlier releases expire only in a round that succeeds, and do not say so. */
-static void take_expiry(struct repo_subject *s, const json_t *answer, bool is_shipped)
+static void take_expiry(struct repo_subject *s, const struct backup_answer *answer, bool is_shipped)
 {
-	const char *error = object_text(answer, "expiry_error");
+	const char *error = answer->expiry_error;
 
-	if (json_object_get(s->logs.order, "keep_ms") == NULL || (!is_shipped && json_object_get(answer, "expired") == NULL))
+	if (!s->shipping.run.order->has_expiry || (!is_shipped && !answer->has_expired))
 		return;
 	repo_logs_take_findings(s, answer);
-	s->is_sweep_due = true;
-	s->expiry_error = (struct err)ERR_INIT;
+	s->expiry.is_sweep_due = true;
+	s->expiry.logs_error = (struct err)ERR_INIT;
 	if (error[0] != '\0')
-		(void)err_set(&s->expiry_error, ERR_IO, "%s", error);
+		(void)err_set(&s->expiry.logs_error, ERR_IO, "%s", error);
 }
 
 static bool is_obsolete(const struct repo_subject *s, const struct group_record *g)
 {
-	if (g->epoch != s->round_epoch || !repo_is_on())
+	if (g->epoch != s->shipping.epoch || !repo_is_on(s->context))
 		return true;
-	if (json_object_get(s->logs.order, "stopped") != NULL)
-		return !has_stopped_primary(s) && (s->salvage == 0 || repo_logs_is_serving(s));
+	if (s->shipping.run.order->is_stopped)
+		return !has_stopped_primary(s) && (s->shipping.salvage == 0 || repo_logs_is_serving(s));
 	return g->state != STATE_STEADY;
 }
 
 static void follow_round(struct repo_subject *s, const struct group_record *g)
 {
 	struct err e = ERR_INIT;
-	enum step_outcome outcome = repo_run_poll(&s->logs, &e);
-	bool is_shipping = strcmp(object_text(s->logs.order, "op"), "logs") == 0;
-	int64_t limit_ms = repo_duration_ms("stall_limit"), begun_ms = s->logs.begun_ms;
+	enum step_outcome outcome = repo_run_poll(&s->shipping.run, &e);
+	bool is_shipping = s->shipping.run.order->op == BACKUP_OP_LOGS;
+	int64_t limit_ms = s->context->settings.stall_limit_ms, begun_ms = s->shipping.run.begun_ms;
 
 	if (g != NULL && is_shipping && is_obsolete(s, g)) {
-		repo_abandon(s, &s->logs);
-		s->round_ms = 0;
+		repo_abandon(s, &s->shipping.run);
+		s->shipping.round_ms = 0;
 		return;
 	}
-	if (outcome == STEP_WAITING && clock_now_ms() - repo_run_progress_ms(&s->logs) < limit_ms)
+	if (outcome == STEP_WAITING && repo_now_ms(s) - repo_run_progress_ms(&s->shipping.run) < limit_ms)
 		return;
 	if (outcome == STEP_WAITING)
 		(void)err_set(&e, ERR_REFUSED, "the repository did not respond within %d s", (int)(limit_ms / 1000));
-	take_expiry(s, s->logs.task->report, outcome == STEP_DONE);
+	take_expiry(s, repo_run_answer(&s->shipping.run), outcome == STEP_DONE);
 	if (outcome == STEP_DONE) {
-		repo_logs_take_summary(s, s->logs.task->report);
+		repo_logs_take_summary(s, repo_run_answer(&s->shipping.run));
 		if (is_shipping)
-			repo_ticket_spend(s, s->logs.task->report);
-		repo_run_end(&s->logs);
-		s->shipped_ms = clock_now_ms();
+			repo_ticket_spend(s, repo_run_answer(&s->shipping.run));
+		repo_run_end(&s->shipping.run);
+		s->shipping.shipped_ms = repo_now_ms(s);
 	} else {
-		if (strcmp(e.text, s->round_error.text) != 0)
-			log_warn("backup", "%s: %s", repo_label(s->name), e.text);
-		repo_abandon(s, &s->logs);
+		if (strcmp(e.text, s->shipping.error.text) != 0)
+			repo_report(s, REPO_LOG_WARNING, "%s: %s", s->label, e.text);
+		repo_abandon(s, &s->shipping.run);
 	}
-	s->round_error = e;
-	if (s->answering > s->answered)
-		s->answered_ms = begun_ms;
-	s->answered = s->answering;
+	assert(s->shipping.answered <= s->shipping.answering && s->shipping.answering <= s->shipping.requests);
+	s->shipping.error = e;
+	if (s->shipping.answering > s->shipping.answered)
+		s->shipping.answered_ms = begun_ms;
+	s->shipping.answered = s->shipping.answering;
 }
 
 /* A new replica lacks the logs from before its copy, so they are shipped before it can become the primary. */
@@ -261,41 +249,40 @@ static void follow_copies(struct repo_subject *s, const struct group_record *g)
 	node_set copying = 0;
 	size_t index = 0;
 
-	while (ctl_group(leader_view(), index) != g)
+	while (ctl_group(s->context->view, index) != g)
 		index++;
 	for (int node = 0; node < MAX_NODES; node++) {
 		const struct instance_report *r =
-		        (g->instances & node_bit(node)) != 0 ? ctl_instance(leader_view(), index, node) : NULL;
+		        (g->instances & node_bit(node)) != 0 ? ctl_instance(s->context->view, index, node) : NULL;
 
 		if (r != NULL && strcmp(r->verb, "rebuild") == 0)
 			copying |= node_bit(node);
 	}
-	if ((s->copying & ~copying) != 0)
-		s->round_ms = 0;
-	s->copying = copying;
+	if ((s->shipping.copying & ~copying) != 0)
+		s->shipping.round_ms = 0;
+	s->shipping.copying = copying;
 }
 
 void repo_logs_tick(struct repo_subject *s)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	const struct group_record *g = repo_group(s);
 	struct err ignored = ERR_INIT; /* a replica that is down must not stop the others; the next round tries again */
 
-	if (s->holds.task != NULL && repo_run_poll(&s->holds, &ignored) == STEP_DONE) {
-		if (json_is_true(json_object_get(s->holds.order, "release")))
-			s->released |= s->holds.task->nodes;
-		repo_run_end(&s->holds);
+	if (s->shipping.holds.task != NULL && repo_run_poll(&s->shipping.holds, &ignored) == STEP_DONE) {
+		if (s->shipping.holds.order->is_release)
+			s->shipping.released |= s->shipping.holds.nodes;
+		repo_run_end(&s->shipping.holds);
 	}
 	if (s->state.expired_at == 0 && repo_logs_is_initialized(s))
 		note_expiry(s);
 	if (repo_logs_is_serving(s))
-		s->serving_ms = clock_now_ms();
-	if (job_rows_check_group(s->name, NULL) != ERR_OK)
-		s->stopped_ms = s->shipped_ms = clock_now_ms();
+		s->shipping.serving_ms = repo_now_ms(s);
+	if (repo_check_group(repo_group(s), NULL) != ERR_OK)
+		s->shipping.stopped_ms = s->shipping.shipped_ms = repo_now_ms(s);
 	if (g != NULL)
 		follow_copies(s, g);
-	if (s->logs.task != NULL)
+	if (s->shipping.run.task != NULL)
 		follow_round(s, g);
-	else if (s->round_error.code == ERR_OK || clock_now_ms() >= s->quiet_ms /* so that it may unlock */ ||
-	         has_stopped_primary(s))
+	else if (s->shipping.error.code == ERR_OK || repo_is_quiet(s) /* so that it may unlock */ || has_stopped_primary(s))
 		start_round(s, g);
 }

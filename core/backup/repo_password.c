@@ -1,13 +1,14 @@
 #include "core/backup/repo_password.h"
 
-#include "core/backup/repo_access.h"
 #include "core/backup/repo_init.h"
-#include "core/backup/repo_logs.h"
+#include "core/backup/repo_tasks.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/crypto/repository.h"
 #include "core/host/own_catalog.h"
+#include "core/backup/repo_access.h"
+#include "core/backup/repo_logs.h"
 #include "core/leader/decisions.h"
 #include "core/leader/leadership.h"
 #include "core/link/message.h"
@@ -16,6 +17,7 @@
 #include "core/records/txn.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -62,17 +64,17 @@ static int check_cluster(struct err *e)
 {
 	const struct repo_subject *s;
 
-	if (repo_require_upgrade(NULL) != ERR_OK)
+	if (repo_require_upgrade(repo_context(), NULL) != ERR_OK)
 		return err_set(e, ERR_REFUSED,
 		               "the password cannot be changed until all nodes are upgraded: see `mha-shell store status`");
-	if (!repo_is_on() && change() == NULL)
+	if (!repo_is_on(repo_context()) && change() == NULL)
 		return err_set(e, ERR_REFUSED,
 		               "backups are turned off: run `mha-shell backup init` with the present password first");
 	if (repo_init_is_running())
 		return err_set(e, ERR_REFUSED, "`backup init` is in progress");
 	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
-		if (s->round_error.code == ERR_EXISTS) /* a clone would lock its original out */
-			return err_set(e, ERR_REFUSED, "%s", s->round_error.text);
+		if (s->shipping.error.code == ERR_EXISTS) /* a clone would lock its original out */
+			return err_set(e, ERR_REFUSED, "%s", s->shipping.error.text);
 	return ERR_OK;
 }
 
@@ -124,49 +126,61 @@ static void forget_owners(void)
 /* After a failure the next node tries, because this one may lack the repository or a group's OS user. */
 static void start_listing(void)
 {
-	node_set nodes = repo_nodes("") | node_bit(this_node->self);
-	json_t *order = repo_order(repo_settings(), "", "owners");
+	node_set nodes = repo_nodes(repo_subject("")) | node_bit(this_node->self);
+	struct backup_order *order = repo_order(repo_subject(""), BACKUP_OP_OWNERS);
 
 	while ((nodes & node_bit(pass.node)) == 0)
 		pass.node = (pass.node + 1) % MAX_NODES;
 	pass.subject[0] = '\0';
 	repo_access_add_name(repo_subject(""), order);
-	json_object_set_new(order, "groups", known_groups());
-	repo_run_start(&pass.run, "", LANE_BACKUP_KEYS, node_bit(pass.node), order);
+	order->groups = known_groups();
+	repo_run_start(&pass.run, repo_context(), "", LANE_BACKUP_KEYS, node_bit(pass.node), order);
 }
 
-/* Returned: json_decref. */
-static json_t *repository_with(const char *name, const char *password)
+/* Returned: backup_repo_set(&p, NULL). */
+static struct backup_repo *repository_with(const char *name, const char *password)
 {
 	json_auto_t *copy = json_copy(credentials());
 
 	json_object_set_new(copy, PASSWORD, json_string(password));
-	return repository_of(object_text(repo_settings(), "repository"), copy, name);
+	return repository_for(object_text(repo_settings(), "repository"), copy, name);
 }
 
 static bool is_idle(const struct repo_subject *s)
 {
-	return s->run.task == NULL && s->logs.task == NULL && clock_now_ms() >= s->quiet_ms && !repo_is_being_read(s);
+	return s->run.task == NULL && s->shipping.run.task == NULL && repo_is_quiet(s) && !repo_is_being_read(s);
 }
 
 /* No worker still needs a retired password or holds a lock, and no new one gets its order until this one has ended. */
 static void start_rekeying(const struct repo_subject *s)
 {
-	json_t *order = repo_order(repo_settings(), "", "rekey"), *others = json_array(), *value;
-	json_t *repo = repository_with(s->name, object_text(change(), "wanted"));
-	const char *retired, *part = object_number(pass.finished, s->name) == 0 ? "logs" : "base";
+	struct backup_order *order = repo_order(repo_subject(""), BACKUP_OP_REKEY);
+	json_t *retired = json_object_get(change(), "retired"), *value;
+	const char *password, *part = object_number(pass.finished, s->name) == 0 ? "logs" : "base";
+	struct buf address = {0};
 
-	repo_run_defer(object_text(repo, "address"));
-	if (s->name[0] != '\0')
-		json_object_set_new(repo, "address", json_sprintf("%s/%s", object_text(repo, "address"), part));
-	json_object_foreach(json_object_get(change(), "retired"), retired, value)
-	{
-		assert(strcmp(retired, object_text(change(), "wanted")) != 0);
-		json_array_append_new(others, repository_with(s->name, retired));
+	backup_repo_set(&order->repo, NULL);
+	order->repo = repository_with(s->name, object_text(change(), "wanted"));
+	repo_tasks_defer(order->repo->address);
+	if (!s->is_store) {
+		buf_printf(&address, "%s/%s", order->repo->address, part);
+		backup_text_set(&order->repo->address, address.data);
+		buf_done(&address);
 	}
-	json_object_update_new(order, json_pack("{s:o,s:o,s:b,s:b,s:b}", "repo", repo, "others", others, "remove",
-	                                        is_removing(), "required", repo_logs_is_initialized(s), "unlock", true));
-	repo_run_start(&pass.run, object_text(pass.owners, s->name), LANE_BACKUP_KEYS, node_bit(pass.node), order);
+	order->others = mem_alloc((json_object_size(retired) + 1) * sizeof *order->others);
+	json_object_foreach(retired, password, value)
+	{
+		struct backup_repo *other = repository_with(s->name, password);
+
+		assert(strcmp(password, object_text(change(), "wanted")) != 0);
+		order->others[order->other_count++] = *other; /* takes its texts */
+		free(other);
+	}
+	order->must_remove = is_removing();
+	order->is_required = repo_logs_is_initialized(s);
+	order->may_unlock = true;
+	repo_run_start(&pass.run, repo_context(), object_text(pass.owners, s->name), LANE_BACKUP_KEYS, node_bit(pass.node),
+	               order);
 }
 
 /* The store gets a key last and loses one first, so a password that can begin a rebuild opens every group. It also ends each
@@ -226,7 +240,7 @@ static enum step_outcome list_owners(void *owner, struct err *e)
 	}
 	outcome = follow(e);
 	if (outcome == STEP_DONE)
-		pass.owners = json_incref(json_object_get(pass.run.task->report, "groups"));
+		pass.owners = json_incref(repo_run_answer(&pass.run)->groups);
 	return outcome;
 }
 
@@ -299,7 +313,7 @@ static void leave_step(void *owner, bool is_done)
 	(void)owner;
 	(void)is_done;
 	repo_run_end(&pass.run);
-	repo_run_defer(NULL);
+	repo_tasks_defer(NULL);
 }
 
 static void schedule_retry(void *owner)
@@ -308,11 +322,11 @@ static void schedule_retry(void *owner)
 	if (pass.job.record.result != JOB_FAILED)
 		return;
 	str_copy(pass.failed, sizeof pass.failed, pass.subject);
-	(void)err_set(&pass.error, ERR_REFUSED, "%s: %s", repo_label(pass.subject), pass.job.record.error);
+	(void)err_set(&pass.error, ERR_REFUSED, "%s: %s", repo_subject(pass.subject)->label, pass.job.record.error);
 	log_warn("backup", "could not change the password: %s -> retrying", pass.error.text);
 	pass.failures++;
 	pass.retry_ms = pass.job.now_ms + MIN((int64_t)pass.failures * RETRY_MS, RETRY_MAX_MS);
-	if (pass.run.task != NULL && object_text(pass.run.task->report, "error")[0] == '\0') /* it may still run */
+	if (pass.run.task != NULL && repo_run_answer(&pass.run)->error[0] == '\0') /* it may still run */
 		pass.retry_ms += TASK_SILENCE_MS;
 	pass.node = (pass.node + 1) % MAX_NODES;
 	forget_owners();
@@ -344,7 +358,7 @@ static void begin_pass(const json_t *with)
 
 void repo_password_tick(void)
 {
-	struct job_time t = job_rows_now();
+	struct job_time t = repo_context()->time;
 	struct err e = ERR_INIT;
 
 	if (!node_has_generation() && pass.credentials != NULL)
@@ -362,7 +376,7 @@ void repo_password_tick(void)
 
 void repo_password_problem(struct buf *ret)
 {
-	if (change() != NULL && pass.failures >= MAX(2, __builtin_popcount(repo_nodes(""))))
+	if (change() != NULL && pass.failures >= MAX(2, __builtin_popcount(repo_nodes(repo_subject("")))))
 		buf_printf(ret, "the change of the password is unfinished: %s", pass.error.text);
 }
 

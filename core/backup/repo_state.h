@@ -1,8 +1,10 @@
 /* What the store keeps about the backups of the store or of a group, and its JSON form. The keys are those of earlier releases,
  * and a job has the same form in the API. */
-#ifndef BACKUP_REPO_STATE_H
-#define BACKUP_REPO_STATE_H
+#ifndef JOBS_REPO_STATE_H
+#define JOBS_REPO_STATE_H
 
+#include "core/config/config.h"
+#include "core/ipc/backup_msg.h"
 #include "core/jobs/data/restore_job.h"
 
 #include <jansson.h>
@@ -14,9 +16,9 @@ enum repo_kind { REPO_BACKUP, REPO_DRILL, REPO_RESTORE, REPO_EXPORT, REPO_UPGRAD
 /* What a job has besides its record. */
 struct repo_details {
 	enum repo_kind kind;
-	char source[NAME_SIZE]; /* restore: the group whose backups it reads */
-	json_t *target;         /* restore: see repo_restore.h; owned */
-	char backup[64];        /* the name of the one that it has taken or used */
+	char source[NAME_SIZE];       /* restore: the group whose backups it reads */
+	struct backup_target *target; /* restore, export; owned */
+	char backup[64];              /* the name of the one that it has taken or used */
 	int64_t reached_at, commit_at, restore_ms;
 	int64_t attempts; /* restore of the store: under all controllers */
 	unsigned major;   /* upgrade: the new version */
@@ -36,11 +38,11 @@ struct repo_result {
 struct repo_worker {
 	int64_t task; /* 0: none */
 	int node;
-	char op[16];    /* of its order */
-	char phase[16]; /* its step is the first with this phase */
-	char token[40]; /* of the settings */
+	enum backup_op op; /* of its order */
+	char phase[16];    /* its step is the first with this phase */
+	char token[40];    /* of the settings */
 	int64_t started_at;
-	uint64_t epoch, staged_position; /* see struct repo_subject */
+	uint64_t epoch, staged_position; /* of struct repo_attempt and struct repo_restore */
 };
 
 struct repo_state {
@@ -55,24 +57,25 @@ struct repo_state {
 	struct repo_result last[REPO_KIND_COUNT];
 	int64_t ok_at[REPO_KIND_COUNT];
 
-	node_set staged; /* nodes that may have a restore's files */
-	int64_t undo;    /* the history that --undo restores */
-	json_t *origin;  /* the target that the present data was restored to, and when; owned */
+	node_set staged;              /* nodes that may have a restore's files */
+	int64_t undo;                 /* the history that --undo restores */
+	struct backup_target *origin; /* the target that the present data was restored to, and when; owned */
 	int64_t origin_at;
-	int64_t staged_undo;   /* the values of undo and origin after the running restore */
-	json_t *staged_target; /* owned */
-	char undo_backup[64];  /* of the store's last restore that has committed */
+	int64_t staged_undo;                 /* the values of undo and origin after the running restore */
+	struct backup_target *staged_target; /* owned */
+	char undo_backup[64];                /* of the store's last restore that has committed */
 };
 
 const char *repo_kind_name(enum repo_kind kind);
 
-/* Fills a zeroed state; row may be NULL. A running job must then be resumed. */
-void repo_state_read(const json_t *row, struct repo_state *ret);
+/* Fills a zeroed state; row may be NULL. A running job must then be resumed. A damaged row sets e, and is read as far as
+ * possible. */
+void repo_state_read(const struct config *c, const json_t *row, struct repo_state *ret, struct err *e);
 void repo_state_done(struct repo_state *s);
 /* Returned: json_decref. */
-json_t *repo_state_json(const struct repo_state *s);
-json_t *repo_state_job_json(const struct job_record *record, const struct repo_details *details);
+json_t *repo_state_json(const struct config *c, const struct repo_state *s);
+json_t *repo_state_job_json(const struct config *c, const struct job_record *record, const struct repo_details *details);
 /* {KIND: the job that ended last} */
-json_t *repo_state_last_json(const struct repo_state *s);
+json_t *repo_state_last_json(const struct config *c, const struct repo_state *s);
 
 #endif

@@ -95,10 +95,10 @@ static void compare(void *arg, const struct store_answer *got)
 
 /* The database mha changes all the time. A change that matters is audited, has an event, or is a role. A new controller
  * does not know what its predecessor had backed up. */
-bool repo_store_has_changed(void)
+bool repo_store_has_changed(const struct repo_subject *s)
 {
 	if (clock_now_ms() >= store.check_ms && records_can_look()) {
-		store.check_ms = clock_now_ms() + repo_duration_ms("log_interval");
+		store.check_ms = clock_now_ms() + s->context->settings.log_interval_ms;
 		records_look("SHOW mha.node", QUERY_MS, compare, &store.revision);
 		records_look("SELECT json_array((SELECT max(id) FROM audit WHERE status = 200), (SELECT max(id) FROM event), "
 		             "(SELECT generation FROM controller))",
@@ -139,11 +139,12 @@ static void dumped(const char *error, int64_t begun_at, int64_t dump_ms)
 	(void)err_set(&store.error, ERR_IO, "%s", error);
 }
 
-enum step_outcome repo_store_dump(bool is_first, struct err *e)
+enum step_outcome repo_store_dump(void *owner, struct err *e)
 {
+	const struct repo_subject *s = owner;
 	char path[PATH_MAX];
 
-	if (is_first)
+	if (s->state.job.is_first_call)
 		store.has_layout = store.is_started = false;
 	if (store.is_started && store.outcome == STEP_RETRY)
 		*e = store.error;
@@ -167,10 +168,11 @@ enum step_outcome repo_store_dump(bool is_first, struct err *e)
 	return STEP_WAITING;
 }
 
-void repo_store_add_dump(json_t *order)
+void repo_store_add_dump(const struct repo_subject *s, struct backup_order *order)
 {
-	json_object_set_new(order, "dir", json_string(files.dir));
-	json_object_set_new(order, "at", json_integer(store.dumped_at));
+	(void)s;
+	backup_text_set(&order->dir, files.dir);
+	order->at_ms = store.dumped_at;
 }
 
 void repo_store_note_change(void)

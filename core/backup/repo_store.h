@@ -7,13 +7,12 @@
 /* In the background. */
 void repo_store_remove_files(void);
 
-/* Call until it no longer returns STEP_WAITING; is_first begins again. */
-enum step_outcome repo_store_dump(bool is_first, struct err *e);
+step_fn repo_store_dump;
 
 /* Whether the store has changed since the last dump began. Checks once per log_interval. */
-bool repo_store_has_changed(void);
+bool repo_store_has_changed(const struct repo_subject *s);
 /* Completes the order that puts those files into the repository. */
-void repo_store_add_dump(json_t *order);
+void repo_store_add_dump(const struct repo_subject *s, struct backup_order *order);
 void repo_store_note_change(void);
 
 #endif

@@ -1,117 +1,139 @@
 #include "core/backup/repo_ticket.h"
 
-#include "core/base/clock.h"
-#include "core/base/object.h"
-#include "core/base/random.h"
-#include "core/leader/leadership.h"
-#include "core/node/node.h"
-#include "core/records/txn.h"
+#include "core/ipc/field_rows.h"
 
-#include <stdlib.h>
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
-#define COMMIT_MS  5000
 #define KEPT_MAX   16  /* after a stored batch: a deposed worker may still complete an upload */
 #define ISSUED_MAX 512 /* until the next one, any of them may be in the newest manifest */
 
-struct pending_ticket {
-	struct repo_subject *subject;
-	json_t *ticket;
+#define RECORD struct repo_tickets
+static const struct field ticket_fields[] = {
+        /* NOLINTNEXTLINE(bugprone-sizeof-expression) */
+        {ELEMENTS("issued", issued, LIST, count), .max = ISSUED_MAX, ALWAYS},
+        {FIELD("stored", stored, STRING)},
+        {FIELD("history", history, INT)},
+        {FIELD("node", node, STRING)},
+        {FIELD("abandoned", abandoned, INT)},
+        {0},
 };
+#undef RECORD
 
-static json_t *newest(const struct repo_subject *s)
+void repo_ticket_read(struct repo_subject *s, const json_t *row)
 {
-	const json_t *issued = json_object_get(s->tickets, "issued");
+	struct err e = ERR_INIT;
 
-	return json_array_get(issued, json_array_size(issued) - 1);
+	assert(s->tickets.issued == NULL);
+	if (fields_read(s->context->config, ticket_fields, row, &s->tickets, &e) != ERR_OK)
+		repo_report(s, REPO_LOG_WARNING, "the stored tickets of %s are damaged: %s", s->label, e.text);
 }
 
-static void committed(void *arg, const struct store_answer *got)
+json_t *repo_ticket_json(const struct repo_subject *s)
 {
-	struct pending_ticket *p = arg;
-
-	if (p->subject->ticket_state == TICKET_SAVING && newest(p->subject) == p->ticket)
-		p->subject->ticket_state = got->outcome == STORE_DONE ? TICKET_READY : TICKET_UNSAVED;
-	json_decref(p->ticket);
-	free(p);
+	return fields_json(ticket_fields, &s->tickets);
 }
 
-static void issue(struct repo_subject *s)
+static const char *newest(const struct repo_tickets *t)
 {
-	json_t *issued = json_object_get(s->tickets, "issued");
-	char ticket[17];
+	return t->count > 0 ? t->issued[t->count - 1] : "";
+}
 
-	random_hex(8, ticket);
-	json_array_append_new(issued, json_string(ticket));
-	if (json_array_size(issued) > ISSUED_MAX)
-		json_array_remove(issued, 0);
-	s->ticket_state = TICKET_UNSAVED;
+static void keep_newest(struct repo_tickets *t, size_t count)
+{
+	if (t->count <= count)
+		return;
+	memmove(t->issued, t->issued + (t->count - count), count * sizeof *t->issued);
+	t->count = count;
+}
+
+static void issue(struct repo_tickets *t, uint64_t random)
+{
+	t->issued = mem_resize(t->issued, (t->count + 1) * sizeof *t->issued);
+	snprintf(t->issued[t->count++], sizeof *t->issued, "%016" PRIx64, random);
+	keep_newest(t, ISSUED_MAX);
+	t->next = TICKET_UNSAVED;
+}
+
+void repo_ticket_saved(struct repo_subject *s, const char *ticket, bool is_committed)
+{
+	if (s->tickets.next == TICKET_SAVING && strcmp(newest(&s->tickets), ticket) == 0)
+		s->tickets.next = is_committed ? TICKET_READY : TICKET_UNSAVED;
 }
 
 int64_t repo_ticket_abandoned(const struct repo_subject *s)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
-	const char *node = object_text(s->tickets, "node");
-	int64_t history = object_number(s->tickets, "history");
+	const struct group_record *g = repo_group(s);
+	const struct repo_tickets *t = &s->tickets;
 
-	if (g == NULL || node[0] == '\0' || s->state.origin != NULL || group_awaits_restore(g))
+	if (g == NULL || t->node[0] == '\0' || s->state.origin != NULL || group_awaits_restore(g))
 		return REPO_NO_HISTORY;
-	if (history != (int64_t)g->history && (g->source == SOURCE_EMPTY || strcmp(node, node_name(g->primary)) != 0))
-		return history;
-	return object_number(s->tickets, "abandoned");
+	if (t->history != (int64_t)g->history &&
+	    (g->source == SOURCE_EMPTY || strcmp(t->node, repo_node_name(s->context, g->primary)) != 0))
+		return t->history;
+	return t->abandoned;
 }
 
 static void note_writer(struct repo_subject *s)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	const struct group_record *g = repo_group(s);
 
-	if (g != NULL)
-		json_object_update_new(s->tickets, json_pack("{s:I,s:I,s:s}", "abandoned", (json_int_t)repo_ticket_abandoned(s),
-		                                             "history", (json_int_t)g->history, "node", node_name(g->primary)));
+	if (g == NULL)
+		return;
+	s->tickets.abandoned = repo_ticket_abandoned(s);
+	s->tickets.history = (int64_t)g->history;
+	str_copy(s->tickets.node, sizeof s->tickets.node, repo_node_name(s->context, g->primary));
 }
 
 bool repo_ticket_is_ready(struct repo_subject *s)
 {
-	struct pending_ticket *p;
-	struct buf sql = {0};
+	struct repo_context *c = s->context;
+	struct repo_tickets *t = &s->tickets;
 
-	if (s->is_in_init || !node_is_controller())
+	if (s->is_in_init || !c->is_controller)
 		return false;
-	if (s->ticket_state == TICKET_NONE)
-		issue(s);
-	if (s->ticket_state != TICKET_UNSAVED)
-		return s->ticket_state == TICKET_READY;
-	p = mem_alloc(sizeof *p);
-	*p = (struct pending_ticket){s, json_incref(newest(s))};
-	s->ticket_state = TICKET_SAVING;
+	if (t->next == TICKET_NONE)
+		issue(t, c->effects->random(c));
+	if (t->next != TICKET_UNSAVED)
+		return t->next == TICKET_READY;
+	t->next = TICKET_SAVING;
 	note_writer(s);
-	txn_begin(&sql);
-	repo_put_tickets(&sql, s);
-	txn_commit(&sql, COMMIT_MS, committed, p);
+	c->effects->save_tickets(s, newest(t));
 	return false;
 }
 
-/* A takeover's ticket is the token of its settings. */
-void repo_ticket_add(const struct repo_subject *s, json_t *order)
+static void allow(struct backup_order *order, const char *ticket)
 {
-	json_t *tickets = json_copy(json_object_get(s->tickets, "issued"));
-
-	json_array_append(tickets, json_object_get(s->tickets, "stored"));
-	json_array_append(tickets, json_object_get(repo_settings(), "token"));
-	json_object_set_new(order, "tickets", tickets);
-	json_object_set(order, "ticket", newest(s));
+	if (ticket[0] != '\0')
+		str_copy(order->tickets[order->ticket_count++], sizeof *order->tickets, ticket);
 }
 
-void repo_ticket_spend(struct repo_subject *s, const json_t *answer)
+/* A takeover's ticket is the token of its settings. */
+void repo_ticket_add(const struct repo_subject *s, struct backup_order *order)
 {
-	json_t *issued = json_object_get(s->tickets, "issued");
+	const struct repo_tickets *t = &s->tickets;
 
+	assert(order->tickets == NULL);
+	order->tickets = mem_alloc((t->count + 2) * sizeof *order->tickets);
+	for (size_t i = 0; i < t->count; i++)
+		allow(order, t->issued[i]);
+	allow(order, t->stored);
+	allow(order, s->context->settings.token);
+	str_copy(order->ticket, sizeof order->ticket, newest(t));
+}
+
+void repo_ticket_spend(struct repo_subject *s, const struct backup_answer *answer)
+{
+	struct repo_tickets *t = &s->tickets;
+
+	assert(t->next == TICKET_NONE || t->count > 0);
 	/* Unused tickets must not displace those of earlier manifests, which count if the newest one is lost. */
-	if (s->ticket_state == TICKET_READY && !json_equal(newest(s), json_object_get(answer, "ticket")) &&
-	    clock_now_ms() >= s->quiet_ms)
-		json_array_remove(issued, json_array_size(issued) - 1);
-	while (json_array_size(issued) > KEPT_MAX)
-		json_array_remove(issued, 0);
-	json_object_set(s->tickets, "stored", json_object_get(answer, "ticket"));
-	s->ticket_state = TICKET_NONE;
+	if (t->next == TICKET_READY && strcmp(newest(t), answer->ticket) != 0 && repo_is_quiet(s))
+		t->count--;
+	keep_newest(t, KEPT_MAX);
+	if (answer->ticket[0] != '\0')
+		str_copy(t->stored, sizeof t->stored, answer->ticket);
+	t->next = TICKET_NONE;
 }

@@ -1,52 +1,51 @@
 #include "core/backup/repo_worker.h"
 
-#include "core/base/clock.h"
-#include "core/base/object.h"
-
+#include <assert.h>
 #include <string.h>
 #include <sys/param.h>
 
 void repo_worker_store(struct repo_subject *s)
 {
 	struct repo_worker *w = &s->state.worker;
-	const struct task *t = s->run.task;
+	const struct repo_run *r = &s->run;
 
-	if (s->name[0] == '\0' || s->is_without_primary || t->report == NULL || t->id == w->task)
+	assert(r->task != NULL && r->lane == LANE_BACKUP_JOB);
+	if (s->is_store || s->restore.is_without_primary || r->answers[r->last_node] == NULL || r->id == w->task)
 		return;
-	*w = (struct repo_worker){.task = t->id,
-	                          .node = __builtin_ctz(t->nodes),
-	                          .started_at = clock_wall_ms(),
-	                          .epoch = s->epoch,
-	                          .staged_position = s->staged_position};
-	str_copy(w->op, sizeof w->op, object_text(s->run.order, "op"));
-	str_copy(w->token, sizeof w->token, object_text(s->run.order, "token"));
+	*w = (struct repo_worker){.task = r->id,
+	                          .node = __builtin_ctz(r->nodes),
+	                          .op = r->order->op,
+	                          .started_at = repo_wall_ms(s),
+	                          .epoch = s->attempt.epoch,
+	                          .staged_position = s->restore.staged_position};
+	str_copy(w->token, sizeof w->token, r->order->token);
 	str_copy(w->phase, sizeof w->phase, job_phase(&s->state.job));
-	job_mark_unsaved(&s->row.saving);
+	job_mark_unsaved(s->state.job.saving);
 }
 
 /* After `backup init`, it may be using another repository. */
-static bool is_current(const struct repo_worker *w)
+static bool is_current(const struct repo_subject *s)
 {
-	return w->task != 0 && w->node != NODE_NONE && strcmp(w->token, object_text(repo_settings(), "token")) == 0;
+	const struct repo_worker *w = &s->state.worker;
+
+	return w->task != 0 && w->node != NODE_NONE && strcmp(w->token, s->context->settings.token) == 0;
 }
 
 void repo_worker_detach(struct repo_subject *s)
 {
-	if (s->run.task != NULL && s->run.task->id == s->state.worker.task && is_current(&s->state.worker))
-		tasks_detach(s->run.task);
+	if (s->run.task != NULL && s->run.id == s->state.worker.task && is_current(s))
+		s->run.is_detached = true;
 }
 
 bool repo_worker_adopt(struct repo_subject *s)
 {
 	const struct repo_worker *w = &s->state.worker;
 
-	if (!is_current(w) || !job_skip_to(&s->state.job, w->phase))
+	if (!is_current(s) || !job_skip_to(&s->state.job, w->phase))
 		return false;
-	s->epoch = w->epoch;
-	s->staged_position = w->staged_position;
-	s->run = (struct repo_run){.task = tasks_adopt(s->name, LANE_BACKUP_JOB, w->node, w->task),
-	                           .order = json_pack("{s:s}", "op", w->op),
-	                           .sent = node_bit(w->node),
-	                           .begun_ms = clock_now_ms() - MAX(clock_wall_ms() - w->started_at, 0)};
+	s->attempt.epoch = w->epoch;
+	s->restore.staged_position = w->staged_position;
+	repo_run_adopt(&s->run, s->context, s->name, w->node, w->task, w->op);
+	s->run.begun_ms -= MAX(repo_wall_ms(s) - w->started_at, 0);
 	return true;
 }

@@ -1,8 +1,8 @@
 /* Lets the copying and recovery of a group's data go on under the next controller. */
-#ifndef BACKUP_REPO_WORKER_H
-#define BACKUP_REPO_WORKER_H
+#ifndef JOBS_REPO_WORKER_H
+#define JOBS_REPO_WORKER_H
 
-#include "core/backup/repo.h"
+#include "core/backup/repo_subject.h"
 
 /* Stores the worker of s->run once it has its order. The step must be the first of its phase, and the later steps must need
  * only the stored state and the worker's answer. */

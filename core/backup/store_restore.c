@@ -1,18 +1,17 @@
 #include "core/backup/store_restore.h"
 
 #include "core/backup/backups.h"
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_steps.h"
 #include "core/backup/repo_store.h"
-#include "core/backup/repo_ticket.h"
 #include "core/base/clock.h"
 #include "core/base/file.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/crypto/repository.h"
 #include "core/crypto/token.h"
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_steps.h"
+#include "core/backup/repo_ticket.h"
 #include "core/node/node.h"
 #include "core/records/records.h"
 
@@ -54,29 +53,33 @@ void store_restore_release(void)
 		log_warn("backup", "%s", e.text);
 }
 
+static bool is_valid(const struct backup_target *target)
+{
+	if (target == NULL || target->base != NULL)
+		return false;
+	return target->time_ms > 0 || target->is_undo || (target->backup != NULL && strlen(target->backup) < BACKUP_NAME_SIZE);
+}
+
 int store_restore_check(const struct repo_details *details, struct err *e)
 {
-	const json_t *target = details->target, *time = json_object_get(target, "time");
-	size_t name_len = strlen(object_text(target, "backup"));
-	bool is_undo = json_is_true(json_object_get(target, "undo"));
-	bool is_known = json_integer_value(time) > 0 || is_undo || (name_len > 0 && name_len < sizeof details->backup);
+	const struct backup_target *target = details->target;
 	char now[32];
 
-	if (json_object_size(target) != 1 || !is_known)
+	if (!is_valid(target))
 		return err_set(e, ERR_INVAL,
 		               "\"target\" must have one of \"time\" (ms since 1970), \"backup\" (a listed name) and \"undo\"");
 	if (repo_require(e) != ERR_OK)
 		return e->code;
-	if (repo_require_upgrade(NULL) != ERR_OK)
+	if (repo_require_upgrade(repo_context(), NULL) != ERR_OK)
 		return err_set(e, ERR_REFUSED,
 		               "this is not available until all nodes are upgraded: see `mha-shell store status`");
-	if (details->kind == REPO_RESTORE && strcmp(object_text(repo_settings(), "mode"), "read_only") == 0)
+	if (details->kind == REPO_RESTORE && repo_context()->settings.mode == REPO_READ_ONLY)
 		return err_set(e, ERR_REFUSED,
 		               "backups are off since the rebuild, so the restore could not be undone: run `mha-shell backup "
 		               "init`");
-	if (is_undo && repo_subject("")->state.undo_backup[0] == '\0')
+	if (target->is_undo && repo_subject("")->state.undo_backup[0] == '\0')
 		return err_set(e, ERR_REFUSED, "the store has no restore to undo");
-	if (json_integer_value(time) > clock_wall_ms())
+	if (target->time_ms > clock_wall_ms())
 		return err_set(e, ERR_REFUSED, "the time is in the future: the leader's clock shows %s",
 		               clock_format_wall(clock_wall_ms(), now));
 	return repo_jobs_check(repo_subject(""), details->kind, e);
@@ -130,23 +133,22 @@ static enum step_outcome call(const char *sql, struct err *e)
 static enum step_outcome fetch(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
-	const json_t *target = s->state.details.target;
+	const struct backup_target *target = s->state.details.target;
 	enum step_outcome outcome;
 	char dir[PATH_MAX];
 
 	if (s->run.task == NULL) {
-		json_t *order = repo_steps_start(s, "get", node_bit(this_node->self));
+		struct backup_order *order = repo_steps_order(s, BACKUP_OP_GET);
 
 		store_restore_release();
-		json_object_set_new(order, "dir", json_string(path_of("", dir)));
-		json_object_set(order, "time", json_object_get(target, "time"));
-		json_object_set(order, "name", json_object_get(target, "backup"));
-		if (json_object_get(target, "undo") != NULL)
-			json_object_set_new(order, "name", json_string(s->state.undo_backup));
+		backup_text_set(&order->dir, path_of("", dir));
+		order->time_ms = target->time_ms;
+		backup_text_set(&order->name, target->is_undo ? s->state.undo_backup : target->backup);
+		repo_steps_start_on_writer(s, order);
 	}
 	outcome = repo_steps_follow(s, e);
 	if (outcome == STEP_DONE)
-		s->state.details.reached_at = object_number(s->run.task->report, "at");
+		s->state.details.reached_at = repo_run_answer(&s->run)->at_ms;
 	return outcome;
 }
 
@@ -155,7 +157,7 @@ static enum step_outcome await_backups(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
-	if (!backups_is_busy() && clock_now_ms() >= s->quiet_ms && repo_ticket_is_ready(s))
+	if (!backups_is_busy() && repo_is_quiet(s) && repo_ticket_is_ready(s))
 		return STEP_DONE;
 	(void)err_set(e, ERR_REFUSED, "another backup of the store is in progress");
 	return STEP_WAITING;
@@ -172,7 +174,7 @@ static enum step_outcome count_attempt(void *owner, struct err *e)
 		return STEP_FAILED;
 	}
 	s->state.details.attempts++;
-	job_mark_unsaved(&s->row.saving);
+	job_mark_unsaved(s->state.job.saving);
 	return STEP_DONE;
 }
 
@@ -194,7 +196,7 @@ static enum step_outcome load(void *owner, struct err *e)
 /* The open transaction excludes all writers, and a dump does not see it. So the dump is exactly what the commit replaces. */
 static enum step_outcome dump_present(void *owner, struct err *e)
 {
-	return repo_store_dump(((struct repo_subject *)owner)->state.job.is_first_call, e);
+	return repo_store_dump(owner, e);
 }
 
 static enum step_outcome put_present(void *owner, struct err *e)
@@ -205,21 +207,22 @@ static enum step_outcome put_present(void *owner, struct err *e)
 	if (s->run.task == NULL && !repo_ticket_is_ready(s))
 		return STEP_WAITING;
 	if (s->run.task == NULL) {
-		json_t *order = repo_steps_start(s, "put", node_bit(this_node->self));
+		struct backup_order *order = repo_steps_order(s, BACKUP_OP_PUT);
 
-		repo_store_add_dump(order);
-		json_object_set_new(order, "pinned", json_true());
+		repo_store_add_dump(s, order);
+		order->is_pinned = true;
+		repo_steps_start_on_writer(s, order);
 	}
-	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
 	outcome = repo_run_poll(&s->run, e);
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
 	if (outcome == STEP_FAILED)
 		(void)err_wrap(e, "nothing was changed, because the present data could not be backed up");
 	if (outcome != STEP_DONE)
 		return outcome;
-	repo_ticket_spend(s, s->run.task->report);
-	repo_logs_take_summary(s, s->run.task->report);
-	str_copy(s->state.details.undo_backup, sizeof s->state.details.undo_backup, object_text(s->run.task->report, "name"));
-	job_mark_unsaved(&s->row.saving);
+	repo_ticket_spend(s, repo_run_answer(&s->run));
+	repo_logs_take_summary(s, repo_run_answer(&s->run));
+	str_copy(s->state.details.undo_backup, sizeof s->state.details.undo_backup, repo_run_answer(&s->run)->name);
+	job_mark_unsaved(s->state.job.saving);
 	return STEP_DONE;
 }
 
@@ -229,7 +232,7 @@ static enum step_outcome await_saved(void *owner, struct err *e)
 
 	(void)e;
 	job_note_progress(&s->state.job, clock_now_ms());
-	return job_is_saved(&s->row.saving) ? STEP_DONE : STEP_WAITING;
+	return job_is_saved(s->state.job.saving) ? STEP_DONE : STEP_WAITING;
 }
 
 /* As for a group, a restore that only repeats the last one is not what an undo returns to. */
@@ -237,13 +240,13 @@ static void note_committed(struct repo_subject *s)
 {
 	const struct repo_result *last = &s->state.last[REPO_RESTORE];
 	const struct repo_details *d = &s->state.details;
-	bool is_repeat = last->record.result == JOB_OK && json_object_get(d->target, "undo") == NULL &&
-	                 json_equal(d->target, last->details.target) &&
+	bool is_repeat = last->record.result == JOB_OK && !d->target->is_undo &&
+	                 backup_target_equals(d->target, last->details.target) &&
 	                 !job_has_passed(last->record.ended_at, REPO_REPEAT_MS, clock_wall_ms());
 
 	if (!is_repeat)
 		str_copy(s->state.undo_backup, sizeof s->state.undo_backup, d->undo_backup);
-	job_mark_unsaved(&s->row.saving);
+	job_mark_unsaved(s->state.job.saving);
 	repo_store_note_change();
 }
 
@@ -275,7 +278,7 @@ static enum step_outcome learn_outcome(void *owner, struct err *e)
 	job_note_progress(&s->state.job, clock_now_ms());
 	if (call(sql_bind("CALL mha_restore_begin(?)", id), e) == STEP_DONE) {
 		id[0] = '\0';
-		job_mark_unsaved(&s->row.saving);
+		job_mark_unsaved(s->state.job.saving);
 		(void)err_set(e, ERR_REFUSED, "the restore did not commit: %s",
 		              job.commit_error.code != ERR_OK ? job.commit_error.text : "the leader changed");
 		return STEP_RETRY;

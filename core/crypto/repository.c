@@ -265,12 +265,3 @@ struct backup_repo *repository_for(const char *address, const json_t *credential
 	backup_text_set(&repo->password, password);
 	return repo;
 }
-
-json_t *repository_of(const char *address, const json_t *credentials, const char *group)
-{
-	struct backup_repo *repo = repository_for(address, credentials, group);
-	json_t *o = backup_repo_json(repo);
-
-	backup_repo_set(&repo, NULL);
-	return o;
-}

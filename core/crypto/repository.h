@@ -25,7 +25,5 @@ int repository_read_credentials(const char *path, json_t *credentials, struct er
 
 /* For a worker's order. group: "" for the store. Returned: backup_repo_set(&p, NULL). */
 struct backup_repo *repository_for(const char *address, const json_t *credentials, const char *group);
-/* The same as JSON. Returned: json_decref. */
-json_t *repository_of(const char *address, const json_t *credentials, const char *group);
 
 #endif

@@ -284,11 +284,6 @@ json_t *backup_summary_json(const struct backup_summary *summary)
 	return fields_json(summary_fields, summary);
 }
 
-json_t *backup_repo_json(const struct backup_repo *repo)
-{
-	return fields_json(repo_fields, repo);
-}
-
 json_t *backup_order_json(const struct backup_order *order)
 {
 	return fields_json(order_fields, order);

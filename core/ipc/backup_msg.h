@@ -230,7 +230,6 @@ void backup_answer_set(struct backup_answer **p, const struct backup_answer *val
 /* NULL for NULL. Returned: json_decref. The API shows targets, and the lists of a summary, in the same form. */
 json_t *backup_target_json(const struct backup_target *target);
 json_t *backup_summary_json(const struct backup_summary *summary);
-json_t *backup_repo_json(const struct backup_repo *repo);
 json_t *backup_order_json(const struct backup_order *order);
 json_t *backup_answer_json(const struct backup_answer *answer);
 

@@ -11,21 +11,10 @@
 #ifndef HOST_TASK_RELAY_H
 #define HOST_TASK_RELAY_H
 
+#include "core/jobs/runner/lanes.h"
+
 #include <jansson.h>
 
-#define TASK_SILENCE_MS 15000 /* after which either side gives the other up */
-
-/* A group has one task at a time in each lane. */
-enum task_lane {
-	LANE_VERIFY,
-	LANE_BACKUP_LOGS,
-	LANE_BACKUP_HOLD,
-	LANE_BACKUP_JOB,
-	LANE_BACKUP_INIT,
-	LANE_BACKUP_ACCESS,
-	LANE_BACKUP_KEYS, /* a removed group has no mha-dbd, so "group" is the ID of the OS user that the worker runs as */
-	LANE_COUNT
-};
 
 void task_relay_frame(int node, const char *type, const json_t *frame);
 /* Frames to or from this node may have been lost, so the workers that talk to it are ended. */

@@ -188,7 +188,7 @@ static void stop_asked(uv_signal_t *s, int signum)
 		return;
 	}
 	log_info("node", "shutdown requested");
-	if (node_is_controller() ? repo_is_on() : this_node->is_leader)
+	if (node_is_controller() ? repo_is_on(repo_context()) : this_node->is_leader)
 		effects_agent(&(struct agent_event){.type = AGENT_BACKUP_DUE, .now_ms = e.now_ms});
 	effects_agent(&e);
 	node_wake();

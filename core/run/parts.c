@@ -9,9 +9,8 @@
 #include "core/api/routes/handlers.h"
 #include "core/api/routes/reinit.h"
 #include "core/backup/backups.h"
-#include "core/backup/repo_access.h"
+#include "core/backup/repo.h"
 #include "core/backup/repo_init.h"
-#include "core/backup/repo_jobs.h"
 #include "core/backup/repo_password.h"
 #include "core/base/object.h"
 #include "core/host/clones.h"
@@ -105,9 +104,8 @@ static const struct part parts[] = {
         {.tick = restarts_tick, .begin = restarts_begin},
         {.tick = verification_tick},
         {.tick = repo_init_tick},
-        {.tick = repo_access_tick},
         {.tick = repo_password_tick},
-        {.tick = repo_jobs_tick, .begin = repo_begin},
+        {.tick = repo_tick, .begin = repo_begin},
         {.tick = job_rows_tick, .begin = job_rows_begin},
         {.tick = tasks_tick, .frames = "worker", .frame = tasks_frame},
         {.tick = task_relay_tick, .frames = "task-", .frame = task_relay_frame},

@@ -42,7 +42,7 @@ struct manifest {
 	bool is_pinned;       /* base of the store: it is not thinned out */
 	enum finding finding; /* check; a base gets that of its last recovery */
 	const char *name;     /* owner: the token */
-	const char *ticket;   /* of the order that stored it (core/backup/repo_ticket.h) */
+	const char *ticket;   /* of the order that stored it (core/jobs/data/repo_ticket.h) */
 	const char *cluster, *engine;
 	const char *origin;       /* logs of a history without a base: the target of the restore that began it, as JSON */
 	const char *from, *to;    /* positions */

@@ -2,15 +2,15 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/change.h"
-#include "core/backup/major_upgrade.h"
 #include "core/backup/repo_init.h"
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_logs.h"
 #include "core/backup/repo_password.h"
-#include "core/backup/repo_restore.h"
 #include "core/backup/repo_status.h"
 #include "core/backup/store_restore.h"
 #include "core/base/clock.h"
+#include "core/backup/group_restore.h"
+#include "core/backup/major_upgrade.h"
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_logs.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
 #include "core/records/txn.h"
@@ -154,7 +154,7 @@ static json_t *job_json(const struct repo_subject *s, json_int_t id)
 static bool is_chosen(const struct repo_subject *s, const json_t *body)
 {
 	if (json_object_get(body, "group") == NULL)
-		return job_rows_check_group(s->name, NULL) == ERR_OK;
+		return repo_check_group(repo_group(s), NULL) == ERR_OK;
 	return strcmp(object_text(body, "group"), s->name) == 0;
 }
 
@@ -239,23 +239,23 @@ static int check_in_place(const struct group_record *g, const json_t *body, int 
 
 void api_group_restore(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	struct repo_details details = {.kind = REPO_RESTORE, .target = json_object_get(body, "target")};
+	struct repo_details details = {.kind = REPO_RESTORE};
 	int node = codec_node(this_node->config, object_text(body, "node"));
 	struct repo_subject *s = repo_subject(g->name);
 	struct err e = ERR_INIT;
 
 	/* Another attempt after `--as` has failed reads the same backups. */
 	str_copy(details.source, sizeof details.source, group_has_served(g) ? g->name : repo_last_source(s));
-	if (repo_require(&e) != ERR_OK || repo_restore_check(repo_subject(details.source), details.target, &e) != ERR_OK ||
-	    check_in_place(g, body, node, &e) != ERR_OK) {
+	if (repo_require(&e) == ERR_OK)
+		details.target = backup_target_read_request(json_object_get(body, "target"), &e);
+	if (details.target == NULL || group_restore_check(repo_subject(details.source), details.target, &e) != ERR_OK ||
+	    check_in_place(g, body, node, &e) != ERR_OK)
 		api_error(r, e.code, e.text, "nothing was changed; see `mha-shell backup list`");
-		return;
-	}
-	if (json_object_get(body, "check") != NULL && !json_is_false(json_object_get(body, "check"))) {
+	else if (json_object_get(body, "check") != NULL && !json_is_false(json_object_get(body, "check")))
 		api_json(r, 200, json_pack("{s:[]}", "jobs"));
-		return;
-	}
-	record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, node, false))), "restore");
+	else
+		record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, node, false))), "restore");
+	backup_target_set(&details.target, NULL);
 }
 
 void api_group_upgrade(struct http_request *r, const struct group_record *g, const json_t *body)
@@ -280,7 +280,8 @@ void api_group_upgrade(struct http_request *r, const struct group_record *g, con
 
 static void begin_store_job(struct http_request *r, const json_t *body, enum repo_kind kind)
 {
-	const struct repo_details details = {.kind = kind, .target = json_object_get(body, "target")};
+	struct repo_details details = {.kind = kind,
+	                               .target = backup_target_read_request(json_object_get(body, "target"), NULL)};
 	struct repo_subject *s = repo_subject("");
 	struct err e = ERR_INIT;
 
@@ -291,6 +292,7 @@ static void begin_store_job(struct http_request *r, const json_t *body, enum rep
 	else
 		record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, NODE_NONE, false))),
 		            repo_kind_name(kind));
+	backup_target_set(&details.target, NULL);
 }
 
 void api_store_restore(struct http_request *r, const json_t *body)

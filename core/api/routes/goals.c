@@ -93,7 +93,7 @@ static const char *stop_id(const struct group_record *g)
 	static char id[120];
 
 	snprintf(id, sizeof id, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %.20s", g->history, g->epoch, g->step,
-	         object_text(repo_settings(), "token"));
+	         repo_context()->settings.token);
 	return id;
 }
 

@@ -1,0 +1,337 @@
+#include "core/backup/group_restore.h"
+
+#include "core/base/clock.h"
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_steps.h"
+#include "core/backup/repo_ticket.h"
+#include "core/backup/repo_worker.h"
+
+#include <assert.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define RECORD_MS    60000 /* for the first logs after a restore */
+#define RANGES_SHOWN 3
+
+static int find_history(const struct repo_subject *s, int64_t at, int64_t *ret, struct err *e)
+{
+	const struct backup_range *ranges = repo_summary(s)->ranges;
+	size_t count = repo_summary(s)->range_count;
+	struct buf text = {0};
+	char from[32], to[32];
+	int rc;
+
+	for (size_t i = count; i-- > 0;) {
+		if (at >= ranges[i].from_ms && at <= ranges[i].to_ms) {
+			*ret = ranges[i].history;
+			return ERR_OK;
+		}
+	}
+	if (count == 0)
+		return err_set(e, ERR_REFUSED, "group %s has no backup yet", s->name);
+	for (size_t i = count > RANGES_SHOWN ? count - RANGES_SHOWN : 0; i < count; i++)
+		buf_printf(&text, "%sfrom %s to %s", text.len > 0 ? ", " : "", clock_format_wall(ranges[i].from_ms, from),
+		           clock_format_wall(ranges[i].to_ms, to));
+	if (count > RANGES_SHOWN)
+		buf_printf(&text, ", and %zu earlier: see `backup list`", count - RANGES_SHOWN);
+	rc = err_set(e, ERR_REFUSED, "%s is outside the restorable range of group %s: %s", clock_format_wall(at, from), s->name,
+	             text.data);
+	buf_done(&text);
+	return rc;
+}
+
+int group_restore_check(const struct repo_subject *source, const struct backup_target *target, struct err *e)
+{
+	const struct backup_range *range = repo_logs_range(source);
+	int64_t history;
+	char text[32];
+
+	if (repo_require_upgrade(source->context, e) != ERR_OK)
+		return ERR_REFUSED;
+	if (target->is_undo && source->state.undo == REPO_NO_HISTORY)
+		return err_set(e, ERR_REFUSED, "group %s has no restore to undo", source->name);
+	if (!target->has_time)
+		return ERR_OK;
+	if (target->time_ms > repo_wall_ms(source) && find_history(source, target->time_ms, &history, NULL) != ERR_OK)
+		return err_set(e, ERR_REFUSED, "the time is in the future: the leader's clock shows %s",
+		               clock_format_wall(repo_wall_ms(source), text));
+	if (source->summary == NULL || (range != NULL && target->time_ms > range->to_ms))
+		return ERR_OK;
+	return find_history(source, target->time_ms, &history, e);
+}
+
+/* Why the repository may lack the source's latest logs; NULL: it has them. */
+static const char *find_lag(const struct repo_subject *s, const struct repo_subject *source)
+{
+	if (s->restore.salvaged != 0)
+		return s->restore.has_all_logs ? NULL : "no node that is known to have every commit could supply its logs";
+	if (source->shipping.answered >= s->attempt.request)
+		return source->shipping.error.code != ERR_OK ? source->shipping.error.text : NULL;
+	if (repo_logs_can_answer(source))
+		return "the repository is slow or not responding";
+	return "the group has no primary to ship its latest logs";
+}
+
+static int check_abandoned(const struct repo_subject *source, struct err *e)
+{
+	const struct backup_range *range = backup_summary_range(source->summary, repo_ticket_abandoned(source));
+
+	if (range == NULL)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "group %s was created again from other data than its last primary's, so it has two latest "
+	               "states: give --time @%lld.%03lld for the one before that, or a time from `backup list`",
+	               source->name, (long long)range->to_ms / 1000, (long long)range->to_ms % 1000);
+}
+
+static int resolve_latest(struct repo_subject *s, const struct repo_subject *source, struct backup_target *ret, struct err *e)
+{
+	bool is_backed_up = repo_is_on(s->context) && repo_group(source) != NULL;
+	const char *lag = is_backed_up ? find_lag(s, source) : NULL;
+
+	if (lag != NULL && repo_logs_can_answer(source))
+		return err_set(e, ERR_REFUSED, "the latest logs are not in the repository (%s): fix that, or give --time", lag);
+	if (is_backed_up && repo_logs_needs_base(source))
+		return err_set(e, ERR_REFUSED,
+		               "the latest state of group %s has no base backup yet: run `mha-shell backup create`, or give "
+		               "--time",
+		               source->name);
+	if (check_abandoned(source, e) != ERR_OK)
+		return ERR_REFUSED;
+	if (source != s && s->context->settings.mode == REPO_STOPPED)
+		repo_steps_warn(s, "backups are off, so commits since they stopped were not restored");
+	if (lag != NULL)
+		repo_steps_warn(s, "the group had no primary, so it may have had later commits that were not restored");
+	/* The repository may not know yet that a restore has replaced its newest data. */
+	if (source->state.origin != NULL && repo_logs_range(source) == NULL)
+		*ret = *source->state.origin;
+	return ERR_OK;
+}
+
+/* *ret is the target for the worker; it borrows from the subjects. */
+static int resolve(struct repo_subject *s, const struct repo_subject *source, struct backup_target *ret, struct err *e)
+{
+	const struct backup_target *origin = source->state.origin;
+	const struct group_record *g = repo_group(source);
+
+	*ret = *s->state.details.target;
+	if (backup_target_is_latest(ret))
+		return resolve_latest(s, source, ret, e);
+	if (ret->has_time && find_history(source, ret->time_ms, &ret->history, e) != ERR_OK) {
+		if (find_lag(s, source) != NULL)
+			return err_wrap(e, "%s", find_lag(s, source));
+		return ERR_REFUSED;
+	}
+	ret->has_history = ret->has_time;
+	if (!ret->is_undo)
+		return ERR_OK;
+	if (g != NULL && !group_has_served(g) && origin != NULL && origin->is_final)
+		*ret = *origin; /* an undo that did not come up is repeated, not undone */
+	else
+		*ret = (struct backup_target){.is_final = true, .has_history = true, .history = source->state.undo};
+	return ERR_OK;
+}
+
+/* --- steps --- */
+
+/* An earlier release may have left the job. */
+static enum step_outcome await_upgrade(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	job_note_progress(&s->state.job, repo_now_ms(s));
+	return repo_require_upgrade(s->context, e) == ERR_OK ? STEP_DONE : STEP_WAITING;
+}
+
+static enum step_outcome copy_config(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	return s->context->effects->copy_config(s, e);
+}
+
+enum step_outcome group_restore_choose(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct repo_state *state = &s->state;
+	enum step_outcome outcome = restore_job_choose(&state->restore, &state->job, s->context->view, e);
+
+	if (state->restore.copy != 0)
+		state->staged |= node_bit(state->restore.node);
+	return outcome;
+}
+
+/* An undo skips data that never served, and the result of a restore that this one only repeats. */
+static int64_t next_undo(const struct repo_subject *s, const struct group_record *g, const struct backup_target *target)
+{
+	bool is_same = !backup_target_is_latest(target) && backup_target_equals(target, s->state.origin);
+	bool is_recent = !job_has_passed(s->state.origin_at, REPO_REPEAT_MS, repo_wall_ms(s));
+
+	if (!group_has_served(g) || (is_same && (is_recent || repo_logs_range(s) == NULL)))
+		return s->state.undo;
+	return (int64_t)g->history;
+}
+
+/* Whether the node's own logs will end with the last acknowledged commit, as an undo promises. A replica of MariaDB or MySQL
+ * logs only what it has applied. */
+static bool has_last_logs(const struct group_record *g, int node)
+{
+	if (node == g->primary)
+		return true;
+	return g->is_sync && (g->sync_set & node_bit(node)) != 0 && node_set_count(g->sync_set) <= MAX(g->sync_need, 1) &&
+	       !config_counts_transactions(g->engine);
+}
+
+/* Without a primary, each node ships the logs on its disk that continue the repository's. Those that are known to be in the
+ * group's history come first. */
+static enum step_outcome salvage_logs(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner, *source = repo_source(s);
+	const struct group_record *g = repo_group(source);
+	node_set nodes = repo_nodes(source) & ~s->restore.salvaged;
+
+	(void)e;
+	job_note_progress(&s->state.job, repo_run_progress_ms(&source->shipping.run));
+	if (source->shipping.salvage != 0 && source->shipping.answered < source->shipping.requests)
+		return STEP_WAITING;
+	if (source->shipping.salvage != 0 && g != NULL && source->shipping.error.code == ERR_OK)
+		s->restore.has_all_logs |= has_last_logs(g, __builtin_ctz(source->shipping.salvage));
+	source->shipping.salvage = 0;
+	if (g == NULL || nodes == 0 || !group_has_served(g) || repo_logs_can_answer(source))
+		return STEP_DONE;
+	if ((nodes & node_bit(g->primary)) != 0)
+		nodes = node_bit(g->primary);
+	else if ((nodes & g->sync_set) != 0)
+		nodes &= g->sync_set;
+	source->shipping.salvage = node_bit(__builtin_ctz(nodes));
+	s->restore.salvaged |= source->shipping.salvage;
+	s->attempt.request = repo_logs_request(source);
+	return STEP_WAITING;
+}
+
+static uint64_t position_hash(const struct repo_subject *s)
+{
+	const struct backup_cursor *cursor = repo_summary(s)->cursor;
+	const char *position = cursor != NULL && cursor->position != NULL ? cursor->position : "";
+
+	return str_hash(position, strlen(position));
+}
+
+static enum step_outcome follow_staging(struct repo_subject *s, struct err *e)
+{
+	enum step_outcome outcome = repo_steps_follow(s, e);
+	const struct backup_answer *answer = repo_run_answer(&s->run);
+
+	repo_worker_store(s);
+	json_decref(s->restore.settings);
+	s->restore.settings = json_incref(answer->settings);
+	/* The worker has resolved "latest" to an earlier restore's target. */
+	if (repo_source(s) == s && answer->origin != NULL)
+		backup_target_set(&s->state.staged_target, answer->origin);
+	return outcome;
+}
+
+static enum step_outcome stage(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner, *source = repo_source(s);
+	const struct group_record *g = repo_group(s);
+	struct backup_order *order;
+	struct backup_target target;
+
+	assert(s->state.restore.copy != 0 && !s->state.restore.is_staged);
+	if (s->run.task != NULL)
+		return follow_staging(s, e);
+	if (job_is_running(&source->chore))
+		job_end(&source->chore, JOB_CANCELLED, "", s->context->time);
+	if (resolve(s, source, &target, e) != ERR_OK)
+		return STEP_FAILED;
+	if (s->state.details.target->base != NULL)
+		target.base = s->state.details.target->base;
+	s->restore.staged_position = position_hash(s);
+	s->restore.is_without_primary = !repo_logs_is_serving(s);
+	s->state.staged_undo = next_undo(s, g, &target);
+	backup_target_set(&s->state.staged_target, source == s ? &target : NULL);
+	order = repo_steps_order(s, BACKUP_OP_RESTORE);
+	backup_target_set(&order->target, &target);
+	order->copy_id = s->state.restore.copy;
+	order->is_copy = source != s || group_awaits_restore(g);
+	if (!repo_is_on(s->context) && source == s && group_has_served(g))
+		repo_steps_warn(s, "backups are off, so --undo is not possible, and commits since they stopped are only in the "
+		                   "data that was set aside");
+	else if (source == s && has_last_logs(g, s->state.restore.node))
+		backup_cursor_set(&order->cursor, repo_summary(s)->cursor);
+	else if (source == s && group_has_served(g))
+		repo_steps_warn(s, "--undo is not possible, because this node may lack the last commits of the replaced data");
+	repo_steps_start(s, order, node_bit(s->state.restore.node));
+	return STEP_WAITING;
+}
+
+static enum step_outcome extend_config(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	return s->context->effects->extend_config(s, e);
+}
+
+static enum step_outcome store_copy(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct repo_state *state = &s->state;
+
+	(void)e;
+	if (state->job.is_first_call && backup_target_is_latest(state->details.target) && repo_logs_is_serving(s) &&
+	    s->restore.staged_position != position_hash(s))
+		repo_steps_warn(s, "what was committed during the restore is not in the result: stop the clients, and use "
+		                   "--undo to get it back");
+	return restore_job_store(&state->restore, &state->job);
+}
+
+enum step_outcome group_restore_switch(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct repo_state *state = &s->state;
+	enum step_outcome outcome = restore_job_switch(&state->restore, &state->job, s->context->view, e);
+
+	if (state->restore.is_switched && !state->details.is_switched) {
+		state->details.is_switched = true;
+		state->undo = state->staged_undo;
+		backup_target_set(&state->origin, state->staged_target);
+		state->origin_at = repo_wall_ms(s);
+	}
+	return outcome;
+}
+
+/* Until the restored primary has shipped its first logs, a rebuild would bring the replaced data back. */
+static enum step_outcome await_first_logs(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct job *j = &s->state.job;
+	bool has_round = s->shipping.epoch == repo_group(s)->epoch && s->shipping.round_ms != 0 && s->shipping.run.task == NULL;
+
+	if (!repo_is_on(s->context) || !repo_logs_is_initialized(s) || (has_round && s->shipping.error.code == ERR_OK))
+		return STEP_DONE;
+	if (!has_round && j->now_ms - j->step_ms < RECORD_MS && repo_check_group(repo_group(s), e) == ERR_OK)
+		return STEP_WAITING;
+	repo_steps_warn(s, "the repository has not recorded this restore yet, so a rebuild would undo it");
+	return STEP_DONE;
+}
+
+/* The last round of shipping leaves little that an undo has to wait for (drivers/backup/tail.h). */
+const struct job_step group_restore_steps[] = {
+        {await_upgrade, "waiting", 0, 0},
+        {repo_steps_await_quiet, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
+        {copy_config, "preparing", REPO_WAIT_MS, 0},
+        {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {salvage_logs, "shipping", 0, 0},
+        {repo_steps_list, "listing", 0, 0},
+        {repo_steps_protect, "copying", 0, STEP_OPTIONAL},
+        {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {group_restore_choose, "preparing", REPO_WAIT_MS, 0},
+        {stage, "restoring", 0, 0},
+        {extend_config, "restoring", REPO_WAIT_MS, 0},
+        {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {store_copy, "switching", JOB_SAVE_MS, 0},
+        {group_restore_switch, "switching", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
+        {await_first_logs, "switching", REPO_WAIT_MS, STEP_OPTIONAL},
+        {0},
+};

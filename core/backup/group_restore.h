@@ -1,0 +1,15 @@
+/* The job that restores a group from its own backups or from another group's. */
+#ifndef JOBS_GROUP_RESTORE_H
+#define JOBS_GROUP_RESTORE_H
+
+#include "core/backup/repo_subject.h"
+
+/* Refuses what is already known to fail, although the newest logs have not been shipped. */
+int group_restore_check(const struct repo_subject *source, const struct backup_target *target, struct err *e) MUST_USE;
+
+/* Shared with upgrades. */
+step_fn group_restore_choose, group_restore_switch;
+
+extern const struct job_step group_restore_steps[];
+
+#endif

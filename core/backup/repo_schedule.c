@@ -1,0 +1,233 @@
+#include "core/backup/repo_schedule.h"
+
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_steps.h"
+
+#include <assert.h>
+#include <sys/param.h>
+
+#define RETRY_ROUNDS 20 /* log intervals after a failed base backup */
+#define DAY_MS       86400000
+
+/* --- chores --- */
+
+static enum step_outcome follow_chore(struct repo_subject *s, struct err *e)
+{
+	enum step_outcome outcome = repo_run_poll(&s->run, e);
+
+	job_note_progress(&s->chore, repo_run_progress_ms(&s->run));
+	return outcome;
+}
+
+node_set repo_schedule_leftovers(const struct repo_subject *s)
+{
+	const struct group_record *g = repo_group(s);
+
+	if (g == NULL || g->goal.kind == GOAL_RESTORE)
+		return 0;
+	/* After a switch by an earlier release, the primary has yet to install its copy. */
+	if (!group_has_served(g) && !group_awaits_restore(g) && g->goal.kind != GOAL_REMOVE)
+		return s->state.staged & repo_nodes(s) & ~node_bit(g->primary);
+	return s->state.staged & repo_nodes(s);
+}
+
+static enum step_outcome discard(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (s->run.task == NULL)
+		repo_steps_start(s, repo_steps_order(s, BACKUP_OP_DISCARD), repo_schedule_leftovers(s));
+	return follow_chore(s, e);
+}
+
+static void discarded(void *owner)
+{
+	struct repo_subject *s = owner;
+
+	if (s->chore.record.result == JOB_CANCELLED)
+		return;
+	if (s->chore.record.result == JOB_FAILED)
+		repo_report(s, REPO_LOG_WARNING, "group %s: could not remove the files of a restore: %s", s->name,
+		            s->chore.record.error);
+	s->state.staged &= repo_group(s)->instances & ~(s->run.nodes & repo_nodes(s));
+	job_mark_unsaved(s->state.job.saving);
+}
+
+/* Removes the files of base backups that have expired or were never completed. No round may be about to record one. */
+static enum step_outcome sweep(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct backup_order *order;
+
+	if (s->chore.retries > 0) /* the lost worker may still run, so this waits for the next expiry */
+		return STEP_DONE;
+	if (s->run.task != NULL)
+		return follow_chore(s, e);
+	order = repo_steps_order(s, BACKUP_OP_EXPIRE);
+	if (s->is_store)
+		repo_logs_add_expiry(s, order);
+	repo_steps_start_on_writer(s, order);
+	return STEP_WAITING;
+}
+
+static void swept(void *owner)
+{
+	struct repo_subject *s = owner;
+	const struct job_record *r = &s->chore.record;
+
+	s->expiry.is_sweep_due = false;
+	if (s->run.task != NULL)
+		repo_logs_take_findings(s, repo_run_answer(&s->run));
+	if (s->is_store)
+		repo_logs_request(s);
+	if (r->result != JOB_CANCELLED && s->chore.retries == 0)
+		(void)err_set(&s->expiry.sweep_error, r->result == JOB_OK ? ERR_OK : ERR_IO, "%s", r->error);
+}
+
+static const struct job_step discard_steps[] = {{discard, "discarding", 0, 0}, {0}};
+static const struct job_step sweep_steps[] = {{sweep, "expiring", 0, 0}, {0}};
+static const struct job_type discard_chore = {.steps = discard_steps, .leave = repo_jobs_leave, .end = discarded};
+static const struct job_type sweep_chore = {.steps = sweep_steps, .leave = repo_jobs_leave, .end = swept};
+
+/* --- the schedule --- */
+
+static bool is_sweep_due(const struct repo_subject *s)
+{
+	if (s->is_store)
+		return !s->is_in_init && repo_logs_is_initialized(s) && repo_logs_is_expiry_due(s) &&
+		       s->shipping.answered == s->shipping.requests;
+	return s->expiry.is_sweep_due && s->shipping.run.task == NULL && repo_is_quiet(s) && !repo_is_being_read(s);
+}
+
+/* The pause grows while drills fail, because a damaged database gives the same result again. */
+static bool is_retry_due(const struct repo_subject *s, const struct job_record *last)
+{
+	int64_t pause_ms = MIN(s->context->settings.log_interval_ms * RETRY_ROUNDS, DAY_MS / 24);
+
+	for (unsigned i = 1; i < s->drill.failures && pause_ms < DAY_MS; i++)
+		pause_ms *= 2;
+	if (s->is_store && last == &s->state.last[REPO_BACKUP].record)
+		pause_ms = s->context->settings.log_interval_ms;
+	return job_has_passed(last->ended_at, MIN(pause_ms, DAY_MS), repo_wall_ms(s));
+}
+
+static bool is_backup_due(const struct repo_subject *s)
+{
+	const struct job_record *last = &s->state.last[REPO_BACKUP].record;
+
+	if (last->result == JOB_CANCELLED && last->error[0] != '\0') /* by a stop of the group */
+		return true;
+	if (last->result != JOB_NONE && last->result != JOB_OK) {
+		if (!is_retry_due(s, last))
+			return false;
+		if (s->is_store || last->result == JOB_FAILED)
+			return true;
+	}
+	if (repo_summary(s)->is_damaged && repo_require_upgrade(s->context, NULL) == ERR_OK)
+		return true;
+	if (last->result == JOB_OK && s->summary != NULL &&
+	    backup_summary_find(s->summary, s->state.last[REPO_BACKUP].details.backup) == NULL && s->is_store)
+		return true;
+	if (s->is_store && s->context->store->has_changed(s))
+		return true;
+	if (!repo_logs_is_initialized(s) || (!s->is_store && repo_summary(s)->needs_base))
+		return true;
+	return job_is_due(last, s->context->settings.interval_ms, repo_wall_ms(s));
+}
+
+static bool is_drill_due(const struct repo_subject *s)
+{
+	const struct job_record *last = &s->state.last[REPO_DRILL].record;
+	const struct job_record *backup = &s->state.last[REPO_BACKUP].record;
+	bool has_new_base = !s->is_store && backup->result == JOB_OK && backup->id > last->id;
+
+	if (s->is_store ? repo_summary(s)->backup_count == 0 : repo_logs_range(s) == NULL)
+		return false;
+	if (s->shipping.error.code != ERR_OK) /* that has its own alert */
+		return false;
+	if (repo_jobs_failure(s, REPO_DRILL) != NULL && (is_retry_due(s, last) || has_new_base))
+		return true;
+	if (last->result != JOB_NONE)
+		return job_is_due(last, s->context->settings.drill_interval_ms, repo_wall_ms(s));
+	return job_has_passed(s->state.since, MIN(s->context->settings.drill_interval_ms, DAY_MS), repo_wall_ms(s));
+}
+
+static bool is_turn_taken(struct repo_context *c)
+{
+	const struct repo_subject *s;
+
+	for (size_t i = 0; (s = repo_group_at(c, i)) != NULL; i++)
+		if (job_has_turn(&s->state.job, repo_now_ms(s)))
+			return true;
+	return false;
+}
+
+static void follow_schedule(struct repo_subject *s)
+{
+	struct repo_details details = {.kind = REPO_BACKUP};
+
+	if (repo_schedule_leftovers(s) != 0) {
+		job_start(&s->chore, &discard_chore, 0, true, s->context->time);
+		return;
+	}
+	if (!repo_is_on(s->context) || !repo_logs_is_serving(s))
+		return;
+	if (is_sweep_due(s) && !(s->chore.begun_ms > s->state.job.begun_ms && is_backup_due(s))) { /* they take turns */
+		job_start(&s->chore, &sweep_chore, 0, true, s->context->time);
+		return;
+	}
+	/* A busy store always has a backup due, so its drills and backups take turns. */
+	if (is_drill_due(s) && ((s->is_store && s->state.details.kind != REPO_DRILL) || !is_backup_due(s)))
+		details.kind = REPO_DRILL;
+	else if (!is_backup_due(s))
+		return;
+	if (s->is_store || !is_turn_taken(s->context))
+		repo_jobs_add(s, &details, NODE_NONE, true);
+}
+
+/* A restore ends by its own steps, which know whether it has switched. */
+static void end_if_stopped(struct repo_subject *s)
+{
+	struct job *j = &s->state.job;
+	struct err e = ERR_INIT;
+
+	if (repo_is_running(s, REPO_BACKUP) && !repo_is_on(s->context))
+		repo_jobs_cancel(s);
+	if (repo_check_group(repo_group(s), &e) == ERR_OK)
+		return;
+	if (job_is_running(j) && !repo_jobs_replaces_data(s))
+		job_end(j, j->record.is_scheduled ? JOB_SKIPPED : JOB_CANCELLED, e.text, s->context->time);
+	if (job_is_running(&s->chore) && s->chore.type == &sweep_chore)
+		job_end(&s->chore, JOB_CANCELLED, "", s->context->time);
+}
+
+void repo_schedule_note_init(struct repo_subject *s)
+{
+	if (repo_logs_is_initialized(s))
+		return;
+	str_copy(s->state.token, sizeof s->state.token, s->context->settings.token);
+	s->state.last[REPO_BACKUP] = (struct repo_result){0};
+	s->shipping.shipped_ms = repo_now_ms(s);
+	s->shipping.round_ms = 0;
+	s->shipping.error = (struct err)ERR_INIT;
+}
+
+void repo_schedule_tick(struct repo_subject *s)
+{
+	const struct repo_context *c = s->context;
+
+	assert(s->is_store || repo_group(s) != NULL);
+	end_if_stopped(s);
+	/* A round starts only after the job has run: the first one after a switch names the restore's target. */
+	if (s->shipping.run.task != NULL)
+		repo_logs_tick(s);
+	if (!job_is_running(&s->state.job) && !job_is_running(&s->chore))
+		follow_schedule(s);
+	s->state.job.stall_ms = s->chore.stall_ms = c->settings.stall_limit_ms;
+	job_tick(&s->state.job, c->time);
+	job_tick(&s->chore, c->time);
+	if (c->settings.mode != REPO_NOT_SET_UP)
+		repo_logs_tick(s);
+	assert(s->run.task == NULL || job_is_running(&s->state.job) || job_is_running(&s->chore));
+}

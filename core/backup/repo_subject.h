@@ -1,0 +1,155 @@
+/* A subject is what has a repository and jobs: a group, or the store. */
+#ifndef JOBS_REPO_SUBJECT_H
+#define JOBS_REPO_SUBJECT_H
+
+#include "core/base/str.h"
+#include "core/backup/repo_run.h"
+#include "core/backup/repo_state.h"
+
+#define REPO_EXIT_MS 3000 /* for a worker whose connection has ended */
+
+/* repo_ticket.c. They are stored apart from the state, so that they outlast the removal of a group. */
+struct repo_tickets {
+	char (*issued)[BACKUP_TICKET_SIZE]; /* the last few, the oldest first */
+	size_t count;
+	char stored[BACKUP_TICKET_SIZE]; /* of the newest manifest */
+	int64_t history;                 /* that last shipped logs, and from which node */
+	char node[NAME_SIZE];
+	int64_t abandoned;
+	enum { TICKET_NONE, TICKET_UNSAVED, TICKET_SAVING, TICKET_READY } next; /* not stored */
+};
+
+/* repo_logs.c: the rounds that ship logs, or only list the repository. */
+struct repo_shipping {
+	struct repo_run run, holds;
+	bool is_summary_exact;          /* the next round can continue from the summary */
+	unsigned requests;              /* for a round */
+	unsigned answering, answered;   /* how many had been made when the running round began, and the last one */
+	int64_t answered_ms;            /* when that one began */
+	int64_t serving_ms, stopped_ms; /* when the group was last seen in these conditions */
+	int64_t round_ms, shipped_ms;   /* when the last one began, and when one last succeeded */
+	int64_t asked_ms;               /* when a round last had to ask the repository */
+	uint64_t epoch;                 /* of the last round */
+	struct err error;
+	node_set salvage;  /* the node whose logs the next requested round ships, because there is no primary */
+	node_set released; /* they no longer keep logs */
+	node_set copying;  /* the replicas that are being reinitialized */
+};
+
+/* The removal of old logs and base backups, which also checks and repairs the repository. */
+struct repo_expiry {
+	bool is_wanted; /* before its time */
+	bool is_sweep_due;
+	struct err logs_error, sweep_error;
+};
+
+/* repo_access.c: one node's access to the repository. */
+struct repo_access {
+	struct repo_run run;
+	uint64_t incarnation;
+	int64_t due_ms, failures;
+	char error[320];
+	char seen[BACKUP_ID_SIZE]; /* the snapshot that restic found there, and when */
+	int64_t seen_ms;
+};
+
+/* The present attempt of any job. */
+struct repo_attempt {
+	uint64_t epoch;   /* in which its first step ran */
+	unsigned request; /* its last request for a round */
+};
+
+struct repo_backup {
+	struct backup_base *base;                                 /* what the next round is to record; owned */
+	enum { REPAIR_NONE, REPAIR_CHECK, REPAIR_SPOILT } repair; /* what a failed attempt calls for */
+	int64_t last_ms;                                          /* when the last one began that has succeeded or failed */
+	int64_t flush_ms;                                         /* when a stop last waited for it */
+};
+
+struct repo_drill {
+	struct err error;  /* while the summary is brought up to date */
+	unsigned failures; /* in a row, with those of new backups */
+};
+
+struct repo_restore {
+	node_set salvaged;        /* the nodes that were asked for their logs */
+	bool has_all_logs;        /* one of them had every acknowledged commit */
+	bool is_without_primary;  /* when the target was resolved */
+	uint64_t staged_position; /* a hash of the end of the logs when the recovery began */
+	json_t *settings;         /* {NAME: VALUE} that the recovered copy needs in the group's configuration; owned */
+	const void *config_copy;  /* for the effects that change that configuration: their request, and its outcome */
+	struct err config_error;
+	uint64_t result_change; /* of the stored state: the one with the result of the last restore */
+};
+
+struct repo_subject {
+	struct repo_context *context;
+	bool is_store;
+	char name[NAME_SIZE];      /* of the group */
+	char label[NAME_SIZE + 8]; /* "the store" or "group NAME" */
+	struct repo_state state;
+	struct repo_tickets tickets;
+
+	struct backup_summary *summary; /* of the repository's contents; NULL: not read yet */
+	bool is_in_init;                /* `backup init` is writing to the repository */
+	int64_t quiet_ms;               /* an abandoned worker may run until then */
+	struct repo_shipping shipping;
+	struct repo_expiry expiry;
+	struct repo_access access[MAX_NODES];
+
+	struct job chore; /* removes files while no job runs; it is not stored */
+	struct job_saving chore_saving;
+	struct repo_run run;  /* of the job or the chore */
+	struct job_type type; /* of the job */
+	struct repo_attempt attempt;
+	struct repo_backup backup;
+	struct repo_drill drill;
+	struct repo_restore restore;
+};
+
+/* --- subjects --- */
+
+struct repo_subject *repo_find(struct repo_context *c, const char *group);
+struct repo_subject *repo_find_store(struct repo_context *c);
+/* The groups of the view; NULL after the last. */
+struct repo_subject *repo_group_at(struct repo_context *c, size_t index);
+/* The subject whose repository its job uses. */
+struct repo_subject *repo_source(struct repo_subject *s);
+/* The name of the same for its running or last restore. */
+const char *repo_last_source(const struct repo_subject *s);
+bool repo_is_running(const struct repo_subject *s, enum repo_kind kind);
+/* Whether a job reads the subject's backups. Readers take no locks, so nothing may be pruned meanwhile. */
+bool repo_is_being_read(const struct repo_subject *source);
+/* An empty one until the repository has been read. */
+const struct backup_summary *repo_summary(const struct repo_subject *s);
+
+/* --- inputs --- */
+
+int64_t repo_now_ms(const struct repo_subject *s);
+int64_t repo_wall_ms(const struct repo_subject *s);
+bool repo_is_on(const struct repo_context *c);
+/* ERR_REFUSED until all nodes can restore. */
+int repo_require_upgrade(const struct repo_context *c, struct err *e) MUST_USE;
+
+/* NULL for the store and for a removed group. */
+const struct group_record *repo_group(const struct repo_subject *s);
+/* ERR_REFUSED if the group is stopped, or is being stopped or removed. Its jobs then end, and its schedules wait. */
+int repo_check_group(const struct group_record *g, struct err *e) MUST_USE;
+/* The online nodes that use the subject's repository, and the one to send orders to: the primary's, if it is online. */
+node_set repo_nodes(const struct repo_subject *s);
+int repo_writer(const struct repo_subject *s);
+/* NULL: its node is offline or has not reported. */
+const struct instance_report *repo_instance(const struct repo_subject *s, int node);
+const struct instance_report *repo_primary(const struct repo_subject *s);
+
+/* --- effects --- */
+
+/* An order for the subject's repository. Returned: repo_run_start takes it. */
+struct backup_order *repo_order(const struct repo_subject *s, enum backup_op op);
+/* Ends a run of the subject that may be unfinished. */
+void repo_abandon(struct repo_subject *s, struct repo_run *r);
+/* No abandoned worker can still be running. */
+bool repo_is_quiet(const struct repo_subject *s);
+void repo_report(struct repo_subject *s, enum repo_report kind, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+#endif

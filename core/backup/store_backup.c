@@ -1,0 +1,76 @@
+#include "core/backup/store_backup.h"
+
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_steps.h"
+#include "core/backup/repo_ticket.h"
+
+#define DUMP_MS 3600000
+
+/* A copy of the cluster may change its store before the original does. Its groups show that it is a copy. */
+static enum step_outcome ask_groups(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	const struct repo_subject *group;
+
+	for (size_t i = 0; (group = repo_group_at(s->context, i)) != NULL; i++) {
+		if (group->shipping.error.code == ERR_EXISTS) {
+			*e = group->shipping.error;
+			return STEP_FAILED;
+		}
+		if (repo_summary(group)->cursor == NULL && group->shipping.error.code == ERR_OK &&
+		    repo_logs_is_initialized(group) && repo_check_group(repo_group(group), NULL) == ERR_OK &&
+		    !repo_steps_is_flushing(s))
+			return STEP_WAITING;
+	}
+	return STEP_DONE;
+}
+
+/* The store does not report the progress of a dump. */
+static enum step_outcome dump_store(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct job *j = &s->state.job;
+
+	if (j->now_ms - j->step_ms < DUMP_MS)
+		job_note_progress(j, j->now_ms);
+	return s->context->store->dump(s, e);
+}
+
+/* So that the next step may remove locks. */
+static enum step_outcome await_store_workers(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	(void)e;
+	if (repo_steps_is_flushing(s) || (s->shipping.run.task == NULL && repo_is_quiet(s)))
+		return STEP_DONE;
+	return STEP_WAITING;
+}
+
+static enum step_outcome put_store(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	enum step_outcome outcome;
+
+	if (s->run.task == NULL && !repo_ticket_is_ready(s))
+		return STEP_WAITING;
+	if (s->run.task == NULL) {
+		struct backup_order *order = repo_steps_order(s, BACKUP_OP_PUT);
+
+		s->context->store->add_dump(s, order);
+		repo_steps_start_on_writer(s, order);
+	}
+	outcome = repo_steps_follow(s, e);
+	if (outcome == STEP_DONE)
+		repo_ticket_spend(s, repo_run_answer(&s->run));
+	return outcome;
+}
+
+const struct job_step store_backup_steps[] = {
+        {ask_groups, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
+        {dump_store, "copying", 0, 0},
+        {await_store_workers, "copying", REPO_WAIT_MS, STEP_OPTIONAL},
+        {repo_steps_repair_bases, "expiring", 0, 0},
+        {put_store, "copying", 0, 0},
+        {0},
+};
