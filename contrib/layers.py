@@ -5,6 +5,7 @@ from pathlib import Path
 
 TABLE = Path(__file__).with_name("layers.txt")
 BASE = "core/base"
+PURE = ("core/control", "core/jobs/runner", "core/jobs/data")  # and the layers within them: no clock, I/O or random numbers
 
 
 def program_of(path: str) -> str:

@@ -2,7 +2,7 @@
 #ifndef JOBS_REPO_H
 #define JOBS_REPO_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 #include "core/jobs/job_rows.h"
 
 #define REPO_SCHEMA 11 /* all nodes have backup workers once the store has this schema version */

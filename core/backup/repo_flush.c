@@ -3,9 +3,9 @@
 #include "core/backup/repo.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_schedule.h"
+#include "core/jobs/data/repo_jobs.h"
+#include "core/jobs/data/repo_logs.h"
+#include "core/jobs/data/repo_schedule.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 

@@ -6,8 +6,8 @@
 #include "core/config/policy.h"
 #include "core/crypto/repository.h"
 #include "core/host/nodes.h"
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_ticket.h"
+#include "core/jobs/data/repo_jobs.h"
+#include "core/jobs/data/repo_ticket.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 

@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
-#include "core/backup/group_restore.h"
+#include "core/jobs/data/group_restore.h"
 #include "core/node/node.h"
 
 int repo_restore_check(const struct repo_subject *source, const json_t *target, struct err *e)

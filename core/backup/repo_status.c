@@ -2,8 +2,8 @@
 
 #include "core/backup/repo_password.h"
 #include "core/base/object.h"
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_problem.h"
+#include "core/jobs/data/repo_jobs.h"
+#include "core/jobs/data/repo_problem.h"
 #include "core/leader/leadership.h"
 #include "core/link/message.h"
 

@@ -2,7 +2,7 @@
 #ifndef BACKUP_REPO_TASKS_H
 #define BACKUP_REPO_TASKS_H
 
-#include "core/backup/repo_run.h"
+#include "core/jobs/data/repo_run.h"
 
 /* The effects of these names. */
 void repo_tasks_start(struct repo_run *r);

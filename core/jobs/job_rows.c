@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/jobs/data/repo_subject.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/records/txn.h"
@@ -23,11 +24,7 @@ struct job_time job_rows_now(void)
 
 int job_rows_check_group(const char *group, struct err *e)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), group);
-
-	if (g == NULL || g->goal.kind == GOAL_SERVE || g->goal.kind == GOAL_RESTORE)
-		return ERR_OK;
-	return err_set(e, ERR_REFUSED, "group %s is %s", group, g->goal.kind == GOAL_REMOVE ? "being removed" : "stopped");
+	return repo_check_group(ctl_find_group(leader_view(), group), e);
 }
 
 void *job_rows_find(const struct job_row_type *type, const char *group)

@@ -3,7 +3,7 @@
 #ifndef JOBS_REPO_ACCESS_H
 #define JOBS_REPO_ACCESS_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 /* incarnation: of the node's agent. Its checks begin again when that changes. */
 void repo_access_tick(struct repo_context *c, int node, uint64_t incarnation);

@@ -1,8 +1,8 @@
-#include "core/backup/major_upgrade.h"
+#include "core/jobs/data/major_upgrade.h"
 
-#include "core/backup/group_restore.h"
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_steps.h"
+#include "core/jobs/data/group_restore.h"
+#include "core/jobs/data/repo_logs.h"
+#include "core/jobs/data/repo_steps.h"
 
 #include <string.h>
 

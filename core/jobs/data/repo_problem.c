@@ -1,8 +1,8 @@
-#include "core/backup/repo_problem.h"
+#include "core/jobs/data/repo_problem.h"
 
-#include "core/backup/repo_access.h"
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_logs.h"
+#include "core/jobs/data/repo_access.h"
+#include "core/jobs/data/repo_jobs.h"
+#include "core/jobs/data/repo_logs.h"
 
 #define LATE_MS      120000
 #define LATE_BASE_MS 3600000

@@ -3,7 +3,7 @@
 #ifndef JOBS_REPO_JOBS_H
 #define JOBS_REPO_JOBS_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 /* Fills a zeroed subject from its stored rows, which may be NULL, and resumes its job. group: NULL for the store. */
 void repo_jobs_load(struct repo_subject *s, struct repo_context *c, const char *group, struct job_saving *saving,

@@ -2,7 +2,7 @@
 #ifndef JOBS_REPO_SCHEDULE_H
 #define JOBS_REPO_SCHEDULE_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 /* Call at least twice a second, and after each answer or commit. */
 void repo_schedule_tick(struct repo_subject *s);

@@ -2,7 +2,7 @@
 #ifndef JOBS_REPO_LOGS_H
 #define JOBS_REPO_LOGS_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 void repo_logs_tick(struct repo_subject *s);
 

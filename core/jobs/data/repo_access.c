@@ -1,6 +1,6 @@
-#include "core/backup/repo_access.h"
+#include "core/jobs/data/repo_access.h"
 
-#include "core/backup/repo_logs.h"
+#include "core/jobs/data/repo_logs.h"
 
 #include <string.h>
 #include <sys/param.h>

@@ -2,7 +2,7 @@
 #ifndef JOBS_MAJOR_UPGRADE_H
 #define JOBS_MAJOR_UPGRADE_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 /* Refuses what the controller knows would fail. */
 int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err *e) MUST_USE;

@@ -1,13 +1,13 @@
-#include "core/backup/repo_jobs.h"
+#include "core/jobs/data/repo_jobs.h"
 
-#include "core/backup/drill.h"
-#include "core/backup/group_backup.h"
-#include "core/backup/group_restore.h"
-#include "core/backup/major_upgrade.h"
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_ticket.h"
-#include "core/backup/repo_worker.h"
-#include "core/backup/store_backup.h"
+#include "core/jobs/data/drill.h"
+#include "core/jobs/data/group_backup.h"
+#include "core/jobs/data/group_restore.h"
+#include "core/jobs/data/major_upgrade.h"
+#include "core/jobs/data/repo_logs.h"
+#include "core/jobs/data/repo_ticket.h"
+#include "core/jobs/data/repo_worker.h"
+#include "core/jobs/data/store_backup.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 #include <assert.h>
 #include <stdarg.h>

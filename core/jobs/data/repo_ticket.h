@@ -6,7 +6,7 @@
 #ifndef JOBS_REPO_TICKET_H
 #define JOBS_REPO_TICKET_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 /* Whether a ticket is ready for the next order. If not, one is on its way. */
 bool repo_ticket_is_ready(struct repo_subject *s);

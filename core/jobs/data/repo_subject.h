@@ -3,8 +3,8 @@
 #define JOBS_REPO_SUBJECT_H
 
 #include "core/base/str.h"
-#include "core/backup/repo_run.h"
-#include "core/backup/repo_state.h"
+#include "core/jobs/data/repo_run.h"
+#include "core/jobs/data/repo_state.h"
 
 #define REPO_EXIT_MS 3000 /* for a worker whose connection has ended */
 

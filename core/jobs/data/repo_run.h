@@ -2,7 +2,7 @@
 #ifndef JOBS_REPO_RUN_H
 #define JOBS_REPO_RUN_H
 
-#include "core/backup/repo_context.h"
+#include "core/jobs/data/repo_context.h"
 #include "core/jobs/runner/lanes.h"
 
 struct repo_run {

@@ -1,8 +1,8 @@
-#include "core/backup/group_backup.h"
+#include "core/jobs/data/group_backup.h"
 
-#include "core/backup/drill.h"
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_steps.h"
+#include "core/jobs/data/drill.h"
+#include "core/jobs/data/repo_logs.h"
+#include "core/jobs/data/repo_steps.h"
 
 /* The next two are for a group that was created after `backup init`. */
 static enum step_outcome create_repository(void *owner, struct err *e)

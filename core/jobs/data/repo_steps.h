@@ -2,7 +2,7 @@
 #ifndef JOBS_REPO_STEPS_H
 #define JOBS_REPO_STEPS_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 #define REPO_REPEAT_MS 3600000 /* within which a restore to the same target repeats the previous one */
 #define REPO_WAIT_MS   120000  /* for a node, and for what a job can do without */

@@ -1,4 +1,4 @@
-#include "core/backup/repo_ticket.h"
+#include "core/jobs/data/repo_ticket.h"
 
 #include "core/ipc/field_rows.h"
 

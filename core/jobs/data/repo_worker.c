@@ -1,4 +1,4 @@
-#include "core/backup/repo_worker.h"
+#include "core/jobs/data/repo_worker.h"
 
 #include <assert.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef JOBS_REPO_WORKER_H
 #define JOBS_REPO_WORKER_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 /* Stores the worker of s->run once it has its order. The step must be the first of its phase, and the later steps must need
  * only the stored state and the worker's answer. */

@@ -1,8 +1,8 @@
-#include "core/backup/repo_schedule.h"
+#include "core/jobs/data/repo_schedule.h"
 
-#include "core/backup/repo_jobs.h"
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_steps.h"
+#include "core/jobs/data/repo_jobs.h"
+#include "core/jobs/data/repo_logs.h"
+#include "core/jobs/data/repo_steps.h"
 
 #include <assert.h>
 #include <sys/param.h>

@@ -1,4 +1,4 @@
-#include "core/backup/repo_run.h"
+#include "core/jobs/data/repo_run.h"
 
 #include "core/base/str.h"
 

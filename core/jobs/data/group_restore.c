@@ -1,10 +1,10 @@
-#include "core/backup/group_restore.h"
+#include "core/jobs/data/group_restore.h"
 
 #include "core/base/clock.h"
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_steps.h"
-#include "core/backup/repo_ticket.h"
-#include "core/backup/repo_worker.h"
+#include "core/jobs/data/repo_logs.h"
+#include "core/jobs/data/repo_steps.h"
+#include "core/jobs/data/repo_ticket.h"
+#include "core/jobs/data/repo_worker.h"
 
 #include <assert.h>
 #include <string.h>

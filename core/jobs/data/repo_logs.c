@@ -1,6 +1,6 @@
-#include "core/backup/repo_logs.h"
+#include "core/jobs/data/repo_logs.h"
 
-#include "core/backup/repo_ticket.h"
+#include "core/jobs/data/repo_ticket.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,8 +1,8 @@
-#include "core/backup/repo_steps.h"
+#include "core/jobs/data/repo_steps.h"
 
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_ticket.h"
-#include "core/backup/repo_worker.h"
+#include "core/jobs/data/repo_logs.h"
+#include "core/jobs/data/repo_ticket.h"
+#include "core/jobs/data/repo_worker.h"
 
 #include <assert.h>
 

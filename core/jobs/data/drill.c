@@ -1,8 +1,8 @@
-#include "core/backup/drill.h"
+#include "core/jobs/data/drill.h"
 
-#include "core/backup/repo_logs.h"
-#include "core/backup/repo_steps.h"
-#include "core/backup/repo_worker.h"
+#include "core/jobs/data/repo_logs.h"
+#include "core/jobs/data/repo_steps.h"
+#include "core/jobs/data/repo_worker.h"
 
 /* A failure is left to drill_await_finding. */
 static enum step_outcome follow_drill(struct repo_subject *s, struct err *e)

@@ -1,4 +1,4 @@
-#include "core/backup/repo_state.h"
+#include "core/jobs/data/repo_state.h"
 
 #include "core/base/object.h"
 #include "core/ipc/field_rows.h"

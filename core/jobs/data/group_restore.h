@@ -2,7 +2,7 @@
 #ifndef JOBS_GROUP_RESTORE_H
 #define JOBS_GROUP_RESTORE_H
 
-#include "core/backup/repo_subject.h"
+#include "core/jobs/data/repo_subject.h"
 
 /* Refuses what is already known to fail, although the newest logs have not been shipped. */
 int group_restore_check(const struct repo_subject *source, const struct backup_target *target, struct err *e) MUST_USE;
