@@ -52,11 +52,18 @@ static const struct field target_fields[] = {
 
 #define RECORD struct backup_cursor
 static const struct field cursor_fields[] = {
-        {FIELD("history", history, INT), ALWAYS}, {FIELD("term", term, INT), ALWAYS},
-        {FIELD("serial", serial, INT), ALWAYS},   {FIELD("sum", id_sum, INT), ALWAYS},
-        {FIELD("position", position, HEAP)},      {FIELD("mark", mark, STRING), ALWAYS},
-        {FIELD("anchor", anchor, HEAP)},          {FIELD("batches", batches, INT), ALWAYS},
-        {FIELD("bytes", bytes, INT), ALWAYS},     {0},
+        {FIELD("history", history, INT), ALWAYS},
+        {FIELD("term", term, INT), ALWAYS},
+        {FIELD("serial", serial, INT), ALWAYS},
+        {FIELD("sum", id_sum, INT), ALWAYS},
+        {FIELD("position", position, HEAP)},
+        {FIELD("mark", mark, STRING), ALWAYS},
+        {FIELD("anchor", anchor, HEAP)},
+        {FIELD("batches", batches, INT), ALWAYS},
+        {FIELD("bytes", bytes, INT), ALWAYS},
+        {FIELD("at", at_ms, INT)},
+        {FIELD("boot", boot_ms, INT)},
+        {0},
 };
 #undef RECORD
 

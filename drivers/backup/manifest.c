@@ -1,6 +1,7 @@
 #include "drivers/backup/manifest.h"
 
 #include "core/base/object.h"
+#include "drivers/common/crossing.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -48,6 +49,10 @@ void manifest_format(const struct manifest *m, struct buf *out)
 {
 	buf_printf(out, "mha=%s,format=%d,term=%" PRId64 ",serial=%" PRId64, kinds[m->kind], FORMAT, m->term, m->serial);
 	buf_printf(out, ",history=%" PRId64 ",epoch=%" PRId64 ",at=%" PRId64, m->history, m->epoch, m->at_ms);
+	if (m->boot_ms != 0)
+		buf_printf(out, ",boot=%" PRId64, m->boot_ms);
+	if (m->step_ms != 0)
+		buf_printf(out, ",step=%" PRId64 ",before_step=%" PRId64, m->step_ms, m->before_step_ms);
 	if (m->is_final)
 		buf_puts(out, ",final=1");
 	if (m->was_read)
@@ -105,6 +110,9 @@ static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err 
 	m.history = strtoll(tag(&m, "history="), NULL, 10);
 	m.epoch = strtoll(tag(&m, "epoch="), NULL, 10);
 	m.at_ms = strtoll(tag(&m, "at="), NULL, 10);
+	m.boot_ms = strtoll(tag(&m, "boot="), NULL, 10);
+	m.step_ms = strtoll(tag(&m, "step="), NULL, 10);
+	m.before_step_ms = strtoll(tag(&m, "before_step="), NULL, 10);
 	m.bytes = strtoll(tag(&m, "bytes="), NULL, 10);
 	m.added_bytes = strtoll(tag(&m, "added="), NULL, 10);
 	m.version = (unsigned)strtoul(tag(&m, "version="), NULL, 10);
@@ -148,6 +156,21 @@ static int compare(const void *left, const void *right)
 bool manifest_is_related(const struct manifest *a, const struct manifest *b)
 {
 	return a->term == b->term && a->history == b->history;
+}
+
+void manifest_note_step(struct manifest *batch, int64_t at_ms, int64_t boot_ms)
+{
+	bool has_rebooted = batch->at_ms - batch->boot_ms < at_ms - boot_ms;
+
+	if (boot_ms == 0 || has_rebooted || llabs(batch->boot_ms - boot_ms) <= CROSSING_JITTER_MS)
+		return;
+	batch->step_ms = batch->boot_ms - boot_ms;
+	batch->before_step_ms = at_ms;
+}
+
+bool manifest_has_steady_clock(const struct manifest *previous, const struct manifest *next)
+{
+	return previous->boot_ms != 0 && llabs(next->boot_ms - next->step_ms - previous->boot_ms) <= CROSSING_JITTER_MS;
 }
 
 /* Going backwards skips the batches of a former primary that its successor did not continue. The writer of a batch has not seen

@@ -35,6 +35,9 @@ struct manifest {
 	int64_t serial; /* orders the snapshots of a term without relying on clocks */
 	int64_t history, epoch;
 	int64_t at_ms; /* logs: they hold every commit up to then; base: its first restorable instant */
+	/* Logs. boot_ms is the wall clock minus the uptime, which changes only if the clock is set; 0: unknown. If it was set,
+	 * step_ms says by how much, and before_step_ms is its last reading before that. */
+	int64_t boot_ms, step_ms, before_step_ms;
 	int64_t bytes, added_bytes;
 	unsigned version;     /* base: of its data (struct backup_steps); 0: unknown */
 	bool is_final;        /* logs: the server stopped here, and a restore replaced its data */
@@ -92,6 +95,10 @@ const struct manifest *manifests_newest_batch(const struct manifests *s, int64_t
 
 /* Whether their positions can be compared. */
 bool manifest_is_related(const struct manifest *a, const struct manifest *b);
+/* Sets the step of a new batch, if the clock was set since this earlier reading of it. */
+void manifest_note_step(struct manifest *batch, int64_t at_ms, int64_t boot_ms);
+/* Whether the clock is known to have run steadily from one batch to the next, or up to the step that the next records. */
+bool manifest_has_steady_clock(const struct manifest *previous, const struct manifest *next);
 /* The last time that a base and its logs can restore. */
 int64_t manifest_end_ms(const struct manifest *base);
 

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define BATCH_SPACING_MS 86400000 /* pruning can leave one batch for each daily base backup */
 
@@ -21,6 +22,11 @@ static bool is_in_series(const struct manifests *s, const struct manifest *m, co
 	return m->kind == MANIFEST_LOGS && manifest_is_related(m, base);
 }
 
+static int64_t latest_stamp(const struct manifest *m)
+{
+	return MAX(m->at_ms, m->before_step_ms);
+}
+
 /* The places of the result are indexes of snapshots. */
 static struct crossing read_stamps(const struct manifests *s, const struct manifest *base, int64_t time_ms)
 {
@@ -33,6 +39,8 @@ static struct crossing read_stamps(const struct manifests *s, const struct manif
 			continue;
 		if (c.stamps == 0 && m->at_ms > time_ms && s->contains != NULL) /* a batch begins before its stamp */
 			crossing_add(&c, time_ms, i);
+		if (m->step_ms != 0)
+			crossing_add(&c, m->before_step_ms, i);
 		crossing_add(&c, m->at_ms, i);
 	}
 	return c;
@@ -62,7 +70,7 @@ static void span_crossings(const struct manifests *s, const struct manifest *bas
 			continue;
 		if (s->all[i].at_ms <= time_ms)
 			*ret_last = i + 1;
-		else if (i < *ret_first)
+		if (i < *ret_first && latest_stamp(&s->all[i]) > time_ms)
 			*ret_first = i;
 	}
 }
@@ -109,7 +117,7 @@ static bool needs_earlier_base(const struct manifests *s, const struct manifest 
 }
 
 /* Pruning leaves few batches. If their stamps cannot decide, the plan covers every crossing, and the commits' stamps do. */
-static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
+static int plan_by_stamps(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
 {
 	struct crossing stamps = read_stamps(s, p->base, time_ms);
 	const struct manifest *m = p->base->last;
@@ -134,6 +142,126 @@ static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_
 		return rc == ERR_OK ? ERR_NOTFOUND : rc;
 	p->last = m;
 	return ERR_OK;
+}
+
+/* A series of batches during which the clock was not set. A step is located only to within a round of shipping. */
+struct period {
+	const struct manifest *first, *last;
+	const struct manifest *next; /* the batch after it; NULL: none */
+	int64_t from_ms, to_ms;      /* the clock may have shown these times */
+	int64_t near_step_ms;        /* as in struct crossing_doubt */
+};
+
+/* The first batch of the base's history from m on, or NULL. */
+static const struct manifest *find_batch(const struct manifests *s, const struct manifest *base, const struct manifest *m)
+{
+	while (m < s->all + s->count && !is_in_series(s, m, base))
+		m++;
+	return m < s->all + s->count ? m : NULL;
+}
+
+/* Moves p on to the period that begins with p->next. False: there is none. */
+static bool next_period(const struct manifests *s, struct period *p)
+{
+	if (p->next == NULL)
+		return false;
+	p->first = p->next;
+	p->from_ms = p->first->step_ms != 0 ? p->first->before_step_ms + p->first->step_ms : p->first->at_ms;
+	do {
+		p->last = p->next;
+		p->next = find_batch(s, p->last, p->last + 1);
+	} while (p->next != NULL && p->next->step_ms == 0 && manifest_has_steady_clock(p->last, p->next));
+	if (p->next == NULL)
+		p->to_ms = p->last->boot_ms != 0 ? INT64_MAX : p->last->at_ms;
+	else if (manifest_has_steady_clock(p->last, p->next))
+		p->to_ms = p->next->at_ms - p->next->step_ms;
+	else
+		p->to_ms = p->last->at_ms;
+	return true;
+}
+
+/* The one period that may have shown the time, or several in a row if it is near the steps between them. ERR_NOTFOUND: there is
+ * none, or the time may fall between two clocks, as at a failover or a reboot. */
+static int find_period(const struct manifests *s, const struct manifest *base, int64_t time_ms, struct period *ret,
+                       struct err *e)
+{
+	*ret = (struct period){0};
+	for (struct period p = {.next = find_batch(s, base, s->all)}; next_period(s, &p);) {
+		if (p.next != NULL && !manifest_has_steady_clock(p.last, p.next) && p.to_ms - CROSSING_JITTER_MS <= time_ms &&
+		    time_ms < latest_stamp(p.next) + CROSSING_JITTER_MS)
+			return ERR_NOTFOUND;
+		if (time_ms < p.from_ms || time_ms > p.to_ms)
+			continue;
+		if (ret->first == NULL) {
+			*ret = p;
+			continue;
+		}
+		if (ret->next != p.first || p.first->step_ms == 0 || (p.first->step_ms < 0 && ret->near_step_ms != 0))
+			return crossing_refuse(time_ms, ret->to_ms - p.from_ms, e);
+		ret->near_step_ms = MAX(ret->near_step_ms, -p.first->step_ms);
+		ret->last = p.last;
+		ret->next = p.next;
+		ret->from_ms = MIN(ret->from_ms, p.from_ms);
+		ret->to_ms = MAX(ret->to_ms, p.to_ms);
+	}
+	return ret->first != NULL ? ERR_OK : ERR_NOTFOUND;
+}
+
+/* Narrows a period to the times around time_ms that no other has shown. Returns whether any stamps may be out of order there.
+ */
+static bool exclude_other_periods(const struct manifests *s, int64_t time_ms, struct period *own)
+{
+	bool is_out_of_order = own->near_step_ms != 0;
+
+	for (struct period p = {.next = find_batch(s, own->first, s->all)}; next_period(s, &p);) {
+		if (p.first >= own->first && p.last <= own->last)
+			continue;
+		if (p.to_ms < time_ms)
+			own->from_ms = MAX(own->from_ms, p.to_ms + 1);
+		else
+			own->to_ms = MIN(own->to_ms, p.from_ms - 1);
+		is_out_of_order |= (p.to_ms < time_ms) != (p.first < own->first);
+	}
+	return is_out_of_order;
+}
+
+/* Only the stamps of this period count. The logs reach from before the time to after it, and across a step near it. */
+static int plan_in_period(const struct manifests *s, int64_t time_ms, const struct period *own, struct restore_plan *p)
+{
+	const struct manifest *before = NULL, *after = find_batch(s, p->base, s->all);
+	bool is_early = p->base->at_ms >= own->from_ms && p->base->at_ms <= time_ms - own->near_step_ms;
+
+	for (; after != own->next && (after < own->first || after->at_ms <= time_ms); after = find_batch(s, after, after + 1))
+		before = after;
+	for (const struct manifest *m = own->first; own->near_step_ms != 0 && m != own->next; m = find_batch(s, m, m + 1)) {
+		if (m->step_ms != -own->near_step_ms)
+			continue;
+		if (p->base > m)
+			return ERR_NOTFOUND;
+		if (after != NULL && after < m)
+			after = m;
+	}
+	if (!is_early && (before == NULL || (after != NULL && p->base > after) || !s->contains(before->to, p->base->to)))
+		return ERR_NOTFOUND;
+	while (p->last->next != NULL && (after == NULL || p->last < after))
+		p->last = p->last->next;
+	if ((after == NULL || p->last < after) && !was_idle_until(s, p->base, time_ms))
+		return ERR_NOTFOUND;
+	p->time_ms = time_ms;
+	p->doubt = (struct crossing_doubt){.from_ms = own->from_ms, .to_ms = own->to_ms, .near_step_ms = own->near_step_ms};
+	return ERR_OK;
+}
+
+static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
+{
+	struct period own;
+	int rc = find_period(s, p->base, time_ms, &own, e);
+
+	if (rc == ERR_AMBIGUOUS)
+		return rc;
+	if (rc == ERR_OK && exclude_other_periods(s, time_ms, &own))
+		return plan_in_period(s, time_ms, &own, p);
+	return plan_by_stamps(s, time_ms, p, e);
 }
 
 /* ERR_NOTFOUND: another base may reach the target. ERR_AMBIGUOUS: only an earlier one of the same history may. */

@@ -76,7 +76,7 @@ static size_t find_oldest(const struct manifests *s, size_t old_count)
 	return usable < checked ? usable : checked;
 }
 
-/* A restore to a time learns that the clock was set back from the two batches around the step, so they stay even if covered. */
+/* A restore to a time learns that the clock was set from the two batches around the step, so they stay even if covered. */
 static void keep_clock_steps(struct manifests *s, size_t oldest)
 {
 	struct manifest *previous = NULL;
@@ -86,7 +86,7 @@ static void keep_clock_steps(struct manifests *s, size_t oldest)
 
 		if (m->kind != MANIFEST_LOGS)
 			continue;
-		if (previous != NULL && m->at_ms < previous->at_ms)
+		if (previous != NULL && (m->at_ms < previous->at_ms || m->step_ms != 0))
 			previous->is_expired = m->is_expired = false;
 		previous = m;
 	}

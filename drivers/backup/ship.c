@@ -5,6 +5,7 @@
 #include "drivers/backup/ship.h"
 
 #include "drivers/backup/snapshots.h"
+#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
@@ -245,6 +246,22 @@ static int find_end(struct round *r, const char *after, char mark[BACKUP_MARK_SI
 	return rc;
 }
 
+/* Within an epoch, the previous round and the newest batch have read this host's clock. */
+static void stamp_batch(struct round *r)
+{
+	const struct manifest *newest = manifests_newest_batch(&r->op->manifests, r->op->order->history);
+	const struct backup_cursor *last = cursor_of(r->op);
+
+	r->batch = snapshots_new_manifest(r->op, MANIFEST_LOGS);
+	if (r->is_salvage)
+		return;
+	r->batch.boot_ms = r->batch.at_ms - clock_now_ms();
+	if (last->boot_ms != 0)
+		manifest_note_step(&r->batch, last->at_ms, last->boot_ms);
+	else if (newest != NULL && newest->epoch == r->batch.epoch)
+		manifest_note_step(&r->batch, newest->at_ms, newest->boot_ms);
+}
+
 static int ship(struct round *r, struct err *e)
 {
 	const char *after = r->cursor->position;
@@ -253,7 +270,7 @@ static int ship(struct round *r, struct err *e)
 	char mark[BACKUP_MARK_SIZE] = "";
 	int rc;
 
-	r->batch = snapshots_new_manifest(op, MANIFEST_LOGS);
+	stamp_batch(r);
 	r->batch.origin = op->order->origin;
 	r->batch.term = r->cursor->term;
 	r->batch.serial = r->cursor->serial + 1;
@@ -268,6 +285,9 @@ static int ship(struct round *r, struct err *e)
 		return err_set(e, ERR_REFUSED, "the server's log does not continue the stored one");
 	if (after == NULL && (after = find_stored(op, &r->batch)) != NULL)
 		set_anchor(r->cursor, after);
+	/* An idle database stores its last log again, because no commit would show that the clock was set. */
+	if (r->batch.step_ms != 0 && after != NULL && op->steps->contains(after, r->batch.to))
+		after = NULL;
 	if (after == NULL || !op->steps->contains(after, r->batch.to)) {
 		rc = store_batch(r, after, e);
 		if (rc == ERR_OK && (r->is_listed || !op->steps->contains(r->cursor->position, r->batch.from)))
@@ -316,7 +336,9 @@ static bool is_idle(struct round *r)
 	char mark[BACKUP_MARK_SIZE];
 	bool is_same;
 
-	r->batch = snapshots_new_manifest(r->op, MANIFEST_LOGS);
+	stamp_batch(r);
+	if (r->batch.step_ms != 0)
+		return false;
 	str_copy(mark, sizeof mark, r->cursor->mark);
 	is_same = last != NULL && find_end(r, last, mark, &ignored) == ERR_OK && r->op->steps->contains(last, r->files.to.data);
 	buf_done(&r->files.to);
@@ -358,6 +380,8 @@ static struct backup_summary *summarize(const struct round *r)
 	if (range != NULL && !summary->needs_base && range->to_ms < r->batch.at_ms)
 		range->to_ms = r->batch.at_ms;
 	backup_cursor_set(&summary->cursor, r->cursor);
+	summary->cursor->at_ms = r->batch.at_ms;
+	summary->cursor->boot_ms = r->batch.boot_ms;
 	return summary;
 }
 

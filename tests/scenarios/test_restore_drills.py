@@ -101,37 +101,28 @@ def write_for(group, seconds, writes):
     return times[0], times[-1]
 
 
-def write_until_shipped(group, writes):
-    """As write_for(), and then until a batch of logs bears the present time."""
-    batches = pathlib.Path(prepare(group)[0], "group-main/logs/snapshots")
-    before = set(batches.iterdir())
-    period = write_for(group, 5, writes)
-    # The first new batch may have been stamped before the clock's last step.
-    wait_for("two batches of logs", lambda: write_for(group, 1, writes) and len(set(batches.iterdir()) - before) >= 2, WAIT_S)
-    return period
+def start_with_a_settable_clock(group):
+    group.crash(group.first)
+    group.set_clock(group.first, 0)
+    group.start(group.first)
+    group.wait_writable(WAIT_S)
 
 
 def restore_around_clock_steps(group, ships_often):
     """The clock is far ahead and far behind, each time for one base backup. At last it repeats a few seconds.
 
-    Restores to times that the clock has shown only once, checks their rows, and returns the refusals."""
-    def write_period():
-        return write_until_shipped(group, writes) if ships_often else write_for(group, 5, writes)
-
-    group.crash(group.first)
-    group.set_clock(group.first, 0)
-    group.start(group.first)
-    group.wait_writable(WAIT_S)
+    Restores to times that the clock has shown only once, and checks their rows."""
+    start_with_a_settable_clock(group)
     init(group, "log_interval=3s" if ships_often else "log_interval=1h")
     writes, periods = {}, []
     for offset_s in (8 * 3600, -1800):  # any further back, the new certificates would not be valid yet
-        periods.append(write_period())
+        periods.append(write_for(group, 5, writes))
         group.set_clock(group.first, offset_s)
         write_for(group, 2, writes)
         shell(group, "backup", "create", "main")
         write_for(group, 2, writes)
         group.set_clock(group.first, 0)
-    periods.append(write_period())
+    periods.append(write_for(group, 5, writes))
     _, stepped = write_for(group, 12, writes)
     group.set_clock(group.first, -10)
     write_for(group, 12, writes)
@@ -142,34 +133,52 @@ def restore_around_clock_steps(group, ships_often):
 
     refused(group, "clock", "group", "restore", "main", "--time", "@%.3f" % (stepped - 4))
     generator, precision_s = random.Random(SEED), group.pick(mariadb=1, mysql=0.001, postgresql=0.001)
-    refusals = []
     for number in range(INSTANTS):
         first, last = periods[number % len(periods)]
         at = round(generator.uniform(first + precision_s, last - 1), 3)
-        done = shell(group, "-y", "group", "restore", "main", "--time", "@%.3f" % at, check=False)
-        print("%.3f in period %d: %s%s" % (at, number % len(periods), done.stdout, done.stderr))
-        if done.returncode != 0:
-            assert "clock" in done.stderr
-            refusals.append(done.stderr)
-            continue
+        print("%.3f in period %d" % (at, number % len(periods)))
+        shell(group, "-y", "group", "restore", "main", "--time", "@%.3f" % at)
         required = {value for value, (_, acked) in writes.items() if acked < at - precision_s}
         allowed = {value for value, (sent, _) in writes.items() if sent <= at + 0.001}
         assert required <= set(group.values()) <= allowed
-    return refusals
 
 
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
 @pytest.mark.topic("clock")
-def test_random_instants_with_clock_steps_have_their_rows(group, request):
-    refusals = restore_around_clock_steps(group, ships_often=False)
-    request.applymarker(pytest.mark.xfail(strict=True, reason="without a batch of logs between two steps, these times count as ambiguous"))
-    assert refusals == []
+def test_random_instants_with_clock_steps_have_their_rows(group):
+    restore_around_clock_steps(group, ships_often=False)
 
 
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
 @pytest.mark.topic("clock")
 def test_random_instants_with_clock_steps_between_batches_have_their_rows(group):
-    assert restore_around_clock_steps(group, ships_often=True) == []
+    restore_around_clock_steps(group, ships_often=True)
+
+
+@scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
+@pytest.mark.topic("clock")
+def test_a_clock_that_is_set_back_while_the_database_is_idle(group):
+    """No later commit shows that the stamp of the second one is from a clock that was ahead."""
+    def set_clock(offset_s):
+        before = set(batches.iterdir())
+        group.set_clock(group.first, offset_s)
+        wait_for("a batch that records the step", lambda: set(batches.iterdir()) - before, WAIT_S)
+
+    start_with_a_settable_clock(group)
+    init(group, "log_interval=1s")
+    batches = pathlib.Path(prepare(group)[0], "group-main/logs/snapshots")
+    assert group.write(1)
+    wait_restorable(group)
+    set_clock(600)
+    assert group.write(2)
+    ahead_ms = (time.time() + 602) * 1000
+    wait_for("its logs", lambda: listing(group)["ranges"][-1]["to"] > ahead_ms, WAIT_S)
+    set_clock(0)
+    idle = instant()
+    refused(group, "clock", "group", "restore", "main", "--time", idle)
+    assert group.write(3)
+    shell(group, "-y", "group", "restore", "main", "--time", idle)
+    assert group.values() == [1, 2]
 
 
 def restic_runs(group, host):

@@ -23,8 +23,14 @@ static void add(struct commit_times *t, int64_t ms)
 
 void commit_times_init(struct commit_times *t, int64_t time_ms, int64_t base_ms, int64_t end_ms)
 {
-	*t = (struct commit_times){.crossing.time_ms = time_ms, .end_ms = end_ms};
-	add(t, base_ms);
+	*t = (struct commit_times){.crossing.time_ms = time_ms, .base_ms = base_ms, .end_ms = end_ms};
+}
+
+/* The base's stamp comes first, but only once the caller has set the doubt. */
+static void begin(struct commit_times *t)
+{
+	if (t->count == 0)
+		add(t, t->base_ms);
 }
 
 /* Whether its own duration explains why it follows a later stamp. */
@@ -40,9 +46,12 @@ static bool was_overtaken(const struct commit_times *t, const struct commit_stam
 /* A stamp that continues those before the time counts: the ones in between may be from a clock that was ahead. */
 void commit_times_add(struct commit_times *t, const struct commit_stamp *stamp)
 {
-	bool is_doubtful = !stamp->is_exact && t->crossing.count > 0 && t->crossing.last_ms > t->crossing.time_ms;
+	bool is_doubtful;
 
-	if (t->crossing.doubt.step_ms != 0) /* any stamp may be from the clock that was set back */
+	begin(t);
+	is_doubtful = !stamp->is_exact && t->crossing.count > 0 && t->crossing.last_ms > t->crossing.time_ms;
+	/* Any stamp may be from the clock that was set back. */
+	if (t->crossing.doubt.step_ms != 0 || t->crossing.doubt.near_step_ms != 0)
 		is_doubtful = false;
 	if (!is_doubtful || !was_overtaken(t, stamp)) {
 		if (is_doubtful && stamp->ms < t->before_ms - ROUNDING_MS)
@@ -59,6 +68,7 @@ void commit_times_add(struct commit_times *t, const struct commit_stamp *stamp)
 
 int commit_times_find(struct commit_times *t, uint64_t *ret_count, struct err *e)
 {
+	begin(t);
 	if (t->end_ms > t->crossing.time_ms || t->crossing.last_ms > t->end_ms + CLOSING_MS)
 		add(t, t->end_ms);
 	return crossing_find(&t->crossing, t->count, ret_count, e);

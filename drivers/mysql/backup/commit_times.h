@@ -21,6 +21,7 @@ struct commit_stamp {
 struct commit_times {
 	struct crossing crossing;
 	uint64_t count;
+	int64_t base_ms;
 	int64_t end_ms;
 	int64_t before_ms;         /* the latest stamp that is not after the time */
 	int64_t backdated_ms;      /* the last stamp, if it was left out; else 0 */

@@ -21,7 +21,7 @@ static int find_with_step(const char *stamps, int64_t end_s, int64_t known_step_
 	uint64_t count;
 
 	commit_times_init(&t, TARGET_MS, TARGET_MS - 600000, TARGET_MS + end_s * 1000);
-	t.crossing.doubt = (struct crossing_doubt){known_step_s * 1000, known_step_s * 1000};
+	t.crossing.doubt = (struct crossing_doubt){.step_ms = known_step_s * 1000, .second_gap_ms = known_step_s * 1000};
 	for (char *end; *stamps != '\0'; stamps = end + (*end == '*')) {
 		int64_t ms = TARGET_MS + strtoll(stamps, &end, 10) * 1000;
 
