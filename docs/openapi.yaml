@@ -1272,6 +1272,7 @@ components:
         switched: {type: boolean}
         stalled: {type: boolean, description: it failed for lack of progress}
         no_space: {type: boolean}
+        check_ms: {type: integer, description: the part of a base backup's duration that its check took}
     BaseBackup:
       type: object
       properties:

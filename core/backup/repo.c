@@ -230,8 +230,11 @@ static void locate(const struct repo_subject *s, struct backup_order *order)
 static void tickets_saved(void *arg, const struct store_answer *got)
 {
 	struct pending_ticket *p = arg;
+	struct repo_subject *s = p->subject;
 
-	repo_ticket_saved(p->subject, p->ticket, got->outcome == STORE_DONE);
+	repo_ticket_saved(s, p->ticket, got->outcome == STORE_DONE);
+	if (got->outcome == STORE_DONE && (job_is_running(&s->state.job) || s->shipping.answered < s->shipping.requests))
+		node_hurry();
 	free(p);
 }
 

@@ -61,6 +61,7 @@ static void replaced_cb(uv_work_t *work, int status)
 		log_warn("backup", "%s", files.error.text);
 	free(files.layout);
 	files.is_busy = false;
+	node_hurry();
 	if (files.is_removal_due)
 		repo_store_remove_files();
 }
@@ -137,6 +138,7 @@ static void dumped(const char *error, int64_t begun_at, int64_t dump_ms)
 	store.check_ms = MAX(store.check_ms, clock_now_ms() + dump_ms * PAUSE_FACTOR);
 	store.outcome = error[0] == '\0' ? STEP_DONE : STEP_RETRY;
 	(void)err_set(&store.error, ERR_IO, "%s", error);
+	node_hurry();
 }
 
 enum step_outcome repo_store_dump(void *owner, struct err *e)

@@ -26,6 +26,14 @@ static bool is_deferred(const struct repo_run *r)
 	return strcmp(r->order->repo->address, deferred) == 0;
 }
 
+/* No job waits for it, so it is not worth a wakeup. */
+static bool is_routine(const struct repo_run *r)
+{
+	if (r->order->op == BACKUP_OP_LOGS)
+		return !r->order->is_requested;
+	return r->order->op == BACKUP_OP_HOLD || r->order->op == BACKUP_OP_ACCESS;
+}
+
 void repo_tasks_start(struct repo_run *r)
 {
 	struct repo_task *t = mem_alloc(sizeof *t);
@@ -36,6 +44,7 @@ void repo_tasks_start(struct repo_run *r)
 	} else {
 		t->task = tasks_start(r->group, r->lane, r->nodes);
 	}
+	t->task->is_awaited = !is_routine(r);
 	r->task = t;
 	r->id = t->task->id;
 }

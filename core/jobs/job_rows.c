@@ -89,6 +89,7 @@ static void saved(void *arg, const struct store_answer *got)
 	struct job_row *row = arg;
 
 	row->is_writing = false;
+	node_hurry();
 	if (got->outcome != STORE_DONE)
 		row->retry_ms = clock_now_ms() + RETRY_MS;
 	if (row->saving.sent != 0) /* else it was forgotten meanwhile */

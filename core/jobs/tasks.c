@@ -85,6 +85,8 @@ void tasks_frame(int node, const char *type, const json_t *frame)
 		t = t->next;
 	if (t == NULL || (t->nodes & node_bit(node)) == 0)
 		return;
+	if (t->is_awaited && ((t->started & node_bit(node)) == 0 || json_is_true(json_object_get(body, "done"))))
+		node_hurry();
 	t->heard_ms[node] = clock_now_ms();
 	t->started |= node_bit(node);
 	if (strcmp(object_text(frame, "state"), "up") != 0)

@@ -10,12 +10,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Its owner only reads it. */
+/* Its owner sets only is_awaited. */
 struct task {
 	char group[NAME_SIZE];
 	enum task_lane lane;
 	json_int_t id;
 	bool is_adopted;
+	bool is_awaited; /* a worker's start and its final answer bring the next tick forward */
 	node_set nodes;
 	node_set started;           /* their workers have come up */
 	node_set lost;              /* their workers have ended, or they do not respond */

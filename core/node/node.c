@@ -7,7 +7,7 @@
 
 static struct node own;
 static void (*stopping)(void);
-static bool is_woken;
+static bool is_hurried, is_woken;
 
 const struct node *const this_node = &own;
 
@@ -47,6 +47,19 @@ void node_set_raft_leader(bool is_leader, uint64_t change)
 void node_wake(void)
 {
 	is_woken = true;
+}
+
+void node_hurry(void)
+{
+	is_hurried = is_woken = true;
+}
+
+bool node_take_hurry(void)
+{
+	bool was_hurried = is_hurried;
+
+	is_hurried = false;
+	return was_hurried;
 }
 
 bool node_take_wake(void)

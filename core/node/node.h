@@ -57,6 +57,7 @@ static inline bool node_has_generation(void)
 }
 
 void node_wake(void);     /* deadlines may have changed: the timer is set before the loop waits */
+void node_hurry(void);    /* a job can go on: the parts get their next tick within a few ms */
 void node_exit(int code); /* at once */
 void node_stop(int code); /* in order: fenced, leases released, then exit with code */
 
@@ -71,5 +72,6 @@ void node_set_raft_leader(bool is_leader, uint64_t change);
 int node_start(struct config *config, bool has_vipd, void (*on_stop)(void), struct err *e) MUST_USE;
 int node_listen(const struct link_handlers *h, struct err *e) MUST_USE;
 bool node_take_wake(void); /* node_wake was called since the last time */
+bool node_take_hurry(void);
 
 #endif

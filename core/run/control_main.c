@@ -37,6 +37,7 @@
 #define HOUSEKEEPING_MS 100 /* while something is under way */
 #define CALM_MS         400 /* else */
 #define ALONG_MS        200 /* after so long it is done along with whatever has woken the process */
+#define HURRY_MS        10  /* after node_hurry */
 #define RELEASE_MS      2000
 #define CONTROLLER_MS   3000 /* for the next controller after a change of the catalog */
 #define STOP_LIMIT_MS   8000 /* besides what a clean stop of the servers may take */
@@ -49,6 +50,7 @@ static struct {
 	int64_t worked_ms; /* when housekeeping was done last */
 	int64_t stop_ms;
 	int64_t flush_ms; /* when the last backups were first requested */
+	bool is_hurried;
 } run;
 
 /* --- what arrives --- */
@@ -127,6 +129,7 @@ static void timer_fired(uv_timer_t *t)
 
 	(void)t;
 	run.worked_ms = clock_now_ms();
+	run.is_hurried = false;
 	parts_tick();
 	back_up_before_stop(run.worked_ms);
 	if (is_stop_over(run.worked_ms, is_session_busy))
@@ -159,6 +162,9 @@ static void prepare_to_wait(uv_prepare_t *p)
 		when = agent_deadline(host_agent());
 	if (leader_deadline(now) < when)
 		when = leader_deadline(now);
+	run.is_hurried |= node_take_hurry();
+	if (run.is_hurried && run.worked_ms + HURRY_MS < when)
+		when = run.worked_ms + HURRY_MS;
 	if (watchdog_run_is_due())
 		when = now;
 	uv_update_time(this_node->loop);

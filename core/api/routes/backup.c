@@ -143,6 +143,7 @@ static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
 	}
 	snprintf(event, sizeof event, "%s requested by %.40s", what, http_name(r));
 	change_submit(r, &sql, event, &answer);
+	node_hurry();
 }
 
 static json_t *job_json(const struct repo_subject *s, json_int_t id)

@@ -49,6 +49,8 @@ enum step_outcome drill_check_base(void *owner, struct err *e)
 		backup_target_set(&order->target, &(struct backup_target){.backup = s->state.details.backup});
 		repo_steps_start_on_writer(s, order);
 	}
+	if (s->state.job.is_first_call)
+		s->drill.begun_ms = s->run.begun_ms;
 	if (repo_run_poll(&s->run, e) == STEP_WAITING || !repo_run_answer(&s->run)->has_no_space)
 		return follow_drill(s, e);
 	repo_steps_warn(s, "its pages were not checked, because set_aside_dir has no space for a second copy");
@@ -64,6 +66,8 @@ enum step_outcome drill_await_finding(void *owner, struct err *e)
 	job_note_progress(&s->state.job, repo_run_progress_ms(&s->shipping.run));
 	if (s->shipping.answered < s->shipping.requests && repo_logs_can_answer(s))
 		return STEP_WAITING;
+	if (s->drill.begun_ms != 0)
+		s->state.details.check_ms = repo_now_ms(s) - s->drill.begun_ms;
 	*e = s->drill.error;
 	return e->code == ERR_OK ? STEP_DONE : STEP_FAILED;
 }

@@ -67,7 +67,7 @@ static void release(struct repo_subject *s)
 		repo_find(s->context, s->state.details.source)->shipping.salvage = 0;
 	}
 	s->state.worker.task = 0;
-	s->drill.error = (struct err)ERR_INIT;
+	s->drill = (struct repo_drill){.failures = s->drill.failures};
 	backup_base_set(&s->backup.base, NULL);
 	if (s->is_store)
 		s->context->store->release(s, !job_is_running(&s->state.job));

@@ -19,19 +19,13 @@ static const struct field record_fields[] = {
 
 #define RECORD struct repo_details
 static const struct field details_fields[] = {
-        {FIELD("attempts", attempts, UINT)},
-        {FIELD("source", source, STRING)},
-        {FIELD("backup", backup, TEXT)},
-        {FIELD("reached_at", reached_at, UINT)},
-        {FIELD("commit_at", commit_at, UINT)},
-        {FIELD("restore_ms", restore_ms, UINT)},
-        {FIELD("to", major, UINT)},
-        {FIELD("check", is_check, BOOL)},
-        {FIELD("no_space", has_no_space, BOOL)},
-        {FIELD("switched", is_switched, BOOL)},
-        {FIELD("earlier_error", earlier_error, TEXT)},
-        {FIELD("undo_backup", undo_backup, TEXT)},
-        {0},
+        {FIELD("attempts", attempts, UINT)},       {FIELD("source", source, STRING)},
+        {FIELD("backup", backup, TEXT)},           {FIELD("reached_at", reached_at, UINT)},
+        {FIELD("commit_at", commit_at, UINT)},     {FIELD("restore_ms", restore_ms, UINT)},
+        {FIELD("check_ms", check_ms, UINT)},       {FIELD("to", major, UINT)},
+        {FIELD("check", is_check, BOOL)},          {FIELD("no_space", has_no_space, BOOL)},
+        {FIELD("switched", is_switched, BOOL)},    {FIELD("earlier_error", earlier_error, TEXT)},
+        {FIELD("undo_backup", undo_backup, TEXT)}, {0},
 };
 #undef RECORD
 

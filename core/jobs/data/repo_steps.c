@@ -136,8 +136,13 @@ enum step_outcome repo_steps_copy_base(void *owner, struct err *e)
 	struct repo_subject *s = owner;
 	enum step_outcome outcome;
 
-	if (s->run.task == NULL)
-		repo_steps_start(s, repo_steps_order(s, BACKUP_OP_BASE), node_bit(repo_group(s)->primary));
+	if (s->run.task == NULL) {
+		struct backup_order *order = repo_steps_order(s, BACKUP_OP_BASE);
+
+		if (s->shipping.is_summary_exact && s->shipping.run.task == NULL && s->shipping.epoch == repo_group(s)->epoch)
+			backup_summary_set(&order->summary, s->summary);
+		repo_steps_start(s, order, node_bit(repo_group(s)->primary));
+	}
 	outcome = repo_steps_follow(s, e);
 	if (repo_is_running(s, REPO_BACKUP))
 		repo_worker_store(s);

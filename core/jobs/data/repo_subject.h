@@ -67,6 +67,7 @@ struct repo_backup {
 };
 
 struct repo_drill {
+	int64_t begun_ms;  /* of the check of a new base; 0: there is none */
 	struct err error;  /* while the summary is brought up to date */
 	unsigned failures; /* in a row, with those of new backups */
 };
