@@ -37,7 +37,7 @@ static enum step_outcome repair_logs(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
-	if (s->backup.repair == REPAIR_NONE && s->expiry.is_wanted)
+	if (s->backup.repair == REPAIR_NONE && (s->expiry.is_wanted || repo_summary(s)->is_damaged))
 		s->backup.repair = REPAIR_CHECK;
 	if (s->backup.repair == REPAIR_NONE)
 		return STEP_DONE;

@@ -41,13 +41,18 @@ void repo_logs_add_unlock(const struct repo_subject *s, struct backup_order *ord
 	order->may_unlock = repo_is_quiet(s);
 }
 
+static bool is_failing(const struct repo_subject *s)
+{
+	return s->shipping.error.code != ERR_OK || s->expiry.logs_error.code != ERR_OK || s->expiry.sweep_error.code != ERR_OK;
+}
+
 bool repo_logs_is_expiry_due(const struct repo_subject *s)
 {
 	int64_t every_ms = MIN(s->context->settings.keep_ms / 2, EXPIRY_MS);
 
-	if (s->state.expired_at == 0 || !repo_is_quiet(s) || repo_is_being_read(s))
+	if (s->state.expired_at == 0 || !repo_is_quiet(s) || repo_is_being_read(s) || repo_is_sweeping(s))
 		return false;
-	if (s->shipping.error.code != ERR_OK || s->expiry.logs_error.code != ERR_OK || s->expiry.sweep_error.code != ERR_OK)
+	if (is_failing(s))
 		every_ms = MIN(every_ms, RETRY_ROUNDS * s->context->settings.log_interval_ms);
 	return s->expiry.is_wanted || job_has_passed(s->state.expired_at, every_ms, repo_wall_ms(s));
 }
@@ -61,7 +66,10 @@ static void note_expiry(struct repo_subject *s)
 
 void repo_logs_add_expiry(struct repo_subject *s, struct backup_order *order)
 {
-	assert(!repo_is_being_read(s));
+	assert(!repo_is_being_read(s) && !repo_is_sweeping(s));
+	order->audit = BACKUP_AUDIT_NONE;
+	if (s->backup.repair != REPAIR_NONE || s->expiry.is_wanted || is_failing(s))
+		order->audit = BACKUP_AUDIT_REPAIR;
 	note_expiry(s);
 	s->expiry.is_wanted = false;
 	order->has_expiry = true;
@@ -72,6 +80,7 @@ void repo_logs_add_expiry(struct repo_subject *s, struct backup_order *order)
 
 void repo_logs_take_findings(struct repo_subject *s, const struct backup_answer *answer)
 {
+	s->expiry.is_sweep_due |= answer->is_audit_due;
 	if (answer->is_recorded)
 		repo_logs_request(s);
 	if (answer->found[0] != '\0')

@@ -23,7 +23,7 @@ const struct backup_range *repo_logs_range(const struct repo_subject *s);
 
 /* Whether it is time to check the repository and remove old backups, and no job is in the way. */
 bool repo_logs_is_expiry_due(const struct repo_subject *s);
-/* Makes the order do that. */
+/* Makes the order do that. It repairs the index only if damage is suspected, and leaves the audit to the sweep. */
 void repo_logs_add_expiry(struct repo_subject *s, struct backup_order *order);
 /* Acts on the damage that a worker has found or recorded. */
 void repo_logs_take_findings(struct repo_subject *s, const struct backup_answer *answer);

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #define RETRY_ROUNDS 20 /* log intervals after a failed base backup */
+#define YIELDS_MAX   3  /* of a sweep to urgent backups; to others it yields once */
 #define DAY_MS       86400000
 
 /* --- chores --- */
@@ -67,6 +68,7 @@ static enum step_outcome sweep(void *owner, struct err *e)
 	order = repo_steps_order(s, BACKUP_OP_EXPIRE);
 	if (s->is_store)
 		repo_logs_add_expiry(s, order);
+	order->audit = BACKUP_AUDIT_ALL;
 	repo_steps_start_on_writer(s, order);
 	return STEP_WAITING;
 }
@@ -76,7 +78,10 @@ static void swept(void *owner)
 	struct repo_subject *s = owner;
 	const struct job_record *r = &s->chore.record;
 
-	s->expiry.is_sweep_due = false;
+	if (r->result != JOB_CANCELLED) {
+		s->expiry.is_sweep_due = false;
+		s->expiry.yields = 0;
+	}
 	if (s->run.task != NULL)
 		repo_logs_take_findings(s, repo_run_answer(&s->run));
 	if (s->is_store)
@@ -94,10 +99,13 @@ static const struct job_type sweep_chore = {.steps = sweep_steps, .leave = repo_
 
 static bool is_sweep_due(const struct repo_subject *s)
 {
-	if (s->is_store)
-		return !s->is_in_init && repo_logs_is_initialized(s) && repo_logs_is_expiry_due(s) &&
-		       s->shipping.answered == s->shipping.requests;
-	return s->expiry.is_sweep_due && s->shipping.run.task == NULL && repo_is_quiet(s) && !repo_is_being_read(s);
+	if (!repo_is_quiet(s))
+		return false;
+	if (!s->is_store)
+		return s->expiry.is_sweep_due && s->shipping.run.task == NULL && !repo_is_being_read(s);
+	if (s->is_in_init || !repo_logs_is_initialized(s) || s->shipping.answered < s->shipping.requests)
+		return false;
+	return s->expiry.is_sweep_due || repo_logs_is_expiry_due(s);
 }
 
 /* The pause grows while drills fail, because a damaged database gives the same result again. */
@@ -163,6 +171,27 @@ static bool is_turn_taken(struct repo_context *c)
 	return false;
 }
 
+/* An audit can take hours, so a backup comes first. But a series of backups must not keep the old ones from being removed. */
+static bool must_sweep_yield(const struct repo_subject *s)
+{
+	bool is_urgent = repo_summary(s)->needs_base || repo_summary(s)->is_damaged;
+
+	if (s->is_store) /* they take turns */
+		return s->chore.begun_ms > s->state.job.begun_ms && is_backup_due(s);
+	if (s->expiry.yields >= (is_urgent ? YIELDS_MAX : 1))
+		return false;
+	return repo_is_on(s->context) && repo_logs_is_serving(s) && is_backup_due(s) && !is_turn_taken(s->context);
+}
+
+/* Only a lock on its node keeps the sweep's repairs apart from the rounds, so it cannot go on under another primary. */
+static void interrupt_sweep(struct repo_subject *s)
+{
+	if (s->is_store || !repo_is_sweeping(s))
+		return;
+	if ((uint64_t)s->run.order->epoch != repo_group(s)->epoch || must_sweep_yield(s))
+		job_end(&s->chore, JOB_CANCELLED, "", s->context->time);
+}
+
 static void follow_schedule(struct repo_subject *s)
 {
 	struct repo_details details = {.kind = REPO_BACKUP};
@@ -173,7 +202,7 @@ static void follow_schedule(struct repo_subject *s)
 	}
 	if (!repo_is_on(s->context) || !repo_logs_is_serving(s))
 		return;
-	if (is_sweep_due(s) && !(s->chore.begun_ms > s->state.job.begun_ms && is_backup_due(s))) { /* they take turns */
+	if (is_sweep_due(s) && !must_sweep_yield(s)) {
 		job_start(&s->chore, &sweep_chore, 0, true, s->context->time);
 		return;
 	}
@@ -182,8 +211,11 @@ static void follow_schedule(struct repo_subject *s)
 		details.kind = REPO_DRILL;
 	else if (!is_backup_due(s))
 		return;
-	if (s->is_store || !is_turn_taken(s->context))
-		repo_jobs_add(s, &details, NODE_NONE, true);
+	if (!s->is_store && is_turn_taken(s->context))
+		return;
+	if (s->expiry.is_sweep_due && details.kind == REPO_BACKUP)
+		s->expiry.yields++;
+	repo_jobs_add(s, &details, NODE_NONE, true);
 }
 
 /* A restore ends by its own steps, which know whether it has switched. */
@@ -222,6 +254,7 @@ void repo_schedule_tick(struct repo_subject *s)
 	/* A round starts only after the job has run: the first one after a switch names the restore's target. */
 	if (s->shipping.run.task != NULL)
 		repo_logs_tick(s);
+	interrupt_sweep(s);
 	if (!job_is_running(&s->state.job) && !job_is_running(&s->chore))
 		follow_schedule(s);
 	s->state.job.stall_ms = s->chore.stall_ms = c->settings.stall_limit_ms;

@@ -67,6 +67,11 @@ bool repo_is_being_read(const struct repo_subject *source)
 	return false;
 }
 
+bool repo_is_sweeping(const struct repo_subject *s)
+{
+	return job_is_running(&s->chore) && s->run.task != NULL && s->run.order->op == BACKUP_OP_EXPIRE;
+}
+
 const struct backup_summary *repo_summary(const struct repo_subject *s)
 {
 	static const struct backup_summary none;

@@ -38,8 +38,9 @@ struct repo_shipping {
 
 /* The removal of old logs and base backups, which also checks and repairs the repository. */
 struct repo_expiry {
-	bool is_wanted; /* before its time */
-	bool is_sweep_due;
+	bool is_wanted;    /* before its time */
+	bool is_sweep_due; /* a sweep removes the files of old base backups, and audits the repository */
+	unsigned yields;   /* the backups that the due sweep has given way to */
 	struct err logs_error, sweep_error;
 };
 
@@ -121,6 +122,7 @@ const char *repo_last_source(const struct repo_subject *s);
 bool repo_is_running(const struct repo_subject *s, enum repo_kind kind);
 /* Whether a job reads the subject's backups. Readers take no locks, so nothing may be pruned meanwhile. */
 bool repo_is_being_read(const struct repo_subject *source);
+bool repo_is_sweeping(const struct repo_subject *s);
 /* An empty one until the repository has been read. */
 const struct backup_summary *repo_summary(const struct repo_subject *s);
 
