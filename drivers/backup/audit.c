@@ -8,28 +8,42 @@
 #include <stdio.h>
 #include <string.h>
 
-#define HOUR_MS    3600000
-#define WEEK_HOURS 168
+#define HOUR_MS     3600000
+#define WEEK_HOURS  168
+#define CHANGES_MAX 16 /* in one audit, so that the controller learns of the damage and can take a backup first */
 
-static enum restic_outcome dump(const struct restic *r, const char *id, struct err *e)
+struct audit {
+	struct operation *op;
+	const struct restic *restic;
+	bool has_passed;   /* the last `restic check` */
+	struct buf report; /* and its output */
+	bool is_intact;
+	unsigned changes; /* findings that were recorded, and snapshots that were removed */
+};
+
+static bool has_subdirectories(const struct operation *op, const struct restic *r)
 {
-	const char *args[] = {"dump", "--no-lock", "--no-cache", id, "/", NULL};
-
-	return restic_try(r, args, NULL, NULL, e);
+	return op->ctx != NULL && r == &op->bases;
 }
 
-/* Whether its data is known to be gone or corrupt. Any other error may pass. */
-static bool is_lost(const struct restic *r, const char *id)
+/* `restic dump` stops at a subdirectory that it cannot read, and succeeds. `restic ls` fails there. */
+static enum restic_outcome read_snapshot(const struct operation *op, const struct restic *r, const char *id, struct err *e)
 {
-	struct err e = ERR_INIT;
+	const char *list[] = {"ls", "--no-lock", "--no-cache", id, NULL};
+	const char *dump[] = {"dump", "--no-lock", "--no-cache", id, "/", NULL};
+	enum restic_outcome outcome = RESTIC_OK;
 
-	return dump(r, id, &e) == RESTIC_LOST;
+	if (has_subdirectories(op, r))
+		outcome = restic_try(r, list, NULL, NULL, e);
+	if (outcome == RESTIC_OK)
+		outcome = restic_try(r, dump, NULL, NULL, e);
+	return outcome;
 }
 
-int audit_read(const struct restic *r, const char *id, bool *ret_is_intact, struct err *e)
+int audit_read(const struct operation *op, const struct restic *r, const char *id, bool *ret_is_intact, struct err *e)
 {
 	struct err cause = ERR_INIT;
-	enum restic_outcome outcome = dump(r, id, &cause);
+	enum restic_outcome outcome = read_snapshot(op, r, id, &cause);
 	int64_t sum;
 
 	*ret_is_intact = outcome == RESTIC_OK;
@@ -62,10 +76,11 @@ void audit_record(struct operation *op, const struct manifest *m, enum finding f
 int audit_files(struct operation *op, const struct manifest *m, bool *ret_is_intact, struct err *e)
 {
 	bool is_base = m->kind == MANIFEST_BASE;
-	int rc = is_base ? audit_read(&op->bases, m->data, ret_is_intact, e) : audit_read(&op->restic, m->id, ret_is_intact, e);
+	int rc = is_base ? audit_read(op, &op->bases, m->data, ret_is_intact, e)
+	                 : audit_read(op, &op->restic, m->id, ret_is_intact, e);
 
 	if (rc == ERR_OK && *ret_is_intact && m->extra[0] != '\0')
-		rc = audit_read(&op->bases, m->extra, ret_is_intact, e);
+		rc = audit_read(op, &op->bases, m->extra, ret_is_intact, e);
 	if (rc != ERR_OK)
 		return rc;
 	if (!*ret_is_intact)
@@ -88,30 +103,71 @@ static const struct manifest *find_user(const struct operation *op, const struct
 	return NULL;
 }
 
-/* restic cannot prune beside a damaged snapshot. It stays until a new base, which may supply what it lacks, has been checked. A
- * manifest is all in its tags, so it is simply stored again. */
-static int audit_snapshot(struct operation *op, const struct restic *r, const struct manifest *snapshot, bool *ret_is_intact,
-                          struct err *e)
+/* `restic check` names each directory that lacks data by its tree. */
+static bool is_named(const struct audit *a, const struct manifest *snapshot)
 {
-	const struct manifest *user = find_user(op, snapshot);
-	const char *forget[] = {"forget", snapshot->id, NULL};
-	bool is_intact;
-	int rc = user != NULL ? audit_files(op, user, &is_intact, e) : audit_read(r, snapshot->id, &is_intact, e);
+	char tree[16];
 
-	if (rc != ERR_OK || is_intact)
+	snprintf(tree, sizeof tree, "tree %.8s", snapshot->tree);
+	return strstr(a->report.data, tree) != NULL;
+}
+
+/* A command that locks the repository exclusively. A round of shipping would fail at that lock, or take it for a dead worker's.
+ */
+static int run_exclusively(const struct audit *a, const char *const *args, struct err *e)
+{
+	struct operation *op = a->op;
+	int lock, rc;
+
+	if (a->restic == &op->bases || op->order->op == BACKUP_OP_LOGS)
+		return restic_run(a->restic, args, NULL, e);
+	rc = operation_lock(op->ctx, OPERATION_LOGS, true, &lock, e);
+	if (rc != ERR_OK)
 		return rc;
-	if (user != NULL && (user->damage == NULL || manifests_await_base(&op->manifests, user))) {
-		*ret_is_intact = false;
+	rc = restic_run(a->restic, args, NULL, e);
+	operation_unlock(lock);
+	return rc;
+}
+
+/* A manifest is all in its tags, so it is simply stored again. */
+static int remove_lost(struct audit *a, const struct manifest *snapshot, struct err *e)
+{
+	const char *forget[] = {"forget", snapshot->id, NULL};
+	struct err cause = ERR_INIT;
+	int rc = ERR_OK;
+
+	if (read_snapshot(a->op, a->restic, snapshot->id, &cause) != RESTIC_LOST) /* any other error may pass */
 		return ERR_OK;
-	}
-	if (!is_lost(r, snapshot->id))
-		return ERR_OK;
-	if (user == NULL && snapshot->kind != MANIFEST_DATA)
-		rc = snapshots_store_manifest(op, snapshot, e);
+	if (snapshot->kind != MANIFEST_DATA && snapshot->kind != MANIFEST_LOGS)
+		rc = snapshots_store_manifest(a->op, snapshot, e);
 	if (rc != ERR_OK)
 		return rc;
 	log_warn("backup", "snapshot %.8s is damaged and has been replaced -> removing it", snapshot->id);
-	return restic_run(r, forget, NULL, e);
+	a->changes++;
+	return run_exclusively(a, forget, e);
+}
+
+/* restic cannot prune beside a damaged snapshot. It stays until a new base, which may supply what it lacks, has been checked.
+ */
+static int audit_snapshot(struct audit *a, const struct manifest *snapshot, const struct manifest *user, struct err *e)
+{
+	bool is_awaiting_base = user != NULL && manifests_await_base(&a->op->manifests, user), is_intact = false;
+	int rc = ERR_OK;
+
+	if (user == NULL && snapshot->kind == MANIFEST_LOGS) /* it was shipped during this audit */
+		return ERR_OK;
+	if (user == NULL)
+		rc = audit_read(a->op, a->restic, snapshot->id, &is_intact, e);
+	else if (!is_awaiting_base || !is_named(a, snapshot))
+		rc = audit_files(a->op, user, &is_intact, e);
+	if (rc != ERR_OK || is_intact)
+		return rc;
+	if (user == NULL || (user->damage != NULL && !is_awaiting_base))
+		return remove_lost(a, snapshot, e);
+	a->is_intact = false;
+	if (user->damage == NULL && a->op->answer->is_recorded)
+		a->changes++;
+	return ERR_OK;
 }
 
 static bool is_listed(const struct manifests *s, const char *id)
@@ -122,23 +178,46 @@ static bool is_listed(const struct manifests *s, const char *id)
 	return id[0] == '\0';
 }
 
-static int audit_snapshots(struct operation *op, const struct restic *r, bool has_passed, bool *ret_is_intact, struct err *e)
+/* Whether the report names every damaged snapshot. It cannot if the damage is in a subdirectory or inside a data file. */
+static bool is_report_complete(const struct audit *a, const struct manifests *listed)
 {
-	struct restic storage = *r;
+	if (a->has_passed)
+		return true;
+	if (has_subdirectories(a->op, a->restic) || strstr(a->report.data, "Pack ID does not match") != NULL ||
+	    strstr(a->report.data, " errors: [") != NULL)
+		return false;
+	for (size_t i = 0; i < listed->count; i++)
+		if (is_named(a, &listed->all[i]))
+			return true;
+	return false;
+}
+
+/* The newest come first, because the latest state needs them. */
+static int audit_snapshots(struct audit *a, struct err *e)
+{
+	struct operation *op = a->op;
+	struct restic storage = *a->restic;
 	struct manifests listed = {0};
+	bool must_read_all;
 	int rc;
 
-	storage.is_uncached = !has_passed;
+	storage.is_uncached = !a->has_passed;
 	rc = snapshots_read(&storage, &listed, e);
 	if (rc == ERR_OK)
 		rc = snapshots_require_complete(&listed, e);
-	for (size_t i = 0; rc == ERR_OK && i < listed.count; i++) {
-		const struct manifest *user = find_user(op, &listed.all[i]);
+	must_read_all = !is_report_complete(a, &listed);
+	for (size_t i = listed.count; rc == ERR_OK && i-- > 0;) {
+		const struct manifest *snapshot = &listed.all[i], *user = find_user(op, snapshot);
 
-		if (!has_passed || (user != NULL && user->damage != NULL))
-			rc = audit_snapshot(op, r, &listed.all[i], ret_is_intact, e);
+		if (a->changes == CHANGES_MAX && op->order->audit == BACKUP_AUDIT_ALL) {
+			op->answer->is_audit_due = true;
+			a->is_intact = false;
+			break;
+		}
+		if (must_read_all || is_named(a, snapshot) || (user != NULL && user->damage != NULL))
+			rc = audit_snapshot(a, snapshot, user, e);
 	}
-	for (size_t i = 0; rc == ERR_OK && r == &op->bases && i < op->manifests.count; i++) {
+	for (size_t i = 0; rc == ERR_OK && a->restic == &op->bases && i < op->manifests.count; i++) {
 		const struct manifest *m = &op->manifests.all[i];
 		bool is_intact;
 
@@ -146,57 +225,88 @@ static int audit_snapshots(struct operation *op, const struct restic *r, bool ha
 			rc = audit_files(op, m, &is_intact, e);
 	}
 	manifests_done(&listed);
-	return rc;
+	if (rc != ERR_OK || (a->has_passed && !op->answer->is_recorded && !op->answer->is_damaged))
+		return rc;
+	return snapshots_list_as_owner(op, e);
 }
 
-/* Reads all data in the course of a week. */
-static enum restic_outcome check(const struct restic *r, struct err *e)
+/* Reads all data in the course of a week, but none while a backup is waiting. */
+static enum restic_outcome check(struct audit *a, struct err *e)
 {
 	char subset[48];
 	const char *args[] = {"check", "--no-lock", "--no-cache", subset, NULL};
+	enum restic_outcome outcome;
 
 	snprintf(subset, sizeof subset, "--read-data-subset=%d/%d", (int)(clock_wall_ms() / HOUR_MS % WEEK_HOURS) + 1,
 	         WEEK_HOURS);
-	return restic_try(r, args, NULL, NULL, e);
+	if (a->op->order->audit == BACKUP_AUDIT_REPAIR)
+		args[3] = NULL;
+	outcome = restic_try(a->restic, args, NULL, &a->report, e);
+	a->has_passed = outcome == RESTIC_OK;
+	return outcome;
 }
 
 /* restic stores nothing that its index lists, so every later backup would lack what a lost file had. A corrupt data file may
  * still serve some backups, so it is set aside only once it has spoilt a new one. */
-static int repair(struct operation *op, const struct restic *r, bool is_spoiling, struct err *e)
+static int repair(const struct audit *a, struct err *e)
 {
 	const char *args[] = {"rebuild-index", "--no-cache", NULL};
-	int rc = directory_set_aside(r, "snapshots", e);
+	int rc = directory_set_aside(a->restic, "snapshots", e);
 
-	if (rc == ERR_OK && is_spoiling)
-		rc = directory_set_aside(r, "data", e);
+	if (rc == ERR_OK && a->op->order->is_spoiling)
+		rc = directory_set_aside(a->restic, "data", e);
 	if (rc == ERR_OK)
-		rc = restic_run(r, args, NULL, e);
+		rc = run_exclusively(a, args, e);
 	if (rc != ERR_OK)
 		return err_wrap(e, "could not repair the repository");
-	return snapshots_list_as_owner(op, e);
+	return snapshots_list_as_owner(a->op, e);
+}
+
+static int check_and_repair(struct audit *a, struct err *e)
+{
+	struct backup_answer *answer = a->op->answer;
+	struct err found = ERR_INIT;
+	int rc;
+
+	if (check(a, &found) == RESTIC_DENIED) /* a new index would omit intact files */
+		return err_set(e, ERR_IO, "%s", found.text);
+	if (a->has_passed && !a->op->order->is_spoiling)
+		return ERR_OK;
+	rc = repair(a, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (!a->has_passed)
+		str_copy(answer->found, sizeof answer->found, found.text);
+	check(a, &found);
+	return ERR_OK;
+}
+
+static bool has_damaged_batch(const struct manifests *s)
+{
+	for (size_t i = 0; i < s->count; i++)
+		if (s->all[i].kind == MANIFEST_LOGS && s->all[i].damage != NULL)
+			return true;
+	return false;
 }
 
 int audit_repository(struct operation *op, const struct restic *r, bool *ret_is_intact, struct err *e)
 {
-	bool is_spoiling = op->order->is_spoiling;
-	struct err found = ERR_INIT;
-	enum restic_outcome outcome = check(r, &found);
-	bool has_passed = outcome == RESTIC_OK;
+	struct audit a = {.op = op, .restic = r, .is_intact = true};
 	int rc;
 
-	if (outcome == RESTIC_DENIED) /* a new index would omit intact files */
-		return err_set(e, ERR_IO, "%s", found.text);
-	if (!has_passed || is_spoiling) {
-		rc = repair(op, r, is_spoiling, e);
-		if (rc != ERR_OK)
-			return rc;
-		if (!has_passed)
-			str_copy(op->answer->found, sizeof op->answer->found, found.text);
-		has_passed = check(r, &found) == RESTIC_OK;
+	if (op->order->audit == BACKUP_AUDIT_NONE) {
+		*ret_is_intact = !has_damaged_batch(&op->manifests);
+		return ERR_OK;
 	}
-	*ret_is_intact = true;
-	rc = audit_snapshots(op, r, has_passed, ret_is_intact, e);
-	if (rc != ERR_OK || (has_passed && !op->answer->is_recorded && !op->answer->is_damaged))
-		return rc;
-	return snapshots_list_as_owner(op, e);
+	buf_puts(&a.report, "");
+	rc = check_and_repair(&a, e);
+	if (rc == ERR_OK && op->order->audit == BACKUP_AUDIT_REPAIR) {
+		a.is_intact = a.has_passed;
+		op->answer->is_audit_due = true;
+	} else if (rc == ERR_OK) {
+		rc = audit_snapshots(&a, e);
+	}
+	*ret_is_intact = a.is_intact;
+	buf_done(&a.report);
+	return rc;
 }

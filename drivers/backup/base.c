@@ -110,7 +110,7 @@ int base_put(struct operation *op, struct err *e)
 	    (rc = store_files(op, &files, e)) != ERR_OK)
 		return rc;
 	base = op->answer->base;
-	rc = audit_read(&op->bases, base->data, &is_intact, e);
+	rc = audit_read(op, &op->bases, base->data, &is_intact, e);
 	if (rc != ERR_OK)
 		return rc;
 	if (is_intact)

@@ -34,7 +34,10 @@ static int forget(const struct restic *r, const struct manifests *s, size_t *ret
 static int forget_old(struct operation *op, size_t *ret_count, struct err *e)
 {
 	int64_t now_ms = clock_wall_ms();
+	int rc = snapshots_require_complete(&op->manifests, e);
 
+	if (rc != ERR_OK)
+		return rc;
 	if (op->order->now_ms != 0)
 		now_ms = op->order->now_ms;
 	manifests_expire(&op->manifests, MIN(now_ms, clock_wall_ms()) - op->order->keep_ms, now_ms);
@@ -89,13 +92,24 @@ int expire_logs(struct operation *op, struct err *e)
 	return expire(op, &op->restic, e);
 }
 
+/* A full volume may keep the logs from being repaired, so the bases are pruned even then. */
 int expire_bases(struct operation *op, struct err *e)
 {
-	int rc = snapshots_list_as_owner(op, e);
+	struct err logs = ERR_INIT;
+	int logs_rc = ERR_OK, rc = snapshots_list_as_owner(op, e);
+	bool is_intact;
 
 	if (rc != ERR_OK)
 		return rc;
-	return expire(op, &op->bases, e);
+	if (op->order->audit == BACKUP_AUDIT_ALL)
+		logs_rc = audit_repository(op, &op->restic, &is_intact, &logs);
+	if (logs_rc != ERR_OK) /* the repository may have been taken over */
+		rc = snapshots_list_as_owner(op, e);
+	if (rc == ERR_OK)
+		rc = expire(op, &op->bases, e);
+	if (rc != ERR_OK || logs_rc == ERR_OK)
+		return rc;
+	return err_set(e, (enum err_code)logs_rc, "their logs: %s", logs.text);
 }
 
 int expire_store(struct operation *op, struct err *e)

@@ -90,7 +90,7 @@ static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err 
 	struct manifest m = {0};
 
 	s->id_sum += manifest_id_number(object_text(snapshot, "id"));
-	buf_printf(&m.texts, "id=%s", object_text(snapshot, "id"));
+	buf_printf(&m.texts, "id=%s\ntree=%s", object_text(snapshot, "id"), object_text(snapshot, "tree"));
 	for (size_t i = 0; json_is_string(json_array_get(tags, i)); i++)
 		buf_printf(&m.texts, "\n%s", json_string_value(json_array_get(tags, i)));
 	replace(m.texts.data, ';', ',');
@@ -127,6 +127,7 @@ static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err 
 	m.data = tag(&m, "data=");
 	m.extra = tag(&m, "extra=");
 	m.id = tag(&m, "id=");
+	m.tree = tag(&m, "tree=");
 	m.name = tag(&m, "name=");
 	m.cluster = tag(&m, "cluster=");
 	m.engine = tag(&m, "engine=");

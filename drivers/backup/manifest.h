@@ -53,6 +53,7 @@ struct manifest {
 
 	/* The rest is not stored. */
 	const char *id;
+	const char *tree; /* the id of its top directory */
 	struct buf texts;
 	struct manifest *next;         /* logs: in a chain without gaps */
 	struct manifest *last;         /* logs, base: the end of its chain */

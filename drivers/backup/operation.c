@@ -187,6 +187,11 @@ int operation_lock(const struct driver_ctx *ctx, const char *name, bool may_wait
 	return ERR_OK;
 }
 
+void operation_unlock(int fd)
+{
+	close(fd);
+}
+
 void operation_progress(const char *phase, int64_t bytes, int64_t total_bytes)
 {
 	pthread_mutex_lock(&report.lock);

@@ -5,6 +5,7 @@
 #include "drivers/backup/manifest.h"
 #include "drivers/backup/restic.h"
 
+#define OPERATION_LOGS    "logs"    /* the name of the rounds of shipping */
 #define OPERATION_RESTORE "restore" /* the name of the operations that stage and discard copies */
 
 struct operation {
@@ -28,8 +29,9 @@ typedef int operation_fn(struct operation *op, struct err *e);
  * work_dir fills up, every program that this process runs is killed. */
 int operation_run(struct operation *op, const char *name, operation_fn *fn, struct err *e) MUST_USE;
 
-/* Keep operations of this name from running until *ret_fd is closed. Fails if none has ever run, or one runs and !may_wait. */
+/* Keep operations of this name from running until operation_unlock. Fails if none has ever run, or one runs and !may_wait. */
 int operation_lock(const struct driver_ctx *ctx, const char *name, bool may_wait, int *ret_fd, struct err *e) MUST_USE;
+void operation_unlock(int fd);
 
 /* Fails once the operation has to stop. */
 int operation_check(struct err *e) MUST_USE;

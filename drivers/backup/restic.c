@@ -279,7 +279,7 @@ static enum restic_outcome run_in(const struct restic *r, const char *dir, const
 	                 .limit_ms = DRIVER_COPY_MS,
 	                 .name = "restic",
 	                 .output_max = SIZE_MAX,
-	                 .is_stdout_dropped = strcmp(args[0], "dump") == 0,
+	                 .is_stdout_dropped = str_is_one_of(args[0], "dump|ls"),
 	                 .ret_status = ret_status};
 	int64_t until_ms = clock_now_ms() + LOCK_WAIT_MS;
 	size_t count = 0, used = 0;

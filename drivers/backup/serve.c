@@ -98,7 +98,7 @@ int backup_sweep(const struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 		if (operation_lock(ctx, operations[i], false, &lock, NULL) != ERR_OK)
 			continue;
 		rc = sweep_operation(ctx, operations[i], epoch, e);
-		close(lock);
+		operation_unlock(lock);
 	}
 	return rc;
 }
