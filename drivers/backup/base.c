@@ -10,6 +10,19 @@
 #include <string.h>
 #include <time.h>
 
+static bool is_name_taken(const struct operation *op, const char *name)
+{
+	const struct backup_summary *summary = op->order->summary;
+
+	for (size_t i = 0; i < op->manifests.count; i++)
+		if (strcmp(op->manifests.all[i].name, name) == 0)
+			return true;
+	for (size_t i = 0; summary != NULL && i < summary->refuted_count; i++)
+		if (strcmp(summary->refuted[i].name, name) == 0)
+			return true;
+	return backup_summary_find(summary, name) != NULL;
+}
+
 /* The time in UTC, with the serial if that name is taken. */
 static void choose_name(const struct operation *op, const struct manifest *m, char name[BACKUP_NAME_SIZE])
 {
@@ -17,26 +30,36 @@ static void choose_name(const struct operation *op, const struct manifest *m, ch
 	struct tm tm;
 	size_t len = strftime(name, BACKUP_NAME_SIZE, "%Y%m%d-%H%M%S", gmtime_r(&now, &tm));
 
-	for (size_t i = 0; i < op->manifests.count; i++)
-		if (strcmp(op->manifests.all[i].name, name) == 0)
-			snprintf(name + len, BACKUP_NAME_SIZE - len, "-%lld", (long long)m->serial);
+	if (is_name_taken(op, name))
+		snprintf(name + len, BACKUP_NAME_SIZE - len, "-%lld", (long long)m->serial);
 }
 
-static int store_files(struct operation *op, struct backup_files *files, struct err *e)
+/* Locks are examined only if they may be in the way. restic has read none of the files when it reports one. */
+static int store_data(struct operation *op, const struct backup_files *files, const struct manifest *m,
+                      struct restic_stored *ret, struct err *e)
 {
-	struct manifest m = snapshots_new_manifest(op, MANIFEST_DATA);
+	int rc = snapshots_store(op, files, m, ret, e);
+
+	if (rc == ERR_OK || (ret->outcome != RESTIC_LOCKED && ret->outcome != RESTIC_DENIED))
+		return rc;
+	if (snapshots_unlock(op, &op->bases, e) != ERR_OK || ret->outcome != RESTIC_LOCKED)
+		return rc;
+	return snapshots_store(op, files, m, ret, e);
+}
+
+static int store_files(struct operation *op, struct backup_files *files, struct manifest m, struct err *e)
+{
 	struct restic_stored data, extra = {0};
 	struct backup_files extras = {0};
 	struct backup_base base = {.term = m.term, .history = m.history};
 	int rc;
 
-	if (op->order->at_ms != 0)
-		m.at_ms = op->order->at_ms;
+	m.at_ms = op->order->at_ms != 0 ? op->order->at_ms : clock_wall_ms();
 	directory_keep_reserve(&op->restic);
 	directory_keep_reserve(&op->bases);
 	choose_name(op, &m, base.name);
 	m.name = base.name;
-	if ((rc = snapshots_store(op, files, &m, &data, e)) != ERR_OK)
+	if ((rc = store_data(op, files, &m, &data, e)) != ERR_OK)
 		return rc;
 	if (op->steps != NULL && op->steps->end_base != NULL) {
 		if ((rc = file_make_dirs(backup_path(op->private_dir, "extra", extras.dir), 0700, e)) != ERR_OK ||
@@ -58,17 +81,34 @@ static int store_files(struct operation *op, struct backup_files *files, struct 
 	return ERR_OK;
 }
 
+/* Checks that the repository is ours. The round that left the cursor has done so, unless a snapshot has come or gone since. */
+static int prepare_manifest(struct operation *op, struct manifest *ret, struct err *e)
+{
+	const struct backup_cursor *cursor = op->order->summary != NULL ? op->order->summary->cursor : NULL;
+	int64_t sum;
+	bool is_current = cursor != NULL && directory_sum_snapshots(&op->restic, &sum) && sum == cursor->id_sum;
+	int rc = is_current ? ERR_OK : snapshots_list_as_owner(op, e);
+
+	*ret = snapshots_new_manifest(op, MANIFEST_DATA);
+	if (is_current) {
+		ret->term = cursor->term;
+		ret->serial = cursor->serial + 1;
+	}
+	return rc;
+}
+
 int base_copy(struct operation *op, struct err *e)
 {
 	struct backup_files files = {0};
+	struct manifest m;
 	int rc;
 
-	if ((rc = operation_admit(op, e)) != ERR_OK || (rc = snapshots_list_as_owner(op, e)) != ERR_OK ||
-	    (rc = snapshots_unlock(op, &op->bases, e)) != ERR_OK || (rc = operation_make_work_dir(op, e)) != ERR_OK)
+	if ((rc = operation_admit(op, e)) != ERR_OK || (rc = prepare_manifest(op, &m, e)) != ERR_OK ||
+	    (rc = operation_make_work_dir(op, e)) != ERR_OK)
 		return rc;
 	operation_progress("copying", 0, 0);
 	if ((rc = op->steps->begin_base(op->ctx, op->work_dir, &files, e)) == ERR_OK)
-		rc = store_files(op, &files, e);
+		rc = store_files(op, &files, m, e);
 	backup_files_done(&files);
 	return rc;
 }
@@ -94,7 +134,7 @@ int base_complete(struct operation *op, const struct backup_base *base, struct e
 	for (size_t i = 0; i < op->manifests.count; i++)
 		if (strcmp(op->manifests.all[i].data, m.data) == 0)
 			return ERR_OK;
-	return snapshots_store_manifest(op, &m, e);
+	return snapshots_add_manifest(op, &m, e);
 }
 
 int base_put(struct operation *op, struct err *e)
@@ -106,8 +146,8 @@ int base_put(struct operation *op, struct err *e)
 
 	if (op->order->dir == NULL || !str_copy(files.dir, sizeof files.dir, op->order->dir))
 		return err_set(e, ERR_INVAL, "the backup order names no directory");
-	if ((rc = snapshots_list_as_writer(op, e)) != ERR_OK || (rc = snapshots_unlock(op, &op->restic, e)) != ERR_OK ||
-	    (rc = store_files(op, &files, e)) != ERR_OK)
+	if ((rc = snapshots_list_as_writer(op, e)) != ERR_OK ||
+	    (rc = store_files(op, &files, snapshots_new_manifest(op, MANIFEST_DATA), e)) != ERR_OK)
 		return rc;
 	base = op->answer->base;
 	rc = audit_read(op, &op->bases, base->data, &is_intact, e);

@@ -53,6 +53,25 @@ int directory_set_aside(const struct restic *r, const char *kind, struct err *e)
 	return file_each_entry(dir, check_entry, path_of(r, "mha.damaged", aside), e);
 }
 
+static int add_id(const char *path, const char *name, const void *arg, struct err *e)
+{
+	int64_t *const *sum = arg;
+
+	(void)path;
+	(void)e;
+	if (strlen(name) == HASH_CHARS)
+		**sum += manifest_id_number(name);
+	return ERR_OK;
+}
+
+bool directory_sum_snapshots(const struct restic *r, int64_t *ret)
+{
+	char dir[PATH_MAX];
+
+	*ret = 0;
+	return path_of(r, "snapshots", dir) != NULL && file_each_entry(dir, add_id, &ret, NULL) == ERR_OK;
+}
+
 void directory_keep_reserve(const struct restic *r)
 {
 	char path[PATH_MAX];

@@ -7,6 +7,9 @@
 /* Move the corrupt files of one of restic's subdirectories to "mha.damaged". */
 int directory_set_aside(const struct restic *r, const char *kind, struct err *e) MUST_USE;
 
+/* As restic_sum_snapshots, but without the key. False: the repository is remote or could not be read. */
+bool directory_sum_snapshots(const struct restic *r, int64_t *ret);
+
 /* restic writes a lock and an index before it removes anything. A file keeps that space, and gives it up if the volume is full.
  */
 void directory_keep_reserve(const struct restic *r);

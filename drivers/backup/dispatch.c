@@ -91,8 +91,9 @@ static int run_put(struct operation *op, struct err *e)
 {
 	int rc = base_put(op, e);
 
-	if (rc != ERR_OK || (rc = run_list(op, e)) != ERR_OK)
+	if (rc != ERR_OK)
 		return rc;
+	op->answer->summary = manifests_summary(&op->manifests, op->order->history);
 	str_copy(op->answer->ticket, sizeof op->answer->ticket, op->order->ticket);
 	return ERR_OK;
 }

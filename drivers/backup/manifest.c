@@ -84,17 +84,11 @@ static const char *tag(const struct manifest *m, const char *prefix)
 	return "";
 }
 
-static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err *e)
+/* texts is taken. */
+static int add_manifest(struct manifests *s, struct buf texts, struct err *e)
 {
-	const json_t *tags = json_object_get(snapshot, "tags");
-	struct manifest m = {0};
+	struct manifest m = {.texts = texts};
 
-	s->id_sum += manifest_id_number(object_text(snapshot, "id"));
-	buf_printf(&m.texts, "id=%s\ntree=%s", object_text(snapshot, "id"), object_text(snapshot, "tree"));
-	for (size_t i = 0; json_is_string(json_array_get(tags, i)); i++)
-		buf_printf(&m.texts, "\n%s", json_string_value(json_array_get(tags, i)));
-	replace(m.texts.data, ';', ',');
-	replace(m.texts.data, '\n', '\0');
 	while (m.kind < MANIFEST_KINDS && strcmp(tag(&m, "mha="), kinds[m.kind]) != 0)
 		m.kind++;
 	if (tag(&m, "mha=")[0] != '\0' && strtol(tag(&m, "format="), NULL, 10) > FORMAT) {
@@ -138,6 +132,20 @@ static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err 
 		s->all = mem_resize(s->all, (s->count + 1024) * sizeof m);
 	s->all[s->count++] = m;
 	return ERR_OK;
+}
+
+static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err *e)
+{
+	const json_t *tags = json_object_get(snapshot, "tags");
+	struct buf texts = {0};
+
+	s->id_sum += manifest_id_number(object_text(snapshot, "id"));
+	buf_printf(&texts, "id=%s\ntree=%s", object_text(snapshot, "id"), object_text(snapshot, "tree"));
+	for (size_t i = 0; json_is_string(json_array_get(tags, i)); i++)
+		buf_printf(&texts, "\n%s", json_string_value(json_array_get(tags, i)));
+	replace(texts.data, ';', ',');
+	replace(texts.data, '\n', '\0');
+	return add_manifest(s, texts, e);
 }
 
 /* A deposed primary may complete an upload with the serial that its successor uses too. */
@@ -310,6 +318,30 @@ int manifests_parse(struct manifests *s, const char *text, struct err *e)
 	}
 	link_all(s);
 	return ERR_OK;
+}
+
+/* Every manifest is read again from its tags, which clears what was derived from the others. */
+int manifests_add(struct manifests *s, const struct manifest *m, const char *id, struct err *e)
+{
+	struct manifest *old = s->all;
+	size_t count = s->count;
+	struct buf texts = {0};
+	int rc;
+
+	buf_printf(&texts, "id=%s,", id);
+	manifest_format(m, &texts);
+	replace(texts.data, ',', '\n');
+	replace(texts.data, ';', ',');
+	replace(texts.data, '\n', '\0');
+	s->id_sum += manifest_id_number(id);
+	s->all = NULL;
+	s->count = 0;
+	rc = add_manifest(s, texts, e);
+	for (size_t i = 0; rc == ERR_OK && i < count; i++)
+		rc = add_manifest(s, old[i].texts, e);
+	free(old);
+	link_all(s);
+	return rc;
 }
 
 void manifests_done(struct manifests *s)

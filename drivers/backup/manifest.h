@@ -88,6 +88,8 @@ void manifest_format(const struct manifest *m, struct buf *out);
 
 /* Replace the content by the output of `restic snapshots --json`. Snapshots of other programs are ignored. */
 int manifests_parse(struct manifests *s, const char *text, struct err *e) MUST_USE;
+/* Add a snapshot that has just been stored. The manifests move, but their texts do not. */
+int manifests_add(struct manifests *s, const struct manifest *m, const char *id, struct err *e) MUST_USE;
 void manifests_done(struct manifests *s);
 
 /* NULL: there is none. */

@@ -16,7 +16,19 @@ struct restic {
 	bool is_uncached; /* the local cache could hide damage */
 };
 
+enum restic_outcome {
+	RESTIC_OK,
+	RESTIC_FAILED, /* for another reason than those below */
+	RESTIC_LOCKED,
+	RESTIC_WRONG_PASSWORD,
+	RESTIC_DENIED,
+	RESTIC_NO_REPOSITORY,
+	RESTIC_NO_FILE,
+	RESTIC_LOST /* data is corrupt, or missing from the index */
+};
+
 struct restic_stored {
+	enum restic_outcome outcome; /* also after a failure */
 	int64_t bytes, added_bytes;
 	char id[65]; /* or its beginning */
 };
@@ -29,17 +41,6 @@ void restic_done(struct restic *r);
 
 /* The repository's directory; NULL if it is remote. Borrowed. */
 const char *restic_directory(const struct restic *r);
-
-enum restic_outcome {
-	RESTIC_OK,
-	RESTIC_FAILED, /* for another reason than those below */
-	RESTIC_LOCKED,
-	RESTIC_WRONG_PASSWORD,
-	RESTIC_DENIED,
-	RESTIC_NO_REPOSITORY,
-	RESTIC_NO_FILE,
-	RESTIC_LOST /* data is corrupt, or missing from the index */
-};
 
 /* args is NULL-terminated; input and out may be NULL. Waits a few seconds for a lock, and cuts restic's own retries short. */
 enum restic_outcome restic_try(const struct restic *r, const char *const *args, const char *input, struct buf *out,

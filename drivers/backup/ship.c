@@ -14,6 +14,7 @@
 #include "drivers/common/log_space.h"
 #include "drivers/host/file.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +29,7 @@ struct round {
 	struct operation *op;
 	struct backup_cursor *cursor; /* is brought up to date */
 	bool is_listed;               /* the manifests were read, so the order's summary may be outdated */
+	bool has_stored;              /* a batch */
 	bool is_stopped;              /* the logs are read without asking the server */
 	bool is_salvage;              /* the group has no primary, and this node may have more logs than the repository */
 	struct manifest batch;
@@ -179,19 +181,16 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 	r->cursor->serial = r->batch.serial;
 	r->cursor->id_sum += manifest_id_number(stored.id);
 	str_copy(op->answer->ticket, sizeof op->answer->ticket, r->batch.ticket);
-	return ERR_OK;
+	r->has_stored = true;
+	return r->is_listed ? manifests_add(&op->manifests, &r->batch, stored.id, e) : ERR_OK;
 }
 
-/* Read the manifests, and describe them in the cursor. */
-static int list(struct round *r, struct err *e)
+/* Describe the manifests in the cursor. */
+static void describe(struct round *r)
 {
 	const struct manifests *s = &r->op->manifests;
-	int rc = snapshots_list_as_writer(r->op, e);
-	struct manifest next;
+	struct manifest next = snapshots_new_manifest(r->op, MANIFEST_LOGS);
 
-	if (rc != ERR_OK)
-		return rc;
-	next = snapshots_new_manifest(r->op, MANIFEST_LOGS);
 	r->cursor->history = next.history;
 	r->cursor->term = next.term;
 	r->cursor->serial = next.serial - 1;
@@ -199,24 +198,54 @@ static int list(struct round *r, struct err *e)
 	if (manifests_last_write(s) != NULL)
 		str_copy(r->op->answer->ticket, sizeof r->op->answer->ticket, manifests_last_write(s)->ticket);
 	r->is_listed = true;
-	return ERR_OK;
 }
 
-/* A cursor counts only while no snapshot has come or gone without it. */
+static int list(struct round *r, struct err *e)
+{
+	int rc = snapshots_list_as_writer(r->op, e);
+
+	if (rc == ERR_OK)
+		describe(r);
+	return rc;
+}
+
+/* A round with a base needs the manifests anyway. One that may not rest also checks the key, in case it stores nothing. */
+static int read_sum(struct round *r, int64_t *ret, struct err *e)
+{
+	struct operation *op = r->op;
+	int rc = ERR_OK;
+
+	if (!r->is_listed && (op->order->base != NULL || r->cursor->position == NULL))
+		rc = list(r, e);
+	*ret = op->manifests.id_sum;
+	if (rc != ERR_OK || r->is_listed)
+		return rc;
+	if (op->order->may_rest)
+		return snapshots_sum(op, ret, e);
+	return restic_sum_snapshots(&op->restic, ret, e);
+}
+
+/* A cursor counts only while no snapshot has come or gone without it. The order has none after a worker has failed or was
+ * abandoned, and only then can a dead lock be in the way. */
 static int begin(struct round *r, struct err *e)
 {
 	struct operation *op = r->op;
-	bool was_stored;
-	int64_t sum;
-	int rc;
+	bool has_cursor = r->cursor->position != NULL, was_stored = false;
+	int64_t expected = r->cursor->id_sum, sum;
+	int rc = read_sum(r, &sum, e);
 
-	if (r->cursor->position != NULL) {
-		if ((rc = restic_sum_snapshots(&op->restic, &sum, e)) != ERR_OK || sum == r->cursor->id_sum)
-			return rc;
-		clear_cursor(r);
-	}
-	if ((rc = list(r, e)) != ERR_OK || (rc = snapshots_unlock(op, &op->restic, e)) != ERR_OK ||
-	    (rc = tail_store(op, &was_stored, e)) != ERR_OK || !was_stored)
+	if (rc != ERR_OK || (has_cursor && sum == expected))
+		return rc;
+	clear_cursor(r);
+	if (r->is_listed)
+		describe(r);
+	else
+		rc = list(r, e);
+	if (rc == ERR_OK && !has_cursor)
+		rc = snapshots_unlock(op, &op->restic, e);
+	if (rc == ERR_OK)
+		rc = tail_store(op, &was_stored, e);
+	if (rc != ERR_OK || !was_stored)
 		return rc;
 	return list(r, e);
 }
@@ -290,7 +319,7 @@ static int ship(struct round *r, struct err *e)
 		after = NULL;
 	if (after == NULL || !op->steps->contains(after, r->batch.to)) {
 		rc = store_batch(r, after, e);
-		if (rc == ERR_OK && (r->is_listed || !op->steps->contains(r->cursor->position, r->batch.from)))
+		if (rc == ERR_OK && !r->is_listed && !op->steps->contains(r->cursor->position, r->batch.from))
 			rc = list(r, e);
 	}
 	backup_text_set(&r->cursor->position, r->batch.to);
@@ -317,15 +346,20 @@ static int expire(struct round *r, struct err *e)
 	return ERR_OK;
 }
 
+/* Another copy of the cluster may have written while the batch was being stored. */
 static int record_base(struct round *r, const struct backup_base *base, struct err *e)
 {
-	int rc = r->is_listed ? ERR_OK : list(r, e);
+	int64_t sum = r->cursor->id_sum;
+	int rc = r->has_stored ? snapshots_sum(r->op, &sum, e) : ERR_OK;
 
+	assert(r->is_listed);
+	if (rc == ERR_OK && sum != r->cursor->id_sum)
+		rc = list(r, e);
 	if (rc == ERR_OK)
 		rc = base_complete(r->op, base, e);
-	if (rc != ERR_OK)
-		return rc;
-	return list(r, e);
+	if (rc == ERR_OK)
+		describe(r);
+	return rc;
 }
 
 /* Whether nothing was committed since the last round. An error is left to the full round. */

@@ -1,6 +1,7 @@
 #include "drivers/backup/snapshots.h"
 
 #include "core/base/clock.h"
+#include "drivers/backup/directory.h"
 #include "drivers/backup/locks.h"
 #include "drivers/host/file.h"
 
@@ -100,6 +101,13 @@ int snapshots_list_as_writer(struct operation *op, struct err *e)
 	return rc;
 }
 
+int snapshots_sum(const struct operation *op, int64_t *ret, struct err *e)
+{
+	if (directory_sum_snapshots(&op->restic, ret))
+		return ERR_OK;
+	return restic_sum_snapshots(&op->restic, ret, e);
+}
+
 int snapshots_unlock(const struct operation *op, const struct restic *r, struct err *e)
 {
 	return locks_remove_dead(r, op->order->may_unlock, e);
@@ -136,7 +144,7 @@ int snapshots_store(struct operation *op, const struct backup_files *files, cons
 	return rc;
 }
 
-int snapshots_store_manifest(struct operation *op, const struct manifest *m, struct err *e)
+static int store_manifest(struct operation *op, const struct manifest *m, struct restic_stored *ret, struct err *e)
 {
 	struct backup_files files = {0};
 	struct buf text = {0};
@@ -146,7 +154,22 @@ int snapshots_store_manifest(struct operation *op, const struct manifest *m, str
 	manifest_format(m, &text);
 	if ((rc = file_make_dirs(backup_path(op->private_dir, "manifest", files.dir), 0700, e)) == ERR_OK &&
 	    (rc = file_write(backup_path(files.dir, MANIFEST_FILE, path), text.data, text.len, e)) == ERR_OK)
-		rc = snapshots_store(op, &files, m, NULL, e);
+		rc = snapshots_store(op, &files, m, ret, e);
 	buf_done(&text);
 	return rc;
+}
+
+int snapshots_store_manifest(struct operation *op, const struct manifest *m, struct err *e)
+{
+	return store_manifest(op, m, NULL, e);
+}
+
+int snapshots_add_manifest(struct operation *op, const struct manifest *m, struct err *e)
+{
+	struct restic_stored stored;
+	int rc = store_manifest(op, m, &stored, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return manifests_add(&op->manifests, m, stored.id, e);
 }

@@ -15,6 +15,9 @@ int snapshots_list_as_owner(struct operation *op, struct err *e) MUST_USE;
  */
 int snapshots_list_as_writer(struct operation *op, struct err *e) MUST_USE;
 
+/* The id_sum that op->manifests would have if they were read now. Does not show that the password opens the repository. */
+int snapshots_sum(const struct operation *op, int64_t *ret, struct err *e) MUST_USE;
+
 /* Before a write: locks_remove_dead. The order says whether our other workers are gone. */
 int snapshots_unlock(const struct operation *op, const struct restic *r, struct err *e) MUST_USE;
 
@@ -26,5 +29,7 @@ int snapshots_store(struct operation *op, const struct backup_files *files, cons
                     struct err *e) MUST_USE;
 /* The same for one without files. */
 int snapshots_store_manifest(struct operation *op, const struct manifest *m, struct err *e) MUST_USE;
+/* The same, followed by manifests_add. */
+int snapshots_add_manifest(struct operation *op, const struct manifest *m, struct err *e) MUST_USE;
 
 #endif
