@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define ARGS_MAX        64
@@ -21,6 +22,7 @@
 #define EXIT_INCOMPLETE 3 /* some files could not be read */
 #define LOCK_WAIT_MS    8000
 #define LOCK_POLL_US    500000
+#define SSH_PREFIX      "subprocess ssh: "
 
 /* restic 0.18 retries a request for 15 minutes, and announces each pause. The pauses grow, so their length tells how long one
  * request has been failing. */
@@ -82,6 +84,7 @@ static int set_ssh(struct restic *r, const struct backup_repo *repo, const char 
 	if (len == 0 || strspn(address, allowed) < len || address[0] == '-')
 		return err_set(e, ERR_INVAL, "invalid SFTP address: use sftp:USER@HOST:/PATH or sftp://USER@HOST:PORT//PATH");
 	buf_puts(&r->ssh_option, "--option=sftp.command=ssh -oBatchMode=yes -oConnectTimeout=10 -oServerAliveInterval=10");
+	buf_puts(&r->ssh_option, " -oLogLevel=ERROR"); /* hides a login banner */
 	if (is_set(repo->ssh_key)) {
 		rc = write_secret(repo->ssh_key, "ssh_key", dir, path, e);
 		buf_printf(&r->ssh_option, " -oIdentitiesOnly=yes -i '%s'", path);
@@ -226,6 +229,44 @@ static bool should_give_up(void *arg, const struct buf *out)
 	return false;
 }
 
+/* Moves the lines that restic has passed on from ssh to ret. The server's login scripts may print anything there. */
+static void split_off_ssh(struct buf *out, struct buf *ret)
+{
+	size_t kept = 0, len;
+
+	for (size_t at = 0; at < out->len; at += len) {
+		const char *line = out->data + at;
+
+		len = MIN(strcspn(line, "\n") + 1, out->len - at);
+		if (strncmp(line, SSH_PREFIX, strlen(SSH_PREFIX)) == 0) {
+			buf_add(ret, line, len);
+		} else {
+			memmove(out->data + kept, line, len);
+			kept += len;
+		}
+	}
+	out->len = kept;
+	out->data[kept] = '\0';
+}
+
+/* ssh's lines stay only if the login has failed, because they then have the cause. */
+static enum restic_outcome read_outcome(bool has_succeeded, struct buf *out)
+{
+	enum restic_outcome outcome = RESTIC_OK;
+	struct buf ssh = {0};
+
+	split_off_ssh(out, &ssh);
+	if (!has_succeeded)
+		outcome = classify(out->data);
+	if (outcome == RESTIC_FAILED && ssh.len > 0 && strstr(out->data, "sftp session") != NULL) {
+		buf_add(&ssh, out->data, out->len);
+		buf_clear(out);
+		buf_add(out, ssh.data, ssh.len);
+	}
+	buf_done(&ssh);
+	return outcome;
+}
+
 /* A long run is worth waiting for, and a repair continues after a file that it cannot read. A check would retry every lost file
  * in turn, although the first one is its answer. */
 static enum restic_outcome run_once(struct tool t, const char *command, struct buf *out, struct err *e)
@@ -243,7 +284,7 @@ static enum restic_outcome run_once(struct tool t, const char *command, struct b
 	buf_puts(out, "");
 	rc = tool_run(&t, out, e);
 	if (retries.cause[0] == '\0')
-		return rc == ERR_OK ? RESTIC_OK : classify(out->data);
+		return read_outcome(rc == ERR_OK, out);
 	if (t.ret_status != NULL)
 		*t.ret_status = -1;
 	buf_clear(out);

@@ -73,16 +73,19 @@ def make_key(path):
 
 @scenario(**ROW)
 def test_sftp(group):
+    """The server shows a notice before and after the login."""
     repo, host = Repository(group), group.replicas[1]
     address = group.env["LAB_ADDRESS_" + host]
     (key, other), (_, host_key) = make_key(repo.dir / "client"), make_key(repo.dir / "host")
     pathlib.Path("/run/sshd").mkdir(exist_ok=True)
+    notice = repo.dir / "notice"
+    notice.write_text("[{staff only}] Others get: permission denied, or no such file or directory.\n" * 8)
     options = ["ListenAddress=%s:2222" % address, "AuthorizedKeysFile=%s/client.pub" % repo.dir, "StrictModes=no", "PidFile=none",
-               "UsePAM=yes", "Subsystem=sftp internal-sftp"]
+               "UsePAM=yes", "Banner=%s" % notice, "Subsystem=sftp /bin/cat %s >&2; exec /usr/lib/openssh/sftp-server" % notice]
     serve(group, host, 2222, SSHD, "-Def", "/dev/null", "-h", repo.dir / "host", *("-o" + option for option in options))
     repo.repo.update(address="sftp://%s@%s:2222/%s/remote" % (repo.user, address, repo.dir), ssh_key=key.strip().replace("\n", "\r\n"),
                      known_hosts="[%s]:2222 %s" % (address, other))
-    assert "error" in repo.ask("init", token="second") and not (repo.dir / "remote").exists()
+    assert "ssh: " in repo.ask("init", token="second")["error"] and not (repo.dir / "remote").exists()
     repo.repo["known_hosts"] = "[%s]:2222 %s" % (address, host_key)
     assert_restorable(group, repo)
 
