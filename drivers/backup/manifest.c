@@ -63,6 +63,8 @@ void manifest_format(const struct manifest *m, struct buf *out)
 		add_text(out, "finding", findings[m->finding]);
 	if (m->kind == MANIFEST_BASE)
 		buf_printf(out, ",bytes=%" PRId64 ",added=%" PRId64, m->bytes, m->added_bytes);
+	if (m->kind == MANIFEST_LOGS)
+		buf_printf(out, ",bytes=%" PRId64, m->bytes);
 	if (m->version != 0)
 		buf_printf(out, ",version=%u", m->version);
 	add_text(out, "name", m->name);

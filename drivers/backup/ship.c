@@ -167,6 +167,7 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 	if ((rc = list_files(r, after, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->files.from.data;
+	r->batch.bytes = backup_files_bytes(&r->files);
 	if ((rc = snapshots_store(op, &r->files, &r->batch, &stored, e)) != ERR_OK ||
 	    (rc = check_files(&r->files, e)) != ERR_OK) {
 		withdraw(op, &r->batch);

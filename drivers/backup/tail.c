@@ -192,6 +192,7 @@ int tail_store(struct operation *op, bool *ret_was_stored, struct err *e)
 	batch.at_ms = tail->at_ms;
 	batch.from = tail->from;
 	batch.to = tail->to;
+	batch.bytes = backup_files_bytes(&files);
 	if (rc == ERR_OK && tail->to != NULL && !file_is_empty_dir(files.dir))
 		*ret_was_stored = is_current(op, tail, &batch);
 	if (*ret_was_stored)

@@ -6,6 +6,7 @@
 #include <glob.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOG_TAIL 65536
@@ -38,6 +39,32 @@ int backup_fetch_batch(const struct backup_recovery *r, size_t index, char ret_d
 int backup_move_entry(const char *path, const char *name, const void *dir, struct err *e)
 {
 	return file_move_into(path, dir, name, e);
+}
+
+static int add_size(const char *path, const char *name, const void *arg, struct err *e)
+{
+	int64_t *const *sum = arg;
+	struct stat st;
+
+	(void)name;
+	(void)e;
+	if (stat(path, &st) == 0)
+		**sum += st.st_size;
+	return ERR_OK;
+}
+
+int64_t backup_files_bytes(const struct backup_files *files)
+{
+	char name[NAME_MAX + 1], path[PATH_MAX];
+	int64_t bytes = 0, *sum = &bytes;
+
+	if (files->names.len == 0)
+		return file_each_entry(files->dir, add_size, &sum, NULL) == ERR_OK ? bytes : 0;
+	for (const char *at = files->names.data; *at != '\0'; at += strcspn(at, "\n") + 1) {
+		snprintf(name, sizeof name, "%.*s", (int)strcspn(at, "\n"), at);
+		add_size(backup_path(files->dir, name, path), name, &sum, NULL);
+	}
+	return bytes;
 }
 
 static int remove_staged(const char *path, const char *name, const void *prefix, struct err *e)

@@ -66,8 +66,8 @@ struct backup_recovery {
 	int64_t base_ms;                 /* and when it ended */
 	size_t batch_count;              /* of logs, see backup_batch_dir; they may overlap */
 	struct backup_logs *logs;
-	const char *end;                 /* the position at which the last batch ends */
-	int64_t end_ms;                  /* and when it was closed */
+	const char *end; /* the position at which the last batch ends */
+	int64_t end_ms;  /* and when it was closed */
 	/* The target. With neither of these it is `end`. */
 	int64_t time_ms;
 	const char *position;
@@ -178,6 +178,9 @@ file_entry_fn backup_remove_entry, backup_refuse_link;
 
 /* The error for a scratch server that has exited, with the cause from its log. */
 int backup_explain_exit(const char *log_path, struct err *e);
+
+/* The size of a batch of logs. A missing file counts as empty. */
+int64_t backup_files_bytes(const struct backup_files *files);
 
 /* Remove the staged files. backup_files_done does so too. */
 void backup_files_unstage(const struct backup_files *files);
