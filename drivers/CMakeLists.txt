@@ -1,6 +1,8 @@
 mha_layer(host LIBS Threads::Threads)
 mha_layer(common)
 mha_layer(check LIBS PkgConfig::PQ)
+mha_layer(backup/contents)
+mha_layer(backup/restic)
 mha_layer(backup)
 
 foreach(layer log server replication check backup)

@@ -74,7 +74,7 @@ struct backup_cursor {
 	char mark[BACKUP_MARK_SIZE];
 	const char *anchor;     /* the position at which the next merged batch begins */
 	int64_t batches, bytes; /* since the anchor */
-	int64_t at_ms, boot_ms; /* the last round's reading of the clock (drivers/backup/manifest.h) */
+	int64_t at_ms, boot_ms; /* the last round's reading of the clock (drivers/backup/contents/manifest.h) */
 };
 
 /* One base backup in a summary. */

@@ -4,7 +4,7 @@
 #include "core/base/clock.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/directory.h"
-#include "drivers/backup/retention.h"
+#include "drivers/backup/contents/retention.h"
 
 #include <sys/param.h>
 

@@ -2,8 +2,8 @@
 #ifndef DRIVERS_BACKUP_OPERATION_H
 #define DRIVERS_BACKUP_OPERATION_H
 
-#include "drivers/backup/manifest.h"
-#include "drivers/backup/restic.h"
+#include "drivers/backup/contents/manifest.h"
+#include "drivers/backup/restic/restic.h"
 
 #define OPERATION_LOGS    "logs"    /* the name of the rounds of shipping */
 #define OPERATION_RESTORE "restore" /* the name of the operations that stage and discard copies */

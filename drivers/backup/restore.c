@@ -6,7 +6,7 @@
 #include "core/base/tool.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/install.h"
-#include "drivers/backup/plan.h"
+#include "drivers/backup/contents/plan.h"
 #include "drivers/backup/staged.h"
 #include "drivers/backup/tail.h"
 #include "drivers/common/set_aside.h"

@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "drivers/backup/directory.h"
-#include "drivers/backup/locks.h"
+#include "drivers/backup/restic/locks.h"
 #include "drivers/host/file.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* Restores to a time in random histories with clock steps, compared with what the database held when the clock showed it. */
-#include "drivers/backup/plan.h"
+#include "drivers/backup/contents/plan.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
-#include "drivers/backup/plan.h"
-#include "drivers/backup/retention.h"
+#include "drivers/backup/contents/plan.h"
+#include "drivers/backup/contents/retention.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_BACKUP_LOCKS_H
 #define DRIVERS_BACKUP_LOCKS_H
 
-#include "drivers/backup/restic.h"
+#include "drivers/backup/restic/restic.h"
 
 /* Removes nothing while another program has a lock, and fails with ERR_REFUSED if that lock is exclusive. Otherwise it removes
  * all locks if are_workers_gone, or else those that restic knows to be stale. */

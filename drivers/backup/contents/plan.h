@@ -2,7 +2,7 @@
 #ifndef DRIVERS_BACKUP_PLAN_H
 #define DRIVERS_BACKUP_PLAN_H
 
-#include "drivers/backup/manifest.h"
+#include "drivers/backup/contents/manifest.h"
 #include "drivers/common/crossing.h"
 
 /* How to reach a target. */

@@ -1,4 +1,4 @@
-#include "drivers/backup/plan.h"
+#include "drivers/backup/contents/plan.h"
 
 #include "core/base/clock.h"
 

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_BACKUP_RETENTION_H
 #define DRIVERS_BACKUP_RETENTION_H
 
-#include "drivers/backup/manifest.h"
+#include "drivers/backup/contents/manifest.h"
 
 /* Set is_expired for what no restore to cutoff_ms or later needs. The newest base whose pages were checked stays. */
 void manifests_expire(struct manifests *s, int64_t cutoff_ms, int64_t now_ms);

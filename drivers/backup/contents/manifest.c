@@ -1,4 +1,4 @@
-#include "drivers/backup/manifest.h"
+#include "drivers/backup/contents/manifest.h"
 
 #include "core/base/object.h"
 #include "drivers/common/crossing.h"

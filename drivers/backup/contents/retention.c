@@ -1,4 +1,4 @@
-#include "drivers/backup/retention.h"
+#include "drivers/backup/contents/retention.h"
 
 #include <stdlib.h>
 

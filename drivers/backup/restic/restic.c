@@ -1,10 +1,10 @@
-#include "drivers/backup/restic.h"
+#include "drivers/backup/restic/restic.h"
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/base/tool.h"
-#include "drivers/backup/manifest.h"
+#include "drivers/backup/contents/manifest.h"
 #include "drivers/host/file.h"
 
 #include <assert.h>

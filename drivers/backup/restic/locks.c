@@ -1,4 +1,4 @@
-#include "drivers/backup/locks.h"
+#include "drivers/backup/restic/locks.h"
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
