@@ -10,8 +10,12 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
+
+#define COPY_CHUNK (64 << 20)
 
 struct walk {
 	const struct tree *tree;
@@ -22,6 +26,7 @@ struct walk {
 	struct statx target_st;
 	uint64_t bytes;
 	bool may_link;
+	struct tree_visitor visitor;
 };
 
 static const char *relative(const struct walk *w)
@@ -52,6 +57,13 @@ static int examine(const char *path, int flags, struct statx *ret)
 	return statx(AT_FDCWD, path, flags, STATX_BASIC_STATS | STATX_MNT_ID, ret);
 }
 
+static int fail_unless_vanished(const struct walk *w, const char *action, struct err *e)
+{
+	if (errno == ENOENT && w->visitor.may_vanish)
+		return ERR_OK;
+	return err_sys(e, errno, "%s \"%s\"", action, w->path);
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): PATH_MAX limits the depth */
 static int walk_dir(struct walk *w, struct err *e)
 {
@@ -62,14 +74,16 @@ static int walk_dir(struct walk *w, struct err *e)
 	int rc = ERR_OK;
 
 	if (dir == NULL)
-		return err_sys(e, errno, "open \"%s\"", w->path);
+		return fail_unless_vanished(w, "open", e);
 	for (errno = 0; rc == ERR_OK && (d = file_next_entry(dir)) != NULL; errno = 0) {
 		if (is_skipped(d->d_name))
 			continue;
 		if ((size_t)snprintf(w->path + len, sizeof w->path - len, "/%s", d->d_name) >= sizeof w->path - len)
 			rc = err_sys(e, ENAMETOOLONG, "read \"%s\"", w->tree->root);
+		else if (w->visitor.skipped != NULL && fnmatch(w->visitor.skipped, relative(w), FNM_EXTMATCH) == 0)
+			continue;
 		else if ((!is_followed(w) || examine(w->path, 0, &st) != 0) && examine(w->path, AT_SYMLINK_NOFOLLOW, &st) != 0)
-			rc = err_sys(e, errno, "stat \"%s\"", w->path);
+			rc = fail_unless_vanished(w, "stat", e);
 		else if ((rc = w->visit(w, &st, e)) == ERR_OK && S_ISDIR(st.stx_mode))
 			rc = walk_dir(w, e);
 	}
@@ -149,6 +163,64 @@ int tree_copy(const struct tree *t, const char *target, struct err *e)
 {
 	struct walk w = {.tree = t, .visit = duplicate, .target = target};
 
+	return walk(&w, e);
+}
+
+static bool transfer(int in, int out)
+{
+	off_t offset = lseek(out, 0, SEEK_END);
+	ssize_t n;
+
+	if (offset < 0)
+		return false;
+	do
+		n = copy_file_range(in, &offset, out, NULL, COPY_CHUNK, 0);
+	while (n > 0);
+	if (n < 0 && (errno == EIO || errno == ENOSPC))
+		return false;
+	do /* for file systems that do not support it, and between two of them */
+		n = sendfile(out, in, &offset, COPY_CHUNK);
+	while (n > 0);
+	return n == 0;
+}
+
+int tree_copy_rest(const char *from, const char *to, struct err *e)
+{
+	int in = open(from, O_RDONLY | O_CLOEXEC), out, rc = ERR_OK;
+
+	if (in < 0 && errno == ENOENT)
+		return err_set(e, ERR_NOTFOUND, "\"%s\" does not exist", from);
+	if (in < 0)
+		return err_sys(e, errno, "open \"%s\"", from);
+	out = open(to, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (out < 0 || !transfer(in, out))
+		rc = err_sys(e, errno, "copy \"%s\" to \"%s\"", from, to);
+	if (out >= 0)
+		close(out);
+	close(in);
+	return rc;
+}
+
+static int call_visitor(struct walk *w, const struct statx *st, struct err *e)
+{
+	struct tree_entry entry = {.path = w->path,
+	                           .relative = relative(w),
+	                           .is_dir = S_ISDIR(st->stx_mode),
+	                           .can_link = w->visitor.target != NULL && is_same_mount(st, &w->target_st),
+	                           .bytes = st->stx_size,
+	                           .device = makedev(st->stx_dev_major, st->stx_dev_minor)};
+
+	if (!entry.is_dir && !S_ISREG(st->stx_mode))
+		return ERR_OK;
+	return w->visitor.visit(&entry, w->visitor.arg, e);
+}
+
+int tree_visit(const struct tree *t, const struct tree_visitor *v, struct err *e)
+{
+	struct walk w = {.tree = t, .visit = call_visitor, .visitor = *v};
+
+	if (v->target != NULL && examine(v->target, 0, &w.target_st) != 0)
+		return err_sys(e, errno, "stat \"%s\"", v->target);
 	return walk(&w, e);
 }
 

@@ -4,6 +4,7 @@
 
 #include "core/base/err.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* A directory without the working directories of an exchange (swap.h). */
@@ -21,6 +22,28 @@ int tree_link(const struct tree *t, const char *target, struct err *e) MUST_USE;
 
 /* The same with copies only, for files that will be modified. */
 int tree_copy(const struct tree *t, const char *target, struct err *e) MUST_USE;
+
+/* Append to the file `to`, which may be missing, what `from` has beyond its length. The files share blocks if the file system
+ * can do that. ERR_NOTFOUND: `from` is missing. */
+int tree_copy_rest(const char *from, const char *to, struct err *e) MUST_USE;
+
+struct tree_entry {
+	const char *path, *relative;
+	bool is_dir;   /* else a regular file */
+	bool can_link; /* into the visitor's target */
+	uint64_t bytes, device;
+};
+
+struct tree_visitor {
+	int (*visit)(const struct tree_entry *entry, void *arg, struct err *e);
+	void *arg;
+	const char *skipped; /* an extended fnmatch pattern of relative paths; may be NULL */
+	const char *target;  /* may be NULL */
+	bool may_vanish;     /* a server removes files meanwhile */
+};
+
+/* Visit the regular files, and each directory before its content. */
+int tree_visit(const struct tree *t, const struct tree_visitor *v, struct err *e) MUST_USE;
 
 /* fsync every file and directory. */
 int tree_sync(const struct tree *t, struct err *e) MUST_USE;
