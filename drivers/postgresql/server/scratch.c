@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 
 #define ARGS_MAX 48
@@ -21,37 +22,68 @@ static const struct {
         {PG_SCRATCH_COPY, "--huge_pages=off"},
 };
 
-int pg_scratch_run(const struct driver_ctx *ctx, const struct pg_scratch *s, struct buf *out, struct err *e)
-{
+struct command {
 	char program[DRIVER_PATH_SIZE], conf[PATH_MAX + 32], data[PATH_MAX + 32];
-	const char *argv[ARGS_MAX] = {program};
-	struct tool t = s->tool;
+	const char *argv[ARGS_MAX];
+};
+
+static int build_command(const struct driver_ctx *ctx, const struct pg_scratch *s, struct command *c, struct err *e)
+{
 	size_t count = 1;
-	int rc = pg_find_program_of(ctx, bin_dir_data_major(s->data_dir), "postgres", program, e);
+	int rc = pg_find_program_of(ctx, bin_dir_data_major(s->data_dir), "postgres", c->program, e);
 
 	assert(s->kind != PG_SCRATCH_OWN || s->database != NULL);
 	if (rc != ERR_OK)
 		return rc;
+	c->argv[0] = c->program;
 	if (s->database != NULL)
-		argv[count++] = "--single";
-	snprintf(data, sizeof data, "--data_directory=%s", s->data_dir); /* a configuration file would override -D */
-	argv[count++] = "-D";
-	argv[count++] = s->data_dir;
-	argv[count++] = data;
+		c->argv[count++] = "--single";
+	snprintf(c->data, sizeof c->data, "--data_directory=%s", s->data_dir); /* a configuration file would override -D */
+	c->argv[count++] = "-D";
+	c->argv[count++] = s->data_dir;
+	c->argv[count++] = c->data;
 	if (s->conf != NULL) {
-		snprintf(conf, sizeof conf, "--config_file=%s", s->conf);
-		argv[count++] = conf;
+		snprintf(c->conf, sizeof c->conf, "--config_file=%s", s->conf);
+		c->argv[count++] = c->conf;
 	}
 	for (size_t i = 0; i < sizeof isolation / sizeof isolation[0]; i++)
 		if (isolation[i].kind <= s->kind)
-			argv[count++] = isolation[i].option;
+			c->argv[count++] = isolation[i].option;
 	for (const char *const *option = s->options; option != NULL && *option != NULL; option++) {
 		assert(count + 2 < ARGS_MAX);
-		argv[count++] = *option;
+		c->argv[count++] = *option;
 	}
-	argv[count] = s->database;
-	t.argv = argv;
+	c->argv[count] = s->database;
+	c->argv[count + 1] = NULL;
+	return ERR_OK;
+}
+
+int pg_scratch_run(const struct driver_ctx *ctx, const struct pg_scratch *s, struct buf *out, struct err *e)
+{
+	struct tool t = s->tool;
+	struct command c;
+	int rc = build_command(ctx, s, &c, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	t.argv = c.argv;
 	return tool_run(&t, out, e);
+}
+
+int pg_scratch_start(const struct driver_ctx *ctx, const struct pg_scratch *s, int log_fd, struct spawned *ret, struct err *e)
+{
+	struct spawn_opts o = {.cwd = "/",
+	                       .stdin_fd = -1,
+	                       .stdout_fd = log_fd,
+	                       .stderr_fd = log_fd,
+	                       .parent_death_signal = SIGQUIT};
+	struct command c;
+	int rc = build_command(ctx, s, &c, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	o.argv = c.argv;
+	return spawn_start(&o, ret, e);
 }
 
 void pg_scratch_add_options(struct buf *out)
