@@ -6,9 +6,18 @@
 
 #include <string.h>
 
+static int report_progress(const char *phase, uint64_t bytes, uint64_t total_bytes, struct err *e)
+{
+	operation_progress(phase, (int64_t)bytes, (int64_t)total_bytes);
+	return operation_check(e);
+}
+
 int upgrade_stage(struct operation *op, struct err *e)
 {
-	struct backup_upgrade u = {.major = op->order->major, .epoch = (uint64_t)op->order->epoch};
+	struct backup_upgrade u = {.major = op->order->major,
+	                           .epoch = (uint64_t)op->order->epoch,
+	                           .is_staged = strcmp(op->order->node, op->ctx->cfg->node) == 0,
+	                           .progress = report_progress};
 	int rc;
 
 	if (op->steps->prepare_upgrade == NULL)
@@ -22,14 +31,14 @@ int upgrade_stage(struct operation *op, struct err *e)
 	if (rc == ERR_OK)
 		rc = op->steps->prepare_upgrade(op->ctx, &u, e);
 	if (rc == ERR_OK)
-		rc = operation_require_space(op, op->work_dir, u.bytes, e);
-	if (rc == ERR_OK)
-		rc = operation_require_space(op, op->ctx->inst->data_dir, u.main_bytes, e);
+		rc = operation_check(e);
 	if (rc == ERR_OK)
 		rc = install_check_space(op, u.dir, e);
+	op->answer->outage_ms = u.outage_ms;
+	op->answer->needed_bytes = (int64_t)u.needed_bytes;
 	if (u.warning[0] != '\0')
 		operation_warn(op, u.warning);
-	if (rc != ERR_OK || strcmp(op->order->node, op->ctx->cfg->node) != 0)
+	if (rc != ERR_OK || !u.is_staged)
 		return rc;
 	rc = tail_prepare(op, e);
 	if (rc != ERR_OK)

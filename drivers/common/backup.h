@@ -93,9 +93,14 @@ struct backup_stream {
 struct backup_upgrade {
 	char dir[PATH_MAX]; /* does not exist yet */
 	unsigned major;
-	uint64_t epoch;             /* in which this instance is the primary */
-	uint64_t bytes, main_bytes; /* results: the size of a copy, and of its part in the data directory */
-	char warning[400];          /* result, for the user: what the upgrade does not keep */
+	uint64_t epoch; /* in which this instance is the primary */
+	bool is_staged; /* this is not only a check: dir will be installed */
+	/* Reports a phase, which is a constant. Fails once the work has to stop. */
+	int (*progress)(const char *phase, uint64_t bytes, uint64_t total_bytes, struct err *e);
+	/* Results. */
+	uint64_t needed_bytes; /* on all file systems together */
+	int64_t outage_ms;     /* an estimate; 0 on a replica */
+	char warning[1024];    /* for the user: what the upgrade does not keep */
 };
 
 struct backup_steps {

@@ -355,17 +355,7 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 
 static int prepare_upgrade(struct driver_ctx *ctx, struct backup_upgrade *u, struct err *e)
 {
-	struct config_instance inst = *ctx->inst;
-	struct driver_ctx scratch = *ctx;
-	int rc = pg_upgrade_create(ctx, u, e);
-
-	inst.data_dir = u->dir;
-	scratch.inst = &inst;
-	if (rc == ERR_OK)
-		rc = check_settings(ctx, &scratch, e);
-	if (rc == ERR_OK)
-		rc = pg_upgrade_check(ctx, u->dir, e);
-	return rc;
+	return pg_upgrade_prepare(ctx, u, check_settings, e);
 }
 
 static int install(struct driver_ctx *ctx, const char *copy, struct err *e)

@@ -9,7 +9,18 @@
 
 #include <stdio.h>
 
-static void analyze_each_table(struct driver_ctx *ctx, const char *database)
+#define FAILURES_MAX 240 /* bytes in the message; the log has all */
+
+static void add_failure(struct buf *failures, const char *database, const char *statement, const struct err *e)
+{
+	log_warn("upgrade", "database \"%s\": %s failed: %s", database, statement, e->text);
+	if (failures->len == 0)
+		buf_printf(failures, "%s in %s (%.80s)", statement, database, e->text);
+	else
+		buf_printf(failures, ", %s in %s", statement, database);
+}
+
+static void analyze_each_table(struct driver_ctx *ctx, const char *database, struct buf *failures)
 {
 	static const char sql[] = "SELECT format('ANALYZE %s', oid::regclass) FROM pg_class WHERE relkind IN ('r', 'm', 'p') "
 	                          "AND relpersistence <> 't'";
@@ -23,25 +34,29 @@ static void analyze_each_table(struct driver_ctx *ctx, const char *database)
 	for (int i = 0; (rc == ERR_OK || rc == ERR_SQL) && i < PQntuples(statements); i++) {
 		rc = pg_run(conn, PQgetvalue(statements, i, 0), DRIVER_COPY_MS, NULL, &e);
 		if (rc != ERR_OK)
-			log_warn("upgrade", "database \"%s\": %s failed: %s", database, PQgetvalue(statements, i, 0), e.text);
+			add_failure(failures, database, PQgetvalue(statements, i, 0), &e);
 	}
 	if (statements == NULL)
-		log_warn("upgrade", "could not analyze database \"%s\": %s", database, e.text);
+		add_failure(failures, database, "ANALYZE", &e);
 	PQclear(statements);
 	PQfinish(conn);
 }
 
 /* vacuumdb stops at its first error, but one table's broken index expression must not leave the others without statistics. */
-static void analyze_each_database(struct driver_ctx *ctx)
+static int analyze_each_database(struct driver_ctx *ctx, struct err *e)
 {
-	struct err e = ERR_INIT;
+	struct buf failures = {0};
 	PGresult *names = NULL;
+	int rc = pg_query(ctx, "SELECT datname FROM pg_database WHERE datallowconn", DRIVER_STALL_MS, &names, e);
 
-	if (pg_query(ctx, "SELECT datname FROM pg_database WHERE datallowconn", DRIVER_STALL_MS, &names, &e) != ERR_OK)
-		log_warn("upgrade", "could not list the databases to analyze: %s", e.text);
 	for (int i = 0; i < PQntuples(names); i++)
-		analyze_each_table(ctx, PQgetvalue(names, i, 0));
+		analyze_each_table(ctx, PQgetvalue(names, i, 0), &failures);
+	if (failures.len > 0)
+		rc = err_set(e, ERR_SQL, "could not run %.*s%s", FAILURES_MAX, failures.data,
+		             failures.len > FAILURES_MAX ? "..." : "");
 	PQclear(names);
+	buf_done(&failures);
+	return rc;
 }
 
 int pg_upgrade_analyze(struct driver_ctx *ctx, struct err *e)
@@ -49,6 +64,7 @@ int pg_upgrade_analyze(struct driver_ctx *ctx, struct err *e)
 	char program[DRIVER_PATH_SIZE], port[8];
 	const char *argv[] = {"/usr/bin/env", upgrade_session_options, program, "-h", ctx->socket_dir, "-p", port,
 	                      "--all",        "--analyze-in-stages",   NULL};
+	struct err cause;
 	int rc = pg_find_program(ctx, "vacuumdb", program, e);
 
 	snprintf(port, sizeof port, "%u", ctx->inst->port);
@@ -56,7 +72,11 @@ int pg_upgrade_analyze(struct driver_ctx *ctx, struct err *e)
 	if (rc == ERR_OK)
 		rc = tool_run(&(struct tool){.argv = argv, .name = "vacuumdb", .limit_ms = DRIVER_COPY_MS}, NULL, e);
 	if (rc == ERR_IO)
-		analyze_each_database(ctx);
+		rc = analyze_each_database(ctx, e);
 	progress_assume(false);
-	return rc;
+	if (rc == ERR_OK)
+		return ERR_OK;
+	cause = *e;
+	return err_set(e, rc, "%.280s: fix that, then run `vacuumdb -h %s -p %s --all --analyze-only` as %s on %s", cause.text,
+	               ctx->socket_dir, port, pg_of(ctx)->user, ctx->cfg->node);
 }

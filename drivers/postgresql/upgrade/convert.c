@@ -1,11 +1,12 @@
 #include "drivers/postgresql/upgrade/upgrade.h"
 
-#include "core/base/tool.h"
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/upgrade/copy.h"
+#include "drivers/postgresql/upgrade/subscriptions.h"
 #include "drivers/postgresql/upgrade/work.h"
 
 #include <glob.h>
@@ -13,8 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define OLD      UPGRADE_WORK "/old"
-#define TEXT_MAX (1 << 20)
+#define OLD UPGRADE_WORK "/old"
 
 /* pg_upgrade needs tablespaces to be links. */
 static int link_space(const char *path, const char *oid, const void *work, struct err *e)
@@ -50,34 +50,14 @@ static int gather_space(const char *path, const char *oid, const void *arg, stru
 	return file_set_link(backup_path(u->copy, backup_path(PG_LOCATIONS, oid, name), link), location, e);
 }
 
-static int copy_text(const char *from, const char *to, const char *name, struct err *e)
+/* pg_upgrade starts the old server as a primary, so it gets a copy. */
+static int copy_old(const struct upgrade *u, const struct pg_control *control, const char *old, struct err *e)
 {
-	char path[PATH_MAX];
-	struct buf text = {0};
-	int rc;
-
-	buf_puts(&text, "");
-	rc = file_read_tail(backup_path(from, name, path), TEXT_MAX, &text, e);
-	if (rc == ERR_OK || rc == ERR_NOTFOUND)
-		rc = file_write(backup_path(to, name, path), text.data, text.len, e);
-	buf_done(&text);
-	return rc;
-}
-
-/* pg_upgrade starts the old server as a primary, so it gets a copy, with the scratch settings of the new one. */
-static int copy_old(const struct upgrade *u, const char *old, struct err *e)
-{
-	static const char *const followed[] = {"pg_*", "global", "base", "base/*", "pg_tblspc/*", NULL};
-	static const char *const settings[] = {"postgresql.conf", "postgresql.auto.conf", "pg_hba.conf", NULL};
 	char path[PATH_MAX], work[PATH_MAX];
-	int rc = file_make_dirs(old, 0700, e);
+	int rc = upgrade_copy_finish(u, control, old, e);
 
 	if (rc == ERR_OK)
-		rc = tree_copy(&(struct tree){u->ctx->inst->data_dir, followed}, old, e);
-	for (const char *const *name = settings; rc == ERR_OK && *name != NULL; name++)
-		rc = copy_text(u->copy, old, *name, e);
-	if (rc == ERR_OK)
-		rc = file_remove(backup_path(old, "standby.signal", path), e);
+		rc = upgrade_copy_settings(u, old, e);
 	if (rc == ERR_OK)
 		rc = file_each_entry(backup_path(old, "pg_tblspc", path), link_space, backup_path(u->copy, UPGRADE_WORK, work),
 		                     e);
@@ -85,30 +65,51 @@ static int copy_old(const struct upgrade *u, const char *old, struct err *e)
 }
 
 /* Our own grant (login.c) names a function that version 15 has removed. pg_upgrade reports it if it remains. */
-static void revoke_grant(const struct driver_ctx *ctx, const char *old, const char *database)
+static void revoke_grant(struct driver_ctx *server, const char *database)
 {
-	char program[DRIVER_PATH_SIZE], sql[256];
-	const char *argv[] = {program, "--single", "-D", old, "--default_transaction_read_only=off", database, NULL};
+	struct err ignored = ERR_INIT;
+	char sql[256];
 
-	snprintf(sql, sizeof sql, "REVOKE ALL ON FUNCTION pg_start_backup FROM \"%s\"\n", ctx->inst->replication_user);
-	if (bin_dir_data_major(old) < 15 && pg_find_program(ctx, "postgres", program, NULL) == ERR_OK)
-		(void)!tool_run(&(struct tool){.argv = argv, .input = sql, .limit_ms = DRIVER_STALL_MS}, NULL, NULL);
+	snprintf(sql, sizeof sql, "REVOKE ALL ON FUNCTION pg_start_backup FROM \"%s\"", server->inst->replication_user);
+	(void)!upgrade_query(server, database, sql, NULL, &ignored);
 }
 
-static int convert(const struct upgrade *u, struct err *e)
+static int prepare_old(const struct upgrade *u, const char *old, struct buf *subscriptions, struct err *e)
 {
-	char old[PATH_MAX], path[PATH_MAX];
-	int rc = copy_old(u, backup_path(u->copy, OLD, old), e);
+	struct upgrade_server s;
+	int rc = upgrade_server_start(u, old, &s, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	revoke_grant(u->ctx, old, "postgres");
-	revoke_grant(u->ctx, old, PG_OWN_DATABASE);
-	rc = upgrade_run_pg_upgrade(u, old, "--link", "--jobs=2", e);
+	if (bin_dir_data_major(old) < 15) {
+		revoke_grant(&s.ctx, "postgres");
+		revoke_grant(&s.ctx, PG_OWN_DATABASE);
+	}
+	rc = upgrade_subscriptions_read(&s.ctx, subscriptions, e);
+	return upgrade_server_stop(&s, rc, e);
+}
+
+static int convert(const struct upgrade *u, const struct pg_control *control, struct err *e)
+{
+	char old[PATH_MAX], path[PATH_MAX];
+	struct buf subscriptions = {0};
+	int rc = copy_old(u, control, backup_path(u->copy, OLD, old), e);
+
+	if (rc == ERR_OK && bin_dir_data_major(old) < 17)
+		rc = prepare_old(u, old, &subscriptions, e);
+	if (rc == ERR_OK)
+		rc = upgrade_run_pg_upgrade(u, old, "--link", "--jobs=2", e);
+	if (rc == ERR_OK)
+		rc = upgrade_subscriptions_write(u, &subscriptions, e);
+	buf_done(&subscriptions);
 	if (rc == ERR_OK)
 		rc = file_each_entry(backup_path(u->copy, "pg_tblspc", path), gather_space, u, e);
 	if (rc == ERR_OK)
-		rc = copy_text(u->ctx->inst->data_dir, u->copy, "postgresql.auto.conf", e);
+		rc = upgrade_copy_text(u->ctx->inst->data_dir, u->copy, "postgresql.auto.conf", e);
+	if (rc == ERR_OK)
+		rc = upgrade_copy_text(u->ctx->inst->data_dir, u->copy, "postgresql.conf", e);
+	if (rc == ERR_OK) /* it need not be flushed */
+		rc = file_remove_tree(old, true, e);
 	if (rc == ERR_OK)
 		rc = tree_sync(&(struct tree){u->copy, NULL}, e);
 	if (rc == ERR_OK) /* from here on the copy can be installed */
@@ -134,5 +135,5 @@ int pg_upgrade_finish(struct driver_ctx *ctx, const char *copy, uint64_t epoch, 
 		return rc;
 	if (strcmp(control.state, PG_SHUT_DOWN) != 0)
 		return err_set(e, ERR_REFUSED, "the primary did not shut down cleanly for the upgrade");
-	return convert(&(struct upgrade){ctx, copy}, e);
+	return convert(&(struct upgrade){ctx, copy}, &control, e);
 }

@@ -1,35 +1,43 @@
 #include "drivers/postgresql/upgrade/upgrade.h"
 
-#include "core/base/tool.h"
+#include "core/base/clock.h"
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/check/survey_conf.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
-#include "drivers/postgresql/upgrade/work.h"
+#include "drivers/postgresql/server/scratch.h"
+#include "drivers/postgresql/upgrade/copy.h"
+#include "drivers/postgresql/upgrade/rehearse.h"
+#include "drivers/postgresql/upgrade/space.h"
+#include "drivers/postgresql/upgrade/subscriptions.h"
 
 #include <glob.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <sys/statvfs.h>
+#include <string.h>
+#include <sys/stat.h>
 
-enum column { C_ENCODING, C_COLLATE, C_CTYPE, C_SEGMENT_MB, C_CHECKSUMS, C_SETTINGS, C_BYTES, C_MAIN_BYTES, C_WARNING };
+#define SWITCH_MS 2000 /* to stop the old server and to start the new one */
 
-/* The settings for pg_upgrade's servers start no background worker. A subscription's worker would take changes from the
- * publisher, and write them with transaction ids that the new database has not reached. */
+enum column { C_ENCODING, C_COLLATE, C_CTYPE, C_SEGMENT_MB, C_CHECKSUMS, C_SETTINGS };
+
+/* The settings are for the temporary servers. Their files are flushed afterwards. */
 static const char source_sql[] =
         "SELECT pg_encoding_to_char(encoding), datcollate, datctype, pg_size_bytes(current_setting('wal_segment_size')) >> 20, "
-        "current_setting('data_checksums')::bool, (SELECT string_agg(format(E'%s = %L\\n', name, setting), '') || "
-        "E'max_logical_replication_workers = 0\\nmax_worker_processes = 0\\n' "
-        "FROM pg_settings WHERE name IN ('shared_preload_libraries', 'dynamic_library_path', 'max_locks_per_transaction', "
-        "'max_connections', 'max_prepared_transactions', 'max_replication_slots', 'wal_level')), "
-        "(SELECT sum(pg_database_size(oid)) FROM pg_database) + (SELECT sum(size) FROM pg_ls_waldir()), "
-        "pg_tablespace_size('pg_default'), (SELECT 'these slots and subscriptions need to be set up again: ' || "
-        "string_agg(slot_name, ', ') FROM (SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' UNION "
-        "SELECT subname FROM pg_subscription) s WHERE current_setting('server_version_num')::int < 170000) "
-        "FROM pg_database WHERE datname = 'template0'";
+        "current_setting('data_checksums')::bool, " PG_SCRATCH_SETTINGS_SQL " || E'fsync = off\\nlc_messages = C\\n"
+        "unix_socket_permissions = 0700\\n' FROM pg_database WHERE datname = 'template0'";
+
+/* One row for each warning. */
+static const char losses_sql[] =
+        "SELECT what || regexp_replace(string_agg(name, ', ' ORDER BY name), '(^.{100}).+', '\\1...') FROM ("
+        "SELECT CASE WHEN slot_type = 'logical' AND current_setting('server_version_num')::int >= 170000 "
+        "THEN 'the upgrade fails unless these slots have been read to the end when the group stops: ' "
+        "ELSE 'these replication slots are not kept: ' END, slot_name::text FROM pg_replication_slots "
+        "WHERE NOT temporary AND slot_name !~ '^mha_' UNION ALL "
+        "SELECT 'these replication origins are not kept: ', roname FROM pg_replication_origin WHERE roname !~ '^pg_' UNION ALL "
+        "SELECT 'commit timestamps are not kept', '' WHERE current_setting('track_commit_timestamp')::bool UNION ALL "
+        "SELECT 'your own WAL archive will need a new base backup', '' WHERE current_setting('archive_mode') <> 'off'"
+        ") w (what, name) GROUP BY what ORDER BY what";
 
 static int run_initdb(struct driver_ctx *ctx, const struct backup_upgrade *u, const PGresult *source, struct err *e)
 {
@@ -73,46 +81,12 @@ static int check_old_package(const struct driver_ctx *ctx, struct err *e)
 	survey_conf_find_debian(ctx, conf);
 	if (conf[0] == '\0')
 		return ERR_OK;
-	return err_set(e, ERR_REFUSED, "purging the old package would delete the upgraded database: first run `mv %s %s.old`",
-	               conf, conf);
+	return err_set(e, ERR_REFUSED,
+	               "purging the old package would delete the upgraded database: first run `mv %s %.*s/before-mha.conf`",
+	               conf, (int)(strrchr(conf, '/') - conf), conf);
 }
 
-static int check_tablespaces(struct driver_ctx *ctx, struct err *e)
-{
-	static const char sql[] =
-	        "SELECT pg_tablespace_location(oid), pg_tablespace_size(oid) FROM pg_tablespace WHERE spcname !~ '^pg_'";
-	PGresult *spaces = NULL;
-	int rc = pg_spaces_check(ctx, e);
-
-	if (rc == ERR_OK)
-		rc = pg_query(ctx, sql, DRIVER_STALL_MS, &spaces, e);
-	for (int i = 0; rc == ERR_OK && i < PQntuples(spaces); i++) {
-		const char *location = PQgetvalue(spaces, i, 0);
-		uint64_t bytes = strtoull(PQgetvalue(spaces, i, 1), NULL, 10);
-		struct statvfs fs;
-
-		if (statvfs(location, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < bytes)
-			rc = err_set(e, ERR_REFUSED, "not enough space in the tablespace \"%s\": %" PRIu64 " MB needed",
-			             location, bytes >> 20);
-	}
-	PQclear(spaces);
-	return rc;
-}
-
-/* The start on trial is that of a standby, which resets every relation that has an init fork. */
-static void describe_losses(const struct driver_ctx *ctx, const char *slots, struct backup_upgrade *u)
-{
-	char pattern[PATH_MAX];
-	glob_t forks = {0};
-
-	str_copy(u->warning, sizeof u->warning, slots);
-	if (glob(pg_data_path(ctx, "{base,pg_tblspc/*/PG_*}/*/*_init", pattern), GLOB_BRACE, NULL, &forks) == 0)
-		snprintf(u->warning, sizeof u->warning, "the upgrade empties unlogged tables%s%s", slots[0] != '\0' ? "; " : "",
-		         slots);
-	globfree(&forks);
-}
-
-int pg_upgrade_create(struct driver_ctx *ctx, struct backup_upgrade *u, struct err *e)
+static int create_database(struct driver_ctx *ctx, struct backup_upgrade *u, struct err *e)
 {
 	char path[PATH_MAX];
 	PGresult *source;
@@ -123,16 +97,13 @@ int pg_upgrade_create(struct driver_ctx *ctx, struct backup_upgrade *u, struct e
 	if (rc == ERR_OK)
 		rc = check_old_package(ctx, e);
 	if (rc == ERR_OK)
-		rc = check_tablespaces(ctx, e);
+		rc = pg_spaces_check(ctx, e);
 	if (rc == ERR_OK)
 		rc = pg_query(ctx, source_sql, DRIVER_STALL_MS, &source, e);
 	if (rc != ERR_OK)
 		return rc;
-	u->bytes = strtoull(PQgetvalue(source, 0, C_BYTES), NULL, 10);
-	u->main_bytes = strtoull(PQgetvalue(source, 0, C_MAIN_BYTES), NULL, 10);
-	describe_losses(ctx, PQgetvalue(source, 0, C_WARNING), u);
 	rc = run_initdb(ctx, u, source, e);
-	if (rc == ERR_OK) /* the installation replaces it by the user's */
+	if (rc == ERR_OK) /* the conversion replaces it by the user's */
 		rc = file_update(backup_path(u->dir, "postgresql.conf", path), PQgetvalue(source, 0, C_SETTINGS), NULL, e);
 	if (rc == ERR_OK)
 		rc = file_make_dirs(backup_path(u->dir, PG_LOCATIONS, path), 0700, e);
@@ -142,9 +113,117 @@ int pg_upgrade_create(struct driver_ctx *ctx, struct backup_upgrade *u, struct e
 	return rc;
 }
 
-/* Promise 3: pg_upgrade would start the instance's server if that has just stopped. The unknown option prevents it. */
-int pg_upgrade_check(struct driver_ctx *ctx, const char *copy, struct err *e)
+/* The trial's own copies of the generated files are gone, so the message names where a setting comes from. */
+static int explain_settings(struct err *e)
 {
-	return upgrade_run_pg_upgrade(&(struct upgrade){ctx, copy}, ctx->inst->data_dir, "--check",
-	                              "--old-options=--must_not_start=on", e);
+	struct err cause = *e;
+	char *file = strstr(cause.text, " in file \"");
+	const char *advice = NULL;
+
+	if (file != NULL && strstr(file, "/try/" PG_GROUP_CONF) != NULL)
+		advice = "change it with `mha-shell group edit-config`";
+	else if (file != NULL && strstr(file, "/try/" PG_CONF) != NULL)
+		advice = "change the instance's settings in node.yaml";
+	if (advice == NULL)
+		return (int)e->code;
+	*file = '\0';
+	return err_set(e, cause.code, "%s: %s", cause.text, advice);
+}
+
+static int check_node(const struct upgrade *u, struct backup_upgrade *order, pg_settings_check_fn *check_settings,
+                      struct err *e)
+{
+	struct config_instance inst = *u->ctx->inst;
+	struct driver_ctx new = *u->ctx;
+	int rc = create_database(u->ctx, order, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	inst.data_dir = order->dir;
+	new.inst = &inst;
+	if (check_settings(u->ctx, &new, e) != ERR_OK)
+		return explain_settings(e);
+	/* Promise 3: pg_upgrade would start the instance's server if that has just stopped. The unknown option prevents it. */
+	return upgrade_run_pg_upgrade(u, u->ctx->inst->data_dir, "--check", "--old-options=--must_not_start=on", e);
+}
+
+static int describe_losses(struct driver_ctx *ctx, struct backup_upgrade *order, struct err *e)
+{
+	PGresult *r = NULL;
+	int rc = pg_query(ctx, losses_sql, DRIVER_STALL_MS, &r, e);
+
+	for (int i = 0; i < PQntuples(r); i++)
+		upgrade_warn(order, PQgetvalue(r, i, 0));
+	PQclear(r);
+	return rc;
+}
+
+/* From the time that it takes to copy and flush one WAL segment. */
+static int estimate_copy(const struct upgrade *u, uint64_t bytes, int64_t *ret_ms, struct err *e)
+{
+	char from[PATH_MAX], to[PATH_MAX];
+	int64_t begun_ms = clock_now_ms();
+	glob_t segments = {0};
+	struct stat st;
+	int rc;
+
+	if (glob(backup_path(u->copy, "pg_wal/0*", from), 0, NULL, &segments) == 0)
+		str_copy(from, sizeof from, segments.gl_pathv[0]);
+	globfree(&segments);
+	rc = file_copy(from, backup_path(u->copy, UPGRADE_WORK "/sample", to), e);
+	if (rc == ERR_OK)
+		rc = file_sync(to, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (stat(to, &st) == 0 && st.st_size > 0)
+		*ret_ms = (clock_now_ms() - begun_ms) * (int64_t)bytes / st.st_size;
+	return file_remove(to, e);
+}
+
+/* The checks since begun_ms have done about the same work as the conversion will. */
+static int check_primary(const struct upgrade *u, struct backup_upgrade *order, int64_t begun_ms, struct upgrade_sizes *sizes,
+                         struct err *e)
+{
+	uint64_t catalog_bytes = 0;
+	int64_t copy_ms = 0;
+	int rc = order->progress("rehearsing", 0, 0, e);
+
+	if (rc == ERR_OK && bin_dir_data_major(u->ctx->inst->data_dir) < 17)
+		rc = upgrade_subscriptions_check(u->ctx, e);
+	if (rc == ERR_OK)
+		rc = upgrade_rehearse(u, order, &catalog_bytes, e);
+	if (rc == ERR_OK)
+		rc = describe_losses(u->ctx, order, e);
+	if (rc == ERR_OK)
+		rc = upgrade_space_check(u, true, catalog_bytes, sizes, e);
+	if (rc == ERR_OK)
+		rc = estimate_copy(u, sizes->outage_bytes, &copy_ms, e);
+	if (rc == ERR_OK)
+		order->outage_ms = SWITCH_MS + clock_now_ms() - begun_ms + copy_ms;
+	return rc;
+}
+
+int pg_upgrade_prepare(struct driver_ctx *ctx, struct backup_upgrade *order, pg_settings_check_fn *check_settings,
+                       struct err *e)
+{
+	const struct upgrade u = {ctx, order->dir};
+	struct upgrade_sizes sizes = {0};
+	int64_t begun_ms = clock_now_ms();
+	bool is_standby;
+	int rc = order->progress("checking", 0, 0, e);
+
+	if (rc == ERR_OK)
+		rc = check_node(&u, order, check_settings, e);
+	if (rc == ERR_OK)
+		rc = pg_is_standby(ctx, &is_standby, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (is_standby)
+		rc = upgrade_space_check(&u, false, 0, &sizes, e);
+	else
+		rc = check_primary(&u, order, begun_ms, &sizes, e);
+	order->needed_bytes = sizes.needed_bytes;
+	if (rc != ERR_OK || is_standby || !order->is_staged)
+		return rc;
+	return upgrade_copy_early(&u, order, sizes.copy_bytes, e);
 }

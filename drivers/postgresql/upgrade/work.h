@@ -2,7 +2,10 @@
 #ifndef DRIVERS_POSTGRESQL_UPGRADE_WORK_H
 #define DRIVERS_POSTGRESQL_UPGRADE_WORK_H
 
+#include "core/base/spawn.h"
 #include "drivers/common/backup.h"
+
+#include <libpq-fe.h>
 
 #define UPGRADE_WORK "mha.upgrade" /* in the new data directory, until that has all the data */
 
@@ -11,7 +14,39 @@ struct upgrade {
 	const char *copy; /* the new data directory */
 };
 
+/* A temporary server in binary upgrade mode. It must not be moved while it runs. */
+struct upgrade_server {
+	struct driver_ctx ctx; /* for pg_connect_database and upgrade_run_client */
+	struct config_instance inst;
+	struct spawned process;
+};
+
 extern const char upgrade_session_options[];
+
+/* Append to u->warning. */
+void upgrade_warn(struct backup_upgrade *u, const char *text);
+
+/* Copy a small file between two directories. A missing one counts as empty. */
+int upgrade_copy_text(const char *from, const char *to, const char *name, struct err *e) MUST_USE;
+
+/* Give a copy of the old data the settings of the new directory, in place of the user's. */
+int upgrade_copy_settings(const struct upgrade *u, const char *dir, struct err *e) MUST_USE;
+
+/* Run a server on dir until it exits. options: NULL-terminated. */
+int upgrade_run_server(const struct upgrade *u, const char *dir, const char *const *options, struct err *e) MUST_USE;
+
+/* Run a client program of the new version. args: NULL-terminated. said gets its output. */
+int upgrade_run_client(const struct upgrade *u, const struct driver_ctx *server, const char *name, const char *const *args,
+                       struct buf *said, struct err *e) MUST_USE;
+
+/* Waits until the server accepts sessions. */
+int upgrade_server_start(const struct upgrade *u, const char *dir, struct upgrade_server *ret, struct err *e) MUST_USE;
+
+/* Shut it down. Returns rc, the result of the work with it, unless that is ERR_OK and the shutdown was not clean. */
+int upgrade_server_stop(struct upgrade_server *s, int rc, struct err *e) MUST_USE;
+
+/* Run statements in a session of their own. *ret (may be NULL) is returned: PQclear. */
+int upgrade_query(struct driver_ctx *server, const char *database, const char *sql, PGresult **ret, struct err *e) MUST_USE;
 
 /* A directory that exists until the conversion begins. Returns buf. */
 char *upgrade_epoch_path(const char *copy, uint64_t epoch, char buf[PATH_MAX]);

@@ -86,12 +86,14 @@ def test_refusals_and_hosts_without_the_old_version(tmp_path):
         sql(n1, "ALTER SYSTEM RESET ALL")
         sql(n1, "CREATE TABLE odd (v regproc)")
         assert "public.odd.v" in n1.run("cat", refusal(n1).split("see ")[1].split()[0])
-        sql(n1, "DROP TABLE odd; CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION p WITH (connect = false)")
+        sql(n1, "DROP TABLE odd; SELECT pg_create_physical_replication_slot('feed')")
         assert "feed" in n1.run("mha-shell", *UPGRADE, "--check")
-        assert sql(n1, "SELECT pg_postmaster_start_time()") == started
-
+        n1.run("mha-shell", "group", "edit-config", "main", "--set", "force_parallel_mode=off")
+        assert '"force_parallel_mode": change it with `mha-shell group edit-config`' in refusal(n1, "--check")
+        n1.run("mha-shell", "group", "edit-config", "main", "--set", "force_parallel_mode=")
         sql(n1, "CREATE VIEW odd AS SELECT buffers_backend FROM pg_stat_bgwriter")  # pg_upgrade --check misses it
-        assert "keeps its old data: n1: " in refusal(n1)
+        assert 'database "postgres": CREATE VIEW "public"."odd": column' in refusal(n1)
+        assert sql(n1, "SELECT pg_postmaster_start_time()") == started
         assert sql(n1, "DROP VIEW odd; " + VERSION) == [OLD]
         n1.run("mha-shell", *UPGRADE)
         remove_old(n1)
@@ -122,8 +124,10 @@ def test_an_adopted_database_outlives_the_old_package(tmp_path):
         n1.run("mount", "-o", "remount,size=20m", "/srv/far")
 
         sql(n1, "CREATE DATABASE app")
-        sql(n1, "CREATE ROLE joe; ALTER DATABASE app SET role = joe; ALTER DATABASE app SET statement_timeout = 1; CREATE UNLOGGED TABLE u ()")
-        assert "empties unlogged tables" in " ".join(n1.run("mha-shell", *UPGRADE).split())
+        sql(n1, "CREATE ROLE joe; ALTER DATABASE app SET role = joe; ALTER DATABASE app SET statement_timeout = 1")
+        sql(n1, "CREATE UNLOGGED TABLE u TABLESPACE far AS SELECT 7")
+        assert "warning" not in n1.run("mha-shell", *UPGRADE)
+        assert sql(n1, "TABLE u") == ["7"]
 
         n1.run("pg_dropcluster", OLD, "main", check=False)  # as `apt purge` does
         remove_old(n1)
@@ -143,7 +147,8 @@ def test_a_table_that_cannot_be_analyzed_does_not_stop_the_others(tmp_path):
         sql(n1, "CREATE DATABASE shop")
         in_shop = ["runuser", "-u", "postgres", "--", "psql", "-XqAt", "-h", "/run/mha4rdb/main", "shop", "-c"]
         n1.run(*in_shop, "CREATE TABLE later AS SELECT 1 v")
-        assert "statistics" in n1.run("mha-shell", *UPGRADE)
+        said = " ".join(n1.run("mha-shell", *UPGRADE).split())
+        assert "ANALYZE public.odd in postgres" in said and "vacuumdb -h /run/mha4rdb/main" in said
         analyzed = "SELECT tablename FROM pg_stats WHERE schemaname = 'public'"
         assert (sql(n1, analyzed), n1.run(*in_shop, analyzed)) == (["rest"], "later")
 
