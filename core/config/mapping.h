@@ -8,6 +8,9 @@
 #define MAPPING_ROW   "readdressed" /* of the table policy: the history that the store has applied */
 #define MAPPING_CLONE "--clone"     /* a word of a mapping: the original cluster still exists */
 
+/* In <state_dir>/dbd/<group>: the instance was cloned, and its server has not been started in isolation yet. */
+#define MAPPING_CLONE_MARK "cloned"
+
 /* Appends the canonical form of the pairs, which are separated by spaces or commas. ERR_INVAL names a wrong one. */
 int mapping_parse(const char *pairs, bool is_clone, struct buf *out, struct err *e) MUST_USE;
 

@@ -32,7 +32,8 @@
 static const char usage[] = "usage: mhad readdress [OPTION...] OLD=NEW...\n"
                             "Gives the nodes and VIPs new addresses, and restarts mhad. OLD and NEW are addresses or subnets.\n"
                             "Run the same command on every host, once the host has its new address.\n"
-                            "  --clone         this is a copy of a cluster that still exists: stop the copy's backups\n"
+                            "  --clone         this is a copy of a cluster that still exists: stop the copy's backups,\n"
+                            "                  archiving, subscriptions and schedulers\n"
                             "  --force         do not compare the mapping with the network\n"
                             "  --undo          take back this host's last mapping, unless the cluster has applied it\n"
                             "  --config FILE   the node's configuration (default: " CONFIG_DEFAULT_PATH ")\n";
@@ -262,6 +263,34 @@ static int keep(const struct file *f, struct err *e)
 	return save_sync_parent(f->before, e);
 }
 
+/* The database's user owns the directory, so no link is followed. */
+static int mark_instance(const char *dir, const char *group, const void *is_clone, struct err *e)
+{
+	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), rc = ERR_OK;
+	bool is_done;
+
+	if (fd < 0)
+		return errno == ENOTDIR ? ERR_OK : err_sys(e, errno, "could not open %s", dir);
+	if (*(const bool *)is_clone)
+		is_done = mknodat(fd, MAPPING_CLONE_MARK, S_IFREG | 0644, 0) == 0 || errno == EEXIST;
+	else
+		is_done = unlinkat(fd, MAPPING_CLONE_MARK, 0) == 0 || errno == ENOENT;
+	if (!is_done || fsync(fd) != 0)
+		rc = err_sys(e, errno, "could not record whether group \"%s\" is a clone", group);
+	close(fd);
+	return rc;
+}
+
+static int mark_instances(const struct job *j, bool is_clone, struct err *e)
+{
+	char dir[PATH_MAX];
+
+	snprintf(dir, sizeof dir, "%s/dbd", j->config->state_dir);
+	if (save_is_absent(dir))
+		return ERR_OK;
+	return file_each_entry(dir, mark_instance, &is_clone, e);
+}
+
 /* The number of the member list stays: only the store counts it. */
 static int commit(struct job *j, struct err *e)
 {
@@ -299,6 +328,8 @@ static int apply(struct job *j, struct err *e)
 		rc = check_mapping(j, e);
 	if (rc == ERR_OK)
 		rc = service_stop(j->config, j->config_path, e);
+	if (rc == ERR_OK && is_new && j->is_clone) /* first, because the commit lets the servers start */
+		rc = mark_instances(j, true, e);
 	if (rc == ERR_OK && is_new)
 		rc = commit(j, e);
 	for (int i = ROSTER + 1; rc == ERR_OK && i < FILE_COUNT; i++)
@@ -329,6 +360,8 @@ static int undo(const struct job *j, struct err *e)
 		else if (errno != ENOENT)
 			rc = err_sys(e, errno, "could not restore %s", f->path);
 	}
+	if (rc == ERR_OK && strstr(mapping_last(j->roster.readdressed), MAPPING_CLONE) != NULL)
+		rc = mark_instances(j, false, e);
 	return rc;
 }
 

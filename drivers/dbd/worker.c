@@ -3,11 +3,13 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/config/mapping.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/backup/install.h"
 #include "drivers/backup/serve.h"
 #include "drivers/check/inspect.h"
 #include "drivers/common/auth.h"
+#include "drivers/common/backup.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
 #include "drivers/common/history_id.h"
@@ -222,6 +224,24 @@ static int checkpoint(struct worker *w, const struct dbd_msg *order, struct err 
 	return w->driver->checkpoint.run(&w->ctx, order, e);
 }
 
+/* The mark of a clone stays until its server has started: a rewind or a rebuild may replace the files before that. */
+static int run_isolated(struct worker *w, const struct driver_verb *v, const struct dbd_msg *order, struct err *e)
+{
+	const struct backup_steps *steps = w->driver->backup;
+	char mark[DRIVER_PATH_SIZE];
+	int rc;
+
+	if (w->ctx.server_pid != 0 || steps == NULL || steps->isolate_clone == NULL ||
+	    !file_exists(driver_path(&w->ctx, MAPPING_CLONE_MARK, mark)))
+		return v->run(&w->ctx, order, e);
+	if (steps->isolate_clone(&w->ctx, e) != ERR_OK)
+		return err_wrap(e, "could not isolate the clone from its original");
+	rc = v->run(&w->ctx, order, e);
+	if (w->ctx.server_pid != 0)
+		(void)!file_remove(mark, NULL); /* otherwise the next start isolates it again */
+	return rc;
+}
+
 /* The epoch is on disk before anything is done in its name: after a crash in the middle an older order finds it there. */
 static int run_verb(struct worker *w, const struct work_msg *ask, struct work_msg *ret, struct err *e)
 {
@@ -263,7 +283,7 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	if (rc == ERR_OK && order->type == DBD_PROMOTE)
 		prepare_promotion(w);
 	if (rc == ERR_OK)
-		rc = v->run(&w->ctx, order, e);
+		rc = run_isolated(w, v, order, e);
 	if (rc != ERR_OK || order->type != DBD_PROMOTE)
 		return rc;
 	seen.promoted = order->epoch;

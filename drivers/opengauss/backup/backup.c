@@ -283,6 +283,7 @@ const struct backup_steps og_backup_steps = {
         .last_logs = last_logs,
         .begin_base = begin_base,
         .recover = og_recover,
+        .isolate_clone = og_isolate_clone,
         .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,
         .read_kept = pg_kept_read,

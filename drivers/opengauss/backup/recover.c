@@ -10,6 +10,7 @@
 #include "drivers/pgbase/backup/backup_kept.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
+#include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/layout.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -117,12 +118,44 @@ static int move_space(const char *path, const char *oid, const void *copy, struc
 
 static void isolate(struct og_conf *conf, struct backup_outcome *outcome)
 {
-	og_conf_set(conf, "archive_mode", "off");
-	og_conf_set(conf, "job_queue_processes", "0");
-	og_conf_set(conf, "max_logical_replication_workers", "0");
+	og_scratch_isolate(conf);
 	str_copy(outcome->warning, sizeof outcome->warning,
 	         "archiving, jobs and subscriptions are off; if the source is gone, set archive_mode, job_queue_processes and "
 	         "max_logical_replication_workers in postgresql.conf on each node, and restart the group");
+}
+
+/* Every start copies the settings of node.yaml into the file. */
+static int edit_clone(struct driver_ctx *ctx, struct og_conf *c, const void *arg, struct err *e)
+{
+	char name[PG_CONF_NAME_SIZE], value[OG_VALUE_SIZE];
+	struct og_conf off = {0};
+	int rc = ERR_OK;
+
+	(void)arg;
+	buf_puts(&off.text, "");
+	og_scratch_isolate(&off);
+	for (unsigned i = 0; rc == ERR_OK && i < ctx->inst->settings_count; i++) {
+		pg_conf_parse(ctx->inst->settings[i], name, NULL);
+		if (og_conf_get(&off, name, value))
+			rc = err_set(e, ERR_CONFIG, "remove %s from the settings in node.yaml, and restart mhad", name);
+	}
+	og_conf_done(&off);
+	og_scratch_isolate(c);
+	return rc;
+}
+
+int og_isolate_clone(struct driver_ctx *ctx, struct err *e)
+{
+	bool has_changed = false;
+	int rc = ERR_OK;
+
+	if (pg_data_has(ctx, "postgresql.conf"))
+		rc = og_conf_update(ctx, edit_clone, NULL, &has_changed, e);
+	if (rc == ERR_OK && has_changed)
+		driver_note(ctx, ERR_REFUSED,
+		            "this is a clone: postgresql.conf turns off archive_mode, job_queue_processes and "
+		            "max_logical_replication_workers");
+	return rc;
 }
 
 int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)

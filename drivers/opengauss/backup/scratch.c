@@ -31,22 +31,30 @@ void og_scratch_settings(const struct driver_ctx *ctx, const char *copy, struct 
 	buf_done(&own);
 }
 
-/* The source's other settings may name its files, ports and archive, or need all of the host's memory. Jobs and subscriptions
- * must not run. An empty listen_addresses is refused, but a blank one is not. */
+void og_scratch_isolate(struct og_conf *conf)
+{
+	og_conf_set(conf, "archive_mode", "off");
+	og_conf_set(conf, "job_queue_processes", "0");
+	og_conf_set(conf, "max_logical_replication_workers", "0");
+}
+
+/* The source's other settings may name its files, ports and archive, or need all of the host's memory.
+ * An empty listen_addresses is refused, but a blank one is not. */
 static int write_conf(const struct driver_ctx *ctx, const struct buf *source, const char *data_dir, struct err *e)
 {
 	static const char fixed[] =
 	        "listen_addresses = ' '\nshared_buffers = 64MB\ncstore_buffers = 16MB\nfsync = off\n"
 	        "enable_double_write = off\nenable_incremental_checkpoint = off\nwal_file_init_num = 0\nhot_standby = off\n"
 	        "logging_collector = off\nlog_min_messages = fatal\naudit_enabled = off\nautovacuum = off\n"
-	        "job_queue_processes = 0\nmax_logical_replication_workers = 0\nsynchronous_standby_names = ''\n";
+	        "synchronous_standby_names = ''\n";
 	static const char kept[] = "@(pgxc_node_name|max_prepared_transactions|wal_level|enable_ustore|max_replication_slots|"
-	                           "max_locks_per_transaction|" LICENCE ")";
+	                           "max_locks_per_transaction|timezone|" LICENCE ")";
 	char path[PATH_MAX];
 	struct og_conf c = {0};
 	int rc;
 
 	buf_printf(&c.text, "%sport = %u\n", fixed, ctx->inst->port);
+	og_scratch_isolate(&c);
 	og_conf_set_text(&c, "unix_socket_directory", ctx->socket_dir);
 	for (const char *name = NULL; (name = pg_conf_next(source, name)) != NULL;)
 		if (fnmatch(kept, name, FNM_EXTMATCH) == 0)

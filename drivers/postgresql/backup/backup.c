@@ -378,6 +378,7 @@ const struct backup_steps pg_backup_steps = {
         .begin_base = begin_base,
         .end_base = end_base,
         .recover = recover,
+        .isolate_clone = pg_isolate_clone,
         .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,
         .read_kept = pg_kept_read,

@@ -4,6 +4,7 @@
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/verbs/verbs.h"
 
 #include <fnmatch.h>
 #include <string.h>
@@ -12,8 +13,14 @@
 #define DISABLED   "mha_disabled"
 
 /* Any other library may be a scheduler or replicate. */
-#define QUIET_LIBRARIES                                                                                                        \
-	"*([ ,\"]|$libdir/|pg_stat_statements|auto_explain|auth_delay|passwordcheck|pg_prewarm|pgaudit|pg_hint_plan)"
+#define QUIET_NAMES     "pg_stat_statements|auto_explain|auth_delay|passwordcheck|pg_prewarm|pgaudit|pg_hint_plan"
+#define QUIET_LIBRARIES "*([ ,\"]|$libdir/|" QUIET_NAMES ")"
+
+/* A clone also keeps the libraries that store or protect data. */
+#define KEPT_LIBRARY                                                                                                           \
+	"?(*/)@(" QUIET_NAMES "|timescaledb|citus*|orioledb|pg_tde|pgsodium|pg_search|vchord|vectors|"                         \
+	"anon|credcheck|sepgsql|set_user)?(.so)"
+#define LIBRARIES "shared_preload_libraries"
 
 /* Unlike a setting, this reaches every replica, and needs no restart to be undone. The server prints the column only for a row.
  */
@@ -28,7 +35,7 @@ static const struct rule {
         {"archive_cleanup_command", "", "archive_cleanup_command", ""},
         {"recovery_end_command", "", "recovery_end_command", ""},
         {"restore_command", "", "restore_command", ""},
-        {"shared_preload_libraries", QUIET_LIBRARIES, "max_worker_processes", "0"},
+        {LIBRARIES, QUIET_LIBRARIES, "max_worker_processes", "0"},
 };
 
 #define RULE_COUNT (sizeof rules / sizeof rules[0])
@@ -67,21 +74,26 @@ static int find_rules(const struct driver_ctx *copy, const char *recorded, bool 
 	buf_done(&document);
 	for (unsigned i = 0; i < copy->inst->settings_count; i++)
 		match_text(copy->inst->settings[i], applies);
-	pg_conf_visit(recorded, match_rules, applies);
+	if (recorded != NULL)
+		pg_conf_visit(recorded, match_rules, applies);
 	pg_conf_visit(pg_data_path(copy, "postgresql.conf", path), match_rules, applies);
 	pg_conf_visit(pg_data_path(copy, "postgresql.auto.conf", path), match_rules, applies);
 	return rc;
 }
 
-static int append_setting(const struct driver_ctx *copy, const struct rule *rule, struct err *e)
+static int append_setting(const struct driver_ctx *copy, const char *name, const char *value, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
+	struct buf text = {0}, present = {0};
 	int rc = file_read_tail(pg_data_path(copy, "postgresql.auto.conf", path), CONF_BYTES, &text, e);
 
-	buf_printf(&text, "\n%s = '%s'\n", rule->setting, rule->value);
-	if (rc == ERR_OK || rc == ERR_NOTFOUND)
+	pg_conf_add_auto(&present, copy);
+	buf_printf(&text, "\n%s = ", name);
+	pg_add_setting(&text, value);
+	buf_puts(&text, "\n");
+	if (rc == ERR_NOTFOUND || (rc == ERR_OK && !pg_conf_is(&present, name, value)))
 		rc = file_write(path, text.data, text.len, e);
+	buf_done(&present);
 	buf_done(&text);
 	return rc;
 }
@@ -97,7 +109,7 @@ int pg_isolate(const struct driver_ctx *copy, const char *recorded, const char *
 		if (!applies[i])
 			continue;
 		buf_printf(&names, ", %s", rules[i].setting);
-		rc = append_setting(copy, &rules[i], e);
+		rc = append_setting(copy, rules[i].setting, rules[i].value, e);
 	}
 	if (strstr(output, DISABLED " = ") != NULL)
 		buf_puts(&warning, "; subscriptions are disabled: if the source is gone, run ALTER SUBSCRIPTION ... ENABLE");
@@ -110,5 +122,64 @@ int pg_isolate(const struct driver_ctx *copy, const char *recorded, const char *
 		str_copy(outcome->warning, sizeof outcome->warning, warning.data + 2);
 	buf_done(&names);
 	buf_done(&warning);
+	return rc;
+}
+
+/* A clone's servers start as standbys, which refuse a lower max_worker_processes than the original had. */
+static int unload_libraries(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf conf = {0}, list = {0}, kept = {0};
+	const char *name;
+	int rc = ERR_OK;
+
+	pg_conf_add_all(&conf, ctx);
+	if (pg_conf_get(&conf, LIBRARIES) != NULL)
+		buf_puts(&list, pg_conf_get(&conf, LIBRARIES));
+	buf_puts(&kept, "");
+	for (char *rest = list.data; (name = strsep(&rest, " ,\"")) != NULL;) {
+		if (fnmatch(KEPT_LIBRARY, name, FNM_EXTMATCH) == 0)
+			buf_printf(&kept, "%s%s", kept.len > 0 ? "," : "", name);
+		else if (name[0] != '\0')
+			driver_note(ctx, ERR_REFUSED, "this is a clone: postgresql.auto.conf removes %s from " LIBRARIES, name);
+	}
+	if (strstr(kept.data, "timescaledb") != NULL)
+		rc = append_setting(ctx, "timescaledb.max_background_workers", "0", e);
+	if (rc == ERR_OK)
+		rc = append_setting(ctx, LIBRARIES, kept.data, e);
+	buf_done(&conf);
+	buf_done(&list);
+	buf_done(&kept);
+	return rc;
+}
+
+/* Only a primary can disable the subscriptions, and their workers would start before it has done so. */
+int pg_isolate_clone(struct driver_ctx *ctx, struct err *e)
+{
+	bool applies[RULE_COUNT] = {false};
+	char path[DRIVER_PATH_SIZE];
+	struct buf names = {0};
+	int rc;
+
+	if (!pg_has_cluster(ctx))
+		return ERR_OK;
+	buf_puts(&names, PG_SUBSCRIPTION_WORKERS);
+	rc = append_setting(ctx, PG_SUBSCRIPTION_WORKERS, "0", e);
+	if (rc == ERR_OK)
+		rc = file_write(driver_path(ctx, PG_CLONED_SUBSCRIPTIONS, path), "", 0, e);
+	if (rc == ERR_OK)
+		rc = find_rules(ctx, NULL, applies, e);
+	for (size_t i = 0; rc == ERR_OK && i < RULE_COUNT; i++) {
+		if (!applies[i])
+			continue;
+		if (strcmp(rules[i].name, LIBRARIES) == 0) {
+			rc = unload_libraries(ctx, e);
+		} else {
+			buf_printf(&names, ", %s", rules[i].setting);
+			rc = append_setting(ctx, rules[i].setting, rules[i].value, e);
+		}
+	}
+	if (rc == ERR_OK)
+		driver_note(ctx, ERR_REFUSED, "this is a clone: postgresql.auto.conf turns off %s", names.data);
+	buf_done(&names);
 	return rc;
 }

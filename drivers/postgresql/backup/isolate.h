@@ -1,4 +1,4 @@
-/* Keeps a recovered copy from acting as its source, which may still be running. */
+/* Keeps a recovered copy or a clone from acting as its source, which may still be running. */
 #ifndef DRIVERS_POSTGRESQL_BACKUP_ISOLATE_H
 #define DRIVERS_POSTGRESQL_BACKUP_ISOLATE_H
 
@@ -11,5 +11,8 @@ extern const char pg_isolate_sql[];
  * source. output: that of the scratch server. */
 int pg_isolate(const struct driver_ctx *copy, const char *recorded, const char *output, struct backup_outcome *outcome,
                struct err *e) MUST_USE;
+
+/* The step isolate_clone. */
+int pg_isolate_clone(struct driver_ctx *ctx, struct err *e);
 
 #endif

@@ -1,6 +1,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/common/sessions.h"
+#include "drivers/host/file.h"
 #include "drivers/pgbase/replication/durability.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
@@ -89,6 +90,21 @@ static int make_whole(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 	return rc == ERR_OK ? pg_start_fenced(ctx, order, false, ANSWER_LIMIT_MS, e) : rc;
 }
 
+/* So that the operator of a clone can turn the workers on again without starting the original's subscriptions. */
+static int disable_cloned_subscriptions(struct driver_ctx *ctx, struct err *e)
+{
+	static const char sql[] = "SET TRANSACTION READ WRITE; SET LOCAL synchronous_commit = local; "
+	                          "UPDATE pg_catalog.pg_subscription SET subenabled = false "
+	                          "WHERE subenabled AND current_setting('" PG_SUBSCRIPTION_WORKERS "') = '0'";
+	char mark[DRIVER_PATH_SIZE];
+
+	if (!file_exists(driver_path(ctx, PG_CLONED_SUBSCRIPTIONS, mark)))
+		return ERR_OK;
+	if (pg_query(ctx, sql, ANSWER_LIMIT_MS, NULL, e) != ERR_OK)
+		return err_wrap(e, "could not disable the clone's subscriptions");
+	return file_remove(mark, e);
+}
+
 int pg_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
@@ -120,6 +136,8 @@ int pg_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 			         why.text);
 		pg_logical_leap(ctx, order->epoch);
 	}
+	if (disable_cloned_subscriptions(ctx, e) != ERR_OK) /* they have no workers, so the promotion may go on */
+		driver_note(ctx, ERR_REFUSED, "%s", e->text);
 	/* Where commits wait for nobody, a busy disk has no say in the promotion. */
 	if (role.sync_members[0] == '\0')
 		return pg_sync_position(ctx, &ctx->sync_since, e);

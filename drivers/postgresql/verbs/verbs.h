@@ -42,6 +42,10 @@ int pg_only_copy_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, 
 /* dir holds the order's database, and from here on starts as a standby only. */
 int pg_check_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e) MUST_USE;
 
+/* promote.c: while this file is in state_dir and this setting is 0, a promotion disables all subscriptions. */
+#define PG_CLONED_SUBSCRIPTIONS "cloned.subscriptions"
+#define PG_SUBSCRIPTION_WORKERS "max_logical_replication_workers"
+
 /* single.c: postgres --single: no network and no other session. Crash recovery runs first if it is needed. */
 int pg_single_recover(struct driver_ctx *ctx, int limit_ms, struct err *e) MUST_USE;
 /* Run statements, one a line, in the database that our sessions will use. Errors count only after "SET exit_on_error = on". */

@@ -242,6 +242,39 @@ def test_a_clone_leaves_the_repository_to_its_original(boot, tmp_path):
 
 
 @pytest.mark.long
+def test_no_node_of_a_clone_subscribes_or_archives_until_its_operator_says_so(boot):
+    def ask(host, text):
+        return host.run("runuser", "-u", "postgres", "--", "psql", "-qAtX", "-v", "ON_ERROR_STOP=1", "-h", "/run/mha4rdb/main", text=text).split()
+
+    hosts = n1, n2, _ = create(boot, "postgresql", "data", "arbiter")
+    eventually(n1, "mha-shell", "cluster", "check")
+    ask(n1, "CREATE SUBSCRIPTION s CONNECTION 'host=/no-publisher' PUBLICATION p WITH (connect = false); ALTER SUBSCRIPTION s ENABLE")
+    for host in n1, n2:
+        ask(host, "ALTER SYSTEM SET archive_mode = always; ALTER SYSTEM SET archive_command = 'true';"
+                  "ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements, sslinfo")
+    log = "/var/lib/mha4rdb/dbd/main/server.log"
+    eventually(n1, "grep", "no-publisher", log)
+    for i, host in enumerate(hosts):
+        move(host, f"10.88.0.{11 + i}")
+        host.run("truncate", "-cs0", log)
+    for host in hosts:
+        host.run(*MOVE, "--clone")
+    eventually(n1, "mha-shell", "cluster", "check")
+    state = "SELECT subenabled FROM pg_subscription; SHOW archive_mode; SHOW shared_preload_libraries; SHOW max_logical_replication_workers"
+    for host in n1, n2:
+        wait_for("isolation", lambda: ask(host, state) == ["f", "off", "pg_stat_statements", "0"], 20, 0.5)
+        assert "no-publisher" not in host.run("cat", log)
+        ask(host, "ALTER SYSTEM RESET max_logical_replication_workers")
+    n1.run("mha-shell", "-y", "group", "stop", "main")
+    n1.run("mha-shell", "-y", "group", "start", "main")
+    eventually(n1, "mha-shell", "cluster", "check")
+    old, new = (n1, n2) if status(n1)["groups"][0]["primary"] == "n1" else (n2, n1)
+    ask(old, "ALTER SUBSCRIPTION s ENABLE")
+    n1.run("mha-shell", "-y", "group", "switchover", "main")
+    assert ask(new, state) == ["t", "off", "pg_stat_statements", "4"]
+
+
+@pytest.mark.long
 def test_a_rebuild_in_another_subnet(tmp_path):
     with fresh_hosts(tmp_path, "n1") as guide:
         n1 = set_up(guide)
