@@ -48,6 +48,8 @@ static int start(const struct tool *t, int out_fd, struct spawned *ret, struct e
 		rc = open_input(t->input, &o.stdin_fd, e);
 	if (t->is_stdout_dropped)
 		o.stdout_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	else if (t->stdout_fd != 0)
+		o.stdout_fd = t->stdout_fd;
 	if (o.stdout_fd < 0)
 		rc = err_sys(e, errno, "open /dev/null");
 	if (rc == ERR_OK)

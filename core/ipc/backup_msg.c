@@ -201,6 +201,7 @@ static const struct field answer_fields[] = {
         {FIELD("error", error, TEXT)},
         {FIELD("warning", warning, TEXT)},
         {FIELD("no_space", has_no_space, BOOL)},
+        {FIELD("no_programs", has_no_programs, BOOL)},
         {FIELD("damaged", is_damaged, BOOL)},
         {FIELD("recorded", is_recorded, BOOL)},
         {FIELD("audit_due", is_audit_due, BOOL)},

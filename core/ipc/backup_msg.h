@@ -187,7 +187,7 @@ struct backup_answer {
 	enum err_code code;
 	char error[512]; /* "" after a success. The other members may be set in both cases */
 	char warning[1024];
-	bool has_no_space;
+	bool has_no_space, has_no_programs;
 	bool is_damaged;   /* files in the repository could not be read */
 	bool is_recorded;  /* a finding was stored, so the summary is outdated */
 	bool is_audit_due; /* damage remains to be examined */

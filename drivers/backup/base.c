@@ -131,6 +131,8 @@ int base_complete(struct operation *op, const struct backup_base *base, struct e
 	m.was_read = op->ctx == NULL;
 	if (op->ctx != NULL)
 		m.engine = op->ctx->inst->engine;
+	if (op->ctx != NULL && op->steps->data_version != NULL)
+		m.version = op->steps->data_version(op->ctx);
 	for (size_t i = 0; i < op->manifests.count; i++)
 		if (strcmp(op->manifests.all[i].data, m.data) == 0)
 			return ERR_OK;

@@ -7,11 +7,11 @@
 #include "drivers/host/file.h"
 #include "drivers/host/periodic.h"
 #include "drivers/host/procs.h"
+#include "drivers/host/space.h"
 #include "drivers/host/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -25,7 +25,6 @@
 #define REPORT_MS     1000
 #define KILL_TICKS    7                     /* restic needs a moment to remove its lock */
 #define EXIT_TICKS    50                    /* for removing the directories, unless the operation waits for a statement */
-#define RESERVE_BYTES (UINT64_C(128) << 20) /* left to a server on the same disk */
 
 static _Atomic(const char *) watched_dir;
 static atomic_bool is_disk_full;
@@ -58,7 +57,7 @@ static void watch(void)
 {
 	static int ticks;
 
-	if (watched_dir != NULL && operation_free_bytes(watched_dir) < RESERVE_BYTES)
+	if (watched_dir != NULL && space_spare_bytes(watched_dir) == 0 && !file_is_empty_dir(watched_dir))
 		is_disk_full = true;
 	if (operation_check(NULL) == ERR_OK)
 		return;
@@ -234,11 +233,8 @@ int operation_make_work_dir(struct operation *op, struct err *e)
 
 int operation_require_space(struct operation *op, const char *dir, uint64_t bytes, struct err *e)
 {
-	uint64_t available = operation_free_bytes(dir);
-
-	if (available >= bytes + RESERVE_BYTES)
+	if (space_require(dir, bytes, e) == ERR_OK)
 		return ERR_OK;
 	op->answer->has_no_space = true;
-	return err_set(e, ERR_REFUSED, "not enough space in \"%s\": %" PRIu64 " MB needed, %" PRIu64 " MB free", dir,
-	               (bytes + RESERVE_BYTES) >> 20, available >> 20);
+	return ERR_REFUSED;
 }

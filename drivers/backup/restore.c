@@ -1,21 +1,21 @@
 #include "drivers/backup/restore.h"
 
-#include "drivers/backup/snapshots.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/tool.h"
 #include "drivers/backup/audit.h"
-#include "drivers/backup/install.h"
+#include "drivers/backup/capacity.h"
 #include "drivers/backup/contents/plan.h"
+#include "drivers/backup/fetch.h"
+#include "drivers/backup/install.h"
+#include "drivers/backup/snapshots.h"
 #include "drivers/backup/staged.h"
 #include "drivers/backup/tail.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <libgen.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,49 +23,7 @@
 #include <unistd.h>
 
 #define NAMES_SHOWN 10
-#define FETCHERS    3
-#define BLOCK_BYTES 65536
-
-struct fetch {
-	pthread_t thread;
-	const struct restic *restic;
-	const struct manifest *batch;
-	char dir[PATH_MAX];
-	struct err error;
-};
-
-/* A log that was closed early ends in zeros, and a day has thousands of them. */
-static int make_sparse(const char *path, const char *name, const void *arg, struct err *e)
-{
-	static const char zeros[BLOCK_BYTES];
-	char block[BLOCK_BYTES];
-	int fd = open(path, O_RDWR | O_CLOEXEC), rc = ERR_OK;
-	off_t size, end;
-
-	(void)name;
-	(void)arg;
-	if (fd < 0)
-		return err_sys(e, errno, "open \"%s\"", path);
-	size = end = lseek(fd, 0, SEEK_END);
-	while (end >= BLOCK_BYTES && pread(fd, block, BLOCK_BYTES, end - BLOCK_BYTES) == BLOCK_BYTES &&
-	       memcmp(block, zeros, BLOCK_BYTES) == 0)
-		end -= BLOCK_BYTES;
-	if (ftruncate(fd, end) != 0 || ftruncate(fd, size) != 0)
-		rc = err_sys(e, errno, "resize \"%s\"", path);
-	close(fd);
-	return rc;
-}
-
-static void *fetch_batch(void *arg)
-{
-	struct fetch *f = arg;
-	int rc = restic_fetch(f->restic, f->batch->id, f->dir, &f->error);
-
-	if (rc == ERR_OK)
-		rc = file_each_entry(f->dir, make_sparse, NULL, &f->error);
-	f->error.code = (enum err_code)rc;
-	return NULL;
-}
+#define REPLAY_BYTES (UINT64_C(64) << 20) /* for the logs that a recovery has on the disk at one time */
 
 /* A fetch also fails if the repository is away or the local disk is full. */
 static bool is_damaged(struct operation *op, const struct manifest *m)
@@ -74,37 +32,6 @@ static bool is_damaged(struct operation *op, const struct manifest *m)
 	bool is_intact;
 
 	return operation_check(&e) == ERR_OK && audit_files(op, m, &is_intact, &e) == ERR_OK && !is_intact;
-}
-
-static int fetch_logs(struct operation *op, const struct restore_plan *plan, struct backup_recovery *r, struct err *e)
-{
-	const struct manifest *m = plan->base->first;
-	int rc = ERR_OK;
-
-	while (rc == ERR_OK && m != plan->last->next && (rc = operation_check(e)) == ERR_OK) {
-		struct fetch fetches[FETCHERS];
-		size_t count = 0;
-
-		for (; rc == ERR_OK && count < FETCHERS && m != plan->last->next; m = m->next) {
-			struct fetch *f = &fetches[count];
-
-			*f = (struct fetch){.restic = &op->restic, .batch = m};
-			backup_batch_dir(r, r->batch_count++, f->dir);
-			if (pthread_create(&f->thread, NULL, fetch_batch, f) == 0)
-				count++;
-			else
-				rc = err_set(e, ERR_NOMEM, "could not start a thread");
-		}
-		for (size_t i = 0; i < count; i++) {
-			pthread_join(fetches[i].thread, NULL);
-			if (fetches[i].error.code == ERR_OK)
-				continue;
-			rc = err_set(e, fetches[i].error.code, "%s", fetches[i].error.text);
-			if (is_damaged(op, fetches[i].batch))
-				err_wrap(e, "a batch of logs is lost, and `backup list` shows what is still restorable");
-		}
-	}
-	return rc;
 }
 
 /* The latest state is not the one that a restore has replaced. */
@@ -132,29 +59,60 @@ static int fetch_base(struct operation *op, struct manifest *base, const char *d
 		rc = restic_fetch(&op->bases, base->extra, dir, e);
 	if (rc == ERR_OK)
 		return ERR_OK;
-	base->has_failed = is_damaged(op, base);
+	(void)is_damaged(op, base); /* for the record; an earlier base is worth trying whatever the cause */
+	base->has_failed = operation_check(NULL) == ERR_OK;
 	return err_wrap(e, "could not read backup %s", base->name);
 }
 
-/* Without space for a drill, a new base is at least read back. */
-static int require_space(struct operation *op, const struct manifest *base, bool is_drill, struct err *e)
+static int require_programs(struct operation *op, unsigned version, struct err *e)
 {
-	bool is_intact;
-	int rc = operation_make_work_dir(op, e);
+	if (op->steps->check_programs == NULL || op->steps->check_programs(op->ctx, version, e) == ERR_OK)
+		return ERR_OK;
+	op->answer->has_no_programs = true;
+	return e->code = ERR_REFUSED;
+}
 
-	if (rc != ERR_OK || operation_require_space(op, op->work_dir, (uint64_t)base->bytes, e) == ERR_OK)
-		return rc;
-	if (!is_drill || base->was_read)
-		return ERR_REFUSED;
-	rc = audit_files(op, base, &is_intact, e);
-	if (rc == ERR_OK && is_intact) {
-		audit_record(op, base, FINDING_READABLE, clock_wall_ms());
-		return ERR_REFUSED;
-	}
-	op->answer->has_no_space = false;
+int restore_check_node(struct operation *op, int64_t bytes, unsigned version, struct err *e)
+{
+	int rc = require_programs(op, version, e);
+
 	if (rc != ERR_OK)
 		return rc;
-	return err_set(e, ERR_IO, "the files of backup %s are damaged", base->name);
+	rc = capacity_check(op->ctx, (uint64_t)bytes + REPLAY_BYTES, e);
+	op->answer->has_no_space |= rc != ERR_OK;
+	return rc;
+}
+
+/* A drill without space fails with the error in e, but it still checks the pages of a new base. */
+static int check_without_space(struct operation *op, const struct manifest *base, struct err *e)
+{
+	struct err found = ERR_INIT, lack = *e;
+	enum fetch_verdict verdict;
+
+	if (base->has_sound_pages || operation_check(NULL) != ERR_OK || operation_make_work_dir(op, &found) != ERR_OK)
+		return ERR_REFUSED;
+	operation_progress("fetching", 0, base->bytes);
+	verdict = fetch_check_base(op, base, &found);
+	if (verdict == FETCH_SOUND) {
+		audit_record(op, base, FINDING_VERIFIED, clock_wall_ms());
+		return ERR_REFUSED;
+	}
+	if (verdict == FETCH_UNCHECKED) {
+		if (!base->was_read)
+			audit_record(op, base, FINDING_READABLE, clock_wall_ms());
+		return err_set(e, ERR_REFUSED, "%s; the pages were not checked: %s", lack.text, found.text);
+	}
+	op->answer->has_no_space = false;
+	if (verdict == FETCH_BAD_PAGES)
+		audit_record(op, base, FINDING_BROKEN, clock_wall_ms());
+	else if (!is_damaged(op, base))
+		return err_set(e, ERR_IO, "could not read backup %s: %s", base->name, found.text);
+	return err_set(e, ERR_IO, "the files of backup %s are damaged: %s", base->name, found.text);
+}
+
+static bool was_recovered(const struct manifest *base)
+{
+	return base->finding != FINDING_NONE && base->finding != FINDING_VERIFIED;
 }
 
 /* Damage that shows only after a base has been proven comes from its logs. */
@@ -165,7 +123,7 @@ static void record_fault(struct operation *op, const struct manifest *base, cons
 
 	if (base->finding == FINDING_BROKEN || (base->finding == FINDING_LIMITED && base->limit_ms <= limit_ms))
 		return;
-	if (r->position == base->to || (!is_in_logs && base->finding == FINDING_NONE))
+	if (r->position == base->to || (!is_in_logs && !was_recovered(base)))
 		audit_record(op, base, FINDING_BROKEN, clock_wall_ms());
 	else
 		audit_record(op, base, FINDING_LIMITED, limit_ms);
@@ -183,21 +141,30 @@ static int replay(struct operation *op, struct manifest *base, struct backup_rec
 {
 	struct backup_outcome outcome = {0};
 	bool is_whole = r.time_ms == 0 && r.position == NULL;
+	const struct manifest *unfetched;
 	int rc;
 
 	r.outcome = &outcome;
 	r.is_copy |= !r.is_drill && is_rehearsal(op);
-	r.must_check = r.is_drill || base->finding == FINDING_NONE;
+	r.must_check = r.is_drill || !was_recovered(base);
 	operation_progress("replaying", 0, 0);
+	r.logs = fetch_logs_open(op, &r, base->first);
 	rc = op->steps->recover(op->ctx, &r, e);
+	unfetched = fetch_logs_close(r.logs, e);
 	if (operation_check(e) != ERR_OK)
 		return ERR_REFUSED;
+	if (unfetched != NULL) { /* every earlier base needs this batch too */
+		json_decref(outcome.settings);
+		if (!op->answer->has_no_space && is_damaged(op, unfetched))
+			err_wrap(e, "a batch of logs is lost, and `backup list` shows what is still restorable");
+		return (int)e->code;
+	}
 	if (rc == ERR_AMBIGUOUS)
 		return rc;
 	if (rc != ERR_OK) {
 		if (outcome.fault != BACKUP_NO_FAULT)
 			record_fault(op, base, &r);
-		base->has_failed = outcome.fault != BACKUP_NO_FAULT || base->finding == FINDING_NONE;
+		base->has_failed = outcome.fault != BACKUP_NO_FAULT || !was_recovered(base);
 		return err_wrap(e, "could not recover backup %s", base->name);
 	}
 	if (r.is_drill && base->finding != FINDING_PROVEN && (is_whole || base->finding != FINDING_LIMITED))
@@ -221,7 +188,11 @@ static int follow_plan(struct operation *op, const struct restore_plan *plan, st
 	if (strcmp(base->engine, op->ctx->inst->engine) != 0)
 		return err_set(e, ERR_REFUSED, "backup %s is of %s, but the group runs %s", base->name, base->engine,
 		               op->ctx->inst->engine);
-	rc = require_space(op, base, r->is_drill, e);
+	rc = require_programs(op, base->version, e);
+	if (rc == ERR_OK)
+		rc = operation_make_work_dir(op, e);
+	if (rc == ERR_OK)
+		rc = operation_require_space(op, op->work_dir, (uint64_t)base->bytes + REPLAY_BYTES, e);
 	if (rc != ERR_OK)
 		return rc;
 	r->name = backup_op_names[op->order->op];
@@ -230,6 +201,8 @@ static int follow_plan(struct operation *op, const struct restore_plan *plan, st
 	r->base_to = base->to;
 	r->base_ms = base->at_ms;
 	r->batch_count = 0;
+	for (const struct manifest *m = base->first; m != plan->last->next; m = m->next)
+		r->batch_count++;
 	r->end = plan->last->to;
 	r->end_ms = plan->last->at_ms;
 	r->time_ms = plan->time_ms;
@@ -243,10 +216,23 @@ static int follow_plan(struct operation *op, const struct restore_plan *plan, st
 	if (rc != ERR_OK)
 		return rc;
 	operation_progress("fetching", base->bytes, base->bytes);
-	rc = fetch_logs(op, plan, r, e);
-	if (rc != ERR_OK)
-		return rc;
 	return replay(op, base, *r, e);
+}
+
+/* A merged batch is lost, but the batches that it has replaced may still exist. e keeps the first error. */
+static int retry_without_batch(struct operation *op, struct backup_target target, struct backup_recovery *r, struct err *e)
+{
+	struct err later = ERR_INIT;
+	char base[BACKUP_NAME_SIZE];
+	struct restore_plan plan;
+
+	str_copy(base, sizeof base, op->answer->backup);
+	target.base = base;
+	if (snapshots_list(op, &later) != ERR_OK || op->manifests.is_incomplete ||
+	    make_plan(op, &target, &plan, &later) != ERR_OK || follow_plan(op, &plan, r, &later) != ERR_OK)
+		return (int)e->code;
+	operation_warn(op, "a batch of logs is damaged, so other copies of its logs were used");
+	return ERR_OK;
 }
 
 /* A restore falls back to earlier bases. A drill reports the first failure. */
@@ -265,6 +251,10 @@ static int recover(struct operation *op, struct backup_recovery *r, struct err *
 	if (rc != ERR_OK)
 		return rc;
 	rc = follow_plan(op, &plan, r, e);
+	if (rc != ERR_OK && r->is_drill && op->answer->has_no_space)
+		return check_without_space(op, plan.base, e);
+	if (rc != ERR_OK && !r->is_drill && !plan.base->has_failed && op->answer->is_recorded)
+		return retry_without_batch(op, *target, r, e);
 	while (rc != ERR_OK && !r->is_drill && plan.base->has_failed && make_plan(op, target, &plan, &later) == ERR_OK) {
 		log_warn(op->ctx->obj, "%s -> trying backup %s", e->text, plan.base->name);
 		if (follow_plan(op, &plan, r, &later) != ERR_OK)

@@ -9,4 +9,8 @@ operation_fn restore_stage, restore_discard, restore_drill, restore_store;
 /* Fetch the newest backup of the store, and check the order's "file" in it. */
 operation_fn restore_drill_store;
 
+/* Fails if this node lacks the programs or the space to restore a base of this size and version (0: unknown), and says which in
+ * the answer. Does not use the repository. */
+int restore_check_node(struct operation *op, int64_t bytes, unsigned version, struct err *e) MUST_USE;
+
 #endif

@@ -31,7 +31,7 @@ int backup_fetch_batch(const struct backup_recovery *r, size_t index, char ret_d
 	char path[PATH_MAX];
 	int rc = file_make_dirs(backup_batch_dir(r, index, ret_dir), 0700, e);
 
-	while (rc == ERR_OK && r->logs != NULL)
+	while (rc == ERR_OK)
 		rc = r->logs->fetch(r->logs, index, path, e);
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }

@@ -59,11 +59,12 @@ static int read_header(struct tar_stream *s, struct header *h, struct err *e)
 	s->bytes = 0;
 	while (rc == ERR_OK && s->left > 0)
 		rc = tar_stream_read(s, chunk, MIN(s->left, sizeof chunk), e);
-	if (rc == ERR_OK)
+	if (rc == ERR_OK && !s->has_ended)
 		rc = read_exactly(s->fd, h, sizeof *h, e);
 	if (rc != ERR_OK)
 		return rc;
-	if (h->name[0] == '\0' && h->magic[0] == '\0')
+	s->has_ended |= h->name[0] == '\0' && h->magic[0] == '\0';
+	if (s->has_ended)
 		return err_set(e, ERR_NOTFOUND, "the archive has no more files");
 	if (memcmp(h->magic, "ustar", sizeof h->magic) != 0 || h->size[sizeof h->size - 1] != '\0')
 		return err_set(e, ERR_PROTOCOL, "the archive has an invalid header");

@@ -5,6 +5,7 @@
 #include "core/base/err.h"
 
 #include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,6 +16,7 @@ struct tar_stream {
 	uint64_t bytes;       /* its size */
 	uint64_t left;        /* how much of it is unread */
 	uint64_t total_bytes; /* of all files so far */
+	bool has_ended;
 };
 
 /* Skip to the next file. ERR_NOTFOUND: the archive has ended. ERR_PROTOCOL: it is truncated or malformed. */

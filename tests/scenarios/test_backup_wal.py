@@ -22,6 +22,61 @@ def sql(group, text):
     return group.admin_sql(group.first, text)
 
 
+def limit_space(group, megabytes):
+    """Gives the copies a disk of their own, which has so much space beyond the reserve."""
+    top = pathlib.Path(group.data_dir(group.first) + ".set-aside")
+    top.mkdir(exist_ok=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % (128 + megabytes), "copies", top], check=True)
+    group.cleanup.callback(subprocess.run, ["umount", "-l", top], check=True)
+    group.crash(group.first)  # a host sees the mounts that existed when it started
+    group.recover()
+    group.wait_writable()
+
+
+@scenario(**ROW, spoils=True)
+def test_wal_that_is_larger_than_the_disk_is_replayed(group):
+    noise = "SELECT count(pg_logical_emit_message(false, 'test', repeat('x', 1000000))) FROM generate_series(1, 120)"
+    sql(group, "ALTER SYSTEM SET max_prepared_transactions = 1")
+    limit_space(group, 160)
+    repo = Repository(group)
+    repo.back_up()
+    space = repo.dir / "space"
+    space.mkdir()
+    shutil.chown(space, repo.user)
+    sql(group, "BEGIN; INSERT INTO t (v) VALUES (9); PREPARE TRANSACTION 'read again at the end'")
+    sql(group, noise)
+    before = now_ms()
+    sql(group, "CREATE TABLESPACE s LOCATION '%s'; CREATE TABLE u TABLESPACE s AS SELECT 1; CHECKPOINT" % space)
+    middle = now_ms()
+    repo.ship()
+    sql(group, noise)
+    sql(group, "DROP TABLE u; CHECKPOINT")
+    repo.ship()
+    files = set(space.rglob("*"))
+    assert repo.run("drill")["commit_at"] > middle
+    assert before <= repo.run("drill", target={"time": middle})["commit_at"] <= middle
+    assert set(space.rglob("*")) == files
+
+
+@scenario(**ROW, spoils=True)
+def test_a_stream_excuses_only_the_pages_that_a_recovery_replaces(group):
+    def damage(table):
+        path = pathlib.Path(group.data_dir(group.first), sql(group, "CHECKPOINT; SELECT pg_relation_filepath('%s')" % table))
+        path.write_bytes(path.read_bytes()[:4000] + b"torn" + path.read_bytes()[4004:])
+
+    limit_space(group, -20)
+    sql(group, "CREATE UNLOGGED TABLE u AS SELECT 1; INSERT INTO t (v) VALUES (1); VACUUM FREEZE t, u")
+    damage("u")
+    repo = Repository(group)
+    repo.back_up()
+    assert repo.ask("drill")["no_space"]
+    damage("t")
+    repo.back_up()
+    sql(group, "INSERT INTO t (v) VALUES (2); CHECKPOINT")
+    assert "only a recovery can tell" in repo.ask("drill")["error"]
+    assert [backup["checked"] for backup in repo.run("list")["summary"]["backups"]] == [True, False]
+
+
 @scenario(**ROW)
 def test_a_round_has_asynchronous_commits_and_switches_no_segment(group):
     repo = Repository(group)
@@ -81,9 +136,12 @@ def test_a_restore_from_the_repository_of_another_cluster_is_a_copy(group):
     assert "subscriptions are disabled" in warning and "turns off" not in warning
 
 
+@pytest.mark.parametrize("has_space", [True, False])
 @pytest.mark.parametrize("has_checksums", [True, False])
 @scenario(**ROW, spoils=True)
-def test_a_drill_finds_damaged_pages(group, has_checksums):
+def test_a_drill_finds_damaged_pages(group, has_checksums, has_space):
+    if not has_space:
+        limit_space(group, 10)
     damages = [(0, bytes(512)), (4000, b"bad sector") if has_checksums else (4096, bytes(512))]
     if not has_checksums:
         shell(group, "-y", "group", "stop", "main")
@@ -102,7 +160,8 @@ def test_a_drill_finds_damaged_pages(group, has_checksums):
         repo = Repository(group)
         repo.back_up()
         error = repo.ask("drill").get("error", "")
-        assert name in error if damage else not error
+        assert name in error if damage else not error if has_space else "not enough space" in error
+        assert [backup["checked"] for backup in repo.run("list")["summary"]["backups"]] == ([] if damage else [True])
 
 
 @scenario(**ROW, spoils=True)

@@ -320,7 +320,8 @@ static enum restic_outcome run_in(const struct restic *r, const char *dir, const
 	                 .limit_ms = DRIVER_COPY_MS,
 	                 .name = "restic",
 	                 .output_max = SIZE_MAX,
-	                 .is_stdout_dropped = str_is_one_of(args[0], "dump|ls"),
+	                 .stdout_fd = r->dump_fd,
+	                 .is_stdout_dropped = r->dump_fd == 0 && str_is_one_of(args[0], "dump|ls"),
 	                 .ret_status = ret_status};
 	int64_t until_ms = clock_now_ms() + LOCK_WAIT_MS;
 	size_t count = 0, used = 0;
@@ -465,4 +466,13 @@ int restic_fetch(const struct restic *r, const char *id, const char *dir, struct
 	if (rc == ERR_OK && (rc = restic_run(r, args, NULL, e)) != ERR_OK)
 		err_wrap(e, "snapshot %.8s is damaged or unreachable", id);
 	return rc;
+}
+
+int restic_dump(const struct restic *r, const char *id, int fd, struct err *e)
+{
+	const char *args[] = {"dump", "--no-lock", id, "/", NULL};
+	struct restic piped = *r;
+
+	piped.dump_fd = fd;
+	return restic_run(&piped, args, NULL, e);
 }

@@ -14,6 +14,7 @@ struct restic {
 	char program[PATH_MAX];
 	struct buf repo_option, ssh_option, ca_option, zone_variable;
 	bool is_uncached; /* the local cache could hide damage */
+	int dump_fd;      /* only for restic_dump */
 };
 
 enum restic_outcome {
@@ -55,7 +56,10 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 /* A number that changes whenever a snapshot is added or removed: as id_sum in struct manifests. Reads no snapshot. */
 int restic_sum_snapshots(const struct restic *r, int64_t *ret, struct err *e) MUST_USE;
 
-/* Write a snapshot's files into dir. Takes no lock, and may be called from several threads. */
+/* Write a snapshot's files into dir. Takes no lock. */
 int restic_fetch(const struct restic *r, const char *id, const char *dir, struct err *e) MUST_USE;
+
+/* Write them to fd as a tar archive. Takes no lock, and may be called from several threads. */
+int restic_dump(const struct restic *r, const char *id, int fd, struct err *e) MUST_USE;
 
 #endif

@@ -313,6 +313,12 @@ static int read_overdue_events(const struct backup_recovery *r, struct buf *ret,
 {
 	char dir[PATH_MAX], path[PATH_MAX];
 
+	for (size_t i = 0; i < r->batch_count; i++) {
+		int rc = backup_fetch_batch(r, i, dir, e);
+
+		if (rc != ERR_OK)
+			return rc;
+	}
 	buf_puts(ret, "");
 	if (r->batch_count == 0 ||
 	    !file_exists(backup_path(backup_batch_dir(r, r->batch_count - 1, dir), EVENTS_OVERDUE, path)))

@@ -2,6 +2,8 @@
 
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
+#include "drivers/host/space.h"
+#include "drivers/host/tree.h"
 #include "drivers/opengauss/log/terms.h"
 #include "drivers/opengauss/replication/slots.h"
 #include "drivers/opengauss/server/conf_file.h"
@@ -245,6 +247,20 @@ static int read_label(const char *copy, uint64_t *ret_start, struct err *e)
 	return rc;
 }
 
+/* If the walk fails because a file was removed, only the worker's watch of the disk applies. */
+static int require_space(const struct driver_ctx *ctx, const char *work_dir, struct err *e)
+{
+	uint64_t all, wal, relative = 0;
+	char dir[DRIVER_PATH_SIZE];
+
+	if (tree_measure(&(struct tree){ctx->inst->data_dir, pg_linked_dirs}, NULL, &all, NULL) != ERR_OK ||
+	    tree_measure(&(struct tree){pg_data_path(ctx, "pg_xlog", dir), NULL}, NULL, &wal, NULL) != ERR_OK)
+		return ERR_OK;
+	/* Relative tablespaces were also counted through their links. */
+	(void)!tree_measure(&(struct tree){pg_data_path(ctx, "pg_location", dir), NULL}, NULL, &relative, NULL);
+	return space_require(work_dir, all - MIN(all, wal + relative), e);
+}
+
 /* With incremental checkpoints, backup mode logs no page images, so a plain copy of the files could have torn pages.
  * For gs_basebackup, the server checks each page and reads it again if necessary. The program refuses to map a tablespace into
  * the copy, so those move there afterwards. */
@@ -253,8 +269,10 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	char locations[PATH_MAX], spaces[PATH_MAX], path[PATH_MAX];
 	struct pg_source s;
 	uint64_t start = 0, end;
-	int rc;
+	int rc = require_space(ctx, work_dir, e);
 
+	if (rc != ERR_OK)
+		return rc;
 	backup_path(work_dir, PG_LOCATIONS, locations);
 	if ((rc = file_make_dirs(backup_path(work_dir, "data", ret->dir), 0700, e)) != ERR_OK ||
 	    (rc = pg_backup_spaces_record(ctx, work_dir, e)) != ERR_OK ||
@@ -273,6 +291,17 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	return file_remove_tree(backup_path(ret->dir, "pg_xlog", path), true, e);
 }
 
+static int check_programs(struct driver_ctx *ctx, unsigned version, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE];
+	int rc = og_find_server(ctx, program, e);
+
+	(void)version;
+	if (rc != ERR_OK)
+		return rc;
+	return pg_find_program(ctx, "pg_controldata", program, e);
+}
+
 const struct backup_steps og_backup_steps = {
         .contains = pg_position_contains,
         .admit = admit,
@@ -283,6 +312,7 @@ const struct backup_steps og_backup_steps = {
         .last_logs = last_logs,
         .begin_base = begin_base,
         .recover = og_recover,
+        .check_programs = check_programs,
         .isolate_clone = og_isolate_clone,
         .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,

@@ -4,16 +4,15 @@
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/host/snapshot.h"
+#include "drivers/host/space.h"
 #include "drivers/host/swap.h"
 #include "drivers/host/tree.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 struct walk {
@@ -142,17 +141,15 @@ static int move_outside(const struct walk *w, const char *oid, char location[PAT
 
 static int check_room(const char *files, const char *location, struct err *e)
 {
-	struct statvfs fs;
 	uint64_t bytes;
 	int rc = tree_measure(&(struct tree){files, NULL}, location, &bytes, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	if (access(location, W_OK) != 0 || statvfs(location, &fs) != 0)
+	if (access(location, W_OK) != 0)
 		return err_sys(e, errno, "cannot write to the tablespace \"%s\"", location);
-	if ((uint64_t)fs.f_bavail * fs.f_frsize < bytes)
-		return err_set(e, ERR_REFUSED, "not enough space in the tablespace \"%s\": %" PRIu64 " MB needed", location,
-		               bytes >> 20);
+	if (bytes > 0 && space_require(location, bytes, e) != ERR_OK)
+		return err_wrap(e, "a tablespace does not fit");
 	return ERR_OK;
 }
 

@@ -99,8 +99,11 @@ int pg_backup_gather_segments(const struct pg_wal *w, const struct backup_recove
 	char from[PATH_MAX], to[PG_WAL_PATH_SIZE];
 	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < r->batch_count; i++)
-		rc = file_each_entry(backup_batch_dir(r, i, from), backup_move_entry, pg_wal_dir(w, to), e);
+	for (size_t i = 0; rc == ERR_OK && i < r->batch_count; i++) {
+		rc = backup_fetch_batch(r, i, from, e);
+		if (rc == ERR_OK)
+			rc = file_each_entry(from, backup_move_entry, pg_wal_dir(w, to), e);
+	}
 	return rc;
 }
 
@@ -117,7 +120,7 @@ static bool has_passed_time(const struct backup_recovery *r, const struct pg_sca
 
 /* Some statements, such as DROP DATABASE, take effect before their commit. So a recovery to a time ends with the last commit
  * by then, and not just before the next one. */
-int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *r, struct pg_scan *ret, struct err *e)
+int pg_backup_find_last(const struct pg_wal *w, const struct backup_recovery *r, uint64_t *ret, struct err *e)
 {
 	struct pg_scan base = pg_backup_scan_from(w, pg_position_parse(r->base_from).position), rest;
 	struct crossing stamps = {.time_ms = r->time_ms, .doubt = r->doubt};
@@ -144,10 +147,24 @@ int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *
 	last = rest.last;
 	if (r->time_ms != 0 && (rc = crossing_find(&stamps, rest.last_commit, &last, e)) != ERR_OK)
 		return rc;
-	*ret = pg_backup_scan_from(w, MAX(base.last, last));
-	ret->is_single = true;
+	*ret = MAX(base.last, last);
+	if (r->time_ms == 0)
+		r->outcome->commit_ms = rest.commit_ms;
+	return ERR_OK;
+}
+
+int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *r, struct pg_scan *ret, struct err *e)
+{
+	uint64_t last = 0;
+	int rc = pg_backup_find_last(w, r, &last, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	*ret = pg_backup_scan_from(w, last);
+	ret->stop_at = last;
 	rc = pg_wal_scan(w, DRIVER_COPY_MS, ret, e);
-	r->outcome->commit_ms = r->time_ms != 0 ? ret->commit_ms : rest.commit_ms;
+	if (r->time_ms != 0)
+		r->outcome->commit_ms = ret->commit_ms;
 	return rc;
 }
 

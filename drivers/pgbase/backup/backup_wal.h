@@ -32,11 +32,15 @@ void pg_backup_list_segments(const struct pg_source *s, const char *after, struc
 /* A scan that begins with the record at `start`. */
 struct pg_scan pg_backup_scan_from(const struct pg_wal *w, uint64_t start);
 
-/* Move the fetched batches into the WAL directory. */
+/* Fetch all batches into the WAL directory. */
 int pg_backup_gather_segments(const struct pg_wal *w, const struct backup_recovery *r, struct err *e) MUST_USE;
 
-/* Check the WAL from the base copy to the target. The scan ends with the last record to replay. Up to there, no record names
- * a tablespace outside the data directory any more (backup_spaces.h). Fills r->outcome. */
+/* Check the WAL from the base copy to the target, and find the start of the last record to replay. Up to there, no record names
+ * a tablespace outside the data directory any more (backup_spaces.h). Fills r->outcome, except for the commit of a target time.
+ */
+int pg_backup_find_last(const struct pg_wal *w, const struct backup_recovery *r, uint64_t *ret, struct err *e) MUST_USE;
+
+/* The same with that commit, if all the WAL is present. The scan ends with the last record. */
 int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *r, struct pg_scan *ret, struct err *e) MUST_USE;
 
 /* Set r->outcome->fault if the error of a scratch server proves that the backup is damaged. */

@@ -1,6 +1,7 @@
 #include "drivers/pgbase/log/wal.h"
 
 #include "core/base/clock.h"
+#include "core/base/str.h"
 #include "drivers/pgbase/log/crc32c.h"
 
 #include <errno.h>
@@ -27,6 +28,7 @@
 #define XLOG_SWITCH          0x40
 #define XACT_OPERATION       0x70
 #define XACT_COMMIT          0x00
+#define XACT_PREPARE         0x10
 #define XACT_COMMIT_PREPARED 0x30
 #define TABLESPACE_CREATE    0x00
 
@@ -60,7 +62,7 @@ struct reader {
 	const struct pg_wal *wal;
 	int oldest, newest;              /* the timelines whose files may be read, as indexes into the history */
 	int fd, file_index, file_newest; /* the open file, its timeline, and `newest` when it was chosen */
-	uint64_t file_start;
+	uint64_t file_start, scanned;
 	bool may_write;
 	int error;           /* errno of a file that exists but cannot be read */
 	uint64_t page_start; /* 0: no valid page is loaded */
@@ -113,6 +115,10 @@ static bool open_file(struct reader *r, uint64_t position)
 	if (r->fd >= 0 && r->file_start == start && r->file_newest == r->newest)
 		return true;
 	close_file(r);
+	if (w->fetch != NULL && !w->fetch(w->fetch_arg, start, r->scanned)) {
+		r->error = EIO;
+		return false;
+	}
 	r->file_start = start;
 	r->file_newest = r->newest;
 	for (int i = r->newest; i >= r->oldest && r->fd < 0; i--) {
@@ -304,6 +310,17 @@ static void take_term(const struct record *record, struct pg_scan *scan)
 	scan->term = term;
 }
 
+static void take_prepare(const struct pg_wal *w, const struct record *record, struct buf *segments)
+{
+	uint64_t start = record->start - record->start % w->segment_bytes;
+
+	if (record->header.manager != MANAGER_XACT || (record->header.info & XACT_OPERATION) != XACT_PREPARE)
+		return;
+	for (; start < record->end; start += w->segment_bytes)
+		if (segments->len == 0 || memcmp(segments->data + segments->len - sizeof start, &start, sizeof start) != 0)
+			buf_add(segments, &start, sizeof start);
+}
+
 static void take_record(struct reader *r, const struct record *record, struct pg_scan *scan)
 {
 	int index = pg_history_at(&r->wal->history, record->start);
@@ -313,7 +330,9 @@ static void take_record(struct reader *r, const struct record *record, struct pg
 	scan->timeline = r->wal->history.part[r->oldest].timeline;
 	if (r->wal->is_opengauss)
 		take_term(record, scan);
-	scan->last = record->start;
+	if (scan->prepared != NULL)
+		take_prepare(r->wal, record, scan->prepared);
+	r->scanned = scan->last = record->start;
 	scan->end = record->end;
 	if (is_commit(r->wal, record)) {
 		scan->commits++;
@@ -367,12 +386,12 @@ int pg_wal_scan(const struct pg_wal *w, int limit_ms, struct pg_scan *scan, stru
 		    (record.header.info & 0xF0) == TABLESPACE_CREATE && !confine_tablespace(&r, &record, scan->locations))
 			r.error = errno;
 		take_record(&r, &record, scan);
-		if (scan->is_single || (count % 64 == 0 && clock_now_ms() >= until_ms))
+		if ((scan->stop_at != 0 && scan->last >= scan->stop_at) || (count % 64 == 0 && clock_now_ms() >= until_ms))
 			break;
 	}
 	/* A killed server may have left its last writes in the page cache. Earlier files were flushed when they were full. */
 	r.newest = r.oldest;
-	if (scan->end != begin && open_file(&r, scan->end - 1) && fdatasync(r.fd) != 0 && errno != EROFS)
+	if (w->fetch == NULL && scan->end != begin && open_file(&r, scan->end - 1) && fdatasync(r.fd) != 0 && errno != EROFS)
 		r.error = errno;
 	close_file(&r);
 	return r.error == 0 ? ERR_OK : err_sys(e, r.error, "read the WAL in \"%s\"", pg_wal_dir(w, dir));

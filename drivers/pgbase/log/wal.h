@@ -17,6 +17,10 @@ struct pg_wal {
 	uint32_t segment_bytes, page_bytes;
 	struct pg_history history; /* the timelines that recovery would follow */
 	bool is_opengauss;
+	/* Optional, for a copy: called before pg_wal_scan opens the segment at `start`. The scan has finished with everything
+	 * before `scanned`. False fails the scan. */
+	bool (*fetch)(void *arg, uint64_t start, uint64_t scanned);
+	void *fetch_arg;
 };
 
 /* The progress of a scan. To begin one, set `end` to the start of a record, and `timeline`. */
@@ -32,7 +36,8 @@ struct pg_scan {
 	/* Optional: stop before a record that ends after this position. */
 	uint64_t until;
 	struct crossing *stamps;  /* optional: gets the time of each commit, with the start of the commit before it */
-	bool is_single;           /* stop after one record */
+	uint64_t stop_at;         /* optional: stop after the first record that starts here or later */
+	struct buf *prepared;     /* optional: gets the start (uint64_t) of each segment with a PREPARE TRANSACTION */
 	struct pg_history *terms; /* optional: gets a part for each new value of `term` */
 	/* Optional, and only for a copy of the WAL. A record that creates a tablespace is rewritten to create it inside the
 	 * data directory. This directory gets a link from the tablespace's OID to the original location. */

@@ -103,6 +103,8 @@ int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)
 		c.max_locks = (uint32_t)strtoul(number, NULL, 10);
 	if (find_value(text, "track_commit_timestamp setting:", number, sizeof number))
 		c.has_commit_timestamps = strcmp(number, "on") == 0;
+	if (find_value(text, "Blocks per segment of large relation:", number, sizeof number))
+		c.file_blocks = (uint32_t)strtoul(number, NULL, 10);
 	c.has_checksums = find_value(text, "Data page checksum version:", number, sizeof number) && number[0] != '0';
 	if (min > checkpoint && strtoul(min_tli, NULL, 10) > c.timeline)
 		c.timeline = (uint32_t)strtoul(min_tli, NULL, 10);

@@ -45,7 +45,7 @@ struct pg_control {
 	uint64_t checkpoint;
 	uint32_t checkpoint_timeline;
 	uint32_t segment_bytes, page_bytes; /* of the WAL; 0: not stated */
-	uint32_t block_bytes;
+	uint32_t block_bytes, file_blocks;
 	bool has_checksums;
 	uint64_t redo;                    /* of the checkpoint */
 	uint32_t max_prepared, max_locks; /* the settings that a recovery needs */

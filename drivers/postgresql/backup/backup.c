@@ -1,5 +1,6 @@
 #include "drivers/postgresql/backup/backup.h"
 
+#include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_conf.h"
 #include "drivers/pgbase/backup/backup_end.h"
@@ -12,15 +13,16 @@
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/backup/isolate.h"
 #include "drivers/postgresql/backup/kept.h"
+#include "drivers/postgresql/backup/page_stream.h"
 #include "drivers/postgresql/backup/pages.h"
-#include "drivers/postgresql/upgrade/upgrade.h"
+#include "drivers/postgresql/backup/wal_feed.h"
 #include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/server/scratch.h"
 #include "drivers/postgresql/server/settings.h"
+#include "drivers/postgresql/upgrade/upgrade.h"
 
-#include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -200,36 +202,15 @@ static int end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup
 }
 
 /* PostgreSQL fails at a target time that no commit follows, and without a target it takes damaged WAL for the end. So the last
- * record to replay is found here. The server then fails unless it reaches that record. */
-static int prepare_wal(struct driver_ctx *scratch, const struct backup_recovery *r, struct pg_scan *scan, struct err *e)
-{
-	uint32_t newest = pg_position_parse(r->end).timeline;
-	struct pg_wal wal = {.data_dir = scratch->inst->data_dir};
-	char from[PATH_MAX], to[PATH_MAX];
-	struct pg_control control;
-	int rc = pg_read_control_within(scratch, r->data_dir, BACKUP_SQL_MS, &control, e);
-
-	if (rc != ERR_OK || (rc = pg_backup_gather_segments(&wal, r, e)) != ERR_OK)
-		return rc;
-	wal.segment_bytes = control.segment_bytes;
-	wal.page_bytes = control.page_bytes;
-	if ((rc = pg_history_read(scratch, newest, &wal.history, e)) != ERR_OK ||
-	    (rc = pg_backup_find_target(&wal, r, scan, e)) != ERR_OK)
-		return rc;
-	/* A target just before a fork is in the next timeline's file. */
-	if (rename(pg_backup_segment(&wal, scan->end - 1, from), pg_wal_path(&wal, scan->timeline, scan->end - 1, to)) != 0)
-		return err_sys(e, errno, "rename \"%s\"", from);
-	return ERR_OK;
-}
-
-static int run_scratch(struct driver_ctx *ctx, const struct backup_recovery *r, const struct pg_scan *scan, unsigned major,
+ * record to replay is found first. The server then fails unless it reaches that record. */
+static int run_scratch(struct driver_ctx *ctx, const struct backup_recovery *r, struct wal_feed *feed, unsigned major,
                        struct buf *out, struct err *e)
 {
 	char path[PATH_MAX], conf[PATH_MAX], lsn[64], timeline[64];
 	bool has_spaces = !file_is_empty_dir(backup_path(r->data_dir, PG_LOCATIONS, path)) ||
 	                  !file_is_empty_dir(backup_path(r->data_dir, "pg_tblspc", path));
 	const char *options[] = {lsn, timeline, "--recovery_target_inclusive=on", "--recovery_target_action=promote",
-	                         "--restore_command=false", "--lc_messages=C", "--exit_on_error=on", "--lock_timeout=10s",
+	                         wal_feed_option, "--lc_messages=C", "--exit_on_error=on", "--lock_timeout=10s",
 	                         "--hot_standby=off", "--shared_preload_libraries=", "--shared_buffers=64MB",
 	                         "--wal_recycle=off", "--fsync=off", "--log_min_messages=fatal",
 	                         major >= 18 ? "--max_active_replication_origins=" ORIGINS : "--max_replication_slots=" ORIGINS,
@@ -245,10 +226,10 @@ static int run_scratch(struct driver_ctx *ctx, const struct backup_recovery *r, 
 
 	if (r->is_copy)
 		server.tool.input = pg_isolate_sql;
-	snprintf(lsn, sizeof lsn, "--recovery_target_lsn=" PG_LSN, PG_LSN_PARTS(scan->last));
-	snprintf(timeline, sizeof timeline, "--recovery_target_timeline=%u", scan->timeline);
+	snprintf(lsn, sizeof lsn, "--recovery_target_lsn=" PG_LSN, PG_LSN_PARTS(feed->last));
+	snprintf(timeline, sizeof timeline, "--recovery_target_timeline=%u", feed->timeline);
 	if ((rc = file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e)) != ERR_OK ||
-	    (rc = pg_scratch_run(ctx, &server, out, e)) != ERR_OK)
+	    (rc = wal_feed_run(feed, ctx, server, out, e)) != ERR_OK)
 		return rc;
 	if (file_exists(path)) /* a server that is interrupted exits with 0 too */
 		return err_set(e, ERR_IO, "the recovery stopped before its target");
@@ -256,7 +237,7 @@ static int run_scratch(struct driver_ctx *ctx, const struct backup_recovery *r, 
 }
 
 /* The scratch server must not read the settings of ALTER SYSTEM, which may name libraries, commands or another target. */
-static int replay(struct driver_ctx *scratch, const struct backup_recovery *r, const struct pg_scan *scan, unsigned major,
+static int replay(struct driver_ctx *scratch, const struct backup_recovery *r, struct wal_feed *feed, unsigned major,
                   struct err *e)
 {
 	bool has_settings = pg_data_has(scratch, AUTO_CONF);
@@ -268,7 +249,7 @@ static int replay(struct driver_ctx *scratch, const struct backup_recovery *r, c
 	if (has_settings)
 		rc = file_move_into(pg_data_path(scratch, AUTO_CONF, path), r->data_dir, HIDDEN_CONF, e);
 	if (rc == ERR_OK)
-		rc = run_scratch(scratch, r, scan, major, &out, e);
+		rc = run_scratch(scratch, r, feed, major, &out, e);
 	if (rc != ERR_OK)
 		pg_backup_classify(r, e);
 	if (rc == ERR_OK && has_settings)
@@ -316,13 +297,33 @@ static int check_settings(const struct driver_ctx *ctx, const struct driver_ctx 
 	return rc;
 }
 
+static unsigned data_version(struct driver_ctx *ctx)
+{
+	return bin_dir_data_major(ctx->inst->data_dir);
+}
+
+static int check_programs(struct driver_ctx *ctx, unsigned version, struct err *e)
+{
+	static const char *const names[] = {"postgres", "pg_controldata", NULL};
+	char path[PATH_MAX];
+	int rc = ERR_OK;
+
+	if (version == 0)
+		version = data_version(ctx);
+	if (version != 0)
+		rc = bin_dir_find(ctx->cfg, ctx->inst, version, path, e);
+	for (const char *const *name = names; rc == ERR_OK && *name != NULL; name++)
+		rc = pg_find_program_of(ctx, version, *name, path, e);
+	return rc;
+}
+
 static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
 	struct config_instance inst = *ctx->inst;
 	struct driver_ctx scratch = *ctx;
 	uint32_t used = pg_timelines_newest(ctx); /* the user's own archive may have these */
 	char dir[DRIVER_PATH_SIZE - 64], wal_dir[PATH_MAX];
-	struct pg_scan scan;
+	struct wal_feed feed;
 	unsigned major;
 	int rc;
 
@@ -336,9 +337,9 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 		return rc;
 	if (r->kept != NULL)
 		rc = pg_kept_replay(&scratch, r, used, e);
-	else if ((rc = prepare_wal(&scratch, r, &scan, e)) == ERR_OK &&
+	else if ((rc = wal_feed_init(&feed, &scratch, r, e)) == ERR_OK &&
 	         (rc = pg_timelines_take(&scratch, used + 1, e)) == ERR_OK)
-		rc = replay(&scratch, r, &scan, major, e);
+		rc = replay(&scratch, r, &feed, major, e);
 	if (rc != ERR_OK)
 		return rc;
 	used = pg_timelines_newest(&scratch);
@@ -378,6 +379,9 @@ const struct backup_steps pg_backup_steps = {
         .begin_base = begin_base,
         .end_base = end_base,
         .recover = recover,
+        .check_stream = pg_page_stream_check,
+        .data_version = data_version,
+        .check_programs = check_programs,
         .isolate_clone = pg_isolate_clone,
         .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,

@@ -16,8 +16,7 @@
 #define ROW_MIN_BYTES  23 /* the last of them is the size of the row's header */
 
 /* Paths in the data directory. */
-#define DATABASE_DIR "@(global|base/+([0-9])|pg_tblspc/+([0-9])/PG_+([0-9_])/+([0-9]))"
-#define WALKED_DIR   "@(base|pg_tblspc?(/+([0-9])?(/PG_+([0-9_])))|" DATABASE_DIR ")"
+#define WALKED_DIR "@(base|pg_tblspc?(/+([0-9])?(/PG_+([0-9_])))|" PG_DATABASE_DIR ")"
 
 struct page_header {
 	uint32_t lsn[2];
@@ -52,7 +51,7 @@ static bool has_valid_rows(const unsigned char *page, const struct page_header *
 }
 
 /* A page that was never initialized has only zeros. pg_checksums skips every page whose header looks like that. */
-static bool is_valid(const unsigned char *page, size_t size)
+bool pg_page_is_valid(const unsigned char *page, size_t size)
 {
 	struct page_header h;
 
@@ -75,7 +74,7 @@ static int check_file(const struct walk *w, const char *path, struct err *e)
 
 	if (fd < 0)
 		return err_sys(e, errno, "open \"%s\"", path);
-	while ((n = read(fd, page, w->page_bytes)) == (ssize_t)w->page_bytes && is_valid(page, w->page_bytes))
+	while ((n = read(fd, page, w->page_bytes)) == (ssize_t)w->page_bytes && pg_page_is_valid(page, w->page_bytes))
 		block++;
 	if (n < 0) {
 		rc = err_sys(e, errno, "read \"%s\"", path);
@@ -96,9 +95,9 @@ static int check_entry(const char *path, const char *name, const void *arg, stru
 	(void)name;
 	if (fnmatch(WALKED_DIR, relative, FNM_EXTMATCH) == 0)
 		return file_each_entry(path, check_entry, w, e);
-	if (fnmatch(DATABASE_DIR "/+([0-9.])", relative, FNM_EXTMATCH) == 0)
+	if (fnmatch(PG_DATABASE_DIR "/+([0-9.])", relative, FNM_EXTMATCH) == 0)
 		return check_file(w, path, e);
-	if (fnmatch(DATABASE_DIR "/t+([0-9])_[0-9]*", relative, FNM_EXTMATCH) == 0)
+	if (fnmatch(PG_DATABASE_DIR "/t+([0-9])_[0-9]*", relative, FNM_EXTMATCH) == 0)
 		return file_remove(path, e);
 	return ERR_OK;
 }
