@@ -1251,6 +1251,13 @@ components:
         kind: {type: string, enum: [backup, drill, restore, export, upgrade]}
         to: {type: integer, description: the new major version of an upgrade}
         check: {type: boolean, description: the upgrade is only checked}
+        outage_ms: {type: integer, description: the estimated outage of an upgrade}
+        needed_bytes: {type: integer, description: the free space that an upgrade needs on the primary's node}
+        kept_on: {type: string, description: the node whose old data a restore has used instead of a backup}
+        nodes:
+          type: array
+          description: the nodes that are still working, if the job uses several
+          items: {type: object, properties: {node: {type: string}, phase: {type: string}, bytes: {type: integer}, total_bytes: {type: integer}}}
         result: {type: string, enum: [ok, failed, cancelled, skipped]}
         target: {$ref: "#/components/schemas/RestoreTarget"}
         id: {type: integer}

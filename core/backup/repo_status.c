@@ -36,10 +36,34 @@ bool repo_status_is_copy(const char *name)
 	return repo_settings() != NULL && leader_view() != NULL && strcmp(repo_last_source(repo_subject(name)), name) != 0;
 }
 
+/* The workers that have not finished. */
+static json_t *nodes_json(const struct repo_subject *s)
+{
+	json_t *nodes = json_array();
+
+	for (int node = 0; node < MAX_NODES; node++) {
+		const struct backup_answer *a = s->run.answers[node];
+
+		if (a != NULL && !a->is_done && a->phase[0] != '\0')
+			json_array_append_new(nodes, json_pack("{s:s,s:s,s:I,s:I}", "node", repo_node_name(s->context, node),
+			                                       "phase", a->phase, "bytes", (json_int_t)a->bytes, "total_bytes",
+			                                       (json_int_t)a->total_bytes));
+	}
+	return nodes;
+}
+
+/* Of several workers, that of the primary's node has the most to do. */
+static const struct backup_answer *leading_answer(const struct repo_subject *s)
+{
+	const struct backup_answer *answer = node_set_count(s->run.nodes) > 1 ? s->run.answers[repo_writer(s)] : NULL;
+
+	return answer != NULL ? answer : repo_run_answer(&s->run);
+}
+
 /* NULL if no job is running. */
 static json_t *progress_json(const struct repo_subject *s)
 {
-	const struct backup_answer *answer = repo_run_answer(&s->run);
+	const struct backup_answer *answer = leading_answer(s);
 	const struct job *j = &s->state.job;
 	const char *phase = answer->phase;
 	json_t *o;
@@ -54,6 +78,8 @@ static json_t *progress_json(const struct repo_subject *s)
 		phase = job_phase(j);
 	json_object_update_new(o, json_pack("{s:s,s:I,s:I}", "phase", phase, "bytes", (json_int_t)answer->bytes, "total_bytes",
 	                                    (json_int_t)answer->total_bytes));
+	if (node_set_count(s->run.nodes) > 1)
+		json_object_set_new(o, "nodes", nodes_json(s));
 	return o;
 }
 
@@ -82,7 +108,8 @@ json_t *repo_status_json(const char *name, bool has_list)
 	if (leader_view() == NULL)
 		return NULL;
 	s = repo_subject(name);
-	if (repo_settings() == NULL && (!has_list || s->state.id == 0)) /* an upgrade needs no repository */
+	/* An upgrade and its undo need no repository. */
+	if (repo_settings() == NULL && !job_is_running(&s->state.job) && (!has_list || s->state.id == 0))
 		return NULL;
 	o = json_pack("{s:s,s:b,s:[],s:o,s:o*}", "name", name, "listed", s->summary != NULL, "ranges", "last",
 	              repo_state_last_json(s->context->config, &s->state), "running", progress_json(s));

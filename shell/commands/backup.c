@@ -12,6 +12,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define INIT_MS     175000
@@ -30,6 +31,31 @@ static const json_t *subject_of(const json_t *reply, const char *group)
 
 /* --- showing --- */
 
+static void describe_outage(const json_t *job, struct buf *ret)
+{
+	if (api_int(job, "outage_ms", 0) > 0)
+		buf_printf(ret, "; estimated outage: about %lld s", (long long)(api_int(job, "outage_ms", 0) + 999) / 1000);
+}
+
+/* "upgrading; estimated outage: about 9 s", or "n1 copying 40%, n2 rehearsing". */
+static void describe_progress(const json_t *job, bool has_percent, struct buf *ret)
+{
+	const json_t *nodes = json_object_get(job, "nodes");
+
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+		int64_t total = api_int(node, "total_bytes", 0);
+
+		buf_printf(ret, "%s%s %s", i > 0 ? ", " : "", api_string(node, "node"), api_string(node, "phase"));
+		if (has_percent && total > 0)
+			buf_printf(ret, " %d%%", (int)(MIN(api_int(node, "bytes", 0), total) * 100 / total));
+	}
+	if (json_array_size(nodes) == 0)
+		buf_puts(ret, api_string(job, "phase"));
+	if (strcmp(api_string(job, "phase"), "upgrading") == 0)
+		describe_outage(job, ret);
+}
+
 static void describe_job(const json_t *job, struct buf *ret)
 {
 	int64_t took_ms = api_int(job, "restore_ms", api_int(job, "ended_at", 0) - api_int(job, "started_at", 0));
@@ -40,8 +66,14 @@ static void describe_job(const json_t *job, struct buf *ret)
 	if (is_ok && api_int(job, "to", 0) != 0)
 		buf_printf(ret, " in %.1f s, %s PostgreSQL %d", (double)took_ms / 1000,
 		           api_bool(job, "check") ? "ready for" : "now on", (int)api_int(job, "to", 0));
+	else if (is_ok && api_string(job, "kept_on")[0] != '\0')
+		buf_printf(ret, " in %.1f s, from the old data on %s", (double)took_ms / 1000, api_string(job, "kept_on"));
 	else if (is_ok)
 		buf_printf(ret, " in %.1f s, backup %s", (double)took_ms / 1000, api_string(job, "backup"));
+	if (is_ok && api_bool(job, "check"))
+		describe_outage(job, ret);
+	if (is_ok && api_bool(job, "check") && api_int(job, "needed_bytes", 0) > 0)
+		buf_printf(ret, "; space needed: %s", text_bytes((uint64_t)api_int(job, "needed_bytes", 0), when));
 	if (is_ok && api_int(job, "reached_at", 0) != 0)
 		buf_printf(ret, ", recovered to %s", past_time_format(api_int(job, "reached_at", 0), when));
 	if (is_ok && api_int(job, "commit_at", 0) != 0)
@@ -55,15 +87,20 @@ static void describe_job(const json_t *job, struct buf *ret)
 void backup_print_status(const struct out *o, const json_t *subject)
 {
 	const json_t *ranges = json_object_get(subject, "ranges"), *running = json_object_get(subject, "running");
-	char from[PAST_TIME_SIZE], to[PAST_TIME_SIZE], text[80];
+	char from[PAST_TIME_SIZE], to[PAST_TIME_SIZE];
+	struct buf text = {0};
 
 	for (size_t i = 0; i < json_array_size(ranges); i++)
 		fprintf(o->stream, "  restorable from %s to %s\n",
 		        past_time_format(api_int(json_array_get(ranges, i), "from", 0), from),
 		        past_time_format(api_int(json_array_get(ranges, i), "to", 0), to));
-	snprintf(text, sizeof text, "%.20s (%.20s)", api_string(running, "kind"), api_string(running, "phase"));
-	if (running != NULL)
-		out_wrapped(o, "  in progress: ", text);
+	if (running == NULL)
+		return;
+	buf_printf(&text, "%s%s (", api_string(running, "kind"), api_bool(running, "check") ? " check" : "");
+	describe_progress(running, true, &text);
+	buf_puts(&text, ")");
+	out_wrapped(o, "  in progress: ", text.data);
+	buf_done(&text);
 }
 
 static void print_subject(const struct out *o, const json_t *subject)
@@ -180,7 +217,7 @@ struct watch {
 	struct shell *sh;
 	const char *kind;
 	json_t *job; /* {"group", "id"}; it gets the members of the result */
-	char label[80], phase[24];
+	char label[80], phase[256];
 	unsigned errors;
 	bool was_seen;
 	struct progress progress;
@@ -191,7 +228,7 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 	struct watch *w = arg;
 	const json_t *subject = subject_of(reply, api_string(w->job, "group")), *running = json_object_get(subject, "running");
 	json_t *last = json_object_get(json_object_get(subject, "last"), w->kind);
-	const char *phase = api_string(running, "phase");
+	struct buf phase = {0};
 
 	if (subject == NULL && w->was_seen) {
 		(void)err_set(e, ERR_NOTFOUND, "%s: the group was removed", w->label);
@@ -215,14 +252,16 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 		progress_clear(&w->progress);
 		shell_say("%s: %s; retrying", w->label, api_string(running, "error"));
 	}
+	describe_progress(running, false, &phase);
 	if (progress_is_wanted(w->sh) && api_int(running, "total_bytes", 0) > 0)
 		progress_draw(&w->progress, (uint64_t)api_int(running, "bytes", 0),
 		              (uint64_t)api_int(running, "total_bytes", 0));
 	else if (progress_is_wanted(w->sh))
-		progress_say(&w->progress, phase);
-	else if (w->sh->out.format == OUT_TABLE && strcmp(phase, w->phase) != 0)
-		shell_say("%s: %s", w->label, phase);
-	str_copy(w->phase, sizeof w->phase, phase);
+		progress_say(&w->progress, phase.data);
+	else if (w->sh->out.format == OUT_TABLE && strncmp(phase.data, w->phase, sizeof w->phase - 1) != 0)
+		shell_say("%s: %s", w->label, phase.data);
+	str_copy(w->phase, sizeof w->phase, phase.data);
+	buf_done(&phase);
 	/* An earlier release retries a primary that does not start, without end. */
 	return api_bool(running, "switched") && api_string(running, "error")[0] != '\0' ? POLL_WAITING : POLL_PROGRESS;
 }
@@ -438,7 +477,7 @@ static int read_target(const struct options *o, json_t **ret, struct buf *text, 
 		buf_puts(text, "its state before the last restore");
 	} else {
 		*ret = json_object();
-		buf_puts(text, "the latest state in the repository");
+		buf_puts(text, "its latest restorable state");
 	}
 	if (targets > 0 && o->backup != NULL) {
 		buf_printf(text, ", starting from backup %s", o->backup);
@@ -519,7 +558,7 @@ int group_restore(struct shell *sh, const struct options *o, const char *const *
 		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
 	rc = read_target(o, &target, &text, e);
 	if (rc == ERR_OK)
-		shell_say("restore group %s to %s", args[0], text.data);
+		shell_say("restore group %s to %s%s", args[0], text.data, o->undo ? " or upgrade" : "");
 	if (rc == ERR_OK && o->as != NULL)
 		rc = restore_beside(sh, o, args, target, e);
 	else if (rc == ERR_OK)

@@ -59,7 +59,7 @@ static const struct option_row rows[] = {
         {OPT_BACKUP, 0, 1, "--backup", "NAME", "restore this backup; with another target, start from it", TEXT(backup)},
         {OPT_POSITION, 0, 1, "--position", "POSITION", "restore to this LSN or GTID", TEXT(position)},
         {OPT_LATEST, 0, 0, "--latest", "", "restore the latest state", FLAG(latest)},
-        {OPT_UNDO, 0, 0, "--undo", "", "return to the state before the last restore", FLAG(undo)},
+        {OPT_UNDO, 0, 0, "--undo", "", "return to the state before the last restore or upgrade", FLAG(undo)},
         {OPT_CHECK, 0, 0, "--check", "", "only check, and change nothing", FLAG(check)},
         {OPT_AS, 0, 1, "--as", "NAME", "restore into a new group of this name", TEXT(as)},
         {OPT_NO_WAIT, 0, 0, "--no-wait", "", "return once the request is accepted, without its outcome", FLAG(no_wait)},

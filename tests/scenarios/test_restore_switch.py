@@ -2,11 +2,10 @@
 
 import pathlib
 import re
-
-import pytest
+import shutil
 
 from backups import WAIT_S, assert_everywhere, init, listing, refused, restore, start_job, wait_job
-from lab import MYSQL, wait_for
+from lab import wait_for
 from scenario import ENGINES, NO_BACKUPS, scenario
 from verification import shell
 
@@ -19,6 +18,13 @@ def back_up(group):
     init(group, "log_interval=1h")
     assert group.write(2)
     return "--backup", listing(group)["backups"][-1]["name"]
+
+
+def remove_old_data(group):
+    """Only the repository is left for an undo."""
+    for host in group.data_hosts:
+        for entry in pathlib.Path(group.data_dir(host) + ".set-aside").glob("*-data"):
+            shutil.rmtree(entry)
 
 
 def before_next_promotion(group, host, command):
@@ -79,17 +85,17 @@ def test_a_host_that_dies_during_the_switch_is_not_needed(group):
 
 
 @scenario(**ROW)
-def test_a_restore_on_the_node_of_a_replica_can_be_undone(group, request):
+def test_a_restore_on_the_node_of_a_replica_can_be_undone(group):
     restore(group, [1], group.replicas[0], *back_up(group))
     assert group.primary() == group.replicas[0]
-    if group.is_mysql:
-        request.applymarker(pytest.mark.xfail(strict=True, raises=RuntimeError, reason="a replica's logs are not known to have every commit"))
+    remove_old_data(group)
     restore(group, [1, 2], "--undo")
 
 
-@scenario(**{**ROW, "empty": {tuple(set(ENGINES) - set(MYSQL)): "the undo is not refused"}})
+@scenario(**{**ROW, "layouts": ("three",)})  # neither of two replicas has to confirm every commit
 def test_a_refused_undo_changes_nothing_and_names_a_time_that_works(group):
     restore(group, [1], group.replicas[0], *back_up(group))
+    remove_old_data(group)
     refusal = shell(group, "-y", "group", "restore", "main", "--undo", check=False).stderr
     assert group.values() == [1]
     restore(group, [1, 2], "--time", re.search(r"has the replaced data only up to (\S+Z)", refusal)[1])

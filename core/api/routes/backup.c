@@ -164,7 +164,7 @@ static int check_choice(const json_t *body, bool is_cancel, struct err *e)
 	if (json_object_get(body, "group") != NULL && ctl_find_group(leader_view(), object_text(body, "group")) == NULL)
 		return err_set(e, ERR_NOTFOUND, "group \"%.40s\" does not exist", object_text(body, "group"));
 	for (size_t i = 1; is_cancel && repo_subject_at(i) != NULL; i++)
-		if (repo_is_running(repo_subject_at(i), REPO_UPGRADE))
+		if (job_is_running(&repo_subject_at(i)->state.job))
 			return ERR_OK;
 	return repo_require(e);
 }
@@ -247,7 +247,7 @@ void api_group_restore(struct http_request *r, const struct group_record *g, con
 
 	/* Another attempt after `--as` has failed reads the same backups. */
 	str_copy(details.source, sizeof details.source, group_has_served(g) ? g->name : repo_last_source(s));
-	if (repo_require(&e) == ERR_OK)
+	if (repo_settings() == NULL || repo_require(&e) == ERR_OK)
 		details.target = backup_target_read_request(json_object_get(body, "target"), &e);
 	if (details.target == NULL || group_restore_check(repo_subject(details.source), details.target, &e) != ERR_OK ||
 	    check_in_place(g, body, node, &e) != ERR_OK)

@@ -1,6 +1,6 @@
 /* A group's restorable ranges, on a scale that ends now. */
 import { el } from '/ui/dom.js';
-import { t, time } from '/ui/text.js';
+import { duration, t, time, word } from '/ui/text.js';
 
 const SHOWN = 4;
 
@@ -9,13 +9,29 @@ function rangeRow({ from, to }, start, whole) {
   return el('div', {}, el('div', { class: 'track' }, el('div', { style })), el('p', { class: 'faint' }, t('restorable', { from: time(from), to: time(to) })));
 }
 
-/* backup: the group's member of that name; undefined before `backup init`. */
+const nameOf = job => t(job.check ? 'job:check' : `job:${job.kind}`);
+
+function progressOf({ node, phase, bytes, total_bytes }) {
+  const percent = total_bytes > 0 ? `${Math.min(100, Math.floor(100 * bytes / total_bytes))}%` : null;
+  return [node, word(phase, 'phase:'), percent].filter(Boolean).join(' ');
+}
+
+/* A running upgrade, or its check. */
+export function upgrade(job) {
+  if (job?.kind !== 'upgrade') return null;
+  const lines = (job.nodes?.length ? job.nodes : [job]).map(progressOf);
+  if (job.outage_ms && job.phase === 'upgrading') lines.push(t('outageEstimate', { time: duration(job.outage_ms) }));
+  return el('section', { class: 'upgrade' }, el('h3', {}, `${nameOf(job)}: PostgreSQL ${job.to}`), el('p', { class: 'faint' }, lines.join(' · ')));
+}
+
+/* backup: the group's member of that name; before `backup init`, undefined unless a job runs. */
 export function backups(backup, now_ms) {
-  if (!backup) return null;
+  const isUpgrading = backup?.running?.kind === 'upgrade';
+  if (!backup || (isUpgrading && !backup.listed)) return null;
   const ranges = backup.ranges.slice(-SHOWN), start = Math.min(...ranges.map(r => r.from)), lines = [];
   const whole = Math.max(start + 1, now_ms, ...ranges.map(r => r.to)) - start;
   if (backup.listed && ranges.length === 0) lines.push(t('noBackup'));
-  if (backup.running) lines.push(`${t(`job:${backup.running.kind}`)}: ${t('running')}`);
-  for (const job of Object.values(backup.last)) lines.push(`${t(`job:${job.kind}`)} ${time(job.ended_at)}: ${t(`job:${job.result}`)}`);
+  if (backup.running && !isUpgrading) lines.push(`${t(`job:${backup.running.kind}`)}: ${t('running')}`);
+  for (const job of Object.values(backup.last)) lines.push(`${nameOf(job)} ${time(job.ended_at)}: ${t(`job:${job.result}`)}`);
   return el('section', { class: 'backups' }, el('h3', {}, t('backups')), ranges.map(r => rangeRow(r, start, whole)), el('p', { class: 'faint' }, lines.join(' · ')));
 }

@@ -1,7 +1,7 @@
 /* The status page: asks the API again and again, and shows what it said. */
 import { begin, menu } from '/ui/actions.js';
 import { ask, token } from '/ui/api.js';
-import { backups } from '/ui/backups.js';
+import { backups, upgrade } from '/ui/backups.js';
 import { el, icon, patch } from '/ui/dom.js';
 import { alertList, eventList, nodeTable, tiles } from '/ui/panels.js';
 import { age, t, word, message, time, languageName, otherLanguage } from '/ui/text.js';
@@ -102,7 +102,8 @@ function groupCard(group, width) {
       activity ? el('span', { class: 'pill busy' }, activity) : null,
       el('span', { class: 'faint' }, facts.join(' · ')), menu(me, 'group', group)),
     group.reason ? el('p', { class: 'reason' }, message(group.reason, group)) : null,
-    topology(group, status.vips, width), verification(group.verify), backups(group.backup, Date.now()), timeline(operations[group.name], Date.now()));
+    topology(group, status.vips, width), upgrade(group.backup?.running), verification(group.verify),
+    backups(group.backup, Date.now()), timeline(operations[group.name], Date.now()));
 }
 
 function content() {

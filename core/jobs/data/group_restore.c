@@ -1,6 +1,7 @@
 #include "core/jobs/data/group_restore.h"
 
 #include "core/base/clock.h"
+#include "core/jobs/data/kept_data.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
 #include "core/jobs/data/repo_ticket.h"
@@ -40,12 +41,23 @@ static int find_history(const struct repo_subject *s, int64_t at, int64_t *ret, 
 	return rc;
 }
 
+static int check_without_backups(const struct repo_subject *s, const struct backup_target *target, struct err *e)
+{
+	if (kept_data_of(s, target) != NULL)
+		return ERR_OK;
+	if (kept_data_of(s, &(struct backup_target){.is_undo = true}) != NULL)
+		return err_set(e, ERR_REFUSED, "backups are not set up, so only --undo is possible");
+	return err_set(e, ERR_REFUSED, "backups are not set up: run `mha-shell backup init REPOSITORY`");
+}
+
 int group_restore_check(const struct repo_subject *source, const struct backup_target *target, struct err *e)
 {
 	const struct backup_range *range = repo_logs_range(source);
 	int64_t history;
 	char text[32];
 
+	if (source->context->settings.mode == REPO_NOT_SET_UP)
+		return check_without_backups(source, target, e);
 	if (repo_require_upgrade(source->context, e) != ERR_OK)
 		return ERR_REFUSED;
 	if (target->is_undo && source->state.undo == REPO_NO_HISTORY)
@@ -108,12 +120,16 @@ static int resolve_latest(struct repo_subject *s, const struct repo_subject *sou
 	return ERR_OK;
 }
 
+static struct backup_target end_of_history(int64_t history)
+{
+	return (struct backup_target){.is_final = true, .has_history = true, .history = history};
+}
+
 /* *ret is the target for the worker; it borrows from the subjects. */
 static int resolve(struct repo_subject *s, const struct repo_subject *source, struct backup_target *ret, struct err *e)
 {
-	const struct backup_target *origin = source->state.origin;
-	const struct group_record *g = repo_group(source);
-
+	if (s->context->settings.mode == REPO_NOT_SET_UP)
+		return err_set(e, ERR_REFUSED, "backups are not set up");
 	*ret = *s->state.details.target;
 	if (backup_target_is_latest(ret))
 		return resolve_latest(s, source, ret, e);
@@ -123,12 +139,8 @@ static int resolve(struct repo_subject *s, const struct repo_subject *source, st
 		return ERR_REFUSED;
 	}
 	ret->has_history = ret->has_time;
-	if (!ret->is_undo)
-		return ERR_OK;
-	if (g != NULL && !group_has_served(g) && origin != NULL && origin->is_final)
-		*ret = *origin; /* an undo that did not come up is repeated, not undone */
-	else
-		*ret = (struct backup_target){.is_final = true, .has_history = true, .history = source->state.undo};
+	if (ret->is_undo)
+		*ret = end_of_history(kept_data_undo_history(source));
 	return ERR_OK;
 }
 
@@ -161,6 +173,36 @@ enum step_outcome group_restore_choose(void *owner, struct err *e)
 	return outcome;
 }
 
+static enum step_outcome choose_source(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct restore_job *r = &s->state.restore;
+
+	if (s->state.job.is_first_call || r->copy == 0) {
+		r->node = kept_data_choose(s);
+		r->origin = r->node != NODE_NONE ? COPY_KEPT : COPY_RESTORED;
+		s->state.details.kept_on[0] = '\0';
+	}
+	return group_restore_choose(s, e);
+}
+
+/* A return to kept data ships logs only so that the present data stays restorable. */
+static enum step_outcome ship(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (!kept_data_needs_repository(s) && !(repo_is_on(s->context) && repo_logs_is_serving(s)))
+		return STEP_DONE;
+	return repo_steps_try_to_ship(s, e);
+}
+
+static enum step_outcome list(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	return s->run.task != NULL || kept_data_needs_repository(s) ? repo_steps_list(s, e) : STEP_DONE;
+}
+
 /* An undo skips data that never served, and the result of a restore that this one only repeats. */
 static int64_t next_undo(const struct repo_subject *s, const struct group_record *g, const struct backup_target *target)
 {
@@ -172,14 +214,12 @@ static int64_t next_undo(const struct repo_subject *s, const struct group_record
 	return (int64_t)g->history;
 }
 
-/* Whether the node's own logs will end with the last acknowledged commit, as an undo promises. A replica of MariaDB or MySQL
- * logs only what it has applied. */
+/* Whether the node's own logs will end with the last acknowledged commit, as an undo promises. */
 static bool has_last_logs(const struct group_record *g, int node)
 {
 	if (node == g->primary)
 		return true;
-	return g->is_sync && (g->sync_set & node_bit(node)) != 0 && node_set_count(g->sync_set) <= MAX(g->sync_need, 1) &&
-	       !config_counts_transactions(g->engine);
+	return g->is_sync && (g->sync_set & node_bit(node)) != 0 && node_set_count(g->sync_set) <= MAX(g->sync_need, 1);
 }
 
 /* Without a primary, each node ships the logs on its disk that continue the repository's. Those that are known to be in the
@@ -197,7 +237,7 @@ static enum step_outcome salvage_logs(void *owner, struct err *e)
 	if (source->shipping.salvage != 0 && g != NULL && source->shipping.error.code == ERR_OK)
 		s->restore.has_all_logs |= has_last_logs(g, __builtin_ctz(source->shipping.salvage));
 	source->shipping.salvage = 0;
-	if (g == NULL || nodes == 0 || !group_has_served(g) || repo_logs_can_answer(source))
+	if (g == NULL || nodes == 0 || !group_has_served(g) || repo_logs_can_answer(source) || !kept_data_needs_repository(s))
 		return STEP_DONE;
 	if ((nodes & node_bit(g->primary)) != 0)
 		nodes = node_bit(g->primary);
@@ -222,19 +262,21 @@ static enum step_outcome follow_staging(struct repo_subject *s, struct err *e)
 	enum step_outcome outcome = repo_steps_follow(s, e);
 	const struct backup_answer *answer = repo_run_answer(&s->run);
 
-	repo_worker_store(s);
+	if (s->state.restore.origin != COPY_KEPT) /* another controller would have to ask the nodes again */
+		repo_worker_store(s);
 	json_decref(s->restore.settings);
 	s->restore.settings = json_incref(answer->settings);
 	/* The worker has resolved "latest" to an earlier restore's target. */
 	if (repo_source(s) == s && answer->origin != NULL)
 		backup_target_set(&s->state.staged_target, answer->origin);
-	return outcome;
+	return kept_data_conclude(s, outcome, e);
 }
 
 static enum step_outcome stage(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner, *source = repo_source(s);
 	const struct group_record *g = repo_group(s);
+	bool is_kept = s->state.restore.origin == COPY_KEPT;
 	struct backup_order *order;
 	struct backup_target target;
 
@@ -243,25 +285,31 @@ static enum step_outcome stage(void *owner, struct err *e)
 		return follow_staging(s, e);
 	if (job_is_running(&source->chore))
 		job_end(&source->chore, JOB_CANCELLED, "", s->context->time);
-	if (resolve(s, source, &target, e) != ERR_OK)
-		return STEP_FAILED;
+	if (kept_data_choose(s) != (is_kept ? s->state.restore.node : NODE_NONE)) {
+		(void)err_set(e, ERR_REFUSED, "a node went offline or came back");
+		return STEP_RETRY;
+	}
+	if (is_kept)
+		target = end_of_history(s->restore.kept.history);
+	else if (resolve(s, source, &target, e) != ERR_OK)
+		return kept_data_conclude(s, STEP_FAILED, e);
 	if (s->state.details.target->base != NULL)
 		target.base = s->state.details.target->base;
 	s->restore.staged_position = position_hash(s);
 	s->restore.is_without_primary = !repo_logs_is_serving(s);
 	s->state.staged_undo = next_undo(s, g, &target);
 	backup_target_set(&s->state.staged_target, source == s ? &target : NULL);
-	order = repo_steps_order(s, BACKUP_OP_RESTORE);
+	order = is_kept ? kept_data_order(s) : repo_steps_order(s, BACKUP_OP_RESTORE);
 	backup_target_set(&order->target, &target);
 	order->copy_id = s->state.restore.copy;
 	order->is_copy = source != s || group_awaits_restore(g);
-	if (!repo_is_on(s->context) && source == s && group_has_served(g))
-		repo_steps_warn(s, "backups are off, so --undo is not possible, and commits since they stopped are only in the "
-		                   "data that was set aside");
-	else if (source == s && has_last_logs(g, s->state.restore.node))
+	if (!repo_is_on(s->context) && source == s && group_has_served(g) && !is_kept)
+		repo_steps_warn(s, "backups are off, so commits since they stopped are only in the data that was set aside");
+	if (repo_is_on(s->context) && source == s && has_last_logs(g, s->state.restore.node))
 		backup_cursor_set(&order->cursor, repo_summary(s)->cursor);
-	else if (source == s && group_has_served(g))
-		repo_steps_warn(s, "--undo is not possible, because this node may lack the last commits of the replaced data");
+	else if (source == s && group_has_served(g) && s->context->schema < KEPT_DATA_SCHEMA)
+		repo_steps_warn(s, "--undo is not possible, because the repository will lack the last commits of the replaced "
+		                   "data");
 	repo_steps_start(s, order, node_bit(s->state.restore.node));
 	return STEP_WAITING;
 }
@@ -294,6 +342,7 @@ enum step_outcome group_restore_switch(void *owner, struct err *e)
 
 	if (state->restore.is_switched && !state->details.is_switched) {
 		state->details.is_switched = true;
+		kept_data_record(s);
 		state->undo = state->staged_undo;
 		backup_target_set(&state->origin, state->staged_target);
 		state->origin_at = repo_wall_ms(s);
@@ -321,15 +370,16 @@ const struct job_step group_restore_steps[] = {
         {await_upgrade, "waiting", 0, 0},
         {repo_steps_await_quiet, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
         {copy_config, "preparing", REPO_WAIT_MS, 0},
-        {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {kept_data_find, "preparing", REPO_WAIT_MS, STEP_OPTIONAL},
+        {ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
         {salvage_logs, "shipping", 0, 0},
-        {repo_steps_list, "listing", 0, 0},
+        {list, "listing", 0, 0},
         {repo_steps_protect, "copying", 0, STEP_OPTIONAL},
         {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
-        {group_restore_choose, "preparing", REPO_WAIT_MS, 0},
+        {choose_source, "preparing", REPO_WAIT_MS, 0},
         {stage, "restoring", 0, 0},
         {extend_config, "restoring", REPO_WAIT_MS, 0},
-        {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
         {store_copy, "switching", JOB_SAVE_MS, 0},
         {group_restore_switch, "switching", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
         {await_first_logs, "switching", REPO_WAIT_MS, STEP_OPTIONAL},

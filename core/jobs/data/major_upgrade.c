@@ -49,9 +49,44 @@ static enum step_outcome await_group(void *owner, struct err *e)
 	struct repo_subject *s = owner;
 
 	s->state.restore.wanted_node = repo_group(s)->primary;
+	s->state.restore.origin = COPY_UPGRADED;
 	if (major_upgrade_check(s, s->state.details.major, e) != ERR_OK || check_servers(s, e) != ERR_OK)
 		return STEP_WAITING;
 	return STEP_DONE;
+}
+
+/* A finding that several nodes share appears once, and without a name if the primary's node is among them. */
+static void add_findings(const struct repo_subject *s, int node, struct buf *all)
+{
+	const char *at = s->run.answers[node] != NULL ? s->run.answers[node]->warning : "";
+
+	while (*at != '\0') {
+		const char *end = strstr(at, "; ");
+		size_t len = end != NULL ? (size_t)(end - at) : strlen(at);
+
+		if (all->len == 0 || memmem(all->data, all->len, at, len) == NULL) {
+			buf_puts(all, all->len > 0 ? "; " : "");
+			if (node != repo_group(s)->primary)
+				buf_printf(all, "node %s: ", repo_node_name(s->context, node));
+			buf_add(all, at, len);
+		}
+		at = end != NULL ? end + strlen("; ") : "";
+	}
+}
+
+static void take_results(struct repo_subject *s)
+{
+	int primary = repo_group(s)->primary;
+	struct buf findings = {0};
+
+	s->state.details.outage_ms = s->run.answers[primary]->outage_ms;
+	s->state.details.needed_bytes = s->run.answers[primary]->needed_bytes;
+	add_findings(s, primary, &findings);
+	for (int node = 0; node < MAX_NODES; node++)
+		add_findings(s, node, &findings);
+	if (findings.len > 0)
+		repo_steps_warn(s, findings.data);
+	buf_done(&findings);
 }
 
 /* Except in a check, the primary's node also stages the new database. */
@@ -60,7 +95,6 @@ static enum step_outcome check_nodes(void *owner, struct err *e)
 	struct repo_subject *s = owner;
 	const struct group_record *g = repo_group(s);
 	enum step_outcome outcome;
-	const struct backup_answer *answer;
 
 	if (s->run.task == NULL) {
 		struct backup_order *order = repo_steps_order(s, BACKUP_OP_UPGRADE);
@@ -74,9 +108,8 @@ static enum step_outcome check_nodes(void *owner, struct err *e)
 	}
 	outcome = repo_run_poll(&s->run, e);
 	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
-	answer = s->run.answers[g->primary];
-	if (outcome == STEP_DONE && answer != NULL && answer->warning[0] != '\0')
-		repo_steps_warn(s, answer->warning);
+	if (outcome == STEP_DONE)
+		take_results(s);
 	return outcome;
 }
 
@@ -111,9 +144,25 @@ static enum step_outcome analyze(void *owner, struct err *e)
 	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
 	if (outcome == STEP_WAITING || outcome == STEP_DONE)
 		return outcome;
-	(void)err_wrap(e, "run `vacuumdb --all --analyze-only`, because statistics are missing");
+	if (outcome == STEP_RETRY) /* a worker's own error says what to run */
+		(void)err_wrap(e, "run ANALYZE in each database, because statistics are missing");
+	else
+		(void)err_wrap(e, "statistics are missing");
 	repo_steps_warn(s, e->text);
 	return STEP_DONE;
+}
+
+/* Promise 5: the new primary may have been lost since the switch. */
+static enum step_outcome confirm_serving(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	const char *reason = repo_group(s)->reason;
+
+	if (repo_logs_is_serving(s) && repo_primary(s)->is_leased && repo_primary(s)->is_accepting)
+		return STEP_DONE;
+	(void)err_set(e, ERR_REFUSED, "the data was upgraded, but the group is not serving: %s",
+	              reason[0] != '\0' ? reason : "see `cluster status`");
+	return s->state.job.now_ms - s->state.job.step_ms < SETTLE_MS ? STEP_WAITING : STEP_FAILED;
 }
 
 const struct job_step major_upgrade_check_steps[] = {
@@ -130,5 +179,6 @@ const struct job_step major_upgrade_steps[] = {
         {store_copy, "upgrading", JOB_SAVE_MS, 0},
         {group_restore_switch, "upgrading", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
         {analyze, "analyzing", 0, STEP_OPTIONAL},
+        {confirm_serving, "waiting", REPO_WAIT_MS, 0},
         {0},
 };

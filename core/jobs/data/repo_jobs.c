@@ -245,6 +245,12 @@ bool repo_jobs_is_switch_failing(const struct repo_subject *s)
 	return s->state.details.is_switched && (r == NULL || r->error[0] != '\0');
 }
 
+/* A backup or a drill would only wait for a lost primary. */
+static bool yields_to_restore(const struct repo_subject *s)
+{
+	return repo_jobs_is_switch_failing(s) || (!s->is_store && !repo_jobs_replaces_data(s) && repo_primary(s) == NULL);
+}
+
 int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct err *e)
 {
 	const struct job *j = &s->state.job;
@@ -254,7 +260,7 @@ int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct er
 		return err_set(e, ERR_REFUSED, "backups are turned off: run `mha-shell backup init` to turn them on");
 	if (repo_check_group(repo_group(s), e) != ERR_OK)
 		return ERR_REFUSED;
-	if (!job_is_running(j) || j->record.is_scheduled || (kind == REPO_RESTORE && repo_jobs_is_switch_failing(s)))
+	if (!job_is_running(j) || j->record.is_scheduled || (kind == REPO_RESTORE && yields_to_restore(s)))
 		return ERR_OK;
 	if (repo_jobs_check_cancel(s, e) != ERR_OK)
 		return ERR_REFUSED;
@@ -271,9 +277,11 @@ int64_t repo_jobs_add(struct repo_subject *s, const struct repo_details *details
 		job_end(&s->chore, JOB_CANCELLED, "", now);
 	if (job_is_running(&state->job) && state->job.record.is_scheduled)
 		job_end(&state->job, JOB_SKIPPED, "", now);
+	if (job_is_running(&state->job) && !repo_jobs_replaces_data(s))
+		job_end(&state->job, JOB_CANCELLED, "the primary is lost, and a restore has begun", now);
 	if (job_is_running(&state->job)) {
 		assert(state->details.is_switched);
-		job_end(&state->job, JOB_FAILED, "the restored data is not being served, and another restore replaces it", now);
+		job_end(&state->job, JOB_FAILED, "the new data is not being served, and a restore replaces it", now);
 	}
 	assert(s->run.task == NULL);
 	assert((details->target != NULL) == (details->kind == REPO_RESTORE || details->kind == REPO_EXPORT));

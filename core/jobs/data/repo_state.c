@@ -19,23 +19,30 @@ static const struct field record_fields[] = {
 
 #define RECORD struct repo_details
 static const struct field details_fields[] = {
-        {FIELD("attempts", attempts, UINT)},       {FIELD("source", source, STRING)},
-        {FIELD("backup", backup, TEXT)},           {FIELD("reached_at", reached_at, UINT)},
-        {FIELD("commit_at", commit_at, UINT)},     {FIELD("restore_ms", restore_ms, UINT)},
-        {FIELD("check_ms", check_ms, UINT)},       {FIELD("to", major, UINT)},
-        {FIELD("check", is_check, BOOL)},          {FIELD("no_space", has_no_space, BOOL)},
-        {FIELD("switched", is_switched, BOOL)},    {FIELD("earlier_error", earlier_error, TEXT)},
-        {FIELD("undo_backup", undo_backup, TEXT)}, {0},
+        {FIELD("attempts", attempts, UINT)},
+        {FIELD("source", source, STRING)},
+        {FIELD("backup", backup, TEXT)},
+        {FIELD("reached_at", reached_at, UINT)},
+        {FIELD("commit_at", commit_at, UINT)},
+        {FIELD("restore_ms", restore_ms, UINT)},
+        {FIELD("check_ms", check_ms, UINT)},
+        {FIELD("to", major, UINT)},
+        {FIELD("check", is_check, BOOL)},
+        {FIELD("outage_ms", outage_ms, UINT)},
+        {FIELD("needed_bytes", needed_bytes, UINT)},
+        {FIELD("kept_on", kept_on, STRING)},
+        {FIELD("no_space", has_no_space, BOOL)},
+        {FIELD("switched", is_switched, BOOL)},
+        {FIELD("earlier_error", earlier_error, TEXT)},
+        {FIELD("undo_backup", undo_backup, TEXT)},
+        {0},
 };
 #undef RECORD
 
 #define RECORD struct restore_job
 static const struct field restore_fields[] = {
-        {FIELD("wanted_node", wanted_node, NODE)},
-        {FIELD("node", node, NODE)},
-        {FIELD("copy", copy, UINT)},
-        {FIELD("staged", is_staged, BOOL)},
-        {0},
+        {FIELD("wanted_node", wanted_node, NODE)}, {FIELD("node", node, NODE)},        {FIELD("copy", copy, UINT)},
+        {FIELD("origin", origin, UINT)},           {FIELD("staged", is_staged, BOOL)}, {0},
 };
 #undef RECORD
 
@@ -53,6 +60,18 @@ static const struct field worker_fields[] = {
 };
 #undef RECORD
 
+#define RECORD struct replaced_data
+static const struct field replaced_fields[] = {
+        {FIELD("history", history, INT)},
+        {FIELD("epoch", end.epoch, UINT)},
+        {FIELD("timeline", end.log.timeline, UINT)},
+        {FIELD("position", end.log.position, UINT)},
+        {FIELD("primary", end.primary, KNOWN_SET)},
+        {FIELD("upgraded", was_upgraded, BOOL)},
+        {0},
+};
+#undef RECORD
+
 #define RECORD struct repo_state
 static const struct field state_fields[] = {
         {FIELD("token", token, STRING)},
@@ -63,6 +82,8 @@ static const struct field state_fields[] = {
         {FIELD("calendar_at", calendar.at, UINT)},
         {FIELD("calendar_doubt_ms", calendar.doubt_ms, UINT)},
         {FIELD("origin_at", origin_at, UINT)},
+        {FIELD("replaced", replaced, STRUCT), .fields = replaced_fields},
+        {FIELD("replaced_before", replaced_before, STRUCT), .fields = replaced_fields},
         {FIELD("staged_nodes", staged, KNOWN_SET)},
         {0},
 };

@@ -24,6 +24,8 @@ struct repo_details {
 	int64_t attempts; /* restore of the store: under all controllers */
 	unsigned major;   /* upgrade: the new version */
 	bool is_check;    /* upgrade: it ends after the checks */
+	int64_t outage_ms, needed_bytes; /* upgrade: the estimates of the primary's node */
+	char kept_on[NAME_SIZE];         /* restore: the node whose old data it has used instead of a backup */
 	bool has_no_space;
 	bool is_switched;        /* restore: "undo" and "origin" describe it */
 	char earlier_error[512]; /* cancelled or skipped: the failure that still stands */
@@ -46,6 +48,13 @@ struct repo_worker {
 	uint64_t epoch, staged_position; /* of struct repo_attempt and struct repo_restore */
 };
 
+/* Data that a restore or an upgrade has replaced, and that nodes may still have (kept_data.h). */
+struct replaced_data {
+	int64_t history;
+	struct data_end end;
+	bool was_upgraded;
+};
+
 struct repo_state {
 	char token[40];            /* of the settings that the repository was initialized with */
 	int64_t id;                /* of the newest job */
@@ -62,6 +71,8 @@ struct repo_state {
 	int64_t undo;                 /* the history that --undo restores */
 	struct backup_target *origin; /* the target that the present data was restored to, and when; owned */
 	int64_t origin_at;
+	/* The data of `undo`, and of its previous value. */
+	struct replaced_data replaced, replaced_before;
 	int64_t staged_undo;                 /* the values of undo and origin after the running restore */
 	struct backup_target *staged_target; /* owned */
 	char undo_backup[64];                /* of the store's last restore that has committed */

@@ -73,7 +73,20 @@ struct repo_drill {
 	unsigned failures; /* in a row, with those of new backups */
 };
 
+/* kept_data.c: what the nodes have of the replaced data that a restore may return to. */
+struct repo_kept {
+	int64_t history;
+	node_set holders;
+	node_set with_shipped_logs; /* their data has everything that the repository has */
+	struct log_position ends[MAX_NODES];
+	/* From the job's earlier attempts. */
+	node_set failed;
+	struct err error; /* of the first of these */
+	bool has_repository_failed;
+};
+
 struct repo_restore {
+	struct repo_kept kept;
 	node_set salvaged;        /* the nodes that were asked for their logs */
 	bool has_all_logs;        /* one of them had every acknowledged commit */
 	bool is_without_primary;  /* when the target was resolved */

@@ -48,6 +48,17 @@ int restore_job_find_node(const struct ctl *c, const char *group, int wanted_nod
 	return best;
 }
 
+node_set restore_job_permitted_nodes(const struct restore_job *r, const struct ctl *c, int64_t now_ms)
+{
+	const struct group_record *g = ctl_find_group(c, r->group);
+	node_set nodes = node_bit(restore_job_find_node(c, r->group, r->wanted_node, now_ms, NULL));
+
+	for (int node = 0; node < MAX_NODES && r->wanted_node == NODE_NONE; node++)
+		if (is_eligible(c, g, node, now_ms))
+			nodes |= node_bit(node);
+	return nodes;
+}
+
 enum step_outcome restore_job_check(const struct restore_job *r, const struct job *j, const struct ctl *c, struct err *e)
 {
 	const struct group_record *g = ctl_find_group(c, r->group);
@@ -60,7 +71,7 @@ enum step_outcome restore_job_check(const struct restore_job *r, const struct jo
 		return STEP_FAILED;
 	if (r->copy == 0 || report_of(c, g, r->node, j->now_ms) != NULL)
 		return STEP_DONE;
-	(void)err_set(e, ERR_UNREACHABLE, "the node with the restored copy went offline");
+	(void)err_set(e, ERR_UNREACHABLE, "the node with the staged copy went offline");
 	return STEP_RETRY;
 }
 
@@ -78,7 +89,8 @@ enum step_outcome restore_job_choose(struct restore_job *r, struct job *j, const
 		(void)err_set(e, ERR_REFUSED, "the group has not returned from the previous restore");
 		return STEP_WAITING;
 	}
-	r->node = restore_job_find_node(c, r->group, r->wanted_node, j->now_ms, e);
+	if (r->origin != COPY_KEPT)
+		r->node = restore_job_find_node(c, r->group, r->wanted_node, j->now_ms, e);
 	if (r->node != NODE_NONE) {
 		r->copy = ctl_new_copy_id(c, r->group);
 		job_mark_unsaved(j->saving);
@@ -114,7 +126,7 @@ static void watch_switch(struct restore_job *r, struct job *j, const struct ctl 
 
 enum step_outcome restore_job_switch(struct restore_job *r, struct job *j, struct ctl *c, struct err *e)
 {
-	const struct goal goal = {.kind = GOAL_RESTORE, .node = r->node, .copy = r->copy};
+	const struct goal goal = {.kind = GOAL_RESTORE, .node = r->node, .copy = r->copy, .origin = r->origin};
 	const struct group_record *g = ctl_find_group(c, r->group);
 	enum goal_outcome outcome;
 
@@ -135,7 +147,8 @@ enum step_outcome restore_job_switch(struct restore_job *r, struct job *j, struc
 	if (outcome == GOAL_REACHED)
 		return STEP_DONE;
 	if (r->is_switched)
-		(void)err_wrap(e, "the restored data has replaced the old data, but is not being served");
+		(void)err_wrap(e, "the %s data has replaced the old data, but is not being served",
+		               r->origin == COPY_UPGRADED ? "upgraded" : "restored");
 	else
 		(void)err_wrap(e, "the group keeps its old data");
 	return STEP_FAILED;

@@ -19,6 +19,7 @@ struct restore_job {
 	char group[NAME_SIZE];
 	int wanted_node; /* NODE_NONE: any */
 	int node;
+	enum copy_origin origin; /* with COPY_KEPT, the owner sets `node` before restore_job_choose */
 	uint64_t copy;    /* 0: no node is chosen, or an earlier release has switched */
 	bool is_staged;   /* the controller may have been asked to switch to the copy */
 	bool is_switched; /* the copy has become the group's data */
@@ -27,6 +28,10 @@ struct restore_job {
 
 /* The wanted node; else the primary's if it is online; else one that a failover could choose. NODE_NONE sets e. */
 int restore_job_find_node(const struct ctl *c, const char *group, int wanted_node, int64_t now_ms, struct err *e);
+
+/* The online nodes that may become the primary: the wanted one, or else the primary's and those that a failover could choose.
+ */
+node_set restore_job_permitted_nodes(const struct restore_job *r, const struct ctl *c, int64_t now_ms);
 
 enum step_outcome restore_job_check(const struct restore_job *r, const struct job *j, const struct ctl *c, struct err *e);
 enum step_outcome restore_job_choose(struct restore_job *r, struct job *j, const struct ctl *c, struct err *e);

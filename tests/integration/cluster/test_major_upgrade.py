@@ -3,6 +3,8 @@
 import concurrent.futures
 import contextlib
 import pathlib
+import re
+import subprocess
 
 import pytest
 
@@ -154,8 +156,8 @@ def test_a_table_that_cannot_be_analyzed_does_not_stop_the_others(tmp_path):
 
 
 # The command line at which each step is held.
-STEPS = {"check": "pg_upgrade*--check*", "convert": "pg_upgrade*--link*", "install": "postgres?--single*", "trial": "postgres*--fsync=on*",
-         "copy": "pg_basebackup*", "analyze": "vacuumdb*"}
+STEPS = {"check": "pg_upgrade*--check*", "convert": "pg_upgrade*--link*", "install": "postgres?--single*", "start": "postgres*--fsync=on*",
+         "copy": "pg_basebackup*|vacuumdb*", "analyze": "vacuumdb*"}
 WRAPPER = """#!/bin/sh
 case "{name} $*" in {pattern}) touch {gate}/held; until [ -e {gate}/open ]; do sleep 0.1; done; esac
 exec {program} "$@"
@@ -163,7 +165,7 @@ exec {program} "$@"
 
 
 @contextlib.contextmanager
-def held_upgrade(lab, step):
+def held_upgrade(lab, step, may_lose=False):
     """Yields while an upgrade of a group under load waits at the step. Its primary is not the leader."""
     gate = pathlib.Path(lab.dir, "gate")
     gate.mkdir()
@@ -183,6 +185,7 @@ def held_upgrade(lab, step):
         lab.wait_redundant()
     roles = {"leader": leader, "primary": lab.primary()}
     roles["other"], = set(lab.hosts) - set(roles.values())
+    lab.psql(lab.vip, "CREATE UNLOGGED TABLE unlogged AS SELECT 7")
     with lab.probe("load", targets=("postgresql",), interval_ms=50) as probe, concurrent.futures.ThreadPoolExecutor() as pool:
         probe.wait_writing()
         command = pool.submit(lab.shell, roles["other"], *UPGRADE, check=False, timeout=200)
@@ -196,24 +199,83 @@ def held_upgrade(lab, step):
         lab.wait_redundant()
         probe.wait_writing()
         probe.stop()
-        assert not probe.missing("postgresql", lab.vip)
+        assert may_lose or not probe.missing("postgresql", lab.vip)
 
 
 @pytest.mark.parametrize("victim", ["primary", "leader"])
 @pytest.mark.parametrize("step", STEPS)
 def test_a_host_is_lost(step, victim):
-    is_new = step in ("copy", "analyze") or (victim == "leader" and step != "check")
+    is_new = step in ("start", "copy", "analyze") or (victim == "leader" and step != "check")
+    is_awaited = step in ("start", "copy") and victim == "primary"  # which may have the only copy of the new version's commits
     with Lab() as lab, held_upgrade(lab, step) as (roles, probe, finish):
         if step == "analyze":
             lab.wait_redundant()
         lab.crash(roles[victim])
         done = finish()
-        assert (done.returncode == 0) == is_new, done
-        if (step, victim) != ("copy", "primary"):  # which has the only copy of the new version's commits
+        assert (done.returncode == 0) == (is_new and not is_awaited), done
+        if not is_awaited:
             probe.wait_writing()
         lab.start(roles[victim])
         lab.wait_redundant()
         assert lab.psql(lab.vip, VERSION) == ("17" if is_new else OLD)
+
+
+def test_an_upgrade_has_its_own_name():
+    with Lab() as lab, held_upgrade(lab, "convert") as (roles, _, finish):
+        wait_for("the report of the installation", lambda: "install" in lab.shell("n1", "cluster", "status").stdout)
+        status = lab.shell("n1", "cluster", "status").stdout
+        assert "postgresql, upgrading" in status and "in progress: upgrade (upgrading" in status
+        done = finish()
+        events = lab.shell("n1", "cluster", "events").stdout.split("upgrade requested")[1]
+        operations = lab.shell("n1", "group", "operations", "main").stdout
+        assert f"the upgrade is in progress on {roles['primary']}" in events and "upgrading" in operations
+        assert not re.search("restor|unusable|being created|first primary", status + events + done.stdout + done.stderr)
+        assert "restor" not in operations
+
+
+@pytest.mark.parametrize("step, target", [("start", "--undo"), ("copy", "--latest"), ("analyze", "--undo")])
+def test_a_replica_has_the_way_back_without_backups(step, target):
+    """At "analyze", the replicas have set their old data aside. The first of them lacks the end of its WAL."""
+    with Lab() as lab, held_upgrade(lab, step, may_lose=step != "start") as (roles, _, finish):
+        short, whole = sorted((roles["leader"], roles["other"]))
+        if step == "analyze":
+            lab.wait_redundant()
+        data, = pathlib.Path(lab.dir, short, "pg").glob("data.set-aside/*-data" if step == "analyze" else "data")
+        control = subprocess.check_output([PG_BIN + "/pg_controldata", data], text=True, env={"LC_ALL": "C"})
+        with open(data / "pg_wal" / re.search(r"REDO WAL file: *(\w+)", control)[1], "r+b") as wal:
+            wal.seek(int(re.search(r"REDO location: *\w+/(\w+)", control)[1], 16) % 2**24)
+            wal.write(bytes(64))
+        lab.crash(roles["primary"])
+        done = finish()
+        assert step == "analyze" or (done.returncode != 0 and "--undo" in done.stderr), done
+        said = " ".join(lab.shell(whole, "-y", "group", "restore", "main", target, timeout=200).stdout.split())
+        assert f"from the old data on {whole}" in said and "may lack" not in said and "damaged" not in said
+        lab.start(roles["primary"])
+        lab.wait_redundant()
+        assert (lab.primary(), lab.psql(lab.vip, VERSION)) == (whole, OLD)
+
+
+def test_an_undo_keeps_what_the_database_had(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = guide.hosts["n1"]
+        guide.follow("Create the cluster")
+        install_new(n1)
+        n1.run("install", "-d", "-o", "postgres", "/srv/far", "/srv/far/PG_9.6_other")
+        sql(n1, "CREATE TABLESPACE far LOCATION '/srv/far'")
+        sql(n1, "ALTER SYSTEM SET archive_command = 'true'")
+        sql(n1, "CREATE UNLOGGED TABLE u TABLESPACE far AS SELECT 7 v")
+        sql(n1, "CREATE SUBSCRIPTION feed CONNECTION 'host=/nowhere' PUBLICATION p WITH (connect = false); ALTER SUBSCRIPTION feed ENABLE")
+        n1.run("mha-shell", *UPGRADE)
+        sql(n1, "INSERT INTO u VALUES (8)")
+        n1.run("touch", "/srv/far/PG_9.6_other/newer")
+        assert "only --undo" in n1.call("mha-shell", "-y", "group", "restore", "main", "--latest").stderr
+        n1.run("mha-shell", "-y", "group", "restore", "main", "--undo")
+        assert sql(n1, VERSION + "; TABLE u; SELECT subenabled FROM pg_subscription") == [OLD, "7", "t"]
+        assert sql(n1, "SELECT setting FROM pg_file_settings WHERE name = 'archive_command' AND applied") == ["true"]
+        assert sql(n1, "SELECT pg_tablespace_location(oid) FROM pg_tablespace WHERE spcname = 'far'") == ["/srv/far"]
+        n1.run("test", "-e", "/srv/far/PG_9.6_other/newer")
+        n1.run("mha-shell", "-y", "group", "restore", "main", "--undo")
+        assert sql(n1, VERSION + "; TABLE u") == ["17", "7", "8"]
 
 
 def test_a_cancelled_upgrade_can_be_repeated():
@@ -221,6 +283,7 @@ def test_a_cancelled_upgrade_can_be_repeated():
         lab.shell("n1", "backup", "cancel", "main")
         probe.wait_writing()
         assert "cancelled" in finish().stderr and lab.psql(lab.vip, VERSION) == OLD
+        assert lab.psql(lab.vip, "TABLE unlogged") == "7"
         lab.wait_redundant()
         lab.shell("n1", *UPGRADE, timeout=200)
         assert lab.psql(lab.vip, VERSION) == "17"
