@@ -199,8 +199,12 @@ static enum step_outcome ship(void *owner, struct err *e)
 static enum step_outcome list(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
+	enum step_outcome outcome = STEP_DONE;
 
-	return s->run.task != NULL || kept_data_needs_repository(s) ? repo_steps_list(s, e) : STEP_DONE;
+	if (s->run.task != NULL || kept_data_needs_repository(s))
+		outcome = repo_steps_list(s, e);
+	/* Only the listing shows whether kept data is the latest state. */
+	return outcome == STEP_FAILED && s->state.details.target->is_undo ? kept_data_fall_back(s, e) : outcome;
 }
 
 /* An undo skips data that never served, and the result of a restore that this one only repeats. */
@@ -292,7 +296,7 @@ static enum step_outcome stage(void *owner, struct err *e)
 	if (is_kept)
 		target = end_of_history(s->restore.kept.history);
 	else if (resolve(s, source, &target, e) != ERR_OK)
-		return kept_data_conclude(s, STEP_FAILED, e);
+		return kept_data_fall_back(s, e);
 	if (s->state.details.target->base != NULL)
 		target.base = s->state.details.target->base;
 	s->restore.staged_position = position_hash(s);

@@ -206,7 +206,9 @@ bool kept_data_needs_repository(const struct repo_subject *s)
 
 	if (s->context->settings.mode == REPO_NOT_SET_UP)
 		return false;
-	return !s->state.details.target->is_undo || node == NODE_NONE || !is_complete(s, node);
+	if (!s->state.details.target->is_undo || node == NODE_NONE)
+		return true;
+	return !is_complete(s, node) && !s->restore.kept.has_repository_failed;
 }
 
 /* --- staging --- */
@@ -237,10 +239,19 @@ static void explain_failure(const struct repo_subject *s, struct err *e)
 	if (s->restore.kept.error.code != ERR_OK)
 		(void)err_set(e, cause.code, "%s; %s", s->restore.kept.error.text, cause.text);
 	else if (node != NODE_NONE)
-		(void)err_set(e, cause.code, "%s; to use the old data on %s%s, run `group restore %s %s --undo`", cause.text,
+		(void)err_set(e, cause.code, "%.300s; to use the old data on %s%s, run `group restore %s %s --undo`", cause.text,
 		              name, is_complete(s, node) ? "" : ", which may lack its last commits", s->name, name);
 	else if (s->state.details.target->is_undo && s->restore.kept.history != 0)
 		(void)err_set(e, cause.code, "no online node has the old data; %s", cause.text);
+}
+
+enum step_outcome kept_data_fall_back(struct repo_subject *s, struct err *e)
+{
+	s->restore.kept.has_repository_failed = true;
+	if (kept_data_choose(s) != NODE_NONE)
+		return STEP_RETRY;
+	explain_failure(s, e);
+	return STEP_FAILED;
 }
 
 enum step_outcome kept_data_conclude(struct repo_subject *s, enum step_outcome outcome, struct err *e)
@@ -259,17 +270,12 @@ enum step_outcome kept_data_conclude(struct repo_subject *s, enum step_outcome o
 		describe_result(s, node);
 	if (outcome != STEP_FAILED)
 		return outcome;
-	if (is_kept) {
-		if (k->failed == 0)
-			k->error = *e;
-		k->failed |= node_bit(node);
-		if (s->state.job.retries + 2 >= JOB_ATTEMPTS) /* the last attempt is for the repository */
-			k->failed |= k->holders;
-		return STEP_RETRY;
-	}
-	k->has_repository_failed = true;
-	if (kept_data_choose(s) != NODE_NONE)
-		return STEP_RETRY;
-	explain_failure(s, e);
-	return STEP_FAILED;
+	if (!is_kept)
+		return kept_data_fall_back(s, e);
+	if (k->failed == 0)
+		k->error = *e;
+	k->failed |= node_bit(node);
+	if (s->state.job.retries + 2 >= JOB_ATTEMPTS) /* the last attempt is for the repository */
+		k->failed |= k->holders;
+	return STEP_RETRY;
 }

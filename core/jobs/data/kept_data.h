@@ -25,5 +25,7 @@ struct backup_order *kept_data_order(struct repo_subject *s);
 
 /* Takes the outcome of staging from either source. A failure becomes STEP_RETRY if another source is left. */
 enum step_outcome kept_data_conclude(struct repo_subject *s, enum step_outcome outcome, struct err *e);
+/* The same for a failure of the repository before that. */
+enum step_outcome kept_data_fall_back(struct repo_subject *s, struct err *e);
 
 #endif
