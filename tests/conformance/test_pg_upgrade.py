@@ -82,8 +82,10 @@ def repeating(n, *statements):
 def test_a_subscription_continues_where_it_was_and_the_upgrade_takes_nothing_from_its_publisher(user, node):
     publisher, n = serving(node(1)), serving(node(2))
     query(publisher, TABLE, "INSERT INTO feed SELECT generate_series(1, 100), 0; CREATE PUBLICATION p FOR TABLE feed")
-    query(n, TABLE, f"CREATE SUBSCRIPTION s CONNECTION 'host=127.0.0.1 port={publisher.port} user=postgres' PUBLICATION p",
-          "CREATE SUBSCRIPTION \"it's off\" CONNECTION '' PUBLICATION p WITH (connect = false, slot_name = NONE)")
+    query(n, TABLE, f"CREATE SUBSCRIPTION s CONNECTION 'host=127.0.0.1 port={publisher.port} user=postgres' PUBLICATION p")
+    for i in range(10):  # with s, more than the default limit of version 18
+        query(n, f"CREATE SUBSCRIPTION \"it's off {i}\" CONNECTION '' PUBLICATION p WITH (connect = false, slot_name = NONE)",
+              "SELECT pg_replication_origin_advance('pg_' || max(oid), '0/1') FROM pg_subscription")
     wait_for("the first copy", lambda: query(n, "SELECT srsubstate FROM pg_subscription_rel") == "r")
     workers = query(n, WORKERS)
 
@@ -110,7 +112,7 @@ def test_a_subscription_continues_where_it_was_and_the_upgrade_takes_nothing_fro
     promote(n, COPY)
     wait_for("the new data to get the backlog", lambda: query(n, TOTALS) == f"101|{2 * BACKLOG}")
     assert query(n, "CREATE EXTENSION amcheck", "SELECT count(*) FROM verify_heapam('feed')") == "0"
-    assert query(n, "SELECT subname FROM pg_subscription WHERE NOT subenabled") == "it's off"
+    assert query(n, "SELECT subname FROM pg_subscription WHERE subenabled") == "s"
     assert query(n, WORKERS) == workers
 
 
@@ -162,9 +164,12 @@ def test_the_check_rehearses_the_schema_and_reports_what_is_not_kept(user, node)
     query(n, "CREATE ROLE joe; ALTER ROLE joe SET work_mem = '1MB'; UPDATE pg_db_role_setting SET setconfig = '{removed=secret}'"
              "WHERE setrole = 'joe'::regrole")
     assert repo.ask(**order(n, False))["error"].endswith('ALTER ROLE "joe": unrecognized configuration parameter "removed"')
-    query(n, "DROP ROLE joe", "SELECT pg_create_physical_replication_slot('by_hand')", 'CREATE TABLE t (v text COLLATE "de-x-icu" UNIQUE)',
-          "UPDATE pg_collation SET collversion = '1.0' WHERE collname IN ('de-x-icu', 'fr-x-icu')")
+    query(n, "DROP ROLE joe", "SELECT pg_create_physical_replication_slot('by_hand')")
+    has_icu = query(n, "UPDATE pg_collation SET collversion = '1.0' WHERE collname IN ('de-x-icu', 'fr-x-icu') RETURNING 1") != ""
+    if has_icu:
+        query(n, 'CREATE TABLE t (v text COLLATE "de-x-icu" UNIQUE)')
     answer = repo.run(**order(n, False))
-    assert answer["warning"].endswith('after the upgrade: "de-x-icu" in postgres; these replication slots are not kept: by_hand')
+    assert answer["warning"].endswith("these replication slots are not kept: by_hand")
+    assert ('after the upgrade: "de-x-icu" in postgres;' in answer["warning"]) == has_icu
     assert answer["outage_ms"] > 0 and answer["needed_bytes"] > int(query(n, "SELECT sum(pg_database_size(oid)) FROM pg_database"))
     assert not list(pathlib.Path(n.dir).rglob("mha.upgrade"))

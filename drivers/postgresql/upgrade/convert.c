@@ -89,6 +89,25 @@ static int prepare_old(const struct upgrade *u, const char *old, struct buf *sub
 	return upgrade_server_stop(&s, rc, e);
 }
 
+/* The settings of ALTER SYSTEM follow those that the preparation has added for the new version. */
+static int take_user_settings(const struct upgrade *u, struct err *e)
+{
+	char from[DRIVER_PATH_SIZE], to[PATH_MAX];
+	struct buf text = {0};
+	int rc;
+
+	buf_puts(&text, "");
+	rc = file_read_tail(backup_path(u->copy, "postgresql.auto.conf", to), INT32_MAX, &text, e);
+	if (rc == ERR_OK && file_exists(pg_data_path(u->ctx, "postgresql.auto.conf", from)))
+		rc = file_read_tail(from, INT32_MAX, &text, e);
+	if (rc == ERR_OK)
+		rc = file_write(to, text.data, text.len, e);
+	buf_done(&text);
+	if (rc != ERR_OK)
+		return rc;
+	return upgrade_copy_text(u->ctx->inst->data_dir, u->copy, "postgresql.conf", e);
+}
+
 static int convert(const struct upgrade *u, const struct pg_control *control, struct err *e)
 {
 	char old[PATH_MAX], path[PATH_MAX];
@@ -105,9 +124,7 @@ static int convert(const struct upgrade *u, const struct pg_control *control, st
 	if (rc == ERR_OK)
 		rc = file_each_entry(backup_path(u->copy, "pg_tblspc", path), gather_space, u, e);
 	if (rc == ERR_OK)
-		rc = upgrade_copy_text(u->ctx->inst->data_dir, u->copy, "postgresql.auto.conf", e);
-	if (rc == ERR_OK)
-		rc = upgrade_copy_text(u->ctx->inst->data_dir, u->copy, "postgresql.conf", e);
+		rc = take_user_settings(u, e);
 	if (rc == ERR_OK) /* it need not be flushed */
 		rc = file_remove_tree(old, true, e);
 	if (rc == ERR_OK)

@@ -19,13 +19,15 @@
 
 #define SWITCH_MS 2000 /* to stop the old server and to start the new one */
 
-enum column { C_ENCODING, C_COLLATE, C_CTYPE, C_SEGMENT_MB, C_CHECKSUMS, C_SETTINGS };
+enum column { C_ENCODING, C_COLLATE, C_CTYPE, C_SEGMENT_MB, C_CHECKSUMS, C_SETTINGS, C_ORIGINS };
 
 /* The settings are for the temporary servers. Their files are flushed afterwards. */
 static const char source_sql[] =
         "SELECT pg_encoding_to_char(encoding), datcollate, datctype, pg_size_bytes(current_setting('wal_segment_size')) >> 20, "
         "current_setting('data_checksums')::bool, " PG_SCRATCH_SETTINGS_SQL " || E'fsync = off\\nlc_messages = C\\n"
-        "unix_socket_permissions = 0700\\n' FROM pg_database WHERE datname = 'template0'";
+        "unix_socket_permissions = 0700\\n', "
+        "(SELECT format(E'max_active_replication_origins = %s\\n', current_setting('max_replication_slots')) "
+        "FROM pg_subscription HAVING count(*) >= 10) FROM pg_database WHERE datname = 'template0'";
 
 /* One row for each warning. */
 static const char losses_sql[] =
@@ -105,6 +107,10 @@ static int create_database(struct driver_ctx *ctx, struct backup_upgrade *u, str
 	rc = run_initdb(ctx, u, source, e);
 	if (rc == ERR_OK) /* the conversion replaces it by the user's */
 		rc = file_update(backup_path(u->dir, "postgresql.conf", path), PQgetvalue(source, 0, C_SETTINGS), NULL, e);
+	/* Version 18 limits subscriptions to 10 by a new setting, which the old version would not accept. */
+	if (rc == ERR_OK)
+		rc = file_update(backup_path(u->dir, "postgresql.auto.conf", path),
+		                 u->major >= 18 ? PQgetvalue(source, 0, C_ORIGINS) : "", NULL, e);
 	if (rc == ERR_OK)
 		rc = file_make_dirs(backup_path(u->dir, PG_LOCATIONS, path), 0700, e);
 	if (rc == ERR_OK)

@@ -32,7 +32,8 @@
 /* Overrides what users have set for their databases. */
 const char upgrade_session_options[] =
         "PGOPTIONS=-c role=none -c statement_timeout=0 -c lock_timeout=1min -c synchronous_commit=local "
-        "-c default_transaction_read_only=off";
+        "-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed "
+        "-c idle_in_transaction_session_timeout=0";
 
 char *upgrade_epoch_path(const char *copy, uint64_t epoch, char buf[PATH_MAX])
 {
@@ -65,11 +66,13 @@ int upgrade_copy_text(const char *from, const char *to, const char *name, struct
 
 int upgrade_copy_settings(const struct upgrade *u, const char *dir, struct err *e)
 {
-	static const char *const names[] = {"postgresql.conf", "postgresql.auto.conf", "pg_hba.conf", NULL};
-	int rc = ERR_OK;
+	char path[PATH_MAX];
+	int rc = file_remove(backup_path(dir, "postgresql.auto.conf", path), e);
 
-	for (const char *const *name = names; rc == ERR_OK && *name != NULL; name++)
-		rc = upgrade_copy_text(u->copy, dir, *name, e);
+	if (rc == ERR_OK)
+		rc = upgrade_copy_text(u->copy, dir, "postgresql.conf", e);
+	if (rc == ERR_OK)
+		rc = upgrade_copy_text(u->copy, dir, "pg_hba.conf", e);
 	return rc;
 }
 
