@@ -1288,7 +1288,9 @@ components:
         history: {type: integer}
         bytes: {type: integer}
         added_bytes: {type: integer}
-        checked: {type: boolean, description: it has been read back from the repository}
+        checked: {type: boolean, description: its pages were read back from the repository and passed their check}
+        version: {type: integer, description: "of its data, such as the major version of PostgreSQL"}
+        obstacle: {type: string, description: "what a node lacks, if no online node has the space and the programs to restore it"}
         fault: {type: string, description: why it is not restorable}
         abandoned: {type: boolean, description: The backup has commits that a failover lost. It is restored only by name.}
     Backups:
@@ -1297,7 +1299,16 @@ components:
         name: {type: string}
         listed: {type: boolean, description: false until the repository has been read}
         problem: {type: string}
-        ranges: {type: array, items: {type: object, properties: {history: {type: integer}, from: {type: integer}, to: {type: integer}}}}
+        checked_at: {type: integer, description: the time of the newest checked backup}
+        ranges:
+          type: array
+          items:
+            type: object
+            properties:
+              history: {type: integer}
+              from: {type: integer}
+              to: {type: integer}
+              obstacle: {type: string, description: present if each of its base backups has one}
         backups: {type: array, items: {$ref: "#/components/schemas/BaseBackup"}}
         refuted: {type: array, description: backups that are not restorable, items: {$ref: "#/components/schemas/BaseBackup"}}
         running: {$ref: "#/components/schemas/BackupJob"}

@@ -2,6 +2,7 @@
 
 #include "core/backup/repo_password.h"
 #include "core/base/object.h"
+#include "core/jobs/data/repo_access.h"
 #include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_problem.h"
 #include "core/leader/leadership.h"
@@ -83,15 +84,34 @@ static json_t *progress_json(const struct repo_subject *s)
 	return o;
 }
 
+/* Marks the backups that no node can restore, and the ranges that have only such backups. */
+static void add_obstacles(const struct repo_subject *s, json_t *lists)
+{
+	const struct backup_summary *summary = repo_summary(s);
+	json_t *backups = json_object_get(lists, "backups"), *ranges = json_object_get(lists, "ranges");
+	struct err e = ERR_INIT;
+
+	for (size_t i = 0; i < json_array_size(backups); i++)
+		if (repo_access_check_base(s, &summary->backups[i], &e) != ERR_OK)
+			json_object_set_new(json_array_get(backups, i), "obstacle", api_text(e.text));
+	for (size_t i = 0; i < json_array_size(ranges); i++)
+		if (repo_access_check_range(s, &summary->ranges[i], &e) != ERR_OK)
+			json_object_set_new(json_array_get(ranges, i), "obstacle", api_text(e.text));
+}
+
 static void add_lists(const struct repo_subject *s, bool has_backups, json_t *o)
 {
 	struct backup_summary shown = *repo_summary(s);
 	json_auto_t *lists = NULL;
 
+	for (size_t i = shown.backup_count; i-- > 0 && json_object_get(o, "checked_at") == NULL;)
+		if (shown.backups[i].is_checked && !shown.backups[i].is_abandoned)
+			json_object_set_new(o, "checked_at", json_integer(shown.backups[i].at_ms));
 	shown.cursor = NULL;
 	if (!has_backups)
 		shown.backup_count = shown.refuted_count = 0;
 	lists = backup_summary_json(&shown);
+	add_obstacles(s, lists);
 	json_object_set(o, "ranges", json_object_get(lists, "ranges"));
 	if (has_backups) {
 		json_object_set(o, "refuted", json_object_get(lists, "refuted"));

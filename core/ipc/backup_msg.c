@@ -74,9 +74,19 @@ static const struct field entry_fields[] = {
         {FIELD("history", history, INT), ALWAYS},
         {FIELD("bytes", bytes, INT), ALWAYS},
         {FIELD("added_bytes", added_bytes, INT), ALWAYS},
+        {FIELD("version", version, UINT)},
         {FIELD("checked", is_checked, BOOL), ALWAYS},
         {FIELD("abandoned", is_abandoned, BOOL)},
         {FIELD("fault", fault, TEXT)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct backup_lack
+static const struct field lack_fields[] = {
+        {FIELD("version", version, UINT)},
+        {FIELD("bytes", bytes, INT)},
+        {FIELD("reason", reason, TEXT)},
         {0},
 };
 #undef RECORD
@@ -218,6 +228,7 @@ static const struct field answer_fields[] = {
         {FIELD("reached_at", reached_ms, INT)},
         {OBJECT("origin", origin, target_fields)},
         {FIELD("settings", settings, MAP)},
+        {ELEMENTS("lacks", lacks, LIST, lack_count), .max = LIST_MAX, .fields = lack_fields},
         {FIELD("kept_timeline", kept_timeline, UINT)},
         {FIELD("kept_position", kept_position, UINT)},
         {FIELD("has_shipped_logs", has_shipped_logs, BOOL)},
@@ -398,5 +409,13 @@ struct backup_range *backup_summary_range(const struct backup_summary *summary, 
 	for (size_t i = summary->range_count; i-- > 0;)
 		if (summary->ranges[i].history == history)
 			return &summary->ranges[i];
+	return NULL;
+}
+
+const char *backup_answer_lack(const struct backup_answer *answer, const struct backup_entry *base)
+{
+	for (size_t i = 0; answer != NULL && i < answer->lack_count; i++)
+		if (answer->lacks[i].version == base->version && answer->lacks[i].bytes <= base->bytes)
+			return answer->lacks[i].reason;
 	return NULL;
 }

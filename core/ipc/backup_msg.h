@@ -81,8 +81,16 @@ struct backup_cursor {
 struct backup_entry {
 	char name[BACKUP_NAME_SIZE];
 	int64_t at_ms, history, bytes, added_bytes;
+	unsigned version; /* of its data; 0: unknown */
 	bool is_checked, is_abandoned;
 	char fault[96]; /* why it is refuted */
+};
+
+/* A node cannot restore the base backups of this version that have at least this size. */
+struct backup_lack {
+	unsigned version;
+	int64_t bytes;
+	char reason[320];
 };
 
 struct backup_range {
@@ -215,7 +223,9 @@ struct backup_answer {
 
 	int64_t outage_ms, needed_bytes; /* UPGRADE: estimates */
 	char seen[BACKUP_ID_SIZE];       /* ACCESS */
-	json_t *groups;                  /* OWNERS */
+	struct backup_lack *lacks;       /* ACCESS: for the backups in the order's summary; one for each version at most */
+	size_t lack_count;
+	json_t *groups; /* OWNERS */
 };
 
 /* Replace *p by a deep copy of value, which may be part of it. Both may be NULL, so X_set(&p, NULL) frees. */
@@ -253,5 +263,8 @@ bool backup_target_equals(const struct backup_target *a, const struct backup_tar
 /* The usable backup of this name, and the newest range of this history. NULL if there is none, or no summary. */
 const struct backup_entry *backup_summary_find(const struct backup_summary *summary, const char *name);
 struct backup_range *backup_summary_range(const struct backup_summary *summary, int64_t history);
+
+/* Why the node that gave this answer to ACCESS cannot restore the base. NULL if it can, or there is no answer. */
+const char *backup_answer_lack(const struct backup_answer *answer, const struct backup_entry *base);
 
 #endif

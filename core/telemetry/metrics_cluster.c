@@ -193,7 +193,12 @@ static void add_backups(const char *name, struct samples *s)
 		            METRIC_LABELS("group", name));
 		samples_add(s, METRIC_BACKUP_TO, floor((double)object_number(range, "to") / 1000),
 		            METRIC_LABELS("group", name));
+		samples_add(s, METRIC_BACKUP_RESTORABLE, json_object_get(range, "obstacle") == NULL,
+		            METRIC_LABELS("group", name));
 	}
+	if (json_object_get(backup, "checked_at") != NULL)
+		samples_add(s, METRIC_BACKUP_CHECKED, floor((double)object_number(backup, "checked_at") / 1000),
+		            METRIC_LABELS("group", name));
 	json_object_foreach(json_object_get(backup, "last"), kind, job)
 	{
 		const char *const *labels = METRIC_LABELS("group", name, "kind", kind);

@@ -1,5 +1,6 @@
 #include "drivers/backup/access.h"
 
+#include "drivers/backup/restore.h"
 #include "drivers/backup/snapshots.h"
 
 #include <errno.h>
@@ -66,6 +67,40 @@ static int check_contents(struct operation *op, struct err *e)
 	               name);
 }
 
+static struct backup_lack *add_lack(struct backup_answer *answer, unsigned version, const char *reason)
+{
+	struct backup_lack *lack;
+
+	for (size_t i = 0; i < answer->lack_count; i++)
+		if (answer->lacks[i].version == version)
+			return &answer->lacks[i];
+	answer->lacks = mem_resize(answer->lacks, (answer->lack_count + 1) * sizeof *answer->lacks);
+	lack = &answer->lacks[answer->lack_count++];
+	*lack = (struct backup_lack){.version = version};
+	str_copy(lack->reason, sizeof lack->reason, reason);
+	return lack;
+}
+
+/* The newest base is usually the largest, so that one check answers for all. */
+static void find_lacks(struct operation *op, const struct backup_summary *summary)
+{
+	const struct backup_entry *passed = NULL;
+
+	for (size_t i = summary->backup_count; i-- > 0;) {
+		const struct backup_entry *base = &summary->backups[i];
+		struct err e = ERR_INIT;
+
+		if (passed != NULL && passed->version == base->version && passed->bytes >= base->bytes)
+			continue;
+		if (backup_answer_lack(op->answer, base) != NULL)
+			continue;
+		if (restore_check_node(op, base->bytes, base->version, &e) == ERR_OK)
+			passed = base;
+		else
+			add_lack(op->answer, base->version, e.text)->bytes = base->bytes;
+	}
+}
+
 int access_check(struct operation *op, struct err *e)
 {
 	const char *seen = op->order->seen;
@@ -74,6 +109,8 @@ int access_check(struct operation *op, struct err *e)
 
 	if (rc == ERR_OK && op->ctx != NULL)
 		rc = check_writing(&op->bases, is_quick, e);
+	if (op->ctx != NULL && op->order->summary != NULL)
+		find_lacks(op, op->order->summary);
 	if (rc != ERR_OK || is_quick)
 		return rc;
 	return check_contents(op, e);

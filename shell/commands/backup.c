@@ -90,10 +90,15 @@ void backup_print_status(const struct out *o, const json_t *subject)
 	char from[PAST_TIME_SIZE], to[PAST_TIME_SIZE];
 	struct buf text = {0};
 
-	for (size_t i = 0; i < json_array_size(ranges); i++)
-		fprintf(o->stream, "  restorable from %s to %s\n",
-		        past_time_format(api_int(json_array_get(ranges, i), "from", 0), from),
-		        past_time_format(api_int(json_array_get(ranges, i), "to", 0), to));
+	for (size_t i = 0; i < json_array_size(ranges); i++) {
+		const json_t *range = json_array_get(ranges, i);
+		const char *obstacle = api_string(range, "obstacle");
+
+		fprintf(o->stream, "  %s from %s to %s\n", obstacle[0] != '\0' ? "backed up" : "restorable",
+		        past_time_format(api_int(range, "from", 0), from), past_time_format(api_int(range, "to", 0), to));
+		if (obstacle[0] != '\0')
+			out_wrapped(o, "    but no node can restore it: ", obstacle);
+	}
 	if (running == NULL)
 		return;
 	buf_printf(&text, "%s%s (", api_string(running, "kind"), api_bool(running, "check") ? " check" : "");
@@ -154,6 +159,10 @@ static void add_subject(const struct out *o, const json_t *subject, struct table
 
 		if (o->format == OUT_TABLE && api_bool(backup, "abandoned"))
 			out_wrapped(o, "  backup with commits that a failover lost: ", api_string(backup, "name"));
+		if (o->format == OUT_TABLE && api_string(backup, "obstacle")[0] != '\0')
+			out_wrapped(o, "  backup that no node can restore: ", api_string(backup, "name"));
+		if (o->format == OUT_TABLE && name[0] != '\0' && !api_bool(backup, "checked"))
+			out_wrapped(o, "  backup whose pages have not been checked: ", api_string(backup, "name"));
 		table_cell(t, name[0] != '\0' ? name : "(store)");
 		table_cell(t, api_string(backup, "name"));
 		table_cell(t, past_time_format(api_int(backup, "at", 0), text));

@@ -13,10 +13,11 @@ from storenode import BIN
 from verification import shell
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(1800)]
+each_release = pytest.mark.parametrize("release", [released.THIRD, released.FOURTH], ids=str)
 
 
-def old_lab(**options):
-    return released.lab_of(released.programs_of(released.THIRD), **options)
+def old_lab(release=released.THIRD, **options):
+    return released.lab_of(released.programs_of(release), **options)
 
 
 def boot_upgraded(lab, host):
@@ -38,9 +39,10 @@ def rows(lab):
     return int(lab.database_sql(lab.vip, "SELECT count(*) FROM t"))
 
 
+@each_release
 @pytest.mark.parametrize("kind, command, verb", [("backup", "create", "backup"), ("drill", "drill", "restore")])
-def test_a_running_job_and_the_plans(kind, command, verb):
-    with old_lab(nodes=1) as lab:
+def test_a_running_job_and_the_plans(release, kind, command, verb):
+    with old_lab(release, nodes=1) as lab:
         back_up(lab)
         shell(lab, "-y", "group", "restart", "main", "--at", "+8h")
         shell(lab, "group", "verify", "main", "--at", "+9h")
@@ -54,9 +56,10 @@ def test_a_running_job_and_the_plans(kind, command, verb):
         assert all(after[key] == before[key] for key in ("planned", "restart", "verify"))
 
 
-def test_a_restart_and_a_verification_whose_time_has_come():
+@each_release
+def test_a_restart_and_a_verification_whose_time_has_come(release):
     """The release stores them in the same way whether or not they have begun."""
-    with old_lab(nodes=1) as lab:
+    with old_lab(release, nodes=1) as lab:
         for command in ("restart", "verify"):
             shell(lab, "-y", "group", command, "main", "--at", "+8s")
         due = lab.group()["verify"]["scheduled_at"]
@@ -102,3 +105,41 @@ def test_a_restore_waits_for_the_last_node_and_other_jobs_do_not():
             lab.crash(host)
             boot_upgraded(lab, host)
         assert wait_job(lab, "restore", job)["result"] == "ok" and rows(lab) == 1
+
+
+def test_a_restore_that_is_switching():
+    with old_lab(released.FOURTH, nodes=1) as lab:
+        server = lab.postmaster("n1")
+        restore = back_up(lab)
+        job = start_job(lab, *restore)
+        wait_for("the switch", lambda: not pathlib.Path(f"/proc/{server}/exe").exists(), WAIT_S, every=0.005)
+        lab.signal(lab.pids("n1", "mha-dbd"), signal.SIGSTOP)
+        assert listing(lab)["running"]["phase"] == "switching"
+        lab.crash("n1")
+        boot_upgraded(lab, "n1")
+        ended = wait_job(lab, "restore", job)
+        lab.wait_primary()
+        assert (ended["result"], rows(lab)) in (("ok", 1), ("failed", 2))  # a switch may be abandoned when its host is lost
+
+
+def test_leaders_and_workers_of_both_releases_continue_each_others_jobs():
+    def restore_on(host, successor, *command):
+        """Its own node's release stores the job, and the other one finishes it."""
+        lab.hand_over(host)
+        lab.wait_primary_leads()
+        wait_for("the backups", lambda: "running" not in listing(lab), WAIT_S, every=1)
+        job = start_job(lab, *command, host)
+        lab.signal([wait_restic(lab, host, "restore", "base")], signal.SIGSTOP)
+        lab.hand_over(successor)
+        lab.wait_primary_leads()
+        ended = wait_job(lab, "restore", job)
+        assert (ended["id"], ended["result"]) == (job, "ok"), ended
+
+    with old_lab(released.FOURTH, nodes=2, arbiter=True) as lab:
+        restore = back_up(lab)
+        lab.crash("n2")
+        boot_upgraded(lab, "n2")
+        restore_on("n1", "n2", *restore)
+        assert rows(lab) == 1
+        restore_on("n2", "n1", "group", "restore", "main", "--undo")
+        assert rows(lab) == 2

@@ -4,9 +4,10 @@ import { duration, t, time, word } from '/ui/text.js';
 
 const SHOWN = 4;
 
-function rangeRow({ from, to }, start, whole) {
+function rangeRow({ from, to, obstacle }, start, whole) {
   const style = { 'margin-left': `${100 * (from - start) / whole}%`, width: `${100 * (to - from) / whole}%` };
-  return el('div', {}, el('div', { class: 'track' }, el('div', { style })), el('p', { class: 'faint' }, t('restorable', { from: time(from), to: time(to) })));
+  const text = t(obstacle ? 'unrestorable' : 'restorable', { from: time(from), to: time(to) });
+  return el('div', {}, el('div', { class: 'track' }, el('div', { style })), el('p', { class: 'faint' }, text));
 }
 
 const nameOf = job => t(job.check ? 'job:check' : `job:${job.kind}`);

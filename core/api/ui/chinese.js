@@ -337,6 +337,8 @@ const health = [
   ['logs are not reaching the repository: it is slow or not responding', '日志未能写入备份仓库：仓库很慢或没有响应'],
   ['logs are not reaching the repository: {}', '日志未能写入备份仓库：{1}'],
   ['the last backup of {} failed: {}', '最近一次备份（{1}）失败：{2}'],
+  ['no node can restore the latest backup: {*}', '没有节点能够恢复最新的备份：{1}'],
+  ['no node can restore the earlier backup {}: {*}', '没有节点能够恢复较早的备份 {1}：{2}'],
   ['the last restore drill failed: {}', '最近一次恢复演练失败：{1}'],
   ['new writes cannot be restored until a base backup has finished', '基础备份完成之前，新写入的数据无法恢复'],
   ['the backup of {} is overdue', '备份（{1}）已逾期'],

@@ -1,22 +1,71 @@
 #include "core/jobs/data/drill.h"
 
+#include "core/jobs/data/repo_access.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
 #include "core/jobs/data/repo_worker.h"
+
+#include <assert.h>
+
+#define STREAM_SCHEMA 13 /* from then on, all workers check pages without space for a copy */
+
+/* The primary's node comes first. NODE_NONE: there is none. */
+static int pick_node(const struct repo_subject *s, node_set nodes)
+{
+	if ((nodes & node_bit(repo_writer(s))) != 0)
+		return repo_writer(s);
+	for (int node = 0; node < MAX_NODES; node++)
+		if ((nodes & node_bit(node)) != 0 && !ctl_is_maintenance(s->context->view, node))
+			return node;
+	return NODE_NONE;
+}
+
+/* One node tries even if none seems able: its report may be outdated, and it can check pages without space. */
+static int choose_node(const struct repo_subject *s)
+{
+	int node = NODE_NONE;
+
+	if (!s->is_store)
+		node = pick_node(s, repo_access_able_nodes(s, repo_newest_base(s)) & ~s->drill.unable);
+	if (node == NODE_NONE && s->drill.unable == 0)
+		return repo_writer(s);
+	return node;
+}
+
+static void start_drill(struct repo_subject *s)
+{
+	struct backup_order *order = repo_steps_order(s, BACKUP_OP_DRILL);
+
+	if (s->is_store)
+		backup_text_set(&order->file, s->context->store->file);
+	if (repo_is_running(s, REPO_BACKUP))
+		backup_target_set(&order->target, &(struct backup_target){.backup = s->state.details.backup});
+	repo_steps_start(s, order, node_bit(choose_node(s)));
+	assert((s->run.nodes & s->drill.unable) == 0);
+}
 
 /* A failure is left to drill_await_finding. */
 static enum step_outcome follow_drill(struct repo_subject *s, struct err *e)
 {
 	enum step_outcome outcome = repo_steps_follow(s, e);
+	const struct backup_answer *answer = repo_run_answer(&s->run);
 
 	if (outcome == STEP_WAITING)
 		repo_worker_store(s);
-	if (outcome == STEP_WAITING || outcome == STEP_RETRY)
+	if (outcome != STEP_FAILED)
 		return outcome;
-	if (outcome == STEP_FAILED)
-		s->drill.error = *e;
-	if (outcome == STEP_FAILED && s->shipping.error.code == ERR_OK)
-		s->drill.failures++;
+	if (answer->has_no_space || answer->has_no_programs) {
+		s->drill.unable |= s->run.nodes;
+		if (choose_node(s) != NODE_NONE) {
+			repo_report(s, REPO_LOG_INFO, "%s: %s -> trying the drill on another node", s->label, e->text);
+			repo_run_end(&s->run);
+			start_drill(s);
+			*e = (struct err)ERR_INIT;
+			return STEP_WAITING;
+		}
+		s->drill.has_no_node = true;
+	}
+	s->drill.error = *e;
 	return STEP_DONE;
 }
 
@@ -24,38 +73,36 @@ static enum step_outcome drill(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
-	if (s->run.task == NULL) {
-		struct backup_order *order = repo_steps_order(s, BACKUP_OP_DRILL);
-
-		if (s->is_store)
-			backup_text_set(&order->file, s->context->store->file);
-		repo_steps_start_on_writer(s, order);
-	}
+	if (s->run.task == NULL)
+		start_drill(s);
 	s->state.details.restore_ms = repo_now_ms(s) - s->run.begun_ms;
 	return follow_drill(s, e);
 }
 
-/* The workers of earlier releases cannot drill a given backup. Without space for a drill, the backup has only been read back.
- */
+/* The workers of earlier releases cannot drill a given backup. */
 enum step_outcome drill_check_base(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
 	if (repo_require_upgrade(s->context, NULL) != ERR_OK)
 		return STEP_DONE;
-	if (s->run.task == NULL) {
-		struct backup_order *order = repo_steps_order(s, BACKUP_OP_DRILL);
-
-		backup_target_set(&order->target, &(struct backup_target){.backup = s->state.details.backup});
-		repo_steps_start_on_writer(s, order);
-	}
+	if (s->run.task == NULL)
+		start_drill(s);
 	if (s->state.job.is_first_call)
 		s->drill.begun_ms = s->run.begun_ms;
-	if (repo_run_poll(&s->run, e) == STEP_WAITING || !repo_run_answer(&s->run)->has_no_space)
-		return follow_drill(s, e);
-	repo_steps_warn(s, "its pages were not checked, because set_aside_dir has no space for a second copy");
-	repo_logs_request(s);
-	return STEP_DONE;
+	return follow_drill(s, e);
+}
+
+/* Another backup would be no better, so this one succeeds. */
+static void warn_of_untested_base(struct repo_subject *s, struct err *e)
+{
+	const struct backup_entry *base = backup_summary_find(s->summary, s->state.details.backup);
+
+	if (base != NULL && base->is_checked && s->context->schema >= STREAM_SCHEMA)
+		(void)err_wrap(e, "its pages were checked, but no node could test its recovery");
+	else
+		(void)err_wrap(e, "its pages were not checked, and no node could test its recovery");
+	repo_steps_warn(s, e->text);
 }
 
 /* When the job ends, the list shows what it has found. */
@@ -69,7 +116,15 @@ enum step_outcome drill_await_finding(void *owner, struct err *e)
 	if (s->drill.begun_ms != 0)
 		s->state.details.check_ms = repo_now_ms(s) - s->drill.begun_ms;
 	*e = s->drill.error;
-	return e->code == ERR_OK ? STEP_DONE : STEP_FAILED;
+	if (e->code == ERR_OK)
+		return STEP_DONE;
+	if (s->drill.has_no_node && repo_is_running(s, REPO_BACKUP)) {
+		warn_of_untested_base(s, e);
+		return STEP_DONE;
+	}
+	if (s->shipping.error.code == ERR_OK)
+		s->drill.failures++;
+	return STEP_FAILED;
 }
 
 static enum step_outcome confirm_drill(void *owner, struct err *e)

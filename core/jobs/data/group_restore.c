@@ -273,6 +273,10 @@ static enum step_outcome follow_staging(struct repo_subject *s, struct err *e)
 	/* The worker has resolved "latest" to an earlier restore's target. */
 	if (repo_source(s) == s && answer->origin != NULL)
 		backup_target_set(&s->state.staged_target, answer->origin);
+	if (outcome == STEP_FAILED && s->run.order->op == BACKUP_OP_RESTORE &&
+	    (answer->has_no_space || answer->has_no_programs) &&
+	    restore_job_pass_over(&s->state.restore, s->context->view, repo_now_ms(s)))
+		return STEP_RETRY;
 	return kept_data_conclude(s, outcome, e);
 }
 

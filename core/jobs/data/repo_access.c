@@ -14,10 +14,15 @@
 
 void repo_access_add_name(const struct repo_subject *s, struct backup_order *order)
 {
-	const struct backup_summary *summary = repo_summary(s);
+	if (repo_newest_base(s) != NULL)
+		backup_text_set(&order->name, repo_newest_base(s)->name);
+}
 
-	if (summary->backup_count > 0)
-		backup_text_set(&order->name, summary->backups[summary->backup_count - 1].name);
+void repo_access_reset(struct repo_access *a)
+{
+	repo_run_end(&a->run);
+	backup_answer_set(&a->answer, NULL);
+	*a = (struct repo_access){0};
 }
 
 static void start(struct repo_subject *s, int node)
@@ -26,6 +31,12 @@ static void start(struct repo_subject *s, int node)
 	struct backup_order *order = repo_order(s, BACKUP_OP_ACCESS);
 
 	repo_access_add_name(s, order);
+	if (!s->is_store && repo_newest_base(s) != NULL) {
+		struct backup_summary bases = {.backups = s->summary->backups, .backup_count = s->summary->backup_count};
+
+		backup_summary_set(&order->summary, &bases);
+		str_copy(a->base, sizeof a->base, repo_newest_base(s)->name);
+	}
 	if (a->failures == 0 && repo_now_ms(s) - a->seen_ms < FULL_MS)
 		str_copy(order->seen, sizeof order->seen, a->seen);
 	repo_run_start(&a->run, s->context, s->name, LANE_BACKUP_ACCESS, node_bit(node), order);
@@ -37,7 +48,8 @@ static void follow(struct repo_subject *s, int node)
 	struct repo_access *a = &s->access[node];
 	struct err e = ERR_INIT;
 	enum step_outcome outcome = repo_run_poll(&a->run, &e);
-	const char *seen = repo_run_answer(&a->run)->seen, *error = repo_run_answer(&a->run)->error;
+	const struct backup_answer *answer = repo_run_answer(&a->run);
+	const char *seen = answer->seen, *error = answer->error;
 
 	if (outcome == STEP_WAITING) {
 		if (repo_now_ms(s) - repo_run_progress_ms(&a->run) < STALL_MS)
@@ -50,6 +62,8 @@ static void follow(struct repo_subject *s, int node)
 		a->seen_ms = repo_now_ms(s);
 	}
 	a->due_ms = repo_now_ms(s) + QUICK_MS;
+	if (answer->is_done)
+		backup_answer_set(&a->answer, answer->lack_count > 0 ? answer : NULL);
 	if (outcome == STEP_DONE)
 		a->failures = 0;
 	if (outcome == STEP_FAILED) {
@@ -76,10 +90,13 @@ void repo_access_tick(struct repo_context *c, int node, uint64_t incarnation)
 		struct repo_access *a = &s->access[node];
 		bool is_wanted = repo_is_on(c) && (repo_nodes(s) & node_bit(node)) != 0;
 
+		if (!s->is_store && repo_newest_base(s) != NULL && strcmp(a->base, repo_newest_base(s)->name) != 0)
+			a->due_ms = MIN(a->due_ms, repo_now_ms(s) + SETTLE_MS);
 		if (!is_wanted || !repo_logs_is_initialized(s) || s->is_in_init || a->due_ms == 0 ||
 		    a->incarnation != incarnation) {
-			repo_run_end(&a->run);
-			*a = (struct repo_access){.incarnation = incarnation, .due_ms = repo_now_ms(s) + SETTLE_MS};
+			repo_access_reset(a);
+			a->incarnation = incarnation;
+			a->due_ms = repo_now_ms(s) + SETTLE_MS;
 		} else if (a->run.task != NULL) {
 			is_busy = true;
 			follow(s, node);
@@ -105,4 +122,42 @@ void repo_access_problem(const struct repo_subject *s, struct buf *ret)
 	}
 	if (error != NULL)
 		buf_printf(ret, " cannot use the backup repository: %s", error);
+}
+
+node_set repo_access_able_nodes(const struct repo_subject *s, const struct backup_entry *base)
+{
+	node_set nodes = repo_nodes(s);
+
+	for (int node = 0; node < MAX_NODES; node++)
+		if (s->access[node].failures >= CONFIRMED ||
+		    (base != NULL && backup_answer_lack(s->access[node].answer, base) != NULL))
+			nodes &= ~node_bit(node);
+	return nodes;
+}
+
+int repo_access_check_base(const struct repo_subject *s, const struct backup_entry *base, struct err *e)
+{
+	for (int node = 0; base != NULL && node < MAX_NODES; node++) {
+		const char *lack = backup_answer_lack(s->access[node].answer, base);
+
+		if (lack != NULL && repo_access_able_nodes(s, base) == 0)
+			return err_set(e, ERR_REFUSED, "node %s: %s", repo_node_name(s->context, node), lack);
+	}
+	return ERR_OK;
+}
+
+int repo_access_check_range(const struct repo_subject *s, const struct backup_range *range, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (size_t i = 0; i < repo_summary(s)->backup_count; i++) {
+		const struct backup_entry *base = &s->summary->backups[i];
+
+		if (base->history != range->history || base->at_ms < range->from_ms || base->at_ms > range->to_ms)
+			continue;
+		rc = repo_access_check_base(s, base, e);
+		if (rc == ERR_OK)
+			break;
+	}
+	return rc;
 }

@@ -1,5 +1,6 @@
 /* Checks regularly that every data node can use the repository, so that a fault shows before that node becomes the primary or
- * the leader. The results are not stored: a new controller checks again. */
+ * the leader. A group's nodes also report whether they have the space and the programs for a restore. The results are not
+ * stored: a new controller checks again. */
 #ifndef JOBS_REPO_ACCESS_H
 #define JOBS_REPO_ACCESS_H
 
@@ -11,5 +12,14 @@ void repo_access_tick(struct repo_context *c, int node, uint64_t incarnation);
 void repo_access_add_name(const struct repo_subject *s, struct backup_order *order);
 /* Appends the nodes that cannot use the subject's repository, and why; nothing if all can. */
 void repo_access_problem(const struct repo_subject *s, struct buf *ret);
+
+/* The online nodes that are not known to be unable to restore the base, which may be NULL. */
+node_set repo_access_able_nodes(const struct repo_subject *s, const struct backup_entry *base);
+/* ERR_REFUSED if no online node can restore the base, and one lacks space or programs for it. */
+int repo_access_check_base(const struct repo_subject *s, const struct backup_entry *base, struct err *e) MUST_USE;
+/* The same for all the bases in a range. */
+int repo_access_check_range(const struct repo_subject *s, const struct backup_range *range, struct err *e) MUST_USE;
+/* Ends the node's check, and forgets its result. */
+void repo_access_reset(struct repo_access *a);
 
 #endif

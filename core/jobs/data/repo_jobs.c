@@ -4,6 +4,7 @@
 #include "core/jobs/data/group_backup.h"
 #include "core/jobs/data/group_restore.h"
 #include "core/jobs/data/major_upgrade.h"
+#include "core/jobs/data/repo_access.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_ticket.h"
 #include "core/jobs/data/repo_worker.h"
@@ -101,7 +102,8 @@ const char *repo_jobs_failure(const struct repo_subject *s, enum repo_kind kind)
 {
 	const struct repo_result *last = &s->state.last[kind];
 
-	if (last->record.result == JOB_FAILED)
+	/* Earlier releases stored a scheduled drill without space as skipped. */
+	if (last->record.result == JOB_FAILED || (last->record.result == JOB_SKIPPED && last->details.has_no_space))
 		return last->record.error;
 	return last->details.earlier_error[0] != '\0' ? last->details.earlier_error : NULL;
 }
@@ -117,8 +119,6 @@ static void ended(void *owner)
 	s->backup.repair = REPAIR_NONE;
 	if (r->result == JOB_SKIPPED) /* it has given way, and stays due */
 		return;
-	if (r->result == JOB_FAILED && d->has_no_space && r->is_scheduled && d->kind == REPO_DRILL)
-		r->result = JOB_SKIPPED;
 	if (r->result == JOB_OK)
 		s->state.ok_at[d->kind] = r->started_at;
 	else if (r->result != JOB_FAILED && earlier_error != NULL) /* it has disproved nothing */
@@ -228,7 +228,7 @@ void repo_jobs_unload(struct repo_subject *s)
 	repo_worker_detach(s);
 	repo_run_end(&s->run);
 	for (int node = 0; node < MAX_NODES; node++)
-		repo_run_end(&s->access[node].run);
+		repo_access_reset(&s->access[node]);
 	repo_state_done(&s->state);
 	free(s->tickets.issued);
 	backup_summary_set(&s->summary, NULL);

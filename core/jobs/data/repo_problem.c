@@ -21,10 +21,24 @@ static bool is_overdue(const struct repo_subject *s)
 	return every_ms != 0 && at != 0 && repo_wall_ms(s) - at > 2 * every_ms + LATE_BASE_MS;
 }
 
+/* Such as one of a major version whose programs have been removed. */
+static void find_stranded_base(const struct repo_subject *s, struct buf *ret)
+{
+	struct err e = ERR_INIT;
+
+	for (size_t i = repo_summary(s)->backup_count; ret->len == 0 && i-- > 0;) {
+		const struct backup_entry *base = &s->summary->backups[i];
+
+		if (repo_access_check_base(s, base, &e) != ERR_OK)
+			buf_printf(ret, "no node can restore the earlier backup %s: %s", base->name, e.text);
+	}
+}
+
 void repo_problem_find(const struct repo_subject *s, struct buf *ret)
 {
 	bool is_shipping = !s->is_store && repo_logs_is_initialized(s) && repo_logs_is_serving(s);
 	const struct job_record *restore = &s->state.last[REPO_RESTORE].record;
+	struct err e = ERR_INIT;
 
 	if (s->is_store && s->context->settings.mode == REPO_READ_ONLY)
 		buf_puts(ret, "backups are off since the rebuild: run `mha-shell backup init`");
@@ -36,6 +50,8 @@ void repo_problem_find(const struct repo_subject *s, struct buf *ret)
 		buf_puts(ret, "logs are not reaching the repository: it is slow or not responding");
 	else if (repo_jobs_failure(s, REPO_BACKUP) != NULL)
 		buf_printf(ret, "the last backup of %s failed: %s", s->label, repo_jobs_failure(s, REPO_BACKUP));
+	else if (repo_access_check_base(s, repo_newest_base(s), &e) != ERR_OK)
+		buf_printf(ret, "no node can restore the latest backup: %s", e.text);
 	else if (repo_jobs_failure(s, REPO_DRILL) != NULL)
 		buf_printf(ret, "the last restore drill failed: %s", repo_jobs_failure(s, REPO_DRILL));
 	else if (repo_summary(s)->is_damaged)
@@ -52,4 +68,6 @@ void repo_problem_find(const struct repo_subject *s, struct buf *ret)
 		buf_printf(ret, "the backup of %s is overdue", s->label);
 	if (ret->len == 0)
 		repo_access_problem(s, ret);
+	if (ret->len == 0)
+		find_stranded_base(s, ret);
 }

@@ -1,5 +1,6 @@
 #include "core/jobs/data/repo_schedule.h"
 
+#include "core/jobs/data/repo_access.h"
 #include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
@@ -144,17 +145,28 @@ static bool is_backup_due(const struct repo_subject *s)
 	return job_is_due(last, s->context->settings.interval_ms, repo_wall_ms(s));
 }
 
+/* A drill that has failed, or that a new base had no space for, is repeated once a node seems able. */
+static bool is_drill_owed(const struct repo_subject *s)
+{
+	const struct repo_result *drill = &s->state.last[REPO_DRILL], *backup = &s->state.last[REPO_BACKUP];
+	bool has_new_base = !s->is_store && backup->record.result == JOB_OK && backup->record.id > drill->record.id;
+
+	if (repo_access_check_base(s, repo_newest_base(s), NULL) != ERR_OK)
+		return false;
+	if (repo_jobs_failure(s, REPO_DRILL) != NULL)
+		return has_new_base || is_retry_due(s, &drill->record);
+	return has_new_base && backup->details.has_no_space && is_retry_due(s, &backup->record);
+}
+
 static bool is_drill_due(const struct repo_subject *s)
 {
 	const struct job_record *last = &s->state.last[REPO_DRILL].record;
-	const struct job_record *backup = &s->state.last[REPO_BACKUP].record;
-	bool has_new_base = !s->is_store && backup->result == JOB_OK && backup->id > last->id;
 
 	if (s->is_store ? repo_summary(s)->backup_count == 0 : repo_logs_range(s) == NULL)
 		return false;
 	if (s->shipping.error.code != ERR_OK) /* that has its own alert */
 		return false;
-	if (repo_jobs_failure(s, REPO_DRILL) != NULL && (is_retry_due(s, last) || has_new_base))
+	if (is_drill_owed(s))
 		return true;
 	if (last->result != JOB_NONE)
 		return job_is_due(last, s->context->settings.drill_interval_ms, repo_wall_ms(s));

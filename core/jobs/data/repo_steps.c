@@ -75,11 +75,13 @@ enum step_outcome repo_steps_follow(struct repo_subject *s, struct err *e)
 		repo_steps_warn(s, answer->warning);
 	repo_logs_take_findings(source, answer);
 	source->expiry.is_wanted |= answer->is_damaged;
-	d->has_no_space |= answer->has_no_space;
+	d->has_no_space = answer->has_no_space;
 	if (outcome == STEP_DONE && !s->is_store && answer->base != NULL)
 		backup_base_set(&s->backup.base, answer->base);
 	if (s->is_store)
 		repo_logs_take_summary(s, answer);
+	if (s->run.order->op == BACKUP_OP_DRILL && (answer->has_no_space || answer->has_no_programs))
+		return outcome;
 	return retry_backup(s, outcome, answer);
 }
 

@@ -79,6 +79,13 @@ const struct backup_summary *repo_summary(const struct repo_subject *s)
 	return s->summary != NULL ? s->summary : &none;
 }
 
+const struct backup_entry *repo_newest_base(const struct repo_subject *s)
+{
+	const struct backup_summary *summary = repo_summary(s);
+
+	return summary->backup_count > 0 ? &summary->backups[summary->backup_count - 1] : NULL;
+}
+
 /* --- inputs --- */
 
 int64_t repo_now_ms(const struct repo_subject *s)

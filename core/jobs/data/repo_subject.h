@@ -52,6 +52,8 @@ struct repo_access {
 	char error[320];
 	char seen[BACKUP_ID_SIZE]; /* the snapshot that restic found there, and when */
 	int64_t seen_ms;
+	char base[BACKUP_NAME_SIZE];  /* the newest one when the last check began */
+	struct backup_answer *answer; /* the last one, if the node lacks something for a restore; owned */
 };
 
 /* The present attempt of any job. */
@@ -68,6 +70,8 @@ struct repo_backup {
 };
 
 struct repo_drill {
+	node_set unable;   /* they lacked space or programs in this attempt */
+	bool has_no_node;  /* and no other is left to try */
 	int64_t begun_ms;  /* of the check of a new base; 0: there is none */
 	struct err error;  /* while the summary is brought up to date */
 	unsigned failures; /* in a row, with those of new backups */
@@ -138,6 +142,8 @@ bool repo_is_being_read(const struct repo_subject *source);
 bool repo_is_sweeping(const struct repo_subject *s);
 /* An empty one until the repository has been read. */
 const struct backup_summary *repo_summary(const struct repo_subject *s);
+/* The newest usable backup; NULL: none. */
+const struct backup_entry *repo_newest_base(const struct repo_subject *s);
 
 /* --- inputs --- */
 

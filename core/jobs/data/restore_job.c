@@ -59,6 +59,22 @@ node_set restore_job_permitted_nodes(const struct restore_job *r, const struct c
 	return nodes;
 }
 
+bool restore_job_pass_over(struct restore_job *r, const struct ctl *c, int64_t now_ms)
+{
+	r->unable |= node_bit(r->node);
+	return (restore_job_permitted_nodes(r, c, now_ms) & ~r->unable) != 0;
+}
+
+static int find_able_node(const struct restore_job *r, const struct ctl *c, int64_t now_ms, struct err *e)
+{
+	node_set able = restore_job_permitted_nodes(r, c, now_ms) & ~r->unable;
+	int node = restore_job_find_node(c, r->group, r->wanted_node, now_ms, e);
+
+	if ((r->unable & node_bit(node)) != 0 && able != 0)
+		return __builtin_ctz(able);
+	return node;
+}
+
 enum step_outcome restore_job_check(const struct restore_job *r, const struct job *j, const struct ctl *c, struct err *e)
 {
 	const struct group_record *g = ctl_find_group(c, r->group);
@@ -90,7 +106,7 @@ enum step_outcome restore_job_choose(struct restore_job *r, struct job *j, const
 		return STEP_WAITING;
 	}
 	if (r->origin != COPY_KEPT)
-		r->node = restore_job_find_node(c, r->group, r->wanted_node, j->now_ms, e);
+		r->node = find_able_node(r, c, j->now_ms, e);
 	if (r->node != NODE_NONE) {
 		r->copy = ctl_new_copy_id(c, r->group);
 		job_mark_unsaved(j->saving);

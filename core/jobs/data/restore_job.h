@@ -23,6 +23,7 @@ struct restore_job {
 	uint64_t copy;    /* 0: no node is chosen, or an earlier release has switched */
 	bool is_staged;   /* the controller may have been asked to switch to the copy */
 	bool is_switched; /* the copy has become the group's data */
+	node_set unable;  /* they lacked space or programs; not stored */
 	uint64_t seen;    /* changes while the switch advances; need not be stored */
 };
 
@@ -32,6 +33,8 @@ int restore_job_find_node(const struct ctl *c, const char *group, int wanted_nod
 /* The online nodes that may become the primary: the wanted one, or else the primary's and those that a failover could choose.
  */
 node_set restore_job_permitted_nodes(const struct restore_job *r, const struct ctl *c, int64_t now_ms);
+/* The chosen node has failed for lack of space or programs. True: the next attempt can choose another. */
+bool restore_job_pass_over(struct restore_job *r, const struct ctl *c, int64_t now_ms);
 
 enum step_outcome restore_job_check(const struct restore_job *r, const struct job *j, const struct ctl *c, struct err *e);
 enum step_outcome restore_job_choose(struct restore_job *r, struct job *j, const struct ctl *c, struct err *e);

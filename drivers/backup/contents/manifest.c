@@ -461,6 +461,7 @@ static void add_base(const struct manifests *s, const struct manifest *m, struct
 	                             .history = m->history,
 	                             .bytes = m->bytes,
 	                             .added_bytes = m->added_bytes,
+	                             .version = m->version,
 	                             .is_checked = manifest_is_checked(m),
 	                             .is_abandoned = m->is_abandoned};
 

@@ -1,0 +1,45 @@
+"""Nodes without the space for a restore."""
+
+import pathlib
+
+from backups import WAIT_S, in_mounts, init, listing, refused, start_job, wait_job
+from lab import wait_for
+from scenario import ENGINES, scenario
+from verification import shell
+
+
+def copies_dir(group, host):
+    return pathlib.Path(group.data_dir(host) + ".set-aside")
+
+
+def leave_no_space(group, host):
+    """Copies get a disk that is hardly larger than the reserve."""
+    owner = pathlib.Path(group.data_dir(host)).stat().st_uid
+    copies_dir(group, host).mkdir(exist_ok=True)
+    in_mounts(group, host, "mount", "-ttmpfs", "-osize=140m,mode=700,uid=%d" % owner, "copies", copies_dir(group, host))
+
+
+@scenario(layouts=["arbiter"], empty={ENGINES[1:]: "the choice of a node does not depend on the engine"}, spoils=True)
+def test_a_lack_of_space_is_reported_until_any_node_can_restore(group):
+    primary, replica = group.first, group.replicas[0]
+    group.database_sql(group.vip, "CREATE TABLE lost AS SELECT 1 AS v")
+    for host in (primary, replica):
+        leave_no_space(group, host)
+    init(group)
+    group.wait_health("degraded", "no node can restore")
+    state = listing(group)
+    backup = state["backups"][-1]
+    assert "its pages were checked, but" in state["last"]["backup"]["error"]
+    assert backup["checked"] and state["checked_at"] == backup["at"] and backup["obstacle"] and state["ranges"][-1]["obstacle"]
+    assert "restorable from" not in shell(group, "backup", "list", "main").stdout
+    refused(group, "free", "backup", "drill", "main")
+
+    in_mounts(group, replica, "umount", "-l", copies_dir(group, replica))
+    wait_for("the replica to report its space", lambda: "obstacle" not in listing(group)["ranges"][-1], WAIT_S, every=1)
+    shell(group, "backup", "drill", "main")
+    assert listing(group)["problem"] == ""
+
+    group.database_sql(group.vip, "DROP TABLE lost")
+    job = start_job(group, "group", "restore", "main", "--backup", backup["name"])
+    assert wait_job(group, "restore", job)["result"] == "ok"
+    assert group.admin_sql(replica, "SELECT v FROM lost WHERE NOT pg_is_in_recovery()") == "1"
