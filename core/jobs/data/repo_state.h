@@ -20,10 +20,10 @@ struct repo_details {
 	struct backup_target *target; /* restore, export; owned */
 	char backup[64];              /* the name of the one that it has taken or used */
 	int64_t reached_at, commit_at, restore_ms;
-	int64_t check_ms; /* backup: the part of its duration that its drill took */
-	int64_t attempts; /* restore of the store: under all controllers */
-	unsigned major;   /* upgrade: the new version */
-	bool is_check;    /* upgrade: it ends after the checks */
+	int64_t check_ms;                /* backup: the part of its duration that its drill took */
+	int64_t attempts;                /* restore of the store: under all controllers */
+	unsigned major;                  /* upgrade: the new version */
+	bool is_check;                   /* upgrade: it ends after the checks */
 	int64_t outage_ms, needed_bytes; /* upgrade: the estimates of the primary's node */
 	char kept_on[NAME_SIZE];         /* restore: the node whose old data it has used instead of a backup */
 	bool has_no_space;

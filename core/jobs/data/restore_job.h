@@ -20,11 +20,11 @@ struct restore_job {
 	int wanted_node; /* NODE_NONE: any */
 	int node;
 	enum copy_origin origin; /* with COPY_KEPT, the owner sets `node` before restore_job_choose */
-	uint64_t copy;    /* 0: no node is chosen, or an earlier release has switched */
-	bool is_staged;   /* the controller may have been asked to switch to the copy */
-	bool is_switched; /* the copy has become the group's data */
-	node_set unable;  /* they lacked space or programs; not stored */
-	uint64_t seen;    /* changes while the switch advances; need not be stored */
+	uint64_t copy;           /* 0: no node is chosen, or an earlier release has switched */
+	bool is_staged;          /* the controller may have been asked to switch to the copy */
+	bool is_switched;        /* the copy has become the group's data */
+	node_set unable;         /* they lacked space or programs; not stored */
+	uint64_t seen;           /* changes while the switch advances; need not be stored */
 };
 
 /* The wanted node; else the primary's if it is online; else one that a failover could choose. NODE_NONE sets e. */
