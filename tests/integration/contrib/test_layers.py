@@ -89,6 +89,12 @@ def test_calls_down_and_cycles_inside_a_folder_pass(root):
     assert (done.returncode, done.stdout) == (0, "call rules: 4 files, none breaks one\n"), done.stderr
 
 
+def test_a_pure_layer_may_not_read_the_clock(root):
+    build(root, {"core/jobs/data/a.c": function("step", "clock_now_ms"), "core/base/clock.c": function("clock_now_ms")})
+    done = run(root, "call-rules")
+    assert done.returncode == 1 and "core/jobs/data is pure" in done.stdout, done.stderr
+
+
 def test_an_incomplete_build_does_not_pass(root):
     build(root, {"vipd/a.c": function("a")})
     (root / "build/release/0.o").unlink()
