@@ -22,7 +22,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define NAMES_SHOWN 10
+#define NAMES_SHOWN  10
 #define REPLAY_BYTES (UINT64_C(64) << 20) /* for the logs that a recovery has on the disk at one time */
 
 /* A fetch also fails if the repository is away or the local disk is full. */

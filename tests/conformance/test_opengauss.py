@@ -47,6 +47,17 @@ def test_a_promotion_raises_a_term_that_is_above_the_epoch(user, node):
     assert n.promote(2).report.timeline > 500
 
 
+def test_a_clone_starts_without_archiving_jobs_and_subscriptions(user, node):
+    n = node(1)
+    n.do(CREATE)
+    with open(n.dir + "/state/dbd/main/cloned", "w") as mark:
+        n.do(START)
+    with open(n.data + "/postgresql.conf") as f:
+        settings = dict(re.findall(r"(?m)^(\w+) *= *(\S+)", f.read()))
+    assert [settings[name] for name in ("archive_mode", "job_queue_processes", "max_logical_replication_workers")] == ["off", "0", "0"]
+    assert not os.path.exists(mark.name)
+
+
 def test_a_promotion_that_is_only_claimed_is_no_success(user, node):
     n = node(1)
     n.do(CREATE)

@@ -258,13 +258,36 @@ def test_a_gap_ends_the_range_and_retention_keeps_the_last_backup(group):
     assert repo.restored() == [1, 2]
 
 
+@scenario(layouts=["single"], empty=NO_BACKUPS)
+def test_a_restore_passes_over_a_lost_base_and_a_lost_merged_batch(group):
+    repo = Repository(group)
+    repo.back_up()
+    assert group.write(1)
+    sound = set(repo.dir.glob("repository/base/data/*/*"))
+    repo.back_up()
+    for pack in set(repo.dir.glob("repository/base/data/*/*")) - sound:
+        content = pack.read_bytes()
+        pack.write_bytes(content[:100] + b"bad sector" + content[110:])
+    assert repo.restored() == [1]
+    before = instant_after(group, 2)
+    repo.ship()
+    sound = set(repo.dir.glob("repository/logs/data/*/*"))
+    repo.summary["cursor"]["batches"] = 1000
+    assert group.write(3)
+    repo.ship()
+    for pack in set(repo.dir.glob("repository/logs/data/*/*")) - sound:
+        pack.write_bytes(bytes(pack.stat().st_size))
+    assert repo.restored(time=before) == [1, 2]
+    assert "--time" in repo.ask("restore", target={}, copy_id=2)["error"]
+
+
 @scenario(**ROW)
 def test_cancelled_and_failed_jobs_leave_nothing(group):
     repo = Repository(group)
     name = repo.back_up()
     for op, phase in (("base", "copying"), ("drill", "replaying")):
         with repo.begin(op) as sock:
-            while receive(sock)["phase"] != phase:
+            while receive(sock).get("phase") != phase:  # the first reports may have none
                 pass
         wait_for("the work directory to go", lambda: not repo.work_dirs())
     repo.expire()
