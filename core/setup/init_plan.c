@@ -235,6 +235,8 @@ static int plan_database(struct plan *p, struct first_group *g, const char *net,
 		if ((rc = adoption_plan(p, instance, e)) != ERR_OK)
 			return rc;
 		port = (uint16_t)object_number(instance, "port");
+		/* A copy from `group restore --as` has the adopted accounts, but is created from `engines`. */
+		json_object_set(server, "replication_user", json_object_get(instance, "replication_user"));
 	}
 	if ((rc = init_add_rules(p, server, g->is_adopted ? instance : NULL, net, e)) != ERR_OK ||
 	    (rc = claim_ports(p, g, port, e)) != ERR_OK)
