@@ -63,6 +63,12 @@ def test_a_slot_that_a_switchover_would_lose_is_reported(user, node):  # noqa: F
     wait_until(p, lambda: value(user, p, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'archive'"))
     run(user, p, "SELECT pg_create_physical_replication_slot('mha_n9'), pg_create_physical_replication_slot('sub')")
     assert p.wait_note("loses these replication slots", 60).endswith(": sub")
+    n = replica(node, p, 2)
+    p.do(STOP, mode=FAST)
+    n.promote(2)
+    p.epoch = 2
+    p.follow(n)
+    assert p.wait_note("retain WAL on this replica", 60).endswith(": sub")
 
 
 def test_every_list_of_preload_libraries_is_validated(user, node):  # noqa: F811

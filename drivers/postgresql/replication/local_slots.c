@@ -1,16 +1,24 @@
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/replication/replication.h"
 
 #include <stdio.h>
 
 #define QUERY_LIMIT_MS 2000
 
-/* Not ours, not those of a subscription's initial copy, and not the failover slots of PostgreSQL 17. */
-static const char slots_sql[] = "SELECT slot_name FROM pg_replication_slots s WHERE NOT pg_is_in_recovery() AND NOT temporary "
+/* Not ours, not those of a subscription's initial copy, and not the failover slots of PostgreSQL 17. A standby lists only
+ * the unused ones: it may have consumers of its own. */
+static const char slots_sql[] = "SELECT slot_name FROM pg_replication_slots s WHERE NOT temporary "
+                                "AND NOT (pg_is_in_recovery() AND active) "
                                 "AND slot_name !~ '^(mha_|pg_[0-9]+_sync_|pg_conflict_detection$)' "
                                 "AND to_jsonb(s) ->> 'failover' IS DISTINCT FROM 'true' ORDER BY 1";
+
+static const char on_primary[] =
+        "a switchover or failover loses these replication slots unless they are permanent slots in the group configuration";
+static const char on_replica[] =
+        "unused replication slots retain WAL on this replica; drop those left from its time as the primary";
 
 static int list_slots(struct driver_ctx *ctx, struct buf *names, struct err *e)
 {
@@ -37,19 +45,21 @@ static int list_slots(struct driver_ctx *ctx, struct buf *names, struct err *e)
 int pg_local_slots_warn(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE + 16];
-	struct buf names = {0};
+	struct buf names = {0}, warning = {0};
 	bool has_changed = false;
-	int rc = list_slots(ctx, &names, e);
+	struct pg_role role;
+	int rc = pg_role_read(ctx, &role, e);
 
+	if (rc == ERR_OK)
+		rc = list_slots(ctx, &names, e);
+	if (rc == ERR_OK && names.len > 0)
+		buf_printf(&warning, "%s: %s", role.upstream[0] != '\0' ? on_replica : on_primary, names.data);
 	snprintf(path, sizeof path, "%s/local-slots", ctx->socket_dir);
-	if (rc == ERR_OK && (names.len > 0 || file_exists(path)))
-		rc = file_update(path, names.len > 0 ? names.data : "", &has_changed, e);
-	if (rc == ERR_OK && has_changed && names.len > 0)
-		driver_note(ctx, ERR_REFUSED,
-		            "a switchover or failover loses these replication slots unless they are permanent slots in the "
-		            "group "
-		            "configuration: %s",
-		            names.data);
+	if (rc == ERR_OK && (warning.len > 0 || file_exists(path)))
+		rc = file_update(path, warning.len > 0 ? warning.data : "", &has_changed, e);
+	if (rc == ERR_OK && has_changed && warning.len > 0)
+		driver_note(ctx, ERR_REFUSED, "%s", warning.data);
+	buf_done(&warning);
 	buf_done(&names);
 	return rc;
 }

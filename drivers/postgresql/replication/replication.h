@@ -9,7 +9,8 @@
  * holds up WAL. */
 int pg_archive_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
-/* local_slots.c: replication slots that exist on the primary only. Their consumers stop at the next switchover or failover. */
+/* local_slots.c: replication slots that exist on one server only. Their consumers stop at the next switchover or failover,
+ * and the slots then retain WAL on the former primary. */
 /* Record a warning event whenever the set of such slots changes and is not empty. */
 int pg_local_slots_warn(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
