@@ -23,7 +23,8 @@ TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
 SLOWEST = ("test_restore_switch.py", "test_large_commits.py", "test_stalled_disks.py", "test_stop.py", "test_lost_primary.py", "test_dead_ends.py",
            "test_sqllogictest.py", "test_clients.py", "test_bad_input.py", "test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py",
            "test_group_config.py", "test_fencing.py", "test_mysql_rejoin.py", "test_postgresql_dialect.py", "test_events.py", "test_repair.py",
-           "test_unfit_replicas.py", "test_histories.py", "test_verify.py", "test_sick_replicas.py", "test_drain.py", "test_vipd.py")
+           "test_unfit_replicas.py", "test_histories.py", "test_verify.py", "test_sick_replicas.py", "test_drain.py", "test_vipd.py",
+           "test_lived_in.py")
 
 
 def pytest_addoption(parser):

@@ -24,21 +24,23 @@ class Cell:
     engine: str
     layout: str
     options: tuple
+    kind: type
     spoils: bool = dataclasses.field(compare=False)
 
 
-def scenario(layouts=tuple(LAYOUTS), empty=None, short=(), spoils=False, **options):
+def scenario(layouts=tuple(LAYOUTS), empty=None, short=(), spoils=False, kind=None, **options):
     """Makes a test a row. Its argument `group` is a healthy Group, once for every engine and layout.
 
     empty: {engine, or a tuple of engines: why the situation cannot arise or be tested there}.
     short: the cells, such as "mariadb-arbiter", that are in the default run.
     spoils: the next row cannot use this lab. Otherwise crashed hosts are started, and the group must become healthy again.
+    kind: a class to use instead of Group.
     options: for Lab."""
     reasons = {}
     for engines, reason in (empty or {}).items():
         reasons.update(dict.fromkeys([engines] if isinstance(engines, str) else engines, reason))
     assert set(reasons) < set(ENGINES) and all(reasons.values()), "an empty cell needs a known engine and a reason"
-    cells = {"%s-%s" % (engine, layout): Cell(engine, layout, tuple(sorted(options.items())), spoils)
+    cells = {"%s-%s" % (engine, layout): Cell(engine, layout, tuple(sorted(options.items())), kind or Group, spoils)
              for engine in ENGINES if engine not in reasons for layout in layouts}
     assert set(short) <= set(cells), "no such cell: %s" % (set(short) - set(cells))
     params = [pytest.param(cell, id=name, marks=[] if name in short else [pytest.mark.long]) for name, cell in cells.items()]

@@ -3,7 +3,6 @@
 import pytest
 
 from lab import why_not
-from scenario import Group
 
 
 def pytest_generate_tests(metafunc):
@@ -42,7 +41,7 @@ def group_of_cell(request, spare):
         pytest.skip(why_not(cell.engine))
     if spare and spare[0].cell != cell:
         spare.pop().down()
-    group = spare.pop() if spare else Group(cell).__enter__()
+    group = spare.pop() if spare else cell.kind(cell).__enter__()
     try:
         with group.cleanup:
             group.begin_row()

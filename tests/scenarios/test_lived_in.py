@@ -1,0 +1,335 @@
+"""One lived-in database goes through every operation, and the same check follows each.
+
+The rows share their hosts. A row that runs alone first performs, and checks, the operations that it builds on."""
+
+import contextlib
+import difflib
+import json
+import os
+import pathlib
+import shutil
+import tempfile
+import time
+
+import pytest
+
+from backups import WAIT_S, instant
+from barehost import BareHost, Switch
+from crashes import CrashLog, assert_no_crash
+from guide import status
+from lab import MYSQL, Lab, incomplete, wait_for
+from livedin import DATA_DIR, MySQL, PostgreSQL
+from scenario import SIMULATED, scenario
+from test_init_and_join import stop
+from test_major_upgrade import NEW, OLD, install_new
+from test_readdress import move, start
+
+pytestmark = pytest.mark.seconds(1500)
+
+RESTORES = {"restore", "--undo", "--as", "rebuild"}
+PROMOTIONS = {"switchover", "failover"}
+# What the engines cannot keep, as in docs/reliability.md. Sequences may skip values, and the others may be empty.
+EXCEPTIONS = {
+    "sequences": RESTORES | PROMOTIONS,
+    "unlogged rows": RESTORES - {"--undo"} | PROMOTIONS,
+    "slots": RESTORES | PROMOTIONS | {"upgrade"},
+    "subscription": {"restore", "--undo"},
+    "MEMORY rows": RESTORES | {"adoption", "stop and start", "clone"},
+    "DATA DIRECTORY": RESTORES,
+}
+ADDRESSES = {"n1": 11, "n2": 12, "arb": 13}
+WITH_PASSWORD = ("env", "RESTIC_PASSWORD=not-a-secret")
+COPY_PORT = 5434  # what --as chooses for PostgreSQL
+
+
+class Site:
+    """An unmanaged database on n1. Adoption, rebuilds and clones need bare hosts, which have their own paths, unlike a lab's."""
+
+    def __init__(self, cell):
+        self.cell, self.engine = cell, cell.engine
+        self.server_class = MySQL if cell.engine in MYSQL else PostgreSQL
+        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="mha-lab-", dir=os.environ.get("MHA_LAB_ROOT", "/tmp")))
+        self.lifetime, self.cleanup = contextlib.ExitStack(), contextlib.ExitStack()
+        self.switch = self.lifetime.enter_context(Switch())
+        self.done, self.identities = set(), set()
+        self.hosts, self.outside = {}, None
+
+    def __enter__(self):
+        return self
+
+    def begin_row(self):
+        if self.hosts:
+            return
+        self.hosts = {name: self.boot(name, number, self.lifetime) for name, number in ADDRESSES.items()}
+        self.outside = self.server_class(self.engine, self.boot("outside", 50, self.lifetime))
+        self.server_class(self.engine, self.hosts["n1"]).create(self.outside)
+
+    def recover(self):
+        assert_no_crash(CrashLog(self.dir).take())
+
+    def down(self, keep_logs=False):
+        self.lifetime.close()
+        crashes = CrashLog(self.dir).take()
+        if keep_logs or Lab.keep_logs or crashes:
+            print("the logs of these hosts are in", self.dir)
+            shutil.rmtree(self.dir / "shared", ignore_errors=True)
+        else:
+            shutil.rmtree(self.dir)
+        assert_no_crash(crashes)
+
+    def boot(self, name, number, lifetime):
+        host = lifetime.enter_context(BareHost(name))
+        self.switch.plug(host, name, f"10.77.0.{number}")
+        for source, target in ("shared/backup", "/srv/backup"), ("shared/archive", "/srv/archive"), (name + "/log", "/var/log"):
+            host.run("install", "-d", "-m", "1777", self.dir / source)
+            host.run("mount", "--mkdir", "--bind", self.dir / source, target)
+        host.run("install", "-d", "-o", self.server_class.os_user, "/srv/db", "/srv/db/far", "/var/lib/mysql-files")
+        return host
+
+    def shell(self, *words):
+        print(self.hosts["n1"].run(*WITH_PASSWORD, "mha-shell", "-y", *words))
+
+    def servers(self, hosts=None, name="main"):
+        """The primary and then the replicas, once all are running."""
+        hosts, seen = hosts or self.hosts, {}
+
+        def is_complete():
+            seen.update(json.loads(next(iter(hosts.values())).call("mha-shell", "-f", "json", "cluster", "status").stdout or '{"quorum": false}'))
+            return not incomplete(seen) and all(group["health"]["status"] == "ok" for group in seen["groups"])
+        try:
+            wait_for("a healthy group", is_complete, WAIT_S, every=1)
+        except AssertionError as late:
+            raise AssertionError(f"{late}; {incomplete(seen)}; {seen.get('health')}") from late
+        group = next(group for group in seen["groups"] if group["name"] == name)
+        nodes = sorted((instance["node"] for instance in group["instances"]), key=lambda node: node != group["primary"])
+        return [self.server_class(self.engine, hosts[node], "/run/mha4rdb/" + name, 5432 if name == "main" else COPY_PORT) for node in nodes]
+
+    def wait_shipped(self):
+        now_ms = time.time() * 1000
+
+        def is_shipped():
+            listed = json.loads(self.hosts["n1"].run("mha-shell", "-f", "json", "backup", "list", "main"))
+            return any(restorable["to"] >= now_ms for restorable in listed["groups"][0]["ranges"])
+        wait_for("the logs to reach the repository", is_shipped, WAIT_S, every=1)
+
+    def work(self):
+        """Returns the state afterwards."""
+        primary = self.servers()[0]
+        primary.work()
+        return primary.state()
+
+
+def assert_equal(operation, server, before, after):
+    differences = []
+    for key, value in after.items():
+        if operation in EXCEPTIONS.get(key, ()):
+            if value == "" or key == "sequences" and all(int(new) >= int(old) for old, new in zip(before[key].split(), value.split())):
+                continue
+        differences += difflib.unified_diff(before[key].splitlines(), value.splitlines(), key + " before", key + " after", n=1, lineterm="")
+    if differences:
+        pytest.fail(f"{operation} changed the database on {server.host.name}:\n" + "\n".join(line[:300] for line in differences))
+
+
+def check_data(operation, servers, before):
+    print("checking after:", operation)
+    primary, *replicas = servers
+    assert_equal(operation, primary, before, primary.state())
+    for replica in replicas:
+        replica.wait_replayed(primary)
+        assert_equal(operation, replica, before, replica.replicated_state())
+    for server in servers:
+        server.assert_consistent()
+
+
+def check(site, operation, before):
+    """The group has its data, does its work outside, and is alone in doing it."""
+    servers = primary, *_ = site.servers()
+    check_data(operation, servers, before)
+    if site.engine not in MYSQL and operation in PROMOTIONS:
+        servers[1].drop_slot()  # as the warning about the former primary says
+    if site.engine not in MYSQL and operation in EXCEPTIONS["subscription"]:
+        primary.wait_subscription(site.outside)
+        primary.subscribe()
+    primary.assert_running(site.outside)
+    site.identities.add(primary.identity())
+    assert primary.writers(site.outside) <= site.identities, f"{operation}: a server other than the primary has archived or run events"
+    site.done.add(operation)
+
+
+def check_copy(site, operation, servers, before):
+    check_data(operation, servers, before)
+    for server in servers:
+        server.assert_isolated()
+    assert servers[0].writers(site.outside) <= site.identities, f"{operation}: the copy has archived or run events"
+
+
+@contextlib.contextmanager
+def undisturbed(site, operation):
+    """The group itself loses nothing, and no second subscriber contacts the publisher. Yields the group's state."""
+    before, logins = site.work(), site.outside.subscriber_logins()
+    yield before
+    check(site, operation + " (the original)", before)
+    assert site.outside.subscriber_logins() == logins, f"{operation}: a copy has connected to the publisher"
+
+
+def adopt(site):
+    if "adoption" in site.done:
+        return
+    server = site.server_class(site.engine, site.hosts["n1"])
+    server.work()
+    before = server.state()
+    server.host.run("mhad", "init", "--profile", "relaxed", "--vip", "10.77.0.100", "--engine", site.engine, "--bin-dir", server.bin_dir,
+                    "--data-dir", DATA_DIR, "--stop-existing")
+    check(site, "adoption", before)
+
+
+def add_replica(site):
+    adopt(site)
+    if "new replica" in site.done:
+        return
+    if site.engine == "mysql":  # which copies only InnoDB tables
+        site.servers()[0].sql("ALTER TABLE carts ENGINE = InnoDB")
+    before = site.work()
+    for name, role in ("n2", "data"), ("arb", "arbiter"):
+        token = site.hosts["n1"].call("mha-shell", "node", "add", name, "--role", role).stdout.strip()
+        site.hosts[name].run("mhad", "join", token, "--role", role)
+    check(site, "new replica", before)
+
+
+def switch_to_n2(site):
+    """Afterwards n1, where the commands are typed, is neither the primary nor the leader."""
+    add_replica(site)
+    if site.servers()[0].host.name != "n2":
+        before = site.work()
+        site.shell("group", "switchover", "main", "--to", "n2")
+        check(site, "switchover", before)
+    wait_for("n2 to lead", lambda: status(site.hosts["n1"])["leader"] == "n2", every=1)
+
+
+def start_backups(site):
+    """The rows change the database afterwards, so their restores replay logs."""
+    switch_to_n2(site)
+    if "backups" not in site.done:
+        site.shell("backup", "init", "/srv/backup", "--set", "log_interval=15s")
+        site.done.add("backups")
+
+
+def row(empty=None, **more):
+    return scenario(layouts=("arbiter",), kind=Site, empty={SIMULATED: "no lived-in database has been written for it", **(empty or {})}, **more)
+
+
+@row()
+def test_adoption(group):
+    adopt(group)
+
+
+@row()
+def test_new_replica(group):
+    add_replica(group)
+
+
+@row()
+def test_switchover(group):
+    switch_to_n2(group)
+
+
+@row()
+def test_failover(group):
+    switch_to_n2(group)
+    before, n1, n2 = group.work(), group.hosts["n1"], group.hosts["n2"]
+    move(n2, "10.77.0.12")
+    wait_for("the failover", lambda: n1.run("ip", "address", "show", "to", "10.77.0.100"), every=0.5)
+    start(n2)
+    check(group, "failover", before)
+
+
+@row()
+def test_stop_and_start(group):
+    switch_to_n2(group)
+    before = group.work()
+    group.shell("cluster", "stop")
+    group.shell("cluster", "start")
+    check(group, "stop and start", before)
+
+
+@row()
+def test_drill(group):
+    start_backups(group)
+    with undisturbed(group, "drill"):
+        group.shell("backup", "drill", "main")
+
+
+@row(short=["postgresql-arbiter"])
+def test_restore_as(group):
+    start_backups(group)
+    with undisturbed(group, "--as") as before:
+        group.shell("group", "restore", "main", "--latest", "--as", "copy")
+        check_copy(group, "--as", group.servers(name="copy"), before)
+        group.shell("group", "remove", "copy")
+
+
+@row()
+def test_rebuild(group):
+    start_backups(group)
+    with undisturbed(group, "rebuild") as before:
+        group.wait_shipped()
+        host = group.boot("rebuilt", 31, group.cleanup)
+        host.run(*WITH_PASSWORD, "mhad", "init", "--from", "/srv/backup", "--vip", "10.77.0.101", "--bin-dir", group.outside.bin_dir)
+        host.run("mha-shell", "-y", "backup", "stop")
+        check_copy(group, "rebuild", group.servers({host.name: host}), before)
+
+
+@row()
+def test_restore_and_undo(group):
+    start_backups(group)
+    earlier, target, later = group.work(), instant(), group.work()
+    group.shell("group", "restore", "main", "--time", target)
+    check(group, "restore", earlier)
+    group.shell("group", "restore", "main", "--undo")
+    check(group, "--undo", later)
+
+
+@row()
+def test_clone(group):
+    start_backups(group)
+    before = group.work()
+    clones = {name: group.boot(name + "-clone", number + 10, group.cleanup) for name, number in ADDRESSES.items()}
+    group.shell("cluster", "stop")
+    for name, host in group.hosts.items():
+        stop(host)
+        host.run("tar", "--acls", "-cSf", group.dir / "shared/disk.tar", "/etc/mha4rdb", "/var/lib", "/srv/db")
+        clones[name].run("tar", "--acls", "-xf", group.dir / "shared/disk.tar")
+    for host in group.hosts.values():
+        start(host)
+    start_cluster(group.hosts["n1"])
+    check(group, "stop and start", before)
+    with undisturbed(group, "clone"):
+        for host in clones.values():
+            host.run("mhad", "readdress", "--clone", *(f"10.77.0.{n}=10.77.0.{n + 10}" for n in (*ADDRESSES.values(), 100)))
+        start_cluster(clones["n1"])
+        if "events" in before:
+            before["events"] = before["events"].replace("ENABLED", "DISABLED")
+        check_copy(group, "clone", group.servers(clones), before)
+
+
+def start_cluster(host):
+    wait_for("the cluster to start", lambda: host.call("mha-shell", "-y", "cluster", "start").returncode == 0, every=1)
+
+
+@row(empty={tuple(MYSQL): "`group upgrade` is for PostgreSQL"}, spoils=True)
+def test_upgrade_and_undo(group, monkeypatch):
+    if not NEW.is_dir() or OLD >= "17":
+        pytest.skip("needs PostgreSQL 17 and an earlier one: contrib/setup --all")
+    start_backups(group)
+    for host in group.hosts.values():
+        install_new(host)
+    monkeypatch.setattr(PostgreSQL, "bin_dir", str(NEW / "bin"))  # its programs read both versions
+    primary = group.servers()[0]
+    primary.work()
+    primary.commit_prepared()  # pg_upgrade refuses them
+    before = primary.state()
+    group.shell("group", "upgrade", "main", "--to", "17")
+    assert primary.sql("SHOW server_version").startswith("17")
+    check(group, "upgrade", before)
+    group.shell("group", "restore", "main", "--undo")
+    check(group, "--undo", before)
