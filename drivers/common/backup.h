@@ -15,6 +15,7 @@
 #include <limits.h>
 
 #define BACKUP_MARK_SIZE 64
+#define BACKUP_SETUP_SIZE 20
 #define BACKUP_SQL_MS    20000
 
 /* Files to store. */
@@ -25,6 +26,9 @@ struct backup_files {
 	bool may_vanish;             /* the server removes files meanwhile */
 	const char *staged_prefix;   /* entries of dir with this prefix exist only to be stored; may be NULL */
 	struct buf from, to;         /* the positions that logs span, or between which a base copy was taken */
+	/* A hash of what a replay depends on but the logs omit, such as plugins; "": unknown. Logs need a base with the same.
+	 */
+	char setup[BACKUP_SETUP_SIZE];
 };
 
 /* What a recovery has found, also if it fails. Zero-initialised. */

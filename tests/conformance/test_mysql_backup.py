@@ -229,19 +229,48 @@ def test_a_copy_gets_the_settings_of_its_backup_and_is_tried_with_its_own(user, 
     assert "Nowhere" in repo.ask("restore", host=other.name, copy_id=COPY, copy=True)["error"]
 
 
+def churn(megabytes):
+    """Statements that write so much to the log, and add 1 to row 1 for every 2 MB."""
+    return ";".join("UPDATE app.t SET i = i + 1, b = repeat('%d', 1 << 20) WHERE i > 0" % (i % 10) for i in range(megabytes // 2))
+
+
+@both
+@pytest.mark.long
+def test_temporary_tables_and_prepared_transactions_outlast_a_relay_log(user, node):
+    n = node(1)
+    repo = backed_up(n, "INSERT t (i) VALUES (1); CREATE TABLE u (i int PRIMARY KEY)")
+    with connect(n) as temporary, connect(n) as prepared:
+        for sql in ("SET binlog_format = STATEMENT", "CREATE TEMPORARY TABLE app.tmp (i int)", "INSERT app.tmp VALUES (-1)"):
+            temporary.query(sql)
+        for sql in ("XA START 'x'", "INSERT app.u VALUES (-2)", "XA END 'x'", "XA PREPARE 'x'"):
+            prepared.query(sql)
+        run(n, churn(20))
+        temporary.query("INSERT app.u SELECT i FROM app.tmp")
+        temporary.query("DROP TABLE app.tmp")
+        run(n, churn(20))
+        prepared.query("XA COMMIT 'x'")
+    repo.ship()
+    assert restored(repo, n, "SELECT i FROM app.u UNION " + VALUES) == [-2, -1, 21]
+
+
 ZONE = "-09:30"
 ORDERS = "CREATE TABLE orders (id serial, placed timestamp NOT NULL, stored_day date AS (DATE(placed)) STORED, day date AS (DATE(placed)), KEY (day))"
 COUNTS = " UNION ALL ".join("SELECT count(*) FROM app.orders " + rows for rows in (
     "WHERE stored_day = '2026-03-02'", "FORCE INDEX (day) WHERE day = '2026-03-02'", "FORCE INDEX (day) WHERE day > '2026-01-01'"))
 
 
-def restore_orders(repo, n, begin="BEGIN"):
-    """Adds an order for each hour of a day, and moves them to the next. Returns the restore's warning, and the result of COUNTS."""
+def add_orders(n, begin="BEGIN"):
+    """Adds an order for each hour of a day, and moves them to the next."""
     hours = ",".join("('2026-03-01 %d:00')" % hour for hour in range(24))
     # The log has the zone only if the transaction's first statement uses it.
     run(n, begin + "; USE app; INSERT t (i) VALUES (1); INSERT orders (placed) VALUES %s; COMMIT" % hours)
     run(n, begin + "; USE app; INSERT t (i) VALUES (2); UPDATE orders SET placed = placed + INTERVAL 1 DAY; COMMIT")
     assert run(n, begin + ";" + COUNTS) == [24, 24, 24]
+
+
+def restore_orders(repo, n, begin="BEGIN"):
+    """Returns the restore's warning, and the result of COUNTS."""
+    add_orders(n, begin)
     repo.ship()
     warning = repo.run("restore", copy_id=COPY).get("warning", "")
     return warning, serve(n, take_copy(repo, n), COUNTS, ["--default-time-zone=" + ZONE])
@@ -258,15 +287,37 @@ def test_logs_are_replayed_in_the_time_zone_of_the_source(user, node, source):
 
 
 @both
-def test_logs_are_replayed_in_a_time_zone_that_was_set_after_the_base_backup(user, node, request):
+def test_logs_are_replayed_in_a_time_zone_that_was_set_after_the_base_backup(user, node):
     n = node(1)
     repo = backed_up(n, ORDERS)
     n.do(STOP, mode=FAST)
     promote(n.start_with("default_time_zone=" + ZONE), OLD)
     warning, counts = restore_orders(repo, n)
-    assert counts == [24, 24, 24] or "default_time_zone has changed" in warning
-    request.applymarker(pytest.mark.xfail(strict=True, reason="the logs are replayed in the base backup's zone"))
-    assert counts == [24, 24, 24]
+    assert counts == [24, 24, 24] and "default_time_zone has changed" in warning
+
+
+@both
+@pytest.mark.long
+def test_a_named_zone_that_was_loaded_after_the_base_backup_reaches_a_copy_and_a_new_replica(user, node):
+    n, name = node(1), "Pacific/Marquesas"
+    repo = backed_up(n, ORDERS)
+    run(n, "USE mysql; INSERT time_zone VALUES (1, 'N'); INSERT time_zone_name VALUES ('%s', 1);"
+           "INSERT time_zone_transition_type VALUES (1, 0, -34200, 0, 'MART')" % name)
+    run(n, "SET %s time_zone = '%s'" % ("PERSIST" if user.engine == "mysql" else "GLOBAL", name))
+    assert restore_orders(repo, n)[1] == [24, 24, 24]
+    assert repo.run("restore", copy_id=COPY, copy=True)["settings"] == {"default_time_zone": name}
+    assert run(add_replica(user, node(2).start_with("default_time_zone=" + name), n, OLD), COUNTS) == [24, 24, 24]
+
+
+@both
+@pytest.mark.long
+def test_the_system_zone_is_that_of_the_source_on_any_host(user, node):
+    n, other = node(1), node(2, lines=["environment: [TZ=Pacific/Marquesas]"])
+    repo = backed_up(n, ORDERS)
+    add_orders(n)
+    repo.ship()
+    assert "this host has another time zone" in repo.run("restore", host=other.name, copy_id=COPY, copy=True)["warning"]
+    assert serve(other, take_copy(repo, other), COUNTS) == [24, 24, 24]
 
 
 @both

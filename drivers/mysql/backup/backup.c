@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define NOTES         "notes" /* in the work directory: our own files for the copy */
 #define CLONE_IS_BUSY "ERROR 3634 "
 #define FILE_EXISTS   "ERROR 1086 "
 
@@ -141,10 +142,16 @@ static int copy_mysql(struct driver_ctx *ctx, struct backup_files *ret, struct e
 	return completeness_check_donor(my_of(ctx)->conn, e);
 }
 
+/* The settings are read first, so that a change during the copy shows in the next batch of logs. */
 static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e)
 {
-	int rc;
+	char notes[PATH_MAX];
+	int rc = file_make_dirs(backup_path(work_dir, NOTES, notes), 0700, e);
 
+	if (rc == ERR_OK)
+		rc = recovery_settings_record(ctx, notes, ret->setup, e);
+	if (rc != ERR_OK)
+		return rc;
 	backup_path(work_dir, "data", ret->dir);
 	events_await_resume(ctx);
 	if (my_of(ctx)->f->is_mariadb)
@@ -153,7 +160,7 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 		rc = copy_mysql(ctx, ret, e);
 	if (rc != ERR_OK)
 		return rc;
-	return recovery_settings_record(ctx, ret->dir, e);
+	return file_each_entry(notes, backup_move_entry, ret->dir, e);
 }
 
 static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)

@@ -5,6 +5,7 @@
 #include "core/base/log.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/bookmarks.h"
+#include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/log/held_logs.h"
 #include "drivers/mysql/log/received.h"
 #include "drivers/mysql/replication/events.h"
@@ -265,6 +266,7 @@ static void add_overdue_events(struct driver_ctx *ctx, struct backup_files *file
 int batch_list(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct series s = {.ctx = ctx, .is_staged = true};
+	struct err why = ERR_INIT;
 	int rc = series_init(&s, e);
 
 	if (rc == ERR_OK)
@@ -272,9 +274,12 @@ int batch_list(struct driver_ctx *ctx, const char *after, struct backup_files *f
 	if (rc == ERR_OK)
 		rc = walk_back(&s, after, files, e);
 	series_done(&s);
-	if (rc == ERR_OK && files->names.len > 0)
-		add_overdue_events(ctx, files);
-	return rc;
+	if (rc != ERR_OK || files->names.len == 0)
+		return rc;
+	add_overdue_events(ctx, files);
+	if (recovery_settings_add_to_batch(ctx, files, &why) != ERR_OK)
+		log_warn(ctx->obj, "could not store the settings with the logs: %s", why.text);
+	return ERR_OK;
 }
 
 /* Opens the newest file that has a header, and leaves it last in s->paths. */

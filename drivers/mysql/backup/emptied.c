@@ -5,8 +5,6 @@
 
 #include <ctype.h>
 
-#define MAP_NAMES_AT (HEADER_SIZE + 8)
-
 enum { DATABASE, TABLE };
 
 static const char *name_of(const struct emptied *m, size_t index, size_t part)
@@ -22,16 +20,11 @@ static bool has_table(const struct emptied *m, const char *database, const char 
 	return false;
 }
 
-/* Each name has its length before it and a zero after it. */
 bool emptied_has_map(const struct emptied *m, const unsigned char *event, size_t size)
 {
-	size_t table_at;
+	const char *database, *table;
 
-	if (event[4] != EVENT_TABLE_MAP || m->is_stale || size <= MAP_NAMES_AT)
-		return false;
-	table_at = MAP_NAMES_AT + event[MAP_NAMES_AT] + 3U;
-	return table_at < size && memchr(event + table_at, '\0', size - table_at) != NULL &&
-	       has_table(m, (const char *)event + MAP_NAMES_AT + 1, (const char *)event + table_at);
+	return !m->is_stale && binlog_parse_table_map(event, size, &database, &table) && has_table(m, database, table);
 }
 
 static int refuse(const struct emptied *m, size_t index, struct err *e)

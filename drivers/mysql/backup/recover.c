@@ -26,6 +26,7 @@ struct scratch {
 	struct driver_ctx *ctx;
 	const struct backup_recovery *r;
 	json_t *settings;
+	const char *system_zone;
 	bool is_trial; /* it has the settings of the instance and the group too */
 	char socket[108];
 	struct spawned process;
@@ -142,6 +143,7 @@ static int start(struct scratch *s, struct err *e)
 	char conf[PATH_MAX], log[PATH_MAX];
 	struct temporary t = {.data = TEMPORARY_COPY,
 	                      .conf = backup_path(s->r->work_dir, MY_CONF, conf),
+	                      .system_zone = s->system_zone,
 	                      .ret_process = &s->process,
 	                      .output_path = backup_path(s->r->work_dir, MY_LOG, log)};
 	struct call_address address = {.socket = s->socket, .user = my_of(s->ctx)->user};
@@ -320,18 +322,18 @@ static void upgrade(const struct scratch *s)
 		str_copy(s->r->outcome->warning, sizeof s->r->outcome->warning, why.text);
 }
 
-static int recover(struct scratch *s, json_t *lacking, struct err *e)
+static int recover(struct scratch *s, struct recovery_settings *settings, struct err *e)
 {
 	int rc = start(s, e);
 
 	if (rc == ERR_OK)
 		upgrade(s);
 	if (rc == ERR_OK)
-		rc = replay_logs(s->conn, my_of(s->ctx)->f, s->r, e);
+		rc = replay_logs(s->conn, my_of(s->ctx)->f, s->r, settings, e);
 	if (rc == ERR_OK && s->r->must_check)
 		rc = check_tables(s, e);
 	if (rc == ERR_OK && s->r->is_copy)
-		rc = contain_events(s, lacking, e);
+		rc = contain_events(s, settings->lacking, e);
 	if (rc == ERR_OK && !s->r->is_drill)
 		rc = erase_identity(s, e);
 	rc = stop(s, rc, e);
@@ -367,22 +369,24 @@ static void adapt_settings(unsigned long version, json_t *scratch, json_t *lacki
 
 int my_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
-	struct scratch recovery = {.ctx = ctx, .r = r, .settings = json_object()};
-	struct scratch trial = {.ctx = ctx, .r = r, .settings = json_object(), .is_trial = true};
-	unsigned long version;
-	int rc = version_read(ctx, &version, e);
+	struct recovery_settings settings;
+	int rc = recovery_settings_take(ctx, r, &settings, e);
+	struct scratch recovery = {.ctx = ctx, .r = r, .settings = settings.scratch, .system_zone = settings.system_zone};
+	struct scratch trial = {.ctx = ctx, .r = r, .settings = settings.lacking, .is_trial = true};
+	unsigned long version = 0;
 
 	if (rc == ERR_OK)
-		rc = recovery_settings_take(ctx, r, recovery.settings, trial.settings, e);
+		rc = version_read(ctx, &version, e);
 	if (!my_of(ctx)->f->is_mariadb)
-		adapt_settings(version, recovery.settings, trial.settings);
+		adapt_settings(version, settings.scratch, settings.lacking);
 	if (rc == ERR_OK)
-		rc = recover(&recovery, trial.settings, e);
+		rc = recover(&recovery, &settings, e);
+	if (rc == ERR_OK)
+		recovery_settings_finish(&settings, r);
 	if (rc == ERR_OK && !r->is_drill)
 		rc = try_settings(&trial, e);
-	if (rc == ERR_OK && json_object_size(trial.settings) > 0)
-		r->outcome->settings = json_incref(trial.settings);
-	json_decref(recovery.settings);
-	json_decref(trial.settings);
+	if (rc == ERR_OK && json_object_size(settings.lacking) > 0)
+		r->outcome->settings = json_incref(settings.lacking);
+	recovery_settings_done(&settings);
 	return rc;
 }

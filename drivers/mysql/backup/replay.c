@@ -1,4 +1,4 @@
-/* The transactions to replay are collected into a relay log. */
+/* The transactions to replay are collected into a relay log, which is applied and removed whenever it has grown large. */
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/backup.h"
@@ -6,6 +6,7 @@
 #include "drivers/mysql/backup/event_log.h"
 #include "drivers/mysql/backup/stored_logs.h"
 #include "drivers/mysql/log/binlog_event.h"
+#include "drivers/mysql/log/held_logs.h"
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -16,9 +17,9 @@
 #include <sys/param.h>
 
 #define OVERDUE_MAX (1 << 20)
+#define RELAY_BYTES (16 << 20)
 #define SEQUENCE_AT (HEADER_SIZE + 34)
-#define RELAY_LOG   "relay.000001"
-#define RELAY_END   "relay.000002"
+#define COLLECTED   "collected"
 
 /* A row, object, account or engine is missing, exists already or has another type: the logs do not fit the data, on any host.
  */
@@ -34,15 +35,19 @@ struct replay {
 	MYSQL *conn;
 	const struct my_flavour *f;
 	const struct backup_recovery *r;
+	struct recovery_settings *settings;
 	struct event_log events;
 	struct emptied emptied;
 	FILE *relay;                   /* NULL: nothing is waiting to be applied */
-	struct gtid_set position;      /* after the last collected transaction */
+	struct gtid_set position;      /* includes the transaction that is being collected */
+	struct gtid_set collected;     /* up to the last one in the relay log */
 	char last[GTID_KEY_SIZE + 24]; /* its GTID; "": none */
 	int64_t last_ms;               /* and its time */
 	uint64_t sequence;
 	bool is_refused;       /* the last transaction needs rows that no backup has */
 	struct buf milestones; /* an array */
+	struct buf overdue;    /* EVENTS_OVERDUE of the last batch that was read */
+	bool has_loaded_zones; /* the last transaction changed the tables of time zones */
 };
 
 static int run(const struct replay *p, const char *sql, struct err *e)
@@ -77,24 +82,34 @@ static int prepare(struct replay *p, struct err *e)
 	return rc;
 }
 
-/* The server opens its relay log once it has a source. The receiver is never started. */
+/* The server opens its relay log once it has a source. The receiver is never started. With automatic positioning, MySQL does
+ * not compare the source's offsets, which mean nothing here, when its applier starts again. */
+static int open_relay_log(const struct replay *p, struct err *e)
+{
+	if (p->f->is_mariadb)
+		return run(p, "CHANGE MASTER TO MASTER_HOST='none.invalid', MASTER_USE_GTID=no, MASTER_LOG_FILE='log.1'", e);
+	return run(p, "CHANGE REPLICATION SOURCE TO SOURCE_HOST='none.invalid', SOURCE_AUTO_POSITION=1", e);
+}
+
+/* The server adds two files to its relay log, and ours replaces the first. It removes the files that it has applied. A reset
+ * between two files would drop the sessions' temporary tables. */
 static int start_applier(const struct replay *p, struct err *e)
 {
-	char path[PATH_MAX], index[PATH_MAX];
-	struct buf line = {0}, sql = {0};
-	int rc;
+	char path[PATH_MAX];
+	struct buf files = {0};
+	int rc = run(p, "FLUSH LOCAL RELAY LOGS", e);
 
-	buf_printf(&line, "%s\n", backup_path(p->r->work_dir, RELAY_LOG, path));
-	if (!p->f->is_mariadb)
-		buf_printf(&line, "%s\n", backup_path(p->r->work_dir, RELAY_END, path));
-	buf_printf(&sql, "CHANGE %s_HOST='none.invalid', RELAY_LOG_POS=4, RELAY_LOG_FILE='" RELAY_LOG "'",
-	           p->f->is_mariadb ? "MASTER TO MASTER_USE_GTID=no, MASTER_LOG_FILE='log.1', MASTER"
-	                            : "REPLICATION SOURCE TO SOURCE");
-	if ((rc = file_write(backup_path(p->r->work_dir, "relay.index", index), line.data, line.len, e)) == ERR_OK &&
-	    (rc = run(p, sql.data, e)) == ERR_OK)
+	if (rc == ERR_OK)
+		rc = binlog_list(p->r->work_dir, "relay", &files, e);
+	if (rc == ERR_OK && files.len == 0)
+		rc = err_set(e, ERR_IO, "the scratch server has no relay log");
+	if (rc == ERR_OK)
+		rc = run(p, "FLUSH LOCAL RELAY LOGS", e);
+	if (rc == ERR_OK && rename(backup_path(p->r->work_dir, COLLECTED, path), held_logs_pop(&files)) != 0)
+		rc = err_sys(e, errno, "rename \"%s\"", path);
+	if (rc == ERR_OK)
 		rc = run(p, p->f->start_sql, e);
-	buf_done(&line);
-	buf_done(&sql);
+	buf_done(&files);
 	return rc;
 }
 
@@ -172,7 +187,7 @@ static int check_position(const struct replay *p, struct err *e)
 	int rc;
 
 	if ((rc = read_position(p, &text, e)) == ERR_OK && (rc = gtid_parse(&applied, text.data, e)) == ERR_OK &&
-	    !gtid_is_applied(&p->position, &applied))
+	    !gtid_is_applied(&p->collected, &applied))
 		rc = err_set(e, ERR_IO, "some transactions were not replayed: the position is %s", text.data);
 	gtid_done(&applied);
 	buf_done(&text);
@@ -195,7 +210,12 @@ static int apply_collected(struct replay *p, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	p->r->outcome->commit_ms = p->last_ms;
-	return run(p, p->f->forget, e);
+	if (p->f->is_mariadb)
+		return ERR_OK;
+	rc = run(p, "FLUSH LOCAL BINARY LOGS", e); /* MySQL has logged it all again */
+	if (rc != ERR_OK)
+		return rc;
+	return run(p, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY", e);
 }
 
 static int follow_statement(struct replay *p, const struct binlog_file *f, const struct binlog_transaction *t, size_t at,
@@ -212,27 +232,21 @@ static int follow_statement(struct replay *p, const struct binlog_file *f, const
 	return rc;
 }
 
-/* MySQL 8.4 truncates its last relay log at the first repeated XID, and XIDs begin again whenever the source starts. So the
- * last relay log has only a header. */
 static int write_header(struct replay *p, const struct binlog_file *f, struct err *e)
 {
 	struct buf header = {0};
 	char path[PATH_MAX];
-	bool is_new = p->relay == NULL;
-	int rc = ERR_OK;
 
-	if (is_new) {
-		p->relay = fopen(backup_path(p->r->work_dir, RELAY_LOG, path), "we");
+	if (p->relay == NULL) {
+		p->relay = fopen(backup_path(p->r->work_dir, COLLECTED, path), "we");
 		if (p->relay == NULL)
 			return err_sys(e, errno, "create \"%s\"", path);
 		buf_add(&header, MAGIC, MAGIC_SIZE);
 	}
 	binlog_add_relay_header(f, &header);
 	fwrite(header.data, 1, header.len, p->relay);
-	if (is_new && !p->f->is_mariadb)
-		rc = file_write(backup_path(p->r->work_dir, RELAY_END, path), header.data, header.len, e);
 	buf_done(&header);
-	return rc;
+	return ERR_OK;
 }
 
 /* MySQL numbers the transactions of each file, and what a replica has received can be from several. A tagged GTID has the
@@ -250,6 +264,35 @@ static bool restarts_sequence(struct replay *p, const unsigned char *gtid, size_
 	return p->sequence <= previous;
 }
 
+static bool loads_zones(const struct binlog_file *f, const struct binlog_transaction *t)
+{
+	for (size_t at = t->begin, size; at < t->end; at += size) {
+		const char *database, *table;
+
+		size = binlog_event_size(f->data, f->size, at);
+		if (binlog_parse_table_map(f->data + at, size, &database, &table))
+			return strcmp(database, "mysql") == 0 && strncmp(table, "time_zone", strlen("time_zone")) == 0;
+	}
+	return false;
+}
+
+/* Applies what has to precede t. The applier's workers do not know that a transaction depends on the tables of time zones. */
+static int prepare_for(struct replay *p, const struct binlog_file *f, const struct binlog_transaction *t, struct err *e)
+{
+	bool is_loading = loads_zones(f, t), has_new_zones = p->has_loaded_zones && !is_loading;
+	bool is_of_batch_server = little(f->data + t->begin + 5, 4) == p->settings->batch_server_id;
+	bool needs_settings = is_of_batch_server && (p->settings->is_pending || has_new_zones);
+	bool is_large = p->relay != NULL && ftell(p->relay) >= RELAY_BYTES;
+	int rc = ERR_OK;
+
+	p->has_loaded_zones = is_loading;
+	if (needs_settings || has_new_zones || is_large)
+		rc = apply_collected(p, e);
+	if (rc == ERR_OK && needs_settings)
+		rc = recovery_settings_follow(p->settings, p->conn, e);
+	return rc;
+}
+
 /* An incident before the first transaction may be older than the base backup. */
 static int collect(void *replay, const struct binlog_file *f, const struct binlog_transaction *t, bool is_first, struct err *e)
 {
@@ -258,6 +301,9 @@ static int collect(void *replay, const struct binlog_file *f, const struct binlo
 
 	if (t->follows_incident && p->last[0] != '\0')
 		return err_set(e, ERR_PROTOCOL, "the server could not log some changes after the position %s", p->last);
+	rc = prepare_for(p, f, t, e);
+	if (rc != ERR_OK)
+		return rc;
 	if (restarts_sequence(p, f->data + t->begin, t->end - t->begin) || is_first || p->relay == NULL)
 		rc = write_header(p, f, e);
 	snprintf(p->last, sizeof p->last, "%s%c%" PRIu64, t->gtid.key, p->f->is_mariadb ? '-' : ':', t->gtid.last);
@@ -265,6 +311,7 @@ static int collect(void *replay, const struct binlog_file *f, const struct binlo
 	if (p->f->is_mariadb)
 		p->last_ms -= p->last_ms % 1000;
 	add_milestone(p, t);
+	gtid_add(&p->collected, t->gtid.key, t->gtid.first, t->gtid.last);
 	for (size_t at = t->begin, size; rc == ERR_OK && at < t->end; at += size) {
 		const unsigned char *event = f->data + at;
 
@@ -287,18 +334,34 @@ static int collect(void *replay, const struct binlog_file *f, const struct binlo
 	return rc;
 }
 
+/* The last batch was closed after the target, so the events in its list had not run at the target either. */
+static int begin_batch(void *replay, const char *dir, struct err *e)
+{
+	struct replay *p = replay;
+	char path[PATH_MAX];
+
+	recovery_settings_read_batch(p->settings, backup_path(dir, RECOVERY_SETTINGS_OF_BATCH, path));
+	buf_clear(&p->overdue);
+	buf_puts(&p->overdue, "");
+	if (!file_exists(backup_path(dir, EVENTS_OVERDUE, path)))
+		return ERR_OK;
+	return file_read_tail(path, OVERDUE_MAX, &p->overdue, e);
+}
+
 /* A base backup of MySQL is refused with a MEMORY table. */
 static int replay_all(struct replay *p, struct err *e)
 {
 	int rc = prepare(p, e);
 
 	if (rc == ERR_OK)
+		rc = open_relay_log(p, e);
+	if (rc == ERR_OK)
 		rc = event_log_begin(&p->events, e);
 	if (rc == ERR_OK && p->f->is_mariadb)
 		rc = emptied_update(&p->emptied, e);
 	if (rc != ERR_OK)
 		return rc;
-	rc = stored_logs_read(p->r, &p->position, collect, p, e);
+	rc = stored_logs_read(p->r, &p->position, &(struct stored_logs_reader){begin_batch, collect, p}, e);
 	if (rc == ERR_PROTOCOL || p->is_refused) {
 		p->r->outcome->fault = BACKUP_BAD_REPLAY;
 		p->r->outcome->commit_ms = p->last_ms - 1;
@@ -308,40 +371,21 @@ static int replay_all(struct replay *p, struct err *e)
 	return apply_collected(p, e);
 }
 
-/* The last batch was closed after the target, so the events in its list had not run at the target either. */
-static int read_overdue_events(const struct backup_recovery *r, struct buf *ret, struct err *e)
+int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_recovery *r, struct recovery_settings *settings,
+                struct err *e)
 {
-	char dir[PATH_MAX], path[PATH_MAX];
+	struct replay p = {conn, f, r, settings, .events = {conn, json_object()}, .emptied.conn = conn};
+	int rc = replay_all(&p, e);
 
-	for (size_t i = 0; i < r->batch_count; i++) {
-		int rc = backup_fetch_batch(r, i, dir, e);
-
-		if (rc != ERR_OK)
-			return rc;
-	}
-	buf_puts(ret, "");
-	if (r->batch_count == 0 ||
-	    !file_exists(backup_path(backup_batch_dir(r, r->batch_count - 1, dir), EVENTS_OVERDUE, path)))
-		return ERR_OK;
-	return file_read_tail(path, OVERDUE_MAX, ret, e);
-}
-
-int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_recovery *r, struct err *e)
-{
-	struct replay p = {conn, f, r, .events = {conn, json_object()}, .emptied.conn = conn};
-	struct buf overdue = {0};
-	int rc = read_overdue_events(r, &overdue, e);
-
-	if (rc == ERR_OK)
-		rc = replay_all(&p, e);
 	if (rc == ERR_OK && p.last[0] != '\0') {
 		rc = event_log_save(&p.events, r->data_dir, e);
 		if (rc == ERR_OK)
-			rc = events_disable_finished(conn, MIN(p.last_ms, r->end_ms), overdue.data, e);
+			rc = events_disable_finished(conn, MIN(p.last_ms, r->end_ms), p.overdue.data, e);
 	}
 	if (p.relay != NULL)
 		fclose(p.relay);
-	buf_done(&overdue);
+	buf_done(&p.overdue);
+	gtid_done(&p.collected);
 	buf_done(&p.milestones);
 	gtid_done(&p.position);
 	json_decref(p.events.statuses);

@@ -5,13 +5,19 @@
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/persisted.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/verbs/verbs.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
+#include <time.h>
 
-#define RECORD  "mha.settings" /* {"configured": {NAME: VALUE}, "running": {NAME: VALUE}} */
+/* {"configured": {NAME: VALUE}, "running": {NAME: VALUE}, "plugins": TEXT, "offsets": TEXT, "server_id": TEXT, "tz": TEXT}.
+ * "offsets" describes the zone SYSTEM, if that is in use. A batch's record lacks the first and the last member. */
+#define RECORD    "mha.settings"
+#define ZONE_FILE "mha.localtime"
+#define HOST_ZONE "/etc/localtime"
 #define PLUGINS "plugin_load_add"
 
 /* The applier computes generated columns again, and row events carry no time zone. The source's running value applies. */
@@ -21,21 +27,26 @@
 #define FORMAT                                                                                                                 \
 	"lower_case_table_names|innodb_@(page_size|data_file_path|default_row_format|file_per_table|compression_default)|"     \
 	"aria_block_size|default_storage_engine|mysql56_temporal_format|?(innodb_)ft_m@(in|ax)_*|ngram_token_size"
-/* Plugins, keys, and what else decides the effect of a logged change. The present values come first: files may have moved. */
+/* What else decides the effect of a logged change. The source's running values apply. */
+#define EFFECTS                                                                                                                \
+	"innodb_@(encrypt_tables|default_encryption_key_id|compression_algorithm|autoinc_lock_mode)|aria_encrypt_tables|"      \
+	"default_table_encryption|innodb_ft_*stopword*|myisam_@(block|data_pointer)_size|explicit_defaults_for_timestamp|"     \
+	"old_@(mode|passwords)|authentication_policy|password_@(history|reuse_interval)|partial_revokes|"                      \
+	"automatic_sp_privileges|restrict_fk_on_non_standard_key|system_versioning_alter_history|div_precision_increment|"     \
+	"group_concat_max_len|max_@(sp_recursion_depth|sort_length|recursive_iterations)|cte_max_recursion_depth|"             \
+	"default_@(week_format|regex_flags)|block_encryption_mode|lc_time_names|" ZONE
+/* Plugins and keys. The present values come first: files may have moved. An older backup lacks the running EFFECTS. */
 #define NEEDED                                                                                                                 \
 	"plugin_@(dir|load|load_add|maturity)|early_plugin_load|*key_management*|keyring_*|innodb_*encrypt*|"                  \
-	"aria_encrypt_tables|default_table_encryption|innodb_@(undo_tablespaces|checksum_algorithm|compression_algorithm)|"    \
-	"*ft_*stopword*|myisam_@(block|data_pointer)_size|explicit_defaults_for_timestamp|old_@(mode|passwords)|"              \
-	"*password_check*|validate_password*|mysql_native_password|default_authentication_plugin|authentication_policy|"       \
-	"partial_revokes|automatic_sp_privileges|restrict_fk_on_non_standard_key|system_versioning_alter_history|"             \
-	"div_precision_increment|group_concat_max_len|max_sp_recursion_depth|default_week_format|block_encryption_mode|" ZONE
+	"innodb_@(undo_tablespaces|checksum_algorithm)|ft_stopword_file|*password_check*|validate_password*|"                  \
+	"mysql_native_password|default_authentication_plugin|" EFFECTS
 /* What a server needs on this host. Not recorded. */
 #define HOST                                                                                                                   \
 	"basedir|lc_messages_dir|character_sets_dir|secure_file_priv|thread_stack|open_files_limit|"                           \
 	"innodb_@(use_native_aio|flush_method|log_file_size|redo_log_capacity)"
 /* A replay does not depend on these, but a copy needs them to answer queries as its source does. */
 #define QUERIES                                                                                                                \
-	"sql_mode|transaction_isolation|max_allowed_packet|skip_name_resolve|autocommit|lc_time_names|"                        \
+	"sql_mode|transaction_isolation|max_allowed_packet|skip_name_resolve|autocommit|"                                      \
 	"log_bin_trust_function_creators|" CHARACTERS
 #define CHARACTERS "character_set_server|collation_server"
 
@@ -93,28 +104,99 @@ static int read_present(struct driver_ctx *ctx, const char *pattern, json_t *set
 	return rc;
 }
 
-int recovery_settings_record(struct driver_ctx *ctx, const char *copy, struct err *e)
+/* This process has the server's environment. Fixed instants in January and July identify the zone on any host. */
+static json_t *describe_system_zone(void)
 {
-	json_t *present = json_object(), *record = json_pack("{s{} s{}}", "configured", "running");
-	MYSQL_RES *variables = NULL;
-	char path[PATH_MAX];
-	MYSQL_ROW row;
-	int rc = read_present(ctx, "@(" FORMAT "|" NEEDED ")", present, e);
+	struct tm winter = {0}, summer = {0};
 
-	put_matching(json_object_get(record, "configured"), present, "@(" FORMAT "|" NEEDED "|" QUERIES ")");
-	if (rc == ERR_OK)
-		rc = my_query(ctx, "SHOW GLOBAL VARIABLES", BACKUP_SQL_MS, &variables, e);
+	tzset();
+	localtime_r(&(time_t){1768435200}, &winter);
+	localtime_r(&(time_t){1784073600}, &summer);
+	return json_sprintf("%ld %ld", winter.tm_gmtoff, summer.tm_gmtoff);
+}
+
+static int read_plugins(struct driver_ctx *ctx, json_t *record, struct err *e)
+{
+	static const char plugins[] = "SELECT GROUP_CONCAT(plugin_name ORDER BY plugin_name) FROM information_schema.plugins "
+	                              "WHERE plugin_library IS NOT NULL AND plugin_status = 'ACTIVE'";
+	static const char components[] = "SELECT GROUP_CONCAT(' ', component_urn ORDER BY component_urn) FROM mysql.component";
+	struct buf names = {0};
+	int rc = my_query_text(ctx, plugins, BACKUP_SQL_MS, &names, e);
+
+	if (rc == ERR_OK && !my_of(ctx)->f->is_mariadb)
+		rc = my_query_text(ctx, components, BACKUP_SQL_MS, &names, e);
+	buf_puts(&names, "");
+	json_object_set_new(record, "plugins", json_string(names.data));
+	buf_done(&names);
+	return rc;
+}
+
+static int read_running(struct driver_ctx *ctx, json_t *record, char ret_setup[BACKUP_SETUP_SIZE], struct err *e)
+{
+	json_auto_t *running = json_object(), *server_id = NULL;
+	MYSQL_RES *variables = NULL;
+	MYSQL_ROW row;
+	char *text;
+	int rc = my_query(ctx, "SHOW GLOBAL VARIABLES", BACKUP_SQL_MS, &variables, e);
+
 	while (rc == ERR_OK && (row = mysql_fetch_row(variables)) != NULL) {
 		const char *name = strcmp(row[0], "time_zone") == 0 ? ZONE : row[0];
 
-		if (row[1] != NULL && IS_ONE_OF(name, FORMAT "|partial_revokes|" ZONE))
-			put(json_object_get(record, "running"), name, row[1]);
+		if (strcmp(name, "server_id") == 0)
+			server_id = json_string(row[1]);
+		/* An empty name of a table stands for NULL, which no option file can express. */
+		if (row[1] != NULL && IS_ONE_OF(name, FORMAT "|" EFFECTS) && (row[1][0] != '\0' || !IS_ONE_OF(name, "*_table")))
+			put(running, name, row[1]);
 	}
-	if (rc == ERR_OK)
-		rc = my_write_json(backup_path(copy, RECORD, path), record, e);
 	mysql_free_result(variables);
-	json_decref(present);
-	json_decref(record);
+	if (rc == ERR_OK)
+		rc = read_plugins(ctx, record, e);
+	if (rc != ERR_OK)
+		return rc;
+	json_object_set(record, "running", running);
+	if (strcmp(object_text(running, ZONE), "SYSTEM") == 0)
+		json_object_set_new(record, "offsets", describe_system_zone());
+	text = json_dumps(record, JSON_SORT_KEYS);
+	snprintf(ret_setup, BACKUP_SETUP_SIZE, "%08x", str_hash(text, strlen(text)));
+	free(text);
+	json_object_set(record, "server_id", server_id);
+	return ERR_OK;
+}
+
+int recovery_settings_record(struct driver_ctx *ctx, const char *dir, char ret_setup[BACKUP_SETUP_SIZE], struct err *e)
+{
+	json_auto_t *present = json_object(), *record = json_object(), *configured = json_object();
+	char path[PATH_MAX];
+	int rc = read_present(ctx, "@(" FORMAT "|" NEEDED ")", present, e);
+
+	if (rc == ERR_OK)
+		rc = read_running(ctx, record, ret_setup, e);
+	if (rc != ERR_OK)
+		return rc;
+	persisted_list(ctx->inst->data_dir, present);
+	put_matching(configured, present, "@(" FORMAT "|" NEEDED "|" QUERIES ")");
+	json_object_set(record, "configured", configured);
+	if (getenv("TZ") != NULL && strstr(getenv("TZ"), HOST_ZONE) == NULL)
+		json_object_set_new(record, "tz", json_string(getenv("TZ")));
+	else if (realpath(HOST_ZONE, path) != NULL)
+		rc = file_copy(path, backup_path(dir, ZONE_FILE, (char[PATH_MAX]){0}), e);
+	else
+		json_object_set_new(record, "tz", json_string("UTC0"));
+	if (rc != ERR_OK)
+		return rc;
+	return my_write_json(backup_path(dir, RECORD, path), record, e);
+}
+
+int recovery_settings_add_to_batch(struct driver_ctx *ctx, struct backup_files *files, struct err *e)
+{
+	json_auto_t *record = json_object();
+	char path[PATH_MAX];
+	int rc = read_running(ctx, record, files->setup, e);
+
+	if (rc == ERR_OK)
+		rc = my_write_json(backup_path(files->dir, RECOVERY_SETTINGS_OF_BATCH, path), record, e);
+	if (rc == ERR_OK)
+		buf_puts(&files->names, RECOVERY_SETTINGS_OF_BATCH "\n");
 	return rc;
 }
 
@@ -141,37 +223,140 @@ static int find_lacking(json_t *configured, const json_t *present, json_t *lacki
 	return ERR_OK;
 }
 
-/* The logs do not show when the zone was changed. A copy without a zone inherits the recorded one. */
-static void warn_of_changed_zone(const struct backup_recovery *r, const json_t *record, const json_t *present)
+/* The zone's file leaves the copy, which may become a data directory. */
+static int take_system_zone(const struct backup_recovery *r, struct recovery_settings *s, struct err *e)
 {
-	const char *running = object_text(json_object_get(record, "running"), ZONE);
-	const char *then = object_text(json_object_get(record, "configured"), ZONE), *now = object_text(present, ZONE);
+	char path[PATH_MAX];
+	int rc = ERR_OK;
 
-	if (running[0] == '\0' || strcmp(now, then) == 0 || strcmp(now, running) == 0 || (r->is_copy && now[0] == '\0'))
-		return;
-	snprintf(r->outcome->warning, sizeof r->outcome->warning,
-	         ZONE " has changed since the base backup, and the logs were replayed with its earlier value \"%s\": "
-	              "check generated columns that depend on the time zone",
-	         running);
+	if (file_exists(backup_path(r->data_dir, ZONE_FILE, path))) {
+		rc = file_move_into(path, r->work_dir, ZONE_FILE, e);
+		json_object_set_new(s->record, "tz", json_sprintf(":%s/" ZONE_FILE, r->work_dir));
+	}
+	s->system_zone = json_string_value(json_object_get(s->record, "tz"));
+	return rc;
 }
 
-int recovery_settings_take(struct driver_ctx *ctx, const struct backup_recovery *r, json_t *scratch, json_t *lacking,
+int recovery_settings_take(struct driver_ctx *ctx, const struct backup_recovery *r, struct recovery_settings *ret,
                            struct err *e)
 {
 	char path[PATH_MAX];
-	json_t *record = json_load_file(backup_path(r->data_dir, RECORD, path), 0, NULL);
-	json_t *configured = json_object_get(record, "configured"), *present = json_object();
-	int rc = read_present(ctx, "*", present, e);
+	json_t *configured;
+	int rc;
 
-	put_matching(scratch, configured, "@(" NEEDED ")");
-	put_matching(scratch, present, "@(" FORMAT "|" NEEDED "|" HOST ")");
-	put_matching(scratch, json_object_get(record, "running"), "@(" FORMAT "|" NEEDED ")");
-	warn_of_changed_zone(r, record, present);
+	*ret = (struct recovery_settings){.scratch = json_object(), .lacking = json_object(), .present = json_object()};
+	ret->record = json_pack("{s{}}", "running");
+	json_object_update_new(ret->record, json_load_file(backup_path(r->data_dir, RECORD, path), 0, NULL));
+	configured = json_object_get(ret->record, "configured");
+	rc = read_present(ctx, "*", ret->present, e);
+	persisted_list(r->data_dir, ret->present); /* data that was set aside has these instead of a record */
+	json_object_set(ret->present, ZONE, json_object_get(ret->present, "time_zone"));
+	put_matching(ret->scratch, configured, "@(" NEEDED ")");
+	put_matching(ret->scratch, ret->present, "@(" FORMAT "|" NEEDED "|" HOST ")");
+	put_matching(ret->scratch, json_object_get(ret->record, "running"), "@(" FORMAT "|" NEEDED ")");
 	if (rc == ERR_OK && r->is_copy)
-		rc = find_lacking(configured, present, lacking, e);
+		rc = find_lacking(configured, ret->present, ret->lacking, e);
+	if (rc == ERR_OK)
+		rc = take_system_zone(r, ret, e);
 	if (rc == ERR_OK)
 		rc = file_remove(path, e);
-	json_decref(present);
-	json_decref(record);
 	return rc;
+}
+
+/* False if either is unknown. */
+static bool differ(const json_t *a, const json_t *b, const char *key)
+{
+	a = json_object_get(a, key);
+	b = json_object_get(b, key);
+	return a != NULL && b != NULL && !json_equal(a, b);
+}
+
+void recovery_settings_read_batch(struct recovery_settings *s, const char *path)
+{
+	json_decref(s->batch);
+	s->batch = json_load_file(path, 0, NULL);
+	s->batch_server_id = strtoull(object_text(s->batch, "server_id"), NULL, 10);
+	s->is_pending = differ(s->record, s->batch, "running") || differ(s->record, s->batch, "plugins") ||
+	                differ(s->record, s->batch, "offsets");
+}
+
+static int set_global(MYSQL *conn, const char *name, const char *value, struct err *e)
+{
+	struct buf sql = {0};
+	int rc;
+
+	buf_printf(&sql, "SET GLOBAL `%s` = ", strcmp(name, ZONE) == 0 ? "time_zone" : name);
+	if (fnmatch("+([0-9])", value, FNM_EXTMATCH) == 0)
+		buf_puts(&sql, value);
+	else
+		my_add_literal(&sql, value);
+	rc = my_run(conn, sql.data, BACKUP_SQL_MS, NULL, e);
+	buf_done(&sql);
+	return rc;
+}
+
+/* The server refuses a setting that needs a restart, and a zone that the logs have yet to load. */
+int recovery_settings_follow(struct recovery_settings *s, MYSQL *conn, struct err *e)
+{
+	json_t *running = json_object_get(s->record, "running"), *wanted = json_object_get(s->batch, "running"), *value;
+	const char *name;
+
+	s->is_pending = false;
+	if (differ(s->record, s->batch, "plugins"))
+		str_copy(s->changed, sizeof s->changed, "the list of plugins");
+	if (differ(s->record, s->batch, "offsets"))
+		str_copy(s->changed, sizeof s->changed, "the system's time zone");
+	json_object_foreach(wanted, name, value)
+	{
+		struct err why = ERR_INIT;
+
+		if (!IS_ONE_OF(name, FORMAT "|" EFFECTS) || json_equal(value, json_object_get(running, name)))
+			continue;
+		if (differ(running, wanted, name))
+			str_copy(s->changed, sizeof s->changed, name);
+		if (set_global(conn, name, object_text(wanted, name), &why) == ERR_OK ||
+		    (json_object_get(running, name) == NULL && strcmp(name, ZONE) != 0))
+			json_object_set(running, name, value);
+		else if (why.code != ERR_SQL)
+			return err_set(e, why.code, "%s", why.text);
+	}
+	return my_run(conn, "SET SESSION time_zone = DEFAULT", BACKUP_SQL_MS, NULL, e); /* for CHECK TABLE */
+}
+
+static void warn(struct backup_outcome *outcome, const char *subject, const char *text)
+{
+	size_t len = strlen(outcome->warning);
+
+	snprintf(outcome->warning + len, sizeof outcome->warning - len, "%s%s %s", len > 0 ? "; " : "", subject, text);
+}
+
+void recovery_settings_finish(struct recovery_settings *s, const struct backup_recovery *r)
+{
+	const char *running = object_text(json_object_get(s->record, "running"), ZONE);
+	const char *then = object_text(json_object_get(s->record, "configured"), ZONE), *now = object_text(s->present, ZONE);
+	json_auto_t *host = json_pack("{so}", "offsets", describe_system_zone());
+	bool is_system = strcmp(running, "SYSTEM") == 0;
+	bool is_inherited = strcmp(now, then) == 0 || (r->is_copy && now[0] == '\0');
+
+	if (running[0] != '\0' && strcmp(now, running) != 0) {
+		if (!is_inherited) /* the last logs of a stopped server have no record */
+			str_copy(s->changed, sizeof s->changed, ZONE);
+		else if (r->is_copy && (!is_system || then[0] != '\0'))
+			put(s->lacking, ZONE, running);
+	}
+	if (s->changed[0] != '\0')
+		warn(r->outcome, s->changed,
+		     "has changed since the base backup, and the logs do not show exactly when: check the tables and generated "
+		     "columns that depend on it");
+	if (is_system && !r->is_drill && differ(s->record, host, "offsets"))
+		warn(r->outcome, "this host", "has another time zone than the source had: set " ZONE " to the source's");
+}
+
+void recovery_settings_done(struct recovery_settings *s)
+{
+	json_decref(s->scratch);
+	json_decref(s->lacking);
+	json_decref(s->present);
+	json_decref(s->record);
+	json_decref(s->batch);
 }

@@ -10,9 +10,16 @@
 typedef int stored_logs_fn(void *arg, const struct binlog_file *f, const struct binlog_transaction *t, bool is_first,
                            struct err *e);
 
-/* Add each transaction between `position` and the target to `position`, and call fn for it. Removes the batches that it has
- * read. ERR_PROTOCOL: the logs do not lead to the target. */
-int stored_logs_read(const struct backup_recovery *r, struct gtid_set *position, stored_logs_fn *fn, void *arg,
+struct stored_logs_reader {
+	/* Called before a batch's transactions. dir has its files whose names begin with a dot. */
+	int (*begin_batch)(void *arg, const char *dir, struct err *e);
+	stored_logs_fn *take;
+	void *arg;
+};
+
+/* Add each transaction between `position` and the target to `position`, and pass it to the reader. Fetches the files as it
+ * goes, and removes them. ERR_PROTOCOL: the logs do not lead to the target. */
+int stored_logs_read(const struct backup_recovery *r, struct gtid_set *position, const struct stored_logs_reader *reader,
                      struct err *e) MUST_USE;
 
 #endif

@@ -10,6 +10,7 @@
 #define COMMIT_TIME_AT   42 /* in the body of MySQL's GTID event */
 #define FLAG_STANDALONE  1  /* of MariaDB's GTID event */
 #define FLAG_IGNORABLE   0x80
+#define MAP_NAMES_AT     (HEADER_SIZE + 8)
 #define UUID_SIZE        16
 
 static void format_uuid(const unsigned char *p, char *buf)
@@ -235,6 +236,21 @@ bool binlog_parse_query(const unsigned char *event, size_t size, struct binlog_s
 	ret->text = r.at;
 	ret->text_len = (size_t)(r.end - r.at);
 	return !r.is_bad;
+}
+
+/* Each name has its length before it and a zero after it. */
+bool binlog_parse_table_map(const unsigned char *event, size_t size, const char **ret_database, const char **ret_table)
+{
+	size_t table_at;
+
+	if (event[4] != EVENT_TABLE_MAP || size <= MAP_NAMES_AT)
+		return false;
+	table_at = MAP_NAMES_AT + event[MAP_NAMES_AT] + 3U;
+	if (table_at >= size || memchr(event + table_at, '\0', size - table_at) == NULL)
+		return false;
+	*ret_database = (const char *)event + MAP_NAMES_AT + 1;
+	*ret_table = (const char *)event + table_at;
+	return true;
 }
 
 /* Returns whether the statement completes the open transaction. */

@@ -57,6 +57,8 @@ bool binlog_begins_unknown(const unsigned char *event, const struct binlog_state
 int64_t binlog_commit_ms(const unsigned char *event, size_t size);
 /* The parts of a query event, borrowed from it. False: it is too short. */
 bool binlog_parse_query(const unsigned char *event, size_t size, struct binlog_statement *ret);
+/* The names in a table map, borrowed from it. False: the event is none. */
+bool binlog_parse_table_map(const unsigned char *event, size_t size, const char **ret_database, const char **ret_table);
 /* The file was open at a crash, and has only InnoDB transactions from `offset` on. */
 bool binlog_is_revocable(const unsigned char *data, size_t size, size_t offset);
 

@@ -4,6 +4,7 @@
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
 
+#include <limits.h>
 #include <stdio.h>
 
 #define PERSISTED "mysqld-auto.cnf"
@@ -51,6 +52,32 @@ int persisted_remove_managed(const struct driver_ctx *ctx, struct err *e)
 		rc = json_object_size(all) > 1 ? my_write_json(path, all, e) : file_remove(path, e); /* one is "Version" */
 	json_decref(all);
 	return rc;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): jansson limits the depth */
+static void list_section(json_t *section, json_t *settings)
+{
+	const char *name;
+	json_t *entry;
+
+	json_object_foreach(section, name, entry)
+	{
+		if (json_object_get(entry, "Value") == NULL)
+			list_section(entry, settings);
+		else
+			json_object_set(settings, name, json_object_get(entry, "Value"));
+	}
+}
+
+void persisted_list(const char *data_dir, json_t *settings)
+{
+	char path[PATH_MAX];
+	json_t *all;
+
+	snprintf(path, sizeof path, "%s/" PERSISTED, data_dir);
+	all = json_load_file(path, 0, NULL);
+	list_section(all, settings);
+	json_decref(all);
 }
 
 int persisted_keep(const struct driver_ctx *ctx, const char *copy, struct err *e)
