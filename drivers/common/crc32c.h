@@ -1,6 +1,6 @@
-/* CRC-32C (Castagnoli), the checksum of WAL records. */
-#ifndef DRIVERS_PGBASE_LOG_CRC32C_H
-#define DRIVERS_PGBASE_LOG_CRC32C_H
+/* CRC-32C (Castagnoli), the checksum of WAL records and InnoDB pages. */
+#ifndef DRIVERS_COMMON_CRC32C_H
+#define DRIVERS_COMMON_CRC32C_H
 
 #include <stddef.h>
 #include <stdint.h>

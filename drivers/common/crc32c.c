@@ -1,4 +1,4 @@
-#include "drivers/pgbase/log/crc32c.h"
+#include "drivers/common/crc32c.h"
 
 #define POLYNOMIAL 0x82F63B78U
 
