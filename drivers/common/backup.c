@@ -87,6 +87,7 @@ void backup_files_done(struct backup_files *files)
 	buf_done(&files->names);
 	buf_done(&files->from);
 	buf_done(&files->to);
+	buf_done(&files->barrier);
 }
 
 int backup_each_match(const char *dir, const char *pattern, file_entry_fn *fn, const void *arg, struct err *e)

@@ -29,6 +29,9 @@ struct backup_files {
 	/* A hash of what a replay depends on but the logs omit, such as plugins; "": unknown. Logs need a base with the same.
 	 */
 	char setup[BACKUP_SETUP_SIZE];
+	/* Logs: the position of the last change that cannot be replayed, if any, and the time just before the first one. */
+	struct buf barrier;
+	int64_t barrier_ms;
 };
 
 /* What a recovery has found, also if it fails. Zero-initialised. */

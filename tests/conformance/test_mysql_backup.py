@@ -206,7 +206,7 @@ def test_only_the_rows_of_memory_tables_are_left_out(user, node):
                        ("ALTER TABLE moved ENGINE = InnoDB", "MEMORY table app.moved")):
         name = repo.back_up()
         run(n, "USE app;" + sql)
-        repo.ship()
+        assert repo.ship()["needs_base"] == ("MEMORY" in cause)
         assert cause in repo.ask("restore", copy_id=COPY, target={"base": name}).get("error", "")
 
 
@@ -227,6 +227,41 @@ def test_a_copy_gets_the_settings_of_its_backup_and_is_tried_with_its_own(user, 
     other.start_with("default_time_zone=Nowhere")
     repo.run("drill", host=other.name)
     assert "Nowhere" in repo.ask("restore", host=other.name, copy_id=COPY, copy=True)["error"]
+
+
+def import_table(n):
+    """Gives app.imported the rows of app.t."""
+    run(n, "CREATE TABLE app.imported LIKE app.t; ALTER TABLE app.imported DISCARD TABLESPACE")
+    with connect(n) as conn:
+        conn.query("FLUSH TABLES app.t FOR EXPORT")
+        for suffix in (".ibd", ".cfg"):
+            subprocess.run(["cp", "-p", "t" + suffix, "imported" + suffix], cwd=n.data + "/app", check=True)
+    run(n, "ALTER TABLE app.imported import /* %s */ tablespace" % ("long enough to be compressed " * 10))
+
+
+@both
+def test_a_change_that_cannot_be_replayed_ends_the_range_until_the_next_base_backup(user, node):
+    n, is_mariadb = node(1), user.engine == "mariadb"
+    repo = backed_up(n, "SET GLOBAL log_bin_compress = ON; CREATE TABLE m (i int) ENGINE = MEMORY" if is_mariadb else "DO 0")
+    run(n, "ALTER TABLE app.t ADD import int, ENGINE = InnoDB, COMMENT 'IMPORT TABLESPACE'; SET GLOBAL max_connections = 99")
+    changes = [lambda: run(n, "INSTALL PLUGIN " + ("archive SONAME 'ha_archive'" if is_mariadb else "mysql_no_login SONAME 'mysql_no_login.so'")),
+               lambda: import_table(n)]
+    if is_mariadb:
+        run(n, "ALTER TABLE app.m ENGINE = 'MEMORY'")
+        changes.append(lambda: run(n, "ALTER TABLE app.m ENGINE = InnoDB"))
+    for i, change in enumerate(changes):
+        repo.ship()
+        before = between_seconds()
+        assert not repo.ship()["needs_base"]
+        change()
+        after = between_seconds()
+        for value in (2 * i, 2 * i + 1):
+            insert(n, value)
+            repo.summary["cursor"]["batches"] = 1000
+            assert repo.ship()["needs_base"] and before <= repo.summary["ranges"][i]["to"] < after
+        repo.back_up()
+        assert not repo.summary["needs_base"] and len(repo.summary["ranges"]) == i + 2
+    assert restored(repo, n, "SELECT i FROM app.imported") == [0, 1]
 
 
 def churn(megabytes):

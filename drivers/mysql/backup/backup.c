@@ -3,6 +3,7 @@
 #include "core/base/tool.h"
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
+#include "drivers/mysql/backup/barriers.h"
 #include "drivers/mysql/backup/batch.h"
 #include "drivers/mysql/backup/kept.h"
 #include "drivers/mysql/backup/settings.h"
@@ -150,6 +151,8 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 
 	if (rc == ERR_OK)
 		rc = recovery_settings_record(ctx, notes, ret->setup, e);
+	if (rc == ERR_OK)
+		rc = barriers_record_tables(ctx, e);
 	if (rc != ERR_OK)
 		return rc;
 	backup_path(work_dir, "data", ret->dir);

@@ -4,8 +4,10 @@
 
 #include "core/base/log.h"
 #include "drivers/host/file.h"
+#include "drivers/mysql/backup/barriers.h"
 #include "drivers/mysql/backup/bookmarks.h"
 #include "drivers/mysql/backup/settings.h"
+#include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/log/held_logs.h"
 #include "drivers/mysql/log/received.h"
 #include "drivers/mysql/replication/events.h"
@@ -180,6 +182,28 @@ static int write_part(const char *path, const struct buf *header, const unsigned
 	return ERR_OK;
 }
 
+/* Passes the transactions up to s->from, and notes the barriers among them. Later files have been passed already. */
+static int pass_part(struct series *s, struct binlog_file *f, struct backup_files *files, struct err *e)
+{
+	struct binlog_transaction t, last = {0};
+	struct barriers barriers;
+	int rc;
+
+	barriers_init(&barriers, s->ctx, s->is_staged ? my_of(s->ctx)->conn : NULL);
+	while ((rc = binlog_peek(f, &t, e)) == ERR_OK && gtid_has_range(&s->from, &t.gtid)) {
+		if (barriers_match(&barriers, f, &t)) {
+			if (last.end == 0)
+				files->barrier_ms = binlog_commit_ms(f->data + t.begin, t.end - t.begin) - 1;
+			last = t;
+		}
+		binlog_pass(f, &t);
+	}
+	barriers_done(&barriers);
+	if (last.end != 0 && files->barrier.len == 0)
+		gtid_format(&(struct gtid_set){&last.gtid, 1, 1}, &files->barrier);
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+}
+
 /* Adds the part from f->at to s->from. ERR_NOTFOUND: the file does not lead up to there, like the first one of a clone. */
 static int add_part(struct series *s, const char *log, struct binlog_file *f, struct backup_files *files, struct err *e)
 {
@@ -193,7 +217,7 @@ static int add_part(struct series *s, const char *log, struct binlog_file *f, st
 	binlog_add_header(f, &header);
 	gtid_add_all(&f->set, &s->unlogged);
 	gtid_add_all(&from, &f->set);
-	rc = binlog_pass_known(f, &s->from, e);
+	rc = pass_part(s, f, files, e);
 	if (rc == ERR_OK && !gtid_is_within(&s->from, &f->set, NULL))
 		rc = ERR_NOTFOUND;
 	if (rc == ERR_OK && s->is_staged) {
