@@ -375,6 +375,28 @@ def test_events_that_could_reach_another_server_do_not_run_on_a_copy(user, node)
 
 
 @both
+@pytest.mark.long
+def test_a_clone_runs_no_events_and_no_channels_until_its_operator_says_so(user, node):
+    def restart():
+        n.do(STOP, mode=FAST)
+        promote(n, OLD)
+        wait_for("the events to be resumed", lambda: not os.path.exists(n.data + "/mha.events"))
+        return run(n, "SELECT status FROM information_schema.events")
+
+    n = node(1).start_with("event_scheduler=ON")
+    n.do(CREATE)
+    promote(n, OLD)
+    channel = "MASTER 'far' TO MASTER_HOST = '127.0.0.1', MASTER_USER = 'nobody', MASTER_PORT = %d" if user.engine == "mariadb" else \
+        "REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_USER = 'nobody', SOURCE_PORT = %d FOR CHANNEL 'far'"
+    run(n, "CREATE DATABASE app; CREATE EVENT app.e ON SCHEDULE EVERY 1 SECOND DO DO 1; CHANGE " + channel % n.port)
+    next(pathlib.Path(n.dir).glob("**/server.cnf")).with_name("cloned").touch()
+    assert restart() == ["DISABLED"]
+    assert not run(n, "SELECT state FROM information_schema.processlist WHERE user = 'system user'")
+    run(n, "ALTER EVENT app.e ENABLE")
+    assert restart() == ["ENABLED"]
+
+
+@both
 @pytest.mark.parametrize("length", [1, 9000], ids=["row", "long_value"])
 def test_a_damaged_page_fails_the_backup_or_its_check(user, node, length):
     n = node(1)

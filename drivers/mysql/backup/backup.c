@@ -210,6 +210,7 @@ const struct backup_steps my_backup_steps = {
         .last_logs = batch_list_last,
         .begin_base = begin_base,
         .recover = recover,
+        .isolate_clone = events_mark_clone,
         .list_places = list_places,
         .set_aside = set_aside,
         .read_kept = my_kept_read,

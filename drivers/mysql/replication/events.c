@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#define CLONE_MARK "mha.cloned" /* in the data directory */
 #define RECORD_MAX (16 << 20)
 #define RESUME_MS  15000
 #define LINE_SIZE  1024
@@ -97,12 +98,63 @@ static int suspend_all(struct driver_ctx *ctx, MYSQL *conn, MYSQL_RES *events, s
 	return rc == ERR_OK ? shut : rc;
 }
 
+int events_mark_clone(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+
+	if (!my_has_database(ctx))
+		return ERR_OK;
+	return file_write(my_data_path(ctx, CLONE_MARK, path), "", 0, e);
+}
+
+static int disable_all(struct driver_ctx *ctx, MYSQL *conn, MYSQL_RES *events, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_ROW row;
+	int rc = my_query(ctx, f->let_admin, MY_QUERY_MS, NULL, e);
+
+	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL) {
+		rc = alter(conn, row, "DISABLE", e);
+		if (rc == ERR_OK)
+			driver_note(ctx, ERR_REFUSED,
+			            "disabled event %.60s on this clone: run ALTER EVENT ... ENABLE if it should run",
+			            row[COLUMN_NAME]);
+	}
+	if (my_query(ctx, f->shut_admin, MY_STATEMENT_MS, NULL, e) != ERR_OK)
+		return ERR_IO;
+	return rc;
+}
+
+/* Without the record, a promotion does not enable the events that are still in the relay log either. */
+static int isolate_clone(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	MYSQL_RES *events = NULL;
+	MYSQL *conn = NULL;
+	int rc = file_remove(my_data_path(ctx, EVENTS_RECORD, path), e);
+
+	if (rc == ERR_OK)
+		rc = open_list(ctx, "<> 'DISABLED'", &conn, &events, e);
+	if (rc == ERR_OK)
+		rc = disable_all(ctx, conn, events, e);
+	mysql_free_result(events);
+	mysql_close(conn);
+	if (rc == ERR_OK)
+		return file_remove(my_data_path(ctx, CLONE_MARK, path), e);
+	(void)!my_query(ctx, "SET GLOBAL event_scheduler=OFF", MY_STATEMENT_MS, NULL, NULL); /* the start may go on */
+	return rc;
+}
+
 int events_suspend(struct driver_ctx *ctx, struct err *e)
 {
 	MYSQL_RES *events = NULL;
 	MYSQL *conn = NULL;
-	int rc = open_list(ctx, "= 'ENABLED'", &conn, &events, e);
+	char path[MY_PATH_SIZE];
+	int rc;
 
+	if (file_exists(my_data_path(ctx, CLONE_MARK, path)))
+		return isolate_clone(ctx, e);
+	rc = open_list(ctx, "= 'ENABLED'", &conn, &events, e);
 	if (rc == ERR_OK && mysql_num_rows(events) > 0)
 		rc = suspend_all(ctx, conn, events, e);
 	mysql_free_result(events);

@@ -15,6 +15,10 @@
 /* At a start: record and disable the enabled events of a former primary or a new copy. */
 int events_suspend(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* On a cloned host: have the next start disable all events for good. Each node does so in its own data, which new replicas then
+ * copy. */
+int events_mark_clone(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 /* For the maintenance worker of a replica: record the status of the upstream's events. */
 int events_record(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
