@@ -6,7 +6,7 @@
 #include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/server/state.h"
 
-/* backup.c: base copies and their installation (drivers/common/backup.h). A position is a GTID set. */
+/* backup.c: the steps, and the installation of a copy (drivers/common/backup.h). A position is a GTID set. */
 extern const struct backup_steps my_backup_steps;
 
 /* recover.c: replays binary logs on a base copy in a scratch server: the step `recover` of drivers/common/backup.h. */
