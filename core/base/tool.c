@@ -44,7 +44,9 @@ static int start(const struct tool *t, int out_fd, struct spawned *ret, struct e
 	o.parent_death_signal = SIGKILL;
 	o.ambient_caps = t->ambient_caps;
 	o.new_session = t->is_session;
-	if (t->input != NULL)
+	if (t->stdin_fd != 0)
+		o.stdin_fd = t->stdin_fd;
+	else if (t->input != NULL)
 		rc = open_input(t->input, &o.stdin_fd, e);
 	if (t->is_stdout_dropped)
 		o.stdout_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -56,7 +58,7 @@ static int start(const struct tool *t, int out_fd, struct spawned *ret, struct e
 		rc = spawn_start(&o, ret, e);
 	if (t->is_stdout_dropped && o.stdout_fd >= 0)
 		close(o.stdout_fd);
-	if (o.stdin_fd >= 0)
+	if (t->stdin_fd == 0 && o.stdin_fd >= 0)
 		close(o.stdin_fd);
 	return rc;
 }

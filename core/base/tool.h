@@ -19,6 +19,7 @@ struct tool {
 	const char *stop_at;     /* once its output contains this, it is killed and has succeeded; NULL: never */
 	int *ret_status;         /* may be NULL; gets its status as from waitpid, or -1 if it did not start or was cut short */
 	bool is_stdout_dropped;  /* only its standard error is kept */
+	int stdin_fd;            /* borrowed; if not 0, it replaces `input` */
 	int stdout_fd;           /* borrowed; if not 0, it gets the standard output */
 	/* Called about once a second and after new output; may be NULL. True: it gets SIGINT, and two seconds to exit. */
 	bool (*should_interrupt)(void *arg, const struct buf *out);

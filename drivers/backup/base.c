@@ -61,7 +61,7 @@ static int store_files(struct operation *op, struct backup_files *files, struct 
 	m.name = base.name;
 	if ((rc = store_data(op, files, &m, &data, e)) != ERR_OK)
 		return rc;
-	if (op->steps != NULL && op->steps->end_base != NULL) {
+	if (op->steps != NULL && op->steps->end_base != NULL && files->to.len == 0) {
 		if ((rc = file_make_dirs(backup_path(op->private_dir, "extra", extras.dir), 0700, e)) != ERR_OK ||
 		    (rc = op->steps->end_base(op->ctx, extras.dir, files, e)) != ERR_OK)
 			return rc;

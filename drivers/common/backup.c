@@ -4,9 +4,11 @@
 #include "drivers/common/failed_start.h"
 
 #include <glob.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define LOG_TAIL 65536
@@ -84,6 +86,12 @@ void backup_files_unstage(const struct backup_files *files)
 void backup_files_done(struct backup_files *files)
 {
 	backup_files_unstage(files);
+	if (files->stream_pid != 0) {
+		kill(files->stream_pid, SIGKILL);
+		waitpid(files->stream_pid, NULL, 0);
+	}
+	if (files->stream_fd != 0)
+		close(files->stream_fd);
 	buf_done(&files->names);
 	buf_done(&files->from);
 	buf_done(&files->to);

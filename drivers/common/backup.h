@@ -32,6 +32,10 @@ struct backup_files {
 	/* Logs: the position of the last change that cannot be replayed, if any, and the time just before the first one. */
 	struct buf barrier;
 	int64_t barrier_ms;
+	/* Base, if not 0: the only file is what this child process writes to the descriptor. */
+	int stream_fd;
+	pid_t stream_pid;
+	const char *stream_name;
 };
 
 /* What a recovery has found, also if it fails. Zero-initialised. */
@@ -132,7 +136,8 @@ struct backup_steps {
 
 	/* Name the files of a base copy. work_dir is empty, and may be used to stage them. */
 	int (*begin_base)(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e);
-	/* They are stored. What this writes to extra_dir is restored on top of them. NULL: begin_base has set files->to. */
+	/* They are stored. What this writes to extra_dir is restored on top of them. Not called if begin_base has set
+	 * files->to. */
 	int (*end_base)(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e);
 
 	/* Recover in a scratch server that no client can reach and that touches nothing of the instance. Succeeds only if the

@@ -1,5 +1,6 @@
 """MariaDB and MySQL: what a batch of binary logs contains, and what a recovery makes of it."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -264,16 +265,19 @@ def test_a_change_that_cannot_be_replayed_ends_the_range_until_the_next_base_bac
     assert restored(repo, n, "SELECT i FROM app.imported") == [0, 1]
 
 
+LARGE_ROW = "ALTER TABLE t ADD n int; INSERT t VALUES (1, repeat('x', 1 << 20), 0)"
+
+
 def churn(megabytes):
-    """Statements that write so much to the log, and add 1 to row 1 for every 2 MB."""
-    return ";".join("UPDATE app.t SET i = i + 1, b = repeat('%d', 1 << 20) WHERE i > 0" % (i % 10) for i in range(megabytes // 2))
+    """Statements that write so much to the log. Each logs the only row of app.t twice, and counts in its column n."""
+    return ";".join(["UPDATE app.t SET n = n + 1"] * (megabytes // 2))
 
 
 @both
 @pytest.mark.long
 def test_temporary_tables_and_prepared_transactions_outlast_a_relay_log(user, node):
     n = node(1)
-    repo = backed_up(n, "INSERT t (i) VALUES (1); CREATE TABLE u (i int PRIMARY KEY)")
+    repo = backed_up(n, LARGE_ROW + "; CREATE TABLE u (i int PRIMARY KEY)")
     with connect(n) as temporary, connect(n) as prepared:
         for sql in ("SET binlog_format = STATEMENT", "CREATE TEMPORARY TABLE app.tmp (i int)", "INSERT app.tmp VALUES (-1)"):
             temporary.query(sql)
@@ -285,7 +289,7 @@ def test_temporary_tables_and_prepared_transactions_outlast_a_relay_log(user, no
         run(n, churn(20))
         prepared.query("XA COMMIT 'x'")
     repo.ship()
-    assert restored(repo, n, "SELECT i FROM app.u UNION " + VALUES) == [-2, -1, 21]
+    assert restored(repo, n, "SELECT i FROM app.u UNION SELECT n FROM app.t ORDER BY 1") == [-2, -1, 20]
 
 
 ZONE = "-09:30"
@@ -408,10 +412,64 @@ def test_a_damaged_page_fails_the_backup_or_its_check(user, node, length):
     answer = repo.ask("base")
     if user.engine == "mariadb":
         assert "failed to copy datafile" in answer["error"]
+        with spare_space(n, 5):
+            assert "failed to copy datafile" in repo.ask("base")["error"]
         return
     repo.ship(base=answer["base"], requested=True)
     assert "damaged" in repo.ask("drill")["error"]
     assert "broken" in manifests(repo, "check")[-1].values()
+    name = repo.back_up()
+    with spare_space(n, 5):
+        assert '"app/t.ibd" is damaged' in repo.ask("drill")["error"]
+    assert repo.ship()["refuted"][-1]["name"] == name
+
+
+@contextlib.contextmanager
+def spare_space(n, megabytes):
+    """Gives the node's copies so much space beyond the reserve."""
+    path = make_dir(n, n.data + ".set-aside") if not os.path.isdir(n.data + ".set-aside") else n.data + ".set-aside"
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm,mode=700,uid=%d" % (128 + megabytes, os.stat(path).st_uid), "none", path], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "-l", path], check=True)
+
+
+def is_checked_in_stream(repo, n):
+    with spare_space(n, 5):
+        assert "error" in repo.ask("drill")
+    return repo.ship()["backups"][-1]["checked"]
+
+
+@both
+def test_without_space_pages_are_checked_in_the_stream_and_no_copy_is_staged(user, node):
+    n = node(1)
+    formats = ["ROW_FORMAT = REDUNDANT", "KEY_BLOCK_SIZE = 2", "PAGE_COMPRESSED = 1" if user.engine == "mariadb" else ""]
+    repo = backed_up(n, "INSERT t VALUES (1, repeat('x', 99999));" + ";".join("CREATE TABLE f%d %s SELECT * FROM t" % f for f in enumerate(formats)))
+    assert is_checked_in_stream(repo, n)
+    with spare_space(n, 5):
+        if user.engine == "mysql":
+            assert "MySQL needs a temporary copy" in repo.ask("base")["error"]
+            return
+        name = repo.back_up()
+    assert is_checked_in_stream(repo, n)
+    run(n, "INSERT app.t (i) VALUES (2); CREATE TABLE app.plain ENGINE = MyISAM SELECT 1")
+    repo.back_up()
+    assert not is_checked_in_stream(repo, n)
+    assert restored(repo, n, base=name) == [1, 2]
+
+
+@both
+@pytest.mark.long
+def test_logs_that_are_larger_than_the_disk_are_replayed(user, node):
+    n = node(1)
+    repo = backed_up(n, LARGE_ROW)
+    run(n, churn(400))
+    target = between_seconds()
+    insert(n, 0)
+    repo.ship()
+    with spare_space(n, 300):
+        assert target - 5000 < repo.run("drill", target={"time": target})["commit_at"] <= target
 
 
 @both

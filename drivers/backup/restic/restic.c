@@ -320,6 +320,7 @@ static enum restic_outcome run_in(const struct restic *r, const char *dir, const
 	                 .limit_ms = DRIVER_COPY_MS,
 	                 .name = "restic",
 	                 .output_max = SIZE_MAX,
+	                 .stdin_fd = r->stream_fd,
 	                 .stdout_fd = r->dump_fd,
 	                 .is_stdout_dropped = r->dump_fd == 0 && str_is_one_of(args[0], "dump|ls"),
 	                 .ret_status = ret_status};
@@ -420,13 +421,20 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
                  struct err *e)
 {
 	const char *args[ARGS_MAX] = {"backup", "--json", "--force", "."};
+	struct restic fed = *r;
 	char *own_tags = mem_strdup(tags);
 	struct buf out = {0};
 	size_t count = 4;
 	int rc, status = 0;
 
-	if (files->names.len > 0)
+	fed.stream_fd = files->stream_fd;
+	if (files->stream_fd != 0) {
+		args[count - 1] = "--stdin";
+		args[count++] = "--stdin-filename";
+		args[count++] = files->stream_name;
+	} else if (files->names.len > 0) {
 		args[count - 1] = "--files-from-verbatim=-";
+	}
 	for (const char *const *pattern = files->excluded; pattern != NULL && *pattern != NULL; pattern++) {
 		assert(count + 2 < ARGS_MAX);
 		args[count++] = "--exclude";
@@ -434,7 +442,7 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 	}
 	rc = add_tags(own_tags, args, &count, e);
 	if (rc == ERR_OK)
-		ret->outcome = run_in(r, files->dir, args, files->names.data, &out, &status, e);
+		ret->outcome = run_in(&fed, files->dir, args, files->names.data, &out, &status, e);
 	if (rc == ERR_OK && ret->outcome != RESTIC_OK)
 		rc = ERR_IO;
 	free(own_tags);

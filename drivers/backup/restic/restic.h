@@ -15,6 +15,7 @@ struct restic {
 	struct buf repo_option, ssh_option, ca_option, zone_variable;
 	bool is_uncached; /* the local cache could hide damage */
 	int dump_fd;      /* only for restic_dump */
+	int stream_fd;    /* only for restic_store */
 };
 
 enum restic_outcome {

@@ -3,6 +3,8 @@
 #include "drivers/mysql/backup/base_copy.h"
 #include "drivers/mysql/backup/batch.h"
 #include "drivers/mysql/backup/kept.h"
+#include "drivers/mysql/backup/pages.h"
+#include "drivers/mysql/check/check.h"
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/log/held_logs.h"
 #include "drivers/mysql/replication/events.h"
@@ -38,6 +40,29 @@ static int admit(struct driver_ctx *ctx, struct err *e)
 static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
 	return r->kept != NULL ? my_kept_recover(ctx, r, e) : my_recover(ctx, r, e);
+}
+
+/* The series, such as 1011 for 10.11. */
+static unsigned data_version(struct driver_ctx *ctx)
+{
+	if (my_connect(ctx, BACKUP_SQL_MS, NULL) != ERR_OK)
+		return 0;
+	return (unsigned)(mysql_get_server_version(my_of(ctx)->conn) / 100);
+}
+
+/* A recovery upgrades the data of an older series. */
+static int check_programs(struct driver_ctx *ctx, unsigned series, struct err *e)
+{
+	char program[MY_PATH_SIZE];
+	unsigned long installed;
+	int rc = version_read(ctx, &installed, e);
+
+	if (rc == ERR_OK && installed / 100 < series)
+		return err_set(e, ERR_REFUSED, "the backup needs %s %u.%u, but %lu.%lu is installed", ctx->inst->engine,
+		               series / 100, series % 100, installed / 10000, installed / 100 % 100);
+	if (rc == ERR_OK && my_of(ctx)->f->is_mariadb)
+		rc = my_find_program(ctx, "mariadb-backup", program, e);
+	return rc;
 }
 
 static int list_places(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e)
@@ -78,7 +103,11 @@ const struct backup_steps my_backup_steps = {
         .list_logs = batch_list,
         .last_logs = batch_list_last,
         .begin_base = my_begin_base,
+        .end_base = my_end_base,
         .recover = recover,
+        .check_stream = pages_check_stream,
+        .data_version = data_version,
+        .check_programs = check_programs,
         .isolate_clone = events_mark_clone,
         .list_places = list_places,
         .set_aside = set_aside,

@@ -6,6 +6,8 @@
 #include "drivers/mysql/backup/emptied.h"
 #include "drivers/mysql/log/binlog_file.h"
 
+#define BARRIERS_MARK "backup-barrier" /* in state_dir: one was shipped since the last base backup */
+
 struct barriers {
 	MYSQL *conn;
 	struct emptied memory, remote; /* the tables that the last base backup of this node had */

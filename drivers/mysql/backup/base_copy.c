@@ -1,8 +1,10 @@
 #include "drivers/mysql/backup/base_copy.h"
 
+#include "core/base/spawn.h"
 #include "core/base/tool.h"
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
+#include "drivers/host/space.h"
 #include "drivers/mysql/backup/barriers.h"
 #include "drivers/mysql/backup/batch.h"
 #include "drivers/mysql/backup/settings.h"
@@ -11,36 +13,80 @@
 #include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/external_tables.h"
+#include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/verbs/verbs.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <glob.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define NOTES         "notes" /* in the work directory: our own files for the copy */
+#define STREAM_LOG     "stream.log"
+#define STREAM_STALL_S 30
+#define NOT_COPIED     "@(*.[0-9][0-9][0-9][0-9][0-9]+([0-9])|*.log*|*.err|*.dblwr|*.ibt|ibtmp*|ib_logfile*|#ib_redo*)"
 #define CLONE_IS_BUSY "ERROR 3634 "
 #define FILE_EXISTS   "ERROR 1086 "
 
-/* The copy's notes begin with "FILE<tab>OFFSET". The GTID after that is unreliable, because server_id changes. */
+static uint64_t measure_files(const char *dir, const char *pattern)
+{
+	char path[PATH_MAX];
+	glob_t found = {0};
+	uint64_t bytes = 0;
+	struct stat st;
+
+	(void)glob(backup_path(dir, pattern, path), GLOB_BRACE | GLOB_NOSORT, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		if (fnmatch(NOT_COPIED, basename(found.gl_pathv[i]), FNM_EXTMATCH) != 0 && stat(found.gl_pathv[i], &st) == 0)
+			bytes += (uint64_t)st.st_size;
+	globfree(&found);
+	return bytes;
+}
+
+/* Without the redo log that is written meanwhile. The worker stops a copy that reaches the disk's reserve. */
+static uint64_t measure_copy(const struct driver_ctx *ctx)
+{
+	char undo_dir[OPTION_VALUE_SIZE];
+	uint64_t bytes = measure_files(ctx->inst->data_dir, "{*,*/*}") + external_tables_measure(ctx);
+
+	if (options_get(ctx, "innodb_undo_directory", undo_dir) && undo_dir[0] == '/')
+		bytes += measure_files(undo_dir, "{undo*,*.ibu}");
+	return bytes;
+}
+
+/* The notes name a file and an offset. The GTID after that is unreliable, because server_id changes. */
 static int read_copy_position(struct driver_ctx *ctx, const char *dir, struct buf *out, struct err *e)
 {
-	char path[MY_PATH_SIZE], name[NAME_MAX + 1];
+	char path[MY_PATH_SIZE], name[256] = "", offset[24] = "";
 	struct buf notes = {0}, paths = {0};
 	struct binlog_state state = {0};
+	const char *line;
 	size_t purged;
 	int rc;
 
 	buf_puts(&notes, "");
-	if ((rc = file_read_tail(my_copy_info_path(dir, "binlog_info", path), 65536, &notes, e)) == ERR_OK)
+	rc = file_read_tail(my_copy_info_path(dir, "info", path), 1 << 20, &notes, e);
+	line = strstr(notes.data, "\nbinlog_pos = ");
+	if (rc == ERR_OK &&
+	    (line == NULL || sscanf(line, "\nbinlog_pos = filename '%255[^']', position '%23[0-9]", name, offset) != 2))
+		rc = err_set(e, ERR_PROTOCOL, "mariadb-backup did not report the position of its copy");
+	if (rc == ERR_OK)
 		rc = held_logs_list(ctx, &paths, &purged, e);
-	snprintf(name, sizeof name, "%.*s", (int)strcspn(notes.data, "\t"), notes.data);
 	while (rc == ERR_OK && out->len == 0 && paths.len > 0) {
 		const char *log = held_logs_pop(&paths);
 
 		if (strcmp(basename(log), basename(name)) != 0)
 			continue;
-		rc = binlog_read_prefix(log, strtoull(notes.data + strlen(name), NULL, 10), &state, e);
+		rc = binlog_read_prefix(log, strtoull(offset, NULL, 10), &state, e);
 		gtid_format(&state.set, out);
 	}
 	if (rc == ERR_OK && out->len == 0)
@@ -51,30 +97,112 @@ static int read_copy_position(struct driver_ctx *ctx, const char *dir, struct bu
 	return rc;
 }
 
-/* The copy has the files of tables with DATA DIRECTORY. Their .isl files would lead to those of the running server. */
-static int copy_mariadb(struct driver_ctx *ctx, struct backup_files *ret, struct err *e)
+static int list_tablespaces(const struct driver_ctx *ctx, const char *dir, struct err *e)
 {
-	static const char script[] = "\"$1\" --defaults-file=\"$2\" --backup --user=\"$3\" --socket=\"$4\" --target-dir=\"$5\" "
-	                             "--databases-exclude=lost+found && rm -f \"$5\"/*/*.isl && "
-	                             "cd \"$6\" && " TABLESPACES_LIST " >\"$5\"/" TABLESPACES_FILE;
-	char program[MY_PATH_SIZE], conf[DRIVER_PATH_SIZE], socket[108];
-	const char *argv[] = {"/bin/sh",        "-c",   script,   "mha-dbd",           program, conf,
-	                      my_of(ctx)->user, socket, ret->dir, ctx->inst->data_dir, NULL};
-	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "mariadb-backup", .output_max = SIZE_MAX};
-	int rc;
+	static const char script[] = "cd \"$1\" && " TABLESPACES_LIST " >\"$2\"/" TABLESPACES_FILE;
+	const char *argv[] = {"/bin/sh", "-c", script, "mha-dbd", ctx->inst->data_dir, dir, NULL};
 
-	driver_path(ctx, MY_CONF, conf);
-	my_socket_path(ctx, socket);
-	if ((rc = my_find_program(ctx, t.name, program, e)) != ERR_OK || (rc = tool_run(&t, NULL, e)) != ERR_OK ||
-	    (rc = read_copy_position(ctx, ret->dir, &ret->from, e)) != ERR_OK)
-		return rc;
-	buf_puts(&ret->to, ret->from.data);
-	rc = my_prepare_copy(ctx, ret->dir, e);
+	return tool_run(&(struct tool){.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "listing the tablespaces"}, NULL, e);
+}
+
+/* The copy has the files of tables with DATA DIRECTORY. Their .isl files would lead to those of the running server. */
+static int prepare(struct driver_ctx *ctx, const char *dir, struct err *e)
+{
+	const char *argv[] = {"/bin/sh", "-c", "rm -f \"$1\"/*/*.isl", "mha-dbd", dir, NULL};
+	int rc = tool_run(&(struct tool){.argv = argv, .limit_ms = DRIVER_COPY_MS}, NULL, e);
+
+	if (rc == ERR_OK)
+		rc = my_prepare_copy(ctx, dir, e);
+	if (rc == ERR_OK)
+		rc = completeness_check_tablespaces(dir, e);
+	return rc;
+}
+
+static int finish_copy(struct driver_ctx *ctx, struct backup_files *files, const char *list_dir, struct err *e)
+{
+	int rc = read_copy_position(ctx, files->dir, &files->from, e);
+
 	if (rc != ERR_OK)
 		return rc;
-	rc = completeness_check_tablespaces(ret->dir, e);
+	buf_puts(&files->to, files->from.data);
+	return list_tablespaces(ctx, list_dir, e);
+}
+
+/* mariadb-backup blocks commits near its end, so it must fail instead of waiting for a repository that hangs. */
+static int start_stream(const char *const *argv, struct backup_files *ret, struct err *e)
+{
+	struct spawn_opts o = SPAWN_INIT;
+	struct spawned writer;
+	char path[PATH_MAX];
+	int fds[2], rc;
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0)
+		return err_sys(e, errno, "create a socket pair");
+	setsockopt(fds[1], SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){.tv_sec = STREAM_STALL_S}, sizeof(struct timeval));
+	ret->stream_fd = fds[0];
+	ret->stream_name = BASE_STREAM;
+	o.argv = argv;
+	o.cwd = "/";
+	o.parent_death_signal = SIGKILL;
+	o.stdout_fd = fds[1];
+	o.stderr_fd = open(backup_path(ret->dir, STREAM_LOG, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	rc = spawn_start(&o, &writer, e);
+	close(fds[1]);
+	if (o.stderr_fd >= 0)
+		close(o.stderr_fd);
+	if (rc != ERR_OK)
+		return rc;
+	close(writer.pidfd);
+	ret->stream_pid = writer.pid;
+	return ERR_OK;
+}
+
+/* With a limit, because a busy server may never catch up. */
+static void checkpoint(struct driver_ctx *ctx)
+{
+	(void)!my_query(ctx, "SET STATEMENT max_statement_time=15 FOR " TABLESPACES_CHECKPOINT, BACKUP_SQL_MS, NULL, NULL);
+}
+
+/* Without a checkpoint, a copy may lack a tablespace that was just imported. A stream would show that only in a restore. */
+static int copy_mariadb(struct driver_ctx *ctx, bool is_stream, struct backup_files *ret, struct err *e)
+{
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], socket[108];
+	const char *argv[] = {program,
+	                      conf,
+	                      "--backup",
+	                      "--user",
+	                      my_of(ctx)->user,
+	                      "--socket",
+	                      my_socket_path(ctx, socket),
+	                      "--target-dir",
+	                      ret->dir,
+	                      "--databases-exclude=lost+found",
+	                      is_stream ? "--stream=mbstream" : NULL,
+	                      "--extra-lsndir",
+	                      ret->dir,
+	                      "--tmpdir",
+	                      ret->dir,
+	                      NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "mariadb-backup", .output_max = SIZE_MAX};
+	int rc = my_find_program(ctx, t.name, program, e);
+
+	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
+	if (rc == ERR_OK)
+		rc = file_make_dirs(ret->dir, 0700, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (unlink(driver_path(ctx, BARRIERS_MARK, path)) == 0 || is_stream)
+		checkpoint(ctx);
+	if (is_stream)
+		return start_stream(argv, ret, e);
+	rc = tool_run(&t, NULL, e);
+	if (rc == ERR_OK)
+		rc = finish_copy(ctx, ret, ret->dir, e);
+	if (rc != ERR_OK)
+		return rc;
+	rc = prepare(ctx, ret->dir, e);
 	if (rc != ERR_OK) /* for the next attempt */
-		(void)!my_query(ctx, TABLESPACES_CHECKPOINT, BACKUP_SQL_MS, NULL, NULL);
+		checkpoint(ctx);
 	return rc;
 }
 
@@ -120,6 +248,7 @@ static int copy_mysql(struct driver_ctx *ctx, struct backup_files *ret, struct e
 /* The settings are read first, so that a change during the copy shows in the next batch of logs. */
 int my_begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e)
 {
+	uint64_t bytes = measure_copy(ctx);
 	char notes[PATH_MAX];
 	int rc = file_make_dirs(backup_path(work_dir, NOTES, notes), 0700, e);
 
@@ -132,10 +261,72 @@ int my_begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_fi
 	backup_path(work_dir, "data", ret->dir);
 	events_await_resume(ctx);
 	if (my_of(ctx)->f->is_mariadb)
-		rc = copy_mariadb(ctx, ret, e);
+		rc = copy_mariadb(ctx, space_spare_bytes(work_dir) < bytes + bytes / 4, ret, e);
+	else if (space_require(work_dir, bytes, e) != ERR_OK)
+		rc = err_wrap(e, "MySQL needs a temporary copy for a base backup, so free up space or change set_aside_dir");
 	else
 		rc = copy_mysql(ctx, ret, e);
-	if (rc != ERR_OK)
+	if (rc != ERR_OK || ret->stream_fd != 0)
 		return rc;
 	return file_each_entry(notes, backup_move_entry, ret->dir, e);
+}
+
+static int explain_stream(const char *dir, struct err *e)
+{
+	char path[PATH_MAX];
+	struct buf log = {0};
+	const char *line;
+
+	buf_puts(&log, "\n");
+	(void)!file_read_tail(backup_path(dir, STREAM_LOG, path), 1024, &log, NULL);
+	line = memrchr(log.data, '\n', log.len - 1);
+	line = line != NULL ? line + 1 : log.data;
+	err_set(e, ERR_IO, "mariadb-backup failed: %.*s", (int)strcspn(line, "\n"), line);
+	buf_done(&log);
+	return ERR_IO;
+}
+
+static int copy_entry(const char *path, const char *name, const void *dir, struct err *e)
+{
+	char target[PATH_MAX];
+
+	return file_copy(path, backup_path(dir, name, target), e);
+}
+
+/* restic stores a truncated stream without an error. */
+int my_end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e)
+{
+	char notes[PATH_MAX];
+	int status = -1, rc;
+
+	waitpid(files->stream_pid, &status, 0);
+	files->stream_pid = 0;
+	if (status != 0)
+		return explain_stream(files->dir, e);
+	rc = finish_copy(ctx, files, extra_dir, e);
+	if (rc != ERR_OK)
+		return rc;
+	return file_each_entry(backup_path(files->dir, "../" NOTES, notes), copy_entry, extra_dir, e);
+}
+
+/* What has been read is released, so that the stream and its files need the space of one copy. */
+int my_unpack_base(struct driver_ctx *ctx, const char *dir, struct err *e)
+{
+	static const char script[] =
+	        "set -eo pipefail; size=$(stat -c %s \"$3\"); for ((mb = 0; mb << 20 < size; mb += 16)); do "
+	        "dd if=\"$3\" bs=1M skip=$mb count=16 status=none; fallocate -p -o ${mb}M -l 16M \"$3\" 2>/dev/null || :; "
+	        "done | \"$1\" -x -C \"$2\"; rm \"$3\"";
+	char program[MY_PATH_SIZE], path[PATH_MAX];
+	const char *argv[] = {"/bin/bash", "-c", script, "mha-dbd", program, dir, backup_path(dir, BASE_STREAM, path), NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "mbstream"};
+	int rc;
+
+	if (!file_exists(path))
+		return ERR_OK;
+	rc = my_find_program(ctx, t.name, program, e);
+	if (rc == ERR_OK)
+		rc = tool_run(&t, NULL, e);
+	if (rc == ERR_OK)
+		rc = prepare(ctx, dir, e);
+	return rc;
 }

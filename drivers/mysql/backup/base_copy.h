@@ -4,7 +4,14 @@
 
 #include "drivers/common/backup.h"
 
-/* begin_base of struct backup_steps. */
+/* The only file of a MariaDB copy for which the disk had no space. It is not yet prepared. */
+#define BASE_STREAM "mha.mbstream"
+
+/* begin_base and end_base of struct backup_steps. */
 int my_begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e) MUST_USE;
+int my_end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e) MUST_USE;
+
+/* If the fetched copy is a stream, turn it into a database. */
+int my_unpack_base(struct driver_ctx *ctx, const char *dir, struct err *e) MUST_USE;
 
 #endif

@@ -291,6 +291,7 @@ int batch_list(struct driver_ctx *ctx, const char *after, struct backup_files *f
 {
 	struct series s = {.ctx = ctx, .is_staged = true};
 	struct err why = ERR_INIT;
+	char path[DRIVER_PATH_SIZE];
 	int rc = series_init(&s, e);
 
 	if (rc == ERR_OK)
@@ -300,6 +301,8 @@ int batch_list(struct driver_ctx *ctx, const char *after, struct backup_files *f
 	series_done(&s);
 	if (rc != ERR_OK || files->names.len == 0)
 		return rc;
+	if (files->barrier.len > 0)
+		(void)!file_write(driver_path(ctx, BARRIERS_MARK, path), "", 0, NULL);
 	add_overdue_events(ctx, files);
 	if (recovery_settings_add_to_batch(ctx, files, &why) != ERR_OK)
 		log_warn(ctx->obj, "could not store the settings with the logs: %s", why.text);

@@ -1,5 +1,7 @@
 #include "drivers/host/file.h"
+#include "drivers/host/space.h"
 #include "drivers/mysql/backup/backup.h"
+#include "drivers/mysql/backup/base_copy.h"
 #include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/admin.h"
@@ -20,6 +22,8 @@
 
 #define START_POLL_MS 100
 #define POOL_MIN_MB   128
+#define REDO_MIN_MB     8
+#define REDO_DEFAULT_MB 96
 #define LOG_TAIL      (1 << 20)
 
 struct scratch {
@@ -100,6 +104,19 @@ static uint64_t choose_pool_mb(const struct scratch *s)
 	return MAX(POOL_MIN_MB, MIN(configured_mb, spare_mb));
 }
 
+/* A base copy has no redo log of full size. A smaller one only slows the replay. */
+static void limit_redo(const struct scratch *s, struct buf *options)
+{
+	const char *name = my_of(s->ctx)->f->is_mariadb ? "innodb_log_file_size" : "innodb_redo_log_capacity";
+	uint64_t limit_mb = MAX(REDO_MIN_MB, (space_spare_bytes(s->r->work_dir) >> 20) / 8), wanted_mb = REDO_DEFAULT_MB;
+	char value[OPTION_VALUE_SIZE];
+
+	if (options_get_for_replica(s->ctx, name, value))
+		wanted_mb = (uint64_t)options_parse_size(value) >> 20;
+	if (!s->is_trial && wanted_mb > limit_mb)
+		buf_printf(options, "loose_%s=%" PRIu64 "M\n", name, limit_mb);
+}
+
 /* Every path is the scratch server's own. Without symbolic links
  * MariaDB ignores DATA DIRECTORY. The applier commits in order, for any server id. MySQL keeps a prepared XA
  * transaction only if it has logged it. */
@@ -119,6 +136,7 @@ static int write_options(const struct scratch *s, const char *path, struct err *
 
 	if ((rc = write_settings(s, path, e)) == ERR_OK && (rc = file_read_tail(path, 1 << 20, &text, e)) == ERR_OK) {
 		buf_printf(&text, "%ssocket=%s\ninnodb_buffer_pool_size=%" PRIu64 "M\n", fixed, s->socket, choose_pool_mb(s));
+		limit_redo(s, &text);
 		buf_puts(&text, my_of(s->ctx)->f->is_mariadb
 		                        ? "log_slave_updates=OFF\nslave_parallel_threads=4\nslave_parallel_mode=optimistic\n"
 		                        : "replica_parallel_workers=4\nreplica_preserve_commit_order=ON\n"
@@ -379,6 +397,8 @@ int my_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 		rc = version_read(ctx, &version, e);
 	if (!my_of(ctx)->f->is_mariadb)
 		adapt_settings(version, settings.scratch, settings.lacking);
+	if (rc == ERR_OK)
+		rc = my_unpack_base(ctx, r->data_dir, e);
 	if (rc == ERR_OK)
 		rc = recover(&recovery, &settings, e);
 	if (rc == ERR_OK)

@@ -11,6 +11,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct table {
@@ -56,6 +57,21 @@ static const char *base_of(const struct table *t, char *buf)
 {
 	str_copy(buf, PATH_MAX, t->outside);
 	return dirname(dirname(buf));
+}
+
+uint64_t external_tables_measure(const struct driver_ctx *ctx)
+{
+	glob_t links = {0};
+	uint64_t bytes = 0;
+	struct table t;
+	struct stat st;
+
+	find(ctx->inst->data_dir, "*/*.isl", &links);
+	for (size_t i = 0; i < links.gl_pathc; i++)
+		if (read_link_file(links.gl_pathv[i], &t, NULL) == ERR_OK && stat(t.outside, &st) == 0)
+			bytes += (uint64_t)st.st_size;
+	globfree(&links);
+	return bytes;
 }
 
 void external_tables_survey(const struct driver_ctx *ctx, struct survey *s)

@@ -9,6 +9,9 @@
 /* Every host needs their directories. */
 void external_tables_survey(const struct driver_ctx *ctx, struct survey *s);
 
+/* The size of MariaDB's files. */
+uint64_t external_tables_measure(const struct driver_ctx *ctx);
+
 /* Move the files of a stopped database into its data directory. They are then set aside with it, and a copy can take their
  * paths. */
 int external_tables_gather(const struct driver_ctx *ctx, struct err *e) MUST_USE;
