@@ -15,6 +15,7 @@
 #define BACKUP_NAME_SIZE   64
 #define BACKUP_ID_SIZE     65 /* of a snapshot */
 #define BACKUP_TICKET_SIZE 40
+#define BACKUP_SETUP_SIZE  20
 #define BACKUP_MARK_SIZE   64
 
 enum backup_op {
@@ -74,6 +75,7 @@ struct backup_cursor {
 	char mark[BACKUP_MARK_SIZE];
 	const char *anchor;     /* the position at which the next merged batch begins */
 	int64_t batches, bytes; /* since the anchor */
+	char setup[BACKUP_SETUP_SIZE]; /* of the last batch */
 	int64_t at_ms, boot_ms; /* the last round's reading of the clock (drivers/backup/contents/manifest.h) */
 };
 
@@ -112,6 +114,7 @@ struct backup_base {
 	const char *data, *extra; /* snapshots */
 	const char *from, *to;    /* positions */
 	int64_t term, history, at_ms, bytes, added_bytes;
+	char setup[BACKUP_SETUP_SIZE];
 };
 
 struct backup_aws {

@@ -70,6 +70,7 @@ static int store_files(struct operation *op, struct backup_files *files, struct 
 			return rc;
 		base.extra = extra.id;
 	}
+	str_copy(base.setup, sizeof base.setup, files->setup);
 	base.data = data.id;
 	base.from = files->from.data;
 	base.to = files->to.data;
@@ -120,6 +121,7 @@ int base_complete(struct operation *op, const struct backup_base *base, struct e
 	if (base->data == NULL || base->term != m.term || base->history != m.history)
 		return ERR_OK;
 	m.name = base->name;
+	m.setup = base->setup;
 	m.data = base->data;
 	m.extra = base->extra;
 	m.from = base->from;

@@ -30,6 +30,7 @@ struct round {
 	struct backup_cursor *cursor; /* is brought up to date */
 	bool is_listed;               /* the manifests were read, so the order's summary may be outdated */
 	bool has_stored;              /* a batch */
+	bool may_end_range;           /* the batch has a barrier or a new setup */
 	bool is_stopped;              /* the logs are read without asking the server */
 	bool is_salvage;              /* the group has no primary, and this node may have more logs than the repository */
 	struct manifest batch;
@@ -154,6 +155,35 @@ static int list_files(struct round *r, const char *after, struct err *e)
 	return rc;
 }
 
+static bool has_new_setup(const struct round *r)
+{
+	return r->files.setup[0] != '\0' && strcmp(r->files.setup, r->cursor->setup) != 0;
+}
+
+/* A batch that may need a newer base is never merged, which would blur where the restorable range ends. */
+static int list_batch(struct round *r, const char *after, bool is_merging, struct err *e)
+{
+	const struct backup_summary *summary = r->op->order->summary;
+	int rc = list_files(r, is_merging ? r->cursor->anchor : after, e);
+
+	r->may_end_range = has_new_setup(r) || r->files.barrier.len > 0;
+	if (rc == ERR_OK && is_merging && r->may_end_range) {
+		struct backup_files merged = r->files;
+
+		r->files = (struct backup_files){.to = merged.to};
+		merged.to = (struct buf){0};
+		backup_files_done(&merged);
+		rc = list_files(r, after, e);
+	}
+	r->batch.setup = r->files.setup;
+	r->batch.barrier = r->files.barrier.data;
+	if (!has_new_setup(r))
+		r->batch.barrier_ms = r->files.barrier_ms;
+	else if (summary != NULL && summary->range_count > 0) /* the time of the previous round */
+		r->batch.barrier_ms = summary->ranges[summary->range_count - 1].to_ms;
+	return rc;
+}
+
 static int store_batch(struct round *r, const char *after, struct err *e)
 {
 	int64_t batches = r->cursor->batches;
@@ -162,9 +192,7 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 	struct operation *op = r->op;
 	int rc;
 
-	if (is_merging)
-		after = r->cursor->anchor;
-	if ((rc = list_files(r, after, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
+	if ((rc = list_batch(r, after, is_merging, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->files.from.data;
 	r->batch.bytes = backup_files_bytes(&r->files);
@@ -173,12 +201,13 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 		withdraw(op, &r->batch);
 		return rc;
 	}
-	if (is_merging || after == NULL || (batches == 0 && stored.bytes >= LARGE_BYTES)) {
+	if (is_merging || r->may_end_range || after == NULL || (batches == 0 && stored.bytes >= LARGE_BYTES)) {
 		set_anchor(r->cursor, r->batch.to);
 	} else {
 		r->cursor->batches = batches + 1;
 		r->cursor->bytes += stored.bytes;
 	}
+	str_copy(r->cursor->setup, sizeof r->cursor->setup, r->files.setup);
 	r->cursor->serial = r->batch.serial;
 	r->cursor->id_sum += manifest_id_number(stored.id);
 	str_copy(op->answer->ticket, sizeof op->answer->ticket, r->batch.ticket);
@@ -191,7 +220,10 @@ static void describe(struct round *r)
 {
 	const struct manifests *s = &r->op->manifests;
 	struct manifest next = snapshots_new_manifest(r->op, MANIFEST_LOGS);
+	const struct manifest *last = manifests_newest_batch(s, next.history);
 
+	if (last != NULL)
+		str_copy(r->cursor->setup, sizeof r->cursor->setup, last->setup);
 	r->cursor->history = next.history;
 	r->cursor->term = next.term;
 	r->cursor->serial = next.serial - 1;
@@ -320,7 +352,8 @@ static int ship(struct round *r, struct err *e)
 		after = NULL;
 	if (after == NULL || !op->steps->contains(after, r->batch.to)) {
 		rc = store_batch(r, after, e);
-		if (rc == ERR_OK && !r->is_listed && !op->steps->contains(r->cursor->position, r->batch.from))
+		if (rc == ERR_OK && !r->is_listed &&
+		    (r->may_end_range || !op->steps->contains(r->cursor->position, r->batch.from)))
 			rc = list(r, e);
 	}
 	backup_text_set(&r->cursor->position, r->batch.to);

@@ -67,6 +67,11 @@ void manifest_format(const struct manifest *m, struct buf *out)
 		buf_printf(out, ",bytes=%" PRId64, m->bytes);
 	if (m->version != 0)
 		buf_printf(out, ",version=%u", m->version);
+	if (m->barrier_ms != 0)
+		buf_printf(out, ",barrier_at=%" PRId64, m->barrier_ms);
+	if (m->setup != NULL && m->setup[0] != '\0')
+		add_text(out, "setup", m->setup);
+	add_text(out, "barrier", m->barrier);
 	add_text(out, "name", m->name);
 	add_text(out, "ticket", m->ticket);
 	add_text(out, "cluster", m->cluster);
@@ -119,6 +124,9 @@ static int add_manifest(struct manifests *s, struct buf texts, struct err *e)
 	for (enum finding f = FINDING_NONE; f < FINDING_COUNT; f++)
 		if (strcmp(tag(&m, "finding="), findings[f]) == 0)
 			m.finding = f;
+	m.barrier_ms = strtoll(tag(&m, "barrier_at="), NULL, 10);
+	m.barrier = tag(&m, "barrier=");
+	m.setup = tag(&m, "setup=");
 	m.ticket = tag(&m, "ticket=");
 	m.data = tag(&m, "data=");
 	m.extra = tag(&m, "extra=");
@@ -276,6 +284,22 @@ static void apply_check(const struct manifests *s, const struct manifest *check)
 	m->limit_ms = check->at_ms;
 }
 
+/* A restore may still try such logs: until the next base, nothing else has their commits. */
+static int64_t find_barrier(const struct manifests *s, const struct manifest *base)
+{
+	int64_t good_ms = base->at_ms;
+
+	for (const struct manifest *m = base->first; m != NULL; m = m->next) {
+		bool has_other_setup = base->setup[0] != '\0' && m->setup[0] != '\0' && strcmp(base->setup, m->setup) != 0;
+
+		if ((has_other_setup && !s->contains(base->from, m->to)) ||
+		    (m->barrier[0] != '\0' && !s->contains(base->from, m->barrier)))
+			return MAX(good_ms, MIN(m->barrier_ms, m->at_ms));
+		good_ms = MAX(base->at_ms, m->at_ms);
+	}
+	return 0;
+}
+
 static void link_all(struct manifests *s)
 {
 	if (s->count > 0)
@@ -291,6 +315,7 @@ static void link_all(struct manifests *s)
 
 		if (m->kind == MANIFEST_BASE && (s->contains == NULL || attach_logs(s, m)))
 			m->is_usable = m->damage == NULL && m->finding != FINDING_BROKEN;
+		m->barred_ms = find_barrier(s, m);
 	}
 	mark_abandoned(s);
 }
@@ -402,8 +427,10 @@ int64_t manifest_end_ms(const struct manifest *base)
 {
 	int64_t end_ms = base->at_ms;
 
-	if (base->finding == FINDING_LIMITED)
+	if (base->finding == FINDING_LIMITED && (base->barred_ms == 0 || base->limit_ms < base->barred_ms))
 		return base->limit_ms;
+	if (base->barred_ms != 0)
+		return base->barred_ms;
 	if (base->last != NULL && base->last->at_ms > base->at_ms)
 		return base->last->at_ms;
 	for (const struct manifest *m = base->first; m != NULL; m = m->next)
@@ -480,7 +507,8 @@ static void add_range(const struct manifests *s, const struct manifest *previous
 {
 	struct backup_range range = {.history = base->history, .from_ms = base->at_ms, .to_ms = manifest_end_ms(base)};
 
-	if (previous == NULL || previous->last != base->last || previous->finding == FINDING_LIMITED ||
+	if (previous == NULL || previous->last != base->last ||
+	    (previous->barred_ms != 0 && previous->barred_ms < base->at_ms) || previous->finding == FINDING_LIMITED ||
 	    range.to_ms < summary->ranges[summary->range_count - 1].from_ms)
 		summary->ranges = append_bounded(s, summary->ranges, &summary->range_count, &range, sizeof range);
 	else
@@ -502,7 +530,7 @@ struct backup_summary *manifests_summary(const struct manifests *s, int64_t hist
 		if (!m->is_usable || m->is_abandoned)
 			continue;
 		if (m->last == newest)
-			summary->needs_base = m->finding == FINDING_LIMITED;
+			summary->needs_base = m->finding == FINDING_LIMITED || m->barred_ms != 0;
 		if (m->last != NULL)
 			add_range(s, previous, m, summary);
 		previous = m;

@@ -50,6 +50,8 @@ struct manifest {
 	const char *origin;       /* logs of a history without a base: the target of the restore that began it, as JSON */
 	const char *from, *to;    /* positions */
 	const char *data, *extra; /* base: the ids of its files, and of those that are restored on top of them */
+	const char *setup, *barrier; /* as in struct backup_files */
+	int64_t barrier_ms;          /* logs with a barrier or a new setup: they can be replayed up to then */
 
 	/* The rest is not stored. */
 	const char *id;
@@ -61,6 +63,7 @@ struct manifest {
 	const struct manifest *damage; /* logs, base: the check that found them unreadable */
 	int64_t limit_ms;              /* base with FINDING_LIMITED */
 	bool has_sound_pages;          /* base: a check has found them intact, and no later one has refuted that */
+	int64_t barred_ms;             /* base: later logs need a newer base; 0: none do */
 	bool has_failed;               /* base: in the running restore */
 	bool is_usable;                /* base: it has its logs, and no check has refuted it */
 	bool is_abandoned;             /* usable base: it has commits that a failover lost, and is restored only by name */

@@ -47,7 +47,7 @@
 /* A replay does not depend on these, but a copy needs them to answer queries as its source does. */
 #define QUERIES                                                                                                                \
 	"sql_mode|transaction_isolation|max_allowed_packet|skip_name_resolve|autocommit|"                                      \
-	"log_bin_trust_function_creators|" CHARACTERS
+	"log_bin_trust_function_creators|auto_increment_*|federated|" CHARACTERS
 #define CHARACTERS "character_set_server|collation_server"
 
 #define IS_ONE_OF(name, patterns) (fnmatch("@(" patterns ")", name, FNM_EXTMATCH) == 0)
