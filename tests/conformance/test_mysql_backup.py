@@ -472,6 +472,22 @@ def test_logs_that_are_larger_than_the_disk_are_replayed(user, node):
         assert target - 5000 < repo.run("drill", target={"time": target})["commit_at"] <= target
 
 
+@pytest.mark.parametrize("user", ["mysql"], indirect=True)
+@pytest.mark.long
+def test_a_node_without_the_programs_for_a_backup_says_so(user, node):
+    n, other = node(1), node(2)
+    repo, server = backed_up(n), make_dir(other, "bin") / "mysqld"
+    server.write_text("#!/bin/sh\necho 'mysqld  Ver 8.0.40'\n")
+    server.chmod(0o755)
+    other.instance["bin_dir"] = str(server.parent)
+    other.start_with("max_connections=50")
+    if not run(n, "SELECT version()")[0].startswith("8.0."):
+        answer = repo.ask("drill", host=other.name)
+        assert answer["no_programs"] and "but 8.0 is installed" in answer["error"]
+    server.unlink()
+    assert repo.ask("drill", host=other.name)["no_programs"] and not repo.ship()["refuted"]
+
+
 @both
 def test_the_logs_of_a_crashed_server_are_shipped_without_its_other_files(user, node):
     n = node(1)
