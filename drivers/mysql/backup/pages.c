@@ -1,6 +1,6 @@
 #include "drivers/mysql/backup/pages.h"
 
-#include "drivers/common/crc32c.h"
+#include "drivers/host/crc32c.h"
 #include "drivers/mysql/backup/base_copy.h"
 #include "drivers/mysql/log/binlog_event.h"
 

@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "drivers/common/crc32c.h"
+#include "drivers/host/crc32c.h"
 
 #include <errno.h>
 #include <fcntl.h>

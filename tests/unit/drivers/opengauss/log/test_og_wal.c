@@ -4,7 +4,7 @@
 #include "drivers/pgbase/backup/backup_end.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
-#include "drivers/common/crc32c.h"
+#include "drivers/host/crc32c.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "drivers/common/crc32c.h"
+#include "drivers/host/crc32c.h"
 
 #define POLYNOMIAL 0x82F63B78U
 

@@ -1,6 +1,6 @@
 /* CRC-32C (Castagnoli), the checksum of WAL records and InnoDB pages. */
-#ifndef DRIVERS_COMMON_CRC32C_H
-#define DRIVERS_COMMON_CRC32C_H
+#ifndef DRIVERS_HOST_CRC32C_H
+#define DRIVERS_HOST_CRC32C_H
 
 #include <stddef.h>
 #include <stdint.h>
