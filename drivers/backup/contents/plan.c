@@ -137,6 +137,8 @@ static int plan_by_stamps(const struct manifests *s, int64_t time_ms, struct res
 	for (const struct manifest *at = s->all + s->count; at-- > s->all + after;)
 		if (at->kind == MANIFEST_LOGS && at->last == m->last && !at->is_covered && at->at_ms > time_ms)
 			m = at;
+	if (m < p->last && s->contains(m->to, p->base->to)) /* batches overlap, and the base begins with a later one */
+		m = p->last;
 	if (m < p->last || !precedes(s, p->base, time_ms, closest_before(s, p->base, time_ms, first)) ||
 	    (m < s->all + after && !was_idle_until(s, p->base, time_ms)))
 		return rc == ERR_OK ? ERR_NOTFOUND : rc;
@@ -198,6 +200,8 @@ static int find_period(const struct manifests *s, const struct manifest *base, i
 		}
 		if (ret->next != p.first || p.first->step_ms == 0 || (p.first->step_ms < 0 && ret->near_step_ms != 0))
 			return crossing_refuse(time_ms, ret->to_ms - p.from_ms, e);
+		if (p.first->at_ms <= time_ms && time_ms < p.first->before_step_ms)
+			return crossing_refuse(time_ms, -p.first->step_ms, e);
 		ret->near_step_ms = MAX(ret->near_step_ms, -p.first->step_ms);
 		ret->last = p.last;
 		ret->next = p.next;
@@ -252,16 +256,43 @@ static int plan_in_period(const struct manifests *s, int64_t time_ms, const stru
 	return ERR_OK;
 }
 
+/* Among the batches of the base's history, and between the base and the others. */
+static int64_t longest_step_back(const struct manifests *s, const struct manifest *base)
+{
+	int64_t step_ms = 0, last_ms = 0;
+
+	for (const struct manifest *m = s->all; m < s->all + s->count; m++) {
+		if ((m->kind != MANIFEST_LOGS && m->kind != MANIFEST_BASE) || !manifest_is_related(m, base))
+			continue;
+		if (!s->contains(m->to, base->to))
+			step_ms = MAX(step_ms, m < base ? m->at_ms - base->at_ms : 0);
+		else if (!s->contains(base->to, m->to))
+			step_ms = MAX(step_ms, base->at_ms - m->at_ms);
+		if (m->kind == MANIFEST_BASE)
+			continue;
+		step_ms = MAX(step_ms, MAX(last_ms - m->at_ms, -m->step_ms));
+		last_ms = m->at_ms;
+	}
+	return step_ms;
+}
+
 static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
 {
 	struct period own;
+	int64_t step_ms;
 	int rc = find_period(s, p->base, time_ms, &own, e);
 
 	if (rc == ERR_AMBIGUOUS)
 		return rc;
 	if (rc == ERR_OK && exclude_other_periods(s, time_ms, &own))
-		return plan_in_period(s, time_ms, &own, p);
-	return plan_by_stamps(s, time_ms, p, e);
+		rc = plan_in_period(s, time_ms, &own, p);
+	else
+		rc = plan_by_stamps(s, time_ms, p, e);
+	if (rc != ERR_NOTFOUND || time_ms < p->base->at_ms || time_ms > manifest_end_ms(p->base))
+		return rc;
+	/* The base's own stamps span the time, but others put it elsewhere. */
+	step_ms = longest_step_back(s, p->base);
+	return step_ms > 0 ? crossing_refuse(time_ms, step_ms, e) : rc;
 }
 
 /* ERR_NOTFOUND: another base may reach the target. ERR_AMBIGUOUS: only an earlier one of the same history may. */
@@ -381,12 +412,14 @@ int manifests_plan(const struct manifests *s, const struct backup_target *target
 {
 	const struct manifest *newest = NULL, *candidate = NULL, *failed = NULL;
 	const char *name = name_of(target);
-	int rc = ERR_NOTFOUND;
+	bool is_ambiguous = false;
 
 	if (s->contains == NULL)
 		return plan_store(s, target, ret, e);
 	for (size_t i = s->count; i-- > 0;) {
 		const struct manifest *base = &s->all[i];
+		struct err why = ERR_INIT;
+		int rc;
 
 		if (base->kind != MANIFEST_BASE || (name[0] != '\0' && strcmp(base->name, name) != 0) ||
 		    (target->has_history && base->history != target->history))
@@ -403,11 +436,14 @@ int manifests_plan(const struct manifests *s, const struct backup_target *target
 			candidate = base;
 		if (backup_target_is_latest(target) && !target->has_history && !has_latest_data(s, base))
 			continue;
-		rc = plan_from(s, base, target, ret, e);
+		rc = plan_from(s, base, target, ret, &why);
 		if (rc == ERR_OK)
 			return rc;
-		if (rc == ERR_AMBIGUOUS)
+		if (rc == ERR_AMBIGUOUS) {
+			(void)err_set(e, ERR_AMBIGUOUS, "%s", why.text);
+			is_ambiguous = true;
 			failed = base;
+		}
 	}
-	return rc == ERR_AMBIGUOUS ? rc : refuse(target, newest, candidate, e);
+	return is_ambiguous ? ERR_AMBIGUOUS : refuse(target, newest, candidate, e);
 }

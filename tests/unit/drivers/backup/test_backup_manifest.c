@@ -166,6 +166,15 @@ static void a_base_with_lost_commits_is_restored_only_by_name(void **state)
 	backup_summary_set(&summary, NULL);
 }
 
+static void a_base_may_begin_with_a_later_batch_than_the_time_needs(void **state)
+{
+	(void)state;
+	add_logs(10, "", "abc");
+	add_base("one", 9, "ab", "ab");
+	add_logs(20, "a", "abcd");
+	assert_plan(9, "one abcd");
+}
+
 static void a_gap_is_refused(void **state)
 {
 	(void)state;
@@ -525,6 +534,7 @@ int main(void)
 	        cmocka_unit_test_teardown(a_base_counts_once_its_logs_are_stored, clear),
 	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
 	        cmocka_unit_test_teardown(a_base_with_lost_commits_is_restored_only_by_name, clear),
+	        cmocka_unit_test_teardown(a_base_may_begin_with_a_later_batch_than_the_time_needs, clear),
 	        cmocka_unit_test_teardown(a_gap_is_refused, clear),
 	        cmocka_unit_test_teardown(a_base_does_not_hide_the_commits_that_show_a_clock_step, clear),
 	        cmocka_unit_test_teardown(covered_batches_around_a_clock_step_are_kept, clear),
