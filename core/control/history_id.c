@@ -53,6 +53,19 @@ bool history_id_is_other(const struct group *g, int node)
 	return id != 0 && g->rec.history != 0 && id != g->rec.history;
 }
 
+bool history_id_precedes_restore(const struct group *g, int node)
+{
+	uint64_t id = g->inst[node].r.history;
+	bool has_restore = g->rec.replaced_history % 2 != 0;
+
+	for (int i = 0; id != 0 && i < MAX_NODES; i++) {
+		if (g->rec.earlier_histories.ids[i] == id)
+			return has_restore;
+		has_restore |= g->rec.earlier_histories.ids[i] % 2 != 0;
+	}
+	return false;
+}
+
 /* The primary's position in transactions can leave out those that wait for a replica, so GTIDs are for the driver to judge. */
 static bool is_comparable(const struct ctl *c, const struct group *g, int node)
 {

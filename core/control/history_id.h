@@ -18,6 +18,9 @@ void history_id_begin(const struct group *g, uint64_t id, struct group_record *n
 /* False if the group or the instance has no id, as with an earlier release. */
 bool history_id_is_other(const struct group *g, int node);
 
+/* Whether a restore has followed the instance's history, even if the group has been created again since. */
+bool history_id_precedes_restore(const struct group *g, int node);
+
 /* Finds replicas that are ahead of their running primary. Whatever their id, they have another history until they rejoin. */
 void history_id_watch(struct ctl *c, struct group *g);
 

@@ -1,6 +1,7 @@
 /* From the committed record to what each instance shall be. An order follows from the store alone, so a new controller gives
  * the same ones. */
 #include "core/control/handover.h"
+#include "core/control/history_id.h"
 #include "core/control/marks.h"
 #include "core/control/reboot.h"
 #include "core/control/upstream.h"
@@ -136,6 +137,8 @@ void order_make(const struct ctl *c, const struct group *g, int node, struct ord
 	if (g->inst[node].r.history != 0 && id_list_has(&g->rec.earlier_histories, g->inst[node].r.history))
 		ret->replaced_history = g->inst[node].r.history;
 	ret->source = g->rec.source;
+	if (node != g->rec.primary && history_id_precedes_restore(g, node)) /* it must be copied, not admitted */
+		ret->source = SOURCE_STAGED;
 	ret->copy = g->rec.goal.copy;
 	ret->keep_epoch = g->rec.keep_epoch;
 	ret->answers = c->nodes[node].heartbeat;
