@@ -20,7 +20,12 @@ endfunction()
 file(GLOB_RECURSE SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c
      ${CMAKE_SOURCE_DIR}/core/jobs/runner/*.c ${CMAKE_SOURCE_DIR}/core/jobs/data/*.c)
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
-set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c lifecycle.c liveness.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
+# The backup workers' decisions. backup/ models whatever these files call.
+foreach(name access audit base dispatch expire restore ship snapshots contents/manifest contents/plan contents/retention ../common/crossing)
+  list(APPEND SIM_CORE ${CMAKE_SOURCE_DIR}/drivers/backup/${name}.c)
+endforeach()
+file(GLOB SIM_BACKUP CONFIGURE_DEPENDS backup/*.c)
+set(SIM_SOURCES ${SIM_BACKUP} world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c lifecycle.c liveness.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})
 target_link_libraries(sim_objects PUBLIC core_config core_ipc)
 target_compile_options(sim_objects PUBLIC ${SIM_OPTION})
@@ -42,7 +47,7 @@ function(sim_program name)
   endforeach()
   add_executable(${name} sim.c ${own})
   target_link_libraries(${name} PRIVATE sim_objects)
-  target_link_options(${name} PRIVATE -Wl,--wrap=rules_find)
+  target_link_options(${name} PRIVATE -Wl,--wrap=rules_find,--wrap=clock_now_ms,--wrap=clock_wall_ms,--wrap=file_make_dirs,--wrap=log_line)
   target_compile_definitions(${name} PRIVATE ${ARGN})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${SIM_DIR})
 endfunction()
@@ -71,12 +76,15 @@ add_test(NAME sim_thirty_hours COMMAND sim_cluster --seed 20812000000 --hours 30
 set_tests_properties(sim_thirty_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS decisions)
 add_test(NAME sim_disturbances COMMAND sim_cluster --stalls --seed 20812000000 --hours 20 --jobs 1)
 set_tests_properties(sim_disturbances PROPERTIES TIMEOUT 900 LABELS decisions)
+add_test(NAME sim_backups COMMAND sim_cluster --backups --seed 20812000000 --hours 10 --jobs 1)
+set_tests_properties(sim_backups PROPERTIES TIMEOUT 900)
 if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
   add_test(NAME sim_two_hundred_hours COMMAND sim_cluster --seed 20812000000 --hours 200 --jobs 2 --every-rule)
   set_tests_properties(sim_two_hundred_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS long)
   add_test(NAME sim_thousand_hours_fresh COMMAND sim_cluster --hours 1000 --jobs 2)
   add_test(NAME sim_lifecycle_fresh COMMAND sim_cluster --lifecycle --hours 1000 --jobs 2)
-  set_tests_properties(sim_thousand_hours_fresh sim_lifecycle_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
+  add_test(NAME sim_backups_fresh COMMAND sim_cluster --backups --hours 1000 --jobs 2)
+  set_tests_properties(sim_thousand_hours_fresh sim_lifecycle_fresh sim_backups_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
 endif()
 
 # A report from a host's boot reaches the next leader late; a group is stopped, or restored, while it is created on a chosen copy.
@@ -141,6 +149,12 @@ sim_caught(history HISTORY_BREAK_ID replica_has_another_history "timed out waiti
 sim_caught(revert TRIAL_BREAK_REVERT restore_is_cancelled_during_its_trial "timed out waiting for restore_is_redundant")
 sim_caught(trial_start TRIAL_BREAK_START restore_beside_a_silent_replica ".* from a copy on trial")
 sim_caught(source TRIAL_BREAK_SOURCE restored_data_vanishes ".* neither the old nor the requested data")
+# Backups. findings: a batch stays in its chain although it was found unreadable; checked: a base that was only read counts as checked;
+# proven: retention keeps the last base that was read instead.
+sim_caught(findings MANIFEST_BREAK_FINDINGS logs_are_lost "g1 lists .* as restorable")
+sim_caught(checked MANIFEST_BREAK_CHECKED disks_have_no_space_for_a_check "g1 lists .* as checked")
+sim_caught(proven RETENTION_BREAK_PROVEN disks_have_no_space_for_a_check "the last proven backup of g1 is removed")
+sim_caught(space model disks_have_no_space_for_a_check "g1 lists backups as restorable, but no node")
 sim_caught(stall STALL_BREAK_SHARED random ".* although all hosts stalled together")
 # Disturbances. resume, recover: grants alone resume a primary; majority: silence always counts; reconnect: the synchronous set does
 # not wait for its replicas; suspend: a primary is suspended under an armed watchdog.
@@ -186,5 +200,3 @@ endfunction()
 # A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
 sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)
 sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 106921)
-# A group is restored, removed and created again before a replica has been copied. That replica is then promoted with the replaced data.
-sim_known_fault(replaced_data ".* neither the old nor the requested data" --script restored_group_is_created_again --seed 1)

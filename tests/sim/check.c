@@ -281,6 +281,8 @@ void check_live(struct world *w)
 		const struct group_record *r = &w->store.rec[g];
 		const struct server *s;
 
+		if (lifecycle_is_lost(w, g))
+			continue;
 		if (r->state != STATE_STEADY || r->reason[0] != '\0')
 			violate(w, "a minute after the last fault g%d is %s: %s", g + 1, group_state_name(r->state), r->reason);
 		s = &w->hosts[r->primary].servers[g];

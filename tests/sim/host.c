@@ -94,6 +94,7 @@ void host_boot(struct world *w, int node)
 	struct host *h = &w->hosts[node];
 
 	h->is_up = true;
+	h->booted_us = w->q.now_us;
 	h->boot = ++w->last_run;
 	h->frozen_until = 0;
 	h->is_leader = false;

@@ -1,27 +1,17 @@
 #include "tests/sim/lifecycle.h"
 
-#include "core/base/str.h"
-#include "core/jobs/data/restore_job.h"
+#include "core/jobs/data/repo_jobs.h"
+#include "tests/sim/backup/backups.h"
+#include "tests/sim/backup/jobs.h"
 
 #include <string.h>
 
 #define TICK (100 * MS)
 
-/* A group's restore in the memory of one control process. */
-struct runner {
-	struct world *w;
-	int host, group;
-	uint64_t generation;
-	struct job job;
-	struct job_saving saving;
-	struct restore_job restore;
-	int64_t staged_us; /* when its worker finishes; 0: it hangs */
-};
-
 static struct life {
-	struct runner runners[SIM_NODES];
-	struct job_record record; /* as stored, like `restore` */
-	struct restore_job restore;
+	struct job_record record; /* of the last restore or upgrade, as stored */
+	uint64_t copy;            /* that it has staged */
+	int64_t ended_jobs[REPO_KIND_COUNT];
 	int64_t switched_job;
 	uint64_t copy_of[SIM_EPOCHS]; /* the copy from which each epoch's data must descend; 0: the first database */
 	uint64_t served_copy;
@@ -34,157 +24,57 @@ bool lifecycle_is_in(uint64_t seed)
 	return seed >= SIM_SCENARIO_SEED && seed % 7 < 2;
 }
 
-/* --- the job --- */
-
-static struct ctl *ctl_of(const struct runner *r)
-{
-	return r->w->hosts[r->host].ctl;
-}
-
-static struct job_time time_of(const struct runner *r)
-{
-	return (struct job_time){local_ms(r->w, r->host), SIM_WALL_MS + r->w->q.now_us / MS};
-}
-
-static enum step_outcome check(void *owner, struct err *e)
-{
-	struct runner *r = owner;
-
-	return restore_job_check(&r->restore, &r->job, ctl_of(r), e);
-}
-
-static enum step_outcome choose(void *owner, struct err *e)
-{
-	struct runner *r = owner;
-
-	return restore_job_choose(&r->restore, &r->job, ctl_of(r), e);
-}
-
-/* The copy forks from what some instance has, so replicas of the old data could often stream from it. */
-static void make_copy(struct world *w, int node, int group, uint64_t id)
-{
-	struct content from = w->hosts[rng_range(&w->rng, 0, w->node_count - 1)].servers[group].has;
-	struct timeline copy = {.parent = from.tl, .group = group, .fork = 100, .number = 1, .copy = id};
-
-	if (from.tl >= 0) {
-		copy.number = w->timelines[from.tl].number + 1;
-		copy.fork = rng_one_in(&w->rng, 2) ? from.pos : w->timelines[from.tl].fork + 1;
-	}
-	w->hosts[node].servers[group].staged = (struct content){w->timeline_count, copy.fork + 1};
-	w->timelines[w->timeline_count++] = copy;
-}
-
-static enum step_outcome stage(void *owner, struct err *e)
-{
-	struct runner *r = owner;
-	struct world *w = r->w;
-
-	(void)e;
-	if (r->job.is_first_call) {
-		r->staged_us = w->q.now_us + rng_long_tail(&w->rng, 100 * MS, 3 * SECOND);
-		if (!w->is_calm && rng_one_in(&w->rng, 20))
-			r->staged_us = 0;
-	}
-	if (r->staged_us == 0 || w->q.now_us < r->staged_us || !w->hosts[r->restore.node].is_up)
-		return STEP_WAITING;
-	make_copy(w, r->restore.node, r->group, r->restore.copy);
-	return STEP_DONE;
-}
-
-static enum step_outcome store(void *owner, struct err *e)
-{
-	struct runner *r = owner;
-
-	(void)e;
-	return restore_job_store(&r->restore, &r->job);
-}
-
-static enum step_outcome switch_data(void *owner, struct err *e)
-{
-	struct runner *r = owner;
-
-	return restore_job_switch(&r->restore, &r->job, ctl_of(r), e);
-}
-
-static void release(void *owner)
-{
-	struct runner *r = owner;
-
-	restore_job_release(&r->restore, &r->job, ctl_of(r));
-}
-
-static void retry(void *owner, const char *why)
-{
-	(void)why;
-	release(owner);
-}
-
-static const struct job_step steps[] = {{choose, "waiting", 0, 0},
-                                        {stage, "restoring", 0, 0},
-                                        {store, "switching", 0, 0},
-                                        {switch_data, "switching", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
-                                        {0}};
-static const struct job_type restore_type = {.steps = steps, .check = check, .retry = retry, .end = release};
-
-/* NULL unless the host runs a controller. A new one continues the stored job. */
-static struct runner *runner_on(struct world *w, int host, int group)
-{
-	struct life *l = &lives[group];
-	struct runner *r;
-
-	if (host == NODE_NONE || w->hosts[host].ctl == NULL || w->hosts[host].control.frozen_until > w->q.now_us)
-		return NULL;
-	r = &l->runners[host];
-	if (r->generation == w->hosts[host].generation)
-		return r;
-	*r = (struct runner){.w = w, .host = host, .group = group, .generation = w->hosts[host].generation};
-	r->job = (struct job){.owner = r, .saving = &r->saving, .stall_ms = 10000, .record = l->record};
-	r->restore = l->restore;
-	if (job_is_running(&r->job))
-		job_resume(&r->job, &restore_type, r->restore.is_staged, time_of(r));
-	return r;
-}
-
-static void save(struct runner *r)
-{
-	struct world *w = r->w;
-	struct life *l = &lives[r->group];
-	bool is_committed = raft_can_commit(w, r->host) && !rng_one_in(&w->rng, 3);
-
-	if (!job_begin_save(&r->saving))
-		return;
-	job_end_save(&r->saving, is_committed);
-	if (!is_committed)
-		return;
-	l->record = r->job.record;
-	l->restore = r->restore;
-	if (job_is_running(&r->job))
-		return;
-	LOG(w, r->host, "restore of %s: %s %s", r->restore.group, job_result_name(l->record.result), l->record.error);
-	if ((l->switched_job == l->record.id) != (l->record.result == JOB_OK || l->restore.is_switched))
-		violate(w, "the result of a restore of %s is untrue: %s", r->restore.group, job_result_name(l->record.result));
-}
-
 /* --- commands --- */
+
+static void restore_to(struct world *w, int group, int node, struct backup_target *target)
+{
+	struct repo_details details = {.kind = REPO_RESTORE, .target = target};
+
+	str_copy(details.source, sizeof details.source, w->store.rec[group].name);
+	jobs_add(w, group, &details, node);
+}
 
 void lifecycle_restore(struct world *w, int group, int node)
 {
-	struct runner *r = runner_on(w, w->store.leader, group);
+	restore_to(w, group, node, &(struct backup_target){0});
+}
 
-	if (r == NULL || job_is_running(&r->job) || !job_is_saved(&r->saving))
+/* To the latest state, to the replaced data, or to something from the list. */
+static void restore_anything(struct world *w, int group, int node)
+{
+	const struct repo_subject *s = jobs_subject(w, group);
+	int64_t choice = rng_range(&w->rng, 0, 3);
+	const struct backup_summary *list;
+	struct backup_target target = {.is_undo = choice == 2};
+
+	if (s == NULL || (node != NODE_NONE && w->hosts[node].is_arbiter))
 		return;
-	r->restore = (struct restore_job){.wanted_node = node, .node = NODE_NONE};
-	str_copy(r->restore.group, sizeof r->restore.group, w->store.rec[group].name);
-	LOG(w, r->host, "the operator asks for a restore of %s", r->restore.group);
-	job_start(&r->job, &restore_type, r->job.record.id + 1, false, time_of(r));
+	list = repo_summary(s);
+	if (choice == 0 && list->backup_count > 0)
+		target.backup = list->backups[rng_next(&w->rng) % list->backup_count].name;
+	if (choice == 1 && list->range_count > 0) {
+		const struct backup_range *range = &list->ranges[rng_next(&w->rng) % list->range_count];
+
+		target.has_time = true;
+		target.time_ms = rng_range(&w->rng, range->from_ms, range->to_ms);
+	}
+	restore_to(w, group, node, &target);
+}
+
+void lifecycle_upgrade(struct world *w, int group)
+{
+	struct repo_details details = {.kind = REPO_UPGRADE, .major = 1};
+
+	str_copy(details.source, sizeof details.source, w->store.rec[group].name);
+	jobs_add(w, group, &details, NODE_NONE);
 }
 
 void lifecycle_cancel(struct world *w, int group)
 {
-	struct runner *r = runner_on(w, w->store.leader, group);
+	struct repo_subject *s = jobs_subject(w, group);
 
-	if (r != NULL && job_is_running(&r->job) && restore_job_can_cancel(&r->restore, ctl_of(r)))
-		job_end(&r->job, JOB_CANCELLED, "", time_of(r));
+	if (s != NULL && job_is_running(&s->state.job) && repo_jobs_check_cancel(s, NULL) == ERR_OK)
+		repo_jobs_cancel(s);
 }
 
 enum job_result lifecycle_result(int group)
@@ -220,14 +110,17 @@ static void create_again(struct world *w, int group)
 	rec->goal.kind = GOAL_SERVE;
 	rec->sync_set = 0;
 	lives[group].is_asking = false;
-	lives[group].record.result = JOB_NONE;
+	lives[group].record = (struct job_record){0};
+	lives[group].switched_job = 0;
+	memset(lives[group].ended_jobs, 0, sizeof lives[group].ended_jobs);
+	jobs_forget(group);
 	w->store.generation++;
 	w->store.wishes++;
 }
 
 static void pursue(struct world *w, int group)
 {
-	const struct runner *r = runner_on(w, w->store.leader, group);
+	int leader = w->store.leader;
 	const struct group_record *rec = &w->store.rec[group];
 	struct life *l = &lives[group];
 	enum goal_outcome outcome;
@@ -236,11 +129,12 @@ static void pursue(struct world *w, int group)
 		l->goal.kind = GOAL_REMOVE;
 		l->is_asking = true;
 	}
-	if (r == NULL || !l->is_asking)
+	if (!l->is_asking || leader == NODE_NONE || w->hosts[leader].ctl == NULL ||
+	    w->hosts[leader].control.frozen_until > w->q.now_us)
 		return;
-	outcome = ctl_pursue(ctl_of(r), rec->name, &l->goal, NULL);
+	outcome = ctl_pursue(w->hosts[leader].ctl, rec->name, &l->goal, NULL);
 	l->is_asking = outcome == GOAL_PENDING;
-	if (outcome == GOAL_REACHED && rec->state == STATE_REMOVING && raft_can_commit(w, r->host))
+	if (outcome == GOAL_REACHED && rec->state == STATE_REMOVING && raft_can_commit(w, leader))
 		create_again(w, group);
 }
 
@@ -248,16 +142,23 @@ static void on_tick(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
 
-	for (int host = 0; host < w->node_count; host++) {
-		struct runner *r = runner_on(w, host, e->a);
-
-		if (r == NULL)
-			continue;
-		save(r);
-		job_tick(&r->job, time_of(r));
-	}
 	pursue(w, e->a);
 	sim_post(&w->q, w->q.now_us + TICK, *e);
+}
+
+static bool needs_restore(const struct world *w, int group)
+{
+	const struct group_record *rec = &w->store.rec[group];
+	bool has_lost_copy = rec->source == SOURCE_STAGED && w->hosts[rec->primary].servers[group].history != rec->history;
+
+	return group_awaits_restore(rec) || (rec->state == STATE_CREATING && has_lost_copy);
+}
+
+bool lifecycle_is_lost(struct world *w, int group)
+{
+	const struct repo_subject *s = jobs_subject(w, group);
+
+	return s != NULL && needs_restore(w, group) && repo_summary(s)->backup_count == 0;
 }
 
 /* Only what the status asks for: a stopped group is started, and one without its data is restored. */
@@ -265,12 +166,11 @@ static void on_attention(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
 	const struct group_record *rec = &w->store.rec[e->a];
-	bool has_lost_copy = rec->source == SOURCE_STAGED && w->hosts[rec->primary].servers[e->a].history != rec->history;
 
 	if (rec->state == STATE_STOPPED && !lives[e->a].is_asking)
 		lifecycle_ask(w, e->a, GOAL_SERVE);
-	else if (group_awaits_restore(rec) || (rec->state == STATE_CREATING && has_lost_copy))
-		lifecycle_restore(w, e->a, NODE_NONE);
+	else if (needs_restore(w, e->a))
+		restore_anything(w, e->a, NODE_NONE);
 	sim_post(&w->q, w->q.now_us + (w->is_calm ? SECOND : rng_range(&w->rng, SECOND, 15 * SECOND)), *e);
 }
 
@@ -283,9 +183,11 @@ static void give_command(struct world *w, int group)
 	else if (choice == 4)
 		lifecycle_cancel(w, group);
 	else if (choice < 7)
-		lifecycle_restore(w, group, (int)rng_range(&w->rng, 0, w->node_count - 1));
+		restore_anything(w, group, (int)rng_range(&w->rng, 0, w->node_count - 1));
+	else if (choice == 7)
+		lifecycle_upgrade(w, group);
 	else
-		lifecycle_restore(w, group, NODE_NONE);
+		restore_anything(w, group, NODE_NONE);
 }
 
 /* b: it recurs. */
@@ -297,7 +199,8 @@ static void on_command(void *world, const struct sim_event *e)
 		return;
 	give_command(w, e->a);
 	if (e->b)
-		sim_post(&w->q, w->q.now_us + rng_range(&w->rng, SECOND, 60 * SECOND), *e);
+		sim_post(&w->q, w->q.now_us + rng_range(&w->rng, SECOND, (backups_has_faults(w->seed) ? 400 : 60) * SECOND),
+		         *e);
 }
 
 /* Random faults and commands would seldom hit these short states. */
@@ -324,6 +227,8 @@ static void on_strike(void *world, const struct sim_event *e)
 void lifecycle_start(struct world *w)
 {
 	memset(lives, 0, sizeof lives);
+	if (lifecycle_is_in(w->seed))
+		backups_start(w);
 	for (int g = 0; g < w->group_count; g++) {
 		if (w->is_calm || lifecycle_is_in(w->seed))
 			sim_post(&w->q, TICK, (struct sim_event){.fn = on_tick, .a = g});
@@ -337,6 +242,33 @@ void lifecycle_start(struct world *w)
 }
 
 /* --- the invariant --- */
+
+static void note_result(struct world *w, int group, const struct repo_result *r, enum count count)
+{
+	struct life *l = &lives[group];
+
+	if (r->record.id <= l->ended_jobs[r->details.kind])
+		return;
+	l->ended_jobs[r->details.kind] = r->record.id;
+	w->counts[count] += r->record.result == JOB_OK;
+	if (r->details.kind != REPO_RESTORE && r->details.kind != REPO_UPGRADE)
+		return;
+	l->record = r->record;
+	if ((l->switched_job == r->record.id) != (r->record.result == JOB_OK || r->details.is_switched))
+		violate(w, "the result of a restore of g%d is untrue: %s", group + 1, job_result_name(r->record.result));
+}
+
+void lifecycle_saved(struct world *w, int group, const struct repo_state *state)
+{
+	note_result(w, group, &state->last[REPO_BACKUP], COUNT_BACKUPS);
+	note_result(w, group, &state->last[REPO_DRILL], COUNT_DRILLS);
+	note_result(w, group, &state->last[REPO_RESTORE], COUNT_RESTORES);
+	note_result(w, group, &state->last[REPO_UPGRADE], COUNT_UPGRADES);
+	if (job_is_running(&state->job) && (state->details.kind == REPO_RESTORE || state->details.kind == REPO_UPGRADE)) {
+		lives[group].record = state->job.record;
+		lives[group].copy = state->restore.copy;
+	}
+}
 
 void lifecycle_committed(struct world *w, int group, const struct commit *c)
 {
@@ -354,10 +286,10 @@ void lifecycle_committed(struct world *w, int group, const struct commit *c)
 	l->copy_of[next->epoch] = l->copy_of[before->epoch];
 	if (before->state != STATE_RESTORING)
 		return;
-	if (l->record.result != JOB_RUNNING || l->restore.copy != next->history || l->switched_job == l->record.id)
+	if (l->record.result != JOB_RUNNING || l->copy != next->history || l->switched_job == l->record.id)
 		violate(w, "%s switches to a copy that no job asks for", next->name);
 	l->switched_job = l->record.id;
-	l->copy_of[next->epoch] = l->restore.copy;
+	l->copy_of[next->epoch] = l->copy;
 	w->store.forced[group] = next->epoch;
 	check_forget(w, group, &(struct content){.tl = -1});
 }

@@ -18,11 +18,6 @@ bool put_back(struct world *w, const struct sim_event *e, int64_t frozen_until)
 	return true;
 }
 
-static int group_index(const char *name)
-{
-	return name[1] - '1';
-}
-
 static int owner_index(const char *owner)
 {
 	return group_index(strchr(owner, ':') + 1) + (strncmp(owner, "group:", 6) == 0 ? 0 : SIM_GROUPS);

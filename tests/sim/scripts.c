@@ -1,5 +1,9 @@
 #include "tests/sim/scripts.h"
 
+#include "tests/sim/backup/backups.h"
+#include "tests/sim/backup/database.h"
+#include "tests/sim/backup/jobs.h"
+#include "tests/sim/backup/repository.h"
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/liveness.h"
 #include "tests/sim/stalls.h"
@@ -560,6 +564,14 @@ static void store_is_restored_without_the_database(struct world *w)
 	UNTIL(w, restore_is_redundant(w));
 }
 
+static void await_backup(struct world *w)
+{
+	uint64_t before = w->counts[COUNT_BACKUPS];
+
+	jobs_add(w, 0, &(struct repo_details){.kind = REPO_BACKUP}, NODE_NONE);
+	UNTIL(w, w->counts[COUNT_BACKUPS] > before);
+}
+
 static void begin_trial(struct world *w)
 {
 	lifecycle_restore(w, 0, N1);
@@ -618,7 +630,7 @@ static void restored_primary_is_lost(struct world *w)
 	UNTIL(w, lifecycle_result(0) == JOB_OK && liveness_is_served(w, 0));
 }
 
-/* n3 has an earlier state of the restored data. The new group admits it, and promotes it before it has caught up. */
+/* n3 has an earlier state of the restored data. If the new group admitted it, it would be promoted before it has caught up. */
 static void restored_group_is_created_again(struct world *w)
 {
 	group(w)->is_sync = false;
@@ -636,6 +648,59 @@ static void restored_group_is_created_again(struct world *w)
 	run(w, REACTION);
 	liveness_lose_host(w, N1);
 	run(w, REACTION);
+}
+
+static void upgraded_primary_crashes_at_its_start(struct world *w)
+{
+	lifecycle_upgrade(w, 0);
+	UNTIL(w, group(w)->state == STATE_CREATING && server(w, N1)->run != 0);
+	server_end(w, N1, 0, false);
+	UNTIL(w, lifecycle_result(0) != JOB_RUNNING && liveness_is_served(w, 0));
+}
+
+static struct stored *newest_snapshot(unsigned kind)
+{
+	return repository_find(0, kind, "term", "1");
+}
+
+static void restore_meets_a_damaged_base(struct world *w)
+{
+	uint64_t before = w->counts[COUNT_FALLBACKS];
+
+	await_backup(w);
+	newest_snapshot(STORED_DATA)->files.is_present = true;
+	lifecycle_restore(w, 0, NODE_NONE);
+	UNTIL(w, lifecycle_result(0) == JOB_OK && w->counts[COUNT_FALLBACKS] > before);
+}
+
+static void logs_are_lost(struct world *w)
+{
+	struct repository *r = &repositories[0];
+
+	run(w, REACTION);
+	for (struct stored *s = r->all; s < r->all + r->count; s++)
+		s->files.is_present = s->is_missing_a_file = s->kind == STORED_LOGS;
+	run(w, PATIENCE);
+	await_backup(w);
+	lifecycle_restore(w, 0, NODE_NONE);
+	UNTIL(w, lifecycle_result(0) == JOB_OK);
+}
+
+/* Retention waits while new bases can only be read, and goes on once their pages can be checked in a stream. */
+static void disks_have_no_space_for_a_check(struct world *w)
+{
+	const struct stored *proven = newest_snapshot(STORED_DATA);
+
+	for (int node = 0; node < w->node_count; node++) {
+		w->hosts[node].full_until_us = NEVER;
+		w->hosts[node].spare_bytes = DATABASE_BYTES / 2;
+	}
+	w->is_encrypted = true;
+	server(w, N1)->bad_page_until_us = w->q.now_us + 4 * PATIENCE;
+	run(w, 4 * PATIENCE);
+	w->is_encrypted = false;
+	await_backup(w);
+	UNTIL(w, proven->is_removed);
 }
 
 static void stop_and_power_off(struct world *w, enum goal_kind goal)
@@ -946,16 +1011,20 @@ const struct script scripts[] = {
         {SCRIPT(promotion_ends_short, 3)},
         {SCRIPT(force_finds_a_stopped_disk, 5)},
         {SCRIPT(store_is_restored_without_the_database, 3), .is_before_creation = true},
-        {SCRIPT(restore_loses_its_host, 3)},
-        {SCRIPT(restore_is_cancelled_during_its_trial, 3)},
-        {SCRIPT(restore_beside_a_silent_replica, 3)},
-        {SCRIPT(restored_data_vanishes, 3)},
-        {SCRIPT(restored_primary_is_lost, 3)},
-        {SCRIPT(restored_group_is_created_again, 3), .is_known_fault = true},
+        {SCRIPT(restore_loses_its_host, 3), .has_backups = true},
+        {SCRIPT(restore_is_cancelled_during_its_trial, 3), .has_backups = true},
+        {SCRIPT(restore_beside_a_silent_replica, 3), .has_backups = true},
+        {SCRIPT(restored_data_vanishes, 3), .has_backups = true},
+        {SCRIPT(restored_primary_is_lost, 3), .has_backups = true},
+        {SCRIPT(restored_group_is_created_again, 3), .has_backups = true},
+        {SCRIPT(upgraded_primary_crashes_at_its_start, 3), .has_backups = true},
+        {SCRIPT(restore_meets_a_damaged_base, 3), .has_backups = true},
+        {SCRIPT(logs_are_lost, 3), .has_backups = true},
+        {SCRIPT(disks_have_no_space_for_a_check, 3), .has_backups = true},
         {SCRIPT(cluster_boots_without_its_primary, 3)},
         {SCRIPT(stopped_group_outlasts_a_boot, 3)},
         {SCRIPT(stale_replicas_boot_first, 3)},
-        {SCRIPT(paused_group_boots_without_its_data, 3)},
+        {SCRIPT(paused_group_boots_without_its_data, 3), .has_backups = true},
         {SCRIPT(unheard_host_appears_after_a_stop, 3)},
         {SCRIPT(switch_is_away, 3)},
         {SCRIPT(switch_is_away_under_a_watchdog, 3), .watchdog = WATCHDOG_REQUIRED},
@@ -978,6 +1047,10 @@ void script_run(struct world *w, const struct script *script, uint64_t seed)
 	if (!script->is_before_creation) {
 		UNTIL(w, restore_is_redundant(w) && w->store.leader == N1);
 		run(w, 5 * SECOND);
+	}
+	if (script->has_backups) {
+		backups_start(w);
+		await_backup(w);
 	}
 	if (w->violation[0] != '\0')
 		return;

@@ -11,8 +11,8 @@ struct script {
 	void (*play)(struct world *w);
 	int node_count;
 	enum watchdog_mode watchdog;
+	bool has_backups;        /* and the first one has been checked */
 	bool is_before_creation; /* play() begins at once instead, while the group has no database */
-	bool is_known_fault;     /* it is expected to fail, and runs only by its name */
 };
 
 /* Ends with an entry without a name. */

@@ -3,6 +3,8 @@
  * commit" is exact. */
 #include "tests/sim/world.h"
 
+#include "tests/sim/backup/database.h"
+
 #include <string.h>
 
 #define RECEIVER_TIMEOUT (3 * SECOND) /* a stream that is silent for so long is given up by both ends */
@@ -215,6 +217,8 @@ void server_pump(void *world, const struct sim_event *e)
 		if (s->is_writable && port_is_open(w, e->a, e->b) && s->phase == DBD_PROC_RUNNING) {
 			check_served(w, e->a, e->b);
 			s->has.pos += (uint64_t)rng_range(&w->rng, 1, 1000);
+			if (w->has_backups)
+				database_commit(w, e->a, e->b);
 		}
 		send_wal(w, e->a, e->b);
 		server_settle_acks(w, e->a, e->b);

@@ -2,7 +2,9 @@
  * of cluster time have passed; a seed that breaks an invariant is run again with its trace. --broken NAME takes a safety
  * measure away: then the violation is what is expected. --every-rule fails when a rule of the controller has never fired.
  * --script NAME, or `all`, plays scripts.c instead of random faults. --lifecycle runs only the seeds of lifecycle.h,
- * --stalls those of stalls.h. --recent-snapshots adds the rollbacks of replicas that the product cannot detect. */
+ * --stalls those of stalls.h, and --backups those with the faults of backup/backups.h, which must reach all that it counts.
+ * --recent-snapshots adds the rollbacks of replicas that the product cannot detect. */
+#include "tests/sim/backup/backups.h"
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/scripts.h"
 #include "tests/sim/stalls.h"
@@ -27,11 +29,12 @@ static const struct {
         {"unsafe", BROKEN_UNSAFE},     {"sync", BROKEN_SYNC},       {"restart", BROKEN_RESTART},
         {"starting", BROKEN_STARTING}, {"two", BROKEN_TWO},         {"settle", BROKEN_SETTLE},
         {"timeline", BROKEN_TIMELINE}, {"verdict", BROKEN_VERDICT}, {"tolerance", BROKEN_TOLERANCE},
+        {"space", BROKEN_SPACE},
 };
 
 struct options {
 	uint64_t seed, hours, jobs;
-	bool is_traced, is_single, is_every_rule, is_lifecycle, is_stalls, has_recent_snapshots;
+	bool is_traced, is_single, is_every_rule, is_lifecycle, is_stalls, is_backups, has_recent_snapshots;
 	const char *broken;
 	const char *script;
 	const char *program;
@@ -59,7 +62,7 @@ static int run_scripts(struct world *w, const struct options *o, const char *nam
 	for (const struct script *s = scripts; s->name != NULL; s++) {
 		int failures = 0;
 
-		if ((strcmp(name, "all") != 0 || s->is_known_fault) && strcmp(name, s->name) != 0)
+		if (strcmp(name, "all") != 0 && strcmp(name, s->name) != 0)
 			continue;
 		for (uint64_t seed = o->seed; seed < o->seed + count; seed++) {
 			script_run(w, s, seed);
@@ -85,7 +88,7 @@ static int run_seeds(struct world *w, const struct options *o, uint64_t job)
 	uint64_t done = 0;
 
 	for (uint64_t seed = o->seed, i = 0; i < runs; seed++) {
-		if (o->is_stalls && !stalls_is_in(seed))
+		if ((o->is_stalls && !stalls_is_in(seed)) || (o->is_backups && !backups_has_faults(seed)))
 			continue;
 		if ((o->is_lifecycle && !lifecycle_is_in(seed)) || i++ % o->jobs != job)
 			continue;
@@ -109,6 +112,10 @@ static int run_seeds(struct world *w, const struct options *o, uint64_t job)
 	       (unsigned long long)w->commits, (unsigned long long)w->lost_commits, (unsigned long long)w->failovers,
 	       (unsigned long long)w->promotions, (unsigned long long)w->acks, (unsigned long long)w->set_changes,
 	       (unsigned long long)w->suspensions, (unsigned long long)w->resumptions);
+	if (!backups_print_counts(w) && o->is_backups && !o->is_single) {
+		printf("the runs have not reached all of these\n");
+		return 1;
+	}
 	fflush(stdout);
 	return 0;
 }
@@ -172,7 +179,7 @@ static int usage(const char *program)
 {
 	fprintf(stderr,
 	        "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--lifecycle] "
-	        "[--stalls] [--recent-snapshots] [--broken",
+	        "[--stalls] [--backups] [--recent-snapshots] [--broken",
 	        program);
 	for (size_t i = 0; i < sizeof measures / sizeof measures[0]; i++)
 		fprintf(stderr, "%s%s", i > 0 ? "|" : " ", measures[i].name);
@@ -183,12 +190,19 @@ static int usage(const char *program)
 int main(int argc, char **argv)
 {
 	static const struct option longs[] = {
-	        {"seed", required_argument, NULL, 's'}, {"hours", required_argument, NULL, 'h'},
-	        {"jobs", required_argument, NULL, 'j'}, {"one", no_argument, NULL, '1'},
-	        {"trace", no_argument, NULL, 't'},      {"broken", required_argument, NULL, 'b'},
-	        {"every-rule", no_argument, NULL, 'e'}, {"script", required_argument, NULL, 'c'},
-	        {"lifecycle", no_argument, NULL, 'l'},  {"recent-snapshots", no_argument, NULL, 'r'},
-	        {"stalls", no_argument, NULL, 'd'},     {NULL, 0, NULL, 0},
+	        {"seed", required_argument, NULL, 's'},
+	        {"hours", required_argument, NULL, 'h'},
+	        {"jobs", required_argument, NULL, 'j'},
+	        {"one", no_argument, NULL, '1'},
+	        {"trace", no_argument, NULL, 't'},
+	        {"broken", required_argument, NULL, 'b'},
+	        {"every-rule", no_argument, NULL, 'e'},
+	        {"script", required_argument, NULL, 'c'},
+	        {"lifecycle", no_argument, NULL, 'l'},
+	        {"recent-snapshots", no_argument, NULL, 'r'},
+	        {"stalls", no_argument, NULL, 'd'},
+	        {"backups", no_argument, NULL, 'k'},
+	        {NULL, 0, NULL, 0},
 	};
 	struct options o = {.seed = sim_default_seed(), .hours = 10, .jobs = 2, .program = argv[0]};
 	unsigned broken = 0;
@@ -213,6 +227,8 @@ int main(int argc, char **argv)
 			o.is_lifecycle = true;
 		else if (c == 'd')
 			o.is_stalls = true;
+		else if (c == 'k')
+			o.is_backups = true;
 		else if (c == 'r')
 			o.has_recent_snapshots = true;
 		else if (c == 'e')

@@ -313,6 +313,7 @@ static void on_copied(void *world, const struct sim_event *e)
 	}
 	h->servers[e->b].has = w->hosts[peer].servers[e->b].has;
 	h->servers[e->b].history = gu->order.history;
+	h->servers[e->b].held_from = 0;
 	h->servers[e->b].is_broken = false;
 	h->servers[e->b].is_clean = false;
 	h->servers[e->b].is_copied = true;
@@ -460,6 +461,7 @@ static void on_installed(void *world, const struct sim_event *e)
 		return;
 	}
 	s->has = s->staged;
+	s->held_from = 0;
 	s->history = s->on_trial;
 	s->is_clean = s->was_primary = true;
 	s->is_broken = false;

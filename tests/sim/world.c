@@ -1,6 +1,7 @@
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/world.h"
 
+#include "tests/sim/backup/backups.h"
 #include "tests/sim/client_net.h"
 #include "tests/sim/reads.h"
 #include "tests/sim/scripts.h"
@@ -21,6 +22,7 @@
 
 static void forget(struct world *w)
 {
+	backups_done(w);
 	for (int i = 0; i < SIM_HOSTS; i++) {
 		struct host *h = &w->hosts[i];
 
@@ -110,8 +112,11 @@ static void start_trouble(struct world *w)
 	if (w->scenario <= SCENARIO_RESTORES) {
 		faults_start(w);
 		operator_start(w);
-		members_start(w);
-		upkeep_start(w);
+		/* Each of their changes begins a new controller, which leaves little time for jobs and retention. */
+		if (!backups_has_faults(w->seed) || w->seed % 9 < 3) {
+			members_start(w);
+			upkeep_start(w);
+		}
 		programs_start(w);
 	}
 	trials_start(w);

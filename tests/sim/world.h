@@ -32,6 +32,7 @@ enum broken {
 	BROKEN_TIMELINE = 512,   /* a promotion takes the next number that its own server has not used */
 	BROKEN_VERDICT = 1024,   /* a group counts as served while no operation is in progress */
 	BROKEN_TOLERANCE = 2048, /* a group tolerates as many failures as the store */
+	BROKEN_SPACE = 4096,     /* a node always claims to have the space for a restore */
 	BROKEN_STARTING = 64     /* a restarted voter's clock is told wrong: it grants at once */
 };
 
@@ -105,6 +106,8 @@ struct server {
 	uint64_t history; /* the id in its data directory */
 	struct content staged; /* a restored copy; position 0: none */
 	uint64_t on_trial;
+	uint64_t held_from;        /* its logs are kept from this position until they are shipped; 0: they are not */
+	int64_t bad_page_until_us; /* a base backup gets a damaged page */
 	struct {
 		struct content has;
 		uint64_t history;
@@ -169,6 +172,10 @@ struct host {
 	int64_t flaw_us;
 	bool is_stopgap[SIM_GROUPS];
 	struct drift clock;
+	int64_t booted_us;
+	int64_t clock_error_ms; /* of its wall clock */
+	int64_t full_until_us;  /* its disk has only spare_bytes for logs and copies */
+	uint64_t spare_bytes;
 	bool is_up, is_arbiter;
 	int64_t frozen_until; /* the whole host; its processes have the same then */
 	int64_t disk_since_us, disk_until_us; /* the last stall of its disk */
@@ -243,6 +250,25 @@ struct store {
 	uint64_t forced[SIM_GROUPS];       /* the newest epoch for which an operator accepted loss, 0: none */
 };
 
+/* What runs with backups have reached. Jobs count if they have succeeded. */
+enum count {
+	COUNT_BACKUPS,
+	COUNT_DRILLS,
+	COUNT_RESTORES,
+	COUNT_UPGRADES,
+	COUNT_FALLBACKS,
+	COUNT_EXPIRED,
+	COUNT_STREAMED,
+	COUNT_NO_SPACE,
+	COUNT_FOUND,
+	COUNT_STEPS,
+	COUNT_LEADERS,
+	COUNT_ADOPTIONS,
+	COUNT_JUDGED,
+	COUNT_AMBIGUOUS,
+	COUNTS
+};
+
 struct world {
 	struct sim_queue q;
 	struct rng rng;
@@ -256,6 +282,8 @@ struct world {
 	/* In a quarter of all runs: faults and work may outlast the controller's patience, and operators step in. */
 	bool is_drawn_out;
 	int64_t calm_us; /* when the last fault begins */
+	bool has_backups, has_stepped_clock;
+	bool is_encrypted; /* only a recovery can check the pages of a backup */
 	bool is_slow_disk;
 	bool is_rewired;                       /* replicas follow replicas or apply later, durability and max_lag change */
 	enum fence_mode fence;                 /* in one run of eight; the others have none */
@@ -294,6 +322,7 @@ struct world {
 	/* statistics over all runs */
 	uint64_t events, failovers, switchovers, promotions, faults, acks, commits, lost_commits, set_changes;
 	uint64_t resets, suspensions, resumptions;
+	uint64_t counts[COUNTS];
 	uint64_t dirty; /* something that an invariant looks at may have changed */
 };
 
@@ -328,6 +357,14 @@ static inline int64_t local_ms(const struct world *w, int node)
 static inline int64_t local_us(const struct world *w, int node)
 {
 	return drift_local_us(&w->hosts[node].clock, w->q.now_us);
+}
+static inline int64_t wall_ms(const struct world *w, int node)
+{
+	return SIM_WALL_MS + w->q.now_us / MS + w->hosts[node].clock_error_ms;
+}
+static inline int group_index(const char *name)
+{
+	return name[1] - '1';
 }
 /* A frozen process' event waits; true when it was put back. */
 bool put_back(struct world *w, const struct sim_event *e, int64_t frozen_until);

@@ -86,7 +86,7 @@ void manifest_format(const struct manifest *m, struct buf *out)
 static const char *tag(const struct manifest *m, const char *prefix)
 {
 	for (size_t at = 0; at < m->texts.len; at += strlen(m->texts.data + at) + 1)
-		if (strncmp(m->texts.data + at, prefix, strlen(prefix)) == 0)
+		if (m->texts.data[at] == prefix[0] && strncmp(m->texts.data + at, prefix, strlen(prefix)) == 0)
 			return m->texts.data + at + strlen(prefix);
 	return "";
 }
@@ -119,7 +119,7 @@ static int add_manifest(struct manifests *s, struct buf texts, struct err *e)
 	m.version = (unsigned)strtoul(tag(&m, "version="), NULL, 10);
 	m.is_final = tag(&m, "final=")[0] == '1';
 	m.was_read = tag(&m, "read=")[0] == '1';
-	m.has_sound_pages = m.was_read; /* the store checks its dump, and restic what it reads back */
+	m.has_sound_pages = m.was_read && s->contains == NULL; /* the store checks its dump before it is stored */
 	m.is_pinned = tag(&m, "pinned=")[0] == '1';
 	for (enum finding f = FINDING_NONE; f < FINDING_COUNT; f++)
 		if (strcmp(tag(&m, "finding="), findings[f]) == 0)
@@ -272,6 +272,10 @@ static void apply_check(const struct manifests *s, const struct manifest *check)
 
 	if (m == NULL || check->finding == FINDING_NONE)
 		return;
+#ifdef MANIFEST_BREAK_FINDINGS /* the simulator's self-test must notice */
+	if (m->kind == MANIFEST_LOGS)
+		return;
+#endif
 	m->was_read = check->finding != FINDING_UNREADABLE;
 	m->damage = m->was_read ? NULL : check;
 	if (!m->was_read || check->finding == FINDING_READABLE)
@@ -440,6 +444,9 @@ int64_t manifest_end_ms(const struct manifest *base)
 
 bool manifest_is_checked(const struct manifest *base)
 {
+#ifdef MANIFEST_BREAK_CHECKED /* the simulator's self-test must notice */
+	return base->is_usable && base->was_read;
+#endif
 	return base->is_usable && base->has_sound_pages;
 }
 

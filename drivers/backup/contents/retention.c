@@ -71,6 +71,9 @@ static size_t find_oldest(const struct manifests *s, size_t old_count)
 	}
 	if (!has_usable)
 		return refuted;
+#ifdef RETENTION_BREAK_PROVEN /* the simulator's self-test must notice */
+	checked = s->count;
+#endif
 	if (checked == s->count)
 		checked = read;
 	return usable < checked ? usable : checked;
