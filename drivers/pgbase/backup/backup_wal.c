@@ -115,6 +115,8 @@ struct pg_scan pg_backup_scan_from(const struct pg_wal *w, uint64_t start)
 /* Damage after a target time does not matter, unless the stamp that has passed it is from a clock that was ahead. */
 static bool has_passed_time(const struct backup_recovery *r, const struct pg_scan *scan)
 {
+	if (scan->commit_ms != r->time_ms && !scan->stamps->is_reached)
+		return false;
 	return r->time_ms != 0 && scan->commit_ms >= r->time_ms && scan->commit_ms <= r->end_ms + CLOSING_MS;
 }
 
