@@ -16,10 +16,10 @@ WAIT_S = 3600
 
 
 def permit_version(lab: Lab, version: str) -> None:
-    """Restarts the hosts with the new programs in node.yaml."""
-    for host in lab.hosts:
+    """Restarts the data nodes with the new programs in node.yaml."""
+    for host in "n1", "n2":
         lab.crash(host)
-    for host in lab.hosts:
+    for host in "n1", "n2":
         with open(f"{lab.dir}/{host}/node.yaml", "a", encoding="utf-8") as config:
             print(f"engines: [{{name: new, engine: postgresql, bin_dir: /opt/mha-postgresql/{version}/bin, data_root: {lab.dir}/{host}/pg/new, "
                   "os_user: postgres}]", file=config)
@@ -53,7 +53,7 @@ def run(args: argparse.Namespace) -> Result:
     """Upgrades a new cluster for each size."""
     rows, outages, missed = [["MB", "estimate, s", "outage, s", "whole command, s"]], [], []
     for size in sorted(int(size) for size in args.megabytes.split(",")):
-        with Lab(arbiter=True) as lab:
+        with Lab(nodes=2, arbiter=True) as lab:
             file_system = subprocess.check_output(["df", "--output=fstype", lab.dir], text=True).split()[-1]
             estimate, outage, seconds = measure(lab, args.to, size)
         outages.append(outage)
