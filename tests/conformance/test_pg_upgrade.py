@@ -12,7 +12,7 @@ import threading
 
 import pytest
 
-from dbd import CREATE, FAST, INSTALL, REVERT, STOP
+from dbd import CREATE, FAST, INSTALL, REVERT, STOP, renew_leases
 from lab import wait_for
 from node_backups import COPY, OLD, Repository, make_dir, promote
 from serverdirs import PG_BIN
@@ -28,6 +28,8 @@ BACKLOG = 5000
 
 
 def client(n, program, *words):
+    if threading.current_thread() is threading.main_thread():
+        renew_leases(None)
     done = subprocess.run([f"{NEW_BIN}/{program}", "-h", "127.0.0.1", "-p", str(n.port), "-U", "postgres", *words], capture_output=True, text=True,
                           check=False)
     assert done.returncode == 0, done
