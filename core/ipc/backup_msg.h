@@ -73,10 +73,10 @@ struct backup_cursor {
 	int64_t id_sum; /* of the repository's snapshots */
 	const char *position;
 	char mark[BACKUP_MARK_SIZE];
-	const char *anchor;     /* the position at which the next merged batch begins */
-	int64_t batches, bytes; /* since the anchor */
+	const char *anchor;            /* the position at which the next merged batch begins */
+	int64_t batches, bytes;        /* since the anchor */
 	char setup[BACKUP_SETUP_SIZE]; /* of the last batch */
-	int64_t at_ms, boot_ms; /* the last round's reading of the clock (drivers/backup/contents/manifest.h) */
+	int64_t at_ms, boot_ms;        /* the last round's reading of the clock (drivers/backup/contents/manifest.h) */
 };
 
 /* One base backup in a summary. */

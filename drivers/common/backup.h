@@ -14,9 +14,9 @@
 #include <jansson.h>
 #include <limits.h>
 
-#define BACKUP_MARK_SIZE 64
+#define BACKUP_MARK_SIZE  64
 #define BACKUP_SETUP_SIZE 20
-#define BACKUP_SQL_MS    20000
+#define BACKUP_SQL_MS     20000
 
 /* Files to store. */
 struct backup_files {

@@ -47,9 +47,9 @@ struct manifest {
 	const char *name;     /* owner: the token */
 	const char *ticket;   /* of the order that stored it (core/jobs/data/repo_ticket.h) */
 	const char *cluster, *engine;
-	const char *origin;       /* logs of a history without a base: the target of the restore that began it, as JSON */
-	const char *from, *to;    /* positions */
-	const char *data, *extra; /* base: the ids of its files, and of those that are restored on top of them */
+	const char *origin;          /* logs of a history without a base: the target of the restore that began it, as JSON */
+	const char *from, *to;       /* positions */
+	const char *data, *extra;    /* base: the ids of its files, and of those that are restored on top of them */
 	const char *setup, *barrier; /* as in struct backup_files */
 	int64_t barrier_ms;          /* logs with a barrier or a new setup: they can be replayed up to then */
 

@@ -30,12 +30,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define NOTES         "notes" /* in the work directory: our own files for the copy */
+#define NOTES          "notes" /* in the work directory: our own files for the copy */
 #define STREAM_LOG     "stream.log"
 #define STREAM_STALL_S 30
 #define NOT_COPIED     "@(*.[0-9][0-9][0-9][0-9][0-9]+([0-9])|*.log*|*.err|*.dblwr|*.ibt|ibtmp*|ib_logfile*|#ib_redo*)"
-#define CLONE_IS_BUSY "ERROR 3634 "
-#define FILE_EXISTS   "ERROR 1086 "
+#define CLONE_IS_BUSY  "ERROR 3634 "
+#define FILE_EXISTS    "ERROR 1086 "
 
 static uint64_t measure_files(const char *dir, const char *pattern)
 {

@@ -20,11 +20,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define START_POLL_MS 100
-#define POOL_MIN_MB   128
+#define START_POLL_MS   100
+#define POOL_MIN_MB     128
 #define REDO_MIN_MB     8
 #define REDO_DEFAULT_MB 96
-#define LOG_TAIL      (1 << 20)
+#define LOG_TAIL        (1 << 20)
 
 struct scratch {
 	struct driver_ctx *ctx;

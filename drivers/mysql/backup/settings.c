@@ -18,7 +18,7 @@
 #define RECORD    "mha.settings"
 #define ZONE_FILE "mha.localtime"
 #define HOST_ZONE "/etc/localtime"
-#define PLUGINS "plugin_load_add"
+#define PLUGINS   "plugin_load_add"
 
 /* The applier computes generated columns again, and row events carry no time zone. The source's running value applies. */
 #define ZONE "default_time_zone"
@@ -166,6 +166,7 @@ static int read_running(struct driver_ctx *ctx, json_t *record, char ret_setup[B
 int recovery_settings_record(struct driver_ctx *ctx, const char *dir, char ret_setup[BACKUP_SETUP_SIZE], struct err *e)
 {
 	json_auto_t *present = json_object(), *record = json_object(), *configured = json_object();
+	const char *tz = getenv("TZ");
 	char path[PATH_MAX];
 	int rc = read_present(ctx, "@(" FORMAT "|" NEEDED ")", present, e);
 
@@ -176,8 +177,8 @@ int recovery_settings_record(struct driver_ctx *ctx, const char *dir, char ret_s
 	persisted_list(ctx->inst->data_dir, present);
 	put_matching(configured, present, "@(" FORMAT "|" NEEDED "|" QUERIES ")");
 	json_object_set(record, "configured", configured);
-	if (getenv("TZ") != NULL && strstr(getenv("TZ"), HOST_ZONE) == NULL)
-		json_object_set_new(record, "tz", json_string(getenv("TZ")));
+	if (tz != NULL && strstr(tz, HOST_ZONE) == NULL)
+		json_object_set_new(record, "tz", json_string(tz));
 	else if (realpath(HOST_ZONE, path) != NULL)
 		rc = file_copy(path, backup_path(dir, ZONE_FILE, (char[PATH_MAX]){0}), e);
 	else
