@@ -110,6 +110,8 @@ static int keep(struct driver_ctx *ctx, struct tail *cursor, struct backup_files
 		return rc;
 	if (history != (uint64_t)cursor->history || files->names.len == 0 || !steps->contains(files->to.data, after))
 		return err_set(e, ERR_REFUSED, "they do not continue the stored ones");
+	if (files->is_partial)
+		return err_set(e, ERR_IO, "their end could not be read");
 	if ((rc = clear(ctx, NEXT_FILE, NEXT_DIR, dir, e)) != ERR_OK || (rc = link_files(files, dir, e)) != ERR_OK)
 		return rc;
 	backup_text_set(&cursor->from, files->from.data);

@@ -32,6 +32,7 @@ struct backup_files {
 	/* Logs: the position of the last change that cannot be replayed, if any, and the time just before the first one. */
 	struct buf barrier;
 	int64_t barrier_ms;
+	bool is_partial; /* last_logs: the server has later commits that could not be read */
 	/* Base, if not 0: the only file is what this child process writes to the descriptor. */
 	int stream_fd;
 	pid_t stream_pid;

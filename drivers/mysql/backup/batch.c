@@ -344,6 +344,7 @@ static void add_received(const struct series *s, const struct received *relay, c
 
 	gtid_add_all(&end, &s->from);
 	rc = received_copy(relay, last, &end, staged_path(files, held_logs_number(s->paths.data) + 1, path), &e);
+	files->is_partial |= rc != ERR_OK;
 	if (rc != ERR_OK)
 		log_warn(s->ctx->obj, "could not back up the whole relay log: %s", e.text);
 	if ((rc == ERR_OK || rc == ERR_PROTOCOL) && !gtid_is_within(&end, &s->from, NULL)) {
@@ -363,7 +364,8 @@ int batch_list_last(struct driver_ctx *ctx, const char *after, struct backup_fil
 	struct received relay = {0};
 	int rc = ERR_OK;
 
-	if (received_open(ctx->inst->data_dir, &relay, e) != ERR_OK)
+	files->is_partial = received_open(ctx->inst->data_dir, &relay, e) != ERR_OK;
+	if (files->is_partial)
 		log_warn(ctx->obj, "could not back up the relay log: %s", e->text);
 	if (!my_of(ctx)->f->is_mariadb) {
 		(void)!my_read_base(ctx, &s.from, NULL);
