@@ -15,7 +15,8 @@ from scenario import Cell, Group
 from verification import shell
 
 ROW_BYTES = 1000
-TIME_TARGET = 2  # times pgBackRest's
+BACKUP_TARGET = 1.2  # times pgBackRest's
+RESTORE_TARGET = 2
 ADDED_TARGET = 0.1  # of the first backup, after appending 1 %
 MEMORY_TARGET_MB = 300
 FAILOVER_TARGET = 1.2  # times that without a backup
@@ -80,11 +81,6 @@ class PgBackRest:
         self.run("restore", "--pg1-path=%s/restored" % self.dir)
 
 
-def job_seconds(group, kind):
-    job = listing(group)["last"][kind]
-    return job.get("restore_ms", job["ended_at"] - job["started_at"]) / 1000
-
-
 def failover_seconds(group, is_backing_up):
     old = group.group(group.wait_redundant(WAIT_S))["primary"]
     if group.status()["leader"] == old:  # both trials lose only the primary
@@ -103,30 +99,38 @@ def failover_seconds(group, is_backing_up):
     return seconds
 
 
-def measure(group, megabytes):
+def measure(group, megabytes, is_backup_only=False):
     """{figure: (ours, pgBackRest's)}"""
     group.database_sql(group.vip, "CREATE TABLE big (id int, v text)")
     append(group, megabytes)
+    group.wait_replayed()
     peer = PgBackRest(group)
     peer_backup = timed(group, "pgbackrest", peer.run, "backup", "--type=full")
+    _, backup_mb = timed(group, "restic", init, group)
+    job = listing(group)["last"]["backup"]
+    assert job["result"] == "ok" and not job["error"], job
+    figures = {"backup, s": ((job["ended_at"] - job["started_at"] - job["check_ms"]) / 1000, peer_backup[0]),
+               "its check, s": (job["check_ms"] / 1000, None)}
+    if is_backup_only:
+        return figures
     peer_first = size_mb(peer.dir / "repository")
     peer_restore = timed(group, "pgbackrest", peer.restore)
     shutil.rmtree(peer.dir / "restored")
-    _, backup_mb = timed(group, "restic", init, group)
-    backup_s = job_seconds(group, "backup")
     _, restore_mb = timed(group, "restic", shell, group, "backup", "drill", "main")
     append(group, megabytes // 100)
     shell(group, "backup", "create", "main")
     peer.run("backup", "--type=incr")
     first, second = (backup["added_bytes"] for backup in listing(group)["backups"][-2:])
-    return {"backup, s": (backup_s, peer_backup[0]), "restore, s": (job_seconds(group, "drill"), peer_restore[0]),
+    return {**figures, "restore, s": (listing(group)["last"]["drill"]["restore_ms"] / 1000, peer_restore[0]),
             "second backup, % of the first": (100 * second / first, 100 * (size_mb(peer.dir / "repository") / peer_first - 1)),
             "memory, MB": (max(backup_mb, restore_mb), max(peer_backup[1], peer_restore[1]))}
 
 
 def misses(figures):
-    limits = {"backup, s": TIME_TARGET * figures["backup, s"][1], "restore, s": TIME_TARGET * figures["restore, s"][1],
-              "second backup, % of the first": 100 * ADDED_TARGET, "memory, MB": MEMORY_TARGET_MB}
+    limits = {"backup, s": BACKUP_TARGET * figures["backup, s"][1]}
+    if "restore, s" in figures:
+        limits |= {"restore, s": RESTORE_TARGET * figures["restore, s"][1], "second backup, % of the first": 100 * ADDED_TARGET,
+                   "memory, MB": MEMORY_TARGET_MB}
     return ["%s: %.1f, above %.1f" % (name, figures[name][0], limit) for name, limit in limits.items() if figures[name][0] > limit]
 
 
@@ -191,22 +195,23 @@ def run(args):
     for size in sizes:
         with Group(Cell("postgresql", "arbiter", (), True)) as group:
             group.begin_row()
-            figures = measure(group, size)
-            rows += [[str(size), name, "%.1f" % ours, "%.1f" % theirs] for name, (ours, theirs) in figures.items()]
+            figures = measure(group, size, args.only_backup)
+            rows += [[str(size), name, "%.1f" % ours, "" if theirs is None else "%.1f" % theirs] for name, (ours, theirs) in figures.items()]
             missed += ["%d MB, %s" % (size, miss) for miss in misses(figures)]
-            if size == sizes[0]:
+            if size == sizes[0] and not args.only_backup:
                 plain, during = failover_seconds(group, False), failover_seconds(group, True)
                 rows += [[str(size), "failover, s", "%.1f" % plain, ""], [str(size), "failover during a backup, s", "%.1f" % during, ""]]
                 if during > FAILOVER_TARGET * plain:
                     missed.append("%d MB: a failover during a backup is slower" % size)
         tables = [rows]
-    if args.seconds > 0:
+    if args.seconds > 0 and not args.only_backup:
         table, too_costly = running_cost(args.seconds)
         tables.append(table)
         missed += too_costly
-    if args.days > 0:
+    if args.days > 0 and not args.only_backup:
         import syntheticlogs  # only this needs python3-cryptography
         tables.append(syntheticlogs.measure(args.days))
     version = subprocess.run(["restic", "version"], capture_output=True, text=True, check=True).stdout.split()[1]
-    return Result("restic %s, to a directory. One table with rows of 1 kB that compress to half. The restore of mha4rdb is a drill, which includes "
-                  "the recovery and a check of every page; that of pgBackRest only writes the files." % version, tables, missed, None)
+    return Result("restic %s, to a directory. One table with rows of 1 kB that compress to half. The backup of mha4rdb is its whole job up to "
+                  "the check. Its check and its restore are drills, which include the recovery and a check of every page; the restore "
+                  "of pgBackRest only writes the files." % version, tables, missed, None)
