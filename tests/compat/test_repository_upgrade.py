@@ -77,10 +77,11 @@ def restore_by_hand(lab, name, target):
 
 
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb", "mysql"])
-def test_an_old_base_backup_with_old_and_new_logs(engine):
+@pytest.mark.parametrize("release", [released.THIRD, released.FOURTH], ids=lambda release: release.directory)
+def test_an_old_base_backup_with_old_and_new_logs(engine, release):
     if why_not(engine):
         pytest.skip(why_not(engine))
-    with released.lab_of(released.programs_of(released.THIRD), nodes=1, engine=engine) as lab:
+    with released.lab_of(released.programs_of(release), nodes=1, engine=engine) as lab:
         lab.database_sql(lab.vip, "CREATE TABLE t (v int PRIMARY KEY)")
         init(lab, "log_interval=3s")
         name = listing(lab)["backups"][-1]["name"]
@@ -90,6 +91,7 @@ def test_an_old_base_backup_with_old_and_new_logs(engine):
         lab.wait_redundant(WAIT_S)
         times += [commit(lab, value) for value in (3, 4, 5)]
         assert len(listing(lab)["ranges"]) == 1 and not listing(lab)["problem"]
+        assert listing(lab)["backups"][0]["checked"] == (release is not released.THIRD)
         if engine == "postgresql":
             assert restore_by_hand(lab, name, times[3]) == ["1", "2", "3", "4"]
         shell(lab, "backup", "drill")
