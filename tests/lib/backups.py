@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import time
 
@@ -97,3 +98,27 @@ def in_mounts(group, host, *argv):
     pid = group.postmaster(host)
     assert os.readlink("/proc/%d/ns/mnt" % pid) != os.readlink("/proc/self/ns/mnt")
     subprocess.run(["nsenter", "-m", "-t", str(pid), *argv], check=True)
+
+
+class ResticWatch:
+    """Records the starts of restic on the group's repositories. While the file `hold` exists, checks that read data wait."""
+
+    def __init__(self, group):
+        directory = pathlib.Path(group.dir, "watch")
+        directory.mkdir()
+        self.log, self.hold, script = directory / "starts", directory / "hold", directory / "script"
+        self.log.touch()
+        self.log.chmod(0o666)
+        script.write_text(f"""#!/bin/sh
+case "$*" in *group-main/*) echo "$*" >>'{self.log}';; esac
+case "$*" in *group-main/*--read-data*) while [ -e '{self.hold}' ]; do sleep 0.2; done;; esac
+exec '{shutil.copy(shutil.which("restic"), directory)}' "$@"
+""")
+        script.chmod(0o755)
+        in_mounts(group, group.first, "mount", "--bind", script, shutil.which("restic"))
+
+    def take(self):
+        """The commands since the last call, such as "logs check"."""
+        lines = self.log.read_text().splitlines()
+        self.log.write_text("")
+        return [" ".join([word for word in line.partition("group-main/")[2].split() if word[0] != "-"][:2]) for line in lines]

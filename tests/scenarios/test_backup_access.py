@@ -11,7 +11,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from backup_worker import Repository, final_answer
-from backups import PASSWORD, WAIT_S, in_mounts, init, listing, prepare, refused, wait_restic, wait_restorable
+from backups import PASSWORD, WAIT_S, ResticWatch, in_mounts, init, listing, prepare, refused, wait_restic, wait_restorable
 from lab import wait_for
 from scenario import ENGINES, scenario
 from verification import shell
@@ -47,13 +47,13 @@ def test_a_replica_that_could_not_back_up_is_named(group):
     group.wait_health("ok")
 
 
-def stop_with_lock(group, repo, user, zone="Asia/Shanghai"):
+def stop_with_lock(group, repo, user, zone="Asia/Shanghai", part="logs"):
     """An administrator's repair that is still at work."""
-    logs = repo.dir / "repository/logs"
-    process = subprocess.Popen(["restic", "-q", "--no-cache", "-r", logs, "rebuild-index"], user=user, cwd="/",
+    path = repo.dir / "repository" / part
+    process = subprocess.Popen(["restic", "-q", "--no-cache", "-r", path, "rebuild-index"], user=user, cwd="/",
                                env={**os.environ, "RESTIC_PASSWORD": repo.repo["password"], "TZ": zone})
     group.cleanup.callback(process.kill)
-    (lock,) = wait_for("its lock", lambda: list(logs.glob("locks/" + "?" * 64)), every=0.002)
+    (lock,) = wait_for("its lock", lambda: list(path.glob("locks/" + "?" * 64)), every=0.002)
     process.send_signal(signal.SIGSTOP)
     return process, lock
 
@@ -88,6 +88,43 @@ def test_only_the_locks_of_our_workers_and_of_dead_programs_are_removed(group):
             (repo.dir / "other" / part).symlink_to(repo.dir / "repository/base")
         repo.run(**order)
         assert not list(repo.dir.glob("repository/base/locks/*"))
+
+
+@scenario(**ROW)
+def test_a_backup_starts_restic_only_to_store_and_to_check(group):
+    watch = ResticWatch(group)
+    init(group, "log_interval=1h")
+    watch.take()
+    shell(group, "backup", "create", "main")
+    starts = watch.take()
+    assert starts[:5] == ["base backup", "base backup", "logs snapshots", "logs backup", "logs backup"], starts
+    assert sum(start.split()[1] in ("list", "snapshots") for start in starts) <= 3 and len(starts) <= 13, starts
+
+
+@scenario(**ROW)
+def test_a_second_writer_is_noticed_in_spite_of_a_cursor(group):
+    repo = Repository(group)
+    repo.ship()
+    base = repo.run("base", summary=repo.summary)["base"]
+    repo.run("logs", ticket="theirs", requested=True)
+    assert group.write(1)
+    stored = repo.snapshots()
+    for order in ({"may_rest": True}, {}, {"base": base}):
+        assert "did not write" in repo.ask("logs", summary=repo.summary, **order).get("error", "")
+    assert repo.snapshots() == stored
+    repo.run("init", cluster="theirs", token="theirs", take_over=True)
+    assert "another cluster" in repo.ask("base", summary=repo.summary).get("error", "")
+
+
+@scenario(**ROW)
+def test_a_base_backup_removes_a_dead_lock_that_is_in_its_way(group):
+    repo = Repository(group)
+    repo.ship()
+    process, lock = stop_with_lock(group, repo, repo.user, part="base")
+    assert "is locked by" in repo.ask("base", unlock=True)["error"] and lock.exists()
+    process.kill()
+    process.wait()
+    repo.run("base", unlock=True)
 
 
 def opened_by(group, password):

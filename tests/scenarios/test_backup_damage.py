@@ -10,7 +10,7 @@ import time
 import pytest
 
 from backup_worker import Repository
-from backups import WAIT_S, instant, listing, prepare, refused, wait_restorable
+from backups import WAIT_S, ResticWatch, instant, listing, prepare, refused, wait_restorable
 from lab import wait_for
 from operators import start_backups
 from scenario import ENGINES, NO_BACKUPS, scenario
@@ -213,3 +213,58 @@ def test_the_store_is_backed_up_after_all_its_data_files_were_lost(group):
     shell(group, "backup", "create")
     assert restore_exactly(group, "store")
     wait_well(group, "store")
+
+
+@scenario(**ONE_ENGINE)
+def test_logs_and_backups_do_not_wait_for_an_audit(group):
+    watch = ResticWatch(group)
+    start_backups(group)
+    watch.hold.touch()
+    shell(group, "backup", "set", "log_interval=2s", "keep=20s")
+    wait_for("the audit", lambda: "--read-data" in watch.log.read_text(), WAIT_S)
+    logs, name = pathlib.Path(prepare(group)[0], "group-main/logs"), listing(group)["backups"][-1]["name"]
+    packs = set(logs.glob("data/*/*"))
+    group.admin_sql(group.first, "CREATE TABLE large AS SELECT md5(i::text) FROM generate_series(1, 200000) i")
+    wait_restorable(group)
+    for path in set(logs.glob("data/*/*")) - packs:
+        path.unlink()
+    refused(group, "damaged", "backup", "drill", "main")
+    wait_for("a new backup", lambda: any(b["checked"] and b["name"] != name for b in listing(group)["backups"]), WAIT_S, every=1)
+    assert group.write(9)
+    wait_restorable(group)
+    watch.hold.unlink()
+    wait_well(group)
+
+
+@scenario(**ONE_ENGINE)
+def test_an_audit_reads_only_the_damaged_batch(group):
+    watch, repo = ResticWatch(group), Repository(group)
+    root = repo.dir / "group-main"
+    root.symlink_to("repository")
+    repo.repo["address"] = str(root)
+    repo.back_up()
+    packs, stored = set(root.glob("logs/data/*/*")), repo.snapshots()
+    assert group.write(1)
+    repo.ship()
+    (batch,) = repo.snapshots() - stored
+    assert "bytes=%d" % (16 << 20) in watch.log.read_text().splitlines()[-1].split()
+    min(set(root.glob("logs/data/*/*")) - packs, key=lambda path: path.stat().st_size).unlink()
+    assert repo.run("expire", audit="all")["damaged"] and watch.take().count("logs dump") == 1
+    repo.back_up()
+    repo.run("drill")
+    repo.run("expire", audit="all")
+    assert not batch.exists() and not repo.ship(keep_ms=3600000, audit="none")["damaged"] and "logs prune" in watch.take()
+
+
+@scenario(**ONE_ENGINE)
+def test_a_lost_subdirectory_refutes_every_base_that_shares_it(group):
+    repo = Repository(group)
+    names = [repo.back_up()]
+    restic = ["restic", "-q", "--no-cache", "--no-lock", "-r", repo.dir / "repository/base", "cat", "index"]
+    indexes = [subprocess.check_output([*restic, path.name], env={**os.environ, "RESTIC_PASSWORD": repo.repo["password"]})
+               for path in repo.dir.glob("repository/base/index/*")]
+    names.append(repo.back_up())
+    for pack in (pack for index in indexes for pack in json.loads(index)["packs"] if pack["blobs"][0]["type"] == "tree"):
+        next(repo.dir.glob("repository/base/data/*/" + pack["id"])).unlink()
+    repo.run("expire")
+    assert [backup["name"] for backup in repo.ship()["refuted"]] == names
