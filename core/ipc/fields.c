@@ -441,11 +441,11 @@ static void free_members(const struct field *table, char *object)
 		for (size_t i = 0; f->fields != NULL && i < count_elements(f, object); i++)
 			free_members(f->fields, (char *)value + i * f->element_size);
 		if (f->type == FIELD_HEAP)
-			mem_free_secret(value);
+			mem_free_secret(load_pointer(member));
 		else if (f->type == FIELD_MAP)
-			json_decref(value);
+			json_decref(load_pointer(member));
 		else if (is_pointer(f))
-			free(value);
+			free(load_pointer(member));
 	}
 }
 

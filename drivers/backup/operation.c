@@ -21,10 +21,10 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define WATCH_MS      100
-#define REPORT_MS     1000
-#define KILL_TICKS    7                     /* restic needs a moment to remove its lock */
-#define EXIT_TICKS    50                    /* for removing the directories, unless the operation waits for a statement */
+#define WATCH_MS   100
+#define REPORT_MS  1000
+#define KILL_TICKS 7  /* restic needs a moment to remove its lock */
+#define EXIT_TICKS 50 /* for removing the directories, unless the operation waits for a statement */
 
 static _Atomic(const char *) watched_dir;
 static atomic_bool is_disk_full;
