@@ -32,7 +32,8 @@ def machine():
 
 def command(args):
     """What repeats the measurement."""
-    chosen = ["--%s %s" % (name.replace("_", "-"), value) for name, value in vars(args).items() if name not in OUTPUT and value not in (None, "")]
+    chosen = ["--" + name.replace("_", "-") + ("" if value is True else " %s" % value) for name, value in vars(args).items()
+              if name not in OUTPUT and value not in (None, "") and value is not False]
     return " ".join(["contrib/bench", args.bench, *chosen])
 
 
