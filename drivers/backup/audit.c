@@ -277,7 +277,8 @@ static int check_and_repair(struct audit *a, struct err *e)
 		return rc;
 	if (!a->has_passed)
 		str_copy(answer->found, sizeof answer->found, found.text);
-	check(a, &found);
+	if (a->op->order->audit != BACKUP_AUDIT_REPAIR) /* only now does it name the trees that lack data */
+		check(a, &found);
 	return ERR_OK;
 }
 

@@ -232,8 +232,8 @@ def test_logs_and_backups_do_not_wait_for_an_audit(group):
     wait_for("a new backup", lambda: any(b["checked"] and b["name"] != name for b in listing(group)["backups"]), WAIT_S, every=1)
     assert group.write(9)
     wait_restorable(group)
-    watch.hold.unlink()
     wait_well(group)
+    watch.hold.unlink()
 
 
 @scenario(**ONE_ENGINE)

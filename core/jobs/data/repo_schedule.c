@@ -204,6 +204,12 @@ static void interrupt_sweep(struct repo_subject *s)
 		job_end(&s->chore, JOB_CANCELLED, "", s->context->time);
 }
 
+/* The first drill after a new base ends the alert about a failed one, which should not last as long as an audit. */
+static bool is_drill_urgent(const struct repo_subject *s)
+{
+	return !s->is_store && s->state.details.kind == REPO_BACKUP && is_drill_owed(s) && is_drill_due(s) && !is_backup_due(s);
+}
+
 static void follow_schedule(struct repo_subject *s)
 {
 	struct repo_details details = {.kind = REPO_BACKUP};
@@ -214,7 +220,7 @@ static void follow_schedule(struct repo_subject *s)
 	}
 	if (!repo_is_on(s->context) || !repo_logs_is_serving(s))
 		return;
-	if (is_sweep_due(s) && !must_sweep_yield(s)) {
+	if (is_sweep_due(s) && !must_sweep_yield(s) && !is_drill_urgent(s)) {
 		job_start(&s->chore, &sweep_chore, 0, true, s->context->time);
 		return;
 	}
