@@ -276,6 +276,14 @@ static int64_t longest_step_back(const struct manifests *s, const struct manifes
 	return step_ms;
 }
 
+static bool is_spanned(const struct manifests *s, const struct manifest *base, int64_t time_ms)
+{
+	for (size_t i = 0; i < s->count && base->at_ms <= time_ms; i++)
+		if (s->all[i].last == base->last && latest_stamp(&s->all[i]) >= time_ms)
+			return true;
+	return false;
+}
+
 static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
 {
 	struct period own;
@@ -288,9 +296,9 @@ static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_
 		rc = plan_in_period(s, time_ms, &own, p);
 	else
 		rc = plan_by_stamps(s, time_ms, p, e);
-	if (rc != ERR_NOTFOUND || time_ms < p->base->at_ms || time_ms > manifest_end_ms(p->base))
+	if (rc != ERR_NOTFOUND || !is_spanned(s, p->base, time_ms))
 		return rc;
-	/* The base's own stamps span the time, but others put it elsewhere. */
+	/* The list may show this time, but other stamps put it elsewhere. */
 	step_ms = longest_step_back(s, p->base);
 	return step_ms > 0 ? crossing_refuse(time_ms, step_ms, e) : rc;
 }
