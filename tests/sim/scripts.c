@@ -686,6 +686,19 @@ static void logs_are_lost(struct world *w)
 	UNTIL(w, lifecycle_result(0) == JOB_OK);
 }
 
+/* A backup interrupts the audit after it has stored a damaged manifest again, and before it has removed the original. */
+static void manifest_is_stored_twice(struct world *w)
+{
+	struct stored *original = repository_find(0, STORED_MANIFEST, "mha", "base"), *data = newest_snapshot(STORED_DATA);
+
+	original->files.is_present = original->is_missing_a_file = true;
+	UNTIL(w, repository_find(0, STORED_MANIFEST, "mha", "base") != original);
+	data->files.is_present = data->is_missing_a_file = true;
+	await_backup(w);
+	original->files.is_present = false;
+	run(w, PATIENCE);
+}
+
 /* Retention waits while new bases can only be read, and goes on once their pages can be checked in a stream. */
 static void disks_have_no_space_for_a_check(struct world *w)
 {
@@ -1019,6 +1032,7 @@ const struct script scripts[] = {
         {SCRIPT(restored_group_is_created_again, 3), .has_backups = true},
         {SCRIPT(upgraded_primary_crashes_at_its_start, 3), .has_backups = true},
         {SCRIPT(restore_meets_a_damaged_base, 3), .has_backups = true},
+        {SCRIPT(manifest_is_stored_twice, 3), .has_backups = true},
         {SCRIPT(logs_are_lost, 3), .has_backups = true},
         {SCRIPT(disks_have_no_space_for_a_check, 3), .has_backups = true},
         {SCRIPT(cluster_boots_without_its_primary, 3)},

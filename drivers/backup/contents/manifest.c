@@ -304,10 +304,24 @@ static int64_t find_barrier(const struct manifests *s, const struct manifest *ba
 	return 0;
 }
 
+/* An audit stores a damaged manifest again before it removes the original. Findings apply to the first of the two, so the
+ * second counts as a check that has found nothing, and expires with the first. */
+static void demote_duplicate(const struct manifests *s, struct manifest *base)
+{
+	if (base->data[0] == '\0' || manifests_subject(s, &(struct manifest){.name = base->data}) == base)
+		return;
+	base->kind = MANIFEST_CHECK;
+	base->name = base->data;
+	base->data = base->extra = "";
+}
+
 static void link_all(struct manifests *s)
 {
 	if (s->count > 0)
 		qsort(s->all, s->count, sizeof *s->all, compare);
+	for (size_t i = 1; i < s->count; i++)
+		if (s->all[i].kind == MANIFEST_BASE && compare(&s->all[i - 1], &s->all[i]) == 0)
+			demote_duplicate(s, &s->all[i]);
 	for (size_t i = 0; i < s->count; i++)
 		if (s->all[i].kind == MANIFEST_CHECK)
 			apply_check(s, &s->all[i]);
@@ -319,7 +333,8 @@ static void link_all(struct manifests *s)
 
 		if (m->kind == MANIFEST_BASE && (s->contains == NULL || attach_logs(s, m)))
 			m->is_usable = m->damage == NULL && m->finding != FINDING_BROKEN;
-		m->barred_ms = find_barrier(s, m);
+		if (s->contains != NULL)
+			m->barred_ms = find_barrier(s, m);
 	}
 	mark_abandoned(s);
 }

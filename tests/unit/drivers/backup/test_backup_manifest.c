@@ -341,6 +341,19 @@ static void a_base_that_was_only_read_is_not_checked(void **state)
 	assert_false(manifest_is_checked(manifests_newest(&found, MANIFEST_BASE)));
 }
 
+static void a_manifest_that_was_stored_twice_is_one_base(void **state)
+{
+	(void)state;
+	add_two_bases();
+	serial = 3;
+	add_base("two", 25, "abc", "abc");
+	serial = 5;
+	add_check("two", FINDING_PROVEN, 31);
+	assert_kept(99, "---kkkk");
+	add_check("two", FINDING_UNREADABLE, 32);
+	assert_plan(27, "one ab abc abcd");
+}
+
 static void a_refuted_range_is_not_listed(void **state)
 {
 	(void)state;
@@ -551,6 +564,7 @@ int main(void)
 	        cmocka_unit_test_teardown(a_refuted_base_gives_way_to_an_earlier_one, clear),
 	        cmocka_unit_test_teardown(the_last_checked_base_outlives_unchecked_ones, clear),
 	        cmocka_unit_test_teardown(a_base_that_was_only_read_is_not_checked, clear),
+	        cmocka_unit_test_teardown(a_manifest_that_was_stored_twice_is_one_base, clear),
 	        cmocka_unit_test_teardown(a_refuted_range_is_not_listed, clear),
 	        cmocka_unit_test_teardown(the_latest_state_is_refused_beyond_a_gap, clear),
 	        cmocka_unit_test_teardown(a_base_stamped_in_the_past_is_neither_chosen_nor_a_boundary, clear),
