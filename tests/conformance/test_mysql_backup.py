@@ -416,12 +416,12 @@ def test_a_damaged_page_fails_the_backup_or_its_check(user, node, length):
             assert "failed to copy datafile" in repo.ask("base")["error"]
         return
     repo.ship(base=answer["base"], requested=True)
-    assert "damaged" in repo.ask("drill")["error"]
-    assert "broken" in manifests(repo, "check")[-1].values()
-    name = repo.back_up()
     with spare_space(n, 5):
         assert '"app/t.ibd" is damaged' in repo.ask("drill")["error"]
-    assert repo.ship()["refuted"][-1]["name"] == name
+    assert repo.ship()["refuted"][-1]["name"] == answer["base"]["name"]
+    repo.back_up()
+    assert "damaged" in repo.ask("drill")["error"]
+    assert "broken" in manifests(repo, "check")[-1].values()
 
 
 @contextlib.contextmanager
