@@ -186,12 +186,29 @@ static int estimate_copy(const struct upgrade *u, uint64_t bytes, int64_t *ret_m
 	return file_remove(to, e);
 }
 
+static int flush_entry(const struct tree_entry *entry, void *count, struct err *e)
+{
+	++*(int64_t *)count;
+	return file_sync(entry->path, e);
+}
+
+/* From the time that it takes to flush the empty database. */
+static int estimate_flush(const struct upgrade *u, uint64_t file_count, int64_t *ret_ms, struct err *e)
+{
+	int64_t begun_ms = clock_now_ms(), count = 0;
+	int rc = tree_visit(&(struct tree){u->copy, NULL}, &(struct tree_visitor){.visit = flush_entry, .arg = &count}, e);
+
+	if (rc == ERR_OK && count > 0)
+		*ret_ms = (clock_now_ms() - begun_ms) * (int64_t)file_count / count;
+	return rc;
+}
+
 /* The checks since begun_ms have done about the same work as the conversion will. */
 static int check_primary(const struct upgrade *u, struct backup_upgrade *order, int64_t begun_ms, struct upgrade_sizes *sizes,
                          struct err *e)
 {
 	uint64_t catalog_bytes = 0;
-	int64_t copy_ms = 0;
+	int64_t copy_ms = 0, flush_ms = 0;
 	int rc = order->progress("rehearsing", 0, 0, e);
 
 	if (rc == ERR_OK && bin_dir_data_major(u->ctx->inst->data_dir) < 17)
@@ -205,7 +222,9 @@ static int check_primary(const struct upgrade *u, struct backup_upgrade *order, 
 	if (rc == ERR_OK)
 		rc = estimate_copy(u, sizes->outage_bytes, &copy_ms, e);
 	if (rc == ERR_OK)
-		order->outage_ms = SWITCH_MS + clock_now_ms() - begun_ms + copy_ms;
+		rc = estimate_flush(u, sizes->file_count, &flush_ms, e);
+	if (rc == ERR_OK)
+		order->outage_ms = SWITCH_MS + clock_now_ms() - begun_ms + copy_ms + flush_ms;
 	return rc;
 }
 

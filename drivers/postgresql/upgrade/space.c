@@ -62,6 +62,7 @@ static int add_entry(const struct tree_entry *entry, void *arg, struct err *e)
 	(void)e;
 	if (entry->is_dir)
 		return ERR_OK;
+	c->sizes.file_count++;
 	if (!entry->can_link) { /* the set-aside file */
 		aside->bytes += entry->bytes;
 		c->sizes.outage_bytes += entry->bytes;

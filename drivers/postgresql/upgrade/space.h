@@ -8,6 +8,7 @@ struct upgrade_sizes {
 	uint64_t needed_bytes; /* on all file systems */
 	uint64_t copy_bytes;   /* of the primary's copy */
 	uint64_t outage_bytes; /* that it copies during the outage */
+	uint64_t file_count;
 };
 
 /* catalog_bytes: the size of the new database without rows. ERR_REFUSED names a file system that lacks space. */

@@ -239,6 +239,7 @@ int upgrade_server_stop(struct upgrade_server *s, int rc, struct err *e)
 int upgrade_run_pg_upgrade(const struct upgrade *u, const char *old, const char *mode, const char *option, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], old_bin[PATH_MAX], work[PATH_MAX], old_port[16], new_port[16];
+	const char *no_sync = bin_dir_data_major(u->copy) >= 15 ? "--no-sync" : NULL;
 	struct buf isolation = {0};
 	unsigned port = u->ctx->inst->port, other = choose_port(u->ctx);
 	struct buf said = {0};
@@ -272,6 +273,7 @@ int upgrade_run_pg_upgrade(const struct upgrade *u, const char *old, const char 
 		                      isolation.data,
 		                      mode,
 		                      option,
+		                      no_sync,
 		                      NULL};
 
 		rc = run_program("pg_upgrade", argv, &said, e);

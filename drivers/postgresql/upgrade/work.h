@@ -51,7 +51,7 @@ int upgrade_query(struct driver_ctx *server, const char *database, const char *s
 /* A directory that exists until the conversion begins. Returns buf. */
 char *upgrade_epoch_path(const char *copy, uint64_t epoch, char buf[PATH_MAX]);
 
-/* old: the data directory to upgrade from. An error names a file with pg_upgrade's report. */
+/* old: the data directory to upgrade from. An error names a file with pg_upgrade's report. The caller flushes the result. */
 int upgrade_run_pg_upgrade(const struct upgrade *u, const char *old, const char *mode, const char *option,
                            struct err *e) MUST_USE;
 
