@@ -147,6 +147,18 @@ def test_the_text_of_many_tiles_stays_inside_them(lab, page):
         page.run("await page.unrouteAll({ behavior: 'wait' }); await page.setViewportSize(size)", size=DESKTOP)
 
 
+def test_an_upgrade_shows_the_progress_of_each_node(lab, page):
+    status = lab.wait_redundant()
+    nodes = [{"node": "n1", "phase": "copying", "bytes": 2, "total_bytes": 5}, {"node": "n2", "phase": "rehearsing"}]
+    try:
+        for job, text in (({"nodes": nodes}, "n1 copying 40% · n2 rehearsing"), ({"phase": "upgrading", "outage_ms": 12000}, "about 12.0 s")):
+            status["groups"][0]["backup"] = {"listed": False, "ranges": [], "last": {}, "running": {"kind": "upgrade", "to": 17, **job}}
+            page.run("await page.route('**/v1/status', route => route.fulfill({ json: status }))", status=status)
+            page.wait(".upgrade p", text)
+    finally:
+        page.run("await page.unrouteAll({ behavior: 'wait' })")
+
+
 def test_lag_is_shown_in_the_unit_of_the_engine(page):
     assert page.run("""return page.evaluate(async () => {
         const { lagText } = await import('/ui/text.js');
