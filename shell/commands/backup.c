@@ -261,6 +261,7 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 		progress_clear(&w->progress);
 		shell_say("%s: %s; retrying", w->label, api_string(running, "error"));
 	}
+	buf_puts(&phase, "");
 	describe_progress(running, false, &phase);
 	if (progress_is_wanted(w->sh) && api_int(running, "total_bytes", 0) > 0)
 		progress_draw(&w->progress, (uint64_t)api_int(running, "bytes", 0),

@@ -316,3 +316,24 @@ def test_an_upgrade_needs_every_commit_and_only_reads_the_old_files(user, node):
         assert (answer.report.major == 17) == (not refusal)
         n.do(REVERT)
         assert files(n) == before
+
+
+@all_engines
+def test_replaced_data_with_files_on_other_disks_comes_back(user, node):
+    n = node(1)
+    repo = spread(user, n)
+    stage(repo, n)
+    try_copy(n)
+    promote(n, COPY)
+    assert "kept_position" not in repo.run("find_kept", kept_history=OLD, kept_epoch=99), "entries from before the switch have diverged"
+    assert "kept_position" not in repo.run("find_kept", kept_history=COPY), "its server is running"
+    n.do(STOP, mode=FAST)
+    before = files(n)
+    for history in COPY, OLD:  # the data directory, and a set-aside entry
+        repo.run("restore_kept", kept_history=history, copy_id=COPY + 2)
+        assert files(n) == before
+    n.do(INSTALL, history=COPY + 2)
+    promote(n, COPY + 2)
+    assert user.holds(n) == 2
+    if user.engine != "postgresql":
+        subprocess.run(["mariadb", "--no-defaults", "-S", n.dir + "/run/main/mysql.sock", "-e", "SELECT * FROM app.far"], check=True)

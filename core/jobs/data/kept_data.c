@@ -239,8 +239,8 @@ static void explain_failure(const struct repo_subject *s, struct err *e)
 	if (s->restore.kept.error.code != ERR_OK)
 		(void)err_set(e, cause.code, "%s; %s", s->restore.kept.error.text, cause.text);
 	else if (node != NODE_NONE)
-		(void)err_set(e, cause.code, "%.300s; to use the old data on %s%s, run `group restore %s %s --undo`", cause.text,
-		              name, is_complete(s, node) ? "" : ", which may lack its last commits", s->name, name);
+		(void)err_set(e, cause.code, "%.300s; to use the old data on %s%s, run `group restore %s %s --undo`",
+		              cause.text, name, is_complete(s, node) ? "" : ", which may lack its last commits", s->name, name);
 	else if (s->state.details.target->is_undo && s->restore.kept.history != 0)
 		(void)err_set(e, cause.code, "no online node has the old data; %s", cause.text);
 }

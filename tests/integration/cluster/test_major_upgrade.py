@@ -228,7 +228,7 @@ def test_an_upgrade_has_its_own_name():
         done = finish()
         events = lab.shell("n1", "cluster", "events").stdout.split("upgrade requested")[1]
         operations = lab.shell("n1", "group", "operations", "main").stdout
-        assert f"the upgrade is in progress on {roles['primary']}" in events and "upgrading" in operations
+        assert f"the upgrade is in progress on {roles['primary']}" in events and " upgrade " in operations
         assert not re.search("restor|unusable|being created|first primary", status + events + done.stdout + done.stderr)
         assert "restor" not in operations
 
