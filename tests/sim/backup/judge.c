@@ -60,6 +60,17 @@ static struct content find_end(struct content c, int64_t history)
 	return c;
 }
 
+/* Another worker has changed the manifests while this one made its list. The next list is judged. */
+static bool is_list_outdated(void)
+{
+	const struct repository *r = &repositories[worker->group];
+
+	for (const struct stored *s = r->all; s < r->all + r->count; s++)
+		if (s->kind != STORED_DATA && s->changed_by != worker->serial && s->changed_us >= worker->begun_us)
+			return true;
+	return false;
+}
+
 /* A step of the clock may make a time ambiguous. tests/unit/drivers/backup/test_backup_clock.c judges those results. */
 static void try_restore(struct backup_target *target, const char *label)
 {
@@ -79,7 +90,7 @@ static void try_restore(struct backup_target *target, const char *label)
 	if (answer->code == ERR_OK && target->has_time && !w->has_stepped_clock &&
 	    !database_is_at(w, judge.result, find_end(judge.result, target->history), target->time_ms))
 		fault = "the result is another state";
-	if (fault[0] != '\0')
+	if (fault[0] != '\0' && !is_list_outdated())
 		violate(w, "g%d lists %s as restorable, but %s", judge.group + 1, label, fault);
 	backup_answer_set(&answer, NULL);
 }

@@ -123,6 +123,12 @@ static enum restic_outcome check(const struct restic *r, bool reads_some, struct
 	return RESTIC_OK;
 }
 
+static void note_change(struct stored *s)
+{
+	s->changed_by = worker->serial;
+	s->changed_us = worker->w->q.now_us;
+}
+
 static void forget(const char *const *ids)
 {
 	bool had_proven = judge_has_proven_backup();
@@ -130,6 +136,7 @@ static void forget(const char *const *ids)
 	for (; *ids != NULL; ids++) {
 		LOG(worker->w, worker->node, "removes snapshot %s of g%d", *ids, worker->group + 1);
 		find_id(*ids)->is_removed = true;
+		note_change(find_id(*ids));
 		worker->w->counts[COUNT_EXPIRED] += find_id(*ids)->kind == STORED_DATA;
 	}
 	if (had_proven && !judge_has_proven_backup())
@@ -200,6 +207,7 @@ static void add(struct stored s, const char *tags)
 			buf_puts(&s.json, (char[]){*tags, '\0'});
 	}
 	buf_puts(&s.json, "\"]}");
+	note_change(&s);
 	own()->all[s.id - 1] = s;
 	if (worker->proven != 0)
 		own()->all[worker->proven - 1].is_proven = true;

@@ -20,6 +20,8 @@ struct stored {
 	uint32_t id;
 	enum { STORED_MANIFEST, STORED_LOGS, STORED_DATA } kind;
 	bool is_removed;
+	uint64_t changed_by; /* the serial of the worker that stored or removed it */
+	int64_t changed_us;
 	struct buf json;
 	struct content from, to;
 	uint64_t history;
