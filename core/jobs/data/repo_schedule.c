@@ -10,6 +10,8 @@
 
 #define RETRY_ROUNDS 20 /* log intervals after a failed base backup */
 #define YIELDS_MAX   3  /* of a sweep to urgent backups; to others it yields once */
+#define REPEATS_MAX  5  /* base backups in quick succession that are taken without a rest */
+#define REST_FACTOR  9  /* later ones take at most a tenth of the time */
 #define DAY_MS       86400000
 
 /* --- chores --- */
@@ -121,6 +123,21 @@ static bool is_retry_due(const struct repo_subject *s, const struct job_record *
 	return job_has_passed(last->ended_at, MIN(pause_ms, DAY_MS), repo_wall_ms(s));
 }
 
+/* An application may keep making changes that cannot be replayed. Its server must not be copied without a break. */
+static bool has_rested(const struct repo_subject *s)
+{
+	const struct job_record *last = &s->state.last[REPO_BACKUP].record;
+	int64_t rest_ms = MAX(REST_FACTOR * (last->ended_at - last->started_at), 1);
+
+	return is_retry_due(s, last) && job_has_passed(last->ended_at, MIN(rest_ms, DAY_MS), repo_wall_ms(s));
+}
+
+static void forget_repeats(struct repo_subject *s)
+{
+	if (repo_logs_range(s) == NULL || repo_summary(s)->is_damaged || (!repo_summary(s)->needs_base && has_rested(s)))
+		s->backup.repeats = 0;
+}
+
 static bool is_backup_due(const struct repo_subject *s)
 {
 	const struct job_record *last = &s->state.last[REPO_BACKUP].record;
@@ -140,7 +157,9 @@ static bool is_backup_due(const struct repo_subject *s)
 		return true;
 	if (s->is_store && s->context->store->has_changed(s))
 		return true;
-	if (!repo_logs_is_initialized(s) || (!s->is_store && repo_summary(s)->needs_base))
+	if (!repo_logs_is_initialized(s))
+		return true;
+	if (!s->is_store && repo_summary(s)->needs_base && (s->backup.repeats < REPEATS_MAX || has_rested(s)))
 		return true;
 	return job_is_due(last, s->context->settings.interval_ms, repo_wall_ms(s));
 }
@@ -220,6 +239,8 @@ static void follow_schedule(struct repo_subject *s)
 	}
 	if (!repo_is_on(s->context) || !repo_logs_is_serving(s))
 		return;
+	if (!s->is_store)
+		forget_repeats(s);
 	if (is_sweep_due(s) && !must_sweep_yield(s) && !is_drill_urgent(s)) {
 		job_start(&s->chore, &sweep_chore, 0, true, s->context->time);
 		return;
@@ -233,6 +254,8 @@ static void follow_schedule(struct repo_subject *s)
 		return;
 	if (s->expiry.is_sweep_due && details.kind == REPO_BACKUP)
 		s->expiry.yields++;
+	if (repo_summary(s)->needs_base && details.kind == REPO_BACKUP)
+		s->backup.repeats++;
 	repo_jobs_add(s, &details, NODE_NONE, true);
 }
 

@@ -67,6 +67,7 @@ struct repo_backup {
 	enum { REPAIR_NONE, REPAIR_CHECK, REPAIR_SPOILT } repair; /* what a failed attempt calls for */
 	int64_t last_ms;                                          /* when the last one began that has succeeded or failed */
 	int64_t flush_ms;                                         /* when a stop last waited for it */
+	unsigned repeats; /* how many in a row the logs have soon made necessary again */
 };
 
 struct repo_drill {

@@ -476,10 +476,31 @@ static void frequent_backups_do_not_keep_old_ones_from_being_removed(void **stat
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
+static void logs_that_keep_needing_a_base_do_not_cause_endless_backups(void **state)
+{
+	(void)state;
+	w.started[BACKUP_OP_BASE] = 0;
+	for (int i = 0; i < 18; i++) {
+		w.summary.needs_base = true;
+		run(5000);
+	}
+	assert_int_equal(w.started[BACKUP_OP_BASE], 5);
+	assert_problem("new writes cannot be restored until a base backup has finished");
+	run(5 * MINUTE_MS);
+	assert_int_equal(w.started[BACKUP_OP_BASE], 6);
+	assert_problem("");
+	for (int i = 0; i < 2; i++) {
+		w.summary.needs_base = true;
+		run(10000);
+	}
+	assert_int_equal(w.started[BACKUP_OP_BASE], 8);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        TEST(a_switching_restore_keeps_the_released_keys),
+	        TEST(logs_that_keep_needing_a_base_do_not_cause_endless_backups),
 	        TEST(a_row_of_release_0_2_is_completed),
 	        TEST(an_invalid_job_is_not_continued),
 	        TEST(the_next_controller_adopts_the_copy),
