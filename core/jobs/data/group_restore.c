@@ -1,7 +1,7 @@
 #include "core/jobs/data/group_restore.h"
 
 #include "core/base/clock.h"
-#include "core/jobs/data/kept_data.h"
+#include "core/jobs/data/replaced.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
 #include "core/jobs/data/repo_ticket.h"
@@ -43,9 +43,9 @@ static int find_history(const struct repo_subject *s, int64_t at, int64_t *ret, 
 
 static int check_without_backups(const struct repo_subject *s, const struct backup_target *target, struct err *e)
 {
-	if (kept_data_of(s, target) != NULL)
+	if (replaced_of(s, target) != NULL)
 		return ERR_OK;
-	if (kept_data_of(s, &(struct backup_target){.is_undo = true}) != NULL)
+	if (replaced_of(s, &(struct backup_target){.is_undo = true}) != NULL)
 		return err_set(e, ERR_REFUSED, "backups are not set up, so only --undo is possible");
 	return err_set(e, ERR_REFUSED, "backups are not set up: run `mha-shell backup init REPOSITORY`");
 }
@@ -140,7 +140,7 @@ static int resolve(struct repo_subject *s, const struct repo_subject *source, st
 	}
 	ret->has_history = ret->has_time;
 	if (ret->is_undo)
-		*ret = end_of_history(kept_data_undo_history(source));
+		*ret = end_of_history(replaced_undo_history(source));
 	return ERR_OK;
 }
 
@@ -179,7 +179,7 @@ static enum step_outcome choose_source(void *owner, struct err *e)
 	struct restore_job *r = &s->state.restore;
 
 	if (s->state.job.is_first_call || r->copy == 0) {
-		r->node = kept_data_choose(s);
+		r->node = replaced_choose(s);
 		r->origin = r->node != NODE_NONE ? COPY_KEPT : COPY_RESTORED;
 		s->state.details.kept_on[0] = '\0';
 	}
@@ -191,7 +191,7 @@ static enum step_outcome ship(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
-	if (!kept_data_needs_repository(s) && !(repo_is_on(s->context) && repo_logs_is_serving(s)))
+	if (!replaced_needs_repository(s) && !(repo_is_on(s->context) && repo_logs_is_serving(s)))
 		return STEP_DONE;
 	return repo_steps_try_to_ship(s, e);
 }
@@ -201,10 +201,10 @@ static enum step_outcome list(void *owner, struct err *e)
 	struct repo_subject *s = owner;
 	enum step_outcome outcome = STEP_DONE;
 
-	if (s->run.task != NULL || kept_data_needs_repository(s))
+	if (s->run.task != NULL || replaced_needs_repository(s))
 		outcome = repo_steps_list(s, e);
 	/* Only the listing shows whether kept data is the latest state. */
-	return outcome == STEP_FAILED && s->state.details.target->is_undo ? kept_data_fall_back(s, e) : outcome;
+	return outcome == STEP_FAILED && s->state.details.target->is_undo ? replaced_fall_back(s, e) : outcome;
 }
 
 /* An undo skips data that never served, and the result of a restore that this one only repeats. */
@@ -241,7 +241,7 @@ static enum step_outcome salvage_logs(void *owner, struct err *e)
 	if (source->shipping.salvage != 0 && g != NULL && source->shipping.error.code == ERR_OK)
 		s->restore.has_all_logs |= has_last_logs(g, __builtin_ctz(source->shipping.salvage));
 	source->shipping.salvage = 0;
-	if (g == NULL || nodes == 0 || !group_has_served(g) || repo_logs_can_answer(source) || !kept_data_needs_repository(s))
+	if (g == NULL || nodes == 0 || !group_has_served(g) || repo_logs_can_answer(source) || !replaced_needs_repository(s))
 		return STEP_DONE;
 	if ((nodes & node_bit(g->primary)) != 0)
 		nodes = node_bit(g->primary);
@@ -277,7 +277,7 @@ static enum step_outcome follow_staging(struct repo_subject *s, struct err *e)
 	    (answer->has_no_space || answer->has_no_programs) &&
 	    restore_job_pass_over(&s->state.restore, s->context->view, repo_now_ms(s)))
 		return STEP_RETRY;
-	return kept_data_conclude(s, outcome, e);
+	return replaced_conclude(s, outcome, e);
 }
 
 static enum step_outcome stage(void *owner, struct err *e)
@@ -293,21 +293,21 @@ static enum step_outcome stage(void *owner, struct err *e)
 		return follow_staging(s, e);
 	if (job_is_running(&source->chore))
 		job_end(&source->chore, JOB_CANCELLED, "", s->context->time);
-	if (kept_data_choose(s) != (is_kept ? s->state.restore.node : NODE_NONE)) {
+	if (replaced_choose(s) != (is_kept ? s->state.restore.node : NODE_NONE)) {
 		(void)err_set(e, ERR_REFUSED, "a node went offline or came back");
 		return STEP_RETRY;
 	}
 	if (is_kept)
 		target = end_of_history(s->restore.kept.history);
 	else if (resolve(s, source, &target, e) != ERR_OK)
-		return kept_data_fall_back(s, e);
+		return replaced_fall_back(s, e);
 	if (s->state.details.target->base != NULL)
 		target.base = s->state.details.target->base;
 	s->restore.staged_position = position_hash(s);
 	s->restore.is_without_primary = !repo_logs_is_serving(s);
 	s->state.staged_undo = next_undo(s, g, &target);
 	backup_target_set(&s->state.staged_target, source == s ? &target : NULL);
-	order = is_kept ? kept_data_order(s) : repo_steps_order(s, BACKUP_OP_RESTORE);
+	order = is_kept ? replaced_order(s) : repo_steps_order(s, BACKUP_OP_RESTORE);
 	backup_target_set(&order->target, &target);
 	order->copy_id = s->state.restore.copy;
 	order->is_copy = source != s || group_awaits_restore(g);
@@ -315,7 +315,7 @@ static enum step_outcome stage(void *owner, struct err *e)
 		repo_steps_warn(s, "backups are off, so commits since they stopped are only in the data that was set aside");
 	if (repo_is_on(s->context) && source == s && has_last_logs(g, s->state.restore.node))
 		backup_cursor_set(&order->cursor, repo_summary(s)->cursor);
-	else if (source == s && group_has_served(g) && s->context->schema < KEPT_DATA_SCHEMA)
+	else if (source == s && group_has_served(g) && s->context->schema < REPLACED_SCHEMA)
 		repo_steps_warn(s, "--undo is not possible, because the repository will lack the last commits of the replaced "
 		                   "data");
 	repo_steps_start(s, order, node_bit(s->state.restore.node));
@@ -350,7 +350,7 @@ enum step_outcome group_restore_switch(void *owner, struct err *e)
 
 	if (state->restore.is_switched && !state->details.is_switched) {
 		state->details.is_switched = true;
-		kept_data_record(s);
+		replaced_record(s);
 		state->undo = state->staged_undo;
 		backup_target_set(&state->origin, state->staged_target);
 		state->origin_at = repo_wall_ms(s);
@@ -378,7 +378,7 @@ const struct job_step group_restore_steps[] = {
         {await_upgrade, "waiting", 0, 0},
         {repo_steps_await_quiet, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
         {copy_config, "preparing", REPO_WAIT_MS, 0},
-        {kept_data_find, "preparing", REPO_WAIT_MS, STEP_OPTIONAL},
+        {replaced_find, "preparing", REPO_WAIT_MS, STEP_OPTIONAL},
         {ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
         {salvage_logs, "shipping", 0, 0},
         {list, "listing", 0, 0},

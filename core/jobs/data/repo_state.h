@@ -48,7 +48,7 @@ struct repo_worker {
 	uint64_t epoch, staged_position; /* of struct repo_attempt and struct repo_restore */
 };
 
-/* Data that a restore or an upgrade has replaced, and that nodes may still have (kept_data.h). */
+/* Data that a restore or an upgrade has replaced, and that nodes may still have (replaced.h). */
 struct replaced_data {
 	int64_t history;
 	struct data_end end;

@@ -78,7 +78,7 @@ struct repo_drill {
 	unsigned failures; /* in a row, with those of new backups */
 };
 
-/* kept_data.c: what the nodes have of the replaced data that a restore may return to. */
+/* replaced.c: what the nodes have of the replaced data that a restore may return to. */
 struct repo_kept {
 	int64_t history;
 	node_set holders;

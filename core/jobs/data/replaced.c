@@ -1,4 +1,4 @@
-#include "core/jobs/data/kept_data.h"
+#include "core/jobs/data/replaced.h"
 
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
@@ -7,12 +7,12 @@
 
 #define REPORT_MS 3000 /* for a node that a new controller has not heard yet */
 
-void kept_data_record(struct repo_subject *s)
+void replaced_record(struct repo_subject *s)
 {
 	const struct group_record *g = repo_group(s);
 	struct repo_state *state = &s->state;
 
-	if (state->staged_undo == state->undo || s->context->schema < KEPT_DATA_SCHEMA)
+	if (state->staged_undo == state->undo || s->context->schema < REPLACED_SCHEMA)
 		return;
 	state->replaced_before = state->replaced;
 	state->replaced = (struct replaced_data){state->staged_undo, g->replaced, state->details.kind == REPO_UPGRADE};
@@ -29,7 +29,7 @@ static const struct replaced_data *find_record(const struct repo_subject *s, int
 	return r->history == history && r->end.epoch != 0 ? r : NULL;
 }
 
-int64_t kept_data_undo_history(const struct repo_subject *s)
+int64_t replaced_undo_history(const struct repo_subject *s)
 {
 	const struct backup_target *origin = s->state.origin;
 	const struct group_record *g = repo_group(s);
@@ -50,7 +50,7 @@ static const struct replaced_data *find_candidate(const struct repo_subject *s, 
 	if (target->base != NULL || repo_group(s) == NULL)
 		return NULL;
 	if (target->is_undo)
-		return find_record(s, kept_data_undo_history(s));
+		return find_record(s, replaced_undo_history(s));
 	if (!backup_target_is_latest(target) || repo_logs_range(s) != NULL)
 		return NULL;
 	if (origin != NULL)
@@ -72,7 +72,7 @@ static bool is_present_data_online(const struct repo_subject *s)
 	return false;
 }
 
-const struct replaced_data *kept_data_of(const struct repo_subject *s, const struct backup_target *target)
+const struct replaced_data *replaced_of(const struct repo_subject *s, const struct backup_target *target)
 {
 	const struct replaced_data *r = find_candidate(s, target);
 
@@ -98,7 +98,7 @@ static struct log_position end_of(const struct backup_answer *answer)
 }
 
 /* It does not wait for the primary to count as lost, because that may happen during a later step. */
-enum step_outcome kept_data_find(void *owner, struct err *e)
+enum step_outcome replaced_find(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 	struct repo_kept *k = &s->restore.kept;
@@ -171,7 +171,7 @@ static bool is_better(const struct repo_subject *s, int node, int other)
 
 static int find_best(const struct repo_subject *s, node_set among)
 {
-	const struct replaced_data *r = kept_data_of(s, s->state.details.target);
+	const struct replaced_data *r = replaced_of(s, s->state.details.target);
 	const struct repo_kept *k = &s->restore.kept;
 	int best = NODE_NONE;
 
@@ -183,7 +183,7 @@ static int find_best(const struct repo_subject *s, node_set among)
 	return best;
 }
 
-int kept_data_choose(const struct repo_subject *s)
+int replaced_choose(const struct repo_subject *s)
 {
 	const struct repo_kept *k = &s->restore.kept;
 	int node = find_best(s, restore_job_permitted_nodes(&s->state.restore, s->context->view, repo_now_ms(s)));
@@ -200,9 +200,9 @@ int kept_data_choose(const struct repo_subject *s)
 	return (k->with_shipped_logs & node_bit(node)) != 0 ? node : NODE_NONE;
 }
 
-bool kept_data_needs_repository(const struct repo_subject *s)
+bool replaced_needs_repository(const struct repo_subject *s)
 {
-	int node = kept_data_choose(s);
+	int node = replaced_choose(s);
 
 	if (s->context->settings.mode == REPO_NOT_SET_UP)
 		return false;
@@ -213,7 +213,7 @@ bool kept_data_needs_repository(const struct repo_subject *s)
 
 /* --- staging --- */
 
-struct backup_order *kept_data_order(struct repo_subject *s)
+struct backup_order *replaced_order(struct repo_subject *s)
 {
 	return make_order(s, BACKUP_OP_RESTORE_KEPT);
 }
@@ -245,16 +245,16 @@ static void explain_failure(const struct repo_subject *s, struct err *e)
 		(void)err_set(e, cause.code, "no online node has the old data; %s", cause.text);
 }
 
-enum step_outcome kept_data_fall_back(struct repo_subject *s, struct err *e)
+enum step_outcome replaced_fall_back(struct repo_subject *s, struct err *e)
 {
 	s->restore.kept.has_repository_failed = true;
-	if (kept_data_choose(s) != NODE_NONE)
+	if (replaced_choose(s) != NODE_NONE)
 		return STEP_RETRY;
 	explain_failure(s, e);
 	return STEP_FAILED;
 }
 
-enum step_outcome kept_data_conclude(struct repo_subject *s, enum step_outcome outcome, struct err *e)
+enum step_outcome replaced_conclude(struct repo_subject *s, enum step_outcome outcome, struct err *e)
 {
 	struct repo_kept *k = &s->restore.kept;
 	bool is_kept = s->state.restore.origin == COPY_KEPT;
@@ -271,7 +271,7 @@ enum step_outcome kept_data_conclude(struct repo_subject *s, enum step_outcome o
 	if (outcome != STEP_FAILED)
 		return outcome;
 	if (!is_kept)
-		return kept_data_fall_back(s, e);
+		return replaced_fall_back(s, e);
 	if (k->failed == 0)
 		k->error = *e;
 	k->failed |= node_bit(node);
