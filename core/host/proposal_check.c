@@ -28,9 +28,9 @@ struct check {
 	json_t *frame; /* owned */
 	json_int_t id;
 	bool runs_group;
-	bool has_asked;   /* mha-vipd */
-	unsigned pending; /* replies from mha-vipd */
-	struct err e;     /* the first refusal */
+	bool has_asked;            /* mha-vipd */
+	unsigned pending;          /* replies from mha-vipd */
+	struct err e;              /* the first refusal */
 	uint16_t port, other_port; /* of the group, and the one to try instead if this host cannot use it; 0: none */
 };
 

@@ -15,7 +15,6 @@
 
 #include <jansson.h>
 
-
 void task_relay_frame(int node, const char *type, const json_t *frame);
 /* Frames to or from this node may have been lost, so the workers that talk to it are ended. */
 void task_relay_link_down(int node);
