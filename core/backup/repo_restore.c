@@ -17,13 +17,14 @@ int repo_restore_check(const struct repo_subject *source, const json_t *target, 
 	return rc;
 }
 
-void repo_restore_put_new(struct buf *sql, const char *group, const json_t *restore)
+void repo_restore_put_new(struct buf *sql, const char *group, const json_t *restore, int node)
 {
 	struct repo_state state = {0};
 
 	repo_state_read(this_node->config, NULL, &state, NULL);
 	state.id = 1;
 	state.job.record = (struct job_record){.id = 1, .started_at = clock_wall_ms(), .result = JOB_RUNNING};
+	state.restore.wanted_node = node;
 	state.details.kind = REPO_RESTORE;
 	state.details.target = backup_target_read(json_object_get(restore, "target"), NULL);
 	str_copy(state.details.source, sizeof state.details.source, object_text(restore, "source"));

@@ -1,4 +1,4 @@
-"""The port of a group that `group restore --as` creates."""
+"""The port and the node of a group that `group restore --as` creates."""
 
 import contextlib
 import subprocess
@@ -22,11 +22,12 @@ def listening(group, host, ports):
 @scenario(layouts=("arbiter",), empty={("mariadb", "mysql", *SIMULATED): "no driver is involved"}, spoils=True)
 def test_a_copy_gets_a_port_that_every_host_permits_and_has_free(group):
     """The lab's vip.allow has the group's port, and 5440 to 5449."""
-    command = ("group", "restore", "main", "--latest", "--as", "other")
+    command = ("group", "restore", "main", "n2", "--latest", "--as", "other")
     init(group)
     refused(group, "port 5434 is not listed", *command, "--port", "5434")
     with listening(group, "n2", range(5440, 5450)):
         refused(group, "port 54", *command)
     with listening(group, "n2", [5440, 5442]), listening(group, "n1", [5441]):
         shell(group, "-y", *command)
-    assert {i["port"] for g in group.status()["groups"] if g["name"] == "other" for i in g["instances"]} == {5443}
+    copy, = (g for g in group.status()["groups"] if g["name"] == "other")
+    assert copy["primary"] == "n2" and {i["port"] for i in copy["instances"]} == {5443}

@@ -183,7 +183,7 @@ static void accepted(struct http_request *r, const json_t *proposal, node_set ru
 			sql_add(&b, "INSERT OR IGNORE INTO db_instance (group_name, node) VALUES (?, ?);", name,
 			        node_name(node));
 	if (restore != NULL)
-		repo_restore_put_new(&b, name, restore);
+		repo_restore_put_new(&b, name, restore, codec_node(this_node->config, object_text(proposal, "wanted_node")));
 	catalog_change_put_vips(&b, proposal);
 	commit(r, &b, name, first);
 }
@@ -330,6 +330,7 @@ static void propose(struct http_request *r, const char *name, const json_t *body
 	       *proposal = json_pack("{s:o,s:O,s:s,s:o}", "group", group, "adopt", group, "owner", owner, "vips", vips);
 	struct err e = ERR_INIT;
 
+	json_object_set(proposal, "wanted_node", json_object_get(body, "node"));
 	json_object_set(proposal, "force", json_object_get(body, "force"));
 	json_object_set(proposal, "restore", json_object_get(body, "restore"));
 	if (take_restore(group, json_object_get(body, "restore"), &e) == ERR_OK && take_group(group, body, &e) == ERR_OK &&
