@@ -1308,7 +1308,7 @@ components:
               history: {type: integer}
               from: {type: integer}
               to: {type: integer}
-              obstacle: {type: string, description: present if each of its base backups has one}
+              obstacle: {type: string, description: present if any of its base backups has one}
         backups: {type: array, items: {$ref: "#/components/schemas/BaseBackup"}}
         refuted: {type: array, description: backups that are not restorable, items: {$ref: "#/components/schemas/BaseBackup"}}
         running: {$ref: "#/components/schemas/BackupJob"}

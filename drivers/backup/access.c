@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 static int check_directory(const char *dir, struct err *e)
@@ -81,24 +82,28 @@ static struct backup_lack *add_lack(struct backup_answer *answer, unsigned versi
 	return lack;
 }
 
-/* The newest base is usually the largest, so that one check answers for all. */
+/* The newest base is usually the largest, so that one check answers for all. Its logs make it as large as the present data. */
 static void find_lacks(struct operation *op, const struct backup_summary *summary)
 {
 	const struct backup_entry *passed = NULL;
+	struct capacity disks;
 
+	capacity_init(&disks, op->ctx);
 	for (size_t i = summary->backup_count; i-- > 0;) {
 		const struct backup_entry *base = &summary->backups[i];
+		int64_t bytes = i + 1 == summary->backup_count ? MAX(base->bytes, (int64_t)disks.table_bytes) : base->bytes;
 		struct err e = ERR_INIT;
 
 		if (passed != NULL && passed->version == base->version && passed->bytes >= base->bytes)
 			continue;
 		if (backup_answer_lack(op->answer, base) != NULL)
 			continue;
-		if (restore_check_node(op, base->bytes, base->version, &e) == ERR_OK)
+		if (restore_check_node(op, &disks, bytes, base->version, &e) == ERR_OK)
 			passed = base;
 		else
 			add_lack(op->answer, base->version, e.text)->bytes = base->bytes;
 	}
+	capacity_done(&disks);
 }
 
 int access_check(struct operation *op, struct err *e)

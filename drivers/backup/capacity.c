@@ -5,28 +5,75 @@
 #include "drivers/host/space.h"
 #include "drivers/host/tree.h"
 
+#include <fnmatch.h>
 #include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 
-#define ATTEMPTS 3 /* a walk fails if a file is removed meanwhile */
+struct capacity_disk {
+	uint64_t device, table_bytes;
+	char dir[PATH_MAX];
+};
 
-/* As tree_measure; 0 if that fails. */
-static uint64_t measure(const char *dir, const char *target)
+static struct capacity_disk *find_disk(struct capacity *c, const struct tree_entry *file)
 {
-	uint64_t bytes;
+	struct capacity_disk *d;
 
-	for (int i = 0; i < ATTEMPTS; i++)
-		if (tree_measure(&(struct tree){dir, NULL}, target, &bytes, NULL) == ERR_OK)
-			return bytes;
-	return 0;
+	for (size_t i = 0; i < c->disk_count; i++)
+		if (c->disks[i].device == file->device)
+			return &c->disks[i];
+	c->disks = mem_resize(c->disks, ++c->disk_count * sizeof *d);
+	d = &c->disks[c->disk_count - 1];
+	*d = (struct capacity_disk){.device = file->device};
+	if (realpath(file->path, d->dir) == NULL)
+		str_copy(d->dir, sizeof d->dir, file->path);
+	(void)dirname(d->dir);
+	return d;
 }
 
-static bool is_same_disk(const char *dir, const char *other)
+static int add_file(const struct tree_entry *entry, void *capacity, struct err *e)
 {
-	struct stat a, b;
+	struct capacity *c = capacity;
 
-	return stat(dir, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev;
+	(void)e;
+	if (entry->is_dir)
+		return ERR_OK;
+	if (!entry->can_link)
+		c->moved_bytes += entry->bytes;
+	if (fnmatch(c->ctx->driver->backup->table_files, strrchr(entry->path, '/') + 1, FNM_EXTMATCH) != 0)
+		return ERR_OK;
+	c->table_bytes += entry->bytes;
+	if (!entry->can_link)
+		find_disk(c, entry)->table_bytes += entry->bytes;
+	return ERR_OK;
+}
+
+void capacity_init(struct capacity *c, const struct driver_ctx *ctx)
+{
+	const struct backup_steps *steps = ctx->driver->backup;
+	struct tree_visitor v = {.visit = add_file, .arg = c, .may_vanish = true};
+	char dir[PATH_MAX];
+
+	*c = (struct capacity){.ctx = ctx};
+	if (set_aside_work_dir(ctx, OPERATION_RESTORE, dir, sizeof dir, NULL) != ERR_OK)
+		return;
+	v.target = dirname(dir);
+	(void)!tree_visit(&(struct tree){ctx->inst->data_dir, steps->linked_dirs}, &v, NULL);
+	if (steps->visit_outside != NULL)
+		(void)!steps->visit_outside(ctx, &v, NULL);
+}
+
+void capacity_done(struct capacity *c)
+{
+	free(c->disks);
+}
+
+static int add_size(const struct tree_entry *entry, void *bytes, struct err *e)
+{
+	(void)e;
+	*(uint64_t *)bytes += entry->bytes;
+	return ERR_OK;
 }
 
 /* These copies would be gone before a restore begins. */
@@ -35,30 +82,29 @@ static uint64_t temporary_bytes(const struct driver_ctx *ctx)
 	static const char *const purposes[] = {"base", "drill", OPERATION_RESTORE, "restored"};
 	char dir[PATH_MAX];
 	uint64_t bytes = 0;
+	const struct tree_visitor v = {.visit = add_size, .arg = &bytes, .may_vanish = true};
 
 	for (size_t i = 0; i < sizeof purposes / sizeof purposes[0]; i++)
 		if (set_aside_work_dir(ctx, purposes[i], dir, sizeof dir, NULL) == ERR_OK)
-			bytes += measure(dir, NULL);
+			(void)!tree_visit(&(struct tree){dir, NULL}, &v, NULL);
 	return bytes;
 }
 
-/* If set_aside_dir is on another disk, the copy and the present data change places, and for a while each disk has both. */
-int capacity_check(const struct driver_ctx *ctx, uint64_t bytes, struct err *e)
+/* Files on other disks change places with their copies in set_aside_dir, and for a while each disk has both. */
+int capacity_check(const struct capacity *c, uint64_t bytes, struct err *e)
 {
-	const char *data_dir = ctx->inst->data_dir, *root;
-	uint64_t moved, needed;
+	uint64_t needed = bytes + c->moved_bytes;
 	char dir[PATH_MAX];
-	int rc = set_aside_work_dir(ctx, OPERATION_RESTORE, dir, sizeof dir, e);
+	const char *root;
+	int rc = set_aside_work_dir(c->ctx, OPERATION_RESTORE, dir, sizeof dir, e);
 
+	for (size_t i = 0; rc == ERR_OK && i < c->disk_count; i++)
+		rc = space_require(c->disks[i].dir, MIN(bytes, c->disks[i].table_bytes), e);
 	if (rc != ERR_OK)
 		return rc;
 	root = dirname(dir);
-	moved = is_same_disk(data_dir, root) ? 0 : measure(data_dir, root);
-	if (moved > 0 && space_require(data_dir, MIN(bytes, moved), e) != ERR_OK)
-		return ERR_REFUSED;
-	needed = bytes + moved;
 	if (space_spare_bytes(root) < needed) {
-		uint64_t freed = temporary_bytes(ctx);
+		uint64_t freed = temporary_bytes(c->ctx);
 
 		needed -= MIN(needed, freed);
 	}

@@ -4,7 +4,6 @@
 #include "core/base/log.h"
 #include "core/base/tool.h"
 #include "drivers/backup/audit.h"
-#include "drivers/backup/capacity.h"
 #include "drivers/backup/contents/plan.h"
 #include "drivers/backup/fetch.h"
 #include "drivers/backup/install.h"
@@ -72,13 +71,13 @@ static int require_programs(struct operation *op, unsigned version, struct err *
 	return e->code = ERR_REFUSED;
 }
 
-int restore_check_node(struct operation *op, int64_t bytes, unsigned version, struct err *e)
+int restore_check_node(struct operation *op, const struct capacity *disks, int64_t bytes, unsigned version, struct err *e)
 {
 	int rc = require_programs(op, version, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	rc = capacity_check(op->ctx, (uint64_t)bytes + REPLAY_BYTES, e);
+	rc = capacity_check(disks, (uint64_t)bytes + REPLAY_BYTES, e);
 	op->answer->has_no_space |= rc != ERR_OK;
 	return rc;
 }
@@ -283,6 +282,17 @@ int restore_discard(struct operation *op, struct err *e)
 	return staged_discard(op->ctx, e);
 }
 
+/* A tablespace or the present data may be what did not fit, and then another node may succeed. */
+static void note_lack_of_space(struct operation *op)
+{
+	struct capacity disks;
+
+	capacity_init(&disks, op->ctx);
+	if (disks.moved_bytes > 0 && capacity_check(&disks, disks.table_bytes + REPLAY_BYTES, NULL) != ERR_OK)
+		op->answer->has_no_space = true;
+	capacity_done(&disks);
+}
+
 int restore_stage(struct operation *op, struct err *e)
 {
 	struct backup_recovery r = {.is_copy = op->order->is_copy};
@@ -297,6 +307,8 @@ int restore_stage(struct operation *op, struct err *e)
 		rc = recover(op, &r, e);
 	if (rc == ERR_OK)
 		rc = install_check_space(op, r.data_dir, e);
+	if (rc != ERR_OK && op->answer->backup[0] != '\0')
+		note_lack_of_space(op);
 	if (rc == ERR_OK)
 		rc = tail_prepare(op, e);
 	if (rc != ERR_OK)

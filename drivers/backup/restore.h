@@ -2,6 +2,7 @@
 #ifndef DRIVERS_BACKUP_RESTORE_H
 #define DRIVERS_BACKUP_RESTORE_H
 
+#include "drivers/backup/capacity.h"
 #include "drivers/backup/operation.h"
 
 operation_fn restore_stage, restore_discard, restore_drill, restore_store;
@@ -11,6 +12,7 @@ operation_fn restore_drill_store;
 
 /* Fails if this node lacks the programs or the space to restore a base of this size and version (0: unknown), and says which in
  * the answer. Does not use the repository. */
-int restore_check_node(struct operation *op, int64_t bytes, unsigned version, struct err *e) MUST_USE;
+int restore_check_node(struct operation *op, const struct capacity *disks, int64_t bytes, unsigned version,
+                       struct err *e) MUST_USE;
 
 #endif

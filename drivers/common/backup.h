@@ -10,6 +10,7 @@
 #include "drivers/common/crossing.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/tar_stream.h"
+#include "drivers/host/tree.h"
 
 #include <jansson.h>
 #include <limits.h>
@@ -165,6 +166,9 @@ struct backup_steps {
 	/* Find the end of k->dir's log, without changing any file. */
 	int (*read_kept)(struct driver_ctx *ctx, struct backup_kept *k, struct err *e);
 	const char *const *linked_dirs; /* the links in a data directory that a copy must follow (struct tree); may be NULL */
+	const char *table_files;        /* an extended fnmatch pattern of their names, by which the database is measured */
+	/* Visit the server's logs in other directories, to which no link leads. May be NULL. */
+	int (*visit_outside)(const struct driver_ctx *ctx, const struct tree_visitor *v, struct err *e);
 	/* Replace the data by the recovered copy at <data_dir>/SWAP_NEW, ready for `create`. */
 	int (*install)(struct driver_ctx *ctx, const char *copy, struct err *e);
 

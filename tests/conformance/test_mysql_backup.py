@@ -435,6 +435,21 @@ def spare_space(n, megabytes):
         subprocess.run(["umount", "-l", path], check=True)
 
 
+@both
+def test_binary_logs_on_another_disk_need_space_to_be_set_aside(user, node):
+    def lacks_space_with(name):
+        with open(logs / name, "wb") as sparse:
+            sparse.truncate(2 << 30)
+        return repo.run("access", summary=repo.summary).get("lacks")
+
+    n = node(1)
+    logs = make_dir(n, "logs")
+    repo = backed_up(n.start_with("log_bin=%s/bin" % logs))
+    with spare_space(n, 1000):
+        assert not lacks_space_with("another.000000")
+        assert lacks_space_with("bin.000000")
+
+
 def is_checked_in_stream(repo, n):
     with spare_space(n, 5):
         assert "error" in repo.ask("drill")

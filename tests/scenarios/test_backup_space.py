@@ -2,6 +2,7 @@
 
 import pathlib
 
+from backup_worker import Repository
 from backups import WAIT_S, in_mounts, init, listing, refused, start_job, wait_job
 from lab import wait_for
 from scenario import ENGINES, scenario
@@ -43,3 +44,23 @@ def test_a_lack_of_space_is_reported_until_any_node_can_restore(group):
     job = start_job(group, "group", "restore", "main", "--backup", backup["name"])
     assert wait_job(group, "restore", job)["result"] == "ok"
     assert group.admin_sql(replica, "SELECT v FROM lost WHERE NOT pg_is_in_recovery()") == "1"
+
+
+@scenario(layouts=["single"], empty={ENGINES[1:]: "uses a tablespace of PostgreSQL"}, spoils=True)
+def test_growth_and_the_disk_of_a_tablespace_count(group):
+    def lacks():
+        return str(repo.run("access", summary=repo.ship()).get("lacks") or "")
+
+    host, repo = group.first, Repository(group)
+    space = repo.dir / "space"
+    in_mounts(group, host, "mount", "--mkdir", "-ttmpfs", "-osize=170m,mode=700,uid=" + repo.user, "space", space)
+    group.admin_sql(host, "CREATE TABLESPACE s LOCATION '%s'; CREATE TABLE big (v text) WITH (fillfactor = 10) TABLESPACE s" % space)
+    repo.back_up()
+    assert not lacks()
+    group.admin_sql(host, "INSERT INTO big SELECT repeat('x', 500) FROM generate_series(1, 12800)")  # 100 MB
+    in_mounts(group, host, "mount", "-oremount,size=300m", space)  # enough for a copy of the base
+    assert str(space) in lacks()
+    assert repo.ask("restore", target={}, copy_id=2)["no_space"]
+    in_mounts(group, host, "mount", "-oremount,size=340m", space)
+    assert not lacks()
+    repo.run("restore", target={}, copy_id=2)

@@ -148,16 +148,12 @@ int repo_access_check_base(const struct repo_subject *s, const struct backup_ent
 
 int repo_access_check_range(const struct repo_subject *s, const struct backup_range *range, struct err *e)
 {
-	int rc = ERR_OK;
-
-	for (size_t i = 0; i < repo_summary(s)->backup_count; i++) {
+	for (size_t i = repo_summary(s)->backup_count; i-- > 0;) {
 		const struct backup_entry *base = &s->summary->backups[i];
 
-		if (base->history != range->history || base->at_ms < range->from_ms || base->at_ms > range->to_ms)
-			continue;
-		rc = repo_access_check_base(s, base, e);
-		if (rc == ERR_OK)
-			break;
+		if (base->history == range->history && base->at_ms >= range->from_ms && base->at_ms <= range->to_ms &&
+		    repo_access_check_base(s, base, e) != ERR_OK)
+			return ERR_REFUSED;
 	}
-	return rc;
+	return ERR_OK;
 }

@@ -17,7 +17,7 @@ void repo_access_problem(const struct repo_subject *s, struct buf *ret);
 node_set repo_access_able_nodes(const struct repo_subject *s, const struct backup_entry *base);
 /* ERR_REFUSED if no online node can restore the base, and one lacks space or programs for it. */
 int repo_access_check_base(const struct repo_subject *s, const struct backup_entry *base, struct err *e) MUST_USE;
-/* The same for all the bases in a range. */
+/* The same if that holds for any base in the range: an earlier, smaller one would grow to its size. */
 int repo_access_check_range(const struct repo_subject *s, const struct backup_range *range, struct err *e) MUST_USE;
 /* Ends the node's check, and forgets its result. */
 void repo_access_reset(struct repo_access *a);

@@ -112,5 +112,7 @@ const struct backup_steps my_backup_steps = {
         .list_places = list_places,
         .set_aside = set_aside,
         .read_kept = my_kept_read,
+        .table_files = "@(*.ibd|*.M[AY][DI]|ibdata*)",
+        .visit_outside = layout_visit_outside,
         .install = install,
 };

@@ -399,6 +399,25 @@ void layout_list_places(const struct driver_ctx *ctx, struct buf *places)
 	}
 }
 
+int layout_visit_outside(const struct driver_ctx *ctx, const struct tree_visitor *v, struct err *e)
+{
+	char others[OPTION_VALUE_SIZE + 64];
+	struct tree_visitor own = *v;
+	struct place p;
+	int rc = ERR_OK;
+
+	own.skipped = others;
+	for (size_t i = 0; i < PLACE_COUNT; i++) {
+		if (!find_place(ctx, i, &p) || !p.is_outside || is_mounted(ctx, &p))
+			continue;
+		for (size_t k = 0; rc == ERR_OK && k < PATTERNS && p.patterns[k] != NULL; k++) {
+			snprintf(others, sizeof others, "!(%s?(/*))", p.patterns[k]);
+			rc = tree_visit(&(struct tree){p.real, NULL}, &own, e);
+		}
+	}
+	return rc;
+}
+
 static void add_log(const struct driver_ctx *ctx, struct buf *list, enum own_log_kind kind, char *path)
 {
 	char pattern[OPTION_VALUE_SIZE + 64];

@@ -5,6 +5,7 @@
 
 #include "core/base/str.h"
 #include "drivers/common/driver.h"
+#include "drivers/host/tree.h"
 
 /* Whether this option, in lower case and with underscores, names such a place. */
 bool layout_is_option(const char *name);
@@ -32,6 +33,9 @@ int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, 
 
 /* snapshot_add for the files outside the data directory. */
 void layout_list_places(const struct driver_ctx *ctx, struct buf *places);
+
+/* Visit the files of this kind that a walk of the data directory does not reach. */
+int layout_visit_outside(const struct driver_ctx *ctx, const struct tree_visitor *v, struct err *e) MUST_USE;
 
 /* swap_data_dir, with every file in its configured place afterwards. */
 int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e) MUST_USE;

@@ -318,5 +318,6 @@ const struct backup_steps og_backup_steps = {
         .set_aside = pg_backup_set_aside,
         .read_kept = pg_kept_read,
         .linked_dirs = pg_linked_dirs,
+        .table_files = PG_TABLE_FILES,
         .install = og_recover_install,
 };

@@ -71,6 +71,7 @@ void pg_parse_sync_names(const char *text, struct dbd_report *ret);
 /* tablespace.c */
 /* The symbolic links in a data directory that lead to more of its data, for set_aside.h. */
 extern const char *const pg_linked_dirs[];
+#define PG_TABLE_FILES "[1-9]*([0-9.])" /* an extended fnmatch pattern of their names */
 struct pg_spaces {
 	unsigned count;
 	char path[PG_SPACES_MAX][PG_SPACE_SIZE];

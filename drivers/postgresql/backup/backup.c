@@ -387,6 +387,7 @@ const struct backup_steps pg_backup_steps = {
         .set_aside = pg_backup_set_aside,
         .read_kept = pg_kept_read,
         .linked_dirs = pg_linked_dirs,
+        .table_files = PG_TABLE_FILES,
         .install = install,
         .prepare_upgrade = prepare_upgrade,
         .finish_upgrade = pg_upgrade_finish,

@@ -68,7 +68,16 @@ uint64_t log_space_limit(const struct driver_ctx *ctx, const char *dir, uint64_t
 	return operation_free_bytes(dir);
 }
 
-int capacity_check(const struct driver_ctx *ctx, uint64_t bytes, struct err *e)
+void capacity_init(struct capacity *c, const struct driver_ctx *ctx)
+{
+	*c = (struct capacity){.ctx = ctx};
+}
+
+void capacity_done(struct capacity *c)
+{
+}
+
+int capacity_check(const struct capacity *c, uint64_t bytes, struct err *e)
 {
 	if (bytes <= operation_free_bytes("") || (worker->w->broken & BROKEN_SPACE) != 0)
 		return ERR_OK;
@@ -77,7 +86,7 @@ int capacity_check(const struct driver_ctx *ctx, uint64_t bytes, struct err *e)
 
 int operation_require_space(struct operation *op, const char *dir, uint64_t bytes, struct err *e)
 {
-	int rc = capacity_check(op->ctx, bytes, e);
+	int rc = capacity_check(NULL, bytes, e);
 
 	op->answer->has_no_space |= rc != ERR_OK;
 	return rc;
