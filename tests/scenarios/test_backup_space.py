@@ -36,8 +36,8 @@ def test_a_lack_of_space_is_reported_until_any_node_can_restore(group):
     refused(group, "free", "backup", "drill", "main")
 
     in_mounts(group, replica, "umount", "-l", copies_dir(group, replica))
-    wait_for("the replica to report its space", lambda: "obstacle" not in listing(group)["ranges"][-1], WAIT_S, every=1)
     shell(group, "backup", "drill", "main")
+    wait_for("the replica to report its space", lambda: "obstacle" not in listing(group)["ranges"][-1], WAIT_S, every=1)
     assert listing(group)["problem"] == ""
 
     group.database_sql(group.vip, "DROP TABLE lost")

@@ -29,6 +29,9 @@ static int choose_node(const struct repo_subject *s)
 		node = pick_node(s, repo_access_able_nodes(s, repo_newest_base(s)) & ~s->drill.unable);
 	if (node == NODE_NONE && s->drill.unable == 0)
 		return repo_writer(s);
+	/* An operator may just have made room on any node. */
+	if (node == NODE_NONE && !s->is_store && repo_is_running(s, REPO_DRILL) && !s->state.job.record.is_scheduled)
+		return pick_node(s, repo_access_able_nodes(s, NULL) & ~s->drill.unable);
 	return node;
 }
 
