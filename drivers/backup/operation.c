@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -25,8 +26,10 @@
 #define REPORT_MS  1000
 #define KILL_TICKS 7  /* restic needs a moment to remove its lock */
 #define EXIT_TICKS 50 /* for removing the directories, unless the operation waits for a statement */
+#define LAST_BYTES (UINT64_C(64) << 20)
 
 static _Atomic(const char *) watched_dir;
+static _Atomic uint64_t enough_bytes = UINT64_MAX; /* of free space, even if the reserve is larger */
 static atomic_bool is_disk_full;
 
 static struct {
@@ -57,7 +60,8 @@ static void watch(void)
 {
 	static int ticks;
 
-	if (watched_dir != NULL && space_spare_bytes(watched_dir) == 0 && !file_is_empty_dir(watched_dir))
+	if (watched_dir != NULL && space_spare_bytes(watched_dir) == 0 && operation_free_bytes(watched_dir) < enough_bytes &&
+	    !file_is_empty_dir(watched_dir))
 		is_disk_full = true;
 	if (operation_check(NULL) == ERR_OK)
 		return;
@@ -227,8 +231,12 @@ int operation_make_work_dir(struct operation *op, struct err *e)
 	if ((rc = set_aside_work_dir(op->ctx, strrchr(op->private_dir, '/') + 1, op->work_dir, PATH_MAX, e)) != ERR_OK ||
 	    (rc = file_remove_tree(op->work_dir, true, e)) != ERR_OK)
 		return rc;
+	rc = file_make_dirs(op->work_dir, 0700, e);
+	/* A base backup that stages no copy must work on a nearly full disk. It may still buffer logs there. */
+	if (op->order->op == BACKUP_OP_BASE)
+		enough_bytes = MAX(operation_free_bytes(op->work_dir) / 2, LAST_BYTES);
 	watched_dir = op->work_dir;
-	return file_make_dirs(op->work_dir, 0700, e);
+	return rc;
 }
 
 int operation_require_space(struct operation *op, const char *dir, uint64_t bytes, struct err *e)

@@ -462,7 +462,7 @@ def test_without_space_pages_are_checked_in_the_stream_and_no_copy_is_staged(use
     formats = ["ROW_FORMAT = REDUNDANT", "KEY_BLOCK_SIZE = 2", "PAGE_COMPRESSED = 1" if user.engine == "mariadb" else ""]
     repo = backed_up(n, "INSERT t VALUES (1, repeat('x', 99999));" + ";".join("CREATE TABLE f%d %s SELECT * FROM t" % f for f in enumerate(formats)))
     assert is_checked_in_stream(repo, n)
-    with spare_space(n, 5):
+    with spare_space(n, -20):
         if user.engine == "mysql":
             assert "MySQL needs a temporary copy" in repo.ask("base")["error"]
             return
