@@ -3,6 +3,7 @@
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "drivers/host/file.h"
+#include "drivers/host/space.h"
 #include "drivers/host/tree.h"
 
 #include <dirent.h>
@@ -106,19 +107,21 @@ static int check_space(const struct driver_ctx *ctx, const char *root, uint64_t 
 {
 	struct statvfs fs;
 	uint64_t available, tenth, kept = 0;
+	/* The few logs of a rewind must not keep a server with a nearly full disk out of its group. */
+	uint64_t reserve = MAX(RESERVE_BYTES, MIN(bytes, space_reserve_bytes(root)));
 
 	if (statvfs(root, &fs) != 0)
 		return err_sys(e, errno, "statvfs \"%s\"", root);
 	available = (uint64_t)fs.f_bavail * fs.f_frsize;
 	tenth = (uint64_t)fs.f_blocks * fs.f_frsize / 10;
-	if (available < bytes + RESERVE_BYTES + tenth)
+	if (available < bytes + reserve + tenth)
 		kept = bytes_on_data_disk(ctx, root);
 	bytes += kept < tenth ? kept : tenth;
-	if (bytes == 0 || available >= bytes + RESERVE_BYTES)
+	if (bytes == 0 || available >= bytes + reserve)
 		return ERR_OK;
 	return err_set(e, ERR_UNREACHABLE,
 	               WAITING " (%" PRIu64 " MB needed, %" PRIu64 " MB free): change set_aside_dir or free up space in %s",
-	               megabytes(bytes + RESERVE_BYTES), available >> 20, root);
+	               megabytes(bytes + reserve), available >> 20, root);
 }
 
 int set_aside_give_up(int rc, struct err *e)

@@ -22,6 +22,13 @@ static bool measure(const char *dir, uint64_t *ret_free, uint64_t *ret_reserve)
 	return true;
 }
 
+uint64_t space_reserve_bytes(const char *dir)
+{
+	uint64_t available, reserve;
+
+	return measure(dir, &available, &reserve) ? reserve : RESERVE_MIN_BYTES;
+}
+
 uint64_t space_spare_bytes(const char *dir)
 {
 	uint64_t available, reserve;

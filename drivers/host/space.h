@@ -7,6 +7,8 @@
 
 #include <stdint.h>
 
+uint64_t space_reserve_bytes(const char *dir);
+
 /* The free space beyond the reserve; UINT64_MAX if it is unknown. */
 uint64_t space_spare_bytes(const char *dir);
 

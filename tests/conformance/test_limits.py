@@ -148,6 +148,32 @@ def test_the_wal_limit_follows_the_free_space(user, node):
         p.wait(lambda r: limit_gb() == 6)
 
 
+@engines("mariadb")
+def test_the_copy_for_a_replica_stops_at_the_reserve(user, node):
+    p, n = primary(node), node(2)
+    with own_disk(n) as set_free:
+        set_free(120)
+        m = n.ask(REBUILD, epoch=1, **p.peer())
+        assert b"does not fit" in m.text and not os.listdir(n.data), m.text
+        set_free(400)
+        n.do(REBUILD, epoch=1, **p.peer())
+
+
+@engines("postgresql")
+def test_a_large_copy_that_is_set_aside_leaves_the_reserve(user, node, request):
+    p = primary(node)
+    n = replica(node, p, 2)
+    n.promote(2)
+    user.write(n)
+    n.do(STOP, mode=FAST)
+    aside = n.data + ".set-aside"
+    subprocess.run(["fallocate", "-l", "100M", n.data + "/large"], user="postgres", check=True)
+    size = sum(path.stat().st_size for path in pathlib.Path(n.data).rglob("*") if path.is_file())
+    subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "-o", "size=%d" % (size + 100 * MB), "small", aside], check=True)
+    request.addfinalizer(lambda: subprocess.run(["umount", "-l", aside], check=True))
+    assert b"waiting for space" in n.ask(REBUILD, **p.peer()).text
+
+
 @engines("mariadb", "mysql")
 def test_binary_logs_are_purged_only_for_space(user, node):
     with own_disk(node(1)) as set_free:

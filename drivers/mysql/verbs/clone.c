@@ -2,6 +2,7 @@
  * that wants a copy opens a port and asks by a query; the keeper there sees the query and sends the copy (donor.c). */
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
+#include "drivers/host/space.h"
 #include "drivers/host/tree.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/replication/completeness.h"
@@ -36,13 +37,28 @@ static int find_port(const char *address, unsigned *ret, struct err *e)
 	return rc;
 }
 
+struct disk_watch {
+	const char *dir;
+	bool is_full;
+};
+
+/* The size of the copy is not known in advance. */
+static bool has_reached_reserve(void *watch, const struct buf *out)
+{
+	struct disk_watch *w = watch;
+
+	(void)out;
+	w->is_full |= space_spare_bytes(w->dir) == 0;
+	return w->is_full;
+}
+
 /* The peer's own address may be another one than it was asked at, so it is known by its certificate, or else the copy proves
  * itself by its content. The guard ends a copy that makes no progress. */
 static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, const char *flag, struct err *e)
 {
 	static const char script[] =
 	        "umask 077; set -o pipefail; socat -u \"$5\":\"$1\",bind=\"$2\",reuseaddr,accept-timeout=20\"$6\" STDOUT |"
-	        " \"$3\" -x -C \"$4\"";
+	        " \"$3\" -x -C \"$4\" & trap 'kill $(jobs -p) $!; wait; exit 1' INT; wait $!";
 	char unpack[MY_PATH_SIZE], port_text[8], sql[128], options[2 * MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
 	bool is_verified = my_of(ctx)->has_certificate, is_encrypted = is_verified || my_is_encrypted(ctx);
 	const char *argv[] = {"/bin/bash",
@@ -56,7 +72,8 @@ static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, const c
 	                      is_encrypted ? "OPENSSL-LISTEN" : "TCP4-LISTEN",
 	                      is_encrypted ? options : "",
 	                      NULL};
-	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
+	struct disk_watch disk = {.dir = dir};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .should_interrupt = has_reached_reserve, .arg = &disk};
 	unsigned port = 0;
 	int rc = my_find_program(ctx, "mbstream", unpack, e);
 
@@ -74,7 +91,13 @@ static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, const c
 	snprintf(sql, sizeof sql, "SELECT SLEEP(20) AS mha_clone_%u%s%s", port, is_verified ? "_verified" : "", flag);
 	if (call_send(peer, sql) != ERR_OK)
 		return err_set(e, ERR_SQL, "%s", mysql_error(peer));
-	return tool_run(&t, NULL, e);
+	rc = tool_run(&t, NULL, e);
+	if (has_reached_reserve(&disk, NULL))
+		return err_set(e, ERR_REFUSED,
+		               "the copy does not fit on the disk of \"%s\": free up space; the old files are kept until the "
+		               "copy is complete",
+		               ctx->inst->data_dir);
+	return rc;
 }
 
 /* MariaDB 11.1 renamed the files in which a copy describes itself. */
