@@ -4,18 +4,21 @@
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/server.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define AUTO_CONF     "postgresql.auto.conf"
 #define AUTO_CONF_MAX (1 << 20)
+#define SAVED         "auto.conf."
 
 /* The name contains the data's major version: another version may refuse to start with these settings. Returns buf. */
 static char *saved_path(const struct driver_ctx *ctx, char *buf)
 {
 	char name[48];
 
-	snprintf(name, sizeof name, "auto.conf.%u", bin_dir_data_major(ctx->inst->data_dir));
+	snprintf(name, sizeof name, SAVED "%u", bin_dir_data_major(ctx->inst->data_dir));
 	return driver_path(ctx, name, buf);
 }
 
@@ -71,9 +74,24 @@ int pg_auto_conf_restore(const struct driver_ctx *ctx, struct err *e)
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
+struct majors {
+	unsigned long from, until;
+};
+
+static int remove_saved(const char *path, const char *name, const void *arg, struct err *e)
+{
+	const struct majors *majors = arg;
+	unsigned long major;
+
+	if (strncmp(name, SAVED, strlen(SAVED)) != 0)
+		return ERR_OK;
+	major = strtoul(name + strlen(SAVED), NULL, 10);
+	return major >= majors->from && major < majors->until ? file_remove(path, e) : ERR_OK;
+}
+
 int pg_auto_conf_forget(const struct driver_ctx *ctx, struct err *e)
 {
-	char path[DRIVER_PATH_SIZE];
+	const struct majors majors = {bin_dir_data_major(ctx->inst->data_dir), ULONG_MAX};
 
-	return file_remove(saved_path(ctx, path), e);
+	return file_each_entry(ctx->state_dir, remove_saved, &majors, e);
 }

@@ -278,6 +278,26 @@ def test_an_undo_keeps_what_the_database_had(tmp_path):
         assert sql(n1, VERSION + "; TABLE u") == ["17", "7", "8"]
 
 
+def test_a_second_upgrade_has_the_present_settings(tmp_path):
+    with fresh_hosts(tmp_path, "n1", "n2") as guide:
+        n1, n2 = guide.hosts.values()
+        guide.follow("Create the cluster")
+        guide.type("n2", "mhad join TOKEN")
+
+        def change(words, version):
+            n1.run("mha-shell", *words)
+            wait_for("the replica", lambda: re.search(rf"n2 +replica +running.* {version}\.", n1.run("mha-shell", "cluster", "status")), 120, 1)
+            return [sql(host, "SHOW work_mem")[0] for host in (n1, n2)]
+
+        for host, value in (n1, "1MB"), (n2, "2MB"):
+            install_new(host)
+            sql(host, f"ALTER SYSTEM SET work_mem = '{value}'")
+        assert change(UPGRADE, "17") == ["1MB", "1MB"]
+        assert change(["-y", "group", "restore", "main", "--undo"], OLD) == ["1MB", "2MB"]
+        sql(n1, "ALTER SYSTEM SET work_mem = '3MB'")
+        assert change(UPGRADE, "17") == ["3MB", "3MB"]
+
+
 def test_a_cancelled_upgrade_can_be_repeated():
     with Lab() as lab, held_upgrade(lab, "convert") as (_, probe, finish):
         lab.shell("n1", "backup", "cancel", "main")
