@@ -183,6 +183,7 @@ static const struct field order_fields[] = {
         {FIELD("copy_id", copy_id, INT)},
         {FIELD("create_epoch", create_epoch, INT)},
         {FIELD("copy", is_copy, BOOL)},
+        {FIELD("repo_off", is_repo_off, BOOL)},
         {FIELD("kept_history", kept_history, UINT)},
         {FIELD("kept_epoch", kept_epoch, UINT)},
         {FIELD("major", major, UINT)},

@@ -165,6 +165,7 @@ struct backup_order {
 	uint64_t copy_id;
 	uint64_t create_epoch; /* what release 0.2.0 sends instead of copy_id */
 	bool is_copy;          /* the source may still be running */
+	bool is_repo_off;      /* this cluster does not write to the repository */
 	unsigned major;
 	char node[BACKUP_NAME_SIZE]; /* UPGRADE: the one that stages the new database */
 

@@ -98,6 +98,15 @@ static int run_put(struct operation *op, struct err *e)
 	return ERR_OK;
 }
 
+static int run_restore(struct operation *op, struct err *e)
+{
+	int rc = op->order->op == BACKUP_OP_RESTORE_KEPT ? kept_stage(op, e) : restore_stage(op, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return install_plan_isolation(op, e);
+}
+
 static int dispatch(struct operation *op, struct err *e)
 {
 	enum {
@@ -124,9 +133,9 @@ static int dispatch(struct operation *op, struct err *e)
 	        {BACKUP_OP_HOLD, GROUP | LOCAL | LIVE, "logs", ship_hold},
 	        {BACKUP_OP_BASE, GROUP | LIVE, "base", base_copy},
 	        {BACKUP_OP_DRILL, GROUP, "drill", restore_drill},
-	        {BACKUP_OP_RESTORE, GROUP, "restore", restore_stage},
+	        {BACKUP_OP_RESTORE, GROUP, "restore", run_restore},
 	        {BACKUP_OP_FIND_KEPT, GROUP | LOCAL, "kept", kept_find},
-	        {BACKUP_OP_RESTORE_KEPT, GROUP | LOCAL, "restore", kept_stage},
+	        {BACKUP_OP_RESTORE_KEPT, GROUP | LOCAL, "restore", run_restore},
 	        {BACKUP_OP_DISCARD, GROUP | LOCAL, "restore", restore_discard},
 	        {BACKUP_OP_UPGRADE, GROUP | LOCAL, "restore", upgrade_stage},
 	        {BACKUP_OP_ANALYZE, GROUP | LOCAL, "analyze", upgrade_analyze},

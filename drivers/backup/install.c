@@ -1,8 +1,10 @@
 #include "drivers/backup/install.h"
 
+#include "core/config/mapping.h"
 #include "drivers/backup/staged.h"
 #include "drivers/backup/tail.h"
 #include "drivers/check/inspect.h"
+#include "drivers/common/epoch.h"
 #include "drivers/common/history_id.h"
 #include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
@@ -20,6 +22,7 @@
 
 #define TRIAL_FILE   "restore.trial"  /* in state_dir: "PHASE COPY EPOCH" */
 #define PLACES_FILE  "restore.places" /* in state_dir: those of the snapshot */
+#define CLONE_EPOCH  "epoch.cloned"   /* in state_dir: data that was replaced before it is the original's */
 #define TRIAL_SIZE   64
 #define TRIAL_WAIT_S 60
 
@@ -99,6 +102,28 @@ int install_check_space(struct operation *op, const char *copy, struct err *e)
 	return ERR_OK;
 }
 
+int install_record_clone(const struct driver_ctx *ctx, uint64_t epoch, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	return epoch_raise(driver_path(ctx, CLONE_EPOCH, path), (struct epochs){.seen = epoch}, e);
+}
+
+/* A clone's backups are off until it gets a repository of its own. */
+int install_plan_isolation(const struct operation *op, struct err *e)
+{
+	const struct backup_order *order = op->order;
+	char path[DRIVER_PATH_SIZE];
+	struct epochs clone;
+	int rc = epoch_read(driver_path(op->ctx, CLONE_EPOCH, path), &clone, e);
+
+	if (rc != ERR_OK || clone.seen == 0)
+		return rc;
+	if (order->op == BACKUP_OP_RESTORE_KEPT ? order->kept_epoch < clone.seen : order->is_repo_off)
+		return file_write(driver_path(op->ctx, STAGED_CLONED, path), "", 0, e);
+	return ERR_OK;
+}
+
 int install_await_trial(const struct operation *op, struct err *e)
 {
 	for (int waited_s = 0; install_on_trial(op->ctx) != 0; waited_s++) {
@@ -170,6 +195,8 @@ static int exchange(struct driver_ctx *ctx, struct err *e)
 		rc = ctx->driver->backup->install(ctx, copy, e);
 	if (rc == ERR_OK)
 		rc = file_remove(driver_path(ctx, INSPECT_DAMAGE_FILE, path), e);
+	if (rc == ERR_OK && file_exists(driver_path(ctx, STAGED_CLONED, path)))
+		rc = file_write(driver_path(ctx, MAPPING_CLONE_MARK, path), "", 0, e);
 	return rc;
 }
 

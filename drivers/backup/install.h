@@ -25,4 +25,10 @@ int install_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret
 /* Before `create`. A controller of an earlier release stages a copy for an epoch, in which it is installed without a trial. */
 driver_verb_fn install_for_epoch;
 
+/* The instance was isolated as a clone (`mhad readdress --clone`) in this epoch. */
+int install_record_clone(const struct driver_ctx *ctx, uint64_t epoch, struct err *e) MUST_USE;
+
+/* For a staged copy: if it may be the original's data, its installation marks the instance as a clone again. */
+int install_plan_isolation(const struct operation *op, struct err *e) MUST_USE;
+
 #endif

@@ -69,7 +69,7 @@ int staged_require(const struct driver_ctx *ctx, const char *mark, uint64_t numb
 /* The marks go first, so that a partly removed copy is never installed. */
 static int unmark(const struct driver_ctx *ctx, char ret_dir[PATH_MAX], struct err *e)
 {
-	static const char *const marks[] = {STAGED_AS_COPY, STAGED_FOR_EPOCH, STAGED_REPLACING};
+	static const char *const marks[] = {STAGED_AS_COPY, STAGED_FOR_EPOCH, STAGED_REPLACING, STAGED_CLONED};
 	char path[DRIVER_PATH_SIZE];
 
 	for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {

@@ -9,6 +9,7 @@
 #define STAGED_AS_COPY   "restore.staged"    /* a mark with the copy's id */
 #define STAGED_FOR_EPOCH "restore.ready"     /* a mark with the epoch for install_for_epoch */
 #define STAGED_REPLACING "restore.replacing" /* install_for_epoch has set the old data aside */
+#define STAGED_CLONED    "restore.cloned"    /* the data comes from the original of this clone */
 
 int staged_dir(const struct driver_ctx *ctx, char ret[PATH_MAX], struct err *e) MUST_USE;
 

@@ -234,7 +234,7 @@ static int run_isolated(struct worker *w, const struct driver_verb *v, const str
 	if (w->ctx.server_pid != 0 || steps == NULL || steps->isolate_clone == NULL ||
 	    !file_exists(driver_path(&w->ctx, MAPPING_CLONE_MARK, mark)))
 		return v->run(&w->ctx, order, e);
-	if (steps->isolate_clone(&w->ctx, e) != ERR_OK)
+	if (steps->isolate_clone(&w->ctx, e) != ERR_OK || install_record_clone(&w->ctx, order->epoch, e) != ERR_OK)
 		return err_wrap(e, "could not isolate the clone from its original");
 	rc = v->run(&w->ctx, order, e);
 	if (w->ctx.server_pid != 0)

@@ -311,6 +311,7 @@ static enum step_outcome stage(void *owner, struct err *e)
 	backup_target_set(&order->target, &target);
 	order->copy_id = s->state.restore.copy;
 	order->is_copy = source != s || group_awaits_restore(g);
+	order->is_repo_off = !repo_is_on(s->context);
 	if (!repo_is_on(s->context) && source == s && group_has_served(g) && !is_kept)
 		repo_steps_warn(s, "backups are off, so commits since they stopped are only in the data that was set aside");
 	if (repo_is_on(s->context) && source == s && has_last_logs(g, s->state.restore.node))

@@ -95,3 +95,10 @@ int pg_auto_conf_forget(const struct driver_ctx *ctx, struct err *e)
 
 	return file_each_entry(ctx->state_dir, remove_saved, &majors, e);
 }
+
+int pg_auto_conf_forget_earlier(const struct driver_ctx *ctx, struct err *e)
+{
+	const struct majors majors = {0, bin_dir_data_major(ctx->inst->data_dir)};
+
+	return file_each_entry(ctx->state_dir, remove_saved, &majors, e);
+}

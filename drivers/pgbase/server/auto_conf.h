@@ -14,5 +14,6 @@ int pg_auto_conf_restore(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* After the marker has been removed. The settings of earlier major versions stay, for the undo of an upgrade. Those of later
  * ones would be out of date at the next upgrade. */
 int pg_auto_conf_forget(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+int pg_auto_conf_forget_earlier(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 #endif

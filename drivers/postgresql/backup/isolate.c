@@ -2,6 +2,7 @@
 
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
+#include "drivers/pgbase/server/auto_conf.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/verbs/verbs.h"
@@ -166,6 +167,8 @@ int pg_isolate_clone(struct driver_ctx *ctx, struct err *e)
 	rc = append_setting(ctx, PG_SUBSCRIPTION_WORKERS, "0", e);
 	if (rc == ERR_OK)
 		rc = file_write(driver_path(ctx, PG_CLONED_SUBSCRIPTIONS, path), "", 0, e);
+	if (rc == ERR_OK) /* they are the original's */
+		rc = pg_auto_conf_forget_earlier(ctx, e);
 	if (rc == ERR_OK)
 		rc = find_rules(ctx, NULL, applies, e);
 	for (size_t i = 0; rc == ERR_OK && i < RULE_COUNT; i++) {

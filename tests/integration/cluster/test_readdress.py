@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 
+from backups import instant
 from barehost import BareHost, Switch
 from guide import TOKEN, status
 from lab import wait_for
@@ -272,6 +273,36 @@ def test_no_node_of_a_clone_subscribes_or_archives_until_its_operator_says_so(bo
     ask(old, "ALTER SUBSCRIPTION s ENABLE")
     n1.run("mha-shell", "-y", "group", "switchover", "main")
     assert ask(new, state) == ["t", "off", "pg_stat_statements", "4"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("engine", ["postgresql", "mariadb"])
+def test_a_clone_isolates_restored_data_if_it_is_the_originals(boot, engine):
+    client, add, enable, count = {
+        "postgresql": ("runuser -u postgres -- psql -qAtX -h /run/mha4rdb/main -c",
+                       "CREATE SUBSCRIPTION s CONNECTION 'host=/no-publisher' PUBLICATION p WITH (connect = false)",
+                       "ALTER SUBSCRIPTION s ENABLE", "SELECT count(*) FROM pg_subscription WHERE subenabled"),
+        "mariadb": ("mariadb -NS /run/mha4rdb/main/mysql.sock -e", "CREATE DATABASE app; CREATE EVENT app.e ON SCHEDULE EVERY 1 DAY DO DO 1",
+                    "ALTER EVENT app.e ENABLE", "SELECT count(*) FROM information_schema.events WHERE status <> 'DISABLED'")}[engine]
+    n1, = create(boot, engine)
+    ask = "sh", "-c", client + ' "$0"'
+
+    def restore(*target):
+        n1.run("mha-shell", "-y", "group", "restore", "main", *target)
+        return n1.run(*ask, count)
+
+    n1.run(*ask, add + ";" + enable)
+    n1.run("install", "-dm1777", "/srv/backup")
+    n1.run("env", "RESTIC_PASSWORD=not-a-secret", "mha-shell", "backup", "init", "/srv/backup")
+    backed_up = instant()
+    assert restore("--latest") == "1"
+    move(n1, "10.88.0.11")
+    n1.run(*MOVE, "--clone")
+    wait_for("isolation", lambda: n1.run(*ask, count, check=False) == "0", 120, 0.5)
+    assert restore("--undo") == "0"
+    n1.run(*ask, enable)
+    assert restore("--time", backed_up) == "0"
+    assert restore("--undo") == "1"
 
 
 @pytest.mark.long

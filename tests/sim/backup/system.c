@@ -213,6 +213,7 @@ SUCCEEDS(locks_remove_dead, const struct restic *r, bool are_workers_gone)
 SUCCEEDS(operation_admit, const struct operation *op)
 SUCCEEDS(operation_make_work_dir, struct operation *op)
 SUCCEEDS(set_aside_work_dir, const struct driver_ctx *ctx, const char *purpose, char *buf, size_t size)
+SUCCEEDS(install_plan_isolation, const struct operation *op)
 SUCCEEDS(tail_prepare, struct operation *op)
 SUCCEEDS(upgrade_analyze, struct operation *op)
 
