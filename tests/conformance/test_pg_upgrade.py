@@ -175,3 +175,14 @@ def test_the_check_rehearses_the_schema_and_reports_what_is_not_kept(user, node)
     assert ('after the upgrade: "de-x-icu" in postgres;' in answer["warning"]) == has_icu
     assert answer["outage_ms"] > 0 and answer["needed_bytes"] > int(query(n, "SELECT sum(pg_database_size(oid)) FROM pg_database"))
     assert not list(pathlib.Path(n.dir).rglob("mha.upgrade"))
+
+
+def test_the_check_outlasts_a_table_that_is_dropped_meanwhile(user, node):
+    n = serving(node(1))
+    query(n, "CREATE TABLE t ()")
+    await_dump = "DO $$BEGIN FOR i IN 1..1200 LOOP EXIT WHEN EXISTS (SELECT FROM pg_locks WHERE NOT granted); PERFORM pg_sleep(0.1); END LOOP; END$$"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        dropping = pool.submit(query, n, "BEGIN", "DROP TABLE t", await_dump, "COMMIT")
+        wait_for("the lock", lambda: query(n, "SELECT 1 FROM pg_locks WHERE relation = 't'::regclass"))
+        Repository(n).run(**order(n, False))
+        dropping.result()

@@ -1,5 +1,6 @@
 #include "drivers/postgresql/upgrade/rehearse.h"
 
+#include "core/base/clock.h"
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
@@ -13,6 +14,9 @@
 
 #define REHEARSAL UPGRADE_WORK "/rehearsal"
 #define NAMES_MAX 120 /* bytes of a list in a warning */
+
+#define DUMP_ATTEMPTS 5
+#define LOCK_WAIT_MS  60000
 
 /* Of each collation in use: its name, the library's version that it has recorded, and the present one. */
 #define COLLATIONS                                                                                                             \
@@ -48,7 +52,7 @@ static int filter_dump(const struct upgrade *u, const char *from, const char *to
 
 static int dump(const struct upgrade *u, const char *script, struct err *e)
 {
-	char path[PATH_MAX];
+	char path[PATH_MAX], lock_wait[40];
 	/* Tablespaces would be created in the instance's own locations. */
 	const char *args[] = {"--schema-only",
 	                      "--binary-upgrade",
@@ -57,18 +61,26 @@ static int dump(const struct upgrade *u, const char *script, struct err *e)
 	                      "--if-exists",
 	                      "--no-tablespaces",
 	                      "--no-sync",
-	                      "--lock-wait-timeout=60000",
+	                      lock_wait,
 	                      "--file",
 	                      backup_path(u->copy, REHEARSAL "/dump.sql", path),
 	                      NULL};
 	struct buf said = {0};
-	int rc = upgrade_run_client(u, u->ctx, "pg_dumpall", args, &said, e);
+	int64_t begun_ms;
+	int rc, attempts = 0;
 
+	snprintf(lock_wait, sizeof lock_wait, "--lock-wait-timeout=%d", LOCK_WAIT_MS);
+	/* It fails if an object is dropped or renamed meanwhile. A wait for a lock is not repeated. */
+	do {
+		buf_clear(&said);
+		begun_ms = clock_now_ms();
+		rc = upgrade_run_client(u, u->ctx, "pg_dumpall", args, &said, e);
+	} while (rc == ERR_IO && ++attempts < DUMP_ATTEMPTS && clock_now_ms() - begun_ms < LOCK_WAIT_MS);
 	if (rc != ERR_OK && said.len > 0)
 		(void)err_set(e, rc, "%.*s", (int)strcspn(said.data, "\n"), said.data);
 	buf_done(&said);
 	if (rc != ERR_OK)
-		return err_wrap(e, "could not read the schema");
+		return err_wrap(e, "could not read the schema (pause any DDL, and try again)");
 	return filter_dump(u, path, script, e);
 }
 
