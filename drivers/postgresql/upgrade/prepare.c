@@ -33,7 +33,7 @@ static const char source_sql[] =
 static const char losses_sql[] =
         "SELECT what || regexp_replace(string_agg(name, ', ' ORDER BY name), '(^.{100}).+', '\\1...') FROM ("
         "SELECT CASE WHEN slot_type = 'logical' AND current_setting('server_version_num')::int >= 170000 "
-        "THEN 'the upgrade fails unless these slots have been read to the end when the group stops: ' "
+        "THEN 'these slots are kept, so an upgrade needs them read to the end when the group stops: ' "
         "ELSE 'these replication slots are not kept: ' END, slot_name::text FROM pg_replication_slots "
         "WHERE NOT temporary AND slot_name !~ '^mha_' UNION ALL "
         "SELECT 'these replication origins are not kept: ', roname FROM pg_replication_origin WHERE roname !~ '^pg_' UNION ALL "
