@@ -274,6 +274,24 @@ static int remove_replayed(const char *path, const char *name, const void *timel
 	return file_remove(path, e);
 }
 
+/* The trial's own copies of the generated files are gone, so the message names where a setting comes from. */
+static int explain_settings(struct err *e)
+{
+	struct err cause = *e;
+	char *file = strstr(cause.text, " in file \"");
+	const char *advice = NULL;
+
+	if (file != NULL && strstr(file, "/try/" PG_GROUP_CONF) != NULL)
+		advice = "change it with `mha-shell group edit-config`";
+	else if (file != NULL && strstr(file, "/try/" PG_CONF) != NULL)
+		advice = "change the instance's settings in node.yaml";
+	if (advice != NULL) {
+		*file = '\0';
+		(void)err_set(e, cause.code, "%s: %s", cause.text, advice);
+	}
+	return err_wrap(e, "the new server would not start with its settings");
+}
+
 /* Checks the settings that the copy will run under: the present ones if there are any. The files that mha-dbd generates go to
  * a directory of their own, because the instance's server may be running. */
 static int check_settings(const struct driver_ctx *ctx, const struct driver_ctx *scratch, struct err *e)
@@ -292,7 +310,7 @@ static int check_settings(const struct driver_ctx *ctx, const struct driver_ctx 
 	if (rc == ERR_OK)
 		rc = pg_conf_write(&future, e);
 	if (rc == ERR_OK && pg_trial_copy(&future, PG_CONF, scratch->inst->data_dir, e) == ERR_CONFIG)
-		rc = err_wrap(e, "the new server would not start with its settings");
+		rc = explain_settings(e);
 	(void)!file_remove_tree(future.state_dir, true, NULL); /* the next check removes what is left */
 	return rc;
 }

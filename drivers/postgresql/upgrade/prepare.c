@@ -119,23 +119,6 @@ static int create_database(struct driver_ctx *ctx, struct backup_upgrade *u, str
 	return rc;
 }
 
-/* The trial's own copies of the generated files are gone, so the message names where a setting comes from. */
-static int explain_settings(struct err *e)
-{
-	struct err cause = *e;
-	char *file = strstr(cause.text, " in file \"");
-	const char *advice = NULL;
-
-	if (file != NULL && strstr(file, "/try/" PG_GROUP_CONF) != NULL)
-		advice = "change it with `mha-shell group edit-config`";
-	else if (file != NULL && strstr(file, "/try/" PG_CONF) != NULL)
-		advice = "change the instance's settings in node.yaml";
-	if (advice == NULL)
-		return (int)e->code;
-	*file = '\0';
-	return err_set(e, cause.code, "%s: %s", cause.text, advice);
-}
-
 static int check_node(const struct upgrade *u, struct backup_upgrade *order, pg_settings_check_fn *check_settings,
                       struct err *e)
 {
@@ -147,8 +130,9 @@ static int check_node(const struct upgrade *u, struct backup_upgrade *order, pg_
 		return rc;
 	inst.data_dir = order->dir;
 	new.inst = &inst;
-	if (check_settings(u->ctx, &new, e) != ERR_OK)
-		return explain_settings(e);
+	rc = check_settings(u->ctx, &new, e);
+	if (rc != ERR_OK)
+		return rc;
 	/* Promise 3: pg_upgrade would start the instance's server if that has just stopped. The unknown option prevents it. */
 	return upgrade_run_pg_upgrade(u, u->ctx->inst->data_dir, "--check", "--old-options=--must_not_start=on", e);
 }

@@ -269,6 +269,11 @@ def test_an_undo_keeps_what_the_database_had(tmp_path):
         sql(n1, "INSERT INTO u VALUES (8)")
         n1.run("touch", "/srv/far/PG_9.6_other/newer")
         assert "only --undo" in n1.call("mha-shell", "-y", "group", "restore", "main", "--latest").stderr
+        n1.run("mha-shell", "group", "edit-config", "main", "--set", "transaction_timeout=1h")
+        wait_for("the setting", lambda: sql(n1, "SHOW transaction_timeout") == ["1h"])
+        assert "edit-config" in n1.call("mha-shell", "-y", "group", "restore", "main", "--undo").stderr
+        n1.run("mha-shell", "group", "edit-config", "main", "--set", "transaction_timeout=")
+        wait_for("its removal", lambda: sql(n1, "SHOW transaction_timeout") == ["0"])
         n1.run("mha-shell", "-y", "group", "restore", "main", "--undo")
         assert sql(n1, VERSION + "; TABLE u; SELECT subenabled FROM pg_subscription") == [OLD, "7", "t"]
         assert sql(n1, "SELECT setting FROM pg_file_settings WHERE name = 'archive_command' AND applied") == ["true"]
