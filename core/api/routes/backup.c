@@ -163,10 +163,7 @@ static int check_choice(const json_t *body, bool is_cancel, struct err *e)
 {
 	if (json_object_get(body, "group") != NULL && ctl_find_group(leader_view(), object_text(body, "group")) == NULL)
 		return err_set(e, ERR_NOTFOUND, "group \"%.40s\" does not exist", object_text(body, "group"));
-	for (size_t i = 1; is_cancel && repo_subject_at(i) != NULL; i++)
-		if (job_is_running(&repo_subject_at(i)->state.job))
-			return ERR_OK;
-	return repo_require(e);
+	return is_cancel ? ERR_OK : repo_require(e);
 }
 
 static void begin_jobs(struct http_request *r, const json_t *body, enum repo_kind kind)
@@ -218,7 +215,7 @@ void api_backup_cancel(struct http_request *r, const json_t *body)
 		json_array_append_new(jobs, job_json(s, s->state.id));
 	}
 	if (rc == ERR_OK && json_array_size(jobs) == 0)
-		rc = err_set(&e, ERR_REFUSED, "no backup, drill or restore is in progress");
+		rc = err_set(&e, ERR_REFUSED, "no backup, drill, restore or upgrade is in progress");
 	if (rc == ERR_OK)
 		record_jobs(r, json_incref(jobs), "cancellation");
 	else

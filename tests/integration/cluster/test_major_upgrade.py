@@ -266,6 +266,7 @@ def test_an_undo_keeps_what_the_database_had(tmp_path):
         sql(n1, "CREATE UNLOGGED TABLE u TABLESPACE far AS SELECT 7 v")
         sql(n1, "CREATE SUBSCRIPTION feed CONNECTION 'host=/nowhere' PUBLICATION p WITH (connect = false); ALTER SUBSCRIPTION feed ENABLE")
         n1.run("mha-shell", *UPGRADE)
+        assert "or upgrade is in progress" in n1.call("mha-shell", "backup", "cancel", "main").stderr
         sql(n1, "INSERT INTO u VALUES (8)")
         n1.run("touch", "/srv/far/PG_9.6_other/newer")
         assert "only --undo" in n1.call("mha-shell", "-y", "group", "restore", "main", "--latest").stderr
