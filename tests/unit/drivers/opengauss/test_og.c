@@ -185,7 +185,7 @@ static void replconninfo_entries_keep_their_numbers(void **state)
 static void a_scratch_server_gets_the_licence_of_its_node(void **state)
 {
 	char dir[] = "/tmp/mha-og-XXXXXX", path[PATH_MAX], none[] = "/nonexistent";
-	char own[] = "license_path='/new'", *lines[] = {own}, value[OG_VALUE_SIZE];
+	char own[] = "license_path='/new'", *lines[] = {own};
 	static const char source[] = "license_path = '/old'\nlicense_mode = 2\narchive_mode = on\n";
 	struct config_instance inst = {.engine = "vastbase",
 	                               .bin_dir = none,
@@ -206,7 +206,7 @@ static void a_scratch_server_gets_the_licence_of_its_node(void **state)
 	str_copy(r.data_dir, sizeof r.data_dir, dir);
 	assert_int_equal(og_scratch_run(&ctx, &settings, &r, &e), ERR_NOTFOUND);
 	assert_int_equal(og_conf_read(&ctx, &c, &e), ERR_OK);
-	assert_false(og_conf_get(&c, "archive_mode", value));
+	expect_entry(&c, "archive_mode", "off");
 	expect_entry(&c, "license_path", "/new");
 	expect_entry(&c, "license_mode", "2");
 	assert_int_equal(file_remove_tree(dir, true, &e), ERR_OK);
