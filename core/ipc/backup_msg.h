@@ -258,7 +258,7 @@ struct backup_answer *backup_answer_read(const json_t *o);
 struct backup_target *backup_target_read_request(const json_t *o, struct err *e);
 /* As JSON text; NULL for NULL. Returned: free. */
 char *backup_target_format(const struct backup_target *target);
-/* NULL if the text is no target. Returned: backup_target_set(&p, NULL). */
+/* NULL if the text is not a target. Returned: backup_target_set(&p, NULL). */
 struct backup_target *backup_target_parse(const char *text);
 bool backup_target_is_latest(const struct backup_target *target);
 /* False if either is NULL. */

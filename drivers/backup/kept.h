@@ -5,7 +5,7 @@
 
 #include "drivers/backup/operation.h"
 
-/* Answer where this node's data of the order's kept_history ends. Having none is no error. */
+/* Answer where this node's data of the order's kept_history ends. Having none is not an error. */
 operation_fn kept_find;
 /* Recover a copy of that data, and stage it. */
 operation_fn kept_stage;

@@ -48,7 +48,7 @@ static size_t count_old(const struct manifests *s, int64_t cutoff_ms, int64_t no
 }
 
 /* The index of the newest old base, but none after the last one whose pages were checked or, without one, that was
- * read back. If every base is refuted, those stand in. */
+ * read back. If every base is refuted, those are kept instead. */
 static size_t find_oldest(const struct manifests *s, size_t old_count)
 {
 	size_t usable = 0, refuted = 0, checked = s->count, read = s->count;

@@ -153,7 +153,7 @@ static int list_changed(const struct upgrade *u, struct upgrade_server *s, const
 	return rc;
 }
 
-/* The new server would not warn of predefined collations, because it records their versions afresh. */
+/* The new server would not warn of predefined collations, because it records their versions again. */
 static int compare_collations(const struct upgrade *u, struct upgrade_server *s, struct backup_upgrade *order, struct err *e)
 {
 	struct buf names = {0};
