@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "drivers/backup/install.h"
+#include "drivers/backup/restore.h"
 #include "drivers/backup/staged.h"
 #include "drivers/backup/tail.h"
 #include "drivers/common/history_id.h"
@@ -135,12 +136,8 @@ static int stage(struct operation *op, const struct backup_kept *k, struct err *
 int kept_stage(struct operation *op, struct err *e)
 {
 	struct backup_kept k = {0};
-	int rc = install_await_trial(op, e);
+	int rc = restore_prepare_staging(op, e);
 
-	if (rc == ERR_OK)
-		rc = file_make_dirs(op->ctx->inst->data_dir, 0700, e);
-	if (rc == ERR_OK)
-		rc = staged_discard(op->ctx, e);
 	if (rc == ERR_OK)
 		rc = operation_make_work_dir(op, e);
 	if (rc != ERR_OK)

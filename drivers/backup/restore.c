@@ -293,16 +293,23 @@ static void note_lack_of_space(struct operation *op)
 	capacity_done(&disks);
 }
 
-int restore_stage(struct operation *op, struct err *e)
+int restore_prepare_staging(struct operation *op, struct err *e)
 {
-	struct backup_recovery r = {.is_copy = op->order->is_copy};
-	uint64_t id = op->order->copy_id;
 	int rc = install_await_trial(op, e);
 
 	if (rc == ERR_OK)
 		rc = file_make_dirs(op->ctx->inst->data_dir, 0700, e);
 	if (rc == ERR_OK)
 		rc = staged_discard(op->ctx, e);
+	return rc;
+}
+
+int restore_stage(struct operation *op, struct err *e)
+{
+	struct backup_recovery r = {.is_copy = op->order->is_copy};
+	uint64_t id = op->order->copy_id;
+	int rc = restore_prepare_staging(op, e);
+
 	if (rc == ERR_OK)
 		rc = recover(op, &r, e);
 	if (rc == ERR_OK)

@@ -15,4 +15,7 @@ operation_fn restore_drill_store;
 int restore_check_node(struct operation *op, const struct capacity *disks, int64_t bytes, unsigned version,
                        struct err *e) MUST_USE;
 
+/* Before any copy is staged: waits for the trial of an earlier one to end, and discards that one. */
+int restore_prepare_staging(struct operation *op, struct err *e) MUST_USE;
+
 #endif

@@ -1,6 +1,7 @@
 #include "drivers/backup/upgrade.h"
 
 #include "drivers/backup/install.h"
+#include "drivers/backup/restore.h"
 #include "drivers/backup/staged.h"
 #include "drivers/backup/tail.h"
 
@@ -22,9 +23,7 @@ int upgrade_stage(struct operation *op, struct err *e)
 
 	if (op->steps->prepare_upgrade == NULL)
 		return err_set(e, ERR_REFUSED, "%s cannot be upgraded in this way", op->ctx->inst->engine);
-	rc = install_await_trial(op, e);
-	if (rc == ERR_OK)
-		rc = staged_discard(op->ctx, e);
+	rc = restore_prepare_staging(op, e);
 	if (rc == ERR_OK)
 		rc = operation_make_work_dir(op, e);
 	backup_path(op->work_dir, "data", u.dir);
