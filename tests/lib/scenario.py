@@ -24,8 +24,8 @@ class Cell:
     engine: str
     layout: str
     options: tuple
-    kind: type
     spoils: bool = dataclasses.field(compare=False)
+    kind: type | None = None
 
 
 def scenario(layouts=tuple(LAYOUTS), empty=None, short=(), spoils=False, kind=None, **options):
@@ -40,7 +40,7 @@ def scenario(layouts=tuple(LAYOUTS), empty=None, short=(), spoils=False, kind=No
     for engines, reason in (empty or {}).items():
         reasons.update(dict.fromkeys([engines] if isinstance(engines, str) else engines, reason))
     assert set(reasons) < set(ENGINES) and all(reasons.values()), "an empty cell needs a known engine and a reason"
-    cells = {"%s-%s" % (engine, layout): Cell(engine, layout, tuple(sorted(options.items())), kind or Group, spoils)
+    cells = {"%s-%s" % (engine, layout): Cell(engine, layout, tuple(sorted(options.items())), spoils, kind or Group)
              for engine in ENGINES if engine not in reasons for layout in layouts}
     assert set(short) <= set(cells), "no such cell: %s" % (set(short) - set(cells))
     params = [pytest.param(cell, id=name, marks=[] if name in short else [pytest.mark.long]) for name, cell in cells.items()]
