@@ -53,6 +53,12 @@ bool history_id_is_other(const struct group *g, int node)
 	return id != 0 && g->rec.history != 0 && id != g->rec.history;
 }
 
+bool history_id_stays_stopped(const struct group *g, int node)
+{
+	return g->rec.source == SOURCE_STAGED && g->rec.replaced_history != 0 &&
+	       g->inst[node].r.history == g->rec.replaced_history;
+}
+
 bool history_id_precedes_restore(const struct group *g, int node)
 {
 	uint64_t id = g->inst[node].r.history;

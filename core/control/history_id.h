@@ -18,6 +18,10 @@ void history_id_begin(const struct group *g, uint64_t id, struct group_record *n
 /* False if the group or the instance has no id, as with an earlier release. */
 bool history_id_is_other(const struct group *g, int node);
 
+/* Data that a restore has replaced is not a candidate, and can be copied for an undo only while its server is stopped. So it is
+ * not started to report its position, and nothing may wait for that. */
+bool history_id_stays_stopped(const struct group *g, int node);
+
 /* Whether a restore has followed the instance's history, even if the group has been created again since. */
 bool history_id_precedes_restore(const struct group *g, int node);
 

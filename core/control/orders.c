@@ -81,9 +81,7 @@ static void order_replica(const struct ctl *c, const struct group *g, int node, 
 		o->role = ORDER_DETACH;
 		/* A former primary that is not rewound yet has nothing that an ordinary failover needs. */
 		o->is_bring_up = is_wanted || (g->rec.sync_set & node_bit(node)) != 0 || g->inst[node].r.promoted_epoch == 0;
-		/* Replaced data is not a candidate, and can be copied for an undo only while its server is stopped. */
-		if (g->rec.source == SOURCE_STAGED && g->rec.replaced_history != 0 &&
-		    g->inst[node].r.history == g->rec.replaced_history)
+		if (history_id_stays_stopped(g, node))
 			o->is_bring_up = false;
 	}
 	/* There is nothing to follow yet, or the operator wants nothing touched. */

@@ -1,6 +1,7 @@
 #include "core/control/reboot.h"
 
 #include "core/control/facts.h"
+#include "core/control/history_id.h"
 #include "core/control/rank.h"
 
 #include <string.h>
@@ -46,7 +47,7 @@ static bool may_still_answer(const struct ctl *c, const struct group *g, int nod
 		return true;
 	if (r->process == PROC_RUNNING)
 		return rank_is_working(g, node) && (r->error[0] == '\0' || !is_late);
-	return r->process != PROC_ABSENT && r->error[0] == '\0';
+	return r->process != PROC_ABSENT && r->error[0] == '\0' && !history_id_stays_stopped(g, node);
 }
 
 node_set reboot_awaited(const struct ctl *c, const struct group *g)
