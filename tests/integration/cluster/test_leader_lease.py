@@ -43,7 +43,8 @@ def test_a_slow_commit_does_not_depose_the_leader(layer):
                 probe.wait_writing()
                 disks.stall(sorted(lab.hosts, key=lambda host: host != before["leader"]), STALL_S)
             probe.wait_writing()
-        assert "is not responding" not in log()
+        # A probe of PostgreSQL may wait for the stalled disk too. Rule 328 then says that it does not fail over.
+        assert not [line for line in log().splitlines() if "is not responding" in line and "rule 328:" not in line]
         assert lab.status()["generation"] == before["generation"], log()
 
 
