@@ -1,3 +1,5 @@
+pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET libssl>=3.0 libcrypto>=3.0)
+
 mha_layer(host LIBS Threads::Threads)
 mha_layer(common)
 mha_layer(check LIBS PkgConfig::PQ)
@@ -17,7 +19,7 @@ mha_layer(postgresql/upgrade)
 foreach(layer log server replication check verbs backup .)
   mha_layer(postgresql/${layer})
   mha_layer(opengauss/${layer})
-  mha_layer(mysql/${layer} EXCLUDE ${other_client} LIBS PkgConfig::MYSQL_CLIENT)
+  mha_layer(mysql/${layer} EXCLUDE ${other_client} LIBS PkgConfig::MYSQL_CLIENT PkgConfig::OPENSSL)
 endforeach()
 
 # The engine "fake" and its server are for tests: see fake/fakedb.c.

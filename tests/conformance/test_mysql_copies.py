@@ -1,14 +1,20 @@
 """MariaDB and MySQL: base backups and replicas' copies are complete, and do not refuse each other."""
 
 import concurrent.futures
+import contextlib
 import shutil
+import signal
+import socket
+import ssl
 
 import pytest
 
 from backup_worker import final_answer
-from dbd import CREATE, FAST, STOP
-from lab import wait_for
+from dbd import CREATE, FAST, OK, REBUILD, STOP
+from lab import Lab, wait_for
+from nodecerts import Authority
 from test_install import OLD, add_replica, make_dir, promote
+from test_mysql_auth import require_certificates
 from test_mysql_backup import backed_up, connect, insert, mariadb_only, restored, run
 
 pytestmark = pytest.mark.long
@@ -31,6 +37,36 @@ def test_a_copy_has_an_imported_tablespace(user, node):
     user.write(p)
     add_replica(user, node(2), p, OLD)
     assert run(node(2), "SELECT i FROM app.b") == [1]
+
+
+@mariadb_only
+@pytest.mark.parametrize("has_certificates", [False, True])
+def test_other_clients_of_the_database_port_do_not_disturb_a_copy(user, node, tmp_path, has_certificates):
+    if has_certificates:
+        require_certificates(Authority(str(tmp_path / "ca"), "cluster"), node, (1, 2))
+    p, n = node(1), node(2)
+    p.do(CREATE)
+    promote(p, OLD)
+    user.write(p)
+    n.epoch = p.epoch
+    sender = [p.proc.pid, wait_for("the maintenance worker", lambda: p.worker_pid("upkeep"))]
+    with contextlib.ExitStack() as stack:
+        stack.callback(Lab.signal, sender, signal.SIGCONT)
+        Lab.signal(sender, signal.SIGSTOP)
+        order = n.send(REBUILD, history=OLD, **p.peer())
+        n.wait(lambda r: run(p, "SELECT id FROM information_schema.processlist WHERE info LIKE 'SELECT SLEEP%'"))
+        waiting, check, http, https = (stack.enter_context(socket.create_connection(("127.0.0.1", n.port), 30)) for _ in range(4))
+        check.close()
+        http.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        anonymous = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        anonymous.check_hostname, anonymous.verify_mode = False, ssl.CERT_NONE
+        with contextlib.suppress(OSError):
+            anonymous.wrap_socket(https).close()
+        Lab.signal(sender[::-1], signal.SIGCONT)
+        assert n.reply(order).rc == OK, n.log()
+        assert waiting.recv(1) == b""
+    n.follow(p, history=OLD)
+    assert user.holds(n) == 1
 
 
 @mysql_only

@@ -23,12 +23,12 @@ static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, co
 	        "setsid /bin/bash -c 'set -o pipefail; PATH=${1%/*}:$PATH; { "
 	        "[ -z \"${11}\" ] || mariadb --no-defaults -u \"$3\" -S \"$7\" -e \"${11}\" >&2; "
 	        "\"$1\" --defaults-file=\"$2\" --backup --stream=mbstream --user=\"$3\" --socket=\"$7\" "
-	        "--databases-exclude=lost+found --target-dir=\"$4/clone-$6\" && mkdir -p \"$4/clone-$6\" && cd \"$4/clone-$6\" "
+	        "--databases-exclude=lost+found --target-dir=\"$4/clone-$$\" && mkdir -p \"$4/clone-$$\" && cd \"$4/clone-$$\" "
 	        "&& "
 	        "(cd \"${10}\" && " TABLESPACES_LIST ") >" TABLESPACES_FILE " && mbstream -c " TABLESPACES_FILE "; "
 	        "} 2>\"$4/clone.log\" |"
 	        " socat -u STDIN \"$8:$5:$6,pf=ip4,retry=100,interval=0.1," GIVE_UP
-	        "$9\" 2>>\"$4/clone.log\"; rm -rf \"$4/clone-$6\"'"
+	        "$9\" 2>>\"$4/clone.log\"; rm -rf \"$4/clone-$$\"'"
 	        " \"$@\" </dev/null >/dev/null 2>&1 &";
 	char program[MY_PATH_SIZE], conf[DRIVER_PATH_SIZE], port_text[8], socket[108], options[2 * MY_PATH_SIZE] = "";
 	bool is_verified = strstr(request, "_verified") != NULL;

@@ -1,5 +1,5 @@
 /* A copy of a running MariaDB. mariabackup reads the files of a server, so it runs beside the server that is copied: the node
- * that wants a copy opens a port and asks by a query; the keeper there sees the query and sends the copy (donor.c). */
+ * that wants a copy opens its port and asks by a query; the keeper there sees the query and sends the copy (donor.c). */
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
 #include "drivers/host/space.h"
@@ -10,32 +10,11 @@
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/server/tls.h"
+#include "drivers/mysql/verbs/copy_port.h"
 #include "drivers/mysql/verbs/verbs.h"
 
-#include <arpa/inet.h>
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-/* Free a moment ago; should somebody else take it, the copy fails and is tried again. */
-static int find_port(const char *address, unsigned *ret, struct err *e)
-{
-	struct sockaddr_in a = {.sin_family = AF_INET};
-	socklen_t len = sizeof a;
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), rc = ERR_OK;
-
-	if (fd < 0)
-		return err_sys(e, errno, "socket");
-	if (inet_pton(AF_INET, address, &a.sin_addr) != 1)
-		rc = err_set(e, ERR_INVAL, "cannot copy a MariaDB server to %s: an IPv4 address is required", address);
-	else if (bind(fd, (struct sockaddr *)&a, sizeof a) != 0 || getsockname(fd, (struct sockaddr *)&a, &len) != 0)
-		rc = err_sys(e, errno, "cannot bind a port on %s", address);
-	close(fd);
-	*ret = ntohs(a.sin_port);
-	return rc;
-}
 
 struct disk_watch {
 	const char *dir;
@@ -56,42 +35,29 @@ static bool has_reached_reserve(void *watch, const struct buf *out)
  * itself by its content. The guard ends a copy that makes no progress. */
 static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, const char *flag, struct err *e)
 {
-	static const char script[] =
-	        "umask 077; set -o pipefail; socat -u \"$5\":\"$1\",bind=\"$2\",reuseaddr,accept-timeout=20\"$6\" STDOUT |"
-	        " \"$3\" -x -C \"$4\" & trap 'kill $(jobs -p) $!; wait; exit 1' INT; wait $!";
-	char unpack[MY_PATH_SIZE], port_text[8], sql[128], options[2 * MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
-	bool is_verified = my_of(ctx)->has_certificate, is_encrypted = is_verified || my_is_encrypted(ctx);
-	const char *argv[] = {"/bin/bash",
-	                      "-c",
-	                      script,
-	                      "mha-dbd",
-	                      port_text,
-	                      ctx->cfg->address,
-	                      unpack,
-	                      dir,
-	                      is_encrypted ? "OPENSSL-LISTEN" : "TCP4-LISTEN",
-	                      is_encrypted ? options : "",
-	                      NULL};
+	char unpack[MY_PATH_SIZE], sql[128], path[DRIVER_PATH_SIZE];
+	const char *argv[] = {"/bin/sh", "-c", "umask 077; exec \"$0\" -x -C \"$1\"", unpack, dir, NULL}, *pem = NULL;
+	bool is_verified = my_of(ctx)->has_certificate;
 	struct disk_watch disk = {.dir = dir};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .should_interrupt = has_reached_reserve, .arg = &disk};
-	unsigned port = 0;
+	struct copy_port *port = NULL;
 	int rc = my_find_program(ctx, "mbstream", unpack, e);
 
 	if (rc == ERR_OK && !is_verified)
 		rc = my_make_certificate(ctx, e);
-	if (is_verified)
-		snprintf(options, sizeof options, ",pf=ip4,verify=1,cert=%s,cafile=%s", driver_path(ctx, TLS_PEER, path), path);
-	else
-		snprintf(options, sizeof options, ",pf=ip4,verify=0,cert=%s", driver_path(ctx, MY_CERT, path));
+	if (is_verified || my_is_encrypted(ctx))
+		pem = driver_path(ctx, is_verified ? TLS_PEER : MY_CERT, path);
 	if (rc == ERR_OK)
-		rc = find_port(ctx->cfg->address, &port, e);
+		rc = copy_port_new(ctx->cfg->address, ctx->inst->port, pem, is_verified, &port, e);
 	if (rc != ERR_OK)
 		return rc;
-	snprintf(port_text, sizeof port_text, "%u", port);
-	snprintf(sql, sizeof sql, "SELECT SLEEP(20) AS mha_clone_%u%s%s", port, is_verified ? "_verified" : "", flag);
-	if (call_send(peer, sql) != ERR_OK)
-		return err_set(e, ERR_SQL, "%s", mysql_error(peer));
-	rc = tool_run(&t, NULL, e);
+	snprintf(sql, sizeof sql, "SELECT SLEEP(20) AS mha_clone_%u%s%s", ctx->inst->port, is_verified ? "_verified" : "",
+	         flag);
+	if (call_send(peer, sql) == ERR_OK)
+		rc = copy_port_receive(port, &t, e);
+	else
+		rc = err_set(e, ERR_SQL, "%s", mysql_error(peer));
+	copy_port_free(port);
 	if (has_reached_reserve(&disk, NULL))
 		return err_set(e, ERR_REFUSED,
 		               "the copy does not fit on the disk of \"%s\": free up space; the old files are kept until the "

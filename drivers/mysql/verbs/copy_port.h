@@ -1,0 +1,20 @@
+/* The receiving end of a copy of MariaDB. It uses the stopped server's own port, which a firewall admits the other data nodes
+ * to. Database clients and health checks connect to that port too, and must not be taken for the sender. */
+#ifndef DRIVERS_MYSQL_VERBS_COPY_PORT_H
+#define DRIVERS_MYSQL_VERBS_COPY_PORT_H
+
+#include "core/base/tool.h"
+
+struct copy_port;
+
+/* Listen. pem: the file with key, certificate and CA, or NULL for no TLS. is_verified: the sender needs a certificate of that
+ * CA. *ret is returned (free with copy_port_free). */
+int copy_port_new(const char *address, unsigned port, const char *pem, bool is_verified, struct copy_port **ret,
+                  struct err *e) MUST_USE;
+
+/* Wait for the sender, stop listening, and run `unpack` with the stream as its input. The stream may have been cut short. */
+int copy_port_receive(struct copy_port *p, struct tool *unpack, struct err *e) MUST_USE;
+
+void copy_port_free(struct copy_port *p);
+
+#endif
