@@ -14,12 +14,14 @@
 #include "core/base/log.h"
 #include "core/os/uuid.h"
 #include "core/config/config_conflicts.h"
+#include "core/config/roster.h"
 #include "core/crypto/tls.h"
 #include "core/crypto/tls_creds.h"
 #include "core/crypto/trust_files.h"
 #include "core/host/member.h"
 #include "core/host/nodes.h"
 #include "core/leader/leadership.h"
+#include "core/node/heartbeats.h"
 #include "core/records/policy_rows.h"
 #include "core/records/records.h"
 #include "core/records/secrets.h"
@@ -364,11 +366,24 @@ static char *restore_of(const struct http_request *r)
 	return copy;
 }
 
+/* Only a node that is alone can have an unfinished init. The query that finds one would fail on a follower. */
+static bool has_other_members(void)
+{
+	struct roster roster;
+
+	return heartbeats_controller() != NODE_NONE ||
+	       (roster_load(this_node->config, &roster, NULL) == ERR_OK && roster.count > 1);
+}
+
 void api_init(struct http_request *r)
 {
 	const struct config *config = this_node->config;
 	struct init_job *j;
 
+	if (this_node->member.is_member && has_other_members()) {
+		api_error(r, ERR_EXISTS, "this node is already a member of a cluster", "see `mha-shell cluster status`");
+		return;
+	}
 	if (config_is_arbiter(config)) {
 		api_error(r, ERR_REFUSED, "an arbiter cannot be the first node", "run `mha-shell cluster init` on a data node");
 		return;
