@@ -604,13 +604,13 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {lookup: {type: string, description: "a node name: only return cluster, uuid, ca (the fingerprint), role and proof. Otherwise id and secret are required"}, id: {type: string}, secret: {type: string}, preview: {type: boolean, description: "only return the layout; the token stays unused. Otherwise address, role and the ports are required"}, node: {type: string, description: required if the token names no node}, request: {type: string}, address: {type: string}, role: {type: string}, failure_domain: {type: string}, peer_port: {type: integer}, raft_port: {type: integer}, sql_port: {type: integer}}}
+            schema: {type: object, properties: {lookup: {type: string, description: "a node name: only return cluster, uuid, ca (the fingerprint), role, proof and admitted. Otherwise id and secret are required"}, id: {type: string}, secret: {type: string}, preview: {type: boolean, description: "only return the layout; the token stays unused. Otherwise address, role and the ports are required"}, node: {type: string, description: required if the token names no node}, request: {type: string}, address: {type: string}, role: {type: string}, failure_domain: {type: string}, peer_port: {type: integer}, raft_port: {type: integer}, sql_port: {type: integer}}}
       responses:
         "200":
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version], properties: {version: {type: integer}, layout: {type: object, description: "only with preview, instead of the other fields: the nodes, ports, groups and VIPs, and the leader's engines and instances"}, cert: {type: string}, ca: {type: string}, uuid: {type: string}, profile: {type: string}, cluster: {type: string}, role: {type: string}, proof: {type: string, description: empty unless a shared secret admits the node}}}
+              schema: {type: object, required: [version], properties: {version: {type: integer}, layout: {type: object, description: "only with preview, instead of the other fields: the nodes, ports, groups and VIPs, and the leader's engines and instances"}, cert: {type: string}, ca: {type: string}, uuid: {type: string}, profile: {type: string}, cluster: {type: string}, role: {type: string}, proof: {type: string, description: empty unless a shared secret admits the node}, admitted: {type: boolean, description: the name is or was a member's}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/nodes/{node}/maintenance:
     parameters: [{$ref: "#/components/parameters/node"}]

@@ -24,7 +24,7 @@ bool admit_is_member(const struct config *c, const struct token *t)
 	return is_member;
 }
 
-static int check_fresh(const struct config *c, struct err *e)
+static int check_fresh(const struct config *c, const struct token *t, struct err *e)
 {
 	struct roster *r = mem_alloc(sizeof *r);
 	char path[PATH_MAX];
@@ -53,9 +53,10 @@ static int check_fresh(const struct config *c, struct err *e)
 		               "a cluster that other hosts can join, or empty the directory to discard it",
 		               c->state_dir);
 	return err_set(e, ERR_REFUSED,
-	               "this host is already a member of a cluster (%s): to rejoin, remove it from that cluster (`mha-shell "
+	               "this host is already a member of a cluster (%s)%s: to rejoin, remove it from that cluster (`mha-shell "
 	               "node remove %s`), stop mhad here, empty %s (keep backup/ if you need it), and use a new join token",
-	               c->state_dir, c->node, c->state_dir);
+	               c->state_dir, has_roster && !admit_is_member(c, t) ? ", and the join token is for another one" : "",
+	               c->node, c->state_dir);
 }
 
 /* --- the answer --- */
@@ -137,7 +138,7 @@ static char *make_body(const struct config *c, const struct token *t, const char
 int admit_node(const struct config *c, const struct token *t, struct join_reply *reply, struct err *e)
 {
 	char *request = NULL, *key = NULL, *body = NULL;
-	int rc = check_fresh(c, e);
+	int rc = check_fresh(c, t, e);
 
 	if (rc == ERR_OK)
 		rc = config_check_addresses(c, e);

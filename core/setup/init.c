@@ -7,6 +7,7 @@
 #include "core/config/roster.h"
 #include "core/os/kernel.h"
 #include "core/setup/adoption.h"
+#include "core/setup/discover.h"
 #include "core/setup/files.h"
 #include "core/setup/init_plan.h"
 #include "core/setup/rebuild.h"
@@ -32,6 +33,13 @@ struct init {
 	bool is_kept;  /* a failure leaves the node running */
 };
 
+static bool has_other_nodes(const struct init *n)
+{
+	struct roster roster;
+
+	return n->config != NULL && roster_load(n->config, &roster, NULL) == ERR_OK && roster.count > 1;
+}
+
 /* The group that an interrupted run was about to create. */
 static int use_existing(struct init *n, struct err *e)
 {
@@ -52,6 +60,12 @@ static int use_existing(struct init *n, struct err *e)
 		               engine, o->config);
 	if (c->engines_count > 0 && c->instances_count == 0 && o->vip != NULL)
 		n->group.engine = config_spell_engine(server->engine);
+	/* A first host that has rejoined keeps its copy below the data root, like the others. */
+	if (o->data_dir != NULL && o->hosts != NULL && has_other_nodes(n) && server != NULL &&
+	    init_compare(o, c, server, n->group.name, NULL) != ERR_OK) {
+		dialog_say("warning: ignoring --data-dir, which applies only when the cluster is created");
+		n->options.data_dir = NULL;
+	}
 	if (options_compare(o, c, e) != ERR_OK || (server != NULL && init_compare(o, c, server, n->group.name, e) != ERR_OK))
 		return ERR_REFUSED;
 	return service_check(o->config, e);
@@ -108,14 +122,6 @@ static bool is_untouched(const struct init *n, int rc)
 	return rc == ERR_REFUSED && roster_load(n->config, &roster, NULL) == ERR_NOTFOUND;
 }
 
-/* Another node could promote its copy beside the old service. */
-static bool has_other_nodes(const struct init *n)
-{
-	struct roster roster;
-
-	return n->config != NULL && roster_load(n->config, &roster, NULL) == ERR_OK && roster.count > 1;
-}
-
 static int rebuild_cluster(struct init *n, const struct progress *progress, struct err *e)
 {
 	int rc = rebuild_store(&n->rebuild, progress, n->is_fresh, e);
@@ -162,6 +168,27 @@ static int make_plan(struct init *n, struct err *e)
 	return rebuild_plan(&n->rebuild, n->plan, e);
 }
 
+/* A reinstalled host must rejoin. That advice replaces a refusal of the plan, whose VIP or data would be the cluster's. */
+static int plan_unless_cluster_exists(struct init *n, struct err *e)
+{
+	struct discovery d = {.named = &n->unattended, .timeout_ms = n->options.timeout_ms};
+	int rc = make_plan(n, e);
+
+	if (n->group.vip[0] != '\0' && (rc != ERR_OK || !n->is_fresh))
+		d.vip = n->group.vip;
+	if (!n->is_fresh) {
+		if (rc == ERR_OK)
+			rc = config_load(n->options.config, &n->config, e);
+		return rc == ERR_OK ? discover_from_config(d, n->config, e) : rc;
+	}
+	if ((rc != ERR_OK && rc != ERR_REFUSED) || n->plan->address[0] == '\0')
+		return rc;
+	d.node = n->plan->node;
+	d.address = n->plan->address;
+	d.ports = n->plan->ports;
+	return discover_cluster(&d, e) == ERR_OK ? rc : ERR_EXISTS;
+}
+
 /* The other hosts are admitted last: they copy the groups and VIPs, and an adoption cannot be undone once they have joined. */
 static int finish(struct init *n, const struct progress *progress, struct err *e)
 {
@@ -183,7 +210,7 @@ static int run(struct init *n, struct err *e)
 	    (rc = files_lock(e)) != ERR_OK)
 		return rc;
 	n->is_fresh = access(o->config, F_OK) != 0;
-	if ((rc = make_plan(n, e)) != ERR_OK)
+	if ((rc = plan_unless_cluster_exists(n, e)) != ERR_OK)
 		return rc;
 	if (o->dry_run != NULL) {
 		if (n->is_fresh && json_object_size(n->plan->permits) > 0 && service_check_fence(e) != ERR_OK)
@@ -191,10 +218,14 @@ static int run(struct init *n, struct err *e)
 		dialog_say("%snothing was changed", n->is_fresh ? "" : "this host is already set up; ");
 		return ERR_OK;
 	}
-	if ((n->is_fresh && (rc = files_install(n->plan, e)) != ERR_OK) ||
-	    (rc = config_load(o->config, &n->config, e)) != ERR_OK || (!n->is_fresh && (rc = use_existing(n, e)) != ERR_OK))
+	if (!n->is_fresh)
+		rc = use_existing(n, e);
+	else if ((rc = files_install(n->plan, e)) == ERR_OK)
+		rc = config_load(o->config, &n->config, e);
+	if (rc != ERR_OK)
 		return rc;
 	progress.config = n->config;
+	progress.is_repeated = !n->is_fresh;
 	if ((rc = service_start(n->config, o->config, n->is_fresh, e)) != ERR_OK ||
 	    (rc = progress_wait_for_node(&progress, e)) != ERR_OK || (rc = dialog_check_interrupt(e)) != ERR_OK)
 		return rc;
@@ -229,6 +260,7 @@ int init_main(int argc, char **argv)
 	explicit_bzero(&n.unattended, sizeof n.unattended);
 	if (rc != ERR_OK) {
 		dialog_say("mhad: %s", e.text);
+		/* Another node could promote its copy beside the old service. */
 		if (n.group.is_adopted && has_other_nodes(&n))
 			keep(&n);
 		undo_all();

@@ -228,6 +228,7 @@ static int start_and_admit(struct join *j, struct err *e)
 {
 	const struct progress progress = {.config = j->config,
 	                                  .timeout_ms = j->options.timeout_ms,
+	                                  .is_repeated = !j->is_fresh,
 	                                  .is_unattended = j->options.secret_file != NULL};
 	const char *path = j->options.config;
 	int rc = j->is_fresh ? ERR_OK : service_check(path, e);

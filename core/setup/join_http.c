@@ -6,9 +6,12 @@
 #include "core/base/str.h"
 #include "core/crypto/tls.h"
 #include "core/http/transfer.h"
+#include "core/os/resolve.h"
 
 #include <curl/curl.h>
+#include <errno.h>
 #include <jansson.h>
+#include <netdb.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <stdio.h>
@@ -26,6 +29,7 @@ struct contact {
 	const struct token *token;
 	struct tls *tls; /* the operator's own certificates; NULL: managed or none */
 	bool is_unverified;
+	struct pki_info presented; /* the certificate of an unverified server */
 	struct buf answer;
 	char fault[256]; /* why the server was not believed */
 };
@@ -115,6 +119,14 @@ static int verify_cb(X509_STORE_CTX *x, void *arg)
 	return 0;
 }
 
+static int record_cb(X509_STORE_CTX *x, void *arg)
+{
+	struct contact *k = arg;
+
+	(void)describe(X509_STORE_CTX_get0_cert(x), &k->presented);
+	return 1;
+}
+
 static CURLcode set_context(CURL *curl, void *ctx, void *arg)
 {
 	struct contact *k = arg;
@@ -122,8 +134,7 @@ static CURLcode set_context(CURL *curl, void *ctx, void *arg)
 	(void)curl;
 	if (k->tls != NULL)
 		return tls_setup_client(k->tls, ctx, NULL) == ERR_OK ? CURLE_OK : CURLE_SSL_CERTPROBLEM;
-	if (!k->is_unverified)
-		SSL_CTX_set_cert_verify_callback(ctx, verify_cb, k);
+	SSL_CTX_set_cert_verify_callback(ctx, k->is_unverified ? record_cb : verify_cb, k);
 	return CURLE_OK;
 }
 
@@ -266,4 +277,32 @@ int join_look_up(const struct token *t, json_t **ret, struct err *e)
 		*ret = json_loadb(k.answer.data, k.answer.len, JSON_REJECT_DUPLICATES, NULL);
 	buf_done(&k.answer);
 	return rc;
+}
+
+int join_identify(const char *host, uint16_t port, struct pki_subject *ret, struct err *e)
+{
+	struct contact k = {.is_unverified = true};
+	char url[NI_MAXHOST];
+	const struct transfer t = {.url = url, .timeout_ms = CONNECT_MS, .max_bytes = ANSWER_MAX, .response = &k.answer};
+	CURL *curl;
+	long status = 0, os_error = 0;
+	CURLcode code;
+
+	/* libcurl would read a node name such as "2" as an address. */
+	if (!resolve_is_host_name(host) && !resolve_is_unicast(host))
+		return err_set(e, ERR_INVAL, "it is neither a host name nor an address");
+	curl = curl_easy_init();
+	snprintf(url, sizeof url, strchr(host, ':') != NULL ? "https://[%s]:%u/" : "https://%s:%u/", host, port);
+	set_options(curl, &k);
+	code = transfer_run(curl, &t, &status);
+	curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &os_error);
+	curl_easy_cleanup(curl);
+	buf_done(&k.answer);
+	if (k.presented.subject.kind == PKI_NODE) {
+		*ret = k.presented.subject;
+		return ERR_OK;
+	}
+	if (code == CURLE_OK || os_error == ECONNREFUSED)
+		return err_set(e, ERR_NOTFOUND, "no node listens on its port %u", port);
+	return err_set(e, code == CURLE_COULDNT_RESOLVE_HOST ? ERR_INVAL : ERR_UNREACHABLE, "%s", curl_easy_strerror(code));
 }

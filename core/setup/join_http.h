@@ -3,6 +3,7 @@
 #define SETUP_JOIN_HTTP_H
 
 #include "core/config/config.h"
+#include "core/crypto/pki.h"
 #include "core/crypto/token.h"
 
 #include <jansson.h>
@@ -23,5 +24,10 @@ int join_post(const struct config *c, const struct token *t, const char *body, s
 /* Asks the token's first address, once, whether its node is expected. The server is NOT authenticated, and only the node's name
  * is sent. *ret is returned: json_decref(). */
 int join_look_up(const struct token *t, json_t **ret, struct err *e) MUST_USE;
+
+/* Reads the name and the cluster of the node at a host name or address from its certificate, which needs no quorum and works
+ * with every release. It is NOT authenticated. ERR_NOTFOUND: the host answers, but not as a node. ERR_INVAL: the name does not
+ * resolve. ERR_UNREACHABLE. */
+int join_identify(const char *host, uint16_t port, struct pki_subject *ret, struct err *e) MUST_USE;
 
 #endif

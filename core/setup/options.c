@@ -1,5 +1,6 @@
 #include "core/setup/options.h"
 
+#include "core/base/object.h"
 #include "core/base/units.h"
 #include "core/config/name.h"
 #include "core/os/resolve.h"
@@ -40,7 +41,7 @@ static const struct row {
         {SETUP_INIT, "credentials", "FILE", AT(credentials), "the repository's credentials (default: from the environment)"},
         {SETUP_INIT, "backup", "NAME", AT(backup), "with --from: the backup of the store (default: the newest)"},
         {SETUP_INIT, "hosts", "NAME,...", AT(hosts),
-         "the hosts that --secret-file admits, once each; NAME:arbiter for an arbiter"},
+         "the hosts that --secret-file admits, once each: NAME[:arbiter][=ADDRESS]"},
         {SETUP_JOIN, "role", "ROLE", AT(role), "data or arbiter (default: that of the token)"},
         {SETUP_JOIN, "reuse-data", NULL, AT(reuse_data), "accept data directories that this host already has"},
         {BOTH, "secret-file", "FILE", AT(secret_file), "a secret that all hosts share, instead of join tokens"},
@@ -202,6 +203,21 @@ static int compare_servers(const struct setup_options *o, const struct config *c
 	return count > 0 ? ERR_INVAL : ERR_OK;
 }
 
+/* A node that has joined takes the cluster's profile, whatever its node.yaml says. */
+static int compare_profile(const struct setup_options *o, const struct config *c, struct err *e)
+{
+	json_auto_t *identity = NULL;
+	char path[PATH_MAX];
+
+	if (o->profile == NULL || strcasecmp(o->profile, c->profile) == 0)
+		return ERR_OK;
+	snprintf(path, sizeof path, "%s/store/node.json", c->state_dir);
+	identity = json_load_file(path, 0, NULL);
+	if (strcasecmp(o->profile, object_text(identity, "profile")) == 0)
+		return ERR_OK;
+	return refuse_change(o, "profile", c->profile, o->profile, e);
+}
+
 static int compare_node(const struct setup_options *o, const struct config *c, struct err *e)
 {
 	const char *domain = c->failure_domain != NULL && c->failure_domain[0] != '\0' ? c->failure_domain : "none";
@@ -211,12 +227,10 @@ static int compare_node(const struct setup_options *o, const struct config *c, s
 	if (o->ports_text != NULL &&
 	    (o->ports.peer != c->ports.peer || o->ports.raft != c->ports.raft || o->ports.sql != c->ports.sql))
 		return refuse_change(o, "ports", ports, o->ports_text, e);
-	if (o->profile != NULL && strcasecmp(o->profile, c->profile) != 0)
-		return refuse_change(o, "profile", c->profile, o->profile, e);
 	if (o->failure_domain != NULL && o->failure_domain[0] != '\0' &&
 	    strcmp(name_from_text(o->failure_domain, name), domain) != 0)
 		return refuse_change(o, "failure_domain", domain, o->failure_domain, e);
-	return ERR_OK;
+	return compare_profile(o, c, e);
 }
 
 int options_compare(const struct setup_options *o, const struct config *c, struct err *e)

@@ -170,12 +170,17 @@ static int check_sync(const json_t *group, struct err *why)
 	return err_set(why, ERR_TIMEOUT, "group %s: waiting for a replica to become synchronous", object_text(group, "name"));
 }
 
-/* A read-only VIP may need a replica that has yet to join. */
-static const json_t *find_awaited_vip(const json_t *vips)
+/* A read-only VIP may need a replica that has yet to join, and a stopped group's VIP has no holder. */
+static const json_t *find_awaited_vip(const json_t *status)
 {
+	const json_t *vips = json_object_get(status, "vips"), *groups = json_object_get(status, "groups");
+
 	for (size_t i = 0; i < json_array_size(vips); i++) {
 		const json_t *vip = json_array_get(vips, i);
+		const char *colon = strchr(object_text(vip, "owner"), ':');
 
+		if (colon != NULL && has_text(object_find(groups, "name", colon + 1), "state", "stopped"))
+			continue;
 		if (has_text(vip, "holder", "") && strncmp(object_text(vip, "owner"), "replica:", strlen("replica:")) != 0)
 			return vip;
 	}
@@ -184,7 +189,7 @@ static const json_t *find_awaited_vip(const json_t *vips)
 
 static int check_settled(const json_t *status, struct err *why)
 {
-	const json_t *nodes = json_object_get(status, "nodes"), *vip = find_awaited_vip(json_object_get(status, "vips"));
+	const json_t *nodes = json_object_get(status, "nodes"), *vip = find_awaited_vip(status);
 	const json_t *groups = json_object_get(status, "groups");
 	size_t count = json_array_size(nodes) < VOTERS_MAX ? json_array_size(nodes) : VOTERS_MAX,
 	       wanted = (count - 1) / 2 * 2 + 1;
@@ -216,9 +221,14 @@ static int check_goal(const struct progress *p, const json_t *status, enum progr
 		               c->ports.peer, c->ports.raft);
 	if (p->group != NULL && object_find(groups, "name", p->group) == NULL)
 		return err_set(why, ERR_TIMEOUT, "waiting for group %s", p->group);
-	for (size_t i = 0; i < json_array_size(groups); i++)
-		if (runs_here(c, json_array_get(groups, i)) && check_server(c, json_array_get(groups, i), why) != ERR_OK)
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		const json_t *group = json_array_get(groups, i);
+
+		if (p->is_repeated && has_text(group, "state", "stopped"))
+			continue;
+		if (runs_here(c, group) && check_server(c, group, why) != ERR_OK)
 			return why->code;
+	}
 	return goal == PROGRESS_SETTLED ? check_settled(status, why) : ERR_OK;
 }
 

@@ -11,6 +11,7 @@ struct progress {
 	const struct config *config;
 	int64_t timeout_ms;
 	const char *group;  /* one that must exist; NULL: none */
+	bool is_repeated;   /* the host was set up before, so stopped groups are not waited for */
 	bool is_unattended; /* the summary creates no join token */
 };
 

@@ -22,17 +22,30 @@ static void derive(const char *secret, const json_t *identity, struct token *t)
 	join_secret_derive(secret, t);
 }
 
+int unattended_refuse_other_cluster(const char *own_uuid, const char *other, const char *other_uuid, struct err *e)
+{
+	return err_set(e, ERR_EXISTS,
+	               "this host is already a member of a cluster (%s), but %.64s belongs to another one (%s)\n"
+	               "hint: compare `mha-shell cluster status` on both. If a reinstalled host has created a second cluster, "
+	               "stop mhad on that host and follow \"Reinstalling a host\" in automation.md",
+	               own_uuid, other, other_uuid);
+}
+
 /* --- the first host --- */
 
-static int add_host(struct unattended *u, char *text, struct err *e)
+/* entry is NAME[=ADDRESS] or NAME:ROLE[=ADDRESS]. */
+static int add_host(struct unattended *u, char *entry, struct err *e)
 {
 	struct token *t = &u->hosts[u->count];
-	char *name = strsep(&text, ":");
+	char *text = strsep(&entry, "="), *name = strsep(&text, ":"), address[INET6_ADDRSTRLEN];
 
-	name_fold_host(name);
-	name_fold(text);
 	if (u->count == CONFIG_NODES_MAX)
 		return err_set(e, ERR_INVAL, "--hosts: a cluster has at most %d nodes", CONFIG_NODES_MAX);
+	if (entry != NULL && !resolve_is_host_name(entry) && resolve_address(entry, address, e) != ERR_OK)
+		return err_wrap(e, "--hosts: expected NAME=ADDRESS or NAME:arbiter=ADDRESS");
+	str_copy(u->addresses[u->count], sizeof u->addresses[0], entry != NULL ? entry : name);
+	name_fold_host(name);
+	name_fold(text);
 	if (!str_is_name(name) || (text != NULL && !str_is_one_of(text, "data|arbiter")))
 		return err_set(e, ERR_INVAL, "--hosts: invalid entry \"%.80s\": give node names, such as n2,n3:arbiter", name);
 	str_copy(t->node, sizeof t->node, name);
@@ -58,7 +71,7 @@ int unattended_read(struct unattended *u, const struct setup_options *o, struct 
 	return join_secret_read(o->secret_file, access(o->config, F_OK) != 0, u->secret, e);
 }
 
-static bool was_admitted(const struct roster *r, const char *name)
+bool unattended_was_admitted(const struct roster *r, const char *name)
 {
 	for (unsigned i = 0; i < r->count; i++)
 		if (strcmp(r->nodes[i].name, name) == 0)
@@ -111,7 +124,7 @@ int unattended_invite(struct unattended *u, const struct progress *p, struct err
 	if (rc == ERR_OK)
 		rc = local_api_call(p->config, "/v1/join", body, &identity, e);
 	for (struct token *t = u->hosts; rc == ERR_OK && t < u->hosts + u->count; t++) {
-		if (was_admitted(&roster, t->node))
+		if (unattended_was_admitted(&roster, t->node))
 			continue;
 		derive(u->secret, identity, t);
 		rc = invite(p, t, e);
@@ -136,6 +149,11 @@ static int look_up(const char *host, uint16_t port, struct token *t, json_t **re
 		return e->code;
 	if (object_text(*ret, "proof")[0] != '\0')
 		return ERR_OK;
+	if (json_is_true(json_object_get(*ret, "admitted")))
+		return err_set(e, ERR_EXISTS,
+		               "the cluster does not expect a node \"%s\": the secret admits each name only "
+		               "once\n" UNATTENDED_REJOIN_HINT,
+		               t->node, t->node, t->node);
 	return err_set(e, ERR_REFUSED,
 	               "the cluster does not expect a node \"%s\": `mhad init` has not finished, its --hosts lacks this name, "
 	               "or the name was admitted before and needs a token from `mha-shell node add`",
@@ -165,7 +183,7 @@ static int wait_for_cluster(const struct setup_options *o, uint16_t port, const 
 
 		if (rc == ERR_OK)
 			return authenticate(secret, identity, t, e);
-		if (rc == ERR_INVAL || clock_now_ms() >= deadline_ms)
+		if (rc == ERR_INVAL || rc == ERR_EXISTS || clock_now_ms() >= deadline_ms)
 			return rc;
 		if (strcmp(shown.text, e->text) != 0)
 			dialog_say("waiting for %s: %s", o->token[0], e->text);
@@ -177,12 +195,17 @@ static int wait_for_cluster(const struct setup_options *o, uint16_t port, const 
 static int describe_member(const char *host, const struct config *c, const struct roster *r, struct token *t, struct err *e)
 {
 	char address[INET6_ADDRSTRLEN];
+	struct pki_subject found;
 
 	if (resolve_address(host, address, e) != ERR_OK)
 		return e->code;
 	str_copy(t->cluster, sizeof t->cluster, c->cluster);
 	str_copy(t->uuid, sizeof t->uuid, r->uuid);
 	str_copy(t->role, sizeof t->role, c->role);
+	if (join_identify(address, c->ports.peer, &found, e) == ERR_OK)
+		return strcmp(found.uuid, r->uuid) == 0 ? ERR_OK
+		                                        : unattended_refuse_other_cluster(r->uuid, host, found.uuid, e);
+	dialog_say("warning: could not check that %s belongs to this host's cluster: %s", host, e->text);
 	for (unsigned i = 0; i < r->count; i++)
 		if (resolve_is_same(r->nodes[i].address, address))
 			return ERR_OK;

@@ -332,11 +332,11 @@ static void looked_up(void *arg, const struct store_answer *got)
 		api_error(arg, ERR_REFUSED, "a shared secret requires tls mode managed", "use `mha-shell node add`");
 		return;
 	}
-	if (PQntuples(got->res) == 1)
-		row = records_value(got);
+	row = records_value(got);
 	api_json(arg, 200,
-	         json_pack("{s:s,s:s,s:s,s:s,s:s}", "cluster", this_node->config->cluster, "uuid", this_node->member.uuid, "ca",
-	                   ca.fingerprint, "role", object_text(row, "role"), "proof", object_text(row, "id")));
+	         json_pack("{s:s,s:s,s:s,s:s,s:s,s:b}", "cluster", this_node->config->cluster, "uuid", this_node->member.uuid,
+	                   "ca", ca.fingerprint, "role", object_text(row, "role"), "proof", object_text(row, "id"), "admitted",
+	                   object_number(row, "admitted") != 0));
 }
 
 void api_join(struct http_request *r)
@@ -353,9 +353,10 @@ void api_join(struct http_request *r)
 	if (body == NULL)
 		return;
 	if (str_is_name(object_text(body, "lookup"))) {
-		records_query(sql_bind("SELECT json_object('id', id, 'role', role) FROM secret_join WHERE node = ? AND "
-		                       "length(id) = ? AND used_at = 0 AND expires_at > 0",
-		                       object_text(body, "lookup"), JOIN_SECRET_ID_LEN),
+		records_query(sql_bind("SELECT json_object('id', max(id), 'role', max(role), 'admitted', (SELECT count(*) FROM "
+		                       "roster WHERE name = ?)) FROM secret_join WHERE node = ? AND length(id) = ? AND used_at "
+		                       "= 0 AND expires_at > 0",
+		                       object_text(body, "lookup"), object_text(body, "lookup"), JOIN_SECRET_ID_LEN),
 		              READ_MS, looked_up, r);
 		return;
 	}

@@ -3,6 +3,7 @@
 import contextlib
 import hashlib
 import json
+import itertools
 import os
 import pathlib
 import re
@@ -33,10 +34,11 @@ def save(host, content):
 def bare_hosts():
     with contextlib.ExitStack() as stack:
         switch = stack.enter_context(Switch())
+        ports = itertools.count()
 
         def boot(number):
             host = stack.enter_context(BareHost(f"n{number}"))
-            switch.plug(host, f"port{number}", f"10.77.0.{10 + number}")
+            switch.plug(host, f"port{next(ports)}", f"10.77.0.{10 + number}")
             save(host, SECRET.encode())
             return host
         yield boot
@@ -57,11 +59,23 @@ def changes(host):
     return host.run("mha-shell", "-d", "mha", "sql", "-c", "SELECT action FROM audit WHERE status = 200")
 
 
+def stop_mhad(host):
+    host.run("sh", "-c", "pid=$(cat /run/mha4rdb/mhad.lock); kill $pid; while [ -d /proc/$pid ]; do sleep 0.2; done")
+
+
+def wait_redundant(host):
+    def check():
+        seen = json.loads(host.call("mha-shell", "-f", "json", "cluster", "status").stdout or "{}")
+        return not incomplete(seen) and seen
+    return wait_for("a healthy cluster", check, 120, every=0.5)
+
+
 def test_weak_secrets_and_wrong_options_are_refused(boot):
     n1 = boot(1)
     init = f"{INIT} --secret-file {FILE}"
     for command, reason in [(init, "--hosts"), (INIT + " --hosts n2", "--secret-file"), (init + " --hosts 10.77.0.12", "node names"),
-                            (init + " --hosts n2:voter", "node names"), (JOIN + ".missing", "No such file"), (JOIN + " n2", "first host")]:
+                            (init + " --hosts n2:voter", "node names"), (JOIN + ".missing", "No such file"), (JOIN + " n2", "first host"),
+                            (init + " --hosts n2=", "NAME=ADDRESS"), (init + " --hosts n2=10.77.0.12:arbiter", "NAME=ADDRESS")]:
         expect(n1, command, USAGE, reason)
     for weak in ["", SECRET[:31], "a" * 64, "Password1" * 8, "0123456789abcdefghijklmnopqrstuvwxyz", "please-change-this-secret-before-you-ship",
                  f"# {SECRET}\nchangeme\n"]:
@@ -126,6 +140,73 @@ def test_one_script_on_all_hosts(boot):
         for command in "token add page", "user add app", "vip add 10.77.0.101 main":
             results = pool.map(expect, hosts, [f"mha-shell {command} --if-not-exists"] * 3)
             assert sum("nothing was changed" in done.stderr for done in results) == 2, command
+
+
+def test_init_creates_no_cluster_beside_that_of_a_named_host(boot):
+    n1, n2 = boot(1), boot(2)
+    expect(n2, INIT)
+    n1.run("tee", "-a", "/etc/hosts", text="10.77.0.12 n2.example.com\n")
+    for hosts in "n1,N2.example.com", "n3,n2:arbiter=10.77.0.12":
+        expect(n1, f"{INIT} --secret-file {FILE} --hosts {hosts}", REFUSED, "`mha-shell node add n1`")
+    expect(n1, "test ! -e /etc/mha4rdb")
+
+
+@pytest.mark.long
+def test_a_booting_host_is_awaited_and_a_second_cluster_is_reported(boot):
+    n1, n2 = boot(1), boot(2)
+    init = f"{INIT} --secret-file {FILE} --hosts n2=10.77.0.12"
+    expect(n2, INIT + " && ip link set eth0 down")
+    with ThreadPoolExecutor() as pool:
+        refusal = pool.submit(expect, n1, init + " 2>/run/said", REFUSED)
+        wait_for("init to wait", lambda: "waiting for 10.77.0.12" in n1.run("cat", "/run/said", check=False))
+        expect(n2, "ip link set eth0 up")
+        refusal.result()
+    expect(n2, "ip link set eth0 down")
+    expect(n1, init, 0, "assuming that 10.77.0.12 has no cluster")
+    expect(n2, "ip link set eth0 up")
+    wait_for("the link", lambda: n1.call("curl", "-k", "https://10.77.0.12:7400").returncode == 0)
+    expect(n1, init, REFUSED, "belongs to another one")
+    expect(n2, JOIN, REFUSED, "belongs to another one")
+    token = post(n1, "/v1/nodes", name="n2")["token"]
+    expect(n2, f"mhad join {token}", REFUSED, "the join token is for another one")
+    stop_mhad(n1)
+    expect(n1, "mv /etc/mha4rdb /srv/etc && mv /var/lib/mha4rdb /srv/state")
+    expect(n1, "mhad join " + post(n2, "/v1/nodes", name="n1")["token"])
+    expect(n1, init)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("number, options, is_stopped", [
+    (1, "--vip 10.77.0.100 --engine postgresql --data-dir /srv/db", True), (1, "--vip 10.77.0.100 --engine none", False),
+    (2, "--vip none --engine none", False)], ids=["first-stopped", "first-serving", "second"])
+def test_a_reinstalled_host_rejoins_as_advised(boot, number, options, is_stopped):
+    """The names do not resolve, so the first host finds its cluster only by the VIP or by the members' connections."""
+    hosts = {i: boot(i) for i in (1, 2, 3)}
+    script = {1: f"mhad init --profile relaxed {options} --secret-file {FILE} --hosts n2,n3", 2: JOIN, 3: JOIN}
+
+    def run_script():
+        for i, host in hosts.items():
+            expect(host, script[i] + " --timeout 60s")
+
+    run_script()
+    wait_redundant(hosts[3])
+    if is_stopped:
+        expect(hosts[3], "mha-shell -y cluster stop")
+        run_script()
+    expect(hosts[number], "ip link set eth0 down")
+    hosts[number].process.kill()
+    hosts[number] = boot(number)
+    expect(hosts[number], "for i in 1 2 3; do curl -sk https://10.77.0.1$i:7400; done")  # updates the others' ARP caches
+    wait_for("a leader", lambda: hosts[3].call("mha-shell", "node", "list").returncode == 0)
+    advice = expect(hosts[number], script[number], REFUSED, "to rejoin").stderr.split("to rejoin")[1]
+    expect(hosts[number], "test ! -e /etc/mha4rdb")
+    *on_member, join = re.findall("`(.*?)`", advice)
+    said = "".join(expect(hosts[3], command + " -y").stdout for command in on_member)
+    expect(hosts[number], join.replace("TOKEN", re.search(r"mha1\.\S+", said)[0]))
+    assert len(wait_redundant(hosts[number])["nodes"]) == 3
+    before = changes(hosts[3])
+    run_script()
+    assert changes(hosts[3]) == before
 
 
 @pytest.mark.long

@@ -1,0 +1,23 @@
+/* `mhad init` looks for a cluster that this host should join instead of creating one (ADR 0072). */
+#ifndef SETUP_DISCOVER_H
+#define SETUP_DISCOVER_H
+
+#include "core/setup/unattended.h"
+
+struct discovery {
+	const struct unattended *named;
+	const char *node, *address; /* of this host */
+	struct config_ports ports;
+	const char *vip; /* NULL: it is not asked */
+	int64_t timeout_ms;
+};
+
+/* For a host without a cluster. ERR_EXISTS: a node answers at the VIP or on a named host, or tries to reach this host. A host
+ * that cannot be asked causes only a warning, because it may not have been installed yet. */
+int discover_cluster(const struct discovery *d, struct err *e) MUST_USE;
+
+/* For a host that has a configuration. As above if it has no cluster yet. Otherwise ERR_EXISTS means that a named host belongs
+ * to another one. */
+int discover_from_config(struct discovery d, const struct config *c, struct err *e) MUST_USE;
+
+#endif
