@@ -14,7 +14,7 @@ from dbd import CREATE, DETACH, FAST, FOLLOW, IMMEDIATE, REBUILD, REWIND, STOP, 
 from guide import set_aside_commands
 from serverdirs import PG_BIN
 from test_contract import replica_of, wait_holds
-from test_postgresql import as_postgres
+from test_postgresql import as_postgres, keep_little_wal
 
 DAY_S = 86400
 
@@ -99,6 +99,49 @@ def test_rows_that_a_rewind_discards_are_recovered_from_the_wal(user, node):
     assert "2 commits, WAL of timeline %d" % timeline in old.wait_note("set aside")
     dump = follow_runbook(old, "From WAL", ENTRY=entry_of(old), BACKUP=backup, ARCHIVE=archive, TIMELINE=str(timeline))
     assert dump.count("INSERT INTO public.t") == 3 and user.holds(new) == 1
+
+
+def fill_segments(user, n, count):
+    with user.connect(n) as conn:
+        for _ in range(count):
+            user.write(n)
+            conn.execute("SELECT pg_switch_wal()")
+
+
+@only("postgresql")
+@pytest.mark.parametrize("is_checkpoint_common", [True, False])
+def test_a_rewind_has_the_wal_since_the_last_common_checkpoint_and_copies_no_more(user, node, is_checkpoint_common):
+    """The old primary's crash recovery must not remove that WAL, and neither must the new primary's checkpoint."""
+    old = first(node, user)
+    new = replica_of(old, node, 2)
+    with user.connect(new) as conn:
+        new.wait(lambda _: conn.execute("SELECT count(*) FROM pg_replication_slots").fetchone()[0] == 1)
+    fill_segments(user, old, 1)
+    with user.connect(old) as conn:
+        conn.execute("CHECKPOINT")
+        needed = conn.execute("SELECT redo_wal_file FROM pg_control_checkpoint()").fetchone()[0]
+    fill_segments(user, old, 2)
+    user.write(old)
+    wait_holds(user, new, 5)
+    new.do(DETACH)
+    user.write(old)
+    with user.connect(old) as conn:
+        if not is_checkpoint_common:
+            conn.execute("CHECKPOINT")
+        conn.execute("ALTER SYSTEM SET wal_keep_size = 0")
+    old.do(STOP, mode=IMMEDIATE)
+    for slot in glob.glob(old.data + "/pg_replslot/*"):  # their saved positions lag by chance
+        shutil.rmtree(slot)
+    new.promote(2)
+    keep_little_wal(user, new)
+    old.epoch = 2
+    old.do(REWIND, **new.peer())
+    assert "1 commits" in old.wait_note("set aside")
+    if is_checkpoint_common:
+        assert min(name for name in os.listdir(old.data + "/pg_wal") if len(name) == len(needed)) == needed
+    old.follow(new)
+    old.wait(lambda r: r.is_receiving)
+    assert user.holds(old) == 5
 
 
 @only("postgresql")

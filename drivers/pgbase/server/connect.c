@@ -275,18 +275,22 @@ static int take_result(PGconn *conn, int64_t until_ms, PGresult **ret, struct er
 	return ERR_OK;
 }
 
-int pg_run(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct err *e)
+int pg_send(PGconn *conn, const char *sql, struct err *e)
 {
-	int64_t until_ms = clock_now_ms() + limit_ms;
+	char text[256];
+
+	if (PQsendQuery(conn, sql) != 0)
+		return ERR_OK;
+	copy_message(text, sizeof text, PQerrorMessage(conn));
+	return err_set(e, ERR_UNREACHABLE, "%s", text);
+}
+
+int pg_await(PGconn *conn, int limit_ms, PGresult **ret, struct err *e)
+{
 	PGresult *r = NULL;
 	char text[256];
-	int rc;
+	int rc = take_result(conn, clock_now_ms() + limit_ms, &r, e);
 
-	if (PQsendQuery(conn, sql) == 0) {
-		copy_message(text, sizeof text, PQerrorMessage(conn));
-		return err_set(e, ERR_UNREACHABLE, "%s", text);
-	}
-	rc = take_result(conn, until_ms, &r, e);
 	if (rc != ERR_OK)
 		return rc;
 	if (r == NULL || (PQresultStatus(r) != PGRES_TUPLES_OK && PQresultStatus(r) != PGRES_COMMAND_OK)) {
@@ -299,6 +303,13 @@ int pg_run(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct e
 	else
 		PQclear(r);
 	return ERR_OK;
+}
+
+int pg_run(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct err *e)
+{
+	int rc = pg_send(conn, sql, e);
+
+	return rc == ERR_OK ? pg_await(conn, limit_ms, ret, e) : rc;
 }
 
 int pg_query(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **ret, struct err *e)

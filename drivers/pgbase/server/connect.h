@@ -19,6 +19,9 @@ int pg_connect_database(struct driver_ctx *ctx, const char *database, int limit_
 int pg_query(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **ret, struct err *e) MUST_USE;
 /* The same on any connection. ERR_SQL: the server refused it. */
 int pg_run(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct err *e) MUST_USE;
+/* The two halves of pg_run, for a caller that has other work meanwhile. */
+int pg_send(PGconn *conn, const char *sql, struct err *e) MUST_USE;
+int pg_await(PGconn *conn, int limit_ms, PGresult **ret, struct err *e) MUST_USE;
 /* The first field of the first row, "" for none. */
 int pg_query_text(struct driver_ctx *ctx, const char *sql, char *buf, size_t cap, struct err *e) MUST_USE;
 int pg_query_true(struct driver_ctx *ctx, const char *sql, bool *ret, struct err *e) MUST_USE;

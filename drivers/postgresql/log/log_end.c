@@ -222,22 +222,23 @@ int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log
 	return ERR_OK;
 }
 
-bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret)
+uint64_t pg_log_read_common(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret)
 {
 	struct err e = ERR_INIT;
-	struct pg_fork fork;
+	struct pg_fork fork = {0};
 
-	if (history_id_differs(ctx->inst->data_dir, order))
-		return false;
-	return pg_log_read(ctx, ret, &e) == ERR_OK && !pg_log_is_short(ret) &&
-	       pg_log_fork(ctx, order, ret, &fork, &e) == ERR_OK && fork.position == ret->scan.end;
+	if (history_id_differs(ctx->inst->data_dir, order) || pg_log_read(ctx, ret, &e) != ERR_OK || pg_log_is_short(ret) ||
+	    pg_log_fork(ctx, order, ret, &fork, &e) != ERR_OK)
+		return 0;
+	return fork.position;
 }
 
 bool pg_log_is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order)
 {
 	struct pg_log log;
+	uint64_t common = pg_log_read_common(ctx, order, &log);
 
-	return pg_log_read_if_on_peer(ctx, order, &log);
+	return common != 0 && common == log.scan.end;
 }
 
 /* pg_rewind looks at histories only. A node that was away for days shares its peer's, finds nothing to undo, and then waits for

@@ -30,8 +30,9 @@ int pg_log_fork(struct driver_ctx *ctx, const struct dbd_msg *order, const struc
 
 /* True only if it is proven that the order's peer has every record of this server. */
 bool pg_log_is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order);
-/* The same; if true, *ret is the log. */
-bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret);
+
+/* Reads the log into *ret, and returns the last position that it shares with the order's peer; 0 if either is unknown. */
+uint64_t pg_log_read_common(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret);
 
 /* ERR_STRANDED if the log has a record that the order's peer, a primary, lacks. */
 int pg_log_check_contained(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log,

@@ -8,6 +8,7 @@
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/log/log_end.h"
+#include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/server/settings.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
@@ -16,22 +17,6 @@
 
 #define RECOVERY_LIMIT_MS 600000 /* without progress, like the next */
 #define STOP_LIMIT_MS     60000
-
-/* pg_rewind reads the source's timeline from its control file, which after a promotion still says the old one until the next
- * checkpoint: it would find nothing to do and leave the divergence in place. */
-static int checkpoint_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
-{
-	/* Before version 15 only a superuser may ask for one. But a backup begins with one, and ends with its session. */
-	static const char by_backup[] = "SELECT pg_start_backup('mha-rewind', true, false)";
-	PGconn *conn;
-	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	rc = pg_run(conn, PQserverVersion(conn) >= 150000 ? "CHECKPOINT" : by_backup, DRIVER_COPY_MS, NULL, e);
-	PQfinish(conn);
-	return rc == ERR_OK ? rc : pg_peer_failed(order, "checkpoint on", e);
-}
 
 /* A former primary recovers in single-user mode, whose closing checkpoint marks the divergence for pg_rewind even when all that
  * differs is a record without data. A standby cannot run that way: it is started fenced, following nobody, and stopped. */
@@ -48,6 +33,49 @@ static int make_clean(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 	rc = pg_start_fenced(ctx, order, false, RECOVERY_LIMIT_MS, e);
 	if (pg_stop_and_wait(ctx, STOP_LIMIT_MS, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
 		rc = (int)e->code;
+	return rc;
+}
+
+/* pg_rewind copies all of the peer's WAL. This node's slot there dates from the peer's last restartpoint as a replica, which
+ * can be gigabytes before `redo`. A failure only makes the copy larger. */
+static void advance_slot(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t redo)
+{
+	char slot[PG_SLOT_SIZE], sql[320];
+	struct err ignored = ERR_INIT;
+	PGconn *conn;
+
+	if (pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, &ignored) != ERR_OK)
+		return;
+	snprintf(sql, sizeof sql,
+	         "SELECT pg_replication_slot_advance(slot_name, redo) FROM pg_replication_slots, CAST('" PG_LSN
+	         "' AS pg_lsn) redo WHERE slot_name = '%s' AND NOT active AND restart_lsn < redo",
+	         PG_LSN_PARTS(redo), pg_slot_name(ctx->cfg->node, slot));
+	(void)!pg_run(conn, sql, PG_PEER_LIMIT_MS, NULL, &ignored);
+	PQfinish(conn);
+}
+
+/* pg_rewind reads the source's timeline from its control file, which after a promotion still says the old one until the next
+ * checkpoint: it would find nothing to do and leave the divergence in place.
+ *
+ * Recovery appends to the WAL. Unless that has diverged anyway, it begins only when the peer's checkpoint has succeeded. */
+static int prepare_servers(struct driver_ctx *ctx, const struct dbd_msg *order, bool has_diverged, struct err *e)
+{
+	/* Before version 15 only a superuser may ask for one. But a backup begins with one, and ends with its session. */
+	static const char by_backup[] = "SELECT pg_start_backup('mha-rewind', true, false)";
+	PGconn *conn;
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (pg_send(conn, PQserverVersion(conn) >= 150000 ? "CHECKPOINT" : by_backup, e) != ERR_OK)
+		rc = pg_peer_failed(order, "checkpoint on", e);
+	if (rc == ERR_OK && has_diverged)
+		rc = make_clean(ctx, order, e);
+	if (rc == ERR_OK && pg_await(conn, DRIVER_COPY_MS, NULL, e) != ERR_OK)
+		rc = pg_peer_failed(order, "checkpoint on", e);
+	PQfinish(conn);
+	if (rc == ERR_OK && !has_diverged)
+		rc = make_clean(ctx, order, e);
 	return rc;
 }
 
@@ -214,7 +242,9 @@ static int undo(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 {
 	struct pg_layout layout;
 	struct pg_log log;
-	bool is_on_peer = pg_log_read_if_on_peer(ctx, order, &log); /* before crash recovery appends a checkpoint */
+	uint64_t common = pg_log_read_common(ctx, order, &log); /* before crash recovery appends a checkpoint */
+	bool is_on_peer = common != 0 && common == log.scan.end;
+	bool has_diverged = common != 0 && !is_on_peer;
 	int rc;
 
 	if (is_on_peer && can_follow(ctx, &log)) {
@@ -223,7 +253,11 @@ static int undo(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 			return err_wrap(e, "cannot be rewound, reinitialize it");
 		return rc == ERR_OK ? pg_mark_standby(ctx->inst->data_dir, e) : rc;
 	}
-	if ((rc = checkpoint_peer(ctx, order, e)) != ERR_OK || (rc = make_clean(ctx, order, e)) != ERR_OK)
+	/* The rewound server replays from the last common checkpoint, which is then this one or a later one. */
+	if (has_diverged && log.control.checkpoint < common)
+		advance_slot(ctx, order, log.control.redo);
+	rc = prepare_servers(ctx, order, has_diverged, e);
+	if (rc != ERR_OK)
 		return rc;
 	pg_layout_read(ctx, &layout);
 	rc = rewind_files(ctx, order, is_on_peer, &layout, e);

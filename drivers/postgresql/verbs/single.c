@@ -10,8 +10,9 @@
 
 #define NO_SUCH_DATABASE "[3D000] "
 
-/* ERR_EXISTS: recovery has succeeded, but there is no such database. */
-static int run_in(struct driver_ctx *ctx, const char *database, const char *statements, int limit_ms, struct err *e)
+/* ERR_EXISTS: recovery has succeeded, but there is no such database. `option` may be NULL. */
+static int run_in(struct driver_ctx *ctx, const char *database, const char *statements, const char *option, int limit_ms,
+                  struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	/* With hot_standby a recovery to a point in time takes the place of the one session, and PostgreSQL 18 exits. Without
@@ -27,6 +28,7 @@ static int run_in(struct driver_ctx *ctx, const char *database, const char *stat
 	                         "--standard_conforming_strings=on",
 	                         "--statement_timeout=0",
 	                         pg_of(ctx)->major >= 17 ? "--transaction_timeout=0" : "--lock_timeout=0",
+	                         option,
 	                         NULL};
 	struct pg_scratch server = {.kind = PG_SCRATCH_OWN,
 	                            .data_dir = ctx->inst->data_dir,
@@ -53,7 +55,8 @@ static int run_in(struct driver_ctx *ctx, const char *database, const char *stat
 
 int pg_single_recover(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
-	int rc = run_in(ctx, "postgres", "", limit_ms, e);
+	/* The closing checkpoint would remove WAL that pg_rewind has to read, back to the last common checkpoint. */
+	int rc = run_in(ctx, "postgres", "", "--wal_keep_size=1TB", limit_ms, e);
 
 	return rc == ERR_EXISTS ? ERR_OK : rc;
 }
@@ -61,10 +64,10 @@ int pg_single_recover(struct driver_ctx *ctx, int limit_ms, struct err *e)
 int pg_single_run(struct driver_ctx *ctx, const char *statements, int limit_ms, struct err *e)
 {
 	static const char create[] = "CREATE DATABASE " PG_OWN_DATABASE " TEMPLATE template0;\n";
-	int rc = run_in(ctx, "postgres", statements, limit_ms, e);
+	int rc = run_in(ctx, "postgres", statements, NULL, limit_ms, e);
 
 	if (rc != ERR_EXISTS)
 		return rc;
-	rc = run_in(ctx, "template0", create, limit_ms, e);
-	return rc == ERR_OK ? run_in(ctx, PG_OWN_DATABASE, statements, limit_ms, e) : rc;
+	rc = run_in(ctx, "template0", create, NULL, limit_ms, e);
+	return rc == ERR_OK ? run_in(ctx, PG_OWN_DATABASE, statements, NULL, limit_ms, e) : rc;
 }
