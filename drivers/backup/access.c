@@ -88,7 +88,7 @@ static void find_lacks(struct operation *op, const struct backup_summary *summar
 	const struct backup_entry *passed = NULL;
 	struct capacity disks;
 
-	capacity_init(&disks, op->ctx);
+	capacity_init_cached(&disks, op->ctx);
 	for (size_t i = summary->backup_count; i-- > 0;) {
 		const struct backup_entry *base = &summary->backups[i];
 		int64_t bytes = i + 1 == summary->backup_count ? MAX(base->bytes, (int64_t)disks.table_bytes) : base->bytes;

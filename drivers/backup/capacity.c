@@ -6,15 +6,29 @@
 #include "drivers/host/tree.h"
 
 #include <fnmatch.h>
+#include <jansson.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
+
+#define CACHE_FILE      "capacity.json"
+#define CACHE_MIN_FILES 5000
+#define CACHE_MAX_S     600
+#define FILES_PER_S     50 /* a cache lasts so long that this many files are examined on average */
 
 struct capacity_disk {
 	uint64_t device, table_bytes;
 	char dir[PATH_MAX];
 };
+
+static struct capacity_disk *add_disk(struct capacity *c)
+{
+	c->disks = mem_resize(c->disks, (c->disk_count + 1) * sizeof *c->disks);
+	c->disks[c->disk_count] = (struct capacity_disk){0};
+	return &c->disks[c->disk_count++];
+}
 
 static struct capacity_disk *find_disk(struct capacity *c, const struct tree_entry *file)
 {
@@ -23,9 +37,8 @@ static struct capacity_disk *find_disk(struct capacity *c, const struct tree_ent
 	for (size_t i = 0; i < c->disk_count; i++)
 		if (c->disks[i].device == file->device)
 			return &c->disks[i];
-	c->disks = mem_resize(c->disks, ++c->disk_count * sizeof *d);
-	d = &c->disks[c->disk_count - 1];
-	*d = (struct capacity_disk){.device = file->device};
+	d = add_disk(c);
+	d->device = file->device;
 	if (realpath(file->path, d->dir) == NULL)
 		str_copy(d->dir, sizeof d->dir, file->path);
 	(void)dirname(d->dir);
@@ -39,6 +52,7 @@ static int add_file(const struct tree_entry *entry, void *capacity, struct err *
 	(void)e;
 	if (entry->is_dir)
 		return ERR_OK;
+	c->file_count++;
 	if (!entry->can_link)
 		c->moved_bytes += entry->bytes;
 	if (fnmatch(c->ctx->driver->backup->table_files, strrchr(entry->path, '/') + 1, FNM_EXTMATCH) != 0)
@@ -62,6 +76,56 @@ void capacity_init(struct capacity *c, const struct driver_ctx *ctx)
 	(void)!tree_visit(&(struct tree){ctx->inst->data_dir, steps->linked_dirs}, &v, NULL);
 	if (steps->visit_outside != NULL)
 		(void)!steps->visit_outside(ctx, &v, NULL);
+}
+
+static bool load_cache(struct capacity *c, const char *path)
+{
+	json_t *cache = json_load_file(path, 0, NULL), *disks, *bytes;
+	json_int_t until, tables, moved, now = time(NULL);
+	const char *dir;
+
+	if (json_unpack(cache, "{sI sI sI so}", "until", &until, "tables", &tables, "moved", &moved, "disks", &disks) != 0 ||
+	    until <= now || until > now + CACHE_MAX_S) {
+		json_decref(cache);
+		return false;
+	}
+	c->table_bytes = (uint64_t)tables;
+	c->moved_bytes = (uint64_t)moved;
+	json_object_foreach(disks, dir, bytes)
+	{
+		struct capacity_disk *d = add_disk(c);
+
+		d->table_bytes = (uint64_t)json_integer_value(bytes);
+		str_copy(d->dir, sizeof d->dir, dir);
+	}
+	json_decref(cache);
+	return true;
+}
+
+/* Not synced: an incomplete file is not valid JSON, and is ignored. */
+static void save_cache(const struct capacity *c, const char *path)
+{
+	json_int_t until = time(NULL) + (json_int_t)MIN(c->file_count / FILES_PER_S, CACHE_MAX_S);
+	json_t *disks = json_object(), *cache;
+
+	for (size_t i = 0; i < c->disk_count; i++)
+		json_object_set_new_nocheck(disks, c->disks[i].dir, json_integer((json_int_t)c->disks[i].table_bytes));
+	cache = json_pack("{sI sI sI so}", "until", until, "tables", (json_int_t)c->table_bytes, "moved",
+	                  (json_int_t)c->moved_bytes, "disks", disks);
+	(void)json_dump_file(cache, path, 0);
+	json_decref(cache);
+}
+
+void capacity_init_cached(struct capacity *c, const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	*c = (struct capacity){.ctx = ctx};
+	if (load_cache(c, driver_path(ctx, CACHE_FILE, path)))
+		return;
+	capacity_init(c, ctx);
+	if (c->file_count >= CACHE_MIN_FILES)
+		save_cache(c, path);
 }
 
 void capacity_done(struct capacity *c)

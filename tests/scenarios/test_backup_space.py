@@ -1,5 +1,6 @@
 """Nodes without the space for a restore."""
 
+import json
 import pathlib
 
 from backup_worker import Repository
@@ -64,3 +65,16 @@ def test_growth_and_the_disk_of_a_tablespace_count(group):
     in_mounts(group, host, "mount", "-oremount,size=340m", space)
     assert not lacks()
     repo.run("restore", target={}, copy_id=2)
+
+    # With many files, the periodic check reuses their sizes, but not the free space.
+    for number in range(10000):
+        pathlib.Path(group.data_dir(host), "base/1/%d" % (900000 + number)).touch()
+    assert not lacks()
+    in_mounts(group, host, "mount", "-oremount,size=300m", space)
+    assert str(space) in lacks()
+    group.admin_sql(host, "DROP TABLE big")
+    in_mounts(group, host, "mount", "-oremount,size=170m", space)
+    assert str(space) in lacks()
+    cache, = pathlib.Path(group.dir).rglob("capacity.json")
+    cache.write_text(json.dumps(json.loads(cache.read_text()) | {"until": 1}))
+    assert not lacks()
