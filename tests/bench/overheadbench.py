@@ -1,30 +1,33 @@
 """`contrib/bench overhead`: a managed pair's transaction rate beside that of a pair set up by hand, and its behaviour when it is busy."""
 
-import collections
+import argparse
 import contextlib
-import itertools
 import os
+import pathlib
 import re
 import signal
 import statistics
 import subprocess
-import sys
-import tempfile
 import time
+from collections.abc import Iterator
 
 import backups
 import rounds
 from benchdoc import ENGINES, Result
-from handmade import REDO_LOG, Pair
+from comparison import Runs, alternate, number
+from disturbances import processes_of
+from handmade import REDO_LOG, park, running_pair
+from idlebench import cpu_s
 from lab import MYSQL, wait_for
 from loadedbench import outage_of, spread
 from scenario import Cell, Group
 from verification import RUN_S, shell
 
 SUPPORTED = ("postgresql", *MYSQL)
-CLIENTS, BUSY_SHARE = (1, 16), 0.8
-MANAGED, WITH_BACKUPS = "managed", "with backups"
-TARGETS = {MANAGED: 0.95, WITH_BACKUPS: 0.9}
+CLIENTS, BUSY_SHARE, WARM_UP_S = (1, 16), 0.8, 4
+BY_HAND, UNENCRYPTED, MANAGED, WITH_BACKUPS = "by hand", "by hand without TLS", "managed", "with backups"
+TARGETS = {MANAGED: 0.97, WITH_BACKUPS: 0.95}
+RATE, COSTS = "transactions/s", ("CPU, ms", "flushes", "written, kB")
 LIMIT_S = 1.0
 BUSY = ("replica's lag", "longest commit at a replica's return", "switchover outage")
 
@@ -32,15 +35,14 @@ BUSY = ("replica's lag", "longest commit at a replica's return", "switchover out
 class Server:
     """A primary under pgbench or sysbench. `client` runs a command on the client's host, and `login` is address, password and database."""
 
-    def __init__(self, engine, client, login):
-        self.is_mysql, self.client = engine in MYSQL, client
+    def __init__(self, cluster, client, login):
+        self.cluster, self.is_mysql, self.client = cluster, cluster.engine in MYSQL, client
         if self.is_mysql:
             self.tool = ["sysbench", "oltp_write_only", "--tables=4", "--table-size=10000", "--rand-type=uniform", "--mysql-user=app",
                          *("--mysql-%s=%s" % option for option in zip(("host", "password", "db"), login))]
         else:
             self.tool = ["pgbench", "host=%s port=5432 user=app password='%s' dbname=%s sslmode=disable" % login]
         self.run([*self.tool, *(["prepare"] if self.is_mysql else ["-i", "-s", "2"])])
-        self.rate(CLIENTS[-1], 2)
 
     def run(self, command):
         done = subprocess.run([*self.client, *command], capture_output=True, text=True, timeout=RUN_S, check=False, start_new_session=True)
@@ -53,8 +55,45 @@ class Server:
             return [*self.tool, "--threads=%d" % clients, "--time=%d" % seconds, *more, "run"]
         return [*self.tool, "-n", "-b", "simple-update", "-c", str(clients), "-T", str(seconds), *more]
 
-    def rate(self, clients, seconds):
-        return float(re.search(r"(?:tps = |  transactions: +\d+ +\()([\d.]+)", self.run(self.command(clients, seconds)))[1])
+    def sql(self, text: str) -> str:
+        """Runs on the primary, as an administrator."""
+        raise NotImplementedError
+
+    def catch_up(self) -> object:
+        raise NotImplementedError
+
+    def warm_up(self, seconds: int) -> None:
+        """A checkpoint or vacuum that became due while the cluster was frozen would hit only some runs."""
+        self.catch_up()
+        if not self.is_mysql:
+            for statement in ("TRUNCATE pgbench_history", "VACUUM ANALYZE pgbench_accounts", "CHECKPOINT"):
+                self.sql(statement)
+        self.run(self.command(CLIENTS[-1], seconds))
+
+    def counters(self) -> tuple[float, float, float]:
+        """The totals of COSTS. The CPU time is that of all hosts but the client's, and the rest is that of the whole disk."""
+        seconds = 0.0
+        for pid in processes_of(self.cluster, self.cluster.hosts):
+            with contextlib.suppress(OSError):  # it has exited, and its parent has its time
+                seconds += cpu_s(pid)
+        device = os.stat(self.cluster.dir).st_dev
+        block = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}").resolve()
+        if (block / "partition").exists():  # flushes are not counted for partitions
+            block = block.parent
+        disk = (block / "stat").read_text(encoding="ascii").split()
+        return seconds * 1000, int(disk[15]), int(disk[6]) / 2
+
+    def sample(self, seconds: int) -> Iterator[tuple[tuple[int, str], float]]:
+        """Yields ((clients, figure), value). Costs are per transaction, and include the replica's replay."""
+        for clients in CLIENTS:
+            self.catch_up()
+            before = self.counters()
+            output = self.run(self.command(clients, seconds))
+            self.catch_up()
+            count = int(re.findall(r"(?:actually processed|  transactions): +(\d+)", output)[0])
+            yield (clients, RATE), float(re.findall(r"(?:tps = |  transactions: +\d+ +\()([\d.]+)", output)[0])
+            for name, first, last in zip(COSTS, before, self.counters()):
+                yield (clients, name), (last - first) / count
 
     @contextlib.contextmanager
     def busy(self, rate):
@@ -69,36 +108,43 @@ class Server:
 
 
 class Handmade(Server):
-    def __init__(self, pair):
-        self.pair, self.table = pair, "app.t" if pair.engine in MYSQL else "t"
-        pair.start()
-        pair.sql("primary", "CREATE TABLE %s (v int)" % self.table)
-        super().__init__(pair.engine, pair.inside("client"), (pair.primary, "", "app"))
+    def __init__(self, pair, relay_sync):
+        super().__init__(pair, pair.inside("client"), (pair.address(pair.primary), "", "app" if pair.engine in MYSQL else "postgres"))
+        self.pair, self.table = pair, "app.t" if self.is_mysql else "t"
+        self.sql("CREATE TABLE %s (v int)" % self.table)
+        if self.is_mysql:
+            pair.sql(pair.replica, "SET GLOBAL sync_relay_log = %d" % relay_sync)
 
-    def set_relay_sync(self, value):
-        self.pair.sql("replica", "SET GLOBAL sync_relay_log = %d" % value)
+    def sql(self, text: str) -> str:
+        return self.pair.sql(self.pair.primary, text)
 
     def catch_up(self):
         count = "SELECT count(*) FROM " + self.table
-        rows = self.pair.sql("primary", "INSERT INTO %s VALUES (0); %s" % (self.table, count))
-        wait_for("the replica to replay", lambda: self.pair.sql("replica", count, check=False) == rows, RUN_S, 0.2)
+        rows = self.sql("INSERT INTO %s VALUES (0); %s" % (self.table, count))
+        wait_for("the replica to replay", lambda: self.pair.sql(self.pair.replica, count, check=False) == rows, RUN_S, 0.2)
 
 
 class Managed(Server):
-    def __init__(self, group):
+    def __init__(self, group, relay_sync):
         self.group = group
         group.begin_row()
         if group.is_mysql:
             self.configure(*REDO_LOG[group.engine].split("="))
-        super().__init__(group.engine, group.command("exec", "client"), (group.vip, group.env["LAB_PASSWORD"], group.env["LAB_DATABASE"]))
+            if relay_sync != 1:
+                self.configure("sync_relay_log", str(relay_sync))
+        super().__init__(group, group.command("exec", "client"), (group.vip, group.env["LAB_PASSWORD"], group.env["LAB_DATABASE"]))
 
-    def configure(self, name, value, is_default=False):
+    def configure(self, name, value):
         group = self.group
-        shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (name, "" if is_default else value))
+        shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (name, value))
         wait_for(name, lambda: all(group.admin_sql(host, "SELECT @@" + name, check=False) == value for host in group.data_hosts), every=0.5)
 
-    def set_relay_sync(self, value):
-        self.configure("sync_relay_log", str(value), is_default=value == 1)
+    def sql(self, text: str) -> str:
+        return self.group.admin_sql(self.group.primary(), text)
+
+    def warm_up(self, seconds: int) -> None:
+        self.group.wait_writable()
+        super().warm_up(seconds)
 
     def replica(self):
         primary = self.group.group(self.group.wait_redundant(RUN_S))["primary"]
@@ -115,7 +161,7 @@ class Managed(Server):
     def when_busy(self, rate, args):
         """The seconds of each of BUSY, as lists."""
         group, replica, switchovers = self.group, self.replica(), []
-        self.catch_up()
+        self.warm_up(1)
         with self.busy(rate), group.probe("busy%d" % time.monotonic(), targets=("postgresql",), arp=False, interval_ms=50) as probe:
             time.sleep(args.busy_seconds)
             lag = self.catch_up()
@@ -130,69 +176,64 @@ class Managed(Server):
         return [lag], [delay], switchovers
 
 
-def variants(engine, *servers):
-    """Puts each choice of sync_relay_log into effect, and yields its title. 10000 is the servers' own default."""
-    if engine not in MYSQL:
-        yield ENGINES[engine]
-        return
-    for value in (10000, 1):
-        for server in servers:
-            server.set_relay_sync(value)
-        yield "%s, `sync_relay_log=%d`" % (ENGINES[engine], value)
+def measure(engine: str, args: argparse.Namespace) -> tuple[Runs, tuple]:
+    """Returns the runs, and the result of when_busy if that was requested."""
+    with contextlib.ExitStack() as stack:
+        turns = {}
+        for name in (BY_HAND, UNENCRYPTED):
+            pair = stack.enter_context(running_pair(args.dir, engine, is_encrypted=name == BY_HAND))
+            turns[name] = park(stack, pair, pair.hosts, Handmade(pair, args.sync_relay_log))
+        for name in (MANAGED, WITH_BACKUPS):
+            group = stack.enter_context(Group(Cell(engine, "arbiter", (("profile", args.profile),), True)))
+            managed = Managed(group, args.sync_relay_log)
+            if name == WITH_BACKUPS:
+                backups.init(group)
+                backups.wait_restorable(group)
+            turns[name] = park(stack, group, group.hosts, managed)
+        runs = alternate(turns, args.rounds, lambda server: server.sample(args.seconds), lambda server: server.warm_up(min(WARM_UP_S, args.seconds)))
+        busy = ()
+        if args.busy_seconds and not runs.failed:
+            runs.failed.append("the busy run did not complete")
+            with rounds.optional(MANAGED), turns[MANAGED]() as managed:
+                busy = managed.when_busy(BUSY_SHARE * runs.mean(MANAGED, (CLIENTS[-1], RATE)), args)
+                runs.failed.pop()
+        return runs, busy
 
 
-def measure(engine, args, rates, busy):
-    """A machine's speed drifts by more than the difference that is measured, so the two pairs take turns."""
-    def sample(kind):
-        for title in variants(engine, handmade, managed):
-            for turn, clients in itertools.product(range(args.rounds), CLIENTS):
-                seen = {}
-                for server in (handmade, managed) if turn % 2 else (managed, handmade):
-                    seen[server] = server.rate(clients, args.seconds)
-                    server.catch_up()
-                rates[title, clients][kind].append((seen[handmade], seen[managed]))
-                print("  %s, %d clients, %s: %.0f/s, by hand %.0f/s" % (title, clients, kind, seen[managed], seen[handmade]), file=sys.stderr)
-
-    with tempfile.TemporaryDirectory(dir=args.dir) as folder, Pair(folder, engine) as pair:
-        os.chmod(folder, 0o755)
-        handmade = Handmade(pair)
-        with Group(Cell(engine, "arbiter", (("profile", args.profile),), True)) as group:
-            managed = Managed(group)
-            managed.catch_up()
-            sample(MANAGED)
-            for title in variants(engine, managed):
-                busy[title] = managed.when_busy(BUSY_SHARE * statistics.median(rate for _, rate in rates[title, CLIENTS[-1]][MANAGED]), args)
-                print("  %s, busy: %s" % (title, ", ".join(map(spread, busy[title]))), file=sys.stderr, flush=True)
-            backups.init(group)
-            backups.wait_restorable(group)
-            sample(WITH_BACKUPS)
-
-
-def report(rates, busy):
-    """rates: {(title, clients): {kind: [(rate by hand, managed rate)]}}. busy: {title: what when_busy returned}."""
-    rows, missed = [["", "clients", "by hand, transactions/s", MANAGED + ", ratio", WITH_BACKUPS + ", ratio"]], []
-    for (title, clients), runs in rates.items():
-        rows.append([title, clients, "%.0f" % statistics.median(by_hand for by_hand, _ in runs[MANAGED])])
-        for kind, pairs in runs.items():
-            ratios = [managed / by_hand for by_hand, managed in pairs]
-            ratio = statistics.median(ratios)
-            rows[-1].append(spread(ratios))
-            if ratio < TARGETS[kind]:
-                missed.append("%s, clients: %d, %s: %.3f instead of %g" % (title, clients, kind, ratio, TARGETS[kind]))
-    missed += ["%s: %s %.2f instead of %g s" % (title, name, statistics.median(values), LIMIT_S)
-               for title, seen in busy.items() for name, values in zip(BUSY, seen) if statistics.median(values) >= LIMIT_S]
-    seconds = [["seconds", *BUSY], *([title, *map(spread, seen)] for title, seen in busy.items())]
-    return Result("Median (minimum-maximum).", [rows, seconds], missed, None)
+def report(results: dict[str, tuple[Runs, tuple]]) -> Result:
+    """results: {title: what measure() returned}"""
+    ratios: list[list] = [["", BY_HAND, "managed : by hand", "with backups : by hand", "by hand, with TLS : without"]]
+    means: list[list] = [["", BY_HAND, MANAGED, WITH_BACKUPS, UNENCRYPTED]]
+    seconds, missed = [["seconds", *BUSY]], []
+    for title, (runs, busy) in results.items():
+        missed += [f"{title}, {text}" for text in runs.failed]
+        for clients in CLIENTS:
+            case = f"{title}, {clients} client{'s' * (clients > 1)}"
+            for name in (RATE, *COSTS):
+                figure, label = (clients, name), f"{case}: {name}"
+                ratios.append([label, number(runs.mean(BY_HAND, figure)), *(runs.ratio(kind, BY_HAND, figure) for kind in TARGETS),
+                               runs.ratio(BY_HAND, UNENCRYPTED, figure)])
+                means.append([label, *(runs.cell(kind, figure) for kind in means[0][1:])])
+            for kind, target in TARGETS.items():
+                ratio = runs.ratio(kind, BY_HAND, (clients, RATE))
+                if ratio.value < target:
+                    doubt = "" if ratio.is_below(target) else ", within the noise"
+                    missed.append(f"{case}, {kind}: {ratio.value:.3f} instead of {target}{doubt}")
+        if busy:
+            seconds.append([title, *map(spread, busy)])
+        missed += ["%s: %s %.2f instead of %g s" % (title, name, statistics.median(values), LIMIT_S)
+                   for name, values in zip(BUSY, busy) if statistics.median(values) >= LIMIT_S]
+    tables = [rows for rows in (ratios, means, seconds) if len(rows) > 1]
+    return Result("Geometric means. CPU time, flushes and bytes are per transaction, for all nodes together.", tables, missed, None)
 
 
 def run(args):
     os.environ["MHA_LAB_ROOT"] = args.dir
-    rates, busy, failed = collections.defaultdict(lambda: collections.defaultdict(list)), {}, []
+    results, titles = {}, []
     for engine in rounds.choice(args.engine, SUPPORTED, "supported engine"):
-        failed.append("%s: the run did not complete" % ENGINES[engine])
+        titles.append(ENGINES[engine])
         with rounds.optional(ENGINES[engine]):
-            measure(engine, args, rates, busy)
-            failed.pop()
-    result = report(rates, busy)
-    result.missed.extend(failed)
+            results[ENGINES[engine]] = measure(engine, args)
+    result = report(results)
+    result.missed.extend("%s: the run did not complete" % title for title in titles if title not in results)
     return result

@@ -8,6 +8,7 @@ import xml.dom.minidom
 
 import barchart
 import benchdoc
+import comparison
 import embeddedbench
 import idlebench
 import loadedbench
@@ -110,16 +111,27 @@ def test_each_error_at_a_switchover_is_a_missed_target(change, count):
 
 
 def test_a_large_database_must_switch_over_quickly_and_lose_nothing():
-    assert loadedbench.missed("MySQL", types.SimpleNamespace(trials=[(0.5, 2, 8)], lost=0)) == []
-    assert loadedbench.missed("MySQL", types.SimpleNamespace(trials=[(1.5, 2, 20)], lost=3)) == [
+    assert loadedbench.missed("MySQL", types.SimpleNamespace(trials=[(0.5, 2, 8)], rewinds=None, lost=0)) == []
+    assert loadedbench.missed("MySQL", types.SimpleNamespace(trials=[(1.5, 2, 20)], rewinds=None, lost=3)) == [
         "MySQL: switchover outage 1.50 instead of 1 s", "MySQL: return of the old primary 20.0 instead of 8.6 s", "MySQL: 3 acknowledged rows lost"]
     assert loadedbench.missed("MySQL", None) == ["MySQL: no result"]
 
 
+def runs_against_100_by_hand(figure, values):
+    values = {"by hand": 100, comparison.CONTROL: 100, **values}
+    return comparison.Runs("by hand", [{name: {figure: value} for name, value in values.items()}] * 3)
+
+
+@pytest.mark.parametrize("seconds, count", [(119, 0), (121, 1)])
+def test_a_rewind_is_held_to_the_time_by_hand(seconds, count):
+    runs = runs_against_100_by_hand(loadedbench.SYNCHRONOUS, {"managed": seconds})
+    assert len(loadedbench.missed("PostgreSQL", types.SimpleNamespace(trials=[(0.5, 2, 8)], rewinds=runs, lost=0))) == count
+
+
 def test_a_managed_pair_is_held_to_the_rate_of_a_handmade_one():
-    rates = {("MySQL", 16): {"managed": [(100, 94), (200, 188), (50, 100)], "with backups": [(100, 90)]}}
-    assert overheadbench.report(rates, {"MySQL": ([0.1], [1.5], [0.3, 0.4, 2])}).missed == [
-        "MySQL, clients: 16, managed: 0.940 instead of 0.95", "MySQL: longest commit at a replica's return 1.50 instead of 1 s"]
+    runs = runs_against_100_by_hand((16, overheadbench.RATE), {"managed": 96, "with backups": 96})
+    assert overheadbench.report({"MySQL": (runs, ([0.1], [1.5], [0.3, 0.4, 2]))}).missed == [
+        "MySQL, 16 clients, managed: 0.960 instead of 0.97", "MySQL: longest commit at a replica's return 1.50 instead of 1 s"]
 
 
 def test_every_bench_can_be_drawn():
