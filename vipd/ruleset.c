@@ -58,6 +58,8 @@ static void put_vips(struct buf *out, const struct allow *a, int family)
 	put_lease(out, family == AF_INET ? "lease" : "lease6", family == AF_INET ? "ipv4_addr" : "ipv6_addr");
 }
 
+/* Every packet of every client passes these chains. No rule stops a packet that has a lease, so the longer chains accept those
+ * first, with one lookup. An accept ends only its own chain. */
 static void put_tables(const struct allow *a, const char *name, struct buf *out)
 {
 	struct vip_addr peers[ALLOW_ALL_PEERS];
@@ -73,6 +75,7 @@ static void put_tables(const struct allow *a, const char *name, struct buf *out)
 	              "\t\tip daddr @vips ip daddr != @lease counter drop\n"
 	              "\t\tip6 daddr @vips6 ip6 daddr != @lease6 counter drop\n\t}\n"
 	              "\tchain out {\n\t\ttype filter hook output priority -10; policy accept;\n"
+	              "\t\tip saddr @lease accept\n\t\tip6 saddr @lease6 accept\n"
 	              "\t\tip saddr @vips ip saddr != @lease tcp flags & rst == rst accept\n"
 	              "\t\tip saddr @vips ip saddr != @lease counter drop\n"
 	              "\t\tip6 saddr @vips6 ip6 saddr != @lease6 tcp flags & rst == rst accept\n"
@@ -94,10 +97,12 @@ static void put_tables(const struct allow *a, const char *name, struct buf *out)
 	put_addresses(out, "peers", AF_INET, peers, peer_count);
 	put_addresses(out, "peers6", AF_INET6, peers, peer_count);
 	buf_puts(out, "\tchain in {\n\t\ttype filter hook input priority -5; policy accept;\n"
+	              "\t\ttcp dport @lease accept\n"
 	              "\t\tiifname \"lo\" accept\n\t\tip6 saddr @peers6 accept\n\t\tip saddr @peers accept\n"
 	              "\t\ttcp dport @kept tcp dport != @lease tcp dport != @resetting tcp flags & syn == 0 counter drop\n"
 	              "\t\ttcp dport @ports tcp dport != @lease counter reject with tcp reset\n\t}\n"
 	              "\tchain out {\n\t\ttype filter hook output priority -5; policy accept;\n"
+	              "\t\ttcp sport @lease accept\n"
 	              "\t\toifname \"lo\" accept\n\t\tip6 daddr @peers6 accept\n\t\tip daddr @peers accept\n"
 	              "\t\ttcp sport @kept tcp sport != @lease tcp flags & rst == 0 counter drop\n\t}\n}\n");
 }
@@ -128,6 +133,8 @@ void ruleset_load_refusals(const char *name, struct buf *out)
 	buf_printf(out,
 	           "table inet %s {\n\tset macs {\n\t\ttype ether_addr\n\t}\n"
 	           "\tchain gone {\n\t\ttype filter hook prerouting priority -10; policy accept;\n"
+	           "\t\tip daddr @lease accept\n\t\tip daddr != @vips accept\n"
+	           "\t\tip6 daddr @lease6 accept\n\t\tip6 daddr != @vips6 accept\n"
 	           "\t\tether daddr @macs ip daddr @vips ip daddr != @lease tcp flags & (syn | ack) == syn "
 	           "counter reject with tcp reset\n"
 	           "\t\tether daddr @macs ip6 daddr @vips6 ip6 daddr != @lease6 tcp flags & (syn | ack) == syn "
