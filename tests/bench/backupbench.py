@@ -1,7 +1,8 @@
-"""`contrib/bench backup`: base backups and restores of PostgreSQL beside pgBackRest, their running cost, and restic with a month of shipped logs."""
+"""`contrib/bench backup`: base backups and restores of PostgreSQL beside pgBackRest, and their running cost."""
 
 import concurrent.futures
 import contextlib
+import functools
 import os
 import pathlib
 import re
@@ -11,6 +12,9 @@ import time
 
 from backups import WAIT_S, init, listing, prepare, start_job, wait_job, wait_restic, wait_restorable
 from benchdoc import Result
+from comparison import alternate, number
+from lab import wait_for
+from rounds import optional
 from scenario import Cell, Group
 from verification import shell
 
@@ -24,6 +28,9 @@ WRITES_TARGET = 2  # times the bytes that a node writes without backups
 ROW_EVERY_S = 5
 ROUND_S = 30  # the default log_interval
 DAY_S = 86400
+TITLES = {"mha4rdb": "mha4rdb", "pgbackrest": "pgBackRest"}
+FIGURES = {"backup": "full backup, s", "check": "its check, s", "drill": "restore with recovery and check, s", "memory": "memory, MB"}
+PLAIN, LIGHT, FILLED, IDLE = "no backups", "backups", "backups, 10 MB in the open segment", "backups, no rows"
 
 
 def append(group, megabytes):
@@ -33,7 +40,13 @@ def append(group, megabytes):
         rows = min(megabytes, 50) * 2**20 // ROW_BYTES
         group.database_sql(group.vip, "INSERT INTO big SELECT i, %s FROM generate_series(1, %d) i" % (text, rows))
         megabytes -= 50
-    group.admin_sql(group.primary(), "VACUUM FREEZE big; CHECKPOINT")
+
+
+def create_table(group, megabytes):
+    """Leaves no work for autovacuum."""
+    group.database_sql(group.vip, "CREATE TABLE big (id int, v text)")
+    append(group, megabytes)
+    group.admin_sql(group.first, "VACUUM (FREEZE, ANALYZE) big")
 
 
 def resident_mb(group, program):
@@ -86,7 +99,7 @@ def failover_seconds(group, is_backing_up):
     if group.status()["leader"] == old:  # both trials lose only the primary
         group.hand_over(next(host for host in group.data_hosts if host != old))
         old = group.group(group.wait_redundant(WAIT_S))["primary"]
-    number = start_job(group, "backup", "create", "main") if is_backing_up else None
+    job = start_job(group, "backup", "create", "main") if is_backing_up else None
     if is_backing_up:
         wait_restic(group, old, "backup", "base")
     begun = time.monotonic()
@@ -95,43 +108,83 @@ def failover_seconds(group, is_backing_up):
         assert time.monotonic() - begun < WAIT_S
     seconds = time.monotonic() - begun
     group.start(old)
-    assert number is None or wait_job(group, "backup", number)["result"] == "ok"
+    assert job is None or wait_job(group, "backup", job)["result"] == "ok"
     return seconds
 
 
-def measure(group, megabytes, is_backup_only=False):
-    """{figure: (ours, pgBackRest's)}"""
-    group.database_sql(group.vip, "CREATE TABLE big (id int, v text)")
-    append(group, megabytes)
-    group.wait_replayed()
+@contextlib.contextmanager
+def pgbackrest(group, is_backup_only):
     peer = PgBackRest(group)
-    peer_backup = timed(group, "pgbackrest", peer.run, "backup", "--type=full")
-    _, backup_mb = timed(group, "restic", init, group)
-    job = listing(group)["last"]["backup"]
-    assert job["result"] == "ok" and not job["error"], job
-    figures = {"backup, s": ((job["ended_at"] - job["started_at"] - job["check_ms"]) / 1000, peer_backup[0]),
-               "its check, s": (job["check_ms"] / 1000, None)}
-    if is_backup_only:
-        return figures
-    peer_first = size_mb(peer.dir / "repository")
-    peer_restore = timed(group, "pgbackrest", peer.restore)
-    shutil.rmtree(peer.dir / "restored")
-    _, restore_mb = timed(group, "restic", shell, group, "backup", "drill", "main")
+
+    def figures():
+        seconds, backup_mb = timed(group, "pgbackrest", peer.run, "backup", "--type=full")
+        yield "backup", seconds
+        if not is_backup_only:
+            seconds, restore_mb = timed(group, "pgbackrest", peer.restore)
+            yield from {"restore": seconds, "memory": max(backup_mb, restore_mb)}.items()
+
+    try:
+        yield figures
+    finally:
+        shutil.rmtree(peer.dir)
+
+
+@contextlib.contextmanager
+def built_in(group, megabytes, is_backup_only):
+    def figures():
+        _, backup_mb = timed(group, "restic", shell, group, "backup", "create", "main")
+        state = listing(group)
+        job = state["last"]["backup"]
+        assert job["result"] == "ok" and not job["error"], job
+        assert state["backups"][-1]["added_bytes"] > megabytes * 2**20 / 3, "the backup was deduplicated"
+        yield from {"backup": (job["ended_at"] - job["started_at"] - job["check_ms"]) / 1000, "check": job["check_ms"] / 1000}.items()
+        if not is_backup_only:
+            _, restore_mb = timed(group, "restic", shell, group, "backup", "drill", "main")
+            seconds = listing(group)["last"]["drill"]["restore_ms"] / 1000
+            yield from {"drill": seconds, "restore": seconds, "memory": max(backup_mb, restore_mb)}.items()
+
+    group.admin_sql(group.first, "VACUUM (FULL, FREEZE) big")  # gives every page a new LSN, so restic must store it again
+    assert group.write()
+    group.wait_replayed()
+    wait_restorable(group)
+    yield figures
+
+
+def settle(group):
+    for host in (group.first, *group.replicas):
+        group.admin_sql(host, "CHECKPOINT")
+    os.sync()
+    wait_for("restic to exit", lambda: not any(group.pids(host, "restic") for host in group.hosts), WAIT_S, every=0.5)
+
+
+def measure(group, megabytes, args):
+    """`backup init` is the warm-up: it takes the first backups of the store and the group."""
+    create_table(group, megabytes)
+    init(group, "drill_interval=none")
+    starts = {"mha4rdb": lambda: built_in(group, megabytes, args.only_backup), "pgbackrest": lambda: pgbackrest(group, args.only_backup)}
+    return alternate(starts, args.rounds, lambda figures: figures(), lambda _: settle(group))
+
+
+def misses(runs):
+    out = list(runs.failed)
+    for figure, target in (("backup", BACKUP_TARGET), ("restore", RESTORE_TARGET)):
+        if (ratio := runs.ratio("mha4rdb", "pgbackrest", figure)).is_above(target):
+            out.append("%s: %s instead of %g times pgBackRest's time" % (figure, ratio, target))
+    if runs.mean("mha4rdb", "memory") > MEMORY_TARGET_MB:
+        out.append("%.0f instead of %d MB of memory" % (runs.mean("mha4rdb", "memory"), MEMORY_TARGET_MB))
+    return out
+
+
+def single_trials(group, megabytes):
+    """A table and the missed targets."""
     append(group, megabytes // 100)
     shell(group, "backup", "create", "main")
-    peer.run("backup", "--type=incr")
-    first, second = (backup["added_bytes"] for backup in listing(group)["backups"][-2:])
-    return {**figures, "restore, s": (listing(group)["last"]["drill"]["restore_ms"] / 1000, peer_restore[0]),
-            "second backup, % of the first": (100 * second / first, 100 * (size_mb(peer.dir / "repository") / peer_first - 1)),
-            "memory, MB": (max(backup_mb, restore_mb), max(peer_backup[1], peer_restore[1]))}
-
-
-def misses(figures):
-    limits = {"backup, s": BACKUP_TARGET * figures["backup, s"][1]}
-    if "restore, s" in figures:
-        limits |= {"restore, s": RESTORE_TARGET * figures["restore, s"][1], "second backup, % of the first": 100 * ADDED_TARGET,
-                   "memory, MB": MEMORY_TARGET_MB}
-    return ["%s: %.1f, above %.1f" % (name, figures[name][0], limit) for name, limit in limits.items() if figures[name][0] > limit]
+    full, second = (backup["added_bytes"] for backup in listing(group)["backups"][-2:])
+    plain, during = failover_seconds(group, False), failover_seconds(group, True)
+    trials = (("backup after appending 1 %, % of a full one", 100 * second / full, 100 * ADDED_TARGET),
+              ("failover during a backup, profile `relaxed`, s", during, FAILOVER_TARGET * plain))
+    rows = [["one trial", "measured", "limit"], *([name, number(value), number(limit)] for name, value, limit in trials)]
+    return rows, ["%s: %.1f, above %.1f" % (name, value, limit) for name, value, limit in trials if value > limit]
 
 
 def written_mb(group):
@@ -160,58 +213,47 @@ def daily_cost(group, seconds, is_idle):
     return {name: value * DAY_S / seconds for name, value in figures.items()}
 
 
-def running_cost(seconds):
-    """A table and the missed targets."""
-    with Group(Cell("postgresql", "arbiter", (("disks", True),), True)) as group:
-        group.begin_row()
-        daily_cost(group, 2 * ROUND_S, False)  # until the first autovacuum has passed
-        for host in (group.first, *group.replicas):
-            group.admin_sql(host, "CHECKPOINT")
-        plain = daily_cost(group, seconds, False)
-        init(group)
-        assert group.write()
-        wait_restorable(group)
-        light = daily_cost(group, seconds, False)
-        wait_restorable(group)
-        idle = daily_cost(group, seconds, True)
-        group.database_sql(group.vip, "CREATE TABLE big (id int, v text)")
-        append(group, 10)
-        wait_restorable(group)
-        group.admin_sql(group.replicas[0], "CHECKPOINT")
-        filled = daily_cost(group, seconds, False)
-    rows = [["per day, with a row every %d s" % ROW_EVERY_S, "no backups", "backups", "backups, 10 MB in the open segment", "backups, no rows"]]
-    rows += [[name, *("%.0f" % column[name] for column in (plain, light, filled, idle))] for name in plain]
-    ratios = {name: max(light[name], filled[name]) / plain[name] for name in plain if name.startswith("disk")}
-    missed = ["%s: %.1f times as many with backups" % item for item in ratios.items() if item[1] > WRITES_TARGET]
-    if idle["starts of restic"] >= DAY_S / ROUND_S:
+def running_cost(seconds, count):
+    """A table and the missed targets. Every run begins at a checkpoint, because the full-page images that follow are most of the WAL."""
+    @contextlib.contextmanager
+    def start(kind):
+        with Group(Cell("postgresql", "arbiter", (("disks", True),), True)) as group:
+            group.begin_row()
+            if kind != PLAIN:
+                init(group, "drill_interval=none")
+            if kind == FILLED:
+                create_table(group, 10)
+            yield group, kind == IDLE
+
+    def warm_up(cluster):
+        group, is_idle = cluster
+        daily_cost(group, min(seconds, 4 * ROUND_S), is_idle)  # until autovacuum has visited every database
+        settle(group)
+
+    starts = {kind: functools.partial(start, kind) for kind in (PLAIN, LIGHT, FILLED, IDLE)}
+    runs = alternate(starts, count, lambda cluster: daily_cost(cluster[0], seconds, cluster[1]), warm_up)
+    figures = {name: name for found in runs.rounds[0].values() for name in found}
+    missed = ["%s: %s times as many with %s" % (name, ratio, kind) for name in figures for kind in (LIGHT, FILLED)
+              if name.startswith("disk") and (ratio := runs.ratio(kind, PLAIN, name)).is_above(WRITES_TARGET)]
+    if runs.mean(IDLE, "starts of restic") >= DAY_S / ROUND_S:
         missed.append("an idle cluster starts restic in every round")
-    return rows, missed
+    return runs.table("per day, with a row every %d s" % ROW_EVERY_S, figures, {kind: kind for kind in starts}), runs.failed + missed
 
 
 def run(args):
-    tables, missed = [], []
-    rows = [["MB", "figure", "mha4rdb", "pgBackRest"]]
-    sizes = sorted(int(size) for size in args.megabytes.split(",") if size)
-    for size in sizes:
-        with Group(Cell("postgresql", "arbiter", (), True)) as group:
-            group.begin_row()
-            figures = measure(group, size, args.only_backup)
-            rows += [[str(size), name, "%.1f" % ours, "" if theirs is None else "%.1f" % theirs] for name, (ours, theirs) in figures.items()]
-            missed += ["%d MB, %s" % (size, miss) for miss in misses(figures)]
-            if size == sizes[0] and not args.only_backup:
-                plain, during = failover_seconds(group, False), failover_seconds(group, True)
-                rows += [[str(size), "failover, s", "%.1f" % plain, ""], [str(size), "failover during a backup, s", "%.1f" % during, ""]]
-                if during > FAILOVER_TARGET * plain:
-                    missed.append("%d MB: a failover during a backup is slower" % size)
-        tables = [rows]
-    if args.seconds > 0 and not args.only_backup:
-        table, too_costly = running_cost(args.seconds)
-        tables.append(table)
-        missed += too_costly
-    if args.days > 0 and not args.only_backup:
-        import syntheticlogs  # only this needs python3-cryptography
-        tables.append(syntheticlogs.measure(args.days))
+    os.environ["MHA_LAB_ROOT"] = args.dir
     version = subprocess.run(["restic", "version"], capture_output=True, text=True, check=True).stdout.split()[1]
-    return Result("restic %s, to a directory. One table with rows of 1 kB that compress to half. The backup of mha4rdb is its whole job up to "
-                  "the check. Its check and its restore are drills, which include the recovery and a check of every page; the restore "
-                  "of pgBackRest only writes the files." % version, tables, missed, None)
+    parts, failed = [], []  # a part is a table and its missed targets
+    for size in sorted((int(size) for size in args.megabytes.split(",") if size), reverse=True):
+        failed.append("%d MB: the run did not complete" % size)
+        with optional("%d MB" % size), Group(Cell("postgresql", "arbiter", (), True)) as group:
+            group.begin_row()
+            runs = measure(group, size, args)
+            parts.append((runs.table("%d MB" % size, FIGURES, TITLES), ["%d MB, %s" % (size, miss) for miss in misses(runs)]))
+            if not args.only_backup:
+                parts.append((runs.table("%d MB" % size, {"restore": "drill, or pgBackRest's restore of the files, s"}, TITLES), []))
+                parts.append(single_trials(group, size))
+            failed.pop()
+    if args.seconds and not args.only_backup:
+        parts.append(running_cost(args.seconds, args.rounds))
+    return Result("restic %s." % version, [table for table, _ in parts], failed + [miss for _, missed in parts for miss in missed])

@@ -16,9 +16,11 @@ MIN_ROUNDS = 2
 
 
 def number(value: float) -> str:
-    """Two decimals below 10, one below 100, and none above."""
+    """Two digits below 0.1, two decimals below 10, one below 100, and none above."""
     if math.isinf(value):
         return "never"
+    if 0 < value < 0.1:
+        return f"{value:#.2g}"
     return f"{value:,.{(value < 10) + (value < 100)}f}"
 
 
@@ -83,6 +85,18 @@ class Runs:
         deviation = max(math.sqrt(statistics.fmean(x * x for x in control)), statistics.stdev(ratios))
         student = STUDENT_95[min(count, len(STUDENT_95)) - 1]
         return Ratio(math.exp(statistics.fmean(ratios)), math.exp(student * deviation / math.sqrt(len(ratios))))
+
+    def table(self, heading: str, figures: Mapping[Any, str], titles: Mapping[str, str]) -> list[list[str]]:
+        """A row for each figure and a column for each contestant that has results, with its ratio to the first. The mappings give their titles."""
+        names = [name for name in titles if any(self.values(name, figure) for figure in figures)]
+        shown = [figure for figure in figures if any(self.values(name, figure) for name in names)]
+        columns = [[heading, *(figures[figure] for figure in shown)]]
+        for name in names:
+            columns.append([titles[name], *(self.cell(name, figure) for figure in shown)])
+            if name != names[0]:
+                ratios = [str(self.ratio(name, names[0], figure)) if self.values(name, figure) else "-" for figure in shown]
+                columns.append(["ratio to " + titles[names[0]], *ratios])
+        return [list(row) for row in zip(*columns)]
 
 
 def alternate(contestants: Mapping[str, Callable[[], AbstractContextManager]], count: int,

@@ -305,6 +305,7 @@ class Etcd(Contestant):
     name, title, works = "etcd", "etcd", ("insert", "typed", "select")
     substitutes = {"typed": "insert"}  # it has no types
     product = ("etcd", "etcd")
+    connections = None  # chosen once, so that all runs are alike
 
     def start(self):
         if not find("etcd"):
@@ -319,7 +320,7 @@ class Etcd(Contestant):
                                         "--listen-peer-urls", "http://" + peer, "--initial-advertise-peer-urls", "http://" + peer],
                                        directory + ".log", env={"PATH": os.environ["PATH"]}))  # ETCD_* would be settings
         wait_for("etcd to have a leader", self.leader)
-        self.connections = max((1, 4, 32), key=self.rate_with)
+        Etcd.connections = Etcd.connections or max((1, 4, 32), key=self.rate_with)
 
     def rate_with(self, connections):
         """Clients share connections, and how many are best depends on the machine: it gets the number that it is fastest with."""

@@ -196,6 +196,7 @@ ROWS = {row.name: row for row in [
     Row("vipd-1", "`mha-vipd` stalled, 1 s", 1, Trial.stall_vipd, has_patroni=False),
     Row("single-4", "single node stunned, 4 s", 4, Trial.stun_all, nodes=1, has_patroni=False),
 ]}
+PUBLISHED = ("switch-10", "switch-45", "all-45", "delay-5", "primary-5", "disks-30")
 
 
 @dataclasses.dataclass
@@ -280,8 +281,11 @@ def run(args: Namespace) -> Result:
     systems = rounds.choice(args.only, SYSTEMS, "system")
     rows = [ROWS[name] for name in rounds.choice(args.rows, ROWS, "row")]
     results = {system: measure_system(system, rows, args.dir) for system in systems}
-    table = [["", *(Patroni.title() if system == "patroni" else "mha4rdb, " + ENGINES[system] for system in systems)]]
-    table += [[row.title, *(str(results[system].get(row, "-")) for system in systems)] for row in rows]
+    head = ["", *(Patroni.title() if system == "patroni" else "mha4rdb, " + ENGINES[system] for system in systems)]
+    published, others = [head], [head]
+    for row in rows:
+        table = published if row.name in PUBLISHED else others
+        table.append([row.title, *(str(results[system].get(row, "-")) for system in systems)])
     managed = [system for system in systems if system != "patroni"]
     missed = []
     for system, row in itertools.product(managed, rows):
@@ -289,4 +293,4 @@ def run(args: Namespace) -> Result:
         if outcome is None or (row.has_target and not outcome.meets_target()):
             missed.append(f"{ENGINES[system]}, {row.title}: {outcome or 'no result'}")
     notes = "One run each: time until a new connection writes, sessions kept, and any restart or failover."
-    return Result(notes, [table], missed if managed else None, None)
+    return Result(notes, [published, others], missed if managed else None)

@@ -1,17 +1,18 @@
-"""`contrib/bench idle`: what the processes of a node cost while nothing happens, ours beside Patroni and etcd on the same machine at the same time.
+"""`contrib/bench idle`: what the processes of a node cost while nothing happens, ours beside Patroni and etcd.
 
 The database's own processes do not count. Memory is the proportional set size (PSS): a page that several processes share counts in parts. As
 three nodes share this machine, so do they share programs and libraries; "alone" counts every page of a node once, as on a host of its own.
 """
 
 import array
+import contextlib
 import os
 import statistics
 import tempfile
 import time
 
-import barchart
 from benchdoc import Result
+from comparison import alternate
 from lab import Lab
 from managers import DATA_HOSTS, Patroni
 
@@ -82,68 +83,54 @@ class Node:
         self.begun = time.monotonic()
 
     def end(self):
-        """{"pss": MiB, "alone": MiB, "cpu": percent of a core, "written" and "with_database": MB a day}"""
+        """{"pss": MiB, "alone": MiB, "cpu": percent of a core, "written": MB a day}"""
         pids = managers_of(self.pids())
         used = sum(cpu_s(pid) - self.spent.get(pid, 0) for pid in pids)
         seconds = time.monotonic() - self.begun
         daily = {pid: (total - self.written.get(pid, 0)) * 86400 / seconds / 1e6 for pid, total in written_bytes(self.pids()).items()}
         return {"cpu": 100 * used / seconds, "pss": sum(map(pss_kib, pids)) / 1024,
-                "written": sum(daily.get(pid, 0) for pid in pids), "with_database": sum(daily.values()),
+                "written": sum(daily.get(pid, 0) for pid in pids),
                 "alone": len(set().union(*map(frames_of, pids))) * PAGE / 2**20}
 
 
-def measure(clusters, seconds):
-    """clusters: {name: [Node]}, the primary's first. {name: {"primary": {...}, "other": {...}}}; of the others the median."""
-    nodes = [n for ns in clusters.values() for n in ns]
+def measure(nodes, seconds):
+    """{(place, figure): value} for Nodes, the primary's first; of the others the median."""
     for node in nodes:
         node.begin()
     time.sleep(seconds)
-    results = {name: [n.end() for n in ns] for name, ns in clusters.items()}
-    return {name: {"primary": first, "other": {k: statistics.median(r[k] for r in rest) for k in first}} for name, (first, *rest) in results.items()}
+    primary, *others = [node.end() for node in nodes]
+    return {("primary", key): primary[key] for key in primary} | {("other", key): statistics.median(r[key] for r in others) for key in primary}
 
 
-WHAT = (("pss", "memory, PSS, MiB"), ("alone", "memory on a dedicated host, MiB"), ("cpu", "CPU, % of a core"))
-WRITES = (("written", "written, MB a day"), ("with_database", "written with the database, MB a day"))
-WHERE = (("primary", "the primary's node"), ("other", "another node"))
+WHAT = {"pss": "memory, PSS, MiB", "alone": "memory, MiB", "cpu": "CPU, % of a core", "written": "written, MB a day"}
+WHERE = {"primary": "the primary's node", "other": "another node"}
+FIGURES = {(where, key): "%s, %s" % (place, what) for where, place in WHERE.items() for key, what in WHAT.items()}
+PUBLISHED = {("primary", key): WHAT[key] for key in ("alone", "cpu")}
+TARGETS = {(where, key): most for where in WHERE for key, most in (("pss", 30), ("cpu", 2))}
 
 
-def rows(results, titles):
-    """The first cluster is ours: the last column is how many times as much the second one takes."""
-    names = list(titles)
-    out = [["", *titles.values(), "ratio"]]
-    for where, place in WHERE:
-        for key, what in WHAT + WRITES:
-            values = [results[name][where][key] for name in names]
-            ratio = "%.1f" % (values[1] / values[0]) if values[0] > 0 else "-"
-            out.append(["%s, %s" % (place, what), *("%.2f" % v if key == "cpu" else "%.1f" % v for v in values), ratio])
-    return out
-
-
-TARGETS = (("pss", 30), ("cpu", 2))
-
-
-def missed(result):
+def missed(runs):
     """What of our targets a node does not reach, in words."""
-    what = dict(WHAT)
-    return ["%s, %s: %.2f instead of %g" % (place, what[key], result[where][key], most)
-            for where, place in WHERE for key, most in TARGETS if result[where][key] > most]
-
-
-def draw(results, titles, about):
-    groups = [("%s, %s" % (place, what), [(title.replace("`", ""), results[name][where][key]) for name, title in titles.items()])
-              for where, place in WHERE for key, what in WHAT]
-    return barchart.draw("Resource use of an idle node", "memory and CPU; logarithmic scale", groups, about, ("plain", "etcd"))
+    return runs.failed + ["%s: %.2f instead of %g" % (FIGURES[figure], runs.mean("mha4rdb", figure), most)
+                          for figure, most in TARGETS.items() if runs.mean("mha4rdb", figure) > most]
 
 
 def run(args):
-    with tempfile.TemporaryDirectory(prefix="mha-bench-", dir="/var/tmp") as folder, Lab(profile=args.profile) as lab, Patroni(opened(folder)) as patroni:
-        time.sleep(args.settle)
-        status = lab.wait_redundant()
-        clusters = {"mha4rdb": [Node(lambda h=h: [int(p) for p in lab.run("pids", h).stdout.split()]) for h in first(lab.group(status)["primary"], lab.data_hosts)],
-                    "patroni": [Node(lambda h=h: patroni.net.pids(h)) for h in first(patroni.wait_whole(), DATA_HOSTS)]}
-        results = measure(clusters, args.seconds)
-    titles = {"mha4rdb": "mha4rdb `%s`" % args.profile, "patroni": Patroni.title()}
-    return Result("", [rows(results, titles)], missed(results["mha4rdb"]), lambda about: draw(results, titles, about))
+    @contextlib.contextmanager
+    def ours():
+        with Lab(profile=args.profile) as lab:
+            hosts = first(lab.group(lab.wait_redundant())["primary"], lab.data_hosts)
+            yield [Node(lambda h=h: [int(p) for p in lab.run("pids", h).stdout.split()]) for h in hosts]
+
+    @contextlib.contextmanager
+    def theirs():
+        with tempfile.TemporaryDirectory(prefix="mha-bench-", dir="/var/tmp") as folder, Patroni(opened(folder)) as patroni:
+            yield [Node(lambda h=h: patroni.net.pids(h)) for h in first(patroni.wait_whole(), DATA_HOSTS)]
+
+    os.environ["MHA_LAB_ROOT"] = "/var/tmp"
+    runs = alternate({"mha4rdb": ours, "patroni": theirs}, args.rounds, lambda nodes: measure(nodes, args.seconds), lambda _: time.sleep(args.settle))
+    titles = {"mha4rdb": "mha4rdb", "patroni": Patroni.title()}
+    return Result("", [runs.table(WHERE["primary"], PUBLISHED, titles), runs.table("", FIGURES, titles)], missed(runs))
 
 
 def opened(folder):

@@ -193,4 +193,4 @@ def run(args: argparse.Namespace) -> Any:
     rows = [["readers", "writes/s", "slowest write, s", "controller changes", "peak memory, MB", "failover, s"]]
     for title, t in (("none", alone), (f"{args.reports} reports, {args.idle} idle transactions", loaded)):
         rows.append([title, f"{t.writes_per_s:.0f}", f"{t.slowest_s:.2f}", str(t.leader_changes), f"{t.peak_mb:.0f}", f"{t.failover_s:.2f}"])
-    return Result("Rates and failover times are medians.", [rows, application_rows], missed(alone, loaded) + application_misses, None)
+    return Result("Rates and failover times are medians.", [rows, application_rows], missed(alone, loaded) + application_misses)

@@ -142,4 +142,4 @@ def run(args):
     figures["mean load average"] = [sum(seen.loads) / len(seen.loads) for seen in runs]
     rows = [["", *("%g GB, %s tables" % (size, format(round(size * TABLES_PER_GB), ",")) for size in sizes)]]
     rows += [[name, *("%.1f" % value for value in values)] for name, values in figures.items()]
-    return Result("One run for each size.", [rows], missed, None)
+    return Result("One run for each size.", [rows], missed)

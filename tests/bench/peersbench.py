@@ -1,22 +1,21 @@
 """`contrib/bench peers`: how long a client cannot write when something happens to the primary, ours beside other managers of PostgreSQL.
 
 The client writes a row every 10 ms and follows the primary as the clients of that manager do: through our virtual address, or by naming all hosts to
-libpq. Each round has every contestant on a fresh cluster.
+libpq. Each run has a fresh cluster, whose first switchover is the warm-up.
 """
 
-import math
-import multiprocessing
+import contextlib
+import dataclasses
+import functools
 import os
-import signal
-import statistics
 import subprocess
 import sys
 import tempfile
 import time
 
-import barchart
 import rounds
 from benchdoc import Result
+from comparison import CONTROL, alternate
 from contestants import wait_for
 from faults import BY_NAME, trial
 from idlebench import opened
@@ -25,21 +24,24 @@ from managers import DATA_HOSTS, DATABASE, POLL_S, PORT, USER, Patroni, PatroniL
 
 RESUME_S = 180   # nobody takes longer
 OBSERVE_S = 2
+ROOT = "/var/tmp"  # all contestants use the same disk
+OURS, BASELINE = "mha4rdb-default", "baseline"
+TARGETS = {"switchover": 7, "postmaster-kill": 14}  # times as fast as Patroni with its lowest timers
 FAULTS = {"switchover": "switchover", "node-stop": "manager stopped, as by `systemctl stop`", "postmaster-kill": "database server killed", "host-crash": "host dies",
           "host-cut": "host cut off"}
 
 
 class Ours:
-    def __init__(self, profile):
-        self.name, self.profile, self.title = "mha4rdb-" + profile, profile, "mha4rdb `%s`" % profile
+    def __init__(self, name, title, profile="default", programs=None):
+        self.name, self.title, self.profile, self.programs = name, title, profile, programs
 
     def open(self, _folder):
-        return Lab(profile=self.profile)
+        return Lab(profile=self.profile, programs=self.programs)
 
     @staticmethod
     def trial(lab, fault, number):
         """(seconds without a write, acknowledged rows that are gone)"""
-        result = trial(lab, BY_NAME[fault])
+        result = trial(lab, dataclasses.replace(BY_NAME[fault], hold_s=OBSERVE_S))
         return result.outage_s["postgresql"], result.lost["postgresql"]
 
 
@@ -81,90 +83,61 @@ class Theirs:
         return report.outage("postgresql", since=struck_at, until=resumed_at)[0], len(report.acked_ids("postgresql") - there)
 
 
-CONTESTANTS = [Ours("default"), Ours("fast"), Theirs(Patroni), Theirs(PatroniLowest), Theirs(PgAutoFailover)]
+CONTESTANTS = [Ours(OURS, "mha4rdb"), Ours("mha4rdb-fast", "mha4rdb `fast`", "fast"), Theirs(Patroni), Theirs(PatroniLowest), Theirs(PgAutoFailover)]
 
 
-def play(contestant, faults, number):
-    """One round of one contestant: [(fault, seconds, rows lost)]. A cluster that does not come back after a fault is given up for the round."""
-    trials = []
-    with rounds.optional(contestant.name), tempfile.TemporaryDirectory(prefix="mha-bench-", dir="/var/tmp") as folder:
-        with contestant.open(opened(folder)) as cluster:
-            for fault in faults:
-                trials.append((fault, *contestant.trial(cluster, fault, number)))
-                print("  %s, %s: %.2f s, %d rows lost" % (contestant.name, *trials[-1]), file=sys.stderr, flush=True)
-    return trials
+def measure(contestants, faults, count):
+    """The Runs, with each fault's outage as a figure, and {name: acknowledged rows lost}, warm-ups included."""
+    lost = {c.name: 0 for c in contestants}
+
+    @contextlib.contextmanager
+    def start(contestant):
+        with tempfile.TemporaryDirectory(prefix="mha-bench-", dir=ROOT) as folder, contestant.open(opened(folder)) as cluster:
+            def outage(fault, number):
+                seconds, rows = contestant.trial(cluster, fault, number)
+                lost[contestant.name] += rows
+                return seconds
+            yield outage
+
+    os.environ["MHA_LAB_ROOT"] = ROOT
+    runs = alternate({c.name: functools.partial(start, c) for c in contestants}, count,
+                     lambda outage: ((fault, outage(fault, 1)) for fault in faults), lambda outage: outage("switchover", 0))
+    return runs, lost
 
 
-def measure(contestants, faults, count, parallel):
-    """{name: {fault: [(seconds, rows lost)]}}. The peers' clusters mostly wait, so up to parallel - 1 of them run in other processes, starting
-    with pg_auto_failover's, which take the longest. Ours run here, one at a time."""
-    turns = [(c, number) for number in range(count) for c in rounds.in_turn(contestants, number)]
-    background = [(c, number) for c in reversed(contestants) if parallel > 1 and isinstance(c, Theirs) for number in range(count)]
-    results = {c.name: {} for c in contestants}
-    # The pool ends its workers with SIGTERM, on which they take their clusters down. Ctrl-C must not interrupt that.
-    with multiprocessing.get_context("fork").Pool(max(1, parallel - 1), signal.signal, (signal.SIGINT, lambda *_: None)) as pool:
-        pending = [(c, pool.apply_async(play, (c, faults, number))) for c, number in background]
-        played = [(c, play(c, faults, number)) for c, number in turns if (c, number) not in background]
-        played += [(c, job.get()) for c, job in pending]
-    for contestant, trials in played:
-        for fault, *trial_result in trials:
-            results[contestant.name].setdefault(fault, []).append(tuple(trial_result))
-    return results
-
-
-def cell(trials, ours):
-    if not trials:
-        return "-"
-    values = [seconds for seconds, _ in trials]
-    median = statistics.median(values)
-    text = "never" if math.isinf(median) else "%.2f" % median + (" (%.2f-%.2f)" % (min(values), max(values)) if len(values) > 1 else "")
-    if ours in (None, median) or math.isinf(median):
-        return text
-    return "%s, %.*f x" % (text, int(median < 10 * ours), median / ours)
-
-
-def rows(results, contestants, faults):
-    """Times with how many times ours they are; the first contestant is what the others are compared with."""
-    out = [["seconds without a write"] + [c.title for c in contestants]]
-    for fault in faults:
-        first = results[contestants[0].name].get(fault)
-        ours = statistics.median(s for s, _ in first) if first else None
-        out.append([FAULTS[fault]] + [cell(results[c.name].get(fault), ours) for c in contestants])
-    out.append(["acknowledged rows lost, all trials"] + [sum(lost for trials in results[c.name].values() for _, lost in trials) for c in contestants])
+def missed(runs, lost):
+    out = list(runs.failed)
+    for fault, title in FAULTS.items():
+        to_patroni, to_baseline = runs.ratio(PatroniLowest.name, OURS, fault), runs.ratio(OURS, BASELINE, fault)
+        if to_patroni.is_below(TARGETS.get(fault, 0)):
+            out.append("%s: %s instead of %d times as fast as Patroni with its lowest timers" % (title, to_patroni, TARGETS[fault]))
+        if to_baseline.is_above(1):
+            out.append("%s: %s times the baseline's outage" % (title, to_baseline))
+    for c in (c for c in CONTESTANTS if isinstance(c, Ours)):
+        for fault, title in FAULTS.items():
+            outages = runs.values(c.name, fault) + (runs.values(CONTROL, fault) if c.name == runs.first else [])
+            if max(outages, default=0) >= BY_NAME[fault].limit_s:
+                out.append("%s, %s: %.2f instead of %g s" % (c.title, title, max(outages), BY_NAME[fault].limit_s))
+        if lost.get(c.name):
+            out.append("%s: %d acknowledged rows lost" % (c.title, lost[c.name]))
     return out
 
 
-def chart(results, contestants, faults, about):
-    groups = [(FAULTS[f].replace("`", ""), [(c.title.replace("`", ""), statistics.median(s for s, _ in results[c.name][f])) for c in contestants if results[c.name].get(f)])
-              for f in faults]
-    return barchart.draw("Write outage", "seconds, median; logarithmic scale", groups, about)
-
-
-def too_close_to_patroni(results):
-    for fault, target in ("switchover", 7), ("postmaster-kill", 14):
-        trials = [results.get(name, {}).get(fault) for name in ("patroni-lowest", "mha4rdb-default")]
-        if all(trials):
-            theirs, ours = (statistics.median(s for s, _ in t) for t in trials)
-            if theirs < target * ours:
-                yield "%s: %.1f instead of %d times as fast as Patroni with its lowest timers" % (FAULTS[fault], theirs / ours, target)
-
-
-def missed(results, contestants, faults):
-    """Of what we promise; None: we did not take part."""
-    out = list(too_close_to_patroni(results))
-    ours = [c for c in contestants if isinstance(c, Ours)]
-    for c, fault in ((c, f) for c in ours for f in faults):
-        trials, where = results[c.name].get(fault, []), "%s, %s" % (c.title, FAULTS[fault])
-        longest, lost = max((s for s, _ in trials), default=math.inf), sum(lost for _, lost in trials)
-        if longest >= BY_NAME[fault].limit_s:
-            out.append("%s: %s instead of %g s" % (where, "%.2f" % longest if trials else "no result", BY_NAME[fault].limit_s))
-        if lost:
-            out.append("%s: %d acknowledged rows lost" % (where, lost))
-    return out if ours else None
+def report(runs, lost, contestants):
+    """Other profiles and builds of mha4rdb have a table of their own, which is not published."""
+    published = {c.name: c.title for c in contestants if c.name == OURS or isinstance(c, Theirs)}
+    variants = {c.name: c.title for c in contestants if isinstance(c, Ours)}
+    tables = [runs.table("seconds without a write", FAULTS, published)]
+    if set(variants) - {OURS}:
+        tables.append(runs.table("seconds without a write", FAULTS, variants))
+    losses = "; ".join("%d with %s" % (lost[c.name], c.title) for c in contestants if lost[c.name])
+    return Result("Acknowledged rows lost: %s." % (losses or "none"), tables, missed(runs, lost))
 
 
 def run(args):
     contestants, faults = rounds.chosen(args.only, CONTESTANTS), rounds.choice(args.faults, FAULTS, "fault")
-    results = measure(contestants, faults, args.trials, args.parallel)
-    return Result("Median (minimum-maximum) and ratio to the first column. `-`: the cluster had not recovered from the previous fault within three minutes.",
-                  [rows(results, contestants, faults)], missed(results, contestants, faults), lambda about: chart(results, contestants, faults, about))
+    if args.baseline:
+        if not os.access(os.path.join(args.baseline, "mhad"), os.X_OK):
+            sys.exit("bench: --baseline: %s does not contain mhad" % args.baseline)
+        contestants.append(Ours(BASELINE, "the baseline build", programs=os.path.abspath(args.baseline)))
+    return report(*measure(contestants, faults, args.trials), contestants)

@@ -4,7 +4,6 @@ import itertools
 import statistics
 import time
 
-import barchart
 from benchdoc import Result
 from lab import Lab
 from readers import Reader, add_read_vip, wait_holder
@@ -33,5 +32,4 @@ def run(args):
     median, target = statistics.median(times), TARGET_S.get(args.profile)
     rows = [["seconds without reads", "median", "fastest", "slowest"], [FAULT, *("%.2f" % value for value in (median, min(times), max(times)))]]
     missed = None if target is None else ["reads resumed after %.2f s, not within %g s" % (max(times), target)] * (max(times) > target)
-    bars = [(FAULT, [("median", median), ("slowest", max(times))])]
-    return Result("Three data nodes.", [rows], missed, lambda about: barchart.draw("Read-only VIP", "Seconds without reads", bars, about))
+    return Result("Three data nodes.", [rows], missed)

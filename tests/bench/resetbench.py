@@ -166,4 +166,4 @@ def run(args):
     if "patroni" in systems:
         with rounds.optional("patroni"):
             results[PatroniLab.title()] = measure_patroni(args)
-    return Result("Median (maximum). `-`: does not apply.", [rows(results)] if results else [], misses if "mha4rdb" in systems else None, None)
+    return Result("Median (maximum). `-`: does not apply.", [rows(results)] if results else [], misses if "mha4rdb" in systems else None)

@@ -13,7 +13,6 @@ import sys
 import tempfile
 import time
 
-import barchart
 from benchdoc import Result
 from contestants import Server, wait_for
 from idlebench import cpu_s, opened
@@ -189,18 +188,11 @@ def failover_time(cluster, args):
 
 HEAD = ["groups", "controller step, us", "steps/s", "sent to the other nodes, kB/s", "control process, % of a core", "store, % of a core",
         "failover of one group, s", "failover of all groups after a host failure, s"]
-CHART = (("cpu", "Control process and store, % of a core"), ("step_us", "One controller step, us"), ("failover_s", "Failover of one group, s"),
-         ("host_s", "Failover of all groups after a host failure, s"))
 
 
 def rows(results):
     return [HEAD] + [[n, "%.1f" % r["step_us"], "%.0f" % r["steps_per_s"], "%.1f" % (r["bytes_per_s"] / 1000), "%.2f" % r["control_cpu"],
                       "%.2f" % r["store_cpu"], "%.2f" % r["failover_s"], "%.1f" % r["host_s"]] for n, r in results.items()]
-
-
-def draw(results, about):
-    groups = [(what, [("%d group%s" % (n, "" if n == 1 else "s"), r[key]) for n, r in results.items()]) for key, what in CHART]
-    return barchart.draw("Many groups on one cluster", "measured on the leader; logarithmic scale", groups, about)
 
 
 def missed(results):
@@ -217,4 +209,4 @@ def run(args):
         with tempfile.TemporaryDirectory(prefix="mha-bench-", dir="/var/tmp") as folder, Cluster(args, opened(folder), groups) as cluster:
             results[groups] = measure(cluster, args)
             print("  %d groups: %s" % (groups, ", ".join("%s %.2f" % item for item in results[groups].items())), file=sys.stderr, flush=True)
-    return Result("", [rows(results)], missed(results), lambda about: draw(results, about))
+    return Result("", [rows(results)], missed(results))

@@ -1,13 +1,12 @@
-"""What `contrib/bench store` is measured against: numbers of contestants taken within one round, then medians over the rounds, and the
-targets that they are held to."""
+"""The targets of `contrib/bench store`."""
 
 import collections
-import statistics
+import math
 
 MORE_IS_BETTER = {"ops_per_s"}
 WORDS = {"ops_per_s": "ops/s", "p50_us": "p50", "p99_us": "p99"}
 
-# how "x": value / peer's value; "+": value - peer's value. A wish is what comes after the targets; clients None: whatever their number.
+# how "x": value / peer's value; "+": value - peer's value. A wish is what comes after the targets; work or clients None: any.
 Target = collections.namedtuple("Target", "work clients name peer key how limit is_wish", defaults=(False,))
 
 TARGETS = (
@@ -29,51 +28,36 @@ TARGETS = (
     Target("transaction", None, "tls", "plain", "ops_per_s", "x", 0.85),
     Target("insert", 1, "tls", "plain", "p50_us", "+", 300),
     Target("transaction", 1, "tls", "plain", "p50_us", "+", 300),
+    Target(None, None, "plain", "baseline", "ops_per_s", "x", 1),
 )
 
 
-def median_of(rounds, name, key):
-    values = [r[name][key] for r in rounds if name in r]
-    return statistics.median(values) if values else None
+def figure(work, clients, key="ops_per_s"):
+    return "%s:%d %s" % (work, clients, key)
 
 
-def median_ratio(rounds, name, peer, key):
-    values = [r[name][key] / r[peer][key] for r in rounds if name in r and peer in r and r[peer][key]]
-    return statistics.median(values) if values else None
+def verdict(runs, target):
+    """(what was measured, verdict); None if the runs say nothing about the target."""
+    name = figure(target.work, target.clients, target.key)
+    ratio = runs.ratio(target.name, target.peer, name)
+    if math.isnan(ratio.value):
+        return None
+    limit = target.limit if target.how == "x" else 1 + target.limit / runs.mean(target.peer, name)
+    if not ratio.is_above(limit) and not ratio.is_below(limit):
+        return str(ratio), "within the noise"
+    if ratio.is_above(limit) == (target.key in MORE_IS_BETTER):
+        return str(ratio), "met"
+    return str(ratio), "not yet" if target.is_wish else "MISSED"
 
 
-def median_difference(rounds, name, peer, key):
-    values = [r[name][key] - r[peer][key] for r in rounds if name in r and peer in r]
-    return statistics.median(values) if values else None
+def judge(runs, loads):
+    """[(target in words, measured ratio, verdict)] for [(work, clients)]."""
+    targets = [t._replace(work=work, clients=clients) for work, clients in loads for t in TARGETS
+               if t.work in (None, work) and t.clients in (None, clients)]
+    return [(in_words(t), *found) for t in targets if (found := verdict(runs, t))]
 
 
-def measured(target, rounds):
-    compare = median_ratio if target.how == "x" else median_difference
-    return compare(rounds, target.name, target.peer, target.key)
-
-
-def is_met(target, value):
-    return value >= target.limit if target.key in MORE_IS_BETTER else value <= target.limit
-
-
-def judge(results):
-    """[(target with its number of clients, measured value)] of all that this run can say."""
-    judged = []
-    for target in TARGETS:
-        for clients, rounds in results.get(target.work, {}).items():
-            value = measured(target, rounds) if target.clients in (None, clients) else None
-            if value is not None:
-                judged.append((target._replace(clients=clients), value))
-    return judged
-
-
-def in_words(target, value):
-    """(what is asked for, what was measured, verdict)"""
+def in_words(target):
     bound = "at least" if target.key in MORE_IS_BETTER else "at most"
-    if target.how == "x":
-        times = "" if target.limit == 1 else "%g times " % target.limit
-        limit, shown = "%sthat of %s" % (times, target.peer), "%.2f" % value
-    else:
-        limit, shown = "%g ms above %s" % (target.limit / 1000, target.peer), "%+.2f ms" % (value / 1000)
-    verdict = "met" if is_met(target, value) else "not yet" if target.is_wish else "MISSED"
-    return "%s %s %s" % (WORDS[target.key], bound, limit), shown, verdict
+    limit = "%g times that of" % target.limit if target.how == "x" else "%g ms above" % (target.limit / 1000)
+    return "%s:%d, %s: %s %s %s %s" % (target.work, target.clients, target.name, WORDS[target.key], bound, limit, target.peer)

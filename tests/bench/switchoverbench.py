@@ -111,4 +111,4 @@ def run(args):
     if "patroni" in systems:
         with rounds.optional("patroni"):
             results[PatroniLab.title()] = measure_patroni(args)
-    return Result("", [pooled_rows(results), *tables] if results else [], misses, None)
+    return Result("", [pooled_rows(results), *tables] if results else [], misses)

@@ -1,12 +1,9 @@
-"""What contrib/bench writes into documents, and the bars that it draws."""
+"""What contrib/bench writes into documents."""
 
 import argparse
-import math
 import sys
 import types
-import xml.dom.minidom
 
-import barchart
 import benchdoc
 import comparison
 import embeddedbench
@@ -19,6 +16,7 @@ import resetbench
 import scalebench
 import switchoverbench
 import vipbench
+from comparison import CONTROL, Runs
 
 DOCUMENT = "before\n<!-- idle: written by contrib/bench -->\nold\n<!-- end of idle -->\nafter\n"
 
@@ -27,7 +25,7 @@ def test_a_result_takes_the_place_of_the_one_before(tmp_path):
     document = tmp_path / "doc.md"
     document.write_text(DOCUMENT)
     for text in ("first", "second\n"):
-        benchdoc.write([str(document)], "idle", text)
+        benchdoc.write(str(document), "idle", text)
     assert document.read_text() == DOCUMENT.replace("old", "second")
 
 
@@ -39,22 +37,25 @@ def test_a_document_without_a_place_for_it_is_refused_before_anything_is_measure
         benchdoc.check([str(document)], "vip")
 
 
-def test_ratios_are_taken_to_the_first_contestant():
-    ours, theirs = peersbench.CONTESTANTS[0], peersbench.CONTESTANTS[2]
-    results = {ours.name: {"host-crash": [(1.0, 0), (2.0, 0), (1.5, 0)]}, theirs.name: {"host-crash": [(30.0, 2), (33.0, 1)]}}
-    head, row, lost = peersbench.rows(results, [ours, theirs], ["host-crash"])
-    assert head[1:] == [ours.title, theirs.title]
-    assert row == ["host dies", "1.50 (1.00-2.00)", "31.50 (30.00-33.00), 21 x"]
-    assert lost[1:] == [0, 3]
-    assert peersbench.cell([(0.8, 0)], 1.36) == "0.80, 0.6 x"
+def steady(figures):
+    """Two rounds of {name: {figure: value}} without noise."""
+    first = next(iter(figures))
+    return Runs(first, [{**figures, CONTROL: figures[first]}] * 2)
 
 
-NODE = {"pss": 20.0, "alone": 30.0, "cpu": 0.5}
+def test_peers_are_published_and_a_baseline_is_only_judged():
+    contestants = [peersbench.CONTESTANTS[0], peersbench.CONTESTANTS[3], peersbench.Ours("baseline", "old")]
+    runs = steady({c.name: {"switchover": seconds} for c, seconds in zip(contestants, (0.5, 2, 0.25))})
+    result = peersbench.report(runs, {c.name: 0 for c in contestants}, contestants)
+    assert result.tables[0][1:] == [["switchover", "0.50 (0.50-0.50)", "2.00 (2.00-2.00)", "4.00 (noise 0 %)"]]
+    assert result.tables[1][0][1:] == ["mha4rdb", "old", "ratio to mha4rdb"]
+    assert result.missed == ["switchover: 4.00 (noise 0 %) instead of 7 times as fast as Patroni with its lowest timers",
+                             "switchover: 2.00 (noise 0 %) times the baseline's outage"]
 
 
 def test_a_target_that_is_missed_is_named():
-    assert idlebench.missed({"primary": NODE, "other": NODE}) == []
-    assert idlebench.missed({"primary": dict(NODE, cpu=2.5), "other": dict(NODE, pss=30.1)}) == [
+    assert idlebench.missed(steady({"mha4rdb": {("primary", "cpu"): 0.5, ("other", "pss"): 20}})) == []
+    assert idlebench.missed(steady({"mha4rdb": {("primary", "cpu"): 2.5, ("other", "pss"): 30.1}})) == [
         "the primary's node, CPU, % of a core: 2.50 instead of 2", "another node, memory, PSS, MiB: 30.10 instead of 30"]
 
 
@@ -65,13 +66,11 @@ def test_the_controller_and_its_store_share_one_target():
     assert scalebench.missed({10: {"cpu": 50}}) is None
 
 
-def test_long_outages_lost_rows_and_faults_without_a_result_are_missed_targets_of_ours_alone():
-    ours, theirs = peersbench.CONTESTANTS[0], peersbench.CONTESTANTS[2]
-    results = {ours.name: {"switchover": [(0.3, 0), (3.5, 0)], "host-crash": [(1.0, 2)]}, theirs.name: {"host-crash": [(30.0, 2)]}}
-    assert peersbench.missed(results, [ours, theirs], ["switchover", "host-crash", "host-cut"]) == [
-        ours.title + ", switchover: 3.50 instead of 3 s", ours.title + ", host dies: 2 acknowledged rows lost",
-        ours.title + ", host cut off: no result instead of 3 s"]
-    assert peersbench.missed(results, [theirs], ["host-crash"]) is None
+def test_incomplete_runs_and_our_long_outages_and_lost_rows_are_missed_targets():
+    ours = peersbench.OURS
+    runs = Runs(ours, [{ours: {"switchover": 0.3}, CONTROL: {"switchover": 3.5}, "patroni": {"host-crash": 30}}], ["incomplete"])
+    assert peersbench.missed(runs, {ours: 2, "patroni": 2}) == [
+        "incomplete", "mha4rdb, switchover: 3.50 instead of 3 s", "mha4rdb: 2 acknowledged rows lost"]
 
 
 def test_two_owners_are_a_missed_target_of_ours_alone():
@@ -80,15 +79,13 @@ def test_two_owners_are_a_missed_target_of_ours_alone():
     assert vipbench.missed(results, [ours, theirs]) == [
         ours.title + ", all processes killed, host up: two owners for 0.25 s", ours.title + ", all processes frozen (SIGSTOP): no result"]
     assert vipbench.missed(results, [theirs]) is None
-    texts = texts_of(vipbench.draw(results, [ours, theirs], "about"))
-    assert {"host dies: until the next owner answers", "5", "0"} <= texts
 
 
 def test_a_store_in_an_application_is_held_to_its_targets():
-    run = {"open_us": 150000, "p50_us": 500, "p99_us": 5000, "idle_kb": 1024, "kb": 20 * 1024}
-    assert embeddedbench.missed({"mha": [run], "dqlite": [run]}) == []
-    assert embeddedbench.missed({"mha": [dict(run, open_us=151000, p50_us=600, kb=21 * 1024)], "dqlite": [run]}) == [
-        "open, ms: 151.00 instead of 150", "commit against dqlite: 1.20 instead of 1.15", "memory after the commits, MB: 21.00 instead of 20"]
+    run = {"open": 149, "commit": 0.5, "memory": 19}
+    assert embeddedbench.missed(steady({"mha": run, "dqlite": run})) == []
+    assert embeddedbench.missed(steady({"mha": {"open": 151, "commit": 0.6, "memory": 21}, "dqlite": run})) == [
+        "open, ms: 151.00 instead of 150", "memory, MB: 21.00 instead of 20", "commit against dqlite: 1.20 (noise 0 %) instead of 1.15"]
 
 
 def test_errors_count_from_the_crash_and_the_target_from_the_move_of_the_vip():
@@ -134,51 +131,44 @@ def test_a_managed_pair_is_held_to_the_rate_of_a_handmade_one():
         "MySQL, 16 clients, managed: 0.960 instead of 0.97", "MySQL: longest commit at a replica's return 1.50 instead of 1 s"]
 
 
-def test_every_bench_can_be_drawn():
-    idle = {"primary": NODE, "other": NODE}
-    assert "60.0" in texts_of(idlebench.draw({"mha4rdb": idle, "patroni": dict(idle, other=dict(NODE, pss=60.0))}, {"mha4rdb": "ours", "patroni": "P"}, "about"))
-    scale = {"cpu": 0.0, "step_us": 7.0, "failover_s": 0.02, "host_s": 1.5}
-    assert {"1 group", "100 groups", "0"} <= texts_of(scalebench.draw({1: scale, 100: dict(scale, cpu=5)}, "about"))
-    run = {"open_us": 2000, "p50_us": 500, "p99_us": 5000, "idle_kb": 1024, "kb": 2048}
-    assert {"Open, ms", "500", "2"} <= texts_of(embeddedbench.draw({name: [run] for name, _ in embeddedbench.CONTESTANTS}, "about"))
-
-
 def options(tmp_path):
     """As contrib/bench makes them."""
     document = tmp_path / "doc.md"
     document.write_text(DOCUMENT)
-    return argparse.Namespace(bench="idle", run=None, write=[str(document)], svg=str(tmp_path / "img" / "idle.svg"), seconds=2, only=None, at_once=3)
+    return argparse.Namespace(bench="idle", run=None, write=[str(document)], baseline="/old", seconds=2, only=None, at_once=3)
 
 
-def test_a_new_result_reaches_the_summary_and_the_list_of_missed_targets(tmp_path):
-    args, page = options(tmp_path), tmp_path / "doc.md"
-    missed = "- `idle`: old\n- `scale`: kept\n"
-    page.write_text("\n\n".join(["".join(benchdoc.marks("summary")), DOCUMENT, missed.join(benchdoc.marks("missed"))]))
-    rows = [["", "Patroni 4", "mha4rdb `default`"], ["the primary's node, CPU, % of a core", "1.5", "2.5 (2-3)"]]
-    benchdoc.run(lambda _: benchdoc.Result("", [rows], ["new"], None), args)
-    text = page.read_text()
-    assert "% of a core](#idle-resource-use) | 2.5 | 1.5 | Patroni |" in text and "MiB](#idle-resource-use) | - | - |" in text
-    assert missed.replace("old", "new").join(benchdoc.marks("missed")) in text and "Missed" not in text
+RESULT = benchdoc.Result("Medians.", [[["", "a"], ["b", 1]], [["details"], [2]]], ["new"])
 
 
-def test_a_section_says_what_was_run_and_what_was_missed(tmp_path):
+def test_the_page_gets_the_first_table_and_the_list_gets_the_missed_targets(tmp_path):
+    args, targets = options(tmp_path), tmp_path / "targets.md"
+    listed = "- `idle`: old\n- `scale`: kept\n".join(benchdoc.marks("missed"))
+    targets.write_text(listed)
+    args.write.append(str(targets))
+    assert benchdoc.run(lambda _: RESULT, args) == ["new"]
+    head, *lines = (tmp_path / "doc.md").read_text().splitlines()[2:-2]
+    assert head.startswith("`contrib/bench idle --seconds 2 --at-once 3`: ") and head.endswith(". Medians.")
+    assert lines == ["", "|  | a |", "| --- | --: |", "| b | 1 |"]
+    assert benchdoc.run(lambda _: RESULT._replace(missed=None), args) == []
+    assert targets.read_text() == listed.replace("old", "new")
+
+
+def test_a_failure_to_write_loses_neither_the_results_nor_the_page(tmp_path, capsys):
     args = options(tmp_path)
-    result = benchdoc.Result("Medians.", [[["", "a"], ["b", 1]]], ["b: 1 instead of 0"], lambda about: "<svg>%s</svg>" % about)
-    assert benchdoc.run(lambda _: result, args) == ["b: 1 instead of 0"]
-    head, empty, *lines = (tmp_path / "doc.md").read_text().splitlines()[2:-2]
-    assert head.startswith("`contrib/bench idle --seconds 2 --at-once 3`: ") and head.endswith(". Medians.") and empty == ""
-    assert lines == ["|  | a |", "| --- | --: |", "| b | 1 |", "", "Missed: b: 1 instead of 0."]
-    assert "initial load average" in (tmp_path / "img" / "idle.svg").read_text()
-    assert benchdoc.run(lambda _: result._replace(missed=None), args) == []
-    assert "issed" not in (tmp_path / "doc.md").read_text()
+    (tmp_path / "doc.md.new").mkdir()
+    with pytest.raises(OSError):
+        benchdoc.run(lambda _: RESULT, args)
+    assert {"| b | 1 |", "| 2 |", "Missed: new."} <= set(capsys.readouterr().out.splitlines())
+    assert (tmp_path / "doc.md").read_text() == DOCUMENT
 
 
 def test_who_has_measured_nothing_leaves_the_document_as_it_was(tmp_path):
     args = options(tmp_path)
     with pytest.raises(SystemExit, match="nobody has a result"):
-        benchdoc.run(lambda _: benchdoc.Result("", [[["only a head"]]], [], None), args)
-    with pytest.raises(ValueError, match="nothing to draw"):
-        benchdoc.run(lambda _: benchdoc.Result("", [[["head"], ["-"]]], [], lambda about: barchart.draw("T", "s", [("host dies", [])], about)), args)
+        benchdoc.run(lambda _: RESULT._replace(tables=[[["only a head"]]]), args)
+    with pytest.raises(SystemExit, match="none of the published figures"):
+        benchdoc.run(lambda _: RESULT._replace(tables=[[["only a head"]], *RESULT.tables]), args)
     assert (tmp_path / "doc.md").read_text() == DOCUMENT
 
 
@@ -203,12 +193,3 @@ def test_a_bench_that_fails_takes_nothing_from_the_next(capsys):
 def test_a_signal_ends_all_of_them():
     with pytest.raises(SystemExit):
         benchdoc.run_each({"idle": lambda: sys.exit(143)})
-
-
-def texts_of(svg):
-    return {node.firstChild.data for node in xml.dom.minidom.parseString(svg).getElementsByTagName("text")}
-
-
-def test_the_chart_is_xml_and_shows_every_value():
-    svg = barchart.draw("T", "s", [("host dies", [("ours & theirs", 1.5), ("other", 33.0), ("third", math.inf), ("fourth", 0.0)])], "about")
-    assert {"1.5", "33.0", "never", "0", "ours & theirs"} <= texts_of(svg)

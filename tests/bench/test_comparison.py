@@ -43,6 +43,7 @@ def test_a_failed_run_is_reported_and_keeps_what_it_has_measured():
 
 @pytest.mark.parametrize("rounds, text", [
     ([(100, 101, 110)] * 3, "1.10 (noise 2 %)"),
+    ([(100, 101, 0.4)] * 3, "0.0040 (noise 2 %)"),
     ([(100, 120, 110)] * 3, "no measurable difference (noise 40 %)"),
     ([(100, 101, 90), (200, 202, 180), (400, 404, 360)], "0.90 (noise 2 %)"),  # the machine drifts
     ([(100, 100, 90), (100, 100, 110), (100, 100, 130)], "no measurable difference (noise 40 %)"),  # only b is noisy

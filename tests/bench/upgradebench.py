@@ -60,4 +60,4 @@ def run(args: argparse.Namespace) -> Result:
         rows.append([str(size), estimate, f"{outage:.1f}", f"{seconds:.1f}"])
     if outages[-1] > GROWTH_TARGET * outages[0]:
         missed.append(f"the outage grows from {outages[0]:.1f} s to {outages[-1]:.1f} s")
-    return Result(f"Two data nodes and an arbiter on {file_system}, with one large table. A client inserts a row every 10 ms.", [rows], missed, None)
+    return Result(f"Two data nodes and an arbiter on {file_system}, with one large table. A client inserts a row every 10 ms.", [rows], missed)

@@ -62,4 +62,4 @@ def run(args):
             missed.append("%s: the time grows faster than the size" % engine)
         if results[-1][1] > GROWTH_TARGET * results[0][1]:
             missed.append("%s: the memory grows with the size" % engine)
-    return Result("One table with rows of 1 kB. A client updates one hot row and one other row every 10 ms.", [rows], missed, None)
+    return Result("One table with rows of 1 kB. A client updates one hot row and one other row every 10 ms.", [rows], missed)

@@ -12,7 +12,6 @@ import sys
 import tempfile
 import time
 
-import barchart
 import rounds
 from arpwatch import INTERVAL_S, Owners
 from benchdoc import Result
@@ -200,13 +199,6 @@ def rows(results, contestants):
     return out
 
 
-def draw(results, contestants, about):
-    found = {what: medians(results, contestants, fault) for fault, what in FAULTS.items()}
-    groups = [(what + form, [(title.replace("`", ""), pair[i]) for title, pair in found[what].items()])
-              for i, form in enumerate((": until the next owner answers", ": with two owners")) for what in found]
-    return barchart.draw("VIP failover", "seconds, median; logarithmic scale", groups, about)
-
-
 def missed(results, contestants):
     """One owner, always, and soon another one: of us. None: we did not take part."""
     out = []
@@ -226,5 +218,4 @@ def run(args):
     contestants = rounds.chosen(args.only, CONTESTANTS)
     results = {c.name: {} for c in contestants}
     rounds.play(contestants, args.trials, lambda contestant, number: play(contestant, number, results))
-    return Result("Medians; duplicate owners were monitored for %d s." % OBSERVE_S, [rows(results, contestants)], missed(results, contestants),
-                  lambda about: draw(results, contestants, about))
+    return Result("Medians; duplicate owners were monitored for %d s." % OBSERVE_S, [rows(results, contestants)], missed(results, contestants))

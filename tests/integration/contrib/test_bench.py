@@ -25,16 +25,16 @@ def work():
 def test_a_short_run_measures_and_cleans_up(tmp_path, work):
     out = tmp_path / "runs.json"
     done = subprocess.run([REPO / "contrib/bench", "store", "--only", "dqlite,plain", "--rounds", "1", "--seconds", "1", "--clients", "2",
-                           "--profile", "relaxed", "--dir", work, "--json", out, "--svg", tmp_path / "runs.svg"],
+                           "--profile", "relaxed", "--dir", work, "--json", out],
                           env=dict(os.environ, MHA_BIN=str(BIN)), capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stderr
     runs = json.loads(out.read_text())["runs"]
     for kind in ("insert", "transaction", "select"):
         for name in ("dqlite", "plain"):
-            result = runs[kind]["2"][0][name]
-            assert result["ops"] > 0 and 0 < result["load_cpu"] < 2
+            result = {figure.split()[1]: value for figure, value in runs["rounds"][0][name].items() if figure.startswith(kind)}
+            assert result["ops_per_s"] > 0 and 0 < result["load_cpu"] < 2
             assert 0 < result["p50_us"] <= result["p99_us"] <= result["max_us"]
-    assert "the store" in done.stdout and "mha4rdb" in (tmp_path / "runs.svg").read_text()
+    assert "the store" in done.stdout
     assert list(work.iterdir()) == []
 
 
@@ -53,17 +53,16 @@ def test_several_groups_are_measured_and_fail_over(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.skipif(not (BIN.parent / "tests/embedded").exists(), reason="%s/../tests/embedded is not built (MHA_BIN)" % BIN)
-def test_all_writes_the_documents_and_pictures(tmp_path):
+def test_all_writes_the_page(tmp_path):
     """Those without peers: what is missing would be installed."""
     shutil.copytree(REPO / "docs", tmp_path / "docs")
     done = subprocess.run([REPO / "contrib/bench", "all", "--quick", "--only", "embedded", "--docs", tmp_path / "docs"],
                           env=dict(os.environ, MHA_BIN=str(BIN)), capture_output=True, text=True, timeout=300, check=False)
     is_missed = any("MISSED embedded: " + time in done.stdout for time in ("commit against dqlite", "open, ms"))  # on a busy machine, and honestly said
     assert done.returncode == (1 if is_missed else 0), done.stdout + done.stderr
-    assert is_missed or done.stdout.endswith("Targets met.\n")
+    assert is_missed or done.stdout.endswith("No target was missed.\n")
     section = (tmp_path / "docs/benchmarks.md").read_text().partition("<!-- embedded: written by contrib/bench -->\n")[2].partition("<!-- end of")[0]
-    assert section.startswith("`contrib/bench embedded --commits 300 --rounds 3`: ") and "| SQLite, WAL" in section
-    assert section.splitlines()[0].split(": ", 1)[1][:30] in (tmp_path / "docs/img/embedded.svg").read_text()
+    assert section.startswith("`contrib/bench embedded --commits 300 --rounds 3`: ") and "| SQLite |" in section
 
 
 def test_an_unknown_contestant_is_named():
