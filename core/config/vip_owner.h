@@ -16,4 +16,10 @@ static inline const char *vip_owner_group(const char *owner)
 	return strncmp(owner, "group:", 6) == 0 || vip_owner_is_replica(owner) ? strchr(owner, ':') + 1 : NULL;
 }
 
+/* The group under which the VIP's events are recorded; "" for the leader's. */
+static inline const char *vip_owner_event_group(const char *owner)
+{
+	return vip_owner_group(owner) != NULL ? vip_owner_group(owner) : "";
+}
+
 #endif

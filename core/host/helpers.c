@@ -76,7 +76,7 @@ static void dbd_message(void *arg, const void *msg)
 	if (m->type == DBD_NOTE) {
 		snprintf(note, sizeof note, "group %s on %s: %.180s", this_node->config->instances[d->index].group,
 		         this_node->config->node, m->text);
-		notes_say(note, m->rc != 0);
+		notes_say_about(this_node->config->instances[d->index].group, note, m->rc != 0);
 		return;
 	}
 	d->probe_us = m->report.probe_us;

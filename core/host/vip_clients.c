@@ -113,7 +113,7 @@ static void report_overflow(struct vip *v, int64_t now_ms)
 		         this_node->config->node);
 		log_info("vip", "%s", text);
 	}
-	notes_say(text, is_over);
+	notes_say_about_vip(v->text, text, is_over);
 }
 
 static void report_scan(int rc, const struct err *e)

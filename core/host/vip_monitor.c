@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/config/vip_owner.h"
 #include "core/config/catalog.h"
 #include "core/host/effects.h"
 #include "core/host/helpers.h"
@@ -99,7 +100,7 @@ static void announce(int i)
 		         vip_report_describe(&monitor.reports, r, r->fault, cause, sizeof cause));
 		log_warn("vip", "%s", text);
 	}
-	notes_say(text, r->fault != VIP_FAULT_NONE);
+	notes_say_about_vip(r->address, text, r->fault != VIP_FAULT_NONE);
 }
 
 static void update_fault(int i)
@@ -167,16 +168,19 @@ static void take_state(const struct vip_msg *msg)
 		effects_agent(&(struct agent_event){.type = AGENT_NEWS, .now_ms = clock_now_ms()});
 }
 
-static void record_event(const char *what)
+static void record_event(const struct vip_msg *msg, const char *what)
 {
-	char text[NOTE_SIZE];
+	char text[NOTE_SIZE], address[VIP_ADDRESS_SIZE];
 
 	snprintf(text, sizeof text, "mha-vipd on %.39s: %.200s", this_node->config->node, what);
 	if (strcmp(text, monitor.event) == 0 && clock_now_ms() - monitor.event_ms < REPEAT_MS)
 		return;
 	str_copy(monitor.event, sizeof monitor.event, text);
 	monitor.event_ms = clock_now_ms();
-	notes_say(text, true);
+	if (msg->addr_count > 0)
+		notes_say_about_vip(vip_addr_text(msg->addrs[0], address), text, true);
+	else
+		notes_say_about(vip_owner_event_group(msg->owner), text, true);
 }
 
 /* Returns whether it is the first of a series. */
@@ -213,7 +217,7 @@ static void take_list_end(const struct vip_msg *msg)
 	monitor.reports.vipd = VIPD_RUNNING;
 	monitor.reports.error[0] = '\0';
 	if (monitor.is_listed && (msg->flags & VIP_F_FENCE_ACTIVE) == 0)
-		record_event("firewall fencing is unavailable; see its log");
+		record_event(msg, "firewall fencing is unavailable; see its log");
 }
 
 /* Only a lease request names both an owner and addresses. One that came too late says nothing about this host. */
@@ -222,7 +226,7 @@ static void take_lease_reply(const struct vip_msg *msg)
 	if (msg->rc != ERR_OK && msg->rc != ERR_TIMEOUT) {
 		str_copy(monitor.reports.error, sizeof monitor.reports.error, msg->text);
 		if (msg->addr_count == 0)
-			record_event(msg->text);
+			record_event(msg, msg->text);
 	}
 	for (int k = 0; k < msg->addr_count && k < VIP_MSG_ADDRS && msg->rc != ERR_TIMEOUT; k++) {
 		int i = index_of(&msg->addrs[k]);
@@ -246,7 +250,7 @@ bool vip_monitor_take(const struct vip_msg *msg)
 		if ((msg->flags & VIP_F_FAILED) != 0)
 			str_copy(monitor.reports.error, sizeof monitor.reports.error, msg->text);
 		if ((msg->flags & VIP_F_FAILED) != 0 || msg->addr_count > 0)
-			record_event(msg->text);
+			record_event(msg, msg->text);
 		return false;
 	}
 	if (msg->seq == monitor.watch_seq) {

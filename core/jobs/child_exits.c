@@ -22,7 +22,7 @@ static void report(const struct exit_msg *m)
 		buf_printf(&text, " has failed %u times in a row: %s", m->failures, m->cause);
 	else
 		buf_printf(&text, " failed and is being restarted: %s", m->cause);
-	notes_say(text.data, true);
+	notes_say_about(strncmp(m->name, "dbd ", 4) == 0 ? m->name + 4 : "", text.data, true);
 	buf_done(&text);
 }
 

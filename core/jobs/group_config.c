@@ -258,14 +258,14 @@ void group_configs_set(const char *group, uint64_t version, const json_t *doc)
 	group_configs_tick();
 }
 
-static void report_unreadable(const struct err *e)
+static void report_unreadable(const char *group, const struct err *e)
 {
 	group_configs.is_read = false;
 	if (group_configs.is_reported)
 		return;
 	group_configs.is_reported = true;
 	log_warn("config", "%s", e->text);
-	txn_note("warning", "", e->text, READ_MS);
+	txn_note("warning", group, e->text, READ_MS);
 }
 
 static void documents_read(void *arg, const struct store_answer *got)
@@ -289,7 +289,7 @@ static void documents_read(void *arg, const struct store_answer *got)
 
 		/* The servers keep the document that they have until this one can be read. */
 		if (group_secrets_decrypt(group, PQgetvalue(got->res, row, 2), &doc, &e) != ERR_OK)
-			report_unreadable(&e);
+			report_unreadable(group, &e);
 		/* One that was committed while this answer was on its way is newer. */
 		else if (group_configs_version(group) < version)
 			group_configs_set(group, version, doc);

@@ -13,6 +13,7 @@
 
 struct heard_note {
 	char text[NOTE_SIZE]; /* "": none */
+	char group[NAME_SIZE];
 	bool is_bad;
 	int64_t at_ms, wall_ms;
 	uint64_t generation; /* under which this node has written it; 0: it has not */
@@ -28,8 +29,8 @@ static void write_event(struct heard_note *h, bool is_retry)
 
 	h->generation = this_node->generation;
 	txn_begin(&b);
-	sql_add(&b, "INSERT INTO event (at, generation, severity, text) SELECT ?, ?, ?, ?", h->wall_ms, this_node->generation,
-	        h->is_bad ? "warning" : "info", h->text);
+	sql_add(&b, "INSERT INTO event (at, generation, severity, group_name, text) SELECT ?, ?, ?, ?, ?", h->wall_ms,
+	        this_node->generation, h->is_bad ? "warning" : "info", h->group, h->text);
 	if (is_retry) {
 		sql_add(&b,
 		        " WHERE NOT EXISTS (SELECT 1 FROM (SELECT at, text FROM event ORDER BY id DESC LIMIT ?) WHERE at > ? "
@@ -68,6 +69,7 @@ void notes_heard(const struct hb_extra *x, bool is_new)
 	h = &heard[heard_count++ % NOTES_KEPT];
 	*h = (struct heard_note){.is_bad = x->is_note_bad, .at_ms = now, .wall_ms = clock_wall_ms()};
 	str_copy(h->text, sizeof h->text, x->note_text);
+	str_copy(h->group, sizeof h->group, x->note_group);
 	if (is_controller)
 		write_event(h, false);
 }

@@ -247,6 +247,7 @@ static const struct field extra_fields[] = {
         {FIELD("note", note, UINT)},
         {FIELD("note_bad", is_note_bad, BOOL)},
         {FIELD("note_text", note_text, TEXT)},
+        {FIELD("note_group", note_group, STRING)},
         {FIELD("clock", clock_s, UINT)},
         {FIELD("expiring", expiring, TEXT)},
         {FIELD("refused_file", refused_file, TEXT)},

@@ -34,6 +34,7 @@ struct hb_extra {
 	uint64_t note;                       /* number of the event that it tells of, 0: none (notes.c) */
 	bool is_note_bad;
 	char note_text[NOTE_SIZE];
+	char note_group[NAME_SIZE]; /* "": none, or the sender runs 0.3.0 or earlier */
 	size_t subscriber_count;
 	const struct subscriber *subscribers; /* borrowed; when decoded they stand in the heartbeat */
 	struct store_state store;

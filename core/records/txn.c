@@ -56,12 +56,12 @@ static void submitted(void *arg, const struct store_answer *got)
 	free(s);
 }
 
-void txn_submit(struct buf *b, const char *event, const char *select, txn_cb cb, void *arg)
+void txn_submit(struct buf *b, const char *group, const char *event, const char *select, txn_cb cb, void *arg)
 {
 	struct submission *s = mem_alloc(sizeof *s);
 
 	*s = (struct submission){cb, arg};
-	txn_event(b, "info", "", event);
+	txn_event(b, "info", group, event);
 	buf_puts(b, select != NULL ? select : "SELECT ''");
 	records_query(b->data, SUBMIT_MS, submitted, s);
 	buf_done(b);

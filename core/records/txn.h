@@ -20,8 +20,8 @@ void txn_commit(struct buf *b, int limit_ms, store_cb cb, void *arg);
 
 /* e->code is ERR_REFUSED if the generation or a condition does not hold, and ERR_AMBIGUOUS if it may have been committed. */
 typedef void (*txn_cb)(void *arg, const struct err *e, const char *result);
-/* Commits with an event. select (NULL: none) is the last statement; its one value is the result. */
-void txn_submit(struct buf *b, const char *event, const char *select, txn_cb cb, void *arg);
+/* Commits with an event of the group. select (NULL: none) is the last statement; its one value is the result. */
+void txn_submit(struct buf *b, const char *group, const char *event, const char *select, txn_cb cb, void *arg);
 
 /* A transaction of one event. Nobody waits for its outcome. */
 void txn_note(const char *severity, const char *group, const char *text, int limit_ms);

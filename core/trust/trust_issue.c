@@ -96,7 +96,7 @@ static void record(struct issue_job *j)
 	buf_puts(&event, i->event);
 	if (j->cert != NULL)
 		buf_printf(&event, " (certificate %s)", j->info.serial);
-	txn_submit(&b, event.data, i->select, end_job, j);
+	txn_submit(&b, "", event.data, i->select, end_job, j);
 	buf_done(&event);
 }
 

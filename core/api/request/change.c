@@ -45,7 +45,7 @@ static void recorded(void *arg, const struct store_answer *got)
 		leader_reload(RELOADING);
 }
 
-void change_record(struct http_request *r, struct buf *sql, const char *text, unsigned kind)
+void change_record(struct http_request *r, struct buf *sql, const char *group, const char *text, unsigned kind)
 {
 	struct change_job *j = mem_alloc(sizeof *j);
 	struct buf b = {0};
@@ -56,7 +56,7 @@ void change_record(struct http_request *r, struct buf *sql, const char *text, un
 	txn_begin(&b);
 	buf_puts(&b, sql->data);
 	buf_done(sql);
-	txn_event(&b, "info", "", text);
+	txn_event(&b, "info", group, text);
 
 	/* The session keeps the order: earlier decisions, the change, the read of the records. */
 	decisions_flush();
@@ -89,10 +89,10 @@ static void submitted(void *arg, const struct err *e, const char *result)
 	free(s);
 }
 
-void change_submit(struct http_request *r, struct buf *sql, const char *event, const struct change_answer *a)
+void change_submit(struct http_request *r, struct buf *sql, const char *group, const char *event, const struct change_answer *a)
 {
 	struct submission *s = mem_alloc(sizeof *s);
 
 	*s = (struct submission){r, *a};
-	txn_submit(sql, event, NULL, submitted, s);
+	txn_submit(sql, group, event, NULL, submitted, s);
 }

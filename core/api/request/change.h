@@ -13,8 +13,9 @@ enum {
 	CHANGE_BARRIER = 4         /* no decision under the old records commits after it; invalidates leader_view() */
 };
 
-/* sql: statements, each ended by ";"; freed. text is what the event table, the log and the answer say. r is answered. */
-void change_record(struct http_request *r, struct buf *sql, const char *text, unsigned kind);
+/* sql: statements, each ended by ";"; freed. text is what the event table, the log and the answer say. r is answered.
+ * group: as for txn_event. */
+void change_record(struct http_request *r, struct buf *sql, const char *group, const char *text, unsigned kind);
 
 /* How to answer a change after which the controller need not read its records again. */
 struct change_answer {
@@ -26,6 +27,7 @@ struct change_answer {
 };
 
 /* Commits sql, which txn_begin has started, with the event, and answers r. */
-void change_submit(struct http_request *r, struct buf *sql, const char *event, const struct change_answer *a);
+void change_submit(struct http_request *r, struct buf *sql, const char *group, const char *event,
+                   const struct change_answer *a);
 
 #endif

@@ -89,7 +89,7 @@ static void submit(struct http_request *r, struct buf *sql, const char *what, co
 	snprintf(text, sizeof text, "alerts: %.100s, by %.40s", what, http_name(r));
 	str_copy(answer.missing, sizeof answer.missing, thing);
 	answer.body = json_pack("{s:o,s:s*}", "text", api_text(text), "secret", secret[0] != '\0' ? secret : NULL);
-	change_submit(r, sql, text, &answer);
+	change_submit(r, sql, "", text, &answer);
 }
 
 static void drop(struct http_request *r, bool is_rule, const char *name)

@@ -51,7 +51,7 @@ static void record_settings(struct http_request *r, json_t *settings, const char
 	struct buf sql = {0};
 
 	if (repo_put_settings(&sql, settings, &e) == ERR_OK)
-		change_record(r, &sql, text, CHANGE_BARRIER);
+		change_record(r, &sql, "", text, CHANGE_BARRIER);
 	else
 		api_error(r, e.code, e.text, NULL);
 }
@@ -114,7 +114,7 @@ void api_backup_stop(struct http_request *r, const json_t *body)
 		struct buf sql = {0};
 
 		repo_put_former_stopped(&sql);
-		change_record(r, &sql, STOPPED, CHANGE_BARRIER);
+		change_record(r, &sql, "", STOPPED, CHANGE_BARRIER);
 		return;
 	}
 	if (!is_set_up(r))
@@ -126,6 +126,14 @@ void api_backup_stop(struct http_request *r, const json_t *body)
 }
 
 /* --- jobs --- */
+
+/* "" if the jobs concern the store or several groups. */
+static const char *only_group(const json_t *jobs)
+{
+	const char *name = object_text(json_array_get(jobs, 0), "group");
+
+	return json_array_size(jobs) == 1 ? name : "";
+}
 
 /* jobs is taken. */
 static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
@@ -142,7 +150,7 @@ static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
 		repo_put_state(&sql, name, &repo_subject(name)->state);
 	}
 	snprintf(event, sizeof event, "%s requested by %.40s", what, http_name(r));
-	change_submit(r, &sql, event, &answer);
+	change_submit(r, &sql, only_group(jobs), event, &answer);
 	node_hurry();
 }
 

@@ -146,8 +146,8 @@ void catalog_change_put_vips(struct buf *sql, const json_t *proposal)
 
 /* The controller stops until it has read the result. Otherwise it could decide about a removed group, which would cost it its
  * generation, or accept a second change against the old catalog. */
-void catalog_change_commit(struct http_request *r, struct buf *sql, const char *text)
+void catalog_change_commit(struct http_request *r, struct buf *sql, const char *group, const char *text)
 {
 	catalog_records_count_change(sql);
-	change_record(r, sql, text, CHANGE_BARRIER);
+	change_record(r, sql, group, text, CHANGE_BARRIER);
 }

@@ -26,6 +26,6 @@ void catalog_change_propose(struct http_request *r, json_t *proposal, catalog_ac
 void catalog_change_put_vips(struct buf *sql, const json_t *proposal);
 
 /* Commits sql, which is freed, and answers r. The controller's view is invalid afterwards. */
-void catalog_change_commit(struct http_request *r, struct buf *sql, const char *text);
+void catalog_change_commit(struct http_request *r, struct buf *sql, const char *group, const char *text);
 
 #endif

@@ -256,7 +256,7 @@ static void record_revocation(struct http_request *r, const char *serial)
 	        serial, now, now + (int64_t)MAX_DAYS * 86400000);
 	sql_add(&sql, "UPDATE certificate SET revoked_at = ? WHERE serial = ?;", now, serial);
 	snprintf(event, sizeof event, "revoked certificate %s, requested by %.40s", serial, http_name(r));
-	txn_submit(&sql, event,
+	txn_submit(&sql, "", event,
 	           sql_bind("SELECT json_object('name', name, 'kind', kind, 'groups', (SELECT count(*) FROM db_group)) FROM "
 	                    "certificate WHERE serial = ?",
 	                    serial),

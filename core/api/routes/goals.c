@@ -215,7 +215,7 @@ static void delete_records(struct request *q, const struct group_record *g)
 	policy_drop(&sql, policy_name(g->name, NULL, REPO_ROW));
 	group_rows_delete(&sql, g);
 	catalog_records_count_change(&sql);
-	txn_event(&sql, "info", "", q->text);
+	txn_event(&sql, "info", g->name, q->text);
 	decisions_flush();
 	txn_commit(&sql, COMMIT_MS, NULL, NULL);
 	leader_refresh("a group is being removed");

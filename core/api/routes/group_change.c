@@ -108,7 +108,7 @@ static void commit(struct change *g)
 	add_policies(g, &sql);
 	buf_printf(&event, "group %s: configuration version %" PRIu64 " saved by %s: %s", g->group, g->old_version + 1, g->who,
 	           g->summary);
-	txn_submit(&sql, event.data, NULL, committed, g);
+	txn_submit(&sql, g->group, event.data, NULL, committed, g);
 	free(text);
 	buf_done(&event);
 }

@@ -69,7 +69,7 @@ static void commit(struct http_request *r, struct buf *b, const char *group, con
 	char text[160];
 
 	snprintf(text, sizeof text, "created group %s with first primary %s", group, node);
-	catalog_change_commit(r, b, text);
+	catalog_change_commit(r, b, group, text);
 }
 
 /* --- a group that node.yaml describes completely; this also works with nodes of the first release --- */

@@ -54,5 +54,5 @@ void api_group_restart(struct http_request *r, const struct group_record *g, con
 	snprintf(event, sizeof event, "group %s: rolling restart of %s, %s by %.40s", group, names,
 	         at != 0 ? "scheduled" : "requested", http_name(r));
 	answer.body = json_pack("{s:s,s:I,s:s}", "group", group, "started_at", (json_int_t)started_at, "nodes", names);
-	change_submit(r, &sql, event, &answer);
+	change_submit(r, &sql, group, event, &answer);
 }

@@ -29,5 +29,5 @@ void api_group_verify(struct http_request *r, const struct group_record *g, cons
 	answer.body = json_pack("{s:I}", "id", (json_int_t)id);
 	snprintf(event, sizeof event, "group %s: verification %s by %.40s", g->name, at != NULL ? "scheduled" : "requested",
 	         http_name(r));
-	change_submit(r, &sql, event, &answer);
+	change_submit(r, &sql, g->name, event, &answer);
 }

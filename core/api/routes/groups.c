@@ -47,7 +47,7 @@ void api_group_tag(struct http_request *r, const struct group_record *g, const j
 	}
 	write_policy(&b, g->name, node_name(node), p, v.text);
 	snprintf(text, sizeof text, "group %s: set %s=%s on %s", g->name, key, value, node_name(node));
-	change_record(r, &b, text, CHANGE_REPEATABLE);
+	change_record(r, &b, g->name, text, CHANGE_REPEATABLE);
 }
 
 static int check_sync_count(const struct group_record *g, const struct policy_value *v, struct err *e)
@@ -118,7 +118,7 @@ void api_group_policy(struct http_request *r, const struct group_record *g, cons
 		return;
 	}
 	snprintf(text, sizeof text, "group %s: set %s=%s", g->name, key, value);
-	change_record(r, &b, text, CHANGE_REPEATABLE | (strcmp(key, "durability") == 0 ? CHANGE_BARRIER : 0));
+	change_record(r, &b, g->name, text, CHANGE_REPEATABLE | (strcmp(key, "durability") == 0 ? CHANGE_BARRIER : 0));
 }
 
 /* A switchover at "at", ms since 1970. One plan per group: a new one takes the old one's place. */
@@ -140,7 +140,7 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 	}
 	policy_put(&b, policy_name(g->name, NULL, "switchover_at"), "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
 	snprintf(text, sizeof text, "group %s: scheduled a switchover", g->name);
-	change_record(r, &b, text, CHANGE_REPEATABLE);
+	change_record(r, &b, g->name, text, CHANGE_REPEATABLE);
 }
 
 /* Returns what it has cancelled, or NULL. */
@@ -176,7 +176,7 @@ void api_group_cancel(struct http_request *r, const struct group_record *g, cons
 		return;
 	}
 	snprintf(text, sizeof text, "group %s: cancelled the %s", g->name, what);
-	change_record(r, &b, text, 0);
+	change_record(r, &b, g->name, text, 0);
 }
 
 /* What has happened until now counts no more. */
@@ -191,5 +191,5 @@ void api_group_unblock(struct http_request *r, const struct group_record *g, con
 	snprintf(text, sizeof text, "group %s: reset the failover and restart counters", g->name);
 	if (verification_dismiss(g->name, &b))
 		snprintf(text, sizeof text, "group %s: reset the counters and dismissed the failed verification", g->name);
-	change_record(r, &b, text, CHANGE_REPEATABLE);
+	change_record(r, &b, g->name, text, CHANGE_REPEATABLE);
 }

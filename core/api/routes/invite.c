@@ -108,7 +108,7 @@ static void record(struct invite_job *j)
 	snprintf(event, sizeof event, "created a join token for %s%s (%s), valid until %s",
 	         j->token.node[0] != '\0' ? "node " : "a new node", j->token.node, j->token.role,
 	         clock_format_wall(j->expires_ms, when));
-	txn_submit(&sql, event, NULL, invited, j);
+	txn_submit(&sql, "", event, NULL, invited, j);
 }
 
 /* A derived token does not expire, because the clock of a new host may be set at any moment. */

@@ -23,7 +23,7 @@ static void commit_change(struct http_request *r, const struct config_node *n, c
 	nodes_add_row(&b, "INSERT " ROSTER_ROW " ON CONFLICT (name) DO NOTHING;", n);
 	buf_puts(&b, update);
 	buf_puts(&b, "UPDATE roster_number SET number = number + 1;");
-	change_record(r, &b, text, CHANGE_NEW_GENERATION);
+	change_record(r, &b, "", text, CHANGE_NEW_GENERATION);
 }
 
 /* Would the voters that are left, as far as they are online, still be a majority? */
@@ -174,5 +174,5 @@ void api_node_maintain(struct http_request *r, int node)
 	}
 	snprintf(text, sizeof text, is_on ? "node %s entered maintenance" : "node %s left maintenance", n->name);
 	sql_add(&b, "UPDATE node SET maintenance = ? WHERE name = ?;", is_on, n->name);
-	change_record(r, &b, text, CHANGE_REPEATABLE);
+	change_record(r, &b, "", text, CHANGE_REPEATABLE);
 }

@@ -62,5 +62,5 @@ void api_policy_set(struct http_request *r, const json_t *body)
 	txn_begin(&sql);
 	policy_put(&sql, p->name, "%s", v.text);
 	snprintf(event, sizeof event, "set policy %s to %s, requested by %.40s", p->name, v.text, http_name(r));
-	change_submit(r, &sql, event, &answer);
+	change_submit(r, &sql, "", event, &answer);
 }

@@ -150,7 +150,7 @@ void api_tokens_add(struct http_request *r, const json_t *body)
 	        "?, ?, ?);",
 	        j->name, j->role, hash, clock_wall_ms(), j->expires_ms, http_name(r));
 	snprintf(event, sizeof event, "created API token %s with role %s, requested by %.40s", j->name, j->role, http_name(r));
-	txn_submit(&sql, event,
+	txn_submit(&sql, "", event,
 	           sql_bind("SELECT count(*) FROM event WHERE id = (SELECT max(id) - 1 FROM event) AND text = ?", revocation),
 	           changed, j);
 }
@@ -176,7 +176,7 @@ static void drop_join_token(struct http_request *r, const char *name)
 	txn_require(&sql, "EXISTS (SELECT 1 FROM secret_join WHERE used_at = 0 AND " JOIN_NAME_SQL " = ?)", name);
 	sql_add(&sql, "DELETE FROM secret_join WHERE " JOIN_NAME_SQL " = ?;", name);
 	snprintf(event, sizeof event, "revoked join token %s, requested by %.40s", name, http_name(r));
-	txn_submit(&sql, event, sql_bind("SELECT ?", name), join_token_dropped, r);
+	txn_submit(&sql, "", event, sql_bind("SELECT ?", name), join_token_dropped, r);
 }
 
 void api_tokens_drop(struct http_request *r, const json_t *body)
@@ -201,5 +201,5 @@ void api_tokens_drop(struct http_request *r, const json_t *body)
 	txn_require(&sql, "EXISTS (SELECT 1 FROM secret_token WHERE name = ?)", j->name);
 	sql_add(&sql, "DELETE FROM secret_token WHERE name = ?;", j->name);
 	snprintf(event, sizeof event, "revoked API token %s, requested by %.40s", j->name, http_name(r));
-	txn_submit(&sql, event, NULL, changed, j);
+	txn_submit(&sql, "", event, NULL, changed, j);
 }

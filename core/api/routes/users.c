@@ -69,7 +69,7 @@ static void changed(void *arg, const struct store_answer *got)
 
 	if (got->outcome == STORE_DONE) {
 		txn_begin(&b);
-		txn_submit(&b, j->event, NULL, recorded, j);
+		txn_submit(&b, "", j->event, NULL, recorded, j);
 		return;
 	}
 	api_error(j->http, store_error(got->outcome, got->sqlstate),

@@ -19,7 +19,7 @@ static void add_accepted(struct http_request *r, const json_t *proposal, node_se
 	catalog_change_put_vips(&b, proposal);
 	snprintf(text, sizeof text, "added VIP %s to %s",
 	         json_string_value(json_array_get(json_object_get(proposal, "vips"), 0)), object_text(proposal, "owner"));
-	catalog_change_commit(r, &b, text);
+	catalog_change_commit(r, &b, vip_owner_event_group(object_text(proposal, "owner")), text);
 }
 
 void api_vips_add(struct http_request *r, const json_t *body)
@@ -57,5 +57,5 @@ void api_vips_remove(struct http_request *r, const json_t *body)
 	}
 	sql_add(&b, "DELETE FROM vip WHERE address = ?;", vip->address);
 	snprintf(text, sizeof text, "removed VIP %s from %s", vip->address, vip->owner);
-	catalog_change_commit(r, &b, text);
+	catalog_change_commit(r, &b, vip_owner_event_group(vip->owner), text);
 }

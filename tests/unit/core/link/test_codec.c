@@ -50,6 +50,7 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                     6,
 	                     true,
 	                     "a hook's words",
+	                     "main",
 	                     2,
 	                     programs,
 	                     {.name = "ok", .is_voting = true},
