@@ -192,6 +192,7 @@ struct group_record {
 
 	struct mark marks[MAX_NODES]; /* as of this record's commit; the controller keeps newer ones */
 	uint64_t boot;                /* of the primary's host when the primary last came up; 0: unknown */
+	uint64_t ordered_boot;        /* of the primary's host when it was given `timeline`; 0: unknown */
 	bool is_skipping;             /* the promotion in progress skips a timeline number */
 	int64_t skipped_ms;           /* when a timeline number was skipped last, by the wall clock; 0: never */
 	int64_t vip_moved_ms;         /* the last switchover that a VIP caused, by the wall clock */

@@ -588,8 +588,6 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 		marks_reset(g->marks);
 		g->inst[g->next.primary].is_rolled_back = false;
 	}
-	if (g->is_moved && (g->next.state == STATE_PROMOTING || g->next.state == STATE_RESTARTING))
-		g->ordered_boot = c->nodes[g->next.primary].boot;
 	if (g->next.resumed != g->rec.resumed) /* the next report follows immediately, and this one is outdated */
 		g->retry_ms = c->now_ms + TICK_MS;
 	g->is_skip_due = g->is_skip_due || g->next.skipped_ms != g->rec.skipped_ms;

@@ -143,7 +143,6 @@ struct group {
 	bool is_marks_reset;    /* by the pending commit */
 	node_set rollbacks_due; /* rollbacks whose event was not emitted yet */
 	bool is_skip_due;       /* the same for a skipped timeline */
-	uint64_t ordered_boot;  /* of the host to which this controller gave rec.timeline; 0: unknown */
 	node_set detach_told;   /* reboot_detached() and reboot_awaited() as of the last orders */
 	node_set awaited_told;
 	node_set failed;       /* nodes that did not come up as the primary during this operation */
@@ -214,7 +213,7 @@ void view_explain_block(const struct ctl *c, const struct group *g, char *buf, s
 bool view_is_detached(const struct ctl *c, const struct group *g, int node);
 /* The node as such was heard recently and does not stop. */
 bool view_is_online(const struct ctl *c, int node);
-/* This controller gave rec.timeline to the node, and its host has not rebooted since. */
+/* The node was given rec.timeline, and its host has not rebooted since. */
 bool view_is_ordered_boot(const struct ctl *c, const struct group *g, int node);
 /* By its name; NULL: there is none. */
 struct group *view_group(const struct ctl *c, const char *name);

@@ -41,6 +41,7 @@ void timeline_assign(const struct ctl *c, const struct group *g, struct group_re
 		next->timeline = 0;
 		return;
 	}
+	next->ordered_boot = c->nodes[next->primary].boot;
 	if (seen < g->rec.timeline && is_last_unused(c, g))
 		next->is_skipping = false;
 	else

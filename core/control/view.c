@@ -9,7 +9,7 @@
 
 bool view_is_ordered_boot(const struct ctl *c, const struct group *g, int node)
 {
-	return g->ordered_boot != 0 && c->nodes[node].boot == g->ordered_boot;
+	return g->rec.ordered_boot != 0 && c->nodes[node].boot == g->rec.ordered_boot;
 }
 
 bool view_is_online(const struct ctl *c, int node)

@@ -39,7 +39,8 @@ static const struct {
 	struct field fields[MAX_FIELDS + 1];
 } rows[STATE_ROW_COUNT] = {
     [ROW_TIMELINE] = {"timeline", {RECORD(U32, timeline)}},
-    [ROW_PROMOTION] = {"promotion", {RECORD(U64, boot), RECORD(MS, skipped_ms), RECORD(BOOL, is_skipping)}},
+    [ROW_PROMOTION] = {"promotion", {RECORD(U64, boot), RECORD(MS, skipped_ms), RECORD(BOOL, is_skipping),
+        RECORD(ADDED_U64, ordered_boot)}},
     [ROW_VIP_MOVES] = {"vip_moves", {RECORD(MS, vip_moved_ms), RECORD(INT, vip_moves)}},
     [ROW_FORK] = {"fork", {RECORD(U32, fork.timeline), RECORD(U64, fork.position)}},
     [ROW_HISTORY] = {"history", {RECORD(U64, history), RECORD(U64, replaced_history)}},

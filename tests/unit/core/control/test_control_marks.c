@@ -161,6 +161,38 @@ static void intact_primary_is_restarted_in_place_and_a_rolled_back_replica_is_re
 	assert_false(ctl_was_rolled_back(b->ctl, 0, N1) || ctl_was_rolled_back(b->ctl, 0, N3));
 }
 
+/* Under a new leader, n2 has the timeline of the primary's restart, while the primary's last report is from before it. */
+static void overtake_primary(struct bench *b, bool has_rebooted)
+{
+	store_marks(b, 2000);
+	boot_all(b, 2000, 2000, 2000);
+	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
+	bench_begin_again(b, 0, NULL);
+	if (has_rebooted)
+		boot_stopped(b, N1, 2000);
+	b->reports[N2].timeline = bench_record(b)->timeline;
+	b->reports[N2].position = 2100;
+	b->reports[N2].durable = (struct log_position){bench_record(b)->timeline, 2100};
+	bench_run(b, 400);
+}
+
+static void delayed_report_is_no_rollback_for_the_next_leader(void **state)
+{
+	struct bench *b = *state;
+
+	overtake_primary(b, false);
+	assert_false(ctl_was_rolled_back(b->ctl, 0, N1));
+	assert_int_equal(b->orders[N1].floor.position, 2100);
+}
+
+static void same_report_after_a_reboot_is_a_rollback(void **state)
+{
+	struct bench *b = *state;
+
+	overtake_primary(b, true);
+	assert_true(ctl_was_rolled_back(b->ctl, 0, N1));
+}
+
 static void rolled_back_replica_does_not_count_as_an_answer(void **state)
 {
 	struct bench *b = *state;
@@ -313,6 +345,8 @@ int main(void)
 	        CTL_TEST(rebooted_primary_waits_for_its_replicas_and_yields_to_one_that_is_ahead),
 	        CTL_TEST(rebooted_primary_waits_five_seconds_for_a_silent_replica),
 	        CTL_TEST(intact_primary_is_restarted_in_place_and_a_rolled_back_replica_is_reported),
+	        CTL_TEST(delayed_report_is_no_rollback_for_the_next_leader),
+	        CTL_TEST(same_report_after_a_reboot_is_a_rollback),
 	        CTL_TEST(rolled_back_replica_does_not_count_as_an_answer),
 	        CTL_TEST(all_disks_rolled_back_wait_for_force_which_keeps_the_most_data),
 	        CTL_TEST(force_is_not_suggested_while_a_replica_is_starting),

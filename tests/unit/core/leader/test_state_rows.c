@@ -44,8 +44,10 @@ static void rows_are_written_as_they_are_read(void **state)
 	(void)state;
 	round_trip(ROW_TIMELINE, "timeline", "4294967295");
 	assert_true(r.timeline == UINT32_MAX);
-	round_trip(ROW_PROMOTION, "promotion", "18446744073709551615 1798311585000 1");
-	assert_true(r.boot == UINT64_MAX && r.skipped_ms == 1798311585000 && r.is_skipping);
+	assert_int_equal(load("promotion", "18446744073709551615 1798311585000 1"), ERR_OK); /* as 0.3.0 writes it */
+	assert_true(r.boot == UINT64_MAX && r.skipped_ms == 1798311585000 && r.is_skipping && r.ordered_boot == 0);
+	round_trip(ROW_PROMOTION, "promotion", "18446744073709551615 1798311585000 1 7");
+	assert_true(r.ordered_boot == 7);
 	round_trip(ROW_VIP_MOVES, "vip_moves", "1798311585000 2");
 	assert_true(r.vip_moved_ms == 1798311585000 && r.vip_moves == 2);
 	round_trip(ROW_LAST_RESORT, "last_resort", "5 3");
