@@ -4,6 +4,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/control/model/safeguard.h"
 #include "core/host/helpers.h"
 #include "core/host/leader_lease.h"
 #include "core/host/member.h"
@@ -26,6 +27,29 @@
 
 static struct agent_update update;
 
+static uint64_t own_safeguards(const struct config *c)
+{
+	uint64_t set = SAFEGUARD_REPORTED;
+
+	if (config_is_arbiter(c))
+		return 0;
+	if (c->fence.command != NULL)
+		set |= SAFEGUARD_FENCE;
+	if (c->fence.command != NULL && strcmp(c->fence.mode, "required") == 0)
+		set |= SAFEGUARD_FENCE_REQUIRED;
+	if (c->hooks.before_promote.command != NULL)
+		set |= SAFEGUARD_BEFORE_PROMOTE;
+	if (c->hooks.before_stop.command != NULL)
+		set |= SAFEGUARD_BEFORE_STOP;
+	if (c->hooks.on_role_change.command != NULL)
+		set |= SAFEGUARD_ON_ROLE_CHANGE;
+	if (c->hooks.on_alert.command != NULL)
+		set |= SAFEGUARD_ON_ALERT;
+	if (strcmp(c->watchdog.mode, "off") != 0)
+		set |= SAFEGUARD_WATCHDOG;
+	return set;
+}
+
 static void fill_extra(struct hb_extra *x)
 {
 	*x = *heartbeats_own();
@@ -36,6 +60,7 @@ static void fill_extra(struct hb_extra *x)
 	str_copy(x->raft_id, sizeof x->raft_id, this_node->member.raft_id);
 	str_copy(x->raft_address, sizeof x->raft_address, this_node->member.raft_address);
 	x->vips = vip_monitor_reports();
+	x->safeguards = own_safeguards(this_node->config);
 	notes_fill(x);
 }
 

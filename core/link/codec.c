@@ -251,6 +251,7 @@ static const struct field extra_fields[] = {
         {FIELD("clock", clock_s, UINT)},
         {FIELD("expiring", expiring, TEXT)},
         {FIELD("refused_file", refused_file, TEXT)},
+        {FIELD("safeguards", safeguards, UINT)},
         {0},
 };
 #undef RECORD

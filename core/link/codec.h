@@ -43,6 +43,7 @@ struct hb_extra {
 	uint64_t clock_s;                 /* its wall clock; 0: it does not say */
 	char expiring[NOTE_SIZE];         /* a certificate that expires soon; "": none */
 	char refused_file[NOTE_SIZE];     /* why a certificate file cannot be used; "": none */
+	uint64_t safeguards;              /* a set of enum safeguard */
 	const struct vip_reports *vips;   /* like the subscribers; NULL: none */
 };
 

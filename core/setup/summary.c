@@ -29,14 +29,14 @@ static void add_nodes(struct buf *b, const json_t *status)
 		                         "may be an arbiter.\n"
 		                       : "The cluster still stops if its only voter fails. Failover needs a third node or an "
 		                         "arbiter.\n");
-		return;
-	}
-	if (health != NULL)
+	} else if (health != NULL) {
 		buf_printf(b, "Health: %s. Host failures tolerated: %d.\n", object_text(health, "status"),
 		           (int)object_number(health, "failures_tolerated"));
+	}
 	json_array_foreach(json_object_get(health, "reasons"), i, item)
 	{
-		buf_printf(b, "  %s\n", object_text(item, "text"));
+		if (count >= REDUNDANT_NODES || strcmp(object_text(item, "code"), "fence_or_hooks_missing") == 0)
+			buf_printf(b, "  %s\n", object_text(item, "text"));
 	}
 }
 

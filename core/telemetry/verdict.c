@@ -42,6 +42,7 @@ static struct health_node_input node_input(int node, bool is_voter, int64_t now_
 	        .clock_s = verdict_clock_s(node),
 	        .expiring = extra_of(node)->expiring,
 	        .refused_file = extra_of(node)->refused_file,
+	        .safeguards = heartbeats_of(node)->extra.safeguards,
 	};
 	bool is_working = strcmp(store->name, "ok") == 0 || strncmp(store->name, "peer_", strlen("peer_")) == 0;
 

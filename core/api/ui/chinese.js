@@ -282,6 +282,7 @@ const health = [
   ['the certificate of {+} expires on {}: replace it', '{1} 的证书将于 {2} 到期，请更换'],
   ['the certificate of {+} expired on {}: replace it', '{1} 的证书已于 {2} 过期，请更换'],
   ['CA "{*}" in the chain of node {} ({})', '节点 {2}（{3}）的证书链中 CA“{1}”'],
+  ['the node.yaml of {} lacks {*}, which other nodes have: add that and restart mhad', '{1} 的 node.yaml 缺少其他节点已有的 {2}：请添加后重启 mhad'],
   ['a certificate file of {} is not usable: {*}', '{1} 的证书文件不可用：{2}'],
   ['administrator {}', '管理员 {1}'],
   ['node {} ({})', '节点 {1}（{2}）'],

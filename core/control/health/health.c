@@ -4,8 +4,10 @@
 #include "core/control/health/health_finding.h"
 #include "core/control/health/health_group.h"
 #include "core/control/health/health_vip.h"
+#include "core/control/model/safeguard.h"
 #include "core/control/state.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define CLOCKS_APART_S 60
@@ -95,6 +97,38 @@ static void judge_dates(const struct ctl *c, const struct health_input *in, stru
 	}
 }
 
+/* Commands and options may differ from host to host, so only their presence is compared. */
+static void judge_safeguards(const struct ctl *c, const struct health_input *in, int node, struct health *h)
+{
+	static const struct {
+		enum safeguard bit, parent;
+		const char *key;
+	} keys[] = {
+	        {SAFEGUARD_FENCE, SAFEGUARD_REPORTED, "fence"},
+	        {SAFEGUARD_FENCE_REQUIRED, SAFEGUARD_FENCE, "fence.mode: required"},
+	        {SAFEGUARD_BEFORE_PROMOTE, SAFEGUARD_REPORTED, "hooks.before_promote"},
+	        {SAFEGUARD_BEFORE_STOP, SAFEGUARD_REPORTED, "hooks.before_stop"},
+	        {SAFEGUARD_ON_ROLE_CHANGE, SAFEGUARD_REPORTED, "hooks.on_role_change"},
+	        {SAFEGUARD_ON_ALERT, SAFEGUARD_REPORTED, "hooks.on_alert"},
+	        {SAFEGUARD_WATCHDOG, SAFEGUARD_REPORTED, "watchdog"},
+	};
+	uint64_t own = in->nodes[node].safeguards, others = 0;
+	char missing[160];
+	size_t len = 0;
+
+	for (int other = 0; other < c->node_count; other++)
+		if ((in->members & node_bit(other)) != 0)
+			others |= in->nodes[other].safeguards;
+	for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+		if ((own & keys[i].parent) != 0 && (others & ~own & keys[i].bit) != 0)
+			len += (size_t)snprintf(missing + len, sizeof missing - len, "%s`%s`", len > 0 ? ", " : "",
+			                        keys[i].key);
+	if (len > 0)
+		health_add(h, HEALTH_HOOKS_MISSING, HEALTH_NO_INDEX, node,
+		           "the node.yaml of %s lacks %s, which other nodes have: add that and restart mhad",
+		           view_node_name(c, node), missing);
+}
+
 static void judge_store(const struct health_input *in, int working, struct health *h)
 {
 	int voters = node_set_count(in->voters), spare = working - (voters / 2 + 1);
@@ -159,9 +193,13 @@ void health_judge(const struct ctl *c, const struct health_input *in, struct hea
 	if (in->now_ms > now.now_ms)
 		now.now_ms = in->now_ms;
 	*ret = (struct health){.group_count = c->group_count < MAX_GROUPS ? c->group_count : MAX_GROUPS};
-	for (int node = 0; node < c->node_count; node++)
-		if ((in->members & node_bit(node)) != 0 && judge_node(&now, &in->nodes[node], node, ret))
+	for (int node = 0; node < c->node_count; node++) {
+		if ((in->members & node_bit(node)) == 0)
+			continue;
+		if (judge_node(&now, &in->nodes[node], node, ret))
 			working |= node_bit(node);
+		judge_safeguards(&now, in, node, ret);
+	}
 	judge_dates(&now, in, ret);
 	judge_store(in, node_set_count(working & in->voters), ret);
 	for (size_t i = 0; i < ret->group_count; i++)

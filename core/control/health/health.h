@@ -64,6 +64,7 @@ enum health_reach {
 	X(HEALTH_READ_FALLBACK, "read_vip_on_primary", HEALTH_OK, REACH_NONE, "")                                              \
 	X(HEALTH_FLUSH_RELAXED, "relay_log_relaxed", HEALTH_OK, REACH_NONE, "")                                                \
 	X(HEALTH_UNAUTHENTICATED, "replication_unauthenticated", HEALTH_OK, REACH_NONE, "")                                    \
+	X(HEALTH_HOOKS_MISSING, "fence_or_hooks_missing", HEALTH_OK, REACH_NONE, "")                                           \
 	X(HEALTH_BACKUP_FAILING, "backup_failing", HEALTH_DEGRADED, REACH_STORE, "backup-failing")
 
 enum health_reason {
@@ -113,6 +114,7 @@ struct health_node_input {
 	int64_t clock_s;          /* what its wall clock shows now; 0: unknown */
 	const char *expiring;     /* borrowed: a certificate that expires soon; NULL or "": none */
 	const char *refused_file; /* same: why a certificate file cannot be used */
+	uint64_t safeguards;      /* a set of enum safeguard */
 };
 
 /* Zeroed nodes have nothing to report. */

@@ -59,6 +59,7 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                     1798000000,
 	                     "a certificate expires",
 	                     "a file is refused",
+	                     3,
 	                     NULL};
 	struct err e = ERR_INIT;
 	char *json;
