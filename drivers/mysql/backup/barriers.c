@@ -1,6 +1,6 @@
 #include "drivers/mysql/backup/barriers.h"
 
-#include "drivers/mysql/backup/statement.h"
+#include "drivers/mysql/replication/statement.h"
 #include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"

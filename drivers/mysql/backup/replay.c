@@ -3,7 +3,7 @@
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/backup.h"
 #include "drivers/mysql/backup/emptied.h"
-#include "drivers/mysql/backup/event_log.h"
+#include "drivers/mysql/replication/event_log.h"
 #include "drivers/mysql/backup/stored_logs.h"
 #include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/log/held_logs.h"

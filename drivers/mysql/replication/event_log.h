@@ -1,9 +1,9 @@
 /* An applier disables the scheduled events that it creates or alters (events.h). A recovery has no primary to ask for their
  * status, so it follows that through the logged statements. */
-#ifndef DRIVERS_MYSQL_BACKUP_EVENT_LOG_H
-#define DRIVERS_MYSQL_BACKUP_EVENT_LOG_H
+#ifndef DRIVERS_MYSQL_REPLICATION_EVENT_LOG_H
+#define DRIVERS_MYSQL_REPLICATION_EVENT_LOG_H
 
-#include "drivers/mysql/backup/statement.h"
+#include "drivers/mysql/replication/statement.h"
 #include "drivers/mysql/server/state.h"
 
 /* Set conn, and statuses to an empty object. */

@@ -1,4 +1,4 @@
-#include "drivers/mysql/backup/event_log.h"
+#include "drivers/mysql/replication/event_log.h"
 
 #include "core/base/object.h"
 #include "drivers/common/backup.h"

@@ -1,4 +1,4 @@
-#include "drivers/mysql/backup/statement.h"
+#include "drivers/mysql/replication/statement.h"
 
 #include "drivers/common/backup.h"
 #include "drivers/mysql/log/binlog_event.h"

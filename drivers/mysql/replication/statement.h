@@ -1,6 +1,6 @@
 /* Reads a logged statement token by token. */
-#ifndef DRIVERS_MYSQL_BACKUP_STATEMENT_H
-#define DRIVERS_MYSQL_BACKUP_STATEMENT_H
+#ifndef DRIVERS_MYSQL_REPLICATION_STATEMENT_H
+#define DRIVERS_MYSQL_REPLICATION_STATEMENT_H
 
 #include "drivers/mysql/log/binlog_file.h"
 #include "drivers/mysql/server/state.h"
