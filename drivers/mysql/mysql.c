@@ -45,6 +45,7 @@ static void close_driver(struct driver_ctx *ctx)
 		peer_close_idle(ctx, 0);
 		mysql_close(my->fence);
 		flushed_done(&my->flushed);
+		json_decref(my->log_ages);
 	}
 	free(my);
 	ctx->own = NULL;

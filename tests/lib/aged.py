@@ -49,8 +49,6 @@ class AgedLab(Lab):
         return super().probe(name, *args, **{"interval_ms": WRITE_EVERY_MS, **options})
 
     def age(self):
-        if self.engine in MYSQL:  # the stepped clock does not apply to file times, so every binary log would expire at once
-            self.shell(self.wait_primary(), "-y", "group", "edit-config", "main", "--set", "binlog_expire_logs_seconds=0")
         library = self.dir + "/n1/slowreplay.so"
         subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("slowreplay.c")], check=True)
         self.boot_env = dict(os.environ, LAB_UPTIME_S=str(UPTIME_S), LD_PRELOAD=library, SLOW_REPLAY=self.dir + "/n1/slow")

@@ -5,6 +5,7 @@
 #include "drivers/host/file.h"
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/expiry.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -15,19 +16,72 @@
 #define KEPT_BYTES       (UINT64_C(256) << 20) /* also on a disk that something else has filled */
 #define MARIADB_EXPIRY_S 604800
 #define MYSQL_EXPIRY_S   2592000
+#define EXPIRE_AT_ONCE   16   /* files: commits may wait for a purge */
+#define BACKUP_LOCKED    4085 /* MySQL's error */
 
-static int purge(struct driver_ctx *ctx, const char *oldest, const char *next, struct err *e)
+static const char *path_at(const json_t *paths, size_t i)
+{
+	return json_string_value(json_array_get(paths, i));
+}
+
+static uint64_t bytes_at(const json_t *paths, size_t i)
+{
+	struct stat st;
+
+	return stat(path_at(paths, i), &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
+/* How many of the oldest files exceed the limit entirely. A busy server writes several between two rounds. */
+static size_t count_excess(struct driver_ctx *ctx, const json_t *paths)
+{
+	uint64_t bytes = 0, limit;
+	size_t count = 0;
+
+	for (size_t i = 1; i < json_array_size(paths); i++)
+		bytes += bytes_at(paths, i);
+	if (bytes <= KEPT_BYTES)
+		return 0;
+	limit = MAX(KEPT_BYTES, log_space_limit(ctx, path_at(paths, 1), bytes));
+	while (bytes > limit && count + 1 < json_array_size(paths)) {
+		count++;
+		bytes -= MIN(bytes, bytes_at(paths, count));
+	}
+	return count;
+}
+
+static int purge_to(struct driver_ctx *ctx, const char *path, struct err *e)
+{
+	char sql[PATH_MAX];
+	struct err why = ERR_INIT;
+	int rc;
+
+	snprintf(sql, sizeof sql, "PURGE BINARY LOGS TO '%s'", strrchr(path, '/') + 1);
+	rc = my_query(ctx, sql, MY_QUERY_MS, NULL, &why);
+	if (rc == ERR_OK || (my_of(ctx)->conn != NULL && mysql_errno(my_of(ctx)->conn) == BACKUP_LOCKED))
+		return ERR_OK;
+	return err_set(e, why.code, "%s", why.text);
+}
+
+static int purge(struct driver_ctx *ctx, const json_t *paths, long long expiry_s, struct err *e)
 {
 	static bool is_announced;
-	char sql[PATH_MAX];
-	long long expiry_s = 0;
-	int rc = my_query_number(ctx, "SELECT @@global.binlog_expire_logs_seconds", &expiry_s, e);
+	size_t expired = expiry_advance(ctx, paths, expiry_s), excess = count_excess(ctx, paths);
+	bool is_ours;
+	int rc;
 
-	if (rc != ERR_OK || expiry_s != (my_of(ctx)->f->is_mariadb ? MARIADB_EXPIRY_S : MYSQL_EXPIRY_S))
+	if (expired == 0 && excess == 0)
+		return ERR_OK;
+	rc = expiry_is_ours(ctx, &is_ours, e);
+	if (rc == ERR_OK && !is_ours)
+		rc = my_query_number(ctx, "SELECT @@global.binlog_expire_logs_seconds", &expiry_s, e);
+	if (rc != ERR_OK)
 		return rc;
-	snprintf(sql, sizeof sql, "PURGE BINARY LOGS TO '%s'", strrchr(next, '/') + 1);
-	rc = my_query(ctx, sql, MY_QUERY_MS, NULL, e);
-	if (rc == ERR_OK && !is_announced && !file_exists(oldest)) {
+	if (is_ours && expired > 0)
+		return purge_to(ctx, path_at(paths, MIN(expired, EXPIRE_AT_ONCE)), e);
+	if (excess == 0 || expiry_s != (my_of(ctx)->f->is_mariadb ? MARIADB_EXPIRY_S : MYSQL_EXPIRY_S))
+		return ERR_OK;
+	rc = purge_to(ctx, path_at(paths, excess), e);
+	if (rc == ERR_OK && !is_announced && !file_exists(path_at(paths, 0))) {
 		is_announced = true;
 		driver_note(ctx, ERR_REFUSED,
 		            "the binary logs take more space than is free -> purging the oldest before they expire");
@@ -35,41 +89,21 @@ static int purge(struct driver_ctx *ctx, const char *oldest, const char *next, s
 	return rc;
 }
 
-/* A busy server writes several files between two rounds. The paths follow each other in memory. */
-static const char *first_kept(const char *path, const char *last, uint64_t excess_bytes)
+int purge_logs(struct driver_ctx *ctx, struct err *e)
 {
-	struct stat st;
-
-	while (path < last && stat(path, &st) == 0 && (uint64_t)st.st_size < excess_bytes) {
-		excess_bytes -= (uint64_t)st.st_size;
-		path += strlen(path) + 1;
-	}
-	return path;
-}
-
-int purge_for_space(struct driver_ctx *ctx, struct err *e)
-{
-	const char *oldest, *next = NULL, *last = NULL, *path;
-	struct buf paths = {0};
-	uint64_t bytes = 0; /* that would remain */
+	json_t *paths = json_array();
+	struct buf list = {0};
+	long long expiry_s;
 	char *save = NULL;
-	struct stat st;
-	int rc = binlog_list(ctx->inst->data_dir, "binlog", &paths, e);
+	int rc = binlog_list(ctx->inst->data_dir, "binlog", &list, e);
 
-	oldest = text_first_line(&paths, &save);
-	while (oldest != NULL && (path = strtok_r(NULL, "\n", &save)) != NULL) {
-		if (next == NULL)
-			next = path;
-		last = path;
-		if (stat(path, &st) == 0)
-			bytes += (uint64_t)st.st_size;
-	}
-	if (rc == ERR_OK && bytes > KEPT_BYTES) {
-		uint64_t limit = MAX(KEPT_BYTES, log_space_limit(ctx, next, bytes));
-
-		if (bytes > limit)
-			rc = purge(ctx, oldest, first_kept(next, last, bytes - limit), e);
-	}
-	buf_done(&paths);
+	for (char *path = text_first_line(&list, &save); path != NULL; path = strtok_r(NULL, "\n", &save))
+		json_array_append_new(paths, json_string_nocheck(path));
+	if (rc == ERR_OK)
+		rc = expiry_read(ctx, &expiry_s, e);
+	if (rc == ERR_OK)
+		rc = purge(ctx, paths, expiry_s, e);
+	json_decref(paths);
+	buf_done(&list);
 	return rc;
 }

@@ -366,6 +366,8 @@ static void add_managed(const struct driver_ctx *ctx, unsigned server_id, struct
 		if (value != NULL && value[0] != '\0')
 			buf_printf(b, "%s%s=%s\n", strncmp(name, "rpl_", 4) == 0 ? "loose_" : "", name, value);
 	}
+	/* mha-dbd expires the logs (expiry.h). MySQL has this switch from 8.0.29. */
+	buf_puts(b, is_mariadb(ctx) ? "binlog_expire_logs_seconds=0\n" : "loose_binlog_expire_logs_auto_purge=OFF\n");
 	/* The database may have the former semi-synchronous plugins installed, which exclude their successors. */
 	if (!is_mariadb(ctx))
 		buf_puts(b, "plugin_load_add=semisync_source.so;semisync_replica.so;mysql_clone.so;auth_socket.so\n"

@@ -126,6 +126,8 @@ struct my {
 	uint64_t catch_up_to; /* position that they need before a fault ends; 0: not set */
 	unsigned strangers;   /* how often in a row a replica that is not synchronous was acknowledging */
 	struct flushed flushed;
+	json_t *log_ages; /* expiry.c: ms of each closed binary log, as of aged_ms */
+	int64_t aged_ms, ages_due_ms;
 	MYSQL *fence; /* halt.c: holds the lock that stops commits */
 	struct peer peers[PEER_COUNT];
 	bool has_certificate; /* my_open_peer: the last connection was made with this node's certificate */

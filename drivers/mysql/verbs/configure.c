@@ -5,6 +5,7 @@
 #include "drivers/mysql/check/startable.h"
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/expiry.h"
 #include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
@@ -69,9 +70,12 @@ static int change(struct driver_ctx *ctx, const char *name, json_t *wanted, json
 {
 	char fallback[OPTION_VALUE_SIZE];
 	const char *value = wanted != NULL ? json_string_value(wanted) : options_get(ctx, name, fallback) ? fallback : NULL;
+	bool is_ours = strcasecmp(name, RELAY_SYNC_OPTION) == 0; /* the maintenance worker applies it */
 	int rc = ERR_OK;
 
-	if (strcasecmp(name, RELAY_SYNC_OPTION) != 0) /* relay_sync_keep sets it */
+	if (expiry_is_option(ctx, name))
+		rc = expiry_is_ours(ctx, &is_ours, NULL);
+	if (rc == ERR_OK && !is_ours)
 		rc = set_global(ctx, name, value, NULL);
 	if (rc == ERR_SQL)
 		buf_printf(pending, "%s%s", pending->len > 0 ? ", " : "", name);
@@ -179,6 +183,8 @@ static bool needs_restart(struct driver_ctx *ctx, const char *name)
 {
 	char sql[2 * OPTION_NAME_SIZE + 32];
 
+	if (expiry_is_option(ctx, name))
+		return false; /* any SET would put the server in charge of it */
 	snprintf(sql, sizeof sql, "SET GLOBAL %.63s=@@global.%.63s", name, name);
 	return my_has_started(ctx) && my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) == ERR_SQL &&
 	       last_error(ctx) == ER_INCORRECT_GLOBAL_LOCAL_VAR;

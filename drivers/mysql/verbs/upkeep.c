@@ -137,7 +137,7 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 		err_wrap(&checks, "cannot restore the replication accounts");
 	if (rc == ERR_OK && my_has_started(ctx) && tls_keep(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot load the renewed certificate");
-	if (rc != ERR_TIMEOUT && my_has_started(ctx) && purge_for_space(ctx, &checks) != ERR_OK)
+	if (rc != ERR_TIMEOUT && my_has_started(ctx) && purge_logs(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot purge the binary logs");
 	return rc == ERR_OK && checks.code != ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
 }
