@@ -84,7 +84,7 @@ static bool is_barrier_statement(struct barriers *b, const struct binlog_file *f
 	bool is_ddl = at == t->last, is_barrier = false;
 
 	b->memory.may_convert = false;
-	if (statement_read(b->conn, f, t, at, &s, &ignored) == ERR_OK)
+	if (statement_read(b->conn, f, at, &s, &ignored) == ERR_OK)
 		is_barrier = emptied_follow(&b->memory, s.database, s.text.data, is_ddl, &ignored) != ERR_OK ||
 		             (is_ddl && is_barrier_ddl(&s, b->memory.may_convert));
 	buf_done(&s.text);

@@ -222,7 +222,7 @@ static int follow_statement(struct replay *p, const struct binlog_file *f, const
                             struct err *e)
 {
 	struct statement s;
-	int rc = statement_read(p->conn, f, t, at, &s, e);
+	int rc = statement_read(p->conn, f, at, &s, e);
 
 	if (rc == ERR_OK && s.text.len > 0)
 		rc = emptied_follow(&p->emptied, s.database, s.text.data, at == t->last, e);

@@ -19,13 +19,13 @@
 #define PATH_SIZE         1024
 
 /* Flushed first: a killed server may have left the end of the file in the page cache only. */
-int binlog_map(const char *path, const unsigned char **ret_data, size_t *ret_size, struct err *e)
+int binlog_map_file(const char *path, bool must_flush, const unsigned char **ret_data, size_t *ret_size, struct err *e)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC), rc;
 	struct stat st;
 	void *data;
 
-	if (fd < 0 || fstat(fd, &st) != 0 || fdatasync(fd) != 0) {
+	if (fd < 0 || fstat(fd, &st) != 0 || (must_flush && fdatasync(fd) != 0)) {
 		rc = err_sys(e, errno, "cannot read \"%s\"", path);
 		if (fd >= 0)
 			close(fd);
@@ -38,6 +38,11 @@ int binlog_map(const char *path, const unsigned char **ret_data, size_t *ret_siz
 	*ret_data = data;
 	*ret_size = (size_t)st.st_size;
 	return ERR_OK;
+}
+
+int binlog_map(const char *path, const unsigned char **ret_data, size_t *ret_size, struct err *e)
+{
+	return binlog_map_file(path, true, ret_data, ret_size, e);
 }
 
 void binlog_unmap(const unsigned char *data, size_t size)

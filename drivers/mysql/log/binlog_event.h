@@ -44,6 +44,8 @@ static inline uint64_t little(const unsigned char *p, int bytes)
 
 /* *ret_data is returned: binlog_unmap. */
 int binlog_map(const char *path, const unsigned char **ret_data, size_t *ret_size, struct err *e) MUST_USE;
+int binlog_map_file(const char *path, bool must_flush, const unsigned char **ret_data, size_t *ret_size,
+                    struct err *e) MUST_USE;
 void binlog_unmap(const unsigned char *data, size_t size);
 int binlog_check_magic(const unsigned char *data, size_t size, struct err *e) MUST_USE;
 /* 0: no complete event begins at this offset. */

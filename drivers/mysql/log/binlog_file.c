@@ -44,14 +44,19 @@ size_t binlog_trailer_size(const struct binlog_file *f)
 	return f->data[format_end(f) - CHECKSUM_SIZE - 1] != 0 ? CHECKSUM_SIZE : 0;
 }
 
+bool binlog_is_mariadb(const struct binlog_file *f)
+{
+	return f->data[format_end(f) + 4] >= EVENT_FIRST_MARIADB;
+}
+
 /* The header is the format description and the list of earlier transactions. */
-int binlog_open(const char *path, struct binlog_file *ret, struct err *e)
+static int open_file(const char *path, bool must_flush, struct binlog_file *ret, struct err *e)
 {
 	struct binlog_state header = {0};
 	int rc;
 
 	*ret = (struct binlog_file){0};
-	rc = binlog_map(path, &ret->data, &ret->size, e);
+	rc = binlog_map_file(path, must_flush, &ret->data, &ret->size, e);
 	if (rc != ERR_OK)
 		return rc;
 	ret->header_size = format_end(ret) + binlog_event_size(ret->data, ret->size, format_end(ret));
@@ -61,6 +66,16 @@ int binlog_open(const char *path, struct binlog_file *ret, struct err *e)
 	rc = binlog_scan(ret->data, ret->header_size, &header, e);
 	ret->set = header.set;
 	return rc;
+}
+
+int binlog_open(const char *path, struct binlog_file *ret, struct err *e)
+{
+	return open_file(path, true, ret, e);
+}
+
+int binlog_open_unflushed(const char *path, struct binlog_file *ret, struct err *e)
+{
+	return open_file(path, false, ret, e);
 }
 
 void binlog_close(struct binlog_file *f)

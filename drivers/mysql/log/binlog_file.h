@@ -19,6 +19,8 @@ struct binlog_transaction {
 
 /* ERR_PROTOCOL: the header is damaged or encrypted. binlog_close accepts a file that could not be opened. */
 int binlog_open(const char *path, struct binlog_file *ret, struct err *e) MUST_USE;
+/* For a frequent reader that does not need the data to be on disk. */
+int binlog_open_unflushed(const char *path, struct binlog_file *ret, struct err *e) MUST_USE;
 void binlog_close(struct binlog_file *f);
 
 /* The transaction after f->at. ERR_NOTFOUND: the file ends, or has a torn event, before one is complete. */
@@ -26,6 +28,8 @@ int binlog_peek(const struct binlog_file *f, struct binlog_transaction *ret, str
 void binlog_pass(struct binlog_file *f, const struct binlog_transaction *t);
 /* Pass transactions as long as `known` has them. NULL: all. */
 int binlog_pass_known(struct binlog_file *f, const struct gtid_set *known, struct err *e) MUST_USE;
+
+bool binlog_is_mariadb(const struct binlog_file *f);
 
 /* The size of the checksum that ends each event. */
 size_t binlog_trailer_size(const struct binlog_file *f);

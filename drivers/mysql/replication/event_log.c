@@ -8,12 +8,9 @@
 
 #include <string.h>
 
-#define DATABASE_KEY(name) "HEX(IF(@@lower_case_table_names, LOWER(" name "), " name "))"
-#define EVENT_KEY(name)    "HEX(WEIGHT_STRING(CONVERT(" name " USING utf8mb4) COLLATE utf8mb4_general_ci))"
+#define LIST_FROM "SELECT " EVENT_LOG_KEYS ", status, " EVENTS_KEY " FROM "
 
-static const char list_sql[] =
-        "SELECT " DATABASE_KEY("event_schema") ", " EVENT_KEY("event_name") ", status, " EVENTS_KEY
-                                                                            " FROM information_schema.events";
+static const char list_sql[] = LIST_FROM "information_schema.events";
 
 struct parser {
 	struct event_log *log;
@@ -48,6 +45,7 @@ static int take_key(struct parser *s, const char *query, struct buf *ret, struct
 {
 	int rc = make_key(s->log->conn, s->sql.token, (size_t)(s->sql.at - s->sql.token), s->sql.collation, query, ret, e);
 
+	s->log->has_followed = true;
 	statement_next(&s->sql);
 	return rc;
 }
@@ -101,7 +99,7 @@ static int follow_event(struct parser *s, bool is_create, bool is_drop, struct e
 		else if (statement_take(&s->sql, "ENABLE"))
 			str_copy(status, sizeof status, "ENABLED");
 		else if (statement_take(&s->sql, "DISABLE"))
-			str_copy(status, sizeof status, statement_is(&s->sql, "ON") ? "" : "DISABLED");
+			str_copy(status, sizeof status, statement_is(&s->sql, "ON") ? "SLAVESIDE_DISABLED" : "DISABLED");
 		else
 			statement_next(&s->sql);
 	}
@@ -153,14 +151,48 @@ int event_log_follow(struct event_log *log, const struct statement *statement, s
 	return rc;
 }
 
+/* MariaDB's replication accounts may read only these columns. */
+const char *event_log_query(const struct my_flavour *f)
+{
+	return f->is_mariadb ? LIST_FROM "(SELECT db event_schema, name event_name, status FROM mysql.event) e" : list_sql;
+}
+
+void event_log_take(struct event_log *log, MYSQL_RES *events)
+{
+	MYSQL_ROW row;
+
+	mysql_data_seek(events, 0);
+	while ((row = mysql_fetch_row(events)) != NULL) {
+		json_t *known = events_of(log, row[0]);
+
+		if (strstr(row[2], "SIDE_DISABLED") == NULL)
+			json_object_set_new(known, row[1], json_string(row[2]));
+	}
+}
+
+const char *event_log_status(const struct event_log *log, const char *database_key, const char *event_key)
+{
+	return object_text(json_object_get(log->statuses, database_key), event_key);
+}
+
+void event_log_add_existing(struct event_log *log, MYSQL_RES *events)
+{
+	MYSQL_ROW row;
+
+	mysql_data_seek(events, 0);
+	while ((row = mysql_fetch_row(events)) != NULL)
+		json_object_update_missing_new(events_of(log, row[0]), json_pack("{s:s}", row[1], ""));
+}
+
 int event_log_begin(struct event_log *log, struct err *e)
 {
 	MYSQL_RES *events = NULL;
-	MYSQL_ROW row;
 	int rc = my_run(log->conn, list_sql, BACKUP_SQL_MS, &events, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
-		json_object_set_new(events_of(log, row[0]), row[1], json_string(row[2]));
+	if (rc == ERR_OK) {
+		event_log_take(log, events);
+		event_log_add_existing(log, events);
+	}
 	mysql_free_result(events);
 	return rc;
 }
@@ -174,7 +206,7 @@ int event_log_save(const struct event_log *log, const char *data_dir, struct err
 	int rc = my_run(log->conn, list_sql, BACKUP_SQL_MS, &events, e);
 
 	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
-		buf_printf(&record, "\n%s %s", row[3], object_text(events_of(log, row[0]), row[1]));
+		buf_printf(&record, "\n%s %s", row[3], event_log_status(log, row[0], row[1]));
 	if (record.len > 0)
 		rc = file_update(backup_path(data_dir, EVENTS_RECORD, path), record.data, NULL, e);
 	mysql_free_result(events);

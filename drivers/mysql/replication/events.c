@@ -1,10 +1,12 @@
 #include "drivers/mysql/replication/events.h"
 
 #include "drivers/host/file.h"
+#include "drivers/mysql/replication/event_track.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
 
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -17,11 +19,23 @@
 #define RUN_KEY "CONCAT('<', " EVENTS_KEY ", '@', execute_at, '>')"
 #define DUE_BY  "on_completion = 'PRESERVE' AND UNIX_TIMESTAMP(CONVERT_TZ(execute_at, time_zone, @@time_zone)) <= "
 
-enum column { COLUMN_KEY, COLUMN_ALTERED, COLUMN_CHARSET, COLUMN_COLLATION, COLUMN_NAME, COLUMN_STATUS, COLUMN_RUN_KEY };
+enum column {
+	COLUMN_KEY,
+	COLUMN_ALTERED,
+	COLUMN_CHARSET,
+	COLUMN_COLLATION,
+	COLUMN_NAME,
+	COLUMN_STATUS,
+	COLUMN_RUN_KEY,
+	COLUMN_DATABASE_KEY,
+	COLUMN_EVENT_KEY,
+	COLUMN_IS_DUE
+};
 
 static const char list_sql[] =
         "SELECT " EVENTS_KEY ", ROUND(UNIX_TIMESTAMP(last_altered)), character_set_client, collation_connection, "
-        "CONCAT(event_schema, '.', event_name), status, " RUN_KEY " FROM information_schema.events WHERE status ";
+        "CONCAT(event_schema, '.', event_name), status, " RUN_KEY ", " EVENT_LOG_KEYS ", (" DUE_BY "UNIX_TIMESTAMP()) IS TRUE "
+        "FROM information_schema.events WHERE status ";
 
 /* Without DEFINER the event would become ours. A role has no host. */
 static const char alter_sql[] =
@@ -125,13 +139,28 @@ static int disable_all(struct driver_ctx *ctx, MYSQL *conn, MYSQL_RES *events, s
 	return rc;
 }
 
+static bool has_record(const struct driver_ctx *ctx)
+{
+	char path[MY_PATH_SIZE];
+
+	return file_exists(my_data_path(ctx, EVENTS_RECORD, path)) || file_exists(my_data_path(ctx, EVENT_TRACK_FILE, path));
+}
+
+static int remove_record(const struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int rc = file_remove(my_data_path(ctx, EVENTS_RECORD, path), e);
+
+	return rc == ERR_OK ? file_remove(my_data_path(ctx, EVENT_TRACK_FILE, path), e) : rc;
+}
+
 /* Without the record, a promotion does not enable the events that are still in the relay log either. */
 static int isolate_clone(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 	MYSQL_RES *events = NULL;
 	MYSQL *conn = NULL;
-	int rc = file_remove(my_data_path(ctx, EVENTS_RECORD, path), e);
+	int rc = remove_record(ctx, e);
 
 	if (rc == ERR_OK)
 		rc = open_list(ctx, "<> 'DISABLED'", &conn, &events, e);
@@ -149,12 +178,18 @@ int events_suspend(struct driver_ctx *ctx, struct err *e)
 {
 	MYSQL_RES *events = NULL;
 	MYSQL *conn = NULL;
+	struct event_track track;
 	char path[MY_PATH_SIZE];
 	int rc;
 
 	if (file_exists(my_data_path(ctx, CLONE_MARK, path)))
 		return isolate_clone(ctx, e);
-	rc = open_list(ctx, "= 'ENABLED'", &conn, &events, e);
+	rc = event_track_init(ctx, &track, e);
+	if (rc == ERR_OK)
+		rc = event_track_save(ctx, &track, e);
+	event_track_done(&track);
+	if (rc == ERR_OK)
+		rc = open_list(ctx, "= 'ENABLED'", &conn, &events, e);
 	if (rc == ERR_OK && mysql_num_rows(events) > 0)
 		rc = suspend_all(ctx, conn, events, e);
 	mysql_free_result(events);
@@ -162,7 +197,8 @@ int events_suspend(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
-static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, struct buf *record)
+/* The log does not show everything: the scheduler disables an event after its last run. */
+static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, struct event_track *track, struct buf *record)
 {
 	MYSQL_RES *r = NULL;
 	MYSQL *upstream;
@@ -170,9 +206,11 @@ static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, str
 
 	if (peer_acquire(ctx, role->host, role->port, MY_PEER_LIMIT_MS, &upstream, NULL) != ERR_OK)
 		return;
-	peer_release(ctx, upstream, my_run(upstream, my_of(ctx)->f->events, MY_QUERY_MS, &r, NULL));
+	peer_release(ctx, upstream, my_run(upstream, event_log_query(my_of(ctx)->f), MY_QUERY_MS, &r, NULL));
 	while (r != NULL && (row = mysql_fetch_row(r)) != NULL)
-		buf_printf(record, "\n%s %s", row[0], row[1]);
+		buf_printf(record, "\n%s %s", row[3], row[2]);
+	if (r != NULL && !track->has_gap)
+		event_log_take(&track->log, r);
 	mysql_free_result(r);
 }
 
@@ -180,16 +218,19 @@ static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, str
 int events_record(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE], user[MY_USER_SIZE] = "";
-	struct buf any = {0}, record = {0};
+	struct event_track track;
+	struct buf record = {0};
 	struct my_role role;
-	int rc = my_query_text(ctx, my_of(ctx)->f->events, MY_QUERY_MS, &any, e);
+	int rc = event_track_init(ctx, &track, e);
 
-	if (rc == ERR_OK && any.len > 0 && (rc = my_role_read(ctx, &role, e)) == ERR_OK &&
+	if (rc == ERR_OK && track.has_events && (rc = my_role_read(ctx, &role, e)) == ERR_OK &&
 	    (rc = my_receiving_user(ctx, &role, user, e)) == ERR_OK && user[0] != '\0')
-		ask_upstream(ctx, &role, &record);
-	if (rc == ERR_OK && any.len > 0 && (record.len > 0 || !file_exists(my_data_path(ctx, EVENTS_RECORD, path))))
+		ask_upstream(ctx, &role, &track, &record);
+	if (rc == ERR_OK)
+		rc = event_track_save(ctx, &track, e);
+	if (rc == ERR_OK && track.has_events && (record.len > 0 || !file_exists(my_data_path(ctx, EVENTS_RECORD, path))))
 		rc = file_update(my_data_path(ctx, EVENTS_RECORD, path), record.len > 0 ? record.data : "", NULL, e);
-	buf_done(&any);
+	event_track_done(&track);
 	buf_done(&record);
 	return rc;
 }
@@ -202,19 +243,36 @@ static bool is_recorded(const struct buf *record, const char *key, const char *a
 	return record->data != NULL && strstr(record->data, line) != NULL;
 }
 
-static int resume_one(struct driver_ctx *ctx, MYSQL *conn, MYSQL_ROW event, const struct buf *record, struct err *e)
+/* Only the record says whether a one-time event that is due has run. */
+static const char *find_status(MYSQL_ROW event, const struct event_track *track, const struct buf *record)
 {
+	const char *tracked = event_log_status(&track->log, event[COLUMN_DATABASE_KEY], event[COLUMN_EVENT_KEY]);
+	bool may_have_run = event[COLUMN_IS_DUE][0] == '1' && strcmp(tracked, "ENABLED") == 0;
 	const char *key = event[COLUMN_KEY];
-	int rc = ERR_SQL;
 
-	if (strcmp(event[COLUMN_STATUS], "ENABLED") == 0 || is_recorded(record, key, "@", event[COLUMN_ALTERED], "ENABLED") ||
-	    is_recorded(record, key, "", "", "ENABLED"))
+	if (strcmp(event[COLUMN_STATUS], "ENABLED") == 0)
+		return "ENABLED";
+	if (tracked[0] != '\0' && !may_have_run)
+		return tracked;
+	if (is_recorded(record, key, "@", event[COLUMN_ALTERED], "ENABLED") || is_recorded(record, key, "", "", "ENABLED"))
+		return "ENABLED";
+	return is_recorded(record, key, "", "", "DISABLED") ? "DISABLED" : "";
+}
+
+static int resume_one(struct driver_ctx *ctx, MYSQL *conn, MYSQL_ROW event, const char *status, struct err *e)
+{
+	int rc = ERR_OK;
+
+	if (strcmp(status, "ENABLED") == 0)
 		rc = alter(conn, event, "ENABLE", e);
-	else if (is_recorded(record, key, "", "", "DISABLED"))
+	else if (strcmp(status, "DISABLED") == 0)
 		rc = alter(conn, event, "DISABLE", e);
-	else
-		err_set(e, ERR_SQL,
-		        "its status on the previous primary is unknown: run ALTER EVENT ... ENABLE if it should run");
+	else if (status[0] == '\0')
+		rc = err_set(e, ERR_SQL,
+		             "its status on the previous primary is unknown: run ALTER EVENT ... ENABLE if it should run");
+	if (mysql_errno(conn) == ER_LOCK_WAIT_TIMEOUT || mysql_errno(conn) == ER_LOCK_DEADLOCK ||
+	    mysql_errno(conn) == ER_OPTION_PREVENTS_STATEMENT)
+		return rc; /* the next round tries again */
 	if (rc == ERR_SQL)
 		driver_note(ctx, rc, "event %.60s stays disabled: %s", event[COLUMN_NAME], e->text);
 	return rc == ERR_SQL ? ERR_OK : rc;
@@ -227,30 +285,33 @@ int events_resume(struct driver_ctx *ctx, struct err *e)
 	struct buf record = {0};
 	MYSQL_RES *events = NULL;
 	long long is_read_only = 0;
+	struct event_track track;
 	MYSQL *conn = NULL;
 	MYSQL_ROW row;
 	int rc;
 
-	if (!file_exists(my_data_path(ctx, EVENTS_RECORD, path)))
+	if (!has_record(ctx))
 		return ERR_OK;
 	if ((rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_read_only, e)) != ERR_OK || is_read_only != 0)
 		return rc;
+	rc = event_track_init(ctx, &track, e);
+	if (rc == ERR_OK && file_exists(my_data_path(ctx, EVENTS_RECORD, path)))
+		rc = file_read_tail(path, RECORD_MAX, &record, e);
 	/* A dump of the mysql database reaches a MariaDB replica as rows of mysql.event, which its scheduler misses. */
-	if ((rc = file_read_tail(path, RECORD_MAX, &record, e)) == ERR_OK)
+	if (rc == ERR_OK && track.has_events)
 		rc = open_list(ctx, my_of(ctx)->f->is_mariadb ? "<> 'DISABLED'" : "LIKE '%SIDE_DISABLED'", &conn, &events, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
-		rc = resume_one(ctx, conn, row, &record, e);
+	while (rc == ERR_OK && events != NULL && (row = mysql_fetch_row(events)) != NULL)
+		rc = resume_one(ctx, conn, row, find_status(row, &track, &record), e);
+	event_track_done(&track);
 	mysql_free_result(events);
 	mysql_close(conn);
 	buf_done(&record);
-	return rc == ERR_OK ? file_remove(path, e) : rc;
+	return rc == ERR_OK ? remove_record(ctx, e) : rc;
 }
 
 void events_await_resume(const struct driver_ctx *ctx)
 {
-	char path[MY_PATH_SIZE];
-
-	for (int ms = 0; ms < RESUME_MS && file_exists(my_data_path(ctx, EVENTS_RECORD, path)); ms += MY_POLL_MS)
+	for (int ms = 0; ms < RESUME_MS && has_record(ctx); ms += MY_POLL_MS)
 		usleep(MY_POLL_MS * 1000);
 }
 

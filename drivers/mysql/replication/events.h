@@ -1,7 +1,7 @@
 /* Scheduled events run on the primary only, and continue on its successor.
  *
  * A replica stores every event that it receives as disabled on the replica, whether it is enabled on the primary or not. So it
- * records in its data directory what the primary says, and restores that when it has been promoted. */
+ * records what the log (event_track.h) and the primary say, and restores that when it has been promoted. */
 #ifndef DRIVERS_MYSQL_REPLICATION_EVENTS_H
 #define DRIVERS_MYSQL_REPLICATION_EVENTS_H
 

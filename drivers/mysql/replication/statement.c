@@ -117,15 +117,14 @@ static int uncompress_text(MYSQL *conn, const unsigned char *data, size_t size, 
 	return rc;
 }
 
-int statement_read(MYSQL *conn, const struct binlog_file *f, const struct binlog_transaction *t, size_t at,
-                   struct statement *ret, struct err *e)
+int statement_read(MYSQL *conn, const struct binlog_file *f, size_t at, struct statement *ret, struct err *e)
 {
 	const unsigned char *event = f->data + at;
 	size_t size = binlog_event_size(f->data, f->size, at) - binlog_trailer_size(f);
 	struct binlog_statement logged = {0};
 	int rc = ERR_OK;
 
-	*ret = (struct statement){.collation = STATEMENT_UTF8, .is_mariadb = f->data[t->begin + 4] == EVENT_GTID_MARIADB};
+	*ret = (struct statement){.collation = STATEMENT_UTF8, .is_mariadb = binlog_is_mariadb(f)};
 	if (size < HEADER_SIZE || !binlog_parse_query(event, size, &logged) || logged.text[-1] != '\0')
 		return err_set(e, ERR_PROTOCOL, "the log has a damaged statement");
 	buf_puts(&ret->text, "");

@@ -17,10 +17,9 @@ struct statement {
 	bool has_failed; /* on the primary, after it had changed something */
 };
 
-/* The query event of t at the offset `at`, before its first token. Any server's connection serves to uncompress it. Free
+/* The query event at the offset `at`, before its first token. Any server's connection serves to uncompress it. Free
  * ret->text with buf_done, also after a failure. */
-int statement_read(MYSQL *conn, const struct binlog_file *f, const struct binlog_transaction *t, size_t at,
-                   struct statement *ret, struct err *e) MUST_USE;
+int statement_read(MYSQL *conn, const struct binlog_file *f, size_t at, struct statement *ret, struct err *e) MUST_USE;
 
 /* Move to the next token. False: there is none. */
 bool statement_next(struct statement *s);

@@ -83,8 +83,7 @@ struct my_flavour {
 	 * `accounts` has user, host, ssl_type, has a password, is locked, and is otherwise as accounts.c creates it. */
 	const char *admins, *accounts;
 	const char *admin_privileges; /* comma separated, quoted: what mha-dbd needs besides those that both servers have */
-	const char *event_grant;      /* lets an account read `events`; may be NULL */
-	const char *events;           /* key and status of each scheduled event (events.c) */
+	const char *event_grant;      /* lets an account list the scheduled events; may be NULL */
 	const char *drop_password;    /* of the accounts that match an appended condition, which become ordinary ones */
 	const char *session;          /* completes the settings of our sessions */
 	const char *reload_tls;

@@ -1,0 +1,65 @@
+"""MariaDB and MySQL: after a promotion, each scheduled event has the status that it had on the old primary."""
+
+import json
+import pathlib
+
+import pytest
+
+from dbd import DETACH, FAST, RESTART, STOP
+from test_contract import primary, replica_of
+from test_mysql import run, user  # noqa: F401
+
+pytestmark = pytest.mark.long
+
+CREATE = "CREATE EVENT IF NOT EXISTS app.%s ON SCHEDULE EVERY 1 DAY %s DO SELECT 'DISABLE'"
+
+
+def statuses(n):
+    return dict(run(n, "SELECT event_name, status FROM information_schema.events"))
+
+
+def fail_over(p, n):
+    position = p.do(STOP, mode=FAST).report.position
+    n.wait(lambda r: r.position == position)
+    n.do(DETACH)
+    n.promote(2)
+    n.wait(lambda r: not list(pathlib.Path(n.data).glob("mha.events*")))
+
+
+@pytest.mark.parametrize("is_cascading", [False, True])
+def test_a_promotion_restores_the_status_of_every_event(user, node, is_cascading):  # noqa: F811
+    p = primary(node)
+    user.write(p)
+    for event in (("copied", ""), ("renamed", ""), ("stopped", ""), ("started", "DISABLE"), ("off", "DISABLE")):
+        run(p, CREATE % event)
+    n = replica_of(p, node, 2)
+    if is_cascading:
+        n.follow(replica_of(p, node, 3))
+    run(p, CREATE % ("purged", ""))
+    n.wait(lambda r: "purged" in statuses(n))
+    n.do(RESTART)
+    last = run(n, "SHOW BINARY LOGS")[-1][0]
+    n.wait(lambda r: r.is_receiving and json.loads(pathlib.Path(n.data, "mha.events.json").read_bytes())["file"] >= int(last[-6:]))
+    run(n, "PURGE BINARY LOGS TO '%s'" % last)
+    for change in ("renamed RENAME TO app.`né``w`", "STOPPED DISABLE", "started ENABLE", "off COMMENT 'ENABLE'", "purged ON SCHEDULE EVERY 2 DAY"):
+        run(p, "ALTER EVENT app." + change)
+    for event in (("off", ""), ("late", ""), ("late_off", "DISABLE")):
+        run(p, CREATE % event)
+    wanted = statuses(p)
+    fail_over(p, n)
+    assert statuses(n) == wanted
+
+
+def test_a_finished_event_is_not_enabled(user, node):  # noqa: F811
+    p = primary(node)
+    user.write(p)
+    n = replica_of(p, node, 2)
+    run(p, "SET GLOBAL event_scheduler = ON")
+    run(n, "SET GLOBAL event_scheduler = OFF")
+    run(p, "CREATE EVENT app.once ON SCHEDULE AT NOW() + INTERVAL 1 SECOND ON COMPLETION PRESERVE DO SELECT 1")
+    p.wait(lambda r: statuses(p) == {"once": "DISABLED"})
+    record = pathlib.Path(n.data, "mha.events")
+    n.wait(lambda r: record.exists() and b"ENABLED" not in record.read_bytes())
+    run(p, CREATE % ("late", ""))
+    fail_over(p, n)
+    assert [name for name, status in statuses(n).items() if status == "ENABLED"] == ["late"]
