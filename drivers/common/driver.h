@@ -194,8 +194,11 @@ struct driver {
 	struct driver_verb checkpoint;
 	/* Before the clean stop of a primary: nobody writes any more, the successor (peer_node; "": every replica) has
 	 * everything, and the files will say is_clean. immediate_signal then ends the server of a switchover. Otherwise
-	 * fast_signal does, as after a failure or when run is NULL. */
+	 * fast_signal does, as after a failure or when run is NULL. A server that cannot shut down also gets ERR_OK, but its
+	 * files will not say is_clean. */
 	struct driver_verb halt;
+	/* The least free space among the disks that the settings put the server's files on. May be NULL. */
+	uint64_t (*free_bytes)(const struct driver_ctx *ctx);
 	/* ERR_STRANDED if the running replica's history forks from that of peer_*, or the log that it needs is gone. */
 	struct driver_verb diagnose;
 	/* Undo on a stopped former primary what peer_* does not have. Left stopped, set to follow peer_*. May fail for good:

@@ -59,6 +59,8 @@ static enum dbd_disk test_disks(const struct driver_ctx *ctx)
 	touch_disk(ctx, data_dir);
 	if (is_separate)
 		touch_disk(ctx, log_dir);
+	if (ctx->driver->free_bytes != NULL && ctx->driver->free_bytes(ctx) < DISK_FULL_BYTES)
+		return DBD_DISK_FULL;
 	return is_disk_full(data_dir) || (is_separate && is_disk_full(log_dir)) ? DBD_DISK_FULL : DBD_DISK_FINE;
 }
 

@@ -11,7 +11,7 @@ import subprocess
 import pytest
 
 import slowdisk
-from dbd import CHECKPOINT, FAST, OK, PROMOTE, REBUILD, STOP, children_of, now_ns
+from dbd import CHECKPOINT, DISK_FULL, FAST, OK, PROMOTE, REBUILD, STOP, children_of, now_ns
 from test_contract import wait_holds
 from test_postgresql import keep_little_wal, primary, replica, slots, value, wait_slots
 
@@ -187,6 +187,23 @@ def test_binary_logs_are_purged_only_for_space(user, node):
         p.wait_note("purging the oldest", 60)
         p.wait(lambda r: not files[0].exists())
         assert files[1].exists()
+
+
+@engines("mariadb", "mysql")
+def test_a_switchover_does_not_wait_for_space_for_the_binary_log(user, node, request):
+    logs = node(1).dir + "/logs"
+    uid = pwd.getpwnam("mysql").pw_uid
+    subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "-o", "size=200m,mode=700,uid=%d" % uid, "small", logs], check=True)
+    request.addfinalizer(lambda: subprocess.run(["umount", "-l", logs], check=True))
+    node(1).start_with("log_bin=%s/binlog" % logs)
+    p = primary(node)
+    user.write(p)
+    subprocess.run(["mount", "-o", "remount,size=%d" % shutil.disk_usage(logs).used, logs], check=True)
+    p.wait(lambda r: r.disk == DISK_FULL)
+    with user.connect(p, 2) as conn, pytest.raises(conn.OperationalError):
+        conn.cursor().execute("INSERT INTO app.t (node) VALUES (REPEAT('x', 20000))")
+    p.do(STOP, mode=FAST, grace_ms=5000)
+    assert "requesting a normal shutdown" not in p.log()
 
 
 @pytest.mark.long

@@ -19,7 +19,9 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define INDEX_MAX   (64 << 20)
@@ -29,12 +31,13 @@
 
 static const struct {
 	const char *option, *patterns[PATTERNS];
+	bool can_grow;
 } kinds[] = {
-        {"log_bin", {NULL}}, /* its value ends in the files' base name */
-        {"innodb_log_group_home_dir", {"ib_logfile*", "#innodb_redo"}},
-        {"innodb_undo_directory", {"undo*[0-9][0-9][0-9]", "*.ibu"}},
-        {"innodb_doublewrite_dir", {"#ib_*.dblwr"}},
-        {"aria_log_dir_path", {"aria_log*"}},
+        {"log_bin", {NULL}, true}, /* its value ends in the files' base name */
+        {"innodb_log_group_home_dir", {"ib_logfile*", "#innodb_redo"}, false},
+        {"innodb_undo_directory", {"undo*[0-9][0-9][0-9]", "*.ibu"}, true},
+        {"innodb_doublewrite_dir", {"#ib_*.dblwr"}, false},
+        {"aria_log_dir_path", {"aria_log*"}, true},
 };
 
 struct place {
@@ -121,6 +124,28 @@ static bool find_place(const struct driver_ctx *ctx, size_t kind, struct place *
 	}
 	p->is_outside = below(p->real, data) == NULL || is_mounted(ctx, p);
 	return strcmp(p->real, data) != 0;
+}
+
+static uint64_t free_bytes(const char *dir)
+{
+	struct statvfs fs;
+
+	return statvfs(dir, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : UINT64_MAX;
+}
+
+uint64_t layout_free_bytes(const struct driver_ctx *ctx)
+{
+	uint64_t least = free_bytes(ctx->inst->data_dir);
+	struct place p;
+
+	for (size_t i = 0; i < PLACE_COUNT; i++) {
+		if (kinds[i].can_grow && find_place(ctx, i, &p)) {
+			uint64_t bytes = free_bytes(p.dir);
+
+			least = MIN(least, bytes);
+		}
+	}
+	return least;
 }
 
 static bool matches(const struct place *p, const char *name)

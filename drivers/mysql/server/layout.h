@@ -43,6 +43,10 @@ int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e) M
 /* set_aside_before_rewind, with the files outside the data directory. */
 int layout_keep(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
 
+/* The least free space among the disks on which the server's files grow. */
+uint64_t layout_free_bytes(const struct driver_ctx *ctx);
+#define LAYOUT_EXHAUSTED_BYTES (1 << 20) /* with less, its writes are failing or about to */
+
 void layout_list_own_logs(const struct driver_ctx *ctx, struct buf *list);
 
 /* Bring the logs directly into a copy of a set-aside entry, or with is_live of the data directory, as in a base backup. */

@@ -6,6 +6,7 @@
 #include "drivers/mysql/replication/clients.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/verbs/series.h"
 #include "drivers/mysql/verbs/verbs.h"
@@ -82,13 +83,13 @@ static int fence(struct driver_ctx *ctx, int limit_ms, struct err *e)
 }
 
 /* A commit that waits in vain for an acknowledgement holds up the fence: then the server is stopped as always. */
-static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, int fence_ms, struct err *e)
 {
 	char path[MY_PATH_SIZE], number[NUMBER_MAX];
 	struct gtid_set all = {0};
 	int64_t since_ms = clock_now_ms(), fenced_ms;
 	uint64_t position;
-	int rc = fence(ctx, order->peer_node[0] != '\0' ? HANDOVER_LIMIT_MS : FENCE_LIMIT_MS, e);
+	int rc = fence(ctx, fence_ms, e);
 
 	fenced_ms = clock_now_ms();
 	if (rc == ERR_OK)
@@ -104,6 +105,28 @@ static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	return file_write(my_data_path(ctx, MY_FINAL, path), number, strlen(number), e);
 }
 
+/* A server without free space waits for some, both in a commit and in its shutdown. So it is killed even if the halt fails, and
+ * the switchover becomes a failover. An asynchronous replica first gets the time to receive the rest. */
+static int halt_without_space(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct err why = ERR_INIT;
+	struct gtid_set all = {0};
+	struct my_role role;
+	int rc;
+
+	if (halt(ctx, order, PATIENCE_MS, &why) == ERR_OK)
+		return ERR_OK;
+	log_warn(ctx->obj, "the disk is too full for a clean stop: %s", why.text);
+	rc = my_role_read(ctx, &role, e);
+	if (rc != ERR_OK || role.sync_count > 0)
+		return rc;
+	if (my_own_history(ctx, &all, &why) != ERR_OK ||
+	    my_wait_standbys(ctx, order->peer_node, gtid_position(&all), STANDBYS_LIMIT_MS, &why) != ERR_OK)
+		log_warn(ctx->obj, "the replicas may lack the last commits: %s", why.text);
+	gtid_done(&all);
+	return ERR_OK;
+}
+
 /* The first wait ends at once. It opens the connections to the replicas while clients can still write. */
 int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
@@ -112,7 +135,10 @@ int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 	my_of(ctx)->is_halting = true;
 	if (my_wait_standbys(ctx, order->peer_node, 0, 0, NULL) != ERR_OK)
 		peer_close_idle(ctx, 0);
-	rc = halt(ctx, order, e);
+	if (layout_free_bytes(ctx) < LAYOUT_EXHAUSTED_BYTES)
+		rc = halt_without_space(ctx, order, e);
+	else
+		rc = halt(ctx, order, order->peer_node[0] != '\0' ? HANDOVER_LIMIT_MS : FENCE_LIMIT_MS, e);
 	my_of(ctx)->is_halting = false;
 	peer_close_idle(ctx, 0);
 	if (rc != ERR_OK)

@@ -12,6 +12,7 @@
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/verbs/verbs.h"
 
@@ -246,5 +247,7 @@ int my_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	(void)order;
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped");
+	if (layout_free_bytes(ctx) < LAYOUT_EXHAUSTED_BYTES)
+		return ERR_OK; /* the flush could wait for space */
 	return my_query(ctx, "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS", MY_STATEMENT_MS, NULL, e);
 }
