@@ -12,6 +12,7 @@
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
 #include "core/jobs/data/repo_ticket.h"
+#include "core/jobs/data/store_backup.h"
 #include "core/node/node.h"
 #include "core/records/records.h"
 
@@ -204,15 +205,8 @@ static enum step_outcome put_present(void *owner, struct err *e)
 	struct repo_subject *s = owner;
 	enum step_outcome outcome;
 
-	if (s->run.task == NULL && !repo_ticket_is_ready(s))
+	if (!store_backup_start_put(s, true))
 		return STEP_WAITING;
-	if (s->run.task == NULL) {
-		struct backup_order *order = repo_steps_order(s, BACKUP_OP_PUT);
-
-		repo_store_add_dump(s, order);
-		order->is_pinned = true;
-		repo_steps_start_on_writer(s, order);
-	}
 	outcome = repo_run_poll(&s->run, e);
 	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
 	if (outcome == STEP_FAILED)

@@ -47,19 +47,28 @@ static enum step_outcome await_store_workers(void *owner, struct err *e)
 	return STEP_WAITING;
 }
 
+bool store_backup_start_put(struct repo_subject *s, bool is_pinned)
+{
+	struct backup_order *order;
+
+	if (s->run.task != NULL)
+		return true;
+	if (!repo_ticket_is_ready(s))
+		return false;
+	order = repo_steps_order(s, BACKUP_OP_PUT);
+	s->context->store->add_dump(s, order);
+	order->is_pinned = is_pinned;
+	repo_steps_start_on_writer(s, order);
+	return true;
+}
+
 static enum step_outcome put_store(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 	enum step_outcome outcome;
 
-	if (s->run.task == NULL && !repo_ticket_is_ready(s))
+	if (!store_backup_start_put(s, false))
 		return STEP_WAITING;
-	if (s->run.task == NULL) {
-		struct backup_order *order = repo_steps_order(s, BACKUP_OP_PUT);
-
-		s->context->store->add_dump(s, order);
-		repo_steps_start_on_writer(s, order);
-	}
 	outcome = repo_steps_follow(s, e);
 	if (outcome == STEP_DONE)
 		repo_ticket_spend(s, repo_run_answer(&s->run));
