@@ -23,6 +23,7 @@
 #define FORWARDS_MAX    64
 #define GET_MS          45000  /* a long poll takes up to 30 s */
 #define POST_MS         175000 /* mha-shell waits 180 s for a switchover */
+#define BACKUP_MS       1795000 /* and 1800 s for a backup of the store */
 #define RELINK_MS       4000   /* longer than the leader waits for the confirmations of a revocation */
 #define REQUEST_MAX     (160 * 1024)
 #define LINK_FILLED_MAX (1024 * 1024) /* beyond 2 MiB the link is dropped, and heartbeats need room too */
@@ -155,6 +156,8 @@ void forward_request(struct http_request *r, int node)
 	w->http = r;
 	w->is_post = strcmp(http_method(r), "POST") == 0;
 	w->until_ms = clock_now_ms() + (w->is_post ? POST_MS : GET_MS);
+	if (strcmp(http_path(r), "/v1/store/backup") == 0)
+		w->until_ms = clock_now_ms() + BACKUP_MS;
 	str_copy(w->node, sizeof w->node, node_name(node));
 	send_request(w);
 }
