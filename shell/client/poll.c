@@ -18,8 +18,9 @@ static enum poll_state poll_once(struct shell *sh, const struct poll *p, struct 
 
 	result->code = ERR_OK;
 	if (api_get(sh, p->path, &reply, &ignored) != ERR_OK) {
+		state = p->unanswered != NULL ? p->unanswered(p->arg) : POLL_WAITING;
 		buf_clear(&sh->hint);
-		return POLL_WAITING;
+		return state;
 	}
 	state = p->look(reply, p->arg, result);
 	json_decref(reply);

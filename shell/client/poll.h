@@ -18,6 +18,7 @@ struct poll {
 	/* Judges one response. Sets e to the result if it has finished, and else to what the command shall fail with if nothing
 	 * more happens. e is ERR_OK at each call. */
 	enum poll_state (*look)(const json_t *reply, void *arg, struct err *e);
+	enum poll_state (*unanswered)(void *arg); /* instead of look, if the request has failed; NULL: keep waiting */
 	void *arg;
 	const char *what; /* "the reinitialization", for the error when the outcome is unknown */
 };

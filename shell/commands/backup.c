@@ -423,7 +423,11 @@ static enum poll_state look_at_password(const json_t *reply, void *arg, struct e
 int backup_password(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	static const char done[] = "the password is in effect. Keep it outside the cluster: a rebuild needs it.";
-	struct poll p = {"/v1/backup", LIMIT_MS, look_at_password, sh, "the change of the password"};
+	struct poll p = {.path = "/v1/backup",
+	                 .limit_ms = LIMIT_MS,
+	                 .look = look_at_password,
+	                 .arg = sh,
+	                 .what = "the change of the password"};
 	json_auto_t *credentials = json_object(), *reply = NULL;
 	struct err ambiguity = ERR_INIT;
 	int rc = repository_read_credentials(o->credentials, credentials, &ambiguity, e);

@@ -30,7 +30,11 @@ static enum poll_state look_for_primary(const json_t *reply, void *arg, struct e
 /* The cluster would take this backup by itself. Waiting for it tells the user when the new version is protected. */
 static int back_up(struct shell *sh, struct upgraded *u, struct err *e)
 {
-	const struct poll p = {"/v1/groups", FAILOVER_MS, look_for_primary, u, "the upgrade"};
+	const struct poll p = {.path = "/v1/groups",
+	                       .limit_ms = FAILOVER_MS,
+	                       .look = look_for_primary,
+	                       .arg = u,
+	                       .what = "the upgrade"};
 	struct err why = ERR_INIT;
 
 	if (backup_create_if_on(sh, u->group, &why) == ERR_OK)

@@ -7,6 +7,7 @@
 #include "shell/client/poll.h"
 #include "shell/client/states.h"
 #include "shell/commands/commands.h"
+#include "shell/term/interrupt.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -17,6 +18,7 @@ struct waiting {
 	struct shell *sh;
 	const char *node;
 	char said[160]; /* the last reason */
+	bool is_asked;  /* the shell is connected to this node */
 };
 
 static void warn_of_outdated_nodes(const json_t *reply, const char *removed)
@@ -44,6 +46,7 @@ static enum poll_state look_at_removal(const json_t *reply, void *arg, struct er
 
 	if (node == NULL) {
 		warn_of_outdated_nodes(reply, w->node);
+		shell_say("node %s has left the cluster", w->node);
 		return POLL_FINISHED;
 	}
 	if (json_is_false(json_object_get(node, "leaving"))) {
@@ -58,22 +61,52 @@ static enum poll_state look_at_removal(const json_t *reply, void *arg, struct er
 	return POLL_WAITING;
 }
 
-static int wait_until_gone(struct shell *sh, const char *name, struct err *e)
+/* A node answers this route itself, even without a leader. */
+static int identify_asked_node(struct waiting *w)
 {
-	struct waiting w = {.node = name};
-	struct poll p = {.path = "/v1/nodes", .limit_ms = LEAVE_MS, .look = look_at_removal, .arg = &w, .what = "the removal"};
-	int rc = poll_while_progressing(sh, p, NULL, e);
+	struct err ignored = ERR_INIT;
+	json_auto_t *reply = NULL;
+	int rc = api_get(w->sh, "/v1/routes", &reply, &ignored);
 
+	buf_clear(&w->sh->hint);
 	if (rc == ERR_OK)
-		shell_say("node %s has left the cluster", name);
-	else if (rc == ERR_TIMEOUT)
-		shell_hint(sh, "the removal continues; check `mha-shell node list`, or cancel it with `mha-shell node keep %s`",
-		           name);
+		w->is_asked = strcmp(api_string(reply, "node"), w->node) == 0;
+	return rc;
+}
+
+/* A node exits as soon as it has left, so it cannot report that. A recorded removal also completes while the node is down. */
+static enum poll_state look_for_exit(void *arg)
+{
+	struct waiting *w = arg;
+
+	if (!w->is_asked || identify_asked_node(w) != ERR_UNREACHABLE || interrupt_is_set())
+		return POLL_WAITING;
+	shell_say("node %s has stopped, as it does when it has left the cluster; `mha-shell node list` on another node "
+	          "confirms that",
+	          w->node);
+	return POLL_FINISHED;
+}
+
+static int wait_until_gone(struct waiting *w, struct err *e)
+{
+	struct poll p = {.path = "/v1/nodes",
+	                 .limit_ms = LEAVE_MS,
+	                 .look = look_at_removal,
+	                 .unanswered = look_for_exit,
+	                 .arg = w,
+	                 .what = "the removal"};
+	int rc = poll_while_progressing(w->sh, p, NULL, e);
+
+	if (rc == ERR_TIMEOUT)
+		shell_hint(w->sh,
+		           "the removal continues; check `mha-shell node list`, or cancel it with `mha-shell node keep %s`",
+		           w->node);
 	return rc;
 }
 
 int node_remove(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
+	struct waiting w = {.sh = sh, .node = args[0]};
 	struct buf effect = {0};
 	int rc;
 
@@ -83,9 +116,11 @@ int node_remove(struct shell *sh, const struct options *o, const char *const *ar
 	           args[0]);
 	rc = confirm(sh, o, effect.data, NULL, e);
 	buf_done(&effect);
-	if (rc == ERR_OK)
-		rc = api_post(sh, api_path("nodes", args[0], "remove"), json_object(), NULL, e);
-	return rc == ERR_OK ? wait_until_gone(sh, args[0], e) : rc;
+	if (rc != ERR_OK)
+		return rc;
+	(void)identify_asked_node(&w);
+	rc = api_post(sh, api_path("nodes", args[0], "remove"), json_object(), NULL, e);
+	return rc == ERR_OK ? wait_until_gone(&w, e) : rc;
 }
 
 int node_keep(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
