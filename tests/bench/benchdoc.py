@@ -18,7 +18,7 @@ OUTPUT = ("bench", "run", "write", "baseline", "json", "saved", "dir", "bin", "r
 
 # notes: how to read the tables, "" for nothing; tables: lists of rows, of which all are printed and the first is published;
 # missed: in words, None when there was nothing to judge
-Result = collections.namedtuple("Result", "notes tables missed draw", defaults=(None,))
+Result = collections.namedtuple("Result", "notes tables missed")
 
 
 def commit() -> str:

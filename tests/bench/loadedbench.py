@@ -264,4 +264,4 @@ def run(args):
             results[title] = measure(engine, args)
         misses += missed(title, results.get(title))
     notes = "Geometric mean for PostgreSQL, otherwise median (minimum-maximum)."
-    return Result("One trial." if args.trials == 1 else notes, tables(results), misses, None)
+    return Result("One trial." if args.trials == 1 else notes, tables(results), misses)

@@ -224,7 +224,7 @@ def report(results: dict[str, tuple[Runs, tuple]]) -> Result:
         missed += ["%s: %s %.2f instead of %g s" % (title, name, statistics.median(values), LIMIT_S)
                    for name, values in zip(BUSY, busy) if statistics.median(values) >= LIMIT_S]
     tables = [rows for rows in (ratios, means, seconds) if len(rows) > 1]
-    return Result("Geometric means. CPU time, flushes and bytes are per transaction, for all nodes together.", tables, missed, None)
+    return Result("Geometric means. CPU time, flushes and bytes are per transaction, for all nodes together.", tables, missed)
 
 
 def run(args):
