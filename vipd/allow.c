@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #define MAX_WORDS 5
+/* The set-up of releases up to 0.3.0 wrote this comment, and an interface for each vip-net even if root had named none. */
+#define OLD_SETUP_COMMENT "# The addresses and ports that the cluster may use on this host; see vip.allow(5)."
 
 static int parse_address(const char *word, const char *what, struct vip_addr *ret, struct err *e)
 {
@@ -29,15 +31,41 @@ static int parse_address(const char *word, const char *what, struct vip_addr *re
 	return ERR_OK;
 }
 
+/* The interface of "KEYWORD ADDRESS [dev INTERFACE]". "": none is named; NULL: the line has another form. */
+static const char *dev_of(char **words, unsigned count)
+{
+	if (count == 2)
+		return "";
+	return count == 4 && strcasecmp(words[2], "dev") == 0 ? words[3] : NULL;
+}
+
+/* Lines that name the same interface share a link. */
+static int add_link(struct allow *a, const char *dev, struct allow_link link, unsigned *ret, struct err *e)
+{
+	unsigned i = 0;
+
+	if (!str_copy(link.dev, sizeof link.dev, dev))
+		return err_set(e, ERR_INVAL, "interface \"%s\" is longer than %zu characters", dev, sizeof link.dev - 1);
+	link.follows_subnet |= dev[0] == '\0';
+	while (i < a->link_count && (link.follows_subnet || a->links[i].follows_subnet || strcmp(a->links[i].dev, dev) != 0))
+		i++;
+	if (i == ALLOW_MAX_VIPS)
+		return err_set(e, ERR_INVAL, "more than %d vips and vip-nets", ALLOW_MAX_VIPS);
+	if (i == a->link_count)
+		a->links[a->link_count++] = link;
+	*ret = i;
+	return ERR_OK;
+}
+
 static int add_vip(struct allow *a, char **words, unsigned count, struct err *e)
 {
 	struct allow_vip v = {0};
-	const char *prefix;
+	const char *prefix, *dev = dev_of(words, count);
 	char *slash;
 	int rc;
 
-	if (count != 4 || strcasecmp(words[2], "dev") != 0)
-		return err_set(e, ERR_INVAL, "expected \"vip ADDRESS/32 dev INTERFACE\"");
+	if (dev == NULL)
+		return err_set(e, ERR_INVAL, "expected \"vip ADDRESS/32 [dev INTERFACE]\"");
 	slash = strchr(words[1], '/');
 	prefix = strchr(words[1], ':') != NULL ? "/128" : "/32";
 	/* A /24 VIP would be deleted together with the interface's own address, and chosen as a source address. */
@@ -50,8 +78,8 @@ static int add_vip(struct allow *a, char **words, unsigned count, struct err *e)
 		return rc;
 	if (!vip_addr_is_host(v.addr))
 		return err_set(e, ERR_INVAL, "vip \"%s\" is not a valid host address", words[1]);
-	if (!str_copy(v.dev, sizeof v.dev, words[3]))
-		return err_set(e, ERR_INVAL, "interface \"%s\" is longer than %zu characters", words[3], sizeof v.dev - 1);
+	if (add_link(a, dev, (struct allow_link){.net = {.addr = v.addr, .bits = VIP_ADDR_BITS}}, &v.link, e) != ERR_OK)
+		return ERR_INVAL;
 	if (allow_find_vip(a, v.addr) >= 0)
 		return err_set(e, ERR_INVAL, "vip \"%s\" is listed twice", words[1]);
 	if (a->vip_count == ALLOW_MAX_VIPS)
@@ -144,13 +172,14 @@ static int add_net(struct allow *a, char **words, unsigned count, struct err *e)
 static int add_vip_net(struct allow *a, char **words, unsigned count, struct err *e)
 {
 	struct allow_net net = {0};
+	const char *dev = dev_of(words, count);
 
-	if (count != 4 || strchr(words[1], '/') == NULL || strcasecmp(words[2], "dev") != 0)
-		return err_set(e, ERR_INVAL, "expected \"vip-net ADDRESS/BITS dev INTERFACE\"");
+	if (dev == NULL || strchr(words[1], '/') == NULL)
+		return err_set(e, ERR_INVAL, "expected \"vip-net ADDRESS/BITS [dev INTERFACE]\"");
 	if (parse_net(words[1], "vip-net", &net, e) != ERR_OK)
 		return ERR_INVAL;
-	if (!str_copy(net.dev, sizeof net.dev, words[3]))
-		return err_set(e, ERR_INVAL, "interface \"%s\" is longer than %zu characters", words[3], sizeof net.dev - 1);
+	if (add_link(a, dev, (struct allow_link){.follows_subnet = a->has_detected_devs, .net = net}, &net.link, e) != ERR_OK)
+		return ERR_INVAL;
 	if (a->vip_net_count == ALLOW_MAX_NETS)
 		return err_set(e, ERR_INVAL, "more than %d vip-nets", ALLOW_MAX_NETS);
 	a->vip_nets[a->vip_net_count++] = net;
@@ -186,6 +215,7 @@ static int parse_line(struct allow *a, char *line, struct err *e)
 	w = strchr(line, '\r');
 	if (w != NULL && w[strspn(w, " \t\r\n")] != '\0' && strchr(line, '\n') == NULL)
 		return err_set(e, ERR_INVAL, "lines end in a carriage return only: save the file with LF or CRLF line endings");
+	a->has_detected_devs |= strncmp(line, OLD_SETUP_COMMENT, strlen(OLD_SETUP_COMMENT)) == 0;
 	line[strcspn(line, "#\n")] = '\0';
 	for (w = strtok_r(line, " \t\r", &save); w != NULL; w = strtok_r(NULL, " \t\r", &save)) {
 		if (count == MAX_WORDS)
@@ -341,7 +371,7 @@ int allow_claim_vip(struct allow *a, struct vip_addr addr, struct err *e)
 		slot++;
 	if (slot == ALLOW_MAX_VIPS)
 		return err_set(e, ERR_REFUSED, "a host can have at most %d VIPs", ALLOW_MAX_VIPS);
-	memcpy(v.dev, net->dev, sizeof v.dev);
+	v.link = net->link;
 	a->vips[slot] = v;
 	a->vip_count += slot == a->vip_count;
 	return ERR_OK;

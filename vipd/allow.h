@@ -3,6 +3,7 @@
  *   vip 10.77.0.100/32 dev eth0    # an address it may hold, and where; IPv6: fd77::100/128
  *   port 5432                      # a database port that is closed to everybody but peers unless a lease opens it
  *   vip-net 10.77.0.0/24 dev eth0  # the cluster may claim addresses of this network as VIPs (VIP_CLAIM)
+ *   vip-net 10.78.0.0/24           # without `dev`, a vip or vip-net is on the interface that is in its subnet
  *   port-range 5440-5449           # and these ports for databases; what it has not claimed is left alone
  *   peer 10.77.0.11                # another host of the cluster: passes the closed ports
  *   peer-net 10.77.0.0/24          # here the cluster may have hosts that it names while it runs (VIP_PEERS); nothing in it
@@ -31,13 +32,20 @@
 struct allow_vip {
 	struct vip_addr addr;
 	char text[INET6_ADDRSTRLEN];
-	char dev[IFNAMSIZ];
+	unsigned link; /* index into allow.links */
 };
 
 struct allow_net {
 	struct vip_addr addr;
-	unsigned bits;      /* of VIP_ADDR_BITS, also for IPv4 */
-	char dev[IFNAMSIZ]; /* of a vip-net */
+	unsigned bits; /* of VIP_ADDR_BITS, also for IPv4 */
+	unsigned link; /* of a vip-net: index into allow.links */
+};
+
+/* How the interface of a VIP is chosen. */
+struct allow_link {
+	char dev[IFNAMSIZ];  /* with follows_subnet only the first choice, or "" */
+	bool follows_subnet; /* any interface whose subnet overlaps net */
+	struct allow_net net;
 };
 
 struct allow_range {
@@ -54,6 +62,9 @@ struct allow {
 	unsigned listed_vips, listed_ports;
 	struct allow_net vip_nets[ALLOW_MAX_NETS];
 	unsigned vip_net_count;
+	struct allow_link links[ALLOW_MAX_VIPS];
+	unsigned link_count;
+	bool has_detected_devs; /* an earlier release chose the interfaces of the vip-nets */
 	struct allow_range port_ranges[ALLOW_MAX_NETS + ALLOW_MAX_PORTS]; /* also the deferred ports */
 	unsigned port_range_count;
 	struct vip_addr peers[ALLOW_MAX_PEERS];

@@ -38,13 +38,15 @@ void announce_build(enum arp_kind kind, const uint8_t mac[6], struct vip_addr ad
 static int send_packet(struct announce *a, unsigned vip, enum arp_kind kind, struct err *e)
 {
 	const struct allow_vip *v = &a->allow->vips[vip];
-	const struct netlink_link *link = netlink_find(a->net, v->dev);
+	const struct netlink_link *link = &a->net->links[v->link];
 	struct sockaddr_ll to = {.sll_family = AF_PACKET, .sll_halen = 6};
 	bool is_v4 = vip_addr_family(v->addr) == AF_INET;
 	struct packet p = {.size = ARP_PACKET_SIZE};
 
-	if (link == NULL || link->index == 0 || !link->is_ethernet)
-		return err_set(e, ERR_NOTFOUND, "%s: Ethernet interface %s does not exist on this host", v->text, v->dev);
+	if (link->name[0] == '\0')
+		return netlink_check_link(a->net, v, e);
+	if (link->index == 0 || !link->is_ethernet)
+		return err_set(e, ERR_NOTFOUND, "%s: Ethernet interface %s does not exist on this host", v->text, link->name);
 	to.sll_ifindex = link->index;
 	to.sll_protocol = htons(is_v4 ? ETH_P_ARP : ETH_P_IPV6);
 	if (is_v4) {
@@ -55,7 +57,8 @@ static int send_packet(struct announce *a, unsigned vip, enum arp_kind kind, str
 		packet_multicast_mac(&p, to.sll_addr);
 	}
 	if (sendto(a->fd, p.data, p.size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to) < 0)
-		return err_sys(e, errno, "%s: could not send %s on %s", v->text, is_v4 ? "ARP" : "neighbor discovery", v->dev);
+		return err_sys(e, errno, "%s: could not send %s on %s", v->text, is_v4 ? "ARP" : "neighbor discovery",
+		               link->name);
 	return ERR_OK;
 }
 

@@ -24,14 +24,15 @@
 #define ACCEPT BPF_STMT(BPF_RET | BPF_K, 0xffff)
 #define IGNORE BPF_STMT(BPF_RET | BPF_K, 0)
 
-static bool is_on_link(const struct allow_vip *vip, const struct netlink_link *link, int family)
+static bool is_on_link(const struct allow_vip *vip, const struct conflict_port *p, int family)
 {
-	return strcmp(vip->dev, link->name) == 0 && vip_addr_family(vip->addr) == family;
+	return &p->owner->ports[vip->link] == p && vip_addr_family(vip->addr) == family;
 }
 
 /* "sender address is a VIP of this interface, and the sender's MAC is not ours" as a socket filter. Returns its length. */
-static unsigned short build_filter(const struct allow *a, const struct netlink_link *link, struct sock_filter *f)
+static unsigned short build_filter(const struct allow *a, const struct conflict_port *p, struct sock_filter *f)
 {
+	const struct netlink_link *link = p->link;
 	uint32_t mac_high =
 	        (uint32_t)link->mac[0] << 24 | (uint32_t)link->mac[1] << 16 | (uint32_t)link->mac[2] << 8 | link->mac[3];
 	uint32_t mac_low = (uint32_t)link->mac[4] << 8 | link->mac[5];
@@ -42,7 +43,7 @@ static unsigned short build_filter(const struct allow *a, const struct netlink_l
 	for (i = 0; i < a->vip_count; i++) {
 		uint32_t v4;
 
-		if (!is_on_link(&a->vips[i], link, AF_INET))
+		if (!is_on_link(&a->vips[i], p, AF_INET))
 			continue;
 		memcpy(&v4, vip_addr_bytes(&a->vips[i].addr), sizeof v4);
 		/* Equal: on to the JA, which leaves the list; else over it to the next comparison. */
@@ -89,10 +90,10 @@ static int bind_port(struct conflict_port *p, struct err *e)
 	struct sock_fprog program = {sizeof discovery / sizeof discovery[0], discovery};
 	bool has_ipv6 = false;
 
-	if (!bind_socket(p->arp.fd, p->link, ETH_P_ARP, &(struct sock_fprog){build_filter(a, p->link, arp), arp}))
+	if (!bind_socket(p->arp.fd, p->link, ETH_P_ARP, &(struct sock_fprog){build_filter(a, p, arp), arp}))
 		return err_sys(e, errno, "could not monitor ARP on %s", p->link->name);
 	for (unsigned i = 0; i < a->vip_count; i++)
-		has_ipv6 |= is_on_link(&a->vips[i], p->link, AF_INET6);
+		has_ipv6 |= is_on_link(&a->vips[i], p, AF_INET6);
 	if (has_ipv6 && !bind_socket(p->discovery.fd, p->link, ETH_P_IPV6, &program))
 		return err_sys(e, errno, "could not monitor neighbor discovery on %s", p->link->name);
 	return ERR_OK;
@@ -120,7 +121,7 @@ static void hear(struct conflict_port *p, struct vip_addr addr, const uint8_t ma
 	struct conflict *c = p->owner;
 	int vip = allow_find_vip(c->allow, addr);
 
-	if (vip < 0 || strcmp(c->allow->vips[vip].dev, p->link->name) != 0 || memcmp(mac, p->link->mac, 6) == 0)
+	if (vip < 0 || !is_on_link(&c->allow->vips[vip], p, vip_addr_family(addr)) || memcmp(mac, p->link->mac, 6) == 0)
 		return;
 	for (unsigned i = 0; i < CONFLICT_MAX_PROBES; i++)
 		if (c->probes[i].is_running && c->probes[i].vip == (unsigned)vip)

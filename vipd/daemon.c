@@ -53,6 +53,11 @@ static struct {
 	bool is_node_stopping;
 } d;
 
+static const struct netlink_link *link_of(unsigned vip)
+{
+	return &d.net.links[d.allow.vips[vip].link];
+}
+
 /* --- saying it: the log and the control process hear the same words --- */
 
 static uint32_t flags_of(const struct lease *l)
@@ -384,6 +389,8 @@ static void link_changed(void *ctx, const struct netlink_link *link, const struc
 	unsigned i;
 
 	(void)ctx;
+	if (strcmp(link->name, was->name) != 0) /* a VIP on the previous interface is left to its lifetime */
+		watch_resend(&d.watch);
 	if (is_other)
 		refresh_macs();
 	if (is_other && conflict_rebind(&d.conflict, link, &e) != ERR_OK)
@@ -394,7 +401,7 @@ static void link_changed(void *ctx, const struct netlink_link *link, const struc
 		return;
 	log_info(link->name, "the link is up");
 	for (i = 0; i < d.allow.vip_count; i++)
-		if (strcmp(d.allow.vips[i].dev, link->name) == 0)
+		if (link_of(i) == link)
 			announce_again(&d.announce, i);
 }
 
@@ -407,7 +414,7 @@ static void address_removed(void *ctx, const struct netlink_link *link, struct v
 
 	(void)ctx;
 	/* An interface that goes down loses its IPv6 addresses. They are added again when it comes up. */
-	if (l == NULL || strcmp(d.allow.vips[vip].dev, link->name) != 0 || (!link->is_up && vip_addr_family(addr) == AF_INET6))
+	if (l == NULL || link_of((unsigned)vip) != link || (!link->is_up && vip_addr_family(addr) == AF_INET6))
 		return;
 	if (op_address_set(NULL, (unsigned)vip, &e) == ERR_OK)
 		snprintf(text, sizeof text, "%s was removed from %s by another process: added again", d.allow.vips[vip].text,
@@ -503,7 +510,7 @@ static int remove_leftovers(struct err *e)
 		if (rc != ERR_OK)
 			return rc;
 		if (was_there)
-			log_warn(OBJ, "removed stale VIP %s from %s", d.allow.vips[i].text, d.allow.vips[i].dev);
+			log_warn(OBJ, "removed stale VIP %s from %s", d.allow.vips[i].text, link_of(i)->name);
 	}
 	return ERR_OK;
 }

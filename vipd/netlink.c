@@ -11,58 +11,29 @@
 #include <linux/rtnetlink.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define BUF_SIZE 32768
 /* Rounds of reading per call: a flood of notifications must not keep the loop from its timers. */
 #define MAX_READS 64
 
-static struct netlink_link *find_name(struct netlink *n, const char *name)
+static void set_link(struct netlink *n, struct netlink_link *link, struct netlink_link to)
 {
-	unsigned i;
+	struct netlink_link was = *link;
+	bool is_same = to.index == was.index && strcmp(to.name, was.name) == 0 && memcmp(to.mac, was.mac, sizeof to.mac) == 0 &&
+	               to.is_ethernet == was.is_ethernet && to.is_up == was.is_up && to.is_running == was.is_running;
 
-	for (i = 0; i < n->link_count; i++)
-		if (strcmp(n->links[i].name, name) == 0)
-			return &n->links[i];
-	return NULL;
-}
-
-static struct netlink_link *find_index(struct netlink *n, int index)
-{
-	unsigned i;
-
-	for (i = 0; i < n->link_count; i++)
-		if (index != 0 && n->links[i].index == index)
-			return &n->links[i];
-	return NULL;
-}
-
-const struct netlink_link *netlink_find(const struct netlink *n, const char *name)
-{
-	unsigned i;
-
-	for (i = 0; i < n->link_count; i++)
-		if (strcmp(n->links[i].name, name) == 0)
-			return &n->links[i];
-	return NULL;
-}
-
-static void tell_link(struct netlink *n, const struct netlink_link *link, const struct netlink_link *was)
-{
-	bool is_same = link->index == was->index && memcmp(link->mac, was->mac, sizeof link->mac) == 0 &&
-	               link->is_ethernet == was->is_ethernet && link->is_up == was->is_up &&
-	               link->is_running == was->is_running;
-
+	*link = to;
 	if (n->events != NULL && !is_same)
-		n->events->link_changed(n->ctx, link, was);
+		n->events->link_changed(n->ctx, link, &was);
 }
 
 static void forget_link(struct netlink *n, struct netlink_link *link)
 {
-	struct netlink_link was = *link;
+	struct netlink_link gone = {0};
 
-	memset(link, 0, sizeof *link);
-	memcpy(link->name, was.name, sizeof link->name);
-	tell_link(n, link, &was);
+	memcpy(gone.name, link->name, sizeof gone.name);
+	set_link(n, link, gone);
 }
 
 struct link_attrs {
@@ -81,27 +52,38 @@ static int read_link_attr(const struct nlattr *attr, void *ctx)
 	return MNL_CB_OK;
 }
 
-static void hear_link(struct netlink *n, const struct nlmsghdr *h)
+static struct netlink_link read_link(const struct nlmsghdr *h)
 {
 	const struct ifinfomsg *info = mnl_nlmsg_get_payload(h);
-	struct netlink_link *link, *old = find_index(n, info->ifi_index), was;
-	struct link_attrs attrs = {NULL, NULL};
+	struct netlink_link link = {.index = info->ifi_index};
+	struct link_attrs attrs = {"", NULL};
 
 	mnl_attr_parse(h, sizeof *info, read_link_attr, &attrs);
-	link = h->nlmsg_type == RTM_NEWLINK && attrs.name != NULL ? find_name(n, attrs.name) : NULL;
-	/* It is gone, or has another name now. */
-	if (old != NULL && old != link)
-		forget_link(n, old);
-	if (link == NULL)
-		return;
-	was = *link;
-	link->index = info->ifi_index;
-	link->is_ethernet = info->ifi_type == ARPHRD_ETHER && attrs.mac != NULL;
-	link->is_up = (info->ifi_flags & IFF_UP) != 0;
-	link->is_running = link->is_up && (info->ifi_flags & IFF_RUNNING) != 0;
+	str_copy(link.name, sizeof link.name, attrs.name);
+	link.is_ethernet = info->ifi_type == ARPHRD_ETHER && attrs.mac != NULL;
+	link.is_up = (info->ifi_flags & IFF_UP) != 0;
+	link.is_running = link.is_up && (info->ifi_flags & IFF_RUNNING) != 0;
 	if (attrs.mac != NULL)
-		memcpy(link->mac, attrs.mac, sizeof link->mac);
-	tell_link(n, link, &was);
+		memcpy(link.mac, attrs.mac, sizeof link.mac);
+	return link;
+}
+
+static void hear_link(struct netlink *n, const struct nlmsghdr *h)
+{
+	struct netlink_link heard = read_link(h);
+
+	n->has_changed = true;
+	for (unsigned i = 0; i < n->link_count; i++) {
+		struct netlink_link *link = &n->links[i];
+		bool is_match = link->name[0] != '\0' && strcmp(link->name, heard.name) == 0;
+
+		if (n->allow->links[i].follows_subnet && link->index != 0)
+			is_match = link->index == heard.index;
+		if (is_match && h->nlmsg_type == RTM_NEWLINK)
+			set_link(n, link, heard);
+		else if (link->index == heard.index) /* it is gone, or has another name now */
+			forget_link(n, link);
+	}
 }
 
 /* An IPv6 address is reported as IFA_ADDRESS only. */
@@ -117,17 +99,28 @@ static int read_local_address(const struct nlattr *attr, void *ctx)
 	return MNL_CB_OK;
 }
 
-static void hear_address_removed(struct netlink *n, const struct nlmsghdr *h)
+static struct allow_net read_address(const struct nlmsghdr *h)
 {
 	const struct ifaddrmsg *info = mnl_nlmsg_get_payload(h);
-	const struct netlink_link *link = find_index(n, (int)info->ifa_index);
-	struct vip_addr addr = {{0}};
+	struct allow_net own = {0};
 
+	mnl_attr_parse(h, sizeof *info, read_local_address, &own.addr);
+	own.bits = VIP_ADDR_BITS - 8 * vip_addr_size(own.addr) + info->ifa_prefixlen;
+	return own;
+}
+
+static void hear_address(struct netlink *n, const struct nlmsghdr *h)
+{
+	const struct ifaddrmsg *info = mnl_nlmsg_get_payload(h);
+	struct allow_net own = read_address(h);
+
+	n->has_changed |= own.bits < VIP_ADDR_BITS;
 	/* The kernel puts the requester's port id into an IPv4 notification: our own removals are no news. */
-	if (link == NULL || n->events == NULL || h->nlmsg_pid == mnl_socket_get_portid(n->request))
+	if (h->nlmsg_type != RTM_DELADDR || n->events == NULL || h->nlmsg_pid == mnl_socket_get_portid(n->request))
 		return;
-	mnl_attr_parse(h, sizeof *info, read_local_address, &addr);
-	n->events->address_removed(n->ctx, link, addr);
+	for (unsigned i = 0; i < n->link_count; i++)
+		if (n->links[i].index == (int)info->ifa_index)
+			n->events->address_removed(n->ctx, &n->links[i], own.addr);
 }
 
 static int hear(const struct nlmsghdr *h, void *ctx)
@@ -137,24 +130,24 @@ static int hear(const struct nlmsghdr *h, void *ctx)
 	if ((h->nlmsg_type == RTM_NEWLINK || h->nlmsg_type == RTM_DELLINK) &&
 	    mnl_nlmsg_get_payload_len(h) >= sizeof(struct ifinfomsg))
 		hear_link(n, h);
-	else if (h->nlmsg_type == RTM_DELADDR && mnl_nlmsg_get_payload_len(h) >= sizeof(struct ifaddrmsg))
-		hear_address_removed(n, h);
+	else if ((h->nlmsg_type == RTM_NEWADDR || h->nlmsg_type == RTM_DELADDR) &&
+	         mnl_nlmsg_get_payload_len(h) >= sizeof(struct ifaddrmsg))
+		hear_address(n, h);
 	return MNL_CB_OK;
 }
 
-static int ask_links(struct netlink *n, mnl_cb_t cb, void *ctx, struct err *e)
+/* type: RTM_GETLINK or RTM_GETADDR */
+static int dump(struct netlink *n, uint16_t type, mnl_cb_t cb, void *ctx, struct err *e)
 {
 	char *buf = mem_alloc(BUF_SIZE);
 	struct nlmsghdr *h = mnl_nlmsg_put_header(buf);
-	struct ifinfomsg *info;
 	ssize_t len;
 	int rc = ERR_OK, i, more = MNL_CB_OK;
 
-	h->nlmsg_type = RTM_GETLINK;
+	h->nlmsg_type = type;
 	h->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
 	h->nlmsg_seq = ++n->seq;
-	info = mnl_nlmsg_put_extra_header(h, sizeof *info);
-	info->ifi_family = AF_UNSPEC;
+	mnl_nlmsg_put_extra_header(h, type == RTM_GETLINK ? sizeof(struct ifinfomsg) : sizeof(struct ifaddrmsg));
 	if (mnl_socket_sendto(n->request, h, h->nlmsg_len) < 0)
 		rc = err_sys(e, errno, "could not list interfaces");
 	for (i = 0; rc == ERR_OK && more > MNL_CB_STOP && i < MAX_READS * MAX_READS; i++) {
@@ -163,6 +156,9 @@ static int ask_links(struct netlink *n, mnl_cb_t cb, void *ctx, struct err *e)
 		if (more < 0)
 			rc = err_sys(e, errno, "could not list interfaces");
 	}
+	/* A change can interrupt a dump. Its remainder must not be taken for the next reply. */
+	while (rc != ERR_OK && mnl_socket_recvfrom(n->request, buf, BUF_SIZE) > 0)
+		;
 	free(buf);
 	return rc;
 }
@@ -187,7 +183,72 @@ bool netlink_has_mac(struct netlink *n, const uint8_t mac[6])
 {
 	struct mac_search search = {mac, false};
 
-	return ask_links(n, compare_mac, &search, NULL) == ERR_OK && search.is_found;
+	return dump(n, RTM_GETLINK, compare_mac, &search, NULL) == ERR_OK && search.is_found;
+}
+
+struct choice {
+	const struct netlink *net;
+	struct netlink_link *all; /* the host's interfaces */
+	size_t count;
+	const struct netlink_link *best[ALLOW_MAX_VIPS];
+	unsigned ranks[ALLOW_MAX_VIPS];
+};
+
+static int collect_link(const struct nlmsghdr *h, void *ctx)
+{
+	struct choice *c = ctx;
+
+	c->all = mem_resize(c->all, (c->count + 1) * sizeof *c->all);
+	c->all[c->count++] = read_link(h);
+	return MNL_CB_OK;
+}
+
+/* Being up counts most, then the prefix length that is closest to the line's, then being the current choice. 0: unsuitable. */
+static unsigned rank(const struct allow_link *wanted, struct allow_net own, bool is_up, bool is_current)
+{
+	unsigned bits = MIN(own.bits, wanted->net.bits), distance = MAX(own.bits, wanted->net.bits) - bits;
+
+	if (!wanted->follows_subnet || own.bits >= VIP_ADDR_BITS || !vip_addr_is_host(own.addr) ||
+	    !vip_addr_is_equal(vip_addr_network(own.addr, bits), vip_addr_network(wanted->net.addr, bits)))
+		return 0;
+	return (unsigned)is_up << 16 | (VIP_ADDR_BITS - distance) << 1 | (unsigned)is_current;
+}
+
+static int rank_address(const struct nlmsghdr *h, void *ctx)
+{
+	const struct ifaddrmsg *info = mnl_nlmsg_get_payload(h);
+	struct allow_net own = read_address(h);
+	struct choice *c = ctx;
+
+	for (const struct netlink_link *link = c->all; link < c->all + c->count; link++) {
+		for (unsigned i = 0; link->index == (int)info->ifa_index && i < c->net->link_count; i++) {
+			unsigned r = rank(&c->net->allow->links[i], own, link->is_up, link->index == c->net->links[i].index);
+
+			if (r > c->ranks[i]) {
+				c->ranks[i] = r;
+				c->best[i] = link;
+			}
+		}
+	}
+	return MNL_CB_OK;
+}
+
+/* While no interface is in a subnet, the last one stays: a network manager may remove an address and add it again. */
+static void follow_subnets(struct netlink *n)
+{
+	struct choice c = {.net = n};
+	bool is_needed = false;
+
+	for (unsigned i = 0; i < n->link_count; i++)
+		is_needed |= n->has_changed && n->allow->links[i].follows_subnet;
+	if (is_needed && dump(n, RTM_GETLINK, collect_link, &c, NULL) == ERR_OK &&
+	    dump(n, RTM_GETADDR, rank_address, &c, NULL) == ERR_OK) {
+		n->has_changed = false;
+		for (unsigned i = 0; i < n->link_count; i++)
+			if (c.best[i] != NULL)
+				set_link(n, &n->links[i], *c.best[i]);
+	}
+	free(c.all);
 }
 
 int netlink_open(struct netlink *n, const struct allow *allow, struct err *e)
@@ -196,19 +257,18 @@ int netlink_open(struct netlink *n, const struct allow *allow, struct err *e)
 	int rc;
 
 	memset(n, 0, sizeof *n);
-	for (i = 0; i < allow->vip_count; i++)
-		if (find_name(n, allow->vips[i].dev) == NULL)
-			memcpy(n->links[n->link_count++].name, allow->vips[i].dev, IFNAMSIZ);
-	for (i = 0; i < allow->vip_net_count; i++)
-		if (find_name(n, allow->vip_nets[i].dev) == NULL)
-			memcpy(n->links[n->link_count++].name, allow->vip_nets[i].dev, IFNAMSIZ);
+	n->allow = allow;
+	for (i = 0; i < allow->link_count; i++)
+		memcpy(n->links[n->link_count++].name, allow->links[i].dev, IFNAMSIZ);
 	rc = nlsock_open(NETLINK_ROUTE, 0, &n->request, e);
 	/* Watch first, list afterwards: nothing falls between. */
 	if (rc == ERR_OK)
 		rc = nlsock_open(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR, &n->watch, e);
 	if (rc == ERR_OK)
-		rc = ask_links(n, hear, n, e);
-	if (rc != ERR_OK)
+		rc = dump(n, RTM_GETLINK, hear, n, e);
+	if (rc == ERR_OK)
+		follow_subnets(n);
+	else
 		netlink_close(n);
 	return rc;
 }
@@ -235,14 +295,15 @@ void netlink_read(struct netlink *n)
 		len = mnl_socket_recvfrom(n->watch, buf, sizeof buf);
 		if (len < 0 && errno == ENOBUFS) {
 			/* A failing list is caught by the next renewal, which names the interface. */
-			if (ask_links(n, hear, n, &e) == ERR_OK && n->events != NULL)
+			if (dump(n, RTM_GETLINK, hear, n, &e) == ERR_OK && n->events != NULL)
 				n->events->overrun(n->ctx);
 			continue;
 		}
 		if (len <= 0)
-			return;
+			break;
 		mnl_cb_run(buf, (size_t)len, 0, 0, hear, n);
 	}
+	follow_subnets(n);
 }
 
 /* Sends one request and reads its acknowledgement, which the kernel queues before send() returns. 0 or an errno value. */
@@ -291,38 +352,49 @@ static bool lacks_ipv6(int error)
 	return error == EOPNOTSUPP || error == ENXIO;
 }
 
+int netlink_check_link(const struct netlink *n, const struct allow_vip *vip, struct err *e)
+{
+	const struct netlink_link *link = &n->links[vip->link];
+
+	if (link->index != 0)
+		return ERR_OK;
+	if (n->allow->links[vip->link].follows_subnet)
+		return err_set(e, ERR_NOTFOUND, "%s: no interface of this host is in its subnet", vip->text);
+	return err_set(e, ERR_NOTFOUND, "%s: interface %s does not exist on this host", vip->text, link->name);
+}
+
 int netlink_set_address(struct netlink *n, const struct allow_vip *vip, unsigned lifetime_s, struct err *e)
 {
 	struct ifa_cacheinfo life = {.ifa_valid = lifetime_s, .ifa_prefered = 0};
-	const struct netlink_link *link = netlink_find(n, vip->dev);
+	const struct netlink_link *link = &n->links[vip->link];
 	char buf[256];
 	struct nlmsghdr *h;
 	int error;
 
-	if (link == NULL || link->index == 0)
-		return err_set(e, ERR_NOTFOUND, "%s: interface %s does not exist on this host", vip->text, vip->dev);
+	if (link->index == 0)
+		return netlink_check_link(n, vip, e);
 	h = put_address(buf, RTM_NEWADDR, link, vip->addr);
 	h->nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
 	mnl_attr_put(h, IFA_CACHEINFO, sizeof life, &life);
 	mnl_attr_put_u32(h, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
 	error = transact(n, h);
 	if (vip_addr_family(vip->addr) == AF_INET6 && (error == EACCES || lacks_ipv6(error)))
-		return err_set(e, ERR_IO, "could not add %s to %s: IPv6 is disabled on this interface", vip->text, vip->dev);
+		return err_set(e, ERR_IO, "could not add %s to %s: IPv6 is disabled on this interface", vip->text, link->name);
 	if (error != 0)
-		return err_sys(e, error, "could not add %s to %s", vip->text, vip->dev);
+		return err_sys(e, error, "could not add %s to %s", vip->text, link->name);
 	return ERR_OK;
 }
 
 int netlink_remove_address(struct netlink *n, const struct allow_vip *vip, bool *ret_was_there, struct err *e)
 {
-	const struct netlink_link *link = netlink_find(n, vip->dev);
+	const struct netlink_link *link = &n->links[vip->link];
 	char buf[256];
 	int error = ENODEV;
 
-	if (link != NULL && link->index != 0)
+	if (link->index != 0)
 		error = transact(n, put_address(buf, RTM_DELADDR, link, vip->addr));
 	if (error != 0 && error != EADDRNOTAVAIL && error != ENODEV && !lacks_ipv6(error))
-		return err_sys(e, error, "could not remove %s from %s", vip->text, vip->dev);
+		return err_sys(e, error, "could not remove %s from %s", vip->text, link->name);
 	if (ret_was_there != NULL)
 		*ret_was_there = error == 0;
 	return ERR_OK;

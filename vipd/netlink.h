@@ -6,7 +6,7 @@
 #include "vipd/allow.h"
 
 struct netlink_link {
-	char name[IFNAMSIZ];
+	char name[IFNAMSIZ]; /* "": no interface has been in the subnet yet */
 	int index; /* 0: there is no such interface now */
 	uint8_t mac[6];
 	bool is_ethernet;
@@ -15,7 +15,7 @@ struct netlink_link {
 };
 
 struct netlink_events {
-	/* The interface appeared, vanished, came up, went down or changed its MAC; *was is the state before. */
+	/* The interface appeared, vanished, came up, went down or changed its name or MAC; *was is the state before. */
 	void (*link_changed)(void *ctx, const struct netlink_link *link, const struct netlink_link *was);
 	/* Somebody else, or its lifetime's end, removed an address. */
 	void (*address_removed)(void *ctx, const struct netlink_link *link, struct vip_addr addr);
@@ -28,13 +28,15 @@ struct mnl_socket;
 struct netlink {
 	struct mnl_socket *request, *watch;
 	uint32_t seq;
-	struct netlink_link links[ALLOW_MAX_VIPS]; /* the interfaces named in vip.allow */
+	const struct allow *allow;
+	bool has_changed;                          /* an interface or a subnet, since the interfaces were chosen */
+	struct netlink_link links[ALLOW_MAX_VIPS]; /* parallel to allow->links; several may be the same interface */
 	unsigned link_count;
 	const struct netlink_events *events;
 	void *ctx;
 };
 
-/* events may be set later, before netlink_read. */
+/* allow is borrowed. events may be set later, before netlink_read. */
 int netlink_open(struct netlink *n, const struct allow *allow, struct err *e) MUST_USE;
 void netlink_close(struct netlink *n);
 
@@ -42,8 +44,8 @@ void netlink_close(struct netlink *n);
 int netlink_fd(const struct netlink *n);
 void netlink_read(struct netlink *n);
 
-/* Borrowed; NULL when vip.allow does not name it. */
-const struct netlink_link *netlink_find(const struct netlink *n, const char *name);
+/* ERR_NOTFOUND if the VIP has no interface now. */
+int netlink_check_link(const struct netlink *n, const struct allow_vip *vip, struct err *e) MUST_USE;
 
 /* Whether any interface of this host has this MAC address. Asks the kernel. */
 bool netlink_has_mac(struct netlink *n, const uint8_t mac[6]);

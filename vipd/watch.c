@@ -7,12 +7,17 @@
 void watch_subscribe(struct watch *w)
 {
 	w->subscriber = w->protocol->peer_number;
+	watch_resend(w);
+}
+
+void watch_resend(struct watch *w)
+{
 	memset(w->sent, 0xff, sizeof w->sent);
 }
 
 static uint32_t link_flags(const struct netlink_link *link)
 {
-	if (link == NULL || link->index == 0)
+	if (link->index == 0)
 		return 0;
 	return VIP_F_LINK_EXISTS | (link->is_up ? VIP_F_LINK_UP : 0U) | (link->is_running ? VIP_F_CARRIER : 0U);
 }
@@ -24,7 +29,7 @@ static bool send_state(struct watch *w, unsigned vip, uint32_t flags)
 	struct vip_msg m = {.flags = flags, .addr_count = 1};
 
 	m.addrs[0] = allow->vips[vip].addr;
-	str_copy(m.text, sizeof m.text, allow->vips[vip].dev);
+	str_copy(m.text, sizeof m.text, w->net->links[allow->vips[vip].link].name);
 	if (lease == NULL) /* it has expired this instant */
 		m.flags &= ~(uint32_t)VIP_F_HELD;
 	for (unsigned i = 0; lease != NULL && i < allow->port_count && m.port_count < VIP_MSG_PORTS; i++)
@@ -50,7 +55,7 @@ void watch_send_changes(struct watch *w)
 	if (w->subscriber == 0 || w->subscriber != w->protocol->peer_number)
 		return;
 	for (unsigned vip = 0; vip < allow->vip_count; vip++) {
-		uint32_t flags = link_flags(netlink_find(w->net, allow->vips[vip].dev)) | w->addresses[vip];
+		uint32_t flags = link_flags(&w->net->links[allow->vips[vip].link]) | w->addresses[vip];
 
 		if (vip_addr_is_set(allow->vips[vip].addr) && flags != w->sent[vip] && !send_state(w, vip, flags))
 			return;

@@ -17,6 +17,8 @@ struct watch {
 
 /* The current connection gets every state with the next watch_send_changes. */
 void watch_subscribe(struct watch *w);
+/* The same for the existing subscriber, after an interface's name has changed. */
+void watch_resend(struct watch *w);
 
 /* Call before the VIP's slot is given up. */
 void watch_forget(struct watch *w, unsigned vip);

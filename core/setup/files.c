@@ -244,7 +244,7 @@ static int write_permits(const struct plan *p, char ret_path[PATH_MAX], struct e
 		dialog_say("keeping the existing %s", ret_path);
 		return ERR_OK;
 	}
-	buf_puts(&b, HEADER "# The addresses and ports that the cluster may use on this host; see vip.allow(5).\n");
+	buf_puts(&b, HEADER "# The addresses, interfaces and ports that the cluster may use here; see vip.allow(5).\n");
 	json_object_foreach(p->permits, line, value)
 	{
 		buf_printf(&b, "%s\n", line);

@@ -229,7 +229,9 @@ int plan_permit_vip(struct plan *p, const char *vip, const char **ret_net, struc
 		return rc;
 	if (link != NULL && network_is_reserved(link->net, vip))
 		return err_set(e, ERR_INVAL, "the VIP %s is the network or broadcast address of %s", vip, link->net);
-	if (link != NULL)
+	if (link != NULL && interface == NULL)
+		permit(p, "vip-net %s", link->net);
+	else if (link != NULL)
 		permit(p, "vip-net %s dev %s", link->net, link->interface);
 	else
 		permit(p, "vip %s/%d dev %s", vip, strchr(vip, ':') != NULL ? 128 : 32, interface);

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	} else {
 		FUZZ_CHECK(a.vip_count <= ALLOW_MAX_VIPS && a.port_count <= ALLOW_MAX_PORTS && a.peer_count <= ALLOW_MAX_PEERS);
 		for (i = 0; i < a.vip_count; i++)
-			FUZZ_CHECK(allow_find_vip(&a, a.vips[i].addr) == (int)i && a.vips[i].dev[0] != '\0');
+			FUZZ_CHECK(allow_find_vip(&a, a.vips[i].addr) == (int)i && a.vips[i].link < a.link_count);
 		for (i = 0; i < a.port_count; i++)
 			FUZZ_CHECK(a.ports[i] != 0 && allow_find_port(&a, a.ports[i]) == (int)i);
 		all = allow_all(&a);

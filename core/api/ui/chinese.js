@@ -241,6 +241,7 @@ const vips = [
   ['interface {} does not reach the client network', '网卡 {1} 连不通业务网络'],
   ['interface {} has no carrier', '网卡 {1} 链路断开'],
   ['interface {} is down', '网卡 {1} 未启用'],
+  ['no interface is in its subnet', '没有网卡位于其子网中'],
   ['interface {} does not exist', '网卡 {1} 不存在'],
   ['no fault', '无故障'],
   ['mha-vipd could not configure it', 'mha-vipd 配置该地址失败'],

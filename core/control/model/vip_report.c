@@ -25,7 +25,9 @@ char *vip_report_describe(const struct vip_reports *reports, const struct vip_re
 	        [VIP_FAULT_VIPD_OFF] = "VIP support is off (it needs vips in node.yaml, CAP_NET_ADMIN and CAP_NET_RAW)",
 	};
 
-	if (report != NULL && fault != VIP_FAULT_NONE && fault <= VIP_FAULT_NO_INTERFACE)
+	if (report != NULL && fault == VIP_FAULT_NO_INTERFACE && report->interface[0] == '\0')
+		snprintf(buf, size, "no interface is in its subnet");
+	else if (report != NULL && fault != VIP_FAULT_NONE && fault <= VIP_FAULT_NO_INTERFACE)
 		snprintf(buf, size, "interface %s %s", report->interface, texts[fault]);
 	else if ((fault == VIP_FAULT_NOT_CONFIGURED || fault == VIP_FAULT_VIPD_DOWN) && reports->error[0] != '\0')
 		snprintf(buf, size, "%s: %s", texts[fault], reports->error);

@@ -41,7 +41,7 @@ enum vip_reach {
 
 struct vip_report {
 	char address[VIP_ADDRESS_SIZE];
-	char interface[16];                  /* "": not listed in vip.allow */
+	char interface[16];                  /* "": not listed in vip.allow, or none is in its subnet */
 	char link_address[VIP_ADDRESS_SIZE]; /* the node's own address on that interface; "": it has none */
 	char conflict[18];                   /* if held: the MAC address of another machine that answers for it; "": none */
 	enum vip_fault fault;

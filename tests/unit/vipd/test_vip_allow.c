@@ -67,7 +67,7 @@ static void every_kind_of_line_is_understood(void **state)
 	                      &a, &e),
 	                 ERR_OK);
 	assert_int_equal(a.vip_count, 2);
-	assert_string_equal(a.vips[1].dev, "br0");
+	assert_string_equal(a.links[a.vips[1].link].dev, "br0");
 	assert_string_equal(a.vips[1].text, "10.77.0.101");
 	assert_int_equal(allow_find_vip(&a, vip), 1);
 	assert_int_equal(allow_find_vip(&a, peer), -1);
@@ -95,7 +95,7 @@ static void a_wrong_line_is_named_with_its_number(void **state)
 {
 	(void)state;
 	refused("port 1\nvip 10.77.0.100/24 dev eth0\n", ERR_INVAL, "line 2: vip \"10.77.0.100/24\": the prefix must be /32");
-	refused("vip 10.77.0.100\n", ERR_INVAL, "vip ADDRESS/32 dev INTERFACE");
+	refused("vip 10.77.0.100 eth0\n", ERR_INVAL, "vip ADDRESS/32 [dev INTERFACE]");
 	refused("vip 10.77.0 dev eth0\n", ERR_INVAL, "not an IPv4 address");
 	refused("vip fd00::1/64 dev eth0\n", ERR_INVAL, "the prefix must be /128");
 	refused("vip fd00::1/32 dev eth0\n", ERR_INVAL, "the prefix must be /128");
@@ -129,7 +129,7 @@ static void a_file_from_windows_is_read_or_explained(void **state)
 
 	(void)state;
 	assert_int_equal(load("\xef\xbb\xbfVIP 10.77.0.100/32 DEV Eth0\r\nPort 5432 # main\r\n", &a, NULL), ERR_OK);
-	assert_string_equal(a.vips[0].dev, "Eth0");
+	assert_string_equal(a.links[a.vips[0].link].dev, "Eth0");
 	assert_int_equal(a.ports[0], 5432);
 	refused("\xff\xfev", ERR_INVAL, "UTF-16");
 	refused("# comment\rport 5432\r", ERR_INVAL, "carriage return");
@@ -243,7 +243,7 @@ static void only_the_ranges_can_be_claimed(void **state)
 		assert_int_equal(claim(&a, "10.1.0.1"), ERR_OK);
 		assert_int_equal(claim(&a, "10.77.0.101"), ERR_OK);
 		assert_int_equal(allow_claim_port(&a, 5441, NULL), ERR_OK);
-		assert_string_equal(a.vips[1].dev, "eth1");
+		assert_string_equal(a.links[a.vips[1].link].dev, "eth1");
 		claimed = allow_claimed(&a);
 		assert_true(claimed.vips == 2 && claimed.ports == 1);
 		allow_unclaim(&a, &claimed);
@@ -251,7 +251,7 @@ static void only_the_ranges_can_be_claimed(void **state)
 	assert_int_equal(claim(&a, "0.0.0.0"), ERR_REFUSED);
 	assert_int_equal(allow_claim_port(&a, 0, NULL), ERR_REFUSED);
 	refused("port-range 5441-5440\n", ERR_INVAL, "the last port");
-	refused("vip-net 10.77.0.0/24\n", ERR_INVAL, "dev INTERFACE");
+	refused("vip-net 10.77.0.0/24 dev\n", ERR_INVAL, "dev INTERFACE");
 }
 
 static void ipv6_networks_permit_only_their_own_addresses(void **state)

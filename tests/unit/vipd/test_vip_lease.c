@@ -23,7 +23,7 @@ struct fake {
 static struct fake k;
 static struct lease_table t;
 static struct allow allow = {
-        .vips = {{.text = "10.0.0.1", .dev = "eth0"}, {.text = "10.0.0.2", .dev = "eth0"}},
+        .vips = {{.text = "10.0.0.1"}, {.text = "10.0.0.2"}},
         .vip_count = 2,
         .ports = {5432, 5433},
         .port_count = 2,
