@@ -5,6 +5,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/ether.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -203,6 +204,18 @@ static int add_port_range(struct allow *a, char **words, unsigned count, struct 
 	return ERR_OK;
 }
 
+static int add_proxy(struct allow *a, char **words, unsigned count, struct err *e)
+{
+	struct ether_addr mac;
+
+	if (count != 2 || strlen(words[1]) != strlen("00:00:00:00:00:00") || ether_aton_r(words[1], &mac) == NULL)
+		return err_set(e, ERR_INVAL, "expected \"proxy-arp MAC\", with an address such as 02:00:00:00:00:01");
+	if (a->proxy_count == ALLOW_MAX_NETS)
+		return err_set(e, ERR_INVAL, "more than %d proxy-arp lines", ALLOW_MAX_NETS);
+	memcpy(a->proxies[a->proxy_count++], &mac, sizeof mac);
+	return ERR_OK;
+}
+
 static int parse_line(struct allow *a, char *line, struct err *e)
 {
 	char *words[MAX_WORDS], *save = NULL, *w;
@@ -236,7 +249,10 @@ static int parse_line(struct allow *a, char *line, struct err *e)
 		return add_vip_net(a, words, count, e);
 	if (strcasecmp(words[0], "port-range") == 0)
 		return add_port_range(a, words, count, e);
-	return err_set(e, ERR_INVAL, "unknown keyword \"%s\": expected vip, vip-net, port, port-range, peer or peer-net",
+	if (strcasecmp(words[0], "proxy-arp") == 0)
+		return add_proxy(a, words, count, e);
+	return err_set(e, ERR_INVAL,
+	               "unknown keyword \"%s\": expected vip, vip-net, port, port-range, peer, peer-net or proxy-arp",
 	               words[0]);
 }
 
@@ -294,6 +310,15 @@ int allow_load(const char *path, struct allow *ret, struct err *e)
 	if (rc == ERR_OK)
 		*ret = a;
 	return rc;
+}
+
+int allow_single(const char *address, struct allow *ret, struct err *e)
+{
+	char text[2 * INET6_ADDRSTRLEN];
+
+	str_copy(text, sizeof text, address);
+	*ret = (struct allow){.listed_vips = 1};
+	return add_vip(ret, (char *[]){NULL, text}, 2, e);
 }
 
 int allow_find_vip(const struct allow *a, struct vip_addr addr)

@@ -5,6 +5,7 @@
  *   vip-net 10.77.0.0/24 dev eth0  # the cluster may claim addresses of this network as VIPs (VIP_CLAIM)
  *   vip-net 10.78.0.0/24           # without `dev`, a vip or vip-net is on the interface that is in its subnet
  *   port-range 5440-5449           # and these ports for databases; what it has not claimed is left alone
+ *   proxy-arp 02:00:00:00:00:01    # answers for VIPs without having them
  *   peer 10.77.0.11                # another host of the cluster: passes the closed ports
  *   peer-net 10.77.0.0/24          # here the cluster may have hosts that it names while it runs (VIP_PEERS); nothing in it
  *                                  # passes unless it is named
@@ -64,6 +65,8 @@ struct allow {
 	unsigned vip_net_count;
 	struct allow_link links[ALLOW_MAX_VIPS];
 	unsigned link_count;
+	uint8_t proxies[ALLOW_MAX_NETS][6];
+	unsigned proxy_count;
 	bool has_detected_devs; /* an earlier release chose the interfaces of the vip-nets */
 	struct allow_range port_ranges[ALLOW_MAX_NETS + ALLOW_MAX_PORTS]; /* also the deferred ports */
 	unsigned port_range_count;
@@ -94,6 +97,9 @@ static inline struct vip_set vip_set_minus(struct vip_set a, struct vip_set b)
 
 /* Read the file. ERR_NOTFOUND, ERR_REFUSED (somebody else may write it), ERR_INVAL (names the line). */
 int allow_load(const char *path, struct allow *ret, struct err *e) MUST_USE;
+
+/* As if the file had only the line "vip ADDRESS". */
+int allow_single(const char *address, struct allow *ret, struct err *e) MUST_USE;
 
 /* Index into vips or ports; -1 when it is not listed. */
 int allow_find_vip(const struct allow *a, struct vip_addr addr);

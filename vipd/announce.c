@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "vipd/packet.h"
+#include "vipd/proxy.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -35,12 +36,12 @@ void announce_build(enum arp_kind kind, const uint8_t mac[6], struct vip_addr ad
 	memcpy(out + 24, vip_addr_bytes(&addr), 4);
 }
 
-static int send_packet(struct announce *a, unsigned vip, enum arp_kind kind, struct err *e)
+static int send_packet(struct announce *a, unsigned vip, struct vip_addr addr, enum arp_kind kind, struct err *e)
 {
 	const struct allow_vip *v = &a->allow->vips[vip];
 	const struct netlink_link *link = &a->net->links[v->link];
 	struct sockaddr_ll to = {.sll_family = AF_PACKET, .sll_halen = 6};
-	bool is_v4 = vip_addr_family(v->addr) == AF_INET;
+	bool is_v4 = vip_addr_family(addr) == AF_INET;
 	struct packet p = {.size = ARP_PACKET_SIZE};
 
 	if (link->name[0] == '\0')
@@ -51,9 +52,9 @@ static int send_packet(struct announce *a, unsigned vip, enum arp_kind kind, str
 	to.sll_protocol = htons(is_v4 ? ETH_P_ARP : ETH_P_IPV6);
 	if (is_v4) {
 		memset(to.sll_addr, 0xff, 6);
-		announce_build(kind, link->mac, v->addr, p.data);
+		announce_build(kind, link->mac, addr, p.data);
 	} else {
-		p = kind == ARP_PROBE ? packet_solicitation(v->addr) : packet_advertisement(v->addr, link->mac);
+		p = kind == ARP_PROBE ? packet_solicitation(addr) : packet_advertisement(addr, link->mac);
 		packet_multicast_mac(&p, to.sll_addr);
 	}
 	if (sendto(a->fd, p.data, p.size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to) < 0)
@@ -64,18 +65,25 @@ static int send_packet(struct announce *a, unsigned vip, enum arp_kind kind, str
 
 int announce_probe(struct announce *a, unsigned vip, struct err *e)
 {
-	return send_packet(a, vip, ARP_PROBE, e);
+	return send_packet(a, vip, a->allow->vips[vip].addr, ARP_PROBE, e);
+}
+
+void announce_probe_decoys(struct announce *a, unsigned vip)
+{
+	for (unsigned i = 0; i < PROXY_DECOYS && vip_addr_family(a->allow->vips[vip].addr) == AF_INET; i++)
+		(void)send_packet(a, vip, proxy_decoy(a->allow, vip, i), ARP_PROBE, NULL);
 }
 
 static void send_pairs(struct announce *a, unsigned vip, unsigned count)
 {
-	bool is_v4 = vip_addr_family(a->allow->vips[vip].addr) == AF_INET;
+	struct vip_addr addr = a->allow->vips[vip].addr;
+	bool is_v4 = vip_addr_family(addr) == AF_INET;
 	unsigned i;
 
 	for (i = 0; i < count; i++) {
 		/* A packet that is lost (link down, queue full) is made up for by the schedule. */
-		if (!a->is_ours(a->ctx, vip) || send_packet(a, vip, ARP_ANNOUNCE_REQUEST, NULL) != ERR_OK ||
-		    (is_v4 && send_packet(a, vip, ARP_ANNOUNCE_REPLY, NULL) != ERR_OK))
+		if (!a->is_ours(a->ctx, vip) || send_packet(a, vip, addr, ARP_ANNOUNCE_REQUEST, NULL) != ERR_OK ||
+		    (is_v4 && send_packet(a, vip, addr, ARP_ANNOUNCE_REPLY, NULL) != ERR_OK))
 			return;
 	}
 }

@@ -43,6 +43,9 @@ bool announce_again(struct announce *a, unsigned vip);
 /* One ARP probe or neighbor solicitation: who has this address? (sender address 0, which changes nobody's cache) */
 int announce_probe(struct announce *a, unsigned vip, struct err *e) MUST_USE;
 
+/* The same for the decoys of an IPv4 address (vipd/proxy.h). */
+void announce_probe_decoys(struct announce *a, unsigned vip);
+
 enum arp_kind { ARP_ANNOUNCE_REQUEST, ARP_ANNOUNCE_REPLY, ARP_PROBE };
 
 /* The ARP packet without its Ethernet header. */

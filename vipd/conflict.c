@@ -17,9 +17,11 @@
 #define PROBE_WAIT_MS 50
 /* Packets per round: a flood of ARP must not keep the loop from its timers. */
 #define MAX_READS 64
+#define OWN_MAC_CHECKS 64
 
 #define OFF_SENDER_MAC  8
 #define OFF_SENDER_ADDR 14
+#define OFF_TARGET_ADDR 24
 
 #define ACCEPT BPF_STMT(BPF_RET | BPF_K, 0xffff)
 #define IGNORE BPF_STMT(BPF_RET | BPF_K, 0)
@@ -29,7 +31,8 @@ static bool is_on_link(const struct allow_vip *vip, const struct conflict_port *
 	return &p->owner->ports[vip->link] == p && vip_addr_family(vip->addr) == family;
 }
 
-/* "sender address is a VIP of this interface, and the sender's MAC is not ours" as a socket filter. Returns its length. */
+/* "it answers a probe or its sender address is a VIP of this interface, and the sender's MAC is not ours" as a socket filter.
+ * Returns its length. */
 static unsigned short build_filter(const struct allow *a, const struct conflict_port *p, struct sock_filter *f)
 {
 	const struct netlink_link *link = p->link;
@@ -39,6 +42,9 @@ static unsigned short build_filter(const struct allow *a, const struct conflict_
 	unsigned short n = 0;
 	unsigned i;
 
+	f[n++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, OFF_TARGET_ADDR);
+	f[n++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1);
+	f[n++] = (struct sock_filter)BPF_STMT(BPF_JMP | BPF_JA, 0);
 	f[n++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, OFF_SENDER_ADDR);
 	for (i = 0; i < a->vip_count; i++) {
 		uint32_t v4;
@@ -77,7 +83,7 @@ static bool bind_socket(int fd, const struct netlink_link *link, uint16_t protoc
 static int bind_port(struct conflict_port *p, struct err *e)
 {
 	const struct allow *a = p->owner->allow;
-	struct sock_filter arp[2 * ALLOW_MAX_VIPS + 10];
+	struct sock_filter arp[2 * ALLOW_MAX_VIPS + 11];
 	struct sock_filter discovery[] = {
 	        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, PACKET_OFF_NEXT),
 	        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ICMPV6, 0, 4),
@@ -116,17 +122,44 @@ static void end_probe(struct conflict_probe *p, const uint8_t *mac)
 	p->owner->probed(p->owner->ctx, p->tag, p->vip, mac);
 }
 
-static void hear(struct conflict_port *p, struct vip_addr addr, const uint8_t mac[6])
+bool conflict_is_own_mac(struct conflict *c, const uint8_t mac[6])
+{
+	return c->own_mac_checks++ < OWN_MAC_CHECKS && netlink_has_mac(c->net, mac);
+}
+
+static bool has_found_owner(const struct conflict_probe *p)
+{
+	return p->is_answered && !proxy_is_known(&p->owner->proxies[p->vip], p->owner->allow, p->mac);
+}
+
+static void take_answer(struct conflict_probe *p, const uint8_t mac[6], bool is_proxy)
+{
+	if (p->kind == CONFLICT_ANYBODY) {
+		end_probe(p, mac);
+	} else if (!is_proxy && !has_found_owner(p) && !conflict_is_own_mac(p->owner, mac)) {
+		if (!p->is_answered)
+			p->sent = 0;
+		p->is_answered = true;
+		memcpy(p->mac, mac, sizeof p->mac);
+	}
+}
+
+static void hear(struct conflict_port *p, struct vip_addr addr, const uint8_t mac[6], bool is_proxy)
 {
 	struct conflict *c = p->owner;
 	int vip = allow_find_vip(c->allow, addr);
 
+	for (unsigned i = 0; i < c->allow->vip_count; i++)
+		if (is_on_link(&c->allow->vips[i], p, AF_INET))
+			proxy_hear(&c->proxies[i], c->allow, i, addr, mac);
 	if (vip < 0 || !is_on_link(&c->allow->vips[vip], p, vip_addr_family(addr)) || memcmp(mac, p->link->mac, 6) == 0)
 		return;
-	for (unsigned i = 0; i < CONFLICT_MAX_PROBES; i++)
+	is_proxy = is_proxy || proxy_is_known(&c->proxies[vip], c->allow, mac);
+	for (unsigned i = 0; i < CONFLICT_SLOTS; i++)
 		if (c->probes[i].is_running && c->probes[i].vip == (unsigned)vip)
-			end_probe(&c->probes[i], mac);
-	c->seen(c->ctx, (unsigned)vip, mac);
+			take_answer(&c->probes[i], mac, is_proxy);
+	if (!is_proxy && c->seen != NULL)
+		c->seen(c->ctx, (unsigned)vip, mac);
 }
 
 static void port_cb(struct loop_io *io)
@@ -144,9 +177,9 @@ static void port_cb(struct loop_io *io)
 		if (n < 0 && errno != ENETDOWN)
 			return;
 		if (io == &p->arp && n >= ARP_PACKET_SIZE)
-			hear(p, vip_addr_from(AF_INET, packet + OFF_SENDER_ADDR), packet + OFF_SENDER_MAC);
+			hear(p, vip_addr_from(AF_INET, packet + OFF_SENDER_ADDR), packet + OFF_SENDER_MAC, false);
 		else if (io == &p->discovery && n > 0)
-			hear(p, packet_claimed_address(packet, (size_t)n), from.sll_addr);
+			hear(p, packet_claimed_address(packet, (size_t)n), from.sll_addr, packet_is_proxied(packet, (size_t)n));
 	}
 }
 
@@ -155,31 +188,37 @@ static void probe_cb(struct loop_timer *t)
 	struct conflict_probe *p = t->ctx;
 
 	if (p->sent == PROBES) {
-		end_probe(p, NULL);
+		end_probe(p, has_found_owner(p) ? p->mac : NULL);
 		return;
 	}
+	if (has_found_owner(p))
+		announce_probe_decoys(p->owner->announce, p->vip);
 	/* A question that could not be sent counts as asked: the first one could (see conflict_probe). */
-	if (announce_probe(p->owner->announce, p->vip, NULL) == ERR_OK || p->sent > 0)
-		p->sent++;
+	(void)!announce_probe(p->owner->announce, p->vip, NULL);
+	p->sent++;
 	loop_set_timer(t, clock_now_ns() + PROBE_WAIT_MS * CLOCK_NS_PER_MS);
 }
 
-int conflict_probe(struct conflict *c, unsigned vip, uint64_t tag, struct err *e)
+int conflict_probe(struct conflict *c, unsigned vip, enum conflict_kind kind, uint64_t tag, struct err *e)
 {
+	unsigned slots = kind == CONFLICT_ANYBODY ? CONFLICT_MAX_PROBES : CONFLICT_SLOTS;
 	struct conflict_probe *p = NULL;
 	unsigned i;
 	int rc;
 
-	for (i = 0; i < CONFLICT_MAX_PROBES && p == NULL; i++)
+	for (i = slots; p == NULL && i-- > 0;)
 		if (!c->probes[i].is_running)
 			p = &c->probes[i];
 	if (p == NULL)
-		return err_set(e, ERR_REFUSED, "%d probes are already in progress; wait for their replies",
-		               CONFLICT_MAX_PROBES);
+		return err_set(e, ERR_REFUSED, "%u probes are already in progress; wait for their replies", slots);
 	rc = announce_probe(c->announce, vip, e);
 	if (rc != ERR_OK)
 		return rc;
+	if (kind == CONFLICT_OWNER)
+		c->proxies[vip] = (struct proxy_test){0};
+	p->kind = kind;
 	p->is_running = true;
+	p->is_answered = false;
 	p->vip = vip;
 	p->tag = tag;
 	p->sent = 1;
@@ -206,7 +245,7 @@ static int open_port(struct conflict *c, const struct netlink_link *link, struct
 	return rc == ERR_OK ? bind_port(p, e) : rc;
 }
 
-int conflict_open(struct conflict *c, struct announce *announce, struct loop *loop, struct err *e)
+int conflict_open(struct conflict *c, struct announce *announce, struct netlink *net, struct loop *loop, struct err *e)
 {
 	unsigned i;
 	int rc = ERR_OK;
@@ -214,14 +253,15 @@ int conflict_open(struct conflict *c, struct announce *announce, struct loop *lo
 	memset(c, 0, sizeof *c);
 	c->allow = announce->allow;
 	c->announce = announce;
-	for (i = 0; i < CONFLICT_MAX_PROBES; i++) {
+	c->net = net;
+	for (i = 0; i < CONFLICT_SLOTS; i++) {
 		c->probes[i].owner = c;
 		c->probes[i].timer.cb = probe_cb;
 		c->probes[i].timer.ctx = &c->probes[i];
 		loop_add_timer(loop, &c->probes[i].timer);
 	}
-	for (i = 0; i < announce->net->link_count && rc == ERR_OK; i++)
-		rc = open_port(c, &announce->net->links[i], loop, e);
+	for (i = 0; i < net->link_count && rc == ERR_OK; i++)
+		rc = open_port(c, &net->links[i], loop, e);
 	if (rc != ERR_OK)
 		conflict_close(c);
 	return rc;

@@ -28,7 +28,17 @@
 #define ADDRESS_TICK_MS 1000
 #define ADDRESS_EXTRA_S 2 /* covers the rounding to seconds, and the renewals until the next tick */
 #define CONFLICT_SAY_MS 1000
-#define OWN_MAC_CHECKS  64 /* per tick: a flood of ARP must not keep the loop from its timers */
+#define OWN_PROBE       0 /* the tag of a probe that answers no request */
+#define RECHECK_MS      1000
+#define VACANT_MS       5000 /* an address that was in use must stay silent for so long: its owner may be failing over */
+
+/* An unchecked VIP is leased like any other, but is raised only once no other machine answers for it (docs/adr/0086). */
+struct vacancy {
+	bool is_unchecked; /* according to the last lease request */
+	bool is_cleared;   /* it has been raised, and its connections are still kept */
+	bool is_probing;
+	int64_t probe_ns, vacant_ns; /* the earliest times for the next probe, and for raising it */
+};
 
 static struct {
 	struct allow allow;
@@ -47,7 +57,7 @@ static struct {
 	struct loop_timer deadline, tick;
 	int64_t conflict_said_ns[ALLOW_MAX_VIPS];
 	int64_t probe_ns;
-	unsigned own_mac_checks;
+	struct vacancy vacancies[ALLOW_MAX_VIPS];
 	int owners_fd;
 	pid_t supervisor;
 	bool is_node_stopping;
@@ -56,6 +66,11 @@ static struct {
 static const struct netlink_link *link_of(unsigned vip)
 {
 	return &d.net.links[d.allow.vips[vip].link];
+}
+
+static bool is_withheld(unsigned vip)
+{
+	return d.vacancies[vip].is_unchecked && !d.vacancies[vip].is_cleared && link_of(vip)->is_ethernet;
 }
 
 /* --- saying it: the log and the control process hear the same words --- */
@@ -123,7 +138,12 @@ static int op_address_set(void *ctx, unsigned vip, struct err *e)
 	(void)ctx;
 	if (!nft_is_active(&d.nft))
 		return err_set(e, ERR_IO, "could not add %s: the firewall rules were removed", d.allow.vips[vip].text);
+	if (is_withheld(vip)) {
+		d.watch.addresses[vip] = 0;
+		return ERR_OK;
+	}
 	rc = netlink_set_address(&d.net, &d.allow.vips[vip], lifetime_s, e);
+	d.vacancies[vip].is_cleared |= rc == ERR_OK;
 	d.watch.addresses[vip] = rc == ERR_OK ? VIP_F_HELD : VIP_F_FAILED;
 	return rc;
 }
@@ -141,6 +161,9 @@ static void op_cut_clients(void *ctx, const struct vip_set *what)
 	unsigned count = 0;
 
 	(void)ctx;
+	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
+		if ((what->vips >> vip & 1) != 0)
+			d.vacancies[vip].is_cleared = false;
 	if (nft_begin_reset(&d.nft, what->ports, &e) != ERR_OK)
 		log_warn(OBJ, "%s", e.text);
 	if (cut_clients(&d.cut, &d.allow, what, &count, &e) != ERR_OK)
@@ -197,7 +220,23 @@ static const struct lease_ops lease_ops = {
 static bool is_ours(void *ctx, unsigned vip)
 {
 	(void)ctx;
-	return lease_of_vip(&d.leases, vip) != NULL;
+	return lease_of_vip(&d.leases, vip) != NULL && !is_withheld(vip);
+}
+
+/* Silence means nothing without a carrier. */
+static bool should_probe(unsigned vip)
+{
+	return is_withheld(vip) && link_of(vip)->is_running && lease_of_vip(&d.leases, vip) != NULL;
+}
+
+static void probe_withheld(void)
+{
+	for (unsigned vip = 0; vip < d.allow.vip_count; vip++) {
+		struct vacancy *v = &d.vacancies[vip];
+
+		if (!v->is_probing && should_probe(vip) && clock_now_ns() >= v->probe_ns)
+			v->is_probing = conflict_probe(&d.conflict, vip, CONFLICT_OWNER, OWN_PROBE, NULL) == ERR_OK;
+	}
 }
 
 /* --- what comes in --- */
@@ -213,6 +252,7 @@ static void settle(void)
 		loop_clear_timer(&d.deadline);
 	if (d.nft.is_lost)
 		loop_stop(&d.loop);
+	probe_withheld();
 	claims_sweep(&d.claims);
 	watch_send_changes(&d.watch);
 }
@@ -238,8 +278,11 @@ static void take(const struct vip_msg *m, const struct vip_set *what, struct vip
 	bool was_held = l != NULL && l->is_held && l->deadline_ns > clock_now_ns();
 	struct err e = ERR_INIT;
 	char text[200];
-	int rc = lease_take(&d.leases, &r, &e);
+	int rc;
 
+	for (unsigned i = 0; i < m->addr_count; i++)
+		d.vacancies[allow_find_vip(&d.allow, m->addrs[i])].is_unchecked = (m->unchecked >> i & 1) != 0;
+	rc = lease_take(&d.leases, &r, &e);
 	if (rc != ERR_OK)
 		log_warn(m->owner, "could not acquire the lease of epoch %" PRIu64 ": %s", m->epoch, e.text);
 	else if (!was_held)
@@ -286,7 +329,7 @@ static void name_peers(const struct vip_msg *m, struct vip_msg *reply)
 
 static int tickle_clients(const struct vip_msg *m, unsigned vip, struct err *e)
 {
-	if (lease_of_vip(&d.leases, vip) == NULL)
+	if (!is_ours(NULL, vip))
 		return err_set(e, ERR_REFUSED, "VIP %s is not leased on this host", d.allow.vips[vip].text);
 	return tickle_send(&d.tickle, m, e);
 }
@@ -325,7 +368,8 @@ static bool handle_request(void *ctx, const struct vip_msg *m, const struct vip_
 		report(m, reply);
 		break;
 	default: /* VIP_PROBE */
-		reply->rc = conflict_probe(&d.conflict, (unsigned)__builtin_ctz(what->vips), tag, &e);
+		reply->rc = conflict_probe(&d.conflict, (unsigned)__builtin_ctz(what->vips),
+		                           m->unchecked != 0 ? CONFLICT_OWNER : CONFLICT_ANYBODY, tag, &e);
 		str_copy(reply->text, sizeof reply->text, e.text);
 		return reply->rc != ERR_OK;
 	}
@@ -335,18 +379,51 @@ static bool handle_request(void *ctx, const struct vip_msg *m, const struct vip_
 
 static const struct protocol_ops protocol_ops = {.request = handle_request};
 
+static void raise_if_vacant(unsigned vip, const uint8_t *mac)
+{
+	const struct lease *l = lease_of_vip(&d.leases, vip);
+	struct vacancy *v = &d.vacancies[vip];
+	int64_t now = clock_now_ns();
+	struct err e = ERR_INIT;
+	char text[200];
+
+	v->is_probing = false;
+	if (l == NULL || !should_probe(vip))
+		return;
+	if (mac != NULL) {
+		v->vacant_ns = now + VACANT_MS * CLOCK_NS_PER_MS;
+		snprintf(text, sizeof text, "VIP %s is not raised while another machine (" VIP_MAC_FORMAT ") answers for it",
+		         d.allow.vips[vip].text, VIP_MAC_ARGS(mac));
+		tell(l, (int)vip, VIP_F_CONFLICT, mac, text);
+	}
+	if (now < v->vacant_ns) {
+		v->probe_ns = now + RECHECK_MS * CLOCK_NS_PER_MS;
+		return;
+	}
+	v->is_cleared = true;
+	if (op_address_set(NULL, vip, &e) == ERR_OK)
+		announce_start(&d.announce, vip);
+	else
+		op_complain(NULL, l->owner, &e);
+}
+
 static void probed(void *ctx, uint64_t tag, unsigned vip, const uint8_t *mac)
 {
 	struct vip_msg reply = {.addr_count = 1};
 
 	(void)ctx;
+	if (tag == OWN_PROBE) {
+		raise_if_vacant(vip, mac);
+		settle();
+		return;
+	}
 	reply.addrs[0] = d.allow.vips[vip].addr;
 	reply.flags = flags_of(lease_of_vip(&d.leases, vip));
 	if (mac != NULL) {
 		reply.flags |= VIP_F_CONFLICT;
 		memcpy(reply.mac, mac, sizeof reply.mac);
-		snprintf(reply.text, sizeof reply.text, "address conflict: %02x:%02x:%02x:%02x:%02x:%02x answers for %s",
-		         mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], d.allow.vips[vip].text);
+		snprintf(reply.text, sizeof reply.text, "address conflict: " VIP_MAC_FORMAT " answers for %s",
+		         VIP_MAC_ARGS(mac), d.allow.vips[vip].text);
 	}
 	protocol_answer(&d.protocol, tag, &reply);
 }
@@ -360,17 +437,15 @@ static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6])
 	char text[200];
 
 	(void)ctx;
-	if (l == NULL)
-		return;
-	/* Linux answers ARP on every interface that is on the network, and clients reach this host by any of them. */
-	if (d.own_mac_checks++ < OWN_MAC_CHECKS && netlink_has_mac(&d.net, mac))
+	if (l == NULL || is_withheld(vip) || conflict_is_own_mac(&d.conflict, mac))
 		return;
 	announce_again(&d.announce, vip);
 	if (d.conflict_said_ns[vip] != 0 && now - d.conflict_said_ns[vip] < CONFLICT_SAY_MS * CLOCK_NS_PER_MS)
 		return;
 	d.conflict_said_ns[vip] = now;
-	snprintf(text, sizeof text, "%02x:%02x:%02x:%02x:%02x:%02x claims %s, which this host holds: announced again", mac[0],
-	         mac[1], mac[2], mac[3], mac[4], mac[5], d.allow.vips[vip].text);
+	announce_probe_decoys(&d.announce, vip);
+	snprintf(text, sizeof text, VIP_MAC_FORMAT " claims %s, which this host holds: announced again", VIP_MAC_ARGS(mac),
+	         d.allow.vips[vip].text);
 	tell(l, (int)vip, VIP_F_CONFLICT, mac, text);
 }
 
@@ -414,7 +489,8 @@ static void address_removed(void *ctx, const struct netlink_link *link, struct v
 
 	(void)ctx;
 	/* An interface that goes down loses its IPv6 addresses. They are added again when it comes up. */
-	if (l == NULL || link_of((unsigned)vip) != link || (!link->is_up && vip_addr_family(addr) == AF_INET6))
+	if (l == NULL || is_withheld((unsigned)vip) || link_of((unsigned)vip) != link ||
+	    (!link->is_up && vip_addr_family(addr) == AF_INET6))
 		return;
 	if (op_address_set(NULL, (unsigned)vip, &e) == ERR_OK)
 		snprintf(text, sizeof text, "%s was removed from %s by another process: added again", d.allow.vips[vip].text,
@@ -458,7 +534,7 @@ static void probe_held(void)
 
 static void tick_cb(struct loop_timer *t)
 {
-	d.own_mac_checks = 0;
+	d.conflict.own_mac_checks = 0;
 	probe_held();
 	lease_refresh_addresses(&d.leases);
 	loop_set_timer(t, clock_now_ns() + ADDRESS_TICK_MS * CLOCK_NS_PER_MS);
@@ -545,7 +621,7 @@ static int open_network(struct err *e)
 	if (rc == ERR_OK)
 		rc = announce_open(&d.announce, &d.allow, &d.net, &d.loop, e);
 	if (rc == ERR_OK)
-		rc = conflict_open(&d.conflict, &d.announce, &d.loop, e);
+		rc = conflict_open(&d.conflict, &d.announce, &d.net, &d.loop, e);
 	if (rc != ERR_OK)
 		return rc;
 	refresh_macs();

@@ -2,6 +2,7 @@
 #include "core/config/config.h"
 #include "core/base/log.h"
 #include "core/config/roster.h"
+#include "vipd/check.h"
 #include "vipd/daemon.h"
 #include "vipd/nft.h"
 #include "vipd/protocol.h"
@@ -18,28 +19,35 @@
 #define EXIT_USAGE    2
 #define LOOK_EVERY_US 100000
 
-enum option_code { OPT_CONFIG = 1, OPT_ALLOW, OPT_TABLE, OPT_WAIT, OPT_UNLOAD, OPT_CHECK, OPT_HELP };
+enum option_code { OPT_CONFIG = 1, OPT_ALLOW, OPT_TABLE, OPT_WAIT, OPT_UNLOAD, OPT_CHECK, OPT_PROBE, OPT_HELP };
 
 static const struct option options[] = {
-        {"config", required_argument, NULL, OPT_CONFIG}, {"allow", required_argument, NULL, OPT_ALLOW},
-        {"table", required_argument, NULL, OPT_TABLE},   {"wait", no_argument, NULL, OPT_WAIT},
-        {"unload", no_argument, NULL, OPT_UNLOAD},       {"check", no_argument, NULL, OPT_CHECK},
-        {"help", no_argument, NULL, OPT_HELP},           {NULL, 0, NULL, 0},
+        {"config", required_argument, NULL, OPT_CONFIG},
+        {"allow", required_argument, NULL, OPT_ALLOW},
+        {"table", required_argument, NULL, OPT_TABLE},
+        {"wait", no_argument, NULL, OPT_WAIT},
+        {"unload", no_argument, NULL, OPT_UNLOAD},
+        {"check", no_argument, NULL, OPT_CHECK},
+        {"probe", required_argument, NULL, OPT_PROBE},
+        {"help", no_argument, NULL, OPT_HELP},
+        {NULL, 0, NULL, 0},
 };
 
 static const char usage[] = "usage: mha-vipd --config node.yaml [--allow FILE] [--table NAME] [--wait | --check]\n"
                             "       mha-vipd --unload [--table NAME] | --check\n"
+                            "       mha-vipd --probe ADDRESS [--allow FILE]\n"
                             "Manages VIPs and database ports under leases whose expiry the kernel enforces.\n"
                             "  --config FILE  this host's node.yaml (run_dir, node, vip_allow)\n"
                             "  --allow FILE   list of permitted VIPs and ports; overrides vip_allow in node.yaml\n"
                             "  --table NAME   name of the nftables tables (default: mha); must differ between nodes that share "
                             "a network namespace\n"
                             "  --wait         change nothing until this host is a member of a cluster\n"
-                            "  --check        check that this host can fence and the two files agree, and exit\n"
+                            "  --check        check the firewall, the two files and the VIPs' interfaces, and exit\n"
+                            "  --probe ADDRESS  check that no other machine has this address, and exit\n"
                             "  --unload       remove the nftables tables, which unblocks all ports, and exit\n";
 
 struct arguments {
-	const char *config, *allow, *table;
+	const char *config, *allow, *table, *probe;
 	int is_waiting, is_unload, is_check, is_help;
 };
 
@@ -60,12 +68,14 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 			a->is_unload = 1;
 		else if (opt == OPT_CHECK)
 			a->is_check = 1;
+		else if (opt == OPT_PROBE)
+			a->probe = optarg;
 		else if (opt == OPT_HELP)
 			a->is_help = 1;
 		else
 			return -1;
 	}
-	return optind == argc && (a->config != NULL || a->is_unload || a->is_check || a->is_help) ? 0 : -1;
+	return optind == argc && (a->config != NULL || a->probe != NULL || a->is_unload || a->is_check || a->is_help) ? 0 : -1;
 }
 
 /* The name becomes part of a script for nft. */
@@ -221,6 +231,40 @@ static int serve(const struct arguments *a, struct config *c, struct allow *allo
 	return rc;
 }
 
+/* Only --check asks this: a node must start even if its network comes up later. */
+static int check_interfaces(const struct config *c, const struct allow *allow, struct err *e)
+{
+	for (unsigned i = 0; i < c->vips_count; i++) {
+		struct vip_addr addr;
+		int vip = vip_addr_parse(c->vips[i].address, &addr) ? allow_find_vip(allow, addr) : -1;
+
+		if (vip >= 0 && catalog_is_served(c, &c->vips[i]) && check_vip(allow, (unsigned)vip, false, e) != ERR_OK)
+			return err_wrap(e, "a VIP could not be raised; check the network and %s", allow->path);
+	}
+	return ERR_OK;
+}
+
+/* Returns the exit code. */
+static int probe(const struct arguments *a)
+{
+	struct err e = ERR_INIT;
+	struct allow allow;
+	int rc = allow_single(a->probe, &allow, &e);
+	struct vip_addr addr = allow.vips[0].addr;
+
+	if (rc == ERR_OK && a->allow != NULL &&
+	    (allow_load(a->allow, &allow, &e) != ERR_OK || allow_claim_vip(&allow, addr, &e) != ERR_OK))
+		rc = ERR_INVAL;
+	if (rc == ERR_OK)
+		rc = check_vip(&allow, (unsigned)allow_find_vip(&allow, addr), true, &e);
+	if (rc == ERR_OK)
+		return 0;
+	fprintf(stderr, "%s\n", e.text);
+	if (rc == ERR_EXISTS)
+		return VIP_EXIT_IN_USE;
+	return rc == ERR_NOTFOUND ? VIP_EXIT_NO_INTERFACE : EXIT_WRONG;
+}
+
 int main(int argc, char **argv)
 {
 	struct arguments a = {.table = RULESET_DEFAULT_NAME};
@@ -235,6 +279,8 @@ int main(int argc, char **argv)
 		return a.is_help ? 0 : EXIT_USAGE;
 	}
 	log_init(PROG, "");
+	if (a.probe != NULL)
+		return probe(&a);
 	rc = check_table(a.table, &e);
 	if (rc == ERR_OK && a.is_unload)
 		rc = nft_unload(a.table, &e);
@@ -251,6 +297,8 @@ int main(int argc, char **argv)
 	if (rc == ERR_OK && a.is_check && sandbox_check_capabilities(&e) == ERR_OK) {
 		rc = nft_probe(&e);
 		is_configuration = rc == ERR_REFUSED;
+		if (rc == ERR_OK && c != NULL)
+			rc = check_interfaces(c, &allow, &e);
 	} else if (rc == ERR_OK && a.is_check && c == NULL) {
 		fprintf(stderr, PROG ": not checked: %s\n", e.text);
 	}

@@ -62,6 +62,7 @@ static struct netlink_link read_link(const struct nlmsghdr *h)
 	str_copy(link.name, sizeof link.name, attrs.name);
 	link.is_ethernet = info->ifi_type == ARPHRD_ETHER && attrs.mac != NULL;
 	link.is_up = (info->ifi_flags & IFF_UP) != 0;
+	link.has_carrier = (info->ifi_flags & IFF_LOWER_UP) != 0;
 	link.is_running = link.is_up && (info->ifi_flags & IFF_RUNNING) != 0;
 	if (attrs.mac != NULL)
 		memcpy(link.mac, attrs.mac, sizeof link.mac);

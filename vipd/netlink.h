@@ -11,6 +11,7 @@ struct netlink_link {
 	uint8_t mac[6];
 	bool is_ethernet;
 	bool is_up;      /* administratively */
+	bool has_carrier; /* is_running follows it up to a second later */
 	bool is_running; /* up, with carrier */
 };
 

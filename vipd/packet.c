@@ -103,6 +103,16 @@ struct vip_addr packet_claimed_address(const uint8_t *data, size_t size)
 	return vip_addr_family(claimed) == AF_INET6 ? claimed : (struct vip_addr){{0}};
 }
 
+bool packet_is_proxied(const uint8_t *data, size_t size)
+{
+	struct nd_neighbor_advert m;
+
+	if (size < PACKET_OFF_PAYLOAD + sizeof m)
+		return false;
+	memcpy(&m, data + PACKET_OFF_PAYLOAD, sizeof m);
+	return m.nd_na_type == ND_NEIGHBOR_ADVERT && (m.nd_na_flags_reserved & ND_NA_FLAG_OVERRIDE) == 0;
+}
+
 struct packet packet_ack(struct vip_addr vip, const struct vip_connection *c)
 {
 	struct tcphdr m = {.source = c->port,

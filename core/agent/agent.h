@@ -166,6 +166,8 @@ void agent_add_instance(struct agent *a, const struct agent_instance *setup, int
  * regularly until agent_is_retired. */
 void agent_retire_instance(struct agent *a, int index, int64_t now_ms);
 bool agent_is_retired(const struct agent *a, int index);
+/* The instance's whole group is ordered to stop. */
+bool agent_is_halted(const struct agent *a, int index);
 /* Later instances move down by one. */
 void agent_remove_instance(struct agent *a, int index);
 

@@ -52,6 +52,11 @@ bool agent_is_retired(const struct agent *a, int index)
 	return a->instances[index].retirement == RETIRE_DONE;
 }
 
+bool agent_is_halted(const struct agent *a, int index)
+{
+	return index < (int)a->instance_count && a->instances[index].is_ordered && a->instances[index].order.is_halt;
+}
+
 void agent_remove_instance(struct agent *a, int index)
 {
 	assert(agent_is_retired(a, index));

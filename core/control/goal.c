@@ -4,6 +4,7 @@
 #include "core/control/history_id.h"
 #include "core/control/rank.h"
 #include "core/control/rules.h"
+#include "core/control/vip.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #define REQUEST_MS   2000  /* a request expires unless it is repeated */
 #define ORPHAN_MS    10000 /* the same for a restore that has begun */
 #define OPERATION_MS 10000 /* a request lets a failover or a start finish for this long */
+#define VIP_MS       3000  /* a start waits for this long for its VIPs, which are probed first */
 #define STUCK_MS     20000 /* a group that has reported a critical wait for this long will not serve soon */
 
 bool group_is_halted(const struct group_record *g)
@@ -318,6 +320,18 @@ fact_set goal_facts(const struct ctl *c, const struct group *g)
 
 /* --- outcomes --- */
 
+static enum goal_outcome await_vips(const struct ctl *c, const struct group *g)
+{
+	struct vip_status status;
+
+	for (int i = 0; i < g->rec.vip_count && g->rec.state == STATE_STEADY && c->now_ms - g->since_ms < VIP_MS; i++) {
+		vip_status(c, g->rec.vips[i], g->rec.primary, &status);
+		if (status.state == VIP_STATE_UNHELD)
+			return GOAL_PENDING;
+	}
+	return GOAL_REACHED;
+}
+
 static enum goal_outcome await_primary(const struct ctl *c, const struct group *g)
 {
 	fact_set facts = facts_of(c, g);
@@ -327,7 +341,7 @@ static enum goal_outcome await_primary(const struct ctl *c, const struct group *
 	if (group_is_halted(&g->rec) || rule->action != DO_STAY)
 		return GOAL_PENDING;
 	if (group_awaits_restore(&g->rec) || (g->rec.state == STATE_STEADY && (facts & F_UP) != 0 && (facts & F_LEASED) != 0))
-		return GOAL_REACHED;
+		return await_vips(c, g);
 	if (g->rec.state == STATE_NEW || (g->rec.state == STATE_STEADY && g->rec.is_paused))
 		is_critical = true;
 	return is_critical && c->now_ms - g->since_ms > STUCK_MS ? GOAL_FAILED : GOAL_PENDING;
@@ -353,7 +367,7 @@ static enum goal_outcome pursue_restore(const struct ctl *c, const struct group 
 	bool is_committed = rec->history == goal->copy;
 
 	if (is_committed && group_has_served(rec))
-		return GOAL_REACHED;
+		return await_vips(c, g);
 	if (g->is_committing)
 		return GOAL_PENDING;
 	if (rec->goal.copy != goal->copy)

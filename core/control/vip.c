@@ -155,7 +155,12 @@ void vip_status(const struct ctl *c, const char *address, int holder, struct vip
 		         name);
 		break;
 	case VIP_STATE_UNHELD:
-		snprintf(ret->text, sizeof ret->text, "VIP %s is not configured on any node", address);
+		if (own != NULL && own->conflict[0] != '\0')
+			snprintf(ret->text, sizeof ret->text,
+			         "another machine (%s) answers for VIP %s: %s raises the VIP once the address is free",
+			         own->conflict, address, name);
+		else
+			snprintf(ret->text, sizeof ret->text, "VIP %s is not configured on any node", address);
 		break;
 	case VIP_STATE_FAULTY:
 		describe_fault(c, holder, address, ret->text, sizeof ret->text);
@@ -176,7 +181,7 @@ const char *vip_conflict(const struct ctl *c, const char *address, int holder)
 {
 	const struct vip_report *own = report_of(c, holder, address);
 
-	if (own == NULL || own->conflict[0] == '\0')
+	if (own == NULL || !own->is_held || own->conflict[0] == '\0')
 		return NULL;
 	return own->conflict;
 }

@@ -101,6 +101,7 @@ static void send_vip(const struct agent_action *x)
 				vip_addr_fill(&m.addrs[m.addr_count++], x->u.vip.addrs[i]);
 		for (i = 0; i < x->u.vip.port_count; i++)
 			m.ports[i] = x->u.vip.ports[i];
+		vip_monitor_mark_unchecked(&m);
 	}
 	if (helpers_vipd() != NULL)
 		(void)child_sock_send(helpers_vipd(), &m); /* an unanswered request is noticed by the agent */

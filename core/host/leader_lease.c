@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/host/helpers.h"
+#include "core/host/vip_monitor.h"
 #include "core/ipc/vip_msg.h"
 #include "core/node/child_sock.h"
 #include "core/node/heartbeats.h"
@@ -51,6 +52,7 @@ static uint32_t send_vips(int64_t deadline_ms)
 	m.addr_count = deadline_ms > 0 ? (uint16_t)vips.count : 0;
 	for (i = 0; i < m.addr_count; i++)
 		vip_addr_fill(&m.addrs[i], vips.list[i]);
+	vip_monitor_mark_unchecked(&m);
 	(void)child_sock_send(helpers_vipd(), &m);
 	return m.seq;
 }

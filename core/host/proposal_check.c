@@ -161,7 +161,7 @@ static void ask_vipd(struct check *k, const json_t *vips)
 		vip_addr_fill(&claim.addrs[claim.addr_count++], json_string_value(json_array_get(vips, i)));
 	ask(k, &claim);
 	for (unsigned i = 0; i < claim.addr_count; i++)
-		ask(k, &(struct vip_msg){.type = VIP_PROBE, .addr_count = 1, .addrs = {claim.addrs[i]}});
+		ask(k, &(struct vip_msg){.type = VIP_PROBE, .addr_count = 1, .unchecked = 1, .addrs = {claim.addrs[i]}});
 }
 
 /* Not by bind(), which succeeds for any address with ip_nonlocal_bind. */

@@ -7,6 +7,7 @@
 #include "core/config/catalog.h"
 #include "core/host/effects.h"
 #include "core/host/helpers.h"
+#include "core/host/member.h"
 #include "core/host/own_catalog.h"
 #include "core/host/vip_clients.h"
 #include "core/host/vip_probe.h"
@@ -17,6 +18,7 @@
 #include <ifaddrs.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define ROUND_MS        700
 #define VIPD_START_MS   3000 /* until a mha-vipd that has never reported counts as down */
@@ -24,6 +26,7 @@
 #define RECOVERY_MS     5000
 #define REFUSAL_MS      10000 /* a refused lease counts as a fault for so long, unless a later one succeeds */
 #define ADDRESSES_MS    10000
+#define TAKEOVER_MS     30000 /* a VIP that no member has held for longer may have been given to another machine */
 #define REPEAT_MS       60000 /* between events of the same text */
 
 /* The previous holder may answer briefly after a move if it has no firewall fence. A conflict outlasts two lost probes. */
@@ -35,6 +38,7 @@ struct watched {
 	enum vip_fault fault; /* as mha-vipd reports it */
 	int64_t refused_until_ms, recovered_ms;
 	enum vip_fault announced;
+	int64_t held_ms, halted_ms; /* when a member last held it, and when its group was last seen stopped; 0: never */
 	int64_t first_claim_ms, last_claim_ms; /* by another machine; first_claim_ms is 0 if there is none */
 };
 
@@ -53,11 +57,6 @@ void vip_monitor_start(void)
 {
 	monitor.is_known = !this_node->has_vipd;
 	monitor.reports.vipd = this_node->has_vipd ? VIPD_RUNNING : VIPD_OFF;
-}
-
-const struct vip_reports *vip_monitor_reports(void)
-{
-	return monitor.is_known ? &monitor.reports : NULL;
 }
 
 /* -1 if the list is full. */
@@ -125,12 +124,56 @@ static uint16_t store_port(const struct config *config, const char *address)
 	return is_bound && strcmp(config->sql.auth, "off") != 0 ? config->ports.sql : 0;
 }
 
-/* Where clients connect through a VIP whose lease names no port. */
-static uint16_t owner_port(const struct config *config, const char *address)
+/* NULL if the VIP belongs to no group of this node. */
+static const struct config_instance *owner_instance(const struct config *config, const char *address)
 {
 	const struct config_vip *vip = catalog_find_vip(config->vips, config->vips_count, address);
 	const char *group = vip != NULL ? strchr(vip->owner, ':') : NULL;
-	const struct config_instance *instance = group != NULL ? config_find_instance(config, group + 1) : NULL;
+
+	return group != NULL ? config_find_instance(config, group + 1) : NULL;
+}
+
+static void update_history(size_t i)
+{
+	const struct config *c = this_node->config;
+	const struct vip_report *own = &monitor.reports.list[i];
+	const struct config_instance *instance = owner_instance(c, own->address);
+	struct watched *w = &monitor.vips[i];
+
+	for (int node = 0; node < (int)c->nodes_count; node++) {
+		const struct vip_report *r = vip_report_find(heartbeats_of(node)->heartbeat.vips, own->address);
+
+		if (r != NULL && r->is_held)
+			w->held_ms = MAX(w->held_ms, heartbeats_of(node)->at_ms);
+	}
+	if (instance != NULL && host_agent() != NULL && agent_is_halted(host_agent(), (int)(instance - c->instances)))
+		w->halted_ms = clock_now_ms();
+}
+
+/* A tick could miss a short stop, but the stop is not complete without this node's heartbeat. */
+const struct vip_reports *vip_monitor_reports(void)
+{
+	for (size_t i = 0; i < monitor.reports.count; i++)
+		update_history(i);
+	return monitor.is_known ? &monitor.reports : NULL;
+}
+
+void vip_monitor_mark_unchecked(struct vip_msg *lease)
+{
+	for (unsigned k = 0; k < lease->addr_count; k++) {
+		char text[VIP_ADDRESS_SIZE];
+		const struct vip_report *r = vip_report_find(&monitor.reports, vip_addr_text(lease->addrs[k], text));
+		const struct watched *w = r != NULL ? &monitor.vips[r - monitor.reports.list] : NULL;
+
+		if (w == NULL || w->held_ms <= w->halted_ms || clock_now_ms() - w->held_ms > TAKEOVER_MS)
+			lease->unchecked |= (uint16_t)(1U << k);
+	}
+}
+
+/* Where clients connect through a VIP whose lease names no port. */
+static uint16_t owner_port(const struct config *config, const char *address)
+{
+	const struct config_instance *instance = owner_instance(config, address);
 
 	return instance != NULL ? instance->port : store_port(config, address);
 }
@@ -146,6 +189,12 @@ static enum vip_fault fault_of(uint32_t flags)
 	return (flags & VIP_F_FAILED) != 0 ? VIP_FAULT_NOT_CONFIGURED : VIP_FAULT_NONE;
 }
 
+static void end_conflict(size_t i)
+{
+	monitor.vips[i].first_claim_ms = 0;
+	monitor.reports.list[i].conflict[0] = '\0';
+}
+
 static void take_state(const struct vip_msg *msg)
 {
 	int i = index_of(&msg->addrs[0]);
@@ -155,6 +204,8 @@ static void take_state(const struct vip_msg *msg)
 		return;
 	r = &monitor.reports.list[i];
 	str_copy(r->interface, sizeof r->interface, msg->text);
+	if (r->is_held != ((msg->flags & VIP_F_HELD) != 0))
+		end_conflict((size_t)i);
 	r->is_held = (msg->flags & VIP_F_HELD) != 0;
 	r->port = !r->is_held ? 0 : msg->port_count > 0 ? msg->ports[0] : owner_port(this_node->config, r->address);
 	monitor.vips[i].fault = fault_of(msg->flags);
@@ -196,18 +247,10 @@ static bool take_claim(const struct vip_msg *msg)
 	w->last_claim_ms = clock_now_ms();
 	if (w->first_claim_ms == 0)
 		w->first_claim_ms = w->last_claim_ms;
-	if (w->last_claim_ms - w->first_claim_ms >= CONFLICT_BEGIN_MS)
-		snprintf(monitor.reports.list[i].conflict, sizeof monitor.reports.list[i].conflict,
-		         "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
+	if (!monitor.reports.list[i].is_held || w->last_claim_ms - w->first_claim_ms >= CONFLICT_BEGIN_MS)
+		snprintf(monitor.reports.list[i].conflict, sizeof monitor.reports.list[i].conflict, VIP_MAC_FORMAT,
+		         VIP_MAC_ARGS(mac));
 	return w->first_claim_ms == w->last_claim_ms;
-}
-
-static void expire_conflict(size_t i, int64_t now_ms)
-{
-	if (monitor.reports.list[i].is_held && now_ms - monitor.vips[i].last_claim_ms < CONFLICT_END_MS)
-		return;
-	monitor.vips[i].first_claim_ms = 0;
-	monitor.reports.list[i].conflict[0] = '\0';
 }
 
 /* A mha-vipd of the first release refuses the request; nothing is reported then. */
@@ -392,7 +435,8 @@ void vip_monitor_tick(void)
 		watch_vipd(now_ms);
 	for (size_t i = 0; i < monitor.reports.count; i++) {
 		update_fault((int)i);
-		expire_conflict(i, now_ms);
+		if (now_ms - monitor.vips[i].last_claim_ms >= CONFLICT_END_MS)
+			end_conflict(i);
 		monitor.reports.list[i].untracked = vip_clients_untracked(monitor.reports.list[i].address);
 	}
 	if (now_ms - monitor.round_ms < ROUND_MS)

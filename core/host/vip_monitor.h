@@ -12,6 +12,9 @@ void vip_monitor_tick(void);
 /* For the next heartbeat. Borrowed; NULL while mha-vipd has not reported yet. */
 const struct vip_reports *vip_monitor_reports(void);
 
+/* Sets `unchecked` for the addresses of a lease request that this node is not taking over from a member. */
+void vip_monitor_mark_unchecked(struct vip_msg *lease);
+
 void vip_monitor_connected(void);
 void vip_monitor_exited(const char *cause); /* as the supervisor reports it */
 

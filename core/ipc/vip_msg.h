@@ -16,6 +16,13 @@
 /* How often mha-vipd asks who else has the addresses that it holds. An answer causes a VIP_EVENT with VIP_F_CONFLICT. */
 #define VIP_CONFLICT_PROBE_MS 2000
 
+#define VIP_MAC_FORMAT    "%02x:%02x:%02x:%02x:%02x:%02x"
+#define VIP_MAC_ARGS(mac) (mac)[0], (mac)[1], (mac)[2], (mac)[3], (mac)[4], (mac)[5]
+
+/* Exit codes of `mha-vipd --probe`. */
+#define VIP_EXIT_IN_USE       3
+#define VIP_EXIT_NO_INTERFACE 4
+
 enum vip_msg_type {
 	/* Hold `addrs` and `ports` for `owner` under `epoch` until `deadline_ns`; acquires or renews, idempotent. Expiry only
 	   blocks the connections. They continue under the owner's next lease, if it names their address and port. */
@@ -74,7 +81,10 @@ struct vip_msg {
 	uint16_t port_count;
 	uint16_t ports[VIP_MSG_PORTS]; /* database ports of this host that open under this lease */
 	uint8_t mac[6];
-	uint8_t pad[6];
+	/* Bit i: addrs[i] may belong to another machine. VIP_LEASE succeeds, but raises the address only once no such machine
+	   answers for it. VIP_PROBE ignores proxies. */
+	uint16_t unchecked;
+	uint8_t pad[4];
 	struct vip_addr addrs[VIP_MSG_ADDRS]; /* interface and prefix come from vip.allow */
 	union {
 		char text[256]; /* in a reply or event: the reason, for people */

@@ -6,10 +6,13 @@
 #include "core/config/config_conflicts.h"
 #include "core/config/config_lists.h"
 #include "core/config/roster.h"
+#include "core/base/object.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
 #include "core/run/check_files.h"
 #include "core/run/check_identity.h"
+#include "core/setup/system/address_probe.h"
+#include "core/setup/system/network.h"
 #include "core/supervisor/supervise.h"
 
 #include <errno.h>
@@ -71,7 +74,7 @@ static int ask_vipd(const struct config *c, const char *bin_dir, const char *con
 	while (waitpid(proc.pid, &status, 0) < 0 && errno == EINTR)
 		;
 	close(proc.pidfd);
-	return status == 0 ? ERR_OK : err_set(e, ERR_INVAL, "mha-vipd would not start with this configuration");
+	return status == 0 ? ERR_OK : err_set(e, ERR_INVAL, "mha-vipd would not work with this configuration");
 }
 
 /* A member may name the VIP of a group that runs on other nodes only. */
@@ -99,6 +102,32 @@ static int check_catalog(struct config *c, struct err *e)
 	return rc == ERR_INVAL ? rc : ERR_OK;
 }
 
+static bool is_other_member_running(const struct config *c, const struct roster *roster)
+{
+	for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
+		if (!n->is_removed && strcmp(n->name, c->node) != 0 && network_connect(n->address, n->peer_port) == 0)
+			return true;
+	return false;
+}
+
+/* A running member may be the machine that answers, and a host outside a cluster does not know the members. */
+static int check_vips_are_free(const struct config *c, struct err *e)
+{
+	static struct roster roster;
+	bool is_used = false;
+	json_t *vips;
+
+	if (!supervise_has_vipd_caps() || roster_load(c, &roster, NULL) != ERR_OK)
+		return ERR_OK;
+	vips = catalog_read_vips(c);
+	for (size_t i = 0; i < json_array_size(vips) && !is_used; i++)
+		is_used = address_probe(object_text(json_array_get(vips, i), "address"), c->vip_allow, e) == ERR_EXISTS;
+	json_decref(vips);
+	if (is_used && !is_other_member_running(c, &roster))
+		return err_wrap(e, "a VIP could not be raised");
+	return ERR_OK;
+}
+
 int check_host(struct config *c, const char *bin_dir, const char *config_path, struct err *e)
 {
 	int rc = config_check_conflicts(c, e);
@@ -123,5 +152,6 @@ int check_host(struct config *c, const char *bin_dir, const char *config_path, s
 		        strerror(errno));
 		return ERR_OK;
 	}
-	return ask_vipd(c, bin_dir, config_path, e);
+	rc = ask_vipd(c, bin_dir, config_path, e);
+	return rc == ERR_OK ? check_vips_are_free(c, e) : rc;
 }

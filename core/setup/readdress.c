@@ -11,6 +11,7 @@
 #include "core/config/roster.h"
 #include "core/setup/files.h"
 #include "core/setup/progress.h"
+#include "core/setup/system/address_probe.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 #include "core/setup/system/service.h"
@@ -143,6 +144,7 @@ static int check_own_address(const struct job *j, const struct roster_node *own,
 {
 	char *moved = mapping_apply(j->mapping.data, own->address);
 	bool is_vacated = json_object_get(moves, own->address) == NULL && !listen_is_here(own->address);
+	struct err used = ERR_INIT;
 	int rc = ERR_OK;
 
 	if (!listen_is_here(moved))
@@ -153,7 +155,71 @@ static int check_own_address(const struct job *j, const struct roster_node *own,
 		rc = err_set(e, ERR_REFUSED,
 		             "a node is running at %s: give --clone if this host is a copy of it, otherwise --force",
 		             own->address);
+	else if (strcmp(moved, own->address) != 0 && address_probe(moved, NULL, &used) == ERR_EXISTS)
+		rc = err_set(e, ERR_REFUSED, "%s: give this host an unused address", used.text);
 	free(moved);
+	return rc;
+}
+
+/* The hosts that were readdressed earlier may have raised the VIP already. Its holder listens on the peer port there too. */
+static bool may_be_ours(const struct job *j, const char *vip)
+{
+	bool is_found = false;
+
+	for (const struct roster_node *n = j->roster.nodes; !is_found && n < j->roster.nodes + j->roster.count; n++) {
+		char *moved = mapping_apply(j->mapping.data, n->address);
+
+		if (!n->is_removed && strcmp(n->name, j->config->node) != 0 && network_connect(moved, n->peer_port) == 0)
+			is_found = strcmp(moved, n->address) != 0 || network_connect(vip, n->peer_port) != ECONNREFUSED;
+		free(moved);
+	}
+	return is_found;
+}
+
+/* Probes on the interface that vip.allow will choose once it is rewritten. */
+static int probe_vip(const struct job *j, const char *vip, struct err *e)
+{
+	char path[] = "/run/mhad-vip.allow.XXXXXX";
+	struct buf text = {0};
+	int rc, fd = mkostemp(path, O_CLOEXEC);
+
+	if (fd < 0)
+		return err_sys(e, errno, "could not create a file in /run");
+	rc = file_read_tail(j->files[PERMITS].path, TEXT_MAX, &text, e);
+	if (rc == ERR_OK && text.len > 0) {
+		char *mapped = mapping_apply(j->mapping.data, text.data);
+		int errnum = save_write(fd, mapped, strlen(mapped));
+
+		rc = errnum == 0 ? address_probe(vip, path, e) : err_sys(e, errnum, "could not write %s", path);
+		free(mapped);
+	}
+	close(fd);
+	(void)unlink(path);
+	buf_done(&text);
+	return rc;
+}
+
+static int check_new_vip(const struct job *j, const json_t *vips, const char *old, struct err *e)
+{
+	static struct network network;
+	char *vip = mapping_apply(j->mapping.data, old);
+	bool is_served = is_permitted(j, j->mapping.data, "vip", vip);
+	bool is_new = j->is_clone || object_find(vips, "address", vip) == NULL;
+	struct err why = ERR_INIT;
+	int rc = ERR_OK, found = is_served ? probe_vip(j, vip, &why) : address_probe(vip, NULL, &why);
+
+	network_scan(&network);
+	if (is_new && network_find(&network, vip) != NULL)
+		rc = err_set(e, ERR_REFUSED, "%s is an address of this host: add %s=NEW with an unused address", vip, old);
+	else if (found == ERR_EXISTS && is_new && !may_be_ours(j, vip))
+		rc = err_set(e, ERR_REFUSED, "%s: add %s=NEW with an unused address, or --force if that machine is a member",
+		             why.text, old);
+	else if (found == ERR_NOTFOUND && is_served)
+		rc = err_set(e, ERR_REFUSED, "VIP %s; configure the network first, or correct `dev` in %s", why.text,
+		             j->config->vip_allow);
+	else if (found != ERR_OK && found != ERR_EXISTS && is_served)
+		dialog_say("warning: could not check that the VIP is unused: %s", why.text);
+	free(vip);
 	return rc;
 }
 
@@ -175,6 +241,8 @@ static int check_addresses(const struct job *j, struct err *e)
 		rc = add_move(j, "vip", object_text(json_array_get(vips, i), "address"), moves, e);
 	if (rc == ERR_OK && own != NULL && !j->is_forced)
 		rc = check_own_address(j, own, moves, e);
+	for (size_t i = 0; rc == ERR_OK && !j->is_forced && i < json_array_size(vips); i++)
+		rc = check_new_vip(j, vips, object_text(json_array_get(vips, i), "address"), e);
 	json_object_foreach(moves, moved, old)
 	{
 		has_change |= strcmp(json_string_value(old), moved) != 0;
@@ -367,20 +435,31 @@ static int undo(const struct job *j, struct err *e)
 
 /* --- the command --- */
 
+/* status is NULL in a cluster of several nodes. */
+static void print_result(const struct job *j, const json_t *status)
+{
+	printf("Node %s is readdressed.\n", j->config->node);
+	if (status == NULL)
+		printf("The cluster has a leader once most of its hosts are.\n");
+	if (status == NULL || object_find(json_object_get(status, "groups"), "state", "stopped") != NULL)
+		printf("If no host has booted since a `cluster stop`, run `mha-shell cluster start`.\n");
+	printf("`mha-shell cluster status` shows whether clients are served.\n");
+}
+
 /* It does not wait for the other hosts, which may come much later. */
 static int start(const struct job *j, struct err *e)
 {
 	const struct progress progress = {.config = j->config, .timeout_ms = WAIT_MS};
+	json_t *status = NULL;
 	int rc = service_start(j->config, j->config_path, false, e);
 
 	if (rc == ERR_OK)
 		rc = progress_wait_for_node(&progress, e);
 	if (rc == ERR_OK && j->roster.count == 1)
-		rc = progress_wait(&progress, PROGRESS_LEADER, NULL, e);
+		rc = progress_wait(&progress, PROGRESS_LEADER, &status, e);
 	if (rc == ERR_OK)
-		printf("Node %s is readdressed. The cluster serves once most of its hosts are: see `mha-shell cluster "
-		       "status`.\n",
-		       j->config->node);
+		print_result(j, status);
+	json_decref(status);
 	return rc;
 }
 

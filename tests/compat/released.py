@@ -118,4 +118,5 @@ def check_config(release, programs, name, directory):
     run("install", "-d", "-o", "postgres", directory / "data", directory / "pg", directory / "pg/aside", directory / "pg/groups")
     install_config(release, "vip.allow", directory / "vip.allow")
     install_config(release, name, directory / "node.yaml")
-    run(programs / "mhad", "--config", directory / "node.yaml", "--check")
+    with_eth0 = 'ip link add eth0 up type veth peer name port; ip link set port up; exec "$@"'
+    run("unshare", "--net", "sh", "-ec", with_eth0, "sh", programs / "mhad", "--config", directory / "node.yaml", "--check")

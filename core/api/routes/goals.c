@@ -6,6 +6,7 @@
 #include "core/backup/repo.h"
 #include "core/backup/repo_flush.h"
 #include "core/base/clock.h"
+#include "core/control/vip.h"
 #include "core/jobs/catalog_records.h"
 #include "core/jobs/kept_data.h"
 #include "core/jobs/proposals.h"
@@ -136,6 +137,17 @@ static void warn_of_servers(struct request *q, const struct group_record *g)
 	}
 }
 
+static void warn_of_vips(struct request *q, const struct group_record *g)
+{
+	struct vip_status status;
+
+	for (int i = 0; i < g->vip_count && g->state == STATE_STEADY; i++) {
+		vip_status(leader_view(), g->vips[i], g->primary, &status);
+		if (status.state == VIP_STATE_UNHELD)
+			warn(q, g->name, status.text);
+	}
+}
+
 /* group: "" for the store. Returns whether it has ended. */
 static bool run_flush(struct request *q, const char *group, struct flush *f)
 {
@@ -184,11 +196,12 @@ static bool pursue(struct request *q, struct pursuit *p)
 		(void)err_set(&q->awaited, ERR_TIMEOUT, "group %s: %s", p->group, e.text);
 		return false;
 	}
+	assert(g != NULL);
 	if (p->goal == GOAL_SERVE) {
+		warn_of_vips(q, g);
 		p->is_dropped = true;
 		return true;
 	}
-	assert(g != NULL);
 	if (p->flush.asked_ms == 0 || p->stopped_step != g->step) { /* a boot may have started it in between */
 		p->stopped_step = g->step;
 		p->flush = (struct flush){0};

@@ -233,6 +233,7 @@ const vips = [
   ['{} can serve VIP {} again', '{1} 又可以承载 VIP {2} 了'],
   ['no other node has confirmed that VIP {} on {} is reachable', '尚无其他节点确认 {2} 上的 VIP {1} 可以访问'],
   ['another machine ({*}) answers for VIP {*}: remove the address from that machine', '另一台机器（{1}）也在应答 VIP {2}，请删除那台机器上的该地址'],
+  ['another machine ({*}) answers for VIP {*}: {} raises the VIP once the address is free', '另一台机器（{1}）正在应答 VIP {2}，该地址空闲后 {3} 才会启用此 VIP'],
   ['VIP {} is not configured on any node', 'VIP {1} 未配置在任何节点上'],
   ['port {} refuses connections to VIP {} on {}: check the listen address', '{3} 上 VIP {2} 的端口 {1} 拒绝连接，请检查监听地址'],
   ['VIP {} on {} (interface {*}) is not reachable from {}', '从 {4} 无法访问 {2} 上的 VIP {1}（网卡 {3}）'],

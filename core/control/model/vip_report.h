@@ -43,7 +43,7 @@ struct vip_report {
 	char address[VIP_ADDRESS_SIZE];
 	char interface[16];                  /* "": not listed in vip.allow, or none is in its subnet */
 	char link_address[VIP_ADDRESS_SIZE]; /* the node's own address on that interface; "": it has none */
-	char conflict[18];                   /* if held: the MAC address of another machine that answers for it; "": none */
+	char conflict[18];                   /* if leased: the MAC of another machine that answers for it; "": none */
 	enum vip_fault fault;
 	bool is_recovering; /* it had a fault within the last few seconds */
 	bool is_held;       /* the address is configured here, under a lease */

@@ -4,6 +4,7 @@
 #include "core/base/str.h"
 #include "core/os/resolve.h"
 #include "core/os/subnet.h"
+#include "core/setup/system/address_probe.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -135,7 +136,7 @@ bool network_is_answering(const char *address, uint16_t port)
 {
 	int error = network_connect(address, port);
 
-	return error == 0 || error == ECONNREFUSED;
+	return error == 0 || error == ECONNREFUSED || address_probe(address, NULL, NULL) == ERR_EXISTS;
 }
 
 bool network_is_port_used(uint16_t port)

@@ -44,7 +44,7 @@ bool network_source(const char *to, char ret[INET6_ADDRSTRLEN]);
 /* Tries a connection for a second. 0 or an errno value. */
 int network_connect(const char *address, uint16_t port);
 
-/* Whether a host accepts or rejects a connection to this address within a second. */
+/* Whether a host accepts or rejects a connection to this address within a second, or answers ARP for it. */
 bool network_is_answering(const char *address, uint16_t port);
 
 /* Whether a program listens on this TCP port, at any address. */

@@ -105,6 +105,25 @@ def test_a_single_node(boot):
     refused(n1, REFUSED, "has applied", *READDRESS, "--undo")
 
 
+def test_another_interface_and_an_address_in_use(boot):
+    (n1,), printer = create(boot, "none"), boot("printer", "10.88.0.100")
+    printer.run("nft", "add table ip t; add chain ip t c { type filter hook input priority 0; policy drop; }")
+    move(n1, "10.88.0.11")
+    n1.run("sh", "-ec", "ip link set eth0 down; ip link set eth0 name bond0; ip link set bond0 up")
+    n1.run("sed", "-i", "/^vip-net/s/$/ dev eth0/", ALLOW)
+    refused(n1, REFUSED, "interface eth0 does not exist", *MOVE)
+    n1.run("sed", "-i", "s/ dev eth0//", ALLOW)
+    refused(n1, REFUSED, "answers for 10.88.0.100", *MOVE)
+    n1.run(*MOVE, "--force")
+    eventually(n1, "mha-shell", "cluster", "check", has="once the address is free")
+    refused(n1, 78, "answers for 10.88.0.100", "mhad", "--check")
+    assert "10.88.0.100" not in n1.run("ip", "address")
+    printer.run("ip", "address", "flush", "dev", "eth0")
+    eventually(n1, "mha-shell", "cluster", "check")
+    assert "10.88.0.100" in n1.run("ip", "address", "show", "dev", "bond0")
+    n1.run("mhad", "--check")
+
+
 @pytest.mark.long
 def test_logs_of_different_lengths_and_a_late_host(boot):
     n1, n2, n3 = create(boot, "none", "data", "data")

@@ -75,6 +75,25 @@ def test_a_machine_that_only_answers_is_reported_until_it_stops(lab):
     assert lab.primary() == primary
 
 
+def test_a_start_waits_for_the_address_but_a_switchover_does_not(lab):
+    def holders():
+        return [host for host in ("n1", "n2") for vip in vips if f" {vip}/" in lab.run("exec", host, "ip", "address").stdout]
+
+    vips = [vip for vip in lab.vips if vip != LEADER_VIP]
+    successor = "n2" if lab.primary() == "n1" else "n1"
+    for vip in vips:
+        lab.run("client", "ip", "address", "add", vip, "dev", "eth0", *(["nodad"] if ":" in vip else []))
+    lab.shell("n1", "-y", "group", "switchover", "main")
+    wait_for("the VIPs to move", lambda: holders().count(successor) >= 2, every=0.3)
+    lab.shell("n1", "-y", "group", "stop", "main")
+    assert "VIP" in lab.shell("n1", "-y", "group", "start", "main").stderr
+    wait_for("a finding for each VIP", lambda: conflicts(lab) == {(CLIENT_MAC, vip) for vip in vips}, every=0.3)
+    assert lab.status()["health"]["status"] == "down" and not holders()
+    for vip in vips:
+        lab.run("client", "ip", "address", "flush", "dev", "eth0", "to", vip)
+    wait_healthy(lab)
+
+
 def test_the_listener_of_a_removed_vip_is_closed(lab):
     def is_listening():
         return "%s:%s" % (LEADER_VIP, lab.env["LAB_PEER_PORT"]) in lab.run("exec", "n1", "ss", "-Hltn").stdout

@@ -33,7 +33,7 @@ LEASE, RELEASE, PROBE, STATUS, REPLY, EVENT, PEERS = range(1, 8)
 VERSION = 2
 HELD, FENCE, CONFLICT = 1, 2, 4
 ERR_INVAL, ERR_IO, ERR_PROTOCOL, ERR_TIMEOUT, ERR_REFUSED = 1, 3, 4, 5, 8
-MESSAGE = struct.Struct("=HHIiIQq72sHH4H6s6x256s256s")
+MESSAGE = struct.Struct("=HHIiIQq72sHH4H12s256s256s")
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -87,17 +87,18 @@ class Control:
         m = dict(zip(keys, f))
         m["owner"] = m["owner"].rstrip(b"\0").decode()
         m["ports"] = list(f[10:14])[: m["port_count"]]
-        m["mac"] = f[14].hex(":")
+        m["mac"] = f[14][:6].hex(":")
         m["addrs"] = [socket.inet_ntoa(f[15][16 * i + 12 : 16 * i + 16]) for i in range(m["addr_count"])]
         m["text"] = f[16].partition(b"\0")[0].decode()
         return m
 
-    def send(self, kind, epoch=1, deadline=0, owner=OWNER, addrs=(), ports=(), text=b""):
+    def send(self, kind, epoch=1, deadline=0, owner=OWNER, addrs=(), ports=(), text=b"", unchecked=0):
         self.seq += 1
         packed = b"".join(map(pack_address, addrs))
         four = (list(ports) + [0] * 4)[:4]
         self.sock.send(
-            MESSAGE.pack(VERSION, kind, self.seq, 0, 0, epoch, deadline, owner.encode(), len(addrs), len(ports), *four, bytes(6), packed, text)
+            MESSAGE.pack(VERSION, kind, self.seq, 0, 0, epoch, deadline, owner.encode(), len(addrs), len(ports), *four,
+                         struct.pack("=6xH", unchecked), packed, text)
         )
         return self.seq
 
