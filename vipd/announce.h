@@ -4,7 +4,7 @@
 #ifndef VIPD_ANNOUNCE_H
 #define VIPD_ANNOUNCE_H
 
-#include "vipd/loop.h"
+#include "vipd/system/loop.h"
 #include "vipd/netlink.h"
 
 #define ARP_PACKET_SIZE 28

@@ -1,6 +1,6 @@
 #include "vipd/cut.h"
 
-#include "vipd/nlsock.h"
+#include "vipd/system/nlsock.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "vipd/netlink.h"
 
 #include "core/base/str.h"
-#include "vipd/nlsock.h"
+#include "vipd/system/nlsock.h"
 
 #include <errno.h>
 #include <libmnl/libmnl.h>

@@ -3,7 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "vipd/netlink.h"
-#include "vipd/nlsock.h"
+#include "vipd/system/nlsock.h"
 
 #include <arpa/inet.h>
 #include <endian.h>

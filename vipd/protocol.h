@@ -5,7 +5,7 @@
 
 #include "core/ipc/vip_msg.h"
 #include "vipd/allow.h"
-#include "vipd/loop.h"
+#include "vipd/system/loop.h"
 
 struct protocol;
 

@@ -1,4 +1,4 @@
-#include "vipd/loop.h"
+#include "vipd/system/loop.h"
 
 #include "core/base/clock.h"
 

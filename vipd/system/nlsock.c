@@ -1,4 +1,4 @@
-#include "vipd/nlsock.h"
+#include "vipd/system/nlsock.h"
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
