@@ -452,6 +452,9 @@ static void drive_primary(struct agent *a, struct instance *in, struct agent_upd
 	}
 	if (await_creation(a, in, u))
 		return;
+	/* The stop ends with a probe for the end of the log. Without that, a clean server would be started in recovery. */
+	if (in->report.is_restarting && in->report.verb == DBD_STOP)
+		return;
 	if (in->report.process == DBD_PROC_ABSENT)
 		say_absent(in);
 	else if (!has_reached_floor(in)) /* if it stays behind, the controller reports a rolled-back disk */

@@ -54,6 +54,9 @@ struct transaction_report {
 	uint8_t is_flush_relaxed;   /* it is configured to stay so while it acknowledges commits */                            \
 	uint8_t may_lack_commits;   /* its host rebooted while it was unflushed, and it has not caught up since */             \
 	uint8_t major;              /* PostgreSQL: the version of the data; 0: not known */                                    \
+	uint8_t is_restarting;      /* stopped by DBD_STOP_RESTART; until the next start */                                    \
+	uint8_t is_lowering;        /* it runs with a higher limit than configured, which the primary must lower first */      \
+	uint32_t limits_id;         /* a hash of the primary's limits, as far as replayed; 0: not known since the start */     \
 	char version[16];           /* of the running server, such as 17.2; "" */                                              \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */

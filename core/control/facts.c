@@ -81,7 +81,7 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	const struct instance_report *r;
 	fact_set f = 0;
 	int64_t observed_ms;
-	bool is_up;
+	bool is_up, must_answer;
 
 	if (g->rec.primary == NODE_NONE)
 		return 0;
@@ -101,11 +101,14 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	f |= when(r->is_leased && r->lease_epoch == g->rec.epoch, F_LEASED);
 	f |= when(r->process == PROC_STOPPED || r->process == PROC_ABSENT, F_DOWN);
 	observed_ms = stall_observed_ms(c, g, g->rec.primary);
-	f |= when((is_up || is_unheard(g, r)) && ms_min(r->probe_age_ms, observed_ms) > STUCK_PROBE_MS, F_STUCK);
+	/* A server refuses sessions while it drains and stops. The stop has its own timeout, which a hung disk defeats. */
+	must_answer = r->is_restarting ? r->disk == DISK_HANGS : is_up || is_unheard(g, r);
+	f |= when(must_answer && ms_min(r->probe_age_ms, observed_ms) > STUCK_PROBE_MS, F_STUCK);
 	f |= when((is_up || r->is_suspended) && ms_min(c->now_ms - v->leased_ms, observed_ms) > UNSERVED_MS, F_UNSERVED);
 	f |= when(r->is_suspended, F_SUSPENDED);
 	f |= when(r->tenure != 0 && r->tenure != g->rec.resumed && r->promoted_epoch == g->rec.epoch, F_RESUMABLE);
 	f |= when(r->is_lease_expired, F_EXPIRED);
+	f |= when(r->is_restarting, F_RESTART_ASKED);
 	f |= when(fence_is_released(c, g), F_FENCED);
 	f |= when(r->fault == FAULT_RESET, F_RESET);
 	f |= when(v->is_rolled_back, F_ROLLED_BACK);

@@ -70,6 +70,7 @@
 	X(F_DELAYED, "primary's node has been unreachable for less than failover_delay")                                       \
 	X(F_SUSPENDED, "primary is suspended")                                                                                 \
 	X(F_RESUMABLE, "suspended primary holds the lease again")                                                              \
+	X(F_RESTART_ASKED, "primary's server was stopped by a rolling restart")                                                \
 	X(F_EXPIRED, "primary's server was stopped because its lease expired")                                                 \
 	X(F_TARGET_BUSY, "target or a synchronous replica lags")                                                               \
 	X(F_RELIEF, "primary was promoted with defects, and the target has none")                                              \

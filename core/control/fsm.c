@@ -129,7 +129,7 @@ static void begin_op(const struct ctl *c, struct group *g, enum op_kind kind)
 	g->pending.is_op_begin = true;
 	g->outage_ms = group_is_halted(&g->rec) || group_is_halted(&g->next) ? 0 : outage_since_ms(c, g);
 	g->pending.detection_ms = g->outage_ms != 0 ? c->now_ms - g->outage_ms : 0;
-	if (kind == OP_RESTART && !g->inst[g->rec.primary].r.is_lease_expired)
+	if (kind == OP_RESTART && !g->inst[g->rec.primary].r.is_lease_expired && !g->inst[g->rec.primary].r.is_restarting)
 		limit_note(&g->next.restarts, c->now_ms + c->wall_ahead_ms);
 	else if (kind == OP_FAILOVER)
 		limit_note(&g->next.failovers, c->now_ms + c->wall_ahead_ms);

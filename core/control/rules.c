@@ -34,6 +34,8 @@ const struct rule rules[] = {
     {304, STATE_STEADY, F_PAUSED | F_UP | F_SYNC_MOVES, 0, STATE_STEADY, DO_SYNC_SET, 0, "synchronous replicas: {set}"},
     {309, STATE_STEADY, F_DOWN | F_EXPIRED, F_RESET | F_ROLLED_BACK | F_FAILOVER_ASKED, STATE_RESTARTING, DO_RESTART, 1,
      "the server on {primary} was stopped because its lease expired, and was not replaced -> restart it in place"},
+    {369, STATE_STEADY, F_DOWN | F_RESTART_ASKED, F_RESET | F_ROLLED_BACK | F_FAILOVER_ASKED, STATE_RESTARTING, DO_RESTART, 0,
+     "the server on {primary} was stopped by a rolling restart -> restart it in place"},
     {305, STATE_STEADY, F_PAUSED, 0, STATE_STEADY, DO_STAY, 1, "paused by the operator: automatic failover and restart are disabled until the group is resumed"},
     {306, STATE_STEADY, F_RESET, 0, STATE_FENCING, DO_FENCE, 2, "the GTID history of {primary} was erased (RESET MASTER) -> restart it in a new epoch"},
     {307, STATE_STEADY, F_ROLLED_BACK | F_UP, 0, STATE_FENCING, DO_FENCE, 2,

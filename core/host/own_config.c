@@ -24,6 +24,7 @@ struct question {
 	STAILQ_ENTRY(question) link;
 	uint64_t id;
 	int from;
+	int32_t drain_ms;
 	enum dbd_msg_type type;
 	char *candidate;   /* DBD_CONFIG_TRY: the document; owned */
 	int64_t until_ms;  /* the controller has given up by then */
@@ -91,13 +92,17 @@ static void save(struct own_config *own, const char *name, const char *text, sav
 	save_later(this_node->loop, path, text, 0640, cb, own);
 }
 
-static uint32_t tell_dbd(const struct own_config *own, enum dbd_msg_type type, uint16_t mode)
+static uint32_t tell_dbd(const struct own_config *own, enum dbd_msg_type type, int32_t drain_ms)
 {
 	const struct config_instance *inst = config_find_instance(this_node->config, own->group);
 	const struct heartbeat *hb = host_agent() != NULL ? agent_heartbeat(host_agent()) : NULL;
-	struct dbd_msg m = {.version = DBD_MSG_VERSION, .type = (uint16_t)type, .seq = helpers_next_seq(), .mode = mode};
+	struct dbd_msg m = {.version = DBD_MSG_VERSION, .type = (uint16_t)type, .seq = helpers_next_seq()};
 	size_t i;
 
+	if (type == DBD_STOP) {
+		m.mode = DBD_STOP_RESTART;
+		m.drain_ms = drain_ms;
+	}
 	/* An order of an older epoch would be refused; this one orders nothing, so the newest that is seen here will do. */
 	for (i = 0; hb != NULL && i < hb->report_count; i++)
 		if (strcmp(hb->reports[i].group, own->group) == 0)
@@ -176,7 +181,7 @@ static void ask_dbd(struct own_config *own)
 {
 	const struct question *q = STAILQ_FIRST(&own->questions);
 
-	own->seq = tell_dbd(own, q->type, DBD_STOP_FAST);
+	own->seq = tell_dbd(own, q->type, q->drain_ms);
 	if (own->seq == 0)
 		end_turn(own, ERR_UNREACHABLE, "its mha-dbd is unavailable");
 }
@@ -243,6 +248,7 @@ static void take_question(int node, const json_t *frame, enum dbd_msg_type type)
 	*q = (struct question){.id = id,
 	                       .from = node,
 	                       .type = type,
+	                       .drain_ms = (int32_t)object_number(frame, "drain"),
 	                       .candidate = is_try ? mem_strdup(text) : NULL,
 	                       .until_ms = clock_now_ms() + (is_try ? GROUP_TRY_MS : GROUP_RESTART_MS)};
 	STAILQ_INSERT_TAIL(&own->questions, q, link);
@@ -264,9 +270,11 @@ void own_config_check_adoption(const char *group, own_config_cb cb, void *arg)
 
 void own_config_frame(int node, const char *type, const json_t *frame)
 {
-	/* A lone primary is only stopped: the controller notices and has it brought up again, with a lease. */
+	/* A primary is only stopped: the controller notices and has it brought up again, with a lease. */
 	enum dbd_msg_type restart = json_is_true(json_object_get(frame, "stop")) ? DBD_STOP : DBD_RESTART;
 
+	if (json_is_true(json_object_get(frame, "checkpoint")))
+		restart = DBD_CHECKPOINT;
 	if (strcmp(type, "config") == 0 || strcmp(type, "config-auth") == 0)
 		take_document(frame, strcmp(type, "config-auth") == 0);
 	else if (strcmp(type, "config-try") == 0)
@@ -291,6 +299,11 @@ void own_config_dbd(int index, const struct dbd_msg *m)
 		return;
 	own->seq = 0;
 	own->again_ms = clock_now_ms() + BUSY_MS;
-	if (!dbd_msg_is_busy(m))
+	if (m->rc == ERR_OK && q != NULL && q->type == DBD_CHECKPOINT) { /* it has shortened the shutdown */
+		q->type = DBD_STOP;
+		q->until_ms = clock_now_ms() + GROUP_RESTART_MS + q->drain_ms;
+		ask_dbd(own);
+	} else if (!dbd_msg_is_busy(m)) {
 		end_turn(own, m->rc, colon != NULL ? colon + 2 : m->text);
+	}
 }

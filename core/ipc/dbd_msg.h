@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define DBD_MSG_VERSION  5
+#define DBD_MSG_VERSION  6
 #define DBD_NAME_SIZE    40
 #define DBD_HOST_SIZE    64
 #define DBD_MAX_STANDBYS 8
@@ -124,7 +124,8 @@ enum dbd_lease_mode {
 };
 #define DBD_SUSPEND_LIMIT_MS 60000
 
-enum dbd_stop_mode { DBD_STOP_FAST = 1, DBD_STOP_IMMEDIATE };
+/* RESTART is FAST, and reports then have is_restarting, so that the leader does not fail over. */
+enum dbd_stop_mode { DBD_STOP_FAST = 1, DBD_STOP_IMMEDIATE, DBD_STOP_RESTART };
 
 enum dbd_process {
 	DBD_PROC_ABSENT = 0 /* no data directory */,

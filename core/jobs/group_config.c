@@ -210,15 +210,16 @@ void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, vo
 	buf_done(&text);
 }
 
-bool group_configs_restart(const char *group, int node, bool is_primary, group_try_cb cb, void *arg)
+bool group_configs_restart(const char *group, int node, bool is_primary, bool is_checkpoint, group_try_cb cb, void *arg)
 {
-	struct try *t = new_try(node, GROUP_RESTART_MS, cb, arg);
+	int drain_ms = is_checkpoint ? (int)ctl_find_group(leader_view(), group)->drain_limit_ms : 0;
+	struct try *t = new_try(node, GROUP_RESTART_MS + drain_ms, cb, arg);
 
 	if (t == NULL)
 		return false;
 	t->is_restart = true;
-	outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:b}", "t", "config-restart", "id", (json_int_t)t->id, "group", group,
-	                                   "stop", is_primary));
+	outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:b,s:b,s:i}", "t", "config-restart", "id", (json_int_t)t->id, "group",
+	                                   group, "stop", is_primary, "checkpoint", is_checkpoint, "drain", drain_ms));
 	return true;
 }
 

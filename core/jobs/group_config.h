@@ -33,9 +33,9 @@ typedef void (*group_try_cb)(void *arg, const struct err *e, const char *node);
  * maybe before this returns. */
 void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, void *arg);
 
-/* Restart a node's replica, or stop a primary that nobody can replace: it is brought up again. False: too much is going on, and
- * cb does not come. */
-bool group_configs_restart(const char *group, int node, bool is_primary, group_try_cb cb, void *arg);
+/* Restart a node's replica, or stop its primary, which the controller restarts in place. is_checkpoint: the primary writes one
+ * and drains first. False: too many requests are in progress, and cb is not called. */
+bool group_configs_restart(const char *group, int node, bool is_primary, bool is_checkpoint, group_try_cb cb, void *arg);
 /* The restart with this arg has made progress: its timeout begins again. */
 void group_configs_extend_restart(const void *arg);
 

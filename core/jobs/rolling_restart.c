@@ -24,11 +24,15 @@
 #define PATIENCE_MS 120000  /* for the group to be fully redundant again */
 #define CATCH_UP_MS 60000   /* for a backlog to shrink; then the switchover decides */
 #define ANSWER_MS   3600000 /* the commands' own limits come first */
+#define CONFIG_MS   10000   /* for a server to apply the newest document; one that cannot is restarted anyway */
+#define LOWERINGS   3       /* a crash or a failover can undo one */
 
 struct restart {
 	struct job_row row;
 	struct job job; /* JOB_NONE: the newest request is the plan */
-	node_set left;
+	node_set nodes, left;
+	unsigned lowerings; /* by this controller */
+	uint64_t replayed_kb[MAX_NODES];
 	char who[NAME_SIZE];
 	int64_t planned_at; /* 0: none */
 	node_set planned_nodes;
@@ -89,6 +93,39 @@ static bool is_catching_up(const struct restart *s)
 	return s->behind_ms != 0 && clock_now_ms() - s->shrunk_ms < CATCH_UP_MS;
 }
 
+/* A replica can lower its limits once it has replayed the primary's. A delayed one is not waited for, nor does it stream again
+ * before it has replayed what it has. */
+static void look_at_settings(struct restart *s, size_t index, struct rolling_view *v)
+{
+	const struct group_record *g = ctl_group(leader_view(), index);
+	const struct instance_report *primary;
+
+	if ((v->ready & node_bit(v->primary)) == 0)
+		return;
+	primary = ctl_instance(leader_view(), index, v->primary);
+	v->is_lowering = primary->is_lowering && (s->nodes & node_bit(v->primary)) != 0;
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		const struct instance_report *r = ctl_instance(leader_view(), index, node);
+
+		if (r == NULL || !r->is_accepting || !ctl_is_online(leader_view(), node, s->job.now_ms))
+			continue;
+		if (r->config_version < group_configs_version(g->name) && s->job.now_ms - s->job.step_ms < CONFIG_MS)
+			v->unsettled |= node_bit(node);
+		if (r->role == ROLE_REPLICA && g->tags.delay[node][0] != '\0') {
+			v->ready |= node_bit(node);
+		} else if (r->is_lowering &&
+		           (r->limits_id == 0 || (primary->limits_id != 0 && r->limits_id != primary->limits_id))) {
+			uint64_t replayed_kb = r->position / 1024 - r->backlog;
+
+			v->unsettled |= node_bit(node);
+			if (r->backlog > 0 && replayed_kb > s->replayed_kb[node] + 1) { /* both numbers are rounded */
+				s->replayed_kb[node] = replayed_kb;
+				job_note_progress(&s->job, s->job.now_ms);
+			}
+		}
+	}
+}
+
 static enum step_outcome choose(void *owner, struct err *e)
 {
 	struct restart *s = owner;
@@ -100,15 +137,30 @@ static enum step_outcome choose(void *owner, struct err *e)
 	while (strcmp(ctl_group(leader_view(), index)->name, s->row.group) != 0)
 		index++;
 	look(index, &v);
+	look_at_settings(s, index, &v);
 	v.is_catching_up = is_catching_up(s);
 	s->command = rolling_next(s->left, &v);
 	if (s->command.kind == ROLLING_PAUSED) {
 		(void)err_set(e, ERR_REFUSED, "the group is paused: resume it first");
 		return STEP_FAILED;
 	}
+	if (s->command.kind == ROLLING_LOWER && s->lowerings++ == LOWERINGS) {
+		(void)err_set(e, ERR_REFUSED,
+		              "%s has not lowered its parameters, which requires a clean shutdown: see its server.log",
+		              node_name(v.primary));
+		return STEP_FAILED;
+	}
+	if (s->command.kind == ROLLING_LOWER) {
+		s->left = s->nodes;
+		add_event(s, false, node_name(v.primary), " restarts in place to lower parameters");
+	}
 	if (s->command.kind != ROLLING_WAIT)
 		return STEP_DONE;
-	(void)err_set(e, ERR_REFUSED, "waiting for the group to be fully redundant again");
+	if (v.unsettled != 0)
+		(void)err_set(e, ERR_REFUSED, "waiting for %s to apply or replay the change of parameters",
+		              node_name(__builtin_ctz(v.unsettled)));
+	else
+		(void)err_set(e, ERR_REFUSED, "waiting for the group to be fully redundant again");
 	return STEP_WAITING;
 }
 
@@ -147,8 +199,9 @@ static bool send_command(struct restart *s)
 	struct event e = {.type = EVENT_COMMAND, .now_ms = clock_now_ms()};
 
 	s->is_asking = true;
-	if (s->command.kind == ROLLING_RESTART)
-		return group_configs_restart(s->row.group, s->command.node, is_primary, answered, s);
+	if (s->command.kind != ROLLING_SWITCHOVER)
+		return group_configs_restart(s->row.group, s->command.node, is_primary,
+		                             is_primary && s->command.kind == ROLLING_LOWER, answered, s);
 	e.u.command.kind = COMMAND_SWITCHOVER;
 	e.u.command.target = NODE_NONE;
 	str_copy(e.u.command.group, sizeof e.u.command.group, s->row.group);
@@ -167,6 +220,8 @@ static enum step_outcome restart_one(void *owner, struct err *e)
 		return STEP_WAITING;
 	/* The controller drops its requests when it reads its records again. A second restart does no harm. */
 	if (s->answer.code == ERR_OK || s->answer.code == ERR_NOQUORUM)
+		return STEP_REPEAT;
+	if (s->command.kind == ROLLING_LOWER && s->lowerings < LOWERINGS) /* the primary may have crashed */
 		return STEP_REPEAT;
 	if (s->command.kind == ROLLING_SWITCHOVER && is_catching_up(s)) /* a delay takes time to show */
 		return STEP_REPEAT;
@@ -191,6 +246,8 @@ static void ended(void *owner)
 	struct restart *s = owner;
 	bool is_ok = s->job.record.result == JOB_OK;
 
+	s->lowerings = 0;
+	memset(s->replayed_kb, 0, sizeof s->replayed_kb);
 	add_event(s, !is_ok, "", is_ok ? "done" : result_text(&s->job.record));
 }
 
@@ -213,15 +270,16 @@ static json_t *to_json(const struct restart *s)
 static void put(const void *state, struct buf *sql)
 {
 	const struct restart *s = state;
-	char names[MAX_NODES * NAME_SIZE];
+	char names[MAX_NODES * NAME_SIZE], current[MAX_NODES * NAME_SIZE];
 	json_t *row = to_json(s);
 
 	sql_add(sql,
 	        "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes, result) VALUES (?, ?, ?, ?, ?);",
 	        s->row.group, s->job.record.started_at, s->who, object_text(row, "left"), object_text(row, "result"));
-	policy_put(sql, policy_name(s->row.group, NULL, PLAN_ROW), "{\"beside\":%lld,\"at\":%lld,\"nodes\":\"%s\"}",
-	           (long long)s->job.record.started_at, (long long)s->planned_at,
-	           codec_set_format(this_node->config, s->planned_nodes, names, sizeof names));
+	policy_put(sql, policy_name(s->row.group, NULL, PLAN_ROW),
+	           "{\"beside\":%lld,\"at\":%lld,\"nodes\":\"%s\",\"current\":\"%s\"}", (long long)s->job.record.started_at,
+	           (long long)s->planned_at, codec_set_format(this_node->config, s->planned_nodes, names, sizeof names),
+	           codec_set_format(this_node->config, s->nodes, current, sizeof current));
 	json_decref(row);
 }
 
@@ -239,6 +297,9 @@ static void load(void *state)
 		return;
 	str_copy(s->who, sizeof s->who, object_text(row, "who"));
 	s->job.record.started_at = at;
+	if (object_number(plan, "beside") != at || !codec_set_parse(this_node->config, object_text(plan, "current"), &s->nodes))
+		s->nodes = 0;
+	s->nodes |= s->left;
 	if (object_number(plan, "beside") == at) { /* else an earlier release has written the table */
 		is_plan = object_number(plan, "at") == at;
 		if (!is_plan && codec_set_parse(this_node->config, object_text(plan, "nodes"), &s->planned_nodes))
@@ -320,7 +381,7 @@ void restarts_tick(void)
 		if (job_is_time(&s->job, s->planned_at, clock_wall_ms()) && job_rows_check_group(g->name, NULL) == ERR_OK) {
 			job_start(&s->job, &restart_job, 0, true, job_rows_now());
 			s->job.record.started_at = s->planned_at; /* by which clients recognize it */
-			s->left = s->planned_nodes;
+			s->nodes = s->left = s->planned_nodes;
 			s->planned_at = 0;
 		}
 		if (job_is_running(&s->job))
@@ -346,7 +407,7 @@ int64_t restarts_add(const char *group, int64_t at, node_set nodes, const char *
 	struct restart *s = restart_of(group);
 
 	str_copy(s->who, sizeof s->who, who);
-	s->left = nodes;
+	s->nodes = s->left = nodes;
 	if (at == 0) {
 		job_start(&s->job, &restart_job, 0, false, job_rows_now());
 	} else {

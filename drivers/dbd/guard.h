@@ -74,6 +74,8 @@ struct configured {
 	int64_t other_ns; /* since when they are others, 0: they are not */
 	uint64_t version;
 	bool is_restart_pending;
+	bool is_restarting, is_lowering; /* as in reports, like the next */
+	uint32_t limits_id;
 	uint8_t auth, is_address_trusted; /* as in reports */
 	char text[192];                   /* settings that wait for a restart, or why it is not in force */
 };

@@ -138,6 +138,9 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->auth = g->config.auth;
 	r->is_address_trusted = g->config.is_address_trusted;
 	r->is_restart_pending = g->config.is_restart_pending;
+	r->is_restarting = g->config.is_restarting;
+	r->is_lowering = g->config.is_lowering;
+	r->limits_id = g->config.limits_id;
 	str_copy(r->config_text, sizeof r->config_text, g->config.text);
 	r->sync_since = r->role == DBD_ROLE_PRIMARY ? l->sync_since : 0;
 }
@@ -389,12 +392,13 @@ void control_halted(struct guard *g, int rc, const char *text)
 /* The one verb that needs no worker, so that it works whatever hangs. */
 static void on_stop(struct guard *g, const struct dbd_msg *m)
 {
-	bool is_fast = m->mode == DBD_STOP_FAST && !suspend_is_active(g), was_draining = g->verb.is_waiting_drain;
+	bool is_fast = m->mode != DBD_STOP_IMMEDIATE && !suspend_is_active(g), was_draining = g->verb.is_waiting_drain;
 
-	if (m->mode != DBD_STOP_FAST && m->mode != DBD_STOP_IMMEDIATE) {
+	if (m->mode != DBD_STOP_FAST && m->mode != DBD_STOP_IMMEDIATE && m->mode != DBD_STOP_RESTART) {
 		reply(g, m->seq, ERR_INVAL, "stop: the mode must be fast or immediate");
 		return;
 	}
+	g->config.is_restarting = m->mode == DBD_STOP_RESTART && g->server.pid != 0;
 	suspend_kill(g, "a stop was requested");
 	g->verb.is_interrupted = true;
 	if (g->verb.type == DBD_STOP)

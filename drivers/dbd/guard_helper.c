@@ -389,6 +389,10 @@ static void take_configured(struct guard *g, const struct dbd_report *r)
 
 	c->auth = r->auth >= 0 && r->auth <= AUTH_REQUIRED ? (uint8_t)r->auth : AUTH_UNKNOWN;
 	c->is_address_trusted = r->is_address_trusted;
+	if (r->limits_id != 0 && c->pid == g->server.pid) {
+		c->is_lowering = r->is_lowering != 0;
+		c->limits_id = r->limits_id;
+	}
 	if (c->version == r->config_version && c->is_restart_pending == is_pending && strcmp(c->text, r->config_text) == 0)
 		return;
 	log_info(g->obj, "applied version %llu of the group configuration%s%s", (unsigned long long)r->config_version,
@@ -419,7 +423,7 @@ static void on_configured(struct guard *g, const struct work_msg *m)
 		return;
 	log_warn(g->obj, "could not apply the group configuration: %s -> retrying", text);
 	str_copy(c->text, sizeof c->text, text);
-	c->is_restart_pending = false;
+	c->is_restart_pending = c->is_lowering = false;
 	control_report(g);
 }
 

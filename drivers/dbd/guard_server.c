@@ -91,6 +91,7 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 	s->since_ns = clock_now_ns();
 	s->phase = DBD_PROC_STARTING;
 	s->is_fenced = false;
+	g->config.is_restarting = false;
 	s->exit_status = -1;
 	s->immediate_at_ns = s->kill_at_ns = GUARD_NEVER;
 	if (g->lease.map->server_pid != pid)
@@ -353,6 +354,7 @@ void server_on_pidfd(struct guard *g)
 	g->report.role = DBD_ROLE_UNKNOWN;
 	g->report.is_accepting = g->report.is_receiving = g->report.is_detached = g->report.is_clean = 0;
 	g->report.standby_count = 0;
+	g->config.limits_id = 0;
 	g->report.sync_members[0] = '\0';
 	forget_health(g);
 	if (was_ordered) {

@@ -71,7 +71,7 @@ int group_restart(struct shell *sh, const struct options *o, const char *const *
 {
 	struct restart r = {.group = args[0]};
 	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = &r, .what = "the rolling restart"};
-	char effect[400];
+	char effect[512];
 	int rc;
 
 	if (!str_is_name(args[0]))
@@ -79,6 +79,7 @@ int group_restart(struct shell *sh, const struct options *o, const char *const *
 	snprintf(effect, sizeof effect,
 	         "rolling restart of group %s: %s%.40s\n"
 	         "  replicas restart first; the primary is switched over before it restarts, which disconnects clients once\n"
+	         "  to lower PostgreSQL's max_connections or a related parameter, the primary restarts in place instead\n"
 	         "  the rolling restart stops if a server fails to start\n",
 	         args[0], args[1] != NULL ? "node " : "all instances", args[1] != NULL ? args[1] : "");
 	rc = confirm(sh, o, effect, NULL, e);

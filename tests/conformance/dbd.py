@@ -12,7 +12,7 @@ from lab import gauss_home
 from ports import free_ports
 from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX, PG_BIN
 
-NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 5
+NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 6
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
  PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE, CHECK_ADOPTION, INSTALL, REVERT, DIAGNOSE) = range(1, 24)
 FAST, IMMEDIATE = 1, 2
@@ -53,7 +53,8 @@ class ServerReport(c.Structure):
         *fields_of(c.c_uint8, "is_address_trusted is_inspected is_stopgap has_activity"),
         ("system_id", c.c_char * NAME), ("position_text", c.c_char * 64),
         *fields_of(c.c_char * 192, "config_text fault_text replication_text failure rebuild_error wraparound_text"),
-        *fields_of(c.c_uint8, "is_progressing is_unflushed is_flush_relaxed may_lack_commits major"), ("version", c.c_char * 16),
+        *fields_of(c.c_uint8, "is_progressing is_unflushed is_flush_relaxed may_lack_commits major is_restarting is_lowering"),
+        ("limits_id", c.c_uint32), ("version", c.c_char * 16),
         ("defect_count", c.c_uint32), ("defects", Defect * 4), ("transactions", Transaction * 3)]
 
 

@@ -806,9 +806,9 @@ def test_what_waits_for_a_restart_is_named_until_then(user, node):
         assert time.monotonic() < end, p.log()
         p.receive(0.2)
     assert value(user, p, "SHOW max_connections") == "44"
-    for document in ("version 3\n", "version 4\nall set work_mem = '6MB'\n"):  # no restart can lower it again
+    for document in ("version 3\n", "version 4\nall set work_mem = '6MB'\n"):
         r = configure(p, document)
-        assert not r.is_restart_pending and r.config_text.startswith(b"max_connections = 44 is kept")
+        assert r.is_restart_pending and r.is_lowering and r.config_text == b"max_connections"
 
 
 REFUSED_LINES = [
@@ -819,7 +819,8 @@ REFUSED_LINES = [
     ("all set port = '5433'", "port is managed by mha4rdb"),
     ("primary set synchronous_standby_names = '*'", "synchronous_standby_names is managed by mha4rdb"),
     ("primary set max_connections = '50'", "roles change without one"),
-    ("all set max_connections = '20'", "max_connections is 30 and can only be raised"),
+    ("all set max_wal_senders = '1'", "max_wal_senders must be at least 4"),
+    ("node:n2 set max_replication_slots = '0'", "max_replication_slots must be at least"),
     ("all set superuser_reserved_connections = '3000'", "must be less than"),
     ("all set shared_preload_libraries = 'pg_stat_statements, no_such_library'", "library \"no_such_library\" not found"),
     ("all hba hosted all all 10.0.0.0/8 trust", "hba: invalid connection type \"hosted\""),

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from backup_worker import Repository, now_ms
-from backups import WAIT_S, init
+from backups import WAIT_S, init, instant, restore
 from lab import wait_for
 from scenario import ENGINES, scenario
 from serverdirs import PG_BIN
@@ -212,3 +212,22 @@ def test_the_last_logs_of_a_running_replica_and_of_a_server_without_its_files(gr
     wait_for("mha-dbd", pathlib.Path(group.dir, new, "run/bak-main.sock").exists, WAIT_S)
     repo.ship(stopped=True, salvage=True, host=new)
     assert repo.restored() == [1, 2, 3]
+
+
+@scenario(layouts=["arbiter"], empty=POSTGRESQL_ONLY, spoils=True)
+def test_a_restore_crosses_a_lowering_of_the_limits(group):
+    def change(connections, prepared):
+        shell(group, "group", "edit-config", "main", "--set=max_connections=%d" % connections, "--set=max_prepared_transactions=%d" % prepared)
+        shell(group, "-y", "group", "restart", "main")
+
+    change(150, 5)
+    init(group)
+    group.database_sql(group.vip, "BEGIN; INSERT INTO t (v) VALUES (1); PREPARE TRANSACTION 'a'")
+    group.database_sql(group.vip, "COMMIT PREPARED 'a'")
+    before = instant()
+    change(50, 0)
+    assert group.write(2)
+    for values, time in (([1, 2], instant()), ([1], before)):
+        restore(group, values, "--time", time)
+        for host in group.data_hosts:
+            assert group.admin_sql(host, "SHOW max_connections") == "50" and group.admin_sql(host, "SHOW max_prepared_transactions") == "0"

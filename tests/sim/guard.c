@@ -399,6 +399,7 @@ static void take_request(struct world *w, int node, int group, const struct dbd_
 	gu->verb_seq = m->seq;
 	gu->verb_token = ++w->last_run;
 	gu->order = *m;
+	gu->report.is_restarting = m->type == DBD_STOP && m->mode == DBD_STOP_RESTART;
 	if (m->type == DBD_PROMOTE) {
 		if (take_expiry(w, node, group, m) != 0) {
 			guard_verb_done(w, node, group, ERR_REFUSED, "the lease that comes with the order has ended");

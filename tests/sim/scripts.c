@@ -913,6 +913,20 @@ static void failover_is_delayed(struct world *w)
 		violate(w, "a short outage has started failover_delay again");
 }
 
+static void rolling_restart_stops_the_primary(struct world *w)
+{
+	const struct dbd_msg stop = {.type = DBD_STOP, .mode = DBD_STOP_RESTART, .epoch = 1, .seq = UINT32_MAX};
+
+	guard_request(w, N1, 0, &stop, 0);
+	UNTIL(w, group(w)->state == STATE_RESTARTING);
+	require_primary(w, N1, 1);
+	run(w, 10 * SECOND);
+	guard_request(w, N1, 0, &stop, 0);
+	UNTIL(w, group(w)->state == STATE_RESTARTING);
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->primary != N1 && liveness_is_served(w, 0));
+}
+
 static void supervisors_restart_during_a_suspension(struct world *w)
 {
 	w->is_only_disturbed = true;
@@ -1048,6 +1062,7 @@ const struct script scripts[] = {
         {SCRIPT(switch_is_away_during_a_checkpoint, 3)},
         {SCRIPT(switch_is_away_while_the_primary_stops, 3)},
         {SCRIPT(failover_is_delayed, 3)},
+        {SCRIPT(rolling_restart_stops_the_primary, 3)},
         {SCRIPT(supervisors_restart_during_a_suspension, 3)},
         {SCRIPT(suspended_primary_meets_a_restarted_voter, 3)},
         {SCRIPT(cluster_is_recovered_during_a_suspension, 3)},

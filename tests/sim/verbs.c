@@ -387,7 +387,7 @@ static void stop(struct world *w, int node, int group, const struct dbd_msg *m)
 		return;
 	}
 	s->phase = DBD_PROC_STOPPING;
-	if (m->mode == DBD_STOP_FAST && s->suspended_us == 0) {
+	if (m->mode != DBD_STOP_IMMEDIATE && s->suspended_us == 0) {
 		if (!is_frozen)
 			s->is_writable = false;
 		if (m->grace_ms > 0)

@@ -15,11 +15,14 @@ struct rolling_view {
 	bool is_catching_up; /* every replica is still applying a backlog, so a switchover would be abandoned */
 	node_set instances;
 	node_set ready; /* run in their role; replicas receive */
+	node_set unsettled; /* have yet to report on the newest configuration, or to replay the primary's limits */
+	bool is_lowering;   /* the primary is part of the restart, and has a limit to lower (ADR 0087) */
 };
 
 enum rolling_kind {
 	ROLLING_WAIT,
 	ROLLING_RESTART,    /* restart `node`'s server; the primary's only when it is the only one */
+	ROLLING_LOWER,      /* restart the primary `node` in place; the replicas then need another restart */
 	ROLLING_SWITCHOVER, /* away from `node` */
 	ROLLING_DONE,
 	ROLLING_PAUSED

@@ -14,7 +14,6 @@
 #define PG_HBA         "hba.conf"
 #define PG_TLS_CONF    "tls.conf"    /* included too */
 #define PG_CERT        "server.pem"  /* key, certificate, CA: what the server shows, and with what it connects to others */
-#define PG_NEEDED      "needed.conf" /* included too: what the WAL of the primary demands beyond the configured settings */
 #define PG_FORK_CONF   "fork.conf"   /* included too, once promoted: the timeline that was left */
 #define PG_GROUP_CONF  "group.conf"  /* included by server.conf: what the document says for this instance in its present role */
 #define PG_LOG         "server.log"

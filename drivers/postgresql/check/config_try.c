@@ -192,32 +192,36 @@ static int refuse_fixed_at_start(struct driver_ctx *ctx, const char *text, const
 	return rc;
 }
 
-/* A standby does not start with less than its primary had, and every start of ours is a standby's. */
-static int refuse_lowering(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
+/* Refuses to lower a parameter below what is in use. The candidate file is that of `scope`. */
+static int try_minimums(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
 {
-	static const char *const names[] = {"max_connections", "max_worker_processes", "max_wal_senders",
-	                                    "max_prepared_transactions", "max_locks_per_transaction"};
-	struct buf settings = {0};
+	static const struct {
+		const char *name, *minimum, *reason;
+	} rules[] = {{"max_prepared_transactions", "count(*) FROM pg_prepared_xacts",
+	              "commit or roll back the prepared transactions first"},
+	             {"max_replication_slots", "greatest(count(*), 1) FROM pg_replication_slots",
+	              "the replication slots need it"},
+	             {"max_wal_senders",
+	              "greatest(count(*) + 2, 4) FROM pg_replication_slots WHERE NOT temporary AND NOT slot_name ^@ 'mha__'",
+	              "the replicas, the other consumers of slots and a base backup need it"}};
+	struct buf said = {0}, settings = {0};
 	int rc = ERR_OK;
-	size_t i;
 
 	document_pick(text, scope, "set", &settings);
-	for (i = 0; rc == ERR_OK && settings.data != NULL && i < sizeof names / sizeof names[0]; i++) {
-		const char *at = strstr(settings.data, names[i]);
-		char sql[96], now[16] = "";
-		unsigned wanted;
+	for (size_t i = 0; rc == ERR_OK && i < sizeof rules / sizeof rules[0]; i++) {
+		char sql[256], minimum[16] = "";
+		unsigned long wanted = 0;
 
-		if (at == NULL || sscanf(at + strlen(names[i]), " = '%u'", &wanted) != 1)
+		if (settings.len == 0 || strstr(settings.data, rules[i].name) == NULL)
 			continue;
-		snprintf(sql, sizeof sql, "SELECT current_setting('%s')", names[i]);
-		rc = pg_query_text(ctx, sql, now, sizeof now, e);
-		if (rc == ERR_OK && strtoul(now, NULL, 10) > wanted)
-			rc = err_set(e, ERR_REFUSED,
-			             "%s is %s and can only be raised: a replica cannot start with a lower value than the "
-			             "primary used",
-			             names[i], now);
+		snprintf(sql, sizeof sql, "SELECT least(current_setting('%s')::int, (SELECT %s))", rules[i].name,
+		         rules[i].minimum);
+		if ((rc = pg_query_text(ctx, sql, minimum, sizeof minimum, e)) == ERR_OK &&
+		    (rc = ask_number(ctx, rules[i].name, &said, &wanted, e)) == ERR_OK && wanted < strtoul(minimum, NULL, 10))
+			rc = err_set(e, ERR_INVAL, "%s must be at least %s: %s", rules[i].name, minimum, rules[i].reason);
 	}
 	buf_done(&settings);
+	buf_done(&said);
 	return rc;
 }
 
@@ -321,10 +325,10 @@ int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	count = rc == ERR_OK ? document_scopes(text.data, scopes) : 0;
 	for (i = 0; rc == ERR_OK && i < count; i++) {
 		rc = try_settings(ctx, text.data, scopes[i], e);
+		if (rc == ERR_OK && ctx->server_pid != 0)
+			rc = try_minimums(ctx, text.data, scopes[i], e);
 		document_pick(text.data, scopes[i], "hba", &rules);
 	}
-	for (i = 0; rc == ERR_OK && ctx->server_pid != 0 && i < count; i++)
-		rc = refuse_lowering(ctx, text.data, scopes[i], e);
 	if (rc == ERR_OK)
 		rc = try_on_server(ctx, text.data, &rules, e);
 	if (rc == ERR_OK && count > 0 && file_exists(driver_path(ctx, PG_CONF, path)))

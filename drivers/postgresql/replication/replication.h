@@ -48,8 +48,6 @@ void pg_logical_leap(struct driver_ctx *ctx, uint64_t epoch);
 /* Of pg_upkeep: PostgreSQL has paused a replica's replay because of settings that are lower than the primary's: it starts again
  * with higher ones. */
 int pg_replay_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
-/* If the control file demands higher settings than are configured, raise them for the next start or reload and return true. */
-bool pg_learn_needed(struct driver_ctx *ctx);
 
 /* permanent.c */
 int pg_permanent_read(struct driver_ctx *ctx, struct pg_permanent *ret, struct err *e) MUST_USE;

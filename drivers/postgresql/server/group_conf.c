@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DOCUMENT_MAX   (256 * 1024)
-
 #define FOR_REPLICAS "failover times depend on it; a value in node.yaml applies to the primary's subscriptions"
 
 /* On a primary the first three would apply to logical replication. wal_receiver_timeout also makes an idle replica ask for a
@@ -82,21 +80,6 @@ static const char *own_scope(const struct driver_ctx *ctx, char *buf, size_t siz
 	return buf;
 }
 
-/* The version that the file on disk was made of, 0: none. */
-static uint64_t written_version(const char *path)
-{
-	static const char mark[] = "mha.config = '";
-	unsigned long long n = 0;
-	struct buf old = {0};
-	const char *at;
-
-	if (file_read_tail(path, DOCUMENT_MAX, &old, NULL) == ERR_OK && old.data != NULL &&
-	    (at = strstr(old.data, mark)) != NULL)
-		(void)!sscanf(at + sizeof mark - 1, "%llu", &n);
-	buf_done(&old);
-	return n;
-}
-
 static void add_delay(const char *text, const char *scope, struct buf *conf)
 {
 	struct buf delay = {0};
@@ -131,7 +114,7 @@ static void add_feedback(const char *text, struct buf *conf)
 
 int group_conf_write(struct driver_ctx *ctx, bool is_primary, char *ret_mark, struct err *e)
 {
-	char path[DRIVER_PATH_SIZE], needed[DRIVER_PATH_SIZE], scope[64], mark[64];
+	char path[DRIVER_PATH_SIZE], scope[64], mark[64];
 	const char *role = is_primary ? "primary" : "replica";
 	struct buf text = {0}, conf = {0};
 	uint64_t version;
@@ -152,12 +135,7 @@ int group_conf_write(struct driver_ctx *ctx, bool is_primary, char *ret_mark, st
 		add_feedback(text.data, &conf);
 	if (!is_primary)
 		buf_puts(&conf, replica_settings);
-	driver_path(ctx, PG_GROUP_CONF, path);
-	/* Other settings may need other corrections: they are learnt anew. */
-	if (written_version(path) != version)
-		rc = file_update(driver_path(ctx, PG_NEEDED, needed), "", NULL, e);
-	if (rc == ERR_OK)
-		rc = file_update(path, conf.data, NULL, e);
+	rc = file_update(driver_path(ctx, PG_GROUP_CONF, path), conf.data, NULL, e);
 	if (rc == ERR_OK && ret_mark != NULL)
 		str_copy(ret_mark, sizeof mark, mark);
 	buf_done(&text);

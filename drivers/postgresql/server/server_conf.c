@@ -94,7 +94,6 @@ static void add_managed(const struct driver_ctx *ctx, const struct buf *user, st
 	add_line(b, "include", driver_path(ctx, PG_ROLE_CONF, path));
 	add_line(b, "include_if_exists", driver_path(ctx, PG_TLS_CONF, path));
 	add_line(b, "include_if_exists", driver_path(ctx, PG_RESTORE_CONF, path));
-	add_line(b, "include_if_exists", driver_path(ctx, PG_NEEDED, path));
 }
 
 int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
@@ -102,7 +101,6 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 	const struct config_instance *inst = ctx->inst;
 	char path[DRIVER_PATH_SIZE];
 	struct buf b = {0}, user = {0};
-	bool has_changed = false;
 	int rc;
 
 	pg_conf_add_user(&user, ctx);
@@ -119,14 +117,9 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 	buf_printf(&b, "wal_level = %s\n", pg_conf_is(&user, "wal_level", "logical") ? "logical" : "replica");
 	add_line(&b, "include_if_exists", driver_path(ctx, PG_GROUP_CONF, path));
 	add_managed(ctx, &user, &b);
-	rc = file_update(driver_path(ctx, PG_CONF, path), b.data, &has_changed, e);
+	rc = file_update(driver_path(ctx, PG_CONF, path), b.data, NULL, e);
 	buf_done(&b);
 	buf_done(&user);
-	/* Other settings may need other corrections: they are learnt again. The server would log a missing file at each reload.
-	 */
-	driver_path(ctx, PG_NEEDED, path);
-	if (rc == ERR_OK && (has_changed || !file_exists(path)))
-		rc = file_update(path, "", NULL, e);
 	return rc;
 }
 

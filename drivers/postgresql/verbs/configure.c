@@ -7,6 +7,7 @@
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/server/group_conf.h"
 #include "drivers/postgresql/server/hba.h"
+#include "drivers/postgresql/server/limits.h"
 #include "drivers/postgresql/server/settings.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
@@ -17,7 +18,6 @@
 
 #define QUERY_LIMIT_MS 2000
 #define RELOAD_LIMIT   1000 /* polls */
-#define DOCUMENT_MAX   (256 * 1024)
 
 static int reload(struct driver_ctx *ctx, const char *mark, struct err *e)
 {
@@ -36,17 +36,29 @@ static int reload(struct driver_ctx *ctx, const char *mark, struct err *e)
 	                              ctx->state_dir);
 }
 
-/* A setting that had to stay higher than configured: nobody shall wonder why. */
-static void tell_needed(const struct driver_ctx *ctx, struct dbd_report *ret)
+/* The server's flag stays set when a setting is removed before its restart, and knows nothing of the limits. */
+static int report_pending(struct driver_ctx *ctx, bool is_standby, struct dbd_report *ret, struct err *e)
 {
-	char path[DRIVER_PATH_SIZE];
-	struct buf b = {0};
+	char sql[640], names[sizeof ret->config_text] = "";
+	struct buf pending = {0}, kept = {0};
+	int rc;
 
-	if (file_read_tail(driver_path(ctx, PG_NEEDED, path), DOCUMENT_MAX, &b, NULL) == ERR_OK && b.len > 0)
-		snprintf(ret->config_text, sizeof ret->config_text,
-		         "%.*s is kept: a replica cannot start with a lower value than the primary used",
-		         (int)strcspn(b.data, "\n"), b.data);
-	buf_done(&b);
+	buf_puts(&pending, "");
+	buf_puts(&kept, "");
+	rc = pg_limits_report(ctx, is_standby, &pending, &kept, ret, e);
+	snprintf(sql, sizeof sql,
+	         "SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM pg_settings "
+	         "WHERE name = ANY (string_to_array('%s', ',')) OR name <> ALL (string_to_array('%s', ',')) "
+	         "AND pending_restart AND (source <> 'default' OR name IN (SELECT lower(name) FROM pg_file_settings))",
+	         pending.data, kept.data);
+	if (rc == ERR_OK)
+		rc = pg_query_text(ctx, sql, names, sizeof names, e);
+	ret->is_restart_pending = names[0] != '\0';
+	if (ret->is_restart_pending)
+		str_copy(ret->config_text, sizeof ret->config_text, names);
+	buf_done(&pending);
+	buf_done(&kept);
+	return rc;
 }
 
 static void report_override(const struct driver_ctx *ctx, struct dbd_report *ret)
@@ -86,9 +98,6 @@ static int configure_running(struct driver_ctx *ctx, struct dbd_report *ret, str
 		rc = group_conf_write(ctx, !is_standby, mark, e);
 	if (rc == ERR_OK)
 		rc = pg_query_text(ctx, "SELECT current_setting('mha.config', true)", now, sizeof now, e);
-	/* A value that no restart can lower is kept before the reload, which would report it as waiting for one. */
-	if (rc == ERR_OK && strtoull(mark, NULL, 10) != strtoull(pg_of(ctx)->applied, NULL, 10))
-		(void)pg_learn_needed(ctx);
 	is_edited = pg_hba_is_modified(ctx);
 	if (is_edited) /* the reload is due even if this call fails after it has restored the file */
 		pg_of(ctx)->applied[0] = '\0';
@@ -102,18 +111,9 @@ static int configure_running(struct driver_ctx *ctx, struct dbd_report *ret, str
 		driver_note(ctx, ERR_REFUSED,
 		            "restored " PG_HBA ", which was changed by hand: put rules under hba in node.yaml or in "
 		            "the group configuration");
-	if (rc == ERR_OK) /* the flag stays set when a setting is removed before its restart */
-		rc = pg_query_text(ctx,
-		                   "SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM pg_settings WHERE "
-		                   "pending_restart AND (source <> 'default' OR name IN (SELECT lower(name) FROM "
-		                   "pg_file_settings))",
-		                   ret->config_text, sizeof ret->config_text, e);
-	if (rc != ERR_OK)
+	if (rc != ERR_OK || (rc = report_pending(ctx, is_standby, ret, e)) != ERR_OK)
 		return rc;
-	ret->is_restart_pending = ret->config_text[0] != '\0';
 	ret->config_version = strtoull(mark, NULL, 10);
-	if (!ret->is_restart_pending)
-		tell_needed(ctx, ret);
 	report_override(ctx, ret);
 	return pg_logical_keep(ctx, is_standby, ret, e);
 }
@@ -126,7 +126,8 @@ int pg_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 	bool is_ready = mode <= AUTH_OFF || (file_exists(driver_path(ctx, PG_CERT, path)) && pg_tls_check(ctx, NULL) == ERR_OK);
 
 	ret->config_version = 0;
-	ret->is_restart_pending = 0;
+	ret->is_restart_pending = ret->is_lowering = 0;
+	ret->limits_id = 0;
 	ret->config_text[0] = '\0';
 	ret->auth = is_ready ? (uint8_t)mode : AUTH_UNKNOWN;
 	/* A node that is about to learn the mode gives no reason for a warning. */

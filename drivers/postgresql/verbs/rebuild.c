@@ -8,6 +8,7 @@
 #include "drivers/pgbase/server/layout.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/log/log_end.h"
+#include "drivers/postgresql/server/limits.h"
 #include "drivers/postgresql/server/settings.h"
 #include "drivers/postgresql/verbs/make_room.h"
 #include "drivers/postgresql/verbs/verbs.h"
@@ -166,7 +167,8 @@ int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 			return err_wrap(e, "(could not remove \"%s\")", clone);
 		return rc;
 	}
-	if ((rc = pg_exchange(ctx, clone, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK)
+	if ((rc = pg_exchange(ctx, clone, e)) != ERR_OK || (rc = pg_limits_forget(ctx, e)) != ERR_OK ||
+	    (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK)
 		return rc;
 	return pg_settings_write(ctx, e);
 }

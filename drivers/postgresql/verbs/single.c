@@ -1,14 +1,17 @@
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/check/check.h"
+#include "drivers/postgresql/server/limits.h"
 #include "drivers/postgresql/server/restore_command.h"
 #include "drivers/postgresql/server/scratch.h"
 #include "drivers/postgresql/server/settings.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #define NO_SUCH_DATABASE "[3D000] "
+#define OPTIONS_MAX      24
 
 /* ERR_EXISTS: recovery has succeeded, but there is no such database. `option` may be NULL. */
 static int run_in(struct driver_ctx *ctx, const char *database, const char *statements, const char *option, int limit_ms,
@@ -17,31 +20,37 @@ static int run_in(struct driver_ctx *ctx, const char *database, const char *stat
 	char path[DRIVER_PATH_SIZE];
 	/* With hot_standby a recovery to a point in time takes the place of the one session, and PostgreSQL 18 exits. Without
 	 * it, the default action at the target is to shut down. */
-	const char *options[] = {"--exit_on_error=off",
-	                         "--hot_standby=off",
-	                         "--recovery_target_action=promote",
-	                         "--lc_messages=C",
-	                         "--log_line_prefix=[%e] ",
-	                         "--log_min_messages=warning",
-	                         "--default_transaction_read_only=off",
-	                         "--search_path=pg_catalog",
-	                         "--standard_conforming_strings=on",
-	                         "--statement_timeout=0",
-	                         pg_of(ctx)->major >= 17 ? "--transaction_timeout=0" : "--lock_timeout=0",
-	                         option,
-	                         NULL};
+	const char *options[OPTIONS_MAX] = {"--exit_on_error=off",
+	                                    "--hot_standby=off",
+	                                    "--recovery_target_action=promote",
+	                                    "--lc_messages=C",
+	                                    "--log_line_prefix=[%e] ",
+	                                    "--log_min_messages=warning",
+	                                    "--default_transaction_read_only=off",
+	                                    "--search_path=pg_catalog",
+	                                    "--standard_conforming_strings=on",
+	                                    "--statement_timeout=0",
+	                                    pg_of(ctx)->major >= 17 ? "--transaction_timeout=0" : "--lock_timeout=0",
+	                                    option,
+	                                    NULL};
 	struct pg_scratch server = {.kind = PG_SCRATCH_OWN,
 	                            .data_dir = ctx->inst->data_dir,
 	                            .conf = driver_path(ctx, PG_CONF, path),
 	                            .options = options,
 	                            .database = database,
 	                            .tool = {.input = statements, .limit_ms = limit_ms}};
+	struct pg_limit_options limits;
+	size_t count = 0;
 	struct buf said = {0};
 	int rc;
 
 	if ((rc = pg_settings_write(ctx, e)) != ERR_OK || (rc = pg_restore_command_prepare(ctx, false, e)) != ERR_OK ||
 	    (rc = pg_remove_stale_pid_file(ctx, e)) != ERR_OK)
 		return rc;
+	while (options[count] != NULL)
+		count++;
+	assert(count + PG_LIMITS < OPTIONS_MAX);
+	pg_limits_prepare(ctx, false, options + count, &limits);
 	rc = pg_scratch_run(ctx, &server, &said, e);
 	if (rc == ERR_IO && said.data != NULL && strstr(said.data, NO_SUCH_DATABASE) != NULL)
 		rc = ERR_EXISTS;

@@ -3,13 +3,13 @@
 #include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
-#include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/server/group_conf.h"
+#include "drivers/postgresql/server/limits.h"
 #include "drivers/postgresql/server/restore_command.h"
 #include "drivers/postgresql/server/settings.h"
 #include "drivers/postgresql/verbs/verbs.h"
@@ -23,8 +23,6 @@
 #define QUICK_START_MS   500
 #define RESTART_STOP_MS  60000
 #define LOG_TAIL         8192
-#define ARGUMENT_SIZE    96
-#define NEEDED_SETTINGS  5 /* as many as PostgreSQL compares */
 
 /* What the logging collector wrote since the server was started. */
 static void read_collected(const char *path, struct buf *text)
@@ -41,7 +39,6 @@ static void read_collected(const char *path, struct buf *text)
 	memmove(text->data, start, text->len + 1);
 }
 
-/* ERR_AMBIGUOUS: another start will go better. */
 static int on_death(struct driver_ctx *ctx, struct err *e)
 {
 	char own[DRIVER_PATH_SIZE], collected[DRIVER_PATH_SIZE];
@@ -55,8 +52,6 @@ static int on_death(struct driver_ctx *ctx, struct err *e)
 	}
 	failed_start_describe(ctx, &text, path, e);
 	buf_done(&text);
-	if (pg_learn_needed(ctx))
-		e->code = ERR_AMBIGUOUS;
 	return pg_trial_classify(ctx, e);
 }
 
@@ -117,44 +112,20 @@ static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, bool has
 	return pg_remove_stale_pid_file(ctx, e);
 }
 
-/* needed.conf cannot override ALTER SYSTEM. Appends at most NEEDED_SETTINGS arguments. */
-static void add_needed_arguments(const struct driver_ctx *ctx, const char **argv, char texts[NEEDED_SETTINGS][ARGUMENT_SIZE])
-{
-	struct buf needed = {0}, altered = {0};
-	char path[DRIVER_PATH_SIZE];
-	size_t count = 0;
-
-	pg_conf_add_file(&needed, driver_path(ctx, PG_NEEDED, path));
-	pg_conf_add_auto(&altered, ctx);
-	for (size_t at = 0; at < needed.len && count < NEEDED_SETTINGS;) {
-		const char *name = needed.data + at, *value = name + strlen(name) + 1, *other = pg_conf_get(&altered, name);
-
-		at = (size_t)(value - needed.data) + strlen(value) + 1;
-		if (value != pg_conf_get(&needed, name) || other == NULL || strtoul(other, NULL, 0) >= strtoul(value, NULL, 0))
-			continue;
-		snprintf(texts[count], ARGUMENT_SIZE, "--%s=%s", name, value);
-		argv[count] = texts[count];
-		count++;
-	}
-	buf_done(&needed);
-	buf_done(&altered);
-}
-
 static int run_server(struct driver_ctx *ctx, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
-	char needed[NEEDED_SETTINGS][ARGUMENT_SIZE];
+	struct pg_limit_options limits;
 	/* The command line overrides every configuration file, ALTER SYSTEM's included. */
-	const char *argv[9 + NEEDED_SETTINGS + 1] =
-	        {program, "-D",         ctx->inst->data_dir,     "-c",
-	         conf,    "--fsync=on", "--full_page_writes=on", "--restart_after_crash=off"};
+	const char *argv[9 + PG_LIMITS + 1] = {program, "-D",         ctx->inst->data_dir,     "-c",
+	                                       conf,    "--fsync=on", "--full_page_writes=on", "--restart_after_crash=off"};
 	size_t count = 8;
 	int rc = pg_find_program(ctx, "postgres", program, e);
 
 	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, PG_CONF, path));
 	if (!pg_restore_command_is_needed(ctx))
 		argv[count++] = "--restore_command=";
-	add_needed_arguments(ctx, argv + count, needed);
+	pg_limits_prepare(ctx, pg_data_has(ctx, "standby.signal"), argv + count, &limits);
 	failed_start_mark(driver_path(ctx, PG_LOG, path));
 	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
 }
@@ -163,11 +134,11 @@ int pg_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, bool ha
 {
 	int i, rc = prepare(ctx, order, has_peer, e);
 
-	for (i = 0; rc == ERR_OK && i <= NEEDED_SETTINGS; i++) {
+	for (i = 0; rc == ERR_OK && i <= PG_LIMITS; i++) {
 		rc = run_server(ctx, e);
 		if (rc == ERR_OK)
 			rc = wait_answer(ctx, limit_ms, e);
-		if (rc != ERR_AMBIGUOUS)
+		if (rc == ERR_OK || ctx->server_pid != 0 || !pg_limits_have_risen(ctx))
 			return rc;
 		rc = ERR_OK;
 	}

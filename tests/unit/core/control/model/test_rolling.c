@@ -61,6 +61,19 @@ static void a_lone_primary_is_restarted_in_place(void **state)
 	expect(1, ROLLING_RESTART, 0);
 }
 
+static void a_primary_lowers_its_limits_in_place(void **state)
+{
+	(void)state;
+	v.is_lowering = true;
+	expect(5, ROLLING_RESTART, 2);
+	expect(1, ROLLING_LOWER, 0);
+	expect(0, ROLLING_LOWER, 0); /* it was promoted after its own restart */
+	v.is_lowering = false;
+	v.unsettled = 2;
+	expect(6, ROLLING_WAIT, NODE_NONE);
+	expect(4, ROLLING_RESTART, 2);
+}
+
 static void a_paused_group_is_left_alone(void **state)
 {
 	(void)state;
@@ -84,6 +97,7 @@ int main(void)
 	        cmocka_unit_test_setup(only_the_switchover_waits_for_a_backlog, three_nodes),
 	        cmocka_unit_test_setup(nothing_begins_while_another_instance_is_away, three_nodes),
 	        cmocka_unit_test_setup(a_lone_primary_is_restarted_in_place, three_nodes),
+	        cmocka_unit_test_setup(a_primary_lowers_its_limits_in_place, three_nodes),
 	        cmocka_unit_test_setup(a_paused_group_is_left_alone, three_nodes),
 	        cmocka_unit_test_setup(another_controller_goes_on_with_what_is_left, three_nodes),
 	};

@@ -174,26 +174,6 @@ static void configuration_files_are_read_as_the_server_reads_them(void **state)
 	buf_done(&conf);
 }
 
-static void other_settings_are_learnt_anew(void **state)
-{
-	struct stat st;
-	char path[DRIVER_PATH_SIZE];
-	char *lines[] = {(char[]){"work_mem=1MB"}};
-
-	(void)state;
-	ctx.own = mem_alloc(sizeof(struct pg));
-	inst.settings = lines;
-	inst.settings_count = 1;
-	assert_int_equal(pg_settings_write(&ctx, NULL), ERR_OK);
-	assert_int_equal(file_write(driver_path(&ctx, PG_NEEDED, path), "#", 1, NULL), ERR_OK);
-	assert_int_equal(pg_settings_write(&ctx, NULL), ERR_OK);
-	assert_true(stat(path, &st) == 0 && st.st_size == 1);
-	lines[0][9] = '2';
-	assert_int_equal(pg_settings_write(&ctx, NULL), ERR_OK);
-	assert_true(stat(path, &st) == 0 && st.st_size == 0);
-	free(ctx.own);
-}
-
 static void names_of_slots_are_valid_and_one_for_each_node(void **state)
 {
 	static const char *const names[][2] = {{"n1", "mha_n1"},
@@ -384,7 +364,6 @@ int main(void)
 	        cmocka_unit_test(hostile_names_and_addresses_are_refused),
 	        cmocka_unit_test(auto_conf_loses_what_is_ours_and_keeps_the_rest),
 	        cmocka_unit_test(configuration_files_are_read_as_the_server_reads_them),
-	        cmocka_unit_test(other_settings_are_learnt_anew),
 	        cmocka_unit_test(every_setting_that_wins_is_refused_in_a_document),
 	        cmocka_unit_test(wal_level_stays_logical_and_is_enough_for_replicas),
 	        cmocka_unit_test(a_peer_that_is_silent_is_unreachable),
