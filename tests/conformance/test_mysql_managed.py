@@ -36,10 +36,13 @@ def test_the_group_configuration_is_validated_and_applied(user, node):  # noqa: 
     n.wait_note("ignoring the setting sync_binlog")
     for line, rc, text in (("all set no_such = '1'", INVAL, b"no_such"), ("all set sql_mode = 'odd'", INVAL, b"odd"),
                            ("node:n2 set innodb_buffer_pool_size = '1X'", INVAL, b""), ("all set sync_binlog = '0'", REFUSED, b"crash"),
+                           ("all set max_connections = 'many'", INVAL, b"integer"), ("all set back_log = '1Mouse'", INVAL, b"integer"),
+                           ("all set slow_query_log = 'maybe'", INVAL, b"ON or OFF"),
                            ("primary set back_log = '90'", REFUSED, b"restart"), ("all hba host all all all trust", REFUSED, b"hba")):
         m = try_document(n, line)
         assert m.rc == rc and text in m.text, (line, m.text)
     lines = ["all set max_connections = '80'", "all set back_log = '77'", "all set sort_buffer_size = '1M'", "replica set long_query_time = '1.5'",
+             "all set slow_query_log = 'Off'", "all set autocommit = 'ON'", "all set innodb_strict_mode = 'true'",
              "all set relay_log_purge = '0'", "primary set long_query_time = '3'", r"""node:n1 set init_connect = 'DO ''a"#\\\\'''"""]
     m = try_document(n, *lines)
     assert m.rc == OK, m.text

@@ -13,6 +13,7 @@
 #include "drivers/mysql/verbs/verbs.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -203,6 +204,29 @@ static bool is_installed(struct driver_ctx *ctx, const char *name)
 	return my_has_started(ctx) && my_query_number(ctx, sql, &count, NULL) == ERR_OK && count > 0;
 }
 
+/* The option parser takes any word that begins with a size suffix for 0, and an unknown Boolean for OFF. */
+static int check_type(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	char sql[OPTION_NAME_SIZE + 32], *end;
+	MYSQL_RES *result = NULL;
+	const MYSQL_FIELD *field;
+	bool is_number, is_boolean;
+
+	snprintf(sql, sizeof sql, "SELECT @@global.%.63s", name);
+	if (!my_has_started(ctx) || my_query(ctx, sql, MY_QUERY_MS, &result, NULL) != ERR_OK || result == NULL)
+		return ERR_OK;
+	field = mysql_fetch_field(result);
+	is_number = field->type == MYSQL_TYPE_LONGLONG;
+	is_boolean = is_number && field->length == 1;
+	mysql_free_result(result);
+	if (is_boolean && fnmatch("?(on|off|true|false|1|0)", value, FNM_EXTMATCH | FNM_CASEFOLD) != 0)
+		return err_set(e, ERR_INVAL, "invalid value \"%.60s\" for %s: use ON or OFF", value, name);
+	(void)strtoll(value, &end, 10);
+	if (is_number && !is_boolean && (end == value || fnmatch("?([kmgtpe]?(b|ib))", end, FNM_EXTMATCH | FNM_CASEFOLD) != 0))
+		return err_set(e, ERR_INVAL, "invalid value \"%.60s\" for %s: use an integer, such as 200 or 64M", value, name);
+	return ERR_OK;
+}
+
 static int try_scope(struct driver_ctx *ctx, const char *document, const char *scope, struct err *e)
 {
 	json_t *settings = json_object(), *candidate = json_object(), *value;
@@ -217,6 +241,8 @@ static int try_scope(struct driver_ctx *ctx, const char *document, const char *s
 		if (rc == ERR_OK && (rc = check_name(ctx, name, e)) == ERR_OK && is_role && needs_restart(ctx, name))
 			rc = err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
 			             scope, name);
+		if (rc == ERR_OK)
+			rc = check_type(ctx, name, json_string_value(value), e);
 		if (rc == ERR_OK)
 			rc = init_sql_check(ctx, name, json_string_value(value), e);
 		snprintf(option, sizeof option, "%s%s", is_installed(ctx, name) ? "loose_" : "", name);
