@@ -73,6 +73,11 @@ void capacity_init(struct capacity *c, const struct driver_ctx *ctx)
 	*c = (struct capacity){.ctx = ctx};
 }
 
+void capacity_init_cached(struct capacity *c, const struct driver_ctx *ctx)
+{
+	capacity_init(c, ctx);
+}
+
 void capacity_done(struct capacity *c)
 {
 }
