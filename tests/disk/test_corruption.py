@@ -9,6 +9,7 @@ import tarfile
 
 import pytest
 
+from guide import with_n2_as_n1
 from raftfiles import BLOCK, Application, Failed, batches, closed_segments, crc, open_segments, overwrite
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
@@ -257,7 +258,7 @@ def test_an_intact_copy_is_replaced_only_after_the_majority_is_repaired():
 @pytest.mark.long
 def test_a_cluster_with_a_corrupt_system_database_is_rebuilt(tmp_path):
     def reporting():
-        reasons = json.loads(n1.call("mha-shell", "-f", "json", "cluster", "status").stdout or "{}").get("health", {}).get("reasons", [])
+        reasons = json.loads(n2.call("mha-shell", "-f", "json", "cluster", "status").stdout or "{}").get("health", {}).get("reasons", [])
         return {r["node"] for r in reasons if r["code"] == "store_failed" and "database mha is corrupt" in r["text"]}
 
     def systemctl(verb, names):
@@ -266,26 +267,27 @@ def test_a_cluster_with_a_corrupt_system_database_is_rebuilt(tmp_path):
 
     with contextlib.ExitStack() as stack:
         operator = Operator(stack, tmp_path)
-        n1 = operator.create_cluster(3)
+        operator.create_cluster(3)
+        n2 = operator.hosts["n2"]
         stores = [pathlib.Path(f"/proc/{host.init}/root/var/lib/mha4rdb/store") for host in operator.hosts.values()]
-        n1.run("mha-shell", "sql", "-c", SCHEMA[-1])
+        n2.run("mha-shell", "sql", "-c", SCHEMA[-1])
         for store in stores:
             wait_for(lambda s=store: b"joanna" in b"".join(contents(s / "raft").values()), "the commit to arrive")
-        systemctl("stop", ["n3", "n2", "n1"])
+        systemctl("stop", ["n3", "n1", "n2"])
         for store in stores:
             corrupt(store, *replace(INDEX_LEAF, b"joanna", b"joanne"))
         systemctl("start", operator.hosts)
         wait_for(lambda: reporting() == set(operator.hosts), "the verdict")
 
-        systemctl("stop", ["n3", "n2", "n1"])
-        assert "Database mha is corrupt" in n1.call("mhad", "repair").stdout
-        assert "mhad recover --repair" in n1.call("mhad", "repair", "--apply").stderr
-        compare, recover, invite, join = manual_page("runbooks/lost-majority.md")
+        systemctl("stop", ["n3", "n1", "n2"])
+        assert "Database mha is corrupt" in n2.call("mhad", "repair").stdout
+        assert "mhad recover --repair" in n2.call("mhad", "repair", "--apply").stderr
+        compare, recover, invite, join = with_n2_as_n1(manual_page("runbooks/lost-majority.md"))
         for name in operator.hosts:
             operator.execute(operator.hosts[name], compare.commands[1])
-        assert "rows kept" in operator.type("n1", f"cd /srv/desk; {recover.commands.pop(0)} --repair")
-        assert "needs no repair" in n1.call("mhad", "repair").stdout
+        assert "rows kept" in operator.type("n2", f"cd /srv/desk; {recover.commands.pop(0)} --repair")
+        assert "needs no repair" in n2.call("mhad", "repair").stdout
         operator.perform(recover)
-        for join.place in "n2", "n3":
+        for join.place in "n1", "n3":
             operator.perform(invite, join)
         operator.check()

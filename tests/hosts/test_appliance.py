@@ -10,7 +10,7 @@ import pytest
 
 import debian_images
 from barehost import Switch
-from guide import Guide
+from guide import Guide, hand_over
 from lab import REPO, wait_for
 from packaged_servers import PostgreSQL
 from systemdhost import SystemdHost
@@ -90,6 +90,7 @@ def test_life():
         rack.add_host(2)
         rack.add_host(3)
         follow("Growing to three hosts")
+        hand_over(rack.hosts["n2"])
         rack.check_version(15)
         earlier, instant = list(client.acknowledged), rack.value("now()")
         client.check()

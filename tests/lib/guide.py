@@ -4,7 +4,7 @@ import json
 import pathlib
 import re
 
-from lab import REPO, incomplete
+from lab import REPO, incomplete, wait_for
 
 TOKEN = re.compile(r"mhad join (mha1\.\S+)")
 PLACE = re.compile(r"\b(?:[Oo]n (n\d(?: and n\d)*|the leader's node|the last primary|each node|every host|each host to reset)|[Ii]n (the sources)):$")
@@ -49,6 +49,30 @@ def set_aside_commands(section):
 
 def status(host):
     return json.loads(host.run("mha-shell", "-f", "json", "cluster", "status"))
+
+
+def try_status(host):
+    """Empty if the host has no answer."""
+    said = host.run("mha-shell", "-f", "json", "cluster", "status", check=False)
+    return json.loads(said.splitlines()[0]) if said.startswith("{") else {}
+
+
+def hand_over(host):
+    """Makes the host the primary and the leader. A new cluster has both on n1, which hides what fails when the manual is typed on a follower."""
+    def has_both():
+        now = try_status(host)
+        if incomplete(now):
+            return False
+        if now["groups"][0]["primary"] == host.name:
+            return now["leader"] == host.name  # the leadership follows the primary
+        print(host.run("mha-shell", "-y", "group", "switchover", "main", "--to", host.name, check=False))  # an election can abandon it
+        return False
+    wait_for(host.name + " to be the primary and the leader", has_both, 240, 0.5)
+
+
+def with_n2_as_n1(blocks):
+    """Exchanges the two places, for a runbook in whose example n1 is the primary or the leader."""
+    return [Block(block.line, block.place.translate(str.maketrans("12", "21")), block.commands) for block in blocks]
 
 
 class Guide:

@@ -9,7 +9,7 @@ import pytest
 
 from backups import WAIT_S, instant
 from barehost import BareHost, Switch
-from guide import Guide, blocks_of, status
+from guide import Guide, blocks_of, hand_over, status
 from lab import REPO, wait_for
 
 pytestmark = pytest.mark.lab
@@ -48,6 +48,13 @@ def set_up(guide):
     return guide.hosts["n1"]
 
 
+def grow(guide):
+    """Returns n2, the leader and the primary of three hosts."""
+    guide.follow("Add the other hosts")
+    hand_over(guide.hosts["n2"])
+    return guide.hosts["n2"]
+
+
 def test_restore_to_a_time(tmp_path):
     with fresh_hosts(tmp_path, "n1") as guide:
         n1 = set_up(guide)
@@ -59,13 +66,16 @@ def test_restore_to_a_time(tmp_path):
 
 @pytest.mark.long
 def test_rebuild_after_losing_every_host(tmp_path):
-    with fresh_hosts(tmp_path, "n1") as guide:
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
         n1 = set_up(guide)
+        grow(guide)
         n1.run("mha-shell", "sql", "-c", "CREATE TABLE kept (v int); INSERT INTO kept VALUES (42)")
         credentials, written = n1.run("cat", "/etc/backup.env"), time.time()
 
         def is_stored():
             listed = json.loads(n1.run("mha-shell", "-f", "json", "backup", "list"))
+            if not listed["groups"][0]["listed"]:  # by the new leader
+                return False
             return min(listed["groups"][0]["ranges"][-1]["to"], listed["store"]["last"]["backup"]["started_at"]) > written * 1000
         wait_for("the writes to reach the repository by themselves", is_stored, WAIT_S, every=1)
         print("stored after %.0f s" % (time.time() - written))
@@ -107,8 +117,9 @@ def test_a_rebuild_restores_every_group_that_has_a_backup(tmp_path):
 
 @pytest.mark.long
 def test_undo_a_mistake_in_the_store(tmp_path):
-    with fresh_hosts(tmp_path, "n1") as guide:
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
         n1, (export, restore, undo) = set_up(guide), page("runbooks/undo-mistake.md")[4:]
+        grow(guide)
         n1.run("mha-shell", "sql", "-c", "CREATE TABLE t (v text); INSERT INTO t VALUES ('right')")
         n1.run("mha-shell", "backup", "create")
         name = n1.run("mha-shell", "-f", "csv", "backup", "list").splitlines()[-1].split(",")[1]
@@ -125,16 +136,17 @@ def test_undo_a_mistake_in_the_store(tmp_path):
 
 @pytest.mark.long
 def test_undo_a_mistake(tmp_path):
-    with fresh_hosts(tmp_path, "n1") as guide:
-        n1, (beside, remove, in_place, undo) = set_up(guide), page("runbooks/undo-mistake.md")[:4]
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
+        set_up(guide)
+        n2, (beside, remove, in_place, undo) = grow(guide), page("runbooks/undo-mistake.md")[:4]
         before = instant()
-        sql(n1, "UPDATE t SET v = 2")
+        sql(n2, "UPDATE t SET v = 2")
         follow(guide, beside, at=before)
-        assert sql(n1, "TABLE t", "earlier", 5434) == ["1"] and sql(n1, "TABLE t") == ["2"]
+        assert sql(n2, "TABLE t", "earlier", 5434) == ["1"] and sql(n2, "TABLE t") == ["2"]
         follow(guide, remove, in_place, at=before)
-        assert sql(n1, "TABLE t") == ["1"]
+        assert sql(n2, "TABLE t") == ["1"]
         follow(guide, undo)
-        assert sql(n1, "TABLE t") == ["2"]
+        assert sql(n2, "TABLE t") == ["2"]
 
 
 @pytest.mark.long

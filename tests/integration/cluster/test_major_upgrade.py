@@ -11,7 +11,7 @@ import pytest
 from backups import instant
 from lab import Lab, wait_for
 from serverdirs import PG_BIN
-from test_backup_runbooks import follow, fresh_hosts, page, set_up, sql
+from test_backup_runbooks import follow, fresh_hosts, grow, page, set_up, sql
 
 NEW = pathlib.Path("/opt/mha-postgresql/17")
 OLD = pathlib.Path(PG_BIN).parent.name
@@ -44,12 +44,12 @@ def test_the_runbook_and_older_backups(tmp_path):
     with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
         n1, n2, n3 = guide.hosts.values()
         set_up(guide)
-        guide.follow("Add the other hosts")
+        grow(guide)
         for host in n1, n2, n3:
             host.run("install", "-d", "-o", "postgres", "/srv/far")
-        sql(n1, "CREATE TABLESPACE far LOCATION '/srv/far'")
-        sql(n1, "ALTER TABLE t SET TABLESPACE far")
-        sql(n1, "ALTER SYSTEM SET temp_buffers = '9MB'")
+        sql(n2, "CREATE TABLESPACE far LOCATION '/srv/far'")
+        sql(n2, "ALTER TABLE t SET TABLESPACE far")
+        sql(n2, "ALTER SYSTEM SET temp_buffers = '9MB'")
         n1.run("mha-shell", "group", "edit-config", "main", "--set", "work_mem=7MB")
         n1.run("mha-shell", "backup", "create", "main")
         before = instant()
@@ -57,15 +57,15 @@ def test_the_runbook_and_older_backups(tmp_path):
         install_new(n2)
         assert "node n3: PostgreSQL 17 was not found" in refusal(n1)
         install_new(n3)
-        sql(n1, "INSERT INTO t VALUES (2)")
+        sql(n2, "INSERT INTO t VALUES (2)")
         follow(guide, *page("runbooks/major-upgrade.md"))
         for host in n1, n2, n3:
             assert sql(host, VERSION + "; TABLE t; SHOW work_mem; SHOW temp_buffers") == ["17", "1", "2", "7MB", "9MB"]
             assert host.run("ls", "-A", "/srv/far") == "PG_17_202406281"
             host.run("mhad", "--config", "/etc/mha4rdb/node.yaml", "--check")
-        assert sql(n1, "SELECT attname FROM pg_stats WHERE tablename = 't'") == ["v"]
+        assert sql(n2, "SELECT attname FROM pg_stats WHERE tablename = 't'") == ["v"]
         assert "already runs PostgreSQL 17" in refusal(n1)
-        sql(n1, "INSERT INTO t VALUES (3)")
+        sql(n2, "INSERT INTO t VALUES (3)")
         after = instant()
         for target, rows in (["--undo"], [OLD, "1", "2"]), (["--time", after], ["17", "1", "2", "3"]), (["--time", before], [OLD, "1"]):
             n1.run("mha-shell", "-y", "group", "restore", "main", *target)

@@ -9,7 +9,7 @@ import pytest
 
 from backups import instant
 from barehost import BareHost, Switch
-from guide import TOKEN, status
+from guide import TOKEN, hand_over, status
 from lab import wait_for
 from test_backup_runbooks import fresh_hosts, page, set_up, sql
 from test_init_and_join import REFUSED, USAGE, assert_fails, stop
@@ -182,6 +182,7 @@ def fail_over(hosts, client):
 
 
 def move_all(hosts):
+    hand_over(hosts[1])
     for number, host in enumerate(hosts, 11):
         move(host, f"10.88.0.{number}")
         start(host)

@@ -1,7 +1,7 @@
 """Types the runbooks on hosts that `mhad init` and `mhad join` have set up, and checks what each promises.
 
 The line before a block names its hosts, such as "On n1 and n2:". These hosts have no systemd and no packages, so Operator stands in for
-systemctl and apt-get. It also copies files between hosts, and waits where the text says so.
+systemctl and apt-get. It also copies files between hosts, and waits where the text says so. The leader and the primary start on n2.
 """
 
 import contextlib
@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 from barehost import BareHost, Switch
-from guide import Guide, blocks_of, chapter, set_aside_commands, status
+from guide import Guide, blocks_of, chapter, hand_over, set_aside_commands, status, with_n2_as_n1
 from lab import REPO, incomplete, wait_for
 from ledgerclient import Client
 from serverdirs import PG_BIN
@@ -68,13 +68,16 @@ class Operator(Guide):
         host.run("ip", "link", "delete", "eth0")
         host.process.kill()
 
-    def create_cluster(self, size):
+    def create_cluster(self, size, arbiter=None):
         n1 = self.boot("n1")
         self.follow("Create the cluster")
         for number in range(2, size + 1):
             self.add(f"n{number}")
+        if arbiter:
+            self.add(arbiter, "--role arbiter")
         self.follow("Connect")
         sql(n1, "GRANT ALL ON SCHEMA public TO joe")
+        hand_over(self.hosts["n2"])
         for database in Database("postgres", 5432), Database("config", 5433):
             client = self.stack.enter_context(contextlib.closing(Client(self.switch, database)))
             client.address = VIP
@@ -104,7 +107,7 @@ class Operator(Guide):
             return list(self.hosts)
         if place == "the leader's node":
             return [status(self.hosts["n1"])["leader"]]
-        return place.replace("the last primary", "n1").split(" and ")
+        return place.replace("the last primary", "n2").split(" and ")
 
     def execute(self, host, command):
         if re.fullmatch("systemctl (start|stop|restart) mhad", command):
@@ -190,34 +193,34 @@ def test_while_applications_write(operator):
 
 @pytest.mark.long
 def test_replacing_the_arbiter_and_upgrading(operator):
-    n1 = operator.create_cluster(2)
-    operator.add("n4", "--role arbiter")
+    n1 = operator.create_cluster(2, arbiter="n4")
     operator.perform(*page("backup.md"))
     operator.add("n3")
     n1.run("mha-shell", "-y", "node", "remove", "n4")
     operator.lose("n4")
     operator.check()
-    operator.runbook("upgrade.md")
+    prepare, *restart = page("runbooks/upgrade.md")
+    operator.perform(prepare, *with_n2_as_n1(restart))
     operator.check()
 
 
 @pytest.mark.long
 def test_restoring_the_store_from_a_file_and_leaving(operator):
-    n1 = operator.create_cluster(3)
+    operator.create_cluster(3)
     group, store = operator.clients
     save, *restore = page("runbooks/store-file.md")
     saved = list(store.acknowledged)
     operator.perform(save)
     store.query("CREATE TABLE later (id int)")
-    operator.perform(*restore)
+    operator.perform(*with_n2_as_n1(restore))
     store.acknowledged[:] = saved
     operator.check()
     assert store.query("SELECT name FROM sqlite_schema WHERE name = 'later'") == []
 
     operator.runbook("leave.md")
-    group.address = "10.77.0.11"
+    group.address = "10.77.0.12"
     group.check()
-    assert not n1.run("nft", "list", "tables")
+    assert not any(host.run("nft", "list", "tables") for host in operator.hosts.values())
 
 
 @pytest.mark.long
@@ -230,7 +233,7 @@ def test_restoring_the_store_from_the_repository_keeps_the_databases(operator):
     n1.run("mha-shell", "backup", "create")
     fetch = re.search(r"^    (restic .*)", (RUNBOOKS / "store-file.md").read_text(encoding="utf-8"), re.M)[1]
     n1.run("sh", "-aec", ". /etc/backup.env; " + fetch)
-    operator.perform(*page("runbooks/store-file.md")[1:])
+    operator.perform(*with_n2_as_n1(page("runbooks/store-file.md")[1:]))
     store.acknowledged[:] = saved
     assert "backups are off" in n1.call("mha-shell", "cluster", "status").stdout
     n1.run("mha-shell", "-y", "backup", "stop")
@@ -245,38 +248,38 @@ def test_restoring_the_store_from_the_repository_keeps_the_databases(operator):
 def test_loss_of_the_majority(operator):
     n1 = operator.create_cluster(5)
     operator.check()
-    operator.hosts["n2"].run("ip", "link", "set", "eth0", "down")
-    n1.run("mha-shell", "sql", "-c", "CREATE TABLE missed_by_n2 (id int)")
+    n1.run("ip", "link", "set", "eth0", "down")
+    operator.hosts["n2"].run("mha-shell", "sql", "-c", "CREATE TABLE missed_by_n1 (id int)")
     for name in "n3", "n4", "n5":
         operator.lose(name)
-    compare, *recover = page("runbooks/lost-majority.md")
+    compare, *recover = with_n2_as_n1(page("runbooks/lost-majority.md"))
     operator.perform(compare)
-    operator.hosts["n2"].run("ip", "link", "set", "eth0", "up")
+    n1.run("ip", "link", "set", "eth0", "up")
     operator.perform(*recover)
     operator.boot("n3")
     operator.perform(*chapter("2. Add the new host", "runbooks/replace-a-dead-node.md"))
     operator.check()
-    n1.run("mha-shell", "sql", "-c", "SELECT * FROM missed_by_n2")
+    n1.run("mha-shell", "sql", "-c", "SELECT * FROM missed_by_n1")
 
 
 @pytest.mark.long
 def test_recovering_what_a_former_primary_set_aside(operator):
     def as_postgres(script):
-        return n1.run("runuser", "-u", "postgres", "--", "sh", "-ec", f"cd /var/lib/postgresql; PATH={PG_BIN}:$PATH; {script}")
+        return n2.run("runuser", "-u", "postgres", "--", "sh", "-ec", f"cd /var/lib/postgresql; PATH={PG_BIN}:$PATH; {script}")
 
     n1 = operator.create_cluster(3)
     n2 = operator.hosts["n2"]
     as_postgres(r"""psql -XAt -h /run/mha4rdb/main -c "SELECT pg_backup_start('old', true)" -c '\! cp -a mha/main backup; rm backup/postmaster.pid' \
         -c '\o backup/backup_label' -c 'SELECT labelfile FROM pg_backup_stop(false)'; rm backup/pg_wal/0*; cp -a mha/main/pg_wal archive""")
-    n1.run("ip", "link", "set", "eth0", "down")
-    sql(n1, "SET synchronous_commit = local; CREATE TABLE t AS SELECT 'only on n1' AS v")
-    wait_for("a failover", lambda: "10.77.0.100" in "".join(operator.hosts[name].run("ip", "address") for name in ("n2", "n3")), WAIT_S)
-    n1.run("ip", "link", "set", "eth0", "up")
+    n2.run("ip", "link", "set", "eth0", "down")
+    sql(n2, "SET synchronous_commit = local; CREATE TABLE t AS SELECT 'only on n2' AS v")
+    wait_for("a failover", lambda: "10.77.0.100" in "".join(operator.hosts[name].run("ip", "address") for name in ("n1", "n3")), WAIT_S)
+    n2.run("ip", "link", "set", "eth0", "up")
     operator.check()
-    event = re.compile(r"on n1: set aside \d+ MB in (\S+): .* timeline (\d+)")
-    entry, timeline = wait_for("the event", lambda: event.search(n2.run("mha-shell", "-f", "csv", "cluster", "events"))).groups()
+    event = re.compile(r"on n2: set aside \d+ MB in (\S+): .* timeline (\d+)")
+    entry, timeline = wait_for("the event", lambda: event.search(n1.run("mha-shell", "-f", "csv", "cluster", "events"))).groups()
     as_postgres(f"ENTRY={entry} TIMELINE={timeline} BACKUP=backup ARCHIVE=$PWD/archive\n" + set_aside_commands("From WAL"))
-    assert "only on n1" in as_postgres("cat recovered.sql")
+    assert "only on n2" in as_postgres("cat recovered.sql")
     operator.check()
 
 
