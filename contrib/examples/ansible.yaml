@@ -8,12 +8,40 @@
   any_errors_fatal: true
   vars:
     first: "{{ groups.mha4rdb[0] }}"
-    members: "{% for host in groups.mha4rdb %}{{ host }}:{{ hostvars[host].mha_role | default('data') }},{% endfor %}"
+    members: >-
+      {% for host in groups.mha4rdb %}{{ host }}:{{ hostvars[host].mha_role | default('data') }}={{
+      hostvars[host].mha_address | default(hostvars[host].ansible_host) | default(host) }},{% endfor %}
+    member_list: /var/lib/mha4rdb/roster/nodes.json
     init: >-
       init --vip {{ mha_vip }} --engine {{ mha_engine | default('postgresql') }} --hosts {{ members }}
       {{ mha_init_options | default('') }}
     join: "join {{ hostvars[first].mha_address | default(hostvars[first].ansible_host) | default(first) }}"
   tasks:
+    - name: Check whether the first host is a member
+      ansible.builtin.stat:
+        path: "{{ member_list }}"
+      when: inventory_hostname == first
+      register: own
+
+    # mhad init asks the other hosts too, but cannot see a cluster whose nodes are all down. Delegation also works with --limit.
+    - name: Look for a cluster on the other hosts
+      ansible.builtin.stat:
+        path: "{{ member_list }}"
+      when: inventory_hostname == first and not own.stat.exists
+      loop: "{{ groups.mha4rdb[1:] }}"
+      delegate_to: "{{ item }}"
+      register: others
+
+    - name: Refuse to create a second cluster
+      vars:
+        existing: "{{ others.results | selectattr('stat.exists') | map(attribute='item') | list }}"
+      ansible.builtin.fail:
+        msg: >-
+          A cluster already exists on {{ existing | join(', ') }}. To rejoin after a reinstallation, run on a member
+          `mha-shell cluster start` (if stopped), `mha-shell node remove {{ first }}` (if listed) and `mha-shell node add {{ first }}`;
+          then run `mhad join TOKEN --stop-existing` on {{ first }}.
+      when: others is not skipped and existing | length > 0
+
     # The secret arrives on standard input. no_log keeps it out of the logs, so the next task shows the errors.
     - name: Create or join the cluster
       ansible.builtin.command:
