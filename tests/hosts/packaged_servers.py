@@ -6,6 +6,7 @@ import pymysql
 
 class PostgreSQL:
     name, program, error = "postgresql", "postgres", psycopg2.Error
+    port, group_socket = 5432, "-h /run/mha4rdb/main"
     data_dir = "$(echo /var/lib/postgresql/*/main)"
     prepare_host = "install -d -o postgres -g postgres -m 700 /data/ts /data/archive; systemctl enable postgresql"
     configure = """
@@ -41,6 +42,7 @@ END
 
 class MariaDB:
     name, program, error = "mariadb", "mariadbd", pymysql.Error
+    port, group_socket = 3306, "-S /run/mha4rdb/main/mysql.sock"
     data_dir = "$(mariadb -Ne 'SELECT @@datadir' | sed 's,/$,,')"
     prepare_host = "install -d -o mysql -g mysql -m 700 /data/ts /data/archive; systemctl enable mariadb"
     configure = """

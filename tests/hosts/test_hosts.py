@@ -1,7 +1,6 @@
 """The life of a cluster on three Debian hosts with systemd, from the packages, while a client writes through the VIP."""
 
 import contextlib
-import json
 import os
 import re
 import time
@@ -10,8 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import debian_images
+import firewall
 from barehost import Switch
-from guide import TOKEN
+from guide import TOKEN, hand_over, try_status
 from lab import incomplete, wait_for
 from ledgerclient import Client
 from packaged_servers import SERVERS, MariaDB
@@ -33,9 +33,7 @@ class Site:
             list(pool.map(function, self.hosts.values()))
 
     def status(self):
-        host = next(host for host in self.hosts.values() if host.init)
-        said = host.run("mha-shell", "-f", "json", "cluster", "status", check=False)
-        return json.loads(said.splitlines()[0]) if said.startswith("{") else {}
+        return try_status(next(host for host in self.hosts.values() if host.init))
 
     def primary(self):
         return self.hosts[self.status()["groups"][0]["primary"]]
@@ -64,6 +62,9 @@ class Site:
     def install(self, directory):
         self.on_all(lambda host: host.sh(f"NEEDRESTART_MODE=a apt-get -y install {directory}/mha4rdb_*.deb"))
 
+    def enable_firewalls(self):
+        self.on_all(lambda host: firewall.enable(host, self.server))
+
     def start_packaged_servers(self):
         self.on_all(lambda host: host.sh(self.server.prepare_host))
         if self.has_own_options:
@@ -80,9 +81,8 @@ class Site:
         self.wait_healthy()
 
     def switch_over(self):
-        old = self.primary()
-        new = next(host for host in self.hosts.values() if host is not old)
-        old.sh("mha-shell -y group switchover main --to " + new.name)
+        new = self.hosts["n3"]
+        self.hosts["n1"].sh("mha-shell -y group switchover main --to " + new.name)
         self.wait_healthy()
         self.check("switchover", new)
 
@@ -139,9 +139,11 @@ class Site:
 
     def operate_and_leave(self):
         self.on_all(SystemdHost.check_confinement)
+        hand_over(self.hosts["n2"])
         self.switch_over()
         self.fail_primary()
         self.reboot_all()
+        hand_over(self.hosts["n2"])
         self.leave()
         assert [line for host in self.hosts.values() for line in host.crashes()] == []
 
@@ -161,6 +163,7 @@ def new_site(release, engine, shared):
 def test_adoption(release, engine):
     with new_site(release, engine, {"/packages": debian_images.packages(release)}) as site:
         n1, server = site.hosts["n1"], site.server
+        site.enable_firewalls()
         site.start_packaged_servers()
         site.hosts["n3"].sh("systemctl stop " + server.name)  # a boot or a socket unit would still start it
         n1.sh(server.create)
@@ -190,5 +193,7 @@ def test_upgrade(release, engine):
         site.install("/released")
         site.adopt()
         site.client.start(VIP)
+        hand_over(site.hosts["n2"])
         site.upgrade()
+        site.enable_firewalls()  # the released version copies MariaDB through any port
         site.operate_and_leave()

@@ -22,7 +22,7 @@ INSTALL = """
 printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d
 chmod +x /usr/sbin/policy-rc.d
 apt-get -qq update
-apt-get -qq -y install --no-install-recommends systemd systemd-sysv dbus iproute2 procps sudo needrestart \
+apt-get -qq -y install --no-install-recommends systemd systemd-sysv dbus iproute2 procps sudo needrestart python3 \
   postgresql mariadb-server mariadb-backup socat restic nftables tzdata libwebsockets-evlib-uv \
   build-essential ccache debhelper cmake ninja-build pkg-config liblz4-dev libsqlite3-dev libuv1-dev libzstd-dev libpcre2-dev libssl-dev \
   libwebsockets-dev libcurl4-openssl-dev libjansson-dev libcyaml-dev libyaml-dev libcap-dev libpq-dev libmariadb-dev libmnl-dev \

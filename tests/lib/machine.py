@@ -85,11 +85,13 @@ class Machine:
         os.unlink(self.log.name)
         os.rmdir(self.dir)
 
+    def command(self, *words, online=False):
+        spaces = ["--mount", "--uts", "--ipc", "--pid", "--cgroup"] if online else ["--all"]
+        return ["nsenter", "--target", self.init, *spaces, "--wdns=/", "env", "-i", "HOME=/root", "LANG=C.UTF-8",
+                "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND=noninteractive", *words]
+
     def run(self, *command, check=True, text=None, online=False, timeout=120):
         """What the command says; with check it must succeed. online: in this host's network, for downloads."""
-        spaces = ["--mount", "--uts", "--ipc", "--pid", "--cgroup"] if online else ["--all"]
-        done = subprocess.run(["nsenter", "--target", self.init, *spaces, "--wdns=/", "env", "-i", "HOME=/root", "LANG=C.UTF-8",
-                               "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND=noninteractive", *command],
-                              input=text, capture_output=True, text=True, check=False, timeout=timeout)
+        done = subprocess.run(self.command(*command, online=online), input=text, capture_output=True, text=True, check=False, timeout=timeout)
         assert not check or done.returncode == 0, "%s: exit code %d\n%s%s" % (" ".join(command), done.returncode, done.stdout, done.stderr)
         return (done.stdout + done.stderr).strip()

@@ -94,6 +94,13 @@ class SystemdHost(Machine):
         self.sh("journalctl --sync; ip link set eth0 down")
         self.kill()
 
+    def reinstall(self):
+        """The host fails, and returns with its name, its address and none of its files."""
+        self.fail()
+        subprocess.run(["rm", "-rf", "--one-file-system", self.dir / "upper", self.dir / "work"], check=True)
+        self.boot()
+        self.connect()
+
     def shut_down(self):
         os.kill(int(self.init), signal.SIGRTMIN + 4)  # systemd(1): start poweroff.target
         self.wait_off()

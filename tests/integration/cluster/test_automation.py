@@ -4,7 +4,6 @@ import contextlib
 import hashlib
 import json
 import itertools
-import os
 import pathlib
 import re
 import shlex
@@ -14,8 +13,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from barehost import BareHost, Switch
-from guide import status
+from guide import hand_over, status
 from lab import REPO, incomplete, wait_for
+from playbook import Playbook
 
 pytestmark = pytest.mark.lab
 USAGE, UNREACHABLE, REFUSED = 2, 3, 5
@@ -250,27 +250,11 @@ def test_commands_can_be_repeated(boot):
 @pytest.mark.long
 def test_the_second_run_of_the_playbook_changes_nothing(boot, tmp_path):
     hosts = [boot(1), boot(2), boot(3)]
-    (tmp_path / "inventory").write_text(re.search(r"```ini\n(.*?)```", PAGE, re.S)[1])
-    (tmp_path / "host_vars").mkdir()
-    for host in hosts:  # instead of SSH, the interpreter enters the host
-        python = tmp_path / host.name
-        python.write_text(f'#!/bin/sh\nexec {shlex.join(host.command("/usr/bin/python3"))} "$@"\n')
-        python.chmod(0o755)
-        (tmp_path / "host_vars" / host.name).write_text(f"ansible_python_interpreter: {python}\nansible_connection: local\n")
-    variables = {"mha_vip": "10.77.0.100", "mha_read_vip": "10.77.0.101", "mha_secret_file": f"{tmp_path}/secret",
-                 "mha_init_options": "--profile relaxed"}
-
-    def play(secret, code=0):
-        (tmp_path / "secret").write_text(secret)
-        done = subprocess.run(["ansible-playbook", "-vvv", "-i", "inventory", "-e", json.dumps(variables), f"{REPO}/contrib/examples/ansible.yaml"],
-                              cwd=tmp_path, env={**os.environ, "HOME": str(tmp_path), "LC_ALL": "C.UTF-8", "ANSIBLE_PIPELINING": "1"},
-                              input="", capture_output=True, text=True, check=False)
-        assert done.returncode == code and secret not in done.stdout + done.stderr, done.stdout + done.stderr
-        return done.stdout
-
-    assert "too weak" in play("changeme", 2)
-    assert re.findall(r" changed=(\d)", play(SECRET)) == ["2", "1", "1"]
+    playbook = Playbook(tmp_path, hosts)
+    assert "too weak" in playbook.play("changeme", code=2)
+    assert playbook.changes(SECRET) == [2, 1, 1]
     assert sorted(node["role"] for node in status(hosts[0])["nodes"]) == ["arbiter", "voter", "voter"]
+    hand_over(hosts[1])
     before = changes(hosts[0])
-    assert re.findall(r" changed=(\d)", play(SECRET)) == ["0", "0", "0"]
+    assert playbook.changes(SECRET) == [0, 0, 0]
     assert changes(hosts[0]) == before
