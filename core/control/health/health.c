@@ -105,7 +105,7 @@ static void judge_safeguards(const struct ctl *c, const struct health_input *in,
 		const char *key;
 	} keys[] = {
 	        {SAFEGUARD_FENCE, SAFEGUARD_REPORTED, "fence"},
-	        {SAFEGUARD_FENCE_REQUIRED, SAFEGUARD_FENCE, "fence.mode: required"},
+	        {SAFEGUARD_FENCE_REQUIRED, SAFEGUARD_FENCE, "fence.mode=required"},
 	        {SAFEGUARD_BEFORE_PROMOTE, SAFEGUARD_REPORTED, "hooks.before_promote"},
 	        {SAFEGUARD_BEFORE_STOP, SAFEGUARD_REPORTED, "hooks.before_stop"},
 	        {SAFEGUARD_ON_ROLE_CHANGE, SAFEGUARD_REPORTED, "hooks.on_role_change"},

@@ -30,6 +30,6 @@ def test_a_joining_node_is_told_what_it_lacks(boot):
     assert len(missing(n3)) == 1, "an arbiter needs neither"
     assert "n2 lacks `fence`" in expect(n3, "mha-shell cluster status").stdout
     configure(n2, JOIN, "optional", "id")
-    wait_for("the weaker mode alone", lambda: "n2 lacks `fence.mode: required`, which" in str(missing(n1)))
+    wait_for("the weaker mode alone", lambda: "n2 lacks `fence.mode=required`, which" in str(missing(n1)))
     configure(n2, JOIN, "required", "id")
     wait_for("no report", lambda: missing(n1) == [])
