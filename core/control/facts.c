@@ -114,7 +114,7 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	f |= when(v->is_rolled_back, F_ROLLED_BACK);
 	f |= when(v->is_rolled_back && force_keeps_primary(c, g), F_PRIMARY_BEST);
 	f |= when(reboot_awaited(c, g) != 0, F_COMPARING);
-	f |= when(is_up && r->disk == DISK_FULL, F_FULL);
+	f |= when(r->disk == DISK_FULL, F_FULL);
 	f |= when(r->process == PROC_STOPPED && r->is_clean && took_step(g, g->rec.primary), F_STOPPED_CLEAN);
 	f |= when(r->is_checkpointed && took_step(g, g->rec.primary), F_CHECKPOINTED);
 	f |= when(took_step(g, g->rec.primary) && !is_up && r->verb[0] == '\0' && r->error[0] != '\0' && !is_replaying(c, g),

@@ -143,7 +143,7 @@ static void fill(struct world *w, int node, int group, struct dbd_report *r)
 
 	*r = gu->report;
 	r->process = (uint8_t)(s->run != 0 ? s->phase : s->has.tl < 0 ? DBD_PROC_ABSENT : DBD_PROC_STOPPED);
-	r->disk = is_disk_full(w, node) ? DBD_DISK_FULL : DBD_DISK_FINE;
+	r->disk = w->hosts[node].is_disk_full || is_disk_full(w, node) ? DBD_DISK_FULL : DBD_DISK_FINE;
 	r->verb = (uint8_t)(gu->verb & 0xff);
 	r->probe_age_ms = s->run != 0 ? age_ms(gu->probed_us, now_us) : -1;
 	r->received_age_ms = s->run != 0 ? age_ms(gu->received_us, now_us) : -1;

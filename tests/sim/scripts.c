@@ -232,6 +232,30 @@ static void new_primary_dies_unseen(struct world *w)
 	run(w, REACTION);
 }
 
+static void await_failover_from_a_full_disk(struct world *w)
+{
+	run(w, 8 * SECOND);
+	if (group(w)->primary == N1 && group(w)->state != STATE_FENCING)
+		violate(w, "a full disk delays the failover");
+	w->hosts[N1].is_disk_full = false;
+}
+
+static void checkpoint_hangs_on_a_full_disk(struct world *w)
+{
+	w->hosts[N1].is_disk_full = true;
+	UNTIL(w, group(w)->state == STATE_CHECKPOINT);
+	server(w, N1)->frozen_until = w->q.now_us + REACTION;
+	await_failover_from_a_full_disk(w);
+}
+
+static void shutdown_fails_on_a_full_disk(struct world *w)
+{
+	w->hosts[N1].is_disk_full = true;
+	UNTIL(w, server(w, N1)->phase == DBD_PROC_STOPPING);
+	server_end(w, N1, 0, false);
+	await_failover_from_a_full_disk(w);
+}
+
 /* The switchover cannot return to n1, so the third node takes over. */
 static void switchover_fails_with_a_silent_origin(struct world *w)
 {
@@ -1013,6 +1037,8 @@ const struct script scripts[] = {
         {SCRIPT(blackout_with_a_late_replica, 3)},
         {SCRIPT(blackout_with_a_restored_replica, 3)},
         {SCRIPT(new_primary_dies_unseen, 5)},
+        {SCRIPT(checkpoint_hangs_on_a_full_disk, 3)},
+        {SCRIPT(shutdown_fails_on_a_full_disk, 3)},
         {SCRIPT(switchover_fails_with_a_silent_origin, 3)},
         {SCRIPT(primary_cannot_renew_its_lease, 5)},
         {SCRIPT(primary_is_restored_while_a_replica_is_down, 3)},

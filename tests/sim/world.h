@@ -174,6 +174,7 @@ struct host {
 	struct drift clock;
 	int64_t booted_us;
 	int64_t clock_error_ms; /* of its wall clock */
+	bool is_disk_full;      /* by a script */
 	int64_t full_until_us;  /* its disk has only spare_bytes for logs and copies */
 	uint64_t spare_bytes;
 	bool is_up, is_arbiter;

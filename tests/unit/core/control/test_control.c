@@ -236,6 +236,34 @@ static void a_primary_on_a_full_disk_hands_over_to_one_with_room(void **state)
 	assert_int_equal(bench_record(b)->target, N3);
 }
 
+static void a_hung_checkpoint_on_a_full_disk_is_a_failover(void **state)
+{
+	struct bench *b = *state;
+
+	a_primary_on_a_full_disk_hands_over_to_one_with_room(state);
+	b->reports[N1].probe_age_ms = STUCK_PROBE_MS + 1;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+}
+
+static void an_unclean_stop_on_a_full_disk_is_a_failover(void **state)
+{
+	struct bench *b = *state;
+
+	a_primary_on_a_full_disk_hands_over_to_one_with_room(state);
+	b->reports[N1].step = bench_record(b)->step;
+	b->reports[N1].is_checkpointed = true;
+	bench_run(b, 400);
+	b->reports[N1].step = bench_record(b)->step;
+	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].is_leased = false;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
+	b->reports[N3].is_receiving = false;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+}
+
 static void switchover_to_an_unfit_node_is_refused_with_the_reason(void **state)
 {
 	struct bench *b = *state;
@@ -592,6 +620,8 @@ int main(void)
 	        CTL_TEST(a_switchover_whose_target_dies_is_abandoned_at_once),
 	        CTL_TEST(a_long_crash_recovery_is_no_failed_restart),
 	        CTL_TEST(a_primary_on_a_full_disk_hands_over_to_one_with_room),
+	        CTL_TEST(a_hung_checkpoint_on_a_full_disk_is_a_failover),
+	        CTL_TEST(an_unclean_stop_on_a_full_disk_is_a_failover),
 	        CTL_TEST(switchover_to_an_unfit_node_is_refused_with_the_reason),
 	        CTL_TEST(pause_stops_decisions_until_resume),
 	        CTL_TEST(commits_of_a_paused_group_do_not_wait_for_standbys_that_are_gone),
