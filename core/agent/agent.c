@@ -52,30 +52,14 @@ int agent_find_node(const struct agent *a, const char *name)
 	return NODE_NONE;
 }
 
-/* Messages about many instances come in their order: the search begins behind the last one found. */
-static struct instance *next_found(struct agent *a, int step)
+struct instance *agent_find_instance(const struct agent *a, const char *group)
 {
-	return &a->instances[(a->found + step) % a->instance_count];
+	return name_index_find(&a->by_group, group, a->instances, sizeof *a->instances, offsetof(struct instance, setup.group));
 }
 
-struct instance *agent_find_instance(struct agent *a, const char *group)
+struct instance *agent_find_resource(const struct agent *a, const char *resource)
 {
-	int step;
-
-	for (step = 1; step <= a->instance_count; step++) {
-		struct instance *in = next_found(a, step);
-
-		if (strcmp(in->setup.group, group) != 0)
-			continue;
-		a->found = (int)(in - a->instances);
-		return in;
-	}
-	return NULL;
-}
-
-struct instance *agent_find_resource(struct agent *a, const char *resource)
-{
-	const char *colon = strchr(resource, ':');
+	const char *colon = resource != NULL ? strchr(resource, ':') : NULL;
 
 	return colon != NULL ? agent_find_instance(a, colon + 1) : NULL;
 }
@@ -243,14 +227,14 @@ static void take_vipd_link(struct agent *a, bool is_up)
 
 static const struct lease_holder *find_lease(const struct agent *a, const char *resource)
 {
+	const struct instance *in = agent_find_resource(a, resource);
+
 	if (strcmp(resource, "controller") == 0)
 		return &a->controller;
-	for (int i = 0; i < a->instance_count; i++) {
-		if (strcmp(a->instances[i].resource, resource) == 0)
-			return &a->instances[i].lease;
-		if (strcmp(a->instances[i].reads.resource, resource) == 0)
-			return &a->instances[i].reads.lease;
-	}
+	if (in != NULL && strcmp(in->resource, resource) == 0)
+		return &in->lease;
+	if (in != NULL && strcmp(in->reads.resource, resource) == 0)
+		return &in->reads.lease;
 	return NULL;
 }
 
@@ -424,6 +408,8 @@ static struct instance *find_subject(struct agent *a, const struct agent_event *
 		return agent_find_instance(a, e->u.order->group);
 	case AGENT_LEASE_REPLY:
 		return agent_find_resource(a, e->u.reply->resource);
+	case AGENT_VIP_REPLY:
+		return agent_find_resource(a, e->u.vip.owner);
 	default:
 		return NULL;
 	}

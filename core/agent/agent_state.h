@@ -4,6 +4,7 @@
 
 #include "core/agent/agent.h"
 #include "core/agent/repair.h"
+#include "core/control/model/name_index.h"
 
 #define SENT_RING        64   /* heartbeats whose sending time is remembered */
 #define INSTANCES_A_MS   4    /* whose news may wait together for a heartbeat */
@@ -100,7 +101,7 @@ struct agent {
 	struct agent_node nodes[MAX_NODES];
 	int instance_count;
 	struct instance *instances; /* owned */
-	int found;                  /* the one that was looked for last */
+	struct name_index by_group;
 
 	struct lease_voter voter;
 	struct lease_holder controller;
@@ -146,8 +147,8 @@ node_set agent_parse_set(const struct agent *a, const char *names);
 void agent_format_set(const struct agent *a, node_set s, char *buf, size_t size);
 int agent_find_node(const struct agent *a, const char *name);
 /* By its group's name, or by its resource ("group:NAME" or "replica:NAME"); NULL: there is none. */
-struct instance *agent_find_instance(struct agent *a, const char *group);
-struct instance *agent_find_resource(struct agent *a, const char *resource);
+struct instance *agent_find_instance(const struct agent *a, const char *group);
+struct instance *agent_find_resource(const struct agent *a, const char *resource);
 
 /* instance.c */
 /* Next verb, if one is due. */

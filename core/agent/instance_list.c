@@ -17,6 +17,7 @@ void agent_add_instance(struct agent *a, const struct agent_instance *setup, int
 	a->instances = mem_resize(a->instances, (size_t)(a->instance_count + 1) * sizeof *a->instances);
 	in = memset(&a->instances[a->instance_count++], 0, sizeof *in);
 	in->setup = *setup;
+	name_index_append(&a->by_group, setup->group);
 	snprintf(in->resource, sizeof in->resource, "group:%s", setup->group);
 	snprintf(in->reads.resource, sizeof in->reads.resource, "replica:%s", setup->group);
 	/* What an earlier run of this process asked vipd for may still be in force. */
@@ -62,5 +63,7 @@ void agent_remove_instance(struct agent *a, int index)
 	assert(agent_is_retired(a, index));
 	a->instance_count--;
 	memmove(&a->instances[index], &a->instances[index + 1], (size_t)(a->instance_count - index) * sizeof *a->instances);
-	a->found = 0;
+	a->by_group = (struct name_index){0};
+	for (int i = 0; i < a->instance_count; i++)
+		name_index_append(&a->by_group, a->instances[i].setup.group);
 }

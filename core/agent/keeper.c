@@ -351,21 +351,17 @@ void keeper_answer(struct agent *a, const struct lease_reply *r, struct agent_up
 
 void keeper_vip_reply(struct agent *a, const struct agent_event *e)
 {
-	int i;
+	struct instance *in = agent_find_resource(a, e->u.vip.owner);
 
 	a->vip_asked_ms = 0;
 	a->is_fence_active = (e->u.vip.flags & VIP_F_FENCE_ACTIVE) != 0;
-	for (i = 0; i < a->instance_count; i++) {
-		struct instance *in = &a->instances[i];
-
-		reads_vip_reply(in, e);
-		if (e->u.vip.owner == NULL || strcmp(in->resource, e->u.vip.owner) != 0)
-			continue;
-		/* Closed and confirmed: nobody has to wait for the deadline. */
-		if (in->is_vip_released && e->u.vip.seq == in->vip_release_seq && e->u.vip.rc == 0 &&
-		    (e->u.vip.flags & VIP_F_HELD) == 0) {
-			in->vip_until_ms = 0;
-			in->is_vip_released = false;
-		}
+	if (in == NULL)
+		return;
+	reads_vip_reply(in, e);
+	/* Closed and confirmed: nobody has to wait for the deadline. */
+	if (strcmp(in->resource, e->u.vip.owner) == 0 && in->is_vip_released && e->u.vip.seq == in->vip_release_seq &&
+	    e->u.vip.rc == 0 && (e->u.vip.flags & VIP_F_HELD) == 0) {
+		in->vip_until_ms = 0;
+		in->is_vip_released = false;
 	}
 }

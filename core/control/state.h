@@ -3,6 +3,7 @@
 #define CONTROL_STATE_H
 
 #include "core/control/control.h"
+#include "core/control/model/name_index.h"
 
 #define STREAMING_FRESH_MS 500  /* a replica that heard its upstream so recently proves that it lives */
 #define UNSERVED_MS        5000 /* a primary that is up but holds no lease for so long serves nobody */
@@ -183,6 +184,7 @@ struct ctl {
 	struct view_node nodes[MAX_NODES];
 	size_t group_count;
 	struct group *groups; /* owned */
+	struct name_index by_name;
 	int reply_count;
 	struct reply_due replies[MAX_REPLIES];
 	int leader_vip_count;

@@ -87,6 +87,7 @@ void ctl_add_group(struct ctl *c, const struct group_record *rec)
 	g = &c->groups[c->group_count++];
 	memset(g, 0, sizeof *g);
 	g->rec = *rec;
+	name_index_append(&c->by_name, rec->name);
 	memcpy(g->marks, rec->marks, sizeof g->marks);
 	g->since_ms = c->start_ms;
 	g->cmd.target = NODE_NONE;

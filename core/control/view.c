@@ -114,12 +114,7 @@ char *view_set_names(const struct ctl *c, node_set s, char *buf, size_t size)
 
 struct group *view_group(const struct ctl *c, const char *name)
 {
-	size_t i;
-
-	for (i = 0; i < c->group_count; i++)
-		if (strcmp(c->groups[i].rec.name, name) == 0)
-			return &c->groups[i];
-	return NULL;
+	return name_index_find(&c->by_name, name, c->groups, sizeof *c->groups, offsetof(struct group, rec.name));
 }
 
 static void note_streaming(struct group *g, const struct instance_report *r, int64_t now_ms)
@@ -151,22 +146,6 @@ void view_note_written(struct group *g, const struct instance_report *r)
 	g->written_timeline = r->timeline;
 }
 
-/* Reports come in the order of the groups, or nearly: the search begins behind the last one found. */
-static struct group *find_next(struct ctl *c, const char *name, size_t *at)
-{
-	size_t i;
-
-	for (i = 0; i < c->group_count; i++) {
-		struct group *g = &c->groups[(*at + i) % c->group_count];
-
-		if (strcmp(g->rec.name, name) != 0)
-			continue;
-		*at += i + 1;
-		return g;
-	}
-	return NULL;
-}
-
 /* A PostgreSQL replica that has started connects only when it has replayed the WAL that it has. */
 static bool has_advanced(const struct instance_report *old, const struct instance_report *r)
 {
@@ -177,9 +156,9 @@ static bool has_advanced(const struct instance_report *old, const struct instanc
 	return r->position > old->position || r->backlog < old->backlog;
 }
 
-static void take_report(struct ctl *c, int node, const struct instance_report *r, size_t *at)
+static void take_report(struct ctl *c, int node, const struct instance_report *r)
 {
-	struct group *g = find_next(c, r->group, at);
+	struct group *g = view_group(c, r->group);
 
 	if (g == NULL)
 		return;
@@ -234,7 +213,7 @@ static void mark_due(struct ctl *c, int node)
 void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 {
 	struct view_node *n;
-	size_t i, at = 0;
+	size_t i;
 
 	if (hb->node < 0 || hb->node >= c->node_count)
 		return;
@@ -262,7 +241,7 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	for (i = 0; i < n->subscriber_count; i++)
 		n->subscribers[i] = hb->subscribers[i];
 	for (i = 0; i < hb->report_count; i++)
-		take_report(c, hb->node, &hb->reports[i], &at);
+		take_report(c, hb->node, &hb->reports[i]);
 	mark_due(c, hb->node);
 }
 

@@ -9,7 +9,8 @@ endif()
 
 # sim_lease_program(NAME [DEFINE]): the lease's simulator, with one safety rule taken away by DEFINE.
 function(sim_lease_program name)
-  add_executable(${name} lease_sim.c engine.c ${CMAKE_SOURCE_DIR}/core/control/model/quorum_lease.c)
+  add_executable(${name} lease_sim.c engine.c ${CMAKE_SOURCE_DIR}/core/control/model/quorum_lease.c
+                 ${CMAKE_SOURCE_DIR}/core/control/model/name_index.c)
   target_link_libraries(${name} PRIVATE core_config core_ipc)
   target_compile_options(${name} PRIVATE ${SIM_OPTION})
   target_compile_definitions(${name} PRIVATE ${ARGN})

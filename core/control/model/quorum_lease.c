@@ -10,6 +10,8 @@
 
 #define FIRST_SLOTS 8
 
+_Static_assert(LEASE_MAX_RESOURCES <= NAME_INDEX_MAX, "every slot is indexed");
+
 void lease_voter_init(struct lease_voter *v, int64_t now_ms, int64_t term_ms)
 {
 	memset(v, 0, sizeof *v);
@@ -35,11 +37,8 @@ bool lease_voter_set(struct lease_voter *v, const struct voter_set *set)
 
 static struct lease_voter_slot *find_slot(const struct lease_voter *v, const char *resource)
 {
-	for (size_t i = 0; i < v->slot_count; i++) {
-		if (strcmp(v->slots[i].resource, resource) == 0)
-			return &v->slots[i];
-	}
-	return NULL;
+	return name_index_find(&v->by_resource, resource, v->slots, sizeof *v->slots,
+	                       offsetof(struct lease_voter_slot, resource));
 }
 
 /* The slot of resource, a new one if need be. NULL: the table is full, or the name is too long to be told apart. */
@@ -60,6 +59,7 @@ static struct lease_voter_slot *need_slot(struct lease_voter *v, const char *res
 	slot = &v->slots[v->slot_count++];
 	memset(slot, 0, sizeof *slot);
 	str_copy(slot->resource, sizeof slot->resource, resource);
+	name_index_append(&v->by_resource, resource);
 	return slot;
 }
 

@@ -13,6 +13,7 @@
 #ifndef CONTROL_QUORUM_LEASE_H
 #define CONTROL_QUORUM_LEASE_H
 
+#include "core/control/model/name_index.h"
 #include "core/control/model/names.h"
 
 #include <stdbool.h>
@@ -52,6 +53,7 @@ struct lease_voter {
 	struct voter_set set;
 	struct lease_voter_slot *slots; /* owned */
 	size_t slot_count;
+	struct name_index by_resource;
 };
 
 void lease_voter_init(struct lease_voter *v, int64_t now_ms, int64_t term_ms);
