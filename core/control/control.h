@@ -340,9 +340,11 @@ struct update {
 	struct action actions[UPDATE_MAX_ACTIONS];
 };
 
-/* Work one event; *u is overwritten. When a list is full the rest follows on the next step (ctl_deadline is then at once).
+/* Work one event; *u is overwritten. When a list is full, the rest follows from ctl_continue() or the next step.
  * Never fails: 0. */
 int ctl_step(struct ctl *c, const struct event *e, struct update *u);
+/* Call after carrying out `u`. If it was full, refills it with what did not fit and returns true. */
+bool ctl_continue(struct ctl *c, struct update *u);
 
 /* When to call again with EVENT_TICK at the latest, ms. */
 int64_t ctl_deadline(const struct ctl *c);

@@ -237,6 +237,30 @@ static void emit_transfer(struct ctl *c, struct update *u)
 	str_copy(a->text, sizeof a->text, "the primary runs on that node");
 }
 
+static void emit(struct ctl *c, struct update *u)
+{
+	emit_commits(c, u);
+	emit_replies(c, u);
+	for (size_t i = 0; i < c->group_count; i++)
+		emit_orders(c, &c->groups[i], u);
+	for (size_t i = 0; i < c->group_count; i++) {
+		fence_emit(c, &c->groups[i], u);
+		marks_emit(c, &c->groups[i], u);
+		timeline_emit(c, &c->groups[i], u);
+	}
+	vip_emit_transfer(c, u);
+	emit_transfer(c, u);
+}
+
+bool ctl_continue(struct ctl *c, struct update *u)
+{
+	if (u->action_count < UPDATE_MAX_ACTIONS && u->commit_count < UPDATE_MAX_COMMITS)
+		return false;
+	u->commit_count = u->action_count = 0;
+	emit(c, u);
+	return true;
+}
+
 int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 {
 	size_t i;
@@ -253,19 +277,8 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 		fsm_run(c, &c->groups[i]);
 		read_vip_run(c, &c->groups[i]);
 	}
-	if (c->is_lost)
-		return 0;
-	emit_commits(c, u);
-	emit_replies(c, u);
-	for (i = 0; i < c->group_count; i++)
-		emit_orders(c, &c->groups[i], u);
-	for (i = 0; i < c->group_count; i++) {
-		fence_emit(c, &c->groups[i], u);
-		marks_emit(c, &c->groups[i], u);
-		timeline_emit(c, &c->groups[i], u);
-	}
-	vip_emit_transfer(c, u);
-	emit_transfer(c, u);
+	if (!c->is_lost)
+		emit(c, u);
 	return 0;
 }
 

@@ -118,10 +118,12 @@ void leader_step(const struct event *e)
 	ctl_step(leader.ctl, e, &leader.update);
 	leader.steps.count++;
 	leader.steps.ns += clock_now_ns() - begun_ns;
-	for (i = 0; i < u->commit_count; i++)
-		decisions_add(&u->commits[i]);
-	for (i = 0; i < u->action_count && leader.ctl != NULL; i++)
-		controller_effect(&u->actions[i]);
+	do {
+		for (i = 0; i < u->commit_count; i++)
+			decisions_add(&u->commits[i]);
+		for (i = 0; i < u->action_count && leader.ctl != NULL; i++)
+			controller_effect(&u->actions[i]);
+	} while (leader.ctl != NULL && ctl_continue(leader.ctl, &leader.update));
 	outbox_drain();
 	node_wake();
 }
