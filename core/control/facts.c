@@ -10,6 +10,7 @@
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
 
+#include <assert.h>
 #include <string.h>
 
 const char *fact_words(enum fact_index i)
@@ -451,33 +452,25 @@ static fact_set restart_facts(const struct ctl *c, const struct group *g)
 	return limit_until(&g->rec.restarts, c->now_ms + c->wall_ahead_ms) != 0 ? F_RESTARTED : F_RESTART_FIRST;
 }
 
-fact_set facts_of(const struct ctl *c, const struct group *g)
+fact_set facts_basic(const struct ctl *c, const struct group *g)
 {
-	fact_set f = primary_facts(c, g) | target_facts(c, g) | command_facts(g) | handover_facts(c, g) | goal_facts(c, g);
+	fact_set f = primary_facts(c, g) | command_facts(g) | handover_facts(c, g) | goal_facts(c, g);
 
 	f |= when(g->rec.is_paused, F_PAUSED);
 	f |= when(group_is_sync(g), F_SYNC);
 	f |= when(g->rec.is_blocking, F_BLOCK);
 	f |= restart_facts(c, g);
 	f |= when(is_streamed(c, g), F_STREAMED);
-	f |= when(!view_is_blocked(c, g) && rank_best(c, g, g->cmd.request_id != 0 && g->cmd.is_forced) != NODE_NONE,
-	          F_CANDIDATE);
-	f |= when(is_safe(c, g), F_SAFE);
 	f |= when(fence_is_awaited(c, g), F_UNCONFIRMED);
 	f |= when(fence_has_failed(c, g), F_FENCE_FAILED);
-	f |= when(rank_ahead(c, g, g->cmd.request_id != 0 && g->cmd.is_forced) != 0, F_AHEAD);
 	f |= when(is_away(c, g), F_AWAY);
 	f |= when(vip_is_out(c, g), F_VIP_OUT);
 	f |= when(g->rec.primary != NODE_NONE && c->nodes[g->rec.primary].is_leaving, F_LEAVING);
-	f |= when(has_room(c, g), F_ROOM);
 	f |= when(is_vain(c, g), F_VAIN);
-	f |= when((f & (F_UP | F_TARGET_READY | F_VAIN)) == (F_UP | F_TARGET_READY), F_CAN_SWITCH);
 	f |= when(prepare_look(c, g) == PREPARE_AWAITED, F_AWAITED);
 	f |= when(prepare_look(c, g) == PREPARE_LATE, F_UNPREPARED);
 	f |= when(is_planned(c, g, 0), F_PLANNED);
 	f |= when(is_planned(c, g, PLAN_LATE_MS), F_PLAN_LATE);
-	f |= when(is_missing(c, g), F_MISSING);
-	f |= when(is_collected(c, g), F_COLLECTED);
 	f |= when(facts_is_late(c, g), F_LATE);
 	f |= when((f & F_STUCK) != 0 && stall_is_shared(c, g), F_ALL_STALLED);
 	f |= when(stall_is_settling(c), F_SETTLING);
@@ -489,4 +482,32 @@ fact_set facts_of(const struct ctl *c, const struct group *g)
 		f |= when(g->inst[g->rec.primary].r.fault == FAULT_NOT_DURABLE, F_NOT_DURABLE);
 	}
 	return f;
+}
+
+fact_set facts_undecided(const struct group *g, fact_set basic)
+{
+	return F_CANDIDATE | F_SAFE | F_AHEAD | F_ROOM | F_CAN_SWITCH | F_MISSING | F_COLLECTED | F_TARGET_LOST |
+	       F_TARGET_READY | F_TARGET_BUSY | F_TARGET_HAS_ALL | F_STREAM_ENDED |
+	       when((basic & F_VIP_OUT) != 0, F_VIP_MOVABLE) | when(fitness_may_need_relief(g), F_RELIEF);
+}
+
+fact_set facts_complete(const struct ctl *c, const struct group *g, fact_set basic)
+{
+	fact_set f = basic | target_facts(c, g);
+
+	f |= when(!view_is_blocked(c, g) && rank_best(c, g, g->cmd.request_id != 0 && g->cmd.is_forced) != NODE_NONE,
+	          F_CANDIDATE);
+	f |= when(is_safe(c, g), F_SAFE);
+	f |= when(rank_ahead(c, g, g->cmd.request_id != 0 && g->cmd.is_forced) != 0, F_AHEAD);
+	f |= when(has_room(c, g), F_ROOM);
+	f |= when((f & (F_UP | F_TARGET_READY | F_VAIN)) == (F_UP | F_TARGET_READY), F_CAN_SWITCH);
+	f |= when(is_missing(c, g), F_MISSING);
+	f |= when(is_collected(c, g), F_COLLECTED);
+	assert((f & ~facts_undecided(g, basic)) == basic);
+	return f;
+}
+
+fact_set facts_of(const struct ctl *c, const struct group *g)
+{
+	return facts_complete(c, g, facts_basic(c, g));
 }

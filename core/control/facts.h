@@ -107,6 +107,12 @@ fact_set facts_of(const struct ctl *c, const struct group *g);
 /* Those of them that concern goals (goal.c). */
 fact_set goal_facts(const struct ctl *c, const struct group *g);
 
+/* facts_of() in two parts, because ranking the replicas is expensive. The basic facts leave out those about a successor. */
+fact_set facts_basic(const struct ctl *c, const struct group *g);
+fact_set facts_complete(const struct ctl *c, const struct group *g, fact_set basic);
+/* The facts that facts_complete() may add. */
+fact_set facts_undecided(const struct group *g, fact_set basic);
+
 /* The step of the synchronous set that is due; F_SYNC_MOVES when it is a commit. */
 struct sync_step facts_sync_step(const struct ctl *c, const struct group *g);
 

@@ -202,6 +202,11 @@ static bool is_stopgap(const struct ctl *c, const struct group *g, int successor
 	return is_port_closed(c, g, primary, NULL) && receiving_ms != 0 && c->now_ms - receiving_ms > PORT_PROBES_MS;
 }
 
+bool fitness_may_need_relief(const struct group *g)
+{
+	return g->rec.primary != NODE_NONE && (g->rec.unfit_epoch == g->rec.epoch || g->inst[g->rec.primary].r.is_stopgap);
+}
+
 bool fitness_can_relieve(const struct ctl *c, const struct group *g, int node)
 {
 	return is_stopgap(c, g, node) && g->inst[node].r.defects.count == 0 && fitness_is_checked(c, g, node);

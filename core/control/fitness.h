@@ -64,6 +64,8 @@ bool fitness_delays_switchover(const struct ctl *c, const struct group *g);
 
 /* The primary was promoted in spite of its defects, and this replica is known to have none. */
 bool fitness_can_relieve(const struct ctl *c, const struct group *g, int node);
+/* If false, fitness_can_relieve() is false for every node. */
+bool fitness_may_need_relief(const struct group *g);
 
 /* Of the replicas that could be synchronous, those that should be. While enough of them are fit to serve, the others are left
  * out, so that no acknowledged commit exists on those alone. */

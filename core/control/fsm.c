@@ -467,14 +467,16 @@ void fsm_run(struct ctl *c, struct group *g)
 	history_id_watch(c, g);
 	plan_detach(c, g);
 	for (moves = 0; moves < MAX_MOVES && !g->is_committing && c->now_ms >= g->retry_ms; moves++) {
-		fact_set facts = facts_of(c, g);
+		fact_set facts = facts_basic(c, g);
 		const struct rule *rule;
 		bool is_lasting;
 
 		if (handover_watch(c, g, facts)) {
-			facts = facts_of(c, g);
+			facts = facts_basic(c, g);
 			plan_detach(c, g);
 		}
+		if (rules_depend_on(g->rec.state, facts, facts_undecided(g, facts)))
+			facts = facts_complete(c, g, facts);
 		plan_sync(c, g, facts);
 		rule = rules_find(g->rec.state, facts);
 		assert(rule != NULL);

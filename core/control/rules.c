@@ -290,6 +290,14 @@ const struct rule *rules_find(enum group_state state, fact_set facts)
 	return NULL;
 }
 
+bool rules_depend_on(enum group_state state, fact_set facts, fact_set undecided)
+{
+	for (const struct rule *r = rules; r < rules + rule_count; r++)
+		if (r->state == state && (r->need & ~(facts | undecided)) == 0 && (r->bar & facts) == 0)
+			return ((r->need | r->bar) & undecided) != 0;
+	return true;
+}
+
 /* An earlier row that asks for no more than a later one of its state takes every case of it: the later row can never fire. */
 static bool is_shadowed(const struct rule *earlier, const struct rule *later)
 {

@@ -54,6 +54,8 @@ enum notice rule_notice(const struct rule *r);
 
 /* The first rule of the state whose guards hold; never NULL (each state ends in a row without guards). */
 const struct rule *rules_find(enum group_state state, fact_set facts);
+/* If false, rules_find() returns the same rule whichever of the `undecided` facts are added to `facts`. */
+bool rules_depend_on(enum group_state state, fact_set facts, fact_set undecided);
 
 /* Check the table: numbers are unique, no row is shadowed by an earlier one of its state, each state ends in a row without guards,
  * no command waits in the steady state. ERR_INVAL names the rule. */
