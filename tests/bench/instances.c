@@ -21,7 +21,8 @@
 #include <unistd.h>
 
 #define MAX_NODES    16
-#define REPORT_MS    200 /* as the guard does */
+#define REPORT_MS    400 /* as mha-dbd does */
+#define PROBE_MS     250 /* it also reports each probe of a replica */
 #define BYTES_A_TURN 1000
 
 struct instance {
@@ -121,7 +122,7 @@ static void send_report(struct group *g, int node, const struct dbd_msg *request
 	}
 	fill_report(g, node);
 	m.report = in->r;
-	in->report_ms = clock_now_ms() + REPORT_MS;
+	in->report_ms = clock_now_ms() + (in->r.role == DBD_ROLE_REPLICA ? PROBE_MS : REPORT_MS);
 	if (seq_send(in->fd, &m, sizeof m, NULL) == ERR_UNREACHABLE) {
 		close(in->fd);
 		in->fd = -1;
