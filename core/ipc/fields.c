@@ -5,10 +5,13 @@
 #include <sys/param.h>
 #include <stdio.h>
 #include <assert.h>
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define NAME_SIZE 40
+#define NAME_SIZE   40
+#define SHORT_LIST  8  /* a longer list is allocated at its maximum, so that it is copied only once */
+#define SAFE_DIGITS 18 /* so many cannot overflow a json_int_t */
 
 int fields_node(const struct config *c, const char *name)
 {
@@ -35,11 +38,11 @@ bool fields_set_parse(const struct config *c, const char *names, uint32_t *ret)
 	uint32_t s = 0;
 
 	while (*names != '\0') {
-		char name[NAME_SIZE];
+		char name[NAME_SIZE] = "";
 		size_t len = strcspn(names, ",");
 		int node;
 
-		snprintf(name, sizeof name, "%.*s", (int)len, names);
+		memcpy(name, names, MIN(len, sizeof name - 1));
 		node = fields_node(c, name);
 		if (node == FIELDS_NO_NODE)
 			return false;
@@ -61,15 +64,15 @@ static uint64_t load(const void *member, size_t size)
 {
 	union integer n;
 
-	assert(size == 1 || size == 2 || size == 4 || size == 8);
-	memcpy(&n, member, size);
+	/* A memcpy() of constant size is one instruction. */
 	if (size == 1)
-		return n.u8;
+		return *(const uint8_t *)member;
 	if (size == 2)
-		return n.u16;
+		return *(uint16_t *)memcpy(&n.u16, member, 2);
 	if (size == 4)
-		return n.u32;
-	return n.u64;
+		return *(uint32_t *)memcpy(&n.u32, member, 4);
+	assert(size == 8);
+	return *(uint64_t *)memcpy(&n.u64, member, 8);
 }
 
 static void store(void *member, size_t size, uint64_t value)
@@ -99,133 +102,192 @@ static void store_pointer(void *member, const void *pointer)
 	memcpy(member, (const void *)&pointer, sizeof pointer);
 }
 
-static json_t *write_string(const char *text)
+static bool is_pointer(const struct field *f)
 {
-	json_t *value;
-	char *utf8;
+	return f->type == FIELD_HEAP || f->type == FIELD_MAP || f->type == FIELD_LIST || f->type == FIELD_OBJECT;
+}
 
-	if (text[0] == '\0')
-		return NULL;
-	value = json_string(text);
-	if (value == NULL) { /* a server's message can be in any encoding */
-		utf8 = str_utf8(text);
-		value = json_string(utf8);
-		free(utf8);
+static size_t count_elements(const struct field *f, const char *object)
+{
+	return f->count_size != 0 ? (size_t)load(object + f->count_offset, f->count_size) : 1;
+}
+
+/* The number of leading bytes that are ASCII and need no escape in a JSON string. */
+static size_t plain_length(const char *text)
+{
+	const unsigned char *at = (const unsigned char *)text;
+
+	while (*at >= ' ' && *at <= '~' && *at != '"' && *at != '\\')
+		at++;
+	return (size_t)((const char *)at - text);
+}
+
+static void print_json(const json_t *value, struct buf *b)
+{
+	char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+
+	if (text == NULL)
+		abort();
+	buf_puts(b, text);
+	mem_free_secret(text);
+}
+
+static void print_string(const char *text, struct buf *b)
+{
+	size_t len = plain_length(text);
+
+	if (text[len] == '\0') {
+		buf_add(b, "\"", 1);
+		buf_add(b, text, len);
+		buf_add(b, "\"", 1);
+	} else {
+		char *utf8 = str_utf8(text); /* a server's message can be in any encoding */
+		json_auto_t *value = json_string(utf8);
+
+		print_json(value, b);
+		mem_free_secret(utf8);
 	}
-	return value;
 }
 
-static json_t *write_element(const struct config *c, const struct field *f, const void *element)
+/* Several times as fast as printf(). */
+static void print_integer(int64_t n, struct buf *b)
 {
-	json_t *o;
+	char text[sizeof "-9223372036854775808"];
+	size_t at = sizeof text;
+	uint64_t rest = n < 0 ? -(uint64_t)n : (uint64_t)n;
 
-	if (f->fields == NULL)
-		return json_string(element);
-	o = json_object();
-	fields_write(c, f->fields, element, o);
-	return o;
+	do {
+		text[--at] = (char)('0' + rest % 10);
+		rest /= 10;
+	} while (rest != 0);
+	if (n < 0)
+		text[--at] = '-';
+	buf_add(b, text + at, sizeof text - at);
 }
 
-static json_t *write_elements(const struct config *c, const struct field *f, const char *object)
+static void print_element(const struct config *c, const struct field *f, const void *element, struct buf *b)
 {
-	const char *elements = object + f->offset;
-	uint64_t count;
-	json_t *list;
-
-	if (f->type != FIELD_ARRAY)
-		elements = load_pointer(elements);
-	if (elements == NULL)
-		return NULL;
-	if (f->type == FIELD_OBJECT)
-		return write_element(c, f, elements);
-	count = load(object + f->count_offset, f->count_size);
-	if (count == 0)
-		return NULL;
-	list = json_array();
-	for (size_t i = 0; i < count; i++)
-		json_array_append_new(list, write_element(c, f, elements + i * f->element_size));
-	return list;
+	if (f->fields == NULL) {
+		print_string(element, b);
+		return;
+	}
+	buf_puts(b, "{");
+	fields_print(c, f->fields, element, b);
+	buf_puts(b, "}");
 }
 
-/* NULL if the member is zero or empty. */
-static json_t *write_field(const struct config *c, const struct field *f, const char *object)
+static void print_elements(const struct config *c, const struct field *f, const char *object, struct buf *b)
+{
+	const char *elements = f->type == FIELD_LIST ? load_pointer(object + f->offset) : object + f->offset;
+
+	buf_puts(b, "[");
+	for (size_t i = 0; elements != NULL && i < count_elements(f, object); i++) {
+		if (i > 0)
+			buf_puts(b, ",");
+		print_element(c, f, elements + i * f->element_size, b);
+	}
+	buf_puts(b, "]");
+}
+
+static void print_value(const struct config *c, const struct field *f, const char *object, struct buf *b)
 {
 	const void *member = object + f->offset;
 	char names[CONFIG_NODES_MAX * NAME_SIZE];
-	uint64_t n;
 
 	switch (f->type) {
 	case FIELD_BOOL:
-		return *(const uint8_t *)member != 0 ? json_true() : NULL;
+		buf_puts(b, *(const uint8_t *)member != 0 ? "true" : "false");
+		break;
 	case FIELD_ENUM:
-		return write_string(f->names[load(member, f->size)]);
+		print_string(f->names[load(member, f->size)], b);
+		break;
 	case FIELD_HEAP:
-		return load_pointer(member) != NULL ? write_string(load_pointer(member)) : NULL;
+		print_string(load_pointer(member) != NULL ? load_pointer(member) : "", b);
+		break;
 	case FIELD_MAP:
-		return json_deep_copy(load_pointer(member));
-	case FIELD_STRUCT:
-		return write_element(c, f, member);
+		print_json(load_pointer(member), b);
+		break;
 	case FIELD_INT:
 	case FIELD_UINT:
-		n = load(member, f->size);
-		return n != 0 ? json_integer((json_int_t)n) : NULL;
+		print_integer((int64_t)load(member, f->size), b);
+		break;
 	case FIELD_AGE:
-		if (f->size == sizeof(int))
-			return json_integer(*(const int *)member);
-		return json_integer(*(const int64_t *)member);
+		print_integer(f->size == sizeof(int) ? *(const int *)member : *(const int64_t *)member, b);
+		break;
 	case FIELD_STRING:
 	case FIELD_TEXT:
-		return write_string(member);
+		print_string(member, b);
+		break;
 	case FIELD_NODE:
-		n = load(member, f->size);
-		return n < c->nodes_count ? write_string(c->nodes[n].name) : NULL;
+		assert(load(member, f->size) < c->nodes_count);
+		print_string(c->nodes[load(member, f->size)].name, b);
+		break;
 	case FIELD_SET:
 	case FIELD_KNOWN_SET:
-		return write_string(fields_set_format(c, *(const uint32_t *)member, names, sizeof names));
+		print_string(fields_set_format(c, *(const uint32_t *)member, names, sizeof names), b);
+		break;
+	case FIELD_STRUCT:
+		print_element(c, f, member, b);
+		break;
+	case FIELD_OBJECT:
+		print_element(c, f, load_pointer(member), b);
+		break;
 	case FIELD_ARRAY:
 	case FIELD_LIST:
-	case FIELD_OBJECT:
-		return write_elements(c, f, object);
+		print_elements(c, f, object, b);
+		break;
 	}
-	abort();
 }
 
-static json_t *write_zero(const struct field *f)
+static bool is_sent(const struct config *c, const struct field *f, const char *object)
 {
+	const char *member = object + f->offset;
+
+	if (f->presence != FIELD_UNLESS_ZERO)
+		return f->presence == FIELD_ALWAYS || object[f->flag_offset] != 0;
+	if (is_pointer(f) && load_pointer(member) == NULL)
+		return false;
 	switch (f->type) {
 	case FIELD_BOOL:
-		return json_false();
-	case FIELD_INT:
-	case FIELD_UINT:
-		return json_integer(0);
 	case FIELD_STRING:
 	case FIELD_TEXT:
-	case FIELD_HEAP:
-		return json_string("");
-	case FIELD_ARRAY:
-	case FIELD_LIST:
-		return json_array();
+		return member[0] != 0;
+	case FIELD_INT:
+	case FIELD_UINT:
+		return load(member, f->size) != 0;
+	case FIELD_ENUM:
+		return f->names[load(member, f->size)][0] != '\0';
+	case FIELD_NODE:
+		return load(member, f->size) < c->nodes_count;
+	case FIELD_SET:
+	case FIELD_KNOWN_SET:
+		return (load(member, f->size) & ((UINT64_C(1) << c->nodes_count) - 1)) != 0;
 	default:
-		abort();
+		return count_elements(f, object) > 0;
+	}
+}
+
+void fields_print(const struct config *c, const struct field *table, const void *object, struct buf *b)
+{
+	assert(b->len > 0);
+	for (const struct field *f = table; f->key != NULL; f++) {
+		if (!is_sent(c, f, object))
+			continue;
+		buf_puts(b, b->data[b->len - 1] == '{' ? "\"" : ",\"");
+		buf_puts(b, f->key);
+		buf_add(b, "\":", 2);
+		print_value(c, f, object, b);
 	}
 }
 
 void fields_write(const struct config *c, const struct field *table, const void *object, json_t *o)
 {
-	const char *bytes = object;
+	struct buf b = {0};
 
-	for (const struct field *f = table; f->key != NULL; f++) {
-		bool is_string_set = f->type == FIELD_HEAP && load_pointer(bytes + f->offset) != NULL;
-		json_t *value;
-
-		if (f->presence == FIELD_IF_FLAG && load(bytes + f->flag_offset, sizeof(bool)) == 0)
-			continue;
-		value = write_field(c, f, object);
-		if (value == NULL && (f->presence != FIELD_UNLESS_ZERO || is_string_set))
-			value = write_zero(f);
-		if (value != NULL)
-			json_object_set_new_nocheck(o, f->key, value);
-	}
+	print_element(c, &(struct field){.fields = table}, object, &b);
+	if (json_object_update_new(o, json_loadb(b.data, b.len, 0, NULL)) != 0)
+		abort();
+	mem_free_secret(b.data);
 }
 
 static int invalid(const struct field *f, struct err *e)
@@ -233,24 +295,32 @@ static int invalid(const struct field *f, struct err *e)
 	return err_set(e, ERR_PROTOCOL, "invalid field \"%s\"", f->key);
 }
 
-static bool read_scalar(const struct config *c, const struct field *f, const json_t *value, void *member)
+/* A value from Jansson or from fields_scan(), so that both go through the same checks. */
+struct scalar {
+	json_type type;
+	json_int_t n;
+	const char *text;   /* NULL unless it is a string */
+	const json_t *json; /* NULL unless Jansson has parsed it */
+};
+
+static bool read_scalar(const struct config *c, const struct field *f, const struct scalar *value, void *member)
 {
-	const char *text = json_string_value(value);
-	json_int_t n = json_integer_value(value);
+	const char *text = value->text;
+	json_int_t n = value->n;
 
 	switch (f->type) {
 	case FIELD_BOOL:
-		*(uint8_t *)member = json_is_true(value);
-		return json_is_boolean(value);
+		*(uint8_t *)member = value->type == JSON_TRUE;
+		return value->type == JSON_TRUE || value->type == JSON_FALSE;
 	case FIELD_UINT:
-		if (!json_is_integer(value) || n < 0 || (f->max != 0 && (uint64_t)n > f->max))
+		if (value->type != JSON_INTEGER || n < 0 || (f->max != 0 && (uint64_t)n > f->max))
 			return false;
 		store(member, f->size, (uint64_t)n);
 		return load(member, f->size) == (uint64_t)n;
 	case FIELD_INT:
 		assert(f->size == sizeof(int64_t));
 		store(member, f->size, (uint64_t)n);
-		return json_is_integer(value);
+		return value->type == JSON_INTEGER;
 	case FIELD_ENUM:
 		for (size_t i = 0; text != NULL && f->names[i] != NULL; i++)
 			if (strcmp(text, f->names[i]) == 0)
@@ -261,13 +331,13 @@ static bool read_scalar(const struct config *c, const struct field *f, const jso
 			store_pointer(member, mem_strdup(text));
 		return text != NULL;
 	case FIELD_MAP:
-		store_pointer(member, json_deep_copy(value));
-		return json_is_object(value);
+		store_pointer(member, json_deep_copy(value->json));
+		return value->type == JSON_OBJECT;
 	case FIELD_AGE:
 		if (n > INT32_MAX)
 			n = INT32_MAX;
 		store(member, f->size, (uint64_t)n);
-		return json_is_integer(value) && n >= -1;
+		return value->type == JSON_INTEGER && n >= -1;
 	case FIELD_STRING:
 		if (text == NULL || !str_copy(member, f->size, text))
 			return false;
@@ -286,6 +356,15 @@ static bool read_scalar(const struct config *c, const struct field *f, const jso
 	default:
 		abort();
 	}
+}
+
+static bool read_json(const struct config *c, const struct field *f, const json_t *value, void *member)
+{
+	if (value == NULL)
+		return false;
+	return read_scalar(c, f,
+	                   &(struct scalar){json_typeof(value), json_integer_value(value), json_string_value(value), value},
+	                   member);
 }
 
 static int read_element(const struct config *c, const struct field *f, const json_t *value, void *element, struct err *e)
@@ -350,7 +429,7 @@ static int read_field(const struct config *c, const struct field *f, const json_
 			return ERR_OK;
 		return read_element(c, f, value, allocate(f, object, 1), e);
 	}
-	if (!read_scalar(c, f, value, member))
+	if (!read_json(c, f, value, member))
 		return invalid(f, e);
 	return ERR_OK;
 }
@@ -364,13 +443,124 @@ int fields_read(const struct config *c, const struct field *table, const json_t 
 	return rc;
 }
 
+/* Advances *at if it begins with `text`. */
+static bool skip(const char **at, const char *text)
+{
+	const char *next = *at;
+
+	for (; *text != '\0'; text++, next++)
+		if (*next != *text)
+			return false;
+	*at = next;
+	return true;
+}
+
+/* Booleans, short plain strings and most numbers are read here. Jansson parses all other values. */
+static bool scan_scalar(const struct config *c, const struct field *f, const char **at, void *member)
+{
+	const char *start = *at;
+	json_auto_t *value = NULL;
+	json_error_t error;
+	json_int_t n = 0;
+	char text[128];
+	size_t len = 0;
+
+	if (skip(at, "true"))
+		return read_scalar(c, f, &(struct scalar){.type = JSON_TRUE}, member);
+	if (skip(at, "-1"))
+		return read_scalar(c, f, &(struct scalar){.type = JSON_INTEGER, .n = -1}, member);
+	for (; len < SAFE_DIGITS && isdigit((unsigned char)start[len]); len++)
+		n = 10 * n + (start[len] - '0');
+	if (len == 1 || (len > 1 && len < SAFE_DIGITS && start[0] != '0')) {
+		*at += len;
+		return read_scalar(c, f, &(struct scalar){.type = JSON_INTEGER, .n = n}, member);
+	}
+	if (start[0] == '"') {
+		len = plain_length(start + 1);
+		if (start[len + 1] == '"' && len < sizeof text) {
+			memcpy(text, start + 1, len);
+			text[len] = '\0';
+			*at += len + 2;
+			return read_scalar(c, f, &(struct scalar){.type = JSON_STRING, .text = text}, member);
+		}
+	}
+	value = json_loads(start, JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES, &error);
+	if (!read_json(c, f, value, member))
+		return false;
+	*at += error.position;
+	return true;
+}
+
+static bool scan_element(const struct config *c, const struct field *f, const char **at, void *element)
+{
+	if (f->fields == NULL)
+		return scan_scalar(c, &(struct field){.type = FIELD_STRING, .size = f->element_size}, at, element);
+	return skip(at, "{") && fields_scan(c, f->fields, at, element) && skip(at, "}");
+}
+
+static bool scan_elements(const struct config *c, const struct field *f, const char **at, char *object)
+{
+	size_t max = f->type == FIELD_LIST ? (size_t)f->max : f->size / f->element_size, count = 0, allocated = 0;
+	char *elements = object + f->offset, *element;
+
+	do {
+		if (count == max)
+			return false;
+		if (f->type == FIELD_LIST && count == allocated) {
+			allocated = count == 0 ? SHORT_LIST : max;
+			elements = mem_resize(load_pointer(object + f->offset), allocated * f->element_size);
+			store_pointer(object + f->offset, elements);
+		}
+		element = memset(elements + count * f->element_size, 0, f->element_size);
+		store(object + f->count_offset, f->count_size, ++count);
+		if (!scan_element(c, f, at, element) || (f->accept != NULL && !f->accept(element)))
+			return false;
+	} while (skip(at, ","));
+	return true;
+}
+
+static bool scan_value(const struct config *c, const struct field *f, const char **at, char *object)
+{
+	if (f->type == FIELD_ARRAY || f->type == FIELD_LIST)
+		return skip(at, "[") && scan_elements(c, f, at, object) && skip(at, "]");
+	if (f->type == FIELD_OBJECT)
+		return scan_element(c, f, at, allocate(f, object, 1));
+	if (f->type == FIELD_STRUCT || f->presence == FIELD_IF_FLAG) /* no frame has these */
+		return false;
+	return scan_scalar(c, f, at, object + f->offset);
+}
+
+bool fields_scan(const struct config *c, const struct field *table, const char **at, void *object)
+{
+	for (const struct field *f = table; f->key != NULL; f++) {
+		const char *next = *at;
+
+		if (f->type == FIELD_NODE)
+			store((char *)object + f->offset, f->size, (uint64_t)FIELDS_NO_NODE);
+		if ((next[-1] == '{' || skip(&next, ",")) && skip(&next, "\"") && skip(&next, f->key) && skip(&next, "\":")) {
+			*at = next;
+			if (!scan_value(c, f, at, object))
+				return false;
+		} else if (f->type == FIELD_AGE) {
+			return false;
+		} else if (f->type == FIELD_LIST) {
+			allocate(f, object, 1);
+		}
+	}
+	return true;
+}
+
 static const struct config no_nodes;
 
 json_t *fields_json(const struct field *table, const void *object)
 {
+	json_t *o;
+
 	if (object == NULL)
 		return NULL;
-	return write_element(&no_nodes, &(struct field){.fields = table}, object);
+	o = json_object();
+	fields_write(&no_nodes, table, object, o);
+	return o;
 }
 
 void *fields_new(const struct field *table, const json_t *o, size_t size, struct err *e)
@@ -386,16 +576,6 @@ void *fields_new(const struct field *table, const json_t *o, size_t size, struct
 		return object;
 	fields_free(table, object);
 	return NULL;
-}
-
-static bool is_pointer(const struct field *f)
-{
-	return f->type == FIELD_HEAP || f->type == FIELD_MAP || f->type == FIELD_LIST || f->type == FIELD_OBJECT;
-}
-
-static size_t count_elements(const struct field *f, const char *object)
-{
-	return f->count_size != 0 ? (size_t)load(object + f->count_offset, f->count_size) : 1;
 }
 
 /* Replaces each pointer by one to a copy. */

@@ -6,6 +6,7 @@
 #define IPC_FIELDS_H
 
 #include "core/base/err.h"
+#include "core/base/str.h"
 #include "core/config/config.h"
 
 #include <jansson.h>
@@ -60,6 +61,13 @@ void fields_write(const struct config *c, const struct field *table, const void 
 
 /* Fills a zeroed `object`. ERR_PROTOCOL names the key. The caller frees lists and objects, also after a failure. */
 int fields_read(const struct config *c, const struct field *table, const json_t *o, void *object, struct err *e) MUST_USE;
+
+/* The same two on the text of a JSON object, after its opening brace or after another member. They build no json_t. */
+void fields_print(const struct config *c, const struct field *table, const void *object, struct buf *b);
+/* Reads members as fields_print() writes them, in the table's order and without white space, and advances *at in the
+ * NUL-terminated text. If it returns false or stops before the closing brace, the text may still be valid: discard `object` and
+ * let fields_read() decide. */
+bool fields_scan(const struct config *c, const struct field *table, const char **at, void *object) MUST_USE;
 
 /* For tables without nodes. NULL for NULL. Returned: json_decref. */
 json_t *fields_json(const struct field *table, const void *object);

@@ -4,6 +4,7 @@
 #include "core/config/replication_auth.h"
 #include "core/ipc/field_rows.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -329,6 +330,20 @@ static const struct field release_fields[] = {
 
 /* NOLINTEND(bugprone-macro-parentheses,bugprone-sizeof-expression) */
 
+#define TYPE(name) name, "{\"t\":\"" name "\""
+static const struct layout {
+	const char *name, *start;
+	const struct field *fields;
+	size_t offset; /* of their struct in a frame */
+} layouts[] = {
+        [FRAME_HEARTBEAT] = {TYPE("hb"), heartbeat_fields, offsetof(struct frame, heartbeat)},
+        [FRAME_REPLY] = {TYPE("reply"), reply_fields, offsetof(struct frame, reply)},
+        [FRAME_ORDER] = {TYPE("order"), order_fields, offsetof(struct frame, order)},
+        [FRAME_RELEASE] = {TYPE("release"), release_fields, 0},
+        {0},
+};
+#undef TYPE
+
 _Static_assert(NODE_NONE == FIELDS_NO_NODE, "the tables store nodes as the controller does");
 
 int codec_node(const struct config *c, const char *name)
@@ -346,45 +361,37 @@ bool codec_set_parse(const struct config *c, const char *names, node_set *ret)
 	return fields_set_parse(c, names, ret);
 }
 
-static char *dump(json_t *o)
+/* extra: NULL except for a heartbeat. */
+static char *encode(const struct config *c, enum frame_type type, const void *object, const struct hb_extra *extra)
 {
-	char *text = json_dumps(o, JSON_COMPACT);
+	struct buf b = {0};
 
-	json_decref(o);
-	if (text == NULL)
-		abort();
-	return text;
-}
-
-static json_t *encode(const struct config *c, const char *type, const struct field *table, const void *object)
-{
-	json_t *o = json_pack("{s:s}", "t", type);
-
-	fields_write(c, table, object, o);
-	return o;
+	buf_puts(&b, layouts[type].start);
+	fields_print(c, layouts[type].fields, object, &b);
+	if (extra != NULL)
+		fields_print(c, extra_fields, extra, &b);
+	buf_puts(&b, "}");
+	return b.data;
 }
 
 char *codec_heartbeat(const struct config *c, const struct heartbeat *hb, const struct hb_extra *x)
 {
 	struct heartbeat whole = *hb;
-	json_t *o;
 
 	whole.subscriber_count = x->subscriber_count;
 	whole.subscribers = (struct subscriber *)x->subscribers;
 	whole.vips = (struct vip_reports *)x->vips;
-	o = encode(c, "hb", heartbeat_fields, &whole);
-	fields_write(c, extra_fields, x, o);
-	return dump(o);
+	return encode(c, FRAME_HEARTBEAT, &whole, x);
 }
 
 char *codec_reply(const struct config *c, const struct lease_reply *r)
 {
-	return dump(encode(c, "reply", reply_fields, r));
+	return encode(c, FRAME_REPLY, r, NULL);
 }
 
 char *codec_order(const struct config *c, const struct order *o)
 {
-	return dump(encode(c, "order", order_fields, o));
+	return encode(c, FRAME_ORDER, o, NULL);
 }
 
 char *codec_release(const char *resource, uint64_t value)
@@ -392,7 +399,7 @@ char *codec_release(const char *resource, uint64_t value)
 	struct frame f = {.release.value = value};
 
 	str_copy(f.release.resource, sizeof f.release.resource, resource);
-	return dump(encode(NULL, "release", release_fields, &f));
+	return encode(NULL, FRAME_RELEASE, &f, NULL);
 }
 
 char *codec_frame(const struct config *c, const struct frame *f)
@@ -410,37 +417,61 @@ char *codec_frame(const struct config *c, const struct frame *f)
 	abort();
 }
 
+static void complete(const struct config *c, const char *peer, struct frame *f)
+{
+	if (f->type == FRAME_HEARTBEAT)
+		f->heartbeat.node = codec_node(c, peer);
+	else if (f->type == FRAME_REPLY)
+		f->reply.voter = codec_node(c, peer);
+	else if (f->type == FRAME_ORDER)
+		f->order.sync_count = sync_count(f->order.sync_count, f->order.sync_members);
+}
+
 int codec_read(const struct config *c, const char *peer, const json_t *o, struct frame *ret, struct err *e)
 {
 	const char *type = json_string_value(json_object_get(o, "t"));
+	const struct layout *l = layouts;
 	int rc;
 
 	memset(ret, 0, sizeof *ret);
 	if (type == NULL)
 		return err_set(e, ERR_PROTOCOL, "a frame is not a JSON object with a type: t");
-	if (strcmp(type, "hb") == 0) {
-		ret->type = FRAME_HEARTBEAT;
-		ret->heartbeat.node = codec_node(c, peer);
-		rc = fields_read(c, heartbeat_fields, o, &ret->heartbeat, e);
-		if (rc == ERR_OK)
-			rc = fields_read(c, extra_fields, o, &ret->extra, e);
-	} else if (strcmp(type, "reply") == 0) {
-		ret->type = FRAME_REPLY;
-		ret->reply.voter = codec_node(c, peer);
-		rc = fields_read(c, reply_fields, o, &ret->reply, e);
-	} else if (strcmp(type, "order") == 0) {
-		ret->type = FRAME_ORDER;
-		rc = fields_read(c, order_fields, o, &ret->order, e);
-		ret->order.sync_count = sync_count(ret->order.sync_count, ret->order.sync_members);
-	} else if (strcmp(type, "release") == 0) {
-		ret->type = FRAME_RELEASE;
-		rc = fields_read(c, release_fields, o, ret, e);
-	} else {
-		rc = err_set(e, ERR_PROTOCOL, "unknown frame type \"%s\"", type);
-	}
-	if (rc != ERR_OK)
+	while (l->name != NULL && strcmp(type, l->name) != 0)
+		l++;
+	if (l->name == NULL)
+		return err_set(e, ERR_PROTOCOL, "unknown frame type \"%s\"", type);
+	ret->type = (enum frame_type)(l - layouts);
+	rc = fields_read(c, l->fields, o, (char *)ret + l->offset, e);
+	if (rc == ERR_OK && ret->type == FRAME_HEARTBEAT)
+		rc = fields_read(c, extra_fields, o, &ret->extra, e);
+	if (rc == ERR_OK)
+		complete(c, peer, ret);
+	else
 		frame_done(ret);
 	return rc;
+}
+
+bool codec_scan(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret)
+{
+	const struct layout *l = layouts;
+	const char *at;
+
+	assert(json[len] == '\0');
+	while (l->name != NULL && strncmp(json, l->start, strlen(l->start)) != 0)
+		l++;
+	if (l->name == NULL)
+		return false;
+	memset(ret, 0, sizeof *ret);
+	ret->type = (enum frame_type)(l - layouts);
+	at = json + strlen(l->start);
+	if (!fields_scan(c, l->fields, &at, (char *)ret + l->offset) ||
+	    (ret->type == FRAME_HEARTBEAT && !fields_scan(c, extra_fields, &at, &ret->extra)) || at != json + len - 1 ||
+	    *at != '}') {
+		frame_done(ret);
+		return false;
+	}
+	complete(c, peer, ret);
+	return true;
 }
 
 int codec_decode(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret, struct err *e)

@@ -67,8 +67,16 @@ enum frame_kind frame_parse(const char *text, size_t len, struct greeting *ret)
 
 bool frame_is_utf8(const char *text, size_t len)
 {
-	json_t *s = json_stringn(text, len);
+	uint64_t word;
+	json_t *s;
 
+	/* Nearly all of it is ASCII. */
+	for (; len >= sizeof word; text += sizeof word, len -= sizeof word) {
+		memcpy(&word, text, sizeof word);
+		if ((word & UINT64_C(0x8080808080808080)) != 0)
+			break;
+	}
+	s = json_stringn(text, len);
 	json_decref(s);
 	return s != NULL;
 }

@@ -77,10 +77,15 @@ static void take(int node, struct frame *f)
 static void take_text(int node, const char *json, size_t len)
 {
 	json_error_t why;
-	json_t *o = json_loadb(json, len, JSON_REJECT_DUPLICATES, &why);
+	json_t *o;
 	struct err err = ERR_INIT;
 	struct frame f;
 
+	if (codec_scan(this_node->config, node_name(node), json, len, &f)) {
+		take(node, &f);
+		return;
+	}
+	o = json_loadb(json, len, JSON_REJECT_DUPLICATES, &why);
 	if (!parts_frame(node, o)) {
 		if (codec_read(this_node->config, node_name(node), o, &f, &err) == ERR_OK)
 			take(node, &f);

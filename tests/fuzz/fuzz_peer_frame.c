@@ -44,15 +44,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct frame first, second;
 	struct err e = ERR_INIT;
 	char *text = fuzz_text(data, size), *once, *twice;
+	bool is_scanned = codec_scan(&config, "n2", text, size, &second);
 
 	if (codec_decode(&config, "n2", text, size, &first, &e) != ERR_OK) {
-		FUZZ_CHECK(e.text[0] != '\0');
+		FUZZ_CHECK(!is_scanned && e.text[0] != '\0');
 		free(text);
 		return 0;
 	}
 	free(text);
 	check_bounds(&first);
 	once = codec_frame(&config, &first);
+	if (is_scanned) {
+		twice = codec_frame(&config, &second);
+		FUZZ_CHECK(strcmp(once, twice) == 0);
+		free(twice);
+		frame_done(&second);
+	}
 	if (once != NULL) {
 		FUZZ_CHECK(codec_decode(&config, "n2", once, strlen(once), &second, &e) == ERR_OK);
 		FUZZ_CHECK(second.type == first.type);

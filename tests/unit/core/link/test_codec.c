@@ -14,10 +14,95 @@ static struct config_node nodes[] = {{.name = "n1"}, {.name = "n2"}, {.name = "n
 static const struct config config = {.nodes = nodes, .nodes_count = 3};
 static struct frame frame;
 
+/* A decoded heartbeat has these lists in another place than one that is sent. */
+static char *encode(const struct frame *decoded)
+{
+	struct frame f = *decoded;
+
+	if (f.type == FRAME_HEARTBEAT) {
+		f.extra.vips = f.heartbeat.vips;
+		f.extra.subscribers = f.heartbeat.subscribers;
+		f.extra.subscriber_count = f.heartbeat.subscriber_count;
+	}
+	return codec_frame(&config, &f);
+}
+
+/* Whatever codec_scan() accepts, Jansson must accept with the same meaning. */
+static bool scan(const char *json, size_t len)
+{
+	struct frame scanned, parsed;
+	char *got, *expected;
+
+	if (!codec_scan(&config, "n2", json, len, &scanned))
+		return false;
+	if (codec_decode(&config, "n2", json, len, &parsed, NULL) != ERR_OK)
+		fail_msg("accepted an invalid frame: %s", json);
+	got = encode(&scanned);
+	expected = encode(&parsed);
+	assert_string_equal(got, expected);
+	free(got);
+	free(expected);
+	frame_done(&scanned);
+	frame_done(&parsed);
+	return true;
+}
+
+/* Replaces, inserts and truncates at every position. */
+static void scan_damaged(const char *json)
+{
+	static const char bytes[] = "\"\\,:{}[]09-.e \n\xff";
+	size_t len = strlen(json);
+	char *text = malloc(len + 2);
+
+	for (size_t at = 0; at < len; at++) {
+		for (size_t i = 0; i < sizeof bytes; i++) {
+			memcpy(text, json, len + 1);
+			text[at] = bytes[i];
+			scan(text, len);
+			memcpy(text + at + 1, json + at, len - at + 1);
+			scan(text, len + 1);
+		}
+		scan(text, at); /* the last of the bytes was NUL */
+	}
+	free(text);
+}
+
+/* Every frame of these tests also checks codec_scan(), which must accept all that this release writes. */
 static int decode(const char *json, struct err *e)
 {
+	int rc;
+
 	frame_done(&frame);
-	return codec_decode(&config, "n2", json, strlen(json), &frame, e);
+	rc = codec_decode(&config, "n2", json, strlen(json), &frame, e);
+	scan(json, strlen(json));
+	if (rc == ERR_OK) {
+		char *own = encode(&frame);
+
+		assert_true(scan(own, strlen(own)));
+		free(own);
+	}
+	return rc;
+}
+
+static void scanning_agrees_with_jansson_on_damaged_frames(void **state)
+{
+	static const char *const frames[] = {
+	        "{\"t\":\"hb\",\"number\":9223372036854775807,\"boot\":99999999999999999,\"voters\":\"n1,n2\","
+	        "\"sightings\":[{\"node\":\"n1\",\"boot\":1,\"age\":0}],\"asks\":[{},{},{},{},{},{},{},{},{\"r\":\"a\"}],"
+	        "\"reports\":[{\"port\":5432,\"role\":2,\"clean\":true,\"probe_age\":10,\"received_age\":-1,"
+	        "\"error\":\"\\\"\xc3\xa9\\u0001\"}],\"vips\":{\"list\":[{\"address\":\"::1\"}]},\"raft_id\":\"12\"}",
+	        "{\"t\":\"order\",\"fast\":false,\"primary\":\"n3\",\"sync_members\":\"n1\",\"vips\":[\"a\",\"b\"]}",
+	        "{\"t\":\"reply\",\"resource\":\"group:g\",\"busy\":0}",
+	        "{\"t\":\"release\",\"value\":7}",
+	};
+	const char *duplicate = "{\"t\":\"release\",\"value\":7,\"value\":8}";
+
+	(void)state;
+	for (size_t i = 0; i < sizeof frames / sizeof frames[0]; i++) {
+		assert_true(scan(frames[i], strlen(frames[i])));
+		scan_damaged(frames[i]);
+	}
+	assert_false(scan(duplicate, strlen(duplicate)));
 }
 
 static void a_heartbeat_comes_back_as_it_was(void **state)
@@ -312,6 +397,7 @@ int main(void)
 	        cmocka_unit_test(an_order_comes_back_as_it_was),
 	        cmocka_unit_test(replies_and_releases_come_back_as_they_were),
 	        cmocka_unit_test(the_sender_is_the_link_and_not_what_the_text_says),
+	        cmocka_unit_test(scanning_agrees_with_jansson_on_damaged_frames),
 	        cmocka_unit_test(malformed_frames_are_refused_by_name),
 	};
 
