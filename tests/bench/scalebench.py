@@ -2,6 +2,9 @@
 and one program plays all database servers (tests/bench/instances.c).
 """
 
+import argparse
+import contextlib
+import functools
 import http.client
 import json
 import os
@@ -12,20 +15,22 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 
 from benchdoc import Result
+from comparison import Runs, alternate
 from contestants import Server, wait_for
-from idlebench import cpu_s, opened
+from idlebench import opened
 from lab import incomplete
 from ports import free_ports
 
 NAMES = ("n1", "n2", "n3")
 START_S = 120
-SETTLE_S = 5
+SETTLE_S = 3
 POLL_S = 0.5  # a status with hundreds of groups is itself a load
-TARGET_GROUPS, TARGET_CPU = 100, 5  # so many groups take at most so much of a core
-BYTES = "mha_link_sent_bytes_total"
-STEP_SUM, STEP_COUNT = "mha_controller_step_seconds_total", "mha_controller_steps_total"
+TARGET_GROUPS, TARGET_RATIO = 100, 0.5  # of the CPU time of release 0.3.0
+BASELINE = "baseline"
+TREE_BIN = "build/release/bin"
 
 YAML = """cluster: scale
 node: %(name)s
@@ -72,22 +77,25 @@ class Node:
         finally:
             connection.close()
 
-    def metrics(self):
-        """{name: sum over its labels}"""
-        out = {}
-        for line in self.get("/metrics").splitlines():
-            if line and not line.startswith("#"):
-                name, value = line.rsplit(" ", 1)
-                name = name.partition("{")[0]
-                out[name] = out.get(name, 0) + float(value)
-        return out
+
+def build_simulator(tree: str, folder: str) -> str:
+    """Compiles this release's instances.c for another release, whose local messages differ. Both then get the same load."""
+    program = os.path.join(folder, "instances")
+    sources = [f"{tree}/core/{name}.c" for name in ("base/clock", "base/err", "base/priority", "base/str", "ipc/seqsock")]
+    subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", "-I", tree, "-o", program, os.path.join(os.path.dirname(__file__), "instances.c"), *sources],
+                   check=True)
+    return program
 
 
 class Cluster:
     """A context manager: three nodes with `groups` groups, all of them steady."""
 
-    def __init__(self, args, folder, groups):
+    def __init__(self, args, folder, groups, tree=None):
+        """tree: the built sources of another release, to run instead of args.bin."""
         self.bin, self.dir, self.groups = args.bin, folder, groups
+        self.simulator = os.path.join(os.path.dirname(args.bin), "tests", "instances")
+        if tree:
+            self.bin, self.simulator = os.path.join(tree, TREE_BIN), build_simulator(tree, folder)
         self.nodes = [Node(folder, i) for i in range(len(NAMES))]
         listed = "".join("  - {name: %s, address: %s, peer_port: %d, raft_port: %d, sql_port: %d}\n" % (n.name, n.address, n.peer, n.raft, n.sql) for n in self.nodes)
         for n in self.nodes:
@@ -100,7 +108,7 @@ class Cluster:
 
     def __enter__(self):
         try:
-            self.instances = subprocess.Popen([os.path.join(os.path.dirname(self.bin), "tests", "instances"), str(self.groups),
+            self.instances = subprocess.Popen([self.simulator, str(self.groups),
                                                *("%s=%s/run" % (n.name, n.dir) for n in self.nodes)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
             for n in self.nodes:
                 n.store = Server([self.bin + "/mha-stored", "--config", n.dir + "/node.yaml"], n.dir + "/stored.log")
@@ -162,51 +170,60 @@ class Cluster:
         return max(self.next_served() for _ in range(primaries.count(name)))
 
 
-def measure(cluster, args):
-    """One row of the result: what the controller's node takes while nothing but the heartbeats happens, and failovers one by one."""
-    time.sleep(SETTLE_S)
-    leader = next(n for n in cluster.nodes if n.name == cluster.status()["leader"])
+@contextlib.contextmanager
+def started(args: argparse.Namespace, groups: int, tree: str | None = None) -> Iterator[Cluster]:
+    with tempfile.TemporaryDirectory(prefix="mha-bench-", dir="/var/tmp") as folder, Cluster(args, opened(folder), groups, tree) as cluster:
+        yield cluster
+
+
+def cpu_s(pid: int) -> float:
+    """Reads the clock that clock_getcpuclockid() returns on Linux. The 10 ms ticks of /proc are too coarse here."""
+    return time.clock_gettime((~pid << 3) | 2)
+
+
+def measure(args: argparse.Namespace, cluster: Cluster) -> Iterator[tuple[str, float]]:
+    """The leader's CPU use while all groups are healthy, and then the failovers."""
+    leader = cluster.nodes[NAMES.index(cluster.status()["leader"])]
     pids = [leader.control.process.pid, leader.store.process.pid]
-    before, spent, begun = leader.metrics(), [cpu_s(pid) for pid in pids], time.monotonic()
+    spent, begun = [cpu_s(pid) for pid in pids], time.monotonic()
     time.sleep(args.seconds)
-    after, took = leader.metrics(), time.monotonic() - begun
-    control, store = (100 * (cpu_s(pid) - s) / took for pid, s in zip(pids, spent))
-    steps = after[STEP_COUNT] - before[STEP_COUNT]
-    return {"step_us": 1e6 * (after[STEP_SUM] - before[STEP_SUM]) / max(1, steps), "steps_per_s": steps / took,
-            "bytes_per_s": (after[BYTES] - before[BYTES]) / took, "control_cpu": control, "store_cpu": store, "cpu": control + store,
-            "failover_s": failover_time(cluster, args), "host_s": cluster.fail_host()}
+    control, store = (100 * (cpu_s(pid) - before) / (time.monotonic() - begun) for pid, before in zip(pids, spent))
+    if cluster.status()["leader"] != leader.name or not cluster.is_whole():
+        raise RuntimeError("the cluster did not stay healthy")
+    yield "cpu", control + store
+    yield "control_cpu", control
+    # The leadership follows the first group's primary, so that group comes last.
+    yield "failover_s", statistics.median(cluster.fail(group) for group in range(cluster.groups, 0, -1)[:args.failovers])
+    wait_for("the groups to be healthy again", cluster.is_whole, every=POLL_S)
+    yield "host_s", cluster.fail_host()
 
 
-def failover_time(cluster, args):
-    """Of one group, while the others go on; median."""
-    times = []
-    for i in range(args.failovers):
-        times.append(cluster.fail(1 + i % cluster.groups))
-        wait_for("the groups to be whole again", cluster.is_whole, every=POLL_S)
-    return statistics.median(times)
+FIGURES = {"cpu": "leader's CPU, % of a core", "failover_s": "failover of one group, s", "host_s": "failover of all groups after a host failure, s"}
+COMPARED = {**FIGURES, "control_cpu": "CPU of the control process alone"}
 
 
-HEAD = ["groups", "controller step, us", "steps/s", "sent to the other nodes, kB/s", "control process, % of a core", "store, % of a core",
-        "failover of one group, s", "failover of all groups after a host failure, s"]
+def missed(runs: Runs, sizes: list[str]) -> list[str]:
+    first, out = runs.first, list(runs.failed)
+    if int(first) == TARGET_GROUPS and (ratio := runs.ratio(first, BASELINE, "cpu")).is_above(TARGET_RATIO):
+        out.append(f"{first} groups: CPU time relative to the baseline: {ratio} instead of {TARGET_RATIO}")
+    for size in sizes[1:]:
+        if (ratio := runs.ratio(size, first, "cpu")).is_above(int(size) / int(first)):
+            out.append(f"{size} groups: CPU time relative to {first} groups: {ratio}, which is more than linear")
+    return out
 
 
-def rows(results):
-    return [HEAD] + [[n, "%.1f" % r["step_us"], "%.0f" % r["steps_per_s"], "%.1f" % (r["bytes_per_s"] / 1000), "%.2f" % r["control_cpu"],
-                      "%.2f" % r["store_cpu"], "%.2f" % r["failover_s"], "%.1f" % r["host_s"]] for n, r in results.items()]
-
-
-def missed(results):
-    """None: nobody has measured it."""
-    if TARGET_GROUPS not in results:
-        return None
-    cpu = results[TARGET_GROUPS]["cpu"]
-    return ["%d groups, control process and store, %% of a core: %.2f instead of %g" % (TARGET_GROUPS, cpu, TARGET_CPU)] if cpu > TARGET_CPU else []
-
-
-def run(args):
-    results = {}
-    for groups in (int(n) for n in args.groups.split(",")):
-        with tempfile.TemporaryDirectory(prefix="mha-bench-", dir="/var/tmp") as folder, Cluster(args, opened(folder), groups) as cluster:
-            results[groups] = measure(cluster, args)
-            print("  %d groups: %s" % (groups, ", ".join("%s %.2f" % item for item in results[groups].items())), file=sys.stderr, flush=True)
-    return Result("", [rows(results)], missed(results))
+def run(args: argparse.Namespace) -> Result:
+    sizes = sorted(args.groups.split(","), key=int)
+    contestants = {size: functools.partial(started, args, int(size)) for size in sizes}
+    pairs = [(size, sizes[0]) for size in sizes[1:]]
+    if args.baseline:
+        if not os.access(os.path.join(args.baseline, TREE_BIN, "mhad"), os.X_OK):
+            sys.exit(f"bench: --baseline: {args.baseline} does not contain {TREE_BIN}/mhad")
+        contestants[BASELINE] = functools.partial(started, args, int(sizes[0]), args.baseline)
+        pairs.append((sizes[0], BASELINE))
+    runs = alternate(contestants, args.rounds, functools.partial(measure, args), lambda _: time.sleep(SETTLE_S))
+    rows = [[size, *(runs.cell(size, figure) for figure in FIGURES)] for size in sizes if runs.values(size, "cpu")]
+    tables = [[["groups", *FIGURES.values()], *rows]]
+    if rows and pairs:
+        tables.append([["ratio", *COMPARED.values()], *([f"{a} / {b}", *(runs.ratio(a, b, figure) for figure in COMPARED)] for a, b in pairs)])
+    return Result("", tables, missed(runs, sizes))

@@ -59,11 +59,13 @@ def test_a_target_that_is_missed_is_named():
         "the primary's node, CPU, % of a core: 2.50 instead of 2", "another node, memory, PSS, MiB: 30.10 instead of 30"]
 
 
-def test_the_controller_and_its_store_share_one_target():
-    assert scalebench.missed({100: {"control_cpu": 3.0, "store_cpu": 1.9, "cpu": 4.9}}) == []
-    assert scalebench.missed({100: {"control_cpu": 4.9, "store_cpu": 0.5, "cpu": 5.4}}) == [
-        "100 groups, control process and store, % of a core: 5.40 instead of 5"]
-    assert scalebench.missed({10: {"cpu": 50}}) is None
+def test_many_groups_take_half_of_the_baseline_and_grow_linearly():
+    def missed(baseline, large):
+        cpu = {"100": 2, "control": 2, "300": large, "baseline": baseline}
+        return scalebench.missed(scalebench.Runs("100", [{name: {"cpu": value} for name, value in cpu.items()}] * 3), ["100", "300"])
+
+    assert missed(4.1, 5.9) == []
+    assert [text.partition(":")[0] for text in missed(3.9, 6.1)] == ["100 groups", "300 groups"]
 
 
 def test_incomplete_runs_and_our_long_outages_and_lost_rows_are_missed_targets():

@@ -43,12 +43,12 @@ def test_a_short_run_measures_and_cleans_up(tmp_path, work):
 def test_several_groups_are_measured_and_fail_over(tmp_path):
     document = tmp_path / "doc.md"
     document.write_text("<!-- scale: written by contrib/bench -->\n<!-- end of scale -->")
-    done = subprocess.run([REPO / "contrib/bench", "scale", "--groups", "3", "--seconds", "1", "--failovers", "1", "--profile", "fast", "--write", document],
+    done = subprocess.run([REPO / "contrib/bench", "scale", "--groups", "3", "--seconds", "1", "--failovers", "1", "--profile", "fast",
+                           "--rounds", "1", "--write", document],
                           env=dict(os.environ, MHA_BIN=str(BIN)), capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stderr
     cells = [cell.strip() for cell in document.read_text().splitlines()[-2].split("|")[1:-1]]
-    assert cells[0] == "3" and all(float(cell) > 0 for cell in cells[1:4]), cells
-    assert float(cells[6]) > 0 and float(cells[7]) > 0, cells
+    assert cells[0] == "3" and len(cells) == 4 and all(float(cell) > 0 for cell in cells[1:]), cells
 
 
 @pytest.mark.long
