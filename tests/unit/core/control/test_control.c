@@ -11,6 +11,28 @@
 
 #include <cmocka.h>
 
+static void one_heartbeat_is_answered_for_every_group(void **state)
+{
+	struct bench *b = *state;
+	struct group_record record = *bench_record(b);
+	struct heartbeat hb = {.node = N2, .number = b->number[N2] + 1, .incarnation = 1};
+	int orders = 0;
+
+	for (int i = 1; i < MAX_GROUPS; i++) {
+		snprintf(record.name, sizeof record.name, "g%d", i);
+		assert_null(ctl_find_group(b->ctl, record.name));
+		ctl_add_group(b->ctl, &record);
+	}
+	for (size_t i = 0; i < MAX_GROUPS; i++)
+		assert_ptr_equal(ctl_find_group(b->ctl, ctl_group(b->ctl, i)->name), ctl_group(b->ctl, i));
+	ctl_step(b->ctl, &(struct event){.type = EVENT_HEARTBEAT, .now_ms = b->now_ms, .u.heartbeat = &hb}, &b->u);
+	do {
+		for (const struct action *a = b->u.actions; a < b->u.actions + b->u.action_count; a++)
+			orders += a->type == ACTION_ORDER && a->node == N2 && a->group[0] == 'g';
+	} while (ctl_continue(b->ctl, &b->u));
+	assert_int_equal(orders, MAX_GROUPS - 1);
+}
+
 static void a_healthy_group_is_left_alone(void **state)
 {
 	struct bench *b = *state;
@@ -608,6 +630,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        CTL_TEST(a_switchover_whose_target_was_removed_promotes_a_complete_replica),
 	        CTL_TEST(a_stop_that_precedes_the_failover_does_not_replace_the_fence),
+	        CTL_TEST(one_heartbeat_is_answered_for_every_group),
 	        CTL_TEST(a_healthy_group_is_left_alone),
 	        CTL_TEST(dead_primary_is_fenced_before_promotion),
 	        CTL_TEST(every_member_of_the_set_must_have_detached),
