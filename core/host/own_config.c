@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
+#include <uthash.h>
 
 #define BUSY_MS 200 /* before an mha-dbd that was busy is asked again */
 
@@ -34,7 +35,7 @@ struct question {
 
 /* It outlives its instance, since a file may still be being saved. */
 struct own_config {
-	SLIST_ENTRY(own_config) link;
+	UT_hash_handle hh;
 	char group[NAME_SIZE];
 	STAILQ_HEAD(, question) questions; /* one at a time: the first has its turn */
 	uint32_t seq;                      /* of its request to mha-dbd; 0: none is out */
@@ -44,7 +45,7 @@ struct own_config {
 
 static struct {
 	uint64_t generation; /* of the newest controller that sent a document */
-	SLIST_HEAD(, own_config) list;
+	struct own_config *by_group;
 } own_configs;
 
 static void drop_first(struct own_config *own, int code, const char *text)
@@ -66,13 +67,13 @@ static struct own_config *find_group(const char *group)
 {
 	struct own_config *own;
 
-	SLIST_FOREACH(own, &own_configs.list, link)
-	if (strcmp(own->group, group) == 0)
+	HASH_FIND_STR(own_configs.by_group, group, own);
+	if (own != NULL)
 		return own;
 	own = mem_alloc(sizeof *own);
 	str_copy(own->group, sizeof own->group, group);
 	STAILQ_INIT(&own->questions);
-	SLIST_INSERT_HEAD(&own_configs.list, own, link);
+	HASH_ADD_STR(own_configs.by_group, group, own);
 	return own;
 }
 
@@ -218,8 +219,7 @@ void own_configs_tick(void)
 	int64_t now = clock_now_ms();
 	struct own_config *own;
 
-	SLIST_FOREACH(own, &own_configs.list, link)
-	{
+	for (own = own_configs.by_group; own != NULL; own = own->hh.next) {
 		const struct question *q = STAILQ_FIRST(&own->questions);
 
 		if (q == NULL || own->is_saving_candidate)
