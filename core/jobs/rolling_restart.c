@@ -31,7 +31,7 @@ struct restart {
 	struct job_row row;
 	struct job job; /* JOB_NONE: the newest request is the plan */
 	node_set nodes, left;
-	unsigned lowerings; /* by this controller */
+	unsigned lowerings; /* stored, because the leadership follows the failover that a failed one causes */
 	uint64_t replayed_kb[MAX_NODES];
 	char who[NAME_SIZE];
 	int64_t planned_at; /* 0: none */
@@ -144,9 +144,9 @@ static enum step_outcome choose(void *owner, struct err *e)
 		(void)err_set(e, ERR_REFUSED, "the group is paused: resume it first");
 		return STEP_FAILED;
 	}
-	if (s->command.kind == ROLLING_LOWER && s->lowerings++ == LOWERINGS) {
+	if (s->command.kind == ROLLING_LOWER && s->lowerings++ >= LOWERINGS) {
 		(void)err_set(e, ERR_REFUSED,
-		              "%s has not lowered its parameters, which requires a clean shutdown: see its server.log",
+		              "%s has not lowered its parameters, which requires a clean restart: see its server.log",
 		              node_name(v.primary));
 		return STEP_FAILED;
 	}
@@ -277,9 +277,10 @@ static void put(const void *state, struct buf *sql)
 	        "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes, result) VALUES (?, ?, ?, ?, ?);",
 	        s->row.group, s->job.record.started_at, s->who, object_text(row, "left"), object_text(row, "result"));
 	policy_put(sql, policy_name(s->row.group, NULL, PLAN_ROW),
-	           "{\"beside\":%lld,\"at\":%lld,\"nodes\":\"%s\",\"current\":\"%s\"}", (long long)s->job.record.started_at,
-	           (long long)s->planned_at, codec_set_format(this_node->config, s->planned_nodes, names, sizeof names),
-	           codec_set_format(this_node->config, s->nodes, current, sizeof current));
+	           "{\"beside\":%lld,\"at\":%lld,\"nodes\":\"%s\",\"current\":\"%s\",\"lowerings\":%u}",
+	           (long long)s->job.record.started_at, (long long)s->planned_at,
+	           codec_set_format(this_node->config, s->planned_nodes, names, sizeof names),
+	           codec_set_format(this_node->config, s->nodes, current, sizeof current), s->lowerings);
 	json_decref(row);
 }
 
@@ -293,6 +294,7 @@ static void load(void *state)
 	bool is_plan = at > clock_wall_ms();
 
 	s->job = (struct job){.owner = s, .saving = &s->row.saving};
+	s->lowerings = 0;
 	if (row == NULL || !codec_set_parse(this_node->config, object_text(row, "nodes"), &s->left))
 		return;
 	str_copy(s->who, sizeof s->who, object_text(row, "who"));
@@ -312,6 +314,7 @@ static void load(void *state)
 		s->planned_at = at;
 		s->planned_nodes = s->left;
 	} else {
+		s->lowerings = (unsigned)object_number(plan, "lowerings");
 		job_resume(&s->job, &restart_job, false, job_rows_now());
 	}
 }

@@ -1,10 +1,13 @@
 """One rolling restart lowers max_connections and the related parameters of PostgreSQL on every node."""
 
+import pathlib
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from lab import Lab, wait_for
+from serverdirs import PG_BIN
 from test_group_config import group, instances, show
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
@@ -68,6 +71,30 @@ def test_the_restart_continues_after_a_failover_at_each_step():
         probe.wait_writing()
         probe.stop()
         assert probe.missing("postgresql", lab.wait_primary()) == set()
+
+
+def test_the_attempts_are_counted_across_leaders(monkeypatch):
+    """Each failed start causes a failover, and the leadership follows the primary."""
+    with tempfile.TemporaryDirectory() as prefix:
+        programs, broken = pathlib.Path(prefix, "bin"), pathlib.Path(prefix, "broken")
+        programs.mkdir()
+        programs.parent.chmod(0o755)
+        for program in pathlib.Path(PG_BIN).iterdir():
+            if program.name != "postgres":
+                (programs / program.name).symlink_to(program)
+        (programs / "postgres").write_text('#!/bin/sh\n[ -e %s ] && [ "$5" = --fsync=on ] && [ ! -e "$2/standby.signal" ] && exit 1\n'
+                                           'exec %s/postgres "$@"\n' % (broken, PG_BIN))
+        (programs / "postgres").chmod(0o755)
+        monkeypatch.setenv("MHA_POSTGRESQL", prefix)
+        with Lab(nodes=2, arbiter=True) as lab:
+            edit(lab, "max_connections=50")
+            broken.touch()
+            done = group(lab, "restart", "main", "-y", timeout=120, check=False)
+            assert done.returncode != 0 and "has not lowered its parameters" in done.stdout + done.stderr
+            broken.unlink()
+            lab.wait_redundant()
+            restart(lab)
+            assert values(lab) == {50}
 
 
 def test_a_long_drain_is_no_failure_and_a_lagging_replica_is_waited_for():
