@@ -121,3 +121,14 @@ def test_the_locks_of_a_prepared_transaction_still_fit(user, node):  # noqa: F81
     run(user, p, "COMMIT PREPARED 'a'")
     restart(p)
     assert limits(user, p)["max_locks_per_transaction"] == 10
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name, number", [("max_connections", 5), ("max_wal_senders", 0)])
+def test_an_unusable_value_from_alter_system_is_not_applied(user, node, name, number):  # noqa: F811
+    p, r = pair(user, node)
+    run(user, p, "ALTER SYSTEM SET %s = %d" % (name, number))
+    restart(p)
+    assert limits(user, p) == {**LOW, name: HIGH[name]}
+    replicate(user, p, r)
+    p.wait(lambda report: b"is kept until it is set" in report.config_text and not report.is_lowering)

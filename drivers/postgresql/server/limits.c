@@ -33,6 +33,7 @@ static const struct {
 struct limits {
 	long configured[PG_LIMITS], recorded[PG_LIMITS], floor[PG_LIMITS];
 	long prepared_count, prepared_locks;
+	long reserved_connections, slots;
 	bool is_clean;
 	/* of a running server */
 	long running[PG_LIMITS];
@@ -55,6 +56,22 @@ static long get_number(const struct buf *conf, const char *name, long otherwise)
 	return strtol(rounded, NULL, 10);
 }
 
+/* Nothing streams from the slots named mha__*. */
+static long count_streamed_slots(const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_replslot", path));
+	const struct dirent *d;
+	long count = 0;
+
+	if (dir == NULL)
+		return 0;
+	while ((d = file_next_entry(dir)) != NULL)
+		count += d->d_name[0] != '.' && strncmp(d->d_name, "mha__", 5) != 0;
+	closedir(dir);
+	return count;
+}
+
 /* If the control file is unreadable, *ret has the other values. */
 static int read_files(struct driver_ctx *ctx, struct limits *ret, struct err *e)
 {
@@ -70,7 +87,9 @@ static int read_files(struct driver_ctx *ctx, struct limits *ret, struct err *e)
 	pg_conf_add_file(&conf, driver_path(ctx, PG_CONF, path));
 	pg_conf_add_auto(&conf, ctx);
 	pg_conf_add_file(&floors, driver_path(ctx, FLOOR_FILE, path));
-	*ret = (struct limits){.is_clean = control.is_clean};
+	*ret = (struct limits){.is_clean = control.is_clean, .slots = count_streamed_slots(ctx)};
+	ret->reserved_connections =
+	        get_number(&conf, "superuser_reserved_connections", 0) + get_number(&conf, "reserved_connections", 0);
 	for (int i = 0; i < PG_LIMITS; i++) {
 		const char *line = strstr(text.data, parameters[i].label);
 
@@ -151,6 +170,19 @@ static bool has_space_for_locks(const struct limits *l)
 	return (double)l->prepared_locks <= (double)l->configured[LOCKS] * (double)l->configured[CONNECTIONS];
 }
 
+/* Until when a primary keeps this limit; NULL if it can be lowered. A value from ALTER SYSTEM or a file has not been validated,
+ * and the replicas have not started with it either. */
+static const char *kept_until(const struct limits *l, int limit)
+{
+	if (limit == CONNECTIONS && l->configured[limit] <= l->reserved_connections)
+		return "it is set higher than the reserved connections";
+	if (limit == SENDERS && l->configured[limit] < l->slots)
+		return "it is set to at least the number of replication slots";
+	if (!has_space_for_locks(l) || (limit == PREPARED && l->configured[limit] < l->prepared_count))
+		return "the prepared transactions are committed or rolled back";
+	return NULL;
+}
+
 void pg_limits_prepare(struct driver_ctx *ctx, bool is_standby, const char **argv, struct pg_limit_options *ret)
 {
 	struct err ignored = ERR_INIT, e = ERR_INIT;
@@ -162,8 +194,9 @@ void pg_limits_prepare(struct driver_ctx *ctx, bool is_standby, const char **arg
 	if (l.is_clean && !is_standby) { /* it replays nothing, and will record its own values */
 		count_prepared(ctx, &l);
 		l.floor[PREPARED] = l.prepared_count;
-		if (has_space_for_locks(&l))
-			memset(l.recorded, 0, sizeof l.recorded);
+		for (int i = 0; i < PG_LIMITS; i++)
+			if (kept_until(&l, i) == NULL || (i == PREPARED && has_space_for_locks(&l)))
+				l.recorded[i] = 0;
 	}
 	if (update_floor(ctx, &l, &e) != ERR_OK) /* a full disk must not prevent the start */
 		log_warn(ctx->obj, "%s", e.text);
@@ -223,13 +256,11 @@ int pg_limits_report(struct driver_ctx *ctx, bool is_standby, struct buf *pendin
 	(void)update_floor(ctx, &l, &ignored);
 	ret->limits_id = str_hash((const char *)l.recorded, sizeof l.recorded) | 1;
 	for (int i = 0; i < PG_LIMITS; i++) {
-		const char *until = NULL;
+		const char *until = is_standby ? NULL : kept_until(&l, i);
 
 		if (l.running[i] <= l.configured[i])
 			continue;
-		if (!is_standby && (!has_space_for_locks(&l) || (i == PREPARED && l.prepared_count > l.configured[i])))
-			until = "the prepared transactions are committed or rolled back";
-		else
+		if (until == NULL)
 			ret->is_lowering = 1;
 		if (is_standby && l.is_overridden[i] && l.recorded[i] >= l.running[i])
 			until = "the primary runs with a lower value and this replica has replayed that change";
