@@ -63,3 +63,18 @@ def test_a_finished_event_is_not_enabled(user, node):  # noqa: F811
     run(p, CREATE % ("late", ""))
     fail_over(p, n)
     assert [name for name, status in statuses(n).items() if status == "ENABLED"] == ["late"]
+
+
+def test_an_event_that_was_copied_before_its_only_run_does_not_run_again(user, node):  # noqa: F811
+    p = primary(node)
+    user.write(p)
+    run(p, "SET GLOBAL event_scheduler = OFF")
+    run(p, "CREATE EVENT app.once ON SCHEDULE AT NOW() + INTERVAL 2 SECOND ON COMPLETION PRESERVE DO SELECT 1")
+    run(p, CREATE % ("daily", ""))
+    n = replica_of(p, node, 2)
+    run(n, "SET GLOBAL event_scheduler = OFF")
+    run(p, "SET GLOBAL event_scheduler = ON")
+    p.wait(lambda r: statuses(p)["once"] == "DISABLED")
+    n.wait(lambda r: {b"DISABLED", b"outdated"} & set(pathlib.Path(n.data, "mha.events").read_bytes().split()))
+    fail_over(p, n)
+    assert [name for name, status in statuses(n).items() if status == "ENABLED"] == ["daily"]

@@ -19,6 +19,8 @@
 #define RUN_KEY "CONCAT('<', " EVENTS_KEY ", '@', execute_at, '>')"
 #define DUE_BY  "on_completion = 'PRESERVE' AND UNIX_TIMESTAMP(CONVERT_TZ(execute_at, time_zone, @@time_zone)) <= "
 
+#define OUTDATED "\noutdated" /* a line of EVENTS_RECORD */
+
 enum column {
 	COLUMN_KEY,
 	COLUMN_ALTERED,
@@ -197,6 +199,22 @@ int events_suspend(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+static bool is_outdated(const struct buf *record)
+{
+	return record->len > 0 && strstr(record->data, OUTDATED) != NULL;
+}
+
+/* The upstream hides its events from this account. The record is kept, but no longer says whether an event has run. */
+static void mark_outdated(const struct driver_ctx *ctx, struct buf *record)
+{
+	char path[MY_PATH_SIZE];
+
+	if (file_read_tail(my_data_path(ctx, EVENTS_RECORD, path), RECORD_MAX, record, NULL) != ERR_OK)
+		buf_clear(record);
+	else if (record->len > 0 && !is_outdated(record))
+		buf_puts(record, OUTDATED);
+}
+
 /* The log does not show everything: the scheduler disables an event after its last run. */
 static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, struct event_track *track, struct buf *record)
 {
@@ -209,6 +227,8 @@ static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, str
 	peer_release(ctx, upstream, my_run(upstream, event_log_query(my_of(ctx)->f), MY_QUERY_MS, &r, NULL));
 	while (r != NULL && (row = mysql_fetch_row(r)) != NULL)
 		buf_printf(record, "\n%s %s", row[3], row[2]);
+	if (r != NULL && record->len == 0)
+		mark_outdated(ctx, record);
 	if (r != NULL && !track->has_gap)
 		event_log_take(&track->log, r);
 	mysql_free_result(r);
@@ -254,6 +274,8 @@ static const char *find_status(MYSQL_ROW event, const struct event_track *track,
 		return "ENABLED";
 	if (tracked[0] != '\0' && !may_have_run)
 		return tracked;
+	if (event[COLUMN_IS_DUE][0] == '1' && is_outdated(record))
+		return "";
 	if (is_recorded(record, key, "@", event[COLUMN_ALTERED], "ENABLED") || is_recorded(record, key, "", "", "ENABLED"))
 		return "ENABLED";
 	return is_recorded(record, key, "", "", "DISABLED") ? "DISABLED" : "";
