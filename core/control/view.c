@@ -51,6 +51,8 @@ int64_t outage_since_ms(const struct ctl *c, const struct group *g)
 {
 	const struct view_instance *v = &g->inst[g->rec.primary];
 
+	if (v->r.is_restarting) /* a planned stop is no failure */
+		return 0;
 	if (view_is_fresh(c, g, g->rec.primary) && is_serving(&v->r) && v->r.probe_age_ms <= STUCK_PROBE_MS)
 		return g->vip_outage_ms;
 	return v->working_ms;

@@ -137,9 +137,9 @@ const texts = {
   doRestart: ['Rolling restart', '滚动重启'],
   doRestartText: [
     'The servers of {group} restart one by one, replicas first.|' +
-      'The primary is switched over before it restarts, which disconnects clients once.|' +
+      'The primary is switched over, or restarts in place to lower a limit, which disconnects clients once.|' +
       'The rolling restart stops if a server fails to start.',
-    '组 {group} 的实例逐个重启，备库在前。|主库先做主备切换再重启，客户端会断开一次。|若有实例启动失败，滚动重启即中止。',
+    '组 {group} 的实例逐个重启，备库在前。|主库先做主备切换再重启，或为调低参数而原地重启，客户端会断开一次。|若有实例启动失败，滚动重启即中止。',
   ],
   restartBegan: ['Started. The events show its progress.', '已开始，进展见事件。'],
   doReinit: ['Reinitialize replica', '重建备库'],

@@ -48,6 +48,7 @@ def test_one_is_lowered_and_another_raised_and_then_both_are_removed(nodes):
         probe.stop()
         assert lab.wait_primary() == primary and probe.missing("postgresql", primary) == set()
         assert "exited unexpectedly" not in events(lab)
+        assert "after the failure" not in events(lab)
         assert show(lab, primary, "SELECT pg_walfile_name(pg_current_wal_lsn())").startswith("00000001"), "no start needed a recovery"
 
 
