@@ -7,7 +7,7 @@ from lab import REPO
 
 NODES, CLIENT = "10.77.0.11-10.77.0.13", "10.77.0.2"
 SOURCES = {"all nodes": NODES, "data nodes": NODES, "applications": CLIENT, "administrators": CLIENT}
-RULESET = """flush ruleset
+RULESET = """
 table inet site {
   chain input {
     type filter hook input priority filter; policy drop
@@ -36,4 +36,4 @@ def rules(server):
 def enable(host, server):
     """Debian's nftables.service loads it again at each boot."""
     host.run("tee", "/etc/nftables.conf", text=RULESET % "\n    ".join(rules(server)))
-    host.sh("systemctl enable nftables; systemctl restart nftables")
+    host.sh("systemctl enable nftables; nft -f /etc/nftables.conf")  # a restart would flush the rules of mha-vipd
