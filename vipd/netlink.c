@@ -192,7 +192,7 @@ struct choice {
 	struct netlink_link *all; /* the host's interfaces */
 	size_t count;
 	const struct netlink_link *best[ALLOW_MAX_VIPS];
-	unsigned ranks[ALLOW_MAX_VIPS];
+	unsigned ranks[ALLOW_MAX_VIPS], fits[ALLOW_MAX_VIPS];
 };
 
 static int collect_link(const struct nlmsghdr *h, void *ctx)
@@ -204,15 +204,26 @@ static int collect_link(const struct nlmsghdr *h, void *ctx)
 	return MNL_CB_OK;
 }
 
-/* Being up counts most, then the prefix length that is closest to the line's, then being the current choice. 0: unsuitable. */
-static unsigned rank(const struct allow_link *wanted, struct allow_net own, bool is_up, bool is_current)
+/* Highest for the line's own prefix length. 0: the address is in another subnet. */
+static unsigned fit_of(const struct allow_link *wanted, struct allow_net own)
 {
 	unsigned bits = MIN(own.bits, wanted->net.bits), distance = MAX(own.bits, wanted->net.bits) - bits;
 
 	if (!wanted->follows_subnet || own.bits >= VIP_ADDR_BITS || !vip_addr_is_host(own.addr) ||
 	    !vip_addr_is_equal(vip_addr_network(own.addr, bits), vip_addr_network(wanted->net.addr, bits)))
 		return 0;
-	return (unsigned)is_up << 16 | (VIP_ADDR_BITS - distance) << 1 | (unsigned)is_current;
+	return VIP_ADDR_BITS - distance;
+}
+
+/* Being up counts most, then the fit, then being the current choice. 0: unsuitable. A network that only overlaps the subnet
+ * must not take the VIP from a failed interface, because that would hide the fault. */
+static unsigned rank(const struct netlink *n, unsigned i, const struct netlink_link *link, unsigned fit)
+{
+	bool is_current = link->index == n->links[i].index;
+
+	if (fit == 0 || (!is_current && n->links[i].index != 0 && fit < n->fits[i]))
+		return 0;
+	return (unsigned)link->is_up << 16 | fit << 1 | (unsigned)is_current;
 }
 
 static int rank_address(const struct nlmsghdr *h, void *ctx)
@@ -223,10 +234,11 @@ static int rank_address(const struct nlmsghdr *h, void *ctx)
 
 	for (const struct netlink_link *link = c->all; link < c->all + c->count; link++) {
 		for (unsigned i = 0; link->index == (int)info->ifa_index && i < c->net->link_count; i++) {
-			unsigned r = rank(&c->net->allow->links[i], own, link->is_up, link->index == c->net->links[i].index);
+			unsigned fit = fit_of(&c->net->allow->links[i], own), r = rank(c->net, i, link, fit);
 
 			if (r > c->ranks[i]) {
 				c->ranks[i] = r;
+				c->fits[i] = fit;
 				c->best[i] = link;
 			}
 		}
@@ -245,9 +257,12 @@ static void follow_subnets(struct netlink *n)
 	if (is_needed && dump(n, RTM_GETLINK, collect_link, &c, NULL) == ERR_OK &&
 	    dump(n, RTM_GETADDR, rank_address, &c, NULL) == ERR_OK) {
 		n->has_changed = false;
-		for (unsigned i = 0; i < n->link_count; i++)
-			if (c.best[i] != NULL)
-				set_link(n, &n->links[i], *c.best[i]);
+		for (unsigned i = 0; i < n->link_count; i++) {
+			if (c.best[i] == NULL)
+				continue;
+			n->fits[i] = c.fits[i];
+			set_link(n, &n->links[i], *c.best[i]);
+		}
 	}
 	free(c.all);
 }

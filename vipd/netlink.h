@@ -32,6 +32,7 @@ struct netlink {
 	const struct allow *allow;
 	bool has_changed;                          /* an interface or a subnet, since the interfaces were chosen */
 	struct netlink_link links[ALLOW_MAX_VIPS]; /* parallel to allow->links; several may be the same interface */
+	unsigned fits[ALLOW_MAX_VIPS];             /* how well the prefix length of each chosen interface matched its line */
 	unsigned link_count;
 	const struct netlink_events *events;
 	void *ctx;

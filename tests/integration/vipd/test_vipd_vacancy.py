@@ -97,3 +97,18 @@ def test_a_vip_follows_its_subnet(net, header, dev):
     wait_for(net.answers, "a client to be served")
     (a.dir / "vip.allow").write_text("vip-net 10.99.0.0/24 dev eth0\n")
     assert probe(a, VIP, "--allow", a.dir / "vip.allow") == NO_INTERFACE
+
+
+def test_a_vip_does_not_follow_a_network_that_only_overlaps(net):
+    a = net.a
+    (a.dir / "vip.allow").write_text(f"vip-net 10.99.0.0/24\nvip {VIP6}/128\n")
+    with open(a.dir / "node.yaml", "a", encoding="ascii") as f:
+        f.write(f"vips: [{{address: {VIP}, owner: leader}}]\n")
+    a.ip("link", "add", "vpn0", "up", "type", "bridge")
+    a.ip("address", "add", "10.8.0.5/8", "dev", "vpn0")
+    a.start_vipd()
+    control = a.control()
+    assert lease(a, control, unchecked=0) == BOTH
+    a.ip("address", "flush", "dev", "eth0", "permanent")
+    a.ip("address", "add", "fd99::11/64", "dev", "vpn0", "nodad")
+    assert wait_for(lambda: lease(a, control, unchecked=0, device="vpn0"), "the VIP whose subnet has moved") == {VIP6}
