@@ -6,11 +6,13 @@
 #include "core/config/config_conflicts.h"
 #include "core/config/config_lists.h"
 #include "core/config/roster.h"
+#include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
 #include "core/run/check_files.h"
 #include "core/run/check_identity.h"
+#include "core/setup/local_api.h"
 #include "core/setup/system/address_probe.h"
 #include "core/setup/system/network.h"
 #include "core/supervisor/supervise.h"
@@ -24,6 +26,8 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#define STATUS_LAG_MS 3000 /* for the status to show that a member has raised a VIP */
 
 int check_servers(struct config *c, struct err *e)
 {
@@ -110,21 +114,42 @@ static bool is_other_member_running(const struct config *c, const struct roster 
 	return false;
 }
 
-/* A running member may be the machine that answers, and a host outside a cluster does not know the members. */
+/* False also if this host's node cannot tell. */
+static bool is_unheld(const struct config *c, const char *vip)
+{
+	json_auto_t *status = NULL;
+
+	return local_api_call(c, "/v1/status", NULL, &status, NULL) == ERR_OK &&
+	       json_is_true(json_object_get(status, "quorum")) &&
+	       strcmp(object_text(object_find(json_object_get(status, "vips"), "address", vip), "state"), "unheld") == 0;
+}
+
+/* A running member may be the machine that answers, unless the status keeps showing that none has the VIP. */
+static bool has_foreign_owner(const struct config *c, const struct roster *roster, const char *vip, struct err *e)
+{
+	int64_t deadline_ms = clock_now_ms() + STATUS_LAG_MS;
+
+	while (address_probe(vip, c->vip_allow, e) == ERR_EXISTS) {
+		if (!is_unheld(c, vip))
+			return !is_other_member_running(c, roster);
+		if (clock_now_ms() >= deadline_ms)
+			return true;
+	}
+	return false;
+}
+
+/* A host outside a cluster does not know the members. */
 static int check_vips_are_free(const struct config *c, struct err *e)
 {
 	static struct roster roster;
-	bool is_used = false;
-	json_t *vips;
+	json_auto_t *vips = NULL;
 
 	if (!supervise_has_vipd_caps() || roster_load(c, &roster, NULL) != ERR_OK)
 		return ERR_OK;
 	vips = catalog_read_vips(c);
-	for (size_t i = 0; i < json_array_size(vips) && !is_used; i++)
-		is_used = address_probe(object_text(json_array_get(vips, i), "address"), c->vip_allow, e) == ERR_EXISTS;
-	json_decref(vips);
-	if (is_used && !is_other_member_running(c, &roster))
-		return err_wrap(e, "a VIP could not be raised");
+	for (size_t i = 0; i < json_array_size(vips); i++)
+		if (has_foreign_owner(c, &roster, object_text(json_array_get(vips, i), "address"), e))
+			return err_wrap(e, "a VIP could not be raised");
 	return ERR_OK;
 }
 
