@@ -218,6 +218,10 @@ static void apply(const struct roster *r)
 	bool has_other_history = strcmp(taken.readdressed, r->readdressed) != 0;
 
 	log_changes(r);
+	/* A removed name may return in this roster. Its last heartbeat has the store ID of the previous host. */
+	for (int i = 0; i < (int)this_node->config->nodes_count; i++)
+		if (this_node->config->nodes[i].is_removed)
+			heartbeats_forget(i);
 	if (roster_merge(r, this_node->config, &e) != ERR_OK) {
 		log_error("membership", "%s", e.text);
 		return;

@@ -46,6 +46,11 @@ bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms)
 	return true;
 }
 
+void heartbeats_forget(int node)
+{
+	last[node].is_heard = false;
+}
+
 int heartbeats_controller(void)
 {
 	int64_t now = clock_now_ms();

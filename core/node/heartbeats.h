@@ -16,6 +16,8 @@ struct last_heartbeat {
 const struct last_heartbeat *heartbeats_of(int node);
 /* Takes over what f owns. True: it carries a note that was not heard before. */
 bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms);
+/* The node counts as unheard until its next heartbeat. */
+void heartbeats_forget(int node);
 /* The other node whose newest heartbeat says that it is the controller; NODE_NONE. */
 int heartbeats_controller(void);
 /* The state of a node's store as last heard. Borrowed. */
