@@ -24,6 +24,21 @@ bool admit_is_member(const struct config *c, const struct token *t)
 	return is_member;
 }
 
+int admit_check_not_removed(const struct config *c, struct err *e)
+{
+	struct roster roster;
+
+	if (roster_load(c, &roster, NULL) != ERR_OK)
+		return ERR_OK;
+	for (const struct roster_node *n = roster.nodes; n < roster.nodes + roster.count; n++)
+		if (n->is_removed && strcmp(n->name, c->node) == 0)
+			return err_set(e, ERR_REFUSED,
+			               "node %s was removed from cluster %s: to rejoin, stop mhad here, empty %s (keep backup/ "
+			               "if you need it), and run `mhad join` with a token from `mha-shell node add %s`",
+			               c->node, c->cluster, c->state_dir, c->node);
+	return ERR_OK;
+}
+
 static int check_fresh(const struct config *c, const struct token *t, struct err *e)
 {
 	struct roster *r = mem_alloc(sizeof *r);

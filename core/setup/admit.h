@@ -15,4 +15,7 @@ int admit_node(const struct config *c, const struct token *t, struct join_reply 
 /* Whether this node was admitted to the token's cluster earlier. */
 bool admit_is_member(const struct config *c, const struct token *t);
 
+/* ERR_REFUSED if this host has recorded its own removal. */
+int admit_check_not_removed(const struct config *c, struct err *e) MUST_USE;
+
 #endif

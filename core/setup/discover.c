@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define LISTEN_MS 2000  /* members try to reach a missing node at least once a second */
+#define BRIEF_MS  500   /* without --hosts: several of their usual attempts, which are 100 ms apart */
 #define BOOT_MS   20000 /* for an unreachable host to finish booting */
 
 /* ERR_EXISTS if the host is a node; otherwise the error of join_identify. */
@@ -36,14 +37,16 @@ static json_t *collect_callers(const struct discovery *d)
 	const uint16_t ports[] = {d->ports.peer, d->ports.raft};
 	struct pollfd listeners[] = {{.fd = -1, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
 	const size_t count = sizeof ports / sizeof ports[0];
-	int64_t deadline_ms = clock_now_ms() + LISTEN_MS;
+	int64_t listen_ms = d->named->count > 0 ? LISTEN_MS : BRIEF_MS, deadline_ms;
 	json_t *callers = json_object();
 	struct sockaddr_storage at;
 
 	for (size_t i = 0; i < count; i++)
 		if (listen_fill(d->address, ports[i], &at))
 			listeners[i].fd = listen_open(&at, CONFIG_NODES_MAX);
-	for (int64_t left_ms = LISTEN_MS; left_ms > 0; left_ms = deadline_ms - clock_now_ms()) {
+	network_announce(d->address); /* the members may still have the MAC address of the host that this one replaces */
+	deadline_ms = clock_now_ms() + listen_ms;
+	for (int64_t left_ms = listen_ms; left_ms > 0; left_ms = deadline_ms - clock_now_ms()) {
 		(void)poll(listeners, count, (int)left_ms);
 		for (size_t i = 0; i < count; i++) {
 			char address[INET6_ADDRSTRLEN];
@@ -118,6 +121,8 @@ int discover_cluster(const struct discovery *d, struct err *e)
 		rc = ask(d, d->vip, &found);
 	if (rc != ERR_EXISTS && d->named->count > 0)
 		rc = ask_named_hosts(d, &found);
+	else if (rc != ERR_EXISTS && d->is_new && is_called_by_node(d, &found))
+		rc = ERR_EXISTS;
 	if (rc != ERR_EXISTS)
 		return ERR_OK;
 	*e = found;

@@ -9,6 +9,7 @@ struct discovery {
 	const char *node, *address; /* of this host */
 	struct config_ports ports;
 	const char *vip; /* NULL: it is not asked */
+	bool is_new;     /* no node.yaml or backup explains why a node would try to reach this host */
 	int64_t timeout_ms;
 };
 

@@ -7,6 +7,7 @@
 #include "core/config/roster.h"
 #include "core/os/kernel.h"
 #include "core/setup/adoption.h"
+#include "core/setup/admit.h"
 #include "core/setup/discover.h"
 #include "core/setup/files.h"
 #include "core/setup/init_plan.h"
@@ -179,6 +180,8 @@ static int plan_unless_cluster_exists(struct init *n, struct err *e)
 	if (!n->is_fresh) {
 		if (rc == ERR_OK)
 			rc = config_load(n->options.config, &n->config, e);
+		if (rc == ERR_OK)
+			rc = admit_check_not_removed(n->config, e);
 		return rc == ERR_OK ? discover_from_config(d, n->config, e) : rc;
 	}
 	if ((rc != ERR_OK && rc != ERR_REFUSED) || n->plan->address[0] == '\0')
@@ -186,6 +189,7 @@ static int plan_unless_cluster_exists(struct init *n, struct err *e)
 	d.node = n->plan->node;
 	d.address = n->plan->address;
 	d.ports = n->plan->ports;
+	d.is_new = n->options.from == NULL;
 	return discover_cluster(&d, e) == ERR_OK ? rc : ERR_EXISTS;
 }
 

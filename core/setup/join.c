@@ -231,8 +231,10 @@ static int start_and_admit(struct join *j, struct err *e)
 	                                  .is_repeated = !j->is_fresh,
 	                                  .is_unattended = j->options.secret_file != NULL};
 	const char *path = j->options.config;
-	int rc = j->is_fresh ? ERR_OK : service_check(path, e);
+	int rc = admit_check_not_removed(j->config, e);
 
+	if (rc == ERR_OK && !j->is_fresh)
+		rc = service_check(path, e);
 	if (rc != ERR_OK || (rc = service_start(j->config, path, j->is_fresh, e)) != ERR_OK ||
 	    (rc = progress_wait_for_node(&progress, e)) != ERR_OK || (rc = dialog_check_interrupt(e)) != ERR_OK)
 		return rc;

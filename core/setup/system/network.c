@@ -10,6 +10,8 @@
 #include <errno.h>
 #include <ifaddrs.h>
 #include <netdb.h>
+#include <netinet/if_ether.h>
+#include <netpacket/packet.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -137,6 +139,33 @@ bool network_is_answering(const char *address, uint16_t port)
 	int error = network_connect(address, port);
 
 	return error == 0 || error == ECONNREFUSED || address_probe(address, NULL, NULL) == ERR_EXISTS;
+}
+
+void network_announce(const char *address)
+{
+	static struct network network;
+	struct ether_arp arp = {
+	        .ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN, sizeof arp.arp_spa, htons(ARPOP_REQUEST)}};
+	struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ARP)};
+	const struct network_link *link;
+	int fd;
+
+	network_scan(&network);
+	link = network_find(&network, address);
+	if (link == NULL || inet_pton(AF_INET, address, arp.arp_spa) != 1)
+		return;
+	fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return;
+	at.sll_ifindex = (int)if_nametoindex(link->interface);
+	if (bind(fd, (struct sockaddr *)&at, sizeof at) == 0 &&
+	    getsockname(fd, (struct sockaddr *)&at, &(socklen_t){sizeof at}) == 0 && at.sll_hatype == ARPHRD_ETHER) {
+		memcpy(arp.arp_sha, at.sll_addr, ETH_ALEN);
+		memcpy(arp.arp_tpa, arp.arp_spa, sizeof arp.arp_tpa);
+		memset(at.sll_addr, 0xff, ETH_ALEN);
+		(void)sendto(fd, &arp, sizeof arp, 0, (struct sockaddr *)&at, sizeof at);
+	}
+	close(fd);
 }
 
 bool network_is_port_used(uint16_t port)

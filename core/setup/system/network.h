@@ -47,6 +47,9 @@ int network_connect(const char *address, uint16_t port);
 /* Whether a host accepts or rejects a connection to this address within a second, or answers ARP for it. */
 bool network_is_answering(const char *address, uint16_t port);
 
+/* Sends a gratuitous ARP for an IPv4 address of this host, if it can. */
+void network_announce(const char *address);
+
 /* Whether a program listens on this TCP port, at any address. */
 bool network_is_port_used(uint16_t port);
 

@@ -196,7 +196,6 @@ def test_a_reinstalled_host_rejoins_as_advised(boot, number, options, is_stopped
     expect(hosts[number], "ip link set eth0 down")
     hosts[number].process.kill()
     hosts[number] = boot(number)
-    expect(hosts[number], "for i in 1 2 3; do curl -sk https://10.77.0.1$i:7400; done")  # updates the others' ARP caches
     wait_for("a leader", lambda: hosts[3].call("mha-shell", "node", "list").returncode == 0)
     advice = expect(hosts[number], script[number], REFUSED, "to rejoin").stderr.split("to rejoin")[1]
     expect(hosts[number], "test ! -e /etc/mha4rdb")
@@ -207,6 +206,40 @@ def test_a_reinstalled_host_rejoins_as_advised(boot, number, options, is_stopped
     before = changes(hosts[3])
     run_script()
     assert changes(hosts[3]) == before
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("number, options", [(1, f"--secret-file {FILE} --hosts n2"), (2, "")], ids=["names", "no hosts"])
+def test_init_notices_members_that_have_its_old_mac_address(boot, number, options):
+    hosts = {i: boot(i) for i in (1, 2)}
+    expect(hosts[1], f"{INIT} --secret-file {FILE} --hosts n2")
+    expect(hosts[2], JOIN)
+    stop_mhad(hosts[number])
+    expect(hosts[number], "ip link set eth0 down")
+    expect(boot(number), f"{INIT} {options}", REFUSED, "to rejoin")
+
+
+@pytest.mark.long
+def test_a_removed_host_is_told_how_to_return(boot):
+    n1, n2 = boot(1), boot(2)
+    expect(n1, f"{INIT} --secret-file {FILE} --hosts n2")
+    expect(n2, JOIN)
+    expect(n1, "mha-shell -y node remove n2")
+    wait_for("n2 to stop", lambda: n2.call("pidof", "mhad").returncode != 0)
+    with_token = "mhad join " + post(n1, "/v1/nodes", name="n2")["token"]
+    for command in JOIN, INIT, with_token:
+        expect(n2, command + " --timeout 5s", REFUSED, "n2 was removed")
+    expect(n2, f"rm -r /var/lib/mha4rdb/* && {with_token} --timeout 60s && {JOIN}")
+
+
+@pytest.mark.long
+def test_the_check_tells_a_member_at_the_vip_from_another_machine(boot):
+    n1, n2, other = boot(1), boot(2), boot(3)
+    expect(n1, f"mhad init --profile relaxed --vip 10.77.0.100 --engine postgresql --secret-file {FILE} --hosts n2")
+    expect(n2, JOIN + " && mhad --check")
+    expect(other, "ip address add 10.77.0.100/24 dev eth0")
+    for verb, host in ("stop", n1), ("start", n2):
+        expect(host, f"mha-shell -y cluster {verb} && ! mhad --check", 0, "could not be raised: another machine")
 
 
 @pytest.mark.long
