@@ -5,6 +5,7 @@
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/server/server_conf.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -56,22 +57,6 @@ static long get_number(const struct buf *conf, const char *name, long otherwise)
 	return strtol(rounded, NULL, 10);
 }
 
-/* Nothing streams from the slots named mha__*. */
-static long count_streamed_slots(const struct driver_ctx *ctx)
-{
-	char path[DRIVER_PATH_SIZE];
-	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_replslot", path));
-	const struct dirent *d;
-	long count = 0;
-
-	if (dir == NULL)
-		return 0;
-	while ((d = file_next_entry(dir)) != NULL)
-		count += d->d_name[0] != '.' && strncmp(d->d_name, "mha__", 5) != 0;
-	closedir(dir);
-	return count;
-}
-
 /* If the control file is unreadable, *ret has the other values. */
 static int read_files(struct driver_ctx *ctx, struct limits *ret, struct err *e)
 {
@@ -87,7 +72,7 @@ static int read_files(struct driver_ctx *ctx, struct limits *ret, struct err *e)
 	pg_conf_add_file(&conf, driver_path(ctx, PG_CONF, path));
 	pg_conf_add_auto(&conf, ctx);
 	pg_conf_add_file(&floors, driver_path(ctx, FLOOR_FILE, path));
-	*ret = (struct limits){.is_clean = control.is_clean, .slots = count_streamed_slots(ctx)};
+	*ret = (struct limits){.is_clean = control.is_clean, .slots = pg_count_slots(ctx, true)};
 	ret->reserved_connections =
 	        get_number(&conf, "superuser_reserved_connections", 0) + get_number(&conf, "reserved_connections", 0);
 	for (int i = 0; i < PG_LIMITS; i++) {

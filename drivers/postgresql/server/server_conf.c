@@ -38,7 +38,7 @@ static void add_line(struct buf *b, const char *name, const char *value)
 	buf_puts(b, "\n");
 }
 
-static long count_slots(const struct driver_ctx *ctx)
+long pg_count_slots(const struct driver_ctx *ctx, bool only_streamed)
 {
 	char path[DRIVER_PATH_SIZE];
 	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_replslot", path));
@@ -48,7 +48,7 @@ static long count_slots(const struct driver_ctx *ctx)
 	if (dir == NULL)
 		return 0;
 	while ((d = file_next_entry(dir)) != NULL)
-		count += d->d_name[0] != '.';
+		count += d->d_name[0] != '.' && !(only_streamed && strncmp(d->d_name, "mha__", 5) == 0);
 	closedir(dir);
 	return count;
 }
@@ -63,7 +63,7 @@ static void add_corrections(const struct driver_ctx *ctx, struct buf *b)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct buf conf = {0};
-	long slots = count_slots(ctx);
+	long slots = pg_count_slots(ctx, false);
 
 	pg_conf_add_file(&conf, pg_data_path(ctx, "postgresql.conf", path));
 	if (is_below(&conf, "max_wal_senders", SENDERS_MIN))

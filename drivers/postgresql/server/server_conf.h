@@ -12,4 +12,7 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* Append the names of the user's own settings that a managed one replaces, separated by commas. */
 void pg_server_conf_list_replaced(const struct driver_ctx *ctx, struct buf *out);
 
+/* The replication slots in the data directory. Nothing streams from those named mha__*. */
+long pg_count_slots(const struct driver_ctx *ctx, bool only_streamed);
+
 #endif
