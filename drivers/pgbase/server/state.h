@@ -12,10 +12,10 @@
 #define PG_CONF        "server.conf" /* config_file: includes the data directory's postgresql.conf, then overrides it */
 #define PG_ROLE_CONF   "role.conf"   /* included by it: whom to receive from, whom commits wait for */
 #define PG_HBA         "hba.conf"
-#define PG_TLS_CONF    "tls.conf"    /* included too */
-#define PG_CERT        "server.pem"  /* key, certificate, CA: what the server shows, and with what it connects to others */
-#define PG_FORK_CONF   "fork.conf"   /* included too, once promoted: the timeline that was left */
-#define PG_GROUP_CONF  "group.conf"  /* included by server.conf: what the document says for this instance in its present role */
+#define PG_TLS_CONF    "tls.conf"   /* included too */
+#define PG_CERT        "server.pem" /* key, certificate, CA: what the server shows, and with what it connects to others */
+#define PG_FORK_CONF   "fork.conf"  /* included too, once promoted: the timeline that was left */
+#define PG_GROUP_CONF  "group.conf" /* included by server.conf: what the document says for this instance in its present role */
 #define PG_LOG         "server.log"
 #define PG_REWINDING   "rewinding"  /* marker: pg_rewind was writing; the directory is unusable until rebuilt */
 #define PG_REBUILDING  "rebuilding" /* marker: the same while old and new files were changing places */

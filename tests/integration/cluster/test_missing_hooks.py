@@ -19,7 +19,8 @@ def test_a_joining_node_is_told_what_it_lacks(boot):
 
     def configure(host, start, mode, hook):
         host.run("sed", "-i", "/^fence:/d; /^hooks:/d", "/etc/mha4rdb/node.yaml")
-        host.run("tee", "-a", "/etc/mha4rdb/node.yaml", text=f"fence: {{command: /bin/true, mode: {mode}}}\nhooks: {{before_stop: {{command: {hook}}}}}\n")
+        host.run("tee", "-a", "/etc/mha4rdb/node.yaml",
+                 text=f"fence: {{command: /bin/true, mode: {mode}}}\nhooks: {{before_stop: {{command: {hook}}}}}\n")
         expect(host, "kill $(cat /run/mha4rdb/mhad.lock); flock /run/mha4rdb/mhad.lock true; " + start)
 
     expect(n1, init)
