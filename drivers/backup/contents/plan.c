@@ -102,7 +102,10 @@ static bool precedes(const struct manifests *s, const struct manifest *base, int
 	for (const struct manifest *m = s->all; m < base; m++)
 		if (m->kind == MANIFEST_BASE && manifest_is_related(m, base) && m->at_ms > base->at_ms && m->at_ms <= time_ms)
 			return false;
-	return before == NULL || base->at_ms >= before->at_ms;
+	if (before == NULL || base->at_ms >= before->at_ms)
+		return true;
+	/* A later batch from another branch, as after an asynchronous failover, does not contradict the base's stamp. */
+	return before > base && !s->contains(base->to, before->to);
 }
 
 /* A base inside the batch that crosses the time may be from after a step, and would hide the commits that show it. */

@@ -141,6 +141,17 @@ static void what_the_next_primary_lacks_is_not_restored(void **state)
 	assert_plan(25, "one ab abc");
 }
 
+/* An asynchronous replica that lagged behind the base was the primary for a while, and then the first branch continued. */
+static void a_lost_branch_from_before_the_base_hides_no_time(void **state)
+{
+	(void)state;
+	add_logs(10, "a", "ab");
+	add_base("one", 8, "ab", "ab");
+	add_logs(20, "a", "ax");
+	add_logs(30, "ab", "abc");
+	assert_plan(25, "one abc");
+}
+
 static void a_base_with_lost_commits_is_restored_only_by_name(void **state)
 {
 	struct backup_target named = {.backup = "lost"};
@@ -546,6 +557,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test_teardown(a_base_counts_once_its_logs_are_stored, clear),
 	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
+	        cmocka_unit_test_teardown(a_lost_branch_from_before_the_base_hides_no_time, clear),
 	        cmocka_unit_test_teardown(a_base_with_lost_commits_is_restored_only_by_name, clear),
 	        cmocka_unit_test_teardown(a_base_may_begin_with_a_later_batch_than_the_time_needs, clear),
 	        cmocka_unit_test_teardown(a_gap_is_refused, clear),
