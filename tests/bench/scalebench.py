@@ -204,8 +204,9 @@ COMPARED = {**FIGURES, "control_cpu": "CPU of the control process alone"}
 
 def missed(runs: Runs, sizes: list[str]) -> list[str]:
     first, out = runs.first, list(runs.failed)
-    if int(first) == TARGET_GROUPS and (ratio := runs.ratio(first, BASELINE, "cpu")).is_above(TARGET_RATIO):
-        out.append(f"{first} groups: CPU time relative to the baseline: {ratio} instead of {TARGET_RATIO}")
+    if int(first) == TARGET_GROUPS and (ratio := runs.ratio(first, BASELINE, "cpu")).value > TARGET_RATIO:
+        doubt = "" if ratio.is_above(TARGET_RATIO) else ", within the noise"
+        out.append(f"{first} groups: CPU time relative to the baseline: {ratio.value:.2f} instead of {TARGET_RATIO}{doubt}")
     for size in sizes[1:]:
         if (ratio := runs.ratio(size, first, "cpu")).is_above(int(size) / int(first)):
             out.append(f"{size} groups: CPU time relative to {first} groups: {ratio}, which is more than linear")
