@@ -27,6 +27,7 @@ MEASURES = ("switchover outage", "host death outage", "return of the old primary
 BY_HAND, MANAGED = "by hand", "managed"
 RUNNING, SYNCHRONOUS, REWIND_TARGET = "running as a replica", "synchronous", 1.2
 WRITE = "UPDATE seed SET i = i WHERE i = 0 RETURNING i"
+SETTLE = "VACUUM (FREEZE, ANALYZE) ballast"  # autovacuum would otherwise log the whole new table during the first trial
 DIVERGE = "SET synchronous_commit = local; " + WRITE
 
 
@@ -99,6 +100,8 @@ def trial(lab, probe):
 class ManagedRewind:
     def __init__(self, lab: Lab) -> None:
         self.lab, self.old = lab, ""
+        lab.psql(lab.vip, SETTLE)
+        self.checkpoint()
 
     def checkpoint(self) -> None:
         wait_for("a commit", lambda: self.lab.psql(self.lab.vip, WRITE, check=False))
@@ -136,9 +139,12 @@ class HandmadeRewind:
 
     def __init__(self, pair: Pair, args: argparse.Namespace) -> None:
         self.pair = pair
+        pair.alter_system(pair.primary, "wal_keep_size", f"{args.megabytes}MB")
+        insert_rows(lambda text: pair.sql(pair.primary, text), args.megabytes)
+        pair.sql(pair.primary, SETTLE)
+        self.checkpoint()
         for host in pair.hosts:  # without slots, this must cover a trial, in which an update logs about 10 kB
             pair.alter_system(host, "wal_keep_size", f"{max(256, args.rate * (args.seconds + 15) // 100)}MB")
-        insert_rows(lambda text: pair.sql(pair.primary, text), args.megabytes)
 
     def checkpoint(self) -> None:
         self.pair.sql(self.pair.primary, "SET synchronous_commit = remote_apply; " + WRITE)
