@@ -40,7 +40,7 @@ struct conflict {
 	const struct allow *allow;
 	struct announce *announce;
 	struct netlink *net;
-	/* Called for each packet in which a MAC that is no known proxy claims the address. May be NULL. */
+	/* Called for each packet in which a MAC that is not a known proxy claims the address. May be NULL. */
 	void (*seen)(void *ctx, unsigned vip, const uint8_t mac[6]);
 	conflict_probe_cb probed;
 	void *ctx;

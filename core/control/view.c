@@ -51,7 +51,7 @@ int64_t outage_since_ms(const struct ctl *c, const struct group *g)
 {
 	const struct view_instance *v = &g->inst[g->rec.primary];
 
-	if (v->r.is_restarting) /* a planned stop is no failure */
+	if (v->r.is_restarting) /* a planned stop is not a failure */
 		return 0;
 	if (view_is_fresh(c, g, g->rec.primary) && is_serving(&v->r) && v->r.probe_age_ms <= STUCK_PROBE_MS)
 		return g->vip_outage_ms;
