@@ -107,6 +107,15 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 	in->epoch = o->epoch;
 }
 
+static int count_streaming(const struct dbd_report *r)
+{
+	int count = 0;
+
+	for (unsigned i = 0; i < r->standby_count && i < DBD_MAX_STANDBYS; i++)
+		count += r->standbys[i].is_streaming != 0;
+	return count;
+}
+
 /* Changes that the controller should hear of at once. */
 static bool is_news(const struct dbd_report *old, const struct dbd_report *new)
 {
@@ -114,7 +123,8 @@ static bool is_news(const struct dbd_report *old, const struct dbd_report *new)
 	       old->is_accepting != new->is_accepting || old->promoted_epoch != new->promoted_epoch ||
 	       old->is_clean != new->is_clean || old->is_receiving != new->is_receiving ||
 	       strcmp(old->sync_members, new->sync_members) != 0 || old->sync_count != new->sync_count ||
-	       old->standby_count != new->standby_count || old->fault != new->fault || old->is_suspended != new->is_suspended;
+	       old->standby_count != new->standby_count || count_streaming(old) != count_streaming(new) ||
+	       old->fault != new->fault || old->is_suspended != new->is_suspended;
 }
 
 /* Also finds a stall that began and ended between two reports. */

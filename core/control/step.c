@@ -282,12 +282,15 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 	return 0;
 }
 
+static int64_t sooner_deadline(const struct ctl *c, int64_t at_ms, int64_t when)
+{
+	return at_ms > c->now_ms && at_ms < when ? at_ms : when;
+}
+
 /* When the node's instance will count as silent, if that is before `when`. */
 static int64_t until_silent(const struct ctl *c, const struct group *g, int node, int64_t when)
 {
-	int64_t silent_at = g->inst[node].seen_ms + c->profile->silence_ms + 1;
-
-	return silent_at > c->now_ms && silent_at < when ? silent_at : when;
+	return sooner_deadline(c, g->inst[node].seen_ms + c->profile->silence_ms + 1, when);
 }
 
 int64_t ctl_deadline(const struct ctl *c)
@@ -306,6 +309,8 @@ int64_t ctl_deadline(const struct ctl *c)
 			when = until_silent(c, g, g->rec.primary, when);
 		if (g->rec.reader.node != 0)
 			when = until_silent(c, g, __builtin_ctz(g->rec.reader.node), when);
+		if (g->sync_seen_ms != 0)
+			when = sooner_deadline(c, g->sync_seen_ms + SYNC_SETTLE_MS, when);
 	}
 	return when;
 }
