@@ -28,6 +28,8 @@ CLIENTS, BUSY_SHARE, WARM_UP_S = (1, 16), 0.8, 4
 BY_HAND, UNENCRYPTED, MANAGED, WITH_BACKUPS = "by hand", "by hand without TLS", "managed", "with backups"
 TARGETS = {MANAGED: 0.97, WITH_BACKUPS: 0.95}
 RATE, COSTS = "transactions/s", ("CPU, ms", "flushes", "written, kB")
+RELATIVE_CPU = "CPU per client's CPU"  # the client does the same work in every run, so the machine's varying speed cancels out
+TIMED = ("bash", "-c", 'LC_ALL=C; TIMEFORMAT="CPU: %U %S"; exec 2>&1; time "$@"', "timed")
 LIMIT_S = 1.0
 BUSY = ("replica's lag", "longest commit at a replica's return", "switchover outage")
 
@@ -88,12 +90,14 @@ class Server:
         for clients in CLIENTS:
             self.catch_up()
             before = self.counters()
-            output = self.run(self.command(clients, seconds))
+            output = self.run([*TIMED, *self.command(clients, seconds)])
             self.catch_up()
             count = int(re.findall(r"(?:actually processed|  transactions): +(\d+)", output)[0])
             yield (clients, RATE), float(re.findall(r"(?:tps = |  transactions: +\d+ +\()([\d.]+)", output)[0])
-            for name, first, last in zip(COSTS, before, self.counters()):
-                yield (clients, name), (last - first) / count
+            spent = [last - first for first, last in zip(before, self.counters())]
+            for name, total in zip(COSTS, spent):
+                yield (clients, name), total / count
+            yield (clients, RELATIVE_CPU), spent[0] / 1000 / sum(map(float, re.findall(r"CPU: (\S+) (\S+)", output)[0]))
 
     @contextlib.contextmanager
     def busy(self, rate):
@@ -209,7 +213,7 @@ def report(results: dict[str, tuple[Runs, tuple]]) -> Result:
         missed += [f"{title}, {text}" for text in runs.failed]
         for clients in CLIENTS:
             case = f"{title}, {clients} client{'s' * (clients > 1)}"
-            for name in (RATE, *COSTS):
+            for name in (RATE, RELATIVE_CPU, *COSTS):
                 figure, label = (clients, name), f"{case}: {name}"
                 ratios.append([label, number(runs.mean(BY_HAND, figure)), *(runs.ratio(kind, BY_HAND, figure) for kind in TARGETS),
                                runs.ratio(BY_HAND, UNENCRYPTED, figure)])
