@@ -14,6 +14,7 @@ DOCS = TOP / "docs"
 PAGES = [DOCS / "getting-started.md", DOCS / "concepts.md", DOCS / "deployment.md", DOCS / "opengauss.md", DOCS / "backup.md",
          *sorted(DOCS.glob("runbooks/*.md"))]
 PAGES += [DOCS / name for name in ("operations.md", "groups.md", "membership.md", "trust.md", "sql.md")]
+PAGES += [DOCS / "checklist.md", DOCS / "faq.md"]
 CHINESE = {TOP / "README.md": TOP / "README.zh.md", **{page: DOCS / "zh" / page.relative_to(DOCS) for page in PAGES}}
 each_page = pytest.mark.parametrize("english", CHINESE, ids=lambda page: os.path.relpath(page, TOP))
 # A fenced block, or indented lines after an empty line.
