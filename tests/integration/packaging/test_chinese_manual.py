@@ -12,6 +12,7 @@ from test_manuals import links
 TOP = pathlib.Path(REPO)
 DOCS = TOP / "docs"
 PAGES = [DOCS / "getting-started.md", DOCS / "concepts.md", DOCS / "deployment.md", DOCS / "opengauss.md", DOCS / "backup.md",
+         DOCS / "limits.md",
          *sorted(DOCS.glob("runbooks/*.md"))]
 PAGES += [DOCS / name for name in ("operations.md", "groups.md", "membership.md", "trust.md", "sql.md")]
 PAGES += [DOCS / "checklist.md", DOCS / "faq.md"]
