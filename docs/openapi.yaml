@@ -1310,7 +1310,7 @@ components:
               to: {type: integer}
               obstacle: {type: string, description: present if any of its base backups has one}
         backups: {type: array, items: {$ref: "#/components/schemas/BaseBackup"}}
-        refuted: {type: array, description: backups that are not restorable, items: {$ref: "#/components/schemas/BaseBackup"}}
+        refuted: {type: array, description: backups that have failed a check, items: {$ref: "#/components/schemas/BaseBackup"}}
         running: {$ref: "#/components/schemas/BackupJob"}
         last:
           type: object
@@ -1401,7 +1401,7 @@ components:
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
     Verdict:
       type: object
-      description: the health verdict (docs/concepts.md#health)
+      description: the health status (docs/concepts.md#health)
       required: [status, reasons]
       properties:
         status: {type: string, enum: [ok, degraded, down]}
@@ -1414,7 +1414,7 @@ components:
             required: [code, status, group, node, text]
             properties:
               code: {type: string, description: "a stable code, listed in docs/metrics.md#health-reasons; later versions may add codes"}
-              status: {type: string, enum: [ok, degraded, down], description: "the effect on this object; ok marks a remark"}
+              status: {type: string, enum: [ok, degraded, down], description: "the effect on this object; a reason with ok is for information only"}
               group: {type: string, description: empty if the reason is not about one group}
               node: {type: string, description: empty if the reason is not about one node}
               text: {type: string}
