@@ -393,7 +393,7 @@ class Postgresql(Contestant):
 class ReplicatedPostgresql(Postgresql):
     """A primary that waits for one of two standbys, so that a commit is as durable as the store's."""
 
-    name, title, works = "pg-sync", "PostgreSQL, synchronous standby", ("update",)
+    name, title, works = "pg-sync", "PostgreSQL, synchronous replica", ("update",)
 
     def start(self) -> None:
         super().start()

@@ -28,7 +28,7 @@ CLIENTS, BUSY_SHARE, WARM_UP_S = (1, 16), 0.8, 4
 BY_HAND, UNENCRYPTED, MANAGED, WITH_BACKUPS = "by hand", "by hand without TLS", "managed", "with backups"
 TARGETS = {MANAGED: 0.97, WITH_BACKUPS: 0.95}
 RATE, COSTS = "transactions/s", ("CPU, ms", "flushes", "written, kB")
-RELATIVE_CPU = "CPU per client's CPU"  # the client does the same work in every run, so the machine's varying speed cancels out
+RELATIVE_CPU = "CPU per client's CPU"  # cancels the machine's speed, but the client is charged for the server's input firewall
 TIMED = ("bash", "-c", 'LC_ALL=C; TIMEFORMAT="CPU: %U %S"; exec 2>&1; time "$@"', "timed")
 LIMIT_S = 1.0
 BUSY = ("replica's lag", "longest commit at a replica's return", "switchover outage")
