@@ -1,0 +1,40 @@
+"""The command reference matches the programs, and the index of the decision records matches the records."""
+
+import pathlib
+import re
+import subprocess
+
+from lab import REPO
+from storenode import BIN, NEEDS_STORED
+
+TOP = pathlib.Path(REPO)
+COMMANDS = TOP / "docs/commands.md"
+RECORDS = TOP / "docs/adr"
+SUPERSEDED = re.compile(r"(Superseded|Partly superseded) by( (and )?\[ADR \d+\]\(\S+\))+")
+
+
+@NEEDS_STORED
+def test_the_command_reference_is_current():
+    generated = subprocess.check_output([TOP / "contrib/command-reference", BIN], text=True)
+    assert COMMANDS.read_text() == generated, f"run: contrib/command-reference {BIN} > docs/commands.md"
+
+
+def test_the_command_reference_has_every_command_and_option_of_the_shell():
+    """The generator would skip help in a layout that it does not know."""
+    page = COMMANDS.read_text()
+    commands = re.findall(r'^ +\{"([\w-]+)", (?:"([\w-]+)"|NULL), "', (TOP / "shell/command.c").read_text(), re.M)
+    options = re.findall(r'\{OPT_\w+, .*?"(--[\w-]+)"', (TOP / "shell/term/options.c").read_text())
+    assert commands and options
+    assert {" ".join(words).strip() for words in commands} <= set(re.findall(r"^### (.*)", page, re.M))
+    assert set(options) <= set(re.findall(r"^\| `(?:-\w, )?(--[\w-]+)", page, re.M))
+
+
+def index_row(record):
+    heading, first_paragraph = record.read_text(encoding="utf-8").split("\n\n")[:2]
+    status = SUPERSEDED.match(first_paragraph)
+    return f"| [{record.name[:4]}]({record.name}) | {heading.partition(': ')[2]} | {status[0] if status else 'Current'} |"
+
+
+def test_the_index_has_every_decision_record_with_its_title_and_status():
+    listed = re.findall(r"^\| \[.*", (RECORDS / "README.md").read_text(encoding="utf-8"), re.M)
+    assert sorted(listed) == sorted(index_row(record) for record in RECORDS.glob("[0-9]*.md"))
