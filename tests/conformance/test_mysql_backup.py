@@ -14,6 +14,7 @@ import pytest
 from backup_worker import now_ms
 from dbd import CREATE, FAST, IMMEDIATE, STOP
 from lab import wait_for
+from limits import assert_promise, known_limit
 from node_backups import COPY, OLD, Repository, add_replica, make_dir, promote
 
 both = pytest.mark.parametrize("user", ["mariadb", "mysql"], indirect=True)
@@ -360,11 +361,11 @@ def test_the_system_zone_is_that_of_the_source_on_any_host(user, node):
 
 
 @both
-def test_logs_are_replayed_in_the_time_zone_of_the_session(user, node, request):
+@known_limit("docs/limits.md#session-time-zones")
+def test_logs_are_replayed_in_the_time_zone_of_the_session(user, node):
     n = node(1)
     _, counts = restore_orders(backed_up(n, ORDERS), n, "SET time_zone = '%s'; BEGIN" % ZONE)
-    request.applymarker(pytest.mark.xfail(strict=True, reason="the server does not log a session's zone with its rows"))
-    assert counts == [24, 24, 24]
+    assert_promise(counts == [24, 24, 24], counts)
 
 
 @mariadb_only

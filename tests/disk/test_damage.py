@@ -8,6 +8,7 @@ import zlib
 
 import pytest
 
+from limits import assert_promise, known_limit
 from raftfiles import BIN, BLOCK, Application, Failed, batches, closed_segments, downgrade, flip, open_segments, overwrite, snapshots, zero
 from seed import SEED
 from storenode import NEEDS_STORED, wait_for
@@ -154,6 +155,19 @@ def test_a_torn_write_is_dropped(raft):
     overwrite(path, end, path.read_bytes()[start:end][:100])
     overwrite(open_segments(raft)[1], BLOCK, b"y" * BLOCK)
     assert outcome(raft) == ROWS
+
+
+@known_limit("docs/limits.md#undetected-damage-to-the-store")
+@pytest.mark.parametrize("lost", ["last write", "newest segment"])
+def test_the_loss_of_the_last_commits_is_found_without_the_commit_index(raft, lost):
+    path = open_segments(raft)[0]
+    (raft / "committed").unlink()
+    if lost == "last write":
+        flip(path, batches(path)[-1][0] + 100)
+    else:
+        path.unlink()
+    result = outcome(raft)
+    assert_promise(result in (DAMAGED, ROWS), f"the store opens with {result} of {ROWS} rows")
 
 
 @pytest.mark.parametrize("damage", [flip, os.truncate])

@@ -199,6 +199,11 @@ function(sim_known_fault name invariant)
   set_tests_properties(sim_known_fault_${name} PROPERTIES TIMEOUT 900 PASS_REGULAR_EXPRESSION "INVARIANT > ${invariant}")
 endfunction()
 
+# docs/limits.md#paused-virtual-machines
+sim_known_fault(paused_clock "two writable primaries" --script primary_is_paused_with_its_clock --seed 1)
+# docs/limits.md#false-rollback-alarms
+sim_known_fault(crash_after_rewind "false alarm: the disk of n1" --script host_crashes_after_its_rewind --seed 1)
+# docs/limits.md#restored-snapshots
 # A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
 sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)
 sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 106921)

@@ -1021,6 +1021,38 @@ static void outdated_node_leads_after_a_suspension(struct world *w)
 		violate(w, "a suspended primary has waited for a leader that cannot resume it");
 }
 
+static void primary_is_paused_with_its_clock(struct world *w)
+{
+	struct host *h = &w->hosts[N1];
+	int64_t paused_at_us = local_us(w, N1);
+
+	h->frozen_until = h->control.frozen_until = h->vipd.frozen_until = w->q.now_us + REACTION;
+	h->guards[0].proc.frozen_until = server(w, N1)->frozen_until = h->frozen_until;
+	run(w, REACTION - MS);
+	h->clock.offset_us -= local_us(w, N1) - paused_at_us;
+	check_instant(w);
+}
+
+/* The leader forgets the report of the rewind, and so keeps the mark of the discarded commits. */
+static void host_crashes_after_its_rewind(struct world *w)
+{
+	lead_from(w, N3);
+	server(w, N1)->has.pos += 1000000; /* more than its successor writes until the rewind */
+	server_end(w, N1, 0, false);
+	UNTIL(w, group(w)->primary != N1);
+	server(w, group(w)->primary)->frozen_until = w->q.now_us + 2 * SECOND; /* until n1's mark is stored */
+	UNTIL(w, w->hosts[N1].guards[0].verb == DBD_REWIND);
+	cut_links(w, node_bit(N1), node_bit(N2) | node_bit(N3));
+	control_crash(w, N3);
+	UNTIL(w, server(w, N1)->is_copied);
+	liveness_lose_host(w, N1);
+	server(w, N1)->is_copied = false;         /* it would excuse the alarm */
+	liveness_lose_host(w, group(w)->primary); /* the failover asks n1 for the end of its log */
+	memset(w->unlinked, 0, sizeof w->unlinked);
+	host_boot(w, N1);
+	run(w, REACTION);
+}
+
 #define SCRIPT(function, nodes) .name = #function, .play = (function), .node_count = (nodes)
 
 const struct script scripts[] = {
@@ -1093,6 +1125,8 @@ const struct script scripts[] = {
         {SCRIPT(suspended_primary_meets_a_restarted_voter, 3)},
         {SCRIPT(cluster_is_recovered_during_a_suspension, 3)},
         {SCRIPT(outdated_node_leads_after_a_suspension, 3)},
+        {SCRIPT(primary_is_paused_with_its_clock, 3), .is_known_fault = true},
+        {SCRIPT(host_crashes_after_its_rewind, 3), .is_known_fault = true},
         {.name = NULL},
 };
 

@@ -13,6 +13,7 @@ struct script {
 	enum watchdog_mode watchdog;
 	bool has_backups;        /* and the first one has been checked */
 	bool is_before_creation; /* play() begins at once instead, while the group has no database */
+	bool is_known_fault;     /* it violates an invariant, so it is played only by its name */
 };
 
 /* Ends with an entry without a name. */

@@ -62,7 +62,7 @@ static int run_scripts(struct world *w, const struct options *o, const char *nam
 	for (const struct script *s = scripts; s->name != NULL; s++) {
 		int failures = 0;
 
-		if (strcmp(name, "all") != 0 && strcmp(name, s->name) != 0)
+		if ((strcmp(name, "all") != 0 || s->is_known_fault) && strcmp(name, s->name) != 0)
 			continue;
 		for (uint64_t seed = o->seed; seed < o->seed + count; seed++) {
 			script_run(w, s, seed);

@@ -15,6 +15,7 @@ import pytest
 from barehost import BareHost, Switch
 from guide import hand_over, status
 from lab import REPO, incomplete, wait_for
+from limits import assert_promise, known_limit
 from playbook import Playbook
 
 pytestmark = pytest.mark.lab
@@ -173,6 +174,19 @@ def test_a_booting_host_is_awaited_and_a_second_cluster_is_reported(boot):
     expect(n1, "mv /etc/mha4rdb /srv/etc && mv /var/lib/mha4rdb /srv/state")
     expect(n1, "mhad join " + post(n2, "/v1/nodes", name="n1")["token"])
     expect(n1, init)
+
+
+@pytest.mark.long
+@known_limit("docs/limits.md#a-second-cluster")
+def test_a_reinstalled_host_creates_no_cluster_while_the_other_nodes_are_down(boot):
+    n1, n2 = boot(1), boot(2)
+    init = f"{INIT} --secret-file {FILE} --hosts n2=10.77.0.12"
+    expect(n1, init)
+    expect(n2, JOIN)
+    for host in n2, n1:
+        stop_mhad(host)
+    expect(n1, "ip link set eth0 down")
+    assert_promise(boot(1).call("sh", "-c", init).returncode != 0, "there are two clusters")
 
 
 @pytest.mark.long

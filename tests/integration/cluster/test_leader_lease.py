@@ -10,6 +10,7 @@ import threading
 import pytest
 
 from lab import PSQL, Lab, wait_for
+from limits import assert_promise, known_limit
 from stall import Disks, stallable
 from storesessions import connect
 from transactions import hold
@@ -28,7 +29,7 @@ def follow_log(lab, host):
     return lambda: path.read_bytes()[start:].decode()
 
 
-FROZEN = [pytest.mark.long, pytest.mark.xfail(strict=True, raises=AssertionError, reason="a frozen file system blocks Raft's thread")]
+FROZEN = [pytest.mark.long, known_limit("docs/limits.md#frozen-file-systems")]
 
 
 @pytest.mark.timing
@@ -44,8 +45,8 @@ def test_a_slow_commit_does_not_depose_the_leader(layer):
                 disks.stall(sorted(lab.hosts, key=lambda host: host != before["leader"]), STALL_S)
             probe.wait_writing()
         # A probe of PostgreSQL may wait for the stalled disk too. Rule 328 then says that it does not fail over.
-        assert not [line for line in log().splitlines() if "is not responding" in line and "rule 328:" not in line]
-        assert lab.status()["generation"] == before["generation"], log()
+        complaints = [line for line in log().splitlines() if "is not responding" in line and "rule 328:" not in line]
+        assert_promise(not complaints and lab.status()["generation"] == before["generation"], log())
 
 
 @pytest.mark.long
@@ -94,7 +95,7 @@ def test_a_large_commit_on_a_slow_link_does_not_stop_the_primary(after_switchove
 
 
 @pytest.mark.long
-@pytest.mark.xfail(strict=True, raises=pytest.fail.Exception, reason="a decision waits behind the commit in the Raft log")
+@known_limit("docs/limits.md#large-store-commits")
 def test_a_large_commit_does_not_delay_the_failover_of_a_killed_server():
     with Lab(nodes=2, arbiter=True) as lab:
         def sent_bytes():
@@ -112,8 +113,7 @@ def test_a_large_commit_does_not_delay_the_failover_of_a_killed_server():
         wait_for("the successor", lambda: lab.psql(new, "SELECT pg_is_in_recovery()", check=False) == "f", every=0.5)
         has_waited = sent_bytes() > 55e6
         commit.join()
-    if has_waited:
-        pytest.fail("the failover waited for the whole commit")
+    assert_promise(not has_waited, "the failover waited for the whole commit")
 
 
 @pytest.mark.parametrize("role", ["arbiter", pytest.param("data", marks=pytest.mark.long)])

@@ -7,6 +7,7 @@ import pytest
 
 from disturbances import stunned, switch_outage
 from lab import Lab, wait_for
+from limits import assert_promise, known_limit
 from sqlclient import value
 from storesessions import connect
 
@@ -55,6 +56,19 @@ def test_a_switch_outage_keeps_the_sessions(lab, seconds):
             time.sleep(seconds)
         wait_for("a commit", lambda: lab.shell("n1", "-y", "cluster", "set", "disk_warning_mb", str(seconds), check=False).returncode == 0)
         assert (value(writer, "COMMIT"), lab.store_sql("SELECT count(*) FROM t")) in ((None, "1"), ("40001", "0"))
+
+
+@pytest.mark.long
+@known_limit("docs/limits.md#store-sessions-in-a-network-outage")
+@pytest.mark.parametrize("lab", ["store"], indirect=True)
+def test_a_switch_outage_keeps_an_open_transaction(lab):
+    with surviving_sessions(lab) as writer:
+        with switch_outage(lab):
+            time.sleep(7)
+        lab.wait_redundant()
+        error = value(writer, "COMMIT")
+    assert error in (None, "40001")
+    assert_promise(error is None, "the transaction was rolled back")
 
 
 @pytest.mark.parametrize("seconds", SECONDS)

@@ -11,6 +11,7 @@ import pytest
 from faults import BY_NAME, trial
 from guide import TOKEN
 from lab import GAUSS, REPO, Lab, gauss_home, wait_for
+from limits import assert_promise, known_limit
 from test_init_and_join import INIT, VIP, bare_hosts  # noqa: F401
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
@@ -38,6 +39,15 @@ def test_opengauss_replication_is_protected_and_a_switchover_sets_nothing_aside(
         assert lab.psql(lab.vip, "SHOW ssl") == "on"
         assert trial(lab, BY_NAME["switchover"]).violations == []
         assert list(pathlib.Path(lab.dir).glob("*/pg/data.set-aside/main-*")) == []
+
+
+@known_limit("docs/limits.md#replication-access-of-opengauss")
+def test_no_opengauss_login_rests_on_the_address_alone():
+    """The rules decide, because the simulator checks no passwords."""
+    with Lab(nodes=2, engine="opengauss") as lab:
+        rules = pathlib.Path(lab.dir, "n1/pg/data/pg_hba.conf").read_text(encoding="utf-8")
+        trusted = re.findall(rf"(?m)^host\w* +all .* {lab.env['LAB_ADDRESS_n2']}/32 trust$", rules)
+    assert_promise(not trusted, trusted)
 
 
 def test_a_new_opengauss_database_and_its_build_survive_a_power_cut():

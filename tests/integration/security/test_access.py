@@ -9,6 +9,7 @@ import pytest
 import nodecerts
 from access import ADMIN, CAS, CLIENT, MEMBER, MONITOR, NOTHING, READER, Credential, Site, ask, check, new_token, wait_settled
 from lab import wait_for
+from limits import assert_promise, known_limit
 from volume import Volume
 
 pytestmark = pytest.mark.seconds(600)
@@ -187,6 +188,22 @@ def test_without_a_leader_monitoring_works_and_only_root_changes_anything(site):
         assert credential.opens(n2) == MONITOR | {"support"}
         assert credential.http(n2, "/v1/status") == 503
     n2.shell("node", "log-level", "n2", "debug")
+
+
+@pytest.mark.long
+@known_limit("docs/limits.md#revoked-credentials")
+def test_a_node_that_has_missed_a_revocation_refuses_the_token():
+    with Site(CAS[0]) as site:
+        n1, n2 = site.cluster(2)
+        token = new_token(n1, "grafana", "read")
+        check({"token": (token, READER)}, [n2])
+        n2.stop()
+        ask(n1, "token", "drop", "grafana")
+        n1.stop()
+        n2.start()
+        wait_for("the node", lambda: n2.shell("node", "log-level", "n2", "info", check=False).returncode == 0)
+        opened = token.opens(n2)
+    assert_promise(opened == NOTHING, opened)
 
 
 @pytest.mark.long

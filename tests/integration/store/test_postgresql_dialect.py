@@ -9,6 +9,7 @@ import uuid
 import psycopg
 import pytest
 import sqlrandom
+from limits import assert_promise, known_limit
 from sqlfixtures import node, node_survives, trio  # noqa: F401
 from sqlreference import answer, reference  # noqa: F401
 from storenode import NEEDS_STORED
@@ -95,6 +96,39 @@ def test_random_statements(store, reference):  # noqa: F811
 def test_a_million_random_statements(store, reference, quarter):  # noqa: F811
     first = int(os.environ.get("MHA_TEST_SEED", 5))
     compare(store, reference, range(first + quarter, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // PER_SEED, 4))
+
+
+# docs/sql-dialects.md#known-differences. The last statement of each shows the difference.
+DIFFERENCES = {
+    "unique interval": "CREATE TABLE k (v interval UNIQUE); INSERT INTO k VALUES ('1 day'), ('24:00:00')",
+    "unique jsonb": "CREATE TABLE k (v jsonb UNIQUE); INSERT INTO k VALUES ('1.0'), ('1.00')",
+    "stored lower": "CREATE TABLE k (v text); CREATE UNIQUE INDEX k_v ON k (lower(v)); INSERT INTO k VALUES ('É'), ('é')",
+    "length in a cascade": "CREATE TABLE k (v text PRIMARY KEY); CREATE TABLE r (v varchar(3) REFERENCES k ON UPDATE CASCADE);"
+                           "INSERT INTO k VALUES ('a'); INSERT INTO r VALUES ('a'); UPDATE k SET v = 'abcd'",
+    "cascade in one table": "CREATE TABLE k (v int PRIMARY KEY, up int REFERENCES k ON UPDATE CASCADE); INSERT INTO k VALUES (1, NULL), (2, 1);"
+                            "UPDATE k SET v = v + 10 RETURNING up",
+    "time zone of SET DEFAULT": "SET LOCAL TIME ZONE 'Asia/Shanghai'; CREATE TABLE k (v int, at timestamp, PRIMARY KEY (v, at));"
+                                "CREATE TABLE r (v int, at timestamp DEFAULT localtimestamp, FOREIGN KEY (v, at) REFERENCES k ON DELETE SET DEFAULT);"
+                                "INSERT INTO k VALUES (1, '2000-01-01'); INSERT INTO r SELECT * FROM k; DELETE FROM k;"
+                                "SELECT at > localtimestamp - interval '1 hour' FROM r",
+    "trailing zeros": "CREATE TABLE k (v numeric); INSERT INTO k VALUES (1.50); SELECT v FROM k",
+    "negative zero": "CREATE TABLE k (v real); INSERT INTO k VALUES ('-0'); SELECT v FROM k",
+    "case of a name": 'CREATE TABLE k ("V" int); SELECT v FROM k',
+    "long alias": "SELECT 1 AS " + "a" * 64,
+}
+
+
+@known_limit("docs/limits.md#sql-results-that-differ")
+@pytest.mark.parametrize("name", DIFFERENCES)
+def test_a_known_difference_is_gone(store, reference, name):  # noqa: F811
+    *setup, last = DIFFERENCES[name].split(";")
+    try:
+        for sql in ("BEGIN", *setup):
+            run_on_both(store, reference, sql)
+        ours, theirs = answer(store, last), answer(reference, last)
+    finally:
+        run_on_both(store, reference, "ROLLBACK")
+    assert_promise(ours.sqlstate or ours == theirs, (ours, theirs))
 
 
 SCHEMA = """DROP TABLE IF EXISTS vm; DROP TABLE IF EXISTS host;

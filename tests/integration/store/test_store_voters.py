@@ -13,6 +13,7 @@ import psycopg2.errors
 import pytest
 
 from lab import enter_namespace
+from limits import assert_promise, known_limit
 from storecluster import ELECTIONS_S, Member, store_cluster
 from storenode import NEEDS_STORED, STORED, leader_of, wait_for
 
@@ -27,6 +28,15 @@ def make():
 
 def recover(node):
     subprocess.run([STORED, "recover", "--config", node.dir / "node.yaml", "--yes-i-know-the-cluster", "lab"], check=True)
+
+
+def elects_a_leader(nodes):
+    until = time.monotonic() + 10 * ELECTIONS_S
+    while time.monotonic() < until:
+        if any(n.info()["is_leader"] == "t" for n in nodes):
+            return True
+        time.sleep(0.1)
+    return False
 
 
 # --- a restored voter ---
@@ -270,6 +280,23 @@ def test_the_last_copy_of_a_write_is_kept_after_an_undetected_rollback(make, sam
 
 
 @pytest.mark.long
+@known_limit("docs/limits.md#restored-snapshots")
+def test_a_restored_voter_and_one_that_was_off_wait_for_the_last_copy_of_a_write(make):
+    cluster = make(3)
+    a, b, c = cluster.form()
+    cluster.lead(a)
+    cluster.wait_marks()
+    c.kill()
+    b.snapshot()
+    cluster.write("precious")
+    cluster.kill()
+    b.restore()
+    b.start()
+    c.start()
+    assert_promise(not elects_a_leader([b, c]), "the store continues without the write")
+
+
+@pytest.mark.long
 def test_a_node_restored_to_when_it_was_alone_is_kept_apart(make):
     """It elects itself at once, in the term that the cluster was in."""
     cluster = make(3)
@@ -465,6 +492,29 @@ def test_a_clone_forms_no_majority_with_a_node_that_has_lost_the_original(make):
         for route in (at_c, copy, NOWHERE), (at_a, third, original), (at_c, original, third):
             switch.route(*route)
         cluster.assert_recovers()
+
+
+@pytest.mark.lab
+@pytest.mark.long
+@known_limit("docs/limits.md#cloned-hosts")
+def test_a_clone_in_another_partition_forms_no_second_majority(make):
+    """n1 and n2 are on one side, and n3 and the clone of n1 on the other."""
+    cluster = make(3, tls=True)
+    a, b, c = cluster.nodes
+    clone = clone_of(cluster, a)
+    at_a, at_b, at_c = ((n.address, n.raft) for n in cluster.nodes)
+    switch = Switch()
+    with contextlib.ExitStack() as stack:
+        copy, third = isolate(stack, switch, clone, []), isolate(stack, switch, c, [a, b])
+        switch.route(at_c, None, third)
+        switch.start()
+        stack.callback(switch.end)
+        cluster.form()
+        cluster.lead(a)
+        for route in (at_c, None, NOWHERE), (at_b, third, NOWHERE), (at_a, third, copy), (at_c, copy, third):
+            switch.route(*route)
+        start_clone(stack, clone, a)
+        assert_promise(not (elects_a_leader([clone, c]) and elects_a_leader([a, b])), "each side has a leader")
 
 
 # --- elections are as before ---

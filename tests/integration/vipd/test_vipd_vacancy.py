@@ -6,6 +6,7 @@ import pytest
 
 import test_vipd
 import test_vipd_ipv6
+from limits import assert_promise, known_limit
 from test_vipd import RELEASE, VIP, VIPD, wait_for
 from test_vipd_ipv6 import VIP6
 
@@ -57,6 +58,19 @@ def test_only_an_unchecked_vip_waits_until_the_address_is_free(net):
     assert not lease(net.a, control)
     net.b.ip("address", "flush", "dev", "eth0", "to", VIP6)
     assert wait_for(lambda: lease(net.a, control), "the free VIP") == {VIP6}
+
+
+@pytest.mark.long
+@known_limit("docs/limits.md#undetected-address-conflicts")
+@pytest.mark.parametrize("cause", ["same MAC", "port does not forward"])
+def test_the_probe_does_not_take_a_used_address_for_free(net, cause):
+    occupy(net.b)
+    assert probe(net.a, VIP) == IN_USE
+    if cause == "same MAC":
+        net.b.ip("link", "set", "eth0", "address", net.a.mac)
+    else:
+        subprocess.run(["ip", "link", "set", net.tag + "ap", "nomaster"], check=True)
+    assert_promise(probe(net.a, VIP) != 0, "the address counts as free")
 
 
 def test_a_proxy_is_ignored_and_hides_no_owner(net):

@@ -1,0 +1,221 @@
+"""What the drivers should do, and do not yet."""
+
+import contextlib
+import fcntl
+import os
+import pathlib
+import shutil
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import psycopg
+import pymysql
+import pytest
+
+from dbd import CREATE, DETACH, FAULT_NONE, IMMEDIATE, OK, REBUILD, REPLICATION_OK, STOP, SYNC_SET, children_of
+from lab import wait_for
+from limits import assert_promise, known_limit
+from node_backups import OLD, Repository, add_replica, promote
+from test_contract import primary, replica_of, wait_holds
+from test_limits import MB, engines, own_disk, run
+from test_mysql_backup import backed_up, spare_space
+from test_mysql_backup import run as as_root
+from test_mysql_events import fail_over, statuses
+from test_mysql_expiry import rotate
+
+pytestmark = pytest.mark.long
+
+
+def reports(n, condition):
+    """Allows for the slowest periodic check, which runs every 10 s."""
+    until = time.monotonic() + 12
+    return condition(n.wait(lambda r: condition(r) or time.monotonic() > until))
+
+
+@contextlib.contextmanager
+def paused(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGCONT)
+
+
+def wait_restic(repo, command):
+    """The pid of this command on the repository of base backups."""
+    def find():
+        for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+            with contextlib.suppress(OSError):
+                words = os.fsdecode(path.read_bytes()).split("\0")
+                if words[0].endswith("restic") and command in words and any(word.endswith(repo.repo["address"] + "/base") for word in words):
+                    return int(path.parent.name)
+        return None
+    return wait_for("restic " + command, find, every=0.01)
+
+
+@known_limit("docs/limits.md#commits-that-bypass-replication")
+@engines("postgresql", "mariadb")
+def test_a_commit_that_bypasses_the_synchronous_replica_is_reported(user, node):
+    p = primary(node)
+    user.write(p)
+    p.do(SYNC_SET, sync_members="n2", sync_count=1)  # which is absent
+    if user.engine == "postgresql":
+        run(user, p, "SET synchronous_commit = local", "DELETE FROM t")
+    else:
+        as_root(p, "SET sql_log_bin = 0; DELETE FROM app.t")
+    assert_promise(reports(p, lambda r: r.fault != FAULT_NONE), "the primary still counts as synchronous")
+
+
+@known_limit("docs/limits.md#synchronous-replicas-of-opengauss")
+@engines("opengauss")
+def test_a_synchronous_set_is_confirmed_only_when_commits_wait(user, node):
+    """The checkpointer turns the waiting on."""
+    p = primary(node)
+    user.write(p)
+    is_acknowledged = False
+    with paused(next(pid for pid, title in children_of(p.server_pid()).items() if "checkpointer" in title)):
+        is_confirmed = p.ask(SYNC_SET, sync_members="n2", sync_count=1).rc == OK
+        with contextlib.suppress(AssertionError, psycopg.Error):
+            user.write(p, 10)
+            is_acknowledged = True
+    assert_promise(not (is_confirmed and is_acknowledged), "a commit did not wait for the absent replica")
+
+
+@contextlib.contextmanager
+def paused_prune(repo, n):
+    """Pauses restic when it has read the index and opens a snapshot. A file lease holds it at that point.
+    The worker stays connected, like one on a paused host that has not noticed its replacement yet."""
+    pid = wait_restic(repo, "prune")
+    with contextlib.ExitStack() as stack:
+        stack.callback(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with paused(pid):
+            path = repo.snapshots("base").pop()
+            for cached in pathlib.Path(n.dir).rglob(path.name):
+                cached.unlink()
+            snapshot = stack.enter_context(path.open("rb"))
+            fcntl.fcntl(snapshot, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        wait_for("restic to open the snapshot", lambda: fcntl.fcntl(snapshot, fcntl.F_GETLEASE) != fcntl.F_WRLCK, every=0.01)
+        with paused(pid):
+            snapshot.close()
+            yield
+
+
+@known_limit("docs/limits.md#a-pause-during-a-prune")
+@engines("postgresql")
+def test_a_prune_that_resumes_keeps_the_backup_of_the_next_primary(user, node):
+    old = node(1)
+    old.do(CREATE)
+    promote(old, OLD)
+    new, repo = add_replica(user, node(2), old, OLD), Repository(old)
+    repo.back_up()
+    with ThreadPoolExecutor() as pool:
+        expiry = pool.submit(repo.ask, "expire")
+        with paused_prune(repo, old):
+            new.do(DETACH)
+            promote(new, OLD, mode=0)
+            repo.follow(new.name)
+            repo.ship()
+            repo.ship(base=repo.run("base", unlock=True)["base"], requested=True)
+            repo.run("drill")
+        expiry.result()
+    answer = repo.ask("drill")
+    assert_promise("error" not in answer, answer.get("error"))
+
+
+@known_limit("docs/limits.md#errant-transactions-on-mariadb")
+@engines("mariadb")
+def test_a_replica_gets_the_errant_transactions_of_its_new_primary_or_reports_it(user, node):
+    p = primary(node)
+    user.write(p)
+    errant, other = replica_of(p, node, 2), replica_of(p, node, 3)
+    wait_holds(user, errant, 1)
+    with pymysql.connect(unix_socket=errant.dir + "/run/main/mysql.sock", user="root") as reader:
+        reader.cursor().execute("LOCK TABLES app.t READ")
+        user.write(p)
+        errant.wait(lambda r: r.position == p.fresh().position)
+        wait_holds(user, other, 2)
+        p.do(STOP, mode=IMMEDIATE)
+        as_root(errant, "CREATE DATABASE errant")
+        errant.wait_note("errant transaction")
+    for n in errant, other:
+        n.do(DETACH)
+    errant.promote(2)
+    other.follow(errant)
+    user.write(errant)
+    wait_holds(user, other, 3)
+    assert_promise(as_root(other, "SHOW DATABASES LIKE 'errant'") or reports(other, lambda r: r.replication != REPLICATION_OK or r.fault),
+                   "the replica lacks a database, and counts as healthy")
+
+
+@known_limit("docs/limits.md#faults-that-the-status-misses")
+@engines("postgresql")
+def test_a_primary_that_refuses_its_only_application_says_so(user, node):
+    p = primary(node)
+    run(user, p, "CREATE USER app CONNECTION LIMIT 0")
+    with pytest.raises(psycopg.OperationalError, match="too many connections for role"):
+        psycopg.connect(host="127.0.0.1", port=p.port, user="app", dbname="postgres")
+    assert_promise(reports(p, lambda r: r.failure), "no failure is reported")
+
+
+@known_limit("docs/limits.md#reinitializing-on-a-full-disk")
+@engines("postgresql")
+def test_the_base_backup_for_a_replica_leaves_the_reserve(user, node):
+    p, n = primary(node), node(2)
+    with own_disk(n) as set_free:
+        set_free(140)
+        n.ask(REBUILD, epoch=1, **p.peer())
+        free_mb = shutil.disk_usage(n.data).free // MB
+    assert_promise(free_mb >= 128, f"{free_mb} MB are left")
+
+
+@known_limit("docs/limits.md#blocked-commits-on-mariadb-and-mysql")
+@engines("mariadb")
+def test_a_repository_that_hangs_blocks_no_commit(user, node):
+    """mariadb-backup copies the tables of statistics while it blocks commits."""
+    n = node(1)
+    repo = backed_up(n)
+    rows = ",".join(f"('app', 'gone', {i}, repeat(md5({i}), 32768))" for i in range(200))  # 1 MB each
+    as_root(n, "SET sql_log_bin = 0; INSERT mysql.column_stats (db_name, table_name, column_name, histogram) VALUES " + rows)
+
+    def is_near_the_end():
+        return any("locks for BACKUP STAGE BLOCK_COMMIT" in log.read_text() for log in pathlib.Path(n.data + ".set-aside").rglob("stream.log"))
+
+    with spare_space(n, 50), ThreadPoolExecutor() as pool:
+        backup = pool.submit(repo.ask, "base")
+        restic = wait_restic(repo, "backup")
+        wait_for("the last stage", is_near_the_end, every=0.01)
+        with paused(restic):
+            try:
+                as_root(n, "SET lock_wait_timeout = 5; INSERT app.t (i) VALUES (1)")
+            except pymysql.OperationalError as error:
+                assert error.args[0] == pymysql.constants.ER.LOCK_WAIT_TIMEOUT
+        backup.result()
+    assert_promise(as_root(n, "SELECT i FROM app.t"), "the commit waited for the repository")
+
+
+@known_limit("docs/limits.md#disabled-events")
+@engines("mariadb")
+def test_a_cascading_replica_enables_a_one_time_event_that_has_not_run(user, node):
+    p = primary(node)
+    user.write(p)
+    n = replica_of(p, node, 2)
+    n.follow(replica_of(p, node, 3))
+    as_root(p, "CREATE EVENT app.once ON SCHEDULE AT NOW() + INTERVAL 2 SECOND ON COMPLETION PRESERVE DO SELECT 1; DO SLEEP(3)")
+    assert statuses(p) == {"once": "ENABLED"}  # the scheduler is off
+    fail_over(p, n)
+    assert_promise(statuses(n) == {"once": "ENABLED"}, statuses(n))
+
+
+@known_limit("docs/limits.md#binary-logs-and-clock-jumps")
+@engines("mariadb")
+def test_a_clock_jump_expires_no_log_after_set_global(user, node):
+    p = primary(node)
+    as_root(p, "SET GLOBAL binlog_expire_logs_seconds = 86400")
+    first = rotate(p)
+    reports(p, lambda r: as_root(p, "SELECT @@binlog_expire_logs_seconds") == [0])  # time for mha-dbd to take the value over
+    for log in pathlib.Path(p.data).glob("binlog.0*"):
+        os.utime(log, (time.time() - 400 * 86400,) * 2)
+    rotate(p)
+    assert_promise(first.exists(), "a log has expired within seconds")
