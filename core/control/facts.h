@@ -84,7 +84,7 @@
 	X(F_WAS_NEW, "the group was new")                                                                                      \
 	X(F_WAS_CREATING, "the group was being created")                                                                       \
 	X(F_WAS_FAILING_OVER, "a failover was in progress")                                                                    \
-	X(F_COPY_READY, "the restored copy is installed and has passed its trial")                                             \
+	X(F_COPY_READY, "the restored copy is installed and has passed its test")                                              \
 	X(F_COPY_FAILED, "the restore has failed or was cancelled")                                                            \
 	X(F_NOT_DURABLE, "primary's commits are not durable")
 

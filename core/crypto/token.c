@@ -188,7 +188,7 @@ static int read_object(const json_t *o, struct token *ret, struct err *e)
 
 	memset(&t, 0, sizeof t);
 	if (!json_is_object(o))
-		return err_set(e, ERR_INVAL, "the join token is corrupt: copy the complete token again");
+		return err_set(e, ERR_INVAL, "the join token is damaged: copy the complete token again");
 	if (json_integer_value(json_object_get(o, "v")) != VERSION)
 		return err_set(e, ERR_INVAL, "unsupported join token version: install the same release as the cluster");
 	if ((rc = take_text(o, "cluster", t.cluster, sizeof t.cluster, e)) == ERR_OK &&
@@ -224,7 +224,7 @@ int token_parse(const char *text, struct token *ret, struct err *e)
 		               "invalid join token: it must begin with \"" PREFIX "\" (`mha-shell node add` prints one)");
 	json = token_base64_decode(text + strlen(PREFIX), len - strlen(PREFIX), &json_len);
 	if (json == NULL)
-		return err_set(e, ERR_INVAL, "the join token is corrupt: copy the complete token again");
+		return err_set(e, ERR_INVAL, "the join token is damaged: copy the complete token again");
 	o = json_loadb(json, json_len, JSON_REJECT_DUPLICATES, NULL);
 	rc = read_object(o, ret, e);
 	explicit_bzero(json, json_len);

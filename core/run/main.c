@@ -47,22 +47,21 @@ static const struct option long_options[] = {
         {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
 };
 
-static const char usage[] =
-        "usage: mhad --config FILE [--check] [--bin-dir DIR]    run the node\n"
-        "       mhad init --vip ADDRESS --engine NAME           set up a cluster's first host\n"
-        "       mhad join TOKEN | - | HOST --secret-file FILE   set up another host\n"
-        "       mhad readdress OLD=NEW...                       give the nodes and VIPs new addresses\n"
-        "       mhad recover [--compare] [--with FILE]          revive a cluster that lost its majority\n"
-        "       mhad renew [--config FILE]                      renew this node's certificate offline\n"
-        "       mhad repair [--apply]                           rebuild a corrupt store from its rows\n"
-        "       mhad unmanage GROUP [--service]                 keep a removed group's server\n"
-        "`mhad COMMAND --help` lists a command's options.\n"
-        "\n"
-        "  --config FILE   the node's configuration (node.yaml)\n"
-        "  --check         check the configuration and exit\n"
-        "  --bin-dir DIR   directory of the other programs (default: that of mhad)\n"
-        "  --version       print the version\n"
-        "  --control and --no-vipd are for internal use\n";
+static const char usage[] = "usage: mhad --config FILE [--check] [--bin-dir DIR]    run the node\n"
+                            "       mhad init --vip ADDRESS --engine NAME           set up a cluster's first host\n"
+                            "       mhad join TOKEN | - | HOST --secret-file FILE   set up another host\n"
+                            "       mhad readdress OLD=NEW...                       give the nodes and VIPs new addresses\n"
+                            "       mhad recover [--compare] [--with FILE]          recover a cluster that lost its quorum\n"
+                            "       mhad renew [--config FILE]                      renew this node's certificate offline\n"
+                            "       mhad repair [--apply]                           repair a damaged or corrupt store\n"
+                            "       mhad unmanage GROUP [--service]                 keep a removed group's server\n"
+                            "`mhad COMMAND --help` lists a command's options.\n"
+                            "\n"
+                            "  --config FILE   the node's configuration (node.yaml)\n"
+                            "  --check         check the configuration and exit\n"
+                            "  --bin-dir DIR   directory of the other programs (default: that of mhad)\n"
+                            "  --version       print the version\n"
+                            "  --control and --no-vipd are for internal use\n";
 
 /* Returns -1 to go on, else the exit code. */
 static int parse(int argc, char **argv, struct options *o)

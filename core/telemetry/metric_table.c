@@ -68,7 +68,7 @@ static const struct {
         [METRIC_STEP_TIME] = {"mha_controller_step_seconds_total", "Time spent processing events as leader in seconds.",
                               COUNTER},
         [METRIC_HEALTH] = {"mha_health", "Health of the cluster: 0 ok, 1 degraded, 2 down.", GAUGE},
-        [METRIC_HEALTH_REASON] = {"mha_health_reason", "Findings of the health verdict with this reason code.", GAUGE},
+        [METRIC_HEALTH_REASON] = {"mha_health_reason", "Current health reasons with this code.", GAUGE},
         [METRIC_TOLERANCE] = {"mha_failures_tolerated", "Further host failures that the store and all groups tolerate.", GAUGE},
         [METRIC_STORE_HEALTH] = {"mha_store_health", "Health of the store: 0 ok, 1 degraded, 2 down.", GAUGE},
         [METRIC_STORE_TOLERANCE] = {"mha_store_failures_tolerated", "Further host failures that the store tolerates.", GAUGE},

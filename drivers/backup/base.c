@@ -149,7 +149,7 @@ int base_put(struct operation *op, struct err *e)
 	int rc;
 
 	if (op->order->dir == NULL || !str_copy(files.dir, sizeof files.dir, op->order->dir))
-		return err_set(e, ERR_INVAL, "the backup order names no directory");
+		return err_set(e, ERR_INVAL, "the backup request names no directory");
 	if ((rc = snapshots_list_as_writer(op, e)) != ERR_OK ||
 	    (rc = store_files(op, &files, snapshots_new_manifest(op, MANIFEST_DATA), e)) != ERR_OK)
 		return rc;

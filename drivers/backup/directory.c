@@ -37,7 +37,7 @@ static int check_entry(const char *path, const char *name, const void *aside, st
 	buf_done(&hash);
 	if (!is_corrupt)
 		return save_is_absent(path) ? ERR_OK : rc;
-	log_warn("backup", "\"%s\" is corrupt -> moving it to \"%s\"", path, (const char *)aside);
+	log_warn("backup", "\"%s\" is damaged -> moving it to \"%s\"", path, (const char *)aside);
 	rc = file_make_dirs(aside, 0700, e);
 	if (rc != ERR_OK)
 		return rc;

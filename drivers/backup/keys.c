@@ -55,7 +55,7 @@ int keys_find_owners(struct operation *op, struct err *e)
 static int use_password(const char *password, struct err *e)
 {
 	if (password == NULL)
-		return err_set(e, ERR_INVAL, "the backup order lacks a password");
+		return err_set(e, ERR_INVAL, "the backup request lacks a password");
 	if (setenv("RESTIC_PASSWORD", password, 1) != 0)
 		return err_sys(e, errno, "environment");
 	return ERR_OK;

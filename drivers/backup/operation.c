@@ -153,7 +153,7 @@ int operation_run(struct operation *op, const char *name, operation_fn *fn, stru
 	int fd, rc;
 
 	if (parent == NULL || parent[0] != '/')
-		return err_set(e, ERR_INVAL, "the backup order names no work directory");
+		return err_set(e, ERR_INVAL, "the backup request names no work directory");
 	backup_path(backup_path(parent, "restic", root), name, op->private_dir);
 	if ((rc = file_make_dirs(op->private_dir, 0700, e)) != ERR_OK)
 		return rc;

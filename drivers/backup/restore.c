@@ -372,7 +372,7 @@ static int fetch_store(struct operation *op, const char *dir, struct err *e)
 int restore_store(struct operation *op, struct err *e)
 {
 	if (op->order->dir == NULL)
-		return err_set(e, ERR_INVAL, "the backup order names no directory");
+		return err_set(e, ERR_INVAL, "the backup request names no directory");
 	return fetch_store(op, op->order->dir, e);
 }
 
@@ -387,7 +387,7 @@ int restore_drill_store(struct operation *op, struct err *e)
 		return err_sys(e, errno, "find mha-stored");
 	backup_path(dirname(self), "mha-stored", program);
 	if (op->order->file == NULL || !str_copy(self, sizeof self, op->order->file))
-		return err_set(e, ERR_INVAL, "the backup order names no file");
+		return err_set(e, ERR_INVAL, "the backup request names no file");
 	rc = fetch_store(op, backup_path(op->private_dir, "files", dir), e);
 	if (rc != ERR_OK)
 		return rc;

@@ -148,7 +148,7 @@ int backup_explain_exit(const char *log_path, struct err *e)
 		cause = failed_start_cause(log.data);
 	if (cause == NULL)
 		cause = "it logged no error";
-	err_set(e, ERR_IO, "the scratch server exited: %.*s", (int)strcspn(cause, "\n"), cause);
+	err_set(e, ERR_IO, "the temporary server exited: %.*s", (int)strcspn(cause, "\n"), cause);
 	buf_done(&log);
 	return ERR_IO;
 }

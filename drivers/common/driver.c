@@ -74,7 +74,7 @@ const char *driver_verb_name(enum dbd_msg_type type)
 	        [DBD_SYNC_SET] = "sync_set",
 	        [DBD_CHECKPOINT] = "checkpoint",
 	        [DBD_REWIND] = "rewind",
-	        [DBD_REBUILD] = "rebuild",
+	        [DBD_REBUILD] = "reinit",
 	        [DBD_CONFIG_TRY] = "try settings",
 	        [DBD_RESTART] = "restart",
 	        [DBD_CHECK_ADOPTION] = "check adoption",

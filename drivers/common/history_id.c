@@ -74,6 +74,6 @@ int history_id_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool w
 	rc = history_id_write(ctx, DBD_HISTORY_DIVERGED, e);
 	if (rc != ERR_OK)
 		return rc;
-	return err_set(e, ERR_REFUSED, "its data has another history than node \"%s\": it will be set aside and copied again",
+	return err_set(e, ERR_REFUSED, "its data has another history than node \"%s\": it will be set aside and reinitialized",
 	               order->peer_node);
 }

@@ -191,7 +191,7 @@ int api_check_quorum(struct shell *sh, const json_t *status, struct err *e)
 	return err_set(e, ERR_NOQUORUM, "%s",
 	               message != NULL ? message
 	                               : "the cluster has no quorum: the information shown may be stale, and automatic "
-	                                 "failover is suspended");
+	                                 "failover is not possible");
 }
 
 const char *api_path(const char *noun, const char *name, const char *verb)

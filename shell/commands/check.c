@@ -86,7 +86,7 @@ static enum check_state describe(struct buf *b, const json_t *status)
 		return CHECK_CRITICAL;
 	}
 	if (verdict == NULL) {
-		buf_puts(b, "reports no health verdict: its leader runs an older version");
+		buf_puts(b, "reports no health status: its leader runs an older version");
 		return CHECK_UNKNOWN;
 	}
 	buf_printf(b, "is %s", verdict);

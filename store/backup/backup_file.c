@@ -182,7 +182,7 @@ static int check_head(const unsigned char *head, struct backup_info *ret, struct
 	if (memcmp(head, MAGIC, MAGIC_SIZE - 1) != 0)
 		return err_set(e, ERR_INVAL, "not a store backup");
 	if (memcmp(sum, head + BACKUP_HEAD_BYTES - SUM_SIZE, SUM_SIZE) != 0)
-		return err_set(e, ERR_INVAL, "corrupt backup header (checksum mismatch)");
+		return err_set(e, ERR_INVAL, "damaged backup header (checksum mismatch)");
 	if (memcmp(head, MAGIC, MAGIC_SIZE) != 0)
 		return err_set(e, ERR_INVAL, "the backup was written by a newer version of mha4rdb");
 	o = json_loads((const char *)head + MAGIC_SIZE, 0, NULL);
@@ -273,14 +273,14 @@ static int unpack(int fd, const struct backup_part *p, char *data, struct err *e
 		for (left -= in.size; rc == 0 && in.pos < in.size;) {
 			state = ZSTD_decompressStream(z, &out, &in);
 			if (ZSTD_isError(state))
-				rc = err_set(e, ERR_INVAL, "database %s is corrupt: %s", p->name, ZSTD_getErrorName(state));
+				rc = err_set(e, ERR_INVAL, "database %s is damaged: %s", p->name, ZSTD_getErrorName(state));
 			else if (in.pos < in.size && (state == 0 || out.pos == out.size))
-				rc = err_set(e, ERR_INVAL, "database %s is corrupt: it is longer than the header states",
+				rc = err_set(e, ERR_INVAL, "database %s is damaged: it is longer than the header states",
 				             p->name);
 		}
 	}
 	if (rc == 0 && (state != 0 || out.pos != out.size))
-		rc = err_set(e, ERR_INVAL, "database %s is corrupt: unexpected end of data", p->name);
+		rc = err_set(e, ERR_INVAL, "database %s is damaged: unexpected end of data", p->name);
 	ZSTD_freeDCtx(z);
 	free(chunk);
 	return rc;
@@ -306,7 +306,7 @@ int backup_file_read_part(const char *path, const struct backup_info *info, unsi
 	else
 		rc = unpack(fd, p, data, e);
 	if (rc == 0 && strcmp(backup_sha256(data, p->bytes, sum), p->sha256) != 0)
-		rc = err_set(e, ERR_INVAL, "database %s is corrupt: checksum mismatch", p->name);
+		rc = err_set(e, ERR_INVAL, "database %s is damaged: checksum mismatch", p->name);
 	close(fd);
 	if (rc != 0) {
 		free(data);

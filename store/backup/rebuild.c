@@ -65,7 +65,8 @@ static int read_source(struct rebuild *r, int i, struct dq_sync *s, struct err *
 		return rc;
 	if (r->findings[i].code == ERR_OK)
 		return backup_db_open(image, bytes, &r->sources[i], e);
-	buf_printf(r->report, "Database %s is corrupt: %s. A repair rebuilds it:\n", names[i], r->findings[i].text);
+	buf_printf(r->report, "Database %s is corrupt: %s. A repair copies its readable rows:\n", names[i],
+	           r->findings[i].text);
 	if (r->is_applied)
 		rc = keep_file(r, names[i], ".sqlite", image, bytes, e);
 	if (rc == ERR_OK)
@@ -176,7 +177,8 @@ static int replace_data(const struct rebuild *r, const struct node_disk *d, stru
 
 	if (node_disk_has_peers(d))
 		return err_set(e, ERR_REFUSED,
-		               "a database is corrupt, and one node of a cluster cannot be rebuilt alone: see corrupt-store.md "
+		               "a database is corrupt, and one node of a cluster cannot be repaired alone: see "
+		               "corrupt-store.md "
 		               "for `mhad recover --repair`; nothing was changed");
 	if (unlink(d->marks_path) != 0 && errno != ENOENT) /* it describes the old log */
 		return err_sys(e, errno, "cannot remove %s", d->marks_path);

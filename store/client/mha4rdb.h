@@ -121,7 +121,7 @@ MHA_API int mha_restore(const char *file, const char *directory);
 /* Checks the files of a store that is not open. *ret_report is NULL if it needs no repair. Otherwise it says what is damaged
  * and which commits a repair drops; it is returned, free it with free(). Nothing is changed unless apply is nonzero, and then
  * the original files are kept. MHA_ESYSTEM: also if no data can be saved. MHA_ENOTFOUND: there is no store. MHA_EBUSY and
- * MHA_EINVAL: as for mha_open. If the files are intact, it checks the databases in them, and rebuilds a corrupt one. */
+ * MHA_EINVAL: as for mha_open. If the files are intact, it checks the databases in them, and repairs a corrupt one. */
 MHA_API int mha_repair(const char *directory, int apply, char **ret_report);
 
 /* --- values and results --- */

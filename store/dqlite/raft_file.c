@@ -154,7 +154,7 @@ static int check_closed(struct raft_file *f, const uint8_t *data, struct err *e)
 		return err_set(e, RAFT_FILE_DAMAGED, "%s contains other log entries than its name says", f->name);
 	}
 	if (f->good_bytes != f->bytes || f->count == 0 || f->count != f->last - f->first + 1)
-		return err_set(e, RAFT_FILE_DAMAGED, "%s is corrupt or cut off after byte %" PRIu64, f->name, f->good_bytes);
+		return err_set(e, RAFT_FILE_DAMAGED, "%s is damaged or cut off after byte %" PRIu64, f->name, f->good_bytes);
 	return 0;
 }
 
@@ -171,7 +171,7 @@ static int check_open(struct raft_file *f, const uint8_t *data, struct err *e)
 		return err_set(e, RAFT_FILE_DAMAGED, "%s is cut off after byte %" PRIu64, f->name, f->good_bytes);
 	for (; offset < f->bytes; offset += WORD)
 		if (batch_at(data + offset, f->bytes - offset).is_intact)
-			return err_set(e, RAFT_FILE_DAMAGED, "%s is corrupt after byte %" PRIu64 ", and later commits follow",
+			return err_set(e, RAFT_FILE_DAMAGED, "%s is damaged after byte %" PRIu64 ", and later commits follow",
 			               f->name, f->good_bytes);
 	f->is_torn = true;
 	return 0;
@@ -211,7 +211,7 @@ static int check_contents(struct raft_file *f, const uint8_t *data, struct err *
 	else if (f->bytes == 2 * WORD && word_at(data) == ~word_at(data + WORD)) /* never synced, so it may be torn */
 		f->last = word_at(data);
 	if (!is_valid)
-		return err_set(e, RAFT_FILE_DAMAGED, "%s is corrupt or cut off", f->name);
+		return err_set(e, RAFT_FILE_DAMAGED, "%s is damaged or cut off", f->name);
 	return 0;
 }
 
@@ -261,7 +261,7 @@ static int read_snapshot(int fd, struct raft_file *f, struct err *e)
 	free(in);
 	LZ4F_freeDecompressionContext(context);
 	if (wanted != 0)
-		return err_set(e, RAFT_FILE_DAMAGED, "%s is corrupt or cut off", f->name);
+		return err_set(e, RAFT_FILE_DAMAGED, "%s is damaged or cut off", f->name);
 	return 0;
 }
 

@@ -252,7 +252,7 @@ static void place_unstamped(struct node_check *c, const struct file *closed)
 			fill_gap(c, f->r.first, closed);
 	for (struct file *f = c->files; f < c->files + c->count; f++) {
 		if (is_unplaced(f) && torn != NULL) {
-			report(c, "%s is corrupt after byte %" PRIu64 ", and later commits follow", torn->r.name,
+			report(c, "%s is damaged after byte %" PRIu64 ", and later commits follow", torn->r.name,
 			       torn->r.good_bytes);
 			return;
 		}
@@ -344,7 +344,7 @@ static void report_gap(struct node_check *c, uint64_t last)
 			report(c, "%s, and the log does not replace it", f->fault);
 	for (struct file *f = c->files; f < c->files + c->count; f++)
 		if (f->r.is_torn && f->r.last == c->end_index)
-			report(c, "%s is corrupt after byte %" PRIu64 ", within committed entries", f->r.name, f->r.good_bytes);
+			report(c, "%s is damaged after byte %" PRIu64 ", within committed entries", f->r.name, f->r.good_bytes);
 	report(c, "log entries %" PRIu64 " to %" PRIu64 " are missing", c->end_index + 1, last);
 }
 

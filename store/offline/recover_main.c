@@ -43,7 +43,7 @@ static const char usage[] =
         "  --config FILE  the node's configuration (" CONFIG_DEFAULT_PATH ")\n"
         "  --compare      print this node's log position as one line; change nothing\n"
         "  --with FILE    --compare output of the other survivors; recovery is refused if one of them is ahead\n"
-        "  --repair       also rebuild corrupt databases; `mhad repair` shows what that keeps\n"
+        "  --repair       also repair corrupt databases; `mhad repair` shows what that keeps\n"
         "  --yes-i-know-the-cluster NAME   do not prompt for confirmation\n";
 
 static int parse(int argc, char **argv, struct request *r)

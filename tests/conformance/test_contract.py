@@ -394,7 +394,7 @@ def test_a_stop_interrupts_a_verb(user, node):
     os.kill(p.server_pid(), signal.SIGSTOP)
     first = n.send(REBUILD, **other)
     busy = n.ask(DETACH)
-    assert busy.rc == REFUSED and busy.mode == 1 and b"busy with rebuild" in busy.text
+    assert busy.rc == REFUSED and busy.mode == 1 and b"busy with reinit" in busy.text
     n.do(STOP, mode=IMMEDIATE)
     assert n.reply(first, 1).rc != OK
     os.kill(p.server_pid(), signal.SIGCONT)

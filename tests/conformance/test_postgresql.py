@@ -211,7 +211,7 @@ def test_a_standby_of_somebody_else_is_not_adopted(user, node):
     as_postgres(BIN + "initdb", "-D", n.data, "-U", "postgres", "-A", "trust", "--no-sync")
     as_postgres("touch", n.data + "/standby.signal")
     m = n.ask(CREATE)
-    assert m.rc == REFUSED and b"standby of another server" in m.text
+    assert m.rc == REFUSED and b"replica of another server" in m.text
 
 
 @pytest.mark.parametrize("verb", [CREATE, REBUILD])
@@ -655,7 +655,7 @@ def test_a_clone_is_taken_from_a_replica_that_receives(user, node):
     n2, n3 = replica(node, p, 2), node(3, lines=["clone: {from: n2}"])
     n3.epoch = 1
     n3.do(REBUILD, peer_node="n1", peer_host="127.0.0.1", peer_port=n2.port)  # all members have one port; these cannot
-    assert "cloned from node \\\"n2\\\"" in n3.log()
+    assert "took a base backup from node \\\"n2\\\"" in n3.log()
     n3.follow(p)
     n3.wait(lambda r: r.is_receiving)
     configure(n2, "version 1\nnode:n2 delay 1h\n")

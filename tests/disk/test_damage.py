@@ -189,7 +189,7 @@ def test_a_bad_snapshot_is_kept_and_logged(raft, capfd):
     path = snapshots(raft)[-1]
     flip(path, 5000)
     assert outcome(raft) == ROWS
-    assert (raft / f"damaged-{path.name}").exists() and f"{path.name} is corrupt" in capfd.readouterr().err
+    assert (raft / f"damaged-{path.name}").exists() and f"{path.name} is damaged" in capfd.readouterr().err
 
 
 @pytest.mark.long

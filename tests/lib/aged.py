@@ -124,7 +124,7 @@ class AgedTally(Tally):
         for host, path in self.logs.items():
             text = path.read_bytes()[self.offsets[host]:]
             self.offsets[host] += len(text)
-            if b"rejoining by reinitialization" not in text and b"replaced by a new copy" not in text:
+            if b"rejoining by reinitialization" not in text and b"lacks and was reinitialized" not in text:
                 continue
             if host == result.primary_before or b"promote requested" in text:
                 self.copies += 1

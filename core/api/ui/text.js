@@ -93,7 +93,7 @@ const texts = {
   'state:running': ['running', '运行中'], 'state:starting': ['starting', '正在启动'], 'state:stopping': ['stopping', '正在停止'],
   'state:stopped': ['stopped', '已停止'],
   'state:absent': ['absent', '不存在'], 'state:unreachable': ['unreachable', '无法访问'], 'state:unknown': ['unknown', '状态未知'],
-  'state:not receiving': ['not streaming', '未在复制'], 'state:rebuild': ['reinitializing', '正在重建'],
+  'state:not receiving': ['not streaming', '未在复制'], 'state:rebuild': ['reinitializing', '正在重新初始化'],
   'state:not responding': ['not responding', '无响应'], 'state:not applying': ['not applying', '未在回放'], 'state:rewind': ['rewinding', '正在回退'],
   'state:suspended': ['suspended', '已冻结'],
   'state:create': ['initializing', '正在初始化'], 'state:start': ['starting', '正在启动'], 'state:stop': ['stopping', '正在停止'],
@@ -106,7 +106,7 @@ const texts = {
   storeState: ['store {state}', '内置存储{state}'], 'store:down': ['down', '已停止'], 'store:diverged': ['diverged', '已分叉'],
   'store:rolled_back': ['rolled back', '已回滚'], 'store:unknown': ['unknown', '状态未知'], 'store:starting': ['starting', '正在启动'],
   'store:unresponsive': ['not responding', '无响应'], 'store:no_leader': ['without a leader', '没有 Leader'], 'store:lagging': ['lagging', '落后'],
-  'store:corrupt': ['corrupt', '数据库已损坏'],
+  'store:corrupt': ['corrupt', '逻辑损坏'],
   'store:damaged': ['damaged', '已损坏'], 'store:disputed': ['differs', '数据不一致'], 'store:disk_full': ['out of space', '磁盘已满'],
   'store:disk_error': ['cannot write', '无法写入磁盘'],
   /* events */
@@ -142,7 +142,7 @@ const texts = {
     '组 {group} 的实例逐个重启，备库在前。|主库先做主备切换再重启，或为调低参数而原地重启，客户端会断开一次。|若有实例启动失败，滚动重启即中止。',
   ],
   restartBegan: ['Started. The events show its progress.', '已开始，进展见事件。'],
-  doReinit: ['Reinitialize replica', '重建备库'],
+  doReinit: ['Reinitialize replica', '重新初始化备库'],
   doReinitText: [
     'The server on the selected node is stopped, and its data is replaced once a new base backup is complete.|' +
       'Until then the group has one replica fewer.',

@@ -145,7 +145,7 @@ int restic_init(struct restic *r, const struct backup_repo *repo, const char *su
 	int rc;
 
 	if (address == NULL)
-		return err_set(e, ERR_INVAL, "the backup order names no repository");
+		return err_set(e, ERR_INVAL, "the backup request names no repository");
 	if ((rc = find_program(r, e)) != ERR_OK || (rc = set_environment(repo, private_dir, cache_dir, e)) != ERR_OK)
 		return rc;
 	rc = set_zone(r, e);

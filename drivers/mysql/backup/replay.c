@@ -102,7 +102,7 @@ static int start_applier(const struct replay *p, struct err *e)
 	if (rc == ERR_OK)
 		rc = binlog_list(p->r->work_dir, "relay", &files, e);
 	if (rc == ERR_OK && files.len == 0)
-		rc = err_set(e, ERR_IO, "the scratch server has no relay log");
+		rc = err_set(e, ERR_IO, "the temporary server has no relay log");
 	if (rc == ERR_OK)
 		rc = run(p, "FLUSH LOCAL RELAY LOGS", e);
 	if (rc == ERR_OK && rename(backup_path(p->r->work_dir, COLLECTED, path), held_logs_pop(&files)) != 0)
@@ -149,7 +149,7 @@ static int check_applier(const struct replay *p, struct err *e)
 	int rc = my_run(p->conn, p->f->receiver, DRIVER_COPY_MS, &status, e);
 
 	if (rc == ERR_OK && (row = mysql_fetch_row(status)) == NULL)
-		rc = err_set(e, ERR_IO, "the scratch server has no applier");
+		rc = err_set(e, ERR_IO, "the temporary server has no applier");
 	if (rc == ERR_OK && strcmp(my_field(status, row, p->f->sql_running), "Yes") != 0 &&
 	    (rc = read_position(p, &position, e)) == ERR_OK &&
 	    (p->f->applier_error == NULL || (rc = my_text(p->conn, p->f->applier_error, BACKUP_SQL_MS, &cause, e)) == ERR_OK))

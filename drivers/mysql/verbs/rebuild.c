@@ -208,7 +208,7 @@ int my_compare_log(struct driver_ctx *ctx, const struct dbd_msg *order, enum log
 /* These servers cannot take a commit back, so a former primary that has one too many becomes a copy of the peer. */
 static int replace(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	str_copy(ctx->note, sizeof ctx->note, "it had transactions that the primary lacks and was replaced by a new copy");
+	str_copy(ctx->note, sizeof ctx->note, "it had transactions that the primary lacks and was reinitialized");
 	return my_rebuild(ctx, order, e);
 }
 

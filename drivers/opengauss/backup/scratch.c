@@ -110,7 +110,7 @@ static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 	while (!is_recovered && !exits_within(&server, POLL_MS))
 		is_recovered = has_recovered(ctx);
 	if (is_recovered && !stop(ctx, &server))
-		rc = err_set(e, ERR_TIMEOUT, "the scratch server did not shut down");
+		rc = err_set(e, ERR_TIMEOUT, "the temporary server did not shut down");
 	waitpid(server.pid, &status, 0);
 	close(server.pidfd);
 	if (rc == ERR_OK && (!is_recovered || status != 0))

@@ -77,7 +77,7 @@ int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)
 
 	/* pg_controldata prints what it has read and exits with 0 even then. */
 	if (strstr(text, "CRC checksum does not match") != NULL)
-		return err_set(e, ERR_IO, "the control file is corrupt (checksum mismatch)");
+		return err_set(e, ERR_IO, "the control file is damaged (checksum mismatch)");
 	if (!find_value(text, "Database system identifier:", c.system_id, sizeof c.system_id) ||
 	    !find_value(text, "Database cluster state:", c.state, sizeof c.state) ||
 	    !find_lsn(text, "Latest checkpoint location:", &checkpoint) ||

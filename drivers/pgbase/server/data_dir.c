@@ -56,7 +56,7 @@ int pg_mark_standby(const char *data_dir, struct err *e)
 const char *pg_interrupted(const struct driver_ctx *ctx)
 {
 	static const char *const markers[][2] = {{PG_REWINDING, "a rewind"},
-	                                         {PG_REBUILDING, "a rebuild"},
+	                                         {PG_REBUILDING, "a reinitialization"},
 	                                         {PG_CREATING, "the creation of the database"}};
 	char path[DRIVER_PATH_SIZE];
 	size_t i;
@@ -64,7 +64,7 @@ const char *pg_interrupted(const struct driver_ctx *ctx)
 	for (i = 0; i < sizeof markers / sizeof markers[0]; i++)
 		if (file_exists(driver_path(ctx, markers[i][0], path)))
 			return markers[i][1];
-	return pg_data_has(ctx, SWAP_INCOMPLETE) ? "a rewind or rebuild" : NULL;
+	return pg_data_has(ctx, SWAP_INCOMPLETE) ? "a rewind or reinitialization" : NULL;
 }
 
 int pg_check_whole(const struct driver_ctx *ctx, struct err *e)

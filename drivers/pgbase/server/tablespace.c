@@ -27,7 +27,7 @@ int pg_space_check(const char *path, unsigned index, struct err *e)
 	if (index < PG_SPACES_MAX && strlen(path) < PG_SPACE_SIZE && strchr(path, '=') == NULL)
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED,
-	               "cannot clone tablespace at \"%.200s\": the limit is %d tablespaces, with paths of up to %d bytes and "
+	               "cannot copy tablespace at \"%.200s\": the limit is %d tablespaces, with paths of up to %d bytes and "
 	               "no \"=\"",
 	               path, PG_SPACES_MAX, PG_SPACE_SIZE - 1);
 }
@@ -49,7 +49,7 @@ int pg_spaces_check(const struct driver_ctx *ctx, struct err *e)
 		target[n] = '\0';
 		rc = pg_space_check(target, count++, e);
 		if (rc == ERR_OK && strncmp(target, ctx->inst->data_dir, len) == 0 && target[len] == '/')
-			rc = err_set(e, ERR_REFUSED, "cannot clone tablespace at \"%.200s\": move it out of the data directory",
+			rc = err_set(e, ERR_REFUSED, "cannot copy tablespace at \"%.200s\": move it out of the data directory",
 			             target);
 	}
 	if (dir != NULL)

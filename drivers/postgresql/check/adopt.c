@@ -113,7 +113,7 @@ int pg_check_hazards(struct driver_ctx *ctx, bool may_repair, struct err *e)
 
 	if (pg_data_has(ctx, "standby.signal") && !file_exists(driver_path(ctx, PG_CONF, path)))
 		return err_set(e, ERR_REFUSED,
-		               "\"%s\" is a standby of another server: promote it first, or use the primary's data directory",
+		               "\"%s\" is a replica of another server: promote it first, or use the primary's data directory",
 		               ctx->inst->data_dir);
 	if ((rc = pg_layout_check(ctx, may_repair, e)) != ERR_OK || (rc = pg_spaces_check(ctx, e)) != ERR_OK)
 		return rc;

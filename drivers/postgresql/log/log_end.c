@@ -44,7 +44,7 @@ int pg_log_scan(struct pg_log *log, int limit_ms, struct err *e)
 	int rc = pg_wal_scan(&log->wal, limit_ms, &log->scan, e);
 
 	if (rc == ERR_OK && log->scan.last == 0)
-		return err_set(e, ERR_IO, "the checkpoint record at " PG_LSN " is missing from pg_wal or corrupt",
+		return err_set(e, ERR_IO, "the checkpoint record at " PG_LSN " is missing from pg_wal or damaged",
 		               PG_LSN_PARTS(log->control.checkpoint));
 	return rc;
 }

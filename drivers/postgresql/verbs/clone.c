@@ -124,10 +124,10 @@ int pg_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 	}
 	if (c->from != NULL && strcmp(c->from, ctx->cfg->node) != 0 && strcmp(c->from, order->peer_node) != 0) {
 		if (clone_from_node(ctx, order, dir, &why) == ERR_OK && pg_check_clone(ctx, order, dir, &why) == ERR_OK) {
-			log_info(ctx->obj, "cloned from node \"%s\"", c->from);
+			log_info(ctx->obj, "took a base backup from node \"%s\"", c->from);
 			return ERR_OK;
 		}
-		driver_note(ctx, (int)why.code, "clone from node \"%s\": %s -> using node \"%s\"", c->from, why.text,
+		driver_note(ctx, (int)why.code, "base backup from node \"%s\": %s -> using node \"%s\"", c->from, why.text,
 		            order->peer_node);
 		if (file_remove_tree(dir, true, e) != ERR_OK)
 			return (int)e->code;

@@ -47,7 +47,7 @@ static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, struct 
 	rc = tool_run(&t, NULL, e);
 	buf_done(&source);
 	return rc == ERR_OK ? rc
-	                    : err_wrap(e, "no space for a second copy, and the old one stays because a trial backup failed");
+	                    : err_wrap(e, "no space for a second copy, and the old one stays because a test backup failed");
 }
 
 int pg_make_room(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t missing_bytes, bool *ret_is_emptied,

@@ -47,7 +47,7 @@ def test_the_status_begins_with_the_verdict_its_reasons_and_the_alerts(node):
      "MHA WARNING - cluster lab is degraded, cannot tolerate a host failure: group main: a/b\\nc | failures_tolerated=0;;;0 alerts=0;;;0"),
     (health("down", 0, *[("down", "", t) for t in "abcde"]), 2,
      "MHA CRITICAL - cluster lab is down: a; b; c; and 2 more | failures_tolerated=0;;;0 alerts=0;;;0"),
-    (None, 3, "MHA UNKNOWN - cluster lab reports no health verdict: its leader runs an older version"),
+    (None, 3, "MHA UNKNOWN - cluster lab reports no health status: its leader runs an older version"),
 ])
 def test_check_is_a_monitoring_plugin(node, verdict, code, line):
     node.status.update({"health": verdict} if verdict else {})

@@ -237,15 +237,15 @@ def test_damaged_and_foreign_files_are_told_apart(base):
     says(whole[:-1], "is truncated")
     says(whole + b"x", "longer than its header states")
     for at in (9, 200, 4095):
-        says(whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:], "corrupt backup header")
+        says(whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:], "damaged backup header")
     # Sixteen bytes at a time: one changed bit of a compressed frame may unpack to the very same content, and that is no damage.
     for at in range(4097, len(whole) - 16, max(1, len(whole) // 40)):
-        says(whole[:at] + bytes(b ^ 0x40 for b in whole[at:at + 16]) + whole[at + 16:], "is corrupt")
+        says(whole[:at] + bytes(b ^ 0x40 for b in whole[at:at + 16]) + whole[at + 16:], "is damaged")
     assert verify(path.parent / "missing").returncode == 1
     # a restore from a damaged one leaves a fresh node, which can still be initialised
     bad.write_bytes(whole[:5000] + bytes([whole[5000] ^ 0x40]) + whole[5001:])
     fresh = make_node(base, "f1")
-    with pytest.raises(psycopg2.Error, match="corrupt"):
+    with pytest.raises(psycopg2.Error, match="damaged"):
         fresh.do("CALL mha_init('lab', %s, 'fast', %s)", str(uuid.uuid4()), str(bad))
     assert fresh.info()["cluster_uuid"] == ""
     fresh.stop()

@@ -81,7 +81,8 @@ static void a_switchover_from_a_silent_primary_does_not_bar_the_failover(void **
 	bench_lose_primary(b);
 	lose_standby(b);
 	bench_run(b, 5000);
-	assert_non_null(strstr(bench_record(b)->reason, "n1 is unreachable and nobody can take over: n2 is not a synchronous"));
+	assert_non_null(
+	        strstr(bench_record(b)->reason, "n1 is unreachable and no replica can take over: n2 is not a synchronous"));
 	ask(b, COMMAND_SWITCHOVER, N2, false, "cannot switch over: the primary n1 is unreachable");
 	ask(b, COMMAND_FAILOVER, N2, false,
 	    "may lack acknowledged commits; bring the primary's host back, or use `group failover --force` to accept possible "

@@ -92,7 +92,7 @@ static void a_cut_or_changed_token_is_refused(void **state)
 		free(cut);
 	}
 	text[len / 2] = '!';
-	expect_refused(text, "corrupt");
+	expect_refused(text, "damaged");
 	free(text);
 }
 
@@ -165,7 +165,7 @@ static void every_field_is_checked(void **state)
 	expect_field_refused("addresses", "[\"[fd00::1:7400\"]", "address");
 	expect_field_refused("addresses", "[\"10.77.0.11:7400/x@\"]", "address");
 	expect_field_refused("addresses", "[7]", "address");
-	expect_field_refused("secret", "\"a\\u0000b\"", "corrupt");
+	expect_field_refused("secret", "\"a\\u0000b\"", "damaged");
 }
 
 static void what_is_no_object_is_refused(void **state)
@@ -177,7 +177,7 @@ static void what_is_no_object_is_refused(void **state)
 	(void)state;
 	for (i = 0; i < sizeof texts / sizeof *texts; i++) {
 		text = token_of(texts[i]);
-		expect_refused(text, "corrupt");
+		expect_refused(text, "damaged");
 		free(text);
 	}
 	big = malloc(TOKEN_TEXT_MAX + 10);

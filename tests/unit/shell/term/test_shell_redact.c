@@ -41,7 +41,7 @@ static void messages_lose_what_they_quote(void **state)
 	check("before_promote: exit 1: geheim", redact_messages, "before_promote: exit 1: [hidden]");
 	check("invalid value for \"x\": \"geheim\"", redact_messages, "invalid value for \"x\": \"[hidden]");
 	check("sink c: on_alert output: geheim", redact_messages, "sink c: on_alert output: [hidden]");
-	check("the scratch server exited: geheim", redact_messages, "the scratch server exited: [hidden]");
+	check("the temporary server exited: geheim", redact_messages, "the temporary server exited: [hidden]");
 	check("POST /v1/groups/a/config -> 200: app.key: geheim", redact_messages, "POST /v1/groups/a/config -> 200: [hidden]");
 	check("version 2 saved by root: app.key: geheim", redact_messages, "version 2 saved by root: [hidden]");
 }
