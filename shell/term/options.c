@@ -46,7 +46,9 @@ static const struct option_row rows[] = {
         {OPT_RESTORE, 0, 1, "--restore", "FILE", "restore this backup (a file on the node) into the new cluster",
          TEXT(restore)},
         {OPT_FORCE, 0, 0, "--force", "",
-         "proceed even if acknowledged transactions may be lost; for backup init: take the repository over", FLAG(force)},
+         "proceed even if acknowledged transactions may be lost; for backup init: take the repository over; "
+         "for node maintenance: even if no replica can take over",
+         FLAG(force)},
         {OPT_CONFIRM, 0, 1, "--confirm", "GROUP",
          "confirm --force in scripts by giving the group name; --yes is not sufficient", TEXT(confirm)},
         {OPT_AT, 0, 1, "--at", "TIME", "schedule for a later time: 23:30, \"2030-01-31 23:30\" (local time) or +90m", TEXT(at)},
