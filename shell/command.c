@@ -153,6 +153,23 @@ static const struct command commands[] = {
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
+/* Options that have another meaning for one command than the table of options gives. */
+static const struct special_option {
+	int (*run)(struct shell *sh, const struct options *o, const char *const *args, struct err *e);
+	uint64_t bit;
+	const char *arg, *help;
+} special_options[] = {
+        {node_maintenance, OPT_FORCE, "", "proceed even if no replica can take over"},
+        {group_create, OPT_FORCE, "", "create a removed group again on a node that may lack its latest data"},
+        {group_edit_config, OPT_FILE, "FILE", "replace the configuration with the document in FILE"},
+        {group_upgrade, OPT_TO, "VERSION", "the new major version, such as 17"},
+        {backup_init, OPT_FORCE, "", "take the repository over from another cluster"},
+        {backup_init, OPT_SET, "KEY=VALUE", "a setting of `backup set` (repeatable)"},
+        {store_backup, OPT_TO, "NAME", "the backup's name, or an absolute path on the leader"},
+        {store_restore, OPT_BACKUP, "NAME", "restore this backup"},
+        {store_restore, OPT_UNDO, "", "return to the state before the last restore"},
+};
+
 const struct command *command_at(size_t i)
 {
 	return i < COMMAND_COUNT ? &commands[i] : NULL;
@@ -321,6 +338,24 @@ static void add_policies(struct buf *b, const struct command *c)
 	}
 }
 
+/* Lists the command's special options, and returns their bits. */
+static uint64_t add_special_options(struct buf *b, const struct command *c)
+{
+	uint64_t bits = 0;
+	char term[64];
+
+	for (size_t i = 0; i < sizeof special_options / sizeof special_options[0]; i++) {
+		const struct special_option *option = &special_options[i];
+
+		if (option->run != c->run)
+			continue;
+		snprintf(term, sizeof term, "    %s %s", options_name(option->bit), option->arg);
+		text_add_help(b, term, option->help);
+		bits |= option->bit;
+	}
+	return bits;
+}
+
 static const char *section_of(const struct command *c)
 {
 	return c->verb != NULL ? c->noun : "other";
@@ -369,12 +404,13 @@ int command_help(struct buf *b, const char *noun, const char *verb, struct err *
 		add_line(b, &commands[i]);
 		if (verb != NULL)
 			add_policies(b, &commands[i]);
-		options |= commands[i].options;
+		if (verb != NULL && commands[i].options != 0)
+			buf_puts(b, "options:\n");
+		options |= commands[i].options & ~add_special_options(b, &commands[i]);
 	}
-	if (options != 0) {
+	if (verb == NULL && options != 0)
 		buf_puts(b, "options:\n");
-		options_help(b, options);
-	}
+	options_help(b, options);
 	return ERR_OK;
 }
 
