@@ -10,7 +10,7 @@ import pytest
 
 import debian_images
 from barehost import Switch
-from guide import Guide, hand_over
+from guide import Proofreader, hand_over
 from lab import REPO, wait_for
 from packaged_servers import PostgreSQL
 from systemdhost import SystemdHost
@@ -73,9 +73,10 @@ def test_life():
     with contextlib.ExitStack() as stack:
         rack = Rack(stack)
         n1, client = rack.add_host(1), rack.client
+        reader = stack.enter_context(Proofreader(rack.hosts, "appliance.md"))
 
         def follow(chapter, time=""):
-            print(chapter, *Guide(rack.hosts, "appliance.md").follow(chapter, time).values(), sep="\n")
+            print(chapter, *reader.follow(chapter, time).values(), sep="\n")
 
         follow("In the factory")
         n1.run("runuser", "-u", "postgres", "--", "psql", "-h", "/run/mha4rdb/main", "-c", CREATE)

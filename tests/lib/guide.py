@@ -1,44 +1,75 @@
-"""Types pages of the manual on hosts that have a method run(), such as a BareHost or a Machine."""
+"""Types pages of the manual on hosts that have a method run(), such as a BareHost or a Machine.
 
+A ```text block directly after a ```sh block shows what its commands print, and a line "..." in it stands for any lines. Proofreader compares the two.
+"""
+
+import collections
+import contextlib
 import json
 import pathlib
 import re
 
-from lab import REPO, incomplete, wait_for
+from lab import REPO, Timeout, incomplete, wait_for
 
 TOKEN = re.compile(r"mhad join (mha1\.\S+)")
 PLACE = re.compile(r"\b(?:[Oo]n (n\d(?: and n\d)*|the leader's node|the last primary|each node|every host|each host to reset)|[Ii]n (the sources)):$")
+FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$(?:\n\n```text\n(.*?)^```$)?", re.M | re.S)
+REPORTS = re.compile(r"mha-shell (cluster (status|topology)|backup list)")
+SETTLE_S = 120
+# All that may differ between a page and a run, apart from the width of columns.
+VARYING = {
+    "time": r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d(:\d\d(\.\d+)?)?(Z| [+-]\d\d:\d\d)?( \(the last commit\))?",  # autovacuum may have committed
+    "duration": r"\b\d+(\.\d+)? m?s\b",
+    "size": r"\b\d+(\.\d+)? [kMG]?B\b",
+    "position": r"\b[0-9A-F]+/[0-9A-F]{6,8}\b",
+    "backup": r"\b\d{8}-\d{6}\b",
+    "token": r"\bmha1\.\S+",
+    "counter": r"((?<=generation )|(?<=epoch )|(?<=operation ))\d+",
+    "version": r"(?<=5432 )\d+\.\d+$",
+}
 
 
 class Block:
-    def __init__(self, line, place, commands):
-        self.line, self.place, self.commands = line, place, commands
+    def __init__(self, line, place, commands, output=None):
+        self.line, self.place, self.commands, self.output = line, place, commands, output
 
 
 def blocks_of(text, name="runbook"):
-    """The ```sh blocks of a runbook, each with its place."""
-    found, before, place, commands = [], "", None, None
-    for number, line in enumerate(text.splitlines(), 1):
-        if commands is not None and line.strip() != "```":
-            commands.append(line.strip())
-        elif commands is not None:
-            found.append(Block(number, place, [c for c in commands if c and not c.startswith("#")]))
-            commands = None
-        elif line.strip() == "```sh":
-            place = PLACE.search(before)
-            assert place, "%s, line %d: the line before the block does not end with a place, such as \"On n1:\"" % (name, number)
-            place, commands = place[1] or place[2], []
-        elif line.strip().startswith("```"):
-            raise AssertionError("%s, line %d: only ```sh blocks are typed; indent other text" % (name, number))
-        elif line.strip():
-            before = line.strip()
-    assert commands is None, "%s: the last block has no end" % name
+    """The ```sh blocks of a page, each with its place and the output that is shown for it."""
+    found = []
+    for block in FENCED.finditer(text):
+        before, (language, body, output) = text[:block.start()], block.groups()
+        line, place = before.count("\n") + 1, PLACE.search(before.rstrip())
+        assert language == "sh", f"{name}, line {line}: only ```sh blocks and their output are fenced; indent other text"
+        assert place, f'{name}, line {line}: the line before the block does not end with a place, such as "On n1:"'
+        lines = body.replace("\\\n", "").splitlines()
+        commands = [command for command in map(str.strip, lines) if command and not command.startswith("#")]
+        found.append(Block(line, place[1] or place[2], commands, output))
+    assert "```" not in FENCED.sub("", text), f"{name}: a block has no end"
     return found
 
 
-def chapter(name, page="getting-started.md"):
+def chapters(page):
+    """{heading: text}"""
     text = pathlib.Path(REPO, "docs", page).read_text(encoding="utf-8")
-    return blocks_of(re.search(rf"^## {name}\n(.*?)(^## |\Z)", text, re.M | re.S)[1], f"{page}, {name}")
+    return dict(re.findall(r"^## (.*?)\n(.*?)(?=^## |\Z)", text, re.M | re.S))
+
+
+def chapter(name, page="getting-started.md"):
+    return blocks_of(chapters(page)[name], f"{page}, {name}")
+
+
+def masked(output):
+    """Its lines, with the name of each varying value in place of the value."""
+    text = "".join(" ".join(line.split()) + "\n" for line in output.strip().splitlines())
+    for name, pattern in VARYING.items():
+        text = re.sub(pattern, f"<{name}>", text, flags=re.M)
+    return text
+
+
+def matches(shown, printed):
+    pattern = "".join(r"(.*\n)*" if line == "...\n" else re.escape(line) for line in masked(shown).splitlines(keepends=True))
+    return re.fullmatch(pattern, masked(printed)) is not None
 
 
 def set_aside_commands(section):
@@ -78,22 +109,25 @@ def with_n2_as_n1(blocks):
 class Guide:
     def __init__(self, hosts, page="getting-started.md"):
         self.hosts, self.page, self.token = hosts, page, None
-        self.typed = {name: [] for name in hosts}
+        self.typed = collections.defaultdict(list)
 
     def follow(self, name, time=""):
-        """Returns the output of the last command on each host."""
+        """Returns the output of the last block on each host."""
         said = {}
         for block in chapter(name, self.page):
             for host in self.hosts if block.place == "every host" else block.place.split(" and "):
-                for command in block.commands if host in self.hosts else []:
-                    said[host] = self.type(host, command.replace("TIME", time))
+                if host in self.hosts:
+                    said[host] = self.type_block(host, block, time)
         return said
+
+    def type_block(self, host, block, time):
+        return "\n".join(filter(None, [self.type(host, command.replace("TIME", time)) for command in block.commands]))
 
     def type(self, host, command):
         self.typed[host].append(command)
         if command.startswith("mhad init"):
             command += " --profile relaxed"  # the test machine may be busy
-        said = self.hosts[host].run("bash", "-euo", "pipefail", "-c", command.replace("TOKEN", str(self.token)), timeout=600)
+        said = self.hosts[host].run("bash", "-euo", "pipefail", "-c", "exec 2>&1; " + command.replace("TOKEN", str(self.token)), timeout=600)
         self.token = next(iter(re.findall(r"mha1\.\S+", said)), self.token)
         return said
 
@@ -112,9 +146,38 @@ class Guide:
         assert all(len(installing) + len(commands) <= 3 for commands in self.typed.values())
 
     def use_cluster(self):
-        assert "PostgreSQL" in self.follow("Connect")["n3"]
-        self.follow("Test a switchover and a failover")
+        assert "joe" in self.follow("Connect")["n3"]
+        assert "Asia/Shanghai" in self.follow("Use the store")["n3"]
+        self.follow("Test a switchover")
         assert status(self.hosts["n1"])["groups"][0]["primary"] == "n2"
+
+
+class Proofreader(Guide):
+    """A Guide on the very cluster that a page describes. When its `with` block ends, it must have compared every output of the page."""
+
+    def __enter__(self):
+        blocks = blocks_of(pathlib.Path(REPO, "docs", self.page).read_text(encoding="utf-8"), self.page)
+        self.unchecked = {(*block.commands, block.output) for block in blocks if block.output}
+        return self
+
+    def __exit__(self, kind, *_):
+        assert kind or not self.unchecked, f"{self.page} shows output that was not compared: {self.unchecked}"
+
+    def type_block(self, host, block, time):
+        def has_settled():
+            nonlocal printed
+            printed = self.hosts[host].run("bash", "-c", "\n".join(block.commands), check=False)
+            return matches(block.output, printed)
+
+        if block.output and all(map(REPORTS.match, block.commands)):  # they change nothing, and the cluster may still be catching up
+            with contextlib.suppress(Timeout):
+                wait_for("the output", has_settled, SETTLE_S, 0.5)
+        else:
+            printed = super().type_block(host, block, time)
+        if block.output:
+            assert matches(block.output, printed), f"{self.page} shows for {block.commands}:\n{block.output}\nbut {host} printed:\n{printed}"
+            self.unchecked.discard((*block.commands, block.output))
+        return printed
 
 
 class LabOperator:

@@ -9,7 +9,7 @@ import pytest
 
 from backups import WAIT_S, instant
 from barehost import BareHost, Switch
-from guide import Guide, blocks_of, hand_over, status
+from guide import Guide, Proofreader, blocks_of, chapter, hand_over, status
 from lab import REPO, wait_for
 
 pytestmark = pytest.mark.lab
@@ -43,7 +43,7 @@ def sql(host, text, group="main", port=5432):
 
 def set_up(guide):
     guide.follow("Create the cluster")
-    follow(guide, *page("backup.md"))
+    follow(guide, *chapter("Setting up", "backup.md"))
     sql(guide.hosts["n1"], "CREATE TABLE t AS SELECT 1 AS v")
     return guide.hosts["n1"]
 
@@ -56,11 +56,14 @@ def grow(guide):
 
 
 def test_restore_to_a_time(tmp_path):
-    with fresh_hosts(tmp_path, "n1") as guide:
-        n1 = set_up(guide)
+    with fresh_hosts(tmp_path, "n1") as guide, Proofreader(guide.hosts, "backup.md") as reader:
+        n1 = guide.hosts["n1"]
+        guide.follow("Create the cluster")
+        reader.follow("Setting up")
+        sql(n1, "CREATE TABLE t AS SELECT 1 AS v")
         before = instant()
         sql(n1, "DROP TABLE t")
-        follow(guide, page("runbooks/undo-mistake.md")[2], at=before)
+        reader.follow("Restoring a group", before)
         assert sql(n1, "TABLE t") == ["1"]
 
 

@@ -1,6 +1,7 @@
-"""What docs/getting-started.md and the README tell a newcomer to type works, line by line; test_packages.py types how the packages are installed."""
+"""The commands of the README, getting-started.md and operations.md work and print what is shown. test_packages.py types the installation."""
 
 import os
+import pathlib
 import re
 import subprocess
 import textwrap
@@ -8,19 +9,18 @@ import textwrap
 import pytest
 import yaml
 
-from barehost import BareHost, Switch
-from guide import Guide
-from lab import REPO
+from barehost import BareHost
+from guide import FENCED, Proofreader, chapter, chapters, matches, try_status
+from lab import REPO, incomplete, wait_for
+from test_backup_runbooks import fresh_hosts, page
 
 pytestmark = pytest.mark.lab
 
 
-def test_three_fresh_hosts_become_a_cluster():
-    with Switch() as switch, BareHost("n1") as n1, BareHost("n2") as n2, BareHost("n3") as n3:
-        for number, host in enumerate((n1, n2, n3), 11):
-            switch.plug(host, host.name, "10.77.0.%d" % number)
+def test_three_fresh_hosts_become_a_cluster(tmp_path):
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as site, Proofreader(site.hosts) as guide:
+        n1, n2, _ = guide.hosts.values()
         n1.start_packaged_postgresql()
-        guide = Guide({"n1": n1, "n2": n2, "n3": n3})
         guide.build_cluster()
         guide.follow("Look at the cluster")
         guide.use_cluster()
@@ -35,6 +35,52 @@ def test_three_fresh_hosts_become_a_cluster():
         text = n2.run("tar", "-xOf", "/srv/bundle.tar")
         assert "keep: 3" in text and "geheim" not in text
         assert not re.search(r"PRIVATE KEY|SCRAM-SHA-256\$", text)
+
+        n2.run("ip", "link", "delete", "eth0")
+        n2.process.kill()
+        guide.follow("Test a failover")
+
+
+@pytest.mark.long
+def test_operations(tmp_path):
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide, Proofreader(guide.hosts, "operations.md") as reader:
+        def is_settled():
+            now = try_status(guide.hosts["n1"])
+            return not incomplete(now) and now["health"]["status"] == "ok" and now["leader"] == now["groups"][0]["primary"]
+
+        guide.build_cluster()
+        for name in chapters("operations.md"):
+            wait_for("a healthy cluster", is_settled, 240, 0.5)
+            reader.follow(name)
+
+
+def test_every_output_has_a_test():
+    """Each of these pages has a Proofreader, the README quotes one of them, and test_chinese_manual.py compares the translations."""
+    docs = pathlib.Path(REPO, "docs")
+    with_output = {path.name for path in docs.rglob("*.md") if any(output for *_, output in FENCED.findall(path.read_text(encoding="utf-8")))}
+    assert with_output == {"getting-started.md", "operations.md", "backup.md", "appliance.md"}
+    quoted = {(*block.commands, block.output) for block in chapter("Using a cluster", "../README.md")}
+    assert len(quoted) == readme().count("```text")
+    assert quoted <= {(*block.commands, block.output) for block in page("getting-started.md")}
+
+
+def test_only_varying_values_may_differ():
+    shown = "epoch 1, tolerates 1, keep=7d\nn2  10.77.0.0/24  0/3000060  0 B  yes\n"
+    assert matches(shown, "epoch 12, tolerates 1, keep=7d\nn2 10.77.0.0/24 0/50001A8 1.5 kB yes")
+    for right, wrong in ("n2", "n3"), ("tolerates 1", "tolerates 0"), ("7d", "8d"), ("/24", "/16"), ("0 B", "0 s"), ("yes", ""), ("yes", "yes\nmore"):
+        assert not matches(shown, shown.replace(right, wrong)), wrong
+    assert matches("a\n...\nd", "a\nb\nc\nd") and matches("a\n...\nd", "a\nd")
+    assert not matches("...\nok\n...", "not ok")
+
+
+def test_a_wrong_or_skipped_output_is_seen(tmp_path):
+    wrong = tmp_path / "page.md"
+    wrong.write_text("## Name\n\nOn n1:\n\n```sh\nhostname\n```\n\n```text\nn2\n```\n")
+    with BareHost("n1") as n1:
+        with pytest.raises(AssertionError, match="but n1 printed:\nn1"), Proofreader({"n1": n1}, wrong) as reader:
+            reader.follow("Name")
+        with pytest.raises(AssertionError, match="not compared"), Proofreader({"n1": n1}, wrong):
+            pass
 
 
 def test_files_that_are_shown_are_those_that_are_installed():
@@ -78,7 +124,7 @@ def test_the_demo_shows_a_failover():
 
 @pytest.mark.long
 def test_readme():
-    typed = [line for block in re.findall(r"^```sh\n(.*?)^```", readme(), re.M | re.S) for line in block.splitlines()]
+    typed = [line for block in re.findall(r"^```sh\n(.*?)^```", chapters("../README.md")["Tests"], re.M | re.S) for line in block.splitlines()]
     assert len(typed) > 4
     env = dict(os.environ, LAB_DIR="/tmp/mha-readme-%d" % os.getpid())
     try:

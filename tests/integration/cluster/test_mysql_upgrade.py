@@ -11,7 +11,7 @@ import time
 import pytest
 
 import backups
-from guide import LabOperator, hand_over
+from guide import LabOperator, chapter, hand_over
 from lab import Lab, wait_for
 from test_backup_runbooks import follow, fresh_hosts, page
 from test_mysql_rejoin import Writers, check_every_node, connect_root
@@ -161,7 +161,7 @@ def test_the_runbook_on_hosts_of_mhad_init(tmp_path, engine):
         n1.run(*client, "CREATE DATABASE app; CREATE TABLE app.t AS SELECT 42 AS v")
         hand_over(n2)
         upgrade[0].commands[0] = upgrade[0].commands[0].replace("n2", "n1")  # the replica
-        follow(guide, *page("backup.md"), prepare)
+        follow(guide, *chapter("Setting up", "backup.md"), prepare)
         for host in n2, n1:
             host.run("mount", "--bind", new, "/srv/installed")
         follow(guide, *upgrade)

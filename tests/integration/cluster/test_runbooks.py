@@ -55,7 +55,6 @@ class Operator(Guide):
 
     def boot(self, name):
         host = self.hosts[name] = self.stack.enter_context(BareHost(name))
-        self.typed[name] = []
         self.switch.plug(host, "port" + host.init, "10.77.0.1" + name[1])
         for path in "/srv/backup", "/var/backups", "/srv/desk":
             source = self.shared / os.path.basename(path)
@@ -76,6 +75,7 @@ class Operator(Guide):
         if arbiter:
             self.add(arbiter, "--role arbiter")
         self.follow("Connect")
+        self.follow("Use the store")
         sql(n1, "GRANT ALL ON SCHEMA public TO joe")
         hand_over(self.hosts["n2"])
         for database in Database("postgres", 5432), Database("config", 5433):
@@ -194,7 +194,7 @@ def test_while_applications_write(operator):
 @pytest.mark.long
 def test_replacing_the_arbiter_and_upgrading(operator):
     n1 = operator.create_cluster(2, arbiter="n4")
-    operator.perform(*page("backup.md"))
+    operator.perform(*chapter("Setting up", "backup.md"))
     operator.add("n3")
     n1.run("mha-shell", "-y", "node", "remove", "n4")
     operator.lose("n4")
@@ -228,7 +228,7 @@ def test_restoring_the_store_from_the_repository_keeps_the_databases(operator):
     n1 = operator.create_cluster(3)
     _, store = operator.clients
     saved = list(store.acknowledged)
-    operator.perform(*page("backup.md"))
+    operator.perform(*chapter("Setting up", "backup.md"))
     n1.run("mha-shell", "backup", "set", "keep=90d")
     n1.run("mha-shell", "backup", "create")
     fetch = re.search(r"^    (restic .*)", (RUNBOOKS / "store-file.md").read_text(encoding="utf-8"), re.M)[1]
@@ -298,7 +298,7 @@ def test_repair_factory_reset_and_rebuild(operator):
         operator.execute(n1, command)
     operator.check()
 
-    operator.perform(*page("backup.md"))
+    operator.perform(*chapter("Setting up", "backup.md"))
     credentials = n1.run("cat", "/etc/backup.env")
     operator.perform(*chapter("Factory reset", "appliance.md"))
     assert not n1.run("find", "/etc/mha4rdb", "/var/lib", "-type", "f")
