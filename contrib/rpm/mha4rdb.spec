@@ -21,7 +21,7 @@ BuildRequires:  pkgconfig(libwebsockets), pkgconfig(libcurl), pkgconfig(jansson)
 BuildRequires:  pkgconfig(libpq), pkgconfig(libmariadb), pkgconfig(libmnl), pkgconfig(libseccomp), pkgconfig(libedit), uthash-devel
 Requires:       nftables
 Requires:       tzdata
-Suggests:       restic
+Recommends:     restic
 Requires(pre):  shadow-utils
 %{?systemd_requires}
 

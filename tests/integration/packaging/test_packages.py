@@ -105,6 +105,7 @@ def test_a_new_host_by_the_document(packages):
         install(host)
         node = installed(host, "mha4rdb")
         assert "dqlite" not in host.run("dpkg-deb", "--field", node, "Depends")
+        assert host.run("restic", "version").startswith("restic "), "backups need no further package"
         host.run("apt-get", "purge", "mha4rdb")
         before = files(host)
         host.run("apt-get", "install", node)

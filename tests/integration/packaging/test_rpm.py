@@ -43,5 +43,6 @@ def test_packages_are_built_and_complete(tmp_path):
     pooler = query(packages["mha4rdb-pgbouncer"], "-l").splitlines()
     assert {"/usr/bin/mha-pgbouncer", "/usr/lib/systemd/system/mha-pgbouncer@.service", "/etc/mha4rdb"} <= set(pooler)
     assert all(any(f.endswith("/LICENSE.dqlite") for f in package) for package in (node, libs))
+    assert query(packages["mha4rdb"], "--recommends").split() == ["restic"]
     assert "%" not in query(packages["mha4rdb"], "--scripts"), "a macro that nobody has replaced"
     subprocess.run(["rpm", "-K", *packages.values()], check=True, capture_output=True)
