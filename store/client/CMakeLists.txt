@@ -52,8 +52,3 @@ install(FILES mha4rdb.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT librar
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/mha4rdb.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT library)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/mha4rdbConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/mha4rdbConfigVersion.cmake
   DESTINATION ${PACKAGE_DIR} COMPONENT library)
-
-# mha4rdb.symbols is the library's promise: a name that is missing there or here is a change for its users.
-add_test(NAME client-symbols
-  COMMAND sh -c "nm -D --defined-only \"$1\" | sed 's/.* //' | sort | diff -u \"$2\" -" sh $<TARGET_FILE:mha4rdb>
-          ${CMAKE_CURRENT_SOURCE_DIR}/mha4rdb.symbols)

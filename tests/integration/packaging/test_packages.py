@@ -201,6 +201,8 @@ def test_library_packages_build_the_examples(packages):
         type_lines(host, typed)
         assert "web on rack1-a" in host.run("/tmp/packages/embedded", "/tmp/again")
         host.run("bash", "-euc", EXAMPLES)
+        host.run("install", "-D", "/dev/null", "/tmp/debian/control")
+        assert "libmha4rdb0 (>= 0.1.0)" in host.run("env", "-C", "/tmp", "dpkg-shlibdeps", "-O", "embedded")
 
         host.run("mkdir", "/tmp/cmake")
         host.run("tee", "/tmp/cmake/CMakeLists.txt", text=CMAKE % {"source": "/usr/share/doc/libmha4rdb-dev/examples/embedded.c"})
