@@ -37,7 +37,9 @@ BUILD = """
 export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DIR=/ccache MHA_CACHE=/build DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_STRIP=-g
 cd /build/src
 """
+# The build has no network.
 CROSS_INSTALL = """
+/fetch-licenses restic:arm64
 apt-get -qq -y install --no-install-recommends ccache
 apt-get clean
 mkdir /build /ccache
@@ -85,6 +87,7 @@ def cross_image():
     def create(root):
         with minbase.Minbase("bookworm") as system:
             shutil.copytree(REPO + "/debian", system.root / "debian")
+            shutil.copy(REPO + "/contrib/bundle/fetch-licenses", system.root)
             system.run(script)
             subprocess.run(["mv", "-T", system.root, root], check=True)
     return cached("cross-" + digest((script + control.split("\n\n")[0]).encode()), create)
@@ -126,4 +129,5 @@ def packages(release, commit=None):
 
 def arm64_archive():
     """The self-contained archive of the working tree."""
-    return next(build(cross_image(), "contrib/package --bundle --arch arm64 /build").glob("*.tar.gz"))
+    command = "cp -r /var/cache/mha4rdb/licenses /build; contrib/package --bundle --arch arm64 /build"
+    return next(build(cross_image(), command).glob("*.tar.gz"))
