@@ -187,14 +187,14 @@ class Row:
 ROWS = {row.name: row for row in [
     *(Row(f"switch-{s}", f"switch outage, {s} s", s, Trial.switch) for s in (1, 2, 3, 10, 45)),
     Row("paused-8", "switch outage, 8 s, group paused", 8, Trial.switch_while_paused),
-    *(Row(f"all-{s}", f"all hosts stunned, {s} s", s, Trial.stun_all) for s in (5, 45)),
-    Row("replicas-5", "both replicas stunned, 5 s", 5, Trial.stun_replicas),
-    Row("delay-5", "primary stunned, 5 s, `failover_delay=10s`", 5, Trial.stun_primary_with_delay, has_patroni=False),
-    Row("primary-5", "primary stunned, 5 s", 5, Trial.stun_primary, has_target=False),
+    *(Row(f"all-{s}", f"all hosts paused, {s} s", s, Trial.stun_all) for s in (5, 45)),
+    Row("replicas-5", "both replicas paused, 5 s", 5, Trial.stun_replicas),
+    Row("delay-5", "primary paused, 5 s, `failover_delay=10s`", 5, Trial.stun_primary_with_delay, has_patroni=False),
+    Row("primary-5", "primary paused, 5 s", 5, Trial.stun_primary, has_target=False),
     *(Row(f"disks-{s}", f"all disks stalled, {s} s", s, Trial.stall_disks) for s in (5, 30)),
     Row("degraded-20", "a replica dies and all disks stall, 20 s", 20, Trial.stall_disks_without_replica),
     Row("vipd-1", "`mha-vipd` stalled, 1 s", 1, Trial.stall_vipd, has_patroni=False),
-    Row("single-4", "single node stunned, 4 s", 4, Trial.stun_all, nodes=1, has_patroni=False),
+    Row("single-4", "single node paused, 4 s", 4, Trial.stun_all, nodes=1, has_patroni=False),
 ]}
 PUBLISHED = ("switch-10", "switch-45", "all-45", "delay-5", "primary-5", "disks-30")
 
