@@ -300,14 +300,6 @@ bool tls_is_revoked(struct tls *t, const char *serial)
 	return is_revoked;
 }
 
-void tls_own(struct tls *t, struct pki_info *ret)
-{
-	struct creds *k = creds_now(t);
-
-	*ret = k->own;
-	creds_unref(k);
-}
-
 /* --- contexts --- */
 
 /* The own certificate, for each connection anew. */

@@ -72,9 +72,6 @@ void tls_add_revoked(struct tls *t, const char *lines);
 
 bool tls_is_revoked(struct tls *t, const char *serial);
 
-/* This node's own certificate as now in use. */
-void tls_own(struct tls *t, struct pki_info *ret);
-
 /* Why a certificate was rejected, for one of OpenSSL's X509_V_ERR codes. Static. */
 const char *tls_verify_text(long result);
 

@@ -474,18 +474,6 @@ bool codec_scan(const struct config *c, const char *peer, const char *json, size
 	return true;
 }
 
-int codec_decode(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret, struct err *e)
-{
-	json_error_t je;
-	json_t *o = json_loadb(json, len, JSON_REJECT_DUPLICATES, &je);
-	int rc = codec_read(c, peer, o, ret, e);
-
-	if (o == NULL)
-		rc = err_set(e, ERR_PROTOCOL, "a frame of %zu bytes is not a JSON object with a type: %s", len, je.text);
-	json_decref(o);
-	return rc;
-}
-
 static void *copy(const void *list, size_t count, size_t size)
 {
 	void *to = mem_alloc((count + 1) * size);

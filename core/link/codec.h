@@ -74,14 +74,11 @@ char *codec_frame(const struct config *c, const struct frame *f); /* any of them
 
 /* Decode what `peer` sent; every field is checked, the sender is the link's peer whatever the text says. ERR_PROTOCOL names the
  * field, and leaves nothing to free. */
-int codec_decode(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret,
-                 struct err *e) MUST_USE;
-/* The same for a frame that is parsed already. */
 int codec_read(const struct config *c, const char *peer, const json_t *o, struct frame *ret, struct err *e) MUST_USE;
-/* A faster codec_decode() for frames as this release writes them; json[len] must be NUL. If it returns false, there is nothing
+/* A faster way to decode frames as this release writes them; json[len] must be NUL. If it returns false, there is nothing
  * to free, and the frame may still be valid: parse it and call codec_read(). */
 bool codec_scan(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret) MUST_USE;
-/* What codec_decode makes of codec_heartbeat(c, hb, x), without the way through a text: several times a second a node says this
+/* What codec_read makes of codec_heartbeat(c, hb, x), without the way through a text: several times a second a node says this
  * to itself, of hundreds of groups. */
 void codec_copy(const struct heartbeat *hb, const struct hb_extra *x, struct frame *ret);
 

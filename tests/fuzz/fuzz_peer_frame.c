@@ -8,6 +8,13 @@
 static struct config_node nodes[] = {{.name = "n1"}, {.name = "n2"}, {.name = "n3"}, {.name = "arb"}};
 static const struct config config = {.node = (char *)(uintptr_t) "n1", .nodes = nodes, .nodes_count = 4};
 
+static int parse(const char *json, size_t len, struct frame *ret, struct err *e)
+{
+	json_auto_t *o = json_loadb(json, len, JSON_REJECT_DUPLICATES, NULL);
+
+	return codec_read(&config, "n2", o, ret, e);
+}
+
 static void check_bounds(const struct frame *f)
 {
 	const struct heartbeat *hb = &f->heartbeat;
@@ -46,7 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char *text = fuzz_text(data, size), *once, *twice;
 	bool is_scanned = codec_scan(&config, "n2", text, size, &second);
 
-	if (codec_decode(&config, "n2", text, size, &first, &e) != ERR_OK) {
+	if (parse(text, size, &first, &e) != ERR_OK) {
 		FUZZ_CHECK(!is_scanned && e.text[0] != '\0');
 		free(text);
 		return 0;
@@ -61,7 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		frame_done(&second);
 	}
 	if (once != NULL) {
-		FUZZ_CHECK(codec_decode(&config, "n2", once, strlen(once), &second, &e) == ERR_OK);
+		FUZZ_CHECK(parse(once, strlen(once), &second, &e) == ERR_OK);
 		FUZZ_CHECK(second.type == first.type);
 		twice = codec_frame(&config, &second);
 		FUZZ_CHECK(strcmp(once, twice) == 0);

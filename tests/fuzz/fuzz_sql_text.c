@@ -21,18 +21,19 @@ static struct shadow *shadow(void)
 		return sh;
 	sh = shadow_new("config");
 	l = shadow_load_new();
-	shadow_load_add(l, "vm", "CREATE TABLE vm(id INTEGER PRIMARY KEY, name TEXT, up BOOLEAN, seen DATETIME)");
-	shadow_load_add(l, "t",
-	                "CREATE TABLE t(n NUMERIC(6,2), at TIMESTAMPTZ DEFAULT CURRENT_TIMESTAMP, j JSONB, u UUID, a INT "
-	                "ARRAY)");
-	shadow_load_add(l, "v", "CREATE VIEW v AS SELECT name FROM vm");
-	shadow_load_add(l, "_mha_enum_1879048192",
-	                "CREATE VIEW _mha_enum_1879048192 "
-	                "/*mha{\"enum\":\"size\",\"oid\":1879048192,\"labels\":[\"s\",\"l\"]}*/ AS SELECT NULL");
-	shadow_load_add(l, "_mha_sequence_q", "CREATE VIEW _mha_sequence_q AS SELECT NULL");
-	shadow_load_add(l, "nic",
-	                "CREATE TABLE nic(id INT NOT NULL UNIQUE REFERENCES nic(id) ON DELETE CASCADE, s enum_1879048192 TEXT, "
-	                "ip INET TEXT)");
+	shadow_load_add_row(l, 1, "vm", "CREATE TABLE vm(id INTEGER PRIMARY KEY, name TEXT, up BOOLEAN, seen DATETIME)");
+	shadow_load_add_row(l, 2, "t",
+	                    "CREATE TABLE t(n NUMERIC(6,2), at TIMESTAMPTZ DEFAULT CURRENT_TIMESTAMP, j JSONB, u UUID, a INT "
+	                    "ARRAY)");
+	shadow_load_add_row(l, 3, "v", "CREATE VIEW v AS SELECT name FROM vm");
+	shadow_load_add_row(l, 4, "_mha_enum_1879048192",
+	                    "CREATE VIEW _mha_enum_1879048192 "
+	                    "/*mha{\"enum\":\"size\",\"oid\":1879048192,\"labels\":[\"s\",\"l\"]}*/ AS SELECT NULL");
+	shadow_load_add_row(l, 5, "_mha_sequence_q", "CREATE VIEW _mha_sequence_q AS SELECT NULL");
+	shadow_load_add_row(l, 6, "nic",
+	                    "CREATE TABLE nic(id INT NOT NULL UNIQUE REFERENCES nic(id) ON DELETE CASCADE, s enum_1879048192 "
+	                    "TEXT, "
+	                    "ip INET TEXT)");
 	shadow_load_finish(l, sh);
 	return sh;
 }

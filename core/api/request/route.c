@@ -60,8 +60,3 @@ bool api_route_is(const struct api_route *r, const char *noun, const char *verb)
 {
 	return r->is_v1 && r->name[0] == '\0' && strcmp(r->noun, noun) == 0 && strcmp(r->verb, verb) == 0;
 }
-
-bool api_route_names(const struct api_route *r, const char *noun)
-{
-	return r->is_v1 && r->name[0] != '\0' && strcmp(r->noun, noun) == 0;
-}

@@ -17,7 +17,4 @@ bool api_route_parse(const char *path, struct api_route *ret);
 /* Is it /v1/NOUN (verb "") or /v1/NOUN/VERB, without a name? */
 bool api_route_is(const struct api_route *r, const char *noun, const char *verb);
 
-/* Is it /v1/NOUN/NAME/VERB, with some verb? */
-bool api_route_names(const struct api_route *r, const char *noun);
-
 #endif

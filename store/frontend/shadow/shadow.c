@@ -361,11 +361,6 @@ void shadow_load_set_version(struct shadow_load *l, uint32_t version)
 	l->version = version;
 }
 
-void shadow_load_add(struct shadow_load *l, const char *name, const char *sql)
-{
-	schema_rows_add(&l->rows, l->rows.count > 0 ? l->rows.items[l->rows.count - 1].rowid + 1 : 1, name, sql);
-}
-
 static bool calls_changes_first(const char *sql)
 {
 	const char *end = sql + strlen(sql);

@@ -134,7 +134,6 @@ void shadow_set_roles(struct shadow *sh, const struct shadow_role *roles, size_t
 struct shadow_load;
 struct shadow_load *shadow_load_new(void);
 void shadow_load_set_version(struct shadow_load *l, uint32_t version);
-void shadow_load_add(struct shadow_load *l, const char *name, const char *sql);
 void shadow_load_add_row(struct shadow_load *l, int64_t rowid, const char *name,
                          const char *sql);                         /* rowid: numbers the object */
 void shadow_load_finish(struct shadow_load *l, struct shadow *sh); /* takes l */

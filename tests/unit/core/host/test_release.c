@@ -41,7 +41,7 @@ void outbox_send(int node, char *json)
 {
 	struct frame f;
 
-	assert_int_equal(codec_decode(&config, config.nodes[node].name, json, strlen(json), &f, NULL), ERR_OK);
+	assert_true(codec_scan(&config, config.nodes[node].name, json, strlen(json), &f));
 	assert_int_equal(f.type, FRAME_RELEASE);
 	assert_string_equal(f.release.resource, "controller");
 	released_generation = f.release.value;

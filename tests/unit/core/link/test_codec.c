@@ -27,6 +27,13 @@ static char *encode(const struct frame *decoded)
 	return codec_frame(&config, &f);
 }
 
+static int parse(const char *json, size_t len, struct frame *ret, struct err *e)
+{
+	json_auto_t *o = json_loadb(json, len, JSON_REJECT_DUPLICATES, NULL);
+
+	return codec_read(&config, "n2", o, ret, e);
+}
+
 /* Whatever codec_scan() accepts, Jansson must accept with the same meaning. */
 static bool scan(const char *json, size_t len)
 {
@@ -35,7 +42,7 @@ static bool scan(const char *json, size_t len)
 
 	if (!codec_scan(&config, "n2", json, len, &scanned))
 		return false;
-	if (codec_decode(&config, "n2", json, len, &parsed, NULL) != ERR_OK)
+	if (parse(json, len, &parsed, NULL) != ERR_OK)
 		fail_msg("accepted an invalid frame: %s", json);
 	got = encode(&scanned);
 	expected = encode(&parsed);
@@ -73,7 +80,7 @@ static int decode(const char *json, struct err *e)
 	int rc;
 
 	frame_done(&frame);
-	rc = codec_decode(&config, "n2", json, strlen(json), &frame, e);
+	rc = parse(json, strlen(json), &frame, e);
 	scan(json, strlen(json));
 	if (rc == ERR_OK) {
 		char *own = encode(&frame);

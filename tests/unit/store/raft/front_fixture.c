@@ -86,6 +86,7 @@ void host_start(struct host *h, const char *name, unsigned number, bool is_plain
 
 	tls_host_init(&h->files, name);
 	tls_host_give(&h->files, &t.ca, &leaf);
+	h->cert = leaf.cert;
 	if (!is_plain && tls_open(&h->files.config, &h->tls, &e) != ERR_OK)
 		fail_msg("%s", e.text);
 	echo_start(&h->raft, "raft", 'r');

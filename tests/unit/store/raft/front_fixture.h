@@ -20,6 +20,7 @@ struct echo {
 
 struct host {
 	struct tls_host files;
+	const char *cert; /* the one that it started with */
 	struct tls *tls;
 	struct echo raft, sql;
 	struct front *front;

@@ -158,7 +158,7 @@ static void an_open_connection_ends_when_its_certificate_is_revoked(void **state
 
 	(void)state;
 	assert_true(answers(open, 'r'));
-	tls_own(t.b.tls, &own);
+	assert_int_equal(pki_describe(t.b.cert, &own, NULL), ERR_OK);
 	tls_host_write(&t.a.files, "revoked", own.serial, 0644);
 	assert_closed(open);
 	assert_no_way(&t.b, &t.a);
@@ -169,18 +169,15 @@ static void rotation_leaves_open_connections_alone(void **state)
 	struct tls_leaf next = tls_leaf(&t.ca, PKI_NODE, "n2", TLS_UUID);
 	int open = open_way(&t.a, t.b.address, "");
 	int64_t end_ms = clock_now_ms() + LIMIT_MS;
-	struct pki_info before, own;
+	unsigned before = tls_refresh(t.b.tls);
 	char buf[sizeof HELLO];
 
 	(void)state;
 	assert_true(answers(open, 'r'));
-	tls_own(t.b.tls, &before);
 	tls_host_give(&t.b.files, &t.ca, &next);
-	do {
+	while (tls_refresh(t.b.tls) == before && clock_now_ms() < end_ms)
 		usleep(50000);
-		tls_own(t.b.tls, &own);
-	} while (strcmp(own.serial, before.serial) == 0 && clock_now_ms() < end_ms);
-	assert_string_not_equal(own.serial, before.serial);
+	assert_int_not_equal(tls_refresh(t.b.tls), before);
 	assert_way(&t.a, &t.b);
 	assert_int_equal(send(open, HELLO, sizeof HELLO, MSG_NOSIGNAL), sizeof HELLO);
 	assert_int_equal(take(open, buf, sizeof buf), sizeof buf);

@@ -56,13 +56,10 @@ static void routes_are_taken_apart(void **state)
 	check_route("/v1/groups/g-1/pause", "groups", "g-1", "pause");
 	check_route("/v1/nodes/abcdefghijklmnopqrstuvwxyz012345/remove", "nodes", "abcdefghijklmnopqrstuvwxyz012345", "remove");
 	assert_true(api_route_parse("/v1/groups/g/pause", &r));
-	assert_true(api_route_names(&r, "groups"));
-	assert_false(api_route_names(&r, "nodes"));
 	assert_false(api_route_is(&r, "groups", "pause"));
 	assert_true(api_route_parse("/v1/groups", &r));
 	assert_true(api_route_is(&r, "groups", ""));
 	assert_false(api_route_is(&r, "groups", "pause"));
-	assert_false(api_route_names(&r, "groups"));
 	assert_true(api_route_parse("/groups", &r));
 	assert_false(api_route_is(&r, "groups", ""));
 }

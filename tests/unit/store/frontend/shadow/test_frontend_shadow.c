@@ -19,10 +19,10 @@ static int setup(void **state)
 	struct shadow *sh = shadow_new("config");
 	struct shadow_load *l = shadow_load_new();
 
-	shadow_load_add(l, "vm", "CREATE TABLE vm(id INTEGER PRIMARY KEY, name TEXT, up BOOLEAN, seen DATETIME)");
-	shadow_load_add(l, "sqlite_autoindex_vm_1", NULL);
-	shadow_load_add(l, "broken", "CREATE VIRTUAL TABLE broken USING nowhere(x)");
-	shadow_load_add(l, "v", "CREATE VIEW v AS SELECT name FROM vm");
+	shadow_load_add_row(l, 1, "vm", "CREATE TABLE vm(id INTEGER PRIMARY KEY, name TEXT, up BOOLEAN, seen DATETIME)");
+	shadow_load_add_row(l, 2, "sqlite_autoindex_vm_1", NULL);
+	shadow_load_add_row(l, 3, "broken", "CREATE VIRTUAL TABLE broken USING nowhere(x)");
+	shadow_load_add_row(l, 4, "v", "CREATE VIEW v AS SELECT name FROM vm");
 	shadow_load_finish(l, sh);
 	*state = sh;
 	return 0;
@@ -148,9 +148,9 @@ static void secret_tables_are_noticed_wherever_they_hide(void **state)
 	struct sqlerr e = SQLERR_INIT;
 	size_t i;
 
-	shadow_load_add(l, "vm", "CREATE TABLE vm (id INTEGER PRIMARY KEY, name TEXT)");
-	shadow_load_add(l, "secret_ca", "CREATE TABLE secret_ca (id INTEGER PRIMARY KEY, key TEXT)");
-	shadow_load_add(l, "looks_harmless", "CREATE VIEW looks_harmless AS SELECT upper(key) AS name FROM secret_ca");
+	shadow_load_add_row(l, 1, "vm", "CREATE TABLE vm (id INTEGER PRIMARY KEY, name TEXT)");
+	shadow_load_add_row(l, 2, "secret_ca", "CREATE TABLE secret_ca (id INTEGER PRIMARY KEY, key TEXT)");
+	shadow_load_add_row(l, 3, "looks_harmless", "CREATE VIEW looks_harmless AS SELECT upper(key) AS name FROM secret_ca");
 	shadow_load_finish(l, *state);
 	for (i = 0; i < sizeof(secret) / sizeof(secret[0]); i++) {
 		if (shadow_prepare(*state, secret[i], strlen(secret[i]), &info, &e) != ERR_OK)
@@ -179,10 +179,10 @@ static void the_tables_that_a_statement_writes_are_told(void **state)
 	struct shadow_load *l = shadow_load_new();
 	struct statement st;
 
-	shadow_load_add(l, "a", "CREATE TABLE a(id INTEGER PRIMARY KEY)");
-	shadow_load_add(l, "b", "CREATE TABLE b(a REFERENCES a ON DELETE CASCADE)");
-	shadow_load_add(l, "c", "CREATE TABLE c(x)");
-	shadow_load_add(l, "t", "CREATE TRIGGER t AFTER DELETE ON b BEGIN INSERT INTO c VALUES (old.a); END");
+	shadow_load_add_row(l, 1, "a", "CREATE TABLE a(id INTEGER PRIMARY KEY)");
+	shadow_load_add_row(l, 2, "b", "CREATE TABLE b(a REFERENCES a ON DELETE CASCADE)");
+	shadow_load_add_row(l, 3, "c", "CREATE TABLE c(x)");
+	shadow_load_add_row(l, 4, "t", "CREATE TRIGGER t AFTER DELETE ON b BEGIN INSERT INTO c VALUES (old.a); END");
 	shadow_load_finish(l, *state);
 	read_ok(*state, "DELETE FROM a WHERE id = 1", &st);
 	assert_true(names_have(st.info.tables, "a"));

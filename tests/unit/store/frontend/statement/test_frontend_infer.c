@@ -19,12 +19,14 @@ static int setup(void **state)
 	struct shadow *sh = shadow_new("config");
 	struct shadow_load *l = shadow_load_new();
 
-	shadow_load_add(l, "vm",
-	                "CREATE TABLE vm(id INTEGER PRIMARY KEY, name TEXT UNIQUE, up BOOLEAN, seen DATETIME, load REAL, price "
-	                "NUMERIC, "
-	                "disk BLOB, any_thing)");
-	shadow_load_add(l, "host", "CREATE TABLE host(id INTEGER PRIMARY KEY, name TEXT, up TEXT, \"odd name\" INTEGER)");
-	shadow_load_add(l, "v", "CREATE VIEW v AS SELECT id AS number, name FROM vm");
+	shadow_load_add_row(l, 1, "vm",
+	                    "CREATE TABLE vm(id INTEGER PRIMARY KEY, name TEXT UNIQUE, up BOOLEAN, seen DATETIME, load REAL, "
+	                    "price "
+	                    "NUMERIC, "
+	                    "disk BLOB, any_thing)");
+	shadow_load_add_row(l, 2, "host",
+	                    "CREATE TABLE host(id INTEGER PRIMARY KEY, name TEXT, up TEXT, \"odd name\" INTEGER)");
+	shadow_load_add_row(l, 3, "v", "CREATE VIEW v AS SELECT id AS number, name FROM vm");
 	shadow_load_finish(l, sh);
 	*state = sh;
 	return 0;

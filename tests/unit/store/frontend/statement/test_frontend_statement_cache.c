@@ -20,7 +20,7 @@ static void load(struct shadow *sh, const char *table)
 {
 	struct shadow_load *l = shadow_load_new();
 
-	shadow_load_add(l, "vm", table);
+	shadow_load_add_row(l, 1, "vm", table);
 	shadow_load_finish(l, sh);
 }
 
