@@ -83,7 +83,7 @@ def test_a_call_to_a_higher_layer_is_reported_without_any_include(root):
 
 
 def test_calls_down_and_cycles_inside_a_folder_pass(root):
-    build(root, {"shell/term/a.c": function("a", "b"), "shell/term/b.c": function("b", "a"), "shell/c.c": function("c", "a"),
+    build(root, {"shell/term/a.c": function("a", "b"), "shell/term/b.c": function("b", "a"), "shell/c.c": function("main", "a"),
                  "core/run/d.c": function("a")})  # the same name in another program
     done = run(root, "call-rules")
     assert (done.returncode, done.stdout) == (0, "call rules: 4 files, none breaks one\n"), done.stderr
@@ -93,6 +93,12 @@ def test_a_pure_layer_may_not_read_the_clock(root):
     build(root, {"core/jobs/data/a.c": function("step", "clock_now_ms"), "core/base/clock.c": function("clock_now_ms")})
     done = run(root, "call-rules")
     assert done.returncode == 1 and "core/jobs/data is pure" in done.stdout, done.stderr
+
+
+def test_a_function_that_only_tests_call_is_reported(root):
+    build(root, {"vipd/a.c": function("local") + function("main", "local") + function("spare"), "tests/b.c": function("main", "spare")})
+    done = run(root, "call-rules")
+    assert (done.returncode, done.stdout) == (1, "vipd/a.c: the product does not use spare\n"), done.stderr
 
 
 def test_an_incomplete_build_does_not_pass(root):
