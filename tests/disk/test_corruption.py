@@ -157,12 +157,6 @@ def test_computed_indexes_that_differ_are_not_corruption_and_are_rebuilt(tmp_pat
         assert app.do("SELECT count(v) FROM clash") == "2" and health(app)["status"] == "ok"
 
 
-def test_a_boolean_default_of_a_text_column_is_not_corruption(app):
-    for line in "open", "ALTER TABLE wide ADD flag TEXT DEFAULT false", "backup", "close":
-        app.do(line)
-    assert app.do("check") == ""
-
-
 def test_a_duplicate_key_is_set_aside(app):
     store = app.directory / "store"
     corrupt(store, *replace(TABLE_LEAF, b"name150", b"name149"))

@@ -79,7 +79,6 @@ ACTIONS = {  # what happens to a host
     **{p + "-freeze": send(p, signal.SIGSTOP) for p in OWN_PROGRAMS},
     "postmaster-freeze": freeze_server,
 }
-ROLES = ("primary", "replica", "other", "arbiter")
 ARBITER_LACKS = ("mha-dbd", "mha-vipd", "postmaster")
 
 

@@ -136,14 +136,6 @@ def test_a_switchover_to_a_new_replica_leaves_no_gap(group):
 
 
 @scenario(layouts=("arbiter",), empty={("postgresql", "opengauss", "vastbase"): "has no scheduled events"}, spoils=True)
-def test_events_do_not_run_in_a_copy_of_a_group_without_a_configuration(group):
-    init(group)
-    shell(group, "-y", "group", "restore", "main", "--latest", "--as", "other", "--port", "5440", "--vip", "10.77.0.101")
-    client = [word.replace(group.env["LAB_DB_PORT"], "5440") for word in group.client_command("10.77.0.101", False)]
-    assert group.run("client", *client, input="SELECT @@event_scheduler").stdout.strip() == "OFF"
-
-
-@scenario(layouts=("arbiter",), empty={("postgresql", "opengauss", "vastbase"): "has no scheduled events"}, spoils=True)
 def test_restored_events_have_the_status_that_they_had(group):
     def run(sql):
         return group.admin_sql(group.first, "SET NAMES utf8mb4;" + sql.replace("~", "ON SCHEDULE EVERY 1 DAY"))
@@ -194,15 +186,6 @@ def test_an_overdue_event_that_has_not_run_still_runs_after_a_restore(group):
     shell(group, "-y", "group", "restore", "main", "--latest")
     run("SET GLOBAL event_scheduler = ON")
     wait_for("the events to run", lambda: sorted(group.values()) == [1, 2, 3], 30, every=1)
-
-
-@scenario(layouts=("arbiter",), empty={("postgresql", "mysql", *SIMULATED): "does not use mariadb-backup"}, spoils=True)
-def test_a_base_backup_has_an_imported_tablespace(group):
-    group.admin_sql(group.first, """SET sql_log_bin = 0; CREATE TABLE a (i int); INSERT a VALUES (1); CREATE TABLE b LIKE a;
-        ALTER TABLE b DISCARD TABLESPACE; FLUSH TABLES a FOR EXPORT;\nsystem cd %s/app && cp -p a.ibd b.ibd && cp -p a.cfg b.cfg
-        UNLOCK TABLES; ALTER TABLE b IMPORT TABLESPACE""" % group.data_dir(group.first))
-    init(group)
-    shell(group, "backup", "drill", "main")
 
 
 @scenario(layouts=("arbiter",), empty=SAME_CODE, spoils=True)

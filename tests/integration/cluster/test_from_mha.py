@@ -101,4 +101,4 @@ def test_a_restored_copy_has_the_adopted_options(boot, engine):
     client = ("mariadb", "-hn1", "-ujoe", "-ppw", "d", "-N")
     n1.run(*client, "-e", "CREATE TABLE Orders (i int PRIMARY KEY); INSERT INTO ORDERS VALUES (7)")
     n1.run("mha-shell", "-y", "group", "restore", "main", "--latest", "--as", "copy", "--port", "3307")
-    assert n1.run(*client, "-P3307", "-e", "SELECT i FROM oRDERS") == "7"
+    assert n1.run(*client, "-P3307", "-e", "SELECT i, @@event_scheduler FROM oRDERS").split() == ["7", "OFF"]

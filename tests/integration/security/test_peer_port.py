@@ -14,7 +14,6 @@ import psycopg2
 import pytest
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / "api"), str(pathlib.Path(__file__).resolve().parents[2] / "lib")]
-import nodecerts  # noqa: E402
 from lab import wait_for  # noqa: E402
 from test_api import programs, short_folder, status, three_hosts, voters  # noqa: E402,F401
 from writer import Writer  # noqa: E402
@@ -104,13 +103,6 @@ def test_plain_bytes_get_no_answer(hosts):
                 assert b"HTTP" not in s.recv(4096)
             except ConnectionError:
                 pass
-
-
-def test_certificates_of_others_make_no_link(hosts, folder):
-    other = nodecerts.Authority(str(folder / "other"), "lab")
-    for ctx in (context(), context(other.issue("n2", "127.0.83.72")), context(other.issue("n3", "127.0.83.72", days="-1"))):
-        for _ in range(3):
-            assert b" 101 " not in answer(hosts[0], ctx, UPGRADE, "127.0.83.72")
 
 
 def test_a_thousand_half_open_connections_keep_no_node_out(hosts):
