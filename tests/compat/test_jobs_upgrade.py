@@ -13,17 +13,18 @@ from storenode import BIN
 from verification import shell
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(1800)]
-each_release = pytest.mark.parametrize("release", [released.THIRD, released.FOURTH], ids=str)
+each_release = pytest.mark.parametrize("release", released.RELEASES, ids=str)
 
 
 def old_lab(release=released.THIRD, **options):
     return released.lab_of(released.programs_of(release), **options)
 
 
-def boot_upgraded(lab, host):
+def boot_upgraded(lab, *hosts):
     with pathlib.Path(lab.dir, "lab.conf").open("a", encoding="ascii") as conf:
         conf.write(f'BIN="{BIN.resolve()}"\n')
-    lab.start(host)
+    for host in hosts:
+        lab.start(host)
     wait_for("a leader", lambda: lab.status().get("leader"), WAIT_S)
 
 
@@ -39,7 +40,7 @@ def rows(lab):
     return int(lab.database_sql(lab.vip, "SELECT count(*) FROM t"))
 
 
-@each_release
+@pytest.mark.parametrize("release", released.WITH_BACKUPS, ids=str)
 @pytest.mark.parametrize("kind, command, verb", [("backup", "create", "backup"), ("drill", "drill", "restore")])
 def test_a_running_job_and_the_plans(release, kind, command, verb):
     with old_lab(release, nodes=1) as lab:
@@ -59,16 +60,36 @@ def test_a_running_job_and_the_plans(release, kind, command, verb):
 @each_release
 def test_a_restart_and_a_verification_whose_time_has_come(release):
     """The release stores them in the same way whether or not they have begun."""
+    can_verify = release in released.WITH_BACKUPS
     with old_lab(release, nodes=1) as lab:
-        for command in ("restart", "verify"):
-            shell(lab, "-y", "group", command, "main", "--at", "+8s")
-        due = lab.group()["verify"]["scheduled_at"]
-        assert due and lab.group()["planned"]
+        shell(lab, "-y", "group", "restart", "main", "--at", "+8s")
+        if can_verify:
+            shell(lab, "group", "verify", "main", "--at", "+8s")
+            assert lab.group()["verify"]["scheduled_at"]
+        due = time.time() + 8
+        assert lab.group()["planned"]
         lab.crash("n1")
-        wait_for("their time", lambda: time.time() * 1000 > due)
+        wait_for("their time", lambda: time.time() > due)
         boot_upgraded(lab, "n1")
-        wait_for("their results", lambda: (g := lab.group()) and g["restart"]["result"] == "ok" and g["verify"]["ok_at"], WAIT_S, every=1)
-        assert lab.group()["verify"]["last"]["id"] == 1
+        wait_for("the restart", lambda: (g := lab.group()) and g["restart"]["result"] == "ok", WAIT_S, every=1)
+        if can_verify:
+            wait_for("the verification", lambda: (g := lab.group()) and g["verify"]["ok_at"], WAIT_S, every=1)
+            assert lab.group()["verify"]["last"]["id"] == 1
+
+
+@each_release
+@pytest.mark.parametrize("command", ["restart main", "switchover main --to n2"], ids=["restart", "switchover"])
+def test_a_plan_keeps_its_time_and_can_be_cancelled(release, command):
+    with old_lab(release, nodes=2, arbiter=True) as lab:
+        lab.wait_redundant()
+        shell(lab, "-y", "group", *command.split(), "--at", "+8h")
+        before = wait_for("the plan", lambda: lab.group()["planned"])
+        for host in lab.hosts:
+            lab.crash(host)
+        boot_upgraded(lab, *lab.hosts)
+        assert lab.group(lab.wait_primary_leads())["planned"] == before
+        shell(lab, "-y", "group", "cancel", "main")
+        assert lab.group()["planned"] == ""
 
 
 def test_a_restore_that_has_switched():

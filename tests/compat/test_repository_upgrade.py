@@ -11,8 +11,10 @@ import pytest
 
 import released
 from backups import PASSWORD, WAIT_S, init, instant, listing, prepare, wait_restorable
+from barehost import BareHost, Switch
 from lab import REPO, wait_for, why_not
 from serverdirs import PG_BIN
+from storenode import BIN
 from test_jobs_upgrade import boot_upgraded
 from verification import shell
 
@@ -77,7 +79,7 @@ def restore_by_hand(lab, name, target):
 
 
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb", "mysql"])
-@pytest.mark.parametrize("release", [released.THIRD, released.FOURTH], ids=lambda release: release.directory)
+@pytest.mark.parametrize("release", released.WITH_BACKUPS, ids=lambda release: release.directory)
 def test_an_old_base_backup_with_old_and_new_logs(engine, release):
     if why_not(engine):
         pytest.skip(why_not(engine))
@@ -99,3 +101,27 @@ def test_an_old_base_backup_with_old_and_new_logs(engine, release):
             assert name in shell(lab, "-y", "group", "restore", "main", "--time", times[count - 1]).stdout
             assert lab.database_sql(lab.vip, ROWS).split() == ["1", "2", "3", "4"][:count]
         shell(lab, "backup", "create")
+
+
+@pytest.mark.parametrize("release", released.WITH_BACKUPS, ids=lambda release: release.directory)
+def test_the_store_is_restored_and_the_cluster_rebuilt(release):
+    with released.lab_of(released.programs_of(release), nodes=1) as lab:
+        lab.database_sql(lab.vip, "CREATE TABLE t (v int PRIMARY KEY)")
+        lab.store_sql("CREATE TABLE t (v text); INSERT INTO t VALUES ('right')")
+        init(lab, "log_interval=3s")
+        commit(lab, 1)
+        name = json.loads(shell(lab, "-f", "json", "backup", "list").stdout)["store"]["backups"][-1]["name"]
+        lab.crash("n1")
+
+        with Switch() as switch, BareHost("new") as host:
+            switch.plug(host, "new", "10.77.0.31")
+            host.run("cp", "-a", prepare(lab)[0], "/srv/backup")
+            host.run("env", "RESTIC_PASSWORD=" + PASSWORD, "mhad", "init", "--from", "/srv/backup", "--bin-dir", PG_BIN)
+            assert "right" in host.run("mha-shell", "sql", "-c", ROWS)
+            assert host.run("runuser", "-u", "postgres", "--", "psql", "-XAt", "-h", "/run/mha4rdb/main", "-c", ROWS) == "1"
+
+        boot_upgraded(lab, "n1")
+        lab.wait_redundant(WAIT_S)
+        lab.store_sql("UPDATE t SET v = 'wrong'")
+        lab.run("exec", "n1", str(BIN / "mha-shell"), "-y", "store", "restore", "--backup", name, timeout=WAIT_S)  # the lab has the old shell
+        assert lab.store_sql(ROWS) == "right"
