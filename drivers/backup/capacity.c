@@ -45,6 +45,13 @@ static struct capacity_disk *find_disk(struct capacity *c, const struct tree_ent
 	return d;
 }
 
+static bool counts_as_table(const struct backup_steps *steps, const struct tree_entry *file)
+{
+	if (steps->linked_files != NULL && fnmatch(steps->linked_files, file->relative, 0) == 0)
+		return false;
+	return fnmatch(steps->table_files, strrchr(file->path, '/') + 1, FNM_EXTMATCH) == 0;
+}
+
 static int add_file(const struct tree_entry *entry, void *capacity, struct err *e)
 {
 	struct capacity *c = capacity;
@@ -55,7 +62,7 @@ static int add_file(const struct tree_entry *entry, void *capacity, struct err *
 	c->file_count++;
 	if (!entry->can_link)
 		c->moved_bytes += entry->bytes;
-	if (fnmatch(c->ctx->driver->backup->table_files, strrchr(entry->path, '/') + 1, FNM_EXTMATCH) != 0)
+	if (!counts_as_table(c->ctx->driver->backup, entry))
 		return ERR_OK;
 	c->table_bytes += entry->bytes;
 	if (!entry->can_link)

@@ -167,6 +167,7 @@ struct backup_steps {
 	int (*read_kept)(struct driver_ctx *ctx, struct backup_kept *k, struct err *e);
 	const char *const *linked_dirs; /* the links in a data directory that a copy must follow (struct tree); may be NULL */
 	const char *table_files;        /* an extended fnmatch pattern of their names, by which the database is measured */
+	const char *linked_files;       /* a pattern of the paths that linked_dirs also lead to; may be NULL */
 	/* Visit the server's logs in other directories, to which no link leads. May be NULL. */
 	int (*visit_outside)(const struct driver_ctx *ctx, const struct tree_visitor *v, struct err *e);
 	/* Replace the data by the recovered copy at <data_dir>/SWAP_NEW, ready for `create`. */

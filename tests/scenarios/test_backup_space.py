@@ -5,8 +5,8 @@ import pathlib
 
 from backup_worker import Repository
 from backups import WAIT_S, in_mounts, init, listing, refused, start_job, wait_job
-from lab import wait_for
-from scenario import ENGINES, scenario
+from lab import MYSQL, wait_for
+from scenario import ENGINES, NO_BACKUPS, scenario
 from verification import shell
 
 
@@ -78,3 +78,27 @@ def test_growth_and_the_disk_of_a_tablespace_count(group):
     cache, = pathlib.Path(group.dir).rglob("capacity.json")
     cache.write_text(json.dumps(json.loads(cache.read_text()) | {"until": 1}))
     assert not lacks()
+
+
+@scenario(layouts=["single"], empty={**NO_BACKUPS, tuple(MYSQL): "its tables are recognized by their suffixes"}, spoils=True)
+def test_every_kind_of_table_counts_once(group):
+    def measured():
+        group.admin_sql(group.first, "CHECKPOINT")
+        repo.run("access", summary=repo.ship())
+        cache, = pathlib.Path(group.dir).rglob("capacity.json")
+        size = json.loads(cache.read_text())["tables"]
+        cache.unlink()
+        return size
+
+    repo, counts = Repository(group), {}
+    for number in range(5000):  # so that the size is cached
+        pathlib.Path(group.data_dir(group.first), "base/1/%d" % (900000 + number)).touch()
+    group.admin_sql(group.first, group.pick(postgresql="SET allow_in_place_tablespaces = on; CREATE TABLESPACE s LOCATION ''",
+                                            opengauss="CREATE TABLESPACE s RELATIVE LOCATION 's'"))
+    kinds = ["TABLESPACE s", *group.pick(postgresql=[], opengauss=["WITH (orientation = column, compression = no)"])]
+    for number, kind in enumerate(kinds):
+        before = measured()
+        group.admin_sql(group.first, f"CREATE TABLE k{number} (v text) {kind};"
+                                     f"INSERT INTO k{number} SELECT repeat(md5(n::text), 30) FROM generate_series(1, 20000) n")
+        counts[kind] = round((measured() - before) / 20e6)
+    assert counts == dict.fromkeys(kinds, 1)

@@ -318,6 +318,7 @@ const struct backup_steps og_backup_steps = {
         .set_aside = pg_backup_set_aside,
         .read_kept = pg_kept_read,
         .linked_dirs = pg_linked_dirs,
-        .table_files = PG_TABLE_FILES,
+        .table_files = PG_TABLE_FILES "?(_C+([0-9.])|_compress)", /* also column and compressed tables */
+        .linked_files = "pg_location/*",
         .install = og_recover_install,
 };
