@@ -33,6 +33,7 @@ def undo(group, values, *node):
 def test_an_undo_needs_no_repository_and_leaves_the_old_data_as_it_is(group):
     create, query, value = group.pick(
         postgresql=("CREATE UNLOGGED TABLE u AS SELECT 7 v", "SELECT v FROM u", "7"),
+        opengauss=("CREATE TABLESPACE s RELATIVE LOCATION 's'; CREATE UNLOGGED TABLE u TABLESPACE s AS SELECT 7 v", "SELECT v FROM u", "7"),
         mysql=("CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DO 1", "SELECT status FROM information_schema.events", "ENABLED"))
     group.admin_sql(group.first, create)
     restore(group, [1], group.replicas[0], *back_up(group))

@@ -5,7 +5,7 @@ import pathlib
 import shutil
 import subprocess
 
-from backups import WAIT_S, init, instant, refused, restore
+from backups import WAIT_S, init, instant, listing, refused, restore
 from lab import MYSQL, REPO, wait_for
 from scenario import NO_BACKUPS, scenario
 from verification import shell
@@ -73,5 +73,6 @@ def test_tablespaces_are_restored_and_the_running_ones_stay_untouched(group):
     assert_rows(group, "SELECT v FROM in_old", ["1"])
     assert not list(pathlib.Path(group.dir).glob("disk-*/new/PG_*/*")), "the location can be used again"
     restore(group, [], "--undo")
+    assert listing(group)["last"]["restore"].get("kept_on"), "the repository was not needed"
     assert_rows(group, both, ["2", "3"])
     assert_rows(group, "SELECT pg_tablespace_location(oid) FROM pg_tablespace WHERE spcname = 'new_space'", ["%s/new" % mount])

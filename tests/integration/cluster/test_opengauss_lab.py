@@ -13,6 +13,7 @@ from guide import TOKEN
 from lab import GAUSS, REPO, Lab, gauss_home, wait_for
 from limits import assert_promise, known_limit
 from test_init_and_join import INIT, VIP, bare_hosts  # noqa: F401
+from test_readdress import MOVE, move
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
@@ -74,6 +75,21 @@ def test_init_and_join_lead_to_a_login(boot, engine):
     login += ["-XAt", "-c", "SELECT current_user"]
     assert n2.run("env", "PGPASSWORD=Example@123", "PGSSLMODE=require", "psql", *login) == "app"
     assert n2.run("env", f"LD_LIBRARY_PATH={home}/lib", f"{home}/bin/{client}", "-W", "Example@123", *login) == "app"
+
+
+@pytest.mark.parametrize("engine", GAUSS)
+@pytest.mark.topic("server")
+def test_a_clone_runs_no_jobs_or_subscriptions(boot, engine):
+    home = gauss_home(engine) or pytest.skip("needs a real server: the simulator has no jobs")
+    n1 = boot(1)
+    n1.run("useradd", "--system", {"opengauss": "omm", "vastbase": "vastbase"}[engine])
+    said = n1.run(*INIT, "--vip", VIP, "--engine", engine, "--bin-dir", home + "/bin")
+    count = [*re.search(r"Create users on n1: +(.*)", said)[1].split(), "-XAt", "-c",
+             "SELECT count(*) FROM pg_settings WHERE name IN ('job_queue_processes', 'max_logical_replication_workers') AND setting <> '0'"]
+    assert n1.run(*count) == "2"
+    move(n1, "10.88.0.11")
+    n1.run(*MOVE, "--clone")
+    assert wait_for("the clone's server", lambda: n1.run(*count, check=False), 120, 0.5) == "0"
 
 
 @pytest.mark.seconds(1500)
