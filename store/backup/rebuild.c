@@ -178,8 +178,7 @@ static int replace_data(const struct rebuild *r, const struct node_disk *d, stru
 	if (node_disk_has_peers(d))
 		return err_set(e, ERR_REFUSED,
 		               "a database is corrupt, and one node of a cluster cannot be repaired alone: see "
-		               "corrupt-store.md "
-		               "for `mhad recover --repair`; nothing was changed");
+		               "corrupt-store.md for `mhad recover --repair`; nothing was changed");
 	if (unlink(d->marks_path) != 0 && errno != ENOENT) /* it describes the old log */
 		return err_sys(e, errno, "cannot remove %s", d->marks_path);
 	snprintf(aside, sizeof aside, "%s/raft", r->kept);
