@@ -68,6 +68,19 @@ def test_a_commit_that_bypasses_the_synchronous_replica_is_reported(user, node):
     assert_promise(reports(p, lambda r: r.fault != FAULT_NONE), "the primary still counts as synchronous")
 
 
+@known_limit("docs/limits.md#commits-that-bypass-replication")
+@engines("mariadb")
+def test_a_commit_whose_wait_is_cancelled_is_not_acknowledged(user, node):
+    p = primary(node)
+    user.write(p)
+    with user.connect(p) as conn, ThreadPoolExecutor() as pool:
+        p.do(SYNC_SET, sync_members="n2", sync_count=1)  # which is absent
+        commit = pool.submit(conn.query, "DELETE FROM app.t")
+        wait_for("the commit to wait", lambda: as_root(p, "SELECT id FROM information_schema.processlist WHERE state LIKE '%semi-sync%'"))
+        as_root(p, f"KILL QUERY {conn.thread_id()}")
+        assert_promise(commit.exception() or conn.show_warnings(), "the commit has succeeded without a replica")
+
+
 @known_limit("docs/limits.md#synchronous-replicas-of-opengauss")
 @engines("opengauss")
 def test_a_synchronous_set_is_confirmed_only_when_commits_wait(user, node):
@@ -159,8 +172,20 @@ def test_a_primary_that_refuses_its_only_application_says_so(user, node):
     assert_promise(reports(p, lambda r: r.failure), "no failure is reported")
 
 
-@known_limit("docs/limits.md#reinitializing-on-a-full-disk")
+@known_limit("docs/limits.md#faults-that-the-status-misses")
 @engines("postgresql")
+def test_a_primary_whose_only_table_is_damaged_says_so(user, node):
+    p = primary(node)
+    user.write(p)
+    with user.connect(p) as conn:
+        conn.execute("CHECKPOINT")
+        table = pathlib.Path(p.data, conn.execute("SELECT pg_relation_filepath('t')").fetchone()[0])
+    table.write_bytes(b"x" * table.stat().st_size)
+    assert_promise(reports(p, lambda r: r.failure or r.fault), "no damage is reported")
+
+
+@known_limit("docs/limits.md#reinitializing-on-a-full-disk")
+@engines("postgresql", "opengauss")
 def test_the_base_backup_for_a_replica_leaves_the_reserve(user, node):
     p, n = primary(node), node(2)
     with own_disk(n) as set_free:

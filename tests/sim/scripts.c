@@ -1033,6 +1033,23 @@ static void primary_is_paused_with_its_clock(struct world *w)
 	check_instant(w);
 }
 
+static void primary_with_a_slow_clock_is_cut_off(struct world *w)
+{
+	struct drift *clock = &w->hosts[N1].clock;
+	int64_t before_us;
+
+	lead_from(w, N3);
+	before_us = local_us(w, N1);
+	clock->ppm = -500000;
+	clock->offset_us -= local_us(w, N1) - before_us;
+	run(w, REACTION);
+	for (int node = N2; node <= N3; node++) {
+		fault_cut(w, N1, node, REACTION);
+		fault_cut(w, node, N1, REACTION);
+	}
+	run(w, REACTION);
+}
+
 /* The leader forgets the report of the rewind, and so keeps the mark of the discarded commits. */
 static void host_crashes_after_its_rewind(struct world *w)
 {
@@ -1126,6 +1143,7 @@ const struct script scripts[] = {
         {SCRIPT(cluster_is_recovered_during_a_suspension, 3)},
         {SCRIPT(outdated_node_leads_after_a_suspension, 3)},
         {SCRIPT(primary_is_paused_with_its_clock, 3), .is_known_fault = true},
+        {SCRIPT(primary_with_a_slow_clock_is_cut_off, 3), .is_known_fault = true},
         {SCRIPT(host_crashes_after_its_rewind, 3), .is_known_fault = true},
         {.name = NULL},
 };

@@ -71,6 +71,21 @@ def test_a_switch_outage_keeps_an_open_transaction(lab):
     assert_promise(error is None, "the transaction was rolled back")
 
 
+@pytest.mark.long
+@known_limit("docs/limits.md#store-sessions-in-a-network-outage")
+@pytest.mark.parametrize("statement", ["SELECT pg_advisory_lock(1)", "LISTEN news"])
+@pytest.mark.parametrize("lab", ["store"], indirect=True)
+def test_a_switch_outage_keeps_a_lock_or_a_listener_on_a_follower(lab, statement):
+    leader = lab.wait_redundant()["leader"]
+    with connect(lab, "client", next(host for host in lab.data_hosts if host != leader)) as session:
+        session.execute(statement)
+        with switch_outage(lab):
+            time.sleep(7)
+        lab.wait_redundant()
+        answer = value(session, "SELECT 1")
+    assert_promise(answer == 1, "the session has ended")
+
+
 @pytest.mark.parametrize("seconds", SECONDS)
 def test_a_common_stun_also_keeps_transactions_locks_and_the_generation(lab, seconds):
     with surviving_sessions(lab) as writer:

@@ -207,6 +207,20 @@ def test_a_node_that_has_missed_a_revocation_refuses_the_token():
 
 
 @pytest.mark.long
+@known_limit("docs/limits.md#members-and-the-ca-key")
+def test_a_disk_opens_nothing_after_its_certificate_was_revoked():
+    with Site(CAS[0]) as site:
+        n1, n2 = site.cluster(2)
+        n2.stop()
+        revoked = site.certificate_of(n2)
+        ask(n1, "cert", "revoke", revoked.serial)
+        check({"revoked node": (revoked, NOTHING)}, [n1])
+        n2.renew()
+        opened = site.certificate_of(n2).opens(n1)
+    assert_promise(opened == NOTHING, opened)
+
+
+@pytest.mark.long
 def test_a_node_forms_a_quorum_with_those_that_joined_while_it_was_off(site):
     n1, n2, n3 = site.cluster(3)
     n3.stop()
