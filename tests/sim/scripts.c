@@ -654,6 +654,57 @@ static void restored_primary_is_lost(struct world *w)
 	UNTIL(w, lifecycle_result(0) == JOB_OK && liveness_is_served(w, 0));
 }
 
+/* The group returns to its state, and the next restore works. */
+static void cancel_a_restore_and_repeat_it(struct world *w)
+{
+	enum group_state before = group(w)->state;
+
+	lifecycle_restore(w, 0, N2);
+	UNTIL(w, server(w, N2)->on_trial != 0);
+	lifecycle_cancel(w, 0);
+	UNTIL(w, lifecycle_result(0) == JOB_CANCELLED && group(w)->state == before);
+	lifecycle_restore(w, 0, NODE_NONE);
+	UNTIL(w, lifecycle_result(0) == JOB_OK && liveness_is_served(w, 0));
+}
+
+static void second_restore_is_cancelled(struct world *w)
+{
+	begin_trial(w);
+	UNTIL(w, group(w)->state == STATE_CREATING);
+	liveness_lose_host(w, N1);
+	UNTIL(w, lifecycle_result(0) == JOB_FAILED);
+	cancel_a_restore_and_repeat_it(w);
+}
+
+static void stop_and_start(struct world *w)
+{
+	lifecycle_ask(w, 0, GOAL_STOP);
+	UNTIL(w, group(w)->state == STATE_STOPPED && !lifecycle_is_asking(0));
+	lifecycle_ask(w, 0, GOAL_SERVE);
+	UNTIL(w, group(w)->state != STATE_STOPPED);
+}
+
+static void restore_of_a_new_group_is_cancelled(struct world *w)
+{
+	lifecycle_ask(w, 0, GOAL_REMOVE);
+	UNTIL(w, group(w)->state == STATE_NEW);
+	group(w)->is_paused = true; /* it awaits a restore */
+	run(w, REACTION);
+	stop_and_start(w);
+	run(w, REACTION);
+	cancel_a_restore_and_repeat_it(w);
+}
+
+static void group_is_stopped_during_a_failover(struct world *w)
+{
+	lead_from(w, N3);
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->state == STATE_FENCING);
+	w->hosts[N2].guards[0].proc.frozen_until = w->q.now_us + 2 * SECOND; /* the failover waits for its report */
+	stop_and_start(w);
+	UNTIL(w, liveness_is_served(w, 0));
+}
+
 /* n3 has an earlier state of the restored data. If the new group admitted it, it would be promoted before it has caught up. */
 static void restored_group_is_created_again(struct world *w)
 {
@@ -1118,6 +1169,9 @@ const struct script scripts[] = {
         {SCRIPT(restore_beside_a_silent_replica, 3), .has_backups = true},
         {SCRIPT(restored_data_vanishes, 3), .has_backups = true},
         {SCRIPT(restored_primary_is_lost, 3), .has_backups = true},
+        {SCRIPT(second_restore_is_cancelled, 3), .has_backups = true},
+        {SCRIPT(restore_of_a_new_group_is_cancelled, 3), .has_backups = true},
+        {SCRIPT(group_is_stopped_during_a_failover, 3)},
         {SCRIPT(restored_group_is_created_again, 3), .has_backups = true},
         {SCRIPT(upgraded_primary_crashes_at_its_start, 3), .has_backups = true},
         {SCRIPT(restore_meets_a_damaged_base, 3), .has_backups = true},
