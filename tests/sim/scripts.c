@@ -697,12 +697,10 @@ static void restore_of_a_new_group_is_cancelled(struct world *w)
 
 static void group_is_stopped_during_a_failover(struct world *w)
 {
-	lead_from(w, N3);
-	liveness_lose_host(w, N1);
+	freshest_replica_dies(w);
 	UNTIL(w, group(w)->state == STATE_FENCING);
-	w->hosts[N2].guards[0].proc.frozen_until = w->q.now_us + 2 * SECOND; /* the failover waits for its report */
 	stop_and_start(w);
-	UNTIL(w, liveness_is_served(w, 0));
+	run(w, REACTION);
 }
 
 /* n3 has an earlier state of the restored data. If the new group admitted it, it would be promoted before it has caught up. */
@@ -1171,7 +1169,7 @@ const struct script scripts[] = {
         {SCRIPT(restored_primary_is_lost, 3), .has_backups = true},
         {SCRIPT(second_restore_is_cancelled, 3), .has_backups = true},
         {SCRIPT(restore_of_a_new_group_is_cancelled, 3), .has_backups = true},
-        {SCRIPT(group_is_stopped_during_a_failover, 3)},
+        {SCRIPT(group_is_stopped_during_a_failover, 5)},
         {SCRIPT(restored_group_is_created_again, 3), .has_backups = true},
         {SCRIPT(upgraded_primary_crashes_at_its_start, 3), .has_backups = true},
         {SCRIPT(restore_meets_a_damaged_base, 3), .has_backups = true},
