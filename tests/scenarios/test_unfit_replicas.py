@@ -133,17 +133,20 @@ def test_the_old_primary_is_kept_whole_and_relieves_a_last_resort(group):
     def tables(root):
         names = pathlib.Path(root).glob(group.pick(postgresql="base/*/[0-9]*", mysql="app/*"))
         return {path.relative_to(root): hash(path.read_bytes()) for path in names}
+
+    def kept():
+        return set(pathlib.Path(group.dir, group.first).glob("**/*set-aside/*-data"))
     host, data = group.replicas[0], group.data_dir(group.first)
     fill(group, 1000)
     change_row(group, host, 500)
     assert verify(group)["result"] == "failed"
     wait_unfit(group, host, "verify")
     require_last_resort(group, host)
-    before = tables(data)
+    before, of_other_rows = tables(data), kept()
     assert before and group.write(2)
     group.start(group.first)
     assert group.wait_primary(host, 180) == group.first
-    assert [tables(path) for path in pathlib.Path(group.dir, group.first).glob("**/*set-aside/*-data")] == [before]
+    assert [tables(path) for path in kept() - of_other_rows] == [before]
     group.wait_writable()
     assert group.values() == [1, 2]
 
