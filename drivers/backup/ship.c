@@ -315,6 +315,7 @@ static void stamp_batch(struct round *r)
 	const struct backup_cursor *last = cursor_of(r->op);
 
 	r->batch = snapshots_new_manifest(r->op, MANIFEST_LOGS);
+	r->batch.is_salvaged = r->is_salvage;
 	if (r->is_salvage)
 		return;
 	r->batch.boot_ms = r->batch.at_ms - clock_now_ms();

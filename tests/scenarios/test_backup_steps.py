@@ -297,3 +297,25 @@ def test_cancelled_and_failed_jobs_leave_nothing(group):
     pack.write_bytes(bytes(pack.stat().st_size))
     assert "damaged" in repo.ask("drill")["error"]
     assert not repo.work_dirs() and group.write(1)
+
+
+@scenario(**ROW)
+def test_a_restore_has_the_commits_that_salvaged_logs_lacked(group):
+    repo, replica = Repository(group), group.replicas[0]
+    repo.history = int(pathlib.Path(group.data_dir(replica), "mha.history").read_text(encoding="ascii"))
+    repo.back_up()
+    assert group.write()
+    purge_logs(group)  # with only one log file, the next batch would replace the salvaged one
+    assert group.write(1)
+    group.wait_replayed()
+    group.run("exec", replica, "nft", "add table inet lag; add chain inet lag in { type filter hook input priority 0; }; "
+              "add rule inet lag in ip saddr %s tcp sport { %s, %d } drop"
+              % (group.env["LAB_ADDRESS_" + group.first], group.env["LAB_DB_PORT"], int(group.env["LAB_DB_PORT"]) + 1))
+    group.cleanup.callback(group.run, "exec", replica, "nft", "delete table inet lag")
+    target = instant_after(group, 2)
+    repo.ship(stopped=True, salvage=True, host=replica)
+    assert repo.restored() == [1]
+    assert group.write(3)
+    repo.follow(group.first)
+    repo.ship()
+    assert repo.restored(time=target) == [1, 2]

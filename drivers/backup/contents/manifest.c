@@ -55,6 +55,8 @@ void manifest_format(const struct manifest *m, struct buf *out)
 		buf_printf(out, ",step=%" PRId64 ",before_step=%" PRId64, m->step_ms, m->before_step_ms);
 	if (m->is_final)
 		buf_puts(out, ",final=1");
+	if (m->is_salvaged)
+		buf_puts(out, ",salvaged=1");
 	if (m->was_read)
 		buf_puts(out, ",read=1");
 	if (m->is_pinned)
@@ -118,6 +120,7 @@ static int add_manifest(struct manifests *s, struct buf texts, struct err *e)
 	m.added_bytes = strtoll(tag(&m, "added="), NULL, 10);
 	m.version = (unsigned)strtoul(tag(&m, "version="), NULL, 10);
 	m.is_final = tag(&m, "final=")[0] == '1';
+	m.is_salvaged = tag(&m, "salvaged=")[0] == '1';
 	m.was_read = tag(&m, "read=")[0] == '1';
 	m.has_sound_pages = m.was_read && s->contains == NULL; /* the store checks its dump before it is stored */
 	m.is_pinned = tag(&m, "pinned=")[0] == '1';

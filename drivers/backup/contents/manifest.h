@@ -41,6 +41,7 @@ struct manifest {
 	int64_t bytes, added_bytes;
 	unsigned version;     /* base: of its data (struct backup_steps); 0: unknown */
 	bool is_final;        /* logs: the server stopped here, and a restore replaced its data */
+	bool is_salvaged;     /* logs: the group had no primary, which may return with more commits from before at_ms */
 	bool was_read;        /* its files were read back; a check sets this too */
 	bool is_pinned;       /* base of the store: it is not thinned out */
 	enum finding finding; /* check; a base gets that of its last recovery */

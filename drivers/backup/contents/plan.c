@@ -299,6 +299,8 @@ static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_
 		rc = plan_in_period(s, time_ms, &own, p);
 	else
 		rc = plan_by_stamps(s, time_ms, p, e);
+	while (rc == ERR_OK && p->last->is_salvaged && p->last->next != NULL)
+		p->last = p->last->next;
 	if (rc != ERR_NOTFOUND || !is_spanned(s, p->base, time_ms))
 		return rc;
 	/* The list may show this time, but other stamps put it elsewhere. */

@@ -11,7 +11,7 @@
 static struct buf listing;
 static int64_t serial, term;
 static const char *ticket;
-static bool is_final;
+static bool is_final, is_salvaged;
 static enum finding finding;
 
 #define MINUTE INT64_C(60000)
@@ -33,6 +33,7 @@ static void add(enum manifest_kind kind, const char *name, int64_t at_ms, const 
 	m.term = term;
 	m.ticket = ticket;
 	m.is_final = is_final;
+	m.is_salvaged = is_salvaged;
 	m.finding = finding;
 	if (kind == MANIFEST_BASE)
 		m.data = name;
@@ -104,7 +105,7 @@ static int clear(void **state)
 	term = serial = 0;
 	found.contains = contains;
 	ticket = NULL;
-	is_final = false;
+	is_final = is_salvaged = false;
 	return 0;
 }
 
@@ -117,6 +118,21 @@ static void assert_kept(int64_t cutoff_ms, const char *expected)
 	for (size_t i = 0; i < found.count; i++)
 		kept[i] = found.all[i].is_expired ? '-' : 'k';
 	assert_string_equal(kept, expected);
+}
+
+static void a_plan_continues_past_salvaged_logs(void **state)
+{
+	(void)state;
+	add_logs(10, "", "a");
+	add_base("one", 10, "", "a");
+	is_salvaged = true;
+	add_logs(30, "a", "ab");
+	add_logs(31, "ab", "abc");
+	assert_plan(20, "one a ab abc");
+	is_salvaged = false;
+	add_logs(40, "abc", "abcd");
+	add_logs(50, "abcd", "abcde");
+	assert_plan(20, "one a ab abc abcd");
 }
 
 static void a_base_counts_once_its_logs_are_stored(void **state)
@@ -556,6 +572,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test_teardown(a_base_counts_once_its_logs_are_stored, clear),
+	        cmocka_unit_test_teardown(a_plan_continues_past_salvaged_logs, clear),
 	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
 	        cmocka_unit_test_teardown(a_lost_branch_from_before_the_base_hides_no_time, clear),
 	        cmocka_unit_test_teardown(a_base_with_lost_commits_is_restored_only_by_name, clear),
