@@ -202,6 +202,8 @@ endfunction()
 # docs/limits.md#paused-virtual-machines
 sim_known_fault(paused_clock "two writable primaries" --script primary_is_paused_with_its_clock --seed 1)
 sim_known_fault(slow_clock "two valid holders" --script primary_with_a_slow_clock_is_cut_off --seed 1)
+# docs/limits.md#cloned-hosts
+sim_known_fault(alternating_clone ${LOST} --script clone_confirms_the_last_commit --seed 1)
 # docs/limits.md#false-rollback-alarms
 sim_known_fault(crash_after_rewind "false alarm: the disk of n1" --script host_crashes_after_its_rewind --seed 1)
 # docs/limits.md#restored-snapshots

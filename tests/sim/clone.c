@@ -12,6 +12,15 @@ int clone_route(const struct world *w, int from, int node)
 	return node != NODE_NONE && node == w->cloned && w->reaches_clone[from] ? w->node_count : node;
 }
 
+bool clone_may_stream(const struct world *w, int host, int group, const struct server *upstream)
+{
+	int node = w->hosts[host].node;
+	uint64_t last = upstream->standby[node].session;
+	bool is_other_host = last != 0 && last >> 32 != w->hosts[host].servers[group].session >> 32;
+
+	return w->is_calm || w->cloned != node || !is_other_host || (upstream->sync & node_bit(node)) == 0;
+}
+
 static void on_flip(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
@@ -37,13 +46,12 @@ static void on_clone_off(void *world, const struct sim_event *e)
 	memset(w->reaches_clone, 0, sizeof w->reaches_clone);
 }
 
-static void on_clone_on(void *world, const struct sim_event *e)
+void clone_boot(struct world *w, int node)
 {
-	struct world *w = world;
-	const struct host *original = &w->hosts[e->a];
+	const struct host *original = &w->hosts[node];
 	struct host *h = &w->hosts[w->node_count];
 
-	w->cloned = h->node = e->a;
+	w->cloned = h->node = node;
 	h->is_arbiter = original->is_arbiter;
 	h->clock = drift_random(&w->rng);
 	snprintf(h->name, sizeof h->name, "clone");
@@ -51,7 +59,14 @@ static void on_clone_on(void *world, const struct sim_event *e)
 		h->servers[g].session = ++w->last_run << 32; /* never one of the original's */
 	restore_disks(w, w->node_count, &original->snapshot, DISK_DATA | DISK_STATE);
 	host_boot(w, w->node_count);
-	sim_post(&w->q, w->q.now_us + 10 * MS, (struct sim_event){.fn = on_flip, .u = h->boot});
+}
+
+static void on_clone_on(void *world, const struct sim_event *e)
+{
+	struct world *w = world;
+
+	clone_boot(w, e->a);
+	sim_post(&w->q, w->q.now_us + 10 * MS, (struct sim_event){.fn = on_flip, .u = w->hosts[w->node_count].boot});
 	sim_post(&w->q, w->q.now_us + 40 * SECOND, (struct sim_event){.fn = on_clone_off});
 }
 

@@ -1099,6 +1099,25 @@ static void primary_with_a_slow_clock_is_cut_off(struct world *w)
 	run(w, REACTION);
 }
 
+/* The clone has stood in for n2, so its server is running. The primary cannot tell the two replicas apart. */
+static void clone_confirms_the_last_commit(struct world *w)
+{
+	int clone = w->node_count;
+
+	w->scenario = SCENARIO_CLONES;
+	lead_from(w, N3);
+	restore_snapshot(w, N2, &w->hosts[N2].snapshot);
+	clone_boot(w, N2);
+	w->reaches_clone[N1] = w->reaches_clone[N3] = true;
+	UNTIL(w, server(w, clone)->is_connected);
+	w->reaches_clone[N1] = w->reaches_clone[N3] = false;
+	run(w, PATIENCE);
+	w->reaches_clone[N1] = true;
+	commit_only_on(w, node_bit(clone));
+	liveness_lose_host(w, N1);
+	run(w, REACTION);
+}
+
 /* The leader forgets the report of the rewind, and so keeps the mark of the discarded commits. */
 static void host_crashes_after_its_rewind(struct world *w)
 {
@@ -1196,6 +1215,7 @@ const struct script scripts[] = {
         {SCRIPT(outdated_node_leads_after_a_suspension, 3)},
         {SCRIPT(primary_is_paused_with_its_clock, 3), .is_known_fault = true},
         {SCRIPT(primary_with_a_slow_clock_is_cut_off, 3), .is_known_fault = true},
+        {SCRIPT(clone_confirms_the_last_commit, 3), .is_known_fault = true},
         {SCRIPT(host_crashes_after_its_rewind, 3), .is_known_fault = true},
         {.name = NULL},
 };

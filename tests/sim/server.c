@@ -179,7 +179,7 @@ static void try_connect(struct world *w, int node, int group)
 	if (up->run == 0 || up->phase != DBD_PROC_RUNNING || up->suspended_us != 0 || up->frozen_until > w->q.now_us)
 		return;
 	/* Histories that have parted do not connect. */
-	if (!content_has(w, &up->has, s->has.tl, s->has.pos))
+	if (!content_has(w, &up->has, s->has.tl, s->has.pos) || !clone_may_stream(w, node, group, up))
 		return;
 	s->is_connected = true;
 	s->session++;

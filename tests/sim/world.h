@@ -453,6 +453,10 @@ bool restore_is_redundant(const struct world *w);
 
 /* clone.c */
 void clone_start(struct world *w);
+/* From the node's snapshot. No host reaches it yet. */
+void clone_boot(struct world *w, int node);
+/* In random runs, a replica and its clone do not take over each other's synchronous stream. A script shows that known fault. */
+bool clone_may_stream(const struct world *w, int host, int group, const struct server *upstream);
 /* The host that `from` reaches under the node's address. */
 int clone_route(const struct world *w, int from, int node);
 static inline int host_count(const struct world *w)
