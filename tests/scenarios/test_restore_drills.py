@@ -109,6 +109,12 @@ def start_with_a_settable_clock(group):
     group.wait_writable(WAIT_S)
 
 
+def stop_background_commits(group):
+    """An automatic ANALYZE commits, and its stamp would show a step of the clock."""
+    if not group.is_mysql:
+        group.set_globally(group.first, "autovacuum", "off", "DEFAULT")
+
+
 def restore_around_clock_steps(group, ships_often):
     """The clock is far ahead and far behind, each time for one base backup. At last it repeats a few seconds.
 
@@ -166,6 +172,7 @@ def test_a_clock_that_is_set_back_while_the_database_is_idle(group):
         wait_for("a batch that records the step", lambda: set(batches.iterdir()) - before, WAIT_S)
 
     start_with_a_settable_clock(group)
+    stop_background_commits(group)
     init(group, "log_interval=1s")
     batches = pathlib.Path(prepare(group)[0], "group-main/logs/snapshots")
     assert group.write(1)
@@ -188,6 +195,7 @@ def test_a_clock_that_is_set_back_while_the_database_is_idle(group):
 def test_a_clock_step_that_is_reversed_between_two_shipments(group):
     """The second commit follows the target, but has an earlier stamp. The stamps are still in order."""
     start_with_a_settable_clock(group)
+    stop_background_commits(group)
     init(group, "log_interval=1h")
     assert group.write(1)
     time.sleep(15)
