@@ -6,6 +6,7 @@ import time
 import pytest
 
 from dbd import CREATE, FAST, IMMEDIATE, START, STOP, renew_leases
+from lab import wait_for
 from ports import free_ports
 from test_contract import wait_for_file, wait_holds
 from test_postgresql import BIN, as_postgres, primary, replica, user, value  # noqa: F401
@@ -262,13 +263,17 @@ def test_a_replica_that_archives_too_is_not_blocked_either(user, node):  # noqa:
 
 @pytest.mark.long
 def test_short_outages_of_the_archive_leave_no_gap(user, node):  # noqa: F811
-    """The same history is offered during each."""
+    """The same history is offered during each. The replica inherits no segment, which would be offered first."""
     p, archive = archiving(user, node, "test ! -e ARCHIVE/away && " + NEVER_TWICE)
     n = replica(node, p, 2)
     wait_holds(user, n, 1)
-    p.do(STOP, mode=FAST)
+    end = value(user, p, "SELECT pg_current_wal_flush_lsn()::text")
+    wait_for("an empty backlog", lambda: value(user, n, "SELECT bool_or(restart_lsn >= '%s') FROM pg_replication_slots "
+                                                        "WHERE slot_name = 'mha__archive'" % end))
+    p.do(STOP, mode=IMMEDIATE)  # a clean shutdown would close one more segment
     as_postgres("touch", archive + "/away")
     n.promote(3, timeline=5)
+    assert not [name for name in os.listdir(n.data + "/pg_wal/archive_status") if name.endswith(".inherited")]
     user.write(n)
     for times in 1, 2:
         wait_for_file(n.data + "/pg_wal/archive_status/00000005.history.done", "refused %d\n" % times, 40)
