@@ -270,7 +270,8 @@ def test_recovering_what_a_former_primary_set_aside(operator):
     n1 = operator.create_cluster(3)
     n2 = operator.hosts["n2"]
     as_postgres(r"""psql -XAt -h /run/mha4rdb/main -c "SELECT pg_backup_start('old', true)" -c '\! cp -a mha/main backup; rm backup/postmaster.pid' \
-        -c '\o backup/backup_label' -c 'SELECT labelfile FROM pg_backup_stop(false)'; rm backup/pg_wal/0*; cp -a mha/main/pg_wal archive""")
+        -c '\o backup/backup_label' -c 'SELECT labelfile FROM pg_backup_stop(false)'; rm backup/pg_wal/0*
+        mkdir archive; cp -a mha/main/pg_wal/0* archive""")
     n2.run("ip", "link", "set", "eth0", "down")
     sql(n2, "SET synchronous_commit = local; CREATE TABLE t AS SELECT 'only on n2' AS v")
     wait_for("a failover", lambda: "10.77.0.100" in "".join(operator.hosts[name].run("ip", "address") for name in ("n1", "n3")), WAIT_S)
