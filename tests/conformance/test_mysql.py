@@ -167,7 +167,7 @@ def test_an_old_primary_that_has_nothing_of_its_own_goes_on_as_it_is(user, node)
     user.write(n)
     p.epoch = 2
     m = p.do(REWIND, **n.peer())
-    assert b"copy" not in m.text
+    assert b"reinitialized" not in m.text
     p.follow(n)
     p.wait(lambda r: r.is_receiving)
     wait_holds(user, p, user.holds(n))

@@ -113,7 +113,7 @@ def test_scheduled_events_run_on_the_primary_only_and_keep_their_status(user, no
     p.epoch = 2
     n.promote(2)
     n.wait(lambda r: events_of(n) == wanted)
-    assert b"copy" not in p.do(REWIND, **n.peer()).text
+    assert b"reinitialized" not in p.do(REWIND, **n.peer()).text
     p.follow(n)
     last = run(n, "SELECT MAX(i) FROM app.t")[0]
     p.wait(lambda r: run(p, "SELECT DISTINCT node FROM app.t WHERE i > %d + 4 ORDER BY 1" % last) == (("cloned",), ("later",)))

@@ -69,7 +69,7 @@ def test_a_restored_primary_gets_its_own_transactions_back(user, node):  # noqa:
     n.promote(2)
     user.write(n)
     p.epoch = 2
-    assert b"copy" not in p.do(REWIND, **n.peer()).text
+    assert b"reinitialized" not in p.do(REWIND, **n.peer()).text
     p.follow(n)
     wait_holds(user, p, 22, 60)
 
@@ -91,7 +91,7 @@ def test_a_restored_primary_does_not_reuse_gtids(user, node):  # noqa: F811
     os.kill(server, signal.SIGCONT)
     n.wait(lambda r: r.is_accepting and not r.is_receiving and "lacks" in n.log(), 60)
     n.do(STOP, mode=IMMEDIATE)
-    assert b"copy" in n.do(REWIND, **p.peer()).text
+    assert b"reinitialized" in n.do(REWIND, **p.peer()).text
     n.follow(p)
     assert run(n, "SELECT * FROM app.t") == run(p, "SELECT * FROM app.t")
     assert set_aside(n, "*-transactions/transactions.sql")
@@ -325,7 +325,7 @@ def test_only_a_commit_that_was_still_waiting_is_undone_without_a_copy(user, nod
     p.wait(lambda r: r.process == STOPPED)
     n.promote(2)
     p.epoch = 2
-    assert (b"copy" in p.do(REWIND, **n.peer()).text) == is_committed
+    assert (b"reinitialized" in p.do(REWIND, **n.peer()).text) == is_committed
     assert set_aside(p, "*-transactions/transactions.sql")
     p.follow(n)
     user.write(n)
