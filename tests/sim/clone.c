@@ -12,6 +12,7 @@ int clone_route(const struct world *w, int from, int node)
 	return node != NODE_NONE && node == w->cloned && w->reaches_clone[from] ? w->node_count : node;
 }
 
+/* The upper half of a session tells the clone from the original. */
 bool clone_may_stream(const struct world *w, int host, int group, const struct server *upstream)
 {
 	int node = w->hosts[host].node;
