@@ -80,10 +80,11 @@ static void put_tables(const struct allow *a, const char *name, struct buf *out)
 	              "\t\tip saddr @vips ip saddr != @lease counter drop\n"
 	              "\t\tip6 saddr @vips6 ip6 saddr != @lease6 tcp flags & rst == rst accept\n"
 	              "\t\tip6 saddr @vips6 ip6 saddr != @lease6 counter drop\n\t}\n}\n");
+	/* The holder's announcements pass, so that clients on this host learn its MAC address. */
 	buf_printf(out, "table arp %s {\n", name);
 	put_vips(out, a, AF_INET);
 	buf_puts(out, "\tchain in {\n\t\ttype filter hook input priority 0; policy accept;\n"
-	              "\t\tarp daddr ip @vips arp daddr ip != @lease counter drop\n\t}\n"
+	              "\t\tarp daddr ip @vips arp daddr ip != @lease arp saddr ip != @vips counter drop\n\t}\n"
 	              "\tchain out {\n\t\ttype filter hook output priority 0; policy accept;\n"
 	              "\t\tarp saddr ip @vips arp saddr ip != @lease counter drop\n\t}\n}\n");
 	/* Without a lease, a port that is `kept` drops the packets of established connections, and any other port resets them.

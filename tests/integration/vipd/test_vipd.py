@@ -665,6 +665,15 @@ class ArpWatch:
         return self.packets
 
 
+def test_another_member_learns_the_new_holder(net):
+    for host in (net.a, net.b):
+        host.start_vipd()
+    net.b.ip("neighbour", "replace", VIP, "lladdr", net.c.mac, "dev", "eth0", "nud", "reachable")
+    control = net.a.control()
+    assert control.lease(ms=20000)["rc"] == 0
+    wait_for(lambda: net.a.mac in net.b.ip("neighbour", "show", VIP), "the announcement passes the member's fence")
+
+
 def test_announcements_follow_the_schedule_and_end_with_the_lease(net):
     net.a.start_vipd()
     watch = ArpWatch(net.c)
