@@ -142,6 +142,11 @@ class Group(Lab):
         self.admin_sql(host, "SELECT %s_pause()" % function)
         self.cleanup.callback(self.admin_sql, host, "SELECT %s_resume()" % function, check=False)
 
+    def add_firewall_rule(self, host, hook, rule):
+        """Until the row ends."""
+        self.run("exec", host, "nft", "table inet site { chain rules { type filter hook %s priority 0; %s; }; }" % (hook, rule))
+        self.cleanup.callback(self.run, "exec", host, "nft", "delete table inet site")
+
     def set_globally(self, host, name, value, afterwards):
         """Changes a setting of the running server until the row ends."""
         if gauss_home(self.engine):  # its ALTER SYSTEM refuses session settings

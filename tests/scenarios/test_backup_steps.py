@@ -308,10 +308,8 @@ def test_a_restore_has_the_commits_that_salvaged_logs_lacked(group):
     purge_logs(group)  # with only one log file, the next batch would replace the salvaged one
     assert group.write(1)
     group.wait_replayed()
-    group.run("exec", replica, "nft", "add table inet lag; add chain inet lag in { type filter hook input priority 0; }; "
-              "add rule inet lag in ip saddr %s tcp sport { %s, %d } drop"
-              % (group.env["LAB_ADDRESS_" + group.first], group.env["LAB_DB_PORT"], int(group.env["LAB_DB_PORT"]) + 1))
-    group.cleanup.callback(group.run, "exec", replica, "nft", "delete table inet lag")
+    port = int(group.env["LAB_DB_PORT"])
+    group.add_firewall_rule(replica, "input", "ip saddr %s tcp sport { %d, %d } drop" % (group.env["LAB_ADDRESS_" + group.first], port, port + 1))
     target = instant_after(group, 2)
     repo.ship(stopped=True, salvage=True, host=replica)
     assert repo.restored() == [1]

@@ -24,9 +24,7 @@ class Log:
 def block_replication(group, host):
     """Like a firewall rule that forgets the database's port."""
     ports = "{ %s, %d }" % (group.env["LAB_DB_PORT"], int(group.env["LAB_DB_PORT"]) + 1)
-    rule = "ip daddr %s tcp dport %s reject with tcp reset" % (group.env["LAB_ADDRESS_" + group.first], ports)
-    group.run("exec", host, "nft", "table inet test { chain out { type filter hook output priority 0; %s; }; }" % rule)
-    group.cleanup.callback(group.run, "exec", host, "nft", "delete table inet test")
+    group.add_firewall_rule(host, "output", "ip daddr %s tcp dport %s reject with tcp reset" % (group.env["LAB_ADDRESS_" + group.first], ports))
 
 
 def wait_values(group, host, values):

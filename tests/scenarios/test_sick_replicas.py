@@ -97,9 +97,7 @@ def test_a_failover_waits_for_no_replay_but_the_chosen_one(group):
 @scenario(layouts=["three"])
 def test_a_switchover_does_not_depend_on_another_replica_that_lags(group):
     target, slow = group.replicas
-    group.run("exec", slow, "nft", "add table inet slow; add chain inet slow in { type filter hook input priority 0; }; "
-              "add rule inet slow in tcp sport %s limit rate over 20 kbytes/second burst 128 kbytes drop" % group.env["LAB_DB_PORT"])
-    group.cleanup.callback(group.run, "exec", slow, "nft", "delete table inet slow")
+    group.add_firewall_rule(slow, "input", "tcp sport %s limit rate over 20 kbytes/second burst 128 kbytes drop" % group.env["LAB_DB_PORT"])
     group.database_sql(group.vip, "CREATE TABLE wide (v text); INSERT INTO wide VALUES " + ",".join(["(REPEAT('x', 1000))"] * 3000))
     assert group.write(1)
     group.shell(target, "-y", "group", "switchover", "main", "--to", target)

@@ -67,10 +67,8 @@ def restart(group, host):
 
 
 def close_port(group, host, sources):
-    group.run("exec", host, "nft", "add table inet site; add chain inet site in { type filter hook input priority 0; }; "
-              "add rule inet site in ip saddr { %s } tcp dport %s drop"
-              % (", ".join(group.env["LAB_ADDRESS_" + source] for source in sources), group.env["LAB_DB_PORT"]))
-    group.cleanup.callback(group.run, "exec", host, "nft", "delete table inet site")
+    addresses = ", ".join(group.env["LAB_ADDRESS_" + source] for source in sources)
+    group.add_firewall_rule(host, "input", "ip saddr { %s } tcp dport %s drop" % (addresses, group.env["LAB_DB_PORT"]))
 
 
 def break_database(group, host):

@@ -644,12 +644,17 @@ static void restored_data_vanishes(struct world *w)
 	UNTIL(w, lifecycle_result(0) == JOB_OK);
 }
 
-static void restored_primary_is_lost(struct world *w)
+static void lose_the_restored_primary(struct world *w)
 {
 	begin_trial(w);
 	UNTIL(w, group(w)->state == STATE_CREATING);
 	liveness_lose_host(w, N1);
 	UNTIL(w, lifecycle_result(0) == JOB_FAILED);
+}
+
+static void restored_primary_is_lost(struct world *w)
+{
+	lose_the_restored_primary(w);
 	lifecycle_restore(w, 0, NODE_NONE);
 	UNTIL(w, lifecycle_result(0) == JOB_OK && liveness_is_served(w, 0));
 }
@@ -669,10 +674,7 @@ static void cancel_a_restore_and_repeat_it(struct world *w)
 
 static void second_restore_is_cancelled(struct world *w)
 {
-	begin_trial(w);
-	UNTIL(w, group(w)->state == STATE_CREATING);
-	liveness_lose_host(w, N1);
-	UNTIL(w, lifecycle_result(0) == JOB_FAILED);
+	lose_the_restored_primary(w);
 	cancel_a_restore_and_repeat_it(w);
 }
 
