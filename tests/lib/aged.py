@@ -17,6 +17,7 @@ from faults import ROWS, trial
 from lab import MYSQL, Lab, Timeout, wait_for
 from ledger import Ledger, describe
 from operators import COMMAND_S, DATABASE, SETTLE_S, WRITE_EVERY_MS, start_backups
+from raftfiles import closed_segments
 from soak import NotWhole, Tally, draw, say
 from verdictwatch import read_status
 
@@ -27,6 +28,7 @@ MARIADB_END = 2**31 - 86400  # MariaDB 10.11 does not run after January 2038
 KINDS = ("single", "double", "step", "wide", "power")  # these leave the disks intact
 BACKLOG_S = 15
 PROGRAMS = ("mhad", "mha-stored", "mha-dbd", "mha-vipd")
+COMPACTED_ENTRIES = 1000  # more than the short first segments have
 MARGIN = 1.25  # by which a peak of the second half may exceed that of the first
 
 
@@ -93,6 +95,16 @@ def with_backlog(fault, ledger, cleanup):
             cleanup.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL))
         return fault.strike(lab, primary, leader)
     return dataclasses.replace(fault, name=fault.name + " with a backlog", strike=strike, may_stop=True)
+
+
+def fill_raft_log(lab):
+    """Memory and files grow with the log until it is first compacted. That must be over before the halves are compared."""
+    def is_compacted(host):
+        segments = closed_segments(pathlib.Path(lab.dir, host, "state/store/raft"))
+        return segments and int(segments[0].name.split("-")[0]) > COMPACTED_ENTRIES
+
+    with lab.probe("filler", targets=("store",), interval_ms=1):
+        wait_for("the Raft log to be compacted", lambda: all(map(is_compacted, lab.data_hosts)), SETTLE_S, 1)
 
 
 def measure(lab):
@@ -177,6 +189,7 @@ def soak_aged(lab, count, seed):
     rng, ledger, tally = random.Random(seed), Ledger(lab), AgedTally(lab)
     say("seed %d" % seed)
     start_backups(lab)
+    fill_raft_log(lab)
     lab.age()
     try:
         for number, ahead_s in enumerate(clock_steps(count, lab.engine), 1):
