@@ -181,6 +181,8 @@ static int list_batch(struct round *r, const char *after, bool is_merging, struc
 		r->batch.barrier_ms = r->files.barrier_ms;
 	else if (summary != NULL && summary->range_count > 0) /* the time of the previous round */
 		r->batch.barrier_ms = summary->ranges[summary->range_count - 1].to_ms;
+	else /* a new primary or leader does not know that time */
+		r->batch.barrier_ms = r->files.idle_ms;
 	return rc;
 }
 

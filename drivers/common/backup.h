@@ -33,6 +33,7 @@ struct backup_files {
 	/* Logs: the position of the last change that cannot be replayed, if any, and the time just before the first one. */
 	struct buf barrier;
 	int64_t barrier_ms;
+	int64_t idle_ms; /* logs with a setup: the time just before their first commit; 0: they have none */
 	bool is_partial; /* last_logs: the server has later commits that could not be read */
 	/* Base, if not 0: the only file is what this child process writes to the descriptor. */
 	int stream_fd;

@@ -266,6 +266,23 @@ def test_a_change_that_cannot_be_replayed_ends_the_range_until_the_next_base_bac
     assert restored(repo, n, "SELECT i FROM app.imported") == [0, 1]
 
 
+@both
+def test_idle_time_stays_restorable_when_the_next_primary_has_other_settings(user, node):
+    n = node(1)
+    repo = backed_up(n, "DO 0")
+    insert(n, 1)
+    repo.ship()
+    idle = between_seconds()
+    run(n, "SET GLOBAL div_precision_increment = 9")
+    insert(n, 2)
+    after = between_seconds()
+    run(n, "FLUSH LOCAL BINARY LOGS")
+    insert(n, 3)
+    repo.summary = None  # as in the first round of a primary
+    assert repo.ship()["needs_base"] and idle <= repo.summary["ranges"][0]["to"] < after
+    assert restored(repo, n, "SELECT i FROM app.t", time=idle) == [1]
+
+
 LARGE_ROW = "ALTER TABLE t ADD n int; INSERT t VALUES (1, repeat('x', 1 << 20), 0)"
 
 

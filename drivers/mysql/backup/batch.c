@@ -187,13 +187,18 @@ static int pass_part(struct series *s, struct binlog_file *f, struct backup_file
 {
 	struct binlog_transaction t, last = {0};
 	struct barriers barriers;
+	size_t begin = f->at;
 	int rc;
 
 	barriers_init(&barriers, s->ctx, s->is_staged ? my_of(s->ctx)->conn : NULL);
 	while ((rc = binlog_peek(f, &t, e)) == ERR_OK && gtid_has_range(&s->from, &t.gtid)) {
+		int64_t before_ms = binlog_commit_ms(f->data + t.begin, t.end - t.begin) - 1;
+
+		if (f->at == begin)
+			files->idle_ms = before_ms;
 		if (barriers_match(&barriers, f, &t)) {
 			if (last.end == 0)
-				files->barrier_ms = binlog_commit_ms(f->data + t.begin, t.end - t.begin) - 1;
+				files->barrier_ms = before_ms;
 			last = t;
 		}
 		binlog_pass(f, &t);
