@@ -76,6 +76,7 @@ class Upgrader(LabOperator):
             super().type(host, command)
         if is_last_restart:
             check_every_node(self.lab, writers.acknowledged)
+            wait_for("the new version's first backup", lambda: len(backups.listing(self.lab)["backups"]) == 3, WAIT_S, every=1)
             self.lab.root_sql("n2", OBJECTS.format(3))
             self.both_versions = backups.instant()
         if "backup create" in command and self.lab.primary() == "n1":
@@ -120,6 +121,7 @@ def test_a_group_is_upgraded_and_its_old_backup_restored(old):
         old.root_sql("n1", "CREATE TABLE volatile (i int) ENGINE MEMORY")
     old.root_sql("n1", OBJECTS.format(1) + "; CREATE TABLE rounds (id bigint PRIMARY KEY)")
     backups.init(old, "log_interval=1h")
+    (old_backup,) = backups.listing(old)["backups"]
     first_backup = backups.instant()
     if old.engine == "mysql":
         shell(old, "group", "edit-config", "main", "--set", "default_authentication_plugin=")
@@ -134,7 +136,7 @@ def test_a_group_is_upgraded_and_its_old_backup_restored(old):
     assert old.events_text().count("upgraded the system tables") == 2 * (old.engine == "mariadb")
     assert_verified(old)
 
-    shell(old, "-y", "group", "restore", "main", "--time", operator.both_versions)
+    shell(old, "-y", "group", "restore", "main", "--backup", old_backup["name"], "--time", operator.both_versions)
     old.wait_redundant(WAIT_S)
     for host in old.data_hosts:
         old.assert_upgraded(host)
