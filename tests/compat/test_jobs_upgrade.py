@@ -26,6 +26,7 @@ def boot_upgraded(lab, *hosts):
     for host in hosts:
         lab.start(host)
     wait_for("a leader", lambda: lab.status().get("leader"), WAIT_S)
+    wait_for("the hosts to answer", lambda: all(lab.shell(host, "cluster", "status", check=False).stdout for host in hosts), WAIT_S)
 
 
 def back_up(lab):
