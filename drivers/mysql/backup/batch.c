@@ -182,6 +182,11 @@ static int write_part(const char *path, const struct buf *header, const unsigned
 	return ERR_OK;
 }
 
+static int64_t time_before_ms(const struct binlog_file *f, const struct binlog_transaction *t)
+{
+	return binlog_commit_ms(f->data + t->begin, t->end - t->begin) - 1;
+}
+
 /* Passes the transactions up to s->from, and notes the barriers among them. Later files have been passed already. */
 static int pass_part(struct series *s, struct binlog_file *f, struct backup_files *files, struct err *e)
 {
@@ -192,13 +197,11 @@ static int pass_part(struct series *s, struct binlog_file *f, struct backup_file
 
 	barriers_init(&barriers, s->ctx, s->is_staged ? my_of(s->ctx)->conn : NULL);
 	while ((rc = binlog_peek(f, &t, e)) == ERR_OK && gtid_has_range(&s->from, &t.gtid)) {
-		int64_t before_ms = binlog_commit_ms(f->data + t.begin, t.end - t.begin) - 1;
-
 		if (f->at == begin)
-			files->idle_ms = before_ms;
+			files->idle_ms = time_before_ms(f, &t);
 		if (barriers_match(&barriers, f, &t)) {
 			if (last.end == 0)
-				files->barrier_ms = before_ms;
+				files->barrier_ms = time_before_ms(f, &t);
 			last = t;
 		}
 		binlog_pass(f, &t);
