@@ -102,6 +102,12 @@ def lab_of(programs, **options):
         yield lab
 
 
+def install_programs(lab, programs):
+    """Each host runs the programs of this directory from its next start."""
+    with pathlib.Path(lab.dir, "lab.conf").open("a", encoding="utf-8") as conf:
+        conf.write(f'BIN="{programs.resolve()}"\n')
+
+
 def unpack(release, name, directory, *members):
     run("tar", "-xpf", release.fixtures / name, "-C", directory, *members)
 

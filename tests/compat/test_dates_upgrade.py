@@ -1,7 +1,6 @@
 """A released cluster loses its certificates' dates, node by node, and then replicates whatever its clocks show."""
 
 import json
-import pathlib
 import shutil
 import time
 
@@ -16,8 +15,7 @@ YEAR_S = 365 * 86400
 
 
 def boot(lab, shifts):
-    with pathlib.Path(lab.dir, "lab.conf").open("a", encoding="ascii") as conf:
-        conf.write(f'BIN="{BIN.resolve()}"\n')
+    released.install_programs(lab, BIN)
     for host, shift in shifts.items():
         lab.crash(host)
         lab.set_clock(host, shift)

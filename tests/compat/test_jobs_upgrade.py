@@ -21,8 +21,7 @@ def old_lab(release=released.THIRD, **options):
 
 
 def boot_upgraded(lab, *hosts):
-    with pathlib.Path(lab.dir, "lab.conf").open("a", encoding="ascii") as conf:
-        conf.write(f'BIN="{BIN.resolve()}"\n')
+    released.install_programs(lab, BIN)
     for host in hosts:
         lab.start(host)
     wait_for("a leader", lambda: lab.status().get("leader"), WAIT_S)

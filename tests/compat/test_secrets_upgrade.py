@@ -23,8 +23,7 @@ def mha(lab, sql):
 
 def upgrade(lab, host):
     lab.crash(host)
-    conf = pathlib.Path(lab.dir, "lab.conf")
-    conf.write_text(f'{conf.read_text()}BIN="{BIN.resolve()}"\n')
+    released.install_programs(lab, BIN)
     lab.start(host)
 
 
