@@ -278,9 +278,11 @@ void workers_start_task(struct repo_run *r)
 
 static void poll_node(struct world *w, struct repo_run *r, int node)
 {
-	struct process **lane = &workers.lanes[node][group_index(r->group)][r->lane], *p;
+	struct process **lane, *p;
 	struct task *t = r->task;
 
+	assert(node >= 0);
+	lane = &workers.lanes[node][group_index(r->group)][r->lane];
 	if ((t->started & node_bit(node)) == 0) {
 		vacate(lane);
 		*lane = spawn(w, node, r);
