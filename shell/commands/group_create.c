@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define LIMIT_MS 30000
+#define VIP_LIMIT_MS 3000
 
 struct creation {
 	const char *name;
@@ -65,6 +66,38 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 	return is_creating && api_is_busy(first) ? POLL_PROGRESS : POLL_WAITING;
 }
 
+static enum poll_state look_at_vips(const json_t *reply, void *owner, struct err *e)
+{
+	const json_t *vip;
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "vips"), i, vip)
+	{
+		if (strcmp(api_string(vip, "owner"), owner) != 0 || strcmp(api_string(vip, "state"), "unheld") != 0)
+			continue;
+		(void)err_set(e, ERR_TIMEOUT, "no node has configured VIP %s yet: see `mha-shell cluster status`",
+		              api_string(vip, "address"));
+		return POLL_WAITING;
+	}
+	return POLL_FINISHED;
+}
+
+/* The primary probes a VIP before it raises it. The group exists even if the address is in use, so that is only a warning. */
+static void wait_for_vips(struct shell *sh, const char *name)
+{
+	char owner[80];
+	struct poll p = {.path = "/v1/vips",
+	                 .limit_ms = VIP_LIMIT_MS,
+	                 .look = look_at_vips,
+	                 .arg = owner,
+	                 .what = "the check of the VIPs"};
+	struct err e = ERR_INIT;
+
+	snprintf(owner, sizeof owner, "group:%s", name);
+	if (poll_until_finished(sh, &p, &e) != ERR_OK)
+		shell_say("warning: %s", e.text);
+}
+
 static int make_body(const struct options *o, const char *node, json_t **ret, struct err *e)
 {
 	uint64_t port = 0;
@@ -91,6 +124,8 @@ int group_create_wait(struct shell *sh, const char *name, struct err *e)
 	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = &c, .what = "the creation"};
 	int rc = poll_until_finished(sh, &p, e);
 
+	if (rc == ERR_OK)
+		wait_for_vips(sh, name);
 	if (rc == ERR_IO)
 		shell_hint(sh, "fix the cause; the creation is retried automatically");
 	return rc;

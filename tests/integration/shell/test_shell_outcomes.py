@@ -112,6 +112,17 @@ def test_maintenance_waits_until_the_switchover_has_finished(node):
     assert follow(node, ["node", "maintenance", "on", "n1"], lambda: group.update(state="steady", operation=None))[0] == 0
 
 
+def test_a_creation_waits_for_its_own_vip_and_warns_if_that_stays_down(node):
+    node.answers["POST", "/v1/groups/main/create"] = 200, {"version": 1, "text": "created"}
+    own = {"address": "10.77.0.100", "owner": "group:main", "state": "unheld"}
+    node.status["vips"] = [{"address": "10.77.0.101", "owner": "group:other", "state": "unheld"}, own]
+    status, said = follow(node, ["group", "create", "main"])
+    assert status == 0 and "warning: no node has configured VIP 10.77.0.100" in said
+    node.requests.clear()
+    status, said = follow(node, ["group", "create", "main"], lambda: None, lambda: own.update(state="unverified"))
+    assert status == 0 and "warning" not in said
+
+
 LOST = 504, {"version": 1, "error": "ambiguous", "message": "the leader changed"}
 
 
