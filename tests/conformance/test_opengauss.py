@@ -2,6 +2,7 @@
 
 import glob
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -11,6 +12,7 @@ import pytest
 
 from conftest import USERS, double_of, why_not
 from dbd import CONFIG_TRY, CREATE, FAST, IMMEDIATE, OK, PRIMARY, PROMOTE, REFUSED, REPLICA, REPO, RUNNING, START, STARTING, STOP, find_bin, now_ns
+from lab import wait_for
 from test_contract import primary, replica_of
 
 DRIVER = REPO + "/drivers/opengauss/"
@@ -129,6 +131,8 @@ def test_another_manager_of_the_server_keeps_mha_dbd_away(user, node):
     n.do(CREATE)
     other = subprocess.Popen(["cm_agent", "60"], executable="/bin/sleep", user="nobody" if os.geteuid() == 0 else None)
     try:
+        # Popen can return before the kernel has set up the new program's arguments.
+        wait_for("its command line", lambda: b"cm_agent" in pathlib.Path(f"/proc/{other.pid}/cmdline").read_bytes())
         m = n.ask(START)
         assert m.rc == REFUSED and b"cm_agent" in m.text and str(other.pid).encode() in m.text, m.text
     finally:
