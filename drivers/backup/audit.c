@@ -40,20 +40,28 @@ static enum restic_outcome read_snapshot(const struct operation *op, const struc
 	return outcome;
 }
 
+/* A repository that answers after a failed read may have only just returned. Unless restic has named the damage, it takes a
+ * second failure, between two answers. */
 int audit_read(const struct operation *op, const struct restic *r, const char *id, bool *ret_is_intact, struct err *e)
 {
-	struct err cause = ERR_INIT;
-	enum restic_outcome outcome = read_snapshot(op, r, id, &cause);
-	int64_t sum;
+	enum restic_outcome outcome = RESTIC_FAILED;
+	int rc = ERR_OK;
 
-	*ret_is_intact = outcome == RESTIC_OK;
-	if (*ret_is_intact)
-		return ERR_OK;
-	if (operation_check(e) != ERR_OK)
-		return ERR_REFUSED;
-	if (outcome == RESTIC_DENIED)
-		return err_set(e, ERR_IO, "%s", cause.text);
-	return restic_sum_snapshots(r, &sum, e);
+	for (int reads = 0; reads < 2 && rc == ERR_OK && outcome != RESTIC_LOST; reads++) {
+		struct err cause = ERR_INIT;
+		int64_t sum;
+
+		outcome = read_snapshot(op, r, id, &cause);
+		*ret_is_intact = outcome == RESTIC_OK;
+		if (*ret_is_intact)
+			return ERR_OK;
+		if (operation_check(e) != ERR_OK)
+			return ERR_REFUSED;
+		if (outcome == RESTIC_DENIED)
+			return err_set(e, ERR_IO, "%s", cause.text);
+		rc = restic_sum_snapshots(r, &sum, e);
+	}
+	return rc;
 }
 
 void audit_record(struct operation *op, const struct manifest *m, enum finding finding, int64_t at_ms)

@@ -237,6 +237,21 @@ def test_logs_and_backups_do_not_wait_for_an_audit(group):
 
 
 @scenario(**ONE_ENGINE)
+def test_an_outage_that_ends_after_a_failed_read_is_not_damage(group):
+    watch = ResticWatch(group)
+    assert group.write(1)
+    start_backups(group)
+    shell(group, "backup", "set", "log_interval=1h")
+    restore = "group", "restore", "main", "--backup", listing(group)["backups"][-1]["name"]
+    assert group.write(2)
+    watch.outage.touch()
+    refused(group, "unable to open config file", *restore)
+    assert not watch.outage.exists()
+    shell(group, "-y", *restore)
+    assert group.values() == [1]
+
+
+@scenario(**ONE_ENGINE)
 def test_an_audit_reads_only_the_damaged_batch(group):
     watch, repo = ResticWatch(group), Repository(group)
     root = repo.dir / "group-main"
