@@ -34,19 +34,6 @@ static void choose_name(const struct operation *op, const struct manifest *m, ch
 		snprintf(name + len, BACKUP_NAME_SIZE - len, "-%lld", (long long)m->serial);
 }
 
-/* Locks are examined only if they may be in the way. restic has read none of the files when it reports one. */
-static int store_data(struct operation *op, const struct backup_files *files, const struct manifest *m,
-                      struct restic_stored *ret, struct err *e)
-{
-	int rc = snapshots_store(op, files, m, ret, e);
-
-	if (rc == ERR_OK || (ret->outcome != RESTIC_LOCKED && ret->outcome != RESTIC_DENIED))
-		return rc;
-	if (snapshots_unlock(op, &op->bases, e) != ERR_OK || ret->outcome != RESTIC_LOCKED)
-		return rc;
-	return snapshots_store(op, files, m, ret, e);
-}
-
 static int store_files(struct operation *op, struct backup_files *files, struct manifest m, struct err *e)
 {
 	struct restic_stored data, extra = {0};
@@ -59,7 +46,7 @@ static int store_files(struct operation *op, struct backup_files *files, struct 
 	directory_keep_reserve(&op->bases);
 	choose_name(op, &m, base.name);
 	m.name = base.name;
-	if ((rc = store_data(op, files, &m, &data, e)) != ERR_OK)
+	if ((rc = snapshots_store(op, files, &m, &data, e)) != ERR_OK)
 		return rc;
 	if (op->steps != NULL && op->steps->end_base != NULL && files->to.len == 0) {
 		if ((rc = file_make_dirs(backup_path(op->private_dir, "extra", extras.dir), 0700, e)) != ERR_OK ||
@@ -105,7 +92,7 @@ int base_copy(struct operation *op, struct err *e)
 	int rc;
 
 	if ((rc = operation_admit(op, e)) != ERR_OK || (rc = prepare_manifest(op, &m, e)) != ERR_OK ||
-	    (rc = operation_make_work_dir(op, e)) != ERR_OK)
+	    (rc = snapshots_unlock(op, &op->bases, e)) != ERR_OK || (rc = operation_make_work_dir(op, e)) != ERR_OK)
 		return rc;
 	operation_progress("copying", 0, 0);
 	if ((rc = op->steps->begin_base(op->ctx, op->work_dir, &files, e)) == ERR_OK)
@@ -150,7 +137,7 @@ int base_put(struct operation *op, struct err *e)
 
 	if (op->order->dir == NULL || !str_copy(files.dir, sizeof files.dir, op->order->dir))
 		return err_set(e, ERR_INVAL, "the backup request names no directory");
-	if ((rc = snapshots_list_as_writer(op, e)) != ERR_OK ||
+	if ((rc = snapshots_list_as_writer(op, e)) != ERR_OK || (rc = snapshots_unlock(op, &op->bases, e)) != ERR_OK ||
 	    (rc = store_files(op, &files, snapshots_new_manifest(op, MANIFEST_DATA), e)) != ERR_OK)
 		return rc;
 	base = op->answer->base;

@@ -261,7 +261,7 @@ static int read_sum(struct round *r, int64_t *ret, struct err *e)
 }
 
 /* A cursor counts only while no snapshot has come or gone without it. The order has none after a worker has failed or was
- * abandoned, and only then can a dead lock be in the way. */
+ * abandoned. */
 static int begin(struct round *r, struct err *e)
 {
 	struct operation *op = r->op;
@@ -276,7 +276,7 @@ static int begin(struct round *r, struct err *e)
 		describe(r);
 	else
 		rc = list(r, e);
-	if (rc == ERR_OK && !has_cursor)
+	if (rc == ERR_OK)
 		rc = snapshots_unlock(op, &op->restic, e);
 	if (rc == ERR_OK)
 		rc = tail_store(op, &was_stored, e);

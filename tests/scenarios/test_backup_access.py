@@ -1,5 +1,6 @@
 """Who can use the repository: every data node, an administrator's restic, and the holder of the password."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -11,7 +12,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from backup_worker import Repository, final_answer
-from backups import PASSWORD, WAIT_S, ResticWatch, in_mounts, init, listing, prepare, refused, wait_restic, wait_restorable
+from backups import PASSWORD, WAIT_S, ResticWatch, in_mounts, init, listing, prepare, refused, start_job, wait_job, wait_restic, wait_restorable
 from lab import wait_for
 from scenario import ENGINES, scenario
 from verification import shell
@@ -99,6 +100,28 @@ def test_a_backup_starts_restic_only_to_store_and_to_check(group):
     starts = watch.take()
     assert starts[:5] == ["base backup", "base backup", "logs snapshots", "logs backup", "logs backup"], starts
     assert sum(start.split()[1] in ("list", "snapshots") for start in starts) <= 3 and len(starts) <= 13, starts
+
+
+@scenario(**ROW)
+def test_a_backup_removes_the_shared_locks_of_dead_workers(group):
+    init(group, "log_interval=1h")
+    root = pathlib.Path(prepare(group)[0], "group-main")
+    locks = {}
+
+    def copy_locks():
+        for path in root.glob("*/locks/" + "?" * 64):
+            with contextlib.suppress(FileNotFoundError):
+                locks[path.parent] = path, path.read_bytes()
+        return len(locks) == 2
+
+    number = start_job(group, "backup", "create", "main")
+    wait_for("a lock in each repository", copy_locks, WAIT_S, every=0.01)
+    wait_job(group, "backup", number)
+    for path, content in locks.values():
+        path.write_bytes(content)
+        shutil.chown(path, path.parent.owner())
+    shell(group, "backup", "create", "main")
+    assert [path for path, _ in locks.values() if path.exists()] == []
 
 
 @scenario(**ROW)

@@ -1,6 +1,7 @@
 #include "drivers/backup/restic/locks.h"
 
 #include "core/base/clock.h"
+#include "core/base/file.h"
 #include "core/base/object.h"
 
 #include <errno.h>
@@ -98,14 +99,37 @@ static int examine_all(const struct restic *r, const char *ids, bool *is_used, s
 	return rc;
 }
 
+static int stop_at_entry(const char *path, const char *name, const void *arg, struct err *e)
+{
+	(void)path;
+	(void)name;
+	(void)arg;
+	(void)e;
+	return ERR_EXISTS;
+}
+
+/* For a repository in a directory, this saves a start of restic. */
+static bool may_have_locks(const struct restic *r)
+{
+	char dir[PATH_MAX];
+
+	if (restic_directory(r) == NULL)
+		return true;
+	snprintf(dir, sizeof dir, "%s/locks", restic_directory(r));
+	return file_each_entry(dir, stop_at_entry, NULL, NULL) != ERR_OK;
+}
+
 int locks_remove_dead(const struct restic *r, bool are_workers_gone, struct err *e)
 {
 	const char *list[] = {"list", "--no-lock", "locks", NULL};
 	const char *unlock[] = {"unlock", are_workers_gone ? "--remove-all" : NULL, NULL};
 	struct buf before = {0}, after = {0};
 	bool is_used = false;
-	int rc = restic_run(r, list, &before, e);
+	int rc;
 
+	if (!may_have_locks(r))
+		return ERR_OK;
+	rc = restic_run(r, list, &before, e);
 	if (rc == ERR_OK)
 		rc = examine_all(r, before.data, &is_used, e);
 	/* restic cannot remove a single lock, so none may have been taken or renewed meanwhile. */

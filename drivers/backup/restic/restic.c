@@ -441,9 +441,7 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 		args[count++] = *pattern;
 	}
 	rc = add_tags(own_tags, args, &count, e);
-	if (rc == ERR_OK)
-		ret->outcome = run_in(&fed, files->dir, args, files->names.data, &out, &status, e);
-	if (rc == ERR_OK && ret->outcome != RESTIC_OK)
+	if (rc == ERR_OK && run_in(&fed, files->dir, args, files->names.data, &out, &status, e) != RESTIC_OK)
 		rc = ERR_IO;
 	free(own_tags);
 	if (rc == ERR_OK || (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE))

@@ -30,7 +30,6 @@ enum restic_outcome {
 };
 
 struct restic_stored {
-	enum restic_outcome outcome; /* also after a failure */
 	int64_t bytes, added_bytes;
 	char id[65]; /* or its beginning */
 };

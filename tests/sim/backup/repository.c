@@ -220,7 +220,7 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 	struct world *w = worker->w;
 	int rc;
 
-	*ret = (struct restic_stored){.outcome = RESTIC_FAILED};
+	*ret = (struct restic_stored){0};
 	if (files->to.len > 0) {
 		s.kind = is_for_bases(r) ? STORED_DATA : STORED_LOGS;
 		s.from = database_parse(files->from.data);
@@ -234,7 +234,6 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 		add(s, tags);
 	if (rc != ERR_OK)
 		return rc;
-	ret->outcome = RESTIC_OK;
 	ret->bytes = s.kind == STORED_DATA ? DATABASE_BYTES : (int64_t)(s.to.pos - s.from.pos) * DATABASE_LOG_BYTES;
 	snprintf(ret->id, sizeof ret->id, "%08x", own()->count);
 	return ERR_OK;
