@@ -7,6 +7,7 @@
 #include "shell/client/confirm.h"
 #include "shell/client/poll.h"
 #include "shell/client/progress.h"
+#include "shell/commands/commands.h"
 #include "shell/term/past_time.h"
 #include "shell/term/text.h"
 
@@ -556,6 +557,8 @@ static int restore_beside(struct shell *sh, const struct options *o, const char 
 	jobs = json_pack("{s:i,s:[{s:s,s:i}]}", "version", 1, "jobs", "group", o->as, "id", 1);
 	rc = wait_for_jobs(sh, o, "restore", jobs, e);
 	json_decref(jobs);
+	if (rc == ERR_OK && !o->no_wait)
+		group_wait_for_vips(sh, o->as);
 	if (rc == ERR_REFUSED)
 		shell_hint(sh, "try again with `mha-shell group restore %s` and a target, or run `mha-shell group remove %s`",
 		           o->as, o->as);

@@ -1,6 +1,7 @@
 #include "shell/commands/catalog_wait.h"
 
 #include "core/config/vip_owner.h"
+#include "core/os/resolve.h"
 #include "shell/client/api.h"
 #include "shell/client/poll.h"
 
@@ -36,7 +37,7 @@ static enum poll_state look(const json_t *status, void *arg, struct err *e)
 	{
 		const json_t *reason = json_array_get(json_object_get(json_object_get(item, "health"), "reasons"), 0);
 
-		if (strcmp(api_string(item, "address"), api_string(arg, "address")) != 0 ||
+		if (!resolve_is_same(api_string(item, "address"), api_string(arg, "address")) ||
 		    api_string(item, "holder")[0] != '\0' || !has_holder(status, owner))
 			continue;
 		if (vip_owner_is_replica(owner) && reason != NULL)

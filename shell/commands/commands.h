@@ -33,6 +33,7 @@ SHELL_COMMAND(group_tag);
 SHELL_COMMAND(group_policy);
 SHELL_COMMAND(group_create);
 int group_create_wait(struct shell *sh, const char *name, struct err *e) MUST_USE;
+void group_wait_for_vips(struct shell *sh, const char *name);
 SHELL_COMMAND(group_remove);
 SHELL_COMMAND(group_stop);
 SHELL_COMMAND(group_start);

@@ -73,7 +73,7 @@ static enum poll_state look_at_vips(const json_t *reply, void *owner, struct err
 
 	json_array_foreach(json_object_get(reply, "vips"), i, vip)
 	{
-		if (strcmp(api_string(vip, "owner"), owner) != 0 || strcmp(api_string(vip, "state"), "unheld") != 0)
+		if (strcmp(api_string(vip, "owner"), owner) != 0 || api_string(vip, "holder")[0] != '\0')
 			continue;
 		(void)err_set(e, ERR_TIMEOUT, "no node has configured VIP %s yet: see `mha-shell cluster status`",
 		              api_string(vip, "address"));
@@ -83,7 +83,7 @@ static enum poll_state look_at_vips(const json_t *reply, void *owner, struct err
 }
 
 /* The primary probes a VIP before it raises it. The group exists even if the address is in use, so that is only a warning. */
-static void wait_for_vips(struct shell *sh, const char *name)
+void group_wait_for_vips(struct shell *sh, const char *name)
 {
 	char owner[80];
 	struct poll p = {.path = "/v1/vips",
@@ -125,7 +125,7 @@ int group_create_wait(struct shell *sh, const char *name, struct err *e)
 	int rc = poll_until_finished(sh, &p, e);
 
 	if (rc == ERR_OK)
-		wait_for_vips(sh, name);
+		group_wait_for_vips(sh, name);
 	if (rc == ERR_IO)
 		shell_hint(sh, "fix the cause; the creation is retried automatically");
 	return rc;

@@ -114,13 +114,20 @@ def test_maintenance_waits_until_the_switchover_has_finished(node):
 
 def test_a_creation_waits_for_its_own_vip_and_warns_if_that_stays_down(node):
     node.answers["POST", "/v1/groups/main/create"] = 200, {"version": 1, "text": "created"}
-    own = {"address": "10.77.0.100", "owner": "group:main", "state": "unheld"}
-    node.status["vips"] = [{"address": "10.77.0.101", "owner": "group:other", "state": "unheld"}, own]
+    own = {"address": "10.77.0.100", "owner": "group:main", "holder": ""}
+    node.status["vips"] = [{"address": "10.77.0.101", "owner": "group:other", "holder": ""}, own]
     status, said = follow(node, ["group", "create", "main"])
     assert status == 0 and "warning: no node has configured VIP 10.77.0.100" in said
     node.requests.clear()
-    status, said = follow(node, ["group", "create", "main"], lambda: None, lambda: own.update(state="unverified"))
+    status, said = follow(node, ["group", "create", "main"], lambda: None, lambda: own.update(holder="n1"))
     assert status == 0 and "warning" not in said
+
+
+def test_an_added_vip_is_waited_for_in_any_spelling(node):
+    node.answers["POST", "/v1/vips/add"] = 200, {"version": 1, "text": "added"}
+    vip = {"address": "fd00::10", "owner": "leader", "holder": ""}
+    node.status.update(nodes=[], vips=[vip])
+    assert follow(node, ["vip", "add", "FD00:0::10", "leader"], lambda: None, lambda: vip.update(holder="n1"))[0] == 0
 
 
 LOST = 504, {"version": 1, "error": "ambiguous", "message": "the leader changed"}
