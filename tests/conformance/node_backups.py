@@ -3,9 +3,10 @@
 import os
 import pathlib
 import shutil
+import threading
 
 import dbd
-from backup_worker import Orders
+from backup_worker import Orders, final_answer
 from dbd import PROMOTE, REBUILD
 
 OLD, COPY = 70, 2**62 + 1  # history ids
@@ -24,6 +25,13 @@ class Repository(Orders):
     def begin(self, op, host=None, **more):
         dbd.renew_leases(None)
         return super().begin(op, host, **more)
+
+    def ask(self, op, **more):
+        """An order can outlast a lease. Only the main thread may read the nodes' sockets meanwhile."""
+        if threading.current_thread() is not threading.main_thread():
+            return super().ask(op, **more)
+        with self.begin(op, **more) as sock:
+            return final_answer(sock, lambda: dbd.renew_leases(None))
 
 
 def make_dir(n, name):

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import select
 import shutil
 import signal
 import socket
@@ -37,10 +38,15 @@ def receive(sock):
     return json.loads(text.rstrip(b"\0"))
 
 
-def final_answer(sock):
-    while not (answer := receive(sock)).get("done"):
-        pass
-    return answer
+def final_answer(sock, while_waiting=lambda: None):
+    def is_readable():
+        while_waiting()
+        return select.select([sock], [], [], 1)[0]
+
+    while True:
+        wait_for("the worker's answer", is_readable, sock.gettimeout(), every=0)
+        if (answer := receive(sock)).get("done"):
+            return answer
 
 
 class Orders:
