@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LIMIT_MS 30000
+#define LIMIT_MS     30000
 #define VIP_LIMIT_MS 3000
 
 struct creation {
