@@ -6,6 +6,7 @@ import select
 import signal
 import socket
 import subprocess
+import threading
 import time
 
 from lab import gauss_home
@@ -122,10 +123,13 @@ ENGINES = {
 
 LONG_LEASE_MS, RENEW_S = 50000, 20
 LEASED = {}  # primaries with such a lease, and when each gets the next: on a busy machine a copy takes longer
+TEST_THREAD = threading.current_thread()  # not always the main thread of a parallel worker
 
 
 def renew_leases(reader):
     """And read what the others say: who does not is dropped by mha-dbd after a while."""
+    if reader is None and threading.current_thread() is not TEST_THREAD:  # which may be reading the same sockets
+        return
     for n, when in list(LEASED.items()):
         try:
             while n is not reader and n.receive(0):

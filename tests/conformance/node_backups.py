@@ -3,7 +3,6 @@
 import os
 import pathlib
 import shutil
-import threading
 
 import dbd
 from backup_worker import Orders, final_answer
@@ -27,9 +26,7 @@ class Repository(Orders):
         return super().begin(op, host, **more)
 
     def ask(self, op, **more):
-        """An order can outlast a lease. Only the main thread may read the nodes' sockets meanwhile."""
-        if threading.current_thread() is not threading.main_thread():
-            return super().ask(op, **more)
+        """An order can outlast a lease."""
         with self.begin(op, **more) as sock:
             return final_answer(sock, lambda: dbd.renew_leases(None))
 

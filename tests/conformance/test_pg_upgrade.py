@@ -28,8 +28,7 @@ BACKLOG = 5000
 
 
 def client(n, program, *words):
-    if threading.current_thread() is threading.main_thread():
-        renew_leases(None)
+    renew_leases(None)
     done = subprocess.run([f"{NEW_BIN}/{program}", "-h", "127.0.0.1", "-p", str(n.port), "-U", "postgres", *words], capture_output=True, text=True,
                           check=False)
     assert done.returncode == 0, done
