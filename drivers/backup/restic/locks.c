@@ -1,8 +1,8 @@
 #include "drivers/backup/restic/locks.h"
 
 #include "core/base/clock.h"
-#include "core/base/file.h"
 #include "core/base/object.h"
+#include "drivers/host/file.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -99,15 +99,6 @@ static int examine_all(const struct restic *r, const char *ids, bool *is_used, s
 	return rc;
 }
 
-static int stop_at_entry(const char *path, const char *name, const void *arg, struct err *e)
-{
-	(void)path;
-	(void)name;
-	(void)arg;
-	(void)e;
-	return ERR_EXISTS;
-}
-
 /* For a repository in a directory, this saves a start of restic. */
 static bool may_have_locks(const struct restic *r)
 {
@@ -116,7 +107,7 @@ static bool may_have_locks(const struct restic *r)
 	if (restic_directory(r) == NULL)
 		return true;
 	snprintf(dir, sizeof dir, "%s/locks", restic_directory(r));
-	return file_each_entry(dir, stop_at_entry, NULL, NULL) != ERR_OK;
+	return !file_is_empty_dir(dir);
 }
 
 int locks_remove_dead(const struct restic *r, bool are_workers_gone, struct err *e)
