@@ -254,6 +254,20 @@ static enum restic_outcome check(struct audit *a, struct err *e)
 	return outcome;
 }
 
+/* A check also fails during an outage, so a failed one is repeated once the repository has answered. */
+static int find_damage(struct audit *a, struct err *found, struct err *e)
+{
+	int64_t sum;
+	int rc;
+
+	if (check(a, found) == RESTIC_OK)
+		return ERR_OK;
+	rc = restic_sum_snapshots(a->restic, &sum, e);
+	if (rc == ERR_OK && check(a, found) == RESTIC_DENIED) /* a new index would omit intact files */
+		return err_set(e, ERR_IO, "%s", found->text);
+	return rc;
+}
+
 /* restic stores nothing that its index lists, so every later backup would lack what a lost file had. A corrupt data file may
  * still serve some backups, so it is set aside only once it has spoilt a new one. */
 static int repair(const struct audit *a, struct err *e)
@@ -274,12 +288,10 @@ static int check_and_repair(struct audit *a, struct err *e)
 {
 	struct backup_answer *answer = a->op->answer;
 	struct err found = ERR_INIT;
-	int rc;
+	int rc = find_damage(a, &found, e);
 
-	if (check(a, &found) == RESTIC_DENIED) /* a new index would omit intact files */
-		return err_set(e, ERR_IO, "%s", found.text);
-	if (a->has_passed && !a->op->order->is_spoiling)
-		return ERR_OK;
+	if (rc != ERR_OK || (a->has_passed && !a->op->order->is_spoiling))
+		return rc;
 	rc = repair(a, e);
 	if (rc != ERR_OK)
 		return rc;

@@ -103,7 +103,7 @@ def in_mounts(group, host, *argv):
 class ResticWatch:
     """Records the starts of restic on the group's repositories. While the file `hold` exists, checks that read data wait.
 
-    While the file `outage` exists, a dump finds no repository. The first listing after such a dump ends the outage."""
+    While the file `outage` exists, a dump or check finds no repository. The first listing after that ends the outage."""
 
     def __init__(self, group):
         directory = pathlib.Path(group.dir, "watch")
@@ -117,7 +117,7 @@ class ResticWatch:
 case "$*" in *group-main/*) echo "$*" >>'{self.log}';; esac
 case "$*" in *group-main/*--read-data*) while [ -e '{self.hold}' ]; do sleep 0.2; done;; esac
 [ ! -e '{self.outage}' ] || case "$*" in
-  *group-main/*" dump "*) touch '{self.outage}.met'; set -- "$@" --repo='{directory}/away';;
+  *group-main/*" dump "* | *group-main/*" check "*) touch '{self.outage}.met'; set -- "$@" --repo='{directory}/away';;
   *group-main/*" list "*) [ ! -e '{self.outage}.met' ] || rm -f '{self.outage}' '{self.outage}.met';;
 esac
 exec '{shutil.copy(shutil.which("restic"), directory)}' "$@"

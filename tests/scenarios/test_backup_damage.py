@@ -251,13 +251,27 @@ def test_an_outage_that_ends_after_a_failed_read_is_not_damage(group):
     assert group.values() == [1]
 
 
-@scenario(**ONE_ENGINE)
-def test_an_audit_reads_only_the_damaged_batch(group):
+def watched_repository(group):
     watch, repo = ResticWatch(group), Repository(group)
     root = repo.dir / "group-main"
     root.symlink_to("repository")
     repo.repo["address"] = str(root)
     repo.back_up()
+    return watch, repo, root
+
+
+@scenario(**ONE_ENGINE)
+def test_an_outage_during_an_audit_starts_no_repair(group):
+    watch, repo, _ = watched_repository(group)
+    watch.outage.touch()
+    answer = repo.run("expire", audit="all")
+    assert [command for command in watch.take() if "rebuild-index" in command] == []
+    assert not answer.get("found") and not answer.get("damaged") and not watch.outage.exists()
+
+
+@scenario(**ONE_ENGINE)
+def test_an_audit_reads_only_the_damaged_batch(group):
+    watch, repo, root = watched_repository(group)
     packs, stored = set(root.glob("logs/data/*/*")), repo.snapshots()
     assert group.write(1)
     repo.ship()
