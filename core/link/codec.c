@@ -344,6 +344,7 @@ static const struct layout {
 };
 #undef TYPE
 
+/* NOLINTNEXTLINE(misc-redundant-expression): two headers define the value independently. */
 _Static_assert(NODE_NONE == FIELDS_NO_NODE, "the tables store nodes as the controller does");
 
 int codec_node(const struct config *c, const char *name)
