@@ -18,6 +18,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -116,6 +117,21 @@ static void stop_cb(uv_async_t *async)
 
 /* --- the thread --- */
 
+static void initialize_sqlite(void)
+{
+	(void)sqlite3_initialize(); /* after a failure, its first use tries again and reports the error */
+}
+
+/* SQLite tests whether it is initialized without a lock, which is a data race if two stores open at once. After a success, call
+ * workers_release. */
+static int prepare_thread(struct err *e)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, initialize_sqlite);
+	return workers_hold(e);
+}
+
 /* In the application's language the decimal point may be a comma, and "limit" another word than "LIMIT". dqlite's own thread
  * goes on in it: what it does for us depends on neither. */
 static void *run(void *arg)
@@ -123,7 +139,7 @@ static void *run(void *arg)
 	struct embedded *m = arg;
 	struct err e = ERR_INIT;
 	locale_t before = plain_begin();
-	int rc = workers_hold(&e);
+	int rc = prepare_thread(&e);
 	bool has_workers = rc == 0;
 
 	if (rc == 0)
@@ -221,7 +237,7 @@ static void *task_main(void *arg)
 	struct task *t = arg;
 	locale_t before = plain_begin();
 
-	t->rc = workers_hold(t->e);
+	t->rc = prepare_thread(t->e);
 	if (t->rc == 0) {
 		t->rc = t->run(t);
 		workers_release();
