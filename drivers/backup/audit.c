@@ -15,6 +15,7 @@
 struct audit {
 	struct operation *op;
 	const struct restic *restic;
+	int hour;          /* of the week; a repeated check must read the same data */
 	bool has_passed;   /* the last `restic check` */
 	struct buf report; /* and its output */
 	bool is_intact;
@@ -245,8 +246,7 @@ static enum restic_outcome check(struct audit *a, struct err *e)
 	const char *args[] = {"check", "--no-lock", "--no-cache", subset, NULL};
 	enum restic_outcome outcome;
 
-	snprintf(subset, sizeof subset, "--read-data-subset=%d/%d", (int)(clock_wall_ms() / HOUR_MS % WEEK_HOURS) + 1,
-	         WEEK_HOURS);
+	snprintf(subset, sizeof subset, "--read-data-subset=%d/%d", a->hour + 1, WEEK_HOURS);
 	if (a->op->order->audit == BACKUP_AUDIT_REPAIR)
 		args[3] = NULL;
 	outcome = restic_try(a->restic, args, NULL, &a->report, e);
@@ -312,7 +312,7 @@ static bool has_damaged_batch(const struct manifests *s)
 
 int audit_repository(struct operation *op, const struct restic *r, bool *ret_is_intact, struct err *e)
 {
-	struct audit a = {.op = op, .restic = r, .is_intact = true};
+	struct audit a = {.op = op, .restic = r, .hour = (int)(clock_wall_ms() / HOUR_MS % WEEK_HOURS), .is_intact = true};
 	int rc;
 
 	if (op->order->audit == BACKUP_AUDIT_NONE) {
