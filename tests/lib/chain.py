@@ -7,7 +7,6 @@ import threading
 import time
 
 import psycopg2
-from storenode import Pulse
 
 
 def freeze(*nodes):
@@ -34,9 +33,6 @@ class Chain(contextlib.ExitStack):
     def __init__(self, leader, followers):
         super().__init__()
         self.leader, self.followers = leader, followers
-        pulse = Pulse([leader])  # the cluster's own waits for the frozen nodes
-        pulse.start()
-        self.callback(pulse.end)
         self.sessions = self.enter_context(contextlib.ExitStack())
         self.pool = self.enter_context(concurrent.futures.ThreadPoolExecutor(32))
         self.callback(thaw, leader, *followers)

@@ -2,6 +2,7 @@
 
 Programs are taken from $MHA_BIN (default: build/release/bin of this checkout, else build/dev/bin).
 """
+import contextlib
 import os
 import pathlib
 import signal
@@ -160,17 +161,20 @@ class Pulse(threading.Thread):
         self.nodes, self.ended = nodes, threading.Event()
 
     def run(self):
-        sessions = {}
-        while not self.ended.wait(0.15):
-            for n in self.nodes:
-                try:
-                    if n not in sessions:
-                        sessions[n] = n.control()
-                    sessions[n].cursor().execute("SET mha.lease = '0 0'")
-                except psycopg2.Error:
-                    sessions.pop(n, None)
-        for session in sessions.values():
-            session.close()
+        threads = {}  # one for each node, or a frozen node would cost the leader its leadership
+        while not self.ended.wait(0.05):
+            for n in set(self.nodes) - set(threads):
+                threads[n] = threading.Thread(target=self.serve, args=(n,), daemon=True)
+                threads[n].start()
+        for thread in threads.values():
+            thread.join()
+
+    def serve(self, node):
+        while not self.ended.wait(0.1):
+            with contextlib.suppress(psycopg2.Error), contextlib.closing(node.control()) as session:
+                while not self.ended.is_set():
+                    session.cursor().execute("SET mha.lease = '0 0'")
+                    self.ended.wait(0.15)
 
     def end(self):
         self.ended.set()
