@@ -129,15 +129,18 @@ static void exchange_facts(struct node *n)
 static bool told_cb(void *arg, uint64_t id, const char *address)
 {
 	struct node *n = arg;
+	bool is_stalled = address == NULL;
 
 	note_membership(n);
 	if (!n->is_alone)
 		exchange_facts(n);
-	if (address == NULL && node_dqlite_is_busy(n->dqlite))
-		return true; /* it is only slow: the leader has not changed */
 	if (id == 0)
-		id = node_hint_poll(n->hint, &address);
-	if (id == 0 || address == NULL)
+		id = node_hint_poll(n->hint, is_stalled, &address);
+	/* A stall is no evidence of an election, so the leader stays until a peer names another. A replaced leader is harmless
+	 * meanwhile: reads need the lease, and commits need Raft. */
+	if (id == 0 && is_stalled)
+		return n->leader.id != 0;
+	if (id == 0)
 		address = "";
 	if (!n->is_alone)
 		front_set_leader(node_dqlite_front(n->dqlite), address);

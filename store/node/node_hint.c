@@ -91,6 +91,14 @@ static bool open_next_peer(struct node_hint *h)
 	return false;
 }
 
+static void ask_peer(struct node_hint *h)
+{
+	if (h->peer == NULL && !open_next_peer(h))
+		return;
+	h->is_asking = true;
+	dq_leader(h->peer, peer_cb, h);
+}
+
 /* The own role decides whether others are to be asked: a voter that knows no leader is right. */
 static void members_cb(void *arg, const struct dq_result *r)
 {
@@ -105,22 +113,24 @@ static void members_cb(void *arg, const struct dq_result *r)
 
 		may_ask |= (uint64_t)v[0].u.i == h->own_id && v[2].u.i != ROLE_VOTER;
 	}
-	if (!may_ask)
+	if (may_ask)
+		ask_peer(h);
+	else
 		h->leader_id = 0;
-	if (!may_ask || (h->peer == NULL && !open_next_peer(h)))
-		return;
-	h->is_asking = true;
-	dq_leader(h->peer, peer_cb, h);
 }
 
-uint64_t node_hint_poll(struct node_hint *h, const char **ret_address)
+uint64_t node_hint_poll(struct node_hint *h, bool is_stalled, const char **ret_address)
 {
 	int64_t now_ms = clock_now_ms();
 
 	if (!h->is_asking && now_ms - h->asked_ms >= PACE_MS) {
 		h->asked_ms = now_ms;
-		h->is_asking = true;
-		dq_cluster(h->local, members_cb, h);
+		if (is_stalled) {
+			ask_peer(h);
+		} else {
+			h->is_asking = true;
+			dq_cluster(h->local, members_cb, h);
+		}
 	}
 	if (h->leader_id == 0 || now_ms - h->told_ms > VALID_MS)
 		return 0;

@@ -5,6 +5,7 @@
 
 #include "core/config/config.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 
@@ -16,7 +17,8 @@ struct node_hint *node_hint_new(uv_loop_t *loop, const struct config *c, struct 
 void node_hint_close(struct node_hint *h); /* frees itself when libuv lets go; NULL is fine */
 
 /* Call it with each poll that found no leader. Returns the leader's id and *ret_address (borrowed until the next call) as a
- * peer told them within the last second, or 0. Always 0 on a voter, and on a node that is no member yet. */
-uint64_t node_hint_poll(struct node_hint *h, const char **ret_address);
+ * peer told them within the last second, or 0. A voter, or a node that is not a member yet, asks its peers only if
+ * is_stalled: its own Raft thread does not answer. */
+uint64_t node_hint_poll(struct node_hint *h, bool is_stalled, const char **ret_address);
 
 #endif

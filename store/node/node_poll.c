@@ -6,7 +6,7 @@
 
 #define LATENCIES     5 /* a new leader waits longer than so many for the old one's lease */
 #define LEADERLESS_MS 10
-#define TIMEOUT_MS    1000
+#define SILENT_MS     1000
 
 struct node_poll {
 	bool (*told)(void *arg, uint64_t id, const char *address);
@@ -37,6 +37,13 @@ static void answer_cb(void *arg, const struct dq_result *r)
 	uv_timer_start(&p->timer, ask_cb, p->is_outdated ? 0 : next_ms, 0);
 }
 
+static void silent_cb(uv_timer_t *timer)
+{
+	struct node_poll *p = timer->data;
+
+	(void)p->told(p->arg, 0, NULL);
+}
+
 static void ask_cb(uv_timer_t *timer)
 {
 	struct node_poll *p = timer->data;
@@ -44,6 +51,7 @@ static void ask_cb(uv_timer_t *timer)
 	p->is_asking = true;
 	p->is_outdated = false;
 	dq_leader(p->dq, answer_cb, p);
+	uv_timer_start(&p->timer, silent_cb, SILENT_MS, p->every_ms);
 }
 
 static void news_cb(uv_async_t *news)
@@ -64,7 +72,6 @@ struct node_poll *node_poll_new(uv_loop_t *loop, const struct node_poll_params *
 	p->arg = params->arg;
 	p->every_ms = LATENCIES * params->latency_ms;
 	p->dq = dq_new(loop, params->local, NULL);
-	dq_set_timeout(p->dq, TIMEOUT_MS);
 	uv_timer_init(loop, &p->timer);
 	uv_async_init(loop, &p->news, news_cb);
 	p->timer.data = p->news.data = p;

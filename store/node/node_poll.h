@@ -13,7 +13,7 @@ struct node_poll_params {
 	const char *local;   /* dqlite's abstract socket; borrowed for the call */
 	unsigned latency_ms; /* dqlite's setting */
 	/* Each answer; id 0: dqlite names nobody, or does not answer. Returns whether a leader is known. */
-	/* address is NULL if the node did not answer in time. */
+	/* While an answer is overdue, it is called at each interval with a NULL address. */
 	bool (*told)(void *arg, uint64_t id, const char *address);
 	void *arg;
 };

@@ -1,0 +1,77 @@
+"""Raft's thread stalls while the rest of mha-stored runs, as it does on a starved CPU or in a slow system call."""
+import contextlib
+import ctypes
+import os
+import pathlib
+
+import pytest
+from storecluster import store_cluster
+from storenode import NEEDS_STORED, leader_of, wait_for
+
+pytestmark = [NEEDS_STORED, pytest.mark.skipif(os.geteuid() != 0, reason="tracing a thread needs root")]
+
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
+WALL = 0x40000000
+
+
+def find_raft_thread(node):
+    """The thread that waits for dqlite's socket, if it is waiting now."""
+    process = pathlib.Path(f"/proc/{node.process.pid}")
+    name = "@dqlite-%016x" % int(node.info()["id"])
+    inodes = [int(line.split()[6]) for line in (process / "net/unix").read_text().splitlines() if line.endswith(name)]
+    for task in (process / "task").iterdir():
+        call = (task / "syscall").read_text().split()
+        with contextlib.suppress(IndexError, OSError):
+            watched = (process / f"fdinfo/{int(call[1], 16)}").read_text()
+            if any(f" ino:{inode:x} " in watched for inode in inodes):
+                return int(task.name)
+    return None
+
+
+def ptrace(request, thread):
+    assert ctypes.CDLL(None, use_errno=True).ptrace(request, thread, None, None) == 0, os.strerror(ctypes.get_errno())
+
+
+@contextlib.contextmanager
+def stalled(node):
+    thread = wait_for(lambda: find_raft_thread(node), f"the Raft thread of {node.name}")
+    ptrace(PTRACE_SEIZE, thread)
+    ptrace(PTRACE_INTERRUPT, thread)
+    os.waitpid(thread, WALL)
+    try:
+        wait_for(lambda: "makes no progress" in node.detail(), f"{node.name} to report the stall")
+        yield
+    finally:
+        ptrace(PTRACE_DETACH, thread)
+
+
+@pytest.mark.parametrize("roles, index", [([], 0), (["standby"], 0), (["standby"], 1), (["voter", "voter"], 1)],
+                         ids=["single", "sole-voter", "learner", "follower"])
+def test_a_stall_without_an_election_keeps_transactions_and_locks(roles, index):
+    with store_cluster(1 + len(roles), tls=True, profile="relaxed") as cluster:
+        nodes = cluster.form(1)
+        for n, role in zip(nodes[1:], roles):
+            cluster.add(n, role)
+        wait_for(lambda: nodes[index].info()["leader_id"] == nodes[0].info()["id"], "the leader to be known")
+        with nodes[index].pg3() as session:
+            session.execute("SELECT pg_advisory_lock(1); BEGIN; INSERT INTO t VALUES ('before')")
+            with stalled(nodes[index]):
+                assert nodes[index].info()["leader_id"] == nodes[0].info()["id"]
+            session.execute("INSERT INTO t VALUES ('after'); COMMIT")
+            assert session.execute("SELECT pg_advisory_unlock(1)").fetchone() == (True,)
+        cluster.written += ["before", "after"]
+        cluster.wait_same()
+
+
+def test_a_stalled_leader_learns_of_its_successor_and_forwards_to_it():
+    with store_cluster(3, tls=True, profile="relaxed") as cluster:
+        old, *others = cluster.form()
+        cluster.lead(old)
+        with stalled(old):
+            new = leader_of(others)
+            new.grant()
+            wait_for(lambda: old.info()["leader_id"] == new.info()["id"], "the stalled node to know its successor")
+            with old.pg3() as session:
+                session.execute("INSERT INTO t VALUES ('forwarded')")
+        cluster.written.append("forwarded")
+        cluster.assert_recovers()
