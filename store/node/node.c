@@ -62,6 +62,10 @@ static void set_leader(struct node *n, uint64_t id, const char *address)
 {
 	struct node_leader *l = &n->leader;
 
+	if (id == 0)
+		address = "";
+	if (!n->is_alone)
+		front_set_leader(node_dqlite_front(n->dqlite), address);
 	if (l->id == id && strcmp(l->address, address) == 0)
 		return;
 	l->id = id;
@@ -129,23 +133,29 @@ static void exchange_facts(struct node *n)
 static bool told_cb(void *arg, uint64_t id, const char *address)
 {
 	struct node *n = arg;
-	bool is_stalled = address == NULL;
 
 	note_membership(n);
 	if (!n->is_alone)
 		exchange_facts(n);
 	if (id == 0)
-		id = node_hint_poll(n->hint, is_stalled, &address);
-	/* A stall is no evidence of an election, so the leader stays until a peer names another. A replaced leader is harmless
-	 * meanwhile: reads need the lease, and commits need Raft. */
-	if (id == 0 && is_stalled)
-		return n->leader.id != 0;
-	if (id == 0)
-		address = "";
-	if (!n->is_alone)
-		front_set_leader(node_dqlite_front(n->dqlite), address);
+		id = node_hint_poll(n->hint, false, &address);
 	set_leader(n, id, address);
 	return id != 0;
+}
+
+/* A stall of Raft's thread is not an election, so the peers say who leads. If none does, another leader may be granting this
+ * node's advisory locks, unless no election is possible. */
+static void waiting_cb(void *arg, bool is_overdue)
+{
+	struct node *n = arg;
+	const char *address = "";
+	uint64_t id;
+
+	if (n->is_alone || node_dqlite_status(n->dqlite).is_sole_voter)
+		return;
+	id = node_hint_poll(n->hint, true, &address);
+	if (is_overdue && !node_dqlite_is_busy(n->dqlite))
+		set_leader(n, id, address);
 }
 
 /* --- start and stop --- */
@@ -175,7 +185,7 @@ static int start_dqlite(struct node *n, struct err *e)
 	                               .sql = n->sql,
 	                               .config = n->disk.config,
 	                               .is_small = n->is_alone};
-	struct node_poll_params poll = {.local = n->local, .told = told_cb, .arg = n};
+	struct node_poll_params poll = {.local = n->local, .told = told_cb, .waiting = waiting_cb, .arg = n};
 	int rc = identity_latency_ms(id->profile, &p.latency_ms, e);
 
 	if (rc == 0 && !n->is_alone)

@@ -22,6 +22,7 @@ struct node_hint {
 	struct dq *local, *peer; /* peer: NULL while none is being asked */
 	unsigned next_peer;      /* index into the configuration's nodes */
 	bool is_asking, is_closing;
+	bool is_stalled; /* at the last poll */
 	int64_t asked_ms, told_ms;
 	uint64_t leader_id;
 	char leader_address[NET_ADDRESS_CAP];
@@ -44,7 +45,15 @@ static void close_peer(struct node_hint *h)
 	h->peer = NULL;
 }
 
-/* A peer that does not know, or names us (who would know better), is as good as none: the next round asks another. */
+/* Only this node's Raft can make it the leader. While that is stalled, a peer can confirm that it still is. */
+static bool is_credible(const struct node_hint *h, uint64_t id)
+{
+	if (id == h->own_id)
+		return h->is_stalled && node_leader(h->node)->is_self;
+	return id != 0;
+}
+
+/* A peer without a credible answer is as good as none: the next round asks another. */
 static void peer_cb(void *arg, const struct dq_result *r)
 {
 	struct node_hint *h = arg;
@@ -53,7 +62,7 @@ static void peer_cb(void *arg, const struct dq_result *r)
 	h->is_asking = false;
 	if (h->is_closing)
 		return;
-	is_known = r->code == 0 && r->row_count == 1 && r->values[0].u.i != 0 && (uint64_t)r->values[0].u.i != h->own_id;
+	is_known = r->code == 0 && r->row_count == 1 && is_credible(h, (uint64_t)r->values[0].u.i);
 	if (!is_known) {
 		close_peer(h);
 		return;
@@ -123,6 +132,7 @@ uint64_t node_hint_poll(struct node_hint *h, bool is_stalled, const char **ret_a
 {
 	int64_t now_ms = clock_now_ms();
 
+	h->is_stalled = is_stalled;
 	if (!h->is_asking && now_ms - h->asked_ms >= PACE_MS) {
 		h->asked_ms = now_ms;
 		if (is_stalled) {
@@ -132,7 +142,7 @@ uint64_t node_hint_poll(struct node_hint *h, bool is_stalled, const char **ret_a
 			dq_cluster(h->local, members_cb, h);
 		}
 	}
-	if (h->leader_id == 0 || now_ms - h->told_ms > VALID_MS)
+	if (!is_credible(h, h->leader_id) || now_ms - h->told_ms > VALID_MS)
 		return 0;
 	*ret_address = h->leader_address;
 	return h->leader_id;

@@ -6,15 +6,18 @@
 
 #define LATENCIES     5 /* a new leader waits longer than so many for the old one's lease */
 #define LEADERLESS_MS 10
-#define SILENT_MS     1000
+#define STEP_MS       250
+#define OVERDUE_MS    1000
 
 struct node_poll {
 	bool (*told)(void *arg, uint64_t id, const char *address);
+	void (*waiting)(void *arg, bool is_overdue);
 	void *arg;
 	uv_timer_t timer;
 	uv_async_t news;
 	struct dq *dq;
 	unsigned every_ms;
+	unsigned waited_ms; /* for this answer; counted in the timer's steps, so a pause of the whole process is left out */
 	bool is_asking, is_closed;
 	bool is_outdated; /* news came while the node was being asked */
 	unsigned parts_open;
@@ -27,21 +30,23 @@ static void answer_cb(void *arg, const struct dq_result *r)
 	struct node_poll *p = arg;
 	bool is_answer = r->code == 0 && r->row_count == 1;
 	uint64_t id = is_answer ? (uint64_t)r->values[0].u.i : 0;
+	bool is_stale = is_answer && p->waited_ms >= OVERDUE_MS; /* Raft has not yet read what happened during its stall */
 	unsigned next_ms = p->every_ms;
 
 	p->is_asking = false;
 	if (p->is_closed)
 		return;
-	if (!p->told(p->arg, id, is_answer ? r->values[1].u.s.data : NULL))
+	if (!is_stale && !p->told(p->arg, id, is_answer ? r->values[1].u.s.data : ""))
 		next_ms = LEADERLESS_MS;
 	uv_timer_start(&p->timer, ask_cb, p->is_outdated ? 0 : next_ms, 0);
 }
 
-static void silent_cb(uv_timer_t *timer)
+static void step_cb(uv_timer_t *timer)
 {
 	struct node_poll *p = timer->data;
 
-	(void)p->told(p->arg, 0, NULL);
+	p->waited_ms += STEP_MS;
+	p->waiting(p->arg, p->waited_ms >= OVERDUE_MS);
 }
 
 static void ask_cb(uv_timer_t *timer)
@@ -50,8 +55,9 @@ static void ask_cb(uv_timer_t *timer)
 
 	p->is_asking = true;
 	p->is_outdated = false;
+	p->waited_ms = 0;
 	dq_leader(p->dq, answer_cb, p);
-	uv_timer_start(&p->timer, silent_cb, SILENT_MS, p->every_ms);
+	uv_timer_start(&p->timer, step_cb, STEP_MS, STEP_MS);
 }
 
 static void news_cb(uv_async_t *news)
@@ -69,6 +75,7 @@ struct node_poll *node_poll_new(uv_loop_t *loop, const struct node_poll_params *
 	struct node_poll *p = mem_alloc(sizeof *p);
 
 	p->told = params->told;
+	p->waiting = params->waiting;
 	p->arg = params->arg;
 	p->every_ms = LATENCIES * params->latency_ms;
 	p->dq = dq_new(loop, params->local, NULL);

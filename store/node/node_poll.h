@@ -12,9 +12,10 @@ struct node_poll;
 struct node_poll_params {
 	const char *local;   /* dqlite's abstract socket; borrowed for the call */
 	unsigned latency_ms; /* dqlite's setting */
-	/* Each answer; id 0: dqlite names nobody, or does not answer. Returns whether a leader is known. */
-	/* While an answer is overdue, it is called at each interval with a NULL address. */
+	/* Each answer; id 0: dqlite names nobody, or the request failed. Returns whether a leader is known. */
 	bool (*told)(void *arg, uint64_t id, const char *address);
+	/* Several times a second while an answer is late. It is overdue after a second. */
+	void (*waiting)(void *arg, bool is_overdue);
 	void *arg;
 };
 

@@ -14,6 +14,7 @@ struct raft_status {
 	 * "damaged", "diverged", "disk_full", "disk_error". It takes part, but may be wrong: "disputed", "corrupt". */
 	const char *state;
 	bool is_voting;               /* it works and is a voter */
+	bool is_sole_voter;           /* no other node can be elected */
 	bool is_outvoted;             /* its copy differs from that of the majority */
 	bool is_leader_intact;        /* the leader's copy has passed an integrity check since then */
 	char detail[RAFT_DETAIL_CAP]; /* "" when there is nothing to tell */

@@ -375,6 +375,7 @@ static void publish_status(struct voter *v)
 	        .fork_index = diverged != NULL ? diverged->record.fork_index : 0,
 	});
 	s.committed_index = history_last(&v->self.history);
+	s.is_sole_voter = v->view.is_sole_voter;
 	s.check_index = v->storage.check_index;
 	if (v->storage.tightest != NULL) {
 		str_copy(s.tightest_peer.name, sizeof s.tightest_peer.name, name_of(v, v->storage.tightest, names[0]));
@@ -395,6 +396,7 @@ struct raft_status voter_status(struct voter *v)
 	pthread_mutex_lock(&v->lock);
 	s = clock_now_ms() - v->status_ms < LAG_MS ? v->status : raft_status_stalled();
 	s.committed_index = v->status.committed_index;
+	s.is_sole_voter = v->status.is_sole_voter;
 	pthread_mutex_unlock(&v->lock);
 	return s;
 }

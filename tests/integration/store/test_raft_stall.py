@@ -5,6 +5,7 @@ import os
 import pathlib
 
 import pytest
+from chain import freeze, thaw
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
@@ -14,16 +15,15 @@ PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 WALL = 0x40000000
 
 
-def find_raft_thread(node):
+def find_raft_thread(pid):
     """The thread that waits for dqlite's socket, if it is waiting now."""
-    process = pathlib.Path(f"/proc/{node.process.pid}")
-    name = "@dqlite-%016x" % int(node.info()["id"])
-    inodes = [int(line.split()[6]) for line in (process / "net/unix").read_text().splitlines() if line.endswith(name)]
+    process = pathlib.Path(f"/proc/{pid}")
+    inodes = [int(line.split()[6]) for line in (process / "net/unix").read_text().splitlines() if " @dqlite-" in line]
     for task in (process / "task").iterdir():
-        call = (task / "syscall").read_text().split()
         with contextlib.suppress(IndexError, OSError):
-            watched = (process / f"fdinfo/{int(call[1], 16)}").read_text()
-            if any(f" ino:{inode:x} " in watched for inode in inodes):
+            first_argument = int((task / "syscall").read_text().split()[1], 16)
+            watched = (process / f"fdinfo/{first_argument}").read_text()
+            if any(f" ino:{inode:x} " in watched for inode in inodes) and task.name != str(pid):
                 return int(task.name)
     return None
 
@@ -33,16 +33,22 @@ def ptrace(request, thread):
 
 
 @contextlib.contextmanager
-def stalled(node):
-    thread = wait_for(lambda: find_raft_thread(node), f"the Raft thread of {node.name}")
+def raft_stopped(pid):
+    thread = wait_for(lambda: find_raft_thread(pid), "Raft's thread")
     ptrace(PTRACE_SEIZE, thread)
     ptrace(PTRACE_INTERRUPT, thread)
     os.waitpid(thread, WALL)
     try:
-        wait_for(lambda: "makes no progress" in node.detail(), f"{node.name} to report the stall")
         yield
     finally:
         ptrace(PTRACE_DETACH, thread)
+
+
+@contextlib.contextmanager
+def stalled(node):
+    with raft_stopped(node.process.pid):
+        wait_for(lambda: "makes no progress" in node.detail(), f"{node.name} to report the stall")
+        yield
 
 
 @pytest.mark.parametrize("roles, index", [([], 0), (["standby"], 0), (["standby"], 1), (["voter", "voter"], 1)],
@@ -67,11 +73,26 @@ def test_a_stalled_leader_learns_of_its_successor_and_forwards_to_it():
     with store_cluster(3, tls=True, profile="relaxed") as cluster:
         old, *others = cluster.form()
         cluster.lead(old)
-        with stalled(old):
-            new = leader_of(others)
-            new.grant()
-            wait_for(lambda: old.info()["leader_id"] == new.info()["id"], "the stalled node to know its successor")
-            with old.pg3() as session:
-                session.execute("INSERT INTO t VALUES ('forwarded')")
-        cluster.written.append("forwarded")
+        with old.pg3() as session:
+            with stalled(old):
+                new = leader_of(others)
+                new.grant()
+                wait_for(lambda: old.info()["leader_id"] == new.info()["id"], "the stalled node to know its successor")
+                session.execute("SELECT pg_advisory_lock(1); INSERT INTO t VALUES ('forwarded')")
+                cluster.written.append("forwarded")
+            cluster.wait_same()
+            assert session.execute("SELECT pg_advisory_unlock(1)").fetchone() == (True,)
+        cluster.assert_recovers()
+
+
+def test_a_stalled_leader_that_no_peer_confirms_terminates_its_lock_holders():
+    with store_cluster(3, tls=True, profile="relaxed") as cluster:
+        leader, *others = cluster.form()
+        cluster.lead(leader)
+        with leader.pg3() as holder:
+            holder.execute("SELECT pg_advisory_lock(1)")
+            freeze(*others)
+            with raft_stopped(leader.process.pid):
+                wait_for(lambda: holder.closed or not holder.execute("SHOW timezone"), "the session to be terminated")
+        thaw(*others)
         cluster.assert_recovers()
