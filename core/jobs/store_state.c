@@ -104,7 +104,7 @@ static void ask(int64_t now_ms)
 		return;
 	store_states.asked_ms = now_ms;
 	store_states.is_asking = true;
-	records_query("SHOW mha.node", QUERY_MS, answer_cb, NULL);
+	records_show_node(answer_cb, NULL);
 }
 
 /* --- the controller's events --- */

@@ -79,6 +79,11 @@ void records_renew_lease(uint64_t generation, int64_t deadline_ms)
 	records_set_lease(generation, deadline_ms, renewed_cb, NULL);
 }
 
+void records_show_node(store_cb cb, void *arg)
+{
+	store_session_query(lease, "SHOW mha.node", LEASE_MS, cb, arg);
+}
+
 pid_t records_server(void)
 {
 	return store_session_server(lease);

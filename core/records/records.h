@@ -25,6 +25,8 @@ void records_set_lease(uint64_t generation, int64_t deadline_ms, store_cb cb, vo
 /* The store's answer also restarts the time limit on the control session. The store runs and no other node has taken over, so
  * a waiting statement is only behind a large commit or a slow disk, and a new session would wait there too. */
 void records_renew_lease(uint64_t generation, int64_t deadline_ms);
+/* The store's own state. On another session, the question would wait behind the commit that a stall blocks. */
+void records_show_node(store_cb cb, void *arg);
 pid_t records_server(void);
 
 /* On the ledger. */

@@ -6,6 +6,7 @@ import pathlib
 
 import pytest
 from chain import freeze, thaw
+from lab import Lab
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
@@ -96,3 +97,14 @@ def test_a_stalled_leader_that_no_peer_confirms_terminates_its_lock_holders():
                 wait_for(lambda: holder.closed or not holder.execute("SHOW timezone"), "the session to be terminated")
         thaw(*others)
         cluster.assert_recovers()
+
+
+@pytest.mark.lab
+def test_the_status_reports_a_stall_while_the_control_process_waits_for_a_commit():
+    with Lab(nodes=1) as lab:
+        lab.wait_primary()
+        wait_for(lambda: lab.status()["health"]["status"] == "ok", "a healthy cluster")
+        with raft_stopped(*lab.pids("n1", "mha-stored")):
+            wait_for(lambda: "its store makes no progress" in str(lab.status_from("n1")["health"]), "the health to report the stall")
+        wait_for(lambda: lab.status()["health"]["status"] == "ok", "the health to recover")
+        assert lab.group()["epoch"] == 1
