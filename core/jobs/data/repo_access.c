@@ -77,6 +77,12 @@ static void follow(struct repo_subject *s, int node)
 	repo_run_end(&a->run);
 }
 
+/* A group that was created again lists its predecessor's backups before it has taken one of its own. */
+static bool has_repository(const struct repo_subject *s)
+{
+	return repo_logs_is_initialized(s) || (s->state.token[0] == '\0' && repo_newest_base(s) != NULL);
+}
+
 /* A node runs one check at a time. */
 void repo_access_tick(struct repo_context *c, int node, uint64_t incarnation)
 {
@@ -92,8 +98,7 @@ void repo_access_tick(struct repo_context *c, int node, uint64_t incarnation)
 
 		if (!s->is_store && repo_newest_base(s) != NULL && strcmp(a->base, repo_newest_base(s)->name) != 0)
 			a->due_ms = MIN(a->due_ms, repo_now_ms(s) + SETTLE_MS);
-		if (!is_wanted || !repo_logs_is_initialized(s) || s->is_in_init || a->due_ms == 0 ||
-		    a->incarnation != incarnation) {
+		if (!is_wanted || !has_repository(s) || s->is_in_init || a->due_ms == 0 || a->incarnation != incarnation) {
 			repo_access_reset(a);
 			a->incarnation = incarnation;
 			a->due_ms = repo_now_ms(s) + SETTLE_MS;
