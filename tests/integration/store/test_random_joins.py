@@ -62,6 +62,7 @@ def compare(store, postgresql, seeds):
 
 FOUND_SCHEMA = """CREATE TABLE a (id int, k int, t text); CREATE TABLE b (id int, k int, t text, u text);
     CREATE INDEX b_text ON b (coalesce(t, u)); CREATE INDEX b_k ON b (k); CREATE INDEX b_id ON b (coalesce(id, 0));
+    CREATE INDEX b_first ON b (u) WHERE id = 1;
     INSERT INTO a VALUES (1, 5, 'p'), (2, 5, 'q'); INSERT INTO b VALUES (1, 5, NULL, 'x'), (2, 6, 'p', 'y')"""
 
 
@@ -69,7 +70,9 @@ FOUND_SCHEMA = """CREATE TABLE a (id int, k int, t text); CREATE TABLE b (id int
 @pytest.mark.parametrize("sql", [
     "SELECT a.k, count(coalesce(b.t, b.u)) FROM a RIGHT JOIN b ON coalesce(b.t, b.u) = a.t || '' GROUP BY 1 ORDER BY 1 NULLS LAST",
     "SELECT count(*) FROM a RIGHT JOIN b ON coalesce(b.t, b.u) = a.t || '' WHERE (b.k, b.id) IN (SELECT k, id FROM a)",
-    "SELECT count(*) FROM a CROSS JOIN b WHERE coalesce(a.id, 0) = coalesce(b.id, 0) AND b.id = 2"], ids=["grouped", "row", "constant"])
+    "SELECT count(*) FROM a CROSS JOIN b WHERE coalesce(a.id, 0) = coalesce(b.id, 0) AND b.id = 2",
+    "SELECT count(*) FROM b x WHERE (x.k, x.id + 0) IN (SELECT a.k, b.k - 5 FROM a RIGHT JOIN b ON a.id = 1 WHERE b.id = 1)"],
+    ids=["grouped", "row", "constant", "partial"])
 def test_joins_that_need_our_patches_of_sqlite(node, reference, dialect, sql):  # noqa: F811
     with node.pg3(options="-c mha.dialect=" + dialect) as c, c.transaction(force_rollback=True), reference.transaction(force_rollback=True):
         c.execute(FOUND_SCHEMA)
