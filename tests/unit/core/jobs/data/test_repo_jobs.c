@@ -474,6 +474,18 @@ static void frequent_backups_do_not_keep_old_ones_from_being_removed(void **stat
 	assert_int_equal(w.started[BACKUP_OP_EXPIRE], 2);
 }
 
+static void a_group_that_was_created_again_reports_a_lack_of_space(void **state)
+{
+	(void)state;
+	w.hung = BACKUP_OP_INIT;
+	w.full = node_bit(0) | node_bit(1) | node_bit(2);
+	load(NULL, NULL);
+	backup_summary_set(&w.group.summary, &w.summary); /* as a listing does */
+	run(10000);
+	assert_string_equal(w.group.state.token, "");
+	assert_problem("no node can restore the latest backup: node n1: no space");
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
 static void logs_that_keep_needing_a_base_do_not_cause_endless_backups(void **state)
@@ -505,6 +517,7 @@ int main(void)
 	        TEST(an_invalid_job_is_not_continued),
 	        TEST(the_next_controller_adopts_the_copy),
 	        TEST(no_round_runs_before_its_ticket_is_stored),
+	        TEST(a_group_that_was_created_again_reports_a_lack_of_space),
 	        TEST(a_drill_moves_to_a_node_with_space),
 	        TEST(a_scheduled_drill_without_space_fails_and_is_repeated_with_space),
 	        TEST(a_backup_without_space_for_its_drill_is_drilled_later),
