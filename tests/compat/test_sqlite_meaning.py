@@ -15,7 +15,8 @@ ANSWERS = {
     "round(2.675, 2)": "2.68", "round(-1.005, 2)": "-1.01", "printf('%.2f', 26.145)": "26.15", "round(2.67499999, 2)": "2.67",
     "unixepoch('2024-01-31 10:00:59.9996')": "1706695260", "datetime('2024-01-31 24:00:00')": "2024-01-31 24:00:00",
     "'[5,6]' ->> '1'": "6", """'{"a":{"b":[7]}}' ->> 'a.b[0]'""": "7", "'[]' ->> ''": None, "json_valid(NULL)": "0",
-    "soundex('Robert')": "R163", "x'61' LIKE 'a'": "0", "sqrt(4)": "2.0"}
+    "soundex('Robert')": "R163", "x'61' LIKE 'a'": "0", "sqrt(4)": "2.0",
+    "SELECT json_array(sum(value), total(value), avg(value)) FROM json_each('[1e20,1.0,-1e20]')": "[0.0,0.0,0.0]"}
 
 
 def test_expressions_keep_their_values(node):  # noqa: F811

@@ -98,6 +98,14 @@ def test_a_million_random_statements(store, reference, quarter):  # noqa: F811
     compare(store, reference, range(first + quarter, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // PER_SEED, 4))
 
 
+@pytest.mark.parametrize("sql", [
+    "SELECT sum(v), avg(v) FROM (VALUES (0.1::float8), (0.2), (0.3)) AS k (v)",
+    "SELECT sum(v) OVER (ORDER BY v) FROM (VALUES (0.1::float8), (0.2), (0.3)) AS k (v)",
+    "SELECT sum(v) OVER (ORDER BY v DESC ROWS 1 PRECEDING) FROM (VALUES (1e20::float8), (2), (1)) AS k (v)"], ids=["all", "running", "moving"])
+def test_floating_point_sums_are_rounded_alike(store, reference, sql):  # noqa: F811
+    assert verdict(sql, answer(store, sql), answer(reference, sql)) == "same"
+
+
 # docs/sql-dialects.md#known-differences. The last statement of each shows the difference.
 DIFFERENCES = {
     "unique interval": "CREATE TABLE k (v interval UNIQUE); INSERT INTO k VALUES ('1 day'), ('24:00:00')",
@@ -113,6 +121,7 @@ DIFFERENCES = {
                                 "SELECT at > localtimestamp - interval '1 hour' FROM r",
     "trailing zeros": "CREATE TABLE k (v numeric); INSERT INTO k VALUES (1.50); SELECT v FROM k",
     "negative zero": "CREATE TABLE k (v real); INSERT INTO k VALUES ('-0'); SELECT v FROM k",
+    "moving sum": "SELECT sum(v) OVER (ORDER BY v ROWS 2 PRECEDING) FROM (VALUES (0::float8), (0.1), (0.2), (0.3)) AS k (v)",
     "case of a name": 'CREATE TABLE k ("V" int); SELECT v FROM k',
     "long alias": "SELECT 1 AS " + "a" * 64,
 }
