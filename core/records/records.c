@@ -10,12 +10,11 @@
 #define READ_MS  5000
 #define LEASE_MS 2000
 
-static struct store_session *session, *lease, *ledger;
+static struct store_session *session, *lease, *ledger, *status;
 
-static void ledger_lost(void *arg, const char *reason)
+static void named_lost(void *name, const char *reason)
 {
-	(void)arg;
-	log_debug("store", "lost the ledger session: %s", reason);
+	log_debug("store", "lost the %s session: %s", (const char *)name, reason);
 }
 
 static void lease_lost(void *arg, const char *reason)
@@ -30,7 +29,9 @@ void records_start(const struct store_handlers *h, void (*lease_connected)(void 
 	                          &(struct store_handlers){h->arg, lease_connected, lease_lost, NULL});
 	session = store_session_new(this_node->loop, this_node->config, "mha", h);
 	ledger = store_session_new(this_node->loop, this_node->config, "mha",
-	                           &(struct store_handlers){.disconnected = ledger_lost});
+	                           &(struct store_handlers){.arg = "ledger", .disconnected = named_lost});
+	status = store_session_new(this_node->loop, this_node->config, "mha",
+	                           &(struct store_handlers){.arg = "status", .disconnected = named_lost});
 }
 
 void records_stop(void)
@@ -81,7 +82,7 @@ void records_renew_lease(uint64_t generation, int64_t deadline_ms)
 
 void records_show_node(store_cb cb, void *arg)
 {
-	store_session_query(lease, "SHOW mha.node", LEASE_MS, cb, arg);
+	store_session_query(status, "SHOW mha.node", READ_MS, cb, arg);
 }
 
 pid_t records_server(void)

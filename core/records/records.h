@@ -1,6 +1,6 @@
-/* The three sessions with this node's store. The control session carries decisions. The lease has its own, so that it never
+/* The four sessions with this node's store. The control session carries decisions. The lease has its own, so that it never
  * waits behind a commit. The ledger carries what is only recorded or looked up (audit, tokens, metrics, alerts), so that no
- * decision waits behind it. See store_session.h. */
+ * decision waits behind it. The status session never waits for Raft, so it can report a stall. See store_session.h. */
 #ifndef RECORDS_RECORDS_H
 #define RECORDS_RECORDS_H
 
@@ -25,9 +25,10 @@ void records_set_lease(uint64_t generation, int64_t deadline_ms, store_cb cb, vo
 /* The store's answer also restarts the time limit on the control session. The store runs and no other node has taken over, so
  * a waiting statement is only behind a large commit or a slow disk, and a new session would wait there too. */
 void records_renew_lease(uint64_t generation, int64_t deadline_ms);
-/* The store's own state. On another session, the question would wait behind the commit that a stall blocks. */
-void records_show_node(store_cb cb, void *arg);
 pid_t records_server(void);
+
+/* On the status session. */
+void records_show_node(store_cb cb, void *arg);
 
 /* On the ledger. */
 void records_look(const char *sql, int limit_ms, store_cb cb, void *arg);
