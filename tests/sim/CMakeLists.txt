@@ -206,6 +206,7 @@ sim_known_fault(slow_clock "two valid holders" --script primary_with_a_slow_cloc
 sim_known_fault(alternating_clone ${LOST} --script clone_confirms_the_last_commit --seed 1)
 # docs/limits.md#false-rollback-alarms
 sim_known_fault(crash_after_rewind "false alarm: the disk of n1" --script host_crashes_after_its_rewind --seed 1)
+sim_known_fault(reinitialization_begins "false alarm: the disk of n2" --one --seed 1798913869011245)
 # docs/limits.md#restored-snapshots
 # A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
 sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)
