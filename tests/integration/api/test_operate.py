@@ -126,6 +126,8 @@ def check_open_files(lab, host, text):
 def test_metrics_are_what_prometheus_and_influx_read(lab):
     for name in ("mha_vip_reachable", "mha_instance_sessions", "mha_link_round_trip_seconds"):  # missing until first measured
         wait_for(name, lambda n=name: "\n" + n + "{" in ask(lab, "n1", "/metrics")[1])
+    # Only the leader reports the lag, and after a switchover only once the new replica has reached a position that it has sampled.
+    wait_for("the lag", lambda: any("\nmha_replica_lag_seconds{" in ask(lab, host, "/metrics")[1] for host in lab.hosts))
     names = set()
     for host in lab.hosts:
         code, text = ask(lab, host, "/metrics")
