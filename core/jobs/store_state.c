@@ -100,7 +100,7 @@ static void ask(int64_t now_ms)
 	const char *state = heartbeats_own()->store.name;
 	bool is_settled = strcmp(state, "ok") == 0 || strcmp(state, "corrupt") == 0;
 
-	if (store_states.is_asking || (is_settled && now_ms - store_states.asked_ms < ASK_MS) || !records_is_connected())
+	if (store_states.is_asking || (is_settled && now_ms - store_states.asked_ms < ASK_MS) || !records_can_show_node())
 		return;
 	store_states.asked_ms = now_ms;
 	store_states.is_asking = true;
@@ -176,7 +176,7 @@ void store_state_tick(void)
 
 	if (this_node->is_stopping || !this_node->member.is_member)
 		return;
-	if (!records_is_connected())
+	if (!records_can_show_node())
 		store_states.answer = (struct store_state){0};
 	heartbeats_own()->store = observe(now_ms);
 	ask(now_ms);

@@ -17,16 +17,10 @@ static void named_lost(void *name, const char *reason)
 	log_debug("store", "lost the %s session: %s", (const char *)name, reason);
 }
 
-static void lease_lost(void *arg, const char *reason)
-{
-	(void)arg;
-	log_debug("store", "lost the lease session: %s", reason);
-}
-
 void records_start(const struct store_handlers *h, void (*lease_connected)(void *arg))
 {
 	lease = store_session_new(this_node->loop, this_node->config, "mha",
-	                          &(struct store_handlers){h->arg, lease_connected, lease_lost, NULL});
+	                          &(struct store_handlers){"lease", lease_connected, named_lost, NULL});
 	session = store_session_new(this_node->loop, this_node->config, "mha", h);
 	ledger = store_session_new(this_node->loop, this_node->config, "mha",
 	                           &(struct store_handlers){.arg = "ledger", .disconnected = named_lost});
@@ -83,6 +77,11 @@ void records_renew_lease(uint64_t generation, int64_t deadline_ms)
 void records_show_node(store_cb cb, void *arg)
 {
 	store_session_query(status, "SHOW mha.node", READ_MS, cb, arg);
+}
+
+bool records_can_show_node(void)
+{
+	return store_session_is_connected(status);
 }
 
 pid_t records_server(void)

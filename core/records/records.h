@@ -29,6 +29,7 @@ pid_t records_server(void);
 
 /* On the status session. */
 void records_show_node(store_cb cb, void *arg);
+bool records_can_show_node(void);
 
 /* On the ledger. */
 void records_look(const char *sql, int limit_ms, store_cb cb, void *arg);
