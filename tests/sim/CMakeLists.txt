@@ -56,8 +56,8 @@ endfunction()
 sim_lease_program(sim_lease)
 add_test(NAME sim_lease COMMAND sim_lease -s 1 -r 2000)
 set_tests_properties(sim_lease PROPERTIES TIMEOUT 900)
-add_test(NAME sim_lease_fresh COMMAND sim_lease -r 20000)
-set_tests_properties(sim_lease_fresh PROPERTIES TIMEOUT 3600 LABELS long)
+add_test(NAME sim_general_lease_fresh COMMAND sim_lease -r 20000)
+set_tests_properties(sim_general_lease_fresh PROPERTIES TIMEOUT 3600 LABELS long)
 
 # The simulators must notice when a rule is missing: these tests pass when the invariant's own words come out.
 # set_two: two voters change at once; set_wait: the next change does not wait; set_proof: it waits L and a poll since the commit, whoever
@@ -82,10 +82,10 @@ set_tests_properties(sim_backups PROPERTIES TIMEOUT 900)
 if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
   add_test(NAME sim_two_hundred_hours COMMAND sim_cluster --seed 20812000000 --hours 200 --jobs 2 --every-rule)
   set_tests_properties(sim_two_hundred_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS long)
-  add_test(NAME sim_thousand_hours_fresh COMMAND sim_cluster --hours 1000 --jobs 2)
+  add_test(NAME sim_general_fresh COMMAND sim_cluster --hours 1000 --jobs 2)
   add_test(NAME sim_lifecycle_fresh COMMAND sim_cluster --lifecycle --hours 1000 --jobs 2)
   add_test(NAME sim_backups_fresh COMMAND sim_cluster --backups --hours 1000 --jobs 2)
-  set_tests_properties(sim_thousand_hours_fresh sim_lifecycle_fresh sim_backups_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
+  set_tests_properties(sim_general_fresh sim_lifecycle_fresh sim_backups_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
 endif()
 
 # A report from a host's boot reaches the next leader late; a group is stopped, or restored, while it is created on a chosen copy.

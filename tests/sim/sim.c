@@ -19,7 +19,8 @@
 
 #define RUN_LENGTH (600 * SECOND)
 #define MAX_JOBS   64
-#define TIMINGS    20 /* seeds for each script */
+#define TIMINGS    20     /* seeds for each script */
+#define SEED_RANGE 100000 /* more than a run of 1,000 hours goes through */
 
 static const struct {
 	const char *name;
@@ -206,9 +207,11 @@ int main(int argc, char **argv)
 	};
 	struct options o = {.seed = sim_default_seed(), .hours = 10, .jobs = 2, .program = argv[0]};
 	unsigned broken = 0;
+	bool has_seed = false;
 	int c;
 
 	while ((c = getopt_long(argc, argv, "", longs, NULL)) != -1) {
+		has_seed = has_seed || c == 's';
 		if (c == 's')
 			o.seed = strtoull(optarg, NULL, 10);
 		else if (c == 'h')
@@ -236,6 +239,9 @@ int main(int argc, char **argv)
 		else
 			return usage(argv[0]);
 	}
+	/* A selection is a subset of all seeds, so from the same start it would repeat the general runs. */
+	if (!has_seed)
+		o.seed += o.is_backups ? 2 * SEED_RANGE : o.is_lifecycle ? SEED_RANGE : 0;
 	if (o.is_single || o.script != NULL)
 		o.jobs = 1;
 	for (size_t i = 0; o.broken != NULL && i < sizeof measures / sizeof measures[0]; i++)

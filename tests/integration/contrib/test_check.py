@@ -106,7 +106,7 @@ def test_a_tier_runs_in_order_and_continues_where_it_stopped(checkout):
         return done.returncode == 0, re.findall(r"^installs (.*)", done.stdout, re.M)
 
     (checkout / "build").mkdir()
-    (checkout / "contrib/parts.txt").write_text("unit unit - last\narm64=char char - second\nsim sim - first\n")
+    (checkout / "contrib/parts.txt").write_text("unit unit - last\narm64=char char - second\nsim=fixed sim - first\n")
     (checkout / "contrib/tiers.txt").write_text("nightly sim\nrelease arm64\nnightly unit\n")
     write_script(checkout, "setup", "echo installs $1; . build/faults")
     first = commit()
