@@ -220,8 +220,10 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	if (hb->node < 0 || hb->node >= c->node_count)
 		return;
 	n = &c->nodes[hb->node];
-	for (i = 0; i < c->group_count && n->incarnation != hb->incarnation; i++)
+	for (i = 0; i < c->group_count && n->incarnation != hb->incarnation; i++) {
 		c->groups[i].inst[hb->node].is_rolled_back = false;
+		c->groups[i].inst[hb->node].r.answers = 0; /* each run of an agent numbers its heartbeats from a random start */
+	}
 	if (hb->node == c->self) {
 		c->voters = hb->voters.members;
 		disturbance_merge(&c->disturbance, &hb->disturbance);

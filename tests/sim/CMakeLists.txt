@@ -91,7 +91,9 @@ endif()
 # A report from a host's boot reaches the next leader late; a group is stopped, or restored, while it is created on a chosen copy.
 # A promoted node is silent while all others refuse; a restarting primary's report is delayed; a watchdog device appears late.
 # An upgraded primary reboots before its synchronous replicas have been copied. No node has space to restore a group that was created again.
-foreach(seed 20817002067 20818030968 20818131048 1798692176001593 1798701022004161 1798701022013029 20819012446 1798908883003716)
+# The primary's control process restarts while its mha-dbd is frozen.
+foreach(seed 20817002067 20818030968 20818131048 1798692176001593 1798701022004161 1798701022013029 20819012446 1798908883003716
+             1798913869011245)
   add_test(NAME sim_seed_${seed} COMMAND sim_cluster --one --seed ${seed})
 endforeach()
 add_test(NAME sim_scripts COMMAND sim_cluster --script all --seed 1)
@@ -206,7 +208,6 @@ sim_known_fault(slow_clock "two valid holders" --script primary_with_a_slow_cloc
 sim_known_fault(alternating_clone ${LOST} --script clone_confirms_the_last_commit --seed 1)
 # docs/limits.md#false-rollback-alarms
 sim_known_fault(crash_after_rewind "false alarm: the disk of n1" --script host_crashes_after_its_rewind --seed 1)
-sim_known_fault(reinitialization_begins "false alarm: the disk of n2" --one --seed 1798913869011245)
 # docs/limits.md#restored-snapshots
 # A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
 sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)

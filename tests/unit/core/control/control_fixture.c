@@ -55,16 +55,17 @@ const struct group_record *bench_record(const struct bench *b)
 
 void bench_beat(struct bench *b, int node)
 {
-	struct heartbeat hb = {.node = node, .number = ++b->number[node], .incarnation = 1, .is_leaving = b->is_leaving[node]};
+	struct heartbeat hb = {.node = node, .number = ++b->number[node], .incarnation = 1 + b->restarts[node]};
 	struct event e = {.type = EVENT_HEARTBEAT};
 
 	if (b->orders[node].group[0] != '\0' && !b->is_deaf[node]) {
 		b->reports[node].generation = b->orders[node].generation;
 		b->reports[node].answers = b->orders[node].answers;
 	}
+	hb.is_leaving = b->is_leaving[node];
 	hb.boot = b->boots[node];
 	hb.reports = &b->reports[node];
-	hb.report_count = 1;
+	hb.report_count = !b->is_unknown[node];
 	hb.vips = b->vips[node];
 	hb.is_store_diverged = b->is_store_diverged[node];
 	hb.is_store_voting = !hb.is_store_diverged;
@@ -72,6 +73,14 @@ void bench_beat(struct bench *b, int node)
 	hb.subscriber_count = b->programs[node].name[0] != '\0';
 	e.u.heartbeat = &hb;
 	bench_feed(b, &e);
+}
+
+void bench_restart_agent(struct bench *b, int node)
+{
+	b->restarts[node]++;
+	b->number[node] = 0;
+	b->is_unknown[node] = true;
+	bench_beat(b, node);
 }
 
 void bench_run(struct bench *b, int64_t ms)
@@ -125,7 +134,8 @@ int bench_setup(void **state)
 
 	memset(&b, 0, sizeof b);
 	b.now_ms = 100000;
-	b.ctl = ctl_new(profile_find("fast"), N1, 9, b.now_ms);
+	b.profile = "fast";
+	b.ctl = ctl_new(profile_find(b.profile), N1, 9, b.now_ms);
 	for (node = 0; node < NODES; node++) {
 		struct ctl_node n = {.is_arbiter = false};
 
@@ -187,7 +197,7 @@ void bench_begin_again(struct bench *b, node_set maintenance, const struct group
 	int node;
 
 	ctl_free(b->ctl);
-	b->ctl = ctl_new(profile_find("fast"), N1, 10, b->now_ms);
+	b->ctl = ctl_new(profile_find(b->profile), N1, 10, b->now_ms);
 	for (node = 0; node < NODES; node++) {
 		struct ctl_node n = {.is_maintenance = (maintenance & node_bit(node)) != 0, .fence = b->fence};
 

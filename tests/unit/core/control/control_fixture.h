@@ -10,11 +10,13 @@ struct bench {
 	struct ctl *ctl;
 	int64_t now_ms;
 	uint64_t number[NODES];
-	uint64_t boots[NODES]; /* 0: a node of the first release */
+	uint64_t restarts[NODES];
+	bool is_unknown[NODES]; /* its heartbeats carry no report */
+	uint64_t boots[NODES];  /* 0: a node of the first release */
 	struct instance_report reports[NODES];
 	bool is_cut[NODES]; /* sends no heartbeats */
 	bool is_leaving[NODES];
-	bool is_deaf[NODES]; /* takes no orders */
+	bool is_deaf[NODES];             /* takes no orders */
 	struct vip_reports *vips[NODES]; /* NULL: not reported */
 	bool is_store_diverged[NODES];
 	int transfers[NODES]; /* of the leadership to each node */
@@ -28,6 +30,7 @@ struct bench {
 	char reply[256];
 	struct order orders[NODES]; /* newest of each */
 	enum fence_mode fence;      /* of all nodes, for the next controller */
+	const char *profile;        /* for the next controller */
 	int fences;                 /* asked for */
 };
 
@@ -36,6 +39,8 @@ struct bench {
 void bench_feed(struct bench *b, struct event *e);
 const struct group_record *bench_record(const struct bench *b);
 void bench_beat(struct bench *b, int node);
+/* The node's control process has restarted: it counts its heartbeats anew, and has no report from mha-dbd yet. */
+void bench_restart_agent(struct bench *b, int node);
 /* Everybody who can says what it has, for ms of time. */
 void bench_run(struct bench *b, int64_t ms);
 void bench_detach(struct bench *b, int node, uint64_t position);

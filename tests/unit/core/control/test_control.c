@@ -407,6 +407,25 @@ static void old_reports_of_the_primary_put_no_replica_ahead(void **state)
 	assert_int_equal(fitness_of(b->ctl, fitness_group(b->ctl, 0), N2), 0);
 }
 
+static void a_report_from_before_a_restart_of_the_primarys_agent_puts_no_replica_ahead(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].is_accepting = true;
+	b->number[N1] += 1000;
+	b->profile = "relaxed";
+	bench_begin_again(b, 0, NULL);
+	bench_run(b, 5000);
+	b->reports[N2].position = 2000;
+	bench_restart_agent(b, N1);
+	bench_run(b, 2600);
+	b->reports[N1].position = 2000;
+	b->is_unknown[N1] = false;
+	bench_run(b, 2000);
+	assert_false(b->orders[N2].is_reinit);
+	assert_int_equal(fitness_of(b->ctl, fitness_group(b->ctl, 0), N2), 0);
+}
+
 static void a_failed_verification_moves_only_a_last_resort(void **state)
 {
 	struct bench *b = *state;
@@ -651,6 +670,7 @@ int main(void)
 	        CTL_TEST(a_promotion_lasts_as_long_as_replay_goes_on),
 	        CTL_TEST(a_replica_ahead_of_its_primary_is_unfit_until_it_is_copied),
 	        CTL_TEST(old_reports_of_the_primary_put_no_replica_ahead),
+	        CTL_TEST(a_report_from_before_a_restart_of_the_primarys_agent_puts_no_replica_ahead),
 	        CTL_TEST(a_failed_verification_moves_only_a_last_resort),
 	        CTL_TEST(a_fresh_copy_is_ordered_for_a_replica_only_and_for_a_moment),
 	        CTL_TEST(the_first_primary_is_created_when_its_node_has_reported),

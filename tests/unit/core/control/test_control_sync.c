@@ -31,6 +31,26 @@ static void sync_set_shrinks_only_when_no_older_order_can_come(void **state)
 	assert_int_equal(bench_record(b)->sync_set, 2);
 }
 
+static void sync_set_does_not_shrink_on_a_report_from_before_a_restart_of_the_agent(void **state)
+{
+	struct bench *b = *state;
+
+	b->number[N1] += 1000;
+	b->profile = "relaxed";
+	bench_begin_again(b, 0, NULL);
+	b->reports[N1].standby_count = 1;
+	bench_run(b, 10000);
+	assert_int_equal(b->orders[N1].sync_members, 2);
+	b->reports[N1].sync_members = 2;
+	bench_beat(b, N1);
+	bench_restart_agent(b, N1);
+	bench_run(b, 2600);
+	assert_int_equal(bench_record(b)->sync_set, 6);
+	b->is_unknown[N1] = false;
+	bench_run(b, 3000);
+	assert_int_equal(bench_record(b)->sync_set, 2);
+}
+
 /* The server goes on calling a standby whose host is gone a streaming one, until its own timeout ends. */
 static void a_lost_standby_is_not_waited_for_until_the_server_notices(void **state)
 {
@@ -319,6 +339,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        CTL_TEST(a_stalled_replica_gets_no_second_grace_period_by_disconnecting),
 	        CTL_TEST(sync_set_shrinks_only_when_no_older_order_can_come),
+	        CTL_TEST(sync_set_does_not_shrink_on_a_report_from_before_a_restart_of_the_agent),
 	        CTL_TEST(a_replica_that_stops_confirming_leaves_until_it_confirms_again),
 	        CTL_TEST(writes_never_stop_for_a_target_that_does_not_keep_up),
 	        CTL_TEST(writes_never_stop_for_a_target_that_has_just_hung),
