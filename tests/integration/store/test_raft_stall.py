@@ -1,12 +1,15 @@
 """Raft's thread stalls while the rest of mha-stored runs, as it does on a starved CPU or in a slow system call."""
+import concurrent.futures
 import contextlib
 import ctypes
 import os
 import pathlib
 
+import psycopg
 import pytest
 from chain import freeze, thaw
 from lab import Lab
+from limits import assert_promise, known_limit
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
@@ -97,6 +100,20 @@ def test_a_stalled_leader_that_no_peer_confirms_terminates_its_lock_holders():
                 wait_for(lambda: holder.closed or not holder.execute("SHOW timezone"), "the session to be terminated")
         thaw(*others)
         cluster.assert_recovers()
+
+
+@known_limit("docs/limits.md#time-outs-in-a-stalled-store")
+def test_a_write_times_out_during_a_stall():
+    with store_cluster(1, tls=True, profile="relaxed") as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        node, = cluster.form(1)
+        with node.pg3() as session:
+            session.execute("SET statement_timeout = 200")
+            with stalled(node):
+                write = pool.submit(session.execute, "INSERT INTO t VALUES ('late')")
+                has_ended = concurrent.futures.wait([write], timeout=3).done
+            assert isinstance(write.exception(), psycopg.errors.QueryCanceled)
+        cluster.wait_same()
+        assert_promise(has_ended, "the error came only after the stall")
 
 
 @pytest.mark.lab
