@@ -321,12 +321,13 @@ void keeper_answer(struct agent *a, const struct lease_reply *r, struct agent_up
 		return;
 	if (r->answer == LEASE_GRANTED) {
 		bool was_valid = lease_is_valid(h, a->now_ms), is_first = h->until_ms == 0;
+		bool may_count = a->watchdog.is_armed || a->watchdog.is_asked; /* the device counts before its answer arrives */
 
 		if (!lease_answered(h, r->voter, r->value, r->number, &a->voter.set))
 			return;
 		/* While the first grants were awaited the device was fed. They came so late that it would reset the host after
 		 * the lease's end only: this lease does not begin yet, a later answer is worth more. */
-		if (strncmp(h->resource, "group:", 6) == 0 && is_first && a->watchdog.is_armed && !watchdog_feeds(a, h)) {
+		if (strncmp(h->resource, "group:", 6) == 0 && is_first && may_count && !watchdog_feeds(a, h)) {
 			h->until_ms = 0;
 			return;
 		}

@@ -91,9 +91,9 @@ endif()
 # A report from a host's boot reaches the next leader late; a group is stopped, or restored, while it is created on a chosen copy.
 # A promoted node is silent while all others refuse; a restarting primary's report is delayed; a watchdog device appears late.
 # An upgraded primary reboots before its synchronous replicas have been copied. No node has space to restore a group that was created again.
-# The primary's control process restarts while its mha-dbd is frozen.
+# The primary's control process restarts while its mha-dbd is frozen. A late first lease arrives while the watchdog is being armed.
 foreach(seed 20817002067 20818030968 20818131048 1798692176001593 1798701022004161 1798701022013029 20819012446 1798908883003716
-             1798913869011245)
+             1798913869011245 1798923764106469)
   add_test(NAME sim_seed_${seed} COMMAND sim_cluster --one --seed ${seed})
 endforeach()
 add_test(NAME sim_scripts COMMAND sim_cluster --script all --seed 1)

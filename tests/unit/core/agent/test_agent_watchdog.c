@@ -74,12 +74,28 @@ static void a_lease_that_comes_too_late_for_the_watchdog_does_not_begin(void **s
 	assert_true(agent_lease_is_valid(b->agent, "group:main", b->now_ms));
 }
 
+static void a_late_lease_does_not_begin_while_the_watchdog_is_being_armed(void **state)
+{
+	struct bench *b = *state;
+	struct order o = bench_order(b, ORDER_PRIMARY, 2, 7);
+
+	o.is_bring_up = o.is_early = true;
+	bench_give(b, &o);
+	assert_int_equal(b->arms, 1);
+	bench_grant(b, N2);
+	b->now_ms += 700;
+	bench_grant(b, N3);
+	watchdog_answers(b, "");
+	assert_false(agent_lease_is_valid(b->agent, "group:main", b->now_ms));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        WATCHDOG_TEST(without_a_required_watchdog_nobody_is_promoted),
 	        WATCHDOG_TEST(a_watchdog_is_fed_while_the_lease_holds_and_disarmed_when_the_server_has_ended),
 	        WATCHDOG_TEST(a_lease_that_comes_too_late_for_the_watchdog_does_not_begin),
+	        WATCHDOG_TEST(a_late_lease_does_not_begin_while_the_watchdog_is_being_armed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
