@@ -123,11 +123,8 @@ def check_open_files(lab, host, text):
     assert not is_told or int(files["mhad"]) == len(os.listdir("/proc/%d/fd" % lab.pids(host, "mhad")[0]))
 
 
-def test_metrics_are_what_prometheus_and_influx_read(lab):
-    for name in ("mha_vip_reachable", "mha_instance_sessions", "mha_link_round_trip_seconds"):  # missing until first measured
-        wait_for(name, lambda n=name: "\n" + n + "{" in ask(lab, "n1", "/metrics")[1])
-    # Only the leader reports the lag, and after a switchover only once the new replica has reached a position that it has sampled.
-    wait_for("the lag", lambda: any("\nmha_replica_lag_seconds{" in ask(lab, host, "/metrics")[1] for host in lab.hosts))
+def scrape(lab):
+    """The names of all hosts' metrics, whose formats it checks."""
     names = set()
     for host in lab.hosts:
         code, text = ask(lab, host, "/metrics")
@@ -135,15 +132,22 @@ def test_metrics_are_what_prometheus_and_influx_read(lab):
         done = subprocess.run(["promtool", "check", "metrics"], input=text + "\n", capture_output=True, text=True, timeout=60, check=False)
         assert (done.returncode, done.stderr) == (0, ""), host
         names |= {line.split()[2] for line in text.splitlines() if line.startswith("# TYPE")}
-        check_open_files(lab, host, text)
         lines = ask(lab, host, "/metrics?format=influx")[1].splitlines()
         assert len(lines) > 20 and all(re.fullmatch(r"mha_\w+(,\w+=(\\.|[^ ,=])+)* value=-?[0-9.e+-]+ \d{19}", line) for line in lines)
-    used = set()
+    return names
+
+
+def test_metrics_are_what_prometheus_and_influx_read(lab):
+    used = {"mha_vip_reachable", "mha_instance_sessions", "mha_link_round_trip_seconds", "mha_replica_lag_seconds",
+            "mha_operation_phase_seconds_total", "mha_raft_term"}
     for file in (PROMETHEUS + "/alerts.yaml", REPO + "/contrib/grafana/mha4rdb.json"):
         with open(file, encoding="utf-8") as f:
             used |= {re.sub("_(bucket|count)$", "", n) for n in re.findall(r"\bmha_\w+", f.read())}
-    assert used - names == set()
-    assert {"mha_replica_lag_seconds", "mha_operation_phase_seconds_total", "mha_raft_term"} <= names
+    names = scrape(lab)
+    for name in sorted(used - names):  # some are missing until they are measured, also after a change of primary or leader
+        wait_for(name, lambda n=name: n in scrape(lab))
+    for host in lab.hosts:
+        check_open_files(lab, host, ask(lab, host, "/metrics")[1])
 
 
 def test_the_alert_rules_fire_when_they_should():
