@@ -39,7 +39,7 @@ struct bench {
 void bench_feed(struct bench *b, struct event *e);
 const struct group_record *bench_record(const struct bench *b);
 void bench_beat(struct bench *b, int node);
-/* The node's control process has restarted: it counts its heartbeats anew, and has no report from mha-dbd yet. */
+/* The node's control process has restarted: it counts its heartbeats from the start, and has no report from mha-dbd yet. */
 void bench_restart_agent(struct bench *b, int node);
 /* Everybody who can says what it has, for ms of time. */
 void bench_run(struct bench *b, int64_t ms);
