@@ -209,6 +209,7 @@ void repo_jobs_load(struct repo_subject *s, struct repo_context *c, const char *
 	}
 	s->state.job = (struct job){.owner = s, .saving = saving};
 	s->chore = (struct job){.owner = s, .saving = &s->chore_saving};
+	s->backup.needed_history = REPO_NO_HISTORY;
 	repo_state_read(c->config, state, &s->state, &e);
 	if (e.code != ERR_OK)
 		repo_report(s, REPO_LOG_WARNING, "%s: %s", s->label, e.text);
@@ -292,6 +293,8 @@ int64_t repo_jobs_add(struct repo_subject *s, const struct repo_details *details
 	str_copy(state->restore.group, sizeof state->restore.group, s->name);
 	if (state->since == 0 && details->kind != REPO_UPGRADE)
 		state->since = now.wall_ms;
+	if (details->kind == REPO_BACKUP)
+		s->backup.needed_history = repo_unprotected_history(s);
 	job_start(&state->job, choose_type(s), ++state->id, is_scheduled, now);
 	return state->id;
 }

@@ -138,6 +138,14 @@ static void forget_repeats(struct repo_subject *s)
 		s->backup.repeats = 0;
 }
 
+/* A failure from before a restore or a gap in the logs does not delay the backup that protects new writes again. */
+static bool is_need_new(const struct repo_subject *s)
+{
+	int64_t history = repo_unprotected_history(s);
+
+	return history != REPO_NO_HISTORY && history != s->backup.needed_history;
+}
+
 static bool is_backup_due(const struct repo_subject *s)
 {
 	const struct job_record *last = &s->state.last[REPO_BACKUP].record;
@@ -145,7 +153,7 @@ static bool is_backup_due(const struct repo_subject *s)
 	if (last->result == JOB_CANCELLED && last->error[0] != '\0') /* by a stop of the group */
 		return true;
 	if (last->result != JOB_NONE && last->result != JOB_OK) {
-		if (!is_retry_due(s, last))
+		if (!is_retry_due(s, last) && !is_need_new(s))
 			return false;
 		if (s->is_store || last->result == JOB_FAILED)
 			return true;

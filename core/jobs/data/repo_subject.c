@@ -86,6 +86,13 @@ const struct backup_entry *repo_newest_base(const struct repo_subject *s)
 	return summary->backup_count > 0 ? &summary->backups[summary->backup_count - 1] : NULL;
 }
 
+int64_t repo_unprotected_history(const struct repo_subject *s)
+{
+	const struct group_record *g = repo_group(s);
+
+	return g != NULL && repo_summary(s)->needs_base ? (int64_t)g->history : REPO_NO_HISTORY;
+}
+
 /* --- inputs --- */
 
 int64_t repo_now_ms(const struct repo_subject *s)

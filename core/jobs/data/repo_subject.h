@@ -67,7 +67,8 @@ struct repo_backup {
 	enum { REPAIR_NONE, REPAIR_CHECK, REPAIR_SPOILT } repair; /* what a failed attempt calls for */
 	int64_t last_ms;                                          /* when the last one began that has succeeded or failed */
 	int64_t flush_ms;                                         /* when a stop last waited for it */
-	unsigned repeats; /* how many in a row the logs have soon made necessary again */
+	unsigned repeats;       /* how many in a row the logs have soon made necessary again */
+	int64_t needed_history; /* that had no base when the last one began, or REPO_NO_HISTORY */
 };
 
 struct repo_drill {
@@ -145,6 +146,8 @@ bool repo_is_sweeping(const struct repo_subject *s);
 const struct backup_summary *repo_summary(const struct repo_subject *s);
 /* The newest usable backup; NULL: none. */
 const struct backup_entry *repo_newest_base(const struct repo_subject *s);
+/* The group's history if its new writes cannot be restored without another base backup; otherwise REPO_NO_HISTORY. */
+int64_t repo_unprotected_history(const struct repo_subject *s);
 
 /* --- inputs --- */
 

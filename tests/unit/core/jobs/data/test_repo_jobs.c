@@ -35,7 +35,7 @@ static struct world {
 	node_set full;                  /* their disks */
 	unsigned version, lost_version; /* of new bases, and the one whose programs are gone */
 	enum backup_op hung;            /* these workers are busy without end */
-	bool is_store_failing;
+	bool is_store_failing, is_copy_failing;
 
 	int started[BACKUP_OP_COUNT], expiries;
 	node_set ran_on[BACKUP_OP_COUNT];
@@ -73,7 +73,9 @@ static void answer_order(const struct backup_order *order, int node, struct back
 	struct backup_lack lack = {.version = w.lost_version, .reason = "no programs"};
 	bool is_full = (w.full & node_bit(node)) != 0;
 
-	if (order->op == BACKUP_OP_BASE) {
+	if (order->op == BACKUP_OP_BASE && w.is_copy_failing) {
+		str_copy(a.error, sizeof a.error, "the copy failed");
+	} else if (order->op == BACKUP_OP_BASE) {
 		struct backup_entry *base = &w.bases[w.summary.backup_count++];
 
 		snprintf(base->name, sizeof base->name, "b%zu", w.summary.backup_count);
@@ -508,11 +510,41 @@ static void logs_that_keep_needing_a_base_do_not_cause_endless_backups(void **st
 	assert_int_equal(w.started[BACKUP_OP_BASE], 8);
 }
 
+/* The number of base backups that begin in that time. */
+static int count_copies(int64_t ms)
+{
+	w.started[BACKUP_OP_BASE] = 0;
+	run(ms);
+	return w.started[BACKUP_OP_BASE];
+}
+
+static void unprotected_data_does_not_wait_for_the_retry_of_an_earlier_backup(void **state)
+{
+	int attempt;
+
+	(void)state;
+	w.is_copy_failing = true;
+	request(REPO_BACKUP, NODE_NONE);
+	attempt = count_copies(15000);
+	assert_int_equal(last(REPO_BACKUP)->result, JOB_FAILED);
+	assert_int_equal(count_copies(30000), 0);
+
+	w.summary.needs_base = true; /* a gap in the logs */
+	assert_int_equal(count_copies(20000), attempt);
+	assert_int_equal(count_copies(30000), 0);
+
+	w.is_copy_failing = false;
+	((struct group_record *)repo_group(&w.group))->history++; /* a restore */
+	assert_int_equal(count_copies(15000), 1);
+	assert_problem("");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        TEST(a_switching_restore_keeps_the_released_keys),
 	        TEST(logs_that_keep_needing_a_base_do_not_cause_endless_backups),
+	        TEST(unprotected_data_does_not_wait_for_the_retry_of_an_earlier_backup),
 	        TEST(a_row_of_release_0_2_is_completed),
 	        TEST(an_invalid_job_is_not_continued),
 	        TEST(the_next_controller_adopts_the_copy),
