@@ -120,6 +120,7 @@ int group_parse_time(const char *text, int64_t now_s, int64_t *ret_s, struct err
 	uint64_t ms;
 	struct tm tm;
 	const char *end;
+	int day;
 
 	if (text[0] == '+' && has_unit && units_time(text + 1, "1s", "366d", &ms, NULL) == ERR_OK) {
 		*ret_s = now_s + (int64_t)(ms / 1000);
@@ -132,15 +133,17 @@ int group_parse_time(const char *text, int64_t now_s, int64_t *ret_s, struct err
 	if (end != NULL && *end == '\0') {
 		if (mktime(&tm) <= now)
 			tm.tm_mday++; /* tomorrow */
+		tm.tm_isdst = -1;
 		*ret_s = mktime(&tm);
 		return ERR_OK;
 	}
 	tm.tm_isdst = -1;
 	end = strptime(text, "%Y-%m-%d %H:%M", &tm);
-	if (end == NULL || *end != '\0')
+	day = tm.tm_mday;
+	*ret_s = mktime(&tm); /* it turns 30 February into a day of March */
+	if (end == NULL || *end != '\0' || tm.tm_mday != day)
 		return err_set(e, ERR_INVAL,
 		               "invalid time \"%s\": expected a value such as 23:30, \"2030-01-31 23:30\" or +90m", text);
-	*ret_s = mktime(&tm);
 	return ERR_OK;
 }
 

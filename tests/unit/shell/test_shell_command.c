@@ -144,7 +144,13 @@ static void times_are_relative_or_local(void **state)
 	assert_int_equal(parsed("+90"), -1);
 	assert_int_equal(parsed("+90x"), -1);
 	assert_int_equal(parsed("25:00"), -1);
+	assert_int_equal(parsed("1970-02-29 10:00"), -1);
+	assert_int_equal(parsed("1970-04-31 10:00"), -1);
+	assert_int_equal(parsed("1972-02-29 00:00"), (365 * 2 + 59) * 86400);
 	assert_int_equal(parsed("tomorrow"), -1);
+	setenv("TZ", "WST0SST,J13/1,J300", 1); /* summer time begins tonight */
+	tzset();
+	assert_int_equal(parsed("13:40"), 1000000 - 400 + 86400 - 3600);
 }
 
 int main(void)
