@@ -173,10 +173,12 @@ def test_a_backup_with_a_damaged_page_is_passed_over(group):
     before = time.time() * 1000
     assert group.write(1)
     after = time.time() * 1000
+    shell(group, "backup", "set", "log_interval=3m")  # the failed backup is then repeated only after an hour
     shell(group, "-y", "group", "restore", "main", "--time", instant())
     result = listing(group)["last"]["restore"]
     assert result["backup"] == good and before - 1 <= result["reached_at"] <= after
     assert group.values() == [1] and group.admin_sql(group.primary(), "SELECT count(*) FROM old") == "1000"
+    wait_for("a backup of the restored data", lambda: listing(group)["last"]["backup"]["result"] == "ok", WAIT_S, every=1)
 
 
 @scenario(**ALL_ENGINES)
