@@ -287,6 +287,12 @@ static bool is_spanned(const struct manifests *s, const struct manifest *base, i
 	return false;
 }
 
+/* Whether the next batch can have commits from before this one's stamp. Another server may have been the primary by then. */
+static bool may_precede_earlier_commits(const struct manifest *batch)
+{
+	return batch->next != NULL && (batch->is_salvaged || batch->next->epoch != batch->epoch);
+}
+
 static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
 {
 	struct period own;
@@ -299,7 +305,7 @@ static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_
 		rc = plan_in_period(s, time_ms, &own, p);
 	else
 		rc = plan_by_stamps(s, time_ms, p, e);
-	while (rc == ERR_OK && p->last->is_salvaged && p->last->next != NULL)
+	while (rc == ERR_OK && may_precede_earlier_commits(p->last))
 		p->last = p->last->next;
 	if (rc != ERR_NOTFOUND || !is_spanned(s, p->base, time_ms))
 		return rc;

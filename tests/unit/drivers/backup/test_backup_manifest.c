@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 static struct buf listing;
-static int64_t serial, term;
+static int64_t serial, term, epoch;
 static const char *ticket;
 static bool is_final, is_salvaged;
 static enum finding finding;
@@ -31,6 +31,7 @@ static void add(enum manifest_kind kind, const char *name, int64_t at_ms, const 
 	struct buf tags = {0};
 
 	m.term = term;
+	m.epoch = epoch;
 	m.ticket = ticket;
 	m.is_final = is_final;
 	m.is_salvaged = is_salvaged;
@@ -102,7 +103,7 @@ static int clear(void **state)
 	(void)state;
 	buf_done(&listing);
 	manifests_done(&found);
-	term = serial = 0;
+	term = serial = epoch = 0;
 	found.contains = contains;
 	ticket = NULL;
 	is_final = is_salvaged = false;
@@ -133,6 +134,21 @@ static void a_plan_continues_past_salvaged_logs(void **state)
 	add_logs(40, "abc", "abcd");
 	add_logs(50, "abcd", "abcde");
 	assert_plan(20, "one a ab abc abcd");
+}
+
+/* A former primary may ship its last logs after its successor has begun to commit. */
+static void a_plan_continues_past_the_last_batch_of_a_primary(void **state)
+{
+	(void)state;
+	add_logs(10, "", "a");
+	add_base("one", 10, "", "a");
+	add_logs(20, "a", "ab");
+	add_logs(30, "ab", "abc");
+	epoch = 1;
+	add_logs(40, "abc", "abcd");
+	add_logs(50, "abcd", "abcde");
+	assert_plan(15, "one a ab");
+	assert_plan(25, "one a ab abc abcd");
 }
 
 static void a_base_counts_once_its_logs_are_stored(void **state)
@@ -573,6 +589,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test_teardown(a_base_counts_once_its_logs_are_stored, clear),
 	        cmocka_unit_test_teardown(a_plan_continues_past_salvaged_logs, clear),
+	        cmocka_unit_test_teardown(a_plan_continues_past_the_last_batch_of_a_primary, clear),
 	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
 	        cmocka_unit_test_teardown(a_lost_branch_from_before_the_base_hides_no_time, clear),
 	        cmocka_unit_test_teardown(a_base_with_lost_commits_is_restored_only_by_name, clear),
