@@ -131,9 +131,10 @@ int group_parse_time(const char *text, int64_t now_s, int64_t *ret_s, struct err
 	tm.tm_isdst = -1;
 	end = strptime(text, "%H:%M", &tm);
 	if (end != NULL && *end == '\0') {
-		if (mktime(&tm) <= now)
+		struct tm today = tm; /* mktime adjusts it to today's summer time */
+
+		if (mktime(&today) <= now)
 			tm.tm_mday++; /* tomorrow */
-		tm.tm_isdst = -1;
 		*ret_s = mktime(&tm);
 		return ERR_OK;
 	}

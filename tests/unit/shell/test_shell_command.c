@@ -151,6 +151,9 @@ static void times_are_relative_or_local(void **state)
 	setenv("TZ", "WST0SST,J13/1,J300", 1); /* summer time begins tonight */
 	tzset();
 	assert_int_equal(parsed("13:40"), 1000000 - 400 + 86400 - 3600);
+	setenv("TZ", "WST0SST,J12/1,J300", 1); /* it skipped 01:30 today */
+	tzset();
+	assert_int_equal(parsed("01:30"), 12 * 86400 + 1800);
 }
 
 int main(void)
