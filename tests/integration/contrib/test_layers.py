@@ -68,7 +68,8 @@ def test_includes_go_down_only(root, source, header, is_allowed):
 @pytest.mark.parametrize("folder, count, is_allowed", [("core/jobs", 40, True), ("core/jobs", 41, False), ("tests/sim", 41, True)])
 def test_a_folder_of_the_product_has_at_most_40_source_files(root, folder, count, is_allowed):
     for number in range(count):
-        write(root / folder / f"{number}.{'ch'[number % 2]}", "")
+        write(root / folder / f"{number}.c", "")
+        write(root / folder / f"{number}.h", "")
     done = run(root, "include-rules", folder + "/0.c")
     assert done.returncode == (0 if is_allowed else 1), done.stderr
     assert (f"{folder}: {count} source files" in done.stdout) != is_allowed
