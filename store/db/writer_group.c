@@ -92,7 +92,7 @@ static void rollback_cb(void *arg, const struct dq_result *r)
 {
 	struct writer *w = arg;
 
-	(void)r; /* the transaction is gone in any case: ended, or never there */
+	(void)writer_note_lost(w, r); /* the transaction is gone in any case, with its connection at the latest */
 	split(w);
 	deliver(w, NULL);
 }
@@ -159,17 +159,17 @@ static void next(struct writer *w)
 }
 
 /* A BEGIN inside a transaction fails; one that succeeds shows that the failed statement (ON CONFLICT ROLLBACK) ended the
- * transaction, and with it what others had done in it. */
+ * transaction, and with it what others had done in it. A failure other than SQLITE_ERROR proves neither. */
 static void probe_cb(void *arg, const struct dq_result *r)
 {
 	struct writer *w = arg;
 
-	if (r->code == 0)
-		roll_back(w, rollback_cb);
+	if (r->code == SQLITE_ERROR)
+		next(w);
 	else if (writer_note_lost(w, r))
 		deliver(w, &writer_lost);
 	else
-		next(w);
+		roll_back(w, rollback_cb);
 }
 
 /* Rows are told as they come; the end only when it is committed. COMMIT was not sent, so whatever broke, nothing of the group

@@ -8,23 +8,28 @@
 
 #include <assert.h>
 
-static void tx_rollback_cb(void *arg, const struct dq_result *r)
+static void tx_end(struct writer *w)
 {
-	struct writer *w = arg;
 	struct writer_unit *u = w->tx;
 
-	(void)r;
 	w->tx = NULL;
 	writer_set_state(w, WRITER_IDLE);
 	writer_unit_complete_kept(u);
 	writer_advance(w);
 }
 
+/* The transaction is gone even after a failure, because dq has then closed the connection. */
+static void tx_rollback_cb(void *arg, const struct dq_result *r)
+{
+	(void)writer_note_lost(arg, r);
+	tx_end(arg);
+}
+
 void writer_tx_rollback(struct writer *w)
 {
 	writer_set_state(w, WRITER_TX_END);
 	if (w->is_closing)
-		tx_rollback_cb(w, NULL);
+		tx_end(w);
 	else if (!writer_chain_finish(w, false))
 		dq_exec(w->dq, "ROLLBACK", NULL, 0, tx_rollback_cb, w);
 }
@@ -146,7 +151,7 @@ static void tx_commit_cb(void *arg, const struct dq_result *r)
 	}
 	w->tx->revision = w->tables.len > 0 ? w->revision : 0;
 	writer_tell_committed(w);
-	tx_rollback_cb(w, r);
+	tx_end(w);
 }
 
 static void tx_commit(struct writer *w)

@@ -9,7 +9,7 @@
 #include <strings.h>
 
 /* What a statement does to the connection's transaction when it succeeds. */
-enum tx_effect { TX_NONE, TX_BEGIN, TX_END };
+enum tx_effect { TX_NONE, TX_BEGIN, TX_COMMIT, TX_ROLLBACK };
 
 struct req {
 	struct req *next;
@@ -199,6 +199,9 @@ static void handle_failure(struct dq *d, const uint8_t *body, size_t len)
 		complete_failure(d, (int)code, text);
 	} else if (code == DQ_NOT_OPEN && d->waiting.first->needs_open) {
 		handle_not_open(d);
+	} else if (d->waiting.first->tx == TX_ROLLBACK && code != SQLITE_ERROR) {
+		/* SQLITE_ERROR means that no transaction was open. After any other failure, the next request could join it. */
+		drop_connection(d, text);
 	} else {
 		if (code == DQ_NOT_LEADER || settle_code(code) == DQ_LEADERSHIP_LOST)
 			d->is_in_tx = false;
@@ -389,9 +392,9 @@ static bool ends_with(const char *s, const char *word)
 static enum tx_effect tx_effect_of(const char *sql)
 {
 	if (ends_with(sql, "commit") || starts_with(sql, "commit") || starts_with(sql, "end"))
-		return TX_END;
+		return TX_COMMIT;
 	if (starts_with(sql, "rollback") && strcasestr(sql, " to ") == NULL)
-		return TX_END;
+		return TX_ROLLBACK;
 	if (starts_with(sql, "begin") || starts_with(sql, "savepoint") || ends_with(sql, "*/begin immediate"))
 		return TX_BEGIN;
 	return TX_NONE;

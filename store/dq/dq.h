@@ -65,7 +65,8 @@ typedef void (*dq_cb)(void *arg, const struct dq_result *r);
 struct dq;
 
 /* A transaction lives on its connection. When that breaks (or leadership leaves and returns) between two requests of a
- * BEGIN..COMMIT, the next request is not run outside the lost transaction: it fails with was_sent false. */
+ * BEGIN..COMMIT, the next request is not run outside the lost transaction: it fails with was_sent false.
+ * No transaction outlasts a ROLLBACK: if one may still be open, the connection is closed and the code is DQ_DISCONNECTED. */
 
 /* A connection to `address` ("@dqlite-..." abstract unix, "host:port" TCP) for `database` (copied; NULL: no OPEN, for
  * leader/cluster requests). Connects lazily and again after a failure; OPENs again on DQ_NOT_OPEN. */

@@ -136,6 +136,16 @@ static void a_statement_that_ends_the_transaction_costs_others_nothing(void **st
 	assert_string_equal(told, "a:0 c:19 b:0 d:0 ");
 }
 
+static void a_group_does_not_continue_in_a_transaction_that_may_be_gone(void **state)
+{
+	(void)state;
+	submit_four();
+	ANSWER(0, SQLITE_CONSTRAINT, 0, 0, 0, SQLITE_CONSTRAINT, SQLITE_NOMEM /* BEGIN */, 0, 0);
+	assert_string_equal(fake.log.data, "a;BEGIN IMMEDIATE+b+c+d+COMMIT;ROLLBACK;BEGIN IMMEDIATE;b;c;BEGIN;ROLLBACK;b;d");
+	ANSWER(0);
+	assert_string_equal(told, "a:0 c:19 b:0 d:0 ");
+}
+
 static void a_commit_that_fails_runs_its_statements_one_by_one(void **state)
 {
 	(void)state;
@@ -333,6 +343,7 @@ int main(void)
 	        WRITER_TEST(one_of_many_can_be_stopped_and_stays_stopped_when_they_start_over),
 	        WRITER_TEST(one_whose_turn_has_not_come_can_be_stopped),
 	        WRITER_TEST(a_statement_that_ends_the_transaction_costs_others_nothing),
+	        WRITER_TEST(a_group_does_not_continue_in_a_transaction_that_may_be_gone),
 	        WRITER_TEST(a_commit_that_fails_runs_its_statements_one_by_one),
 	        WRITER_TEST(identical_inserts_become_one),
 	        WRITER_TEST(merged_inserts_that_fail_go_one_by_one_but_still_in_one_request),

@@ -62,6 +62,22 @@ static void while_nobody_watches_a_revision_costs_nothing(void **state)
 	assert_string_equal(changed, "7:t u ");
 }
 
+static void the_connection_is_reopened_after_a_failed_rollback(void **state)
+{
+	struct writer_unit *tx;
+
+	(void)state;
+	watch();
+	tx = writer_begin(writer, told_cb, "begin");
+	change("a", "t\0");
+	ANSWER(SQLITE_ERROR /* no such table */, 0);
+	writer_finish(tx, false, told_cb, "rollback");
+	ANSWER(DQ_DISCONNECTED, SQLITE_ERROR);
+	assert_string_equal(fake.log.data, LEARN ";BEGIN IMMEDIATE;ROLLBACK;" LEARN ";a");
+	ANSWER(0);
+	assert_string_equal(told, "begin:0 rollback:0 a:0 ");
+}
+
 static void a_commit_is_told_though_its_client_has_gone(void **state)
 {
 	struct writer_stmt create = {.sql = "create", .is_alone = true, .is_ddl = true};
@@ -153,6 +169,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        WRITER_TEST(while_nobody_watches_a_revision_costs_nothing),
+	        WRITER_TEST(the_connection_is_reopened_after_a_failed_rollback),
 	        WRITER_TEST(a_commit_is_told_though_its_client_has_gone),
 	        WRITER_TEST(what_was_learnt_ends_with_the_leadership),
 	        WRITER_TEST(a_database_that_is_not_open_any_more_is_opened_once_without_a_word),

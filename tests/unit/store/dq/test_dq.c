@@ -3,6 +3,7 @@
 #include "core/base/str.h"
 #include "tests/unit/store/node_fixture.h"
 #include "store/dq/migrate.h"
+#include "store/shim/interrupt.h"
 
 #include <setjmp.h>
 #include <signal.h>
@@ -152,6 +153,39 @@ static void reset_rolls_the_transaction_back(void **state)
 	assert_string_equal(bench_query("SELECT count(*) FROM r"), "0");
 	assert_true(pending.is_done);
 	assert_int_equal(pending.code, DQ_DISCONNECTED);
+}
+
+static int refuse_rollback(void *arg, int action, const char *verb, const char *detail, const char *schema, const char *trigger)
+{
+	(void)arg, (void)detail, (void)schema, (void)trigger;
+	return action == SQLITE_TRANSACTION && strcmp(verb, "ROLLBACK") == 0 ? SQLITE_DENY : SQLITE_OK;
+}
+
+static void a_failed_rollback_leaves_no_transaction_to_join(void **state)
+{
+	uint64_t id = interrupt_next_id();
+	int64_t limit_ms = clock_now_ms() + 10000;
+	struct buf insert = {0};
+	sqlite3 *db;
+
+	(void)state;
+	interrupt_install(); /* for new connections */
+	dq_reset(t.dq);
+	interrupt_put_mark(&insert, id);
+	buf_puts(&insert, "INSERT INTO half VALUES (1)");
+	bench_exec("CREATE TABLE half (i)");
+	bench_exec("BEGIN IMMEDIATE");
+	bench_exec(insert.data);
+	buf_done(&insert);
+	db = interrupt_borrow_in_tx(id, SQLITE_TXN_WRITE);
+	assert_non_null(db);
+	sqlite3_set_authorizer(db, refuse_rollback, NULL);
+	interrupt_give_back(db);
+	assert_int_not_equal(fixture_exec(&t.loop, t.dq, "ROLLBACK", &t.answer), 0);
+	while (fixture_exec(&t.loop, t.dq, "INSERT INTO half VALUES (2)", &t.answer) == SQLITE_BUSY)
+		assert_true(clock_now_ms() < limit_ms);
+	assert_string_equal(bench_query("SELECT group_concat(i) FROM half"), "2");
+	assert_int_equal(fixture_exec(&t.loop, t.dq, "ROLLBACK", &t.answer), SQLITE_ERROR); /* keeps the connection */
 }
 
 static void closing_completes_what_waits(void **state)
@@ -325,6 +359,7 @@ int main(void)
 	        MEMBER(requests_queue_in_order),
 	        MEMBER(second_writer_is_told_busy),
 	        MEMBER(reset_rolls_the_transaction_back),
+	        MEMBER(a_failed_rollback_leaves_no_transaction_to_join),
 	        MEMBER(closing_completes_what_waits),
 	        MEMBER(statement_after_a_lost_transaction_is_not_run),
 	        MEMBER(the_only_node_refuses_a_write_that_its_log_cannot_take),
