@@ -1,5 +1,8 @@
 """The releases up to 0.3 used their host's SQLite. Their SQL keeps its meaning, and their nodes can read what a newer leader stores."""
+import contextlib
+import json
 import random
+import sqlite3
 
 import pytest
 
@@ -54,6 +57,88 @@ def test_a_union_keeps_the_types_of_its_first_select(node):  # noqa: F811
                         " SELECT count(*) FROM tree WHERE root = '1'") == 2
         assert value(c, "SELECT type FROM pragma_table_info('mixed')") == "INTEGER"
         assert value(c, "WITH m AS MATERIALIZED (SELECT id FROM mixed) SELECT group_concat(id) FROM m") == "1,2,a,007"
+
+
+JSON_CALLS = ["json(@)", "json_valid(@)", "json_type(@)", "@ -> '$'", "@ ->> '$'", "json_extract(@, '$')", "json_array_length(@)",
+              "json_set(@, '$.a', 1)", "json_insert(@, '$[#]', 1)", "json_replace(@, '$.a', 1)", "json_remove(@, '$.a')", "json_patch('{}', @)",
+              "json_patch(@, '{}')", "json_error_position(@)", "json_pretty(@)", "json(jsonb(@))", "(SELECT group_concat(atom) FROM json_each(@))",
+              "(SELECT group_concat(atom) FROM json_tree(@))"]
+
+
+def test_json_text_in_a_blob_is_read_as_text(node):  # noqa: F811
+    texts = [*map(str, range(10000)), *(f"{n / 10:.1f}" for n in range(1000)), "7.25", "51e3", "9e-1", "712 ", "912\n", "[\n7.5]", "[\t912]"]
+    with node.pg3() as c:
+        c.execute("CREATE TABLE setting (t TEXT, b BLOB CHECK (json_valid(b)))")
+        c.execute("INSERT INTO setting SELECT value, CAST(value AS BLOB) FROM json_each(%s)", [json.dumps(texts)])
+        for call in JSON_CALLS:
+            of_blob, of_text = (call.replace("@", column) for column in "bt")
+            assert value(c, f"SELECT group_concat(t) FROM setting WHERE {of_blob} IS NOT {of_text}") is None, call
+        assert value(c, "SELECT json_extract(CAST('912' || char(0) AS BLOB), '$') || ''") == "912"
+        assert value(c, "SELECT json_array(CAST('3600' AS BLOB))") == value(c, "SELECT json_array(CAST('1500' AS BLOB))")  # an error
+
+
+def test_jsonb_is_not_taken_for_text(node):  # noqa: F811
+    texts = [*map(str, range(1000)), *(f'"{n}"' for n in range(1000)), "1.5", "1e3", '".25"', '"12 "', '["",".5]"]', "[1,2]"]
+    with node.pg3() as c:
+        for call in ("jsonb(value)", "jsonb_set('0', '$', json(value))", "jsonb_patch('0', value)", "jsonb_remove(value, '$.a')"):
+            wrong = f"json({call}) IS NOT value OR json_array({call}) IS NOT '[' || value || ']' OR NOT json_valid({call}, 8)"
+            assert value(c, f"SELECT group_concat(value) FROM json_each(%s) WHERE {wrong}", json.dumps(texts)) is None, call
+
+
+OBJECTS = """CREATE TABLE vm (id INTEGER PRIMARY KEY, size REAL); INSERT INTO vm VALUES (1, 1), (2, 2.5), (4, 4);
+    CREATE TABLE host (name TEXT PRIMARY KEY); INSERT INTO host VALUES ('h1'), ('007'), ('3'), ('4');
+    CREATE TABLE tag (n INTEGER PRIMARY KEY, t TEXT, i INTEGER, indexed TEXT); CREATE INDEX by_object ON tag (indexed);
+    INSERT INTO tag (t, i, indexed) SELECT value, value, value FROM json_each('[1, 2, "h1", 9, 7, "007", 3, 4, "01", 2.5]');
+    CREATE VIEW object AS SELECT id AS x FROM vm UNION ALL SELECT name FROM host;"""
+
+
+@pytest.fixture(scope="module")
+def objects(node):  # noqa: F811
+    with node.pg3() as c:
+        c.execute(OBJECTS)
+        yield c
+
+
+def test_a_union_of_numbers_and_text_compares_with_affinity_and_keeps_its_values(objects):
+    c = objects
+    for orphans in ("tag WHERE t NOT IN (SELECT x FROM object)", "tag LEFT JOIN object ON x = t WHERE x IS NULL",
+                    "tag WHERE NOT EXISTS (SELECT 1 FROM object WHERE t = x)"):
+        assert sorted(c.execute(f"SELECT t FROM {orphans}")) == [("2.5",), ("9",)], orphans
+    c.execute("CREATE TABLE copied AS SELECT x FROM object; CREATE TABLE inserted (x); INSERT INTO inserted SELECT x FROM object")
+    for source in ("object", "copied", "inserted", "stored", "tag CROSS JOIN object ON x = t AND n <> 6", "tag LEFT JOIN stored ON x = i AND n <> 6"):
+        query = f"WITH stored AS MATERIALIZED (SELECT x FROM object) SELECT quote(x) FROM {source} WHERE x LIKE '%7'"
+        assert c.execute(query).fetchall() == [("'007'",)], source
+    assert value(c, "SELECT count(*) FROM object WHERE x = '007' AND length(x) = 3") == 1
+    assert value(c, "SELECT count(*) FROM (SELECT CAST(id AS TEXT) AS x FROM vm UNION SELECT name || '' FROM host) WHERE x = 3") == 1
+
+
+ARMS = [("id AS x FROM vm", "name AS x FROM host"), ("size AS x FROM vm", "name AS x FROM host"), ("id + 0 AS x FROM vm", "name AS x FROM host"),
+        ("id AS x FROM vm", "'3' AS x")]
+# $ is the compound query, and @ the other operand.
+WITH_COLUMNS = [
+    "tag WHERE @ IN (SELECT x FROM $)", "tag WHERE @ NOT IN (SELECT x FROM vm, $)", "tag WHERE (@, 1) IN (SELECT x, 1 FROM $)", "tag JOIN $ ON x = @",
+    "tag LEFT JOIN $ ON @ = x WHERE x IS NULL", "$ LEFT JOIN tag ON x = @", "$ FULL JOIN tag ON x = @", "tag, $ WHERE CASE x WHEN @ THEN 1 END",
+    "tag WHERE NOT EXISTS (SELECT 1 FROM $ WHERE @ = x)", "tag, $ WHERE x < @", "(SELECT n, @ AS x FROM tag) JOIN $ USING (x)",
+    "(SELECT 1 AS n), $ WHERE x IN (SELECT @ FROM tag)"]
+WITH_CONSTANTS = ["$ WHERE x = @", "$ WHERE @ <> x", "$ WHERE x NOT IN (@, 99)", "$ WHERE x > @"]
+
+
+@pytest.mark.skipif(sqlite3.sqlite_version != "3.40.1", reason="compares with the SQLite of Debian 12")
+def test_a_compound_query_of_numbers_and_text_matches_the_rows_that_it_matched_in_3_40(objects):
+    forms = [f"SELECT count(*) || ' ' || total(1 << n) FROM {form}".replace("@", column) for form in WITH_COLUMNS for column in ("t", "i", "indexed")]
+    forms += [f"SELECT '' || count(*) FROM {form}".replace("@", constant) for form in WITH_CONSTANTS for constant in ("1", "'1'", "7", "'007'")]
+    compounds = [f"SELECT {first} {operator} SELECT {second}" for pair in ARMS for first, second in (pair, pair[::-1])
+                 for operator in ("UNION ALL", "UNION", "EXCEPT", "INTERSECT")]
+    with contextlib.closing(sqlite3.connect(":memory:")) as old:
+        old.executescript(OBJECTS + "PRAGMA automatic_index = OFF")  # with one, its correlated subqueries lose rows
+        for n, compound in enumerate(compounds):
+            views = f"CREATE VIEW plain{n} AS {compound}; CREATE VIEW listed{n} (x) AS {compound}"
+            old.executescript(views)
+            objects.execute(views)
+            for source in (f"plain{n}", f"listed{n}", f"(SELECT x FROM plain{n})", f"({compound})", "cte", "stored"):
+                queries = [f"(WITH cte AS ({compound}), stored AS MATERIALIZED ({compound}) {form.replace('$', source)})" for form in forms]
+                answers, expected = (dict(zip(queries, c.execute("SELECT " + ", ".join(queries)).fetchone())) for c in (objects, old))
+                assert answers == expected
 
 
 def test_a_full_text_table_passes_the_check_after_each_write(node):  # noqa: F811
