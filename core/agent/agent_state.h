@@ -186,8 +186,6 @@ void keeper_work(struct agent *a, struct instance *in, struct agent_update *u);
 node_set keeper_needs(const struct agent *a, const struct instance *in);
 /* The deadline of the guard. */
 int64_t keeper_deadline_ms(const struct agent *a, const struct instance *in);
-/* How much longer than that it lets this server run. */
-int32_t keeper_grace_ms(const struct agent *a, const struct instance *in);
 /* An expiry suspends this server instead of stopping it. */
 bool keeper_may_suspend(const struct agent *a, const struct instance *in);
 /* Adds a request to vipd, of type AGENT_SEND_VIP_LEASE or AGENT_SEND_VIP_RELEASE. */

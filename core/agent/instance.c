@@ -361,14 +361,22 @@ static uint32_t ordered_timeline(const struct instance *in)
 	return in->order.is_create && in->report.promoted_epoch == in->order.epoch ? in->report.timeline : in->order.timeline;
 }
 
+/* Promise 1: without the lease a server is promoted only behind an active port fence, and only when nobody can acknowledge for
+ * its predecessor any more; the port opens with the lease (keeper.c). A node that has lost the lease or the leader may have a
+ * successor by now, and its local clients pass the fence, so it waits for the lease. */
+static bool may_promote_early(const struct agent *a, const struct instance *in)
+{
+	bool has_lost_lease = in->lease.value == in->order.epoch && in->lease.until_ms != 0;
+
+	return in->order.is_early && a->is_fence_active && !has_lost_lease && is_recent(a, &in->order);
+}
+
 static void promote(struct agent *a, struct instance *in, struct agent_update *u)
 {
 	bool is_leased = lease_is_valid(&in->lease, a->now_ms) && in->lease.value == in->order.epoch;
 	struct dbd_msg *m;
 
-	/* Promise 1: without the lease a server is promoted only behind an active port fence, and only when nobody can
-	 * acknowledge for its predecessor any more; the door opens with the lease (keeper.c). */
-	if (!is_leased && !(in->order.is_early && a->is_fence_active))
+	if (!is_leased && !may_promote_early(a, in))
 		return;
 	if (reads_bar_promotion(a, in) || !watchdog_allows(a, in, u))
 		return;
@@ -381,7 +389,7 @@ static void promote(struct agent *a, struct instance *in, struct agent_update *u
 	m->deadline_ns = is_leased ? keeper_deadline_ms(a, in) * CLOCK_NS_PER_MS : 0;
 	/* The lease's own deadline holds for a leased one, as in every renewal; else it gets the time to come up and wait for
 	 * its grants. */
-	m->grace_ms = is_leased ? keeper_grace_ms(a, in) : (int32_t)(3 * a->profile->lease_ms);
+	m->grace_ms = is_leased ? 0 : (int32_t)(3 * a->profile->lease_ms);
 }
 
 /* A primary's data is never made anew: its disk may only be missing. */

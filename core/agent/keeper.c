@@ -183,14 +183,7 @@ static bool may_serve(const struct agent *a, const struct instance *in)
 	       !in->report.is_suspended && (in->report.is_accepting || is_serving) && (!a->is_stopping || a->is_patient);
 }
 
-/* Behind a closed port a synchronous primary harms nobody, so it outlasts a short expiry without a decision of the leader. */
-int32_t keeper_grace_ms(const struct agent *a, const struct instance *in)
-{
-	return in->is_ordered && in->order.is_sync && a->is_fence_active && !a->watchdog.is_armed
-	               ? (int32_t)a->profile->lease_ms
-	               : 0;
-}
-
+/* Promise 1: never later than the lease, even behind a blocked port. Clients on the data nodes pass the firewall. */
 int64_t keeper_deadline_ms(const struct agent *a, const struct instance *in)
 {
 	return in->lease.until_ms - (a->watchdog.is_armed ? WATCHDOG_EARLY_MS : 0);
@@ -233,7 +226,6 @@ static void push_to_guard(struct agent *a, struct instance *in, struct agent_upd
 	x->u.dbd.generation = in->generation;
 	x->u.dbd.epoch = in->lease.value;
 	x->u.dbd.deadline_ns = keeper_deadline_ms(a, in) * CLOCK_NS_PER_MS;
-	x->u.dbd.grace_ms = keeper_grace_ms(a, in);
 	if (keeper_may_suspend(a, in))
 		x->u.dbd.mode = may_resume(in) ? DBD_LEASE_RESUME : DBD_LEASE_SUSPEND;
 	in->lease_pushed_ms = in->lease.until_ms;

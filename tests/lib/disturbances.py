@@ -1,4 +1,4 @@
-"""Passing disturbances, in which nothing fails: a switch outage and stunned hosts. stall.py has stalled disks.
+"""Passing disturbances, in which nothing fails: outages of the switch or the store, and stunned hosts. stall.py has stalled disks.
 
 `hosts` is a Lab, or the Hosts of another manager in a benchmark.
 """
@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Protocol
 
 from lab import wait_for
+
+RAFT_PORT = 7401
 
 
 class Network(Protocol):
@@ -30,6 +32,33 @@ def switch_outage(hosts: Network, names: Iterable[str] | None = None) -> Iterato
         yield
     finally:
         subprocess.run([*nft, "delete table bridge outage"], check=True)
+
+
+@contextlib.contextmanager
+def store_outage(hosts: Network, names: Iterable[str]) -> Iterator[None]:
+    """In the block, the stores of the named hosts receive nothing from other stores. Leases and databases are not affected."""
+    def nft(name: str, command: str) -> None:
+        subprocess.run(["nsenter", "--net=/run/netns/" + hosts.namespace(name), "nft", command], check=True)
+
+    rules = f"tcp dport {RAFT_PORT} drop; tcp sport {RAFT_PORT} drop;"
+    with contextlib.ExitStack() as undo:
+        for name in names:
+            nft(name, f"table inet outage {{ chain in {{ type filter hook input priority -300; {rules} }}; }}")
+            undo.callback(nft, name, "delete table inet outage")
+        yield
+
+
+@contextlib.contextmanager
+def ports_cut_off(hosts: Network, ports: list[int]) -> Iterator[None]:
+    """In the block, the switch drops the packets of the clients' connections that have these ports. Blocks can be nested."""
+    nft = ["nsenter", "--net=/run/netns/" + hosts.namespace("sw"), "nft"]
+    table, listed = f"table bridge port{ports[0]}", ", ".join(map(str, ports))
+    rules = f"tcp sport {{ {listed} }} drop; tcp dport {{ {listed} }} drop;"
+    subprocess.run([*nft, f"{table} {{ chain pass {{ type filter hook forward priority 0; {rules} }}; }}"], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run([*nft, "delete " + table], check=True)
 
 
 def own_cgroup() -> pathlib.Path:

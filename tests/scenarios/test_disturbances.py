@@ -2,13 +2,15 @@
 
 import contextlib
 import pathlib
+import re
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from disturbances import stunned, switch_outage
-from lab import wait_for
+from disturbances import store_outage, stunned, switch_outage
+from lab import server_name, wait_for
 from readers import add_read_vip, wait_holder
 from scenario import scenario
 from suspension import is_stopped
@@ -84,6 +86,88 @@ def test_readers_keep_their_sessions_through_a_switch_outage(group):
     assert wait_holder(group, address) == holder
 
 
+def let_the_lease_expire(group, pid):
+    with switch_outage(group):
+        wait_suspended(pid)
+
+
+@scenario(layouts=["three"])
+def test_a_short_expiry_during_a_store_outage_keeps_the_sessions(group):
+    with harmless(group) as pid, store_outage(group, group.hosts):
+        assert group.write(1)
+        let_the_lease_expire(group, pid)
+        time.sleep(3 * group.lease_s)  # the lease is back, and the failsafe takes effect
+        assert is_stopped(pid)
+    assert group.values() == [1]
+
+
+@scenario(layouts=["arbiter"], spoils=True)
+def test_a_short_expiry_during_a_large_commit_keeps_the_sessions(group):
+    def sent_bytes():
+        return int(re.search(r"Sent (\d+)", group.run("exec", leader, *"tc -s qdisc show dev eth0".split()).stdout)[1])
+
+    group.store_sql("CREATE TABLE image (data BLOB)")
+    sql = "WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 30) INSERT INTO image SELECT randomblob(1000000) FROM g"
+    leader = group.wait_primary_leads()["leader"]
+    group.run("exec", leader, *"tc qdisc add dev eth0 root tbf rate 25mbit burst 128k latency 20ms".split())
+    with ThreadPoolExecutor(1) as pool, harmless(group) as pid:
+        commit = pool.submit(group.store_sql, sql, leader, check=False)
+        wait_for("the commit to be under way", lambda: sent_bytes() > 2e6)
+        let_the_lease_expire(group, pid)
+        assert sent_bytes() < 30e6
+    commit.result()
+    assert group.store_sql("SELECT count(*) FROM image") in ("0", "30")
+
+
+def begin_a_promotion(group):
+    """Kills the primary's server. Returns the replica, whose promotion waits in its hook, and the file whose removal lets it continue."""
+    new, gate = group.replicas[0], pathlib.Path(group.dir, group.replicas[0], "run/main/gate")
+    with open(pathlib.Path(group.dir, new, "node.yaml"), "a", encoding="ascii") as config:
+        hook = "test -e {0}.used && exit; touch {0}.used {0}; while test -e {0}; do sleep 0.1; done".format(gate)
+        config.write("hooks: {before_promote: {command: '%s', limit_s: 15}}\n" % hook)
+    guards = group.pids(new, "mha-dbd")
+    group.signal(guards)
+    wait_for("a new mha-dbd", lambda: set(group.pids(new, "mha-dbd")) - set(guards))
+    group.wait_redundant()
+    assert group.write(1)
+    group.signal(group.postmaster(group.first))
+    wait_for("the hook", gate.exists)
+    return new, gate
+
+
+def wait_stopped(group, host):
+    pid = group.postmaster(host)
+    wait_for("the server to be stopped", lambda: pid not in group.all_pids(host))
+
+
+@scenario(layouts=["arbiter"], spoils=True)
+def test_a_promotion_is_repeated_after_a_short_expiry(group):
+    new, gate = begin_a_promotion(group)
+    with switch_outage(group):
+        wait_stopped(group, new)
+    gate.unlink()
+    group.wait_writable()
+    group.wait_redundant()
+    assert group.values() == [1]
+
+
+@scenario(layouts=["arbiter"], spoils=True, short=["postgresql-arbiter"])
+def test_an_unconfirmed_primary_stays_stopped_until_it_has_the_lease_again(group):
+    """The leader cannot commit the end of the failover, so its last command still tells the node to start a primary."""
+    new, gate = begin_a_promotion(group)
+    with store_outage(group, group.hosts):
+        gate.unlink()
+        group.wait_writable()
+        assert group.write(2)
+        with switch_outage(group):
+            wait_stopped(group, new)
+            time.sleep(group.lease_s)
+            assert not group.pids(new, server_name(group.engine))
+        group.wait_writable()
+    assert group.group(group.wait_redundant())["primary"] == new
+    assert group.values() == [1, 2]
+
+
 @pytest.mark.timing
 @scenario(layouts=["three", "arbiter", "single"], profile="default")
 def test_hosts_are_stunned_or_cut_off_together(group):
@@ -152,3 +236,20 @@ def test_a_suspended_primary_that_was_replaced_acknowledges_nothing(group):
     for client in clients:
         assert client.communicate(timeout=90)[0] == b"" and client.returncode != 0
     assert group.values() == [2]
+
+
+@scenario(short=["postgresql-three", "mariadb-arbiter"])
+def test_a_replaced_synchronous_primary_answers_no_client_on_its_own_host(group):
+    """These clients pass the firewall, and neither a read nor an unreplicated commit waits for a replica."""
+    old = group.first
+    unreplicated = group.pick(postgresql="SET synchronous_commit = local;", mysql="SET sql_log_bin = 0;")
+    reader, writer = group.session(old), group.session(old, unreplicated, admin=True)
+    group.cut(old)
+    wait_for("the successor to acknowledge a row", lambda: group.write(2, seconds=1))
+    reader.stdin.write(b"SELECT count(*) FROM t;\n")
+    writer.stdin.write(b"INSERT INTO t (v) VALUES (1); SELECT 'acknowledged';\n")
+    group.wait_primary(not_this=old)
+
+    group.heal(old)
+    assert [client.communicate(timeout=90)[0] for client in (reader, writer)] == [b"", b""]
+    assert set(group.values()) == {2}

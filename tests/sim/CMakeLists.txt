@@ -179,11 +179,12 @@ sim_caught(read_release READS_BREAK_RELEASE read_vip_leaves_a_hung_vipd "two hol
 sim_caught(read_value READS_BREAK_VALUE read_vip_leaves_a_hung_vipd "two holders of the read-only VIP")
 
 sim_caught(guard model random "two writable primaries")
+sim_caught(deadline model suspended_primary_meets_a_restarted_voter "n1 runs as a primary of g1 beside its successor")
 sim_caught(port model random "two (holders|writable)")
 sim_caught(generation model random ".")
 sim_caught(unsafe model freshest_replica_reports_late ".* without a write that was acknowledged")
 sim_caught(sync model primary_dies_ahead_of_its_replicas ".* without a write that was acknowledged")
-sim_caught(restart model random "(two writable primaries|.* without an order of an epoch|.* a second time)")
+sim_caught(restart model random "(two writable primaries|.* beside its successor|.* without an order of an epoch|.* a second time)")
 sim_caught(starting model voter_restarts_during_a_failover "(two |.* can write beyond its lease)")
 sim_caught(two model voters_join_during_a_partition "two ")
 sim_caught(settle model voters_join_during_a_partition "two ")
@@ -212,4 +213,4 @@ sim_known_fault(crash_after_rewind "false alarm: the disk of n1" --script host_c
 # docs/limits.md#restored-snapshots
 # A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
 sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)
-sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 22781)
+sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 35591)

@@ -37,6 +37,33 @@ static void check_primaries(struct world *w, int group)
 	}
 }
 
+/* Whether the node's own clients, which pass the port fence, get answers from a primary that its guard should have stopped. A
+ * guard that is dead or frozen stops nothing, and a promotion without a lease has its own time limit (ADR 0002). */
+static bool serves_local_clients(const struct world *w, int node, int group)
+{
+	const struct guard *gu = &w->hosts[node].guards[group];
+	const struct server *s = &w->hosts[node].servers[group];
+
+	if (!gu->proc.is_up || gu->proc.frozen_until >= w->q.now_us || gu->is_fenced || gu->is_early)
+		return false;
+	return s->is_writable && s->frozen_until < w->q.now_us;
+}
+
+/* Once a primary's port is open, no earlier one runs, even behind a blocked port. */
+static void check_predecessors(struct world *w, int group)
+{
+	for (int i = 0; i < host_count(w); i++) {
+		const struct server *s = &w->hosts[i].servers[group];
+
+		if (!s->is_writable || !port_is_open(w, i, group))
+			continue;
+		for (int old = 0; old < host_count(w); old++)
+			if (w->hosts[old].servers[group].order_epoch < s->order_epoch && serves_local_clients(w, old, group))
+				violate(w, "%s runs as a primary of g%d beside its successor %s", w->hosts[old].name, group + 1,
+				        w->hosts[i].name);
+	}
+}
+
 static void check_vips(struct world *w, int group)
 {
 	int first = NODE_NONE;
@@ -157,6 +184,7 @@ void check_instant(struct world *w)
 		check_primaries(w, g);
 		check_vips(w, g);
 		check_orders(w, g);
+		check_predecessors(w, g);
 		for (int i = 0; i < w->node_count && w->watchdog != WATCHDOG_OFF; i++)
 			check_watchdog(w, i, g);
 	}

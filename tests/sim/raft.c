@@ -236,6 +236,8 @@ static void post_flight(struct world *w, const struct flight *f)
 {
 	int64_t delay = w->is_slow_disk ? rng_long_tail(&w->rng, 20 * MS, 800 * MS) : rng_long_tail(&w->rng, 1 * MS, 30 * MS);
 
+	if (w->store.busy_until > w->q.now_us)
+		delay += w->store.busy_until - w->q.now_us;
 	for (int i = 0; i < IN_FLIGHT; i++) {
 		if (flights[i].is_used)
 			continue;

@@ -386,10 +386,12 @@ static void serve_reads_on(struct world *w, int node)
 	run(w, 5 * SECOND);
 }
 
+/* Its guard hangs, so the server outlasts the lease. */
 static void primary_with_the_read_vip_is_replaced(struct world *w)
 {
 	serve_reads_on(w, N1);
 	replace_the_primary_unnoticed(w);
+	w->hosts[N1].guards[0].proc.frozen_until = w->q.now_us + REACTION;
 	run(w, REACTION);
 }
 
@@ -960,6 +962,80 @@ static void switch_is_away_while_the_primary_stops(struct world *w)
 	run(w, REACTION);
 }
 
+/* The shortest outage in which every lease expires. */
+static void let_the_lease_expire(struct world *w)
+{
+	int64_t length = w->profile->lease_ms * MS + 100 * MS;
+
+	fault_switch_outage(w, length, 0);
+	run(w, length);
+}
+
+/* The store commits nothing before until_us. */
+static void resume_after(struct world *w, int64_t until_us)
+{
+	uint64_t process = server(w, N1)->run;
+
+	w->is_only_disturbed = true;
+	let_the_lease_expire(w);
+	run(w, until_us - w->q.now_us - MS);
+	if (server(w, N1)->suspended_us == 0)
+		violate(w, "n1 is not suspended although no commit has confirmed it");
+	require_primary(w, N1, 1);
+	if (server(w, N1)->run != process)
+		violate(w, "the server on n1 has lost its sessions");
+}
+
+static void lease_expires_during_a_store_outage(struct world *w)
+{
+	raft_lose_quorum(w, 50 * SECOND);
+	run(w, 12 * SECOND);
+	resume_after(w, w->store.down_until);
+
+	w->is_only_disturbed = false;
+	raft_lose_quorum(w, 70 * SECOND);
+	let_the_lease_expire(w);
+	run(w, 65 * SECOND);
+	if (server(w, N1)->run != 0)
+		violate(w, "a server has stayed suspended beyond the limit");
+	run(w, REACTION);
+	UNTIL(w, liveness_is_served(w, 0));
+}
+
+static void lease_expires_during_a_large_commit(struct world *w)
+{
+	w->store.busy_until = w->q.now_us + 40 * SECOND;
+	resume_after(w, w->store.busy_until);
+}
+
+/* n2 holds the lease, but the leader has not recorded the end of the switchover. */
+static void begin_to_promote(struct world *w)
+{
+	operator_switch_over(w, 0, N2);
+	UNTIL(w, group(w)->state == STATE_PROMOTING && agent_lease_is_valid(w->hosts[N2].agent, "group:g1", local_ms(w, N2)));
+}
+
+static void lease_expires_during_a_promotion(struct world *w)
+{
+	begin_to_promote(w);
+	let_the_lease_expire(w);
+	run(w, REACTION);
+	if (!liveness_is_served(w, 0) || group(w)->state != STATE_STEADY)
+		violate(w, "a short outage has stalled a promotion");
+}
+
+/* The last command that n2 has received tells it to come up as the primary. */
+static void new_primary_is_cut_off_during_its_promotion(struct world *w)
+{
+	lead_from(w, N3);
+	begin_to_promote(w);
+	cut_links(w, node_bit(N2), node_bit(N1) | node_bit(N3));
+	UNTIL(w, server(w, N2)->run == 0);
+	for (int64_t end_us = w->q.now_us + REACTION; world_step(w, end_us);)
+		if (server(w, N2)->is_writable)
+			violate(w, "n2 has become a primary again without a lease or a leader");
+}
+
 static void failover_is_delayed(struct world *w)
 {
 	int64_t since_us;
@@ -1209,6 +1285,10 @@ const struct script scripts[] = {
         {SCRIPT(paused_primary_dies_during_its_restart, 3)},
         {SCRIPT(switch_is_away_during_a_checkpoint, 3)},
         {SCRIPT(switch_is_away_while_the_primary_stops, 3)},
+        {SCRIPT(lease_expires_during_a_store_outage, 3)},
+        {SCRIPT(lease_expires_during_a_large_commit, 3)},
+        {SCRIPT(lease_expires_during_a_promotion, 3)},
+        {SCRIPT(new_primary_is_cut_off_during_its_promotion, 3)},
         {SCRIPT(failover_is_delayed, 3)},
         {SCRIPT(rolling_restart_stops_the_primary, 3)},
         {SCRIPT(supervisors_restart_during_a_suspension, 3)},

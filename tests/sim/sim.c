@@ -30,7 +30,7 @@ static const struct {
         {"unsafe", BROKEN_UNSAFE},     {"sync", BROKEN_SYNC},       {"restart", BROKEN_RESTART},
         {"starting", BROKEN_STARTING}, {"two", BROKEN_TWO},         {"settle", BROKEN_SETTLE},
         {"timeline", BROKEN_TIMELINE}, {"verdict", BROKEN_VERDICT}, {"tolerance", BROKEN_TOLERANCE},
-        {"space", BROKEN_SPACE},
+        {"space", BROKEN_SPACE},       {"deadline", BROKEN_DEADLINE},
 };
 
 struct options {

@@ -33,6 +33,7 @@ enum broken {
 	BROKEN_VERDICT = 1024,   /* a group counts as served while no operation is in progress */
 	BROKEN_TOLERANCE = 2048, /* a group tolerates as many failures as the store */
 	BROKEN_SPACE = 4096,     /* a node always claims to have the space for a restore */
+	BROKEN_DEADLINE = 8192,  /* the guard lets a primary run for one more lease behind its blocked port */
 	BROKEN_STARTING = 64     /* a restarted voter's clock is told wrong: it grants at once */
 };
 
@@ -139,6 +140,7 @@ struct guard {
 	uint64_t seen_epoch, disk_epoch, promoted_epoch;
 	int64_t expires_us; /* local clock */
 	bool may_write, may_suspend;
+	bool is_early;  /* expires_us came with a promotion without a lease */
 	bool is_fenced; /* a fence is under way */
 	uint16_t verb;
 	uint32_t verb_seq;
@@ -242,6 +244,7 @@ struct store {
 	uint64_t term;
 	int64_t bad_since, patience;
 	int64_t down_until; /* no quorum, though the hosts live */
+	int64_t busy_until; /* decisions wait behind a large commit */
 	int64_t ordered_us; /* when a controller gave an order last */
 	uint64_t generation, next_op, last_event;
 	struct group_record rec[SIM_GROUPS];

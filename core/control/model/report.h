@@ -224,7 +224,7 @@ struct order {
 	bool is_early;      /* PRIMARY: promote before the lease is held (nobody can acknowledge for the old one any more) */
 	bool is_checkpoint; /* PRIMARY: run a checkpoint for this step (switchover) */
 	bool is_fast;       /* STOP: clean shutdown, for FAST_STOP_MS; else immediate */
-	bool is_sync;       /* a synchronous group: the guard may wait one more L behind an active port fence */
+	bool is_sync;       /* a synchronous group; only releases up to 0.4.0 read it */
 	bool is_held;       /* PRIMARY: do not promote yet */
 	bool is_return;     /* PRIMARY: it takes the role back from a successor that did not come up */
 	bool may_suspend;   /* PRIMARY: this controller would resume it; releases up to 0.3 never do */

@@ -14,7 +14,9 @@ static void note(struct bench *b)
 
 		if (x->type == AGENT_SEND_DBD) {
 			b->dbd_verbs[x->u.dbd.type]++;
-			if (x->u.dbd.type != DBD_LEASE && x->u.dbd.type != DBD_REPORT_NOW)
+			if (x->u.dbd.type == DBD_LEASE)
+				b->last_lease = x->u.dbd;
+			else if (x->u.dbd.type != DBD_REPORT_NOW)
 				b->last_dbd = x->u.dbd;
 		} else if (x->type == AGENT_SEND_VIP_LEASE) {
 			b->vip_deadline_ms = x->deadline_ms;

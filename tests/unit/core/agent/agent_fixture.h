@@ -14,7 +14,7 @@ struct bench {
 	uint16_t reply_mode;
 	/* what the last steps did */
 	int dbd_verbs[DBD_DIAGNOSE + 1];
-	struct dbd_msg last_dbd;
+	struct dbd_msg last_dbd, last_lease;
 	int64_t vip_deadline_ms;
 	bool is_vip_released, is_lease_released;
 	uint32_t vip_seq;

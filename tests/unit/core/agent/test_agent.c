@@ -288,10 +288,69 @@ static void a_promotion_under_a_lease_ends_with_the_lease(void **state)
 {
 	struct bench *b = *state;
 
-	bench_vip_reply(b, 0); /* no fence: the guard's deadline is the only one */
+	bench_vip_reply(b, VIP_F_FENCE_ACTIVE);
 	bench_ask_to_promote(b);
 	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 1);
 	assert_true(b->last_dbd.deadline_ns > 0);
+	assert_int_equal(b->last_dbd.grace_ms, 0);
+}
+
+static void a_synchronous_primary_runs_no_longer_than_its_port_is_open(void **state)
+{
+	struct bench *b = *state;
+
+	bench_promote(b);
+	assert_int_equal(b->last_lease.deadline_ns, b->vip_deadline_ms * CLOCK_NS_PER_MS);
+	assert_int_equal(b->last_lease.grace_ms, 0);
+}
+
+static void give_early_order(struct bench *b)
+{
+	struct order o = bench_order(b, ORDER_PRIMARY, 2, 7);
+
+	o.is_bring_up = o.is_early = true;
+	bench_give(b, &o);
+}
+
+/* The guard has stopped the server at its deadline, after it was promoted. */
+static void expire_promoted_server(struct bench *b, int64_t after_ms)
+{
+	b->now_ms += after_ms;
+	b->report.process = DBD_PROC_STOPPED;
+	b->report.role = DBD_ROLE_UNKNOWN;
+	b->report.epoch = b->report.promoted_epoch = 2;
+	b->report.is_lease_expired = 1;
+	bench_reply(b, 0);
+	bench_tick(b, 0);
+}
+
+static void an_early_promotion_is_not_repeated_under_an_old_order(void **state)
+{
+	struct bench *b = *state;
+
+	bench_vip_reply(b, VIP_F_FENCE_ACTIVE);
+	give_early_order(b);
+	expire_promoted_server(b, b->last_dbd.grace_ms);
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 1);
+	give_early_order(b);
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 2);
+}
+
+static void a_promotion_that_has_lost_its_lease_waits_for_it(void **state)
+{
+	struct bench *b = *state;
+
+	bench_vip_reply(b, VIP_F_FENCE_ACTIVE);
+	give_early_order(b);
+	bench_tick(b, 200);
+	bench_grant(b, N2);
+	bench_grant(b, N3);
+	expire_promoted_server(b, 800);
+	give_early_order(b);
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 1);
+	bench_grant(b, N2);
+	bench_grant(b, N3);
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 2);
 	assert_int_equal(b->last_dbd.grace_ms, 0);
 }
 
@@ -479,6 +538,9 @@ int main(void)
 	        AGENT_TEST(a_promotion_that_a_stop_overtakes_keeps_the_grants_until_the_guard_has_answered),
 	        AGENT_TEST(a_promotion_that_failed_after_the_server_was_told_keeps_the_grants_until_it_has_ended),
 	        AGENT_TEST(a_promotion_under_a_lease_ends_with_the_lease),
+	        AGENT_TEST(a_synchronous_primary_runs_no_longer_than_its_port_is_open),
+	        AGENT_TEST(an_early_promotion_is_not_repeated_under_an_old_order),
+	        AGENT_TEST(a_promotion_that_has_lost_its_lease_waits_for_it),
 	        AGENT_TEST(a_server_left_half_brought_up_is_stopped),
 	        AGENT_TEST(only_a_guard_that_is_silent_while_the_agent_runs_is_killed),
 	        AGENT_TEST(orders_of_older_epochs_generations_and_heartbeats_are_dropped),
