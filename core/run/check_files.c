@@ -1,5 +1,6 @@
 #include "core/run/check_files.h"
 
+#include "core/base/file.h"
 #include "core/base/listen.h"
 #include "core/config/bin_dir.h"
 #include "core/crypto/cert_files.h"
@@ -15,6 +16,10 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#define KEEPALIVE_IDLE_MAX_S    45
+#define KEEPALIVE_PROBING_MIN_S 60
+#define KEEPALIVE_MAX_S         150
 
 /* access() as an OS user, which only root can try. Returns 0 or an errno. */
 static int access_as(const char *user, const char *path, int mode)
@@ -171,6 +176,45 @@ static int check_certificates(const struct config *c, struct err *e)
 	return rc;
 }
 
+/* 0: unknown. */
+static unsigned long read_keepalive(const char *name)
+{
+	char path[64];
+	struct buf text = {0};
+	unsigned long value = 0;
+
+	snprintf(path, sizeof path, "/proc/sys/net/ipv4/tcp_keepalive_%s", name);
+	if (file_read_tail(path, 32, &text, NULL) == ERR_OK && text.len > 0)
+		value = strtoul(text.data, NULL, 10);
+	buf_done(&text);
+	return value;
+}
+
+static bool has_mysql(const struct config_instance *servers, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (strcmp(servers[i].engine, "mysql") == 0)
+			return true;
+	return false;
+}
+
+/* MySQL has no settings for its keepalives. They must find a lost client soon, and outlast a suspension. */
+static void warn_about_keepalives(const struct config *c)
+{
+	unsigned long idle_s = read_keepalive("time"), probing_s = read_keepalive("intvl") * read_keepalive("probes");
+
+	if (idle_s == 0 || (!has_mysql(c->instances, c->instances_count) && !has_mysql(c->engines, c->engines_count)))
+		return;
+	if (idle_s <= KEEPALIVE_IDLE_MAX_S && probing_s >= KEEPALIVE_PROBING_MIN_S && idle_s + probing_s <= KEEPALIVE_MAX_S)
+		return;
+	fprintf(stderr,
+	        "mhad: warning: MySQL uses this host's TCP keepalives, which check a client after %lu s and give up %lu s "
+	        "later; "
+	        "to free the locks of lost clients and keep live sessions through an outage, set the sysctls "
+	        "net.ipv4.tcp_keepalive_time=10, net.ipv4.tcp_keepalive_intvl=5 and net.ipv4.tcp_keepalive_probes=20\n",
+	        idle_s, probing_s);
+}
+
 /* mhad creates the default backup directory itself. */
 static void warn_about_host(const struct config *c)
 {
@@ -182,6 +226,7 @@ static void warn_about_host(const struct config *c)
 		fprintf(stderr, "mhad: warning: %s\n", e.text);
 	if (!listen_is_here(c->address))
 		fprintf(stderr, "mhad: warning: address: %s is not configured on any interface of this host\n", c->address);
+	warn_about_keepalives(c);
 }
 
 int check_files(struct config *c, struct err *e)

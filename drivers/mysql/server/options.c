@@ -3,6 +3,7 @@
 #include "core/base/tool.h"
 #include "drivers/common/document.h"
 #include "drivers/common/text.h"
+#include "drivers/host/clients.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/layout.h"
@@ -83,6 +84,9 @@ static const struct {
         {"binlog_format", "ROW", NULL},
         {"max_user_connections", "2147483647", NULL}, /* like 0, but reserve.c can change it */
         {"ignore_db_dirs", "lost+found", NULL},
+        {"tcp_keepalive_time", KEEPALIVE_IDLE_S, NULL},
+        {"tcp_keepalive_interval", KEEPALIVE_INTERVAL_S, NULL},
+        {"tcp_keepalive_probes", KEEPALIVE_COUNT, NULL},
         {"skip_name_resolve", "ON", "ON"},
         {"log_bin", "binlog", "binlog"},
         {"mysqlx", NULL, "OFF"},

@@ -1,6 +1,7 @@
 /* The product's tools read postgresql.conf and pg_hba.conf of the data directory and nothing else, so the managed settings are
  * stored there. docs/opengauss.md lists them with their reasons. */
 #include "core/base/clock.h"
+#include "drivers/host/clients.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/server/conf_file.h"
 #include "drivers/opengauss/server/hba.h"
@@ -88,6 +89,9 @@ static void set_defaults(const struct driver_ctx *ctx, struct og_conf *c)
 
 	og_conf_default(c, "max_size_for_xlog_prune", "16GB");
 	og_conf_default(c, "sync_config_strategy", "none_node");
+	og_conf_default(c, "tcp_keepalives_idle", KEEPALIVE_IDLE_S);
+	og_conf_default(c, "tcp_keepalives_interval", KEEPALIVE_INTERVAL_S);
+	og_conf_default(c, "tcp_keepalives_count", KEEPALIVE_COUNT);
 	og_conf_default(c, "wal_level", "hot_standby");
 	og_conf_get(c, "wal_level", value);
 	if (strcasecmp(value, "minimal") == 0 || strcasecmp(value, "archive") == 0)

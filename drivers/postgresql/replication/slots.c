@@ -17,6 +17,7 @@
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/replication/upstream_session.h"
 #include "drivers/postgresql/server/hba.h"
+#include "drivers/postgresql/server/lost_clients.h"
 #include "drivers/postgresql/server/restore_command.h"
 
 #include <inttypes.h>
@@ -391,7 +392,8 @@ int pg_upkeep(struct driver_ctx *ctx, struct err *e)
 	                                                                  pg_database_keep,    pg_certificate_keep,
 	                                                                  keep_slots,          keep_layout,
 	                                                                  pg_local_slots_warn, pg_restore_command_keep,
-	                                                                  pg_wraparound_keep,  pg_timelines_stop_expecting};
+	                                                                  pg_wraparound_keep,  pg_timelines_stop_expecting,
+	                                                                  pg_lost_clients_end};
 	int rc = ERR_OK;
 	size_t i;
 

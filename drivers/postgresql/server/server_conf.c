@@ -1,5 +1,7 @@
 #include "drivers/postgresql/server/server_conf.h"
 
+#include "core/config/bin_dir.h"
+#include "drivers/host/clients.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
@@ -9,6 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define VERSION_CONF "version.conf"
 
 #define SLOTS       20
 #define SENDERS     10 /* PostgreSQL's default */
@@ -76,6 +80,22 @@ static void add_corrections(const struct driver_ctx *ctx, struct buf *b)
 	buf_done(&conf);
 }
 
+static void add_keepalives(struct buf *b)
+{
+	add_line(b, "tcp_keepalives_idle", KEEPALIVE_IDLE_S);
+	add_line(b, "tcp_keepalives_interval", KEEPALIVE_INTERVAL_S);
+	add_line(b, "tcp_keepalives_count", KEEPALIVE_COUNT);
+}
+
+/* A session that runs a statement or waits for a lock does not read its socket. From version 14 on it can look at it. */
+int pg_server_conf_write_versioned(const struct driver_ctx *ctx, struct err *e)
+{
+	const char *text = bin_dir_data_major(ctx->inst->data_dir) >= 14 ? "client_connection_check_interval = 10s\n" : "";
+	char path[DRIVER_PATH_SIZE];
+
+	return file_update(driver_path(ctx, VERSION_CONF, path), text, NULL, e);
+}
+
 static void add_managed(const struct driver_ctx *ctx, const struct buf *user, struct buf *b)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -108,6 +128,8 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 	             "postgresql.conf.\n");
 	buf_printf(&b, "max_replication_slots = %d\nwal_keep_size = 256MB\nsuperuser_reserved_connections = 6\n", SLOTS);
 	buf_printf(&b, "cluster_name = '%s/%s'\n", inst->group, ctx->cfg->node);
+	add_keepalives(&b);
+	add_line(&b, "include_if_exists", driver_path(ctx, VERSION_CONF, path));
 	add_line(&b, "include_if_exists", driver_path(ctx, PG_FORK_CONF, path));
 	add_line(&b, "include_if_exists", pg_data_path(ctx, "postgresql.conf", path));
 	add_corrections(ctx, &b);

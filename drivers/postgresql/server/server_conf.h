@@ -15,4 +15,8 @@ void pg_server_conf_list_replaced(const struct driver_ctx *ctx, struct buf *out)
 /* The replication slots in the data directory. Nothing streams from those named mha__*. */
 long pg_count_slots(const struct driver_ctx *ctx, bool only_streamed);
 
+/* Write the defaults that only some versions know. They are apart, because PG_CONF is also tried with other versions' programs.
+ */
+int pg_server_conf_write_versioned(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 #endif

@@ -121,6 +121,8 @@ int pg_settings_write(struct driver_ctx *ctx, struct err *e)
 {
 	int rc = pg_conf_write(ctx, e);
 
+	if (rc == ERR_OK)
+		rc = pg_server_conf_write_versioned(ctx, e);
 	return rc == ERR_OK ? clean_auto_conf(ctx, e) : rc;
 }
 

@@ -47,21 +47,21 @@ static void probe_cb(uv_timer_t *timer)
 	struct session *s = timer->data;
 	bool can_block = s->tx_work != NULL && !exec_has_lost_tx(s) && (s->tx_may_block || !s->has_slot);
 	bool is_urgent = can_block || s->advisory.held != NULL;
+	bool is_watched = is_urgent || keepalive_has_unacknowledged(&s->io.tcp);
 
 	keepalive_set(&s->io.tcp, is_urgent);
-	s->silent_ms = is_urgent ? keepalive_count_silence(&s->io.tcp, s->silent_ms) : 0;
-	if (!is_urgent)
+	s->silent_ms = is_watched ? keepalive_count_silence(&s->io.tcp, s->silent_ms) : 0;
+	if (!is_watched)
 		uv_timer_stop(timer);
-	else if (s->silent_ms >= SILENT_LOCK_HOLDER_MS)
+	else if (s->silent_ms >= (is_urgent ? SILENT_LOCK_HOLDER_MS : KEEPALIVE_LIMIT_MS))
 		session_close(s);
 	else if (can_block && s->silent_ms >= SILENT_WRITER_MS)
 		unblock_writers(s);
 }
 
-/* A transaction that holds or awaits the write slot ends within seconds if its client's host dies. */
-static void watch_client(struct session *s)
+void session_watch_client(struct session *s)
 {
-	if ((s->tx != TX_NONE || s->advisory.held != NULL) && !s->is_unix && !uv_is_active((uv_handle_t *)&s->probe))
+	if (!s->is_unix && !uv_is_active((uv_handle_t *)&s->probe))
 		uv_timer_start(&s->probe, probe_cb, KEEPALIVE_TICK_MS, KEEPALIVE_TICK_MS);
 }
 
@@ -357,7 +357,9 @@ void session_pump(struct session *s)
 	s->is_pumping = false;
 	if (s->phase == SESSION_CLOSED)
 		return;
-	watch_client(s);
+	/* A transaction that holds or awaits the write slot ends within seconds if its client's host dies. */
+	if (s->tx != TX_NONE || s->advisory.held != NULL)
+		session_watch_client(s);
 	idle_ms = s->phase == SESSION_READY && !s->is_busy ? idle_limit_ms(s) : 0;
 	if (idle_ms > 0 && !uv_is_active((uv_handle_t *)&s->timer))
 		session_timer_start(s, idle_ms, idle_tx_cb);

@@ -26,6 +26,9 @@ void session_end(struct session *s, const struct sqlerr *e);
 /* Read from the client, or leave its bytes to the kernel. */
 void session_read(struct session *s, bool is_wanted);
 
+/* Check every second whether the client's host answers, for as long as that matters. */
+void session_watch_client(struct session *s);
+
 /* Close without a word: rolls back, forgets, frees in the end. */
 void session_close(struct session *s);
 

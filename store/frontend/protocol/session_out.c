@@ -84,6 +84,7 @@ void session_flush(struct session *s)
 	take_out(s, &data);
 	sql_tls_seal(s, &data);
 	s->wants_flush = false;
+	session_watch_client(s);
 	done = write_now(s, &data);
 	if (done == data.len) {
 		buf_done(&data);

@@ -60,7 +60,7 @@ struct session {
 	uv_timer_t timer; /* startup, idle in transaction, NOWAIT, last bytes: never two at once */
 	void (*timer_cb)(struct session *s);
 	uv_timer_t limit;        /* statement_timeout: runs beside what the statement waits for */
-	uv_timer_t probe;        /* while it can block other sessions */
+	uv_timer_t probe;        /* while it can block other sessions, or has unacknowledged data */
 	int silent_ms;           /* how long its client has been unreachable */
 	const char *cancel_text; /* why the statement that runs was told to stop; NULL: it was not */
 	unsigned handles_open;
