@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from dbd import AUTH_PREFERRED, AUTH_REQUIRED, DETACH, ENGINES, FAST, RESTART, REWIND, STOP, SYNC_SET
+from dbd import AUTH_PREFERRED, AUTH_REQUIRED, DETACH, ENGINES, FAST, RESTART, REWIND, START, STOP, SYNC_SET
 from nodecerts import Authority
 from test_contract import primary, replica_of, wait_holds
 from test_mysql import admin, pymysql, run, user  # noqa: F401
@@ -84,6 +84,12 @@ def test_the_operators_own_certificates_are_kept_and_open_no_replication_account
     assert log_in(p, "application", cert=application[1], key=application[2])
     assert run(p, "SELECT @@ssl_cert") == ((p.dir + "/ssl_cert",),)
     check_closed(p, application)
+    os.remove(p.dir + "/ssl_key")
+    p.wait(lambda r: b"cannot read ssl_key" in r.failure)
+    assert log_in(p, "application", cert=application[1], key=application[2])
+    if user.engine == "mariadb":
+        p.do(STOP, mode=FAST)
+        assert p.dir + "/ssl_key" in p.ask(START).text.decode()
 
 
 def events_of(n):

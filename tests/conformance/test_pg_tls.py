@@ -1,5 +1,8 @@
 """Replication that is encrypted, and open to those only who show a certificate of the cluster's CA."""
 
+import os
+import pathlib
+import shutil
 import socket
 import ssl
 import struct
@@ -8,7 +11,7 @@ import time
 
 import pytest
 
-from dbd import FAST, IMMEDIATE, REWIND, STOP
+from dbd import FAST, IMMEDIATE, OK, REBUILD, REWIND, START, STOP
 from nodecerts import Authority
 from test_postgresql import BIN, primary, put_document, replica, user, value  # noqa: F401
 
@@ -120,3 +123,95 @@ def test_it_is_switched_on_server_by_server_and_replication_goes_on(user, node, 
         p.promote(p.epoch + 1)
         wait_equal(user, n, p)
     assert value(user, p, "SELECT count(*) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl") == 1
+
+
+def company_files(tmp_path, n, stem):
+    """Gives the node a CA, a certificate and a key, and returns the settings that name them."""
+    settings = {}
+    for name, path in zip(("ssl_ca_file", "ssl_cert_file", "ssl_key_file"), Authority(str(tmp_path / n.name), "company").issue("db", "127.0.0.1")):
+        settings[name] = shutil.copy(path, "%s/%s.%s" % (n.dir, stem, name))
+        shutil.chown(settings[name], "postgres")
+        os.chmod(settings[name], 0o600)
+    return settings
+
+
+def with_auth(ca, node, number):
+    n = node(number, tls="tls: {mode: managed}\n")
+    certify(ca, n)
+    n.set_auth("required")
+    return n
+
+
+def configure(n, settings):
+    put_document(n, "current", "version 1\n" + "".join("all set %s = '%s'\n" % item for item in settings.items()))
+
+
+as_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root for files of another user")
+
+
+@as_root
+@pytest.mark.parametrize("name", ["ssl_key_file", "ssl_cert_file", "ssl_ca_file"])
+def test_a_file_that_becomes_unreadable_is_reported_and_not_replaced(user, node, ca, tmp_path, name):  # noqa: F811
+    p = with_auth(ca, node, 1)
+    files = company_files(tmp_path, p, "db")
+    configure(p, files)
+    primary(node)
+    before = shown_by(p), value(user, p, "SHOW ssl_ca_file")
+    assert b"company" in before[0]
+    shutil.chown(files[name], "root")
+    p.wait(lambda r: name.encode() in r.failure and b"Permission denied" in r.failure, 30)
+    assert (shown_by(p), value(user, p, "SHOW ssl_ca_file")) == before
+    p.do(STOP, mode=FAST)
+    if name != "ssl_ca_file":
+        m = p.ask(START)
+        assert m.rc != OK and files[name] in m.text.decode()
+        shutil.chown(files[name], "postgres")
+    p.do(START)
+    assert (shown_by(p), value(user, p, "SHOW ssl_ca_file")) == before
+
+
+@as_root
+def test_a_new_replica_without_the_configured_files_does_not_start(user, node, ca, tmp_path):  # noqa: F811
+    p, n = with_auth(ca, node, 1), with_auth(ca, node, 2)
+    configure(p, company_files(tmp_path, p, "db"))
+    configure(n, {"ssl_cert_file": n.dir + "/db.crt", "ssl_key_file": n.dir + "/db.key"})
+    primary(node)
+    n.epoch = 1
+    n.do(REBUILD, **p.peer())
+    m = n.ask(START, **p.peer())
+    assert m.rc != OK and n.dir + "/db.crt" in m.text.decode()
+
+
+@as_root
+@pytest.mark.parametrize("stem", ["ssl-cert-snakeoil", "db"])
+def test_the_nodes_certificate_replaces_a_placeholder_and_stays_after_an_upgrade(user, node, ca, tmp_path, stem):  # noqa: F811
+    p, n = with_auth(ca, node, 1), with_auth(ca, node, 2)
+    primary(node)
+    configure(n, {"ssl": "on", **{name: "%s/%s.%s" % (n.dir, stem, name) for name in ("ssl_cert_file", "ssl_key_file")}})
+    if stem == "db":  # as 0.4.0 left it
+        state = pathlib.Path(n.dir, "state/dbd/main")
+        names = ("ssl_cert_file", "ssl_key_file", "ssl_ca_file")
+        (state / "tls.conf").write_text("ssl = on\n" + "".join("%s = '%s/server.pem'\n" % (name, state) for name in names))
+    replica(node, p, 2)
+    wait_equal(user, n, p)
+    assert b"mha4rdb-server" in shown_by(n)
+    if stem == "db":
+        n.wait(lambda r: b"uses the cluster's file instead" in r.failure, 30)
+    company_files(tmp_path, n, stem)
+    wait_until(n, lambda: b"company" in shown_by(n))
+    n.wait(lambda r: not r.failure)
+
+
+@as_root
+def test_a_certificate_under_the_standard_name_is_not_replaced_while_it_is_missing(user, node, ca, tmp_path):  # noqa: F811
+    p = with_auth(ca, node, 1)
+    configure(p, {"ssl": "on"})
+    primary(node)
+    assert b"mha4rdb-server" in shown_by(p)
+    files = company_files(tmp_path, p, "db")
+    os.rename(files["ssl_key_file"], p.data + "/server.key")
+    os.rename(files["ssl_cert_file"], p.data + "/server.crt")
+    wait_until(p, lambda: b"company" in shown_by(p))
+    os.remove(p.data + "/server.crt")
+    p.wait(lambda r: b"server.crt" in r.failure, 30)
+    assert b"company" in shown_by(p)

@@ -7,6 +7,8 @@
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
 
+#include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -75,12 +77,43 @@ static bool has_own_certificate(const struct driver_ctx *ctx)
 	return options_get(ctx, "ssl_cert", value);
 }
 
+static bool is_switched_off(const struct driver_ctx *ctx)
+{
+	char value[OPTION_VALUE_SIZE];
+
+	if (options_get(ctx, "ssl", value))
+		return fnmatch("@(0|off|false)", value, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+	return options_get(ctx, "skip_ssl", value) || options_get(ctx, "disable_ssl", value);
+}
+
+int tls_check_files(const struct driver_ctx *ctx, struct err *e)
+{
+	static const char *const names[] = {"ssl_cert", "ssl_key"};
+	char value[OPTION_VALUE_SIZE], path[DRIVER_PATH_SIZE + OPTION_VALUE_SIZE];
+
+	if (!has_own_certificate(ctx) || is_switched_off(ctx))
+		return ERR_OK;
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		if (!options_get(ctx, names[i], value) || value[0] == '\0')
+			continue;
+		snprintf(path, sizeof path, "%s/%s", value[0] == '/' ? "" : ctx->inst->data_dir, value);
+		if (access(path, R_OK) != 0)
+			return err_set(e, ERR_CONFIG, "cannot read %s \"%s\" (%s): the server cannot load its certificate",
+			               names[i], value, strerror(errno));
+	}
+	return ERR_OK;
+}
+
 /* MySQL generates a certificate by itself if it is given none. */
 int tls_add_options(const struct driver_ctx *ctx, struct buf *conf, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc = auth_mode(ctx) >= AUTH_PREFERRED ? write_files(ctx, e) : ERR_NOTFOUND;
+	int rc;
 
+	/* MariaDB would exit without naming the file. */
+	if (my_flavour_of(ctx->inst->engine)->is_mariadb && tls_check_files(ctx, e) != ERR_OK)
+		return ERR_CONFIG;
+	rc = auth_mode(ctx) >= AUTH_PREFERRED ? write_files(ctx, e) : ERR_NOTFOUND;
 	if (rc == ERR_OK) {
 		buf_printf(conf, "ssl_ca=%s\n", driver_path(ctx, TRUSTED, path));
 		driver_path(ctx, TLS_PEER, path);

@@ -16,6 +16,10 @@ const char *tls_certificate(const struct driver_ctx *ctx, char *buf);
 /* Bring TLS_PEER up to date, if the group uses it and the node has a certificate. */
 int tls_fetch(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* ERR_CONFIG names a certificate or key in `settings` that cannot be read. MySQL would start without TLS, and MariaDB not at
+ * all. */
+int tls_check_files(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 /* Append the server's TLS options, and create the files that they name. */
 int tls_add_options(const struct driver_ctx *ctx, struct buf *conf, struct err *e) MUST_USE;
 

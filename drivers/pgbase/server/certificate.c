@@ -1,11 +1,16 @@
 /* replication_tls replaces the server's certificate, so both ends can verify each other. replication_auth leaves a certificate
- * that the user has configured in place, because applications may verify it. Peers then cannot verify the server. */
+ * that the user has configured in place, because applications may verify it. Peers then cannot verify the server.
+ *
+ * The settings decide, not whether their files can be read now: a running server keeps what it has loaded, and a start fails
+ * with the name of the file. Only may_substitute knows exceptions. */
 #include "drivers/pgbase/server/certificate.h"
 
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,7 +19,29 @@
 #define AUTHORITIES     "authorities.pem" /* the user's CA file and ours */
 #define RELOAD_LIMIT_MS 2000
 #define PEM_MAX         (4 << 20)
-#define PATH_MAX_LEN    200 /* primary_conninfo names it three times, and PostgreSQL keeps 1023 bytes of that */
+#define PATH_MAX_LEN    200                 /* primary_conninfo names it three times, and PostgreSQL keeps 1023 bytes of that */
+#define SNAKEOIL        "ssl-cert-snakeoil" /* Debian's placeholder, which differs on each host */
+
+/* Comments in PG_TLS_CONF: the node's file does not replace one of the user. Releases up to 0.4.0 wrote none. */
+#define NO_CERTIFICATE "# no certificate is configured\n"
+#define NO_AUTHORITY   "# no CA is configured\n"
+/* Another one: the server uses this file, which no setting names. A renewal may remove it for a moment. */
+#define STANDARD_CERTIFICATE "# server.crt is in use\n"
+
+/* A file that the settings name. */
+struct user_file {
+	const char *setting;
+	char path[PATH_MAX]; /* "": none */
+	int error;           /* why it cannot be read; 0: it can */
+};
+
+/* What the user has configured, and what the server was given last. */
+struct tls_state {
+	struct user_file cert, key, ca;
+	bool is_standard;         /* ssl_cert_file is not set */
+	bool is_dormant;          /* only postgresql.conf names the files, and it leaves ssl off */
+	struct buf text, written; /* PG_TLS_CONF, and its settings */
+};
 
 static enum replication_auth node_mode(const struct driver_ctx *ctx)
 {
@@ -43,23 +70,104 @@ int pg_certificate_take(const struct driver_ctx *ctx, struct err *e)
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-/* Whether the setting, or else `standard`, names a readable file. buf: PATH_MAX, its path. */
-static bool find_file(const struct driver_ctx *ctx, const char *value, const char *standard, char *buf)
+static void find_file(const struct driver_ctx *ctx, const struct buf *conf, const char *setting, const char *standard,
+                      struct user_file *ret)
 {
-	const char *name = value != NULL ? value : standard;
+	const char *name = pg_conf_get(conf, setting) != NULL ? pg_conf_get(conf, setting) : standard;
 
-	snprintf(buf, PATH_MAX, "%s%s%s", name[0] == '/' ? "" : ctx->inst->data_dir, name[0] == '/' ? "" : "/", name);
-	return name[0] != '\0' && access(buf, R_OK) == 0;
+	*ret = (struct user_file){.setting = setting};
+	if (name[0] == '\0')
+		return;
+	if (name[0] == '/')
+		str_copy(ret->path, sizeof ret->path, name);
+	else
+		snprintf(ret->path, sizeof ret->path, "%s/%s", ctx->inst->data_dir, name);
+	if (access(ret->path, R_OK) != 0)
+		ret->error = errno;
 }
 
-static bool has_own_certificate(const struct driver_ctx *ctx, const struct buf *conf)
+static bool is_dormant(const struct driver_ctx *ctx, const struct buf *conf)
 {
-	const char *cert = pg_conf_get(conf, "ssl_cert_file");
-	char path[PATH_MAX];
+	static const char *const names[] = {"ssl_cert_file", "ssl_key_file", "ssl_ca_file"};
+	char path[DRIVER_PATH_SIZE];
+	struct buf file = {0};
+	bool is_only_there = true;
 
-	return (pg_conf_is(conf, "ssl", "on") || (cert != NULL && !pg_conf_is(conf, "ssl", "off"))) &&
-	       find_file(ctx, cert, "server.crt", path) &&
-	       find_file(ctx, pg_conf_get(conf, "ssl_key_file"), "server.key", path);
+	if (pg_conf_get(conf, "ssl") != NULL)
+		return pg_conf_is(conf, "ssl", "off");
+	pg_conf_add_file(&file, pg_data_path(ctx, "postgresql.conf", path));
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (pg_conf_get(conf, names[i]) != NULL && !pg_conf_is(&file, names[i], pg_conf_get(conf, names[i])))
+			is_only_there = false;
+	buf_done(&file);
+	return is_only_there;
+}
+
+static bool has_comment(const struct tls_state *s, const char *comment)
+{
+	return s->text.len > 0 && strstr(s->text.data, comment) != NULL;
+}
+
+/* ssl = on alone asks for any certificate, unless the data directory has one under the standard name. */
+static bool has_own_certificate(const struct tls_state *s, const struct buf *conf)
+{
+	if (pg_conf_is(conf, "ssl", "off") || s->cert.path[0] == '\0')
+		return false;
+	if (!s->is_standard)
+		return true;
+	return pg_conf_is(conf, "ssl", "on") && (s->cert.error != ENOENT || has_comment(s, STANDARD_CERTIFICATE));
+}
+
+static void state_init(const struct driver_ctx *ctx, struct tls_state *s)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf conf = {0};
+
+	*s = (struct tls_state){0};
+	pg_conf_add_file(&s->written, driver_path(ctx, PG_TLS_CONF, path));
+	if (file_read_tail(path, PEM_MAX, &s->text, NULL) != ERR_OK)
+		buf_clear(&s->text);
+	if (node_mode(ctx) <= AUTH_OFF)
+		pg_conf_add_all(&conf, ctx);
+	find_file(ctx, &conf, "ssl_cert_file", "server.crt", &s->cert);
+	find_file(ctx, &conf, "ssl_key_file", "server.key", &s->key);
+	find_file(ctx, &conf, "ssl_ca_file", "", &s->ca);
+	s->is_standard = pg_conf_get(&conf, "ssl_cert_file") == NULL;
+	s->is_dormant = is_dormant(ctx, &conf);
+	if (!has_own_certificate(s, &conf))
+		s->cert = s->key = (struct user_file){0};
+	buf_done(&conf);
+}
+
+static void state_done(struct tls_state *s)
+{
+	buf_done(&s->text);
+	buf_done(&s->written);
+}
+
+static bool was_set_to(const struct driver_ctx *ctx, const struct tls_state *s, const char *setting, const char *file)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	return pg_conf_is(&s->written, setting, driver_path(ctx, file, path));
+}
+
+/* The user has not asked for this file. */
+static bool is_optional(const struct tls_state *s, const struct user_file *f)
+{
+	return s->is_dormant || strstr(f->path, SNAKEOIL) != NULL;
+}
+
+/* Whether the node's file may replace one that cannot be read. It never replaces one that this node has used. It stays
+ * where an earlier release has put it, because the server would not start after the upgrade. */
+static bool may_substitute(const struct driver_ctx *ctx, const struct tls_state *s, const struct user_file *f,
+                           const char *unconfigured)
+{
+	if (s->text.len == 0)
+		return is_optional(s, f);
+	if (!was_set_to(ctx, s, f->setting, PG_CERT))
+		return false;
+	return is_optional(s, f) || !has_comment(s, unconfigured);
 }
 
 static void add_file_setting(const struct driver_ctx *ctx, const char *name, const char *file, struct buf *b)
@@ -86,23 +194,80 @@ static int write_authorities(const struct driver_ctx *ctx, const char *users, st
 	return rc;
 }
 
+static void add_certificate(const struct driver_ctx *ctx, const struct tls_state *s, struct buf *b)
+{
+	bool is_readable = s->cert.error == 0 && s->key.error == 0;
+
+	if (s->cert.path[0] == '\0') {
+		buf_puts(b, NO_CERTIFICATE);
+	} else if (is_readable || !may_substitute(ctx, s, &s->cert, NO_CERTIFICATE)) {
+		if (s->is_standard)
+			buf_puts(b, STANDARD_CERTIFICATE);
+		return;
+	}
+	add_file_setting(ctx, "ssl_cert_file", PG_CERT, b);
+	add_file_setting(ctx, "ssl_key_file", PG_CERT, b);
+}
+
+/* The last copy of the user's CA stays in use while the file cannot be read. Without a copy, the server gets the user's
+ * setting. */
+static int add_authorities(const struct driver_ctx *ctx, const struct tls_state *s, struct buf *b, struct err *e)
+{
+	if (s->ca.path[0] == '\0') {
+		buf_puts(b, NO_AUTHORITY);
+		add_file_setting(ctx, "ssl_ca_file", PG_CERT, b);
+	} else if (s->ca.error == 0) {
+		add_file_setting(ctx, "ssl_ca_file", AUTHORITIES, b);
+		return write_authorities(ctx, s->ca.path, e);
+	} else if (was_set_to(ctx, s, "ssl_ca_file", AUTHORITIES)) {
+		add_file_setting(ctx, "ssl_ca_file", AUTHORITIES, b);
+	} else if (may_substitute(ctx, s, &s->ca, NO_AUTHORITY)) {
+		add_file_setting(ctx, "ssl_ca_file", PG_CERT, b);
+	}
+	return ERR_OK;
+}
+
 static int add_tls_settings(const struct driver_ctx *ctx, struct buf *b, struct err *e)
 {
-	struct buf conf = {0};
-	char users[PATH_MAX];
-	bool has_users;
+	struct tls_state s;
+	int rc;
 
-	if (node_mode(ctx) <= AUTH_OFF)
-		pg_conf_add_all(&conf, ctx);
+	state_init(ctx, &s);
 	buf_puts(b, "ssl = on\n");
-	if (!has_own_certificate(ctx, &conf)) {
-		add_file_setting(ctx, "ssl_cert_file", PG_CERT, b);
-		add_file_setting(ctx, "ssl_key_file", PG_CERT, b);
-	}
-	has_users = find_file(ctx, pg_conf_get(&conf, "ssl_ca_file"), "", users);
-	add_file_setting(ctx, "ssl_ca_file", has_users ? AUTHORITIES : PG_CERT, b);
-	buf_done(&conf);
-	return has_users ? write_authorities(ctx, users, e) : ERR_OK;
+	add_certificate(ctx, &s, b);
+	rc = add_authorities(ctx, &s, b, e);
+	state_done(&s);
+	return rc;
+}
+
+static int check_file(const struct driver_ctx *ctx, const struct tls_state *s, const struct user_file *f, struct err *e)
+{
+	const char *effect = "the server cannot reload its TLS files or start again";
+
+	if (f->error == 0)
+		return ERR_OK;
+	if (was_set_to(ctx, s, f->setting, PG_CERT) && is_optional(s, f))
+		return ERR_OK;
+	if (was_set_to(ctx, s, f->setting, PG_CERT))
+		effect = "the server uses the cluster's file instead";
+	else if (was_set_to(ctx, s, f->setting, AUTHORITIES))
+		effect = "the server uses an earlier copy";
+	return err_set(e, ERR_REFUSED, "cannot read %s \"%.200s\" (%s): %s", f->setting, f->path, strerror(f->error), effect);
+}
+
+int pg_certificate_check(const struct driver_ctx *ctx, struct err *e)
+{
+	struct tls_state s;
+	const struct user_file *const files[] = {&s.cert, &s.key, &s.ca};
+	int rc = ERR_OK;
+
+	if (pg_auth(ctx) == AUTH_OFF)
+		return ERR_OK;
+	state_init(ctx, &s);
+	for (size_t i = 0; rc == ERR_OK && s.text.len > 0 && i < sizeof files / sizeof files[0]; i++)
+		rc = check_file(ctx, &s, files[i], e);
+	state_done(&s);
+	return rc;
 }
 
 int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e)
@@ -137,18 +302,20 @@ static uint64_t stamp_files(const struct driver_ctx *ctx)
 int pg_certificate_keep(struct driver_ctx *ctx, struct err *e)
 {
 	uint64_t stamp;
-	int rc;
+	int rc, unreadable;
 
 	if (pg_auth(ctx) == AUTH_OFF)
 		return ERR_OK;
 	if ((rc = pg_tls_conf_write(ctx, e)) != ERR_OK)
 		return rc;
-	stamp = stamp_files(ctx);
+	/* A reload fails as a whole while a file cannot be read, so it is repeated when they all can. */
+	unreadable = pg_certificate_check(ctx, e);
+	stamp = stamp_files(ctx) + (unreadable != ERR_OK);
 	if (stamp != pg_of(ctx)->tls_stamp &&
 	    (rc = pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e)) != ERR_OK)
 		return rc;
 	pg_of(ctx)->tls_stamp = stamp;
-	return pg_tls_check(ctx, e);
+	return unreadable != ERR_OK ? unreadable : pg_tls_check(ctx, e);
 }
 
 int pg_tls_check(const struct driver_ctx *ctx, struct err *e)

@@ -15,6 +15,9 @@ int pg_certificate_take(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* The same, and write PG_TLS_CONF for the server's next reload. */
 int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* ERR_REFUSED names a certificate, key or CA file of the user that cannot be read, and what follows from that. */
+int pg_certificate_check(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 /* Maintenance: the running server loads a new certificate. */
 int pg_certificate_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
