@@ -3,6 +3,8 @@
 #include "core/base/str.h"
 #include "core/config/name.h"
 
+#include <fnmatch.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -83,4 +85,24 @@ void config_respell(struct config *c)
 		respell_server(&c->instances[i]);
 	for (unsigned i = 0; i < c->engines_count; i++)
 		respell_server(&c->engines[i]);
+}
+
+#define CHARACTER_SETTING "*([ \t])?(loose[-_])@(character[-_]set|collation)[-_]server[= \t]*"
+
+bool character_set_is_configured(const struct config_instance *inst)
+{
+	for (unsigned i = 0; i < inst->settings_count; i++)
+		if (fnmatch(CHARACTER_SETTING, inst->settings[i], FNM_EXTMATCH | FNM_CASEFOLD) == 0)
+			return true;
+	return false;
+}
+
+/* A collation's name begins with its character set, except for MariaDB's uca1400_*, which fit every Unicode one. */
+const char *character_set_of(const char *collation, char ret[CHARACTER_SET_SIZE])
+{
+	if (strncasecmp(collation, "uca", strlen("uca")) == 0)
+		str_copy(ret, CHARACTER_SET_SIZE, "utf8mb4");
+	else
+		snprintf(ret, CHARACTER_SET_SIZE, "%.*s", (int)strcspn(collation, "_"), collation);
+	return ret;
 }

@@ -10,4 +10,20 @@ void config_respell(struct config *c);
 /* The engine that a word stands for, such as "postgresql" for "Postgres"; NULL if there is none. Static. */
 const char *config_spell_engine(const char *word);
 
+/* --- the server character set of MariaDB and MySQL --- */
+
+#define CHARACTER_SET_OPTION "character_set_server"
+#define COLLATION_OPTION     "collation_server"
+#define CHARACTER_SET_SIZE   40
+
+/* The value in the document of a new MariaDB group. The servers and earlier releases ignore its case. The spelling tells it
+ * from a user's value, so that node.yaml can override it although a document otherwise comes first. */
+#define CHARACTER_SET_DEFAULT "Utf8mb4"
+
+/* Whether the instance's `settings` name a character set or a collation. */
+bool character_set_is_configured(const struct config_instance *inst);
+
+/* The character set that a collation belongs to. A server refuses to start with any other. Returns ret. */
+const char *character_set_of(const char *collation, char ret[CHARACTER_SET_SIZE]);
+
 #endif

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/config/config_spelling.h"
 #include "core/config/replication_auth.h"
 #include "core/host/own_config.h"
 #include "core/jobs/group_doc.h"
@@ -20,6 +21,7 @@
 #define REREAD_MS 5000
 #define RESEND_MS 2000
 #define TRIES_MAX 8
+#define DEFAULT_MS 500 /* between two attempts to store a new group's default */
 
 #define REPLICAS_MS 5000 /* how much longer than the primary the replicas may take to validate */
 
@@ -44,12 +46,20 @@ try {
 	void *arg;
 };
 
+/* A new version of a document that is being stored for a new group. */
+struct draft {
+	char group[NAME_SIZE];
+	uint64_t version;
+	json_t *doc; /* owned */
+};
+
 static struct {
 	struct document documents[MAX_GROUPS];
 	unsigned count;
 	bool is_read;     /* since this node is the controller */
 	bool is_reported; /* same: a document could not be read */
 	int64_t read_ms;
+	int64_t default_ms[MAX_GROUPS];
 	uint64_t last_id;
 	struct try tries[TRIES_MAX];
 	int64_t auth_sent_ms[MAX_GROUPS][MAX_NODES];
@@ -352,6 +362,73 @@ static void distribute_auth(const struct group_record *r, size_t index, int64_t 
 	}
 }
 
+static void end_draft(struct draft *d, bool is_stored)
+{
+	if (is_stored && node_is_controller() && group_configs_version(d->group) < d->version)
+		group_configs_set(d->group, d->version, d->doc);
+	json_decref(d->doc);
+	free(d);
+}
+
+static void default_written(void *arg, const struct store_answer *got)
+{
+	end_draft(arg, got->outcome == STORE_DONE);
+}
+
+/* The group has a document already if it was removed before, or after an earlier attempt. */
+static void default_read(void *arg, const struct store_answer *got)
+{
+	struct draft *d = arg;
+	struct err e = ERR_INIT;
+	struct buf sql = {0};
+	char *text = NULL;
+
+	if (!store_has_row(got) || !node_is_controller() ||
+	    group_secrets_decrypt(d->group, PQgetvalue(got->res, 0, 1), &d->doc, &e) != ERR_OK) {
+		end_draft(d, false);
+		return;
+	}
+	d->version = records_number(got->res, 0, 0);
+	if (!group_doc_add_character_set(d->doc)) {
+		end_draft(d, true);
+		return;
+	}
+	if (group_secrets_encrypt(d->group, d->doc, &text, &e) != ERR_OK) {
+		end_draft(d, false);
+		return;
+	}
+	d->version++;
+	txn_begin(&sql);
+	sql_add(&sql,
+	        "INSERT INTO group_config (group_name, version, at, who, summary, document) "
+	        "VALUES (?, ?, ?, 'mha4rdb', 'the character set of a new database', ?);",
+	        d->group, d->version, clock_wall_ms(), text);
+	txn_commit(&sql, READ_MS, default_written, d);
+	free(text);
+}
+
+/* A MariaDB group that begins with an empty database gets utf8mb4; the server's own default may be latin1. In the document it
+ * reaches every instance, copy and release. An earlier release would let it override node.yaml, so a value there prevents it. */
+static void store_default(const struct group_record *r, size_t index, int64_t now)
+{
+	const struct config_instance *inst;
+	struct draft *d;
+
+	if (r->state != STATE_CREATING || r->source != SOURCE_EMPTY || strcmp(r->engine, "mariadb") != 0 ||
+	    now < group_configs.default_ms[index])
+		return;
+	inst = config_find_instance(this_node->config, r->name);
+	if (inst != NULL && character_set_is_configured(inst))
+		return;
+	group_configs.default_ms[index] = now + DEFAULT_MS;
+	d = mem_alloc(sizeof *d);
+	str_copy(d->group, sizeof d->group, r->name);
+	records_query(sql_bind("SELECT coalesce(max(version), 0), coalesce((SELECT document FROM group_config WHERE group_name = ? "
+	                       "ORDER BY version DESC LIMIT 1), '{}') FROM group_config WHERE group_name = ?",
+	                       r->name, r->name),
+	              READ_MS, default_read, d);
+}
+
 void group_configs_extend_restart(const void *arg)
 {
 	for (unsigned i = 0; i < TRIES_MAX; i++)
@@ -401,5 +478,6 @@ void group_configs_tick(void)
 			distribute(d, i, now);
 		if (replication_auth_has_engine(r->engine))
 			distribute_auth(r, i, now);
+		store_default(r, i, now);
 	}
 }

@@ -1,5 +1,7 @@
 #include "core/jobs/group_doc.h"
 
+#include "core/base/object.h"
+#include "core/config/config_spelling.h"
 #include "core/config/secret.h"
 #include "core/jobs/topology.h"
 
@@ -256,6 +258,25 @@ int group_doc_set(json_t *doc, const char *assignment, struct err *e)
 	else
 		json_object_set_new(settings, name, json_string(value));
 	return ERR_OK;
+}
+
+bool group_doc_add_character_set(json_t *doc)
+{
+	const json_t *settings = json_object_get(doc, "settings");
+	const char *name = find_name(settings, CHARACTER_SET_OPTION), *collation = find_name(settings, COLLATION_OPTION);
+	char implied[CHARACTER_SET_SIZE] = CHARACTER_SET_DEFAULT;
+	bool is_default;
+
+	if (name != NULL && strcmp(object_text(settings, name), CHARACTER_SET_DEFAULT) != 0)
+		return false;
+	if (collation != NULL)
+		character_set_of(object_text(settings, collation), implied);
+	is_default = implied[0] == '\0' || strcasecmp(implied, CHARACTER_SET_DEFAULT) == 0;
+	if (name != NULL && is_default)
+		return false;
+	json_object_set_new(member_of(doc, "settings"), name != NULL ? name : CHARACTER_SET_OPTION,
+	                    json_string(is_default ? CHARACTER_SET_DEFAULT : implied));
+	return true;
 }
 
 /* --- differences --- */

@@ -22,6 +22,10 @@ int group_doc_check(const json_t *doc, struct err *e) MUST_USE;
  * says. */
 int group_doc_set(json_t *doc, const char *assignment, struct err *e) MUST_USE;
 
+/* Adds the default of a new MariaDB group to a checked document that names no character set. With a collation of another
+ * character set it writes that one, because earlier releases do not derive it. Returns whether doc was changed. */
+bool group_doc_add_character_set(json_t *doc);
+
 /* What differs, as [{"name": .., "from": .., "to": ..}]; names as group_doc_set takes them, and "hba", "NODE:hba" with all
  * lines; null: not there. Returned: json_decref. */
 json_t *group_doc_diff(const json_t *from, const json_t *to);

@@ -3,6 +3,7 @@
 
 #include "core/api/request/postpone.h"
 #include "core/base/clock.h"
+#include "core/config/config_spelling.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
 #include "core/jobs/topology.h"
@@ -26,6 +27,7 @@ struct change {
 	bool is_rollback;
 	uint64_t back_to; /* version 0 is the empty document */
 	bool is_rewired;  /* the controller's policies change with it */
+	bool has_default_charset;
 	char summary[400];
 };
 
@@ -184,6 +186,8 @@ static int make_document(struct change *g, struct err *e)
 	}
 	if (rc == ERR_OK)
 		rc = group_doc_check(g->doc, e);
+	if (rc == ERR_OK && g->has_default_charset)
+		group_doc_add_character_set(g->doc);
 	if (rc == ERR_OK && !g->is_rollback)
 		rc = check_nodes(g, e);
 	if (rc == ERR_OK && ctl_find_group(leader_view(), g->group) == NULL)
@@ -205,12 +209,13 @@ static int check_base(const struct change *g, struct err *e)
 	return ERR_OK;
 }
 
-/* One row: newest version, its document, the document to go back to. */
+/* One row: newest version, its document, the document to go back to, whether a version has the default character set. */
 static int take_documents(struct change *g, const PGresult *res, struct err *e)
 {
 	int rc;
 
 	g->old_version = records_number(res, 0, 0);
+	g->has_default_charset = records_number(res, 0, 3) > 0;
 	rc = group_secrets_decrypt(g->group, g->old_version > 0 ? PQgetvalue(res, 0, 1) : "{}", &g->old, e);
 	if (rc == ERR_OK && PQgetvalue(res, 0, 2)[0] != '\0')
 		rc = group_secrets_decrypt(g->group, PQgetvalue(res, 0, 2), &g->doc, e);
@@ -283,8 +288,8 @@ static void begin_change(struct http_request *r, const char *group, const json_t
 	}
 	records_query(sql_bind("SELECT coalesce(max(version), 0), (SELECT document FROM group_config WHERE group_name = ? "
 	                       "ORDER BY version DESC LIMIT 1), (SELECT document FROM group_config WHERE group_name = ? AND "
-	                       "version = ?) FROM group_config WHERE group_name = ?",
-	                       group, group, g->back_to, group),
+	                       "version = ?), max(instr(document, ?)) FROM group_config WHERE group_name = ?",
+	                       group, group, g->back_to, "\"" CHARACTER_SET_DEFAULT "\"", group),
 	              READ_MS, current_read, g);
 }
 

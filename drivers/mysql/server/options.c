@@ -1,6 +1,7 @@
 #include "drivers/mysql/server/options.h"
 
 #include "core/base/tool.h"
+#include "core/config/config_spelling.h"
 #include "drivers/common/document.h"
 #include "drivers/common/text.h"
 #include "drivers/host/clients.h"
@@ -249,6 +250,20 @@ void options_take_scope(const char *document, const char *scope, json_t *setting
 	buf_done(&value);
 }
 
+void options_resolve_character_set(const struct driver_ctx *ctx, json_t *settings)
+{
+	const char *given = json_string_value(json_object_get(settings, CHARACTER_SET_OPTION));
+	const char *collation = json_string_value(json_object_get(settings, COLLATION_OPTION));
+	char value[OPTION_VALUE_SIZE], implied[CHARACTER_SET_SIZE];
+
+	if (given != NULL && strcmp(given, CHARACTER_SET_DEFAULT) != 0)
+		return;
+	if (collation != NULL && !options_get(ctx, CHARACTER_SET_OPTION, value))
+		json_object_set_new(settings, CHARACTER_SET_OPTION, json_string(character_set_of(collation, implied)));
+	else if (character_set_is_configured(ctx->inst))
+		json_object_del(settings, CHARACTER_SET_OPTION);
+}
+
 json_t *options_of_role(const struct driver_ctx *ctx, const char *document, bool is_primary)
 {
 	char scope[DOCUMENT_SCOPE_SIZE];
@@ -258,6 +273,7 @@ json_t *options_of_role(const struct driver_ctx *ctx, const char *document, bool
 	options_take_scope(document, "all", settings);
 	options_take_scope(document, is_primary ? "primary" : "replica", settings);
 	options_take_scope(document, scope, settings);
+	options_resolve_character_set(ctx, settings);
 	return settings;
 }
 
@@ -324,8 +340,10 @@ static void add_defaults(const struct driver_ctx *ctx, const char *tmp, struct b
 /* The servers ignore the case of a variable's name in SQL, but not in an option file. */
 static void add_settings(const struct driver_ctx *ctx, bool is_scratch, struct buf *b)
 {
-	char name[OPTION_NAME_SIZE];
+	char name[OPTION_NAME_SIZE], value[OPTION_VALUE_SIZE], implied[CHARACTER_SET_SIZE];
 
+	if (!options_get(ctx, CHARACTER_SET_OPTION, value) && options_get(ctx, COLLATION_OPTION, value))
+		buf_printf(b, CHARACTER_SET_OPTION "=%s\n", character_set_of(value, implied));
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++) {
 		const char *line = ctx->inst->settings[i], *rest = read_name(line, name);
 

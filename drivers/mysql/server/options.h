@@ -35,6 +35,9 @@ void options_list_ignored(const struct driver_ctx *ctx, struct buf *out);
 /* Add the settings of one scope of a document to the object `settings`, as strings. */
 void options_take_scope(const char *document, const char *scope, json_t *settings);
 
+/* In settings of a document, a collation implies its character set, and the default of a new group yields to node.yaml. */
+void options_resolve_character_set(const struct driver_ctx *ctx, json_t *settings);
+
 /* The document's settings for this node in a role. Returned: json_decref. */
 json_t *options_of_role(const struct driver_ctx *ctx, const char *document, bool is_primary);
 

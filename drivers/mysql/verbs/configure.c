@@ -1,6 +1,8 @@
 /* These servers do not reread their option file, so changes are applied with SET GLOBAL. MY_APPLIED has the document's settings
  * that are in effect; whatever differs from it and cannot be set is waiting for a restart. */
+#include "core/config/config_spelling.h"
 #include "drivers/common/document.h"
+#include "drivers/host/file.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/startable.h"
 #include "drivers/mysql/replication/relay_sync.h"
@@ -18,6 +20,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
+
+#define CONF_MAX (1 << 20)
 
 /* SET takes no size suffixes, and no quotes around numbers. Returns false for other values. */
 static bool add_unquoted(const char *value, struct buf *sql)
@@ -87,6 +91,49 @@ static int change(struct driver_ctx *ctx, const char *name, json_t *wanted, json
 	return rc == ERR_SQL ? ERR_OK : rc;
 }
 
+static bool is_applied(const char *name, const json_t *wanted, const json_t *applied)
+{
+	const json_t *value = json_object_get(wanted, name), *present = json_object_get(applied, name);
+
+	return value == present || json_equal(value, present);
+}
+
+/* DEFAULT is the character set with which the server was started, so only a restart removes that one. */
+static bool needs_restart_to_unset(const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE], value[OPTION_VALUE_SIZE];
+	struct buf conf = {0};
+	bool was_set = file_read_tail(driver_path(ctx, MY_CONF, path), CONF_MAX, &conf, NULL) == ERR_OK && conf.len > 0 &&
+	               strstr(conf.data, CHARACTER_SET_OPTION) != NULL;
+
+	buf_done(&conf);
+	return was_set && !character_set_is_configured(ctx->inst) && !options_get_for_replica(ctx, CHARACTER_SET_OPTION, value);
+}
+
+/* Setting either variable changes the other, so both are set, and the collation last. */
+static int change_character_set(struct driver_ctx *ctx, json_t *wanted, json_t *applied, struct buf *pending)
+{
+	json_t *character_set = json_object_get(wanted, CHARACTER_SET_OPTION);
+	json_t *collation = json_object_get(wanted, COLLATION_OPTION);
+	char fallback[OPTION_VALUE_SIZE];
+	int rc;
+
+	if (is_applied(CHARACTER_SET_OPTION, wanted, applied) && is_applied(COLLATION_OPTION, wanted, applied))
+		return ERR_OK;
+	if (character_set == NULL && needs_restart_to_unset(ctx)) {
+		buf_printf(pending, "%s" CHARACTER_SET_OPTION, pending->len > 0 ? ", " : "");
+		return ERR_OK;
+	}
+	json_object_set_new(applied, COLLATION_OPTION, json_null()); /* unknown if this is interrupted */
+	rc = change(ctx, CHARACTER_SET_OPTION, character_set, applied, pending);
+	if (rc != ERR_OK)
+		return rc;
+	if (collation != NULL || options_get(ctx, COLLATION_OPTION, fallback))
+		return change(ctx, COLLATION_OPTION, collation, applied, pending);
+	json_object_del(applied, COLLATION_OPTION);
+	return ERR_OK;
+}
+
 static int apply_settings(struct driver_ctx *ctx, json_t *wanted, struct buf *pending, struct err *e)
 {
 	char path[MY_PATH_SIZE];
@@ -98,10 +145,15 @@ static int apply_settings(struct driver_ctx *ctx, json_t *wanted, struct buf *pe
 		applied = json_object();
 	names = json_copy(applied);
 	json_object_update(names, wanted);
+	if (json_object_del(names, COLLATION_OPTION) == 0)
+		json_object_set_new(names, CHARACTER_SET_OPTION, json_null());
 	json_object_foreach(names, name, value)
 	{
-		if (json_equal(json_object_get(applied, name), json_object_get(wanted, name)) ||
-		    (rc = change(ctx, name, json_object_get(wanted, name), applied, pending)) == ERR_OK)
+		if (strcmp(name, CHARACTER_SET_OPTION) == 0)
+			rc = change_character_set(ctx, wanted, applied, pending);
+		else if (!is_applied(name, wanted, applied))
+			rc = change(ctx, name, json_object_get(wanted, name), applied, pending);
+		if (rc == ERR_OK)
 			continue;
 		err_set(e, (enum err_code)rc, "the server did not answer SET GLOBAL %s", name);
 		break;
@@ -236,6 +288,7 @@ static int try_scope(struct driver_ctx *ctx, const char *document, const char *s
 	int rc = check_kinds(ctx, document, scope, e);
 
 	options_take_scope(document, scope, settings);
+	options_resolve_character_set(ctx, settings);
 	json_object_foreach(settings, name, value)
 	{
 		if (rc == ERR_OK && (rc = check_name(ctx, name, e)) == ERR_OK && is_role && needs_restart(ctx, name))
