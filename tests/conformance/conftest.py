@@ -34,6 +34,7 @@ SHORT = {"opengauss": ["test_create_then_start_is_fenced_and_not_writable", "tes
                      "test_the_group_configuration_is_validated_and_applied", "test_another_version_is_refused_by_name",
                      "test_dropped_accounts_come_back_on_every_server",
                      "test_scheduled_events_run_on_the_primary_only_and_keep_their_status",
+                     "test_a_database_that_was_copied_for_its_adoption_survives",
                      "test_an_awkward_group_fails_over_and_is_copied", "test_logs_are_replayed_in_the_time_zone_of_the_source"],
          "mysql": ["test_logs_are_replayed_in_the_time_zone_of_the_source"]}
 

@@ -1,11 +1,14 @@
 #include "core/base/random.h"
 #include "drivers/common/history_id.h"
 #include "drivers/host/file.h"
+#include "drivers/host/flush.h"
+#include "drivers/host/snapshot.h"
 #include "drivers/host/swap.h"
 #include "drivers/host/tree.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/hazards.h"
 #include "drivers/mysql/server/admin.h"
+#include "drivers/mysql/server/external_tables.h"
 #include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
@@ -134,6 +137,22 @@ int my_check_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct 
 	return rc == ERR_OK ? driver_require_stopped(ctx, e) : rc;
 }
 
+/* The database may have just been copied here, with its logs and tables in other directories. */
+static int flush_existing(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf places = {0};
+	int rc = snapshot_init(&places, ctx->inst->data_dir, e);
+
+	if (rc == ERR_OK) {
+		layout_list_places(ctx, &places);
+		rc = external_tables_list_places(ctx, &places, e);
+	}
+	if (rc == ERR_OK)
+		rc = flush_disks(ctx->inst->data_dir, &places, e);
+	buf_done(&places);
+	return rc;
+}
+
 static int begin_adoption(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -158,6 +177,8 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	bool has_served = !is_new && !is_foreign(ctx) && file_exists(my_data_path(ctx, HISTORY_ID_FILE, path));
 	int rc = my_check_create(ctx, order, e);
 
+	if (rc == ERR_OK && !is_new)
+		rc = flush_existing(ctx, e);
 	if (rc != ERR_OK)
 		return rc;
 	my_draw_id(ctx, &id);

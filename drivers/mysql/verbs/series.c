@@ -2,6 +2,7 @@
 
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
+#include "drivers/host/flush.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/server/connect.h"
@@ -76,6 +77,8 @@ int series_upgrade(struct driver_ctx *ctx, const char *data_dir, const char *soc
 		rc = my_find_program(ctx, t.name, program, e);
 	if (rc == ERR_OK)
 		rc = tool_run(&t, NULL, e);
+	if (rc == ERR_OK) /* the server does not flush all of its system tables */
+		rc = flush_disks(data_dir, NULL, e);
 	if (rc != ERR_OK)
 		return err_wrap(e, "the system tables were not upgraded");
 	return file_remove(mark, e);

@@ -3,6 +3,7 @@
 #include "core/base/log.h"
 #include "core/base/random.h"
 #include "drivers/host/file.h"
+#include "drivers/host/flush.h"
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/server/conf_file.h"
 #include "drivers/opengauss/server/hba.h"
@@ -89,6 +90,16 @@ static int announce_adoption(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+/* The directory may have just been copied here. */
+static int adopt(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = flush_disks(ctx->inst->data_dir, NULL, e);
+
+	if (rc != ERR_OK || pg_data_has(ctx, OG_FENCED))
+		return rc;
+	return announce_adoption(ctx, e);
+}
+
 int og_check_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	int rc;
@@ -114,7 +125,7 @@ int og_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	    (rc = driver_require_stopped(ctx, e)) != ERR_OK)
 		return rc;
 	if (pg_has_cluster(ctx) && !file_exists(driver_path(ctx, PG_CREATING, path)))
-		rc = pg_data_has(ctx, OG_FENCED) ? ERR_OK : announce_adoption(ctx, e);
+		rc = adopt(ctx, e);
 	else if ((rc = pg_set_aside_unfinished(ctx, order, e)) == ERR_OK)
 		rc = og_initdb(ctx, e);
 	if (rc != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK ||

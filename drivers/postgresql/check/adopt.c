@@ -3,6 +3,7 @@
 #include "core/base/log.h"
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
+#include "drivers/host/flush.h"
 #include "drivers/host/procs.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/connect.h"
@@ -67,6 +68,8 @@ static int bring_settings(const struct driver_ctx *ctx, struct err *e)
 	rc = file_read_tail(from, SETTINGS_MAX, &text, e);
 	if (rc == ERR_OK)
 		rc = copy_folder(ctx, from, e);
+	if (rc == ERR_OK)
+		rc = flush_disks(ctx->inst->data_dir, NULL, e);
 	if (rc == ERR_OK)
 		rc = file_write(path, text.data != NULL ? text.data : "", text.len, e);
 	if (rc == ERR_OK)

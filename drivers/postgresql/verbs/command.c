@@ -2,6 +2,7 @@
 #include "core/base/tool.h"
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
+#include "drivers/host/flush.h"
 #include "drivers/host/procs.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/connect.h"
@@ -98,7 +99,10 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 	unsetenv("PGSSLCERT");
 	unsetenv("PGSSLKEY");
 	procs_kill_group();
-	if (rc != ERR_OK)
+	if (rc != ERR_OK) {
 		add_last_line(log, status, e);
-	return rc;
+		return rc;
+	}
+	/* The server flushes a data directory only if it was not shut down cleanly. */
+	return flush_disks(dir, NULL, e);
 }

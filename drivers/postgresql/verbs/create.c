@@ -1,5 +1,6 @@
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
+#include "drivers/host/flush.h"
 #include "drivers/host/swap.h"
 #include "drivers/pgbase/replication/login.h"
 #include "drivers/pgbase/server/layout.h"
@@ -102,6 +103,8 @@ int pg_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	is_new = !pg_has_cluster(ctx) || file_exists(driver_path(ctx, PG_CREATING, marker));
 	if (is_new)
 		rc = make_database(ctx, order, e);
+	else /* it may have just been copied here */
+		rc = flush_disks(ctx->inst->data_dir, NULL, e);
 	if (rc != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK)
 		return rc;
 	if (pg_data_has(ctx, "standby.signal") && file_exists(driver_path(ctx, PG_CONF, marker)))
