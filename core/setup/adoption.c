@@ -1,7 +1,9 @@
 #include "core/setup/adoption.h"
 
+#include "core/base/file.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
+#include "core/setup/server.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 #include "core/setup/system/manual_server.h"
@@ -19,6 +21,7 @@
 #include <unistd.h>
 
 #define ORIGINAL_SUFFIX ".before-mha"
+#define SURVEY_SUFFIX   ".adoption"
 
 static const struct plan *begun; /* NULL: the node has not touched the database */
 static json_t *restore_request;  /* NULL: the server has no run-time settings */
@@ -55,6 +58,44 @@ static int run_survey(const json_t *request, json_t **ret, struct err *e)
 	if (rc == ERR_OK && json_object_get(*ret, "error") != NULL)
 		return err_set(e, ERR_REFUSED, "%s", object_text(*ret, "error"));
 	return rc;
+}
+
+static const char *survey_path(const char *config_path, char ret[PATH_MAX])
+{
+	snprintf(ret, PATH_MAX, "%s" SURVEY_SUFFIX, config_path);
+	return ret;
+}
+
+int adoption_save_survey(const struct plan *p, struct err *e)
+{
+	json_auto_t *saved = json_copy(p->survey);
+	char path[PATH_MAX], *text;
+	int rc;
+
+	json_object_set(saved, "data_dir", json_object_get(json_array_get(p->instances, 0), "data_dir"));
+	text = json_dumps(saved, 0);
+	if (text == NULL)
+		return err_set(e, ERR_NOMEM, "could not save the settings of the existing server");
+	undo_remove(survey_path(p->options->config, path));
+	rc = save_file(path, text, strlen(text), 0600, e);
+	free(text);
+	return rc;
+}
+
+/* An interrupted run may have stopped the server, with its command line and SET GLOBAL values, and replaced its files. A server
+ * that has been started since then knows better. */
+static void prefer_saved_survey(struct plan *p, const char *dir)
+{
+	char path[PATH_MAX];
+	json_auto_t *saved = json_load_file(survey_path(p->options->config, path), 0, NULL);
+	json_int_t pid = object_number(p->survey, "pid");
+
+	if (saved == NULL || !host_is_same_file(object_text(saved, "data_dir"), dir) ||
+	    (pid != 0 && pid != object_number(saved, "pid")))
+		return;
+	dialog_say("using the settings that an interrupted run has saved in %s", path);
+	json_object_update(p->survey, saved);
+	json_object_set_new(p->survey, "pid", json_integer(pid));
 }
 
 /* Values may be secret. */
@@ -126,6 +167,7 @@ int adoption_plan(struct plan *p, json_t *instance, struct err *e)
 	json_decref(variables);
 	if (rc != ERR_OK)
 		return err_wrap(e, "cannot adopt the database in %s", dir);
+	prefer_saved_survey(p, dir);
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		if (json_array_size(json_object_get(p->survey, lists[i])) > 0)
 			json_object_set(instance, lists[i], json_object_get(p->survey, lists[i]));
@@ -164,6 +206,7 @@ static int replace_file(const char *user, const char *path, const char *hex, mod
 {
 	char original[PATH_MAX + sizeof ORIGINAL_SUFFIX + 16];
 	unsigned char *content;
+	bool is_linked;
 	long len = 0;
 	int rc;
 
@@ -171,7 +214,8 @@ static int replace_file(const char *user, const char *path, const char *hex, mod
 	snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX, path);
 	for (unsigned number = 2; access(original, F_OK) == 0; number++)
 		snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX ".%u", path, number);
-	if (rename(path, original) == 0)
+	is_linked = link(path, original) == 0; /* so that no interruption leaves the server without the file */
+	if (is_linked || rename(path, original) == 0)
 		UNDO_COMMAND(HOST_AS(user), "mv", original, path);
 	else if (errno == ENOENT)
 		UNDO_COMMAND(HOST_AS(user), "rm", "-f", path);
@@ -179,6 +223,8 @@ static int replace_file(const char *user, const char *path, const char *hex, mod
 		return err_sys(e, errno, "could not rename %s", path);
 	content = OPENSSL_hexstr2buf(hex, &len);
 	rc = save_file(path, content, (size_t)len, mode, e);
+	if (rc != ERR_OK && is_linked) /* mv refuses two names of one file */
+		(void)unlink(path);
 	OPENSSL_free(content);
 	return rc;
 }
@@ -208,6 +254,61 @@ int adoption_write_files(const struct plan *p, struct err *e)
 	}
 	if (seteuid(0) != 0 || setegid(getgid()) != 0)
 		abort();
+	return rc;
+}
+
+/* A database without a postgresql.conf of its own has yet to be adopted by hand, and needs Debian's. */
+static bool needs_debian_settings(const struct config_instance *inst)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/postgresql.conf", inst->data_dir);
+	return server_has_database(inst->engine, inst->data_dir) && access(path, F_OK) != 0;
+}
+
+int adoption_secure(const struct config *c, const char *config_path, bool can_undo, struct err *e)
+{
+	char path[PATH_MAX];
+	int rc = ERR_OK;
+
+	if (!save_is_absent(survey_path(config_path, path))) /* the directory may have become read-only */
+		rc = file_remove(path, e);
+	for (unsigned i = 0; rc == ERR_OK && i < c->instances_count; i++) {
+		const struct config_instance *inst = &c->instances[i];
+
+		if (strcmp(inst->engine, "postgresql") == 0 && !needs_debian_settings(inst))
+			rc = packaged_unregister(inst->data_dir, can_undo, e);
+	}
+	return rc;
+}
+
+/* The survey only has to find the process. If it fails, the node says what is wrong with the database. */
+int adoption_continue(struct plan *p, const struct config *c, struct err *e)
+{
+	const struct config_instance *inst = c->instances;
+	json_auto_t *instance = NULL;
+	json_auto_t *variables = json_array();
+	json_auto_t *request = NULL;
+	int rc = ERR_OK;
+
+	if (c->instances_count == 0 || !server_has_database(inst->engine, inst->data_dir))
+		return ERR_OK;
+	instance = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:s}", "group", inst->group, "engine", inst->engine, "bin_dir",
+	                     inst->bin_dir, "os_user", inst->os_user, "data_dir", inst->data_dir, "port", inst->port,
+	                     "replication_user", inst->replication_user);
+	if (is_stopped_by_driver(instance))
+		return ERR_OK;
+	str_copy(p->cluster, sizeof p->cluster, c->cluster);
+	str_copy(p->node, sizeof p->node, c->node);
+	str_copy(p->address, sizeof p->address, c->address);
+	p->ports = c->ports;
+	request = make_request(p, instance, variables);
+	if (run_survey(request, &p->survey, NULL) == ERR_OK && object_number(p->survey, "pid") != 0)
+		rc = plan_stop(p, instance, (pid_t)object_number(p->survey, "pid"), e);
+	if (rc == ERR_OK)
+		rc = manual_server_stop(p->options->timeout_ms, e);
+	json_decref(p->survey);
+	p->survey = NULL;
 	return rc;
 }
 

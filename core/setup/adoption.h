@@ -2,6 +2,7 @@
 #ifndef SETUP_ADOPTION_H
 #define SETUP_ADOPTION_H
 
+#include "core/config/config.h"
 #include "core/setup/plan.h"
 
 /* Checks the database, and shows what will differ. instance, an entry of `instances`, gets the settings and, without --port,
@@ -14,8 +15,17 @@ int adoption_restore_settings(struct err *e) MUST_USE;
 /* Whether the adopted server runs on this port. */
 bool adoption_frees_port(const struct plan *p, uint16_t port);
 
+/* Before the server is stopped: saves the survey beside node.yaml, because a second run could no longer ask the server. */
+int adoption_save_survey(const struct plan *p, struct err *e) MUST_USE;
+
 /* Writes the survey's files to the data directory. Records how to undo that, and then restart a server without a service. */
 int adoption_write_files(const struct plan *p, struct err *e) MUST_USE;
+
+/* In every run, once node.yaml exists: removes the saved survey, and takes the data directories out of Debian's clusters. */
+int adoption_secure(const struct config *c, const char *config_path, bool can_undo, struct err *e) MUST_USE;
+
+/* In a second run, while no cluster exists: stops the server that the first run would have stopped in adoption_begin. */
+int adoption_continue(struct plan *p, const struct config *c, struct err *e) MUST_USE;
 
 /* Before the node starts: records how to remove what it will have added to the database. */
 void adoption_prepare_undo(void);

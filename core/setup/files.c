@@ -1,5 +1,6 @@
 #include "core/setup/files.h"
 
+#include "core/base/file.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/setup/adoption.h"
@@ -202,6 +203,31 @@ static void add_list(struct buf *b, const char *name, const json_t *list)
 	}
 }
 
+/* The file gets its name only with its readers, because a second run would not add them. */
+static int write_limited(const struct plan *p, struct buf *text, struct err *e)
+{
+	const char *path = p->options->config;
+	char draft[PATH_MAX];
+	int rc = make_parents(path, e);
+
+	dialog_say("writing %s", path);
+	snprintf(draft, sizeof draft, "%s.draft", path);
+	undo_remove(draft);
+	if (rc == ERR_OK)
+		rc = save_file(draft, text->data, text->len, 0600, e);
+	buf_done(text);
+	if (rc == ERR_OK)
+		rc = readers_admit(p, draft, e);
+	if (rc == ERR_OK)
+		rc = file_sync(draft, e);
+	if (rc != ERR_OK)
+		return rc;
+	undo_remove(path);
+	if (rename(draft, path) != 0)
+		return err_sys(e, errno, "could not rename %s", draft);
+	return save_sync_parent(path, e);
+}
+
 static int write_config(const struct plan *p, const char *allow_path, struct err *e)
 {
 	struct buf b = {0};
@@ -222,9 +248,7 @@ static int write_config(const struct plan *p, const char *allow_path, struct err
 	add_list(&b, "vips", p->vips);
 	if (!readers_are_limited(p))
 		return write_file(p->options->config, &b, 0644, e);
-	if (write_file(p->options->config, &b, 0600, e) != ERR_OK)
-		return ERR_IO;
-	return readers_admit(p, e);
+	return write_limited(p, &b, e);
 }
 
 /* A file that somebody has prepared is root's decision, and is kept. */
@@ -272,6 +296,8 @@ int files_install(const struct plan *p, struct err *e)
 		rc = write_permits(p, allow_path, e);
 	if (rc == ERR_OK)
 		rc = dialog_check_interrupt(e);
+	if (rc == ERR_OK && p->survey != NULL)
+		rc = adoption_save_survey(p, e);
 	if (rc == ERR_OK && p->survey != NULL)
 		undo_try(adoption_restore_settings);
 	for (size_t i = 0; rc == ERR_OK && i < p->packaged_count; i++)

@@ -34,6 +34,13 @@ struct init {
 	bool is_kept;  /* a failure leaves the node running */
 };
 
+static bool has_cluster(const struct init *n)
+{
+	struct roster roster;
+
+	return roster_load(n->config, &roster, NULL) != ERR_NOTFOUND;
+}
+
 static bool has_other_nodes(const struct init *n)
 {
 	struct roster roster;
@@ -118,9 +125,7 @@ static void keep(struct init *n)
 /* A refusal that has created no cluster has not touched the database. */
 static bool is_untouched(const struct init *n, int rc)
 {
-	struct roster roster;
-
-	return rc == ERR_REFUSED && roster_load(n->config, &roster, NULL) == ERR_NOTFOUND;
+	return rc == ERR_REFUSED && !has_cluster(n);
 }
 
 static int rebuild_cluster(struct init *n, const struct progress *progress, struct err *e)
@@ -226,6 +231,10 @@ static int run(struct init *n, struct err *e)
 		rc = use_existing(n, e);
 	else if ((rc = files_install(n->plan, e)) == ERR_OK)
 		rc = config_load(o->config, &n->config, e);
+	if (rc == ERR_OK && files_is_generated(o->config))
+		rc = adoption_secure(n->config, o->config, n->is_fresh, e);
+	if (rc == ERR_OK && !n->is_fresh && o->from == NULL && files_is_generated(o->config) && !has_cluster(n))
+		rc = adoption_continue(n->plan, n->config, e);
 	if (rc != ERR_OK)
 		return rc;
 	progress.config = n->config;
@@ -269,8 +278,6 @@ int init_main(int argc, char **argv)
 			keep(&n);
 		undo_all();
 	}
-	if (n.group.is_adopted && n.options.dry_run == NULL && (rc == ERR_OK || n.is_kept))
-		packaged_unregister(object_text(json_array_get(n.plan->instances, 0), "data_dir"));
 	if (rc != ERR_OK && n.is_kept)
 		dialog_say("hint: the node keeps running; see `mha-shell cluster status` and %s, then run this command again",
 		           service_log());

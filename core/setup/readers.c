@@ -60,14 +60,14 @@ static void add_user(struct buf *acl, const char *name)
 		add_entry(acl, ACL_USER, ACL_READ, pw->pw_uid);
 }
 
-int readers_admit(const struct plan *p, struct err *e)
+int readers_admit(const struct plan *p, const char *path, struct err *e)
 {
 	const struct posix_acl_xattr_header header = {htole32(POSIX_ACL_XATTR_VERSION)};
-	const char *path = p->options->config;
 	struct buf acl = {0};
 	int rc = ERR_OK;
 
-	dialog_say("%s may contain secrets: an access control list limits it to " PLAN_USER " and the servers' users", path);
+	dialog_say("%s may contain secrets: an access control list limits it to " PLAN_USER " and the servers' users",
+	           p->options->config);
 	buf_add(&acl, &header, sizeof header);
 	add_entry(&acl, ACL_USER_OBJ, ACL_READ | ACL_WRITE, 0);
 	add_user(&acl, PLAN_USER);
@@ -79,7 +79,7 @@ int readers_admit(const struct plan *p, struct err *e)
 	add_entry(&acl, ACL_MASK, ACL_READ, 0);
 	add_entry(&acl, ACL_OTHER, 0, 0);
 	if (setxattr(path, "system.posix_acl_access", acl.data, acl.len, 0) != 0)
-		rc = err_sys(e, errno, "could not set the access control list of %s", path);
+		rc = err_sys(e, errno, "could not set the access control list of %s", p->options->config);
 	buf_done(&acl);
 	return rc;
 }

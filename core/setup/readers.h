@@ -8,7 +8,7 @@
 /* Whether a setting, rule or environment variable may be a secret. */
 bool readers_are_limited(const struct plan *p);
 
-/* Lets the node's user and the servers' users read the file, by an access control list. */
-int readers_admit(const struct plan *p, struct err *e) MUST_USE;
+/* Lets the node's user and the servers' users read the draft of node.yaml at this path, by an access control list. */
+int readers_admit(const struct plan *p, const char *path, struct err *e) MUST_USE;
 
 #endif

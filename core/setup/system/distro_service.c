@@ -137,6 +137,8 @@ static int start_cluster(const struct config_instance *inst, const struct distro
 		return err_wrap(e, "could not keep other clusters with port %s from starting at boot", port);
 	if (host_has_systemd() && (rc = HOST_RUN(e, "systemctl", "daemon-reload")) == ERR_OK)
 		rc = HOST_RUN(e, "systemctl", "enable", "postgresql");
+	if (rc == ERR_OK)
+		rc = host_flush(s->path, e);
 	if (rc == ERR_OK && !p->is_running)
 		rc = HOST_RUN(e, "pg_ctlcluster", p->version, p->cluster, "start");
 	if (rc == ERR_OK)
@@ -191,6 +193,8 @@ static int start_unit(const struct config_instance *inst, const struct distro_se
 	}
 	if (rc == ERR_OK)
 		rc = HOST_RUN(e, "systemctl", "enable", s->server.unit);
+	if (rc == ERR_OK)
+		rc = host_flush(HOST_UNITS_DIR, e);
 	if (rc == ERR_OK)
 		rc = HOST_RUN(e, "systemctl", "start", s->server.unit);
 	if (rc == ERR_OK)

@@ -29,6 +29,11 @@ int host_run(const char *const *argv, struct buf *out, struct err *e)
 	return rc;
 }
 
+int host_flush(const char *path, struct err *e)
+{
+	return HOST_RUN(e, "sync", "-f", path);
+}
+
 char *host_program(const char *name, char ret[PATH_MAX])
 {
 	ssize_t n = readlink("/proc/self/exe", ret, PATH_MAX - 1);

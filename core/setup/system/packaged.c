@@ -1,5 +1,6 @@
 #include "core/setup/system/packaged.h"
 
+#include "core/base/save.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 #include "core/setup/system/network.h"
@@ -258,8 +259,8 @@ static int disable_cluster(const struct packaged *p, struct err *e)
 		if (HOST_RUN(e, "pg_ctlcluster", p->version, p->cluster, "stop") != ERR_OK)
 			return ERR_IO;
 	}
-	if (!p->is_enabled)
-		return ERR_OK;
+	if (!p->is_enabled) /* perhaps by an interrupted run */
+		return host_flush(start_conf(p, path), e);
 	if (host_has_systemd())
 		UNDO_COMMAND("systemctl", "daemon-reload");
 	undo_content(start_conf(p, path));
@@ -267,6 +268,8 @@ static int disable_cluster(const struct packaged *p, struct err *e)
 	is_written = f != NULL && fputs("# Set by mhad, which runs its own server in the place of this one.\nmanual\n", f) >= 0;
 	if ((f != NULL && fclose(f) != 0) || !is_written)
 		return err_sys(e, errno, "could not write %s", path);
+	if (host_flush(path, e) != ERR_OK)
+		return ERR_IO;
 	return host_has_systemd() ? HOST_RUN(e, "systemctl", "daemon-reload") : ERR_OK;
 }
 
@@ -305,21 +308,26 @@ int packaged_disable(const struct packaged *p, struct err *e)
 	prepare_undo(p);
 	if (disable_triggers(p->unit, e) != ERR_OK)
 		return ERR_IO;
-	return HOST_RUN(e, "systemctl", "disable", "--now", p->unit);
+	if (HOST_RUN(e, "systemctl", "disable", "--now", p->unit) != ERR_OK)
+		return ERR_IO;
+	return host_flush(HOST_UNITS_DIR, e);
 }
 
-void packaged_unregister(const char *data_dir)
+int packaged_unregister(const char *data_dir, bool can_undo, struct err *e)
 {
 	char conf[PATH_MAX], former[PATH_MAX];
 	struct packaged p;
 
 	if (!find_cluster(0, data_dir, &p))
-		return;
+		return ERR_OK;
 	snprintf(conf, sizeof conf, "/etc/postgresql/%s/%s/postgresql.conf", p.version, p.cluster);
 	snprintf(former, sizeof former, "/etc/postgresql/%s/%s/" FORMER_CONF, p.version, p.cluster);
 	dialog_say("renaming the unused %s to " FORMER_CONF ", so that purging PostgreSQL cannot delete the database", conf);
 	if (rename(conf, former) != 0)
-		dialog_say("warning: could not rename %s: %s", conf, strerror(errno));
+		return err_sys(e, errno, "could not rename %s", conf);
+	if (can_undo)
+		UNDO_COMMAND("mv", former, conf);
+	return save_sync_parent(former, e);
 }
 
 static bool names_data_dir(const char *conf, const char *data_dir)

@@ -36,7 +36,7 @@ int packaged_disable(const struct packaged *p, struct err *e) MUST_USE;
 
 /* Removes the Debian cluster that has this data directory from pg_lsclusters, because purging a version deletes the data of
  * its clusters. All files are kept. */
-void packaged_unregister(const char *data_dir);
+int packaged_unregister(const char *data_dir, bool can_undo, struct err *e) MUST_USE;
 
 /* Sets p->cluster to the name that such a cluster of p->version had, unless another one has it now. */
 bool packaged_find_unregistered(const char *data_dir, struct packaged *p);

@@ -137,7 +137,7 @@ static int start_unit(bool can_undo, struct err *e)
 		UNDO_COMMAND("systemctl", "disable", "mhad");
 	if (can_undo)
 		undo_call(stop);
-	if (HOST_RUN(e, "systemctl", "enable", "mhad") != ERR_OK)
+	if (HOST_RUN(e, "systemctl", "enable", "mhad") != ERR_OK || host_flush(HOST_UNITS_DIR, e) != ERR_OK)
 		return ERR_IO;
 	if (HOST_RUN(e, "systemctl", "start", "mhad") == ERR_OK)
 		return ERR_OK;

@@ -179,6 +179,8 @@ void undo_all(void)
 		if (entry->is_required)
 			break;
 	}
+	if (host_flush("/etc", &e) != ERR_OK) /* the old services must also start after a power cut */
+		dialog_say("mhad: warning: %s", e.text);
 	dialog_say(is_complete ? "all changes to this host were undone" : "some changes to this host could not be undone");
 	undo_commit();
 }

@@ -165,6 +165,35 @@ def test_the_old_server_runs_again(boot, kind, step):
     assert old.sql("SELECT i FROM t ORDER BY 1", *old.managed).split() == rows
 
 
+@pytest.mark.parametrize("kind, step", [(Debian, "configured"), long(Debian, "stopped"), long(Debian, "starting"), long(Postgresql, "replacing"),
+                                        long(Mariadb, "stopped"), long(Mariadb, "starting"), long(Mysql, "starting")])
+def test_a_killed_adoption_is_continued_to_the_same_end(boot, kind, step):
+    if why_not(kind.engine):
+        pytest.skip(why_not(kind.engine))
+    host = boot(1)
+    old = kind(host)
+    wrap(host, old.program, old.user, "")
+    old.start()
+    old.sql("CREATE TABLE t (i int PRIMARY KEY); INSERT INTO t VALUES (1)")
+    conf_dir = sh(host, "echo /etc/postgresql/*/main") if kind is Debian else DATA
+    if old.engine == "postgresql":
+        sh(host, f"echo 'host all all 192.0.2.0/24 md5' >>{conf_dir}/pg_hba.conf")
+    call, path = {"replacing": ("openat", DATA + "/postgresql.conf.new"), "stopped": ("openat", "/etc/mha4rdb/node.yaml.new"),
+                  "configured": ("/^rename", conf_dir + "/postgresql.conf"), "starting": ("openat", "/run/mha4rdb/mhad.lock")}[step]
+    init = (*INIT, "--vip", VIP, "--engine", old.engine, "--bin-dir", "/srv/bin", "--data-dir", DATA, "--stop-existing")
+    assert "killed by SIGKILL" in host.call("strace", "-P", path, "-e", f"inject={call}:signal=KILL", *init).stderr
+    if kind is Mariadb and step == "stopped":  # as its service would have been
+        sh(host, "mariadb-admin shutdown")
+        wait_for("the server to exit", lambda: not host.run("pgrep", "-x", "mariadbd", check=False))
+
+    host.run(*init)
+    assert old.sql("SELECT i FROM t", *old.managed) == "1"
+    assert ("192.0.2.0/24" if old.engine == "postgresql" else "777") in sh(host, "cat /etc/mha4rdb/node.yaml")
+    assert sh(host, "ls /etc/mha4rdb").split() == ["node.yaml", "vip.allow"]
+    assert DATA not in sh(host, "pg_lsclusters")
+    assert kind is not Debian or "manual" in sh(host, f"cat {conf_dir}/start.conf").splitlines()
+
+
 @pytest.mark.long
 def test_opengauss_gets_its_files_back(boot):
     host = boot(1)
