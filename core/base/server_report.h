@@ -56,6 +56,7 @@ struct transaction_report {
 	uint8_t major;              /* PostgreSQL: the version of the data; 0: not known */                                    \
 	uint8_t is_restarting;      /* stopped by DBD_STOP_RESTART; until the next start */                                    \
 	uint8_t is_lowering;        /* it runs with a higher limit than configured, which the primary must lower first */      \
+	uint8_t is_unlogged;        /* as the primary, it may have made commits that are not in its log */                     \
 	uint32_t limits_id;         /* a hash of the primary's limits, as far as replayed; 0: not known since the start */     \
 	char version[16];           /* of the running server, such as 17.2; "" */                                              \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \

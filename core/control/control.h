@@ -134,6 +134,12 @@ struct data_end {
 	node_set primary;        /* 0: it may have lacked commits */
 };
 
+/* The last primary that has lost its log (unlogged.h). */
+struct log_loss {
+	uint64_t epoch;
+	node_set node; /* 0: none */
+};
+
 /* Releases before this schema version of the store do not know the states that goals lead to. */
 #define GOAL_SCHEMA 12
 
@@ -203,6 +209,7 @@ struct group_record {
 	uint64_t unfit_epoch;      /* the last epoch whose primary was unfit to serve when it was chosen; 0: none */
 	uint64_t keep_epoch;       /* the same, but only by a failover: the primaries before it keep their files whole */
 	uint64_t restored_epoch;   /* its first epoch after a restore of the store, if it had a database before */
+	struct log_loss unlogged;
 
 	struct read_vips read_vips;
 	struct read_policy reads;
@@ -223,6 +230,8 @@ bool group_awaits_restore(const struct group_record *g);
 bool group_is_halted(const struct group_record *g);
 /* A primary has come up on its present history. */
 bool group_has_served(const struct group_record *g);
+/* Its primary has lost its log, and has not come up with a new one yet. */
+bool group_has_unlogged_commits(const struct group_record *g);
 
 /* The command that ends a host, as the controller's node.yaml has it. */
 enum fence_mode {

@@ -7,6 +7,7 @@
 #include "core/control/rank.h"
 #include "core/control/reboot.h"
 #include "core/control/stall.h"
+#include "core/control/unlogged.h"
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
 
@@ -454,7 +455,7 @@ static fact_set restart_facts(const struct ctl *c, const struct group *g)
 
 fact_set facts_basic(const struct ctl *c, const struct group *g)
 {
-	fact_set f = primary_facts(c, g) | command_facts(g) | handover_facts(c, g) | goal_facts(c, g);
+	fact_set f = primary_facts(c, g) | command_facts(g) | handover_facts(c, g) | goal_facts(c, g) | unlogged_facts(c, g);
 
 	f |= when(g->rec.is_paused, F_PAUSED);
 	f |= when(group_is_sync(g), F_SYNC);

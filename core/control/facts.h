@@ -74,7 +74,9 @@
 	X(F_EXPIRED, "primary's server was stopped because its lease expired")                                                 \
 	X(F_TARGET_BUSY, "target or a synchronous replica lags")                                                               \
 	X(F_RELIEF, "primary was promoted with defects, and the target has none")                                              \
-	X(F_RESET, "primary's GTID history was erased")                                                                        \
+	X(F_RESET, "primary's GTID history was erased or has a gap")                                                           \
+	X(F_UNLOGGED, "primary has lost its binary log in this epoch")                                                         \
+	X(F_ONLY_COPY, "primary may have commits that are in no log, and is unreachable or does not come up")                  \
 	X(F_HALT_DUE, "a stop, removal or restore is requested, and an operation in progress has had 10 s")                    \
 	X(F_HALTED, "primary has stopped or is unreachable, and the replicas have received the rest")                          \
 	X(F_FOR_RESTORE, "for a restore or upgrade")                                                                           \

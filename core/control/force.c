@@ -3,6 +3,7 @@
 #include "core/control/handover.h"
 #include "core/control/history_id.h"
 #include "core/control/rank.h"
+#include "core/control/unlogged.h"
 
 /* The position of a server that has crashed is that of its last checkpoint; `durable` is the end of its log. */
 static struct log_position on_disk(const struct group *g, int node)
@@ -94,7 +95,7 @@ struct force_loss force_loss_of(const struct ctl *c, const struct group *g, int 
 		if (other.position > most)
 			most = other.position;
 	}
-	if (is_known)
+	if (is_known && !unlogged_is_missing_on(g, node))
 		loss.amount = (int64_t)(most - own.position);
 	return loss;
 }

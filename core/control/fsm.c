@@ -10,6 +10,7 @@
 #include "core/control/state.h"
 #include "core/control/stall.h"
 #include "core/control/timeline.h"
+#include "core/control/unlogged.h"
 #include "core/control/vip.h"
 
 #include <assert.h>
@@ -376,6 +377,8 @@ static void make_commit(struct ctl *c, struct group *g, const struct rule *rule,
 	if (g->is_moved)
 		g->next.step = g->rec.step + 1;
 	g->is_marks_reset = false;
+	if (unlogged_is_new(g))
+		g->next.unlogged = (struct log_loss){g->rec.epoch, node_bit(g->rec.primary)};
 	if (rule->action == DO_FENCE && g->rec.op == OP_SWITCHOVER)
 		handover_note_setback(c, g, rule->reason);
 	apply_action(c, g, rule);
@@ -480,7 +483,7 @@ void fsm_run(struct ctl *c, struct group *g)
 		plan_sync(c, g, facts);
 		rule = rules_find(g->rec.state, facts);
 		assert(rule != NULL);
-		is_lasting = rule->action == DO_STAY && rule->number == g->rec.rule;
+		is_lasting = rule->action == DO_STAY && rule->number == g->rec.rule && !unlogged_is_new(g);
 		if (is_lasting && c->now_ms < g->reason_ms + REASON_MS)
 			return;
 		g->reason_ms = c->now_ms;

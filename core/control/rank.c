@@ -5,6 +5,7 @@
 #include "core/control/handover.h"
 #include "core/control/history_id.h"
 #include "core/control/marks.h"
+#include "core/control/unlogged.h"
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
 
@@ -38,6 +39,7 @@ static const char *reject_text(enum rank_reject r)
 	        [RANK_HISTORY] = "has data of another history",
 	        [RANK_REBOOTED] = "rebooted with an unflushed relay log and may lack acknowledged commits",
 	        [RANK_ROLLED_BACK] = "lacks data that it had stored (disk rolled back, or still replaying)",
+	        [RANK_UNLOGGED] = "may lack commits that the primary made without its binary log",
 	        [RANK_TIMELINE] = "is on a diverged timeline",
 	        [RANK_BEHIND] = "is too far behind",
 	};
@@ -240,6 +242,8 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 	why = is_sync && !is_forced ? check_membership(c, g, node) : RANK_OK;
 	if (why == RANK_OK)
 		why = check_server(c, g, node);
+	if (why == RANK_OK && !is_forced && unlogged_is_missing_on(g, node))
+		return RANK_UNLOGGED;
 	if (why == RANK_OK && !is_forced && handover_is_held_down(c, g, node))
 		return RANK_FAILED;
 	if (why == RANK_OK && !is_forced && marks_is_behind(g, node))

@@ -28,6 +28,7 @@ enum rank_reject {
 	RANK_HISTORY, /* its history id is not the group's */
 	RANK_REBOOTED,
 	RANK_ROLLED_BACK, /* it is behind its high-water mark */
+	RANK_UNLOGGED,
 	RANK_TIMELINE,    /* an asynchronous group, and it has another history */
 	RANK_BEHIND       /* the same, and it lacks more than max_lag */
 };

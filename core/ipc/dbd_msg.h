@@ -98,7 +98,7 @@ enum dbd_fault {
 	DBD_FAULT_NONE = 0,
 	DBD_FAULT_INCOMPLETE,  /* the copy lacks data that its position claims: never promoted */
 	DBD_FAULT_NO_POSITION, /* its position or log cannot be read: no candidate, and its answer does not count */
-	DBD_FAULT_RESET,       /* an administrator has erased its replication history: the data is intact but has no position */
+	DBD_FAULT_RESET,       /* its replication history was erased or has a gap: the data is intact but has no position */
 	/* A primary can acknowledge commits that its synchronous replicas will not have, or a replica can confirm commits that
 	   it would lose in a crash. When this ends on a primary, sync_since moves to the current position. */
 	DBD_FAULT_NOT_DURABLE

@@ -11,7 +11,7 @@ void group_rows_insert(struct buf *sql, const struct new_group *g)
 	/* What the controller recorded about the servers of an earlier group of this name. */
 	static const char *const stale_keys[] = {"marks",       "timeline",  "fork",    "promotion",
 	                                         "handover",    "vip_moves", "prepare", "switchover_at",
-	                                         "last_resort", "goal",      "boots"};
+	                                         "last_resort", "goal",      "boots",   "unlogged"};
 
 	for (size_t i = 0; i < sizeof stale_keys / sizeof stale_keys[0]; i++)
 		policy_drop(sql, policy_name(g->name, NULL, stale_keys[i]));

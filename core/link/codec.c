@@ -115,6 +115,7 @@ static const struct field report_fields[] = {
         {FIELD("rejoining", is_rejoining, BOOL)},
         {ELEMENTS("standbys", standbys, ARRAY, standby_count), .fields = standby_fields, .accept = accept_standby},
         {FIELD("fault", fault, UINT), .max = FAULT_NOT_DURABLE},
+        {FIELD("unlogged", is_unlogged, BOOL)},
         {FIELD("reached", ports_reached, KNOWN_SET)},
         {FIELD("missed", ports_missed, KNOWN_SET)},
         {ELEMENTS("defects", defects.list, ARRAY, defects.count), .fields = defect_fields},

@@ -43,6 +43,7 @@ struct driver_ctx {
 	                                    */
 	char socket_dir[DRIVER_PATH_SIZE]; /* <run_dir>/<group>: for a server's unix socket, mode 0700 */
 	pid_t server_pid;                  /* the running server, 0: stopped; kept up to date by the worker */
+	uint64_t promoted_epoch;         /* as in reports, when the verb began */
 	bool is_committed;               /* promote sets it right before the server is told: from here it may become writable */
 	uint64_t sync_since;             /* promote, sync_set: position at which the members took effect */
 	struct peer_list peers;          /* who may replicate from this server; kept up to date by the worker */

@@ -225,6 +225,7 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		r->is_starved = seen->is_starved;
 		r->history = seen->history;
 		r->on_trial = seen->on_trial;
+		r->is_unlogged = seen->is_unlogged;
 		str_copy(r->upstream, sizeof r->upstream, seen->upstream); /* its files say it */
 		return;
 	}
@@ -266,6 +267,11 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		g->lease.map->may_write = 1;
 	if (r->role != kept.role)
 		server_check_lease(g);
+	/* Promise 2. This needs no leader, and the report has the cause before it says that the server has stopped. */
+	if (r->role == DBD_ROLE_PRIMARY && r->is_unlogged) {
+		log_error(g->obj, "%s -> stopping the primary immediately", r->fault_text);
+		server_stop(g, g->driver->immediate_signal, GUARD_NEVER, GUARD_NEVER);
+	}
 }
 
 /* Nothing writes to the server's log. */

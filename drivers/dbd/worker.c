@@ -346,6 +346,7 @@ static void answer_verb(struct worker *w, const struct work_msg *ask, struct wor
 {
 	struct err e = ERR_INIT;
 
+	w->ctx.promoted_epoch = ask->promoted_epoch;
 	w->ctx.is_committed = false;
 	w->ctx.sync_since = 0;
 	w->ctx.note[0] = '\0';

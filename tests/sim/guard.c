@@ -148,6 +148,9 @@ static void fill(struct world *w, int node, int group, struct dbd_report *r)
 	r->probe_age_ms = s->run != 0 ? age_ms(gu->probed_us, now_us) : -1;
 	r->received_age_ms = s->run != 0 ? age_ms(gu->received_us, now_us) : -1;
 	r->disk_age_ms = s->run != 0 ? stalls_disk_age_ms(w, node) : 0;
+	r->is_unlogged = s->is_unlogged;
+	if (s->is_unlogged)
+		r->fault = DBD_FAULT_RESET;
 	if (r->fault == DBD_FAULT_RESET)
 		r->position = r->durable_position = 0;
 	r->epoch = gu->seen_epoch;

@@ -1,4 +1,5 @@
 /* Disks that are restored from snapshots, and servers that report a fault. */
+#include "tests/sim/lost_log.h"
 #include "tests/sim/world.h"
 
 /* Rules of core/control/rules.c in which a group waits for data that may be gone for good. */
@@ -249,7 +250,7 @@ static void on_reset_found(void *world, const struct sim_event *e)
 	guard_report(w, e->a, 0);
 }
 
-/* RESET MASTER on the primary. If all hosts lose power just then, it is noticed only during the restart. */
+/* The primary loses its log, or gets a RESET MASTER. If all hosts lose power just then, that is noticed during the restart. */
 static void on_reset(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
@@ -258,6 +259,10 @@ static void on_reset(void *world, const struct sim_event *e)
 	(void)e;
 	if (!restore_is_redundant(w))
 		return;
+	if (w->seed % 3 != 0) {
+		lost_log_begin(w, (enum log_loss_kind)(w->seed % LOSS_KINDS));
+		return;
+	}
 	if (rng_one_in(&w->rng, 2)) {
 		found.b = STATE_RESTARTING;
 		for (int i = 0; i < w->node_count; i++)

@@ -6,6 +6,7 @@
 #include "tests/sim/backup/repository.h"
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/liveness.h"
+#include "tests/sim/lost_log.h"
 #include "tests/sim/stalls.h"
 #include "tests/sim/unfit.h"
 
@@ -190,6 +191,35 @@ static void copies_are_incomplete(struct world *w)
 	server_end(w, N1, 0, false);
 	run(w, REACTION);
 	server(w, N2)->fault = server(w, N3)->fault = DBD_FAULT_NONE;
+}
+
+/* The rule decides, and the server that has lost its log then serves again. */
+static void lose_log(struct world *w, enum log_loss_kind kind, int rule)
+{
+	lost_log_begin(w, kind);
+	UNTIL(w, group(w)->rule == rule);
+	run(w, REACTION);
+	UNTIL(w, group(w)->state == STATE_STEADY && group(w)->unlogged.node == node_bit(group(w)->primary));
+}
+
+static void log_is_lost_in_a_paused_group(struct world *w)
+{
+	lose_log(w, LOSS_WHILE_PAUSED, 371);
+}
+
+static void log_is_lost_in_a_checkpoint(struct world *w)
+{
+	lose_log(w, LOSS_IN_CHECKPOINT, 700);
+}
+
+static void log_is_lost_while_the_primary_stops(struct world *w)
+{
+	lose_log(w, LOSS_WHILE_STOPPING, 645);
+}
+
+static void log_is_lost_in_a_promotion(struct world *w)
+{
+	lose_log(w, LOSS_IN_PROMOTION, 602);
 }
 
 /* The primary boots on a snapshot that is newer than its mark. The only replica with its last commit boots later. */
@@ -1229,6 +1259,10 @@ const struct script scripts[] = {
         {SCRIPT(sync_count_is_lowered, 5)},
         {SCRIPT(durability_goes_off_and_on, 3)},
         {SCRIPT(copies_are_incomplete, 3)},
+        {SCRIPT(log_is_lost_in_a_paused_group, 3)},
+        {SCRIPT(log_is_lost_in_a_checkpoint, 3)},
+        {SCRIPT(log_is_lost_while_the_primary_stops, 3)},
+        {SCRIPT(log_is_lost_in_a_promotion, 3)},
         {SCRIPT(blackout_with_a_late_replica, 3)},
         {SCRIPT(blackout_with_a_restored_replica, 3)},
         {SCRIPT(new_primary_dies_unseen, 5)},

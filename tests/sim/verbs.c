@@ -85,8 +85,10 @@ static void on_promote_done(void *world, const struct sim_event *e)
 		fail(w, e->a, e->b, "the server has ended during its promotion");
 		return;
 	}
-	if (w->hosts[e->a].servers[e->b].fault == DBD_FAULT_RESET && gu->order.mode != DBD_PROMOTE_CONTINUE)
-		w->hosts[e->a].servers[e->b].fault = DBD_FAULT_NONE;
+	if (s->fault == DBD_FAULT_RESET && gu->order.mode != DBD_PROMOTE_CONTINUE) {
+		s->fault = DBD_FAULT_NONE;
+		s->is_unlogged = false;
+	}
 	s->history = gu->order.history;
 	s->on_trial = 0;
 	gu->promoted_epoch = gu->order.epoch;

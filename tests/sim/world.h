@@ -102,6 +102,7 @@ struct server {
 	bool is_continued; /* the promotion in progress keeps its timeline number */
 	bool is_copied;    /* rewound or rebuilt, and the store still has its earlier mark */
 	bool is_lax;       /* acknowledges without waiting for replicas */
+	bool is_unlogged;  /* with DBD_FAULT_RESET */
 	enum dbd_fault fault;
 	struct content has;
 	uint64_t history; /* the id in its data directory */

@@ -161,8 +161,9 @@ static void judge_instance(const struct subject *s, int node)
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, r->error);
 	if (r->wraparound_text[0] != '\0')
 		health_add(s->h, HEALTH_WRAPAROUND, s->index, node, "on %s, %s", name, r->wraparound_text);
-	if (r->fault == FAULT_NOT_DURABLE)
-		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name, r->fault_text);
+	if (r->fault == FAULT_NOT_DURABLE || r->is_unlogged)
+		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name,
+		           r->fault_text[0] != '\0' ? r->fault_text : "the server has lost its binary log");
 	else if (r->fault != FAULT_NONE && !is_on_trial)
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "the copy on %s is unusable: %s", name,
 		           r->fault_text);

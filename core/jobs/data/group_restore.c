@@ -221,6 +221,8 @@ static int64_t next_undo(const struct repo_subject *s, const struct group_record
 /* Whether the node's own logs will end with the last acknowledged commit, as an undo promises. */
 static bool has_last_logs(const struct group_record *g, int node)
 {
+	if (group_has_unlogged_commits(g))
+		return false;
 	if (node == g->primary)
 		return true;
 	return g->is_sync && (g->sync_set & node_bit(node)) != 0 && node_set_count(g->sync_set) <= MAX(g->sync_need, 1);
@@ -242,6 +244,8 @@ static enum step_outcome salvage_logs(void *owner, struct err *e)
 		s->restore.has_all_logs |= has_last_logs(g, __builtin_ctz(source->shipping.salvage));
 	source->shipping.salvage = 0;
 	if (g == NULL || nodes == 0 || !group_has_served(g) || repo_logs_can_answer(source) || !replaced_needs_repository(s))
+		return STEP_DONE;
+	if (group_has_unlogged_commits(g)) /* the restorable range has ended */
 		return STEP_DONE;
 	if ((nodes & node_bit(g->primary)) != 0)
 		nodes = node_bit(g->primary);

@@ -104,12 +104,15 @@ static bool has_logs(const struct repo_subject *s)
 	return repo_group(s) != NULL && repo_is_on(s->context) && repo_logs_is_initialized(s);
 }
 
+/* Logs that lack commits must not extend the restorable range to the present. */
 static bool has_stopped_primary(const struct repo_subject *s)
 {
 	const struct group_record *g = repo_group(s);
 	const struct instance_report *r = repo_primary(s);
 
-	return r != NULL && r->process == PROC_STOPPED && (g->state == STATE_STOPPED || g->state == STATE_REMOVING);
+	if (r == NULL || group_has_unlogged_commits(g))
+		return false;
+	return r->process == PROC_STOPPED && (g->state == STATE_STOPPED || g->state == STATE_REMOVING);
 }
 
 bool repo_logs_can_answer(const struct repo_subject *s)

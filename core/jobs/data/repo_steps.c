@@ -125,7 +125,7 @@ enum step_outcome repo_steps_try_to_ship(void *owner, struct err *e)
 	const struct repo_subject *source = repo_source(s);
 	const struct group_record *g = repo_group(source);
 
-	if (g == NULL || repo_steps_ship(s, e) != STEP_WAITING)
+	if (g == NULL || group_has_unlogged_commits(g) || repo_steps_ship(s, e) != STEP_WAITING)
 		return STEP_DONE;
 	if (repo_logs_can_answer(source) || g->op == OP_SWITCHOVER ||
 	    (g->state == STATE_PROMOTING && repo_primary(source) != NULL))

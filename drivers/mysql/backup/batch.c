@@ -11,6 +11,7 @@
 #include "drivers/mysql/log/held_logs.h"
 #include "drivers/mysql/log/received.h"
 #include "drivers/mysql/replication/events.h"
+#include "drivers/mysql/replication/lost_log.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/options.h"
@@ -144,6 +145,8 @@ int batch_find_end(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MA
 		rc = my_is_primary(ctx, &is_primary, e);
 	if (rc == ERR_OK && !is_primary)
 		rc = err_set(e, ERR_REFUSED, "this server is not the primary");
+	if (rc == ERR_OK) /* or else the position that has not moved would extend the restorable range */
+		rc = lost_log_check(ctx, e);
 	if (rc == ERR_OK)
 		rc = reach(ctx, &committed, &end, e);
 	gtid_format(&end, ret_end);

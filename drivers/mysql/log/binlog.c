@@ -140,16 +140,19 @@ int binlog_read(const char *dir, struct binlog_state *state, struct err *e)
 {
 	size_t count = state->count, files_read = 0;
 	struct buf files = {0};
-	bool is_closed = false;
+	bool is_closed = false, lacks_successor = false;
 	int rc = list_binlog(dir, &files, e);
 
 	while (rc == ERR_OK && state->count == count && files.len > 0) {
 		rc = scan_file(pop_path(&files), state, e);
 		state->key[0] = '\0';
-		if (files_read++ == 0)
+		if (files_read++ == 0) {
 			is_closed = state->is_closed;
+			lacks_successor = state->lacks_successor;
+		}
 	}
 	state->is_closed = is_closed;
+	state->lacks_successor = lacks_successor;
 	buf_done(&files);
 	return rc;
 }

@@ -14,6 +14,7 @@ struct binlog_state {
 	struct gtid_set set; /* complete transactions, and those that a file's header lists */
 	size_t count;        /* how many transactions and list entries were seen */
 	bool is_closed;      /* the last file was closed by the server */
+	bool lacks_successor; /* that was for a rotation, and yet no file follows */
 	/* The transaction that is being read. In a relay log it can continue in the next file. */
 	char key[GTID_KEY_SIZE]; /* "": none */
 	uint64_t number;

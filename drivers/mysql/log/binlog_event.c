@@ -309,7 +309,7 @@ int binlog_take_event(const unsigned char *event, size_t size, struct binlog_sta
 
 int binlog_scan(const unsigned char *data, size_t size, struct binlog_state *state, struct err *e)
 {
-	size_t at = MAGIC_SIZE, len;
+	size_t at = MAGIC_SIZE, last = at, len;
 	int rc = binlog_check_magic(data, size, e);
 
 	if (rc != ERR_OK)
@@ -319,8 +319,10 @@ int binlog_scan(const unsigned char *data, size_t size, struct binlog_state *sta
 	for (; (len = binlog_event_size(data, size, at)) != 0; at += len) {
 		if ((rc = binlog_take_event(data + at, len, state, e)) != ERR_OK)
 			return rc;
+		last = at;
 	}
 	state->is_closed = at == size && (little(data + MAGIC_SIZE + 17, 2) & FLAG_IN_USE) == 0;
+	state->lacks_successor = state->is_closed && data[last + 4] == EVENT_ROTATE;
 	return ERR_OK;
 }
 

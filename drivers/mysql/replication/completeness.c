@@ -166,7 +166,8 @@ int completeness_require(const struct driver_ctx *ctx, struct err *e)
 {
 	char text[192];
 
-	if (fault_get(ctx, MY_FAULT_INCOMPLETE, text, sizeof text) || fault_get(ctx, MY_FAULT_PURGED, text, sizeof text))
+	if (fault_get(ctx, MY_FAULT_INCOMPLETE, text, sizeof text) || fault_get(ctx, MY_FAULT_PURGED, text, sizeof text) ||
+	    fault_get(ctx, MY_FAULT_LOG_LOST, text, sizeof text))
 		return err_set(e, ERR_REFUSED, "this copy is incomplete: %s", text);
 	return ERR_OK;
 }

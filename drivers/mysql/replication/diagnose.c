@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/diagnose.h"
 
+#include "drivers/mysql/replication/history.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
@@ -61,10 +62,12 @@ int diagnose_record(struct driver_ctx *ctx, struct err *e)
 
 int my_diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	static const enum my_fault faults[] = {MY_FAULT_RESET, MY_FAULT_DIVERGED, MY_FAULT_PURGED, MY_FAULT_STRANDED};
+	static const enum my_fault faults[] = {MY_FAULT_DIVERGED, MY_FAULT_PURGED, MY_FAULT_STRANDED};
 	char text[TEXT_SIZE];
 
 	(void)order;
+	if (history_is_lost(ctx, text, sizeof text))
+		return err_set(e, ERR_STRANDED, "%s", text);
 	for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++)
 		if (fault_get(ctx, faults[i], text, sizeof text))
 			return err_set(e, ERR_STRANDED, "%s", text);

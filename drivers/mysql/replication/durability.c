@@ -226,6 +226,8 @@ int durability_keep(struct driver_ctx *ctx, struct err *e)
 	struct check c = {.ctx = ctx, .f = my->f};
 	int fd, rc = check_all(&c, e);
 
+	if (c.is_wrong && fault_get(ctx, MY_FAULT_UNLOGGED, NULL, 0)) /* lost_log_take has changed a setting */
+		return rc;
 	if (rc == ERR_OK && c.is_wrong && (rc = my_lock(ctx, &fd, e)) == ERR_OK) {
 		my->catch_up_to = 0;
 		rc = durability_enforce(ctx, e);

@@ -37,8 +37,17 @@ int history_check_start(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+bool history_is_lost(const struct driver_ctx *ctx, char *buf, size_t cap)
+{
+	return fault_get(ctx, MY_FAULT_LOG_LOST, buf, cap) || fault_get(ctx, MY_FAULT_UNLOGGED, buf, cap) ||
+	       fault_get(ctx, MY_FAULT_RESET, buf, cap);
+}
+
 int history_require(const struct driver_ctx *ctx, struct err *e)
 {
-	return fault_get(ctx, MY_FAULT_RESET, NULL, 0) ? err_set(e, ERR_REFUSED, "this server has no position: " RESET_TEXT)
-	                                               : ERR_OK;
+	char text[192];
+
+	if (history_is_lost(ctx, text, sizeof text))
+		return err_set(e, ERR_REFUSED, "this server has no position: %s", text);
+	return ERR_OK;
 }

@@ -2,6 +2,7 @@
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/lost_log.h"
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -97,8 +98,7 @@ static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, struct dbd_re
 	if (ret->is_receiving || ret->upstream[0] == '\0')
 		return;
 	/* A receiver that was stopped for one of these keeps its last error, which must not hide that it needs repair. */
-	if (fault_get(ctx, MY_FAULT_RESET, diverged, sizeof diverged) ||
-	    fault_get(ctx, MY_FAULT_DIVERGED, diverged, sizeof diverged))
+	if (history_is_lost(ctx, diverged, sizeof diverged) || fault_get(ctx, MY_FAULT_DIVERGED, diverged, sizeof diverged))
 		driver_replication(ret, DBD_REPLICATION_ERRANT, "%s", diverged);
 }
 
@@ -152,16 +152,19 @@ static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, c
  * entry. A primary lists commits that are still being written, and so does MariaDB's applier. */
 static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
 {
-	struct flushed_point durable = {ret->position, ret->timeline};
+	struct flushed_point durable = {ret->position, ret->timeline}, applied = {ret->durable_position, ret->durable_timeline};
 	struct my *my = my_of(ctx);
 	struct gtid_set committed = {0};
 	struct buf text = {0};
 
 	if (ret->is_unflushed)
-		durable = (struct flushed_point){ret->durable_position, ret->durable_timeline};
-	if ((ret->role == DBD_ROLE_PRIMARY || ret->is_unflushed) && my->f->committed == NULL) {
-		flushed_update(ctx, &my->flushed, durable, driver_probe_ms(ctx));
-		durable = my->flushed.known;
+		durable = applied;
+	if (my->f->committed == NULL) {
+		flushed_update(ctx, &my->flushed, ret->role == DBD_ROLE_PRIMARY ? durable : applied, driver_probe_ms(ctx));
+		if (my->flushed.is_log_lost)
+			lost_log_take(ctx, ret);
+		if (ret->role == DBD_ROLE_PRIMARY || ret->is_unflushed)
+			durable = my->flushed.known;
 	} else if (ret->role == DBD_ROLE_PRIMARY) {
 		if (my_keep(ctx, my_text(my->conn, my->f->committed, driver_probe_ms(ctx), &text, NULL)) != ERR_OK ||
 		    gtid_parse(&committed, text.data != NULL ? text.data : "", NULL) != ERR_OK)
@@ -240,7 +243,8 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 
 /* MySQL keeps some GTIDs in a table only (gtid_purged), and the relay log is the server's to judge: there the files give a
  * lower bound, and the end of the log is known once the server has been started. */
-static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, struct dbd_report *ret, struct err *e)
+static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, struct dbd_report *ret, bool *ret_is_lost,
+                     struct err *e)
 {
 	const char *dir = ctx->inst->data_dir;
 	size_t count;
@@ -249,6 +253,7 @@ static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, str
 	if (rc != ERR_OK)
 		return rc;
 	ret->is_clean = log->is_closed;
+	*ret_is_lost = log->lacks_successor && my_flavour_of(ctx->inst->engine)->is_mariadb;
 	count = log->count;
 	rc = binlog_read_relay(dir, log, e);
 	ret->is_log_end = my_flavour_of(ctx->inst->engine)->is_mariadb && log->count == count;
@@ -262,12 +267,12 @@ static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 	struct binlog_state log = {0};
 	struct err why = ERR_INIT;
 	int rc = my_read_base(ctx, &log.set, &why);
-	bool is_new = rc == ERR_NOTFOUND;
+	bool is_new = rc == ERR_NOTFOUND, is_log_lost = false;
 
 	memset(ret, 0, sizeof *ret);
 	if (rc == ERR_OK)
 		take_history(&log.set, ret);
-	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &why)) == ERR_OK) {
+	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &is_log_lost, &why)) == ERR_OK) {
 		errant_split(ctx, &log.set, NULL);
 		take_history(&log.set, ret);
 	}
@@ -279,6 +284,8 @@ static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 		if (!is_new)
 			driver_fault(ret, DBD_FAULT_NO_POSITION, "position unknown until the server is started: %s", why.text);
 	}
+	if (is_log_lost)
+		lost_log_report(ctx, ret);
 	return rc;
 }
 
@@ -308,6 +315,7 @@ static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
 	ret->timeline = ret->durable_timeline = files->timeline;
 	ret->is_clean = files->is_clean;
 	ret->is_log_end = files->is_log_end;
+	ret->is_unlogged = files->is_unlogged;
 	relay_sync_report(ctx, ret);
 	if (ret->is_unflushed && !my->f->is_mariadb)
 		ret->durable_position = 0; /* a start after a reboot discards the relay log */

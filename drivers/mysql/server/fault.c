@@ -5,52 +5,86 @@
 
 #include <stdio.h>
 
-/* Faults of the data are stored with the data, faults of a running server beside its socket. */
+#define MAX_PLACES 3
+
+/* Faults of the data are stored with the data, faults of a running server beside its socket. One that a failing disk causes is
+ * stored in the first place that can be written. */
+enum place { WITH_DATA, BESIDE_SOCKET, ANYWHERE };
+
 static const struct {
 	const char *file;
 	enum dbd_fault reported_as;
+	enum place place;
 } faults[MY_FAULT_COUNT] = {
-        [MY_FAULT_INCOMPLETE] = {"mha.incomplete", DBD_FAULT_INCOMPLETE},
-        [MY_FAULT_PURGED] = {"mha.purged", DBD_FAULT_INCOMPLETE},
-        [MY_FAULT_RESET] = {"mha.reset", DBD_FAULT_RESET},
-        [MY_FAULT_LOG_FILTER] = {"log-filter", DBD_FAULT_NOT_DURABLE},
-        [MY_FAULT_SETTING] = {"not-durable", DBD_FAULT_NOT_DURABLE},
-        [MY_FAULT_DIVERGED] = {"diverged", DBD_FAULT_NONE},
-        [MY_FAULT_STRANDED] = {"stranded", DBD_FAULT_NONE},
+        [MY_FAULT_INCOMPLETE] = {"mha.incomplete", DBD_FAULT_INCOMPLETE, WITH_DATA},
+        [MY_FAULT_PURGED] = {"mha.purged", DBD_FAULT_INCOMPLETE, WITH_DATA},
+        [MY_FAULT_LOG_LOST] = {"mha.log-lost", DBD_FAULT_INCOMPLETE, ANYWHERE},
+        [MY_FAULT_UNLOGGED] = {"mha.unlogged", DBD_FAULT_RESET, ANYWHERE},
+        [MY_FAULT_RESET] = {"mha.reset", DBD_FAULT_RESET, WITH_DATA},
+        [MY_FAULT_LOG_FILTER] = {"log-filter", DBD_FAULT_NOT_DURABLE, BESIDE_SOCKET},
+        [MY_FAULT_SETTING] = {"not-durable", DBD_FAULT_NOT_DURABLE, BESIDE_SOCKET},
+        [MY_FAULT_DIVERGED] = {"diverged", DBD_FAULT_NONE, BESIDE_SOCKET},
+        [MY_FAULT_STRANDED] = {"stranded", DBD_FAULT_NONE, BESIDE_SOCKET},
 };
 
-static char *fault_path(const struct driver_ctx *ctx, enum my_fault fault, char *buf)
+/* The fault's i-th possible file, or NULL. */
+static char *fault_path(const struct driver_ctx *ctx, enum my_fault fault, int i, char *buf)
 {
-	bool is_of_data = faults[fault].reported_as == DBD_FAULT_INCOMPLETE || fault == MY_FAULT_RESET;
+	const char *const dirs[][MAX_PLACES + 1] = {
+	        [WITH_DATA] = {ctx->inst->data_dir},
+	        [BESIDE_SOCKET] = {ctx->socket_dir},
+	        [ANYWHERE] = {ctx->inst->data_dir, ctx->state_dir, ctx->socket_dir},
+	};
+	const char *dir = dirs[faults[fault].place][i];
 
-	snprintf(buf, MY_PATH_SIZE, "%s/%s", is_of_data ? ctx->inst->data_dir : ctx->socket_dir, faults[fault].file);
+	if (dir == NULL)
+		return NULL;
+	snprintf(buf, MY_PATH_SIZE, "%s/%s", dir, faults[fault].file);
 	return buf;
 }
 
 int fault_set(const struct driver_ctx *ctx, enum my_fault fault, const char *text, struct err *e)
 {
 	char path[MY_PATH_SIZE];
+	int rc = ERR_IO;
 
-	return file_update(fault_path(ctx, fault, path), text, NULL, e);
+	for (int i = 0; rc != ERR_OK && fault_path(ctx, fault, i, path) != NULL; i++)
+		rc = file_update(path, text, NULL, e);
+	return rc;
 }
 
 int fault_clear(const struct driver_ctx *ctx, enum my_fault fault, struct err *e)
 {
 	char path[MY_PATH_SIZE];
+	int rc = ERR_OK;
 
-	return file_exists(fault_path(ctx, fault, path)) ? file_remove(path, e) : ERR_OK;
+	for (int i = 0; rc == ERR_OK && fault_path(ctx, fault, i, path) != NULL; i++)
+		if (file_exists(path))
+			rc = file_remove(path, e);
+	return rc;
 }
 
+/* A file that cannot be read counts, except for the faults that can be anywhere: a dead disk must not prevent a failover. */
 bool fault_get(const struct driver_ctx *ctx, enum my_fault fault, char *buf, size_t cap)
 {
 	char path[MY_PATH_SIZE];
 	struct buf text = {0};
-	bool is_set = file_read_tail(fault_path(ctx, fault, path), MY_PATH_SIZE, &text, NULL) != ERR_NOTFOUND;
+	bool is_set = false;
 
+	for (int i = 0; !is_set && fault_path(ctx, fault, i, path) != NULL; i++)
+		if (faults[fault].place != ANYWHERE || file_exists(path))
+			is_set = file_read_tail(path, MY_PATH_SIZE, &text, NULL) != ERR_NOTFOUND;
 	if (is_set && buf != NULL)
 		str_copy(buf, cap, text.data != NULL ? text.data : faults[fault].file);
 	buf_done(&text);
 	return is_set;
+}
+
+void fault_add(struct dbd_report *ret, enum my_fault fault, const char *text)
+{
+	driver_fault(ret, faults[fault].reported_as, "%s", text);
+	if (fault == MY_FAULT_UNLOGGED)
+		ret->is_unlogged = 1;
 }
 
 void fault_report(const struct driver_ctx *ctx, struct dbd_report *ret)
@@ -60,5 +94,5 @@ void fault_report(const struct driver_ctx *ctx, struct dbd_report *ret)
 
 	for (i = 0; i < MY_FAULT_COUNT; i++)
 		if (faults[i].reported_as != DBD_FAULT_NONE && fault_get(ctx, (enum my_fault)i, text, sizeof text))
-			driver_fault(ret, faults[i].reported_as, "%s", text);
+			fault_add(ret, (enum my_fault)i, text);
 }

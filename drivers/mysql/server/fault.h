@@ -8,6 +8,8 @@
 enum my_fault {
 	MY_FAULT_INCOMPLETE, /* data is missing; lasts until the data directory is replaced */
 	MY_FAULT_PURGED,     /* the upstream has transactions that it cannot send; survives a restart */
+	MY_FAULT_LOG_LOST,   /* a replica has lost its binary log; lasts until a reinitialization */
+	MY_FAULT_UNLOGGED,   /* the same on a primary; lasts until a promotion or a reinitialization */
 	MY_FAULT_RESET,      /* the GTID history was erased; lasts until a promotion or a reinitialization */
 	MY_FAULT_LOG_FILTER, /* the server was started with a binary log filter */
 	MY_FAULT_SETTING,    /* a durability setting is wrong, or was and the synchronous replicas have not caught up since */
@@ -21,6 +23,8 @@ int fault_clear(const struct driver_ctx *ctx, enum my_fault fault, struct err *e
 /* Returns whether the fault is set; its text is copied to buf (may be NULL) then. */
 bool fault_get(const struct driver_ctx *ctx, enum my_fault fault, char *buf, size_t cap);
 
+/* Report a fault, whether or not it is set. */
+void fault_add(struct dbd_report *ret, enum my_fault fault, const char *text);
 /* Put the most serious one that is set into a report. */
 void fault_report(const struct driver_ctx *ctx, struct dbd_report *ret);
 

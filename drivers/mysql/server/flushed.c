@@ -1,6 +1,7 @@
 /* MariaDB shows a GTID as soon as it is written, before the log is flushed. Both happen under one lock, which SHOW MASTER
  * STATUS takes too: when that statement returns, whatever was shown before it is on disk. It blocks while the disk is slow or a
- * commit waits for a replica, so it has a connection of its own and a later probe can collect the answer. */
+ * commit waits for a replica, so it has a connection of its own and a later probe can collect the answer. It returns no
+ * row if the server has lost its log. The position stops then, so it is asked even if that has not moved. */
 #include "drivers/mysql/server/flushed.h"
 
 #include "core/base/clock.h"
@@ -26,10 +27,12 @@ static void collect(struct flushed *f, int wait_ms, int64_t until_ms)
 	if (poll(&p, 1, wait_ms) <= 0)
 		return;
 	f->is_asking = false;
-	if (mysql_read_query_result(f->conn) == 0 && call_result(f->conn, &r, until_ms) == ERR_OK)
-		f->known = f->asked;
-	else
+	if (mysql_read_query_result(f->conn) != 0 || call_result(f->conn, &r, until_ms) != ERR_OK)
 		flushed_done(f);
+	else if (r != NULL && mysql_num_rows(r) == 0)
+		f->is_log_lost = true;
+	else
+		f->known = f->asked;
 	mysql_free_result(r);
 }
 
@@ -43,8 +46,7 @@ void flushed_update(struct driver_ctx *ctx, struct flushed *f, struct flushed_po
 	}
 	if (f->is_asking)
 		collect(f, 0, until_ms);
-	if (f->is_asking || written.position == f->known.position ||
-	    (f->conn == NULL && my_open_own(ctx, limit_ms, &f->conn, NULL) != ERR_OK))
+	if (f->is_asking || (f->conn == NULL && my_open_own(ctx, limit_ms, &f->conn, NULL) != ERR_OK))
 		return;
 	if (call_send(f->conn, "SHOW MASTER STATUS") != ERR_OK) {
 		flushed_done(f);

@@ -1,4 +1,4 @@
-/* How much of a MariaDB primary's binary log is on disk. */
+/* How much of a MariaDB server's binary log is on disk, and whether the server still writes it. */
 #ifndef DRIVERS_MYSQL_SERVER_FLUSHED_H
 #define DRIVERS_MYSQL_SERVER_FLUSHED_H
 
@@ -15,6 +15,7 @@ struct flushed {
 	MYSQL *conn;
 	pid_t server_pid;
 	bool is_asking;
+	bool is_log_lost;
 	struct flushed_point asked; /* on disk when the answer arrives */
 	struct flushed_point known;
 };

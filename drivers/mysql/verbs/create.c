@@ -7,6 +7,7 @@
 #include "drivers/host/tree.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/hazards.h"
+#include "drivers/mysql/replication/lost_log.h"
 #include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/external_tables.h"
 #include "drivers/mysql/server/layout.h"
@@ -187,10 +188,15 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	else if (is_foreign(ctx))
 		rc = begin_adoption(ctx, e);
 	if (rc == ERR_OK && !my_has_id(ctx->inst->data_dir))
+		rc = lost_log_forget(ctx, e);
+	if (rc == ERR_OK && !my_has_id(ctx->inst->data_dir))
 		rc = my_id_write(ctx->inst->data_dir, id.system, e);
 	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
 	if (rc != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
 	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || file_exists(path))
+		return rc;
+	rc = lost_log_check_files(ctx, e);
+	if (rc != ERR_OK)
 		return rc;
 	/* A former primary has the account. After a crash it could not start without its binary log, as my_add_admin does. */
 	if (has_served)

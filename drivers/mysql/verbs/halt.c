@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/clients.h"
+#include "drivers/mysql/replication/lost_log.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/layout.h"
@@ -92,6 +93,8 @@ static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, int fence_m
 	int rc = fence(ctx, fence_ms, e);
 
 	fenced_ms = clock_now_ms();
+	if (rc == ERR_OK)
+		rc = lost_log_check(ctx, e);
 	if (rc == ERR_OK)
 		rc = my_own_history(ctx, &all, e);
 	position = gtid_position(&all);

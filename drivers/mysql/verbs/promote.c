@@ -173,7 +173,8 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	const struct my_flavour *f = my_of(ctx)->f;
 	char path[MY_PATH_SIZE];
 	/* Positions of the erased history and of the new one must not meet in one epoch. */
-	int rc = order->mode == DBD_PROMOTE_CONTINUE ? history_require(ctx, e) : ERR_OK;
+	bool is_restart = order->mode == DBD_PROMOTE_CONTINUE && ctx->promoted_epoch == order->epoch;
+	int rc = is_restart ? history_require(ctx, e) : ERR_OK;
 
 	if (rc != ERR_OK || (rc = completeness_check_filters(ctx, e)) != ERR_OK ||
 	    (rc = completeness_require(ctx, e)) != ERR_OK || (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
@@ -188,7 +189,7 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
 	if ((rc = file_remove(path, e)) != ERR_OK || (rc = my_query(ctx, f->let_admin, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
 	    (rc = errant_adopt(ctx, e)) != ERR_OK || (rc = write_mark(ctx, order->epoch, e)) != ERR_OK ||
-	    (rc = fault_clear(ctx, MY_FAULT_RESET, e)) != ERR_OK)
+	    (rc = fault_clear(ctx, MY_FAULT_RESET, e)) != ERR_OK || (rc = fault_clear(ctx, MY_FAULT_UNLOGGED, e)) != ERR_OK)
 		return rc;
 	if ((rc = relay_sync_promote(ctx, e)) != ERR_OK)
 		return rc;

@@ -5,6 +5,8 @@
 #include "drivers/host/swap.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/log/binlog.h"
+#include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/lost_log.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/external_tables.h"
@@ -91,7 +93,7 @@ int my_exchange(struct driver_ctx *ctx, const char *copy, const struct my_role *
 	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = layout_swap(ctx, copy, e)) != ERR_OK ||
 	    (rc = file_remove(marker, e)) != ERR_OK || (rc = swap_remove_old(ctx->inst->data_dir, e)) != ERR_OK ||
 	    (rc = file_remove(driver_path(ctx, MY_CREATING, other), e)) != ERR_OK ||
-	    (rc = fault_clear(ctx, MY_FAULT_SETTING, e)) != ERR_OK)
+	    (rc = fault_clear(ctx, MY_FAULT_SETTING, e)) != ERR_OK || (rc = lost_log_forget(ctx, e)) != ERR_OK)
 		return rc;
 	return my_role_write(ctx, role, e);
 }
@@ -222,7 +224,10 @@ int my_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	    (rc = my_check_whole(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK)
 		return rc;
-	if (fault_get(ctx, MY_FAULT_PURGED, NULL, 0) || fault_get(ctx, MY_FAULT_RESET, NULL, 0))
+	rc = lost_log_check_files(ctx, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (fault_get(ctx, MY_FAULT_PURGED, NULL, 0) || history_is_lost(ctx, NULL, 0))
 		return my_rebuild(ctx, order, e); /* replication cannot bring it up to date */
 	if ((rc = compare(ctx, order, &role, &has_parted, e)) != ERR_OK)
 		return rc;

@@ -11,6 +11,7 @@
 #include "drivers/mysql/replication/durability.h"
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/lost_log.h"
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -141,6 +142,7 @@ static int complete(struct driver_ctx *ctx, struct err *e)
 	int rc;
 
 	if ((rc = check_fenced(ctx, e)) != ERR_OK || (rc = my_sow_seed(ctx, e)) != ERR_OK ||
+	    (rc = lost_log_erase_history(ctx, e)) != ERR_OK ||
 	    (rc = history_check_start(ctx, e)) != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK ||
 	    (rc = durability_check_start(ctx, e)) != ERR_OK || (rc = completeness_check_copy(ctx, e)) != ERR_OK ||
 	    (rc = my_accounts(ctx, &nobody, false, e)) != ERR_OK || (rc = start_scheduler(ctx, e)) != ERR_OK)
@@ -245,6 +247,9 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 
 	if (version_read(ctx, &version, &why) == ERR_REFUSED)
 		driver_note(ctx, why.code, "%s", why.text);
+	rc = lost_log_check_files(ctx, e);
+	if (rc != ERR_OK)
+		return rc;
 	if ((rc = my_set_fenced(ctx, e)) != ERR_OK || (rc = my_forget_final(ctx, e)) != ERR_OK ||
 	    (rc = file_remove(my_run_path(ctx, MY_PROMOTED, path), e)) != ERR_OK || (rc = layout_prepare(ctx, e)) != ERR_OK ||
 	    (rc = persisted_remove_managed(ctx, e)) != ERR_OK || (rc = my_mend_relay(ctx, e)) != ERR_OK ||

@@ -5,12 +5,13 @@
 #include "drivers/mysql/replication/durability.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/events.h"
+#include "drivers/mysql/replication/history.h"
 #include "drivers/mysql/replication/purge.h"
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/connect.h"
-#include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/lost_clients.h"
 #include "drivers/mysql/server/reserve.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/server/tls.h"
@@ -78,7 +79,7 @@ static int keep_replica(struct driver_ctx *ctx, struct err *e)
 {
 	int rc;
 
-	if (fault_get(ctx, MY_FAULT_RESET, NULL, 0))
+	if (history_is_lost(ctx, NULL, 0))
 		return my_stop_receiver(ctx, MY_STATEMENT_MS, e); /* a replica that receives nothing is repaired */
 	if ((rc = completeness_check_filters(ctx, e)) != ERR_OK || (rc = errant_keep(ctx, e)) != ERR_OK ||
 	    (rc = my_watch_upstream(ctx, e)) != ERR_OK)
@@ -137,7 +138,11 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 		err_wrap(&checks, "cannot restore the replication accounts");
 	if (rc == ERR_OK && my_has_started(ctx) && tls_keep(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot load the renewed certificate");
+	if (rc != ERR_TIMEOUT && my_has_started(ctx) && my_lost_clients_end(ctx, &checks) != ERR_OK)
+		err_wrap(&checks, "cannot end the sessions of lost clients");
 	if (rc != ERR_TIMEOUT && my_has_started(ctx) && purge_logs(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot purge the binary logs");
-	return rc == ERR_OK && checks.code != ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
+	if (rc == ERR_OK && checks.code == ERR_OK)
+		return tls_check_files(ctx, e);
+	return rc == ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
 }
