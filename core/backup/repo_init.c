@@ -7,6 +7,7 @@
 #include "core/crypto/repository.h"
 #include "core/host/nodes.h"
 #include "core/jobs/data/repo_jobs.h"
+#include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_ticket.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
@@ -63,6 +64,7 @@ static enum step_outcome follow(struct err *e)
 	if (init.run.task == NULL)
 		return STEP_DONE;
 	outcome = repo_run_poll(&init.run, e);
+	repo_logs_take_unlock(repo_subject(init.run.group), repo_run_answer(&init.run));
 	if (outcome == STEP_DONE)
 		return outcome;
 	if (outcome == STEP_WAITING)

@@ -216,6 +216,7 @@ static enum step_outcome follow(struct err *e)
 	enum step_outcome outcome = repo_run_poll(&pass.run, e);
 
 	job_note_progress(&pass.job, repo_run_progress_ms(&pass.run));
+	repo_logs_take_unlock(repo_subject(pass.subject), repo_run_answer(&pass.run));
 	if (outcome == STEP_WAITING)
 		(void)err_set(e, ERR_TIMEOUT, "the repository did not respond");
 	return outcome == STEP_RETRY ? STEP_FAILED : outcome;

@@ -209,6 +209,7 @@ static enum step_outcome put_present(void *owner, struct err *e)
 		return STEP_WAITING;
 	outcome = repo_run_poll(&s->run, e);
 	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
+	repo_logs_take_unlock(s, repo_run_answer(&s->run));
 	if (outcome == STEP_FAILED)
 		(void)err_wrap(e, "nothing was changed, because the present data could not be backed up");
 	if (outcome != STEP_DONE)

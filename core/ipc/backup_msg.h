@@ -180,6 +180,7 @@ struct backup_order {
 	const char *name; /* of a backup; also for ACCESS and OWNERS */
 
 	char seen[BACKUP_ID_SIZE]; /* ACCESS: from an earlier answer */
+	bool may_be_locked;        /* ACCESS: base backups are failing, perhaps at a lock that this node has left */
 
 	/* OWNERS, REKEY (drivers/backup/keys.h) */
 	json_t *groups;
@@ -203,6 +204,8 @@ struct backup_answer {
 	bool is_damaged;   /* files in the repository could not be read */
 	bool is_recorded;  /* a finding was stored, so the summary is outdated */
 	bool is_audit_due; /* damage remains to be examined */
+	bool has_unlocked; /* it has removed an exclusive lock, whose process may be on a paused host */
+	bool is_writing;   /* ACCESS: another worker of this node may be changing the repository */
 	char found[512];   /* the damage for which the index was rebuilt */
 
 	struct backup_summary *summary;

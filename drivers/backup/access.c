@@ -1,5 +1,7 @@
 #include "drivers/backup/access.h"
 
+#include "core/base/log.h"
+#include "drivers/backup/restic/locks.h"
 #include "drivers/backup/restore.h"
 #include "drivers/backup/snapshots.h"
 
@@ -106,6 +108,19 @@ static void find_lacks(struct operation *op, const struct backup_summary *summar
 	capacity_done(&disks);
 }
 
+/* Only this host can see that its own prune has exited, and the primary's base backups wait for that. */
+static void unlock_bases(struct operation *op)
+{
+	struct err e = ERR_INIT;
+	int lock;
+
+	if (operation_lock(op->ctx, OPERATION_BASE, false, &lock, NULL) != ERR_OK)
+		return;
+	if (locks_remove_dead(&op->bases, false, &op->answer->has_unlocked, &e) != ERR_OK && e.code != ERR_REFUSED)
+		log_warn(op->ctx->obj, "could not examine the locks of the base backups: %s", e.text);
+	operation_unlock(lock);
+}
+
 int access_check(struct operation *op, struct err *e)
 {
 	const char *seen = op->order->seen;
@@ -114,6 +129,9 @@ int access_check(struct operation *op, struct err *e)
 
 	if (rc == ERR_OK && op->ctx != NULL)
 		rc = check_writing(&op->bases, is_quick, e);
+	op->answer->is_writing = operation_is_running(op, OPERATION_LOGS) || operation_is_running(op, OPERATION_BASE);
+	if (rc == ERR_OK && op->ctx != NULL && (!is_quick || op->order->may_be_locked))
+		unlock_bases(op);
 	if (op->ctx != NULL && op->order->summary != NULL)
 		find_lacks(op, op->order->summary);
 	if (rc != ERR_OK || is_quick)

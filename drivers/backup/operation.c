@@ -130,7 +130,7 @@ static int run_locked(struct operation *op, const char *root, operation_fn *fn, 
 	backup_path(op->order->op == BACKUP_OP_DRILL ? op->private_dir : root, "cache", cache);
 	if (op->uses_repository &&
 	    (rc = restic_init(&op->restic, repo, op->ctx != NULL ? "/logs" : "", op->private_dir, cache, e)) == ERR_OK)
-		rc = restic_init(&op->bases, repo, op->ctx != NULL ? "/base" : "", op->private_dir, cache, e);
+		rc = restic_init(&op->bases, repo, op->ctx != NULL ? RESTIC_BASES_SUFFIX : "", op->private_dir, cache, e);
 	if (rc == ERR_OK)
 		rc = run_reporting(op, fn, e);
 	if (rc != ERR_OK && is_disk_full) {
@@ -193,6 +193,19 @@ int operation_lock(const struct driver_ctx *ctx, const char *name, bool may_wait
 void operation_unlock(int fd)
 {
 	close(fd);
+}
+
+bool operation_is_running(const struct operation *op, const char *name)
+{
+	char root[PATH_MAX], dir[PATH_MAX];
+	int fd = open(backup_path(backup_path(op->private_dir, "..", root), name, dir), O_RDONLY | O_CLOEXEC);
+	bool is_running;
+
+	if (fd < 0)
+		return false;
+	is_running = flock(fd, LOCK_SH | LOCK_NB) != 0;
+	close(fd);
+	return is_running;
 }
 
 void operation_progress(const char *phase, int64_t bytes, int64_t total_bytes)

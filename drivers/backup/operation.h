@@ -6,6 +6,7 @@
 #include "drivers/backup/restic/restic.h"
 
 #define OPERATION_LOGS    "logs"    /* the name of the rounds of shipping */
+#define OPERATION_BASE    "base"    /* the name of a group's base backups and sweeps */
 #define OPERATION_RESTORE "restore" /* the name of the operations that stage and discard copies */
 
 struct operation {
@@ -32,6 +33,9 @@ int operation_run(struct operation *op, const char *name, operation_fn *fn, stru
 /* Keep operations of this name from running until operation_unlock. Fails if none has ever run, or one runs and !may_wait. */
 int operation_lock(const struct driver_ctx *ctx, const char *name, bool may_wait, int *ret_fd, struct err *e) MUST_USE;
 void operation_unlock(int fd);
+
+/* Whether this node runs an operation of another name for op's group, or for the store. */
+bool operation_is_running(const struct operation *op, const char *name);
 
 /* Fails once the operation has to stop. */
 int operation_check(struct err *e) MUST_USE;

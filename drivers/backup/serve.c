@@ -91,7 +91,7 @@ static int sweep_operation(const struct driver_ctx *ctx, const char *operation, 
 
 int backup_sweep(const struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 {
-	static const char *const operations[] = {"base", "drill", OPERATION_RESTORE};
+	static const char *const operations[] = {OPERATION_BASE, "drill", OPERATION_RESTORE};
 	int lock, rc = ERR_OK;
 
 	for (size_t i = 0; rc == ERR_OK && i < sizeof operations / sizeof operations[0]; i++) {

@@ -110,7 +110,7 @@ int snapshots_sum(const struct operation *op, int64_t *ret, struct err *e)
 
 int snapshots_unlock(const struct operation *op, const struct restic *r, struct err *e)
 {
-	return locks_remove_dead(r, op->order->may_unlock, e);
+	return locks_remove_dead(r, op->order->may_unlock, &op->answer->has_unlocked, e);
 }
 
 struct manifest snapshots_new_manifest(const struct operation *op, enum manifest_kind kind)

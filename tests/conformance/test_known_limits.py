@@ -1,11 +1,9 @@
 """What the drivers should do, and do not yet."""
 
 import contextlib
-import fcntl
 import os
 import pathlib
 import shutil
-import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,10 +11,10 @@ import psycopg
 import pymysql
 import pytest
 
-from dbd import CREATE, DETACH, FAULT_NONE, IMMEDIATE, OK, REBUILD, REPLICATION_OK, STOP, SYNC_SET, children_of
+from backup_worker import paused, wait_command
+from dbd import DETACH, FAULT_NONE, IMMEDIATE, OK, REBUILD, REPLICATION_OK, STOP, SYNC_SET, children_of
 from lab import wait_for
 from limits import assert_promise, known_limit
-from node_backups import OLD, Repository, add_replica, promote
 from test_contract import primary, replica_of, wait_holds
 from test_limits import MB, engines, own_disk, run
 from test_mysql_backup import backed_up, spare_space
@@ -31,28 +29,6 @@ def reports(n, condition):
     """Allows for the slowest periodic check, which runs every 10 s."""
     until = time.monotonic() + 12
     return condition(n.wait(lambda r: condition(r) or time.monotonic() > until))
-
-
-@contextlib.contextmanager
-def paused(pid):
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGCONT)
-
-
-def wait_restic(repo, command):
-    """The pid of this command on the repository of base backups."""
-    def find():
-        for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
-            with contextlib.suppress(OSError):
-                words = os.fsdecode(path.read_bytes()).split("\0")
-                if words[0].endswith("restic") and command in words and any(word.endswith(repo.repo["address"] + "/base") for word in words):
-                    return int(path.parent.name)
-        return None
-    return wait_for("restic " + command, find, every=0.01)
 
 
 @known_limit("docs/limits.md#commits-that-bypass-replication")
@@ -94,47 +70,6 @@ def test_a_synchronous_set_is_confirmed_only_when_commits_wait(user, node):
             user.write(p, 10)
             is_acknowledged = True
     assert_promise(not (is_confirmed and is_acknowledged), "a commit did not wait for the absent replica")
-
-
-@contextlib.contextmanager
-def paused_prune(repo, n):
-    """Pauses restic when it has read the index and opens a snapshot. A file lease holds it at that point.
-    The worker stays connected, like one on a paused host that has not noticed its replacement yet."""
-    pid = wait_restic(repo, "prune")
-    with contextlib.ExitStack() as stack:
-        stack.callback(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
-        with paused(pid):
-            path = repo.snapshots("base").pop()
-            for cached in pathlib.Path(n.dir).rglob(path.name):
-                cached.unlink()
-            snapshot = stack.enter_context(path.open("rb"))
-            fcntl.fcntl(snapshot, fcntl.F_SETLEASE, fcntl.F_WRLCK)
-        wait_for("restic to open the snapshot", lambda: fcntl.fcntl(snapshot, fcntl.F_GETLEASE) != fcntl.F_WRLCK, every=0.01)
-        with paused(pid):
-            snapshot.close()
-            yield
-
-
-@known_limit("docs/limits.md#a-pause-during-a-prune")
-@engines("postgresql")
-def test_a_prune_that_resumes_keeps_the_backup_of_the_next_primary(user, node):
-    old = node(1)
-    old.do(CREATE)
-    promote(old, OLD)
-    new, repo = add_replica(user, node(2), old, OLD), Repository(old)
-    repo.back_up()
-    with ThreadPoolExecutor() as pool:
-        expiry = pool.submit(repo.ask, "expire")
-        with paused_prune(repo, old):
-            new.do(DETACH)
-            promote(new, OLD, mode=0)
-            repo.follow(new.name)
-            repo.ship()
-            repo.ship(base=repo.run("base", unlock=True)["base"], requested=True)
-            repo.run("drill")
-        expiry.result()
-    answer = repo.ask("drill")
-    assert_promise("error" not in answer, answer.get("error"))
 
 
 @known_limit("docs/limits.md#errant-transactions-on-mariadb")
@@ -209,7 +144,7 @@ def test_a_repository_that_hangs_blocks_no_commit(user, node):
 
     with spare_space(n, 50), ThreadPoolExecutor() as pool:
         backup = pool.submit(repo.ask, "base")
-        restic = wait_restic(repo, "backup")
+        restic = wait_command(repo.dir / "repository/base", "backup")
         wait_for("the last stage", is_near_the_end, every=0.01)
         with paused(restic):
             try:

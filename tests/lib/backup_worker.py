@@ -1,9 +1,11 @@
 """Gives orders to mha-dbd's backup workers, as the controller does."""
 
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
+import re
 import select
 import shutil
 import signal
@@ -14,6 +16,7 @@ import time
 
 from lab import gauss_home, wait_for
 from serverdirs import PSQL
+from suspension import is_stopped
 
 PACKET = 48 * 1024
 
@@ -47,6 +50,58 @@ def final_answer(sock, while_waiting=lambda: None):
         wait_for("the worker's answer", is_readable, sock.gettimeout(), every=0)
         if (answer := receive(sock)).get("done"):
             return answer
+
+
+def has_stopped(pid):
+    threads = os.listdir(f"/proc/{pid}/task")
+    try:
+        return all(is_stopped(int(thread)) for thread in threads)
+    except (FileNotFoundError, ProcessLookupError):  # one has just exited
+        return False
+
+
+@contextlib.contextmanager
+def paused(pid):
+    """One thread receives the signal, and the others run on until that one is scheduled."""
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        wait_for("every thread to stop", lambda: has_stopped(pid), every=0.01)
+        yield
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGCONT)
+
+
+def wait_command(repository, command):
+    """The pid of this restic command on the repository."""
+    def find():
+        for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+            with contextlib.suppress(OSError):
+                words = os.fsdecode(path.read_bytes()).split("\0")
+                if words[0].endswith("restic") and command in words and f"--repo={repository}" in words:
+                    return int(path.parent.name)
+        return None
+    return wait_for("restic " + command, find, 300, every=0.01)
+
+
+@contextlib.contextmanager
+def paused_prune(repository):
+    """Pauses the next prune when it has read the index and opens a snapshot, and yields its pid. A file lease holds it at that point."""
+    pid = wait_command(repository, "prune")
+    with contextlib.ExitStack() as stack:
+        stack.callback(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with paused(pid):
+            path = max(repository.glob("snapshots/*"), key=os.path.getmtime)
+            variables = dict(entry.partition("=")[::2] for entry in pathlib.Path(f"/proc/{pid}/environ").read_text().split("\0"))
+            for cached in pathlib.Path(variables["RESTIC_CACHE_DIR"]).rglob(path.name):
+                cached.unlink()
+            snapshot = stack.enter_context(path.open("rb"))
+            fcntl.fcntl(snapshot, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        waiter = re.compile(rf"BREAKER +\w+ +{pid} ")  # another node's restic may open the file first
+        wait_for("the prune to open the snapshot", lambda: waiter.search(pathlib.Path("/proc/locks").read_text()), every=0.01)
+        with paused(pid):
+            snapshot.close()
+            yield pid
 
 
 class Orders:

@@ -4,12 +4,13 @@ import contextlib
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import time
 
 import pytest
 
-from backup_worker import Repository
+from backup_worker import Repository, paused_prune
 from backups import WAIT_S, ResticWatch, instant, listing, prepare, refused, wait_restorable
 from lab import wait_for
 from operators import start_backups
@@ -251,6 +252,60 @@ def test_an_outage_that_ends_after_a_failed_read_is_not_damage(group):
     assert not watch.outage.exists()
     shell(group, "-y", *restore)
     assert group.values() == [1]
+
+
+@scenario(**ONE_ENGINE, short=["postgresql-arbiter"])
+def test_logs_that_a_resumed_prune_has_deleted_are_replaced_when_its_host_returns(group):
+    start_backups(group)
+    before = listing(group)["last"]["backup"]["id"]
+    with prune_paused_beyond_failover(group, "group-main/logs"):
+        assert group.write(1)
+        wait_restorable(group)
+    wait_audit(group, "group main")
+    wait_for("a new backup", lambda: listing(group)["last"]["backup"]["id"] > before, WAIT_S, every=1)
+    wait_well(group)
+    assert group.write(2)
+    wait_restorable(group)
+    shell(group, "-y", "group", "restore", "main", "--latest")
+    assert group.values() == [1, 2]
+
+
+@scenario(**{**ONE_ENGINE, "layouts": ["three"]})
+def test_a_backup_of_the_store_that_a_resumed_prune_has_deleted_is_replaced(group):
+    start_backups(group)
+    group.wait_primary_leads()
+    with prune_paused_beyond_failover(group, "store"):
+        wait_for("the lock to go", lambda: shell(group, "backup", "create", check=False).returncode == 0, WAIT_S, every=1)
+    wait_audit(group, "the store")
+    shell(group, "backup", "create")
+    wait_well(group, "store")
+    shell(group, "backup", "drill")
+
+
+def wait_audit(group, subject):
+    wait_for("the audit", lambda: subject + " was damaged" in shell(group, "-f", "json", "cluster", "events").stdout, 90, every=1)
+
+
+@contextlib.contextmanager
+def prune_paused_beyond_failover(group, part):
+    """The primary's host is paused in a prune. No scheduled check follows, because the next is due in an hour."""
+    shell(group, "backup", "set", "log_interval=2s", "keep=20s")
+    repository = pathlib.Path(prepare(group)[0], part)
+    with paused_prune(repository) as restic:
+        old_packs = set(repository.glob("data/*/*"))
+        others = [pid for pid in group.all_pids(group.first) if pid != restic]
+        group.cleanup.callback(group.signal, others, signal.SIGCONT)
+        group.signal(others, signal.SIGSTOP)
+        group.away.add(group.first)
+        group.wait_primary(not_this=group.first)
+        group.wait_writable()
+        shell(group, "backup", "set", "keep=7d")
+        yield
+        new_packs = set(repository.glob("data/*/" + "?" * 64)) - old_packs
+    wait_for("the prune to delete the new files", lambda: not any(path.exists() for path in new_packs))
+    group.signal(others, signal.SIGCONT)
+    group.wait_redundant(WAIT_S)  # the resumed node first works through the connections that queued during its pause
+    group.away.remove(group.first)
 
 
 def watched_repository(group):

@@ -39,7 +39,21 @@ static void start(struct repo_subject *s, int node)
 	}
 	if (a->failures == 0 && repo_now_ms(s) - a->seen_ms < FULL_MS)
 		str_copy(order->seen, sizeof order->seen, a->seen);
+	order->may_be_locked = s->expiry.sweep_error.code != ERR_OK || s->state.last[REPO_BACKUP].record.result == JOB_FAILED;
 	repo_run_start(&a->run, s->context, s->name, LANE_BACKUP_ACCESS, node_bit(node), order);
+}
+
+/* An audit proves nothing until the node's resumed prune has ended. */
+static void note_return(struct repo_subject *s, int node, const struct backup_answer *answer)
+{
+	if ((s->state.unaudited & ~s->expiry.returned & node_bit(node)) == 0)
+		return;
+	if (!answer->is_done || answer->is_writing) {
+		s->access[node].due_ms = MIN(s->access[node].due_ms, repo_now_ms(s) + SETTLE_MS);
+		return;
+	}
+	s->expiry.returned |= node_bit(node);
+	s->expiry.is_sweep_due = true;
 }
 
 /* A lost worker says nothing about the repository. */
@@ -74,6 +88,8 @@ static void follow(struct repo_subject *s, int node)
 			repo_report(s, REPO_LOG_WARNING, "%s: %s cannot use the repository: %s", s->label,
 			            repo_node_name(s->context, node), error);
 	}
+	repo_logs_take_unlock(s, answer);
+	note_return(s, node, answer);
 	repo_run_end(&a->run);
 }
 

@@ -41,6 +41,23 @@ void repo_logs_add_unlock(const struct repo_subject *s, struct backup_order *ord
 	order->may_unlock = repo_is_quiet(s);
 }
 
+void repo_logs_take_unlock(struct repo_subject *s, const struct backup_answer *answer)
+{
+	const struct group_record *g = repo_group(s);
+	node_set nodes = g != NULL ? g->instances : node_bit((int)s->context->config->nodes_count) - 1;
+
+	if (!answer->has_unlocked)
+		return;
+	repo_report(s, REPO_LOG_WARNING, "%s: removed the lock of an interrupted prune or repair -> checking the repository",
+	            s->label);
+	s->state.unaudited |= nodes & ~node_bit(repo_writer(s));
+	s->expiry.returned = s->expiry.auditing = 0;
+	s->backup.needed_history = REPO_NO_HISTORY; /* a needed base that has failed at the lock is not delayed further */
+	for (int node = 0; node < MAX_NODES; node++)
+		s->access[node].due_ms = MIN(s->access[node].due_ms, repo_now_ms(s));
+	job_mark_unsaved(s->state.job.saving);
+}
+
 static bool is_failing(const struct repo_subject *s)
 {
 	return s->shipping.error.code != ERR_OK || s->expiry.logs_error.code != ERR_OK || s->expiry.sweep_error.code != ERR_OK;
@@ -236,6 +253,7 @@ static void follow_round(struct repo_subject *s, const struct group_record *g)
 		return;
 	if (outcome == STEP_WAITING)
 		(void)err_set(&e, ERR_REFUSED, "the repository did not respond within %d s", (int)(limit_ms / 1000));
+	repo_logs_take_unlock(s, repo_run_answer(&s->shipping.run));
 	take_expiry(s, repo_run_answer(&s->shipping.run), outcome == STEP_DONE);
 	if (outcome == STEP_DONE) {
 		repo_logs_take_summary(s, repo_run_answer(&s->shipping.run));

@@ -72,6 +72,7 @@ static enum step_outcome sweep(void *owner, struct err *e)
 	if (s->is_store)
 		repo_logs_add_expiry(s, order);
 	order->audit = BACKUP_AUDIT_ALL;
+	s->expiry.auditing = s->expiry.returned;
 	repo_steps_start_on_writer(s, order);
 	return STEP_WAITING;
 }
@@ -85,8 +86,16 @@ static void swept(void *owner)
 		s->expiry.is_sweep_due = false;
 		s->expiry.yields = 0;
 	}
-	if (s->run.task != NULL)
+	if (r->result != JOB_CANCELLED && s->chore.retries == 0 && s->expiry.auditing != 0) {
+		s->state.unaudited &= ~s->expiry.auditing;
+		s->expiry.returned &= ~s->expiry.auditing;
+		job_mark_unsaved(s->state.job.saving);
+	}
+	s->expiry.is_sweep_due |= s->expiry.returned != 0;
+	if (s->run.task != NULL) {
+		repo_logs_take_unlock(s, repo_run_answer(&s->run));
 		repo_logs_take_findings(s, repo_run_answer(&s->run));
+	}
 	if (s->is_store)
 		repo_logs_request(s);
 	if (r->result != JOB_CANCELLED && s->chore.retries == 0)

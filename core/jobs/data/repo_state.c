@@ -85,6 +85,7 @@ static const struct field state_fields[] = {
         {FIELD("replaced", replaced, STRUCT), .fields = replaced_fields},
         {FIELD("replaced_before", replaced_before, STRUCT), .fields = replaced_fields},
         {FIELD("staged_nodes", staged, KNOWN_SET)},
+        {FIELD("unaudited_nodes", unaudited, KNOWN_SET)},
         {0},
 };
 #undef RECORD

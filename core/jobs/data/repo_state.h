@@ -67,6 +67,7 @@ struct repo_state {
 	struct repo_result last[REPO_KIND_COUNT];
 	int64_t ok_at[REPO_KIND_COUNT];
 
+	node_set unaudited;           /* nodes on which a prune that has lost its lock may resume */
 	node_set staged;              /* nodes that may have a restore's files */
 	int64_t undo;                 /* the history that --undo restores */
 	struct backup_target *origin; /* the target that the present data was restored to, and when; owned */

@@ -41,6 +41,8 @@ struct repo_expiry {
 	bool is_wanted;    /* before its time */
 	bool is_sweep_due; /* a sweep removes the files of old base backups, and audits the repository */
 	unsigned yields;   /* the backups that the due sweep has given way to */
+	node_set returned; /* of state.unaudited: they have since been seen without a worker that writes */
+	node_set auditing; /* those that had returned when the running sweep began */
 	struct err logs_error, sweep_error;
 };
 

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "drivers/host/file.h"
+#include "drivers/host/procs.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -16,32 +17,65 @@
 #define ID_CHARS 64
 #define STALE_S  1800 /* restic's own limit; it renews a lock every five minutes */
 
-static bool is_stale(time_t renewed)
+struct findings {
+	bool is_used;            /* another program has a shared lock, and may be running */
+	bool has_dead_exclusive; /* its process has exited, or it has expired */
+	bool has_live_exclusive; /* of one of our workers */
+};
+
+static int64_t age_s(time_t renewed)
 {
-	return clock_wall_ms() / 1000 - renewed > STALE_S;
+	return clock_wall_ms() / 1000 - renewed;
 }
 
-/* text: as in "2030-01-31T14:30:05.25+08:00". */
-static bool has_expired(const char *text)
+/* text: as in "2030-01-31T14:30:05.25+08:00". 0 if it is invalid. */
+static int64_t parse_age_s(const char *text)
 {
 	struct tm tm = {0};
 	const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
 	long offset_s;
 
 	if (rest == NULL || strptime(rest + strspn(rest, ".0123456789"), "%z", &tm) == NULL)
-		return false;
+		return 0;
 	offset_s = tm.tm_gmtoff;
-	return is_stale(timegm(&tm) - offset_s);
+	return age_s(timegm(&tm) - offset_s);
+}
+
+static bool is_own(const json_t *lock)
+{
+	return strstr(object_text(lock, "time"), RESTIC_OWN_ZONE) != NULL;
+}
+
+/* A lock from a node whose clock was far ahead must not stay until that date. */
+static bool has_expired(const json_t *lock)
+{
+	int64_t age = parse_age_s(object_text(lock, "time"));
+
+	return age > STALE_S || (is_own(lock) && age < -STALE_S);
+}
+
+/* After a boot, another program may have the number. */
+static bool is_own_restic(pid_t pid)
+{
+	char path[PATH_MAX], words[PATH_MAX];
+	size_t len;
+
+	snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
+	len = procs_read(path, words, sizeof words);
+	return memmem(words, len, "--repo=", strlen("--repo=")) != NULL;
 }
 
 /* `restic unlock` would also take another user's process for dead. */
 static bool has_exited(const json_t *lock)
 {
 	char host[HOST_NAME_MAX + 1] = "";
+	pid_t pid = (pid_t)object_number(lock, "pid");
 
 	if (gethostname(host, sizeof host) != 0 || strcmp(host, object_text(lock, "hostname")) != 0)
 		return false;
-	return kill((pid_t)object_number(lock, "pid"), 0) != 0 && errno == ESRCH;
+	if (is_own(lock))
+		return !is_own_restic(pid);
+	return kill(pid, 0) != 0 && errno == ESRCH;
 }
 
 static int refuse_unreadable(const char *id, struct err *e)
@@ -51,10 +85,43 @@ static int refuse_unreadable(const char *id, struct err *e)
 	               id);
 }
 
-/* Sets *is_used if the lock is that of another program, which may be running. A damaged lock is nobody's. */
-static int examine(const struct restic *r, const char *id, bool *is_used, struct err *e)
+/* An unreachable host may only be paused. Its prune would then go on, and delete files that a newer backup uses. */
+static int refuse_interrupted(const json_t *lock, struct err *e)
 {
-	const char *args[] = {"cat", "--no-lock", "lock", id, NULL}, *time;
+	int64_t left_s = STALE_S - parse_age_s(object_text(lock, "time"));
+
+	return err_set(e, ERR_REFUSED,
+	               "host %.64s may still be removing old base backups (process %d), which could damage a new one: base "
+	               "backups wait until that host is back, or for %d more minutes",
+	               object_text(lock, "hostname"), (int)object_number(lock, "pid"), (int)(left_s / 60 + 1));
+}
+
+static int judge(const struct restic *r, const json_t *lock, struct findings *f, struct err *e)
+{
+	bool is_exclusive = json_is_true(json_object_get(lock, "exclusive"));
+
+	if (has_expired(lock) || has_exited(lock)) {
+		f->has_dead_exclusive |= is_exclusive;
+		return ERR_OK;
+	}
+	if (!is_exclusive) {
+		f->is_used |= !is_own(lock);
+		return ERR_OK;
+	}
+	if (!is_own(lock))
+		return err_set(e, ERR_REFUSED,
+		               "the repository is locked by process %d of %.40s on %.64s: wait, or run `restic unlock` there",
+		               (int)object_number(lock, "pid"), object_text(lock, "username"), object_text(lock, "hostname"));
+	if (restic_has_bases(r))
+		return refuse_interrupted(lock, e);
+	f->has_live_exclusive = true;
+	return ERR_OK;
+}
+
+/* A damaged lock is nobody's. */
+static int examine(const struct restic *r, const char *id, struct findings *f, struct err *e)
+{
+	const char *args[] = {"cat", "--no-lock", "lock", id, NULL};
 	struct err reading = ERR_INIT;
 	json_auto_t *lock = NULL;
 	struct buf out = {0};
@@ -67,7 +134,7 @@ static int examine(const struct restic *r, const char *id, bool *is_used, struct
 		if (stat(path, &st) != 0 || st.st_size == 0)
 			return ERR_OK;
 		if (access(path, R_OK) != 0 && errno == EACCES)
-			return is_stale(st.st_mtime) ? ERR_OK : refuse_unreadable(id, e);
+			return age_s(st.st_mtime) > STALE_S ? ERR_OK : refuse_unreadable(id, e);
 	}
 	outcome = restic_try(r, args, NULL, &out, &reading);
 	if (outcome == RESTIC_OK)
@@ -75,18 +142,10 @@ static int examine(const struct restic *r, const char *id, bool *is_used, struct
 	buf_done(&out);
 	if (outcome == RESTIC_DENIED)
 		return refuse_unreadable(id, e);
-	time = object_text(lock, "time");
-	if (lock == NULL || strstr(time, RESTIC_OWN_ZONE) != NULL || has_expired(time) || has_exited(lock))
-		return ERR_OK;
-	*is_used = true;
-	if (!json_is_true(json_object_get(lock, "exclusive")))
-		return ERR_OK;
-	return err_set(e, ERR_REFUSED,
-	               "the repository is locked by process %d of %.40s on %.64s: wait, or run `restic unlock` there",
-	               (int)object_number(lock, "pid"), object_text(lock, "username"), object_text(lock, "hostname"));
+	return lock != NULL ? judge(r, lock, f, e) : ERR_OK;
 }
 
-static int examine_all(const struct restic *r, const char *ids, bool *is_used, struct err *e)
+static int examine_all(const struct restic *r, const char *ids, struct findings *f, struct err *e)
 {
 	char *copy = mem_strdup(ids), *rest = copy;
 	const char *line;
@@ -94,7 +153,7 @@ static int examine_all(const struct restic *r, const char *ids, bool *is_used, s
 
 	while (rc == ERR_OK && (line = strsep(&rest, "\n")) != NULL)
 		if (strspn(line, "0123456789abcdef") == ID_CHARS)
-			rc = examine(r, line, is_used, e);
+			rc = examine(r, line, f, e);
 	free(copy);
 	return rc;
 }
@@ -110,24 +169,29 @@ static bool may_have_locks(const struct restic *r)
 	return !file_is_empty_dir(dir);
 }
 
-int locks_remove_dead(const struct restic *r, bool are_workers_gone, struct err *e)
+int locks_remove_dead(const struct restic *r, bool are_workers_gone, bool *has_removed_exclusive, struct err *e)
 {
 	const char *list[] = {"list", "--no-lock", "locks", NULL};
-	const char *unlock[] = {"unlock", are_workers_gone ? "--remove-all" : NULL, NULL};
+	const char *unlock[] = {"unlock", NULL, NULL};
 	struct buf before = {0}, after = {0};
-	bool is_used = false;
+	struct findings f = {0};
 	int rc;
 
 	if (!may_have_locks(r))
 		return ERR_OK;
 	rc = restic_run(r, list, &before, e);
 	if (rc == ERR_OK)
-		rc = examine_all(r, before.data, &is_used, e);
+		rc = examine_all(r, before.data, &f, e);
 	/* restic cannot remove a single lock, so none may have been taken or renewed meanwhile. */
-	if (rc == ERR_OK && before.len > 0 && !is_used)
+	if (rc == ERR_OK && before.len > 0 && !f.is_used)
 		rc = restic_run(r, list, &after, e);
-	if (rc == ERR_OK && after.len > 0 && strcmp(before.data, after.data) == 0)
+	/* No worker can have got a lock beside an exclusive one. */
+	if (are_workers_gone || (f.has_dead_exclusive && !f.has_live_exclusive))
+		unlock[1] = "--remove-all";
+	if (rc == ERR_OK && after.len > 0 && strcmp(before.data, after.data) == 0) {
+		*has_removed_exclusive |= f.has_dead_exclusive || (f.has_live_exclusive && are_workers_gone);
 		rc = restic_run(r, unlock, NULL, e);
+	}
 	buf_done(&before);
 	buf_done(&after);
 	return rc;

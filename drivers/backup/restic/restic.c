@@ -176,6 +176,13 @@ const char *restic_directory(const struct restic *r)
 	return address[0] == '/' ? address : NULL;
 }
 
+bool restic_has_bases(const struct restic *r)
+{
+	const char *last = strrchr(r->repo_option.data, '/');
+
+	return last != NULL && strcmp(last, RESTIC_BASES_SUFFIX) == 0;
+}
+
 /* restic 0.14 has one exit status for all failures, so only its words tell them apart. */
 static enum restic_outcome classify(const char *text)
 {

@@ -9,6 +9,8 @@
  * in a time zone that no place has, and the time in its locks ends with this. */
 #define RESTIC_OWN_ZONE "+00:01"
 
+#define RESTIC_BASES_SUFFIX "/base"
+
 /* Zero-initialised; restic_done frees. */
 struct restic {
 	char program[PATH_MAX];
@@ -42,6 +44,9 @@ void restic_done(struct restic *r);
 
 /* The repository's directory; NULL if it is remote. Borrowed. */
 const char *restic_directory(const struct restic *r);
+
+/* Whether it is a group's repository of base backups. */
+bool restic_has_bases(const struct restic *r);
 
 /* args is NULL-terminated; input and out may be NULL. Waits a few seconds for a lock, and cuts restic's own retries short. */
 enum restic_outcome restic_try(const struct restic *r, const char *const *args, const char *input, struct buf *out,

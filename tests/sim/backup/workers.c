@@ -205,16 +205,23 @@ int operation_lock(const struct driver_ctx *ctx, const char *name, bool may_wait
 	struct process *p = (struct process *)worker;
 
 	(void)ctx;
-	assert(may_wait);
 	*ret_fd = 0;
 	if (worker->is_judge)
 		return ERR_OK;
+	if (!may_wait && is_locked(name))
+		return ERR_REFUSED;
 	while (is_locked(name))
 		if (pause_for(100 * MS, e) != ERR_OK)
 			return ERR_REFUSED;
 	*ret_fd = p->locks[0] != NULL;
 	p->locks[*ret_fd] = name;
 	return ERR_OK;
+}
+
+bool operation_is_running(const struct operation *op, const char *name)
+{
+	(void)op;
+	return !worker->is_judge && is_locked(name);
 }
 
 void operation_unlock(int fd)

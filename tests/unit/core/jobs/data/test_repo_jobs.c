@@ -36,6 +36,8 @@ static struct world {
 	unsigned version, lost_version; /* of new bases, and the one whose programs are gone */
 	enum backup_op hung;            /* these workers are busy without end */
 	bool is_store_failing, is_copy_failing;
+	bool is_locked;   /* until the next round of shipping */
+	node_set writing; /* their prunes have resumed */
 
 	int started[BACKUP_OP_COUNT], expiries;
 	node_set ran_on[BACKUP_OP_COUNT];
@@ -86,6 +88,8 @@ static void answer_order(const struct backup_order *order, int node, struct back
 	}
 	if (order->op == BACKUP_OP_LOGS) {
 		a.summary = &w.summary;
+		a.has_unlocked = w.is_locked;
+		w.is_locked = false;
 		str_copy(a.ticket, sizeof a.ticket, order->ticket);
 	}
 	if ((order->op == BACKUP_OP_DRILL || order->op == BACKUP_OP_RESTORE) && is_full) {
@@ -98,6 +102,7 @@ static void answer_order(const struct backup_order *order, int node, struct back
 		a.lacks = &lack;
 		a.lack_count = 1;
 	}
+	a.is_writing = (w.writing & node_bit(node)) != 0;
 	backup_answer_set(ret, &a);
 }
 
@@ -466,6 +471,30 @@ static void useless_logs_get_a_new_base_although_an_audit_runs(void **state)
 	assert_problem("");
 }
 
+static void a_removed_lock_is_audited_after_the_return_of_its_node_also_by_the_next_controller(void **state)
+{
+	json_auto_t *row = NULL;
+
+	(void)state;
+	w.bench->is_cut[N3] = true;
+	run(MINUTE_MS);
+	w.is_locked = true;
+	run(MINUTE_MS);
+	row = repo_state_json(&config, &w.group.state);
+	load(row, NULL);
+	w.started[BACKUP_OP_EXPIRE] = 0;
+	w.bench->is_cut[N3] = false;
+	w.writing = node_bit(N3);
+	run(MINUTE_MS);
+	assert_int_equal(w.started[BACKUP_OP_EXPIRE], 0);
+	w.writing = 0;
+	run(5000);
+	assert_int_equal(w.started[BACKUP_OP_EXPIRE], 1);
+	run(5 * MINUTE_MS);
+	assert_int_equal(w.started[BACKUP_OP_EXPIRE], 1);
+	assert_int_equal(w.group.state.unaudited, 0);
+}
+
 static void frequent_backups_do_not_keep_old_ones_from_being_removed(void **state)
 {
 	(void)state;
@@ -557,6 +586,7 @@ int main(void)
 	        TEST(a_restore_moves_to_a_node_with_space_unless_one_was_named),
 	        TEST(logs_are_shipped_but_not_pruned_during_an_audit),
 	        TEST(useless_logs_get_a_new_base_although_an_audit_runs),
+	        TEST(a_removed_lock_is_audited_after_the_return_of_its_node_also_by_the_next_controller),
 	        TEST(frequent_backups_do_not_keep_old_ones_from_being_removed),
 	};
 
