@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import textwrap
 
@@ -109,6 +110,24 @@ def test_the_readme_names_scripts_and_options_that_there_are():
         assert not [option for option in re.findall(r"--\w+", comment) if option not in said], script
 
 
+def test_the_demo_waits_until_the_cluster_is_healthy(tmp_path):
+    """A real cluster is degraded only for a moment after `lab up`. This stand-in for the lab is degraded at every other status."""
+    contrib = tmp_path / "contrib"
+    contrib.mkdir()
+    shutil.copy(os.path.join(REPO, "contrib/demo"), contrib)
+    (contrib / "demo-timeline").touch()
+    (contrib / "lab").write_text(textwrap.dedent("""\
+        #!/bin/sh
+        case $1 in
+          env) echo LAB_VIP=vip LAB_SQL_PORT=port LAB_USER=user ;;
+          status) if rm asked 2>/dev/null; then echo 'health: ok'; else touch asked; echo 'health: degraded'; fi ;;
+        esac
+        """))
+    (contrib / "lab").chmod(0o755)
+    said = subprocess.check_output([contrib / "demo"], env=dict(os.environ, MHA_BIN="unused"), text=True)
+    assert re.findall(r"^health: (\w+)", said, re.M) == ["ok", "ok"], said
+
+
 @pytest.mark.long
 def test_the_demo_shows_a_failover():
     env = dict(os.environ, LAB_DIR="/tmp/mha-demo-%d" % os.getpid())
@@ -117,8 +136,12 @@ def test_the_demo_shows_a_failover():
     finally:
         subprocess.run([os.path.join(REPO, "contrib/lab"), "down"], env=env, check=False, capture_output=True)
     assert done.returncode == 0, done.stdout + done.stderr
-    for said in ("the primary's host, loses power", "PostgreSQL acknowledges rows again", "is a replica again, the cluster is fully redundant"):
-        assert said in done.stdout, done.stdout
+    assert re.findall(r"^health: (\w+)", done.stdout, re.M) == ["ok", "ok"], done.stdout
+    story = ("the primary's host, loses power", "PostgreSQL acknowledges rows again", "is powered on again", "is back online",
+             "is a replica again, the cluster is fully redundant")
+    assert re.search(".*".join(story), done.stdout, re.S), done.stdout
+    before, _, after = done.stdout.partition("is powered on again")
+    assert re.search(r"node \w+ is unreachable", before) and "is unreachable" not in after, done.stdout
     assert done.stdout.count(" 0 of them missing now") == 2, done.stdout
 
 
