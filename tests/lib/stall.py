@@ -52,8 +52,9 @@ def unbind(path, source):
 
 
 @contextlib.contextmanager
-def stallable(lab, size, device=False):
-    """Reboots all hosts onto their own disks. device: a stall holds up the block device, so writes are accepted but do not complete."""
+def stallable(lab, size, device=False, journal=False):
+    """Reboots all hosts onto their own disks. device: a stall holds up the block device, so writes are accepted but do not complete.
+    journal: that device has a journal, so a stall during one of its commits also keeps writes from being accepted."""
     disks = Disks(lab)
     with contextlib.ExitStack() as stack:
         for host in lab.hosts:
@@ -65,7 +66,7 @@ def stallable(lab, size, device=False):
             if device:  # its image is on the file system that is frozen
                 root = os.path.join(root, "device")
                 os.mkdir(root)
-                stack.callback(Volume(root, size).remove)
+                stack.callback(Volume(root, size, journal).remove)
             for part in PARTS:
                 path, source = disks.path(host, part), os.path.join(root, part)
                 subprocess.run(["mv", path, source], check=True)

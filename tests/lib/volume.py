@@ -15,13 +15,13 @@ FULL_EVERY_S = 0.05
 class Volume:
     """Put there while the host is down, with all that the folder holds. remove() unmounts it, when the host is down again."""
 
-    def __init__(self, path, size):
+    def __init__(self, path, size, journal=True):
         self.path, self.image = path, path + ".volume"
         self.is_mounted, self.is_hungry, self.eater = False, False, None
         before = self.path + ".before"
         os.rename(self.path, before)
         subprocess.run(["truncate", "-s", size, self.image], check=True)
-        subprocess.run(["mkfs.ext4", "-q", "-m", "0", self.image], check=True)
+        subprocess.run(["mkfs.ext4", "-q", "-m", "0", *([] if journal else ["-O", "^has_journal"]), self.image], check=True)
         os.mkdir(self.path)
         done = subprocess.run(["mount", "-o", "loop", self.image, self.path], capture_output=True, text=True, check=False)
         if done.returncode != 0:

@@ -32,17 +32,27 @@ def follow_log(lab, host):
 FROZEN = [pytest.mark.long, known_limit("docs/limits.md#frozen-file-systems")]
 
 
+def commit_journal(disks, host):
+    """With the inodes of the host's Raft log. Returns the process that waits for the disk."""
+    segments = list(pathlib.Path(disks.path(host, "state"), "store/raft").glob("open-*"))
+    assert segments
+    return subprocess.Popen(["sh", "-c", 'touch -c "$@" && sync "$@"', "sh", *segments])
+
+
 @pytest.mark.timing
-@pytest.mark.parametrize("layer", ["device", pytest.param("filesystem", marks=FROZEN)])
+@pytest.mark.parametrize("layer", ["device", pytest.param("journal", marks=FROZEN), pytest.param("filesystem", marks=FROZEN)])
 def test_a_slow_commit_does_not_depose_the_leader(layer):
     """The leader commits the primary's position every second while that is written to."""
-    with Lab(nodes=3, profile="default") as lab, stallable(lab, "1G", device=layer == "device") as disks:
+    with Lab(nodes=3, profile="default") as lab, stallable(lab, "1G", device=layer != "filesystem", journal=layer == "journal") as disks:
         before = lab.wait_primary_leads()
         log = follow_log(lab, before["leader"])
         with lab.probe("load", targets=("postgresql",), arp=False, interval_ms=50) as probe:
             for _ in range(2):
                 probe.wait_writing()
-                disks.stall(sorted(lab.hosts, key=lambda host: host != before["leader"]), STALL_S)
+                with disks.stalled(sorted(lab.hosts, key=lambda host: host != before["leader"]), STALL_S) as stall:
+                    if layer == "journal":
+                        commit_journal(disks, before["leader"]).wait()
+                    stall.wait()
             probe.wait_writing()
         # A probe of PostgreSQL may wait for the stalled disk too. Rule 328 then says that it does not fail over.
         complaints = [line for line in log().splitlines() if "is not responding" in line and "rule 328:" not in line]

@@ -23,14 +23,14 @@ def three_nodes():
             (n.dir / "device").mkdir()
             stack.callback(Volume(str(n.dir / "device"), "500M").remove, lazy=True)
             (n.dir / "state.volume").symlink_to("device/image")
-            stack.callback(Volume(str(n.dir / "state"), "400M").remove, lazy=True)
+            stack.callback(Volume(str(n.dir / "state"), "400M", journal=False).remove, lazy=True)
         cluster.form(2)[0].do("CREATE TABLE address (n INTEGER)")
         cluster.add(cluster.nodes[2], "standby")
         yield cluster
 
 
 def stalled(node):
-    """Writes are accepted but do not complete, so a leader keeps leading."""
+    """Writes are accepted but do not complete, so a leader keeps leading. With a journal, that would depend on the moment of the stall."""
     return frozen([node.dir / "device"], 200, 0)
 
 
