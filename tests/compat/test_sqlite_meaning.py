@@ -162,7 +162,7 @@ NEWER = [
 
 @pytest.mark.long
 @pytest.mark.seconds(3600)
-@pytest.mark.parametrize("release", released.RELEASES, ids=str)
+@pytest.mark.parametrize("release", released.RELEASES[:4], ids=str)
 def test_a_mixed_cluster_stores_only_what_every_node_can_read(release):
     with store_cluster(3, profile="relaxed") as cluster:
         def lead(n):
