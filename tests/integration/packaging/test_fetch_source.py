@@ -130,3 +130,14 @@ def test_an_old_library_is_refused_with_the_version_needed(site, module, version
     old = site.put(f"pkgconfig/{module}.pc", f"Name: {module}\nDescription: old\nVersion: {version}\n".encode())
     code, said = site.configure(PKG_CONFIG_PATH=str(old.parent))
     assert code != 0 and f"needs {needed} or later, but found {version}" in said
+
+
+@pytest.mark.parametrize("major, is_strict", [(12, True), (99, False)])
+def test_warnings_are_errors_only_with_a_tested_compiler(site, pinned, sqlite, major, is_strict):
+    site.put(DEBIAN, pinned)
+    compiler = site.put("cc", f'#!/bin/sh\nexec gcc -U__GNUC__ -D__GNUC__={major} "$@"\n'.encode())
+    compiler.chmod(0o755)
+    code, said = site.configure("-DMHA_WERROR=ON", CC=str(compiler), MHA_SQLITE_ARCHIVE=str(sqlite))
+    assert code == 0, said
+    assert ("-Werror" in (site.folder / "build/compile_commands.json").read_text()) == is_strict
+    assert ("is not a tested compiler" in said) != is_strict
