@@ -1,4 +1,4 @@
-"""A new user's first steps on a minimal Debian: clone, demo, packages, a node. It tests the commit that is checked out."""
+"""A new user's first steps on a minimal Debian: clone, demo, source archive, packages, a node. It tests the commit that is checked out."""
 
 import os
 import re
@@ -17,6 +17,13 @@ CLONE = """
 apt-get -qq update
 apt-get -qq -y install --no-install-recommends git
 git clone -q file:///mha4rdb.git /root/mha4rdb
+"""
+# Only the source archive is left to build from.
+PACKAGE = """
+/root/mha4rdb/contrib/package --source /release
+rm -r /root/mha4rdb /var/cache/mha4rdb
+tar -xf /release/mha4rdb-*.tar.gz -C /root
+/root/mha4rdb-*/contrib/package /packages
 """
 INSTALL = """
 apt-get -qq update
@@ -37,7 +44,7 @@ def test_demo_and_packages(suite, postgresql, tmp_path):
         for database in "PostgreSQL", "the store":
             rows, missing = re.search(database + r": (\d+) rows acknowledged, (\d+) of them missing", demo).groups()
             assert int(rows) >= 200 and int(missing) == 0
-        builder.run("/root/mha4rdb/contrib/package /packages", online=False)
+        builder.run(PACKAGE, online=False)
         builder.run('for deb in /packages/*.deb; do [[ $deb = *dbgsym* ]] || dpkg -c "$deb" | grep LICENSE.dqlite; done')
         shutil.move(builder.root / "packages", tmp_path)
 

@@ -112,6 +112,22 @@ def test_setup_saves_both_for_an_offline_build(site, pinned, sqlite):
     assert site.configure(MHA_DQLITE_ARCHIVE=str(saved / NAME)) == (0, "")
 
 
+def test_the_source_archive_needs_no_cache_and_no_mirror(site):
+    def pack(tree, out, run):
+        done = run([tree / "contrib/package", "--source", out])
+        assert done.returncode == 0, done.stderr
+        archive, = out.iterdir()
+        with tarfile.open(archive) as tar:
+            return archive, tar.getnames()
+    archive, names = pack(pathlib.Path(REPO), site.folder / "a directory", functools.partial(subprocess.run, capture_output=True))
+    subprocess.run(["tar", "-xf", archive, "-C", site.folder], check=True)
+    tree = site.folder / archive.name.removesuffix(".tar.gz")
+    done = site.run("cmake", "-S", tree, "--preset", "release")
+    assert (done.returncode, done.stderr) == (0, "") and not site.cache.exists()
+    for _ in range(2):  # neither the build nor an earlier archive is packed
+        assert pack(tree, tree / "out", lambda command: site.run(*command))[1] == names
+
+
 def test_another_version_is_refused_unless_a_developer_asks(site, pinned, sqlite):
     site.env["MHA_SQLITE_ARCHIVE"] = str(sqlite)
     other = site.folder / "other.tar"
