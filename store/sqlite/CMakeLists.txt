@@ -1,14 +1,8 @@
 # sqlite: a static library of the pinned SQLite with patches/, whose symbols are hidden (docs/adr/0077-sqlite-is-pinned-and-private.md).
 mha_pinned_source(sqlite main.mk auto.def Makefile.linux-generic VERSION manifest* autosetup/jimsh0.c src/* ext/* tool/*)
 
-# Those of Debian's options that affect SQL or stored data. Released stores were written with them.
-set(FEATURES ALLOW_ROWID_IN_VIEW ENABLE_COLUMN_METADATA ENABLE_DBSTAT_VTAB ENABLE_FTS3 ENABLE_FTS3_PARENTHESIS ENABLE_FTS4 ENABLE_FTS5
-  ENABLE_MATH_FUNCTIONS ENABLE_PREUPDATE_HOOK ENABLE_RTREE ENABLE_STMTVTAB ENABLE_UPDATE_DELETE_LIMIT LIKE_DOESNT_MATCH_BLOBS MAX_SCHEMA_RETRY=25
-  MAX_VARIABLE_NUMBER=250000 SECURE_DELETE SOUNDEX USE_URI)
-# Older nodes cannot read a schema that contains a call with more arguments.
-list(APPEND FEATURES MAX_FUNCTION_ARG=127)
-list(APPEND FEATURES OMIT_LOAD_EXTENSION OMIT_LOOKASIDE THREADSAFE=1)
-list(TRANSFORM FEATURES PREPEND -DSQLITE_)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS options)
+file(STRINGS options FEATURES REGEX "^-D")
 list(JOIN FEATURES " " FEATURES_TEXT)
 
 # SQLite's makefile generates the parser and joins the sources into one file. Its tools run on the build host.
