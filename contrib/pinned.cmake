@@ -1,3 +1,20 @@
+# Stops unless an unpinned version can do without PATCH, which does not apply to the tree TOP: it only adds speed, that version contains it, or
+# its example gives the right result.
+function(mha_skip_patch name top patch)
+  file(STRINGS ${patch} is_speed REGEX "^Kind: speed$")
+  file(STRINGS ${patch} has_example REGEX "^Example:$")
+  execute_process(COMMAND ${PATCH_PROGRAM} -p1 --force --fuzz=0 --reverse --dry-run --input=${patch}
+    WORKING_DIRECTORY ${top} OUTPUT_QUIET ERROR_QUIET RESULT_VARIABLE is_needed)
+  if(is_needed AND has_example)
+    execute_process(COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-examples ${top} ${patch} OUTPUT_QUIET RESULT_VARIABLE is_needed)
+  endif()
+  if(is_needed AND NOT is_speed)
+    message(FATAL_ERROR "${patch} does not apply to this version of ${name}, which may give wrong results without it. Build from the source "
+      "archive of a release, which contains the pinned version, or update the patch.")
+  endif()
+  message(NOTICE "Skipped ${patch}, which this version of ${name} can do without.")
+endfunction()
+
 # mha_pinned_source(NAME PATTERN...): verifies and unpacks the archive that ./pin names, applies ./patches, and copies the files that match a
 # PATTERN to the build tree. Sets SOURCE to their directory and SOURCE_FILES to their paths. The first PATTERN must be the name of a file.
 function(mha_pinned_source name)
@@ -10,12 +27,16 @@ function(mha_pinned_source name)
       set(ENV{${variable}} "${${variable}}")
     endif()
   endforeach()
+  set(notice ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/unpinned-${name}.txt) # contrib/package looks for it
+  file(REMOVE ${notice})
   if(${prefix}_UNPINNED)
     set(archive "$ENV{${prefix}_ARCHIVE}")
     if(NOT EXISTS "${archive}")
       message(FATAL_ERROR "${prefix}_UNPINNED needs -D${prefix}_ARCHIVE=FILE")
     endif()
-    message(WARNING "${archive} is not verified against the pin. Use this build for development only.")
+    set(text "This build uses ${archive}, which is not verified against the pin. Use it only for evaluation and development.")
+    file(WRITE ${notice} "${text}\n")
+    message(WARNING "${text}")
   else()
     execute_process(COMMAND ${CMAKE_SOURCE_DIR}/contrib/fetch-source ${name}
       OUTPUT_VARIABLE archive OUTPUT_STRIP_TRAILING_WHITESPACE RESULT_VARIABLE failed)
@@ -37,9 +58,13 @@ function(mha_pinned_source name)
   file(GLOB patches CONFIGURE_DEPENDS patches/*.patch)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS pin ${patches})
   foreach(patch IN LISTS patches)
-    execute_process(COMMAND ${PATCH_PROGRAM} -p1 --force --fuzz=0 --no-backup-if-mismatch --input=${patch}
-      WORKING_DIRECTORY ${top} OUTPUT_VARIABLE output ERROR_VARIABLE output RESULT_VARIABLE failed)
-    if(failed)
+    set(apply ${PATCH_PROGRAM} -p1 --force --fuzz=0 --no-backup-if-mismatch --input=${patch})
+    execute_process(COMMAND ${apply} --dry-run WORKING_DIRECTORY ${top} OUTPUT_VARIABLE output ERROR_VARIABLE output RESULT_VARIABLE failed)
+    if(NOT failed)
+      execute_process(COMMAND ${apply} WORKING_DIRECTORY ${top} OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+    elseif(${prefix}_UNPINNED)
+      mha_skip_patch(${name} ${top} ${patch})
+    else()
       message(FATAL_ERROR "${patch} does not apply to ${archive}:\n${output}")
     endif()
   endforeach()

@@ -11,6 +11,7 @@ import threading
 import pytest
 
 from lab import REPO
+from storenode import BIN
 
 FETCH = REPO + "/contrib/fetch-dqlite"
 FETCH_SQLITE = [REPO + "/contrib/fetch-source", "sqlite"]
@@ -51,12 +52,18 @@ def loopback_site(tmp_path):
         server.shutdown()
 
 
+def find_pinned(*command):
+    """The build has put it in the cache."""
+    if list(BIN.glob("unpinned-*.txt")):
+        pytest.skip("this build does not use the pinned sources")
+    return pathlib.Path(subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip())
+
+
 @pytest.fixture(name="pinned", scope="module")
 def pinned_archive():
-    """The build has put it in the cache."""
-    return pathlib.Path(subprocess.run([FETCH], capture_output=True, text=True, check=True).stdout.strip()).read_bytes()
+    return find_pinned(FETCH).read_bytes()
 
 
 @pytest.fixture(name="sqlite", scope="module")
 def pinned_sqlite():
-    return pathlib.Path(subprocess.run(FETCH_SQLITE, capture_output=True, text=True, check=True).stdout.strip())
+    return find_pinned(*FETCH_SQLITE)

@@ -60,6 +60,7 @@ def test_setup_saves_both_for_an_offline_build(site, pinned, sqlite):
     assert site.configure(MHA_DQLITE_ARCHIVE=str(saved / NAME)) == (0, "")
 
 
+@pytest.mark.usefixtures("pinned")
 def test_the_source_archive_needs_no_cache_and_no_mirror(site):
     def pack(tree, out, run):
         done = run([tree / "contrib/package", "--source", out])

@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 #include <setjmp.h>
+#include <sqlite3.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -151,6 +152,17 @@ static void refuse(struct shadow *sh, const char *sql, const char *sqlstate)
 		fail_msg("%s: %s %s, not %s", sql, e.sqlstate, e.text, sqlstate);
 }
 
+static void hide_sqlite_version(struct buf *out)
+{
+	const char *version = strstr(out->data, sqlite3_libversion());
+	struct buf hidden = {0};
+
+	assert_non_null(version);
+	buf_printf(&hidden, "%.*sVERSION%s", (int)(version - out->data), out->data, version + strlen(sqlite3_libversion()));
+	buf_done(out);
+	*out = hidden;
+}
+
 /* Answers looked at by people; SHOW_CATALOG=1 prints them as they are now. */
 static void every_captured_statement_is_answered_as_before(void **state)
 {
@@ -174,6 +186,7 @@ static void every_captured_statement_is_answered_as_before(void **state)
 			buf_printf(&out, "%s %s\n", e.sqlstate, e.text);
 	}
 	assert_int_equal(count, 57);
+	hide_sqlite_version(&out);
 	if (getenv("SHOW_CATALOG") != NULL)
 		fputs(out.data, stdout);
 	else
