@@ -45,7 +45,7 @@ mha_embed(page_files.c page api/ui/*.html api/ui/*.css api/ui/*.js api/ui/*.svg)
 mha_layer(api/routes SOURCES page_files.c)
 mha_layer(api)
 mha_layer(run)
-target_compile_definitions(core_telemetry PUBLIC MHA_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(core_host PUBLIC MHA_VERSION="${PROJECT_VERSION}")
 
 add_executable(mhad run/main.c)
 target_link_libraries(mhad PRIVATE core_run)

@@ -137,7 +137,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, nodes], properties: {version: {type: integer}, nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}}}
+              schema: {type: object, required: [version, nodes], properties: {version: {type: integer}, nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}, downgrade: {$ref: "#/components/schemas/Downgrade"}}}
         default: {$ref: "#/components/responses/Error"}
     post:
       summary: Create a join token; without a name, the joining host chooses one
@@ -213,7 +213,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: size of the store on the leader's disk}, leader: {type: string}, nodes: {type: array}, repository: {$ref: "#/components/schemas/Backups"}, backup: {type: object, nullable: true, description: "the backup in progress", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
+              schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: size of the store on the leader's disk}, leader: {type: string}, nodes: {type: array}, downgrade: {$ref: "#/components/schemas/Downgrade"}, repository: {$ref: "#/components/schemas/Backups"}, backup: {type: object, nullable: true, description: "the backup in progress", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/store/restore:
     post:
@@ -1440,6 +1440,14 @@ components:
         failure_domain: {type: string}
         leaving: {type: boolean}
         reason: {type: string}
+        release: {type: string, description: "The version of mha4rdb, such as 0.3.0; 0.4.x for 0.4.0 and 0.4.1, and empty if the leader has had no heartbeat"}
+    Downgrade:
+      type: object
+      required: [release, possible, reason]
+      properties:
+        release: {type: string, description: The oldest release that the nodes can return to}
+        possible: {type: boolean}
+        reason: {type: string, description: What prevents it; empty if it is possible}
     Vip:
       type: object
       required: [address, owner, holder]

@@ -33,7 +33,7 @@ static const struct command commands[] = {
         {"cluster", "stop", "", "stop all groups cleanly until the next boot, so that the hosts can be powered off", 0, 0, 0,
          cluster_stop},
         {"cluster", "start", "", "start the groups that `cluster stop` has stopped", 0, 0, 0, cluster_start},
-        {"node", "list", "", "list nodes and when each was last seen", 0, 0, OPT_WATCH, node_list},
+        {"node", "list", "", "list nodes, their releases and when each was last seen", 0, 0, OPT_WATCH, node_list},
         {"node", "add", "[NODE]", "create a join token for `mhad join` on a new host", 0, 1,
          OPT_ROLE | OPT_TTL | OPT_IF_NOT_EXISTS, node_add},
         {"node", "remove", "NODE", "remove a node permanently, even if it is offline", 1, 1, 0, node_remove},

@@ -59,6 +59,7 @@ static void fill_extra(struct hb_extra *x)
 		str_copy(x->profile, sizeof x->profile, this_node->member.profile->name);
 	str_copy(x->raft_id, sizeof x->raft_id, this_node->member.raft_id);
 	str_copy(x->raft_address, sizeof x->raft_address, this_node->member.raft_address);
+	str_copy(x->release, sizeof x->release, MHA_VERSION);
 	x->vips = vip_monitor_reports();
 	x->safeguards = own_safeguards(this_node->config);
 	notes_fill(x);

@@ -1,9 +1,10 @@
 /* The store's schema and the builds of the nodes. The controller migrates the store when every member says that it knows the
- * newer version; until then old and new builds work side by side on the old one. A build that knows less than the store has
- * ends with exit code 78: it could misread what the others decide. */
+ * newer version, but not beyond DOWNGRADE_SCHEMA; until then old and new builds work side by side on the old one. A build that
+ * knows less than the store has ends with exit code 78: it could misread what the others decide. */
 #include "core/jobs/upgrade.h"
 
 #include "core/base/clock.h"
+#include "core/base/downgrade.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/host/nodes.h"
@@ -15,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define SHOW_MS    5000
 #define MIGRATE_MS 60000
@@ -31,7 +33,7 @@ static void refuse_newer(uint64_t store, const char *who)
 		return;
 	log_error("upgrade",
 	          "the store has schema version %" PRIu64 " (%s), but this build supports only %" PRIu64
-	          " -> stopping this node: install the newer build (downgrades are not supported)",
+	          " -> stopping this node: install the newer build (this store cannot be downgraded)",
 	          store, who, heartbeats_own()->schema);
 	node_stop(EXIT_CONFIG);
 }
@@ -72,7 +74,7 @@ void upgrade_heard(int node)
 
 /* The first member that does not say now that it knows the newer version; NODE_NONE. A silent one may be working, with its
  * control process or its links in trouble only: if it is old, it would have to stop, and the majority might go with it. */
-static int find_behind(int64_t now)
+static int find_behind(uint64_t version, int64_t now)
 {
 	unsigned i;
 
@@ -80,8 +82,7 @@ static int find_behind(int64_t now)
 		const struct last_heartbeat *l = heartbeats_of(i);
 		bool is_fresh = l->is_heard && now - l->at_ms <= this_node->member.profile->silence_ms;
 
-		if ((int)i != this_node->self && nodes_is_member(node_name(i)) &&
-		    (!is_fresh || l->extra.schema < heartbeats_own()->schema))
+		if ((int)i != this_node->self && nodes_is_member(node_name(i)) && (!is_fresh || l->extra.schema < version))
 			return (int)i;
 	}
 	return NODE_NONE;
@@ -117,14 +118,15 @@ void upgrade_tick(void)
 {
 	int64_t now = clock_now_ms();
 	const struct hb_extra *own = heartbeats_own();
+	uint64_t target = MIN(own->schema, DOWNGRADE_SCHEMA);
 	struct migrate_job *j;
 	int behind;
 
-	if (!node_is_controller() || upgrade.is_busy || own->schema_store == 0 || own->schema <= own->schema_store ||
+	if (!node_is_controller() || upgrade.is_busy || own->schema_store == 0 || target <= own->schema_store ||
 	    now - upgrade.looked_ms < LOOK_MS)
 		return;
 	upgrade.looked_ms = now;
-	behind = find_behind(now);
+	behind = find_behind(target, now);
 	if (behind != NODE_NONE) {
 		if (!upgrade.is_wait_said)
 			log_info("upgrade",
@@ -135,7 +137,7 @@ void upgrade_tick(void)
 		return;
 	}
 	j = mem_alloc(sizeof *j);
-	*j = (struct migrate_job){this_node->generation, own->schema_store, own->schema};
+	*j = (struct migrate_job){this_node->generation, own->schema_store, target};
 	upgrade.is_busy = true;
 	records_query("CALL mha_migrate()", MIGRATE_MS, migrated, j);
 }

@@ -240,6 +240,7 @@ static const struct field extra_fields[] = {
         {FIELD("raft_id", raft_id, STRING), .chars = DIGITS},
         {FIELD("raft_address", raft_address, STRING), .chars = DIGITS "abcdefABCDEF.:[]"},
         {FIELD("profile", profile, STRING)},
+        {FIELD("release", release, TEXT)},
         {FIELD("schema", schema, UINT)},
         {FIELD("schema_store", schema_store, UINT)},
         {FIELD("disk_free_mb", disk_free_mb, UINT)},

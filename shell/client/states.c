@@ -1,5 +1,6 @@
 #include "shell/client/states.h"
 
+#include "core/base/object.h"
 #include "shell/client/api.h"
 #include "shell/client/verdict.h"
 #include "shell/term/text.h"
@@ -248,6 +249,22 @@ void states_list(const struct out *o, const json_t *reply, const char *list, con
 	}
 	fill(&t, json_object_get(reply, list), keys);
 	table_finish(&t, o, 0);
+}
+
+void states_downgrade(const struct out *o, const json_t *reply)
+{
+	const json_t *downgrade = json_object_get(reply, "downgrade");
+	struct buf line = {0};
+
+	if (downgrade == NULL)
+		buf_puts(&line, "the releases are shown once the leader has been upgraded\n");
+	else if (api_bool(downgrade, "possible"))
+		buf_printf(&line, "downgrade to %s: possible\n", object_text(downgrade, "release"));
+	else
+		buf_printf(&line, "downgrade to %s: not possible, because %s\n", object_text(downgrade, "release"),
+		           object_text(downgrade, "reason"));
+	out_text(o, line.data);
+	buf_done(&line);
 }
 
 int states_show_with(struct shell *sh, const char *path, const char *list, const char *const *keys,

@@ -17,6 +17,9 @@ void states_node(struct table *t, const json_t *node);
 /* The word itself, in its colour where there is colour. */
 void states_print(const struct out *o, const char *state);
 
+/* A line about the "downgrade" of a reply. */
+void states_downgrade(const struct out *o, const json_t *reply);
+
 /* Columns and rows for the "instances" of a group, the "vips" of a reply. */
 void states_instances(struct table *t, const json_t *group);
 /* What an instance has to say about its configuration: "restart pending: .."; NULL: nothing. buf: 256 bytes. */

@@ -28,6 +28,7 @@ static void print_table(const struct out *o, const json_t *reply)
 	table_column(&t, "heartbeat", true, 0);
 	table_column(&t, "leader", false, 0);
 	table_column(&t, "id", false, 0);
+	table_column(&t, "release", false, 0);
 	json_array_foreach(nodes, i, node)
 	{
 		table_cell(&t, api_text(node, "name", text));
@@ -37,14 +38,17 @@ static void print_table(const struct out *o, const json_t *reply)
 		table_cell(&t, heartbeat_text(node, text));
 		table_cell(&t, api_bool(node, "leader") ? "yes" : "");
 		table_cell(&t, api_text(node, "id", text));
+		table_cell(&t, api_text(node, "release", text));
 	}
 	table_finish(&t, o, 0);
+	fputc('\n', o->stream);
+	states_downgrade(o, reply);
 }
 
 int node_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	static const char *const keys[] = {"name",   "role", "state",       "address", "heartbeat_age_ms",
-	                                   "leader", "id",   "maintenance", NULL};
+	                                   "leader", "id",   "maintenance", "release", NULL};
 
 	(void)o;
 	(void)args;

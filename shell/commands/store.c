@@ -138,12 +138,14 @@ static void print_nodes(const struct out *out, const json_t *status)
 	table_column(&t, "free", true, 0);
 	table_column(&t, "%", true, 0);
 	table_column(&t, "knows schema", true, 0);
+	table_column(&t, "release", false, 0);
 	json_array_foreach(json_object_get(status, "nodes"), i, node)
 	{
 		table_cell(&t, api_text(node, "node", text));
 		table_cell(&t, text_bytes((uint64_t)api_int(node, "free_mb", 0) << 20, text));
 		table_cell_uint(&t, (uint64_t)api_int(node, "free_percent", 0));
 		table_cell_uint(&t, (uint64_t)api_int(node, "schema_known", 0));
+		table_cell(&t, api_text(node, "release", text));
 	}
 	table_finish(&t, out, 0);
 }
@@ -152,6 +154,7 @@ static void print_status(const struct out *out, const json_t *status)
 {
 	if (out->format == OUT_TABLE) {
 		fprintf(out->stream, "schema version %" PRId64 "\n", api_int(status, "schema", 0));
+		states_downgrade(out, status);
 		print_backup(out, status);
 		fputc('\n', out->stream);
 	}

@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "core/base/downgrade.h"
 #include "core/base/str.h"
 #include "store/dq/migrate.h"
 
@@ -105,7 +106,7 @@ static void begun_cb(void *arg, const struct dq_result *r)
 
 static void begin(struct run *run)
 {
-	if (run->next->version == 0)
+	if (run->next->version == 0 || run->next->version > DOWNGRADE_SCHEMA)
 		finish(run);
 	else
 		dq_exec(run->dq, "BEGIN IMMEDIATE", NULL, 0, begun_cb, run);

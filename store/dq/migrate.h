@@ -1,5 +1,5 @@
-/* Brings a database of the store to the newest schema: files schema/mha/NNN_name.sql, append-only, compiled into the program.
- */
+/* Migrates a database of the store up to DOWNGRADE_SCHEMA: files schema/mha/NNN_name.sql, append-only, compiled into the
+ * program. */
 #ifndef STORE_MIGRATE_H
 #define STORE_MIGRATE_H
 

@@ -2,6 +2,7 @@
 #include "core/api/routes/status.h"
 
 #include "core/api/routes/handlers.h"
+#include "core/api/routes/releases.h"
 #include "core/backup/repo_status.h"
 #include "core/base/clock.h"
 #include "core/config/replication_auth.h"
@@ -491,8 +492,9 @@ void api_nodes(struct http_request *r)
 		json_object_set_new(o, "failure_domain", json_string(this_node->config->nodes[node].failure_domain));
 		json_object_set_new(o, "leaving", json_boolean(membership_is_leaving(node)));
 		json_object_set_new(o, "reason", api_text(membership_obstacle(node)));
+		json_object_set_new(o, "release", releases_of_node(node));
 	}
-	api_json(r, 200, json_pack("{s:o}", "nodes", list));
+	api_json(r, 200, json_pack("{s:o,s:o}", "nodes", list, "downgrade", releases_downgrade(leader_view())));
 }
 
 void api_groups(struct http_request *r)

@@ -2,10 +2,12 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/postpone.h"
+#include "core/api/routes/releases.h"
 #include "core/api/routes/status.h"
 #include "core/backup/backups.h"
 #include "core/backup/repo_status.h"
 #include "core/base/clock.h"
+#include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/records/records.h"
 
@@ -16,6 +18,7 @@
 struct status_job {
 	struct http_request *http;
 	json_int_t bytes; /* that the store takes on this node's disk; 0: it does not say */
+	json_t *downgrade; /* taken first, because the node may no longer lead when the store answers */
 };
 
 static json_t *disk_list(void)
@@ -30,9 +33,10 @@ static json_t *disk_list(void)
 
 		if (n->is_removed)
 			continue;
-		json_array_append_new(list, json_pack("{s:s,s:I,s:I,s:I}", "node", n->name, "free_mb",
-		                                      (json_int_t)x->disk_free_mb, "free_percent", (json_int_t)x->disk_percent,
-		                                      "schema_known", (json_int_t)x->schema));
+		json_array_append_new(list,
+		                      json_pack("{s:s,s:I,s:I,s:I,s:o}", "node", n->name, "free_mb",
+		                                (json_int_t)x->disk_free_mb, "free_percent", (json_int_t)x->disk_percent,
+		                                "schema_known", (json_int_t)x->schema, "release", releases_of_node(order[i])));
 	}
 	return list;
 }
@@ -40,6 +44,7 @@ static json_t *disk_list(void)
 static void read_cb(void *arg, const struct store_answer *got)
 {
 	struct status_job *j = arg;
+	json_auto_t *downgrade = j->downgrade;
 	json_t *o = records_value(got);
 
 	if (o == NULL) {
@@ -51,6 +56,7 @@ static void read_cb(void *arg, const struct store_answer *got)
 	json_object_set_new(o, "bytes", json_integer(j->bytes));
 	json_object_set_new(o, "leader", json_string(this_node->config->node));
 	json_object_set_new(o, "schema_known", json_integer((json_int_t)heartbeats_own()->schema));
+	json_object_set(o, "downgrade", downgrade);
 	json_object_set_new(o, "backup_dir", json_string(this_node->config->backup.dir));
 	json_object_set_new(o, "backup_every_s", json_integer(this_node->config->backup.every_s));
 	json_object_set_new(o, "backup_keep", json_integer(this_node->config->backup.keep));
@@ -81,6 +87,7 @@ void api_store_status(struct http_request *r)
 	struct status_job *j = mem_alloc(sizeof *j);
 
 	j->http = r;
+	j->downgrade = releases_downgrade(leader_view());
 	records_look("SHOW mha.stats", READ_MS, stats_cb, j);
 }
 

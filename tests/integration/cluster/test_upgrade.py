@@ -1,11 +1,10 @@
-"""A rolling upgrade: old and new builds side by side, the schema moves when every node knows it, and there is no way back.
+"""A rolling upgrade: old and new builds side by side, and the way back, which stays open until the schema moves.
 
 Run as root: /usr/bin/python3 -m pytest tests/integration/cluster/test_upgrade.py
 """
 import json
 import pathlib
 import shutil
-import time
 
 import pytest
 
@@ -18,6 +17,11 @@ def mha(lab, host, sql):
     return lab.psql(host, sql, database="mha", port=lab.env["LAB_SQL_PORT"])
 
 
+def control_sql(lab, sql):
+    leader = lab.status()["leader"]
+    lab.run("exec", leader, "psql", "-X", f"host={lab.dir}/{leader}/run port={lab.env['LAB_SQL_PORT']} dbname=mha application_name=mha-control", "-c", sql)
+
+
 def version(lab, host):
     try:
         return int(mha(lab, host, "SELECT max(version) FROM schema_version"))
@@ -25,10 +29,13 @@ def version(lab, host):
         return 0
 
 
-def state(lab, host, node):
-    answer = lab.shell(host, "-f", "json", "cluster", "status", check=False)
-    nodes = json.loads(answer.stdout)["nodes"] if answer.returncode == 0 else []
-    return next((n["state"] for n in nodes if n["name"] == node), None)
+def downgrade(lab):
+    """As both commands show it."""
+    answers = [json.loads(lab.shell("n1", "-f", "json", *words).stdout)["downgrade"] for words in (("node", "list"), ("store", "status"))]
+    lines = [lab.shell("n1", *words).stdout for words in (("node", "list"), ("store", "status"))]
+    assert answers[0] == answers[1] and answers[0]["release"] == "0.4.0"
+    assert all("downgrade to 0.4.0: " + (answers[0]["reason"] and "not ") + "possible" in text for text in lines)
+    return answers[0]
 
 
 def has_line(lab, host, text):
@@ -45,7 +52,7 @@ def boot(lab, host, folder):
     conf.write_text(was)
 
 
-def test_the_schema_moves_when_every_node_knows_it(tmp_path):
+def test_a_newer_build_leaves_the_schema_as_it_is():
     with Lab(nodes=3, engine="none") as lab:
         old = pathlib.Path(lab.env["LAB_BIN"])
         following = old.parent / "tests/next/mha-stored"
@@ -59,22 +66,24 @@ def test_the_schema_moves_when_every_node_knows_it(tmp_path):
             else:
                 (new / program.name).symlink_to(following if program.name == "mha-stored" else program)
         before = wait_for("the schema's version", lambda: version(lab, "n1"))
-        for host in ("n2", "n3"):
+        for host in lab.hosts:
             boot(lab, host, new)
-            wait_for("the cluster to serve with both builds", lambda: version(lab, "n1") == before)
-        # nobody can say whether a silent node is old: the schema waits for it, or the node could not come back
-        lab.cut("n1")
-        wait_for("n1 to be missed", lambda: state(lab, "n2", "n1") == "offline")
-        time.sleep(3)  # the controller looks every second
-        assert wait_for("n2 to answer", lambda: version(lab, "n2")) == before
-        lab.heal("n1")
-        wait_for("n1 to serve again", lambda: version(lab, "n1") == before)
-        boot(lab, "n1", new)
-        wait_for("the schema to move", lambda: version(lab, "n2") == before + 1)
-        events = mha(lab, "n2", "SELECT text FROM event WHERE text LIKE 'the schema of the store was upgraded%'")
-        assert "from version %d to %d" % (before, before + 1) in events
-        # the old build may not come back
+            lab.wait_redundant()
+        nodes = json.loads(lab.shell("n1", "-f", "json", "store", "status").stdout)["nodes"]
+        release = lab.shell("n1", "--version").stdout.split()[1]
+        assert [(n["schema_known"], n["release"]) for n in nodes] == [(before + 1, release)] * 3
+        control_sql(lab, "CALL mha_migrate()")  # as for a new store
+        assert version(lab, "n1") == before and downgrade(lab)["possible"]
         boot(lab, "n3", old)
-        wait_for("the old build to refuse", lambda: has_line(lab, "n3", "downgrades are not supported"))
+        lab.wait_redundant()
+        boot(lab, "n3", new)
+        lab.wait_redundant()
+
+        control_sql(lab, f"INSERT INTO schema_version VALUES ({before + 1}, 'next', 0)")  # as the first use of a feature would
+        lab.hand_over(next(host for host in lab.hosts if host != lab.status()["leader"]))
+        lab.wait_redundant()
+        assert not downgrade(lab)["possible"] and f"schema version {before + 1}" in downgrade(lab)["reason"]
+        boot(lab, "n3", old)
+        wait_for("the old build to refuse", lambda: has_line(lab, "n3", "this store cannot be downgraded"))
         wait_for("it to end", lambda: not lab.pids("n3", "mhad"))
         assert wait_for("n1 to answer", lambda: version(lab, "n1")) == before + 1

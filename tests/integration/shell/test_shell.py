@@ -112,7 +112,7 @@ def test_status_without_a_quorum_is_shown_and_ends_with_4(node):
 
 
 @pytest.mark.parametrize("words, expected", [
-    (("node", "list"), ["n1", "voter", "online", "10.77.0.11", "0.1", "s", "ago", "yes", "42"]),
+    (("node", "list"), ["n1", "voter", "online", "10.77.0.11", "0.1", "s", "ago", "yes", "42", "-"]),
     (("group", "list"), ["main", "postgresql", "steady", "n1", "1", "sync", "no", "-"]),
     (("vip", "list"), ["10.77.0.100", "group:main", "n1"]),
 ])

@@ -142,6 +142,22 @@ static void who_was_removed_or_only_invited_is_not_waited_for(void **state)
 	assert_int_equal(migrations, 1);
 }
 
+static void a_version_that_prevents_a_downgrade_is_not_reached_automatically(void **state)
+{
+	(void)state;
+	fake.own.schema = DOWNGRADE_SCHEMA + 1;
+	fake.own.schema_store = DOWNGRADE_SCHEMA;
+	hear(N2, DOWNGRADE_SCHEMA + 1, 0);
+	hear(N3, DOWNGRADE_SCHEMA + 1, 0);
+	upgrade_tick();
+	assert_int_equal(migrations, 0);
+
+	fake.own.schema_store = DOWNGRADE_SCHEMA - 1;
+	hear(N3, DOWNGRADE_SCHEMA, 0);
+	upgrade_tick();
+	assert_int_equal(migrations, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -151,6 +167,7 @@ int main(void)
 	        cmocka_unit_test_setup(so_does_one_that_was_new_enough_when_it_was_heard_last, setup),
 	        cmocka_unit_test_setup(so_does_one_that_this_controller_never_heard, setup),
 	        cmocka_unit_test_setup(who_was_removed_or_only_invited_is_not_waited_for, setup),
+	        cmocka_unit_test_setup(a_version_that_prevents_a_downgrade_is_not_reached_automatically, setup),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

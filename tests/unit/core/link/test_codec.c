@@ -135,6 +135,7 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                     "123",
 	                     "10.0.0.2:7401",
 	                     "fast",
+	                     "0.5.0",
 	                     4,
 	                     3,
 	                     500,

@@ -1,0 +1,14 @@
+/* The releases of mha4rdb that the nodes run, and whether they can be downgraded. */
+#ifndef API_RELEASES_H
+#define API_RELEASES_H
+
+#include "core/control/control.h"
+
+#include <jansson.h>
+
+/* As of the node's last heartbeat; empty if there was none. */
+json_t *releases_of_node(int node);
+
+json_t *releases_downgrade(const struct ctl *ctl);
+
+#endif
