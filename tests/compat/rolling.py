@@ -1,0 +1,63 @@
+"""A lab whose hosts change their programs one at a time, under a writer."""
+
+import os
+import pathlib
+import signal
+
+from lab import wait_for
+
+SECONDS = 180  # for one step
+
+
+class Cluster:
+    """Each step returns when the cluster is redundant again and the writer has gone on."""
+
+    def __init__(self, lab, probe, old):
+        self.lab, self.probe = lab, probe
+        self.programs = dict.fromkeys(lab.hosts, old)
+
+    def settle(self):
+        self.lab.wait_redundant(SECONDS)
+        self.probe.wait_writing(seconds=SECONDS)
+        for host, programs in self.programs.items():
+            running = {os.readlink(f"/proc/{pid}/exe") for name in ("mhad", "mha-stored") for pid in self.lab.pids(host, name)}
+            assert running == {str(programs / "mhad"), str(programs / "mha-stored")}
+
+    def boot(self, host):
+        conf = pathlib.Path(self.lab.dir, "lab.conf")
+        before = conf.read_text()
+        conf.write_text(f'{before}BIN="{self.programs[host]}"\n')
+        self.lab.start(host)
+        conf.write_text(before)
+        self.settle()
+
+    def restart_with(self, host, programs):
+        """As `systemctl restart mhad` does after the package was replaced."""
+        self.lab.signal(self.lab.pids(host, "mhad")[0], signal.SIGTERM)
+        wait_for(host + " to stop", lambda: not self.lab.run("pids", host).stdout.strip(), SECONDS)
+        self.programs[host] = programs
+        self.boot(host)
+
+    def switch_over(self, to):
+        if self.lab.primary() != to:
+            self.lab.shell(to, "-y", "group", "switchover", "main", "--to", to, timeout=SECONDS)
+        self.settle()
+        assert self.lab.primary() == to
+
+    def fail_over(self, primary):
+        self.switch_over(primary)
+        self.lab.crash(primary)
+        self.lab.wait_primary(not_this=primary, seconds=SECONDS)
+        self.probe.wait_writing(seconds=SECONDS)
+        self.boot(primary)
+
+    def rows_on(self, host):
+        """Asked from another node: a replica's port is closed to clients."""
+        peer = next(h for h in self.lab.hosts if h != host)
+        done = self.lab.run("exec", peer, "psql", "-XAt", "-h", self.lab.env["LAB_ADDRESS_" + host], "-U", "app", "-d", "postgres",
+                            "-c", "SELECT id FROM probe")
+        return set(map(int, done.stdout.split()))
+
+    def schema(self):
+        sql = "SELECT max(version) FROM schema_version"
+        return int(self.lab.psql(self.lab.vip, sql, database="mha", port=self.lab.env["LAB_SQL_PORT"], check=False) or 0)
