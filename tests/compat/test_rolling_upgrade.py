@@ -1,11 +1,9 @@
 """A running cluster of the released version is upgraded node by node while an application writes to PostgreSQL and to the store."""
 
-import pathlib
-
 import pytest
 
 import released
-from lab import REPO, wait_for
+from lab import wait_for
 from rolling import SECONDS, Cluster
 from storenode import BIN
 
@@ -41,8 +39,7 @@ def test_no_acknowledged_row_is_lost(release):
         assert wait_for("the schema's version", cluster.schema) == release.schema
 
         cluster.restart_with("n1", new)
-        newest = len(list(pathlib.Path(REPO, "schema/mha").glob("*.sql")))
-        wait_for("the newest schema", lambda: cluster.schema() == newest, SECONDS, 0.5)
+        wait_for("the last automatic migration", lambda: cluster.schema() == released.FIFTH.schema, SECONDS, 0.5)
         cluster.fail_over("n3")
 
         probe.stop()

@@ -52,6 +52,16 @@ def boot(lab, host, folder):
     conf.write_text(was)
 
 
+def boot_and_wait(lab, host, folder, schema):
+    """Until the leader has a heartbeat from the new processes, which know this version."""
+    def is_heard():
+        done = lab.shell(host, "-f", "json", "store", "status", check=False)
+        return done.returncode == 0 and any((n["node"], n["schema_known"]) == (host, schema) for n in json.loads(done.stdout)["nodes"])
+    boot(lab, host, folder)
+    wait_for(host + " to return", is_heard)
+    lab.wait_redundant()
+
+
 def test_a_newer_build_leaves_the_schema_as_it_is():
     with Lab(nodes=3, engine="none") as lab:
         old = pathlib.Path(lab.env["LAB_BIN"])
@@ -67,21 +77,17 @@ def test_a_newer_build_leaves_the_schema_as_it_is():
                 (new / program.name).symlink_to(following if program.name == "mha-stored" else program)
         before = wait_for("the schema's version", lambda: version(lab, "n1"))
         for host in lab.hosts:
-            boot(lab, host, new)
-            lab.wait_redundant()
+            boot_and_wait(lab, host, new, before + 1)
         nodes = json.loads(lab.shell("n1", "-f", "json", "store", "status").stdout)["nodes"]
         release = lab.shell("n1", "--version").stdout.split()[1]
-        assert [(n["schema_known"], n["release"]) for n in nodes] == [(before + 1, release)] * 3
+        assert [n["release"] for n in nodes] == [release] * 3
         control_sql(lab, "CALL mha_migrate()")  # as for a new store
         assert version(lab, "n1") == before and downgrade(lab)["possible"]
-        boot(lab, "n3", old)
-        lab.wait_redundant()
-        boot(lab, "n3", new)
-        lab.wait_redundant()
+        boot_and_wait(lab, "n3", old, before)
+        boot_and_wait(lab, "n3", new, before + 1)
 
         control_sql(lab, f"INSERT INTO schema_version VALUES ({before + 1}, 'next', 0)")  # as the first use of a feature would
-        lab.hand_over(next(host for host in lab.hosts if host != lab.status()["leader"]))
-        lab.wait_redundant()
+        boot_and_wait(lab, lab.status()["leader"], new, before + 1)  # the next leader reads the version
         assert not downgrade(lab)["possible"] and f"schema version {before + 1}" in downgrade(lab)["reason"]
         boot(lab, "n3", old)
         wait_for("the old build to refuse", lambda: has_line(lab, "n3", "this store cannot be downgraded"))
