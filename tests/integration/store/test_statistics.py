@@ -74,6 +74,22 @@ def test_statistics_do_not_turn_a_join_into_a_cross_join(node):  # noqa: F811
         assert value(c, "SELECT count(*) FROM tag t, vm v WHERE 1 / (t.n = v.id)::int = 1 AND t.vm = v.id::text AND v.power = 'on'") == 20000
 
 
+def test_a_filtered_join_of_new_tables_is_not_a_cross_join(node):  # noqa: F811
+    with node.pg3(options="-c mha.dialect=postgresql") as c, c.transaction(force_rollback=True):  # so they have no statistics
+        c.execute("CREATE TABLE guest (id int PRIMARY KEY, state text); CREATE TABLE label (guest text, n int, kind text);"
+                  "INSERT INTO guest VALUES (1, 'on'), (2, 'on'); INSERT INTO label SELECT id::text, id, 'os' FROM guest")
+        # It divides by zero if the plan pairs a label with another guest.
+        join = "1 / (l.n = g.id)::int = 1 AND l.guest = g.id::text"
+        assert value(c, f"SELECT count(*) FROM label l JOIN guest g ON {join} WHERE g.state = 'on' AND l.kind = 'os'") == 2
+
+
+def test_a_partial_index_does_not_prevent_an_automatic_one(node):  # noqa: F811
+    with node.pg3(options="-c mha.dialect=postgresql") as c, c.transaction(force_rollback=True):
+        c.execute("CREATE TABLE volume (name text, n int, deleted int); CREATE UNIQUE INDEX ON volume (name) WHERE deleted = 0;"
+                  "INSERT INTO volume SELECT 'v' || g, g, 0 FROM generate_series(1, 1000) g; ANALYZE volume")
+        assert value(c, "SELECT count(b.n) FROM volume a LEFT JOIN volume b ON 1 / (b.n = a.n)::int = 1 AND b.name = a.name") == 1000
+
+
 @pytest.fixture(name="keys", scope="module")
 def char_keys(node):  # noqa: F811
     with node.pg3(options="-c mha.dialect=postgresql") as c, node.pg3() as plain:
