@@ -1,8 +1,11 @@
 # sqlite: a static library of the pinned SQLite with patches/, whose symbols are hidden (docs/adr/0077-sqlite-is-pinned-and-private.md).
-mha_pinned_source(sqlite main.mk auto.def Makefile.linux-generic VERSION manifest* autosetup/jimsh0.c src/* ext/* tool/*)
+mha_pinned_source(sqlite main.mk *)
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS options)
 file(STRINGS options FEATURES REGEX "^-D")
+if(CMAKE_C_FLAGS MATCHES "-fsanitize=[^ ]*address")
+  list(APPEND FEATURES -DSQLITE_DEBUG) # its assertions
+endif()
 list(JOIN FEATURES " " FEATURES_TEXT)
 
 # SQLite's makefile generates the parser and joins the sources into one file. Its tools run on the build host.
