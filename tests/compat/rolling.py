@@ -20,8 +20,9 @@ class Cluster:
         self.lab.wait_redundant(SECONDS)
         self.probe.wait_writing(seconds=SECONDS)
         for host, programs in self.programs.items():
-            running = {os.readlink(f"/proc/{pid}/exe") for name in ("mhad", "mha-stored") for pid in self.lab.pids(host, name)}
-            assert running == {str(programs / "mhad"), str(programs / "mha-stored")}
+            # The oldest of each: a worker that mhad has just forked is about to run another program.
+            running = [os.readlink(f"/proc/{self.lab.pids(host, name)[0]}/exe") for name in ("mhad", "mha-stored")]
+            assert running == [str(programs / "mhad"), str(programs / "mha-stored")], (host, running)
 
     def boot(self, host):
         conf = pathlib.Path(self.lab.dir, "lab.conf")
