@@ -6,28 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const struct {
-	const char *code;
-	enum health_level level;
-	unsigned reach;
-} reasons[HEALTH_REASON_COUNT] = {
-#define X(name, code, level, reach, alert) {code, level, reach},
-        HEALTH_REASONS(X)
-#undef X
-};
-
-const char *health_level_name(enum health_level level)
-{
-	static const char *const names[] = {"ok", "degraded", "down"};
-
-	return names[level];
-}
-
-const char *health_reason_code(enum health_reason reason)
-{
-	return reasons[reason].code;
-}
-
 struct health_finding *health_add(struct health *h, enum health_reason reason, int group, int node, const char *format, ...)
 {
 	struct health_finding *f;
@@ -54,7 +32,7 @@ void health_done(struct health *h)
 
 static bool is_about(const struct health *h, const struct health_finding *f, struct health_subject s)
 {
-	unsigned reach = reasons[f->reason].reach;
+	unsigned reach = health_reasons[f->reason].reach;
 	bool has_group = f->group != HEALTH_NO_INDEX;
 
 	switch (s.kind) {
@@ -91,7 +69,7 @@ static bool can_bring_down(enum health_reason reason, enum health_kind kind)
 bool health_affects(const struct health *h, const struct health_finding *f, struct health_subject s,
                     enum health_level *ret_level)
 {
-	enum health_level level = reasons[f->reason].level;
+	enum health_level level = health_reasons[f->reason].level;
 
 	if (!is_about(h, f, s))
 		return false;
