@@ -1,7 +1,7 @@
 #include "core/base/health_reasons.h"
 
 const struct health_reason_row health_reasons[HEALTH_REASON_COUNT] = {
-#define X(name, code, level, reach, alert) {code, level, reach},
+#define X(name, code, level, reach, alert, delay, severity, summary) {code, level, reach, alert, delay, severity},
         HEALTH_REASONS(X)
 #undef X
 };

@@ -4,6 +4,7 @@
 #define BASE_SERVER_REPORT_H
 
 #include "core/base/defects.h"
+#include "core/base/findings.h"
 
 #include <stdint.h>
 
@@ -48,7 +49,6 @@ struct transaction_report {
 	char replication_text[192]; /* with the server's own error text */                                                     \
 	char failure[192];          /* an operation, hook or worker of mha-dbd that fails now, with the cause; "" */           \
 	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */                                  \
-	char wraparound_text[192];  /* primary: which IDs are running out, and what holds them back; "" */                     \
 	uint8_t is_progressing;     /* a recovery, checkpoint, shutdown, rewind or copy has just advanced */                   \
 	uint8_t is_unflushed;       /* a replica that would lose some of what it has received in a power loss */               \
 	uint8_t is_flush_relaxed;   /* it is configured to stay so while it acknowledges commits */                            \
@@ -60,6 +60,7 @@ struct transaction_report {
 	uint32_t limits_id;         /* a hash of the primary's limits, as far as replayed; 0: not known since the start */     \
 	char version[16];           /* of the running server, such as 17.2; "" */                                              \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
+	struct finding_list findings;                                                                                              \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 
 struct server_report {

@@ -153,6 +153,7 @@ static const struct field report_fields[] = {
         {FIELD("may_lack_commits", may_lack_commits, BOOL)},
         {FIELD("major", major, UINT)},
         {FIELD("server_version", version, TEXT)},
+        {FIELD("findings", findings.lines, TEXT)},
         {0},
 };
 #undef RECORD
@@ -258,6 +259,7 @@ static const struct field extra_fields[] = {
         {FIELD("expiring", expiring, TEXT)},
         {FIELD("refused_file", refused_file, TEXT)},
         {FIELD("safeguards", safeguards, UINT)},
+        {FIELD("findings", findings.lines, TEXT)},
         {0},
 };
 #undef RECORD

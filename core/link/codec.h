@@ -42,8 +42,9 @@ struct hb_extra {
 	uint64_t catalog_applied;         /* 1 + the number of the catalog that it has carried out; 0: none */
 	char catalog_conflict[NOTE_SIZE]; /* where its files disagree with the catalog */
 	uint64_t clock_s;                 /* its wall clock; 0: it does not say */
-	char expiring[NOTE_SIZE];         /* a certificate that expires soon; "": none */
-	char refused_file[NOTE_SIZE];     /* why a certificate file cannot be used; "": none */
+	struct finding_list findings;         /* about the node */
+	char expiring[NOTE_SIZE];         /* see released_findings.h */
+	char refused_file[NOTE_SIZE];     /* the same */
 	uint64_t safeguards;              /* a set of enum safeguard */
 	const struct vip_reports *vips;   /* like the subscribers; NULL: none */
 };

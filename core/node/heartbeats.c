@@ -1,6 +1,7 @@
 #include "core/node/heartbeats.h"
 
 #include "core/base/clock.h"
+#include "core/link/released_findings.h"
 
 #include <string.h>
 
@@ -38,6 +39,7 @@ bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms)
 	l->heartbeat.is_store_voting = f->extra.store.is_voting;
 	l->heartbeat.is_store_diverged = strcmp(f->extra.store.name, "diverged") == 0;
 	l->extra = f->extra;
+	released_findings_read(node_name(node), &l->heartbeat, &l->extra);
 	l->at_ms = now_ms;
 	l->is_heard = true;
 	if (f->extra.cluster_uuid[0] == '\0' || f->extra.note == 0 || f->extra.note == last_note[node])

@@ -9,6 +9,7 @@
 #include "core/node/notes.h"
 #include "core/records/records.h"
 #include "core/records/secrets.h"
+#include "core/telemetry/alert_defaults.h"
 #include "core/telemetry/alert_no_leader.h"
 #include "core/telemetry/alert_rule.h"
 
@@ -359,6 +360,7 @@ static void read_cb(void *arg, const struct store_answer *got)
 	if (all != NULL && node_is_controller()) {
 		json_decref(alerts.firing);
 		alerts.firing = json_incref(json_object_get(all, "firing"));
+		alert_defaults_install();
 		compare(all);
 		for (i = 0; i < LANES; i++)
 			tell(&alerts.lanes[i], json_object_get(all, alerts.lanes[i].column));

@@ -40,8 +40,7 @@ static struct health_node_input node_input(int node, bool is_voter, int64_t now_
 	        .address_problem = node == this_node->self ? address_problem() : peers_mismatch(node),
 	        .is_cloned = agent_is_duplicated(host_agent(), node, now_ms),
 	        .clock_s = verdict_clock_s(node),
-	        .expiring = extra_of(node)->expiring,
-	        .refused_file = extra_of(node)->refused_file,
+	        .findings = &extra_of(node)->findings,
 	        .safeguards = heartbeats_of(node)->extra.safeguards,
 	};
 	bool is_working = strcmp(store->name, "ok") == 0 || strncmp(store->name, "peer_", strlen("peer_")) == 0;
@@ -57,7 +56,6 @@ static struct health_node_input node_input(int node, bool is_voter, int64_t now_
 	return in;
 }
 
-/* Its reason is the last one, so the findings stay in order. */
 static void judge_backups(int group, const char *name, struct health *h)
 {
 	struct buf problem = {0};
@@ -90,6 +88,7 @@ void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *
 	judge_backups(HEALTH_NO_INDEX, "", ret);
 	for (size_t i = 0; i < ret->group_count; i++)
 		judge_backups((int)i, ctl_group(ctl, i)->name, ret);
+	health_sort(ret);
 }
 
 static json_t *reason_json(const struct ctl *ctl, const struct health_finding *f, enum health_level level)

@@ -83,10 +83,14 @@ static struct expiry find_first_file(void)
 
 static void report_refusal(int64_t now_ms, struct hb_extra *own)
 {
-	own->refused_file[0] = '\0';
-	for (const struct file *f = files; f < files + FILE_COUNT && own->refused_file[0] == '\0'; f++)
-		if (f->refusal.code != ERR_OK && now_ms - f->refused_ms >= SETTLE_MS)
-			str_copy(own->refused_file, sizeof own->refused_file, f->refusal.text);
+	for (const struct file *f = files; f < files + FILE_COUNT; f++) {
+		if (f->refusal.code == ERR_OK || now_ms - f->refused_ms < SETTLE_MS)
+			continue;
+		findings_set(&own->findings, HEALTH_CERT_REFUSED, "a certificate file of %s is not usable: %s",
+		             this_node->config->node, f->refusal.text);
+		return;
+	}
+	findings_clear(&own->findings, HEALTH_CERT_REFUSED);
 }
 
 static void admins_cb(void *arg, const struct store_answer *got)
@@ -126,8 +130,8 @@ static bool warn(const struct expiry *x, int64_t now_s, struct hb_extra *own)
 
 	if (x->at_s == 0 || x->at_s - now_s > WARN_S)
 		return false;
-	snprintf(own->expiring, sizeof own->expiring, "the certificate of %s %s on %.10s: replace it", x->what,
-	         x->at_s > now_s ? "expires" : "expired", clock_format_wall(x->at_s * 1000, day));
+	findings_set(&own->findings, HEALTH_CERT_EXPIRING, "the certificate of %s %s on %.10s: replace it", x->what,
+	             x->at_s > now_s ? "expires" : "expired", clock_format_wall(x->at_s * 1000, day));
 	return true;
 }
 
@@ -135,17 +139,19 @@ void dates_tick(void)
 {
 	int64_t now_ms = clock_now_ms(), now_s = clock_wall_ms() / 1000;
 	struct hb_extra *own = heartbeats_own();
+	char text[FINDING_TEXT_SIZE];
 	struct expiry first_file;
 
 	look(now_ms);
 	first_file = find_first_file();
 	report_refusal(now_ms, own);
 	own->clock_s = now_s > 0 ? (uint64_t)now_s : 1;
-	own->expiring[0] = '\0';
+	findings_clear(&own->findings, HEALTH_CERT_EXPIRING);
 	if (!warn(&first_file, now_s, own)) {
 		(void)warn(&first_admin, now_s, own);
 	} else if (now_ms >= next_event_ms && (node_is_controller() || heartbeats_controller() != NODE_NONE)) {
 		next_event_ms = now_ms + EVENT_MS;
-		notes_say(own->expiring, true);
+		findings_get(&own->findings, HEALTH_CERT_EXPIRING, text);
+		notes_say(text, true);
 	}
 }

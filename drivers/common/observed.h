@@ -3,6 +3,8 @@
 #ifndef DRIVERS_OBSERVED_H
 #define DRIVERS_OBSERVED_H
 
+#include "core/base/findings.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -26,11 +28,11 @@ struct observed_service {
 	char read_only_setting[48];             /* that is on for the whole server */
 	char write_error[160];                  /* any other reason why a write would fail */
 	uint32_t xid_age;                       /* as in the report */
-	char wraparound_text[192];
-	char login_error[152];      /* of a new session */
-	char closed_databases[100]; /* their names, if all the applications' databases refuse clients */
-	bool is_locked;             /* a global lock blocks writes */
-	uint64_t lock_holder;       /* its session */
+	char login_error[152];                  /* of a new session */
+	char closed_databases[100];             /* their names, if all the applications' databases refuse clients */
+	bool is_locked;                         /* a global lock blocks writes */
+	uint64_t lock_holder;                   /* its session */
+	struct finding_list findings;
 };
 
 /* The columns of a session, as text. NULL counts as "", and a flag is "1". */

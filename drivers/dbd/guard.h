@@ -155,8 +155,11 @@ struct guard {
 		uint64_t commits;
 		struct transaction_report transactions[MAX_TRANSACTIONS];
 		uint32_t xid_age;
-		char wraparound_text[192];
 	} activity;
+	struct {
+		pid_t pid; /* of the server that they are about */
+		struct finding_list findings;
+	} detected;
 	struct {
 		pid_t pid; /* of the server whose databases have all been checked */
 		struct defects defects;

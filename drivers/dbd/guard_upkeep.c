@@ -77,6 +77,17 @@ static void take_defects(struct guard *g, const struct work_msg *m)
 		g->inspected.is_stopgap = r->defects.count > 0;
 }
 
+/* A server that was too busy to answer keeps its findings, so that their alerts do not end and begin again. */
+static void take_detected(struct guard *g, const struct work_msg *m)
+{
+	const struct dbd_report *r = &m->order.report;
+
+	if (!r->has_activity)
+		return;
+	g->detected.pid = m->server_pid;
+	g->detected.findings = r->findings;
+}
+
 void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 {
 	if (m->seq != g->keeper.seq)
@@ -95,11 +106,11 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 	             clock_now_ms());
 	failures_set(&g->failures, FAILURE_DISK, m->order.report.fault_text, clock_now_ms());
 	take_defects(g, m);
+	take_detected(g, m);
 	g->activity.pid = m->order.report.has_activity ? m->server_pid : 0;
 	g->activity.sessions = m->order.report.sessions;
 	g->activity.commits = m->order.report.commits;
 	g->activity.xid_age = m->order.report.xid_age;
-	str_copy(g->activity.wraparound_text, sizeof g->activity.wraparound_text, m->order.report.wraparound_text);
 	memcpy(g->activity.transactions, m->order.report.transactions, sizeof g->activity.transactions);
 }
 

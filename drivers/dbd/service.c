@@ -14,10 +14,10 @@ void service_judge(struct service *s, const struct observed_service *seen, struc
 
 	s->was_full = is_full;
 	r->commits = seen->commits;
+	r->findings = seen->findings;
 	if (!seen->is_primary)
 		return;
 	r->xid_age = seen->xid_age;
-	str_copy(r->wraparound_text, sizeof r->wraparound_text, seen->wraparound_text);
 	if (seen->lock_holder != 0)
 		snprintf(holder, sizeof holder, " of connection %" PRIu64, seen->lock_holder);
 	if (seen->read_only_setting[0] != '\0')

@@ -53,10 +53,13 @@ class ServerReport(c.Structure):
         *fields_of(c.c_uint8, "is_accepting is_receiving is_async is_clean is_log_end is_lease_expired is_restart_pending"),
         *fields_of(c.c_uint8, "is_address_trusted is_inspected is_stopgap has_activity"),
         ("system_id", c.c_char * NAME), ("position_text", c.c_char * 64),
-        *fields_of(c.c_char * 192, "config_text fault_text replication_text failure rebuild_error wraparound_text"),
+        *fields_of(c.c_char * 192, "config_text fault_text replication_text failure rebuild_error"),
         *fields_of(c.c_uint8, "is_progressing is_unflushed is_flush_relaxed may_lack_commits major is_restarting is_lowering is_unlogged"),
         ("limits_id", c.c_uint32), ("version", c.c_char * 16),
-        ("defect_count", c.c_uint32), ("defects", Defect * 4), ("transactions", Transaction * 3)]
+        ("defect_count", c.c_uint32), ("defects", Defect * 4), ("findings", c.c_char * 1024), ("transactions", Transaction * 3)]
+
+    def finding(self, code):
+        return dict(line.split(b" ", 1) for line in self.findings.splitlines()).get(code.encode(), b"")
 
 
 class Report(ServerReport):

@@ -39,10 +39,11 @@ def test_wraparound_is_announced_with_its_cause_before_writes_fail(user, node):
     run(user, p, "ALTER SYSTEM SET wal_level = logical")
     skip_xids(p, 1)
     run(user, p, "SELECT pg_create_logical_replication_slot('forgotten', 'pgoutput')")
-    assert p.wait(lambda r: r.xid_age > 0).wraparound_text == b""
+    assert p.wait(lambda r: r.xid_age > 0).finding("wraparound") == b""
     skip_xids(p, 1100)
     report = p.wait(lambda r: r.xid_age > 10**9)
-    assert report.wraparound_text == b'53% of the transaction IDs before wraparound are used: VACUUM is held back by replication slot "forgotten"'
+    assert report.finding("wraparound") == (b'53% of the transaction IDs before wraparound are used: '
+                                            b'VACUUM is held back by replication slot "forgotten"')
     user.write(p)
     skip_ids(p, "-x", str(2**31 - XIDS_PER_FILE // 2), "pg_xact/07FF")
     p.wait(lambda r: b"refuses writes: its transaction IDs are exhausted" in r.failure)
@@ -56,7 +57,7 @@ def test_multixact_members_count_too(user, node):
     run(user, p, "SELECT pg_reload_conf()")
     for number in range(1, 62000):
         os.mknod("%s/pg_multixact/members/%04X" % (p.data, number))
-    p.wait(lambda r: r.wraparound_text == b"75% of the multixact members before wraparound are used: VACUUM is held back by autovacuum = off")
+    p.wait(lambda r: r.finding("wraparound") == b"75% of the multixact members before wraparound are used: VACUUM is held back by autovacuum = off")
 
 
 @pytest.mark.long

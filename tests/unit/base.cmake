@@ -16,6 +16,7 @@ mha_unit_test(test_memory_available SOURCES unit/core/os/test_memory_available.c
 mha_unit_test(test_memory_lock SOURCES unit/core/os/test_memory_lock.c LIBS core_os)
 mha_unit_test(test_tool SOURCES unit/core/base/test_tool.c LIBS base)
 mha_unit_test(test_policy SOURCES unit/core/config/test_policy.c LIBS core_config)
+mha_unit_test(test_findings SOURCES unit/core/base/test_findings.c LIBS base)
 mha_unit_test(test_units SOURCES unit/core/base/test_units.c LIBS base)
 mha_unit_test(test_spawn SOURCES unit/core/base/test_spawn.c LIBS base seccomp)
 mha_unit_test(test_process SOURCES unit/core/base/test_process.c LIBS base seccomp)

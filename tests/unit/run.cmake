@@ -29,7 +29,7 @@ mha_unit_test(test_otlp SOURCES unit/core/telemetry/test_otlp.c ${ALERTS}/otlp.c
 mha_unit_test(test_alert_sink SOURCES unit/core/telemetry/test_alert_sink.c ${ALERTS}/alert_sink.c LIBS core_records)
 set(ALERT_SOURCES ${ALERTS}/alerts.c ${ALERTS}/alert_no_leader.c ${ALERTS}/alert_rule.c ${ALERTS}/gauge.c ${ALERTS}/metrics_cluster.c ${ALERTS}/metric_table.c)
 mha_unit_test(test_alerts SOURCES unit/core/telemetry/test_alerts.c unit/core/node/node_fixture.c ${ALERT_SOURCES} LIBS core_control_health core_records m)
-mha_unit_test(test_verdict SOURCES unit/core/telemetry/test_verdict.c unit/core/node/node_fixture.c ${ALERT_SOURCES} ${ALERTS}/verdict.c LIBS core_control_health core_records m)
+mha_unit_test(test_verdict SOURCES unit/core/telemetry/test_verdict.c unit/core/node/node_fixture.c ${ALERT_SOURCES} ${ALERTS}/alert_defaults.c ${ALERTS}/verdict.c LIBS core_control_health core_records m)
 target_compile_definitions(test_verdict PRIVATE SCHEMA_DIR="${CMAKE_SOURCE_DIR}/schema/mha")
 mha_unit_test(test_syn_probe SOURCES unit/core/host/system/test_syn_probe.c ${CMAKE_SOURCE_DIR}/core/host/system/syn_probe.c LIBS base PkgConfig::UV)
 mha_unit_test(test_sql SOURCES unit/core/records/test_sql.c LIBS core_records)

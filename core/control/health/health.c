@@ -80,11 +80,6 @@ static void judge_dates(const struct ctl *c, const struct health_input *in, stru
 		const struct health_node_input *n = &in->nodes[node];
 		long long ahead_s = n->clock_s - in->nodes[best].clock_s;
 
-		if (n->refused_file != NULL && n->refused_file[0] != '\0')
-			health_add(h, HEALTH_CERT_REFUSED, HEALTH_NO_INDEX, node, "a certificate file of %s is not usable: %s",
-			           view_node_name(c, node), n->refused_file);
-		if (n->expiring != NULL && n->expiring[0] != '\0')
-			health_add(h, HEALTH_CERT_EXPIRING, HEALTH_NO_INDEX, node, "%s", n->expiring);
 		if (n->clock_s == 0)
 			continue;
 		if (n->clock_s < CLOCK_MIN_S)
@@ -172,19 +167,6 @@ static void judge_leader_vips(const struct ctl *c, node_set working, struct heal
 		h->store_tolerance = successors;
 }
 
-static int compare_findings(const void *left, const void *right)
-{
-	const struct health_finding *a = left, *b = right;
-
-	if (a->reason != b->reason)
-		return a->reason < b->reason ? -1 : 1;
-	if (a->group != b->group)
-		return a->group < b->group ? -1 : 1;
-	if (a->node != b->node)
-		return a->node < b->node ? -1 : 1;
-	return (a->vip > b->vip) - (a->vip < b->vip);
-}
-
 void health_judge(const struct ctl *c, const struct health_input *in, struct health *ret)
 {
 	struct ctl now = *c; /* evidence ages between the controller's steps */
@@ -199,6 +181,8 @@ void health_judge(const struct ctl *c, const struct health_input *in, struct hea
 		if (judge_node(&now, &in->nodes[node], node, ret))
 			working |= node_bit(node);
 		judge_safeguards(&now, in, node, ret);
+		if (in->nodes[node].findings != NULL)
+			health_add_reported(ret, in->nodes[node].findings, HEALTH_NO_INDEX, node, view_node_name(c, node));
 	}
 	judge_dates(&now, in, ret);
 	judge_store(in, node_set_count(working & in->voters), ret);
@@ -206,6 +190,5 @@ void health_judge(const struct ctl *c, const struct health_input *in, struct hea
 		health_judge_group(&now, (int)i, in->is_copy[i], ret);
 	if (in->no_leader == NULL && c->leader_vip_count > 0)
 		judge_leader_vips(&now, working, ret);
-	if (ret->count > 1)
-		qsort(ret->findings, ret->count, sizeof *ret->findings, compare_findings);
+	health_sort(ret);
 }

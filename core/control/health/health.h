@@ -45,10 +45,9 @@ struct health_node_input {
 	const char *store_detail;    /* borrowed; NULL or "": none */
 	const char *address_problem; /* same */
 	bool is_cloned;
-	int64_t clock_s;          /* what its wall clock shows now; 0: unknown */
-	const char *expiring;     /* borrowed: a certificate that expires soon; NULL or "": none */
-	const char *refused_file; /* same: why a certificate file cannot be used */
-	uint64_t safeguards;      /* a set of enum safeguard */
+	int64_t clock_s;                 /* what its wall clock shows now; 0: unknown */
+	const struct finding_list *findings; /* borrowed; NULL: none */
+	uint64_t safeguards;             /* a set of enum safeguard */
 };
 
 /* Zeroed nodes have nothing to report. */

@@ -23,6 +23,39 @@ struct health_finding *health_add(struct health *h, enum health_reason reason, i
 	return f;
 }
 
+void health_add_reported(struct health *h, const struct finding_list *found, int group, int node, const char *node_name)
+{
+	char text[FINDING_TEXT_SIZE];
+
+	for (enum health_reason reason = 0; found->lines[0] != '\0' && reason < HEALTH_REASON_COUNT; reason++) {
+		if (!findings_get(found, reason, text))
+			continue;
+		if (group == HEALTH_NO_INDEX)
+			health_add(h, reason, group, node, "%s", text);
+		else
+			health_add(h, reason, group, node, "on %s, %s", node_name, text);
+	}
+}
+
+static int compare_findings(const void *left, const void *right)
+{
+	const struct health_finding *a = left, *b = right;
+
+	if (a->reason != b->reason)
+		return a->reason < b->reason ? -1 : 1;
+	if (a->group != b->group)
+		return a->group < b->group ? -1 : 1;
+	if (a->node != b->node)
+		return a->node < b->node ? -1 : 1;
+	return (a->vip > b->vip) - (a->vip < b->vip);
+}
+
+void health_sort(struct health *h)
+{
+	if (h->count > 1)
+		qsort(h->findings, h->count, sizeof *h->findings, compare_findings);
+}
+
 void health_done(struct health *h)
 {
 	free(h->findings);

@@ -159,8 +159,7 @@ static void judge_instance(const struct subject *s, int node)
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "on %s, %s", name, r->failure);
 	else if (r->error[0] != '\0')
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, r->error);
-	if (r->wraparound_text[0] != '\0')
-		health_add(s->h, HEALTH_WRAPAROUND, s->index, node, "on %s, %s", name, r->wraparound_text);
+	health_add_reported(s->h, &r->findings, s->index, node, name);
 	if (r->fault == FAULT_NOT_DURABLE || r->is_unlogged)
 		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name,
 		           r->fault_text[0] != '\0' ? r->fault_text : "the server has lost its binary log");

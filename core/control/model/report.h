@@ -109,6 +109,8 @@ struct instance_report {
 	bool is_readable;         /* a read-only replica with the group's history */
 	bool is_read_port_closed; /* it should admit clients, but does not; not sent to other nodes */
 	uint64_t read_lease;      /* the value under which it holds the read-only VIPs; 0: it does not */
+
+	char wraparound_text[192]; /* see core/link/released_findings.h */
 };
 
 /* False if the replica's applier has stopped, is stuck or was paused: its position then says nothing about its lag. */

@@ -57,8 +57,8 @@ static void describe(struct driver_ctx *ctx, const PGresult *r, int row, struct 
 
 	if (pg_query_text(ctx, holder_sql, holder, sizeof holder, NULL) != ERR_OK || holder[0] == '\0')
 		snprintf(holder, sizeof holder, "run VACUUM in database \"%s\"", PQgetvalue(r, row, C_DATABASE));
-	snprintf(ret->wraparound_text, sizeof ret->wraparound_text, "%d%% of the %.20s before wraparound are used: %s",
-	         (int)(age * 100 / STOP_AGE), kind, holder);
+	findings_set(&ret->findings, HEALTH_WRAPAROUND, "%d%% of the %.20s before wraparound are used: %s",
+	             (int)(age * 100 / STOP_AGE), kind, holder);
 	if (age >= STOP_AGE)
 		snprintf(ret->write_error, sizeof ret->write_error, "its %.20s are exhausted: %s", kind, holder);
 }

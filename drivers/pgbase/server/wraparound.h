@@ -4,7 +4,7 @@
 
 #include "drivers/common/driver.h"
 
-/* On a primary: fill in xid_age and wraparound_text, and write_error if no IDs are left. Taking an ID would write WAL, so
+/* On a primary: fill in xid_age and the finding, and write_error if no IDs are left. Taking an ID would write WAL, so
  * this applies the server's limits instead. */
 void pg_wraparound_observe(struct driver_ctx *ctx, struct observed_service *ret);
 

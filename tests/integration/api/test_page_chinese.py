@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+import alertrules
 from lab import REPO
 
 pytestmark = [pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")]
@@ -94,8 +95,7 @@ def test_every_health_text_and_cause_has_a_template(evaluate):
 
 
 def test_every_default_alert_has_a_title(evaluate):
-    rules = {name for path in TOP.glob("schema/mha/*.sql") for name in re.findall(r"\('([\w-]+)', 'mha_", path.read_text())}
-    assert set(evaluate("[...alertTitles.keys()]")) == rules, ADVICE
+    assert set(evaluate("[...alertTitles.keys()]")) == alertrules.built_in(), ADVICE
 
 
 def test_no_template_is_hidden_by_another_or_drops_a_value(evaluate):

@@ -16,6 +16,7 @@ import yaml
 
 from barehost import BareHost, Switch
 from guide import Guide, blocks_of, chapter, hand_over, set_aside_commands, status, with_n2_as_n1
+import alertrules
 from lab import REPO, incomplete, wait_for
 from ledgerclient import Client
 from serverdirs import PG_BIN
@@ -161,7 +162,7 @@ def test_every_alert_has_a_place_that_is_found_by_its_name():
     places = dict(re.findall(r"^## (.*)\n\n(.+)", text, re.M))
     with open(os.path.join(REPO, "contrib/prometheus/alerts.yaml"), encoding="utf-8") as f:
         rules = {rule["alert"]: rule["annotations"] for group in yaml.safe_load(f)["groups"] for rule in group["rules"]}
-    built_in = re.findall(r"\('([\w-]+)', 'mha_\S+ [<>]", "".join(p.read_text() for p in pathlib.Path(REPO, "schema/mha").glob("*.sql")))
+    built_in = alertrules.built_in()
     assert len(rules) > 10 and len(built_in) > 3
     assert sorted(name for place in places for name in place.split(", ")) == sorted([*rules, *built_in])
     for place, says in places.items():

@@ -55,7 +55,7 @@ def small_checkout(tmp_path):
     shutil.copytree(TESTS / "lib", tmp_path / "tests/lib", ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("unit", "bench", "integration", "compat", "disk", "chaos", "scenarios"):
         (tmp_path / "tests" / name).mkdir()
-    for name in ("setup", "configure", "cmake", "lint", "include-rules", "call-rules", "sql-rules"):
+    for name in ("setup", "configure", "cmake", "lint", "include-rules", "call-rules", "alert-rules", "sql-rules"):
         write_script(tmp_path, name, "")
     write_script(tmp_path, "sudo", 'shift; exec "$@"')
     write_script(tmp_path, "ctest", "echo ' 1/1 Test  #1: sim_one .......   Passed    0.10 sec'")

@@ -7,6 +7,7 @@
 #include "core/node/node.h"
 #include "core/node/notes.h"
 #include "core/records/records.h"
+#include "core/telemetry/alert_defaults.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/verdict.h"
@@ -69,6 +70,10 @@ void records_look(const char *sql, int limit_ms, store_cb cb, void *arg)
 		buf_printf(&t.written, "%s\n", sql);
 	if (cb != NULL)
 		cb(arg, &(struct store_answer){STORE_DONE, NULL, "", ""});
+}
+
+void alert_defaults_install(void)
+{
 }
 
 /* --- the controller's view --- */

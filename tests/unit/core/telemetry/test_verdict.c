@@ -9,7 +9,9 @@
 #include "core/node/heartbeats.h"
 #include "core/node/node.h"
 #include "core/node/notes.h"
+#include "core/records/policy_rows.h"
 #include "core/records/records.h"
+#include "core/telemetry/alert_defaults.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/verdict.h"
@@ -177,6 +179,7 @@ void notes_say(const char *text, bool is_bad)
 
 static json_t *default_rules(void)
 {
+	json_auto_t *no_rows = json_object();
 	json_t *rules = json_array();
 	char line[512], name[64], expression[256];
 	glob_t files;
@@ -193,6 +196,12 @@ static json_t *default_rules(void)
 		assert_int_equal(fclose(f), 0);
 	}
 	globfree(&files);
+	policy_rows_load(no_rows);
+	alert_defaults_install();
+	for (const char *at = t.written.data; at != NULL && (at = strstr(at + 1, "SELECT '")) != NULL;)
+		if (sscanf(at, "SELECT '%63[^']', '%255[^']'", name, expression) == 2)
+			json_array_append_new(rules, json_pack("[s,s]", name, expression));
+	buf_done(&t.written);
 	return rules;
 }
 
@@ -351,7 +360,7 @@ static void break_instance(enum health_reason reason)
 		t.reports[N2].disk = DISK_FULL;
 		break;
 	case HEALTH_WRAPAROUND:
-		strcpy(t.reports[N1].wraparound_text, "60% of the transaction IDs are used");
+		findings_set(&t.reports[N1].findings, reason, "found by mha-dbd");
 		break;
 	case HEALTH_NOT_DURABLE:
 		t.reports[N1].fault = FAULT_NOT_DURABLE;
@@ -423,7 +432,7 @@ static void cause(enum health_reason reason)
 		heartbeats_own()->clock_s = 946684800;
 		break;
 	case HEALTH_CERT_REFUSED:
-		strcpy(heartbeats_own()->refused_file, "could not read n1.key");
+		findings_set(&heartbeats_own()->findings, reason, "found by the node");
 		break;
 	case HEALTH_STORE_BLOCKED:
 		str_copy(t.stores[N1].blocker, sizeof t.stores[N1].blocker, "4711");
@@ -466,7 +475,7 @@ static void every_problem_fires_its_default_alert(void **state)
 		enum health_level level;
 		const char *insert;
 	} reasons[] = {
-#define X(name, code, level, reach, alert) {level, "SELECT '" alert "', "},
+#define X(name, code, level, reach, alert, ...) {level, "SELECT '" alert "', "},
 	        HEALTH_REASONS(X)
 #undef X
 	};
@@ -485,7 +494,7 @@ static void every_problem_fires_its_default_alert(void **state)
 		if (!has_finding(reason) || t.written.data == NULL || strstr(t.written.data, reasons[reason].insert) == NULL)
 			fail_msg("%s is not found or fires no alert", health_reason_code(reason));
 		heartbeats_own()->clock_s = 0;
-		heartbeats_own()->refused_file[0] = '\0';
+		findings_clear(&heartbeats_own()->findings, reason);
 		end();
 	}
 }
