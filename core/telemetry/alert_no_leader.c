@@ -76,6 +76,7 @@ static void fire(struct no_leader_alert *a, const json_t *all)
 	                     json_sprintf("reason=%s,node=%s", health_reason_code(HEALTH_NO_LEADER), this_node->config->node),
 	                     "severity", rule.severity, "value", 1.0, "started_ms", started_ms, "ended_ms", 0, "acked_by", "",
 	                     "cluster", this_node->config->cluster, "state", "firing");
+	json_object_set_new(a->alert, "text", json_sprintf("%s has no leader", this_node->config->node));
 	json_decref(a->sinks);
 	a->sinks = alert_sinks_decrypt(json_object_get(all, "sinks"));
 	send_alert(a);

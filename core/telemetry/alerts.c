@@ -11,7 +11,9 @@
 #include "core/records/secrets.h"
 #include "core/telemetry/alert_defaults.h"
 #include "core/telemetry/alert_no_leader.h"
+#include "core/telemetry/alert_rows.h"
 #include "core/telemetry/alert_rule.h"
+#include "core/telemetry/verdict.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,22 +56,20 @@ static struct {
 
 /* due: alerts whose begin or end these sinks were not told yet. */
 #define LANE_SQL(column, targets)                                                                                              \
-	", '" column "', json_object('sinks', (SELECT json_group_array(json_array(name, target, secret)) FROM "                \
-	"secret_alert_sink "                                                                                                   \
-	"WHERE " targets                                                                                                       \
-	"), 'due', (SELECT json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, 'severity', "                \
-	"severity, 'value', value, 'started_ms', started_at, 'ended_ms', ended_at, 'acked_by', acked_by)) FROM (SELECT "       \
-	"* FROM alert WHERE " column " < iif(ended_at > 0, 2, 1) ORDER BY severity = 'critical' DESC, id LIMIT 32)))"
+	"json_object('sinks', (SELECT json_group_array(json_array(name, target, secret)) FROM secret_alert_sink "              \
+	"WHERE " targets "), 'due', " ALERTS_JSON("SELECT * FROM alert WHERE " column " < iif(ended_at > 0, 2, 1) "            \
+	                                          "ORDER BY severity = 'critical' DESC, id LIMIT 32") ")"
 
-/* All that a round needs, with a member for each lane behind it. */
+/* All that a round needs, with a member for each lane. */
+/* clang-format off */
 static const char read_sql[] =
-        "SELECT json_object('rules', (SELECT json_group_array(json_array(name, expression)) FROM alert_rule), 'open', (SELECT "
-        "json_group_array(json_array(rule, labels)) FROM alert WHERE ended_at = 0), 'firing', (SELECT "
-        "json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, 'severity', severity, 'value', value, 'state', "
-        "'firing', 'started_ms', started_at, 'ended_ms', 0, 'acked_by', acked_by)) FROM (SELECT * FROM alert WHERE ended_at = "
-        "0 "
-        "ORDER BY severity = 'critical' DESC, id LIMIT 100))" LANE_SQL("told", "target <> 'command'")
-                LANE_SQL("commanded", "target = 'command'") ")";
+        "SELECT json_object("
+        "'rules', (SELECT json_group_array(json_array(name, expression)) FROM alert_rule), "
+        "'open', (SELECT json_group_array(json_array(rule, labels)) FROM alert WHERE ended_at = 0), "
+        "'firing', " ALERTS_JSON("SELECT * FROM alert WHERE ended_at = 0 ORDER BY severity = 'critical' DESC, id LIMIT 100") ", "
+        "'told', " LANE_SQL("told", "target <> 'command'") ", "
+        "'commanded', " LANE_SQL("commanded", "target = 'command'") ")";
+/* clang-format on */
 
 void alerts_start(void)
 {
@@ -172,16 +172,15 @@ static void put_labels(const struct sample *s, char *ret, size_t size)
 }
 
 /* Twice is once: another controller may have been faster. */
-static void open_alert(struct watch *w, const struct alert_rule *r, double value)
+static void open_alert(struct watch *w, const struct alert_rule *r, const struct sample *s)
 {
+	char cause[HEALTH_TEXT_SIZE];
 	struct buf b = {0};
 
 	w->is_open = true;
-	sql_add(&b,
-	        "INSERT INTO alert (rule, labels, severity, value, started_at) SELECT ?, ?, ?, ? + 0.0, ? WHERE NOT EXISTS "
-	        "(SELECT 1 FROM alert WHERE rule = ? AND labels = ? AND ended_at = 0);DELETE FROM alert WHERE id <= (SELECT "
-	        "max(id) FROM alert) - 1000 AND ended_at > 0",
-	        w->rule, w->labels, r->severity, value, clock_wall_ms(), w->rule, w->labels);
+	verdict_explain_alert(w->rule, s, cause);
+	alert_rows_open(&b, &(struct alert_row){w->rule, w->labels, r->severity, cause, s->value, clock_wall_ms()});
+	alert_rows_prune(&b);
 	records_look(b.data, QUERY_MS, NULL, NULL);
 	buf_done(&b);
 }
@@ -225,7 +224,7 @@ static void apply_rule(const char *name, const struct alert_rule *r, const struc
 			continue;
 		w->is_kept = true;
 		if (verdict == VERDICT_TRUE && !w->is_open && clock_now_ms() - w->since_ms >= r->for_ms)
-			open_alert(w, r, s->list[i].value);
+			open_alert(w, r, &s->list[i]);
 	}
 }
 
@@ -334,18 +333,13 @@ static void told(uv_work_t *work, int status)
 static void tell(struct lane *l, const json_t *all)
 {
 	const json_t *due = json_object_get(all, "due");
-	json_t *alert;
-	size_t i;
 
 	if (l->is_telling || json_array_size(due) == 0)
 		return;
 	l->is_telling = true;
 	l->due = json_deep_copy(due);
-	json_array_foreach(l->due, i, alert)
-	{
-		json_object_set_new(alert, "cluster", json_string(this_node->config->cluster));
-		json_object_set_new(alert, "state", json_string(is_over(alert) ? "over" : "firing"));
-	}
+	for (size_t i = 0; i < json_array_size(l->due); i++)
+		json_object_set_new(json_array_get(l->due, i), "cluster", json_string(this_node->config->cluster));
 	l->sinks = alert_sinks_decrypt(json_object_get(all, "sinks"));
 	uv_queue_work(this_node->loop, &l->work, tell_work, told);
 }

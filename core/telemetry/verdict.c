@@ -7,9 +7,11 @@
 #include "core/host/peers.h"
 #include "core/host/system/address.h"
 #include "core/jobs/membership.h"
+#include "core/leader/leadership.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define CLOCK_FRESH_MS 5000
@@ -111,4 +113,42 @@ json_t *verdict_json(const struct ctl *ctl, const struct health *h, struct healt
 				json_array_append_new(reasons, reason_json(ctl, &h->findings[i], level));
 	json_object_set_new(o, "reasons", reasons);
 	return o;
+}
+
+/* "" if the sample has no such label. */
+static const char *label_of(const struct sample *s, const char *key)
+{
+	for (unsigned i = 0; i < s->label_count; i++)
+		if (strcmp(s->labels[i].key, key) == 0)
+			return s->labels[i].value;
+	return "";
+}
+
+static bool is_cause(const struct health_finding *f, const char *rule, const struct sample *s)
+{
+	const char *group = label_of(s, "group"), *node = label_of(s, "node");
+
+	if (group[0] != '\0' && (f->group == HEALTH_NO_INDEX || strcmp(ctl_group(leader_view(), f->group)->name, group) != 0))
+		return false;
+	if (node[0] != '\0' && strcmp(node_name(f->node), node) != 0)
+		return false;
+	if (s->metric != METRIC_HEALTH_REASON)
+		return strcmp(health_reasons[f->reason].alert, rule) == 0;
+	return strcmp(health_reason_code(f->reason), label_of(s, "reason")) == 0 &&
+	       (group[0] != '\0' || f->group == HEALTH_NO_INDEX);
+}
+
+void verdict_explain_alert(const char *rule, const struct sample *s, char ret[HEALTH_TEXT_SIZE])
+{
+	struct health h;
+	size_t i = 0;
+
+	verdict_judge(leader_view(), NULL, &h);
+	while (i < h.count && !is_cause(&h.findings[i], rule, s))
+		i++;
+	if (i < h.count)
+		str_copy(ret, HEALTH_TEXT_SIZE, h.findings[i].text);
+	else
+		snprintf(ret, HEALTH_TEXT_SIZE, "%s is %.12g", metric_name(s->metric), s->value);
+	health_done(&h);
 }

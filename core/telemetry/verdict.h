@@ -3,6 +3,7 @@
 #define API_VERDICT_H
 
 #include "core/control/health/health.h"
+#include "core/telemetry/metrics.h"
 
 #include <jansson.h>
 
@@ -17,5 +18,9 @@ void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *
 
 /* {status, failures_tolerated, reasons}; returned. */
 json_t *verdict_json(const struct ctl *ctl, const struct health *h, struct health_subject s);
+
+/* The cause of an alert that the rule raises for this sample: the sentence of its health reason, or else the sample's value.
+ * On the leader. */
+void verdict_explain_alert(const char *rule, const struct sample *s, char ret[HEALTH_TEXT_SIZE]);
 
 #endif

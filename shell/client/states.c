@@ -1,5 +1,6 @@
 #include "shell/client/states.h"
 
+#include "core/base/clock.h"
 #include "core/base/object.h"
 #include "shell/client/api.h"
 #include "shell/client/verdict.h"
@@ -249,6 +250,17 @@ void states_list(const struct out *o, const json_t *reply, const char *list, con
 	}
 	fill(&t, json_object_get(reply, list), keys);
 	table_finish(&t, o, 0);
+}
+
+char *states_time(const struct out *o, int64_t at_ms, char buf[STATES_TIME_SIZE])
+{
+	char iso[32];
+
+	if (o->format != OUT_TABLE)
+		return clock_format_wall(at_ms, buf);
+	text_local_time(clock_format_wall(at_ms, iso), buf);
+	buf[strcspn(buf, ".")] = '\0';
+	return buf;
 }
 
 void states_downgrade(const struct out *o, const json_t *reply)

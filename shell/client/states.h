@@ -17,6 +17,10 @@ void states_node(struct table *t, const json_t *node);
 /* The word itself, in its colour where there is colour. */
 void states_print(const struct out *o, const char *state);
 
+/* A time in ms since 1970: local time in a table, else ISO 8601. Returns buf. */
+#define STATES_TIME_SIZE 40
+char *states_time(const struct out *o, int64_t at_ms, char buf[STATES_TIME_SIZE]);
+
 /* A line about the "downgrade" of a reply. */
 void states_downgrade(const struct out *o, const json_t *reply);
 

@@ -5,13 +5,29 @@
 
 #include <stdio.h>
 
+static void print_alerts(const struct out *o, const json_t *reply)
+{
+	static const char *const keys[] = {"id",    "state",    "severity", "rule", "labels",
+	                                   "value", "acked_by", "started",  "text", NULL};
+	const json_t *alerts = json_object_get(reply, "alerts");
+	char started[STATES_TIME_SIZE];
+
+	for (size_t i = 0; i < json_array_size(alerts); i++) {
+		json_t *alert = json_array_get(alerts, i);
+
+		json_object_set_new(alert, "started", json_string(states_time(o, api_int(alert, "started_ms", 0), started)));
+	}
+	if (o->format == OUT_CSV)
+		states_log_csv(o, alerts, keys, true);
+	else
+		states_list(o, reply, "alerts", keys);
+}
+
 int alert_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	static const char *const keys[] = {"id", "state", "severity", "rule", "labels", "value", "acked_by", NULL};
-
 	(void)o;
 	(void)args;
-	return states_show(sh, "/v1/alerts", "alerts", keys, e);
+	return states_show_with(sh, "/v1/alerts", "alerts", NULL, print_alerts, e);
 }
 
 int alert_rules(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 static void cell_ms(struct table *t, const json_t *o)
 {
@@ -15,23 +16,33 @@ static void cell_ms(struct table *t, const json_t *o)
 	table_cell(t, end > 0 ? text : NULL);
 }
 
+/* An operation's reason is its latest one. That of its first phase says why it began. */
 static void print_list(const struct out *out, const json_t *list, const char *const *keys, size_t indent)
 {
-	struct table t = {0};
+	bool has_phases = strcmp(keys[0], "phase") != 0;
+	struct table t = {.csv = CSV_NO_FORMULA};
 	const json_t *o;
-	char text[32];
+	char text[32], started[STATES_TIME_SIZE];
 	size_t i, k;
 
 	for (k = 0; keys[k] != NULL; k++)
 		table_column(&t, keys[k], false, 0);
 	table_column(&t, "took", true, 0);
 	table_column(&t, "reason", false, 0);
+	if (has_phases) {
+		table_column(&t, "started", false, 0);
+		table_column(&t, "cause", false, 0);
+	}
 	json_array_foreach(list, i, o)
 	{
 		for (k = 0; keys[k] != NULL; k++)
 			table_cell(&t, api_text(o, keys[k], text));
 		cell_ms(&t, o);
 		table_cell(&t, api_text(o, "reason", text));
+		if (has_phases) {
+			table_cell(&t, states_time(out, api_int(o, "started_ms", 0), started));
+			table_cell(&t, api_text(json_array_get(json_object_get(o, "phases"), 0), "reason", text));
+		}
 	}
 	table_finish(&t, out, indent);
 }

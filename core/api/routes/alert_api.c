@@ -7,6 +7,7 @@
 #include "core/base/random.h"
 #include "core/records/secrets.h"
 #include "core/records/txn.h"
+#include "core/telemetry/alert_rows.h"
 #include "core/telemetry/alert_rule.h"
 
 #include <stdio.h>
@@ -67,16 +68,13 @@ static void read_cb(void *arg, const struct store_answer *got)
 
 void api_alerts(struct http_request *r)
 {
-	records_look(
-	        "SELECT json_object('alerts', (SELECT json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, "
-	        "'severity', severity, 'value', value, 'state', iif(ended_at > 0, 'over', 'firing'), 'started_ms', started_at, "
-	        "'ended_ms', ended_at, 'acked_by', acked_by)) FROM (SELECT * FROM (SELECT * FROM alert ORDER BY ended_at > 0, "
-	        "id DESC "
-	        "LIMIT 100) ORDER BY id)), 'rules', (SELECT json_group_array(json_object('name', name, 'expression', "
-	        "expression)) "
-	        "FROM alert_rule), 'sinks', (SELECT json_group_array(json_object('name', name, 'target', target)) FROM "
-	        "secret_alert_sink))",
-	        READ_MS, read_cb, r);
+	/* clang-format off */
+	records_look("SELECT json_object('alerts', "
+	             ALERTS_JSON("SELECT * FROM (SELECT * FROM alert ORDER BY ended_at > 0, id DESC LIMIT 100) ORDER BY id") ", "
+	             "'rules', (SELECT json_group_array(json_object('name', name, 'expression', expression)) FROM alert_rule), "
+	             "'sinks', (SELECT json_group_array(json_object('name', name, 'target', target)) FROM secret_alert_sink))",
+	             READ_MS, read_cb, r);
+	/* clang-format on */
 }
 
 /* The event and the answer say `what`. thing: that must be there, or "". secret: to tell, or "". */

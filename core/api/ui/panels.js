@@ -75,7 +75,7 @@ export function nodeTable(data) {
 /* The firing alerts; null when there are none. */
 export function alertList({ status, me }) {
   const row = a => el('li', { 'data-key': a.id }, icon(a.severity, word(a.severity)),
-    el('span', {}, alertTitle(a.rule), el('b', {}, a.rule), ` ${a.labels}`),
+    el('span', {}, alertTitle(a.rule), el('b', {}, a.rule), ` ${a.labels}`, a.text ? el('span', { class: 'cause' }, message(a.text)) : null),
     el('span', { class: 'faint' }, t('since', { time: time(a.started_ms) })),
     a.acked_by ? el('span', { class: 'faint acked' }, t('ackedBy', { who: a.acked_by })) : status.seen_by ? null : button(me, 'ack', a.id));
   return !status.alerts || status.alerts.length === 0 ? null

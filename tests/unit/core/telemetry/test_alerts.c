@@ -103,6 +103,12 @@ void verdict_judge(const struct ctl *c, const char *no_leader, struct health *re
 	*ret = (struct health){.group_count = t.group_count};
 }
 
+void verdict_explain_alert(const char *rule, const struct sample *s, char ret[HEALTH_TEXT_SIZE])
+{
+	(void)s;
+	str_copy(ret, HEALTH_TEXT_SIZE, rule);
+}
+
 const struct store_state *heartbeats_store(int node)
 {
 	return &fake.last[node].extra.store;

@@ -533,7 +533,8 @@ static void a_stopped_group_fires_one_alert(void **state)
 	pass(DAY_MS);
 	pass(DAY_MS);
 	assert_non_null(strstr(t.written.data, "SELECT 'group-stopped', "));
-	assert_null(strstr(strstr(t.written.data, "INSERT") + 1, "INSERT"));
+	assert_non_null(strstr(t.written.data, "'the group was stopped: start it with `group start main`'"));
+	assert_null(strstr(strstr(t.written.data, "INSERT INTO alert") + 1, "INSERT INTO alert"));
 	end();
 }
 
