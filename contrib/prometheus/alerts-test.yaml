@@ -105,3 +105,27 @@ tests:
               summary: "group new has failed over three or more times within an hour"
               runbook: docs/runbooks/alerts.md#mhafailovers
       - {eval_time: 140m, alertname: MhaFailovers, exp_alerts: []}
+  # The first failover of a, and the fourth of b, both with a change of leader. Prometheus has only just begun to scrape c.
+  - interval: 15s
+    input_series:
+      - {series: 'mha_group_epoch{group="a", instance="n1"}', values: '1x8 stale'}
+      - {series: 'mha_group_epoch{group="a", instance="n2"}', values: '_x10 2x80'}
+      - {series: 'mha_operations_total{group="a", kind="failover", result="ok", instance="n2"}', values: '_x10 1x80'}
+      - {series: 'mha_operations_total{group="b", kind="failover", result="ok", instance="n1"}', values: '3x8 stale'}
+      - {series: 'mha_operations_total{group="b", kind="failover", result="ok", instance="n2"}', values: '_x10 4x80'}
+      - {series: 'mha_group_epoch{group="c", instance="n2"}', values: '7x90'}
+      - {series: 'mha_operations_total{group="c", kind="failover", result="ok", instance="n2"}', values: '5x90'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: MhaFailover, exp_alerts: []}
+      - eval_time: 3m
+        alertname: MhaFailover
+        exp_alerts:
+          - exp_labels: {severity: warning, group: a, kind: failover, result: ok}
+            exp_annotations:
+              summary: "group a has failed over: see mha-shell group operations"
+              runbook: docs/runbooks/alerts.md#mhafailover-failover
+          - exp_labels: {severity: warning, group: b, kind: failover, result: ok}
+            exp_annotations:
+              summary: "group b has failed over: see mha-shell group operations"
+              runbook: docs/runbooks/alerts.md#mhafailover-failover
+      - {eval_time: 15m, alertname: MhaFailover, exp_alerts: []}

@@ -92,6 +92,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} could not renew the lease {{ $labels.lease }} in time: check for packet loss or a stalled host"
           runbook: docs/runbooks/alerts.md#mhaleaselapsed
+      - alert: MhaFailover
+        # The counter does not exist before a group's first failover, which the second part covers.
+        expr: |
+          max without (instance) (mha_operations_total{kind="failover"})
+            - min without (instance) (min_over_time(mha_operations_total{kind="failover"}[10m])) > 0
+          or (
+            max without (instance) (mha_operations_total{kind="failover"}) > 0
+              unless ignoring (instance) last_over_time(mha_operations_total[10m] offset 10m)
+              and ignoring (instance, kind, result) (
+                max without (instance) (mha_group_epoch) > min without (instance) (min_over_time(mha_group_epoch[10m]))
+              )
+          )
+        labels: {severity: warning}
+        annotations:
+          summary: "group {{ $labels.group }} has failed over: see mha-shell group operations"
+          runbook: docs/runbooks/alerts.md#mhafailover-failover
       - alert: MhaFailovers
         # The counter does not exist before a group's first failover, which the second part covers.
         expr: |

@@ -10,6 +10,7 @@
 #include "core/records/records.h"
 #include "core/records/secrets.h"
 #include "core/telemetry/alert_defaults.h"
+#include "core/telemetry/alert_events.h"
 #include "core/telemetry/alert_no_leader.h"
 #include "core/telemetry/alert_rows.h"
 #include "core/telemetry/alert_rule.h"
@@ -65,7 +66,9 @@ static struct {
 static const char read_sql[] =
         "SELECT json_object("
         "'rules', (SELECT json_group_array(json_array(name, expression)) FROM alert_rule), "
-        "'open', (SELECT json_group_array(json_array(rule, labels)) FROM alert WHERE ended_at = 0), "
+        "'open', (SELECT json_group_array(json_array(rule, labels)) FROM alert "
+        "WHERE ended_at = 0 AND NOT " ALERT_IS_EVENT "), "
+        "'events', " ALERT_EVENTS_SQL ", "
         "'firing', " ALERTS_JSON("SELECT * FROM alert WHERE ended_at = 0 ORDER BY severity = 'critical' DESC, id LIMIT 100") ", "
         "'told', " LANE_SQL("told", "target <> 'command'") ", "
         "'commanded', " LANE_SQL("commanded", "target = 'command'") ")";
@@ -356,6 +359,7 @@ static void read_cb(void *arg, const struct store_answer *got)
 		alerts.firing = json_incref(json_object_get(all, "firing"));
 		alert_defaults_install();
 		compare(all);
+		alert_events_write(json_object_get(all, "events"));
 		for (i = 0; i < LANES; i++)
 			tell(&alerts.lanes[i], json_object_get(all, alerts.lanes[i].column));
 	}

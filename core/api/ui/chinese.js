@@ -578,6 +578,6 @@ export const alertTitles = new Map(Object.entries({
   'store-failed': '内置存储故障', 'store-at-risk': '内置存储缺少冗余', 'store-diverged': '内置存储已分叉', 'helper-failed': '辅助进程故障',
   'address-wrong': '地址有误', 'clock-wrong': '时钟有误', 'certificate-expiring': '证书即将到期', 'certificate-refused': '证书文件不可用',
   'store-blocked': '内置存储写入被阻塞', 'backup-failing': '备份失败', 'replica-unfit': '备库不具备接管条件', 'primary-impaired': '主库存在故障',
-  'wraparound': '事务 ID 即将耗尽',
+  'wraparound': '事务 ID 即将耗尽', failover: '发生故障切换', 'critical-event': '严重事件',
   'read-vip-down': '只读 VIP 无法访问', 'operation-failed': '操作反复失败', 'health-unknown': '健康状态未知',
 }));

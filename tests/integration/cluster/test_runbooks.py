@@ -166,7 +166,8 @@ def test_every_alert_has_a_place_that_is_found_by_its_name():
     assert len(rules) > 10 and len(built_in) > 3
     assert sorted(name for place in places for name in place.split(", ")) == sorted([*rules, *built_in])
     for place, says in places.items():
-        assert rules[place.split(", ")[0]]["runbook"] == "docs/runbooks/alerts.md#" + anchor(place)
+        for name in set(place.split(", ")) - set(built_in):
+            assert rules[name]["runbook"] == "docs/runbooks/alerts.md#" + anchor(place)
         assert says.startswith("**"), "%s: first what it means" % place
 
 
