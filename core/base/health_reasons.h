@@ -83,7 +83,8 @@ enum health_reach {
 	X(HEALTH_UNAUTHENTICATED, "replication_unauthenticated", HEALTH_OK, REACH_NONE, "", "", "", "") \
 	X(HEALTH_HOOKS_MISSING, "fence_or_hooks_missing", HEALTH_OK, REACH_NONE, "", "", "", "") \
 	X(HEALTH_BACKUP_FAILING, "backup_failing", HEALTH_DEGRADED, REACH_STORE, "backup-failing", "1m", "warning", \
-	  "backups are failing: see mha-shell backup list")
+	  "backups are failing: see mha-shell backup list") \
+	X(HEALTH_SINKS_HELD, "sinks_held", HEALTH_OK, REACH_NONE, "", "", "", "")
 /* clang-format on */
 
 enum health_reason {

@@ -354,7 +354,8 @@ int rebuild_store(const struct rebuild *r, const struct progress *p, bool is_pla
 	if (c->user != NULL && (user = getpwnam(c->user)) != NULL && lchown(copy, user->pw_uid, user->pw_gid) != 0)
 		return err_sys(e, errno, "could not change the owner of %s", copy);
 	dialog_say("restoring the store");
-	rc = post(p, "/v1/cluster/init", json_pack("{s:s,s:b}", "restore", copy, "groups", false), e);
+	rc = post(p, "/v1/cluster/init", json_pack("{s:s,s:s,s:b}", "restore", copy, "repository", r->address, "groups", false),
+	          e);
 	if (rc != ERR_OK)
 		return rc;
 	return progress_wait(p, PROGRESS_LEADER, NULL, e);
@@ -451,7 +452,8 @@ int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err
 		rc = progress_post(p, "/v1/vips/add", json_array_get(vips, i), e);
 	if (rc != ERR_OK || (rc = await_restores(p, groups, e)) != ERR_OK)
 		return rc;
-	dialog_say("backups are off; if the old cluster is gone for good, continue them with `mha-shell backup init %s "
+	dialog_say("backups and the sinks of alerts are off; if the old cluster is gone for good, continue them with "
+	           "`mha-shell backup init %s "
 	           "--credentials FILE --force`",
 	           r->address);
 	snprintf(copy, sizeof copy, STORE_COPY, p->config->state_dir);

@@ -6,6 +6,7 @@
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/records/records.h"
+#include "core/telemetry/alert_rows.h"
 #include "core/telemetry/alert_rule.h"
 #include "core/telemetry/alerts.h"
 
@@ -14,8 +15,8 @@
 /* The command comes last because it may take a minute. */
 static const char read_sql[] =
         "SELECT json_object('rules', (SELECT json_group_array(json_array(name, expression)) FROM alert_rule), 'sinks', "
-        "(SELECT json_group_array(json_array(name, target, secret)) FROM (SELECT * FROM secret_alert_sink ORDER BY target = "
-        "'command')))";
+        "(SELECT json_group_array(json_array(name, target, secret)) FROM (SELECT * FROM secret_alert_sink "
+        "WHERE NOT " SINK_IS_HELD " ORDER BY target = 'command')))";
 
 static void send_work(uv_work_t *work)
 {

@@ -5,6 +5,7 @@
 #include "core/base/object.h"
 #include "core/control/health/health.h"
 #include "core/leader/leadership.h"
+#include "core/node/heartbeats.h"
 #include "core/node/node.h"
 #include "core/node/notes.h"
 #include "core/records/records.h"
@@ -58,8 +59,9 @@ static struct {
 /* due: alerts whose begin or end these sinks were not told yet. */
 #define LANE_SQL(column, targets)                                                                                              \
 	"json_object('sinks', (SELECT json_group_array(json_array(name, target, secret)) FROM secret_alert_sink "              \
-	"WHERE " targets "), 'due', " ALERTS_JSON("SELECT * FROM alert WHERE " column " < iif(ended_at > 0, 2, 1) "            \
-	                                          "ORDER BY severity = 'critical' DESC, id LIMIT 32") ")"
+	"WHERE " targets " AND NOT " SINK_IS_HELD                                                                              \
+	"), 'due', " ALERTS_JSON("SELECT * FROM alert WHERE " column " < iif(ended_at > 0, 2, 1) "                             \
+	                         "ORDER BY severity = 'critical' DESC, id LIMIT 32") ")"
 
 /* All that a round needs, with a member for each lane. */
 /* clang-format off */
@@ -70,6 +72,7 @@ static const char read_sql[] =
         "WHERE ended_at = 0 AND NOT " ALERT_IS_EVENT "), "
         "'events', " ALERT_EVENTS_SQL ", "
         "'firing', " ALERTS_JSON("SELECT * FROM alert WHERE ended_at = 0 ORDER BY severity = 'critical' DESC, id LIMIT 100") ", "
+        "'held', (SELECT group_concat(name, ', ') FROM secret_alert_sink WHERE " SINK_IS_HELD "), "
         "'told', " LANE_SQL("told", "target <> 'command'") ", "
         "'commanded', " LANE_SQL("commanded", "target = 'command'") ")";
 /* clang-format on */
@@ -347,6 +350,19 @@ static void tell(struct lane *l, const json_t *all)
 	uv_queue_work(this_node->loop, &l->work, tell_work, told);
 }
 
+/* names: NULL or "" if no sink is held back. */
+static void report_held(const char *names)
+{
+	if (names == NULL || names[0] == '\0')
+		findings_clear(&heartbeats_own()->findings, HEALTH_SINKS_HELD);
+	else
+		findings_set(&heartbeats_own()->findings, HEALTH_SINKS_HELD,
+		             "no alerts go to the sinks of the original cluster (%.100s): take over its repository with "
+		             "`backup "
+		             "init --force`, or set them again with `alert sink`",
+		             names);
+}
+
 static void read_cb(void *arg, const struct store_answer *got)
 {
 	json_t *all = records_value(got);
@@ -358,6 +374,7 @@ static void read_cb(void *arg, const struct store_answer *got)
 		json_decref(alerts.firing);
 		alerts.firing = json_incref(json_object_get(all, "firing"));
 		alert_defaults_install();
+		report_held(object_text(all, "held"));
 		compare(all);
 		alert_events_write(json_object_get(all, "events"));
 		for (i = 0; i < LANES; i++)
@@ -374,6 +391,7 @@ void alerts_tick(void)
 	if (!node_is_controller()) {
 		json_decref(alerts.firing);
 		alerts.firing = NULL;
+		report_held(NULL);
 		alerts.count = 0; /* what the store has counts when this node decides again */
 		return;
 	}

@@ -90,6 +90,11 @@ static void submit(struct http_request *r, struct buf *sql, const char *what, co
 	change_submit(r, sql, "", text, &answer);
 }
 
+static void release_sink(struct buf *sql, const char *name)
+{
+	sql_add(sql, "DELETE FROM policy WHERE name = '" SINK_HOLD "' || ?;", name);
+}
+
 static void drop(struct http_request *r, bool is_rule, const char *name)
 {
 	const char *kind = is_rule ? "rule" : "sink";
@@ -105,6 +110,7 @@ static void drop(struct http_request *r, bool is_rule, const char *name)
 	} else {
 		txn_require(&sql, "EXISTS (SELECT 1 FROM secret_alert_sink WHERE name = ?)", name);
 		sql_add(&sql, "DELETE FROM secret_alert_sink WHERE name = ?;", name);
+		release_sink(&sql, name);
 	}
 	submit(r, &sql, what, thing, "");
 }
@@ -201,6 +207,7 @@ static void set_sink(struct http_request *r, const char *name, const char *targe
 		buf_done(&sql);
 		return;
 	}
+	release_sink(&sql, name);
 	submit(r, &sql, what, "", secret);
 }
 

@@ -14,6 +14,7 @@
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
 #include "core/records/txn.h"
+#include "core/telemetry/alert_rows.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -50,10 +51,15 @@ static void record_settings(struct http_request *r, json_t *settings, const char
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
 
-	if (repo_put_settings(&sql, settings, &e) == ERR_OK)
-		change_record(r, &sql, "", text, CHANGE_BARRIER);
-	else
+	if (repo_put_settings(&sql, settings, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, NULL);
+		return;
+	}
+	/* The cluster that writes to the original's repository has replaced it, and so inherits its sinks. */
+	if (strcmp(object_text(settings, "mode"), "on") == 0)
+		sql_add(&sql, "DELETE FROM policy WHERE name GLOB '" SINK_HOLD "*' AND value = ?;",
+		        object_text(settings, "repository"));
+	change_record(r, &sql, "", text, CHANGE_BARRIER);
 }
 
 static void checked(void *arg, json_t *settings, struct err *e)

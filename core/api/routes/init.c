@@ -27,6 +27,7 @@
 #include "core/records/secrets.h"
 #include "core/trust/presented.h"
 #include "core/trust/trust.h"
+#include "core/telemetry/alert_rows.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -196,6 +197,18 @@ static void add_cluster(struct init_job *j, struct buf *b, int64_t now)
 	        c->node, now);
 }
 
+/* A cluster that is rebuilt from a repository may be a copy, which must not page as the original. */
+static void hold_sinks(const struct init_job *j, struct buf *b)
+{
+	json_auto_t *body = json_loads(http_body(j->http), 0, NULL);
+	const char *repository = object_text(body, "repository");
+
+	if (repository[0] != '\0')
+		sql_add(b,
+		        "INSERT OR REPLACE INTO policy (name, value) SELECT '" SINK_HOLD "' || name, ? FROM secret_alert_sink;",
+		        repository);
+}
+
 /* This is the only node, so the key is used at once, and the CA's key never reaches the Raft log in plain text. */
 static int add_key(struct init_job *j, struct buf *b, struct err *e)
 {
@@ -241,6 +254,7 @@ static void register_all(struct init_job *j)
 	}
 	add_cluster(j, &b, now);
 	add_trust(j, &b);
+	hold_sinks(j, &b);
 	for (i = 0; has_groups && i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i], *engine = config_find_engine(c, inst->engine);
 

@@ -295,6 +295,8 @@ const health = [
   ['the certificate of {+} expired on {}: replace it', '{1} 的证书已于 {2} 过期，请更换'],
   ['CA "{*}" in the chain of node {} ({})', '节点 {2}（{3}）的证书链中 CA“{1}”'],
   ['the node.yaml of {} lacks {*}, which other nodes have: add that and restart mhad', '{1} 的 node.yaml 缺少其他节点已有的 {2}：请添加后重启 mhad'],
+  ['no alerts go to the sinks of the original cluster ({*}): take over its repository with `backup init --force`, or set them again with `alert sink`',
+    '告警不会发往原集群的接收端（{1}）：请用 `backup init --force` 接管其备份仓库，或用 `alert sink` 重新设置'],
   ['a certificate file of {} is not usable: {*}', '{1} 的证书文件不可用：{2}'],
   ['administrator {}', '管理员 {1}'],
   ['node {} ({})', '节点 {1}（{2}）'],
