@@ -332,6 +332,21 @@ paths:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, secret: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/alerts/test:
+    post:
+      summary: Send a test notification to each sink, or to the one that is named
+      x-role: operate
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, properties: {name: {type: string}}}
+      responses:
+        "200":
+          description: the result for each sink
+          content:
+            application/json:
+              schema: {type: object, required: [version, node, sinks], properties: {version: {type: integer}, node: {type: string, description: the sender}, sinks: {type: array, items: {type: object, required: [name, delivered, error], properties: {name: {type: string}, delivered: {type: boolean}, error: {type: string}}}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/alerts/rule:
     post:
       summary: Set an alert rule, or remove it if the expression is omitted
@@ -567,7 +582,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {restore: {type: string}}}
+            schema: {type: object, properties: {restore: {type: string}, repository: {type: string, description: "where the backup came from; its sinks are held back until this repository is taken over"}}}
       responses:
         "200":
           description: success
@@ -1594,6 +1609,7 @@ components:
         severity: {type: string, enum: [info, warning, critical]}
         value: {type: number}
         state: {type: string, enum: [firing, over]}
+        text: {type: string, description: "Its cause when it began; empty if release 0.4.1 or earlier raised it"}
     Event:
       type: object
       required: [id, at, generation, group, epoch, rule, severity, text]

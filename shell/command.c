@@ -127,6 +127,7 @@ static const struct command commands[] = {
         {"alert", "sink", "NAME [URL|syslog|command]",
          "send alerts to a webhook, syslog or the on_alert hook; omit the target to remove the sink", 1, 2, OPT_IF_NOT_EXISTS,
          alert_sink},
+        {"alert", "test", "[SINK]", "send a test notification to each sink, or to this one", 0, 1, 0, alert_test},
         {"token", "list", "", "list API tokens and unused join tokens", 0, 0, OPT_WATCH, token_list},
         {"token", "add", "NAME", "create an API token; --role read (default), operate or admin", 1, 1,
          OPT_ROLE | OPT_TTL | OPT_IF_NOT_EXISTS, token_add},

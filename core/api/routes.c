@@ -38,6 +38,7 @@ static const struct route_rule rules[] = {
         {"POST", "/v1/alerts/ack", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_alerts_ack},
         {"POST", "/v1/alerts/rule", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_alerts_rule},
         {"POST", "/v1/alerts/sink", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_alerts_sink},
+        {"POST", "/v1/alerts/test", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_alerts_test},
         {"GET", "/v1/certs", HTTP_READER, ROUTE_CONTROLLER, .serve = api_certs},
         {"GET", "/v1/tokens", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_tokens},
         {"GET", "/v1/users", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users},

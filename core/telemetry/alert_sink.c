@@ -214,6 +214,43 @@ static json_t *missed_text(const struct sink *s)
 	return api_text(text);
 }
 
+static struct sink read_sink(const json_t *row)
+{
+	return (struct sink){.name = json_string_value(json_array_get(row, 0)),
+	                     .target = json_string_value(json_array_get(row, 1)),
+	                     .secret = json_string_value(json_array_get(row, 2))};
+}
+
+static int send_once(const struct config_hook *command, struct sink *s, json_t *alert, struct err *e)
+{
+	json_auto_t *batch = json_pack("[O]", alert);
+	struct http_post_reply reply;
+
+	if (!is_webhook(s)) {
+		s->due = 1;
+		tell_host(command, s, batch);
+		*e = s->e;
+		return e->code;
+	}
+	post_alert(s, alert, &reply);
+	if (reply.status == 0)
+		return err_set(e, ERR_UNREACHABLE, "unreachable: %s", reply.error);
+	if (reply.status / 100 != 2)
+		return err_set(e, ERR_REFUSED, "rejected with HTTP status %ld", reply.status);
+	return ERR_OK;
+}
+
+int alert_sink_test(const struct config_hook *command, const json_t *sink, const json_t *alert, struct err *e)
+{
+	json_auto_t *own = json_deep_copy(alert);
+	struct sink s = read_sink(sink);
+	int rc = send_once(command, &s, own, e);
+
+	json_object_set_new(own, "state", json_string("over"));
+	json_object_set_new(own, "ended_ms", json_integer(clock_wall_ms()));
+	return rc == ERR_OK ? send_once(command, &s, own, e) : rc;
+}
+
 json_t *alert_sinks_tell(const struct config_hook *command, const json_t *sinks, const json_t *alerts)
 {
 	size_t count = json_array_size(sinks), i;
@@ -223,9 +260,7 @@ json_t *alert_sinks_tell(const struct config_hook *command, const json_t *sinks,
 
 	json_array_foreach(sinks, i, sink)
 	{
-		list[i].name = json_string_value(json_array_get(sink, 0));
-		list[i].target = json_string_value(json_array_get(sink, 1));
-		list[i].secret = json_string_value(json_array_get(sink, 2));
+		list[i] = read_sink(sink);
 		list[i].due = (uint32_t)((UINT64_C(1) << json_array_size(alerts)) - 1);
 	}
 	tell_all(command, list, count, alerts);

@@ -118,23 +118,31 @@ void alert_sinks_report(json_t *missed)
 	json_decref(missed);
 }
 
+int alert_sink_decrypt(const json_t *row, json_t *sinks, struct err *e)
+{
+	char *target = NULL, *secret = NULL;
+	int rc = secrets_decrypt(SECRETS_CONTEXT_SINK, json_string_value(json_array_get(row, 1)), &target, e);
+
+	if (rc == ERR_OK)
+		rc = secrets_decrypt(SECRETS_CONTEXT_SINK, json_string_value(json_array_get(row, 2)), &secret, e);
+	if (rc == ERR_OK)
+		json_array_append_new(sinks, json_pack("[O,s,s]", json_array_get(row, 0), target, secret));
+	mem_free_secret(target);
+	mem_free_secret(secret);
+	return rc;
+}
+
 json_t *alert_sinks_decrypt(const json_t *rows)
 {
 	json_t *sinks = json_array(), *missed = json_array();
 
 	for (size_t i = 0; i < json_array_size(rows); i++) {
 		const json_t *row = json_array_get(rows, i);
-		const char *name = json_string_value(json_array_get(row, 0));
-		char *target = NULL, *secret = NULL;
 		struct err e = ERR_INIT;
 
-		if (secrets_decrypt(SECRETS_CONTEXT_SINK, json_string_value(json_array_get(row, 1)), &target, &e) == ERR_OK &&
-		    secrets_decrypt(SECRETS_CONTEXT_SINK, json_string_value(json_array_get(row, 2)), &secret, &e) == ERR_OK)
-			json_array_append_new(sinks, json_pack("[s,s,s]", name, target, secret));
-		else
-			json_array_append_new(missed, json_sprintf("could not deliver an alert to sink %s: %s", name, e.text));
-		mem_free_secret(target);
-		mem_free_secret(secret);
+		if (alert_sink_decrypt(row, sinks, &e) != ERR_OK)
+			json_array_append_new(missed, json_sprintf("could not deliver an alert to sink %s: %s",
+			                                           json_string_value(json_array_get(row, 0)), e.text));
 	}
 	alert_sinks_report(missed);
 	return sinks;

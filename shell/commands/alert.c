@@ -75,6 +75,30 @@ int alert_sink(struct shell *sh, const struct options *o, const char *const *arg
 	return ERR_OK;
 }
 
+int alert_test(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	static const char *const keys[] = {"name", "delivered", "error", NULL};
+	struct api_call c = {.path = "/v1/alerts/test",
+	                     .body = json_pack("{s:s*}", "name", args[0]),
+	                     .timeout_ms = API_OPERATION_TIMEOUT_MS};
+	json_auto_t *reply = NULL;
+	const json_t *sinks;
+	size_t failed = 0;
+	int rc = api_call(sh, &c, &reply, e);
+
+	(void)o;
+	if (rc != ERR_OK)
+		return rc;
+	states_list(&sh->out, reply, "sinks", keys);
+	sinks = json_object_get(reply, "sinks");
+	for (size_t i = 0; i < json_array_size(sinks); i++)
+		failed += !api_bool(json_array_get(sinks, i), "delivered");
+	if (failed > 0)
+		return err_set(e, ERR_IO, "%s could not notify %zu of %zu sinks", api_string(reply, "node"), failed,
+		               json_array_size(sinks));
+	return ERR_OK;
+}
+
 int alert_ack(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	uint64_t id;

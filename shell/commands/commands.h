@@ -62,6 +62,7 @@ SHELL_COMMAND(alert_rules);
 SHELL_COMMAND(alert_rule);
 SHELL_COMMAND(alert_sinks);
 SHELL_COMMAND(alert_sink);
+SHELL_COMMAND(alert_test);
 SHELL_COMMAND(token_list);
 SHELL_COMMAND(token_add);
 SHELL_COMMAND(token_drop);

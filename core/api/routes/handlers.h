@@ -18,6 +18,7 @@
 void api_alerts(struct http_request *r);
 void api_alerts_rule(struct http_request *r, const json_t *body);
 void api_alerts_sink(struct http_request *r, const json_t *body);
+void api_alerts_test(struct http_request *r, const json_t *body);
 void api_alerts_ack(struct http_request *r, const json_t *body);
 /* certs.c */
 void api_certs(struct http_request *r);

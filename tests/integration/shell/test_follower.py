@@ -62,6 +62,7 @@ STEPS = [
     ("alert rules", "always"),
     ("alert sink log syslog", ""),
     ("alert sinks", "syslog"),
+    ("alert test", "log"),
     ("alert list", "always"),
     ("alert ack $(mha-shell -f csv alert list | awk -F, '/always/ { print $1; exit }')", ""),
     ("token add page", ""),
