@@ -182,6 +182,7 @@ paths:
       parameters:
         - {name: after, in: query, schema: {type: integer}, description: only entries with a higher ID}
         - {name: limit, in: query, schema: {type: integer}, description: maximum number of entries}
+        - {name: since, in: query, schema: {type: integer}, description: "only entries from this time on, in ms since 1970"}
         - {name: wait, in: query, schema: {type: integer}, description: seconds to wait for the first event}
       responses:
         "200":

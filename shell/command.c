@@ -26,7 +26,7 @@ static const struct command commands[] = {
         {"cluster", "check", "", "report the health as a monitoring plugin: exit status 0 ok, 1 degraded, 2 down, 3 unknown", 0,
          0, 0, cluster_check},
         {"cluster", "topology", "", "show the replication topology and lag", 0, 0, OPT_WATCH, cluster_topology},
-        {"cluster", "events", "", "show the event log", 0, 0, OPT_FOLLOW | OPT_AFTER | OPT_LIMIT, cluster_events},
+        {"cluster", "events", "", "show the event log", 0, 0, OPT_FOLLOW | OPT_AFTER | OPT_SINCE | OPT_LIMIT, cluster_events},
         {"cluster", "policy", "", "show the cluster-wide policies", 0, 0, 0, cluster_policy},
         {"cluster", "set", "POLICY VALUE", "set a cluster-wide policy", 2, 2, 0, cluster_set},
         {"cluster", "audit", "", "show the audit log of change requests", 0, 0, OPT_AFTER | OPT_LIMIT, cluster_audit},

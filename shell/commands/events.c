@@ -1,15 +1,21 @@
+#include "core/base/clock.h"
+#include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/units.h"
 #include "shell/client/api.h"
 #include "shell/term/interrupt.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
+#include "shell/term/past_time.h"
 #include "shell/term/text.h"
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define LONG_POLL_SECONDS 25
+#define PAGE_EVENTS       1000
 #define RETRY_SECONDS     1
 #define READ_TIMEOUT_MS   10000 /* events are read from the store, which may have to wait for its lease */
 
@@ -92,7 +98,7 @@ static int64_t last_id(const json_t *reply, int64_t before)
 
 /* Wait for events after `last` and print them until interrupted. A lost connection is said once and tried again: following a
  * failover means that the node one asks may be the one that fails. */
-static int follow(struct shell *sh, const struct options *o, int64_t last, struct err *e)
+static int follow(struct shell *sh, const struct options *o, int64_t last, int64_t since_ms, struct err *e)
 {
 	char path[128];
 	struct api_call c = {.path = path, .timeout_ms = LONG_POLL_SECONDS * 1000 + READ_TIMEOUT_MS};
@@ -102,6 +108,8 @@ static int follow(struct shell *sh, const struct options *o, int64_t last, struc
 
 	for (;;) {
 		snprintf(path, sizeof path, "/v1/events?after=%" PRId64 "&limit=%u&wait=%d", last, o->limit, LONG_POLL_SECONDS);
+		if (since_ms != 0)
+			snprintf(path + strlen(path), sizeof path - strlen(path), "&since=%" PRId64, since_ms);
 		rc = api_call(sh, &c, &reply, e);
 		if (rc == ERR_OK) {
 			if (is_lost)
@@ -124,24 +132,78 @@ static int follow(struct shell *sh, const struct options *o, int64_t last, struc
 	}
 }
 
+/* A bare duration, such as 2h, means so long ago, and a date alone means the beginning of that day. */
+static int parse_since(const char *text, int64_t *ret_ms, struct err *e)
+{
+	char midnight[32];
+	uint64_t ago_ms;
+
+	snprintf(midnight, sizeof midnight, "%.20s 00:00", text);
+	if (text[strspn(text, "0123456789")] != '\0' && units_ms(text, &ago_ms))
+		*ret_ms = clock_wall_ms() - (int64_t)ago_ms;
+	else if (past_time_parse(text, clock_wall_ms(), ret_ms, e) != ERR_OK &&
+	         past_time_parse(midnight, clock_wall_ms(), ret_ms, NULL) != ERR_OK)
+		return err_wrap(e, "--since");
+	*ret_ms = MAX(*ret_ms, 0);
+	return ERR_OK;
+}
+
+/* Releases up to 0.4.1 ignore the parameter. */
+static bool is_earlier(const json_t *event, int64_t since_ms)
+{
+	int64_t at_ms;
+
+	return past_time_parse(object_text(event, "at"), clock_wall_ms(), &at_ms, NULL) == ERR_OK && at_ms < since_ms;
+}
+
+/* Oldest first, and all of them unless --limit is given. *ret is returned, also after a failure. */
+static int read_since(struct shell *sh, const struct options *o, int64_t since_ms, json_t **ret, struct err *e)
+{
+	bool is_limited = (o->given & OPT_LIMIT) != 0;
+	char path[128];
+	struct api_call c = {.path = path, .timeout_ms = READ_TIMEOUT_MS};
+	int rc = ERR_OK;
+
+	while (rc == ERR_OK) {
+		json_auto_t *page = NULL;
+
+		snprintf(path, sizeof path, "/v1/events?after=%" PRId64 "&since=%" PRId64 "&limit=%u",
+		         last_id(*ret, (int64_t)o->after), since_ms, is_limited ? o->limit : PAGE_EVENTS);
+		rc = api_call(sh, &c, &page, e);
+		if (is_earlier(json_array_get(json_object_get(page, "events"), 0), since_ms))
+			return err_set(e, ERR_REFUSED, "--since needs a newer release on the node that answers: upgrade it");
+		if (*ret == NULL)
+			*ret = json_incref(page);
+		else
+			json_array_extend(json_object_get(*ret, "events"), json_object_get(page, "events"));
+		if (is_limited || json_array_size(json_object_get(page, "events")) < PAGE_EVENTS)
+			break;
+	}
+	return rc;
+}
+
 int cluster_events(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	char path[96];
 	struct api_call c = {.path = path, .timeout_ms = READ_TIMEOUT_MS};
-	json_t *reply;
-	int64_t last;
+	json_auto_t *reply = NULL;
+	int64_t last, since_ms = 0;
 	int rc;
 
 	(void)args;
+	if ((o->given & OPT_SINCE) != 0 && parse_since(o->since, &since_ms, e) != ERR_OK)
+		return e->code;
 	if ((o->given & OPT_AFTER) != 0)
 		snprintf(path, sizeof path, "/v1/events?after=%" PRIu64 "&limit=%u", o->after, o->limit);
 	else
 		snprintf(path, sizeof path, "/v1/events?limit=%u", o->limit);
-	rc = api_call(sh, &c, &reply, e);
+	if ((o->given & OPT_SINCE) != 0)
+		rc = read_since(sh, o, since_ms, &reply, e);
+	else
+		rc = api_call(sh, &c, &reply, e);
 	if (rc != ERR_OK)
 		return rc;
 	print_events(sh, reply, true, o->follow);
 	last = last_id(reply, (int64_t)o->after);
-	json_decref(reply);
-	return o->follow ? follow(sh, o, last, e) : ERR_OK;
+	return o->follow ? follow(sh, o, last, since_ms, e) : ERR_OK;
 }

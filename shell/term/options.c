@@ -66,6 +66,8 @@ static const struct option_row rows[] = {
         {OPT_VIP, 0, 1, "--vip", "ADDRESS", "a VIP for the group's primary", TEXT(vip)},
         {OPT_FOLLOW, 0, 0, "--follow", "", "keep printing new events as they occur", FLAG(follow)},
         {OPT_AFTER, 0, 1, "--after", "ID", "show only entries with a higher ID", CHECKED},
+        {OPT_SINCE, 0, 1, "--since", "TIME", "show all events since 14:30 or \"2030-01-31 14:30\", or of the last 2h",
+         TEXT(since)},
         {OPT_LIMIT, 0, 1, "--limit", "N", "show at most N entries (default: 50)", CHECKED},
         {OPT_ROLE, 0, 1, "--role", "ROLE",
          "for a node: data (default) or arbiter; for an API token: read (default), operate or admin", TEXT(role)},

@@ -58,6 +58,7 @@ enum option_bit {
 
 #define OPT_IF_NOT_EXISTS (UINT64_C(1) << 40)
 #define OPT_SERVER_LOGS   (UINT64_C(1) << 41)
+#define OPT_SINCE         (UINT64_C(1) << 42)
 
 /* Taken by every command. */
 #define OPT_GLOBAL                                                                                                             \
@@ -73,7 +74,7 @@ struct options {
 	bool yes, force, follow, no_wait, latest, undo, check;
 	unsigned watch_seconds; /* 0: run once */
 	const char *to;
-	const char *at, *rate;
+	const char *at, *since, *rate;
 	const char *confirm; /* the name that a forced failover asks for */
 	const char *role, *ttl, *out_dir;
 	unsigned days; /* 0: not said */

@@ -19,7 +19,7 @@
 struct events_job {
 	struct http_request *http;
 	bool has_after;
-	uint64_t after, limit;
+	uint64_t after, since_ms, limit;
 	int64_t until_ms;
 	uv_timer_t timer;
 };
@@ -66,26 +66,31 @@ static void answered(void *arg, const struct store_answer *got)
 
 static void ask(struct events_job *j)
 {
-	records_look(j->has_after
-	                     ? sql_bind("SELECT " COLUMNS " FROM event WHERE id > ? ORDER BY id LIMIT ?", MESSAGE_COLUMN,
-	                                j->after, j->limit)
-	                     : sql_bind("SELECT * FROM (SELECT " COLUMNS " FROM event ORDER BY id DESC LIMIT ?) ORDER BY id",
-	                                MESSAGE_COLUMN, j->limit),
-	             QUERY_MS, answered, j);
+	const char *sql;
+
+	if (j->has_after)
+		sql = sql_bind("SELECT " COLUMNS " FROM event WHERE id > ? AND at >= ? ORDER BY id LIMIT ?", MESSAGE_COLUMN,
+		               j->after, j->since_ms, j->limit);
+	else
+		sql = sql_bind("SELECT * FROM (SELECT " COLUMNS
+		               " FROM event WHERE at >= ? ORDER BY id DESC LIMIT ?) ORDER BY id",
+		               MESSAGE_COLUMN, j->since_ms, j->limit);
+	records_look(sql, QUERY_MS, answered, j);
 }
 
 void api_events(struct http_request *r)
 {
 	struct events_job *j;
-	uint64_t after = UINT64_MAX, limit = DEFAULT_LIMIT, wait = 0;
+	uint64_t after = UINT64_MAX, since_ms = 0, limit = DEFAULT_LIMIT, wait = 0;
 
 	if (!api_query_number(r, "after", INT64_MAX, &after) || !api_query_number(r, "limit", MAX_LIMIT, &limit) ||
-	    !api_query_number(r, "wait", MAX_WAIT_S, &wait))
+	    !api_query_number(r, "since", INT64_MAX, &since_ms) || !api_query_number(r, "wait", MAX_WAIT_S, &wait))
 		return;
 	j = mem_alloc(sizeof *j);
 	j->http = r;
 	j->has_after = after != UINT64_MAX;
 	j->after = after;
+	j->since_ms = since_ms;
 	j->limit = limit;
 	j->until_ms = clock_now_ms() + (int64_t)wait * 1000;
 	uv_timer_init(this_node->loop, &j->timer);
