@@ -1545,6 +1545,10 @@ components:
         position: {type: string}
         lag_bytes: {type: integer, nullable: true}
         server_version: {type: string, description: "of the running server; empty if unknown, and on openGauss and Vastbase"}
+        disks:
+          type: array
+          description: The file systems of a running server, first that of its WAL or binary logs
+          items: {type: object, required: [path, free_bytes, total_bytes], properties: {path: {type: string, description: the mount point}, free_bytes: {type: integer}, total_bytes: {type: integer}}}
         apply_delay_seconds: {type: integer, description: "how long the oldest received change has waited to be applied"}
         fitness:
           type: object

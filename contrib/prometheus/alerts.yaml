@@ -305,3 +305,10 @@ groups:
         annotations:
           summary: "backups are failing: see mha-shell backup list"
           runbook: docs/runbooks/alerts.md#mhabackupfailing-backup-failing
+      - alert: MhaDiskLow
+        expr: max without (instance) (mha_health_reason{reason="disk_low"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "a disk of group {{ $labels.group }} on {{ $labels.node }} is running out of space: see mha-shell cluster status"
+          runbook: docs/runbooks/alerts.md#mhadisklow-disk-low

@@ -84,7 +84,9 @@ enum health_reach {
 	X(HEALTH_HOOKS_MISSING, "fence_or_hooks_missing", HEALTH_OK, REACH_NONE, "", "", "", "") \
 	X(HEALTH_BACKUP_FAILING, "backup_failing", HEALTH_DEGRADED, REACH_STORE, "backup-failing", "1m", "warning", \
 	  "backups are failing: see mha-shell backup list") \
-	X(HEALTH_SINKS_HELD, "sinks_held", HEALTH_OK, REACH_NONE, "", "", "", "")
+	X(HEALTH_SINKS_HELD, "sinks_held", HEALTH_OK, REACH_NONE, "", "", "", "") \
+	X(HEALTH_DISK_LOW, "disk_low", HEALTH_DEGRADED, REACH_NONE, "disk-low", "30s", "warning", \
+	  "a disk of group {group} on {node} is running out of space: see mha-shell cluster status")
 /* clang-format on */
 
 enum health_reason {

@@ -4,6 +4,7 @@
 #define BASE_SERVER_REPORT_H
 
 #include "core/base/defects.h"
+#include "core/base/disks.h"
 #include "core/base/findings.h"
 
 #include <stdint.h>
@@ -60,6 +61,7 @@ struct transaction_report {
 	uint32_t limits_id;         /* a hash of the primary's limits, as far as replayed; 0: not known since the start */     \
 	char version[16];           /* of the running server, such as 17.2; "" */                                              \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
+	struct disks disks;         /* while the server runs */                                                                \
 	struct finding_list findings;                                                                                              \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 

@@ -16,9 +16,9 @@ static const struct policy policies[] = {
         {POLICY_CLUSTER, POLICY_SECONDS, "replace_after_s", "600", "", "0", "2147483647",
          "seconds after which a non-voter replaces an unreachable voter; 0: never"},
         {POLICY_CLUSTER, POLICY_PERCENT, "disk_warning_percent", "15", "", "1", "90",
-         "warn when free space on a store's disk is below this percentage"},
+         "warn when free space on a disk of the store or a database is below this percentage"},
         {POLICY_CLUSTER, POLICY_MB, "disk_warning_mb", "200", "", "1", "1048576",
-         "warn when free space on a store's disk is below this many MB"},
+         "warn when free space on a disk of the store or a database is below this many MB"},
         {POLICY_CLUSTER, POLICY_MB, "disk_leader_mb", "64", "", "1", "1048576",
          "with fewer free MB, a node is leader only if no other node has enough space"},
 

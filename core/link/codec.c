@@ -64,6 +64,22 @@ static const struct field defect_fields[] = {
 };
 #undef RECORD
 
+static bool accept_disk(void *object)
+{
+	const struct disk_space *d = object;
+
+	return d->total_bytes > 0;
+}
+
+#define RECORD struct disk_space
+static const struct field disk_fields[] = {
+        {FIELD("path", path, TEXT)},
+        {FIELD("free", free_bytes, UINT)},
+        {FIELD("total", total_bytes, UINT)},
+        {0},
+};
+#undef RECORD
+
 #define RECORD struct instance_report
 static const struct field report_fields[] = {
         {FIELD("group", group, STRING)},
@@ -153,6 +169,8 @@ static const struct field report_fields[] = {
         {FIELD("may_lack_commits", may_lack_commits, BOOL)},
         {FIELD("major", major, UINT)},
         {FIELD("server_version", version, TEXT)},
+        {ELEMENTS("disks", disks.list, ARRAY, disks.count), .fields = disk_fields, .accept = accept_disk},
+        {FIELD("retention", disks.retention, TEXT)},
         {FIELD("findings", findings.lines, TEXT)},
         {0},
 };

@@ -105,6 +105,8 @@ static const struct {
         [METRIC_GROUP_PRIMARY] = {"mha_group_primary", "1 for the node that runs the group's primary.", GAUGE},
         [METRIC_GROUP_SKIPPED] = {"mha_group_timeline_skipped", "1 if a timeline number was skipped in the last 24 hours.",
                                   GAUGE},
+        [METRIC_GROUP_DISK_FREE] = {"mha_group_disk_free_bytes", "Free space on a file system of a running instance.", GAUGE},
+        [METRIC_GROUP_DISK_TOTAL] = {"mha_group_disk_total_bytes", "Size of a file system of a running instance.", GAUGE},
         [METRIC_INSTANCE_ROLLED_BACK] =
                 {"mha_group_instance_rolled_back",
                  "1 if the instance's disk was rolled back, until it has caught up and 15 minutes have passed.", GAUGE},

@@ -144,6 +144,16 @@ static void add_fitness(const struct health *h, size_t index, int node, struct s
 			            METRIC_LABELS("group", group, "node", node_name(node), "reason", fitness_code(reason)));
 }
 
+static void add_disks(const char *group, int node, const struct disks *all, struct samples *s)
+{
+	for (const struct disk_space *d = all->list; d < all->list + all->count; d++) {
+		const char *const *labels = METRIC_LABELS("group", group, "node", node_name(node), "path", d->path);
+
+		samples_add(s, METRIC_GROUP_DISK_FREE, (double)d->free_bytes, labels);
+		samples_add(s, METRIC_GROUP_DISK_TOTAL, (double)d->total_bytes, labels);
+	}
+}
+
 static void add_replica(const struct health *h, size_t index, int node, struct samples *s)
 {
 	const struct group_record *g = ctl_group(leader_view(), index);
@@ -156,6 +166,8 @@ static void add_replica(const struct health *h, size_t index, int node, struct s
 
 	samples_add(s, METRIC_GROUP_PRIMARY, node == g->primary, labels);
 	samples_add(s, METRIC_INSTANCE_ROLLED_BACK, ctl_was_rolled_back(leader_view(), index, node), labels);
+	if (r != NULL && (h->reporting[index] & node_bit(node)) != 0)
+		add_disks(g->name, node, &r->disks, s);
 	if (node == g->primary || health_is_stopped(g))
 		return;
 	samples_add(s, METRIC_REPLICA_RECEIVING, r != NULL && r->is_receiving && (h->reporting[index] & node_bit(node)) != 0,

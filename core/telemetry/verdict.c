@@ -10,6 +10,7 @@
 #include "core/leader/leadership.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"
+#include "core/records/policy_rows.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -74,6 +75,8 @@ void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *
 	                          .voters = agent_voters(host_agent())->members,
 	                          .blocker = heartbeats_store(this_node->self)->blocker,
 	                          .is_store_full = heartbeats_store(this_node->self)->is_full,
+	                          .disk_warning_bytes = (uint64_t)policy_of_cluster("disk_warning_mb").number << 20,
+	                          .disk_warning_percent = (uint64_t)policy_of_cluster("disk_warning_percent").number,
 	                          .no_leader = no_leader};
 
 	if (no_leader == NULL && !agent_lease_is_valid(host_agent(), "controller", in.now_ms))

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define RETAINED_MIN_BYTES (32 << 20) /* two WAL files */
+
 void inspect_report(struct defects *found, enum defect_kind kind, const char *object, const char *format, ...)
 {
 	struct defect d = {.kind = kind, .key = str_hash(object, strlen(object))};
@@ -32,4 +34,12 @@ bool inspect_is_missing(const struct driver_ctx *ctx, const char *path)
 		path = full;
 	}
 	return access(path, R_OK) != 0 && errno != ENOMEM;
+}
+
+void inspect_retains(struct retention *most, const char *who, uint64_t bytes, const char *logs)
+{
+	if (bytes < RETAINED_MIN_BYTES || bytes <= most->bytes)
+		return;
+	most->bytes = bytes;
+	snprintf(most->text, sizeof most->text, "%s retains %llu MB of %s", who, (unsigned long long)(bytes >> 20), logs);
 }

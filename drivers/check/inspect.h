@@ -18,7 +18,21 @@ struct driver_inspect {
 	int (*server)(struct driver_ctx *ctx, struct buf *databases, struct defects *found, struct err *e);
 	/* *cursor starts at 0 and is kept, for a database that takes several calls. It must not move past a defect. */
 	int (*database)(struct driver_ctx *ctx, const char *name, unsigned *cursor, struct defects *found, struct err *e);
+
+	/* The others are for drivers/dbd/detectors.c. */
+	/* Call disk_list_add for the directories of the server's files, first for that of the WAL or the binary logs. */
+	void (*directories)(const struct driver_ctx *ctx, struct buf *dirs);
+	/* Set ret->retention, unless the server does not answer. */
+	void (*retention)(struct driver_ctx *ctx, struct disks *ret);
 };
+
+struct retention {
+	uint64_t bytes;
+	char text[128];
+};
+
+/* Keeps the largest in *most, if it is worth naming. */
+void inspect_retains(struct retention *most, const char *who, uint64_t bytes, const char *logs);
 
 /* object names what is defective, in the same way on every server of the group. */
 void inspect_report(struct defects *found, enum defect_kind kind, const char *object, const char *format, ...)

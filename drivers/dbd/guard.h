@@ -159,6 +159,7 @@ struct guard {
 	struct {
 		pid_t pid; /* of the server that they are about */
 		struct finding_list findings;
+		struct disks disks;
 	} detected;
 	struct {
 		pid_t pid; /* of the server whose databases have all been checked */

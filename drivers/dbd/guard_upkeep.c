@@ -82,10 +82,12 @@ static void take_detected(struct guard *g, const struct work_msg *m)
 {
 	const struct dbd_report *r = &m->order.report;
 
-	if (!r->has_activity)
-		return;
+	if (g->detected.pid != m->server_pid)
+		memset(&g->detected, 0, sizeof g->detected);
 	g->detected.pid = m->server_pid;
-	g->detected.findings = r->findings;
+	g->detected.disks = r->disks;
+	if (r->has_activity)
+		g->detected.findings = r->findings;
 }
 
 void upkeep_on_kept(struct guard *g, const struct work_msg *m)

@@ -18,6 +18,7 @@
 #include "drivers/common/sessions.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/dbd/detectors.h"
 #include "drivers/dbd/disk_probe.h"
 #include "drivers/dbd/hook.h"
 #include "drivers/dbd/inspection.h"
@@ -50,6 +51,7 @@ struct worker {
 	const struct driver *driver;
 	struct service service;
 	struct inspection inspection;
+	struct detectors detectors;
 	struct err unwritable; /* what the last trial write found */
 	int64_t write_due_ms, logs_due_ms;
 	enum work_watch watch;
@@ -424,6 +426,7 @@ static int maintain(struct worker *w, struct work_msg *ret, struct err *e)
 	if (ret->order.report.disk == DBD_DISK_FULL)
 		set_aside_describe_usage(&w->ctx, ret->order.report.fault_text, sizeof ret->order.report.fault_text);
 	observe_clients(w, &ret->order.report);
+	detectors_run(&w->detectors, &w->ctx, &ret->order.report);
 	if (ret->order.report.has_activity || w->driver->observe_service == NULL)
 		inspection_run(&w->inspection, &w->ctx, clock_now_ms(), &ret->order.report);
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? why.text : "");
@@ -569,6 +572,7 @@ int worker_run(const struct config *cfg, const char *group, const char *task)
 	if (rc != ERR_UNREACHABLE)
 		log_error(w.obj, "worker \"%s\": %s", task, e.text);
 	inspection_done(&w.inspection);
+	detectors_done(&w.detectors);
 	w.driver->close(&w.ctx);
 	return rc == ERR_UNREACHABLE ? 0 : 1;
 }

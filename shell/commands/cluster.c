@@ -160,6 +160,28 @@ static void print_errors(const struct out *o, const json_t *group)
 	}
 }
 
+static void print_disks(const struct out *o, const json_t *group)
+{
+	const json_t *instances = json_object_get(group, "instances");
+	char free_size[16], total_size[16];
+	struct buf line = {0};
+
+	for (size_t i = 0; i < json_array_size(instances); i++) {
+		const json_t *instance = json_array_get(instances, i), *disks = json_object_get(instance, "disks");
+
+		for (size_t k = 0; k < json_array_size(disks); k++) {
+			const json_t *disk = json_array_get(disks, k);
+
+			buf_clear(&line);
+			buf_printf(&line, "%s on %s: %s of %s free", api_string(disk, "path"), api_string(instance, "node"),
+			           text_bytes((uint64_t)api_int(disk, "free_bytes", 0), free_size),
+			           text_bytes((uint64_t)api_int(disk, "total_bytes", 0), total_size));
+			out_wrapped(o, "  disk ", line.data);
+		}
+	}
+	buf_done(&line);
+}
+
 static void print_group(const struct out *o, const json_t *group)
 {
 	char name[32], engine[32], state[32], primary[32], durability[32], reason[32];
@@ -193,6 +215,7 @@ static void print_group(const struct out *o, const json_t *group)
 		table_print(&t, o, TABLE_PLAIN, 2);
 	table_done(&t);
 	print_errors(o, group);
+	print_disks(o, group);
 	group_verify_print_status(o, group);
 	backup_print_status(o, json_object_get(group, "backup"));
 }

@@ -13,7 +13,7 @@ from lab import gauss_home
 from ports import free_ports
 from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX, PG_BIN
 
-NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 6
+NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 7
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
  PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE, CHECK_ADOPTION, INSTALL, REVERT, DIAGNOSE) = range(1, 24)
 FAST, IMMEDIATE = 1, 2
@@ -42,6 +42,14 @@ class Defect(c.Structure):
     _fields_ = [("kind", c.c_uint32), ("key", c.c_uint32), ("text", c.c_char * 160)]
 
 
+class Disk(c.Structure):
+    _fields_ = [("free_bytes", c.c_uint64), ("total_bytes", c.c_uint64), ("path", c.c_char * 64)]
+
+
+class Disks(c.Structure):
+    _fields_ = [("count", c.c_uint32), ("list", Disk * 8), ("retention", c.c_char * 128)]
+
+
 def fields_of(kind, names):
     return [(name, kind) for name in names.split()]
 
@@ -56,7 +64,8 @@ class ServerReport(c.Structure):
         *fields_of(c.c_char * 192, "config_text fault_text replication_text failure rebuild_error"),
         *fields_of(c.c_uint8, "is_progressing is_unflushed is_flush_relaxed may_lack_commits major is_restarting is_lowering is_unlogged"),
         ("limits_id", c.c_uint32), ("version", c.c_char * 16),
-        ("defect_count", c.c_uint32), ("defects", Defect * 4), ("findings", c.c_char * 1024), ("transactions", Transaction * 3)]
+        ("defect_count", c.c_uint32), ("defects", Defect * 4), ("disks", Disks),
+        ("findings", c.c_char * 1024), ("transactions", Transaction * 3)]
 
     def finding(self, code):
         return dict(line.split(b" ", 1) for line in self.findings.splitlines()).get(code.encode(), b"")

@@ -278,6 +278,16 @@ static json_t *fitness_json(const struct ctl *ctl, size_t index, int node)
 	                 "reasons", reasons);
 }
 
+static json_t *disks_json(const struct disks *all)
+{
+	json_t *list = json_array();
+
+	for (const struct disk_space *d = all->list; d < all->list + all->count; d++)
+		json_array_append_new(list, json_pack("{s:o,s:I,s:I}", "path", api_text(d->path), "free_bytes",
+		                                      (json_int_t)d->free_bytes, "total_bytes", (json_int_t)d->total_bytes));
+	return list;
+}
+
 static json_t *instance_json(const struct ctl *ctl, const struct health *h, const struct group_record *g, int node)
 {
 	size_t index = group_index(ctl, g);
@@ -302,6 +312,7 @@ static json_t *instance_json(const struct ctl *ctl, const struct health *h, cons
 	json_object_set_new(o, "progressing", json_boolean(ctl_is_progressing(ctl, index, node)));
 	json_object_set_new(o, "fitness", fitness_json(ctl, index, node));
 	json_object_set_new(o, "apply_delay_seconds", json_integer(r->apply_delay_s));
+	json_object_set_new(o, "disks", disks_json(&r->disks));
 	json_object_set_new(o, "port", json_integer(r->port));
 	json_object_set_new(o, "server_version", api_text(r->version));
 	json_object_set_new(o, "upstream", json_string(r->role == ROLE_REPLICA ? node_name(r->upstream) : ""));

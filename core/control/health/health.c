@@ -187,7 +187,7 @@ void health_judge(const struct ctl *c, const struct health_input *in, struct hea
 	judge_dates(&now, in, ret);
 	judge_store(in, node_set_count(working & in->voters), ret);
 	for (size_t i = 0; i < ret->group_count; i++)
-		health_judge_group(&now, (int)i, in->is_copy[i], ret);
+		health_judge_group(&now, (int)i, in, ret);
 	if (in->no_leader == NULL && c->leader_vip_count > 0)
 		judge_leader_vips(&now, working, ret);
 	health_sort(ret);

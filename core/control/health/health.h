@@ -45,9 +45,9 @@ struct health_node_input {
 	const char *store_detail;    /* borrowed; NULL or "": none */
 	const char *address_problem; /* same */
 	bool is_cloned;
-	int64_t clock_s;                 /* what its wall clock shows now; 0: unknown */
+	int64_t clock_s;                     /* what its wall clock shows now; 0: unknown */
 	const struct finding_list *findings; /* borrowed; NULL: none */
-	uint64_t safeguards;             /* a set of enum safeguard */
+	uint64_t safeguards;                 /* a set of enum safeguard */
 };
 
 /* Zeroed nodes have nothing to report. */
@@ -58,6 +58,7 @@ struct health_input {
 	const char *no_leader; /* borrowed: why no leader holds a quorum's lease; NULL: this node is that leader */
 	const char *blocker;   /* borrowed: the session that blocks the store's writers; NULL or "": none */
 	bool is_store_full;
+	uint64_t disk_warning_bytes, disk_warning_percent; /* of free space */
 	struct health_node_input nodes[MAX_NODES];
 	bool is_copy[MAX_GROUPS]; /* the group is restored from the backups of another one */
 };

@@ -10,12 +10,15 @@
 #include "core/control/stall.h"
 #include "core/control/upstream.h"
 
+#include <stdio.h>
+
 /* A group that is being judged. */
 struct subject {
 	const struct ctl *c;
 	const struct group *g;
 	int index;
 	struct health *h;
+	const struct health_input *in;
 };
 
 static bool has_report(const struct subject *s, int node)
@@ -146,6 +149,24 @@ static void judge_fitness(const struct subject *s, int node)
 		health_add(s->h, HEALTH_REPLICA_UNFIT, s->index, node, "%s is unfit to take over: %s", name, why);
 }
 
+static void judge_space(const struct subject *s, int node)
+{
+	const struct disks *all = &s->g->inst[node].r.disks;
+
+	for (uint32_t i = 0; i < all->count; i++) {
+		const struct disk_space *d = &all->list[i];
+		const char *retention = i == 0 ? all->retention : "";
+		unsigned percent = (unsigned)(100 * (double)d->free_bytes / (double)d->total_bytes);
+		char text[HEALTH_TEXT_SIZE];
+
+		if (d->free_bytes >= s->in->disk_warning_bytes && percent >= s->in->disk_warning_percent)
+			continue;
+		snprintf(text, sizeof text, "the disk %s on %s has only %u MB (%u%%) free", d->path, view_node_name(s->c, node),
+		         (unsigned)(d->free_bytes >> 20), percent);
+		health_add(s->h, HEALTH_DISK_LOW, s->index, node, "%s%s%s", text, retention[0] != '\0' ? ": " : "", retention);
+	}
+}
+
 /* What a primary and a replica have in common. */
 static void judge_instance(const struct subject *s, int node)
 {
@@ -155,6 +176,7 @@ static void judge_instance(const struct subject *s, int node)
 	bool is_on_trial = goal_is_replacing(&s->g->rec) && node == s->g->rec.goal.node && r->fault == FAULT_NO_POSITION;
 
 	judge_fitness(s, node);
+	judge_space(s, node);
 	if (r->failure[0] != '\0')
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "on %s, %s", name, r->failure);
 	else if (r->error[0] != '\0')
@@ -267,11 +289,11 @@ bool health_is_synchronous(const struct ctl *c, size_t group, int node)
 	       (r->upstream == g->rec.primary && health_is_acknowledging(&g->inst[g->rec.primary].r, node, r));
 }
 
-void health_judge_group(const struct ctl *c, int group, bool is_copy, struct health *h)
+void health_judge_group(const struct ctl *c, int group, const struct health_input *in, struct health *h)
 {
-	const struct subject s = {c, &c->groups[group], group, h};
+	const struct subject s = {c, &c->groups[group], group, h, in};
 	fact_set facts = facts_of(c, s.g);
-	bool has_primary = primary_failure(&s, facts) == NULL, is_serving = judge_primary(&s, facts, is_copy);
+	bool has_primary = primary_failure(&s, facts) == NULL, is_serving = judge_primary(&s, facts, in->is_copy[group]);
 
 	h->instances[group] = s.g->rec.instances;
 	if (has_primary && !health_judge_vips(c, group, h))

@@ -5,6 +5,6 @@
 #include "core/control/health/health.h"
 
 /* Adds the group's findings and sets its tolerance, which h->store_tolerance limits. */
-void health_judge_group(const struct ctl *c, int group, bool is_copy, struct health *h);
+void health_judge_group(const struct ctl *c, int group, const struct health_input *in, struct health *h);
 
 #endif

@@ -1,6 +1,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/mysql/check/check.h"
+#include "drivers/mysql/check/retention.h"
 #include "drivers/mysql/check/startable.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -271,4 +272,9 @@ static int inspect_database(struct driver_ctx *ctx, const char *name, unsigned *
 	return rc;
 }
 
-const struct driver_inspect my_inspect = {inspect_server, inspect_database};
+const struct driver_inspect my_inspect = {
+        .server = inspect_server,
+        .database = inspect_database,
+        .directories = my_list_directories,
+        .retention = my_find_retention,
+};

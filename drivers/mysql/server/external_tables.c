@@ -2,6 +2,7 @@
 
 #include "core/base/tool.h"
 #include "drivers/check/survey.h"
+#include "drivers/host/disk_list.h"
 #include "drivers/host/file.h"
 #include "drivers/host/snapshot.h"
 #include "drivers/mysql/server/options.h"
@@ -72,6 +73,23 @@ uint64_t external_tables_measure(const struct driver_ctx *ctx)
 			bytes += (uint64_t)st.st_size;
 	globfree(&links);
 	return bytes;
+}
+
+void external_tables_list_directories(const struct driver_ctx *ctx, struct buf *dirs)
+{
+	char list[OPTION_VALUE_SIZE], *rest = list;
+	glob_t links = {0};
+	struct table t;
+
+	find(ctx->inst->data_dir, "*/*.isl", &links);
+	for (size_t i = 0; i < links.gl_pathc; i++)
+		if (read_link_file(links.gl_pathv[i], &t, NULL) == ERR_OK)
+			disk_list_add(dirs, dirname(t.outside));
+	globfree(&links);
+	if (!options_get(ctx, "innodb_directories", list))
+		return;
+	while (rest != NULL)
+		disk_list_add(dirs, strsep(&rest, ";"));
 }
 
 void external_tables_survey(const struct driver_ctx *ctx, struct survey *s)

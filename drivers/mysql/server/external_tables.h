@@ -9,6 +9,9 @@
 /* Every host needs their directories. */
 void external_tables_survey(const struct driver_ctx *ctx, struct survey *s);
 
+/* disk_list_add for their directories. */
+void external_tables_list_directories(const struct driver_ctx *ctx, struct buf *dirs);
+
 /* The size of MariaDB's files. */
 uint64_t external_tables_measure(const struct driver_ctx *ctx);
 

@@ -4,6 +4,7 @@
 #include "drivers/common/own_logs.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/text.h"
+#include "drivers/host/disk_list.h"
 #include "drivers/host/file.h"
 #include "drivers/host/snapshot.h"
 #include "drivers/host/swap.h"
@@ -410,6 +411,14 @@ int layout_gather(const struct driver_ctx *ctx, const char *copy, bool is_live, 
 			rc = file_remove_tree(path, true, e);
 	}
 	return rc;
+}
+
+void layout_list_directories(const struct driver_ctx *ctx, struct buf *dirs)
+{
+	struct place p;
+
+	for (size_t i = 0; i < PLACE_COUNT; i++)
+		disk_list_add(dirs, find_place(ctx, i, &p) ? p.dir : ctx->inst->data_dir);
 }
 
 void layout_list_places(const struct driver_ctx *ctx, struct buf *places)

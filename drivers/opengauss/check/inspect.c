@@ -1,6 +1,7 @@
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/server/session.h"
 #include "drivers/pgbase/check/inspect.h"
+#include "drivers/pgbase/check/retention.h"
 #include "drivers/pgbase/server/connect.h"
 
 /* The database's owner can set its defaults. */
@@ -37,4 +38,18 @@ static int inspect_database(struct driver_ctx *ctx, const char *name, unsigned *
 	return pg_inspect_database(ctx, &dialect, name, found, e);
 }
 
-const struct driver_inspect og_inspect = {inspect_server, inspect_database};
+static void find_retention(struct driver_ctx *ctx, struct disks *ret)
+{
+	static const char sql[] = "SELECT 'slot \"' || slot_name || '\"', CASE WHEN pg_is_in_recovery() THEN 0 ELSE "
+	                          "pg_xlog_location_diff(pg_current_xlog_location(), restart_lsn::text) END "
+	                          "FROM pg_replication_slots WHERE restart_lsn IS NOT NULL ORDER BY 2 DESC LIMIT 1";
+
+	pg_find_retention_with(ctx, sql, "pg_xlog", ret);
+}
+
+const struct driver_inspect og_inspect = {
+        .server = inspect_server,
+        .database = inspect_database,
+        .directories = pg_list_directories,
+        .retention = find_retention,
+};

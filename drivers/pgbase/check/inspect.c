@@ -1,6 +1,7 @@
 #include "drivers/pgbase/check/inspect.h"
 
 #include "drivers/host/file.h"
+#include "drivers/pgbase/check/retention.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -260,4 +261,9 @@ static int inspect_database(struct driver_ctx *ctx, const char *name, unsigned *
 	return pg_inspect_database(ctx, &dialect, name, found, e);
 }
 
-const struct driver_inspect pg_inspect = {inspect_server, inspect_database};
+const struct driver_inspect pg_inspect = {
+        .server = inspect_server,
+        .database = inspect_database,
+        .directories = pg_list_directories,
+        .retention = pg_find_retention,
+};

@@ -90,7 +90,7 @@ def test_every_health_text_and_cause_has_a_template(evaluate):
     found = [text for source in SOURCES for text in strings(source.read_text()) if re.search("[a-z]{2} | [a-z]{3}", text)]
     assert len(found) > 100
     clauses = {clause.strip(";, ") for text in found for clause in text.split(": ")}
-    patterns = {clause: ".*".join(map(re.escape, re.split(r"%[\d.]*[a-z]", clause))) for clause in clauses}
+    patterns = {clause: ".*".join(map(re.escape, re.split(r"%[\d.]*[a-z]", clause))).replace("%%", "%") for clause in clauses}
     assert not [text for text, pattern in patterns.items() if not re.search(pattern, templates)], ADVICE
 
 

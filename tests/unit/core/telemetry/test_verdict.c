@@ -359,6 +359,9 @@ static void break_instance(enum health_reason reason)
 	case HEALTH_DATA_DISK:
 		t.reports[N2].disk = DISK_FULL;
 		break;
+	case HEALTH_DISK_LOW:
+		t.reports[N2].disks = (struct disks){1, {{199 << 20, 1000 << 20, "/"}}, ""};
+		break;
 	case HEALTH_WRAPAROUND:
 		findings_set(&t.reports[N1].findings, reason, "found by mha-dbd");
 		break;

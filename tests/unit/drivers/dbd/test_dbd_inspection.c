@@ -44,7 +44,7 @@ static int inspect_database(struct driver_ctx *ctx, const char *name, unsigned *
 
 static struct dbd_report run_after(int64_t ms)
 {
-	static const struct driver_inspect inspect = {inspect_server, inspect_database};
+	static const struct driver_inspect inspect = {.server = inspect_server, .database = inspect_database};
 	static const struct driver driver = {.inspect = &inspect};
 	static const struct config_instance inst;
 	static char address[] = "127.0.0.1";

@@ -1,0 +1,22 @@
+/* The maintenance worker's checks for trouble ahead: disks that fill, files that a start or a promotion would miss, a
+ * certificate that expires, and a program that has been replaced. */
+#ifndef DRIVERS_DBD_DETECTORS_H
+#define DRIVERS_DBD_DETECTORS_H
+
+#include "core/base/str.h"
+#include "drivers/common/driver.h"
+
+/* What the slower checks have found last. Zero-initialized is empty. */
+struct detectors {
+	pid_t pid; /* of the server */
+	int64_t due_ms;
+	struct buf dirs;
+	struct disks disks;
+	int64_t certificate_s;
+};
+
+/* Adds to ret. Queries the server only if ret->has_activity says that it answers. */
+void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_report *ret);
+void detectors_done(struct detectors *d);
+
+#endif
