@@ -1564,7 +1564,7 @@ components:
                 type: object
                 required: [code, text]
                 properties:
-                  code: {type: string, enum: [history, port, database, damage, verify, replication, unconfirmed, apply_delay]}
+                  code: {type: string, enum: [history, watchdog, port, database, damage, verify, replication, unconfirmed, file, slot, apply_delay]}
                   text: {type: string}
         sync:
           type: boolean

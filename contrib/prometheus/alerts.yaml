@@ -312,3 +312,24 @@ groups:
         annotations:
           summary: "a disk of group {{ $labels.group }} on {{ $labels.node }} is running out of space: see mha-shell cluster status"
           runbook: docs/runbooks/alerts.md#mhadisklow-disk-low
+      - alert: MhaFileMissing
+        expr: max without (instance) (mha_health_reason{reason="file_missing"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "the primary of group {{ $labels.group }} on {{ $labels.node }} lacks a file or library that its configuration names"
+          runbook: docs/runbooks/alerts.md#mhafilemissing-file-missing
+      - alert: MhaWatchdogUnusable
+        expr: max without (instance) (mha_health_reason{reason="watchdog_unusable"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} cannot use its required watchdog, and so cannot be promoted"
+          runbook: docs/runbooks/alerts.md#mhawatchdogunusable-watchdog-unusable
+      - alert: MhaSlotLost
+        expr: max without (instance) (mha_health_reason{reason="slot_lost"} > 0)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "group {{ $labels.group }} has lost a permanent slot, and its consumer has missed changes"
+          runbook: docs/runbooks/alerts.md#mhaslotlost-slot-lost

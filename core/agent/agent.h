@@ -184,4 +184,6 @@ bool agent_is_stopping(const struct agent *a); /* nothing is left to hand over *
 bool agent_awaits_backup(const struct agent *a);
 bool agent_is_stopped(const struct agent *a);
 
+int watchdog_timeout_s(const struct profile *p); /* 0: its lease is too short for any */
+
 #endif

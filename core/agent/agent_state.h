@@ -203,7 +203,6 @@ void watchdog_answer(struct agent *a, const char *error, struct agent_update *u)
 void watchdog_work(struct agent *a, struct agent_update *u);
 /* The device may be fed under this lease: it would reset the host before the lease ends. */
 bool watchdog_feeds(const struct agent *a, const struct lease_holder *h);
-int watchdog_timeout_s(const struct profile *p); /* 0: its lease is too short for any */
 
 /* votes.c */
 /* Another node knows this set; NULL: the run layer has set one. */

@@ -86,7 +86,13 @@ enum health_reach {
 	  "backups are failing: see mha-shell backup list") \
 	X(HEALTH_SINKS_HELD, "sinks_held", HEALTH_OK, REACH_NONE, "", "", "", "") \
 	X(HEALTH_DISK_LOW, "disk_low", HEALTH_DEGRADED, REACH_NONE, "disk-low", "30s", "warning", \
-	  "a disk of group {group} on {node} is running out of space: see mha-shell cluster status")
+	  "a disk of group {group} on {node} is running out of space: see mha-shell cluster status") \
+	X(HEALTH_FILE_MISSING, "file_missing", HEALTH_DEGRADED, REACH_NONE, "file-missing", "30s", "warning", \
+	  "the primary of group {group} on {node} lacks a file or library that its configuration names") \
+	X(HEALTH_WATCHDOG_UNUSABLE, "watchdog_unusable", HEALTH_DEGRADED, REACH_GROUPS, "watchdog-unusable", "30s", "warning", \
+	  "{node} cannot use its required watchdog, and so cannot be promoted") \
+	X(HEALTH_SLOT_LOST, "slot_lost", HEALTH_DEGRADED, REACH_NONE, "slot-lost", "30s", "critical", \
+	  "group {group} has lost a permanent slot, and its consumer has missed changes")
 /* clang-format on */
 
 enum health_reason {

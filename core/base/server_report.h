@@ -62,6 +62,10 @@ struct transaction_report {
 	char version[16];           /* of the running server, such as 17.2; "" */                                              \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
 	struct disks disks;         /* while the server runs */                                                                \
+	char missing_file[192];     /* a file or library that the configuration names cannot be used; "" */                    \
+	uint32_t slots_held;        /* the document's permanent slots that exist here, a bit for each in its order */          \
+	uint32_t slots_unready;     /* those that a promotion would lose; all bits until that is known */                      \
+	char slot_text[128];        /* why, for the first of them */                                                           \
 	struct finding_list findings;                                                                                              \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 

@@ -70,6 +70,22 @@ static bool has_defect(const struct group *g, int node, enum defect_kind kind, c
 	return false;
 }
 
+/* Nobody expects a promotion of the others. */
+static bool is_meant_to_take_over(const struct group *g, int node)
+{
+	return !rank_is_delayed(g, node) && (g->rec.tags.nofailover & node_bit(node)) == 0;
+}
+
+/* A slot that the primary has lost is not held against a replica. */
+static bool lacks_slot(const struct group *g, int node, char *why)
+{
+	const struct instance_report *r = &g->inst[node].r;
+
+	if (!is_meant_to_take_over(g, node) || (r->slots_unready & g->inst[g->rec.primary].r.slots_held) == 0)
+		return false;
+	return unfit(why, "%s", r->slot_text[0] != '\0' ? r->slot_text : "its permanent slots have not been checked yet");
+}
+
 static bool has_reason(const struct ctl *c, const struct group *g, int node, enum unfit_reason reason, char *why)
 {
 	const struct instance_report *r = &g->inst[node].r;
@@ -77,6 +93,8 @@ static bool has_reason(const struct ctl *c, const struct group *g, int node, enu
 	switch (reason) {
 	case UNFIT_HISTORY:
 		return history_id_is_other(g, node) && unfit(why, "its data has another history than the primary's");
+	case UNFIT_WATCHDOG:
+		return c->nodes[node].lacks_watchdog && unfit(why, "its watchdog is required, but not usable");
 	case UNFIT_PORT:
 		return has_defect(g, node, DEFECT_PORT, why) || is_port_closed(c, g, node, why);
 	case UNFIT_DATABASE:
@@ -93,6 +111,10 @@ static bool has_reason(const struct ctl *c, const struct group *g, int node, enu
 		if (r->process == PROC_RUNNING && !rank_is_working(g, node))
 			return unfit(why, "its server is not responding");
 		return stall_is_unconfirmed(c, g, node) && unfit(why, "it does not confirm what the primary sends");
+	case UNFIT_FILE:
+		return r->missing_file[0] != '\0' && unfit(why, "%s", r->missing_file);
+	case UNFIT_SLOT:
+		return lacks_slot(g, node, why);
 	case UNFIT_APPLY_DELAY:
 		return r->apply_delay_s >= APPLY_DELAY_LIMIT_S && !rank_is_delayed(g, node) &&
 		       unfit(why, "its apply delay is %u s", r->apply_delay_s);
@@ -167,6 +189,17 @@ bool fitness_is_busy(const struct group *g, int node)
 	return g->inst[node].r.apply_delay_s >= BUSY_S;
 }
 
+static bool has_waited(const struct ctl *c, const struct group *g)
+{
+	return g->rec.state == STATE_CHECKPOINT && c->now_ms - g->since_ms >= (APPLY_DELAY_LIMIT_S + BUSY_S) * INT64_C(1000);
+}
+
+/* A replica copies logical slots only when it starts. */
+bool fitness_awaits_slots(const struct ctl *c, const struct group *g, int node)
+{
+	return !g->inst[node].r.is_restart_pending && !has_waited(c, g);
+}
+
 /* By the end of this wait a replica that is stuck has become unfit. Paused replay resumes only with the promotion. */
 bool fitness_delays_switchover(const struct ctl *c, const struct group *g)
 {
@@ -177,9 +210,9 @@ bool fitness_delays_switchover(const struct ctl *c, const struct group *g)
 	/* A stopping primary has no time to send that much. */
 	if (stall_receive_lag_ms(c, g, target) > BEHIND_MS)
 		return true;
-	if (c->now_ms - g->since_ms >= (APPLY_DELAY_LIMIT_S + BUSY_S) * INT64_C(1000))
+	if (has_waited(c, g))
 		return false;
-	if (g->inst[target].r.probe_age_ms > SILENT_MS)
+	if (g->inst[target].r.probe_age_ms > SILENT_MS || lacks_slot(g, target, NULL))
 		return true;
 	/* The new primary's commits will wait for the other synchronous replicas. */
 	for (int node = 0; node < c->node_count; node++)
@@ -217,7 +250,7 @@ node_set fitness_choose_sync(const struct ctl *c, const struct group *g, node_se
 	node_set fit = 0;
 
 	for (int node = 0; node < c->node_count; node++)
-		if ((able & node_bit(node)) != 0 && (fitness_of(c, g, node) & UNFIT_TO_SERVE) == 0)
+		if ((able & node_bit(node)) != 0 && (fitness_of(c, g, node) & ~UNFIT_BEHIND) == 0)
 			fit |= node_bit(node);
 	if (fit == 0 || node_set_count(fit) < g->rec.sync_count)
 		return able;

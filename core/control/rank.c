@@ -250,7 +250,7 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 		return RANK_ROLLED_BACK;
 	if (why == RANK_OK && !is_forced && vip_bars_switchover(c, g, node) && can_keep_primary(c, g))
 		return RANK_NO_VIP;
-	if (why == RANK_OK && !is_forced && fitness_of(c, g, node) != 0 && is_primary_preferred(c, g))
+	if (why == RANK_OK && !is_forced && (fitness_of(c, g, node) & ~UNFIT_INCOMPLETE) != 0 && is_primary_preferred(c, g))
 		return RANK_UNFIT;
 	if (why != RANK_OK || is_sync || is_forced)
 		return why;
@@ -272,11 +272,11 @@ bool rank_is_emergency(const struct ctl *c, const struct group *g)
 }
 
 /* The reasons for which a switchover is refused or abandoned now. */
-static unfit_set switchover_bars(const struct ctl *c, const struct group *g)
+static unfit_set switchover_bars(const struct ctl *c, const struct group *g, int node)
 {
 	if (rank_is_emergency(c, g) || g->rec.state == STATE_STOPPING)
-		return UNFIT_BIT(UNFIT_HISTORY) | UNFIT_BIT(UNFIT_PORT);
-	return UNFIT_ANY;
+		return UNFIT_AS_PRIMARY;
+	return fitness_awaits_slots(c, g, node) ? ~UNFIT_BIT(UNFIT_SLOT) : UNFIT_ANY;
 }
 
 enum rank_reject rank_check_target(const struct ctl *c, const struct group *g, int node)
@@ -285,7 +285,7 @@ enum rank_reject rank_check_target(const struct ctl *c, const struct group *g, i
 
 	if (why == RANK_OK && vip_bars_switchover(c, g, node))
 		return RANK_NO_VIP;
-	if (why == RANK_OK && (fitness_of(c, g, node) & switchover_bars(c, g)) != 0)
+	if (why == RANK_OK && (fitness_of(c, g, node) & switchover_bars(c, g, node)) != 0)
 		return RANK_UNFIT;
 	return why;
 }
@@ -322,9 +322,9 @@ static bool is_better(const struct ctl *c, const struct group *g, bool is_forced
 
 	if (disk != best_disk && (order == 0 || is_forced || !group_is_sync(g)))
 		return disk < best_disk;
-	/* Other unfit replicas are promoted for the data that only they have. No replica could catch up from this one. */
-	if (!is_forced && !group_is_sync(g) && ((unfit ^ best_unfit) & UNFIT_BIT(UNFIT_PORT)) != 0)
-		return (best_unfit & UNFIT_BIT(UNFIT_PORT)) != 0;
+	/* Other unfit replicas are promoted for the data that only they have. */
+	if (!is_forced && !group_is_sync(g) && ((unfit & UNFIT_AS_PRIMARY) != 0) != ((best_unfit & UNFIT_AS_PRIMARY) != 0))
+		return (best_unfit & UNFIT_AS_PRIMARY) != 0;
 	if (order != 0)
 		return order > 0;
 	if (handover_may_return(g, node) || handover_may_return(g, best))

@@ -38,7 +38,7 @@ struct view_node {
 	uint64_t boot;
 	size_t subscriber_count;
 	struct subscriber subscribers[MAX_SUBSCRIBERS];
-	bool is_store_voting, is_store_diverged;
+	bool is_store_voting, is_store_diverged, lacks_watchdog;
 	bool has_vips; /* it reports them */
 	struct vip_reports vips;
 };

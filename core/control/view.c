@@ -237,6 +237,7 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	n->is_stopping = hb->is_stopping;
 	n->is_store_voting = hb->is_store_voting;
 	n->is_store_diverged = hb->is_store_diverged;
+	n->lacks_watchdog = hb->lacks_watchdog;
 	n->has_vips = hb->vips != NULL;
 	if (n->has_vips)
 		memcpy(&n->vips, hb->vips, offsetof(struct vip_reports, list) + hb->vips->count * sizeof hb->vips->list[0]);

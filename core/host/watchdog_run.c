@@ -4,15 +4,20 @@
 #include "core/base/log.h"
 #include "core/host/effects.h"
 #include "core/host/system/watchdog.h"
+#include "core/node/heartbeats.h"
 #include "core/node/node.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#define CHECK_EVERY_MS 2000
+
 static struct {
 	int fd; /* of the armed device; -1 */
 	bool is_answer_due;
 	char error[192];
+	bool has_failed;  /* the last attempt to open it */
+	int64_t check_ms; /* when the next check is due */
 } dog = {.fd = -1};
 
 static void close_watchdog(void)
@@ -31,18 +36,23 @@ enum watchdog_mode watchdog_run_mode(void)
 	                                        : WATCHDOG_OFF;
 }
 
+static int check_timeout(int timeout_s, struct err *e)
+{
+	if (timeout_s >= 1)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "the lease of profile %s is shorter than any watchdog timeout: use default or relaxed",
+	               this_node->member.profile->name);
+}
+
 static void arm_watchdog(int timeout_s)
 {
 	struct err e = ERR_INIT;
-	int rc;
+	int rc = check_timeout(timeout_s, &e);
 
 	close_watchdog();
-	if (timeout_s < 1)
-		rc = err_set(&e, ERR_REFUSED,
-		             "the lease of profile %s is shorter than any watchdog timeout: use default or relaxed",
-		             this_node->member.profile->name);
-	else
+	if (rc == ERR_OK)
 		rc = watchdog_open(this_node->config->watchdog.device, timeout_s, &dog.fd, &e);
+	dog.has_failed = rc != ERR_OK;
 	snprintf(dog.error, sizeof dog.error, "%s%.180s", rc != ERR_OK ? "watchdog: " : "", e.text);
 	if (rc == ERR_OK)
 		log_info("watchdog", "%s is armed: it resets this host after %d s without a keepalive",
@@ -62,10 +72,43 @@ void watchdog_run_action(const struct agent_action *x)
 	}
 }
 
+/* Opening the device starts its timer, so that is done only to see a failure end. */
+static int check_unarmed(struct err *e)
+{
+	const char *device = this_node->config->watchdog.device;
+	int timeout_s = watchdog_timeout_s(this_node->member.profile);
+	int rc = check_timeout(timeout_s, e);
+
+	if (rc == ERR_OK)
+		rc = watchdog_inspect(device, timeout_s, e);
+	if (rc != ERR_OK || !dog.has_failed)
+		return rc;
+	rc = watchdog_disarm(device, e);
+	dog.has_failed = rc != ERR_OK;
+	return rc;
+}
+
+static void check_required(void)
+{
+	struct hb_extra *own = heartbeats_own();
+	struct err e = ERR_INIT;
+
+	if (clock_now_ms() < dog.check_ms || watchdog_run_mode() != WATCHDOG_REQUIRED || this_node->member.profile == NULL)
+		return;
+	dog.check_ms = clock_now_ms() + CHECK_EVERY_MS;
+	own->lacks_watchdog = dog.fd < 0 && !config_is_arbiter(this_node->config) && check_unarmed(&e) != ERR_OK;
+	if (own->lacks_watchdog)
+		findings_set(&own->findings, HEALTH_WATCHDOG_UNUSABLE, "the required watchdog of %s is not usable: %s",
+		             this_node->config->node, e.text);
+	else
+		findings_clear(&own->findings, HEALTH_WATCHDOG_UNUSABLE);
+}
+
 void watchdog_run_tick(void)
 {
 	struct agent_event e = {.type = AGENT_WATCHDOG, .now_ms = clock_now_ms()};
 
+	check_required();
 	if (!dog.is_answer_due)
 		return;
 	dog.is_answer_due = false;
@@ -78,7 +121,9 @@ void watchdog_run_start(void)
 	struct err e = ERR_INIT;
 
 	/* A process before this one may have left it counting; a primary that still runs has it armed again at once. */
-	if (watchdog_run_mode() != WATCHDOG_OFF && watchdog_disarm(this_node->config->watchdog.device, &e) != ERR_OK)
+	dog.has_failed =
+	        watchdog_run_mode() != WATCHDOG_OFF && watchdog_disarm(this_node->config->watchdog.device, &e) != ERR_OK;
+	if (dog.has_failed)
 		log_warn("watchdog", "%s -> not used", e.text);
 }
 

@@ -171,6 +171,10 @@ static const struct field report_fields[] = {
         {FIELD("server_version", version, TEXT)},
         {ELEMENTS("disks", disks.list, ARRAY, disks.count), .fields = disk_fields, .accept = accept_disk},
         {FIELD("retention", disks.retention, TEXT)},
+        {FIELD("missing_file", missing_file, TEXT)},
+        {FIELD("slots_held", slots_held, UINT)},
+        {FIELD("slots_unready", slots_unready, UINT)},
+        {FIELD("slot_text", slot_text, TEXT)},
         {FIELD("findings", findings.lines, TEXT)},
         {0},
 };
@@ -277,6 +281,7 @@ static const struct field extra_fields[] = {
         {FIELD("expiring", expiring, TEXT)},
         {FIELD("refused_file", refused_file, TEXT)},
         {FIELD("safeguards", safeguards, UINT)},
+        {FIELD("lacks_watchdog", lacks_watchdog, BOOL)},
         {FIELD("findings", findings.lines, TEXT)},
         {0},
 };

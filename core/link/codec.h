@@ -42,7 +42,8 @@ struct hb_extra {
 	uint64_t catalog_applied;         /* 1 + the number of the catalog that it has carried out; 0: none */
 	char catalog_conflict[NOTE_SIZE]; /* where its files disagree with the catalog */
 	uint64_t clock_s;                 /* its wall clock; 0: it does not say */
-	struct finding_list findings;         /* about the node */
+	bool lacks_watchdog;              /* it is required, and cannot be used */
+	struct finding_list findings;     /* about the node */
 	char expiring[NOTE_SIZE];         /* see released_findings.h */
 	char refused_file[NOTE_SIZE];     /* the same */
 	uint64_t safeguards;              /* a set of enum safeguard */

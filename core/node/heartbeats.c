@@ -38,6 +38,7 @@ bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms)
 	l->heartbeat = f->heartbeat;
 	l->heartbeat.is_store_voting = f->extra.store.is_voting;
 	l->heartbeat.is_store_diverged = strcmp(f->extra.store.name, "diverged") == 0;
+	l->heartbeat.lacks_watchdog = f->extra.lacks_watchdog;
 	l->extra = f->extra;
 	released_findings_read(node_name(node), &l->heartbeat, &l->extra);
 	l->at_ms = now_ms;

@@ -24,6 +24,8 @@ struct driver_inspect {
 	void (*directories)(const struct driver_ctx *ctx, struct buf *dirs);
 	/* Set ret->retention, unless the server does not answer. */
 	void (*retention)(struct driver_ctx *ctx, struct disks *ret);
+	/* An error names a file or library that the settings for a primary name, and that this host lacks. Does not query. */
+	int (*files)(const struct driver_ctx *ctx, struct err *e);
 };
 
 struct retention {

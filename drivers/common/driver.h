@@ -122,6 +122,10 @@ struct driver {
 	/* Resume a running replica's replay if it is paused. NULL: `promote` does that by itself. */
 	int (*resume_replay)(struct driver_ctx *ctx, struct err *e);
 
+	/* Set ret's slots_held, slots_unready and slot_text, and report a slot that the primary has lost. In the same process
+	 * as upkeep. NULL: the engine has no permanent slots. */
+	int (*observe_slots)(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
+
 	/* The background checks (inspect.h), in the same process as upkeep. NULL: there are none. */
 	const struct driver_inspect *inspect;
 

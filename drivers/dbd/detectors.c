@@ -22,6 +22,9 @@ static void run_slow_checks(struct detectors *d, struct driver_ctx *ctx, bool is
 
 void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_report *ret)
 {
+	const struct driver_inspect *inspect = ctx->driver->inspect;
+	struct err e = ERR_INIT;
+
 	if (d->pid != ctx->server_pid) {
 		detectors_done(d);
 		*d = (struct detectors){.pid = ctx->server_pid};
@@ -30,6 +33,10 @@ void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_repor
 		run_slow_checks(d, ctx, ret->has_activity);
 	disk_list_measure(&d->dirs, &d->disks);
 	ret->disks = d->disks;
+	if (inspect != NULL && inspect->files(ctx, &e) != ERR_OK)
+		str_copy(ret->missing_file, sizeof ret->missing_file, e.text);
+	if (ret->has_activity && ctx->driver->observe_slots != NULL)
+		ret->has_activity = ctx->driver->observe_slots(ctx, ret, NULL) == ERR_OK;
 }
 
 void detectors_done(struct detectors *d)

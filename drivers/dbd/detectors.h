@@ -15,7 +15,7 @@ struct detectors {
 	int64_t certificate_s;
 };
 
-/* Adds to ret. Queries the server only if ret->has_activity says that it answers. */
+/* Adds to ret. Queries the server only if ret->has_activity says that it answers, and clears that if it stops. */
 void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_report *ret);
 void detectors_done(struct detectors *d);
 

@@ -157,10 +157,10 @@ struct guard {
 		uint32_t xid_age;
 	} activity;
 	struct {
-		pid_t pid; /* of the server that they are about */
-		struct finding_list findings;
-		struct disks disks;
+		pid_t pid; /* of the server that the rest is about; 0: none */
+		struct server_report report;
 	} detected;
+	uint32_t slots_held; /* as last found: a stopped primary's slots still count */
 	struct {
 		pid_t pid; /* of the server whose databases have all been checked */
 		struct defects defects;
@@ -247,6 +247,8 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m);
 /* How long the disk or new sessions, *ret_what, have not been answered; 0 while that means nothing yet. */
 int64_t upkeep_hung_ms(const struct guard *g, int64_t now_ns, const char **ret_what);
 /* enum dbd_disk, as reports say it. */
+/* Adds what the detectors have found. */
+void upkeep_fill_report(const struct guard *g, struct dbd_report *r);
 uint8_t upkeep_disk(const struct guard *g, int64_t now_ns);
 
 /* guard_overload.c */

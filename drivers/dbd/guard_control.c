@@ -86,10 +86,7 @@ static void fill_health(const struct guard *g, struct dbd_report *r)
 	r->is_stopgap = g->inspected.is_stopgap;
 	r->rebuilds = g->rebuilds;
 	str_copy(r->rebuild_error, sizeof r->rebuild_error, g->rebuild_error);
-	if (g->detected.pid == g->server.pid) {
-		r->findings = g->detected.findings;
-		r->disks = g->detected.disks;
-	}
+	upkeep_fill_report(g, r);
 	r->has_activity = g->server.pid != 0 && g->activity.pid == g->server.pid;
 	r->sessions = r->has_activity ? g->activity.sessions : 0;
 	r->commits = r->has_activity ? g->activity.commits : 0;

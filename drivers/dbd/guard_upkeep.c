@@ -77,17 +77,49 @@ static void take_defects(struct guard *g, const struct work_msg *m)
 		g->inspected.is_stopgap = r->defects.count > 0;
 }
 
+static void copy_from_server(struct server_report *to, const struct server_report *from)
+{
+	to->findings = from->findings;
+	to->slots_unready = from->slots_unready;
+	str_copy(to->slot_text, sizeof to->slot_text, from->slot_text);
+}
+
+static void copy_from_host(struct server_report *to, const struct server_report *from)
+{
+	to->disks = from->disks;
+	str_copy(to->missing_file, sizeof to->missing_file, from->missing_file);
+}
+
+/* Before the first check of a server, none of its slots is known to be ready. */
+static const struct server_report *detected_of(const struct guard *g, pid_t pid)
+{
+	static const struct server_report nothing, unchecked = {.slots_unready = UINT32_MAX};
+
+	if (g->detected.pid == pid && pid != 0)
+		return &g->detected.report;
+	return g->driver->observe_slots != NULL ? &unchecked : &nothing;
+}
+
 /* A server that was too busy to answer keeps its findings, so that their alerts do not end and begin again. */
 static void take_detected(struct guard *g, const struct work_msg *m)
 {
 	const struct dbd_report *r = &m->order.report;
 
 	if (g->detected.pid != m->server_pid)
-		memset(&g->detected, 0, sizeof g->detected);
+		g->detected.report = *detected_of(g, m->server_pid);
 	g->detected.pid = m->server_pid;
-	g->detected.disks = r->disks;
-	if (r->has_activity)
-		g->detected.findings = r->findings;
+	copy_from_host(&g->detected.report, &r->server);
+	if (!r->has_activity)
+		return;
+	copy_from_server(&g->detected.report, &r->server);
+	g->slots_held = r->slots_held;
+}
+
+void upkeep_fill_report(const struct guard *g, struct dbd_report *r)
+{
+	copy_from_host(&r->server, detected_of(g, g->server.pid));
+	copy_from_server(&r->server, detected_of(g, g->server.pid));
+	r->slots_held = g->slots_held;
 }
 
 void upkeep_on_kept(struct guard *g, const struct work_msg *m)

@@ -102,8 +102,6 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 
 	resume_to_reconnect(ctx);
 	og_settings_end_delay(ctx);
-	if (rc == ERR_OK && slots_rc == ERR_OK)
-		rc = pg_certificate_check(ctx, e);
 	return slots_rc != ERR_OK ? slots_rc : rc;
 }
 

@@ -56,6 +56,7 @@ const struct driver driver_postgresql = {
         .end_sessions = pg_end_sessions,
         .sessions_every_ms = PG_SESSIONS_EVERY_MS,
         .refuse_sessions = pg_refuse_sessions,
+        .observe_slots = pg_observe_slots,
         .inspect = &pg_inspect,
         .examine = pg_examine,
         .survey = pg_survey,

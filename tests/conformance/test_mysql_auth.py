@@ -85,7 +85,7 @@ def test_the_operators_own_certificates_are_kept_and_open_no_replication_account
     assert run(p, "SELECT @@ssl_cert") == ((p.dir + "/ssl_cert",),)
     check_closed(p, application)
     os.remove(p.dir + "/ssl_key")
-    p.wait(lambda r: b"cannot read ssl_key" in r.failure)
+    p.wait(lambda r: b"cannot read ssl_key" in r.missing_file)
     assert log_in(p, "application", cert=application[1], key=application[2])
     if user.engine == "mariadb":
         p.do(STOP, mode=FAST)

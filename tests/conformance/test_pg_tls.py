@@ -7,6 +7,7 @@ import socket
 import ssl
 import struct
 import subprocess
+import threading
 import time
 
 import pytest
@@ -14,6 +15,7 @@ import pytest
 from dbd import FAST, IMMEDIATE, OK, REBUILD, REWIND, START, STOP
 from nodecerts import Authority
 from test_postgresql import BIN, primary, put_document, replica, user, value  # noqa: F401
+from test_postgresql import configure as set_document
 
 SSL_REQUEST = struct.pack("!ii", 8, 80877103)
 
@@ -159,7 +161,7 @@ def test_a_file_that_becomes_unreadable_is_reported_and_not_replaced(user, node,
     before = shown_by(p), value(user, p, "SHOW ssl_ca_file")
     assert b"company" in before[0]
     shutil.chown(files[name], "root")
-    p.wait(lambda r: name.encode() in r.failure and b"Permission denied" in r.failure, 30)
+    p.wait(lambda r: name.encode() in r.missing_file and b"Permission denied" in r.missing_file, 30)
     assert (shown_by(p), value(user, p, "SHOW ssl_ca_file")) == before
     p.do(STOP, mode=FAST)
     if name != "ssl_ca_file":
@@ -171,15 +173,38 @@ def test_a_file_that_becomes_unreadable_is_reported_and_not_replaced(user, node,
 
 
 @as_root
-def test_a_new_replica_without_the_configured_files_does_not_start(user, node, ca, tmp_path):  # noqa: F811
+def test_a_new_replica_without_the_configured_files_is_not_copied(user, node, ca, tmp_path):  # noqa: F811
     p, n = with_auth(ca, node, 1), with_auth(ca, node, 2)
     configure(p, company_files(tmp_path, p, "db"))
     configure(n, {"ssl_cert_file": n.dir + "/db.crt", "ssl_key_file": n.dir + "/db.key"})
     primary(node)
     n.epoch = 1
-    n.do(REBUILD, **p.peer())
-    m = n.ask(START, **p.peer())
+    m = n.ask(REBUILD, **p.peer())
     assert m.rc != OK and n.dir + "/db.crt" in m.text.decode()
+    company_files(tmp_path, n, "db")
+    configure(n, {"ssl_cert_file": n.dir + "/db.ssl_cert_file", "ssl_key_file": n.dir + "/db.ssl_key_file"})
+    with open(p.data + "/postgresql.conf", "a", encoding="ascii") as conf:  # as in an adopted server
+        conf.write("shared_preload_libraries = 'auto_explain, \"no_such_library\"'\n")
+    m = n.ask(REBUILD, **p.peer())
+    assert m.rc != OK and '"no_such_library", which is not installed' in m.text.decode()
+    assert not os.path.exists(n.data + "/PG_VERSION")
+
+
+def test_a_new_replica_waits_for_the_groups_configuration_before_it_is_copied(user, node):  # noqa: F811
+    p, n = primary(node), node(2)
+    library = shutil.copy(os.path.join(BIN, "../lib/auto_explain.so"), p.dir)
+    document = f"version 1\nall set session_preload_libraries = '{library}'\n"
+    set_document(p, document)
+    p.wait(lambda r: value(user, p, "SELECT current_setting('mha.config')").startswith("1 "))
+    n.epoch = 1
+    put_document(n, "current", document.replace("auto_explain", "absent"))
+    os.rename(n.dir + "/state/config/main/current", n.dir + "/late")
+    arrival = threading.Timer(1, os.rename, [n.dir + "/late", n.dir + "/state/config/main/current"])
+    arrival.start()
+    m = n.ask(REBUILD, **p.peer())
+    arrival.join()
+    assert m.rc != OK and "absent.so" in m.text.decode()
+    assert not os.path.exists(n.data + "/PG_VERSION")
 
 
 @as_root
@@ -196,10 +221,10 @@ def test_the_nodes_certificate_replaces_a_placeholder_and_stays_after_an_upgrade
     wait_equal(user, n, p)
     assert b"mha4rdb-server" in shown_by(n)
     if stem == "db":
-        n.wait(lambda r: b"uses the cluster's file instead" in r.failure, 30)
+        n.wait(lambda r: b"uses the cluster's file instead" in r.missing_file, 30)
     company_files(tmp_path, n, stem)
     wait_until(n, lambda: b"company" in shown_by(n))
-    n.wait(lambda r: not r.failure)
+    n.wait(lambda r: not r.missing_file)
 
 
 @as_root
@@ -213,5 +238,5 @@ def test_a_certificate_under_the_standard_name_is_not_replaced_while_it_is_missi
     os.rename(files["ssl_cert_file"], p.data + "/server.crt")
     wait_until(p, lambda: b"company" in shown_by(p))
     os.remove(p.data + "/server.crt")
-    p.wait(lambda r: b"server.crt" in r.failure, 30)
+    p.wait(lambda r: b"server.crt" in r.missing_file, 30)
     assert b"company" in shown_by(p)

@@ -14,6 +14,22 @@
 
 #define PAUSED_ID "302" /* the rule that refuses commands for a paused group in the same words */
 
+/* The restart would stop a server that works, and could not start it again. An operator may still name that node. */
+static int check_files(const struct group_record *g, struct err *e)
+{
+	size_t index = 0;
+
+	while (ctl_group(leader_view(), index) != g)
+		index++;
+	for (int node = 0; node < MAX_NODES; node++) {
+		const struct instance_report *r = ctl_instance(leader_view(), index, node);
+
+		if (r != NULL && r->missing_file[0] != '\0' && ctl_is_online(leader_view(), node, clock_now_ms()))
+			return err_set(e, ERR_REFUSED, "on %s, %s", node_name(node), r->missing_file);
+	}
+	return ERR_OK;
+}
+
 static int choose(const char *group, const char *name, int64_t at, node_set *ret, struct err *e)
 {
 	const struct group_record *g = ctl_find_group(leader_view(), group);
@@ -29,6 +45,8 @@ static int choose(const char *group, const char *name, int64_t at, node_set *ret
 		return ERR_REFUSED;
 	if (restarts_is_running(group))
 		return err_set(e, ERR_REFUSED, "a rolling restart of group %s is already in progress", group);
+	if (at == 0 && node == NODE_NONE && check_files(g, e) != ERR_OK)
+		return err_wrap(e, "cannot restart the group");
 	*ret = node != NODE_NONE ? node_bit(node) : g->instances;
 	return ERR_OK;
 }

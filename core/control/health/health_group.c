@@ -136,7 +136,7 @@ static void judge_replica(const struct subject *s, int node, bool has_primary)
 static void judge_fitness(const struct subject *s, int node)
 {
 	const char *name = view_node_name(s->c, node);
-	unfit_set reasons = UNFIT_TO_SERVE;
+	unfit_set reasons = ~UNFIT_BEHIND;
 	char why[FITNESS_TEXT_SIZE];
 
 	if (!rank_is_working(s->g, node))
@@ -177,6 +177,8 @@ static void judge_instance(const struct subject *s, int node)
 
 	judge_fitness(s, node);
 	judge_space(s, node);
+	if (node == s->g->rec.primary && r->missing_file[0] != '\0')
+		health_add(s->h, HEALTH_FILE_MISSING, s->index, node, "on %s, %s", name, r->missing_file);
 	if (r->failure[0] != '\0')
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "on %s, %s", name, r->failure);
 	else if (r->error[0] != '\0')

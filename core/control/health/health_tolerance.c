@@ -73,7 +73,7 @@ static void limit_by_sync_set(const struct ctl *c, const struct group *g, struct
 		why = check_candidate(c, g, node);
 		if (why == RANK_NO_VIP) /* it is promoted if it is ahead, and a switchover follows */
 			why = RANK_OK;
-		if (why == RANK_UNFIT && (fitness_of(c, g, node) & (UNFIT_TO_SERVE | UNFIT_BIT(UNFIT_REPLICATION))) == 0)
+		if (why == RANK_UNFIT && (fitness_of(c, g, node) & (~UNFIT_BEHIND | UNFIT_BIT(UNFIT_REPLICATION))) == 0)
 			why = RANK_OK; /* a slow replica still reports its position */
 		able += why == RANK_OK;
 		/* See rank_ahead(): it may be the only replica that has the last commit. */

@@ -163,7 +163,7 @@ struct heartbeat {
 	struct sighting sightings[MAX_SIGHTINGS];
 	struct vip_reports
 	        *vips; /* borrowed or owned like the lists; NULL: not reported (the first release, or just started) */
-	bool is_store_voting, is_store_diverged;
+	bool is_store_voting, is_store_diverged, lacks_watchdog;
 	struct disturbance disturbance; /* for the sender's own controller; not sent to other nodes */
 };
 

@@ -5,12 +5,21 @@
 #include <limits.h>
 #include <linux/major.h>
 #include <linux/watchdog.h>
-#include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+
+#define ATTRIBUTE_SIZE 16
+
+static int refuse_timeout(const char *device, int least_s, int timeout_s, struct err *e)
+{
+	return err_set(e, ERR_REFUSED, "%s: its minimum timeout is %d s, but the lease allows %d s: use a slower profile",
+	               device, least_s, timeout_s);
+}
 
 static int set_timeout(int fd, const char *device, int timeout_s, struct err *e)
 {
@@ -22,50 +31,78 @@ static int set_timeout(int fd, const char *device, int timeout_s, struct err *e)
 	if (ioctl(fd, WDIOC_SETTIMEOUT, &taken_s) != 0)
 		return err_sys(e, errno, "%s: could not set a timeout of %d s", device, timeout_s);
 	if (taken_s > timeout_s)
-		return err_set(e, ERR_REFUSED,
-		               "%s: its minimum timeout is %d s, but the lease allows %d s: use a slower profile", device,
-		               taken_s, timeout_s);
+		return refuse_timeout(device, taken_s, timeout_s, e);
 	return ERR_OK;
 }
 
-/* A driver loaded with nowayout, or a kernel built so, ignores every wish to stop. The first device has a second name, which is
- * not its own. */
-static bool is_stoppable(const char *device, const struct stat *st)
+/* An attribute in sysfs, or "" if the driver is too old to have it. The first device has a second name, which is not its
+ * own. */
+static const char *read_attribute(const char *device, const struct stat *st, const char *name, char ret[ATTRIBUTE_SIZE])
 {
-	char path[PATH_MAX], text[4] = "";
-	ssize_t n;
+	char path[PATH_MAX];
+	ssize_t n = -1;
 	int fd;
 
 	if (S_ISFIFO(st->st_mode))
-		snprintf(path, sizeof path, "%s.nowayout", device);
+		snprintf(path, sizeof path, "%s.%s", device, name);
 	else if (major(st->st_rdev) == MISC_MAJOR)
-		snprintf(path, sizeof path, "/sys/class/watchdog/watchdog0/nowayout");
+		snprintf(path, sizeof path, "/sys/class/watchdog/watchdog0/%s", name);
 	else
-		snprintf(path, sizeof path, "/sys/dev/char/%u:%u/nowayout", major(st->st_rdev), minor(st->st_rdev));
+		snprintf(path, sizeof path, "/sys/dev/char/%u:%u/%s", major(st->st_rdev), minor(st->st_rdev), name);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return true; /* an old driver: it stops when it is told to, see watchdog_close */
-	n = read(fd, text, sizeof text - 1);
-	close(fd);
-	return n <= 0 || text[0] == '0';
+	if (fd >= 0) {
+		n = read(fd, ret, ATTRIBUTE_SIZE - 1);
+		close(fd);
+	}
+	ret[n > 0 ? n : 0] = '\0';
+	return ret;
+}
+
+/* A driver loaded with nowayout, or a kernel built so, ignores every wish to stop. */
+static int check_stoppable(const char *device, struct stat *ret, struct err *e)
+{
+	char text[ATTRIBUTE_SIZE];
+
+	if (stat(device, ret) != 0)
+		return err_sys(e, errno, "%s", device);
+	if (read_attribute(device, ret, "nowayout", text)[0] != '\0' && text[0] != '0')
+		return err_set(e, ERR_REFUSED,
+		               "%s cannot be disarmed (nowayout), so stopping mhad would reset this host: load its driver with "
+		               "nowayout=0",
+		               device);
+	return ERR_OK;
 }
 
 static int open_device(const char *device, int *ret_fd, struct err *e)
 {
 	struct stat st;
-	int fd;
+	int fd, rc = check_stoppable(device, &st, e);
 
-	if (stat(device, &st) != 0)
-		return err_sys(e, errno, "%s", device);
-	if (!is_stoppable(device, &st))
-		return err_set(e, ERR_REFUSED,
-		               "%s cannot be disarmed (nowayout), so stopping mhad would reset this host: load its driver with "
-		               "nowayout=0",
-		               device);
+	if (rc != ERR_OK)
+		return rc;
 	fd = open(device, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
 		return err_sys(e, errno, "%s", device);
 	*ret_fd = fd;
+	return ERR_OK;
+}
+
+int watchdog_inspect(const char *device, int timeout_s, struct err *e)
+{
+	char text[ATTRIBUTE_SIZE];
+	struct stat st;
+	int rc = check_stoppable(device, &st, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (access(device, W_OK) != 0)
+		return err_sys(e, errno, "%s", device);
+	if (!S_ISCHR(st.st_mode) && !S_ISFIFO(st.st_mode))
+		return err_set(e, ERR_REFUSED, "%s is not a device", device);
+	if (strcmp(read_attribute(device, &st, "state", text), "active\n") == 0)
+		return err_set(e, ERR_REFUSED, "%s is in use by another program", device);
+	if (strtol(read_attribute(device, &st, "min_timeout", text), NULL, 10) > timeout_s)
+		return refuse_timeout(device, (int)strtol(text, NULL, 10), timeout_s, e);
 	return ERR_OK;
 }
 

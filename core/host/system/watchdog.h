@@ -17,4 +17,7 @@ int watchdog_disarm(const char *device, struct err *e) MUST_USE;
 /* Disarm and close. (Closed without this, by a crash, it goes on counting.) */
 void watchdog_close(int fd);
 
+/* Whether watchdog_open would fail, as far as that shows without opening the device, which would start its timer. */
+int watchdog_inspect(const char *device, int timeout_s, struct err *e) MUST_USE;
+
 #endif

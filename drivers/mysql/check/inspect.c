@@ -272,9 +272,15 @@ static int inspect_database(struct driver_ctx *ctx, const char *name, unsigned *
 	return rc;
 }
 
+static int check_files(const struct driver_ctx *ctx, struct err *e)
+{
+	return startable_check_files(ctx, true, e);
+}
+
 const struct driver_inspect my_inspect = {
         .server = inspect_server,
         .database = inspect_database,
         .directories = my_list_directories,
         .retention = my_find_retention,
+        .files = check_files,
 };

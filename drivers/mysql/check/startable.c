@@ -1,15 +1,19 @@
 #include "drivers/mysql/check/startable.h"
 
+#include "drivers/common/document.h"
 #include "drivers/common/failed_start.h"
+#include "drivers/host/disk_list.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -222,6 +226,84 @@ int startable_check(const struct driver_ctx *ctx, MYSQL *server, const json_t *s
 			return err_wrap(e, "%s=%s", checks[i].name, value);
 	}
 	return ERR_OK;
+}
+
+/* Where packages and tarballs have their plugins, from the directory of the programs. */
+#define PLUGIN_DIRS "../{lib,lib64}/{,mysql/,mariadb/}plugin"
+
+/* False also if the directory of the plugins is not known. */
+static bool is_plugin_missing(const struct setting *s, const json_t *settings, const char *library)
+{
+	char dir[OPTION_VALUE_SIZE], path[PATH_MAX];
+	struct buf dirs = {0};
+	bool is_missing;
+
+	if (get_setting(s->ctx, settings, "plugin_dir", dir))
+		disk_list_add(&dirs, dir);
+	else
+		disk_list_add_matches(&dirs, s->ctx->inst->bin_dir, PLUGIN_DIRS);
+	is_missing = dirs.len > 0;
+	for (size_t at = 0; is_missing && at < dirs.len; at += strlen(dirs.data + at) + 1) {
+		snprintf(path, sizeof path, "%s/%s%s", dirs.data + at, library, strstr(library, ".so") != NULL ? "" : ".so");
+		is_missing = access(path, R_OK) != 0;
+	}
+	buf_done(&dirs);
+	return is_missing;
+}
+
+/* The value is a list of LIBRARY or NAME=LIBRARY, with semicolons. */
+static int check_plugins(const struct setting *s, const json_t *settings, struct err *e)
+{
+	char list[OPTION_VALUE_SIZE], *save = NULL;
+
+	str_copy(list, sizeof list, s->value);
+	for (char *item = strtok_r(list, "; ", &save); item != NULL; item = strtok_r(NULL, "; ", &save)) {
+		const char *library = strchr(item, '=') != NULL ? strchr(item, '=') + 1 : item;
+
+		if (is_plugin_missing(s, settings, library))
+			return err_set(e, ERR_INVAL, "%s names the library \"%s\", which is not installed", s->name, library);
+	}
+	return ERR_OK;
+}
+
+static int check_named_file(const struct setting *s, const json_t *settings, bool has_data, struct err *e)
+{
+	check_fn *check = NULL;
+
+	if (str_is_one_of(s->name, "plugin_load|plugin_load_add|early_plugin_load"))
+		return check_plugins(s, settings, e);
+	if (str_is_one_of(s->name, "init_file|ssl_ca|ssl_crl|file_key_management_filename"))
+		check = check_readable;
+	else if (str_is_one_of(s->name, "tmpdir|innodb_temp_tablespaces_dir"))
+		check = check_directories;
+	if (check == NULL || s->value[0] == '\0' || (!has_data && s->value[0] != '/') || check(s, e) == ERR_OK)
+		return ERR_OK;
+	return err_wrap(e, "%s", s->name);
+}
+
+int startable_check_files(const struct driver_ctx *ctx, bool has_data, struct err *e)
+{
+	char name[OPTION_NAME_SIZE], value[OPTION_VALUE_SIZE];
+	json_auto_t *settings = NULL;
+	struct buf document = {0};
+	const char *key;
+	json_t *one;
+	int rc = tls_check_files(ctx, has_data, e);
+
+	if (document_read(ctx, "current", &document, NULL) == ERR_OK)
+		settings = options_of_role(ctx, document.data, true);
+	buf_done(&document);
+	for (unsigned i = 0; rc == ERR_OK && i < ctx->inst->settings_count; i++) {
+		options_split(ctx->inst->settings[i], name, value);
+		if (strcmp(name, "plugin_load_add") == 0 || get_setting(ctx, settings, name, value)) /* the former adds up */
+			rc = check_named_file(&(struct setting){ctx, NULL, name, value}, settings, has_data, e);
+	}
+	json_object_foreach(settings, key, one)
+	{
+		if (rc == ERR_OK)
+			rc = check_named_file(&(struct setting){ctx, NULL, key, json_string_value(one)}, settings, has_data, e);
+	}
+	return rc;
 }
 
 /* Returned: json_decref. NULL stands for no settings. */

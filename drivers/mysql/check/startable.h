@@ -11,6 +11,10 @@
  * depends on the database is checked only with a session on the server, which is of no use afterwards. */
 int startable_check(const struct driver_ctx *ctx, MYSQL *server, const json_t *settings, struct err *e) MUST_USE;
 
+/* An error names a file, directory or library that the settings for a primary name, and that this host lacks. Without has_data,
+ * files in the data directory are yet to come. */
+int startable_check_files(const struct driver_ctx *ctx, bool has_data, struct err *e) MUST_USE;
+
 /* The server's error log. Returns path. */
 #define STARTABLE_LOG_SIZE (DRIVER_PATH_SIZE + 80)
 char *startable_log_path(struct driver_ctx *ctx, char path[STARTABLE_LOG_SIZE]);

@@ -86,7 +86,7 @@ static bool is_switched_off(const struct driver_ctx *ctx)
 	return options_get(ctx, "skip_ssl", value) || options_get(ctx, "disable_ssl", value);
 }
 
-int tls_check_files(const struct driver_ctx *ctx, struct err *e)
+int tls_check_files(const struct driver_ctx *ctx, bool has_data, struct err *e)
 {
 	static const char *const names[] = {"ssl_cert", "ssl_key"};
 	char value[OPTION_VALUE_SIZE], path[DRIVER_PATH_SIZE + OPTION_VALUE_SIZE];
@@ -94,7 +94,7 @@ int tls_check_files(const struct driver_ctx *ctx, struct err *e)
 	if (!has_own_certificate(ctx) || is_switched_off(ctx))
 		return ERR_OK;
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-		if (!options_get(ctx, names[i], value) || value[0] == '\0')
+		if (!options_get(ctx, names[i], value) || value[0] == '\0' || (!has_data && value[0] != '/'))
 			continue;
 		snprintf(path, sizeof path, "%s/%s", value[0] == '/' ? "" : ctx->inst->data_dir, value);
 		if (access(path, R_OK) != 0)
@@ -111,7 +111,7 @@ int tls_add_options(const struct driver_ctx *ctx, struct buf *conf, struct err *
 	int rc;
 
 	/* MariaDB would exit without naming the file. */
-	if (my_flavour_of(ctx->inst->engine)->is_mariadb && tls_check_files(ctx, e) != ERR_OK)
+	if (my_flavour_of(ctx->inst->engine)->is_mariadb && tls_check_files(ctx, true, e) != ERR_OK)
 		return ERR_CONFIG;
 	rc = auth_mode(ctx) >= AUTH_PREFERRED ? write_files(ctx, e) : ERR_NOTFOUND;
 	if (rc == ERR_OK) {

@@ -17,8 +17,8 @@ const char *tls_certificate(const struct driver_ctx *ctx, char *buf);
 int tls_fetch(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* ERR_CONFIG names a certificate or key in `settings` that cannot be read. MySQL would start without TLS, and MariaDB not at
- * all. */
-int tls_check_files(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+ * all. Without has_data, relative paths are skipped. */
+int tls_check_files(const struct driver_ctx *ctx, bool has_data, struct err *e) MUST_USE;
 
 /* Append the server's TLS options, and create the files that they name. */
 int tls_add_options(const struct driver_ctx *ctx, struct buf *conf, struct err *e) MUST_USE;

@@ -4,6 +4,7 @@
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 #include "drivers/mysql/check/check.h"
+#include "drivers/mysql/check/startable.h"
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/replication/history.h"
 #include "drivers/mysql/replication/lost_log.h"
@@ -110,6 +111,9 @@ int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK ||
 	    (rc = prepare_dir(ctx, copy, &has_data, e)) != ERR_OK)
 		return rc;
+	/* A member's server may start without some of them, and its group must regain redundancy. */
+	if (!has_data && startable_check_files(ctx, false, e) != ERR_OK)
+		return e->code = ERR_REFUSED;
 	meter_start(copy, NULL, 0);
 	rc = my_clone(ctx, order, copy, e);
 	meter_stop();

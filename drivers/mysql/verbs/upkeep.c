@@ -142,7 +142,5 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 		err_wrap(&checks, "cannot end the sessions of lost clients");
 	if (rc != ERR_TIMEOUT && my_has_started(ctx) && purge_logs(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot purge the binary logs");
-	if (rc == ERR_OK && checks.code == ERR_OK)
-		return tls_check_files(ctx, e);
-	return rc == ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
+	return rc == ERR_OK && checks.code != ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
 }

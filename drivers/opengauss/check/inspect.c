@@ -1,5 +1,6 @@
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/check/files.h"
 #include "drivers/pgbase/check/inspect.h"
 #include "drivers/pgbase/check/retention.h"
 #include "drivers/pgbase/server/connect.h"
@@ -52,4 +53,5 @@ const struct driver_inspect og_inspect = {
         .database = inspect_database,
         .directories = pg_list_directories,
         .retention = find_retention,
+        .files = pg_files_check,
 };

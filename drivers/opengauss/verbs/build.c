@@ -12,6 +12,7 @@
 #include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/server/session.h"
 #include "drivers/opengauss/verbs/verbs.h"
+#include "drivers/pgbase/check/files.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -288,6 +289,8 @@ int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		return err_set(e, ERR_REFUSED,
 		               "instances: clone is not supported for %s, which builds replicas with %s: remove it",
 		               og_flavour(ctx)->title, og_flavour(ctx)->ctl);
+	if (pg_files_check_before_copy(ctx, NULL, e) != ERR_OK)
+		return e->code;
 	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = set_aside_data(ctx, order, e)) != ERR_OK ||
 	    (rc = prepare_dir(ctx, order, e)) != ERR_OK || (rc = og_settings_write_for_build(ctx, &role, e)) != ERR_OK ||
 	    (rc = build(ctx, order, "full", PG_REBUILDING, e)) != ERR_OK || (rc = clear_markers(ctx, e)) != ERR_OK)

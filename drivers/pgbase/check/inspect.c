@@ -1,6 +1,7 @@
 #include "drivers/pgbase/check/inspect.h"
 
 #include "drivers/host/file.h"
+#include "drivers/pgbase/check/files.h"
 #include "drivers/pgbase/check/retention.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
@@ -266,4 +267,5 @@ const struct driver_inspect pg_inspect = {
         .database = inspect_database,
         .directories = pg_list_directories,
         .retention = pg_find_retention,
+        .files = pg_files_check,
 };

@@ -8,6 +8,7 @@
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/key_pair.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <errno.h>
@@ -118,24 +119,32 @@ static bool has_own_certificate(const struct tls_state *s, const struct buf *con
 	return pg_conf_is(conf, "ssl", "on") && (s->cert.error != ENOENT || has_comment(s, STANDARD_CERTIFICATE));
 }
 
-static void state_init(const struct driver_ctx *ctx, struct tls_state *s)
+/* settings: those of the user. */
+static void state_init_with(const struct driver_ctx *ctx, const struct buf *settings, struct tls_state *s)
 {
+	static const struct buf none;
+	const struct buf *conf = node_mode(ctx) <= AUTH_OFF ? settings : &none;
 	char path[DRIVER_PATH_SIZE];
-	struct buf conf = {0};
 
 	*s = (struct tls_state){0};
 	pg_conf_add_file(&s->written, driver_path(ctx, PG_TLS_CONF, path));
 	if (file_read_tail(path, PEM_MAX, &s->text, NULL) != ERR_OK)
 		buf_clear(&s->text);
-	if (node_mode(ctx) <= AUTH_OFF)
-		pg_conf_add_all(&conf, ctx);
-	find_file(ctx, &conf, "ssl_cert_file", "server.crt", &s->cert);
-	find_file(ctx, &conf, "ssl_key_file", "server.key", &s->key);
-	find_file(ctx, &conf, "ssl_ca_file", "", &s->ca);
-	s->is_standard = pg_conf_get(&conf, "ssl_cert_file") == NULL;
-	s->is_dormant = is_dormant(ctx, &conf);
-	if (!has_own_certificate(s, &conf))
+	find_file(ctx, conf, "ssl_cert_file", "server.crt", &s->cert);
+	find_file(ctx, conf, "ssl_key_file", "server.key", &s->key);
+	find_file(ctx, conf, "ssl_ca_file", "", &s->ca);
+	s->is_standard = pg_conf_get(conf, "ssl_cert_file") == NULL;
+	s->is_dormant = is_dormant(ctx, conf);
+	if (!has_own_certificate(s, conf))
 		s->cert = s->key = (struct user_file){0};
+}
+
+static void state_init(const struct driver_ctx *ctx, struct tls_state *s)
+{
+	struct buf conf = {0};
+
+	pg_conf_add_all(&conf, ctx);
+	state_init_with(ctx, &conf, s);
 	buf_done(&conf);
 }
 
@@ -270,6 +279,42 @@ int pg_certificate_check(const struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+/* Without replication_auth the server gets the user's settings as they are. */
+static bool would_stop_start(const struct driver_ctx *ctx, const struct tls_state *s, const struct user_file *f)
+{
+	if (f->error == 0 || pg_auth(ctx) == AUTH_OFF)
+		return f->error != 0;
+	if (f == &s->ca)
+		return !was_set_to(ctx, s, f->setting, AUTHORITIES) && !may_substitute(ctx, s, f, NO_AUTHORITY);
+	return !may_substitute(ctx, s, &s->cert, NO_CERTIFICATE);
+}
+
+int pg_certificate_check_start(const struct driver_ctx *ctx, const struct buf *conf, bool has_data, struct err *e)
+{
+	struct tls_state s;
+	const struct user_file *const files[] = {&s.cert, &s.key, &s.ca};
+	const char *flaw = NULL;
+	int rc = ERR_OK;
+
+	if (pg_auth(ctx) == AUTH_OFF && !pg_conf_is(conf, "ssl", "on"))
+		return ERR_OK;
+	state_init_with(ctx, conf, &s);
+	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++) {
+		const struct user_file *f = files[i];
+
+		if (would_stop_start(ctx, &s, f) &&
+		    (has_data || strncmp(f->path, ctx->inst->data_dir, strlen(ctx->inst->data_dir)) != 0))
+			rc = err_set(e, ERR_REFUSED, "cannot read %s \"%.200s\" (%s): the server cannot start", f->setting,
+			             f->path, strerror(f->error));
+	}
+	if (rc == ERR_OK && s.cert.path[0] != '\0' && s.cert.error == 0 && s.key.error == 0)
+		flaw = pg_key_pair_flaw(s.cert.path, s.key.path);
+	if (flaw != NULL)
+		rc = err_set(e, ERR_REFUSED, "cannot use ssl_cert_file \"%.200s\" and its key: %s", s.cert.path, flaw);
+	state_done(&s);
+	return rc;
+}
+
 int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -302,20 +347,19 @@ static uint64_t stamp_files(const struct driver_ctx *ctx)
 int pg_certificate_keep(struct driver_ctx *ctx, struct err *e)
 {
 	uint64_t stamp;
-	int rc, unreadable;
+	int rc;
 
 	if (pg_auth(ctx) == AUTH_OFF)
 		return ERR_OK;
 	if ((rc = pg_tls_conf_write(ctx, e)) != ERR_OK)
 		return rc;
 	/* A reload fails as a whole while a file cannot be read, so it is repeated when they all can. */
-	unreadable = pg_certificate_check(ctx, e);
-	stamp = stamp_files(ctx) + (unreadable != ERR_OK);
+	stamp = stamp_files(ctx) + (pg_certificate_check(ctx, NULL) != ERR_OK);
 	if (stamp != pg_of(ctx)->tls_stamp &&
 	    (rc = pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e)) != ERR_OK)
 		return rc;
 	pg_of(ctx)->tls_stamp = stamp;
-	return unreadable != ERR_OK ? unreadable : pg_tls_check(ctx, e);
+	return pg_tls_check(ctx, e);
 }
 
 int pg_tls_check(const struct driver_ctx *ctx, struct err *e)

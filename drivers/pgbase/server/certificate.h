@@ -18,6 +18,9 @@ int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* ERR_REFUSED names a certificate, key or CA file of the user that cannot be read, and what follows from that. */
 int pg_certificate_check(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* The same for a start with these settings of the user. Without has_data, files in the data directory are yet to come. */
+int pg_certificate_check_start(const struct driver_ctx *ctx, const struct buf *conf, bool has_data, struct err *e) MUST_USE;
+
 /* Maintenance: the running server loads a new certificate. */
 int pg_certificate_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
 

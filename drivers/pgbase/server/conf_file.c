@@ -161,6 +161,13 @@ void pg_conf_add_user(struct buf *conf, const struct driver_ctx *ctx)
 	char path[DRIVER_PATH_SIZE];
 
 	pg_conf_add_file(conf, pg_data_path(ctx, "postgresql.conf", path));
+	pg_conf_add_node(conf, ctx);
+}
+
+void pg_conf_add_node(struct buf *conf, const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++)
 		add_line(&(struct visitor){collect, conf}, ctx->inst->settings[i], driver_path(ctx, PG_CONF, path), 0, 0);
 }

@@ -38,6 +38,9 @@ void pg_conf_add_file(struct buf *conf, const char *path);
 /* Append those of postgresql.conf and of node.yaml. */
 void pg_conf_add_user(struct buf *conf, const struct driver_ctx *ctx);
 
+/* Append only those of node.yaml. */
+void pg_conf_add_node(struct buf *conf, const struct driver_ctx *ctx);
+
 /* Append those of ALTER SYSTEM. */
 void pg_conf_add_auto(struct buf *conf, const struct driver_ctx *ctx);
 

@@ -58,6 +58,9 @@ int pg_permanent_drop(struct driver_ctx *ctx, struct pg_permanent *p, struct err
 /* probe.c */
 void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret);
 
+/* slot_report.c: see struct driver. */
+int pg_observe_slots(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
+
 /* slots.c */
 /* buf: PG_SLOT_SIZE. Returns buf. */
 char *pg_slot_name(const char *node, char *buf);

@@ -3,6 +3,7 @@
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 #include "drivers/host/tree.h"
+#include "drivers/pgbase/check/files.h"
 #include "drivers/pgbase/server/auto_conf.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/layout.h"
@@ -57,8 +58,11 @@ static int check_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 	there = (unsigned)PQserverVersion(conn) / 10000;
 	ret->bytes = read_size(conn, "SELECT sum(pg_database_size(oid)) FROM pg_database");
 	ret->main_bytes = read_size(conn, "SELECT pg_tablespace_size('pg_default')");
+	rc = pg_program_major(ctx, there, &here, e);
+	if (rc == ERR_OK && here == there)
+		rc = pg_files_check_before_copy(ctx, conn, e);
 	PQfinish(conn);
-	if ((rc = pg_program_major(ctx, there, &here, e)) != ERR_OK)
+	if (rc != ERR_OK)
 		return rc;
 	if (here != there)
 		return err_set(e, ERR_REFUSED,

@@ -207,8 +207,8 @@ def test_a_watchdog_is_fed_by_a_primary_and_disarmed_when_its_server_has_ended()
             assert lab.wait_primary(not_this=primary) == other
         finally:
             lab.heal(primary)
-        said = events(lab)
-        assert "%s cannot be promoted (watchdog: %s/%s/watchdog cannot be disarmed (nowayout)" % (lacking, lab.dir, lacking) in said
+        assert "cannot be promoted" not in events(lab)  # it was known beforehand
+        assert "%s/%s/watchdog cannot be disarmed (nowayout)" % (lab.dir, lacking) in str(lab.status()["health"])
         assert endless.read() == ""  # opened once, it would have reset its host
 
 

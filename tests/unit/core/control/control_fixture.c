@@ -68,6 +68,7 @@ void bench_beat(struct bench *b, int node)
 	hb.report_count = !b->is_unknown[node];
 	hb.vips = b->vips[node];
 	hb.is_store_diverged = b->is_store_diverged[node];
+	hb.lacks_watchdog = b->lacks_watchdog[node];
 	hb.is_store_voting = !hb.is_store_diverged;
 	hb.subscribers = &b->programs[node];
 	hb.subscriber_count = b->programs[node].name[0] != '\0';

@@ -18,7 +18,7 @@ struct bench {
 	bool is_leaving[NODES];
 	bool is_deaf[NODES];             /* takes no orders */
 	struct vip_reports *vips[NODES]; /* NULL: not reported */
-	bool is_store_diverged[NODES];
+	bool is_store_diverged[NODES], lacks_watchdog[NODES];
 	int transfers[NODES]; /* of the leadership to each node */
 	struct update u;
 	uint64_t last_op, last_event;

@@ -151,6 +151,7 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                     8,
 	                     "a conflict",
 	                     1798000000,
+	                     true,
 	                     {"wraparound is near\n"},
 	                     "a certificate expires",
 	                     "a file is refused",

@@ -362,8 +362,8 @@ static void break_instance(enum health_reason reason)
 	case HEALTH_DISK_LOW:
 		t.reports[N2].disks = (struct disks){1, {{199 << 20, 1000 << 20, "/"}}, ""};
 		break;
-	case HEALTH_WRAPAROUND:
-		findings_set(&t.reports[N1].findings, reason, "found by mha-dbd");
+	case HEALTH_FILE_MISSING:
+		strcpy(t.reports[N1].missing_file, "cannot read server.key");
 		break;
 	case HEALTH_NOT_DURABLE:
 		t.reports[N1].fault = FAULT_NOT_DURABLE;
@@ -400,7 +400,7 @@ static void break_instance(enum health_reason reason)
 		t.group.is_paused = true;
 		break;
 	default:
-		fail_msg("no fault causes the reason %s", health_reason_code(reason));
+		findings_set(&t.reports[N1].findings, reason, "found by mha-dbd");
 	}
 }
 
