@@ -92,7 +92,9 @@ enum health_reach {
 	X(HEALTH_WATCHDOG_UNUSABLE, "watchdog_unusable", HEALTH_DEGRADED, REACH_GROUPS, "watchdog-unusable", "30s", "warning", \
 	  "{node} cannot use its required watchdog, and so cannot be promoted") \
 	X(HEALTH_SLOT_LOST, "slot_lost", HEALTH_DEGRADED, REACH_NONE, "slot-lost", "30s", "critical", \
-	  "group {group} has lost a permanent slot, and its consumer has missed changes")
+	  "group {group} has lost a permanent slot, and its consumer has missed changes") \
+	X(HEALTH_SUBSCRIPTION_UNSAFE, "subscription_unsafe", HEALTH_DEGRADED, REACH_NONE, "subscription-unsafe", "30s", "warning", \
+	  "a failover of group {group} can lose rows of a subscription")
 /* clang-format on */
 
 enum health_reason {

@@ -321,6 +321,7 @@ const health = [
   ['the server cannot reload its TLS files or start again', '实例无法重新加载 TLS 文件，也无法再次启动'],
   ["the server uses the cluster's file instead", '实例改用集群的文件'],
   ['the server uses an earlier copy', '实例使用此前的副本'],
+  ['a failover can lose rows of subscription "{*}": alter it to SET (synchronous_commit = on)', '故障切换可能丢失订阅 {1} 的数据：请对其执行 SET (synchronous_commit = on)'],
   ['a certificate file of {} is not usable: {*}', '{1} 的证书文件不可用：{2}'],
   ['administrator {}', '管理员 {1}'],
   ['node {} ({})', '节点 {1}（{2}）'],
@@ -607,5 +608,6 @@ export const alertTitles = new Map(Object.entries({
   'wraparound': '事务 ID 即将耗尽', failover: '发生故障切换', 'critical-event': '严重事件',
   'disk-low': '磁盘空间不足',
   'file-missing': '缺少配置所需的文件', 'watchdog-unusable': '看门狗不可用', 'slot-lost': '永久复制槽丢失',
+  'subscription-unsafe': '订阅的数据可能丢失',
   'read-vip-down': '只读 VIP 无法访问', 'operation-failed': '操作反复失败', 'health-unknown': '健康状态未知',
 }));
