@@ -340,3 +340,10 @@ groups:
         annotations:
           summary: "a failover of group {{ $labels.group }} can lose rows of a subscription"
           runbook: docs/runbooks/alerts.md#mhasubscriptionunsafe-subscription-unsafe
+      - alert: MhaProgramReplaced
+        expr: max without (instance) (mha_health_reason{reason="program_replaced"} > 0)
+        for: 1m
+        labels: {severity: info}
+        annotations:
+          summary: "the server of group {{ $labels.group }} on {{ $labels.node }} needs a restart to run its new program"
+          runbook: docs/runbooks/alerts.md#mhaprogramreplaced-program-replaced

@@ -94,7 +94,9 @@ enum health_reach {
 	X(HEALTH_SLOT_LOST, "slot_lost", HEALTH_DEGRADED, REACH_NONE, "slot-lost", "30s", "critical", \
 	  "group {group} has lost a permanent slot, and its consumer has missed changes") \
 	X(HEALTH_SUBSCRIPTION_UNSAFE, "subscription_unsafe", HEALTH_DEGRADED, REACH_NONE, "subscription-unsafe", "30s", "warning", \
-	  "a failover of group {group} can lose rows of a subscription")
+	  "a failover of group {group} can lose rows of a subscription") \
+	X(HEALTH_PROGRAM_REPLACED, "program_replaced", HEALTH_OK, REACH_NONE, "program-replaced", "1m", "info", \
+	  "the server of group {group} on {node} needs a restart to run its new program")
 /* clang-format on */
 
 enum health_reason {

@@ -3,8 +3,63 @@
 #include "core/base/clock.h"
 #include "drivers/check/inspect.h"
 #include "drivers/host/disk_list.h"
+#include "drivers/host/file.h"
 
-#define EVERY_MS 10000
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define EVERY_MS      10000
+#define IDENTITY_SIZE 64
+
+/* A package manager renames a new file into place. "" if there is none. */
+static char *identify(const char *program, char ret[IDENTITY_SIZE])
+{
+	struct stat st;
+
+	ret[0] = '\0';
+	if (stat(program, &st) == 0)
+		snprintf(ret, IDENTITY_SIZE, "%llu-%lld", (unsigned long long)st.st_ino, (long long)st.st_mtim.tv_sec);
+	return ret;
+}
+
+/* The file has "PID IDENTITY PATH". It outlasts the workers, but not a boot. */
+static char *note_path(const struct driver_ctx *ctx, char ret[PATH_MAX])
+{
+	snprintf(ret, PATH_MAX, "%s/program", ctx->socket_dir);
+	return ret;
+}
+
+void detectors_note_program(const struct driver_ctx *ctx, const char *const *argv)
+{
+	char note[PATH_MAX], identity[IDENTITY_SIZE], text[PATH_MAX];
+
+	if (strcmp(*argv, "/usr/bin/env") == 0)
+		do
+			argv++;
+		while (argv[1] != NULL && **argv != '/');
+	snprintf(text, sizeof text, "%d %s %s", (int)ctx->server_pid, identify(*argv, identity), *argv);
+	if (identity[0] != '\0')
+		(void)!file_update(note_path(ctx, note), text, NULL, NULL); /* without it, nothing is reported */
+}
+
+static void check_program(const struct driver_ctx *ctx, struct finding_list *ret)
+{
+	char note[PATH_MAX], now[IDENTITY_SIZE], *path;
+	struct buf text = {0};
+
+	if (file_read_tail(note_path(ctx, note), PATH_MAX, &text, NULL) == ERR_OK && text.len > 0 &&
+	    strtol(text.data, &path, 10) == ctx->server_pid && *path++ == ' ') {
+		const char *at_start = strsep(&path, " ");
+
+		if (path != NULL && strcmp(identify(path, now), at_start) != 0)
+			findings_set(ret, HEALTH_PROGRAM_REPLACED,
+			             "%s has changed since the server started: run `group restart %s`", path, ctx->inst->group);
+	}
+	buf_done(&text);
+}
 
 static void run_slow_checks(struct detectors *d, struct driver_ctx *ctx, bool is_answering)
 {
@@ -33,6 +88,7 @@ void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_repor
 		run_slow_checks(d, ctx, ret->has_activity);
 	disk_list_measure(&d->dirs, &d->disks);
 	ret->disks = d->disks;
+	check_program(ctx, &ret->findings);
 	if (inspect != NULL && inspect->files(ctx, &e) != ERR_OK)
 		str_copy(ret->missing_file, sizeof ret->missing_file, e.text);
 	if (ret->has_activity && ctx->driver->observe_slots != NULL)

@@ -15,6 +15,9 @@ struct detectors {
 	int64_t certificate_s;
 };
 
+/* After a start: remembers which file the server was started from. */
+void detectors_note_program(const struct driver_ctx *ctx, const char *const *argv);
+
 /* Adds to ret. Queries the server only if ret->has_activity says that it answers, and clears that if it stops. */
 void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_report *ret);
 void detectors_done(struct detectors *d);

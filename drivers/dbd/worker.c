@@ -83,6 +83,7 @@ static int wait_packet(struct work_msg *m, int limit_ms, struct err *e)
 static int run_server(struct driver_ctx *ctx, const char *const *argv, struct err *e)
 {
 	struct work_msg m = {.type = WORK_RUN};
+	const char *const *command = argv;
 	size_t len = 0;
 	int rc;
 
@@ -103,6 +104,8 @@ static int run_server(struct driver_ctx *ctx, const char *const *argv, struct er
 	if (rc != ERR_OK)
 		return rc;
 	ctx->server_pid = m.server_pid;
+	if (m.rc == ERR_OK)
+		detectors_note_program(ctx, command);
 	return m.rc == ERR_OK ? ERR_OK : err_set(e, (enum err_code)m.rc, "%s", m.order.text);
 }
 
