@@ -1549,6 +1549,7 @@ components:
           type: array
           description: The file systems of a running server, first that of its WAL or binary logs
           items: {type: object, required: [path, free_bytes, total_bytes], properties: {path: {type: string, description: the mount point}, free_bytes: {type: integer}, total_bytes: {type: integer}}}
+        certificate_expires_ms: {type: integer, nullable: true, description: "of the certificate that the server presents; null if that is the cluster's, or unknown"}
         apply_delay_seconds: {type: integer, description: "how long the oldest received change has waited to be applied"}
         fitness:
           type: object

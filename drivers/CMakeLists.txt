@@ -8,7 +8,7 @@ mha_layer(backup/restic)
 mha_layer(backup)
 
 foreach(layer log server replication check backup)
-  mha_layer(pgbase/${layer} LIBS PkgConfig::PQ)
+  mha_layer(pgbase/${layer} LIBS PkgConfig::PQ PkgConfig::OPENSSL)
 endforeach()
 if(MYSQL_CLIENT_IS_MARIADB)
   set(other_client call_mysql.c)

@@ -347,3 +347,10 @@ groups:
         annotations:
           summary: "the server of group {{ $labels.group }} on {{ $labels.node }} needs a restart to run its new program"
           runbook: docs/runbooks/alerts.md#mhaprogramreplaced-program-replaced
+      - alert: MhaCertificateExpired
+        expr: max without (instance) (mha_health_reason{reason="certificate_expired"} > 0)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "the server of group {{ $labels.group }} on {{ $labels.node }} presents an expired certificate"
+          runbook: docs/runbooks/alerts.md#mhacertificateexpired-certificate-expired

@@ -96,7 +96,9 @@ enum health_reach {
 	X(HEALTH_SUBSCRIPTION_UNSAFE, "subscription_unsafe", HEALTH_DEGRADED, REACH_NONE, "subscription-unsafe", "30s", "warning", \
 	  "a failover of group {group} can lose rows of a subscription") \
 	X(HEALTH_PROGRAM_REPLACED, "program_replaced", HEALTH_OK, REACH_NONE, "program-replaced", "1m", "info", \
-	  "the server of group {group} on {node} needs a restart to run its new program")
+	  "the server of group {group} on {node} needs a restart to run its new program") \
+	X(HEALTH_CERT_EXPIRED, "certificate_expired", HEALTH_DEGRADED, REACH_NONE, "certificate-expired", "30s", "critical", \
+	  "the server of group {group} on {node} presents an expired certificate")
 /* clang-format on */
 
 enum health_reason {

@@ -66,7 +66,8 @@ struct transaction_report {
 	uint32_t slots_held;        /* the document's permanent slots that exist here, a bit for each in its order */          \
 	uint32_t slots_unready;     /* those that a promotion would lose; all bits until that is known */                      \
 	char slot_text[128];        /* why, for the first of them */                                                           \
-	struct finding_list findings;                                                                                              \
+	uint64_t certificate_s;     /* when the certificate that the server presents expires; 0: it is ours, or unknown */     \
+	struct finding_list findings;                                                                                          \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 
 struct server_report {

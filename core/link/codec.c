@@ -175,6 +175,7 @@ static const struct field report_fields[] = {
         {FIELD("slots_held", slots_held, UINT)},
         {FIELD("slots_unready", slots_unready, UINT)},
         {FIELD("slot_text", slot_text, TEXT)},
+        {FIELD("certificate", certificate_s, UINT)},
         {FIELD("findings", findings.lines, TEXT)},
         {0},
 };

@@ -26,6 +26,9 @@ struct driver_inspect {
 	void (*retention)(struct driver_ctx *ctx, struct disks *ret);
 	/* An error names a file or library that the settings for a primary name, and that this host lacks. Does not query. */
 	int (*files)(const struct driver_ctx *ctx, struct err *e);
+	/* Ask the server when the certificate that it presents expires. *ret_s is 0 if it has none, or the one that we renew.
+	 */
+	int (*certificate)(struct driver_ctx *ctx, int64_t *ret_s, struct err *e);
 };
 
 struct retention {

@@ -11,8 +11,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define EVERY_MS      10000
-#define IDENTITY_SIZE 64
+#define EVERY_MS           10000
+#define IDENTITY_SIZE      64
+#define CERTIFICATE_WARN_S (30LL * 86400)
 
 /* A package manager renames a new file into place. "" if there is none. */
 static char *identify(const char *program, char ret[IDENTITY_SIZE])
@@ -61,6 +62,23 @@ static void check_program(const struct driver_ctx *ctx, struct finding_list *ret
 	buf_done(&text);
 }
 
+static void check_certificate(int64_t expiry_s, struct dbd_report *ret)
+{
+	int64_t left_s = expiry_s - clock_wall_ms() / 1000;
+	char day[32];
+
+	if (expiry_s <= 0)
+		return;
+	ret->certificate_s = (uint64_t)expiry_s;
+	clock_format_wall(expiry_s * 1000, day);
+	if (left_s <= 0)
+		findings_set(&ret->findings, HEALTH_CERT_EXPIRED,
+		             "the certificate that the server presents expired on %.10s: renew it", day);
+	else if (left_s <= CERTIFICATE_WARN_S)
+		findings_set(&ret->findings, HEALTH_CERT_EXPIRING,
+		             "the certificate that the server presents expires on %.10s: renew it", day);
+}
+
 static void run_slow_checks(struct detectors *d, struct driver_ctx *ctx, bool is_answering)
 {
 	const struct driver_inspect *inspect = ctx->driver->inspect;
@@ -73,6 +91,7 @@ static void run_slow_checks(struct detectors *d, struct driver_ctx *ctx, bool is
 		return;
 	d->due_ms = clock_now_ms() + EVERY_MS;
 	inspect->retention(ctx, &d->disks);
+	(void)inspect->certificate(ctx, &d->certificate_s, NULL); /* otherwise the last answer stands */
 }
 
 void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_report *ret)
@@ -89,6 +108,7 @@ void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_repor
 	disk_list_measure(&d->dirs, &d->disks);
 	ret->disks = d->disks;
 	check_program(ctx, &ret->findings);
+	check_certificate(d->certificate_s, ret);
 	if (inspect != NULL && inspect->files(ctx, &e) != ERR_OK)
 		str_copy(ret->missing_file, sizeof ret->missing_file, e.text);
 	if (ret->has_activity && ctx->driver->observe_slots != NULL)

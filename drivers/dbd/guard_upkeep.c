@@ -80,6 +80,7 @@ static void take_defects(struct guard *g, const struct work_msg *m)
 static void copy_from_server(struct server_report *to, const struct server_report *from)
 {
 	to->findings = from->findings;
+	to->certificate_s = from->certificate_s;
 	to->slots_unready = from->slots_unready;
 	str_copy(to->slot_text, sizeof to->slot_text, from->slot_text);
 }

@@ -66,7 +66,7 @@ class ServerReport(c.Structure):
         ("limits_id", c.c_uint32), ("version", c.c_char * 16),
         ("defect_count", c.c_uint32), ("defects", Defect * 4), ("disks", Disks),
         ("missing_file", c.c_char * 192), *fields_of(c.c_uint32, "slots_held slots_unready"), ("slot_text", c.c_char * 128),
-        ("findings", c.c_char * 1024), ("transactions", Transaction * 3)]
+        ("certificate_s", c.c_uint64), ("findings", c.c_char * 1024), ("transactions", Transaction * 3)]
 
     def finding(self, code):
         return dict(line.split(b" ", 1) for line in self.findings.splitlines()).get(code.encode(), b"")

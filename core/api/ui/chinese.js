@@ -323,6 +323,8 @@ const health = [
   ['the server uses an earlier copy', '实例使用此前的副本'],
   ['a failover can lose rows of subscription "{*}": alter it to SET (synchronous_commit = on)', '故障切换可能丢失订阅 {1} 的数据：请对其执行 SET (synchronous_commit = on)'],
   ['{*} has changed since the server started: run `group restart {}`', '{1} 在实例启动后已被更换：请执行 `group restart {2}`'],
+  ['the certificate that the server presents expires on {}: renew it', '实例出示的证书将于 {1} 到期，请更新'],
+  ['the certificate that the server presents expired on {}: renew it', '实例出示的证书已于 {1} 过期，请更新'],
   ['a certificate file of {} is not usable: {*}', '{1} 的证书文件不可用：{2}'],
   ['administrator {}', '管理员 {1}'],
   ['node {} ({})', '节点 {1}（{2}）'],
@@ -611,5 +613,6 @@ export const alertTitles = new Map(Object.entries({
   'file-missing': '缺少配置所需的文件', 'watchdog-unusable': '看门狗不可用', 'slot-lost': '永久复制槽丢失',
   'subscription-unsafe': '订阅的数据可能丢失',
   'program-replaced': '数据库程序已更新，等待重启',
+  'certificate-expired': '数据库证书已过期',
   'read-vip-down': '只读 VIP 无法访问', 'operation-failed': '操作反复失败', 'health-unknown': '健康状态未知',
 }));

@@ -5,6 +5,7 @@
 #include "drivers/mysql/check/startable.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
 
 #include <dirent.h>
 #include <limits.h>
@@ -283,4 +284,5 @@ const struct driver_inspect my_inspect = {
         .directories = my_list_directories,
         .retention = my_find_retention,
         .files = check_files,
+        .certificate = tls_read_served_expiry,
 };

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
+#include <time.h>
 #include <unistd.h>
 
 #define TRUSTED       "ca.pem"    /* the cluster's CA, and the one in `settings` */
@@ -168,6 +169,34 @@ int tls_requirement(const struct driver_ctx *ctx, const char **ret_type, struct 
 	if (clause != NULL)
 		buf_puts(clause, is_required ? " REQUIRE X509" : my_is_encrypted(ctx) ? " REQUIRE SSL" : "");
 	return ERR_OK;
+}
+
+/* MariaDB tells only a session that uses TLS. */
+int tls_read_served_expiry(struct driver_ctx *ctx, int64_t *ret_s, struct err *e)
+{
+	bool is_mariadb = my_of(ctx)->f->is_mariadb;
+	char path[DRIVER_PATH_SIZE], socket[108];
+	struct call_address own = {.socket = my_socket_path(ctx, socket), .user = my_of(ctx)->user, .is_encrypted = is_mariadb};
+	MYSQL_RES *r = NULL;
+	MYSQL *conn = NULL;
+	struct tm tm = {0};
+	MYSQL_ROW row;
+	int rc;
+
+	if (is_switched_off(ctx) || (!has_own_certificate(ctx) && (is_mariadb || tls_certificate(ctx, path) != NULL))) {
+		*ret_s = 0;
+		return ERR_OK;
+	}
+	rc = my_open(&own, MY_QUERY_MS, &conn, e);
+	if (rc == ERR_OK)
+		rc = my_run(conn, "SHOW STATUS LIKE 'Ssl_server_not_after'", MY_QUERY_MS, &r, e);
+	if (rc == ERR_OK) {
+		row = mysql_fetch_row(r);
+		*ret_s = row != NULL && row[1] != NULL && strptime(row[1], "%b %d %T %Y", &tm) != NULL ? timegm(&tm) : 0;
+	}
+	mysql_free_result(r);
+	mysql_close(conn);
+	return rc;
 }
 
 static int reload(struct driver_ctx *ctx, struct err *e)

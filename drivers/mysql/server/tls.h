@@ -26,6 +26,9 @@ int tls_add_options(const struct driver_ctx *ctx, struct buf *conf, struct err *
 /* What the replication accounts require. Returns the value of mysql.user.ssl_type; clause gets the matching " REQUIRE ...". */
 int tls_requirement(const struct driver_ctx *ctx, const char **ret_type, struct buf *clause, struct err *e) MUST_USE;
 
+/* See `certificate` in struct driver_inspect. */
+int tls_read_served_expiry(struct driver_ctx *ctx, int64_t *ret_s, struct err *e);
+
 /* Make the running server use a renewed certificate. */
 int tls_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
 

@@ -3,6 +3,7 @@
 #include "drivers/pgbase/check/files.h"
 #include "drivers/pgbase/check/inspect.h"
 #include "drivers/pgbase/check/retention.h"
+#include "drivers/pgbase/check/served_certificate.h"
 #include "drivers/pgbase/server/connect.h"
 
 /* The database's owner can set its defaults. */
@@ -54,4 +55,5 @@ const struct driver_inspect og_inspect = {
         .directories = pg_list_directories,
         .retention = find_retention,
         .files = pg_files_check,
+        .certificate = pg_read_served_expiry,
 };

@@ -3,6 +3,7 @@
 #include "drivers/host/file.h"
 #include "drivers/pgbase/check/files.h"
 #include "drivers/pgbase/check/retention.h"
+#include "drivers/pgbase/check/served_certificate.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -268,4 +269,5 @@ const struct driver_inspect pg_inspect = {
         .directories = pg_list_directories,
         .retention = pg_find_retention,
         .files = pg_files_check,
+        .certificate = pg_read_served_expiry,
 };

@@ -1,0 +1,99 @@
+#include "drivers/pgbase/check/served_certificate.h"
+
+#include "drivers/check/inspect.h"
+#include "drivers/pgbase/server/connect.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#define TIMEOUT_S 1 /* for each send and receive */
+
+/* The server offers no TLS on its Unix socket. *ret_fd is returned. */
+static int request_tls(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
+{
+	static const unsigned char request[] = {0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f};
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
+	const struct timeval timeout = {.tv_sec = TIMEOUT_S};
+	char port[8], answer = 0;
+	struct addrinfo *address;
+	int fd, rc = ERR_OK;
+
+	snprintf(port, sizeof port, "%u", ctx->inst->port);
+	if (getaddrinfo(ctx->cfg->address, port, &hints, &address) != 0)
+		return err_set(e, ERR_INVAL, "\"%s\" is not an address", ctx->cfg->address);
+	fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0 ||
+	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
+	    connect(fd, address->ai_addr, address->ai_addrlen) != 0 || send(fd, request, sizeof request, MSG_NOSIGNAL) < 0 ||
+	    recv(fd, &answer, 1, 0) < 0)
+		rc = err_sys(e, errno, "could not connect to port %s", port);
+	else if (answer != 'S')
+		rc = err_set(e, ERR_REFUSED, "the server does not offer TLS");
+	freeaddrinfo(address);
+	if (rc == ERR_OK)
+		*ret_fd = fd;
+	else if (fd >= 0)
+		close(fd);
+	return rc;
+}
+
+static int64_t find_first_expiry(const SSL *ssl)
+{
+	const STACK_OF(X509) *chain = SSL_get_peer_cert_chain(ssl);
+	int64_t first_s = 0;
+	struct tm tm;
+
+	for (int i = 0; i < sk_X509_num(chain); i++)
+		if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &tm) == 1 &&
+		    (first_s == 0 || timegm(&tm) < first_s))
+			first_s = timegm(&tm);
+	return first_s;
+}
+
+/* The server logs nothing about a client that leaves in good order before it has asked for a session. */
+static int shake_hands(int fd, int64_t *ret_s, struct err *e)
+{
+	SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+	SSL *ssl = context != NULL ? SSL_new(context) : NULL;
+	int rc = ERR_OK;
+	char byte;
+
+	if (ssl != NULL && SSL_set_fd(ssl, fd) == 1 && SSL_connect(ssl) == 1) {
+		*ret_s = find_first_expiry(ssl);
+		if (SSL_shutdown(ssl) == 0)
+			(void)SSL_read(ssl, &byte, 1);
+	} else {
+		rc = err_set(e, ERR_PROTOCOL, "the TLS handshake with the server failed");
+	}
+	SSL_free(ssl);
+	SSL_CTX_free(context);
+	ERR_clear_error(); /* libpq shares the queue */
+	return rc;
+}
+
+int pg_read_served_expiry(struct driver_ctx *ctx, int64_t *ret_s, struct err *e)
+{
+	static const char sql[] = "SELECT current_setting('ssl_cert_file') WHERE current_setting('ssl') = 'on'";
+	char file[DRIVER_PATH_SIZE] = "", ours[DRIVER_PATH_SIZE];
+	int fd = -1, rc = pg_query_text(ctx, sql, file, sizeof file, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (file[0] == '\0' || strcmp(file, driver_path(ctx, PG_CERT, ours)) == 0) {
+		*ret_s = 0;
+		return ERR_OK;
+	}
+	rc = request_tls(ctx, &fd, e);
+	if (rc != ERR_OK)
+		return rc;
+	rc = shake_hands(fd, ret_s, e);
+	close(fd);
+	return rc;
+}
