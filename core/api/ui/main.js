@@ -3,7 +3,7 @@ import { begin, menu } from '/ui/actions.js';
 import { ask, token } from '/ui/api.js';
 import { backups, upgrade } from '/ui/backups.js';
 import { el, icon, patch } from '/ui/dom.js';
-import { alertList, eventList, nodeTable, tiles } from '/ui/panels.js';
+import { alertList, diskList, eventList, nodeTable, tiles } from '/ui/panels.js';
 import { age, t, word, message, time, languageName, otherLanguage } from '/ui/text.js';
 import { timeline } from '/ui/timeline.js';
 import { topology } from '/ui/topology.js';
@@ -102,7 +102,7 @@ function groupCard(group, width) {
       activity ? el('span', { class: 'pill busy' }, activity) : null,
       el('span', { class: 'faint' }, facts.join(' · ')), menu(me, 'group', group)),
     group.reason ? el('p', { class: 'reason' }, message(group.reason, group)) : null,
-    topology(group, status.vips, width), upgrade(group.backup?.running), verification(group.verify),
+    topology(group, status.vips, width), upgrade(group.backup?.running), verification(group.verify), diskList(group, status),
     backups(group.backup, Date.now()), timeline(operations[group.name], Date.now()));
 }
 

@@ -24,6 +24,41 @@ function addressTiles(vips) {
   });
 }
 
+const freeShare = disk => disk.free_bytes / disk.total_bytes;
+const instancesOf = groups => groups.flatMap(g => g.instances.map(i => ({ ...i, group: g.name })));
+const disksOf = groups => instancesOf(groups).flatMap(i => (i.disks || []).map(d => ({ ...d, group: i.group, node: i.node })));
+const spaceText = disk => t('diskSpace', { free: bytes(disk.free_bytes), total: bytes(disk.total_bytes) });
+const isLow = (disk, { health }) => Boolean(health?.reasons.some(r => r.code === 'disk_low' && r.group === disk.group && r.node === disk.node &&
+  r.text.includes(` ${disk.path} on `)));
+
+/* Of the group whose backups end first. */
+function groupBackupTile(groups, now_ms) {
+  const endOf = g => g.backup?.ranges.at(-1)?.to ?? 0, last = groups.reduce((a, b) => endOf(b) < endOf(a) ? b : a);
+  return tile('groupBackup', endOf(last) ? t('ago', { age: age(Math.max(0, now_ms - endOf(last))) }) : t('never'),
+    t(endOf(last) ? 'groupBackupTo' : 'groupBackupNone', { group: last.name }));
+}
+
+function databaseTiles(status, now_ms) {
+  const { groups } = status, serving = groups.filter(g => healthOf(g) !== 'down').length, disks = disksOf(groups);
+  if (groups.length === 0) return null;
+  const fullest = [...disks].sort((a, b) => isLow(b, status) - isLow(a, status) || freeShare(a) - freeShare(b))[0];
+  const instances = instancesOf(groups), running = instances.filter(i => i.state === 'running').length;
+  return [
+    tile('databases', el('span', { class: serving < groups.length ? 'bad' : '' }, t('databasesServing', { serving, all: groups.length })),
+      t('databasesRunning', { running, all: instances.length })),
+    fullest ? tile('fullestDisk', el('span', { class: isLow(fullest, status) ? 'bad' : '' }, spaceText(fullest)), t('diskOf', fullest)) : null,
+    groupBackupTile(groups, now_ms),
+  ];
+}
+
+/* Every disk of a group's running servers; null if none is known. */
+export function diskList(group, status) {
+  const row = d => el('li', { 'data-key': `${d.node} ${d.path}`, class: isLow(d, status) ? 'low' : '' }, el('b', {}, d.node), el('code', {}, d.path),
+    el('div', { class: 'track' }, el('div', { style: { width: `${100 * (1 - freeShare(d))}%` } })), el('span', {}, spaceText(d)));
+  const disks = disksOf([group]);
+  return disks.length === 0 ? null : el('section', { class: 'disks' }, el('h3', {}, t('disks')), el('ul', {}, disks.map(row)));
+}
+
 function storeTiles(store, me) {
   const last = store.last_backup, room = store.nodes.find(n => n.node === store.leader);
   const shipped = store.repository?.last.backup, isShipped = shipped?.result === 'ok' && shipped.started_at > (store.last_good_ms || 0);
@@ -36,17 +71,21 @@ function storeTiles(store, me) {
   ];
 }
 
-const certLeft = (cert, now_ms) => cert.until_ms >= Date.UTC(9999) ? t('certUndated') : t('certLeft', { age: age(cert.until_ms - now_ms) });
+function certLeft(cert, now_ms) {
+  if (cert.until_ms >= Date.UTC(9999)) return t('certUndated');
+  return cert.until_ms > now_ms ? t('certLeft', { age: age(cert.until_ms - now_ms) }) : t('certOver');
+}
 
-function certTile(certs, nodes, now_ms) {
-  const first = certificates(certs, nodes)[0];
+function certTile(certs, { nodes, groups }, now_ms) {
+  const served = instancesOf(groups).filter(i => i.certificate_expires_ms).map(i => ({ name: `${i.group}/${i.node}`, until_ms: i.certificate_expires_ms }));
+  const first = [...certificates(certs, nodes), ...served].sort((a, b) => a.until_ms - b.until_ms)[0];
   return first ? tile('certificates', certLeft(first, now_ms), first.until_ms < Date.UTC(9999) ? t('certFirst', first) : '') : tile('certificates', '–', t('certOff'));
 }
 
 export function tiles({ status, store, certs, me }) {
   const lease = status.quorum ? t('leaseHeld', { n: status.generation }) : t('leaseNot');
   return el('section', { class: 'tiles' }, quorumTile(status), tile('controller', status.leader || '–', lease), addressTiles(status.vips),
-    store ? storeTiles(store, me) : null, certs && store ? certTile(certs, status.nodes, store.now_ms) : null);
+    databaseTiles(status, Date.now()), store ? storeTiles(store, me) : null, certs && store ? certTile(certs, status, store.now_ms) : null);
 }
 
 function nodeRow(node, { status, store, certs, me }) {
