@@ -354,3 +354,10 @@ groups:
         annotations:
           summary: "the server of group {{ $labels.group }} on {{ $labels.node }} presents an expired certificate"
           runbook: docs/runbooks/alerts.md#mhacertificateexpired-certificate-expired
+      - alert: MhaStuttering
+        expr: max without (instance) (mha_health_reason{reason="stuttering"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "the instance of group {{ $labels.group }} on {{ $labels.node }} keeps stalling or dropping out"
+          runbook: docs/runbooks/alerts.md#mhastuttering-stuttering

@@ -133,7 +133,7 @@ static void note_disk_stall(const struct agent *a, struct instance *in, const st
 	bool has_old = in->is_report_known && in->report.disk_age_ms > 0 && r->disk_age_ms > 0;
 	int64_t gap_ms = has_old ? in->report.disk_age_ms + (a->now_ms - in->report_ms) - r->disk_age_ms : 0;
 
-	if (r->disk_age_ms > DISK_STALL_MS || gap_ms > DISK_STALL_MS)
+	if (r->disk_age_ms > DISK_STALL_MS || gap_ms > DISK_STALL_MS || r->disk_wait_ms > DISK_WAIT_MS)
 		in->stalled_until_ms = a->now_ms + STALL_MEMORY_MS;
 }
 

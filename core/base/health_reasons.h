@@ -98,7 +98,9 @@ enum health_reach {
 	X(HEALTH_PROGRAM_REPLACED, "program_replaced", HEALTH_OK, REACH_NONE, "program-replaced", "1m", "info", \
 	  "the server of group {group} on {node} needs a restart to run its new program") \
 	X(HEALTH_CERT_EXPIRED, "certificate_expired", HEALTH_DEGRADED, REACH_NONE, "certificate-expired", "30s", "critical", \
-	  "the server of group {group} on {node} presents an expired certificate")
+	  "the server of group {group} on {node} presents an expired certificate") \
+	X(HEALTH_STUTTERING, "stuttering", HEALTH_DEGRADED, REACH_NONE, "stuttering", "30s", "warning", \
+	  "the instance of group {group} on {node} keeps stalling or dropping out")
 /* clang-format on */
 
 enum health_reason {

@@ -61,6 +61,7 @@ struct transaction_report {
 	uint32_t limits_id;         /* a hash of the primary's limits, as far as replayed; 0: not known since the start */     \
 	char version[16];           /* of the running server, such as 17.2; "" */                                              \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
+	uint32_t disk_wait_ms;      /* how long a test write has been waiting while the position has not moved */              \
 	struct disks disks;         /* while the server runs */                                                                \
 	char missing_file[192];     /* a file or library that the configuration names cannot be used; "" */                    \
 	uint32_t slots_held;        /* the document's permanent slots that exist here, a bit for each in its order */          \

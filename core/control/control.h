@@ -186,7 +186,7 @@ struct group_record {
 	struct fork_point fork;   /* where the primary that came up last left the history of those before it */
 	struct limit restarts;    /* of this epoch's primary, in place; reached: fail over instead */
 	struct limit failovers;   /* reached: only an operator's request fails over */
-	int64_t failover_delay_ms; /* how long an unreachable host keeps its roles */
+	int64_t failover_delay_ms; /* how long an instance that does not serve keeps its roles */
 	uint64_t resumed;          /* the tenure of the primary's lease that was confirmed last; not stored */
 	int64_t drain_limit_ms;   /* a switchover gives open transactions this long to finish */
 	int64_t prepare_limit_ms; /* a switchover waits so long for programs that want to prepare for it */

@@ -8,6 +8,7 @@
 #include "core/control/reboot.h"
 #include "core/control/stall.h"
 #include "core/control/unlogged.h"
+#include "core/control/unserved.h"
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
 
@@ -47,11 +48,14 @@ static bool took_step(const struct group *g, int node)
 	return g->inst[node].is_known && g->inst[node].r.step == g->rec.step;
 }
 
-/* Its mha-dbd was replaced, and the server has not answered the new one. */
-static bool is_unheard(const struct group *g, const struct instance_report *r)
+bool facts_is_up(const struct group *g)
 {
-	return r->process == PROC_STARTING && r->role == ROLE_UNKNOWN && r->promoted_epoch == g->rec.epoch &&
-	       r->verb[0] == '\0';
+	const struct instance_report *r = &g->inst[g->rec.primary].r;
+
+	if (r->process != PROC_RUNNING || r->role != ROLE_PRIMARY || r->promoted_epoch != g->rec.epoch || r->is_suspended)
+		return false;
+	/* A restart keeps the epoch, and a new controller may hold a report from before the server stopped. */
+	return g->rec.state != STATE_RESTARTING || took_step(g, g->rec.primary);
 }
 
 /* What was received is replayed before a replica becomes a primary, and a crashed primary recovers: an order that was not
@@ -82,8 +86,7 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	const struct view_instance *v;
 	const struct instance_report *r;
 	fact_set f = 0;
-	int64_t observed_ms;
-	bool is_up, must_answer;
+	bool is_up;
 
 	if (g->rec.primary == NODE_NONE)
 		return 0;
@@ -91,22 +94,15 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	r = &v->r;
 	f |= when(v->is_known, F_KNOWN);
 	if (!view_is_fresh(c, g, g->rec.primary))
-		return f | when(stall_is_delayed(c, g, g->rec.primary), F_DELAYED);
+		return f;
 	f |= F_FRESH;
 	if (!v->is_known)
 		return f;
-	is_up = r->process == PROC_RUNNING && r->role == ROLE_PRIMARY && r->promoted_epoch == g->rec.epoch && !r->is_suspended;
-	/* A restart keeps the epoch, and a new controller may hold a report from before the server stopped. */
-	is_up = is_up && (g->rec.state != STATE_RESTARTING || took_step(g, g->rec.primary));
+	is_up = facts_is_up(g);
 	f |= when(is_up, F_UP);
 	f |= when(r->process == PROC_ABSENT && g->rec.epoch < g->rec.restored_epoch, F_DATA_MISSING);
 	f |= when(r->is_leased && r->lease_epoch == g->rec.epoch, F_LEASED);
 	f |= when(r->process == PROC_STOPPED || r->process == PROC_ABSENT, F_DOWN);
-	observed_ms = stall_observed_ms(c, g, g->rec.primary);
-	/* A server refuses sessions while it drains and stops. The stop has its own timeout, which a hung disk defeats. */
-	must_answer = r->is_restarting ? r->disk == DISK_HANGS : is_up || is_unheard(g, r);
-	f |= when(must_answer && ms_min(r->probe_age_ms, observed_ms) > STUCK_PROBE_MS, F_STUCK);
-	f |= when((is_up || r->is_suspended) && ms_min(c->now_ms - v->leased_ms, observed_ms) > UNSERVED_MS, F_UNSERVED);
 	f |= when(r->is_suspended, F_SUSPENDED);
 	f |= when(r->tenure != 0 && r->tenure != g->rec.resumed && r->promoted_epoch == g->rec.epoch, F_RESUMABLE);
 	f |= when(r->is_lease_expired, F_EXPIRED);
@@ -330,6 +326,8 @@ static node_set desired_sync(const struct ctl *c, const struct group *g)
 	for (node = 0; node < c->node_count; node++) {
 		if (node == g->rec.primary || !rank_may_sync(c, g, node) || upstream_choice(c, g, node) != g->rec.primary)
 			continue;
+		if (unserved_holds_back(c, g, node))
+			continue;
 		if (is_streaming(c, g, node) && ((members & node_bit(node)) != 0 || !stall_is_catching_up(g, node)))
 			s |= node_bit(node);
 		if (stall_awaits_replica(c, g, node))
@@ -457,6 +455,7 @@ fact_set facts_basic(const struct ctl *c, const struct group *g)
 {
 	fact_set f = primary_facts(c, g) | command_facts(g) | handover_facts(c, g) | goal_facts(c, g) | unlogged_facts(c, g);
 
+	f |= unserved_facts(c, g);
 	f |= when(g->rec.is_paused, F_PAUSED);
 	f |= when(group_is_sync(g), F_SYNC);
 	f |= when(g->rec.is_blocking, F_BLOCK);

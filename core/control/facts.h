@@ -67,7 +67,8 @@
 	X(F_WAITS, "commits wait for a replica")                                                                               \
 	X(F_ALL_STALLED, "the disks of the primary and all candidates are stalled")                                            \
 	X(F_SETTLING, "the leader has just been paused or without a majority")                                                 \
-	X(F_DELAYED, "primary's node has been unreachable for less than failover_delay")                                       \
+	X(F_DELAYED, "primary has not served for less than failover_delay")                                                    \
+	X(F_STUTTERS, "primary has failed to serve again and again")                                                           \
 	X(F_SUSPENDED, "primary is suspended")                                                                                 \
 	X(F_RESUMABLE, "suspended primary holds the lease again")                                                              \
 	X(F_RESTART_ASKED, "primary's server was stopped by a rolling restart")                                                \
@@ -104,6 +105,9 @@ FACTS(X)
 #undef X
 
 const char *fact_words(enum fact_index i);
+
+/* By its last report, which may be old. The group must have a primary. */
+bool facts_is_up(const struct group *g);
 
 fact_set facts_of(const struct ctl *c, const struct group *g);
 /* Those of them that concern goals (goal.c). */

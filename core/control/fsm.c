@@ -11,6 +11,7 @@
 #include "core/control/stall.h"
 #include "core/control/timeline.h"
 #include "core/control/unlogged.h"
+#include "core/control/unserved.h"
 #include "core/control/vip.h"
 
 #include <assert.h>
@@ -466,6 +467,7 @@ void fsm_run(struct ctl *c, struct group *g)
 	char reason[256], message[MESSAGE_SIZE];
 	int moves;
 
+	unserved_watch(c, g);
 	marks_update(c, g);
 	history_id_watch(c, g);
 	plan_detach(c, g);
@@ -551,6 +553,7 @@ static void begin_epoch(const struct ctl *c, struct group *g)
 		g->inst[node].streamed_ms = 0;
 	}
 	await_standbys(c, g, g->rec.instances);
+	g->inst[g->rec.primary].unserved = (struct account){0};
 	g->sync_told = (struct quorum){0, 0};
 	g->sync_incarnation = 0;
 	g->sync_seen_ms = 0;
@@ -689,6 +692,8 @@ static void inherit(struct ctl *c, struct group *g, const struct group *old)
 	const struct group_record *next = &old->pending.record;
 	uint64_t op_id = g->rec.op_id;
 
+	for (int node = 0; node < MAX_NODES; node++)
+		g->inst[node].unserved = old->inst[node].unserved;
 	g->cmd = old->cmd;
 	g->request = old->request;
 	g->restore = old->restore;

@@ -333,6 +333,8 @@ static bool is_better(const struct ctl *c, const struct group *g, bool is_forced
 		return c->nodes[best].id.is_maintenance;
 	if (((node_bit(node) | node_bit(best)) & g->failed) != 0)
 		return g->inst[node].failed_ms < g->inst[best].failed_ms;
+	if (g->inst[node].unserved.is_stuttering != g->inst[best].unserved.is_stuttering)
+		return g->inst[best].unserved.is_stuttering;
 	if (unfit != best_unfit)
 		return unfit < best_unfit;
 	if (g->inst[node].r.defects.count != g->inst[best].r.defects.count)

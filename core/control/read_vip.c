@@ -5,6 +5,7 @@
 #include "core/control/fitness.h"
 #include "core/control/rank.h"
 #include "core/control/stall.h"
+#include "core/control/unserved.h"
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
 
@@ -314,9 +315,9 @@ static bool awaits_holder(const struct ctl *c, const struct group *g)
 
 	if (node == NODE_NONE || g->inst[node].r.process == PROC_STOPPED)
 		return false;
-	if (!view_is_fresh(c, g, node))
-		return stall_is_settling(c) || stall_is_delayed(c, g, node);
-	return stall_is_settling(c) || stall_observed_ms(c, g, node) <= STUCK_PROBE_MS || stall_is_shared_by(c, g, node);
+	if (stall_is_settling(c) || unserved_is_excused(c, g, node))
+		return true;
+	return view_is_fresh(c, g, node) && stall_is_shared_by(c, g, node);
 }
 
 void read_vip_run(struct ctl *c, struct group *g)

@@ -59,23 +59,6 @@ bool stall_is_settling(const struct ctl *c)
 	return c->now_ms < c->disturbance.settled_ms;
 }
 
-bool stall_is_delayed(const struct ctl *c, const struct group *g, int node)
-{
-	const struct view_instance *v = &g->inst[node];
-	bool has_exited = v->is_known && v->r.process == PROC_STOPPED;
-
-	if (view_is_fresh(c, g, node) || has_exited || c->nodes[node].is_stopping)
-		return false;
-	return disturbance_elapsed_ms(&c->disturbance, v->seen_ms, c->now_ms) < g->rec.failover_delay_ms;
-}
-
-int64_t stall_observed_ms(const struct ctl *c, const struct group *g, int node)
-{
-	int64_t since_ms = ms_max(g->inst[node].returned_ms, c->disturbance.seen_ms);
-
-	return since_ms != 0 ? c->now_ms - since_ms : INT64_MAX;
-}
-
 /* Promise 2: without it the commits that have waited through the disturbance would be acknowledged unreplicated. */
 bool stall_awaits_replica(const struct ctl *c, const struct group *g, int node)
 {

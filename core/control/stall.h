@@ -17,12 +17,6 @@ void stall_note_disturbance(struct ctl *c, int64_t now_ms);
 /* The leader was paused or heard no majority a moment ago, so a node that is unreachable may be about to return. */
 bool stall_is_settling(const struct ctl *c);
 
-/* The node is unreachable, but not yet for as long as failover_delay allows. */
-bool stall_is_delayed(const struct ctl *c, const struct group *g, int node);
-
-/* The time since the leader's last disturbance or the node's return, whichever is later. Timeouts count from then. */
-int64_t stall_observed_ms(const struct ctl *c, const struct group *g, int node);
-
 /* A disturbance explains why the replica does not stream, and it has not had the time to reconnect. */
 bool stall_awaits_replica(const struct ctl *c, const struct group *g, int node);
 

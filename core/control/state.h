@@ -3,10 +3,10 @@
 #define CONTROL_STATE_H
 
 #include "core/control/control.h"
+#include "core/control/model/account.h"
 #include "core/control/model/name_index.h"
 
-#define STREAMING_FRESH_MS 500  /* a replica that heard its upstream so recently proves that it lives */
-#define UNSERVED_MS        5000 /* a primary that is up but holds no lease for so long serves nobody */
+#define STREAMING_FRESH_MS 500 /* a replica that heard its upstream so recently proves that it lives */
 #define SYNC_SETTLE_MS     1000 /* walsenders of the server learn of a smaller synchronous set within this time */
 #define COMMIT_RETRY_MS    100
 #define TICK_MS            100 /* while a group is in transition */
@@ -77,6 +77,7 @@ struct view_instance {
 	bool is_rolled_back;     /* proved by this run of its node; a restarted node may have another disk */
 	int64_t working_ms;      /* when it was last known to work as the primary; 0: never */
 	int64_t failed_ms;       /* when it last failed to come up as the primary; 0: never */
+	struct account unserved;
 	struct lead lead;
 	struct instance_report r;
 };

@@ -230,6 +230,9 @@ static void emit_transfer(struct ctl *c, struct update *u)
 		return;
 	if (g->rec.primary == c->self || !view_is_online(c, g->rec.primary) || c->now_ms - c->transfer_ms < TRANSFER_PAUSE_MS)
 		return;
+	/* A leader on a node that flaps could not replace its primary. */
+	if (account_total_ms(&g->inst[g->rec.primary].unserved) > 0)
+		return;
 	if (u->action_count == UPDATE_MAX_ACTIONS || vip_placement(c, NULL, g->rec.primary) > vip_placement(c, NULL, c->self))
 		return;
 	c->transfer_ms = c->now_ms;

@@ -2,6 +2,7 @@
 #include "core/control/stall.h"
 #include "core/control/state.h"
 
+#include "core/control/unserved.h"
 #include "core/control/upstream.h"
 
 #include <stdio.h>
@@ -221,6 +222,7 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 		return;
 	n = &c->nodes[hb->node];
 	for (i = 0; i < c->group_count && n->incarnation != hb->incarnation; i++) {
+		unserved_note_restart(&c->groups[i], hb->node);
 		c->groups[i].inst[hb->node].is_rolled_back = false;
 		c->groups[i].inst[hb->node].r.answers = 0; /* each run of an agent numbers its heartbeats from a random start */
 	}

@@ -13,6 +13,7 @@ mha_unit_test(test_control_unlogged SOURCES unit/core/control/test_control_unlog
 mha_unit_test(test_control_handover SOURCES unit/core/control/test_control_handover.c unit/core/control/control_fixture.c LIBS control)
 mha_unit_test(test_control_vip SOURCES unit/core/control/test_control_vip.c unit/core/control/control_fixture.c LIBS control)
 mha_unit_test(test_control_reads SOURCES unit/core/control/test_control_reads.c unit/core/control/control_fixture.c LIBS control)
+mha_unit_test(test_account SOURCES unit/core/control/model/test_account.c LIBS control)
 mha_unit_test(test_voters SOURCES unit/core/control/model/test_voters.c LIBS control)
 mha_unit_test(test_job SOURCES unit/core/jobs/runner/test_job.c LIBS core_jobs_runner)
 mha_unit_test(test_restore_job SOURCES unit/core/jobs/data/test_restore_job.c unit/core/control/control_fixture.c LIBS core_jobs_data)

@@ -206,6 +206,9 @@ static void judge_instances(const struct subject *s, bool has_primary)
 
 		if ((s->g->rec.instances & node_bit(node)) == 0)
 			continue;
+		if (s->g->inst[node].unserved.is_stuttering)
+			health_add(s->h, HEALTH_STUTTERING, s->index, node,
+			           "%s keeps stalling or dropping out: check its disks, its network and its host", name);
 		if (has_report(s, node))
 			s->h->reporting[s->index] |= node_bit(node);
 		if (ctl_is_rolled_back(s->c, (size_t)s->index, node))

@@ -62,6 +62,7 @@ struct standby_report {
 /* mha-dbd writes to the data directory's disk every 2 s. Below STUCK_PROBE_MS, so that a stall shows before its effect. */
 #define DISK_WRITE_MS 2000
 #define DISK_STALL_MS 2700
+#define DISK_WAIT_MS  (DISK_STALL_MS - DISK_WRITE_MS) /* a write that takes longer has stalled */
 
 /* One instance as its node sees it now. */
 struct instance_report {

@@ -1,0 +1,167 @@
+#include "core/control/unserved.h"
+
+#include "core/control/rank.h"
+#include "core/control/stall.h"
+
+#define MEMORY_MS    30000 /* or failover_delay, if that is longer */
+#define HOLD_BACK_MS 10000
+#define DISK_MS      10000 /* a disk that is only busy may need seconds */
+
+enum symptom { SYMPTOM_UNREACHABLE, SYMPTOM_SERVER, SYMPTOM_DISK, SYMPTOM_LEASE, SYMPTOM_COUNT };
+
+/* The unserved time from which each symptom justifies a failover. failover_delay is added to it. */
+static const int64_t minimum_ms[SYMPTOM_COUNT] = {
+        [SYMPTOM_SERVER] = STUCK_PROBE_MS,
+        [SYMPTOM_DISK] = DISK_MS,
+        [SYMPTOM_LEASE] = 5000,
+};
+
+/* What a report says about the time before the node's return, or before the leader's disturbance, is not held against it. */
+static int64_t observed_ms(const struct ctl *c, const struct view_instance *v)
+{
+	int64_t since_ms = ms_max(v->returned_ms, c->disturbance.seen_ms);
+
+	return since_ms != 0 ? c->now_ms - since_ms : INT64_MAX;
+}
+
+/* Its mha-dbd was replaced, and the server has not answered the new one. */
+static bool is_unheard(const struct group *g, const struct instance_report *r)
+{
+	return r->process == PROC_STARTING && r->role == ROLE_UNKNOWN && r->promoted_epoch == g->rec.epoch &&
+	       r->verb[0] == '\0';
+}
+
+static bool must_answer(const struct group *g, int node)
+{
+	const struct instance_report *r = &g->inst[node].r;
+
+	if (node != g->rec.primary)
+		return r->process == PROC_RUNNING && r->verb[0] == '\0';
+	/* A server refuses sessions while it drains and stops. The stop has its own timeout, which a hung disk defeats. */
+	if (r->is_restarting)
+		return r->disk == DISK_HANGS;
+	return facts_is_up(g) || is_unheard(g, r);
+}
+
+/* How long the symptom has lasted; 0 if it is absent, or still as short as on any busy host. */
+static int64_t length_ms(const struct ctl *c, const struct group *g, int node, enum symptom symptom)
+{
+	const struct view_instance *v = &g->inst[node];
+	int64_t ms;
+
+	if (symptom == SYMPTOM_UNREACHABLE) {
+		if (!profile_is_pause(c->profile, c->now_ms - v->seen_ms) || c->nodes[node].is_stopping)
+			return 0;
+		return ms_max(disturbance_elapsed_ms(&c->disturbance, v->seen_ms, c->now_ms), 1);
+	}
+	if (!v->is_known || !view_is_fresh(c, g, node))
+		return 0;
+	if (symptom == SYMPTOM_LEASE) {
+		if (node != g->rec.primary || v->leased_ms >= v->seen_ms || !(facts_is_up(g) || v->r.is_suspended))
+			return 0;
+		return ms_min(c->now_ms - v->leased_ms, observed_ms(c, v));
+	}
+	if (!must_answer(g, node))
+		return 0;
+	if (symptom == SYMPTOM_SERVER) {
+		ms = ms_min(v->r.probe_age_ms, observed_ms(c, v));
+		return ms > STUCK_PROBE_MS ? ms : 0;
+	}
+	ms = ms_min(v->r.disk_wait_ms, observed_ms(c, v));
+	return ms > DISK_WAIT_MS ? ms : 0;
+}
+
+void unserved_watch(const struct ctl *c, struct group *g)
+{
+	bool should_serve = g->rec.state == STATE_STEADY || g->rec.state == STATE_CHECKPOINT;
+
+	for (int node = 0; node < c->node_count; node++) {
+		struct account_input in = {.now_ms = c->now_ms,
+		                           .limit_ms = 2 * (g->rec.failover_delay_ms + DISK_MS) + 1,
+		                           .memory_ms = ms_max(g->rec.failover_delay_ms, MEMORY_MS),
+		                           .is_excused = stall_is_settling(c)};
+
+		if ((g->rec.instances & node_bit(node)) == 0)
+			continue;
+		for (enum symptom s = 0; s < SYMPTOM_COUNT && (should_serve || node != g->rec.primary); s++)
+			in.symptom_ms = ms_max(in.symptom_ms, length_ms(c, g, node, s));
+		account_note(&g->inst[node].unserved, &in);
+	}
+}
+
+void unserved_note_restart(struct group *g, int node)
+{
+	if (node == g->rec.primary)
+		g->inst[node].unserved.episodes = 0;
+	else
+		g->inst[node].unserved = (struct account){0};
+}
+
+/* A move must gain something, so only what the node has more than the best candidate counts. Shared trouble cancels out. */
+static int64_t excess_ms(const struct ctl *c, const struct group *g, int node)
+{
+	int64_t own_ms = account_total_ms(&g->inst[node].unserved), least_ms = own_ms;
+
+	for (int other = 0; other < c->node_count; other++)
+		if (other != node && (other == g->rec.primary || rank_check(c, g, other, false) == RANK_OK))
+			least_ms = ms_min(least_ms, account_total_ms(&g->inst[other].unserved));
+	return own_ms - least_ms;
+}
+
+static bool is_past(const struct ctl *c, const struct group *g, int node, enum symptom symptom, int64_t delay_ms)
+{
+	int64_t limit_ms = minimum_ms[symptom] + delay_ms, ms = length_ms(c, g, node, symptom);
+
+	if (ms == 0 || ms > limit_ms)
+		return ms > 0;
+	/* A node that has just returned gets a moment to obtain its lease and to answer. */
+	if (symptom != SYMPTOM_UNREACHABLE && observed_ms(c, &g->inst[node]) <= STUCK_PROBE_MS)
+		return false;
+	return excess_ms(c, g, node) > limit_ms;
+}
+
+static bool is_delayed(const struct ctl *c, const struct group *g, int node)
+{
+	const struct view_instance *v = &g->inst[node];
+	bool has_exited = v->is_known && v->r.process == PROC_STOPPED;
+
+	if (g->rec.failover_delay_ms == 0 || has_exited || c->nodes[node].is_stopping)
+		return false;
+	for (enum symptom s = 0; s < SYMPTOM_COUNT; s++)
+		if (is_past(c, g, node, s, g->rec.failover_delay_ms))
+			return false;
+	return true;
+}
+
+fact_set unserved_facts(const struct ctl *c, const struct group *g)
+{
+	int primary = g->rec.primary;
+	fact_set f = 0;
+
+	if (primary == NODE_NONE)
+		return 0;
+	if (is_past(c, g, primary, SYMPTOM_SERVER, 0) || is_past(c, g, primary, SYMPTOM_DISK, 0))
+		f |= F_STUCK;
+	if (is_past(c, g, primary, SYMPTOM_LEASE, 0))
+		f |= F_UNSERVED;
+	if ((f != 0 || !view_is_fresh(c, g, primary)) && is_delayed(c, g, primary))
+		f |= F_DELAYED;
+	if (g->inst[primary].unserved.is_stuttering)
+		f |= F_STUTTERS;
+	return f;
+}
+
+bool unserved_is_excused(const struct ctl *c, const struct group *g, int node)
+{
+	if (!view_is_fresh(c, g, node))
+		return is_delayed(c, g, node);
+	return observed_ms(c, &g->inst[node]) <= STUCK_PROBE_MS;
+}
+
+bool unserved_holds_back(const struct ctl *c, const struct group *g, int node)
+{
+	const struct account *replica = &g->inst[node].unserved, *primary = &g->inst[g->rec.primary].unserved;
+
+	return replica->is_stuttering && c->now_ms - replica->charged_ms < HOLD_BACK_MS &&
+	       account_total_ms(replica) >= 2 * account_total_ms(primary) + ACCOUNT_STUTTER_MS;
+}
