@@ -361,3 +361,10 @@ groups:
         annotations:
           summary: "the instance of group {{ $labels.group }} on {{ $labels.node }} keeps stalling or dropping out"
           runbook: docs/runbooks/alerts.md#mhastuttering-stuttering
+      - alert: MhaLinkBroken
+        expr: max without (instance) (mha_health_reason{reason="link_broken"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} and another node cannot reach each other"
+          runbook: docs/runbooks/alerts.md#mhalinkbroken-link-broken

@@ -172,6 +172,8 @@ static void beat(struct agent *a, struct agent_update *u)
 	hb->is_leaving = a->leave.is_begun;
 	hb->is_stopping = a->is_stopping;
 	hb->generation = a->controller.value;
+	hb->can_relay = true;
+	hb->is_disturbed = a->now_ms < a->disturbance.settled_ms;
 	hb->disturbance = a->disturbance;
 	hb->asks = a->asks;
 	hb->reports = a->reports;

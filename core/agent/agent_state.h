@@ -90,6 +90,14 @@ struct watchdog {
 	char error[192]; /* why it could not be armed last; "" */
 };
 
+/* A node's newest heartbeat, by whichever path it came (relay.h). */
+struct route {
+	uint64_t incarnation, number;
+	int64_t heard_ms; /* 0: there was none */
+	node_set hears;
+	bool can_relay, is_relayed;
+};
+
 struct agent {
 	const struct profile *profile;
 	int self;
@@ -121,6 +129,7 @@ struct agent {
 	struct instance_report reports[AGENT_MAX_INSTANCES];
 
 	int64_t heard_ms[MAX_NODES]; /* each node's last heartbeat; 0: none */
+	struct route routes[MAX_NODES];
 	struct disturbance disturbance;
 	struct watchdog watchdog;
 	bool has_vipd, is_vipd_up, is_fence_active;

@@ -100,7 +100,9 @@ enum health_reach {
 	X(HEALTH_CERT_EXPIRED, "certificate_expired", HEALTH_DEGRADED, REACH_NONE, "certificate-expired", "30s", "critical", \
 	  "the server of group {group} on {node} presents an expired certificate") \
 	X(HEALTH_STUTTERING, "stuttering", HEALTH_DEGRADED, REACH_NONE, "stuttering", "30s", "warning", \
-	  "the instance of group {group} on {node} keeps stalling or dropping out")
+	  "the instance of group {group} on {node} keeps stalling or dropping out") \
+	X(HEALTH_LINK_BROKEN, "link_broken", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "link-broken", "30s", "warning", \
+	  "{node} and another node cannot reach each other")
 /* clang-format on */
 
 enum health_reason {

@@ -412,6 +412,7 @@ int ctl_read_vip_holder(const struct ctl *c, size_t group);
 bool ctl_is_maintenance(const struct ctl *c, int node);
 /* Age of the newest heartbeat in ms, -1 when none was heard. */
 int64_t ctl_heartbeat_age(const struct ctl *c, int node, int64_t now_ms);
+/* Requests can reach it: a node that is heard only through a relay does not count. */
 bool ctl_is_online(const struct ctl *c, int node, int64_t now_ms);
 
 #endif

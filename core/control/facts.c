@@ -301,11 +301,13 @@ static fact_set command_facts(const struct group *g)
 	return f;
 }
 
-/* Its host is gone: silent, and the primary gets nothing to it any more. The server itself notices seconds later only, and
- * commits would wait for so long. */
+/* Its host or its link to the primary is gone: silent, and the primary gets nothing to it any more. The server itself notices
+ * seconds later only, and commits would wait for so long. */
 static bool is_lost(const struct ctl *c, const struct group *g, int node)
 {
-	return !view_is_fresh(c, g, node) && c->now_ms - g->inst[node].moved_ms > c->profile->silence_ms;
+	bool is_heard = view_is_fresh(c, g, node) && (c->nodes[g->rec.primary].hears & node_bit(node)) != 0;
+
+	return !is_heard && c->now_ms - g->inst[node].moved_ms > c->profile->silence_ms;
 }
 
 /* One that pauses for a moment counts, so that a hiccup costs no change of the synchronous set. */

@@ -3,22 +3,91 @@
 #include "core/base/str.h"
 #include "core/control/vip.h"
 
+#define MEMORY_MS 30000
+
+void placement_watch(struct ctl *c)
+{
+	bool is_new = c->disturbance.seen_ms > ms_max(c->disturbed.charged_ms, c->start_ms);
+
+	account_note(&c->disturbed, &(struct account_input){.now_ms = c->now_ms,
+	                                                    .symptom_ms = is_new ? c->disturbance.length_ms : 0,
+	                                                    .limit_ms = 2 * ACCOUNT_STUTTER_MS,
+	                                                    .memory_ms = MEMORY_MS});
+}
+
+static bool can_vote(const struct ctl *c, int node)
+{
+	const struct view_node *n = &c->nodes[node];
+
+	return node != c->self && view_is_linked(c, node) && n->is_store_voting && !n->is_leaving;
+}
+
+/* A leader that drops out again and again, too briefly for an election, decides nothing and serves the store badly. */
+static int find_steadier(const struct ctl *c)
+{
+	for (int node = 0; node < c->node_count && c->disturbed.is_stuttering && c->now_ms < c->disturbance.settled_ms;
+	     node++) {
+		const struct view_node *n = &c->nodes[node];
+
+		if (can_vote(c, node) && !n->id.is_arbiter && !n->is_disturbed && n->heard_ms >= c->disturbance.seen_ms)
+			return node;
+	}
+	return NODE_NONE;
+}
+
+/* The store on the primary's node cannot reach this leader. A data node that hears both can lead itself, and an arbiter passes
+ * the leadership on. */
+static int find_go_between(const struct ctl *c, const struct group *g)
+{
+	int primary = g->rec.primary, found = NODE_NONE;
+
+	if (g->rec.state != STATE_STEADY || !view_is_online(c, primary) || view_is_linked(c, primary) ||
+	    !c->nodes[primary].is_store_voting || !g->inst[primary].r.is_leased)
+		return NODE_NONE;
+	for (int node = 0; node < c->node_count; node++)
+		if (can_vote(c, node) && (c->nodes[node].hears & node_bit(primary)) != 0 &&
+		    (c->nodes[primary].hears & node_bit(node)) != 0 && (found == NODE_NONE || c->nodes[found].id.is_arbiter))
+			found = node;
+	return found;
+}
+
 /* In the steady state the leader sits on the (first) group's primary, so that store and database share one VIP holder. */
+static bool should_follow(const struct ctl *c, const struct group *g)
+{
+	int primary = g->rec.primary;
+
+	if (g->rec.rule != RULE_HEALTHY || primary == c->self || !view_is_linked(c, primary))
+		return false;
+	/* A leader on a node that flaps could not replace its primary. */
+	if (account_total_ms(&g->inst[primary].unserved) > 0)
+		return false;
+	return vip_placement(c, NULL, primary) <= vip_placement(c, NULL, c->self);
+}
+
+static void transfer(struct ctl *c, struct update *u, int node, const char *group, const char *why)
+{
+	struct action *a = update_add(u, ACTION_TRANSFER, node, group);
+
+	str_copy(a->text, sizeof a->text, why);
+	c->transfer_ms = c->now_ms;
+}
+
 void placement_emit(struct ctl *c, struct update *u)
 {
 	const struct group *g = c->groups;
-	struct action *a;
+	int node = find_steadier(c);
 
-	if (c->group_count == 0 || g->rec.rule != RULE_HEALTHY || g->is_committing || g->cmd.request_id != 0)
+	if (c->now_ms - c->transfer_ms < TRANSFER_PAUSE_MS || u->action_count == UPDATE_MAX_ACTIONS)
 		return;
-	if (g->rec.primary == c->self || !view_is_online(c, g->rec.primary) || c->now_ms - c->transfer_ms < TRANSFER_PAUSE_MS)
+	if (node != NODE_NONE) {
+		transfer(c, u, node, "", "this node keeps stalling or dropping out");
 		return;
-	/* A leader on a node that flaps could not replace its primary. */
-	if (account_total_ms(&g->inst[g->rec.primary].unserved) > 0)
+	}
+	if (c->group_count == 0 || g->is_committing || g->cmd.request_id != 0)
 		return;
-	if (u->action_count == UPDATE_MAX_ACTIONS || vip_placement(c, NULL, g->rec.primary) > vip_placement(c, NULL, c->self))
-		return;
-	c->transfer_ms = c->now_ms;
-	a = update_add(u, ACTION_TRANSFER, g->rec.primary, g->rec.name);
-	str_copy(a->text, sizeof a->text, "the primary runs on that node");
+	node = find_go_between(c, g);
+	if (node != NODE_NONE && vip_placement(c, NULL, g->rec.primary) <= vip_placement(c, NULL, c->self))
+		transfer(c, u, node, "", "the link between this node and the primary's is broken");
+	else if (should_follow(c, g))
+		transfer(c, u, g->rec.primary, g->rec.name, "the primary runs on that node");
 }

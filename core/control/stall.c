@@ -48,7 +48,7 @@ void stall_note_disturbance(struct ctl *c, int64_t now_ms)
 	int64_t heard_ms[MAX_NODES];
 
 	for (int node = 0; node < MAX_NODES; node++)
-		heard_ms[node] = c->nodes[node].is_heard ? c->nodes[node].heard_ms : c->start_ms;
+		heard_ms[node] = c->nodes[node].direct_ms != 0 ? c->nodes[node].direct_ms : c->start_ms;
 	if (profile_is_pause(c->profile, now_ms - c->now_ms))
 		disturbance_note(&c->disturbance, c->profile, now_ms, now_ms - c->now_ms);
 	disturbance_note(&c->disturbance, c->profile, now_ms, disturbance_isolation_ms(c->voters, c->self, heard_ms, now_ms));

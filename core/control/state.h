@@ -33,6 +33,9 @@ struct view_node {
 	bool is_heard;
 	bool is_leaving, is_stopping;
 	int64_t heard_ms;
+	int64_t direct_ms; /* when it was last heard without a relay; 0: never */
+	node_set hears;    /* directly */
+	bool is_disturbed;
 	uint64_t heartbeat;
 	uint64_t incarnation;
 	uint64_t boot;
@@ -177,6 +180,7 @@ struct ctl {
 	int64_t start_ms, now_ms;
 	node_set voters; /* as this node's agent knows them */
 	struct disturbance disturbance;
+	struct account disturbed; /* the time that those have taken */
 	int64_t wall_ahead_ms;
 	int64_t transfer_ms; /* when leadership was given away last */
 	bool is_lost;        /* a commit was lost: nothing leaves any more */
@@ -216,6 +220,8 @@ void view_explain_block(const struct ctl *c, const struct group *g, char *buf, s
 bool view_is_detached(const struct ctl *c, const struct group *g, int node);
 /* The node as such was heard recently and does not stop. */
 bool view_is_online(const struct ctl *c, int node);
+/* It is online, and not only through a relay. */
+bool view_is_linked(const struct ctl *c, int node);
 /* The node was given rec.timeline, and its host has not rebooted since. */
 bool view_is_ordered_boot(const struct ctl *c, const struct group *g, int node);
 /* By its name; NULL: there is none. */

@@ -255,6 +255,7 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 	stall_note_disturbance(c, e->now_ms);
 	c->now_ms = e->now_ms;
 	take_event(c, e);
+	placement_watch(c);
 	vip_watch(c, NULL);
 	for (i = 0; i < c->group_count && !c->is_lost; i++) {
 		vip_watch(c, &c->groups[i]);
@@ -362,5 +363,5 @@ bool ctl_is_online(const struct ctl *c, int node, int64_t now_ms)
 {
 	const struct view_node *n = &c->nodes[node];
 
-	return n->is_heard && !n->is_stopping && now_ms - n->heard_ms <= c->profile->silence_ms;
+	return n->direct_ms != 0 && !n->is_stopping && now_ms - n->direct_ms <= c->profile->silence_ms;
 }

@@ -23,6 +23,11 @@ bool view_is_online(const struct ctl *c, int node)
 	return n->is_heard && !n->is_stopping && c->now_ms - n->heard_ms <= c->profile->silence_ms;
 }
 
+bool view_is_linked(const struct ctl *c, int node)
+{
+	return node >= 0 && ctl_is_online(c, node, c->now_ms);
+}
+
 bool view_is_fresh(const struct ctl *c, const struct group *g, int node)
 {
 	return node >= 0 && c->now_ms - g->inst[node].seen_ms <= c->profile->silence_ms;
@@ -233,6 +238,10 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	n->is_heard = true;
 	n->boot = hb->boot;
 	n->heard_ms = c->now_ms;
+	if (!hb->is_relayed)
+		n->direct_ms = c->now_ms;
+	n->hears = heartbeat_hears(hb, c->profile->silence_ms);
+	n->is_disturbed = hb->is_disturbed;
 	n->heartbeat = hb->number;
 	n->incarnation = hb->incarnation;
 	n->is_leaving = hb->is_leaving;

@@ -421,7 +421,7 @@ static int find_next_leader(const struct ctl *c)
 	for (int node = 0; node < c->node_count; node++) {
 		const struct view_node *n = &c->nodes[node];
 
-		if (node != c->self && view_is_online(c, node) && !n->id.is_arbiter && !n->id.is_maintenance &&
+		if (node != c->self && view_is_linked(c, node) && !n->id.is_arbiter && !n->id.is_maintenance &&
 		    !n->is_leaving && n->is_store_voting && vip_may_move(c, NULL, node, NULL, 0))
 			return node;
 	}

@@ -1,6 +1,7 @@
 /* From Raft leadership (a hint) to a generation (a fact), and back. */
 #include "core/leader/leadership.h"
 
+#include "core/agent/relay.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
@@ -13,6 +14,7 @@
 #include "core/leader/fencing.h"
 #include "core/leader/persist.h"
 #include "core/leader/readdressed.h"
+#include "core/node/detour.h"
 #include "core/node/heartbeats.h"
 #include "core/node/outbox.h"
 #include "core/records/txn.h"
@@ -41,6 +43,7 @@ static struct {
 	void (*begin)(const json_t *records);
 	void (*end)(void);
 	bool (*is_busy)(void);
+	int last_leader; /* whose heartbeat last had a generation */
 } leader;
 
 static void seek_generation(void);
@@ -82,11 +85,21 @@ static void follow_primary_cb(void *arg, const struct store_answer *got)
 	free(transfer);
 }
 
+static void send_order(int node, const struct order *o)
+{
+	int via = relay_next_hop(host_agent(), node, clock_now_ms());
+
+	if (via == node)
+		outbox_send_frame(node, &(struct frame){.type = FRAME_ORDER, .order = *o});
+	else
+		detour_send_order(via, node, o);
+}
+
 static void controller_effect(const struct action *a)
 {
 	switch (a->type) {
 	case ACTION_ORDER:
-		outbox_send_frame(a->node, &(struct frame){.type = FRAME_ORDER, .order = a->order});
+		send_order(a->node, &a->order);
 		break;
 	case ACTION_REPLY:
 		commands_reply(a);
@@ -157,6 +170,8 @@ void leader_heard(const struct heartbeat *hb, int64_t now_ms)
 {
 	if (!node_has_generation() && hb->generation > this_node->generation)
 		(void)leader_vips_release(); /* another node has taken over */
+	if (hb->generation != 0)
+		leader.last_leader = hb->node;
 	if (leader.ctl != NULL)
 		leader_step(&(struct event){.type = EVENT_HEARTBEAT, .now_ms = now_ms, .u.heartbeat = mark_earlier(hb)});
 }
@@ -170,7 +185,7 @@ void leadership_tell_heard(struct ctl *ctl)
 		const struct last_heartbeat *l = heartbeats_of(i);
 
 		if (l->extra.cluster_uuid[0] != '\0')
-			ctl_heard(ctl, mark_earlier(&l->heartbeat), l->at_ms);
+			ctl_heard(ctl, mark_earlier(&l->heartbeat), l->heartbeat.is_relayed ? l->relayed_ms : l->at_ms);
 	}
 }
 
@@ -384,6 +399,9 @@ static int find_successor(int64_t now)
 		if ((int)i == this_node->self || strcmp(this_node->config->nodes[i].role, "arbiter") == 0 ||
 		    !can_lead((int)i) || l->heartbeat.is_leaving || now - l->at_ms > this_node->member.profile->silence_ms)
 			continue;
+		/* The last leader sends the leadership through the arbiter if it cannot reach the primary's node. */
+		if (config_is_arbiter(this_node->config) && !relay_hears(host_agent(), leader.last_leader, (int)i))
+			return (int)i;
 		if (best == NODE_NONE || l->at_ms > heartbeats_of(best)->at_ms)
 			best = (int)i;
 	}

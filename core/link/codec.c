@@ -254,6 +254,8 @@ static const struct field heartbeat_fields[] = {
         {ELEMENTS("reports", reports, LIST, report_count), .fields = report_fields, .max = MAX_GROUPS, .accept = accept_report},
         {ELEMENTS("subscribers", subscribers, LIST, subscriber_count), .fields = subscriber_fields, .max = MAX_SUBSCRIBERS},
         {FIELD("vips", vips, OBJECT), .fields = vips_fields, .element_size = sizeof(struct vip_reports)},
+        {FIELD("can_relay", can_relay, BOOL)},
+        {FIELD("disturbed", is_disturbed, BOOL)},
         {0},
 };
 #undef RECORD

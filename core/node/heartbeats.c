@@ -30,7 +30,7 @@ bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms)
 {
 	struct last_heartbeat *l = &last[node];
 
-	if (!l->is_heard || l->heartbeat.incarnation != f->heartbeat.incarnation) {
+	if ((!l->is_heard && !f->heartbeat.is_relayed) || l->heartbeat.incarnation != f->heartbeat.incarnation) {
 		last_note[node] = 0;
 		l->incarnation_since_ms = now_ms;
 	}
@@ -41,8 +41,12 @@ bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms)
 	l->heartbeat.lacks_watchdog = f->extra.lacks_watchdog;
 	l->extra = f->extra;
 	released_findings_read(node_name(node), &l->heartbeat, &l->extra);
-	l->at_ms = now_ms;
-	l->is_heard = true;
+	if (f->heartbeat.is_relayed) {
+		l->relayed_ms = now_ms;
+	} else {
+		l->at_ms = now_ms;
+		l->is_heard = true;
+	}
 	if (f->extra.cluster_uuid[0] == '\0' || f->extra.note == 0 || f->extra.note == last_note[node])
 		return false;
 	last_note[node] = f->extra.note;

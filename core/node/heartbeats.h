@@ -7,7 +7,8 @@
 
 struct last_heartbeat {
 	bool is_heard; /* else there was none yet */
-	int64_t at_ms;
+	int64_t at_ms; /* of the last one that came directly */
+	int64_t relayed_ms; /* of `heartbeat`, if that was relayed */
 	int64_t incarnation_since_ms;
 	struct heartbeat heartbeat;
 	struct hb_extra extra;

@@ -1,13 +1,16 @@
 /* Frames that have come become events of the pure cores. */
 #include "core/run/deliver.h"
 
+#include "core/agent/relay.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/host/clones.h"
 #include "core/host/effects.h"
+#include "core/host/member.h"
 #include "core/jobs/upgrade.h"
 #include "core/leader/heard_notes.h"
 #include "core/leader/leadership.h"
+#include "core/node/detour.h"
 #include "core/node/heartbeats.h"
 #include "core/node/outbox.h"
 #include "core/run/parts.h"
@@ -33,6 +36,13 @@ static void heartbeat_came(int node, struct frame *f)
 		frame_done(f);
 		return;
 	}
+	if (f->extra.cluster_uuid[0] != '\0' && !relay_is_newest(host_agent(), &f->heartbeat, now)) {
+		ae.u.heartbeat = &f->heartbeat;
+		if (!f->heartbeat.is_relayed)
+			effects_agent(&ae);
+		frame_done(f);
+		return;
+	}
 	is_new_note = heartbeats_keep(node, f, now);
 	/* A node that is not a member yet has nothing to vote on and no instances. */
 	if (l->extra.cluster_uuid[0] == '\0')
@@ -41,7 +51,8 @@ static void heartbeat_came(int node, struct frame *f)
 	notes_heard(&l->extra, is_new_note);
 	ae.u.heartbeat = &l->heartbeat;
 	leader_heard(&l->heartbeat, now);
-	effects_agent(&ae);
+	if (!l->heartbeat.is_relayed)
+		effects_agent(&ae);
 }
 
 /* Takes over what f owns. */
@@ -74,24 +85,57 @@ static void take(int node, struct frame *f)
 	effects_agent(&e);
 }
 
+/* json: the text that f was decoded from. */
+static void take_and_relay(int node, struct frame *f, const char *json, size_t len)
+{
+	if (f->type == FRAME_HEARTBEAT && host_agent() != NULL && f->extra.cluster_uuid[0] != '\0' && is_ours(&f->extra) &&
+	    clones_accept(node))
+		detour_send_heartbeat(relay_recipients(host_agent(), node, clock_now_ms()), node, json, len);
+	take(node, f);
+}
+
+static int take_detour(int via, const struct detour *d, struct err *e)
+{
+	struct frame f;
+	int rc = codec_read(this_node->config, node_name(d->type == DETOUR_HEARTBEAT ? d->node : via), d->frame, &f, e);
+
+	if (rc != ERR_OK || !clones_accept(via)) {
+		frame_done(&f);
+	} else if (d->type == DETOUR_HEARTBEAT && f.type == FRAME_HEARTBEAT && f.extra.cluster_uuid[0] != '\0') {
+		f.heartbeat.is_relayed = true;
+		heartbeat_came(d->node, &f);
+	} else {
+		if (d->type == DETOUR_ORDER && f.type == FRAME_ORDER && via == heartbeats_controller())
+			outbox_send(d->node, json_dumps(d->frame, JSON_COMPACT));
+		frame_done(&f);
+	}
+	return rc;
+}
+
 static void take_text(int node, const char *json, size_t len)
 {
 	json_error_t why;
 	json_t *o;
 	struct err err = ERR_INIT;
+	struct detour detour;
 	struct frame f;
+	int rc = ERR_OK;
 
 	if (codec_scan(this_node->config, node_name(node), json, len, &f)) {
-		take(node, &f);
+		take_and_relay(node, &f, json, len);
 		return;
 	}
 	o = json_loadb(json, len, JSON_REJECT_DUPLICATES, &why);
-	if (!parts_frame(node, o)) {
-		if (codec_read(this_node->config, node_name(node), o, &f, &err) == ERR_OK)
-			take(node, &f);
-		else
-			log_warn("peer", "invalid frame from %s: %s", node_name(node), o == NULL ? why.text : err.text);
+	detour = detour_read(o);
+	if (detour.type != DETOUR_NONE) {
+		rc = take_detour(node, &detour, &err);
+	} else if (!parts_frame(node, o)) {
+		rc = codec_read(this_node->config, node_name(node), o, &f, &err);
+		if (rc == ERR_OK)
+			take_and_relay(node, &f, json, len);
 	}
+	if (rc != ERR_OK)
+		log_warn("peer", "invalid frame from %s: %s", node_name(node), o == NULL ? why.text : err.text);
 	json_decref(o);
 }
 

@@ -2,6 +2,7 @@
  * same way. */
 #include "tests/sim/world.h"
 
+#include "core/agent/relay.h"
 #include "core/base/str.h"
 #include "tests/sim/client_net.h"
 #include "tests/sim/unfit.h"
@@ -38,6 +39,7 @@ static void send_heartbeat(struct world *w, int node, int64_t stall_us)
 	unfit_fill(w, node, &m->u.beat.hb);
 	m->u.beat.hb.vips = client_net_report(w, node, &m->u.beat.vips);
 	m->u.beat.hb.is_store_voting = true;
+	m->u.beat.hb.can_relay = (w->outdated & node_bit(node)) == 0;
 	m->u.beat.hb.subscribers = m->u.beat.subscribers;
 	m->u.beat.hb.subscriber_count = programs_of(w, node, m->u.beat.subscribers);
 	for (size_t i = 0; i < hb->report_count && (w->broken & BROKEN_UNSAFE) != 0; i++) {
@@ -215,7 +217,11 @@ static void run_ctl_action(struct world *w, int node, const struct action *a)
 			m->u.order.resume = 0;
 		}
 		w->store.ordered_us = w->q.now_us;
-		net_send(w, node, a->node, m, 0);
+		m->to = a->node;
+		if ((w->outdated & node_bit(node)) != 0)
+			net_send(w, node, a->node, m, 0);
+		else
+			net_send(w, node, relay_next_hop(w->hosts[node].agent, a->node, local_ms(w, node)), m, 0);
 		break;
 	case ACTION_REPLY:
 		LOG(w, node, "answers the operator: %s (%s)", a->text, err_name(a->code));
@@ -293,6 +299,26 @@ static void keep_last(struct world *w, int node, struct msg *m)
 	m->refs++;
 }
 
+static void relay_heartbeat(struct world *w, int node, const struct msg *m)
+{
+	node_set recipients = relay_recipients(w->hosts[node].agent, m->u.beat.hb.node, local_ms(w, node));
+
+	for (int to = 0; to < w->node_count && (w->outdated & node_bit(node)) == 0; to++) {
+		struct msg *copy;
+
+		if ((recipients & node_bit(to)) == 0)
+			continue;
+		copy = msg_new(w, MSG_HEARTBEAT);
+		copy->u.beat = m->u.beat;
+		copy->u.beat.hb.is_relayed = true;
+		copy->u.beat.hb.asks = copy->u.beat.asks;
+		copy->u.beat.hb.reports = copy->u.beat.reports;
+		copy->u.beat.hb.subscribers = copy->u.beat.subscribers;
+		copy->u.beat.hb.vips = m->u.beat.hb.vips != NULL ? &copy->u.beat.vips : NULL;
+		net_send(w, node, to, copy, 0);
+	}
+}
+
 static void take_message(struct world *w, int node, struct msg *m)
 {
 	struct host *h = &w->hosts[node];
@@ -301,10 +327,16 @@ static void take_message(struct world *w, int node, struct msg *m)
 
 	switch (m->type) {
 	case MSG_HEARTBEAT:
-		keep_last(w, node, m);
 		c.u.heartbeat = &m->u.beat.hb;
-		if (h->ctl != NULL)
-			control_ctl_event(w, node, &c);
+		if (!m->u.beat.hb.is_relayed)
+			relay_heartbeat(w, node, m);
+		if (relay_is_newest(h->agent, &m->u.beat.hb, local_ms(w, node))) {
+			keep_last(w, node, m);
+			if (h->ctl != NULL)
+				control_ctl_event(w, node, &c);
+		}
+		if (m->u.beat.hb.is_relayed)
+			return;
 		e.u.heartbeat = &m->u.beat.hb;
 		break;
 	case MSG_REPLY:
@@ -317,6 +349,11 @@ static void take_message(struct world *w, int node, struct msg *m)
 		e.u.release.value = m->u.release.value;
 		break;
 	default:
+		if (m->to != h->node) {
+			m->refs++;
+			net_send(w, node, m->to, m, 0);
+			return;
+		}
 		e.type = AGENT_ORDER;
 		e.u.order = &m->u.order;
 		break;

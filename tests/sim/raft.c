@@ -206,6 +206,7 @@ static void on_answer(void *world, const struct sim_event *e)
 static enum commit_outcome win(struct world *w, struct flight *f)
 {
 	f->generation = ++w->store.generation;
+	w->store.last_leader = f->node;
 	memcpy(f->rec, w->store.rec, sizeof f->rec);
 	LOG(w, f->node, "commits generation %llu", (unsigned long long)f->generation);
 	return COMMIT_DONE;
@@ -406,6 +407,9 @@ static void give_away(struct world *w, int from)
 {
 	int to = (from + 1 + (int)rng_range(&w->rng, 0, w->node_count - 2)) % w->node_count;
 
+	for (int node = 0; node < w->node_count && w->hosts[from].is_arbiter; node++)
+		if (node != from && is_mutual(w, from, node) && !is_mutual(w, w->store.last_leader, node))
+			to = node;
 	w->hosts[from].control_seen_us = w->q.now_us;
 	raft_transfer(w, from, to);
 }

@@ -55,6 +55,7 @@ struct msg {
 	int refs;
 	enum msg_type type;
 	uint64_t boot; /* of the sender's host */
+	int to;        /* whom an order is for */
 	union {
 		struct {
 			struct heartbeat hb;
@@ -241,6 +242,7 @@ struct program {
 
 struct store {
 	int leader; /* NODE_NONE */
+	int last_leader; /* that has committed a generation */
 	bool is_pinned; /* the controller's requests to move the leadership are ignored */
 	uint64_t term;
 	int64_t bad_since, patience;

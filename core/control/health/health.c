@@ -124,6 +124,21 @@ static void judge_safeguards(const struct ctl *c, const struct health_input *in,
 		           view_node_name(c, node), missing);
 }
 
+/* Each pair is reported once. A node that has just started or returned has not heard everybody yet. */
+static void judge_links(const struct ctl *c, int node, struct health *h)
+{
+	const struct view_node *n = &c->nodes[node];
+
+	for (int other = node + 1; other < c->node_count && view_is_online(c, node); other++) {
+		const struct view_node *o = &c->nodes[other];
+
+		if (view_is_online(c, other) && !n->is_disturbed && !o->is_disturbed && (n->hears & node_bit(other)) == 0 &&
+		    (o->hears & node_bit(node)) == 0)
+			health_add(h, HEALTH_LINK_BROKEN, HEALTH_NO_INDEX, other, "%s and %s cannot reach each other",
+			           n->id.name, o->id.name);
+	}
+}
+
 static void judge_store(const struct health_input *in, int working, struct health *h)
 {
 	int voters = node_set_count(in->voters), spare = working - (voters / 2 + 1);
@@ -181,6 +196,7 @@ void health_judge(const struct ctl *c, const struct health_input *in, struct hea
 		if (judge_node(&now, &in->nodes[node], node, ret))
 			working |= node_bit(node);
 		judge_safeguards(&now, in, node, ret);
+		judge_links(&now, node, ret);
 		if (in->nodes[node].findings != NULL)
 			health_add_reported(ret, in->nodes[node].findings, HEALTH_NO_INDEX, node, view_node_name(c, node));
 	}
