@@ -4,7 +4,8 @@
 
 #include <stdint.h>
 
-#define DISKS_MAX 8
+#define DISKS_MAX       8
+#define DISK_FULL_BYTES (64 << 20) /* four WAL files of PostgreSQL */
 
 struct disk_space {
 	uint64_t free_bytes, total_bytes;

@@ -62,6 +62,8 @@ struct transaction_report {
 	char version[16];           /* of the running server, such as 17.2; "" */                                              \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
 	uint32_t disk_wait_ms;      /* how long a test write has been waiting while the position has not moved */              \
+	char disk_error[160];       /* why a directory takes no write; the disk then counts as full. "" */                     \
+	uint64_t disk_free_bytes;   /* the least on a disk whose files grow; 0: unknown */                                     \
 	struct disks disks;         /* while the server runs */                                                                \
 	char missing_file[192];     /* a file or library that the configuration names cannot be used; "" */                    \
 	uint32_t slots_held;        /* the document's permanent slots that exist here, a bit for each in its order */          \

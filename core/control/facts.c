@@ -113,8 +113,11 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	f |= when(v->is_rolled_back && force_keeps_primary(c, g), F_PRIMARY_BEST);
 	f |= when(reboot_awaited(c, g) != 0, F_COMPARING);
 	f |= when(r->disk == DISK_FULL, F_FULL);
+	f |= when(r->disk == DISK_FULL && r->disk_error[0] != '\0', F_DISK_FAILS);
 	f |= when(r->process == PROC_STOPPED && r->is_clean && took_step(g, g->rec.primary), F_STOPPED_CLEAN);
-	f |= when(r->is_checkpointed && took_step(g, g->rec.primary), F_CHECKPOINTED);
+	/* The checkpoint only shortens the stop. A disk that makes it fail is the reason to leave. */
+	f |= when((r->is_checkpointed || (r->disk == DISK_FULL && r->error[0] != '\0')) && took_step(g, g->rec.primary),
+	          F_CHECKPOINTED);
 	f |= when(took_step(g, g->rec.primary) && !is_up && r->verb[0] == '\0' && r->error[0] != '\0' && !is_replaying(c, g),
 	          F_FAILED);
 	return f;
@@ -438,12 +441,18 @@ static bool is_vain(const struct ctl *c, const struct group *g)
 	return doublings > 0 && c->now_ms - g->since_ms < (int64_t)VAIN_PAUSE_MS << doublings;
 }
 
-/* Not at once again after an attempt that failed. */
+/* A switchover takes space itself, so a disk that is nearly as full gains nothing. Not at once again after a failed attempt. */
 static bool has_room(const struct ctl *c, const struct group *g)
 {
 	int target = facts_target(c, g);
+	const struct instance_report *r;
 
-	return target != NODE_NONE && g->inst[target].r.disk == DISK_FINE && c->now_ms - g->since_ms >= UPKEEP_PAUSE_MS;
+	if (target == NODE_NONE || c->now_ms - g->since_ms < UPKEEP_PAUSE_MS)
+		return false;
+	r = &g->inst[target].r;
+	if (r->disk != DISK_FINE)
+		return false;
+	return r->disk_free_bytes == 0 || r->disk_free_bytes >= 2 * (uint64_t)DISK_FULL_BYTES;
 }
 
 static fact_set restart_facts(const struct ctl *c, const struct group *g)

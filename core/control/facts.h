@@ -50,9 +50,10 @@
 	X(F_FENCE_FAILED, "the fence command has failed")                                                                      \
 	X(F_TARGET_LOST, "target can no longer take over")                                                                     \
 	X(F_FULL, "primary's disk is full")                                                                                    \
+	X(F_DISK_FAILS, "primary's disk takes no writes")                                                                      \
 	X(F_VAIN, "a switchover has failed recently")                                                                          \
 	X(F_CAN_SWITCH, "primary is up, a target can take over, and no switchover has failed recently")                        \
-	X(F_ROOM, "target's disk has free space")                                                                              \
+	X(F_ROOM, "target's disks have twice the space that counts as full")                                                   \
 	X(F_AWAITED, "a subscriber has not acknowledged yet")                                                                  \
 	X(F_UNPREPARED, "a subscriber did not acknowledge in time")                                                            \
 	X(F_ROLLED_BACK, "primary's disk was rolled back")                                                                     \

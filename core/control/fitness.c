@@ -95,6 +95,8 @@ static bool has_reason(const struct ctl *c, const struct group *g, int node, enu
 		return history_id_is_other(g, node) && unfit(why, "its data has another history than the primary's");
 	case UNFIT_WATCHDOG:
 		return c->nodes[node].lacks_watchdog && unfit(why, "its watchdog is required, but not usable");
+	case UNFIT_DISK:
+		return r->disk_error[0] != '\0' && unfit(why, "a disk takes no writes: %s", r->disk_error);
 	case UNFIT_PORT:
 		return has_defect(g, node, DEFECT_PORT, why) || is_port_closed(c, g, node, why);
 	case UNFIT_DATABASE:

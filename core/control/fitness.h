@@ -9,6 +9,7 @@
 #define UNFIT_REASONS(X)                                                                                                       \
 	X(UNFIT_HISTORY, "history")                                                                                            \
 	X(UNFIT_WATCHDOG, "watchdog")                                                                                          \
+	X(UNFIT_DISK, "disk")                                                                                                  \
 	X(UNFIT_PORT, "port")                                                                                                  \
 	X(UNFIT_DATABASE, "database")                                                                                          \
 	X(UNFIT_DAMAGE, "damage")                                                                                              \
@@ -36,7 +37,7 @@ typedef unsigned unfit_set;
 /* With these it would serve, but lose a slot or fail at its next start. That prevents no failover. */
 #define UNFIT_INCOMPLETE (UNFIT_BIT(UNFIT_FILE) | UNFIT_BIT(UNFIT_SLOT))
 /* With these it could not be promoted, or no replica could follow it. */
-#define UNFIT_AS_PRIMARY (UNFIT_BIT(UNFIT_HISTORY) | UNFIT_BIT(UNFIT_WATCHDOG) | UNFIT_BIT(UNFIT_PORT))
+#define UNFIT_AS_PRIMARY (UNFIT_BIT(UNFIT_HISTORY) | UNFIT_BIT(UNFIT_WATCHDOG) | UNFIT_BIT(UNFIT_DISK) | UNFIT_BIT(UNFIT_PORT))
 /* With these it would fail clients, also as a replica. */
 #define UNFIT_TO_SERVE (~(UNFIT_BEHIND | UNFIT_INCOMPLETE | UNFIT_BIT(UNFIT_WATCHDOG)))
 

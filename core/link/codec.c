@@ -177,6 +177,8 @@ static const struct field report_fields[] = {
         {FIELD("slot_text", slot_text, TEXT)},
         {FIELD("certificate", certificate_s, UINT)},
         {FIELD("findings", findings.lines, TEXT)},
+        {FIELD("disk_error", disk_error, TEXT)},
+        {FIELD("disk_free", disk_free_bytes, UINT)},
         {FIELD("disk_wait", disk_wait_ms, UINT), .max = INT32_MAX},
         {0},
 };

@@ -20,8 +20,9 @@ struct driver_inspect {
 	int (*database)(struct driver_ctx *ctx, const char *name, unsigned *cursor, struct defects *found, struct err *e);
 
 	/* The others are for drivers/dbd/detectors.c. */
-	/* Call disk_list_add for the directories of the server's files, first for that of the WAL or the binary logs. */
-	void (*directories)(const struct driver_ctx *ctx, struct buf *dirs);
+	/* Call disk_list_add for the directories of the server's files, first for that of the WAL or the binary logs. Those
+	 * whose files have a fixed size go to `fixed`. */
+	void (*directories)(const struct driver_ctx *ctx, struct buf *dirs, struct buf *fixed);
 	/* Set ret->retention, unless the server does not answer. */
 	void (*retention)(struct driver_ctx *ctx, struct disks *ret);
 	/* An error names a file or library that the settings for a primary name, and that this host lacks. Does not query. */

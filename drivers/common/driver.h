@@ -81,7 +81,6 @@ struct driver {
 	int immediate_signal;     /* ends it without writing anything */
 	const char *program;      /* file name of the server's executable, by which its processes are recognised */
 	const char *log_dir;      /* the directory in data_dir that may be on a disk of its own; NULL: none */
-	const char *written_dirs; /* a pattern for writable_check */
 	/* The environment variable that names the file in which the server's sessions reset their OOM score. NULL: the whole
 	 * server loses the protection that mhad has. */
 	const char *oom_variable;
@@ -202,8 +201,6 @@ struct driver {
 	 * fast_signal does, as after a failure or when run is NULL. A server that cannot shut down also gets ERR_OK, but its
 	 * files will not say is_clean. */
 	struct driver_verb halt;
-	/* The least free space among the disks that the settings put the server's files on. May be NULL. */
-	uint64_t (*free_bytes)(const struct driver_ctx *ctx);
 	/* ERR_STRANDED if the running replica's history forks from that of peer_*, or the log that it needs is gone. */
 	struct driver_verb diagnose;
 	/* Undo on a stopped former primary what peer_* does not have. Left stopped, set to follow peer_*. May fail for good:

@@ -56,6 +56,7 @@ struct work_msg {
 	uint8_t is_overloaded; /* PROBE: the server is waiting for CPU time */
 	uint8_t watch;         /* PROBE: enum work_watch. PROBED: the same if that work has advanced */
 	uint8_t pad[4];
+	uint64_t device; /* DISK_OK: the one that is written to next */
 	uint64_t seen_epoch;
 	uint64_t promoted_epoch;
 	uint64_t sync_since;             /* DONE: set by the verb, 0: unchanged */

@@ -83,10 +83,6 @@ static void run_slow_checks(struct detectors *d, struct driver_ctx *ctx, bool is
 {
 	const struct driver_inspect *inspect = ctx->driver->inspect;
 
-	buf_clear(&d->dirs);
-	if (inspect != NULL)
-		inspect->directories(ctx, &d->dirs);
-	disk_list_add(&d->dirs, ctx->inst->data_dir);
 	if (inspect == NULL || !is_answering)
 		return;
 	d->due_ms = clock_now_ms() + EVERY_MS;
@@ -94,18 +90,16 @@ static void run_slow_checks(struct detectors *d, struct driver_ctx *ctx, bool is
 	(void)inspect->certificate(ctx, &d->certificate_s, NULL); /* otherwise the last answer stands */
 }
 
-void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_report *ret)
+void detectors_run(struct detectors *d, struct driver_ctx *ctx, const struct buf *dirs, struct dbd_report *ret)
 {
 	const struct driver_inspect *inspect = ctx->driver->inspect;
 	struct err e = ERR_INIT;
 
-	if (d->pid != ctx->server_pid) {
-		detectors_done(d);
+	if (d->pid != ctx->server_pid)
 		*d = (struct detectors){.pid = ctx->server_pid};
-	}
 	if (clock_now_ms() >= d->due_ms)
 		run_slow_checks(d, ctx, ret->has_activity);
-	disk_list_measure(&d->dirs, &d->disks);
+	disk_list_measure(dirs, &d->disks);
 	ret->disks = d->disks;
 	check_program(ctx, &ret->findings);
 	check_certificate(d->certificate_s, ret);
@@ -113,9 +107,4 @@ void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_repor
 		str_copy(ret->missing_file, sizeof ret->missing_file, e.text);
 	if (ret->has_activity && ctx->driver->observe_slots != NULL)
 		ret->has_activity = ctx->driver->observe_slots(ctx, ret, NULL) == ERR_OK;
-}
-
-void detectors_done(struct detectors *d)
-{
-	buf_done(&d->dirs);
 }

@@ -10,7 +10,6 @@
 struct detectors {
 	pid_t pid; /* of the server */
 	int64_t due_ms;
-	struct buf dirs;
 	struct disks disks;
 	int64_t certificate_s;
 };
@@ -19,7 +18,6 @@ struct detectors {
 void detectors_note_program(const struct driver_ctx *ctx, const char *const *argv);
 
 /* Adds to ret. Queries the server only if ret->has_activity says that it answers, and clears that if it stops. */
-void detectors_run(struct detectors *d, struct driver_ctx *ctx, struct dbd_report *ret);
-void detectors_done(struct detectors *d);
+void detectors_run(struct detectors *d, struct driver_ctx *ctx, const struct buf *dirs, struct dbd_report *ret);
 
 #endif

@@ -1,95 +1,242 @@
 #include "drivers/dbd/disk_probe.h"
 
+#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
+#include "drivers/check/inspect.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/host/disk_list.h"
 #include "drivers/host/file.h"
 #include "drivers/host/periodic.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define DISK_FULL_BYTES (64 << 20) /* four WAL files of PostgreSQL */
+#define LIST_EVERY_MS 10000
+#define ALERT_MS      10000 /* how long the writes follow each other closely after a slow one */
+#define DEVICES_MAX   32
+#define TRIAL_PAGES   8
+
+struct device {
+	dev_t id;
+	const char *dir; /* in probe.dirs */
+	bool can_fill;
+};
 
 static struct {
 	const struct driver_ctx *ctx;
 	uint32_t seq;
+	struct buf dirs;
+	size_t growing_len; /* the directories before this offset hold files that grow */
+	size_t cursor;      /* the next one to get a trial write */
+	struct device devices[DEVICES_MAX];
+	int device_count;
+	int64_t list_due_ms, round_ms, alert_until_ms;
+	bool had_error;
+	struct disk_verdict verdict;
 	struct periodic repeater;
 } probe;
 
-/* A write that is forced out: reads and plain writes are answered from memory while a disk hangs. What else is wrong with it
- * the server finds out by itself. */
-static void touch_disk(const struct driver_ctx *ctx, const char *dir)
+/* The file has no name, so no backup sees it. Returns an errno value. */
+static int write_unnamed(const char *dir, int pages, bool is_synced)
+{
+	static const char page[4096];
+	int error = 0, fd = open(dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+	if (fd < 0)
+		return errno == EOPNOTSUPP || errno == EISDIR ? 0 : errno; /* no O_TMPFILE here */
+	for (int i = 0; error == 0 && i < pages; i++)
+		if (write(fd, page, sizeof page) < 0)
+			error = errno;
+	if (error == 0 && is_synced && fdatasync(fd) != 0)
+		error = errno;
+	close(fd);
+	return error;
+}
+
+/* Overwriting a file needs no commit of the file system's journal, which would wait for other files. */
+static int write_named(const char *dir, bool may_create)
 {
 	char path[DRIVER_PATH_SIZE + 16];
-	int fd;
+	int error = 0, fd;
 
 	snprintf(path, sizeof path, "%s/mha.disk", dir);
-	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	fd = open(path, O_WRONLY | (may_create ? O_CREAT : 0) | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd < 0)
-		return;
-	if ((file_is_group_dir(dir) && fchmod(fd, 0640) != 0) || pwrite(fd, "mha\n", 4, 0) != 4 || fdatasync(fd) != 0)
-		log_warn(ctx->obj, "write to \"%s\": %s", path, strerror(errno));
+		return errno;
+	if ((file_is_group_dir(dir) && fchmod(fd, 0640) != 0) || pwrite(fd, "mha\n", 4, 0) < 0 || fdatasync(fd) != 0)
+		error = errno;
 	close(fd);
+	return error;
+}
+
+/* A directory may have been dropped since it was listed. Permissions are no fault of the disk, and a move would not be their
+ * remedy. */
+static void note_error(struct disk_verdict *v, const char *dir, int error)
+{
+	if (error == 0 || error == ENOENT || error == ENOTDIR || v->has_failed)
+		return;
+	v->has_failed = error != EACCES && error != EPERM;
+	snprintf(v->error, sizeof v->error, "%s in \"%s\"", strerror(error), dir);
+}
+
+/* Others, such as lost+found, are not the server's. One that cannot be read is tested, so that its error shows. */
+static bool is_own(const char *dir, struct stat *ret)
+{
+	*ret = (struct stat){0};
+	return stat(dir, ret) != 0 ? errno != ENOENT : ret->st_uid == geteuid();
+}
+
+static void add_device(const char *dir, bool can_fill)
+{
+	struct stat st;
+
+	if (!is_own(dir, &st) && probe.device_count > 0)
+		return;
+	for (int i = 0; i < probe.device_count; i++)
+		if (probe.devices[i].id == st.st_dev)
+			return;
+	if (probe.device_count < DEVICES_MAX)
+		probe.devices[probe.device_count++] = (struct device){st.st_dev, dir, can_fill};
+}
+
+static void list_directories(const struct driver_ctx *ctx)
+{
+	struct buf fixed = {0};
+
+	buf_clear(&probe.dirs);
+	if (ctx->driver->inspect != NULL)
+		ctx->driver->inspect->directories(ctx, &probe.dirs, &fixed);
+	disk_list_add(&probe.dirs, ctx->inst->data_dir);
+	probe.growing_len = probe.dirs.len;
+	if (fixed.len > 0)
+		buf_add(&probe.dirs, fixed.data, fixed.len);
+	buf_done(&fixed);
+
+	probe.device_count = 0;
+	add_device(ctx->inst->data_dir, true);
+	for (size_t at = 0; at < probe.dirs.len; at += strlen(probe.dirs.data + at) + 1)
+		add_device(probe.dirs.data + at, at < probe.growing_len);
+	if (probe.cursor >= probe.dirs.len || (probe.cursor > 0 && probe.dirs.data[probe.cursor - 1] != '\0'))
+		probe.cursor = 0;
+}
+
+/* Finds what concerns one directory only, such as a quota. The cursor stays at one that fails. */
+static void try_next_directory(struct disk_verdict *v)
+{
+	const char *dir = probe.dirs.data + probe.cursor;
+	struct stat st;
+	int error = is_own(dir, &st) ? write_unnamed(dir, TRIAL_PAGES, false) : 0;
+
+	note_error(v, dir, error);
+	if (error == 0 || error == ENOENT || error == ENOTDIR)
+		probe.cursor = (probe.cursor + strlen(dir) + 1) % probe.dirs.len;
 }
 
 /* A server that cannot write its next WAL files stops. */
-static bool is_disk_full(const char *dir)
+static void measure(const struct device *d, struct disk_verdict *v)
 {
-	struct statvfs s;
+	struct statvfs fs;
+	uint64_t bytes;
 
-	return statvfs(dir, &s) == 0 && (uint64_t)s.f_bavail * s.f_frsize < DISK_FULL_BYTES;
+	if (!d->can_fill || statvfs(d->dir, &fs) != 0 || fs.f_blocks == 0)
+		return;
+	bytes = MAX((uint64_t)fs.f_bavail * fs.f_frsize, 1);
+	v->free_bytes = v->free_bytes == 0 ? bytes : MIN(v->free_bytes, bytes);
+	if (bytes < DISK_FULL_BYTES)
+		v->disk = DBD_DISK_FULL;
+	if (fs.f_files > 0 && fs.f_favail == 0)
+		note_error(v, d->dir, ENOSPC);
 }
 
-/* The data directory's disk, and that of the log if it has its own. */
-static enum dbd_disk test_disks(const struct driver_ctx *ctx)
+static int report(const struct device *next, struct err *e)
 {
-	const char *data_dir = ctx->inst->data_dir;
-	char log_dir[DRIVER_PATH_SIZE];
-	struct stat data, log;
-	bool is_separate;
+	struct work_msg m = {.type = WORK_DISK_OK, .seq = probe.seq, .device = next->id};
 
-	snprintf(log_dir, sizeof log_dir, "%s/%s", data_dir, ctx->driver->log_dir != NULL ? ctx->driver->log_dir : "");
-	is_separate = stat(data_dir, &data) == 0 && stat(log_dir, &log) == 0 && data.st_dev != log.st_dev;
-	touch_disk(ctx, data_dir);
-	if (is_separate)
-		touch_disk(ctx, log_dir);
-	if (ctx->driver->free_bytes != NULL && ctx->driver->free_bytes(ctx) < DISK_FULL_BYTES)
-		return DBD_DISK_FULL;
-	return is_disk_full(data_dir) || (is_separate && is_disk_full(log_dir)) ? DBD_DISK_FULL : DBD_DISK_FINE;
-}
-
-static int report(enum dbd_disk disk, struct err *e)
-{
-	struct work_msg m = {.type = WORK_DISK_OK, .seq = probe.seq};
-
-	m.order.report.disk = (uint8_t)disk;
+	m.order.report.disk = (uint8_t)probe.verdict.disk;
+	m.order.report.disk_free_bytes = probe.verdict.free_bytes;
+	if (probe.verdict.has_failed)
+		str_copy(m.order.report.disk_error, sizeof m.order.report.disk_error, probe.verdict.error);
 	return seq_send(WORK_FD, &m, sizeof m, e);
+}
+
+/* Writes that are forced out: reads and plain writes are answered from memory while a disk hangs. The caller reports the last
+ * device's answer. */
+static void write_to_devices(struct disk_verdict *v, bool may_create)
+{
+	int64_t begun_ms = clock_now_ms();
+
+	note_error(v, probe.devices[0].dir, write_named(probe.devices[0].dir, may_create));
+	for (const struct device *d = probe.devices + 1; d < probe.devices + probe.device_count; d++) {
+		if (report(d, NULL) != ERR_OK)
+			return;
+		note_error(v, d->dir, write_unnamed(d->dir, 1, true));
+	}
+	if (clock_now_ms() - begun_ms > DISK_PROBE_REPEAT_MS)
+		probe.alert_until_ms = clock_now_ms() + ALERT_MS;
 }
 
 static void repeat(void)
 {
-	if (report(test_disks(probe.ctx), NULL) != ERR_OK)
+	write_to_devices(&(struct disk_verdict){0}, false);
+	if (report(probe.devices, NULL) != ERR_OK)
 		log_debug(probe.ctx->obj, "could not report the disk test to the guard");
 }
 
-int disk_probe_start(const struct driver_ctx *ctx, uint32_t seq, enum dbd_disk *ret, struct err *e)
+/* An error moves the primary only if it is seen twice in a row. */
+static void judge(struct disk_verdict *v)
 {
+	bool has_error = v->has_failed;
+
+	v->has_failed = has_error && probe.had_error;
+	probe.had_error = has_error;
+	if (v->has_failed)
+		v->disk = DBD_DISK_FULL;
+}
+
+int disk_probe_start(const struct driver_ctx *ctx, uint32_t seq, struct disk_verdict *ret, struct err *e)
+{
+	struct disk_verdict v = {0};
 	int rc;
 
 	probe.ctx = ctx;
 	probe.seq = seq;
-	*ret = test_disks(ctx);
-	rc = report(*ret, e);
-	return rc == ERR_OK ? periodic_start(&probe.repeater, DISK_PROBE_EVERY_MS, repeat, e) : rc;
+	probe.round_ms = clock_now_ms();
+	/* A directory that cannot be read would drop out of the list. */
+	if (probe.round_ms >= probe.list_due_ms && !probe.had_error) {
+		list_directories(ctx);
+		probe.list_due_ms = probe.round_ms + LIST_EVERY_MS;
+	}
+	write_to_devices(&v, true);
+	for (int i = 0; i < probe.device_count; i++)
+		measure(&probe.devices[i], &v);
+	note_error(&v, ctx->state_dir, write_unnamed(ctx->state_dir, 1, false));
+	try_next_directory(&v);
+	judge(&v);
+	*ret = probe.verdict = v;
+	rc = report(probe.devices, e);
+	return rc == ERR_OK ? periodic_start(&probe.repeater, DISK_PROBE_REPEAT_MS, repeat, e) : rc;
 }
 
 void disk_probe_stop(void)
 {
+	int64_t left_ms;
+
 	periodic_stop(&probe.repeater);
+	while ((left_ms = probe.round_ms + DISK_PROBE_EVERY_MS - clock_now_ms()) > 0 && clock_now_ms() < probe.alert_until_ms) {
+		poll(NULL, 0, (int)MIN(left_ms, DISK_PROBE_REPEAT_MS));
+		repeat();
+	}
+}
+
+const struct buf *disk_probe_directories(void)
+{
+	return &probe.dirs;
 }

@@ -12,6 +12,7 @@
 #include "drivers/dbd/applier.h"
 #include "drivers/dbd/failures.h"
 #include "drivers/dbd/lease.h"
+#include "drivers/host/disk_activity.h"
 
 #include <limits.h>
 #include <stdbool.h>
@@ -120,9 +121,18 @@ struct guard {
 	struct hook_state hook;
 	int64_t upkeep_at_ns;   /* not before */
 	int64_t door_since_ns;  /* the same for a new session at the server */
-	int64_t disk_since_ns;  /* the data directory's disk has owed an answer since, 0: it has answered */
+	int64_t disk_since_ns;  /* a disk has owed an answer since, or will from then on; 0: none does */
 	int64_t disk_ok_ns;     /* when it last answered */
-	bool is_disk_full;      /* as it answered last */
+	int64_t moved_ns;       /* when the server's position last changed */
+	struct {
+		bool is_full;
+		bool has_answered; /* in this round */
+		uint64_t free_bytes;
+		char error[160];
+		dev_t device; /* that owes the answer */
+		struct disk_activity activity;
+		int64_t sampled_ns, busy_ns; /* when that was last read, and when it had last advanced */
+	} disk;
 	char upkeep_error[192]; /* as logged last */
 	struct pending verb;
 	struct dbd_report report; /* as sent: worker's facts and the guard's own */
@@ -249,7 +259,7 @@ int64_t upkeep_hung_ms(const struct guard *g, int64_t now_ns, const char **ret_w
 /* enum dbd_disk, as reports say it. */
 /* Adds what the detectors have found. */
 void upkeep_fill_report(const struct guard *g, struct dbd_report *r);
-uint8_t upkeep_disk(const struct guard *g, int64_t now_ns);
+void upkeep_fill_disk(const struct guard *g, int64_t now_ns, struct dbd_report *r);
 
 /* guard_overload.c */
 void overload_tick(struct guard *g, int64_t now_ns);

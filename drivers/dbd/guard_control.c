@@ -130,7 +130,7 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->may_write = g->server.pid != 0 && l->may_write != 0;
 	r->is_lease_expired = l->is_expired != 0;
 	r->is_suspended = suspend_is_active(g);
-	r->disk = upkeep_disk(g, now_ns);
+	upkeep_fill_disk(g, now_ns, r);
 	r->disk_age_ms = g->server.pid != 0
 	                         ? age_ms(g->disk_ok_ns > g->server.since_ns ? g->disk_ok_ns : g->server.since_ns, now_ns)
 	                         : 0;

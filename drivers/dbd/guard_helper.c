@@ -245,6 +245,8 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 	}
 	if (m->type != WORK_PROBED)
 		keep_position(r, &kept);
+	if (r->position != kept.position)
+		g->moved_ns = clock_now_ns();
 	g->repair.is_due = g->repair.is_due || (m->needs_repair && g->driver->repair != NULL);
 	track_durability(g, &kept);
 	applier_judge(&g->applier, &m->replica, clock_now_ms(), r);

@@ -6,11 +6,22 @@
 #include "drivers/dbd/disk_probe.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define MS              CLOCK_NS_PER_MS
 #define UPKEEP_LIMIT_MS 15000
 #define SLOW_MS         3000
 #define HUNG_MS         10000 /* a disk that is only busy may well need seconds */
+#define HUNG_LIMIT_MS   60000 /* for one of several disks, while commits go on */
+
+static void watch_device(struct guard *g, int64_t now_ns)
+{
+	if (g->disk_since_ns == 0 || now_ns - MAX(g->disk_since_ns, g->disk.sampled_ns) < DISK_PROBE_REPEAT_MS * MS / 2)
+		return;
+	if (disk_activity_has_advanced(&g->disk.activity, g->disk.device) && g->disk.sampled_ns > g->disk_since_ns)
+		g->disk.busy_ns = now_ns;
+	g->disk.sampled_ns = now_ns;
+}
 
 /* The first half of the question, the disk, has no limit: a process that hangs there cannot be killed, another one would hang
  * too, and its silence is the evidence. */
@@ -20,9 +31,13 @@ void upkeep_tick(struct guard *g, int64_t now_ns)
 
 	if (g->server.pid == 0 && g->keeper.seq == 0)
 		g->disk_since_ns = g->door_since_ns = 0;
+	if (g->keeper.seq == 0 && g->disk.has_answered && now_ns - g->disk_since_ns < DISK_PROBE_EVERY_MS * MS)
+		g->disk_since_ns = 0; /* the worker has ended, and with it the repeated test */
+	watch_device(g, now_ns);
 	if (g->server.pid == 0 || g->is_exiting || !helper_is_up(&g->keeper) || g->keeper.seq != 0 || now_ns < g->upkeep_at_ns)
 		return;
 	g->upkeep_at_ns = now_ns + DISK_PROBE_EVERY_MS * MS;
+	g->disk.has_answered = false;
 	if (g->disk_since_ns == 0)
 		g->disk_since_ns = now_ns;
 	if (g->door_since_ns == 0)
@@ -42,7 +57,9 @@ static void forgive(struct guard *g, int64_t *since_ns, int64_t now_ns)
 
 void upkeep_on_disk_ok(struct guard *g, const struct work_msg *m)
 {
+	const struct dbd_report *r = &m->order.report;
 	int64_t now_ns = clock_now_ns();
+	bool is_full = r->disk == DBD_DISK_FULL;
 
 	if (m->seq != g->keeper.seq)
 		return;
@@ -50,11 +67,18 @@ void upkeep_on_disk_ok(struct guard *g, const struct work_msg *m)
 		g->keeper.until_ns = now_ns + UPKEEP_LIMIT_MS * MS;
 	forgive(g, &g->disk_since_ns, now_ns);
 	g->disk_ok_ns = now_ns;
-	if (g->is_disk_full != (m->order.report.disk == DBD_DISK_FULL))
+	g->disk_since_ns = now_ns + DISK_PROBE_REPEAT_MS * MS;
+	if (r->disk_error[0] != '\0' && g->disk.error[0] == '\0')
+		log_warn(g->obj, "a disk takes no writes: %s", r->disk_error);
+	else if (is_full != g->disk.is_full)
 		log_warn(g->obj, "%s",
-		         g->is_disk_full ? "the data directory's disk has free space again"
-		                         : "the data directory's disk is full: this instance is the last choice in a failover");
-	g->is_disk_full = m->order.report.disk == DBD_DISK_FULL;
+		         is_full ? "the data directory's disk is full: this instance is the last choice in a failover"
+		                 : "the data directory's disk has free space again");
+	g->disk.is_full = is_full;
+	g->disk.has_answered = true;
+	g->disk.free_bytes = r->disk_free_bytes;
+	g->disk.device = m->device;
+	str_copy(g->disk.error, sizeof g->disk.error, r->disk_error);
 }
 
 void upkeep_on_door_ok(struct guard *g, const struct work_msg *m)
@@ -128,6 +152,7 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 	if (m->seq != g->keeper.seq)
 		return;
 	g->keeper.seq = g->keeper.failures = 0;
+	g->disk_since_ns = 0;
 	if (m->rc != ERR_OK && strcmp(g->upkeep_error, m->order.text) != 0) {
 		if (g->report.is_accepting) /* libpq takes a starting or stopping openGauss for a crashed one */
 			log_warn(g->obj, "maintenance: %s -> retrying", m->order.text);
@@ -149,17 +174,32 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 	memcpy(g->activity.transactions, m->order.report.transactions, sizeof g->activity.transactions);
 }
 
-uint8_t upkeep_disk(const struct guard *g, int64_t now_ns)
+/* A disk may keep the test waiting behind the server's own writes. That is no hang while the position advances. */
+static int64_t disk_hung_ms(const struct guard *g, int64_t now_ns)
 {
-	if (g->server.pid != 0 && g->disk_since_ns != 0 && now_ns - g->disk_since_ns > SLOW_MS * MS)
-		return DBD_DISK_HANGS;
-	return g->is_disk_full ? DBD_DISK_FULL : DBD_DISK_FINE;
+	if (g->server.pid == 0 || g->disk_since_ns == 0 || now_ns < g->disk_since_ns)
+		return 0;
+	if (now_ns - g->disk_since_ns > HUNG_LIMIT_MS * MS)
+		return (now_ns - g->disk_since_ns) / MS;
+	return (now_ns - MAX(g->disk_since_ns, g->moved_ns)) / MS;
+}
+
+void upkeep_fill_disk(const struct guard *g, int64_t now_ns, struct dbd_report *r)
+{
+	int64_t hung_ms = disk_hung_ms(g, now_ns);
+
+	r->disk = g->disk.is_full ? DBD_DISK_FULL : DBD_DISK_FINE;
+	if (hung_ms > SLOW_MS)
+		r->disk = DBD_DISK_HANGS;
+	r->disk_wait_ms = (uint32_t)MIN(MIN(hung_ms, (now_ns - g->disk.busy_ns) / MS), INT32_MAX);
+	r->disk_free_bytes = g->disk.free_bytes;
+	str_copy(r->disk_error, sizeof r->disk_error, g->disk.error);
 }
 
 /* Nobody knocks while the disk is waited for, so the disk is named first. */
 int64_t upkeep_hung_ms(const struct guard *g, int64_t now_ns, const char **ret_what)
 {
-	int64_t disk_ms = g->disk_since_ns != 0 ? (now_ns - g->disk_since_ns) / MS : 0;
+	int64_t disk_ms = disk_hung_ms(g, now_ns);
 	int64_t door_ms = g->door_since_ns != 0 ? (now_ns - g->door_since_ns) / MS : 0;
 	int64_t longest_ms = disk_ms > door_ms ? disk_ms : door_ms;
 

@@ -29,7 +29,6 @@
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/host/swap.h"
-#include "drivers/host/writable.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -39,7 +38,6 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define WRITE_EVERY_MS     10000
 #define LOGS_EVERY_MS      60000
 #define RUN_LIMIT_MS       10000
 #define DETACH_PATIENCE_MS 2000
@@ -52,8 +50,8 @@ struct worker {
 	struct service service;
 	struct inspection inspection;
 	struct detectors detectors;
-	struct err unwritable; /* what the last trial write found */
-	int64_t write_due_ms, logs_due_ms;
+	struct disk_verdict disk; /* of this round */
+	int64_t logs_due_ms;
 	enum work_watch watch;
 	struct disk_work watched;
 	long long changes;
@@ -396,8 +394,8 @@ static void observe_clients(struct worker *w, struct dbd_report *ret)
 
 	if (w->driver->observe_service == NULL || w->driver->observe_service(&w->ctx, &seen, NULL) != ERR_OK)
 		return;
-	if (w->unwritable.code != ERR_OK)
-		str_copy(seen.write_error, sizeof seen.write_error, w->unwritable.text);
+	if (w->disk.error[0] != '\0')
+		str_copy(seen.write_error, sizeof seen.write_error, w->disk.error);
 	service_judge(&w->service, &seen, ret);
 	ret->has_activity = sessions_report(&w->ctx, ret, NULL) == ERR_OK;
 }
@@ -426,37 +424,22 @@ static int maintain(struct worker *w, struct work_msg *ret, struct err *e)
 		w->logs_due_ms = clock_now_ms() + LOGS_EVERY_MS;
 		ret->rc = own_logs_limit(&w->ctx, &why);
 	}
-	if (ret->order.report.disk == DBD_DISK_FULL)
+	if (w->disk.disk == DBD_DISK_FULL && !w->disk.has_failed)
 		set_aside_describe_usage(&w->ctx, ret->order.report.fault_text, sizeof ret->order.report.fault_text);
 	observe_clients(w, &ret->order.report);
-	detectors_run(&w->detectors, &w->ctx, &ret->order.report);
+	detectors_run(&w->detectors, &w->ctx, disk_probe_directories(), &ret->order.report);
 	if (ret->order.report.has_activity || w->driver->observe_service == NULL)
 		inspection_run(&w->inspection, &w->ctx, clock_now_ms(), &ret->order.report);
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? why.text : "");
 	return ERR_OK;
 }
 
-/* Right after the disk has answered, so that a disk that hangs is found by its own test. */
-static void try_write(struct worker *w)
-{
-	if (clock_now_ms() < w->write_due_ms)
-		return;
-	w->unwritable = (struct err)ERR_INIT;
-	if (driver_is_fenced(w->driver, w->ctx.inst))
-		return;
-	if (writable_check(w->ctx.inst->data_dir, w->driver->written_dirs, &w->unwritable) == ERR_OK)
-		w->write_due_ms = clock_now_ms() + WRITE_EVERY_MS;
-}
-
 static int keep(struct worker *w, struct work_msg *ret, struct err *e)
 {
-	enum dbd_disk disk;
-	int rc = disk_probe_start(&w->ctx, ret->seq, &disk, e);
+	int rc = disk_probe_start(&w->ctx, ret->seq, &w->disk, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	ret->order.report.disk = (uint8_t)disk;
-	try_write(w);
 	rc = maintain(w, ret, e);
 	rotate_log(w);
 	disk_probe_stop();
@@ -575,7 +558,6 @@ int worker_run(const struct config *cfg, const char *group, const char *task)
 	if (rc != ERR_UNREACHABLE)
 		log_error(w.obj, "worker \"%s\": %s", task, e.text);
 	inspection_done(&w.inspection);
-	detectors_done(&w.detectors);
 	w.driver->close(&w.ctx);
 	return rc == ERR_UNREACHABLE ? 0 : 1;
 }

@@ -125,7 +125,6 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.unmanage = og_unmanage,                                             \
 	.scan = &pg_scan_steps,                                              \
 	.backup = &og_backup_steps,                                          \
-	.written_dirs = "{pg_xlog,base,pg_tblspc/*/PG_*}",                   \
 	.list_own_logs = pg_list_own_logs,                                   \
 	.knock = og_knock,                                                   \
 	.upkeep = upkeep,                                                    \

@@ -49,7 +49,6 @@ const struct driver driver_postgresql = {
         .scan = &pg_scan_steps,
         .backup = &pg_backup_steps,
         .list_own_logs = pg_list_own_logs,
-        .written_dirs = "{pg_wal,base,pg_tblspc/*/PG_*}",
         .knock = pg_knock,
         .observe_service = pg_observe_service,
         .list_sessions = pg_list_sessions,

@@ -193,7 +193,9 @@ static void judge_instance(const struct subject *s, int node)
 	if (node == s->g->rec.primary && (s->g->failed_verify & node_bit(node)) != 0)
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "the data of the primary on %s failed verification",
 		           name);
-	if (r->disk != DISK_FINE)
+	if (r->disk == DISK_FULL && r->disk_error[0] != '\0')
+		health_add(s->h, HEALTH_DATA_DISK, s->index, node, "a disk of %s takes no writes: %s", name, r->disk_error);
+	else if (r->disk != DISK_FINE)
 		health_add(s->h, HEALTH_DATA_DISK, s->index, node, "the data disk on %s is %s", name,
 		           r->disk == DISK_FULL ? "full" : "not responding");
 }

@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 
 /* A database's directory may be a link or a mount point. */
-void my_list_directories(const struct driver_ctx *ctx, struct buf *dirs)
+void my_list_directories(const struct driver_ctx *ctx, struct buf *dirs, struct buf *fixed)
 {
-	layout_list_directories(ctx, dirs);
+	layout_list_directories(ctx, dirs, fixed);
 	disk_list_add_matches(dirs, ctx->inst->data_dir, "*/");
 	external_tables_list_directories(ctx, dirs);
 }

@@ -4,7 +4,7 @@
 
 #include "drivers/check/inspect.h"
 
-void my_list_directories(const struct driver_ctx *ctx, struct buf *dirs);
+void my_list_directories(const struct driver_ctx *ctx, struct buf *dirs, struct buf *fixed);
 void my_find_retention(struct driver_ctx *ctx, struct disks *ret);
 
 #endif

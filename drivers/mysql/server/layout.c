@@ -413,12 +413,12 @@ int layout_gather(const struct driver_ctx *ctx, const char *copy, bool is_live, 
 	return rc;
 }
 
-void layout_list_directories(const struct driver_ctx *ctx, struct buf *dirs)
+void layout_list_directories(const struct driver_ctx *ctx, struct buf *dirs, struct buf *fixed)
 {
 	struct place p;
 
 	for (size_t i = 0; i < PLACE_COUNT; i++)
-		disk_list_add(dirs, find_place(ctx, i, &p) ? p.dir : ctx->inst->data_dir);
+		disk_list_add(kinds[i].can_grow ? dirs : fixed, find_place(ctx, i, &p) ? p.dir : ctx->inst->data_dir);
 }
 
 void layout_list_places(const struct driver_ctx *ctx, struct buf *places)

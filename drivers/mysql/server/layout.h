@@ -32,7 +32,7 @@ int layout_check_space(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
 
 /* disk_list_add for each place, first for that of the binary logs. */
-void layout_list_directories(const struct driver_ctx *ctx, struct buf *dirs);
+void layout_list_directories(const struct driver_ctx *ctx, struct buf *dirs, struct buf *fixed);
 
 /* snapshot_add for the files outside the data directory. */
 void layout_list_places(const struct driver_ctx *ctx, struct buf *places);

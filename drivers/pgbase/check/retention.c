@@ -21,9 +21,10 @@ static const char slots_sql[] =
         " AND (slot_name !~ '^mha_[^_]' OR restart_lsn < (SELECT redo_lsn FROM pg_control_checkpoint())) ORDER BY 2 DESC LIMIT "
         "1";
 
-void pg_list_directories(const struct driver_ctx *ctx, struct buf *dirs)
+void pg_list_directories(const struct driver_ctx *ctx, struct buf *dirs, struct buf *fixed)
 {
-	disk_list_add_matches(dirs, ctx->inst->data_dir, ctx->driver->written_dirs);
+	(void)fixed;
+	disk_list_add_matches(dirs, ctx->inst->data_dir, "{pg_wal,pg_xlog,base,pg_tblspc/*/PG_*}");
 }
 
 static uint64_t measure_wal(const struct driver_ctx *ctx, const char *wal_dir)

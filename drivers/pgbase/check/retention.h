@@ -4,7 +4,7 @@
 
 #include "drivers/check/inspect.h"
 
-void pg_list_directories(const struct driver_ctx *ctx, struct buf *dirs);
+void pg_list_directories(const struct driver_ctx *ctx, struct buf *dirs, struct buf *fixed);
 void pg_find_retention(struct driver_ctx *ctx, struct disks *ret);
 /* sql gives who retains most WAL by a slot, and how many bytes. wal_dir is in the data directory. */
 void pg_find_retention_with(struct driver_ctx *ctx, const char *sql, const char *wal_dir, struct disks *ret);

@@ -120,6 +120,7 @@ static int find_room(struct driver_ctx *ctx, const struct dbd_msg *order, uint64
 	if (statvfs(dir, &s) != 0 || statfs(dir, &fs) != 0 || fs.f_type == BTRFS_MAGIC || fs.f_type == ZFS_MAGIC)
 		return ERR_OK;
 	free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
+	bytes += DISK_FULL_BYTES; /* the new replica, and whatever else is on this disk, must be able to write */
 	/* A tenth more, for the WAL that is written during the copy. */
 	if (free_bytes < bytes + bytes / 10 && !must_set_aside(ctx, order)) {
 		int rc = pg_make_room(ctx, order, bytes > free_bytes ? bytes - free_bytes : 0, ret_is_emptied, e);
