@@ -26,7 +26,7 @@ foreach(name access audit base dispatch expire restore ship snapshots contents/m
   list(APPEND SIM_CORE ${CMAKE_SOURCE_DIR}/drivers/backup/${name}.c)
 endforeach()
 file(GLOB SIM_BACKUP CONFIGURE_DEPENDS backup/*.c)
-set(SIM_SOURCES ${SIM_BACKUP} world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c lifecycle.c liveness.c lost_log.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
+set(SIM_SOURCES ${SIM_BACKUP} world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c gray.c programs.c watchdog.c check.c lifecycle.c liveness.c lost_log.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})
 target_link_libraries(sim_objects PUBLIC core_config core_ipc)
 target_compile_options(sim_objects PUBLIC ${SIM_OPTION})
@@ -77,6 +77,8 @@ add_test(NAME sim_thirty_hours COMMAND sim_cluster --seed 20812000000 --hours 30
 set_tests_properties(sim_thirty_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS decisions)
 add_test(NAME sim_disturbances COMMAND sim_cluster --stalls --seed 20812000000 --hours 20 --jobs 1)
 set_tests_properties(sim_disturbances PROPERTIES TIMEOUT 900 LABELS decisions)
+add_test(NAME sim_gray COMMAND sim_cluster --gray --seed 20812000000 --hours 20 --jobs 1)
+set_tests_properties(sim_gray PROPERTIES TIMEOUT 900 LABELS decisions)
 add_test(NAME sim_backups COMMAND sim_cluster --backups --seed 20812000000 --hours 10 --jobs 1)
 set_tests_properties(sim_backups PROPERTIES TIMEOUT 900)
 if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
@@ -85,7 +87,9 @@ if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
   add_test(NAME sim_general_fresh COMMAND sim_cluster --hours 1000 --jobs 2)
   add_test(NAME sim_lifecycle_fresh COMMAND sim_cluster --lifecycle --hours 1000 --jobs 2)
   add_test(NAME sim_backups_fresh COMMAND sim_cluster --backups --hours 1000 --jobs 2)
-  set_tests_properties(sim_general_fresh sim_lifecycle_fresh sim_backups_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
+  add_test(NAME sim_gray_fresh COMMAND sim_cluster --gray --hours 1000 --jobs 2)
+  set_tests_properties(sim_general_fresh sim_lifecycle_fresh sim_backups_fresh sim_gray_fresh
+    PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
 endif()
 
 # A report from a host's boot reaches the next leader late; a group is stopped, or restored, while it is created on a chosen copy.
@@ -101,8 +105,8 @@ add_test(NAME sim_scripts COMMAND sim_cluster --script all --seed 1)
 set_tests_properties(sim_scripts PROPERTIES TIMEOUT 900 LABELS decisions)
 
 # sim_caught(NAME HOW SCRIPT INVARIANT [SEED]): the simulator must notice when a safety measure is missing. HOW is a define that removes it from the
-# product, or "model" if `--broken NAME` removes it from the models. SCRIPT is one of scripts.c, or "random" if random faults show it
-# within a few dozen runs from any seed. SEED is for a defect that breaks several invariants: a run stops at the first.
+# product, or "model" if `--broken NAME` removes it from the models. SCRIPT is one of scripts.c, or "random" or "gray" if such faults
+# show it within a few dozen runs from any seed. SEED is for a defect that breaks several invariants: a run stops at the first.
 function(sim_caught name how script invariant)
   if(how STREQUAL model)
     set(command sim_cluster --broken ${name})
@@ -110,7 +114,9 @@ function(sim_caught name how script invariant)
     sim_program(sim_broken_${name} ${how})
     set(command sim_broken_${name})
   endif()
-  if(NOT script STREQUAL random)
+  if(script STREQUAL gray)
+    list(APPEND command --gray)
+  elseif(NOT script STREQUAL random)
     list(APPEND command --script ${script})
   endif()
   set(seed 100000)
@@ -169,6 +175,9 @@ sim_caught(recover SUSPEND_BREAK_DECISION cluster_is_recovered_during_a_suspensi
 sim_caught(majority DISTURBANCE_BREAK_MAJORITY switch_is_away ".* although all hosts stalled together")
 sim_caught(reconnect STALL_BREAK_REPLICA replicas_reconnect_late "n1 acknowledges an unreplicated commit")
 sim_caught(suspend SUSPEND_BREAK_WATCHDOG switch_is_away_under_a_watchdog "n1 is reset by its watchdog")
+# Faults that last. account: one good moment empties the account of unserved time; relay: nothing goes around a broken link.
+sim_caught(account ACCOUNT_BREAK_MEMORY gray "g. served only .* while a (node|disk)")
+sim_caught(relay RELAY_BREAK_ALL gray ".* served only .* while a link")
 # Reads from replicas. evidence: the command alone opens a replica's port; promotion: it does not wait for that port to close; history: a
 # former primary is read before its rewind; deadline: the read-only VIP outlasts the primary's lease; release: its grants go back before
 # the address is gone; value: all its holders get the same lease value.

@@ -131,8 +131,8 @@ static bool is_disk_full(const struct world *w, int node)
 {
 	int64_t slot = w->q.now_us / (40 * SECOND);
 
-	return w->seed % 4 == 0 && w->scenario != SCENARIO_CLONES && w->scenario != SCENARIO_STALLS && !w->is_calm &&
-	       (slot % 11 == 5 || (slot + node * 5) % 7 == 0);
+	return w->seed % 4 == 0 && w->scenario != SCENARIO_CLONES && w->scenario != SCENARIO_STALLS &&
+	       w->scenario != SCENARIO_GRAY && !w->is_calm && (slot % 11 == 5 || (slot + node * 5) % 7 == 0);
 }
 
 static void fill(struct world *w, int node, int group, struct dbd_report *r)
@@ -144,6 +144,11 @@ static void fill(struct world *w, int node, int group, struct dbd_report *r)
 	*r = gu->report;
 	r->process = (uint8_t)(s->run != 0 ? s->phase : s->has.tl < 0 ? DBD_PROC_ABSENT : DBD_PROC_STOPPED);
 	r->disk = w->hosts[node].is_disk_full || is_disk_full(w, node) ? DBD_DISK_FULL : DBD_DISK_FINE;
+	if (w->hosts[node].is_disk_failing) {
+		r->disk = DBD_DISK_FULL;
+		str_copy(r->disk_error, sizeof r->disk_error, "Input/output error");
+	}
+	r->disk_wait_ms = s->run != 0 ? stalls_disk_wait_ms(w, node) : 0;
 	r->verb = (uint8_t)(gu->verb & 0xff);
 	r->probe_age_ms = s->run != 0 ? age_ms(gu->probed_us, now_us) : -1;
 	r->received_age_ms = s->run != 0 ? age_ms(gu->received_us, now_us) : -1;

@@ -115,6 +115,12 @@ static void on_acknowledgement(void *world, const struct sim_event *e)
 	server_settle_acks(w, e->a, e->b);
 }
 
+/* A server whose disk stalls still answers probes. */
+static bool can_store(const struct world *w, int node)
+{
+	return w->hosts[node].disk_until_us <= w->q.now_us && !w->hosts[node].is_disk_failing;
+}
+
 static void on_wal(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
@@ -127,7 +133,7 @@ static void on_wal(void *world, const struct sim_event *e)
 	if (put_back(w, e, s->frozen_until))
 		return;
 	s->received_us = local_us(w, e->a);
-	if (m->tl == s->has.tl && m->pos <= s->has.pos)
+	if ((m->tl == s->has.tl && m->pos <= s->has.pos) || !can_store(w, e->a))
 		;
 	else if (content_has(w, &(struct content){m->tl, m->pos}, s->has.tl, s->has.pos))
 		s->has = (struct content){m->tl, m->pos};
@@ -214,7 +220,7 @@ void server_pump(void *world, const struct sim_event *e)
 	if (s->run != e->u || put_back(w, e, s->frozen_until))
 		return;
 	if (s->is_primary && s->suspended_us == 0) {
-		if (s->is_writable && port_is_open(w, e->a, e->b) && s->phase == DBD_PROC_RUNNING) {
+		if (s->is_writable && port_is_open(w, e->a, e->b) && s->phase == DBD_PROC_RUNNING && can_store(w, e->a)) {
 			check_served(w, e->a, e->b);
 			s->has.pos += (uint64_t)rng_range(&w->rng, 1, 1000);
 			if (w->has_backups)

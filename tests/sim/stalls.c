@@ -10,11 +10,22 @@ int32_t stalls_disk_age_ms(const struct world *w, int node)
 	int64_t until_us = w->q.now_us < h->disk_until_us ? h->disk_since_us : w->q.now_us;
 	int64_t written_us = until_us - (until_us + node * (700 * MS)) % WRITE_EVERY;
 
-	if (w->scenario != SCENARIO_STALLS)
+	if (w->scenario != SCENARIO_STALLS && w->scenario != SCENARIO_GRAY)
 		return 0;
 	if (w->q.now_us >= h->disk_until_us && written_us < h->disk_until_us)
 		written_us = h->disk_until_us;
 	return (int32_t)((w->q.now_us - written_us) / MS);
+}
+
+/* The first stall is noticed by the next regular write. After it the writes follow each other closely. */
+uint32_t stalls_disk_wait_ms(const struct world *w, int node)
+{
+	const struct host *h = &w->hosts[node];
+	int64_t wait_ms = stalls_disk_age_ms(w, node) - WRITE_EVERY / MS;
+
+	if (h->disk_since_us - h->disk_before_us < 10 * SECOND)
+		wait_ms = (w->q.now_us - h->disk_since_us) / MS - 250;
+	return w->q.now_us < h->disk_until_us ? (uint32_t)MAX(wait_ms, 0) : 0;
 }
 
 /* The hosts recover one after the other. */

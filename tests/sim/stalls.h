@@ -17,5 +17,7 @@ void stalls_check_commit(struct world *w, const struct commit *c);
 
 /* The guard's report of the time since its last synchronous write. */
 int32_t stalls_disk_age_ms(const struct world *w, int node);
+/* And of how long the present one has been waiting. */
+uint32_t stalls_disk_wait_ms(const struct world *w, int node);
 
 #endif

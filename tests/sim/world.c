@@ -1,3 +1,4 @@
+#include "tests/sim/gray.h"
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/world.h"
 
@@ -78,9 +79,9 @@ static void choose(struct world *w)
 	w->node_count = shape < 2 ? 5 : 3;
 	w->group_count = rng_one_in(&w->rng, 5) ? 2 : 1;
 	w->profile = profile_find(profiles[rng_range(&w->rng, 0, 3)]);
-	w->has_vipd = !rng_one_in(&w->rng, 6);
+	w->has_vipd = !rng_one_in(&w->rng, 6) || w->scenario == SCENARIO_GRAY;
 	w->voters = (struct voter_set){1, (node_set)(1u << w->node_count) - 1};
-	if (rng_one_in(&w->rng, 3))
+	if (rng_one_in(&w->rng, 3) && w->scenario != SCENARIO_GRAY)
 		w->voters.members = rng_one_in(&w->rng, 2) ? 1 : 7;
 	w->leaving = 0;
 	if (w->seed % 8 == 5 && w->profile->lease_ms > 1000) /* a shorter lease leaves room for no watchdog */
@@ -90,7 +91,7 @@ static void choose(struct world *w)
 	w->fence = w->seed % 8 != 6 || w->scenario == SCENARIO_CLONES ? FENCE_NONE
 	           : w->seed / 8 % 4 == 0                             ? FENCE_OPTIONAL
 	                                                              : FENCE_REQUIRED;
-	if (w->seed % 11 == 4 && w->scenario != SCENARIO_STALLS)
+	if (w->seed % 11 == 4 && w->scenario != SCENARIO_STALLS && w->scenario != SCENARIO_GRAY)
 		w->outdated = (node_set)(w->seed / 11) % (1U << w->node_count);
 	add_hosts(w, shape >= 2 && shape < 5);
 }
@@ -102,6 +103,8 @@ static enum scenario choose_scenario(uint64_t seed)
 
 	if (stalls_is_in(seed))
 		return SCENARIO_STALLS;
+	if (gray_is_in(seed))
+		return SCENARIO_GRAY;
 	if (seed >= SIM_SCENARIO_SEED && seed % 7 == 5 && seed % 4 != 0)
 		return SCENARIO_TRIALS;
 	return seed >= SIM_SCENARIO_SEED && seed % 7 == 3 ? scenarios[seed % 5] : SCENARIO_NONE;
@@ -125,6 +128,7 @@ static void start_trouble(struct world *w)
 	clone_start(w);
 	lifecycle_start(w);
 	stalls_start(w);
+	gray_start(w);
 }
 
 bool world_step(struct world *w, int64_t end_us)

@@ -39,7 +39,15 @@ enum broken {
 
 /* From this seed on two runs in seven have one of these scenarios. All but the first run without the other faults. */
 #define SIM_SCENARIO_SEED 20000
-enum scenario { SCENARIO_NONE, SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_CLONES, SCENARIO_STALLS, SCENARIO_TRIALS };
+enum scenario {
+	SCENARIO_NONE,
+	SCENARIO_RESTORES,
+	SCENARIO_SINGLE_FAULTS,
+	SCENARIO_CLONES,
+	SCENARIO_STALLS,
+	SCENARIO_TRIALS,
+	SCENARIO_GRAY
+};
 
 enum msg_type { MSG_HEARTBEAT, MSG_REPLY, MSG_RELEASE, MSG_ORDER, MSG_DBD, MSG_VIP, MSG_COMMIT };
 
@@ -179,11 +187,13 @@ struct host {
 	int64_t booted_us;
 	int64_t clock_error_ms; /* of its wall clock */
 	bool is_disk_full;      /* by a script */
+	bool is_disk_failing;   /* its servers store nothing */
 	int64_t full_until_us;  /* its disk has only spare_bytes for logs and copies */
 	uint64_t spare_bytes;
 	bool is_up, is_arbiter;
 	int64_t frozen_until; /* the whole host; its processes have the same then */
 	int64_t disk_since_us, disk_until_us; /* the last stall of its disk */
+	int64_t disk_before_us;               /* when the one before that ended */
 	uint64_t boot;
 	struct proc control;
 	struct agent *agent;
