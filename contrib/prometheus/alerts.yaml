@@ -368,3 +368,10 @@ groups:
         annotations:
           summary: "{{ $labels.node }} and another node cannot reach each other"
           runbook: docs/runbooks/alerts.md#mhalinkbroken-link-broken
+      - alert: MhaProfileDiffers
+        expr: max without (instance) (mha_health_reason{reason="profile_differs"} > 0)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} has another timing profile than the leader"
+          runbook: docs/runbooks/alerts.md#mhaprofilediffers-profile-differs

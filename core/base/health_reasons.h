@@ -102,7 +102,9 @@ enum health_reach {
 	X(HEALTH_STUTTERING, "stuttering", HEALTH_DEGRADED, REACH_NONE, "stuttering", "30s", "warning", \
 	  "the instance of group {group} on {node} keeps stalling or dropping out") \
 	X(HEALTH_LINK_BROKEN, "link_broken", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "link-broken", "30s", "warning", \
-	  "{node} and another node cannot reach each other")
+	  "{node} and another node cannot reach each other") \
+	X(HEALTH_PROFILE_DIFFERS, "profile_differs", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "profile-differs", "30s", "critical", \
+	  "{node} has another timing profile than the leader")
 /* clang-format on */
 
 enum health_reason {

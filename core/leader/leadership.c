@@ -184,7 +184,7 @@ void leadership_tell_heard(struct ctl *ctl)
 	for (i = 0; i < this_node->config->nodes_count; i++) {
 		const struct last_heartbeat *l = heartbeats_of(i);
 
-		if (l->extra.cluster_uuid[0] != '\0')
+		if (l->extra.cluster_uuid[0] != '\0' && !heartbeats_has_other_profile((int)i))
 			ctl_heard(ctl, mark_earlier(&l->heartbeat), l->heartbeat.is_relayed ? l->relayed_ms : l->at_ms);
 	}
 }
@@ -343,7 +343,7 @@ static bool can_lead(int node)
 {
 	const struct hb_extra *x = &heartbeats_of(node)->extra;
 
-	return x->raft_id[0] != '\0' && (x->store.name[0] == '\0' || x->store.is_voting);
+	return x->raft_id[0] != '\0' && !heartbeats_has_other_profile(node) && (x->store.name[0] == '\0' || x->store.is_voting);
 }
 
 void leader_reload(const char *why)

@@ -1,6 +1,7 @@
 #include "core/node/heartbeats.h"
 
 #include "core/base/clock.h"
+#include "core/base/log.h"
 #include "core/link/released_findings.h"
 
 #include <string.h>
@@ -26,9 +27,17 @@ const struct store_state *heartbeats_store(int node)
 	return node == this_node->self ? &own.store : &last[node].extra.store;
 }
 
+bool heartbeats_has_other_profile(int node)
+{
+	const char *theirs = last[node].extra.profile;
+
+	return this_node->member.profile != NULL && theirs[0] != '\0' && strcmp(theirs, this_node->member.profile->name) != 0;
+}
+
 bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms)
 {
 	struct last_heartbeat *l = &last[node];
+	bool had_other_profile = heartbeats_has_other_profile(node);
 
 	if ((!l->is_heard && !f->heartbeat.is_relayed) || l->heartbeat.incarnation != f->heartbeat.incarnation) {
 		last_note[node] = 0;
@@ -40,6 +49,9 @@ bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms)
 	l->heartbeat.is_store_diverged = strcmp(f->extra.store.name, "diverged") == 0;
 	l->heartbeat.lacks_watchdog = f->extra.lacks_watchdog;
 	l->extra = f->extra;
+	if (heartbeats_has_other_profile(node) && !had_other_profile)
+		log_error("peer", "%s has the timing profile %s, and this node has %s: they grant each other no lease",
+		          node_name(node), l->extra.profile, this_node->member.profile->name);
 	released_findings_read(node_name(node), &l->heartbeat, &l->extra);
 	if (f->heartbeat.is_relayed) {
 		l->relayed_ms = now_ms;

@@ -38,7 +38,7 @@ static void heartbeat_came(int node, struct frame *f)
 	}
 	if (f->extra.cluster_uuid[0] != '\0' && !relay_is_newest(host_agent(), &f->heartbeat, now)) {
 		ae.u.heartbeat = &f->heartbeat;
-		if (!f->heartbeat.is_relayed)
+		if (!f->heartbeat.is_relayed && !heartbeats_has_other_profile(node))
 			effects_agent(&ae);
 		frame_done(f);
 		return;
@@ -49,6 +49,8 @@ static void heartbeat_came(int node, struct frame *f)
 		return;
 	upgrade_heard(node);
 	notes_heard(&l->extra, is_new_note);
+	if (heartbeats_has_other_profile(node))
+		return;
 	ae.u.heartbeat = &l->heartbeat;
 	leader_heard(&l->heartbeat, now);
 	if (!l->heartbeat.is_relayed)
@@ -60,7 +62,7 @@ static void take(int node, struct frame *f)
 {
 	struct agent_event e = {.now_ms = clock_now_ms()};
 
-	if (!clones_accept(node)) {
+	if (!clones_accept(node) || (f->type != FRAME_HEARTBEAT && heartbeats_has_other_profile(node))) {
 		frame_done(f);
 		return;
 	}

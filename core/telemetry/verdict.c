@@ -69,6 +69,16 @@ static void judge_backups(int group, const char *name, struct health *h)
 	buf_done(&problem);
 }
 
+static void judge_profiles(node_set members, struct health *h)
+{
+	for (int node = 0; node < MAX_NODES; node++)
+		if ((members & node_bit(node)) != 0 && heartbeats_has_other_profile(node))
+			health_add(h, HEALTH_PROFILE_DIFFERS, HEALTH_NO_INDEX, node,
+			           "%s has the timing profile %s, and %s has %s: they grant each other no lease",
+			           node_name(node), heartbeats_of(node)->extra.profile, node_name(this_node->self),
+			           this_node->member.profile->name);
+}
+
 void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *ret)
 {
 	struct health_input in = {.now_ms = clock_now_ms(),
@@ -90,6 +100,7 @@ void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *
 	for (size_t i = 0; i < MAX_GROUPS && ctl_group(ctl, i) != NULL; i++)
 		in.is_copy[i] = ctl_group(ctl, i)->is_paused && repo_status_is_copy(ctl_group(ctl, i)->name);
 	health_judge(ctl, &in, ret);
+	judge_profiles(in.members, ret);
 	judge_backups(HEALTH_NO_INDEX, "", ret);
 	for (size_t i = 0; i < ret->group_count; i++)
 		judge_backups((int)i, ctl_group(ctl, i)->name, ret);

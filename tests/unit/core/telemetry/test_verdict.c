@@ -107,6 +107,12 @@ const struct store_state *heartbeats_store(int node)
 	return &t.stores[node];
 }
 
+bool heartbeats_has_other_profile(int node)
+{
+	(void)node;
+	return false;
+}
+
 const char *address_problem(void)
 {
 	return t.is_moved ? "the address is missing" : "";
