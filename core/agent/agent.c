@@ -173,7 +173,7 @@ static void beat(struct agent *a, struct agent_update *u)
 	hb->is_stopping = a->is_stopping;
 	hb->generation = a->controller.value;
 	hb->can_relay = true;
-	hb->is_disturbed = a->now_ms < a->disturbance.settled_ms;
+	hb->is_disturbed = a->now_ms < ms_max(a->disturbance.settled_ms, a->dropout_ms + 2 * DROPOUT_SETTLE_MS);
 	hb->disturbance = a->disturbance;
 	hb->asks = a->asks;
 	hb->reports = a->reports;
@@ -396,6 +396,8 @@ static void note_disturbance(struct agent *a, int64_t now_ms)
 
 	disturbance_note(&a->disturbance, a->profile, now_ms, now_ms - a->now_ms);
 	disturbance_note(&a->disturbance, a->profile, now_ms, ms_min(isolation_ms, now_ms - a->voter.start_ms));
+	if (profile_is_dropout(a->profile, isolation_ms))
+		a->dropout_ms = now_ms;
 	if (was_settled && a->disturbance.settled_ms > now_ms)
 		a->is_beat_due = true;
 }

@@ -96,6 +96,7 @@ struct route {
 	int64_t heard_ms; /* 0: there was none */
 	node_set hears;
 	bool can_relay, is_relayed;
+	int64_t missed_ms[MAX_NODES]; /* when it last reported that it does not hear that node */
 };
 
 struct agent {
@@ -130,6 +131,7 @@ struct agent {
 
 	int64_t heard_ms[MAX_NODES]; /* each node's last heartbeat; 0: none */
 	struct route routes[MAX_NODES];
+	int64_t dropout_ms; /* when it last missed the heartbeats of a majority */
 	struct disturbance disturbance;
 	struct watchdog watchdog;
 	bool has_vipd, is_vipd_up, is_fence_active;

@@ -2,6 +2,8 @@
 
 #include "core/agent/agent_state.h"
 
+#define KEEP_MS 5000 /* a detour stays in use after the link has returned, because it may flap */
+
 /* Above the usual gap between two heartbeats, and so far below the silence that the detour is in place before a failover. */
 static int64_t overdue_ms(const struct agent *a)
 {
@@ -22,18 +24,26 @@ bool relay_is_newest(struct agent *a, const struct heartbeat *hb, int64_t now_ms
 
 	if (!is_newest(a, r, hb, now_ms))
 		return false;
-	*r = (struct route){.incarnation = hb->incarnation,
-	                    .number = hb->number,
-	                    .heard_ms = now_ms,
-	                    .hears = heartbeat_hears(hb, overdue_ms(a)),
-	                    .can_relay = hb->can_relay,
-	                    .is_relayed = hb->is_relayed};
+	r->incarnation = hb->incarnation;
+	r->number = hb->number;
+	r->heard_ms = now_ms;
+	r->hears = heartbeat_hears(hb, overdue_ms(a));
+	r->can_relay = hb->can_relay;
+	r->is_relayed = hb->is_relayed;
+	for (int node = 0; node < a->node_count; node++)
+		if ((r->hears & node_bit(node)) == 0)
+			r->missed_ms[node] = now_ms;
 	return true;
 }
 
 bool relay_hears(const struct agent *a, int node, int other)
 {
 	return a->routes[node].heard_ms == 0 || (a->routes[node].hears & node_bit(other)) != 0;
+}
+
+static bool needs_detour(const struct agent *a, int node, int other, int64_t now_ms)
+{
+	return a->routes[node].missed_ms[other] != 0 && now_ms - a->routes[node].missed_ms[other] < KEEP_MS;
 }
 
 static bool is_neighbor(const struct agent *a, int node, int64_t now_ms)
@@ -50,14 +60,14 @@ node_set relay_recipients(const struct agent *a, int from, int64_t now_ms)
 	node_set recipients = 0;
 
 	for (int node = 0; node < a->node_count && from != a->self; node++)
-		if (!a->nodes[node].is_arbiter && is_neighbor(a, node, now_ms) && !relay_hears(a, node, from))
+		if (!a->nodes[node].is_arbiter && is_neighbor(a, node, now_ms) && needs_detour(a, node, from, now_ms))
 			recipients |= node_bit(node);
 	return recipients;
 }
 
 int relay_next_hop(const struct agent *a, int to, int64_t now_ms)
 {
-	for (int node = 0; node < a->node_count && !relay_hears(a, to, a->self); node++)
+	for (int node = 0; node < a->node_count && needs_detour(a, to, a->self, now_ms); node++)
 		if (node != to && is_neighbor(a, node, now_ms) && relay_hears(a, to, node))
 			return node;
 	return to;

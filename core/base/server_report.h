@@ -64,6 +64,7 @@ struct transaction_report {
 	uint32_t disk_wait_ms;      /* how long a test write has been waiting while the position has not moved */              \
 	char disk_error[160];       /* why a directory takes no write; the disk then counts as full. "" */                     \
 	uint64_t disk_free_bytes;   /* the least on a disk whose files grow; 0: unknown */                                     \
+	uint8_t is_disk_dead;       /* that is an I/O error or a read-only mount under the server's own files */               \
 	struct disks disks;         /* while the server runs */                                                                \
 	char missing_file[192];     /* a file or library that the configuration names cannot be used; "" */                    \
 	uint32_t slots_held;        /* the document's permanent slots that exist here, a bit for each in its order */          \

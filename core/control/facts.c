@@ -438,6 +438,8 @@ static bool is_vain(const struct ctl *c, const struct group *g)
 {
 	unsigned doublings = g->vain_stops < VAIN_DOUBLINGS ? g->vain_stops : VAIN_DOUBLINGS;
 
+	if (doublings > 0 && g->inst[g->rec.primary].r.is_disk_dead) /* its clients have nothing to lose */
+		return c->now_ms - g->since_ms < VAIN_PAUSE_MS / 3;
 	return doublings > 0 && c->now_ms - g->since_ms < (int64_t)VAIN_PAUSE_MS << doublings;
 }
 

@@ -69,6 +69,7 @@
 	X(F_ALL_STALLED, "the disks of the primary and all candidates are stalled")                                            \
 	X(F_SETTLING, "the leader has just been paused or without a majority")                                                 \
 	X(F_DELAYED, "primary has not served for less than failover_delay")                                                    \
+	X(F_FLAPPING, "primary's node has dropped out for a moment, and that has added up to failover_delay plus 10 s")        \
 	X(F_STUTTERS, "primary has failed to serve again and again")                                                           \
 	X(F_SUSPENDED, "primary is suspended")                                                                                 \
 	X(F_RESUMABLE, "suspended primary holds the lease again")                                                              \

@@ -1,19 +1,8 @@
 #include "core/control/placement.h"
 
 #include "core/base/str.h"
+#include "core/control/stall.h"
 #include "core/control/vip.h"
-
-#define MEMORY_MS 30000
-
-void placement_watch(struct ctl *c)
-{
-	bool is_new = c->disturbance.seen_ms > ms_max(c->disturbed.charged_ms, c->start_ms);
-
-	account_note(&c->disturbed, &(struct account_input){.now_ms = c->now_ms,
-	                                                    .symptom_ms = is_new ? c->disturbance.length_ms : 0,
-	                                                    .limit_ms = 2 * ACCOUNT_STUTTER_MS,
-	                                                    .memory_ms = MEMORY_MS});
-}
 
 static bool can_vote(const struct ctl *c, int node)
 {
@@ -25,11 +14,10 @@ static bool can_vote(const struct ctl *c, int node)
 /* A leader that drops out again and again, too briefly for an election, decides nothing and serves the store badly. */
 static int find_steadier(const struct ctl *c)
 {
-	for (int node = 0; node < c->node_count && c->disturbed.is_stuttering && c->now_ms < c->disturbance.settled_ms;
-	     node++) {
+	for (int node = 0; node < c->node_count && c->isolated.is_stuttering && stall_has_dropped_out(c); node++) {
 		const struct view_node *n = &c->nodes[node];
 
-		if (can_vote(c, node) && !n->id.is_arbiter && !n->is_disturbed && n->heard_ms >= c->disturbance.seen_ms)
+		if (can_vote(c, node) && !n->id.is_arbiter && !n->is_disturbed && n->heard_ms >= c->isolated.charged_ms)
 			return node;
 	}
 	return NODE_NONE;

@@ -4,9 +4,6 @@
 
 #include "core/control/state.h"
 
-/* Call in every step. */
-void placement_watch(struct ctl *c);
-
 /* Adds ACTION_TRANSFER if another node is the better place. */
 void placement_emit(struct ctl *c, struct update *u);
 

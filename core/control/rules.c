@@ -66,6 +66,7 @@ const struct rule rules[] = {
     {322, STATE_STEADY, F_STREAMED, F_FRESH | F_FAILOVER_ASKED, STATE_STEADY, DO_STAY, 1, "{primary} is unreachable, but a replica is still streaming from its server: not failing over"},
     {323, STATE_STEADY, F_FAILOVER_ASKED, F_FRESH, STATE_STEADY, DO_REFUSE, 0, "no failover candidate: {why}"},
     {324, STATE_STEADY, 0, F_FRESH, STATE_STEADY, DO_STAY, 2, "{primary} is unreachable and no replica can take over: {why}"},
+    {326, STATE_STEADY, F_FLAPPING | F_CANDIDATE, 0, STATE_FENCING, DO_FENCE, 2, "{primary} keeps dropping out -> fail over"},
     {328, STATE_STEADY, F_ALL_STALLED | F_CANDIDATE, F_SWITCHOVER_ASKED | F_FAILOVER_ASKED, STATE_STEADY, DO_STAY, 2,
      "the server on {primary} is not responding, but the disks of its replicas have stalled too: not failing over"},
     {329, STATE_STEADY, F_STUCK | F_DELAYED, F_SWITCHOVER_ASKED | F_FAILOVER_ASKED, STATE_STEADY, DO_STAY, 2,

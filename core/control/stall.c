@@ -45,13 +45,24 @@ bool stall_is_shared_by(const struct ctl *c, const struct group *g, int node)
  * be committed when the network returns. */
 void stall_note_disturbance(struct ctl *c, int64_t now_ms)
 {
-	int64_t heard_ms[MAX_NODES];
+	int64_t heard_ms[MAX_NODES], isolation_ms;
 
 	for (int node = 0; node < MAX_NODES; node++)
 		heard_ms[node] = c->nodes[node].direct_ms != 0 ? c->nodes[node].direct_ms : c->start_ms;
 	if (profile_is_pause(c->profile, now_ms - c->now_ms))
 		disturbance_note(&c->disturbance, c->profile, now_ms, now_ms - c->now_ms);
-	disturbance_note(&c->disturbance, c->profile, now_ms, disturbance_isolation_ms(c->voters, c->self, heard_ms, now_ms));
+	isolation_ms = disturbance_isolation_ms(c->voters, c->self, heard_ms, now_ms);
+	disturbance_note(&c->disturbance, c->profile, now_ms, isolation_ms);
+	account_note(&c->isolated,
+	             &(struct account_input){.now_ms = now_ms,
+	                                     .symptom_ms = profile_is_dropout(c->profile, isolation_ms) ? isolation_ms : 0,
+	                                     .limit_ms = 2 * ACCOUNT_STUTTER_MS,
+	                                     .memory_ms = ACCOUNT_MEMORY_MS});
+}
+
+bool stall_has_dropped_out(const struct ctl *c)
+{
+	return stall_is_settling(c) || (c->isolated.charged_ms != 0 && c->now_ms - c->isolated.charged_ms < DROPOUT_SETTLE_MS);
 }
 
 bool stall_is_settling(const struct ctl *c)

@@ -35,6 +35,7 @@ struct view_node {
 	int64_t heard_ms;
 	int64_t direct_ms; /* when it was last heard without a relay; 0: never */
 	node_set hears;    /* directly */
+	int64_t sighted_ms[MAX_NODES]; /* when it last heard each node directly; 0: not known */
 	bool is_disturbed;
 	uint64_t heartbeat;
 	uint64_t incarnation;
@@ -180,7 +181,7 @@ struct ctl {
 	int64_t start_ms, now_ms;
 	node_set voters; /* as this node's agent knows them */
 	struct disturbance disturbance;
-	struct account disturbed; /* the time that those have taken */
+	struct account isolated; /* the time in which this leader has heard no majority */
 	int64_t wall_ahead_ms;
 	int64_t transfer_ms; /* when leadership was given away last */
 	bool is_lost;        /* a commit was lost: nothing leaves any more */

@@ -255,7 +255,6 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 	stall_note_disturbance(c, e->now_ms);
 	c->now_ms = e->now_ms;
 	take_event(c, e);
-	placement_watch(c);
 	vip_watch(c, NULL);
 	for (i = 0; i < c->group_count && !c->is_lost; i++) {
 		vip_watch(c, &c->groups[i]);

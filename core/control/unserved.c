@@ -3,16 +3,15 @@
 #include "core/control/rank.h"
 #include "core/control/stall.h"
 
-#define MEMORY_MS    30000 /* or failover_delay, if that is longer */
 #define HOLD_BACK_MS 10000
-#define DISK_MS      10000 /* a disk that is only busy may need seconds */
+#define BUSY_MS      10000 /* a disk or a host that is only busy may lose seconds */
 
 enum symptom { SYMPTOM_UNREACHABLE, SYMPTOM_SERVER, SYMPTOM_DISK, SYMPTOM_LEASE, SYMPTOM_COUNT };
 
 /* The unserved time from which each symptom justifies a failover. failover_delay is added to it. */
 static const int64_t minimum_ms[SYMPTOM_COUNT] = {
         [SYMPTOM_SERVER] = STUCK_PROBE_MS,
-        [SYMPTOM_DISK] = DISK_MS,
+        [SYMPTOM_DISK] = BUSY_MS,
         [SYMPTOM_LEASE] = 5000,
 };
 
@@ -50,7 +49,7 @@ static int64_t length_ms(const struct ctl *c, const struct group *g, int node, e
 	int64_t ms;
 
 	if (symptom == SYMPTOM_UNREACHABLE) {
-		if (!profile_is_pause(c->profile, c->now_ms - v->seen_ms) || c->nodes[node].is_stopping)
+		if (!profile_is_dropout(c->profile, c->now_ms - v->seen_ms) || c->nodes[node].is_stopping)
 			return 0;
 		return ms_max(disturbance_elapsed_ms(&c->disturbance, v->seen_ms, c->now_ms), 1);
 	}
@@ -71,18 +70,34 @@ static int64_t length_ms(const struct ctl *c, const struct group *g, int node, e
 	return ms > DISK_WAIT_MS ? ms : 0;
 }
 
+/* How long the primary has not heard this replica, although it hears a majority. Its commits may be waiting for that link. */
+static int64_t unlinked_ms(const struct ctl *c, const struct group *g, int node)
+{
+	const struct view_node *primary;
+	int64_t ms;
+
+	if (g->rec.primary == NODE_NONE || node == g->rec.primary || c->nodes[node].is_stopping)
+		return 0;
+	primary = &c->nodes[g->rec.primary];
+	ms = primary->heard_ms - primary->sighted_ms[node];
+	if (!view_is_online(c, g->rec.primary) || primary->is_disturbed || primary->sighted_ms[node] == 0)
+		return 0;
+	return profile_is_dropout(c->profile, ms) ? ms : 0;
+}
+
 void unserved_watch(const struct ctl *c, struct group *g)
 {
 	bool should_serve = g->rec.state == STATE_STEADY || g->rec.state == STATE_CHECKPOINT;
 
 	for (int node = 0; node < c->node_count; node++) {
 		struct account_input in = {.now_ms = c->now_ms,
-		                           .limit_ms = 2 * (g->rec.failover_delay_ms + DISK_MS) + 1,
-		                           .memory_ms = ms_max(g->rec.failover_delay_ms, MEMORY_MS),
-		                           .is_excused = stall_is_settling(c)};
+		                           .limit_ms = 2 * (g->rec.failover_delay_ms + BUSY_MS) + 1,
+		                           .memory_ms = ms_max(g->rec.failover_delay_ms, ACCOUNT_MEMORY_MS),
+		                           .is_excused = stall_has_dropped_out(c)};
 
 		if ((g->rec.instances & node_bit(node)) == 0)
 			continue;
+		in.symptom_ms = unlinked_ms(c, g, node);
 		for (enum symptom s = 0; s < SYMPTOM_COUNT && (should_serve || node != g->rec.primary); s++)
 			in.symptom_ms = ms_max(in.symptom_ms, length_ms(c, g, node, s));
 		account_note(&g->inst[node].unserved, &in);
@@ -144,7 +159,10 @@ fact_set unserved_facts(const struct ctl *c, const struct group *g)
 		f |= F_STUCK;
 	if (is_past(c, g, primary, SYMPTOM_LEASE, 0))
 		f |= F_UNSERVED;
-	if ((f != 0 || !view_is_fresh(c, g, primary)) && is_delayed(c, g, primary))
+	if (length_ms(c, g, primary, SYMPTOM_UNREACHABLE) > 0 && !stall_has_dropped_out(c) &&
+	    excess_ms(c, g, primary) > g->rec.failover_delay_ms + BUSY_MS)
+		f |= F_FLAPPING;
+	if (((f & (F_STUCK | F_UNSERVED)) != 0 || !view_is_fresh(c, g, primary)) && is_delayed(c, g, primary))
 		f |= F_DELAYED;
 	if (g->inst[primary].unserved.is_stuttering)
 		f |= F_STUTTERS;

@@ -11,7 +11,7 @@ void unserved_watch(const struct ctl *c, struct group *g);
 /* The node's mhad was restarted. That is no stutter, and only a primary is still held to the time that it has not served. */
 void unserved_note_restart(struct group *g, int node);
 
-/* F_STUCK, F_UNSERVED, F_DELAYED and F_STUTTERS. */
+/* F_STUCK, F_UNSERVED, F_FLAPPING, F_DELAYED and F_STUTTERS. */
 fact_set unserved_facts(const struct ctl *c, const struct group *g);
 
 /* The node is unreachable, but not for longer than failover_delay allows; or it has only just returned. */

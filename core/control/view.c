@@ -241,6 +241,9 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	if (!hb->is_relayed)
 		n->direct_ms = c->now_ms;
 	n->hears = heartbeat_hears(hb, c->profile->silence_ms);
+	for (i = 0; i < hb->sighting_count; i++)
+		n->sighted_ms[hb->sightings[i].node] =
+		        ms_max(n->sighted_ms[hb->sightings[i].node], c->now_ms - hb->sightings[i].age_ms);
 	n->is_disturbed = hb->is_disturbed;
 	n->heartbeat = hb->number;
 	n->incarnation = hb->incarnation;

@@ -179,6 +179,7 @@ static const struct field report_fields[] = {
         {FIELD("findings", findings.lines, TEXT)},
         {FIELD("disk_error", disk_error, TEXT)},
         {FIELD("disk_free", disk_free_bytes, UINT)},
+        {FIELD("disk_dead", is_disk_dead, BOOL)},
         {FIELD("disk_wait", disk_wait_ms, UINT), .max = INT32_MAX},
         {0},
 };

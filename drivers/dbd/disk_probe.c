@@ -84,6 +84,7 @@ static void note_error(struct disk_verdict *v, const char *dir, int error)
 	if (error == 0 || error == ENOENT || error == ENOTDIR || v->has_failed)
 		return;
 	v->has_failed = error != EACCES && error != EPERM;
+	v->is_dead = (error == EIO || error == EROFS) && dir != probe.ctx->state_dir;
 	snprintf(v->error, sizeof v->error, "%s in \"%s\"", strerror(error), dir);
 }
 
@@ -162,6 +163,7 @@ static int report(const struct device *next, struct err *e)
 
 	m.order.report.disk = (uint8_t)probe.verdict.disk;
 	m.order.report.disk_free_bytes = probe.verdict.free_bytes;
+	m.order.report.is_disk_dead = probe.verdict.has_failed && probe.verdict.is_dead;
 	if (probe.verdict.has_failed)
 		str_copy(m.order.report.disk_error, sizeof m.order.report.disk_error, probe.verdict.error);
 	return seq_send(WORK_FD, &m, sizeof m, e);

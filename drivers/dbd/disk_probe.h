@@ -12,6 +12,7 @@
 struct disk_verdict {
 	enum dbd_disk disk;  /* DBD_DISK_FINE or DBD_DISK_FULL */
 	bool has_failed;     /* it counts as full because of `error` */
+	bool is_dead;        /* as is_disk_dead in the report */
 	uint64_t free_bytes; /* the least on a disk whose files grow; 0: unknown */
 	char error[160];     /* why a directory takes no write; "" */
 };

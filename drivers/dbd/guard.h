@@ -125,7 +125,7 @@ struct guard {
 	int64_t disk_ok_ns;     /* when it last answered */
 	int64_t moved_ns;       /* when the server's position last changed */
 	struct {
-		bool is_full;
+		bool is_full, is_dead;
 		bool has_answered; /* in this round */
 		uint64_t free_bytes;
 		char error[160];

@@ -75,6 +75,7 @@ void upkeep_on_disk_ok(struct guard *g, const struct work_msg *m)
 		         is_full ? "the data directory's disk is full: this instance is the last choice in a failover"
 		                 : "the data directory's disk has free space again");
 	g->disk.is_full = is_full;
+	g->disk.is_dead = r->is_disk_dead;
 	g->disk.has_answered = true;
 	g->disk.free_bytes = r->disk_free_bytes;
 	g->disk.device = m->device;
@@ -192,6 +193,7 @@ void upkeep_fill_disk(const struct guard *g, int64_t now_ns, struct dbd_report *
 	if (hung_ms > SLOW_MS)
 		r->disk = DBD_DISK_HANGS;
 	r->disk_wait_ms = (uint32_t)MIN(MIN(hung_ms, (now_ns - g->disk.busy_ns) / MS), INT32_MAX);
+	r->is_disk_dead = g->disk.is_dead;
 	r->disk_free_bytes = g->disk.free_bytes;
 	str_copy(r->disk_error, sizeof r->disk_error, g->disk.error);
 }

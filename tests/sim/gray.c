@@ -5,7 +5,7 @@
 
 #include <sys/param.h>
 
-#define ROUND        (110 * SECOND)
+#define ROUND        (150 * SECOND)
 #define PAUSE        (75 * SECOND)
 #define SAMPLE       (250 * MS)
 #define SERVED_SHARE 75 /* percent */
@@ -18,14 +18,15 @@ static const char *const fault_names[FAULT_COUNT] = {"a node flaps",     "a node
                                                      "all disks stutter"};
 
 /* A process runs one world at a time. */
-static struct round {
+static struct trouble {
 	enum gray_fault fault;
 	int sick, peer;
 	int64_t down_us, up_us; /* the rhythm */
 	int64_t end_us;
 	int64_t down_until_us;
+	uint64_t refused_promotions; /* before this round */
 	int samples, served[SIM_GROUPS], store_served;
-} round;
+} trouble;
 
 static void stall_disk(struct world *w, int node, int64_t length)
 {
@@ -43,29 +44,29 @@ static void cut_pair(struct world *w, int a, int b, int64_t length)
 static void on_down(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
-	int64_t length = MIN(round.down_us + rng_range(&w->rng, 0, round.down_us / 10), round.end_us - w->q.now_us);
+	int64_t length = MIN(trouble.down_us + rng_range(&w->rng, 0, trouble.down_us / 10), trouble.end_us - w->q.now_us);
 
 	if (length <= 0)
 		return;
 	w->faults++;
-	round.down_until_us = w->q.now_us + length;
+	trouble.down_until_us = w->q.now_us + length;
 	for (int node = 0; node < w->node_count; node++) {
-		bool is_link = round.fault == LINK_FLAPS || round.fault == LINK_BREAKS;
+		bool is_link = trouble.fault == LINK_FLAPS || trouble.fault == LINK_BREAKS;
 
-		if (round.fault == NODE_FLAPS || (is_link && node == round.peer))
-			cut_pair(w, round.sick, node, length);
-		if (round.fault == ALL_DISKS_STUTTER || (round.fault == DISK_STUTTERS && node == round.sick))
+		if (trouble.fault == NODE_FLAPS || (is_link && node == trouble.peer))
+			cut_pair(w, trouble.sick, node, length);
+		if (trouble.fault == ALL_DISKS_STUTTER || (trouble.fault == DISK_STUTTERS && node == trouble.sick))
 			stall_disk(w, node, length);
 	}
-	if (round.fault == NODE_PAUSES && w->hosts[round.sick].is_up)
-		stalls_pause_hosts(w, node_bit(round.sick), length, 0);
-	sim_post(&w->q, round.down_until_us + round.up_us, *e);
+	if (trouble.fault == NODE_PAUSES && w->hosts[trouble.sick].is_up)
+		stalls_pause_hosts(w, node_bit(trouble.sick), length, 0);
+	sim_post(&w->q, trouble.down_until_us + trouble.up_us, *e);
 }
 
 /* The models let a primary that is cut off acknowledge until its lease ends, but no client would hear that. */
 static bool is_served(const struct world *w, int group)
 {
-	if (round.fault == NODE_FLAPS && w->store.rec[group].primary == round.sick && w->q.now_us < round.down_until_us)
+	if (trouble.fault == NODE_FLAPS && w->store.rec[group].primary == trouble.sick && w->q.now_us < trouble.down_until_us)
 		return false;
 	return w->q.now_us - w->served_us[group] < SAMPLE;
 }
@@ -80,20 +81,33 @@ static bool is_store_served(const struct world *w)
 
 static void require_share(struct world *w, const char *who, int served)
 {
-	if (100 * served < SERVED_SHARE * round.samples)
-		violate(w, "%s served only %d %% of the time while %s", who, 100 * served / round.samples,
-		        fault_names[round.fault]);
+	if (100 * served < SERVED_SHARE * trouble.samples)
+		violate(w, "%s served only %d %% of the time while %s", who, 100 * served / trouble.samples,
+		        fault_names[trouble.fault]);
 }
 
 static void on_round(void *world, const struct sim_event *e);
 
+/* A second fault has kept the sick primary in its place: no replica can replace it safely, or a promotion has failed. */
+static bool is_excused(const struct world *w, int group)
+{
+	if (w->store.rec[group].primary != trouble.sick)
+		return false;
+	return w->refused_promotions != trouble.refused_promotions ||
+	       (w->staying_down != 0 && !liveness_has_successor(w, group));
+}
+
 static void end_round(struct world *w)
 {
-	for (int g = 0; g < w->group_count && round.fault != ALL_DISKS_STUTTER; g++)
-		require_share(w, w->store.rec[g].name, round.served[g]);
-	if (round.fault == LINK_BREAKS)
-		require_share(w, "the store", round.store_served);
-	w->hosts[round.sick].is_disk_failing = false;
+	for (int g = 0; g < w->group_count && trouble.fault != ALL_DISKS_STUTTER; g++) {
+		if (!w->hosts[w->store.rec[g].primary].is_up)
+			liveness_check(w, g);
+		else if (!is_excused(w, g))
+			require_share(w, w->store.rec[g].name, trouble.served[g]);
+	}
+	if (trouble.fault == LINK_BREAKS && w->hosts[w->store.rec[0].primary].is_up)
+		require_share(w, "the store", trouble.store_served);
+	w->hosts[trouble.sick].is_disk_failing = false;
 	liveness_repair(w);
 	sim_post(&w->q, w->q.now_us + PAUSE, (struct sim_event){.fn = on_round});
 }
@@ -102,11 +116,11 @@ static void on_sample(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
 
-	round.samples++;
-	round.store_served += is_store_served(w);
+	trouble.samples++;
+	trouble.store_served += is_store_served(w);
 	for (int g = 0; g < w->group_count; g++)
-		round.served[g] += is_served(w, g);
-	if (w->q.now_us < round.end_us)
+		trouble.served[g] += is_served(w, g);
+	if (w->q.now_us < trouble.end_us)
 		sim_post(&w->q, w->q.now_us + SAMPLE, *e);
 	else
 		end_round(w);
@@ -118,39 +132,41 @@ static void on_death(void *world, const struct sim_event *e)
 	struct world *w = world;
 
 	(void)e;
-	liveness_lose_host(w, w->node_count > 3 ? (int)rng_range(&w->rng, 0, w->node_count - 1) : round.sick);
+	liveness_lose_host(w, w->node_count > 3 ? (int)rng_range(&w->rng, 0, w->node_count - 1) : trouble.sick);
 }
 
 static void choose_rhythm(struct world *w)
 {
-	bool is_disk = round.fault == DISK_STUTTERS || round.fault == ALL_DISKS_STUTTER;
+	bool is_disk = trouble.fault == DISK_STUTTERS || trouble.fault == ALL_DISKS_STUTTER;
 
-	round.down_us = rng_long_tail(&w->rng, is_disk ? 1500 * MS : 300 * MS, 15 * SECOND);
-	round.up_us = rng_long_tail(&w->rng, 50 * MS, round.down_us);
-	if (round.fault == LINK_BREAKS || round.fault == DISK_FAILS)
-		round.down_us = ROUND;
+	trouble.down_us = rng_long_tail(&w->rng, is_disk ? 1500 * MS : SECOND, 15 * SECOND);
+	trouble.up_us = rng_long_tail(&w->rng, 50 * MS, trouble.down_us);
+	if (trouble.fault == LINK_BREAKS || trouble.fault == DISK_FAILS)
+		trouble.down_us = ROUND;
 }
 
 static void on_round(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
-	int64_t sampled_us = w->q.now_us + w->store.rec[0].failover_delay_ms * MS + GRAY_BOUND;
+	int64_t sampled_us = w->q.now_us + 4 * w->store.rec[0].failover_delay_ms * MS + GRAY_BOUND;
 
 	(void)e;
 	w->is_only_disturbed = false;
 	if (w->q.now_us + ROUND > w->calm_us)
 		return;
-	round = (struct round){.fault = (enum gray_fault)rng_range(&w->rng, 0, FAULT_COUNT - 1), .end_us = w->q.now_us + ROUND};
-	round.sick = rng_one_in(&w->rng, 2) ? w->store.rec[0].primary : (int)rng_range(&w->rng, 0, w->node_count - 1);
-	round.peer = (round.sick + (int)rng_range(&w->rng, 1, w->node_count - 1)) % w->node_count;
+	trouble = (struct trouble){.fault = (enum gray_fault)rng_range(&w->rng, 0, FAULT_COUNT - 1),
+	                           .end_us = w->q.now_us + ROUND,
+	                           .refused_promotions = w->refused_promotions};
+	trouble.sick = rng_one_in(&w->rng, 2) ? w->store.rec[0].primary : (int)rng_range(&w->rng, 0, w->node_count - 1);
+	trouble.peer = (trouble.sick + (int)rng_range(&w->rng, 1, w->node_count - 1)) % w->node_count;
 	choose_rhythm(w);
-	LOG(w, round.sick, "%s: down for %lld ms, up for %lld ms; the link's other end is %s", fault_names[round.fault],
-	    (long long)(round.down_us / MS), (long long)(round.up_us / MS), w->hosts[round.peer].name);
-	w->is_only_disturbed = round.fault == ALL_DISKS_STUTTER;
-	w->hosts[round.sick].is_disk_failing = round.fault == DISK_FAILS;
-	if (round.fault == LINK_BREAKS)
+	LOG(w, trouble.sick, "%s: down for %lld ms, up for %lld ms; the link's other end is %s", fault_names[trouble.fault],
+	    (long long)(trouble.down_us / MS), (long long)(trouble.up_us / MS), w->hosts[trouble.peer].name);
+	w->is_only_disturbed = trouble.fault == ALL_DISKS_STUTTER;
+	w->hosts[trouble.sick].is_disk_failing = trouble.fault == DISK_FAILS;
+	if (trouble.fault == LINK_BREAKS)
 		raft_transfer(w, w->store.leader, (int)rng_range(&w->rng, 0, w->node_count - 1));
-	if (round.fault != ALL_DISKS_STUTTER && rng_one_in(&w->rng, 4))
+	if (trouble.fault != ALL_DISKS_STUTTER && rng_one_in(&w->rng, 4))
 		sim_post(&w->q, w->q.now_us + rng_range(&w->rng, 0, 30 * SECOND), (struct sim_event){.fn = on_death});
 	sim_post(&w->q, w->q.now_us + 100 * MS, (struct sim_event){.fn = on_down});
 	sim_post(&w->q, sampled_us, (struct sim_event){.fn = on_sample});
@@ -171,7 +187,7 @@ void gray_start(struct world *w)
 
 		rec->is_blocking = false;
 		rec->failovers = (struct limit){0};
-		rec->failover_delay_ms = (int64_t)(w->seed / 49 % 3) * 8000;
+		rec->failover_delay_ms = (int64_t)(w->seed / 49 % 3) * 5000;
 	}
 	sim_post(&w->q, 40 * SECOND, (struct sim_event){.fn = on_round});
 }

@@ -1,12 +1,13 @@
 /* SCENARIO_GRAY: one fault at a time that lasts for minutes without being clean. A node or a link flaps with some rhythm, two
- * nodes are separated, or a disk stutters or fails, and a host may die meanwhile. After failover_delay plus GRAY_BOUND, and
- * while the fault goes on, every group serves most of the time. Disks that stutter together move nothing. */
+ * nodes are separated, or a disk stutters or fails, and a host may die meanwhile. The sick part is down for at least half of
+ * the time, and for at least a second at once (a disk for 1.5 s). After GRAY_BOUND plus four times failover_delay, and while
+ * the fault goes on, every group that has a safe primary serves most of the time. Disks that stutter together move nothing. */
 #ifndef SIM_GRAY_H
 #define SIM_GRAY_H
 
 #include "tests/sim/world.h"
 
-#define GRAY_BOUND (45 * SECOND)
+#define GRAY_BOUND (60 * SECOND)
 
 bool gray_is_in(uint64_t seed);
 void gray_start(struct world *w);

@@ -146,9 +146,12 @@ static void fill(struct world *w, int node, int group, struct dbd_report *r)
 	r->disk = w->hosts[node].is_disk_full || is_disk_full(w, node) ? DBD_DISK_FULL : DBD_DISK_FINE;
 	if (w->hosts[node].is_disk_failing) {
 		r->disk = DBD_DISK_FULL;
+		r->is_disk_dead = 1;
 		str_copy(r->disk_error, sizeof r->disk_error, "Input/output error");
 	}
 	r->disk_wait_ms = s->run != 0 ? stalls_disk_wait_ms(w, node) : 0;
+	if (r->disk_wait_ms > 3000)
+		r->disk = DBD_DISK_HANGS;
 	r->verb = (uint8_t)(gu->verb & 0xff);
 	r->probe_age_ms = s->run != 0 ? age_ms(gu->probed_us, now_us) : -1;
 	r->received_age_ms = s->run != 0 ? age_ms(gu->received_us, now_us) : -1;

@@ -45,11 +45,11 @@ static node_set undiverged(const struct world *w, int group)
 }
 
 /* The instances that could serve, and can be known to have every acknowledged commit. */
-static node_set safe_candidates(const struct world *w, int group)
+static node_set safe_candidates(const struct world *w, int group, node_set usable)
 {
 	const struct group_record *rec = &w->store.rec[group];
 	const struct server *p = &w->hosts[rec->primary].servers[group];
-	node_set usable = usable_instances(w, group), primary = node_bit(rec->primary), streamed = 0;
+	node_set primary = node_bit(rec->primary), streamed = 0;
 	node_set willing = usable & ~w->refusing & ~w->hanging & ~rec->tags.nofailover & ~w->store.maintenance;
 	node_set last = w->timelines[w->newest_tl[group]].server;
 
@@ -74,6 +74,11 @@ static node_set safe_candidates(const struct world *w, int group)
 	return willing & streamed;
 }
 
+bool liveness_has_successor(const struct world *w, int group)
+{
+	return safe_candidates(w, group, usable_instances(w, group) & ~node_bit(w->store.rec[group].primary)) != 0;
+}
+
 void liveness_check(struct world *w, int group)
 {
 	const struct group_record *rec = &w->store.rec[group];
@@ -89,7 +94,7 @@ void liveness_check(struct world *w, int group)
 	if (rec->is_sync && rec->is_blocking &&
 	    node_set_count(confirming & ~node_bit(rec->primary)) < 2 - w->hosts[rec->primary].is_up)
 		return;
-	safe = safe_candidates(w, group);
+	safe = safe_candidates(w, group, usable_instances(w, group));
 	if (safe != 0)
 		violate(w, "dead end: g%d has no primary although %s could serve; it is %s: %s", group + 1,
 		        w->hosts[__builtin_ctz(safe)].name, group_state_name(rec->state), rec->reason);

@@ -10,6 +10,9 @@
 /* A client has committed within the last second. */
 bool liveness_is_served(const struct world *w, int group);
 
+/* A replica could take over without the loss of an acknowledged commit. */
+bool liveness_has_successor(const struct world *w, int group);
+
 /* Call when nothing has changed for LIVENESS_BOUND. */
 void liveness_check(struct world *w, int group);
 

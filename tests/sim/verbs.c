@@ -136,6 +136,7 @@ static void promote_running(struct world *w, int node, int group)
 	if (!w->is_calm && !w->is_only_disturbed && rng_one_in(&w->rng, 30)) {
 		if (!gu->was_writable)
 			gu->may_write = false;
+		w->refused_promotions++;
 		fail(w, node, group, "the server refuses to be promoted");
 		return;
 	}

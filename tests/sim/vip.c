@@ -122,7 +122,9 @@ static void serve(struct world *w, int node, int owner, const struct vip_request
 
 	if (r->epoch > h->vip_seen[owner])
 		h->vip_seen[owner] = r->epoch;
-	if (r->is_release && h->vip_until_us[owner] != 0 && w->watchdog == WATCHDOG_OFF)
+	/* Between two stalls a primary gets ahead, so a replica can exceed read_lag_limit. */
+	if (r->is_release && h->vip_until_us[owner] != 0 && w->watchdog == WATCHDOG_OFF &&
+	    (w->scenario != SCENARIO_GRAY || (owner < SIM_GROUPS && node == w->store.rec[owner].primary)))
 		stalls_check_harm(w, node, "resets its clients");
 	if (!is_refused) {
 		h->vip_until_us[owner] = r->is_release ? 0 : r->deadline_ms * MS;

@@ -39,6 +39,7 @@ static void arm(struct world *w, int node, int timeout_s)
 	bool is_broken = timeout_s == 0 || (!w->is_calm && !w->is_only_disturbed && rng_one_in(&w->rng, 10)),
 	     was_counting = h->dog_until_us != 0;
 
+	w->refused_promotions += is_broken;
 	/* Without a device nothing is promised: one that is found later answers for leases from then on. */
 	if (is_broken && !was_counting)
 		memset(h->leased, 0, sizeof h->leased);

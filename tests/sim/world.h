@@ -337,7 +337,8 @@ struct world {
 	struct update update;
 	char violation[256];
 	/* statistics over all runs */
-	uint64_t events, failovers, switchovers, promotions, faults, acks, commits, lost_commits, set_changes;
+	uint64_t events, failovers, switchovers, promotions, faults, acks, commits, lost_commits, set_changes,
+	        refused_promotions;
 	uint64_t resets, suspensions, resumptions;
 	uint64_t counts[COUNTS];
 	uint64_t dirty; /* something that an invariant looks at may have changed */

@@ -4,3 +4,4 @@ mha_unit_test(test_agent_leave SOURCES unit/core/agent/test_agent_leave.c unit/c
 mha_unit_test(test_agent_replica SOURCES unit/core/agent/test_agent_replica.c unit/core/agent/agent_fixture.c LIBS agent)
 mha_unit_test(test_agent_boots SOURCES unit/core/agent/test_agent_boots.c LIBS agent)
 mha_unit_test(test_agent_reads SOURCES unit/core/agent/test_agent_reads.c unit/core/agent/agent_fixture.c LIBS agent)
+mha_unit_test(test_relay SOURCES unit/core/agent/test_relay.c unit/core/agent/agent_fixture.c LIBS agent)

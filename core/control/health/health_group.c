@@ -70,6 +70,13 @@ static void judge_stopped(const struct subject *s)
 		           rec->name);
 }
 
+static bool is_disk_stalled(const struct view_instance *v)
+{
+	bool is_repeated = v->unserved.episodes > 1 && account_total_ms(&v->unserved) >= DISK_WRITE_MS;
+
+	return v->r.disk == DISK_HANGS || (is_repeated && v->r.disk_wait_ms > DISK_WAIT_MS);
+}
+
 /* Returns whether clients can commit. */
 static bool judge_primary(const struct subject *s, fact_set facts, bool is_copy)
 {
@@ -98,8 +105,11 @@ static bool judge_primary(const struct subject *s, fact_set facts, bool is_copy)
 		health_add(s->h, HEALTH_COMMITS_BLOCKED, s->index, rec->primary,
 		           "commits on %s are waiting for a synchronous replica%s", name,
 		           rec->is_blocking ? " (on_standby_loss is block)" : "");
-	else if (s->g->inst[rec->primary].r.disk == DISK_HANGS)
+	else if (is_disk_stalled(&s->g->inst[rec->primary]))
 		health_add(s->h, HEALTH_COMMITS_BLOCKED, s->index, rec->primary, "commits on %s are waiting for its data disk",
+		           name);
+	else if (s->g->inst[rec->primary].r.is_disk_dead)
+		health_add(s->h, HEALTH_COMMITS_BLOCKED, s->index, rec->primary, "commits on %s need a disk that has failed",
 		           name);
 	else
 		return true;
@@ -195,7 +205,7 @@ static void judge_instance(const struct subject *s, int node)
 		           name);
 	if (r->disk == DISK_FULL && r->disk_error[0] != '\0')
 		health_add(s->h, HEALTH_DATA_DISK, s->index, node, "a disk of %s takes no writes: %s", name, r->disk_error);
-	else if (r->disk != DISK_FINE)
+	else if (r->disk != DISK_FINE || r->disk_wait_ms > DISK_WRITE_MS)
 		health_add(s->h, HEALTH_DATA_DISK, s->index, node, "the data disk on %s is %s", name,
 		           r->disk == DISK_FULL ? "full" : "not responding");
 }

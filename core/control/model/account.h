@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #define ACCOUNT_STUTTER_MS 5000
+#define ACCOUNT_MEMORY_MS  30000
 
 /* Zero-initialized is empty. */
 struct account {

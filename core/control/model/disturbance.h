@@ -13,6 +13,9 @@ struct disturbance {
 	int64_t settled_ms; /* by then everything that is healthy has returned */
 };
 
+/* After a dropout that is too short to be a disturbance, the others are heard again within this time. */
+#define DROPOUT_SETTLE_MS 2000
+
 /* Long enough for the longest time to settle. */
 #define DISTURBANCE_LONG_MS 60000
 
