@@ -30,7 +30,9 @@ static int find_go_between(const struct ctl *c, const struct group *g)
 	int primary = g->rec.primary, found = NODE_NONE;
 
 	if (g->rec.state != STATE_STEADY || !view_is_online(c, primary) || view_is_linked(c, primary) ||
-	    !c->nodes[primary].is_store_voting || !g->inst[primary].r.is_leased)
+	    !g->inst[primary].r.is_leased)
+		return NODE_NONE;
+	if ((c->voters & node_bit(primary)) == 0 || !(c->nodes[primary].is_store_voting || c->nodes[primary].is_store_cut_off))
 		return NODE_NONE;
 	for (int node = 0; node < c->node_count; node++)
 		if (can_vote(c, node) && (c->nodes[node].hears & node_bit(primary)) != 0 &&

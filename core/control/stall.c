@@ -57,7 +57,7 @@ void stall_note_disturbance(struct ctl *c, int64_t now_ms)
 	             &(struct account_input){.now_ms = now_ms,
 	                                     .symptom_ms = profile_is_dropout(c->profile, isolation_ms) ? isolation_ms : 0,
 	                                     .limit_ms = 2 * ACCOUNT_STUTTER_MS,
-	                                     .memory_ms = ACCOUNT_MEMORY_MS});
+	                                     .is_forgotten = now_ms - c->isolated.charged_ms > ACCOUNT_MEMORY_MS});
 }
 
 bool stall_has_dropped_out(const struct ctl *c)

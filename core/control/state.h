@@ -36,7 +36,7 @@ struct view_node {
 	int64_t direct_ms; /* when it was last heard without a relay; 0: never */
 	node_set hears;    /* directly */
 	int64_t sighted_ms[MAX_NODES]; /* when it last heard each node directly; 0: not known */
-	bool is_disturbed;
+	bool is_disturbed, is_store_cut_off;
 	uint64_t heartbeat;
 	uint64_t incarnation;
 	uint64_t boot;

@@ -85,14 +85,26 @@ static int64_t unlinked_ms(const struct ctl *c, const struct group *g, int node)
 	return profile_is_dropout(c->profile, ms) ? ms : 0;
 }
 
+/* The accounts of a group are emptied together, or shared trouble would remain on some of them only. */
+static bool is_calm(const struct ctl *c, const struct group *g)
+{
+	int64_t charged_ms = 0;
+
+	for (int node = 0; node < c->node_count; node++)
+		if ((g->rec.instances & node_bit(node)) != 0)
+			charged_ms = ms_max(charged_ms, g->inst[node].unserved.charged_ms);
+	return c->now_ms - charged_ms > ms_max(g->rec.failover_delay_ms, ACCOUNT_MEMORY_MS);
+}
+
 void unserved_watch(const struct ctl *c, struct group *g)
 {
 	bool should_serve = g->rec.state == STATE_STEADY || g->rec.state == STATE_CHECKPOINT;
+	bool is_forgotten = is_calm(c, g);
 
 	for (int node = 0; node < c->node_count; node++) {
 		struct account_input in = {.now_ms = c->now_ms,
 		                           .limit_ms = 2 * (g->rec.failover_delay_ms + BUSY_MS) + 1,
-		                           .memory_ms = ms_max(g->rec.failover_delay_ms, ACCOUNT_MEMORY_MS),
+		                           .is_forgotten = is_forgotten,
 		                           .is_excused = stall_has_dropped_out(c)};
 
 		if ((g->rec.instances & node_bit(node)) == 0)

@@ -244,6 +244,7 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	for (i = 0; i < hb->sighting_count; i++)
 		n->sighted_ms[hb->sightings[i].node] =
 		        ms_max(n->sighted_ms[hb->sightings[i].node], c->now_ms - hb->sightings[i].age_ms);
+	n->is_store_cut_off = hb->is_store_cut_off;
 	n->is_disturbed = hb->is_disturbed;
 	n->heartbeat = hb->number;
 	n->incarnation = hb->incarnation;

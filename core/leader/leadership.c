@@ -397,11 +397,15 @@ static int find_successor(int64_t now)
 		const struct last_heartbeat *l = heartbeats_of(i);
 
 		if ((int)i == this_node->self || strcmp(this_node->config->nodes[i].role, "arbiter") == 0 ||
-		    !can_lead((int)i) || l->heartbeat.is_leaving || now - l->at_ms > this_node->member.profile->silence_ms)
+		    l->heartbeat.is_leaving || now - l->at_ms > this_node->member.profile->silence_ms)
 			continue;
-		/* The last leader sends the leadership through the arbiter if it cannot reach the primary's node. */
-		if (config_is_arbiter(this_node->config) && !relay_hears(host_agent(), leader.last_leader, (int)i))
+		/* The last leader sends the leadership through the arbiter if it cannot reach the primary's node. Raft brings
+		 * that node's store up to date before it hands over. */
+		if (config_is_arbiter(this_node->config) && !relay_hears(host_agent(), leader.last_leader, (int)i) &&
+		    (can_lead((int)i) || l->heartbeat.is_store_cut_off))
 			return (int)i;
+		if (!can_lead((int)i))
+			continue;
 		if (best == NODE_NONE || l->at_ms > heartbeats_of(best)->at_ms)
 			best = (int)i;
 	}

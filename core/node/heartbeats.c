@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/str.h"
 #include "core/link/released_findings.h"
 
 #include <string.h>
@@ -47,6 +48,7 @@ bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms)
 	l->heartbeat = f->heartbeat;
 	l->heartbeat.is_store_voting = f->extra.store.is_voting;
 	l->heartbeat.is_store_diverged = strcmp(f->extra.store.name, "diverged") == 0;
+	l->heartbeat.is_store_cut_off = str_is_one_of(f->extra.store.name, "no_leader|lagging");
 	l->heartbeat.lacks_watchdog = f->extra.lacks_watchdog;
 	l->extra = f->extra;
 	if (heartbeats_has_other_profile(node) && !had_other_profile)

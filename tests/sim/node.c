@@ -218,7 +218,7 @@ static void run_ctl_action(struct world *w, int node, const struct action *a)
 		}
 		w->store.ordered_us = w->q.now_us;
 		m->to = a->node;
-		if ((w->outdated & node_bit(node)) != 0)
+		if ((w->outdated & node_bit(node)) != 0 || (w->unlinked[node] & node_bit(a->node)) != 0)
 			net_send(w, node, a->node, m, 0);
 		else
 			net_send(w, node, relay_next_hop(w->hosts[node].agent, a->node, local_ms(w, node)), m, 0);
@@ -306,7 +306,7 @@ static void relay_heartbeat(struct world *w, int node, const struct msg *m)
 	for (int to = 0; to < w->node_count && (w->outdated & node_bit(node)) == 0; to++) {
 		struct msg *copy;
 
-		if ((recipients & node_bit(to)) == 0)
+		if ((recipients & ~w->unlinked[m->u.beat.hb.node] & node_bit(to)) == 0)
 			continue;
 		copy = msg_new(w, MSG_HEARTBEAT);
 		copy->u.beat = m->u.beat;

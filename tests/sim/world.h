@@ -318,7 +318,7 @@ struct world {
 	struct host hosts[SIM_HOSTS];
 	int cut[SIM_HOSTS][SIM_HOSTS]; /* reasons why a is not heard by b */
 	int64_t arrival[SIM_HOSTS][SIM_HOSTS];
-	node_set unlinked[SIM_HOSTS]; /* whose control processes do not hear that of this host */
+	node_set unlinked[SIM_HOSTS]; /* whose control processes do not hear that of this host, nor through a relay */
 	node_set starved;             /* replicas that are sent no log */
 	node_set outdated;            /* hosts of release 0.3, which neither suspend nor resume */
 	node_set dismissed;           /* by `mhad recover`, of which they know nothing */

@@ -39,7 +39,7 @@ static void drain(struct account *a, const struct account_input *in)
 #ifdef ACCOUNT_BREAK_MEMORY /* the simulator's self-test must notice */
 	a->past_ms = 0;
 #endif
-	if (a->past_ms <= 0 || in->now_ms - a->charged_ms > in->memory_ms)
+	if (a->past_ms <= 0 || in->is_forgotten)
 		*a = (struct account){0};
 }
 

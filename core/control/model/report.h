@@ -165,17 +165,17 @@ struct heartbeat {
 	struct vip_reports
 	        *vips; /* borrowed or owned like the lists; NULL: not reported (the first release, or just started) */
 	bool is_store_voting, is_store_diverged, lacks_watchdog;
+	bool is_store_cut_off; /* it works, but hears no leader or is behind */
 	bool can_relay;    /* it passes on heartbeats and orders, and takes those that others pass on (core/agent/relay.h) */
 	bool is_disturbed; /* it was paused or heard no majority a moment ago */
 	bool is_relayed;   /* it has come through another node; not sent */
 	struct disturbance disturbance; /* for the sender's own controller; not sent to other nodes */
 };
 
-/* The nodes that the sender had heard directly within this time. The first release does not say, and so counts as hearing all.
- */
+/* The nodes that the sender had heard directly within this time. All if it names none, as the first release does. */
 static inline node_set heartbeat_hears(const struct heartbeat *hb, int64_t within_ms)
 {
-	node_set heard = hb->boot != 0 ? node_bit(hb->node) : (node_set)~0U;
+	node_set heard = hb->sighting_count > 0 ? node_bit(hb->node) : (node_set)~0U;
 
 	for (size_t i = 0; i < hb->sighting_count; i++)
 		if (hb->sightings[i].age_ms <= within_ms)
