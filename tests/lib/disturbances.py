@@ -35,6 +35,18 @@ def switch_outage(hosts: Network, names: Iterable[str] | None = None) -> Iterato
 
 
 @contextlib.contextmanager
+def broken_link(hosts: Network, one: str, other: str) -> Iterator[None]:
+    """In the block, the switch drops the packets between these two hosts. Both reach all others."""
+    nft = ["nsenter", "--net=/run/netns/" + hosts.namespace("sw"), "nft"]
+    rule = f'iifname {{ "{one}", "{other}" }} oifname {{ "{one}", "{other}" }} drop;'
+    subprocess.run([*nft, f"table bridge link {{ chain pass {{ type filter hook forward priority 0; {rule} }}; }}"], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run([*nft, "delete table bridge link"], check=True)
+
+
+@contextlib.contextmanager
 def store_outage(hosts: Network, names: Iterable[str]) -> Iterator[None]:
     """In the block, the stores of the named hosts receive nothing from other stores. Leases and databases are not affected."""
     def nft(name: str, command: str) -> None:
