@@ -1493,7 +1493,7 @@ components:
         sync_count: {type: integer, description: "number of replicas that must confirm a commit, if that many are available; 0 means asynchronous"}
         sync_majority: {type: boolean, description: "sync_count is adjusted so that a majority of the instances has each commit"}
         replication_auth: {type: string, enum: ["off", preferred, required], description: whether servers need a certificate to replicate}
-        failover_delay: {type: string, description: "how long an unreachable host keeps its roles, such as 10s, or none"}
+        failover_delay: {type: string, description: "how long an unreachable or stalled instance keeps its roles, such as 10s, or none"}
         drain_limit: {type: string, description: "how long a switchover waits for open transactions, such as 2s, or none"}
         replica_reads: {type: string, enum: ["off", "on"], description: whether every replica admits clients from any host}
         backup: {$ref: "#/components/schemas/Backups"}

@@ -35,7 +35,7 @@ static const struct policy policies[] = {
         /* Off by default, because a limit costs availability. */
         {POLICY_GROUP, POLICY_LIMIT, "failover_limit", "none", "none", "1/1s", "10/366d", "automatic failovers in a period"},
         {POLICY_GROUP, POLICY_MS, "failover_delay", "none", "none", "0s", "10m",
-         "how long an unreachable host keeps its roles"},
+         "how long an unreachable or stalled instance keeps its roles"},
         {POLICY_GROUP, POLICY_CHOICE, "replication_auth", "", "off|preferred|required",
          .help = "whether servers need a certificate to replicate"},
         /* New transactions cannot run during a drain. */
