@@ -35,7 +35,6 @@ struct file {
 	dev_t device;
 	int flags;
 	off_t synced_bytes;
-	unsigned async_writes;
 	int async_error; /* for the write in progress */
 };
 
@@ -180,18 +179,17 @@ static int sync_file(int (*real)(int), int fd)
 	return -1;
 }
 
-/* dqlite submits one write at a time, and repeats it in a thread if it would block. Here every second one would, so that both
- * paths run on any file system. */
+/* dqlite submits one write at a time. When it opens a store, it probes with RWF_NOWAIT whether it needs its thread pool. Here
+ * every second probe fails, so that both paths run on any file system. */
 static long submit(long context, struct iocb *request)
 {
-	struct iocb original = *request;
+	static _Atomic unsigned probes;
 	int fd = (int)request->aio_fildes;
-	long rc;
 
 	if (!is_covered(fd))
 		return kernel(SYS_io_submit, (long[6]){context, 1, (long)&request});
-	if ((request->aio_rw_flags & RWF_NOWAIT) != 0 && files[fd].async_writes++ % 2 == 1) {
-		errno = EAGAIN;
+	if ((request->aio_rw_flags & RWF_NOWAIT) != 0 && probes++ % 2 == 1) {
+		errno = EOPNOTSUPP;
 		return -1;
 	}
 	if (fails("io_submit", NEEDS_SPACE, fd))
@@ -204,9 +202,7 @@ static long submit(long context, struct iocb *request)
 			files[fd].async_error = errno;
 	}
 	request->aio_rw_flags &= ~RWF_NOWAIT;
-	rc = kernel(SYS_io_submit, (long[6]){context, 1, (long)&request});
-	*request = original;
-	return rc;
+	return kernel(SYS_io_submit, (long[6]){context, 1, (long)&request});
 }
 
 static long complete(struct io_event *events, long count)

@@ -29,8 +29,8 @@ def assert_survives(sweep, faults, share_reached):
 
 
 @pytest.mark.parametrize("name, patterns", [
-    ("embedded", [ROTATION, "async_write<.*UvWriterSubmit", "async_write<.*uvWriterWork", "write<.*uvSnapshotPut", "unlink<.*uvSegmentKeepTrailing",
-                  "^backup sync<", "^restore rename<", "^crash read<", "^first_open mkdir<"]),
+    ("embedded", [ROTATION, "async_write<.*uvWriterSubmitter", "async_write<.*uvWriterWork", "write<.*uvSnapshotPut",
+                  "unlink<.*uvSegmentKeepTrailing", "^backup sync<", "^restore rename<", "^crash read<", "^first_open mkdir<"]),
     ("cluster", [ROTATION, "^install write<.*uvSnapshotPut", "uvSnapshotGet", "^backup "]),
 ], ids=list(WORKLOADS))
 def test_the_workload_reaches_every_kind_of_operation(name, patterns):
@@ -54,7 +54,7 @@ def test_a_failed_step_can_be_repeated(name, pattern):
 
 @pytest.mark.lab
 @pytest.mark.long
-@pytest.mark.parametrize("pattern", ["rename<save_file.*node_init_end.* EIO once", "async_write<.*UvWriterSubmit.* ENOSPC lasting"],
+@pytest.mark.parametrize("pattern", ["rename<save_file.*node_init_end.* EIO once", "async_write<.*uvWriterSubmitter.* ENOSPC lasting"],
                          ids=["identity", "schema"])
 def test_cluster_init_resumes_after_a_disk_error(pattern, monkeypatch):
     """The lab repeats `cluster init` until it succeeds."""

@@ -29,9 +29,6 @@ def follow_log(lab, host):
     return lambda: path.read_bytes()[start:].decode()
 
 
-FROZEN = [pytest.mark.long, known_limit("docs/limits.md#frozen-file-systems")]
-
-
 def commit_journal(disks, host):
     """With the inodes of the host's Raft log. Returns the process that waits for the disk."""
     segments = list(pathlib.Path(disks.path(host, "state"), "store/raft").glob("open-*"))
@@ -40,7 +37,7 @@ def commit_journal(disks, host):
 
 
 @pytest.mark.timing
-@pytest.mark.parametrize("layer", ["device", pytest.param("journal", marks=FROZEN), pytest.param("filesystem", marks=FROZEN)])
+@pytest.mark.parametrize("layer", ["device", pytest.param("journal", marks=pytest.mark.long), "filesystem"])
 def test_a_slow_commit_does_not_depose_the_leader(layer):
     """The leader commits the primary's position every second while that is written to."""
     with Lab(nodes=3, profile="default") as lab, stallable(lab, "1G", device=layer != "filesystem", journal=layer == "journal") as disks:
@@ -56,7 +53,7 @@ def test_a_slow_commit_does_not_depose_the_leader(layer):
             probe.wait_writing()
         # A probe of PostgreSQL may wait for the stalled disk too. Rule 328 then says that it does not fail over.
         complaints = [line for line in log().splitlines() if "is not responding" in line and "rule 328:" not in line]
-        assert_promise(not complaints and lab.status()["generation"] == before["generation"], log())
+        assert not complaints and lab.status()["generation"] == before["generation"], log()
 
 
 @pytest.mark.long
