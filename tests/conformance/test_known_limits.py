@@ -3,7 +3,6 @@
 import contextlib
 import os
 import pathlib
-import shutil
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -12,11 +11,11 @@ import pymysql
 import pytest
 
 from backup_worker import paused, wait_command
-from dbd import DETACH, FAULT_NONE, IMMEDIATE, OK, REBUILD, REPLICATION_OK, STOP, SYNC_SET, children_of
+from dbd import DETACH, FAULT_NONE, IMMEDIATE, OK, REPLICATION_OK, STOP, SYNC_SET, children_of
 from lab import wait_for
 from limits import assert_promise, known_limit
 from test_contract import primary, replica_of, wait_holds
-from test_limits import MB, engines, own_disk, run
+from test_limits import engines, run
 from test_mysql_backup import backed_up, spare_space
 from test_mysql_backup import run as as_root
 from test_mysql_events import fail_over, statuses
@@ -117,17 +116,6 @@ def test_a_primary_whose_only_table_is_damaged_says_so(user, node):
         table = pathlib.Path(p.data, conn.execute("SELECT pg_relation_filepath('t')").fetchone()[0])
     table.write_bytes(b"x" * table.stat().st_size)
     assert_promise(reports(p, lambda r: r.failure or r.fault), "no damage is reported")
-
-
-@known_limit("docs/limits.md#reinitializing-on-a-full-disk")
-@engines("postgresql", "opengauss")
-def test_the_base_backup_for_a_replica_leaves_the_reserve(user, node):
-    p, n = primary(node), node(2)
-    with own_disk(n) as set_free:
-        set_free(140)
-        n.ask(REBUILD, epoch=1, **p.peer())
-        free_mb = shutil.disk_usage(n.data).free // MB
-    assert_promise(free_mb >= 128, f"{free_mb} MB are left")
 
 
 @known_limit("docs/limits.md#blocked-commits-on-mariadb-and-mysql")

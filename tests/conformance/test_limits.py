@@ -11,7 +11,8 @@ import subprocess
 import pytest
 
 import slowdisk
-from dbd import CHECKPOINT, DISK_FULL, FAST, OK, PROMOTE, REBUILD, STOP, children_of, now_ns
+from dbd import CHECKPOINT, DISK_FULL, FAST, OK, PROMOTE, REBUILD, REFUSED, STOP, children_of, now_ns
+from test_contract import primary as contract_primary
 from test_contract import wait_holds
 from test_postgresql import keep_little_wal, primary, replica, slots, value, wait_slots
 
@@ -231,3 +232,15 @@ def test_a_replica_that_fills_most_of_its_disk_is_copied_if_nothing_is_lost(user
             n.follow(p)
             user.write(p)
             wait_holds(user, n, 1)
+
+
+@engines("postgresql", "opengauss", "mariadb", "mysql")
+def test_a_reinitialization_leaves_the_reserve(user, node):
+    p, n = contract_primary(node), node(2)
+    with own_disk(n) as set_free:
+        set_free(140)
+        m = n.ask(REBUILD, epoch=1, **p.peer())
+        assert m.rc == REFUSED and b"free up space" in m.text, m.text
+        assert shutil.disk_usage(n.data).free >= 128 * MB
+        set_free(1000)
+        n.do(REBUILD, epoch=1, **p.peer())

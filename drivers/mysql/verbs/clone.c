@@ -2,7 +2,6 @@
  * that wants a copy opens its port and asks by a query; the keeper there sees the query and sends the copy (donor.c). */
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
-#include "drivers/host/space.h"
 #include "drivers/host/tree.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/replication/completeness.h"
@@ -16,21 +15,6 @@
 #include <stdio.h>
 #include <string.h>
 
-struct disk_watch {
-	const char *dir;
-	bool is_full;
-};
-
-/* The size of the copy is not known in advance. */
-static bool has_reached_reserve(void *watch, const struct buf *out)
-{
-	struct disk_watch *w = watch;
-
-	(void)out;
-	w->is_full |= space_spare_bytes(w->dir) == 0;
-	return w->is_full;
-}
-
 /* The peer's own address may be another one than it was asked at, so it is known by its certificate, or else the copy proves
  * itself by its content. The guard ends a copy that makes no progress. */
 static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, const char *flag, struct err *e)
@@ -38,8 +22,7 @@ static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, const c
 	char unpack[MY_PATH_SIZE], sql[128], path[DRIVER_PATH_SIZE];
 	const char *argv[] = {"/bin/sh", "-c", "umask 077; exec \"$0\" -x -C \"$1\"", unpack, dir, NULL}, *pem = NULL;
 	bool is_verified = my_of(ctx)->has_certificate;
-	struct disk_watch disk = {.dir = dir};
-	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .should_interrupt = has_reached_reserve, .arg = &disk};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 	struct copy_port *port = NULL;
 	int rc = my_find_program(ctx, "mbstream", unpack, e);
 
@@ -58,11 +41,6 @@ static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, const c
 	else
 		rc = err_set(e, ERR_SQL, "%s", mysql_error(peer));
 	copy_port_free(port);
-	if (has_reached_reserve(&disk, NULL))
-		return err_set(e, ERR_REFUSED,
-		               "the copy does not fit on the disk of \"%s\": free up space; the old files are kept until the "
-		               "copy is complete",
-		               ctx->inst->data_dir);
 	return rc;
 }
 

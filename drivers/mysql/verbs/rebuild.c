@@ -2,6 +2,7 @@
 #include "core/base/log.h"
 #include "drivers/common/meter.h"
 #include "drivers/host/file.h"
+#include "drivers/host/space.h"
 #include "drivers/host/swap.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/startable.h"
@@ -114,8 +115,11 @@ int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	/* A member's server may start without some of them, and its group must regain redundancy. */
 	if (!has_data && startable_check_files(ctx, false, e) != ERR_OK)
 		return e->code = ERR_REFUSED;
+	rc = space_watch_begin(ctx->inst->data_dir, e);
+	if (rc != ERR_OK)
+		return rc;
 	meter_start(copy, NULL, 0);
-	rc = my_clone(ctx, order, copy, e);
+	rc = space_watch_end(my_clone(ctx, order, copy, e), e);
 	meter_stop();
 	if (rc == ERR_OK && (rc = driver_require_stopped(ctx, e)) == ERR_OK && has_data)
 		rc = set_aside(ctx, order, e);

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
+#include "drivers/host/space.h"
 #include "drivers/host/swap.h"
 #include "drivers/host/tree.h"
 #include "drivers/opengauss/check/check.h"
@@ -90,6 +91,27 @@ static int run_build(struct driver_ctx *ctx, const char *const *args, struct err
 	return rc;
 }
 
+/* The old files have been set aside. A build that has reached the reserve gives back the space of its tables and its WAL. */
+static int run_full_build(struct driver_ctx *ctx, const char *const *args, const char *dir, struct err *e)
+{
+	static const char *const large[] = {"base", "pg_xlog", "pg_wal"};
+	char path[DRIVER_PATH_SIZE + sizeof "/pg_xlog/"];
+	int rc = space_watch_begin(ctx->inst->data_dir, e);
+
+	if (rc == ERR_OK)
+		rc = space_watch_end(run_build(ctx, args, e), e);
+	if (rc == ERR_OK || space_spare_bytes(ctx->inst->data_dir) > 0)
+		return rc;
+	if (file_write(pg_data_path(ctx, SWAP_INCOMPLETE, path), "", 0, NULL) != ERR_OK)
+		return rc;
+	for (size_t i = 0; i < sizeof large / sizeof large[0]; i++) {
+		snprintf(path, sizeof path, "%s/%s/", dir, large[i]);
+		if (file_remove_tree(path, false, NULL) != ERR_OK)
+			return err_wrap(e, "(could not empty \"%s\")", path);
+	}
+	return rc;
+}
+
 /* From the marker on the directory is usable only if the build ends well, and what was built is the group's database. */
 static int build(struct driver_ctx *ctx, const struct dbd_msg *order, const char *kind, const char *marker, struct err *e)
 {
@@ -100,7 +122,7 @@ static int build(struct driver_ctx *ctx, const struct dbd_msg *order, const char
 	str_copy(dir, sizeof dir, ctx->inst->data_dir);
 	if (rc != ERR_OK || (strcmp(kind, "full") == 0 && (rc = og_layout_stage(ctx, dir, e)) != ERR_OK))
 		return rc;
-	rc = run_build(ctx, args, e);
+	rc = strcmp(kind, "full") == 0 ? run_full_build(ctx, args, dir, e) : run_build(ctx, args, e);
 	if (rc != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK)
 		return rc;
 	if (strcmp(kind, "full") == 0 && (rc = og_survey_inherit(ctx, e)) != ERR_OK)

@@ -1,6 +1,7 @@
 #include "drivers/common/meter.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
+#include "drivers/host/space.h"
 #include "drivers/host/swap.h"
 #include "drivers/host/tree.h"
 #include "drivers/pgbase/check/files.h"
@@ -18,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
@@ -113,27 +115,26 @@ static bool must_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order)
 static int find_room(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t bytes, bool *ret_is_emptied, struct err *e)
 {
 	const char *dir = ctx->inst->data_dir;
+	uint64_t reserve_bytes = space_reserve_bytes(dir), free_bytes;
 	struct statvfs s;
 	struct statfs fs;
-	uint64_t free_bytes;
 
 	if (statvfs(dir, &s) != 0 || statfs(dir, &fs) != 0 || fs.f_type == BTRFS_MAGIC || fs.f_type == ZFS_MAGIC)
 		return ERR_OK;
 	free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
-	bytes += DISK_FULL_BYTES; /* the new replica, and whatever else is on this disk, must be able to write */
 	/* A tenth more, for the WAL that is written during the copy. */
-	if (free_bytes < bytes + bytes / 10 && !must_set_aside(ctx, order)) {
-		int rc = pg_make_room(ctx, order, bytes > free_bytes ? bytes - free_bytes : 0, ret_is_emptied, e);
+	if (free_bytes < bytes + bytes / 10 + reserve_bytes && !must_set_aside(ctx, order)) {
+		int rc = pg_make_room(ctx, order, MAX(bytes + reserve_bytes, free_bytes) - free_bytes, ret_is_emptied, e);
 
 		if (rc != ERR_OK || *ret_is_emptied)
 			return rc;
 	}
-	if (free_bytes >= bytes)
+	if (free_bytes >= bytes + reserve_bytes)
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED,
 	               "a base backup needs %llu MB, but the disk of \"%s\" has %llu MB free: free up space; the old files are "
 	               "kept until the backup is complete",
-	               (unsigned long long)(bytes >> 20), dir, (unsigned long long)(free_bytes >> 20));
+	               (unsigned long long)((bytes + reserve_bytes) >> 20), dir, (unsigned long long)(free_bytes >> 20));
 }
 
 int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -152,10 +153,12 @@ int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	rc = find_room(ctx, order, size.main_bytes, &is_emptied, e);
 	if (rc == ERR_OK && !is_emptied && must_set_aside(ctx, order))
 		rc = set_aside_check_space(ctx, pg_linked_dirs, e);
+	if (rc == ERR_OK)
+		rc = space_watch_begin(ctx->inst->data_dir, e);
 	if (rc != ERR_OK)
 		return rc;
 	meter_start(clone, "pg_wal", size.bytes);
-	rc = pg_clone(ctx, order, clone, e);
+	rc = space_watch_end(pg_clone(ctx, order, clone, e), e);
 	meter_stop();
 	if (rc == ERR_OK)
 		rc = pg_check_clone(ctx, order, clone, e);
