@@ -92,6 +92,7 @@ static void set_defaults(const struct driver_ctx *ctx, struct og_conf *c)
 	og_conf_default(c, "tcp_keepalives_idle", KEEPALIVE_IDLE_S);
 	og_conf_default(c, "tcp_keepalives_interval", KEEPALIVE_INTERVAL_S);
 	og_conf_default(c, "tcp_keepalives_count", KEEPALIVE_COUNT);
+	og_conf_default(c, "wal_receiver_timeout", "3s"); /* after an outage, commits wait until the replica reconnects */
 	og_conf_default(c, "wal_level", "hot_standby");
 	og_conf_get(c, "wal_level", value);
 	if (strcasecmp(value, "minimal") == 0 || strcasecmp(value, "archive") == 0)
