@@ -298,13 +298,19 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	return rc;
 }
 
-/* An unreadable id may be that of another history. A running primary has the group's, and keeps serving. */
+/* An unreadable id may be that of another history. A running primary has the group's, and keeps serving.
+ * A directory that cannot be read looks empty to the driver, but may hold the only copy. */
 static void report_history(const struct driver_ctx *ctx, struct dbd_report *r)
 {
-	bool is_candidate = r->role == DBD_ROLE_REPLICA || r->process == DBD_PROC_STOPPED;
 	struct err e = ERR_INIT;
 
-	if (history_id_read(ctx->inst->data_dir, &r->history, &e) != ERR_OK && is_candidate)
+	if (history_id_read(ctx->inst->data_dir, &r->history, &e) == ERR_OK)
+		return;
+	if (ctx->server_pid == 0 && r->process == DBD_PROC_ABSENT) {
+		r->process = DBD_PROC_STOPPED;
+		r->fault = DBD_FAULT_NONE; /* its markers cannot be read either */
+	}
+	if (r->role == DBD_ROLE_REPLICA || r->process == DBD_PROC_STOPPED)
 		driver_fault(r, DBD_FAULT_NO_POSITION, "could not read the history id: %s", e.text);
 }
 

@@ -11,7 +11,7 @@ import subprocess
 import pytest
 
 import slowdisk
-from dbd import CHECKPOINT, DISK_FULL, FAST, OK, PROMOTE, REBUILD, REFUSED, STOP, children_of, now_ns
+from dbd import CHECKPOINT, DISK_FULL, FAST, FAULT_NO_POSITION, FAULT_NONE, OK, PROMOTE, REBUILD, REFUSED, STOP, STOPPED, children_of, now_ns
 from test_contract import primary as contract_primary
 from test_contract import wait_holds
 from test_postgresql import keep_little_wal, primary, replica, slots, value, wait_slots
@@ -244,3 +244,16 @@ def test_a_reinitialization_leaves_the_reserve(user, node):
         assert shutil.disk_usage(n.data).free >= 128 * MB
         set_free(1000)
         n.do(REBUILD, epoch=1, **p.peer())
+
+
+@engines("postgresql", "opengauss", "mariadb", "mysql")
+def test_data_that_cannot_be_read_is_not_reported_as_absent(user, node):
+    n = contract_primary(node)
+    n.do(STOP, mode=FAST)
+    mode = os.stat(n.data).st_mode
+    os.chmod(n.data, 0)
+    try:
+        assert n.wait(lambda r: r.fault == FAULT_NO_POSITION).process == STOPPED
+    finally:
+        os.chmod(n.data, mode)
+    n.wait(lambda r: r.fault == FAULT_NONE and r.position > 0)
