@@ -8,6 +8,7 @@ import os
 import pathlib
 import subprocess
 import tempfile
+import threading
 from collections.abc import Callable, Iterable, Iterator
 from typing import Protocol
 
@@ -44,6 +45,27 @@ def broken_link(hosts: Network, one: str, other: str) -> Iterator[None]:
         yield
     finally:
         subprocess.run([*nft, "delete table bridge link"], check=True)
+
+
+@contextlib.contextmanager
+def repeated(outage: Callable[[], contextlib.AbstractContextManager[object]], down_s: float, up_s: float) -> Iterator[None]:
+    """Returns when the first outage is over. The rhythm is the fault, so it is timed."""
+    end, was_down = threading.Event(), threading.Event()
+
+    def run() -> None:
+        while not end.is_set():
+            with outage():
+                end.wait(down_s)
+            was_down.set()
+            end.wait(up_s)
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        assert was_down.wait(down_s + 60)
+        yield
+    finally:
+        end.set()
+        thread.join()
 
 
 @contextlib.contextmanager
