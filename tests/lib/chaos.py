@@ -12,7 +12,7 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from disturbances import frozen, stunned, switch_outage
+from disturbances import broken_link, frozen, repeated, stunned, switch_outage
 from faults import Fault
 from lab import DEADLINE_S, LAB, server_name, wait_for
 from stall import Disks
@@ -226,6 +226,38 @@ def full_disk(role, hold_s, is_power_cut=False):
         restore(lab, primary, [host])
     name = "%s/disk-full%s" % (role, "-power" if is_power_cut else "")
     return Fault(name, name, strike, undo=undo, is_cut=True, hold_s=hold_s)
+
+
+# --- parts that fail halfway, in a lab with disks ---
+
+
+@contextlib.contextmanager
+def failed_disk(lab, host):
+    lab.run("disk", host, "fail")
+    yield
+    lab.crash(host)
+    lab.start(host)
+
+
+GRAY = {  # (lab, the sick host, another host, seconds of each outage) -> the context in which it lasts
+    "disk-stutters": lambda lab, host, other, s: repeated(lambda: Disks(lab).stalled([host], DEADLINE_S, gap_s=0), s, 0.3),
+    "disk-fails": lambda lab, host, other, s: failed_disk(lab, host),
+    "flaps": lambda lab, host, other, s: repeated(lambda: switch_outage(lab, [host]), s, 1),
+    "link-flaps": lambda lab, host, other, s: repeated(lambda: broken_link(lab, host, other), s, 1),
+    "link-breaks": lambda lab, host, other, s: broken_link(lab, host, other),
+}
+
+
+def gray(kind, role, other_role, outage_s):
+    """Writing must go on while it lasts."""
+    def strike(lab, primary, _leader):
+        host = host_of(lab, role, primary)
+        other = host_of(lab, other_role, primary)
+        lasting = contextlib.ExitStack()
+        lasting.enter_context(GRAY[kind](lab, host, other if other != host else next(h for h in lab.hosts if h != host), outage_s))
+        return lasting
+    name = "%s/%s" % (role, kind)
+    return Fault(name, name, strike, undo=lambda lab, primary, lasting: lasting.close(), is_cut=True, hold_s=20)
 
 
 # --- restored disks and cloned machines ---

@@ -9,16 +9,17 @@ import subprocess
 import sys
 import time
 
-from chaos import (ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, DISTURBANCES, HEADLESS, LATE_PRIMARY, STEPS, TWICE, both, cloned, disturbance,
-                   full_disk, one, restored)
+from chaos import (ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, DISTURBANCES, GRAY, HEADLESS, LATE_PRIMARY, STEPS, TWICE, both, cloned, disturbance,
+                   full_disk, gray, one, restored)
 from faults import CONNECTIONS, trial
 from lab import wait_for
 from ledger import Ledger, describe
 from operators import NO_FAULT, Operators
 
 # Kinds of fault and their weights: one action on one host, two at once, power lost in a step of a failover or switchover,
-# several hosts, a restored disk, a cloned machine, a power cut on one or all hosts, a full disk, a passing disturbance.
-KINDS = {"single": 40, "double": 12, "step": 12, "wide": 5, "restore": 11, "clone": 4, "power": 8, "full": 8, "disturbance": 25}
+# several hosts, a restored disk, a cloned machine, a power cut on one or all hosts, a full disk, a passing disturbance,
+# a disk or a link that fails halfway.
+KINDS = {"single": 40, "double": 12, "step": 12, "wide": 5, "restore": 11, "clone": 4, "power": 8, "full": 8, "disturbance": 25, "gray": 12}
 SWITCH_BACK = 0.2  # the share of faults after which a replaced primary gets its role back
 
 
@@ -53,6 +54,8 @@ def draw(rng, has_arbiter, kinds, blackout=BLACKOUT):
     kind, role, may_reuse = rng.choices(kinds, [KINDS[k] for k in kinds])[0], rng.choice(roles), rng.random() < 0.5
     if kind == "disturbance":
         return disturbance(rng.choice(sorted(DISTURBANCES)), 45 ** (rng.random() ** 1.5))  # 1 to 45 s, half of them under 4 s
+    if kind == "gray":
+        return gray(rng.choice(sorted(GRAY)), role, rng.choice(roles), round(rng.uniform(1.5, 7), 1))
     if kind == "wide":
         return rng.choice([BLACKOUT, HEADLESS, TWICE[1]] if has_arbiter else [BLACKOUT, HEADLESS, *TWICE])
     if kind == "step":
