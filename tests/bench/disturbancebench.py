@@ -1,4 +1,4 @@
-"""`contrib/bench disturbances`: what a switch outage, stunned hosts and stalled disks cost the clients, compared with Patroni."""
+"""`contrib/bench disturbances`: what passing disturbances and parts that fail halfway cost the clients, compared with Patroni."""
 
 import contextlib
 import dataclasses
@@ -19,29 +19,35 @@ from typing import Any
 
 import rounds
 from benchdoc import ENGINES, Result
-from disturbances import frozen, stunned, switch_outage
+from disturbances import broken_link, frozen, repeated, stunned, switch_outage
 from idlebench import first, opened
 from lab import Lab
 from managers import DATA_HOSTS, DATABASE, PORT, USER, Patroni
-from stall import Disks
+from stall import Disks, stallable
 from transactions import Session, connect, hold
+from volume import turn_read_only
 
 IDLE_SESSIONS = 4
 COMMIT_EVERY_S = 0.05
 ATTEMPT_EVERY_S, MAX_ATTEMPTS = 0.1, 30
 NEVER_S = 60
 TARGET_S = 2.0
+USUAL_S, LASTING_S, CLIENT_TIMEOUT_S = 10, 120, 10
+TARGET_SHARE = 0.75
 Context = contextlib.AbstractContextManager[object]
 
 
 class ManagedCluster(Lab):
     settle_s = 5  # a late reaction to a disturbance has happened by then
 
-    def __init__(self, engine: str, directory: str, nodes: int) -> None:
-        super().__init__(tempfile.mkdtemp(prefix="mha-lab-", dir=directory), nodes=nodes, engine=engine, profile="default", disks=True)
+    def __init__(self, engine: str, directory: str, nodes: int, disks: bool) -> None:
+        super().__init__(tempfile.mkdtemp(prefix="mha-lab-", dir=directory), nodes=nodes, engine=engine, profile="default", disks=disks)
 
     def wait_whole(self) -> str:
         return str(self.group(self.wait_redundant())["primary"])
+
+    def synchronous_replica(self) -> str:
+        return str(next(instance["node"] for instance in self.group()["instances"] if instance["sync"]))
 
     def set_paused(self, is_paused: bool) -> None:
         self.shell("n1", "-y", "group", "pause" if is_paused else "resume", "main")
@@ -65,8 +71,9 @@ class PatroniCluster(Patroni):
     engine, hosts = "postgresql", DATA_HOSTS
     settle_s = Patroni.timers["loop_wait"] + 2
 
-    def __init__(self, directory: str, mounts: contextlib.ExitStack) -> None:
+    def __init__(self, directory: str, mounts: contextlib.ExitStack, file_system: str) -> None:
         super().__init__(directory)
+        self.file_system = file_system
         self.mounts, self.namespace, self.vip = mounts, self.net.namespace, ""
         self.env = {"LAB_NETNS_PREFIX": self.net.prefix, "LAB_DB_PORT": PORT, "LAB_USER": USER, "LAB_PASSWORD": "",
                     "LAB_DATABASE": DATABASE}
@@ -80,7 +87,8 @@ class PatroniCluster(Patroni):
         for host in self.hosts:
             disk = Disks(self).path(host)
             os.mkdir(disk)
-            subprocess.run(["mkfs.xfs", "-q", "-d", f"file,name={disk}.img,size=8g"], check=True)
+            subprocess.run(["truncate", "-s", "8G", disk + ".img"], check=True)
+            subprocess.run(["mkfs." + self.file_system, "-q", disk + ".img"], check=True)
             subprocess.run(["mount", "-o", "loop,discard", disk + ".img", disk], check=True)
             self.mounts.callback(subprocess.run, ["umount", "--lazy", disk], check=True)
             for part in "data", "etcd":
@@ -95,6 +103,9 @@ class PatroniCluster(Patroni):
         if primary:
             self.vip = ",".join(map(self.net.address, first(primary, self.hosts)))
         return primary
+
+    def synchronous_replica(self) -> str:
+        return str(next(member["name"] for member in self.members() if member["role"] == "sync_standby"))
 
     def set_paused(self, is_paused: bool) -> None:
         self.net.run("client", "curl", "-sSf", "-XPATCH", "-d", f'{{"pause": {str(is_paused).lower()}}}',
@@ -112,15 +123,22 @@ Cluster = ManagedCluster | PatroniCluster
 
 
 @contextlib.contextmanager
-def open_patroni(directory: str, _nodes: int) -> Iterator[PatroniCluster]:
+def open_managed(engine: str, directory: str, nodes: int, file_system: str) -> Iterator[ManagedCluster]:
+    with ManagedCluster(engine, directory, nodes, disks=file_system == "xfs") as cluster:
+        with stallable(cluster, "8G") if file_system == "ext4" else contextlib.nullcontext():
+            yield cluster
+
+
+@contextlib.contextmanager
+def open_patroni(directory: str, _nodes: int, file_system: str) -> Iterator[PatroniCluster]:
     with (tempfile.TemporaryDirectory(prefix="mha-bench-", dir=directory) as folder, contextlib.ExitStack() as mounts,
-          PatroniCluster(opened(folder), mounts) as cluster):
+          PatroniCluster(opened(folder), mounts, file_system) as cluster):
         yield cluster
 
 
-SYSTEMS: dict[str, Callable[[str, int], Any]] = {
-    "postgresql": functools.partial(ManagedCluster, "postgresql"),
-    "mariadb": functools.partial(ManagedCluster, "mariadb"),
+SYSTEMS: dict[str, Callable[[str, int, str], Any]] = {
+    "postgresql": functools.partial(open_managed, "postgresql"),
+    "mariadb": functools.partial(open_managed, "mariadb"),
     "patroni": open_patroni,
 }
 
@@ -153,10 +171,13 @@ class Trial:
     def stun_primary(self) -> Context:
         return stunned(self.cluster, [self.primary])
 
+    def delay_failovers(self) -> None:
+        if isinstance(self.cluster, ManagedCluster):
+            self.cluster.set_failover_delay(10)
+            self.undo.callback(self.cluster.set_failover_delay, 0)
+
     def stun_primary_with_delay(self) -> Context:
-        assert isinstance(self.cluster, ManagedCluster)
-        self.cluster.set_failover_delay(10)
-        self.undo.callback(self.cluster.set_failover_delay, 0)
+        self.delay_failovers()
         return self.stun_primary()
 
     def stall_disks(self) -> Context:
@@ -172,6 +193,21 @@ class Trial:
         assert isinstance(self.cluster, ManagedCluster)
         return frozen(functools.partial(self.cluster.pids, self.primary, "mha-vipd"))
 
+    def stutter_disk(self) -> Context:
+        return repeated(lambda: Disks(self.cluster).stalled([self.primary], NEVER_S, gap_s=0), 7, 0.3)
+
+    def flap_link(self) -> Context:
+        self.delay_failovers()
+        return repeated(lambda: switch_outage(self.cluster, [self.primary]), 7, 1)
+
+    def break_link(self) -> Context:
+        return broken_link(self.cluster, self.primary, self.cluster.synchronous_replica())
+
+    @contextlib.contextmanager
+    def turn_disk_read_only(self) -> Iterator[None]:
+        turn_read_only(Disks(self.cluster).path(self.primary))
+        yield
+
 
 @dataclasses.dataclass(frozen=True)
 class Row:
@@ -182,6 +218,7 @@ class Row:
     nodes: int = 3
     has_patroni: bool = True
     has_target: bool = True
+    is_lasting: bool = False  # the commits during it are counted
 
 
 ROWS = {row.name: row for row in [
@@ -195,8 +232,12 @@ ROWS = {row.name: row for row in [
     Row("degraded-20", "a replica dies and all disks stall, 20 s", 20, Trial.stall_disks_without_replica),
     Row("vipd-1", "`mha-vipd` stalled, 1 s", 1, Trial.stall_vipd, has_patroni=False),
     Row("single-4", "single node paused, 4 s", 4, Trial.stun_all, nodes=1, has_patroni=False),
+    Row("stutter", "the primary's disk stalls for 7 s of every 7.3", LASTING_S, Trial.stutter_disk, is_lasting=True),
+    Row("flap", "its link is down for 7 s of every 8, `failover_delay=10s`", LASTING_S, Trial.flap_link, is_lasting=True),
+    Row("broken", "its link to the synchronous replica breaks", LASTING_S, Trial.break_link, is_lasting=True),
+    Row("read-only", "its disk turns read-only", LASTING_S, Trial.turn_disk_read_only, is_lasting=True),  # last, because it is not undone
 ]}
-PUBLISHED = ("switch-10", "switch-45", "all-45", "delay-5", "primary-5", "disks-30")
+PUBLISHED = ("switch-10", "switch-45", "all-45", "delay-5", "primary-5", "disks-30", "stutter", "flap", "broken", "read-only")
 
 
 @dataclasses.dataclass
@@ -213,14 +254,29 @@ class Outcome:
         return ", ".join(filter(None, [write, f"{sum(self.sessions)}/{len(self.sessions)}", self.server]))
 
 
+@dataclasses.dataclass
+class Share:
+    of_usual: float
+
+    def meets_target(self) -> bool:
+        return self.of_usual >= TARGET_SHARE
+
+    def __str__(self) -> str:
+        return f"{100 * self.of_usual:.0f} % of the commits"
+
+
+def connect_to_primary(cluster: Cluster) -> Any:
+    options = {"target_session_attrs": "read-write"} if isinstance(cluster, PatroniCluster) else {}
+    return connect(cluster, connect_timeout=2, **options)
+
+
 def seconds_until_write(cluster: Cluster) -> float:
     """Attempts overlap, so that the client's own timeouts do not count."""
     started, finished = time.monotonic(), []
     slots = threading.Semaphore(MAX_ATTEMPTS)
-    options = {"target_session_attrs": "read-write"} if isinstance(cluster, PatroniCluster) else {}
 
     def attempt() -> None:
-        with contextlib.suppress(Exception), contextlib.closing(connect(cluster, connect_timeout=2, **options)) as connection:
+        with contextlib.suppress(Exception), contextlib.closing(connect_to_primary(cluster)) as connection:
             connection.cursor().execute("INSERT INTO held VALUES (%s)", [time.time_ns()])
             connection.commit()
             finished.append(time.monotonic())
@@ -260,18 +316,44 @@ def measure(cluster: Cluster, row: Row) -> Outcome:
     return Outcome(write_s, sessions, "" if cluster.postmaster(primary) == server else "restart")
 
 
-def measure_system(system: str, rows: list[Row], directory: str) -> dict[Row, Outcome]:
+def commit_until(cluster: Cluster, done: threading.Event, commits: list[float]) -> None:
+    """As an application does: it connects again after an error or a timeout."""
+    while not done.wait(ATTEMPT_EVERY_S):
+        with contextlib.suppress(Exception), Session(connect_to_primary(cluster), writes=False) as session:
+            session.writes = True
+            while session.survived(CLIENT_TIMEOUT_S) and not done.wait(COMMIT_EVERY_S):
+                commits.append(time.monotonic())
+
+
+def measure_share(cluster: Cluster, row: Row) -> Share:
+    primary, done = cluster.wait_whole(), threading.Event()
+    commits: list[float] = []
+    with contextlib.ExitStack() as undo:
+        with hold(cluster):  # creates the table
+            fault = row.disturb(Trial(cluster, primary, undo))
+        undo.callback(done.set)
+        threading.Thread(target=commit_until, args=(cluster, done, commits), daemon=True).start()
+        time.sleep(1 + USUAL_S)
+        began = time.monotonic()
+        with fault:
+            time.sleep(began + row.seconds - time.monotonic())
+    usual = sum(began - USUAL_S < at <= began for at in commits) / USUAL_S
+    return Share(sum(began < at <= began + row.seconds for at in commits) / (usual * row.seconds))
+
+
+def measure_system(system: str, rows: list[Row], directory: str) -> dict[Row, Outcome | Share]:
     """The rows share a cluster. One that does not recover is replaced, and that row has no outcome."""
-    outcomes = {}
+    outcomes: dict[Row, Outcome | Share] = {}
     pending = [row for row in rows if row.has_patroni or system != "patroni"]
-    for nodes, group in itertools.groupby(pending, lambda row: row.nodes):
+    for (nodes, is_lasting), group in itertools.groupby(pending, lambda row: (row.nodes, row.is_lasting)):
+        file_system = "ext4" if is_lasting else "xfs"  # only ext4 turns read-only
         remaining = iter(list(group))
         for first_row in remaining:
             Lab.keep_logs = False
-            with rounds.optional(system), SYSTEMS[system](directory, nodes) as cluster:
+            with rounds.optional(system), SYSTEMS[system](directory, nodes, file_system) as cluster:
                 for row in itertools.chain([first_row], remaining):
                     began = time.strftime("%H:%M:%S")
-                    outcomes[row] = measure(cluster, row)
+                    outcomes[row] = measure_share(cluster, row) if is_lasting else measure(cluster, row)
                     Lab.keep_logs |= row.has_target and not outcomes[row].meets_target()
                     print(f"  {began} {system}, {row.name}: {outcomes[row]}; load {os.getloadavg()[0]:.1f}", file=sys.stderr, flush=True)
     return outcomes
@@ -293,4 +375,6 @@ def run(args: Namespace) -> Result:
         if outcome is None or (row.has_target and not outcome.meets_target()):
             missed.append(f"{ENGINES[system]}, {row.title}: {outcome or 'no result'}")
     notes = "One run each: time until a new connection writes, sessions kept, and any restart or failover."
+    if any(row.is_lasting for row in rows):
+        notes += f" For a fault that lasts: one client's commits in {LASTING_S} s, as a share of its usual number."
     return Result(notes, [published, others], missed if managed else None)
