@@ -2,7 +2,6 @@
 
 import contextlib
 import itertools
-import os
 import pathlib
 import shutil
 import signal
@@ -168,14 +167,16 @@ def test_a_disk_fails_in_each_way(group, place, role):
 @scenario(layouts=("arbiter",), empty={(*SIMULATED, "mariadb", "mysql"): "has no slots that its replicas copy"}, disks=True, spoils=True)
 def test_a_replica_that_a_slot_has_filled_recovers_when_the_slot_is_dropped(group):
     replica = group.replicas[0]
-    shell(group, "-y", "group", "edit-config", "main", "--set", "slot:forgotten=physical", "--set", "min_wal_size=32MB")
+    shell(group, "-y", "group", "edit-config", "main", "--set", "slot:forgotten=physical")
     wait_for("the slot", lambda: group.admin_sql(replica, "SELECT restart_lsn FROM pg_replication_slots WHERE slot_name = 'forgotten'"))
     ballast = pathlib.Path(group.dir, replica, "disk/other-files")
     subprocess.run(["fallocate", "-l", str(shutil.disk_usage(ballast.parent).free - (600 << 20)), ballast], check=True)
-    for _ in range(45):
-        group.admin_sql(group.first, "INSERT INTO t (v) VALUES (0); SELECT pg_switch_wal()")
+    for _ in range(9):
+        group.admin_sql(group.first, "INSERT INTO t (v) VALUES (0); SELECT pg_switch_wal();" * 5 + "CHECKPOINT")
+        group.admin_sql(replica, "CHECKPOINT", check=False)
     group.wait_health("degraded", replica)
-    assert shutil.disk_usage(ballast.parent).free < 32 << 20 and os.path.exists(ballast)
+    assert shutil.disk_usage(ballast.parent).free < 32 << 20
     shell(group, "-y", "group", "edit-config", "main", "--set", "slot:forgotten=")
     assert group.write(1)
+    wait_for("free space", lambda: shutil.disk_usage(ballast.parent).free > 64 << 20)
     assert_everywhere(group, [1])

@@ -14,6 +14,7 @@
 #include "drivers/pgbase/server/wraparound.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/archive_backlog.h"
+#include "drivers/postgresql/replication/old_wal.h"
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/replication/upstream_session.h"
 #include "drivers/postgresql/server/hba.h"
@@ -393,7 +394,7 @@ int pg_upkeep(struct driver_ctx *ctx, struct err *e)
 	                                                                  keep_slots,          keep_layout,
 	                                                                  pg_local_slots_warn, pg_restore_command_keep,
 	                                                                  pg_wraparound_keep,  pg_timelines_stop_expecting,
-	                                                                  pg_lost_clients_end};
+	                                                                  pg_lost_clients_end, pg_old_wal_remove};
 	int rc = ERR_OK;
 	size_t i;
 
