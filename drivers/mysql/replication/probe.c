@@ -325,15 +325,16 @@ static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
 
 void my_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 {
-	struct my_role role = {0};
+	struct my_role *role = &my_of(ctx)->probed_role;
 
-	if (my_role_read(ctx, &role, NULL) != ERR_OK)
-		role.upstream[0] = '\0';
-	str_copy(ret->upstream, sizeof ret->upstream, role.upstream);
+	/* The server still waits for the same replicas. An empty list would end their promise just before a failover needs it. */
+	if (my_role_read(ctx, role, NULL) != ERR_OK)
+		role->upstream[0] = '\0';
+	str_copy(ret->upstream, sizeof ret->upstream, role->upstream);
 	if (ctx->server_pid != 0) {
 		my_of(ctx)->stopped_ctime = (struct timespec){0};
 		if (my_has_started(ctx)) /* until then its files say more than it does */
-			probe_running(ctx, &role, ret);
+			probe_running(ctx, role, ret);
 	} else {
 		my_disconnect(my_of(ctx));
 		flushed_done(&my_of(ctx)->flushed);

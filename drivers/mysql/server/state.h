@@ -132,6 +132,7 @@ struct my {
 	bool has_certificate; /* my_open_peer: the last connection was made with this node's certificate */
 	unsigned lockouts;    /* how often in a row our account could not be restored */
 	/* What a stopped server's files said, and when MY_ID, which every start replaces, had last changed by then. */
+	struct my_role probed_role; /* as last read */
 	struct dbd_report stopped;
 	struct timespec stopped_ctime;
 };
