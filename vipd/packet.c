@@ -113,11 +113,12 @@ bool packet_is_proxied(const uint8_t *data, size_t size)
 	return m.nd_na_type == ND_NEIGHBOR_ADVERT && (m.nd_na_flags_reserved & ND_NA_FLAG_OVERRIDE) == 0;
 }
 
-struct packet packet_ack(struct vip_addr vip, const struct vip_connection *c)
+struct packet packet_ack(struct vip_addr vip, const struct vip_connection *c, bool has_syn)
 {
 	struct tcphdr m = {.source = c->port,
 	                   .dest = c->client_port,
 	                   .doff = sizeof m / 4,
+	                   .syn = has_syn,
 	                   .ack = 1,
 	                   .window = htons(ACK_WINDOW)};
 

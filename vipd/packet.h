@@ -30,7 +30,8 @@ struct vip_addr packet_claimed_address(const uint8_t *data, size_t size);
 /* Whether it is an advertisement without the Override flag, as a proxy sends them (RFC 4861, section 7.2.8). */
 bool packet_is_proxied(const uint8_t *data, size_t size);
 
-/* An ACK from the VIP with sequence and acknowledgment number 0. The client's address must be of the VIP's family. */
-struct packet packet_ack(struct vip_addr vip, const struct vip_connection *c);
+/* An ACK or a SYN-ACK from the VIP with sequence and acknowledgment number 0. The client's address must be of the VIP's
+ * family. */
+struct packet packet_ack(struct vip_addr vip, const struct vip_connection *c, bool has_syn);
 
 #endif

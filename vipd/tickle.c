@@ -35,10 +35,10 @@ void tickle_close(struct tickle *t)
 }
 
 /* The packet information names the VIP as the source, for hosts that route by source address. */
-static void send_ack(const struct tickle *t, struct vip_addr vip, const struct vip_connection *c)
+static void send_ack(const struct tickle *t, struct vip_addr vip, const struct vip_connection *c, bool has_syn)
 {
 	bool is_v4 = vip_addr_family(vip) == AF_INET;
-	struct packet p = packet_ack(vip, c);
+	struct packet p = packet_ack(vip, c, has_syn);
 	struct sockaddr_in to4 = {.sin_family = AF_INET};
 	struct sockaddr_in6 to6 = {.sin6_family = AF_INET6};
 	size_t info_size = is_v4 ? sizeof(struct in_pktinfo) : sizeof(struct in6_pktinfo);
@@ -74,7 +74,11 @@ int tickle_send(const struct tickle *t, const struct vip_msg *m, struct err *e)
 			return err_set(e, ERR_INVAL, "%s is not a valid client address for VIP %s",
 			               vip_addr_text(address, client), vip_addr_text(m->addrs[0], vip));
 	}
-	for (unsigned i = 0; i < count; i++)
-		send_ack(t, m->addrs[0], &m->connections[i]);
+	/* Linux's NAT does not translate an ACK outside the window, but lets a SYN-ACK of an established connection pass. The
+	 * ACK is still needed, because kernels before 6.0 answer only 1,000 such SYN-ACKs a second. */
+	for (unsigned i = 0; i < count; i++) {
+		send_ack(t, m->addrs[0], &m->connections[i], false);
+		send_ack(t, m->addrs[0], &m->connections[i], true);
+	}
 	return ERR_OK;
 }
