@@ -502,6 +502,25 @@ static void address_removed(void *ctx, const struct netlink_link *link, struct v
 	tell(l, vip, 0, NULL, text);
 }
 
+/* The kernel appends an IPv4 address, so a VIP that was added again before the host's own address has become the first. Scripts
+ * and masquerading use the first one, and ifupdown2 would delete all addresses at every reload. */
+static void address_added(void *ctx, const struct netlink_link *link, struct vip_addr addr)
+{
+	struct err e = ERR_INIT;
+
+	(void)ctx;
+	if (vip_addr_family(addr) != AF_INET || allow_find_vip(&d.allow, addr) >= 0 ||
+	    allow_find_vip(&d.allow, netlink_first_address(&d.net, link)) < 0)
+		return;
+	for (unsigned vip = 0; vip < d.allow.vip_count; vip++) {
+		if (link_of(vip)->index != link->index || !is_ours(NULL, vip) ||
+		    vip_addr_family(d.allow.vips[vip].addr) != AF_INET)
+			continue;
+		if (op_address_remove(NULL, vip, &e) != ERR_OK || op_address_set(NULL, vip, &e) != ERR_OK)
+			log_warn(link->name, "%s", e.text);
+	}
+}
+
 static void net_overrun(void *ctx)
 {
 	(void)ctx;
@@ -511,6 +530,7 @@ static void net_overrun(void *ctx)
 static const struct netlink_events net_events = {
         .link_changed = link_changed,
         .address_removed = address_removed,
+        .address_added = address_added,
         .overrun = net_overrun,
 };
 

@@ -117,11 +117,16 @@ static void hear_address(struct netlink *n, const struct nlmsghdr *h)
 
 	n->has_changed |= own.bits < VIP_ADDR_BITS;
 	/* The kernel puts the requester's port id into an IPv4 notification: our own removals are no news. */
-	if (h->nlmsg_type != RTM_DELADDR || n->events == NULL || h->nlmsg_pid == mnl_socket_get_portid(n->request))
+	if (n->events == NULL || (h->nlmsg_type == RTM_DELADDR && h->nlmsg_pid == mnl_socket_get_portid(n->request)))
 		return;
-	for (unsigned i = 0; i < n->link_count; i++)
-		if (n->links[i].index == (int)info->ifa_index)
+	for (unsigned i = 0; i < n->link_count; i++) {
+		if (n->links[i].index != (int)info->ifa_index)
+			continue;
+		if (h->nlmsg_type == RTM_DELADDR)
 			n->events->address_removed(n->ctx, &n->links[i], own.addr);
+		else
+			n->events->address_added(n->ctx, &n->links[i], own.addr);
+	}
 }
 
 static int hear(const struct nlmsghdr *h, void *ctx)
@@ -185,6 +190,30 @@ bool netlink_has_mac(struct netlink *n, const uint8_t mac[6])
 	struct mac_search search = {mac, false};
 
 	return dump(n, RTM_GETLINK, compare_mac, &search, NULL) == ERR_OK && search.is_found;
+}
+
+struct address_search {
+	int index;
+	struct vip_addr first;
+};
+
+static int note_first_address(const struct nlmsghdr *h, void *ctx)
+{
+	const struct ifaddrmsg *info = mnl_nlmsg_get_payload(h);
+	struct address_search *search = ctx;
+
+	if ((int)info->ifa_index == search->index && info->ifa_family == AF_INET && info->ifa_scope == RT_SCOPE_UNIVERSE &&
+	    !vip_addr_is_set(search->first))
+		search->first = read_address(h).addr;
+	return MNL_CB_OK;
+}
+
+struct vip_addr netlink_first_address(struct netlink *n, const struct netlink_link *link)
+{
+	struct address_search search = {.index = link->index};
+
+	(void)dump(n, RTM_GETADDR, note_first_address, &search, NULL);
+	return search.first;
 }
 
 struct choice {

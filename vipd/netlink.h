@@ -20,6 +20,8 @@ struct netlink_events {
 	void (*link_changed)(void *ctx, const struct netlink_link *link, const struct netlink_link *was);
 	/* Somebody else, or its lifetime's end, removed an address. */
 	void (*address_removed)(void *ctx, const struct netlink_link *link, struct vip_addr addr);
+	/* An address was added, or its lifetime renewed, by anybody. */
+	void (*address_added)(void *ctx, const struct netlink_link *link, struct vip_addr addr);
 	/* Notifications were lost: check everything. */
 	void (*overrun)(void *ctx);
 };
@@ -51,6 +53,9 @@ int netlink_check_link(const struct netlink *n, const struct allow_vip *vip, str
 
 /* Whether any interface of this host has this MAC address. Asks the kernel. */
 bool netlink_has_mac(struct netlink *n, const uint8_t mac[6]);
+
+/* The interface's first IPv4 address of global scope; all zeros if it has none. Asks the kernel. */
+struct vip_addr netlink_first_address(struct netlink *n, const struct netlink_link *link);
 
 /* Add the address (/32 or /128) for lifetime_s, or renew it. ERR_NOTFOUND: no such interface. */
 int netlink_set_address(struct netlink *n, const struct allow_vip *vip, unsigned lifetime_s, struct err *e) MUST_USE;
