@@ -37,6 +37,8 @@ static int check_link(const struct netlink *net, const struct allow_vip *v, stru
 		return err_set(e, ERR_NOTFOUND, "%s: interface %s is down", v->text, link->name);
 	if (vip_addr_family(v->addr) == AF_INET6 && !has_ipv6(link))
 		return err_set(e, ERR_NOTFOUND, "%s: IPv6 is disabled on interface %s", v->text, link->name);
+	if (link->lacks_uplink)
+		return err_set(e, ERR_UNREACHABLE, "%s: the uplink of interface %s has no carrier", v->text, link->name);
 	if (!link->has_carrier)
 		return err_set(e, ERR_UNREACHABLE, "%s: interface %s has no carrier", v->text, link->name);
 	return ERR_OK;

@@ -472,6 +472,8 @@ static void link_changed(void *ctx, const struct netlink_link *link, const struc
 		log_warn(link->name, "%s", e.text);
 	if (link->index != 0 && (link->index != was->index || (link->is_up && !was->is_up))) /* addresses are missing */
 		lease_refresh_addresses(&d.leases);
+	if (link->lacks_uplink && !was->lacks_uplink)
+		log_warn(link->name, "the uplink of the bridge has no carrier");
 	if (!link->is_running || (was->is_running && !is_other))
 		return;
 	log_info(link->name, "the link is up");

@@ -2,6 +2,7 @@
 
 #include "core/base/str.h"
 #include "vipd/system/nlsock.h"
+#include "vipd/uplink.h"
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
@@ -20,9 +21,12 @@
 static void set_link(struct netlink *n, struct netlink_link *link, struct netlink_link to)
 {
 	struct netlink_link was = *link;
-	bool is_same = to.index == was.index && strcmp(to.name, was.name) == 0 && memcmp(to.mac, was.mac, sizeof to.mac) == 0 &&
-	               to.is_ethernet == was.is_ethernet && to.is_up == was.is_up && to.is_running == was.is_running;
+	bool is_same;
 
+	if (to.lacks_uplink)
+		to.has_carrier = to.is_running = false;
+	is_same = to.index == was.index && strcmp(to.name, was.name) == 0 && memcmp(to.mac, was.mac, sizeof to.mac) == 0 &&
+	          to.is_ethernet == was.is_ethernet && to.is_up == was.is_up && to.is_running == was.is_running;
 	*link = to;
 	if (n->events != NULL && !is_same)
 		n->events->link_changed(n->ctx, link, &was);
@@ -39,7 +43,27 @@ static void forget_link(struct netlink *n, struct netlink_link *link)
 struct link_attrs {
 	const char *name;
 	const uint8_t *mac;
+	enum link_kind kind;
+	int master, lower;
+	bool is_lower_elsewhere; /* in another namespace */
 };
+
+static int read_kind(const struct nlattr *attr, void *ctx)
+{
+	static const struct {
+		const char *name;
+		enum link_kind kind;
+	} kinds[] = {{"bridge", LINK_BRIDGE}, {"vlan", LINK_STACKED}, {"macvlan", LINK_STACKED}, {"ipvlan", LINK_STACKED},
+	             {"veth", LINK_VETH},     {"tun", LINK_GUEST},    {"dummy", LINK_GUEST}};
+	struct link_attrs *attrs = ctx;
+
+	if (mnl_attr_get_type(attr) != IFLA_INFO_KIND || mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) < 0)
+		return MNL_CB_OK;
+	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+		if (strcmp(mnl_attr_get_str(attr), kinds[i].name) == 0)
+			attrs->kind = kinds[i].kind;
+	return MNL_CB_OK;
+}
 
 static int read_link_attr(const struct nlattr *attr, void *ctx)
 {
@@ -49,6 +73,14 @@ static int read_link_attr(const struct nlattr *attr, void *ctx)
 		attrs->name = mnl_attr_get_str(attr);
 	else if (mnl_attr_get_type(attr) == IFLA_ADDRESS && mnl_attr_get_payload_len(attr) == 6)
 		attrs->mac = mnl_attr_get_payload(attr);
+	else if (mnl_attr_get_type(attr) == IFLA_MASTER && mnl_attr_validate(attr, MNL_TYPE_U32) >= 0)
+		attrs->master = (int)mnl_attr_get_u32(attr);
+	else if (mnl_attr_get_type(attr) == IFLA_LINK && mnl_attr_validate(attr, MNL_TYPE_U32) >= 0)
+		attrs->lower = (int)mnl_attr_get_u32(attr);
+	else if (mnl_attr_get_type(attr) == IFLA_LINK_NETNSID)
+		attrs->is_lower_elsewhere = true;
+	else if (mnl_attr_get_type(attr) == IFLA_LINKINFO)
+		mnl_attr_parse_nested(attr, read_kind, attrs);
 	return MNL_CB_OK;
 }
 
@@ -56,7 +88,7 @@ static struct netlink_link read_link(const struct nlmsghdr *h)
 {
 	const struct ifinfomsg *info = mnl_nlmsg_get_payload(h);
 	struct netlink_link link = {.index = info->ifi_index};
-	struct link_attrs attrs = {"", NULL};
+	struct link_attrs attrs = {.name = ""};
 
 	mnl_attr_parse(h, sizeof *info, read_link_attr, &attrs);
 	str_copy(link.name, sizeof link.name, attrs.name);
@@ -64,6 +96,9 @@ static struct netlink_link read_link(const struct nlmsghdr *h)
 	link.is_up = (info->ifi_flags & IFF_UP) != 0;
 	link.has_carrier = (info->ifi_flags & IFF_LOWER_UP) != 0;
 	link.is_running = link.is_up && (info->ifi_flags & IFF_RUNNING) != 0;
+	link.kind = attrs.kind;
+	link.master = attrs.master;
+	link.lower = attrs.is_lower_elsewhere ? 0 : attrs.lower;
 	if (attrs.mac != NULL)
 		memcpy(link.mac, attrs.mac, sizeof link.mac);
 	return link;
@@ -74,12 +109,16 @@ static void hear_link(struct netlink *n, const struct nlmsghdr *h)
 	struct netlink_link heard = read_link(h);
 
 	n->has_changed = true;
+	/* A bridge's own messages about its ports lack the kind, and say "deleted" for a port that has merely left it. */
+	if (((const struct ifinfomsg *)mnl_nlmsg_get_payload(h))->ifi_family == AF_BRIDGE)
+		return;
 	for (unsigned i = 0; i < n->link_count; i++) {
 		struct netlink_link *link = &n->links[i];
 		bool is_match = link->name[0] != '\0' && strcmp(link->name, heard.name) == 0;
 
 		if (n->allow->links[i].follows_subnet && link->index != 0)
 			is_match = link->index == heard.index;
+		heard.lacks_uplink = link->index == heard.index && link->lacks_uplink; /* until review_links */
 		if (is_match && h->nlmsg_type == RTM_NEWLINK)
 			set_link(n, link, heard);
 		else if (link->index == heard.index) /* it is gone, or has another name now */
@@ -176,7 +215,7 @@ struct mac_search {
 
 static int compare_mac(const struct nlmsghdr *h, void *ctx)
 {
-	struct link_attrs attrs = {NULL, NULL};
+	struct link_attrs attrs = {0};
 	struct mac_search *search = ctx;
 
 	mnl_attr_parse(h, sizeof(struct ifinfomsg), read_link_attr, &attrs);
@@ -276,22 +315,37 @@ static int rank_address(const struct nlmsghdr *h, void *ctx)
 }
 
 /* While no interface is in a subnet, the last one stays: a network manager may remove an address and add it again. */
-static void follow_subnets(struct netlink *n)
+static void review_link(struct netlink *n, unsigned i, const struct choice *c)
+{
+	const struct netlink_link *found = c->best[i];
+	struct netlink_link to;
+
+	if (found != NULL)
+		n->fits[i] = c->fits[i];
+	for (size_t k = 0; found == NULL && k < c->count; k++)
+		if (c->all[k].index == n->links[i].index)
+			found = &c->all[k];
+	if (found == NULL || (!n->allow->links[i].follows_subnet && strcmp(found->name, n->links[i].name) != 0))
+		return;
+	to = *found;
+	to.lacks_uplink = uplink_is_lost(c->all, c->count, found);
+	set_link(n, &n->links[i], to);
+}
+
+/* Updates what depends on other interfaces: which one is in a subnet, and whether a bridge has an uplink. */
+static void review_links(struct netlink *n)
 {
 	struct choice c = {.net = n};
 	bool is_needed = false;
 
-	for (unsigned i = 0; i < n->link_count; i++)
-		is_needed |= n->has_changed && n->allow->links[i].follows_subnet;
+	for (unsigned i = 0; i < n->link_count && n->has_changed; i++)
+		is_needed |= n->allow->links[i].follows_subnet || n->links[i].kind == LINK_BRIDGE ||
+		             n->links[i].kind == LINK_STACKED;
 	if (is_needed && dump(n, RTM_GETLINK, collect_link, &c, NULL) == ERR_OK &&
 	    dump(n, RTM_GETADDR, rank_address, &c, NULL) == ERR_OK) {
 		n->has_changed = false;
-		for (unsigned i = 0; i < n->link_count; i++) {
-			if (c.best[i] == NULL)
-				continue;
-			n->fits[i] = c.fits[i];
-			set_link(n, &n->links[i], *c.best[i]);
-		}
+		for (unsigned i = 0; i < n->link_count; i++)
+			review_link(n, i, &c);
 	}
 	free(c.all);
 }
@@ -312,7 +366,7 @@ int netlink_open(struct netlink *n, const struct allow *allow, struct err *e)
 	if (rc == ERR_OK)
 		rc = dump(n, RTM_GETLINK, hear, n, e);
 	if (rc == ERR_OK)
-		follow_subnets(n);
+		review_links(n);
 	else
 		netlink_close(n);
 	return rc;
@@ -348,7 +402,7 @@ void netlink_read(struct netlink *n)
 			break;
 		mnl_cb_run(buf, (size_t)len, 0, 0, hear, n);
 	}
-	follow_subnets(n);
+	review_links(n);
 }
 
 /* Sends one request and reads its acknowledgement, which the kernel queues before send() returns. 0 or an errno value. */

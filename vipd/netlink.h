@@ -5,6 +5,14 @@
 
 #include "vipd/allow.h"
 
+enum link_kind {
+	LINK_DEVICE, /* a card, a bond or a tunnel */
+	LINK_BRIDGE,
+	LINK_STACKED, /* a VLAN, macvlan or ipvlan */
+	LINK_VETH,
+	LINK_GUEST /* a tap or a dummy, which never leads to the network */
+};
+
 struct netlink_link {
 	char name[IFNAMSIZ]; /* "": no interface has been in the subnet yet */
 	int index; /* 0: there is no such interface now */
@@ -13,6 +21,9 @@ struct netlink_link {
 	bool is_up;      /* administratively */
 	bool has_carrier; /* is_running follows it up to a second later */
 	bool is_running; /* up, with carrier */
+	bool lacks_uplink; /* vipd/uplink.h; both of the above are false then */
+	enum link_kind kind;
+	int master, lower; /* indexes in this namespace, or 0 */
 };
 
 struct netlink_events {
