@@ -56,6 +56,7 @@ static struct {
 	struct loop_io net_io, nft_io, signal_io;
 	struct loop_timer deadline, tick;
 	int64_t conflict_said_ns[ALLOW_MAX_VIPS];
+	int64_t refusing_until_ns[ALLOW_MAX_VIPS]; /* it was leased here, and no other holder has been heard since */
 	int64_t probe_ns;
 	struct vacancy vacancies[ALLOW_MAX_VIPS];
 	int owners_fd;
@@ -118,6 +119,9 @@ static int64_t op_now_ns(void *ctx)
 static int op_fence_open(void *ctx, const struct vip_set *what, int64_t deadline_ns, struct err *e)
 {
 	(void)ctx;
+	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
+		if ((what->vips >> vip & 1) != 0)
+			d.refusing_until_ns[vip] = deadline_ns + LEASE_KEEP_MS * CLOCK_NS_PER_MS;
 	return nft_open_lease(&d.nft, what, deadline_ns, e);
 }
 
@@ -428,6 +432,22 @@ static void probed(void *ctx, uint64_t tag, unsigned vip, const uint8_t *mac)
 	protocol_answer(&d.protocol, tag, &reply);
 }
 
+static bool awaits_holder(unsigned vip)
+{
+	return clock_now_ns() < d.refusing_until_ns[vip] && lease_of_vip(&d.leases, vip) == NULL;
+}
+
+/* What is sent to this host for the VIP now is meant to be forwarded. */
+static void stop_refusing(unsigned vip)
+{
+	struct err e = ERR_INIT;
+
+	if (nft_stop_refusing(&d.nft, d.allow.vips[vip].addr, &e) == ERR_OK)
+		d.refusing_until_ns[vip] = 0;
+	else
+		log_warn(OBJ, "%s", e.text);
+}
+
 /* Somebody else claims the address. While our lease holds we are right and say so; without one we are the wrong one and keep
  * silent. */
 static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6])
@@ -437,6 +457,8 @@ static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6])
 	char text[200];
 
 	(void)ctx;
+	if (awaits_holder(vip))
+		stop_refusing(vip);
 	if (l == NULL || is_withheld(vip) || conflict_is_own_mac(&d.conflict, mac))
 		return;
 	announce_again(&d.announce, vip);
@@ -554,10 +576,19 @@ static void probe_held(void)
 			(void)!announce_probe(&d.announce, vip, NULL); /* a link that is down is reported as such */
 }
 
+/* The next holder's announcements may have been lost. */
+static void probe_former(void)
+{
+	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
+		if (awaits_holder(vip) && vip_addr_is_set(d.allow.vips[vip].addr))
+			(void)!announce_probe(&d.announce, vip, NULL);
+}
+
 static void tick_cb(struct loop_timer *t)
 {
 	d.conflict.own_mac_checks = 0;
 	probe_held();
+	probe_former();
 	lease_refresh_addresses(&d.leases);
 	loop_set_timer(t, clock_now_ns() + ADDRESS_TICK_MS * CLOCK_NS_PER_MS);
 	settle();
@@ -682,6 +713,8 @@ int daemon_start(const struct daemon_options *o, bool *ret_is_unfit, struct err 
 	d.owners_fd = owners_open(o->owners_path, &d.leases);
 	rc = nft_open(&d.nft, &d.allow, o->table, !vip_set_is_empty(lease_kept(&d.leases)), e);
 	*ret_is_unfit = rc == ERR_REFUSED;
+	for (unsigned vip = 0; vip < ALLOW_MAX_VIPS && !vip_set_is_empty(lease_kept(&d.leases)); vip++)
+		d.refusing_until_ns[vip] = clock_now_ns() + (LEASE_MAX_MS + LEASE_KEEP_MS) * CLOCK_NS_PER_MS;
 	if (rc == ERR_OK)
 		rc = open_network(e);
 	if (rc == ERR_OK)

@@ -19,8 +19,8 @@
 
 #define READ_SIZE 16384
 #define MAX_READS 64
-/* All vips in two tables and all ports in two sets, three messages of at most 128 bytes each. */
-#define BATCH_SIZE ((2 * ALLOW_MAX_VIPS + 2 * ALLOW_MAX_PORTS) * 3 * 128 + 4096)
+/* All vips in three sets and all ports in two, three messages of at most 128 bytes each. */
+#define BATCH_SIZE ((3 * ALLOW_MAX_VIPS + 2 * ALLOW_MAX_PORTS) * 3 * 128 + 4096)
 #define NO_TIMEOUT INT64_C(0)
 #define CLOSE_NOW  INT64_C(0)
 /* The longest kernel tick. Older kernels round a timeout down to ticks, and an element with 0 ticks never expires. */
@@ -117,6 +117,15 @@ static void put_vip(struct batch *b, const struct nft *n, struct vip_addr addr, 
 		put_lease(b, &el, timeout_ms);
 }
 
+static void put_recent(struct batch *b, const struct nft *n, struct vip_addr addr, int64_t timeout_ms)
+{
+	struct element el = {.family = NFPROTO_INET, .table = n->name, .key_len = (uint16_t)vip_addr_size(addr)};
+
+	el.set = vip_addr_family(addr) == AF_INET ? "recent" : "recent6";
+	memcpy(el.key, vip_addr_bytes(&addr), el.key_len);
+	put_lease(b, &el, timeout_ms);
+}
+
 static void put_port(struct batch *b, const struct nft *n, const char *set, uint16_t port, int64_t timeout_ms)
 {
 	char db[RULESET_NAME_SIZE + 4];
@@ -139,9 +148,13 @@ static void put_set(struct batch *b, const struct nft *n, const struct vip_set *
 {
 	unsigned i;
 
-	for (i = 0; i < n->allow->vip_count; i++)
-		if ((what->vips >> i & 1) != 0)
-			put_vip(b, n, n->allow->vips[i].addr, timeout_ms);
+	for (i = 0; i < n->allow->vip_count; i++) {
+		if ((what->vips >> i & 1) == 0)
+			continue;
+		put_vip(b, n, n->allow->vips[i].addr, timeout_ms);
+		if (timeout_ms != NO_TIMEOUT && n->has_refusals)
+			put_recent(b, n, n->allow->vips[i].addr, timeout_ms + LEASE_KEEP_MS);
+	}
 	put_ports(b, n, "lease", what->ports, timeout_ms);
 	if (timeout_ms != NO_TIMEOUT)
 		put_ports(b, n, "kept", what->ports, timeout_ms + RULESET_KEPT_MS);
@@ -336,6 +349,21 @@ int nft_end_reset(struct nft *n, port_mask ports, struct err *e)
 	put_ports(b, n, "kept", ports, NO_TIMEOUT);
 	put_ports(b, n, "resetting", ports, NO_TIMEOUT);
 	return commit_members(n, b, "ports", e);
+}
+
+int nft_stop_refusing(struct nft *n, struct vip_addr addr, struct err *e)
+{
+	struct batch *b;
+	int error;
+
+	if (!nft_is_active(n) || !n->has_refusals)
+		return ERR_OK;
+	b = begin_batch(n);
+	put_recent(b, n, addr, NO_TIMEOUT);
+	error = send_batch(n, b);
+	if (error != 0 && error != ENOENT) /* ENOENT: it has expired during the transaction */
+		return err_sys(e, error, "could not update the recent VIPs in firewall table %s", n->name);
+	return ERR_OK;
 }
 
 int nft_set_peers(struct nft *n, struct err *e)

@@ -41,6 +41,10 @@ int nft_close_lease(struct nft *n, const struct vip_set *what, struct err *e) MU
 int nft_begin_reset(struct nft *n, port_mask ports, struct err *e) MUST_USE;
 int nft_end_reset(struct nft *n, port_mask ports, struct err *e) MUST_USE;
 
+/* For LEASE_KEEP_MS after a VIP's lease, this host refuses what is sent to it for that address. From now on it forwards such
+ * packets like any others. */
+int nft_stop_refusing(struct nft *n, struct vip_addr addr, struct err *e) MUST_USE;
+
 /* Put the peers of `allow` as they are now into force, in one transaction. */
 int nft_set_peers(struct nft *n, struct err *e) MUST_USE;
 

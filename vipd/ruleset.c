@@ -127,22 +127,26 @@ void ruleset_reload(const struct allow *a, const char *name, struct buf *out)
 	put_tables(a, name, out);
 }
 
-/* Before routing, because the address is no longer this host's. Only what was sent to our own MAC: what a bridge of this host
- * passes on to the holder comes by here too when br_netfilter is loaded. */
+static void put_refusal(struct buf *out, const char *match)
+{
+	buf_printf(out, "\t\tether daddr @macs %s tcp flags & (syn | ack) == syn counter reject with tcp reset\n", match);
+	buf_printf(out, "\t\tether daddr @macs %s meta l4proto tcp counter drop\n", match);
+}
+
+/* Before routing, because the address is no longer this host's, and before DNAT, whose packets were not sent to the VIP. Only
+ * what was sent to our own MAC: what a bridge of this host passes on to the holder comes by here too when br_netfilter is
+ * loaded. */
 void ruleset_load_refusals(const char *name, struct buf *out)
 {
-	buf_printf(out,
-	           "table inet %s {\n\tset macs {\n\t\ttype ether_addr\n\t}\n"
-	           "\tchain gone {\n\t\ttype filter hook prerouting priority -10; policy accept;\n"
-	           "\t\tip daddr @lease accept\n\t\tip daddr != @vips accept\n"
-	           "\t\tip6 daddr @lease6 accept\n\t\tip6 daddr != @vips6 accept\n"
-	           "\t\tether daddr @macs ip daddr @vips ip daddr != @lease tcp flags & (syn | ack) == syn "
-	           "counter reject with tcp reset\n"
-	           "\t\tether daddr @macs ip6 daddr @vips6 ip6 daddr != @lease6 tcp flags & (syn | ack) == syn "
-	           "counter reject with tcp reset\n"
-	           "\t\tether daddr @macs ip daddr @vips ip daddr != @lease meta l4proto tcp counter drop\n"
-	           "\t\tether daddr @macs ip6 daddr @vips6 ip6 daddr != @lease6 meta l4proto tcp counter drop\n\t}\n}\n",
-	           name);
+	buf_printf(out, "table inet %s {\n\tset macs {\n\t\ttype ether_addr\n\t}\n", name);
+	put_lease(out, "recent", "ipv4_addr");
+	put_lease(out, "recent6", "ipv6_addr");
+	buf_puts(out, "\tchain refuse {\n\t\ttype filter hook prerouting priority -110; policy accept;\n"
+	              "\t\tip daddr @lease accept\n\t\tip daddr != @recent accept\n"
+	              "\t\tip6 daddr @lease6 accept\n\t\tip6 daddr != @recent6 accept\n");
+	put_refusal(out, "ip daddr @recent");
+	put_refusal(out, "ip6 daddr @recent6");
+	buf_puts(out, "\t}\n}\n");
 }
 
 /* The self-contained archive has its own nft beside this program. */

@@ -434,7 +434,7 @@ def test_what_a_host_bridges_to_the_holder_is_left_alone(net):
     if hypervisor.exec("cat", "/proc/sys/net/bridge/bridge-nf-call-iptables", check=False).strip() != "1":
         pytest.skip("br_netfilter is not loaded: bridges do not ask the firewall")
     # The same rule without the MACs would cut the guests off.
-    hypervisor.nft("add rule inet mha gone ip daddr @vips ip daddr != @lease tcp flags & (syn | ack) == syn reject with tcp reset")
+    hypervisor.nft("insert rule inet mha refuse ip daddr @vips tcp flags & (syn | ack) == syn reject with tcp reset")
     assert net.is_refused(VIP)
 
 

@@ -57,7 +57,7 @@ static void only_what_was_sent_to_this_host_is_refused(void **state)
 	(void)state;
 	ruleset_load_refusals("mha", &b);
 	has(&b, "table inet mha {\n\tset macs {\n\t\ttype ether_addr\n\t}\n");
-	has(&b, "\t\tether daddr @macs ip daddr @vips ip daddr != @lease tcp flags & (syn | ack) == syn ");
+	has(&b, "\t\tether daddr @macs ip daddr @recent tcp flags & (syn | ack) == syn ");
 	buf_done(&b);
 }
 
