@@ -42,7 +42,8 @@ static int send_packet(struct announce *a, unsigned vip, struct vip_addr addr, e
 	const struct netlink_link *link = &a->net->links[v->link];
 	struct sockaddr_ll to = {.sll_family = AF_PACKET, .sll_halen = 6};
 	bool is_v4 = vip_addr_family(addr) == AF_INET;
-	struct packet p = {.size = ARP_PACKET_SIZE};
+	struct vip_tenure tenure = a->slots[vip].tenure;
+	struct packet p = {.size = ARP_PACKET_SIZE + (tenure.tag != 0 ? PACKET_TENURE_SIZE : 0)};
 
 	if (link->name[0] == '\0')
 		return netlink_check_link(a->net, v, e);
@@ -53,8 +54,9 @@ static int send_packet(struct announce *a, unsigned vip, struct vip_addr addr, e
 	if (is_v4) {
 		memset(to.sll_addr, 0xff, 6);
 		announce_build(kind, link->mac, addr, p.data);
+		packet_put_tenure(p.data + ARP_PACKET_SIZE, tenure);
 	} else {
-		p = kind == ARP_PROBE ? packet_solicitation(addr) : packet_advertisement(addr, link->mac);
+		p = kind == ARP_PROBE ? packet_solicitation(addr, tenure) : packet_advertisement(addr, link->mac, tenure);
 		packet_multicast_mac(&p, to.sll_addr);
 	}
 	if (sendto(a->fd, p.data, p.size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to) < 0)
@@ -145,6 +147,16 @@ void announce_stop(struct announce *a, unsigned vip)
 {
 	a->slots[vip].is_on = false;
 	loop_clear_timer(&a->slots[vip].timer);
+}
+
+void announce_later(struct announce *a, unsigned vip, int64_t at_ns)
+{
+	struct announce_slot *s = &a->slots[vip];
+
+	if (!s->is_on)
+		return;
+	s->step = 0;
+	loop_set_timer(&s->timer, at_ns);
 }
 
 bool announce_again(struct announce *a, unsigned vip)

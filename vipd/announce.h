@@ -1,9 +1,11 @@
 /* Gratuitous ARP: tells the network which MAC has an address. Network gear differs in whether it learns from requests or
  * replies, so both are sent: three pairs at once, more after 0.1, 0.5, 1.1 and 5 s, then one pair every 15 s.
- * For an IPv6 address, an unsolicited neighbor advertisement takes the place of each pair. */
+ * For an IPv6 address, an unsolicited neighbor advertisement takes the place of each pair.
+ * Announcements and probes carry the tenure of this host's last lease; in ARP it takes the place of the frame's padding. */
 #ifndef VIPD_ANNOUNCE_H
 #define VIPD_ANNOUNCE_H
 
+#include "core/ipc/vip_msg.h"
 #include "vipd/system/loop.h"
 #include "vipd/netlink.h"
 
@@ -15,6 +17,7 @@ struct announce_slot {
 	unsigned step; /* of the schedule */
 	bool is_on;
 	int64_t last_burst_ns;
+	struct vip_tenure tenure; /* set by the caller */
 	struct loop_timer timer;
 };
 
@@ -39,6 +42,9 @@ void announce_stop(struct announce *a, unsigned vip);
 
 /* Begin again what runs, because of a conflict or a link that came back; at most every 100 ms (false: it was too soon). */
 bool announce_again(struct announce *a, unsigned vip);
+
+/* The same, but not before at_ns. */
+void announce_later(struct announce *a, unsigned vip, int64_t at_ns);
 
 /* One ARP probe or neighbor solicitation: who has this address? (sender address 0, which changes nobody's cache) */
 int announce_probe(struct announce *a, unsigned vip, struct err *e) MUST_USE;

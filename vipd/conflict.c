@@ -31,8 +31,8 @@ static bool is_on_link(const struct allow_vip *vip, const struct conflict_port *
 	return &p->owner->ports[vip->link] == p && vip_addr_family(vip->addr) == family;
 }
 
-/* "it answers a probe or its sender address is a VIP of this interface, and the sender's MAC is not ours" as a socket filter.
- * Returns its length. */
+/* "it is a probe, answers one, or its sender address is a VIP of this interface, and the sender's MAC is not ours" as a socket
+ * filter. Returns its length. */
 static unsigned short build_filter(const struct allow *a, const struct conflict_port *p, struct sock_filter *f)
 {
 	const struct netlink_link *link = p->link;
@@ -46,6 +46,8 @@ static unsigned short build_filter(const struct allow *a, const struct conflict_
 	f[n++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1);
 	f[n++] = (struct sock_filter)BPF_STMT(BPF_JMP | BPF_JA, 0);
 	f[n++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, OFF_SENDER_ADDR);
+	f[n++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1);
+	f[n++] = (struct sock_filter)BPF_STMT(BPF_JMP | BPF_JA, 0);
 	for (i = 0; i < a->vip_count; i++) {
 		uint32_t v4;
 
@@ -83,7 +85,7 @@ static bool bind_socket(int fd, const struct netlink_link *link, uint16_t protoc
 static int bind_port(struct conflict_port *p, struct err *e)
 {
 	const struct allow *a = p->owner->allow;
-	struct sock_filter arp[2 * ALLOW_MAX_VIPS + 11];
+	struct sock_filter arp[2 * ALLOW_MAX_VIPS + 13];
 	struct sock_filter discovery[] = {
 	        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, PACKET_OFF_NEXT),
 	        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ICMPV6, 0, 4),
@@ -144,7 +146,7 @@ static void take_answer(struct conflict_probe *p, const uint8_t mac[6], bool is_
 	}
 }
 
-static void hear(struct conflict_port *p, struct vip_addr addr, const uint8_t mac[6], bool is_proxy)
+static void hear(struct conflict_port *p, struct vip_addr addr, const uint8_t mac[6], bool is_proxy, struct vip_tenure tenure)
 {
 	struct conflict *c = p->owner;
 	int vip = allow_find_vip(c->allow, addr);
@@ -158,8 +160,42 @@ static void hear(struct conflict_port *p, struct vip_addr addr, const uint8_t ma
 	for (unsigned i = 0; i < CONFLICT_SLOTS; i++)
 		if (c->probes[i].is_running && c->probes[i].vip == (unsigned)vip)
 			take_answer(&c->probes[i], mac, is_proxy);
-	if (!is_proxy && c->seen != NULL)
-		c->seen(c->ctx, (unsigned)vip, mac);
+	if ((!is_proxy || tenure.tag != 0) && c->seen != NULL) /* a member's host may be a proxy for its guests */
+		c->seen(c->ctx, (unsigned)vip, mac, tenure);
+}
+
+static void hear_probe(struct conflict_port *p, struct vip_addr addr, const uint8_t mac[6], struct vip_tenure tenure)
+{
+	struct conflict *c = p->owner;
+	int vip = allow_find_vip(c->allow, addr);
+
+	if (tenure.tag != 0 && vip >= 0 && c->asked != NULL && is_on_link(&c->allow->vips[vip], p, vip_addr_family(addr)) &&
+	    memcmp(mac, p->link->mac, 6) != 0)
+		c->asked(c->ctx, (unsigned)vip, tenure);
+}
+
+static void hear_arp(struct conflict_port *p, const uint8_t *packet, size_t size)
+{
+	const uint8_t *mac = packet + OFF_SENDER_MAC;
+	struct vip_tenure tenure = {0};
+
+	if (size >= ARP_PACKET_SIZE + PACKET_TENURE_SIZE)
+		tenure = packet_get_tenure(packet + ARP_PACKET_SIZE);
+	if (memcmp(packet + OFF_SENDER_ADDR, &in6addr_any, 4) == 0)
+		hear_probe(p, vip_addr_from(AF_INET, packet + OFF_TARGET_ADDR), mac, tenure);
+	else
+		hear(p, vip_addr_from(AF_INET, packet + OFF_SENDER_ADDR), mac, false, tenure);
+}
+
+static void hear_discovery(struct conflict_port *p, const uint8_t *packet, size_t size, const uint8_t mac[6])
+{
+	struct vip_addr claimed = packet_claimed_address(packet, size), target = {{0}};
+	struct vip_tenure tenure = packet_find_tenure(packet, size, &target);
+
+	if (vip_addr_is_set(claimed))
+		hear(p, claimed, mac, packet_is_proxied(packet, size), tenure);
+	else
+		hear_probe(p, target, mac, tenure);
 }
 
 static void port_cb(struct loop_io *io)
@@ -177,9 +213,9 @@ static void port_cb(struct loop_io *io)
 		if (n < 0 && errno != ENETDOWN)
 			return;
 		if (io == &p->arp && n >= ARP_PACKET_SIZE)
-			hear(p, vip_addr_from(AF_INET, packet + OFF_SENDER_ADDR), packet + OFF_SENDER_MAC, false);
+			hear_arp(p, packet, (size_t)n);
 		else if (io == &p->discovery && n > 0)
-			hear(p, packet_claimed_address(packet, (size_t)n), from.sll_addr, packet_is_proxied(packet, (size_t)n));
+			hear_discovery(p, packet, (size_t)n, from.sll_addr);
 	}
 }
 

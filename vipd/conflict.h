@@ -41,7 +41,9 @@ struct conflict {
 	struct announce *announce;
 	struct netlink *net;
 	/* Called for each packet in which a MAC that is not a known proxy claims the address. May be NULL. */
-	void (*seen)(void *ctx, unsigned vip, const uint8_t mac[6]);
+	void (*seen)(void *ctx, unsigned vip, const uint8_t mac[6], struct vip_tenure tenure);
+	/* Called for each probe of a former or present holder. May be NULL. */
+	void (*asked)(void *ctx, unsigned vip, struct vip_tenure tenure);
 	conflict_probe_cb probed;
 	void *ctx;
 	struct conflict_port ports[ALLOW_MAX_VIPS];
@@ -51,7 +53,7 @@ struct conflict {
 	unsigned own_mac_checks; /* the caller resets it every second */
 };
 
-/* announce and net are borrowed; seen, probed and ctx are to be set by the caller. */
+/* announce and net are borrowed; the callbacks and ctx are to be set by the caller. */
 int conflict_open(struct conflict *c, struct announce *announce, struct netlink *net, struct loop *loop,
                   struct err *e) MUST_USE;
 void conflict_close(struct conflict *c);

@@ -28,6 +28,7 @@
 #define ADDRESS_TICK_MS 1000
 #define ADDRESS_EXTRA_S 2 /* covers the rounding to seconds, and the renewals until the next tick */
 #define CONFLICT_SAY_MS 1000
+#define ANSWER_MS       100 /* after a probe, a successor's announcement arrives within this time */
 #define OWN_PROBE       0 /* the tag of a probe that answers no request */
 #define RECHECK_MS      1000
 #define VACANT_MS       5000 /* an address that was in use must stay silent for so long: its owner may be failing over */
@@ -57,7 +58,7 @@ static struct {
 	struct loop_timer deadline, tick;
 	int64_t conflict_said_ns[ALLOW_MAX_VIPS];
 	int64_t refusing_until_ns[ALLOW_MAX_VIPS]; /* it was leased here, and no other holder has been heard since */
-	int64_t probe_ns;
+	int64_t probed_ns;                         /* for the held VIPs */
 	struct vacancy vacancies[ALLOW_MAX_VIPS];
 	int owners_fd;
 	pid_t supervisor;
@@ -284,8 +285,14 @@ static void take(const struct vip_msg *m, const struct vip_set *what, struct vip
 	char text[200];
 	int rc;
 
-	for (unsigned i = 0; i < m->addr_count; i++)
-		d.vacancies[allow_find_vip(&d.allow, m->addrs[i])].is_unchecked = (m->unchecked >> i & 1) != 0;
+	r.tenure = m->lease.tenure;
+	r.term_ms = m->lease.term_ms;
+	for (unsigned i = 0; i < m->addr_count; i++) {
+		int vip = allow_find_vip(&d.allow, m->addrs[i]);
+
+		d.vacancies[vip].is_unchecked = (m->unchecked >> i & 1) != 0;
+		d.announce.slots[vip].tenure = r.tenure;
+	}
 	rc = lease_take(&d.leases, &r, &e);
 	if (rc != ERR_OK)
 		log_warn(m->owner, "could not acquire the lease of epoch %" PRIu64 ": %s", m->epoch, e.text);
@@ -448,20 +455,56 @@ static void stop_refusing(unsigned vip)
 		log_warn(OBJ, "%s", e.text);
 }
 
-/* Somebody else claims the address. While our lease holds we are right and say so; without one we are the wrong one and keep
- * silent. */
-static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6])
+static void report_yield(const struct lease *l, unsigned vip, const uint8_t mac[6])
+{
+	char text[256];
+
+	snprintf(text, sizeof text, "a successor (" VIP_MAC_FORMAT ") holds %s, so this host was paused with its clock: leases blocked",
+	         VIP_MAC_ARGS(mac), d.allow.vips[vip].text);
+	tell(l, (int)vip, VIP_F_YIELDED, mac, text);
+}
+
+/* The successor's kernel answers a probe before its mha-vipd does, and without a tenure. Announcing at once would take its
+ * clients away. */
+static void defend(unsigned vip)
+{
+	int64_t answered_ns = d.probed_ns + ANSWER_MS * CLOCK_NS_PER_MS;
+
+	if (clock_now_ns() < answered_ns)
+		announce_later(&d.announce, vip, answered_ns);
+	else
+		announce_again(&d.announce, vip);
+}
+
+/* A former holder does not know of this one yet, or has just yielded and may have misled some clients. */
+static void asked(void *ctx, unsigned vip, struct vip_tenure tenure)
 {
 	const struct lease *l = lease_of_vip(&d.leases, vip);
+
+	(void)ctx;
+	if (l != NULL && tenure.tag == l->tenure.tag && tenure.value < l->tenure.value)
+		announce_again(&d.announce, vip);
+}
+
+/* Another machine claims the address. We yield to a successor. Against all others we announce again while our lease holds. */
+static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6], struct vip_tenure tenure)
+{
+	const struct lease *l = lease_yield(&d.leases, vip, tenure);
 	int64_t now = clock_now_ns();
 	char text[200];
 
 	(void)ctx;
+	if (l != NULL) {
+		report_yield(l, vip, mac);
+		(void)!announce_probe(&d.announce, vip, NULL);
+	}
 	if (awaits_holder(vip))
 		stop_refusing(vip);
+	settle();
+	l = lease_of_vip(&d.leases, vip);
 	if (l == NULL || is_withheld(vip) || conflict_is_own_mac(&d.conflict, mac))
 		return;
-	announce_again(&d.announce, vip);
+	defend(vip);
 	if (d.conflict_said_ns[vip] != 0 && now - d.conflict_said_ns[vip] < CONFLICT_SAY_MS * CLOCK_NS_PER_MS)
 		return;
 	d.conflict_said_ns[vip] = now;
@@ -568,9 +611,9 @@ static void deadline_cb(struct loop_timer *t)
 /* A machine that has our address may send nothing until it is asked. Its answer arrives in conflict_seen. */
 static void probe_held(void)
 {
-	if (clock_now_ns() < d.probe_ns)
+	if (clock_now_ns() < d.probed_ns + VIP_CONFLICT_PROBE_MS * CLOCK_NS_PER_MS)
 		return;
-	d.probe_ns = clock_now_ns() + VIP_CONFLICT_PROBE_MS * CLOCK_NS_PER_MS;
+	d.probed_ns = clock_now_ns();
 	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
 		if (is_ours(NULL, vip))
 			(void)!announce_probe(&d.announce, vip, NULL); /* a link that is down is reported as such */
@@ -680,6 +723,7 @@ static int open_network(struct err *e)
 	refresh_macs();
 	d.announce.is_ours = is_ours;
 	d.conflict.seen = conflict_seen;
+	d.conflict.asked = asked;
 	d.conflict.probed = probed;
 	d.net.events = &net_events;
 	d.net_io = (struct loop_io){.fd = netlink_fd(&d.net), .cb = net_cb};

@@ -95,7 +95,7 @@ static void cut_except(struct lease_table *t, struct lease *l, struct vip_set re
 
 static void drop(struct lease_table *t, struct lease *l)
 {
-	l->is_held = false;
+	l->is_held = l->has_successor = false;
 	cut_except(t, l, (struct vip_set){0, 0});
 }
 
@@ -215,6 +215,15 @@ static int open_set(struct lease_table *t, struct lease *l, uint32_t new_vips, s
 	return rc == ERR_OK ? check_deadline(t, l, e) : rc;
 }
 
+static void renew_tenure(struct lease *l, struct vip_tenure tenure)
+{
+	bool is_same = tenure.tag == l->tenure.tag && tenure.value == l->tenure.value;
+
+	l->was_misled = is_same && (l->was_misled || l->has_successor);
+	l->has_successor = false;
+	l->tenure = tenure;
+}
+
 int lease_take(struct lease_table *t, const struct lease_request *r, struct err *e)
 {
 	struct lease *l = NULL;
@@ -230,10 +239,11 @@ int lease_take(struct lease_table *t, const struct lease_request *r, struct err 
 	new_vips = r->what.vips & ~l->what.vips;
 	str_copy(l->owner, sizeof l->owner, r->owner);
 	l->epoch = r->epoch;
-	if (r->deadline_ns <= t->ops->now_ns(t->ctx)) {
+	if (r->deadline_ns <= t->ops->now_ns(t->ctx) || r->deadline_ns - r->term_ms * CLOCK_NS_PER_MS < t->yielded_ns) {
 		block(t, l);
 		return err_set(e, ERR_TIMEOUT, "the lease of %s has expired", l->owner);
 	}
+	renew_tenure(l, r->tenure);
 	assign(t, l, r->what);
 	l->deadline_ns = r->deadline_ns;
 	l->what = r->what;
@@ -261,6 +271,24 @@ int lease_release(struct lease_table *t, const char *owner, uint64_t epoch, stru
 	return ERR_OK;
 }
 
+const struct lease *lease_yield(struct lease_table *t, unsigned vip, struct vip_tenure claim)
+{
+	struct lease *l = t->leases;
+
+	while (l < t->leases + LEASE_MAX_OWNERS && (l->kept.vips >> vip & 1) == 0)
+		l++;
+	if (l == t->leases + LEASE_MAX_OWNERS || l->was_misled || claim.tag == 0 || claim.tag != l->tenure.tag ||
+	    claim.value <= l->tenure.value)
+		return NULL;
+	l->has_successor = true;
+	lease_expire(t);
+	if (!l->is_held)
+		return NULL;
+	t->yielded_ns = t->ops->now_ns(t->ctx);
+	lease_block_all(t);
+	return l;
+}
+
 void lease_expire(struct lease_table *t)
 {
 	int64_t now = t->ops->now_ns(t->ctx);
@@ -273,7 +301,7 @@ void lease_expire(struct lease_table *t)
 			block(t, l);
 			t->ops->lapsed(t->ctx, l);
 		}
-		if (now - l->deadline_ns >= LEASE_KEEP_MS * CLOCK_NS_PER_MS)
+		if (now - l->deadline_ns >= (l->has_successor ? 0 : LEASE_KEEP_MS * CLOCK_NS_PER_MS))
 			drop(t, l);
 	}
 }
@@ -323,7 +351,7 @@ int64_t lease_next_deadline(const struct lease_table *t)
 	for (i = 0; i < LEASE_MAX_OWNERS; i++) {
 		const struct lease *l = &t->leases[i];
 
-		if (l->is_held && (next == 0 || l->deadline_ns < next))
+		if ((l->is_held || l->has_successor) && (next == 0 || l->deadline_ns < next))
 			next = l->deadline_ns;
 	}
 	return next;

@@ -5,6 +5,7 @@
 #ifndef VIPD_LEASE_H
 #define VIPD_LEASE_H
 
+#include "core/ipc/vip_msg.h"
 #include "vipd/allow.h"
 
 #define LEASE_MAX_OWNERS (2 * ALLOW_MAX_PORTS + ALLOW_MAX_VIPS) /* a group has two: its primary and its read-only VIPs */
@@ -45,6 +46,9 @@ struct lease {
 	bool is_held;
 	struct vip_set what; /* open; empty unless the lease is held */
 	struct vip_set kept; /* has connections of this owner; equal to `what` while the lease is held */
+	struct vip_tenure tenure;
+	bool has_successor; /* a later tenure was claimed since the last renewal */
+	bool was_misled;    /* this tenure was renewed after such a claim, so further ones are not believed */
 };
 
 struct lease_table {
@@ -52,6 +56,7 @@ struct lease_table {
 	void *ctx;
 	const struct allow *allow;
 	struct lease leases[LEASE_MAX_OWNERS];
+	int64_t yielded_ns; /* leases that were requested before are void */
 };
 
 struct lease_request {
@@ -59,6 +64,8 @@ struct lease_request {
 	uint64_t epoch;
 	int64_t deadline_ns;
 	struct vip_set what;
+	struct vip_tenure tenure;
+	int64_t term_ms; /* it was requested at most so long before its deadline */
 };
 
 /* allow and ops are borrowed. */
@@ -76,6 +83,11 @@ int lease_take(struct lease_table *t, const struct lease_request *r, struct err 
  * nothing is held. */
 int lease_release(struct lease_table *t, const char *owner, uint64_t epoch, struct err *e) MUST_USE;
 
+/* Another machine claims the VIP under this tenure. If that is a successor, the owner's clients are reset at its deadline
+ * instead of being kept. If the lease is still held, the clock must have stood still: all leases are blocked, and the function
+ * returns the owner's. Otherwise it returns NULL. */
+const struct lease *lease_yield(struct lease_table *t, unsigned vip, struct vip_tenure claim);
+
 /* Block every lease whose deadline has passed, and reset its clients LEASE_KEEP_MS later. */
 void lease_expire(struct lease_table *t);
 void lease_block_all(struct lease_table *t);
@@ -87,7 +99,7 @@ struct vip_set lease_kept(const struct lease_table *t);
 /* Renew the lifetime of every held address; one that cannot be renewed is complained of. */
 void lease_refresh_addresses(struct lease_table *t);
 
-/* The earliest deadline of a held lease; 0: none is held. */
+/* The earliest deadline of a lease that is held or has a successor; 0: there is none. */
 int64_t lease_next_deadline(const struct lease_table *t);
 
 /* Borrowed; NULL: never heard of, or nobody holds it now. */

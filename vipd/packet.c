@@ -1,5 +1,6 @@
 #include "vipd/packet.h"
 
+#include <endian.h>
 #include <netinet/icmp6.h>
 #include <netinet/ip.h>
 #include <netinet/ip6.h>
@@ -9,6 +10,14 @@
 
 #define HOP_LIMIT  255 /* neighbor discovery accepts no other */
 #define ACK_WINDOW 1024
+
+#define OPTION_EXPERIMENT 253
+
+struct tenure_option {
+	struct nd_opt_hdr head;
+	uint8_t reserved[6];
+	uint8_t tenure[PACKET_TENURE_SIZE];
+};
 
 static uint32_t add_words(uint32_t sum, const uint8_t *bytes, size_t size)
 {
@@ -59,28 +68,72 @@ static struct packet build(struct vip_addr from, struct vip_addr to, uint8_t pro
 	return p;
 }
 
-struct packet packet_advertisement(struct vip_addr vip, const uint8_t mac[6])
+void packet_put_tenure(uint8_t out[PACKET_TENURE_SIZE], struct vip_tenure tenure)
+{
+	const uint64_t words[] = {htobe64(tenure.tag), htobe64(tenure.value)};
+
+	memcpy(out, words, sizeof words);
+}
+
+struct vip_tenure packet_get_tenure(const uint8_t in[PACKET_TENURE_SIZE])
+{
+	uint64_t words[2];
+
+	memcpy(words, in, sizeof words);
+	return (struct vip_tenure){be64toh(words[0]), be64toh(words[1])};
+}
+
+/* Returns how many bytes of the option are not to be sent. */
+static size_t put_option(struct tenure_option *option, struct vip_tenure tenure)
+{
+	*option = (struct tenure_option){.head = {OPTION_EXPERIMENT, sizeof *option / 8}};
+	packet_put_tenure(option->tenure, tenure);
+	return tenure.tag != 0 ? 0 : sizeof *option;
+}
+
+struct packet packet_advertisement(struct vip_addr vip, const uint8_t mac[6], struct vip_tenure tenure)
 {
 	const struct vip_addr all_nodes = {{0xff, 0x02, [15] = 1}};
 	struct {
 		struct nd_neighbor_advert head;
 		struct nd_opt_hdr option;
 		uint8_t mac[6];
+		struct tenure_option tenure;
 	} m = {.head.nd_na_type = ND_NEIGHBOR_ADVERT, .option = {ND_OPT_TARGET_LINKADDR, 1}};
+	size_t size = sizeof m - put_option(&m.tenure, tenure);
 
 	m.head.nd_na_flags_reserved = ND_NA_FLAG_OVERRIDE;
 	memcpy(&m.head.nd_na_target, vip.ip, sizeof vip.ip);
 	memcpy(m.mac, mac, sizeof m.mac);
-	return build(vip, all_nodes, IPPROTO_ICMPV6, &m, sizeof m);
+	return build(vip, all_nodes, IPPROTO_ICMPV6, &m, size);
 }
 
-struct packet packet_solicitation(struct vip_addr vip)
+struct packet packet_solicitation(struct vip_addr vip, struct vip_tenure tenure)
 {
 	const struct vip_addr solicited_nodes = {{0xff, 0x02, [11] = 1, 0xff, vip.ip[13], vip.ip[14], vip.ip[15]}};
-	struct nd_neighbor_solicit m = {.nd_ns_type = ND_NEIGHBOR_SOLICIT};
+	struct {
+		struct nd_neighbor_solicit head;
+		struct tenure_option tenure;
+	} m = {.head.nd_ns_type = ND_NEIGHBOR_SOLICIT};
+	size_t size = sizeof m - put_option(&m.tenure, tenure);
 
-	memcpy(&m.nd_ns_target, vip.ip, sizeof vip.ip);
-	return build((struct vip_addr){{0}}, solicited_nodes, IPPROTO_ICMPV6, &m, sizeof m);
+	memcpy(&m.head.nd_ns_target, vip.ip, sizeof vip.ip);
+	return build((struct vip_addr){{0}}, solicited_nodes, IPPROTO_ICMPV6, &m, size);
+}
+
+/* Both messages have their target at the same place, and the option comes last. */
+struct vip_tenure packet_find_tenure(const uint8_t *data, size_t size, struct vip_addr *ret_target)
+{
+	struct tenure_option option;
+
+	if (size < PACKET_OFF_PAYLOAD + sizeof(struct nd_neighbor_advert) + sizeof option ||
+	    data[offsetof(struct ip6_hdr, ip6_hlim)] != HOP_LIMIT)
+		return (struct vip_tenure){0};
+	memcpy(&option, data + size - sizeof option, sizeof option);
+	if (option.head.nd_opt_type != OPTION_EXPERIMENT || option.head.nd_opt_len != sizeof option / 8)
+		return (struct vip_tenure){0};
+	*ret_target = vip_addr_from(AF_INET6, data + PACKET_OFF_PAYLOAD + offsetof(struct nd_neighbor_advert, nd_na_target));
+	return packet_get_tenure(option.tenure);
 }
 
 void packet_multicast_mac(const struct packet *p, uint8_t ret[6])

@@ -2,11 +2,12 @@
 #ifndef VIPD_PACKET_H
 #define VIPD_PACKET_H
 
-#include "core/ipc/vip_addr.h"
+#include "core/ipc/vip_msg.h"
 
 #include <stddef.h>
 
-#define PACKET_MAX_SIZE    72
+#define PACKET_MAX_SIZE    96
+#define PACKET_TENURE_SIZE 16
 #define PACKET_OFF_NEXT    6  /* in an IPv6 packet: the type of the next header */
 #define PACKET_OFF_PAYLOAD 40 /* and its start */
 
@@ -16,11 +17,18 @@ struct packet {
 	size_t size;
 };
 
-/* An unsolicited advertisement to all nodes, which overrides their cache entries. */
-struct packet packet_advertisement(struct vip_addr vip, const uint8_t mac[6]);
+/* A tenure on the wire. Zero padding reads as an unknown one. */
+void packet_put_tenure(uint8_t out[PACKET_TENURE_SIZE], struct vip_tenure tenure);
+struct vip_tenure packet_get_tenure(const uint8_t in[PACKET_TENURE_SIZE]);
+
+/* An unsolicited advertisement to all nodes, which overrides their cache entries. A known tenure becomes an experimental
+ * option (RFC 4727), which other hosts ignore. */
+struct packet packet_advertisement(struct vip_addr vip, const uint8_t mac[6], struct vip_tenure tenure);
 /* A solicitation from the unspecified address, as for duplicate address detection. */
-struct packet packet_solicitation(struct vip_addr vip);
-/* The Ethernet address to which one of these two is sent. */
+struct packet packet_solicitation(struct vip_addr vip, struct vip_tenure tenure);
+/* The tenure in one of these two, and the address that it is about. An unknown tenure for any other packet. */
+struct vip_tenure packet_find_tenure(const uint8_t *data, size_t size, struct vip_addr *ret_target);
+/* The Ethernet address to which an advertisement or a solicitation is sent. */
 void packet_multicast_mac(const struct packet *p, uint8_t ret[6]);
 
 /* The address that the sender of an IPv6 packet claims: the target of an advertisement or the source of a solicitation.

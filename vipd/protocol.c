@@ -3,6 +3,7 @@
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/str.h"
+#include "vipd/lease.h"
 
 #include <assert.h>
 #include <string.h>
@@ -67,6 +68,8 @@ int protocol_check(const struct vip_msg *m, const struct allow *a, struct vip_se
 	if (m->addr_count > VIP_MSG_ADDRS || m->port_count > VIP_MSG_PORTS)
 		return err_set(e, ERR_PROTOCOL, "%u addresses and %u ports exceed the limits of %d and %d", m->addr_count,
 		               m->port_count, VIP_MSG_ADDRS, VIP_MSG_PORTS);
+	if (m->type == VIP_LEASE && (m->lease.term_ms < 0 || m->lease.term_ms > LEASE_MAX_MS))
+		return err_set(e, ERR_INVAL, "the term of a lease must be between 0 and %d ms", LEASE_MAX_MS);
 	if ((m->type == VIP_PROBE || m->type == VIP_TICKLE) && m->addr_count != 1)
 		return err_set(e, ERR_INVAL, "this request requires one address, not %u", m->addr_count);
 	if (m->type == VIP_PEERS || m->type == VIP_CLAIM) { /* their handlers check the addresses */

@@ -304,6 +304,9 @@ static void take_event(struct agent *a, const struct agent_event *e, struct agen
 	case AGENT_VIP_REPLY:
 		keeper_vip_reply(a, e);
 		break;
+	case AGENT_YIELD:
+		keeper_yield(a, u);
+		break;
 	case AGENT_NEWS:
 		a->is_beat_due = true;
 		break;

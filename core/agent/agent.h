@@ -61,6 +61,7 @@ enum agent_event_type {
 	AGENT_VIPD_UP, /* the run layer asks it for its status at once and delivers that as AGENT_VIP_REPLY */
 	AGENT_VIPD_DOWN,
 	AGENT_VIP_REPLY,
+	AGENT_YIELD,      /* vipd has heard a successor: this host's clock has stood still, so all its leases have expired */
 	AGENT_NEWS,       /* something that the run layer adds to heartbeats has changed: send one now */
 	AGENT_WATCHDOG,   /* the outcome of an AGENT_WATCHDOG_ARM */
 	AGENT_GENERATION, /* this node's controller won a generation: hold the controller lease; 0: it is no controller any
@@ -133,6 +134,7 @@ struct agent_action {
 			int addr_count, port_count;
 			char addrs[MAX_VIPS][48];
 			uint16_t ports[4];
+			uint64_t lease_value; /* under which the addresses are held */
 		} vip;
 		char text[256];
 	} u;

@@ -203,6 +203,7 @@ bool keeper_may_suspend(const struct agent *a, const struct instance *in);
 struct agent_action *keeper_ask_vipd(struct agent *a, enum agent_action_type type, const char *owner, uint64_t epoch,
                                      struct agent_update *u);
 void keeper_answer(struct agent *a, const struct lease_reply *r, struct agent_update *u);
+void keeper_yield(struct agent *a, struct agent_update *u);
 void keeper_vip_reply(struct agent *a, const struct agent_event *e);
 
 /* watchdog.c */

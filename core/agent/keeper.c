@@ -131,6 +131,7 @@ static struct agent_action *open_port(struct agent *a, struct instance *in, uint
 	assert(until_ms > a->now_ms && until_ms > in->vip_until_ms);
 	x->deadline_ms = in->vip_until_ms = until_ms;
 	x->u.vip.addr_count = 0;
+	x->u.vip.lease_value = in->lease.value;
 	x->u.vip.port_count = 1;
 	x->u.vip.ports[0] = in->setup.port;
 	in->is_vip_released = false;
@@ -209,15 +210,10 @@ static bool may_resume(const struct instance *in)
 	return in->report.is_suspended && in->is_ordered && in->order.resume == in->lease.tenure;
 }
 
-static void push_to_guard(struct agent *a, struct instance *in, struct agent_update *u)
+static void send_deadline(struct agent *a, struct instance *in, struct agent_update *u)
 {
-	struct agent_action *x;
+	struct agent_action *x = agent_add(u, AGENT_SEND_DBD);
 
-	if (!in->is_dbd_up || keeper_deadline_ms(a, in) <= a->now_ms || in->lease.until_ms <= in->lease_pushed_ms)
-		return;
-	if (in->report.is_suspended && !may_resume(in))
-		return;
-	x = agent_add(u, AGENT_SEND_DBD);
 	x->index = (int)(in - a->instances);
 	memset(&x->u.dbd, 0, sizeof x->u.dbd);
 	x->u.dbd.version = DBD_MSG_VERSION;
@@ -229,6 +225,41 @@ static void push_to_guard(struct agent *a, struct instance *in, struct agent_upd
 	if (keeper_may_suspend(a, in))
 		x->u.dbd.mode = may_resume(in) ? DBD_LEASE_RESUME : DBD_LEASE_SUSPEND;
 	in->lease_pushed_ms = in->lease.until_ms;
+}
+
+static void push_to_guard(struct agent *a, struct instance *in, struct agent_update *u)
+{
+	if (!in->is_dbd_up || keeper_deadline_ms(a, in) <= a->now_ms || in->lease.until_ms <= in->lease_pushed_ms)
+		return;
+	if (!in->report.is_suspended || may_resume(in))
+		send_deadline(a, in, u);
+}
+
+/* Promise 1. What follows is the same as after any expiry, so a primary that was not replaced continues with its sessions. */
+void keeper_yield(struct agent *a, struct agent_update *u)
+{
+#ifdef YIELD_BREAK_ALL /* the simulator's self-test must notice */
+	return;
+#endif
+	if (lease_is_valid(&a->controller, a->now_ms)) {
+		struct agent_action *x = agent_add(u, AGENT_STORE_LEASE);
+
+		x->value = a->controller.value;
+		x->deadline_ms = a->now_ms;
+	}
+	lease_forfeit(&a->controller, a->now_ms);
+	for (struct instance *in = a->instances; in < a->instances + a->instance_count; in++) {
+		bool was_valid = lease_is_valid(&in->lease, a->now_ms);
+
+		lease_forfeit(&in->lease, a->now_ms);
+		lease_forfeit(&in->reads.lease, a->now_ms);
+		in->vip_until_ms = ms_min(in->vip_until_ms, a->now_ms);
+		in->reads.until_ms = ms_min(in->reads.until_ms, a->now_ms);
+		if (was_valid && in->is_dbd_up)
+			send_deadline(a, in, u);
+	}
+	disturbance_note(&a->disturbance, a->profile, a->now_ms, a->profile->lease_ms);
+	a->is_beat_due = true;
 }
 
 /* A new guard has found the server of this epoch running and has not asked it anything yet. */

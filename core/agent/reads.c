@@ -81,6 +81,7 @@ static void open_addresses(struct agent *a, struct instance *in, int64_t serving
 	x = keeper_ask_vipd(a, AGENT_SEND_VIP_LEASE, r->resource, in->epoch, u);
 	x->deadline_ms = r->until_ms = until_ms;
 	x->u.vip.port_count = 0;
+	x->u.vip.lease_value = r->lease.value;
 	x->u.vip.addr_count = in->order.read_vips.count;
 	memcpy(x->u.vip.addrs, in->order.read_vips.list, sizeof in->order.read_vips.list);
 	r->is_leased = true;

@@ -105,6 +105,7 @@ static void send_vip(const struct agent_action *x)
 		for (i = 0; i < x->u.vip.port_count; i++)
 			m.ports[i] = x->u.vip.ports[i];
 		vip_monitor_mark_unchecked(&m);
+		helpers_put_tenure(&m, x->u.vip.lease_value);
 	}
 	if (helpers_vipd() != NULL)
 		(void)child_sock_send(helpers_vipd(), &m); /* an unanswered request is noticed by the agent */

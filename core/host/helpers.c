@@ -40,6 +40,18 @@ uint32_t helpers_next_seq(void)
 	return 0x80000000U | ++seq;
 }
 
+void helpers_put_tenure(struct vip_msg *lease, uint64_t value)
+{
+	const struct member *m = &this_node->member;
+
+	if (m->profile == NULL)
+		return;
+	lease->lease.tenure.tag = (uint64_t)str_hash(m->uuid, strlen(m->uuid)) << 32;
+	lease->lease.tenure.tag |= str_hash(lease->owner, strlen(lease->owner));
+	lease->lease.tenure.value = value;
+	lease->lease.term_ms = m->profile->lease_ms;
+}
+
 static void dbd_up(void *arg, pid_t pid)
 {
 	struct dbd_client *d = arg;
@@ -122,6 +134,8 @@ static void vipd_message(void *arg, const void *msg)
 	struct agent_event e = {.type = AGENT_VIP_REPLY, .now_ms = clock_now_ms()};
 
 	(void)arg;
+	if (m->version == VIP_MSG_VERSION && m->type == VIP_EVENT && (m->flags & VIP_F_YIELDED) != 0)
+		effects_agent(&(struct agent_event){.type = AGENT_YIELD, .now_ms = clock_now_ms()});
 	if (m->version != VIP_MSG_VERSION || vip_clients_take(m) || vip_claims_take(m) || vip_monitor_take(m))
 		return;
 	if (m->type == VIP_EVENT) {

@@ -2,6 +2,7 @@
 #ifndef HOST_HELPERS_H
 #define HOST_HELPERS_H
 
+#include "core/ipc/vip_msg.h"
 #include "core/os/open_files.h"
 
 #include <stdint.h>
@@ -21,5 +22,7 @@ void helpers_remove_dbd(int index);
 const struct dbd_client *helpers_dbd(int index);
 struct child_sock *helpers_vipd(void); /* NULL: the supervisor runs none */
 uint32_t helpers_next_seq(void);       /* for a request, from the half of the numbers that the agent does not use */
+/* Completes a VIP_LEASE whose owner is set. value: that of the quorum lease. */
+void helpers_put_tenure(struct vip_msg *lease, uint64_t value);
 
 #endif

@@ -53,6 +53,7 @@ static uint32_t send_vips(int64_t deadline_ms)
 	for (i = 0; i < m.addr_count; i++)
 		vip_addr_fill(&m.addrs[i], vips.list[i]);
 	vip_monitor_mark_unchecked(&m);
+	helpers_put_tenure(&m, vips_generation);
 	(void)child_sock_send(helpers_vipd(), &m);
 	return m.seq;
 }

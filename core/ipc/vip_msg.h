@@ -65,7 +65,16 @@ enum vip_msg_flags {
 	VIP_F_CARRIER = 64,
 	VIP_F_UNCLAIMED = 128, /* VIP_STATE: the last one for this address */
 	VIP_F_FIRST = 256,     /* VIP_CLAIM */
-	VIP_F_LAST = 512
+	VIP_F_LAST = 512,
+	/* VIP_EVENT: a successor has claimed addrs[0], so this host's clock has stood still. All leases are blocked, and only
+	   those that are requested from now on are accepted (docs/adr/0094-a-resumed-guest-yields.md). */
+	VIP_F_YIELDED = 1024
+};
+
+/* What a holder puts into its announcements, so that the members can tell which of two holders is the later one. */
+struct vip_tenure {
+	uint64_t tag;   /* of the cluster and the owner; 0: unknown */
+	uint64_t value; /* of the quorum lease */
 };
 
 struct vip_msg {
@@ -89,6 +98,10 @@ struct vip_msg {
 	union {
 		char text[256]; /* in a reply or event: the reason, for people */
 		struct vip_connection connections[VIP_MSG_CONNECTIONS];
+		struct {
+			struct vip_tenure tenure;
+			int64_t term_ms; /* the lease was requested at most so long before its deadline */
+		} lease;
 	};
 };
 

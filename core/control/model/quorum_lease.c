@@ -127,6 +127,13 @@ void lease_drop(struct lease_holder *h)
 	memset(h->rounds, 0, sizeof h->rounds);
 }
 
+void lease_forfeit(struct lease_holder *h, int64_t now_ms)
+{
+	if (h->until_ms > now_ms)
+		h->until_ms = now_ms;
+	memset(h->rounds, 0, sizeof h->rounds);
+}
+
 void lease_round_sent(struct lease_holder *h, int64_t now_ms, uint64_t number, const struct voter_set *set)
 {
 	struct lease_round *round = &h->rounds[number % LEASE_ROUNDS];

@@ -96,6 +96,9 @@ void lease_hold(struct lease_holder *h, const char *resource, uint64_t value, in
 /* Stop wanting: no longer valid from now on. The caller tells the voters (lease_voter_release). */
 void lease_drop(struct lease_holder *h);
 
+/* The holder's clock cannot be trusted: the lease ends now, and only rounds that are sent later can renew it. */
+void lease_forfeit(struct lease_holder *h, int64_t now_ms);
+
 /* Record that a round is being sent now under set; number grows. */
 void lease_round_sent(struct lease_holder *h, int64_t now_ms, uint64_t number, const struct voter_set *set);
 

@@ -10,6 +10,8 @@
 
 #include <cmocka.h>
 
+#define TAG 77
+
 /* A kernel that writes down what is asked of it: "open", "close", "add0", ... */
 struct fake {
 	char trace[512];
@@ -122,7 +124,7 @@ static int reset(void **state)
 
 static int take(const char *owner, uint64_t epoch, int64_t ms, struct vip_set what, struct err *e)
 {
-	struct lease_request r = {owner, epoch, (k.now_ms + ms) * CLOCK_NS_PER_MS, what};
+	struct lease_request r = {owner, epoch, (k.now_ms + ms) * CLOCK_NS_PER_MS, what, {TAG, epoch}, ms};
 
 	k.trace[0] = '\0';
 	return lease_take(&t, &r, e);
@@ -383,6 +385,66 @@ static void connections_that_nobody_releases_are_cut_after_a_time_limit(void **s
 
 #define TEST(f) cmocka_unit_test_setup(f, reset)
 
+static const struct lease *claim(uint64_t tag, uint64_t value)
+{
+	k.trace[0] = '\0';
+	return lease_yield(&t, 0, (struct vip_tenure){tag, value});
+}
+
+static void a_successor_blocks_all_leases_and_its_clients_are_reset_at_the_deadline(void **state)
+{
+	(void)state;
+	assert_int_equal(take("group:main", 5, 800, first, NULL), ERR_OK);
+	assert_int_equal(take("group:other", 1, 800, second, NULL), ERR_OK);
+	assert_ptr_equal(claim(TAG, 6), lease_find(&t, "group:main"));
+	assert_string_equal(k.trace, "hush close del0 hush close del1");
+	assert_null(claim(TAG, 6));
+	assert_string_equal(k.trace, "");
+	k.now_ms += 800;
+	assert_int_equal(lease_next_deadline(&t), now_ns(NULL));
+	lease_expire(&t);
+	assert_string_equal(k.trace, "add0 cut close del0");
+	assert_int_equal(lease_kept(&t).vips, second.vips);
+	assert_int_equal(lease_next_deadline(&t), 0);
+}
+
+static void strangers_and_predecessors_change_nothing(void **state)
+{
+	(void)state;
+	assert_int_equal(take("group:main", 5, 800, first, NULL), ERR_OK);
+	assert_null(claim(0, 6));
+	assert_null(claim(TAG + 1, 6));
+	assert_null(claim(TAG, 5));
+	assert_null(claim(TAG, 4));
+	assert_non_null(lease_of_vip(&t, 0));
+}
+
+static void only_a_later_request_ends_a_yield_and_then_claims_are_not_believed(void **state)
+{
+	struct lease_request queued = {"group:main", 5, (k.now_ms + 900) * CLOCK_NS_PER_MS, first, {TAG, 5}, 800};
+
+	(void)state;
+	assert_int_equal(take("group:main", 5, 800, first, NULL), ERR_OK);
+	k.now_ms += 101;
+	assert_non_null(claim(TAG, 6));
+	assert_int_equal(lease_take(&t, &queued, NULL), ERR_TIMEOUT);
+	assert_int_equal(take("group:main", 5, 800, first, NULL), ERR_OK);
+	assert_string_equal(k.trace, "open add0 tell");
+	assert_null(claim(TAG, 7));
+	assert_int_equal(take("group:main", 8, 800, first, NULL), ERR_OK);
+	assert_non_null(claim(TAG, 9));
+}
+
+static void a_successor_ends_the_connections_of_an_expired_lease(void **state)
+{
+	(void)state;
+	assert_int_equal(take("group:main", 5, 800, first, NULL), ERR_OK);
+	k.now_ms += 900;
+	lease_expire(&t);
+	assert_null(claim(TAG, 6));
+	assert_string_equal(k.trace, "add0 cut close del0");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -402,6 +464,10 @@ int main(void)
 	        TEST(the_next_lease_cuts_only_what_it_does_not_name),
 	        TEST(connections_do_not_pass_to_another_owner),
 	        TEST(connections_that_nobody_releases_are_cut_after_a_time_limit),
+	        TEST(a_successor_blocks_all_leases_and_its_clients_are_reset_at_the_deadline),
+	        TEST(strangers_and_predecessors_change_nothing),
+	        TEST(only_a_later_request_ends_a_yield_and_then_claims_are_not_believed),
+	        TEST(a_successor_ends_the_connections_of_an_expired_lease),
 	        TEST(owners_are_never_forgotten_for_others),
 	};
 
