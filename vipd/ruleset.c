@@ -133,6 +133,22 @@ static void put_refusal(struct buf *out, const char *match)
 	buf_printf(out, "\t\tether daddr @macs %s meta l4proto tcp counter drop\n", match);
 }
 
+/* The host and its peers pass a port whose lease has expired, but the server behind it is suspended. It would have to work
+ * through all their abandoned connections when it resumes. Local clients must not use up the replicas' share. */
+static void put_queue_limit(const char *name, struct buf *out)
+{
+	static const char *const sources[] = {"iifname \"lo\"", "iifname != \"lo\""};
+
+	buf_printf(out, "table inet %s_db {\n\tchain queue_limit {\n", name);
+	buf_puts(out, "\t\ttype filter hook input priority -4; policy accept;\n\t\ttcp flags & (syn | ack) != syn accept\n");
+	for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++)
+		buf_printf(out,
+		           "\t\t%s tcp dport @kept tcp dport != @lease limit rate over 30/minute burst 10 packets "
+		           "counter reject with tcp reset\n",
+		           sources[i]);
+	buf_puts(out, "\t}\n}\n");
+}
+
 /* Before routing, because the address is no longer this host's, and before DNAT, whose packets were not sent to the VIP. Only
  * what was sent to our own MAC: what a bridge of this host passes on to the holder comes by here too when br_netfilter is
  * loaded. */
@@ -147,6 +163,7 @@ void ruleset_load_refusals(const char *name, struct buf *out)
 	put_refusal(out, "ip daddr @recent");
 	put_refusal(out, "ip6 daddr @recent6");
 	buf_puts(out, "\t}\n}\n");
+	put_queue_limit(name, out);
 }
 
 /* The self-contained archive has its own nft beside this program. */

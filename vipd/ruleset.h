@@ -20,7 +20,8 @@ void ruleset_reload(const struct allow *a, const char *name, struct buf *out);
 
 /* For afterwards: a client that still dials this host for an address that has left it is refused at once, instead of waiting a
  * second for its SYN's repetition. Its other packets are dropped, so that a host that forwards does not answer them with
- * errors. This applies only to the VIPs in the sets `recent` and `recent6`. */
+ * errors. This applies only to the VIPs in the sets `recent` and `recent6`. It also limits the new connections to
+ * a port whose lease has expired. */
 void ruleset_load_refusals(const char *name, struct buf *out);
 
 /* One atomic transaction that removes the three tables, also when they are not there. */

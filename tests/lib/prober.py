@@ -35,7 +35,6 @@ LOGIN_DEADLINE_S, MAX_SLOW = 1.5, 4  # a busy server has accepted so many and ma
 ANSWER_DEADLINE_S = 4.0
 PATIENT_AFTER, PATIENT_EVERY_S = 5, 0.150  # so many rows wait for an answer already: servers are there, more connections help little
 MAX_CONNECTING = 6
-LONG_OUTAGE_S = 5.0  # abandoned logins have filled the listen queue of a suspended server by then
 EXTRA_INTERVALS = 4  # further connections (--connections) write, and try to reconnect, this many times less often than the first
 
 TABLE = {
@@ -211,7 +210,6 @@ class Writer:
         self.next_tick = 0.0
         self.next_attempt = 0.0
         self.last_error = None
-        self.acked_at = time.monotonic()
 
     def tick(self, now):
         """Send, give up, or try anew, as the clock says; returns when to call again."""
@@ -245,8 +243,7 @@ class Writer:
         if select.select(self.links, [], [], 0)[0]:  # this process is late, and each login costs it a SCRAM computation
             self.next_attempt = now
             return
-        may_be_swamped = self.kind == "opengauss" or len(self.dsns) == 1 and now - self.acked_at > LONG_OUTAGE_S
-        if may_be_swamped and sum(not x.is_ready for x in self.links) >= MAX_SLOW and any(x.is_slow for x in self.links):
+        if self.kind == "opengauss" and sum(not x.is_ready for x in self.links) >= MAX_SLOW and any(x.is_slow for x in self.links):
             return  # it works through abandoned logins too, and would never catch up
         try:
             self.attempts += 1
@@ -286,7 +283,6 @@ class Writer:
 
     def acknowledged(self, link, now):
         node, timeline = link.answer()
-        self.acked_at = now
         self.emit({"what": "ack", "to": self.name, "id": link.row, "sent": link.sent, "at": now, "node": node, "timeline": timeline})
         link.row, link.deadline = None, float("inf")
         if self.current is link:
