@@ -23,6 +23,7 @@ struct job {
 	struct cut *cut;
 	const struct allow *allow;
 	const struct vip_set *what;
+	bool is_outgoing;
 	unsigned count;
 	int error;
 };
@@ -50,10 +51,10 @@ static bool is_wanted(const struct job *j, const struct inet_diag_msg *m)
 {
 	struct vip_addr local = vip_addr_from(m->idiag_family, m->id.idiag_src);
 	struct vip_addr remote = vip_addr_from(m->idiag_family, m->id.idiag_dst);
-	int i = allow_find_vip(j->allow, local);
+	int i = allow_find_vip(j->allow, j->is_outgoing ? remote : local);
 
 	if (i >= 0 && (j->what->vips >> i & 1) != 0)
-		return true;
+		return !j->is_outgoing || !vip_addr_is_equal(local, remote);
 	i = allow_find_port(j->allow, ntohs(m->id.idiag_sport));
 	if (i < 0 || (j->what->ports >> i & 1) == 0)
 		return false;
@@ -143,4 +144,14 @@ int cut_clients(struct cut *c, const struct allow *a, const struct vip_set *what
 	if (error != 0)
 		return err_sys(e, error, "could not reset connections");
 	return ERR_OK;
+}
+
+int cut_outgoing(struct cut *c, const struct allow *a, uint32_t vips, struct err *e)
+{
+	struct job j = {.cut = c, .allow = a, .what = &(struct vip_set){.vips = vips}, .is_outgoing = true};
+	int error = cut_family(&j, AF_INET6);
+
+	if (error == 0)
+		error = j.error;
+	return error == 0 ? ERR_OK : err_sys(e, error, "could not reset the connections to the previous holder");
 }

@@ -18,4 +18,8 @@ void cut_close(struct cut *c);
  * *ret_count (how many were reset) is set also on failure. ERR_IO: a kernel without CONFIG_INET_DIAG_DESTROY. */
 int cut_clients(struct cut *c, const struct allow *a, const struct vip_set *what, unsigned *ret_count, struct err *e) MUST_USE;
 
+/* This host's own connections to another holder of these IPv6 addresses. Linux keeps their cached routes when the address
+ * becomes local, so they would never get the new holder's reset. */
+int cut_outgoing(struct cut *c, const struct allow *a, uint32_t vips, struct err *e) MUST_USE;
+
 #endif

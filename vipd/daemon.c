@@ -59,6 +59,7 @@ static struct {
 	int64_t conflict_said_ns[ALLOW_MAX_VIPS];
 	int64_t refusing_until_ns[ALLOW_MAX_VIPS]; /* it was leased here, and no other holder has been heard since */
 	int64_t probed_ns;                         /* for the held VIPs */
+	uint32_t arriving;                         /* IPv6 VIPs that come from another host and are not raised yet */
 	struct vacancy vacancies[ALLOW_MAX_VIPS];
 	int owners_fd;
 	pid_t supervisor;
@@ -244,6 +245,19 @@ static void probe_withheld(void)
 	}
 }
 
+static void finish_arrivals(void)
+{
+	struct err e = ERR_INIT;
+	uint32_t raised = 0;
+
+	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
+		if ((d.arriving >> vip & 1) != 0 && is_ours(NULL, vip))
+			raised |= UINT32_C(1) << vip;
+	d.arriving &= ~raised;
+	if (raised != 0 && cut_outgoing(&d.cut, &d.allow, raised, &e) != ERR_OK)
+		log_warn(OBJ, "%s", e.text);
+}
+
 /* --- what comes in --- */
 
 /* To be called at the end of every callback that may have changed a lease or the fence. */
@@ -258,6 +272,7 @@ static void settle(void)
 	if (d.nft.is_lost)
 		loop_stop(&d.loop);
 	probe_withheld();
+	finish_arrivals();
 	claims_sweep(&d.claims);
 	watch_send_changes(&d.watch);
 }
@@ -292,6 +307,8 @@ static void take(const struct vip_msg *m, const struct vip_set *what, struct vip
 
 		d.vacancies[vip].is_unchecked = (m->unchecked >> i & 1) != 0;
 		d.announce.slots[vip].tenure = r.tenure;
+		if (vip_addr_family(m->addrs[i]) == AF_INET6 && (lease_kept(&d.leases).vips >> vip & 1) == 0)
+			d.arriving |= UINT32_C(1) << vip;
 	}
 	rc = lease_take(&d.leases, &r, &e);
 	if (rc != ERR_OK)
