@@ -33,6 +33,7 @@ struct view_node {
 	bool is_heard;
 	bool is_leaving, is_stopping;
 	int64_t heard_ms;
+	struct disturbance absence; /* the last gap between its heartbeats */
 	int64_t direct_ms; /* when it was last heard without a relay; 0: never */
 	node_set hears;    /* directly */
 	int64_t sighted_ms[MAX_NODES]; /* when it last heard each node directly; 0: not known */

@@ -180,6 +180,11 @@ static void take_report(struct ctl *c, int node, const struct instance_report *r
 	if (has_advanced(&g->inst[node].r, r))
 		g->inst[node].progress_ms = c->now_ms;
 	g->inst[node].r = *r;
+#ifndef VIEW_BREAK_ABSENCE /* the simulator's self-test must notice */
+	/* A host whose clock was stopped does not know that it was paused. */
+	if (c->now_ms < c->nodes[node].absence.settled_ms)
+		g->inst[node].r.was_paused = true;
+#endif
 	upstream_note(&g->inst[node], r, g->rec.primary, c->now_ms);
 	if (!r->is_inspected || r->defects.count > 0)
 		g->inst[node].sound_ms = 0;
@@ -235,6 +240,7 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 		c->voters = hb->voters.members;
 		disturbance_merge(&c->disturbance, &hb->disturbance);
 	}
+	disturbance_note(&n->absence, c->profile, c->now_ms, c->now_ms - ms_max(n->heard_ms, c->start_ms));
 	n->is_heard = true;
 	n->boot = hb->boot;
 	n->heard_ms = c->now_ms;

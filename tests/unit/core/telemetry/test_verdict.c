@@ -276,7 +276,7 @@ static void end(void)
 	buf_done(&t.written);
 }
 
-/* A controller that has run for a while and has received each heartbeat 9 s ago and again now. */
+/* A controller that has run for a while and has received the same heartbeats for 9 s. */
 static void observe(void)
 {
 	ctl_free(fake.ctl);
@@ -296,9 +296,11 @@ static void observe(void)
 		hb.vips = is_released ? NULL : &t.vips[node];
 		fake.last[node].heartbeat = hb;
 		ctl_heard(fake.ctl, &hb, t.now_ms - 9000);
-		if ((t.offline & node_bit(node)) == 0)
-			ctl_heard(fake.ctl, &hb, t.now_ms);
 	}
+	for (int64_t at_ms = t.now_ms - 8750; at_ms <= t.now_ms; at_ms += 250)
+		for (int node = 0; node < (int)t.config.nodes_count; node++)
+			if ((t.offline & node_bit(node)) == 0)
+				ctl_heard(fake.ctl, &fake.last[node].heartbeat, at_ms);
 }
 
 static void pass(int64_t ms)
