@@ -26,7 +26,7 @@ foreach(name access audit base dispatch expire restore ship snapshots contents/m
   list(APPEND SIM_CORE ${CMAKE_SOURCE_DIR}/drivers/backup/${name}.c)
 endforeach()
 file(GLOB SIM_BACKUP CONFIGURE_DEPENDS backup/*.c)
-set(SIM_SOURCES ${SIM_BACKUP} world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c gray.c programs.c watchdog.c check.c lifecycle.c liveness.c lost_log.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
+set(SIM_SOURCES ${SIM_BACKUP} world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c gray.c pauses.c programs.c watchdog.c check.c lifecycle.c liveness.c lost_log.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})
 target_link_libraries(sim_objects PUBLIC core_config core_ipc)
 target_compile_options(sim_objects PUBLIC ${SIM_OPTION})
@@ -79,6 +79,8 @@ add_test(NAME sim_disturbances COMMAND sim_cluster --stalls --seed 20812000000 -
 set_tests_properties(sim_disturbances PROPERTIES TIMEOUT 900 LABELS decisions)
 add_test(NAME sim_gray COMMAND sim_cluster --gray --seed 20812000000 --hours 20 --jobs 1)
 set_tests_properties(sim_gray PROPERTIES TIMEOUT 900 LABELS decisions)
+add_test(NAME sim_pauses COMMAND sim_cluster --pauses --seed 20812000000 --hours 10 --jobs 1)
+set_tests_properties(sim_pauses PROPERTIES TIMEOUT 900 LABELS decisions)
 add_test(NAME sim_backups COMMAND sim_cluster --backups --seed 20812000000 --hours 10 --jobs 1)
 set_tests_properties(sim_backups PROPERTIES TIMEOUT 900)
 if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
@@ -88,7 +90,8 @@ if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
   add_test(NAME sim_lifecycle_fresh COMMAND sim_cluster --lifecycle --hours 1000 --jobs 2)
   add_test(NAME sim_backups_fresh COMMAND sim_cluster --backups --hours 1000 --jobs 2)
   add_test(NAME sim_gray_fresh COMMAND sim_cluster --gray --hours 1000 --jobs 2)
-  set_tests_properties(sim_general_fresh sim_lifecycle_fresh sim_backups_fresh sim_gray_fresh
+  add_test(NAME sim_pauses_fresh COMMAND sim_cluster --pauses --hours 1000 --jobs 2)
+  set_tests_properties(sim_general_fresh sim_lifecycle_fresh sim_backups_fresh sim_gray_fresh sim_pauses_fresh
     PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
 endif()
 
@@ -105,7 +108,7 @@ add_test(NAME sim_scripts COMMAND sim_cluster --script all --seed 1)
 set_tests_properties(sim_scripts PROPERTIES TIMEOUT 900 LABELS decisions)
 
 # sim_caught(NAME HOW SCRIPT INVARIANT [SEED]): the simulator must notice when a safety measure is missing. HOW is a define that removes it from the
-# product, or "model" if `--broken NAME` removes it from the models. SCRIPT is one of scripts.c, or "random" or "gray" if such faults
+# product, or "model" if `--broken NAME` removes it from the models. SCRIPT is one of scripts.c, or "random", "gray" or "pauses" if such faults
 # show it within a few dozen runs from any seed. SEED is for a defect that breaks several invariants: a run stops at the first.
 function(sim_caught name how script invariant)
   if(how STREQUAL model)
@@ -114,8 +117,8 @@ function(sim_caught name how script invariant)
     sim_program(sim_broken_${name} ${how})
     set(command sim_broken_${name})
   endif()
-  if(script STREQUAL gray)
-    list(APPEND command --gray)
+  if(script STREQUAL gray OR script STREQUAL pauses)
+    list(APPEND command --${script})
   elseif(NOT script STREQUAL random)
     list(APPEND command --script ${script})
   endif()
@@ -178,6 +181,9 @@ sim_caught(suspend SUSPEND_BREAK_WATCHDOG switch_is_away_under_a_watchdog "n1 is
 # Faults that last. account: one good moment empties the account of unserved time; relay: nothing goes around a broken link.
 sim_caught(account ACCOUNT_BREAK_MEMORY gray "g. served only .* while a (node|disk)")
 sim_caught(relay RELAY_BREAK_ALL gray ".* served only .* while a link")
+# Stopped clocks. yield: the agent ignores a successor; absence: only the primary's own clock tells that it was paused.
+sim_caught(yield YIELD_BREAK_ALL pauses "(two valid holders|.* beside its successor)")
+sim_caught(absence VIEW_BREAK_ABSENCE pauses ".* although it was only paused")
 # Reads from replicas. evidence: the command alone opens a replica's port; promotion: it does not wait for that port to close; history: a
 # former primary is read before its rewind; deadline: the read-only VIP outlasts the primary's lease; release: its grants go back before
 # the address is gone; value: all its holders get the same lease value.

@@ -2,6 +2,7 @@
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/world.h"
 
+#include "tests/sim/pauses.h"
 #include "tests/sim/reads.h"
 #include "tests/sim/stalls.h"
 
@@ -28,7 +29,7 @@ static void check_primaries(struct world *w, int group)
 	for (int i = 0; i < host_count(w); i++) {
 		const struct server *s = &w->hosts[i].servers[group];
 
-		if (!s->is_writable || !port_is_open(w, i, group))
+		if (!s->is_writable || !port_is_open(w, i, group) || pauses_is_unaware(w, i))
 			continue;
 		if (first != NODE_NONE)
 			violate(w, "two writable primaries of g%d can be reached: %s and %s", group + 1, w->hosts[first].name,
@@ -44,7 +45,8 @@ static bool serves_local_clients(const struct world *w, int node, int group)
 	const struct guard *gu = &w->hosts[node].guards[group];
 	const struct server *s = &w->hosts[node].servers[group];
 
-	if (!gu->proc.is_up || gu->proc.frozen_until >= w->q.now_us || gu->is_fenced || gu->is_early)
+	if (!gu->proc.is_up || gu->proc.frozen_until >= w->q.now_us || gu->is_fenced || gu->is_early ||
+	    pauses_is_unaware(w, node))
 		return false;
 	return s->is_writable && s->frozen_until < w->q.now_us;
 }
@@ -69,7 +71,7 @@ static void check_vips(struct world *w, int group)
 	int first = NODE_NONE;
 
 	for (int i = 0; i < host_count(w) && w->has_vipd; i++) {
-		if (!vip_is_open(w, i, group))
+		if (!vip_is_open(w, i, group) || pauses_is_unaware(w, i))
 			continue;
 		if (first != NODE_NONE)
 			violate(w, "two holders of the address of g%d: %s and %s", group + 1, w->hosts[first].name,
@@ -132,6 +134,8 @@ static void check_leases(struct world *w)
 		const struct host *h = &w->hosts[i];
 		int64_t now_ms = local_ms(w, i);
 
+		if (pauses_is_unaware(w, i))
+			continue;
 		if (holds_controller(w, i, now_ms)) {
 			if (controller != NODE_NONE)
 				violate(w, "two valid holders of the controller's lease: %s and %s", w->hosts[controller].name,
@@ -231,7 +235,7 @@ void check_served(struct world *w, int node, int group)
 {
 	struct server *s = &w->hosts[node].servers[group];
 
-	if (s->served_tl == s->has.tl)
+	if (s->served_tl == s->has.tl || (pauses_is_unaware(w, node) && s->order_epoch < w->store.rec[group].epoch))
 		return;
 	s->served_tl = w->newest_tl[group] = s->has.tl;
 	if (s->fault == DBD_FAULT_INCOMPLETE)
@@ -245,7 +249,7 @@ void check_served(struct world *w, int node, int group)
 
 void check_resumed(struct world *w, int node, int group)
 {
-	if (w->newest_tl[group] > w->hosts[node].servers[group].has.tl)
+	if (w->newest_tl[group] > w->hosts[node].servers[group].has.tl && !pauses_is_unaware(w, node))
 		violate(w, "%s resumes g%d after a successor has served", w->hosts[node].name, group + 1);
 }
 

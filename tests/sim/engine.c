@@ -40,7 +40,7 @@ int64_t rng_long_tail(struct rng *r, int64_t min, int64_t max)
 
 struct drift drift_random(struct rng *r)
 {
-	struct drift d;
+	struct drift d = {0};
 
 	d.offset_us = rng_range(r, SECOND, 1000000 * SECOND);
 	/* The extremes are where the margin is thinnest. */
@@ -50,13 +50,25 @@ struct drift drift_random(struct rng *r)
 
 int64_t drift_local_us(const struct drift *d, int64_t true_us)
 {
+	if (true_us < d->stopped_until_us)
+		true_us = d->stopped_until_us;
 	return d->offset_us + true_us + true_us * d->ppm / 1000000;
+}
+
+void drift_stop(struct drift *d, int64_t now_us, int64_t until_us)
+{
+	int64_t shown_us = drift_local_us(d, now_us);
+
+	d->stopped_until_us = until_us;
+	d->offset_us -= drift_local_us(d, now_us) - shown_us;
 }
 
 int64_t drift_true_us(const struct drift *d, int64_t local_us)
 {
 	int64_t t = (local_us - d->offset_us) * 1000 / (1000000 + d->ppm) * 1000;
 
+	if (d->stopped_until_us != 0 && local_us <= drift_local_us(d, 0))
+		return d->stopped_until_us;
 	/* The estimate is at most a few ms early. */
 	if (t < 0)
 		t = 0;

@@ -27,6 +27,7 @@ int64_t rng_long_tail(struct rng *r, int64_t min, int64_t max);
 struct drift {
 	int64_t offset_us;
 	int64_t ppm;
+	int64_t stopped_until_us; /* true time; until then it shows what it will show then */
 };
 struct drift drift_random(struct rng *r);
 int64_t drift_local_us(const struct drift *d, int64_t true_us);
@@ -34,6 +35,8 @@ static inline int64_t drift_local_ms(const struct drift *d, int64_t true_us)
 {
 	return drift_local_us(d, true_us) / MS;
 }
+/* The clock stands still from now_us to until_us, and continues where it stopped. */
+void drift_stop(struct drift *d, int64_t now_us, int64_t until_us);
 /* The first true time at which the host's clock shows local_us. */
 int64_t drift_true_us(const struct drift *d, int64_t local_us);
 

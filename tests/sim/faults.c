@@ -78,8 +78,9 @@ static void cut_some(struct world *w, int node)
 	}
 }
 
-static bool is_frozen(const struct world *w, const struct host *h)
+bool fault_is_frozen(const struct world *w, int node)
 {
+	const struct host *h = &w->hosts[node];
 	bool is = h->control.frozen_until > w->q.now_us || h->vipd.frozen_until > w->q.now_us;
 
 	for (int g = 0; g < w->group_count; g++)
@@ -95,7 +96,7 @@ static void freeze(struct world *w, int node)
 	int64_t until = w->q.now_us + fault_length(w);
 	static const char *const names[] = {"the host", "the control process", "a guard", "vipd", "a server"};
 
-	if (is_frozen(w, h) || (!w->has_vipd && (what == 0 || what == 2)))
+	if (fault_is_frozen(w, node) || (!w->has_vipd && (what == 0 || what == 2)))
 		return;
 	LOG(w, node, "%s is frozen for %lld ms", names[what], (long long)((until - w->q.now_us) / MS));
 	if (what == 1 && rng_one_in(&w->rng, 2)) {
@@ -220,7 +221,7 @@ void fault_hang(struct world *w, int node, int group)
 {
 	int64_t length = rng_range(&w->rng, 20 * SECOND, 35 * SECOND);
 
-	if (is_frozen(w, &w->hosts[node]) || w->q.now_us + length > w->calm_us)
+	if (fault_is_frozen(w, node) || w->q.now_us + length > w->calm_us)
 		return;
 	LOG(w, node, "the server of g%d hangs for %lld ms", group + 1, (long long)(length / MS));
 	w->hosts[node].servers[group].frozen_until = w->q.now_us + length;

@@ -131,8 +131,8 @@ static bool is_disk_full(const struct world *w, int node)
 {
 	int64_t slot = w->q.now_us / (40 * SECOND);
 
-	return w->seed % 4 == 0 && w->scenario != SCENARIO_CLONES && w->scenario != SCENARIO_STALLS &&
-	       w->scenario != SCENARIO_GRAY && !w->is_calm && (slot % 11 == 5 || (slot + node * 5) % 7 == 0);
+	return w->seed % 4 == 0 && w->scenario != SCENARIO_CLONES && !w->is_calm_network && !w->is_calm &&
+	       (slot % 11 == 5 || (slot + node * 5) % 7 == 0);
 }
 
 static void fill(struct world *w, int node, int group, struct dbd_report *r)

@@ -49,7 +49,7 @@ bool net_is_cut(const struct world *w, int from, int to)
 void net_send(struct world *w, int from, int to, struct msg *m, int64_t stall_us)
 {
 	int64_t delay = rng_range(&w->rng, 100, 1500), at;
-	bool is_noisy = !w->is_calm && w->scenario != SCENARIO_STALLS && w->scenario != SCENARIO_GRAY;
+	bool is_noisy = !w->is_calm && !w->is_calm_network;
 
 	to = clone_route(w, from, to);
 	if (net_is_cut(w, from, to) || (w->unlinked[from] & node_bit(to)) != 0 ||

@@ -95,6 +95,7 @@ static void run_agent_action(struct world *w, int node, const struct agent_actio
 	case AGENT_SEND_VIP_LEASE:
 		vip.is_release = x->type == AGENT_SEND_VIP_RELEASE;
 		vip.has_address = !vip.is_release && x->u.vip.addr_count > 0;
+		vip.tenure = vip.has_address ? x->u.vip.lease_value : 0;
 		vip_request(w, node, owner_index(x->resource), &vip, stall_us);
 		break;
 	case AGENT_STORE_LEASE:

@@ -1,5 +1,7 @@
 #include "tests/sim/reads.h"
 
+#include "tests/sim/pauses.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -31,7 +33,7 @@ static void check_holders(struct world *w, int group)
 	int first = NODE_NONE;
 
 	for (int i = 0; i < host_count(w); i++) {
-		if (!read_vip_is_open(w, i, group))
+		if (!read_vip_is_open(w, i, group) || pauses_is_unaware(w, i))
 			continue;
 		if (first != NODE_NONE)
 			violate(w, "two holders of the read-only VIP of g%d: %s and %s", group + 1, w->hosts[first].name,
@@ -43,7 +45,7 @@ static void check_holders(struct world *w, int group)
 static bool has_rival(const struct world *w, int node, int group)
 {
 	for (int i = 0; i < host_count(w); i++)
-		if (i != node && vip_is_open(w, i, group))
+		if (i != node && vip_is_open(w, i, group) && !pauses_is_unaware(w, i) && !pauses_is_unaware(w, node))
 			return true;
 	return false;
 }

@@ -2,11 +2,13 @@
  * of cluster time have passed; a seed that breaks an invariant is run again with its trace. --broken NAME takes a safety
  * measure away: then the violation is what is expected. --every-rule fails when a rule of the controller has never fired.
  * --script NAME, or `all`, plays scripts.c instead of random faults. --lifecycle runs only the seeds of lifecycle.h,
- * --stalls those of stalls.h, --gray those of gray.h, and --backups those with the faults of backup/backups.h, which must
- * reach all that it counts. --recent-snapshots adds the rollbacks of replicas that the product cannot detect. */
+ * --stalls those of stalls.h, --gray those of gray.h, --pauses those of pauses.h, and --backups those with the faults of
+ * backup/backups.h, which must reach all that it counts. --recent-snapshots adds the rollbacks of replicas that the product
+ * cannot detect. */
 #include "tests/sim/backup/backups.h"
 #include "tests/sim/gray.h"
 #include "tests/sim/lifecycle.h"
+#include "tests/sim/pauses.h"
 #include "tests/sim/scripts.h"
 #include "tests/sim/stalls.h"
 
@@ -36,7 +38,7 @@ static const struct {
 
 struct options {
 	uint64_t seed, hours, jobs;
-	bool is_traced, is_single, is_every_rule, is_lifecycle, is_stalls, is_gray, is_backups, has_recent_snapshots;
+	bool is_traced, is_single, is_every_rule, is_lifecycle, is_stalls, is_gray, is_pauses, is_backups, has_recent_snapshots;
 	const char *broken;
 	const char *script;
 	const char *program;
@@ -92,7 +94,7 @@ static int run_seeds(struct world *w, const struct options *o, uint64_t job)
 	for (uint64_t seed = o->seed, i = 0; i < runs; seed++) {
 		if ((o->is_stalls && !stalls_is_in(seed)) || (o->is_backups && !backups_has_faults(seed)))
 			continue;
-		if (o->is_gray && !gray_is_in(seed))
+		if ((o->is_gray && !gray_is_in(seed)) || (o->is_pauses && !pauses_is_in(seed)))
 			continue;
 		if ((o->is_lifecycle && !lifecycle_is_in(seed)) || i++ % o->jobs != job)
 			continue;
@@ -183,7 +185,7 @@ static int usage(const char *program)
 {
 	fprintf(stderr,
 	        "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--lifecycle] "
-	        "[--stalls] [--gray] [--backups] [--recent-snapshots] [--broken",
+	        "[--stalls] [--gray] [--pauses] [--backups] [--recent-snapshots] [--broken",
 	        program);
 	for (size_t i = 0; i < sizeof measures / sizeof measures[0]; i++)
 		fprintf(stderr, "%s%s", i > 0 ? "|" : " ", measures[i].name);
@@ -200,7 +202,8 @@ int main(int argc, char **argv)
 	        {"every-rule", no_argument, NULL, 'e'}, {"script", required_argument, NULL, 'c'},
 	        {"lifecycle", no_argument, NULL, 'l'},  {"recent-snapshots", no_argument, NULL, 'r'},
 	        {"stalls", no_argument, NULL, 'd'},     {"gray", no_argument, NULL, 'g'},
-	        {"backups", no_argument, NULL, 'k'},    {NULL, 0, NULL, 0},
+	        {"backups", no_argument, NULL, 'k'},    {"pauses", no_argument, NULL, 'p'},
+	        {NULL, 0, NULL, 0},
 	};
 	struct options o = {.seed = sim_default_seed(), .hours = 10, .jobs = 2, .program = argv[0]};
 	unsigned broken = 0;
@@ -229,6 +232,8 @@ int main(int argc, char **argv)
 			o.is_stalls = true;
 		else if (c == 'g')
 			o.is_gray = true;
+		else if (c == 'p')
+			o.is_pauses = true;
 		else if (c == 'k')
 			o.is_backups = true;
 		else if (c == 'r')

@@ -80,11 +80,14 @@ static void on_stall(void *world, const struct sim_event *e)
 void stalls_check_harm(struct world *w, int node, const char *what)
 {
 	if (w->is_only_disturbed)
-		violate(w, "%s %s although all hosts stalled together", w->hosts[node].name, what);
+		violate(w, "%s %s although %s", w->hosts[node].name, what,
+		        w->scenario == SCENARIO_PAUSES ? "it was only paused" : "all hosts stalled together");
 }
 
 void stalls_check_commit(struct world *w, const struct commit *c)
 {
+	if ((w->fixed_sync_set & ~c->record.sync_set) != 0)
+		stalls_check_harm(w, c->record.primary, "loses a synchronous replica");
 	if (c->record.state == STATE_RESTARTING && w->watchdog == WATCHDOG_OFF)
 		stalls_check_harm(w, c->record.primary, "is restarted");
 	else if (c->record.state != STATE_RESTARTING && c->record.state != STATE_STEADY)

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* The kernel's part: an element with a deadline, which no process has to watch. */
 static bool is_leased(const struct world *w, int node, int owner)
@@ -115,10 +116,21 @@ void vip_crash(struct world *w, int node)
 	         (struct sim_event){.fn = on_return, .a = node, .u = h->boot});
 }
 
+void vip_yield(struct world *w, int node)
+{
+	struct host *h = &w->hosts[node];
+
+	h->yielded_us = local_us(w, node);
+	for (int owner = 0; owner < SIM_OWNERS; owner++)
+		h->vip_until_us[owner] = MIN(h->vip_until_us[owner], h->yielded_us);
+	w->dirty = 1;
+}
+
 static void serve(struct world *w, int node, int owner, const struct vip_request *r)
 {
 	struct host *h = &w->hosts[node];
-	bool is_refused = r->epoch < h->vip_seen[owner] || (!r->is_release && r->deadline_ms * MS <= local_us(w, node));
+	bool is_late = r->deadline_ms * MS <= local_us(w, node) || (r->deadline_ms - w->profile->lease_ms) * MS < h->yielded_us;
+	bool is_refused = r->epoch < h->vip_seen[owner] || (!r->is_release && is_late);
 
 	if (r->epoch > h->vip_seen[owner])
 		h->vip_seen[owner] = r->epoch;
@@ -129,6 +141,7 @@ static void serve(struct world *w, int node, int owner, const struct vip_request
 	if (!is_refused) {
 		h->vip_until_us[owner] = r->is_release ? 0 : r->deadline_ms * MS;
 		h->vip_has_address[owner] = r->has_address;
+		h->vip_tenure[owner] = r->tenure;
 		w->dirty = 1;
 	}
 	notice(w, node, owner | (is_refused ? 64 : 0) | (is_leased(w, node, owner) ? 128 : 0), r->seq);

@@ -4,6 +4,7 @@
 
 #include "tests/sim/backup/backups.h"
 #include "tests/sim/client_net.h"
+#include "tests/sim/pauses.h"
 #include "tests/sim/reads.h"
 #include "tests/sim/scripts.h"
 #include "tests/sim/stalls.h"
@@ -36,7 +37,8 @@ static void forget(struct world *w)
 	memset(w->arrival, 0, sizeof w->arrival);
 	memset(w->unlinked, 0, sizeof w->unlinked);
 	w->starved = w->outdated = w->dismissed = 0;
-	w->is_only_disturbed = false;
+	w->is_only_disturbed = w->is_calm_network = false;
+	w->fixed_sync_set = 0;
 	w->violation[0] = '\0';
 	w->timeline_count = w->program_count = 0;
 	w->is_calm = w->is_slow_disk = false;
@@ -79,7 +81,7 @@ static void choose(struct world *w)
 	w->node_count = shape < 2 ? 5 : 3;
 	w->group_count = rng_one_in(&w->rng, 5) ? 2 : 1;
 	w->profile = profile_find(profiles[rng_range(&w->rng, 0, 3)]);
-	w->has_vipd = !rng_one_in(&w->rng, 6) || w->scenario == SCENARIO_GRAY;
+	w->has_vipd = !rng_one_in(&w->rng, 6) || w->scenario >= SCENARIO_GRAY;
 	w->voters = (struct voter_set){1, (node_set)(1u << w->node_count) - 1};
 	if (rng_one_in(&w->rng, 3) && w->scenario != SCENARIO_GRAY)
 		w->voters.members = rng_one_in(&w->rng, 2) ? 1 : 7;
@@ -91,7 +93,7 @@ static void choose(struct world *w)
 	w->fence = w->seed % 8 != 6 || w->scenario == SCENARIO_CLONES ? FENCE_NONE
 	           : w->seed / 8 % 4 == 0                             ? FENCE_OPTIONAL
 	                                                              : FENCE_REQUIRED;
-	if (w->seed % 11 == 4 && w->scenario != SCENARIO_STALLS && w->scenario != SCENARIO_GRAY)
+	if (w->seed % 11 == 4 && w->scenario != SCENARIO_STALLS && w->scenario < SCENARIO_GRAY)
 		w->outdated = (node_set)(w->seed / 11) % (1U << w->node_count);
 	add_hosts(w, shape >= 2 && shape < 5);
 }
@@ -105,6 +107,8 @@ static enum scenario choose_scenario(uint64_t seed)
 		return SCENARIO_STALLS;
 	if (gray_is_in(seed))
 		return SCENARIO_GRAY;
+	if (pauses_is_in(seed))
+		return SCENARIO_PAUSES;
 	if (seed >= SIM_SCENARIO_SEED && seed % 7 == 5 && seed % 4 != 0)
 		return SCENARIO_TRIALS;
 	return seed >= SIM_SCENARIO_SEED && seed % 7 == 3 ? scenarios[seed % 5] : SCENARIO_NONE;
@@ -122,6 +126,8 @@ static void start_trouble(struct world *w)
 		}
 		programs_start(w);
 	}
+	if (w->scenario == SCENARIO_PAUSES && !pauses_start(w))
+		faults_start(w);
 	trials_start(w);
 	truth_start(w);
 	restore_start(w);
@@ -193,6 +199,7 @@ void world_run(struct world *w, uint64_t seed, int64_t length_us)
 	w->scenario = choose_scenario(seed);
 	w->is_drawn_out = seed % 4 == 0 && w->scenario <= SCENARIO_RESTORES;
 	w->is_rewired = false;
+	w->is_calm_network = w->scenario == SCENARIO_STALLS || w->scenario == SCENARIO_GRAY;
 	choose(w);
 	trace_line(&w->trace, "world", "seed %llu: %d nodes%s, %d groups, profile %s, %s", (unsigned long long)seed,
 	           w->node_count, w->hosts[2].is_arbiter ? " (one an arbiter)" : "", w->group_count, w->profile->name,

@@ -46,14 +46,15 @@ enum scenario {
 	SCENARIO_CLONES,
 	SCENARIO_STALLS,
 	SCENARIO_TRIALS,
-	SCENARIO_GRAY
+	SCENARIO_GRAY,
+	SCENARIO_PAUSES
 };
 
 enum msg_type { MSG_HEARTBEAT, MSG_REPLY, MSG_RELEASE, MSG_ORDER, MSG_DBD, MSG_VIP, MSG_COMMIT };
 
 struct vip_request {
 	bool is_release, has_address;
-	uint64_t epoch;
+	uint64_t epoch, tenure;
 	int64_t deadline_ms;
 	uint32_t seq;
 };
@@ -221,7 +222,9 @@ struct host {
 	int64_t control_seen_us; /* when its store heard its control process last */
 	int64_t stored_until_ms; /* controller lease as the store has it, local clock */
 	struct proc vipd;
-	uint64_t vip_seen[SIM_OWNERS];
+	uint64_t vip_seen[SIM_OWNERS], vip_tenure[SIM_OWNERS];
+	int64_t yielded_us;               /* local clock; vipd refuses leases that were requested before */
+	int64_t unaware_until_us;         /* pauses.h */
 	bool vip_has_address[SIM_OWNERS]; /* false: only a replica's port */
 	int64_t vip_until_us[SIM_OWNERS]; /* kernel: open until, local clock; 0: closed */
 	int64_t dog_until_us, dog_us;     /* the watchdog resets the host then, local clock, 0: disarmed; its timeout */
@@ -323,6 +326,8 @@ struct world {
 	node_set outdated;            /* hosts of release 0.3, which neither suspend nor resume */
 	node_set dismissed;           /* by `mhad recover`, of which they know nothing */
 	bool is_only_disturbed;       /* nothing goes wrong but what all hosts share (stalls.h) */
+	node_set fixed_sync_set;      /* then these stay the synchronous replicas of the first group */
+	bool is_calm_network;         /* no message is lost or delayed by chance */
 	struct store store;
 	struct timeline timelines[SIM_TIMELINES];
 	int timeline_count;
@@ -437,6 +442,7 @@ void vip_start(struct world *w, int node);
 void vip_crash(struct world *w, int node);
 void vip_connect(struct world *w, int node);
 void vip_request(struct world *w, int node, int owner, const struct vip_request *r, int64_t stall_us);
+void vip_yield(struct world *w, int node);
 bool vip_is_open(const struct world *w, int node, int group);
 bool read_vip_is_open(const struct world *w, int node, int group);
 /* Clients can reach the server's port on this host now. */
@@ -451,6 +457,8 @@ void faults_heal(struct world *w);
 /* When trouble that pauses for so long goes on. Drawn-out runs begin with 130 quiet seconds and have as many in every 250, for
  * what takes that long. */
 int64_t after_lull(const struct world *w, int64_t pause);
+/* Some process of the host is. */
+bool fault_is_frozen(const struct world *w, int node);
 /* A server hangs for longer than a failover waits. */
 void fault_hang(struct world *w, int node, int group);
 /* The switch forwards nothing for so long, and its ports return within `stagger` of each other. */
