@@ -104,7 +104,8 @@ enum health_reach {
 	X(HEALTH_LINK_BROKEN, "link_broken", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "link-broken", "30s", "warning", \
 	  "{node} and another node cannot reach each other") \
 	X(HEALTH_PROFILE_DIFFERS, "profile_differs", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "profile-differs", "30s", "critical", \
-	  "{node} has another timing profile than the leader")
+	  "{node} has another timing profile than the leader") \
+	X(HEALTH_CONTAINERS_REFUSED, "containers_refused", HEALTH_OK, REACH_NONE, "", "", "", "")
 /* clang-format on */
 
 enum health_reason {

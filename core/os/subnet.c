@@ -36,3 +36,24 @@ void subnet_set_host_bits(struct subnet *s, unsigned first, bool value)
 		s->ip[i / 8] = (unsigned char)(value ? s->ip[i / 8] | bit : s->ip[i / 8] & ~bit);
 	}
 }
+
+bool subnet_contains(const struct subnet *whole, const struct subnet *part)
+{
+	struct subnet x = *whole, y = *part;
+
+	subnet_set_host_bits(&x, whole->bits, false);
+	subnet_set_host_bits(&y, whole->bits, false);
+	return x.family == y.family && whole->bits <= part->bits && memcmp(x.ip, y.ip, sizeof x.ip) == 0;
+}
+
+bool subnet_apply_mask(struct subnet *s, const char *text)
+{
+	struct subnet mask;
+
+	if (!subnet_parse(text, &mask) || mask.family != s->family)
+		return false;
+	s->bits = 0;
+	for (size_t i = 0; i < sizeof mask.ip; i++)
+		s->bits += (unsigned)__builtin_popcount(mask.ip[i]);
+	return true;
+}

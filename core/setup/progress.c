@@ -232,7 +232,8 @@ static int check_goal(const struct progress *p, const json_t *status, enum progr
 	return goal == PROGRESS_SETTLED ? check_settled(status, why) : ERR_OK;
 }
 
-static bool has_unchecked_replica(const struct config *c, const json_t *status)
+/* The sessions are counted together with the first findings. */
+static bool has_unchecked_instance(const struct config *c, const json_t *status)
 {
 	const json_t *groups = json_object_get(status, "groups");
 
@@ -240,6 +241,8 @@ static bool has_unchecked_replica(const struct config *c, const json_t *status)
 		const json_t *own = object_find(json_object_get(json_array_get(groups, i), "instances"), "node", c->node);
 
 		if (json_is_false(json_object_get(json_object_get(own, "fitness"), "checked")))
+			return true;
+		if (has_text(own, "state", "running") && json_is_null(json_object_get(own, "sessions")))
 			return true;
 	}
 	return false;
@@ -250,7 +253,7 @@ static bool is_verdict_due(const struct config *c, const json_t *status)
 {
 	const json_t *health = json_object_get(status, "health");
 
-	if (has_unchecked_replica(c, status))
+	if (has_unchecked_instance(c, status))
 		return true;
 	return has_text(health, "status", "down") ||
 	       (has_text(health, "status", "degraded") && json_array_size(json_object_get(status, "nodes")) >= 3);

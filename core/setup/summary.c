@@ -35,7 +35,10 @@ static void add_nodes(struct buf *b, const json_t *status)
 	}
 	json_array_foreach(json_object_get(health, "reasons"), i, item)
 	{
-		if (count >= REDUNDANT_NODES || strcmp(object_text(item, "code"), "fence_or_hooks_missing") == 0)
+		const char *code = object_text(item, "code");
+
+		if (count >= REDUNDANT_NODES || strcmp(code, "fence_or_hooks_missing") == 0 ||
+		    strcmp(code, "containers_refused") == 0)
 			buf_printf(b, "  %s\n", object_text(item, "text"));
 	}
 }

@@ -6,6 +6,7 @@
 #include "core/base/defects.h"
 #include "core/base/str.h"
 #include "drivers/common/driver.h"
+#include "drivers/host/networks.h"
 
 #define INSPECT_LIMIT_MS 1500 /* of a connection attempt or a statement */
 
@@ -30,6 +31,8 @@ struct driver_inspect {
 	/* Ask the server when the certificate that it presents expires. *ret_s is 0 if it has none, or the one that we renew.
 	 */
 	int (*certificate)(struct driver_ctx *ctx, int64_t *ret_s, struct err *e);
+	/* ERR_REFUSED says how the server would refuse clients from `guests`, which is one of `all`. */
+	int (*access)(struct driver_ctx *ctx, const struct networks *all, const struct network *guests, struct err *e);
 };
 
 struct retention {

@@ -79,6 +79,30 @@ static void check_certificate(int64_t expiry_s, struct dbd_report *ret)
 		             "the certificate that the server presents expires on %.10s: renew it", day);
 }
 
+/* Names the first such network, and counts the others. An error other than a refusal leaves the last answer standing. */
+static void check_containers(struct detectors *d, struct driver_ctx *ctx)
+{
+	char text[FINDING_TEXT_SIZE] = "";
+	struct networks all;
+	unsigned count = 0;
+
+	networks_list(ctx->cfg->address, &all);
+	for (const struct network *n = all.list; n < all.list + all.count; n++) {
+		struct err why = ERR_INIT;
+		int rc = n->is_for_guests ? ctx->driver->inspect->access(ctx, &all, n, &why) : ERR_OK;
+
+		if (rc != ERR_OK && rc != ERR_REFUSED)
+			return;
+		if (rc == ERR_REFUSED && count++ == 0)
+			snprintf(text, sizeof text,
+			         "containers in %.49s (%.15s) cannot log in while their host has the VIP: %.100s", n->text,
+			         n->interface, why.text);
+	}
+	if (count > 1)
+		snprintf(text + strlen(text), sizeof text - strlen(text), "; %u such networks in all", count);
+	str_copy(d->containers, sizeof d->containers, text);
+}
+
 static void run_slow_checks(struct detectors *d, struct driver_ctx *ctx, bool is_answering)
 {
 	const struct driver_inspect *inspect = ctx->driver->inspect;
@@ -88,6 +112,7 @@ static void run_slow_checks(struct detectors *d, struct driver_ctx *ctx, bool is
 	d->due_ms = clock_now_ms() + EVERY_MS;
 	inspect->retention(ctx, &d->disks);
 	(void)inspect->certificate(ctx, &d->certificate_s, NULL); /* otherwise the last answer stands */
+	check_containers(d, ctx);
 }
 
 void detectors_run(struct detectors *d, struct driver_ctx *ctx, const struct buf *dirs, struct dbd_report *ret)
@@ -103,6 +128,8 @@ void detectors_run(struct detectors *d, struct driver_ctx *ctx, const struct buf
 	ret->disks = d->disks;
 	check_program(ctx, &ret->findings);
 	check_certificate(d->certificate_s, ret);
+	if (d->containers[0] != '\0')
+		findings_set(&ret->findings, HEALTH_CONTAINERS_REFUSED, "%s", d->containers);
 	if (inspect != NULL && inspect->files(ctx, &e) != ERR_OK)
 		str_copy(ret->missing_file, sizeof ret->missing_file, e.text);
 	if (ret->has_activity && ctx->driver->observe_slots != NULL)

@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "drivers/mysql/check/access.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/retention.h"
 #include "drivers/mysql/check/startable.h"
@@ -285,4 +286,5 @@ const struct driver_inspect my_inspect = {
         .retention = my_find_retention,
         .files = check_files,
         .certificate = tls_read_served_expiry,
+        .access = my_access_check,
 };

@@ -22,17 +22,16 @@
 #include <unistd.h>
 
 #define GONE_LIMIT_MS 3000
-#define SYNC_PREFIX   "mha_sync_"
 
 /* Names that are too long for MySQL are told apart by their hash. */
 char *my_sync_user(const char *node, char *buf)
 {
-	size_t room = MY_USER_SIZE - 1 - strlen(SYNC_PREFIX);
+	size_t room = MY_USER_SIZE - 1 - strlen(MY_SYNC_PREFIX);
 
 	if (strlen(node) <= room)
-		snprintf(buf, MY_USER_SIZE, SYNC_PREFIX "%s", node);
+		snprintf(buf, MY_USER_SIZE, MY_SYNC_PREFIX "%s", node);
 	else
-		snprintf(buf, MY_USER_SIZE, SYNC_PREFIX "%.*s%08x", (int)room - 8, node, str_hash(node, strlen(node)));
+		snprintf(buf, MY_USER_SIZE, MY_SYNC_PREFIX "%.*s%08x", (int)room - 8, node, str_hash(node, strlen(node)));
 	return buf;
 }
 
@@ -99,7 +98,7 @@ static void list_wanted(const struct driver_ctx *ctx, const struct my_role *role
 
 static bool is_sync_user(const char *user)
 {
-	return strncmp(user, SYNC_PREFIX, strlen(SYNC_PREFIX)) == 0;
+	return strncmp(user, MY_SYNC_PREFIX, strlen(MY_SYNC_PREFIX)) == 0;
 }
 
 enum column { C_USER, C_HOST, C_SSL_TYPE, C_HAS_PASSWORD, C_IS_LOCKED, C_IS_COMPLETE };

@@ -40,6 +40,7 @@
 #define MY_PEER_LIMIT_MS 3000
 #define MY_SETTLE_MS     300 /* before an account is restored: a script may be about to create it again */
 #define MY_USER_SIZE     33  /* MySQL's longest user name */
+#define MY_SYNC_PREFIX   "mha_sync_"
 #define MY_PATH_SIZE     (DRIVER_PATH_SIZE + 64)
 
 /* What differs between the flavours: names and statements. flavour.c has them in this order. */

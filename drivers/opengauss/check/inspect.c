@@ -1,10 +1,12 @@
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/check/access.h"
 #include "drivers/pgbase/check/files.h"
 #include "drivers/pgbase/check/inspect.h"
 #include "drivers/pgbase/check/retention.h"
 #include "drivers/pgbase/check/served_certificate.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
 
 /* The database's owner can set its defaults. */
 static int open_database(struct driver_ctx *ctx, const char *name, int limit_ms, PGconn **ret, struct err *e)
@@ -49,6 +51,14 @@ static void find_retention(struct driver_ctx *ctx, struct disks *ret)
 	pg_find_retention_with(ctx, sql, "pg_xlog", ret);
 }
 
+static int check_access(struct driver_ctx *ctx, const struct networks *all, const struct network *guests, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	(void)all;
+	return pg_access_check(pg_data_path(ctx, "pg_hba.conf", path), guests, e);
+}
+
 const struct driver_inspect og_inspect = {
         .server = inspect_server,
         .database = inspect_database,
@@ -56,4 +66,5 @@ const struct driver_inspect og_inspect = {
         .retention = find_retention,
         .files = pg_files_check,
         .certificate = pg_read_served_expiry,
+        .access = check_access,
 };

@@ -1,6 +1,7 @@
 #include "drivers/pgbase/check/inspect.h"
 
 #include "drivers/host/file.h"
+#include "drivers/pgbase/check/access.h"
 #include "drivers/pgbase/check/files.h"
 #include "drivers/pgbase/check/retention.h"
 #include "drivers/pgbase/check/served_certificate.h"
@@ -263,6 +264,14 @@ static int inspect_database(struct driver_ctx *ctx, const char *name, unsigned *
 	return pg_inspect_database(ctx, &dialect, name, found, e);
 }
 
+static int check_access(struct driver_ctx *ctx, const struct networks *all, const struct network *guests, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	(void)all;
+	return pg_access_check(driver_path(ctx, PG_HBA, path), guests, e);
+}
+
 const struct driver_inspect pg_inspect = {
         .server = inspect_server,
         .database = inspect_database,
@@ -270,4 +279,5 @@ const struct driver_inspect pg_inspect = {
         .retention = pg_find_retention,
         .files = pg_files_check,
         .certificate = pg_read_served_expiry,
+        .access = check_access,
 };

@@ -109,6 +109,17 @@ def test_join_reports_a_replica_behind_a_firewall(boot):
     assert "n2 is unfit to take over: its database port 5432 is not reachable from n1" in said
 
 
+def test_init_and_join_name_containers_that_no_rule_admits(boot):
+    n1, n2 = boot(1), boot(2)
+    for host, name, address in (n1, "docker0", "172.17.0.1/16"), (n1, "podman0", "10.88.0.1/16"), (n2, "cni0", "10.42.0.1/24"):
+        host.run("sh", "-ec", f"sysctl -qw net.ipv4.ip_forward=1; ip link add {name} up type bridge; ip address add {address} dev {name}")
+    n1.run("sh", "-ec", "ip link add vmbr1 up type bridge; ip address add 10.99.0.1/24 dev vmbr1")
+    n1.run("ip", "link", "add", "uplink", "link", "eth0", "master", "vmbr1", "type", "macvlan")
+    said = n1.run(*POSTGRESQL, "--address", "10.77.0.11", "--clients", "10.88.0.0/16,172.17.5.0/24")
+    assert "containers in 172.17.0.0/16 (docker0) cannot log in" in said and "podman0" not in said and "networks in all" not in said
+    assert "on n2, containers in 10.42.0.0/24 (cni0) cannot log in" in n2.run("mhad", "join", TOKEN.search(said)[1])
+
+
 def test_questions_host_names_an_arbiter_and_second_runs(boot):
     n1, n2, arbiter = boot(1, "DB1.Example.com"), boot(2, "db1"), boot(3, "witness")
     n1.run("ip", "address", "add", "10.77.0.51/24", "dev", "eth0")
