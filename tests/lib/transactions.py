@@ -8,13 +8,13 @@ import threading
 from lab import DEADLINE_S, MYSQL, enter_namespace
 
 
-def connect(lab, address=None, to_store=False, **options):
-    """A DB-API connection with default settings but for `options`, from the client host through the VIP or to the address."""
+def connect(lab, address=None, to_store=False, via="client", **options):
+    """A DB-API connection with default settings but for `options`, from the host `via` through the VIP or to the address."""
     env, made = lab.env, []
     port, database = (env["LAB_SQL_PORT"], "config") if to_store else (env["LAB_DB_PORT"], env["LAB_DATABASE"])
 
     def work():
-        enter_namespace("/run/netns/%sclient" % env["LAB_NETNS_PREFIX"])
+        enter_namespace("/run/netns/" + env["LAB_NETNS_PREFIX"] + via)
         module = __import__("pymysql" if lab.engine in MYSQL and not to_store else "psycopg2")
         try:
             made.append(module.connect(host=address or lab.vip, port=int(port), user=env["LAB_USER"], password=env["LAB_PASSWORD"],
