@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(60 * FAULTS
 
 @pytest.mark.parametrize("nodes, arbiter", [(3, False), (2, True)])
 def test_nothing_is_lost_under_random_faults(nodes, arbiter):
-    with Lab(nodes=nodes, arbiter=arbiter, profile="default", disks=True) as lab:
+    with Lab(nodes=nodes, arbiter=arbiter, profile="default", disks=True, containers=True) as lab:
         tally = soak(lab, FAULTS, SEED)
     print(tally)
     assert tally.violations == []

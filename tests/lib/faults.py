@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from arpwatch import Owners
 from lab import wait_for
 from ledger import Ledger, count, describe
+from residents import stale_reads, start_readers
 from transactions import hold, hold_on_store
 from verdictwatch import VerdictWatch
 
@@ -131,6 +132,7 @@ class Result:
     after_lease_s: float = None
     wrong_verdicts: list = field(default_factory=list)  # as VerdictWatch.violations() returns them
     lost_sessions: list = field(default_factory=list)   # their errors
+    stale_reads: list = field(default_factory=list)     # of clients on the data nodes, in a lab with containers
 
     @property
     def lost(self):
@@ -141,6 +143,7 @@ class Result:
     def violations(self):
         """Promises that were broken, in words; empty is the only good result."""
         out = describe(self.missing) + self.wrong_verdicts + ["a session was lost although nothing failed: " + e for e in self.lost_sessions]
+        out += self.stale_reads
         for old, new, seconds in self.overlaps:
             out.append("%s still acknowledged %.3f s after %s had begun to" % (old, seconds, new))
         if self.doubles:
@@ -171,6 +174,7 @@ def trial(lab, fault, connections=1, switch_back=False, ledger=None, check_verdi
             # It writes only while this host is the primary.
             wait_for("a write on %s" % primary, lambda: has_written(probes[1]) or lab.primary() != primary, every=0.1)
         probes[0].wait_writing(since=0, rows=ROWS)
+        readers = start_readers(running, probes[0]) if lab.containers else []
         sessions = {}
         if fault.keeps_sessions:
             sessions = {"database": running.enter_context(hold(lab)), "store": running.enter_context(hold_on_store(lab))}
@@ -182,9 +186,13 @@ def trial(lab, fault, connections=1, switch_back=False, ledger=None, check_verdi
         if switch_back and after != primary:
             lab.hand_over(primary)
         probes[0].wait_writing(rows=ROWS)
+        ended_at = time.monotonic()
+        for reader in readers:
+            reader.wait_read(ended_at)
     for probe in probes if ledger else []:
         ledger.add(probe)
     result = Result(fault.name, primary, after, recovery_s=recovery, moves=fault.moves, spares=fault.spares, lost_sessions=lost_sessions)
+    result.stale_reads = stale_reads(readers, probes[0])
     result.wrong_verdicts = verdicts.violations(probes[0]) if verdicts else []
     return summary(lab, result, probes, window)
 
