@@ -411,12 +411,12 @@ class Lab:
             return status["leader"] == self.group(status)["primary"] and status
         return wait_for("the primary's node to lead", check, every=0.3)
 
-    def hand_over(self, host):
+    def hand_over(self, host, via=None):
         """Makes `host` the primary. A switchover may be refused or abandoned, for example during an election; it is then requested again."""
         def is_primary():
             if self.group(self.wait_redundant())["primary"] == host:
                 return True
-            self.shell(host, "-y", "group", "switchover", "main", "--to", host, check=False, timeout=DEADLINE_S)
+            self.shell(via or host, "-y", "group", "switchover", "main", "--to", host, check=False, timeout=DEADLINE_S)
             return False
         wait_for("%s to be the primary" % host, is_primary)
 

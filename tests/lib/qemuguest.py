@@ -69,16 +69,21 @@ def fetch(suite, arch, script):
     return cached(f"qemu-{suite}-{arch}-{digest(script.encode())}", create)
 
 
+def make_initrd(files, work, script, init=INIT):
+    """Writes work/initrd from the fetched files."""
+    tree = shutil.copytree(files / "initrd", pathlib.Path(work, "tree"), symlinks=True)
+    (tree / "script").write_text(script)
+    (tree / "init").write_text(init % " ".join(f"{name}={value}" for name, value in ENVIRONMENT.items()))
+    (tree / "init").chmod(0o755)
+    subprocess.run("find . | cpio --quiet -o -H newc >../initrd", shell=True, cwd=tree, check=True)
+
+
 def run(kernel, script, root="/", disk=None):
     """Returns the console output of a script, which must succeed. disk is an ext4 image for /var/lib."""
     files = fetch(kernel.suite, kernel.arch, KERNEL % kernel.package)
     drive = ["-drive", f"file={disk},format=raw,if=virtio,cache=unsafe"] if disk else []
     with tempfile.TemporaryDirectory() as work:
-        tree = shutil.copytree(files / "initrd", pathlib.Path(work, "tree"), symlinks=True)
-        (tree / "script").write_text(script)
-        (tree / "init").write_text(INIT % " ".join(f"{name}={value}" for name, value in ENVIRONMENT.items()))
-        (tree / "init").chmod(0o755)
-        subprocess.run("find . | cpio --quiet -o -H newc >../initrd", shell=True, cwd=tree, check=True)
+        make_initrd(files, work, script)
         # With -icount the guest's clock follows its instructions, so slow emulation does not make leases expire.
         subprocess.run([*kernel.qemu.split(), "-accel", "tcg", "-icount", "shift=0", "-m", "1536", "-nodefaults", "-nic", "none",
                         "-display", "none", "-no-reboot", "-serial", "file:console", "-kernel", files / "vmlinuz", "-initrd", "initrd",
