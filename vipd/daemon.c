@@ -483,11 +483,11 @@ static void report_yield(const struct lease *l, unsigned vip, const uint8_t mac[
 
 /* The successor's kernel answers a probe before its mha-vipd does, and without a tenure. Announcing at once would take its
  * clients away. */
-static void defend(unsigned vip)
+static void defend(unsigned vip, struct vip_tenure claim)
 {
 	int64_t answered_ns = d.probed_ns + ANSWER_MS * CLOCK_NS_PER_MS;
 
-	if (clock_now_ns() < answered_ns)
+	if (claim.tag == 0 && clock_now_ns() < answered_ns)
 		announce_later(&d.announce, vip, answered_ns);
 	else
 		announce_again(&d.announce, vip);
@@ -521,7 +521,7 @@ static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6], struct 
 	l = lease_of_vip(&d.leases, vip);
 	if (l == NULL || is_withheld(vip) || conflict_is_own_mac(&d.conflict, mac))
 		return;
-	defend(vip);
+	defend(vip, tenure);
 	if (d.conflict_said_ns[vip] != 0 && now - d.conflict_said_ns[vip] < CONFLICT_SAY_MS * CLOCK_NS_PER_MS)
 		return;
 	d.conflict_said_ns[vip] = now;
