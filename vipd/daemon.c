@@ -12,6 +12,7 @@
 #include "vipd/owners.h"
 #include "vipd/peers.h"
 #include "vipd/protocol.h"
+#include "vipd/rivals.h"
 #include "vipd/sandbox.h"
 #include "vipd/tickle.h"
 #include "vipd/watch.h"
@@ -27,8 +28,6 @@
 #define OBJ             "vipd"
 #define ADDRESS_TICK_MS 1000
 #define ADDRESS_EXTRA_S 2 /* covers the rounding to seconds, and the renewals until the next tick */
-#define CONFLICT_SAY_MS 1000
-#define ANSWER_MS       100 /* after a probe, a successor's announcement arrives within this time */
 #define OWN_PROBE       0 /* the tag of a probe that answers no request */
 #define RECHECK_MS      1000
 #define VACANT_MS       5000 /* an address that was in use must stay silent for so long: its owner may be failing over */
@@ -54,12 +53,10 @@ static struct {
 	struct protocol protocol;
 	struct watch watch;
 	struct claims claims;
+	struct rivals rivals;
 	struct loop_io net_io, nft_io, signal_io;
 	struct loop_timer deadline, tick;
-	int64_t conflict_said_ns[ALLOW_MAX_VIPS];
-	int64_t refusing_until_ns[ALLOW_MAX_VIPS]; /* it was leased here, and no other holder has been heard since */
-	int64_t probed_ns;                         /* for the held VIPs */
-	uint32_t arriving;                         /* IPv6 VIPs that come from another host and are not raised yet */
+	uint32_t arriving; /* IPv6 VIPs that come from another host and are not raised yet */
 	struct vacancy vacancies[ALLOW_MAX_VIPS];
 	int owners_fd;
 	pid_t supervisor;
@@ -121,9 +118,7 @@ static int64_t op_now_ns(void *ctx)
 static int op_fence_open(void *ctx, const struct vip_set *what, int64_t deadline_ns, struct err *e)
 {
 	(void)ctx;
-	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
-		if ((what->vips >> vip & 1) != 0)
-			d.refusing_until_ns[vip] = deadline_ns + LEASE_KEEP_MS * CLOCK_NS_PER_MS;
+	rivals_note_lease(&d.rivals, what->vips, deadline_ns);
 	return nft_open_lease(&d.nft, what, deadline_ns, e);
 }
 
@@ -456,79 +451,17 @@ static void probed(void *ctx, uint64_t tag, unsigned vip, const uint8_t *mac)
 	protocol_answer(&d.protocol, tag, &reply);
 }
 
-static bool awaits_holder(unsigned vip)
+static void claim_cb(void *ctx, unsigned vip, const uint8_t mac[6], struct vip_tenure tenure)
 {
-	return clock_now_ns() < d.refusing_until_ns[vip] && lease_of_vip(&d.leases, vip) == NULL;
-}
-
-/* What is sent to this host for the VIP now is meant to be forwarded. */
-static void stop_refusing(unsigned vip)
-{
-	struct err e = ERR_INIT;
-
-	if (nft_stop_refusing(&d.nft, d.allow.vips[vip].addr, &e) == ERR_OK)
-		d.refusing_until_ns[vip] = 0;
-	else
-		log_warn(OBJ, "%s", e.text);
-}
-
-static void report_yield(const struct lease *l, unsigned vip, const uint8_t mac[6])
-{
-	char text[256];
-
-	snprintf(text, sizeof text, "a successor (" VIP_MAC_FORMAT ") holds %s, so this host was paused with its clock: leases blocked",
-	         VIP_MAC_ARGS(mac), d.allow.vips[vip].text);
-	tell(l, (int)vip, VIP_F_YIELDED, mac, text);
-}
-
-/* The successor's kernel answers a probe before its mha-vipd does, and without a tenure. Announcing at once would take its
- * clients away. */
-static void defend(unsigned vip, struct vip_tenure claim)
-{
-	int64_t answered_ns = d.probed_ns + ANSWER_MS * CLOCK_NS_PER_MS;
-
-	if (claim.tag == 0 && clock_now_ns() < answered_ns)
-		announce_later(&d.announce, vip, answered_ns);
-	else
-		announce_again(&d.announce, vip);
-}
-
-/* A former holder does not know of this one yet, or has just yielded and may have misled some clients. */
-static void asked(void *ctx, unsigned vip, struct vip_tenure tenure)
-{
-	const struct lease *l = lease_of_vip(&d.leases, vip);
-
 	(void)ctx;
-	if (l != NULL && tenure.tag == l->tenure.tag && tenure.value < l->tenure.value)
-		announce_again(&d.announce, vip);
-}
-
-/* Another machine claims the address. We yield to a successor. Against all others we announce again while our lease holds. */
-static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6], struct vip_tenure tenure)
-{
-	const struct lease *l = lease_yield(&d.leases, vip, tenure);
-	int64_t now = clock_now_ns();
-	char text[200];
-
-	(void)ctx;
-	if (l != NULL) {
-		report_yield(l, vip, mac);
-		(void)!announce_probe(&d.announce, vip, NULL);
-	}
-	if (awaits_holder(vip))
-		stop_refusing(vip);
+	rivals_hear_claim(&d.rivals, vip, mac, tenure);
 	settle();
-	l = lease_of_vip(&d.leases, vip);
-	if (l == NULL || is_withheld(vip) || conflict_is_own_mac(&d.conflict, mac))
-		return;
-	defend(vip, tenure);
-	if (d.conflict_said_ns[vip] != 0 && now - d.conflict_said_ns[vip] < CONFLICT_SAY_MS * CLOCK_NS_PER_MS)
-		return;
-	d.conflict_said_ns[vip] = now;
-	announce_probe_decoys(&d.announce, vip);
-	snprintf(text, sizeof text, VIP_MAC_FORMAT " claims %s, which this host holds: announced again", VIP_MAC_ARGS(mac),
-	         d.allow.vips[vip].text);
-	tell(l, (int)vip, VIP_F_CONFLICT, mac, text);
+}
+
+static void asked_cb(void *ctx, unsigned vip, struct vip_tenure tenure)
+{
+	(void)ctx;
+	rivals_hear_probe(&d.rivals, vip, tenure);
 }
 
 static void refresh_macs(void)
@@ -625,30 +558,10 @@ static void deadline_cb(struct loop_timer *t)
 	settle();
 }
 
-/* A machine that has our address may send nothing until it is asked. Its answer arrives in conflict_seen. */
-static void probe_held(void)
-{
-	if (clock_now_ns() < d.probed_ns + VIP_CONFLICT_PROBE_MS * CLOCK_NS_PER_MS)
-		return;
-	d.probed_ns = clock_now_ns();
-	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
-		if (is_ours(NULL, vip))
-			(void)!announce_probe(&d.announce, vip, NULL); /* a link that is down is reported as such */
-}
-
-/* The next holder's announcements may have been lost. */
-static void probe_former(void)
-{
-	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
-		if (awaits_holder(vip) && vip_addr_is_set(d.allow.vips[vip].addr))
-			(void)!announce_probe(&d.announce, vip, NULL);
-}
-
 static void tick_cb(struct loop_timer *t)
 {
 	d.conflict.own_mac_checks = 0;
-	probe_held();
-	probe_former();
+	rivals_probe(&d.rivals);
 	lease_refresh_addresses(&d.leases);
 	loop_set_timer(t, clock_now_ns() + ADDRESS_TICK_MS * CLOCK_NS_PER_MS);
 	settle();
@@ -739,8 +652,8 @@ static int open_network(struct err *e)
 		return rc;
 	refresh_macs();
 	d.announce.is_ours = is_ours;
-	d.conflict.seen = conflict_seen;
-	d.conflict.asked = asked;
+	d.conflict.seen = claim_cb;
+	d.conflict.asked = asked_cb;
 	d.conflict.probed = probed;
 	d.net.events = &net_events;
 	d.net_io = (struct loop_io){.fd = netlink_fd(&d.net), .cb = net_cb};
@@ -770,12 +683,14 @@ int daemon_start(const struct daemon_options *o, bool *ret_is_unfit, struct err 
 	d.protocol = (struct protocol){.allow = &d.allow, .ops = &protocol_ops};
 	d.watch = (struct watch){.leases = &d.leases, .net = &d.net, .protocol = &d.protocol};
 	d.claims = (struct claims){.allow = &d.allow, .nft = &d.nft, .conflict = &d.conflict, .watch = &d.watch};
+	d.rivals = (struct rivals){.leases = &d.leases, .nft = &d.nft, .announce = &d.announce, .conflict = &d.conflict};
+	d.rivals.tell = tell;
 	peers_start(&d.allow, o->peers, o->peer_count);
 	d.owners_fd = owners_open(o->owners_path, &d.leases);
 	rc = nft_open(&d.nft, &d.allow, o->table, !vip_set_is_empty(lease_kept(&d.leases)), e);
 	*ret_is_unfit = rc == ERR_REFUSED;
-	for (unsigned vip = 0; vip < ALLOW_MAX_VIPS && !vip_set_is_empty(lease_kept(&d.leases)); vip++)
-		d.refusing_until_ns[vip] = clock_now_ns() + (LEASE_MAX_MS + LEASE_KEEP_MS) * CLOCK_NS_PER_MS;
+	if (!vip_set_is_empty(lease_kept(&d.leases))) /* the kernel may still refuse any VIP */
+		rivals_note_lease(&d.rivals, UINT32_MAX, clock_now_ns() + LEASE_MAX_MS * CLOCK_NS_PER_MS);
 	if (rc == ERR_OK)
 		rc = open_network(e);
 	if (rc == ERR_OK)
