@@ -229,4 +229,4 @@ sim_known_fault(crash_after_rewind "false alarm: the disk of n1" --script host_c
 # docs/limits.md#restored-snapshots
 # A replica that returns on a snapshot newer than its mark is trusted to have the commits that it confirmed.
 sim_known_fault(recent_snapshot ${LOST} --recent-snapshots --script blackout_with_a_restored_replica --seed 1)
-sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 35591)
+sim_known_fault(random_blackout ${LOST} --recent-snapshots --one --seed 57501)
