@@ -145,6 +145,9 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 		return;
 	if (fault_voids_position(r->fault) || (r->system_id[0] != '\0' && strcmp(r->system_id, g->rec.system_id) != 0))
 		return;
+	/* A delayed report from before the loss of the log would set a mark that the primary can never reach again. */
+	if (node == g->rec.primary && group_has_unlogged_commits(&g->rec))
+		return;
 	lower_mark(c, g, node);
 	detect_rollback(c, g, node);
 	/* A switchover relies on all that its target has received. If a power loss takes some, the target must not be promoted.
