@@ -4,6 +4,7 @@
 #include "core/control/stall.h"
 
 #define HOLD_BACK_MS 10000
+#define STEADY_MS    15000 /* without a symptom for so long, a replica no longer shares the primary's trouble */
 #define BUSY_MS      10000 /* a disk or a host that is only busy may lose seconds */
 
 enum symptom { SYMPTOM_UNREACHABLE, SYMPTOM_SERVER, SYMPTOM_DISK, SYMPTOM_LEASE, SYMPTOM_COUNT };
@@ -96,6 +97,39 @@ static bool is_calm(const struct ctl *c, const struct group *g)
 	return c->now_ms - charged_ms > ms_max(g->rec.failover_delay_ms, ACCOUNT_MEMORY_MS);
 }
 
+/* A move must gain something, so only what the node has more than the best candidate counts. Shared trouble cancels out. */
+static int64_t excess_ms(const struct ctl *c, const struct group *g, int node)
+{
+	int64_t own_ms = account_total_ms(&g->inst[node].unserved), least_ms = own_ms;
+
+	for (int other = 0; other < c->node_count; other++)
+		if (other != node && (other == g->rec.primary || rank_check(c, g, other, false) == RANK_OK))
+			least_ms = ms_min(least_ms, account_total_ms(&g->inst[other].unserved));
+	return own_ms - least_ms;
+}
+
+/* A replica's old outage must not cancel what the primary suffers now. The part that has cancelled so far leaves both accounts,
+ * so the primary's excess does not jump. */
+static void settle_shared(const struct ctl *c, struct group *g)
+{
+	struct account *primary = &g->inst[g->rec.primary].unserved;
+
+#ifdef ACCOUNT_BREAK_SETTLING /* the simulator's self-test must notice */
+	return;
+#endif
+	for (int node = 0; node < c->node_count && primary->symptom_ms > 0; node++) {
+		struct account *replica = &g->inst[node].unserved;
+		int64_t shared_ms;
+
+		if (node == g->rec.primary || replica->charged_ms == 0 || replica->symptom_ms > 0 ||
+		    c->now_ms - replica->charged_ms <= STEADY_MS)
+			continue;
+		shared_ms = account_total_ms(primary) - excess_ms(c, g, g->rec.primary);
+		primary->past_ms -= ms_min(shared_ms, primary->past_ms);
+		*replica = (struct account){0};
+	}
+}
+
 void unserved_watch(const struct ctl *c, struct group *g)
 {
 	bool should_serve = g->rec.state == STATE_STEADY || g->rec.state == STATE_CHECKPOINT;
@@ -114,6 +148,8 @@ void unserved_watch(const struct ctl *c, struct group *g)
 			in.symptom_ms = ms_max(in.symptom_ms, length_ms(c, g, node, s));
 		account_note(&g->inst[node].unserved, &in);
 	}
+	if (g->rec.primary != NODE_NONE)
+		settle_shared(c, g);
 }
 
 void unserved_note_restart(struct group *g, int node)
@@ -122,17 +158,6 @@ void unserved_note_restart(struct group *g, int node)
 		g->inst[node].unserved.episodes = 0;
 	else
 		g->inst[node].unserved = (struct account){0};
-}
-
-/* A move must gain something, so only what the node has more than the best candidate counts. Shared trouble cancels out. */
-static int64_t excess_ms(const struct ctl *c, const struct group *g, int node)
-{
-	int64_t own_ms = account_total_ms(&g->inst[node].unserved), least_ms = own_ms;
-
-	for (int other = 0; other < c->node_count; other++)
-		if (other != node && (other == g->rec.primary || rank_check(c, g, other, false) == RANK_OK))
-			least_ms = ms_min(least_ms, account_total_ms(&g->inst[other].unserved));
-	return own_ms - least_ms;
 }
 
 static bool is_past(const struct ctl *c, const struct group *g, int node, enum symptom symptom, int64_t delay_ms)

@@ -179,8 +179,10 @@ sim_caught(recover SUSPEND_BREAK_DECISION cluster_is_recovered_during_a_suspensi
 sim_caught(majority DISTURBANCE_BREAK_MAJORITY switch_is_away ".* although all hosts stalled together")
 sim_caught(reconnect STALL_BREAK_REPLICA replicas_reconnect_late "n1 acknowledges an unreplicated commit")
 sim_caught(suspend SUSPEND_BREAK_WATCHDOG switch_is_away_under_a_watchdog "n1 is reset by its watchdog")
-# Faults that last. account: one good moment empties the account of unserved time; relay: nothing goes around a broken link.
+# Faults that last. account: one good moment empties the account of unserved time; settling: a replica's old outage
+# counts as shared trouble; relay: nothing goes around a broken link.
 sim_caught(account ACCOUNT_BREAK_MEMORY gray "g. served only .* while a (node|disk)")
+sim_caught(settling ACCOUNT_BREAK_SETTLING primary_stutters_after_its_replicas_were_away "a replica.s old outage")
 sim_caught(relay RELAY_BREAK_ALL gray ".* served only .* while a link")
 # Stopped clocks. yield: the agent ignores a successor; absence: only the primary's own clock tells that it was paused.
 sim_caught(yield YIELD_BREAK_ALL pauses "(two valid holders|.* beside its successor)")

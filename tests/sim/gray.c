@@ -28,7 +28,7 @@ static struct trouble {
 	int samples, served[SIM_GROUPS], store_served;
 } trouble;
 
-static void stall_disk(struct world *w, int node, int64_t length)
+void gray_stall_disk(struct world *w, int node, int64_t length)
 {
 	w->hosts[node].disk_before_us = w->hosts[node].disk_until_us;
 	w->hosts[node].disk_since_us = w->q.now_us;
@@ -56,7 +56,7 @@ static void on_down(void *world, const struct sim_event *e)
 		if (trouble.fault == NODE_FLAPS || (is_link && node == trouble.peer))
 			cut_pair(w, trouble.sick, node, length);
 		if (trouble.fault == ALL_DISKS_STUTTER || (trouble.fault == DISK_STUTTERS && node == trouble.sick))
-			stall_disk(w, node, length);
+			gray_stall_disk(w, node, length);
 	}
 	if (trouble.fault == NODE_PAUSES && w->hosts[trouble.sick].is_up)
 		stalls_pause_hosts(w, node_bit(trouble.sick), length, 0);

@@ -11,5 +11,6 @@
 
 bool gray_is_in(uint64_t seed);
 void gray_start(struct world *w);
+void gray_stall_disk(struct world *w, int node, int64_t length);
 
 #endif

@@ -4,6 +4,7 @@
 #include "tests/sim/backup/database.h"
 #include "tests/sim/backup/jobs.h"
 #include "tests/sim/backup/repository.h"
+#include "tests/sim/gray.h"
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/liveness.h"
 #include "tests/sim/lost_log.h"
@@ -446,6 +447,25 @@ static void require_primary(struct world *w, int node, uint64_t epoch)
 {
 	run(w, REACTION);
 	UNTIL(w, group(w)->primary == node && group(w)->epoch == epoch && liveness_is_served(w, 0));
+}
+
+static void primary_stutters_after_its_replicas_were_away(struct world *w)
+{
+	int64_t end_us;
+
+	cut_links(w, node_bit(N1), node_bit(N2));
+	run(w, 40 * SECOND);
+	memset(w->unlinked, 0, sizeof w->unlinked);
+	group(w)->tags.nofailover = node_bit(N3);
+	apply_policies(w);
+	w->scenario = SCENARIO_GRAY; /* the guards report their disks */
+	for (end_us = w->q.now_us + 30 * SECOND; w->q.now_us < end_us && group(w)->primary == N1 && w->violation[0] == '\0';) {
+		gray_stall_disk(w, N1, 7 * SECOND);
+		run(w, 7300 * MS);
+	}
+	if (group(w)->primary == N1)
+		violate(w, "a replica's old outage keeps a primary that stutters");
+	group(w)->tags.nofailover = 0;
 }
 
 static void unfit_replica_is_passed_over(struct world *w)
@@ -1281,6 +1301,7 @@ const struct script scripts[] = {
         {SCRIPT(primary_with_the_read_vip_is_replaced, 3)},
         {SCRIPT(read_vip_leaves_a_hung_vipd, 3)},
         {SCRIPT(reader_with_a_hung_vipd_is_promoted, 3)},
+        {SCRIPT(primary_stutters_after_its_replicas_were_away, 3)},
         {SCRIPT(unfit_replica_is_passed_over, 3)},
         {SCRIPT(unfit_replica_is_ahead, 3)},
         {SCRIPT(last_resort_has_a_closed_port, 3)},
