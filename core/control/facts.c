@@ -112,7 +112,8 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	f |= when(v->is_rolled_back, F_ROLLED_BACK);
 	f |= when(v->is_rolled_back && force_keeps_primary(c, g), F_PRIMARY_BEST);
 	f |= when(reboot_awaited(c, g) != 0, F_COMPARING);
-	f |= when(r->disk == DISK_FULL, F_FULL);
+	/* Disks may fill together. Each replica measures its own once more before the primary moves there. */
+	f |= when(r->disk == DISK_FULL && (g->rec.state != STATE_STEADY || c->now_ms - v->full_ms > DISK_STALL_MS), F_FULL);
 	f |= when(r->disk == DISK_FULL && r->disk_error[0] != '\0', F_DISK_FAILS);
 	f |= when(r->process == PROC_STOPPED && r->is_clean && took_step(g, g->rec.primary), F_STOPPED_CLEAN);
 	/* The checkpoint only shortens the stop. A disk that makes it fail is the reason to leave. */

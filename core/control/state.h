@@ -61,6 +61,8 @@ struct view_instance {
 	bool is_known;       /* reported at least once */
 	int64_t seen_ms;     /* when; before the first report the start of this leadership */
 	int64_t returned_ms; /* when it last reported after having been unreachable; 0: never */
+	int64_t waited_ms;   /* when it last reported a write that has stalled */
+	int64_t full_ms;     /* since when it has reported a full disk */
 	int64_t streamed_ms; /* when its primary last reported it streaming */
 	uint64_t flushed;    /* what it has on disk, as its primary last reported */
 	int64_t moved_ms;    /* when that last grew, or was all there is */

@@ -179,6 +179,10 @@ static void take_report(struct ctl *c, int node, const struct instance_report *r
 		g->inst[node].replayed_ms = c->now_ms;
 	if (has_advanced(&g->inst[node].r, r))
 		g->inst[node].progress_ms = c->now_ms;
+	if (r->disk_wait_ms > DISK_WAIT_MS)
+		g->inst[node].waited_ms = c->now_ms;
+	if (r->disk == DISK_FULL && g->inst[node].r.disk != DISK_FULL)
+		g->inst[node].full_ms = c->now_ms;
 	g->inst[node].r = *r;
 #ifndef VIEW_BREAK_ABSENCE /* the simulator's self-test must notice */
 	/* A host whose clock was stopped does not know that it was paused. */

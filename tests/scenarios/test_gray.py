@@ -39,8 +39,12 @@ def test_a_primary_whose_disk_stutters_is_replaced(group):
 def test_disks_that_stutter_together_move_nothing(group):
     epoch = group.group()["epoch"]
     with stuttering(group, group.data_hosts, 2):
-        wait_for("the finding", lambda: "keeps stalling" in str(group.group().get("health")))
-        time.sleep(30)  # three times what replaces a primary that stutters alone
+        wait_for("the finding", lambda: f"{group.first} keeps stalling" in str(group.group().get("health")))
+        levels, end = set(), time.monotonic() + 30  # three times what replaces a primary that stutters alone
+        while time.monotonic() < end:
+            levels.add(group.group().get("health", {}).get("status"))
+            time.sleep(0.1)
+    assert levels == {"down"}
     group.wait_writable()
     assert group.group(group.wait_redundant())["epoch"] == epoch
 

@@ -70,10 +70,13 @@ static void judge_stopped(const struct subject *s)
 		           rec->name);
 }
 
-static bool is_disk_stalled(const struct view_instance *v)
+/* A disk that stutters counts as stalled between its stalls too, so that the health does not flicker. */
+static bool is_disk_stalled(const struct ctl *c, const struct view_instance *v)
 {
 	bool is_repeated = v->unserved.episodes > 1 && account_total_ms(&v->unserved) >= DISK_WRITE_MS;
 
+	if (v->unserved.is_stuttering && v->waited_ms != 0 && c->now_ms - v->waited_ms < ACCOUNT_STUTTER_MS)
+		return true;
 	return v->r.disk == DISK_HANGS || (is_repeated && v->r.disk_wait_ms > DISK_WAIT_MS);
 }
 
@@ -105,7 +108,7 @@ static bool judge_primary(const struct subject *s, fact_set facts, bool is_copy)
 		health_add(s->h, HEALTH_COMMITS_BLOCKED, s->index, rec->primary,
 		           "commits on %s are waiting for a synchronous replica%s", name,
 		           rec->is_blocking ? " (on_standby_loss is block)" : "");
-	else if (is_disk_stalled(&s->g->inst[rec->primary]))
+	else if (is_disk_stalled(s->c, &s->g->inst[rec->primary]))
 		health_add(s->h, HEALTH_COMMITS_BLOCKED, s->index, rec->primary, "commits on %s are waiting for its data disk",
 		           name);
 	else if (s->g->inst[rec->primary].r.is_disk_dead)

@@ -258,6 +258,18 @@ static void a_primary_on_a_full_disk_hands_over_to_one_with_room(void **state)
 	assert_int_equal(bench_record(b)->target, N3);
 }
 
+static void disks_that_fill_together_move_nothing(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].disk = DISK_FULL;
+	bench_run(b, DISK_WRITE_MS);
+	b->reports[N2].disk = b->reports[N3].disk = DISK_FULL;
+	bench_run(b, 5000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	assert_non_null(strstr(bench_record(b)->reason, "no replica with free space"));
+}
+
 static void a_hung_checkpoint_on_a_full_disk_is_a_failover(void **state)
 {
 	struct bench *b = *state;
@@ -662,6 +674,7 @@ int main(void)
 	        CTL_TEST(a_switchover_whose_target_dies_is_abandoned_at_once),
 	        CTL_TEST(a_long_crash_recovery_is_no_failed_restart),
 	        CTL_TEST(a_primary_on_a_full_disk_hands_over_to_one_with_room),
+	        CTL_TEST(disks_that_fill_together_move_nothing),
 	        CTL_TEST(a_hung_checkpoint_on_a_full_disk_is_a_failover),
 	        CTL_TEST(an_unclean_stop_on_a_full_disk_is_a_failover),
 	        CTL_TEST(switchover_to_an_unfit_node_is_refused_with_the_reason),
