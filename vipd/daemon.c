@@ -505,9 +505,8 @@ static void address_removed(void *ctx, const struct netlink_link *link, struct v
 	char text[700];
 
 	(void)ctx;
-	/* An interface that goes down loses its IPv6 addresses. They are added again when it comes up. */
-	if (l == NULL || is_withheld((unsigned)vip) || link_of((unsigned)vip) != link ||
-	    (!link->is_up && vip_addr_family(addr) == AF_INET6))
+	/* An interface that is down is being reconfigured. Its addresses are added again when it comes up. */
+	if (l == NULL || is_withheld((unsigned)vip) || link_of((unsigned)vip) != link || !link->is_up)
 		return;
 	if (op_address_set(NULL, (unsigned)vip, &e) == ERR_OK)
 		snprintf(text, sizeof text, "%s was removed from %s by another process: added again", d.allow.vips[vip].text,
