@@ -54,7 +54,8 @@ static int read_kind(const struct nlattr *attr, void *ctx)
 		const char *name;
 		enum link_kind kind;
 	} kinds[] = {{"bridge", LINK_BRIDGE}, {"vlan", LINK_STACKED}, {"macvlan", LINK_STACKED}, {"ipvlan", LINK_STACKED},
-	             {"veth", LINK_VETH},     {"tun", LINK_GUEST},    {"dummy", LINK_GUEST}};
+	             {"veth", LINK_VIRTUAL},  {"vxlan", LINK_VIRTUAL}, {"geneve", LINK_VIRTUAL},  {"gretap", LINK_VIRTUAL},
+	             {"tun", LINK_GUEST},     {"dummy", LINK_GUEST}};
 	struct link_attrs *attrs = ctx;
 
 	if (mnl_attr_get_type(attr) != IFLA_INFO_KIND || mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) < 0)
@@ -318,6 +319,7 @@ static int rank_address(const struct nlmsghdr *h, void *ctx)
 static void review_link(struct netlink *n, unsigned i, const struct choice *c)
 {
 	const struct netlink_link *found = c->best[i];
+	enum uplink_state uplink;
 	struct netlink_link to;
 
 	if (found != NULL)
@@ -328,7 +330,10 @@ static void review_link(struct netlink *n, unsigned i, const struct choice *c)
 	if (found == NULL || (!n->allow->links[i].follows_subnet && strcmp(found->name, n->links[i].name) != 0))
 		return;
 	to = *found;
-	to.lacks_uplink = uplink_is_lost(c->all, c->count, found);
+	uplink = uplink_find(c->all, c->count, found);
+	if (uplink != UPLINK_NONE)
+		n->uplinked[i] = to.index;
+	to.lacks_uplink = uplink != UPLINK_WORKS && n->uplinked[i] == to.index; /* a private bridge never had one */
 	set_link(n, &n->links[i], to);
 }
 

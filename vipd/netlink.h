@@ -6,10 +6,10 @@
 #include "vipd/allow.h"
 
 enum link_kind {
-	LINK_DEVICE, /* a card, a bond or a tunnel */
+	LINK_DEVICE, /* a card or a bond */
 	LINK_BRIDGE,
 	LINK_STACKED, /* a VLAN, macvlan or ipvlan */
-	LINK_VETH,
+	LINK_VIRTUAL, /* a veth or a tunnel */
 	LINK_GUEST /* a tap or a dummy, which never leads to the network */
 };
 
@@ -46,6 +46,7 @@ struct netlink {
 	bool has_changed;                          /* an interface or a subnet, since the interfaces were chosen */
 	struct netlink_link links[ALLOW_MAX_VIPS]; /* parallel to allow->links; several may be the same interface */
 	unsigned fits[ALLOW_MAX_VIPS];             /* how well the prefix length of each chosen interface matched its line */
+	int uplinked[ALLOW_MAX_VIPS];              /* the index of the last interface that was seen with an uplink */
 	unsigned link_count;
 	const struct netlink_events *events;
 	void *ctx;

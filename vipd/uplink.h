@@ -4,10 +4,16 @@
 
 #include "vipd/netlink.h"
 
-/* The link is a bridge none of whose uplinks is running, or is stacked on one. `all` lists the host's interfaces.
+enum uplink_state {
+	UPLINK_NONE, /* a bridge that has only guests' ports */
+	UPLINK_LOST,
+	UPLINK_WORKS /* or the link is not based on a bridge */
+};
+
+/* Of a bridge, or of the one that the link is stacked on. `all` lists the host's interfaces.
  *
- * Uplinks are the ports that are not of a kind that guests use. A bridge without any, as in a container, has its oldest veth
- * as its uplink. One that has none at all is never cut off. */
-bool uplink_is_lost(const struct netlink_link *all, size_t count, const struct netlink_link *link);
+ * Uplinks are cards, bonds and what is stacked on them. A bridge without any, as in a container, has its oldest veth or tunnel
+ * as its uplink. */
+enum uplink_state uplink_find(const struct netlink_link *all, size_t count, const struct netlink_link *link);
 
 #endif

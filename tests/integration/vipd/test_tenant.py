@@ -73,10 +73,11 @@ def test_a_pulled_uplink_moves_the_primary_but_a_stopped_guest_does_not(bridge):
             sh(lab, f"n{n}", BRIDGE.format(n=n, bridge=bridge))
         wait_for("the health to be ok", is_ok, every=0.3)
         primary = lab.wait_primary()
-        sh(lab, primary, "ip link set inside0 down")
+        sh(lab, primary, f"ip link set inside0 down; ip link add overlay master {bridge} type vxlan id 5 dstport 4789")
         wait_for("the guest's port to lose its carrier", lambda: "state UP" not in sh(lab, primary, "ip link show guest0"))
         assert lab.psql(lab.vip, "SELECT 1") == "1" and "uplink of the bridge" not in pathlib.Path(lab.dir, primary, "log/mhad.log").read_text()
 
+        sh(lab, primary, "ip link set overlay up")
         lab.cable(primary, "pull")
         assert "LOWER_UP" in sh(lab, primary, "ip link show eth1")
         lab.wait_primary(not_this=primary)
