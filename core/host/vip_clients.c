@@ -39,6 +39,7 @@ struct vip {
 	bool is_held;
 	int64_t acquired_ms, used_ms;
 	size_t round, next_slot; /* of the ACKs */
+	node_set absent;         /* the nodes that could not be reached at the last look */
 	bool is_overflow_reported;
 	int64_t event_ms;
 	struct buf open; /* of struct vip_connection, during a scan */
@@ -289,10 +290,46 @@ static void send_acks(void)
 	}
 }
 
+static void keep_entries_of(struct vip *v, const char *client, int64_t now_ms)
+{
+	struct vip_addr address;
+
+	if (!vip_addr_parse(client, &address))
+		return;
+	for (size_t i = 0; i < v->table.blocks * CONNECTION_BLOCK_SLOTS; i++)
+		if (v->table.slots[i].is_inherited && vip_addr_is_equal(v->table.slots[i].connection.client, address))
+			v->table.slots[i].expires_ms = now_ms + INHERIT_MS;
+}
+
+/* Clients on a node that is cut off, and in its containers, miss the ACKs. They get theirs when it returns. */
+static void await_absent_nodes(struct vip *v, int64_t now_ms)
+{
+	node_set absent = 0;
+
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		const struct vip_report *report = vip_report_find(heartbeats_of(node)->heartbeat.vips, v->text);
+
+		if (node == this_node->self || now_ms - heartbeats_of(node)->at_ms <= this_node->member.profile->silence_ms)
+			continue;
+		absent |= node_bit(node);
+		keep_entries_of(v, this_node->config->nodes[node].address, now_ms);
+		if (report != NULL)
+			keep_entries_of(v, report->link_address, now_ms);
+	}
+	if ((v->absent & ~absent) != 0) {
+		v->acquired_ms = now_ms;
+		v->round = v->next_slot = 0;
+	}
+	v->absent = absent;
+}
+
 static void timer_cb(uv_timer_t *timer)
 {
 	bool is_holder = false;
 
+	for (size_t i = 0; i < clients.count; i++)
+		if (clients.vips[i]->is_held)
+			await_absent_nodes(clients.vips[i], clock_now_ms());
 	send_acks();
 	scan_if_changed(clock_now_ms());
 	for (size_t i = 0; i < clients.count; i++) {

@@ -98,6 +98,21 @@ def test_a_partition_of_both_networks(group):
 
 
 @scenario(**EVERYWHERE)
+def test_a_switchover_while_a_third_node_is_cut_off(group):
+    applications, (target, third) = Applications(group), group.replicas
+    group.cable(third, "cut")
+    group.cut(third)
+    try:
+        shell(group, "-y", "group", "switchover", "main", "--to", target)
+        applications.assert_moved(but_on=third)
+        time.sleep(15)  # the new holder forgets the other connections of the old one
+    finally:
+        group.cable(third, "plug")
+        group.heal(third)
+    applications.assert_moved()
+
+
+@scenario(**EVERYWHERE)
 def test_a_switch_outage(group):
     applications, pid = Applications(group), group.postmaster(group.first)
     with switch_outage(group):
