@@ -254,6 +254,10 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	for (i = 0; i < hb->sighting_count; i++)
 		n->sighted_ms[hb->sightings[i].node] =
 		        ms_max(n->sighted_ms[hb->sightings[i].node], c->now_ms - hb->sightings[i].age_ms);
+	/* A node that has been silent for long is not listed. For a new leader, that silence begins now. */
+	for (int node = 0; node < c->node_count && hb->sighting_count > 0; node++)
+		if (n->sighted_ms[node] == 0 && c->nodes[node].boot != 0)
+			n->sighted_ms[node] = c->now_ms;
 	n->is_store_cut_off = hb->is_store_cut_off;
 	n->is_disturbed = hb->is_disturbed;
 	n->heartbeat = hb->number;
