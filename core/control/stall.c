@@ -156,7 +156,7 @@ void stall_note_standby(struct group *g, const struct standby_report *s, int64_t
 	} else if (v->awaited_ms == 0 || primary->probe_age_ms > LATE_PROBE_MS || primary->disk_age_ms > DISK_STALL_MS ||
 	           primary->was_paused) {
 		v->awaited_ms = now_ms;
-	} else if (now_ms - v->awaited_ms > CONFIRM_MS) {
+	} else if (now_ms - v->awaited_ms > CONFIRM_MS || v->r.is_disk_dead) {
 		v->is_unconfirmed = true;
 	}
 }
