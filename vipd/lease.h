@@ -84,7 +84,7 @@ int lease_take(struct lease_table *t, const struct lease_request *r, struct err 
 int lease_release(struct lease_table *t, const char *owner, uint64_t epoch, struct err *e) MUST_USE;
 
 /* Another machine claims the VIP under this tenure. If that is a successor, the owner's clients are reset at its deadline
- * instead of being kept. If the lease is still held, the clock must have stood still: all leases are blocked, and the function
+ * instead of being kept. If the lease is still held, the clock must have been paused: all leases are blocked, and the function
  * returns the owner's. Otherwise it returns NULL. */
 const struct lease *lease_yield(struct lease_table *t, unsigned vip, struct vip_tenure claim);
 

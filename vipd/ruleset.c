@@ -149,9 +149,9 @@ static void put_queue_limit(const char *name, struct buf *out)
 	buf_puts(out, "\t}\n}\n");
 }
 
-/* Before routing, because the address is no longer this host's, and before DNAT, whose packets were not sent to the VIP. Only
- * what was sent to our own MAC: what a bridge of this host passes on to the holder comes by here too when br_netfilter is
- * loaded. */
+/* The chain runs before routing, because the VIP is not a local address any more, and before DNAT, so that it ignores packets
+ * that are translated to the VIP. It matches only our own MACs, because with br_netfilter it also sees the frames that a bridge
+ * forwards to the holder. */
 void ruleset_load_refusals(const char *name, struct buf *out)
 {
 	buf_printf(out, "table inet %s {\n\tset macs {\n\t\ttype ether_addr\n\t}\n", name);

@@ -61,7 +61,7 @@ enum agent_event_type {
 	AGENT_VIPD_UP, /* the run layer asks it for its status at once and delivers that as AGENT_VIP_REPLY */
 	AGENT_VIPD_DOWN,
 	AGENT_VIP_REPLY,
-	AGENT_YIELD,      /* vipd has heard a successor: this host's clock has stood still, so all its leases have expired */
+	AGENT_YIELD,      /* vipd has heard a successor: this host's clock was paused, so all its leases have expired */
 	AGENT_NEWS,       /* something that the run layer adds to heartbeats has changed: send one now */
 	AGENT_WATCHDOG,   /* the outcome of an AGENT_WATCHDOG_ARM */
 	AGENT_GENERATION, /* this node's controller won a generation: hold the controller lease; 0: it is no controller any

@@ -66,7 +66,7 @@ enum vip_msg_flags {
 	VIP_F_UNCLAIMED = 128, /* VIP_STATE: the last one for this address */
 	VIP_F_FIRST = 256,     /* VIP_CLAIM */
 	VIP_F_LAST = 512,
-	/* VIP_EVENT: a successor has claimed addrs[0], so this host's clock has stood still. All leases are blocked, and only
+	/* VIP_EVENT: a successor has claimed addrs[0], so this host's clock was paused. All leases are blocked, and only
 	   those that are requested from now on are accepted (docs/adr/0094-a-resumed-guest-yields.md). */
 	VIP_F_YIELDED = 1024
 };

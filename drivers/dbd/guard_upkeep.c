@@ -175,7 +175,7 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 	memcpy(g->activity.transactions, m->order.report.transactions, sizeof g->activity.transactions);
 }
 
-/* A disk may keep the test waiting behind the server's own writes. That is no hang while the position advances. */
+/* The test write may be queued behind the server's writes. That is not a hang while the position advances. */
 static int64_t disk_hung_ms(const struct guard *g, int64_t now_ns)
 {
 	if (g->server.pid == 0 || g->disk_since_ns == 0 || now_ns < g->disk_since_ns)

@@ -35,7 +35,7 @@ static inline int64_t drift_local_ms(const struct drift *d, int64_t true_us)
 {
 	return drift_local_us(d, true_us) / MS;
 }
-/* The clock stands still from now_us to until_us, and continues where it stopped. */
+/* The clock is paused from now_us to until_us, and continues where it stopped. */
 void drift_stop(struct drift *d, int64_t now_us, int64_t until_us);
 /* The first true time at which the host's clock shows local_us. */
 int64_t drift_true_us(const struct drift *d, int64_t local_us);
