@@ -3,6 +3,7 @@
 #include "store/frontend/function/call.h"
 #include "store/frontend/value/input.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -99,12 +100,56 @@ static int limit(struct call *c)
 	return call_return_arg(c, 0);
 }
 
+/* SQLite shares auxiliary data with a negative number among all calls of a statement, as its JSON functions do. */
+static int slot_of(struct call *c)
+{
+	return INT_MIN + (int)(call_int(c, 0) & 0xfffffff);
+}
+
+static void free_kept_cb(void *kept)
+{
+	value_done(kept);
+	free(kept);
+}
+
+/* keep(slot, value) saves a value for kept(slot), and returns 1. */
+static int keep(struct call *c)
+{
+	const struct dq_value *v = &c->args[1].v;
+	struct value *copy = mem_alloc(sizeof(*copy));
+
+	if (dq_has_bytes(v))
+		value_set_text(copy, v->u.s.data, v->u.s.len);
+	else
+		copy->v = *v;
+	copy->v.type = v->type;
+	sqlite3_set_auxdata(c->ctx, slot_of(c), copy, free_kept_cb);
+	return call_return_int(c, 1);
+}
+
+static int kept(struct call *c)
+{
+	const struct value *v = sqlite3_get_auxdata(c->ctx, slot_of(c));
+
+	if (v == NULL)
+		return sqlerr_set(c->e, "XX000", "the value of a volatile operand was not kept");
+	c->result.v = v->v;
+	return ERR_OK;
+}
+
 static const struct function value_functions[] = {
-        {"cast", 7, cast, 0},       {"convert", 5, convert, 0},
-        {"enum", 3, check_enum, 0}, {"store", 1, store, 0},
-        {"output", 3, output, 0},   {"not_null", 2, not_null, FUNCTION_TAKES_NULL},
-        {"once", 1, once, 0},       {"limit", 2, limit, FUNCTION_TAKES_NULL},
-        {"convert", 6, convert, 0}, {NULL, 0, NULL, 0},
+        {"cast", 7, cast, 0},
+        {"convert", 5, convert, 0},
+        {"convert", 6, convert, 0},
+        {"enum", 3, check_enum, 0},
+        {"store", 1, store, 0},
+        {"output", 3, output, 0},
+        {"not_null", 2, not_null, FUNCTION_TAKES_NULL},
+        {"once", 1, once, 0},
+        {"limit", 2, limit, FUNCTION_TAKES_NULL},
+        {"keep", 2, keep, FUNCTION_TAKES_NULL | FUNCTION_VOLATILE},
+        {"kept", 1, kept, FUNCTION_VOLATILE},
+        {NULL, 0, NULL, 0},
 };
 
 static void scalar_cb(sqlite3_context *ctx, int count, sqlite3_value **values)

@@ -346,7 +346,8 @@ static void parse_with(struct parser *p, struct query *q)
 		if (parser_is(p, "("))
 			cte->column_aliases = parser_names(p);
 		parser_expect(p, "AS");
-		(void)(parser_eat(p, "MATERIALIZED") || parser_eat(p, "NOT MATERIALIZED")); /* hints for a planner */
+		if (!parser_eat(p, "NOT MATERIALIZED")) /* which changes no result */
+			cte->is_materialized = parser_eat(p, "MATERIALIZED");
 		parser_expect(p, "(");
 		if (parser_is(p, "INSERT") || parser_is(p, "UPDATE") || parser_is(p, "DELETE"))
 			parser_refuse(p, "a write inside WITH");

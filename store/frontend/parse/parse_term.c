@@ -124,6 +124,7 @@ static struct term *parse_case(struct parser *p)
 {
 	struct term *t = term_new(p, TERM_CASE, NULL, NULL, NULL), *subject = parser_is(p, "WHEN") ? NULL : parse_term(p);
 
+	t->subject = subject;
 	parser_expect(p, "WHEN");
 	do {
 		term_add(p, t, subject != NULL ? term_new(p, TERM_OPERATOR, "=", subject, parse_term(p)) : parse_term(p));

@@ -51,6 +51,7 @@ struct term {
 	struct list args; /* of term */
 	struct query *query;
 	struct call_clauses *clauses; /* of TERM_CALL; NULL: none */
+	struct term *subject;         /* of a simple CASE: the left operand of all its conditions */
 	struct sqltype type;
 };
 
@@ -85,6 +86,7 @@ struct cte {
 	const char *name;
 	struct list column_aliases;
 	struct query *query;
+	bool is_materialized;
 };
 
 struct on_conflict {

@@ -13,7 +13,8 @@
 /* A call in the statement's text. */
 struct call {
 	struct token name, open, close;
-	const char *end; /* of the statement */
+	const char *end;        /* of the statement */
+	const char *setval_end; /* of the last setval() so far, whose arguments are evaluated before it changes anything */
 };
 
 /* --- writing the values --- */
@@ -136,6 +137,8 @@ static int put_sequence_call(struct session *s, const struct call *call, const c
 	struct buf name = {0}, value = {0};
 	int rc = evaluate(s, is_lookup ? "pg_get_serial_sequence" : "mha_sequence_table", range, &name, e);
 
+	if (is_currval && name.len > 0 && call->name.at > call->setval_end)
+		names_add(&s->counters.read, name.data);
 	if (rc == ERR_OK && name.len == 0)
 		buf_puts(&value, "NULL");
 	else if (rc == ERR_OK && is_lookup)
@@ -152,6 +155,14 @@ static int put_sequence_call(struct session *s, const struct call *call, const c
 	return rc;
 }
 
+/* The session's values are written into the text before the statement runs. */
+static int refuse_stale_value(struct sqlerr *e)
+{
+	sqlerr_set(e, "0A000", "currval() and lastval() are not supported in a statement that advances their sequence");
+	sqlerr_hint(e, "Call them in the next statement, or use the result of nextval().");
+	return ERR_SQL;
+}
+
 /* Leaves *ret_next unchanged if the call is not ours. */
 static int put_call(struct session *s, const struct call *call, const char **ret_next, struct sqlerr *e)
 {
@@ -162,6 +173,8 @@ static int put_call(struct session *s, const struct call *call, const char **ret
 	if (token_is_one_of(&call->name, with_sequence, 4))
 		return info->is_local && !token_is_word(&call->name, "currval") ? ERR_OK
 		                                                                : put_sequence_call(s, call, ret_next, e);
+	if (token_is_word(&call->name, "lastval") && (info->uses & USES_NEXTVAL) != 0 && call->name.at > call->setval_end)
+		return refuse_stale_value(e);
 	if (token_is_word(&call->name, "lastval") && c->lastval == 0)
 		return sqlerr_set(e, "55000", "lastval is not yet defined in this session");
 	if (token_is_word(&call->name, "lastval"))
@@ -194,7 +207,7 @@ int counters_apply(struct session *s, const char **ret_sql, struct sqlerr *e)
 	const struct statement *st = s->op.in.st;
 	struct counters *c = &s->counters;
 	const char *at = st->sql, *next;
-	struct call call = {0};
+	struct call call = {.setval_end = at};
 	struct token t, before = {0};
 
 	*ret_sql = st->sql;
@@ -204,6 +217,7 @@ int counters_apply(struct session *s, const char **ret_sql, struct sqlerr *e)
 		return ERR_SQL;
 	buf_clear(&c->sql);
 	buf_clear(&c->advanced);
+	buf_clear(&c->read);
 	for (call.end = at + strlen(at); at < call.end; at = next) {
 		t = call.name = token_next(at, call.end);
 		if (t.kind == TOKEN_QUOTED) /* "changes"() */
@@ -212,12 +226,17 @@ int counters_apply(struct session *s, const char **ret_sql, struct sqlerr *e)
 		next = NULL;
 		if (call.name.kind == TOKEN_WORD && read_call(&before, &call) && put_call(s, &call, &next, e) != ERR_OK)
 			return ERR_SQL;
+		if (next != NULL && token_is_word(&call.name, "setval"))
+			call.setval_end = call.close.at;
 		if (next == NULL) {
 			buf_add(&c->sql, t.at, t.len);
 			next = t.at + t.len;
 		}
 		before = t.kind == TOKEN_SPACE ? before : t;
 	}
+	for (const char *table = names_first(c->read.data); table != NULL; table = names_next(table))
+		if (names_have(c->advanced.data, table))
+			return refuse_stale_value(e);
 	*ret_sql = c->sql.data;
 	return ERR_OK;
 }
@@ -278,6 +297,7 @@ void counters_done(struct counters *c)
 	json_decref(c->currvals);
 	buf_done(&c->sql);
 	buf_done(&c->advanced);
+	buf_done(&c->read);
 	*c = (struct counters){0};
 }
 

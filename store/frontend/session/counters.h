@@ -20,6 +20,7 @@ struct counters {
 	int64_t lastval;     /* 0: not defined */
 	struct buf sql;      /* the text of the statement that runs, with the values */
 	struct buf advanced; /* the tables whose sequences it changes (store/dq/names.h) */
+	struct buf read;     /* and those whose currval() it asks for */
 	bool is_traceable;   /* its one nextval() or setval() reports the new currval */
 };
 

@@ -2,6 +2,7 @@
 
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/shadow/shadow_internal.h"
+#include "store/frontend/shadow/volatile_calls.h"
 #include "store/frontend/text/spelling.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/type_name.h"
@@ -184,6 +185,7 @@ static void read_columns(struct shadow *sh, const char *database, const char *ta
 	if (definition != NULL && !r->is_catalog) {
 		read_spellings(sh, table, r);
 		read_annotations(r, definition);
+		r->is_volatile = strncasecmp(definition, "CREATE VIEW", 11) == 0 && volatile_calls_in(definition).count > 0;
 	}
 	for (size_t i = 0; i < r->column_count; i++)
 		if (r->columns[i].type.oid == OID_BPCHAR)

@@ -24,6 +24,7 @@ struct relation {
 	const char *sql; /* its name in SQLite, quoted */
 	bool is_catalog;
 	bool is_normalized; /* RELATION_NORMALIZED exists */
+	bool is_volatile;   /* a view that calls a volatile function */
 	struct relation_column *columns;
 	size_t column_count;
 };

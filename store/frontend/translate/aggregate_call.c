@@ -7,6 +7,7 @@
 #include "store/frontend/translate/names.h"
 #include "store/frontend/translate/signature.h"
 #include "store/frontend/translate/term.h"
+#include "store/frontend/translate/volatile.h"
 
 #include <string.h>
 
@@ -244,6 +245,11 @@ struct expr aggregate_call(struct translator *t, const struct term *call)
 	a.args = translate_terms(t, &call->args);
 	for (size_t i = 0; i < a.count && (i < 2 || f == NULL); i++)
 		a.args[i] = coerce_known(t, a.args[i]);
+	if (a.count > 0 && volatile_of(t, a.args[0].sql).count > 0) { /* SQLite computes equal aggregates once */
+		const char *unique = sql_format(t, "iif(%u, %s, NULL)", t->volatiles.call_count, a.args[0].sql);
+
+		a.args[0] = expr_of(a.args[0].type.oid, unique);
+	}
 	if (c->filter != NULL)
 		a.suffix = sql_format(t, " FILTER (WHERE %s)", translate_condition(t, c->filter, "FILTER"));
 	if (c->window != NULL)

@@ -3,6 +3,7 @@
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/from.h"
 #include "store/frontend/translate/term.h"
+#include "store/frontend/translate/volatile.h"
 
 #include <string.h>
 
@@ -59,7 +60,7 @@ struct selection compound_translate(struct translator *t, const struct query *q,
 		           selection_sql(t, &arms[i], is_compared));
 	s.compound = sql_take(t, &sql);
 	s.columns = selection_columns_of(t, &arms[0].columns, alias);
-	s.tail = sql_format(t, " FROM (%s) AS %s", s.compound, alias);
+	s.tail = sql_format(t, " FROM %s AS %s", volatile_source(t, s.compound, false), alias);
 	return s;
 }
 
@@ -88,10 +89,11 @@ struct selection compound_values(struct translator *t, const struct query *q)
 		list_add(&t->arena, &s.columns, column_new(t, sql_format(t, "column%zu", i + 1), x));
 	}
 	for (row = 0; row < height; row++) {
-		buf_puts(&sql, row > 0 ? "), (" : "");
+		buf_puts(&sql, row > 0 ? "), (" : "VALUES (");
 		for (i = 0; i < width; i++)
 			buf_printf(&sql, "%s%s", i > 0 ? ", " : "", cells[i * height + row].sql);
 	}
-	s.tail = sql_format(t, " FROM (VALUES (%s)) AS %s", sql_take(t, &sql), alias);
+	buf_puts(&sql, ")");
+	s.tail = sql_format(t, " FROM %s AS %s", volatile_source(t, sql_take(t, &sql), height == 1), alias);
 	return s;
 }

@@ -6,6 +6,7 @@
 #include "store/frontend/translate/operator.h"
 #include "store/frontend/translate/select.h"
 #include "store/frontend/translate/term.h"
+#include "store/frontend/translate/volatile.h"
 
 #include <string.h>
 
@@ -72,6 +73,8 @@ static struct table translate_table(struct translator *t, const struct from_item
 	} else if (r != NULL) {
 		table.columns = names_add_table(t, name_of(f), r, alias)->columns;
 	}
+	if (r != NULL && r->is_volatile)
+		table.sql = sql_format(t, VOLATILE_SOURCE " AS %s", sql_format(t, "SELECT * FROM %s", r->sql), alias);
 	return table;
 }
 
@@ -79,22 +82,30 @@ static struct table translate_table(struct translator *t, const struct from_item
 static struct table translate_subquery(struct translator *t, const struct from_item *f)
 {
 	struct name_scope *own = t->scope;
-	const char *alias = sql_alias(t);
+	const char *alias = sql_alias(t), *query;
 	struct selection s;
+	struct list columns;
+	bool has_effect;
 
 	t->scope = own->outer;
 	s = translate_query(t, f->query);
 	t->scope = own;
 	selection_make_known(t, &s);
-	return (struct table){.sql = sql_format(t, "(%s) AS %s", selection_sql(t, &s, false), alias),
-	                      .columns = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias))->columns};
+	query = selection_sql(t, &s, false);
+	columns = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias))->columns;
+	has_effect = !s.has_one_row && volatile_of(t, query).has_effect;
+	for (size_t i = 0; has_effect && i < columns.count; i++)
+		((struct column *)columns.items[i])->is_beside_effect = volatile_of(t, selection_expr(&s, i)->sql).count == 0;
+	return (struct table){.sql = sql_format(t, "%s AS %s", volatile_source(t, query, s.has_one_row), alias),
+	                      .columns = columns};
 }
 
 /* Any other function is a set of one value. */
 static struct table translate_function(struct translator *t, const struct from_item *f)
 {
+	unsigned uses = t->scope->column_uses;
 	struct list sets = function_sets(t, f->call), columns = {0};
-	const char *alias = sql_alias(t);
+	const char *alias = sql_alias(t), *rows;
 	struct buf arrays = {0};
 	size_t i;
 
@@ -122,7 +133,10 @@ static struct table translate_function(struct translator *t, const struct from_i
 	if (f->has_ordinality)
 		list_add(&t->arena, &columns,
 		         column_new(t, "ordinality", expr_of(OID_INT8, sql_format(t, "(%s.key + 1)", alias))));
-	return (struct table){.sql = sql_format(t, "json_each(" FUNCTION_PREFIX "rows(%s)) AS %s", sql_take(t, &arrays), alias),
+	rows = sql_format(t, "json_each(" FUNCTION_PREFIX "rows(%s))", sql_take(t, &arrays));
+	if (t->scope->column_uses == uses && volatile_of(t, rows).count > 0)
+		rows = volatile_source(t, sql_format(t, "SELECT key, value FROM %s", rows), true);
+	return (struct table){.sql = sql_format(t, "%s AS %s", rows, alias),
 	                      .columns = names_add_source(t, name_of(f), columns)->columns};
 }
 

@@ -9,6 +9,7 @@
 #include "store/frontend/translate/operator.h"
 #include "store/frontend/translate/signature.h"
 #include "store/frontend/translate/term.h"
+#include "store/frontend/translate/volatile.h"
 
 #include <string.h>
 #include <strings.h>
@@ -46,6 +47,8 @@ static struct expr call_extreme(struct translator *t, const struct invocation *f
 
 	if (f->count == 1)
 		return f->args[0];
+	for (i = 0; i < f->count; i++)
+		f->args[i] = volatile_once(t, f->args[i]);
 	for (i = 0; i < f->count; i++) {
 		struct expr x =
 		        expr_of(oid, sql_format(t, "coalesce(%s)", join_args(t, f, f->name[0] == 'g' ? i : f->count - 1 - i)));
@@ -62,7 +65,7 @@ static struct expr call_nullif(struct translator *t, const struct invocation *f)
 {
 	uint32_t oid = operator_comparison_type(t, "=", &f->args[0], &f->args[1]), own = f->args[0].type.oid;
 	bool keeps_type = sqltype_is_integer(oid) || sqltype_is_timestamp(oid) || own == OID_FLOAT4;
-	struct expr x = coerce_to(t, f->args[0], keeps_type && own != OID_UNKNOWN ? own : oid);
+	struct expr x = coerce_to(t, volatile_once(t, f->args[0]), keeps_type && own != OID_UNKNOWN ? own : oid);
 
 	if (oid == OID_CIDR) /* it has only the operators of inet */
 		x = coerce_to(t, x, OID_INET);
@@ -319,6 +322,8 @@ struct expr function_call(struct translator *t, const struct term *call)
 	struct list sets;
 	size_t i;
 
+	if (volatile_calls_include(call->name))
+		t->volatiles.call_count++;
 	if (call->clauses != NULL || aggregate_has_name(call->name))
 		return aggregate_call(t, call);
 	sets = function_sets(t, call);

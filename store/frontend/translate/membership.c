@@ -7,6 +7,7 @@
 #include "store/frontend/translate/operator.h"
 #include "store/frontend/translate/select.h"
 #include "store/frontend/translate/term.h"
+#include "store/frontend/translate/volatile.h"
 
 #include <string.h>
 
@@ -71,6 +72,8 @@ static struct expr in_list(struct translator *t, struct expr *items, size_t coun
 	size_t i;
 
 	for (i = 0; i < count; i++) {
+		if (i > 0 && volatile_of(t, items[i].sql).has_effect) /* SQLite would stop at the first match */
+			items[i] = volatile_once(t, items[i]);
 		items[i] = coerce_to(t, items[i], oid);
 		is_stored = is_stored && items[i].stored != NULL;
 		searches = searches && (i == 0 || items[i].constant != NULL || items[i].param != 0);
@@ -122,6 +125,8 @@ static struct selection select_elements(struct translator *t, const struct term 
 	struct selection s = {.with = "", .is_plain = true};
 	const char *alias = sql_alias(t);
 
+	if (volatile_of(t, array.sql).has_direct)
+		volatile_refuse(t, "in the array of ANY or ALL");
 	if (array.type.oid == OID_UNKNOWN)
 		array = coerce_to(t, array, array_of(operator_comparison_type(t, "=", left, &array)));
 	if (element_type(array.type.oid) == 0)
@@ -160,6 +165,8 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 		return translator_fail(t, "42601", "the subquery has the wrong number of columns");
 	if (aggregates_so_far(t) != (is_in(term) ? after_left : aggregates))
 		return translator_refuse(t, "an aggregate function in this operand of ANY or ALL");
+	if (!is_in(term) && volatile_of(t, lefts[0].sql).count > 0)
+		return volatile_refuse(t, "in front of ANY or ALL");
 	if (!s.is_plain || (!is_in(term) && term->query != NULL))
 		s = selection_wrap(t, &s);
 	if (!is_in(term)) {

@@ -6,6 +6,8 @@
 #include "store/frontend/translate/compound.h"
 #include "store/frontend/translate/from.h"
 #include "store/frontend/translate/term.h"
+#include "store/frontend/translate/volatile.h"
+#include "store/frontend/translate/volatile_order.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -53,12 +55,13 @@ struct list selection_columns_of(struct translator *t, const struct list *column
 
 struct selection selection_wrap(struct translator *t, const struct selection *s)
 {
-	const char *alias = sql_alias(t);
+	const char *alias = sql_alias(t), *source;
 
 	selection_make_known(t, s);
+	source = volatile_source(t, selection_sql(t, s, false), s->has_one_row);
 	return (struct selection){.columns = selection_columns_of(t, &s->columns, alias),
 	                          .with = "",
-	                          .tail = sql_format(t, " FROM (%s) AS %s", selection_sql(t, s, false), alias),
+	                          .tail = sql_format(t, " FROM %s AS %s", source, alias),
 	                          .is_plain = true};
 }
 
@@ -120,17 +123,25 @@ static struct list list_targets(struct translator *t, const struct list *targets
 	return columns;
 }
 
+/* Each subquery takes an alias. */
+static unsigned count_non_scalars(const struct translator *t)
+{
+	return t->alias_count + t->scope->aggregate_count + t->scope->window_count;
+}
+
 static void finish_targets(struct translator *t, const struct list *columns)
 {
 	size_t i;
 
 	for (i = 0; i < columns->count; i++) {
 		struct column *c = columns->items[i];
+		unsigned non_scalars = count_non_scalars(t);
 
 		if (c->term != NULL)
 			c->expr = translate_term(t, c->term);
 		else if (c->source != NULL)
 			names_note_use(t->scope, c);
+		c->is_scalar = count_non_scalars(t) == non_scalars;
 		c->term = NULL;
 	}
 }
@@ -181,6 +192,8 @@ static const char *translate_group(struct translator *t, const struct query *q, 
 			key->expr = translate_term(t, key->term);
 		key->term = NULL;
 		key->expr = coerce_known(t, key->expr);
+		if (volatile_of(t, key->expr.sql).has_direct) /* SQLite would evaluate it again for the select list */
+			volatile_refuse(t, "in GROUP BY");
 		list_add(&t->arena, &t->scope->keys, key);
 		buf_printf(&sql, "%s%s", i > 0 ? ", " : " GROUP BY ", expr_key(t, &key->expr, false));
 	}
@@ -231,19 +244,29 @@ static const char *order_sql(struct translator *t, const struct list *order, con
 	return sql_take(t, &sql);
 }
 
+static void sort_rows(struct translator *t, const struct query *q, struct selection *s)
+{
+	struct expr *values = sort_values(t, s, &q->order);
+
+	volatile_order_keys_first(t, s, values, q->order.count, false);
+	s->tail = sql_format(t, "%s%s", s->tail, order_sql(t, &q->order, values));
+	volatile_order_effects_last(t, s, values, q->order.count);
+}
+
 /* DISTINCT ON keeps the rows that are first in their partitions. */
 static struct selection keep_first_rows(struct translator *t, const struct query *q, struct selection s)
 {
-	struct expr *values = sort_values(t, &s, &q->order);
-	size_t count = s.columns.count, i;
+	size_t count = s.columns.count, key_count = q->order.count + q->distinct_on.count, i;
+	struct expr *values = arena_alloc(&t->arena, key_count * sizeof(*values));
 	struct buf partition = {0};
 	const char *number;
 
-	for (i = 0; i < q->distinct_on.count; i++) {
-		struct expr x = sort_value(t, &s, q->distinct_on.items[i]);
-
-		buf_printf(&partition, "%s%s", i > 0 ? ", " : "", expr_key(t, &x, false));
-	}
+	memcpy(values, sort_values(t, &s, &q->order), q->order.count * sizeof(*values));
+	for (i = 0; i < q->distinct_on.count; i++)
+		values[q->order.count + i] = sort_value(t, &s, q->distinct_on.items[i]);
+	volatile_order_keys_first(t, &s, values, key_count, true);
+	for (i = q->order.count; i < key_count; i++)
+		buf_printf(&partition, "%s%s", partition.len > 0 ? ", " : "", expr_key(t, &values[i], false));
 	number = sql_format(t, "row_number() OVER (PARTITION BY %s%s)", sql_take(t, &partition),
 	                    order_sql(t, &q->order, values));
 	for (i = 0; i <= q->order.count; i++)
@@ -266,8 +289,9 @@ static const char *join_sets(struct translator *t, const char *from)
 		return from;
 	for (i = 0; i < t->scope->sets.count; i++)
 		buf_printf(&arrays, "%s%s", i > 0 ? ", " : "", (const char *)t->scope->sets.items[i]);
-	return sql_format(t, "%s%sjson_each(" FUNCTION_PREFIX "rows(%s)) AS %s", from, from[0] != '\0' ? ", " : "",
-	                  sql_take(t, &arrays), t->scope->set_alias);
+	if (from[0] != '\0') /* CROSS JOIN makes the sets the inner loop, so that they are computed for each row */
+		from = sql_format(t, volatile_of(t, arrays.data).count > 0 ? "%s CROSS JOIN " : "%s, ", from);
+	return sql_format(t, "%sjson_each(" FUNCTION_PREFIX "rows(%s)) AS %s", from, sql_take(t, &arrays), t->scope->set_alias);
 }
 
 static void check_grouping(struct translator *t, const struct query *q)
@@ -303,7 +327,7 @@ static struct selection translate_select(struct translator *t, const struct quer
 	if (q->distinct_on.count > 0)
 		s = keep_first_rows(t, q, s);
 	else
-		s.tail = sql_format(t, "%s%s", s.tail, order_sql(t, &q->order, sort_values(t, &s, &q->order)));
+		sort_rows(t, q, &s);
 	check_grouping(t, q);
 	return s;
 }
@@ -328,6 +352,9 @@ static void add_limit(struct translator *t, const struct query *q, struct select
 		return;
 	s->tail = sql_format(t, "%s LIMIT %s", s->tail, translate_count(t, q->limit, true, &count));
 	s->has_one_row = s->has_one_row || count == 0 || count == 1;
+	for (size_t i = 0; q->offset != NULL && i < s->columns.count; i++)
+		if (volatile_of(t, selection_expr(s, i)->sql).has_effect) /* PostgreSQL evaluates it for the skipped rows too */
+			volatile_refuse(t, "with side effects in a query with OFFSET");
 	if (q->offset != NULL)
 		s->tail = sql_format(t, "%s OFFSET %s", s->tail, translate_count(t, q->offset, false, &count));
 }
@@ -337,6 +364,7 @@ static void add_limit(struct translator *t, const struct query *q, struct select
 /* recursive: the query of a WITH RECURSIVE that q defines; NULL: none. */
 static struct selection translate_defining(struct translator *t, const struct query *q, struct named_query *recursive)
 {
+	unsigned eager_count = t->volatiles.eager_count;
 	struct name_scope with_scope, scope;
 	struct selection s;
 	const char *with;
@@ -349,9 +377,11 @@ static struct selection translate_defining(struct translator *t, const struct qu
 	} else {
 		s = q->kind == QUERY_VALUES ? compound_values(t, q) : compound_translate(t, q, recursive);
 		scope.columns = s.columns;
-		s.tail = sql_format(t, "%s%s", s.tail, order_sql(t, &q->order, sort_values(t, &s, &q->order)));
+		sort_rows(t, q, &s);
 	}
 	names_leave(t);
+	if (q->limit != NULL && t->volatiles.eager_count != eager_count) /* PostgreSQL may stop the subquery early */
+		volatile_refuse(t, "with side effects in a subquery below LIMIT");
 	add_limit(t, q, &s);
 	names_leave(t);
 	s.with = with;
@@ -367,6 +397,7 @@ struct selection translate_query(struct translator *t, const struct query *q)
 static const char *define_query(struct translator *t, const struct cte *cte, bool is_recursive)
 {
 	struct named_query *q = arena_alloc(&t->arena, sizeof(*q));
+	const char *sql, *keyword;
 	struct selection s;
 
 	*q = (struct named_query){.name = cte->name, .alias = sql_alias(t), .cte = cte};
@@ -381,8 +412,11 @@ static const char *define_query(struct translator *t, const struct cte *cte, boo
 	from_rename(t, &q->columns, &cte->column_aliases);
 	if (!is_recursive)
 		list_add(&t->arena, &t->scope->queries, q);
-	return sql_format(t, "%s AS (%s)", q->alias,
-	                  q->is_used && s.compound != NULL ? s.compound : selection_sql(t, &s, false));
+	if (q->is_used && s.compound != NULL) /* it may be endless, and end only by the LIMIT of the query that reads it */
+		return sql_format(t, "%s AS (%s)", q->alias, s.compound);
+	sql = selection_sql(t, &s, false);
+	keyword = volatile_keyword(t, sql, s.has_one_row);
+	return sql_format(t, "%s AS %s(%s)", q->alias, cte->is_materialized ? "MATERIALIZED " : keyword, sql);
 }
 
 const char *translate_with(struct translator *t, const struct query *q)

@@ -3,6 +3,7 @@
 #include "store/frontend/function/function.h"
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/translate/coerce.h"
+#include "store/frontend/translate/volatile.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -110,6 +111,13 @@ static const char *expand(struct translator *t, const char *template, const char
 	return sql_take(t, &sql);
 }
 
+static bool is_repeated(const char *template, size_t arg)
+{
+	const char name[] = {'$', (char)('1' + arg), '\0'}, *first = strstr(template, name);
+
+	return first != NULL && strstr(first + 1, name) != NULL;
+}
+
 bool signature_call(struct translator *t, const char *name, const struct expr *args, size_t count, struct expr *ret)
 {
 	const struct signature *s = NULL;
@@ -130,8 +138,11 @@ bool signature_call(struct translator *t, const char *name, const struct expr *a
 	if (s == NULL || s->sql == NULL)
 		return false;
 	element = common_element(s, oids);
-	for (i = 0; i < count; i++)
-		sqls[i] = convert_arg(t, args[i], s->args[i], element);
+	for (i = 0; i < count; i++) {
+		struct expr x = !t->in->is_stored && is_repeated(s->sql, i) ? volatile_once(t, args[i]) : args[i];
+
+		sqls[i] = convert_arg(t, x, s->args[i], element);
+	}
 	*ret = expr_of(s->result == 'a' ? array_of(element) : type_of_letter(s->result),
 	               expand(t, t->in->is_stored && s->stored_sql != NULL ? s->stored_sql : s->sql, sqls, element));
 	return true;

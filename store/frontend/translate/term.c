@@ -8,6 +8,7 @@
 #include "store/frontend/translate/membership.h"
 #include "store/frontend/translate/operator.h"
 #include "store/frontend/translate/select.h"
+#include "store/frontend/translate/volatile.h"
 #include "store/frontend/value/array_text.h"
 
 #include <errno.h>
@@ -38,12 +39,14 @@ struct expr *translate_terms(struct translator *t, const struct list *terms)
 
 const char *translate_condition(struct translator *t, const struct term *term, const char *clause)
 {
+	unsigned uses = t->scope->column_uses;
 	struct expr x = translate_term(t, term);
 
 	if (x.type.oid != OID_BOOL && x.type.oid != OID_UNKNOWN)
 		translator_fail(t, "42804", "argument of %s must be type boolean, not type %s", clause,
 		                type_title(t, x.type.oid));
-	return coerce_to(t, x, OID_BOOL).sql;
+	x = coerce_to(t, x, OID_BOOL);
+	return term->kind == TERM_LOGIC ? x.sql : volatile_condition(t, x.sql, t->scope->column_uses != uses);
 }
 
 const char *translate_clause(struct translator *t, const char *prefix, const struct term *term)
@@ -57,9 +60,18 @@ static struct expr translate_logic(struct translator *t, const struct term *term
 	size_t i;
 
 	for (i = 0; i < term->args.count; i++) {
+		const char *operand = translate_condition(t, term_arg(term, i), term->name);
+
+		if (i > 0 && volatile_of(t, operand).has_effect) { /* SQLite would evaluate it also when the result is known */
+			const char *left = volatile_once(t, expr_of(OID_BOOL, sql_format(t, "(%s)", sql_take(t, &sql)))).sql;
+			int known = strcmp(term->name, "OR") == 0;
+
+			buf_printf(&sql, "iif(%s IS %d, %d, %s %s %s)", left, known, known, left, term->name, operand);
+			continue;
+		}
 		if (i > 0 || term->args.count == 1)
 			buf_printf(&sql, "%s%s ", i > 0 ? " " : "", term->name);
-		buf_puts(&sql, translate_condition(t, term_arg(term, i), term->name));
+		buf_puts(&sql, operand);
 	}
 	return expr_of(OID_BOOL, sql_format(t, "(%s)", sql_take(t, &sql)));
 }
@@ -83,11 +95,20 @@ static struct expr translate_case(struct translator *t, const struct term *term)
 	size_t count = term->args.count / 2, i;
 	struct expr *results = arena_alloc(&t->arena, (count + 1) * sizeof(*results));
 	const char **conditions = arena_alloc(&t->arena, count * sizeof(*conditions));
+	bool has_subject = term->subject != NULL && term->subject->kind != TERM_ROW;
+	struct expr subject = has_subject ? translate_term(t, term->subject) : expr_null();
 	struct buf sql = {0};
 	uint32_t oid;
 
+	if (count > 1)
+		subject = volatile_once(t, subject);
 	for (i = 0; i < count; i++) {
-		conditions[i] = translate_condition(t, term_arg(term, 2 * i), "CASE/WHEN");
+		const struct term *when = term_arg(term, 2 * i);
+
+		if (has_subject)
+			conditions[i] = operator_compare(t, "=", subject, translate_term(t, term_arg(when, 1))).sql;
+		else
+			conditions[i] = translate_condition(t, when, "CASE/WHEN");
 		results[i + 1] = translate_term(t, term_arg(term, 2 * i + 1));
 	}
 	results[0] = translate_term(t, term_arg(term, 2 * count));
@@ -256,12 +277,14 @@ static struct expr translate_kind(struct translator *t, const struct term *term)
 struct expr translate_term(struct translator *t, const struct term *term)
 {
 	const char *at = t->at, *ungrouped = t->scope->ungrouped;
+	struct volatile_frame frame;
 	struct expr x;
 
 	if (t->has_failed)
 		return expr_null();
 	t->at = term->at;
-	x = translate_kind(t, term);
+	frame = volatile_enter(t);
+	x = volatile_leave(t, &frame, translate_kind(t, term));
 	t->at = at;
 	if (names_is_key(t->scope, x.sql))
 		t->scope->ungrouped = ungrouped;

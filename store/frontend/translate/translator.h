@@ -38,6 +38,12 @@ struct translator {
 	bool has_collation;
 	const char *deleted_with, *deleted_from; /* the clauses of translation.read_first */
 	unsigned alias_count;
+	struct {
+		unsigned call_count;  /* translated so far */
+		unsigned eager_count; /* subqueries so far that have effects, and are computed in full whatever is read */
+		unsigned depth;       /* of the current term */
+		struct list bindings; /* SQL that runs before it */
+	} volatiles;                  /* volatile.h */
 	const struct relation *hidden; /* cannot be read here */
 	const char *at;                /* the place that an error names */
 	bool has_failed;

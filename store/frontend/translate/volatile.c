@@ -1,0 +1,96 @@
+#include "store/frontend/translate/volatile.h"
+
+#include "store/frontend/function/function.h"
+#include "store/frontend/translate/names.h"
+
+#define DEPTH_SLOTS 1024 /* more than terms can nest */
+
+struct volatile_calls volatile_of(const struct translator *t, const char *sql)
+{
+	return t->volatiles.call_count > 0 ? volatile_calls_in(sql) : (struct volatile_calls){0};
+}
+
+struct expr volatile_refuse(struct translator *t, const char *place)
+{
+	struct sqlerr e;
+
+	sqlerr_set(&e, "0A000", "a volatile function %s is not supported", place);
+	sqlerr_hint(&e, "Call functions such as random() and nextval() in a WITH query of their own, and use its column.");
+	return translator_fail_as(t, &e);
+}
+
+/* --- terms --- */
+
+struct volatile_frame volatile_enter(struct translator *t)
+{
+	struct volatile_frame frame = {t->volatiles.call_count, t->volatiles.bindings};
+
+	t->volatiles.bindings = (struct list){0};
+	t->volatiles.depth++;
+	return frame;
+}
+
+struct expr volatile_leave(struct translator *t, const struct volatile_frame *frame, struct expr x)
+{
+	const struct list *bindings = &t->volatiles.bindings;
+	unsigned translated = t->volatiles.call_count - frame->call_count;
+
+	for (size_t i = bindings->count; i-- > 0;) {
+		const char *binding = bindings->items[i];
+
+		x = (struct expr){.sql = sql_format(t, "iif(%s, %s, NULL)", binding, x.sql), .type = x.type};
+	}
+	/* A stored translation repeats an operand only to test its range or length. */
+	if (translated > 0 && !t->in->is_stored && volatile_calls_in(x.sql).count > translated)
+		volatile_refuse(t, "as this operand");
+	t->volatiles.bindings = frame->bindings;
+	t->volatiles.depth--;
+	return x;
+}
+
+/* The slot differs from those of all enclosing terms. Equal terms get equal text, which GROUP BY and ORDER BY compare. */
+struct expr volatile_once(struct translator *t, struct expr x)
+{
+	size_t slot = t->volatiles.bindings.count * DEPTH_SLOTS + t->volatiles.depth;
+
+	if (volatile_of(t, x.sql).count == 0)
+		return x;
+	if (t->in->is_stored)
+		return translator_refuse(t, "a volatile function as this operand in a stored definition");
+	list_add(&t->arena, &t->volatiles.bindings, (void *)sql_format(t, FUNCTION_PREFIX "keep(%zu, %s)", slot, x.sql));
+	return (struct expr){.sql = sql_format(t, FUNCTION_PREFIX "kept(%zu)", slot), .type = x.type};
+}
+
+/* SQLite would evaluate the key of an index search once, and test a condition without columns in its outermost loop. */
+const char *volatile_condition(struct translator *t, const char *sql, bool has_columns)
+{
+	const struct list *sources = &t->scope->sources;
+
+	if (t->scope->is_output || !volatile_of(t, sql).has_direct)
+		return sql;
+	for (size_t i = 0; !has_columns && sources->count > 1 && i < sources->count; i++) {
+		const struct list *columns = &((const struct source *)sources->items[i])->columns;
+
+		if (columns->count > 0)
+			sql = sql_format(t, "iif(0, %s, %s)", ((const struct column *)columns->items[0])->expr.sql, sql);
+	}
+	return sql_format(t, "(+%s)", sql);
+}
+
+/* --- queries --- */
+
+const char *volatile_keyword(struct translator *t, const char *query, bool has_one_row)
+{
+	struct volatile_calls calls = volatile_of(t, query);
+
+	if (calls.has_effect && !has_one_row)
+		t->volatiles.eager_count++;
+	return calls.count > 0 ? "MATERIALIZED " : "";
+}
+
+const char *volatile_source(struct translator *t, const char *query, bool has_one_row)
+{
+	if (volatile_keyword(t, query, has_one_row)[0] == '\0')
+		return sql_format(t, "(%s)", query);
+	return sql_format(t, VOLATILE_SOURCE, query);
+}

@@ -1,0 +1,38 @@
+/* Volatile functions, such as random() and nextval(). SQLite evaluates them once for each mention: it copies the expressions
+ * of a subquery to where they are used, and many translations repeat an operand. These functions make it evaluate them as often
+ * as PostgreSQL does. */
+#ifndef STORE_FRONTEND_TRANSLATE_VOLATILE_H
+#define STORE_FRONTEND_TRANSLATE_VOLATILE_H
+
+#include "store/frontend/shadow/volatile_calls.h"
+#include "store/frontend/translate/translator.h"
+
+struct volatile_calls volatile_of(const struct translator *t, const char *sql);
+
+/* 0A000: "a volatile function <place> is not supported". */
+struct expr volatile_refuse(struct translator *t, const char *place);
+
+/* The state of the enclosing term while one of its operands is translated. */
+struct volatile_frame {
+	unsigned call_count;
+	struct list bindings;
+};
+
+/* Around the translation of each term. The term is refused if it repeats a volatile call. */
+struct volatile_frame volatile_enter(struct translator *t);
+struct expr volatile_leave(struct translator *t, const struct volatile_frame *frame, struct expr x);
+
+/* An operand that the current term may repeat. If x is volatile, it is evaluated once, before the term. */
+struct expr volatile_once(struct translator *t, struct expr x);
+
+/* A condition that SQLite tests for each row. has_columns: it uses a column of the current query. */
+const char *volatile_condition(struct translator *t, const char *sql, bool has_columns);
+
+/* A query in parentheses, for FROM. If it is volatile, its rows are computed once, by this format. */
+#define VOLATILE_SOURCE "(WITH mha_once AS MATERIALIZED (%s) SELECT * FROM mha_once)"
+const char *volatile_source(struct translator *t, const char *query, bool has_one_row);
+
+/* The keyword for the definition of a WITH query: "MATERIALIZED " if it is volatile, else "". */
+const char *volatile_keyword(struct translator *t, const char *query, bool has_one_row);
+
+#endif
