@@ -297,14 +297,33 @@ static const char *translate_update(struct translator *t, const struct query *q,
 	return sql_format(t, "UPDATE %s SET %s%s%s%s", r->sql, set, from[0] != '\0' ? " FROM " : "", from, where);
 }
 
+/* The columns that identify a row, each behind its table's name. "": it is a view. */
+static const char *row_identity(struct translator *t, const struct relation *r, bool has_rowid)
+{
+	struct buf sql = {0};
+
+	if (has_rowid)
+		return sql_format(t, "%s._rowid_", r->sql);
+	for (size_t i = 0; i < r->column_count; i++)
+		if (r->columns[i].is_key)
+			buf_printf(&sql, "%s%s.%s", sql.len > 0 ? ", " : "", r->sql, sql_quote(t, r->columns[i].name, '"'));
+	return sql_take(t, &sql);
+}
+
+/* A join reads the tables of USING once. A correlated subquery would read them for each row. */
 static const char *translate_delete(struct translator *t, const struct query *q, const struct relation *r, const char *with)
 {
 	const char *from = from_translate(t, &q->from), *where = translate_clause(t, "WHERE", q->where);
 	uint32_t oid;
+	bool has_rowid =
+	        shadow_column(t->in->shadow, q->table->name, "_rowid_", &oid) == 1 && relation_column(r, "_rowid_") == NULL;
+	const char *identity = row_identity(t, r, has_rowid);
 
-	if (from[0] != '\0')
+	if (from[0] != '\0' && identity[0] != '\0')
+		where = sql_format(t, " WHERE (%s) IN (SELECT %s FROM %s, %s%s)", identity, identity, from, r->sql, where);
+	else if (from[0] != '\0')
 		where = sql_format(t, " WHERE EXISTS (SELECT 1 FROM %s%s)", from, where);
-	if (shadow_column(t->in->shadow, q->table->name, "_rowid_", &oid) == 1 && relation_column(r, "_rowid_") == NULL) {
+	if (has_rowid) {
 		t->deleted_with = sql_format(t, "%s%s mha_gone AS MATERIALIZED (SELECT _rowid_ AS mha_row, * FROM %s%s)", with,
 		                             with[0] != '\0' ? "," : "WITH", r->sql, where);
 		t->deleted_from =
