@@ -4,6 +4,7 @@
 #include "store/frontend/protocol/extended.h"
 #include "store/frontend/protocol/simple.h"
 #include "store/frontend/session/session.h"
+#include "store/frontend/statement/translated.h"
 #include "store/frontend/text/words.h"
 
 #include <inttypes.h>
@@ -121,6 +122,8 @@ static void put_value(struct buf *out, const struct dq_value *v)
 	if (has_bytes)
 		buf_add(out, &v->u.s.len, sizeof(v->u.s.len));
 	buf_add(out, has_bytes ? v->u.s.data : (const char *)&v->u, has_bytes ? v->u.s.len : sizeof(v->u.i));
+	if (has_bytes)
+		buf_add(out, "", 1); /* a text is parsed when it is shown */
 }
 
 static const char *get_value(const char *at, struct dq_value *ret)
@@ -135,7 +138,7 @@ static const char *get_value(const char *at, struct dq_value *ret)
 	}
 	memcpy(&ret->u.s.len, at, sizeof(ret->u.s.len));
 	ret->u.s.data = at + sizeof(ret->u.s.len);
-	return ret->u.s.data + ret->u.s.len;
+	return ret->u.s.data + ret->u.s.len + 1;
 }
 
 static int keep_row(const struct exec_input *in, const struct dq_value *values, size_t count, struct sqlerr *e)
@@ -368,19 +371,28 @@ static bool goes_back(const struct cursor *c, const struct fetch *f, const struc
 	       walk->step < 0;
 }
 
-static int send_rows(const struct exec_input *in, const struct cursor *c, const struct walk *walk, struct sqlerr *e)
+/* The rows have the types of the cursor's query, and are shown with the session's present settings. */
+static int send_rows(const struct session *s, struct exec_input in, const struct cursor *c, const struct walk *walk,
+                     struct sqlerr *e)
 {
 	struct dq_value *values = mem_alloc((c->st.info.column_count + 1) * sizeof(*values));
+	struct statement_typing typing = {0};
+	struct statement query = c->st;
 	int64_t i;
 	size_t k;
 	int rc = ERR_OK;
 
+	in.st = &query;
+	if (query.typing != NULL) {
+		query.typing = &typing;
+		rc = zone_find(prepare_context(s).zone, &typing.zone, e);
+	}
 	for (i = 0; i < walk->count && rc == ERR_OK; i++) {
 		const char *at = c->data.data + c->rows[walk->first + i * walk->step - 1] + sizeof(size_t);
 
 		for (k = 0; k < c->st.info.column_count; k++)
 			at = get_value(at, &values[k]);
-		rc = exec_put_row(in, values, c->st.info.column_count, e);
+		rc = exec_put_row(&in, values, c->st.info.column_count, e);
 	}
 	free(values);
 	return rc;
@@ -413,7 +425,7 @@ void cursor_fetch(struct session *s)
 		command_finish(s, NULL, &e);
 		return;
 	}
-	if (!is_move && send_rows(&s->command.in, c, &walk, &e) != ERR_OK) {
+	if (!is_move && send_rows(s, s->command.in, c, &walk, &e) != ERR_OK) {
 		command_finish(s, NULL, &e);
 		return;
 	}
@@ -427,10 +439,10 @@ int cursor_execute(struct session *s, const char *name, int limit, int *ret_rows
 	struct cursor *c = find(s, name);
 	struct fetch f = {.how = FETCH_FORWARD, .n = limit > 0 ? limit : INT64_MAX};
 	int16_t format = c->is_binary ? 1 : 0;
-	struct exec_input in = {.st = &c->st, .formats = &format, .format_count = 1, .sink = &s->out};
+	struct exec_input in = {.formats = &format, .format_count = 1, .sink = &s->out};
 	struct walk walk = plan(c, &f);
 
-	if (send_rows(&in, c, &walk, e) != ERR_OK)
+	if (send_rows(s, in, c, &walk, e) != ERR_OK)
 		return ERR_SQL;
 	c->position = (size_t)walk.position;
 	*ret_rows = (int)walk.count;
