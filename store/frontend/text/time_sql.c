@@ -35,15 +35,20 @@ static void put_bound(struct buf *out, const struct time_comparison *c, bool is_
 	           is_upper ? "X'FF'" : "-9e999");
 }
 
+void time_sql_bounds(struct buf *out, const struct time_comparison *c)
+{
+	if (c->op[0] == '=' || c->op[0] == '>')
+		put_bound(out, c, false);
+	if (c->op[0] == '=' || (c->op[0] == '<' && c->op[1] != '>'))
+		put_bound(out, c, true);
+}
+
 void time_sql_compare(struct buf *out, const struct time_comparison *c)
 {
 	const char *template = c->oid == OID_TIMESTAMPTZ ? zoned : local;
 
 	buf_puts(out, "(");
-	if (c->op[0] == '=' || c->op[0] == '>')
-		put_bound(out, c, false);
-	if (c->op[0] == '=' || (c->op[0] == '<' && c->op[1] != '>'))
-		put_bound(out, c, true);
+	time_sql_bounds(out, c);
 	expand(out, template, c->column);
 	buf_printf(out, " %s ", c->op);
 	expand(out, c->is_value_canonical ? "@" : template, c->value);

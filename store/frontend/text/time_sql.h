@@ -15,6 +15,9 @@ struct time_comparison {
  */
 void time_sql_compare(struct buf *out, const struct time_comparison *c);
 
+/* Append conditions that follow from the comparison in every time zone, and that an index can serve. Each ends with AND. */
+void time_sql_bounds(struct buf *out, const struct time_comparison *c);
+
 /* The operator for the operands in the other order. */
 const char *time_sql_mirror(const char *op);
 

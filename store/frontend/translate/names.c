@@ -141,6 +141,7 @@ struct expr names_column(struct translator *t, const struct term *reference)
 			return volatile_refuse(t, "with side effects in a subquery that is filtered by another column");
 		if (c != NULL) {
 			scope->column_uses++;
+			t->column_count++;
 			names_note_use(scope, c);
 			return c->expr;
 		}

@@ -81,15 +81,30 @@ static struct expr compare(struct translator *t, const char *op, struct expr a, 
 	return expr_of(OID_BOOL, sql_take(t, &sql));
 }
 
+/* A date or timestamp column is converted for the comparison with a wider type, and its index cannot serve the result. */
+static const char *moment_range(struct translator *t, const struct expr *column, const char *op, const struct expr *value)
+{
+	uint32_t oid = column->type.oid;
+	struct buf sql = {0};
+
+	if (!t->in->is_stored && column->is_table_column && (oid == OID_DATE || oid == OID_TIMESTAMP) && value->is_invariant &&
+	    sqltype_is_timestamp(value->type.oid) && value->type.oid != oid)
+		time_sql_bounds(&sql, &(struct time_comparison){oid, column->sql, op, value->sql, true});
+	return sql_take(t, &sql);
+}
+
 struct expr operator_compare(struct translator *t, const char *op, struct expr a, struct expr b)
 {
 	struct expr result = compare(t, op, a, b);
-	const char *ranges;
+	const char *before = moment_range(t, &a, op, &b), *after = "";
 
-	if (strcmp(op, "=") != 0 || (a.type.oid != OID_BPCHAR && b.type.oid != OID_BPCHAR))
+	if (before[0] == '\0')
+		before = moment_range(t, &b, time_sql_mirror(op), &a);
+	if (strcmp(op, "=") == 0 && (a.type.oid == OID_BPCHAR || b.type.oid == OID_BPCHAR))
+		after = sql_format(t, "%s%s", char_key_range(t, &a, &b), char_key_range(t, &b, &a));
+	if (before[0] == '\0' && after[0] == '\0')
 		return result;
-	ranges = sql_format(t, "%s%s", char_key_range(t, &a, &b), char_key_range(t, &b, &a));
-	return ranges[0] != '\0' ? expr_of(OID_BOOL, sql_format(t, "(%s%s)", result.sql, ranges)) : result;
+	return expr_of(OID_BOOL, sql_format(t, "(%s%s%s)", before, result.sql, after));
 }
 
 /* Older leaders' SQLite nests about 30 calls, so a longer chain adds its steps to the last call. */

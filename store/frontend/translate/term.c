@@ -274,8 +274,14 @@ static struct expr translate_kind(struct translator *t, const struct term *term)
 	}
 }
 
+static unsigned count_variants(const struct translator *t)
+{
+	return t->column_count + t->alias_count + t->volatiles.call_count;
+}
+
 struct expr translate_term(struct translator *t, const struct term *term)
 {
+	unsigned variants = count_variants(t);
 	const char *at = t->at, *ungrouped = t->scope->ungrouped;
 	struct volatile_frame frame;
 	struct expr x;
@@ -285,6 +291,7 @@ struct expr translate_term(struct translator *t, const struct term *term)
 	t->at = term->at;
 	frame = volatile_enter(t);
 	x = volatile_leave(t, &frame, translate_kind(t, term));
+	x.is_invariant = count_variants(t) == variants;
 	t->at = at;
 	if (names_is_key(t->scope, x.sql))
 		t->scope->ungrouped = ungrouped;

@@ -18,6 +18,7 @@ struct expr {
 	unsigned param;                  /* n, if it is $n alone */
 	unsigned math_steps;             /* the length of a + b - c ..., if it is such a chain */
 	bool is_now, is_table_column;
+	bool is_invariant;               /* it has no column, subquery or volatile function */
 	const struct relation *relation; /* of a table's column in a query */
 	const struct relation_column *column;
 };
@@ -37,13 +38,13 @@ struct translator {
 	bool shifts_params;   /* the times are the first parameters */
 	bool has_collation;
 	const char *deleted_with, *deleted_from; /* the clauses of translation.read_first */
-	unsigned alias_count;
+	unsigned alias_count, column_count;      /* of aliases and of references to columns so far */
 	struct {
-		unsigned call_count;  /* translated so far */
-		unsigned eager_count; /* subqueries so far that have effects, and are computed in full whatever is read */
-		unsigned depth;       /* of the current term */
-		struct list bindings; /* SQL that runs before it */
-	} volatiles;                  /* volatile.h */
+		unsigned call_count;   /* translated so far */
+		unsigned eager_count;  /* subqueries so far that have effects, and are computed in full whatever is read */
+		unsigned depth;        /* of the current term */
+		struct list bindings;  /* SQL that runs before it */
+	} volatiles;                   /* volatile.h */
 	const struct relation *hidden; /* cannot be read here */
 	const char *at;                /* the place that an error names */
 	bool has_failed;
