@@ -42,6 +42,7 @@ MOMENTS = ["date", "timestamp", "timestamptz"]
 ORDERED = [t for t in TYPES if t not in ("json", "jsonb", "int4[]", "text[]")]
 EXACT_KEYS = ["bool", "int2", "int4", "int8", "text", "varchar", "bytea", "date", "time", "timestamp", "timestamptz", "uuid",
               "inet", "cidr", "macaddr", "mood"]  # equal means same text
+NEXT = "nextval('counter_id_seq')"  # the sequence counts how often a volatile function is evaluated
 ZONES = ["UTC", "Europe/Berlin", "Asia/Kolkata", "America/New_York", "-3"]
 WORDS = {
     "unit": ["year", "month", "day", "hour", "minute", "second", "quarter", "week", "milliseconds"],
@@ -55,6 +56,7 @@ WORDS = {
     "net": ["<<", "<<=", ">>", ">>=", "&&"],
     "op": ["+", "-", "*", "/"],
     "sign": ["+", "-"],
+    "next": [NEXT, f"({NEXT} % 3)", f"({NEXT} + 1)::int"],
 }
 # <type> is an expression of that type; <number>, <string>, <moment> and <any> choose a type; <T> and <U> repeat one; other names are WORDS.
 RULES = {
@@ -110,6 +112,12 @@ RULES = {
     "int4[]": ["ARRAY[<int4>, <int2>]", "<int4[]> || <int4>", "<int4[]> || <int4[]>", "array_remove(<int4[]>, <int4>)", "<text[]>::int[]"],
     "text[]": ["ARRAY[<text>]", "string_to_array(<text>, ',')", "<int4[]>::text[]", "ARRAY(SELECT c_text FROM t ORDER BY id DESC)"],
 }
+# Each evaluates its calls in a number and order that does not depend on PostgreSQL's plan.
+VOLATILE = ["<next>", "CASE <next> WHEN 0 THEN 5 WHEN 1 THEN <next> WHEN 2 THEN 7 ELSE 8 END", "nullif(<next>, <small>)",
+            "greatest(<next>, c_int2)", "least(c_int2, <next>, <next>)", "coalesce(c_int2, <next>)", "ascii(<next>::text)",
+            "(<next> IN (1, 2, 5))::int", "(3 IN (<next>, <next>))::int", "(<next> BETWEEN 1 AND 4)::int", "(SELECT <next>)",
+            "(SELECT <next> + id)", "length(replace('a1', 'a', <next>::text))", "cardinality(ARRAY[<next>])", "(ARRAY[4, 5])[<next>]",
+            "<volatile> + <volatile>", "nullif(<volatile>, <volatile>)"]
 ANY_TYPE_RULES = ["CASE WHEN <bool> THEN <R> ELSE <R> END", "coalesce(<R>, <R>)", "(SELECT <R> FROM t WHERE id = <small>)"]
 ORDERED_RULES = ["nullif(<R>, <R>)", "greatest(<R>, <R>)", "least(<R>, <R>)", "CASE <T> WHEN <T> THEN <R> END"]
 STATEMENTS = [
@@ -128,6 +136,14 @@ STATEMENTS = [
     (2, "UPDATE t SET {column} = <assigned> WHERE <bool> RETURNING id, {column}"),
     (1, "INSERT INTO t (id, {column}) VALUES (<small>, <constant>) ON CONFLICT (id) DO UPDATE SET {column} = excluded.{column} RETURNING *"),
     (0.5, "DELETE FROM t WHERE <bool> RETURNING id"),
+    (0.5, "UPDATE t SET {column} = s.v FROM (SELECT id AS k, <assigned> AS v FROM t) s WHERE s.k = t.id + <small> RETURNING id, {column}"),
+    (0.5, "DELETE FROM t USING (SELECT <K> AS k FROM t ORDER BY id LIMIT 4) s <join> JOIN generate_series(1, 2) g ON g = 2 "
+          "WHERE s.k = <K> RETURNING id"),
+    (1, "DECLARE c CURSOR FOR SELECT id, <any>, <any> AS x FROM t ORDER BY id; FETCH 5 FROM c"),
+    (0.5, "SELECT id, <volatile> FROM t ORDER BY <K> <direction>, id LIMIT 5"),
+    (0.5, "SELECT v, v + 1, v FROM (SELECT <volatile> AS v FROM t ORDER BY id) s WHERE v <cmp> <small> ORDER BY 1"),
+    (0.5, "WITH w AS (SELECT id, <volatile> AS v FROM t ORDER BY id) SELECT a.v, b.v FROM w a <join> JOIN w b USING (id) ORDER BY id"),
+    (0.5, "SELECT <next> AS v FROM t <setop> SELECT 3 ORDER BY v <direction>"),
     (0.3, "CREATE TABLE d (id int PRIMARY KEY, v {declaration} DEFAULT <constant>, n int CHECK (n + 1 <cmp> <small>)); "
           "INSERT INTO d (id, n) VALUES (1, <small>); SELECT * FROM d"),
     (0.3, "CREATE TABLE d (id int PRIMARY KEY, v {declaration}); INSERT INTO d SELECT id, {column} FROM t; "
@@ -148,6 +164,7 @@ class Generator:
     def setup(self):
         yield f"DROP TYPE IF EXISTS mood; CREATE TYPE mood AS ENUM ({', '.join(map(quoted, TYPES['mood'][1]))})"
         yield "CREATE TABLE t (id integer PRIMARY KEY, " + ", ".join(f"{COLUMNS[t]} {TYPES[t][0]}" for t in TYPES) + ")"
+        yield "DROP TABLE IF EXISTS counter; CREATE TABLE counter (id serial)"
         for row in range(8):
             values = ("NULL" if self.random.random() < 0.15 else quoted(self.random.choice(TYPES[t][1])) for t in TYPES)
             yield f"INSERT INTO t VALUES ({row}, {', '.join(values)})"
@@ -182,6 +199,8 @@ class Generator:
             name = match.group(1)
             if name in words:
                 return pick(words[name])
+            if name == "volatile":
+                return "(" + self.expand(pick(VOLATILE), 0, {}) + ")"
             if name == "constant":
                 return quoted(pick(TYPES[bound["assigned"]][1]))
             return self.expression(bound.get(name) or pick(families.get(name, [name])), depth)

@@ -29,6 +29,25 @@ def answer(connection, sql, params=None, types=None, result_format=0):
     return Answer(None, None, columns, rows if sql.startswith(("SELECT", "WITH")) else sorted(rows, key=repr), r.command_status)
 
 
+def counted(connection, sql):
+    """The answer, with one more row that tells how often sql has called nextval() of the table counter."""
+    answer(connection, "SELECT setval('counter_id_seq', 1, false)")
+    result = answer(connection, sql)
+    return result if result.sqlstate else result._replace(rows=result.rows + answer(connection, "SELECT nextval('counter_id_seq')").rows)
+
+
+@pytest.fixture
+def store(node):
+    """A session of the postgresql dialect on sqlfixtures.node."""
+    with node.pg3(options="-c mha.dialect=postgresql") as c:
+        yield c
+
+
+def run_on_both(ours, theirs, sql):
+    for c in (ours, theirs):
+        assert answer(c, sql).message is None, sql
+
+
 @pytest.fixture(scope="module")
 def reference():
     """Collation C with Unicode case rules, as the store has them. It listens on a Unix socket only."""

@@ -11,7 +11,7 @@ import pytest
 import sqlrandom
 from limits import assert_promise, known_limit
 from sqlfixtures import node, node_survives, trio  # noqa: F401
-from sqlreference import answer, reference  # noqa: F401
+from sqlreference import answer, counted, reference, run_on_both, store  # noqa: F401
 from storenode import NEEDS_STORED
 
 pytestmark = NEEDS_STORED
@@ -20,18 +20,9 @@ DIALECT = "-c mha.dialect=postgresql"
 PER_SEED = 500
 
 
-@pytest.fixture
-def store(node):  # noqa: F811
-    with node.pg3(options=DIALECT) as c:
-        yield c
-
-
-def run_on_both(store, reference, sql):  # noqa: F811
-    for c in (store, reference):
-        assert answer(c, sql).message is None, sql
-
-
 def rolled_back(connection, sql):
+    if "nextval" in sql:
+        return counted(connection, sql)
     if sql.startswith(("SELECT", "WITH")):
         return answer(connection, sql)
     answer(connection, "BEGIN")
@@ -212,7 +203,7 @@ def test_examples(store, reference):  # noqa: F811
                                  "WITH d AS (DELETE FROM vm RETURNING id) SELECT * FROM d",
                                  "SELECT id FROM vm ORDER BY tags", "SELECT '(1,2)'::point",
                                  'SELECT 65::"char"', "SELECT interval '1' day"])
-def test_what_is_not_understood_is_refused_with_a_hint(store, sql):
+def test_what_is_not_understood_is_refused_with_a_hint(store, sql):  # noqa: F811
     store.execute(SCHEMA)
     with pytest.raises(psycopg.errors.FeatureNotSupported) as caught:
         store.execute(sql)
@@ -222,7 +213,7 @@ def test_what_is_not_understood_is_refused_with_a_hint(store, sql):
 @pytest.mark.parametrize("sql", ["SELECT 1" + " + 1" * 100_000, "SELECT " + "NOT " * 100_000 + "true",
                                  "SELECT " + "(" * 150 + "true" + " BETWEEN true AND true)" * 150],
                          ids=["long", "deep", "exponential"])
-def test_nesting_is_bounded(store, sql):
+def test_nesting_is_bounded(store, sql):  # noqa: F811
     assert answer(store, sql).sqlstate == "54001"
 
 
@@ -235,7 +226,7 @@ def test_what_postgresql_rejects_is_rejected(store, reference, sql, sqlstate):  
     assert [rolled_back(c, sql).sqlstate for c in (store, reference)] == [sqlstate] * 2
 
 
-def test_negative_zero_is_kept_except_in_a_column_and_a_sum(store):
+def test_negative_zero_is_kept_except_in_a_column_and_a_sum(store):  # noqa: F811
     store.execute("CREATE TABLE zero (x float8)")
     assert answer(store, "INSERT INTO zero VALUES (0::float8 * -1) RETURNING x, x * -1").rows == [[b"0", b"-0"]]
     assert answer(store, "SELECT sum(x * -1), min(x * -1) FROM zero").rows == [[b"0", b"-0"]]
@@ -332,7 +323,7 @@ def test_catalog_queries_of_tools(store, reference):  # noqa: F811
 
 
 @pytest.mark.parametrize("zone", ["Etc/GMT-14", "Etc/GMT+12"])  # at any time, one of them has another date than UTC
-def test_defaults_use_the_sessions_time_zone(store, zone):
+def test_defaults_use_the_sessions_time_zone(store, zone):  # noqa: F811
     store.execute(f"SET TIME ZONE '{zone}'")
     store.execute("CREATE TABLE stamped(id int PRIMARY KEY, d date DEFAULT current_date, at timestamp DEFAULT now(), tz timestamptz DEFAULT now())")
     first = store.execute("SELECT localtimestamp - interval '1 second'").fetchone()[0]
@@ -347,7 +338,7 @@ def test_defaults_use_the_sessions_time_zone(store, zone):
         assert all(first.date() <= day <= last.date() for day in row[:2]) and all(first <= at <= last for at in row[2:]), row
 
 
-def test_stored_expressions_are_exact_or_refused_in_plain_words(store):
+def test_stored_expressions_are_exact_or_refused_in_plain_words(store):  # noqa: F811
     store.execute("CREATE TABLE dated(d date, at timestamp, tz timestamptz, j jsonb)")
     for sql, words in [
         ("CREATE VIEW refused AS SELECT current_date", "local date or time is not supported in a view"),
@@ -368,7 +359,7 @@ def test_stored_expressions_are_exact_or_refused_in_plain_words(store):
     store.execute("DROP TABLE dated CASCADE")
 
 
-def test_restrict_is_a_foreign_key_violation(store):
+def test_restrict_is_a_foreign_key_violation(store):  # noqa: F811
     store.execute("CREATE TABLE tree(id int PRIMARY KEY, up int REFERENCES tree ON DELETE RESTRICT ON UPDATE RESTRICT)")
     store.execute("INSERT INTO tree VALUES (1, NULL), (2, 1)")
     for sql in ("DELETE FROM tree WHERE id = 1", "UPDATE tree SET id = 3 WHERE id = 1"):

@@ -1,0 +1,134 @@
+"""The postgresql dialect evaluates an expression as often as PostgreSQL does, and shows a value alike through every exit."""
+import re
+
+import psycopg
+import pytest
+import sqlrandom
+from sqlfixtures import node, node_survives  # noqa: F401
+from sqlreference import answer, counted, reference, run_on_both, store  # noqa: F401
+from storenode import NEEDS_STORED
+
+pytestmark = NEEDS_STORED
+
+SCHEMA = """DROP TABLE IF EXISTS t CASCADE; DROP TABLE IF EXISTS counter;
+CREATE TABLE counter (id serial);
+CREATE TABLE t (id int PRIMARY KEY, name text, a uuid, b text);
+INSERT INTO t (id, name) SELECT i, md5(i::text) FROM generate_series(1, 40) i"""
+
+# N is a call of nextval().
+COUNTED = """
+SELECT v, v FROM (SELECT N AS v FROM t) s ORDER BY 1
+SELECT count(*) FROM (SELECT N FROM t) s
+SELECT v, v FROM (VALUES (N), (N)) s (v)
+SELECT v, v FROM (SELECT N AS v UNION ALL SELECT N) s
+WITH w AS (SELECT N AS v) SELECT (SELECT v + id FROM w) FROM t ORDER BY id
+WITH w AS NOT MATERIALIZED (SELECT N AS v) SELECT * FROM w a, w b
+WITH w AS (SELECT id, N AS v FROM t ORDER BY id) SELECT v FROM w WHERE id = 7
+WITH RECURSIVE w (i, v) AS (SELECT 1, N UNION ALL SELECT i + 1, N FROM w WHERE i < 4) SELECT v, v FROM w
+SELECT id, N FROM t ORDER BY name LIMIT 3
+SELECT N + id FROM t ORDER BY name DESC
+SELECT id, (SELECT N + id) FROM t ORDER BY name
+SELECT id > 30 AND N > 2 OR id < 3 OR N > 9 FROM t
+SELECT N::numeric FROM t ORDER BY N::numeric DESC LIMIT 2
+SELECT DISTINCT (N % 3)::numeric FROM t ORDER BY 1
+SELECT DISTINCT ON (k) k FROM (SELECT N % 3 AS k FROM t) s ORDER BY k
+SELECT id % 2, count(*), N FROM t GROUP BY 1 ORDER BY 1 DESC
+SELECT sum(N), sum(N) FROM t
+SELECT count(*) FROM t WHERE id = N
+SELECT count(*) FROM t a, t b WHERE N % 2 = 0
+SELECT DISTINCT v FROM t, N v
+SELECT generate_series(1, N) FROM t WHERE id < 4
+SELECT CASE N % 3 WHEN 0 THEN 'a' WHEN 1 THEN 'b' WHEN 2 THEN 'c' END FROM t
+SELECT nullif(N, nullif(N, 2)), greatest(N, 3, N) FROM t
+SELECT setval('counter_id_seq', (SELECT max(id) FROM t)) ORDER BY 1
+""".strip().splitlines()
+
+REFUSED = """
+SELECT N % 2, count(*) FROM t GROUP BY 1
+SELECT N > ALL (SELECT id FROM t) FROM t
+SELECT id = ANY (ARRAY[N::int] || 1) FROM t
+SELECT N FROM t OFFSET 3
+SELECT N, N FROM t ORDER BY 2 DESC
+SELECT v FROM (SELECT N AS v FROM t) s LIMIT 2
+SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7
+SELECT array_agg(DISTINCT N) FROM t
+SELECT N, currval('counter_id_seq')
+SELECT N, lastval()
+""".strip().splitlines()
+
+# Each returns true if every row has seen one value.
+CONSISTENT = [
+    "WITH f AS MATERIALIZED (SELECT id, gen_random_uuid() AS u FROM t) UPDATE t SET a = u, b = u FROM f WHERE f.id = t.id RETURNING a::text = b",
+    "UPDATE t SET a = u, b = u FROM (SELECT id, gen_random_uuid() AS u FROM t) f WHERE f.id = t.id RETURNING a::text = b",
+    "INSERT INTO t (id, a, b) SELECT -id, u, u FROM (SELECT id, gen_random_uuid() AS u FROM t) f RETURNING a::text = b",
+    "CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; SELECT u = u FROM v",
+    "CREATE VIEW v AS SELECT u = u AS same FROM (SELECT gen_random_uuid() AS u FROM t) f; SELECT same FROM v",
+    "SELECT c = c FROM (SELECT clock_timestamp() AS c FROM t) f",
+    "SELECT CASE floor(random() * 2) WHEN 0 THEN true WHEN 1 THEN true END FROM t",
+    "SELECT r = max(r) OVER (ROWS UNBOUNDED PRECEDING) FROM (SELECT random()::numeric AS r FROM t ORDER BY 1) f",
+    "DELETE FROM t USING (SELECT id FROM t ORDER BY random() LIMIT 10) f WHERE f.id = t.id; SELECT count(*) = 30 FROM t",
+    "UPDATE t SET b = '' FROM (SELECT id FROM t ORDER BY random() LIMIT 10) f WHERE f.id = t.id; SELECT count(b) = 10 FROM t",
+    "SELECT count(*) = 2 FROM (SELECT DISTINCT ON (id % 2) id FROM t ORDER BY id % 2, random()) f",
+]
+
+
+def with_calls(sql):
+    return re.sub(r"\bN\b", sqlrandom.NEXT, sql)
+
+
+@pytest.fixture(name="both")
+def servers_with_the_schema(store, reference):  # noqa: F811
+    run_on_both(store, reference, SCHEMA)
+    return store, reference
+
+
+@pytest.mark.parametrize("sql", COUNTED)
+def test_a_volatile_function_is_called_as_often_and_in_the_same_order(both, sql):
+    ours, theirs = (counted(c, with_calls(sql)) for c in both)
+    assert theirs.rows and ours == theirs
+
+
+@pytest.mark.parametrize("sql", REFUSED)
+def test_what_would_call_it_differently_is_refused(both, sql):
+    answer(both[0], f"SELECT {sqlrandom.NEXT}")
+    with pytest.raises(psycopg.errors.FeatureNotSupported) as caught:
+        both[0].execute(with_calls(sql))
+    assert caught.value.diag.message_hint
+
+
+@pytest.mark.parametrize("sql", CONSISTENT)
+def test_a_row_sees_one_value(both, sql):
+    for c in both:
+        result = answer(c, sql)
+        assert result.rows and {row[0] for row in result.rows} == {b"t"}, result
+
+
+def exits(connection, column):
+    """The texts of a column through SELECT, FETCH, a portal, COPY, RETURNING and EXECUTE. Settings change after DECLARE and PREPARE."""
+    query = f"SELECT {column} FROM t ORDER BY id"
+    answer(connection, f"BEGIN; DECLARE c SCROLL CURSOR FOR {query}; PREPARE p AS {query}")
+    answer(connection, "SET LOCAL TIME ZONE 'Asia/Shanghai'; SET LOCAL IntervalStyle = iso_8601")
+    found = [answer(connection, sql).rows for sql in (query, "FETCH ALL FROM c", f"UPDATE t SET id = id RETURNING {column}", "EXECUTE p")]
+    answer(connection, "MOVE ABSOLUTE 0 IN c")
+    found.append(answer(connection, "FETCH ALL FROM c", params=[]).rows)
+    with connection.cursor().copy(f"COPY ({query}) TO STDOUT") as copy:
+        found.append([[None if value is None else value.encode() for value in row] for row in copy.rows()])
+    answer(connection, "ROLLBACK; DEALLOCATE p")
+    return [sorted(rows, key=repr) for rows in found]
+
+
+def test_every_type_has_one_text_through_every_exit(store, reference):  # noqa: F811
+    for sql in ("DROP TABLE IF EXISTS t CASCADE", *sqlrandom.Generator(1).setup()):
+        run_on_both(store, reference, sql)
+    for column in sqlrandom.COLUMNS.values():
+        expected = exits(reference, column)[0]
+        assert exits(store, column) == [expected] * 6, column
+
+
+@pytest.mark.parametrize("kind", ["date", "timestamp", "timestamptz"])
+def test_a_comparison_with_a_calculated_time_reads_only_its_part_of_the_index(store, kind):  # noqa: F811
+    """A condition that is tested first fails for an old row, so only a scan of the table raises an error."""
+    store.execute(f"""DROP TABLE IF EXISTS event; CREATE TABLE event (age int, at {kind}); CREATE INDEX ON event (at);
+        INSERT INTO event SELECT age, now() - age * interval '1 day' FROM generate_series(0, 100, 10) age""")
+    for condition in "at > now() - interval '15 days'", "now() - 15 * interval '1 day' <= at":
+        assert store.execute(f"SELECT count(*) FROM event WHERE 1 / (age - 50) < 1 AND {condition}").fetchone() == (2,)
