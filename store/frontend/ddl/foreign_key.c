@@ -2,6 +2,7 @@
 
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
+#include "store/frontend/ddl/script.h"
 
 #include <string.h>
 
@@ -141,9 +142,7 @@ int foreign_key_add_checks(struct planner *p, const json_t *table)
 		planner_check(p,
 		              planner_format(p, "SELECT 1 FROM pragma_foreign_key_check(%Q) WHERE parent = %Q COLLATE NOCASE",
 		                             name, parent),
-		              "23503",
-		              planner_format(p, "rows of table \"%s\" violate foreign key constraint \"%s\"", name,
-		                             def_text(part, "name")),
+		              "23503", planner_format(p, SCRIPT_ORPHANS, name, def_text(part, "name")),
 		              "Correct or delete these rows first.");
 	}
 	return ERR_OK;

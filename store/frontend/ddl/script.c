@@ -163,6 +163,29 @@ static void script_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	json_decref(steps);
 }
 
+json_t *script_statements(const char *sql)
+{
+	struct words w = words_start(sql, 0);
+	json_auto_t *text = NULL, *steps = NULL;
+	json_t *statements = json_array();
+
+	if (!words_eat(&w, "SELECT")) {
+		json_array_append_new(statements, json_string_nocheck(sql));
+		return statements;
+	}
+	while (w.t.kind != TOKEN_END && w.t.kind != TOKEN_STRING)
+		words_next(&w);
+	text = def_name(&w.t, false);
+	steps = json_loads(json_string_value(text), 0, NULL);
+	for (size_t i = 0; i < json_array_size(steps); i++) {
+		const json_t *step = json_array_get(steps, i);
+
+		for (size_t k = 1; json_is_string(json_array_get(step, k)); k++)
+			json_array_append(statements, json_array_get(step, k));
+	}
+	return statements;
+}
+
 static void delete_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	struct answer none;

@@ -181,6 +181,7 @@ void msg_put_error(struct buf *b, const char *severity, const struct sqlerr *e)
 	put_field(b, 'W', e->where);
 	put_field(b, 't', e->table);
 	put_field(b, 'c', e->column);
+	put_field(b, 'n', e->constraint);
 	buf_add(b, "", 1);
 	msg_end(b, start);
 }

@@ -147,6 +147,8 @@ int sqlerr_from_code(struct sqlerr *e, int code, const char *message)
 		str_copy(sqlstate, sizeof(sqlstate), own);
 		sqlerr_set(e, sqlstate, "%.*s", (int)(hint - own - 5), own + 5);
 		sqlerr_hint(e, "%s", hint + 1);
+		if (strcmp(sqlstate, "23502") == 0)
+			fill_names(e, e->text);
 		return ERR_SQL;
 	}
 	sqlerr_set(e, sqlstate_of(code, message), "%s",

@@ -11,11 +11,12 @@ struct sqlerr {
 	char hint[256];
 	char table[128];
 	char column[128];
+	char constraint[128];
 	char where[192]; /* the context: "COPY vm, line 3, column id" */
 };
 #define SQLERR_INIT                                                                                                            \
 	{                                                                                                                      \
-		"", 0, "", "", "", "", ""                                                                                      \
+		"", 0, "", "", "", "", "", ""                                                                                  \
 	}
 
 /* How an SQL function's error travels as SQLite's message: this, the SQLSTATE, the text, \1, the hint. */

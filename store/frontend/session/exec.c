@@ -5,6 +5,7 @@
 #include "store/frontend/ddl/script.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/types.h"
+#include "store/frontend/session/dialect_setting.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/right.h"
 #include "store/frontend/session/schema.h"
@@ -12,6 +13,7 @@
 #include "store/frontend/session/slow_query.h"
 #include "store/frontend/session/transaction.h"
 #include "store/frontend/session/vacuum.h"
+#include "store/frontend/statement/constraint_error.h"
 #include "store/frontend/value/datetime.h"
 
 #include <stdio.h>
@@ -79,11 +81,24 @@ static void end_statement(struct session *s)
 	activity_end_statement(&s->activity);
 }
 
+/* NULL: it has been replaced by another. */
+static struct shadow *schema_met(const struct session *s)
+{
+	uint32_t version = s->op.in.st->info.schema;
+
+	return version == SCHEMA_ANY || version == shadow_version(s->db->shadow) ? s->db->shadow : NULL;
+}
+
 void exec_finish(struct session *s, const struct sqlerr *e)
 {
 	void (*done)(struct session *, const struct sqlerr *) = s->op.done;
-	struct sqlerr unstable;
+	struct sqlerr unstable, reworded;
 
+	if (e != NULL && dialect_is_postgresql(s)) {
+		reworded = *e;
+		constraint_error_reword(schema_met(s), s->op.in.st, &reworded);
+		e = &reworded;
+	}
 	if (e != NULL)
 		cut_to(&s->op, s->op.is_outdated ? s->op.mark : s->op.rows_at);
 	if (!s->op.is_outdated) {

@@ -101,6 +101,31 @@ bool objects_view_reads(struct shadow *sh, const char *view, const char *relatio
 	return s.is_found;
 }
 
+static int write_cb(void *arg, int action, const char *table, const char *column, const char *database, const char *context)
+{
+	(void)database;
+	(void)context;
+	if (action == SQLITE_INSERT || action == SQLITE_UPDATE || action == SQLITE_DELETE)
+		json_array_append_new(arg, json_pack("{s:i, s:o, s:o}", "action", action, "table", json_string_nocheck(table),
+		                                     "column", json_string_nocheck(column != NULL ? column : "")));
+	return SQLITE_OK;
+}
+
+json_t *objects_writes(struct shadow *sh, const char *sql)
+{
+	json_t *writes = json_array();
+	sqlite3_stmt *stmt = NULL;
+
+	sqlite3_set_authorizer(sh->db, write_cb, writes);
+	if (sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL) != SQLITE_OK) {
+		json_decref(writes);
+		writes = NULL;
+	}
+	sqlite3_set_authorizer(sh->db, shadow_authorize_cb, sh);
+	sqlite3_finalize(stmt);
+	return writes;
+}
+
 /* Returned: [column, position, is_always], or []. */
 static json_t *find_auto_key(const char *sql)
 {

@@ -21,6 +21,10 @@ bool objects_are_complete(const struct shadow *sh);
 /* The view reads the table or view `relation`, directly or through other views; with a column, it reads that column. */
 bool objects_view_reads(struct shadow *sh, const char *view, const char *relation, const char *column);
 
+/* What a statement can write, also through triggers and foreign keys: objects with table, column and action, which is
+ * SQLITE_INSERT, SQLITE_UPDATE or SQLITE_DELETE. Returned. NULL: the shadow cannot prepare it. */
+json_t *objects_writes(struct shadow *sh, const char *sql);
+
 /* The column to which SQLite gives the next number. */
 struct auto_key {
 	const char *column; /* borrowed until the schema is loaded again */
