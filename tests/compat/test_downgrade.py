@@ -144,3 +144,34 @@ def test_an_embedded_store(order, tmp_path):
         assert counts == [300] * (step + 1) and check == [["ok"]]
         answers.append(data)
     assert answers == answers[:1] * 4
+
+
+CHANGED_IN_PLACE = """
+import json, sys, mha4rdb
+with mha4rdb.open_store(sys.argv[1]) as store:
+    store.execute("SET mha.dialect = 'postgresql'")
+    if sys.argv[2] == "create":
+        store.execute("CREATE TABLE big (id serial PRIMARY KEY, name varchar(3), n int DEFAULT 1, body text)")
+        for _ in range(7):
+            store.execute("INSERT INTO big (name, body) SELECT 'a', repeat('x', 100000) FROM generate_series(1, 100)")
+        store.execute("ALTER TABLE big ADD late int DEFAULT 7 NOT NULL")
+    if sys.argv[2] == "change":
+        for change in ("late DROP DEFAULT", "n SET DEFAULT 2", "name TYPE varchar(9)", "name SET NOT NULL", "id TYPE bigint", "n TYPE bigint"):
+            store.execute("ALTER TABLE big ALTER " + change)
+        store.execute("ALTER SEQUENCE big_id_seq AS bigint")
+        store.execute("SELECT setval('big_id_seq', 5000000000)")
+    if sys.argv[2] == "use":
+        print(json.dumps([store.execute("INSERT INTO big (name, late) VALUES ('too long', 8) RETURNING id, n"),
+                          store.execute("SELECT count(*), sum(n) FROM big WHERE late = 7"), store.execute("PRAGMA integrity_check")]))
+"""
+
+
+def test_a_table_that_was_changed_in_place(tmp_path):
+    def run(build, step):
+        env = {"MHA_LIB": str(build.parent / "lib/libmha4rdb.so.0"), "PYTHONPATH": f"{REPO}/docs/examples"}
+        return subprocess.check_output([sys.executable, "-c", CHANGED_IN_PLACE, tmp_path / "store", step], env=env)
+    old, new = released.programs_of(released.FIFTH), BIN.resolve()
+    run(old, "create")
+    run(new, "change")
+    for key, build in enumerate([old, new], 5000000001):
+        assert json.loads(run(build, "use")) == [[[key, 2]], [[700, "700"]], [["ok"]]]

@@ -16,23 +16,9 @@
 
 /* --- ADD --- */
 
-/* A constant, which SQLite supplies for the rows that were stored without the column. */
-static bool is_literal(const char *sql)
-{
-	struct words w = words_start(sql, 0);
-	bool is_constant = w.t.kind == TOKEN_NUMBER || w.t.kind == TOKEN_STRING;
-
-	words_next(&w);
-	return is_constant && w.t.kind == TOKEN_END;
-}
-
 /* The stored rows need not be touched for this part, nor read. A foreign key has its own check. */
-static bool is_satisfied(const json_t *table, const json_t *part)
+static bool is_satisfied(const json_t *part)
 {
-	const json_t *fill = table_def_part(table, "d", def_text(part, "column"));
-
-	if (def_is(part, "type", "n") || def_is(part, "type", "d"))
-		return is_literal(def_text(fill, "expr")) && def_is(table, "options", ""); /* STRICT would check its type */
 	return def_is(part, "type", "f") || def_is(part, "type", "0");
 }
 
@@ -85,7 +71,7 @@ static int add_definition(struct planner *p, json_t *table)
 		def_set(column, "source", first_value(p, table, column));
 	planner_change(table, CHANGE_DEFINITION);
 	for (i = first_part; i < json_array_size(parts); i++)
-		if (!is_satisfied(table, json_array_get(parts, i)))
+		if (!is_satisfied(json_array_get(parts, i)))
 			planner_change(table, CHANGE_ROWS);
 	return ERR_OK;
 }

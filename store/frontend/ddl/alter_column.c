@@ -306,7 +306,6 @@ int alter_column(struct planner *p, json_t *table, const json_t *before)
 		return ERR_OK;
 	if (planner_eat(p, "DROP NOT NULL"))
 		return drop_not_null(p, table, def_text(column, "name"));
-	/* A default needs this too: rows that are older than their column are read with its current default. */
 	planner_change(table, CHANGE_ROWS);
 	if (planner_eat(p, "SET NOT NULL")) {
 		define_not_null(table, def_text(column, "name"));

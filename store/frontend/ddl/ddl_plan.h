@@ -31,6 +31,7 @@ struct ddl_plan {
 	/* Of a script: */
 	struct buf tables;   /* that it writes (store/dq/names.h) */
 	struct buf fallback; /* what a released leader can run instead, if anything */
+	struct buf advice;   /* for a table that is too large to be rebuilt */
 	bool is_ddl, is_secret, is_nowait;
 };
 

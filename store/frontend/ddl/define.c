@@ -227,6 +227,16 @@ int define_default(struct planner *p, json_t *table, json_t *column, const char 
 	return define_default_part(p, table, column, part);
 }
 
+void define_stored_default(struct planner *p, json_t *table, const char *column, const char *stored)
+{
+	json_t *part = table_def_part(table, "d", column);
+
+	if (part == NULL)
+		part = add_part(table, "d", column);
+	def_set(part, "expr", stored);
+	def_set(part, "text", planner_format(p, "DEFAULT %s", stored));
+}
+
 /* --- constraints --- */
 
 void define_not_null(json_t *table, const char *column)

@@ -17,6 +17,9 @@ int define_type(struct planner *p, json_t *column, const char *text, struct sqlt
 int define_default(struct planner *p, json_t *table, json_t *column, const char *expr) MUST_USE;
 
 int define_read_collation(struct planner *p) MUST_USE; /* behind COLLATE */
+/* The same with SQLite's text. */
+void define_stored_default(struct planner *p, json_t *table, const char *column, const char *stored);
+
 void define_not_null(json_t *table, const char *column);
 
 /* An expression of the postgresql dialect over the table's columns (table may be NULL), assigned to the type. NULL: an error.

@@ -78,6 +78,21 @@ static const char *action_text(struct planner *p, const char *event, const char 
 	return found != NULL ? planner_format(p, " ON %s %s", event, actions[found - codes]) : "";
 }
 
+/* SQLite still has the default that was dropped from a large table (TABLE_DEF_DROPPED). */
+static bool sets_dropped_default(const json_t *table, const json_t *part)
+{
+	const json_t *column;
+
+	for (size_t i = 0; (column = json_array_get(json_object_get(table, "columns"), i)) != NULL; i++) {
+		const json_t *stored = table_def_part(table, "d", def_text(column, "name"));
+
+		if (def_is(json_object_get(column, "note"), "default", TABLE_DEF_DROPPED) && stored != NULL &&
+		    !def_is(stored, "expr", "NULL") && def_has_name(json_object_get(part, "columns"), def_text(column, "name")))
+			return def_is(part, "delete", "d") || def_is(part, "update", "d");
+	}
+	return false;
+}
+
 int foreign_key_define(struct planner *p, json_t *table, json_t *part)
 {
 	const json_t *names = json_object_get(part, "columns");
@@ -97,6 +112,9 @@ int foreign_key_define(struct planner *p, json_t *table, json_t *part)
 	if (def_is(part, "match", "full") && json_array_size(names) > 1)
 		return planner_refuse(p, "MATCH FULL on several columns",
 		                      "Make the columns NOT NULL, or add a CHECK constraint.");
+	if (sets_dropped_default(table, part))
+		return planner_refuse(p, "SET DEFAULT for a column whose default was dropped from a large table",
+		                      "Use SET NULL.");
 	if (check_parent(p, table, part) != ERR_OK)
 		return ERR_SQL;
 	json_object_set_new(part, "is_unchecked", json_true());

@@ -141,6 +141,7 @@ int identity_add(struct planner *p, json_t *table, json_t *column, const char *k
 	if (rc != ERR_OK || apply_bounds(p, table, column) != ERR_OK)
 		return ERR_SQL;
 	def_set(note, "auto", kind);
+	json_object_del(note, "default");
 	identity_limit(p, table, column);
 	define_not_null(table, name);
 	return ERR_OK;

@@ -67,7 +67,7 @@ json_t *planner_read_column(struct planner *p, json_t **ret_table);
 
 enum planner_change {
 	CHANGE_DEFINITION = 1, /* the rows stay as they are on disk, and are valid */
-	CHANGE_ROWS = 2,       /* the table is rebuilt */
+	CHANGE_ROWS = 2,       /* the table is rebuilt, unless its rows turn out to stay as they are (in_place.h) */
 };
 void planner_change(json_t *table, enum planner_change change);
 bool planner_has_changes(const struct planner *p);

@@ -2,6 +2,7 @@
 
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/in_place.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/quote.h"
@@ -119,8 +120,31 @@ static int rebuild(struct planner *p, const json_t *table)
 	return ERR_OK;
 }
 
-static int store_table(struct planner *p, json_t *table)
+/* A released leader disregards the shortcut, and always rebuilds. */
+static int rebuild_if_needed(struct planner *p, const json_t *object)
 {
+	json_t *table = json_object_get(object, "def"), *unsettled = planner_keep(p, json_deep_copy(table)), *shortcut;
+	size_t first;
+
+	if (identity_settle(p, table) != ERR_OK)
+		return ERR_SQL;
+	if (p->out->advice.len == 0)
+		buf_puts(&p->out->advice, "Create a table with the new definition, move the rows in several transactions, and "
+		                          "rename it.");
+	shortcut = in_place_shortcut(p, object, unsettled);
+	if (shortcut == NULL)
+		return rebuild(p, table);
+	json_array_append_new(p->steps, json_pack("[s, s, O]", "native", "SELECT NULL", shortcut));
+	first = json_array_size(p->steps);
+	if (rebuild(p, table) != ERR_OK)
+		return ERR_SQL;
+	json_object_set_new(shortcut, "skip", json_integer((json_int_t)(json_array_size(p->steps) - first)));
+	return ERR_OK;
+}
+
+static int store_table(struct planner *p, const json_t *object)
+{
+	json_t *table = json_object_get(object, "def");
 	json_int_t change = json_integer_value(json_object_get(table, "change"));
 	const char *name = def_text(table, "name");
 
@@ -132,7 +156,7 @@ static int store_table(struct planner *p, json_t *table)
 		return planner_refuse(p, "a table without columns", "Add the new column first, or drop the table.");
 	planner_note_written(p, name);
 	if (change == CHANGE_ROWS)
-		return identity_settle(p, table) == ERR_OK ? rebuild(p, table) : ERR_SQL;
+		return rebuild_if_needed(p, object);
 	planner_step(p, "edit", name, planner_format(p, "CREATE TABLE %s", rebuild_table_text(p, table)));
 	return ERR_OK;
 }
@@ -143,7 +167,7 @@ int rebuild_changed_tables(struct planner *p)
 	size_t i;
 
 	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++)
-		if (def_is(object, "type", "table") && store_table(p, json_object_get(object, "def")) != ERR_OK)
+		if (def_is(object, "type", "table") && store_table(p, object) != ERR_OK)
 			return ERR_SQL;
 	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++) {
 		if (!def_is(object, "type", "table"))

@@ -5,6 +5,8 @@
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/text/ddl.h"
 #include "store/frontend/text/table_def.h"
+#include "store/shim/memory_limit.h"
+#include "store/shim/size_limit.h"
 #include "store/shim/vfs_name.h"
 
 #include <jansson.h>
@@ -150,17 +152,88 @@ static bool run_step(sqlite3_context *ctx, const json_t *step)
 	return ok;
 }
 
+/* An absent query finds nothing. */
+static bool find_row(sqlite3_context *ctx, const json_t *shortcut, const char *key, bool *ret)
+{
+	struct answer found = {0};
+	bool ok = def_is(shortcut, key, "") || query(ctx, def_text(shortcut, key), &found);
+
+	*ret = found.has_row;
+	return ok;
+}
+
+static bool probe(sqlite3_context *ctx, const json_t *shortcut, bool *ret_is_found)
+{
+	const char *name = def_text(shortcut, "name");
+
+	*ret_is_found = false;
+	return def_is(shortcut, "probe", "") ||
+	       (edit(ctx, name, def_text(shortcut, "probe_table")) && find_row(ctx, shortcut, "probe", ret_is_found) &&
+	        edit(ctx, name, def_text(shortcut, "table")));
+}
+
+/* The copy joins the pages that the transaction has changed so far, which are in the cache. */
+static bool is_too_large(sqlite3_context *ctx, const char *table, bool *ret)
+{
+	static const char sql[] = "SELECT sum(d.pageno * page_size) FROM pragma_page_size, sqlite_master m, dbstat('main', 1) d"
+	                          " WHERE m.tbl_name = %Q COLLATE NOCASE AND m.rootpage > 0 AND d.name = m.name";
+	struct answer size = {0};
+	int cached_bytes = 0, highest;
+	bool ok = query_taken(ctx, sqlite3_mprintf(sql, table), &size);
+
+	sqlite3_db_status(sqlite3_context_db_handle(ctx), SQLITE_DBSTATUS_CACHE_USED, &cached_bytes, &highest, 0);
+	*ret = size.value + size.value / 8 + cached_bytes > (int64_t)SIZE_LIMIT_TRANSACTION_MB << 20 ||
+	       (size.value > 1 << 20 && !memory_limit_has((MEMORY_COMMIT_COPIES + 1) * size.value));
+	return ok;
+}
+
+/* *ret_steps NULL: the table has to be rebuilt. */
+static bool choose_steps(sqlite3_context *ctx, const json_t *shortcut, const json_t **ret_steps)
+{
+	bool is_changed, lacks_column, is_large;
+
+	*ret_steps = NULL;
+	if (!find_row(ctx, shortcut, "changed", &is_changed))
+		return false;
+	if (is_changed)
+		return true;
+	if (!probe(ctx, shortcut, &lacks_column))
+		return false;
+	if (!lacks_column)
+		*ret_steps = json_object_get(shortcut, "steps");
+	if (*ret_steps != NULL || json_object_get(shortcut, "large_steps") == NULL)
+		return true;
+	if (!is_too_large(ctx, def_text(shortcut, "name"), &is_large))
+		return false;
+	if (is_large)
+		*ret_steps = json_object_get(shortcut, "large_steps");
+	return true;
+}
+
+static bool run_steps(sqlite3_context *ctx, const json_t *steps)
+{
+	for (size_t i = 0; i < json_array_size(steps); i++) {
+		const json_t *step = json_array_get(steps, i), *shortcut = json_array_get(step, 2), *instead = NULL;
+
+		if (json_is_object(shortcut) ? !choose_steps(ctx, shortcut, &instead) : !run_step(ctx, step))
+			return false;
+		if (instead != NULL && !run_steps(ctx, instead))
+			return false;
+		if (instead != NULL)
+			i += (size_t)json_integer_value(json_object_get(shortcut, "skip"));
+	}
+	return true;
+}
+
 static void script_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
-	json_t *steps = json_loads((const char *)sqlite3_value_text(args[1]), 0, NULL);
-	bool ok = json_is_array(steps) || fail(ctx, "XX000", "the schema change is malformed", "");
-	size_t i;
+	json_auto_t *steps = json_loads((const char *)sqlite3_value_text(args[1]), 0, NULL);
 
 	(void)n;
-	ok = ok && is_in_transaction(ctx) && has_hash(ctx, sqlite3_value_int64(args[0]));
-	for (i = 0; ok && i < json_array_size(steps); i++)
-		ok = run_step(ctx, json_array_get(steps, i));
-	json_decref(steps);
+	if (!json_is_array(steps))
+		(void)fail(ctx, "XX000", "the schema change is malformed", "");
+	else if (is_in_transaction(ctx) && has_hash(ctx, sqlite3_value_int64(args[0])))
+		(void)run_steps(ctx, steps);
 }
 
 json_t *script_statements(const char *sql)

@@ -7,6 +7,13 @@
  *     ["check", sql, sqlstate, text, hint] fails if the query returns a row
  *     ["edit", name, sql]                  replace an object's definition by one with the same rows on disk
  *     ["deferred"]                         fails if a deferred foreign key is violated
+ *     ["native", sql, shortcut]            may take the place of the next steps, which rebuild a table. Its members are
+ *       name, table   the table and its present definition
+ *       changed       a query for a row that the change converts; then the table is rebuilt
+ *       probe         a query for a row that lacks a column whose default changes, under the definition probe_table
+ *       steps         run if there is no such row
+ *       large_steps   else run if the table is too large to be rebuilt
+ *       skip          the number of steps that either replaces
  *   mha_nextval(table), mha_setval(table, value [, is_called])
  *   mha_delete(table, rowids) rowids is a JSON array
  *

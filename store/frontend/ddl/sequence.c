@@ -1,6 +1,8 @@
 #include "store/frontend/ddl/sequence.h"
 
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/text/type_name.h"
+#include "store/frontend/pg/types.h"
 
 #include <string.h>
 
@@ -175,6 +177,19 @@ int sequence_create(struct planner *p)
 	return ERR_OK;
 }
 
+/* A sequence ends with its column's type, so only a narrower type would change it. */
+static int read_type(struct planner *p, const json_t *table)
+{
+	const json_t *column = table_def_rowid_column(table);
+	struct sqltype type;
+
+	if (!type_name_read(&p->w.t, p->w.end, &type) || !sqltype_is_integer(type.oid))
+		return sqlerr_set(p->e, "22023", "sequence type must be smallint, integer, or bigint");
+	if (column != NULL && !type_holds(type.oid, table_def_maximum(table, column)))
+		return planner_refuse(p, "a sequence of a narrower type than its column", "Change the column's type first.");
+	return ERR_OK;
+}
+
 /* table is the one that uses the sequence, or NULL. */
 static int change_sequence(struct planner *p, json_t *table)
 {
@@ -188,10 +203,12 @@ static int change_sequence(struct planner *p, json_t *table)
 		return planner_refuse(p, "changing a sequence that no column uses", "Drop it and create it again.");
 	if (!p->is_rehearsal && planner_require(p, def_text(table, "name"), "table") == NULL)
 		return ERR_SQL;
+	if (planner_eat(p, "AS"))
+		return read_type(p, table);
 	if (planner_eat(p, "RESTART"))
 		return identity_read_restart(p, table);
 	if (!planner_eat(p, "RENAME TO"))
-		return planner_refuse(p, "ALTER SEQUENCE other than RESTART, RENAME and OWNED BY",
+		return planner_refuse(p, "ALTER SEQUENCE other than AS, RESTART, RENAME and OWNED BY",
 		                      "A sequence counts upward by 1.");
 	name = planner_name(p);
 	if (name != NULL && sequence_exists(p, name))

@@ -1,5 +1,6 @@
 /* COPY ... FROM STDIN. The client's lines are gathered to INSERTs of as many rows as one request carries. While one runs
  * nothing more is taken from the client, so memory stays bounded. */
+#include "store/dq/names.h"
 #include "store/frontend/protocol/command.h"
 #include "store/frontend/protocol/connection.h"
 #include "store/frontend/protocol/copy.h"
@@ -348,8 +349,6 @@ static int add_default_now(struct session *s, const char *column, struct sqltype
 {
 	struct copy *c = s->command.copy;
 
-	if (c->now_names.len == 0 && (s->tx == TX_NONE || s->command.tx_start == 0))
-		s->command.tx_start = datetime_now();
 	if (datetime_set(&c->value, OID_TIMESTAMPTZ, s->command.tx_start, e) != ERR_OK ||
 	    value_cast(&c->value, OID_TIMESTAMPTZ, &(struct cast){.to = type, .zone = c->zone}, e) != ERR_OK)
 		return ERR_SQL;
@@ -357,6 +356,24 @@ static int add_default_now(struct session *s, const char *column, struct sqltype
 	quote_name(&c->now_names, column);
 	buf_puts(&c->now_values, ", ");
 	literal_put(&c->now_values, &c->value);
+	return ERR_OK;
+}
+
+static int omit_dropped_default(struct session *s, const char *name, struct sqlerr *e)
+{
+	struct copy *c = s->command.copy;
+	const char *table = names_first(s->command.inner.info.tables);
+	const struct relation *r = table != NULL ? relation_find(s->db->shadow, "public", table) : NULL;
+	const struct relation_column *column = r != NULL ? relation_column(r, name) : NULL;
+
+	if (column == NULL || !column->has_dropped_default)
+		return ERR_OK;
+	if (column->is_rowid)
+		return sqlerr_set(e, "23502", "null value in column \"%s\" of relation \"%s\" violates not-null constraint",
+		                  name, table);
+	buf_puts(&c->now_names, ", ");
+	quote_name(&c->now_names, name);
+	buf_puts(&c->now_values, ", NULL");
 	return ERR_OK;
 }
 
@@ -377,15 +394,19 @@ static int type_cb(void *arg, const struct dq_value *values, size_t count, struc
 			is_listed = true;
 		}
 	}
-	if (is_postgresql && !is_listed && values[2].type == DQ_TEXT && stored_is_now(values[2].u.s.data, type.oid))
+	if (!is_postgresql || is_listed)
+		return ERR_OK;
+	if (values[2].type == DQ_TEXT && stored_is_now(values[2].u.s.data, type.oid))
 		return add_default_now(s, values[0].u.s.data, type, e);
-	return ERR_OK;
+	return omit_dropped_default(s, values[0].u.s.data, e);
 }
 
 static int find_types(struct session *s, struct sqlerr *e)
 {
 	struct copy *c = s->command.copy;
 
+	if (s->tx == TX_NONE || s->command.tx_start == 0)
+		s->command.tx_start = datetime_now();
 	c->keeps_timestamps =
 	        !prepare_context(s).is_postgresql && relation_find(s->db->shadow, "public", RELATION_NORMALIZED) == NULL;
 	c->enums = json_incref(objects_enums(s->db->shadow));

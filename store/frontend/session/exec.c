@@ -531,6 +531,17 @@ static void tx_loaded(struct session *s, const struct sqlerr *e)
 
 static void tx_run(struct session *s);
 
+/* The limit's own advice is to split the transaction, which one statement cannot do. */
+static void fail_copying(struct session *s, const struct sqlerr *cause)
+{
+	struct sqlerr e;
+
+	sqlerr_set(&e, cause->sqlstate, "this change has to copy the table, but %.*s", (int)strcspn(cause->text, ":"),
+	           cause->text);
+	sqlerr_hint(&e, "%s", s->op.in.st->info.advice);
+	exec_finish(s, &e);
+}
+
 static void tx_failed(struct session *s, const struct work_result *r)
 {
 	struct op *op = &s->op;
@@ -545,7 +556,10 @@ static void tx_failed(struct session *s, const struct work_result *r)
 		s->tx_has_written = false; /* it may still be on its snapshot */
 	/* A leader before 0.3.0 checks only a planned schema change. */
 	op->is_outdated = strcmp(r->error->text, SCRIPT_OUTDATED) == 0;
-	exec_fail_work(s, r);
+	if (op->in.st->info.advice != NULL && strcmp(r->error->sqlstate, "54000") == 0)
+		fail_copying(s, r->error);
+	else
+		exec_fail_work(s, r);
 }
 
 static void tx_cb(void *arg, const struct work_result *r)

@@ -46,6 +46,7 @@ INSERT INTO pg_catalog.mha_sequence
     o.notes->>'dialect' IS NOT NULL, o.notes->>'dialect' IS NOT NULL AND c.note->>'auto' IS 'serial', c.note
   FROM pg_catalog.mha_object o JOIN pg_catalog.mha_column c ON c.relid = o.oid AND c.is_rowid WHERE o.kind = 'table' AND o.notes->>'sequence' IS NOT NULL;
 UPDATE pg_catalog.mha_column SET dflt = coalesce(note->>'default', dflt);
+UPDATE pg_catalog.mha_column SET dflt = NULL, is_rowid = 0 WHERE note->>'default' = 'NULL'; -- TABLE_DEF_DROPPED
 UPDATE pg_catalog.mha_column AS c SET dflt = 'nextval(' || quote(quote_ident(s.name)) || '::regclass)'
   FROM pg_catalog.mha_sequence s WHERE s.is_serial AND s.relid = c.relid AND s.attnum = c.attnum;
 

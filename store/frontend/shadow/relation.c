@@ -4,6 +4,7 @@
 #include "store/frontend/shadow/shadow_internal.h"
 #include "store/frontend/shadow/volatile_calls.h"
 #include "store/frontend/text/spelling.h"
+#include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/type_name.h"
 
@@ -80,7 +81,7 @@ static void read_annotation(const struct token *comment, struct sqltype *type)
 /* The column definitions are the first list in parentheses, of a table as well as of a view. */
 static void read_annotations(struct relation *r, const char *sql)
 {
-	const char *end = sql + strlen(sql);
+	const char *end = sql + strlen(sql), *dropped = "\"default\":\"" TABLE_DEF_DROPPED "\"";
 	struct token t = token_next(sql, end);
 	size_t column = 0;
 	int depth = 1;
@@ -92,8 +93,11 @@ static void read_annotations(struct relation *r, const char *sql)
 	while (depth > 0 && column < r->column_count && (t = token_next(t.at + t.len, end)).kind != TOKEN_END) {
 		depth += token_depth(&t);
 		column += depth == 1 && token_is_symbol(&t, ',');
-		if (t.kind == TOKEN_SPACE && depth == 1)
-			read_annotation(&t, &r->columns[column].type);
+		if (t.kind != TOKEN_SPACE || depth != 1)
+			continue;
+		read_annotation(&t, &r->columns[column].type);
+		if (memmem(t.at, t.len, dropped, strlen(dropped)) != NULL)
+			r->columns[column].has_dropped_default = true;
 	}
 }
 

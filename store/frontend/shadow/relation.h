@@ -17,6 +17,7 @@ struct relation_column {
 	bool is_key, is_not_null, is_generated;
 	bool is_indexed, leads_index; /* of a char(n) only; leads: an index of all rows begins with it */
 	bool keeps_spelling;          /* a boolean or bytea that the sqlite dialect must not convert (text/spelling.h) */
+	bool has_dropped_default;     /* SQLite would still fill it in (TABLE_DEF_DROPPED) */
 	bool is_rowid;                /* NULL gives it the next number */
 };
 

@@ -259,6 +259,7 @@ void shadow_info_done(struct shadow_info *info)
 	free(info->columns);
 	free(info->tables);
 	free(info->fallback);
+	free(info->advice);
 	memset(info, 0, sizeof(*info));
 }
 

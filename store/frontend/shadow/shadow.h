@@ -55,6 +55,7 @@ struct shadow_info {
 	enum shadow_key key;
 	enum shadow_slot slot;
 	char *fallback; /* for a released leader, which cannot run the statement; returned memory, NULL: none */
+	char *advice;   /* if it copies a table, and that exceeds a limit; the same */
 	unsigned param_count;
 	struct shadow_column *columns;
 	size_t column_count;

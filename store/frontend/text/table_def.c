@@ -294,6 +294,8 @@ json_t *table_def_sequence_name(const json_t *table)
 	const json_t *column = table_def_rowid_column(table);
 	json_t *name = json_object_get(json_object_get(column, "note"), "sequence");
 
+	if (def_is(json_object_get(column, "note"), "default", TABLE_DEF_DROPPED))
+		return NULL;
 	if (column == NULL || json_is_string(name))
 		return json_incref(name);
 	return table_def_make_name(def_text(table, "name"), json_object_get(sqlite_key(table), "columns"), "seq", 0);

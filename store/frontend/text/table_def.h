@@ -17,7 +17,7 @@
  * through renames, backups and exports:
  *   comment   of COMMENT ON
  *   dialect   "postgresql" for a table whose declared types mean what they mean in PostgreSQL
- *   default   the default as PostgreSQL shows it
+ *   default   the default as PostgreSQL shows it, or TABLE_DEF_DROPPED
  *   auto      "serial", or an identity's "always" or "default"; with sequence (its name), sequence_comment,
  *             start, min, max and is_awaited (the default came before CREATE SEQUENCE)
  *   index_comment   of a key */
@@ -38,6 +38,9 @@
 #define TABLE_DEF_UNIQUE_KEY "UNIQUE /*primary*/"
 #define TABLE_DEF_MAXVALUE   "mha_maxvalue"   /* the hidden check "CHECK (n >= column)" of a sequence that ends at n */
 #define SEQUENCE_VIEW        "_mha_sequence_" /* with its name, the view whose note has the options of an unused sequence */
+
+/* The column has no default, although SQLite's definition has one for the rows that do not store it, or makes it the rowid. */
+#define TABLE_DEF_DROPPED "NULL"
 
 #define TABLE_DEF_NAME_MAX 63 /* bytes; PostgreSQL cuts longer names */
 

@@ -56,10 +56,18 @@ static const char *default_string(struct translator *t, const struct relation_co
 	return token.kind == TOKEN_STRING && token.len == len && token_value(&token, text, len) ? text : NULL;
 }
 
+/* SQLite would give an omitted column another value than PostgreSQL. */
+static bool needs_default(struct translator *t, const struct relation_column *c)
+{
+	return c->has_dropped_default || is_default_now(c) || default_string(t, c) != NULL;
+}
+
 static const char *default_of(struct translator *t, const struct relation_column *c)
 {
 	const char *text = default_string(t, c);
 
+	if (c->has_dropped_default)
+		return assign(t, expr_null(), c);
 	if (is_default_now(c) || text != NULL)
 		return coerce_for_column(t, text != NULL ? expr_string(t, text) : expr_now(t), c->type, c->name);
 	return c->default_sql != NULL ? sql_format(t, "(%s)", c->default_sql) : "NULL";
@@ -143,7 +151,7 @@ static void choose_columns(struct translator *t, const struct query *q, struct i
 	for (i = 0; i < r->column_count; i++) {
 		const struct relation_column *c = &r->columns[i];
 
-		if (has_column(&in->columns, c) || (!is_default_now(c) && default_string(t, c) == NULL))
+		if (has_column(&in->columns, c) || !needs_default(t, c))
 			continue;
 		buf_printf(&in->names, ", %s", sql_quote(t, c->name, '"'));
 		in->defaults = sql_format(t, "%s, %s", in->defaults, default_of(t, c));
@@ -227,7 +235,7 @@ static const char *refuse_repeated_keys(struct translator *t, const struct query
 	for (i = 0; i < in->table->column_count; i++) {
 		const struct relation_column *c = &in->table->columns[i];
 
-		if (c->is_generated || (!has_column(&in->columns, c) && !is_default_now(c) && default_string(t, c) == NULL))
+		if (c->is_generated || (!has_column(&in->columns, c) && !needs_default(t, c)))
 			omitted = sql_format(t, "%s, (%s) AS %s", omitted, c->default_sql != NULL ? c->default_sql : "NULL",
 			                     sql_quote(t, c->name, '"'));
 	}
