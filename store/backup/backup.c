@@ -5,8 +5,6 @@
 #include "core/base/str.h"
 #include "core/crypto/repository.h"
 #include "store/backup/backup_job.h"
-#include "store/backup/backup_read.h"
-#include "store/dq/dq_sync.h"
 #include "store/shim/workers.h"
 
 #include <fcntl.h>
@@ -18,8 +16,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define COMMAND_MS      900000
-#define OUTPUT_BYTES    16384 /* of the command's output, the end is logged */
+#define COMMAND_MS   900000
+#define OUTPUT_BYTES 16384 /* of the command's output, the end is logged */
 
 struct backup {
 	uv_loop_t *loop;
@@ -91,8 +89,6 @@ static void end(struct backup *b, const struct err *e)
 		         s->bytes, s->took_ms, j->removed);
 	else
 		log_error("backup", "failed: %s", e->text);
-	for (unsigned i = 0; i < BACKUP_PARTS; i++)
-		free(j->data[i]);
 	free(j);
 	b->job = NULL;
 	if (b->is_closing)
@@ -188,7 +184,10 @@ static void work_cb(uv_work_t *w)
 {
 	struct backup *b = w->data;
 
-	backup_job_run(b->job);
+	if (b->job->e.code == 0)
+		backup_job_run(b->job);
+	else
+		backup_job_unpin(b->job);
 }
 
 static void worked_cb(uv_work_t *w, int status)
@@ -210,51 +209,30 @@ static void worked_cb(uv_work_t *w, int status)
 
 /* --- the databases --- */
 
-static void fail(struct backup *b, int code, const char *text)
-{
-	struct err e = ERR_INIT;
-
-	err_set(&e, code, "%s", text);
-	end(b, &e);
-}
-
-static void read_cb(uv_work_t *w)
+static void pin_cb(uv_work_t *w)
 {
 	struct backup *b = w->data;
 	struct backup_job *j = b->job;
-	int rc = backup_job_prepare(j, &j->e);
 
-	b->is_prepared = rc == 0;
-	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++) {
-		size_t bytes = 0;
-
-		rc = backup_read(node_local_address(b->node), j->info.parts[i].name, &j->data[i], &bytes, &j->e);
-		j->info.parts[i].bytes = bytes;
-	}
+	b->is_prepared = backup_job_prepare(j, &j->e) == 0;
+	if (b->is_prepared && backup_job_pin(j, node_engine(b->node), &j->e) == 0)
+		j->e.code = ERR_OK;
 }
 
-static void dumped_cb(uv_work_t *w, int status)
+static void pinned_cb(uv_work_t *w, int status)
 {
 	struct backup *b = w->data;
-	struct err e = b->job->e;
+	struct err *e = &b->job->e;
 
 	(void)status;
-	if (b->is_closing) {
-		fail(b, ERR_REFUSED, "the store is stopping");
-		return;
-	}
-	if (e.code != 0) {
-		end(b, &e);
-		return;
-	}
 	b->status.data_bytes = b->job->info.parts[0].bytes + b->job->info.parts[1].bytes;
 	b->status.dump_ms = clock_now_ms() - b->start_ms;
-	/* A deposed leader's databases may lack acknowledged writes. */
-	if (b->is_valid != NULL && !b->is_valid(b->judge_arg)) {
-		fail(b, ERR_REFUSED, "this node lost the leader lease during the backup: run it again");
-		return;
-	}
 	b->status.phase = "writing";
+	if (b->is_closing)
+		err_set(e, ERR_REFUSED, "the store is stopping");
+	/* A deposed leader's databases may lack acknowledged writes. */
+	if (e->code == 0 && b->is_valid != NULL && !b->is_valid(b->judge_arg))
+		err_set(e, ERR_REFUSED, "this node lost the leader lease during the backup: run it again");
 	workers_queue(b->loop, &b->work, work_cb, worked_cb);
 }
 
@@ -297,34 +275,26 @@ int backup_start(struct backup *b, const char *to, uint64_t revision, struct err
 	                                   .phase = "reading",
 	                                   .revision = revision,
 	                                   .at_ms = j->info.at_ms};
-	workers_queue(b->loop, &b->work, read_cb, dumped_cb);
+	workers_queue(b->loop, &b->work, pin_cb, pinned_cb);
 	return 0;
 }
 
 int backup_alone(const struct config *c, const struct node *n, const char *path, struct err *e)
 {
 	struct backup_job *j = job_new(c, n, 0);
-	struct dq_sync *s = dq_sync_new(node_local_address(n), NULL);
 	int rc = backup_job_place(j, path, e);
 
 	if (rc == 0)
 		rc = backup_job_prepare(j, e);
 	if (rc == ERR_EXISTS)
 		rc = e->code = ERR_INVAL;
-	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++) {
-		size_t size = 0;
-
-		rc = dq_sync_dump(s, j->info.parts[i].name, &j->data[i], &size, e);
-		j->info.parts[i].bytes = size;
-	}
-	dq_sync_free(s);
+	if (rc == 0)
+		rc = backup_job_pin(j, node_engine(n), e);
 	if (rc == 0) {
 		backup_job_run(j);
 		*e = j->e;
 		rc = (int)e->code;
 	}
-	for (unsigned i = 0; i < BACKUP_PARTS; i++)
-		free(j->data[i]);
 	free(j);
 	return rc;
 }

@@ -1,4 +1,4 @@
-/* Backups of the store, one at a time: a copy of both databases from the own dqlite node, a checked file, the operator's
+/* Backups of the store, one at a time: both databases of the own dqlite node streamed to a checked file, the operator's
  * command. All on the one loop; what blocks runs in a worker thread. */
 #ifndef STORE_BACKUP_H
 #define STORE_BACKUP_H
@@ -22,7 +22,7 @@ struct backup_status {
 	uint64_t data_bytes; /* of the databases, as far as they were read */
 	char path[PATH_MAX]; /* "" when no file came of it */
 	uint64_t bytes, revision;
-	int64_t at_ms, dump_ms, took_ms; /* wall clock of the begin; time for the two copies; until the end */
+	int64_t at_ms, dump_ms, took_ms; /* wall clock of the begin; until the instant of the data; until the end */
 	char reason[512];                /* why it failed, "" */
 };
 

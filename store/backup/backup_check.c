@@ -15,38 +15,51 @@
 #define LEGACY_VERSION   1
 #define HEAD_BYTES       100
 
+/* Takes d. rc is SQLite's result of opening it. */
+static int finish_opening(struct backup_db d, size_t size, int rc, struct backup_db *ret, struct err *e)
+{
+	if (rc == SQLITE_OK && size != 0 && size < HEAD_BYTES)
+		rc = SQLITE_NOTADB;
+	if (rc == SQLITE_OK && size != 0)
+		rc = sqlite3_exec(d.db, NODE_INTEGRITY_VERBATIM "; SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL);
+	if (rc != SQLITE_OK) {
+		backup_db_close(&d);
+		return err_set(e, ERR_INVAL, "not a valid database: %s", sqlite3_errstr(rc));
+	}
+	*ret = d;
+	return ERR_OK;
+}
+
 int backup_db_open(void *data, size_t size, struct backup_db *ret, struct err *e)
 {
-	sqlite3 *db = NULL;
+	struct backup_db d = {.data = data};
 	unsigned char *bytes = data;
-	int rc = connection_open(":memory:", &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
+	int rc = connection_open(":memory:", &d.db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
 
 	if (rc == SQLITE_OK && size >= HEAD_BYTES) {
 		bytes[WRITE_VERSION_AT] = bytes[READ_VERSION_AT] = LEGACY_VERSION;
-		rc = sqlite3_deserialize(db, "main", data, (sqlite3_int64)size, (sqlite3_int64)size,
+		rc = sqlite3_deserialize(d.db, "main", data, (sqlite3_int64)size, (sqlite3_int64)size,
 		                         SQLITE_DESERIALIZE_READONLY);
-		if (rc == SQLITE_OK)
-			rc = sqlite3_exec(db, NODE_INTEGRITY_VERBATIM "; SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL);
-	} else if (rc == SQLITE_OK && size != 0) {
-		rc = SQLITE_NOTADB;
 	}
-	if (rc != SQLITE_OK) {
-		err_set(e, ERR_INVAL, "not a valid database: %s", sqlite3_errstr(rc));
-		sqlite3_close(db);
-		free(data);
-		return ERR_INVAL;
-	}
-	ret->db = db;
-	ret->data = data;
-	return 0;
+	return finish_opening(d, size, rc, ret, e);
+}
+
+int backup_db_open_source(struct page_source *source, void (*release)(void *source_arg), struct backup_db *ret, struct err *e)
+{
+	struct backup_db d = {.source = source, .release = release};
+	int rc = page_source_open(source, &d.db);
+
+	return finish_opening(d, source->bytes, rc, ret, e);
 }
 
 void backup_db_close(struct backup_db *d)
 {
 	sqlite3_close(d->db);
+	if (d->source != NULL)
+		d->release(d->source->arg);
+	free(d->source);
 	free(d->data);
-	d->db = NULL;
-	d->data = NULL;
+	*d = (struct backup_db){0};
 }
 
 /* Calls row for each row; stops when it returns false. */
@@ -72,6 +85,8 @@ int backup_db_check(const struct backup_db *d, struct err *e)
 
 	if (node_integrity_check_db(d->db, &finding) == ERR_OK)
 		return ERR_OK;
+	if (d->source != NULL && d->source->has_failed)
+		return err_set(e, ERR_IO, "it became unreadable during the integrity check");
 	return err_set(e, ERR_INVAL, "integrity check failed: %s", finding.text);
 }
 

@@ -1,8 +1,9 @@
-/* A database of a backup, looked at with SQLite in memory: nothing is written anywhere. Everything blocks. */
+/* A database of a backup, looked at with SQLite: nothing is written to it. Everything blocks. */
 #ifndef STORE_BACKUP_CHECK_H
 #define STORE_BACKUP_CHECK_H
 
 #include "core/base/err.h"
+#include "store/shim/page_source.h"
 
 #include <sqlite3.h>
 #include <stdbool.h>
@@ -11,12 +12,17 @@
 
 struct backup_db {
 	sqlite3 *db;
-	void *data;
+	void *data;                 /* its bytes, or else: */
+	struct page_source *source; /* owned */
+	void (*release)(void *source_arg);
 };
 
 /* data (taken, also on failure; malloc) holds the size bytes of a database; an empty one is a database without tables.
  * backup_db_close is due after success only. ERR_INVAL: this is no database. */
 int backup_db_open(void *data, size_t size, struct backup_db *ret, struct err *e) MUST_USE;
+/* The same for a source, which is taken (malloc). release ends its argument. */
+int backup_db_open_source(struct page_source *source, void (*release)(void *source_arg), struct backup_db *ret,
+                          struct err *e) MUST_USE;
 void backup_db_close(struct backup_db *d);
 
 /* The integrity check, without the rules that accepted rows can break (docs/adr/0078). ERR_INVAL with what it found first. */

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <zstd.h>
@@ -19,13 +20,32 @@
 #define SUM_SIZE   32
 #define CHUNK      ((size_t)1 << 20)
 #define LEVEL      3
+#define PAGE_BYTES ((size_t)4096)     /* dqlite's */
+#define SYNC_BYTES ((size_t)16 << 20) /* unwritten data counts as used memory, and one long sync would hold up Raft's */
 
-char *backup_sha256(const void *data, size_t len, char *buf)
+/* A file that is written from start to end. */
+struct output {
+	int fd; /* -1: the bytes are only counted */
+	uint64_t bytes, synced_bytes;
+};
+
+static EVP_MD_CTX *sum_new(void)
 {
-	unsigned char sum[SUM_SIZE];
+	EVP_MD_CTX *sum = EVP_MD_CTX_new();
 
-	EVP_Digest(data, len, sum, NULL, EVP_sha256(), NULL);
-	return str_hex(sum, SUM_SIZE, buf);
+	if (sum == NULL || EVP_DigestInit_ex(sum, EVP_sha256(), NULL) != 1)
+		abort(); /* out of memory */
+	return sum;
+}
+
+/* Frees sum. */
+static void sum_finish(EVP_MD_CTX *sum, char ret[2 * SUM_SIZE + 1])
+{
+	unsigned char bytes[SUM_SIZE];
+
+	EVP_DigestFinal_ex(sum, bytes, NULL);
+	EVP_MD_CTX_free(sum);
+	str_hex(bytes, SUM_SIZE, ret);
 }
 
 /* --- writing --- */
@@ -47,30 +67,88 @@ static int write_all(int fd, const void *data, size_t len)
 	return 0;
 }
 
-static int write_part(int fd, struct backup_part *p, const void *data, struct err *e)
+/* 0 or an errno. */
+static int put(struct output *o, const void *data, size_t len)
+{
+	int errnum = o->fd >= 0 ? write_all(o->fd, data, len) : 0;
+
+	o->bytes += len;
+	if (errnum != 0 || o->fd < 0 || o->bytes - o->synced_bytes < SYNC_BYTES)
+		return errnum;
+	o->synced_bytes = o->bytes;
+	return fdatasync(o->fd) == 0 ? 0 : errno;
+}
+
+int backup_file_read_source(struct page_source *source, size_t offset, char *buf, size_t bytes, struct err *e)
+{
+	for (size_t done = 0; done < bytes; done += PAGE_BYTES)
+		if (!page_source_read(source, offset + done, buf + done, MIN(PAGE_BYTES, bytes - done)))
+			return err_set(e, ERR_IO, "the database changed too much while it was read, or became unreadable");
+	return ERR_OK;
+}
+
+int backup_file_put_source(struct page_source *source, int fd, struct err *e)
+{
+	struct output file = {.fd = fd};
+	char *chunk = mem_alloc(CHUNK);
+	int rc = ERR_OK, errnum;
+
+	while (rc == ERR_OK && file.bytes < source->bytes) {
+		size_t bytes = MIN(CHUNK, source->bytes - file.bytes);
+
+		rc = backup_file_read_source(source, file.bytes, chunk, bytes, e);
+		if (rc == ERR_OK && (errnum = put(&file, chunk, bytes)) != 0)
+			rc = err_sys(e, errnum, "could not write");
+	}
+	free(chunk);
+	return rc;
+}
+
+static int compress(ZSTD_CCtx *z, ZSTD_inBuffer in, bool is_last, struct output *file, struct err *e)
+{
+	char chunk[1 << 15];
+	size_t left;
+
+	do {
+		ZSTD_outBuffer out = {chunk, sizeof chunk, 0};
+		int errnum;
+
+		left = ZSTD_compressStream2(z, &out, &in, is_last ? ZSTD_e_end : ZSTD_e_continue);
+		if (ZSTD_isError(left))
+			return err_set(e, ERR_NOMEM, "%s", ZSTD_getErrorName(left));
+		errnum = put(file, chunk, out.pos);
+		if (errnum != 0)
+			return err_sys(e, errnum, "could not write");
+	} while (is_last ? left != 0 : in.pos < in.size);
+	return ERR_OK;
+}
+
+static int write_part(int fd, struct backup_part *p, struct page_source *source, struct err *e)
 {
 	ZSTD_CCtx *z = ZSTD_createCCtx();
-	ZSTD_inBuffer in = {data, p->bytes, 0};
-	void *chunk = mem_alloc(CHUNK);
-	size_t left = 1;
-	int rc = 0;
+	EVP_MD_CTX *sum = sum_new();
+	struct output file = {.fd = fd};
+	char *chunk = mem_alloc(CHUNK);
+	int rc;
 
 	ZSTD_CCtx_setParameter(z, ZSTD_c_compressionLevel, LEVEL);
 	ZSTD_CCtx_setParameter(z, ZSTD_c_checksumFlag, 1);
-	while (rc == 0 && left != 0) {
-		ZSTD_outBuffer out = {chunk, CHUNK, 0};
+	ZSTD_CCtx_setPledgedSrcSize(z, source->bytes);
+	p->bytes = 0;
+	do {
+		size_t bytes = MIN(CHUNK, source->bytes - p->bytes);
 
-		left = ZSTD_compressStream2(z, &out, &in, ZSTD_e_end);
-		if (ZSTD_isError(left))
-			rc = err_set(e, ERR_NOMEM, "database %s: %s", p->name, ZSTD_getErrorName(left));
-		else if (write_all(fd, chunk, out.pos) != 0)
-			rc = err_sys(e, errno, "database %s", p->name);
-		p->stored_bytes += out.pos;
-	}
+		rc = backup_file_read_source(source, p->bytes, chunk, bytes, e);
+		EVP_DigestUpdate(sum, chunk, bytes);
+		p->bytes += bytes;
+		if (rc == ERR_OK)
+			rc = compress(z, (ZSTD_inBuffer){chunk, bytes, 0}, p->bytes == source->bytes, &file, e);
+	} while (rc == ERR_OK && p->bytes < source->bytes);
+	p->stored_bytes = file.bytes;
+	sum_finish(sum, p->sha256);
 	ZSTD_freeCCtx(z);
 	free(chunk);
-	backup_sha256(data, p->bytes, p->sha256);
-	return rc;
+	return rc == ERR_OK ? rc : err_wrap(e, "database %s", p->name);
 }
 
 static json_t *part_json(const struct backup_part *p)
@@ -100,7 +178,8 @@ static int write_head(int fd, const struct backup_info *info, struct err *e)
 	return 0;
 }
 
-int backup_file_write(const char *path, struct backup_info *info, const void *const data[BACKUP_PARTS], struct err *e)
+int backup_file_write(const char *path, struct backup_info *info, struct page_source *const sources[BACKUP_PARTS],
+                      struct err *e)
 {
 	static const char room[BACKUP_HEAD_BYTES];
 	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -113,7 +192,7 @@ int backup_file_write(const char *path, struct backup_info *info, const void *co
 	if (write_all(fd, room, sizeof room) != 0)
 		rc = err_sys(e, errno, "could not write the backup header");
 	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++)
-		rc = write_part(fd, &info->parts[i], data[i], e);
+		rc = write_part(fd, &info->parts[i], sources[i], e);
 	if (rc == 0)
 		rc = write_head(fd, info, e);
 	if (rc == 0 && fsync(fd) != 0)
@@ -254,64 +333,75 @@ int backup_file_read(const char *path, struct backup_info *ret, struct err *e)
 	return 0;
 }
 
-/* Unpack the frame that stands at fd into data[p->bytes]. */
-static int unpack(int fd, const struct backup_part *p, char *data, struct err *e)
-{
-	ZSTD_DCtx *z = ZSTD_createDCtx();
-	ZSTD_outBuffer out = {data, p->bytes, 0};
-	void *chunk = mem_alloc(CHUNK);
-	uint64_t left = p->stored_bytes;
-	size_t state = 1;
-	int rc = 0;
+struct unpacking {
+	const struct backup_part *part;
+	ZSTD_DCtx *z;
+	EVP_MD_CTX *sum;
+	struct output file;
+	bool has_ended; /* the frame */
+};
 
-	while (rc == 0 && left > 0) {
-		ssize_t n = read(fd, chunk, left < CHUNK ? (size_t)left : CHUNK);
-		ZSTD_inBuffer in = {chunk, n > 0 ? (size_t)n : 0, 0};
+static int decompress(struct unpacking *u, ZSTD_inBuffer in, struct err *e)
+{
+	const char *name = u->part->name;
+	char chunk[1 << 15];
+	ZSTD_outBuffer out;
+
+	do {
+		size_t state;
+		int errnum;
+
+		out = (ZSTD_outBuffer){chunk, sizeof chunk, 0};
+		state = u->has_ended ? 0 : ZSTD_decompressStream(u->z, &out, &in);
+		if (ZSTD_isError(state))
+			return err_set(e, ERR_INVAL, "database %s is damaged: %s", name, ZSTD_getErrorName(state));
+		u->has_ended = state == 0;
+		if (u->file.bytes + out.pos > u->part->bytes || (u->has_ended && in.pos < in.size))
+			return err_set(e, ERR_INVAL, "database %s is damaged: it is longer than the header states", name);
+		EVP_DigestUpdate(u->sum, chunk, out.pos);
+		errnum = put(&u->file, chunk, out.pos);
+		if (errnum != 0)
+			return err_sys(e, errnum, "could not unpack database %s", name);
+	} while (in.pos < in.size || out.pos == out.size);
+	return ERR_OK;
+}
+
+static int unpack(int fd, off_t at, const struct backup_part *p, int to, struct err *e)
+{
+	struct unpacking u = {.part = p, .z = ZSTD_createDCtx(), .sum = sum_new(), .file.fd = to};
+	const off_t end = at + (off_t)p->stored_bytes;
+	char *chunk = mem_alloc(CHUNK), sum[2 * SUM_SIZE + 1];
+	int rc = ERR_OK;
+
+	while (rc == ERR_OK && at < end) {
+		ssize_t n = pread(fd, chunk, MIN(CHUNK, (size_t)(end - at)), at);
 
 		if (n <= 0)
 			rc = err_sys(e, n < 0 ? errno : EIO, "could not read database %s", p->name);
-		for (left -= in.size; rc == 0 && in.pos < in.size;) {
-			state = ZSTD_decompressStream(z, &out, &in);
-			if (ZSTD_isError(state))
-				rc = err_set(e, ERR_INVAL, "database %s is damaged: %s", p->name, ZSTD_getErrorName(state));
-			else if (in.pos < in.size && (state == 0 || out.pos == out.size))
-				rc = err_set(e, ERR_INVAL, "database %s is damaged: it is longer than the header states",
-				             p->name);
-		}
+		else
+			rc = decompress(&u, (ZSTD_inBuffer){chunk, (size_t)n, 0}, e);
+		at += n;
 	}
-	if (rc == 0 && (state != 0 || out.pos != out.size))
+	sum_finish(u.sum, sum);
+	if (rc == ERR_OK && (!u.has_ended || u.file.bytes != p->bytes))
 		rc = err_set(e, ERR_INVAL, "database %s is damaged: unexpected end of data", p->name);
-	ZSTD_freeDCtx(z);
+	if (rc == ERR_OK && strcmp(sum, p->sha256) != 0)
+		rc = err_set(e, ERR_INVAL, "database %s is damaged: checksum mismatch", p->name);
+	ZSTD_freeDCtx(u.z);
 	free(chunk);
 	return rc;
 }
 
-int backup_file_read_part(const char *path, const struct backup_info *info, unsigned i, void **ret, struct err *e)
+int backup_file_unpack(const char *path, const struct backup_info *info, unsigned i, int to, struct err *e)
 {
-	const struct backup_part *p = &info->parts[i];
 	off_t at = BACKUP_HEAD_BYTES;
-	char sum[65];
-	void *data;
 	int fd, rc = open_file(path, &fd, e);
 
 	if (rc != 0)
 		return rc;
 	for (unsigned k = 0; k < i; k++)
 		at += (off_t)info->parts[k].stored_bytes;
-	data = malloc(p->bytes + 1);
-	if (data == NULL)
-		rc = err_set(e, ERR_NOMEM, "out of memory for database %s (%" PRIu64 " bytes)", p->name, p->bytes);
-	else if (lseek(fd, at, SEEK_SET) != at)
-		rc = err_sys(e, errno, "could not read the file");
-	else
-		rc = unpack(fd, p, data, e);
-	if (rc == 0 && strcmp(backup_sha256(data, p->bytes, sum), p->sha256) != 0)
-		rc = err_set(e, ERR_INVAL, "database %s is damaged: checksum mismatch", p->name);
+	rc = unpack(fd, at, &info->parts[i], to, e);
 	close(fd);
-	if (rc != 0) {
-		free(data);
-		return err_wrap(e, "%s", path);
-	}
-	*ret = data;
-	return 0;
+	return rc == 0 ? 0 : err_wrap(e, "%s", path);
 }

@@ -9,6 +9,7 @@
 
 #include "core/base/err.h"
 #include "core/crypto/keyring.h"
+#include "store/shim/page_source.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -31,17 +32,21 @@ struct backup_info {
 	char keys[KEYRING_TEXT_SIZE]; /* see backup_keys.h; "": none */
 };
 
-/* Write path, which must not exist yet, and sync it. data[i] are info->parts[i].bytes bytes; stored_bytes and sha256 are filled
- * in. A file that could not be finished is removed. ERR_EXISTS, ERR_IO. Blocks. */
-int backup_file_write(const char *path, struct backup_info *info, const void *const data[BACKUP_PARTS], struct err *e) MUST_USE;
+/* Write path, which must not exist yet, and sync it. The sizes and checksums of info->parts are filled in. A file that could
+ * not be finished is removed. ERR_EXISTS, ERR_IO. Blocks. */
+int backup_file_write(const char *path, struct backup_info *info, struct page_source *const sources[BACKUP_PARTS],
+                      struct err *e) MUST_USE;
+
+/* Any range of a source that begins with a page. */
+int backup_file_read_source(struct page_source *source, size_t offset, char *buf, size_t bytes, struct err *e) MUST_USE;
+
+/* Write a source as a database file, without a final sync. */
+int backup_file_put_source(struct page_source *source, int fd, struct err *e) MUST_USE;
 
 /* The head, checked: ERR_NOTFOUND, ERR_IO, ERR_INVAL (no backup, damaged, cut short, longer than it says). */
 int backup_file_read(const char *path, struct backup_info *ret, struct err *e) MUST_USE;
 
-/* Part i, unpacked and compared with its checksum. *ret is returned: free(). Errors as above. Blocks. */
-int backup_file_read_part(const char *path, const struct backup_info *info, unsigned i, void **ret, struct err *e) MUST_USE;
-
-/* SHA-256 in hexadecimal; buf holds 65 bytes. */
-char *backup_sha256(const void *data, size_t len, char *buf);
+/* Unpack part i into the file `to`, or with -1 nowhere, and compare it with its checksum. Errors as above. Blocks. */
+int backup_file_unpack(const char *path, const struct backup_info *info, unsigned i, int to, struct err *e) MUST_USE;
 
 #endif

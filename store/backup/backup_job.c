@@ -62,28 +62,47 @@ int backup_job_prepare(const struct backup_job *j, struct err *e)
 	return 0;
 }
 
-/* What counts is what can be read again. */
+void backup_job_unpin(struct backup_job *j)
+{
+	for (unsigned i = 0; i < BACKUP_PARTS; i++)
+		backup_db_close(&j->databases[i]);
+}
+
+int backup_job_pin(struct backup_job *j, struct dqlite_node *n, struct err *e)
+{
+	for (unsigned i = 0; i < BACKUP_PARTS; i++) {
+		int rc = backup_source_pin(n, j->info.parts[i].name, &j->databases[i], e);
+
+		if (rc != 0) {
+			backup_job_unpin(j);
+			return err_wrap(e, "database %s", j->info.parts[i].name);
+		}
+		j->info.parts[i].bytes = j->databases[i].source->bytes;
+	}
+	return 0;
+}
+
+static int check_databases(const struct backup_job *j, struct err *e)
+{
+	for (unsigned i = 0; i < BACKUP_PARTS; i++) {
+		int rc = backup_db_check(&j->databases[i], e);
+
+		if (rc == 0 && i == 1)
+			rc = backup_keys_check(&j->info, &j->databases[i], e);
+		if (rc != 0)
+			return err_wrap(e, "database %s", j->info.parts[i].name);
+	}
+	return 0;
+}
+
+/* The checksums are those of the pages that check_databases has read. */
 static int check_written(const char *path, struct err *e)
 {
 	struct backup_info info;
 	int rc = backup_file_read(path, &info, e);
 
-	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++) {
-		struct backup_db d;
-		void *data;
-
-		rc = backup_file_read_part(path, &info, i, &data, e);
-		if (rc == 0)
-			rc = backup_db_open(data, info.parts[i].bytes, &d, e);
-		if (rc != 0)
-			break;
-		rc = backup_db_check(&d, e);
-		if (rc == 0 && i == 1)
-			rc = backup_keys_check(&info, &d, e);
-		backup_db_close(&d);
-		if (rc != 0)
-			err_wrap(e, "database %s", info.parts[i].name);
-	}
+	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++)
+		rc = backup_file_unpack(path, &info, i, -1, e);
 	return rc;
 }
 
@@ -156,41 +175,22 @@ static int finish(struct backup_job *j, const char *beside, struct err *e)
 	return rc;
 }
 
-/* The newest version of the schema that the dumped store has. */
-static int64_t schema_of(const struct backup_job *j)
-{
-	size_t size = j->info.parts[1].bytes;
-	void *copy = malloc(size + 1);
-	struct backup_db d;
-	int64_t version = 0;
-
-	if (copy == NULL)
-		return 0;
-	memcpy(copy, j->data[1], size);
-	if (backup_db_open(copy, size, &d, NULL) == 0) {
-		version = backup_db_number(&d, "SELECT max(version) FROM schema_version", 0);
-		backup_db_close(&d);
-	}
-	return version;
-}
-
 void backup_job_run(struct backup_job *j)
 {
-	const void *const data[BACKUP_PARTS] = {j->data[0], j->data[1]};
+	struct page_source *const sources[BACKUP_PARTS] = {j->databases[0].source, j->databases[1].source};
 	char beside[PATH_MAX + 16];
 	unsigned number;
 	int rc;
 
 	random_fill(&number, sizeof number);
 	snprintf(beside, sizeof beside, "%s.part%u", j->path, number);
-	j->info.schema_version = schema_of(j);
+	j->info.schema_version = backup_db_number(&j->databases[1], "SELECT max(version) FROM schema_version", 0);
 	rc = backup_keys_load(j->config, &j->info, &j->e);
 	if (rc == 0)
-		rc = backup_file_write(beside, &j->info, data, &j->e);
-	for (unsigned i = 0; i < BACKUP_PARTS; i++) {
-		free(j->data[i]);
-		j->data[i] = NULL;
-	}
+		rc = check_databases(j, &j->e);
+	if (rc == 0)
+		rc = backup_file_write(beside, &j->info, sources, &j->e);
+	backup_job_unpin(j);
 	if (rc == 0)
 		rc = finish(j, beside, &j->e);
 	if (rc == 0)

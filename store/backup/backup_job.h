@@ -5,7 +5,7 @@
 
 #include "core/config/config.h"
 #include "core/base/err.h"
-#include "store/backup/backup_file.h"
+#include "store/backup/backup_source.h"
 
 #include <limits.h>
 #include <stdbool.h>
@@ -15,9 +15,9 @@ struct backup_job {
 	char path[PATH_MAX];         /* of the finished file */
 	bool is_in_dir;              /* path is in backup.dir, where `keep` holds */
 	struct backup_info info;
-	void *data[BACKUP_PARTS]; /* owned: freed by backup_job_run */
-	uint64_t bytes;           /* of the file, when it is there */
-	unsigned removed;         /* old ones */
+	struct backup_db databases[BACKUP_PARTS]; /* from backup_job_pin until backup_job_run or backup_job_unpin */
+	uint64_t bytes;                           /* of the file, when it is there */
+	unsigned removed;                         /* old ones */
 	struct err e;
 };
 
@@ -28,8 +28,12 @@ int backup_job_place(struct backup_job *j, const char *to, struct err *e) MUST_U
 /* Creates backup.dir if needed, and checks that the name is free. It blocks while that file system hangs. */
 int backup_job_prepare(const struct backup_job *j, struct err *e) MUST_USE;
 
-/* Written beside (.part), synced, read back and checked with PRAGMA integrity_check; only then it gets its name. The outcome is
- * in j->e. */
+/* Fixes the instant of the backup. */
+int backup_job_pin(struct backup_job *j, struct dqlite_node *n, struct err *e) MUST_USE;
+void backup_job_unpin(struct backup_job *j);
+
+/* Written beside (.part) and synced. It gets its name only if the databases pass PRAGMA integrity_check, and the file reads
+ * back as the same bytes. The outcome is in j->e. */
 void backup_job_run(struct backup_job *j);
 
 #endif

@@ -2,9 +2,8 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "store/backup/backup_check.h"
-#include "store/backup/backup_file.h"
 #include "store/backup/backup_keys.h"
+#include "store/backup/backup_source.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -13,20 +12,16 @@ static int check_part(const char *path, const struct backup_info *info, unsigned
 {
 	const struct backup_part *p = &info->parts[i];
 	struct backup_db d;
-	void *data;
-	int rc = backup_file_read_part(path, info, i, &data, e);
+	int rc = backup_source_unpack(path, info, i, &d, e);
 
 	if (rc != 0)
 		return rc;
-	rc = backup_db_open(data, p->bytes, &d, e);
-	if (rc == 0) {
-		rc = backup_db_check(&d, e);
-		if (rc == 0 && i == 1)
-			rc = backup_keys_check(info, &d, e);
-		if (rc == 0)
-			rc = backup_db_count(&d, ret, e);
-		backup_db_close(&d);
-	}
+	rc = backup_db_check(&d, e);
+	if (rc == 0 && i == 1)
+		rc = backup_keys_check(info, &d, e);
+	if (rc == 0)
+		rc = backup_db_count(&d, ret, e);
+	backup_db_close(&d);
 	return rc == 0 ? 0 : err_wrap(e, "%s: database %s", path, p->name);
 }
 

@@ -126,7 +126,7 @@ static int write_store(const struct rebuild *r, struct err *e)
 		if (rc == ERR_OK)
 			rc = restore_load(&r->sources[i], s, &progress, e);
 		if (rc == ERR_OK)
-			rc = restore_compare(s, &r->sources[i], names[i], e);
+			rc = restore_compare(node_dqlite_node(node), &r->sources[i], names[i], e);
 		dq_sync_free(s);
 	}
 	node_dqlite_stop(node);

@@ -1,13 +1,11 @@
 #include "store/backup/replace.h"
 
 #include "store/backup/backup_extract.h"
-#include "store/backup/backup_file.h"
-#include "store/backup/backup_read.h"
+#include "store/backup/backup_source.h"
 #include "store/dq/names.h"
 #include "store/shim/size_limit.h"
 
 #include <jansson.h>
-#include <sys/param.h>
 
 /* The definition of the table s with its indexes. */
 #define DEFINITION "(SELECT json_group_array(sql) FROM sqlite_schema WHERE tbl_name = s.name AND type <> 'trigger')"
@@ -96,37 +94,25 @@ int replace_begin(struct replace *r, const char *earlier_id, struct err *e)
 	return rc;
 }
 
-/* Loading holds both databases, and either a second copy of the present one or the changed pages. Backing up the present data
- * then takes the changed pages and two copies. */
-static int require_memory_to_load(struct replace *r, const char *path, struct err *e)
+/* The changed pages stay in memory until the commit, and any page of the backup may be among them. */
+static int require_memory_to_load(const char *path, struct err *e)
 {
 	struct backup_info info;
-	int64_t present_bytes, backup_bytes;
 	int rc = backup_file_read(path, &info, e);
 
-	if (rc == ERR_OK)
-		rc = dq_sync_number(r->to, "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size",
-		                    &present_bytes, e);
-	if (rc != ERR_OK)
-		return rc;
-	backup_bytes = (int64_t)info.parts[0].bytes;
-	return memory_limit_require(backup_bytes + present_bytes + MAX(backup_bytes, present_bytes), NULL, e);
+	return rc == ERR_OK ? memory_limit_require((int64_t)info.parts[0].bytes, NULL, e) : rc;
 }
 
 int replace_load(struct replace *r, const char *path, struct err *e)
 {
 	struct plan p = {.replace = r, .definitions = json_object()};
-	void *data;
-	size_t size;
-	int rc = require_memory_to_load(r, path, e);
+	int rc = require_memory_to_load(path, e);
 
 	if (rc == ERR_OK)
-		rc = backup_extract_open(path, &p.backup, &size, e);
+		rc = backup_extract_open(path, &p.backup, e);
 	names_add_all(&p.ignored, "mha_change\0" REPLACE_RECEIPT "\0");
 	if (rc == ERR_OK)
-		rc = backup_read(r->address, "config", &data, &size, e);
-	if (rc == ERR_OK)
-		rc = backup_db_open(data, size, &p.present, e);
+		rc = backup_source_pin(r->node, "config", &p.present, e);
 	if (rc == ERR_OK)
 		rc = visit_objects(&p, p.backup.db, note_definition, e);
 	if (rc == ERR_OK)
@@ -136,6 +122,8 @@ int replace_load(struct replace *r, const char *path, struct err *e)
 
 		rc = restore_load_over(&p.backup, &kept, r->to, &r->progress, e);
 	}
+	if (rc == ERR_OK && p.present.source->has_failed) /* its rows would have counted as missing */
+		rc = err_set(e, ERR_IO, "the present data became unreadable");
 	backup_db_close(&p.backup);
 	backup_db_close(&p.present);
 	json_decref(p.definitions);

@@ -4,8 +4,8 @@
 #include "core/config/mapping.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "store/backup/backup_file.h"
 #include "store/backup/backup_keys.h"
+#include "store/backup/backup_source.h"
 #include "store/node/node_dqlite.h"
 
 #include <inttypes.h>
@@ -98,16 +98,12 @@ static int settle_mha(struct dq_sync *s, const struct backup_info *info, struct 
 }
 
 /* What came out must hold what went in. */
-int restore_compare(struct dq_sync *s, const struct backup_db *from, const char *name, struct err *e)
+int restore_compare(struct dqlite_node *n, const struct backup_db *from, const char *name, struct err *e)
 {
 	char before[65], after[65];
 	struct backup_db to;
-	void *data;
-	size_t size;
-	int rc = dq_sync_dump(s, name, &data, &size, e);
+	int rc = backup_source_pin(n, name, &to, e);
 
-	if (rc == 0)
-		rc = backup_db_open(data, size, &to, e);
 	if (rc != 0)
 		return rc;
 	rc = backup_db_check(&to, e);
@@ -122,26 +118,24 @@ int restore_compare(struct dq_sync *s, const struct backup_db *from, const char 
 	return rc;
 }
 
-static int load_part(struct restore *r, const struct backup_info *info, unsigned i, const char *local, struct err *e)
+static int load_part(struct restore *r, const struct backup_info *info, unsigned i, struct node_dqlite *node, struct err *e)
 {
 	const char *name = info->parts[i].name;
+	char local[DQLITE_LOCAL_CAP];
 	struct dq_sync *s;
 	struct backup_db from;
-	void *data;
-	int rc = backup_file_read_part(r->path, info, i, &data, e);
+	int rc = backup_source_unpack(r->path, info, i, &from, e);
 
-	if (rc == 0)
-		rc = backup_db_open(data, info->parts[i].bytes, &from, e);
 	if (rc != 0)
 		return rc;
-	s = dq_sync_new(local, name);
+	s = dq_sync_new(node_dqlite_local_address(r->id, local), name);
 	rc = backup_db_check(&from, e);
 	if (rc == 0)
 		rc = dq_sync_wait_leader(s, r->id, LEADER_MS, e);
 	if (rc == 0)
 		rc = restore_load(&from, s, &r->progress, e);
 	if (rc == 0)
-		rc = restore_compare(s, &from, name, e);
+		rc = restore_compare(node_dqlite_node(node), &from, name, e);
 	if (rc == 0 && i == 1)
 		rc = settle_mha(s, info, e);
 	dq_sync_free(s);
@@ -168,7 +162,6 @@ static int run(struct restore *r, struct err *e)
 	struct node_dqlite_params p = {.id = r->id, .address = r->address, .dir = r->dir, .latency_ms = LATENCY_MS};
 	struct node_dqlite *node = NULL;
 	struct backup_info info;
-	char local[DQLITE_LOCAL_CAP];
 	int rc = backup_file_read(r->path, &info, e);
 
 	if (rc == 0)
@@ -177,9 +170,8 @@ static int run(struct restore *r, struct err *e)
 		rc = node_dqlite_start_private(&p, &node, e);
 	if (rc != 0)
 		return rc;
-	node_dqlite_local_address(r->id, local);
 	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++)
-		rc = load_part(r, &info, i, local, e);
+		rc = load_part(r, &info, i, node, e);
 	node_dqlite_stop(node);
 	return rc == 0 ? backup_keys_restore(r->config, &info, e) : rc;
 }

@@ -26,7 +26,7 @@ struct restore {
 void restore_run(struct restore *r);
 
 /* After restore_load. ERR_INVAL: the store's database of this name is corrupt, or differs from `from`. */
-int restore_compare(struct dq_sync *s, const struct backup_db *from, const char *name, struct err *e) MUST_USE;
+int restore_compare(struct dqlite_node *n, const struct backup_db *from, const char *name, struct err *e) MUST_USE;
 
 /* Above everything that the old cluster can have counted since the backup. */
 #define NUMBER_STEP "1000000"

@@ -12,7 +12,7 @@
 #define BATCH_VALUES 2000
 #define BATCH_BYTES  ((size_t)1 << 20)
 #define TX_BYTES     ((size_t)4 << 20)
-#define LOAD_COPIES  3 /* at least: the new database, and the two ends of the dump that restore_compare reads */
+#define LOAD_COPIES  2 /* the new database, and Raft's log of it */
 
 struct load {
 	sqlite3 *from;

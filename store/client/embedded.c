@@ -267,7 +267,7 @@ int embedded_backup(struct embedded *m, const char *path, struct err *e)
 	struct task t = {.run = back_up, .config = m->config, .node = m->node, .path = path, .e = e};
 	int rc;
 
-	pthread_mutex_lock(&m->lock); /* each backup holds a copy of the store in memory */
+	pthread_mutex_lock(&m->lock);
 	rc = run_task(&t);
 	pthread_mutex_unlock(&m->lock);
 	return rc;

@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "store/backup/backup_check.h"
+#include "store/backup/backup_source.h"
 #include "store/dq/kept_rows.h"
 #include "store/dq/sqlite_value.h"
 #include "store/shim/connection.h"
@@ -55,7 +55,12 @@ struct mirror_job {
 struct mirror {
 	uv_loop_t *loop;
 	char *database;
-	struct dq *dq;
+	const struct node *node;
+	struct {
+		uv_work_t work;
+		struct copy *copy; /* NULL: it failed */
+		struct err error;
+	} copying;
 	struct copy *copy; /* the latest; NULL: none */
 	size_t bytes;      /* of all copies */
 	bool is_copying, is_closing;
@@ -169,7 +174,7 @@ static void answer(struct mirror_job *j)
 	job_free(j);
 }
 
-static void close_dq(struct mirror *m);
+static void go_on(struct mirror *m);
 
 static void ran_cb(uv_work_t *work, int status)
 {
@@ -182,10 +187,7 @@ static void ran_cb(uv_work_t *work, int status)
 	copy_unref(m, j->copy);
 	m->running--;
 	answer(j);
-	if (!m->is_closing)
-		advance(m);
-	else if (m->running == 0)
-		close_dq(m);
+	go_on(m);
 }
 
 /* --- the copy --- */
@@ -202,48 +204,49 @@ static void fail_all(struct mirror *m, const char *why)
 	}
 }
 
-/* The second file is the write-ahead log, which dqlite folds into the first one. */
-static int take_copy(struct mirror *m, const struct dq_result *r, struct err *e)
+static int copy_database(const struct mirror *m, struct copy *ret, struct err *e)
 {
-	bool is_empty = r->code == DQ_NO_DATABASE;
-	size_t size = is_empty || r->row_count == 0 ? 0 : r->values[1].u.s.len;
-	struct backup_db copy;
+	struct backup_db pinned;
 	void *data;
+	int rc = backup_source_pin(node_engine(m->node), m->database, &pinned, e);
 
-	if (r->code != 0 && !is_empty)
-		return err_set(e, ERR_SQL, "%s", r->message);
-	if (r->row_count > 1 && r->values[3].u.s.len > 0)
-		return err_set(e, ERR_PROTOCOL, "it has its own write-ahead log");
-	data = malloc(size + 1);
-	if (data == NULL)
-		return err_set(e, ERR_NOMEM, "out of memory for %zu bytes", size);
-	if (size > 0)
-		memcpy(data, r->values[1].u.s.data, size);
-	if (backup_db_open(data, size, &copy, e) != 0)
-		return e->code;
-	set_limits(copy.db);
-	copy_unref(m, m->copy);
-	m->copy = mem_alloc(sizeof(*m->copy));
-	*m->copy = (struct copy){.image = copy, .bytes = size, .refs = 1};
-	m->bytes += size;
-	return ERR_OK;
+	if (rc != ERR_OK)
+		return rc;
+	ret->bytes = pinned.source->bytes;
+	rc = backup_source_copy(&pinned, &data, e);
+	backup_db_close(&pinned);
+	return rc == ERR_OK ? backup_db_open(data, ret->bytes, &ret->image, e) : rc;
 }
 
-static void dumped_cb(void *arg, const struct dq_result *r)
+/* On a worker thread. */
+static void copy_cb(uv_work_t *work)
 {
-	struct mirror *m = arg;
-	struct err e = ERR_INIT;
+	struct mirror *m = work->data;
+	struct copy copy = {.refs = 1};
 
+	m->copying.copy = NULL;
+	if (copy_database(m, &copy, &m->copying.error) != ERR_OK)
+		return;
+	set_limits(copy.image.db);
+	m->copying.copy = mem_alloc(sizeof(copy));
+	*m->copying.copy = copy;
+}
+
+static void copied_cb(uv_work_t *work, int status)
+{
+	struct mirror *m = work->data;
+
+	(void)status;
 	m->is_copying = false;
-	if (m->is_closing)
-		return;
-	if (take_copy(m, r, &e) != ERR_OK) {
-		err_wrap(&e, "could not read this node's copy of the database");
-		fail_all(m, e.text);
-		return;
-	}
+	m->copy = m->copying.copy;
 	m->took_ms = clock_now_ms() - m->copied_ms;
-	advance(m);
+	if (m->copy != NULL) {
+		m->bytes += m->copy->bytes;
+	} else {
+		err_wrap(&m->copying.error, "could not read this node's copy of the database");
+		fail_all(m, m->copying.error.text);
+	}
+	go_on(m);
 }
 
 static bool is_fresh(const struct mirror *m)
@@ -276,7 +279,9 @@ static void start_jobs(struct mirror *m, bool has_waited)
 				return;
 			m->is_copying = true;
 			m->copied_ms = clock_now_ms();
-			dq_dump(m->dq, m->database, dumped_cb, m);
+			copy_unref(m, m->copy);
+			m->copy = NULL;
+			workers_queue(m->loop, &m->copying.work, copy_cb, copied_cb);
 		} else if (m->copy->is_in_use && !has_waited) {
 			if (!uv_is_active((uv_handle_t *)&m->timer))
 				uv_timer_start(&m->timer, waited_cb, WAIT_MS, 0);
@@ -326,22 +331,23 @@ void mirror_abandon(struct mirror_job *j)
 	job_free(j);
 }
 
-struct mirror *mirror_new(uv_loop_t *loop, const char *address, const char *database)
+struct mirror *mirror_new(uv_loop_t *loop, const struct node *node, const char *database)
 {
 	struct mirror *m = mem_alloc(sizeof(*m));
 
 	m->loop = loop;
 	m->database = mem_strdup(database);
-	m->dq = dq_new(loop, address, NULL);
+	m->node = node;
+	m->copying.work.data = m;
 	TAILQ_INIT(&m->waiting);
 	uv_timer_init(loop, &m->timer);
 	m->timer.data = m;
 	return m;
 }
 
-static void closed_cb(void *arg)
+static void closed_cb(uv_handle_t *timer)
 {
-	struct mirror *m = arg;
+	struct mirror *m = timer->data;
 
 	copy_unref(m, m->copy);
 	m->done_cb(m->done_arg);
@@ -349,16 +355,13 @@ static void closed_cb(void *arg)
 	free(m);
 }
 
-static void timer_closed_cb(uv_handle_t *timer)
+/* A worker has ended. */
+static void go_on(struct mirror *m)
 {
-	struct mirror *m = timer->data;
-
-	dq_close(m->dq, closed_cb, m);
-}
-
-static void close_dq(struct mirror *m)
-{
-	uv_close((uv_handle_t *)&m->timer, timer_closed_cb);
+	if (!m->is_closing)
+		advance(m);
+	else if (m->running == 0 && !m->is_copying)
+		uv_close((uv_handle_t *)&m->timer, closed_cb);
 }
 
 void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg)
@@ -366,6 +369,5 @@ void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg)
 	m->is_closing = true;
 	m->done_cb = done_cb;
 	m->done_arg = arg;
-	if (m->running == 0)
-		close_dq(m);
+	go_on(m);
 }

@@ -1,17 +1,18 @@
 /* The node's own copy of a database, for readers who would rather have an old answer than none: it needs no leader and no
- * lease. dqlite answers SQL on the leader only, so the copy is taken whole (DUMP) and kept in memory for a second, or for as
+ * lease. dqlite answers SQL on the leader only, so the copy is taken whole and kept in memory for a second, or for as
  * long as copying is a small part of the time. Statements run in worker threads. All calls on the one loop. */
 #ifndef STORE_MIRROR_H
 #define STORE_MIRROR_H
 
 #include "store/dq/dq.h"
+#include "store/node/node.h"
 
 #include <uv.h>
 
 struct mirror;
 struct mirror_job;
 
-struct mirror *mirror_new(uv_loop_t *loop, const char *address, const char *database);
+struct mirror *mirror_new(uv_loop_t *loop, const struct node *node, const char *database);
 void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg); /* nobody may wait any more; waits for what runs */
 
 /* Run a SELECT. sql and params are borrowed until the answer, which comes in one call with all rows. */

@@ -181,14 +181,6 @@ int dq_sync_migrate(struct dq_sync *s, const struct migration *list, struct err 
 	return wait_done(s, e);
 }
 
-int dq_sync_ping(struct dq_sync *s, struct err *e)
-{
-	if (begin(s, e) != 0)
-		return ERR_IO;
-	dq_leader(s->dq, answer_cb, s);
-	return wait_done(s, e);
-}
-
 int dq_sync_wait_leader(struct dq_sync *s, uint64_t id, int64_t limit_ms, struct err *e)
 {
 	int64_t end_ms = clock_now_ms() + limit_ms;

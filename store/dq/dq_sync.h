@@ -27,9 +27,6 @@ int dq_sync_dump(struct dq_sync *s, const char *database, void **ret, size_t *re
 
 int dq_sync_migrate(struct dq_sync *s, const struct migration *list, struct err *e) MUST_USE;
 
-/* A round trip without SQL. After it, dqlite has finished with the previous statement. */
-int dq_sync_ping(struct dq_sync *s, struct err *e) MUST_USE;
-
 /* Until the node leads. ERR_TIMEOUT. */
 int dq_sync_wait_leader(struct dq_sync *s, uint64_t id, int64_t limit_ms, struct err *e) MUST_USE;
 

@@ -3,12 +3,19 @@
 #include "core/base/str.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <src/server.h>
 #include <src/vfs.h>
+
+#define RETAINED_MAX_BYTES ((size_t)192 << 20) /* of later commits, which no checkpoint can absorb meanwhile */
+
+/* In the header of a database. */
+#define FREE_PAGES_AT 36
 
 struct raft_pages {
 	struct raft_fsm fsm;    /* first: Raft calls this one while the pages are pinned */
@@ -16,7 +23,7 @@ struct raft_pages {
 	struct dqlite_node *node;
 	const char *database;
 	uint64_t min_index;
-	size_t bytes;
+	size_t bytes, retained_bytes;
 
 	pthread_mutex_t lock; /* of what follows */
 	sqlite3 *conn;        /* NULL: no pages */
@@ -37,9 +44,12 @@ static void release(struct raft_pages *p)
 
 static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf)
 {
-	struct raft_fsm *inner = ((struct raft_pages *)fsm)->inner;
+	struct raft_pages *p = (struct raft_pages *)fsm;
 
-	return inner->apply(inner, buf);
+	p->retained_bytes += buf->len;
+	if (p->retained_bytes > RETAINED_MAX_BYTES)
+		release(p);
+	return p->inner->apply(p->inner, buf);
 }
 
 static int take(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *count)
@@ -83,10 +93,28 @@ static void pin_cb(struct dqlite_node *n, void *arg)
 static void unpin_cb(struct dqlite_node *n, void *arg)
 {
 	struct raft_pages *p = arg;
+	struct raft_fsm **link = &n->raft.fsm;
 
-	assert(n->raft.fsm == &p->fsm);
+	while (*link != &p->fsm) { /* the pins that came later */
+		assert((*link)->apply == apply);
+		link = &((struct raft_pages *)*link)->inner;
+	}
 	release(p);
-	n->raft.fsm = p->inner;
+	*link = p->inner;
+}
+
+bool raft_pages_measure(struct dqlite_node *n, const char *database, uint64_t *ret_used_bytes)
+{
+	struct raft_pages p = {.database = database, .lock = PTHREAD_MUTEX_INITIALIZER};
+	uint32_t free_pages = 0;
+
+	pin_cb(n, &p);
+	if (p.inner == NULL)
+		return false;
+	(void)raft_pages_read(&p, FREE_PAGES_AT, &free_pages, sizeof free_pages);
+	*ret_used_bytes = p.bytes - MIN(p.bytes, be32toh(free_pages) * p.content.page_size);
+	unpin_cb(n, &p);
+	return true;
 }
 
 static void last_index_cb(struct dqlite_node *n, void *arg)
@@ -96,11 +124,20 @@ static void last_index_cb(struct dqlite_node *n, void *arg)
 
 /* --- on the reader's thread --- */
 
+void raft_pages_call(struct dqlite_node *n, void (*cb)(struct dqlite_node *n, void *arg), void *arg)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
+	pthread_mutex_lock(&lock);
+	dqlite_node_call(n, cb, arg);
+	pthread_mutex_unlock(&lock);
+}
+
 uint64_t raft_pages_last_index(struct dqlite_node *n)
 {
 	uint64_t index = 0;
 
-	dqlite_node_call(n, last_index_cb, &index);
+	raft_pages_call(n, last_index_cb, &index);
 	return index;
 }
 
@@ -112,7 +149,7 @@ struct raft_pages *raft_pages_pin(struct dqlite_node *n, const char *database, u
 	p->database = database;
 	p->min_index = min_index;
 	pthread_mutex_init(&p->lock, NULL);
-	dqlite_node_call(n, pin_cb, p);
+	raft_pages_call(n, pin_cb, p);
 	if (p->inner != NULL)
 		return p;
 	raft_pages_free(p);
@@ -122,7 +159,7 @@ struct raft_pages *raft_pages_pin(struct dqlite_node *n, const char *database, u
 void raft_pages_free(struct raft_pages *p)
 {
 	if (p->inner != NULL)
-		dqlite_node_call(p->node, unpin_cb, p);
+		raft_pages_call(p->node, unpin_cb, p);
 	pthread_mutex_destroy(&p->lock);
 	free(p);
 }

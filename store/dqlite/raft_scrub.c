@@ -1,6 +1,7 @@
 #include "store/shim/raft_scrub.h"
 
 #include "core/base/str.h"
+#include "store/dqlite/raft_pages.h"
 #include "store/shim/raft_file.h"
 
 #include <endian.h>
@@ -62,7 +63,7 @@ static struct belief ask_node(const struct raft_scrub *f)
 {
 	struct belief b = {0};
 
-	dqlite_node_call(f->node, belief_cb, &b);
+	raft_pages_call(f->node, belief_cb, &b);
 	return b;
 }
 
@@ -353,7 +354,7 @@ int raft_scrub_rewrite(struct raft_scrub *f, struct err *e)
 	struct listing l;
 	int rc;
 
-	dqlite_node_call(f->node, rewrite_cb, &index);
+	raft_pages_call(f->node, rewrite_cb, &index);
 	while (!f->is_canceled && ask_node(f).is_snapshotting)
 		usleep(POLL_US);
 	if (index == 0 || ask_node(f).snapshot_index < index)

@@ -78,7 +78,7 @@ static void open_database(struct frontend *f, struct database *db, const char *n
 	db->writer = writer_new(f->loop, address, name);
 	db->reader = reader_new(f->loop, address, name);
 	db->transactions = tx_source_new(f->loop, db->writer, db->reader);
-	db->mirror = mirror_new(f->loop, address, name);
+	db->mirror = mirror_new(f->loop, f->node, name);
 	db->shadow = shadow_new(name);
 	db->statements = statement_cache_new(db->shadow);
 }

@@ -514,6 +514,11 @@ bool node_is_member(const struct node *n)
 	return state == IDENTITY_MEMBER || state == IDENTITY_JOINING || (state == IDENTITY_EMBEDDED && n->is_alone);
 }
 
+struct dqlite_node *node_engine(const struct node *n)
+{
+	return n->dqlite != NULL ? node_dqlite_node(n->dqlite) : NULL;
+}
+
 uint64_t node_id(const struct node *n)
 {
 	return n->disk.identity.id;

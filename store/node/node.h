@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <uv.h>
 
+struct dqlite_node;
 struct identity;
 struct node;
 
@@ -56,6 +57,7 @@ int node_init_end(struct node *n, bool is_ok, struct err *e) MUST_USE;
 /* An init failed when its data may already have been in place. The next start completes or undoes it, as after a crash. */
 bool node_needs_restart(const struct node *n);
 
+struct dqlite_node *node_engine(const struct node *n); /* for raft_pages.h; NULL: the node is fresh */
 uint64_t node_id(const struct node *n);
 const char *node_raft_address(const struct node *n);  /* "10.77.0.11:7401", as the cluster knows it */
 const char *node_local_address(const struct node *n); /* for dq_new() */

@@ -2,59 +2,20 @@
 
 #include "store/dq/names.h"
 #include "store/dqlite/raft_pages.h"
-#include "store/shim/connection.h"
+#include "store/shim/page_source.h"
 
 #include <string.h>
 
-/* These two bytes of the header ask for a write-ahead log, which the pinned pages already include. */
-#define JOURNAL_AT     18
-#define JOURNAL_LEGACY 1
-
-/* Takes the place of the file of an in-memory database. */
-struct source {
-	sqlite3_io_methods methods; /* first: pMethods points here */
+struct reading {
 	struct raft_pages *pages;
 	const atomic_bool *is_canceled;
-	bool has_failed; /* SQLite reports a failed read as a finding */
 };
 
-static int read_cb(sqlite3_file *file, void *buf, int bytes, sqlite3_int64 offset)
+static bool read_cb(void *arg, size_t offset, void *buf, size_t bytes)
 {
-	struct source *s = (struct source *)file->pMethods;
+	const struct reading *r = arg;
 
-	s->has_failed |= s->is_canceled != NULL && *s->is_canceled;
-	s->has_failed |= !raft_pages_read(s->pages, (size_t)offset, buf, (size_t)bytes);
-	if (s->has_failed)
-		return SQLITE_IOERR_READ;
-	if (offset == 0 && bytes >= JOURNAL_AT + 2)
-		memset((char *)buf + JOURNAL_AT, JOURNAL_LEGACY, 2);
-	return SQLITE_OK;
-}
-
-static int size_cb(sqlite3_file *file, sqlite3_int64 *ret)
-{
-	const struct source *s = (const struct source *)file->pMethods;
-
-	*ret = (sqlite3_int64)raft_pages_bytes(s->pages);
-	return SQLITE_OK;
-}
-
-static int open_source(struct source *s, sqlite3 **ret)
-{
-	sqlite3_file *file = NULL;
-	int rc = connection_open(":memory:", ret, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
-
-	if (rc == SQLITE_OK)
-		rc = sqlite3_deserialize(*ret, "main", NULL, 0, 0, SQLITE_DESERIALIZE_READONLY);
-	if (rc == SQLITE_OK)
-		rc = sqlite3_file_control(*ret, "main", SQLITE_FCNTL_FILE_POINTER, &file);
-	if (rc != SQLITE_OK)
-		return rc;
-	s->methods = *file->pMethods;
-	s->methods.xRead = read_cb;
-	s->methods.xFileSize = size_cb;
-	file->pMethods = &s->methods;
-	return SQLITE_OK;
+	return (r->is_canceled == NULL || !*r->is_canceled) && raft_pages_read(r->pages, offset, buf, bytes);
 }
 
 /* A finding may quote any bytes, and must be valid in JSON wherever it is cut. */
@@ -146,19 +107,21 @@ static int check_source(sqlite3 *db, struct integrity_warnings *warnings, struct
 int node_integrity_check(struct dqlite_node *n, const char *database, uint64_t min_index, const atomic_bool *is_canceled,
                          struct integrity_warnings *warnings, struct err *e)
 {
-	struct source s = {.pages = raft_pages_pin(n, database, min_index), .is_canceled = is_canceled};
+	struct reading r = {raft_pages_pin(n, database, min_index), is_canceled};
+	struct page_source s = {.read = read_cb, .arg = &r};
 	sqlite3 *db = NULL;
 	int rc = ERR_OK;
 
-	if (s.pages == NULL)
+	if (r.pages == NULL)
 		return err_set(e, ERR_REFUSED, "the node is not ready");
-	if (open_source(&s, &db) != SQLITE_OK)
+	s.bytes = raft_pages_bytes(r.pages);
+	if (page_source_open(&s, &db) != SQLITE_OK)
 		rc = err_set(e, ERR_SQL, "%s", sqlite3_errmsg(db));
-	else if (raft_pages_bytes(s.pages) > 0)
+	else if (s.bytes > 0)
 		rc = check_source(db, warnings, e);
 	if (s.has_failed)
 		rc = err_set(e, ERR_REFUSED, "the check was interrupted");
 	sqlite3_close(db);
-	raft_pages_free(s.pages);
+	raft_pages_free(r.pages);
 	return rc;
 }

@@ -159,6 +159,7 @@ static void start(struct session *s)
 		r->unit = writer_submit(db->writer, &forget, unit_ended_cb, s);
 	} else if (r->procedure == BEGIN) {
 		r->replace.address = node_local_address(s->f->node);
+		r->replace.node = node_engine(s->f->node);
 		r->replace.tightest_peer = node_status(s->f->node).tightest_peer;
 		r->unit = writer_begin(db->writer, slot_cb, s);
 		writer_set_client(r->unit, &(struct writer_client){.label = "store restore"});

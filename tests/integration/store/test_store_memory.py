@@ -1,25 +1,20 @@
 """Statements, commits and restores that would exhaust the memory of a host or cgroup are refused."""
 import concurrent.futures
 import os
-import pathlib
-import re
 import subprocess
 import sys
-import tempfile
 
 import psycopg2
 import pytest
 
+import memorylimit
 import raftfiles
+from sqlfixtures import memory_mb
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, STORED, wait_for
 from test_restore_in_place import restore, save
 
 pytestmark = [NEEDS_STORED, pytest.mark.skipif(os.geteuid() != 0, reason="mounts need root")]
-
-# With cgroup v2, a test cannot limit a group below its own. A unit test covers that version's files.
-OWN_V1 = re.findall(r":memory:(.*)", pathlib.Path("/proc/self/cgroup").read_text())
-CGROUPS = [path for path in ("/sys/fs/cgroup/memory" + own for own in OWN_V1) if os.access(path, os.W_OK)]
 
 
 def report(megabytes):
@@ -36,17 +31,13 @@ def offer(directory, megabytes):
     return ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /proc/meminfo && exec "$@"', directory / "meminfo"]
 
 
-@pytest.fixture(name="limited", params=[None, *CGROUPS], ids=lambda parent: "cgroup" if parent else "host")
+@pytest.fixture(name="limited", params=[None, *memorylimit.CGROUPS], ids=lambda parent: "cgroup" if parent else "host")
 def command_with_200_megabytes(request, tmp_path):
     if request.param is None:
         yield offer(tmp_path, 200)
         return
-    outer = pathlib.Path(tempfile.mkdtemp(prefix="mha-", dir=request.param))
-    (outer / "memory.limit_in_bytes").write_text("200M")
-    (outer / "inner").mkdir()
-    yield ["sh", "-c", 'echo $$ >"$0" && exec "$@"', outer / "inner/cgroup.procs"]
-    for group in outer / "inner", outer:
-        wait_for(lambda g=group: g.rmdir() is None, "the cgroup to be empty")
+    with memorylimit.limited(request.param, 200) as command:
+        yield command
 
 
 def test_large_reads_and_writes_are_refused_and_smaller_ones_work(limited):
@@ -71,6 +62,20 @@ def test_an_embedded_store_has_the_same_limit(limited, tmp_path):
     assert "available to the node" in large and small.startswith("0")
 
 
+def test_a_backup_holds_no_copy_in_memory():
+    with store_cluster(1, profile="relaxed") as cluster:
+        node, = cluster.form()
+        for _ in range(15):
+            node.do(fill(6))
+        node.stop()  # memory that was freed earlier could hide a copy
+        node.start()
+        cluster.write("second")
+        before = memory_mb(node)
+        memorylimit.reset_peak(node.process.pid)
+        save(node)
+        assert memorylimit.peak_mb(node.process.pid) - before < 64
+
+
 @pytest.mark.long
 def test_a_restore_needs_memory_on_every_node():
     with store_cluster(2, profile="relaxed") as cluster:
@@ -83,10 +88,11 @@ def test_a_restore_needs_memory_on_every_node():
         leader.do("DELETE FROM t WHERE v = 'first'")
         restore(leader, path)  # changes few pages
         leader.do("DELETE FROM t WHERE v <> 'first'")
-        for megabytes, name in (60, "this node"), (1000, follower.name):
+        for megabytes, name in (45, "this node"), (1000, follower.name):
             offer(leader.dir, megabytes)
-            with pytest.raises(psycopg2.Error, match=f"only 60 MB are available on {name}"):
+            with pytest.raises(psycopg2.Error, match=f"only {min(megabytes, 60)} MB are available on {name}"):
                 restore(leader, path)
+            offer(leader.dir, 1000)
             cluster.write(name)
             cluster.wait_same()
         offer(follower.dir, 1000)
