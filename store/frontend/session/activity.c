@@ -1,5 +1,6 @@
 #include "store/frontend/session/activity.h"
 
+#include "store/frontend/session/facts.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/words.h"
@@ -91,16 +92,8 @@ static void set_time(json_t *row, const char *key, int64_t us)
 
 static void set_client(json_t *row, const struct session *s)
 {
-	struct sockaddr_in6 peer; /* its port is where that of sockaddr_in is */
-	char name[INET6_ADDRSTRLEN];
-	int len = sizeof(peer), port = -1;
-
-	if (!s->is_unix && uv_tcp_getpeername(&s->io.tcp, (struct sockaddr *)&peer, &len) == 0 &&
-	    getnameinfo((struct sockaddr *)&peer, (socklen_t)len, name, sizeof(name), NULL, 0, NI_NUMERICHOST) == 0) {
-		json_object_set_new(row, "client_addr", json_string(strncmp(name, "::ffff:", 7) == 0 ? name + 7 : name));
-		port = ntohs(peer.sin6_port);
-	}
-	json_object_set_new(row, "client_port", json_integer(port));
+	json_object_set_new(row, "client_port", json_integer(-1));
+	facts_add_address(row, s, true);
 }
 
 /* "private" is what only the same user and administrators see. A text that is not UTF-8 is left out. */

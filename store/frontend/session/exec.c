@@ -76,8 +76,8 @@ static void end_statement(struct session *s)
 	bound_done(&s->op.bound);
 	slow_query_abandon(s->op.slow_query);
 	s->op.slow_query = NULL;
-	json_decref(s->op.counters);
-	s->op.counters = NULL;
+	json_decref(s->op.facts);
+	s->op.facts = NULL;
 	activity_end_statement(&s->activity);
 }
 

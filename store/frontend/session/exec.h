@@ -53,7 +53,9 @@ struct op {
 	struct sqlerr row_error;        /* a row that could not be encoded, told when the statement has ended */
 	struct work *work;              /* a read or an autocommit write on its way */
 	struct slow_query *slow_query;
-	json_t *counters;                       /* for pg_sequences (shadow_session) */
+	json_t *facts; /* of shadow_session; the next two are for facts.c */
+	size_t facts_step;
+	void (*facts_cb)(struct session *s);
 	struct shadow_load *load;               /* a schema on its way */
 	uint64_t load_changes, load_leadership; /* as they were when it began */
 	void (*loaded)(struct session *s, const struct sqlerr *e);

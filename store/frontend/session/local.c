@@ -2,6 +2,7 @@
 
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/types.h"
+#include "store/frontend/session/facts.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/session/slow_query.h"
 
@@ -29,7 +30,7 @@ static void run_sql(struct session *s)
 	                               .lock = advisory_call,
 	                               .notify = channel_notify,
 	                               .sessions = s->activity.sessions,
-	                               .counters = op->counters,
+	                               .facts = op->facts,
 	                               .signal = activity_signal,
 	                               .arg = s};
 	struct shadow_call call = {op->sql,       strlen(op->sql),
@@ -54,43 +55,15 @@ static void run_sql(struct session *s)
 	json_decref(cursors);
 }
 
-static void counters_cb(void *arg, const struct work_result *r)
+static void collected_cb(struct session *s)
 {
-	struct session *s = arg;
-
-	for (size_t i = 0; r->error == NULL && r->column_count == 2 && i < r->row_count; i++) {
-		const struct dq_value *row = &r->values[2 * i];
-
-		if (row[0].type == DQ_TEXT && row[1].type == DQ_INTEGER)
-			json_object_set_new(s->op.counters, row[0].u.s.data, json_integer(row[1].u.i));
-	}
-	if (!r->is_last)
-		return;
-	s->op.work = NULL;
-	if (r->error != NULL && strcmp(r->error->sqlstate, "42P01") != 0) /* SQLite creates it with the first sequence */
-		exec_fail_work(s, r);
-	else
-		activity_prepare(s, run_sql);
+	activity_prepare(s, run_sql);
 }
 
-/* The shadow has no rows, so pg_sequences gets the counters from the store. */
 void local_run_sql(struct session *s)
 {
-	static const struct work_stmt counters = {.sql = "SELECT name, seq FROM sqlite_sequence",
-	                                          .returns_rows = true,
-	                                          .is_readonly = true};
-	struct work_for who = exec_who(s);
-
 	advisory_begin_statement(s);
-	if (strcasestr(s->op.sql, "pg_sequences") == NULL) {
-		activity_prepare(s, run_sql);
-		return;
-	}
-	s->op.counters = json_object();
-	if (s->has_slot && s->tx_has_written)
-		work_run(s->tx_work, &counters, counters_cb, s);
-	else
-		s->op.work = work_read(&who, &counters, counters_cb, s);
+	facts_collect(s, collected_cb);
 }
 
 void local_finish(struct session *s, const char *tag)

@@ -47,6 +47,11 @@ const struct role *role_find(const struct frontend *f, const char *name)
 	return r == NULL || r->count == 0 ? NULL : bsearch(name, r->list, r->count, sizeof(*r->list), compare_name);
 }
 
+const struct role *role_at(const struct frontend *f, size_t index)
+{
+	return index < f->roles->count ? &f->roles->list[index] : NULL;
+}
+
 const char *role_mock_secret(const struct frontend *f)
 {
 	return f->roles->mock;

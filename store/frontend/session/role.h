@@ -40,6 +40,7 @@ void role_forget(struct session *s); /* cb will not come */
 
 /* Of the copy; NULL: there is none of that name. Borrowed until the loop's next turn. */
 const struct role *role_find(const struct frontend *f, const char *name);
+const struct role *role_at(const struct frontend *f, size_t index); /* the same */
 const char *role_mock_secret(const struct frontend *f);
 
 /* What a user may do in the session's database. */

@@ -38,7 +38,7 @@ static void query_free(struct slow_query *q)
 	free((void *)q->facts.user);
 	json_decref((json_t *)q->facts.cursors);
 	json_decref((json_t *)q->facts.sessions);
-	json_decref(q->facts.counters);
+	json_decref(q->facts.facts);
 	settings_done(&q->settings);
 	shadow_free(q->shadow);
 	free(q);
@@ -138,7 +138,7 @@ void slow_query_start(struct session *s, const struct shadow_session *facts)
 	                                   .settings = &q->settings,
 	                                   .cursors = json_deep_copy(facts->cursors),
 	                                   .sessions = json_deep_copy(facts->sessions),
-	                                   .counters = json_deep_copy(facts->counters)};
+	                                   .facts = json_deep_copy(facts->facts)};
 	q->call = (struct shadow_call){.sql = mem_strdup(op->sql),
 	                               .len = strlen(op->sql),
 	                               .params = kept_values_copy(op->in.params, op->in.param_count),

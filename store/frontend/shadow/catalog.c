@@ -43,7 +43,7 @@ static const char session_sql[] =
 /* A counter below the start has not been used. */
 static const char counters_sql[] =
         "UPDATE pg_catalog.pg_sequences SET last_value = NULL;"
-        "UPDATE pg_catalog.pg_sequences SET last_value = c.value FROM json_each(mha_counters()) c"
+        "UPDATE pg_catalog.pg_sequences SET last_value = c.value FROM json_each(mha_fact('" SHADOW_COUNTERS "')) c"
         " JOIN pg_catalog.mha_sequence s ON s.tbl = c.key WHERE s.name = sequencename AND c.value >= start_value";
 
 /* Every statement is tried: what one object spoils shall not hide the others. */
@@ -271,6 +271,6 @@ void catalog_set_session(struct catalog *c, struct shadow_session *session, cons
 	if (session != NULL && c->is_loaded &&
 	    (mentions(sql, len, "pg_settings") || mentions(sql, len, "pg_stat_activity") || mentions(sql, len, "pg_cursors")))
 		run(c, session_sql);
-	if (session != NULL && c->is_loaded && session->counters != NULL)
+	if (session != NULL && c->is_loaded && json_object_get(session->facts, SHADOW_COUNTERS) != NULL)
 		run(c, counters_sql);
 }

@@ -7,7 +7,7 @@
 #include "store/frontend/pg/settings.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/shadow/catalog.h"
-#include "store/frontend/shadow/catalog_internal.h"
+#include "store/frontend/shadow/catalog_facts.h"
 #include "store/frontend/shadow/catalog_notes.h"
 #include "store/frontend/shadow/session_functions.h"
 #include "store/frontend/text/ddl.h"
@@ -380,16 +380,6 @@ static void settings_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	result_json(ctx, c->session != NULL ? settings_describe(c->session->settings) : json_array());
 }
 
-static void counters_function(sqlite3_context *ctx, int n, sqlite3_value **args)
-{
-	const struct catalog *c = sqlite3_user_data(ctx);
-
-	(void)n;
-	(void)args;
-	if (c->session != NULL && c->session->counters != NULL)
-		result_json(ctx, json_incref(c->session->counters));
-}
-
 static void cursors_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	const struct catalog *c = sqlite3_user_data(ctx);
@@ -461,7 +451,6 @@ static const struct {
         {"mha_keywords", 0, keywords_function, NULL},
         {"mha_role_oid", 1, role_oid_function, NULL},
         {"mha_settings", 0, settings_function, NULL},
-        {"mha_counters", 0, counters_function, NULL},
         {"mha_cursors", 0, cursors_function, NULL},
         {"mha_constraints", 1, constraints_function, NULL},
         {"mha_notes", 1, notes_function, NULL},
@@ -495,6 +484,7 @@ void catalog_add_functions(struct catalog *c)
 	size_t i;
 
 	catalog_add_macros(c);
+	catalog_facts_add(c);
 	session_functions_add(c);
 	for (i = 0; i < FUNCTION_COUNT; i++)
 		sqlite3_create_function(c->db, functions[i].name, functions[i].args, SQLITE_UTF8,
@@ -509,5 +499,5 @@ bool catalog_has_function(const char *name)
 	for (i = 0; i < FUNCTION_COUNT; i++)
 		if (strcasecmp(name, functions[i].name) == 0)
 			return true;
-	return catalog_has_macro(name) || session_functions_have(name);
+	return catalog_has_macro(name) || catalog_facts_have(name) || session_functions_have(name);
 }

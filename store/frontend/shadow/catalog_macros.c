@@ -16,6 +16,24 @@
 	"coalesce((SELECT oid FROM pg_catalog.pg_class WHERE relname = mha_name(?1) COLLATE NOCASE ORDER BY relnamespace"      \
 	" <> 2200, relname <> mha_name(?1) LIMIT 1), iif(typeof(?1) = 'integer' OR ?1 GLOB '[0-9]*', CAST(?1 AS INTEGER), "
 
+/* Of the b-trees of a table's indexes, and of a table or an index itself. The rowid has no index, and a view no pages. */
+#define INDEXES_SIZE                                                                                                           \
+	"(SELECT coalesce(sum(mha_size('" SHADOW_SIZES "', source)), 0) FROM pg_catalog.mha_index WHERE relid = c.oid)"
+#define OWN_SIZE                                                                                                               \
+	"mha_size('" SHADOW_SIZES "', iif(relkind = 'i', (SELECT source FROM pg_catalog.mha_index WHERE oid = c.oid),"         \
+	" iif(relnamespace = 2200, relname, NULL)))"
+#define OF_RELATION " FROM pg_catalog.pg_class c WHERE oid = regclass(?1)"
+
+/* A database or a role is given by its name or its number. */
+#define DATABASE(x) "coalesce((SELECT datname FROM pg_catalog.pg_database WHERE oid = " x "), " x ")"
+#define ROLE(x)     "coalesce((SELECT rolname FROM pg_catalog.pg_authid WHERE oid = " x "), " x ")"
+
+/* ([user,] object, privileges), and the same with a column before the privileges. Privileges apply to a whole database. */
+#define OBJECT "iif(?3 IS NULL, ?1, ?2)"
+#define HAS_RIGHT(user, database, privileges)                                                                                  \
+	"SELECT mha_right(" ROLE(user) ", " database ") >= mha_needed_right(" privileges ")"
+#define HAS_PRIVILEGE(database) HAS_RIGHT("iif(?3 IS NULL, NULL, ?1)", database, "coalesce(?3, ?2)")
+
 /* Functions that are a query: ?1, ?2 ... are their arguments, NULL where none is given. */
 static const struct {
 	const char *name;
@@ -97,7 +115,7 @@ static const struct {
          "SELECT coalesce((SELECT tbl FROM pg_catalog.mha_sequence WHERE name = mha_name(?1) OR oid = ?1),"
          " (SELECT '_mha_sequence_' || name FROM pg_catalog.mha_object WHERE kind = 'sequence' AND name = mha_name(?1)),"
          " mha_no_relation(?1)) WHERE ?1 IS NOT NULL"},
-        /* Nothing has a partition, statistics or a size here. */
+        /* Nothing has a partition, a rule, a function or statistics here. */
         {"shobj_description", "SELECT NULL"},
         {"pg_get_partkeydef", "SELECT NULL"},
         {"pg_get_ruledef", "SELECT NULL"},
@@ -108,15 +126,15 @@ static const struct {
         {"pg_get_statisticsobjdef_columns", "SELECT NULL"},
         {"pg_partition_ancestors", "SELECT regclass(?1)"},
         {"pg_relation_is_publishable", "SELECT 0"},
-        {"pg_table_size", "SELECT NULL"},
-        {"pg_relation_size", "SELECT NULL"},
-        {"pg_indexes_size", "SELECT NULL"},
-        {"pg_total_relation_size", "SELECT NULL"},
-        {"pg_database_size", "SELECT NULL"},
-        {"pg_tablespace_size", "SELECT NULL"},
         {"pg_tablespace_location", "SELECT ''"},
-        {"pg_size_pretty", "SELECT CASE WHEN ?1 < 10240 THEN ?1 || ' bytes' WHEN ?1 < 10485760 THEN (?1 + 512) / 1024 || ' kB'"
-                           " ELSE (?1 + 524288) / 1048576 || ' MB' END"},
+        {"pg_table_size", "SELECT " OWN_SIZE OF_RELATION},
+        {"pg_relation_size", "SELECT iif(coalesce(?2, 'main') = 'main', " OWN_SIZE ", 0)" OF_RELATION},
+        {"pg_indexes_size", "SELECT " INDEXES_SIZE OF_RELATION},
+        {"pg_total_relation_size", "SELECT " OWN_SIZE " + " INDEXES_SIZE OF_RELATION},
+        {"pg_database_size", "SELECT mha_size('" SHADOW_DATABASE_SIZES "', " DATABASE("?1") ") WHERE ?1 IS NOT NULL"},
+        {"pg_tablespace_size", "SELECT (SELECT coalesce(sum(mha_size('" SHADOW_DATABASE_SIZES "', datname)), 0)"
+                               " FROM pg_catalog.pg_database WHERE dattablespace = t.oid)"
+                               " FROM pg_catalog.pg_tablespace t WHERE ?1 IN (oid, spcname)"},
         {"pg_encoding_to_char", "SELECT CASE ?1 WHEN 6 THEN 'UTF8' WHEN 0 THEN 'SQL_ASCII' ELSE '' END"},
         {"getdatabaseencoding", "SELECT 'UTF8'"},
         {"pg_char_to_encoding", "SELECT iif(upper(?1) = 'UTF8', 6, -1)"},
@@ -124,19 +142,29 @@ static const struct {
         {"current_schema", "SELECT 'public'"},
         {"version", "SELECT 'PostgreSQL 15.0 (mha4rdb, SQLite ' || sqlite_version() || ' dialect)'"},
         {"pg_is_in_recovery", "SELECT 0"},
-        {"inet_server_addr", "SELECT NULL"},
-        {"inet_server_port", "SELECT NULL"},
-        {"inet_client_addr", "SELECT NULL"},
-        {"inet_client_port", "SELECT NULL"},
-        /* Who sees the catalogue may read what it tells of; writing is refused where it is tried. */
-        {"has_table_privilege", "SELECT 1"},
-        {"has_any_column_privilege", "SELECT 1"},
-        {"has_column_privilege", "SELECT 1"},
-        {"has_schema_privilege", "SELECT 1"},
-        {"has_database_privilege", "SELECT 1"},
-        {"has_function_privilege", "SELECT 1"},
-        {"has_sequence_privilege", "SELECT 1"},
-        {"pg_has_role", "SELECT 1"},
+        {"inet_server_addr", "SELECT mha_fact('server_addr')"},
+        {"inet_server_port", "SELECT mha_fact('server_port')"},
+        {"inet_client_addr", "SELECT mha_fact('client_addr')"},
+        {"inet_client_port", "SELECT mha_fact('client_port')"},
+        {"has_table_privilege", HAS_PRIVILEGE("current_database()") " WHERE regclass(" OBJECT ") IS NOT NULL"},
+        {"has_any_column_privilege", HAS_PRIVILEGE("current_database()") " WHERE regclass(" OBJECT ") IS NOT NULL"},
+        {"has_column_privilege", HAS_RIGHT("iif(?4 IS NULL, NULL, ?1)", "current_database()", "coalesce(?4, ?3)")},
+        {"has_sequence_privilege",
+         HAS_RIGHT("iif(?3 IS NULL, NULL, ?1)", "current_database()", "replace(upper(coalesce(?3, ?2)), 'USAGE', 'UPDATE')")},
+        {"has_schema_privilege", HAS_PRIVILEGE("current_database()")},
+        {"has_function_privilege", HAS_PRIVILEGE("current_database()")},
+        {"has_database_privilege", HAS_PRIVILEGE(DATABASE(OBJECT))},
+        /* No role is a member of another. Whoever may write can change any object, like their owner "mha". */
+        {"pg_has_role",
+         "SELECT " ROLE(OBJECT) " = coalesce(" ROLE(
+                 "iif(?3 IS NULL, NULL, ?1)") ", current_user())"
+                                              " OR mha_right(" ROLE("iif(?3 IS NULL, NULL, ?1)") ", 'config') >= "
+                                                                                                 "mha_needed_right(iif(" ROLE(
+                                                                                                         OBJECT) " = 'mha', "
+                                                                                                                 "'CREATE', "
+                                                                                                                 "'CREATE WITH "
+                                                                                                                 "GRANT "
+                                                                                                                 "OPTION'))"},
         /* Arrays are texts: {a,b}, or "1 2" for the vectors of numbers, whose first element is 0. */
         {"array_to_string", "SELECT group_concat(value, ?2) FROM json_each(mha_array(?1))"},
         {"array_upper", "SELECT nullif(json_array_length(mha_array(?1)), 0)"},

@@ -89,6 +89,14 @@ struct shadow_lock {
 	char key[SHADOW_LOCK_KEY_SIZE];
 };
 
+/* The members of a session's facts, besides client_addr, client_port, server_addr and server_port. Each may be missing. */
+#define SHADOW_COUNTERS       "counters"       /* sqlite_sequence, by table */
+#define SHADOW_SIZES          "sizes"          /* in bytes, by table and index */
+#define SHADOW_DATABASE_SIZES "database_sizes" /* the same by database */
+#define SHADOW_OWN_RIGHTS     "own_rights"     /* enum shadow_right, by database */
+#define SHADOW_RIGHTS         "rights"         /* the same for each role */
+enum shadow_right { SHADOW_NONE, SHADOW_READ, SHADOW_WRITE, SHADOW_ADMIN, SHADOW_NOBODY };
+
 /* What a statement that runs here can know of its session, and change. Everything is borrowed for the run. */
 struct shadow_session {
 	const char *user;
@@ -96,7 +104,7 @@ struct shadow_session {
 	struct settings *settings; /* set_config() sets them */
 	const json_t *cursors;     /* the rows of pg_cursors; NULL: none */
 	const json_t *sessions;    /* the rows of pg_stat_activity; NULL: none */
-	json_t *counters;          /* sqlite_sequence, by table; NULL: it was not read */
+	json_t *facts;             /* see above; NULL: none */
 	/* An error ends the run. All NULL: the statement may not signal, lock or notify. */
 	int (*signal)(void *arg, int64_t pid, bool terminates, bool *ret, struct sqlerr *e);
 	int (*lock)(void *arg, const struct shadow_lock *call, bool *ret, struct sqlerr *e);

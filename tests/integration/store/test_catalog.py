@@ -2,6 +2,7 @@
 
 Run: /usr/bin/python3 -m pytest tests/integration/store/test_catalog.py
 """
+import contextlib
 import datetime
 import decimal
 import os
@@ -216,6 +217,46 @@ def test_the_catalogue_keeps_apart_from_tables(node):
     k.execute("SELECT current_user, current_setting('server_version_num'), current_schema(), current_database()")
     assert k.fetchone() == ("root", "150000", "public", "config")
     c.close()
+
+
+def test_sizes_follow_the_data(node):
+    with contextlib.closing(node.local(options="-c mha.dialect=postgresql")) as c:
+        k = c.cursor()
+
+        def sizes():
+            k.execute("SELECT pg_database_size(current_database()), pg_relation_size('log'), pg_indexes_size('log'), pg_total_relation_size('log')")
+            return k.fetchone()
+        k.execute("CREATE TABLE log (line text UNIQUE)")
+        empty = sizes()
+        k.execute("INSERT INTO log SELECT i || repeat('x', 500) FROM generate_series(1, 2000) i")
+        database, table, indexes, total = (after - before for before, after in zip(empty, sizes()))
+        assert 10**6 < table < 2 * 10**6 and indexes > 10**6 and database == total == table + indexes
+        k.execute("DELETE FROM log")
+        assert sizes() == empty
+        k.execute("SELECT pg_size_pretty(10239::bigint), pg_size_pretty(10240::bigint), pg_size_pretty(3145728000)")
+        assert k.fetchone() == ("10239 bytes", "10 kB", "3000 MB")
+        with pytest.raises(psycopg2.errors.InvalidCatalogName):
+            k.execute("SELECT pg_database_size('none')")
+
+
+def test_privileges_and_addresses_are_real(node):
+    with contextlib.closing(node.local()) as c, contextlib.closing(node.tcp()) as trusted:
+        c.autocommit = True
+        k = c.cursor()
+
+        def privileges():
+            k.execute("SELECT has_table_privilege('viewer', 'vm', 'SELECT'), has_table_privilege('viewer', 'vm', 'INSERT')")
+            return k.fetchone()
+        k.execute("CREATE USER viewer PASSWORD 'long enough, surely'")
+        try:
+            for right, expected in ("readonly", (True, False)), ("readwrite", (True, True)):
+                k.execute(f"GRANT {right} ON DATABASE config TO viewer")
+                wait_for(lambda e=expected: privileges() == e, f"the privilege {right} to show")
+        finally:
+            k.execute("DROP USER viewer")
+        k = trusted.cursor()
+        k.execute("SELECT has_table_privilege('vm', 'INSERT'), inet_server_addr(), inet_server_port()")
+        assert k.fetchone() == (True, node.address, node.port)
 
 
 def test_users_are_listed(node):
