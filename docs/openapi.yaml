@@ -207,14 +207,14 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/store:
     get:
-      summary: Get the store's schema version, last backup and free space
+      summary: Get the store's size, schema version, last backup and free space
       x-role: read
       responses:
         "200":
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: size of the store on the leader's disk}, leader: {type: string}, nodes: {type: array}, downgrade: {$ref: "#/components/schemas/Downgrade"}, repository: {$ref: "#/components/schemas/Backups"}, backup: {type: object, nullable: true, description: "the backup in progress", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
+              schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: size of the store on the leader's disk}, database_bytes: {type: integer, description: pages in use in the database config}, database_limit_bytes: {type: integer, description: 0 if the leader does not report sizes}, leader: {type: string}, nodes: {type: array}, downgrade: {$ref: "#/components/schemas/Downgrade"}, repository: {$ref: "#/components/schemas/Backups"}, backup: {type: object, nullable: true, description: "the backup in progress", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/store/restore:
     post:
@@ -1395,6 +1395,7 @@ components:
         cluster: {type: string}
         quorum: {type: boolean}
         leader: {type: string}
+        next_leader: {type: string, description: "present while the leadership is following a switchover or failover to this node"}
         generation: {type: integer}
         nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
         vips: {type: array, items: {$ref: "#/components/schemas/Vip"}}

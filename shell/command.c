@@ -92,7 +92,7 @@ static const struct command commands[] = {
         {"backup", "password", "", "change the repository's password to the given RESTIC_PASSWORD", 0, 0,
          OPT_CREDENTIALS | OPT_NO_WAIT, backup_password},
         {"backup", "stop", "", "stop all backups and keep the repository", 0, 0, 0, backup_stop},
-        {"store", "status", "", "show the schema version, last backup and free space per node", 0, 0, OPT_WATCH, store_status},
+        {"store", "status", "", "show the size, schema version, last backup and free space per node", 0, 0, OPT_WATCH, store_status},
         {"store", "sessions", "", "list the SQL sessions of all nodes, and what blocks them", 0, 0, 0, store_sessions},
         {"store", "cancel", "PID", "cancel the running statement of an SQL session", 1, 1, 0, store_cancel},
         {"store", "terminate", "PID", "end an SQL session and roll back its transaction", 1, 1, 0, store_terminate},

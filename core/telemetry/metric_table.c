@@ -35,6 +35,8 @@ static const struct {
         [METRIC_STORE_WAITS] = {"mha_store_waits_total", "Writes and transactions taken from the write queue.", COUNTER},
         [METRIC_STORE_WAIT] = {"mha_store_wait_seconds_total", "Time spent waiting in the write queue in seconds.", COUNTER},
         [METRIC_STORE_REVISION] = {"mha_store_revision", "Latest commit known to this node.", GAUGE},
+        [METRIC_STORE_SIZE] = {"mha_store_database_bytes", "Size of the database config, without its free pages.", GAUGE},
+        [METRIC_STORE_SIZE_LIMIT] = {"mha_store_database_limit_bytes", "Size limit of the database config.", GAUGE},
         [METRIC_STORE_BYTES] = {"mha_store_disk_bytes", "Disk space used by the store in bytes.", GAUGE},
         [METRIC_STORE_FREE] = {"mha_store_disk_free_bytes", "Free space on the store's file system in bytes.", GAUGE},
         [METRIC_LEASE_LEFT] = {"mha_lease_remaining_seconds",

@@ -116,6 +116,8 @@ static void add_store(const json_t *stats, struct samples *s)
 	samples_add(s, METRIC_STORE_WAITS, number(stats, "waits"), NULL);
 	samples_add(s, METRIC_STORE_WAIT, number(stats, "wait_us") / 1e6, NULL);
 	samples_add(s, METRIC_STORE_REVISION, number(stats, "revision"), NULL);
+	samples_add(s, METRIC_STORE_SIZE, number(stats, "database_bytes"), NULL);
+	samples_add(s, METRIC_STORE_SIZE_LIMIT, number(stats, "database_limit_bytes"), NULL);
 	samples_add(s, METRIC_STORE_BYTES, number(stats, "disk_bytes"), NULL);
 	add_commit_times(s, stats);
 }

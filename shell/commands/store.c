@@ -150,11 +150,23 @@ static void print_nodes(const struct out *out, const json_t *status)
 	table_finish(&t, out, 0);
 }
 
+static void print_size(const struct out *out, const json_t *status)
+{
+	int64_t limit_bytes = api_int(status, "database_limit_bytes", 0);
+	char size[32], limit[32];
+
+	if (limit_bytes > 0) /* a leader up to 0.4 does not report it */
+		fprintf(out->stream, "database config: %s of %s\n",
+		        text_bytes((uint64_t)api_int(status, "database_bytes", 0), size),
+		        text_bytes((uint64_t)limit_bytes, limit));
+}
+
 static void print_status(const struct out *out, const json_t *status)
 {
 	if (out->format == OUT_TABLE) {
 		fprintf(out->stream, "schema version %" PRId64 "\n", api_int(status, "schema", 0));
 		states_downgrade(out, status);
+		print_size(out, status);
 		print_backup(out, status);
 		fputc('\n', out->stream);
 	}

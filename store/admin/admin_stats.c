@@ -1,6 +1,7 @@
 /* SHOW mha.stats: one row of one JSON object, for the control process' metrics. */
 #include "store/admin/admin_internal.h"
 #include "store/dq/stats.h"
+#include "store/shim/size_limit.h"
 
 #include "core/os/open_files.h"
 #include "core/base/str.h"
@@ -71,7 +72,8 @@ void admin_show_stats(struct call *call)
 	buf_puts(&b, "],\"buckets\":[");
 	for (i = 0; i <= STATS_BUCKETS; i++)
 		buf_printf(&b, "%s%" PRIu64, i > 0 ? "," : "", stats.buckets[i]);
-	buf_puts(&b, "]}");
+	buf_printf(&b, "],\"database_bytes\":%" PRIu64 ",\"database_limit_bytes\":%d}",
+	           node_status(call->admin->node).config_bytes, SIZE_LIMIT_DATABASE_MB << 20);
 	call_finish_row(call, columns, (const char *const[]){b.data}, 1);
 	buf_done(&b);
 }

@@ -103,18 +103,18 @@ static void unpin_cb(struct dqlite_node *n, void *arg)
 	*link = p->inner;
 }
 
-bool raft_pages_measure(struct dqlite_node *n, const char *database, uint64_t *ret_used_bytes)
+void raft_pages_measure(struct dqlite_node *n, const char *database, uint64_t *index, uint64_t *used_bytes)
 {
-	struct raft_pages p = {.database = database, .lock = PTHREAD_MUTEX_INITIALIZER};
+	struct raft_pages p = {.database = database, .min_index = *index + 1, .lock = PTHREAD_MUTEX_INITIALIZER};
 	uint32_t free_pages = 0;
 
 	pin_cb(n, &p);
 	if (p.inner == NULL)
-		return false;
+		return;
 	(void)raft_pages_read(&p, FREE_PAGES_AT, &free_pages, sizeof free_pages);
-	*ret_used_bytes = p.bytes - MIN(p.bytes, be32toh(free_pages) * p.content.page_size);
+	*index = n->raft.last_applied;
+	*used_bytes = p.bytes - MIN(p.bytes, be32toh(free_pages) * p.content.page_size);
 	unpin_cb(n, &p);
-	return true;
 }
 
 static void last_index_cb(struct dqlite_node *n, void *arg)

@@ -13,8 +13,9 @@ struct raft_pages;
 /* Runs cb on dqlite's thread, and waits for it. Calls from several threads take turns. */
 void raft_pages_call(struct dqlite_node *n, void (*cb)(struct dqlite_node *n, void *arg), void *arg);
 
-/* On dqlite's thread: the size of a database without its free pages. False: the node is busy. */
-bool raft_pages_measure(struct dqlite_node *n, const char *database, uint64_t *ret_used_bytes);
+/* On dqlite's thread: the size of a database without its free pages. Both numbers are updated if the node has applied
+ * entries since *index, and is not busy. */
+void raft_pages_measure(struct dqlite_node *n, const char *database, uint64_t *index, uint64_t *used_bytes);
 
 /* The end of the node's log. */
 uint64_t raft_pages_last_index(struct dqlite_node *n);

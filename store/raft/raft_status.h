@@ -20,6 +20,7 @@ struct raft_status {
 	char detail[RAFT_DETAIL_CAP]; /* "" when there is nothing to tell */
 	uint64_t committed_index;     /* the last entry of its log that this node knows to be committed */
 	uint64_t check_index;         /* a member waits for an integrity check that begins after this entry */
+	uint64_t config_bytes;        /* of its copy of that database, without free pages */
 	struct memory_of_node tightest_peer;
 };
 

@@ -1,10 +1,12 @@
 #include "store/raft/raft_storage.h"
 
 #include "core/base/log.h"
+#include "store/dqlite/raft_pages.h"
 #include "store/shim/raft_disk.h"
 
 #include <string.h>
 
+#define MEASURE_MS   500
 #define LASTING_MS   500  /* a shorter disk error is only logged */
 #define TRANSFER_MS  2000 /* the control process goes first: it also hands over its lease */
 #define RETRY_MS     10000
@@ -112,6 +114,14 @@ static void compare_memory(struct raft_storage *s, const struct members *m)
 	}
 }
 
+static void measure(struct raft_storage *s, int64_t now_ms)
+{
+	if (now_ms - s->measured_ms < MEASURE_MS)
+		return;
+	s->measured_ms = now_ms;
+	raft_pages_measure(s->node, "config", &s->measured_index, &s->config_bytes);
+}
+
 static void watch_own_disk(struct raft_storage *s, int64_t now_ms)
 {
 	int errnum = raft_disk_error(s->node);
@@ -161,6 +171,7 @@ bool storage_tick(struct raft_storage *s, const struct raft_hook *h, const struc
 	find_members(h, peers, count, &m);
 	follow_checks(s, &m);
 	compare_memory(s, &m);
+	measure(s, now_ms);
 	if (s->verdict == COPY_OUTVOTED)
 		return false;
 	s->facts.digest = raft_digester_latest(s->digester);

@@ -15,12 +15,15 @@ struct raft_storage {
 	uint64_t check_index;             /* the latest digest by which a member was outvoted */
 	bool is_leader_intact;            /* its copy has passed an integrity check since this node's digest */
 	const struct raft_peer *tightest; /* has the least memory; NULL: unknown */
+	uint64_t config_bytes;            /* the size of this node's copy of that database */
 
 	_Atomic uint64_t intact_index, memory_bytes; /* for facts; set by any thread */
 
 	/* Private. */
 	struct dqlite_node *node;
 	struct raft_digester *digester;
+	uint64_t measured_index;
+	int64_t measured_ms;
 	bool is_quorum_full;
 	int64_t digest_ms, working_ms, retried_ms, transferred_ms;
 	unsigned transfers;

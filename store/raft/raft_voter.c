@@ -377,6 +377,7 @@ static void publish_status(struct voter *v)
 	s.committed_index = history_last(&v->self.history);
 	s.is_sole_voter = v->view.is_sole_voter;
 	s.check_index = v->storage.check_index;
+	s.config_bytes = v->storage.config_bytes;
 	if (v->storage.tightest != NULL) {
 		str_copy(s.tightest_peer.name, sizeof s.tightest_peer.name, name_of(v, v->storage.tightest, names[0]));
 		s.tightest_peer.available_bytes = (int64_t)v->storage.tightest->storage.memory_bytes;

@@ -18,6 +18,7 @@
 struct status_job {
 	struct http_request *http;
 	json_int_t bytes; /* that the store takes on this node's disk; 0: it does not say */
+	json_int_t database_bytes, database_limit_bytes;
 	json_t *downgrade; /* taken first, because the node may no longer lead when the store answers */
 };
 
@@ -54,6 +55,8 @@ static void read_cb(void *arg, const struct store_answer *got)
 		return;
 	}
 	json_object_set_new(o, "bytes", json_integer(j->bytes));
+	json_object_set_new(o, "database_bytes", json_integer(j->database_bytes));
+	json_object_set_new(o, "database_limit_bytes", json_integer(j->database_limit_bytes));
 	json_object_set_new(o, "leader", json_string(this_node->config->node));
 	json_object_set_new(o, "schema_known", json_integer((json_int_t)heartbeats_own()->schema));
 	json_object_set(o, "downgrade", downgrade);
@@ -74,6 +77,8 @@ static void stats_cb(void *arg, const struct store_answer *got)
 	json_t *o = records_value(got);
 
 	j->bytes = object_number(o, "disk_bytes");
+	j->database_bytes = object_number(o, "database_bytes");
+	j->database_limit_bytes = object_number(o, "database_limit_bytes");
 	json_decref(o);
 	records_look("SELECT json_object('schema', (SELECT max(version) FROM schema_version), 'last_backup', (SELECT "
 	             "json_object('at_ms', at, 'node', node, 'path', path, 'bytes', bytes, 'result', result, 'reason', reason) "
