@@ -78,9 +78,9 @@ static void ended(void *owner)
 			log_warn("backup", "could not start: %s", error);
 	}
 	if (backups.dumped != NULL && res == NULL)
-		backups.dumped(error, 0, 0);
+		backups.dumped(error, 0, 0, 0);
 	else if (backups.dumped != NULL)
-		backups.dumped(error, records_number(res, 0, 4), records_number(res, 0, 5));
+		backups.dumped(error, records_number(res, 0, 4), records_number(res, 0, 5), records_number(res, 0, 6));
 	else if (backups.http != NULL)
 		respond(res, error);
 	backups.dumped = NULL;

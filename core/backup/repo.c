@@ -272,8 +272,9 @@ static void report(struct repo_subject *s, enum repo_report kind, const char *te
 
 static void release_store(const struct repo_subject *s, bool has_ended)
 {
-	(void)s;
 	store_restore_release();
+	if (s->state.details.kind == REPO_BACKUP && s->state.job.record.result == JOB_OK)
+		repo_store_note_saved();
 	if (has_ended)
 		repo_store_remove_files();
 }
@@ -293,6 +294,7 @@ static const struct repo_effects effects = {
 
 static const struct repo_store_effects store_effects = {
         .has_changed = repo_store_has_changed,
+        .waiting_ms = repo_store_waiting_ms,
         .dump = repo_store_dump,
         .add_dump = repo_store_add_dump,
         .release = release_store,
@@ -334,6 +336,8 @@ void repo_tick(void)
 
 	if (repo.settings != NULL && repo_require(&e) != ERR_OK)
 		return;
+	if (leader_view() != NULL && repo_is_on(repo_context()))
+		repo_store_watch(repo_context());
 	for (int node = 0; leader_view() != NULL && node < (int)this_node->config->nodes_count; node++)
 		repo_access_tick(repo_context(), node, heartbeats_of(node)->heartbeat.incarnation);
 	for (size_t i = 0; leader_view() != NULL && (s = repo_subject_at(i)) != NULL; i++) {

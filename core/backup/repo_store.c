@@ -20,12 +20,15 @@
 #include <sys/param.h>
 
 #define QUERY_MS     5000
-#define PAUSE_FACTOR 200 /* dumps take at most this fraction of the time */
+#define PAUSE_FACTOR 20 /* the pause after a dump, as a multiple of its duration */
 
 static struct {
 	int64_t revision, audit, roles; /* hashes of what was last seen */
-	int64_t check_ms, dumped_at;
-	bool has_changed, has_layout, is_started;
+	uint64_t generation;            /* of the controller that saw them */
+	int64_t check_ms, pause_ms, dumped_at;
+	/* When the oldest change was seen that no dump has, and the oldest that the repository lacks; 0: there is none. */
+	int64_t changed_ms, unsaved_ms;
+	bool has_layout, is_started;
 	enum step_outcome outcome;
 	struct err error;
 } store;
@@ -90,16 +93,21 @@ static void compare(void *arg, const struct store_answer *got)
 		return;
 	text = PQgetvalue(got->res, 0, MAX(PQfnumber(got->res, "user_revision"), 0));
 	now = str_hash(text, strlen(text));
-	store.has_changed |= now != *seen;
+	if (now != *seen)
+		repo_store_note_change();
 	*seen = now;
 }
 
 /* The database mha changes all the time. A change that matters is audited, has an event, or is a role. A new controller
  * does not know what its predecessor had backed up. */
-bool repo_store_has_changed(const struct repo_subject *s)
+void repo_store_watch(const struct repo_context *c)
 {
+	if (store.generation != this_node->generation) {
+		store.generation = this_node->generation;
+		store.changed_ms = store.unsaved_ms = store.check_ms = 0;
+	}
 	if (clock_now_ms() >= store.check_ms && records_can_look()) {
-		store.check_ms = clock_now_ms() + s->context->settings.log_interval_ms;
+		store.check_ms = clock_now_ms() + c->settings.log_interval_ms;
 		records_look("SHOW mha.node", QUERY_MS, compare, &store.revision);
 		records_look("SELECT json_array((SELECT max(id) FROM audit WHERE status = 200), (SELECT max(id) FROM event), "
 		             "(SELECT generation FROM controller))",
@@ -108,7 +116,23 @@ bool repo_store_has_changed(const struct repo_subject *s)
 		             "valid_until, config_right, mha_right)) FROM secret_role",
 		             QUERY_MS, compare, &store.roles);
 	}
-	return store.has_changed;
+}
+
+bool repo_store_has_changed(const struct repo_subject *s)
+{
+	(void)s;
+	return store.changed_ms != 0 && clock_now_ms() >= store.pause_ms;
+}
+
+int64_t repo_store_waiting_ms(const struct repo_subject *s)
+{
+	(void)s;
+	return store.unsaved_ms != 0 && store.generation == this_node->generation ? clock_now_ms() - store.unsaved_ms : 0;
+}
+
+void repo_store_note_saved(void)
+{
+	store.unsaved_ms = store.changed_ms;
 }
 
 /* What `mhad init --from` needs before it has a store. Returned: free. */
@@ -132,10 +156,10 @@ static char *format_layout(void)
 	return json_dumps(layout, JSON_INDENT(2));
 }
 
-static void dumped(const char *error, int64_t begun_at, int64_t dump_ms)
+static void dumped(const char *error, int64_t begun_at, int64_t dump_ms, int64_t took_ms)
 {
 	store.dumped_at = begun_at + dump_ms + 1; /* rounded up, so that the dump has no commit from after this time */
-	store.check_ms = MAX(store.check_ms, clock_now_ms() + dump_ms * PAUSE_FACTOR);
+	store.pause_ms = clock_now_ms() + MIN(took_ms * PAUSE_FACTOR, REPO_STORE_PAUSE_MS);
 	store.outcome = error[0] == '\0' ? STEP_DONE : STEP_RETRY;
 	(void)err_set(&store.error, ERR_IO, "%s", error);
 	node_hurry();
@@ -163,7 +187,7 @@ enum step_outcome repo_store_dump(void *owner, struct err *e)
 	if (e->code != ERR_OK)
 		return STEP_FAILED;
 	store.is_started = true;
-	store.has_changed = false;
+	store.changed_ms = 0;
 	store.outcome = STEP_WAITING;
 	snprintf(path, sizeof path, "%s/" REPOSITORY_STORE_FILE, files.dir);
 	backups_dump(path, dumped);
@@ -179,5 +203,8 @@ void repo_store_add_dump(const struct repo_subject *s, struct backup_order *orde
 
 void repo_store_note_change(void)
 {
-	store.has_changed = true;
+	if (store.changed_ms == 0)
+		store.changed_ms = clock_now_ms();
+	if (store.unsaved_ms == 0)
+		store.unsaved_ms = store.changed_ms;
 }

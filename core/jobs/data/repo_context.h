@@ -56,8 +56,11 @@ struct repo_effects {
 };
 
 /* The store's side of its own jobs: see repo_store.h and store_restore.h in core/backup. */
+#define REPO_STORE_PAUSE_MS 60000 /* at most, between a dump of the store and the next one */
+
 struct repo_store_effects {
 	bool (*has_changed)(const struct repo_subject *s);
+	int64_t (*waiting_ms)(const struct repo_subject *s); /* of the oldest change without a backup */
 	step_fn *dump;
 	void (*add_dump)(const struct repo_subject *s, struct backup_order *order);
 	/* An attempt is over, and perhaps its job. */

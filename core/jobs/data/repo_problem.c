@@ -38,6 +38,7 @@ void repo_problem_find(const struct repo_subject *s, struct buf *ret)
 {
 	bool is_shipping = !s->is_store && repo_logs_is_initialized(s) && repo_logs_is_serving(s);
 	const struct job_record *restore = &s->state.last[REPO_RESTORE].record;
+	int64_t waiting_ms = s->is_store ? s->context->store->waiting_ms(s) : 0;
 	struct err e = ERR_INIT;
 
 	if (s->is_store && s->context->settings.mode == REPO_READ_ONLY)
@@ -50,6 +51,8 @@ void repo_problem_find(const struct repo_subject *s, struct buf *ret)
 		buf_puts(ret, "logs are not reaching the repository: it is slow or not responding");
 	else if (repo_jobs_failure(s, REPO_BACKUP) != NULL)
 		buf_printf(ret, "the last backup of %s failed: %s", s->label, repo_jobs_failure(s, REPO_BACKUP));
+	else if (waiting_ms > s->context->settings.log_interval_ms + REPO_STORE_PAUSE_MS + LATE_MS)
+		buf_printf(ret, "changes of the store have waited %d minutes for a backup", (int)(waiting_ms / 60000));
 	else if (repo_access_check_base(s, repo_newest_base(s), &e) != ERR_OK)
 		buf_printf(ret, "no node can restore the latest backup: %s", e.text);
 	else if (repo_jobs_failure(s, REPO_DRILL) != NULL)
