@@ -8,6 +8,7 @@
 #include "core/link/message.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
+#include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -19,6 +20,9 @@
 #define RETRY_MS 600000 /* after a failure */
 #define KEPT     "100"
 
+/* The policy row that names the node on which a scheduled backup runs. The next leader finds it if that node was lost. */
+#define ATTEMPT_ROW "backup_file_attempt"
+
 /* The job is not stored, because mha-stored on this node does the work. */
 static struct {
 	struct job job;
@@ -26,7 +30,7 @@ static struct {
 	char *to;
 	struct http_request *http; /* who waits for the end, NULL */
 	backups_dump_cb *dumped;   /* NULL: the running one is an ordinary backup */
-	bool is_asking;
+	bool is_asking, is_scheduled, is_recorded;
 	enum step_outcome outcome; /* of the step's last query */
 	struct err error;
 	int64_t poll_ms, retry_ms; /* CLOCK_BOOTTIME */
@@ -37,21 +41,27 @@ static struct {
 
 /* --- what came of it --- */
 
-static void record(const PGresult *res, bool is_ok)
+struct outcome {
+	int64_t at, bytes, revision;
+	const char *node, *path, *reason;
+	bool is_ok;
+};
+
+static void record(const struct outcome *o)
 {
 	struct buf q = {0};
 	char text[1200];
 
-	snprintf(text, sizeof text, is_ok ? "backup of the store written on %s: %s" : "backup of the store failed on %s: %s",
-	         this_node->config->node, PQgetvalue(res, 0, is_ok ? 1 : 7));
+	snprintf(text, sizeof text, o->is_ok ? "backup of the store written on %s: %s" : "backup of the store failed on %s: %s",
+	         o->node, o->is_ok ? o->path : o->reason);
 	if (!node_is_controller())
 		return;
 	txn_begin(&q);
-	sql_add(&q, "INSERT INTO backup (at, node, path, bytes, revision, result, reason) VALUES (?, ?, ?, ?, ?, ?, ?);",
-	        records_number(res, 0, 4), this_node->config->node, PQgetvalue(res, 0, 1), records_number(res, 0, 2),
-	        records_number(res, 0, 3), is_ok ? "ok" : "failed", PQgetvalue(res, 0, 7));
+	sql_add(&q, "INSERT INTO backup (at, node, path, bytes, revision, result, reason) VALUES (?, ?, ?, ?, ?, ?, ?);", o->at,
+	        o->node, o->path, o->bytes, o->revision, o->is_ok ? "ok" : "failed", o->reason);
+	policy_drop(&q, ATTEMPT_ROW);
 	buf_puts(&q, "DELETE FROM backup WHERE id <= (SELECT max(id) FROM backup) - " KEPT ";");
-	txn_event(&q, is_ok ? "info" : "warning", "", text);
+	txn_event(&q, o->is_ok ? "info" : "warning", "", text);
 	txn_commit(&q, CALL_MS, NULL, NULL);
 }
 
@@ -72,11 +82,11 @@ static void ended(void *owner)
 	const char *error = backups.job.record.error;
 
 	(void)owner;
-	if (backups.error.code == ERR_REFUSED) {
+	if (backups.error.code == ERR_REFUSED || (backups.is_scheduled && error[0] != '\0'))
 		backups.retry_ms = backups.job.now_ms + RETRY_MS;
-		if (backups.http == NULL)
-			log_warn("backup", "could not start: %s", error);
-	}
+	if (backups.is_scheduled && error[0] != '\0' && !backups.is_recorded)
+		record(&(struct outcome){.at = clock_wall_ms(), .node = this_node->config->node, .path = "", .reason = error});
+	backups.is_scheduled = backups.is_recorded = false;
 	if (backups.dumped != NULL && res == NULL)
 		backups.dumped(error, 0, 0, 0);
 	else if (backups.dumped != NULL)
@@ -169,11 +179,14 @@ static enum step_outcome await_file(void *owner, struct err *e)
 
 static enum step_outcome record_result(void *owner, struct err *e)
 {
-	bool is_ok = strcmp(PQgetvalue(backups.status, 0, 0), "ok") == 0;
+	const PGresult *res = backups.status;
+	bool is_ok = strcmp(PQgetvalue(res, 0, 0), "ok") == 0;
 
 	(void)owner;
 	if (backups.dumped == NULL) {
-		record(backups.status, is_ok);
+		record(&(struct outcome){records_number(res, 0, 4), records_number(res, 0, 2), records_number(res, 0, 3),
+		                         this_node->config->node, PQgetvalue(res, 0, 1), PQgetvalue(res, 0, 7), is_ok});
+		backups.is_recorded = true;
 		if (is_ok)
 			backups.last_wall_ms = records_number(backups.status, 0, 4);
 		else
@@ -239,6 +252,33 @@ static void last_came(void *arg, const struct store_answer *got)
 	}
 	backups.last_wall_ms = records_number(got->res, 0, 0);
 	backups.generation = this_node->generation;
+	if (PQgetisnull(got->res, 0, 1))
+		return;
+	backups.retry_ms = clock_now_ms() + RETRY_MS;
+	record(&(struct outcome){.at = clock_wall_ms(),
+	                         .node = PQgetvalue(got->res, 0, 1),
+	                         .path = "",
+	                         .reason = "the leader was lost during the backup; the next attempt is in 10 minutes"});
+}
+
+/* A store that cannot commit needs its backup all the more. */
+static void attempt_saved(void *arg, const struct store_answer *got)
+{
+	(void)arg;
+	(void)got;
+	backups.is_asking = false;
+	backups.is_scheduled = true;
+	backups_begin("", NULL);
+}
+
+static void save_attempt(void)
+{
+	struct buf q = {0};
+
+	backups.is_asking = true;
+	txn_begin(&q);
+	policy_put(&q, ATTEMPT_ROW, "%s", this_node->config->node);
+	txn_commit(&q, CALL_MS, attempt_saved, NULL);
 }
 
 static void keep_schedule(int64_t now)
@@ -249,14 +289,15 @@ static void keep_schedule(int64_t now)
 		return;
 	if (backups.generation != this_node->generation) {
 		backups.is_asking = true;
-		records_query("SELECT coalesce((SELECT at FROM backup WHERE result = 'ok' ORDER BY id DESC), 0)", CALL_MS,
-		              last_came, NULL);
+		records_query("SELECT coalesce((SELECT at FROM backup WHERE result = 'ok' ORDER BY id DESC), 0),"
+		              " (SELECT value FROM policy WHERE name = '" ATTEMPT_ROW "')",
+		              CALL_MS, last_came, NULL);
 		return;
 	}
 	/* The wall clock may jump; the worst that comes of it is a backup too early. */
 	if (now >= backups.retry_ms &&
 	    (clock_wall_ms() - backups.last_wall_ms >= (int64_t)k->every_s * 1000 || clock_wall_ms() < backups.last_wall_ms))
-		backups_begin("", NULL);
+		save_attempt();
 }
 
 void backups_tick(void)

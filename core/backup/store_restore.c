@@ -327,6 +327,7 @@ static enum step_outcome await_download(void *owner, struct err *e)
 }
 
 const struct job_step store_export_steps[] = {
+        REPO_COUNT_ATTEMPT_STEP,
         {fetch, "fetching", 0, 0},
         {extract, "fetching", 0, 0},
         {await_download, "copying", STALL_MS, 0},

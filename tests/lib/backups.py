@@ -81,13 +81,13 @@ def wait_job(group, kind, number):
     return wait_for("the %s to end" % kind, check, WAIT_S, every=1)
 
 
-def wait_restic(group, host, verb, part=""):
-    """The process of a restic command on the group's repository."""
+def wait_restic(group, host, verb, part="", repository="group-main/"):
+    """The process of a restic command on that repository."""
     def check():
         for pid in group.pids(host, "restic"):
             with contextlib.suppress(OSError):
                 words = pathlib.Path("/proc", str(pid), "cmdline").read_bytes()
-                if verb.encode() in words.split(b"\0") and b"group-main/" + part.encode() in words:
+                if verb.encode() in words.split(b"\0") and (repository + part).encode() in words:
                     return int(pid)
         return None
     return wait_for("restic " + verb, check, WAIT_S, every=0.02)

@@ -155,6 +155,7 @@ const struct job_step drill_steps[] = {
         {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
         {repo_steps_protect, "copying", 0, 0},
         {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        REPO_COUNT_ATTEMPT_STEP,
         {drill, "restoring", 0, 0},
         {drill_await_finding, "restoring", 0, 0},
         {confirm_drill, "restoring", 0, 0},

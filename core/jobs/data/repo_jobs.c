@@ -117,6 +117,9 @@ static void ended(void *owner)
 
 	release(s);
 	s->backup.repair = REPAIR_NONE;
+	if (s->attempt.is_counted)
+		d->lost_leaders = 0;
+	s->attempt.is_counted = s->attempt.is_resumed = false;
 	if (r->result == JOB_SKIPPED) /* it has given way, and stays due */
 		return;
 	if (r->result == JOB_OK)
@@ -187,6 +190,7 @@ static void resume(struct repo_subject *s)
 		return;
 	}
 	job_resume(&s->state.job, choose_type(s), is_switching, s->context->time);
+	s->attempt.is_resumed = true;
 	if (!is_switching && !repo_worker_adopt(s)) {
 		r->copy = 0;
 		s->state.worker.task = 0;
@@ -288,6 +292,7 @@ int64_t repo_jobs_add(struct repo_subject *s, const struct repo_details *details
 	assert((details->target != NULL) == (details->kind == REPO_RESTORE || details->kind == REPO_EXPORT));
 	state->details = *details;
 	state->details.target = NULL;
+	state->details.lost_leaders = state->last[details->kind].details.lost_leaders;
 	backup_target_set(&state->details.target, details->target);
 	state->restore = (struct restore_job){.wanted_node = node, .node = NODE_NONE};
 	str_copy(state->restore.group, sizeof state->restore.group, s->name);

@@ -8,11 +8,12 @@
 #include <assert.h>
 #include <sys/param.h>
 
-#define RETRY_ROUNDS 20 /* log intervals after a failed base backup */
-#define YIELDS_MAX   3  /* of a sweep to urgent backups; to others it yields once */
-#define REPEATS_MAX  5  /* base backups in quick succession that are taken without a rest */
-#define REST_FACTOR  9  /* later ones take at most a tenth of the time */
-#define DAY_MS       86400000
+#define RETRY_ROUNDS   20     /* log intervals after a failed base backup */
+#define YIELDS_MAX     3      /* of a sweep to urgent backups; to others it yields once */
+#define REPEATS_MAX    5      /* base backups in quick succession that are taken without a rest */
+#define REST_FACTOR    9      /* later ones take at most a tenth of the time */
+#define LOST_LEADER_MS 120000 /* the pause after a job that has cost its leaders; each further one quadruples it */
+#define DAY_MS         86400000
 
 /* --- chores --- */
 
@@ -129,6 +130,12 @@ static bool is_retry_due(const struct repo_subject *s, const struct job_record *
 		pause_ms *= 2;
 	if (s->is_store && last == &s->state.last[REPO_BACKUP].record)
 		pause_ms = s->context->settings.log_interval_ms;
+	for (enum repo_kind kind = REPO_BACKUP; kind < REPO_KIND_COUNT; kind++) {
+		int64_t lost = s->state.last[kind].details.lost_leaders;
+
+		if (last == &s->state.last[kind].record && lost >= REPO_LOST_LEADERS)
+			pause_ms = MAX(pause_ms, (int64_t)LOST_LEADER_MS << 2 * MIN(lost - REPO_LOST_LEADERS, 5));
+	}
 	return job_has_passed(last->ended_at, MIN(pause_ms, DAY_MS), repo_wall_ms(s));
 }
 

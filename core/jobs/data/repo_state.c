@@ -20,6 +20,7 @@ static const struct field record_fields[] = {
 #define RECORD struct repo_details
 static const struct field details_fields[] = {
         {FIELD("attempts", attempts, UINT)},
+        {FIELD("lost_leaders", lost_leaders, UINT)},
         {FIELD("source", source, STRING)},
         {FIELD("backup", backup, TEXT)},
         {FIELD("reached_at", reached_at, UINT)},

@@ -22,6 +22,7 @@ struct repo_details {
 	int64_t reached_at, commit_at, restore_ms;
 	int64_t check_ms;                /* backup: the part of its duration that its drill took */
 	int64_t attempts;                /* restore of the store: under all controllers */
+	int64_t lost_leaders;            /* other jobs of the store: attempts in a row that their leaders did not finish */
 	unsigned major;                  /* upgrade: the new version */
 	bool is_check;                   /* upgrade: it ends after the checks */
 	int64_t outage_ms, needed_bytes; /* upgrade: the estimates of the primary's node */

@@ -106,6 +106,26 @@ enum step_outcome repo_steps_await_quiet(void *owner, struct err *e)
 	return STEP_WAITING;
 }
 
+enum step_outcome repo_steps_count_attempt(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct repo_details *d = &s->state.details;
+
+	if (!s->is_store)
+		return STEP_DONE;
+	if (!s->attempt.is_counted && s->attempt.is_resumed && d->lost_leaders >= REPO_LOST_LEADERS) {
+		(void)err_set(e, ERR_REFUSED, "its leader was lost %d times in a row: check the nodes' memory and logs",
+		              (int)d->lost_leaders);
+		return STEP_FAILED;
+	}
+	if (!s->attempt.is_counted) {
+		s->attempt.is_counted = true;
+		d->lost_leaders++;
+		job_mark_unsaved(s->state.job.saving);
+	}
+	return job_is_saved(s->state.job.saving) ? STEP_DONE : STEP_WAITING;
+}
+
 enum step_outcome repo_steps_ship(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner, *source = repo_source(s);

@@ -22,4 +22,13 @@ bool repo_steps_is_flushing(const struct repo_subject *s);
 step_fn repo_steps_await_primary, repo_steps_await_quiet, repo_steps_ship, repo_steps_try_to_ship, repo_steps_list;
 step_fn repo_steps_repair_bases, repo_steps_copy_base, repo_steps_protect, repo_steps_confirm_protection;
 
+/* The store's jobs run on the leader, and may be what kills it. So each attempt is stored before its work begins, and a job
+ * fails after so many attempts in a row that did not end. A store that cannot commit is still backed up. */
+#define REPO_LOST_LEADERS 2
+step_fn repo_steps_count_attempt;
+#define REPO_COUNT_ATTEMPT_STEP                                                                                                \
+	{                                                                                                                      \
+		repo_steps_count_attempt, "waiting", 3000, STEP_OPTIONAL                                                       \
+	}
+
 #endif

@@ -62,6 +62,8 @@ struct repo_access {
 struct repo_attempt {
 	uint64_t epoch;   /* in which its first step ran */
 	unsigned request; /* its last request for a round */
+	bool is_counted;  /* this controller has added it to details.lost_leaders */
+	bool is_resumed;  /* another controller began the job */
 };
 
 struct repo_backup {

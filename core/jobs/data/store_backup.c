@@ -36,7 +36,7 @@ static enum step_outcome dump_store(void *owner, struct err *e)
 	return s->context->store->dump(s, e);
 }
 
-/* So that the next step may remove locks. */
+/* So that a later step may remove locks. */
 static enum step_outcome await_store_workers(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
@@ -77,8 +77,9 @@ static enum step_outcome put_store(void *owner, struct err *e)
 
 const struct job_step store_backup_steps[] = {
         {ask_groups, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
+        {await_store_workers, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
+        REPO_COUNT_ATTEMPT_STEP,
         {dump_store, "copying", 0, 0},
-        {await_store_workers, "copying", REPO_WAIT_MS, STEP_OPTIONAL},
         {repo_steps_repair_bases, "expiring", 0, 0},
         {put_store, "copying", 0, 0},
         {0},
