@@ -5,6 +5,17 @@
 
 #include <string.h>
 
+#define GRACE_MS 1000 /* for the store to end a canceled statement */
+
+/* A large commit is known to end, and its outcome is worth the wait. */
+static void give_up_cb(uv_timer_t *timer)
+{
+	struct session *s = timer->data;
+
+	if (!node_is_busy(s->f->node))
+		exec_give_up(s);
+}
+
 static void limit_cb(uv_timer_t *timer)
 {
 	limit_cancel(timer->data, "canceling statement due to statement timeout");
@@ -31,6 +42,8 @@ void limit_cancel(struct session *s, const char *text)
 {
 	if (s->phase != SESSION_READY || (!s->is_busy && !copy_is_reading(s)))
 		return;
+	if (s->cancel_text == NULL)
+		uv_timer_start(&s->limit, give_up_cb, GRACE_MS, GRACE_MS);
 	s->cancel_text = text;
 	if (copy_is_reading(s))
 		copy_cancel(s);

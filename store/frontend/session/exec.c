@@ -581,7 +581,7 @@ static void tx_cb(void *arg, const struct work_result *r)
 		struct sqlerr cause = *r->error; /* a concurrent write, for example */
 
 		exec_lose_tx(s, &e);
-		if (strcmp(cause.sqlstate, e.sqlstate) == 0)
+		if (strcmp(cause.sqlstate, e.sqlstate) == 0 || (op->is_canceled && strcmp(cause.sqlstate, "57014") == 0))
 			e = cause;
 		exec_finish(s, &e);
 	} else if (r->error != NULL) {
@@ -767,15 +767,31 @@ void exec_start(struct session *s, const struct exec_input *in, void (*done)(str
 		transaction_start(s);
 }
 
-void exec_cancel(struct session *s)
+/* NULL: the session waits for none. */
+static struct work *awaited_work(const struct session *s)
+{
+	if (s->op.work != NULL)
+		return s->op.work;
+	return s->op.done != NULL || s->op.load != NULL ? s->tx_work : NULL;
+}
+
+void exec_give_up(struct session *s)
 {
 	struct work *w = s->op.work != NULL ? s->op.work : s->tx_work;
+
+	if (w != NULL)
+		work_give_up(w);
+}
+
+void exec_cancel(struct session *s)
+{
+	struct work *w = awaited_work(s);
 
 	if (s->activity.survey != NULL || s->op.slow_query != NULL) {
 		fail(s, "57014", LIMIT_CANCEL_USER);
 		return;
 	}
-	if (w == NULL || (s->op.done == NULL && s->op.load == NULL && s->op.work == NULL))
+	if (w == NULL)
 		return;
 	s->op.is_canceled = true;
 	work_cancel(w);

@@ -104,6 +104,7 @@ void exec_written(struct session *s);
 
 /* A CancelRequest: the statement that runs ends with 57014. */
 void exec_cancel(struct session *s);
+void exec_give_up(struct session *s); /* ends what the store has not ended after exec_cancel (work_give_up) */
 
 /* Forget everything that is on its way (the session closes). */
 void exec_drop(struct session *s);

@@ -350,6 +350,31 @@ void work_abandon(struct work *w)
 	}
 }
 
+void work_give_up(struct work *w)
+{
+	struct sqlerr e;
+	work_cb cb = w->cb;
+	void *arg = w->arg;
+
+	if (!w->is_busy)
+		return;
+	sqlerr_set(&e, "57014", "interrupted");
+	if (w->is_committing) {
+		sqlerr_set(&e, "08007",
+		           "the statement was canceled, but the store does not respond: it may still be committed");
+		sqlerr_hint(&e, "Check whether it was applied before you repeat it.");
+	}
+	if (w->kind == WORK_RUN) { /* the session abandons its transaction */
+		w->place->leave(w);
+		gate_leave(w->who.ws, &w->waiter);
+		w->is_busy = false;
+		w->is_lost = true;
+	} else {
+		work_abandon(w);
+	}
+	cb(arg, &(struct work_result){.error = &e, .is_lost = true, .is_last = true});
+}
+
 void work_drop_abandoned(struct works *ws)
 {
 	for (struct work *w = LIST_FIRST(&ws->commits), *next; w != NULL; w = next) {

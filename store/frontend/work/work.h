@@ -99,6 +99,10 @@ void work_pause(struct work *w, bool is_paused);
 /* Stop what runs: its answer comes soon, with 57014 if it did not end just before. */
 void work_cancel(struct work *w);
 
+/* After work_cancel, if its answer does not come: the last one is given now, from inside this call. It is 08007 for what may
+ * commit, else 57014, and a transaction is lost. Does nothing unless w is busy. */
+void work_give_up(struct work *w);
+
 /* No answer of it comes any more, and w is gone. What has not begun never will; a transaction is rolled back. NULL is fine.
  * A commit in flight continues, and its session's advisory locks, even abandoned ones, stay held until it ends. */
 void work_abandon(struct work *w);

@@ -5,11 +5,9 @@ import ctypes
 import os
 import pathlib
 
-import psycopg
 import pytest
 from chain import freeze, thaw
 from lab import Lab
-from limits import assert_promise, known_limit
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
@@ -102,18 +100,21 @@ def test_a_stalled_leader_that_no_peer_confirms_terminates_its_lock_holders():
         cluster.assert_recovers()
 
 
-@known_limit("docs/limits.md#time-outs-in-a-stalled-store")
-def test_a_write_times_out_during_a_stall():
-    with store_cluster(1, tls=True, profile="relaxed") as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
-        node, = cluster.form(1)
-        with node.pg3() as session:
-            session.execute("SET statement_timeout = 200")
-            with stalled(node):
-                write = pool.submit(session.execute, "INSERT INTO t VALUES ('late')")
-                has_ended = concurrent.futures.wait([write], timeout=3).done
-            assert isinstance(write.exception(), psycopg.errors.QueryCanceled)
-        cluster.wait_same()
-        assert_promise(has_ended, "the error came only after the stall")
+@pytest.mark.parametrize("index", [0, 1], ids=["leader", "forwarded"])
+@pytest.mark.parametrize("before, sql, sqlstate", [
+    ("", "INSERT INTO t VALUES ('late')", "08007"), ("BEGIN; INSERT INTO t VALUES ('late')", "COMMIT", "08007"),
+    ("BEGIN; INSERT INTO t VALUES ('lost')", "CREATE TABLE lost (a)", "57014"), ("", "BEGIN IMMEDIATE", "57014"),
+    ("", "DROP TABLE IF EXISTS absent", "57014")])
+def test_a_statement_times_out_during_a_stall(index, before, sql, sqlstate):
+    with store_cluster(2, tls=True, profile="relaxed") as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        nodes = cluster.form(1)
+        cluster.add(nodes[1], "standby")
+        with nodes[index].pg3() as session:
+            session.execute(f"SELECT * FROM t; SET statement_timeout = 500; {before}")
+            with raft_stopped(nodes[0].process.pid):
+                assert pool.submit(session.execute, sql).exception(timeout=30).sqlstate == sqlstate
+            session.execute("ROLLBACK; RESET statement_timeout; INSERT INTO t VALUES ('after')")
+            assert {v for v, in session.execute("SELECT v FROM t")} - {"late"} == {"first", "after"}
 
 
 @pytest.mark.lab
