@@ -826,7 +826,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}}}
+              schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}, next_leader: {type: string, description: as in the status}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/groups/{group}/failover:
     parameters: [{$ref: "#/components/parameters/group"}]
@@ -842,7 +842,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}}}
+              schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}, next_leader: {type: string, description: as in the status}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/groups/{group}/pause:
     parameters: [{$ref: "#/components/parameters/group"}]
@@ -858,7 +858,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}}}
+              schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}, next_leader: {type: string, description: as in the status}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/groups/{group}/resume:
     parameters: [{$ref: "#/components/parameters/group"}]
@@ -874,7 +874,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}}}
+              schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}, next_leader: {type: string, description: as in the status}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/groups/{group}/plan:
     parameters: [{$ref: "#/components/parameters/group"}]

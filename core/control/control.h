@@ -409,6 +409,8 @@ bool ctl_is_blocked(const struct ctl *c, size_t group, char *text, size_t size);
 bool ctl_is_progressing(const struct ctl *c, size_t group, int node);
 /* The node that has the lease of the group's read-only VIPs, or NODE_NONE. */
 int ctl_read_vip_holder(const struct ctl *c, size_t group);
+/* The node that is about to become the leader, because an operator has made it the primary; NODE_NONE: none. */
+int ctl_next_leader(const struct ctl *c);
 bool ctl_is_maintenance(const struct ctl *c, int node);
 /* Age of the newest heartbeat in ms, -1 when none was heard. */
 int64_t ctl_heartbeat_age(const struct ctl *c, int node, int64_t now_ms);

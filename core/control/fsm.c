@@ -608,6 +608,8 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 	if (p->is_op_end && g->cmd.request_id != 0) {
 		uint64_t ended = g->rec.op_id;
 
+		if (!p->is_op_failed)
+			g->moved_ms = c->now_ms;
 		g->rec = g->next;
 		g->rec.op_id = ended; /* the answer names the operation that has just ended */
 		answer_finished(c, g, true, p->is_op_failed);

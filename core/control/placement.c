@@ -4,6 +4,8 @@
 #include "core/control/stall.h"
 #include "core/control/vip.h"
 
+#define MOVE_MS 10000 /* after an operator has moved the primary, for the leadership to follow */
+
 static bool can_vote(const struct ctl *c, int node)
 {
 	const struct view_node *n = &c->nodes[node];
@@ -42,16 +44,40 @@ static int find_go_between(const struct ctl *c, const struct group *g)
 }
 
 /* In the steady state the leader sits on the (first) group's primary, so that store and database share one VIP holder. */
-static bool should_follow(const struct ctl *c, const struct group *g)
+static bool can_follow(const struct ctl *c, const struct group *g)
 {
 	int primary = g->rec.primary;
 
-	if (g->rec.rule != RULE_HEALTHY || primary == c->self || !view_is_linked(c, primary))
-		return false;
-	/* A leader on a node that flaps could not replace its primary. */
-	if (account_total_ms(&g->inst[primary].unserved) > 0)
+	if (g->rec.state != STATE_STEADY || primary == c->self || !view_is_linked(c, primary))
 		return false;
 	return vip_placement(c, NULL, primary) <= vip_placement(c, NULL, c->self);
+}
+
+/* A leader on a node that flaps could not replace its primary. */
+static bool should_follow(const struct ctl *c, const struct group *g)
+{
+	return g->rec.rule == RULE_HEALTHY && can_follow(c, g) && account_total_ms(&g->inst[g->rec.primary].unserved) == 0;
+}
+
+int ctl_next_leader(const struct ctl *c)
+{
+	const struct group *g = c->groups;
+
+	if (c->group_count == 0 || g->moved_ms == 0 || c->now_ms - g->moved_ms >= MOVE_MS)
+		return NODE_NONE;
+	/* A new voter reports that it votes up to a second later. */
+	if (!can_follow(c, g) || !(can_vote(c, g->rec.primary) || (c->voters & node_bit(g->rec.primary)) != 0))
+		return NODE_NONE;
+	return g->rec.primary;
+}
+
+/* The store's clients have just lost their connections to the VIP. A later move would roll their transactions back again. */
+static bool must_follow_now(const struct ctl *c)
+{
+	const struct group *g = c->groups;
+
+	return ctl_next_leader(c) != NODE_NONE && can_vote(c, g->rec.primary) && c->transfer_ms < g->moved_ms &&
+	       g->inst[g->rec.primary].r.is_leased;
 }
 
 static void transfer(struct ctl *c, struct update *u, int node, const char *group, const char *why)
@@ -67,7 +93,7 @@ void placement_emit(struct ctl *c, struct update *u)
 	const struct group *g = c->groups;
 	int node = find_steadier(c);
 
-	if (c->now_ms - c->transfer_ms < TRANSFER_PAUSE_MS || u->action_count == UPDATE_MAX_ACTIONS)
+	if ((c->now_ms - c->transfer_ms < TRANSFER_PAUSE_MS && !must_follow_now(c)) || u->action_count == UPDATE_MAX_ACTIONS)
 		return;
 	if (node != NODE_NONE) {
 		transfer(c, u, node, "", "this node keeps stalling or dropping out");
@@ -78,6 +104,6 @@ void placement_emit(struct ctl *c, struct update *u)
 	node = find_go_between(c, g);
 	if (node != NODE_NONE && vip_placement(c, NULL, g->rec.primary) <= vip_placement(c, NULL, c->self))
 		transfer(c, u, node, "", "the link between this node and the primary's is broken");
-	else if (should_follow(c, g))
+	else if (must_follow_now(c) || should_follow(c, g))
 		transfer(c, u, g->rec.primary, g->rec.name, "the primary runs on that node");
 }

@@ -135,6 +135,7 @@ struct group {
 	int64_t since_ms;      /* when rec.state was entered */
 	unsigned vain_stops;   /* switchovers of this epoch that failed after writes were stopped */
 	struct command cmd;
+	int64_t moved_ms;      /* when an operator's command last changed the primary; 0: never */
 	node_set due; /* nodes that get an order */
 	int64_t ordered_ms[MAX_NODES];
 	struct quorum sync_wanted; /* what the primary shall be told to wait for */

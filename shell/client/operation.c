@@ -7,7 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define BEGIN_MS 7000 /* a node holds a request back for up to 5 s during an election */
+#define LEADER_MS 12000
+#define BEGIN_MS  7000 /* a node holds a request back for up to 5 s during an election */
 
 struct follower {
 	const char *verb;
@@ -70,7 +71,26 @@ static int64_t find_last_ended(struct shell *sh, const char *group)
 	return api_int(last, "id", 0);
 }
 
-int operation_run(struct shell *sh, const char *group, const char *verb, json_t *body, json_t **ret, struct err *e)
+static enum poll_state look_at_leader(const json_t *status, void *arg, struct err *e)
+{
+	(void)arg;
+	(void)e;
+	if (json_object_get(status, "seen_by") != NULL || json_object_get(status, "next_leader") != NULL)
+		return POLL_WAITING;
+	return api_bool(status, "quorum") ? POLL_FINISHED : POLL_WAITING;
+}
+
+/* The move rolls back the store's open transactions. The operation has succeeded even if it does not take place. */
+static void await_leader(struct shell *sh)
+{
+	const struct poll p = {.path = "/v1/status", .limit_ms = LEADER_MS, .look = look_at_leader, .what = "the move"};
+	struct err ignored = ERR_INIT;
+
+	if (poll_until_finished(sh, &p, &ignored) != ERR_OK)
+		buf_clear(&sh->hint);
+}
+
+static int request(struct shell *sh, const char *group, const char *verb, json_t *body, json_t **ret, struct err *e)
 {
 	struct follower f = {.verb = verb, .ended_id = find_last_ended(sh, group)};
 	struct api_call c = {.path = api_path("groups", group, verb), .body = body, .timeout_ms = API_OPERATION_TIMEOUT_MS};
@@ -86,5 +106,14 @@ int operation_run(struct shell *sh, const char *group, const char *verb, json_t 
 	rc = poll_while_progressing(sh, p, group, e);
 	if (rc == ERR_OK)
 		*ret = f.answer;
+	return rc;
+}
+
+int operation_run(struct shell *sh, const char *group, const char *verb, json_t *body, json_t **ret, struct err *e)
+{
+	int rc = request(sh, group, verb, body, ret, e);
+
+	if (rc == ERR_OK && json_object_get(*ret, "next_leader") != NULL)
+		await_leader(sh);
 	return rc;
 }

@@ -81,7 +81,7 @@ add_test(NAME sim_gray COMMAND sim_cluster --gray --seed 20812000000 --hours 20 
 set_tests_properties(sim_gray PROPERTIES TIMEOUT 900 LABELS decisions)
 add_test(NAME sim_pauses COMMAND sim_cluster --pauses --seed 20812000000 --hours 10 --jobs 1)
 set_tests_properties(sim_pauses PROPERTIES TIMEOUT 900 LABELS decisions)
-add_test(NAME sim_backups COMMAND sim_cluster --backups --seed 20812000000 --hours 10 --jobs 1)
+add_test(NAME sim_backups COMMAND sim_cluster --backups --seed 20812000000 --hours 20 --jobs 1)
 set_tests_properties(sim_backups PROPERTIES TIMEOUT 900)
 if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
   add_test(NAME sim_two_hundred_hours COMMAND sim_cluster --seed 20812000000 --hours 200 --jobs 2 --every-rule)

@@ -12,6 +12,7 @@
 static void replied(void *arg, const struct action *a, const char *lost, int64_t took_ms)
 {
 	const struct group_record *g = a != NULL && a->group != NULL ? ctl_find_group(leader_view(), a->group) : NULL;
+	int next = g != NULL ? ctl_next_leader(leader_view()) : NODE_NONE;
 
 	if (a == NULL)
 		api_errorf(arg, ERR_TIMEOUT, "see `mha-shell cluster status`",
@@ -20,9 +21,9 @@ static void replied(void *arg, const struct action *a, const char *lost, int64_t
 		api_error_with_id(arg, a->code, a->text, NULL, a->message);
 	else
 		api_json(arg, 200,
-		         json_pack("{s:I,s:s,s:f,s:o}", "operation", (json_int_t)a->op_id, "primary",
+		         json_pack("{s:I,s:s,s:f,s:o,s:s*}", "operation", (json_int_t)a->op_id, "primary",
 		                   g != NULL ? node_name(g->primary) : "", "seconds", (double)took_ms / 1000.0, "text",
-		                   api_text(a->text)));
+		                   api_text(a->text), "next_leader", next != NODE_NONE ? node_name(next) : NULL));
 }
 
 /* Twice is once, so the next leader can be asked. */

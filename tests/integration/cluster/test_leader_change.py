@@ -62,3 +62,14 @@ def test_a_new_leader_does_not_repeat_a_warning_about_a_store():
         log = pathlib.Path(lab.dir, successor, "log/mhad.log")
         wait_for("the new leader to notice", lambda: "node %s: its store" % failed in log.read_text(encoding="utf-8"), seconds=120, every=0.5)
         assert warnings(successor) == 1
+
+
+def test_the_leadership_has_moved_when_a_switchover_returns():
+    """A later move would roll back the transactions of the store's clients a second time."""
+    with Lab(nodes=2, arbiter=True) as lab:
+        lab.wait_primary_leads()
+        for _ in range(2):
+            target = next(host for host in lab.data_hosts if host != lab.primary())
+            lab.shell("n1", "-y", "group", "switchover", "main", "--to", target)
+            assert lab.status_from(target)["leader"] == target
+            lab.wait_redundant()
