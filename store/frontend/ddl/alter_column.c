@@ -87,7 +87,8 @@ static int check_using(struct planner *p, const char *expr)
 	struct words w = words_start(expr, 0);
 
 	while (w.t.kind != TOKEN_END)
-		if (token_is_select(&w.t) || (words_eat(&w, "IN") && !token_is_symbol(&w.t, '(')))
+		if ((!words_eat(&w, "WITH TIME ZONE") && token_is_select(&w.t)) ||
+		    (words_eat(&w, "IN") && !token_is_symbol(&w.t, '(')))
 			return planner_refuse(p, "a subquery in USING", "Add a column and fill it with UPDATE.");
 		else
 			words_next(&w);
