@@ -3,8 +3,10 @@
 #include <string.h>
 
 #define NOT_INTERNAL "s.name NOT LIKE 'sqlite\\_%%' ESCAPE '\\'"
+/* With DISTINCT, the list is made once instead of for each object. */
 #define OBJECTS                                                                                                                \
-	"FROM sqlite_schema s LEFT JOIN pragma_table_list t ON t.schema = 'main' AND t.name = s.name AND s.type = 'table' "
+	"FROM sqlite_schema s LEFT JOIN (SELECT DISTINCT name, type, wr FROM pragma_table_list WHERE schema = 'main') t "      \
+	"ON t.name = s.name AND s.type = 'table' "
 
 struct walk {
 	sqlite3 *db;

@@ -57,6 +57,7 @@ struct op {
 	size_t facts_step;
 	void (*facts_cb)(struct session *s);
 	struct shadow_load *load;               /* a schema on its way */
+	char load_sql[200];                     /* its query */
 	uint64_t load_changes, load_leadership; /* as they were when it began */
 	void (*loaded)(struct session *s, const struct sqlerr *e);
 	void (*ended)(struct session *s, const struct sqlerr *e); /* of exec_end_tx */

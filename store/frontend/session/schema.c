@@ -3,17 +3,18 @@
 #include "store/frontend/session/session.h"
 #include "store/frontend/statement/statement_cache.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #define TRIES_MAX    100
 #define SCHEMA_OTHER UINT32_MAX /* of a snapshot that is only known to differ from the shadow */
 
 /* The row without a name has the version. */
-static const struct work_stmt query = {.sql = "SELECT name, sql, rowid FROM sqlite_master UNION ALL "
-                                              "SELECT NULL, NULL, schema_version + 1 FROM pragma_schema_version ORDER BY rowid",
-                                       .returns_rows = true,
-                                       .is_readonly = true,
-                                       .is_unlogged = true};
+#define ROWS    "SELECT name, sql, rowid FROM sqlite_master"
+#define VERSION " UNION ALL SELECT NULL, NULL, schema_version + 1 FROM pragma_schema_version ORDER BY rowid"
+
+static const struct work_stmt query = {.sql = ROWS VERSION, .returns_rows = true, .is_readonly = true, .is_unlogged = true};
 
 static const struct session *owner_for(const struct session *s)
 {
@@ -90,11 +91,12 @@ static bool take_rows(struct session *s, const struct work_result *r, struct sha
 		return false;
 	op->work = NULL;
 	op->load = NULL;
-	if (r->error == NULL)
-		shadow_load_finish(load, sh);
-	else
+	if (r->error != NULL || !shadow_load_is_enough(load, sh)) {
 		shadow_load_free(load);
-	return r->error == NULL;
+		return false;
+	}
+	shadow_load_finish(load, sh);
+	return true;
 }
 
 static void rows_cb(void *arg, const struct work_result *r)
@@ -106,9 +108,20 @@ static void rows_cb(void *arg, const struct work_result *r)
 		s->db->loaded_leadership = s->op.load_leadership;
 		s->db->owner = owner_for(s);
 		s->db->is_uncommitted = s->db->owner != NULL;
+	} else if (r->is_last && r->error == NULL) {
+		schema_load(s, s->op.loaded);
+		return;
 	}
 	if (r->is_last)
 		s->op.loaded(s, r->error);
+}
+
+static void begin_load(struct session *s, struct shadow_load *load, void (*cb)(struct session *s, const struct sqlerr *e))
+{
+	s->op.loaded = cb;
+	s->op.load = load;
+	s->op.load_changes = s->db->schema_changes;
+	s->op.load_leadership = node_leader(s->f->node)->change_count;
 }
 
 void schema_load(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
@@ -116,16 +129,28 @@ void schema_load(struct session *s, void (*cb)(struct session *s, const struct s
 	struct work_for who = exec_who(s);
 
 	who.is_stale = who.is_stale && !s->schema.needs_leader;
-	s->op.loaded = cb;
-	s->op.load = shadow_load_new();
-	s->op.load_changes = s->db->schema_changes;
+	begin_load(s, shadow_load_new(), cb);
 	if (who.is_stale) /* old: enough for this session */
 		s->op.load_changes--;
-	s->op.load_leadership = node_leader(s->f->node)->change_count;
 	if (s->has_slot && s->tx_has_ddl) /* otherwise it may read an old snapshot, and all sessions share the shadow */
 		work_run(s->tx_work, &query, rows_cb, s);
 	else
 		s->op.work = work_read(&who, &query, rows_cb, s);
+}
+
+void schema_load_change(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
+{
+	struct work_stmt additions = query;
+	int64_t last_rowid;
+
+	if (s->db->owner != s || !s->has_slot || exec_who(s).is_stale) {
+		schema_load(s, cb);
+		return;
+	}
+	begin_load(s, shadow_load_new_additions(s->db->shadow, &last_rowid), cb);
+	snprintf(s->op.load_sql, sizeof(s->op.load_sql), ROWS " WHERE rowid > %" PRId64 VERSION, last_rowid);
+	additions.sql = s->op.load_sql;
+	work_run(s->tx_work, &additions, rows_cb, s);
 }
 
 static void past_rows_cb(void *arg, const struct work_result *r)

@@ -11,10 +11,10 @@ struct session;
 struct statement;
 
 struct schema_view {
-	uint32_t snapshot; /* the schema version of the transaction's snapshot; SCHEMA_ANY: not known */
-	unsigned tries;    /* how often the current statement has been outdated */
-	bool is_outdated;  /* it has just failed for that reason: prepare it again, which clears this */
-	bool needs_leader; /* with is_outdated: this node's copy is not where it runs */
+	uint32_t snapshot;   /* the schema version of the transaction's snapshot; SCHEMA_ANY: not known */
+	unsigned tries;      /* how often the current statement has been outdated */
+	bool is_outdated;    /* it has just failed for that reason: prepare it again, which clears this */
+	bool needs_leader;   /* with is_outdated: this node's copy is not where it runs */
 	bool had_only_names; /* every word that it has in double quotes was a name in the earlier schema */
 };
 
@@ -24,6 +24,8 @@ bool schema_is_current(const struct session *s);
 /* Load it from the store (through the session's own transaction when it has one). cb comes once; an error leaves the shadow as
  * it was. */
 void schema_load(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e));
+/* The same after the session's transaction has changed it. If that only created objects, only those are read. */
+void schema_load_change(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e));
 
 /* This node may hear of a change a moment after others have seen it. */
 bool schema_may_lag(const struct session *s);

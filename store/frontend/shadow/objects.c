@@ -147,7 +147,7 @@ bool objects_auto_key(struct shadow *sh, const char *table, struct auto_key *ret
 {
 	json_t *key = json_object_get(sh->facts.keys, table);
 
-	for (size_t i = 0; key == NULL && i < sh->rows.count; i++) {
+	for (size_t i = 0; key == NULL && strncmp(table, "sqlite_", 7) != 0 && i < sh->rows.count; i++) {
 		const struct schema_row *row = &sh->rows.items[i];
 
 		if (strcmp(row->name, table) != 0 || strncasecmp(row->sql, "CREATE TABLE", 12) != 0)

@@ -21,6 +21,7 @@ void schema_rows_add(struct schema_rows *r, int64_t rowid, const char *name, con
 	row.is_trigger = strncasecmp(sql, "CREATE TRIGGER", 14) == 0; /* SQLite begins every text so */
 	row.name_at = add_text(r, name);
 	row.sql_at = add_text(r, sql);
+	HASH_CLEAR(hh, r->by_sql);
 	if (r->count == r->capacity) {
 		r->capacity = 2 * r->capacity + 64;
 		r->items = mem_resize(r->items, r->capacity * sizeof(*r->items));
@@ -30,15 +31,11 @@ void schema_rows_add(struct schema_rows *r, int64_t rowid, const char *name, con
 		r->has_statistics = true;
 }
 
-void schema_rows_index(struct schema_rows *r)
+void schema_rows_settle(struct schema_rows *r)
 {
 	for (size_t i = 0; i < r->count; i++) {
-		struct schema_row *row = &r->items[i];
-
-		row->name = r->text.data + row->name_at;
-		row->sql = r->text.data + row->sql_at;
-		if (row->sql[0] != '\0')
-			HASH_ADD_KEYPTR(hh, r->by_sql, row->sql, strlen(row->sql), row);
+		r->items[i].name = r->text.data + r->items[i].name_at;
+		r->items[i].sql = r->text.data + r->items[i].sql_at;
 	}
 }
 
@@ -50,10 +47,22 @@ void schema_rows_done(struct schema_rows *r)
 	*r = (struct schema_rows){0};
 }
 
-struct schema_row *schema_rows_find(const struct schema_rows *r, const char *sql)
+static void index_rows(struct schema_rows *r)
+{
+	for (size_t i = 0; i < r->count; i++) {
+		struct schema_row *row = &r->items[i];
+
+		if (row->sql[0] != '\0')
+			HASH_ADD_KEYPTR(hh, r->by_sql, row->sql, strlen(row->sql), row);
+	}
+}
+
+struct schema_row *schema_rows_find(struct schema_rows *r, const char *sql)
 {
 	struct schema_row *row = NULL;
 
+	if (r->by_sql == NULL)
+		index_rows(r);
 	HASH_FIND_STR(r->by_sql, sql, row);
 	return row;
 }

@@ -1,4 +1,4 @@
-/* The rows of the store's sqlite_master, as a load brings them (shadow.h). Every schema change brings all of them again, so a
+/* The rows of the store's sqlite_master, as a load brings them (shadow.h). Most schema changes bring all of them again, so a
  * row costs no allocation of its own. */
 #ifndef STORE_FRONTEND_SCHEMA_ROWS_H
 #define STORE_FRONTEND_SCHEMA_ROWS_H
@@ -12,7 +12,7 @@
 
 struct schema_row {
 	int64_t rowid;
-	size_t name_at, sql_at; /* in the text, until schema_rows_index() sets the pointers */
+	size_t name_at, sql_at; /* in the text, until schema_rows_settle() sets the pointers */
 	const char *name, *sql; /* sql is "" for what SQLite creates by itself */
 	bool is_trigger;
 	bool is_present; /* the shadow has it already */
@@ -28,10 +28,10 @@ struct schema_rows {
 };
 
 void schema_rows_add(struct schema_rows *r, int64_t rowid, const char *name, const char *sql);
-void schema_rows_index(struct schema_rows *r); /* once, behind the last row */
+void schema_rows_settle(struct schema_rows *r); /* after the last row */
 void schema_rows_done(struct schema_rows *r);
 
-struct schema_row *schema_rows_find(const struct schema_rows *r, const char *sql); /* NULL: none */
+struct schema_row *schema_rows_find(struct schema_rows *r, const char *sql); /* NULL: none */
 
 /* [[is_trigger, name, rowid], ...]; returned. */
 json_t *schema_rows_ids(const struct schema_rows *r);

@@ -33,6 +33,9 @@
 struct shadow_load {
 	struct schema_rows rows;
 	uint32_t version;
+	uint64_t base_epoch; /* of the schema to which the rows are added; 0: they are the whole schema */
+	uint32_t creations;  /* rows that a statement of their own has created */
+	bool has_side_effects;
 };
 
 /* --- preparing --- */
@@ -357,6 +360,15 @@ struct shadow_load *shadow_load_new(void)
 	return mem_alloc(sizeof(struct shadow_load));
 }
 
+struct shadow_load *shadow_load_new_additions(const struct shadow *sh, int64_t *ret_last_rowid)
+{
+	struct shadow_load *l = shadow_load_new();
+
+	l->base_epoch = sh->epoch;
+	*ret_last_rowid = sh->rows.count > 0 ? sh->rows.items[sh->rows.count - 1].rowid : 0;
+	return l;
+}
+
 void shadow_load_set_version(struct shadow_load *l, uint32_t version)
 {
 	l->version = version;
@@ -402,6 +414,18 @@ static void facts_done(struct schema_facts *f)
 void shadow_load_add_row(struct shadow_load *l, int64_t rowid, const char *name, const char *sql)
 {
 	schema_rows_add(&l->rows, rowid, name, sql);
+	if (sql == NULL)
+		return;
+	l->creations++;
+	if (strncmp(name, "sqlite_", 7) == 0 || strncasecmp(sql, "CREATE VIRTUAL", 14) == 0)
+		l->has_side_effects = true;
+}
+
+/* Each statement that changes the schema raises the version by one. If the new rows account for that, no other has changed. */
+bool shadow_load_is_enough(const struct shadow_load *l, const struct shadow *sh)
+{
+	return l->base_epoch == 0 || (l->base_epoch == sh->epoch && !l->has_side_effects && l->creations > 0 &&
+	                              l->version == sh->version + l->creations);
 }
 
 void shadow_load_free(struct shadow_load *l)
@@ -456,9 +480,9 @@ static bool drop_outdated(struct shadow *sh)
 	return ok;
 }
 
-static void create_missing(struct shadow *sh, bool is_empty)
+static void create_missing(struct shadow *sh, size_t first, bool is_empty)
 {
-	for (size_t i = 0; i < sh->rows.count; i++) {
+	for (size_t i = first; i < sh->rows.count; i++) {
 		const struct schema_row *row = &sh->rows.items[i];
 		bool is_created;
 
@@ -473,32 +497,54 @@ static void create_missing(struct shadow *sh, bool is_empty)
 		sqlite3_exec(sh->db, "ANALYZE sqlite_master", NULL, NULL, NULL); /* only creates the table of statistics */
 }
 
+/* Returns how many of the rows the shadow had before. */
+static size_t take_rows(struct shadow *sh, struct shadow_load *l)
+{
+	size_t kept = l->base_epoch != 0 ? sh->rows.count : 0;
+
+	schema_rows_settle(&l->rows);
+	if (l->base_epoch != 0) {
+		for (size_t i = 0; i < l->rows.count; i++)
+			schema_rows_add(&sh->rows, l->rows.items[i].rowid, l->rows.items[i].name, l->rows.items[i].sql);
+		schema_rows_settle(&sh->rows);
+	} else {
+		schema_rows_done(&sh->rows);
+		sh->rows = l->rows;
+		l->rows = (struct schema_rows){0};
+	}
+	sh->version = l->version;
+	shadow_load_free(l);
+	return kept;
+}
+
 /* Only the difference is applied: each CREATE reads all of sqlite_master, so creating everything takes quadratic time. */
 void shadow_load_finish(struct shadow_load *l, struct shadow *sh)
 {
+	size_t kept;
 	bool is_empty;
 
 	relation_forget_all(sh);
 	catalog_free(sh->catalog);
-	schema_rows_done(&sh->rows);
-	sh->rows = l->rows;
-	sh->version = l->version;
-	free(l);
-	schema_rows_index(&sh->rows);
-	facts_done(&sh->facts);
-	sh->facts = (struct schema_facts){.enums = json_array(), .keys = json_object()};
+	kept = take_rows(sh, l);
 	if (sh->db != NULL) {
 		sqlite3_set_authorizer(sh->db, NULL, NULL);
 		sqlite3_db_config(sh->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
 		sqlite3_exec(sh->db, "DETACH pg_catalog; DETACH information_schema", NULL, NULL, NULL);
 	}
-	is_empty = sh->db == NULL || sqlite3_db_filename(sh->db, "information_schema") != NULL || !drop_outdated(sh);
+	is_empty = sh->db == NULL || sqlite3_db_filename(sh->db, "information_schema") != NULL ||
+	           (kept == 0 && !drop_outdated(sh));
 	if (is_empty) {
 		sqlite3_close(sh->db);
 		sh->db = open_memory();
+		kept = 0;
 	}
+	if (kept == 0) {
+		facts_done(&sh->facts);
+		sh->facts = (struct schema_facts){.enums = json_array(), .keys = json_object()};
+	}
+	json_object_clear(sh->facts.keys);
 	sh->catalog = catalog_new(sh->db, sh->database, &sh->rows, sh->roles);
-	create_missing(sh, is_empty);
+	create_missing(sh, kept, is_empty);
 	sh->epoch++;
 	/* As in dqlite: what a foreign key writes is seen, too. */
 	sqlite3_db_config(sh->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);

@@ -142,6 +142,9 @@ void shadow_set_roles(struct shadow *sh, const struct shadow_role *roles, size_t
  * cannot be made again (a module that is not here) is left out: statements about it will say that it does not exist. */
 struct shadow_load;
 struct shadow_load *shadow_load_new(void);
+/* A load of only the rows after *ret_last_rowid. They must come from the history that sh shows. */
+struct shadow_load *shadow_load_new_additions(const struct shadow *sh, int64_t *ret_last_rowid);
+bool shadow_load_is_enough(const struct shadow_load *l, const struct shadow *sh); /* false: load all rows instead */
 void shadow_load_set_version(struct shadow_load *l, uint32_t version);
 void shadow_load_add_row(struct shadow_load *l, int64_t rowid, const char *name,
                          const char *sql);                         /* rowid: numbers the object */

@@ -33,6 +33,8 @@ SELECT description FROM pg_description WHERE objoid >= 16384 ORDER BY 1
 SAME = """
 ALTER TABLE host ALTER cpu DROP DEFAULT, ALTER cpu TYPE int USING cpu::int * 2, ALTER cpu SET DEFAULT 3; INSERT INTO host (name) VALUES ('e')
 ALTER TABLE host ALTER cpu TYPE int
+ALTER TABLE host ADD up text DEFAULT '2024-02-29'; ALTER TABLE host ALTER up DROP DEFAULT,\
+ ALTER up TYPE timestamptz USING up::timestamp with time zone
 ALTER TABLE host ALTER cpu TYPE int USING cpu::int
 ALTER TABLE host ALTER rack TYPE text; INSERT INTO host (rack) VALUES ('x')
 ALTER TABLE disk ALTER size TYPE int
@@ -280,6 +282,8 @@ def test_the_schema_cache_follows_each_change(node, other):  # noqa: F811
         for sql in (f"CREATE {other}", "CREATE TABLE a (n int)", "CREATE INDEX a_n ON a (n)", "CREATE VIEW a_v AS SELECT n FROM a",
                     "CREATE TRIGGER a AFTER INSERT ON a BEGIN SELECT 1; END", "SAVEPOINT s", "ALTER TABLE a ADD m int", "ALTER TABLE a RENAME TO b",
                     "ALTER TABLE other RENAME TO o", "SELECT m, a FROM b, o", "ANALYZE", "SELECT * FROM sqlite_stat1", "ROLLBACK TO s",
-                    "SELECT * FROM a_v, other", "DROP TABLE other", "DROP TABLE a"):
+                    "SELECT * FROM a_v, other", "DROP TABLE other", "DROP TABLE a",
+                    "CREATE TABLE a (n int)", "SAVEPOINT t", "CREATE TABLE c (n UNIQUE)", "ROLLBACK TO t", "CREATE TABLE d (n serial PRIMARY KEY)",
+                    "CREATE TABLE IF NOT EXISTS d (n)", "ALTER TABLE a ADD UNIQUE (n), ADD m int", "SELECT m FROM a, d"):
             c.execute(sql)
             assert c.execute(schema.format("version() <> ''")).fetchall() == c.execute(schema.format("1")).fetchall(), sql
