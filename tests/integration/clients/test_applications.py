@@ -1,5 +1,9 @@
-"""The schemas and migrations of Debian's applications leave the store as they leave PostgreSQL. `contrib/setup orms` unpacks them."""
+"""The schemas and migrations of Debian's applications leave the store as they leave PostgreSQL. `contrib/setup applications` unpacks them."""
+import fnmatch
+import json
 import os
+import pathlib
+import re
 import subprocess
 import sys
 
@@ -11,6 +15,14 @@ from test_tools import drop_tables, servers  # noqa: F401
 pytestmark = NEEDS_STORED
 
 ROOT = programs.OUT / "debian"
+PACKAGES = str(ROOT / "usr/lib/python3/dist-packages")
+DJANGO = programs.OUT / "django"
+JUDGES = pathlib.Path(__file__).resolve().parent / "judges"
+UNSUPPORTED = "0A000", "42883"  # a feature, and a function or an operator
+DJANGO_TESTS = ["basic lookup queries ordering raw_query", "aggregation aggregation_regress annotations", "db_functions",
+                "expressions expressions_case expressions_window", "bulk_create delete delete_regress update get_or_create",
+                "many_to_many many_to_one one_to_one prefetch_related select_related model_inheritance", "dates datetimes timezones model_fields",
+                "transactions select_for_update", "migrations", "schema", "indexes introspection"]
 RADIUS = ROOT / "etc/freeradius/3.0/mods-config/sql"
 SCHEMA = """SELECT table_name, column_name, udt_name, character_maximum_length, is_nullable FROM information_schema.columns
   WHERE table_schema = 'public' ORDER BY 1, 2;
@@ -65,12 +77,49 @@ def test_freeradius(servers):  # noqa: F811
 
 @pytest.mark.long
 def test_keystone(servers, tmp_path):  # noqa: F811
-    (tmp_path / "keystone.conf").write_text("[DEFAULT]\nuse_stderr = true\n[database]\nconnection = postgresql://\n")
+    """A repeated bootstrap has to recognize each duplicate key."""
+    (tmp_path / "keystone.conf").write_text("[DEFAULT]\nuse_stderr = true\n[database]\nconnection = postgresql://\n" + "".join(
+        f"[{section}]\nkey_repository = {tmp_path}/keys\n" for section in ("fernet_tokens", "fernet_receipts", "credential")))
+    bootstrap = ["bootstrap", "--bootstrap-password", "only for tests", "--bootstrap-region-id", "one",
+                 "--bootstrap-public-url", "http://keystone.test"]
 
     def prepare(environment):
-        run(dict(environment, PYTHONPATH=str(ROOT / "usr/lib/python3/dist-packages")), sys.executable, ROOT / "usr/bin/keystone-manage",
-            "--config-file", tmp_path / "keystone.conf", "db_sync")
-    compare(servers, "SELECT * FROM project;", prepare)
+        for command in ["db_sync"], ["fernet_setup", "--keystone-user", str(os.getuid()), "--keystone-group", str(os.getgid())], bootstrap, bootstrap:
+            run(dict(environment, PYTHONPATH=PACKAGES), sys.executable, ROOT / "usr/bin/keystone-manage", "--config-file",
+                tmp_path / "keystone.conf", *command)
+    compare(servers, """SELECT name, enabled, is_domain FROM project ORDER BY 1; SELECT name FROM role ORDER BY 1; SELECT name FROM local_user;
+        SELECT count(*) FROM assignment; SELECT count(*) FROM implied_role; SELECT interface, url, region_id FROM endpoint;""", prepare)
+
+
+@pytest.mark.long
+def test_placement(servers):  # noqa: F811
+    printed = []
+    compare(servers, "SELECT name, generation FROM resource_providers ORDER BY 1;", lambda environment: printed.append(
+        run(dict(environment, PYTHONPATH=PACKAGES), sys.executable, JUDGES / "placement_requests.py").splitlines()))
+    assert printed[1] == printed[0]
+    assert {line.split()[0] for line in printed[0]} == {"200", "201", "204", "409"}
+
+
+def django_outcomes(environment, labels, path):
+    """{test: None, or the SQLSTATE and the message of its failure}"""
+    drop_tables(environment)
+    env = dict(os.environ, OUTCOMES=str(path), PYTHONPATH=f"{DJANGO}:{JUDGES}", PYTHONDONTWRITEBYTECODE="1", **environment)
+    done = subprocess.run([sys.executable, "runtests.py", "--settings=django_settings", "--keepdb", "--noinput", "--parallel=1", *labels.split()],
+                          cwd=DJANGO / "tests", env=env, capture_output=True, text=True, timeout=600, check=False)
+    assert re.search(r"^Ran [1-9]", done.stderr, re.M), done.stderr[-3000:]
+    return dict(map(json.loads, path.read_text().splitlines()))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("labels", DJANGO_TESTS)
+def test_djangos_own_tests(servers, tmp_path, labels):  # noqa: F811
+    """What passes with PostgreSQL passes with the store, is refused as unsupported, or is a listed difference."""
+    listed = [line for line in (JUDGES / "django_differences.txt").read_text().splitlines() if line and not line.startswith("#")]
+    theirs, ours = (django_outcomes(environment, labels, tmp_path / environment["PGDATABASE"]) for environment in servers)
+    failed = {name: error for name, error in ours.items() if error and not theirs.get(name)}
+    print(f"{list(theirs.values()).count(None)} pass with PostgreSQL, and {list(ours.values()).count(None)} with the store")
+    assert not {name: error for name, error in failed.items()
+                if error[0] not in UNSUPPORTED and not any(fnmatch.fnmatch(name, pattern) for pattern in listed)}
 
 
 @pytest.mark.long
