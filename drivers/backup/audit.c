@@ -76,10 +76,13 @@ void audit_record(struct operation *op, const struct manifest *m, enum finding f
 	check.name = m->kind == MANIFEST_BASE ? m->data : m->id;
 	check.finding = finding;
 	check.at_ms = at_ms;
-	if (snapshots_store_manifest(op, &check, &e) == ERR_OK)
+	if (snapshots_store_manifest(op, &check, &e) == ERR_OK) {
 		op->answer->is_recorded = true;
-	else
-		log_warn("backup", "could not record the check of snapshot %.8s: %s", check.name, e.text);
+		return;
+	}
+	(void)err_wrap(&e, "could not record the check of snapshot %.8s", check.name);
+	log_warn("backup", "%s", e.text);
+	operation_warn(op, e.text);
 }
 
 int audit_files(struct operation *op, const struct manifest *m, bool *ret_is_intact, struct err *e)
