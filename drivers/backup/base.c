@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 static bool is_name_taken(const struct operation *op, const char *name)
@@ -39,6 +40,7 @@ static int store_files(struct operation *op, struct backup_files *files, struct 
 	struct restic_stored data, extra = {0};
 	struct backup_files extras = {0};
 	struct backup_base base = {.term = m.term, .history = m.history};
+	int64_t bytes_before = directory_data_bytes(&op->bases);
 	int rc;
 
 	m.at_ms = op->order->at_ms != 0 ? op->order->at_ms : clock_wall_ms();
@@ -63,7 +65,7 @@ static int store_files(struct operation *op, struct backup_files *files, struct 
 	base.to = files->to.data;
 	base.at_ms = m.at_ms;
 	base.bytes = data.bytes;
-	base.added_bytes = data.added_bytes;
+	base.added_bytes = bytes_before >= 0 ? MAX(directory_data_bytes(&op->bases) - bytes_before, 0) : data.added_bytes;
 	str_copy(op->answer->name, sizeof op->answer->name, base.name);
 	backup_base_set(&op->answer->base, &base);
 	return ERR_OK;

@@ -4,6 +4,7 @@
 #include "core/base/save.h"
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
+#include "drivers/host/tree.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -70,6 +71,16 @@ bool directory_sum_snapshots(const struct restic *r, int64_t *ret)
 
 	*ret = 0;
 	return path_of(r, "snapshots", dir) != NULL && file_each_entry(dir, add_id, &ret, NULL) == ERR_OK;
+}
+
+int64_t directory_data_bytes(const struct restic *r)
+{
+	char dir[PATH_MAX];
+	uint64_t bytes = 0;
+
+	if (path_of(r, "data", dir) == NULL || tree_measure(&(struct tree){dir, NULL}, NULL, &bytes, NULL) != ERR_OK)
+		return -1;
+	return (int64_t)bytes;
 }
 
 void directory_keep_reserve(const struct restic *r)

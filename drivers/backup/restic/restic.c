@@ -395,7 +395,8 @@ static int read_messages(const struct backup_files *files, char *lines, struct r
 			rc = err_set(e, ERR_IO, "restic could not read \"%s\": check its permissions and its disk", item);
 		if (strcmp(type, "summary") == 0) {
 			ret->bytes = object_number(m, "total_bytes_processed");
-			ret->added_bytes = object_number(m, "data_added");
+			ret->added_bytes =
+			        object_number(m, json_object_get(m, "data_added_packed") ? "data_added_packed" : "data_added");
 			str_copy(ret->id, sizeof ret->id, object_text(m, "snapshot_id"));
 			has_summary = ret->id[0] != '\0';
 		}

@@ -245,6 +245,11 @@ void operation_warn(struct operation *op, const char *text)
 	str_copy(op->answer->warning, sizeof op->answer->warning, text);
 }
 
+int64_t directory_data_bytes(const struct restic *r)
+{
+	return -1;
+}
+
 bool directory_sum_snapshots(const struct restic *r, int64_t *ret)
 {
 	return false;
