@@ -6,6 +6,7 @@
 #include "core/jobs/data/repo_worker.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 #define STREAM_SCHEMA 13 /* from then on, all workers check pages without space for a copy */
 
@@ -94,6 +95,48 @@ enum step_outcome drill_check_base(void *owner, struct err *e)
 	if (s->state.job.is_first_call)
 		s->drill.begun_ms = s->run.begun_ms;
 	return follow_drill(s, e);
+}
+
+/* The newest base of the data that a restore has just replaced, if that lacks its check; else NULL. */
+static const struct backup_entry *find_replaced_base(const struct repo_subject *s)
+{
+	const struct backup_summary *summary = repo_summary(s);
+
+	if (MAX(s->state.last[REPO_RESTORE].record.id, s->state.last[REPO_UPGRADE].record.id) <
+	    s->state.last[REPO_BACKUP].record.id)
+		return NULL;
+	for (size_t i = summary->backup_count; i-- > 0;)
+		if (summary->backups[i].history == s->state.undo)
+			return summary->backups[i].is_checked ? NULL : &summary->backups[i];
+	return NULL;
+}
+
+/* A restore does not wait for the check of the base that it takes first. Damage in that base is no fault of this backup. */
+enum step_outcome drill_check_replaced_base(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	enum step_outcome outcome;
+
+	if (s->run.task == NULL) {
+		const struct backup_entry *base = find_replaced_base(s);
+		int node = base != NULL ? pick_node(s, repo_access_able_nodes(s, base)) : NODE_NONE;
+		struct backup_order *order;
+
+		if (node == NODE_NONE || repo_require_upgrade(s->context, NULL) != ERR_OK)
+			return STEP_DONE;
+		order = repo_steps_order(s, BACKUP_OP_DRILL);
+		backup_target_set(&order->target, &(struct backup_target){.backup = base->name});
+		repo_steps_start(s, order, node_bit(node));
+	}
+	outcome = repo_run_poll(&s->run, e);
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
+	if (outcome == STEP_WAITING)
+		return outcome;
+	repo_logs_take_findings(s, repo_run_answer(&s->run));
+	if (outcome != STEP_DONE)
+		repo_report(s, REPO_EVENT_WARNING, "%s: backup %s of the replaced data did not pass its check: %s", s->label,
+		            s->run.order->target->backup, e->text);
+	return STEP_DONE;
 }
 
 /* Another backup would be no better, so this one succeeds. */

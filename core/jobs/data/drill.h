@@ -6,7 +6,7 @@
 
 extern const struct job_step drill_steps[];
 
-/* The last steps of a backup: a drill of the new base. */
-step_fn drill_check_base, drill_await_finding;
+/* The last steps of a backup: a drill of the new base, and of one that a restore has taken. */
+step_fn drill_check_base, drill_check_replaced_base, drill_await_finding;
 
 #endif

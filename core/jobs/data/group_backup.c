@@ -80,6 +80,7 @@ const struct job_step group_backup_steps[] = {
         {repo_steps_copy_base, "copying", 0, 0},
         {confirm_base, "shipping", 0, 0},
         {drill_check_base, "checking", 0, 0},
+        {drill_check_replaced_base, "checking", 0, 0},
         {drill_await_finding, "checking", 0, 0},
         {0},
 };
