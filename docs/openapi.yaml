@@ -1238,7 +1238,7 @@ components:
   schemas:
     BackupSettings:
       type: object
-      properties: {keep: {type: string}, interval: {type: string}, log_interval: {type: string}, drill_interval: {type: string}, stall_limit: {type: string}}
+      properties: {keep: {type: string}, interval: {type: string}, log_interval: {type: string}, drill_interval: {type: string}, stall_limit: {type: string}, time: {type: string}, drill_time: {type: string}, keep_weekly: {type: string, description: "Its first use, or that of keep_monthly, prevents a downgrade to 0.4.0."}, keep_monthly: {type: string}}
     UnconfirmedPorts:
       type: array
       description: the ports that have not confirmed a revocation
@@ -1309,6 +1309,8 @@ components:
         obstacle: {type: string, description: "what a node lacks, if no online node has the space and the programs to restore it"}
         fault: {type: string, description: why it is not restorable}
         abandoned: {type: boolean, description: The backup has commits that a failover lost. It is restored only by name.}
+        weekly: {type: boolean, description: The backup is kept for its week.}
+        monthly: {type: boolean, description: The backup is kept for its month.}
     Backups:
       type: object
       properties:

@@ -88,7 +88,7 @@ static const struct command commands[] = {
         {"backup", "create", "[GROUP]", "take a base backup now", 0, 1, OPT_NO_WAIT, backup_create},
         {"backup", "drill", "[GROUP]", "restore into a temporary server and check it", 0, 1, OPT_NO_WAIT, backup_drill},
         {"backup", "cancel", "[GROUP]", "cancel a running backup, drill, restore or upgrade", 0, 1, 0, backup_cancel},
-        {"backup", "set", "KEY=VALUE", "change backup settings; `help backup set` lists them", 1, 4, 0, backup_set},
+        {"backup", "set", "KEY=VALUE", "change backup settings; `help backup set` lists them", 1, 6, 0, backup_set},
         {"backup", "password", "", "change the repository's password to the given RESTIC_PASSWORD", 0, 0,
          OPT_CREDENTIALS | OPT_NO_WAIT, backup_password},
         {"backup", "stop", "", "stop all backups and keep the repository", 0, 0, 0, backup_stop},

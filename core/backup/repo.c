@@ -21,6 +21,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define COMMIT_MS 5000
 
@@ -90,7 +91,7 @@ int repo_require(struct err *e)
 	return ERR_OK;
 }
 
-static int64_t read_duration(const json_t *row, const char *name)
+static int64_t read_number(const json_t *row, const char *name)
 {
 	return policy_read(POLICY_BACKUP, name, object_text(row, name)).number;
 }
@@ -107,12 +108,21 @@ static struct repo_settings read_settings(const json_t *row)
 	if (strcmp(object_text(row, "mode"), "stopped") == 0)
 		settings.mode = REPO_STOPPED;
 	str_copy(settings.token, sizeof settings.token, object_text(row, "token"));
-	settings.keep_ms = read_duration(row, "keep");
-	settings.interval_ms = read_duration(row, "interval");
-	settings.log_interval_ms = read_duration(row, "log_interval");
-	settings.drill_interval_ms = read_duration(row, "drill_interval");
-	settings.stall_limit_ms = read_duration(row, "stall_limit");
+	settings.keep_ms = read_number(row, "keep");
+	settings.interval_ms = read_number(row, "interval");
+	settings.log_interval_ms = read_number(row, "log_interval");
+	settings.drill_interval_ms = read_number(row, "drill_interval");
+	settings.stall_limit_ms = read_number(row, "stall_limit");
+	settings.minute = read_number(row, "time");
+	settings.drill_minute = read_number(row, "drill_time");
+	settings.weeks = read_number(row, "keep_weekly");
+	settings.months = read_number(row, "keep_monthly");
 	return settings;
+}
+
+bool repo_has_long_term(const json_t *settings)
+{
+	return read_number(settings, "keep_weekly") != 0 || read_number(settings, "keep_monthly") != 0;
 }
 
 json_t *repo_durations(void)
@@ -260,6 +270,14 @@ static uint64_t draw_random(struct repo_context *c)
 	return number;
 }
 
+static int64_t local_ms(int64_t wall_ms)
+{
+	struct tm tm = {0};
+
+	localtime_r(&(time_t){wall_ms / 1000}, &tm);
+	return wall_ms + tm.tm_gmtoff * 1000;
+}
+
 static void report(struct repo_subject *s, enum repo_report kind, const char *text)
 {
 	if (kind == REPO_LOG_INFO)
@@ -287,6 +305,7 @@ static const struct repo_effects effects = {
         .end = repo_tasks_end,
         .save_tickets = save_tickets,
         .random = draw_random,
+        .local_ms = local_ms,
         .report = report,
         .copy_config = repo_config_copy,
         .extend_config = repo_config_extend,

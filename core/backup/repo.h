@@ -30,6 +30,7 @@ bool repo_is_supported(void);
 int repo_require(struct err *e) MUST_USE;
 /* The backup policies of core/config/policy.c, as they were written. Returned: json_decref. */
 json_t *repo_durations(void);
+bool repo_has_long_term(const json_t *settings); /* weekly or monthly backups */
 /* Appends the statement that stores the settings. They take effect with leader_refresh. */
 int repo_put_settings(struct buf *sql, json_t *settings, struct err *e) MUST_USE;
 /* Marks the former settings as stopped. They remain the other cluster's, so this one does not use its repository. */

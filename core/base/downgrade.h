@@ -5,4 +5,6 @@
 #define DOWNGRADE_RELEASE "0.4.0"
 #define DOWNGRADE_SCHEMA  13 /* the newest version that it opens, and so the last one that is migrated to automatically */
 
+#define LONG_TERM_SCHEMA 14 /* recorded by the first use of weekly or monthly backups */
+
 #endif

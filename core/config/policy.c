@@ -58,6 +58,10 @@ static const struct policy policies[] = {
         {POLICY_BACKUP, POLICY_DURATION, "log_interval", "30s", "", "1s", "1d", "how often logs are shipped"},
         {POLICY_BACKUP, POLICY_DURATION, "drill_interval", "7d", "none", "10s", "366d", "how often a restore is tested"},
         {POLICY_BACKUP, POLICY_DURATION, "stall_limit", "5m", "", "5s", "1d", "how long a job may make no progress"},
+        {POLICY_BACKUP, POLICY_TIME, "time", "none", "none", "00:00", "23:59", "the local time at which base backups begin"},
+        {POLICY_BACKUP, POLICY_TIME, "drill_time", "none", "none", "00:00", "23:59", "the local time at which drills begin"},
+        {POLICY_BACKUP, POLICY_COUNT, "keep_weekly", "none", "none", "0", "104", "past weeks of which one backup is kept"},
+        {POLICY_BACKUP, POLICY_COUNT, "keep_monthly", "none", "none", "0", "120", "past months of which one backup is kept"},
 };
 
 const struct policy *policy_next(enum policy_scope scope, const struct policy *p)
@@ -92,6 +96,18 @@ static void strip_suffix(char *text, const char *suffix)
 		*at = '\0';
 }
 
+static int parse_time(char *text, uint64_t *ret, struct err *e)
+{
+	const char *hours = strsep(&text, ":");
+	uint64_t hour, minute;
+
+	if (text == NULL || strlen(text) != 2 || str_to_u64(hours, "", 0, 23, &hour, NULL) != ERR_OK ||
+	    str_to_u64(text, "", 0, 59, &minute, NULL) != ERR_OK)
+		return err_set(e, ERR_INVAL, "give hours and minutes from 00:00 to 23:59");
+	*ret = hour * 60 + minute + 1;
+	return ERR_OK;
+}
+
 /* Checks text, which it may shorten, against the row's range. For a limit, *ret is the period in ms. */
 static int parse_number(const struct policy *p, char *text, uint64_t *ret, struct err *e)
 {
@@ -110,6 +126,8 @@ static int parse_number(const struct policy *p, char *text, uint64_t *ret, struc
 		if (!units_bytes(p->min, &min) || !units_bytes(text, ret) || *ret < min)
 			return err_set(e, ERR_INVAL, "\"%s\" is not at least %s per second", text, p->min);
 		return ERR_OK;
+	case POLICY_TIME:
+		return parse_time(text, ret, e);
 	case POLICY_LIMIT:
 		if (str_to_u64(strsep(&text, "/"), "the count", min, max, ret, e) != ERR_OK)
 			return ERR_INVAL;
@@ -143,7 +161,8 @@ int policy_parse(const struct policy *p, const char *typed, struct policy_value 
 	                                    [POLICY_MS] = "a duration",
 	                                    [POLICY_DURATION] = "a duration",
 	                                    [POLICY_RATE] = "a rate such as 50MB",
-	                                    [POLICY_LIMIT] = "a count and a period such as 3/10m"};
+	                                    [POLICY_LIMIT] = "a count and a period such as 3/10m",
+	                                    [POLICY_TIME] = "a time of day"};
 	bool is_named = str_is_one_of(typed, p->words);
 	char text[POLICY_VALUE_SIZE];
 	uint64_t number = 0;
@@ -160,6 +179,8 @@ int policy_parse(const struct policy *p, const char *typed, struct policy_value 
 	ret->number = p->type == POLICY_LIMIT ? strtoll(typed, NULL, 10) : (int64_t)number;
 	if (p->type == POLICY_LIMIT)
 		snprintf(ret->text, sizeof ret->text, "%u/%" PRIu64, (unsigned)ret->number, number / 1000);
+	else if (p->type == POLICY_TIME && !is_named)
+		snprintf(ret->text, sizeof ret->text, "%02u:%02u", (unsigned)(number - 1) / 60, (unsigned)(number - 1) % 60);
 	else if (p->type == POLICY_DURATION || p->type == POLICY_RATE || (is_named && p->type != POLICY_MS))
 		str_copy(ret->text, sizeof ret->text, typed);
 	else

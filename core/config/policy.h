@@ -19,7 +19,8 @@ enum policy_type {
 	POLICY_MS,       /* a duration, stored in ms */
 	POLICY_DURATION, /* stored as it was typed; its number is in ms */
 	POLICY_RATE,     /* stored as it was typed; its number is in bytes per second */
-	POLICY_LIMIT     /* a count within a period: "3/10m" is stored as "3/600"; its number is the count */
+	POLICY_LIMIT,    /* a count within a period: "3/10m" is stored as "3/600"; its number is the count */
+	POLICY_TIME      /* of day, stored as "02:30"; its number is 1 for the first minute */
 };
 
 struct policy {

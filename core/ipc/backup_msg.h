@@ -84,7 +84,7 @@ struct backup_entry {
 	char name[BACKUP_NAME_SIZE];
 	int64_t at_ms, history, bytes, added_bytes;
 	unsigned version; /* of its data; 0: unknown */
-	bool is_checked, is_abandoned;
+	bool is_checked, is_abandoned, is_weekly, is_monthly;
 	char fault[96]; /* why it is refuted */
 };
 
@@ -117,6 +117,14 @@ struct backup_base {
 	char setup[BACKUP_SETUP_SIZE];
 };
 
+/* For how many past weeks and months one backup is kept. Days are local, and count from 1 January 1970. */
+struct backup_long_term {
+	bool is_set; /* else the repository's own numbers apply, as after a rebuild from a backup that is older than the setting
+	              */
+	int64_t weeks, months;
+	int64_t day, trusted_day; /* today by the controller's clock, and by its calendar */
+};
+
 struct backup_aws {
 	const char *key_id, *secret_key, *session_token, *region;
 };
@@ -134,6 +142,7 @@ struct backup_order {
 	char token[BACKUP_TICKET_SIZE]; /* of `backup init` */
 	int64_t history, epoch;         /* of a group */
 	const char *work_dir;           /* for the store */
+	struct backup_long_term long_term;
 
 	/* For orders that write. */
 	char ticket[BACKUP_TICKET_SIZE];

@@ -88,6 +88,21 @@ static int find_behind(uint64_t version, int64_t now)
 	return NODE_NONE;
 }
 
+int upgrade_put_version(struct buf *sql, int64_t version, const char *name, struct err *e)
+{
+	int behind = find_behind((uint64_t)version, clock_now_ms());
+
+	if (heartbeats_own()->schema_store >= (uint64_t)version)
+		return ERR_OK;
+	if (behind != NODE_NONE)
+		return err_set(e, ERR_REFUSED,
+		               "every node must be online and upgraded first, and %s is not: see `mha-shell node list`",
+		               node_name(behind));
+	sql_add(sql, "INSERT OR IGNORE INTO schema_version (version, name, applied_at) VALUES (?, ?, ?);", version, name,
+	        clock_wall_ms());
+	return ERR_OK;
+}
+
 struct migrate_job {
 	uint64_t generation, from, to;
 };

@@ -118,6 +118,7 @@ int base_complete(struct operation *op, const struct backup_base *base, struct e
 	m.at_ms = base->at_ms;
 	m.bytes = base->bytes;
 	m.added_bytes = base->added_bytes;
+	m.day = op->order->long_term.day;
 	m.is_pinned = op->order->is_pinned;
 	m.was_read = op->ctx == NULL;
 	if (op->ctx != NULL)

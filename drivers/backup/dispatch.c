@@ -83,7 +83,7 @@ static int run_list(struct operation *op, struct err *e)
 	int rc = snapshots_list(op, e);
 
 	if (rc == ERR_OK)
-		op->answer->summary = manifests_summary(&op->manifests, op->order->history);
+		op->answer->summary = snapshots_summary(op);
 	return rc;
 }
 
@@ -93,7 +93,7 @@ static int run_put(struct operation *op, struct err *e)
 
 	if (rc != ERR_OK)
 		return rc;
-	op->answer->summary = manifests_summary(&op->manifests, op->order->history);
+	op->answer->summary = snapshots_summary(op);
 	str_copy(op->answer->ticket, sizeof op->answer->ticket, op->order->ticket);
 	return ERR_OK;
 }

@@ -2,8 +2,10 @@
 
 #include "drivers/backup/snapshots.h"
 #include "core/base/clock.h"
+#include "core/base/log.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/directory.h"
+#include "drivers/backup/contents/long_term.h"
 #include "drivers/backup/contents/retention.h"
 
 #include <sys/param.h>
@@ -30,18 +32,35 @@ static int forget(const struct restic *r, const struct manifests *s, size_t *ret
 	return rc;
 }
 
+static int record_long_term(struct operation *op, struct err *e)
+{
+	const struct manifest *present = manifests_newest(&op->manifests, MANIFEST_OWNER);
+	struct manifest owner = snapshots_new_manifest(op, MANIFEST_OWNER);
+
+	if (present == NULL || (present->weeks == owner.weeks && present->months == owner.months))
+		return ERR_OK;
+	owner.cluster = present->cluster;
+	owner.name = present->name;
+	return snapshots_add_manifest(op, &owner, e);
+}
+
 /* A backup must be old both by this host's clock and by the controller's, which ignores jumps. */
 static int forget_old(struct operation *op, size_t *ret_count, struct err *e)
 {
 	int64_t now_ms = clock_wall_ms();
+	struct err ignored = ERR_INIT;
 	int rc = snapshots_require_complete(&op->manifests, e);
 
 	if (rc != ERR_OK)
 		return rc;
 	if (op->order->now_ms != 0)
 		now_ms = op->order->now_ms;
+	long_term_mark(&op->manifests, &op->order->long_term);
 	manifests_expire(&op->manifests, MIN(now_ms, clock_wall_ms()) - op->order->keep_ms, now_ms);
-	return forget(&op->restic, &op->manifests, ret_count, e);
+	rc = forget(&op->restic, &op->manifests, ret_count, e);
+	if (rc == ERR_OK && record_long_term(op, &ignored) != ERR_OK) /* a full repository has yet to be pruned */
+		log_warn("backup", "could not record keep_weekly and keep_monthly in the repository: %s", ignored.text);
+	return rc;
 }
 
 static int forget_unused(struct operation *op, size_t *ret_count, struct err *e)

@@ -444,7 +444,7 @@ static struct backup_summary *summarize(const struct round *r)
 	struct backup_range *range;
 
 	if (r->is_listed)
-		summary = manifests_summary(&r->op->manifests, r->batch.history);
+		summary = snapshots_summary(r->op);
 	else
 		backup_summary_set(&summary, r->op->order->summary);
 	range = backup_summary_range(summary, r->batch.history);

@@ -1,6 +1,8 @@
 #include "drivers/backup/snapshots.h"
 
 #include "core/base/clock.h"
+#include "drivers/backup/contents/long_term.h"
+#include "drivers/backup/contents/summary.h"
 #include "drivers/backup/directory.h"
 #include "drivers/backup/restic/locks.h"
 #include "drivers/host/file.h"
@@ -113,6 +115,12 @@ int snapshots_unlock(const struct operation *op, const struct restic *r, struct 
 	return locks_remove_dead(r, op->order->may_unlock, &op->answer->has_unlocked, e);
 }
 
+struct backup_summary *snapshots_summary(struct operation *op)
+{
+	long_term_mark(&op->manifests, &op->order->long_term);
+	return manifests_summary(&op->manifests, op->order->history);
+}
+
 struct manifest snapshots_new_manifest(const struct operation *op, enum manifest_kind kind)
 {
 	struct manifest m = {.kind = kind, .term = 1, .serial = 1, .at_ms = clock_wall_ms()};
@@ -121,6 +129,8 @@ struct manifest snapshots_new_manifest(const struct operation *op, enum manifest
 	m.epoch = op->order->epoch;
 	if (kind == MANIFEST_LOGS || kind == MANIFEST_BASE)
 		m.ticket = op->order->ticket;
+	if (kind == MANIFEST_OWNER)
+		long_term_describe(&op->manifests, &op->order->long_term, &m);
 	if (op->manifests.count > 0) {
 		m.term = op->manifests.all[op->manifests.count - 1].term;
 		m.serial += op->manifests.all[op->manifests.count - 1].serial;

@@ -32,4 +32,7 @@ int snapshots_store_manifest(struct operation *op, const struct manifest *m, str
 /* The same, followed by manifests_add. */
 int snapshots_add_manifest(struct operation *op, const struct manifest *m, struct err *e) MUST_USE;
 
+/* Of the listed manifests, for the order. Returned: backup_summary_set(&p, NULL). */
+struct backup_summary *snapshots_summary(struct operation *op);
+
 #endif

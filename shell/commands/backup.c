@@ -1,6 +1,7 @@
 #include "shell/commands/backup.h"
 
 #include "core/base/clock.h"
+#include "core/base/downgrade.h"
 #include "core/config/policy.h"
 #include "core/crypto/repository.h"
 #include "shell/client/api.h"
@@ -142,22 +143,29 @@ static void print_subject(const struct out *o, const json_t *subject)
 	buf_done(&text);
 }
 
-static void add_subject(const struct out *o, const json_t *subject, struct table *t)
+static const char *kept_as(const json_t *backup)
+{
+	if (api_bool(backup, "monthly"))
+		return api_bool(backup, "weekly") ? "weekly, monthly" : "monthly";
+	return api_bool(backup, "weekly") ? "weekly" : "";
+}
+
+static void add_subject(const struct out *o, const json_t *subject, bool has_kept, struct table *t)
 {
 	const json_t *backups = json_object_get(subject, "backups");
 	const char *name = api_string(subject, "name");
-	size_t count = json_array_size(backups), first = 0;
+	size_t count = json_array_size(backups), hidden = 0;
 	char text[PAST_TIME_SIZE];
 
 	if (o->format == OUT_TABLE)
 		print_subject(o, subject);
-	if (o->format == OUT_TABLE && name[0] == '\0' && count > STORE_SHOWN) {
-		first = count - STORE_SHOWN;
-		fprintf(o->stream, "  %zu earlier backups are listed with -f csv or -f json\n", first);
-	}
-	for (size_t i = first; i < count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		const json_t *backup = json_array_get(backups, i);
 
+		if (o->format == OUT_TABLE && name[0] == '\0' && i + STORE_SHOWN < count && kept_as(backup)[0] == '\0') {
+			hidden++;
+			continue;
+		}
 		if (o->format == OUT_TABLE && api_bool(backup, "abandoned"))
 			out_wrapped(o, "  backup with commits that a failover lost: ", api_string(backup, "name"));
 		if (o->format == OUT_TABLE && api_string(backup, "obstacle")[0] != '\0')
@@ -169,7 +177,17 @@ static void add_subject(const struct out *o, const json_t *subject, struct table
 		table_cell(t, past_time_format(api_int(backup, "at", 0), text));
 		table_cell(t, text_bytes((uint64_t)api_int(backup, "bytes", 0), text));
 		table_cell(t, text_bytes((uint64_t)api_int(backup, "added_bytes", 0), text));
+		if (has_kept)
+			table_cell(t, kept_as(backup));
 	}
+	if (hidden > 0)
+		fprintf(o->stream, "  %zu earlier backups are listed with -f csv or -f json\n", hidden);
+}
+
+static bool has_long_term(const json_t *settings)
+{
+	return policy_read(POLICY_BACKUP, "keep_weekly", api_string(settings, "keep_weekly")).number != 0 ||
+	       policy_read(POLICY_BACKUP, "keep_monthly", api_string(settings, "keep_monthly")).number != 0;
 }
 
 static void print_list(const struct out *o, const json_t *reply)
@@ -181,7 +199,9 @@ static void print_list(const struct out *o, const json_t *reply)
 
 	buf_printf(&text, "%s (%s;", api_string(reply, "repository"), api_string(reply, "mode"));
 	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;)
-		buf_printf(&text, " %s=%s", p->name, api_string(settings, p->name));
+		if (strcmp(p->standard, "none") != 0 ||
+		    policy_read(p->scope, p->name, api_string(settings, p->name)).number != 0)
+			buf_printf(&text, " %s=%s", p->name, api_string(settings, p->name));
 	buf_puts(&text, ")");
 	if (o->format == OUT_TABLE)
 		out_wrapped(o, "repository ", text.data);
@@ -191,10 +211,12 @@ static void print_list(const struct out *o, const json_t *reply)
 	table_init(&t);
 	for (size_t i = 0; i < sizeof titles / sizeof titles[0]; i++)
 		table_column(&t, titles[i], i >= 3, 0);
+	if (has_long_term(settings))
+		table_column(&t, "kept", false, 0);
 	for (size_t i = 0; i < json_array_size(groups); i++)
-		add_subject(o, json_array_get(groups, i), &t);
+		add_subject(o, json_array_get(groups, i), has_long_term(settings), &t);
 	if (subject_of(reply, "") != NULL)
-		add_subject(o, subject_of(reply, ""), &t);
+		add_subject(o, subject_of(reply, ""), has_long_term(settings), &t);
 	if (o->format == OUT_TABLE)
 		fputc('\n', o->stream);
 	table_finish(&t, o, 0);
@@ -369,6 +391,20 @@ static int add_setting(json_t *settings, const char *text, struct err *e)
 	return ERR_OK;
 }
 
+static int confirm_long_term(struct shell *sh, const struct options *o, const json_t *settings, struct err *e)
+{
+	static const char effect[] =
+	        "Release " DOWNGRADE_RELEASE " would remove weekly and monthly backups, so neither the cluster\n"
+	        "nor the repository will be able to go back to it.\n";
+	json_auto_t *store = NULL;
+
+	if (!has_long_term(settings))
+		return ERR_OK;
+	if (api_get(sh, "/v1/store", &store, e) != ERR_OK)
+		return e->code;
+	return api_int(store, "schema", 0) < LONG_TERM_SCHEMA ? confirm(sh, o, effect, NULL, e) : ERR_OK;
+}
+
 int backup_init(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	json_t *credentials = json_object(), *settings = json_object();
@@ -378,6 +414,8 @@ int backup_init(struct shell *sh, const struct options *o, const char *const *ar
 
 	for (unsigned i = 0; rc == ERR_OK && i < o->set_count; i++)
 		rc = add_setting(settings, o->sets[i], e);
+	if (rc == ERR_OK)
+		rc = confirm_long_term(sh, o, settings, e);
 	if (rc == ERR_OK)
 		rc = post(sh, "/v1/backup/init",
 		          json_pack("{s:s,s:O,s:O,s:b,s:b}", "repository", args[0], "credentials", credentials, "settings",
@@ -399,9 +437,10 @@ int backup_set(struct shell *sh, const struct options *o, const char *const *arg
 	json_t *settings = json_object();
 	int rc = ERR_OK;
 
-	(void)o;
 	for (size_t i = 0; rc == ERR_OK && args[i] != NULL; i++)
 		rc = add_setting(settings, args[i], e);
+	if (rc == ERR_OK)
+		rc = confirm_long_term(sh, o, settings, e);
 	if (rc == ERR_OK)
 		rc = api_post(sh, "/v1/backup/set", json_pack("{s:O}", "settings", settings), NULL, e);
 	json_decref(settings);

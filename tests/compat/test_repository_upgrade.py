@@ -125,3 +125,34 @@ def test_the_store_is_restored_and_the_cluster_rebuilt(release):
         lab.store_sql("UPDATE t SET v = 'wrong'")
         lab.run("exec", "n1", str(BIN / "mha-shell"), "-y", "store", "restore", "--backup", name, timeout=WAIT_S)  # the lab has the old shell
         assert lab.store_sql(ROWS) == "right"
+
+
+def test_a_monthly_backup_survives_a_rebuild_and_keeps_the_last_release_away():
+    """The rebuild uses a backup of the store that is older than the setting."""
+    def listed(host):
+        return json.loads(host.run("mha-shell", "-f", "json", "backup", "list"))
+
+    with Switch() as switch, BareHost("old") as old, BareHost("new") as new:
+        switch.plug(old, "old", "10.77.0.11")
+        switch.plug(new, "new", "10.77.0.12")
+        with_password, psql = ("env", "RESTIC_PASSWORD=" + PASSWORD), ("runuser", "-u", "postgres", "--", "psql", "-XAt", "-h", "/run/mha4rdb/main")
+        old.run("mhad", "init", "--vip", "none", "--engine", "postgresql", "--profile", "relaxed")
+        old.run(*psql, "-c", "CREATE TABLE t AS SELECT 1 AS v")
+        old.run("install", "-d", "-m", "1777", "/srv/backup")
+        old.run(*with_password, "mha-shell", "backup", "init", "/srv/backup", "--set", "keep=6s", "--set", "log_interval=2s")
+        first, store = listed(old)["groups"][0]["backups"][0]["name"], listed(old)["store"]["backups"][0]["name"]
+        old.run("mha-shell", "-y", "backup", "set", "keep_monthly=12")
+        for _ in range(2):
+            old.run(*psql, "-c", "INSERT INTO t VALUES (2)")
+            old.run("mha-shell", "backup", "create", "main")
+        wait_for("the logs in between to expire", lambda: (main := listed(old)["groups"][0])["ranges"][0]["from"] > main["backups"][0]["at"], every=1)
+        old.run("mha-shell", "-y", "backup", "stop")
+        subprocess.run(["cp", "-a", f"/proc/{old.init}/root/srv/backup", f"/proc/{new.init}/root/srv"], check=True)
+        subprocess.run(["cp", "-a", released.programs_of(released.FIFTH), f"/proc/{new.init}/root/srv/released"], check=True)
+        assert "a newer version" in new.run(*with_password, "/srv/released/mhad", "init", "--from", "/srv/backup", "--vip", "none", check=False)
+
+        new.run(*with_password, "mhad", "init", "--from", "/srv/backup", "--backup", store, "--vip", "none")
+        new.run(*with_password, "mha-shell", "backup", "init", "/srv/backup", "--force")
+        wait_for("the other backups to expire", lambda: len(listed(new)["groups"][0]["backups"]) <= 2, every=1)
+        new.run("mha-shell", "-y", "group", "restore", "main", "--backup", first)
+        assert new.run(*psql, "-c", ROWS) == "1"

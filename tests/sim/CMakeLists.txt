@@ -22,7 +22,8 @@ file(GLOB_RECURSE SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.
      ${CMAKE_SOURCE_DIR}/core/jobs/runner/*.c ${CMAKE_SOURCE_DIR}/core/jobs/data/*.c)
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
 # The backup workers' decisions. backup/ models whatever these files call.
-foreach(name access audit base dispatch expire restore ship snapshots contents/manifest contents/plan contents/retention ../common/crossing)
+foreach(name access audit base dispatch expire restore ship snapshots contents/long_term contents/manifest contents/plan contents/retention
+             contents/summary ../common/crossing)
   list(APPEND SIM_CORE ${CMAKE_SOURCE_DIR}/drivers/backup/${name}.c)
 endforeach()
 file(GLOB SIM_BACKUP CONFIGURE_DEPENDS backup/*.c)
@@ -171,6 +172,7 @@ sim_caught(source TRIAL_BREAK_SOURCE restored_data_vanishes ".* neither the old 
 sim_caught(findings MANIFEST_BREAK_FINDINGS logs_are_lost "g1 lists .* as restorable")
 sim_caught(checked MANIFEST_BREAK_CHECKED disks_have_no_space_for_a_check "g1 lists .* as checked")
 sim_caught(proven RETENTION_BREAK_PROVEN disks_have_no_space_for_a_check "the last proven backup of g1 is removed")
+sim_caught(long_term RETENTION_BREAK_LONG_TERM weeks_and_months_pass "a weekly backup of g1 is removed")
 sim_caught(space model disks_have_no_space_for_a_check "g1 lists backups as restorable, but no node")
 sim_caught(stall STALL_BREAK_SHARED random ".* although all hosts stalled together")
 # Disturbances. resume, recover: grants alone resume a primary; majority: silence always counts; reconnect: the synchronous set does

@@ -843,6 +843,19 @@ static void disks_have_no_space_for_a_check(struct world *w)
 	UNTIL(w, proven->is_removed);
 }
 
+static void weeks_and_months_pass(struct world *w)
+{
+	const struct stored *first = newest_snapshot(STORED_DATA);
+
+	w->has_long_term = true;
+	run(w, 2 * PATIENCE);
+	liveness_lose_host(w, N1);
+	run(w, PATIENCE);
+	host_boot(w, N1);
+	run(w, 11 * PATIENCE); /* more than two months */
+	UNTIL(w, first->is_removed);
+}
+
 static void stop_and_power_off(struct world *w, enum goal_kind goal)
 {
 	lifecycle_ask(w, 0, goal);
@@ -1328,6 +1341,7 @@ const struct script scripts[] = {
         {SCRIPT(manifest_is_stored_twice, 3), .has_backups = true},
         {SCRIPT(logs_are_lost, 3), .has_backups = true},
         {SCRIPT(disks_have_no_space_for_a_check, 3), .has_backups = true},
+        {SCRIPT(weeks_and_months_pass, 3), .has_backups = true},
         {SCRIPT(cluster_boots_without_its_primary, 3)},
         {SCRIPT(stopped_group_outlasts_a_boot, 3)},
         {SCRIPT(stale_replicas_boot_first, 3)},

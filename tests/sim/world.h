@@ -302,7 +302,7 @@ struct world {
 	/* In a quarter of all runs: faults and work may outlast the controller's patience, and operators step in. */
 	bool is_drawn_out;
 	int64_t calm_us; /* when the last fault begins */
-	bool has_backups, has_stepped_clock;
+	bool has_backups, has_long_term, has_stepped_clock;
 	bool is_encrypted; /* only a recovery can check the pages of a backup */
 	bool is_slow_disk;
 	bool is_rewired;                       /* replicas follow replicas or apply later, durability and max_lag change */

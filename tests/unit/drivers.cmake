@@ -1,4 +1,5 @@
-foreach(path backup/test_backup_clock backup/test_backup_manifest common/test_dbd_epoch common/test_dbd_meter common/test_dbd_peer_list
+foreach(path backup/test_backup_clock backup/test_backup_long_term backup/test_backup_manifest
+             common/test_dbd_epoch common/test_dbd_meter common/test_dbd_peer_list
         dbd/test_dbd_failures dbd/test_dbd_inspection dbd/test_dbd_lease host/test_dbd_abandoned host/test_dbd_file
         host/test_dbd_procs common/test_tar_stream mysql/backup/test_my_commit_times
         mysql/log/test_my_gtid mysql/replication/test_my_hangup opengauss/log/test_og_wal opengauss/test_og

@@ -7,10 +7,12 @@
 #include "core/backup/repo_status.h"
 #include "core/backup/store_restore.h"
 #include "core/base/clock.h"
+#include "core/base/downgrade.h"
 #include "core/jobs/data/group_restore.h"
 #include "core/jobs/data/major_upgrade.h"
 #include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_logs.h"
+#include "core/jobs/upgrade.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
 #include "core/records/txn.h"
@@ -51,8 +53,10 @@ static void record_settings(struct http_request *r, json_t *settings, const char
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
 
-	if (repo_put_settings(&sql, settings, &e) != ERR_OK) {
+	if (repo_put_settings(&sql, settings, &e) != ERR_OK ||
+	    (repo_has_long_term(settings) && upgrade_put_version(&sql, LONG_TERM_SCHEMA, "long_term_backups", &e) != ERR_OK)) {
 		api_error(r, e.code, e.text, NULL);
+		buf_done(&sql);
 		return;
 	}
 	/* The cluster that writes to the original's repository has replaced it, and so inherits its sinks. */

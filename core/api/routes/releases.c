@@ -27,7 +27,10 @@ json_t *releases_downgrade(const struct ctl *ctl)
 		if (group_has_unlogged_commits(g)) /* that release would promote a replica that lacks them */
 			snprintf(reason, sizeof reason,
 			         "the primary of group %s has lost its binary log: wait until it has recovered", g->name);
-	if (heartbeats_own()->schema_store > DOWNGRADE_SCHEMA)
+	if (heartbeats_own()->schema_store == LONG_TERM_SCHEMA)
+		str_copy(reason, sizeof reason,
+		         "weekly or monthly backups have been turned on, which that release would remove");
+	else if (heartbeats_own()->schema_store > DOWNGRADE_SCHEMA)
 		snprintf(reason, sizeof reason, "a newer feature has raised the store to schema version %" PRIu64,
 		         heartbeats_own()->schema_store);
 	return json_pack("{s:s,s:b,s:s}", "release", DOWNGRADE_RELEASE, "possible", reason[0] == '\0', "reason", reason);

@@ -19,11 +19,13 @@ enum repo_mode {
 	REPO_READ_ONLY /* after a rebuild of the cluster */
 };
 
-/* All zero before `backup init`. The durations are the backup policies of core/config/policy.c; 0 for "none". */
+/* All zero before `backup init`. The numbers are the backup policies of core/config/policy.c; 0 for "none". */
 struct repo_settings {
 	enum repo_mode mode;
 	char token[BACKUP_TICKET_SIZE]; /* each `backup init` has another */
 	int64_t keep_ms, interval_ms, log_interval_ms, drill_interval_ms, stall_limit_ms;
+	int64_t minute, drill_minute; /* of the day, from 1 */
+	int64_t weeks, months;
 };
 
 enum repo_report {
@@ -50,6 +52,8 @@ struct repo_effects {
 	/* Stores repo_ticket_json(s), then calls repo_ticket_saved. */
 	void (*save_tickets)(struct repo_subject *s, const char *newest);
 	uint64_t (*random)(struct repo_context *c);
+	/* What the local clock shows at this instant, as ms since its 1 January 1970. */
+	int64_t (*local_ms)(int64_t wall_ms);
 	void (*report)(struct repo_subject *s, enum repo_report kind, const char *text);
 	/* Two steps of a restore: see core/backup/repo_config.h. */
 	step_fn *copy_config, *extend_config;

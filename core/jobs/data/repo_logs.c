@@ -92,6 +92,7 @@ void repo_logs_add_expiry(struct repo_subject *s, struct backup_order *order)
 	order->has_expiry = true;
 	order->keep_ms = s->context->settings.keep_ms;
 	order->now_ms = s->state.calendar.at;
+	order->long_term = repo_long_term(s); /* with the advanced calendar */
 	order->is_spoiling = s->backup.repair == REPAIR_SPOILT;
 }
 

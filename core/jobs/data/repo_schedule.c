@@ -4,6 +4,7 @@
 #include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
+#include "core/jobs/data/repo_timetable.h"
 
 #include <assert.h>
 #include <sys/param.h>
@@ -185,7 +186,7 @@ static bool is_backup_due(const struct repo_subject *s)
 		return true;
 	if (!s->is_store && repo_summary(s)->needs_base && (s->backup.repeats < REPEATS_MAX || has_rested(s)))
 		return true;
-	return job_is_due(last, s->context->settings.interval_ms, repo_wall_ms(s));
+	return repo_timetable_is_due(s, REPO_BACKUP);
 }
 
 /* A drill that has failed, or that a new base had no space for, is repeated once a node seems able. */
@@ -203,17 +204,11 @@ static bool is_drill_owed(const struct repo_subject *s)
 
 static bool is_drill_due(const struct repo_subject *s)
 {
-	const struct job_record *last = &s->state.last[REPO_DRILL].record;
-
 	if (s->is_store ? repo_summary(s)->backup_count == 0 : repo_logs_range(s) == NULL)
 		return false;
 	if (s->shipping.error.code != ERR_OK) /* that has its own alert */
 		return false;
-	if (is_drill_owed(s))
-		return true;
-	if (last->result != JOB_NONE)
-		return job_is_due(last, s->context->settings.drill_interval_ms, repo_wall_ms(s));
-	return job_has_passed(s->state.since, MIN(s->context->settings.drill_interval_ms, DAY_MS), repo_wall_ms(s));
+	return is_drill_owed(s) || repo_timetable_is_due(s, REPO_DRILL);
 }
 
 static bool is_turn_taken(struct repo_context *c)

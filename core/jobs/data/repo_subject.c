@@ -1,10 +1,13 @@
 #include "core/jobs/data/repo_subject.h"
 
+#include "core/base/downgrade.h"
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
+
+#define DAY_MS 86400000
 
 /* --- subjects --- */
 
@@ -172,6 +175,18 @@ const struct instance_report *repo_primary(const struct repo_subject *s)
 
 /* --- effects --- */
 
+struct backup_long_term repo_long_term(const struct repo_subject *s)
+{
+	const struct repo_context *c = s->context;
+	int64_t trusted_at = repo_wall_ms(s) - s->state.calendar.offset_ms;
+
+	return (struct backup_long_term){.is_set = c->schema >= LONG_TERM_SCHEMA,
+	                                 .weeks = c->settings.weeks,
+	                                 .months = c->settings.months,
+	                                 .day = c->effects->local_ms(repo_wall_ms(s)) / DAY_MS,
+	                                 .trusted_day = c->effects->local_ms(trusted_at) / DAY_MS};
+}
+
 struct backup_order *repo_order(const struct repo_subject *s, enum backup_op op)
 {
 	const struct group_record *g = repo_group(s);
@@ -183,6 +198,7 @@ struct backup_order *repo_order(const struct repo_subject *s, enum backup_op op)
 		order->history = (int64_t)g->history;
 		order->epoch = (int64_t)g->epoch;
 	}
+	order->long_term = repo_long_term(s);
 	s->context->effects->locate(s, order);
 	return order;
 }

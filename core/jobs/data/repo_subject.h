@@ -176,6 +176,7 @@ const struct instance_report *repo_primary(const struct repo_subject *s);
 
 /* An order for the subject's repository. Returned: repo_run_start takes it. */
 struct backup_order *repo_order(const struct repo_subject *s, enum backup_op op);
+struct backup_long_term repo_long_term(const struct repo_subject *s);
 /* Ends a run of the subject that may be unfinished. */
 void repo_abandon(struct repo_subject *s, struct repo_run *r);
 /* No abandoned worker can still be running. */

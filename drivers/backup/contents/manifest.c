@@ -9,9 +9,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define FORMAT      1
-#define SUMMARY_MAX 100
-
 static const char *const kinds[MANIFEST_KINDS] = {"owner", "logs", "data", "base", "check"};
 static const char *const findings[FINDING_COUNT] = {"", "proven", "verified", "broken", "limited", "readable", "unreadable"};
 
@@ -47,7 +44,8 @@ static void add_text(struct buf *out, const char *key, const char *value)
 
 void manifest_format(const struct manifest *m, struct buf *out)
 {
-	buf_printf(out, "mha=%s,format=%d,term=%" PRId64 ",serial=%" PRId64, kinds[m->kind], FORMAT, m->term, m->serial);
+	buf_printf(out, "mha=%s,format=%" PRId64, kinds[m->kind], MAX(m->format, 1));
+	buf_printf(out, ",term=%" PRId64 ",serial=%" PRId64, m->term, m->serial);
 	buf_printf(out, ",history=%" PRId64 ",epoch=%" PRId64 ",at=%" PRId64, m->history, m->epoch, m->at_ms);
 	if (m->boot_ms != 0)
 		buf_printf(out, ",boot=%" PRId64, m->boot_ms);
@@ -67,6 +65,10 @@ void manifest_format(const struct manifest *m, struct buf *out)
 		buf_printf(out, ",bytes=%" PRId64 ",added=%" PRId64, m->bytes, m->added_bytes);
 	if (m->kind == MANIFEST_LOGS)
 		buf_printf(out, ",bytes=%" PRId64, m->bytes);
+	if (m->day != 0)
+		buf_printf(out, ",day=%" PRId64, m->day);
+	if (m->weeks != 0 || m->months != 0)
+		buf_printf(out, ",weeks=%" PRId64 ",months=%" PRId64, m->weeks, m->months);
 	if (m->version != 0)
 		buf_printf(out, ",version=%u", m->version);
 	if (m->barrier_ms != 0)
@@ -100,7 +102,8 @@ static int add_manifest(struct manifests *s, struct buf texts, struct err *e)
 
 	while (m.kind < MANIFEST_KINDS && strcmp(tag(&m, "mha="), kinds[m.kind]) != 0)
 		m.kind++;
-	if (tag(&m, "mha=")[0] != '\0' && strtol(tag(&m, "format="), NULL, 10) > FORMAT) {
+	m.format = strtoll(tag(&m, "format="), NULL, 10);
+	if (tag(&m, "mha=")[0] != '\0' && m.format > MANIFEST_LONG_TERM_FORMAT) {
 		buf_done(&m.texts);
 		return err_set(e, ERR_REFUSED, "a newer version of mha4rdb has written to the repository: upgrade this node");
 	}
@@ -118,6 +121,9 @@ static int add_manifest(struct manifests *s, struct buf texts, struct err *e)
 	m.before_step_ms = strtoll(tag(&m, "before_step="), NULL, 10);
 	m.bytes = strtoll(tag(&m, "bytes="), NULL, 10);
 	m.added_bytes = strtoll(tag(&m, "added="), NULL, 10);
+	m.day = strtoll(tag(&m, "day="), NULL, 10);
+	m.weeks = strtoll(tag(&m, "weeks="), NULL, 10);
+	m.months = strtoll(tag(&m, "months="), NULL, 10);
 	m.version = (unsigned)strtoul(tag(&m, "version="), NULL, 10);
 	m.is_final = tag(&m, "final=")[0] == '1';
 	m.is_salvaged = tag(&m, "salvaged=")[0] == '1';
@@ -468,6 +474,15 @@ bool manifest_is_checked(const struct manifest *base)
 	return base->is_usable && base->has_sound_pages;
 }
 
+struct manifest *manifests_own_logs_end(const struct manifests *s, const struct manifest *base)
+{
+	struct manifest *m = base->first;
+
+	while (!s->contains(m->to, base->to))
+		m = m->next;
+	return m;
+}
+
 bool manifests_await_base(const struct manifests *s, const struct manifest *m)
 {
 	for (const struct manifest *later = m->damage; later != NULL && later < s->all + s->count; later++)
@@ -484,20 +499,6 @@ const struct manifest *manifests_newest_batch(const struct manifests *s, int64_t
 	return NULL;
 }
 
-/* Returns the list, which drops its oldest element when it is full. The store's summary has no ranges, which leaves room for
- * more backups. */
-static void *append_bounded(const struct manifests *s, void *list, size_t *count, const void *element, size_t size)
-{
-	char *bytes = list;
-
-	if (*count == (s->contains != NULL ? SUMMARY_MAX : 2 * SUMMARY_MAX))
-		memmove(bytes, bytes + size, (*count - 1) * size);
-	else
-		bytes = mem_resize(bytes, ++*count * size);
-	memcpy(bytes + (*count - 1) * size, element, size);
-	return bytes;
-}
-
 const char *manifest_fault(const struct manifest *base)
 {
 	if (base->damage != NULL)
@@ -505,60 +506,4 @@ const char *manifest_fault(const struct manifest *base)
 	if (base->finding == FINDING_BROKEN)
 		return "it has damaged pages, or could not be recovered";
 	return "its logs are missing or damaged";
-}
-
-static void add_base(const struct manifests *s, const struct manifest *m, struct backup_summary *summary)
-{
-	struct backup_entry entry = {.at_ms = m->at_ms,
-	                             .history = m->history,
-	                             .bytes = m->bytes,
-	                             .added_bytes = m->added_bytes,
-	                             .version = m->version,
-	                             .is_checked = manifest_is_checked(m),
-	                             .is_abandoned = m->is_abandoned};
-
-	str_copy(entry.name, sizeof entry.name, m->name);
-	if (m->is_usable) {
-		summary->backups = append_bounded(s, summary->backups, &summary->backup_count, &entry, sizeof entry);
-	} else {
-		str_copy(entry.fault, sizeof entry.fault, manifest_fault(m));
-		summary->refuted = append_bounded(s, summary->refuted, &summary->refuted_count, &entry, sizeof entry);
-	}
-}
-
-/* A base joins the range of the previous one, which takes over its stamps only where they agree with the order. */
-static void add_range(const struct manifests *s, const struct manifest *previous, const struct manifest *base,
-                      struct backup_summary *summary)
-{
-	struct backup_range range = {.history = base->history, .from_ms = base->at_ms, .to_ms = manifest_end_ms(base)};
-
-	if (previous == NULL || previous->last != base->last ||
-	    (previous->barred_ms != 0 && previous->barred_ms < base->at_ms) || previous->finding == FINDING_LIMITED ||
-	    range.to_ms < summary->ranges[summary->range_count - 1].from_ms)
-		summary->ranges = append_bounded(s, summary->ranges, &summary->range_count, &range, sizeof range);
-	else
-		summary->ranges[summary->range_count - 1].to_ms = range.to_ms;
-}
-
-struct backup_summary *manifests_summary(const struct manifests *s, int64_t history)
-{
-	const struct manifest *previous = NULL, *newest = manifests_newest_batch(s, history);
-	struct backup_summary *summary = mem_alloc(sizeof *summary);
-
-	summary->needs_base = true;
-	for (size_t i = 0; i < s->count; i++) {
-		const struct manifest *m = &s->all[i];
-
-		summary->is_damaged |= manifests_await_base(s, m);
-		if (m->kind == MANIFEST_BASE)
-			add_base(s, m, summary);
-		if (!m->is_usable || m->is_abandoned)
-			continue;
-		if (m->last == newest)
-			summary->needs_base = m->finding == FINDING_LIMITED || m->barred_ms != 0;
-		if (m->last != NULL)
-			add_range(s, previous, m, summary);
-		previous = m;
-	}
-	return summary;
 }

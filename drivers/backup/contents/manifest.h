@@ -9,6 +9,9 @@
 /* A snapshot cannot be empty, so those without files of their own get this one. */
 #define MANIFEST_FILE "mha.manifest"
 
+/* An owner of this format keeps the releases away that would remove weekly and monthly backups. */
+#define MANIFEST_LONG_TERM_FORMAT 2
+
 enum manifest_kind {
 	MANIFEST_OWNER, /* names the cluster that may write */
 	MANIFEST_LOGS,  /* a batch of logs */
@@ -31,6 +34,7 @@ enum finding {
 
 struct manifest {
 	enum manifest_kind kind;
+	int64_t format; /* 0 is stored as 1 */
 	int64_t term;   /* grows when a cluster takes the repository over; positions of two terms are unrelated */
 	int64_t serial; /* orders the snapshots of a term without relying on clocks */
 	int64_t history, epoch;
@@ -39,14 +43,16 @@ struct manifest {
 	 * step_ms says by how much, and before_step_ms is its last reading before that. */
 	int64_t boot_ms, step_ms, before_step_ms;
 	int64_t bytes, added_bytes;
-	unsigned version;     /* base: of its data (struct backup_steps); 0: unknown */
-	bool is_final;        /* logs: the server stopped here, and a restore replaced its data */
-	bool is_salvaged;     /* logs: the group had no primary, which may return with more commits from before at_ms */
-	bool was_read;        /* its files were read back; a check sets this too */
-	bool is_pinned;       /* base of the store: it is not thinned out */
-	enum finding finding; /* check; a base gets that of its last recovery */
-	const char *name;     /* owner: the token */
-	const char *ticket;   /* of the order that stored it (core/jobs/data/repo_ticket.h) */
+	int64_t day;           /* base: as in struct backup_long_term; 0: unknown */
+	int64_t weeks, months; /* owner: the same */
+	unsigned version;      /* base: of its data (struct backup_steps); 0: unknown */
+	bool is_final;         /* logs: the server stopped here, and a restore replaced its data */
+	bool is_salvaged;      /* logs: the group had no primary, which may return with more commits from before at_ms */
+	bool was_read;         /* its files were read back; a check sets this too */
+	bool is_pinned;        /* base of the store: it is not thinned out */
+	enum finding finding;  /* check; a base gets that of its last recovery */
+	const char *name;      /* owner: the token */
+	const char *ticket;    /* of the order that stored it (core/jobs/data/repo_ticket.h) */
 	const char *cluster, *engine;
 	const char *origin;          /* logs of a history without a base: the target of the restore that began it, as JSON */
 	const char *from, *to;       /* positions */
@@ -69,6 +75,7 @@ struct manifest {
 	bool is_usable;                /* base: it has its logs, and no check has refuted it */
 	bool is_abandoned;             /* usable base: it has commits that a failover lost, and is restored only by name */
 	bool is_covered;               /* logs: a later batch has the same files, and replaces this one in the chain */
+	bool is_weekly, is_monthly;    /* usable base: see long_term.h */
 	bool is_expired;
 };
 
@@ -115,6 +122,8 @@ struct manifest *manifests_subject(const struct manifests *s, const struct manif
 const char *manifest_fault(const struct manifest *base);
 /* Whether a base is usable, and the pages of its stored copy have been checked. */
 bool manifest_is_checked(const struct manifest *base);
+/* The last batch that a usable base of a group needs to be consistent. */
+struct manifest *manifests_own_logs_end(const struct manifests *s, const struct manifest *base);
 /* Whether m is unreadable, and no base has been taken and read back since that was found. */
 bool manifests_await_base(const struct manifests *s, const struct manifest *m);
 
@@ -123,8 +132,5 @@ const struct manifest *manifests_last_write(const struct manifests *s);
 
 /* Whether another copy of the cluster wrote last. The order has the tickets of this copy. */
 bool manifests_are_foreign(const struct manifests *s, const struct backup_order *order);
-
-/* The backups and restorable ranges, and whether this history needs a base backup. Returned: backup_summary_set(&p, NULL). */
-struct backup_summary *manifests_summary(const struct manifests *s, int64_t history);
 
 #endif

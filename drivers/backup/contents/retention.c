@@ -95,6 +95,18 @@ static void keep_clock_steps(struct manifests *s, size_t oldest)
 	}
 }
 
+static void keep_long_term(struct manifests *s, struct manifest *base)
+{
+	base->is_expired = false;
+#ifdef RETENTION_BREAK_LONG_TERM /* the simulator's self-test must notice */
+	return;
+#endif
+	if (s->contains == NULL)
+		return;
+	for (struct manifest *m = base->first, *end = manifests_own_logs_end(s, base); m != end->next; m = m->next)
+		m->is_expired = false;
+}
+
 void manifests_expire(struct manifests *s, int64_t cutoff_ms, int64_t now_ms)
 {
 	const struct manifest *owner = manifests_newest(s, MANIFEST_OWNER), *batch = manifests_newest(s, MANIFEST_LOGS);
@@ -114,6 +126,9 @@ void manifests_expire(struct manifests *s, int64_t cutoff_ms, int64_t now_ms)
 	keep_clock_steps(s, oldest);
 	if (s->contains == NULL)
 		thin_out(s, oldest, now_ms);
+	for (size_t i = 0; i < s->count; i++)
+		if (s->all[i].is_weekly || s->all[i].is_monthly)
+			keep_long_term(s, &s->all[i]);
 	for (size_t i = 0; i < s->count; i++) {
 		const struct manifest *subject;
 

@@ -76,20 +76,21 @@ def test_a_newer_build_leaves_the_schema_as_it_is():
             else:
                 (new / program.name).symlink_to(following if program.name == "mha-stored" else program)
         before = wait_for("the schema's version", lambda: version(lab, "n1"))
+        known = json.loads(lab.shell("n1", "-f", "json", "store", "status").stdout)["schema_known"]
         for host in lab.hosts:
-            boot_and_wait(lab, host, new, before + 1)
+            boot_and_wait(lab, host, new, known + 1)
         nodes = json.loads(lab.shell("n1", "-f", "json", "store", "status").stdout)["nodes"]
         release = lab.shell("n1", "--version").stdout.split()[1]
         assert [n["release"] for n in nodes] == [release] * 3
         control_sql(lab, "CALL mha_migrate()")  # as for a new store
         assert version(lab, "n1") == before and downgrade(lab)["possible"]
-        boot_and_wait(lab, "n3", old, before)
-        boot_and_wait(lab, "n3", new, before + 1)
+        boot_and_wait(lab, "n3", old, known)
+        boot_and_wait(lab, "n3", new, known + 1)
 
-        control_sql(lab, f"INSERT INTO schema_version VALUES ({before + 1}, 'next', 0)")  # as the first use of a feature would
-        boot_and_wait(lab, lab.status()["leader"], new, before + 1)  # the next leader reads the version
-        assert not downgrade(lab)["possible"] and f"schema version {before + 1}" in downgrade(lab)["reason"]
+        control_sql(lab, f"INSERT INTO schema_version VALUES ({known + 1}, 'next', 0)")  # as the first use of a feature would
+        boot_and_wait(lab, lab.status()["leader"], new, known + 1)  # the next leader reads the version
+        assert not downgrade(lab)["possible"] and f"schema version {known + 1}" in downgrade(lab)["reason"]
         boot(lab, "n3", old)
         wait_for("the old build to refuse", lambda: has_line(lab, "n3", "this store cannot be downgraded"))
         wait_for("it to end", lambda: not lab.pids("n3", "mhad"))
-        assert wait_for("n1 to answer", lambda: version(lab, "n1")) == before + 1
+        assert wait_for("n1 to answer", lambda: version(lab, "n1")) == known + 1

@@ -139,6 +139,7 @@ static void on_fault(void *world, const struct sim_event *e)
 void backups_start(struct world *w)
 {
 	w->has_backups = true;
+	w->has_long_term |= backups_has_faults(w->seed) && w->seed / 7 % 3 == 0;
 	jobs_start(w);
 	judge_start(w);
 	if (!backups_has_faults(w->seed))
@@ -153,7 +154,7 @@ void backups_done(struct world *w)
 	workers_done();
 	repository_done();
 	database_done();
-	w->has_backups = w->has_stepped_clock = w->is_encrypted = false;
+	w->has_backups = w->has_long_term = w->has_stepped_clock = w->is_encrypted = false;
 }
 
 bool backups_print_counts(const struct world *w)

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #define TICK   (200 * MS)
-#define SCHEMA 13
+#define SCHEMA 14
 
 /* A run of ten minutes spans several times `keep`. */
 static const struct repo_settings settings = {.mode = REPO_ON,
@@ -65,6 +65,11 @@ static uint64_t draw_random(struct repo_context *c)
 	return rng_next(&((struct world *)c->owner)->rng);
 }
 
+static int64_t local_ms_of(int64_t wall_ms)
+{
+	return wall_ms * (86400000 / JOBS_DAY_MS);
+}
+
 static void report(struct repo_subject *s, enum repo_report kind, const char *text)
 {
 	(void)kind;
@@ -86,6 +91,7 @@ static const struct repo_effects effects = {
         .end = workers_end_task,
         .save_tickets = save_tickets,
         .random = draw_random,
+        .local_ms = local_ms_of,
         .report = report,
         .copy_config = keep_config,
         .extend_config = keep_config,
@@ -121,6 +127,8 @@ static struct controller *controller_on(struct world *w, int node)
 	                                   .is_controller = true,
 	                                   .schema = SCHEMA,
 	                                   .settings = settings};
+	c->context.settings.weeks = w->has_long_term ? JOBS_WEEKS : 0;
+	c->context.settings.months = w->has_long_term ? 1 : 0;
 	if (c->generation != 0)
 		return c;
 	c->generation = h->generation;

@@ -5,6 +5,10 @@
 #include "core/jobs/data/repo_subject.h"
 #include "tests/sim/world.h"
 
+/* Local days are short, so that a run has nine weeks and two months. */
+#define JOBS_DAY_MS 10000
+#define JOBS_WEEKS  3 /* keep_weekly */
+
 /* As after `backup init`. The first backup of each group creates its repository. */
 void jobs_start(struct world *w);
 void jobs_done(void);

@@ -8,6 +8,8 @@
 #include "tests/sim/backup/workers.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #define SPACE_DELAY_S 100 /* each node is asked every 30 s, and a check may hang or be lost */
 
@@ -33,19 +35,47 @@ static bool has_logs(const struct repository *r, const struct stored *base)
 	return false;
 }
 
+/* NULL unless s is a proven base with its logs. */
+static const struct stored *find_proven_manifest(const struct stored *s)
+{
+	const struct stored *manifest;
+	char id[16];
+
+	if (!s->is_proven || !is_sound(s))
+		return NULL;
+	snprintf(id, sizeof id, "%08x", s->id);
+	manifest = repository_find(worker->group, STORED_MANIFEST, "data", id);
+	return manifest != NULL && has_logs(&repositories[worker->group], s) ? manifest : NULL;
+}
+
 bool judge_has_proven_backup(void)
 {
 	const struct repository *r = &repositories[worker->group];
-	char id[16];
+
+	for (const struct stored *s = r->all; s < r->all + r->count; s++)
+		if (find_proven_manifest(s) != NULL)
+			return true;
+	return false;
+}
+
+unsigned judge_proven_weeks(int64_t now_ms)
+{
+	const struct repository *r = &repositories[worker->group];
+	unsigned weeks = 0;
 
 	for (const struct stored *s = r->all; s < r->all + r->count; s++) {
-		if (!s->is_proven || !is_sound(s))
+		const struct stored *manifest = find_proven_manifest(s);
+		int64_t age;
+
+		if (s->files.is_present || s->pages.is_present) /* the product may rely on it for its week */
+			return 0;
+		if (manifest == NULL)
 			continue;
-		snprintf(id, sizeof id, "%08x", s->id);
-		if (repository_find(worker->group, STORED_MANIFEST, "data", id) != NULL && has_logs(r, s))
-			return true;
+		age = (now_ms / JOBS_DAY_MS + 3) / 7 - (strtoll(strstr(manifest->json.data, "day=") + 4, NULL, 10) + 3) / 7;
+		if (age >= 0 && age <= JOBS_WEEKS)
+			weeks |= 1U << age;
 	}
-	return false;
+	return weeks;
 }
 
 /* The furthest stored state of the history that continues c. */

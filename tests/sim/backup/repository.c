@@ -132,6 +132,8 @@ static void note_change(struct stored *s)
 static void forget(const char *const *ids)
 {
 	bool had_proven = judge_has_proven_backup();
+	int64_t now_ms = wall_ms(worker->w, worker->node);
+	unsigned weeks = worker->w->has_long_term && !worker->w->has_stepped_clock ? judge_proven_weeks(now_ms) : 0;
 
 	for (; *ids != NULL; ids++) {
 		LOG(worker->w, worker->node, "removes snapshot %s of g%d", *ids, worker->group + 1);
@@ -141,6 +143,8 @@ static void forget(const char *const *ids)
 	}
 	if (had_proven && !judge_has_proven_backup())
 		violate(worker->w, "the last proven backup of g%d is removed", worker->group + 1);
+	if (weeks != 0 && (weeks & ~judge_proven_weeks(now_ms)) != 0)
+		violate(worker->w, "a weekly backup of g%d is removed", worker->group + 1);
 }
 
 enum restic_outcome restic_try(const struct restic *r, const char *const *args, const char *input, struct buf *out,

@@ -1,5 +1,6 @@
 #include "drivers/backup/contents/plan.h"
 #include "drivers/backup/contents/retention.h"
+#include "drivers/backup/contents/summary.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -571,7 +572,7 @@ static void a_gap_between_two_crossings_is_ambiguous(void **state)
 static void a_newer_format_is_refused(void **state)
 {
 	(void)state;
-	assert_int_equal(manifests_parse(&found, "[{\"tags\":[\"mha=new\",\"format=2\"]}]", NULL), ERR_REFUSED);
+	assert_int_equal(manifests_parse(&found, "[{\"tags\":[\"mha=new\",\"format=3\"]}]", NULL), ERR_REFUSED);
 }
 
 static void a_truncated_list_is_an_error(void **state)

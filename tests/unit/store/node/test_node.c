@@ -1,4 +1,5 @@
 /* How a node begins, what its start refuses, and who leads then. */
+#include "core/base/downgrade.h"
 #include "core/base/clock.h"
 #include "tests/unit/store/node_fixture.h"
 #include "store/dq/migrate.h"
@@ -58,7 +59,6 @@ static void bad_arguments_leave_a_node_fresh(void **state)
 static void init_makes_a_leader_with_the_newest_schema(void **state)
 {
 	struct dq *mha;
-	const struct migration *last = migrations_mha;
 
 	(void)state;
 	assert_int_equal(bench_call("mha_init", bench_init_args, 3)->code, 0);
@@ -70,9 +70,7 @@ static void init_makes_a_leader_with_the_newest_schema(void **state)
 	assert_string_equal(t.answer.cells[2], "voter");
 	mha = dq_new(&t.loop, node_local_address(t.node), "mha");
 	assert_int_equal(fixture_query(&t.loop, mha, "SELECT count(*), max(version) FROM schema_version", &t.answer), 0);
-	while (last->version != 0)
-		last++;
-	assert_int_equal(atoi(t.answer.cells[0]), last - migrations_mha);
+	assert_int_equal(atoi(t.answer.cells[0]), DOWNGRADE_SCHEMA);
 	dq_close(mha, NULL, NULL);
 	assert_string_equal(bench_call("mha_init", bench_init_args, 3)->sqlstate, "55000");
 	assert_int_equal(bench_call("mha_migrate", NULL, 0)->code, 0);

@@ -28,6 +28,8 @@ static struct world {
 	struct repo_subject store, group;
 	struct job_saving saving;
 	int64_t ids;
+	int64_t summer_from, summer_to;
+	struct backup_target *drilled;
 
 	struct backup_entry bases[32];
 	struct backup_range range;
@@ -63,6 +65,8 @@ static void start(struct repo_run *r)
 	r->id = ++w.ids;
 	w.started[r->order->op]++;
 	w.ran_on[r->order->op] = r->nodes;
+	if (r->order->op == BACKUP_OP_DRILL)
+		backup_target_set(&w.drilled, r->order->target);
 	if (r->order->op == BACKUP_OP_LOGS && r->order->has_expiry) {
 		assert_true(r->order->audit == BACKUP_AUDIT_NONE || r->order->audit == BACKUP_AUDIT_REPAIR);
 		w.expiries++;
@@ -136,6 +140,11 @@ static uint64_t draw_random(struct repo_context *c)
 	return (uint64_t)++w.ids;
 }
 
+static int64_t local_ms(int64_t wall_ms)
+{
+	return wall_ms + (wall_ms >= w.summer_from && wall_ms < w.summer_to ? 2 : 1) * HOUR_MS;
+}
+
 static void report(struct repo_subject *s, enum repo_report kind, const char *text)
 {
 	(void)s;
@@ -158,6 +167,7 @@ static const struct repo_effects effects = {
         .end = end,
         .save_tickets = save_tickets,
         .random = draw_random,
+        .local_ms = local_ms,
         .report = report,
         .copy_config = keep_config,
         .extend_config = keep_config,
@@ -251,6 +261,7 @@ static int tear_down(void **state)
 {
 	repo_jobs_unload(&w.group);
 	repo_jobs_unload(&w.store);
+	backup_target_set(&w.drilled, NULL);
 	return bench_teardown(state);
 }
 
@@ -568,6 +579,94 @@ static void unprotected_data_does_not_wait_for_the_retry_of_an_earlier_backup(vo
 	assert_problem("");
 }
 
+/* --- the timetable; set_up ends on day 0 at 09:00 local time --- */
+
+#define DAY_0 (20833 * 24 * HOUR_MS)
+
+/* In steps of half an hour. expected: the local day and time of each job that began. */
+static void assert_begun(enum repo_kind kind, int hours, const char *expected)
+{
+	int64_t id = last(kind)->id;
+	struct buf text = {0};
+
+	buf_puts(&text, "");
+	for (int i = 0; i < 2 * hours; i++) {
+		int64_t minutes;
+
+		w.context.time.wall_ms += 30 * MINUTE_MS - 8000;
+		run(8000);
+		minutes = (local_ms(last(kind)->started_at) - DAY_0) / MINUTE_MS;
+		if (last(kind)->id != id)
+			buf_printf(&text, "%d/%02d:%02d ", (int)minutes / 1440, (int)minutes % 1440 / 60, (int)minutes % 60);
+		id = last(kind)->id;
+	}
+	assert_string_equal(text.data, expected);
+	buf_done(&text);
+}
+
+static void back_up_daily_at(int hour, int minute)
+{
+	w.context.settings.interval_ms = 24 * HOUR_MS;
+	w.context.settings.minute = hour * 60 + minute + 1;
+}
+
+static void a_missed_time_is_made_up_for_and_a_requested_backup_does_not_shift_it(void **state)
+{
+	(void)state;
+	back_up_daily_at(2, 30);
+	assert_begun(REPO_BACKUP, 30, "1/02:30 ");
+	request(REPO_BACKUP, NODE_NONE);
+	run(MINUTE_MS);
+	w.context.time.wall_ms -= MINUTE_MS;
+	assert_begun(REPO_BACKUP, 24, "2/02:30 ");
+	w.context.time.wall_ms += 20 * HOUR_MS;
+	assert_begun(REPO_BACKUP, 24, "3/11:30 4/02:30 ");
+}
+
+static void summer_time_neither_drops_nor_repeats_a_backup(void **state)
+{
+	(void)state;
+	w.summer_from = DAY_0 + 25 * HOUR_MS;
+	w.summer_to = DAY_0 + 73 * HOUR_MS;
+	back_up_daily_at(2, 30);
+	assert_begun(REPO_BACKUP, 96, "1/03:00 2/02:30 3/02:30 4/02:30 ");
+}
+
+static void a_wrong_clock_costs_no_backup(void **state)
+{
+	(void)state;
+	back_up_daily_at(2, 30);
+	w.context.time.wall_ms += 2400 * HOUR_MS;
+	assert_begun(REPO_BACKUP, 1, "100/09:30 ");
+	w.context.time.wall_ms -= 2400 * HOUR_MS;
+	assert_begun(REPO_BACKUP, 24, "0/10:30 1/02:30 ");
+}
+
+static void other_intervals_count_from_the_time(void **state)
+{
+	(void)state;
+	back_up_daily_at(2, 30);
+	w.context.settings.interval_ms = 12 * HOUR_MS;
+	assert_begun(REPO_BACKUP, 24, "0/14:30 1/02:30 ");
+	w.context.settings.drill_interval_ms = 48 * HOUR_MS;
+	w.context.settings.drill_minute = 4 * 60 + 1;
+	assert_begun(REPO_DRILL, 96, "1/09:30 3/04:00 5/04:00 ");
+}
+
+static void the_first_backup_after_a_restore_checks_the_base_of_the_replaced_data(void **state)
+{
+	(void)state;
+	w.group.state.undo = w.bases[0].history = 7;
+	w.group.state.last[REPO_RESTORE].record.id = ++w.group.state.id;
+	request(REPO_BACKUP, NODE_NONE);
+	run(MINUTE_MS);
+	assert_string_equal(w.drilled->backup, "b1");
+	assert_string_equal(w.group.state.last[REPO_BACKUP].details.backup, "b2");
+	request(REPO_BACKUP, NODE_NONE);
+	run(MINUTE_MS);
+	assert_string_equal(w.drilled->backup, "b3");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -587,6 +686,11 @@ int main(void)
 	        TEST(logs_are_shipped_but_not_pruned_during_an_audit),
 	        TEST(useless_logs_get_a_new_base_although_an_audit_runs),
 	        TEST(a_removed_lock_is_audited_after_the_return_of_its_node_also_by_the_next_controller),
+	        TEST(a_missed_time_is_made_up_for_and_a_requested_backup_does_not_shift_it),
+	        TEST(summer_time_neither_drops_nor_repeats_a_backup),
+	        TEST(a_wrong_clock_costs_no_backup),
+	        TEST(other_intervals_count_from_the_time),
+	        TEST(the_first_backup_after_a_restore_checks_the_base_of_the_replaced_data),
 	        TEST(frequent_backups_do_not_keep_old_ones_from_being_removed),
 	};
 

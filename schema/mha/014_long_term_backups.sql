@@ -1,0 +1,2 @@
+-- Changes no table, and is never applied automatically. The first use of weekly or monthly backups records this version,
+-- because an earlier release would remove them.
