@@ -7,11 +7,12 @@ import pathlib
 import shutil
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
 
-from backup_worker import now_ms
+from backup_worker import now_ms, paused, wait_command
 from dbd import CREATE, FAST, IMMEDIATE, STOP
 from lab import wait_for
 from limits import assert_promise, known_limit
@@ -562,3 +563,29 @@ def test_a_replica_ships_what_it_has_not_applied(user, node):
         r.do(STOP, mode=IMMEDIATE)
     repo.ship(stopped=True)
     assert restored(repo, r) == [1, 2, 3, 4, 5]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("user", ["mariadb"], indirect=True)
+@pytest.mark.parametrize("has_commit", [True, False])
+def test_a_repository_that_hangs_blocks_no_commit(user, node, has_commit):
+    """mariadb-backup copies the tables of statistics while it blocks commits. If nothing waits for it, it may take longer."""
+    n = node(1)
+    repo = backed_up(n)
+    rows = ",".join(f"('app', 'gone', {i}, repeat(md5({i}), 32768))" for i in range(200))  # 1 MB each
+    run(n, "SET sql_log_bin = 0; INSERT mysql.column_stats (db_name, table_name, column_name, histogram) VALUES " + rows)
+
+    def is_near_the_end():
+        return any("locks for BACKUP STAGE BLOCK_COMMIT" in log.read_text() for log in pathlib.Path(n.data + ".set-aside").rglob("stream.log"))
+
+    with spare_space(n, 50), ThreadPoolExecutor() as pool:
+        backup = pool.submit(repo.ask, "base")
+        restic = wait_command(repo.dir / "repository/base", "backup")
+        wait_for("the last stage", is_near_the_end, every=0.01)
+        with paused(restic):
+            if has_commit:
+                run(n, "SET lock_wait_timeout = 5; INSERT app.t (i) VALUES (1)")
+            else:
+                time.sleep(5)
+        error = backup.result().get("error", "")
+    assert "stopped to release its locks" in error if has_commit else not error

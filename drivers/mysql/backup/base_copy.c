@@ -1,11 +1,11 @@
 #include "drivers/mysql/backup/base_copy.h"
 
-#include "core/base/spawn.h"
 #include "core/base/tool.h"
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
 #include "drivers/host/space.h"
 #include "drivers/mysql/backup/barriers.h"
+#include "drivers/mysql/backup/base_stream.h"
 #include "drivers/mysql/backup/batch.h"
 #include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/log/binlog.h"
@@ -18,24 +18,17 @@
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/verbs/verbs.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#define NOTES          "notes" /* in the work directory: our own files for the copy */
-#define STREAM_LOG     "stream.log"
-#define STREAM_STALL_S 30
-#define NOT_COPIED     "@(*.[0-9][0-9][0-9][0-9][0-9]+([0-9])|*.log*|*.err|*.dblwr|*.ibt|ibtmp*|ib_logfile*|#ib_redo*)"
-#define CLONE_IS_BUSY  "ERROR 3634 "
-#define FILE_EXISTS    "ERROR 1086 "
+#define NOTES         "notes" /* in the work directory: our own files for the copy */
+#define NOT_COPIED    "@(*.[0-9][0-9][0-9][0-9][0-9]+([0-9])|*.log*|*.err|*.dblwr|*.ibt|ibtmp*|ib_logfile*|#ib_redo*)"
+#define CLONE_IS_BUSY "ERROR 3634 "
+#define FILE_EXISTS   "ERROR 1086 "
 
 static uint64_t measure_files(const char *dir, const char *pattern)
 {
@@ -128,35 +121,6 @@ static int finish_copy(struct driver_ctx *ctx, struct backup_files *files, const
 	return list_tablespaces(ctx, list_dir, e);
 }
 
-/* mariadb-backup blocks commits near its end, so it must fail instead of waiting for a repository that hangs. */
-static int start_stream(const char *const *argv, struct backup_files *ret, struct err *e)
-{
-	struct spawn_opts o = SPAWN_INIT;
-	struct spawned writer;
-	char path[PATH_MAX];
-	int fds[2], rc;
-
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0)
-		return err_sys(e, errno, "create a socket pair");
-	setsockopt(fds[1], SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){.tv_sec = STREAM_STALL_S}, sizeof(struct timeval));
-	ret->stream_fd = fds[0];
-	ret->stream_name = BASE_STREAM;
-	o.argv = argv;
-	o.cwd = "/";
-	o.parent_death_signal = SIGKILL;
-	o.stdout_fd = fds[1];
-	o.stderr_fd = open(backup_path(ret->dir, STREAM_LOG, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	rc = spawn_start(&o, &writer, e);
-	close(fds[1]);
-	if (o.stderr_fd >= 0)
-		close(o.stderr_fd);
-	if (rc != ERR_OK)
-		return rc;
-	close(writer.pidfd);
-	ret->stream_pid = writer.pid;
-	return ERR_OK;
-}
-
 /* With a limit, because a busy server may never catch up. */
 static void checkpoint(struct driver_ctx *ctx)
 {
@@ -194,7 +158,7 @@ static int copy_mariadb(struct driver_ctx *ctx, bool is_stream, struct backup_fi
 	if (unlink(driver_path(ctx, BARRIERS_MARK, path)) == 0 || is_stream)
 		checkpoint(ctx);
 	if (is_stream)
-		return start_stream(argv, ret, e);
+		return base_stream_start(ctx, argv, ret, e);
 	rc = tool_run(&t, NULL, e);
 	if (rc == ERR_OK)
 		rc = finish_copy(ctx, ret, ret->dir, e);
@@ -271,21 +235,6 @@ int my_begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_fi
 	return file_each_entry(notes, backup_move_entry, ret->dir, e);
 }
 
-static int explain_stream(const char *dir, struct err *e)
-{
-	char path[PATH_MAX];
-	struct buf log = {0};
-	const char *line;
-
-	buf_puts(&log, "\n");
-	(void)!file_read_tail(backup_path(dir, STREAM_LOG, path), 1024, &log, NULL);
-	line = memrchr(log.data, '\n', log.len - 1);
-	line = line != NULL ? line + 1 : log.data;
-	err_set(e, ERR_IO, "mariadb-backup failed: %.*s", (int)strcspn(line, "\n"), line);
-	buf_done(&log);
-	return ERR_IO;
-}
-
 static int copy_entry(const char *path, const char *name, const void *dir, struct err *e)
 {
 	char target[PATH_MAX];
@@ -293,17 +242,13 @@ static int copy_entry(const char *path, const char *name, const void *dir, struc
 	return file_copy(path, backup_path(dir, name, target), e);
 }
 
-/* restic stores a truncated stream without an error. */
 int my_end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e)
 {
 	char notes[PATH_MAX];
-	int status = -1, rc;
+	int rc = base_stream_end(files, e);
 
-	waitpid(files->stream_pid, &status, 0);
-	files->stream_pid = 0;
-	if (status != 0)
-		return explain_stream(files->dir, e);
-	rc = finish_copy(ctx, files, extra_dir, e);
+	if (rc == ERR_OK)
+		rc = finish_copy(ctx, files, extra_dir, e);
 	if (rc != ERR_OK)
 		return rc;
 	return file_each_entry(backup_path(files->dir, "../" NOTES, notes), copy_entry, extra_dir, e);
