@@ -176,6 +176,20 @@ def test_the_check_rehearses_the_schema_and_reports_what_is_not_kept(user, node)
     assert not list(pathlib.Path(n.dir).rglob("mha.upgrade"))
 
 
+def test_the_check_names_slots_that_are_behind_and_files_that_are_not_kept(user, node):
+    n = serving(node(1))
+    repo = Repository(n)
+    assert "not kept" not in repo.run(**order(n, False)).get("warning", "")
+    for name in "nightly.sh", "own.conf", "server.crt":
+        pathlib.Path(n.data, name).touch()
+    with open(n.data + "/postgresql.conf", "a", encoding="ascii") as conf:
+        conf.write("include 'own.conf'\n")
+    query(n, "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')", TABLE)
+    warning = repo.run(**order(n, False))["warning"]
+    assert "these files in the data directory are not kept: nightly.sh;" in warning
+    assert re.search(r"catch up: cdc \(\d+ \w+ behind\)", warning)
+
+
 def test_the_check_outlasts_a_table_that_is_dropped_meanwhile(user, node):
     n = serving(node(1))
     query(n, "CREATE TABLE t ()")

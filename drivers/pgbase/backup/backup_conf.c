@@ -19,6 +19,7 @@ struct keeping {
 	const char *copy;
 	struct err *e;
 	int rc;
+	struct buf *names; /* not NULL: only list them */
 };
 
 static int replace_dir(const char *from, const char *to, struct err *e)
@@ -61,6 +62,10 @@ static void keep(struct keeping *k, const char *path)
 	if (k->rc != ERR_OK || fnmatch(NEVER_KEPT, name, FNM_EXTMATCH) == 0 ||
 	    lstat(backup_path(data_dir, name, from), &st) != 0)
 		return;
+	if (k->names != NULL) {
+		buf_printf(k->names, "%s/", name);
+		return;
+	}
 	(void)remove(backup_path(k->copy, name, to)); /* it may be a link there */
 	if (S_ISDIR(st.st_mode))
 		k->rc = replace_dir(from, to, k->e);
@@ -74,16 +79,28 @@ static void keep_named(void *arg, const struct pg_conf_line *line)
 		keep(arg, line->value);
 }
 
-int pg_backup_conf_keep(const struct driver_ctx *ctx, const char *copy, struct err *e)
+static void keep_all(struct keeping *k)
 {
 	static const char *const names[] = {"postgresql.conf", "pg_hba.conf", "pg_ident.conf", "server.crt", "server.key"};
-	struct keeping k = {ctx, copy, e, ERR_OK};
 	char path[DRIVER_PATH_SIZE];
 
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-		keep(&k, names[i]);
-	pg_conf_visit(pg_data_path(ctx, "postgresql.conf", path), keep_named, &k);
-	pg_conf_visit(pg_data_path(ctx, "postgresql.auto.conf", path), keep_named, &k);
-	pg_conf_visit(driver_path(ctx, PG_CONF, path), keep_named, &k);
+		keep(k, names[i]);
+	pg_conf_visit(pg_data_path(k->ctx, "postgresql.conf", path), keep_named, k);
+	pg_conf_visit(pg_data_path(k->ctx, "postgresql.auto.conf", path), keep_named, k);
+	pg_conf_visit(driver_path(k->ctx, PG_CONF, path), keep_named, k);
+}
+
+void pg_backup_conf_list(const struct driver_ctx *ctx, struct buf *out)
+{
+	buf_puts(out, "/");
+	keep_all(&(struct keeping){.ctx = ctx, .names = out});
+}
+
+int pg_backup_conf_keep(const struct driver_ctx *ctx, const char *copy, struct err *e)
+{
+	struct keeping k = {.ctx = ctx, .copy = copy, .e = e};
+
+	keep_all(&k);
 	return k.rc;
 }

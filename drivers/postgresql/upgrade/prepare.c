@@ -2,7 +2,9 @@
 
 #include "core/base/clock.h"
 #include "core/config/bin_dir.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
+#include "drivers/pgbase/backup/backup_conf.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/check/survey_conf.h"
 #include "drivers/pgbase/server/connect.h"
@@ -13,11 +15,19 @@
 #include "drivers/postgresql/upgrade/space.h"
 #include "drivers/postgresql/upgrade/subscriptions.h"
 
+#include <fnmatch.h>
 #include <glob.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #define SWITCH_MS 2000 /* to stop the old server and to start the new one */
+#define NAMES_MAX 200
+
+/* What PostgreSQL and mha-dbd add to a data directory after initdb. */
+#define SERVER_FILES                                                                                                           \
+	"@(postmaster.*|*.signal|backup_label*|backup_manifest|tablespace_map*|current_logfiles|?(pg_)log|lost+found|"         \
+	"autoprewarm.blocks|mha.*|.mha-*)"
 
 enum column { C_ENCODING, C_COLLATE, C_CTYPE, C_SEGMENT_MB, C_CHECKSUMS, C_SETTINGS, C_ORIGINS };
 
@@ -36,6 +46,12 @@ static const char losses_sql[] =
         "THEN 'these slots are kept, so an upgrade needs them read to the end when the group stops: ' "
         "ELSE 'these replication slots are not kept: ' END, slot_name::text FROM pg_replication_slots "
         "WHERE NOT temporary AND slot_name !~ '^mha_' UNION ALL "
+        "SELECT CASE WHEN current_setting('server_version_num')::int >= 170000 "
+        "THEN 'the upgrade will fail after the shutdown unless the consumers of these slots catch up: ' "
+        "ELSE 'the consumers of these slots will miss changes unless they catch up: ' END, "
+        "format('%s (%s behind)', slot_name, pg_size_pretty(pg_current_wal_flush_lsn() - confirmed_flush_lsn)) "
+        "FROM pg_replication_slots WHERE NOT temporary "
+        "AND pg_current_wal_flush_lsn() - confirmed_flush_lsn > CASE WHEN active THEN 1 << 20 ELSE 0 END UNION ALL "
         "SELECT 'these replication origins are not kept: ', roname FROM pg_replication_origin WHERE roname !~ '^pg_' UNION ALL "
         "SELECT 'commit timestamps are not kept', '' WHERE current_setting('track_commit_timestamp')::bool UNION ALL "
         "SELECT 'your own WAL archive will need a new base backup', '' WHERE current_setting('archive_mode') <> 'off'"
@@ -148,6 +164,44 @@ static int describe_losses(struct driver_ctx *ctx, struct backup_upgrade *order,
 	return rc;
 }
 
+struct strangers {
+	const char *copy;
+	struct buf kept, *names;
+};
+
+static int note_stranger(const char *path, const char *name, const void *arg, struct err *e)
+{
+	const struct strangers *s = arg;
+	char other[PATH_MAX];
+
+	(void)e;
+	if (fnmatch(SERVER_FILES, name, FNM_EXTMATCH) == 0 || file_exists(backup_path(s->copy, name, other)) ||
+	    text_has_item(s->kept.data, '/', name) || file_read_link(path, other))
+		return ERR_OK;
+	buf_printf(s->names, "%s%s", s->names->len > 0 ? ", " : "", name);
+	return ERR_OK;
+}
+
+/* What the data directory has and the new one will lack. Links and configuration files are carried over. */
+static int describe_strangers(const struct upgrade *u, struct backup_upgrade *order, struct err *e)
+{
+	struct buf names = {0};
+	struct strangers s = {.copy = u->copy, .names = &names};
+	char text[NAMES_MAX + 80];
+	int rc;
+
+	pg_backup_conf_list(u->ctx, &s.kept);
+	rc = file_each_entry(u->ctx->inst->data_dir, note_stranger, &s, e);
+	if (names.len > 0) {
+		snprintf(text, sizeof text, "these files in the data directory are not kept: %.*s%s", NAMES_MAX, names.data,
+		         names.len > NAMES_MAX ? "..." : "");
+		upgrade_warn(order, text);
+	}
+	buf_done(&s.kept);
+	buf_done(&names);
+	return rc;
+}
+
 /* From the time that it takes to copy and flush one WAL segment. */
 static int estimate_copy(const struct upgrade *u, uint64_t bytes, int64_t *ret_ms, struct err *e)
 {
@@ -223,6 +277,8 @@ int pg_upgrade_prepare(struct driver_ctx *ctx, struct backup_upgrade *order, pg_
 
 	if (rc == ERR_OK)
 		rc = check_node(&u, order, check_settings, e);
+	if (rc == ERR_OK)
+		rc = describe_strangers(&u, order, e);
 	if (rc == ERR_OK)
 		rc = pg_is_standby(ctx, &is_standby, e);
 	if (rc != ERR_OK)
