@@ -140,9 +140,10 @@ static bool is_utf8(const char *text)
 
 int options_parse(enum setup_command command, int argc, char **argv, struct setup_options *ret)
 {
-	struct option longs[ROW_COUNT + 2] = {{"help", no_argument, NULL, 'h'}};
+	struct option longs[ROW_COUNT + 3] = {{"help", no_argument, NULL, 'h'}, {"time", required_argument, NULL, 't'}};
 	struct err e = ERR_INIT;
-	size_t count = 1;
+	const char *time = NULL; /* abbreviates --timeout, but with --from it is meant as in `group restore` */
+	size_t count = 2;
 	int code;
 
 	*ret = (struct setup_options){.config = CONFIG_DEFAULT_PATH};
@@ -153,6 +154,8 @@ int options_parse(enum setup_command command, int argc, char **argv, struct setu
 	while ((code = getopt_long(argc, argv, "c:h", longs, NULL)) != -1) {
 		if (code == 'c')
 			ret->config = optarg;
+		else if (code == 't')
+			ret->timeout = time = optarg;
 		else if (code < FIRST_CODE)
 			return print_usage(command, code == 'h' ? stdout : stderr);
 		else if (optarg != NULL && rows[code - FIRST_CODE].offset != AT(config) && !is_utf8(optarg))
@@ -163,6 +166,10 @@ int options_parse(enum setup_command command, int argc, char **argv, struct setu
 	if ((optind < argc) != (command == SETUP_JOIN))
 		return print_usage(command, stderr);
 	ret->token = argv + optind;
+	if (time != NULL && ret->from != NULL)
+		(void)err_set(&e, ERR_INVAL,
+		              "--from takes no --time: it restores the latest data; afterwards, go back with `mha-shell group "
+		              "restore GROUP --time TIME`");
 	if (e.code == ERR_OK && read_values(ret, &e) == ERR_OK)
 		return -1;
 	fprintf(stderr, "mhad: %s\n", e.text);

@@ -284,7 +284,7 @@ int progress_wait(const struct progress *p, enum progress_goal goal, json_t **re
 
 		if (rc == ERR_OK)
 			rc = check_goal(p, status, goal, &why);
-		else if (rc != ERR_UNREACHABLE && goal != PROGRESS_LEADER)
+		else if (rc == ERR_REFUSED || (rc != ERR_UNREACHABLE && goal != PROGRESS_LEADER))
 			(void)err_set(&why, ERR_TIMEOUT, "waiting for the cluster to reach this node at %s, ports %u and %u",
 			              p->config->address, p->config->ports.peer, p->config->ports.raft);
 		if (rc == ERR_OK && reached_ms == 0)

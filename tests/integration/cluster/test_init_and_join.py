@@ -73,6 +73,8 @@ def test_what_cannot_work_is_refused_with_the_flag_to_give(boot):
         ((*POSTGRESQL, "--interface", "ens192"), USAGE, "no interface"),
         ((*POSTGRESQL, "--address", "10.77.0.12"), USAGE, "not configured on any interface"),
         ((*POSTGRESQL, "--bin-dir", "/srv"), USAGE, "postgres is not in"),
+        ((*INIT, "--from", "/srv/backup", "--time", "2h"), USAGE, "group restore GROUP --time"),
+        ((*POSTGRESQL, "--time", "soon"), USAGE, "--timeout"),
         ((*POSTGRESQL, "--port", "5433"), USAGE, "--port"),
         ((*POSTGRESQL, "--port", "5432x"), USAGE, "not a number"),
         ((*POSTGRESQL, "--clients", "10.0.0.0/33"), USAGE, "--clients"),
