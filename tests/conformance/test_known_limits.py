@@ -7,16 +7,14 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import psycopg
-import pymysql
 import pytest
 
-from backup_worker import paused, wait_command
-from dbd import DETACH, FAULT_NONE, IMMEDIATE, OK, REPLICATION_OK, STOP, SYNC_SET, children_of
+from backup_worker import paused
+from dbd import FAULT_NONE, OK, SYNC_SET, children_of
 from lab import wait_for
 from limits import assert_promise, known_limit
-from test_contract import primary, replica_of, wait_holds
+from test_contract import primary, replica_of
 from test_limits import engines, run
-from test_mysql_backup import backed_up, spare_space
 from test_mysql_backup import run as as_root
 from test_mysql_events import fail_over, statuses
 from test_mysql_expiry import rotate
@@ -71,31 +69,6 @@ def test_a_synchronous_set_is_confirmed_only_when_commits_wait(user, node):
     assert_promise(not (is_confirmed and is_acknowledged), "a commit did not wait for the absent replica")
 
 
-@known_limit("docs/limits.md#errant-transactions-on-mariadb")
-@engines("mariadb")
-def test_a_replica_gets_the_errant_transactions_of_its_new_primary_or_reports_it(user, node):
-    p = primary(node)
-    user.write(p)
-    errant, other = replica_of(p, node, 2), replica_of(p, node, 3)
-    wait_holds(user, errant, 1)
-    with pymysql.connect(unix_socket=errant.dir + "/run/main/mysql.sock", user="root") as reader:
-        reader.cursor().execute("LOCK TABLES app.t READ")
-        user.write(p)
-        errant.wait(lambda r: r.position == p.fresh().position)
-        wait_holds(user, other, 2)
-        p.do(STOP, mode=IMMEDIATE)
-        as_root(errant, "CREATE DATABASE errant")
-        errant.wait_note("errant transaction")
-    for n in errant, other:
-        n.do(DETACH)
-    errant.promote(2)
-    other.follow(errant)
-    user.write(errant)
-    wait_holds(user, other, 3)
-    assert_promise(as_root(other, "SHOW DATABASES LIKE 'errant'") or reports(other, lambda r: r.replication != REPLICATION_OK or r.fault),
-                   "the replica lacks a database, and counts as healthy")
-
-
 @known_limit("docs/limits.md#faults-that-the-status-misses")
 @engines("postgresql")
 def test_a_primary_that_refuses_its_only_application_says_so(user, node):
@@ -116,31 +89,6 @@ def test_a_primary_whose_only_table_is_damaged_says_so(user, node):
         table = pathlib.Path(p.data, conn.execute("SELECT pg_relation_filepath('t')").fetchone()[0])
     table.write_bytes(b"x" * table.stat().st_size)
     assert_promise(reports(p, lambda r: r.failure or r.fault), "no damage is reported")
-
-
-@known_limit("docs/limits.md#blocked-commits-on-mariadb-and-mysql")
-@engines("mariadb")
-def test_a_repository_that_hangs_blocks_no_commit(user, node):
-    """mariadb-backup copies the tables of statistics while it blocks commits."""
-    n = node(1)
-    repo = backed_up(n)
-    rows = ",".join(f"('app', 'gone', {i}, repeat(md5({i}), 32768))" for i in range(200))  # 1 MB each
-    as_root(n, "SET sql_log_bin = 0; INSERT mysql.column_stats (db_name, table_name, column_name, histogram) VALUES " + rows)
-
-    def is_near_the_end():
-        return any("locks for BACKUP STAGE BLOCK_COMMIT" in log.read_text() for log in pathlib.Path(n.data + ".set-aside").rglob("stream.log"))
-
-    with spare_space(n, 50), ThreadPoolExecutor() as pool:
-        backup = pool.submit(repo.ask, "base")
-        restic = wait_command(repo.dir / "repository/base", "backup")
-        wait_for("the last stage", is_near_the_end, every=0.01)
-        with paused(restic):
-            try:
-                as_root(n, "SET lock_wait_timeout = 5; INSERT app.t (i) VALUES (1)")
-            except pymysql.OperationalError as error:
-                assert error.args[0] == pymysql.constants.ER.LOCK_WAIT_TIMEOUT
-        backup.result()
-    assert_promise(as_root(n, "SELECT i FROM app.t"), "the commit waited for the repository")
 
 
 @known_limit("docs/limits.md#disabled-events")

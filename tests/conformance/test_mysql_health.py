@@ -6,7 +6,8 @@ import time
 
 import pytest
 
-from dbd import APPLIER_STOPPED, DETACH, ERRANT, FAST, IMMEDIATE, RECEIVER_FAILED, REPLICATION_OK, REWIND, START, STOP, SYNC_SET
+from dbd import (APPLIER_STOPPED, DETACH, ERRANT, FAST, FOLLOW, IMMEDIATE, REBUILD, RECEIVER_FAILED, REFUSED, REPLICATION_OK, REWIND, START, STOP,
+                 SYNC_SET)
 from test_contract import primary, replica_of, wait_holds
 from test_mysql import admin, pymysql, receive_in_vain, run, set_aside, user  # noqa: F401
 
@@ -101,6 +102,34 @@ def test_an_errant_replica_is_promoted_with_all_that_it_has_received(user, node,
     n.wait_note("promoting a replica that has errant transactions")
     user.write(n)
     assert user.holds(n) == held + 1 and run(n, "SHOW DATABASES LIKE 'd'")
+
+
+@pytest.mark.long
+def test_a_replica_gets_the_errant_transactions_of_its_new_primary_or_reports_it(user, node):  # noqa: F811
+    p, errant = pair(user, node)
+    other = replica_of(p, node, 3)
+    with admin(errant) as reader, reader.cursor() as lock, writing_admin(errant) as c:
+        lock.execute("LOCK TABLES app.t READ")
+        user.write(p)
+        position, held = p.fresh().position, user.holds(p)
+        errant.wait(lambda r: r.position == position)
+        wait_holds(user, other, held)
+        p.do(STOP, mode=IMMEDIATE)
+        c.execute("CREATE DATABASE errant")
+        errant.wait_note("errant transaction")
+    for n in errant, other:
+        n.do(DETACH)
+    errant.promote(2)
+    if user.engine == "mariadb":
+        assert other.ask(FOLLOW, **errant.peer()).rc == REFUSED
+        other.wait(lambda r: r.replication == ERRANT and b"could skip" in r.replication_text and not r.is_receiving and not r.fault)
+        other.do(STOP, mode=FAST)
+        other.do(REBUILD, **errant.peer())
+    other.follow(errant)
+    user.write(errant)
+    wait_holds(user, other, held + 1)
+    other.wait(lambda r: r.replication == REPLICATION_OK and r.is_receiving)
+    assert run(other, "SHOW DATABASES LIKE 'errant'")
 
 
 def test_reading_a_memory_table_on_a_replica_is_no_errant_transaction(user, node):  # noqa: F811

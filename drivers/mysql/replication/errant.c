@@ -13,6 +13,7 @@
 #define RECORD      "mha.errant" /* their GTID keys, a line each: the identity does not survive a restart */
 #define RECORD_MAX  65536
 #define UUID_LENGTH 36
+#define MARK_DOMAIN "4026531839" /* the last one below GTID_MARK_DOMAIN */
 
 /* "-SERVER_ID" or the server's UUID; "" unless it runs and has not been promoted since its start. */
 static void read_identity(const struct driver_ctx *ctx, char *ret)
@@ -148,13 +149,43 @@ int errant_accept(struct driver_ctx *ctx, struct err *e)
 	return file_remove(path, e);
 }
 
+/* MariaDB sends a replica what follows its position in the binary log, and errant transactions can precede that. Afterwards the
+ * two servers' GTIDs look the same. So the history gets a mark, which only a copy of this server may have. */
+int errant_mark(struct driver_ctx *ctx, struct err *e)
+{
+	static const char *const statements[] = {"SET SESSION gtid_domain_id=" MARK_DOMAIN, "FLUSH PRIVILEGES",
+	                                         "SET SESSION gtid_domain_id=@@global.gtid_domain_id"};
+	struct gtid_set errant = {0};
+	int rc = my_of(ctx)->f->is_mariadb ? find(ctx, &errant, e) : ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && errant.count > 0 && i < sizeof statements / sizeof statements[0]; i++)
+		rc = my_query(ctx, statements[i], MY_STATEMENT_MS, NULL, e);
+	gtid_done(&errant);
+	return rc;
+}
+
+static uint64_t count_marks(const struct gtid_set *set)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < set->count; i++)
+		if (strncmp(set->ranges[i].key, MARK_DOMAIN "-", strlen(MARK_DOMAIN "-")) == 0 && set->ranges[i].last > count)
+			count = set->ranges[i].last;
+	return count;
+}
+
+bool errant_may_skip(const struct gtid_set *own, const struct gtid_set *upstream)
+{
+	return count_marks(own) < count_marks(upstream);
+}
+
 int errant_adopt(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 
 	if (file_exists(my_data_path(ctx, RECORD, path)))
 		driver_note(ctx, ERR_INVAL, "promoting a replica that has errant transactions%s",
-		            my_of(ctx)->f->is_mariadb ? ": other replicas may skip them, so reinitialize those replicas" : "");
+		            my_of(ctx)->f->is_mariadb ? ": the other replicas will be reinitialized" : "");
 	return errant_accept(ctx, e);
 }
 

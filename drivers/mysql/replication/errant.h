@@ -17,6 +17,11 @@ int errant_accept(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* The same because this server is being promoted, with an event. */
 int errant_adopt(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* MariaDB, before a promotion: if the server has any, mark its history so that errant_may_skip holds for the other servers. */
+int errant_mark(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* Whether replication from the upstream could leave out errant transactions with which a server was promoted. */
+bool errant_may_skip(const struct gtid_set *own, const struct gtid_set *upstream);
+
 /* Call apply(ctx, arg, e), which applies the relay log, in such a way that errant transactions do not stop it. */
 int errant_apply(struct driver_ctx *ctx, int (*apply)(struct driver_ctx *, const void *, struct err *), const void *arg,
                  struct err *e) MUST_USE;

@@ -185,6 +185,9 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	/* mariadb-backup records gtid_current_pos, which would omit what was written under an earlier server id. */
 	if ((rc = my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;
+	rc = errant_mark(ctx, e);
+	if (rc != ERR_OK)
+		return rc;
 	ctx->is_committed = true;
 	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
 	if ((rc = file_remove(path, e)) != ERR_OK || (rc = my_query(ctx, f->let_admin, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||

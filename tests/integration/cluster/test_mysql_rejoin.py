@@ -158,3 +158,33 @@ def test_an_erased_gtid_history_loses_no_row_and_needs_no_operator(engine):
         events = lab.shell(primary, "cluster", "events", "--limit", "200").stdout
         assert f"the GTID history of {primary} was erased" in events and "rolled back" not in events, events
         switch_to(lab, replica)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("engine", ["mariadb"])
+def test_every_node_gets_the_errant_transactions_of_a_promoted_replica(engine):
+    def has_errant(host):
+        with connect_root(lab, host) as conn:
+            return conn.cursor().execute("SHOW DATABASES LIKE 'errant'")
+
+    if why_not(engine):
+        pytest.skip(why_not(engine))
+    with Lab(nodes=3, engine=engine) as lab:
+        lab.database_sql(lab.vip, "CREATE TABLE rounds (id bigint PRIMARY KEY)")
+        lab.wait_redundant(PATIENCE_S)
+        primary = lab.wait_primary()
+        errant, other = (host for host in lab.data_hosts if host != primary)
+        lab.shell(errant, "-y", "group", "tag", "main", other, "nofailover=yes")
+        lab.shell(errant, "-y", "group", "policy", "main", "failover_delay=10s")
+        lab.shell(errant, "-y", "group", "policy", "main", "durability=async")
+        check_every_node(lab, [])
+        lab.crash(primary)
+        with connect_root(lab, errant) as conn:
+            conn.query("CREATE DATABASE errant")
+        assert lab.wait_primary(not_this=primary) == errant
+        lab.start(primary)
+        lab.shell(errant, "-y", "group", "tag", "main", other, "nofailover=no")
+        lab.wait_redundant(PATIENCE_S)
+        check_every_node(lab, [])
+        assert all(map(has_errant, lab.data_hosts))
+        assert "could skip" in lab.shell(errant, "cluster", "events", "--limit", "500").stdout
