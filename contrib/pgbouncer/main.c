@@ -110,6 +110,16 @@ static json_t *read_status(const struct subscriber *s)
 	return status;
 }
 
+/* A primary that restarts in place has no operation until it has stopped. */
+static bool is_busy(const json_t *group)
+{
+	const json_t *restart = json_object_get(group, "restart");
+
+	return json_is_object(json_object_get(group, "operation")) ||
+	       (json_is_object(restart) && object_text(restart, "result")[0] == '\0' &&
+	        strcmp(object_text(restart, "text"), "planned") != 0);
+}
+
 /* A checkpoint may take longer than the timeout, and no event says that it goes on. */
 static void extend_pause(const struct subscriber *s)
 {
@@ -121,7 +131,7 @@ static void extend_pause(const struct subscriber *s)
 		return;
 	status = read_status(s);
 	group = object_find(json_object_get(status, "groups"), "name", s->group);
-	if (json_is_true(json_object_get(status, "quorum")) && json_is_object(json_object_get(group, "operation")))
+	if (json_is_true(json_object_get(status, "quorum")) && is_busy(group))
 		watchdog_tell(s->watchdog_fd, WATCHDOG_EXTEND);
 	json_decref(status);
 }

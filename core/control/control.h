@@ -54,7 +54,7 @@ const char *op_kind_name(enum op_kind k);
 enum notice {
 	NOTICE_OTHER,
 	NOTICE_FAILOVER, /* it has begun */
-	NOTICE_PREPARE,  /* a switchover is about to stop writes */
+	NOTICE_PREPARE,  /* a switchover or a planned restart is about to stop writes */
 	NOTICE_PRIMARY,  /* one serves, another than before or the same: the end of what the two above began */
 	NOTICE_COUNT
 };
@@ -367,6 +367,9 @@ bool ctl_is_rolled_back(const struct ctl *c, size_t group, int node);
 /* For alerts: a rollback or a skipped timeline number, now or recently. */
 bool ctl_was_rolled_back(const struct ctl *c, size_t group, int node);
 bool ctl_has_skipped_timeline(const struct ctl *c, size_t group);
+
+/* The subscribers that have not acknowledged this event, separated by commas. */
+void ctl_unprepared(const struct ctl *c, uint64_t event, char *buf, size_t size);
 
 enum goal_outcome {
 	GOAL_PENDING,

@@ -21,7 +21,7 @@ static bool has_acked(const struct ctl *c, const char *name, uint64_t event)
 }
 
 /* The next one from *node and *i on; NULL: no more. */
-static const char *next_unprepared(const struct ctl *c, const struct group *g, int *node, size_t *i)
+static const char *next_unprepared(const struct ctl *c, uint64_t event, int *node, size_t *i)
 {
 	for (; *node < c->node_count; (*node)++, *i = 0) {
 		const struct view_node *n = &c->nodes[*node];
@@ -30,7 +30,7 @@ static const char *next_unprepared(const struct ctl *c, const struct group *g, i
 		while ((*node == c->self || view_is_online(c, *node)) && *i < n->subscriber_count) {
 			const char *name = n->subscribers[(*i)++].name;
 
-			if (!has_acked(c, name, g->rec.prepare_id))
+			if (!has_acked(c, name, event))
 				return name;
 		}
 	}
@@ -50,18 +50,18 @@ enum prepare_answer prepare_look(const struct ctl *c, const struct group *g)
 	size_t i = 0;
 
 	if (g->rec.state != STATE_CHECKPOINT || g->rec.prepare_limit_ms == 0 || g->rec.prepare_ms == 0 ||
-	    next_unprepared(c, g, &node, &i) == NULL)
+	    next_unprepared(c, g->rec.prepare_id, &node, &i) == NULL)
 		return PREPARE_DONE;
 	return is_time_up(c, g) ? PREPARE_LATE : PREPARE_AWAITED;
 }
 
-void prepare_names(const struct ctl *c, const struct group *g, char *buf, size_t size)
+void ctl_unprepared(const struct ctl *c, uint64_t event, char *buf, size_t size)
 {
 	const char *name;
 	size_t len = 0, i = 0;
 	int node = 0;
 
 	buf[0] = '\0';
-	while (len < size && (name = next_unprepared(c, g, &node, &i)) != NULL)
+	while (len < size && (name = next_unprepared(c, event, &node, &i)) != NULL)
 		len += (size_t)snprintf(buf + len, size - len, "%s%s", len > 0 ? "," : "", name);
 }

@@ -135,7 +135,7 @@ static void fill_word(const struct ctl *c, const struct group *g, const char *wo
 	else if (strcmp(word, "fence") == 0)
 		snprintf(buf, size, "%s", c->nodes[g->rec.primary].fence.error);
 	else if (strcmp(word, "unprepared") == 0)
-		prepare_names(c, g, buf, size);
+		ctl_unprepared(c, g->rec.prepare_id, buf, size);
 	else if (strcmp(word, "error") == 0)
 		snprintf(buf, size, "%s", g->rec.primary == NODE_NONE ? "" : g->inst[g->rec.primary].r.error);
 	else

@@ -277,8 +277,6 @@ enum prepare_answer {
 	PREPARE_LATE /* somebody has not, and the time is up */
 };
 enum prepare_answer prepare_look(const struct ctl *c, const struct group *g);
-/* "app1,app2"; buf of size bytes. */
-void prepare_names(const struct ctl *c, const struct group *g, char *buf, size_t size);
 
 /* Work a group until nothing moves: find the rule that holds, make its commit. */
 void fsm_run(struct ctl *c, struct group *g);

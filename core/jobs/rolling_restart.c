@@ -27,6 +27,8 @@
 #define CONFIG_MS   10000   /* for a server to apply the newest document; one that cannot is restarted anyway */
 #define LOWERINGS   3       /* a crash or a failover can undo one */
 
+#define RESTARTING_STEP 2 /* in steps[] */
+
 struct restart {
 	struct job_row row;
 	struct job job; /* JOB_NONE: the newest request is the plan */
@@ -40,6 +42,8 @@ struct restart {
 	struct rolling_step command;
 	bool is_asking; /* also after the job has ended, so that the next one does not take the answer for its own */
 	struct err answer;
+	bool is_announced;   /* subscribers wait for the group to have a primary again */
+	uint64_t prepare_id; /* the event that told them; 0: not stored yet */
 
 	int64_t behind_ms; /* since when every replica has an apply delay; 0: one has none */
 	uint32_t least_backlog;
@@ -164,6 +168,71 @@ static enum step_outcome choose(void *owner, struct err *e)
 	return STEP_WAITING;
 }
 
+static void noticed(void *arg, const struct err *e, const char *id)
+{
+	struct restart *s = arg;
+
+	if (e->code == ERR_OK && s->is_announced)
+		s->prepare_id = strtoull(id, NULL, 10);
+}
+
+/* An event for subscribers, as the controller writes them in a switchover. */
+static void notify(struct restart *s, enum notice notice, const char *text)
+{
+	const char *node = node_name(s->command.node);
+	struct buf sql = {0}, event = {0}, last = {0};
+
+	s->is_announced = notice == NOTICE_PREPARE;
+	s->prepare_id = 0;
+	buf_printf(&event, "group %s, rolling restart: %s %s", s->row.group, node, text);
+	sql_add(&last, "UPDATE event SET kind = ?, node = ? WHERE id = (SELECT max(id) FROM event); SELECT max(id) FROM event",
+	        notice_name(notice), node);
+	txn_begin(&sql);
+	txn_submit(&sql, s->row.group, event.data, last.data, noticed, s);
+	buf_done(&event);
+	buf_done(&last);
+}
+
+/* After an announced restart that did not take place. Any operation of the controller ends with such an event of its own. */
+static void release_subscribers(struct restart *s)
+{
+	const struct group_record *g = leader_view() != NULL ? ctl_find_group(leader_view(), s->row.group) : NULL;
+
+	if (s->is_announced && g != NULL && g->state == STATE_STEADY && g->primary == s->command.node)
+		notify(s, NOTICE_PRIMARY, "remains the primary");
+	s->is_announced = false;
+}
+
+/* A primary that restarts in place interrupts its clients as a switchover does, so subscribers get the same time to prepare. */
+static enum step_outcome announce(void *owner, struct err *e)
+{
+	struct restart *s = owner;
+	const struct group_record *g = ctl_find_group(leader_view(), s->row.group);
+	char names[128] = "";
+
+	if (s->job.is_first_call) {
+		if ((s->command.kind != ROLLING_LOWER && s->command.kind != ROLLING_RESTART) || s->command.node != g->primary)
+			return STEP_DONE;
+		notify(s, NOTICE_PREPARE, "is about to stop writes");
+	}
+	if (g->op != OP_NONE || s->command.node != g->primary) { /* that operation's end releases the subscribers */
+		s->is_announced = false;
+		return STEP_REPEAT;
+	}
+	if (s->prepare_id != 0)
+		ctl_unprepared(leader_view(), s->prepare_id, names, sizeof names);
+	if (s->prepare_id != 0 && names[0] == '\0')
+		return STEP_DONE;
+	if (s->job.now_ms - s->job.step_ms < g->prepare_limit_ms) {
+		if (names[0] != '\0')
+			(void)err_set(e, ERR_REFUSED, "waiting for %s to acknowledge the restart", names);
+		return STEP_WAITING;
+	}
+	if (names[0] != '\0' && g->prepare_limit_ms != 0)
+		add_event(s, true, names, " did not acknowledge the restart in time");
+	return STEP_DONE;
+}
+
 /* The progress is stored immediately, because the leadership follows a switchover. */
 static void answered(void *arg, const struct err *e, const char *node)
 {
@@ -174,7 +243,10 @@ static void answered(void *arg, const struct err *e, const char *node)
 		return;
 	s->is_asking = false;
 	s->answer = *e;
-	if (e->code != ERR_OK || !job_is_running(&s->job) || s->job.step == 0)
+	if (e->code == ERR_OK) /* the controller restarts the primary, and releases the subscribers */
+		s->is_announced = false;
+	release_subscribers(s);
+	if (e->code != ERR_OK || !job_is_running(&s->job) || s->job.step != RESTARTING_STEP)
 		return;
 	s->left &= ~node_bit(s->command.node);
 	add_event(s, false, node_name(s->command.node), " was restarted");
@@ -246,12 +318,17 @@ static void ended(void *owner)
 	struct restart *s = owner;
 	bool is_ok = s->job.record.result == JOB_OK;
 
+	if (!s->is_asking)
+		release_subscribers(s);
 	s->lowerings = 0;
 	memset(s->replayed_kb, 0, sizeof s->replayed_kb);
 	add_event(s, !is_ok, "", is_ok ? "done" : result_text(&s->job.record));
 }
 
-static const struct job_step steps[] = {{choose, "waiting", PATIENCE_MS, 0}, {restart_one, "restarting", ANSWER_MS, 0}, {0}};
+static const struct job_step steps[] = {{choose, "waiting", PATIENCE_MS, 0},
+                                        {announce, "announcing", PATIENCE_MS, 0},
+                                        {restart_one, "restarting", ANSWER_MS, 0},
+                                        {0}};
 static const struct job_type restart_job = {.steps = steps, .check = check, .end = ended};
 
 /* --- rows --- */

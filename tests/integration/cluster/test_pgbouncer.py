@@ -50,14 +50,25 @@ def test_pgbench_sees_no_error(lab, pooler):
         assert pooler.said().count("-> paused") >= 3
 
 
+@pytest.mark.long
+def test_pgbench_sees_no_error_when_the_primary_restarts_in_place(lab, pooler):
+    primary = lab.wait_primary()
+    lab.shell("n1", "group", "edit-config", "main", "--set", "max_connections=80")
+    with pooler.subscriber():
+        errors, count, _ = pooler.under_pgbench(lambda _: lab.shell("n1", "-y", "group", "restart", "main", timeout=180), rate=40)
+        assert not errors and count > 0, pooler.said()
+        assert pooler.said().count("-> paused") == pooler.said().count("the group has a primary -> resumed") == 1
+    assert lab.wait_primary() == primary and lab.psql(primary, "SHOW max_connections") == "80"
+
+
 @contextlib.contextmanager
-def held_switchover(lab, pooler, is_paused=None):
+def held_switchover(lab, pooler, is_paused=None, verb="switchover"):
     """One that has paused PgBouncer, and waits for another subscriber until the block ends."""
     dsn = "host=%s port=%s user=app dbname=config" % (lab.env["LAB_ADDRESS_n1"], lab.env["LAB_SQL_PORT"])
     with subprocess.Popen(lab.command("exec", "client", "psql", "-XqAt", dsn), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as holder:
         print("CALL mha_subscribe('holder', 0);\n\\echo ready", file=holder.stdin, flush=True)
         assert any("ready" in line for line in holder.stdout)
-        with subprocess.Popen(lab.command("exec", "n1", "mha-shell", "--node", lab.url("n1"), "-y", "group", "switchover", "main")):
+        with subprocess.Popen(lab.command("exec", "n1", "mha-shell", "--node", lab.url("n1"), "-y", "group", verb, "main")):
             try:
                 wait_for("the pause", is_paused or pooler.is_paused)
                 yield
@@ -70,6 +81,16 @@ def test_pgbouncer_resumes_when_the_subscriber_is_killed(lab, pooler):
         subscriber.kill()
         wait_for("the watchdog", lambda: "the subscriber has ended -> resumed" in pooler.said())
         assert not pooler.is_paused()
+
+
+@pytest.mark.long
+def test_pgbouncer_resumes_when_an_announced_restart_is_cancelled(lab, pooler):
+    lab.shell("n1", "group", "edit-config", "main", "--set", "max_connections=70")
+    with pooler.subscriber("--timeout", "90s"), held_switchover(lab, pooler, lambda: "-> paused" in pooler.said(), "restart"):
+        wait_for("the wait", lambda: lab.group()["restart"]["text"] == "waiting for holder to acknowledge the restart")
+        lab.shell("n1", "group", "cancel", "main")
+        wait_for("the resumption", lambda: "the group has a primary -> resumed" in pooler.said())
+    assert lab.psql(lab.wait_primary(), "SHOW max_connections") != "70"
 
 
 @pytest.mark.long
