@@ -1,6 +1,7 @@
 #include "drivers/postgresql/server/server_conf.h"
 
 #include "core/config/bin_dir.h"
+#include "drivers/common/document.h"
 #include "drivers/host/clients.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
@@ -8,9 +9,11 @@
 #include "drivers/postgresql/server/restore_command.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define VERSION_CONF "version.conf"
 
@@ -116,6 +119,40 @@ static void add_managed(const struct driver_ctx *ctx, const struct buf *user, st
 	add_line(b, "include_if_exists", driver_path(ctx, PG_RESTORE_CONF, path));
 }
 
+/* A slot's file has a header of 16 bytes, the name in 64, and then the OID of its database, which only a logical slot has. */
+static int refuse_logical_slot(const char *dir, const char *name, const void *arg, struct err *e)
+{
+	char path[PATH_MAX];
+	uint32_t database = 0;
+	int fd;
+
+	(void)name;
+	(void)arg;
+	(void)e;
+	snprintf(path, sizeof path, "%s/state", dir);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return ERR_OK;
+	(void)!pread(fd, &database, sizeof database, 16 + 64);
+	close(fd);
+	return database != 0 ? ERR_EXISTS : ERR_OK;
+}
+
+/* A node that joins with its old data starts before it has the group's document, and a logical slot needs that level. */
+static bool needs_logical(const struct driver_ctx *ctx, const struct buf *user)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf document = {0};
+	bool has_document;
+
+	if (pg_conf_is(user, "wal_level", "logical"))
+		return true;
+	has_document = document_read(ctx, "current", &document, NULL) != ERR_OK || document.len > 0;
+	buf_done(&document);
+	return !has_document &&
+	       file_each_entry(pg_data_path(ctx, "pg_replslot", path), refuse_logical_slot, NULL, NULL) == ERR_EXISTS;
+}
+
 int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 {
 	const struct config_instance *inst = ctx->inst;
@@ -136,7 +173,7 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 	for (unsigned i = 0; i < inst->settings_count; i++)
 		buf_printf(&b, "%s\n", inst->settings[i]);
 	/* The group's document may raise it. */
-	buf_printf(&b, "wal_level = %s\n", pg_conf_is(&user, "wal_level", "logical") ? "logical" : "replica");
+	buf_printf(&b, "wal_level = %s\n", needs_logical(ctx, &user) ? "logical" : "replica");
 	add_line(&b, "include_if_exists", driver_path(ctx, PG_GROUP_CONF, path));
 	add_managed(ctx, &user, &b);
 	rc = file_update(driver_path(ctx, PG_CONF, path), b.data, NULL, e);
