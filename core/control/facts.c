@@ -382,6 +382,9 @@ static struct quorum quorum_without_standbys(const struct group *g)
 {
 	node_set others = g->rec.instances & ~node_bit(g->rec.primary);
 
+	/* After a restore of the store the replicas have yet to join. Until then the primary waits for its own name. */
+	if (others == 0 && g->rec.restored_epoch != 0 && g->rec.epoch <= g->rec.restored_epoch)
+		others = node_bit(g->rec.primary);
 	if (!g->rec.is_sync || !g->rec.is_blocking || others == 0)
 		return (struct quorum){0, 0};
 	return g->rec.sync_set != 0 ? (struct quorum){g->rec.sync_set, g->rec.sync_need} : (struct quorum){others, 1};

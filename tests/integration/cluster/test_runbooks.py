@@ -17,7 +17,7 @@ import yaml
 from barehost import BareHost, Switch
 from guide import Guide, blocks_of, chapter, hand_over, set_aside_commands, status, with_n2_as_n1
 import alertrules
-from lab import REPO, incomplete, wait_for
+from lab import REPO, incomplete, wait_for, why_not
 from ledgerclient import Client
 from serverdirs import PG_BIN
 from test_backup_runbooks import page, sql
@@ -30,8 +30,8 @@ NOT_READY = (3, 4)  # mha-shell's exit codes: nobody answers, no quorum
 WAIT_S = 240
 ONLINE = ["alerts.md", "full-disk.md", "no-primary.md", "snapshots.md", "stuck-replica.md"]
 OTHERS = ["replace-a-dead-node.md", "maintenance.md", "upgrade.md", "store-file.md", "leave.md", "lost-majority.md", "damaged-store.md", "set-aside.md"]
-# by test_major_upgrade.py, test_readdress.py, test_backup_runbooks.py, test_corruption.py and test_mysql_upgrade.py
-FOLLOWED_ELSEWHERE = ["major-upgrade.md", "change-subnet.md", "undo-mistake.md", "rebuild.md", "corrupt-store.md", "mysql-upgrade.md"]
+# by test_major_upgrade.py, test_readdress.py, test_backup_runbooks.py, test_corruption.py, test_mysql_upgrade.py and test_move_data.py
+FOLLOWED_ELSEWHERE = ["major-upgrade.md", "change-subnet.md", "undo-mistake.md", "rebuild.md", "corrupt-store.md", "mysql-upgrade.md", "move-data.md"]
 
 
 class Database:
@@ -223,6 +223,47 @@ def test_restoring_the_store_from_a_file_and_leaving(operator):
     group.address = "10.77.0.12"
     group.check()
     assert not any(host.run("nft", "list", "tables") for host in operator.hosts.values())
+
+
+@pytest.mark.long
+def test_a_blocking_group_waits_for_the_first_join_after_a_restore(operator):
+    n1 = operator.create_cluster(3)
+    n2 = operator.hosts["n2"]
+    n1.run("mha-shell", "-y", "group", "policy", "main", "on_standby_loss=block")
+    group, store = operator.clients
+    save, *restore = page("runbooks/store-file.md")
+    saved = list(store.acknowledged)
+    operator.perform(save)
+    *alone, join = with_n2_as_n1(restore)
+    operator.perform(*alone)
+    store.acknowledged[:] = saved
+    count = len(group.acknowledged)
+    wait_for("a commit that waits", lambda: sql(n2, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") != ["0"])
+    wait_for("the reason", lambda: "commits are blocked" in status(n2)["groups"][0]["reason"])
+    assert len(group.acknowledged) == count
+    operator.perform(join)
+    operator.check()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("engine", ["postgresql", "mariadb"])
+def test_a_blocking_group_is_rebuilt_and_waits_for_the_first_join(operator, engine):
+    if why_not(engine):
+        pytest.skip(why_not(engine))
+    client = {"postgresql": "runuser -u postgres -- psql -h /run/mha4rdb/main -c", "mariadb": "mariadb -S /run/mha4rdb/main/mysql.sock -e"}[engine]
+    n1 = operator.boot("n1")
+    operator.type("n1", f"mhad init --vip {VIP} --engine {engine}")
+    n1.run("mha-shell", "-y", "group", "policy", "main", "on_standby_loss=block")
+    n1.run(*client.split(), "CREATE DATABASE kept")
+    operator.perform(*chapter("Setting up", "backup.md"))
+    credentials = n1.run("cat", "/etc/backup.env")
+    operator.lose("n1")
+    n1 = operator.boot("n1")
+    n1.run("tee", "/etc/backup.env", text=credentials)
+    operator.type("n1", page("runbooks/rebuild.md")[0].commands[0])
+    assert "commits are blocked" in status(n1)["groups"][0]["reason"]
+    operator.add("n2")
+    n1.run(*client.split(), "DROP DATABASE kept")
 
 
 @pytest.mark.long
