@@ -16,7 +16,7 @@
 
 struct change_job {
 	struct http_request *http;
-	char text[200];
+	char text[400];
 	unsigned kind;
 };
 

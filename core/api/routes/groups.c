@@ -121,13 +121,19 @@ void api_group_policy(struct http_request *r, const struct group_record *g, cons
 	change_record(r, &b, g->name, text, CHANGE_REPEATABLE | (strcmp(key, "durability") == 0 ? CHANGE_BARRIER : 0));
 }
 
+static void describe_plan(struct buf *out, int64_t at_ms, const char *to)
+{
+	char at[32];
+
+	buf_printf(out, "%s%s at %s", to[0] != '\0' ? " to " : "", to, limit_time_text(at_ms, at, sizeof at));
+}
+
 /* A switchover at "at", ms since 1970. One plan per group: a new one takes the old one's place. */
 void api_group_plan(struct http_request *r, const struct group_record *g, const json_t *body)
 {
 	int64_t at_ms = object_number(body, "at");
 	const char *to = object_text(body, "to");
-	char text[200];
-	struct buf b = {0};
+	struct buf b = {0}, text = {0};
 
 	if (at_ms <= clock_wall_ms()) {
 		api_error(r, ERR_INVAL, "the scheduled switchover time is in the past", NULL);
@@ -139,8 +145,14 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 		return;
 	}
 	policy_put(&b, policy_name(g->name, NULL, "switchover_at"), "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
-	snprintf(text, sizeof text, "group %s: scheduled a switchover", g->name);
-	change_record(r, &b, g->name, text, CHANGE_REPEATABLE);
+	buf_printf(&text, "group %s: scheduled a switchover", g->name);
+	describe_plan(&text, at_ms, to);
+	if (g->planned_ms != 0) {
+		buf_puts(&text, ", replacing the switchover");
+		describe_plan(&text, g->planned_ms, node_name(g->planned_target));
+	}
+	change_record(r, &b, g->name, text.data, CHANGE_REPEATABLE);
+	buf_done(&text);
 }
 
 /* Returns what it has cancelled, or NULL. */

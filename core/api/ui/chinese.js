@@ -590,6 +590,8 @@ const administration = [
   ['group {}: set {}={} on {}', '组 {1}：已在 {4} 上设置 {2}={3}'],
   ['group {}: set {*}', '组 {1}：已设置 {2}'],
   ['group {}: scheduled a switchover', '组 {1}：已安排定时主备切换'],
+  ['group {}: scheduled a {+}, replacing the {+}', '组 {1}：{2}；取代原计划（{3}）'],
+  ['group {}: scheduled a {+}', '组 {1}：{2}'],
   ['group {}: cancelled the scheduled {+}', '组 {1}：已取消定时{2}'],
   ['group {}: reset the failover and restart counters', '组 {1}：故障切换和重启计数已清零'],
   ['group {}: rolling restart of {*}, requested by {*}', '组 {1}：{3} 发起了 {2} 的滚动重启'],
