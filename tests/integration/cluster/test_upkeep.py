@@ -247,9 +247,9 @@ def test_a_switchover_comes_at_its_time_unless_it_is_cancelled(lab):
     lab.wait_redundant()
     old = lab.wait_primary()
     other = next(h for h in lab.data_hosts if h != old)
-    first = shell(lab, "group", "switchover", "main", "--at", "+2h", "--to", other).stdout.partition("scheduled a ")[2].strip()
+    first = shell(lab, "group", "switchover", "main", "--at", "+2h", "--to", other).stderr.partition("scheduled a ")[2].strip()
     assert first.startswith(f"switchover to {other} at 2") and "replacing" not in first
-    assert shell(lab, "group", "switchover", "main", "--at", "+1h").stdout.strip().endswith("UTC, replacing the " + first)
+    assert shell(lab, "group", "switchover", "main", "--at", "+1h").stderr.strip().endswith("UTC, replacing the " + first)
     assert lab.group()["planned"].startswith("switchover at 2")
     shell(lab, "group", "cancel", "main")
     assert lab.group()["planned"] == ""
