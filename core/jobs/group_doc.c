@@ -95,6 +95,39 @@ static void to_lower(char *s)
 		*s = (char)tolower((unsigned char)*s);
 }
 
+static void replace_dashes(char *name)
+{
+	while ((name = strchr(name, '-')) != NULL)
+		*name = '_';
+}
+
+static int normalize_part(const struct part *p, void *arg, struct err *e)
+{
+	json_t *settings = json_object_get(p->body, "settings"), *v;
+	json_auto_t *given = json_copy(settings);
+	const char *key;
+	int rc = ERR_OK;
+
+	(void)arg;
+	json_object_clear(settings);
+	json_object_foreach(given, key, v)
+	{
+		char *name = mem_strdup(key);
+
+		replace_dashes(name);
+		if (json_object_get(settings, name) != NULL)
+			rc = err_set(e, ERR_INVAL, "%s%.64s is set twice: - and _ are the same in a name", p->title, name);
+		json_object_set(settings, name, v);
+		free(name);
+	}
+	return rc;
+}
+
+int group_doc_normalize(json_t *doc, struct err *e)
+{
+	return each_part(doc, normalize_part, NULL, e);
+}
+
 static int check_settings(const struct part *p, const json_t *settings, struct err *e)
 {
 	const char *name;
@@ -245,6 +278,8 @@ int group_doc_set(json_t *doc, const char *assignment, struct err *e)
 		len--;
 	value += strspn(value, " ");
 	snprintf(name, sizeof name, "%.*s", (int)len, at);
+	if (strcmp(scope, "slot") != 0) /* a consumer asks for its slot by the exact name */
+		replace_dashes(name);
 	if (len >= sizeof name || !is_setting_name(name))
 		return err_set(e, ERR_INVAL, "\"%.80s\": invalid parameter name", assignment);
 	to_lower(name);

@@ -14,6 +14,10 @@
 
 #define GROUP_DOC_MAX (48 * 1024) /* bytes as text; it travels in one frame */
 
+/* Replaces the dashes of parameter names, as my.cnf spells them, because release 0.4.0 refuses them. doc need not be checked.
+ * ERR_INVAL: two names become the same. */
+int group_doc_normalize(json_t *doc, struct err *e) MUST_USE;
+
 /* The form of everything in it. ERR_INVAL names the place and what would be right. */
 int group_doc_check(const json_t *doc, struct err *e) MUST_USE;
 

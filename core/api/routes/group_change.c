@@ -179,6 +179,7 @@ static int make_document(struct change *g, struct err *e)
 			return err_set(e, ERR_NOTFOUND, "group %s has no configuration version %" PRIu64, g->group, g->back_to);
 	} else if (config != NULL) {
 		g->doc = json_incref(config);
+		rc = group_doc_normalize(g->doc, e);
 	} else {
 		g->doc = json_deep_copy(g->old);
 		json_array_foreach(set, i, one) if (rc == ERR_OK) rc =

@@ -96,6 +96,24 @@ static void what_has_not_the_form_is_refused_by_name(void **state)
 	}
 }
 
+static void dashes_in_names_are_stored_as_underscores(void **state)
+{
+	json_auto_t *doc = doc_of("{\"settings\": {\"a-b\": \"c-d\"}, \"nodes\": {\"n-2\": {\"settings\": {\"e-f\": 1}}}}");
+	json_auto_t *wanted =
+	        doc_of("{\"settings\": {\"a_b\": \"c-d\"}, \"nodes\": {\"n-2\": {\"settings\": {\"e_f\": \"2\"}}}}");
+	json_auto_t *twice = doc_of("{\"settings\": {\"a-b\": 1, \"a_b\": 2}}");
+	json_auto_t *malformed = doc_of("{\"settings\": [], \"primary\": 1, \"nodes\": 2}");
+
+	(void)state;
+	assert_int_equal(group_doc_normalize(doc, NULL), ERR_OK);
+	assert_int_equal(group_doc_set(doc, "n-2:e-f=2", NULL), ERR_OK);
+	assert_true(json_equal(doc, wanted));
+	assert_int_equal(group_doc_set(doc, "slot:a-b=physical", NULL), ERR_INVAL);
+	assert_int_equal(group_doc_normalize(twice, NULL), ERR_INVAL);
+	assert_int_equal(group_doc_normalize(malformed, NULL), ERR_OK);
+	assert_int_equal(group_doc_check(malformed, NULL), ERR_INVAL);
+}
+
 static void assignments_change_the_part_they_name(void **state)
 {
 	static const char *const good[] = {"Work_Mem=5MB", "primary:log_statement = ddl", "n2:WORK_MEM=", "n2:jit=a=b:c"};
@@ -230,6 +248,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(a_document_is_rendered_part_by_part),
 	        cmocka_unit_test(what_has_not_the_form_is_refused_by_name),
+	        cmocka_unit_test(dashes_in_names_are_stored_as_underscores),
 	        cmocka_unit_test(assignments_change_the_part_they_name),
 	        cmocka_unit_test(a_difference_names_what_was_and_what_is),
 	        cmocka_unit_test(what_may_hold_a_password_is_only_said_to_have_changed),
