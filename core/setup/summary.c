@@ -1,6 +1,7 @@
 #include "core/setup/summary.h"
 
 #include "core/base/object.h"
+#include "core/config/usual_socket.h"
 #include "core/setup/local_api.h"
 #include "core/setup/system/host.h"
 #include "core/setup/system/service.h"
@@ -73,9 +74,14 @@ static void add_connect(struct buf *b, const struct config *c, const json_t *sta
 	int port = (int)object_number(object_find(json_object_get(group, "instances"), "node", primary), "port");
 	const struct config_instance *server = find_server(c, group);
 	const char *client = strcmp(engine, "postgresql") == 0 ? "psql" : strcmp(engine, "vastbase") == 0 ? "vsql" : "gsql";
+	char own[PATH_MAX];
+	const char *usual = usual_socket(c, name, engine, (unsigned)port, own);
+	bool is_linked = usual != NULL && host_is_same_file(usual, own);
 
 	if (config_counts_transactions(engine)) {
-		if (server != NULL)
+		if (is_linked && strcmp(engine, "mariadb") == 0) /* MySQL's own builds look in /tmp */
+			buf_printf(b, "  Create users on %s:  mariadb\n", primary);
+		else if (server != NULL)
 			buf_printf(b, "  Create users on %s:  %s --socket %s/%s/mysql.sock\n", primary, engine, c->run_dir,
 			           name);
 		buf_printf(b, "  Connect:  %s -h %s -P %d -u USER -p\n", engine, address_of(status, group), port);
@@ -86,6 +92,8 @@ static void add_connect(struct buf *b, const struct config *c, const json_t *sta
 		           "  Create users on %s:  runuser -u %s -- env LD_LIBRARY_PATH=%s/../lib %s/%s -h %s/%s -p %d -d "
 		           "postgres\n",
 		           primary, server->os_user, server->bin_dir, server->bin_dir, client, c->run_dir, name, port);
+	else if (server != NULL && server->os_user != NULL && is_linked)
+		buf_printf(b, "  Create users on %s:  runuser -u %s -- psql -d postgres\n", primary, server->os_user);
 	else if (server != NULL && server->os_user != NULL)
 		buf_printf(b, "  Create users on %s:  runuser -u %s -- %s -h %s/%s -p %d -d postgres\n", primary,
 		           server->os_user, client, c->run_dir, name, port);

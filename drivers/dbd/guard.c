@@ -8,6 +8,7 @@
 #include "core/os/memory_lock.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
+#include "drivers/dbd/socket_link.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 
@@ -341,6 +342,7 @@ int guard_run(const struct config *cfg, const char *config_path, const char *gro
 	unlink(g.socket_path);
 	unlink(g.task_path);
 	unlink(g.backup_path);
+	socket_link_remove(cfg, g.inst);
 	lease_close(&g.lease);
 	log_info(g.obj, "ended");
 	return 0;

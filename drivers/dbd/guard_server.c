@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "drivers/dbd/socket_link.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 
@@ -357,6 +358,7 @@ void server_on_pidfd(struct guard *g)
 	g->config.limits_id = 0;
 	g->report.sync_members[0] = '\0';
 	forget_health(g);
+	socket_link_remove(g->cfg, g->inst);
 	if (was_ordered) {
 		log_info(g->obj, "the server has stopped");
 	} else {

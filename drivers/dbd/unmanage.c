@@ -7,6 +7,7 @@
 #include "drivers/common/standalone.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
+#include "drivers/dbd/socket_link.h"
 #include "drivers/host/file.h"
 
 #include <errno.h>
@@ -90,6 +91,7 @@ static int run(struct config *cfg, const char *group, bool is_revert, struct err
 	snprintf(ctx.socket_dir, sizeof ctx.socket_dir, "%s/%s", cfg->run_dir, group);
 	if (chdir(ctx.state_dir) != 0)
 		return err_sys(e, errno, "could not enter \"%s\"", ctx.state_dir);
+	socket_link_remove(cfg, inst); /* after an mha-dbd that was killed */
 	if (is_revert)
 		return revert(&ctx, e);
 	return convert_once(&ctx, id, e);

@@ -24,6 +24,7 @@
 #include "drivers/dbd/inspection.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/service.h"
+#include "drivers/dbd/socket_link.h"
 #include "drivers/dbd/verify.h"
 #include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
@@ -412,6 +413,7 @@ static int maintain(struct worker *w, struct work_msg *ret, struct err *e)
 	int rc = ERR_OK;
 
 	ret->server_pid = w->ctx.server_pid;
+	socket_link_keep(w->ctx.cfg, w->ctx.inst, w->ctx.server_pid);
 	if (w->driver->knock == NULL || w->driver->knock(&w->ctx, NULL) == ERR_OK) {
 		ret->type = WORK_DOOR_OK;
 		rc = seq_send(WORK_FD, ret, sizeof *ret, e);

@@ -1,0 +1,63 @@
+#include "core/config/usual_socket.h"
+
+#include "core/base/file.h"
+#include "core/base/str.h"
+#include "core/config/config_defaults.h"
+
+#include <fnmatch.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define OPTION_FILES    "/etc/{my.cnf,my.cnf.d/*.cnf,mysql/*.cnf,mysql/*.d/*.cnf}"
+#define OPTION_FILE_MAX (1 << 20)
+
+static const struct {
+	const char *engines;
+	unsigned port;
+	const char *path, *own_name;
+} sockets[] = {
+        {"postgresql", 5432, "/run/postgresql/.s.PGSQL.5432", ".s.PGSQL.5432"},
+        {"mariadb|mysql", 3306, "/run/mysqld/mysqld.sock", "mysql.sock"},
+};
+
+const char *usual_socket(const struct config *c, const char *group, const char *engine, unsigned port, char ret_own[PATH_MAX])
+{
+	if (strcmp(c->run_dir, CONFIG_RUN_DIR) != 0)
+		return NULL;
+	for (size_t i = 0; i < sizeof sockets / sizeof sockets[0]; i++) {
+		if (port != sockets[i].port || !str_is_one_of(engine, sockets[i].engines))
+			continue;
+		snprintf(ret_own, PATH_MAX, "%s/%s/%s", c->run_dir, group, sockets[i].own_name);
+		return sockets[i].path;
+	}
+	return NULL;
+}
+
+static bool leaves_port_free(const char *line, unsigned port)
+{
+	line += strspn(line, " \t");
+	if (fnmatch("port*([ \t])=*", line, FNM_EXTMATCH) == 0)
+		return strtoul(line + strcspn(line, "0123456789"), NULL, 10) != port;
+	return fnmatch("skip[-_]networking*", line, 0) == 0;
+}
+
+bool usual_socket_is_reserved(const char *engine, unsigned port)
+{
+	bool is_reserved = false;
+	struct buf text = {0};
+	glob_t files = {0};
+
+	if (!config_counts_transactions(engine))
+		return false;
+	glob(OPTION_FILES, GLOB_BRACE, NULL, &files);
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		if (file_read_tail(files.gl_pathv[i], OPTION_FILE_MAX, &text, NULL) == ERR_OK)
+			buf_puts(&text, "\n");
+	for (char *rest = text.data; rest != NULL && !is_reserved;)
+		is_reserved = leaves_port_free(strsep(&rest, "\n"), port);
+	globfree(&files);
+	buf_done(&text);
+	return is_reserved;
+}
