@@ -3,9 +3,9 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "core/config/config_spelling.h"
 #include "core/config/replication_auth.h"
 #include "core/host/own_config.h"
+#include "core/jobs/group_defaults.h"
 #include "core/jobs/group_doc.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
@@ -17,10 +17,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define READ_MS   3000
-#define REREAD_MS 5000
-#define RESEND_MS 2000
-#define TRIES_MAX 8
+#define READ_MS    3000
+#define REREAD_MS  5000
+#define RESEND_MS  2000
+#define TRIES_MAX  8
 #define DEFAULT_MS 500 /* between two attempts to store a new group's default */
 
 #define REPLICAS_MS 5000 /* how much longer than the primary the replicas may take to validate */
@@ -48,7 +48,7 @@ try {
 
 /* A new version of a document that is being stored for a new group. */
 struct draft {
-	char group[NAME_SIZE];
+	char group[NAME_SIZE], engine[NAME_SIZE];
 	uint64_t version;
 	json_t *doc; /* owned */
 };
@@ -389,7 +389,7 @@ static void default_read(void *arg, const struct store_answer *got)
 		return;
 	}
 	d->version = records_number(got->res, 0, 0);
-	if (!group_doc_add_character_set(d->doc)) {
+	if (!group_defaults_add(d->doc, d->engine, config_find_instance(this_node->config, d->group), d->version == 0)) {
 		end_draft(d, true);
 		return;
 	}
@@ -401,29 +401,25 @@ static void default_read(void *arg, const struct store_answer *got)
 	txn_begin(&sql);
 	sql_add(&sql,
 	        "INSERT INTO group_config (group_name, version, at, who, summary, document) "
-	        "VALUES (?, ?, ?, 'mha4rdb', 'the character set of a new database', ?);",
+	        "VALUES (?, ?, ?, 'mha4rdb', 'the defaults of a new database', ?);",
 	        d->group, d->version, clock_wall_ms(), text);
 	txn_commit(&sql, READ_MS, default_written, d);
 	free(text);
 }
 
-/* A MariaDB group that begins with an empty database gets utf8mb4; the server's own default may be latin1. In the document it
- * reaches every instance, copy and release. An earlier release would let it override node.yaml, so a value there prevents it. */
 static void store_default(const struct group_record *r, size_t index, int64_t now)
 {
-	const struct config_instance *inst;
 	struct draft *d;
 
-	if (r->state != STATE_CREATING || r->source != SOURCE_EMPTY || strcmp(r->engine, "mariadb") != 0 ||
+	if (r->state != STATE_CREATING || r->source != SOURCE_EMPTY || !str_is_one_of(r->engine, "postgresql|mariadb") ||
 	    now < group_configs.default_ms[index])
-		return;
-	inst = config_find_instance(this_node->config, r->name);
-	if (inst != NULL && character_set_is_configured(inst))
 		return;
 	group_configs.default_ms[index] = now + DEFAULT_MS;
 	d = mem_alloc(sizeof *d);
 	str_copy(d->group, sizeof d->group, r->name);
-	records_query(sql_bind("SELECT coalesce(max(version), 0), coalesce((SELECT document FROM group_config WHERE group_name = ? "
+	str_copy(d->engine, sizeof d->engine, r->engine);
+	records_query(sql_bind("SELECT coalesce(max(version), 0), coalesce((SELECT document FROM group_config WHERE group_name "
+	                       "= ? "
 	                       "ORDER BY version DESC LIMIT 1), '{}') FROM group_config WHERE group_name = ?",
 	                       r->name, r->name),
 	              READ_MS, default_read, d);

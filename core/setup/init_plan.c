@@ -3,6 +3,7 @@
 #include "core/base/object.h"
 #include "core/config/bin_dir.h"
 #include "core/config/config_conflicts.h"
+#include "core/config/default_rule.h"
 #include "core/os/resolve.h"
 #include "core/setup/adoption.h"
 #include "core/setup/server.h"
@@ -83,9 +84,16 @@ static int add_client_rules(json_t *hba, const char *nets, const char *method, s
 	return rc;
 }
 
+static const char *method_of(const json_t *server, bool is_adopted)
+{
+	if (strcmp(object_text(server, "engine"), "postgresql") != 0)
+		return "sha256";
+	return is_adopted || bin_dir_major(object_text(server, "bin_dir")) < SCRAM_DEFAULT_SINCE ? "md5" : "scram-sha-256";
+}
+
 int init_add_rules(const struct plan *p, json_t *server, json_t *adopted, const char *net, struct err *e)
 {
-	const char *engine = object_text(server, "engine"), *method = "sha256";
+	const char *engine = object_text(server, "engine"), *method;
 	json_t *hba;
 
 	if (config_counts_transactions(engine))
@@ -93,10 +101,7 @@ int init_add_rules(const struct plan *p, json_t *server, json_t *adopted, const 
 		               ? ERR_OK
 		               : err_set(e, ERR_INVAL, "--clients is not valid for %s, whose accounts name their hosts",
 		                         engine);
-	if (strcmp(engine, "postgresql") == 0)
-		method = adopted != NULL || bin_dir_major(object_text(server, "bin_dir")) < SCRAM_DEFAULT_SINCE
-		                 ? "md5"
-		                 : "scram-sha-256";
+	method = method_of(server, adopted != NULL);
 	hba = json_array();
 	json_object_set_new(server, "hba", hba);
 	if (adopted != NULL) {
@@ -105,6 +110,20 @@ int init_add_rules(const struct plan *p, json_t *server, json_t *adopted, const 
 		return ERR_INVAL;
 	}
 	return p->options->clients != NULL ? add_client_rules(hba, p->options->clients, method, e) : ERR_OK;
+}
+
+/* Other OS users cannot use the server's socket, so they log in through localhost. */
+static int make_default_rules(json_t *server, struct err *e)
+{
+	json_t *hba = json_object_get(server, "hba"), *rule;
+	int rc = add_client_rules(hba, "127.0.0.1/32,::1/128", method_of(server, false), e);
+	size_t i;
+
+	json_array_foreach(hba, i, rule)
+	{
+		json_array_set_new(hba, i, json_sprintf("%s" DEFAULT_RULE_MARK, json_string_value(rule)));
+	}
+	return rc;
 }
 
 static bool has_rule_for(const struct config_instance *server, const char *net)
@@ -240,6 +259,8 @@ static int plan_database(struct plan *p, struct first_group *g, const char *net,
 	}
 	if ((rc = init_add_rules(p, server, g->is_adopted ? instance : NULL, net, e)) != ERR_OK ||
 	    (rc = claim_ports(p, g, port, e)) != ERR_OK)
+		return rc;
+	if (!g->is_adopted && strcmp(g->engine, "postgresql") == 0 && (rc = make_default_rules(server, e)) != ERR_OK)
 		return rc;
 	json_object_update(instance, server);
 	json_object_set_new(server, "data_root", json_string(root));

@@ -6,6 +6,7 @@
 #include "core/base/save.h"
 #include "core/base/spawn.h"
 #include "core/config/catalog.h"
+#include "core/config/default_rule.h"
 #include "core/config/mapping.h"
 #include "core/config/roster.h"
 #include "core/ipc/task_msg.h"
@@ -246,7 +247,7 @@ static bool is_outdated(const struct rebuild *r, const char *rule, const char *a
 {
 	char net[NETWORK_NET_BYTES], method[16];
 
-	if (rule == NULL || sscanf(rule, "host all all %49s %15s", net, method) != 2 || strchr(net, '/') == NULL ||
+	if (rule == NULL || sscanf(rule, "%*[hostl] all all %49s %15s", net, method) != 2 || strchr(net, '/') == NULL ||
 	    !str_is_one_of(method, "scram-sha-256|md5|sha256"))
 		return false;
 	for (size_t i = 0; i < json_array_size(r->old_places); i++)
@@ -437,6 +438,44 @@ static int create_group(const struct progress *p, const json_t *group, struct er
 	return post(p, path, body, e);
 }
 
+/* The group's configuration has a copy of the rule that update_rules has changed, perhaps with hostssl. */
+static int update_group_rules(const struct rebuild *r, const struct progress *p, const char *group, struct err *e)
+{
+	const struct config_instance *server = config_find_instance(p->config, group);
+	char path[128], net[NETWORK_NET_BYTES];
+	json_auto_t *current = NULL;
+	bool is_changed = false;
+	json_t *rules, *rule;
+	size_t i;
+
+	if (server == NULL)
+		server = config_find_engine(p->config, "postgresql");
+	if (server == NULL || server->hba_count == 0 || default_rule_length(server->hba[0]) == 0 ||
+	    sscanf(server->hba[0], "host all all %49s", net) != 1)
+		return ERR_OK;
+	snprintf(path, sizeof path, "/v1/groups/%s/config", group);
+	if (local_api_call(p->config, path, NULL, &current, e) != ERR_OK)
+		return e->code;
+	rules = json_object_get(json_object_get(current, "config"), "hba");
+	json_array_foreach(rules, i, rule)
+	{
+		const char *text = json_string_value(rule);
+
+		if (!is_outdated(r, text, net))
+			continue;
+		json_array_set_new(rules, i,
+		                   json_sprintf("%.*s all all %s%s", (int)strcspn(text, " \t"), text, net,
+		                                strpbrk(strchr(text, '/'), " \t")));
+		is_changed = true;
+	}
+	if (!is_changed)
+		return ERR_OK;
+	return post(p, path,
+	            json_pack("{s:O,s:O}", "base", json_object_get(current, "number"), "config",
+	                      json_object_get(current, "config")),
+	            e);
+}
+
 int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err *e)
 {
 	const json_t *groups = json_object_get(r->layout, "groups"), *vips = json_object_get(r->layout, "vips");
@@ -452,6 +491,12 @@ int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err
 		rc = progress_post(p, "/v1/vips/add", json_array_get(vips, i), e);
 	if (rc != ERR_OK || (rc = await_restores(p, groups, e)) != ERR_OK)
 		return rc;
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		const char *name = object_text(json_array_get(groups, i), "name");
+
+		if (update_group_rules(r, p, name, e) != ERR_OK)
+			dialog_say("warning: group %s keeps the access rules of the old subnet: %s", name, e->text);
+	}
 	dialog_say("backups and the sinks of alerts are off; if the old cluster is gone for good, continue them with "
 	           "`mha-shell backup init %s "
 	           "--credentials FILE --force`",

@@ -1,5 +1,7 @@
 #include "drivers/postgresql/server/hba.h"
 
+#include "core/config/default_rule.h"
+#include "drivers/common/document.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/connect.h"
@@ -24,6 +26,20 @@ static void add_peer(const struct driver_ctx *ctx, const char *address, bool nee
 		buf_printf(b, "host replication,all \"%s\" %s/%s reject\n", user, address, bits);
 }
 
+int pg_hba_add_node_rules(const struct driver_ctx *ctx, struct buf *out, struct err *e)
+{
+	struct buf document = {0}, of_group = {0};
+	int rc = document_read(ctx, "current", &document, e);
+
+	document_pick(document.data, "all", "hba", &of_group);
+	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
+		if (of_group.len == 0 || default_rule_length(ctx->inst->hba[i]) == 0)
+			buf_printf(out, "%s\n", ctx->inst->hba[i]);
+	buf_done(&document);
+	buf_done(&of_group);
+	return rc;
+}
+
 int pg_hba_write(struct driver_ctx *ctx, const char *rules, struct err *e)
 {
 	bool needs_certificate = pg_auth(ctx) == AUTH_REQUIRED;
@@ -31,7 +47,7 @@ int pg_hba_write(struct driver_ctx *ctx, const char *rules, struct err *e)
 	struct buf b = {0};
 	int rc = ERR_OK;
 
-	buf_puts(&b, "# Written by mha-dbd, which undoes changes. Put rules into node.yaml (instances: hba).\n");
+	buf_printf(&b, "# Written by mha-dbd, which undoes changes: use `mha-shell group edit-config %s`.\n", ctx->inst->group);
 	buf_printf(&b, "local all \"%s\" peer\n", pg_of(ctx)->user);
 	for (unsigned i = 0; i < ctx->peers.count; i++)
 		add_peer(ctx, ctx->peers.address[i], needs_certificate, &b);
@@ -40,8 +56,8 @@ int pg_hba_write(struct driver_ctx *ctx, const char *rules, struct err *e)
 		buf_puts(&b, rules);
 	else
 		rc = group_conf_hba(ctx, &b, e);
-	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
-		buf_printf(&b, "%s\n", ctx->inst->hba[i]);
+	if (rc == ERR_OK)
+		rc = pg_hba_add_node_rules(ctx, &b, e);
 	if (rc == ERR_OK)
 		rc = file_update(driver_path(ctx, PG_HBA, path), b.data, NULL, e);
 	if (rc == ERR_OK)

@@ -7,6 +7,9 @@
 /* The server is not told. rules: the group's; NULL: those of the current document. */
 int pg_hba_write(struct driver_ctx *ctx, const char *rules, struct err *e) MUST_USE;
 
+/* Append the rules of node.yaml that apply. */
+int pg_hba_add_node_rules(const struct driver_ctx *ctx, struct buf *out, struct err *e) MUST_USE;
+
 /* The file was edited or deleted since it was written. */
 bool pg_hba_is_modified(const struct driver_ctx *ctx);
 

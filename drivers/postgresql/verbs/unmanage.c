@@ -4,6 +4,7 @@
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/server/group_conf.h"
+#include "drivers/postgresql/server/hba.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
 #include <stdio.h>
@@ -96,8 +97,8 @@ static int write_hba(struct driver_ctx *ctx, struct err *e)
 
 	buf_printf(&text, "local all \"%s\" peer\n", pg_of(ctx)->user);
 	rc = group_conf_hba(ctx, &text, e);
-	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
-		buf_printf(&text, "%s\n", ctx->inst->hba[i]);
+	if (rc == ERR_OK)
+		rc = pg_hba_add_node_rules(ctx, &text, e);
 	if (rc == ERR_OK)
 		rc = standalone_write(ctx, "pg_hba.conf", text.data, e);
 	buf_done(&text);

@@ -196,7 +196,8 @@ def test_postgresql_with_an_arbiter(boot):
     hosts = n1, _, _ = create(boot, "postgresql", "data", "arbiter")
     n1.run("runuser", "-u", "postgres", "--", "psql", "-h", "/run/mha4rdb/main", "-c",
            "CREATE ROLE joe SUPERUSER LOGIN PASSWORD 'secret'; CREATE TABLE t AS SELECT 4000 v")
-    n1.run("mha-shell", "-y", "group", "edit-config", "main", "--file", "/dev/stdin", text='{"hba": ["host all eve 10.77.0.7/32 reject"]}')
+    n1.run("mha-shell", "-y", "group", "edit-config", "main", "--file", "/dev/stdin",
+           text='{"hba": ["host all eve 10.77.0.7/32 reject", "host all all 10.77.0.0/24 scram-sha-256"]}')
     move_all(hosts)
     eventually(n1, "grep", "-r", "--include=*.conf", "eve 10.88.0.7/32", "/var/lib")
     assert n1.call("grep", "-r", "eve 10.88", "/var/lib/mha4rdb/store").returncode == 1, "access rules are stored encrypted"
