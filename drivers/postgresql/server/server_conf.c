@@ -6,6 +6,7 @@
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/server/group_conf.h"
 #include "drivers/postgresql/server/restore_command.h"
 
 #include <dirent.h>
@@ -90,6 +91,37 @@ static void add_keepalives(struct buf *b)
 	add_line(b, "tcp_keepalives_count", KEEPALIVE_COUNT);
 }
 
+/* Whether the user may have let the server log in to itself over TCP, in one of the ways of pg_cron's manual. */
+static bool has_own_login(const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf rules = {0};
+	bool has_rule;
+
+	buf_puts(&rules, "");
+	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
+		buf_printf(&rules, "%s\n", ctx->inst->hba[i]);
+	has_rule = group_conf_hba(ctx, &rules, NULL) != ERR_OK || strstr(rules.data, "trust") != NULL ||
+	           strstr(rules.data, "ident") != NULL || strstr(rules.data, "cert") != NULL;
+	buf_done(&rules);
+	snprintf(path, sizeof path, "%s/.pgpass", getenv("HOME") != NULL ? getenv("HOME") : "");
+	return has_rule || access(path, F_OK) == 0 || driver_variable(ctx, "PGPASSFILE") != NULL ||
+	       driver_variable(ctx, "PGPASSWORD") != NULL;
+}
+
+/* pg_cron connects to localhost without a password, so every job would fail. The socket admits the superuser's jobs. */
+static void add_cron_host(const struct driver_ctx *ctx, struct buf *b)
+{
+	struct buf conf = {0};
+	const char *libraries;
+
+	pg_conf_add_all(&conf, ctx);
+	libraries = pg_conf_get(&conf, "shared_preload_libraries");
+	if (libraries != NULL && strstr(libraries, "pg_cron") != NULL && !has_own_login(ctx))
+		add_line(b, "cron.host", ctx->socket_dir);
+	buf_done(&conf);
+}
+
 /* A session that runs a statement or waits for a lock does not read its socket. From version 14 on it can look at it. */
 int pg_server_conf_write_versioned(const struct driver_ctx *ctx, struct err *e)
 {
@@ -166,6 +198,7 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 	buf_printf(&b, "max_replication_slots = %d\nwal_keep_size = 256MB\nsuperuser_reserved_connections = 6\n", SLOTS);
 	buf_printf(&b, "cluster_name = '%s/%s'\n", inst->group, ctx->cfg->node);
 	add_keepalives(&b);
+	add_cron_host(ctx, &b);
 	add_line(&b, "include_if_exists", driver_path(ctx, VERSION_CONF, path));
 	add_line(&b, "include_if_exists", driver_path(ctx, PG_FORK_CONF, path));
 	add_line(&b, "include_if_exists", pg_data_path(ctx, "postgresql.conf", path));
