@@ -113,6 +113,15 @@ int file_remove_some(const char *path, struct err *e)
 	return rc == ERR_TIMEOUT ? ERR_OK : rc;
 }
 
+uint64_t file_stamp(const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) != 0)
+		return 0;
+	return (uint64_t)st.st_ctim.tv_sec * 1000000000 + (uint64_t)st.st_ctim.tv_nsec + st.st_ino;
+}
+
 bool file_read_link(const char *path, char *target)
 {
 	ssize_t len = readlink(path, target, PATH_MAX - 1);

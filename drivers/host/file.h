@@ -29,6 +29,9 @@ struct dirent *file_next_entry(DIR *dir);
 /* True for a missing directory as well. */
 bool file_is_empty_dir(const char *path);
 
+/* A number that changes when the file is written, replaced or given to another user; 0 if it is missing. */
+uint64_t file_stamp(const char *path);
+
 /* False if path is not a symbolic link. target: PATH_MAX. */
 bool file_read_link(const char *path, char *target);
 

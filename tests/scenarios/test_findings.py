@@ -218,11 +218,6 @@ def test_the_served_certificate_expires(group):
     def renew(days):
         issued = authority.issue("db", group.vip, days=days)[1:]
         return [give(group, shutil.copy(path, group.dir)) for path in issued]
-
-    def load():
-        for host in group.data_hosts:
-            group.admin_sql(host, group.pick(postgresql="SELECT pg_reload_conf()", mariadb="FLUSH LOCAL SSL",
-                                             mysql="SET sql_log_bin = 0; ALTER INSTANCE RELOAD TLS"))
     names = group.pick(postgresql=("ssl_cert_file", "ssl_key_file"), mysql=("ssl_cert", "ssl_key"))
     for host in group.data_hosts if not group.is_mysql else []:
         group.edit_setting(host, "ssl", "on")
@@ -239,12 +234,11 @@ def test_the_served_certificate_expires(group):
         shell(group, "-y", "group", "edit-config", "main", *(f"--set={name}={path}" for name, path in settings.items()))
     with finding(group, pager, "certificate_expiring", "the certificate that the server presents expires on"):
         renew("400" if group.engine == "mysql" else "-1")
-        load()
     if group.engine != "mysql":  # which refuses to load an expired certificate
         with finding(group, pager, "certificate_expired", "the certificate that the server presents expired on"):
-            renew("400")
+            shutil.copy(authority.issue("db", group.vip, days="400")[1], settings[names[0]])  # useless without its key
             assert is_in_metrics(group, "certificate_expired")
-            load()
+            renew("400")
     assert wait_for("the new date", lambda: group.instance(group.first)["certificate_expires_ms"])
     group.wait_health("ok")
     if not group.is_mysql:

@@ -132,6 +132,7 @@ struct my {
 	struct peer peers[PEER_COUNT];
 	bool has_certificate; /* my_open_peer: the last connection was made with this node's certificate */
 	unsigned lockouts;    /* how often in a row our account could not be restored */
+	uint64_t tls_stamp;   /* tls_keep_own: of the files that the server has read */
 	/* As last read. */
 	struct my_role probed_role;
 	/* What a stopped server's files said, and when MY_ID, which every start replaces, had last changed by then. */

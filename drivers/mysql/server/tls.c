@@ -215,6 +215,30 @@ int tls_keep(struct driver_ctx *ctx, struct err *e)
 	return rc == ERR_OK && file_exists(my_run_path(ctx, STALE, path)) ? reload(ctx, e) : rc;
 }
 
+static uint64_t stamp_own_file(const struct driver_ctx *ctx, const char *option)
+{
+	char value[OPTION_VALUE_SIZE], path[DRIVER_PATH_SIZE + OPTION_VALUE_SIZE];
+
+	if (!options_get(ctx, option, value) || value[0] == '\0')
+		return 0;
+	snprintf(path, sizeof path, "%s/%s", value[0] == '/' ? "" : ctx->inst->data_dir, value);
+	return file_stamp(path);
+}
+
+/* A server that cannot use the new files keeps the old ones, and is asked again. */
+int tls_keep_own(struct driver_ctx *ctx, struct err *e)
+{
+	uint64_t stamp = stamp_own_file(ctx, "ssl_cert") + stamp_own_file(ctx, "ssl_key");
+	int rc;
+
+	if (stamp == my_of(ctx)->tls_stamp || is_switched_off(ctx) || tls_check_files(ctx, true, NULL) != ERR_OK)
+		return ERR_OK;
+	rc = reload(ctx, e);
+	if (rc == ERR_OK)
+		my_of(ctx)->tls_stamp = stamp;
+	return rc;
+}
+
 static int set_path(struct driver_ctx *ctx, const char *variable, const char *file, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];

@@ -32,6 +32,9 @@ int tls_read_served_expiry(struct driver_ctx *ctx, int64_t *ret_s, struct err *e
 /* Make the running server use a renewed certificate. */
 int tls_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* The same for the certificate in `settings`. */
+int tls_keep_own(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 /* Put replication_auth into effect on the running server, and set ret's auth and is_address_trusted. If that needs a restart,
  * the setting's name is added to the list `pending`; any other wait is explained in ret's config_text. */
 int tls_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct buf *pending, struct err *e) MUST_USE;

@@ -1,6 +1,7 @@
 /* These servers do not reread their option file, so changes are applied with SET GLOBAL. MY_APPLIED has the document's settings
  * that are in effect; whatever differs from it and cannot be set is waiting for a restart. */
 #include "core/config/config_spelling.h"
+#include "core/config/replication_auth.h"
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/check/check.h"
@@ -231,6 +232,18 @@ static int check_name(const struct driver_ctx *ctx, const char *name, struct err
 	return ERR_OK;
 }
 
+/* The setting has no exception for replicas. */
+static int check_transport(const struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	if (strcmp(name, "require_secure_transport") != 0 || fnmatch("@(on|true|1)", value, FNM_EXTMATCH | FNM_CASEFOLD) != 0 ||
+	    tls_certificate(ctx, path) != NULL || my_is_encrypted(ctx))
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "%s would lock out the replicas: first run `mha-shell group policy %s %s=required`",
+	               name, ctx->inst->group, REPLICATION_AUTH_POLICY);
+}
+
 /* Changes nothing. ER_INCORRECT_GLOBAL_LOCAL_VAR: the variable is read-only. */
 static bool needs_restart(struct driver_ctx *ctx, const char *name)
 {
@@ -296,6 +309,8 @@ static int try_scope(struct driver_ctx *ctx, const char *document, const char *s
 			             scope, name);
 		if (rc == ERR_OK)
 			rc = check_type(ctx, name, json_string_value(value), e);
+		if (rc == ERR_OK)
+			rc = check_transport(ctx, name, json_string_value(value), e);
 		if (rc == ERR_OK)
 			rc = init_sql_check(ctx, name, json_string_value(value), e);
 		snprintf(option, sizeof option, "%s%s", is_installed(ctx, name) ? "loose_" : "", name);

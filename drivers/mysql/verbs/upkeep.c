@@ -136,7 +136,7 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 	} while (rc == ERR_OK && clock_now_ms() < until_ms);
 	if (rc != ERR_TIMEOUT && my_has_started(ctx) && my_restore_accounts(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot restore the replication accounts");
-	if (rc == ERR_OK && my_has_started(ctx) && tls_keep(ctx, &checks) != ERR_OK)
+	if (rc == ERR_OK && my_has_started(ctx) && (tls_keep(ctx, &checks) != ERR_OK || tls_keep_own(ctx, &checks) != ERR_OK))
 		err_wrap(&checks, "cannot load the renewed certificate");
 	if (rc != ERR_TIMEOUT && my_has_started(ctx) && my_lost_clients_end(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot end the sessions of lost clients");

@@ -330,28 +330,30 @@ int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
-/* Changes whenever one of the files is replaced. */
+/* Changes whenever one of the files is replaced. 0: the server uses none. */
 static uint64_t stamp_files(const struct driver_ctx *ctx)
 {
 	static const char *const names[] = {PG_CERT, PG_TLS_CONF, AUTHORITIES};
 	char path[DRIVER_PATH_SIZE];
+	struct tls_state s;
 	uint64_t stamp = 0;
-	struct stat st;
 
-	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-		if (stat(driver_path(ctx, names[i], path), &st) == 0)
-			stamp += (uint64_t)st.st_mtim.tv_sec * 1000000000 + (uint64_t)st.st_mtim.tv_nsec;
+	state_init(ctx, &s);
+	if (pg_auth(ctx) != AUTH_OFF || !s.is_dormant)
+		stamp = file_stamp(s.cert.path) + file_stamp(s.key.path) + file_stamp(s.ca.path);
+	state_done(&s);
+	for (size_t i = 0; pg_auth(ctx) != AUTH_OFF && i < sizeof names / sizeof names[0]; i++)
+		stamp += file_stamp(driver_path(ctx, names[i], path));
 	return stamp;
 }
 
 int pg_certificate_keep(struct driver_ctx *ctx, struct err *e)
 {
+	bool has_auth = pg_auth(ctx) != AUTH_OFF;
+	int rc = has_auth ? pg_tls_conf_write(ctx, e) : ERR_OK;
 	uint64_t stamp;
-	int rc;
 
-	if (pg_auth(ctx) == AUTH_OFF)
-		return ERR_OK;
-	if ((rc = pg_tls_conf_write(ctx, e)) != ERR_OK)
+	if (rc != ERR_OK)
 		return rc;
 	/* A reload fails as a whole while a file cannot be read, so it is repeated when they all can. */
 	stamp = stamp_files(ctx) + (pg_certificate_check(ctx, NULL) != ERR_OK);
@@ -359,7 +361,7 @@ int pg_certificate_keep(struct driver_ctx *ctx, struct err *e)
 	    (rc = pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e)) != ERR_OK)
 		return rc;
 	pg_of(ctx)->tls_stamp = stamp;
-	return pg_tls_check(ctx, e);
+	return has_auth ? pg_tls_check(ctx, e) : ERR_OK;
 }
 
 int pg_tls_check(const struct driver_ctx *ctx, struct err *e)

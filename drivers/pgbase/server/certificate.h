@@ -21,7 +21,7 @@ int pg_certificate_check(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* The same for a start with these settings of the user. Without has_data, files in the data directory are yet to come. */
 int pg_certificate_check_start(const struct driver_ctx *ctx, const struct buf *conf, bool has_data, struct err *e) MUST_USE;
 
-/* Maintenance: the running server loads a new certificate. */
+/* Maintenance: the running server loads a new certificate, the node's or the user's. */
 int pg_certificate_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* ERR_REFUSED names a setting of the user with which the peers' certificates would be rejected. */
