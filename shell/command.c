@@ -61,7 +61,8 @@ static const struct command commands[] = {
         {"group", "restart", "GROUP [NODE]", "rolling restart: replicas first, the primary last", 1, 2, OPT_AT, group_restart},
         {"group", "verify", "GROUP", "compare the rows of all instances, and check their pages and indexes", 1, 1,
          OPT_AT | OPT_RATE | OPT_NO_WAIT, group_verify},
-        {"group", "show-config", "GROUP [VERSION]", "show the group's settings and access rules", 1, 2, 0, group_show_config},
+        {"group", "show-config", "GROUP [VERSION]", "show the group's settings and access rules", 1, 2,
+         OPT_EFFECTIVE | OPT_FILE, group_show_config},
         {"group", "edit-config", "GROUP", "edit the configuration in $EDITOR, or with --set or --file; it is validated first",
          1, 1, OPT_SET | OPT_FILE | OPT_NO_WAIT, group_edit_config},
         {"group", "diff", "GROUP [FROM [TO]]", "compare two configuration versions (default: the last two)", 1, 3, 0,
@@ -162,6 +163,7 @@ static const struct special_option {
 } special_options[] = {
         {node_maintenance, OPT_FORCE, "", "proceed even if no replica can take over"},
         {group_create, OPT_FORCE, "", "create a removed group again on a node that may lack its latest data"},
+        {group_show_config, OPT_FILE, "NODE.YAML", "with --effective: this host's node.yaml, if it is not in /etc/mha4rdb"},
         {group_edit_config, OPT_FILE, "FILE", "replace the configuration with the document in FILE"},
         {group_upgrade, OPT_TO, "VERSION", "the new major version, such as 17"},
         {backup_init, OPT_FORCE, "", "take the repository over from another cluster"},
@@ -208,18 +210,30 @@ static void join(struct buf *b, const char *const *words)
 		buf_printf(b, "%s%s", i > 0 ? ", " : "", words[i]);
 }
 
+/* Appends each command that has this verb. */
+static void add_commands_of_verb(struct buf *b, const char *verb)
+{
+	for (size_t i = 0; i < COMMAND_COUNT; i++)
+		if (commands[i].verb != NULL && strcmp(commands[i].verb, verb) == 0)
+			buf_printf(b, "%s\"%s %s\"", b->len > 0 ? " or " : "", commands[i].noun, verb);
+}
+
 /* Say that there is no such noun (noun NULL) or verb of noun, and what there is. */
 static int refuse_word(const char *noun, const char *word, struct err *e)
 {
 	const char *cands[MAX_CANDIDATES], *near;
-	struct buf b = {0};
+	struct buf b = {0}, meant = {0};
 	int rc;
 
 	list_candidates(noun, cands);
 	join(&b, cands);
+	if (noun == NULL && word != NULL)
+		add_commands_of_verb(&meant, word);
 	near = word != NULL ? text_nearest(word, cands) : NULL;
 	if (word == NULL)
 		rc = err_set(e, ERR_INVAL, "%s requires a subcommand: %s", noun, b.data);
+	else if (meant.len > 0)
+		rc = err_set(e, ERR_INVAL, "unknown command \"%s\"; did you mean %s?", word, meant.data);
 	else if (near != NULL)
 		rc = err_set(e, ERR_INVAL, "unknown command \"%s%s%s\"; did you mean \"%s%s%s\"?", noun ? noun : "",
 		             noun ? " " : "", word, noun ? noun : "", noun ? " " : "", near);
@@ -227,6 +241,7 @@ static int refuse_word(const char *noun, const char *word, struct err *e)
 		rc = err_set(e, ERR_INVAL, "%s has no subcommand \"%s\"; valid subcommands: %s", noun, word, b.data);
 	else
 		rc = err_set(e, ERR_INVAL, "unknown command \"%s\"; valid commands: %s", word, b.data);
+	buf_done(&meant);
 	buf_done(&b);
 	return rc;
 }

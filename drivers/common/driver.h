@@ -30,6 +30,7 @@ struct buf;
 struct doctor;
 struct driver;
 struct driver_inspect;
+struct effective;
 struct sessions;
 struct scan_steps;
 struct survey;
@@ -131,6 +132,10 @@ struct driver {
 	/* For `mha-dbd --doctor` (doctor_note.h), in a process of its own: try the statements and commands that change nothing,
 	 * a doctor_note for each. The server may be one that mha-dbd has never managed. NULL: the probe tells enough. */
 	void (*examine)(struct driver_ctx *ctx, struct doctor *d);
+
+	/* For `mha-dbd --effective` (effective.h), in a process of its own: list the running server's settings and access
+	 * rules. NULL: not supported. */
+	int (*list_effective)(struct driver_ctx *ctx, struct effective *ret, struct err *e);
 
 	/* For `mhad init` (survey.h), in a process of its own: fill in s, call survey_apply, and run the checks of an adoption.
 	 * Writes only to ctx->state_dir, which is temporary. */

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/str.h"
 #include "drivers/check/doctor_note.h"
+#include "drivers/check/effective.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
 #include "drivers/host/procs.h"
@@ -46,31 +47,68 @@ static void examine(const struct driver *driver, struct driver_ctx *ctx, struct 
 		doctor_note(d, driver->knock(ctx, &e) == ERR_OK, "the server accepts a new session", e.text);
 }
 
-int doctor_run(const struct config *cfg, const char *group)
+/* Prints the reason of a failure. */
+static bool open_instance(const struct config *cfg, const char *group, struct driver_ctx *ctx)
 {
 	const struct config_instance *inst = config_find_instance(cfg, group);
-	struct doctor d = {.out = stdout, .since_ms = clock_now_ms()};
-	const struct driver *driver = driver_find(inst->engine);
-	struct driver_ctx ctx = {.driver = driver, .cfg = cfg, .inst = inst, .obj = "doctor"};
 	struct err e = ERR_INIT;
 	char real[PATH_MAX];
 
-	snprintf(ctx.state_dir, sizeof ctx.state_dir, "%s/dbd/%s", cfg->state_dir, group);
-	snprintf(ctx.socket_dir, sizeof ctx.socket_dir, "%s/%s", cfg->run_dir, group);
-	peer_list_from_config(cfg, &ctx.peers);
-	if (setup_become(inst, &e) != ERR_OK || driver_open(&ctx, &e) != ERR_OK) {
+	*ctx = (struct driver_ctx){.driver = driver_find(inst->engine), .cfg = cfg, .inst = inst, .obj = "doctor"};
+	snprintf(ctx->state_dir, sizeof ctx->state_dir, "%s/dbd/%s", cfg->state_dir, group);
+	snprintf(ctx->socket_dir, sizeof ctx->socket_dir, "%s/%s", cfg->run_dir, group);
+	peer_list_from_config(cfg, &ctx->peers);
+	if (setup_become(inst, &e) != ERR_OK || driver_open(ctx, &e) != ERR_OK) {
 		fprintf(stderr, "mha-dbd: %s\n", e.text);
-		return 2;
+		return false;
 	}
-	ctx.server_pid = procs_find_main(procs_real_dir(inst->data_dir, real), driver->program);
-	if (ctx.server_pid == 0) /* /proc hides the directory of a server that has a capability */
-		ctx.server_pid = procs_find_locker(real, driver->program);
+	ctx->server_pid = procs_find_main(procs_real_dir(inst->data_dir, real), ctx->driver->program);
+	if (ctx->server_pid == 0) /* /proc hides the directory of a server that has a capability */
+		ctx->server_pid = procs_find_locker(real, ctx->driver->program);
+	return true;
+}
+
+int doctor_run(const struct config *cfg, const char *group)
+{
+	struct doctor d = {.out = stdout, .since_ms = clock_now_ms()};
+	struct driver_ctx ctx;
+
+	if (!open_instance(cfg, group, &ctx))
+		return 2;
 	printf("Group %s on node %s, %s in %s.\n"
 	       "This check changes nothing. The report contains addresses, versions and settings, but no data or passwords.\n"
 	       "\n",
-	       group, cfg->node, inst->engine, inst->data_dir);
-	examine(driver, &ctx, &d);
-	driver->close(&ctx);
+	       group, cfg->node, ctx.inst->engine, ctx.inst->data_dir);
+	examine(ctx.driver, &ctx, &d);
+	ctx.driver->close(&ctx);
 	printf("\n%u checks, %u wrong\n", d.checks, d.failures);
 	return d.failures > 0;
+}
+
+int doctor_print_effective(const struct config *cfg, const char *group)
+{
+	struct effective found;
+	struct err e = ERR_INIT;
+	struct driver_ctx ctx;
+	json_t *all;
+	int rc;
+
+	if (!open_instance(cfg, group, &ctx))
+		return 2;
+	found = (struct effective){json_array(), json_array()};
+	all = json_pack("{s:i,s:s,s:s,s:o,s:o}", "version", 1, "group", group, "node", cfg->node, "settings", found.settings,
+	                "rules", found.rules);
+	if (ctx.driver->list_effective == NULL)
+		rc = err_set(&e, ERR_REFUSED, "engine %s cannot list its settings", ctx.inst->engine);
+	else if (ctx.server_pid == 0)
+		rc = err_set(&e, ERR_REFUSED, "the server of group %s is not running on this host", group);
+	else
+		rc = ctx.driver->list_effective(&ctx, &found, &e);
+	ctx.driver->close(&ctx);
+	if (rc == ERR_OK)
+		json_dumpf(all, stdout, JSON_COMPACT);
+	else
+		fprintf(stderr, "%s\n", e.text);
+	json_decref(all);
+	return rc != ERR_OK;
 }

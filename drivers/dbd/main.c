@@ -23,6 +23,7 @@ static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor
                             "  --config FILE   the node's node.yaml\n"
                             "  --group NAME    the group whose instance to run\n"
                             "  --doctor        only check the server and print a report\n"
+                            "  --effective     internal: print the server's settings for mha-shell\n"
                             "  --unmanage      internal: run by `mhad unmanage`\n"
                             "  --revert        internal: undo a failed adoption for `mhad init`\n"
                             "  --worker TASK   internal: run as a worker on file descriptor 3\n"
@@ -33,7 +34,7 @@ static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor
 
 struct options {
 	const char *config, *group, *worker, *survey;
-	bool is_unmanage, is_revert, is_doctor, is_store_task, is_key_task;
+	bool is_unmanage, is_revert, is_doctor, is_effective, is_store_task, is_key_task;
 };
 
 static int parse_options(int argc, char **argv, struct options *ret)
@@ -44,7 +45,8 @@ static int parse_options(int argc, char **argv, struct options *ret)
 	        {"version", no_argument, NULL, 'V'},      {"help", no_argument, NULL, 'h'},
 	        {"doctor", no_argument, NULL, 'd'},       {"unmanage", no_argument, NULL, 'u'},
 	        {"revert", no_argument, NULL, 'r'},       {"store-task", no_argument, NULL, 't'},
-	        {"key-task", no_argument, NULL, 'k'},     {NULL, 0, NULL, 0},
+	        {"key-task", no_argument, NULL, 'k'},     {"effective", no_argument, NULL, 'e'},
+	        {NULL, 0, NULL, 0},
 	};
 	int opt;
 
@@ -59,6 +61,8 @@ static int parse_options(int argc, char **argv, struct options *ret)
 			ret->survey = optarg;
 		else if (opt == 'd')
 			ret->is_doctor = true;
+		else if (opt == 'e')
+			ret->is_effective = true;
 		else if (opt == 'u')
 			ret->is_unmanage = true;
 		else if (opt == 'r')
@@ -148,6 +152,8 @@ int main(int argc, char **argv)
 	} else if (find_programs(cfg, &cfg->instances[inst - cfg->instances], &o, &e) != ERR_OK) {
 		log_error("config", "%s: %s", o.config, e.text);
 		rc = 2;
+	} else if (o.is_effective) {
+		rc = doctor_print_effective(cfg, o.group);
 	} else if (o.is_doctor) {
 		rc = doctor_run(cfg, o.group);
 	} else {

@@ -75,6 +75,7 @@ static bool count_changes(struct driver_ctx *ctx, long long *ret)
 		.config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS}, .unmanage = my_unmanage,            \
 		.revert = my_revert, .inspect = &my_inspect, .replayers = "*", .flushers = "*",                                \
 		.count_changes = count_changes, .diagnose = {my_diagnose, DRIVER_STALL_MS},                                    \
+		.list_effective = my_list_effective,                                                                           \
 	}
 
 const struct driver driver_mariadb = DRIVER("mariadb", "mariadbd");

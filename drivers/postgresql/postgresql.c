@@ -58,6 +58,7 @@ const struct driver driver_postgresql = {
         .observe_slots = pg_observe_slots,
         .inspect = &pg_inspect,
         .examine = pg_examine,
+        .list_effective = pg_list_effective,
         .survey = pg_survey,
         .upkeep = pg_upkeep,
         .configure = pg_configure,

@@ -79,4 +79,7 @@ SHELL_COMMAND(user_drop);
 SHELL_COMMAND(doctor_command);
 SHELL_COMMAND(support_bundle);
 
+/* doctor.c: whether this node.yaml has an instance of the group. usage says how to name another file. */
+int doctor_check_config(const char *path, const char *group, const char *usage, struct err *e) MUST_USE;
+
 #endif

@@ -6,14 +6,13 @@
 #include <unistd.h>
 
 /* mha-dbd would say the same as a line of its log. */
-static int check_config(const char *path, const char *group, struct err *e)
+int doctor_check_config(const char *path, const char *group, const char *usage, struct err *e)
 {
 	struct config *c;
 	int rc;
 
 	if (access(path, R_OK) != 0)
-		return err_set(e, ERR_NOTFOUND, "could not read %s; specify its path: `mha-shell doctor %s NODE.YAML`", path,
-		               group);
+		return err_set(e, ERR_NOTFOUND, "could not read %s; specify its path: `%s`", path, usage);
 	rc = config_load(path, &c, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -29,9 +28,12 @@ int doctor_command(struct shell *sh, const struct options *o, const char *const 
 {
 	const char *config = args[1] != NULL ? args[1] : CONFIG_DEFAULT_PATH;
 	const char *argv[] = {"mha-dbd", "--config", config, "--group", args[0], "--doctor", NULL};
-	int rc = check_config(config, args[0], e), code = 0;
+	char usage[96];
+	int rc, code = 0;
 
 	(void)o;
+	snprintf(usage, sizeof usage, "mha-shell doctor %.40s NODE.YAML", args[0]);
+	rc = doctor_check_config(config, args[0], usage, e);
 	fflush(sh->out.stream);
 	if (rc == ERR_OK)
 		rc = program_run(argv, &code, e);

@@ -2,9 +2,11 @@
 #include "core/base/clock.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/config/config.h"
 #include "shell/client/api.h"
 #include "shell/client/poll.h"
 #include "shell/commands/commands.h"
+#include "shell/commands/effective.h"
 #include "shell/client/states.h"
 
 #include <errno.h>
@@ -37,9 +39,14 @@ int group_show_config(struct shell *sh, const struct options *o, const char *con
 	json_t *reply;
 	int rc = args[1] != NULL ? str_to_u64(args[1], "VERSION", 1, INT64_MAX, &version, e) : ERR_OK;
 
-	(void)o;
 	if (rc != ERR_OK)
 		return rc;
+	if (o->effective && version > 0)
+		return err_set(e, ERR_INVAL, "--effective shows the running server, and takes no VERSION");
+	if (o->effective)
+		return effective_show(sh, o->file != NULL ? o->file : CONFIG_DEFAULT_PATH, args[0], e);
+	if (o->file != NULL)
+		return err_set(e, ERR_INVAL, "--file requires --effective");
 	if (version > 0)
 		snprintf(what, sizeof what, "config?to=%" PRIu64, version);
 	rc = get(sh, args[0], what, &reply, e);

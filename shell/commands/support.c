@@ -6,6 +6,7 @@
 #include "shell/client/api.h"
 #include "shell/term/redact.h"
 #include "shell/commands/commands.h"
+#include "shell/commands/effective.h"
 #include "shell/commands/server_logs.h"
 #include "shell/term/tar.h"
 
@@ -175,7 +176,7 @@ static void add_file(struct bundle *b, const char *name, const char *path, redac
 static void add_instance_files(struct bundle *b, const struct config *c, const struct config_instance *inst)
 {
 	static const char *const names[] = {"server.log",  "server.log.old", "command.log", "clone.log",
-	                                    "server.conf", "role.conf",      "server.cnf"};
+	                                    "server.conf", "role.conf",      "group.conf",  "server.cnf"};
 	char dir[512], path[sizeof dir + 16], name[100];
 	struct buf logs = {0};
 
@@ -221,6 +222,21 @@ static void add_instance(struct bundle *b, const struct config *c, const struct 
 	b->owner = 0;
 }
 
+static void add_effective(struct bundle *b, const char *config_path, const char *group)
+{
+	json_auto_t *answer = NULL;
+	struct err e = ERR_INIT;
+	struct buf safe = {0};
+	char name[100];
+
+	snprintf(name, sizeof name, "databases/%.40s/effective.txt", group);
+	if (effective_read(config_path, group, &answer, &e) == ERR_OK)
+		redact_effective(&safe, answer);
+	else
+		b->messages(&safe, e.text);
+	add_filtered(b, name, &safe);
+}
+
 static void drop_comments(struct buf *b, const char *text)
 {
 	while (*text != '\0') {
@@ -255,8 +271,10 @@ static void add_host(struct bundle *b, const char *config_path)
 	add_file(b, "host/vip.allow", c->vip_allow, drop_comments);
 	if (catalog_apply(c, NULL, &e) != ERR_OK)
 		add_config_error(b, &e);
-	for (i = 0; i < c->instances_count; i++)
+	for (i = 0; i < c->instances_count; i++) {
 		add_instance(b, c, &c->instances[i]);
+		add_effective(b, config_path, c->instances[i].group);
+	}
 	config_free(c);
 }
 

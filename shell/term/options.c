@@ -77,6 +77,8 @@ static const struct option_row rows[] = {
          FLAG(if_not_exists)},
         {OPT_SERVER_LOGS, 0, 0, "--server-logs", "", "add the database servers' logs, which may contain data and passwords",
          FLAG(server_logs)},
+        {OPT_EFFECTIVE, 0, 0, "--effective", "", "show what applies to this host's server, with the sources; run it as root",
+         FLAG(effective)},
         {OPT_OUT, 0, 1, "--out", "DIR", "output directory", TEXT(out_dir)},
         {OPT_DAYS, 0, 1, "--days", "N", "validity in days (default: the cluster policy)", CHECKED},
         {OPT_SET, 0, 1, "--set", "NAME=VALUE", "set a parameter, or remove it with NAME= (repeatable)", CHECKED},

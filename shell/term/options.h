@@ -59,6 +59,7 @@ enum option_bit {
 #define OPT_IF_NOT_EXISTS (UINT64_C(1) << 40)
 #define OPT_SERVER_LOGS   (UINT64_C(1) << 41)
 #define OPT_SINCE         (UINT64_C(1) << 42)
+#define OPT_EFFECTIVE     (UINT64_C(1) << 48)
 
 /* Taken by every command. */
 #define OPT_GLOBAL                                                                                                             \
@@ -78,7 +79,7 @@ struct options {
 	const char *confirm; /* the name that a forced failover asks for */
 	const char *role, *ttl, *out_dir;
 	unsigned days; /* 0: not said */
-	bool if_not_exists, server_logs;
+	bool if_not_exists, server_logs, effective;
 	const char *restore;
 	const char *credentials, *time, *backup, *position, *as;
 	const char *engine, *port, *vip;

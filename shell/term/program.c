@@ -11,7 +11,7 @@
 
 #define ARGS_MAX 8
 
-static int find(const char *name, char *buf, size_t size, struct err *e)
+int program_find(const char *name, char *buf, size_t size, struct err *e)
 {
 	ssize_t n = readlink("/proc/self/exe", buf, size - 16);
 	char *slash;
@@ -32,7 +32,7 @@ int program_run(const char *const *argv, int *ret_exit, struct err *e)
 	char path[PATH_MAX];
 	int rc, i, status = 0;
 
-	rc = find(argv[0], path, sizeof path, e);
+	rc = program_find(argv[0], path, sizeof path, e);
 	for (i = 1; argv[i] != NULL && i < ARGS_MAX - 1; i++)
 		args[i] = argv[i];
 	args[0] = path;

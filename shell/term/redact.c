@@ -1,5 +1,6 @@
 #include "shell/term/redact.h"
 
+#include "core/base/object.h"
 #include "core/config/secret.h"
 
 #include <ctype.h>
@@ -168,6 +169,34 @@ static void add_setting(struct buf *b, const char *line)
 void redact_settings(struct buf *b, const char *text)
 {
 	each_line(b, text, add_setting);
+}
+
+/* Options have the form NAME=VALUE, and may be quoted as a whole. */
+static void add_rule(struct buf *b, const char *rule)
+{
+	size_t len = strcspn(rule, "=#");
+
+	buf_add(b, rule, len);
+	if (rule[len] == '=')
+		buf_puts(b, "=" HIDDEN);
+}
+
+void redact_effective(struct buf *b, const json_t *effective)
+{
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(json_object_get(effective, "settings"), i, item)
+	{
+		const char *name = object_text(item, "name"), *value = object_text(item, "value");
+
+		buf_printf(b, "%s = %s  # %s\n", name, is_plain(name, value) ? value : HIDDEN, object_text(item, "source"));
+	}
+	json_array_foreach(json_object_get(effective, "rules"), i, item)
+	{
+		add_rule(b, object_text(item, "rule"));
+		buf_printf(b, "  # %s\n", object_text(item, "source"));
+	}
 }
 
 /* --- documents --- */

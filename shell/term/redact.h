@@ -18,6 +18,9 @@ redact_fn redact_messages;
 redact_fn redact_settings;
 redact_fn redact_yaml;
 
+/* The settings and access rules of effective.h as lines with their sources. A rule loses its options and its comment. */
+void redact_effective(struct buf *b, const json_t *effective);
+
 /* An answer of the API, which is borrowed. Settings in it are filtered as above, and other texts by `filter`. */
 void redact_answer(struct buf *b, json_t *answer, redact_fn *filter);
 

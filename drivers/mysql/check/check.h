@@ -9,6 +9,9 @@
 #include <jansson.h>
 #include <mysql.h>
 
+/* effective.c: see struct driver. */
+int my_list_effective(struct driver_ctx *ctx, struct effective *ret, struct err *e);
+
 /* init_sql.c: settings whose value is SQL. The server takes any text, and then fails every login or does not start the
  * applier. */
 /* If name is such a setting, have the running server prepare its statements; none is executed. ERR_INVAL: one cannot work. */

@@ -18,6 +18,9 @@ int pg_adopt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 /* config_try.c */
 int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 
+/* effective.c: see struct driver. */
+int pg_list_effective(struct driver_ctx *ctx, struct effective *ret, struct err *e);
+
 /* examine.c */
 void pg_examine(struct driver_ctx *ctx, struct doctor *d);
 

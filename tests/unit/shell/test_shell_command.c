@@ -46,6 +46,10 @@ static void a_mistyped_word_is_answered_with_the_nearest(void **state)
 	(void)state;
 	assert_int_equal(find(0, "cluser", "status", NULL, &e), ERR_INVAL);
 	assert_string_equal(e.text, "unknown command \"cluser\"; did you mean \"cluster\"?");
+	assert_int_equal(find(0, "switchover", "main", NULL, &e), ERR_INVAL);
+	assert_string_equal(e.text, "unknown command \"switchover\"; did you mean \"group switchover\"?");
+	assert_int_equal(find(0, "status", NULL, NULL, &e), ERR_INVAL);
+	assert_string_equal(e.text, "unknown command \"status\"; did you mean \"cluster status\" or \"store status\"?");
 	assert_int_equal(find(0, "group", "switch", "main", &e), ERR_INVAL);
 	assert_string_equal(e.text, "unknown command \"group switch\"; did you mean \"group switchover\"?");
 	assert_int_equal(find(0, "cluster", "explode", NULL, &e), ERR_INVAL);
