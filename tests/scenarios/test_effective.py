@@ -2,7 +2,7 @@
 
 import json
 
-from lab import MYSQL
+from lab import MYSQL, wait_for
 from scenario import ENGINES, scenario
 from storenode import BIN
 from verification import shell
@@ -22,6 +22,13 @@ def test_each_server_shows_its_own_values(group):
         found = effective(group, host)
         assert found[name] == (value, "group configuration") and found[of_node][1] == "node.yaml" and found["port"][1] == "mha4rdb"
         assert found[group.pick(postgresql="geqo_seed", mysql="net_write_timeout")][1] == "default"
+    if group.engine == "postgresql":
+        assert effective(group, group.first)["tcp_keepalives_idle"] == ("10", "mha4rdb")
+        shell(group, "-y", "group", "edit-config", "main", "--set", "max_connections=123")
+        wait_for("the pending restart", lambda: "restart" in effective(group, group.first)["max_connections"][1])
+    else:
+        shell(group, "-y", "group", "edit-config", "main", "--set", "binlog-expire-logs-seconds=4000")
+        assert effective(group, group.first)["binlog_expire_logs_seconds"] == ("4000", "group configuration")
 
 
 @scenario(layouts=["arbiter"], empty={tuple(set(ENGINES) - set(MYSQL)): "the rules for its replicas come first"}, spoils=True)

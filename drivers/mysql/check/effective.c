@@ -4,9 +4,11 @@
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/expiry.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum column { NAME, VALUE, ORIGIN };
@@ -16,6 +18,22 @@ static const char mariadb_sql[] = "SELECT LOWER(variable_name), COALESCE(global_
 static const char mysql_sql[] = "SELECT variable_name, COALESCE(variable_value, ''), variable_source "
                                 "FROM performance_schema.global_variables "
                                 "JOIN performance_schema.variables_info USING (variable_name) ORDER BY 1";
+
+/* The other name under which a variable is set, or its own. */
+static const char *alias_of(const char *name)
+{
+	static const char *const pairs[] = {"time_zone",           "default_time_zone",
+	                                    "tx_isolation",        "transaction_isolation",
+	                                    "log_slow_query",      "slow_query_log",
+	                                    "log_slow_query_file", "slow_query_log_file",
+	                                    "log_slow_query_time", "long_query_time",
+	                                    "expire_logs_days",    "binlog_expire_logs_seconds"};
+
+	for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++)
+		if (strcmp(name, pairs[i]) == 0)
+			return pairs[i ^ 1];
+	return name;
+}
 
 static bool is_of_node(const struct driver_ctx *ctx, const char *variable)
 {
@@ -31,34 +49,56 @@ static bool is_of_node(const struct driver_ctx *ctx, const char *variable)
 }
 
 /* The server knows only one option file, and does not tell our SET GLOBAL from the user's. */
-static const char *name_source(const struct driver_ctx *ctx, const char *name, const char *origin, const json_t *applied)
+static const char *name_source(struct driver_ctx *ctx, const char *name, const char *origin, const json_t *applied)
 {
 	bool is_at_run_time = str_is_one_of(origin, "SQL|DYNAMIC") && strcmp(name, RELAY_SYNC_OPTION) != 0;
+	char value[OPTION_VALUE_SIZE];
 
 	if (options_reason(ctx, name) != NULL)
 		return EFFECTIVE_OURS;
 	if (strcmp(origin, "PERSISTED") == 0)
 		return "SET PERSIST";
-	if (json_object_get(applied, name) != NULL)
+	if (json_object_get(applied, name) != NULL || json_object_get(applied, alias_of(name)) != NULL)
 		return EFFECTIVE_GROUP;
 	if (is_at_run_time)
 		return "SET GLOBAL";
-	if (is_of_node(ctx, name))
+	if (is_of_node(ctx, name) || is_of_node(ctx, alias_of(name)))
 		return EFFECTIVE_NODE;
+	if (options_get(ctx, name, value))
+		return EFFECTIVE_OURS;
 	return str_is_one_of(origin, "COMPILE-TIME|COMPILED|AUTO") ? EFFECTIVE_DEFAULT : EFFECTIVE_OURS;
+}
+
+/* The server's own expiry is off, because mha-dbd purges the logs. */
+static const char *show_expiry(const char *name, long long expiry_s, char text[32])
+{
+	if (strstr(name, "auto_purge") != NULL)
+		return expiry_s != 0 ? "ON" : "OFF";
+	snprintf(text, 32, "%.10g", (double)expiry_s / (strstr(name, "days") != NULL ? 86400 : 1));
+	return text;
 }
 
 int my_list_effective(struct driver_ctx *ctx, struct effective *ret, struct err *e)
 {
-	char path[MY_PATH_SIZE];
+	char path[MY_PATH_SIZE], text[32];
 	json_auto_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, my_of(ctx)->f->is_mariadb ? mariadb_sql : mysql_sql, EFFECTIVE_LIMIT_MS, &r, e);
+	long long expiry_s = 0;
+	bool is_expiry_ours = false;
+	int rc = expiry_is_ours(ctx, &is_expiry_ours, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
-		effective_add_setting(ret, row[NAME], row[VALUE],
+	if (rc == ERR_OK)
+		rc = expiry_read(ctx, &expiry_s, e);
+	if (rc == ERR_OK)
+		rc = my_query(ctx, my_of(ctx)->f->is_mariadb ? mariadb_sql : mysql_sql, EFFECTIVE_LIMIT_MS, &r, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+		const char *value = is_expiry_ours && expiry_is_option(ctx, row[NAME]) ? show_expiry(row[NAME], expiry_s, text)
+		                                                                       : row[VALUE];
+
+		effective_add_setting(ret, row[NAME], value,
 		                      name_source(ctx, row[NAME], row[ORIGIN] != NULL ? row[ORIGIN] : "AUTO", applied));
+	}
 	mysql_free_result(r);
 	return rc;
 }

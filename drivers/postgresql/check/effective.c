@@ -13,13 +13,15 @@
 
 #define FILE_MAX (1 << 20)
 
-enum column { NAME, VALUE, SOURCE };
+enum column { NAME, VALUE, SOURCE, IS_PENDING };
 
 /* The files tell what this session's own values hide, and the parameters of extensions that are not loaded. */
 static const char settings_sql[] =
         "SELECT coalesce(s.name, f.name), "
-        "CASE WHEN is_shown THEN current_setting(s.name) ELSE coalesce(f.setting, s.boot_val) END, "
-        "CASE WHEN is_shown THEN coalesce(s.sourcefile, s.source) ELSE coalesce(f.sourcefile, 'default') END "
+        "CASE WHEN starts_with(s.name, 'tcp_') THEN s.reset_val " /* a Unix socket shows 0 */
+        "WHEN is_shown THEN current_setting(s.name) ELSE coalesce(f.setting, s.boot_val) END, "
+        "CASE WHEN is_shown THEN coalesce(s.sourcefile, s.source) ELSE coalesce(f.sourcefile, 'default') END, "
+        "s.pending_restart "
         "FROM (SELECT *, source NOT IN ('client', 'session', 'user', 'database', 'database user', 'global') AS is_shown "
         "FROM pg_settings) s "
         "FULL JOIN (SELECT * FROM pg_file_settings WHERE applied) f ON lower(f.name) = lower(s.name) "
@@ -63,9 +65,13 @@ static int list_settings(struct driver_ctx *ctx, struct effective *ret, struct e
 	pg_conf_add_node(&of_node, ctx);
 	for (int row = 0; rc == ERR_OK && row < PQntuples(r); row++) {
 		const char *name = PQgetvalue(r, row, NAME);
+		struct buf source = {0};
 
-		effective_add_setting(ret, name, PQgetvalue(r, row, VALUE),
-		                      name_source(ctx, name, PQgetvalue(r, row, SOURCE), document.data, &of_node));
+		buf_puts(&source, name_source(ctx, name, PQgetvalue(r, row, SOURCE), document.data, &of_node));
+		if (PQgetvalue(r, row, IS_PENDING)[0] == 't')
+			buf_puts(&source, "; a new value waits for a restart");
+		effective_add_setting(ret, name, PQgetvalue(r, row, VALUE), source.data);
+		buf_done(&source);
 	}
 	PQclear(r);
 	buf_done(&document);
