@@ -283,6 +283,8 @@ int group_doc_set(json_t *doc, const char *assignment, struct err *e)
 	if (len >= sizeof name || !is_setting_name(name))
 		return err_set(e, ERR_INVAL, "\"%.80s\": invalid parameter name", assignment);
 	to_lower(name);
+	if (strcmp(name, "hba") == 0 && strcmp(scope, "slot") != 0)
+		return err_set(e, ERR_INVAL, "hba is a list of rules: edit the document, or give a new one with --file");
 	if (topology_set(doc, scope, name, value))
 		return ERR_OK;
 	settings = member_of(part_of(doc, scope), "settings");

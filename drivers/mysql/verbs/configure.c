@@ -210,8 +210,8 @@ static int check_kinds(const struct driver_ctx *ctx, const char *document, const
 	for (size_t i = 0; rc == ERR_OK && i < sizeof kinds / sizeof kinds[0]; i++) {
 		document_pick(document, scope, kinds[i], &found);
 		if (found.len > 0)
-			rc = err_set(e, ERR_REFUSED, "%s is not supported with %s: remove it from the document", kinds[i],
-			             ctx->inst->engine);
+			rc = err_set(e, ERR_REFUSED, "%s is not supported with %s: remove it from the document%s", kinds[i],
+			             ctx->inst->engine, strcmp(kinds[i], "delay") == 0 ? ", and see docs/mysql.md" : "");
 	}
 	buf_done(&found);
 	return rc;
@@ -225,9 +225,10 @@ static int check_name(const struct driver_ctx *ctx, const char *name, struct err
 		return err_set(e, ERR_REFUSED, "%s is managed by mha4rdb: %s", name, reason);
 	if (layout_is_option(name) || tls_is_option(name) || strcmp(name, "user") == 0)
 		return err_set(e, ERR_REFUSED, "%s belongs to a host: put it in `settings` in node.yaml", name);
-	if (strncmp(name, "loose_", 6) == 0 || strstr(name, "skip_log_bin") != NULL ||
-	    strstr(name, "disable_log_bin") != NULL || strcmp(name, "skip_networking") == 0 ||
-	    strcmp(name, "skip_grant_tables") == 0)
+	if (strncmp(name, "loose_", 6) == 0)
+		return err_set(e, ERR_REFUSED, "%s cannot be set in the group configuration: leave out the prefix loose", name);
+	if (strstr(name, "skip_log_bin") != NULL || strstr(name, "disable_log_bin") != NULL ||
+	    strcmp(name, "skip_networking") == 0 || strcmp(name, "skip_grant_tables") == 0)
 		return err_set(e, ERR_REFUSED, "%s cannot be set in the group configuration", name);
 	return ERR_OK;
 }

@@ -109,6 +109,7 @@ static void dashes_in_names_are_stored_as_underscores(void **state)
 	assert_int_equal(group_doc_set(doc, "n-2:e-f=2", NULL), ERR_OK);
 	assert_true(json_equal(doc, wanted));
 	assert_int_equal(group_doc_set(doc, "slot:a-b=physical", NULL), ERR_INVAL);
+	assert_int_equal(group_doc_set(doc, "hba=host all all all reject", NULL), ERR_INVAL);
 	assert_int_equal(group_doc_normalize(twice, NULL), ERR_INVAL);
 	assert_int_equal(group_doc_normalize(malformed, NULL), ERR_OK);
 	assert_int_equal(group_doc_check(malformed, NULL), ERR_INVAL);
