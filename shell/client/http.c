@@ -228,7 +228,11 @@ static int check_files(const struct http *h, const struct base *b, struct err *e
 	const char *const files[] = {h->ca, h->cert, h->key};
 	unsigned i;
 
-	for (i = 0; b->is_https && i < (h->has_token ? 1 : 3); i++)
+	if (b->is_https && h->has_token && access(h->ca, R_OK) != 0)
+		return err_set(e, ERR_INVAL,
+		               "%s: could not read %s (%s): copy /var/lib/mha4rdb/tls/ca.pem from a node to that path", b->name,
+		               h->ca, strerror(errno));
+	for (i = 0; b->is_https && !h->has_token && i < 3; i++)
 		if (access(files[i], R_OK) != 0)
 			return err_set(e, ERR_INVAL,
 			               "%s: could not read %s (%s): create ca.pem, admin.pem and admin.key with `mha-shell "
