@@ -52,7 +52,7 @@ def two_nodes_and_an_arbiter():
 def test_neither_the_arbiter_nor_an_sql_reader_sees_a_secret(lab):
     signing_secret = shell(lab, "alert", "sink", "pager", WEBHOOK).stdout.strip()
     assert WEBHOOK in shell(lab, "alert", "sinks").stdout
-    assert SECRET in shell(lab, "group", "edit-config", "main", "--set", "archive-command=" + SECRET, check=False).stderr
+    assert SECRET in shell(lab, "group", "edit-config", "main", "--set", "archive command=" + SECRET, check=False).stderr
     shell(lab, "group", "edit-config", "main", "--set", "archive_command=", "--set", "work_mem=4712kB")
     assert COMMAND in shell(lab, "-f", "json", "group", "diff", "main").stdout
     shell(lab, "group", "rollback", "main", "1")
