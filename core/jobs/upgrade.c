@@ -18,14 +18,12 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define SHOW_MS     5000
-#define MIGRATE_MS  60000
-#define LOOK_MS     1000
-#define QUICK_TRIES 3 /* a migration fails if another commit has the write lock at that moment */
+#define SHOW_MS    5000
+#define MIGRATE_MS 60000
+#define LOOK_MS    1000
 
 static struct {
 	int64_t looked_ms;
-	unsigned failures;
 	bool is_busy, is_wait_said;
 } upgrade;
 
@@ -58,7 +56,6 @@ void upgrade_begin(const json_t *records)
 
 	heartbeats_own()->schema_store = version;
 	upgrade.is_busy = upgrade.is_wait_said = false;
-	upgrade.failures = 0;
 	if (heartbeats_own()->schema != 0 && version > heartbeats_own()->schema)
 		refuse_newer(version, "read by this node");
 }
@@ -117,10 +114,7 @@ static void migrated(void *arg, const struct store_answer *got)
 
 	upgrade.is_busy = false;
 	upgrade.looked_ms = clock_now_ms() + 9 * LOOK_MS; /* after a failure: not at once again */
-	if (got->outcome != STORE_DONE && ++upgrade.failures < QUICK_TRIES) {
-		upgrade.looked_ms = clock_now_ms();
-		log_info("upgrade", "%s -> retrying", got->message);
-	} else if (got->outcome != STORE_DONE) {
+	if (got->outcome != STORE_DONE) {
 		log_error("upgrade", "could not upgrade the schema from version %" PRIu64 ": %s %s", j->from, got->sqlstate,
 		          got->message);
 	} else if (node_is_controller() && this_node->generation == j->generation) {

@@ -13,6 +13,7 @@
 
 #define WAIT_STEP_MS       20
 #define LEADER_DEADLINE_MS 10000 /* for the only voter to elect itself */
+#define LOCK_DEADLINE_MS   10000 /* for other commits to leave the write lock to a migration */
 
 #define PINNED_SQLITE_SCHEMA 13
 
@@ -36,6 +37,8 @@ void admin_read_schema(struct admin *a)
 	dq_query(a->mha, "SELECT version FROM schema_version ORDER BY 1 DESC LIMIT 1", NULL, 0, schema_read_cb, a);
 }
 
+static void migrate_cb(uv_timer_t *timer);
+
 static void migrated_cb(void *arg, const struct err *e, unsigned applied)
 {
 	struct call *call = arg;
@@ -43,6 +46,10 @@ static void migrated_cb(void *arg, const struct err *e, unsigned applied)
 	call->is_in_dq = false;
 	if (applied > 0)
 		log_info("store", "%u schema migrations applied", applied);
+	if (e->code == ERR_TIMEOUT && clock_now_ms() < call->deadline_ms && !call->admin->is_closing) {
+		uv_timer_start(&call->timer, migrate_cb, WAIT_STEP_MS, 0);
+		return;
+	}
 	if (e->code != 0) {
 		call_fail_err(call, e);
 		return;
@@ -51,14 +58,22 @@ static void migrated_cb(void *arg, const struct err *e, unsigned applied)
 	call_done(call);
 }
 
+static void migrate_cb(uv_timer_t *timer)
+{
+	struct call *call = timer->data;
+
+	call->is_in_dq = true;
+	migrate_run(call->admin->mha, migrations_mha, migrated_cb, call);
+}
+
 void admin_run_migrate(struct call *call)
 {
 	if (!node_is_member(call->admin->node)) {
 		call_fail(call, ERR_NOQUORUM, "57P03", ADMIN_FRESH_TEXT);
 		return;
 	}
-	call->is_in_dq = true;
-	migrate_run(call->admin->mha, migrations_mha, migrated_cb, call);
+	call->deadline_ms = clock_now_ms() + LOCK_DEADLINE_MS;
+	migrate_cb(&call->timer);
 }
 
 static void wait_for_leader_cb(uv_timer_t *timer)

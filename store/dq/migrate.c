@@ -4,6 +4,7 @@
 #include "store/dq/migrate.h"
 
 #include <inttypes.h>
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,9 +38,9 @@ static void rolled_back_cb(void *arg, const struct dq_result *r)
 static void fail(struct run *run, const struct dq_result *r, const char *what)
 {
 	bool is_ambiguous = r->was_sent && (r->code == DQ_LEADERSHIP_LOST || r->code == DQ_DISCONNECTED);
+	enum err_code code = is_ambiguous ? ERR_AMBIGUOUS : r->code == SQLITE_BUSY ? ERR_TIMEOUT : ERR_SQL;
 
-	err_set(&run->e, is_ambiguous ? ERR_AMBIGUOUS : ERR_SQL, "%s: %s (code %d)%s", what, r->message, r->code,
-	        is_ambiguous ? "; run it again" : "");
+	err_set(&run->e, code, "%s: %s (code %d)%s", what, r->message, r->code, is_ambiguous ? "; run it again" : "");
 	dq_exec(run->dq, "ROLLBACK", NULL, 0, rolled_back_cb, run);
 }
 

@@ -76,6 +76,24 @@ static void init_makes_a_leader_with_the_newest_schema(void **state)
 	assert_int_equal(bench_call("mha_migrate", NULL, 0)->code, 0);
 }
 
+static void migration_waits_for_another_commit(void **state)
+{
+	struct dq *mha = dq_new(&t.loop, node_local_address(t.node), "mha");
+	struct answer migrated = {0};
+
+	(void)state;
+	assert_int_equal(fixture_exec(&t.loop, mha, "DELETE FROM schema_version WHERE version >= 13", &t.answer), 0);
+	assert_int_equal(fixture_exec(&t.loop, mha, "BEGIN IMMEDIATE", &t.answer), 0);
+	admin_call(t.admin, "mha_migrate", NULL, 0, answer_admin_cb, &migrated);
+	assert_false(fixture_wait(&t.loop, bench_is_set, &migrated.is_done, 200));
+	assert_int_equal(fixture_exec(&t.loop, mha, "COMMIT", &t.answer), 0);
+	answer_wait(&t.loop, &migrated);
+	assert_int_equal(migrated.code, 0);
+	assert_int_equal(fixture_query(&t.loop, mha, "SELECT max(version) FROM schema_version", &t.answer), 0);
+	assert_int_equal(atoi(t.answer.cells[0]), DOWNGRADE_SCHEMA);
+	dq_close(mha, NULL, NULL);
+}
+
 static void joined_node_waits_and_never_elects_itself(void **state)
 {
 	static const char *const args[] = {FIXTURE_UUID, "fast"};
@@ -310,6 +328,7 @@ int main(void)
 	        FRESH(fresh_node_says_that_it_is_not_initialised),
 	        FRESH(bad_arguments_leave_a_node_fresh),
 	        FRESH(init_makes_a_leader_with_the_newest_schema),
+	        MEMBER(migration_waits_for_another_commit),
 	        FRESH(joined_node_waits_and_never_elects_itself),
 	        FRESH(interrupted_init_starts_fresh_again),
 	        FRESH(empty_directory_with_a_random_id_elects_nobody),
