@@ -33,6 +33,7 @@ class Resident:
 
     def __init__(self, lab, place, address, target):
         self.lab, self.place, self.address, self.target = lab, place, address, target
+        self.host = place.removesuffix("-box")
         self.name = f"{target} at {address} from {place}"
         self.socket, self.done, self.thread = None, threading.Event(), threading.Thread(target=self.run)
 
@@ -54,7 +55,7 @@ class Resident:
 
     def lose_power(self, host):
         """A real application dies with its host. This thread does not, and could wait forever for an answer."""
-        if self.place.removesuffix("-box") == host:
+        if self.host == host:
             self.end_session()
 
     @contextlib.contextmanager

@@ -43,12 +43,12 @@ class Applications:
         self.probe.wait_writing(rows=3)
         now = time.monotonic()
         for reader in self.readers:
-            if reader.place.removesuffix("-box") != but_on:
+            if reader.host != but_on:
                 reader.wait_read(now)
         assert stale_reads(self.readers, self.probe) == []
 
     def assert_moved(self, but_on=None):
-        waiters = [waiter for waiter in self.waiters if waiter.place.removesuffix("-box") != but_on]
+        waiters = [waiter for waiter in self.waiters if waiter.host != but_on]
         with contextlib.suppress(AssertionError):
             wait_for("the errors", lambda: all(waiter.ended_at for waiter in waiters), 45)  # a suspension ends after 60 s anyway
         assert [waiter.name for waiter in waiters if not waiter.ended_at] == []
