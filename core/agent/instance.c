@@ -361,14 +361,17 @@ static uint32_t ordered_timeline(const struct instance *in)
 	return in->order.is_create && in->report.promoted_epoch == in->order.epoch ? in->report.timeline : in->order.timeline;
 }
 
+static bool has_lost_lease(const struct agent *a, const struct instance *in)
+{
+	return in->lease.value == in->order.epoch && in->lease.until_ms != 0 && !lease_is_valid(&in->lease, a->now_ms);
+}
+
 /* Promise 1: without the lease a server is promoted only behind an active port fence, and only when nobody can acknowledge for
  * its predecessor any more; the port opens with the lease (keeper.c). A node that has lost the lease or the leader may have a
  * successor by now, and its local clients pass the fence, so it waits for the lease. */
 static bool may_promote_early(const struct agent *a, const struct instance *in)
 {
-	bool has_lost_lease = in->lease.value == in->order.epoch && in->lease.until_ms != 0;
-
-	return in->order.is_early && a->is_fence_active && !has_lost_lease && is_recent(a, &in->order);
+	return in->order.is_early && a->is_fence_active && !has_lost_lease(a, in) && is_recent(a, &in->order);
 }
 
 static void promote(struct agent *a, struct instance *in, struct agent_update *u)
@@ -476,7 +479,7 @@ static void drive_primary(struct agent *a, struct instance *in, struct agent_upd
 	if (in->report.process == DBD_PROC_ABSENT)
 		say_absent(in);
 	else if (!has_reached_floor(in)) /* if it stays behind, the controller reports a rolled-back disk */
-		find_log_end(a, in, !in->report.is_log_end, u);
+		find_log_end(a, in, !in->report.is_log_end && !has_lost_lease(a, in), u);
 	else if (!in->order.is_held)
 		promote(a, in, u);
 }

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from disturbances import store_outage, stunned, switch_outage
-from lab import gauss_home, server_name, wait_for
+from lab import server_name, wait_for
 from readers import add_read_vip, wait_holder
 from scenario import scenario
 from suspension import is_stopped
@@ -162,10 +162,7 @@ def test_an_unconfirmed_primary_stays_stopped_until_it_has_the_lease_again(group
         with switch_outage(group):
             wait_stopped(group, new)
             time.sleep(group.lease_s)
-            if gauss_home(group.engine):  # its files do not show where its log ends, so it may be started as a standby to find out
-                assert group.admin_sql(new, "SELECT pg_is_in_recovery()", check=False) != "f"
-            else:
-                assert not group.pids(new, server_name(group.engine))
+            assert not group.pids(new, server_name(group.engine))
         group.wait_writable()
     assert group.group(group.wait_redundant())["primary"] == new
     assert group.values() == [1, 2]
