@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
@@ -105,6 +106,13 @@ static void save_ages(struct driver_ctx *ctx, const char *path)
 	my->ages_due_ms = my->aged_ms + SAVE_EVERY_MS;
 	if (my_write_json(path, my->log_ages, &why) != ERR_OK)
 		log_warn(ctx->obj, "%s", why.text);
+}
+
+int expiry_begin(const struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	return file_update(driver_path(ctx, AGES_FILE, path), "{}", NULL, e);
 }
 
 /* A key has the file's time because names are used again after a reset. That time gives an age only once, to the logs that an

@@ -16,6 +16,9 @@ int expiry_is_ours(struct driver_ctx *ctx, bool *ret, struct err *e) MUST_USE;
 /* The age at which mha-dbd purges a log, if it is in charge. 0: never. */
 int expiry_read(struct driver_ctx *ctx, long long *ret_s, struct err *e) MUST_USE;
 
+/* For a new database: all its logs are new, whatever their files' times. */
+int expiry_begin(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 /* Let the closed logs grow older. paths: of all logs, oldest first. Returns how many of the first ones have reached expiry_s.
  */
 size_t expiry_advance(struct driver_ctx *ctx, const json_t *paths, long long expiry_s);

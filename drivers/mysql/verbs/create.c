@@ -9,6 +9,7 @@
 #include "drivers/mysql/check/hazards.h"
 #include "drivers/mysql/replication/lost_log.h"
 #include "drivers/mysql/server/admin.h"
+#include "drivers/mysql/server/expiry.h"
 #include "drivers/mysql/server/external_tables.h"
 #include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/options.h"
@@ -178,8 +179,8 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	bool has_served = !is_new && !is_foreign(ctx) && file_exists(my_data_path(ctx, HISTORY_ID_FILE, path));
 	int rc = my_check_create(ctx, order, e);
 
-	if (rc == ERR_OK && !is_new)
-		rc = flush_existing(ctx, e);
+	if (rc == ERR_OK)
+		rc = is_new ? expiry_begin(ctx, e) : flush_existing(ctx, e);
 	if (rc != ERR_OK)
 		return rc;
 	my_draw_id(ctx, &id);
