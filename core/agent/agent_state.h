@@ -97,6 +97,8 @@ struct route {
 	node_set hears;
 	bool can_relay, is_relayed;
 	int64_t missed_ms[MAX_NODES]; /* when it last reported that it does not hear that node */
+	uint64_t former_incarnation;  /* the run that was heard before this one */
+	int64_t former_ms;            /* when that run was first heard again after heard_ms; 0: it was not */
 };
 
 struct agent {

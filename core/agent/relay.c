@@ -14,6 +14,9 @@ static bool is_newest(const struct agent *a, const struct route *r, const struct
 {
 	if (hb->incarnation == r->incarnation)
 		return hb->number > r->number || (hb->number == r->number && !hb->is_relayed);
+	/* A stalled link delivers the last heartbeats of a run that has ended all at once. A run that lives keeps sending. */
+	if (hb->incarnation == r->former_incarnation)
+		return r->former_ms != 0 && now_ms - r->former_ms > overdue_ms(a);
 	/* Only the order on one link tells which of two runs of a node is the later one. */
 	return (!hb->is_relayed && !r->is_relayed) || r->heard_ms == 0 || now_ms - r->heard_ms > overdue_ms(a);
 }
@@ -22,8 +25,14 @@ bool relay_is_newest(struct agent *a, const struct heartbeat *hb, int64_t now_ms
 {
 	struct route *r = &a->routes[hb->node];
 
-	if (!is_newest(a, r, hb, now_ms))
+	if (!is_newest(a, r, hb, now_ms)) {
+		if (hb->incarnation == r->former_incarnation && r->former_ms == 0)
+			r->former_ms = now_ms;
 		return false;
+	}
+	if (hb->incarnation != r->incarnation)
+		r->former_incarnation = r->incarnation;
+	r->former_ms = 0;
 	r->incarnation = hb->incarnation;
 	r->number = hb->number;
 	r->heard_ms = now_ms;

@@ -88,6 +88,26 @@ static void a_heartbeat_that_was_overtaken_is_dropped(void **state)
 	assert_false(relay_is_newest(b->agent, &late, b->now_ms));
 }
 
+static void a_replaced_run_counts_again_only_if_it_keeps_sending(void **state)
+{
+	struct bench *b = *state;
+	struct heartbeat former = heartbeat_of(b, N3, ALL_NODES), restarted = former;
+
+	receive(b, former);
+	bench_tick(b, 5000);
+	restarted.incarnation++;
+	restarted.is_relayed = true;
+	receive(b, restarted);
+	bench_tick(b, 5000);
+	for (int burst = 0; burst < 3; burst++) {
+		former.number++;
+		assert_false(relay_is_newest(b->agent, &former, b->now_ms));
+	}
+	bench_tick(b, 5000);
+	former.number++;
+	receive(b, former);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -96,6 +116,7 @@ int main(void)
 	        AGENT_TEST(a_node_of_an_older_release_gets_no_relayed_frame),
 	        AGENT_TEST(orders_go_through_a_node_that_reaches_both_ends),
 	        AGENT_TEST(a_heartbeat_that_was_overtaken_is_dropped),
+	        AGENT_TEST(a_replaced_run_counts_again_only_if_it_keeps_sending),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
