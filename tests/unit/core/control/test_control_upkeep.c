@@ -1,4 +1,6 @@
 /* What operators say of nodes and instances, and what the controller makes of it. */
+#include "core/control/fitness.h"
+#include "core/control/state.h"
 #include "tests/unit/core/control/control_fixture.h"
 
 #include <setjmp.h>
@@ -467,6 +469,29 @@ static void a_new_primary_without_a_standby_waits_for_the_first_that_comes(void 
 	assert_int_equal(b->orders[N2].sync_members, node_bit(N1));
 }
 
+static bool stutters_after_a_pause(struct bench *b)
+{
+	b->is_cut[N1] = true;
+	bench_run(b, 8000);
+	b->is_cut[N1] = b->reports[N1].is_leased = false;
+	bench_run(b, 400);
+	b->reports[N1].is_leased = true;
+	bench_run(b, 2000);
+	return fitness_group(b->ctl, 0)->inst[N1].unserved.is_stuttering;
+}
+
+static void a_pause_and_the_wait_for_the_lease_are_one_episode(void **state)
+{
+	struct bench *b = *state;
+	struct group_record patient = *bench_record(b);
+
+	patient.failover_delay_ms = 600000;
+	bench_begin_again(b, 0, &patient);
+	bench_run(b, 10000);
+	assert_false(stutters_after_a_pause(b));
+	assert_true(stutters_after_a_pause(b));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -494,6 +519,7 @@ int main(void)
 	        CTL_TEST(without_a_standby_commits_wait_if_the_policy_says_so),
 	        CTL_TEST(the_standby_that_commits_wait_for_takes_over_when_it_is_back),
 	        CTL_TEST(a_new_primary_without_a_standby_waits_for_the_first_that_comes),
+	        CTL_TEST(a_pause_and_the_wait_for_the_lease_are_one_episode),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
