@@ -59,8 +59,10 @@ static int64_t length_ms(const struct ctl *c, const struct group *g, int node, e
 	if (symptom == SYMPTOM_LEASE) {
 		if (node != g->rec.primary || v->leased_ms >= v->seen_ms || !(facts_is_up(g) || v->r.is_suspended))
 			return 0;
-		/* 0 at the moment of a return would end the episode, and one pause would count as two. */
-		return ms_max(ms_min(c->now_ms - v->leased_ms, observed_ms(c, v)), 1);
+		/* After a pause the lease takes a moment to return. That is no second episode. */
+		if (c->now_ms - v->returned_ms <= c->profile->silence_ms)
+			return 0;
+		return ms_min(c->now_ms - v->leased_ms, observed_ms(c, v));
 	}
 	if (!must_answer(g, node))
 		return 0;

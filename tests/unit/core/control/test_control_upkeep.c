@@ -474,6 +474,9 @@ static bool stutters_after_a_pause(struct bench *b)
 	b->is_cut[N1] = true;
 	bench_run(b, 8000);
 	b->is_cut[N1] = b->reports[N1].is_leased = false;
+	b->reports[N1].tenure = 1;
+	bench_run(b, 200);
+	b->reports[N1].tenure = 0;
 	bench_run(b, 400);
 	b->reports[N1].is_leased = true;
 	bench_run(b, 2000);
