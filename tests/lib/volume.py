@@ -76,6 +76,11 @@ class Volume:
         for name in ("ballast", "more-ballast"):
             if os.path.exists(os.path.join(self.path, name)):
                 os.unlink(os.path.join(self.path, name))
+        self.sync_removals()
+
+    def sync_removals(self):
+        """Otherwise the next failure of this disk could bring the files back."""
+        subprocess.run(["sync", self.path], check=True)
 
     @contextlib.contextmanager
     def without_inodes(self):
@@ -87,6 +92,7 @@ class Volume:
         assert os.statvfs(folder).f_favail < 10
         yield
         shutil.rmtree(folder)
+        self.sync_removals()
 
     def shut_down(self):
         """Every call fails with EIO, and what was not synced is lost."""
