@@ -72,18 +72,19 @@ def test_other_clients_of_the_database_port_do_not_disturb_a_copy(user, node, tm
 
 @mysql_only
 def test_a_base_backup_waits_for_another_clone(node):
+    """The other clone waits for a donor that never answers. A bandwidth limit would not hold it: a small clone can end before MySQL checks it."""
     p = node(1)
     repo = backed_up(p)
-    run(p, "SET GLOBAL clone_max_data_bandwidth = 1")
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        other = pool.submit(run, p, "CLONE LOCAL DATA DIRECTORY '%s/copy'" % make_dir(p, "other"))
-        wait_for("the first clone", lambda: run(p, "SELECT state FROM performance_schema.clone_status") == ["In Progress"])
+    with concurrent.futures.ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as donor:
+        port = donor.getsockname()[1]
+        run(p, f"SET GLOBAL connect_timeout = 300, clone_valid_donor_list = '127.0.0.1:{port}'")
+        pool.submit(run, p, f"CLONE INSTANCE FROM u@'127.0.0.1':{port} IDENTIFIED BY 'p' DATA DIRECTORY '{make_dir(p, 'other')}/copy'")
+        p.wait(lambda r: run(p, "SELECT state FROM performance_schema.clone_status") == ["In Progress"])
         with repo.begin("base") as order:
             refusals = "SELECT sum_error_raised FROM performance_schema.events_errors_summary_global_by_error WHERE error_number = 3634"
             p.wait(lambda r: run(p, refusals)[0], 120)  # this renews the lease
-            run(p, "SET GLOBAL clone_max_data_bandwidth = 0")
+            donor.close()
             assert "error" not in final_answer(order)
-        other.result()
 
 
 @mysql_only
