@@ -39,12 +39,14 @@ static void drain(struct account *a, const struct account_input *in)
 #ifdef ACCOUNT_BREAK_MEMORY /* the simulator's self-test must notice */
 	a->past_ms = 0;
 #endif
-	if (a->past_ms <= 0 || in->is_forgotten)
+	if (a->past_ms <= 0)
 		*a = (struct account){0};
 }
 
 void account_note(struct account *a, const struct account_input *in)
 {
+	if (in->is_forgotten && a->episode_ms == 0)
+		*a = (struct account){0};
 	if (in->symptom_ms > 0) {
 		charge(a, in);
 	} else if (a->episode_ms > 0) {

@@ -24,7 +24,7 @@ struct account_input {
 	int64_t now_ms;
 	int64_t symptom_ms; /* how long the present symptom has lasted; 0: there is none */
 	int64_t limit_ms;   /* the account holds no more */
-	bool is_forgotten;  /* the trouble is long past: an account without a symptom is emptied */
+	bool is_forgotten;  /* the trouble is long past: the account is emptied, unless an episode goes on */
 	bool is_excused;    /* an episode that ends now is not counted */
 };
 

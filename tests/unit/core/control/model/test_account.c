@@ -97,6 +97,21 @@ static void it_holds_no_more_than_its_limit(void **state)
 	assert_int_equal(account_total_ms(&c.account), LIMIT_MS);
 }
 
+static void a_symptom_does_not_keep_what_is_forgotten_in_the_same_step(void **state)
+{
+	struct clock c = begin();
+
+	(void)state;
+	pass(&c, 7000, false);
+	pass(&c, STEP_MS, true);
+	c.in.now_ms += ACCOUNT_MEMORY_MS;
+	c.in.is_forgotten = true;
+	c.in.symptom_ms = 800;
+	account_note(&c.account, &c.in);
+	assert_int_equal(account_total_ms(&c.account), 800);
+	assert_false(c.account.is_stuttering);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -105,6 +120,7 @@ int main(void)
 	        cmocka_unit_test(a_symptom_that_is_noticed_late_counts_from_its_beginning_but_only_once),
 	        cmocka_unit_test(an_excused_episode_leaves_nothing),
 	        cmocka_unit_test(it_holds_no_more_than_its_limit),
+	        cmocka_unit_test(a_symptom_does_not_keep_what_is_forgotten_in_the_same_step),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
