@@ -78,13 +78,20 @@ unsigned judge_proven_weeks(int64_t now_ms)
 	return weeks;
 }
 
-/* The furthest stored state of the history that continues c. */
-static struct content find_end(struct content c, int64_t history)
+/* The furthest stored state of the history that continues c. After a forced failover several branches may do so, and the one
+ * that the range lists counts. */
+static struct content find_end(struct content c, const struct backup_range *range)
 {
 	const struct repository *r = &repositories[worker->group];
+	const struct stored *last;
+	char stamp[24];
 
+	snprintf(stamp, sizeof stamp, "%lld", (long long)range->to_ms);
+	last = repository_find(worker->group, STORED_LOGS, "at", stamp);
+	if (last != NULL && database_contains(worker->w, last->to, c))
+		c = last->to;
 	for (uint32_t i = r->count; i-- > 0;)
-		if (r->all[i].kind == STORED_LOGS && r->all[i].history == (uint64_t)history &&
+		if (r->all[i].kind == STORED_LOGS && r->all[i].history == (uint64_t)range->history &&
 		    database_contains(worker->w, r->all[i].to, c))
 			return r->all[i].to;
 	return c;
@@ -102,7 +109,7 @@ static bool is_list_outdated(void)
 }
 
 /* A step of the clock may make a time ambiguous. tests/unit/drivers/backup/test_backup_clock.c judges those results. */
-static void try_restore(struct backup_target *target, const char *label)
+static void try_restore(struct backup_target *target, const struct backup_range *range, const char *label)
 {
 	struct world *w = worker->w;
 	struct worker judge = {w, worker->node, worker->group, .begun_us = worker->begun_us, .is_judge = true};
@@ -117,8 +124,8 @@ static void try_restore(struct backup_target *target, const char *label)
 	}
 	if (answer->code == ERR_OK && repository_is_known(&repositories[judge.group].all[judge.base - 1].pages))
 		fault = "the result has a damaged page";
-	if (answer->code == ERR_OK && target->has_time && !w->has_stepped_clock &&
-	    !database_is_at(w, judge.result, find_end(judge.result, target->history), target->time_ms))
+	if (answer->code == ERR_OK && range != NULL && !w->has_stepped_clock &&
+	    !database_is_at(w, judge.result, find_end(judge.result, range), target->time_ms))
 		fault = "the result is another state";
 	if (fault[0] != '\0' && !is_list_outdated())
 		violate(w, "g%d lists %s as restorable, but %s", judge.group + 1, label, fault);
@@ -136,7 +143,7 @@ static void try_range(const struct backup_range *range)
 		target.time_ms = rng_one_in(rng, 2) ? range->from_ms : range->to_ms;
 	snprintf(label, sizeof label, "%lld of %lld to %lld", (long long)target.time_ms, (long long)range->from_ms,
 	         (long long)range->to_ms);
-	try_restore(&target, label);
+	try_restore(&target, range, label);
 }
 
 /* Every round lists the same backups again, so one target at a time is enough. */
@@ -155,7 +162,8 @@ static void judge_summary(const struct backup_summary *summary)
 		return;
 	choice = rng_next(&w->rng) % count;
 	if (choice < summary->backup_count)
-		try_restore(&(struct backup_target){.backup = summary->backups[choice].name}, summary->backups[choice].name);
+		try_restore(&(struct backup_target){.backup = summary->backups[choice].name}, NULL,
+		            summary->backups[choice].name);
 	else
 		try_range(&summary->ranges[choice - summary->backup_count]);
 }
