@@ -355,6 +355,7 @@ static bool has_server_advanced(struct worker *w, enum work_watch watch)
 static void answer_verb(struct worker *w, const struct work_msg *ask, struct work_msg *ret)
 {
 	struct err e = ERR_INIT;
+	pid_t previous_pid = w->ctx.server_pid;
 
 	w->ctx.promoted_epoch = ask->promoted_epoch;
 	w->ctx.is_committed = false;
@@ -366,6 +367,9 @@ static void answer_verb(struct worker *w, const struct work_msg *ask, struct wor
 	file_set_strict(true);
 	ret->rc = run_verb(w, ask, ret, &e);
 	file_set_strict(false);
+	/* Clients connect as soon as a restart has ended, which can be before the next maintenance. */
+	if (w->ctx.server_pid != 0 && w->ctx.server_pid != previous_pid)
+		socket_link_keep(w->ctx.cfg, w->ctx.inst, w->ctx.server_pid);
 	ret->is_committed = w->ctx.is_committed;
 	ret->sync_since = w->ctx.sync_since;
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? e.text : w->ctx.note);
