@@ -45,6 +45,7 @@ struct instance {
 	struct order order;
 	int64_t ordered_ms;     /* when the order came last, or this process began; it is repeated every second */
 	enum failsafe failsafe; /* newest known */
+	bool was_named_primary; /* by an order that this process has taken */
 	bool is_alone_said;     /* the log tells that no controller gives orders */
 	uint64_t generation;    /* highest seen */
 	uint64_t epoch;         /* highest seen, the instance's own record included */
@@ -86,7 +87,7 @@ struct instance {
 struct watchdog {
 	enum watchdog_mode mode;
 	bool is_armed, is_asked;
-	int64_t fed_ms, retry_ms;
+	int64_t armed_ms, fed_ms, retry_ms;
 	char error[192]; /* why it could not be armed last; "" */
 };
 

@@ -101,6 +101,7 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 	assert(o->generation >= in->generation && o->epoch >= in->epoch);
 	in->order = *o;
 	in->is_ordered = true;
+	in->was_named_primary = in->was_named_primary || o->role == ORDER_PRIMARY;
 	in->failsafe = o->failsafe;
 	in->ordered_ms = a->now_ms;
 	in->generation = o->generation;

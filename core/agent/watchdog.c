@@ -46,7 +46,7 @@ void watchdog_answer(struct agent *a, const char *error, struct agent_update *u)
 
 	w->is_asked = false;
 	w->is_armed = error[0] == '\0';
-	w->fed_ms = a->now_ms;
+	w->armed_ms = w->fed_ms = a->now_ms;
 	w->retry_ms = a->now_ms + RETRY_MS;
 	if (!w->is_armed && w->error[0] == '\0' && a->instance_count > 0)
 		agent_log(u, &a->instances[0], "no watchdog: %s", error);
@@ -60,6 +60,14 @@ static bool may_write(const struct instance *in)
 		return true;
 	return instance_is_running(in) && in->report.role == DBD_ROLE_UNKNOWN && in->report.promoted_epoch > 0 &&
 	       in->report.promoted_epoch == in->epoch;
+}
+
+/* This process has taken over the device for another group, and this group's guard has not reported yet: its primary may still
+ * run. A device that was armed later never covered it. */
+static bool is_unseen_primary(const struct agent *a, const struct instance *in)
+{
+	return in->report_ms == 0 && in->was_named_primary && a->watchdog.is_armed &&
+	       a->watchdog.armed_ms - a->voter.start_ms < a->profile->lease_ms;
 }
 
 /* It is about to be promoted: what is armed stays so. */
@@ -97,7 +105,7 @@ void watchdog_work(struct agent *a, struct agent_update *u)
 		const struct instance *in = &a->instances[i];
 
 		is_needed = is_needed || may_write(in) || (w->is_armed && is_coming_up(in));
-		is_fed = is_fed && (!may_write(in) || is_well(a, in));
+		is_fed = is_fed && (!(may_write(in) || is_unseen_primary(a, in)) || is_well(a, in));
 	}
 	if (is_needed && !w->is_armed) {
 		if (is_fed)        /* else it would begin to count too late */

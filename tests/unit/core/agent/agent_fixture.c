@@ -132,19 +132,19 @@ void bench_give(struct bench *b, struct order *o)
 	bench_step(b, &e);
 }
 
-static int setup_with(void **state, enum watchdog_mode watchdog)
+static int setup_with(void **state, enum watchdog_mode watchdog, int instance_count)
 {
 	static struct bench b;
 	struct agent_node nodes[NODES] = {{.name = "n1"}, {.name = "n2"}, {.name = "n3"}};
-	struct agent_instance inst = {.group = "main", .port = 5432};
+	struct agent_instance instances[] = {{.group = "main", .port = 5432}, {.group = "silent", .port = 5433}};
 	/* The lease of "fast" is too short for any device. */
 	const struct profile *profile = profile_find(watchdog == WATCHDOG_OFF ? "fast" : "default");
 	struct agent_setup s = {.profile = profile,
 	                        .self = N1,
 	                        .node_count = NODES,
 	                        .nodes = nodes,
-	                        .instance_count = 1,
-	                        .instances = &inst,
+	                        .instance_count = instance_count,
+	                        .instances = instances,
 	                        .incarnation = 42,
 	                        .has_vipd = true,
 	                        .watchdog = watchdog};
@@ -168,12 +168,17 @@ static int setup_with(void **state, enum watchdog_mode watchdog)
 
 int bench_setup(void **state)
 {
-	return setup_with(state, WATCHDOG_OFF);
+	return setup_with(state, WATCHDOG_OFF, 1);
 }
 
 int bench_setup_watchdog(void **state)
 {
-	return setup_with(state, WATCHDOG_REQUIRED);
+	return setup_with(state, WATCHDOG_REQUIRED, 1);
+}
+
+int bench_setup_silent_group(void **state)
+{
+	return setup_with(state, WATCHDOG_REQUIRED, 2);
 }
 
 int bench_teardown(void **state)

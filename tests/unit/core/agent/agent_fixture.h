@@ -49,6 +49,8 @@ void bench_promote(struct bench *b);
 
 int bench_setup(void **state);
 int bench_setup_watchdog(void **state); /* one is required */
+/* The same with a second group, "silent", whose mha-dbd never reports. */
+int bench_setup_silent_group(void **state);
 int bench_teardown(void **state);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -89,6 +90,79 @@ static void a_late_lease_does_not_begin_while_the_watchdog_is_being_armed(void *
 	assert_false(agent_lease_is_valid(b->agent, "group:main", b->now_ms));
 }
 
+static void name_silent_group(struct bench *b, enum order_role role, uint64_t epoch)
+{
+	struct order o = bench_order(b, role, epoch, epoch);
+
+	snprintf(o.group, sizeof o.group, "silent");
+	bench_give(b, &o);
+}
+
+static void find_running_primary(struct bench *b)
+{
+	b->report.process = DBD_PROC_RUNNING;
+	b->report.role = DBD_ROLE_PRIMARY;
+	b->report.epoch = b->report.promoted_epoch = 2;
+	bench_report(b);
+	assert_int_equal(b->arms, 1);
+	watchdog_answers(b, "");
+}
+
+/* Renews the lease of "main" for longer than a lease of the previous process can last. */
+static bool is_fed_after_a_while(struct bench *b)
+{
+	int feeds = 0;
+
+	for (int i = 0; i < 15; i++) {
+		struct order o = bench_order(b, ORDER_PRIMARY, 2, 7);
+
+		feeds = b->feeds;
+		bench_give(b, &o);
+		bench_report(b);
+		bench_tick(b, 200);
+		bench_grant(b, N2);
+		bench_grant(b, N3);
+	}
+	assert_true(agent_lease_is_valid(b->agent, "group:main", b->now_ms));
+	return b->feeds > feeds;
+}
+
+static void one_group_does_not_feed_for_a_primary_that_has_not_reported(void **state)
+{
+	struct bench *b = *state;
+
+	find_running_primary(b);
+	name_silent_group(b, ORDER_PRIMARY, 2);
+	name_silent_group(b, ORDER_REPLICA, 3);
+	assert_false(is_fed_after_a_while(b));
+}
+
+static void a_replica_that_has_not_reported_does_not_reset_the_host(void **state)
+{
+	struct bench *b = *state;
+
+	find_running_primary(b);
+	name_silent_group(b, ORDER_REPLICA, 2);
+	assert_true(is_fed_after_a_while(b));
+}
+
+static void a_group_that_never_came_up_does_not_reset_the_host_of_a_later_primary(void **state)
+{
+	struct bench *b = *state;
+
+	name_silent_group(b, ORDER_PRIMARY, 2);
+	bench_tick(b, 60000);
+	bench_ask_to_promote(b);
+	watchdog_answers(b, "");
+	b->report.process = DBD_PROC_RUNNING;
+	b->report.role = DBD_ROLE_PRIMARY;
+	b->report.epoch = b->report.promoted_epoch = 2;
+	bench_reply(b, 0);
+	assert_true(is_fed_after_a_while(b));
+}
+
+#define SILENT_TEST(f) cmocka_unit_test_setup_teardown(f, bench_setup_silent_group, bench_teardown)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -96,6 +170,9 @@ int main(void)
 	        WATCHDOG_TEST(a_watchdog_is_fed_while_the_lease_holds_and_disarmed_when_the_server_has_ended),
 	        WATCHDOG_TEST(a_lease_that_comes_too_late_for_the_watchdog_does_not_begin),
 	        WATCHDOG_TEST(a_late_lease_does_not_begin_while_the_watchdog_is_being_armed),
+	        SILENT_TEST(one_group_does_not_feed_for_a_primary_that_has_not_reported),
+	        SILENT_TEST(a_replica_that_has_not_reported_does_not_reset_the_host),
+	        SILENT_TEST(a_group_that_never_came_up_does_not_reset_the_host_of_a_later_primary),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
