@@ -87,8 +87,15 @@ void operator_pause(struct world *w, int group)
 
 	if (find_controller(w) != NODE_NONE)
 		ask(w, find_controller(w), group, &c);
-	sim_post(&w->q, w->q.now_us + rng_long_tail(&w->rng, 2 * SECOND, 60 * SECOND),
-	         (struct sim_event){.fn = on_resume, .a = group});
+	w->pause_end_us[group] = w->q.now_us + rng_long_tail(&w->rng, 2 * SECOND, 60 * SECOND);
+	sim_post(&w->q, w->pause_end_us[group], (struct sim_event){.fn = on_resume, .a = group});
+}
+
+/* A pause that has waited for a failover can begin after the time at which it was to end. */
+void operator_paused(struct world *w, int group)
+{
+	if (w->q.now_us >= w->pause_end_us[group])
+		sim_post(&w->q, w->q.now_us + 2 * SECOND, (struct sim_event){.fn = on_resume, .a = group});
 }
 
 static void force_failover(struct world *w, int controller, int group)

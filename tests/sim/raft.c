@@ -132,6 +132,8 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 	sync_count = rec->sync_count;
 	planned_ms = rec->planned_ms;
 	planned_target = rec->planned_target;
+	if (c->record.is_paused && !rec->is_paused)
+		operator_paused(w, group);
 	*rec = c->record;
 	rec->resumed = 0; /* not stored */
 	rec->tags = tags; /* operators' to write, not the controller's */

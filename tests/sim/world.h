@@ -314,6 +314,7 @@ struct world {
 	int program_count;
 	struct rng program_rng;          /* of their own, so that other runs stay what they were */
 	int64_t prepared_us[SIM_GROUPS]; /* when they were told last */
+	int64_t pause_end_us[SIM_GROUPS];
 	uint64_t last_run;
 	enum scenario scenario;
 	int cloned;                    /* the node whose clone is running, NODE_NONE */
@@ -500,6 +501,7 @@ void check_prepared(struct world *w, int node, int group);
 void operator_start(struct world *w);
 void operator_force(struct world *w, int group); /* a failover with loss accepted */
 void operator_switch_over(struct world *w, int group, int target);
+void operator_paused(struct world *w, int group);           /* the store has committed a pause */
 void operator_pause(struct world *w, int group);            /* and resumes it later */
 bool operator_reinit(struct world *w, int group, int node); /* false: it was refused */
 /* How long a piece of work takes: between min and max, now and then from `slow` on in a drawn-out run. */
