@@ -70,15 +70,16 @@ void marks_reset(struct mark marks[MAX_NODES])
 
 /* True if the report shows the end of the instance's log, so that replay cannot bring it any further. A report that answers
  * another controller may be older than the mark that this controller has read. So may one from before the first order, if the
- * same run of the agent has set the mark. */
+ * same run of the agent has set the mark or if this node heard it before it read the mark. */
 static bool is_conclusive(const struct ctl *c, const struct group *g, int node)
 {
 	const struct instance_report *r = &g->inst[node].r;
 	bool is_current = r->generation == c->generation;
 	bool is_new_run = g->marks[node].incarnation == 0 || g->marks[node].incarnation != c->nodes[node].incarnation;
+	bool is_after_mark = is_new_run && g->inst[node].seen_ms >= c->start_ms;
 
 	if (r->process == PROC_STOPPED)
-		return r->is_log_end && (is_current || (r->generation == 0 && is_new_run));
+		return r->is_log_end && (is_current || (r->generation == 0 && is_after_mark));
 	if (r->process != PROC_RUNNING || !r->is_accepting || r->position == 0 || !is_current)
 		return false;
 	return r->role == ROLE_PRIMARY ? node == g->rec.primary : r->is_detached;

@@ -193,6 +193,24 @@ static void same_report_after_a_reboot_is_a_rollback(void **state)
 	assert_true(ctl_was_rolled_back(b->ctl, 0, N1));
 }
 
+static void report_heard_before_the_marks_were_read_is_no_rollback(void **state)
+{
+	struct bench *b = *state;
+	struct group_record record = *bench_record(b);
+	struct heartbeat heard = {.node = N2, .incarnation = 1, .report_count = 1, .reports = &b->reports[N2]};
+
+	record.marks[N2].high = (struct log_position){1, 2000};
+	bench_begin_again(b, 0, &record);
+	boot_stopped(b, N2, 1500);
+	b->reports[N2].generation = 0;
+	b->is_deaf[N2] = true;
+	ctl_heard(b->ctl, &heard, b->now_ms - 100);
+	bench_beat(b, N1);
+	assert_false(ctl_was_rolled_back(b->ctl, 0, N2));
+	bench_beat(b, N2);
+	assert_true(ctl_was_rolled_back(b->ctl, 0, N2));
+}
+
 static void rolled_back_replica_does_not_count_as_an_answer(void **state)
 {
 	struct bench *b = *state;
@@ -347,6 +365,7 @@ int main(void)
 	        CTL_TEST(intact_primary_is_restarted_in_place_and_a_rolled_back_replica_is_reported),
 	        CTL_TEST(delayed_report_is_no_rollback_for_the_next_leader),
 	        CTL_TEST(same_report_after_a_reboot_is_a_rollback),
+	        CTL_TEST(report_heard_before_the_marks_were_read_is_no_rollback),
 	        CTL_TEST(rolled_back_replica_does_not_count_as_an_answer),
 	        CTL_TEST(all_disks_rolled_back_wait_for_force_which_keeps_the_most_data),
 	        CTL_TEST(force_is_not_suggested_while_a_replica_is_starting),
