@@ -244,7 +244,7 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 		c->voters = hb->voters.members;
 		disturbance_merge(&c->disturbance, &hb->disturbance);
 	}
-	disturbance_note(&n->absence, c->profile, c->now_ms, c->now_ms - ms_max(n->heard_ms, c->start_ms));
+	disturbance_note(&n->absence, c->profile, c->now_ms, c->now_ms - (n->is_heard ? n->heard_ms : c->start_ms));
 	n->is_heard = true;
 	n->boot = hb->boot;
 	n->heard_ms = c->now_ms;
