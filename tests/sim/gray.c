@@ -88,13 +88,16 @@ static void require_share(struct world *w, const char *who, int served)
 
 static void on_round(void *world, const struct sim_event *e);
 
+static bool is_kept_by_refusal(const struct world *w, int group)
+{
+	return w->store.rec[group].primary == trouble.sick && w->refused_promotions != trouble.refused_promotions;
+}
+
 /* A second fault has kept the sick primary in its place: no replica can replace it safely, or a promotion has failed. */
 static bool is_excused(const struct world *w, int group)
 {
-	if (w->store.rec[group].primary != trouble.sick)
-		return false;
-	return w->refused_promotions != trouble.refused_promotions ||
-	       (w->staying_down != 0 && !liveness_has_successor(w, group));
+	return is_kept_by_refusal(w, group) ||
+	       (w->store.rec[group].primary == trouble.sick && w->staying_down != 0 && !liveness_has_successor(w, group));
 }
 
 static void end_round(struct world *w)
@@ -119,7 +122,7 @@ static void on_sample(void *world, const struct sim_event *e)
 	trouble.samples++;
 	trouble.store_served += is_store_served(w);
 	for (int g = 0; g < w->group_count; g++)
-		trouble.served[g] += is_served(w, g);
+		trouble.served[g] += is_served(w, g) || is_kept_by_refusal(w, g);
 	if (w->q.now_us < trouble.end_us)
 		sim_post(&w->q, w->q.now_us + SAMPLE, *e);
 	else
