@@ -292,8 +292,6 @@ static void check_lease(struct world *w, int node, int group)
 			expire(w, node, group);
 		return;
 	}
-	if (!is_primary(gu, &h->servers[group]))
-		return;
 	sim_post(&w->q, drift_true_us(&h->clock, gu->expires_us),
 	         (struct sim_event){.fn = on_timer,
 	                            .a = node,
