@@ -73,6 +73,7 @@ struct instance {
 	struct repair repair;
 
 	int64_t lease_pushed_ms; /* deadline the guard was told last */
+	int64_t yielded_ms;      /* when a yield last ended the lease early; 0: never */
 	int64_t vip_until_ms;    /* vipd may hold addresses or the port until then; 0: released and confirmed */
 	uint64_t vip_epoch;
 	bool is_vip_released; /* asked for, not confirmed yet */

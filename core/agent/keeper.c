@@ -229,9 +229,12 @@ static void send_deadline(struct agent *a, struct instance *in, struct agent_upd
 
 static void push_to_guard(struct agent *a, struct instance *in, struct agent_update *u)
 {
-	if (!in->is_dbd_up || keeper_deadline_ms(a, in) <= a->now_ms || in->lease.until_ms <= in->lease_pushed_ms)
+	/* A guard that starts after a yield takes over the later deadline that its predecessor had. */
+	bool has_yielded = in->lease.until_ms == in->yielded_ms;
+
+	if (!in->is_dbd_up || in->lease.until_ms <= in->lease_pushed_ms)
 		return;
-	if (!in->report.is_suspended || may_resume(in))
+	if (has_yielded || (keeper_deadline_ms(a, in) > a->now_ms && (!in->report.is_suspended || may_resume(in))))
 		send_deadline(a, in, u);
 }
 
@@ -255,8 +258,11 @@ void keeper_yield(struct agent *a, struct agent_update *u)
 		lease_forfeit(&in->reads.lease, a->now_ms);
 		in->vip_until_ms = ms_min(in->vip_until_ms, a->now_ms);
 		in->reads.until_ms = ms_min(in->reads.until_ms, a->now_ms);
-		if (was_valid && in->is_dbd_up)
-			send_deadline(a, in, u);
+		if (was_valid) {
+			in->yielded_ms = a->now_ms;
+			in->lease_pushed_ms = 0;
+			push_to_guard(a, in, u);
+		}
 	}
 	disturbance_note(&a->disturbance, a->profile, a->now_ms, a->profile->lease_ms);
 	a->is_beat_due = true;

@@ -48,6 +48,9 @@ static bool serves_local_clients(const struct world *w, int node, int group)
 	if (!gu->proc.is_up || gu->proc.frozen_until >= w->q.now_us || gu->is_fenced || gu->is_early ||
 	    pauses_is_unaware(w, node))
 		return false;
+	/* A guard that was down at a yield hears of it when it has started. */
+	if (gu->expires_us > local_us(w, node) && w->q.now_us < gu->started_us + PAUSES_REACTION)
+		return false;
 	return s->is_writable && s->frozen_until < w->q.now_us;
 }
 

@@ -472,6 +472,7 @@ void guard_start(struct world *w, int node, int group)
 	struct guard *gu = &h->guards[group];
 
 	gu->proc = (struct proc){.is_up = true, .run = ++w->last_run};
+	gu->started_us = w->q.now_us;
 	gu->control_run = 0;
 	gu->verb = 0;
 	gu->verb_seq = 0;

@@ -2,8 +2,7 @@
 
 #include "tests/sim/stalls.h"
 
-#define DELAY    (30 * SECOND)
-#define REACTION (10 * MS) /* from mha-vipd's yield to that of the guards and the store */
+#define DELAY (30 * SECOND)
 
 static bool is_open(const struct world *w, int node, int owner)
 {
@@ -43,7 +42,7 @@ static void on_announcement(void *world, const struct sim_event *e)
 		return;
 	/* A control process that has just started does not know the deadlines that its predecessor gave. */
 	if (h->stall_us == 0 && h->started_us + 2 * w->profile->lease_ms * MS < (int64_t)e->u)
-		h->unaware_until_us = w->q.now_us + REACTION;
+		h->unaware_until_us = w->q.now_us + PAUSES_REACTION;
 	control_deliver(w, e->a, &(struct agent_event){.type = AGENT_YIELD});
 }
 

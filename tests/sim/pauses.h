@@ -5,6 +5,8 @@
 
 #include "tests/sim/world.h"
 
+#define PAUSES_REACTION (10 * MS) /* from mha-vipd's yield to that of the guards and the store */
+
 bool pauses_is_in(uint64_t seed);
 /* False if the run is to have the general faults too. */
 bool pauses_start(struct world *w);

@@ -521,9 +521,25 @@ static void a_heartbeat_goes_along_with_the_vote_for_the_controller(void **state
 	assert_int_equal(b->heartbeats, 3);
 }
 
+static void a_guard_that_was_down_during_a_yield_is_told_when_it_returns(void **state)
+{
+	struct bench *b = *state;
+	int64_t yielded_ns;
+
+	bench_promote(b);
+	bench_step(b, &(struct agent_event){.type = AGENT_DBD_DOWN});
+	bench_step(b, &(struct agent_event){.type = AGENT_YIELD});
+	yielded_ns = b->now_ms * 1000000;
+	bench_tick(b, 50);
+	assert_true(b->last_lease.deadline_ns > b->now_ms * 1000000);
+	bench_step(b, &(struct agent_event){.type = AGENT_DBD_UP});
+	assert_int_equal(b->last_lease.deadline_ns, yielded_ns);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        AGENT_TEST(a_guard_that_was_down_during_a_yield_is_told_when_it_returns),
 	        AGENT_TEST(a_primary_is_promoted_only_with_the_lease),
 	        AGENT_TEST(an_early_promotion_needs_an_active_fence),
 	        AGENT_TEST(a_crash_after_a_clean_restart_begins_no_timeline),
