@@ -111,7 +111,8 @@ static void check_failsafe(struct world *w, int holder, int group)
 			        group + 1, w->hosts[i].name);
 }
 
-/* On a host with an armed watchdog no server writes beyond its lease, whoever is frozen: not even behind a closed port. */
+/* On a host with an armed watchdog no server writes beyond its lease, whoever is frozen: not even behind a closed port.
+ * Times are by the host's clock, because a pause that stops it also stops the watchdog. */
 static void check_watchdog(struct world *w, int node, int group)
 {
 	struct host *h = &w->hosts[node];
@@ -119,12 +120,12 @@ static void check_watchdog(struct world *w, int node, int group)
 
 	if (!h->is_up || h->dog_until_us == 0 || !s->is_writable || h->agent == NULL)
 		return;
-	if (w->q.now_us < h->started_us + w->profile->lease_ms * MS * 2) /* it does not know the lease of before */
+	if (local_us(w, node) < h->started_local_us + w->profile->lease_ms * MS * 2) /* it does not know the lease of before */
 		return;
 	if (agent_lease_is_valid(h->agent, group == 0 ? "group:g1" : "group:g2", local_ms(w, node))) {
 		h->leased[group].run = s->run;
-		h->leased[group].us = w->q.now_us;
-	} else if (h->leased[group].run == s->run && w->q.now_us > h->leased[group].us + 300 * MS) {
+		h->leased[group].us = local_us(w, node);
+	} else if (h->leased[group].run == s->run && local_us(w, node) > h->leased[group].us + 300 * MS) {
 		violate(w, "%s of g%d can write beyond its lease, and its watchdog lets it", h->name, group + 1);
 	}
 }

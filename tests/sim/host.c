@@ -37,6 +37,7 @@ void control_start(struct world *w, int node)
 	setup.incarnation = rng_next(&w->rng);
 	h->control = (struct proc){.is_up = true, .run = ++w->last_run};
 	h->started_us = w->q.now_us;
+	h->started_local_us = local_us(w, node);
 	h->dog_until_us = 0; /* what the run before left counting */
 	h->stall_us = h->marks_us = 0;
 	h->is_winning = h->is_leaving = h->is_stopping = h->is_changing = false;

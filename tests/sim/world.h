@@ -200,6 +200,7 @@ struct host {
 	struct proc control;
 	struct agent *agent;
 	int64_t started_us, ran_us;              /* the control process: when it began, when it did something last */
+	int64_t started_local_us;
 	struct voter_set disk_voters;            /* the newest it knew, survives */
 	enum failsafe disk_failsafe[SIM_GROUPS]; /* same */
 	struct agent_update update;
@@ -231,7 +232,7 @@ struct host {
 	int64_t dog_until_us, dog_us;     /* the watchdog resets the host then, local clock, 0: disarmed; its timeout */
 	struct {
 		uint64_t run;
-		int64_t us; /* when this run of its server was last seen as a primary with a valid lease */
+		int64_t us; /* when this run of its server was last seen as a primary with a valid lease; local clock */
 	} leased[SIM_GROUPS];
 	struct guard guards[SIM_GROUPS];
 	struct server servers[SIM_GROUPS];
