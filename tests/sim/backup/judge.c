@@ -132,7 +132,18 @@ static void try_restore(struct backup_target *target, const struct backup_range 
 	backup_answer_set(&answer, NULL);
 }
 
-static void try_range(const struct backup_range *range)
+/* After a failover, the range of an abandoned branch can overlap that of its successor. The later one counts. */
+static const struct backup_range *find_range(const struct backup_summary *summary, const struct backup_target *target)
+{
+	const struct backup_range *last = NULL;
+
+	for (const struct backup_range *r = summary->ranges; r < summary->ranges + summary->range_count; r++)
+		if (r->history == target->history && r->from_ms <= target->time_ms && target->time_ms <= r->to_ms)
+			last = r;
+	return last;
+}
+
+static void try_range(const struct backup_summary *summary, const struct backup_range *range)
 {
 	struct rng *rng = &worker->w->rng;
 	struct backup_target target = {.has_time = true, .has_history = true, .history = range->history};
@@ -143,7 +154,7 @@ static void try_range(const struct backup_range *range)
 		target.time_ms = rng_one_in(rng, 2) ? range->from_ms : range->to_ms;
 	snprintf(label, sizeof label, "%lld of %lld to %lld", (long long)target.time_ms, (long long)range->from_ms,
 	         (long long)range->to_ms);
-	try_restore(&target, range, label);
+	try_restore(&target, find_range(summary, &target), label);
 }
 
 /* Every round lists the same backups again, so one target at a time is enough. */
@@ -165,7 +176,7 @@ static void judge_summary(const struct backup_summary *summary)
 		try_restore(&(struct backup_target){.backup = summary->backups[choice].name}, NULL,
 		            summary->backups[choice].name);
 	else
-		try_range(&summary->ranges[choice - summary->backup_count]);
+		try_range(summary, &summary->ranges[choice - summary->backup_count]);
 }
 
 static void note_found(struct damage *d)
