@@ -261,7 +261,6 @@ void keeper_yield(struct agent *a, struct agent_update *u)
 		if (was_valid) {
 			in->yielded_ms = a->now_ms;
 			in->lease_pushed_ms = 0;
-			push_to_guard(a, in, u);
 		}
 	}
 	disturbance_note(&a->disturbance, a->profile, a->now_ms, a->profile->lease_ms);
