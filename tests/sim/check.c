@@ -46,10 +46,7 @@ static bool serves_local_clients(const struct world *w, int node, int group)
 	const struct server *s = &w->hosts[node].servers[group];
 
 	if (!gu->proc.is_up || gu->proc.frozen_until >= w->q.now_us || gu->is_fenced || gu->is_early ||
-	    pauses_is_unaware(w, node))
-		return false;
-	/* A guard that was down at a yield hears of it when it has started. */
-	if (gu->expires_us > local_us(w, node) && w->q.now_us < gu->started_us + PAUSES_REACTION)
+	    pauses_is_unaware(w, node) || w->q.now_us < gu->unaware_until_us)
 		return false;
 	return s->is_writable && s->frozen_until < w->q.now_us;
 }
@@ -111,7 +108,7 @@ static void check_failsafe(struct world *w, int holder, int group)
 			        group + 1, w->hosts[i].name);
 }
 
-/* On a host with an armed watchdog no server writes beyond its lease, whoever is frozen: not even behind a closed port.
+/* With an armed watchdog, no server accepts writes after its lease has expired, even if a process hangs or the port is blocked.
  * Times are by the host's clock, because a pause that stops it also stops the watchdog. */
 static void check_watchdog(struct world *w, int node, int group)
 {

@@ -3,6 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "tests/sim/pauses.h"
 #include "tests/sim/stalls.h"
 
 #include <stdio.h>
@@ -472,7 +473,8 @@ void guard_start(struct world *w, int node, int group)
 	struct guard *gu = &h->guards[group];
 
 	gu->proc = (struct proc){.is_up = true, .run = ++w->last_run};
-	gu->started_us = w->q.now_us;
+	gu->unaware_until_us = gu->has_missed_yield ? w->q.now_us + PAUSES_REACTION : 0;
+	gu->has_missed_yield = false;
 	gu->control_run = 0;
 	gu->verb = 0;
 	gu->verb_seq = 0;

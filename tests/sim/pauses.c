@@ -43,6 +43,8 @@ static void on_announcement(void *world, const struct sim_event *e)
 	/* A control process that has just started does not know the deadlines that its predecessor gave. */
 	if (h->stall_us == 0 && h->started_us + 2 * w->profile->lease_ms * MS < (int64_t)e->u)
 		h->unaware_until_us = w->q.now_us + PAUSES_REACTION;
+	for (int group = 0; group < SIM_GROUPS; group++)
+		h->guards[group].has_missed_yield = !h->guards[group].proc.is_up;
 	control_deliver(w, e->a, &(struct agent_event){.type = AGENT_YIELD});
 }
 

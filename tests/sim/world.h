@@ -149,8 +149,9 @@ struct guard {
 	struct proc proc;
 	uint64_t control_run; /* the control process that is connected, 0: none */
 	uint64_t seen_epoch, disk_epoch, promoted_epoch;
-	int64_t started_us;
-	int64_t expires_us; /* local clock */
+	bool has_missed_yield;    /* it was down when its host yielded */
+	int64_t unaware_until_us; /* when its successor hears of that yield */
+	int64_t expires_us;       /* local clock */
 	bool may_write, may_suspend;
 	bool is_early;  /* expires_us came with a promotion without a lease */
 	bool is_fenced; /* a fence is under way */
