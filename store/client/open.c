@@ -152,8 +152,14 @@ static int start_store(struct mha *m, const char *directory)
 	struct host *h = &m->hosts[0];
 	struct config *c = NULL;
 	struct err e = ERR_INIT;
-	int rc = name_socket_dir(m, directory, h->name, sizeof h->name);
+	char own[PATH_MAX + 8];
+	bool has_own_only;
+	int rc;
 
+	/* mhad gives the directory to root, and leaves only the store's subdirectory to its user. */
+	snprintf(own, sizeof own, "%s/store", directory);
+	has_own_only = eaccess(directory, W_OK) != 0 && eaccess(own, W_OK) == 0;
+	rc = name_socket_dir(m, has_own_only ? own : directory, h->name, sizeof h->name);
 	if (rc != MHA_OK)
 		return rc;
 	is_logging = m->options.log != NULL;

@@ -10,6 +10,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 
 import pytest
@@ -270,6 +271,24 @@ def open_when_free(directory):
                 raise
             return None
     return wait_for("the killed store to be gone", attempt)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root to change the user")
+def test_it_opens_after_mhad_has_given_the_directory_to_root():
+    def count_as_nobody(statement):
+        program = (f"import os, sys; sys.path.insert(0, {str(EXAMPLES)!r}); import mha4rdb\nos.setuid(65534)\n"
+                   "with mha4rdb.open_store(sys.argv[1]) as db:\n    print(db.execute(sys.argv[2]).changes)")
+        done = subprocess.run([sys.executable, "-c", program, directory, statement], env={"MHA_LIB": str(LIBRARY)},
+                              capture_output=True, text=True, timeout=60, check=False)
+        assert done.returncode == 0, done.stderr
+        return int(done.stdout)
+
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory:
+        os.chown(directory, 65534, 65534)
+        count_as_nobody("CREATE TABLE t AS SELECT 1 AS n")
+        os.chown(directory, 0, 0)
+        os.chmod(directory, 0o755)
+        assert count_as_nobody("DELETE FROM t") == 1
 
 
 @pytest.mark.lab
