@@ -384,6 +384,30 @@ static bool is_hba(const char *name)
 	return strcmp(name, "hba") == 0 || (len > 4 && strcmp(name + len - 4, ":hba") == 0);
 }
 
+static bool has_line(const char *text, const char *line, size_t len)
+{
+	for (const char *p = text; p != NULL; p = strchr(p, '\n')) {
+		p += *p == '\n';
+		if (strcspn(p, "\n") == len && memcmp(p, line, len) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* A removed rule can lock clients out. Rules can contain passwords, so they are only counted. */
+static void describe_rules(struct buf *b, const char *from, const char *to)
+{
+	int removed = 0;
+
+	for (const char *p = from; p != NULL; p = strchr(p, '\n')) {
+		p += *p == '\n';
+		removed += !has_line(to, p, strcspn(p, "\n"));
+	}
+	buf_puts(b, " changed");
+	if (removed > 0)
+		buf_printf(b, ": %d %s removed", removed, removed == 1 ? "rule" : "rules");
+}
+
 void group_doc_summary(const json_t *changes, char *buf, size_t size)
 {
 	struct buf b = {0};
@@ -397,7 +421,9 @@ void group_doc_summary(const json_t *changes, char *buf, size_t size)
 		           *to = json_string_value(json_object_get(o, "to"));
 
 		buf_printf(&b, "%s%s", i > 0 ? ", " : "", name);
-		if (is_hba(name) || secret_is_setting(name, strlen(name)))
+		if (is_hba(name))
+			describe_rules(&b, from, to);
+		else if (secret_is_setting(name, strlen(name)))
 			buf_puts(&b, " changed");
 		else if (to == NULL)
 			buf_printf(&b, ": %s -> not set", from);

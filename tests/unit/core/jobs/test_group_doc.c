@@ -135,6 +135,29 @@ static void assignments_change_the_part_they_name(void **state)
 	json_decref(wanted);
 }
 
+static void a_summary_counts_removed_access_rules(void **state)
+{
+	static const char *const cases[][2] = {
+	        {"{\"hba\": [\"c\", \"ab\", \"a\"]}", "hba changed"},
+	        {"{\"hba\": [\"ab\", \"c\"]}", "hba changed: 1 rule removed"},
+	        {"{\"hba\": [\"a\", \"abc\"]}", "hba changed: 2 rules removed"},
+	        {"{}", "hba changed: 3 rules removed"},
+	};
+	json_t *from = doc_of("{\"hba\": [\"a\", \"ab\", \"c\"]}");
+	char text[200];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		json_t *to = doc_of(cases[i][0]), *changes = group_doc_diff(from, to);
+
+		group_doc_summary(changes, text, sizeof text);
+		assert_string_equal(text, cases[i][1]);
+		json_decref(changes);
+		json_decref(to);
+	}
+	json_decref(from);
+}
+
 static void a_difference_names_what_was_and_what_is(void **state)
 {
 	json_t *from = doc_of("{\"settings\": {\"a\": \"1\", \"b\": 2, \"same\": 3}, \"hba\": [\"x\"]}");
@@ -252,6 +275,7 @@ int main(void)
 	        cmocka_unit_test(dashes_in_names_are_stored_as_underscores),
 	        cmocka_unit_test(assignments_change_the_part_they_name),
 	        cmocka_unit_test(a_difference_names_what_was_and_what_is),
+	        cmocka_unit_test(a_summary_counts_removed_access_rules),
 	        cmocka_unit_test(what_may_hold_a_password_is_only_said_to_have_changed),
 	        cmocka_unit_test(what_concerns_replication_reaches_drivers_and_the_controller),
 	        cmocka_unit_test(a_logical_slot_keeps_its_epoch_until_it_is_taken_out),
