@@ -126,7 +126,7 @@ static void tried(void *arg, const struct err *e, const char *node)
 	if (why.code != ERR_OK) {
 		if (node[0] != '\0' && (why.code == ERR_INVAL || why.code == ERR_REFUSED))
 			(void)err_wrap(&why, "validation failed on node %s", node);
-		refuse(g, &why, "the configuration is unchanged; docs/groups.md lists the valid settings");
+		refuse(g, &why, "the configuration is unchanged");
 	} else if (json_is_true(json_object_get(g->body, "check")))
 		answer(g, g->old_version);
 	else
