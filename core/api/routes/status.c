@@ -314,7 +314,7 @@ static json_t *instance_json(const struct ctl *ctl, const struct health *h, cons
 	json_object_set_new(o, "apply_delay_seconds", json_integer(r->apply_delay_s));
 	json_object_set_new(o, "disks", disks_json(&r->disks));
 	json_object_set_new(o, "certificate_expires_ms",
-	                    r->certificate_s != 0 ? json_integer((json_int_t)(r->certificate_s * 1000)) : json_null());
+	                    r->certificate_s != 0 ? json_integer((json_int_t)r->certificate_s * 1000) : json_null());
 	json_object_set_new(o, "port", json_integer(r->port));
 	json_object_set_new(o, "server_version", api_text(r->version));
 	json_object_set_new(o, "upstream", json_string(r->role == ROLE_REPLICA ? node_name(r->upstream) : ""));
