@@ -56,7 +56,11 @@ static int send_packet(struct announce *a, unsigned vip, struct vip_addr addr, e
 		announce_build(kind, link->mac, addr, p.data);
 		packet_put_tenure(p.data + ARP_PACKET_SIZE, tenure);
 	} else {
-		p = kind == ARP_PROBE ? packet_solicitation(addr, tenure) : packet_advertisement(addr, link->mac, tenure);
+		/* Whoever answers the holder is a rival, whom the clients must not hear. */
+		bool is_holder = a->slots[vip].is_on && a->is_ours(a->ctx, vip);
+
+		p = kind == ARP_PROBE ? packet_solicitation(addr, is_holder ? link->mac : NULL, tenure)
+		                      : packet_advertisement(addr, link->mac, tenure);
 		packet_multicast_mac(&p, to.sll_addr);
 	}
 	if (sendto(a->fd, p.data, p.size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to) < 0)

@@ -108,17 +108,32 @@ struct packet packet_advertisement(struct vip_addr vip, const uint8_t mac[6], st
 	return build(vip, all_nodes, IPPROTO_ICMPV6, &m, size);
 }
 
-struct packet packet_solicitation(struct vip_addr vip, struct vip_tenure tenure)
+/* RFC 4291, appendix A. The host need not have this address, because mha-vipd reads the answer from a packet socket. */
+static struct vip_addr link_local_address(const uint8_t mac[6])
+{
+	return (struct vip_addr){{0xfe, 0x80, [8] = mac[0] ^ 2, mac[1], mac[2], 0xff, 0xfe, mac[3], mac[4], mac[5]}};
+}
+
+struct packet packet_solicitation(struct vip_addr vip, const uint8_t reply_to[6], struct vip_tenure tenure)
 {
 	const struct vip_addr solicited_nodes = {{0xff, 0x02, [11] = 1, 0xff, vip.ip[13], vip.ip[14], vip.ip[15]}};
-	struct {
-		struct nd_neighbor_solicit head;
-		struct tenure_option tenure;
-	} m = {.head.nd_ns_type = ND_NEIGHBOR_SOLICIT};
-	size_t size = sizeof m - put_option(&m.tenure, tenure);
+	struct nd_neighbor_solicit head = {.nd_ns_type = ND_NEIGHBOR_SOLICIT};
+	uint8_t m[PACKET_MAX_SIZE - PACKET_OFF_PAYLOAD];
+	struct vip_addr from = {{0}};
+	struct tenure_option option;
+	size_t size = sizeof head, option_size = sizeof option - put_option(&option, tenure);
 
-	memcpy(&m.head.nd_ns_target, vip.ip, sizeof vip.ip);
-	return build((struct vip_addr){{0}}, solicited_nodes, IPPROTO_ICMPV6, &m, size);
+	memcpy(&head.nd_ns_target, vip.ip, sizeof vip.ip);
+	memcpy(m, &head, sizeof head);
+	if (reply_to != NULL) {
+		from = link_local_address(reply_to);
+		m[size++] = ND_OPT_SOURCE_LINKADDR;
+		m[size++] = 1;
+		memcpy(m + size, reply_to, 6);
+		size += 6;
+	}
+	memcpy(m + size, &option, option_size);
+	return build(from, solicited_nodes, IPPROTO_ICMPV6, m, size + option_size);
 }
 
 /* Both messages have their target at the same place, and the option comes last. */
@@ -153,7 +168,7 @@ struct vip_addr packet_claimed_address(const uint8_t *data, size_t size)
 		        vip_addr_from(AF_INET6, data + PACKET_OFF_PAYLOAD + offsetof(struct nd_neighbor_advert, nd_na_target));
 	else if (is_discovery && data[PACKET_OFF_PAYLOAD] == ND_NEIGHBOR_SOLICIT)
 		claimed = vip_addr_from(AF_INET6, data + offsetof(struct ip6_hdr, ip6_src));
-	return vip_addr_family(claimed) == AF_INET6 ? claimed : (struct vip_addr){{0}};
+	return vip_addr_family(claimed) == AF_INET6 && vip_addr_is_host(claimed) ? claimed : (struct vip_addr){{0}};
 }
 
 bool packet_is_proxied(const uint8_t *data, size_t size)

@@ -1,6 +1,7 @@
 """Two mha-vipd hold one VIP, as after a pause that stopped a clock. Their announcements say which of them is the successor."""
 
 import select
+import socket
 import struct
 
 import pytest
@@ -10,6 +11,7 @@ from vipd_net import ERR_TIMEOUT, HELD, NEEDS_VIPD, STATUS, VIP, VIP6, connect, 
 pytestmark = [*NEEDS_VIPD, pytest.mark.parametrize("vip", [VIP, VIP6])]
 
 TAG, YIELDED = 77, 1024
+ETH_P_ARP, ETH_P_IPV6 = 0x0806, 0x86DD
 
 
 def lease(control, vip, value, tag=TAG, ms=25000, term_ms=None):
@@ -52,6 +54,24 @@ def test_a_predecessor_that_missed_the_announcements_does_not_take_the_clients_b
     net.a.nft("delete table netdev deaf")
     old.wait_event("a successor")
     assert is_held(new)
+
+
+def test_the_answers_to_the_successors_probes_mislead_no_client(net, vip):
+    """A resumed guest's kernel answers before its mha-vipd has yielded."""
+    net.b.start_vipd()
+    new = net.b.control()
+    assert lease(new, vip, 2)["rc"] == 0
+    packed = socket.inet_pton(socket.AF_INET6 if vip == VIP6 else socket.AF_INET, vip)
+    with net.c.socket(socket.AF_PACKET, socket.SOCK_RAW) as wire:
+        wire.bind(("eth0", ETH_P_IPV6 if vip == VIP6 else ETH_P_ARP))
+        net.a.ip("address", "add", vip, "dev", "eth0", *["nodad"] * (vip == VIP6))
+        assert new.wait_event("announced again")["mac"] == net.a.mac
+        senders = set()
+        while select.select([wire], [], [], 0)[0]:
+            frame = wire.recv(2048)
+            if packed in frame:
+                senders.add(frame[6:12].hex(":"))
+    assert senders == {net.b.mac}
 
 
 def test_a_stranger_makes_nobody_yield(net, vip):
