@@ -40,5 +40,6 @@ struct volatile_calls volatile_calls_in(const char *sql)
 		calls.has_direct |= t.at >= subquery_end;
 		calls.has_effect |= has_effect(name);
 	}
+	calls.has_subquery = subquery_end != sql;
 	return calls;
 }

@@ -8,6 +8,7 @@ struct volatile_calls {
 	unsigned count;
 	bool has_direct; /* one is outside every subquery */
 	bool has_effect; /* one changes something, as nextval() does, so the number and order of its evaluations show */
+	bool has_subquery;
 };
 
 struct volatile_calls volatile_calls_in(const char *sql);

@@ -65,8 +65,10 @@ static struct expr call_nullif(struct translator *t, const struct invocation *f)
 {
 	uint32_t oid = operator_comparison_type(t, "=", &f->args[0], &f->args[1]), own = f->args[0].type.oid;
 	bool keeps_type = sqltype_is_integer(oid) || sqltype_is_timestamp(oid) || own == OID_FLOAT4;
-	struct expr x = coerce_to(t, volatile_once(t, f->args[0]), keeps_type && own != OID_UNKNOWN ? own : oid);
+	struct expr x;
 
+	volatile_operands(t, f->args);
+	x = coerce_to(t, volatile_once(t, f->args[0]), keeps_type && own != OID_UNKNOWN ? own : oid);
 	if (oid == OID_CIDR) /* it has only the operators of inet */
 		x = coerce_to(t, x, OID_INET);
 

@@ -89,6 +89,16 @@ static struct expr translate_is(struct translator *t, const struct term *term)
 	return expr_of(OID_BOOL, sql_format(t, "(%s IS NULL)", x.stored != NULL ? x.stored : x.sql));
 }
 
+/* It is a term of its own, because it is evaluated only if no earlier value has matched. */
+static const char *match_subject(struct translator *t, struct expr subject, const struct term *value)
+{
+	struct volatile_frame frame = volatile_enter(t);
+	struct expr args[] = {subject, translate_term(t, value)};
+
+	volatile_operands(t, args);
+	return volatile_leave(t, &frame, operator_compare(t, "=", args[0], args[1])).sql;
+}
+
 /* PostgreSQL looks at ELSE first when it chooses the type. */
 static struct expr translate_case(struct translator *t, const struct term *term)
 {
@@ -100,13 +110,13 @@ static struct expr translate_case(struct translator *t, const struct term *term)
 	struct buf sql = {0};
 	uint32_t oid;
 
-	if (count > 1)
+	if (count > 1 || !t->in->is_stored)
 		subject = volatile_once(t, subject);
 	for (i = 0; i < count; i++) {
 		const struct term *when = term_arg(term, 2 * i);
 
 		if (has_subject)
-			conditions[i] = operator_compare(t, "=", subject, translate_term(t, term_arg(when, 1))).sql;
+			conditions[i] = match_subject(t, subject, term_arg(when, 1));
 		else
 			conditions[i] = translate_condition(t, when, "CASE/WHEN");
 		results[i + 1] = translate_term(t, term_arg(term, 2 * i + 1));
@@ -222,6 +232,8 @@ static struct expr translate_operator(struct translator *t, const struct term *t
 	if (term->kind == TERM_OPERATOR && term->args.count == 2 && term_arg(term, 0)->kind == TERM_ROW)
 		return membership_compare_rows(t, term->name, term_arg(term, 0), term_arg(term, 1));
 	args = translate_terms(t, &term->args);
+	if (term->args.count == 2)
+		volatile_operands(t, args);
 	if (term->kind == TERM_DISTINCT)
 		return operator_compare(t, "IS NOT", args[0], args[1]);
 	return term->args.count == 1 ? operator_prefix(t, term->name, args[0])

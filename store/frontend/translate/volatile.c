@@ -61,6 +61,17 @@ struct expr volatile_once(struct translator *t, struct expr x)
 	return (struct expr){.sql = sql_format(t, FUNCTION_PREFIX "kept(%zu)", slot), .type = x.type};
 }
 
+/* SQLite would evaluate an operand that contains a subquery last, and skip it if the other one is NULL. */
+void volatile_operands(struct translator *t, struct expr args[2])
+{
+	struct volatile_calls left = volatile_of(t, args[0].sql), right = volatile_of(t, args[1].sql);
+
+	if (t->in->is_stored || !((left.has_effect && left.has_subquery) || (right.has_effect && right.has_subquery)))
+		return;
+	args[0] = volatile_once(t, args[0]);
+	args[1] = volatile_once(t, args[1]);
+}
+
 /* SQLite would evaluate the key of an index search once, and test a condition without columns in its outermost loop. */
 const char *volatile_condition(struct translator *t, const char *sql, bool has_columns)
 {

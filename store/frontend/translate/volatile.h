@@ -25,6 +25,9 @@ struct expr volatile_leave(struct translator *t, const struct volatile_frame *fr
 /* An operand that the current term may repeat. If x is volatile, it is evaluated once, before the term. */
 struct expr volatile_once(struct translator *t, struct expr x);
 
+/* The operands of the current term's binary operator. Those with side effects are evaluated from left to right. */
+void volatile_operands(struct translator *t, struct expr args[2]);
+
 /* A condition that SQLite tests for each row. has_columns: it uses a column of the current query. */
 const char *volatile_condition(struct translator *t, const char *sql, bool has_columns);
 

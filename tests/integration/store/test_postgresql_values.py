@@ -40,6 +40,14 @@ SELECT DISTINCT v FROM t, N v
 SELECT generate_series(1, N) FROM t WHERE id < 4
 SELECT CASE N % 3 WHEN 0 THEN 'a' WHEN 1 THEN 'b' WHEN 2 THEN 'c' END FROM t
 SELECT nullif(N, nullif(N, 2)), greatest(N, 3, N) FROM t
+SELECT nullif(length(b), (SELECT N + id)), N FROM t
+SELECT length(b) = (SELECT N + id), (SELECT N + id) > length(b), N FROM t
+SELECT b || (SELECT N + id), length(b) & (SELECT N + id), N FROM t
+SELECT (SELECT N + id - id) < N, (SELECT N + id) || '-' || N FROM t
+SELECT length(b) IN ((SELECT N + id)), N FROM t
+SELECT CASE length(b) WHEN (SELECT N + id) THEN 1 END, N FROM t
+SELECT CASE N % 3 WHEN (SELECT N % 2 + id - id) THEN 1 END, CASE id WHEN 1 THEN 1 WHEN (SELECT N + id) THEN 2 END FROM t
+SELECT (length(b), 1) = ((SELECT N + id), 1), N FROM t
 SELECT setval('counter_id_seq', (SELECT max(id) FROM t)) ORDER BY 1
 """.strip().splitlines()
 
