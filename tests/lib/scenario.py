@@ -166,7 +166,8 @@ class Group(Lab):
     def set_policy(self, name, value):
         """Until the row ends."""
         def change(to):
-            self.shell(self.hosts[-1], "-y", "group", "policy", "main", "%s=%s" % (name, to))
+            running = [host for host in self.hosts if host not in self.away]
+            self.shell(running[-1], "-y", "group", "policy", "main", "%s=%s" % (name, to))
             wait_for("the policy", lambda: self.group().get(name) == to)
         self.cleanup.callback(change, self.group()[name])
         change(value)
