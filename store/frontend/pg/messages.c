@@ -1,5 +1,8 @@
 #include "store/frontend/pg/messages.h"
 
+#include "core/base/str.h"
+
+#include <stdlib.h>
 #include <string.h>
 
 static uint32_t peek_u32(const char *p)
@@ -159,12 +162,17 @@ void msg_put_ready(struct buf *b, char status)
 	msg_end(b, start);
 }
 
+/* A value that was shortened can have half a character, which a client would fail to decode. */
 static void put_field(struct buf *b, char field, const char *value)
 {
+	char *text;
+
 	if (value[0] == '\0')
 		return;
+	text = str_utf8(value);
 	buf_add(b, &field, 1);
-	msg_put_string(b, value);
+	msg_put_string(b, text);
+	free(text);
 }
 
 void msg_put_error(struct buf *b, const char *severity, const struct sqlerr *e)

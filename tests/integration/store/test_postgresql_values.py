@@ -111,6 +111,12 @@ def test_a_row_sees_one_value(both, sql):
         assert result.rows and {row[0] for row in result.rows} == {b"t"}, result
 
 
+@pytest.mark.parametrize("start", ["", "x", "xx"])
+@pytest.mark.parametrize("sql", ["SELECT '{}'::date", "SELECT '{}'::int", "SELECT '{}'::uuid"])
+def test_a_shortened_error_message_is_valid_utf8(store, sql, start):  # noqa: F811
+    assert start + "中" in answer(store, sql.format(start + "中" * 400)).message
+
+
 def exits(connection, column):
     """The texts of a column through SELECT, FETCH, a portal, COPY, RETURNING and EXECUTE. Settings change after DECLARE and PREPARE."""
     query = f"SELECT {column} FROM t ORDER BY id"
