@@ -3,6 +3,7 @@
 #include "core/sql/token.h"
 #include "store/frontend/function/function.h"
 #include "store/frontend/pg/types_array.h"
+#include "store/frontend/shadow/volatile_calls.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -285,5 +286,10 @@ const char *expr_key(struct translator *t, const struct expr *x, bool needs_orde
 	struct expr y = needs_order ? expr_rank(t, *x) : *x;
 	const char *key = y.type.oid == OID_NUMERIC && y.stored != NULL ? y.stored : expr_collated(t, &y, needs_order);
 
-	return x->constant != NULL ? "(0 + 0)" : key; /* SQLite would take a plain integer for a column's position */
+	/* SQLite would take a plain integer for a column's position. Its parser also makes one of "1 IS NULL" and "a AND 0". */
+	if (x->constant != NULL)
+		return "(0 + 0)";
+	if ((x->type.oid == OID_BOOL || sqltype_is_integer(x->type.oid)) && key[0] == '(' && volatile_calls_in(key).count == 0)
+		return sql_format(t, "(%s + 0)", key);
+	return key;
 }

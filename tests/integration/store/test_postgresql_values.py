@@ -111,6 +111,14 @@ def test_a_row_sees_one_value(both, sql):
         assert result.rows and {row[0] for row in result.rows} == {b"t"}, result
 
 
+@pytest.mark.parametrize("key", ["'a'::text IS NULL", "1 IS NOT NULL", "false IS DISTINCT FROM NULL", "id > 3 AND false", "(1 IS NOT NULL)::int"])
+@pytest.mark.parametrize("sql", ["SELECT id FROM t ORDER BY {} DESC, id", "SELECT count(*) FROM t GROUP BY {}",
+                                 "CREATE VIEW v AS SELECT id FROM t ORDER BY {} DESC, id LIMIT 3; SELECT * FROM v"])
+def test_a_key_with_a_constant_value_is_no_position(both, sql, key):
+    ours, theirs = (answer(c, sql.format(key)) for c in both)
+    assert theirs.rows and ours == theirs
+
+
 @pytest.mark.parametrize("start", ["", "x", "xx"])
 @pytest.mark.parametrize("sql", ["SELECT '{}'::date", "SELECT '{}'::int", "SELECT '{}'::uuid"])
 def test_a_shortened_error_message_is_valid_utf8(store, sql, start):  # noqa: F811
