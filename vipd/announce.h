@@ -46,7 +46,7 @@ bool announce_again(struct announce *a, unsigned vip);
 /* The same, but not before at_ns. */
 void announce_later(struct announce *a, unsigned vip, int64_t at_ns);
 
-/* One ARP probe or neighbor solicitation: who has this address? It changes nobody's cache entry for the address. */
+/* One ARP probe or neighbor solicitation: who has this address? A holder's probe changes no client's cache. */
 int announce_probe(struct announce *a, unsigned vip, struct err *e) MUST_USE;
 
 /* The same for the decoys of an IPv4 address (vipd/proxy.h). */
