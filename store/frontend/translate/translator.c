@@ -4,6 +4,7 @@
 #include "store/frontend/function/function.h"
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/shadow/volatile_calls.h"
+#include "store/frontend/text/token_step.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -281,15 +282,28 @@ struct expr expr_of_rank(struct translator *t, uint32_t oid, const char *sql)
 	return expr_of(oid, enum_is(oid) ? map_labels(t, oid, sql, false) : sql);
 }
 
+/* SQLite's parser reduces a condition such as "1 IS NULL" or "a AND 0" to an integer. */
+static bool may_become_integer(const struct expr *x, const char *sql)
+{
+	const char *end = sql + strlen(sql);
+	bool has_column = false, has_and = false;
+
+	if (sql[0] != '(' || (x->type.oid != OID_BOOL && !sqltype_is_integer(x->type.oid)))
+		return false;
+	for (struct token token = token_next(sql, end); token.kind != TOKEN_END; token = token_after(&token, end)) {
+		has_column |= token.kind == TOKEN_QUOTED;
+		has_and |= token_is_word(&token, "AND");
+	}
+	return (has_and || !has_column) && volatile_calls_in(sql).count == 0;
+}
+
 const char *expr_key(struct translator *t, const struct expr *x, bool needs_order)
 {
 	struct expr y = needs_order ? expr_rank(t, *x) : *x;
 	const char *key = y.type.oid == OID_NUMERIC && y.stored != NULL ? y.stored : expr_collated(t, &y, needs_order);
 
-	/* SQLite would take a plain integer for a column's position. Its parser also makes one of "1 IS NULL" and "a AND 0". */
+	/* SQLite would take a plain integer for a column's position. Other keys must still match an index. */
 	if (x->constant != NULL)
 		return "(0 + 0)";
-	if ((x->type.oid == OID_BOOL || sqltype_is_integer(x->type.oid)) && key[0] == '(' && volatile_calls_in(key).count == 0)
-		return sql_format(t, "(%s + 0)", key);
-	return key;
+	return may_become_integer(x, key) ? sql_format(t, "(%s + 0)", key) : key;
 }

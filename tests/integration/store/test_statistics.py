@@ -90,6 +90,14 @@ def test_a_partial_index_does_not_prevent_an_automatic_one(node):  # noqa: F811
         assert value(c, "SELECT count(b.n) FROM volume a LEFT JOIN volume b ON 1 / (b.n = a.n)::int = 1 AND b.name = a.name") == 1000
 
 
+@pytest.mark.parametrize("key", ["due IS NULL", "due > 500"])
+def test_an_index_on_a_condition_gives_the_order(node, key):  # noqa: F811
+    with node.pg3(options="-c mha.dialect=postgresql") as c, c.transaction(force_rollback=True):
+        c.execute(f"CREATE TABLE task (due int); CREATE INDEX ON task (({key}), due); INSERT INTO task SELECT generate_series(1, 1000)")
+        # It divides by zero if the plan sorts all rows.
+        assert value(c, f"SELECT due FROM task WHERE 1 / (due < 9)::int = 1 ORDER BY {key}, due NULLS FIRST LIMIT 1") == 1
+
+
 @pytest.fixture(name="keys", scope="module")
 def char_keys(node):  # noqa: F811
     with node.pg3(options="-c mha.dialect=postgresql") as c, node.pg3() as plain:
