@@ -61,12 +61,19 @@ struct expr volatile_once(struct translator *t, struct expr x)
 	return (struct expr){.sql = sql_format(t, FUNCTION_PREFIX "kept(%zu)", slot), .type = x.type};
 }
 
+static bool is_known_value(const struct expr *x)
+{
+	return x->constant != NULL && x->constant->type != DQ_NULL;
+}
+
 /* SQLite would evaluate an operand that contains a subquery last, and skip it if the other one is NULL. */
 void volatile_operands(struct translator *t, struct expr args[2])
 {
 	struct volatile_calls left = volatile_of(t, args[0].sql), right = volatile_of(t, args[1].sql);
 
-	if (t->in->is_stored || !((left.has_effect && left.has_subquery) || (right.has_effect && right.has_subquery)))
+	if (t->in->is_stored || is_known_value(&args[0]) || is_known_value(&args[1]))
+		return;
+	if (!(left.has_effect && left.has_subquery) && !(right.has_effect && right.has_subquery))
 		return;
 	args[0] = volatile_once(t, args[0]);
 	args[1] = volatile_once(t, args[1]);

@@ -44,6 +44,7 @@ SELECT nullif(length(b), (SELECT N + id)), N FROM t
 SELECT length(b) = (SELECT N + id), (SELECT N + id) > length(b), N FROM t
 SELECT b || (SELECT N + id), length(b) & (SELECT N + id), N FROM t
 SELECT (SELECT N + id - id) < N, (SELECT N + id) || '-' || N FROM t
+SELECT 'x' || (SELECT N + id), (SELECT N + id) > 3, nullif(3, (SELECT N + id)), N FROM t
 SELECT length(b) IN ((SELECT N + id)), N FROM t
 SELECT CASE length(b) WHEN (SELECT N + id) THEN 1 END, N FROM t
 SELECT CASE N % 3 WHEN (SELECT N % 2 + id - id) THEN 1 END, CASE id WHEN 1 THEN 1 WHEN (SELECT N + id) THEN 2 END FROM t
