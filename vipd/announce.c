@@ -56,7 +56,7 @@ static int send_packet(struct announce *a, unsigned vip, struct vip_addr addr, e
 		announce_build(kind, link->mac, addr, p.data);
 		packet_put_tenure(p.data + ARP_PACKET_SIZE, tenure);
 	} else {
-		/* Whoever answers the holder is a rival, whom the clients must not hear. */
+		/* Whoever answers the holder is another owner, whose answer must not reach the clients. */
 		bool is_holder = a->slots[vip].is_on && a->is_ours(a->ctx, vip);
 
 		p = kind == ARP_PROBE ? packet_solicitation(addr, is_holder ? link->mac : NULL, tenure)
