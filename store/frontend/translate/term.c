@@ -95,7 +95,6 @@ static const char *match_subject(struct translator *t, struct expr subject, cons
 	struct volatile_frame frame = volatile_enter(t);
 	struct expr args[] = {subject, translate_term(t, value)};
 
-	frame.call_count -= volatile_of(t, subject.sql).count; /* the subject's calls belong to this term */
 	volatile_operands(t, args);
 	return volatile_leave(t, &frame, operator_compare(t, "=", args[0], args[1])).sql;
 }
@@ -111,7 +110,7 @@ static struct expr translate_case(struct translator *t, const struct term *term)
 	struct buf sql = {0};
 	uint32_t oid;
 
-	if (count > 1)
+	if (count > 1 || !t->in->is_stored)
 		subject = volatile_once(t, subject);
 	for (i = 0; i < count; i++) {
 		const struct term *when = term_arg(term, 2 * i);

@@ -41,7 +41,7 @@ struct expr volatile_leave(struct translator *t, const struct volatile_frame *fr
 		x = (struct expr){.sql = sql_format(t, "iif(%s, %s, NULL)", binding, x.sql), .type = x.type};
 	}
 	/* A stored translation repeats an operand only to test its range or length. */
-	if (translated > 0 && !t->in->is_stored && volatile_calls_in(x.sql).count > translated)
+	if (translated > 0 && !t->in->is_stored && !t->in->lacks_keep && volatile_calls_in(x.sql).count > translated)
 		volatile_refuse(t, "as this operand");
 	t->volatiles.bindings = frame->bindings;
 	t->volatiles.depth--;
@@ -53,7 +53,7 @@ struct expr volatile_once(struct translator *t, struct expr x)
 {
 	size_t slot = t->volatiles.bindings.count * DEPTH_SLOTS + t->volatiles.depth;
 
-	if (volatile_of(t, x.sql).count == 0)
+	if (volatile_of(t, x.sql).count == 0 || t->in->lacks_keep)
 		return x;
 	if (t->in->is_stored)
 		return translator_refuse(t, "a volatile function as this operand in a stored definition");
@@ -61,19 +61,12 @@ struct expr volatile_once(struct translator *t, struct expr x)
 	return (struct expr){.sql = sql_format(t, FUNCTION_PREFIX "kept(%zu)", slot), .type = x.type};
 }
 
-static bool is_known_value(const struct expr *x)
-{
-	return x->constant != NULL && x->constant->type != DQ_NULL;
-}
-
 /* SQLite would evaluate an operand that contains a subquery last, and skip it if the other one is NULL. */
 void volatile_operands(struct translator *t, struct expr args[2])
 {
 	struct volatile_calls left = volatile_of(t, args[0].sql), right = volatile_of(t, args[1].sql);
 
-	if (t->in->is_stored || is_known_value(&args[0]) || is_known_value(&args[1]))
-		return;
-	if (!(left.has_effect && left.has_subquery) && !(right.has_effect && right.has_subquery))
+	if (t->in->is_stored || !((left.has_effect && left.has_subquery) || (right.has_effect && right.has_subquery)))
 		return;
 	args[0] = volatile_once(t, args[0]);
 	args[1] = volatile_once(t, args[1]);
