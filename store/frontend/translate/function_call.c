@@ -177,8 +177,10 @@ static struct expr call_statement_time(struct translator *t, const struct invoca
 {
 	if (t->in->is_stored)
 		return expr_now(t);
-	if (f->name[0] == 'c')
+	if (f->name[0] == 'c') {
+		t->volatiles.clock_count++;
 		return expr_of(OID_TIMESTAMPTZ, FUNCTION_PREFIX "clock()");
+	}
 	t->out->has_now = true;
 	return expr_of(OID_TIMESTAMPTZ, "?2");
 }

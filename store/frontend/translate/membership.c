@@ -166,7 +166,7 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 	if (aggregates_so_far(t) != (is_in(term) ? after_left : aggregates))
 		return translator_refuse(t, "an aggregate function in this operand of ANY or ALL");
 	if (!is_in(term) && volatile_of(t, lefts[0].sql).count > 0)
-		return volatile_refuse(t, "in front of ANY or ALL");
+		volatile_refuse(t, "in front of ANY or ALL");
 	if (!s.is_plain || (!is_in(term) && term->query != NULL))
 		s = selection_wrap(t, &s);
 	if (!is_in(term)) {

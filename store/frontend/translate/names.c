@@ -138,7 +138,7 @@ struct expr names_column(struct translator *t, const struct term *reference)
 			continue;
 		c = names_find(t, s != NULL ? &s->columns : &scope->columns, name, reference->is_quoted);
 		if (c != NULL && c->is_beside_effect && !scope->is_output)
-			return volatile_refuse(t, "with side effects in a subquery that is filtered by another column");
+			volatile_refuse(t, "with side effects in a subquery that is filtered by another column");
 		if (c != NULL) {
 			scope->column_uses++;
 			t->column_count++;

@@ -352,11 +352,12 @@ static void add_limit(struct translator *t, const struct query *q, struct select
 		return;
 	s->tail = sql_format(t, "%s LIMIT %s", s->tail, translate_count(t, q->limit, true, &count));
 	s->has_one_row = s->has_one_row || count == 0 || count == 1;
-	for (size_t i = 0; q->offset != NULL && i < s->columns.count; i++)
+	if (q->offset == NULL)
+		return;
+	s->tail = sql_format(t, "%s OFFSET %s", s->tail, translate_count(t, q->offset, false, &count));
+	for (size_t i = 0; count != 0 && i < s->columns.count; i++)
 		if (volatile_of(t, selection_expr(s, i)->sql).has_effect) /* PostgreSQL evaluates it for the skipped rows too */
 			volatile_refuse(t, "with side effects in a query with OFFSET");
-	if (q->offset != NULL)
-		s->tail = sql_format(t, "%s OFFSET %s", s->tail, translate_count(t, q->offset, false, &count));
 }
 
 /* --- whole queries --- */

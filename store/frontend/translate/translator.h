@@ -41,6 +41,7 @@ struct translator {
 	unsigned alias_count, column_count;      /* of aliases and of references to columns so far */
 	struct {
 		unsigned call_count;   /* translated so far */
+		unsigned clock_count;  /* of them, those of clock_timestamp() */
 		unsigned eager_count;  /* subqueries so far that have effects, and are computed in full whatever is read */
 		unsigned depth;        /* of the current term */
 		struct list bindings;  /* SQL that runs before it */

@@ -10,13 +10,15 @@ struct volatile_calls volatile_of(const struct translator *t, const char *sql)
 	return t->volatiles.call_count > 0 ? volatile_calls_in(sql) : (struct volatile_calls){0};
 }
 
-struct expr volatile_refuse(struct translator *t, const char *place)
+void volatile_refuse(struct translator *t, const char *place)
 {
 	struct sqlerr e;
 
+	if (t->volatiles.call_count == t->volatiles.clock_count)
+		return;
 	sqlerr_set(&e, "0A000", "a volatile function %s is not supported", place);
 	sqlerr_hint(&e, "Call functions such as random() and nextval() in a WITH query of their own, and use its column.");
-	return translator_fail_as(t, &e);
+	translator_fail_as(t, &e);
 }
 
 /* --- terms --- */

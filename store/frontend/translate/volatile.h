@@ -9,8 +9,8 @@
 
 struct volatile_calls volatile_of(const struct translator *t, const char *sql);
 
-/* 0A000: "a volatile function <place> is not supported". */
-struct expr volatile_refuse(struct translator *t, const char *place);
+/* 0A000: "a volatile function <place> is not supported". The clock may be read again, so it alone is never refused. */
+void volatile_refuse(struct translator *t, const char *place);
 
 /* The state of the enclosing term while one of its operands is translated. */
 struct volatile_frame {

@@ -26,6 +26,7 @@ WITH w AS NOT MATERIALIZED (SELECT N AS v) SELECT * FROM w a, w b
 WITH w AS (SELECT id, N AS v FROM t ORDER BY id) SELECT v FROM w WHERE id = 7
 WITH RECURSIVE w (i, v) AS (SELECT 1, N UNION ALL SELECT i + 1, N FROM w WHERE i < 4) SELECT v, v FROM w
 SELECT id, N FROM t ORDER BY name LIMIT 3
+SELECT id, N FROM t ORDER BY name LIMIT 3 OFFSET 0
 SELECT N + id FROM t ORDER BY name DESC
 SELECT id, (SELECT N + id) FROM t ORDER BY name
 SELECT id > 30 AND N > 2 OR id < 3 OR N > 9 FROM t
@@ -103,6 +104,17 @@ def test_what_would_call_it_differently_is_refused(both, sql):
     with pytest.raises(psycopg.errors.FeatureNotSupported) as caught:
         both[0].execute(with_calls(sql))
     assert caught.value.diag.message_hint
+
+
+@pytest.mark.parametrize("sql", [
+    "SELECT due < clock_timestamp() AS expired, count(*) FROM {} GROUP BY 1 ORDER BY 1",
+    "SELECT id FROM t WHERE clock_timestamp() > ALL (SELECT due FROM {} WHERE lease.id = t.id) ORDER BY 1",
+    "SELECT id FROM {} WHERE due < ANY (ARRAY[clock_timestamp()] || now()) ORDER BY 1",
+    "SELECT cardinality(array_agg(DISTINCT due < clock_timestamp())) FROM {}"])
+def test_reading_only_the_clock_is_never_refused(both, sql):
+    leases = "(SELECT id, now() + (id - 9.5) * interval '1 day' AS due FROM t) lease"
+    ours, theirs = (answer(c, sql.format(leases)) for c in both)
+    assert theirs.rows and ours == theirs
 
 
 @pytest.mark.parametrize("sql", CONSISTENT)
