@@ -109,10 +109,11 @@ endif()
 # A paused primary resumes just after another node has taken the lead. A stuttering primary is replaced at the second attempt.
 # The lease expires while a stopped server starts for its promotion. A guard is down when its host yields.
 # A host with a watchdog is paused just after its control process has started. Two listed ranges overlap.
+# A guard is down when a host with a watchdog yields.
 foreach(seed 20817002067 20818030968 20818131048 1798692176001593 1798701022004161 1798701022013029 20819012446 1798908883003716
              1798913869011245 1798923764106469 1798935357111803 1798933262236972 57886 20900077812 20910010798 1799098593005792
              1799125097000901 1799125203101604 1799125278005053 1799130080002592 1799135718000644 1799139258003463
-             1799139267265289 1799139527072312 1799140032017753 1799140355003213 1799140371203393)
+             1799139267265289 1799139527072312 1799140032017753 1799140355003213 1799140371203393 1799176555101301)
   add_test(NAME sim_seed_${seed} COMMAND sim_cluster --one --seed ${seed})
 endforeach()
 add_test(NAME sim_scripts COMMAND sim_cluster --script all --seed 1)

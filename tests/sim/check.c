@@ -109,7 +109,8 @@ static void check_failsafe(struct world *w, int holder, int group)
 }
 
 /* With an armed watchdog, no server accepts writes after its lease has expired, even if a process hangs or the port is blocked.
- * Times are by the host's clock, because a pause that stops it also stops the watchdog. */
+ * Times are by the host's clock, because a pause that stops it also stops the watchdog. A yield ends the lease early, but
+ * cannot shorten the time for which the device was fed. */
 static void check_watchdog(struct world *w, int node, int group)
 {
 	struct host *h = &w->hosts[node];
@@ -122,7 +123,8 @@ static void check_watchdog(struct world *w, int node, int group)
 	if (agent_lease_is_valid(h->agent, group == 0 ? "group:g1" : "group:g2", local_ms(w, node))) {
 		h->leased[group].run = s->run;
 		h->leased[group].us = local_us(w, node);
-	} else if (h->leased[group].run == s->run && local_us(w, node) > h->leased[group].us + 300 * MS) {
+	} else if (h->leased[group].run == s->run && local_us(w, node) > h->leased[group].us + 300 * MS &&
+	           local_us(w, node) > h->yielded_us + w->profile->lease_ms * MS) {
 		violate(w, "%s of g%d can write beyond its lease, and its watchdog lets it", h->name, group + 1);
 	}
 }
