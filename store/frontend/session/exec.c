@@ -3,7 +3,6 @@
 #include "core/base/clock.h"
 #include "store/db/yield.h"
 #include "store/frontend/ddl/script.h"
-#include "store/frontend/function/function.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/session/dialect_setting.h"
@@ -135,7 +134,7 @@ void exec_fail_work(struct session *s, const struct work_result *r)
 {
 	if (r->is_outdated)
 		s->op.is_outdated = true;
-	if (is_leader_released(r->error) && !s->schema.lacks_keep && strstr(s->op.sql, FUNCTION_PREFIX "keep(") != NULL)
+	if (is_leader_released(r->error) && !s->schema.lacks_keep && strstr(s->op.sql, "mha_pg_keep(") != NULL)
 		s->op.is_outdated = s->schema.lacks_keep = true;
 	/* An interrupted statement may word it as it likes. */
 	if (s->op.has_timed_out && !r->is_lost)
