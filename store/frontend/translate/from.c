@@ -7,6 +7,7 @@
 #include "store/frontend/translate/select.h"
 #include "store/frontend/translate/term.h"
 #include "store/frontend/translate/volatile.h"
+#include "store/frontend/translate/volatile_filter.h"
 
 #include <string.h>
 
@@ -16,7 +17,13 @@ struct table {
 	bool has_right_join;
 };
 
-static struct table translate_item(struct translator *t, const struct from_item *f);
+/* How a query reads one of its items. */
+struct reading {
+	const struct term *where; /* it may be tested on the item's own rows; NULL: no such condition */
+	bool is_on_demand;        /* volatile.h */
+};
+
+static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading);
 
 const struct relation *from_find_table(struct translator *t, const struct from_item *table)
 {
@@ -74,30 +81,30 @@ static struct table translate_table(struct translator *t, const struct from_item
 		table.columns = names_add_table(t, name_of(f), r, alias)->columns;
 	}
 	if (r != NULL && r->is_volatile)
-		table.sql = sql_format(t, VOLATILE_SOURCE " AS %s", sql_format(t, "SELECT * FROM %s", r->sql), alias);
+		table.sql = sql_format(t, VOLATILE_SOURCE("MATERIALIZED (SELECT * FROM %s)") " AS %s", r->sql, alias);
 	return table;
 }
 
 /* It sees the outer queries, but not the other tables of this one. */
-static struct table translate_subquery(struct translator *t, const struct from_item *f)
+static struct table translate_subquery(struct translator *t, const struct from_item *f, struct reading reading)
 {
 	struct name_scope *own = t->scope;
 	const char *alias = sql_alias(t), *query;
+	const struct source *source;
 	struct selection s;
-	struct list columns;
-	bool has_effect;
 
 	t->scope = own->outer;
 	s = translate_query(t, f->query);
 	t->scope = own;
 	selection_make_known(t, &s);
 	query = selection_sql(t, &s, false);
-	columns = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias))->columns;
-	has_effect = !s.has_one_row && volatile_of(t, query).has_effect;
-	for (size_t i = 0; has_effect && i < columns.count; i++)
-		((struct column *)columns.items[i])->is_beside_effect = volatile_of(t, selection_expr(&s, i)->sql).count == 0;
-	return (struct table){.sql = sql_format(t, "%s AS %s", volatile_source(t, query, s.has_one_row), alias),
-	                      .columns = columns};
+	source = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias));
+	from_rename(t, &source->columns, &f->column_aliases);
+	if (reading.where != NULL && volatile_of(t, query).count > 0 && !t->in->is_stored)
+		query = sql_format(t, "SELECT * FROM (%s) AS %s WHERE %s", query, alias,
+		                   volatile_filter(t, &s, source, reading.where));
+	return (struct table){.sql = sql_format(t, "%s AS %s", volatile_source(t, query, reading.is_on_demand), alias),
+	                      .columns = source->columns};
 }
 
 /* Any other function is a set of one value. */
@@ -135,7 +142,7 @@ static struct table translate_function(struct translator *t, const struct from_i
 		         column_new(t, "ordinality", expr_of(OID_INT8, sql_format(t, "(%s.key + 1)", alias))));
 	rows = sql_format(t, "json_each(" FUNCTION_PREFIX "rows(%s))", sql_take(t, &arrays));
 	if (t->scope->column_uses == uses && volatile_of(t, rows).count > 0)
-		rows = volatile_source(t, sql_format(t, "SELECT key, value FROM %s", rows), true);
+		rows = volatile_source(t, sql_format(t, "SELECT key, value FROM %s", rows), false);
 	return (struct table){.sql = sql_format(t, "%s AS %s", rows, alias),
 	                      .columns = names_add_source(t, name_of(f), columns)->columns};
 }
@@ -196,7 +203,7 @@ static const char *merge(struct translator *t, const struct from_item *f, const 
 	return operator_compare(t, "=", a->expr, b->expr).sql;
 }
 
-static struct table translate_join(struct translator *t, const struct from_item *f)
+static struct table translate_join(struct translator *t, const struct from_item *f, const struct term *where)
 {
 	static const char *const words[] = {"JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN"};
 	struct list before = t->scope->columns, names;
@@ -204,9 +211,13 @@ static struct table translate_join(struct translator *t, const struct from_item 
 	const char *on = "";
 	size_t i;
 
-	sides[0] = translate_item(t, f->left);
+	/* WHERE also sees the null rows that an outer join adds, and USING may give a column another type. */
+	where = f->is_natural || f->using.count > 0 ? NULL : where;
+	sides[0] = translate_item(t, f->left,
+	                          (struct reading){.where = f->join == JOIN_INNER || f->join == JOIN_LEFT ? where : NULL});
 	t->scope->columns = sides[0].columns; /* for a function on the right */
-	sides[1] = translate_item(t, f->right);
+	sides[1] = translate_item(t, f->right,
+	                          (struct reading){.where = f->join == JOIN_INNER || f->join == JOIN_RIGHT ? where : NULL});
 	names = f->is_natural ? common_names(t, &sides[0], &sides[1]) : f->using;
 	for (i = 0; i < names.count; i++)
 		on = sql_format(t, "%s %s %s", on, i > 0 ? "AND" : "ON", merge(t, f, sides, names.items[i], &joined.columns));
@@ -221,25 +232,26 @@ static struct table translate_join(struct translator *t, const struct from_item 
 	return joined;
 }
 
-static struct table translate_item(struct translator *t, const struct from_item *f)
+static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading)
 {
 	struct table table = f->kind == FROM_TABLE      ? translate_table(t, f)
-	                     : f->kind == FROM_QUERY    ? translate_subquery(t, f)
+	                     : f->kind == FROM_QUERY    ? translate_subquery(t, f, reading)
 	                     : f->kind == FROM_FUNCTION ? translate_function(t, f)
-	                                                : translate_join(t, f);
+	                                                : translate_join(t, f, reading.where);
 
 	from_rename(t, &table.columns, &f->column_aliases);
 	return table;
 }
 
 /* In SQLite a comma binds like JOIN, which matters only in front of a RIGHT or FULL JOIN. */
-const char *from_translate(struct translator *t, const struct list *items)
+const char *from_translate(struct translator *t, const struct query *q)
 {
+	const struct reading reading = {q->where, volatile_is_on_demand(t, q)};
 	struct buf sql = {0};
 	size_t i;
 
-	for (i = 0; i < items->count; i++) {
-		struct table table = translate_item(t, items->items[i]);
+	for (i = 0; i < q->from.count; i++) {
+		struct table table = translate_item(t, q->from.items[i], reading);
 
 		add_except(t, &t->scope->columns, &table.columns, &(struct list){0});
 		buf_printf(&sql, i > 0 && table.has_right_join ? "%s(%s)" : "%s%s", i > 0 ? ", " : "", table.sql);

@@ -4,8 +4,8 @@
 
 #include "store/frontend/translate/translator.h"
 
-/* Add the items to the current scope. Returns their SQL, without the word FROM. */
-const char *from_translate(struct translator *t, const struct list *items);
+/* Add the query's items to the current scope. Returns their SQL, without the word FROM. */
+const char *from_translate(struct translator *t, const struct query *q);
 
 /* NULL, with 42P01: there is none. */
 const struct relation *from_find_table(struct translator *t, const struct from_item *table);

@@ -1,7 +1,5 @@
 #include "store/frontend/translate/names.h"
 
-#include "store/frontend/translate/volatile.h"
-
 #include <string.h>
 #include <strings.h>
 
@@ -137,8 +135,6 @@ struct expr names_column(struct translator *t, const struct term *reference)
 		if (qualifier != NULL && s == NULL)
 			continue;
 		c = names_find(t, s != NULL ? &s->columns : &scope->columns, name, reference->is_quoted);
-		if (c != NULL && c->is_beside_effect && !scope->is_output)
-			volatile_refuse(t, "with side effects in a subquery that is filtered by another column");
 		if (c != NULL) {
 			scope->column_uses++;
 			t->column_count++;

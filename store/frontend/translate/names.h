@@ -14,7 +14,6 @@ struct column {
 	const struct source *source; /* NULL: it belongs to no table */
 	bool is_key;
 	bool is_scalar;          /* of a select list: it has no aggregate, window function or subquery */
-	bool is_beside_effect;   /* of a subquery: PostgreSQL would test a condition on it before that query's side effects */
 	const struct term *term; /* of a select list's column that is not translated yet */
 };
 

@@ -58,7 +58,7 @@ struct selection selection_wrap(struct translator *t, const struct selection *s)
 	const char *alias = sql_alias(t), *source;
 
 	selection_make_known(t, s);
-	source = volatile_source(t, selection_sql(t, s, false), s->has_one_row);
+	source = volatile_source(t, selection_sql(t, s, false), false);
 	return (struct selection){.columns = selection_columns_of(t, &s->columns, alias),
 	                          .with = "",
 	                          .tail = sql_format(t, " FROM %s AS %s", source, alias),
@@ -289,8 +289,8 @@ static const char *join_sets(struct translator *t, const char *from)
 		return from;
 	for (i = 0; i < t->scope->sets.count; i++)
 		buf_printf(&arrays, "%s%s", i > 0 ? ", " : "", (const char *)t->scope->sets.items[i]);
-	if (from[0] != '\0') /* CROSS JOIN makes the sets the inner loop, so that they are computed for each row */
-		from = sql_format(t, volatile_of(t, arrays.data).count > 0 ? "%s CROSS JOIN " : "%s, ", from);
+	if (from[0] != '\0') /* CROSS JOIN makes the sets the inner loop: they are computed for each row, and the rows once */
+		from = sql_format(t, t->volatiles.call_count > 0 ? "%s CROSS JOIN " : "%s, ", from);
 	return sql_format(t, "%sjson_each(" FUNCTION_PREFIX "rows(%s)) AS %s", from, sql_take(t, &arrays), t->scope->set_alias);
 }
 
@@ -311,7 +311,7 @@ static void check_grouping(struct translator *t, const struct query *q)
 static struct selection translate_select(struct translator *t, const struct query *q)
 {
 	struct selection s = {.with = "", .is_distinct = q->is_distinct, .is_plain = !q->is_distinct};
-	const char *from = from_translate(t, &q->from), *where = translate_clause(t, "WHERE", q->where), *group, *having;
+	const char *from = from_translate(t, q), *where = translate_clause(t, "WHERE", q->where), *group, *having;
 
 	s.columns = list_targets(t, &q->targets);
 	group = translate_group(t, q, &s.columns);
@@ -365,7 +365,6 @@ static void add_limit(struct translator *t, const struct query *q, struct select
 /* recursive: the query of a WITH RECURSIVE that q defines; NULL: none. */
 static struct selection translate_defining(struct translator *t, const struct query *q, struct named_query *recursive)
 {
-	unsigned eager_count = t->volatiles.eager_count;
 	struct name_scope with_scope, scope;
 	struct selection s;
 	const char *with;
@@ -381,8 +380,6 @@ static struct selection translate_defining(struct translator *t, const struct qu
 		sort_rows(t, q, &s);
 	}
 	names_leave(t);
-	if (q->limit != NULL && t->volatiles.eager_count != eager_count) /* PostgreSQL may stop the subquery early */
-		volatile_refuse(t, "with side effects in a subquery below LIMIT");
 	add_limit(t, q, &s);
 	names_leave(t);
 	s.with = with;
@@ -395,10 +392,19 @@ struct selection translate_query(struct translator *t, const struct query *q)
 	return translate_defining(t, q, NULL);
 }
 
-static const char *define_query(struct translator *t, const struct cte *cte, bool is_recursive)
+static bool is_read_on_demand(const struct translator *t, const struct query *reader, const struct cte *cte)
+{
+	const struct from_item *f = reader->from.count > 0 ? reader->from.items[0] : NULL;
+
+	return f != NULL && f->kind == FROM_TABLE && f->schema == NULL && strcmp(f->name, cte->name) == 0 &&
+	       volatile_is_on_demand(t, reader);
+}
+
+static const char *define_query(struct translator *t, const struct query *reader, const struct cte *cte)
 {
 	struct named_query *q = arena_alloc(&t->arena, sizeof(*q));
-	const char *sql, *keyword;
+	bool is_recursive = reader->is_recursive;
+	const char *sql;
 	struct selection s;
 
 	*q = (struct named_query){.name = cte->name, .alias = sql_alias(t), .cte = cte};
@@ -416,8 +422,9 @@ static const char *define_query(struct translator *t, const struct cte *cte, boo
 	if (q->is_used && s.compound != NULL) /* it may be endless, and end only by the LIMIT of the query that reads it */
 		return sql_format(t, "%s AS (%s)", q->alias, s.compound);
 	sql = selection_sql(t, &s, false);
-	keyword = volatile_keyword(t, sql, s.has_one_row);
-	return sql_format(t, "%s AS %s(%s)", q->alias, cte->is_materialized ? "MATERIALIZED " : keyword, sql);
+	if (cte->is_materialized && volatile_of(t, sql).count == 0)
+		return sql_format(t, "%s AS MATERIALIZED (%s)", q->alias, sql);
+	return sql_format(t, "%s AS %s", q->alias, volatile_definition(t, sql, is_read_on_demand(t, reader, cte)));
 }
 
 const char *translate_with(struct translator *t, const struct query *q)
@@ -426,6 +433,6 @@ const char *translate_with(struct translator *t, const struct query *q)
 	size_t i;
 
 	for (i = 0; i < q->ctes.count; i++)
-		buf_printf(&sql, "%s%s ", i > 0 ? ", " : "WITH RECURSIVE ", define_query(t, q->ctes.items[i], q->is_recursive));
+		buf_printf(&sql, "%s%s ", i > 0 ? ", " : "WITH RECURSIVE ", define_query(t, q, q->ctes.items[i]));
 	return sql_take(t, &sql);
 }

@@ -42,7 +42,6 @@ struct translator {
 	struct {
 		unsigned call_count;   /* translated so far */
 		unsigned clock_count;  /* of them, those of clock_timestamp() */
-		unsigned eager_count;  /* subqueries so far that have effects, and are computed in full whatever is read */
 		unsigned depth;        /* of the current term */
 		struct list bindings;  /* SQL that runs before it */
 	} volatiles;                   /* volatile.h */

@@ -92,18 +92,29 @@ const char *volatile_condition(struct translator *t, const char *sql, bool has_c
 
 /* --- queries --- */
 
-const char *volatile_keyword(struct translator *t, const char *query, bool has_one_row)
+/* SQLite would start such a source again in an inner loop, or for each row of an enclosing query. */
+bool volatile_is_on_demand(const struct translator *t, const struct query *reader)
 {
-	struct volatile_calls calls = volatile_of(t, query);
+	const struct from_item *first = reader->from.count > 0 ? reader->from.items[0] : NULL;
 
-	if (calls.has_effect && !has_one_row)
-		t->volatiles.eager_count++;
-	return calls.count > 0 ? "MATERIALIZED " : "";
+	for (const struct name_scope *scope = t->scope; scope != NULL; scope = scope->outer)
+		if (scope->sources.count > 0)
+			return false;
+	return reader->limit != NULL && !t->in->is_stored && reader->from.count <= 1 &&
+	       (first == NULL || first->kind != FROM_JOIN);
 }
 
-const char *volatile_source(struct translator *t, const char *query, bool has_one_row)
+/* OFFSET keeps SQLite from merging the query with its reader. It computes every column of a WITH query, even an unused one. */
+const char *volatile_definition(struct translator *t, const char *query, bool is_on_demand)
 {
-	if (volatile_keyword(t, query, has_one_row)[0] == '\0')
+	if (volatile_of(t, query).count == 0)
 		return sql_format(t, "(%s)", query);
-	return sql_format(t, VOLATILE_SOURCE, query);
+	return sql_format(t, is_on_demand ? "(SELECT * FROM (%s) LIMIT -1 OFFSET 0)" : "MATERIALIZED (%s)", query);
+}
+
+const char *volatile_source(struct translator *t, const char *query, bool is_on_demand)
+{
+	const char *definition = volatile_definition(t, query, is_on_demand);
+
+	return volatile_of(t, query).count > 0 ? sql_format(t, VOLATILE_SOURCE("%s"), definition) : definition;
 }

@@ -31,11 +31,15 @@ void volatile_operands(struct translator *t, struct expr args[2]);
 /* A condition that SQLite tests for each row. has_columns: it uses a column of the current query. */
 const char *volatile_condition(struct translator *t, const char *sql, bool has_columns);
 
-/* A query in parentheses, for FROM. If it is volatile, its rows are computed once, by this format. */
-#define VOLATILE_SOURCE "(WITH mha_once AS MATERIALIZED (%s) SELECT * FROM mha_once)"
-const char *volatile_source(struct translator *t, const char *query, bool has_one_row);
+/* Whether the reader's source can compute each row when it is read, so that the reader's LIMIT stops it. Ask before the source
+ * is added to the scope. */
+bool volatile_is_on_demand(const struct translator *t, const struct query *reader);
 
-/* The keyword for the definition of a WITH query: "MATERIALIZED " if it is volatile, else "". */
-const char *volatile_keyword(struct translator *t, const char *query, bool has_one_row);
+/* What follows AS in the definition of a WITH query. If it is volatile, its rows are computed once. */
+const char *volatile_definition(struct translator *t, const char *query, bool is_on_demand);
+
+/* The same as a query in parentheses, for FROM. */
+#define VOLATILE_SOURCE(definition) "(WITH mha_once AS " definition " SELECT * FROM mha_once)"
+const char *volatile_source(struct translator *t, const char *query, bool is_on_demand);
 
 #endif

@@ -295,7 +295,7 @@ static const char *translate_conflict(struct translator *t, const struct on_conf
 /* Without FROM, SQLite changes one row after the other, and a subquery would see the earlier changes. */
 static const char *translate_update(struct translator *t, const struct query *q, const struct relation *r)
 {
-	const char *from = from_translate(t, &q->from), *set, *where;
+	const char *from = from_translate(t, q), *set, *where;
 	unsigned aliases = t->alias_count;
 
 	set = translate_set(t, r, &q->set);
@@ -321,7 +321,7 @@ static const char *row_identity(struct translator *t, const struct relation *r, 
 /* A join reads the tables of USING once. A correlated subquery would read them for each row. */
 static const char *translate_delete(struct translator *t, const struct query *q, const struct relation *r, const char *with)
 {
-	const char *from = from_translate(t, &q->from), *where = translate_clause(t, "WHERE", q->where);
+	const char *from = from_translate(t, q), *where = translate_clause(t, "WHERE", q->where);
 	uint32_t oid;
 	bool has_rowid =
 	        shadow_column(t->in->shadow, q->table->name, "_rowid_", &oid) == 1 && relation_column(r, "_rowid_") == NULL;

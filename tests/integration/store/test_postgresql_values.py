@@ -51,6 +51,23 @@ SELECT CASE length(b) WHEN (SELECT N + id) THEN 1 END, N FROM t
 SELECT CASE N % 3 WHEN (SELECT N % 2 + id - id) THEN 1 END, CASE id WHEN 1 THEN 1 WHEN (SELECT N + id) THEN 2 END FROM t
 SELECT (length(b), 1) = ((SELECT N + id), 1), N FROM t
 SELECT setval('counter_id_seq', (SELECT max(id) FROM t)) ORDER BY 1
+SELECT v FROM (SELECT N AS v FROM t) s LIMIT 2
+SELECT v, v, id FROM (SELECT id, N AS v FROM t ORDER BY name) s WHERE v > 2 LIMIT 2 OFFSET 1
+SELECT id FROM (SELECT id, N AS v FROM t) s LIMIT 2
+SELECT v, generate_series(1, 2) FROM (SELECT N AS v FROM t) s LIMIT 5
+SELECT count(*) FROM (SELECT N FROM t) s LIMIT 1
+WITH w AS (SELECT N AS v FROM t) SELECT v, v FROM w LIMIT 2
+WITH w AS (SELECT N AS v FROM t) SELECT v, (SELECT max(v) FROM w) FROM w LIMIT 2
+SELECT N FROM t WHERE id < 3 UNION ALL SELECT N FROM t LIMIT 4
+VALUES (N), (N), (N) LIMIT 2
+SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7
+SELECT k, v, v FROM (SELECT id, N FROM t ORDER BY name) s (k, v) WHERE k % 2 = 0 AND v > 3 AND s.k < 30 LIMIT 4
+SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7 OR v = 2
+SELECT v FROM (SELECT id, N AS v FROM t ORDER BY id LIMIT 9) s WHERE id > 6
+SELECT v FROM (SELECT id % 4 AS k, N AS v FROM t GROUP BY 1) s WHERE k = 2
+SELECT t.id, v FROM (SELECT id, N AS v FROM t) s JOIN t ON t.id = s.id + 1 WHERE s.id > 37 ORDER BY 1
+SELECT t.id, v FROM t LEFT JOIN (SELECT id, N AS v FROM t) s ON t.id = s.id + 1 WHERE s.id IS NULL
+SELECT v FROM (SELECT id, N AS v, 1 / (id - 5) FROM t) s WHERE id = 7
 """.strip().splitlines()
 
 REFUSED = """
@@ -59,8 +76,6 @@ SELECT N > ALL (SELECT id FROM t) FROM t
 SELECT id = ANY (ARRAY[N::int] || 1) FROM t
 SELECT N FROM t OFFSET 3
 SELECT N, N FROM t ORDER BY 2 DESC
-SELECT v FROM (SELECT N AS v FROM t) s LIMIT 2
-SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7
 SELECT array_agg(DISTINCT N) FROM t
 SELECT N, currval('counter_id_seq')
 SELECT N, lastval()
