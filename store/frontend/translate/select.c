@@ -192,8 +192,7 @@ static const char *translate_group(struct translator *t, const struct query *q, 
 			key->expr = translate_term(t, key->term);
 		key->term = NULL;
 		key->expr = coerce_known(t, key->expr);
-		if (volatile_of(t, key->expr.sql).has_direct) /* SQLite would evaluate it again for the select list */
-			volatile_refuse(t, "in GROUP BY");
+		key->expr = volatile_group_key(t, key->expr);
 		list_add(&t->arena, &t->scope->keys, key);
 		buf_printf(&sql, "%s%s", i > 0 ? ", " : " GROUP BY ", expr_key(t, &key->expr, false));
 	}
@@ -304,7 +303,7 @@ static void check_grouping(struct translator *t, const struct query *q)
 		translator_fail(t, "42803",
 		                "column \"%s\" must appear in the GROUP BY clause or be used in an aggregate function",
 		                scope->ungrouped);
-	if (scope->sets.count > 0 && (is_grouped || scope->window_count > 0))
+	if (scope->sets.count > scope->volatile_keys.count && (is_grouped || scope->window_count > 0))
 		translator_refuse(t, "a set-returning function in the select list of a query with aggregates");
 }
 

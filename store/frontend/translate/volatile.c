@@ -1,7 +1,11 @@
 #include "store/frontend/translate/volatile.h"
 
 #include "store/frontend/function/function.h"
+#include "store/frontend/text/token_step.h"
+#include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/names.h"
+
+#include <string.h>
 
 #define DEPTH_SLOTS 1024 /* more than terms can nest */
 
@@ -32,6 +36,37 @@ struct volatile_frame volatile_enter(struct translator *t)
 	return frame;
 }
 
+/* The slot of a bound operand depends on its depth, so it is not compared. */
+static bool is_same_term(const char *a, const char *b)
+{
+	const char *a_end = a + strlen(a), *b_end = b + strlen(b);
+	struct token x = token_next_solid(a, a_end), y = token_next_solid(b, b_end);
+	unsigned until_slot = 0;
+
+	for (; x.kind != TOKEN_END; x = token_after(&x, a_end), y = token_after(&y, b_end)) {
+		if (until_slot != 1 && (x.len != y.len || memcmp(x.at, y.at, x.len) != 0))
+			return false;
+		if (token_is_word(&x, FUNCTION_PREFIX "keep") || token_is_word(&x, FUNCTION_PREFIX "kept"))
+			until_slot = 2;
+		else if (until_slot > 0)
+			until_slot--;
+	}
+	return y.kind == TOKEN_END;
+}
+
+static struct expr as_group_key(const struct translator *t, struct expr x)
+{
+	const struct name_scope *scope = t->scope;
+
+	for (size_t i = 0; scope->is_output && i < scope->volatile_keys.count; i++) {
+		const struct column *key = scope->volatile_keys.items[i];
+
+		if (is_same_term(key->name, x.sql))
+			return key->expr;
+	}
+	return x;
+}
+
 struct expr volatile_leave(struct translator *t, const struct volatile_frame *frame, struct expr x)
 {
 	const struct list *bindings = &t->volatiles.bindings;
@@ -47,7 +82,7 @@ struct expr volatile_leave(struct translator *t, const struct volatile_frame *fr
 		volatile_refuse(t, "as this operand");
 	t->volatiles.bindings = frame->bindings;
 	t->volatiles.depth--;
-	return x;
+	return translated > 0 ? as_group_key(t, x) : x;
 }
 
 /* The slot differs from those of all enclosing terms. Equal terms get equal text, which GROUP BY and ORDER BY compare. */
@@ -88,6 +123,29 @@ const char *volatile_condition(struct translator *t, const char *sql, bool has_c
 			sql = sql_format(t, "iif(0, %s, %s)", ((const struct column *)columns->items[0])->expr.sql, sql);
 	}
 	return sql_format(t, "(+%s)", sql);
+}
+
+/* SQLite would evaluate the key again for the output, so it becomes a set of one value that is joined to each row. */
+struct expr volatile_group_key(struct translator *t, struct expr x)
+{
+	struct name_scope *scope = t->scope;
+	const char *set, *element;
+	struct expr value;
+
+	if (!volatile_of(t, x.sql).has_direct)
+		return x;
+	if (t->in->is_stored) {
+		volatile_refuse(t, "in the GROUP BY of a view");
+		return x;
+	}
+	scope->set_alias = scope->set_alias != NULL ? scope->set_alias : sql_alias(t);
+	set = sql_format(t, FUNCTION_PREFIX "array(" FUNCTION_PREFIX "output(%s, %u, 'UTC'))", x.sql, x.type.oid);
+	element = sql_format(t, "(%s.value ->> %zu)", scope->set_alias, scope->sets.count);
+	value = coerce_from_element(t, element, x.type.oid);
+	value.type = x.type;
+	list_add(&t->arena, &scope->sets, (void *)set);
+	list_add(&t->arena, &scope->volatile_keys, column_new(t, x.sql, value));
+	return value;
 }
 
 /* --- queries --- */

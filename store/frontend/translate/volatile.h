@@ -31,6 +31,9 @@ void volatile_operands(struct translator *t, struct expr args[2]);
 /* A condition that SQLite tests for each row. has_columns: it uses a column of the current query. */
 const char *volatile_condition(struct translator *t, const char *sql, bool has_columns);
 
+/* A key of GROUP BY. If it is volatile, it is computed once for each row, and equal terms of the output get that value. */
+struct expr volatile_group_key(struct translator *t, struct expr x);
+
 /* Whether the reader's source can compute each row when it is read, so that the reader's LIMIT stops it. Ask before the source
  * is added to the scope. */
 bool volatile_is_on_demand(const struct translator *t, const struct query *reader);

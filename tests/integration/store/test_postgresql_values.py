@@ -60,6 +60,14 @@ WITH w AS (SELECT N AS v FROM t) SELECT v, v FROM w LIMIT 2
 WITH w AS (SELECT N AS v FROM t) SELECT v, (SELECT max(v) FROM w) FROM w LIMIT 2
 SELECT N FROM t WHERE id < 3 UNION ALL SELECT N FROM t LIMIT 4
 VALUES (N), (N), (N) LIMIT 2
+SELECT N % 3, count(*), sum(id) FROM t WHERE id > 5 GROUP BY 1 ORDER BY 1
+SELECT N % 3 + 1 FROM t GROUP BY N % 3 HAVING N % 3 > 0 ORDER BY N % 3 DESC
+SELECT max(N * 0), count(*) FROM t GROUP BY N * 0
+SELECT id, count(*) FROM t GROUP BY id, N * id % 7 ORDER BY N * id % 7, id
+SELECT nullif(N % 3, 1) + 1, count(*) FROM t GROUP BY nullif(N % 3, 1) ORDER BY 1
+SELECT (N % 2 / 3.0)::numeric(5, 2), (N % 4)::float8 / 7, N % 2 > 0, count(*) FROM t GROUP BY 1, 2, 3 ORDER BY 1, 2, 3
+SELECT count(*) FROM t GROUP BY N % 2, id % 3 ORDER BY 1
+SELECT N GROUP BY 1
 SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7
 SELECT k, v, v FROM (SELECT id, N FROM t ORDER BY name) s (k, v) WHERE k % 2 = 0 AND v > 3 AND s.k < 30 LIMIT 4
 SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7 OR v = 2
@@ -71,7 +79,6 @@ SELECT v FROM (SELECT id, N AS v, 1 / (id - 5) FROM t) s WHERE id = 7
 """.strip().splitlines()
 
 REFUSED = """
-SELECT N % 2, count(*) FROM t GROUP BY 1
 SELECT N > ALL (SELECT id FROM t) FROM t
 SELECT id = ANY (ARRAY[N::int] || 1) FROM t
 SELECT N FROM t OFFSET 3
@@ -88,6 +95,8 @@ CONSISTENT = [
     "INSERT INTO t (id, a, b) SELECT -id, u, u FROM (SELECT id, gen_random_uuid() AS u FROM t) f RETURNING a::text = b",
     "CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; SELECT u = u FROM v",
     "CREATE VIEW v AS SELECT u = u AS same FROM (SELECT gen_random_uuid() AS u FROM t) f; SELECT same FROM v",
+    "SELECT count(*) = count(DISTINCT k) FROM (SELECT floor(random() * 9) AS k, count(*) FROM t GROUP BY 1) f",
+    "SELECT count(name) = 1 FROM t GROUP BY t.id, (random() * id::numeric) ORDER BY (random() * id::numeric) ASC",
     "SELECT c = c FROM (SELECT clock_timestamp() AS c FROM t) f",
     "SELECT CASE floor(random() * 2) WHEN 0 THEN true WHEN 1 THEN true END FROM t",
     "SELECT r = max(r) OVER (ROWS UNBOUNDED PRECEDING) FROM (SELECT random()::numeric AS r FROM t ORDER BY 1) f",
