@@ -15,6 +15,7 @@ struct call {
 	struct token name, open, close;
 	const char *end;        /* of the statement */
 	const char *setval_end; /* of the last setval() so far, whose arguments are evaluated before it changes anything */
+	bool has_from;          /* the statement may evaluate its calls for several rows, or out of order */
 };
 
 /* --- writing the values --- */
@@ -128,6 +129,11 @@ static void put_advance(struct session *s, const struct call *call, const char *
 	quote_text(out, table);
 }
 
+static bool may_follow_advance(const struct counters *c, const struct call *call)
+{
+	return call->name.at > call->setval_end && (call->has_from || c->advanced.len > 0);
+}
+
 /* The calls whose arguments name a sequence. *ret_next is where the copying continues. */
 static int put_sequence_call(struct session *s, const struct call *call, const char **ret_next, struct sqlerr *e)
 {
@@ -137,7 +143,7 @@ static int put_sequence_call(struct session *s, const struct call *call, const c
 	struct buf name = {0}, value = {0};
 	int rc = evaluate(s, is_lookup ? "pg_get_serial_sequence" : "mha_sequence_table", range, &name, e);
 
-	if (is_currval && name.len > 0 && call->name.at > call->setval_end)
+	if (is_currval && name.len > 0 && may_follow_advance(&s->counters, call))
 		names_add(&s->counters.read, name.data);
 	if (rc == ERR_OK && name.len == 0)
 		buf_puts(&value, "NULL");
@@ -173,7 +179,7 @@ static int put_call(struct session *s, const struct call *call, const char **ret
 	if (token_is_one_of(&call->name, with_sequence, 4))
 		return info->is_local && !token_is_word(&call->name, "currval") ? ERR_OK
 		                                                                : put_sequence_call(s, call, ret_next, e);
-	if (token_is_word(&call->name, "lastval") && (info->uses & USES_NEXTVAL) != 0 && call->name.at > call->setval_end)
+	if (token_is_word(&call->name, "lastval") && (info->uses & USES_NEXTVAL) != 0 && may_follow_advance(c, call))
 		return refuse_stale_value(e);
 	if (token_is_word(&call->name, "lastval") && c->lastval == 0)
 		return sqlerr_set(e, "55000", "lastval is not yet defined in this session");
@@ -202,6 +208,16 @@ static bool read_call(const struct token *before, struct call *call)
 	return call->close.kind != TOKEN_END && (first.at == call->close.at || !token_is_word(&call->name, "changes"));
 }
 
+static bool has_from(const char *sql)
+{
+	const char *end = sql + strlen(sql);
+	struct token t = token_next_solid(sql, end);
+
+	while (t.kind != TOKEN_END && !token_is_word(&t, "FROM"))
+		t = token_after(&t, end);
+	return t.kind != TOKEN_END;
+}
+
 int counters_apply(struct session *s, const char **ret_sql, struct sqlerr *e)
 {
 	const struct statement *st = s->op.in.st;
@@ -218,6 +234,7 @@ int counters_apply(struct session *s, const char **ret_sql, struct sqlerr *e)
 	buf_clear(&c->sql);
 	buf_clear(&c->advanced);
 	buf_clear(&c->read);
+	call.has_from = has_from(at);
 	for (call.end = at + strlen(at); at < call.end; at = next) {
 		t = call.name = token_next(at, call.end);
 		if (t.kind == TOKEN_QUOTED) /* "changes"() */

@@ -86,6 +86,8 @@ SELECT N, N FROM t ORDER BY 2 DESC
 SELECT array_agg(DISTINCT N) FROM t
 SELECT N, currval('counter_id_seq')
 SELECT N, lastval()
+SELECT currval('counter_id_seq'), N FROM t
+SELECT lastval(), N, generate_series(1, 2)
 """.strip().splitlines()
 
 # Each returns true if every row has seen one value.
@@ -120,6 +122,12 @@ def servers_with_the_schema(store, reference):  # noqa: F811
 def test_a_volatile_function_is_called_as_often_and_in_the_same_order(both, sql):
     ours, theirs = (counted(c, with_calls(sql)) for c in both)
     assert theirs.rows and ours == theirs
+
+
+@pytest.mark.parametrize("read", ["currval('counter_id_seq')", "lastval()"])
+def test_one_row_can_read_a_sequence_before_it_advances_it(both, read):
+    ours, theirs = ([answer(c, with_calls(sql)) for sql in ("SELECT N", f"SELECT {read}, N", f"SELECT {read}")] for c in both)
+    assert theirs[1].rows and ours == theirs
 
 
 @pytest.mark.parametrize("sql", REFUSED)
