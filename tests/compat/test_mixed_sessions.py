@@ -13,6 +13,8 @@ VOLATILE = [
     "SELECT CASE random() < 2 WHEN false THEN 0 WHEN true THEN 7 END",
     "SELECT length('vm-abc' || (SELECT nextval('vm_id_seq') % 2 + id - id)) FROM vm WHERE id = 1",
     "SELECT cardinality(array_agg(gen_random_uuid())) FROM generate_series(1, 7)",
+    "SELECT count(*) FROM generate_series(1, 7) GROUP BY random() < 2",
+    "SELECT i FROM (SELECT i, random() FROM generate_series(1, 9) i) s WHERE i > 6 LIMIT 1",
     "UPDATE vm SET seen = greatest(seen, clock_timestamp()) WHERE id = 1 RETURNING 7",
     "INSERT INTO vm (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET seen = greatest(vm.seen, clock_timestamp()) RETURNING 7",
     "INSERT INTO vm (seen) VALUES (greatest(now(), clock_timestamp())); DELETE FROM vm WHERE id > greatest(1, random()) RETURNING 7",

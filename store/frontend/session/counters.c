@@ -15,7 +15,7 @@ struct call {
 	struct token name, open, close;
 	const char *end;        /* of the statement */
 	const char *setval_end; /* of the last setval() so far, whose arguments are evaluated before it changes anything */
-	bool has_from;          /* the statement may evaluate its calls for several rows, or out of order */
+	bool has_clauses;       /* the statement may evaluate its calls for several rows, or out of order */
 };
 
 /* --- writing the values --- */
@@ -131,7 +131,7 @@ static void put_advance(struct session *s, const struct call *call, const char *
 
 static bool may_follow_advance(const struct counters *c, const struct call *call)
 {
-	return call->name.at > call->setval_end && (call->has_from || c->advanced.len > 0);
+	return call->name.at > call->setval_end && (call->has_clauses || c->advanced.len > 0);
 }
 
 /* The calls whose arguments name a sequence. *ret_next is where the copying continues. */
@@ -208,12 +208,13 @@ static bool read_call(const struct token *before, struct call *call)
 	return call->close.kind != TOKEN_END && (first.at == call->close.at || !token_is_word(&call->name, "changes"));
 }
 
-static bool has_from(const char *sql)
+static bool has_clauses(const char *sql)
 {
+	static const char *const words[] = {"FROM", "WHERE", "HAVING", "ORDER", "LIMIT"};
 	const char *end = sql + strlen(sql);
 	struct token t = token_next_solid(sql, end);
 
-	while (t.kind != TOKEN_END && !token_is_word(&t, "FROM"))
+	while (t.kind != TOKEN_END && !token_is_one_of(&t, words, sizeof(words) / sizeof(words[0])))
 		t = token_after(&t, end);
 	return t.kind != TOKEN_END;
 }
@@ -234,7 +235,7 @@ int counters_apply(struct session *s, const char **ret_sql, struct sqlerr *e)
 	buf_clear(&c->sql);
 	buf_clear(&c->advanced);
 	buf_clear(&c->read);
-	call.has_from = has_from(at);
+	call.has_clauses = has_clauses(at);
 	for (call.end = at + strlen(at); at < call.end; at = next) {
 		t = call.name = token_next(at, call.end);
 		if (t.kind == TOKEN_QUOTED) /* "changes"() */

@@ -43,7 +43,7 @@ struct name_scope {
 	const char *ungrouped; /* a column that was used outside of keys and aggregates */
 	struct list sets;      /* the SQL of each array that a set-returning function stands for */
 	const char *set_alias;
-	struct list volatile_keys; /* the first sets, of one value each: columns that are named by their own SQL */
+	struct list volatile_keys; /* of GROUP BY, which are the first sets. A column's name is the SQL that it replaces */
 };
 
 void names_enter(struct translator *t, struct name_scope *scope);

@@ -88,6 +88,7 @@ SELECT N, currval('counter_id_seq')
 SELECT N, lastval()
 SELECT currval('counter_id_seq'), N FROM t
 SELECT lastval(), N, generate_series(1, 2)
+SELECT lastval() WHERE N > 0
 """.strip().splitlines()
 
 # Each returns true if every row has seen one value.
