@@ -60,7 +60,7 @@ struct selection compound_translate(struct translator *t, const struct query *q,
 		           selection_sql(t, &arms[i], is_compared));
 	s.compound = sql_take(t, &sql);
 	s.columns = selection_columns_of(t, &arms[0].columns, alias);
-	s.tail = sql_format(t, " FROM %s AS %s", volatile_source(t, s.compound, volatile_is_on_demand(t, q)), alias);
+	s.tail = sql_format(t, " FROM %s AS %s", volatile_subquery(t, s.compound, true), alias);
 	return s;
 }
 
@@ -94,6 +94,6 @@ struct selection compound_values(struct translator *t, const struct query *q)
 			buf_printf(&sql, "%s%s", i > 0 ? ", " : "", cells[i * height + row].sql);
 	}
 	buf_puts(&sql, ")");
-	s.tail = sql_format(t, " FROM %s AS %s", volatile_source(t, sql_take(t, &sql), volatile_is_on_demand(t, q)), alias);
+	s.tail = sql_format(t, " FROM %s AS %s", volatile_subquery(t, sql_take(t, &sql), true), alias);
 	return s;
 }

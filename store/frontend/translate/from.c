@@ -20,7 +20,7 @@ struct table {
 /* How a query reads one of its items. */
 struct reading {
 	const struct term *where; /* it may be tested on the item's own rows; NULL: no such condition */
-	bool is_on_demand;        /* volatile.h */
+	bool is_alone;            /* it is the only source of a SELECT */
 };
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading);
@@ -65,7 +65,7 @@ static struct named_query *find_query(const struct translator *t, const struct f
 	return NULL;
 }
 
-static struct table translate_table(struct translator *t, const struct from_item *f)
+static struct table translate_table(struct translator *t, const struct from_item *f, bool is_alone)
 {
 	struct named_query *q = find_query(t, f);
 	const struct relation *r = q == NULL ? from_find_table(t, f) : NULL;
@@ -81,7 +81,8 @@ static struct table translate_table(struct translator *t, const struct from_item
 		table.columns = names_add_table(t, name_of(f), r, alias)->columns;
 	}
 	if (r != NULL && r->is_volatile)
-		table.sql = sql_format(t, VOLATILE_SOURCE("MATERIALIZED (SELECT * FROM %s)") " AS %s", r->sql, alias);
+		table.sql = sql_format(t, "%s AS %s", volatile_source(t, sql_format(t, "SELECT * FROM %s", r->sql), is_alone),
+		                       alias);
 	return table;
 }
 
@@ -100,10 +101,10 @@ static struct table translate_subquery(struct translator *t, const struct from_i
 	query = selection_sql(t, &s, false);
 	source = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias));
 	from_rename(t, &source->columns, &f->column_aliases);
-	if (reading.where != NULL && volatile_of(t, query).count > 0 && !t->in->is_stored)
+	if (reading.where != NULL && volatile_in_query(t, query))
 		query = sql_format(t, "SELECT * FROM (%s) AS %s WHERE %s", query, alias,
-		                   volatile_filter(t, &s, source, reading.where));
-	return (struct table){.sql = sql_format(t, "%s AS %s", volatile_source(t, query, reading.is_on_demand), alias),
+		                   volatile_filter(t, &s, source, reading.where, reading.is_alone));
+	return (struct table){.sql = sql_format(t, "%s AS %s", volatile_subquery(t, query, reading.is_alone), alias),
 	                      .columns = source->columns};
 }
 
@@ -234,7 +235,7 @@ static struct table translate_join(struct translator *t, const struct from_item 
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading)
 {
-	struct table table = f->kind == FROM_TABLE      ? translate_table(t, f)
+	struct table table = f->kind == FROM_TABLE      ? translate_table(t, f, reading.is_alone)
 	                     : f->kind == FROM_QUERY    ? translate_subquery(t, f, reading)
 	                     : f->kind == FROM_FUNCTION ? translate_function(t, f)
 	                                                : translate_join(t, f, reading.where);
@@ -243,10 +244,17 @@ static struct table translate_item(struct translator *t, const struct from_item 
 	return table;
 }
 
+const struct from_item *from_only_item(const struct query *q)
+{
+	const struct from_item *f = q->kind == QUERY_SELECT && q->from.count == 1 ? q->from.items[0] : NULL;
+
+	return f != NULL && f->kind != FROM_JOIN ? f : NULL;
+}
+
 /* In SQLite a comma binds like JOIN, which matters only in front of a RIGHT or FULL JOIN. */
 const char *from_translate(struct translator *t, const struct query *q)
 {
-	const struct reading reading = {q->where, volatile_is_on_demand(t, q)};
+	const struct reading reading = {q->where, from_only_item(q) != NULL};
 	struct buf sql = {0};
 	size_t i;
 

@@ -7,6 +7,9 @@
 /* Add the query's items to the current scope. Returns their SQL, without the word FROM. */
 const char *from_translate(struct translator *t, const struct query *q);
 
+/* The only source of a SELECT. NULL: it has none or a join, or it is another kind of query. */
+const struct from_item *from_only_item(const struct query *q);
+
 /* NULL, with 42P01: there is none. */
 const struct relation *from_find_table(struct translator *t, const struct from_item *table);
 

@@ -168,7 +168,7 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 	if (!is_in(term) && volatile_of(t, lefts[0].sql).count > 0)
 		volatile_refuse(t, "in front of ANY or ALL");
 	if (!s.is_plain || (!is_in(term) && term->query != NULL))
-		s = selection_wrap(t, &s);
+		s = selection_wrap_once(t, &s);
 	if (!is_in(term)) {
 		*selection_expr(&s, 0) =
 		        coerce_to(t, operator_apply(t, term->name, lefts[0], *selection_expr(&s, 0)), OID_BOOL);

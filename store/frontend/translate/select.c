@@ -53,16 +53,26 @@ struct list selection_columns_of(struct translator *t, const struct list *column
 	return seen;
 }
 
-struct selection selection_wrap(struct translator *t, const struct selection *s)
+static struct selection wrap(struct translator *t, const struct selection *s, bool is_alone)
 {
 	const char *alias = sql_alias(t), *source;
 
 	selection_make_known(t, s);
-	source = volatile_source(t, selection_sql(t, s, false), false);
+	source = volatile_subquery(t, selection_sql(t, s, false), is_alone);
 	return (struct selection){.columns = selection_columns_of(t, &s->columns, alias),
 	                          .with = "",
 	                          .tail = sql_format(t, " FROM %s AS %s", source, alias),
 	                          .is_plain = true};
+}
+
+struct selection selection_wrap(struct translator *t, const struct selection *s)
+{
+	return wrap(t, s, true);
+}
+
+struct selection selection_wrap_once(struct translator *t, const struct selection *s)
+{
+	return wrap(t, s, false);
 }
 
 /* --- select lists --- */
@@ -289,7 +299,8 @@ static const char *join_sets(struct translator *t, const char *from)
 	for (i = 0; i < t->scope->sets.count; i++)
 		buf_printf(&arrays, "%s%s", i > 0 ? ", " : "", (const char *)t->scope->sets.items[i]);
 	if (from[0] != '\0') /* CROSS JOIN makes the sets the inner loop: they are computed for each row, and the rows once */
-		from = sql_format(t, t->volatiles.call_count > 0 ? "%s CROSS JOIN " : "%s, ", from);
+		from = sql_format(t, t->volatiles.call_count > 0 || volatile_in_query(t, from) ? "%s CROSS JOIN " : "%s, ",
+		                  from);
 	return sql_format(t, "%sjson_each(" FUNCTION_PREFIX "rows(%s)) AS %s", from, sql_take(t, &arrays), t->scope->set_alias);
 }
 
@@ -391,12 +402,15 @@ struct selection translate_query(struct translator *t, const struct query *q)
 	return translate_defining(t, q, NULL);
 }
 
-static bool is_read_on_demand(const struct translator *t, const struct query *reader, const struct cte *cte)
+/* A reader in a subquery may run many times, and sees the same rows each time. */
+static bool is_read_once(const struct translator *t, const struct query *reader, const struct cte *cte)
 {
-	const struct from_item *f = reader->from.count > 0 ? reader->from.items[0] : NULL;
+	const struct from_item *f = from_only_item(reader);
 
-	return f != NULL && f->kind == FROM_TABLE && f->schema == NULL && strcmp(f->name, cte->name) == 0 &&
-	       volatile_is_on_demand(t, reader);
+	for (const struct name_scope *scope = t->scope; scope != NULL; scope = scope->outer)
+		if (scope->sources.count > 0)
+			return false;
+	return f != NULL && f->kind == FROM_TABLE && f->schema == NULL && strcmp(f->name, cte->name) == 0;
 }
 
 static const char *define_query(struct translator *t, const struct query *reader, const struct cte *cte)
@@ -421,9 +435,9 @@ static const char *define_query(struct translator *t, const struct query *reader
 	if (q->is_used && s.compound != NULL) /* it may be endless, and end only by the LIMIT of the query that reads it */
 		return sql_format(t, "%s AS (%s)", q->alias, s.compound);
 	sql = selection_sql(t, &s, false);
-	if (cte->is_materialized && volatile_of(t, sql).count == 0)
-		return sql_format(t, "%s AS MATERIALIZED (%s)", q->alias, sql);
-	return sql_format(t, "%s AS %s", q->alias, volatile_definition(t, sql, is_read_on_demand(t, reader, cte)));
+	if (volatile_in_query(t, sql))
+		return sql_format(t, "%s AS %s", q->alias, volatile_definition(t, sql, is_read_once(t, reader, cte)));
+	return sql_format(t, "%s AS %s(%s)", q->alias, cte->is_materialized ? "MATERIALIZED " : "", sql);
 }
 
 const char *translate_with(struct translator *t, const struct query *q)

@@ -34,6 +34,8 @@ void selection_make_known(struct translator *t, const struct selection *s);
 
 /* A plain query that reads all of s. */
 struct selection selection_wrap(struct translator *t, const struct selection *s);
+/* The same for a reader that runs more often than s may: volatile rows are computed once. */
+struct selection selection_wrap_once(struct translator *t, const struct selection *s);
 
 /* The columns as a query sees them that reads them under the alias. */
 struct list selection_columns_of(struct translator *t, const struct list *columns, const char *alias);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define DEPTH_SLOTS 1024 /* more than terms can nest */
+#define SOURCE_NAME "mha_once"
 
 struct volatile_calls volatile_of(const struct translator *t, const char *sql)
 {
@@ -150,29 +151,26 @@ struct expr volatile_group_key(struct translator *t, struct expr x)
 
 /* --- queries --- */
 
-/* SQLite would start such a source again in an inner loop, or for each row of an enclosing query. */
-bool volatile_is_on_demand(const struct translator *t, const struct query *reader)
+/* The calls of a view are not in the text, but the name of its source is. */
+bool volatile_in_query(const struct translator *t, const char *query)
 {
-	const struct from_item *first = reader->from.count > 0 ? reader->from.items[0] : NULL;
-
-	for (const struct name_scope *scope = t->scope; scope != NULL; scope = scope->outer)
-		if (scope->sources.count > 0)
-			return false;
-	return reader->limit != NULL && !t->in->is_stored && reader->from.count <= 1 &&
-	       (first == NULL || first->kind != FROM_JOIN);
+	return volatile_of(t, query).count > 0 || strstr(query, "(WITH " SOURCE_NAME " AS ") != NULL;
 }
 
-/* OFFSET keeps SQLite from merging the query with its reader. It computes every column of a WITH query, even an unused one. */
-const char *volatile_definition(struct translator *t, const char *query, bool is_on_demand)
+/* OFFSET keeps SQLite from merging the query with its reader. */
+const char *volatile_definition(struct translator *t, const char *query, bool is_alone)
 {
-	if (volatile_of(t, query).count == 0)
-		return sql_format(t, "(%s)", query);
-	return sql_format(t, is_on_demand ? "(SELECT * FROM (%s) LIMIT -1 OFFSET 0)" : "MATERIALIZED (%s)", query);
+	return sql_format(t, is_alone ? "(SELECT * FROM (%s) LIMIT -1 OFFSET 0)" : "MATERIALIZED (%s)", query);
 }
 
-const char *volatile_source(struct translator *t, const char *query, bool is_on_demand)
+/* SQLite would skip the unused columns of a subquery, but not those of a WITH query. */
+const char *volatile_source(struct translator *t, const char *query, bool is_alone)
 {
-	const char *definition = volatile_definition(t, query, is_on_demand);
+	return sql_format(t, "(WITH " SOURCE_NAME " AS %s SELECT * FROM " SOURCE_NAME ")",
+	                  volatile_definition(t, query, is_alone));
+}
 
-	return volatile_of(t, query).count > 0 ? sql_format(t, VOLATILE_SOURCE("%s"), definition) : definition;
+const char *volatile_subquery(struct translator *t, const char *query, bool is_alone)
+{
+	return volatile_in_query(t, query) ? volatile_source(t, query, is_alone) : sql_format(t, "(%s)", query);
 }

@@ -34,15 +34,15 @@ const char *volatile_condition(struct translator *t, const char *sql, bool has_c
 /* A key of GROUP BY. If it is volatile, it is computed once for each row, and equal terms of the output get that value. */
 struct expr volatile_group_key(struct translator *t, struct expr x);
 
-/* Whether the reader's source can compute each row when it is read, so that the reader's LIMIT stops it. Ask before the source
- * is added to the scope. */
-bool volatile_is_on_demand(const struct translator *t, const struct query *reader);
+bool volatile_in_query(const struct translator *t, const char *query);
 
-/* What follows AS in the definition of a WITH query. If it is volatile, its rows are computed once. */
-const char *volatile_definition(struct translator *t, const char *query, bool is_on_demand);
+/* A volatile query whose columns have one value for each row: as what follows AS in a WITH query, and as a source for FROM.
+ * is_alone: it is its reader's only source. It then computes a row when that is read, so that a LIMIT stops it, and it starts
+ * again with its reader. SQLite would do that in the inner loop of a join too, so any other is computed once, in full. */
+const char *volatile_definition(struct translator *t, const char *query, bool is_alone);
+const char *volatile_source(struct translator *t, const char *query, bool is_alone);
 
-/* The same as a query in parentheses, for FROM. */
-#define VOLATILE_SOURCE(definition) "(WITH mha_once AS " definition " SELECT * FROM mha_once)"
-const char *volatile_source(struct translator *t, const char *query, bool is_on_demand);
+/* Any query as a source for FROM. */
+const char *volatile_subquery(struct translator *t, const char *query, bool is_alone);
 
 #endif

@@ -4,8 +4,9 @@
 
 #include "store/frontend/translate/select.h"
 
-/* The part of the outer query's WHERE that can be tested first, as SQL. source is how that query sees the subquery s. */
+/* The part of the outer query's WHERE that can be tested first, as SQL. source is how that query sees the subquery s.
+ * is_alone: it has no other source. */
 const char *volatile_filter(struct translator *t, const struct selection *s, const struct source *source,
-                            const struct term *where);
+                            const struct term *where, bool is_alone);
 
 #endif

@@ -60,6 +60,18 @@ WITH w AS (SELECT N AS v FROM t) SELECT v, v FROM w LIMIT 2
 WITH w AS (SELECT N AS v FROM t) SELECT v, (SELECT max(v) FROM w) FROM w LIMIT 2
 SELECT N FROM t WHERE id < 3 UNION ALL SELECT N FROM t LIMIT 4
 VALUES (N), (N), (N) LIMIT 2
+SELECT v FROM (SELECT * FROM (SELECT N AS v FROM t) a) s LIMIT 2
+WITH RECURSIVE r (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM r) SELECT * FROM (SELECT * FROM (SELECT i, N FROM r) a) s LIMIT 3
+SELECT (SELECT v FROM (SELECT N AS v) s WHERE t.id > 0) FROM t
+SELECT (SELECT v FROM (SELECT N AS v) s) FROM t
+SELECT (SELECT v + id FROM (SELECT * FROM (VALUES (N)) a (v)) s) FROM t
+SELECT (SELECT v + id FROM N v) FROM t
+SELECT (SELECT sum(v + id) FROM (SELECT N AS v UNION ALL SELECT N) s) FROM t
+SELECT (SELECT v + v FROM (SELECT id, N AS v FROM t) s WHERE s.id = o.id) FROM t o
+SELECT (SELECT v + o.id FROM (SELECT N AS v FROM t WHERE id < 3 ORDER BY 1 DESC LIMIT 1) s) FROM t o
+SELECT (WITH w AS (SELECT N AS v) SELECT v + id FROM w) FROM t
+SELECT a.id, v FROM t a, (SELECT * FROM (SELECT N AS v FROM t WHERE id < 3) i) s WHERE a.id < 4 ORDER BY 1, 2
+SELECT id FROM t WHERE id > ALL (SELECT v FROM (SELECT N AS v FROM t WHERE id < 9) s)
 SELECT N % 3, count(*), sum(id) FROM t WHERE id > 5 GROUP BY 1 ORDER BY 1
 SELECT N % 3 + 1 FROM t GROUP BY N % 3 HAVING N % 3 > 0 ORDER BY N % 3 DESC
 SELECT max(N * 0), count(*) FROM t GROUP BY N * 0
@@ -100,6 +112,11 @@ CONSISTENT = [
     "CREATE VIEW v AS SELECT u = u AS same FROM (SELECT gen_random_uuid() AS u FROM t) f; SELECT same FROM v",
     "SELECT count(*) = count(DISTINCT k) FROM (SELECT floor(random() * 9) AS k, count(*) FROM t GROUP BY 1) f",
     "SELECT count(name) = 1 FROM t GROUP BY t.id, (random() * id::numeric) ORDER BY (random() * id::numeric) ASC",
+    "UPDATE t SET a = (SELECT u FROM (SELECT gen_random_uuid() AS u) s WHERE t.id > 0); SELECT count(DISTINCT a) = 40 FROM t",
+    "UPDATE t SET b = (SELECT name FROM (SELECT * FROM t ORDER BY random()) s WHERE s.id <> t.id LIMIT 1); SELECT count(DISTINCT b) > 2 FROM t",
+    "CREATE VIEW v AS SELECT gen_random_uuid() AS u FROM t LIMIT 1; SELECT count(DISTINCT (SELECT u FROM v WHERE id > 0)) = 40 FROM t",
+    "CREATE VIEW v AS SELECT (SELECT u FROM (SELECT gen_random_uuid() AS u) s WHERE id > 0 LIMIT 1) FROM t; SELECT count(DISTINCT u) = 40 FROM v",
+    "CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; SELECT count(DISTINCT u) = 40 FROM t, (SELECT u FROM v) s",
     "SELECT c = c FROM (SELECT clock_timestamp() AS c FROM t) f",
     "SELECT CASE floor(random() * 2) WHEN 0 THEN true WHEN 1 THEN true END FROM t",
     "SELECT r = max(r) OVER (ROWS UNBOUNDED PRECEDING) FROM (SELECT random()::numeric AS r FROM t ORDER BY 1) f",
