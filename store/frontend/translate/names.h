@@ -34,6 +34,7 @@ struct name_scope {
 	struct list sources, queries;
 	struct list columns;  /* that can be named without a table */
 	unsigned column_uses; /* references to its columns so far, also from subqueries */
+	bool is_in_key;       /* of GROUP BY */
 	bool may_bind;        /* in the VALUES of an INSERT, where every assignment is sure to run */
 
 	/* While the select list, HAVING and ORDER BY are translated. */

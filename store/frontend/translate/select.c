@@ -324,7 +324,9 @@ static struct selection translate_select(struct translator *t, const struct quer
 	const char *from = from_translate(t, q), *where = translate_clause(t, "WHERE", q->where), *group, *having;
 
 	s.columns = list_targets(t, &q->targets);
+	t->scope->is_in_key = true;
 	group = translate_group(t, q, &s.columns);
+	t->scope->is_in_key = false;
 	t->scope->is_output = t->scope->allows_sets = true;
 	finish_targets(t, &s.columns);
 	t->scope->allows_sets = false;

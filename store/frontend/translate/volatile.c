@@ -115,7 +115,7 @@ const char *volatile_condition(struct translator *t, const char *sql, bool has_c
 {
 	const struct list *sources = &t->scope->sources;
 
-	if (t->scope->is_output || !volatile_of(t, sql).has_direct)
+	if (t->scope->is_output || t->scope->is_in_key || !volatile_of(t, sql).has_direct)
 		return sql;
 	for (size_t i = 0; !has_columns && sources->count > 1 && i < sources->count; i++) {
 		const struct list *columns = &((const struct source *)sources->items[i])->columns;

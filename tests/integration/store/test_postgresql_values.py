@@ -80,6 +80,9 @@ SELECT nullif(N % 3, 1) + 1, count(*) FROM t GROUP BY nullif(N % 3, 1) ORDER BY 
 SELECT (N % 2 / 3.0)::numeric(5, 2), (N % 4)::float8 / 7, N % 2 > 0, count(*) FROM t GROUP BY 1, 2, 3 ORDER BY 1, 2, 3
 SELECT count(*) FROM t GROUP BY N % 2, id % 3 ORDER BY 1
 SELECT N GROUP BY 1
+SELECT CASE WHEN N % 3 = 0 THEN 'a' ELSE 'b' END, count(*) FROM t GROUP BY CASE WHEN N % 3 = 0 THEN 'a' ELSE 'b' END ORDER BY 1
+SELECT a.id > 9 AND N > 0, count(*) FROM t a, t b GROUP BY a.id > 9 AND N > 0 HAVING (a.id > 9 AND N > 0) IS NOT TRUE
+SELECT rank() OVER (ORDER BY N BETWEEN 0 AND 999) FROM t GROUP BY N BETWEEN 0 AND 999
 SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7
 SELECT k, v, v FROM (SELECT id, N FROM t ORDER BY name) s (k, v) WHERE k % 2 = 0 AND v > 3 AND s.k < 30 LIMIT 4
 SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7 OR v = 2
@@ -158,6 +161,7 @@ def test_what_would_call_it_differently_is_refused(both, sql):
 
 @pytest.mark.parametrize("sql", [
     "SELECT due < clock_timestamp() AS expired, count(*) FROM {} GROUP BY 1 ORDER BY 1",
+    "SELECT CASE WHEN due < clock_timestamp() THEN 1 END, count(*) FROM {} GROUP BY CASE WHEN due < clock_timestamp() THEN 1 END ORDER BY 1",
     "SELECT id FROM t WHERE clock_timestamp() > ALL (SELECT due FROM {} WHERE lease.id = t.id) ORDER BY 1",
     "SELECT id FROM {} WHERE due < ANY (ARRAY[clock_timestamp()] || now()) ORDER BY 1",
     "SELECT cardinality(array_agg(DISTINCT due < clock_timestamp())) FROM {}"])
