@@ -355,21 +355,27 @@ static const char *translate_count(struct translator *t, const struct term *term
 	return *ret >= 0 ? x.sql : sql_format(t, FUNCTION_PREFIX "limit(%s, %d)", x.sql, is_limit);
 }
 
+static bool has_effect(const struct translator *t, const struct selection *s)
+{
+	for (size_t i = 0; i < s->columns.count; i++)
+		if (volatile_of(t, selection_expr(s, i)->sql).has_effect)
+			return true;
+	return false;
+}
+
 static void add_limit(struct translator *t, const struct query *q, struct selection *s)
 {
 	int64_t count;
 
-	s->has_limit = q->limit != NULL || q->offset != NULL;
-	if (!s->has_limit)
+	if (q->limit == NULL && q->offset == NULL)
 		return;
+	if (q->offset != NULL && has_effect(t, s)) /* PostgreSQL evaluates the skipped rows too */
+		*s = selection_wrap(t, s);
+	s->has_limit = true;
 	s->tail = sql_format(t, "%s LIMIT %s", s->tail, translate_count(t, q->limit, true, &count));
 	s->has_one_row = s->has_one_row || count == 0 || count == 1;
-	if (q->offset == NULL)
-		return;
-	s->tail = sql_format(t, "%s OFFSET %s", s->tail, translate_count(t, q->offset, false, &count));
-	for (size_t i = 0; count != 0 && i < s->columns.count; i++)
-		if (volatile_of(t, selection_expr(s, i)->sql).has_effect) /* PostgreSQL evaluates it for the skipped rows too */
-			volatile_refuse(t, "with side effects in a query with OFFSET");
+	if (q->offset != NULL)
+		s->tail = sql_format(t, "%s OFFSET %s", s->tail, translate_count(t, q->offset, false, &count));
 }
 
 /* --- whole queries --- */
