@@ -39,6 +39,8 @@ struct selection compound_translate(struct translator *t, const struct query *q,
 
 	for (i = 0; i < q->arms.count; i++) {
 		arms[i] = translate_query(t, q->arms.items[i]);
+		if (recursive != NULL && recursive->is_used)
+			arms[i].tail = volatile_repeated(t, arms[i].tail);
 		arms[i] = arms[i].is_plain ? arms[i] : selection_wrap(t, &arms[i]);
 		if (arms[i].columns.count != arms[0].columns.count)
 			translator_fail(t, "42601",
@@ -60,7 +62,7 @@ struct selection compound_translate(struct translator *t, const struct query *q,
 		           selection_sql(t, &arms[i], is_compared));
 	s.compound = sql_take(t, &sql);
 	s.columns = selection_columns_of(t, &arms[0].columns, alias);
-	s.tail = sql_format(t, " FROM %s AS %s", volatile_subquery(t, s.compound, true), alias);
+	s.tail = sql_format(t, " FROM %s AS %s", volatile_subquery(t, s.compound, VOLATILE_ALONE), alias);
 	return s;
 }
 
@@ -94,6 +96,6 @@ struct selection compound_values(struct translator *t, const struct query *q)
 			buf_printf(&sql, "%s%s", i > 0 ? ", " : "", cells[i * height + row].sql);
 	}
 	buf_puts(&sql, ")");
-	s.tail = sql_format(t, " FROM %s AS %s", volatile_subquery(t, sql_take(t, &sql), true), alias);
+	s.tail = sql_format(t, " FROM %s AS %s", volatile_subquery(t, sql_take(t, &sql), VOLATILE_ALONE), alias);
 	return s;
 }

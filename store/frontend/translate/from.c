@@ -65,7 +65,7 @@ static struct named_query *find_query(const struct translator *t, const struct f
 	return NULL;
 }
 
-static struct table translate_table(struct translator *t, const struct from_item *f, bool is_alone)
+static struct table translate_table(struct translator *t, const struct from_item *f)
 {
 	struct named_query *q = find_query(t, f);
 	const struct relation *r = q == NULL ? from_find_table(t, f) : NULL;
@@ -81,8 +81,8 @@ static struct table translate_table(struct translator *t, const struct from_item
 		table.columns = names_add_table(t, name_of(f), r, alias)->columns;
 	}
 	if (r != NULL && r->is_volatile)
-		table.sql = sql_format(t, "%s AS %s", volatile_source(t, sql_format(t, "SELECT * FROM %s", r->sql), is_alone),
-		                       alias);
+		table.sql = sql_format(t, "%s AS %s",
+		                       volatile_source(t, sql_format(t, "SELECT * FROM %s", r->sql), VOLATILE_JOINED), alias);
 	return table;
 }
 
@@ -101,11 +101,11 @@ static struct table translate_subquery(struct translator *t, const struct from_i
 	query = selection_sql(t, &s, false);
 	source = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias));
 	from_rename(t, &source->columns, &f->column_aliases);
-	if (reading.where != NULL && volatile_in_query(t, query))
+	if (reading.where != NULL && volatile_of(t, query).count > 0)
 		query = sql_format(t, "SELECT * FROM (%s) AS %s WHERE %s", query, alias,
 		                   volatile_filter(t, &s, source, reading.where, reading.is_alone));
-	return (struct table){.sql = sql_format(t, "%s AS %s", volatile_subquery(t, query, reading.is_alone), alias),
-	                      .columns = source->columns};
+	query = volatile_subquery(t, query, reading.is_alone ? VOLATILE_ALONE : VOLATILE_JOINED);
+	return (struct table){.sql = sql_format(t, "%s AS %s", query, alias), .columns = source->columns};
 }
 
 /* Any other function is a set of one value. */
@@ -143,7 +143,7 @@ static struct table translate_function(struct translator *t, const struct from_i
 		         column_new(t, "ordinality", expr_of(OID_INT8, sql_format(t, "(%s.key + 1)", alias))));
 	rows = sql_format(t, "json_each(" FUNCTION_PREFIX "rows(%s))", sql_take(t, &arrays));
 	if (t->scope->column_uses == uses && volatile_of(t, rows).count > 0)
-		rows = volatile_source(t, sql_format(t, "SELECT key, value FROM %s", rows), false);
+		rows = volatile_source(t, sql_format(t, "SELECT key, value FROM %s", rows), VOLATILE_ONCE);
 	return (struct table){.sql = sql_format(t, "%s AS %s", rows, alias),
 	                      .columns = names_add_source(t, name_of(f), columns)->columns};
 }
@@ -235,7 +235,7 @@ static struct table translate_join(struct translator *t, const struct from_item 
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading)
 {
-	struct table table = f->kind == FROM_TABLE      ? translate_table(t, f, reading.is_alone)
+	struct table table = f->kind == FROM_TABLE      ? translate_table(t, f)
 	                     : f->kind == FROM_QUERY    ? translate_subquery(t, f, reading)
 	                     : f->kind == FROM_FUNCTION ? translate_function(t, f)
 	                                                : translate_join(t, f, reading.where);

@@ -53,12 +53,12 @@ struct list selection_columns_of(struct translator *t, const struct list *column
 	return seen;
 }
 
-static struct selection wrap(struct translator *t, const struct selection *s, bool is_alone)
+static struct selection wrap(struct translator *t, const struct selection *s, enum volatile_use use)
 {
 	const char *alias = sql_alias(t), *source;
 
 	selection_make_known(t, s);
-	source = volatile_subquery(t, selection_sql(t, s, false), is_alone);
+	source = volatile_subquery(t, selection_sql(t, s, false), use);
 	return (struct selection){.columns = selection_columns_of(t, &s->columns, alias),
 	                          .with = "",
 	                          .tail = sql_format(t, " FROM %s AS %s", source, alias),
@@ -67,12 +67,12 @@ static struct selection wrap(struct translator *t, const struct selection *s, bo
 
 struct selection selection_wrap(struct translator *t, const struct selection *s)
 {
-	return wrap(t, s, true);
+	return wrap(t, s, VOLATILE_ALONE);
 }
 
 struct selection selection_wrap_once(struct translator *t, const struct selection *s)
 {
-	return wrap(t, s, false);
+	return wrap(t, s, VOLATILE_ONCE);
 }
 
 /* --- select lists --- */
@@ -299,8 +299,7 @@ static const char *join_sets(struct translator *t, const char *from)
 	for (i = 0; i < t->scope->sets.count; i++)
 		buf_printf(&arrays, "%s%s", i > 0 ? ", " : "", (const char *)t->scope->sets.items[i]);
 	if (from[0] != '\0') /* CROSS JOIN makes the sets the inner loop: they are computed for each row, and the rows once */
-		from = sql_format(t, t->volatiles.call_count > 0 || volatile_in_query(t, from) ? "%s CROSS JOIN " : "%s, ",
-		                  from);
+		from = sql_format(t, t->volatiles.call_count > 0 ? "%s CROSS JOIN " : "%s, ", from);
 	return sql_format(t, "%sjson_each(" FUNCTION_PREFIX "rows(%s)) AS %s", from, sql_take(t, &arrays), t->scope->set_alias);
 }
 
@@ -380,9 +379,19 @@ static void add_limit(struct translator *t, const struct query *q, struct select
 
 /* --- whole queries --- */
 
+static unsigned count_column_uses(const struct name_scope *scope)
+{
+	unsigned count = 0;
+
+	for (; scope != NULL; scope = scope->outer)
+		count += scope->column_uses;
+	return count;
+}
+
 /* recursive: the query of a WITH RECURSIVE that q defines; NULL: none. */
 static struct selection translate_defining(struct translator *t, const struct query *q, struct named_query *recursive)
 {
+	unsigned outer_uses = count_column_uses(t->scope);
 	struct name_scope with_scope, scope;
 	struct selection s;
 	const char *with;
@@ -400,6 +409,8 @@ static struct selection translate_defining(struct translator *t, const struct qu
 	names_leave(t);
 	add_limit(t, q, &s);
 	names_leave(t);
+	if (count_column_uses(t->scope) != outer_uses)
+		s.tail = volatile_repeated(t, s.tail);
 	s.with = with;
 	s.is_plain = s.is_plain && with[0] == '\0' && q->order.count == 0 && !s.has_limit;
 	return s;
@@ -411,14 +422,16 @@ struct selection translate_query(struct translator *t, const struct query *q)
 }
 
 /* A reader in a subquery may run many times, and sees the same rows each time. */
-static bool is_read_once(const struct translator *t, const struct query *reader, const struct cte *cte)
+static enum volatile_use use_of(const struct translator *t, const struct query *reader, const struct cte *cte)
 {
 	const struct from_item *f = from_only_item(reader);
 
 	for (const struct name_scope *scope = t->scope; scope != NULL; scope = scope->outer)
 		if (scope->sources.count > 0)
-			return false;
-	return f != NULL && f->kind == FROM_TABLE && f->schema == NULL && strcmp(f->name, cte->name) == 0;
+			return VOLATILE_ONCE;
+	if (f == NULL || f->kind != FROM_TABLE || f->schema != NULL || strcmp(f->name, cte->name) != 0)
+		return VOLATILE_ONCE;
+	return VOLATILE_ALONE;
 }
 
 static const char *define_query(struct translator *t, const struct query *reader, const struct cte *cte)
@@ -443,8 +456,8 @@ static const char *define_query(struct translator *t, const struct query *reader
 	if (q->is_used && s.compound != NULL) /* it may be endless, and end only by the LIMIT of the query that reads it */
 		return sql_format(t, "%s AS (%s)", q->alias, s.compound);
 	sql = selection_sql(t, &s, false);
-	if (volatile_in_query(t, sql))
-		return sql_format(t, "%s AS %s", q->alias, volatile_definition(t, sql, is_read_once(t, reader, cte)));
+	if (volatile_of(t, sql).count > 0)
+		return sql_format(t, "%s AS %s", q->alias, volatile_definition(t, sql, use_of(t, reader, cte)));
 	return sql_format(t, "%s AS %s(%s)", q->alias, cte->is_materialized ? "MATERIALIZED " : "", sql);
 }
 

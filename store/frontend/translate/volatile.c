@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define DEPTH_SLOTS 1024 /* more than terms can nest */
-#define SOURCE_NAME "mha_once"
+#define JOINED_NAME "mha_joined"
 
 struct volatile_calls volatile_of(const struct translator *t, const char *sql)
 {
@@ -151,26 +151,45 @@ struct expr volatile_group_key(struct translator *t, struct expr x)
 
 /* --- queries --- */
 
-/* The calls of a view are not in the text, but the name of its source is. */
-bool volatile_in_query(const struct translator *t, const char *query)
-{
-	return volatile_of(t, query).count > 0 || strstr(query, "(WITH " SOURCE_NAME " AS ") != NULL;
-}
-
 /* OFFSET keeps SQLite from merging the query with its reader. */
-const char *volatile_definition(struct translator *t, const char *query, bool is_alone)
+const char *volatile_definition(struct translator *t, const char *query, enum volatile_use use)
 {
-	return sql_format(t, is_alone ? "(SELECT * FROM (%s) LIMIT -1 OFFSET 0)" : "MATERIALIZED (%s)", query);
+	return sql_format(t, use == VOLATILE_ALONE ? "(SELECT * FROM (%s) LIMIT -1 OFFSET 0)" : "MATERIALIZED (%s)", query);
 }
 
-/* SQLite would skip the unused columns of a subquery, but not those of a WITH query. */
-const char *volatile_source(struct translator *t, const char *query, bool is_alone)
+/* SQLite would skip the unused columns of a subquery, but not those of a WITH query. It would keep the rows for the whole
+ * statement if it copied the text around them, or built an automatic index. */
+const char *volatile_source(struct translator *t, const char *query, enum volatile_use use)
 {
-	return sql_format(t, "(WITH " SOURCE_NAME " AS %s SELECT * FROM " SOURCE_NAME ")",
-	                  volatile_definition(t, query, is_alone));
+	const char *name = use == VOLATILE_JOINED ? JOINED_NAME : "mha_once", *definition = volatile_definition(t, query, use);
+
+	if (use == VOLATILE_ALONE)
+		return sql_format(t, "(WITH %s AS NOT MATERIALIZED %s SELECT * FROM %s NOT INDEXED)", name, definition, name);
+	return sql_format(t, "(WITH %s AS %s SELECT * FROM %s)", name, definition, name);
 }
 
-const char *volatile_subquery(struct translator *t, const char *query, bool is_alone)
+const char *volatile_subquery(struct translator *t, const char *query, enum volatile_use use)
 {
-	return volatile_in_query(t, query) ? volatile_source(t, query, is_alone) : sql_format(t, "(%s)", query);
+	return volatile_of(t, query).count > 0 ? volatile_source(t, query, use) : sql_format(t, "(%s)", query);
+}
+
+const char *volatile_repeated(struct translator *t, const char *sql)
+{
+	const char *end = sql + strlen(sql);
+	struct token before = {0};
+	struct buf out = {0};
+
+	if (strstr(sql, JOINED_NAME) == NULL)
+		return sql;
+	for (struct token token = token_next_solid(sql, end); token.kind != TOKEN_END; token = token_after(&token, end)) {
+		struct token next = token_after(&token, end);
+
+		if (token_is_word(&before, JOINED_NAME) && token_is_word(&next, "MATERIALIZED")) {
+			buf_printf(&out, "%.*sNOT ", (int)(next.at - sql), sql);
+			sql = next.at;
+		}
+		before = token;
+	}
+	buf_puts(&out, sql);
+	return sql_take(t, &out);
 }

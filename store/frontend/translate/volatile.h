@@ -34,15 +34,21 @@ const char *volatile_condition(struct translator *t, const char *sql, bool has_c
 /* A key of GROUP BY. If it is volatile, it is computed once for each row, and equal terms of the output get that value. */
 struct expr volatile_group_key(struct translator *t, struct expr x);
 
-bool volatile_in_query(const struct translator *t, const char *query);
+enum volatile_use {
+	VOLATILE_ALONE,  /* the reader's only source: a row is computed when it is read, and again when the reader runs again */
+	VOLATILE_ONCE,   /* all rows are computed once */
+	VOLATILE_JOINED, /* the same, except after volatile_repeated() */
+};
 
-/* A volatile query whose columns have one value for each row: as what follows AS in a WITH query, and as a source for FROM.
- * is_alone: it is its reader's only source. It then computes a row when that is read, so that a LIMIT stops it, and it starts
- * again with its reader. SQLite would do that in the inner loop of a join too, so any other is computed once, in full. */
-const char *volatile_definition(struct translator *t, const char *query, bool is_alone);
-const char *volatile_source(struct translator *t, const char *query, bool is_alone);
+/* A volatile query whose columns have one value for each row: as what follows AS in a WITH query, and as a source for FROM. */
+const char *volatile_definition(struct translator *t, const char *query, enum volatile_use use);
+const char *volatile_source(struct translator *t, const char *query, enum volatile_use use);
 
 /* Any query as a source for FROM. */
-const char *volatile_subquery(struct translator *t, const char *query, bool is_alone);
+const char *volatile_subquery(struct translator *t, const char *query, enum volatile_use use);
+
+/* The clauses of a query that runs many times. SQLite cannot materialize a joined source once for each run, so it may merge
+ * them with the query instead. A column that is mentioned twice can then have two values, but no run repeats another's. */
+const char *volatile_repeated(struct translator *t, const char *sql);
 
 #endif

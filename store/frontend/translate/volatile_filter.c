@@ -53,7 +53,7 @@ const char *volatile_filter(struct translator *t, const struct selection *s, con
 	struct name_scope scope;
 
 	for (size_t i = 0; i < s->columns.count; i++)
-		if (!volatile_in_query(t, selection_expr(s, i)->sql))
+		if (volatile_of(t, selection_expr(s, i)->sql).count == 0)
 			list_add(&t->arena, &f.stable.columns, source->columns.items[i]);
 	names_enter(t, &scope);
 	scope.columns = f.stable.columns;

@@ -91,7 +91,7 @@ void volatile_order_keys_first(struct translator *t, struct selection *s, struct
 		*selection_expr(s, i) = lift(t, &inner, *selection_expr(s, i));
 	for (size_t i = 0; i < count; i++)
 		keys[i] = columns[i] != SIZE_MAX ? *selection_expr(s, columns[i]) : lift(t, &inner, keys[i]);
-	s->tail = sql_format(t, " FROM %s AS %s", volatile_source(t, selection_sql(t, &inner.selection, false), true),
+	s->tail = sql_format(t, " FROM %s AS %s", volatile_source(t, selection_sql(t, &inner.selection, false), VOLATILE_ALONE),
 	                     inner.alias);
 	s->is_distinct = false;
 }

@@ -69,6 +69,11 @@ SELECT (SELECT v FROM (SELECT N AS v) s WHERE t.id > 0) FROM t
 SELECT (SELECT v FROM (SELECT N AS v) s) FROM t
 SELECT (SELECT v + id FROM (SELECT * FROM (VALUES (N)) a (v)) s) FROM t
 SELECT (SELECT v + id FROM N v) FROM t
+SELECT x, x FROM (SELECT (SELECT v + id FROM (SELECT N AS v) s) AS x FROM t) k
+SELECT x FROM (SELECT (SELECT v FROM (VALUES (N)) s (v) WHERE t.id > 0) AS x FROM t) k
+SELECT (SELECT v + v FROM (SELECT N AS v) s, t WHERE t.id = o.id) FROM t o
+SELECT (SELECT v FROM (SELECT N AS v) s, t WHERE t.id = 1) FROM t o
+WITH RECURSIVE r (i, v) AS (SELECT 1, 0::bigint UNION ALL SELECT i + 1, x FROM r, (SELECT N AS x) s WHERE i < 5) SELECT v FROM r
 SELECT (SELECT sum(v + id) FROM (SELECT N AS v UNION ALL SELECT N) s) FROM t
 SELECT (SELECT v + v FROM (SELECT id, N AS v FROM t) s WHERE s.id = o.id) FROM t o
 SELECT (SELECT v + o.id FROM (SELECT N AS v FROM t WHERE id < 3 ORDER BY 1 DESC LIMIT 1) s) FROM t o
@@ -122,6 +127,11 @@ CONSISTENT = [
     "CREATE VIEW v AS SELECT gen_random_uuid() AS u FROM t LIMIT 1; SELECT count(DISTINCT (SELECT u FROM v WHERE id > 0)) = 40 FROM t",
     "CREATE VIEW v AS SELECT (SELECT u FROM (SELECT gen_random_uuid() AS u) s WHERE id > 0 LIMIT 1) FROM t; SELECT count(DISTINCT u) = 40 FROM v",
     "CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; SELECT count(DISTINCT u) = 40 FROM t, (SELECT u FROM v) s",
+    *(f"CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; UPDATE t o SET a = (SELECT u FROM {source} WHERE s.id = o.id % 2 + 1);"
+      "SELECT count(DISTINCT a) = 40 FROM t" for source in (
+          "v s", "(SELECT * FROM v) s", "(SELECT * FROM (SELECT id, gen_random_uuid() AS u FROM t) i) s",
+          "(VALUES (1, gen_random_uuid()), (2, gen_random_uuid())) s (id, u)", "t JOIN (SELECT id, gen_random_uuid() AS u FROM t) s USING (id)")),
+    "SELECT count(DISTINCT (SELECT id FROM (SELECT id, random() AS r FROM t) s JOIN t USING (id) WHERE id <> o.id ORDER BY r LIMIT 1)) > 2 FROM t o",
     "SELECT c = c FROM (SELECT clock_timestamp() AS c FROM t) f",
     "SELECT CASE floor(random() * 2) WHEN 0 THEN true WHEN 1 THEN true END FROM t",
     "SELECT r = max(r) OVER (ROWS UNBOUNDED PRECEDING) FROM (SELECT random()::numeric AS r FROM t ORDER BY 1) f",
