@@ -333,6 +333,7 @@ static struct selection translate_select(struct translator *t, const struct quer
 		selection_make_known(t, &s);
 	having = translate_clause(t, "HAVING", q->having);
 	from = join_sets(t, from);
+	s.has_limit = q->limit != NULL;
 	s.has_one_row = from[0] == '\0' || (t->scope->aggregate_count > 0 && q->group.count == 0);
 	s.tail = sql_format(t, "%s%s%s%s%s", from[0] != '\0' ? " FROM " : "", from, where, group, having);
 	if (q->distinct_on.count > 0)

@@ -84,6 +84,8 @@ void volatile_order_keys_first(struct translator *t, struct selection *s, struct
 	is_needed |= has_subquery;
 	if ((is_needed || are_repeated) && has_late_effect(t, s, keys, count))
 		volatile_refuse(t, "with side effects beside this ORDER BY or DISTINCT ON");
+	if (has_subquery && s->has_limit && !s->has_one_row) /* PostgreSQL stops early if an index serves the keys */
+		volatile_refuse(t, "with side effects in a subquery beside ORDER BY and LIMIT");
 	if (!is_needed)
 		return;
 	inner = inner_of(t, s);

@@ -105,6 +105,7 @@ REFUSED = """
 SELECT N > ALL (SELECT id FROM t) FROM t
 SELECT id = ANY (ARRAY[N::int] || 1) FROM t
 SELECT N, N FROM t ORDER BY 2 DESC
+SELECT (SELECT N + id) FROM t ORDER BY id LIMIT 5
 SELECT array_agg(DISTINCT N) FROM t
 SELECT N, currval('counter_id_seq')
 SELECT N, lastval()
