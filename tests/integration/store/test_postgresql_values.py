@@ -4,6 +4,7 @@ import re
 import psycopg
 import pytest
 import sqlrandom
+from limits import assert_promise, known_limit
 from sqlfixtures import node, node_survives  # noqa: F401
 from sqlreference import answer, counted, reference, run_on_both, store  # noqa: F401
 from storenode import NEEDS_STORED
@@ -189,6 +190,19 @@ def test_a_row_sees_one_value(both, sql):
     for c in both:
         result = answer(c, sql)
         assert result.rows and {row[0] for row in result.rows} == {b"t"}, result
+
+
+@known_limit("docs/limits.md#sql-results-that-differ")
+@pytest.mark.parametrize("sql", [
+    "SELECT (SELECT u = u FROM (SELECT id, gen_random_uuid() AS u FROM t) s JOIN t USING (id) WHERE id = o.id) FROM t o",
+    "SELECT (WITH w AS (SELECT id + random() AS r) SELECT (SELECT r FROM w) = (SELECT r FROM w)) FROM t",
+    "CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; CREATE VIEW v2 AS SELECT * FROM v;"
+    "WITH w AS (SELECT * FROM v2) SELECT a.u = b.u FROM w a JOIN w b USING (id)",
+    "INSERT INTO counter DEFAULT VALUES; INSERT INTO counter DEFAULT VALUES RETURNING id = currval('counter_id_seq')"])
+def test_a_row_sees_one_value_in_every_construct(both, sql):
+    ours, theirs = (answer(c, sql) for c in both)
+    assert ours.rows and {row[0] for row in theirs.rows} == {b"t"}
+    assert_promise(ours == theirs, ours)
 
 
 @pytest.mark.parametrize("key", ["'a'::text IS NULL", "1 IS NOT NULL", "false IS DISTINCT FROM NULL", "id > 3 AND false", "(1 IS NOT NULL)::int"])
