@@ -43,7 +43,7 @@ static int write_conf(const struct backup_recovery *r, const struct pg_control *
 	struct buf text = {0};
 	int rc;
 
-	buf_puts(&text, "restore_command = 'false'\nhot_standby = off\nfsync = off\nwal_recycle = off\nshared_buffers = 64MB\n"
+	buf_puts(&text, "restore_command = 'false'\nhot_standby = off\nfsync = off\nshared_buffers = 64MB\n"
 	                "lc_messages = 'C'\nlog_min_messages = fatal\n");
 	buf_printf(&text, "recovery_target_timeline = '%u'\ntrack_commit_timestamp = %d\n", r->kept->timeline,
 	           control->has_commit_timestamps);

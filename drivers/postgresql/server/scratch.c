@@ -10,7 +10,8 @@
 
 #define ARGS_MAX 48
 
-/* The command line overrides ALTER SYSTEM, and changes no configuration file. */
+/* The command line overrides ALTER SYSTEM, and changes no configuration file. A server starts only if both WAL sizes hold two
+ * segments, which initdb allows to have 1 GB. Without recycling, the sizes reserve no space. */
 static const struct {
 	enum pg_scratch_kind kind; /* and the later kinds */
 	const char *option;
@@ -19,7 +20,8 @@ static const struct {
         {PG_SCRATCH_TRIAL, "--max_worker_processes=0"}, {PG_SCRATCH_TRIAL, "--max_logical_replication_workers=0"},
         {PG_SCRATCH_COPY, "--archive_mode=off"},        {PG_SCRATCH_COPY, "--archive_cleanup_command="},
         {PG_SCRATCH_COPY, "--recovery_end_command="},   {PG_SCRATCH_COPY, "--primary_conninfo="},
-        {PG_SCRATCH_COPY, "--huge_pages=off"},
+        {PG_SCRATCH_COPY, "--huge_pages=off"},          {PG_SCRATCH_COPY, "--wal_recycle=off"},
+        {PG_SCRATCH_COPY, "--min_wal_size=2GB"},        {PG_SCRATCH_COPY, "--max_wal_size=2GB"},
 };
 
 struct command {
