@@ -1326,7 +1326,7 @@ components:
               history: {type: integer}
               from: {type: integer}
               to: {type: integer}
-              obstacle: {type: string, description: present if any of its base backups has one}
+              obstacle: {type: string, description: "why the range does not count as restorable: one of its base backups has an obstacle, or none has passed its check"}
         backups: {type: array, items: {$ref: "#/components/schemas/BaseBackup"}}
         refuted: {type: array, description: backups that have failed a check, items: {$ref: "#/components/schemas/BaseBackup"}}
         running: {$ref: "#/components/schemas/BackupJob"}

@@ -84,19 +84,46 @@ static json_t *progress_json(const struct repo_subject *s)
 	return o;
 }
 
-/* Marks the backups that no node can restore, and the ranges that have only such backups. */
-static void add_obstacles(const struct repo_subject *s, json_t *lists)
+/* Marks the backups that no node can restore. */
+static void add_obstacles(const struct repo_subject *s, json_t *backups)
 {
-	const struct backup_summary *summary = repo_summary(s);
-	json_t *backups = json_object_get(lists, "backups"), *ranges = json_object_get(lists, "ranges");
 	struct err e = ERR_INIT;
 
 	for (size_t i = 0; i < json_array_size(backups); i++)
-		if (repo_access_check_base(s, &summary->backups[i], &e) != ERR_OK)
+		if (repo_access_check_base(s, &repo_summary(s)->backups[i], &e) != ERR_OK)
 			json_object_set_new(json_array_get(backups, i), "obstacle", api_text(e.text));
-	for (size_t i = 0; i < json_array_size(ranges); i++)
-		if (repo_access_check_range(s, &summary->ranges[i], &e) != ERR_OK)
-			json_object_set_new(json_array_get(ranges, i), "obstacle", api_text(e.text));
+}
+
+/* obstacle: NULL if the range is restorable. */
+static void add_range(json_t *ranges, int64_t history, int64_t from_ms, int64_t to_ms, const char *obstacle)
+{
+	json_t *range = json_pack("{s:I,s:I,s:I}", "history", (json_int_t)history, "from", (json_int_t)from_ms, "to",
+	                          (json_int_t)to_ms);
+
+	if (obstacle != NULL)
+		json_object_set_new(range, "obstacle", api_text(obstacle));
+	json_array_append_new(ranges, range);
+}
+
+/* A range is split at its first base that has passed its check. */
+static json_t *ranges_json(const struct repo_subject *s)
+{
+	json_t *ranges = json_array();
+
+	for (size_t i = 0; i < repo_summary(s)->range_count; i++) {
+		const struct backup_range *r = &repo_summary(s)->ranges[i];
+		struct err e = ERR_INIT;
+		int64_t proven_ms = repo_access_find_proven(s, r, &e);
+
+		if (repo_access_check_range(s, r, &e) != ERR_OK || proven_ms > r->to_ms) {
+			add_range(ranges, r->history, r->from_ms, r->to_ms, e.text);
+			continue;
+		}
+		if (proven_ms > r->from_ms)
+			add_range(ranges, r->history, r->from_ms, proven_ms, e.text);
+		add_range(ranges, r->history, proven_ms, r->to_ms, NULL);
+	}
+	return ranges;
 }
 
 static void add_lists(const struct repo_subject *s, bool has_backups, json_t *o)
@@ -107,16 +134,14 @@ static void add_lists(const struct repo_subject *s, bool has_backups, json_t *o)
 	for (size_t i = shown.backup_count; i-- > 0 && json_object_get(o, "checked_at") == NULL;)
 		if (shown.backups[i].is_checked && !shown.backups[i].is_abandoned)
 			json_object_set_new(o, "checked_at", json_integer(shown.backups[i].at_ms));
-	shown.cursor = NULL;
+	json_object_set_new(o, "ranges", ranges_json(s));
 	if (!has_backups)
-		shown.backup_count = shown.refuted_count = 0;
+		return;
+	shown.cursor = NULL;
 	lists = backup_summary_json(&shown);
-	add_obstacles(s, lists);
-	json_object_set(o, "ranges", json_object_get(lists, "ranges"));
-	if (has_backups) {
-		json_object_set(o, "refuted", json_object_get(lists, "refuted"));
-		json_object_set(o, "backups", json_object_get(lists, "backups"));
-	}
+	add_obstacles(s, json_object_get(lists, "backups"));
+	json_object_set(o, "refuted", json_object_get(lists, "refuted"));
+	json_object_set(o, "backups", json_object_get(lists, "backups"));
 }
 
 json_t *repo_status_json(const char *name, bool has_list)

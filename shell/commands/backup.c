@@ -99,7 +99,7 @@ void backup_print_status(const struct out *o, const json_t *subject)
 		fprintf(o->stream, "  %s from %s to %s\n", obstacle[0] != '\0' ? "backed up" : "restorable",
 		        time_text_format(api_int(range, "from", 0), from), time_text_format(api_int(range, "to", 0), to));
 		if (obstacle[0] != '\0')
-			out_wrapped(o, "    but no node can restore all of it: ", obstacle);
+			out_wrapped(o, "    but ", obstacle);
 	}
 	if (running == NULL)
 		return;

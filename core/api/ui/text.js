@@ -82,7 +82,7 @@ const texts = {
   halting: ['shutting down', '正在关闭'], stopped: ['stopped', '已停止'], removing: ['removing', '正在移除'], restoring: ['restoring', '正在恢复'],
   stop: ['stop', '停止'], start: ['start', '启动'], restore: ['restore', '恢复'], upgrade: ['upgrade', '升级'], upgrading: ['upgrading', '正在升级'],
   backups: ['Backups', '备份'], noBackup: ['No backup yet', '尚无备份'], restorable: ['Restorable from {from} to {to}', '可恢复范围：{from} 至 {to}'],
-  unrestorable: ['Backed up from {from} to {to}, but no node can restore all of it', '已备份 {from} 至 {to}，但没有节点能够全部恢复'],
+  unrestorable: ['Backed up from {from} to {to}, but a restore may fail', '已备份 {from} 至 {to}，但恢复可能失败'],
   'job:backup': ['Base backup', '基础备份'], 'job:drill': ['Drill', '恢复演练'], 'job:restore': ['Restore', '恢复'], 'job:upgrade': ['Upgrade', '升级'],
   'job:check': ['Upgrade check', '升级检查'], outageEstimate: ['estimated outage: about {time}', '预计中断：约 {time}'],
   'phase:waiting': ['waiting', '正在等待'], 'phase:shipping': ['shipping logs', '正在传送日志'], 'phase:checking': ['checking', '正在检查'],

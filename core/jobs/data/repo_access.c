@@ -1,5 +1,6 @@
 #include "core/jobs/data/repo_access.h"
 
+#include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_logs.h"
 
 #include <string.h>
@@ -167,14 +168,47 @@ int repo_access_check_base(const struct repo_subject *s, const struct backup_ent
 	return ERR_OK;
 }
 
+static bool is_in_range(const struct backup_entry *base, const struct backup_range *range)
+{
+	return base->history == range->history && base->at_ms >= range->from_ms && base->at_ms <= range->to_ms;
+}
+
 int repo_access_check_range(const struct repo_subject *s, const struct backup_range *range, struct err *e)
 {
 	for (size_t i = repo_summary(s)->backup_count; i-- > 0;) {
 		const struct backup_entry *base = &s->summary->backups[i];
 
-		if (base->history == range->history && base->at_ms >= range->from_ms && base->at_ms <= range->to_ms &&
-		    repo_access_check_base(s, base, e) != ERR_OK)
-			return ERR_REFUSED;
+		if (is_in_range(base, range) && repo_access_check_base(s, base, e) != ERR_OK)
+			return err_wrap(e, "no node can restore all of it");
 	}
 	return ERR_OK;
+}
+
+/* The repository records only the failures that are the backup's own. After any other, a restore still tries the base. */
+static int require_passed(const struct repo_subject *s, const struct backup_entry *base, struct err *e)
+{
+	const struct repo_details *drill = &s->state.last[REPO_DRILL].details;
+	bool was_tried = strcmp(drill->backup, base->name) == 0 && !drill->has_no_space;
+
+	if (was_tried && drill->reached_at == 0 && repo_jobs_failure(s, REPO_DRILL) != NULL)
+		return err_set(e, ERR_REFUSED, "backup %s failed its last drill", base->name);
+	if (!base->is_checked)
+		return err_set(e, ERR_REFUSED, "backup %s has not passed a check", base->name);
+	return ERR_OK;
+}
+
+int64_t repo_access_find_proven(const struct repo_subject *s, const struct backup_range *range, struct err *e)
+{
+	int64_t from_ms = range->from_ms;
+
+	for (size_t i = 0; i < repo_summary(s)->backup_count; i++) {
+		const struct backup_entry *base = &s->summary->backups[i];
+
+		if (!is_in_range(base, range) || base->is_abandoned)
+			continue;
+		if (require_passed(s, base, e) == ERR_OK)
+			return MIN(from_ms, base->at_ms);
+		from_ms = INT64_MAX;
+	}
+	return from_ms;
 }

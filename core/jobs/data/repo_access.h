@@ -19,6 +19,9 @@ node_set repo_access_able_nodes(const struct repo_subject *s, const struct backu
 int repo_access_check_base(const struct repo_subject *s, const struct backup_entry *base, struct err *e) MUST_USE;
 /* The same if that holds for any base in the range: an earlier, smaller one would grow to its size. */
 int repo_access_check_range(const struct repo_subject *s, const struct backup_range *range, struct err *e) MUST_USE;
+/* Promise 9: the time from which the range rests on a base that has passed its check; INT64_MAX: it has no such base. If that
+ * is after the range's start, e says why. */
+int64_t repo_access_find_proven(const struct repo_subject *s, const struct backup_range *range, struct err *e);
 /* Ends the node's check, and forgets its result. */
 void repo_access_reset(struct repo_access *a);
 

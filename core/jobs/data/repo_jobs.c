@@ -126,6 +126,8 @@ static void ended(void *owner)
 		s->state.ok_at[d->kind] = r->started_at;
 	else if (r->result != JOB_FAILED && earlier_error != NULL) /* it has disproved nothing */
 		str_copy(d->earlier_error, sizeof d->earlier_error, earlier_error);
+	if (d->kind == REPO_DRILL && earlier_error != NULL && d->backup[0] == '\0') /* the base that failed stays known */
+		str_copy(d->backup, sizeof d->backup, s->state.last[REPO_DRILL].details.backup);
 	record_event(s);
 	if (r->result == JOB_OK && (d->kind == REPO_DRILL || repo_jobs_failure(s, REPO_DRILL) == NULL))
 		s->drill.failures = 0;
