@@ -114,15 +114,18 @@ static bool was_recovered(const struct manifest *base)
 	return base->finding != FINDING_NONE && base->finding != FINDING_VERIFIED;
 }
 
-/* Damage that shows only after a base has been proven comes from its logs. */
+/* Damaged pages that show only after a base has been proven come from its logs. */
 static void record_fault(struct operation *op, const struct manifest *base, const struct backup_recovery *r)
 {
 	bool is_in_logs = r->outcome->fault == BACKUP_BAD_REPLAY;
 	int64_t limit_ms = is_in_logs ? MAX(r->outcome->commit_ms, base->at_ms) : base->at_ms;
+	bool is_incomplete = r->outcome->fault == BACKUP_MISSING_FILES;
 
-	if (base->finding == FINDING_BROKEN || (base->finding == FINDING_LIMITED && base->limit_ms <= limit_ms))
+	if (base->finding == FINDING_BROKEN)
 		return;
-	if (r->position == base->to || (!is_in_logs && !was_recovered(base)))
+	if (!is_incomplete && base->finding == FINDING_LIMITED && base->limit_ms <= limit_ms)
+		return;
+	if (is_incomplete || r->position == base->to || (!is_in_logs && !was_recovered(base)))
 		audit_record(op, base, FINDING_BROKEN, clock_wall_ms());
 	else
 		audit_record(op, base, FINDING_LIMITED, limit_ms);

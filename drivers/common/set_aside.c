@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
-#include <glob.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -272,24 +271,24 @@ static bool has_entry(const struct driver_ctx *ctx, const char *root, uint64_t e
 	return is_found;
 }
 
+static int add_link(const struct tree_entry *entry, void *text, struct err *e)
+{
+	char target[PATH_MAX];
+
+	(void)e;
+	if (entry->is_link && file_read_link(entry->path, target))
+		buf_printf(text, "\n%s -> %s", entry->relative, target);
+	return ERR_OK;
+}
+
 static int record_links(const struct tree *data, const char *entry, struct err *e)
 {
 	char path[PATH_MAX];
 	struct buf text = {0};
-	int rc = ERR_OK;
+	int rc = tree_visit(data, &(struct tree_visitor){.visit = add_link, .arg = &text}, e);
 
-	for (const char *const *pattern = data->follow; pattern != NULL && *pattern != NULL; pattern++) {
-		glob_t found = {0};
-
-		snprintf(path, sizeof path, "%s/%s", data->root, *pattern);
-		(void)glob(path, 0, NULL, &found);
-		for (size_t i = 0; i < found.gl_pathc; i++)
-			if (file_read_link(found.gl_pathv[i], path))
-				buf_printf(&text, "\n%s -> %s", found.gl_pathv[i] + strlen(data->root) + 1, path);
-		globfree(&found);
-	}
 	snprintf(path, sizeof path, "%s/" LINKS_FILE, entry);
-	if (text.len > 0)
+	if (rc == ERR_OK && text.len > 0)
 		rc = file_write(path, text.data, text.len, e);
 	buf_done(&text);
 	return rc;

@@ -22,6 +22,7 @@ struct walk {
 	/* Called for a directory before its content. */
 	int (*visit)(struct walk *w, const struct statx *st, struct err *e);
 	char path[PATH_MAX]; /* of the visited file */
+	bool is_link;
 	const char *target;
 	struct statx target_st;
 	uint64_t bytes;
@@ -37,7 +38,7 @@ static const char *relative(const struct walk *w)
 static bool is_followed(const struct walk *w)
 {
 	for (const char *const *p = w->tree->follow; p != NULL && *p != NULL; p++)
-		if (fnmatch(*p, relative(w), FNM_PATHNAME) == 0)
+		if (fnmatch(*p, relative(w), FNM_PATHNAME | FNM_EXTMATCH) == 0)
 			return true;
 	return false;
 }
@@ -55,6 +56,19 @@ static bool is_skipped(const char *name)
 static int examine(const char *path, int flags, struct statx *ret)
 {
 	return statx(AT_FDCWD, path, flags, STATX_BASIC_STATS | STATX_MNT_ID, ret);
+}
+
+/* A followed link whose target cannot be examined counts as a link. */
+static bool examine_entry(struct walk *w, struct statx *ret)
+{
+	struct statx target;
+
+	if (examine(w->path, AT_SYMLINK_NOFOLLOW, ret) != 0)
+		return false;
+	w->is_link = S_ISLNK(ret->stx_mode);
+	if (w->is_link && is_followed(w) && examine(w->path, 0, &target) == 0)
+		*ret = target;
+	return true;
 }
 
 static int fail_unless_vanished(const struct walk *w, const char *action, struct err *e)
@@ -82,7 +96,7 @@ static int walk_dir(struct walk *w, struct err *e)
 			rc = err_sys(e, ENAMETOOLONG, "read \"%s\"", w->tree->root);
 		else if (w->visitor.skipped != NULL && fnmatch(w->visitor.skipped, relative(w), FNM_EXTMATCH) == 0)
 			continue;
-		else if ((!is_followed(w) || examine(w->path, 0, &st) != 0) && examine(w->path, AT_SYMLINK_NOFOLLOW, &st) != 0)
+		else if (!examine_entry(w, &st))
 			rc = fail_unless_vanished(w, "stat", e);
 		else if ((rc = w->visit(w, &st, e)) == ERR_OK && S_ISDIR(st.stx_mode))
 			rc = walk_dir(w, e);
@@ -206,6 +220,7 @@ static int call_visitor(struct walk *w, const struct statx *st, struct err *e)
 	struct tree_entry entry = {.path = w->path,
 	                           .relative = relative(w),
 	                           .is_dir = S_ISDIR(st->stx_mode),
+	                           .is_link = w->is_link,
 	                           .can_link = w->visitor.target != NULL && is_same_mount(st, &w->target_st),
 	                           .bytes = st->stx_size,
 	                           .device = makedev(st->stx_dev_major, st->stx_dev_minor)};

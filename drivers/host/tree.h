@@ -10,7 +10,8 @@
 /* A directory without the working directories of an exchange (swap.h). */
 struct tree {
 	const char *root;
-	/* Symbolic links that count as what they point to: fnmatch patterns relative to root, NULL-terminated. May be NULL. */
+	/* Symbolic links that count as what they point to: extended fnmatch patterns relative to root, NULL-terminated. May be
+	 * NULL. */
 	const char *const *follow;
 };
 
@@ -30,6 +31,7 @@ int tree_copy_rest(const char *from, const char *to, struct err *e) MUST_USE;
 struct tree_entry {
 	const char *path, *relative;
 	bool is_dir;   /* else a regular file */
+	bool is_link;  /* path is a symbolic link to it */
 	bool can_link; /* into the visitor's target */
 	uint64_t bytes, device;
 };

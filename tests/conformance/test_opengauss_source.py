@@ -288,3 +288,16 @@ def test_a_delay_of_replay_is_undone(user, node):
     user.write(p)
     n.wait_note("reset recovery_min_apply_delay")
     wait_holds(user, n, user.holds(p))
+
+
+def test_a_build_that_skips_a_linked_database_is_refused(user, node):
+    old, new = primary(node), node(2)
+    user.write(old)
+    old.do(STOP, mode=FAST)
+    os.rename(old.data + "/base/1", old.dir + "/moved")
+    os.symlink(old.dir + "/moved", old.data + "/base/1")
+    old.promote(2)
+    new.epoch = 2
+    reply = new.ask(REBUILD, **old.peer())
+    assert reply.rc == REFUSED and b'skipped "base/1"' in reply.text
+    assert new.ask(START).rc == REFUSED

@@ -13,6 +13,7 @@
 #include "drivers/pgbase/backup/backup_kept.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
+#include "drivers/pgbase/check/links.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -269,8 +270,10 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	char locations[PATH_MAX], spaces[PATH_MAX], path[PATH_MAX];
 	struct pg_source s;
 	uint64_t start = 0, end;
-	int rc = require_space(ctx, work_dir, e);
+	int rc = pg_links_check(ctx, e);
 
+	if (rc == ERR_OK)
+		rc = require_space(ctx, work_dir, e);
 	if (rc != ERR_OK)
 		return rc;
 	backup_path(work_dir, PG_LOCATIONS, locations);

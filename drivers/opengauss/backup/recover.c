@@ -7,6 +7,7 @@
 #include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/verbs/verbs.h"
 #include "drivers/pgbase/backup/backup_conf.h"
+#include "drivers/pgbase/backup/backup_confine.h"
 #include "drivers/pgbase/backup/backup_kept.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
@@ -46,7 +47,7 @@ static int recover_to_target(struct driver_ctx *scratch, const struct buf *sourc
 	int rc;
 
 	if ((rc = og_layout_relink(r->data_dir, r->data_dir, e)) != ERR_OK ||
-	    (rc = pg_backup_spaces_check(r->data_dir, e)) != ERR_OK ||
+	    (rc = pg_backup_confine(scratch, r, e)) != ERR_OK ||
 	    (rc = file_make_dirs(pg_data_path(scratch, "pg_xlog", path), 0700, e)) != ERR_OK ||
 	    (rc = og_terms_open(scratch, r->data_dir, &wal, &control, e)) != ERR_OK ||
 	    (rc = pg_backup_gather_segments(&wal, r, e)) != ERR_OK ||
@@ -88,8 +89,10 @@ static int recover_kept(struct driver_ctx *scratch, const struct buf *source, co
 	char path[DRIVER_PATH_SIZE];
 	struct pg_control control;
 	struct pg_wal wal;
-	int rc = og_terms_open(scratch, r->data_dir, &wal, &control, e);
+	int rc = pg_backup_confine(scratch, r, e);
 
+	if (rc == ERR_OK)
+		rc = og_terms_open(scratch, r->data_dir, &wal, &control, e);
 	if (rc == ERR_OK)
 		rc = pg_kept_prepare(r->kept, &wal, &control, e);
 	if (rc == ERR_OK)
@@ -190,7 +193,7 @@ int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 		rc = og_check_create(ctx, NULL, e);
 	else if (rc == ERR_OK)
 		rc = og_check_create(&scratch, NULL, e);
-	if (rc != ERR_OK || r->is_drill || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
+	if (rc != ERR_OK || r->is_drill || (rc = pg_backup_confine(&scratch, r, e)) != ERR_OK ||
 	    (rc = file_each_entry(backup_path(dir, PG_LOCATIONS, path), move_space, dir, e)) != ERR_OK)
 		return rc;
 	return pg_backup_spaces_choose(ctx, dir, e);

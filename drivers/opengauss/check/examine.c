@@ -6,6 +6,7 @@
 #include "drivers/opengauss/replication/replication.h"
 #include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/check/links.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <stdio.h>
@@ -132,6 +133,8 @@ static void try_hazards(struct driver_ctx *ctx, struct doctor *d)
 	int rc = og_hazards_check(ctx, &e);
 
 	doctor_note(d, rc == ERR_OK, "the version and the configuration can be managed", rc != ERR_OK ? e.text : NULL);
+	rc = pg_links_check(ctx, &e);
+	doctor_note(d, rc == ERR_OK, "base backups and builds can copy all data", rc != ERR_OK ? e.text : NULL);
 	rc = og_settings_preview(ctx, &changes, &e);
 	doctor_note(d, rc == ERR_OK, "changes to postgresql.conf at the next start:", rc != ERR_OK ? e.text : changes.data);
 	buf_done(&changes);

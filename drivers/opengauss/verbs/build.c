@@ -14,6 +14,7 @@
 #include "drivers/opengauss/server/session.h"
 #include "drivers/opengauss/verbs/verbs.h"
 #include "drivers/pgbase/check/files.h"
+#include "drivers/pgbase/check/links.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -30,6 +31,7 @@
 #define REACH_MS      5000
 #define ADMIT_MS      15000
 #define ADMIT_POLL_MS 250
+#define CONF_SQL      "SELECT pg_catalog.pg_read_file('postgresql.conf')"
 
 static int finish_connect(int fd)
 {
@@ -147,7 +149,8 @@ static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, struct p
 }
 
 /* The primary admits a new node a moment after it has joined. */
-static int fetch_conf(struct driver_ctx *ctx, const struct dbd_msg *order, int wait_ms, PGresult **ret, struct err *e)
+static int ask_peer(struct driver_ctx *ctx, const struct dbd_msg *order, const char *sql, int wait_ms, PGresult **ret,
+                    struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + wait_ms;
 	PGconn *conn;
@@ -157,7 +160,7 @@ static int fetch_conf(struct driver_ctx *ctx, const struct dbd_msg *order, int w
 		usleep(ADMIT_POLL_MS * 1000);
 	if (rc != ERR_OK)
 		return rc;
-	rc = pg_run(conn, "SELECT pg_catalog.pg_read_file('postgresql.conf')", OG_PEER_MS, ret, e);
+	rc = pg_run(conn, sql, OG_PEER_MS, ret, e);
 	PQfinish(conn);
 	return rc;
 }
@@ -185,7 +188,7 @@ static int renew_secret(struct driver_ctx *ctx, const struct dbd_msg *order, str
 	PGresult *r;
 	int rc;
 
-	if (fetch_conf(ctx, order, 0, &r, &why) != ERR_OK)
+	if (ask_peer(ctx, order, CONF_SQL, 0, &r, &why) != ERR_OK)
 		return ERR_OK;
 	buf_puts(&theirs.text, PQgetvalue(r, 0, 0));
 	PQclear(r);
@@ -204,7 +207,7 @@ static int prepare_dir(struct driver_ctx *ctx, const struct dbd_msg *order, stru
 
 	if (!file_exists(driver_path(ctx, PG_CREATING, marker)) && pg_data_has(ctx, "postgresql.conf"))
 		return renew_secret(ctx, order, e);
-	if (fetch_conf(ctx, order, ADMIT_MS, &r, &why) != ERR_OK) {
+	if (ask_peer(ctx, order, CONF_SQL, ADMIT_MS, &r, &why) != ERR_OK) {
 		driver_note(ctx, ERR_REFUSED, "using default settings, because those of %s cannot be read: %s",
 		            order->peer_node, why.text);
 		return og_initdb(ctx, e);
@@ -302,6 +305,32 @@ int og_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	return rc == ERR_OK ? og_role_write(ctx, &role, e) : rc;
 }
 
+/* Promise 9: a build skips a database whose directory is a symbolic link, and succeeds. A peer that refuses the question, as a
+ * derivative may, is copied without this check. */
+static int build_all_databases(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	static const char sql[] = "SELECT concat('base/', d) FROM pg_catalog.pg_ls_dir('base') d WHERE d ~ '^[0-9]+$'";
+	char marker[DRIVER_PATH_SIZE];
+	struct err why = ERR_INIT;
+	PGresult *dirs;
+	int rc;
+
+	if (ask_peer(ctx, order, sql, 0, &dirs, &why) != ERR_OK)
+		dirs = NULL;
+	rc = build(ctx, order, "full", PG_REBUILDING, e);
+	for (int i = 0; rc == ERR_OK && i < PQntuples(dirs); i++) {
+		if (pg_data_has(ctx, PQgetvalue(dirs, i, 0)))
+			continue;
+		rc = file_write(driver_path(ctx, PG_REBUILDING, marker), "", 0, e);
+		if (rc == ERR_OK)
+			rc = err_set(e, ERR_REFUSED,
+			             "the build skipped \"%s\" of node \"%s\", as it does a symbolic link: " PG_LINK_ADVICE,
+			             PQgetvalue(dirs, i, 0), order->peer_node);
+	}
+	PQclear(dirs);
+	return rc;
+}
+
 int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
@@ -315,7 +344,7 @@ int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		return e->code;
 	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = set_aside_data(ctx, order, e)) != ERR_OK ||
 	    (rc = prepare_dir(ctx, order, e)) != ERR_OK || (rc = og_settings_write_for_build(ctx, &role, e)) != ERR_OK ||
-	    (rc = build(ctx, order, "full", PG_REBUILDING, e)) != ERR_OK || (rc = clear_markers(ctx, e)) != ERR_OK)
+	    (rc = build_all_databases(ctx, order, e)) != ERR_OK || (rc = clear_markers(ctx, e)) != ERR_OK)
 		return rc;
 	return og_role_write(ctx, &role, e);
 }

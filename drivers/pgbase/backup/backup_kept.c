@@ -8,9 +8,6 @@
 
 #include <string.h>
 
-#define DATA_FILES                                                                                                             \
-	"{global,base,base/*,base/*/*,pg_tblspc/"                                                                              \
-	"*,pg_{wal,xlog,*xact,clog,csnlog,subtrans,twophase,commit_ts,logical,replslot}}"
 #define ROLE_FILES "{postmaster.*,*.signal,mha.*,.mha-*,term_file,gaussdb.state,*.conf.bak,*.lock}"
 
 int pg_kept_read(struct driver_ctx *ctx, struct backup_kept *k, struct err *e)
@@ -70,11 +67,9 @@ int pg_kept_prepare(const struct backup_kept *k, const struct pg_wal *w, const s
 	struct pg_scan scan = pg_backup_scan_from(w, control->redo);
 	char path[PATH_MAX], locations[PATH_MAX];
 	const char *copy = w->data_dir;
-	int rc = backup_each_match(copy, DATA_FILES, backup_refuse_link, NULL, e);
+	int rc = backup_each_match(copy, ROLE_FILES, backup_remove_entry, NULL, e);
 
 	scan.locations = backup_path(copy, PG_LOCATIONS, locations);
-	if (rc == ERR_OK)
-		rc = backup_each_match(copy, ROLE_FILES, backup_remove_entry, NULL, e);
 	if (rc == ERR_OK)
 		rc = file_remove_tree(backup_path(copy, "pg_replslot", path), false, e);
 	if (rc == ERR_OK)

@@ -9,7 +9,7 @@
 int pg_kept_read(struct driver_ctx *ctx, struct backup_kept *k, struct err *e);
 
 /* Remove the role and the slots from the copy in w->data_dir, and record where its tablespaces belong (backup_spaces.h). Fails
- * if its server could write outside it, or if its WAL does not reach k->position. */
+ * if its WAL does not reach k->position. */
 int pg_kept_prepare(const struct backup_kept *k, const struct pg_wal *w, const struct pg_control *control,
                     struct err *e) MUST_USE;
 

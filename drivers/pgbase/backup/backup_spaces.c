@@ -72,22 +72,6 @@ int pg_backup_spaces_record(const struct driver_ctx *ctx, const char *dir, struc
 	return file_each_entry(pg_data_path(ctx, "pg_tblspc", from), record, &(struct walk){ctx, to}, e);
 }
 
-static int check(const char *path, const char *oid, const void *copy, struct err *e)
-{
-	char location[PATH_MAX];
-
-	if (file_read_link(path, location) && !is_inside(location, copy))
-		return err_set(e, ERR_IO, "the files of tablespace %s (\"%s\") are not in the backup", oid, location);
-	return ERR_OK;
-}
-
-int pg_backup_spaces_check(const char *copy, struct err *e)
-{
-	char dir[PATH_MAX];
-
-	return file_each_entry(backup_path(copy, "pg_tblspc", dir), check, copy, e);
-}
-
 struct census {
 	const char *copy;
 	unsigned *count;

@@ -13,9 +13,6 @@ int pg_backup_spaces_list(struct driver_ctx *ctx, struct buf *names, struct err 
 /* Write the running server's PG_LOCATIONS into dir. */
 int pg_backup_spaces_record(const struct driver_ctx *ctx, const char *dir, struct err *e) MUST_USE;
 
-/* Fails if a tablespace of the copy is outside of it. */
-int pg_backup_spaces_check(const char *copy, struct err *e) MUST_USE;
-
 /* Fails if replicas could not be copied from a database with the recovered copy's locations. */
 int pg_backup_spaces_check_limits(const char *copy, struct err *e) MUST_USE;
 

@@ -18,6 +18,14 @@
 #define PID_FILE_MAX 4096
 #define LOG_TAIL     8192
 
+/* The links to temporary files may lead to a directory that others use too. */
+const char *const pg_linked_dirs[] = {PG_DATA_ENTRY,
+                                      PG_DATA_ENTRY "/!(pgsql_tmp)",
+                                      PG_DATA_ENTRY "/*/*",
+                                      PG_DATA_ENTRY "/*/*/!(pgsql_tmp)",
+                                      PG_DATA_ENTRY "/*/*/*/*",
+                                      NULL};
+
 char *pg_data_path(const struct driver_ctx *ctx, const char *name, char *buf)
 {
 	snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->inst->data_dir, name);

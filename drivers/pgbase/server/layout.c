@@ -9,6 +9,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -40,9 +41,7 @@ static bool is_wal(const char *name)
 /* Of the server's own directories, only pg_wal can be a link: a base backup skips the others. */
 static bool is_node_link(const char *name)
 {
-	return is_wal(name) || strcmp(name, "pg_log") == 0 ||
-	       (strcmp(name, "base") != 0 && strcmp(name, "global") != 0 &&
-	        (strncmp(name, "pg_", 3) != 0 || strchr(name, '.') != NULL));
+	return is_wal(name) || fnmatch(PG_DATA_ENTRY, name, FNM_EXTMATCH) != 0;
 }
 
 static void read_dir(const char *root, bool is_data_dir, struct pg_layout *l)

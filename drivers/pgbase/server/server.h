@@ -68,9 +68,12 @@ void pg_role_sync_names(const struct pg_role *role, struct buf *out);
 /* Set ret's sync_members and sync_count from a value of synchronous_standby_names. */
 void pg_parse_sync_names(const char *text, struct dbd_report *ret);
 
-/* tablespace.c */
-/* The symbolic links in a data directory that lead to more of its data, for set_aside.h. */
+/* data_dir.c: the symbolic links in a data directory that lead to more of its data (struct tree). */
 extern const char *const pg_linked_dirs[];
+/* An extended fnmatch pattern of the data directory's entries that belong to the database. The others belong to the node. */
+#define PG_DATA_ENTRY "@(base|global|undo|PG_VERSION|pg_!(log|audit|perf|stat_tmp|*.*))"
+
+/* tablespace.c */
 #define PG_TABLE_FILES "[1-9]*([0-9.])" /* an extended fnmatch pattern of their names */
 struct pg_spaces {
 	unsigned count;

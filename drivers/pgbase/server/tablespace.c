@@ -20,8 +20,6 @@
 
 #define LOCATIONS(oids) "SELECT path FROM " oids ", pg_tablespace_location(oid::oid) path WHERE path LIKE '/%' ORDER BY 1"
 
-const char *const pg_linked_dirs[] = {"pg_wal", "pg_xlog", "pg_tblspc/*", NULL};
-
 int pg_space_check(const char *path, unsigned index, struct err *e)
 {
 	if (index < PG_SPACES_MAX && strlen(path) < PG_SPACE_SIZE && strchr(path, '=') == NULL)

@@ -3,10 +3,12 @@
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_conf.h"
+#include "drivers/pgbase/backup/backup_confine.h"
 #include "drivers/pgbase/backup/backup_end.h"
 #include "drivers/pgbase/backup/backup_kept.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
+#include "drivers/pgbase/check/links.h"
 #include "drivers/pgbase/server/auto_conf.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/layout.h"
@@ -14,9 +16,9 @@
 #include "drivers/postgresql/backup/isolate.h"
 #include "drivers/postgresql/backup/kept.h"
 #include "drivers/postgresql/backup/page_stream.h"
-#include "drivers/postgresql/backup/pages.h"
 #include "drivers/postgresql/backup/wal_feed.h"
 #include "drivers/postgresql/check/check.h"
+#include "drivers/postgresql/check/pages.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/server/scratch.h"
@@ -158,9 +160,11 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	struct buf *names = &ret->names;
 	struct pg_source s;
 	uint64_t start;
-	int rc = read_source(ctx, &s, e);
+	int rc = pg_links_check(ctx, e);
 
 	(void)work_dir;
+	if (rc == ERR_OK)
+		rc = read_source(ctx, &s, e);
 	if (rc != ERR_OK)
 		return rc;
 	if (PQserverVersion(pg_of(ctx)->conn) < 150000)
@@ -211,8 +215,8 @@ static int run_scratch(struct driver_ctx *ctx, const struct backup_recovery *r, 
 	                  !file_is_empty_dir(backup_path(r->data_dir, "pg_tblspc", path));
 	const char *options[] = {lsn, timeline, "--recovery_target_inclusive=on", "--recovery_target_action=promote",
 	                         wal_feed_option, "--lc_messages=C", "--exit_on_error=on", "--lock_timeout=10s",
-	                         "--hot_standby=off", "--shared_preload_libraries=", "--shared_buffers=64MB",
-	                         "--wal_recycle=off", "--fsync=off", "--log_min_messages=fatal",
+	                         "--hot_standby=off", "--shared_preload_libraries=", "--shared_buffers=64MB", "--fsync=off",
+	                         "--log_min_messages=fatal",
 	                         major >= 18 ? "--max_active_replication_origins=" ORIGINS : "--max_replication_slots=" ORIGINS,
 	                         /* Releases before August 2022 lack this setting. */
 	                         has_spaces ? "--allow_in_place_tablespaces=on" : NULL, NULL};
@@ -335,6 +339,12 @@ static int check_programs(struct driver_ctx *ctx, unsigned version, struct err *
 	return rc;
 }
 
+static int refuse_page(const struct pg_bad_page *page, void *outcome, struct err *e)
+{
+	((struct backup_outcome *)outcome)->fault = BACKUP_BAD_PAGES;
+	return err_set(e, ERR_IO, "invalid page in block %u of \"%s\"", page->block, page->relative);
+}
+
 static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
 	struct config_instance inst = *ctx->inst;
@@ -351,7 +361,7 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 	scratch.inst = &inst;
 	if (used < pg_position_parse(r->end).timeline)
 		used = pg_position_parse(r->end).timeline;
-	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK)
+	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = pg_backup_confine(&scratch, r, e)) != ERR_OK)
 		return rc;
 	if (r->kept != NULL)
 		rc = pg_kept_replay(&scratch, r, used, e);
@@ -363,7 +373,7 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 	used = pg_timelines_newest(&scratch);
 	if ((rc = file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e)) != ERR_OK)
 		return rc;
-	if (r->must_check && (rc = pg_pages_check(&scratch, r->outcome, e)) != ERR_OK)
+	if (r->must_check && (rc = pg_pages_check(&scratch, dir, refuse_page, r->outcome, e)) != ERR_OK)
 		return rc;
 	if ((rc = pg_backup_spaces_check_limits(dir, e)) != ERR_OK || (rc = check_settings(ctx, &scratch, e)) != ERR_OK)
 		return rc;

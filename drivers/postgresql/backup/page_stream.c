@@ -3,12 +3,11 @@
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/server.h"
-#include "drivers/postgresql/backup/pages.h"
+#include "drivers/postgresql/check/pages.h"
 
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -17,15 +16,10 @@
 #define PAGE_BYTES  8192
 #define FILE_BLOCKS 131072
 
-#define LANES 32
-#define ROWS  (PAGE_BYTES / sizeof(uint32_t) / LANES)
-
 union page {
 	struct {
 		uint32_t lsn_high, lsn_low;
-		uint16_t checksum, flags, lower, upper;
 	};
-	uint32_t words[ROWS][LANES];
 	unsigned char bytes[PAGE_BYTES];
 };
 
@@ -44,30 +38,6 @@ struct check {
 	/* Whether the cluster has checksums shows only in pg_control, which follows most of the pages. */
 	struct worst with_checksums, without_checksums;
 };
-
-static uint32_t mix(uint32_t value)
-{
-	return (value * 16777619) ^ (value >> 17);
-}
-
-/* The seeds and steps are fixed by PostgreSQL's page format (storage/checksum_impl.h). */
-static bool has_right_checksum(union page page, uint32_t block)
-{
-	uint32_t lanes[LANES] = {0x5B1F36E9, 0xB8525960, 0x02AB50AA, 0x1DE66D2A, 0x79FF467A, 0x9BB9F8A3, 0x217E7CD2,
-	                         0x83E13D2C, 0xF8D4474F, 0xE39EB970, 0x42C6AE16, 0x993216FA, 0x7B093B5D, 0x98DAFF3C,
-	                         0xF718902A, 0x0B1C9CDB, 0xE58F764B, 0x187636BC, 0x5D7B3BB1, 0xE73DE7DE, 0x92BEC979,
-	                         0xCCA6C0B2, 0x304A0979, 0x85AA43D4, 0x783125BB, 0x6CA8EAA2, 0xE407EAC6, 0x4B5CFC3E,
-	                         0x9FBF8C76, 0x15CA20BE, 0xF2CA9FD3, 0x959BD756};
-	uint32_t stored = page.checksum, sum = block;
-
-	page.checksum = 0;
-	for (size_t row = 0; row < ROWS; row++)
-		for (size_t i = 0; i < LANES; i++)
-			lanes[i] = mix(lanes[i] ^ page.words[row][i]);
-	for (size_t i = 0; i < LANES; i++)
-		sum ^= mix(mix(lanes[i]));
-	return stored == sum % UINT16_MAX + 1;
-}
 
 static uint64_t lsn_of(const union page *page)
 {
@@ -114,8 +84,7 @@ static void note(const struct check *c, struct worst *w, const union page *page,
 
 static int check_relation(struct check *c, struct err *e)
 {
-	const char *dot = strchr(c->file->name, '.');
-	uint32_t first = dot != NULL ? (uint32_t)strtoul(dot + 1, NULL, 10) * FILE_BLOCKS : 0;
+	uint32_t first = pg_pages_segment(c->file->name) * FILE_BLOCKS;
 
 	for (uint32_t block = 0; c->file->left > 0; block++) {
 		size_t len = MIN(c->file->left, PAGE_BYTES);
@@ -126,11 +95,9 @@ static int check_relation(struct check *c, struct err *e)
 		if (rc != ERR_OK)
 			return rc;
 		is_valid = pg_page_is_valid(page.bytes, PAGE_BYTES);
-		if (is_valid && page.upper == 0) /* only zeros: the file was being extended */
-			continue;
 		if (!is_valid)
 			note(c, &c->without_checksums, &page, len, block);
-		if (!is_valid || !has_right_checksum(page, first + block))
+		if (!is_valid || !pg_page_has_right_checksum(page.bytes, PAGE_BYTES, first + block))
 			note(c, &c->with_checksums, &page, len, block);
 	}
 	return ERR_OK;
@@ -156,7 +123,6 @@ static int conclude(const struct check *c, struct backup_stream *s, struct err *
 	return err_set(e, ERR_IO, "invalid page in %s", worst->place);
 }
 
-/* The server rebuilds damaged pages of free space and visibility maps by itself. */
 int pg_page_stream_check(struct driver_ctx *ctx, struct backup_stream *s, struct err *e)
 {
 	struct check c = {.ctx = ctx, .file = s->files};
@@ -171,7 +137,7 @@ int pg_page_stream_check(struct driver_ctx *ctx, struct backup_stream *s, struct
 			return conclude(&c, s, e);
 		if (rc != ERR_OK)
 			break;
-		if (fnmatch(PG_DATABASE_DIR "/+([0-9.])?(_init)", c.file->name, FNM_EXTMATCH) == 0)
+		if (fnmatch(PG_CHECKED_FILE, c.file->name, FNM_EXTMATCH) == 0)
 			rc = check_relation(&c, e);
 		else if (fnmatch("@(PG_VERSION|global/pg_control)", c.file->name, FNM_EXTMATCH) == 0)
 			rc = tar_stream_save(c.file, backup_path(s->work_dir, c.file->name, path), e);

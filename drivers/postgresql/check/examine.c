@@ -1,5 +1,6 @@
 #include "drivers/check/doctor_note.h"
 #include "drivers/host/file.h"
+#include "drivers/pgbase/check/links.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/layout.h"
 #include "drivers/pgbase/server/server.h"
@@ -19,6 +20,8 @@ static void examine_files(struct driver_ctx *ctx, struct doctor *d)
 
 	if (rc == ERR_OK && is_managed && ctx->server_pid != 0)
 		rc = pg_layout_check_lost(ctx, &e);
+	if (rc == ERR_OK)
+		rc = pg_links_check(ctx, &e);
 	doctor_note(d, rc == ERR_OK, "the disk layout, tablespaces, hba rules and TLS settings allow replicas",
 	            rc == ERR_OK ? NULL : e.text);
 	pg_server_conf_list_replaced(ctx, &text);

@@ -32,9 +32,6 @@
 
 #define DATABASES "(SELECT string_agg(oid || ' ' || xmin, ',' ORDER BY oid) FROM pg_database)"
 
-const char *const upgrade_followed[] = {"pg_*",     "PG_VERSION", "global",   "base",       "global/*",     "base/*",
-                                        "base/*/*", "pg_*/*",     "pg_*/*/*", "pg_*/*/*/*", "pg_*/*/*/*/*", NULL};
-
 struct copy {
 	const struct upgrade *u;
 	char early[PATH_MAX];
@@ -143,8 +140,7 @@ static int run_recovery(const struct copy *c, uint64_t checkpoint, struct err *e
 	char path[PATH_MAX], target[64];
 	bool has_spaces = !file_is_empty_dir(backup_path(c->early, "pg_tblspc", path));
 	const char *options[] = {target, "--recovery_target_timeline=current", "--recovery_target_action=shutdown",
-	                         "--restore_command=echo %f; false", "--hot_standby=off", "--wal_recycle=off",
-	                         "--unix_socket_directories=.",
+	                         "--restore_command=echo %f; false", "--hot_standby=off", "--unix_socket_directories=.",
 	                         /* Releases before August 2022 lack this setting. */
 	                         has_spaces ? "--allow_in_place_tablespaces=on" : NULL, NULL};
 	int rc = upgrade_copy_settings(c->u, c->early, e);
@@ -260,7 +256,7 @@ static int take_base(struct copy *c, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	c->fetched = c->replayed = pg_parse_lsn(PQgetvalue(before, 0, 0));
-	rc = tree_visit(&(struct tree){c->wal.data_dir, upgrade_followed}, &visitor, e);
+	rc = tree_visit(&(struct tree){c->wal.data_dir, pg_linked_dirs}, &visitor, e);
 	if (rc == ERR_OK)
 		rc = query(c, stop, &after, e);
 	/* Replay would create a database from its template as that was copied, which may be later. */
@@ -368,7 +364,7 @@ int upgrade_copy_finish(const struct upgrade *u, const struct pg_control *contro
 	if (rc != ERR_OK)
 		return rc;
 	meter_start(dir, "pg_wal", 0);
-	rc = tree_visit(&(struct tree){c.wal.data_dir, upgrade_followed}, &visitor, e);
+	rc = tree_visit(&(struct tree){c.wal.data_dir, pg_linked_dirs}, &visitor, e);
 	meter_stop();
 	if (rc == ERR_OK)
 		rc = copy_wal(&c, control->checkpoint, control->checkpoint + CHECKPOINT_BYTES, dir, e);

@@ -6,9 +6,6 @@
 #include "drivers/pgbase/server/state.h"
 #include "drivers/postgresql/upgrade/work.h"
 
-/* The symbolic links whose targets are copied, for struct tree. Other links are left out. */
-extern const char *const upgrade_followed[];
-
 /* When a file of the data directory is copied, if all goes well. */
 enum upgrade_copy_time { UPGRADE_COPY_NEVER, UPGRADE_COPY_EARLY, UPGRADE_COPY_LATE };
 enum upgrade_copy_time upgrade_copy_time_of(const struct driver_ctx *ctx, const struct tree_entry *file);

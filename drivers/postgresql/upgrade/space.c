@@ -2,6 +2,7 @@
 
 #include "core/base/fs_space.h"
 #include "drivers/host/space.h"
+#include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/upgrade/copy.h"
 
 #include <errno.h>
@@ -106,7 +107,7 @@ int upgrade_space_check(const struct upgrade *u, bool is_primary, uint64_t catal
 	if (rc == ERR_OK)
 		rc = add_root(&c, data_dir, catalog_bytes, e);
 	if (rc == ERR_OK)
-		rc = tree_visit(&(struct tree){data_dir, upgrade_followed}, &visitor, e);
+		rc = tree_visit(&(struct tree){data_dir, pg_linked_dirs}, &visitor, e);
 	for (size_t i = 0; rc == ERR_OK && i < c.count; i++) {
 		rc = check_disk(&c.disks[i], e);
 		c.sizes.needed_bytes += c.disks[i].bytes;

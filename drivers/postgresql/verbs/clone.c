@@ -2,12 +2,12 @@
  */
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/tool.h"
 #include "drivers/common/history_id.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/verbs/basebackup.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
 #include <stdlib.h>
@@ -17,36 +17,6 @@
 
 #define SOURCE_LIMIT_MS 2000
 #define AGAIN_S         3600
-
-/* WAL from the clone's end on is kept by this member's slot until it follows. Without a free one the clone is worth more than
- * that. */
-static int run_basebackup(struct driver_ctx *ctx, const struct dbd_msg *peer, const char *dir, struct err *e)
-{
-	char program[DRIVER_PATH_SIZE], slot[PG_SLOT_SIZE + 8];
-	const char *argv[PG_SPACES_MAX + 12] = {program,         "-D", dir, "-d", NULL, "-X", "stream", "--checkpoint=fast",
-	                                        "--no-password", slot};
-	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
-	struct pg_spaces spaces = {0};
-	struct pg_role role = {0};
-	struct buf source = {0};
-	unsigned i;
-	int rc;
-
-	if ((rc = pg_find_program_of(ctx, pg_of(ctx)->major, "pg_basebackup", program, e)) != ERR_OK ||
-	    (rc = pg_spaces_prepare(ctx, peer, &spaces, e)) != ERR_OK)
-		return rc;
-	for (i = 0; i < spaces.count; i++)
-		argv[10 + i] = spaces.option[i];
-	pg_slot_claim(ctx, peer, &role);
-	snprintf(slot, sizeof slot, role.slot[0] != '\0' ? "--slot=%s" : "--no-slot", role.slot);
-	pg_session_conninfo(ctx, peer, "connect_timeout=5 tcp_user_timeout=30000", &source);
-	argv[4] = source.data;
-	rc = tool_run(&t, NULL, e);
-	buf_done(&source);
-	if (rc != ERR_OK)
-		pg_spaces_discard(&spaces);
-	return rc;
-}
 
 /* A replica that receives, and applies it at once: what it has is the group's, and not old. */
 static int check_source(struct driver_ctx *ctx, const struct dbd_msg *peer, struct err *e)
@@ -81,7 +51,7 @@ static int clone_from_node(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	str_copy(peer.peer_node, sizeof peer.peer_node, from->name);
 	str_copy(peer.peer_host, sizeof peer.peer_host, from->address);
 	rc = check_source(ctx, &peer, e);
-	return rc == ERR_OK ? run_basebackup(ctx, &peer, dir, e) : rc;
+	return rc == ERR_OK ? pg_basebackup(ctx, &peer, dir, e) : rc;
 }
 
 /* A clone by command that had to be replaced again so soon was of no use (an old backup, whose WAL nobody has): not twice. */
@@ -132,5 +102,5 @@ int pg_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 		if (file_remove_tree(dir, true, e) != ERR_OK)
 			return (int)e->code;
 	}
-	return run_basebackup(ctx, order, dir, e);
+	return pg_basebackup(ctx, order, dir, e);
 }
