@@ -119,13 +119,12 @@ static void record_fault(struct operation *op, const struct manifest *base, cons
 {
 	bool is_in_logs = r->outcome->fault == BACKUP_BAD_REPLAY;
 	int64_t limit_ms = is_in_logs ? MAX(r->outcome->commit_ms, base->at_ms) : base->at_ms;
-	bool is_incomplete = r->outcome->fault == BACKUP_MISSING_FILES;
 
 	if (base->finding == FINDING_BROKEN)
 		return;
-	if (!is_incomplete && base->finding == FINDING_LIMITED && base->limit_ms <= limit_ms)
+	if (!base->lacks_files && base->finding == FINDING_LIMITED && base->limit_ms <= limit_ms)
 		return;
-	if (is_incomplete || r->position == base->to || (!is_in_logs && !was_recovered(base)))
+	if (base->lacks_files || r->position == base->to || (!is_in_logs && !was_recovered(base)))
 		audit_record(op, base, FINDING_BROKEN, clock_wall_ms());
 	else
 		audit_record(op, base, FINDING_LIMITED, limit_ms);
@@ -164,6 +163,7 @@ static int replay(struct operation *op, struct manifest *base, struct backup_rec
 	if (rc == ERR_AMBIGUOUS)
 		return rc;
 	if (rc != ERR_OK) {
+		base->lacks_files = outcome.fault == BACKUP_MISSING_FILES;
 		if (outcome.fault != BACKUP_NO_FAULT)
 			record_fault(op, base, &r);
 		base->has_failed = outcome.fault != BACKUP_NO_FAULT || !was_recovered(base);
@@ -237,7 +237,7 @@ static int retry_without_batch(struct operation *op, struct backup_target target
 	return ERR_OK;
 }
 
-/* A restore falls back to earlier bases. A drill reports the first failure. */
+/* A restore falls back to earlier bases. A drill reports the first failure, but refutes all bases in a row that lack files. */
 static int recover(struct operation *op, struct backup_recovery *r, struct err *e)
 {
 	static const struct backup_target latest;
@@ -255,6 +255,8 @@ static int recover(struct operation *op, struct backup_recovery *r, struct err *
 	rc = follow_plan(op, &plan, r, e);
 	if (rc != ERR_OK && r->is_drill && op->answer->has_no_space)
 		return check_without_space(op, plan.base, e);
+	while (r->is_drill && plan.base->lacks_files && make_plan(op, target, &plan, &later) == ERR_OK)
+		(void)follow_plan(op, &plan, r, &later);
 	if (rc != ERR_OK && !r->is_drill && !plan.base->has_failed && op->answer->is_recorded)
 		return retry_without_batch(op, *target, r, e);
 	while (rc != ERR_OK && !r->is_drill && plan.base->has_failed && make_plan(op, target, &plan, &later) == ERR_OK) {

@@ -15,7 +15,7 @@ from node_backups import COPY, OLD, Repository, add_replica, backed_up, make_dir
 from pg_nodes import BIN, as_postgres, value
 
 pytestmark = pytest.mark.parametrize("user", ["postgresql"], indirect=True)
-LINKED = ["base/5", pytest.param("base", marks=pytest.mark.long), pytest.param("pg_xact", marks=pytest.mark.long), "table"]
+LINKED = ["base/5", *(pytest.param(entry, marks=pytest.mark.long) for entry in ("base", "pg_xact", "table"))]
 
 
 def serving(user, n):
@@ -53,7 +53,7 @@ def back_up_with_link(repo, relative, target):
 
     repo.ship()
     base = repo.run("base")["base"]
-    as_postgres("mkdir", repo.dir / "files")
+    as_postgres("sh", "-c", 'rm -rf "$1" && mkdir "$1"', "-", repo.dir / "files")
     restic("restore", base["data"], "--target", ".")
     as_postgres("sh", "-c", 'rm -r "$1" && ln -s "$2" "$1"', "-", repo.dir / "files" / relative, target)
     base["data"] = json.loads(restic("backup", "--json", "--quiet", ".").splitlines()[-1])["snapshot_id"]
@@ -100,14 +100,14 @@ def test_a_stored_backup_with_a_link_is_never_started(user, node, entry):
     relative = path_of(user, n, entry)
     other = make_dir(n, "other")  # stands for the running group, which would change these files itself
     as_postgres("cp", "-a", pathlib.Path(n.data, relative), other / "moved")
-    name = back_up_with_link(repo, relative, other / "moved")
+    names = [back_up_with_link(repo, relative, other / "moved") for _ in range(2)]
     user.write(n)
     repo.ship()
     before = contents(other)
 
     assert f'"{relative}", which is only a symbolic link' in repo.ask("drill").get("error", "")
-    assert [backup["name"] for backup in repo.run("list")["summary"]["refuted"]] == [name]
-    assert "symbolic link" in repo.ask("restore", copy_id=COPY, target={"backup": name}).get("error", "")
+    assert [backup["name"] for backup in repo.run("list")["summary"]["refuted"]] == names
+    assert "symbolic link" in repo.ask("restore", copy_id=COPY, target={"backup": names[0]}).get("error", "")
     assert contents(other) == before
     stage(repo, n)
     try_copy(n)

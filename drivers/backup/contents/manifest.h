@@ -72,6 +72,7 @@ struct manifest {
 	bool has_sound_pages;          /* base: a check has found them intact, and no later one has refuted that */
 	int64_t barred_ms;             /* base: later logs need a newer base; 0: none do */
 	bool has_failed;               /* base: in the running restore */
+	bool lacks_files;              /* base that has failed: the earlier ones probably lack them too */
 	bool is_usable;                /* base: it has its logs, and no check has refuted it */
 	bool is_abandoned;             /* usable base: it has commits that a failover lost, and is restored only by name */
 	bool is_covered;               /* logs: a later batch has the same files, and replaces this one in the chain */
