@@ -5,6 +5,7 @@
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
 #include "store/frontend/ddl/sequence.h"
+#include "store/frontend/text/column_use.h"
 #include "store/frontend/text/ddl.h"
 #include "store/frontend/text/table_part.h"
 #include "store/frontend/text/token_step.h"
@@ -24,22 +25,23 @@ static const char *index_body(const json_t *object)
 static bool is_index_on(const json_t *object, const json_t *table, const char *column)
 {
 	return def_is(object, "type", "index") && def_is(object, "table", def_text(table, "name")) &&
-	       def_mentions(index_body(object), column);
+	       column_use_in_index(def_text(object, "sql"), column);
 }
 
 /* --- DROP COLUMN --- */
 
 static int drop_parts(struct planner *p, json_t *table, const char *name)
 {
-	json_t *parts = json_object_get(table, "parts");
+	json_t *parts = json_object_get(table, "parts"), *part;
 	size_t i;
 
+	while ((part = table_def_stray_check(table, name)) != NULL)
+		json_object_del(part, "column"); /* it becomes a table constraint */
 	for (i = json_array_size(parts); i-- > 0;) {
-		const json_t *part = json_array_get(parts, i);
-
+		part = json_array_get(parts, i);
 		if (def_is(part, "column", name) || def_has_name(json_object_get(part, "columns"), name))
 			json_array_remove(parts, i);
-		else if (def_is(part, "type", "g") && def_mentions(def_text(part, "expr"), name))
+		else if (def_is(part, "type", "g") && column_use_in_expression(def_text(part, "expr"), name))
 			return sqlerr_set(p->e, "2BP01",
 			                  "cannot drop column \"%s\" because generated column \"%s\" depends on it", name,
 			                  def_text(part, "column"));
@@ -65,13 +67,11 @@ int alter_column_drop(struct planner *p, json_t *table)
 	d.what = planner_format(p, "column %s of table %s", name, own);
 	if (column == NULL || drop_parts(p, table, name) != ERR_OK || depend_drop_views(p, &d, own, name) != ERR_OK)
 		return ERR_SQL;
-	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++) {
+	if (depend_drop_triggers(p, &d, own, name) != ERR_OK)
+		return ERR_SQL;
+	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++)
 		if (is_index_on(object, table, name))
 			planner_drop(p, object);
-		else if (def_is(object, "type", "trigger") && def_mentions(def_text(object, "sql"), own) &&
-		         def_mentions(def_text(object, "sql"), name) && depend_drop_object(p, &d, object) != ERR_OK)
-			return ERR_SQL;
-	}
 	for (i = 0; json_array_get(columns, i) != column;)
 		i++;
 	json_array_remove(columns, i);
@@ -159,7 +159,8 @@ static int check_translations(struct planner *p, const json_t *table, const char
 		return planner_refuse(p, "changing the type of a column used by a view",
 		                      "Drop the view and create it again afterwards.");
 	for (i = 0; !is_same && (item = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
-		if ((def_is(item, "type", "c") || def_is(item, "type", "g")) && def_mentions(def_text(item, "expr"), name))
+		if ((def_is(item, "type", "c") || def_is(item, "type", "g")) &&
+		    column_use_in_expression(def_text(item, "expr"), name))
 			return planner_refuse(p,
 			                      planner_format(p, "this change of type for a column used in \"%s\"",
 			                                     def_text(item, "text")),

@@ -111,23 +111,37 @@ static bool has_outer(struct words w, const char *const *words, size_t count)
 	return false;
 }
 
+/* SQLite drops the column's whole definition, also a check in it that guards other columns. w is behind DROP. */
+static bool would_lose_check(const struct shadow *sh, const struct token *table, struct words w)
+{
+	json_auto_t *name = def_name(table, false), *column = NULL, *def = NULL;
+	const char *sql = objects_sql(sh, json_string_value(name));
+
+	(void)words_eat(&w, "COLUMN");
+	column = def_name(&w.t, false);
+	def = table_def_read(sql, strlen(sql));
+	return table_def_stray_check(def, json_string_value(column)) != NULL;
+}
+
 /* w is behind ALTER TABLE. */
-static bool is_sqlites_alter(struct words w)
+static bool is_sqlites_alter(const struct shadow *sh, struct words w)
 {
 	static const char *const for_add[] = {"IF", "UNIQUE", "PRIMARY", "FOREIGN"}, *const for_drop[] = {"IF", "CASCADE",
 	                                                                                                  "RESTRICT"};
+	struct token table;
 
 	if (token_is_word(&w.t, "IF") || token_is_word(&w.t, "ONLY"))
 		return false;
-	for (words_next(&w); token_is_symbol(&w.t, '.'); words_next(&w))
-		words_next(&w);
+	do
+		table = words_skip(&w);
+	while (words_eat_symbol(&w, '.'));
 	if (words_eat(&w, "ADD")) {
 		(void)words_eat(&w, "COLUMN");
 		return !token_is_word(&w.t, "CONSTRAINT") && !token_is_word(&w.t, "CHECK") && !has_outer(w, for_add, 4) &&
 		       !has_auto_column(w, false);
 	}
 	if (words_eat(&w, "DROP"))
-		return !token_is_word(&w.t, "CONSTRAINT") && !has_outer(w, for_drop, 3);
+		return !token_is_word(&w.t, "CONSTRAINT") && !has_outer(w, for_drop, 3) && !would_lose_check(sh, &table, w);
 	return words_eat(&w, "RENAME") && !token_is_word(&w.t, "CONSTRAINT");
 }
 
@@ -143,7 +157,7 @@ static bool is_sqlites_create(struct words w, bool is_postgresql)
 	return !is_postgresql && (token_is_one_of(&w.t, own, 3) || (token_is_word(&w.t, "TABLE") && !has_auto_column(w, true)));
 }
 
-bool ddl_plan_is_wanted(const char *sql, size_t len, bool is_postgresql)
+bool ddl_plan_is_wanted(const struct shadow *sh, const char *sql, size_t len, bool is_postgresql)
 {
 	static const char *const always[] = {"TRUNCATE", "COMMENT", "LOCK", "SET"}, *const verbs[] = {"CREATE", "ALTER",
 	                                                                                              "DROP"};
@@ -160,7 +174,7 @@ bool ddl_plan_is_wanted(const char *sql, size_t len, bool is_postgresql)
 	if (is_postgresql)
 		return true;
 	if (words_eat(&w, "ALTER"))
-		return !words_eat(&w, "TABLE") || !is_sqlites_alter(w);
+		return !words_eat(&w, "TABLE") || !is_sqlites_alter(sh, w);
 	words_next(&w);
 	return !token_is_one_of(&w.t, droppable, 3) || has_outer(w, for_drop, 3);
 }

@@ -36,7 +36,7 @@ struct ddl_plan {
 };
 
 /* False: the statement is no schema change, or SQLite carries it out correctly as it is. */
-bool ddl_plan_is_wanted(const char *sql, size_t len, bool is_postgresql);
+bool ddl_plan_is_wanted(const struct shadow *sh, const char *sql, size_t len, bool is_postgresql);
 
 /* End *ret with ddl_plan_done, whatever is returned. */
 int ddl_plan(const struct ddl_input *in, struct ddl_plan *ret, struct sqlerr *e) MUST_USE;

@@ -387,12 +387,12 @@ int define_items(struct planner *p, json_t *table, size_t first_column, size_t f
 	for (i = first_column; i < json_array_size(columns); i++)
 		if (define_column(p, table, json_array_get(columns, i)) != ERR_OK)
 			return ERR_SQL;
-	table_def_complete(table);
 	for (i = first_part; i < part_count; i++)
 		if (check_part(p, table, json_array_get(parts, i)) != ERR_OK)
 			return ERR_SQL;
 	for (i = first_part; i < part_count; i++)
 		if (define_part(p, table, json_array_get(parts, i)) != ERR_OK)
 			return ERR_SQL;
+	table_def_complete(table);
 	return ERR_OK;
 }

@@ -115,7 +115,7 @@ static int restrict_drop(struct planner *p, const struct dropping *d, const char
 	return ERR_SQL;
 }
 
-int depend_drop_object(struct planner *p, const struct dropping *d, json_t *object)
+static int drop_object(struct planner *p, const struct dropping *d, json_t *object)
 {
 	if (!d->is_cascade)
 		return restrict_drop(p, d, planner_format(p, "%s %s", def_text(object, "type"), def_text(object, "name")));
@@ -130,8 +130,30 @@ int depend_drop_views(struct planner *p, const struct dropping *d, const char *r
 	size_t i;
 
 	for (i = 0; i < json_array_size(views); i++)
-		if (depend_drop_object(p, d, json_array_get(views, i)) != ERR_OK)
+		if (drop_object(p, d, json_array_get(views, i)) != ERR_OK)
 			return ERR_SQL;
+	return ERR_OK;
+}
+
+static bool may_use_column(const json_t *object, const char *table, const char *column)
+{
+	return def_is(object, "type", "trigger") && may_mention(object, table) && may_mention(object, column);
+}
+
+int depend_drop_triggers(struct planner *p, const struct dropping *d, const char *table, const char *column)
+{
+	json_t *users = NULL, *object;
+
+	for (size_t i = 0; (object = json_array_get(p->objects, i)) != NULL; i++) {
+		if (!may_use_column(object, table, column))
+			continue;
+		if (users == NULL)
+			users = planner_keep(p, objects_triggers_using(p->in->shadow, table, column, p->e));
+		if (users == NULL)
+			return ERR_SQL;
+		if (def_has_name(users, def_text(object, "name")) && drop_object(p, d, object) != ERR_OK)
+			return ERR_SQL;
+	}
 	return ERR_OK;
 }
 

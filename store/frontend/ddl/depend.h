@@ -22,8 +22,8 @@ struct dropping {
 	const char *what;
 	bool is_cascade;
 };
-int depend_drop_object(struct planner *p, const struct dropping *d, json_t *object) MUST_USE;
 int depend_drop_views(struct planner *p, const struct dropping *d, const char *relation, const char *column) MUST_USE;
+int depend_drop_triggers(struct planner *p, const struct dropping *d, const char *table, const char *column) MUST_USE;
 int depend_drop_referrer(struct planner *p, const struct dropping *d, const json_t *pair) MUST_USE;
 
 /* The foreign keys whose unique key the table has lost. */

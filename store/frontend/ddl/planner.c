@@ -331,10 +331,16 @@ void planner_store_note(struct planner *p, const char *view, const json_t *note)
 
 void planner_drop(struct planner *p, json_t *object)
 {
+	bool is_relation = def_is(object, "type", "table") || def_is(object, "type", "view");
+
 	if (def_is(object, "type", "")) /* by a cascade */
 		return;
 	planner_step(p, "run", planner_format(p, "DROP %s \"%w\"", def_text(object, "type"), def_text(object, "name")), NULL);
 	if (def_is(object, "type", "table"))
 		planner_note_written(p, def_text(object, "name"));
+	/* SQLite drops the indexes and triggers of a table or view with it. */
+	for (size_t i = 0; is_relation && i < json_array_size(p->objects); i++)
+		if (def_is(json_array_get(p->objects, i), "table", def_text(object, "name")))
+			json_object_del(json_array_get(p->objects, i), "type");
 	json_object_del(object, "type");
 }

@@ -3,6 +3,7 @@
 #include "store/frontend/shadow/shadow_internal.h"
 #include "store/frontend/text/table_def.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -99,6 +100,51 @@ bool objects_view_reads(struct shadow *sh, const char *view, const char *relatio
 	sqlite3_finalize(stmt);
 	sqlite3_free(sql);
 	return s.is_found;
+}
+
+static int add_name_cb(void *arg, int count, char **values, char **names)
+{
+	(void)count;
+	(void)names;
+	return json_array_append_new(arg, json_string_nocheck(values[0]));
+}
+
+/* The authorizer is told neither the columns of an INSERT nor those of UPDATE OF. RENAME COLUMN finds every use, so the column
+ * is renamed in a copy of the schema. */
+json_t *objects_triggers_using(struct shadow *sh, const char *table, const char *column, struct sqlerr *e)
+{
+	char *sql = sqlite3_mprintf("ALTER TABLE \"%w\" RENAME COLUMN \"%w\" TO mha_sought;"
+	                            " SELECT name FROM sqlite_master WHERE type = 'trigger' AND instr(sql, 'mha_sought')",
+	                            table, column);
+	json_t *names = json_array();
+	sqlite3_int64 size = 0;
+	sqlite3 *copy = NULL;
+	unsigned char *image;
+
+	sh->is_trusted = true;
+	image = sqlite3_serialize(sh->db, "main", &size, 0);
+	sh->is_trusted = false;
+	if (sql == NULL || image == NULL || sqlite3_open(":memory:", &copy) != SQLITE_OK)
+		abort(); /* out of memory */
+	if (sqlite3_deserialize(copy, "main", image, size, size,
+	                        SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE) != SQLITE_OK ||
+	    sqlite3_exec(copy, sql, add_name_cb, names, NULL) != SQLITE_OK) {
+		sqlerr_set(e, "55000", "cannot tell which triggers use column \"%s\": %s", column, sqlite3_errmsg(copy));
+		sqlerr_hint(e, "Correct or drop the faulty view or trigger first.");
+		json_decref(names);
+		names = NULL;
+	}
+	sqlite3_close(copy);
+	sqlite3_free(sql);
+	return names;
+}
+
+const char *objects_sql(const struct shadow *sh, const char *name)
+{
+	for (size_t i = 0; i < sh->rows.count; i++)
+		if (!sh->rows.items[i].is_trigger && strcasecmp(sh->rows.items[i].name, name) == 0)
+			return sh->rows.items[i].sql;
+	return "";
 }
 
 static int write_cb(void *arg, int action, const char *table, const char *column, const char *database, const char *context)

@@ -21,6 +21,12 @@ bool objects_are_complete(const struct shadow *sh);
 /* The view reads the table or view `relation`, directly or through other views; with a column, it reads that column. */
 bool objects_view_reads(struct shadow *sh, const char *view, const char *relation, const char *column);
 
+/* The names of the triggers that use a column of a table. Returned. NULL: an error, such as a view on a missing table. */
+json_t *objects_triggers_using(struct shadow *sh, const char *table, const char *column, struct sqlerr *e);
+
+/* The stored text of a table, view or index. Borrowed until the schema is loaded again; "": there is none. */
+const char *objects_sql(const struct shadow *sh, const char *name);
+
 /* What a statement can write, also through triggers and foreign keys: objects with table, column and action, which is
  * SQLITE_INSERT, SQLITE_UPDATE or SQLITE_DELETE. Returned. NULL: the shadow cannot prepare it. */
 json_t *objects_writes(struct shadow *sh, const char *sql);

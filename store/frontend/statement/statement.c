@@ -426,7 +426,7 @@ static int read_any_sql(struct shadow *sh, const struct statement_context *cx, c
 
 	if (cx->is_verbatim)
 		return read_verbatim(sh, sql, len, first, st, e);
-	if (ddl_plan_is_wanted(first->at, len - start, cx->is_postgresql)) {
+	if (ddl_plan_is_wanted(sh, first->at, len - start, cx->is_postgresql)) {
 		rc = schema_change_read(sh, cx, first->at, len - start, st, e);
 		st->size += start;
 		if (rc != ERR_OK && e->position > 0)

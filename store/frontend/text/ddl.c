@@ -40,9 +40,10 @@ uint32_t ddl_hash(const char *name, const char *sql)
 
 static json_t *index_key(const char *at, const struct token *last, const char *stop)
 {
-	bool is_desc = token_is_word(last, "DESC");
+	bool is_alone = last->at == at; /* a column can be called desc */
+	bool is_desc = !is_alone && token_is_word(last, "DESC");
 
-	if (is_desc || token_is_word(last, "ASC"))
+	if (is_desc || (!is_alone && token_is_word(last, "ASC")))
 		stop = last->at;
 	while (stop > at && strchr(" \t\r\n", stop[-1]) != NULL)
 		stop--;

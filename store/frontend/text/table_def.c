@@ -1,5 +1,6 @@
 #include "store/frontend/text/table_def.h"
 
+#include "store/frontend/text/column_use.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/table_part.h"
 #include "store/frontend/text/token_step.h"
@@ -193,13 +194,13 @@ static void name_constraint(const json_t *table, json_t *part)
 	json_object_set_new(part, "name", name);
 }
 
-static json_t *mentioned(const json_t *table, const char *expr)
+static json_t *used_columns(const json_t *table, const char *expr)
 {
 	json_t *names = json_array(), *column;
 	size_t i;
 
 	for (i = 0; (column = json_array_get(json_object_get(table, "columns"), i)) != NULL; i++)
-		if (def_mentions(expr, def_text(column, "name")))
+		if (column_use_in_expression(expr, def_text(column, "name")))
 			json_array_append(names, json_object_get(column, "name"));
 	return names;
 }
@@ -211,7 +212,7 @@ void table_def_complete(json_t *table)
 
 	for (i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++) {
 		if (def_is(part, "type", "c") && json_object_get(part, "columns") == NULL)
-			json_object_set_new(part, "columns", mentioned(table, def_text(part, "expr")));
+			json_object_set_new(part, "columns", used_columns(table, def_text(part, "expr")));
 		if (is_constraint(part) && json_object_get(part, "name") == NULL)
 			name_constraint(table, part);
 	}
@@ -250,6 +251,17 @@ json_t *table_def_constraint(const json_t *table, const char *name)
 		if (is_constraint(part) && strcmp(def_text(part, "name"), name) == 0)
 			return part;
 	return NULL;
+}
+
+json_t *table_def_stray_check(const json_t *table, const char *column)
+{
+	json_t *part;
+
+	for (size_t i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
+		if (def_is(part, "type", "c") && def_is(part, "column", column) &&
+		    !def_has_name(json_object_get(part, "columns"), column))
+			break;
+	return part;
 }
 
 static bool has_word(const char *sql, const char *word)

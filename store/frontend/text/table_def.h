@@ -8,7 +8,7 @@
  *           text      from its keyword to its end
  *           name      of the constraint, with its note
  *           column    the one that it stands behind; missing in a table constraint
- *           columns   of a key; of a check, those that it mentions
+ *           columns   of a key; of a check, those that it uses
  *           expr      of "c", "d", "g" and "l"; of "i", its options
  *           rest      what follows the clause's ordinary words
  *           schema, table, refs, update, delete, match, deferrable, deferred   of "f"; refs is missing for the primary key
@@ -52,7 +52,7 @@ void def_set(json_t *object, const char *key, const char *text);
 /* The name that a token stands for; returned. `folds` applies PostgreSQL's rules: lower case unless quoted, and the length. */
 json_t *def_name(const struct token *t, bool folds);
 bool def_has_name(const json_t *names, const char *name);
-bool def_mentions(const char *sql, const char *name);
+bool def_mentions(const char *sql, const char *name); /* as any word; for a column, see column_use.h */
 
 /* A stored CREATE TABLE, or the column list of a stored CREATE VIEW. Every constraint has a name. Returned. */
 json_t *table_def_read(const char *sql, size_t len);
@@ -62,7 +62,8 @@ json_t *table_def_new(const char *name);
 bool table_def_read_list(json_t *table, struct words *w, bool folds);
 void table_def_read_item(json_t *table, struct words *w, bool folds);
 
-/* Complete the parts that were read: the columns of checks, and the names that PostgreSQL gives to constraints. */
+/* Complete the parts that were read: the columns of checks, and the names that PostgreSQL gives to constraints. The checks
+ * must be in SQLite's notation. */
 void table_def_complete(json_t *table);
 
 /* PostgreSQL's name for what belongs to a table: table_column_label. columns may be NULL. Returned. */
@@ -72,6 +73,9 @@ json_t *table_def_make_name(const char *table, const json_t *columns, const char
 json_t *table_def_column(const json_t *table, const char *name);
 json_t *table_def_part(const json_t *table, const char *type, const char *column);
 json_t *table_def_constraint(const json_t *table, const char *name);
+
+/* A check that stands behind the column and does not use it, as in "x int CHECK (y > 0)". Borrowed; NULL: there is none. */
+json_t *table_def_stray_check(const json_t *table, const char *column);
 
 /* The INTEGER PRIMARY KEY, to which SQLite gives the next number. Borrowed; NULL: there is none. */
 json_t *table_def_rowid_column(const json_t *table);
