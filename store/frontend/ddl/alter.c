@@ -4,6 +4,7 @@
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/rebuild.h"
 #include "store/frontend/ddl/sequence.h"
 #include "store/frontend/function/function.h"
@@ -78,11 +79,16 @@ static int add_definition(struct planner *p, json_t *table)
 
 static int add_item(struct planner *p, json_t *table)
 {
+	const json_t *existing = NULL;
+	bool is_optional;
+
 	(void)planner_eat(p, "COLUMN");
-	if (planner_eat(p, "IF NOT EXISTS") &&
-	    table_def_column(table, json_string_value(planner_keep(p, def_name(&p->w.t, p->in->is_postgresql)))) != NULL)
-		return planner_rehearse(p, add_definition);
-	return add_definition(p, table);
+	is_optional = planner_eat(p, "IF NOT EXISTS");
+	if (!table_def_starts_constraint(&p->w.t))
+		existing = table_def_column(table, json_string_value(planner_keep(p, def_name(&p->w.t, p->in->is_postgresql))));
+	if (name_case_check_column(p, table, existing, &p->w.t) != ERR_OK)
+		return ERR_SQL;
+	return is_optional && existing != NULL ? planner_rehearse(p, add_definition) : add_definition(p, table);
 }
 
 /* --- DROP --- */
@@ -153,24 +159,44 @@ static int rename_constraint(struct planner *p, json_t *table, const char *name)
 	return ERR_OK;
 }
 
+/* SQLite takes the table's own name in another case for a conflict, so that needs a detour. */
+static int rename_table(struct planner *p, const char *own)
+{
+	const char *to = planner_new_name(p);
+	json_t *other = to != NULL ? planner_find(p, to) : NULL;
+
+	if (to == NULL)
+		return ERR_SQL;
+	if (p->in->is_postgresql && def_is(other, "name", own) && strcmp(own, to) != 0) {
+		planner_step(p, "native", planner_format(p, "ALTER TABLE \"%w\" RENAME TO mha_renamed", own), NULL);
+		own = "mha_renamed";
+	} else if (name_case_check(p, other, &p->last_name) != ERR_OK) {
+		return ERR_SQL;
+	} else if (other != NULL) {
+		return sqlerr_set(p->e, "42P07", "relation \"%s\" already exists", to);
+	}
+	planner_step(p, "native", planner_format(p, "ALTER TABLE \"%w\" RENAME TO \"%w\"", own, to), NULL);
+	return ERR_OK;
+}
+
 /* SQLite renames tables and columns itself, in everything that refers to them. */
 static int rename_item(struct planner *p, json_t *table)
 {
 	const char *own = def_text(table, "name"), *name, *to = "";
+	const json_t *column, *other;
 
 	planner_note_written(p, own);
-	if (planner_eat(p, "TO")) {
-		to = planner_new_name(p);
-		if (to != NULL && planner_find(p, to) != NULL)
-			return sqlerr_set(p->e, "42P07", "relation \"%s\" already exists", to);
-		planner_step(p, "native", planner_format(p, "ALTER TABLE \"%w\" RENAME TO \"%w\"", own, to), NULL);
-		return to != NULL ? ERR_OK : ERR_SQL;
-	}
+	if (planner_eat(p, "TO"))
+		return rename_table(p, own);
 	if (planner_eat(p, "CONSTRAINT"))
 		return (name = planner_name(p)) != NULL ? rename_constraint(p, table, name) : ERR_SQL;
 	(void)planner_eat(p, "COLUMN");
 	name = planner_name(p);
-	if (planner_require_column(p, table, name) == NULL || read_new_name(p, &to) != ERR_OK)
+	column = planner_require_column(p, table, name);
+	if (column == NULL || read_new_name(p, &to) != ERR_OK)
+		return ERR_SQL;
+	other = table_def_column(table, to);
+	if (other != column && name_case_check_column(p, table, other, &p->last_name) != ERR_OK)
 		return ERR_SQL;
 	planner_step(p, "native", planner_format(p, "ALTER TABLE \"%w\" RENAME COLUMN \"%w\" TO \"%w\"", own, name, to), NULL);
 	return ERR_OK;
@@ -247,7 +273,7 @@ static int change_table(struct planner *p, json_t *table)
 	if (planner_eat(p, "RENAME"))
 		return rename_item(p, table);
 	if (p->in->is_postgresql)
-		def_set(json_object_get(table, "note"), "dialect", "postgresql");
+		name_case_adopt(table);
 	before = planner_keep(p, json_deep_copy(table));
 	if (run_actions(p, table, before, true) != ERR_OK)
 		return ERR_SQL;
@@ -271,8 +297,10 @@ int alter_table(struct planner *p)
 	}
 	if (name != NULL && is_optional && planner_find(p, name) == NULL)
 		return planner_rehearse(p, change_table);
+	if (name != NULL && is_optional && name_case_check(p, planner_find(p, name), &p->last_name) != ERR_OK)
+		return ERR_SQL;
 	actions = p->w;
-	if (name != NULL && planner_eat_owner(p) && p->w.t.kind == TOKEN_END && planner_find(p, name) != NULL)
+	if (name != NULL && planner_eat_owner(p) && p->w.t.kind == TOKEN_END && name_case_finds(p, planner_find(p, name), name))
 		return ERR_OK;
 	p->w = actions;
 	table = name != NULL ? planner_def(planner_require(p, name, "table")) : NULL;
@@ -286,7 +314,7 @@ int alter_index(struct planner *p)
 	json_t *object = name != NULL && planner_find(p, name) == NULL ? depend_table_of_key(p, name) : NULL;
 	struct token old;
 
-	if (name == NULL)
+	if (name == NULL || (is_optional && name_case_check(p, planner_find(p, name), &p->last_name) != ERR_OK))
 		return ERR_SQL;
 	if (!planner_eat(p, "RENAME"))
 		return planner_refuse(p, "ALTER INDEX other than RENAME", "Drop the index and create it again.");
@@ -301,10 +329,14 @@ int alter_index(struct planner *p)
 	object = planner_require(p, name, "index");
 	if (object == NULL)
 		return ERR_SQL;
+	if (strcmp(def_text(object, "name"), to) == 0)
+		return sqlerr_set(p->e, "42P07", "relation \"%s\" already exists", to);
+	planner_drop(p, object); /* first, because the new name may differ only in case */
+	if (name_case_check(p, planner_find(p, to), &p->last_name) != ERR_OK)
+		return ERR_SQL;
 	sql = def_text(object, "sql");
 	old = note_object_name(sql, strlen(sql));
 	planner_step(p, "run", planner_format(p, "%.*s\"%w\"%s", (int)(old.at - sql), sql, to, old.at + old.len), NULL);
-	planner_drop(p, object);
 	return ERR_OK;
 }
 

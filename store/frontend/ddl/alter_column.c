@@ -4,6 +4,7 @@
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/sequence.h"
 #include "store/frontend/text/column_use.h"
 #include "store/frontend/text/ddl.h"
@@ -61,7 +62,9 @@ int alter_column_drop(struct planner *p, json_t *table)
 	is_optional = planner_eat(p, "IF EXISTS");
 	name = planner_name(p);
 	d.is_cascade = planner_eat_cascade(p);
-	if (name != NULL && is_optional && table_def_column(table, name) == NULL)
+	if (name == NULL || name_case_check_column(p, table, table_def_column(table, name), &p->last_name) != ERR_OK)
+		return ERR_SQL;
+	if (is_optional && table_def_column(table, name) == NULL)
 		return ERR_OK;
 	column = planner_require_column(p, table, name);
 	d.what = planner_format(p, "column %s of table %s", name, own);
@@ -221,7 +224,7 @@ static int alter_default(struct planner *p, json_t *table, json_t *column, bool 
 	if (def_is(note, "auto", "always") || def_is(note, "auto", "default") ||
 	    table_def_part(table, "g", def_text(column, "name")) != NULL)
 		return sqlerr_set(p->e, "42601", "column \"%s\" is an identity or generated column", def_text(column, "name"));
-	if (is_set && !def_is(note, "auto", "") && def_is(note, "sequence", sequence_of_default(p, expr)))
+	if (is_set && !def_is(note, "auto", "") && strcmp(def_text(note, "sequence"), sequence_of_default(p, expr)) == 0)
 		return ERR_OK;
 	identity_remove(p, table, column);
 	return define_default(p, table, column, expr);

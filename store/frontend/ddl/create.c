@@ -2,6 +2,7 @@
 
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/rebuild.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/quote.h"
@@ -10,6 +11,14 @@
 #include "store/frontend/translate/translate.h"
 
 #include <string.h>
+
+/* Of a table or view. NULL: an error. */
+static const char *read_new_name(struct planner *p)
+{
+	const char *name = planner_new_name(p);
+
+	return name != NULL && name_case_check(p, planner_find(p, name), &p->last_name) == ERR_OK ? name : NULL;
+}
 
 /* --- tables --- */
 
@@ -36,7 +45,7 @@ static int read_table(struct planner *p, json_t *table)
 int create_table(struct planner *p)
 {
 	bool is_optional = planner_eat(p, "IF NOT EXISTS");
-	const char *name = planner_new_name(p), *sql;
+	const char *name = read_new_name(p), *sql;
 	json_t *table = planner_keep(p, table_def_new(name != NULL ? name : ""));
 
 	json_object_set_new(table, "is_new", json_true());
@@ -125,8 +134,11 @@ static int create_any_index(struct planner *p, const char *unique)
 
 	(void)planner_eat(p, "CONCURRENTLY"); /* the same index; writers wait for it, as for any transaction */
 	is_optional = planner_eat(p, "IF NOT EXISTS");
-	if (!token_is_word(&p->w.t, "ON") && (name = planner_name(p)) == NULL)
-		return ERR_SQL;
+	if (!token_is_word(&p->w.t, "ON")) {
+		name = planner_name(p);
+		if (name == NULL || name_case_check(p, planner_find(p, name), &p->last_name) != ERR_OK)
+			return ERR_SQL;
+	}
 	if (!planner_eat(p, "ON ONLY") && !planner_eat(p, "ON"))
 		return planner_syntax_error(p);
 	target = planner_object_name(p);
@@ -171,8 +183,8 @@ static int write_view(struct planner *p, const json_t *view, const json_t *old, 
 		return sqlerr_set(p->e, "42601", "CREATE VIEW specifies more column names than columns");
 	if (json_array_size(before) > t->column_count)
 		return sqlerr_set(p->e, "42P16", "cannot drop columns from view");
-	buf_puts(out, planner_format(p, "CREATE VIEW \"%w\"", def_text(view, "name")));
-	note_write(out, json_object_get(old, "note"));
+	buf_puts(out, "CREATE VIEW ");
+	def_write_name(out, old != NULL ? old : view);
 	buf_puts(out, " (");
 	for (i = 0; i < t->column_count; i++) {
 		const char *name = i < json_array_size(given) ? def_text(json_array_get(given, i), "name") : t->columns[i].name;
@@ -180,7 +192,8 @@ static int write_view(struct planner *p, const json_t *view, const json_t *old, 
 
 		if (def_has_name(names, name))
 			return sqlerr_set(p->e, "42701", "column \"%s\" specified more than once", name);
-		if (was != NULL && (!def_is(was, "name", name) || table_def_type(was).oid != t->columns[i].type.oid))
+		if (was != NULL &&
+		    (strcmp(def_text(was, "name"), name) != 0 || table_def_type(was).oid != t->columns[i].type.oid))
 			return sqlerr_set(p->e, "42P16", "cannot change name or type of view column \"%s\"",
 			                  def_text(was, "name"));
 		json_array_append_new(names, json_string_nocheck(name));
@@ -237,7 +250,7 @@ static int read_view(struct planner *p, const char *name, const json_t *old, str
 
 int create_view(struct planner *p)
 {
-	const char *name = planner_new_name(p);
+	const char *name = read_new_name(p);
 
 	p->out->form = DDL_PLAIN;
 	return name != NULL ? read_view(p, name, NULL, &p->out->sql) : ERR_SQL;
@@ -245,7 +258,7 @@ int create_view(struct planner *p)
 
 int create_or_replace_view(struct planner *p)
 {
-	const char *name = planner_new_name(p);
+	const char *name = read_new_name(p);
 	json_t *old = name != NULL ? planner_find(p, name) : NULL;
 	struct buf sql = {0};
 	int rc;

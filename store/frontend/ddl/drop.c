@@ -3,6 +3,7 @@
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/name_case.h"
 
 #include <string.h>
 
@@ -10,7 +11,7 @@
 static json_t *read_objects(struct planner *p, const char *type)
 {
 	bool is_optional = planner_eat(p, "IF EXISTS");
-	json_t *names = planner_object_names(p), *objects = planner_keep(p, json_array()), *object;
+	json_t *names = planner_dropped_names(p), *objects = planner_keep(p, json_array()), *object;
 	size_t i;
 
 	for (i = 0; i < json_array_size(names); i++) {
@@ -127,7 +128,8 @@ int drop_trigger(struct planner *p)
 {
 	bool is_optional = planner_eat(p, "IF EXISTS");
 	const char *name = planner_object_name(p), *table = "";
-	json_t *object;
+	const struct token written = p->last_name;
+	json_t *object, *owner;
 	size_t i;
 
 	if (name == NULL || (planner_eat(p, "ON") && (table = planner_object_name(p)) == NULL))
@@ -137,8 +139,9 @@ int drop_trigger(struct planner *p)
 		if (!def_is(object, "type", "trigger") || !def_is(object, "name", name) ||
 		    (table[0] != '\0' && !def_is(object, "table", table)))
 			continue;
-		table = def_text(object, "table");
-		if (planner_require(p, table, def_text(planner_find(p, table), "type")) == NULL)
+		owner = planner_find(p, def_text(object, "table"));
+		if (name_case_check(p, object, &written) != ERR_OK ||
+		    planner_require(p, table[0] != '\0' ? table : def_text(owner, "name"), def_text(owner, "type")) == NULL)
 			return ERR_SQL;
 		planner_drop(p, object);
 		return ERR_OK;
@@ -175,7 +178,7 @@ int drop_rows(struct planner *p)
 	size_t i;
 
 	(void)planner_eat(p, "TABLE");
-	names = planner_object_names(p);
+	names = planner_dropped_names(p);
 	restarts = !planner_eat(p, "CONTINUE IDENTITY") && planner_eat(p, "RESTART IDENTITY");
 	is_cascade = planner_eat_cascade(p);
 	for (i = 0; i < json_array_size(names); i++) {

@@ -88,8 +88,7 @@ int enums_create(struct planner *p)
 	while (enum_find(objects_enums(p->in->shadow), ENUM_FIRST_OID | (number & OID_MASK)) != NULL)
 		number += 2;
 	json_object_set_new(type, "oid", json_integer(ENUM_FIRST_OID | (number & OID_MASK)));
-	planner_store_note(p, view_name(p, type), type);
-	return ERR_OK;
+	return planner_store_note(p, view_name(p, type), type);
 }
 
 /* [IF NOT EXISTS] 'label' [{BEFORE | AFTER} 'label'] */
@@ -141,9 +140,7 @@ int enums_alter(struct planner *p)
 		rc = set_name(p, type, planner_name(p));
 	else
 		rc = planner_refuse(p, "ALTER TYPE other than ADD VALUE and RENAME TO", "Add a label and update the rows.");
-	if (rc == ERR_OK)
-		planner_store_note(p, view_name(p, type), type);
-	return rc;
+	return rc == ERR_OK ? planner_store_note(p, view_name(p, type), type) : rc;
 }
 
 int enums_drop(struct planner *p)

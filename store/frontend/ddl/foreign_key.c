@@ -48,14 +48,15 @@ static void disregard_padding(struct planner *p, const json_t *table, json_t *pa
 static int check_parent(struct planner *p, json_t *table, json_t *part)
 {
 	const char *name = def_text(part, "table");
-	json_t *parent = def_is(table, "name", name) ? table : planner_def(planner_require(p, name, "table"));
+	bool is_own = p->in->is_postgresql ? strcmp(def_text(table, "name"), name) == 0 : def_is(table, "name", name);
+	json_t *parent = is_own ? table : planner_def(planner_require(p, name, "table"));
 	const json_t *names = json_object_get(part, "columns");
 	json_t *refs = depend_referenced_columns(parent, part);
 	size_t i;
 
 	if (parent == NULL)
 		return ERR_SQL;
-	for (i = 0; i < json_array_size(refs); i++)
+	for (i = 0; i < json_array_size(json_object_get(part, "refs")); i++)
 		if (planner_require_column(p, parent, json_string_value(json_array_get(refs, i))) == NULL)
 			return ERR_SQL;
 	if (check_types(p, table, parent, part) != ERR_OK)

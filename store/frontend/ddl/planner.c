@@ -1,6 +1,7 @@
 #include "store/frontend/ddl/planner.h"
 
 #include "store/dq/names.h"
+#include "store/frontend/ddl/name_case.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/token_step.h"
 
@@ -89,6 +90,7 @@ const char *planner_name(struct planner *p)
 		return NULL;
 	}
 	name = planner_keep(p, def_name(&p->w.t, p->in->is_postgresql));
+	p->last_name = p->w.t;
 	words_next(&p->w);
 	return json_string_value(name);
 }
@@ -128,7 +130,15 @@ const char *planner_new_name(struct planner *p)
 	return name != NULL && may_touch(p, name) ? name : NULL;
 }
 
-json_t *planner_object_names(struct planner *p)
+static bool has_text(const json_t *texts, const char *text)
+{
+	for (size_t i = 0; i < json_array_size(texts); i++)
+		if (strcmp(json_string_value(json_array_get(texts, i)), text) == 0)
+			return true;
+	return false;
+}
+
+static json_t *read_names(struct planner *p, bool are_dropped)
 {
 	json_t *names = planner_keep(p, json_array());
 	const char *name;
@@ -136,12 +146,22 @@ json_t *planner_object_names(struct planner *p)
 	do {
 		(void)planner_eat(p, "ONLY"); /* no table inherits from another */
 		name = planner_new_name(p);
-		if (name == NULL)
+		if (name == NULL || (are_dropped && name_case_check(p, planner_find(p, name), &p->last_name) != ERR_OK))
 			return NULL;
-		if (!def_has_name(names, name))
+		if (!has_text(names, name))
 			json_array_append_new(names, json_string_nocheck(name));
 	} while (planner_eat_symbol(p, ','));
 	return names;
+}
+
+json_t *planner_object_names(struct planner *p)
+{
+	return read_names(p, false);
+}
+
+json_t *planner_dropped_names(struct planner *p)
+{
+	return read_names(p, true);
 }
 
 const char *planner_expression(struct planner *p, const char *stop)
@@ -209,6 +229,19 @@ json_t *planner_find(const struct planner *p, const char *name)
 	return object;
 }
 
+json_t *planner_find_note(const struct planner *p, const char *view)
+{
+	json_t *object = planner_find(p, view);
+
+	return strcmp(def_text(object, "name"), view) == 0 ? object : NULL;
+}
+
+static void hint_case(struct planner *p, const json_t *item)
+{
+	if (item != NULL)
+		sqlerr_hint(p->e, "Perhaps you meant \"%s\", with the quotes.", def_text(item, "name"));
+}
+
 json_t *planner_require(struct planner *p, const char *name, const char *type)
 {
 	json_t *object = planner_find(p, name);
@@ -216,12 +249,14 @@ json_t *planner_require(struct planner *p, const char *name, const char *type)
 
 	if (!may_touch(p, object != NULL ? def_text(object, "table") : name))
 		return NULL;
-	if (object == NULL)
+	if (!name_case_finds(p, object, name)) {
 		sqlerr_set(p->e, is_index ? "42704" : "42P01", "no such %s: %s", type, name);
-	else if (!def_is(object, "type", type))
-		sqlerr_set(p->e, "42809", "\"%s\" is not %s %s", name, is_index ? "an" : "a", type);
-	else
+		hint_case(p, object);
+		return NULL;
+	}
+	if (def_is(object, "type", type))
 		return object;
+	sqlerr_set(p->e, "42809", "\"%s\" is not %s %s", name, is_index ? "an" : "a", type);
 	return NULL;
 }
 
@@ -249,9 +284,11 @@ json_t *planner_require_column(struct planner *p, const json_t *table, const cha
 		                   "is_rowid", 1);
 		json_array_append_new(json_object_get(table, "columns"), column);
 	}
-	if (column == NULL && name != NULL)
-		sqlerr_set(p->e, "42703", "column \"%s\" of relation \"%s\" does not exist", name, def_text(table, "name"));
-	return column;
+	if (name == NULL || p->is_rehearsal || name_case_finds_column(p, table, column, name))
+		return column;
+	sqlerr_set(p->e, "42703", "column \"%s\" of relation \"%s\" does not exist", name, def_text(table, "name"));
+	hint_case(p, column);
+	return NULL;
 }
 
 json_t *planner_read_column(struct planner *p, json_t **ret_table)
@@ -315,18 +352,23 @@ void planner_note_written(struct planner *p, const char *table)
 	p->out->is_secret = p->out->is_secret || strncasecmp(table, "secret_", 7) == 0;
 }
 
-void planner_store_note(struct planner *p, const char *view, const json_t *note)
+int planner_store_note(struct planner *p, const char *view, const json_t *note)
 {
+	json_t *old = planner_find(p, view);
 	struct buf sql = {0};
 
+	if (old != planner_find_note(p, view))
+		return planner_refuse(p, "a name that differs only in case from that of an existing sequence or function",
+		                      "Drop the other one first, or choose another name.");
 	buf_puts(&sql, planner_format(p, "CREATE VIEW \"%w\"", view));
 	note_write(&sql, note);
 	buf_puts(&sql, " AS SELECT NULL");
-	if (planner_find(p, view) != NULL)
-		planner_drop(p, planner_find(p, view));
+	if (old != NULL)
+		planner_drop(p, old);
 	planner_step(p, "native", sql.data, NULL);
 	p->out->is_ddl = true;
 	buf_done(&sql);
+	return ERR_OK;
 }
 
 void planner_drop(struct planner *p, json_t *object)

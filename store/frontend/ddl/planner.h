@@ -12,9 +12,10 @@ struct planner {
 	struct ddl_plan *out;
 	struct sqlerr *e; /* of every function that returns ERR_SQL or NULL for an error */
 	struct words w;
-	json_t *objects; /* objects_list(); one that is dropped loses its type, and a table that is used gains "def" */
-	json_t *steps;   /* script.h */
-	json_t *kept;    /* what planner_keep() owns */
+	struct token last_name; /* of the last planner_name() */
+	json_t *objects;        /* objects_list(); one that is dropped loses its type, and a table that is used gains "def" */
+	json_t *steps;          /* script.h */
+	json_t *kept;           /* what planner_keep() owns */
 	bool is_rehearsal;
 };
 
@@ -36,6 +37,7 @@ const char *planner_name(struct planner *p);        /* NULL: an error */
 const char *planner_object_name(struct planner *p); /* the same behind an optional "public." */
 const char *planner_new_name(struct planner *p);    /* the same, if a user's object may have it */
 json_t *planner_object_names(struct planner *p);    /* a list with commas; borrowed */
+json_t *planner_dropped_names(struct planner *p);   /* the same, of relations that are dropped or emptied (name_case.h) */
 
 /* The text up to the next comma or the word `stop` (may be NULL) outside parentheses. */
 const char *planner_expression(struct planner *p, const char *stop);
@@ -52,10 +54,13 @@ int planner_forgive(struct planner *p, int rc) MUST_USE; /* ERR_OK for an error 
 
 /* --- the schema --- */
 
-/* A table, view or index; NULL: there is none. */
+/* A table, view or index, without regard to case; NULL: there is none. */
 json_t *planner_find(const struct planner *p, const char *name);
 
-/* The same if it has the type and may be changed; NULL: an error. */
+/* The view of planner_store_note(), by its exact name; NULL: there is none. */
+json_t *planner_find_note(const struct planner *p, const char *view);
+
+/* The relation that the name refers to in this dialect, if it has the type and may be changed; NULL: an error. */
 json_t *planner_require(struct planner *p, const char *name, const char *type);
 
 /* The definition of a table or view. Changes to it are carried out if planner_change() is called. */
@@ -77,7 +82,7 @@ bool planner_has_changes(const struct planner *p);
 void planner_step(struct planner *p, const char *kind, const char *first, const char *second);
 void planner_check(struct planner *p, const char *query, const char *sqlstate, const char *text, const char *hint);
 /* Create or change a view that only holds a note, for an object that SQLite lacks. */
-void planner_store_note(struct planner *p, const char *view, const json_t *note);
+int planner_store_note(struct planner *p, const char *view, const json_t *note) MUST_USE;
 void planner_drop(struct planner *p, json_t *object);
 void planner_note_written(struct planner *p, const char *table);
 

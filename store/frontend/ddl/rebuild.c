@@ -45,12 +45,10 @@ const char *rebuild_table_text(struct planner *p, const json_t *table)
 	const char *text;
 	size_t i;
 
-	quote_name(&out, def_text(table, "name"));
-	note_write(&out, json_object_get(table, "note"));
+	def_write_name(&out, table);
 	for (i = 0; (column = json_array_get(json_object_get(table, "columns"), i)) != NULL; i++) {
 		buf_puts(&out, i == 0 ? " (\n  " : ",\n  ");
-		quote_name(&out, def_text(column, "name"));
-		note_write(&out, json_object_get(column, "note"));
+		def_write_name(&out, column);
 		put_word(&out, def_text(column, "type"));
 		put_word(&out, def_text(column, "annotation"));
 		put_parts(&out, table, column);

@@ -1,8 +1,9 @@
 #include "store/frontend/ddl/sequence.h"
 
 #include "store/frontend/ddl/identity.h"
-#include "store/frontend/text/type_name.h"
+#include "store/frontend/ddl/name_case.h"
 #include "store/frontend/pg/types.h"
+#include "store/frontend/text/type_name.h"
 
 #include <string.h>
 
@@ -39,7 +40,7 @@ json_t *sequence_user(struct planner *p, const char *name)
 
 bool sequence_exists(struct planner *p, const char *name)
 {
-	return planner_find(p, view_name(p, name)) != NULL || sequence_user(p, name) != NULL;
+	return planner_find_note(p, view_name(p, name)) != NULL || sequence_user(p, name) != NULL;
 }
 
 static int fail_missing(struct planner *p, const char *name)
@@ -97,7 +98,7 @@ const char *sequence_of_default(struct planner *p, const char *expr)
 int sequence_attach(struct planner *p, json_t *table, json_t *column, const char *expr)
 {
 	const char *name = sequence_of_default(p, expr);
-	json_t *view = planner_find(p, view_name(p, name));
+	json_t *view = planner_find_note(p, view_name(p, name));
 	const json_t *user = view == NULL ? sequence_user(p, name) : NULL;
 	bool is_new = json_is_true(json_object_get(table, "is_new"));
 	bool is_awaited = view == NULL && user == NULL;
@@ -171,10 +172,9 @@ int sequence_create(struct planner *p)
 	user = sequence_user(p, name);
 	if (user != NULL && json_object_get(json_object_get(table_def_rowid_column(user), "note"), "is_awaited") != NULL)
 		return create_awaited(p, user, name, def_text(note, "options"));
-	if (planner_find(p, name) != NULL || sequence_exists(p, name))
+	if (name_case_finds(p, planner_find(p, name), name) || sequence_exists(p, name))
 		return is_optional ? ERR_OK : sqlerr_set(p->e, "42P07", "relation \"%s\" already exists", name);
-	planner_store_note(p, view_name(p, name), note);
-	return ERR_OK;
+	return planner_store_note(p, view_name(p, name), note);
 }
 
 /* A sequence ends with its column's type, so only a narrower type would change it. */
@@ -254,7 +254,7 @@ int sequence_drop(struct planner *p)
 
 	for (size_t i = 0; rc == ERR_OK && i < json_array_size(names); i++) {
 		const char *name = json_string_value(json_array_get(names, i));
-		json_t *view = planner_find(p, view_name(p, name)), *table = sequence_user(p, name);
+		json_t *view = planner_find_note(p, view_name(p, name)), *table = sequence_user(p, name);
 
 		if (view != NULL)
 			planner_drop(p, view);

@@ -11,9 +11,13 @@ int transactional_lock(struct planner *p)
 
 	(void)planner_eat(p, "TABLE");
 	names = planner_object_names(p);
-	for (i = 0; i < json_array_size(names); i++)
-		if (planner_require(p, json_string_value(json_array_get(names, i)), "table") == NULL)
+	for (i = 0; i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(names, i));
+		const json_t *object = planner_find(p, name); /* in any case, as in a query */
+
+		if (planner_require(p, object != NULL ? def_text(object, "name") : name, "table") == NULL)
 			return ERR_SQL;
+	}
 	if (names == NULL)
 		return ERR_SQL;
 	if (planner_eat(p, "IN")) {

@@ -20,7 +20,7 @@ static const char *read_name(struct planner *p)
 
 static json_t *find(struct planner *p, const char *name)
 {
-	return planner_find(p, planner_format(p, FUNCTION_VIEW, name));
+	return planner_find_note(p, planner_format(p, FUNCTION_VIEW, name));
 }
 
 static int fail_missing(struct planner *p, const char *name)
@@ -45,8 +45,7 @@ static int create(struct planner *p, bool may_replace)
 	(void)planner_eat(p, "LANGUAGE plpgsql");
 	if (!may_replace && find(p, name) != NULL)
 		return sqlerr_set(p->e, "42723", "function \"%s\" already exists", name);
-	planner_store_note(p, planner_format(p, FUNCTION_VIEW, name), note);
-	return ERR_OK;
+	return planner_store_note(p, planner_format(p, FUNCTION_VIEW, name), note);
 }
 
 int trigger_function_create(struct planner *p)

@@ -2,11 +2,13 @@
 
 #include "store/frontend/text/column_use.h"
 #include "store/frontend/text/note.h"
+#include "store/frontend/text/quote.h"
 #include "store/frontend/text/table_part.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/type_name.h"
 
 #include <ctype.h>
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,6 +46,20 @@ json_t *def_name(const struct token *t, bool folds)
 	string = json_stringn_nocheck(name, folds && len > TABLE_DEF_NAME_MAX ? str_border(name, TABLE_DEF_NAME_MAX) : len);
 	free(name);
 	return string;
+}
+
+/* Capitals without quotes show that the sqlite dialect chose the name (ddl/name_case.h). */
+void def_write_name(struct buf *out, const json_t *item)
+{
+	const char *name = def_text(item, "name");
+	struct token t = token_next(name, name + strlen(name));
+	bool is_word = t.kind == TOKEN_WORD && t.len == strlen(name) && sqlite3_keyword_check(name, (int)t.len) == 0;
+
+	if (json_is_true(json_object_get(item, "is_bare")) && is_word && strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL)
+		buf_puts(out, name);
+	else
+		quote_name(out, name);
+	note_write(out, json_object_get(item, "note"));
 }
 
 bool def_has_name(const json_t *names, const char *name)
@@ -86,16 +102,23 @@ static void read_annotation(json_t *column, const char *at, const char *end)
 	}
 }
 
+bool table_def_starts_constraint(const struct token *t)
+{
+	static const char *const words[] = {"CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"};
+
+	return token_is_one_of(t, words, sizeof(words) / sizeof(words[0]));
+}
+
 void table_def_read_item(json_t *table, struct words *w, bool folds)
 {
-	static const char *const table_words[] = {"CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"};
 	const char *start = w->t.at;
 	json_t *column = NULL, *part;
 
 	if (words_at_item_end(w))
 		return;
-	if (!token_is_one_of(&w->t, table_words, 5)) {
-		column = json_pack("{s:o, s:o}", "name", def_name(&w->t, folds), "note", note_read(&w->t, w->end));
+	if (!table_def_starts_constraint(&w->t)) {
+		column = json_pack("{s:o, s:b, s:o}", "name", def_name(&w->t, folds), "is_bare",
+		                   !folds && w->t.kind == TOKEN_WORD, "note", note_read(&w->t, w->end));
 		json_array_append_new(json_object_get(table, "columns"), column);
 		words_next(w);
 		json_object_set_new(column, "type", table_part_read_type(w));
@@ -136,6 +159,7 @@ json_t *table_def_read(const char *sql, size_t len)
 	if (name.kind == TOKEN_END)
 		return table;
 	json_object_set_new(table, "name", def_name(&name, false));
+	json_object_set_new(table, "is_bare", json_boolean(name.kind == TOKEN_WORD));
 	json_object_set_new(table, "note", note_read(&name, w.end));
 	w.t = token_after(&name, w.end);
 	if (table_def_read_list(table, &w, false))

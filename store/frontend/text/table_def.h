@@ -1,7 +1,7 @@
 /* A table's definition as data, read from CREATE TABLE in either dialect and written back in SQLite's.
  *
- * table   name, note, columns, parts, options (the text behind the list)
- * column  name, note, type (its text), annotation (the text of sqltype_annotate)
+ * table   name, is_bare (the name has no quotes), note, columns, parts, options (the text behind the list)
+ * column  name, is_bare, note, type (its text), annotation (the text of sqltype_annotate)
  * part    one constraint or clause:
  *           type      "p", "u", "f", "c" as in pg_constraint; "n" NOT NULL, "0" NULL, "d" DEFAULT, "l" COLLATE,
  *                     "g" a generated column, "i" an identity, "s" TABLE_DEF_COUNTER, "?" unknown
@@ -51,6 +51,7 @@ void def_set(json_t *object, const char *key, const char *text);
 
 /* The name that a token stands for; returned. `folds` applies PostgreSQL's rules: lower case unless quoted, and the length. */
 json_t *def_name(const struct token *t, bool folds);
+void def_write_name(struct buf *out, const json_t *item); /* of a table or column, with its note */
 bool def_has_name(const json_t *names, const char *name);
 bool def_mentions(const char *sql, const char *name); /* as any word; for a column, see column_use.h */
 
@@ -61,6 +62,7 @@ json_t *table_def_read(const char *sql, size_t len);
 json_t *table_def_new(const char *name);
 bool table_def_read_list(json_t *table, struct words *w, bool folds);
 void table_def_read_item(json_t *table, struct words *w, bool folds);
+bool table_def_starts_constraint(const struct token *t); /* the item is no column */
 
 /* Complete the parts that were read: the columns of checks, and the names that PostgreSQL gives to constraints. The checks
  * must be in SQLite's notation. */
