@@ -126,10 +126,10 @@ static int drop_constraint(struct planner *p, json_t *table)
 		define_not_null(table, def_text(rowid, "name"));
 		identity_allow_other_key(p, table, rowid);
 	}
-	depend_remove_part(table, part);
+	depend_remove_part(table, planner_keep(p, json_incref(part)));
 	planner_change(table, is_key ? CHANGE_ROWS : CHANGE_DEFINITION);
 	d.what = planner_format(p, "constraint %s on table %s", name, def_text(table, "name"));
-	return is_key ? depend_drop_orphans(p, &d, table) : ERR_OK;
+	return is_key ? depend_drop_orphans(p, &d, table, json_object_get(part, "columns")) : ERR_OK;
 }
 
 /* --- RENAME --- */

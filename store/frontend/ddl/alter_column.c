@@ -79,7 +79,7 @@ int alter_column_drop(struct planner *p, json_t *table)
 		i++;
 	json_array_remove(columns, i);
 	planner_change(table, CHANGE_ROWS);
-	return depend_drop_orphans(p, &d, table);
+	return depend_drop_orphans(p, &d, table, planner_keep(p, json_pack("[o]", json_string_nocheck(name))));
 }
 
 /* --- TYPE --- */

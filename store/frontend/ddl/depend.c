@@ -45,8 +45,7 @@ static bool is_same_set(const json_t *a, const json_t *b)
 	return json_array_size(a) == json_array_size(b);
 }
 
-/* The columns of a unique index on all rows and without expressions; otherwise none. Borrowed. */
-static json_t *unique_columns(struct planner *p, const char *sql)
+json_t *depend_unique_columns(struct planner *p, const char *sql)
 {
 	json_t *keys = planner_keep(p, ddl_index_keys(sql, strlen(sql))), *names = planner_keep(p, json_array()), *key;
 	struct words w = words_start(sql, 1);
@@ -91,7 +90,7 @@ bool depend_has_unique_key(struct planner *p, const json_t *table, const json_t 
 			return true;
 	for (i = 0; (item = json_array_get(p->objects, i)) != NULL; i++)
 		if (def_is(item, "type", "index") && def_is(item, "table", def_text(table, "name")) &&
-		    is_same_set(columns, unique_columns(p, def_text(item, "sql"))))
+		    is_same_set(columns, depend_unique_columns(p, def_text(item, "sql"))))
 			return true;
 	return false;
 }
@@ -181,14 +180,26 @@ int depend_drop_referrer(struct planner *p, const struct dropping *d, const json
 	return ERR_OK;
 }
 
-int depend_drop_orphans(struct planner *p, const struct dropping *d, const json_t *table)
+static bool has_common_name(const json_t *a, const json_t *b)
+{
+	for (size_t i = 0; i < json_array_size(a); i++)
+		if (def_has_name(b, json_string_value(json_array_get(a, i))))
+			return true;
+	return false;
+}
+
+int depend_drop_orphans(struct planner *p, const struct dropping *d, const json_t *table, const json_t *columns)
 {
 	const json_t *pairs = depend_referrers(p, def_text(table, "name")), *pair;
-	size_t i;
 
-	for (i = 0; (pair = json_array_get(pairs, i)) != NULL; i++)
-		if (!depend_has_unique_key(p, table, depend_referenced_columns(table, json_array_get(pair, 1))) &&
-		    depend_drop_referrer(p, d, pair) != ERR_OK)
+	for (size_t i = 0; (pair = json_array_get(pairs, i)) != NULL; i++) {
+		const json_t *refs = depend_referenced_columns(table, json_array_get(pair, 1));
+
+		/* In SQLite's notation, a foreign key can be older than its unique key. */
+		if (refs != NULL && !has_common_name(refs, columns))
+			continue;
+		if (!depend_has_unique_key(p, table, refs) && depend_drop_referrer(p, d, pair) != ERR_OK)
 			return ERR_SQL;
+	}
 	return ERR_OK;
 }

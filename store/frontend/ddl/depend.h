@@ -10,6 +10,9 @@ json_t *depend_referrers(struct planner *p, const char *table);
 /* The columns to which a foreign key refers. Borrowed; NULL: it names none, and the parent has no primary key. */
 json_t *depend_referenced_columns(const json_t *parent, const json_t *foreign_key);
 
+/* The columns of a unique index on all rows and without expressions; otherwise NULL. Borrowed. */
+json_t *depend_unique_columns(struct planner *p, const char *sql);
+
 /* A constraint or an index makes exactly these columns unique. */
 bool depend_has_unique_key(struct planner *p, const json_t *table, const json_t *columns);
 
@@ -26,8 +29,8 @@ int depend_drop_views(struct planner *p, const struct dropping *d, const char *r
 int depend_drop_triggers(struct planner *p, const struct dropping *d, const char *table, const char *column) MUST_USE;
 int depend_drop_referrer(struct planner *p, const struct dropping *d, const json_t *pair) MUST_USE;
 
-/* The foreign keys whose unique key the table has lost. */
-int depend_drop_orphans(struct planner *p, const struct dropping *d, const json_t *table) MUST_USE;
+/* The foreign keys that refer to one of these columns and have lost their unique key. */
+int depend_drop_orphans(struct planner *p, const struct dropping *d, const json_t *table, const json_t *columns) MUST_USE;
 
 void depend_remove_part(json_t *table, const json_t *part);
 

@@ -113,12 +113,12 @@ int drop_index(struct planner *p)
 	objects = read_objects(p, "index");
 	d.is_cascade = planner_eat_cascade(p);
 	for (i = 0; (index = json_array_get(objects, i)) != NULL; i++) {
-		struct words w = words_start(def_text(index, "sql"), 1);
+		const json_t *columns = depend_unique_columns(p, def_text(index, "sql"));
 
 		d.what = planner_format(p, "index %s", def_text(index, "name"));
 		planner_drop(p, index);
-		if (token_is_word(&w.t, "UNIQUE") &&
-		    depend_drop_orphans(p, &d, planner_def(planner_find(p, def_text(index, "table")))) != ERR_OK)
+		if (columns != NULL &&
+		    depend_drop_orphans(p, &d, planner_def(planner_find(p, def_text(index, "table"))), columns) != ERR_OK)
 			return ERR_SQL;
 	}
 	return objects != NULL ? ERR_OK : ERR_SQL;

@@ -145,3 +145,12 @@ def test_a_column_stays_if_the_triggers_that_use_it_cannot_be_found(node):  # no
                      CREATE TRIGGER added AFTER INSERT ON pool BEGIN INSERT INTO log SELECT "name" FROM pool; END; DROP TABLE log""")
         refusal = answer(c, "ALTER TABLE pool DROP name CASCADE")
         assert refusal.sqlstate == "55000" and "trigger added" in refusal.message
+
+
+def test_cascade_drops_only_the_foreign_keys_that_lose_their_key(node):  # noqa: F811
+    with node.pg3() as c, c.transaction(force_rollback=True):
+        c.execute("""CREATE TABLE pool (id, name, desc, spare, n CONSTRAINT one UNIQUE); CREATE UNIQUE INDEX by_desc ON pool (desc);
+                     CREATE UNIQUE INDEX by_id ON pool (id);
+                     CREATE TABLE volume (early REFERENCES pool (name), a REFERENCES pool (desc), b REFERENCES pool (id), c REFERENCES pool (n))""")
+        c.execute("ALTER TABLE pool DROP spare CASCADE; DROP INDEX by_id CASCADE; ALTER TABLE pool DROP CONSTRAINT one CASCADE")
+        assert answer(c, """SELECT "from" FROM pragma_foreign_key_list('volume') ORDER BY 1""").rows == [[b"a"], [b"early"]]
