@@ -146,7 +146,7 @@ static int extract(struct shell *sh, const struct options *o, const char *backup
 	return rc == ERR_OK && code != 0 ? err_set(e, ERR_IO, "could not read the backup %s", backup) : rc;
 }
 
-/* VACUUM removes what deleted rows have left in a backup's pages. */
+/* VACUUM removes what deleted rows have left in a backup's pages. With our patch of SQLite, it keeps the rowids. */
 static int make_copy(struct shell *sh, const struct options *o, const char *backup, const char *path, struct err *e)
 {
 	sqlite3 *db = NULL;
