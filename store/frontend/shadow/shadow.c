@@ -480,6 +480,46 @@ static bool drop_outdated(struct shadow *sh)
 	return ok;
 }
 
+/* Notes how to drop the table that was to be created last. */
+static int note_creation_cb(void *arg, int action, const char *table, const char *b, const char *database, const char *trigger)
+{
+	struct buf *drop = arg;
+
+	(void)b;
+	(void)database;
+	(void)trigger;
+	if (action == SQLITE_CREATE_TABLE) {
+		buf_clear(drop);
+		buf_puts(drop, "DROP TABLE main.");
+		quote_name(drop, table);
+	}
+	return SQLITE_OK;
+}
+
+/* VACUUM lists a virtual table after the tables that hold its data. It creates those itself, so each one that is in its way is
+ * dropped. */
+static bool create_virtual_table(sqlite3 *db, const char *sql)
+{
+	struct buf drop = {0};
+	bool is_created;
+
+	do {
+		buf_clear(&drop);
+		sqlite3_set_authorizer(db, note_creation_cb, &drop);
+		is_created = sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK;
+		sqlite3_set_authorizer(db, NULL, NULL);
+	} while (!is_created && drop.len > 0 && sqlite3_exec(db, drop.data, NULL, NULL, NULL) == SQLITE_OK);
+	buf_done(&drop);
+	return is_created;
+}
+
+static bool create_object(sqlite3 *db, const char *sql)
+{
+	if (strncasecmp(sql, "CREATE VIRTUAL", 14) == 0)
+		return create_virtual_table(db, sql);
+	return sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK;
+}
+
 static void create_missing(struct shadow *sh, size_t first, bool is_empty)
 {
 	for (size_t i = first; i < sh->rows.count; i++) {
@@ -488,7 +528,7 @@ static void create_missing(struct shadow *sh, size_t first, bool is_empty)
 
 		if (row->sql[0] == '\0')
 			continue;
-		is_created = (row->is_present && !is_empty) || sqlite3_exec(sh->db, row->sql, NULL, NULL, NULL) == SQLITE_OK;
+		is_created = (row->is_present && !is_empty) || create_object(sh->db, row->sql);
 		note_facts(&sh->facts, row->name, row->sql, is_created);
 		if (!is_created)
 			log_debug("shadow", "skipped \"%s\" in the schema cache: %s", row->name, sqlite3_errmsg(sh->db));
