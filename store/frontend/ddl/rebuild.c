@@ -7,6 +7,9 @@
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/quote.h"
 
+#include <string.h>
+#include <strings.h>
+
 #define OLD "mha_rebuilt" /* no user's table can have this name */
 
 /* --- the text --- */
@@ -61,19 +64,68 @@ const char *rebuild_table_text(struct planner *p, const json_t *table)
 	return text;
 }
 
+/* --- rowids --- */
+
+/* Columns can hide its names. NULL: the table has no rowid, or they hide all. */
+static const char *rowid_name(const json_t *table)
+{
+	static const char *const names[] = {"_rowid_", "rowid", "oid"};
+
+	for (size_t i = 0; table_def_has_rowid(table) && i < sizeof(names) / sizeof(names[0]); i++)
+		if (table_def_column(table, names[i]) == NULL)
+			return names[i];
+	return NULL;
+}
+
+/* The value of "option = value" among the arguments of a virtual table; "": there is none. */
+static const char *module_option(struct planner *p, const json_t *object, const char *option)
+{
+	struct words w = words_start(def_text(object, "sql"), 0);
+
+	if (!words_eat(&w, "CREATE VIRTUAL TABLE"))
+		return "";
+	while (words_seek(&w, option)) {
+		words_next(&w);
+		if (words_eat_symbol(&w, '='))
+			return json_string_value(planner_keep(p, def_name(&w.t, false)));
+	}
+	return "";
+}
+
+/* A column that begins to generate numbers becomes the rowid. A full-text index of the old rowids would find the wrong rows. */
+static void protect_full_text(struct planner *p, const json_t *before, const json_t *table)
+{
+	const json_t *key = table_def_rowid_column(table), *object;
+	const char *name = def_text(table, "name");
+
+	if (key == NULL || def_is(table_def_rowid_column(before), "name", def_text(key, "name")))
+		return;
+	for (size_t i = 0; (object = json_array_get(p->objects, i)) != NULL; i++) {
+		if (!def_is(object, "type", "table") || strcasecmp(module_option(p, object, "content"), name) != 0)
+			continue;
+		if (table_def_column(before, module_option(p, object, "content_rowid")) != NULL)
+			continue;
+		planner_check(
+		        p, planner_format(p, "SELECT 1 FROM \"%w\"", name), "2BP01",
+		        planner_format(p, "column \"%s\" would replace the rowids of table %s, which full-text index %s uses",
+		                       def_text(key, "name"), name, def_text(object, "name")),
+		        "Drop the full-text index first. Afterwards, create it again and run its rebuild command.");
+	}
+}
+
 /* --- the steps --- */
 
 /* OR ABORT overrides the table's own ON CONFLICT clauses, which would drop rows. */
-static const char *copy_statement(struct planner *p, const json_t *table)
+static const char *copy_statement(struct planner *p, const json_t *before, const json_t *table)
 {
 	struct buf names = {0}, values = {0};
 	const json_t *column;
 	const char *text;
 	size_t i;
 
-	if (table_def_has_rowid(table) && table_def_rowid_column(table) == NULL && table_def_column(table, "_rowid_") == NULL) {
-		buf_puts(&names, ", _rowid_");
-		buf_puts(&values, ", _rowid_");
+	if (table_def_rowid_column(table) == NULL && rowid_name(table) != NULL && rowid_name(before) != NULL) {
+		buf_printf(&names, ", %s", rowid_name(table));
+		buf_printf(&values, ", %s", rowid_name(before));
 	}
 	for (i = 0; (column = json_array_get(json_object_get(table, "columns"), i)) != NULL; i++) {
 		const char *name = def_text(column, "name");
@@ -94,18 +146,19 @@ static const char *copy_statement(struct planner *p, const json_t *table)
 
 /* The old table is renamed, not the new one, so that a violated constraint is reported under the real name. Foreign keys,
  * views and the triggers of other tables keep naming the table, and find the new one. */
-static int rebuild(struct planner *p, const json_t *table)
+static int rebuild(struct planner *p, const char *old_sql, const json_t *table)
 {
+	const json_t *before = planner_keep(p, table_def_read(old_sql, strlen(old_sql))), *object;
 	const char *name = def_text(table, "name");
-	const json_t *object;
 	size_t i;
 
 	if (!objects_are_complete(p->in->shadow))
 		return planner_refuse(p, "rebuilding a table while this node cannot read every index and trigger of the schema",
 		                      "Drop the objects that need a missing function, collation or module.");
+	protect_full_text(p, before, table);
 	planner_step(p, "run", planner_format(p, "ALTER TABLE \"%w\" RENAME TO " OLD, name), NULL);
 	planner_step(p, "run", planner_format(p, "CREATE TABLE %s", rebuild_table_text(p, table)), NULL);
-	planner_step(p, "run", copy_statement(p, table), NULL);
+	planner_step(p, "run", copy_statement(p, before, table), NULL);
 	if (json_is_true(json_object_get(table, "had_sequence")) && table_def_has_sequence(table)) {
 		planner_step(p, "run", planner_format(p, "DELETE FROM sqlite_sequence WHERE name = %Q", name), NULL);
 		planner_step(p, "run", planner_format(p, "UPDATE sqlite_sequence SET name = %Q WHERE name = %Q", name, OLD),
@@ -131,10 +184,10 @@ static int rebuild_if_needed(struct planner *p, const json_t *object)
 		                          "rename it.");
 	shortcut = in_place_shortcut(p, object, unsettled);
 	if (shortcut == NULL)
-		return rebuild(p, table);
+		return rebuild(p, def_text(object, "sql"), table);
 	json_array_append_new(p->steps, json_pack("[s, s, O]", "native", "SELECT NULL", shortcut));
 	first = json_array_size(p->steps);
-	if (rebuild(p, table) != ERR_OK)
+	if (rebuild(p, def_text(object, "sql"), table) != ERR_OK)
 		return ERR_SQL;
 	json_object_set_new(shortcut, "skip", json_integer((json_int_t)(json_array_size(p->steps) - first)));
 	return ERR_OK;
