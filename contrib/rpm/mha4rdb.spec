@@ -6,7 +6,7 @@
 %{!?_tmpfilesdir: %global _tmpfilesdir %{_prefix}/lib/tmpfiles.d}
 
 Name:           mha4rdb
-Version:        0.5.0
+Version:        0.5.1
 Release:        1%{?dist}
 Summary:        High availability for databases, with a replicated SQL store
 # dqlite is linked statically; its licence has an exception that permits this.
@@ -136,6 +136,9 @@ fi
 %{_libdir}/cmake/mha4rdb
 
 %changelog
+* Fri Jan 08 2027 mha4rdb maintainers <maintainers@mha4rdb.example> - 0.5.1-1
+- CHANGELOG.md says what is new.
+
 * Mon Jan 04 2027 mha4rdb maintainers <maintainers@mha4rdb.example> - 0.5.0-1
 - CHANGELOG.md says what is new.
 

@@ -33,7 +33,7 @@ extern "C" {
 
 #define MHA_VERSION_MAJOR 0
 #define MHA_VERSION_MINOR 5
-#define MHA_VERSION_PATCH 0
+#define MHA_VERSION_PATCH 1
 
 /* The library's version, as 10000 * major + 100 * minor + patch, and as "major.minor.patch" (static). */
 MHA_API int mha_version_number(void);
