@@ -193,9 +193,11 @@ static bool is_failover_futile(const struct ctl *c, const struct group *g)
 	return is_missing(c, g);
 }
 
-/* Progress never delays a failover that can succeed. */
+/* Progress never delays a failover that can succeed, unless that could lose commits because of a switchover. */
 static bool awaits_progress(const struct ctl *c, const struct group *g)
 {
+	if (view_is_switching_back(g) && g->rec.sync_set == 0)
+		return true;
 	if (g->rec.state == STATE_RESTARTING)
 		return is_failover_futile(c, g);
 	if (g->rec.state == STATE_CHECKPOINT)
@@ -468,6 +470,14 @@ static fact_set restart_facts(const struct ctl *c, const struct group *g)
 	return limit_until(&g->rec.restarts, c->now_ms + c->wall_ahead_ms) != 0 ? F_RESTARTED : F_RESTART_FIRST;
 }
 
+/* A replica that streams proves that the primary's server is running, and it may not have received the order to stop. */
+static bool is_expected(const struct ctl *c, const struct group *g, fact_set f)
+{
+	if ((f & (F_LOSSY | F_FRESH)) != F_LOSSY || (g->rec.state != STATE_STOPPING && !view_is_switching_back(g)))
+		return false;
+	return (f & F_STREAMED) != 0 || unserved_may_return(c, g);
+}
+
 fact_set facts_basic(const struct ctl *c, const struct group *g)
 {
 	fact_set f = primary_facts(c, g) | command_facts(g) | handover_facts(c, g) | goal_facts(c, g) | unlogged_facts(c, g);
@@ -491,6 +501,7 @@ fact_set facts_basic(const struct ctl *c, const struct group *g)
 	f |= when(facts_is_late(c, g), F_LATE);
 	f |= when((f & F_STUCK) != 0 && stall_is_shared(c, g), F_ALL_STALLED);
 	f |= when(stall_is_settling(c), F_SETTLING);
+	f |= when(is_expected(c, g, f), F_EXPECTED);
 	if ((f & F_UP) != 0 && (f & F_FRESH) != 0 && group_is_sync(g)) {
 		f |= when(facts_sync_step(c, g).is_commit, F_SYNC_MOVES);
 		f |= when(g->rec.sync_set == 0 && node_set_count(g->rec.instances) > 1, F_UNPROTECTED);

@@ -69,8 +69,12 @@
 	X(F_ALL_STALLED, "the disks of the primary and all candidates are stalled")                                            \
 	X(F_SETTLING, "the leader has just been paused or without a majority")                                                 \
 	X(F_DELAYED, "primary has not served for less than failover_delay")                                                    \
-	X(F_FLAPPING, "primary's node has dropped out for a moment, and that has added up to failover_delay plus 10 s")        \
+	X(F_FLAPPING, "primary keeps dropping out, a switchover has had its chance, and a failover loses nothing")             \
 	X(F_STUTTERS, "primary has failed to serve again and again")                                                           \
+	X(F_AILING, "primary's stalls and dropouts have added up to their limit")                                              \
+	X(F_MOVE_DUE, "ailing primary has a good moment, and no switchover from it has failed recently")                       \
+	X(F_LOSSY, "a failover could lose acknowledged commits")                                                               \
+	X(F_EXPECTED, "primary may have the only copy of commits, and has only just become unreachable")                       \
 	X(F_SUSPENDED, "primary is suspended")                                                                                 \
 	X(F_RESUMABLE, "suspended primary holds the lease again")                                                              \
 	X(F_RESTART_ASKED, "primary's server was stopped by a rolling restart")                                                \

@@ -301,6 +301,9 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 		begin_switchover(c, g, rule);
 		break;
 	case DO_PROMOTE_TARGET:
+		/* A symptom may follow the primary from node to node. failover_limit puts an end to that. */
+		if (g->ailing.since_ms != 0 && g->cmd.request_id == 0)
+			limit_note(&next->failovers, c->now_ms + c->wall_ahead_ms);
 		new_epoch(c, g, next, facts_target(c, g));
 		break;
 	case DO_SYNC_SET:
@@ -554,6 +557,7 @@ static void begin_epoch(const struct ctl *c, struct group *g)
 	}
 	await_standbys(c, g, g->rec.instances);
 	g->inst[g->rec.primary].unserved = (struct account){0};
+	g->ailing = (struct ailing){0};
 	g->sync_told = (struct quorum){0, 0};
 	g->sync_incarnation = 0;
 	g->sync_seen_ms = 0;
@@ -563,8 +567,10 @@ static void begin_epoch(const struct ctl *c, struct group *g)
 }
 
 /* Before g->rec is replaced. */
-static void forget_op(struct group *g)
+static void forget_op(const struct ctl *c, struct group *g)
 {
+	if (g->pending.is_op_failed && g->rec.op == OP_SWITCHOVER)
+		unserved_note_failed_switchover(c, g);
 	if (g->pending.is_op_failed && g->rec.op == OP_SWITCHOVER && g->rec.state != STATE_CHECKPOINT)
 		g->vain_stops++;
 	else if (g->rec.handover.origin != 0)
@@ -600,7 +606,7 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 		g->retry_ms = c->now_ms + TICK_MS;
 	g->is_skip_due = g->is_skip_due || g->next.skipped_ms != g->rec.skipped_ms;
 	if (p->is_op_end)
-		forget_op(g);
+		forget_op(c, g);
 	else if (p->is_op_begin)
 		g->next.op_id = e->u.committed.op_id;
 	if (p->notice == NOTICE_PREPARE)
@@ -696,6 +702,7 @@ static void inherit(struct ctl *c, struct group *g, const struct group *old)
 
 	for (int node = 0; node < MAX_NODES; node++)
 		g->inst[node].unserved = old->inst[node].unserved;
+	g->ailing = old->ailing;
 	g->cmd = old->cmd;
 	g->request = old->request;
 	g->restore = old->restore;

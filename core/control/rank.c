@@ -261,6 +261,11 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 	return is_astray(g, node) ? RANK_TIMELINE : is_behind(g, node) ? RANK_BEHIND : RANK_OK;
 }
 
+bool rank_may_succeed(const struct ctl *c, const struct group *g, int node)
+{
+	return rank_check(c, g, node, group_is_sync(g) && g->rec.sync_set == 0) == RANK_OK;
+}
+
 bool rank_is_emergency(const struct ctl *c, const struct group *g)
 {
 	int primary = g->rec.primary;
@@ -378,6 +383,7 @@ static int drawback_of(const struct ctl *c, const struct group *g, int node)
 
 	drawback = 2 * drawback + (fitness_of(c, g, node) != 0);
 	drawback = 3 * drawback + (int)vip_placement(c, g, node);
+	drawback = 2 * drawback + g->inst[node].unserved.is_stuttering;
 	drawback = 2 * drawback + (g->inst[node].r.defects.count > 0);
 	drawback = 2 * drawback + c->nodes[node].is_store_diverged;
 	return 2 * drawback + fitness_is_busy(g, node);

@@ -57,6 +57,9 @@ bool rank_has_caught_up(const struct ctl *c, const struct group *g, int node);
  * asked. */
 enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node, bool is_forced);
 
+/* It is a candidate. Where a synchronous group has none because its set is empty, a switchover could go there. */
+bool rank_may_succeed(const struct ctl *c, const struct group *g, int node);
+
 /* The primary has to go, so a switchover to an unfit replica is better than none. */
 bool rank_is_emergency(const struct ctl *c, const struct group *g);
 

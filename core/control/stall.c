@@ -28,7 +28,7 @@ bool stall_is_shared(const struct ctl *c, const struct group *g)
 	if (primary == NODE_NONE || !is_stalled(c, &g->inst[primary]) || g->inst[primary].r.probe_age_ms > LIMIT_MS)
 		return false;
 	for (int node = 0; node < c->node_count; node++)
-		if (rank_check(c, g, node, false) == RANK_OK && !is_stalled(c, &g->inst[node]))
+		if (rank_may_succeed(c, g, node) && !is_stalled(c, &g->inst[node]))
 			return false;
 	return true;
 }

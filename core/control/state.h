@@ -123,6 +123,13 @@ struct goal_request {
 	int64_t since_ms, repeated_ms;
 };
 
+/* A primary whose stalls and dropouts have added up, although it serves between them (unserved.h). */
+struct ailing {
+	int64_t since_ms;   /* 0: it is not */
+	int64_t retry_ms;   /* a switchover from it has failed: no other before */
+	unsigned doublings; /* of that pause */
+};
+
 struct group {
 	struct group_record rec;  /* as committed */
 	struct group_record next; /* as it will be, while is_committing */
@@ -134,6 +141,7 @@ struct group {
 	int64_t reason_ms;     /* when the reason's details were last filled in */
 	int64_t since_ms;      /* when rec.state was entered */
 	unsigned vain_stops;   /* switchovers of this epoch that failed after writes were stopped */
+	struct ailing ailing;
 	struct command cmd;
 	int64_t moved_ms;      /* when an operator's command last changed the primary; 0: never */
 	node_set due; /* nodes that get an order */
@@ -215,6 +223,8 @@ static inline bool group_is_sync(const struct group *g)
 
 /* The instance's node was heard with a report recently enough to decide on it. */
 bool view_is_fresh(const struct ctl *c, const struct group *g, int node);
+/* The primary is being restarted after a switchover was abandoned. */
+bool view_is_switching_back(const struct group *g);
 /* The primary of a paused group is being restarted after its lease expired. Nothing else may be touched. */
 bool view_is_paused_restart(const struct group *g);
 /* That, or too many failovers lately: no other is begun unless an operator asks. One that has begun goes on. */

@@ -6,6 +6,10 @@
 #define HOLD_BACK_MS 10000
 #define STEADY_MS    15000 /* without a symptom for so long, a replica no longer shares the primary's trouble */
 #define BUSY_MS      10000 /* a disk or a host that is only busy may lose seconds */
+#define PATIENCE_MS  20000 /* for the switchover from an ailing primary that could be fenced without loss */
+#define RETURN_MS    10000 /* for a primary that becomes unreachable after a switchover has told it to stop */
+#define RETRY_MS     60000 /* after the first failed switchover from an ailing primary; each further one doubles it */
+#define RETRY_SHIFTS 6
 
 enum symptom { SYMPTOM_UNREACHABLE, SYMPTOM_SERVER, SYMPTOM_DISK, SYMPTOM_LEASE, SYMPTOM_COUNT };
 
@@ -106,7 +110,7 @@ static int64_t excess_ms(const struct ctl *c, const struct group *g, int node)
 	int64_t own_ms = account_total_ms(&g->inst[node].unserved), least_ms = own_ms;
 
 	for (int other = 0; other < c->node_count; other++)
-		if (other != node && (other == g->rec.primary || rank_check(c, g, other, false) == RANK_OK))
+		if (other != node && (other == g->rec.primary || rank_may_succeed(c, g, other)))
 			least_ms = ms_min(least_ms, account_total_ms(&g->inst[other].unserved));
 	return own_ms - least_ms;
 }
@@ -133,6 +137,42 @@ static void settle_shared(const struct ctl *c, struct group *g)
 	}
 }
 
+/* The symptom is present, and the account has reached the limit for it. */
+static bool has_added_up(const struct ctl *c, const struct group *g, int node, enum symptom symptom, int64_t limit_ms)
+{
+	if (length_ms(c, g, node, symptom) == 0)
+		return false;
+	/* A node that has just returned gets a moment to obtain its lease and to answer. */
+	if (symptom != SYMPTOM_UNREACHABLE && observed_ms(c, &g->inst[node]) <= STUCK_PROBE_MS)
+		return false;
+	return excess_ms(c, g, node) > limit_ms;
+}
+
+static bool is_flapping(const struct ctl *c, const struct group *g)
+{
+	return !stall_has_dropped_out(c) &&
+	       has_added_up(c, g, g->rec.primary, SYMPTOM_UNREACHABLE, g->rec.failover_delay_ms + BUSY_MS);
+}
+
+static bool is_stalling(const struct ctl *c, const struct group *g)
+{
+	for (enum symptom s = SYMPTOM_SERVER; s < SYMPTOM_COUNT; s++)
+		if (has_added_up(c, g, g->rec.primary, s, g->rec.failover_delay_ms + minimum_ms[s]))
+			return s == SYMPTOM_LEASE || !stall_is_shared(c, g);
+	return false;
+}
+
+/* The limit is reached during a symptom, but a switchover needs a moment without one. So the finding is remembered. */
+static void watch_ailing(const struct ctl *c, struct group *g)
+{
+	if (g->rec.state != STATE_STEADY)
+		return;
+	if (!g->inst[g->rec.primary].unserved.is_stuttering || g->rec.is_paused)
+		g->ailing.since_ms = 0;
+	else if (g->ailing.since_ms == 0 && (is_flapping(c, g) || is_stalling(c, g)))
+		g->ailing.since_ms = c->now_ms;
+}
+
 void unserved_watch(const struct ctl *c, struct group *g)
 {
 	bool should_serve = g->rec.state == STATE_STEADY || g->rec.state == STATE_CHECKPOINT;
@@ -151,8 +191,19 @@ void unserved_watch(const struct ctl *c, struct group *g)
 			in.symptom_ms = ms_max(in.symptom_ms, length_ms(c, g, node, s));
 		account_note(&g->inst[node].unserved, &in);
 	}
-	if (g->rec.primary != NODE_NONE)
-		settle_shared(c, g);
+	if (g->rec.primary == NODE_NONE)
+		return;
+	settle_shared(c, g);
+	watch_ailing(c, g);
+}
+
+void unserved_note_failed_switchover(const struct ctl *c, struct group *g)
+{
+	if (g->ailing.since_ms == 0)
+		return;
+	g->ailing.retry_ms = c->now_ms + ((int64_t)RETRY_MS << g->ailing.doublings);
+	if (g->ailing.doublings < RETRY_SHIFTS)
+		g->ailing.doublings++;
 }
 
 void unserved_note_restart(struct group *g, int node)
@@ -163,16 +214,36 @@ void unserved_note_restart(struct group *g, int node)
 		g->inst[node].unserved = (struct account){0};
 }
 
+/* The primary may have acknowledged commits that no replica has. */
+static bool is_lossy(const struct group *g)
+{
+	return g->rec.sync_set == 0 || g->inst[g->rec.primary].r.fault == FAULT_NOT_DURABLE;
+}
+
+/* Short symptoms leave a primary that serves between them. However they add up, they justify no loss of commits, and no crash
+ * of the server before a switchover has had its chance. */
+static bool may_fence_by_account(const struct ctl *c, const struct group *g)
+{
+#ifdef ACCOUNT_BREAK_SERVING /* the simulator's self-test must notice */
+	return true;
+#endif
+	if (is_lossy(g))
+		return false;
+	if (!g->inst[g->rec.primary].unserved.is_stuttering || c->now_ms < g->ailing.retry_ms)
+		return true;
+	return g->ailing.since_ms != 0 && c->now_ms - g->ailing.since_ms > PATIENCE_MS;
+}
+
 static bool is_past(const struct ctl *c, const struct group *g, int node, enum symptom symptom, int64_t delay_ms)
 {
 	int64_t limit_ms = minimum_ms[symptom] + delay_ms, ms = length_ms(c, g, node, symptom);
+	bool has_lost_lease = symptom == SYMPTOM_UNREACHABLE && ms > c->profile->lease_ms;
 
-	if (ms == 0 || ms > limit_ms)
-		return ms > 0;
-	/* A node that has just returned gets a moment to obtain its lease and to answer. */
-	if (symptom != SYMPTOM_UNREACHABLE && observed_ms(c, &g->inst[node]) <= STUCK_PROBE_MS)
+	if (ms > limit_ms)
+		return true;
+	if (node == g->rec.primary && !has_lost_lease && !may_fence_by_account(c, g))
 		return false;
-	return excess_ms(c, g, node) > limit_ms;
+	return has_added_up(c, g, node, symptom, limit_ms);
 }
 
 static bool is_delayed(const struct ctl *c, const struct group *g, int node)
@@ -188,6 +259,30 @@ static bool is_delayed(const struct ctl *c, const struct group *g, int node)
 	return true;
 }
 
+bool unserved_may_return(const struct ctl *c, const struct group *g)
+{
+	int64_t absent_ms = disturbance_elapsed_ms(&c->disturbance, g->inst[g->rec.primary].seen_ms, c->now_ms);
+
+#ifdef ACCOUNT_BREAK_RETURN /* the simulator's self-test must notice */
+	return false;
+#endif
+	return !c->nodes[g->rec.primary].is_stopping && absent_ms <= g->rec.failover_delay_ms + RETURN_MS;
+}
+
+static fact_set ailing_facts(const struct ctl *c, const struct group *g)
+{
+	bool is_good_moment = g->inst[g->rec.primary].unserved.symptom_ms == 0;
+
+	if (g->ailing.since_ms == 0)
+		return 0;
+	if (!is_good_moment || c->now_ms < g->ailing.retry_ms || view_is_blocked(c, g))
+		return F_AILING;
+	/* The replicas may have come to share the trouble. */
+	if (excess_ms(c, g, g->rec.primary) < STUCK_PROBE_MS)
+		return F_AILING;
+	return F_AILING | F_MOVE_DUE;
+}
+
 fact_set unserved_facts(const struct ctl *c, const struct group *g)
 {
 	int primary = g->rec.primary;
@@ -199,14 +294,15 @@ fact_set unserved_facts(const struct ctl *c, const struct group *g)
 		f |= F_STUCK;
 	if (is_past(c, g, primary, SYMPTOM_LEASE, 0))
 		f |= F_UNSERVED;
-	if (length_ms(c, g, primary, SYMPTOM_UNREACHABLE) > 0 && !stall_has_dropped_out(c) &&
-	    excess_ms(c, g, primary) > g->rec.failover_delay_ms + BUSY_MS)
+	if (is_flapping(c, g) && may_fence_by_account(c, g))
 		f |= F_FLAPPING;
 	if (((f & (F_STUCK | F_UNSERVED)) != 0 || !view_is_fresh(c, g, primary)) && is_delayed(c, g, primary))
 		f |= F_DELAYED;
 	if (g->inst[primary].unserved.is_stuttering)
 		f |= F_STUTTERS;
-	return f;
+	if (is_lossy(g))
+		f |= F_LOSSY;
+	return f | ailing_facts(c, g);
 }
 
 bool unserved_is_excused(const struct ctl *c, const struct group *g, int node)

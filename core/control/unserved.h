@@ -11,8 +11,14 @@ void unserved_watch(const struct ctl *c, struct group *g);
 /* The node's mhad was restarted. That is no stutter, and only a primary is still held to the time that it has not served. */
 void unserved_note_restart(struct group *g, int node);
 
-/* F_STUCK, F_UNSERVED, F_FLAPPING, F_DELAYED and F_STUTTERS. */
+/* Postpones the next switchover from an ailing primary. */
+void unserved_note_failed_switchover(const struct ctl *c, struct group *g);
+
+/* F_STUCK, F_UNSERVED, F_FLAPPING, F_DELAYED, F_STUTTERS, F_AILING, F_MOVE_DUE and F_LOSSY. */
 fact_set unserved_facts(const struct ctl *c, const struct group *g);
+
+/* The primary has not been unreachable for longer than an interrupted switchover waits for it. */
+bool unserved_may_return(const struct ctl *c, const struct group *g);
 
 /* The node is unreachable, but not for longer than failover_delay allows; or it has only just returned. */
 bool unserved_is_excused(const struct ctl *c, const struct group *g, int node);

@@ -69,6 +69,12 @@ static int64_t wall_ms(const struct ctl *c)
 	return c->now_ms + c->wall_ahead_ms;
 }
 
+/* Every other restart belongs to an operation. */
+bool view_is_switching_back(const struct group *g)
+{
+	return g->rec.state == STATE_RESTARTING && g->rec.op == OP_NONE;
+}
+
 bool view_is_paused_restart(const struct group *g)
 {
 	return g->rec.is_paused && g->rec.state == STATE_RESTARTING && g->rec.op == OP_RESTART;

@@ -69,6 +69,19 @@ def test_a_primary_whose_link_flaps_is_replaced_in_spite_of_failover_delay(group
     assert not probe.missing("postgresql", group.vip)
 
 
+@scenario(layouts=ARBITER, client_net=True, short=["postgresql-arbiter"], spoils=True)
+def test_an_asynchronous_primary_that_serves_through_its_dropouts_loses_no_commit(group):
+    """Its clients have a network of their own, and each dropout is shorter than the lease."""
+    group.set_policy("durability", "async")
+    group.wait_health("ok")
+    with group.probe("ledger", targets=("postgresql",)) as probe:
+        probe.wait_writing()
+        with repeated(lambda: switch_outage(group, [group.first]), 1.5, 2):
+            group.wait_primary(not_this=group.first, seconds=300)
+        probe.wait_writing()
+    assert not probe.missing("postgresql", group.vip)
+
+
 @scenario(layouts=ARBITER, short=["postgresql-arbiter"], spoils=True)
 def test_a_broken_link_stops_neither_the_primary_nor_the_store(group):
     other, epoch = group.replicas[0], group.group()["epoch"]

@@ -195,6 +195,9 @@ sim_caught(suspend SUSPEND_BREAK_WATCHDOG switch_is_away_under_a_watchdog "n1 is
 # counts as shared trouble; relay: nothing goes around a broken link.
 sim_caught(account ACCOUNT_BREAK_MEMORY gray "g. served only .* while a (node|disk)")
 sim_caught(settling ACCOUNT_BREAK_SETTLING primary_stutters_after_its_replicas_were_away "a replica.s old outage")
+# serving: the account fences a primary that serves; return: a switchover does not wait for a primary that drops out.
+sim_caught(serving ACCOUNT_BREAK_SERVING serving_primary_drops_out ".* whose primary held its lease and served")
+sim_caught(return ACCOUNT_BREAK_RETURN primary_drops_out_while_it_stops ".* whose primary held its lease and served")
 sim_caught(relay RELAY_BREAK_ALL gray ".* served only .* while a link")
 # Stopped clocks. yield: the agent ignores a successor; absence: only the primary's own clock tells that it was paused.
 sim_caught(yield YIELD_BREAK_ALL pauses "(two valid holders|.* beside its successor)")

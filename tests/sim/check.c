@@ -2,6 +2,7 @@
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/world.h"
 
+#include "tests/sim/gray.h"
 #include "tests/sim/pauses.h"
 #include "tests/sim/reads.h"
 #include "tests/sim/stalls.h"
@@ -243,6 +244,7 @@ void check_served(struct world *w, int node, int group)
 	s->served_tl = w->newest_tl[group] = s->has.tl;
 	if (s->fault == DBD_FAULT_INCOMPLETE)
 		violate(w, "%s serves g%d from an incomplete copy", w->hosts[node].name, group + 1);
+	gray_check_served(w, node, group);
 	for (int t = 0; t < w->timeline_count && check_is_promised(&w->store.rec[group]); t++)
 		if (w->timelines[t].group == group && w->timelines[t].acked > 0 &&
 		    !content_has(w, &s->has, t, w->timelines[t].acked))

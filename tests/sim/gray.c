@@ -8,7 +8,8 @@
 #define ROUND        (150 * SECOND)
 #define PAUSE        (75 * SECOND)
 #define SAMPLE       (250 * MS)
-#define SERVED_SHARE 75 /* percent */
+#define SERVED_SHARE 75           /* percent */
+#define HUNG         (9 * SECOND) /* a primary that has been idle for so long may be taken for dead */
 
 enum gray_fault { NODE_FLAPS, NODE_PAUSES, LINK_FLAPS, LINK_BREAKS, DISK_STUTTERS, DISK_FAILS, ALL_DISKS_STUTTER, FAULT_COUNT };
 
@@ -84,6 +85,56 @@ static void require_share(struct world *w, const char *who, int served)
 	if (100 * served < SERVED_SHARE * trouble.samples)
 		violate(w, "%s served only %d %% of the time while %s", who, 100 * served / trouble.samples,
 		        fault_names[trouble.fault]);
+}
+
+/* How long the leader has had no heartbeat from the node. */
+static int64_t silence_us(const struct world *w, int leader, int node)
+{
+	return (local_ms(w, leader) - w->hosts[leader].last[node].at_ms) * MS;
+}
+
+static bool is_leased_and_serving(const struct world *w, int group)
+{
+	int primary = w->store.rec[group].primary;
+	const struct server *s = &w->hosts[primary].servers[group];
+
+	return s->is_writable && s->frozen_until < w->q.now_us && port_is_open(w, primary, group) &&
+	       w->q.now_us - w->served_us[group] < HUNG;
+}
+
+/* Nothing but the leader's decision ends this primary's service. A silent one cannot be told from a dead one, but deserves
+ * more patience once a switchover has told it to stop. */
+static bool is_spared(const struct world *w, int leader, int group)
+{
+	const struct group_record *rec = &w->store.rec[group];
+	const struct host *h = &w->hosts[rec->primary];
+	int64_t silent_us = silence_us(w, leader, rec->primary);
+
+	if (rec->state == STATE_STOPPING || (rec->state == STATE_RESTARTING && rec->op == OP_NONE))
+		return h->is_up && !h->is_disk_failing && silent_us < HUNG;
+	return is_leased_and_serving(w, group) && silent_us < w->profile->silence_ms * MS;
+}
+
+void gray_note_commit(struct world *w, int leader, int group, const struct commit *c)
+{
+	const struct group_record *rec = &w->store.rec[group];
+	bool is_replaced = c->record.state == STATE_FENCING || c->record.state == STATE_PROMOTING;
+
+	if (w->scenario != SCENARIO_GRAY || !is_replaced || rec->state == STATE_FENCING || rec->state == STATE_PROMOTING)
+		return;
+	w->spared_tl[group] = -1;
+	if (is_spared(w, leader, group))
+		w->spared_tl[group] = w->hosts[rec->primary].servers[group].has.tl;
+}
+
+void gray_check_served(struct world *w, int node, int group)
+{
+	int tl = w->spared_tl[group];
+
+	w->spared_tl[group] = -1;
+	if (tl >= 0 && w->timelines[tl].acked > 0 &&
+	    !content_has(w, &w->hosts[node].servers[group].has, tl, w->timelines[tl].acked))
+		violate(w, "%s lacks a commit of g%d, whose primary held its lease and served", w->hosts[node].name, group + 1);
 }
 
 static void on_round(void *world, const struct sim_event *e);

@@ -1,6 +1,7 @@
 /* The store as the control processes meet it: leaders come and go, a deposed one may believe in itself for a while, commits
  * take time, are atomic, and now and then their outcome stays unknown to the one who asked. What is inside dqlite and raft is
  * not simulated. */
+#include "tests/sim/gray.h"
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/stalls.h"
 #include "tests/sim/world.h"
@@ -95,6 +96,7 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 		return COMMIT_DONE;
 	}
 	lifecycle_committed(w, group, c);
+	gray_note_commit(w, f->node, group, c);
 	if (c->record.epoch != rec->epoch) {
 		if (rec->state != STATE_NEW)
 			check_replaced(w, f->node, group);

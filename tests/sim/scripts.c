@@ -468,6 +468,195 @@ static void primary_stutters_after_its_replicas_were_away(struct world *w)
 	group(w)->tags.nofailover = 0;
 }
 
+/* The leader does not share n1's trouble, and the judge of tests/sim/gray.h is on. */
+static void prepare_ailing(struct world *w, bool is_sync)
+{
+	group(w)->is_sync = is_sync;
+	apply_policies(w);
+	UNTIL(w, check_is_promised(group(w)) == is_sync);
+	lead_from(w, N3);
+	w->scenario = SCENARIO_GRAY;
+}
+
+static void cut_off(struct world *w, int node, int64_t length)
+{
+	for (int other = 0; other < w->node_count; other++) {
+		if (other == node)
+			continue;
+		fault_cut(w, node, other, length);
+		fault_cut(w, other, node, length);
+	}
+}
+
+static void drop_out(struct world *w)
+{
+	cut_off(w, N1, SECOND);
+}
+
+static void stall_disk(struct world *w)
+{
+	gray_stall_disk(w, N1, 2 * SECOND);
+}
+
+struct ordeal {
+	int switchovers, failovers; /* that were begun */
+};
+
+/* Repeats the symptom every 3 s, for so long or until n1 has been replaced. */
+static struct ordeal afflict(struct world *w, void (*symptom)(struct world *w), int64_t length)
+{
+	struct ordeal o = {0};
+
+	for (int64_t end_us = w->q.now_us + length; w->q.now_us < end_us && group(w)->primary == N1;) {
+		int64_t next_us = w->q.now_us + 3 * SECOND;
+		enum group_state before = group(w)->state;
+
+		symptom(w);
+		for (; world_step(w, next_us); before = group(w)->state) {
+			if (before != STATE_CHECKPOINT && group(w)->state == STATE_CHECKPOINT) {
+				server(w, N1)->has.pos++; /* the checkpoint's record, which the target has to receive */
+				o.switchovers++;
+			}
+			o.failovers += before != STATE_FENCING && group(w)->state == STATE_FENCING;
+		}
+		if (w->violation[0] != '\0')
+			break;
+	}
+	return o;
+}
+
+static void require_switchover(struct world *w, void (*symptom)(struct world *w))
+{
+	struct ordeal o = afflict(w, symptom, 3 * PATIENCE);
+
+	run(w, REACTION);
+	if (group(w)->primary == N1 || o.failovers > 0)
+		violate(w, "a primary that serves was not moved by a switchover");
+}
+
+static void serving_primary_drops_out(struct world *w)
+{
+	prepare_ailing(w, false);
+	require_switchover(w, drop_out);
+}
+
+static void serving_primary_stutters(struct world *w)
+{
+	prepare_ailing(w, false);
+	require_switchover(w, stall_disk);
+}
+
+static void synchronous_primary_stutters(struct world *w)
+{
+	prepare_ailing(w, true);
+	require_switchover(w, stall_disk);
+}
+
+static void primary_stutters_without_a_synchronous_replica(struct world *w)
+{
+	group(w)->tags.nosync = ALL;
+	apply_policies(w);
+	UNTIL(w, group(w)->sync_set == 0);
+	lead_from(w, N3);
+	w->scenario = SCENARIO_GRAY;
+	require_switchover(w, stall_disk);
+	group(w)->tags.nosync = 0;
+}
+
+static void switchovers_from_an_ailing_primary_fail(struct world *w)
+{
+	struct ordeal o;
+
+	prepare_ailing(w, false);
+	w->starves_switchovers = true;
+	o = afflict(w, stall_disk, 20 * PATIENCE);
+	if (group(w)->primary != N1)
+		violate(w, "an asynchronous primary that commits was replaced after a failed switchover");
+	if (o.switchovers < 2 || o.switchovers > 5)
+		violate(w, "%d switchovers have failed in 20 minutes", o.switchovers);
+	w->starves_switchovers = false;
+}
+
+static void switchover_from_a_synchronous_primary_fails(struct world *w)
+{
+	struct ordeal o;
+
+	prepare_ailing(w, true);
+	w->starves_switchovers = true;
+	o = afflict(w, stall_disk, PATIENCE);
+	if (group(w)->primary == N1 || o.switchovers != 1 || o.failovers != 1)
+		violate(w, "a failed switchover was not followed by a failover that loses nothing");
+	w->starves_switchovers = false;
+}
+
+/* Short dropouts add up to more than failover_delay, and then n1 is unreachable for less than its lease. */
+static void dropouts_do_not_end_the_failover_delay(struct world *w)
+{
+	group(w)->failover_delay_ms = 5000;
+	prepare_ailing(w, false);
+	afflict(w, drop_out, 24 * SECOND);
+	cut_off(w, N1, 3100 * MS);
+	run(w, REACTION);
+	if (group(w)->primary != N1)
+		violate(w, "a primary was replaced within its lease and its failover_delay");
+}
+
+static void primary_hangs_before_its_switchover(struct world *w)
+{
+	int64_t since_us;
+
+	prepare_ailing(w, false);
+	for (int round = 0; round < 40 && group(w)->state == STATE_STEADY; round++) {
+		stall_disk(w);
+		for (int64_t end_us = w->q.now_us + 3 * SECOND; group(w)->state == STATE_STEADY && world_step(w, end_us);)
+			continue;
+	}
+	UNTIL(w, group(w)->state == STATE_CHECKPOINT);
+	since_us = w->q.now_us;
+	server(w, N1)->frozen_until = since_us + REACTION;
+	UNTIL(w, group(w)->state == STATE_FENCING);
+	if (w->q.now_us - since_us > 5 * SECOND)
+		violate(w, "a switchover has delayed the failover from a hung primary");
+}
+
+/* n1 has commits that it has not sent yet when its link goes down. */
+static void interrupt_a_switchover(struct world *w)
+{
+	prepare_ailing(w, false);
+	w->starves_switchovers = true;
+	operator_switch_over(w, 0, N2);
+	UNTIL(w, group(w)->state == STATE_STOPPING);
+	cut_off(w, N1, 7 * SECOND);
+	w->starves_switchovers = false;
+}
+
+static void primary_drops_out_while_it_stops(struct world *w)
+{
+	interrupt_a_switchover(w);
+	run(w, 2 * REACTION);
+}
+
+static void primary_dies_while_it_stops(struct world *w)
+{
+	interrupt_a_switchover(w);
+	liveness_lose_host(w, N1);
+	run(w, REACTION);
+	if (group(w)->primary == N1)
+		violate(w, "a switchover waits too long for a dead primary");
+}
+
+/* n1 is short of space but still commits, and its stop ends before the replicas have caught up. */
+static void asynchronous_primary_stops_on_a_nearly_full_disk(struct world *w)
+{
+	prepare_ailing(w, false);
+	w->hosts[N1].is_disk_full = true;
+	w->starved = ALL;
+	UNTIL(w, server(w, N1)->phase == DBD_PROC_STOPPING);
+	server_end(w, N1, 0, false);
+	UNTIL(w, group(w)->state == STATE_STEADY);
+	w->hosts[N1].is_disk_full = false;
+}
+
 static void all_disks_fail(struct world *w)
 {
 	w->scenario = SCENARIO_GRAY;
@@ -1329,6 +1518,17 @@ const struct script scripts[] = {
         {SCRIPT(read_vip_leaves_a_hung_vipd, 3)},
         {SCRIPT(reader_with_a_hung_vipd_is_promoted, 3)},
         {SCRIPT(primary_stutters_after_its_replicas_were_away, 3)},
+        {SCRIPT(serving_primary_drops_out, 3), .is_relaxed = true},
+        {SCRIPT(serving_primary_stutters, 3), .is_relaxed = true},
+        {SCRIPT(synchronous_primary_stutters, 3), .is_relaxed = true},
+        {SCRIPT(primary_stutters_without_a_synchronous_replica, 3), .is_relaxed = true},
+        {SCRIPT(switchovers_from_an_ailing_primary_fail, 3), .is_relaxed = true},
+        {SCRIPT(switchover_from_a_synchronous_primary_fails, 3), .is_relaxed = true},
+        {SCRIPT(dropouts_do_not_end_the_failover_delay, 3), .is_relaxed = true},
+        {SCRIPT(primary_hangs_before_its_switchover, 3), .is_relaxed = true},
+        {SCRIPT(primary_drops_out_while_it_stops, 3), .is_relaxed = true},
+        {SCRIPT(primary_dies_while_it_stops, 3), .is_relaxed = true},
+        {SCRIPT(asynchronous_primary_stops_on_a_nearly_full_disk, 3), .is_relaxed = true},
         {SCRIPT(all_disks_fail, 3)},
         {SCRIPT(unfit_replica_is_passed_over, 3)},
         {SCRIPT(unfit_replica_is_ahead, 3)},

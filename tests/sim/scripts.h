@@ -11,6 +11,7 @@ struct script {
 	void (*play)(struct world *w);
 	int node_count;
 	enum watchdog_mode watchdog;
+	bool is_relaxed;         /* that timing profile, which a watchdog implies */
 	bool has_backups;        /* and the first one has been checked */
 	bool is_before_creation; /* play() begins at once instead, while the group has no database */
 	bool is_known_fault;     /* it violates an invariant, so it is played only by its name */

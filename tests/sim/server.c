@@ -164,6 +164,8 @@ static void send_wal(struct world *w, int node, int group)
 		}
 		if (net_is_cut(w, node, to) || (w->starved & node_bit(to)) != 0)
 			continue; /* TCP sends it again: the next message carries everything */
+		if (w->starves_switchovers && w->store.rec[group].op == OP_SWITCHOVER)
+			continue;
 		m = wal_new();
 		*m = (struct wal){.session = s->standby[i].session,
 		                  .run = r->run,

@@ -37,7 +37,7 @@ static void forget(struct world *w)
 	memset(w->arrival, 0, sizeof w->arrival);
 	memset(w->unlinked, 0, sizeof w->unlinked);
 	w->starved = w->outdated = w->dismissed = 0;
-	w->is_only_disturbed = w->is_calm_network = false;
+	w->is_only_disturbed = w->is_calm_network = w->starves_switchovers = false;
 	w->fixed_sync_set = 0;
 	w->violation[0] = '\0';
 	w->timeline_count = w->program_count = 0;
@@ -48,7 +48,7 @@ static void forget(struct world *w)
 	w->cloned = NODE_NONE;
 	memset(w->reaches_clone, 0, sizeof w->reaches_clone);
 	for (int g = 0; g < SIM_GROUPS; g++)
-		w->newest_tl[g] = -1;
+		w->newest_tl[g] = w->spared_tl[g] = -1;
 }
 
 static void add_hosts(struct world *w, bool has_arbiter)
@@ -168,7 +168,7 @@ void world_start_script(struct world *w, const struct script *script, uint64_t s
 	w->node_count = script->node_count;
 	w->group_count = 1;
 	w->watchdog = script->watchdog;
-	w->profile = profile_find(w->watchdog == WATCHDOG_OFF ? "default" : "relaxed");
+	w->profile = profile_find(w->watchdog == WATCHDOG_OFF && !script->is_relaxed ? "default" : "relaxed");
 	w->fence = FENCE_NONE;
 	w->voters = (struct voter_set){1, (node_set)(1u << w->node_count) - 1};
 	w->leaving = 0;

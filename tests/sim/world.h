@@ -327,6 +327,7 @@ struct world {
 	int64_t arrival[SIM_HOSTS][SIM_HOSTS];
 	node_set unlinked[SIM_HOSTS]; /* whose control processes do not hear that of this host, nor through a relay */
 	node_set starved;             /* replicas that are sent no log */
+	bool starves_switchovers;     /* no replica is sent any during a switchover */
 	node_set outdated;            /* hosts of release 0.3, which neither suspend nor resume */
 	node_set dismissed;           /* by `mhad recover`, of which they know nothing */
 	bool is_only_disturbed;       /* nothing goes wrong but what all hosts share (stalls.h) */
@@ -337,6 +338,7 @@ struct world {
 	int timeline_count;
 	int newest_tl[SIM_GROUPS]; /* of the primary that clients reached last, -1: none */
 	int64_t served_us[SIM_GROUPS]; /* when a client committed last */
+	int spared_tl[SIM_GROUPS];     /* of a primary that was still serving when it was stopped (gray.h); -1: none */
 	node_set staying_down;         /* hosts that do not boot again by themselves */
 	node_set refusing, hanging;    /* whose before_promote hook does; whose promotions never end */
 	node_set stalling;             /* whose rewinds and copies make no progress, if they begin now */
