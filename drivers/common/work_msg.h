@@ -55,7 +55,8 @@ struct work_msg {
 	uint8_t needs_repair;  /* PROBED: the probe asks for the driver's repair */
 	uint8_t is_overloaded; /* PROBE: the server is waiting for CPU time */
 	uint8_t watch;         /* PROBE: enum work_watch. PROBED: the same if that work has advanced */
-	uint8_t pad[4];
+	uint8_t is_stopping;   /* PROBED: as in driver_ctx */
+	uint8_t pad[3];
 	uint64_t device; /* DISK_OK: the one that is written to next */
 	uint64_t seen_epoch;
 	uint64_t promoted_epoch;

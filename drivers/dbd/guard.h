@@ -39,6 +39,7 @@ struct server {
 	uint8_t phase;           /* enum dbd_process */
 	int64_t since_ns;        /* when it was started or found */
 	bool is_fenced;          /* a fence is under way */
+	bool is_hurried;         /* a shutdown that we did not order has been made a fast one */
 	int64_t immediate_at_ns; /* the present stop becomes immediate, then SIGKILL */
 	int64_t kill_at_ns;
 	int64_t leftovers_at_ns; /* children of a dead server are being killed: look again then */
@@ -210,6 +211,8 @@ enum guard_kind {
 void server_adopt(struct guard *g, bool is_first); /* is_first: no order for this group has ever come to this host */
 void server_run(struct guard *g, const struct work_msg *ask);
 void server_stop(struct guard *g, int signal, int64_t immediate_at_ns, int64_t kill_at_ns);
+/* A probe has found the server shutting down. */
+void server_hurry_shutdown(struct guard *g);
 bool server_is_primary(const struct guard *g);
 /* Suspend or stop a primary whose lease has expired; else arm the timer for when it will. Call after every change of lease,
  * role or process. */

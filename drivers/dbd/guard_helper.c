@@ -290,6 +290,8 @@ static void on_probed(struct guard *g, const struct work_msg *m)
 	g->prober.seq = g->prober.failures = 0;
 	g->probe_us = (uint32_t)((clock_now_ns() - g->asked_at_ns) / 1000);
 	guard_progress_note(g, m->watch);
+	if (m->is_stopping && m->server_pid == g->server.pid)
+		server_hurry_shutdown(g);
 	/* It may have seen the role from before the verb, and must not replace what the verb has reported. */
 	if (g->is_probe_stale && (m->server_pid != 0 || m->order.report.on_trial != 0 || g->report.on_trial != 0)) {
 		g->next_probe_ns = 0;

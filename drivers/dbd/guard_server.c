@@ -91,7 +91,7 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 	s->pidfd = pidfd;
 	s->since_ns = clock_now_ns();
 	s->phase = DBD_PROC_STARTING;
-	s->is_fenced = false;
+	s->is_fenced = s->is_hurried = false;
 	g->config.is_restarting = false;
 	s->exit_status = -1;
 	s->immediate_at_ns = s->kill_at_ns = GUARD_NEVER;
@@ -305,6 +305,19 @@ void server_stop(struct guard *g, int signal, int64_t immediate_at_ns, int64_t k
 		s->kill_at_ns = kill_at_ns;
 	signal_server(g, signal);
 	control_report(g);
+}
+
+/* A smart shutdown refuses new clients and waits for the open sessions. Ours never end, and would go on reporting a working
+ * server. Only our own drain may wait like that. The phase stays, so that the exit is still reported as someone else's doing. */
+void server_hurry_shutdown(struct guard *g)
+{
+	struct server *s = &g->server;
+
+	if (s->pid == 0 || s->is_hurried || s->phase == DBD_PROC_STOPPING || g->verb.type == DBD_STOP)
+		return;
+	s->is_hurried = true;
+	log_info(g->obj, "the server is shutting down and refuses new clients -> ending its sessions");
+	signal_server(g, g->driver->fast_signal);
 }
 
 static void forget_health(struct guard *g)

@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "core/config/mapping.h"
+#include "core/config/roster.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/backup/install.h"
 #include "drivers/backup/serve.h"
@@ -228,6 +229,17 @@ static int checkpoint(struct worker *w, const struct dbd_msg *order, struct err 
 	return w->driver->checkpoint.run(&w->ctx, order, e);
 }
 
+/* Up to release 0.5.0 a `clone` command left a file of the mark's name. The member list tells whether there ever was a
+ * `readdress --clone`. If it cannot be read, the mark counts. */
+static bool is_false_mark(const struct driver_ctx *ctx)
+{
+	struct roster members;
+
+	if (ctx->inst->clone.command == NULL || roster_load(ctx->cfg, &members, NULL) != ERR_OK)
+		return false;
+	return strstr(members.readdressed, MAPPING_CLONE) == NULL;
+}
+
 /* The mark of a clone stays until its server has started: a rewind or a rebuild may replace the files before that. */
 static int run_isolated(struct worker *w, const struct driver_verb *v, const struct dbd_msg *order, struct err *e)
 {
@@ -238,6 +250,10 @@ static int run_isolated(struct worker *w, const struct driver_verb *v, const str
 	if (w->ctx.server_pid != 0 || steps == NULL || steps->isolate_clone == NULL ||
 	    !file_exists(driver_path(&w->ctx, MAPPING_CLONE_MARK, mark)))
 		return v->run(&w->ctx, order, e);
+	if (is_false_mark(&w->ctx)) {
+		rc = file_remove(mark, e);
+		return rc == ERR_OK ? v->run(&w->ctx, order, e) : rc;
+	}
 	if (steps->isolate_clone(&w->ctx, e) != ERR_OK || install_record_clone(&w->ctx, order->epoch, e) != ERR_OK)
 		return err_wrap(e, "could not isolate the clone from its original");
 	rc = v->run(&w->ctx, order, e);
@@ -321,7 +337,7 @@ static void probe(struct worker *w, struct work_msg *ret)
 
 	ret->order.report.received_age_ms = -1;
 	w->ctx.replica = (struct observed_replica){0};
-	w->ctx.needs_repair = false;
+	w->ctx.needs_repair = w->ctx.is_stopping = false;
 	w->driver->probe(&w->ctx, &ret->order.report);
 	report_history(&w->ctx, &ret->order.report);
 	if (on_trial == 0) /* a trial may begin or end while the files are being read */
@@ -477,6 +493,7 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 		w->ctx.is_overloaded = ask->is_overloaded != 0;
 		probe(w, &ret);
 		ret.needs_repair = w->ctx.needs_repair;
+		ret.is_stopping = w->ctx.is_stopping;
 		if (has_server_advanced(w, ask->watch))
 			ret.watch = ask->watch;
 		break;

@@ -125,7 +125,7 @@ def test_replication_auth_is_switched_on_without_a_restart_and_keeps_the_users_c
     certify(ca, third)
     third.set_auth("required")
     third.do(REBUILD, epoch=1, **p.peer())
-    assert os.path.exists(third.dir + "/state/dbd/main/cloned")
+    assert os.path.exists(third.dir + "/state/dbd/main/command.ran")
 
 
 @pytest.mark.long

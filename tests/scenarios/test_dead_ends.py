@@ -1,6 +1,7 @@
 """A group regains a primary without an operator whenever a safe one is available."""
 
 import os
+import signal
 
 from lab import wait_for
 from scenario import SIMULATED, scenario
@@ -83,3 +84,42 @@ def test_a_group_that_grows_to_five_nodes_survives_any_two(group):
         probe.wait_writing()
         probe.stop()
         assert probe.missing("postgresql", new) == set()
+
+
+NO_SMART_SHUTDOWN = {SIMULATED: "the real server ends its sessions at SIGTERM, and the simulator does not"}
+
+
+def terminate(group, host, has_session):
+    if has_session:
+        assert group.session(host, "BEGIN; SELECT count(*) FROM t;")
+    server = group.postmaster(host)
+    group.signal(server, signal.SIGTERM)
+    wait_for("the server to exit", lambda: not os.path.exists(f"/proc/{server}"))
+    group.wait_writable()
+    group.wait_redundant()
+
+
+@scenario(layouts=["arbiter"], empty=NO_SMART_SHUTDOWN, short=["postgresql-arbiter"], spoils=True)
+def test_a_primary_that_gets_a_plain_kill_is_replaced(group):
+    for has_session in (False, True):
+        assert group.write(1)
+        terminate(group, group.primary(), has_session)
+    assert group.values() == [1, 1]
+
+
+@scenario(layouts=["arbiter"], empty=NO_SMART_SHUTDOWN, spoils=True)
+def test_a_replica_that_gets_a_plain_kill_is_restarted(group):
+    for has_session in (False, True):
+        terminate(group, group.replicas[0], has_session)
+        assert group.write(1)
+        group.wait_replayed()
+    assert group.primary() == group.first
+
+
+@scenario(layouts=["arbiter"], empty={("postgresql", *SIMULATED): "has no such statement, or it sends a signal"}, spoils=True)
+def test_a_primary_that_is_shut_down_by_a_statement_is_replaced(group):
+    assert group.session(group.first, "BEGIN; SELECT count(*) FROM t;")
+    group.admin_sql(group.first, "SHUTDOWN")
+    group.wait_primary(not_this=group.first)
+    group.wait_writable()
+    group.wait_redundant()

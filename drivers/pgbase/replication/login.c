@@ -57,7 +57,10 @@ void pg_login_add_statements(struct driver_ctx *ctx, unsigned major, struct buf 
 
 	text_add_quoted(&owner, '"', '"', pg_of(ctx)->user);
 	text_add_quoted(&user, '"', '"', ctx->inst->replication_user);
-	buf_printf(b, "CREATE ROLE %s;\nCREATE ROLE %s;\nSET exit_on_error = on;\n", owner.data, user.data);
+	buf_printf(b, "CREATE ROLE %s;\nCREATE ROLE %s;\n", owner.data, user.data);
+	if (major >= 17) /* see keep_triggers_off, which also covers the other database */
+		buf_printf(b, "ALTER ROLE %s IN DATABASE postgres SET event_triggers = off;\n", user.data);
+	buf_puts(b, "SET exit_on_error = on;\n");
 	buf_printf(b, "ALTER ROLE %s LOGIN SUPERUSER;\nALTER ROLE %s LOGIN REPLICATION;\n", owner.data, user.data);
 	buf_printf(b, "GRANT EXECUTE ON FUNCTION " FILE_FUNCTIONS(", ") " TO %s;\n", user.data);
 	buf_printf(b, "GRANT %s TO %s;\n", major >= 15 ? "pg_checkpoint" : "EXECUTE ON FUNCTION " BACKUP_FUNCTION, user.data);
@@ -81,6 +84,8 @@ void pg_login_add_removal(const struct driver_ctx *ctx, struct buf *b)
 	           name.data, user.data, user.data);
 	buf_printf(b, "REVOKE EXECUTE ON FUNCTION " FILE_FUNCTIONS(", ") " FROM %s;\n", user.data);
 	buf_printf(b, "REVOKE pg_checkpoint FROM %s;\n", user.data);
+	if (pg_has_login_triggers(ctx))
+		buf_printf(b, "ALTER ROLE %s IN DATABASE postgres RESET event_triggers;\n", user.data);
 	buf_done(&name);
 	buf_done(&user);
 }
@@ -165,6 +170,31 @@ static int keep_role(struct driver_ctx *ctx, struct err *e)
 	return ERR_OK;
 }
 
+/* A login trigger that fails, or waits for a synchronous replica, would keep out pg_rewind and every other session of a peer.
+ * Only a superuser may turn triggers off when it connects, so the role gets the setting, for the database that peers use. */
+static int keep_triggers_off(struct driver_ctx *ctx, struct err *e)
+{
+	PGconn *conn = pg_of(ctx)->conn;
+	struct buf sql = {0};
+	char statement[384];
+	int rc;
+
+	if (PQserverVersion(conn) < 170000 || !pg_database_is_lasting(PQdb(conn)))
+		return ERR_OK;
+	buf_puts(&sql, "SELECT format('ALTER ROLE %I IN DATABASE %I SET event_triggers = off', rolname, datname) "
+	               "FROM pg_roles r, pg_database d WHERE datname = current_database() AND NOT EXISTS (SELECT FROM "
+	               "pg_db_role_setting WHERE setrole = r.oid AND setdatabase = d.oid AND 'event_triggers=off' = ANY "
+	               "(setconfig)) AND rolname = ");
+	text_add_quoted(&sql, '\'', '\'', ctx->inst->replication_user);
+	rc = pg_query_text(ctx, sql.data, statement, sizeof statement, e);
+	buf_done(&sql);
+	if (rc != ERR_OK || statement[0] == '\0')
+		return rc;
+	if (pg_query(ctx, statement, LIMIT_MS, NULL, e) != ERR_OK)
+		return err_wrap(e, "could not exempt the role \"%s\" from login triggers", ctx->inst->replication_user);
+	return ERR_OK;
+}
+
 /* Before PostgreSQL 16 even the bootstrap superuser can be demoted. A session that began as a superuser's may then still act as
  * another one. The statements form one transaction. */
 static int keep_owner(struct driver_ctx *ctx, struct err *e)
@@ -202,7 +232,9 @@ int pg_login_keep(struct driver_ctx *ctx, struct err *e)
 		return check_upstream(ctx, e);
 	if ((rc = keep_owner(ctx, e)) != ERR_OK)
 		return rc;
-	return keep_role(ctx, e);
+	if ((rc = keep_role(ctx, e)) != ERR_OK)
+		return rc;
+	return keep_triggers_off(ctx, e);
 }
 
 void pg_login_report(struct driver_ctx *ctx, const struct dbd_report *r)

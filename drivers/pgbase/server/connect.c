@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "core/config/bin_dir.h"
 #include "drivers/common/text.h"
 #include "drivers/host/abandoned.h"
 #include "drivers/host/file.h"
@@ -116,6 +117,11 @@ static int finish_open(PGconn *conn, int limit_ms, PGconn **ret, struct err *e)
 	return rc;
 }
 
+bool pg_has_login_triggers(const struct driver_ctx *ctx)
+{
+	return bin_dir_data_major(ctx->inst->data_dir) >= 17;
+}
+
 /* Nothing of ours may ever wait for a standby or for a lock held by a user's session, or fire a user's trigger. */
 static PGconn *begin_session(struct driver_ctx *ctx, const char *database, const char *replication)
 {
@@ -123,12 +129,13 @@ static PGconn *begin_session(struct driver_ctx *ctx, const char *database, const
 	        SESSION_OPTIONS " -c lock_timeout=2000 -c lc_messages=C -c datestyle=ISO "
 	                        "-c log_statement=none -c log_duration=off -c log_min_duration_statement=-1 "
 	                        "-c session_replication_role=replica";
-	char port[8];
+	char port[8], all[sizeof options + 32];
 	const char *const keys[] = {"host",    "port",    "user",       "dbname",      "application_name",
 	                            "options", "sslmode", "gssencmode", "replication", NULL};
 	const char *const values[] = {ctx->socket_dir, port,      pg_of(ctx)->user, database,    "mha-dbd",
-	                              options,         "disable", "disable",        replication, NULL};
+	                              all,             "disable", "disable",        replication, NULL};
 
+	snprintf(all, sizeof all, "%s%s", options, pg_has_login_triggers(ctx) ? " " PG_NO_TRIGGERS_OPTION : "");
 	snprintf(port, sizeof port, "%u", ctx->inst->port);
 	return PQconnectStartParams(keys, values, 0);
 }
@@ -210,18 +217,31 @@ bool pg_is_connected(struct driver_ctx *ctx)
 	return poll(&p, 1, 0) == 0 && (pg->conn_until_ms == 0 || clock_now_ms() < pg->conn_until_ms);
 }
 
-/* The server logs each session that it refuses. It ignores a failure to update its file, so one is still tried now and then. */
-static bool is_starting(struct driver_ctx *ctx)
+/* line: with the newlines around it. */
+static bool has_status(const struct driver_ctx *ctx, const char *line)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct pg *pg = pg_of(ctx);
 	struct buf text = {0};
 	bool says_so;
 
 	snprintf(path, sizeof path, "%s/postmaster.pid", ctx->inst->data_dir);
 	says_so = file_read_tail(path, PID_FILE_BYTES, &text, NULL) == ERR_OK && text.len > 0 &&
-	          strtol(text.data, NULL, 10) == ctx->server_pid && strstr(text.data, "\nstarting\n") != NULL;
+	          strtol(text.data, NULL, 10) == ctx->server_pid && strstr(text.data, line) != NULL;
 	buf_done(&text);
+	return says_so;
+}
+
+bool pg_is_stopping(const struct driver_ctx *ctx)
+{
+	return has_status(ctx, "\nstopping\n");
+}
+
+/* The server logs each session that it refuses. It ignores a failure to update its file, so one is still tried now and then. */
+static bool is_starting(struct driver_ctx *ctx)
+{
+	struct pg *pg = pg_of(ctx);
+	bool says_so = has_status(ctx, "\nstarting\n");
+
 	if (pg->starting_until_ms == 0)
 		pg->starting_until_ms = clock_now_ms() + STARTING_MS;
 	if (says_so && clock_now_ms() < pg->starting_until_ms)

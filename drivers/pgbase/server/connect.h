@@ -34,6 +34,11 @@ int pg_is_standby(struct driver_ctx *ctx, bool *ret, struct err *e) MUST_USE;
 int pg_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, int limit_ms, PGconn **ret, struct err *e) MUST_USE;
 /* Whether role's upstream answers but denies a replication connection, and its reason. */
 bool pg_is_login_refused(const struct driver_ctx *ctx, const struct pg_role *role, char *reason, size_t size);
+/* The instance's version can have login triggers, and knows the option with which a superuser escapes them. That includes
+ * those that are enabled ALWAYS. */
+#define PG_NO_TRIGGERS_OPTION "-c event_triggers=off"
+bool pg_has_login_triggers(const struct driver_ctx *ctx);
+
 /* A session as PQconnectStartParams wants it described. *ret is returned: PQfinish. */
 int pg_open(const char *const *keys, const char *const *values, int limit_ms, PGconn **ret, struct err *e) MUST_USE;
 /* Append " key='value'" to a connection string. */
@@ -43,5 +48,7 @@ void pg_peer_conninfo(const struct driver_ctx *ctx, const char *host, uint16_t p
 /* The same with the database, and with server settings under which a session can run or pause for any length of time. */
 void pg_session_conninfo(const struct driver_ctx *ctx, const struct dbd_msg *peer, const char *options, struct buf *out);
 int pg_stop_and_wait(struct driver_ctx *ctx, int limit_ms, struct err *e) MUST_USE;
+/* The running server has been told to shut down, in any mode. Open sessions do not notice a smart shutdown. */
+bool pg_is_stopping(const struct driver_ctx *ctx);
 
 #endif

@@ -24,7 +24,7 @@
 #define PG_SPACES_MAX  16
 #define PG_SPACE_SIZE  200
 #define PG_COMMAND_LOG "command.log"
-#define PG_CLONED      "cloned" /* when a clone by command ended well */
+#define PG_COMMAND_RAN "command.ran" /* its time: when the clone command last succeeded */
 /* Keeps the WAL that is not in the repository yet. No node's slot can have this name, and replicas mirror it (slots.c). */
 #define PG_BACKUP_SLOT   "mha__backup"
 #define PG_POLL_MS       2

@@ -218,6 +218,7 @@ void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		return;
 	}
 	pg_of(ctx)->has_control = false;
+	ctx->is_stopping = pg_is_stopping(ctx);
 	if (pg_query(ctx, probe_sql, driver_probe_ms(ctx), &r, NULL) != ERR_OK) {
 		ret->is_starved = pg_is_starved(ctx);
 		return;

@@ -62,8 +62,8 @@ static int analyze_each_database(struct driver_ctx *ctx, struct err *e)
 int pg_upgrade_analyze(struct driver_ctx *ctx, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], port[8];
-	const char *argv[] = {"/usr/bin/env", upgrade_session_options, program, "-h", ctx->socket_dir, "-p", port,
-	                      "--all",        "--analyze-in-stages",   NULL};
+	const char *argv[] = {"/usr/bin/env", upgrade_session_options(ctx), program, "-h", ctx->socket_dir, "-p", port,
+	                      "--all",        "--analyze-in-stages",        NULL};
 	struct err cause;
 	int rc = pg_find_program(ctx, "vacuumdb", program, e);
 

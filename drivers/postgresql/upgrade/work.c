@@ -30,10 +30,15 @@
 #define SILENT_MS  600000
 
 /* Overrides what users have set for their databases. */
-const char upgrade_session_options[] =
-        "PGOPTIONS=-c role=none -c statement_timeout=0 -c lock_timeout=1min -c synchronous_commit=local "
-        "-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed "
-        "-c idle_in_transaction_session_timeout=0";
+#define SESSION_OPTIONS                                                                                                        \
+	"PGOPTIONS=-c role=none -c statement_timeout=0 -c lock_timeout=1min -c synchronous_commit=local "                      \
+	"-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed "                              \
+	"-c idle_in_transaction_session_timeout=0"
+
+const char *upgrade_session_options(const struct driver_ctx *ctx)
+{
+	return pg_has_login_triggers(ctx) ? SESSION_OPTIONS " " PG_NO_TRIGGERS_OPTION : SESSION_OPTIONS;
+}
 
 char *upgrade_epoch_path(const char *copy, uint64_t epoch, char buf[PATH_MAX])
 {
@@ -151,7 +156,8 @@ int upgrade_run_client(const struct upgrade *u, const struct driver_ctx *server,
                        struct buf *said, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], port[8];
-	const char *argv[ARGS_MAX] = {"/usr/bin/env", upgrade_session_options, program, "-h", server->socket_dir, "-p", port};
+	const char *options = upgrade_session_options(u->ctx);
+	const char *argv[ARGS_MAX] = {"/usr/bin/env", options, program, "-h", server->socket_dir, "-p", port};
 	size_t count = 7;
 	int rc = pg_find_program_of(u->ctx, bin_dir_data_major(u->copy), name, program, e);
 
@@ -253,7 +259,7 @@ int upgrade_run_pg_upgrade(const struct upgrade *u, const char *old, const char 
 		const char *argv[] = {"/usr/bin/env",
 		                      "-C",
 		                      backup_path(u->copy, UPGRADE_WORK, work),
-		                      upgrade_session_options,
+		                      upgrade_session_options(u->ctx),
 		                      program,
 		                      "-b",
 		                      old_bin,

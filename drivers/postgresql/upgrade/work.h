@@ -21,7 +21,8 @@ struct upgrade_server {
 	struct spawned process;
 };
 
-extern const char upgrade_session_options[];
+/* "PGOPTIONS=...", for servers of the instance's version or a later one. Static. */
+const char *upgrade_session_options(const struct driver_ctx *ctx);
 
 /* Append to u->warning. */
 void upgrade_warn(struct backup_upgrade *u, const char *text);

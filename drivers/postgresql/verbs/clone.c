@@ -40,10 +40,11 @@ static int check_source(struct driver_ctx *ctx, const struct dbd_msg *peer, stru
 	return rc;
 }
 
-static int clone_from_node(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
+/* Makes the node `from` the peer of *source, if it can be copied. */
+static int choose_source(struct driver_ctx *ctx, struct dbd_msg *source, struct err *e)
 {
 	const struct config_node *from = config_find_node(ctx->cfg, ctx->inst->clone.from);
-	struct dbd_msg peer = *order;
+	struct dbd_msg peer = *source;
 	int rc;
 
 	if (from == NULL)
@@ -51,7 +52,9 @@ static int clone_from_node(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	str_copy(peer.peer_node, sizeof peer.peer_node, from->name);
 	str_copy(peer.peer_host, sizeof peer.peer_host, from->address);
 	rc = check_source(ctx, &peer, e);
-	return rc == ERR_OK ? pg_basebackup(ctx, &peer, dir, e) : rc;
+	if (rc == ERR_OK)
+		*source = peer;
+	return rc;
 }
 
 /* A clone by command that had to be replaced again so soon was of no use (an old backup, whose WAL nobody has): not twice. */
@@ -67,7 +70,7 @@ static int clone_by_command(struct driver_ctx *ctx, const struct dbd_msg *order,
 	char marker[DRIVER_PATH_SIZE];
 	int rc;
 
-	if (was_just_used(driver_path(ctx, PG_CLONED, marker))) {
+	if (was_just_used(driver_path(ctx, PG_COMMAND_RAN, marker))) {
 		rc = file_remove(marker, e);
 		return rc == ERR_OK ? err_set(e, ERR_REFUSED, "its previous copy had to be replaced within an hour") : rc;
 	}
@@ -83,17 +86,22 @@ static int clone_by_command(struct driver_ctx *ctx, const struct dbd_msg *order,
 int pg_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
 {
 	const struct config_command *c = &ctx->inst->clone;
+	struct dbd_msg source = *order;
 	struct err why = ERR_INIT;
 
+	if (c->from != NULL && strcmp(c->from, ctx->cfg->node) != 0 && strcmp(c->from, order->peer_node) != 0 &&
+	    choose_source(ctx, &source, &why) != ERR_OK)
+		driver_note(ctx, (int)why.code, "base backup from node \"%s\": %s -> using node \"%s\"", c->from, why.text,
+		            order->peer_node);
 	if (c->command != NULL) {
-		if (clone_by_command(ctx, order, dir, &why) == ERR_OK)
+		if (clone_by_command(ctx, &source, dir, &why) == ERR_OK)
 			return ERR_OK;
 		driver_note(ctx, (int)why.code, "clone command: %s -> using pg_basebackup", why.text);
 		if (file_remove_tree(dir, true, e) != ERR_OK)
 			return (int)e->code;
 	}
-	if (c->from != NULL && strcmp(c->from, ctx->cfg->node) != 0 && strcmp(c->from, order->peer_node) != 0) {
-		if (clone_from_node(ctx, order, dir, &why) == ERR_OK && pg_check_clone(ctx, order, dir, &why) == ERR_OK) {
+	if (strcmp(source.peer_node, order->peer_node) != 0) {
+		if (pg_basebackup(ctx, &source, dir, &why) == ERR_OK && pg_check_clone(ctx, order, dir, &why) == ERR_OK) {
 			log_info(ctx->obj, "took a base backup from node \"%s\"", c->from);
 			return ERR_OK;
 		}
