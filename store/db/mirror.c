@@ -5,6 +5,7 @@
 #include "store/backup/backup_source.h"
 #include "store/dq/kept_rows.h"
 #include "store/dq/sqlite_value.h"
+#include "store/dqlite/raft_pages.h"
 #include "store/shim/connection.h"
 #include "store/shim/interrupt.h"
 #include "store/shim/memory_limit.h"
@@ -21,7 +22,7 @@
 #define SHARE         10 /* copying takes a tenth of the time at the most */
 #define MAX_BYTES     ((size_t)64 << 20)
 #define LOOK_STEPS    1000 /* of SQLite's machine between two looks whether anybody still waits */
-#define NOT_AVAILABLE 5    /* SQLITE_BUSY */
+#define STORED_MS     5000
 #define WAIT_MS       10
 #define RUNNING_MAX   32
 #define OLD_MAX_BYTES ((size_t)512 << 20) /* of outdated copies that long reads still use */
@@ -56,10 +57,12 @@ struct mirror {
 	uv_loop_t *loop;
 	char *database;
 	const struct node *node;
+	enum mirror_age age;
 	struct {
 		uv_work_t work;
 		struct copy *copy; /* NULL: it failed */
 		struct err error;
+		int64_t waited_ms; /* for the disk */
 	} copying;
 	struct copy *copy; /* the latest; NULL: none */
 	size_t bytes;      /* of all copies */
@@ -198,22 +201,41 @@ static void fail_all(struct mirror *m, const char *why)
 
 	while ((j = TAILQ_FIRST(&m->waiting)) != NULL) {
 		TAILQ_REMOVE(&m->waiting, j, link);
-		j->code = NOT_AVAILABLE;
+		j->code = MIRROR_NOT_AVAILABLE;
 		str_copy(j->message, sizeof(j->message), why);
 		answer(j);
 	}
 }
 
-static int copy_database(const struct mirror *m, struct copy *ret, struct err *e)
+/* After a crash, only the log tells what readers may have seen. */
+static int wait_for_disk(struct mirror *m, struct err *e)
+{
+	int64_t begun_ms = clock_now_ms();
+
+	if (!raft_pages_wait_stored(node_engine(m->node), STORED_MS))
+		return err_set(e, ERR_IO, "its latest commits are not on its disk; check the disk, or read on another node");
+	m->copying.waited_ms = clock_now_ms() - begun_ms;
+	return ERR_OK;
+}
+
+static int copy_database(struct mirror *m, struct copy *ret, struct err *e)
 {
 	struct backup_db pinned;
-	void *data;
-	int rc = backup_source_pin(node_engine(m->node), m->database, &pinned, e);
+	void *data = NULL;
+	int rc;
 
+	if (m->age == MIRROR_MONOTONIC && node_is_copy_older(m->node))
+		return err_set(e, ERR_REFUSED,
+		               "it may lack commits that it had before a crash or a rollback; retry when the node has caught up with a "
+		               "leader, or read on another node");
+	rc = backup_source_pin(node_engine(m->node), m->database, &pinned, e);
 	if (rc != ERR_OK)
 		return rc;
 	ret->bytes = pinned.source->bytes;
-	rc = backup_source_copy(&pinned, &data, e);
+	if (m->age == MIRROR_MONOTONIC)
+		rc = wait_for_disk(m, e);
+	if (rc == ERR_OK)
+		rc = backup_source_copy(&pinned, &data, e);
 	backup_db_close(&pinned);
 	return rc == ERR_OK ? backup_db_open(data, ret->bytes, &ret->image, e) : rc;
 }
@@ -225,6 +247,7 @@ static void copy_cb(uv_work_t *work)
 	struct copy copy = {.refs = 1};
 
 	m->copying.copy = NULL;
+	m->copying.waited_ms = 0;
 	if (copy_database(m, &copy, &m->copying.error) != ERR_OK)
 		return;
 	set_limits(copy.image.db);
@@ -239,6 +262,7 @@ static void copied_cb(uv_work_t *work, int status)
 	(void)status;
 	m->is_copying = false;
 	m->copy = m->copying.copy;
+	m->copied_ms += m->copying.waited_ms; /* otherwise a slow disk would keep the copy in use ten times as long */
 	m->took_ms = clock_now_ms() - m->copied_ms;
 	if (m->copy != NULL) {
 		m->bytes += m->copy->bytes;
@@ -331,13 +355,14 @@ void mirror_abandon(struct mirror_job *j)
 	job_free(j);
 }
 
-struct mirror *mirror_new(uv_loop_t *loop, const struct node *node, const char *database)
+struct mirror *mirror_new(uv_loop_t *loop, const struct node *node, const char *database, enum mirror_age age)
 {
 	struct mirror *m = mem_alloc(sizeof(*m));
 
 	m->loop = loop;
 	m->database = mem_strdup(database);
 	m->node = node;
+	m->age = age;
 	m->copying.work.data = m;
 	TAILQ_INIT(&m->waiting);
 	uv_timer_init(loop, &m->timer);

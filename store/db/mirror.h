@@ -12,7 +12,14 @@
 struct mirror;
 struct mirror_job;
 
-struct mirror *mirror_new(uv_loop_t *loop, const struct node *node, const char *database);
+enum mirror_age {
+	MIRROR_MONOTONIC, /* nothing older than the node has shown, also before a restart; otherwise MIRROR_NOT_AVAILABLE */
+	MIRROR_ANY_AGE
+};
+
+#define MIRROR_NOT_AVAILABLE 5 /* the code of a result; SQLITE_BUSY */
+
+struct mirror *mirror_new(uv_loop_t *loop, const struct node *node, const char *database, enum mirror_age age);
 void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg); /* nobody may wait any more; waits for what runs */
 
 /* Run a SELECT. sql and params are borrowed until the answer, which comes in one call with all rows. */

@@ -13,6 +13,7 @@
 #include <src/raft/convert.h>
 #include <src/raft/log.h>
 #include <src/raft/progress.h>
+#include <src/raft/replication.h>
 #include <src/server.h>
 
 #define REDIAL_MS 75 /* after an attempt to connect has failed */
@@ -367,6 +368,7 @@ static void close_with_alarm(struct raft_io *io, raft_io_close_cb cb)
 {
 	struct raft_hook *h = current;
 
+	h->p.stopping(h->p.arg);
 	uv_close((uv_handle_t *)&h->alarm, NULL);
 	h->io.close(io, cb);
 }
@@ -456,6 +458,8 @@ struct raft_view raft_hook_view(const struct raft_hook *h)
 	        .last_index = logLastIndex(r->log),
 	        .last_term = logLastTerm(r->log),
 	        .committed_index = r->commit_index < r->last_stored ? r->commit_index : r->last_stored,
+	        .applied_index = r->last_applied,
+	        .applied_term = raft_hook_log_term(h, r->last_applied),
 	        .is_leader = r->state == RAFT_LEADER,
 	        .has_leader = leader_id(r) != 0,
 	};
@@ -483,7 +487,7 @@ bool raft_hook_member(const struct raft_hook *h, unsigned i, struct raft_member 
 
 uint64_t raft_hook_log_term(const struct raft_hook *h, uint64_t index)
 {
-	return logTermOf(h->raft->log, index);
+	return index > 0 ? logTermOf(h->raft->log, index) : 0;
 }
 
 /* --- changing it --- */
@@ -510,6 +514,20 @@ void raft_hook_step_down(struct raft_hook *h)
 {
 	if (h->raft->state == RAFT_LEADER || h->raft->state == RAFT_CANDIDATE)
 		convertToFollower(h->raft);
+}
+
+void raft_hook_apply(struct raft_hook *h, uint64_t index)
+{
+	struct raft *r = h->raft;
+	int rc;
+
+	if (r->state != RAFT_FOLLOWER || index <= r->commit_index || index > r->last_stored)
+		return;
+	/* dqlite has found this configuration committed in the log. Stopping before it would make an older one the fallback. */
+	r->commit_index = index > r->configuration_committed_index ? index : r->configuration_committed_index;
+	rc = replicationApply(r);
+	if (rc != 0)
+		convertAfterError(r, rc);
 }
 
 void raft_hook_campaign(struct raft_hook *h)

@@ -78,7 +78,7 @@ static void open_database(struct frontend *f, struct database *db, const char *n
 	db->writer = writer_new(f->loop, address, name);
 	db->reader = reader_new(f->loop, address, name);
 	db->transactions = tx_source_new(f->loop, db->writer, db->reader);
-	db->mirror = mirror_new(f->loop, f->node, name);
+	db->mirror = mirror_new(f->loop, f->node, name, MIRROR_MONOTONIC);
 	db->shadow = shadow_new(name);
 	db->statements = statement_cache_new(db->shadow);
 }
@@ -108,6 +108,7 @@ int frontend_start(uv_loop_t *loop, const struct config *c, struct node *n, stru
 	service_init(&f->works.service, &f->works);
 	open_database(f, &f->works.databases[0], "config", false);
 	open_database(f, &f->works.databases[1], "mha", true);
+	f->works.control_mirror = mirror_new(loop, n, "mha", MIRROR_ANY_AGE);
 	f->works.notify = notify_source_new(&f->works);
 	writer_share_commits(f->works.databases[0].writer);
 	f->works.news = news_new(&f->works);
@@ -162,12 +163,13 @@ static void close_parts(struct frontend *f)
 	if (f->listener != NULL || f->session_count > 0)
 		return;
 	notify_source_stop(f->works.notify);
-	f->closing = 3 * FRONTEND_DATABASES + 2;
+	f->closing = 3 * FRONTEND_DATABASES + 3;
 	guest_close_all(&f->works);
 	work_drop_abandoned(&f->works);
 	link_close_all(&f->works);
 	gate_close(&f->works.gate, gate_closed_cb);
 	service_close(&f->works.service, service_closed_cb);
+	mirror_close(f->works.control_mirror, part_closed, f);
 	for (i = 0; i < FRONTEND_DATABASES; i++) {
 		writer_close(f->works.databases[i].writer, part_closed, f);
 		reader_close(f->works.databases[i].reader, part_closed, f);

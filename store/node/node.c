@@ -569,6 +569,11 @@ struct raft_status node_status(const struct node *n)
 	return status;
 }
 
+bool node_is_copy_older(const struct node *n)
+{
+	return node_dqlite_status(n->dqlite).is_copy_older;
+}
+
 char *node_take_stale_table(struct node *n)
 {
 	return node_scrub_take_stale_table(n->scrub);

@@ -66,6 +66,7 @@ const char *node_cluster_uuid(const struct node *n);  /* "" before init */
 const char *node_profile(const struct node *n);       /* "" before init */
 const char *node_name(const struct node *n);
 struct raft_status node_status(const struct node *n);
+bool node_is_copy_older(const struct node *n); /* as in struct raft_status; any thread */
 
 /* Leadership, from polling LEADER every 50 ms (a node that is no voter hears of it from the others): id 0 when unknown.
  * on_change is called on the loop after every change, with a stable order. */

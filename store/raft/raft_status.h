@@ -17,6 +17,7 @@ struct raft_status {
 	bool is_sole_voter;           /* no other node can be elected */
 	bool is_outvoted;             /* its copy differs from that of the majority */
 	bool is_leader_intact;        /* the leader's copy has passed an integrity check since then */
+	bool is_copy_older;           /* its copy may lack commits that readers saw before it started */
 	char detail[RAFT_DETAIL_CAP]; /* "" when there is nothing to tell */
 	uint64_t committed_index;     /* the last entry of its log that this node knows to be committed */
 	uint64_t check_index;         /* a member waits for an integrity check that begins after this entry */

@@ -44,6 +44,10 @@ struct voter {
 	int64_t lag_ms;
 	unsigned peer_count;
 	struct raft_peer peers[RAFT_PEERS_MAX];
+	bool is_stopped; /* as in struct raft_marks: from the file until the log is loaded, and again at the stop */
+	struct {
+		uint64_t index, term;
+	} shown; /* the last entry that readers of earlier runs may have seen; index 0: it has been applied again */
 
 	pthread_mutex_t lock; /* of status and status_ms */
 	struct raft_status status;
@@ -155,7 +159,7 @@ static bool may_elect(struct voter *v, bool is_candidate_best)
 
 static struct raft_marks marks_of(const struct voter *v)
 {
-	struct raft_marks m = {.id = v->p.id, .self = v->self, .count = v->peer_count};
+	struct raft_marks m = {.id = v->p.id, .self = v->self, .is_stopped = v->is_stopped, .count = v->peer_count};
 
 	for (unsigned i = 0; i < v->peer_count; i++)
 		m.peers[i] = v->peers[i].record;
@@ -276,6 +280,18 @@ static void refresh(struct voter *v)
 	v->self.last_term = v->view.last_term;
 	v->self.committed_index = v->view.committed_index;
 	record_commits(v);
+	/* An entry of a later term follows all committed entries of earlier ones. */
+	if (v->view.applied_index >= v->shown.index || v->view.applied_term > v->shown.term)
+		v->shown.index = 0;
+}
+
+/* dqlite starts from its last snapshot, and would wait for a leader to say which later entries are committed. */
+static void apply_history(struct voter *v)
+{
+	uint64_t last = history_last(&v->self.history);
+
+	if (raft_hook_log_term(v->hook, last) == history_term(&v->self.history, last))
+		raft_hook_apply(v->hook, last);
 }
 
 static void update_best(struct voter *v)
@@ -376,6 +392,8 @@ static void publish_status(struct voter *v)
 	});
 	s.committed_index = history_last(&v->self.history);
 	s.is_sole_voter = v->view.is_sole_voter;
+	/* A node that has diverged never catches up, and its operator needs to see what it has. */
+	s.is_copy_older = v->shown.index != 0 || (v->self.is_behind && diverged == NULL);
 	s.check_index = v->storage.check_index;
 	s.config_bytes = v->storage.config_bytes;
 	if (v->storage.tightest != NULL) {
@@ -398,6 +416,7 @@ struct raft_status voter_status(struct voter *v)
 	s = clock_now_ms() - v->status_ms < LAG_MS ? v->status : raft_status_stalled();
 	s.committed_index = v->status.committed_index;
 	s.is_sole_voter = v->status.is_sole_voter;
+	s.is_copy_older = v->status.is_copy_older;
 	pthread_mutex_unlock(&v->lock);
 	return s;
 }
@@ -590,6 +609,7 @@ static bool tick_cb(void *arg)
 	struct voter *v = arg;
 	bool is_electable;
 
+	apply_history(v);
 	refresh(v);
 	update_best(v);
 	if (storage_tick(&v->storage, v->hook, v->peers, v->peer_count, v->now_ms))
@@ -631,6 +651,10 @@ static bool loaded_cb(void *arg, struct raft_hook *h)
 	s->is_behind |= v->was_emptied || view.last_term > view.term;
 	s->term = s->term > view.last_term ? s->term : view.last_term;
 	history_truncate(&s->history, view.last_index);
+	/* After a crash the history can lack the last commits, so readers may have seen any entry of the log. */
+	v->shown.index = v->is_stopped ? history_last(&s->history) : view.last_index;
+	v->shown.term = view.last_term;
+	v->is_stopped = false;
 	begin_run(v);
 	/* dqlite lets a sole voter lead its old term again. After a restore that would put different entries under one term. */
 	if (!raft_hook_raise_term(h, (s->term > view.term ? s->term : view.term) + (view.is_sole_voter ? 1 : 0), s->is_behind))
@@ -640,6 +664,14 @@ static bool loaded_cb(void *arg, struct raft_hook *h)
 	storage_start(&v->storage, view.last_index, v->now_ms);
 	publish_status(v);
 	return save(v, &v->start_error) == 0;
+}
+
+static void stopping_cb(void *arg)
+{
+	struct voter *v = arg;
+
+	refresh(v);
+	v->is_stopped = v->shown.index == 0;
 }
 
 /* --- start and stop --- */
@@ -660,6 +692,7 @@ struct voter *voter_new(const struct voter_params *p)
 	pthread_mutex_init(&v->lock, NULL);
 	if (rc == 0 && m.id == p->id) { /* a recovery gives the node a new id, and the old marks no longer apply */
 		v->self = m.self;
+		v->is_stopped = m.is_stopped;
 		v->peer_count = m.count;
 		for (unsigned i = 0; i < m.count; i++)
 			v->peers[i].record = m.peers[i];
@@ -694,6 +727,7 @@ struct raft_hook_params voter_hooks(struct voter *v, struct dqlite_node *n)
 	        .send = send_cb,
 	        .leader_lost = leader_lost_cb,
 	        .alarm = alarm_cb,
+	        .stopping = stopping_cb,
 	};
 }
 

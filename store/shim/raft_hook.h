@@ -48,6 +48,7 @@ struct raft_envelope {
 struct raft_view {
 	uint64_t term, last_index, last_term;
 	uint64_t committed_index; /* stored and committed; 0 while a snapshot is installed */
+	uint64_t applied_index, applied_term;
 	unsigned voter_count;
 	bool is_leader, has_leader, is_voter, is_sole_voter;
 	bool may_succeed; /* a voting follower that has lost its leader's connection, and has all that the leader sent */
@@ -72,6 +73,8 @@ struct raft_hook_params {
 	void (*leader_lost)(void *arg, const char *address, uint64_t term);
 	/* See raft_hook_set_alarm. */
 	void (*alarm)(void *arg);
+	/* The node stops, and applies no further entry. */
+	void (*stopping)(void *arg);
 };
 
 /* dqlite_node_start with the filter in place, and its result. *ret is returned also after a failure: raft_hook_free, after
@@ -105,6 +108,9 @@ void raft_hook_send_report(struct raft_hook *h, uint64_t id, const char *address
  * changes nothing. False: the change could not be written to disk. */
 bool raft_hook_raise_term(struct raft_hook *h, uint64_t term, bool is_vote_used);
 void raft_hook_step_down(struct raft_hook *h);
+
+/* Applies a follower's log up to index, which must be committed. An entry that is applied or not yet stored changes nothing. */
+void raft_hook_apply(struct raft_hook *h, uint64_t index);
 
 /* Starts an election without a pre-vote, as in a transfer. The view must have may_succeed, and not is_storing. */
 void raft_hook_campaign(struct raft_hook *h);

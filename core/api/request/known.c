@@ -94,7 +94,7 @@ static bool is_saved(const char *key)
 	return json_equal(json_object_get(known.access, key), json_object_get(known.saved, key));
 }
 
-/* A store that starts without a quorum has only its last snapshot, which lacks new tokens and still has dropped ones.
+/* A store that starts without a quorum can lack its last commits, and so lack new tokens and still have dropped ones.
  * A new version alone is not saved, so that a failover does not wait for the disk. */
 static void save_access(void)
 {

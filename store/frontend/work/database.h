@@ -74,6 +74,7 @@ struct works {
 	struct admin *admin;
 	struct works_listeners listeners;
 	struct database databases[FRONTEND_DATABASES];
+	struct mirror *control_mirror; /* of the system database, for the control process */
 	struct notify_source *notify;
 	struct news *news;
 	struct statistics *statistics;

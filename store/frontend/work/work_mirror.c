@@ -11,17 +11,26 @@ static void ran_cb(void *arg, const struct dq_result *r)
 	                          .row_count = r->row_count,
 	                          .columns = r->columns,
 	                          .values = r->values};
+	struct sqlerr e = SQLERR_INIT;
 
 	w->mirror_job = NULL;
-	if (r->code == 0)
+	if (r->code == 0) {
 		work_answer(w, &out);
-	else
+	} else if (r->code == MIRROR_NOT_AVAILABLE) {
+		sqlerr_set(&e, "57P03", "%s", r->message);
+		work_answer_error(w, &e, false, false);
+	} else {
 		work_answer_code(w, r);
+	}
 }
 
+/* The control process needs the system database to report and alert without a leader. It takes the access list and the
+ * member list from a copy only if they are newer than those that it has saved. */
 static void mirror_start(struct work *w)
 {
-	w->mirror_job = mirror_run(w->who.db->mirror, w->st.schema, w->st.sql, w->st.params, w->st.param_count, ran_cb, w);
+	struct mirror *m = w->who.is_control && w->who.db->is_system ? w->who.ws->control_mirror : w->who.db->mirror;
+
+	w->mirror_job = mirror_run(m, w->st.schema, w->st.sql, w->st.params, w->st.param_count, ran_cb, w);
 }
 
 static void mirror_leave(struct work *w)

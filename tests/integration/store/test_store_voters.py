@@ -458,7 +458,7 @@ def test_a_clone_acknowledges_nothing_while_the_original_runs(make):
         switch.route((b.address, b.raft), None, copy)  # the clone wins the address, as by ARP
         cluster.write("by n1 and n3")
         time.sleep(ELECTIONS_S)
-        with contextlib.suppress(psycopg2.errors.UndefinedTable):  # it applies its log only on a leader's word
+        with contextlib.suppress(psycopg2.errors.CannotConnectNow):  # it cannot tell how much of its log is committed
             assert clone.rows() == ["first"]
         wait_for(lambda: a.state() == "peer_cloned" and "two hosts run as n2" in a.detail(), "the clone to be reported")
         c.kill()
