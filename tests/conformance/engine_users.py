@@ -17,7 +17,7 @@ DOUBLES = {}  # engine: folder of its programs
 SHORT = {"opengauss": ["test_create_then_start_is_fenced_and_not_writable", "test_detach_stops_receiving_and_reports_a_final_position",
                        "test_a_promotion_that_is_only_claimed_is_no_success", "test_a_document_of_settings_is_refused_with_the_way_out",
                        "test_a_replica_needs_no_initdb_and_a_clean_switchover_no_build",
-                       "test_the_database_of_a_stopped_server_is_adopted",
+                       "test_the_database_of_a_stopped_server_is_adopted", "test_a_build_that_skips_a_linked_database_is_refused",
                        "test_a_synchronous_pair_of_a_gs_install_installation_fails_over_while_it_streams"],
          "vastbase": [],
          "mariadb": ["test_create_then_start_is_fenced_and_not_writable", "test_sync_set_makes_commits_wait",
