@@ -11,12 +11,14 @@
 struct connection {
 	struct in6_addr address;
 	uint16_t port;
+	bool is_served; /* at the server's port */
 	bool is_silent;
 };
 
 struct reading {
 	struct clients *clients;
 	uint16_t port;
+	bool has_listener;
 };
 
 static struct in6_addr map_address(int family, const void *address)
@@ -46,18 +48,29 @@ static bool is_silent(const struct tcp_info *info)
 
 static void add_connection(void *arg, const struct inet_diag_msg *m, const struct tcp_info *info)
 {
-	const struct reading *r = arg;
+	struct reading *r = arg;
 	struct connection c = {.address = map_address(m->idiag_family, m->id.idiag_dst), .port = ntohs(m->id.idiag_dport)};
 
-	c.is_silent = ntohs(m->id.idiag_sport) == r->port && is_silent(info);
+	c.is_served = ntohs(m->id.idiag_sport) == r->port;
+	if (m->idiag_state == TCP_LISTEN) {
+		r->has_listener = r->has_listener || c.is_served;
+		return;
+	}
+	c.is_silent = c.is_served && is_silent(info);
 	r->clients->has_silent = r->clients->has_silent || c.is_silent;
 	buf_add(&r->clients->connections, &c, sizeof c);
 }
 
 int clients_read(uint16_t port, struct clients *ret, struct err *e)
 {
+	struct reading r = {.clients = ret, .port = port};
+	int rc;
+
 	*ret = (struct clients){0};
-	return tcp_list(1U << TCP_ESTABLISHED, true, add_connection, &(struct reading){ret, port}, e);
+	rc = tcp_list(1U << TCP_ESTABLISHED | 1U << TCP_LISTEN, true, add_connection, &r, e);
+	if (rc == ERR_OK && !r.has_listener) /* as in a sandbox that lists no sockets */
+		return err_set(e, ERR_NOTFOUND, "the kernel's list of sockets lacks the server's port %u", port);
+	return rc;
 }
 
 void clients_done(struct clients *c)
@@ -70,11 +83,11 @@ enum client_state clients_state(const struct clients *c, const char *host, unsig
 	enum client_state state = CLIENT_CLOSED;
 	struct in6_addr address = {0};
 	struct in_addr v4;
-	bool is_numeric = true;
+	bool is_numeric = host != NULL;
 
-	if (inet_pton(AF_INET, host, &v4) == 1)
+	if (is_numeric && inet_pton(AF_INET, host, &v4) == 1)
 		address = map_address(AF_INET, &v4);
-	else
+	else if (is_numeric)
 		is_numeric = inet_pton(AF_INET6, host, &address) == 1;
 	for (size_t at = 0; at < c->connections.len; at += sizeof(struct connection)) {
 		struct connection one;
@@ -87,4 +100,15 @@ enum client_state clients_state(const struct clients *c, const char *host, unsig
 		state = CLIENT_SILENT;
 	}
 	return state;
+}
+
+void clients_mark_ports(const struct clients *c, uint8_t ports[CLIENTS_PORT_COUNT], uint8_t mark)
+{
+	for (size_t at = 0; at < c->connections.len; at += sizeof(struct connection)) {
+		struct connection one;
+
+		memcpy(&one, c->connections.data + at, sizeof one);
+		if (one.is_served)
+			ports[one.port] |= mark;
+	}
 }

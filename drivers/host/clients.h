@@ -16,6 +16,7 @@
 
 #define LOST_CLIENTS_EVERY_MS 5000
 #define CLIENTS_SILENT_S      120
+#define CLIENTS_PORT_COUNT    (UINT16_MAX + 1)
 
 enum client_state {
 	CLIENT_CONNECTED,
@@ -29,11 +30,15 @@ struct clients {
 	bool has_silent; /* at the server's port */
 };
 
-/* port: the server's. Free *ret with clients_done, also after a failure. */
+/* port: the server's. Fails if the list lacks its listening socket. Free *ret with clients_done, also after a failure. */
 int clients_read(uint16_t port, struct clients *ret, struct err *e) MUST_USE;
 void clients_done(struct clients *c);
 
-/* The state of the client at this address and port. A host name stands for any address, and then a live connection counts. */
+/* The state of the client at this address and port. A host name or NULL stands for any address, and then a live connection
+ * counts. */
 enum client_state clients_state(const struct clients *c, const char *host, unsigned port);
+
+/* For each connection to the server's port, set the bits of `mark` in the entry of the client's port. */
+void clients_mark_ports(const struct clients *c, uint8_t ports[CLIENTS_PORT_COUNT], uint8_t mark);
 
 #endif

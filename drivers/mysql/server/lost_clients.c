@@ -9,54 +9,88 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HOST_SIZE 300
+#define HOST_SIZE 64 /* in the process list, which cuts a longer host off */
 
 /* Only sessions that are not committing: killing one that waits for a replica would make its commit visible. A session that is
- * blocked in sending ends by net_write_timeout. A long host name may have lost the end of its port. */
-#define SESSIONS "SELECT id, host FROM information_schema.processlist WHERE host LIKE '%:%' AND LENGTH(host) < 64 AND "
-#define IDLE     SESSIONS "command = 'Sleep'"
-#define WAITING  SESSIONS "id IN (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT')"
+ * blocked in sending ends by net_write_timeout. */
+#define SESSIONS "SELECT id, host FROM information_schema.processlist"
+#define IDLE     SESSIONS " WHERE command = 'Sleep'"
+#define WAITING                                                                                                                \
+	SESSIONS " WHERE id IN (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT')"
 
 #define LOCK_WAITS "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'"
 #define PROXIES    "SHOW GLOBAL VARIABLES LIKE 'proxy_protocol_networks'"
 
-/* host: "ADDRESS:PORT", as in the process list. */
-static enum client_state state_of(const struct clients *clients, const char *host)
-{
-	const char *colon = strrchr(host, ':');
-	char address[HOST_SIZE];
+/* Where a client's port was seen. */
+enum { IN_FIRST_LIST = 1, IN_SECOND_LIST = 2, IN_PROCESS_LIST = 4 };
 
-	snprintf(address, sizeof address, "%.*s", (int)(colon - host), host);
-	return clients_state(clients, address, (unsigned)strtoul(colon + 1, NULL, 10));
+/* The port in the process list's "HOST:PORT"; 0: it has none for certain. Within a trigger, routine or event, HOST is the
+ * definer's. A session without a TCP connection then shows a bare host such as "::1", whose last part has up to four digits. */
+static unsigned port_of(const char *host)
+{
+	const char *colon = host != NULL ? strrchr(host, ':') : NULL;
+	unsigned long port;
+
+	if (colon == NULL || strlen(host) + 1 >= HOST_SIZE || colon[1 + strspn(colon + 1, "0123456789")] != '\0')
+		return 0;
+	port = strtoul(colon + 1, NULL, 10);
+	if (port >= CLIENTS_PORT_COUNT || (strchr(host, ':') != colon && port < 10000))
+		return 0;
+	return (unsigned)port;
 }
 
-/* The kernel's list can skip a connection while others open and close. */
-static bool is_still_closed(const struct driver_ctx *ctx, const char *host)
+/* Only an idle session shows its client's address for certain. */
+static enum client_state state_of(const struct clients *clients, const char *host, bool is_idle)
 {
-	struct clients clients;
-	bool is_closed =
-	        clients_read((uint16_t)ctx->inst->port, &clients, NULL) == ERR_OK && state_of(&clients, host) == CLIENT_CLOSED;
+	char address[HOST_SIZE];
 
-	clients_done(&clients);
+	snprintf(address, sizeof address, "%.*s", (int)(strrchr(host, ':') - host), host);
+	return clients_state(clients, is_idle ? address : NULL, port_of(host));
+}
+
+/* A missing connection proves nothing by itself. The kernel's list can skip one while others open and close, so it is read
+ * again. And each connection that is in both lists must belong to some session, or it could be this one's. */
+static bool is_proven_closed(struct driver_ctx *ctx, const struct clients *first, const char *host)
+{
+	uint8_t *ports = mem_alloc(CLIENTS_PORT_COUNT);
+	struct clients second = {0};
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool is_closed = my_query(ctx, SESSIONS, MY_QUERY_MS, &r, NULL) == ERR_OK &&
+	                 clients_read((uint16_t)ctx->inst->port, &second, NULL) == ERR_OK &&
+	                 state_of(&second, host, false) == CLIENT_CLOSED;
+
+	clients_mark_ports(first, ports, IN_FIRST_LIST);
+	clients_mark_ports(&second, ports, IN_SECOND_LIST);
+	while (is_closed && (row = mysql_fetch_row(r)) != NULL)
+		ports[port_of(row[1])] |= IN_PROCESS_LIST;
+	is_closed = is_closed && memchr(ports, IN_FIRST_LIST | IN_SECOND_LIST, CLIENTS_PORT_COUNT) == NULL;
+	mysql_free_result(r);
+	clients_done(&second);
+	free(ports);
 	return is_closed;
 }
 
-/* The sessions are listed before the connections, so a new one is not taken for closed. */
-static int end_lost(struct driver_ctx *ctx, const char *sessions, bool ends_closed, struct err *e)
+/* The sessions are listed before the connections, so a new one is not taken for closed. The server notices by itself that an
+ * idle session's connection is closed. */
+static int end_lost(struct driver_ctx *ctx, bool is_idle, struct err *e)
 {
 	struct clients clients = {0};
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, sessions, MY_QUERY_MS, &r, e);
+	int rc = my_query(ctx, is_idle ? IDLE : WAITING, MY_QUERY_MS, &r, e);
 	bool is_known = rc == ERR_OK && clients_read((uint16_t)ctx->inst->port, &clients, NULL) == ERR_OK;
 
 	while (is_known && rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
-		enum client_state state = state_of(&clients, row[1]);
+		enum client_state state;
 		char sql[48];
 
+		if (port_of(row[1]) == 0)
+			continue;
+		state = state_of(&clients, row[1], is_idle);
 		if (state == CLIENT_CONNECTED)
 			continue;
-		if (state == CLIENT_CLOSED && (!ends_closed || !is_still_closed(ctx, row[1])))
+		if (state == CLIENT_CLOSED && (is_idle || !is_proven_closed(ctx, &clients, row[1])))
 			continue;
 		log_info(ctx->obj, "client %s is gone -> terminating its session", row[1]);
 		snprintf(sql, sizeof sql, "KILL CONNECTION %s", row[0]);
@@ -95,14 +129,15 @@ static int end_waiting(struct driver_ctx *ctx, struct err *e)
 	rc = is_set(ctx, PROXIES, &has_proxies, e);
 	if (rc != ERR_OK || has_proxies)
 		return rc;
-	return end_lost(ctx, WAITING, true, e);
+	return end_lost(ctx, false, e);
 }
 
-/* 0 stands for the system's default. */
+/* 0 stands for the system's default. A resolved name of a proxy's client could match any connection with its port. */
 static int end_idle(struct driver_ctx *ctx, struct err *e)
 {
-	static const char sql[] = "SELECT COALESCE(NULLIF(@@tcp_keepalive_time, 0) + "
-	                          "NULLIF(@@tcp_keepalive_interval * @@tcp_keepalive_probes, 0), 7200)";
+	static const char sql[] = "SELECT COALESCE(IF(@@skip_name_resolve OR COALESCE(@@proxy_protocol_networks, '') = '', "
+	                          "NULLIF(@@tcp_keepalive_time, 0) + "
+	                          "NULLIF(@@tcp_keepalive_interval * @@tcp_keepalive_probes, 0), NULL), 7200)";
 	long long patience_s = 0;
 	struct clients clients;
 	bool has_silent = clients_read((uint16_t)ctx->inst->port, &clients, NULL) == ERR_OK && clients.has_silent;
@@ -113,7 +148,7 @@ static int end_idle(struct driver_ctx *ctx, struct err *e)
 		rc = my_query_number(ctx, sql, &patience_s, e);
 	if (rc != ERR_OK || !has_silent || patience_s > CLIENTS_SILENT_S)
 		return rc;
-	return end_lost(ctx, IDLE, false, e);
+	return end_lost(ctx, true, e);
 }
 
 int my_lost_clients_end(struct driver_ctx *ctx, struct err *e)
