@@ -10,7 +10,9 @@
 #include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/log/held_logs.h"
+#include "drivers/mysql/replication/applied.h"
 #include "drivers/mysql/replication/completeness.h"
+#include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/external_tables.h"
@@ -111,10 +113,31 @@ static int prepare(struct driver_ctx *ctx, const char *dir, struct err *e)
 	return rc;
 }
 
+/* A replay on a copy that ends at an extra GTID (applied.h) would skip the primary's transaction of that number. */
+static int check_copy_position(struct driver_ctx *ctx, const char *position, struct err *e)
+{
+	struct gtid_set copied = {0}, applied = {0};
+	bool has_extra = false;
+	int rc = gtid_parse(&copied, position, e);
+
+	if (rc == ERR_OK)
+		rc = applied_read(ctx, &applied, e);
+	if (rc == ERR_OK)
+		rc = applied_find_extra(ctx, &has_extra, e);
+	if (rc == ERR_OK && (has_extra || gtid_limit(&copied, &applied)))
+		rc = err_set(e, ERR_IO,
+		             "this replica's binary log has a GTID that it has not applied, so its copy has no position");
+	gtid_done(&copied);
+	gtid_done(&applied);
+	return rc == ERR_OK ? errant_require_exact_log(ctx, e) : rc;
+}
+
 static int finish_copy(struct driver_ctx *ctx, struct backup_files *files, const char *list_dir, struct err *e)
 {
 	int rc = read_copy_position(ctx, files->dir, &files->from, e);
 
+	if (rc == ERR_OK)
+		rc = check_copy_position(ctx, files->from.data, e);
 	if (rc != ERR_OK)
 		return rc;
 	buf_puts(&files->to, files->from.data);

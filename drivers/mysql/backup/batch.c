@@ -10,6 +10,7 @@
 #include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/log/held_logs.h"
 #include "drivers/mysql/log/received.h"
+#include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/replication/lost_log.h"
 #include "drivers/mysql/server/connect.h"
@@ -202,7 +203,10 @@ static int pass_part(struct series *s, struct binlog_file *f, struct backup_file
 	while ((rc = binlog_peek(f, &t, e)) == ERR_OK && gtid_has_range(&s->from, &t.gtid)) {
 		if (f->at == begin)
 			files->idle_ms = time_before_ms(f, &t);
-		if (barriers_match(&barriers, f, &t)) {
+		if (errant_is_mark(&t.gtid)) { /* what precedes it may differ from the former primary's log */
+			files->barrier_ms = files->idle_ms;
+			last = t;
+		} else if (barriers_match(&barriers, f, &t)) {
 			if (last.end == 0)
 				files->barrier_ms = time_before_ms(f, &t);
 			last = t;

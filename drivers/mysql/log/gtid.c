@@ -224,6 +224,29 @@ bool gtid_has_range(const struct gtid_set *s, const struct gtid_range *r)
 	return false;
 }
 
+bool gtid_limit(struct gtid_set *s, const struct gtid_set *bound)
+{
+	bool is_cut = false;
+
+	for (size_t i = 0; i < s->count; i++) {
+		for (size_t k = 0; k < bound->count; k++) {
+			if (strcmp(s->ranges[i].key, bound->ranges[k].key) == 0 && s->ranges[i].last > bound->ranges[k].last) {
+				s->ranges[i].last = bound->ranges[k].last;
+				is_cut = true;
+			}
+		}
+	}
+	return is_cut;
+}
+
+void gtid_align(struct gtid_set *s, const struct gtid_set *bound)
+{
+	for (size_t i = 0; i < s->count; i++)
+		for (size_t k = 0; k < bound->count; k++)
+			if (strcmp(s->ranges[i].key, bound->ranges[k].key) == 0)
+				s->ranges[i].last = bound->ranges[k].last;
+}
+
 bool gtid_is_within(const struct gtid_set *s, const struct gtid_set *other, const struct gtid_range **ret_extra)
 {
 	size_t i;

@@ -63,6 +63,13 @@ void gtid_position_text(const struct gtid_set *s, char *buf, size_t cap);
 
 bool gtid_has_range(const struct gtid_set *s, const struct gtid_range *r);
 
+/* MariaDB: cut each server's transactions off after the last one that `bound` has of it. A server that `bound` lacks keeps
+ * them all. Returns whether any were cut off. */
+bool gtid_limit(struct gtid_set *s, const struct gtid_set *bound);
+
+/* The same, but a server that both have also gets the transactions that only `bound` has. */
+void gtid_align(struct gtid_set *s, const struct gtid_set *bound);
+
 /* Has `other` every transaction of s? If not, *ret_extra (borrowed from s) is one that it lacks. */
 bool gtid_is_within(const struct gtid_set *s, const struct gtid_set *other, const struct gtid_range **ret_extra);
 

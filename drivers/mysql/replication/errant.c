@@ -3,6 +3,7 @@
 
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
+#include "drivers/mysql/replication/applied.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -119,17 +120,123 @@ static int find_new(struct driver_ctx *ctx, struct buf *record, bool *ret_is_new
 	return rc;
 }
 
+static int write_mark(struct driver_ctx *ctx, struct err *e)
+{
+	static const char *const statements[] = {"SET SESSION gtid_domain_id=" MARK_DOMAIN, "FLUSH PRIVILEGES",
+	                                         "SET SESSION gtid_domain_id=@@global.gtid_domain_id"};
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < sizeof statements / sizeof statements[0]; i++)
+		rc = my_query(ctx, statements[i], MY_STATEMENT_MS, NULL, e);
+	return rc;
+}
+
+bool errant_is_mark(const struct gtid_range *gtid)
+{
+	return strncmp(gtid->key, MARK_DOMAIN "-", strlen(MARK_DOMAIN "-")) == 0;
+}
+
+static uint64_t count_marks(const struct gtid_set *set)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < set->count; i++)
+		if (errant_is_mark(&set->ranges[i]) && set->ranges[i].last > count)
+			count = set->ranges[i].last;
+	return count;
+}
+
+static int find_unmarked_extra(struct driver_ctx *ctx, bool *ret_is_found, struct err *e)
+{
+	struct gtid_set errant = {0};
+	int rc = applied_find_extra(ctx, ret_is_found, e);
+
+	if (rc == ERR_OK && *ret_is_found) {
+		rc = find(ctx, &errant, e);
+		*ret_is_found = count_marks(&errant) == 0;
+	}
+	gtid_done(&errant);
+	return rc;
+}
+
+static int record_key(const struct driver_ctx *ctx, const char *key, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct buf record = {0};
+	int rc = read_record(ctx, &record, e);
+
+	if (rc == ERR_OK && !text_has_item(record.data, '\n', key)) {
+		buf_printf(&record, "%s\n", key);
+		rc = file_write(my_data_path(ctx, RECORD, path), record.data, record.len, e);
+	}
+	buf_done(&record);
+	return rc;
+}
+
+/* An extra GTID cannot be told from the primary's once that has been applied too. A mark under this server's identity can, by
+ * every node and after any restart. Its key is recorded first, because a start does not count its own identity as errant. */
+static int mark_inexact_log(struct driver_ctx *ctx, struct err *e)
+{
+	char key[GTID_KEY_SIZE];
+	struct my_id id;
+	int rc = my_id_read(ctx->inst->data_dir, &id, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(key, sizeof key, MARK_DOMAIN "-%u", id.server);
+	rc = record_key(ctx, key, e);
+	if (rc != ERR_OK)
+		return rc;
+	return write_mark(ctx, e);
+}
+
+int errant_check_log(struct driver_ctx *ctx, struct err *e)
+{
+	bool is_found;
+	int rc = find_unmarked_extra(ctx, &is_found, e);
+
+	if (rc != ERR_OK || !is_found)
+		return rc;
+	rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e);
+	if (rc != ERR_OK)
+		return rc;
+	return mark_inexact_log(ctx, e);
+}
+
+int errant_reject_key(struct driver_ctx *ctx, const char *key, struct err *e)
+{
+	int rc = record_key(ctx, key, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return mark_inexact_log(ctx, e);
+}
+
+int errant_require_exact_log(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf record = {0};
+	int rc = read_record(ctx, &record, e);
+
+	if (rc == ERR_OK && strstr(record.data, "\n" MARK_DOMAIN "-") != NULL)
+		rc = err_set(e, ERR_REFUSED,
+		             "this replica has logged a statement under an extra GTID: it must be reinitialized");
+	buf_done(&record);
+	return rc;
+}
+
 /* A promotion may be under way, so a finding counts only under the lock. */
 int errant_keep(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 	struct buf record = {0};
-	bool is_new;
+	bool is_new, has_extra = false;
 	int fd, rc = find_new(ctx, &record, &is_new, e);
 
-	if (rc == ERR_OK && is_new && (rc = my_lock(ctx, &fd, e)) == ERR_OK) {
-		if ((rc = find_new(ctx, &record, &is_new, e)) == ERR_OK && is_new &&
-		    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) == ERR_OK)
+	if (rc == ERR_OK)
+		rc = find_unmarked_extra(ctx, &has_extra, e);
+	if (rc == ERR_OK && (is_new || has_extra) && (rc = my_lock(ctx, &fd, e)) == ERR_OK) {
+		if ((rc = errant_check_log(ctx, e)) == ERR_OK && (rc = find_new(ctx, &record, &is_new, e)) == ERR_OK &&
+		    is_new && (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) == ERR_OK)
 			rc = file_write(my_data_path(ctx, RECORD, path), record.data, record.len, e);
 		close(fd);
 	}
@@ -150,28 +257,21 @@ int errant_accept(struct driver_ctx *ctx, struct err *e)
 }
 
 /* MariaDB sends a replica what follows its position in the binary log, and errant transactions can precede that. Afterwards the
- * two servers' GTIDs look the same. So the history gets a mark, which only a copy of this server may have. */
+ * two servers' GTIDs look the same. So the history gets a mark, which only a copy of this server may have. It is the first
+ * transaction of a new file, from which backups continue. */
 int errant_mark(struct driver_ctx *ctx, struct err *e)
 {
-	static const char *const statements[] = {"SET SESSION gtid_domain_id=" MARK_DOMAIN, "FLUSH PRIVILEGES",
-	                                         "SET SESSION gtid_domain_id=@@global.gtid_domain_id"};
 	struct gtid_set errant = {0};
 	int rc = my_of(ctx)->f->is_mariadb ? find(ctx, &errant, e) : ERR_OK;
+	bool is_errant = errant.count > 0;
 
-	for (size_t i = 0; rc == ERR_OK && errant.count > 0 && i < sizeof statements / sizeof statements[0]; i++)
-		rc = my_query(ctx, statements[i], MY_STATEMENT_MS, NULL, e);
 	gtid_done(&errant);
-	return rc;
-}
-
-static uint64_t count_marks(const struct gtid_set *set)
-{
-	uint64_t count = 0;
-
-	for (size_t i = 0; i < set->count; i++)
-		if (strncmp(set->ranges[i].key, MARK_DOMAIN "-", strlen(MARK_DOMAIN "-")) == 0 && set->ranges[i].last > count)
-			count = set->ranges[i].last;
-	return count;
+	if (rc != ERR_OK || !is_errant)
+		return rc;
+	rc = my_query(ctx, "FLUSH LOCAL BINARY LOGS", MY_STATEMENT_MS, NULL, e);
+	if (rc != ERR_OK)
+		return rc;
+	return write_mark(ctx, e);
 }
 
 bool errant_may_skip(const struct gtid_set *own, const struct gtid_set *upstream)
@@ -189,18 +289,36 @@ int errant_adopt(struct driver_ctx *ctx, struct err *e)
 	return errant_accept(ctx, e);
 }
 
+static int check_errant(struct driver_ctx *ctx, bool *ret_is_errant, struct err *e)
+{
+	struct gtid_set errant = {0};
+	int rc = errant_check_log(ctx, e);
+
+	if (rc == ERR_OK)
+		rc = find(ctx, &errant, e);
+	*ret_is_errant = errant.count > 0;
+	gtid_done(&errant);
+	return rc;
+}
+
 /* MariaDB gives an errant transaction the number that the primary gives to its next one, and gtid_strict_mode rejects the
  * second. Rows that conflict still stop the applier. If this is interrupted, durability.c sets the variable back. */
 int errant_apply(struct driver_ctx *ctx, int (*apply)(struct driver_ctx *, const void *, struct err *), const void *arg,
                  struct err *e)
 {
-	struct gtid_set errant = {0};
-	int rc = my_of(ctx)->f->is_mariadb ? find(ctx, &errant, e) : ERR_OK, restored;
-	bool is_errant = errant.count > 0;
+	bool is_errant;
+	int rc, restored;
 
-	gtid_done(&errant);
-	if (rc != ERR_OK || !is_errant)
-		return rc == ERR_OK ? apply(ctx, arg, e) : rc;
+	if (!my_of(ctx)->f->is_mariadb)
+		return apply(ctx, arg, e);
+	rc = check_errant(ctx, &is_errant, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (!is_errant) {
+		rc = apply(ctx, arg, e);
+		if (rc != ERR_SQL || check_errant(ctx, &is_errant, NULL) != ERR_OK || !is_errant)
+			return rc;
+	}
 	if ((rc = my_query(ctx, "SET GLOBAL gtid_strict_mode=0", MY_QUERY_MS, NULL, e)) == ERR_OK)
 		rc = apply(ctx, arg, e);
 	restored = my_query(ctx, "SET GLOBAL gtid_strict_mode=1", MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL);

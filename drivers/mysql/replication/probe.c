@@ -14,6 +14,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#define OUT_OF_ORDER 1950 /* MariaDB's ER_GTID_STRICT_OUT_OF_ORDER */
+
 static void take_history(const struct gtid_set *all, struct dbd_report *ret)
 {
 	ret->position = gtid_position(all);
@@ -102,6 +104,27 @@ static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, struct dbd_re
 		driver_replication(ret, DBD_REPLICATION_ERRANT, "%s", diverged);
 }
 
+/* A replica whose applier is reported as broken leaves the synchronous set. If the primary has just failed, it could then not
+ * be promoted, although a promotion gets past an extra GTID (applied.h). So the report waits until the primary has answered. */
+static void defer_extra_gtid(struct driver_ctx *ctx, MYSQL_RES *r, struct dbd_report *ret)
+{
+	MYSQL_ROW row;
+
+	if (!my_of(ctx)->f->is_mariadb || r == NULL || mysql_num_rows(r) == 0)
+		return;
+	mysql_data_seek(r, 0);
+	row = mysql_fetch_row(r);
+	if (strncmp(my_field(r, row, my_of(ctx)->f->source_user), MY_SYNC_PREFIX, strlen(MY_SYNC_PREFIX)) != 0)
+		return;
+	if (ret->replication == DBD_REPLICATION_ERRANT ? errant_require_exact_log(ctx, NULL) != ERR_REFUSED
+	                                               : strtol(my_field(r, row, "Last_SQL_Errno"), NULL, 10) != OUT_OF_ORDER)
+		return;
+	if (fault_get(ctx, MY_FAULT_DIVERGED, NULL, 0) || fault_get(ctx, MY_FAULT_STRANDED, NULL, 0))
+		return;
+	ret->replication = DBD_REPLICATION_OK;
+	ret->replication_text[0] = ctx->replica.applier_error[0] = '\0';
+}
+
 static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MYSQL_RES *r, struct dbd_report *ret)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
@@ -122,29 +145,28 @@ static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MY
 }
 
 /* Errant transactions count neither as received nor as applied. */
-static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, const char *executed, struct dbd_report *ret)
+static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, struct gtid_set *applied, struct dbd_report *ret)
 {
-	struct gtid_set applied = {0}, errant = {0};
+	struct gtid_set errant = {0};
+	struct err why = ERR_INIT;
 	char last[sizeof ret->position_text];
 	uint64_t backlog;
 
 	errant_split(ctx, all, &errant);
 	take_history(all, ret);
-	ctx->replica.received = ctx->replica.applied = ret->position;
-	if (gtid_parse(&applied, executed, NULL) == ERR_OK) {
-		if (errant.count > 0)
-			errant_split(ctx, &applied, NULL);
-		ctx->replica.applied = gtid_position(&applied);
-		ret->durable_position = ctx->replica.applied;
-		ret->durable_timeline = gtid_timeline(&applied);
-	}
+	if (errant.count > 0)
+		errant_split(ctx, applied, NULL);
+	ctx->replica.received = ret->position;
+	ctx->replica.applied = ret->durable_position = gtid_position(applied);
+	ret->durable_timeline = gtid_timeline(applied);
 	backlog = ret->position > ctx->replica.applied ? ret->position - ctx->replica.applied : 0;
 	ret->backlog = backlog > UINT32_MAX ? UINT32_MAX : (uint32_t)backlog;
 	gtid_text(&errant, last, sizeof last);
-	if (errant.count > 0)
+	if (errant.count > 0 && errant_require_exact_log(ctx, &why) == ERR_REFUSED)
+		driver_replication(ret, DBD_REPLICATION_ERRANT, "%s", why.text);
+	else if (errant.count > 0)
 		driver_replication(ret, DBD_REPLICATION_ERRANT,
 		                   "errant transaction %s was written on this replica: it must be reinitialized", last);
-	gtid_done(&applied);
 	gtid_done(&errant);
 }
 
@@ -178,26 +200,35 @@ static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
 	buf_done(&text);
 }
 
-static void take_running(struct driver_ctx *ctx, const struct buf *executed, MYSQL_RES *receiver, struct dbd_report *ret)
+static void take_running(struct driver_ctx *ctx, const struct buf *executed, const struct buf *recorded, MYSQL_RES *receiver,
+                         struct dbd_report *ret)
 {
 	struct err why = ERR_INIT;
-	struct gtid_set all = {0};
+	struct gtid_set all = {0}, applied = {0}, bound = {0};
+	int rc = history_check(ctx, executed->data, ret->role == DBD_ROLE_PRIMARY, &why);
 
-	if (history_check(ctx, executed->data, ret->role == DBD_ROLE_PRIMARY, &why) != ERR_OK ||
-	    my_history_of(my_of(ctx)->f, executed, receiver, &all, &why) != ERR_OK) {
+	if (rc == ERR_OK && executed->len > 0)
+		rc = gtid_parse(&applied, executed->data, &why);
+	if (rc == ERR_OK && recorded->len > 0)
+		rc = gtid_parse(&bound, recorded->data, &why);
+	gtid_align(&applied, &bound); /* see applied.h */
+	gtid_add_all(&all, &applied);
+	if (rc != ERR_OK || my_add_received(my_of(ctx)->f, receiver, &all, &why) != ERR_OK) {
 		driver_fault(ret, DBD_FAULT_NO_POSITION, "cannot read the server's GTID position: %s", why.text);
 	} else if (ret->role == DBD_ROLE_REPLICA) {
-		take_replica_history(ctx, &all, executed->data != NULL ? executed->data : "", ret);
+		take_replica_history(ctx, &all, &applied, ret);
 	} else {
 		take_history(&all, ret);
 	}
 	gtid_done(&all);
+	gtid_done(&applied);
+	gtid_done(&bound);
 }
 
 static void probe_running(struct driver_ctx *ctx, const struct my_role *role, struct dbd_report *ret)
 {
 	struct my *my = my_of(ctx);
-	struct buf fenced = {0}, waits = {0}, executed = {0};
+	struct buf fenced = {0}, waits = {0}, executed = {0}, recorded = {0};
 	MYSQL_RES *r = NULL;
 	struct my_id id = {0};
 
@@ -205,6 +236,7 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 		return;
 	if (my_text(my->conn, my->f->is_fenced, driver_probe_ms(ctx), &fenced, NULL) == ERR_OK && fenced.data != NULL &&
 	    my_text(my->conn, my->f->executed, driver_probe_ms(ctx), &executed, NULL) == ERR_OK &&
+	    (my->f->recorded == NULL || my_text(my->conn, my->f->recorded, driver_probe_ms(ctx), &recorded, NULL) == ERR_OK) &&
 	    my_run(my->conn, my->f->receiver, driver_probe_ms(ctx), &r, NULL) == ERR_OK &&
 	    my_text(my->conn, my->f->semi_is_on, driver_probe_ms(ctx), &waits, NULL) == ERR_OK &&
 	    my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK) {
@@ -214,13 +246,14 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 		ret->is_accepting = 1;
 		ret->role = my_counts_as_primary(ctx, fenced.data[0] == '1') ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
 		str_copy(ret->system_id, sizeof ret->system_id, id.system);
-		take_running(ctx, &executed, r, ret);
+		take_running(ctx, &executed, &recorded, r, ret);
 	} else {
 		my_disconnect(my); /* a late answer must not be taken for another one's */
 	}
 	if (ret->is_accepting && ret->role == DBD_ROLE_REPLICA) {
 		take_receiver(ctx, role, r, ret);
 		take_replication(ctx, r, ret);
+		defer_extra_gtid(ctx, r, ret);
 	} else if (ret->is_accepting) {
 		if (waits.data != NULL && waits.data[0] == '1') {
 			str_copy(ret->sync_members, sizeof ret->sync_members, role->sync_members);
@@ -239,29 +272,35 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 	buf_done(&fenced);
 	buf_done(&waits);
 	buf_done(&executed);
+	buf_done(&recorded);
 }
 
 /* MySQL keeps some GTIDs in a table only (gtid_purged), and the relay log is the server's to judge: there the files give a
- * lower bound, and the end of the log is known once the server has been started. */
+ * lower bound, and the end of the log is known once the server has been started. MariaDB's binary log may have an extra GTID
+ * (applied.h), which its relay log does not reach. */
 static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, struct dbd_report *ret, bool *ret_is_lost,
                      struct err *e)
 {
 	const char *dir = ctx->inst->data_dir;
-	size_t count;
+	bool is_mariadb = my_flavour_of(ctx->inst->engine)->is_mariadb;
+	struct binlog_state relay = {0};
 	int rc = binlog_read(dir, log, e);
 
 	if (rc != ERR_OK)
 		return rc;
 	ret->is_clean = log->is_closed;
-	*ret_is_lost = log->lacks_successor && my_flavour_of(ctx->inst->engine)->is_mariadb;
-	count = log->count;
-	rc = binlog_read_relay(dir, log, e);
-	ret->is_log_end = my_flavour_of(ctx->inst->engine)->is_mariadb && log->count == count;
+	*ret_is_lost = log->lacks_successor && is_mariadb;
+	rc = binlog_read_relay(dir, &relay, e);
+	if (is_mariadb)
+		gtid_limit(&log->set, &relay.set);
+	gtid_add_all(&log->set, &relay.set);
+	ret->is_log_end = is_mariadb && relay.count == 0;
+	gtid_done(&relay.set);
 	return rc;
 }
 
 /* After my_halt the server itself has said what it has, so logs that cannot be parsed do not matter. A directory on which no
- * server has been started yet has no position, and no fault. */
+ * server has been started yet has no position, and no fault. The same holds if the binary log is known to be inexact. */
 static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct binlog_state log = {0};
@@ -270,6 +309,10 @@ static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 	bool is_new = rc == ERR_NOTFOUND, is_log_lost = false;
 
 	memset(ret, 0, sizeof *ret);
+	if (errant_require_exact_log(ctx, NULL) == ERR_REFUSED) {
+		gtid_done(&log.set);
+		return ERR_OK;
+	}
 	if (rc == ERR_OK)
 		take_history(&log.set, ret);
 	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &is_log_lost, &why)) == ERR_OK) {

@@ -1,6 +1,7 @@
 /* Receiving from another server: attach, follow, detach. */
 #include "core/base/clock.h"
 #include "drivers/common/text.h"
+#include "drivers/mysql/replication/applied.h"
 #include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/history.h"
@@ -54,25 +55,16 @@ char *my_applier_error(MYSQL_RES *receiver, MYSQL_ROW row, const char *cause, ch
 	return buf;
 }
 
-int my_history_of(const struct my_flavour *f, const struct buf *executed, MYSQL_RES *receiver, struct gtid_set *ret,
-                  struct err *e)
+int my_add_received(const struct my_flavour *f, MYSQL_RES *receiver, struct gtid_set *set, struct err *e)
 {
 	MYSQL_ROW row = receiver != NULL ? mysql_fetch_row(receiver) : NULL;
-	struct buf text = {0};
-	int rc = ERR_OK;
 
-	if (row != NULL && !has_column(receiver, f->received))
+	if (row == NULL)
+		return ERR_OK;
+	mysql_data_seek(receiver, 0);
+	if (!has_column(receiver, f->received))
 		return err_set(e, ERR_PROTOCOL, "%s has no column %s", f->receiver, f->received);
-	if (executed->data != NULL)
-		buf_add(&text, executed->data, executed->len);
-	if (row != NULL) {
-		buf_printf(&text, ",%s", my_field(receiver, row, f->received));
-		mysql_data_seek(receiver, 0);
-	}
-	if (text.data != NULL)
-		rc = gtid_parse(ret, text.data, e);
-	buf_done(&text);
-	return rc;
+	return gtid_parse(set, my_field(receiver, row, f->received), e);
 }
 
 int my_history(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gtid_set *ret, struct err *e)
@@ -81,10 +73,14 @@ int my_history(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gti
 	MYSQL_RES *r = NULL;
 	int rc = my_text(conn, f->executed, limit_ms, &executed, e);
 
+	if (rc == ERR_OK && executed.len > 0)
+		rc = gtid_parse(ret, executed.data, e);
+	if (rc == ERR_OK)
+		rc = applied_correct(conn, f, limit_ms, ret, e);
 	if (rc == ERR_OK)
 		rc = my_run(conn, f->receiver, limit_ms, &r, e);
 	if (rc == ERR_OK)
-		rc = my_history_of(f, &executed, r, ret, e);
+		rc = my_add_received(f, r, ret, e);
 	mysql_free_result(r);
 	buf_done(&executed);
 	return rc;
@@ -414,13 +410,14 @@ static void write_source(struct driver_ctx *ctx, const char *format, const struc
 }
 
 /* A new source makes the server forget what it has received and not applied, so that is applied first: it may be what a commit
- * was acknowledged for. */
+ * was acknowledged for. Replication resumes after the binary log's last GTID, which therefore must not be an extra one. */
 static int point_anew(struct driver_ctx *ctx, const char *source, int drain_ms, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	int rc;
 
 	if ((rc = my_drain(ctx, drain_ms, e)) != ERR_OK || (rc = my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = errant_check_log(ctx, e)) != ERR_OK || (rc = errant_require_exact_log(ctx, e)) != ERR_OK ||
 	    (rc = my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
 	    (rc = my_query(ctx, source, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;

@@ -1,14 +1,18 @@
 /* MariaDB deletes its relay log when replication starts again after both threads have stopped, as they have after a start. The
  * log may hold the only copy of an acknowledged commit (promise 2), so the applier is first pointed at it by file and offset.
  * The server reads the log for us: it may be encrypted. MySQL keeps its relay log by itself. */
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/log/binlog.h"
+#include "drivers/mysql/log/held_logs.h"
+#include "drivers/mysql/replication/applied.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +30,13 @@ struct backlog {
 	bool is_standalone;       /* its next statement completes it */
 	char file[NAME_SIZE];     /* where the first one begins; "": there is none */
 	unsigned long long offset;
+};
+
+/* For the statements of one transaction. */
+struct search {
+	struct gtid_range gtid;   /* its domain and number; the search fills in its server */
+	bool is_found, is_inside; /* the last GTID event that was read is its own */
+	struct buf text;
 };
 
 static void backlog_done(struct backlog *b)
@@ -119,7 +130,7 @@ static int find_backlog(struct driver_ctx *ctx, struct buf *files, bool is_start
 {
 	char *save = NULL, *path = strtok_r(files->data, "\n", &save);
 	MYSQL *reader = NULL;
-	int rc = my_executed(ctx, &b->applied, e);
+	int rc = applied_read(ctx, &b->applied, e);
 
 	if (rc == ERR_OK)
 		rc = open_reader(ctx, &reader, e);
@@ -146,9 +157,8 @@ static int point_applier(struct driver_ctx *ctx, const char *more, const char *f
 	return my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
 }
 
-static int apply(struct driver_ctx *ctx, const void *backlog, struct err *e)
+static int apply_backlog(struct driver_ctx *ctx, const struct backlog *b, struct err *e)
 {
-	const struct backlog *b = backlog;
 	struct buf last = {0};
 	int rc;
 
@@ -163,23 +173,159 @@ static int apply(struct driver_ctx *ctx, const void *backlog, struct err *e)
 	return rc;
 }
 
-/* The server opens its relay log only when it has a source. The receiver is never started on this one. */
-int my_recover_relay(struct driver_ctx *ctx, struct err *e)
+static int apply(struct driver_ctx *ctx, const void *unused, struct err *e)
 {
 	struct backlog b = {0};
 	struct buf files = {0};
 	int rc = list_files(ctx, &files, e);
 
+	(void)unused;
+	if (rc == ERR_OK && files.len > 0 && (rc = find_backlog(ctx, &files, false, &b, e)) == ERR_OK && b.complete.count > 0)
+		rc = apply_backlog(ctx, &b, e);
+	backlog_done(&b);
+	buf_done(&files);
+	return rc;
+}
+
+/* Each server lists DDL with a transaction id of its own, which is left out. */
+static int search_file(MYSQL *reader, const char *kind, const char *path, struct search *s, struct err *e)
+{
+	char sql[NAME_MAX + 32];
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc;
+
+	snprintf(sql, sizeof sql, "SHOW %s EVENTS IN '%.255s'", kind, strrchr(path, '/') + 1);
+	rc = my_run(reader, sql, READ_LIMIT_MS, &r, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+		const char *type = my_field(r, row, "Event_type"), *info = my_field(r, row, "Info");
+		const char *gtid = strstr(info, "GTID "), *xid = strstr(info, " /* xid=");
+		unsigned long long number;
+		unsigned domain, server;
+
+		if (strcmp(type, "Gtid") == 0) {
+			s->is_inside = gtid != NULL && sscanf(gtid, "GTID %u-%u-%llu", &domain, &server, &number) == 3 &&
+			               domain == strtoul(s->gtid.key, NULL, 10) && number == s->gtid.last;
+			if (s->is_inside) {
+				snprintf(s->gtid.key, sizeof s->gtid.key, "%u-%u", domain, server);
+				buf_clear(&s->text);
+				s->is_found = true;
+			}
+		} else if (s->is_inside && strncmp(type, "Query", strlen("Query")) == 0) {
+			buf_add(&s->text, info, xid != NULL ? (size_t)(xid - info) : strlen(info));
+		}
+	}
+	mysql_free_result(r);
+	return rc;
+}
+
+/* A transaction can continue in the next file. */
+static int search_relay_log(const struct driver_ctx *ctx, MYSQL *reader, struct search *s, struct err *e)
+{
+	struct buf files = {0};
+	char *save = NULL;
+	int rc = list_files(ctx, &files, e);
+
+	for (char *path = text_first_line(&files, &save); rc == ERR_OK && path != NULL && (!s->is_found || s->is_inside);
+	     path = strtok_r(NULL, "\n", &save))
+		rc = search_file(reader, "RELAYLOG", path, s, e);
+	buf_done(&files);
+	return rc;
+}
+
+static int search_binary_log(const struct driver_ctx *ctx, MYSQL *reader, struct search *s, struct err *e)
+{
+	struct buf files = {0};
+	int rc = binlog_list(ctx->inst->data_dir, "binlog", &files, e);
+
+	while (rc == ERR_OK && files.len > 0 && !s->is_found)
+		rc = search_file(reader, "BINLOG", held_logs_pop(&files), s, e);
+	buf_done(&files);
+	return rc;
+}
+
+/* Records the received transaction, if any, whose statements the binary log has as `logged`. It has the same number, or the one
+ * before if the applier has split it. */
+static int record_logged(struct driver_ctx *ctx, const struct gtid_range *logged, uint64_t recorded, struct err *e)
+{
+	struct search ours = {.gtid = *logged}, theirs = {0};
+	MYSQL *reader = NULL;
+	bool is_same = false;
+	int rc = open_reader(ctx, &reader, e);
+
+	if (rc == ERR_OK)
+		rc = search_binary_log(ctx, reader, &ours, e);
+	for (uint64_t back = 0; rc == ERR_OK && ours.text.len > 0 && !is_same && back <= 1 && logged->last - back > recorded;
+	     back++) {
+		buf_done(&theirs.text);
+		theirs = (struct search){.gtid = *logged};
+		theirs.gtid.last -= back;
+		rc = search_relay_log(ctx, reader, &theirs, e);
+		is_same = theirs.text.len == ours.text.len && memcmp(theirs.text.data, ours.text.data, ours.text.len) == 0;
+	}
+	if (rc == ERR_OK && is_same && strcmp(ours.gtid.key, theirs.gtid.key) != 0)
+		rc = errant_reject_key(ctx, ours.gtid.key, e);
+	if (rc == ERR_OK && is_same)
+		rc = applied_record(ctx, &theirs.gtid, e);
+	mysql_close(reader);
+	buf_done(&ours.text);
+	buf_done(&theirs.text);
+	return rc;
+}
+
+/* The transaction with the highest number in the domain of `gtid`; that one if the set has none beyond it. */
+static const struct gtid_range *find_last(const struct gtid_set *set, const struct gtid_range *gtid)
+{
+	const struct gtid_range *last = gtid;
+
+	for (size_t i = 0; i < set->count; i++)
+		if (strtoul(set->ranges[i].key, NULL, 10) == strtoul(gtid->key, NULL, 10) && set->ranges[i].last > last->last)
+			last = &set->ranges[i];
+	return last;
+}
+
+/* Brings gtid_slave_pos up to date where the binary log is ahead of it for a good reason. The applier records DDL last, so a
+ * crash can leave it done but not recorded. A server without a relay log has applied nothing since its log was last checked, so
+ * it has written the rest itself. */
+static int record_applied(struct driver_ctx *ctx, bool has_relay_log, struct err *e)
+{
+	struct gtid_set logged = {0}, recorded = {0};
+	int rc = my_executed(ctx, &logged, e);
+
+	if (rc == ERR_OK)
+		rc = applied_read_recorded(ctx, &recorded, e);
+	for (size_t i = 0; rc == ERR_OK && has_relay_log && i < recorded.count; i++) {
+		const struct gtid_range *last = find_last(&logged, &recorded.ranges[i]);
+
+		if (last != &recorded.ranges[i])
+			rc = record_logged(ctx, last, recorded.ranges[i].last, e);
+	}
+	if (rc == ERR_OK && !has_relay_log && gtid_limit(&logged, &recorded) && errant_require_exact_log(ctx, NULL) == ERR_OK)
+		rc = my_query(ctx, my_of(ctx)->f->resume, MY_STATEMENT_MS, NULL, e);
+	gtid_done(&logged);
+	gtid_done(&recorded);
+	return rc;
+}
+
+/* The server opens its relay log only when it has a source. The receiver is never started on this one. */
+int my_recover_relay(struct driver_ctx *ctx, struct err *e)
+{
+	struct buf files = {0};
+	int rc;
+
+	if (!my_of(ctx)->f->is_mariadb)
+		return ERR_OK;
+	rc = list_files(ctx, &files, e);
 	if (rc == ERR_OK && files.len > 0) {
 		const char *first = memrchr(files.data, '/', strcspn(files.data, "\n"));
 
 		rc = point_applier(ctx, "MASTER_HOST='none.invalid', ", first + 1, 4, e);
-		if (rc == ERR_OK && (rc = find_backlog(ctx, &files, false, &b, e)) == ERR_OK && b.complete.count > 0)
-			rc = errant_apply(ctx, apply, &b, e);
-		if (rc == ERR_OK)
-			rc = my_query(ctx, my_of(ctx)->f->forget, MY_STATEMENT_MS, NULL, e);
 	}
-	backlog_done(&b);
+	if (rc == ERR_OK)
+		rc = record_applied(ctx, files.len > 0, e);
+	if (rc == ERR_OK && files.len > 0 && (rc = errant_apply(ctx, apply, NULL, e)) == ERR_OK &&
+	    (rc = errant_check_log(ctx, e)) == ERR_OK)
+		rc = my_query(ctx, my_of(ctx)->f->forget, MY_STATEMENT_MS, NULL, e);
 	buf_done(&files);
 	return rc;
 }

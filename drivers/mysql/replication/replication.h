@@ -23,9 +23,8 @@ void my_probe(struct driver_ctx *ctx, struct dbd_report *ret);
 /* receive.c */
 /* What this server has: applied, and received but not applied yet. */
 int my_history(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gtid_set *ret, struct err *e) MUST_USE;
-/* The same from what the server has answered to f->executed and then to f->receiver, whose rows can be read again. */
-int my_history_of(const struct my_flavour *f, const struct buf *executed, MYSQL_RES *receiver, struct gtid_set *ret,
-                  struct err *e) MUST_USE;
+/* Add what the server has received, from its answer to f->receiver, whose rows can be read again. */
+int my_add_received(const struct my_flavour *f, MYSQL_RES *receiver, struct gtid_set *set, struct err *e) MUST_USE;
 /* Whether this row of f->receiver shows an applier that an error has stopped. */
 bool my_has_applier_error(const struct my_flavour *f, MYSQL_RES *receiver, MYSQL_ROW row);
 /* The applier's error without the statement that failed. cause: replaces the row's message, or NULL. Returns buf. */

@@ -10,6 +10,8 @@
 	"SELECT @@global.max_connections, @@global.max_user_connections, variable_value FROM " schema                          \
 	".global_status WHERE variable_name = 'Threads_connected'"
 
+#define MARIADB_IS_PROMOTED "NOT @@global.read_only OR @@global.rpl_semi_sync_master_timeout <> 4294967294"
+
 /* MySQL's statements apply to every channel by default, and the named ones are the administrator's. */
 #define OURS " FOR CHANNEL ''"
 
@@ -42,6 +44,7 @@ static const struct my_flavour flavours[] = {
                               "'Slave_received_heartbeats'",
                 .standbys = "SHOW SLAVE HOSTS",
                 .executed = "SELECT @@global.gtid_binlog_state",
+                .recorded = "SELECT IF(" MARIADB_IS_PROMOTED ", '', @@global.gtid_slave_pos)",
                 .wait = "SELECT MASTER_GTID_WAIT('%s', %d)",
                 .source = "CHANGE MASTER TO MASTER_HOST='%s', MASTER_PORT=%u, MASTER_USER='%s', MASTER_PASSWORD='', "
                           "MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2",
@@ -66,7 +69,7 @@ static const struct my_flavour flavours[] = {
                 .semi_off = "SET GLOBAL rpl_semi_sync_master_enabled=0",
                 .semi_is_on = "SELECT @@global.rpl_semi_sync_master_enabled",
                 .open_doors = "SET GLOBAL rpl_semi_sync_master_timeout=4294967293+2*(%u > 0)",
-                .is_promoted = "SELECT NOT @@global.read_only OR @@global.rpl_semi_sync_master_timeout <> 4294967294",
+                .is_promoted = "SELECT " MARIADB_IS_PROMOTED,
                 .has_open_doors = "SELECT @@global.rpl_semi_sync_master_timeout = 4294967295",
                 .waiting = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = "
                            "'Rpl_semi_sync_master_wait_sessions'",

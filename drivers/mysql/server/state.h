@@ -54,6 +54,7 @@ struct my_flavour {
 	const char *heartbeats;      /* grows with each sign of life from upstream */
 	const char *standbys;        /* who receives from here: User is the node's name, Host and Port are its server's */
 	const char *executed;        /* all transactions in the log, for comparing histories */
+	const char *recorded;        /* a replica's last applied ones, empty on a primary; NULL: `executed` is exact */
 	const char *wait;            /* until these transactions are applied, so many seconds; 0 then */
 	const char *source;          /* receive from this host, port, as this user */
 	const char *source_tls;      /* added to the source: 1 whether it is encrypted, 2 certificate and key file */

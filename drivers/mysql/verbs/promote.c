@@ -179,7 +179,7 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	if (rc != ERR_OK || (rc = completeness_check_filters(ctx, e)) != ERR_OK ||
 	    (rc = completeness_require(ctx, e)) != ERR_OK || (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
 	    (rc = errant_apply(ctx, drain, NULL, e)) != ERR_OK || (rc = stop_applier(ctx, order, e)) != ERR_OK ||
-	    (rc = my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = errant_check_log(ctx, e)) != ERR_OK || (rc = my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
 	    (rc = my_query(ctx, f->ack_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;
 	/* mariadb-backup records gtid_current_pos, which would omit what was written under an earlier server id. */

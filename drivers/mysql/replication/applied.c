@@ -1,0 +1,99 @@
+#include "drivers/mysql/replication/applied.h"
+
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+
+/* Empty on a primary, whose binary log is the history. */
+static int read_recorded(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gtid_set *ret, struct err *e)
+{
+	struct buf text = {0};
+	int rc;
+
+	if (f->recorded == NULL)
+		return ERR_OK;
+	rc = my_text(conn, f->recorded, limit_ms, &text, e);
+	if (rc == ERR_OK && text.len > 0)
+		rc = gtid_parse(ret, text.data, e);
+	buf_done(&text);
+	return rc;
+}
+
+int applied_read_recorded(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
+{
+	int rc = my_connect(ctx, MY_QUERY_MS, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return my_keep(ctx, read_recorded(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, ret, e));
+}
+
+int applied_correct(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gtid_set *executed, struct err *e)
+{
+	struct gtid_set recorded = {0};
+	int rc = read_recorded(conn, f, limit_ms, &recorded, e);
+
+	gtid_align(executed, &recorded);
+	gtid_done(&recorded);
+	return rc;
+}
+
+int applied_read(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
+{
+	int rc = my_executed(ctx, ret, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return my_keep(ctx, applied_correct(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, ret, e));
+}
+
+/* A running applier logs a transaction before it records it, but never before it was received. The binary log is read first, so
+ * that either bound covers it. */
+int applied_find_extra(struct driver_ctx *ctx, bool *ret_is_found, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	struct gtid_set logged = {0}, bound = {0};
+	MYSQL_RES *status = NULL;
+	MYSQL_ROW row = NULL;
+	int rc;
+
+	*ret_is_found = false;
+	if (f->recorded == NULL)
+		return ERR_OK;
+	rc = my_executed(ctx, &logged, e);
+	if (rc == ERR_OK)
+		rc = my_query(ctx, f->receiver, MY_QUERY_MS, &status, e);
+	if (rc == ERR_OK)
+		row = mysql_fetch_row(status);
+	if (row != NULL && strcmp(my_field(status, row, f->sql_running), "No") == 0)
+		rc = applied_read_recorded(ctx, &bound, e);
+	else if (row != NULL && strcmp(my_field(status, row, f->io_running), "Yes") == 0 &&
+	         strcmp(my_field(status, row, "Using_Gtid"), "No") != 0)
+		rc = gtid_parse(&bound, my_field(status, row, f->received), e);
+	*ret_is_found = rc == ERR_OK && gtid_limit(&logged, &bound);
+	mysql_free_result(status);
+	gtid_done(&logged);
+	gtid_done(&bound);
+	return rc;
+}
+
+/* Strict mode refuses a position before a GTID of this server's own. */
+int applied_record(struct driver_ctx *ctx, const struct gtid_range *gtid, struct err *e)
+{
+	struct gtid_set recorded = {0};
+	struct buf position = {0}, sql = {0};
+	int rc = applied_read_recorded(ctx, &recorded, e);
+
+	gtid_add(&recorded, gtid->key, gtid->first, gtid->last);
+	gtid_list(&recorded, false, &position);
+	buf_printf(&sql, "SET GLOBAL gtid_slave_pos='%s'", position.data);
+	if (rc == ERR_OK)
+		rc = my_query(ctx, "SET GLOBAL gtid_strict_mode=0", MY_QUERY_MS, NULL, e);
+	if (rc == ERR_OK)
+		rc = my_query(ctx, sql.data, MY_STATEMENT_MS, NULL, e);
+	if (rc == ERR_OK)
+		rc = my_query(ctx, "SET GLOBAL gtid_strict_mode=1", MY_QUERY_MS, NULL, e);
+	gtid_done(&recorded);
+	buf_done(&position);
+	buf_done(&sql);
+	return rc;
+}

@@ -1,0 +1,25 @@
+/* What a replica has applied. MariaDB's binary log is no proof of that: its applier can log one transaction of the primary as
+ * two, as it does for ADD COLUMN ... DEFAULT NEXTVAL(s). The extra GTID has the primary's server id, and the number of the
+ * primary's next transaction. Only gtid_slave_pos tells the two apart. And crash recovery logs a statement that it completes
+ * under this server's id. MySQL's applier assigns no GTIDs. */
+#ifndef DRIVERS_MYSQL_REPLICATION_APPLIED_H
+#define DRIVERS_MYSQL_REPLICATION_APPLIED_H
+
+#include "drivers/mysql/server/state.h"
+
+/* Make the server's `executed`, which the caller has just read, agree with what its applier has recorded. */
+int applied_correct(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gtid_set *executed, struct err *e) MUST_USE;
+
+/* gtid_slave_pos of this node's MariaDB replica. */
+int applied_read_recorded(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e) MUST_USE;
+
+/* The transactions that this node's server has applied or written. */
+int applied_read(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e) MUST_USE;
+
+/* Whether this replica's binary log is known to have an extra GTID. While the applier runs, one can remain unknown. */
+int applied_find_extra(struct driver_ctx *ctx, bool *ret_is_found, struct err *e) MUST_USE;
+
+/* During a start, which ends the server if this fails: record that the applier has applied this transaction. */
+int applied_record(struct driver_ctx *ctx, const struct gtid_range *gtid, struct err *e) MUST_USE;
+
+#endif
