@@ -28,7 +28,10 @@ SHORT = {"opengauss": ["test_create_then_start_is_fenced_and_not_writable", "tes
                      "test_dropped_accounts_come_back_on_every_server",
                      "test_scheduled_events_run_on_the_primary_only_and_keep_their_status",
                      "test_a_database_that_was_copied_for_its_adoption_survives",
-                     "test_an_awkward_group_fails_over_and_is_copied", "test_logs_are_replayed_in_the_time_zone_of_the_source"],
+                     "test_an_awkward_group_fails_over_and_is_copied", "test_logs_are_replayed_in_the_time_zone_of_the_source",
+                     "test_commits_behind_an_extra_gtid_reach_the_next_primary", "test_live_sessions_in_stored_programs_are_not_ended",
+                     "test_a_table_that_a_copy_would_lack_stops_backups_and_replicas_until_it_is_converted",
+                     "test_a_trial_start_leaves_the_files_of_the_running_server_alone"],
          "mysql": ["test_logs_are_replayed_in_the_time_zone_of_the_source"]}
 mariadb_only = pytest.mark.parametrize("user", ["mariadb"], indirect=True)
 

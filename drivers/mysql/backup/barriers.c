@@ -77,6 +77,18 @@ static bool is_barrier_ddl(struct statement *s, bool alters_memory_table)
 	return false;
 }
 
+bool barriers_has_outside_path(struct statement s)
+{
+	statement_next(&s);
+	if (!statement_take(&s, "CREATE") || !statement_take(&s, "TABLESPACE"))
+		return false;
+	while (statement_next(&s))
+		if (statement_take(&s, "DATAFILE"))
+			return s.at - s.token > 2 &&
+			       (s.token[1] == '/' || memmem(s.token, (size_t)(s.at - s.token), "..", strlen("..")) != NULL);
+	return false;
+}
+
 static bool is_barrier_statement(struct barriers *b, const struct binlog_file *f, const struct binlog_transaction *t, size_t at)
 {
 	struct err ignored = ERR_INIT;
@@ -86,7 +98,7 @@ static bool is_barrier_statement(struct barriers *b, const struct binlog_file *f
 	b->memory.may_convert = false;
 	if (statement_read(b->conn, f, at, &s, &ignored) == ERR_OK)
 		is_barrier = emptied_follow(&b->memory, s.database, s.text.data, is_ddl, &ignored) != ERR_OK ||
-		             (is_ddl && is_barrier_ddl(&s, b->memory.may_convert));
+		             (is_ddl && (barriers_has_outside_path(s) || is_barrier_ddl(&s, b->memory.may_convert)));
 	buf_done(&s.text);
 	return is_barrier;
 }

@@ -5,6 +5,7 @@
 
 #include "drivers/mysql/backup/emptied.h"
 #include "drivers/mysql/log/binlog_file.h"
+#include "drivers/mysql/replication/statement.h"
 
 #define BARRIERS_MARK "backup-barrier" /* in state_dir: one was shipped since the last base backup */
 
@@ -19,6 +20,9 @@ int barriers_record_tables(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* conn is borrowed; without one, compressed statements are not examined. */
 void barriers_init(struct barriers *b, const struct driver_ctx *ctx, MYSQL *conn);
 void barriers_done(struct barriers *b);
+
+/* Whether the statement, before its first token, is MySQL's CREATE TABLESPACE with a path that leads out of any copy. */
+bool barriers_has_outside_path(struct statement s);
 
 bool barriers_match(struct barriers *b, const struct binlog_file *f, const struct binlog_transaction *t);
 

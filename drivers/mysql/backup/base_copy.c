@@ -7,6 +7,7 @@
 #include "drivers/mysql/backup/barriers.h"
 #include "drivers/mysql/backup/base_stream.h"
 #include "drivers/mysql/backup/batch.h"
+#include "drivers/mysql/backup/confinement.h"
 #include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/log/held_logs.h"
@@ -204,7 +205,8 @@ static int run_clone(const struct tool *client, struct err *e)
 		progress_assume(false);
 	}
 	if (rc != ERR_OK && strstr(e->text, FILE_EXISTS) != NULL) /* CLONE would copy such a file onto itself */
-		return err_wrap(e, "MySQL cannot back up a tablespace outside the data directory: move its tables inside");
+		return err_wrap(e, "MySQL cannot back up a tablespace outside the data directory, or with an absolute path: "
+		                   "move its tables into one without a path");
 	return rc;
 }
 
@@ -237,8 +239,10 @@ int my_begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_fi
 {
 	uint64_t bytes = measure_copy(ctx);
 	char notes[PATH_MAX];
-	int rc = file_make_dirs(backup_path(work_dir, NOTES, notes), 0700, e);
+	int rc = confinement_check_source(ctx, e);
 
+	if (rc == ERR_OK)
+		rc = file_make_dirs(backup_path(work_dir, NOTES, notes), 0700, e);
 	if (rc == ERR_OK)
 		rc = recovery_settings_record(ctx, notes, ret->setup, e);
 	if (rc == ERR_OK)

@@ -4,6 +4,7 @@
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/backup.h"
+#include "drivers/mysql/backup/confinement.h"
 #include "drivers/mysql/log/held_logs.h"
 #include "drivers/mysql/log/received.h"
 #include "drivers/mysql/replication/errant.h"
@@ -61,7 +62,9 @@ static int read_applied(const struct driver_ctx *ctx, const struct backup_kept *
 	str_copy(dir, sizeof dir, k->dir);
 	inst.data_dir = dir;
 	kept.inst = &inst;
-	rc = my_read_base(&kept, ret, e);
+	rc = errant_require_exact_log(&kept, e);
+	if (rc == ERR_OK)
+		rc = my_read_base(&kept, ret, e);
 	if (rc != ERR_OK || my_is_final(&kept, gtid_position(ret)))
 		return rc;
 	rc = open_last_log(ctx, k, ret_last, e);
@@ -149,25 +152,16 @@ static int move_binlog(const struct backup_recovery *r, struct err *e)
 	return rc;
 }
 
-static int refuse_external(const char *path, const char *name, const void *arg, struct err *e)
-{
-	(void)path;
-	(void)arg;
-	return err_set(e, ERR_REFUSED, "it has a table with a DATA DIRECTORY (%s)", name);
-}
-
-/* The scratch server must not write to the files of the instance. Tables are moved inside before data is set aside. */
+/* Before any file of the copy is read or moved. Live data, unlike data that was set aside, may have tables outside. */
 static int check_self_contained(const struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
 	struct buf outside = {0};
-	int rc = backup_each_match(r->data_dir, "{ib*,undo*,*.ibd,*/,*/*}", backup_refuse_link, NULL, e);
+	int rc = confinement_check_copy(r->data_dir, e);
 
-	if (rc == ERR_OK)
-		rc = backup_each_match(r->data_dir, "*/*.isl", refuse_external, NULL, e);
 	if (rc == ERR_OK && r->kept->is_live)
 		rc = external_tables_list_places(ctx, &outside, e);
 	if (rc == ERR_OK && outside.len > 0)
-		rc = refuse_external(NULL, "in innodb_directories", NULL, e);
+		rc = err_set(e, ERR_REFUSED, "it has a table with a DATA DIRECTORY (in innodb_directories)");
 	buf_done(&outside);
 	return rc;
 }

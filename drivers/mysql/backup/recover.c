@@ -1,8 +1,10 @@
+#include "core/base/object.h"
 #include "core/os/memory_available.h"
 #include "drivers/host/file.h"
 #include "drivers/host/space.h"
 #include "drivers/mysql/backup/backup.h"
 #include "drivers/mysql/backup/base_copy.h"
+#include "drivers/mysql/backup/confinement.h"
 #include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/admin.h"
@@ -66,7 +68,7 @@ static int write_settings(const struct scratch *s, const char *path, struct err 
 		json_object_set(options, loose, value);
 	}
 	if (rc == ERR_OK && s->is_trial)
-		rc = options_write_scratch(s->ctx, path, options, e);
+		rc = options_write_confined(s->ctx, path, options, e);
 	else if (rc == ERR_OK)
 		rc = options_write_bare(s->ctx, path, options, e);
 	json_decref(options);
@@ -379,7 +381,11 @@ int my_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 	if (!my_of(ctx)->f->is_mariadb)
 		adapt_settings(version, settings.scratch, settings.lacking);
 	if (rc == ERR_OK)
+		rc = confinement_check_system_files(object_text(settings.present, SYSTEM_FILES_OPTION), e);
+	if (rc == ERR_OK)
 		rc = my_unpack_base(ctx, r->data_dir, e);
+	if (rc == ERR_OK)
+		rc = confinement_check_copy(r->data_dir, e);
 	if (rc == ERR_OK)
 		rc = recover(&recovery, &settings, e);
 	if (rc == ERR_OK)

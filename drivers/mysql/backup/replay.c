@@ -2,6 +2,7 @@
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/backup.h"
+#include "drivers/mysql/backup/barriers.h"
 #include "drivers/mysql/backup/emptied.h"
 #include "drivers/mysql/replication/event_log.h"
 #include "drivers/mysql/backup/stored_logs.h"
@@ -224,6 +225,9 @@ static int follow_statement(struct replay *p, const struct binlog_file *f, const
 	struct statement s;
 	int rc = statement_read(p->conn, f, at, &s, e);
 
+	if (rc == ERR_OK && s.text.len > 0 && barriers_has_outside_path(s))
+		rc = err_set(e, ERR_REFUSED,
+		             "a tablespace was created with a path outside the copy: restore an earlier position");
 	if (rc == ERR_OK && s.text.len > 0)
 		rc = emptied_follow(&p->emptied, s.database, s.text.data, at == t->last, e);
 	if (rc == ERR_OK && at == t->last && !s.has_failed)

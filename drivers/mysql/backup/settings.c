@@ -3,6 +3,7 @@
 #include "core/base/object.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
+#include "drivers/mysql/backup/confinement.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/persisted.h"
@@ -249,6 +250,8 @@ int recovery_settings_take(struct driver_ctx *ctx, const struct backup_recovery 
 	ret->record = json_pack("{s{}}", "running");
 	json_object_update_new(ret->record, json_load_file(backup_path(r->data_dir, RECORD, path), 0, NULL));
 	configured = json_object_get(ret->record, "configured");
+	confinement_flatten_system_files(configured);
+	confinement_flatten_system_files(json_object_get(ret->record, "running"));
 	rc = read_present(ctx, "*", ret->present, e);
 	persisted_list(r->data_dir, ret->present); /* data that was set aside has these instead of a record */
 	json_object_set(ret->present, ZONE, json_object_get(ret->present, "time_zone"));

@@ -81,8 +81,9 @@ int completeness_check_copy(struct driver_ctx *ctx, struct err *e)
 int completeness_check_tablespaces(const char *dir, struct err *e)
 {
 	static const char script[] =
-	        "cd \"$1\" || exit; [ -e \"$2\" ] || exit 0; while read -r f; do t=${f%.ibd}; "
-	        "if [ -e \"${t%%#[Pp]#*}.frm\" ] && [ ! -e \"$f\" ]; then echo \"$f is missing\" >&2; exit 1; fi; "
+	        "cd \"$1\" || exit; [ -e \"$2\" ] || exit 0; while read -r f; do t=${f%.*}; why=; "
+	        "[ \"$f\" = \"$t.ibd\" ] || why=': " LINKED_ARIA_ADVICE "'; "
+	        "if [ -e \"${t%%#[Pp]#*}.frm\" ] && [ ! -e \"$f\" ]; then echo \"$f is missing$why\" >&2; exit 1; fi; "
 	        "done <\"$2\"; rm \"$2\"";
 	const char *argv[] = {"/bin/sh", "-c", script, "mha-dbd", dir, TABLESPACES_FILE, NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "checking the copy"};

@@ -14,10 +14,12 @@ int completeness_mark_copy(const char *dir, struct err *e) MUST_USE;
 int completeness_check_copy(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* mariadb-backup takes a tablespace that was discarded and imported since the last checkpoint for dropped. So the source runs
- * TABLESPACES_LIST in its data directory afterwards, and adds the output to the copy. Older servers lack the variable. */
+ * TABLESPACES_LIST in its data directory afterwards, and adds the output to the copy. Older servers lack the variable. It also
+ * leaves out an Aria table whose files are symbolic links, and reports success. */
 #define TABLESPACES_FILE       "mha.tablespaces"
-#define TABLESPACES_LIST       "printf \"%s\\n\" */*.ibd"
+#define TABLESPACES_LIST       "printf \"%s\\n\" */*.ibd */*.MA[DI]"
 #define TABLESPACES_CHECKPOINT "SET GLOBAL innodb_log_checkpoint_now=ON"
+#define LINKED_ARIA_ADVICE     "mariadb-backup cannot copy an Aria table with linked files: recreate it without a directory"
 
 /* Fails if the prepared copy in dir has a table without its listed file. A source of an earlier release sends no list. */
 int completeness_check_tablespaces(const char *dir, struct err *e) MUST_USE;

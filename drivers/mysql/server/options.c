@@ -12,6 +12,7 @@
 #include "drivers/mysql/server/tls.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -26,6 +27,11 @@
 #define GTIDS     "failover needs every transaction in every binary log, with a GTID"
 #define FILES     "mha-dbd reads these files while the server is stopped"
 #define NAMES     "replicas are identified by it"
+
+/* The options that may have a slash in a server on a copy. They are no paths, or name what that server needs to read. */
+#define SHARED_OPTIONS                                                                                                         \
+	"@(basedir|*plugin_@(dir|load*)|lc_messages_dir|character_sets_dir|ssl_*|*key_management*|keyring_*|ft_stopword_file|" \
+	"*password*dictionary*|secure_file_priv|innodb_directories|default_time_zone)"
 
 /* The table of docs/mysql.md. Values: NULL, this server has no such option; "", it is written elsewhere or only protected. */
 static const struct managed {
@@ -476,6 +482,33 @@ int options_write_scratch(struct driver_ctx *ctx, const char *path, const json_t
 	add_managed(ctx, 1, &b);
 	if (rc == ERR_OK)
 		rc = file_update(path, b.data, NULL, e);
+	buf_done(&b);
+	return rc;
+}
+
+static bool may_reach_outside(const char *line)
+{
+	char name[OPTION_NAME_SIZE];
+
+	return strchr(read_name(line, name), '/') != NULL && fnmatch(SHARED_OPTIONS, name, FNM_EXTMATCH) != 0;
+}
+
+int options_write_confined(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e)
+{
+	char tmp[DRIVER_PATH_SIZE], *save = NULL;
+	struct buf b = {0}, users = {0};
+	int rc = file_make_dirs(driver_path(ctx, "tmp", tmp), 0700, e);
+
+	add_defaults(ctx, tmp, &b);
+	add_settings(ctx, true, &users);
+	add_quoted(more, "", &users);
+	for (char *line = text_first_line(&users, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
+		if (!may_reach_outside(line))
+			buf_printf(&b, "%s\n", line);
+	add_managed(ctx, 1, &b);
+	if (rc == ERR_OK)
+		rc = file_update(path, b.data, NULL, e);
+	buf_done(&users);
 	buf_done(&b);
 	return rc;
 }

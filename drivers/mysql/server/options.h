@@ -51,6 +51,10 @@ int options_write(struct driver_ctx *ctx, unsigned server_id, struct err *e) MUS
  * that are added under exactly these names; may be NULL. */
 int options_write_scratch(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e) MUST_USE;
 
+/* The same for a server that works on a copy: without any path that the instance's server may write to, such as that of its
+ * temporary tablespace or its audit log. */
+int options_write_confined(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e) MUST_USE;
+
 /* The same without `settings`. */
 int options_write_bare(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e) MUST_USE;
 

@@ -73,7 +73,7 @@ static int write_options(struct driver_ctx *ctx, const struct dbd_msg *order, co
 
 	if ((rc = my_add_group_settings(ctx, settings, e)) == ERR_OK &&
 	    (rc = add_donor_settings(ctx, order, settings, e)) == ERR_OK)
-		rc = options_write_scratch(ctx, path, settings, e);
+		rc = options_write_confined(ctx, path, settings, e);
 	json_decref(settings);
 	return rc;
 }
