@@ -66,10 +66,11 @@ def major():
 
 
 def upgrade(repo, n, copy=COPY):
-    repo.run("upgrade", major=major(), copy_id=copy, epoch=n.epoch, node=n.name)
+    answer = repo.run("upgrade", major=major(), copy_id=copy, epoch=n.epoch, node=n.name)
     n.do(STOP, mode=FAST)
     n.do(INSTALL, history=copy)
     promote(n, copy)
+    return answer
 
 
 def undo(repo, n, epoch, copy=COPY + 1):
@@ -114,30 +115,50 @@ def test_a_stored_backup_with_a_link_is_never_started(user, node, entry):
     assert user.holds(n) == 3
 
 
-def test_harmless_links_stop_nothing_and_stay_on_their_node(user, node):
-    n = serving(user, node(1))
-    n.do(STOP, mode=FAST)
-    for relative in "pg_wal", "pg_stat_tmp", "pg_notify", "base/pgsql_tmp", "log":
+def with_harmless_links(user, n):
+    serving(user, n).do(STOP, mode=FAST)
+    for relative in "pg_wal", "pg_stat_tmp", "pg_notify", "base/pgsql_tmp", "base/dictionaries", "log", "conf.d":
         target, path = make_dir(n, relative.replace("/", "-")), pathlib.Path(n.data, relative)
         if path.exists():
             path.rename(target)
         path.symlink_to(target)
     pathlib.Path(n.dir, "base-pgsql_tmp/of-another-user").mkdir(0o700)
+    pathlib.Path(n.dir, "conf.d/logs.conf").write_text("logging_collector = on\nlog_directory = 'log/pg'\n", encoding="ascii")
+    with open(n.data + "/postgresql.conf", "a", encoding="ascii") as conf:
+        conf.write("include_dir 'conf.d'\n")
     pathlib.Path(n.data, "postgresql.conf").rename(n.dir + "/postgresql.conf")
-    pathlib.Path(n.data, "postgresql.conf").symlink_to(n.dir + "/postgresql.conf")
+    pathlib.Path(n.data, "postgresql.conf").symlink_to("../postgresql.conf")
     promote(n, OLD)
+    return n
+
+
+def links(n):
+    paths = (str(path.relative_to(n.data)) for path in pathlib.Path(n.data).rglob("*") if path.is_symlink())
+    return {path for path in paths if not path.startswith(".mha-")}
+
+
+def test_harmless_links_stop_no_restore_and_stay_on_their_node(user, node):
+    n = with_harmless_links(user, node(1))
     repo = Repository(n)
     repo.back_up()
-    add_replica(user, node(2), n, OLD)
-
-    elsewhere = node(3)
-    stage(repo, elsewhere)
+    elsewhere = node(2)
+    repo.run("restore", host=elsewhere.name, copy_id=COPY, target={}, cluster="another")
     try_copy(elsewhere)
-    assert user.holds(elsewhere) == 1
-    assert [path.name for path in pathlib.Path(elsewhere.data).rglob("*") if path.is_symlink() and ".mha-" not in str(path)] == ["postgresql.conf"]
+    assert user.holds(elsewhere) == 1 and value(user, elsewhere, "SHOW log_directory") == "log/pg" and links(elsewhere) == set()
     stage(repo, n)
     try_copy(n)
-    assert user.holds(n) == 1 and all(os.path.islink(f"{n.data}/{name}") for name in ("pg_wal", "pg_stat_tmp", "log", "postgresql.conf"))
+    assert user.holds(n) == 1 and links(n) == {"pg_wal", "pg_stat_tmp", "base/dictionaries", "log", "conf.d", "postgresql.conf"}
+
+
+@pytest.mark.long
+def test_harmless_links_stop_no_upgrade_and_no_undo(user, node):
+    """Only a server before version 15 needs pg_stat_tmp."""
+    n = with_harmless_links(user, node(1))
+    repo, epoch = Repository(n), n.epoch
+    assert "could not be copied" not in upgrade(repo, n).get("warning", "")
+    user.write(n)
+    undo(repo, n, epoch)
+    assert user.holds(n) == 1
 
 
 def test_linked_data_is_upgraded_and_set_aside_as_data(user, node):

@@ -1,6 +1,7 @@
 #include "drivers/pgbase/backup/backup_conf.h"
 
 #include "drivers/common/backup.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
 #include "drivers/pgbase/server/conf_file.h"
@@ -95,6 +96,46 @@ void pg_backup_conf_list(const struct driver_ctx *ctx, struct buf *out)
 {
 	buf_puts(out, "/");
 	keep_all(&(struct keeping){.ctx = ctx, .names = out});
+}
+
+bool pg_backup_conf_is_link(const struct driver_ctx *ctx, const char *name)
+{
+	char path[PATH_MAX], target[PATH_MAX];
+	struct buf names = {0};
+	bool is_named;
+
+	if (!file_read_link(backup_path(ctx->inst->data_dir, name, path), target))
+		return false;
+	pg_backup_conf_list(ctx, &names);
+	is_named = text_has_item(names.data, '/', name) || strcmp(name, "postgresql.auto.conf") == 0;
+	buf_done(&names);
+	return is_named;
+}
+
+/* A link whose target cannot be read completely, such as a shared directory of keys, stays a link. */
+static int copy_linked(const char *path, const char *name, const void *keeping, struct err *e)
+{
+	const struct keeping *k = keeping;
+	char to[PATH_MAX], target[PATH_MAX];
+	struct stat st;
+	int rc = ERR_NOTFOUND;
+
+	if (!pg_backup_conf_is_link(k->ctx, name) || !file_read_link(path, target))
+		return ERR_OK;
+	backup_path(k->copy, name, to);
+	if (stat(path, &st) == 0)
+		rc = S_ISDIR(st.st_mode) ? replace_dir(path, to, NULL) : replace_file(path, to, NULL);
+	if (rc == ERR_OK)
+		return ERR_OK;
+	rc = backup_remove_entry(to, name, NULL, e);
+	if (rc != ERR_OK)
+		return rc;
+	return file_set_link(to, target, e);
+}
+
+int pg_backup_conf_copy_linked(const struct driver_ctx *ctx, const char *dir, struct err *e)
+{
+	return file_each_entry(ctx->inst->data_dir, copy_linked, &(struct keeping){.ctx = ctx, .copy = dir}, e);
 }
 
 int pg_backup_conf_keep(const struct driver_ctx *ctx, const char *copy, struct err *e)

@@ -1,9 +1,9 @@
 #include "drivers/pgbase/backup/backup_confine.h"
 
-#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_conf.h"
 #include "drivers/pgbase/check/links.h"
+#include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <errno.h>
@@ -11,26 +11,45 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The server only reads its configuration, or replaces the link. pg_exchange gives an installed copy the links of its own node.
- */
-static int remove_node_link(const char *path, const char *name, const void *configured, struct err *e)
-{
-	char target[PATH_MAX];
+struct copy {
+	const struct driver_ctx *ctx;
+	char root[PATH_MAX]; /* without links */
+	const char *log_dir; /* NULL: the default */
+	bool is_beside_source;
+};
 
-	if (!file_read_link(path, target) || fnmatch(PG_DATA_ENTRY, name, FNM_EXTMATCH) == 0 ||
-	    text_has_item(configured, '/', name))
+/* The server only reads its configuration, or replaces the link. pg_exchange gives an installed copy the links of its own node.
+ * The server does not create pg_stat_tmp, nor the parents of its log directory. */
+static int remove_node_link(const char *path, const char *name, const void *copy, struct err *e)
+{
+	const struct copy *c = copy;
+	char other[PATH_MAX];
+	size_t len = strlen(name);
+	int rc;
+
+	if (!file_read_link(path, other) || fnmatch(PG_DATA_ENTRY, name, FNM_EXTMATCH) == 0 ||
+	    pg_backup_conf_is_link(c->ctx, name))
 		return ERR_OK;
-	return file_remove(path, e);
+	rc = file_remove(path, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (strcmp(name, "pg_stat_tmp") == 0)
+		return file_make_dirs(path, 0700, e);
+	if (c->log_dir != NULL && strncmp(c->log_dir, name, len) == 0 && c->log_dir[len] == '/')
+		return file_make_dirs(backup_path(c->root, c->log_dir, other), 0700, e);
+	return ERR_OK;
 }
 
-static int require_inside(const char *path, const char *relative, const void *root, struct err *e)
+/* A temporary server loads no extension, but it would empty a directory of temporary files. */
+static int require_inside(const char *path, const char *relative, const void *copy, struct err *e)
 {
+	const struct copy *c = copy;
 	char target[PATH_MAX] = "", real[PATH_MAX];
-	size_t len = strlen(root);
+	size_t len = strlen(c->root);
 
-	if (fnmatch("*/pgsql_tmp", relative, 0) == 0)
-		return file_remove(path, e);
-	if (realpath(path, real) != NULL && strncmp(real, root, len) == 0 && real[len] == '/')
+	if (pg_links_is_foreign(relative))
+		return c->is_beside_source || fnmatch("*/pgsql_tmp*", relative, 0) == 0 ? file_remove(path, e) : ERR_OK;
+	if (realpath(path, real) != NULL && strncmp(real, c->root, len) == 0 && real[len] == '/')
 		return ERR_OK;
 	(void)file_read_link(path, target);
 	return err_set(e, ERR_REFUSED, "it lacks the data of \"%s\", which is only a symbolic link to \"%s\"", relative,
@@ -39,21 +58,21 @@ static int require_inside(const char *path, const char *relative, const void *ro
 
 int pg_backup_confine(const struct driver_ctx *copy, const struct backup_recovery *r, struct err *e)
 {
-	struct buf configured = {0};
-	char root[PATH_MAX];
+	struct copy c = {.ctx = copy, .is_beside_source = r->is_copy};
+	struct buf conf = {0};
 	int rc;
 
-	if (realpath(r->data_dir, root) == NULL)
+	if (realpath(r->data_dir, c.root) == NULL)
 		return err_sys(e, errno, "resolve \"%s\"", r->data_dir);
-	rc = pg_links_visit(root, require_inside, root, e);
+	rc = pg_links_visit(c.root, require_inside, &c, e);
 	if (rc == ERR_REFUSED)
 		r->outcome->fault = BACKUP_MISSING_FILES;
 	if (rc != ERR_OK)
 		return rc;
 
-	pg_backup_conf_list(copy, &configured);
-	buf_puts(&configured, "postgresql.auto.conf/");
-	rc = file_each_entry(root, remove_node_link, configured.data, e);
-	buf_done(&configured);
+	pg_conf_add_all(&conf, copy);
+	c.log_dir = pg_conf_get(&conf, "log_directory");
+	rc = file_each_entry(c.root, remove_node_link, &c, e);
+	buf_done(&conf);
 	return rc;
 }

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 
 /* A base backup gets the WAL by other means, and needs nothing of the rest. */
-#define NOT_COPIED "@(pg_@(wal|xlog|replslot|dynshmem|notify|serial|snapshots|subtrans)|*/pgsql_tmp)"
+#define NOT_COPIED "pg_@(wal|xlog|replslot|dynshmem|notify|serial|snapshots|subtrans)"
 
 struct search {
 	size_t root_len;
@@ -27,6 +27,12 @@ static bool is_data(const char *relative, const char *name)
 	if (fnmatch("pg_tblspc/*/*", relative, FNM_PATHNAME) == 0)
 		return strncmp(name, "PG_", strlen("PG_")) == 0;
 	return !swap_is_kept(name);
+}
+
+bool pg_links_is_foreign(const char *relative)
+{
+	return fnmatch("@(base|global|pg_tblspc/*)/*", relative, FNM_EXTMATCH) == 0 &&
+	       fnmatch("@([0-9]*|t[0-9]*_*|pg_*|PG_*)", strrchr(relative, '/') + 1, FNM_EXTMATCH) != 0;
 }
 
 static int search_entry(const char *path, const char *name, const void *arg, struct err *e)
@@ -47,7 +53,7 @@ static int search_entry(const char *path, const char *name, const void *arg, str
 		if (rc != ERR_OK || stat(path, &st) != 0)
 			return rc;
 	}
-	if (!S_ISDIR(st.st_mode))
+	if (!S_ISDIR(st.st_mode) || pg_links_is_foreign(relative))
 		return ERR_OK;
 	rc = file_each_entry(path, search_entry, s, e);
 	return file_exists(path) ? rc : ERR_OK; /* a database was dropped meanwhile */
@@ -61,7 +67,7 @@ int pg_links_visit(const char *data_dir, pg_link_fn *fn, const void *arg, struct
 static int refuse(const char *path, const char *relative, const void *arg, struct err *e)
 {
 	(void)arg;
-	if (fnmatch("pg_tblspc/*", relative, FNM_PATHNAME) == 0)
+	if (fnmatch("pg_tblspc/*", relative, FNM_PATHNAME) == 0 || pg_links_is_foreign(relative))
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED, "\"%s\" is a symbolic link, whose data a base backup would lack: " PG_LINK_ADVICE, path);
 }

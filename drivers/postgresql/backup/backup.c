@@ -142,14 +142,20 @@ static bool matches(const char *const *patterns, const char *name)
 	return *patterns != NULL;
 }
 
+struct listing {
+	const struct driver_ctx *ctx;
+	struct buf *names;
+};
+
+/* end_base adds the linked configuration. */
 static int add_entry(const char *path, const char *name, const void *arg, struct err *e)
 {
-	struct buf *const *names = (struct buf *const *)arg;
+	const struct listing *l = arg;
 
 	(void)path;
 	(void)e;
-	if (!matches(emptied, name) && !matches(skipped, name))
-		buf_printf(*names, "%s\n", name);
+	if (!matches(emptied, name) && !matches(skipped, name) && !pg_backup_conf_is_link(l->ctx, name))
+		buf_printf(l->names, "%s\n", name);
 	return ERR_OK;
 }
 
@@ -175,7 +181,7 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	str_copy(ret->dir, sizeof ret->dir, ctx->inst->data_dir);
 	ret->excluded = excluded;
 	ret->may_vanish = true;
-	if ((rc = file_each_entry(ret->dir, add_entry, (const void *)&names, e)) != ERR_OK)
+	if ((rc = file_each_entry(ret->dir, add_entry, &(struct listing){ctx, names}, e)) != ERR_OK)
 		return rc;
 	return pg_backup_spaces_list(ctx, names, e);
 }
@@ -193,6 +199,7 @@ static int end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup
 	         PG_SCRATCH_SETTINGS_SQL,
 	         PQserverVersion(pg_of(ctx)->conn) < 150000 ? "pg_stop_backup(false, false)" : "pg_backup_stop(false)");
 	if ((rc = pg_backup_spaces_record(ctx, extra_dir, e)) != ERR_OK ||
+	    (rc = pg_backup_conf_copy_linked(ctx, extra_dir, e)) != ERR_OK ||
 	    (rc = pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e)) != ERR_OK)
 		return rc;
 	if ((rc = file_update(backup_path(extra_dir, "backup_label", path), PQgetvalue(r, 0, 1), NULL, e)) == ERR_OK &&

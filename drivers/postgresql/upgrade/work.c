@@ -78,6 +78,8 @@ int upgrade_copy_settings(const struct upgrade *u, const char *dir, struct err *
 		rc = upgrade_copy_text(u->copy, dir, "postgresql.conf", e);
 	if (rc == ERR_OK)
 		rc = upgrade_copy_text(u->copy, dir, "pg_hba.conf", e);
+	if (rc == ERR_OK) /* the instance's may be a link, which is not copied */
+		rc = file_make_dirs(backup_path(dir, "pg_stat_tmp", path), 0700, e);
 	return rc;
 }
 

@@ -30,7 +30,7 @@ void upgrade_warn(struct backup_upgrade *u, const char *text);
 /* Copy a small file between two directories. A missing one counts as empty. */
 int upgrade_copy_text(const char *from, const char *to, const char *name, struct err *e) MUST_USE;
 
-/* Give a copy of the old data the settings of the new directory, in place of the user's. */
+/* Give a copy of the old data the settings of the new directory, in place of the user's, and pg_stat_tmp. */
 int upgrade_copy_settings(const struct upgrade *u, const char *dir, struct err *e) MUST_USE;
 
 /* Run a server on dir until it exits. options: NULL-terminated. */
