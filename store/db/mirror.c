@@ -218,13 +218,22 @@ static int wait_for_disk(struct mirror *m, struct err *e)
 	return ERR_OK;
 }
 
+/* The node accepts clients while Raft's first tick still applies its log. A call to Raft's thread returns after that tick. */
+static bool is_copy_older(const struct mirror *m)
+{
+	if (!node_is_copy_older(m->node))
+		return false;
+	(void)raft_pages_last_index(node_engine(m->node));
+	return node_is_copy_older(m->node);
+}
+
 static int copy_database(struct mirror *m, struct copy *ret, struct err *e)
 {
 	struct backup_db pinned;
 	void *data = NULL;
 	int rc;
 
-	if (m->age == MIRROR_MONOTONIC && node_is_copy_older(m->node))
+	if (m->age == MIRROR_MONOTONIC && is_copy_older(m))
 		return err_set(e, ERR_REFUSED,
 		               "it may lack commits that it had before a crash or a rollback; retry when the node has caught up with a "
 		               "leader, or read on another node");
