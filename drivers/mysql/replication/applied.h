@@ -19,7 +19,8 @@ int applied_read(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e) MU
 /* Whether this replica's binary log is known to have an extra GTID. While the applier runs, one can remain unknown. */
 int applied_find_extra(struct driver_ctx *ctx, bool *ret_is_found, struct err *e) MUST_USE;
 
-/* During a start, which ends the server if this fails: record that the applier has applied this transaction. */
+/* With replication stopped: record that the applier has applied this transaction. If this fails, gtid_strict_mode may be off
+ * until durability.c sets it back. */
 int applied_record(struct driver_ctx *ctx, const struct gtid_range *gtid, struct err *e) MUST_USE;
 
 #endif

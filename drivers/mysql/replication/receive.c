@@ -15,6 +15,7 @@
 #include "drivers/mysql/server/tls.h"
 
 #include <mysqld_error.h>
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -152,15 +153,18 @@ static int start_applier(struct driver_ctx *ctx, bool has_backlog, struct err *e
 	const struct my_flavour *f = my_of(ctx)->f;
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	bool is_idle, is_deaf;
+	bool is_idle, is_deaf, is_account_error;
 	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
 
 	is_idle = rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
 	          (has_backlog || my_field(r, row, f->received)[0] != '\0') &&
 	          strcmp(my_field(r, row, f->sql_running), "No") == 0;
 	is_deaf = is_idle && strcmp(my_field(r, row, f->io_running), "No") == 0;
+	is_account_error = is_deaf && strtol(my_field(r, row, "Last_SQL_Errno"), NULL, 10) == ER_CANNOT_USER;
 	mysql_free_result(r);
-	if (is_deaf)
+	if (is_account_error && has_backlog)
+		rc = my_record_logged(ctx, e);
+	if (rc == ERR_OK && is_deaf)
 		rc = my_keep_relay(ctx, e);
 	return rc == ERR_OK && is_idle ? my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e) : rc;
 }

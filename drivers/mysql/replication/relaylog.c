@@ -307,6 +307,11 @@ static int record_applied(struct driver_ctx *ctx, bool has_relay_log, struct err
 	return rc;
 }
 
+int my_record_logged(struct driver_ctx *ctx, struct err *e)
+{
+	return my_of(ctx)->f->is_mariadb ? record_applied(ctx, true, e) : ERR_OK;
+}
+
 /* The server opens its relay log only when it has a source. The receiver is never started on this one. */
 int my_recover_relay(struct driver_ctx *ctx, struct err *e)
 {

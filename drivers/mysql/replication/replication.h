@@ -56,6 +56,9 @@ int my_recover_relay(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* The same later: the applier, when it is started next, goes on with that. Until another source is named the server must not
  * receive. */
 int my_keep_relay(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* With both threads stopped: count a statement as applied if the binary log has it. MariaDB logs a statement about several
+ * accounts even if it fails for some, so it cannot be repeated. */
+int my_record_logged(struct driver_ctx *ctx, struct err *e) MUST_USE;
 int my_mend_relay(struct driver_ctx *ctx, struct err *e) MUST_USE; /* before the server runs */
 
 /* standbys.c */
