@@ -70,3 +70,18 @@ def test_replicas_that_crash_with_the_extra_gtid_miss_no_commit(group):
     group.start(group.replicas[0])
     assert group.write(2)
     wait_same_data(group, [1, 2])
+
+
+@scenario(empty=ONLY_MARIADB)
+def test_the_old_primary_returns_if_no_replica_can_apply_its_commits(group):
+    """The replicas draw the numbers 21 to 40, so the next row of the primary collides."""
+    prepare(group)
+    group.database_sql(group.vip, "ALTER SEQUENCE numbers NOCACHE")
+    group.wait_replayed()
+    group.database_sql(group.vip, ALTER + " UNIQUE; INSERT invoice (id) VALUES (21)")
+    group.crash(group.first)
+    group.wait_reason("the relay log cannot be applied")
+    group.start(group.first)
+    group.wait_writable()
+    assert group.database_sql(group.vip, "SELECT count(*) FROM invoice WHERE number = id") == "21"
+    wait_same_data(group, [])

@@ -300,7 +300,8 @@ static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, str
 }
 
 /* After my_halt the server itself has said what it has, so logs that cannot be parsed do not matter. A directory on which no
- * server has been started yet has no position, and no fault. The same holds if the binary log is known to be inexact. */
+ * server has been started yet has no position, and no fault. Nor has one whose binary log is known to be inexact, but its
+ * timeline shows the controller that it has not been promoted. */
 static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct binlog_state log = {0};
@@ -309,10 +310,6 @@ static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 	bool is_new = rc == ERR_NOTFOUND, is_log_lost = false;
 
 	memset(ret, 0, sizeof *ret);
-	if (errant_require_exact_log(ctx, NULL) == ERR_REFUSED) {
-		gtid_done(&log.set);
-		return ERR_OK;
-	}
 	if (rc == ERR_OK)
 		take_history(&log.set, ret);
 	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &is_log_lost, &why)) == ERR_OK) {
@@ -320,6 +317,10 @@ static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 		take_history(&log.set, ret);
 	}
 	gtid_done(&log.set);
+	if (errant_require_exact_log(ctx, NULL) == ERR_REFUSED) {
+		*ret = (struct dbd_report){.timeline = ret->timeline};
+		return ERR_OK;
+	}
 	if ((rc == ERR_OK || rc == ERR_PROTOCOL) && ret->position > 0 && my_is_final(ctx, ret->position)) {
 		ret->is_clean = ret->is_log_end = 1;
 	} else if (rc != ERR_OK) {
