@@ -1,4 +1,4 @@
-/* What a replica has applied. MariaDB's binary log is no proof of that: its applier can log one transaction of the primary as
+/* What a replica has applied. MariaDB's binary log does not show that: its applier can log one transaction of the primary as
  * two, as it does for ADD COLUMN ... DEFAULT NEXTVAL(s). The extra GTID has the primary's server id, and the number of the
  * primary's next transaction. Only gtid_slave_pos tells the two apart. And crash recovery logs a statement that it completes
  * under this server's id. MySQL's applier assigns no GTIDs. */

@@ -62,7 +62,7 @@ json_t *table_def_read(const char *sql, size_t len);
 json_t *table_def_new(const char *name);
 bool table_def_read_list(json_t *table, struct words *w, bool folds);
 void table_def_read_item(json_t *table, struct words *w, bool folds);
-bool table_def_starts_constraint(const struct token *t); /* the item is no column */
+bool table_def_starts_constraint(const struct token *t); /* the item is not a column */
 
 /* Complete the parts that were read: the columns of checks, and the names that PostgreSQL gives to constraints. The checks
  * must be in SQLite's notation. */
