@@ -75,6 +75,7 @@
 	X(F_MOVE_DUE, "ailing primary has a good moment, and no switchover from it has failed recently")                       \
 	X(F_LOSSY, "a failover could lose acknowledged commits")                                                               \
 	X(F_EXPECTED, "primary may have the only copy of commits, and has only just become unreachable")                       \
+	X(F_MAY_HOLD_LEASE, "unreachable primary may still hold its lease, and a failover could lose commits")                 \
 	X(F_SUSPENDED, "primary is suspended")                                                                                 \
 	X(F_RESUMABLE, "suspended primary holds the lease again")                                                              \
 	X(F_RESTART_ASKED, "primary's server was stopped by a rolling restart")                                                \

@@ -289,8 +289,10 @@ int64_t ctl_deadline(const struct ctl *c)
 			return c->now_ms;
 		if (g->rec.state != STATE_STEADY && g->rec.state != STATE_STOPPED && when > c->now_ms + TICK_MS)
 			when = c->now_ms + TICK_MS;
-		if (g->rec.primary != NODE_NONE)
+		if (g->rec.primary != NODE_NONE) {
 			when = until_silent(c, g, g->rec.primary, when);
+			when = sooner_deadline(c, g->inst[g->rec.primary].seen_ms + c->profile->lease_ms, when);
+		}
 		if (g->rec.reader.node != 0)
 			when = until_silent(c, g, __builtin_ctz(g->rec.reader.node), when);
 		if (g->sync_seen_ms != 0)

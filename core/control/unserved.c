@@ -259,6 +259,19 @@ static bool is_delayed(const struct ctl *c, const struct group *g, int node)
 	return true;
 }
 
+/* An unreachable primary serves until its lease expires. Renewals go out with heartbeats, so the last one tells when. */
+static bool may_hold_lease(const struct ctl *c, const struct group *g)
+{
+	const struct view_instance *v = &g->inst[g->rec.primary];
+
+#ifdef ACCOUNT_BREAK_LEASE /* the simulator's self-test must notice */
+	return false;
+#endif
+	if (c->nodes[g->rec.primary].is_stopping || (v->is_known && v->r.process == PROC_STOPPED))
+		return false;
+	return c->now_ms - v->seen_ms < c->profile->lease_ms;
+}
+
 bool unserved_may_return(const struct ctl *c, const struct group *g)
 {
 	int64_t absent_ms = disturbance_elapsed_ms(&c->disturbance, g->inst[g->rec.primary].seen_ms, c->now_ms);
@@ -302,6 +315,8 @@ fact_set unserved_facts(const struct ctl *c, const struct group *g)
 		f |= F_STUTTERS;
 	if (is_lossy(g))
 		f |= F_LOSSY;
+	if (is_lossy(g) && !view_is_fresh(c, g, primary) && may_hold_lease(c, g))
+		f |= F_MAY_HOLD_LEASE;
 	return f | ailing_facts(c, g);
 }
 

@@ -198,6 +198,8 @@ sim_caught(settling ACCOUNT_BREAK_SETTLING primary_stutters_after_its_replicas_w
 # serving: the account fences a primary that serves; return: a switchover does not wait for a primary that drops out.
 sim_caught(serving ACCOUNT_BREAK_SERVING serving_primary_drops_out ".* whose primary held its lease and served")
 sim_caught(return ACCOUNT_BREAK_RETURN primary_drops_out_while_it_stops ".* whose primary held its lease and served")
+# lease: an asynchronous primary is fenced as soon as it is unreachable.
+sim_caught(lease ACCOUNT_BREAK_LEASE outage_is_shorter_than_the_lease "a failover began within the lease")
 sim_caught(relay RELAY_BREAK_ALL gray ".* served only .* while a link")
 # Stopped clocks. yield: the agent ignores a successor; absence: only the primary's own clock tells that it was paused.
 sim_caught(yield YIELD_BREAK_ALL pauses "(two valid holders|.* beside its successor)")

@@ -601,6 +601,44 @@ static void dropouts_do_not_end_the_failover_delay(struct world *w)
 		violate(w, "a primary was replaced within its lease and its failover_delay");
 }
 
+/* Long enough for n1 to count as unreachable, and short enough for it to keep its lease. */
+static void cut_off_within_the_lease(struct world *w)
+{
+	int64_t end_us = w->q.now_us + REACTION;
+
+	cut_off(w, N1, 3200 * MS);
+	while (group(w)->state != STATE_FENCING && world_step(w, end_us))
+		continue;
+	if (group(w)->state == STATE_FENCING)
+		violate(w, "a failover began within the lease of an asynchronous primary");
+}
+
+static void outage_is_shorter_than_the_lease(struct world *w)
+{
+	prepare_ailing(w, false);
+	cut_off_within_the_lease(w);
+}
+
+static void short_outage_interrupts_a_checkpoint(struct world *w)
+{
+	prepare_ailing(w, false);
+	operator_switch_over(w, 0, N2);
+	UNTIL(w, group(w)->state == STATE_CHECKPOINT);
+	cut_off_within_the_lease(w);
+}
+
+static void asynchronous_primary_dies(struct world *w)
+{
+	int64_t since_us;
+
+	prepare_ailing(w, false);
+	since_us = w->q.now_us;
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->state == STATE_FENCING);
+	if (w->q.now_us - since_us > (w->profile->lease_ms + 200) * MS)
+		violate(w, "the failover from a dead host began long after its lease had expired");
+}
+
 static void primary_hangs_before_its_switchover(struct world *w)
 {
 	int64_t since_us;
@@ -1525,6 +1563,9 @@ const struct script scripts[] = {
         {SCRIPT(switchovers_from_an_ailing_primary_fail, 3), .is_relaxed = true},
         {SCRIPT(switchover_from_a_synchronous_primary_fails, 3), .is_relaxed = true},
         {SCRIPT(dropouts_do_not_end_the_failover_delay, 3), .is_relaxed = true},
+        {SCRIPT(outage_is_shorter_than_the_lease, 3), .is_relaxed = true},
+        {SCRIPT(short_outage_interrupts_a_checkpoint, 3), .is_relaxed = true},
+        {SCRIPT(asynchronous_primary_dies, 3), .is_relaxed = true},
         {SCRIPT(primary_hangs_before_its_switchover, 3), .is_relaxed = true},
         {SCRIPT(primary_drops_out_while_it_stops, 3), .is_relaxed = true},
         {SCRIPT(primary_dies_while_it_stops, 3), .is_relaxed = true},

@@ -33,6 +33,7 @@ export const messagesById = {
   'rule.312': '{primary} 上的实例{stopped} → 故障切换',
   'rule.314': '{primary} 上的实例{stopped}，且没有可接管的备库（{why}）→ 原地重启',
   'rule.316': '无法主备切换：主库 {primary} 失联，请改用 `group failover`',
+  'rule.317': '{primary} 失联，且可能有备库缺少的事务：等待其租约到期后再故障切换',
   'rule.318': '管理员发起强制故障切换；{primary} 失联 → 启动已停止的实例',
   'rule.319': 'Leader 刚从挂起或断网中恢复：先等待 {primary}，再决定是否故障切换',
   'rule.320': '{primary} 失联，且没有备库仍在从它复制 → 故障切换',
