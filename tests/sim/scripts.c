@@ -589,6 +589,19 @@ static void switchover_from_a_synchronous_primary_fails(struct world *w)
 	w->starves_switchovers = false;
 }
 
+/* The switchover would wait a minute for its checkpoint, and a failover loses nothing. */
+static void checkpoint_of_a_flapping_primary_is_slow(struct world *w)
+{
+	struct ordeal o;
+
+	prepare_ailing(w, true);
+	w->has_slow_checkpoints = true;
+	o = afflict(w, drop_out, PATIENCE);
+	if (group(w)->primary == N1 || o.switchovers != 1 || o.failovers != 1)
+		violate(w, "a slow checkpoint has kept a synchronous primary that drops out");
+	w->has_slow_checkpoints = false;
+}
+
 /* Short dropouts add up to more than failover_delay, and then n1 is unreachable for less than its lease. */
 static void dropouts_do_not_end_the_failover_delay(struct world *w)
 {
@@ -693,6 +706,19 @@ static void asynchronous_primary_stops_on_a_nearly_full_disk(struct world *w)
 	server_end(w, N1, 0, false);
 	UNTIL(w, group(w)->state == STATE_STEADY);
 	w->hosts[N1].is_disk_full = false;
+}
+
+/* A disk that reports errors cannot serve again, so the replica with the most data takes over. */
+static void asynchronous_primary_stops_on_a_failing_disk(struct world *w)
+{
+	prepare_ailing(w, false);
+	w->starves_switchovers = true;
+	operator_switch_over(w, 0, N2);
+	UNTIL(w, server(w, N1)->phase == DBD_PROC_STOPPING);
+	w->hosts[N1].is_disk_failing = true;
+	server_end(w, N1, 0, false);
+	await_failover_from_a_full_disk(w);
+	w->hosts[N1].is_disk_failing = w->starves_switchovers = false;
 }
 
 static void all_disks_fail(struct world *w)
@@ -1562,6 +1588,7 @@ const struct script scripts[] = {
         {SCRIPT(primary_stutters_without_a_synchronous_replica, 3), .is_relaxed = true},
         {SCRIPT(switchovers_from_an_ailing_primary_fail, 3), .is_relaxed = true},
         {SCRIPT(switchover_from_a_synchronous_primary_fails, 3), .is_relaxed = true},
+        {SCRIPT(checkpoint_of_a_flapping_primary_is_slow, 3), .is_relaxed = true},
         {SCRIPT(dropouts_do_not_end_the_failover_delay, 3), .is_relaxed = true},
         {SCRIPT(outage_is_shorter_than_the_lease, 3), .is_relaxed = true},
         {SCRIPT(short_outage_interrupts_a_checkpoint, 3), .is_relaxed = true},
@@ -1570,6 +1597,7 @@ const struct script scripts[] = {
         {SCRIPT(primary_drops_out_while_it_stops, 3), .is_relaxed = true},
         {SCRIPT(primary_dies_while_it_stops, 3), .is_relaxed = true},
         {SCRIPT(asynchronous_primary_stops_on_a_nearly_full_disk, 3), .is_relaxed = true},
+        {SCRIPT(asynchronous_primary_stops_on_a_failing_disk, 3), .is_relaxed = true},
         {SCRIPT(all_disks_fail, 3)},
         {SCRIPT(unfit_replica_is_passed_over, 3)},
         {SCRIPT(unfit_replica_is_ahead, 3)},

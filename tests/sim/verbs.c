@@ -566,7 +566,10 @@ bool verb_begin(struct world *w, int node, int group, const struct dbd_msg *m)
 		after(w, node, group, 5 * MS, 2 * SECOND, on_diagnosed);
 		break;
 	case DBD_CHECKPOINT:
-		after_exactly(w, node, group, work_length(w, 5 * MS, 2 * SECOND, 61 * SECOND), on_plain);
+		if (w->has_slow_checkpoints)
+			after_exactly(w, node, group, 61 * SECOND, on_plain);
+		else
+			after_exactly(w, node, group, work_length(w, 5 * MS, 2 * SECOND, 61 * SECOND), on_plain);
 		break;
 	case DBD_REWIND:
 	case DBD_REBUILD:

@@ -37,7 +37,7 @@ static void forget(struct world *w)
 	memset(w->arrival, 0, sizeof w->arrival);
 	memset(w->unlinked, 0, sizeof w->unlinked);
 	w->starved = w->outdated = w->dismissed = 0;
-	w->is_only_disturbed = w->is_calm_network = w->starves_switchovers = false;
+	w->is_only_disturbed = w->is_calm_network = w->starves_switchovers = w->has_slow_checkpoints = false;
 	w->fixed_sync_set = 0;
 	w->violation[0] = '\0';
 	w->timeline_count = w->program_count = 0;

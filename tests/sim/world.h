@@ -328,6 +328,7 @@ struct world {
 	node_set unlinked[SIM_HOSTS]; /* whose control processes do not hear that of this host, nor through a relay */
 	node_set starved;             /* replicas that are sent no log */
 	bool starves_switchovers;     /* no replica is sent any during a switchover */
+	bool has_slow_checkpoints;    /* each takes longer than a switchover waits */
 	node_set outdated;            /* hosts of release 0.3, which neither suspend nor resume */
 	node_set dismissed;           /* by `mhad recover`, of which they know nothing */
 	bool is_only_disturbed;       /* nothing goes wrong but what all hosts share (stalls.h) */
