@@ -31,7 +31,8 @@ class Layout:
 LAYOUTS = {
     "linked-database": Layout(BOTH, linked="app"),
     "linked-aria-database": Layout(["mariadb"], TABLE + "ENGINE Aria", "app"),
-    "linked-table": Layout(BOTH, linked="app/t.ibd"),
+    "linked-table": Layout(["mariadb"], linked="app/t.ibd"),
+    "linked-mysql-table": Layout(["mysql"], linked="app/t.ibd", refusal="cannot copy an InnoDB table with a linked file"),
     "linked-aria-table": Layout(["mariadb"], TABLE + "ENGINE Aria", "app/t.MAD", refusal=ARIA),
     "linked-definition": Layout(["mariadb"], linked="app/t.frm"),
     "linked-system": Layout(BOTH, linked="ibdata1"),

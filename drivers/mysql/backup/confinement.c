@@ -11,6 +11,9 @@
 /* The files that a server opens in its data directory, its directories, and their entries. */
 #define SERVER_FILES "{ib*,#ib*,undo*,*.ibd,*.ibu,aria_log*,binlog.*,relay.*,tc.log,ddl_recovery*,*/,*/*}"
 
+#define LINKED_INNODB_ADVICE                                                                                                   \
+	"MySQL cannot copy an InnoDB table with a linked file: stop the server, and replace the link with the file"
+
 int confinement_check_system_files(const char *value, struct err *e)
 {
 	const char *slash = strchr(value, '/');
@@ -41,6 +44,7 @@ void confinement_flatten_system_files(json_t *settings)
 /* Both programs copy what other links lead to. MySQL's CLONE refuses a tablespace outside by itself. */
 int confinement_check_source(struct driver_ctx *ctx, struct err *e)
 {
+	bool is_mariadb = my_of(ctx)->f->is_mariadb;
 	struct buf files = {0};
 	int rc = my_query_text(ctx, "SELECT @@global." SYSTEM_FILES_OPTION, BACKUP_SQL_MS, &files, e);
 
@@ -49,9 +53,9 @@ int confinement_check_source(struct driver_ctx *ctx, struct err *e)
 	buf_done(&files);
 	if (rc != ERR_OK)
 		return rc;
-	rc = backup_each_match(ctx->inst->data_dir, "*/*.MA[DI]", backup_refuse_link, NULL, e);
+	rc = backup_each_match(ctx->inst->data_dir, is_mariadb ? "*/*.MA[DI]" : "*/*.ibd", backup_refuse_link, NULL, e);
 	if (rc == ERR_REFUSED)
-		return err_wrap(e, LINKED_ARIA_ADVICE);
+		return err_wrap(e, "%s", is_mariadb ? LINKED_ARIA_ADVICE : LINKED_INNODB_ADVICE);
 	return rc;
 }
 
