@@ -47,7 +47,7 @@ const char *define_translate(struct planner *p, const json_t *table, const char 
 {
 	const json_t *columns = json_object_get(table, "columns");
 	struct translate_column *scope_columns = mem_alloc((json_array_size(columns) + 1) * sizeof(*scope_columns));
-	struct translate_scope scope = {scope_columns, json_array_size(columns), type};
+	struct translate_scope scope = {scope_columns, json_array_size(columns), type, def_text(table, "name")};
 	struct translate_input in = {.shadow = p->in->shadow,
 	                             .sql = expr,
 	                             .len = strlen(expr),

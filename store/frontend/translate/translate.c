@@ -198,6 +198,8 @@ int translate_expression(const struct translate_input *in, const struct translat
 		list_add(&t.arena, &names.columns,
 		         column_new(&t, c->name, expr_of_column(&t, sql_quote(&t, c->name, '"'), c->type)));
 	}
+	if (scope->table != NULL)
+		names_add_source(&t, scope->table, names.columns);
 	sql = coerce_for_column(&t, translate_term(&t, term), scope->type, "?");
 	if (result.has_now || result.param_count > 0)
 		translator_refuse(&t, "a parameter or the current time in this expression");

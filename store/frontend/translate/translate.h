@@ -52,13 +52,14 @@ bool translate_is_wanted(const char *sql, size_t len);
 [[nodiscard]] int translate_statement(const struct translate_input *in, struct translation *ret, struct sqlerr *e);
 void translation_done(struct translation *t);
 
-/* in->sql is one expression, of a default, a check, an index or USING. Its names are the given columns, written without a
- * table. It is assigned to `type` and has the form in which a column stores it; oid 0: it keeps its own type. The result is
- * appended to out as a literal or in parentheses. */
+/* in->sql is one expression, of a default, a check, an index or USING. Its names are the given columns, which the result has
+ * without their table. It is assigned to `type` and has the form in which a column stores it; oid 0: it keeps its own type. The
+ * result is appended to out as a literal or in parentheses. */
 struct translate_scope {
 	const struct translate_column *columns;
 	size_t column_count;
 	struct sqltype type;
+	const char *table; /* may qualify the columns; NULL: nothing may */
 };
 [[nodiscard]] int translate_expression(const struct translate_input *in, const struct translate_scope *scope, struct buf *out,
                                        struct sqlerr *e);
