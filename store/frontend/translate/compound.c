@@ -92,8 +92,12 @@ struct selection compound_values(struct translator *t, const struct query *q)
 	}
 	for (row = 0; row < height; row++) {
 		buf_puts(&sql, row > 0 ? "), (" : "VALUES (");
-		for (i = 0; i < width; i++)
-			buf_printf(&sql, "%s%s", i > 0 ? ", " : "", cells[i * height + row].sql);
+		for (i = 0; i < width; i++) {
+			const struct expr *x = &cells[i * height + row];
+			bool may_name = row == 0 && !x->is_invariant; /* SQLite would name the column after a bare reference */
+
+			buf_printf(&sql, "%s%s%s", i > 0 ? ", " : "", may_name ? "+" : "", x->sql);
+		}
 	}
 	buf_puts(&sql, ")");
 	s.tail = sql_format(t, " FROM %s AS %s", volatile_subquery(t, sql_take(t, &sql), VOLATILE_ALONE), alias);
