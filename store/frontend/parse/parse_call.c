@@ -44,6 +44,27 @@ static struct window *parse_window(struct parser *p)
 	return w;
 }
 
+/* There is no type for rows, so only the functions that would turn one into JSON, or count it, accept one. */
+static void allow_row(struct parser *p, const char *function, struct term *arg)
+{
+	static const char *const names[] = {"row_to_json",       "to_json",           "to_jsonb",           "json_agg",
+	                                    "jsonb_agg",         "json_object_agg",   "jsonb_object_agg",   "json_build_array",
+	                                    "jsonb_build_array", "json_build_object", "jsonb_build_object", "count"};
+
+	for (size_t i = 0; i < countof(names); i++)
+		arg->may_be_row |= strcmp(function, names[i]) == 0;
+	arg->may_be_row &= arg->kind == TERM_STAR || (arg->kind == TERM_COLUMN && arg->qualifier == NULL);
+	arg->needs_row = strcmp(function, "row_to_json") == 0;
+	if (arg->needs_row && !arg->may_be_row)
+		parser_refuse(p, "row_to_json() of anything but the name of a table or subquery");
+	if (!arg->may_be_row)
+		return;
+	arg->is_all = arg->kind == TERM_STAR;
+	arg->kind = TERM_COLUMN;
+	arg->qualifier = NULL;
+	list_add(p->arena, &p->row_names, (void *)arg->name);
+}
+
 static void parse_arguments(struct parser *p, struct term *t)
 {
 	do {
@@ -52,6 +73,7 @@ static void parse_arguments(struct parser *p, struct term *t)
 		if (parser_is(p, "VARIADIC") || (next.kind == TOKEN_SYMBOL && next.len == 2 && memcmp(next.at, "=>", 2) == 0))
 			parser_refuse(p, "a named or VARIADIC argument");
 		term_add(p, t, parse_term(p));
+		allow_row(p, t->name, term_arg(t, t->args.count - 1));
 	} while (parser_eat(p, ","));
 }
 

@@ -94,6 +94,7 @@ static struct from_item *from_new(struct parser *p, enum from_kind kind)
 
 	f->kind = kind;
 	f->at = p->t.at;
+	f->row_names = &p->row_names;
 	return f;
 }
 
@@ -129,8 +130,7 @@ static struct from_item *parse_from_item(struct parser *p)
 	struct from_item *f = from_new(p, FROM_QUERY);
 
 	if (parse_is_subquery(p)) {
-		if (is_lateral)
-			parser_refuse(p, "a LATERAL subquery");
+		f->is_lateral = is_lateral;
 		parser_next(p);
 		f->query = parse_query(p);
 		parser_expect(p, ")");

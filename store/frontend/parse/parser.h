@@ -20,6 +20,7 @@ struct parser {
 	struct token t; /* the next one. An operator is one TOKEN_SYMBOL, and ?1 one TOKEN_PARAM */
 	unsigned depth;
 	struct list param_uses; /* each TERM_PARAM */
+	struct list row_names;  /* of each term that may_be_row */
 	bool cuts_names;        /* to PostgreSQL's length */
 	bool has_failed;
 	struct sqlerr *e;

@@ -46,7 +46,8 @@ struct term {
 	enum term_kind kind;
 	unsigned height, number;
 	bool is_all, is_quoted;
-	const char *at; /* in the statement's text */
+	bool may_be_row, needs_row; /* a function's argument: the name may be, or must be, a table's. is_all: it is name.* */
+	const char *at;             /* in the statement's text */
 	const char *name, *qualifier;
 	struct list args; /* of term */
 	struct query *query;
@@ -75,7 +76,8 @@ struct from_item {
 	struct list column_aliases; /* of char */
 	struct query *query;
 	struct term *call;
-	bool has_ordinality, is_natural;
+	const struct list *row_names; /* of the whole statement: the tables that it may use as values */
+	bool has_ordinality, is_natural, is_lateral;
 	enum join_kind join;
 	struct from_item *left, *right;
 	struct term *on;

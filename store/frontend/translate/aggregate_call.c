@@ -18,6 +18,7 @@ struct aggregation {
 	size_t count;
 	const struct call_clauses *clauses;
 	const char *distinct, *suffix; /* in front of the argument; FILTER and OVER */
+	const struct source *row;      /* of the first argument, if that is a whole row */
 };
 
 static struct expr no_such(struct translator *t, const struct aggregation *a)
@@ -89,6 +90,15 @@ static void add_key(struct translator *t, struct buf *keys, struct expr x, const
 	                   (key->has_nulls_first ? COLLECT_NULLS_FIRST : 0));
 }
 
+/* Rows are compared column by column, and one that an outer join has added comes last. */
+static void add_row_keys(struct translator *t, struct buf *keys, const struct source *row)
+{
+	if (row->marker != NULL)
+		add_key(t, keys, expr_of(OID_BOOL, sql_format(t, "(%s IS NULL)", row->marker)), &(struct sort_key){0});
+	for (size_t i = 0; i < row->columns.count; i++)
+		add_key(t, keys, ((const struct column *)row->columns.items[i])->expr, &(struct sort_key){0});
+}
+
 /* DISTINCT sorts by the arguments, as in PostgreSQL. */
 static const char *collect(struct translator *t, const struct aggregation *a, enum collect_kind kind, const char *text,
                            const char *extra)
@@ -107,8 +117,11 @@ static const char *collect(struct translator *t, const struct aggregation *a, en
 			                "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list");
 		add_key(t, &keys, x, key);
 	}
-	for (i = 0; a->clauses->is_distinct && i < a->count; i++)
-		add_key(t, &keys, a->args[i], &(struct sort_key){0});
+	if (a->clauses->is_distinct && a->row != NULL && a->count == 1)
+		add_row_keys(t, &keys, a->row);
+	else
+		for (i = 0; a->clauses->is_distinct && i < a->count; i++)
+			add_key(t, &keys, a->args[i], &(struct sort_key){0});
 	return sql_format(t, FUNCTION_PREFIX "collect(%d, %d, %s, %s%s)%s", kind, a->clauses->is_distinct, text, extra,
 	                  sql_take(t, &keys), a->suffix);
 }
@@ -130,11 +143,12 @@ static struct expr call_string_agg(struct translator *t, const struct aggregatio
 static struct expr call_json_agg(struct translator *t, const struct aggregation *a)
 {
 	const char *first = coerce_to_json(t, a->args[0]), *sql;
+	bool is_structured = a->row != NULL || element_type(a->args[0].type.oid) != 0;
 
 	if (a->count == 2)
 		sql = collect(t, a, COLLECT_JSON_OBJECT, coerce_to_json(t, a->args[1]), first);
 	else
-		sql = collect(t, a, COLLECT_JSON_ARRAY, first, element_type(a->args[0].type.oid) != 0 ? "', \n '" : "', '");
+		sql = collect(t, a, COLLECT_JSON_ARRAY, first, is_structured ? "', \n '" : "', '");
 	return coerce(t, expr_of(OID_JSON, sql), sqltype_of(a->name[4] == 'b' ? OID_JSONB : OID_JSON), COERCE_EXPLICIT);
 }
 
@@ -231,7 +245,7 @@ struct expr aggregate_call(struct translator *t, const struct term *call)
 {
 	static const struct call_clauses none;
 	const struct call_clauses *c = call->clauses != NULL ? call->clauses : &none;
-	struct aggregation a = {call->name, NULL, call->args.count, c, c->is_distinct ? "DISTINCT " : "", ""};
+	struct aggregation a = {call->name, NULL, call->args.count, c, c->is_distinct ? "DISTINCT " : "", "", NULL};
 	const struct aggregate *f = find(call->name);
 	struct name_scope *scope = t->scope;
 	struct expr result;
@@ -244,6 +258,7 @@ struct expr aggregate_call(struct translator *t, const struct term *call)
 	scope->aggregate_count += c->window == NULL;
 	scope->window_count += c->window != NULL;
 	a.args = translate_terms(t, &call->args);
+	a.row = a.count > 0 ? names_row(t, term_arg(call, 0)) : NULL;
 	for (size_t i = 0; i < a.count && (i < 2 || f == NULL); i++)
 		a.args[i] = coerce_known(t, a.args[i]);
 	if (a.count > 0 && volatile_of(t, a.args[0].sql).count > 0) { /* SQLite computes equal aggregates once */

@@ -14,13 +14,13 @@
 struct table {
 	const char *sql;
 	struct list columns;
-	bool has_right_join;
 };
 
 /* How a query reads one of its items. */
 struct reading {
 	const struct term *where; /* it may be tested on the item's own rows; NULL: no such condition */
 	bool is_alone;            /* it is the only source of a SELECT */
+	bool is_optional;         /* an outer join adds null rows to it */
 };
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading);
@@ -53,6 +53,16 @@ static const char *name_of(const struct from_item *f)
 	return f->alias != NULL ? f->alias : f->name != NULL ? f->name : "";
 }
 
+static bool has_name(const struct list *names, const char *name)
+{
+	size_t i;
+
+	for (i = 0; i < names->count; i++)
+		if (strcmp(names->items[i], name) == 0)
+			return true;
+	return false;
+}
+
 static struct named_query *find_query(const struct translator *t, const struct from_item *f)
 {
 	const struct name_scope *scope;
@@ -65,38 +75,91 @@ static struct named_query *find_query(const struct translator *t, const struct f
 	return NULL;
 }
 
-static struct table translate_table(struct translator *t, const struct from_item *f)
+/* A row that an outer join adds is NULL as a value, unlike a row of NULLs. One more column tells them apart. */
+static struct table read_source(struct translator *t, const struct from_item *f, struct reading reading, const char *sql,
+                                const char *alias)
+{
+	struct source *source = t->scope->sources.items[t->scope->sources.count - 1];
+
+	if (reading.is_optional && has_name(f->row_names, source->name)) {
+		sql = sql_format(t, "(SELECT 1 AS %s, * FROM %s)", alias, sql);
+		source->marker = sql_format(t, "%s.%s", alias, alias);
+	}
+	return (struct table){sql_format(t, "%s AS %s", sql, alias), source->columns};
+}
+
+static struct table translate_table(struct translator *t, const struct from_item *f, struct reading reading)
 {
 	struct named_query *q = find_query(t, f);
 	const struct relation *r = q == NULL ? from_find_table(t, f) : NULL;
-	const char *alias = sql_alias(t);
-	struct table table = {.sql = sql_format(t, "%s AS %s", q != NULL ? q->alias : r != NULL ? r->sql : "", alias)};
+	const char *alias = sql_alias(t), *sql;
 
+	if (q == NULL && r == NULL)
+		return (struct table){.sql = ""};
 	if (q != NULL && !q->is_known)
 		translator_fail(t, "42P19", "recursive reference to query \"%s\" must follow a UNION", q->name);
 	if (q != NULL) {
 		q->is_used = true;
-		table.columns = names_add_source(t, name_of(f), selection_columns_of(t, &q->columns, alias))->columns;
-	} else if (r != NULL) {
-		table.columns = names_add_table(t, name_of(f), r, alias)->columns;
+		names_add_source(t, name_of(f), selection_columns_of(t, &q->columns, alias));
+	} else {
+		names_add_table(t, name_of(f), r, alias);
 	}
+	sql = q != NULL ? q->alias : r->sql;
 	if (r != NULL && r->is_volatile)
-		table.sql = sql_format(t, "%s AS %s",
-		                       volatile_source(t, sql_format(t, "SELECT * FROM %s", r->sql), VOLATILE_JOINED), alias);
-	return table;
+		sql = volatile_source(t, sql_format(t, "SELECT * FROM %s", r->sql), VOLATILE_JOINED);
+	return read_source(t, f, reading, sql, alias);
 }
 
-/* It sees the outer queries, but not the other tables of this one. */
+/* In SQLite only a table-valued function sees the tables to its left. So functions and LATERAL subqueries yield a JSON array
+ * of rows, each an array of texts. This adds the column that is next in such a row. */
+static void add_element(struct translator *t, struct list *columns, const char *name, uint32_t oid, const char *alias)
+{
+	const char *text = sql_format(t, "(%s.value ->> %zu)", alias, columns->count);
+	struct expr x = coerce_from_element(t, text, sqltype_is_reg(oid) ? OID_OID : oid);
+
+	x.type.oid = oid;
+	list_add(&t->arena, columns, column_new(t, name, x));
+}
+
+static const char *output_of(struct translator *t, struct expr x)
+{
+	return sql_format(t, FUNCTION_PREFIX "output(%s, %u, 'UTC')", x.sql, sqltype_is_reg(x.type.oid) ? OID_OID : x.type.oid);
+}
+
+static struct table translate_lateral(struct translator *t, const struct from_item *f, struct selection s, const char *alias)
+{
+	struct list columns = {0};
+	struct buf texts = {0};
+	const char *rows;
+
+	if (volatile_of(t, selection_sql(t, &s, false)).count > 0)
+		volatile_refuse(t, "in a LATERAL subquery");
+	s = selection_wrap(t, &s);
+	for (size_t i = 0; i < s.columns.count; i++) {
+		const struct column *c = s.columns.items[i];
+
+		add_element(t, &columns, c->name, c->expr.type.oid, alias);
+		buf_printf(&texts, "%s%s", i > 0 ? ", " : "", output_of(t, c->expr));
+	}
+	rows = sql_format(t, "(SELECT json_group_array(json_array(%s))%s)", sql_take(t, &texts), s.tail);
+	names_add_source(t, name_of(f), columns)->marker = sql_format(t, "%s.key", alias);
+	return (struct table){sql_format(t, "json_each(%s) AS %s", rows, alias), columns};
+}
+
+/* It sees the outer queries, and with LATERAL also the earlier tables of this one. */
 static struct table translate_subquery(struct translator *t, const struct from_item *f, struct reading reading)
 {
 	struct name_scope *own = t->scope;
+	unsigned uses = own->column_uses;
 	const char *alias = sql_alias(t), *query;
 	const struct source *source;
 	struct selection s;
 
-	t->scope = own->outer;
+	t->scope = f->is_lateral ? own : own->outer;
 	s = translate_query(t, f->query);
 	t->scope = own;
+	if (own->column_uses != uses)
+		return translate_lateral(t, f, s, alias);
 	selection_make_known(t, &s);
 	query = selection_sql(t, &s, false);
 	source = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias));
@@ -105,7 +168,7 @@ static struct table translate_subquery(struct translator *t, const struct from_i
 		query = sql_format(t, "SELECT * FROM (%s) AS %s WHERE %s", query, alias,
 		                   volatile_filter(t, &s, source, reading.where, reading.is_alone));
 	query = volatile_subquery(t, query, reading.is_alone ? VOLATILE_ALONE : VOLATILE_JOINED);
-	return (struct table){.sql = sql_format(t, "%s AS %s", query, alias), .columns = source->columns};
+	return read_source(t, f, reading, query, alias);
 }
 
 /* Any other function is a set of one value. */
@@ -115,28 +178,20 @@ static struct table translate_function(struct translator *t, const struct from_i
 	struct list sets = function_sets(t, f->call), columns = {0};
 	const char *alias = sql_alias(t), *rows;
 	struct buf arrays = {0};
-	size_t i;
+	struct source *source;
 
-	for (i = 0; i < sets.count; i++) {
+	for (size_t i = 0; i < sets.count; i++) {
 		const struct column *set = sets.items[i];
-		struct expr x =
-		        coerce_from_element(t, sql_format(t, "(%s.value ->> %zu)", alias, i), element_type(set->expr.type.oid));
+		const char *name = sets.count == 1 ? name_of(f) : f->name;
 
-		list_add(&t->arena, &columns,
-		         column_new(t,
-		                    set->name != NULL ? set->name
-		                    : sets.count == 1 ? name_of(f)
-		                                      : f->name,
-		                    x));
+		add_element(t, &columns, set->name != NULL ? set->name : name, element_type(set->expr.type.oid), alias);
 		buf_printf(&arrays, "%s%s", i > 0 ? ", " : "", set->expr.sql);
 	}
 	if (sets.count == 0) {
 		struct expr x = coerce_known(t, translate_term(t, f->call));
-		const char *value = sql_format(t, "(%s.value ->> 0)", alias);
 
-		x.type.oid = sqltype_is_reg(x.type.oid) ? OID_OID : x.type.oid;
-		list_add(&t->arena, &columns, column_new(t, name_of(f), coerce_from_element(t, value, x.type.oid)));
-		buf_printf(&arrays, FUNCTION_PREFIX "array(" FUNCTION_PREFIX "output(%s, %u, 'UTC'))", x.sql, x.type.oid);
+		add_element(t, &columns, name_of(f), x.type.oid, alias);
+		buf_printf(&arrays, FUNCTION_PREFIX "array(%s)", output_of(t, x));
 	}
 	if (f->has_ordinality)
 		list_add(&t->arena, &columns,
@@ -144,21 +199,13 @@ static struct table translate_function(struct translator *t, const struct from_i
 	rows = sql_format(t, "json_each(" FUNCTION_PREFIX "rows(%s))", sql_take(t, &arrays));
 	if (t->scope->column_uses == uses && volatile_of(t, rows).count > 0)
 		rows = volatile_source(t, sql_format(t, "SELECT key, value FROM %s", rows), VOLATILE_ONCE);
-	return (struct table){.sql = sql_format(t, "%s AS %s", rows, alias),
-	                      .columns = names_add_source(t, name_of(f), columns)->columns};
+	source = names_add_source(t, name_of(f), columns);
+	source->marker = sql_format(t, "%s.key", alias);
+	source->is_scalar = columns.count == 1;
+	return (struct table){sql_format(t, "%s AS %s", rows, alias), columns};
 }
 
 /* --- joins --- */
-
-static bool has_name(const struct list *names, const char *name)
-{
-	size_t i;
-
-	for (i = 0; i < names->count; i++)
-		if (strcmp(names->items[i], name) == 0)
-			return true;
-	return false;
-}
 
 static void add_except(struct translator *t, struct list *to, const struct list *columns, const struct list *names)
 {
@@ -204,21 +251,31 @@ static const char *merge(struct translator *t, const struct from_item *f, const 
 	return operator_compare(t, "=", a->expr, b->expr).sql;
 }
 
-static struct table translate_join(struct translator *t, const struct from_item *f, const struct term *where)
+static struct table translate_join(struct translator *t, const struct from_item *f, struct reading reading)
 {
 	static const char *const words[] = {"JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN"};
-	struct list before = t->scope->columns, names;
+	struct reading left = {.is_optional = reading.is_optional || f->join >= JOIN_RIGHT};
+	struct reading right = {.is_optional = reading.is_optional || f->join == JOIN_LEFT || f->join == JOIN_FULL};
+	struct list before = t->scope->columns, visible = {0}, names;
+	size_t out_of_reach = t->scope->out_of_reach, i;
 	struct table sides[2], joined = {0};
 	const char *on = "";
-	size_t i;
 
 	/* WHERE also sees the null rows that an outer join adds, and USING may give a column another type. */
-	where = f->is_natural || f->using.count > 0 ? NULL : where;
-	sides[0] = translate_item(t, f->left,
-	                          (struct reading){.where = f->join == JOIN_INNER || f->join == JOIN_LEFT ? where : NULL});
-	t->scope->columns = sides[0].columns; /* for a function on the right */
-	sides[1] = translate_item(t, f->right,
-	                          (struct reading){.where = f->join == JOIN_INNER || f->join == JOIN_RIGHT ? where : NULL});
+	reading.where = f->is_natural || f->using.count > 0 ? NULL : reading.where;
+	left.where = left.is_optional ? NULL : reading.where;
+	right.where = right.is_optional ? NULL : reading.where;
+	sides[0] = translate_item(t, f->left, left);
+
+	/* The right side sees the earlier tables, unless it is computed without them. */
+	add_except(t, &visible, &before, &(struct list){0});
+	add_except(t, &visible, &sides[0].columns, &(struct list){0});
+	t->scope->columns = visible;
+	if (f->join >= JOIN_RIGHT || f->right->kind == FROM_JOIN)
+		t->scope->out_of_reach = t->scope->sources.count;
+	sides[1] = translate_item(t, f->right, right);
+	t->scope->out_of_reach = out_of_reach;
+
 	names = f->is_natural ? common_names(t, &sides[0], &sides[1]) : f->using;
 	for (i = 0; i < names.count; i++)
 		on = sql_format(t, "%s %s %s", on, i > 0 ? "AND" : "ON", merge(t, f, sides, names.items[i], &joined.columns));
@@ -227,7 +284,6 @@ static struct table translate_join(struct translator *t, const struct from_item 
 	t->scope->columns = joined.columns;
 	on = f->on != NULL ? translate_clause(t, "ON", f->on) : on;
 	t->scope->columns = before;
-	joined.has_right_join = sides[0].has_right_join || f->join >= JOIN_RIGHT;
 	joined.sql = sql_format(t, f->right->kind == FROM_JOIN ? "%s %s (%s)%s" : "%s %s %s%s", sides[0].sql, words[f->join],
 	                        sides[1].sql, on);
 	return joined;
@@ -235,10 +291,10 @@ static struct table translate_join(struct translator *t, const struct from_item 
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading)
 {
-	struct table table = f->kind == FROM_TABLE      ? translate_table(t, f)
+	struct table table = f->kind == FROM_TABLE      ? translate_table(t, f, reading)
 	                     : f->kind == FROM_QUERY    ? translate_subquery(t, f, reading)
 	                     : f->kind == FROM_FUNCTION ? translate_function(t, f)
-	                                                : translate_join(t, f, reading.where);
+	                                                : translate_join(t, f, reading);
 
 	from_rename(t, &table.columns, &f->column_aliases);
 	return table;
@@ -251,18 +307,28 @@ const struct from_item *from_only_item(const struct query *q)
 	return f != NULL && f->kind != FROM_JOIN ? f : NULL;
 }
 
+static bool has_right_join(const struct from_item *f)
+{
+	return f->kind == FROM_JOIN && (f->join >= JOIN_RIGHT || has_right_join(f->left));
+}
+
 /* In SQLite a comma binds like JOIN, which matters only in front of a RIGHT or FULL JOIN. */
 const char *from_translate(struct translator *t, const struct query *q)
 {
-	const struct reading reading = {q->where, from_only_item(q) != NULL};
+	const struct reading reading = {.where = q->where, .is_alone = from_only_item(q) != NULL};
+	size_t targets = t->scope->sources.count; /* of UPDATE or DELETE */
 	struct buf sql = {0};
 	size_t i;
 
 	for (i = 0; i < q->from.count; i++) {
-		struct table table = translate_item(t, q->from.items[i], reading);
+		bool is_apart = i > 0 && has_right_join(q->from.items[i]);
+		struct table table;
 
+		t->scope->out_of_reach = is_apart ? t->scope->sources.count : targets;
+		table = translate_item(t, q->from.items[i], reading);
 		add_except(t, &t->scope->columns, &table.columns, &(struct list){0});
-		buf_printf(&sql, i > 0 && table.has_right_join ? "%s(%s)" : "%s%s", i > 0 ? ", " : "", table.sql);
+		buf_printf(&sql, is_apart ? "%s(%s)" : "%s%s", i > 0 ? ", " : "", table.sql);
 	}
+	t->scope->out_of_reach = 0;
 	return sql_take(t, &sql);
 }

@@ -1,5 +1,10 @@
 #include "store/frontend/translate/names.h"
 
+#include "store/frontend/function/function.h"
+#include "store/frontend/parse/parser.h"
+#include "store/frontend/translate/coerce.h"
+#include "store/frontend/value/json_text.h"
+
 #include <string.h>
 #include <strings.h>
 
@@ -40,7 +45,7 @@ struct source *names_add_source(struct translator *t, const char *name, struct l
 
 	if (name[0] != '\0' && find_source(t->scope, name) != NULL)
 		translator_fail(t, "42712", "table name \"%s\" specified more than once", name);
-	*s = (struct source){name, columns};
+	*s = (struct source){.name = name, .columns = columns, .number = t->scope->sources.count};
 	for (i = 0; i < columns.count; i++)
 		((struct column *)columns.items[i])->source = s;
 	list_add(&t->arena, &t->scope->sources, s);
@@ -123,32 +128,104 @@ static struct expr fail_table(struct translator *t, const char *name)
 	return translator_fail(t, "42P01", "missing FROM-clause entry for table \"%s\"", name);
 }
 
+static struct expr refuse(struct translator *t, const char *construct, const char *advice)
+{
+	struct sqlerr e;
+
+	sqlerr_set(&e, "0A000", "%s is not supported", construct);
+	sqlerr_hint(&e, "%s", advice);
+	return translator_fail_as(t, &e);
+}
+
+/* What a reference means: a column, else the whole row of a source, else nothing. */
+struct meaning {
+	struct name_scope *scope;
+	const struct source *source;
+	const struct column *column;
+};
+
+/* As in PostgreSQL, a column of any enclosing query comes before a table. */
+static struct meaning resolve(struct translator *t, const struct term *reference)
+{
+	const char *qualifier = reference->qualifier;
+	struct meaning m = {0};
+
+	for (m.scope = t->scope; m.scope != NULL && !reference->is_all; m.scope = m.scope->outer) {
+		m.source = qualifier != NULL ? find_source(m.scope, qualifier) : NULL;
+		if (qualifier != NULL && m.source == NULL)
+			continue;
+		m.column = names_find(t, m.source != NULL ? &m.source->columns : &m.scope->columns, reference->name,
+		                      reference->is_quoted);
+		if (m.column != NULL || m.source != NULL)
+			return m;
+	}
+	for (m.scope = t->scope; m.scope != NULL && qualifier == NULL; m.scope = m.scope->outer) {
+		m.source = find_source(m.scope, reference->name);
+		if (m.source == NULL)
+			continue;
+		m.column = m.source->is_scalar ? m.source->columns.items[0] : NULL;
+		break;
+	}
+	return m;
+}
+
+const struct source *names_row(struct translator *t, const struct term *term)
+{
+	struct meaning m = term->may_be_row ? resolve(t, term) : (struct meaning){0};
+
+	return m.column == NULL ? m.source : NULL;
+}
+
+/* The keys of a table's or view's row are the declared names, whatever the query calls the columns. */
+static const struct column *row_as_json(struct translator *t, const struct source *s)
+{
+	struct buf members = {0};
+	struct column *row;
+	const char *sql;
+
+	for (size_t i = 0; i < s->columns.count; i++) {
+		const struct column *c = s->columns.items[i];
+		const char *name = c->expr.column != NULL ? c->expr.column->name : c->name;
+		struct buf key = {0};
+
+		json_text_quote(name, strlen(name) > PARSER_NAME_MAX ? str_border(name, PARSER_NAME_MAX) : strlen(name), &key);
+		buf_puts(&key, ":");
+		buf_printf(&members, ", %s || coalesce(%s, 'null')", sql_quote(t, sql_take(t, &key), '\''),
+		           coerce_to_json(t, c->expr));
+	}
+	sql = sql_format(t, "('{' || " FUNCTION_PREFIX "concat(','%s) || '}')", sql_take(t, &members));
+	if (s->marker != NULL)
+		sql = sql_format(t, "iif(%s IS NULL, NULL, %s)", s->marker, sql);
+	row = column_new(t, sql_format(t, "%s.*", s->name), expr_of(OID_JSON, sql));
+	row->source = s;
+	return row;
+}
+
 struct expr names_column(struct translator *t, const struct term *reference)
 {
 	const char *qualifier = reference->qualifier, *name = reference->name;
-	struct name_scope *scope;
+	struct meaning m = resolve(t, reference);
+	const struct column *c = m.column;
 
-	for (scope = t->scope; scope != NULL; scope = scope->outer) {
-		const struct source *s = qualifier != NULL ? find_source(scope, qualifier) : NULL;
-		const struct column *c;
-
-		if (qualifier != NULL && s == NULL)
-			continue;
-		c = names_find(t, s != NULL ? &s->columns : &scope->columns, name, reference->is_quoted);
-		if (c != NULL) {
-			scope->column_uses++;
-			t->column_count++;
-			names_note_use(scope, c);
-			return c->expr;
-		}
-		if (s != NULL)
-			return translator_fail(t, "42703", "column %s.%s does not exist", qualifier, name);
-	}
-	if (qualifier != NULL)
-		return fail_table(t, qualifier);
-	if (find_source(t->scope, name) != NULL)
-		return translator_refuse(t, "a whole row as a value");
-	return translator_fail(t, "42703", "column \"%s\" does not exist", name);
+	if (c == NULL && m.source == NULL && (qualifier != NULL || reference->is_all))
+		return fail_table(t, qualifier != NULL ? qualifier : name);
+	if (c == NULL && qualifier != NULL)
+		return translator_fail(t, "42703", "column %s.%s does not exist", qualifier, name);
+	if (c == NULL && m.source == NULL)
+		return translator_fail(t, "42703", "column \"%s\" does not exist", name);
+	if (c != NULL && reference->needs_row)
+		return translator_fail(t, "42883", "function row_to_json(%s) does not exist", type_title(t, c->expr.type.oid));
+	if (c == NULL && (!reference->may_be_row || t->in->is_stored))
+		return refuse(t, "a whole row in this place",
+		              "Name the columns. Only a statement's to_json(), json_agg() and their relatives take a row.");
+	c = c != NULL ? c : row_as_json(t, m.source);
+	if (c->source != NULL && c->source->number < m.scope->out_of_reach)
+		return refuse(t, sql_format(t, "a reference to \"%s\" from this part of FROM", c->source->name),
+		              "Join the subquery or function to that table with JOIN or LEFT JOIN, without parentheses.");
+	m.scope->column_uses++;
+	t->column_count++;
+	names_note_use(m.scope, c);
+	return c->expr;
 }
 
 struct list names_star(struct translator *t, const struct term *star)

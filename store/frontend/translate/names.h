@@ -20,6 +20,9 @@ struct column {
 struct source {
 	const char *name;
 	struct list columns;
+	size_t number;      /* its position in the scope */
+	const char *marker; /* SQL that is NULL in the rows that an outer join adds; NULL: it adds none */
+	bool is_scalar;     /* a function whose name stands for its only column */
 };
 
 struct named_query {
@@ -34,6 +37,7 @@ struct name_scope {
 	struct list sources, queries;
 	struct list columns;  /* that can be named without a table */
 	unsigned column_uses; /* references to its columns so far, also from subqueries */
+	size_t out_of_reach;  /* so many of the first sources cannot be used in the current part of FROM */
 	bool is_in_key;       /* of GROUP BY */
 	bool may_bind;        /* in the VALUES of an INSERT, where every assignment is sure to run */
 
@@ -59,6 +63,9 @@ struct source *names_add_table(struct translator *t, const char *name, const str
 /* NULL: there is none. 42702: there are several. An unquoted name also finds one that SQLite's dialect declared in another
  * case. */
 struct column *names_find(struct translator *t, const struct list *columns, const char *name, bool is_quoted);
+
+/* The source whose whole row the term means; NULL: none. Where the term may_be_row, names_column() returns the row as json. */
+const struct source *names_row(struct translator *t, const struct term *term);
 
 struct expr names_column(struct translator *t, const struct term *reference);
 struct list names_star(struct translator *t, const struct term *star);
