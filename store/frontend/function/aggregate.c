@@ -190,6 +190,7 @@ static int append_row(struct buf *out, struct row *row, struct sqlerr *e)
 		buf_puts(out, text);
 		break;
 	case COLLECT_JSON_ARRAY:
+		extra = text != NULL ? extra : ", "; /* PostgreSQL starts no new line for NULL */
 		buf_printf(out, "%s%s", out->len > 0 ? extra : "[", text != NULL ? text : "null");
 		break;
 	default:

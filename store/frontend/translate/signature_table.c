@@ -185,6 +185,7 @@ const struct signature signatures[] = {
         {"json_array_length", "j", 'i', "json_array_length(@rows(@json_members($1, '[', 1)) || substr($1, 1, 0))", NULL},
         {"jsonb_typeof", "J", 't', "@json_typeof($1)", NULL},
         {"jsonb_array_length", "J", 'i', "json_array_length(@rows(@json_members($1, '[', 1)) || substr($1, 1, 0))", NULL},
+        {"row_to_json", "j", 'j', "$1", NULL}, /* names_column() has made the row json */
         {"to_json", "X", 'j', "$1", NULL},
         {"to_jsonb", "X", 'J', "@cast($1, 114, 3802, -1, 0, 0, 'UTC')", NULL},
 

@@ -203,7 +203,7 @@ def test_examples(store, reference):  # noqa: F811
     assert not different, "\n".join(different)
 
 
-@pytest.mark.parametrize("sql", ["SELECT vm FROM vm", "SELECT 1 FROM vm, LATERAL (SELECT vm.id) l", "SELECT 'a' SIMILAR TO 'a'",
+@pytest.mark.parametrize("sql", ["SELECT vm FROM vm", "SELECT 'a' SIMILAR TO 'a'",
                                  "INSERT INTO vm (id, price) VALUES (9, 12345678901234567.89)",
                                  "WITH d AS (DELETE FROM vm RETURNING id) SELECT * FROM d",
                                  "SELECT id FROM vm ORDER BY tags", "SELECT '(1,2)'::point",
