@@ -17,9 +17,9 @@ static void check(int code)
 static void make_tables(mha *m)
 {
 	const mha_statement tables[] = {
-	        {"CREATE TABLE IF NOT EXISTS hosts (name TEXT PRIMARY KEY, address TEXT) STRICT", NULL, 0},
+	        {"CREATE TABLE IF NOT EXISTS hosts (name TEXT PRIMARY KEY, address TEXT)", NULL, 0},
 	        {"CREATE TABLE IF NOT EXISTS vms (name TEXT PRIMARY KEY, host TEXT NOT NULL REFERENCES hosts, "
-	         "memory_mb INTEGER NOT NULL CHECK (memory_mb > 0)) STRICT",
+	         "memory_mb INTEGER NOT NULL CHECK (memory_mb > 0))",
 	         NULL, 0},
 	};
 
@@ -30,8 +30,10 @@ static void add_vm(mha *m, const char *name, const char *host, int64_t memory_mb
 {
 	const mha_value values[] = {mha_text(name), mha_text(host), mha_int(memory_mb)};
 	const mha_statement both[] = {
-	        {"INSERT INTO hosts (name) VALUES (?) ON CONFLICT DO NOTHING", &values[1], 1},
-	        {"INSERT OR REPLACE INTO vms (name, host, memory_mb) VALUES (?, ?, ?)", values, 3},
+	        {"INSERT INTO hosts (name) VALUES ($1) ON CONFLICT DO NOTHING", &values[1], 1},
+	        {"INSERT INTO vms (name, host, memory_mb) VALUES ($1, $2, $3) "
+	         "ON CONFLICT (name) DO UPDATE SET host = excluded.host, memory_mb = excluded.memory_mb",
+	         values, 3},
 	};
 
 	check(mha_batch(m, both, 2)); /* both or none, also when the power fails now */

@@ -1,7 +1,7 @@
 """A minimal Python binding for libmha4rdb, based on ctypes.
 
     with connect("hosts=n1,n2,n3 user=app password=...") as db:        # or open_store("/var/lib/appliance")
-        db.execute("INSERT INTO vm (id, name) VALUES (?, ?)", 7, "web")
+        db.execute("INSERT INTO vm (id, name) VALUES ($1, $2)", 7, "web")
         for id, name in db.execute("SELECT id, name FROM vm"): ...
 """
 import ctypes as c

@@ -38,7 +38,7 @@ int main(int argc, char **argv)
 try {
 	handle m = open_store(argc > 1 ? argv[1] : "/tmp/appliance");
 
-	execute(m, "CREATE TABLE IF NOT EXISTS settings (name TEXT PRIMARY KEY, value TEXT) STRICT");
+	execute(m, "CREATE TABLE IF NOT EXISTS settings (name TEXT PRIMARY KEY, value TEXT)");
 	if (argc > 3)
 		execute(m, "INSERT INTO settings VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
 		        {mha_text(argv[2]), mha_text(argv[3])});

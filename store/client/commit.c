@@ -10,12 +10,16 @@
 #include "store/client/internal.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define AGAIN_MS 50
 
+/* The statements on client_commit are SQLite's, whatever the session speaks. A table that the postgresql dialect had created
+ * would be closed to the sessions of the other one. */
+#define DIALECT_SQL "SET LOCAL mha.dialect = 'sqlite'"
 #define CREATE_SQL                                                                                                             \
 	"CREATE TABLE IF NOT EXISTS client_commit (key TEXT PRIMARY KEY, is_applied INTEGER NOT NULL, at INTEGER NOT NULL) "   \
 	"WITHOUT ROWID"
@@ -69,14 +73,13 @@ static void make_key(char *buf, size_t size)
 
 int commit_prepare(struct mha *m)
 {
+	static const mha_statement statements[] = {{DIALECT_SQL, NULL, 0}, {CREATE_SQL, NULL, 0}, {TIDY_SQL, NULL, 0}};
 	int rc;
 
 	if (!m->options.is_certain || m->options.group != NULL)
 		return MHA_OK;
-	m->options.is_certain = false; /* for these two */
-	rc = mha_exec(m, CREATE_SQL, NULL, 0, NULL);
-	if (rc == MHA_OK)
-		rc = mha_exec(m, TIDY_SQL, NULL, 0, NULL);
+	m->options.is_certain = false; /* for this transaction */
+	rc = mha_batch(m, statements, countof(statements));
 	m->options.is_certain = true;
 	return rc == MHA_OK ? rc : fail_wrap(rc, "could not create table client_commit, which commit=certain requires");
 }
@@ -97,8 +100,10 @@ static int ask_store(struct session *s, const struct proof *p, int64_t deadline_
 	const mha_value key = mha_text(p->key);
 	const mha_statement bar = {BAR_SQL, &key, 1}, look = {LOOK_SQL, &key, 1};
 	const struct run first = {&bar, 1, 0, deadline_ms, false}, second = {&look, 1, 0, deadline_ms, false};
-	int rc = session_run(s, &first, NULL, NULL);
+	int rc = session_do(s, "SET mha.dialect = 'sqlite'", deadline_ms, NULL);
 
+	if (rc == MHA_OK)
+		rc = session_run(s, &first, NULL, NULL);
 	return rc == MHA_OK ? session_run(s, &second, ret, NULL) : rc;
 }
 
@@ -165,19 +170,21 @@ static struct list make_list(const struct session *s, const struct run *r, bool 
                              int *ret_first)
 {
 	bool has_key = s->mha->options.is_certain && s->mha->options.group == NULL;
-	struct list l = {mem_alloc(((size_t)r->count + 5) * sizeof *l.items), 0};
+	struct list l = {mem_alloc(((size_t)r->count + 6) * sizeof *l.items), 0};
 
 	if (!has_begun)
 		add(&l, "BEGIN", NULL, 0);
 	*ret_first = l.count;
 	for (int i = 0; i < r->count; i++)
 		l.items[l.count++] = r->statements[i];
-	if (has_key && s->mha->has_dialect)
-		add(&l, "SET LOCAL mha.dialect = 'sqlite'", NULL, 0);
-	if (has_key)
+	if (has_key) {
+		add(&l, DIALECT_SQL, NULL, 0);
 		add(&l, APPLY_SQL, &keys[0], 1);
+	}
 	if (has_key && s->last_key[0] != '\0')
 		add(&l, FORGET_SQL, &keys[1], 1);
+	if (has_key) /* the dialect words the error of a deferred constraint */
+		add(&l, "SET LOCAL mha.dialect = DEFAULT", NULL, 0);
 	return l;
 }
 

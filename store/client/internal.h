@@ -94,7 +94,7 @@ struct mha {
 
 	json_t *settings; /* state.c: name -> value; NULL: none */
 	_Atomic uint64_t settings_version;
-	_Atomic bool is_read_only, has_dialect; /* by one of them */
+	_Atomic bool is_read_only; /* by one of them */
 
 	/* What the primary had written at some time: a replica that has it is at most so old. */
 	char mark[32];

@@ -6,7 +6,7 @@
  *		die(mha_errmsg());
  *	if (mha_connect("hosts=n1,n2,n3 user=app", &m) != MHA_OK)      // or it is a cluster's
  *		die(mha_errmsg());
- *	mha_exec(m, "INSERT INTO vm(id, name) VALUES (?, ?)", (mha_value[]){mha_int(7), mha_text("web")}, 2, NULL);
+ *	mha_exec(m, "INSERT INTO vm(id, name) VALUES ($1, $2)", (mha_value[]){mha_int(7), mha_text("web")}, 2, NULL);
  *
  * Threads: every function may be called from any thread, and one handle from several at once; a transaction, a result and a
  * subscription belong to one thread at a time. In a child after fork, an inherited embedded store, transaction or subscription

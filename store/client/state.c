@@ -122,8 +122,6 @@ static void note_setting_cb(void *arg, const char *name)
 	}
 	if (strncmp(name, "transaction_", strlen("transaction_")) == 0 && strcmp(name, "transaction_timeout") != 0)
 		return;
-	if (strcmp(name, SETTING_DIALECT) == 0)
-		s->mha->has_dialect = true;
 	if (!is_group(s) && strcmp(name, "session_authorization") == 0) /* the store can only reset it */
 		return;
 	if (is_group(s) || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_.")] == '\0')
