@@ -583,13 +583,13 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {restore: {type: string}, repository: {type: string, description: "where the backup came from; its sinks are held back until this repository is taken over"}}}
+            schema: {type: object, properties: {dialect: {type: string, enum: [postgresql, sqlite], description: "of a new store (default: postgresql); refused for a restored or embedded store, which keeps its own"}, restore: {type: string}, repository: {type: string, description: "where the backup came from; its sinks are held back until this repository is taken over"}}}
       responses:
         "200":
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, cluster, uuid], properties: {version: {type: integer}, cluster: {type: string}, uuid: {type: string}, warnings: {type: array, items: {type: string}, description: what to do about credentials after a restore}}}
+              schema: {type: object, required: [version, cluster, uuid], properties: {version: {type: integer}, cluster: {type: string}, uuid: {type: string}, dialect: {type: string, enum: [postgresql, sqlite]}, warnings: {type: array, items: {type: string}, description: what to do about credentials after a restore}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/cluster/stop:
     post:

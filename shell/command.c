@@ -20,8 +20,8 @@
 #define CLEAR_SCREEN   "\033[H\033[J"
 
 static const struct command commands[] = {
-        {"cluster", "init", "", "create a new cluster on this node (run once)", 0, 0, OPT_RESTORE | OPT_IF_NOT_EXISTS,
-         cluster_init},
+        {"cluster", "init", "", "create a new cluster on this node (run once)", 0, 0,
+         OPT_DIALECT | OPT_RESTORE | OPT_IF_NOT_EXISTS, cluster_init},
         {"cluster", "status", "", "show the health, alerts, leader, nodes, VIPs and groups", 0, 0, OPT_WATCH, cluster_status},
         {"cluster", "check", "", "report the health as a monitoring plugin: exit status 0 ok, 1 degraded, 2 down, 3 unknown", 0,
          0, 0, cluster_check},

@@ -27,7 +27,7 @@ Requires(pre):  shadow-utils
 %{?systemd_requires}
 
 %description
-One consensus group keeps a small replicated SQL store (SQLite's dialect,
+One consensus group keeps a small replicated SQL store (which speaks
 PostgreSQL's protocol) and manages the PostgreSQL, MariaDB or MySQL server next
 to it: one primary at a time, and one virtual address to reach it.
 

@@ -140,7 +140,7 @@ static int rebuild_cluster(struct init *n, const struct progress *progress, stru
 
 static int create_cluster(struct init *n, const struct progress *progress, struct err *e)
 {
-	json_t *body = json_object(), *status;
+	json_t *body = json_pack("{s:s*}", "dialect", n->options.dialect), *status;
 	int rc;
 
 	if (n->is_fresh)

@@ -48,6 +48,10 @@ int init_read_flags(const struct setup_options *o, struct first_group *ret, stru
 	if (o->profile != NULL && strcasecmp(o->profile, "fast") != 0 && strcasecmp(o->profile, "default") != 0 &&
 	    strcasecmp(o->profile, "relaxed") != 0)
 		return err_set(e, ERR_INVAL, "--profile must be fast, default or relaxed");
+	if (o->dialect != NULL && !str_is_one_of(o->dialect, "postgresql|sqlite"))
+		return err_set(e, ERR_INVAL, "--dialect must be postgresql or sqlite");
+	if (o->dialect != NULL && o->from != NULL)
+		return err_set(e, ERR_INVAL, "--from takes no --dialect: a restored store keeps its dialect");
 	if (o->compatibility != NULL && o->from != NULL)
 		return err_set(e, ERR_INVAL, "--from takes no --compatibility: a restored database keeps its mode");
 	if (plan_read_name("--group", o->group != NULL ? o->group : "main", ret->name, e) != ERR_OK)

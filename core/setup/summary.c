@@ -156,9 +156,6 @@ static void add_store(struct buf *b, const struct config *c, const json_t *statu
 	           "\nThe built-in SQL store:\n  Create users:  mha-shell user add USER\n  Connect:  psql -h %s -p %u -U USER "
 	           "-d config\n",
 	           vip != NULL ? object_text(vip, "address") : c->address, c->ports.sql);
-	buf_puts(b,
-	         "  It speaks SQLite's SQL. For a program that was written for PostgreSQL, run this before it creates tables:\n"
-	         "    mha-shell sql -c \"ALTER DATABASE config SET mha.dialect = 'postgresql'\"\n");
 }
 
 static void add_next_host(struct buf *b, const struct config *c, const json_t *status)

@@ -53,6 +53,12 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 	int rc;
 
 	(void)args;
+	if (o->dialect != NULL && !str_is_one_of(o->dialect, "postgresql|sqlite")) {
+		json_decref(body);
+		return err_set(e, ERR_INVAL, "--dialect must be postgresql or sqlite");
+	}
+	if (o->dialect != NULL)
+		json_object_set_new(body, "dialect", json_string(o->dialect));
 	if (o->restore != NULL) {
 		char path[PATH_MAX];
 		const char *file = realpath(o->restore, path) != NULL ? path : o->restore;
@@ -68,6 +74,12 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 	if (rc != ERR_OK)
 		return rc;
 	wait_for_lease(sh);
+	if (o->dialect != NULL && strcmp(o->dialect, "sqlite") != 0 && json_object_get(reply, "dialect") == NULL) {
+		json_decref(reply);
+		return err_set(e, ERR_REFUSED,
+		               "the node's older release created the cluster with the sqlite dialect: run ALTER DATABASE "
+		               "config SET mha.dialect = 'postgresql'");
+	}
 	warnings = json_object_get(reply, "warnings");
 	for (size_t i = 0; i < json_array_size(warnings); i++)
 		shell_say("warning: %s", json_string_value(json_array_get(warnings, i)));

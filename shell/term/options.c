@@ -42,6 +42,7 @@ static const struct option_row rows[] = {
         {OPT_TO, 0, 1, "--to", "NODE", "node to promote (default: the best candidate)", TEXT(to)},
         {OPT_RESTORE, 0, 1, "--restore", "FILE", "restore this backup (a file on the node) into the new cluster",
          TEXT(restore)},
+        {OPT_DIALECT, 0, 1, "--dialect", "NAME", "SQL dialect of the new store: postgresql (default) or sqlite", TEXT(dialect)},
         {OPT_FORCE, 0, 0, "--force", "", "proceed even if acknowledged transactions may be lost", FLAG(force)},
         {OPT_CONFIRM, 0, 1, "--confirm", "GROUP",
          "confirm --force in scripts by giving the group name; --yes is not sufficient", TEXT(confirm)},

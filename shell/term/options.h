@@ -59,6 +59,7 @@ enum option_bit {
 #define OPT_IF_NOT_EXISTS (UINT64_C(1) << 40)
 #define OPT_SERVER_LOGS   (UINT64_C(1) << 41)
 #define OPT_SINCE         (UINT64_C(1) << 42)
+#define OPT_DIALECT       (UINT64_C(1) << 43)
 #define OPT_EFFECTIVE     (UINT64_C(1) << 48)
 
 /* Taken by every command. */
@@ -80,7 +81,7 @@ struct options {
 	const char *role, *ttl, *out_dir;
 	unsigned days; /* 0: not said */
 	bool if_not_exists, server_logs, effective;
-	const char *restore;
+	const char *restore, *dialect;
 	const char *credentials, *time, *backup, *position, *as;
 	const char *engine, *port, *vip;
 	const char *sets[OPTIONS_MAX_SETS]; /* NAME=VALUE */

@@ -122,7 +122,8 @@ static void run_unknown_call(struct call *call)
 	call_fail(call, ERR_NOTFOUND, "42883",
 	          "no procedure matches that name and number of arguments; available: mha_init(cluster, uuid, profile), "
 	          "mha_join(uuid, profile), mha_add(id, address), mha_assign(id, role), mha_remove(id), mha_transfer(id), "
-	          "mha_migrate(), mha_roster(), mha_backup(file), mha_init(cluster, uuid, profile, backup)");
+	          "mha_migrate(), mha_roster(), mha_backup(file), mha_init(cluster, uuid, profile, backup), "
+	          "mha_create(cluster, uuid, profile, dialect)");
 }
 
 static void run_unknown_show(struct call *call)
@@ -135,7 +136,7 @@ static const struct command call_commands[] = {
         {"mha_init", 3, admin_run_init},       {"mha_join", 2, admin_run_join},     {"mha_add", 2, admin_run_change},
         {"mha_assign", 2, admin_run_change},   {"mha_remove", 1, admin_run_change}, {"mha_transfer", 1, admin_run_change},
         {"mha_migrate", 0, admin_run_migrate}, {"mha_init", 4, admin_run_restore},  {"mha_backup", 1, admin_run_backup},
-        {"mha_roster", 0, admin_run_roster},   {NULL, 0, run_unknown_call},
+        {"mha_roster", 0, admin_run_roster},   {"mha_create", 4, admin_run_create}, {NULL, 0, run_unknown_call},
 };
 
 static const struct command show_commands[] = {

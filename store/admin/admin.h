@@ -32,8 +32,9 @@ void admin_close(struct admin *a, void (*done)(void *arg), void *arg);
 
 /* CALL name(args): mha_init(cluster, uuid, profile), mha_join(uuid, profile), mha_add(id, address), mha_assign(id, role),
  * mha_remove(id), mha_transfer(id), mha_migrate(), mha_backup(file; '' a name of its own; answers when it has begun),
- * mha_init(cluster, uuid, profile, backup: absolute path). The arguments are copied. An unknown name or a wrong number of
- * arguments -> 42883. No rows. A follower can call mha_transfer with its own id. */
+ * mha_init(cluster, uuid, profile, backup: absolute path), mha_create(cluster, uuid, profile, dialect; '' the default), which
+ * is mha_init with the settings of a new cluster (new_store.h) unless the store is an embedded one. The arguments are copied.
+ * An unknown name or a wrong number of arguments -> 42883. No rows. A follower can call mha_transfer with its own id. */
 void admin_call(struct admin *a, const char *name, const char *const *args, size_t n, admin_cb cb, void *arg);
 
 /* SHOW mha.<what>: "node" (one row), "members", "backup" (the newest since the start) or "restore" (how far); any other name ->

@@ -1,14 +1,16 @@
-/* CALL mha_init, mha_join, mha_migrate. */
+/* CALL mha_create, mha_init, mha_join, mha_migrate. */
 #include "store/admin/admin_internal.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "store/admin/new_store.h"
 #include "store/backup/backup_file.h"
 #include "store/backup/restore.h"
 #include "store/dq/migrate.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define WAIT_STEP_MS       20
 #define LEADER_DEADLINE_MS 10000 /* for the only voter to elect itself */
@@ -90,26 +92,35 @@ void admin_run_init(struct call *call)
 		initialised(call);
 }
 
-/* --- init from a backup: the loading runs in a worker thread, on a store that nobody sees yet --- */
+/* --- a new cluster's settings or a backup: a worker thread writes them into a store that nobody sees yet --- */
 
-struct restoring {
+struct filling {
 	uv_work_t work;
 	struct call *call;
-	struct restore restore;
+	const char *dialect;    /* of a new store */
+	struct restore restore; /* a new store uses its directory, identity and outcome too */
 };
+
+static void create_cb(uv_work_t *work)
+{
+	struct filling *f = work->data;
+	struct restore *r = &f->restore;
+
+	r->e.code = new_store_fill(r->id, r->address, r->dir, f->dialect, &r->e);
+}
 
 static void restore_cb(uv_work_t *work)
 {
-	struct restoring *r = work->data;
+	struct filling *f = work->data;
 
-	restore_run(&r->restore);
+	restore_run(&f->restore);
 }
 
-static void restored_cb(uv_work_t *work, int status)
+static void filled_cb(uv_work_t *work, int status)
 {
-	struct restoring *r = work->data;
-	struct call *call = r->call;
-	struct err e = r->restore.e;
+	struct filling *f = work->data;
+	struct call *call = f->call;
+	struct err e = f->restore.e;
 	bool is_ok = status == 0 && e.code == 0;
 
 	call->is_in_dq = false;
@@ -120,34 +131,66 @@ static void restored_cb(uv_work_t *work, int status)
 		call_fail(call, ERR_REFUSED, "57P03", "the store is stopping");
 	else
 		initialised(call);
-	free(r);
+	free(f);
+}
+
+/* NULL: the call has failed. */
+static struct filling *begin_filling(struct call *call)
+{
+	struct admin *a = call->admin;
+	struct filling *f = mem_alloc(sizeof *f);
+	struct err e = ERR_INIT;
+
+	if (node_init_begin(a->node, call->args[0], call->args[1], call->args[2], f->restore.dir, &e) != 0) {
+		free(f);
+		call_fail_err(call, &e);
+		return NULL;
+	}
+	str_copy(f->restore.address, sizeof f->restore.address, node_raft_address(a->node));
+	f->restore.id = node_id(a->node);
+	f->call = call;
+	f->work.data = f;
+	call->is_in_dq = true;
+	return f;
+}
+
+void admin_run_create(struct call *call)
+{
+	const char *dialect = call->args[3];
+	struct filling *f;
+
+	if (dialect[0] != '\0' && !str_is_one_of(dialect, "postgresql|sqlite")) {
+		call_fail(call, ERR_INVAL, "22023", "the dialect must be postgresql or sqlite");
+	} else if (node_is_embedded(call->admin->node) && dialect[0] != '\0') {
+		call_fail(call, ERR_REFUSED, "55000",
+		          "an embedded store keeps its dialect: omit --dialect, and change it later with ALTER DATABASE config "
+		          "SET mha.dialect");
+	} else if (node_is_embedded(call->admin->node)) {
+		admin_run_init(call);
+	} else if ((f = begin_filling(call)) != NULL) {
+		f->dialect = strcmp(dialect, "sqlite") == 0 ? "sqlite" : "postgresql";
+		uv_queue_work(call->admin->loop, &f->work, create_cb, filled_cb);
+	}
 }
 
 void admin_run_restore(struct call *call)
 {
 	struct admin *a = call->admin;
-	struct restoring *r = mem_alloc(sizeof *r);
 	struct backup_info info;
 	struct err e = ERR_INIT;
-	int rc = backup_file_read(call->args[3], &info, &e);
+	struct filling *f;
 
-	if (rc == 0)
-		rc = node_init_begin(a->node, call->args[0], call->args[1], call->args[2], r->restore.dir, &e);
-	if (rc != 0) {
-		free(r);
+	if (backup_file_read(call->args[3], &info, &e) != 0) {
 		call_fail_err(call, &e);
 		return;
 	}
-	str_copy(r->restore.path, sizeof r->restore.path, call->args[3]);
-	str_copy(r->restore.address, sizeof r->restore.address, node_raft_address(a->node));
-	str_copy(r->restore.node, sizeof r->restore.node, node_name(a->node));
-	r->restore.config = a->config;
-	r->restore.id = node_id(a->node);
-	r->call = call;
-	r->work.data = r;
-	a->restore = &r->restore;
-	call->is_in_dq = true;
-	uv_queue_work(a->loop, &r->work, restore_cb, restored_cb);
+	if ((f = begin_filling(call)) == NULL)
+		return;
+	str_copy(f->restore.path, sizeof f->restore.path, call->args[3]);
+	str_copy(f->restore.node, sizeof f->restore.node, node_name(a->node));
+	f->restore.config = a->config;
+	a->restore = &f->restore;
+	uv_queue_work(a->loop, &f->work, restore_cb, filled_cb);
 }
 
 void admin_run_join(struct call *call)

@@ -72,6 +72,7 @@ void call_finish_row(struct call *call, const char *const *columns, const char *
 /* The commands. */
 void admin_show_node(struct call *call);
 void admin_show_members(struct call *call);
+void admin_run_create(struct call *call);
 void admin_run_init(struct call *call);
 void admin_run_restore(struct call *call); /* mha_init with a backup */
 void admin_run_backup(struct call *call);

@@ -445,6 +445,11 @@ int node_init_end(struct node *n, bool is_ok, struct err *e)
 	return rc;
 }
 
+bool node_is_embedded(const struct node *n)
+{
+	return n->disk.identity.state == IDENTITY_EMBEDDED;
+}
+
 bool node_needs_restart(const struct node *n)
 {
 	return n->needs_restart;
@@ -455,7 +460,7 @@ int node_init(struct node *n, const char *cluster, const char *uuid, const char 
 	char dir[PATH_MAX];
 	int rc;
 
-	if (n->disk.identity.state == IDENTITY_EMBEDDED)
+	if (node_is_embedded(n))
 		return take_in(n, cluster, uuid, profile, e);
 	rc = node_init_begin(n, cluster, uuid, profile, dir, e);
 

@@ -54,6 +54,8 @@ int node_init_begin(struct node *n, const char *cluster, const char *uuid, const
                     struct err *e) MUST_USE;
 int node_init_end(struct node *n, bool is_ok, struct err *e) MUST_USE;
 
+bool node_is_embedded(const struct node *n); /* the data is an application's, and no cluster's yet */
+
 /* An init failed when its data may already have been in place. The next start completes or undoes it, as after a crash. */
 bool node_needs_restart(const struct node *n);
 

@@ -244,6 +244,9 @@ class Frontend(Contestant):
             first.ask("CALL mha_add(%s, %s)", member, "%s:%d" % (n.address, n.raft))
             wait_for("%s to vote" % n.name, lambda m=member: first.ask("CALL mha_assign(%s, 'voter')", m) == [])
         wait_for("everybody to know the leader", lambda: all(n.info()["leader_id"] == first.info()["id"] for n in self.nodes))
+        with contextlib.closing(psycopg2.connect(host=first.run, port=first.sql, dbname="config", user="root")) as c:
+            c.autocommit = True
+            c.cursor().execute("ALTER DATABASE config SET mha.dialect = 'postgresql'")  # a baseline may lack mha_create
 
     def stop(self):
         if self.control:

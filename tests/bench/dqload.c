@@ -298,7 +298,8 @@ static int dq_receive(void *client, bool *ret_is_done, struct err *e)
 	return rc;
 }
 
-const struct load_driver dqload_driver = {.connect = dq_conn_make,
+const struct load_driver dqload_driver = {.create_written = LOAD_SQL_CREATE("INTEGER"),
+                                          .connect = dq_conn_make,
                                           .close = dq_conn_drop,
                                           .exec = dq_run_text,
                                           .prepare = dq_prepare,

@@ -218,13 +218,13 @@ static int run_clients(struct plan *p, struct err *e)
 /* Tables, and rows to read. What earlier runs wrote goes away, so that each begins with the same database. */
 static int set_up(struct plan *p, struct err *e)
 {
-	static const char *const make[] =
+	const char *const make[] =
 	        {"CREATE TABLE IF NOT EXISTS bench_read (id INTEGER PRIMARY KEY, data TEXT NOT NULL, n INTEGER DEFAULT 0)",
 	         "CREATE TABLE IF NOT EXISTS bench_log (id INTEGER, n INTEGER)",
 	         "CREATE TABLE IF NOT EXISTS bench_typed (n BIGINT, at TIMESTAMPTZ, is_up BOOLEAN, key UUID, doc JSONB)",
 	         "DELETE FROM bench_log",
 	         "DELETE FROM bench_typed",
-	         "CREATE TABLE IF NOT EXISTS bench_written (id INTEGER PRIMARY KEY, data TEXT NOT NULL)",
+	         p->driver->create_written,
 	         "DELETE FROM bench_written",
 	         "DELETE FROM bench_read"};
 	char data[LOAD_DATA_BYTES + 1], fill[sizeof SETUP_SQL_READ + 2 * LOAD_DATA_BYTES + 32];

@@ -15,6 +15,8 @@
 enum load_step { LOAD_BEGIN, LOAD_INSERT, LOAD_COMMIT, LOAD_SELECT, LOAD_TYPED, LOAD_UPDATE, LOAD_LOG, LOAD_STEP_COUNT };
 
 /* The statements, the same for every contestant but for the way parameters are written. */
+#define LOAD_SQL_CREATE(key_type) "CREATE TABLE IF NOT EXISTS bench_written (id " key_type " PRIMARY KEY, data TEXT NOT NULL)"
+
 #define LOAD_SQL_INSERT "INSERT INTO bench_written (data) VALUES "
 #define LOAD_SQL_SELECT "SELECT data FROM bench_read WHERE id = "
 
@@ -26,6 +28,7 @@ struct load_row {
 
 /* One connection. connect, exec and prepare wait for the server; a client that returned an error is only good for close. */
 struct load_driver {
+	const char *create_written; /* bench_written, whose key the server generates */
 	int (*connect)(const char *target, void **ret, struct err *e);
 	void (*close)(void *client); /* NULL is fine */
 	int (*exec)(void *client, const char *sql, struct err *e);

@@ -104,7 +104,8 @@ static int pg_receive(void *client, bool *ret_is_done, struct err *e)
 
 int main(int argc, char **argv)
 {
-	static const struct load_driver driver = {.connect = pg_connect,
+	static const struct load_driver driver = {.create_written = LOAD_SQL_CREATE("BIGSERIAL"),
+	                                          .connect = pg_connect,
 	                                          .close = pg_close,
 	                                          .exec = pg_exec,
 	                                          .prepare = pg_prepare,

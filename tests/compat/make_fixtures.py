@@ -33,6 +33,7 @@ def write_json(path, fields):
 
 def fill_cluster(lab):
     """Data, a user, a policy and a token."""
+    contents.executor(lab, "config")("ALTER DATABASE config SET mha.dialect = 'sqlite'")
     contents.fill(contents.executor(lab, "config"), 1400)
     contents.shell(lab, "user", "add", "alice", input=contents.PASSWORD + "\n")
     contents.shell(lab, "user", "grant", "alice", "readonly")

@@ -48,9 +48,9 @@ class Node:
         assert not check or done.returncode == 0, done.stderr
         return done
 
-    def init(self):
+    def init(self, *options):
         def done():
-            said = self.shell("-y", "cluster", "init", check=False)
+            said = self.shell("-y", "cluster", "init", *options, check=False)
             return said.returncode == 0 or "member of a cluster" in said.stderr
         wait_for("cluster init", done)
         wait_for("a controller", lambda: self.shell("cluster", "status", check=False).returncode == 0)

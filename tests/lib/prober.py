@@ -39,11 +39,10 @@ EXTRA_INTERVALS = 4  # further connections (--connections) write, and try to rec
 
 TABLE = {
     "postgresql": "CREATE TABLE IF NOT EXISTS probe (run text NOT NULL, id bigint NOT NULL, PRIMARY KEY (run, id))",
-    "store": "CREATE TABLE IF NOT EXISTS probe (run TEXT NOT NULL, id INTEGER NOT NULL, PRIMARY KEY (run, id)) STRICT",
     "mysql": "CREATE TABLE IF NOT EXISTS probe (run varchar(100) NOT NULL, id bigint NOT NULL, PRIMARY KEY (run, id))",
 }
 TABLE["mariadb"] = TABLE["mysql"]
-TABLE["opengauss"] = TABLE["postgresql"]
+TABLE["opengauss"] = TABLE["store"] = TABLE["postgresql"]
 # The server says in the acknowledged statement itself who it is: its name, and its timeline, which every promotion changes.
 # The store has one queue wherever one connects, so there is nothing to ask.
 INSERT = {

@@ -33,9 +33,9 @@ LIMIT_S, PAUSE_S = 0.4, 0.002
 SLEEPY_LIMIT_S, SLEEPY_PAUSE_S = 8.0, 3.0
 NOTHING_DONE = ("57P03", "40001", "55P03", "25006")
 SCHEMA = (
-    "CREATE TABLE registers (k TEXT PRIMARY KEY, v INTEGER)",
+    "CREATE TABLE registers (k TEXT PRIMARY KEY, v bigint)",
     "INSERT INTO registers (k) VALUES " + ", ".join(f"('r{i}')" for i in range(REGISTERS)),
-    "CREATE TABLE list (id INTEGER PRIMARY KEY, v INTEGER)",
+    "CREATE TABLE list (id serial PRIMARY KEY, v bigint)",
 )
 
 

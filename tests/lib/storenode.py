@@ -139,6 +139,12 @@ def init(node, profile="fast"):
     wait_for(lambda: node.info()["is_leader"] == "t", "the first node to lead")
 
 
+def create(node, dialect="", profile="fast"):
+    """With the settings of a new cluster. init() stores none, like the releases up to 0.5."""
+    node.do("CALL mha_create(%s, %s, %s, %s)", "lab", str(uuid.uuid4()), profile, dialect)
+    wait_for(lambda: node.info()["is_leader"] == "t", "the first node to lead")
+
+
 def leader_of(nodes):
     return wait_for(lambda: next((n for n in nodes if n.is_alive() and n.info()["is_leader"] == "t"), None), "a leader")
 

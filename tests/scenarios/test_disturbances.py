@@ -106,8 +106,8 @@ def test_a_short_expiry_during_a_large_commit_keeps_the_sessions(group):
     def sent_bytes():
         return int(re.search(r"Sent (\d+)", group.run("exec", leader, *"tc -s qdisc show dev eth0".split()).stdout)[1])
 
-    group.store_sql("CREATE TABLE image (data BLOB)")
-    sql = "WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 30) INSERT INTO image SELECT randomblob(1000000) FROM g"
+    group.store_sql("CREATE TABLE image (data text)")
+    sql = "WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 30) INSERT INTO image SELECT repeat('x', 1000000) FROM g"
     leader = group.wait_primary_leads()["leader"]
     group.run("exec", leader, *"tc qdisc add dev eth0 root tbf rate 25mbit burst 128k latency 20ms".split())
     with ThreadPoolExecutor(1) as pool, harmless(group) as pid:

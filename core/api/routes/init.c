@@ -41,6 +41,8 @@
 	"SELECT json_group_array(text) FROM event JOIN (SELECT id, at, generation FROM event WHERE text GLOB 'restored from "  \
 	"a backup of *' ORDER BY id DESC LIMIT 1) AS restore USING (at, generation) WHERE event.id <> restore.id"
 
+#define DIALECT_SQL "SELECT coalesce(dialect, 'sqlite') FROM secret_login"
+
 static bool is_initialising; /* a `cluster init` is being carried out */
 
 struct init_job {
@@ -148,8 +150,8 @@ static void registered(void *arg, const struct store_answer *got)
 		trust_files_remove(this_node->config, TRUST_INIT);
 		log_info("cluster", "initialized cluster %s", j->uuid);
 		api_json(j->http, 200,
-		         json_pack("{s:s,s:s,s:o*}", "cluster", this_node->config->cluster, "uuid", j->uuid, "warnings",
-		                   json_loads(PQgetvalue(got->res, 0, 0), 0, NULL)));
+		         json_pack("{s:s,s:s,s:s,s:o*}", "cluster", this_node->config->cluster, "uuid", j->uuid, "dialect",
+		                   PQgetvalue(got->res, 0, 1), "warnings", json_loads(PQgetvalue(got->res, 0, 0), 0, NULL)));
 		leader_reload("the cluster was initialized; reloading the cluster state");
 		roster_refresh();
 	}
@@ -268,7 +270,7 @@ static void register_all(struct init_job *j)
 	        "on ' || ?);",
 	        now, c->cluster, c->node);
 	audit_put(j->http, &b);
-	buf_puts(&b, RESTORE_WARNINGS_SQL);
+	buf_puts(&b, "SELECT (" RESTORE_WARNINGS_SQL "), (" DIALECT_SQL ")");
 	records_query(b.data, INIT_MS, registered, j);
 	explicit_bzero(b.data, b.len);
 	buf_done(&b);
@@ -302,13 +304,13 @@ static void bootstrapped(void *arg, const struct store_answer *got)
 static void bootstrap(struct init_job *j)
 {
 	const struct config *c = this_node->config;
+	json_auto_t *body = json_loads(http_body(j->http), 0, NULL);
 	struct buf b = {0};
 
-	sql_add(&b, "CALL mha_init(?, ?, ?", c->cluster, j->uuid, c->profile);
-	if (j->restore != NULL) {
-		sql_add(&b, ", ?", j->restore);
-	}
-	buf_puts(&b, ")");
+	if (j->restore != NULL)
+		sql_add(&b, "CALL mha_init(?, ?, ?, ?)", c->cluster, j->uuid, c->profile, j->restore);
+	else
+		sql_add(&b, "CALL mha_create(?, ?, ?, ?)", c->cluster, j->uuid, c->profile, object_text(body, "dialect"));
 	records_query(b.data, j->restore != NULL ? RESTORE_MS : INIT_MS, bootstrapped, j);
 	buf_done(&b);
 }
@@ -390,7 +392,7 @@ static bool has_other_members(void)
 	       (roster_load(this_node->config, &roster, NULL) == ERR_OK && roster.count > 1);
 }
 
-void api_init(struct http_request *r)
+static void start_init(struct http_request *r)
 {
 	const struct config *config = this_node->config;
 	struct init_job *j;
@@ -437,4 +439,38 @@ void api_init(struct http_request *r)
 	}
 	STR_COPY(j->uuid, this_node->member.uuid);
 	records_query("SELECT count(*) FROM cluster", INIT_MS, counted, j);
+}
+
+/* A repeated init must not report a cluster as the one that it was asked for when that has another dialect. */
+static void dialect_read(void *arg, const struct store_answer *got)
+{
+	struct http_request *r = arg;
+	json_auto_t *body = json_loads(http_body(r), 0, NULL);
+
+	if (!store_has_row(got))
+		api_errorf(r, ERR_NOQUORUM, "repeat the command, or omit --dialect",
+		           "this node is already a member of a cluster, and could not read its dialect: %s", got->message);
+	else if (strcmp(PQgetvalue(got->res, 0, 0), object_text(body, "dialect")) != 0)
+		api_errorf(r, ERR_REFUSED, NULL,
+		           "this node is already a member of a cluster, whose store has the %s dialect: omit --dialect, and "
+		           "change it with ALTER DATABASE config SET mha.dialect",
+		           PQgetvalue(got->res, 0, 0));
+	else
+		start_init(r);
+}
+
+void api_init(struct http_request *r)
+{
+	json_auto_t *body = json_loads(http_body(r), 0, NULL);
+	bool has_dialect = json_object_get(body, "dialect") != NULL;
+
+	if (has_dialect && !str_is_one_of(object_text(body, "dialect"), "postgresql|sqlite"))
+		api_error(r, ERR_INVAL, "the dialect must be postgresql or sqlite", NULL);
+	else if (has_dialect && json_object_get(body, "restore") != NULL)
+		api_error(r, ERR_INVAL, "a restored store keeps the dialect of its backup",
+		          "omit --dialect, and change it later with ALTER DATABASE config SET mha.dialect");
+	else if (has_dialect && this_node->member.is_member && !config_is_arbiter(this_node->config))
+		records_look_local(DIALECT_SQL, dialect_read, r);
+	else
+		start_init(r);
 }

@@ -21,7 +21,7 @@ PORTS = (7400, 7401, 5433)
 @pytest.fixture(scope="module", name="lab")
 def one_node():
     with Lab(nodes=1, engine="none", profile="relaxed") as lab:
-        lab.store_sql("CREATE TABLE bad (id INTEGER PRIMARY KEY, text TEXT) STRICT")
+        lab.store_sql("CREATE TABLE bad (id serial PRIMARY KEY, text text)")
         yield lab
 
 
@@ -109,9 +109,10 @@ def test_two_hundred_idle_connections_do_not_keep_a_client_out(lab, port):
     "DELETE FROM sqlite_schema", "DROP TABLE sqlite_sequence", "SELECT * FROM nowhere", "INSERT INTO bad (id) VALUES ('no number')",
     "SELEC 1", "SELECT 'never ends", "", ";;;", "COMMIT", "SELECT randomblob(2000000000)",
 ])
-def test_a_harmful_statement_is_refused_and_the_session_goes_on(lab, statement):
+@pytest.mark.parametrize("dialect", ["postgresql", "sqlite"])
+def test_a_harmful_statement_is_refused_and_the_session_goes_on(lab, statement, dialect):
     done = lab.run("client", "psql", "-XqAt", "host=%s port=%s user=app dbname=config connect_timeout=3" % (lab.vip, lab.env["LAB_SQL_PORT"]),
-                   "-c", statement, "-c", "SELECT 40 + 2", check=False)
+                   "-c", "SET mha.dialect = " + dialect, "-c", statement, "-c", "SELECT 40 + 2", check=False)
     assert done.stdout.splitlines()[-1:] == ["42"], done.stderr
 
 

@@ -84,7 +84,7 @@ def test_a_large_commit_on_a_slow_link_does_not_stop_the_primary(after_failover)
     """The commit takes longer than the 10 s without commands after which the failsafe needs the member that is off.
     After a failover, the leadership is due to follow the primary during the commit. After a switchover it follows immediately."""
     with Lab(nodes=2, arbiter=True, profile="default") as lab:
-        lab.store_sql("CREATE TABLE image (data BLOB)")
+        lab.store_sql("CREATE TABLE image (data text)")
         before = lab.wait_primary_leads()
         lab.crash("arb")
         values = itertools.count(100)
@@ -101,7 +101,7 @@ def test_a_large_commit_on_a_slow_link_does_not_stop_the_primary(after_failover)
         with lab.probe("load", targets=("postgresql",), arp=False, interval_ms=200) as probe, connect(lab, "client", before["leader"]) as store:
             probe.wait_writing(rows=2)
             store.execute("BEGIN; WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 55) "
-                          "INSERT INTO image SELECT randomblob(1000000) FROM g")
+                          "INSERT INTO image SELECT repeat('x', 1000000) FROM g")
             if after_failover:
                 postpone_transfer()
             with hold(lab) as session:
@@ -118,11 +118,11 @@ def test_a_large_commit_does_not_delay_the_failover_of_a_killed_server():
         def sent_bytes():
             return int(re.search(r"Sent (\d+)", lab.run("exec", old, *"tc -s qdisc show dev eth0".split()).stdout)[1])
 
-        lab.store_sql("CREATE TABLE image (data BLOB)")
+        lab.store_sql("CREATE TABLE image (data text)")
         old = lab.wait_primary_leads()["leader"]
         new, = set(lab.data_hosts) - {old}
         lab.run("exec", old, *"tc qdisc add dev eth0 root tbf rate 25mbit burst 128k latency 20ms".split())
-        sql = "WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 55) INSERT INTO image SELECT randomblob(1000000) FROM g"
+        sql = "WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < 55) INSERT INTO image SELECT repeat('x', 1000000) FROM g"
         commit = threading.Thread(target=lab.store_sql, args=(sql, old, False))
         commit.start()
         wait_for("the commit to be under way", lambda: sent_bytes() > 2e6)

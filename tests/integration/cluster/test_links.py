@@ -17,6 +17,7 @@ from lab import Lab, enter_namespace, wait_for
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 RAFT_PORT = 7401
+SQLITE = "SET mha.dialect = sqlite;"  # for randomblob(), which keeps the snapshots from being compressed
 SOL_PACKET, PACKET_VNET_HDR, ETH_P_ALL = 263, 15, 3
 
 
@@ -67,13 +68,13 @@ def distant(lab, host, round_trip_s):
 
 
 def insert_megabytes(lab, count, check=True):
-    lab.store_sql(f"WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < {count}) "
+    lab.store_sql(f"{SQLITE} WITH RECURSIVE g(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM g WHERE i < {count}) "
                   "INSERT INTO image SELECT randomblob(1000000) FROM g", check=check)
 
 
 def slow_leader(lab, rate):
     leader = lab.wait_primary_leads()["leader"]
-    lab.store_sql("CREATE TABLE image (data BLOB)")
+    lab.store_sql(f"{SQLITE} CREATE TABLE image (data BLOB)")
     run(lab, leader, "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "128k", "latency", "20ms")
     return leader
 

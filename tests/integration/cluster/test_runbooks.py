@@ -96,7 +96,7 @@ def test_restoring_the_store_from_a_file_and_leaving(operator):
     operator.perform(*with_n2_as_n1(restore))
     store.acknowledged[:] = saved
     operator.check()
-    assert store.query("SELECT name FROM sqlite_schema WHERE name = 'later'") == []
+    assert store.query("SELECT tablename FROM pg_tables WHERE tablename = 'later'") == []
 
     operator.runbook("leave.md")
     group.address = "10.77.0.12"

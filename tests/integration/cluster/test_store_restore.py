@@ -99,7 +99,8 @@ def test_no_acknowledged_write_is_missing_from_the_undo(lab):
         finally:
             stop.set()
     restored = values(lab)
-    assert "later" in shell(lab, "token", "list").stdout and sql(lab, "SELECT name FROM sqlite_schema WHERE name GLOB 'mha_r*'") == ""
+    assert "later" in shell(lab, "token", "list").stdout
+    assert sql(lab, "SET mha.dialect = sqlite; SELECT name FROM sqlite_schema WHERE name GLOB 'mha_r*'") == ""
     restore(lab, "--undo")
     replaced = values(lab)
     assert replaced and restored - replaced == restored == written.result() - replaced | {1}
@@ -110,9 +111,10 @@ def test_no_acknowledged_write_is_missing_from_the_undo(lab):
 
 
 def test_export_and_refusals(lab):
-    sql(lab, "UPDATE t SET v = 'x' || hex(randomblob(400000))")
-    value, name = sql(lab, "SELECT v FROM t"), save(lab)
-    sql(lab, "UPDATE t SET v = 2")
+    sql(lab, "CREATE TABLE wide (v text); INSERT INTO wide SELECT string_agg(md5(i::text), '') FROM generate_series(1, 25000) i")
+    value, name = sql(lab, "SELECT v FROM wide"), save(lab)
+    assert len(value) == 800000
+    sql(lab, "DROP TABLE wide")
     for host in lab.hosts[:2]:
         assert value in lab.shell(host, "store", "export", "-", name).stdout
     refused(lab, "no backup", "store", "export", "-", "20010101-000000")
@@ -160,10 +162,10 @@ def test_the_leader_dies_just_after_the_commit(lab):
 
 
 def test_a_full_store(lab):
-    sql(lab, "CREATE TABLE big (id INTEGER PRIMARY KEY, b BLOB)")
+    sql(lab, "CREATE TABLE big (id serial PRIMARY KEY, b text)")
     for _ in range(25):
-        sql(lab, "INSERT INTO big (b) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) "
-                 "SELECT hex(randomblob(50)) || hex(zeroblob(450)) FROM n")
+        sql(lab, "INSERT INTO big (b) SELECT concat(gen_random_uuid(), gen_random_uuid(), gen_random_uuid(), repeat('0', 892)) "
+                 "FROM generate_series(1, 20000)")
     name = save(lab)
     for mistake in ("DROP TABLE big", "DELETE FROM big WHERE id % 1000 = 0"):
         sql(lab, mistake)

@@ -21,7 +21,7 @@ def namespaces(lab):
 
 def write_and_count(lab):
     """The store takes a write through the VIP, and every data host gives the row back."""
-    lab.store_sql("CREATE TABLE modes (id INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT")
+    lab.store_sql("CREATE TABLE modes (id serial PRIMARY KEY, text text NOT NULL)")
     lab.store_sql("INSERT INTO modes (text) VALUES ('one'), ('two')")
     for host in lab.data_hosts:
         assert lab.store_sql("SELECT count(*) FROM modes", host) == "2"
@@ -70,9 +70,9 @@ def test_a_crash_fails_the_lab_and_a_kill_does_not():
 
 def test_two_labs_do_not_see_each_other():
     with Lab(nodes=1, engine="none") as one, Lab(nodes=1, engine="none") as two:
-        one.store_sql("CREATE TABLE only_here (id INTEGER PRIMARY KEY) STRICT")
-        assert "only_here" in one.store_sql("SELECT name FROM sqlite_schema")
-        assert "only_here" not in two.store_sql("SELECT name FROM sqlite_schema")
+        one.store_sql("CREATE TABLE only_here (id integer PRIMARY KEY)")
+        assert "only_here" in one.store_sql("SELECT tablename FROM pg_tables")
+        assert "only_here" not in two.store_sql("SELECT tablename FROM pg_tables")
         one.down()
         assert two.status()["quorum"] is True
 
@@ -108,7 +108,7 @@ def test_a_crashed_host_comes_back_as_a_member():
     with Lab(nodes=3, engine="none") as lab:
         lab.crash("n3")
         wait_for("n3 to be seen as offline", lambda: [n["state"] for n in lab.status().get("nodes", []) if n["name"] == "n3"] == ["offline"])
-        lab.store_sql("CREATE TABLE while_away (id INTEGER PRIMARY KEY) STRICT")
+        lab.store_sql("CREATE TABLE while_away (id integer PRIMARY KEY)")
         lab.start("n3")
         lab.wait_redundant()
         assert lab.store_sql("SELECT count(*) FROM while_away", "n3") == "0"
@@ -117,7 +117,7 @@ def test_a_crashed_host_comes_back_as_a_member():
 @pytest.mark.long
 def test_without_a_majority_nothing_is_written_and_status_says_so():
     with Lab(nodes=3, engine="none") as lab:
-        lab.store_sql("CREATE TABLE t (id INTEGER PRIMARY KEY) STRICT")
+        lab.store_sql("CREATE TABLE t (id integer PRIMARY KEY)")
         lab.cut("n2")
         lab.cut("n3")
         wait_for("`cluster status` to end with exit code 4 (no quorum)",
@@ -137,9 +137,9 @@ def test_a_snapshot_is_restored_and_cloned():
         def rows(host):
             return lab.run("exec", host, "psql", "-XqAt", "-h", "%s/%s/run" % (lab.dir, host), "-p", lab.env["LAB_SQL_PORT"], "-U", "root", "-d", "config",
                            "-c", "SELECT count(*) FROM t", check=False).stdout.strip()
-        lab.store_sql("CREATE TABLE t (id INTEGER PRIMARY KEY) STRICT", "n1")
+        lab.store_sql("CREATE TABLE t (id integer PRIMARY KEY)", "n1")
         lab.snapshot("n1")
-        wait_for("a row", lambda: lab.store_sql("INSERT OR IGNORE INTO t VALUES (1)", "n1", check=False) or rows("n1") == "1")
+        wait_for("a row", lambda: lab.store_sql("INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING", "n1", check=False) or rows("n1") == "1")
         with lab.clone("n1") as clone:
             assert wait_for("the clone to serve", lambda: rows(clone)) == "0"
             assert wait_for("the original to serve", lambda: rows("n1")) == "1"

@@ -86,7 +86,7 @@ def write_store(disk):
     """Fills the disk with a node's configuration, a snapshot, and a later row in the log. Returns the user ID that owns them."""
     with Switch() as switch, BareHost("n1") as host:
         switch.plug(host, "n1", "10.77.0.11")
-        host.run("mhad", "init", "--vip", "10.77.0.100", "--engine", "none", "--profile", "relaxed")
+        host.run("mhad", "init", "--vip", "10.77.0.100", "--engine", "none", "--profile", "relaxed", "--dialect", "sqlite")  # for zeroblob()
         host.run("mha-shell", "user", "add", "app", text="secret\n")
         host.run("mha-shell", "user", "grant", "app", "readwrite")
         host.run("mha-shell", "sql", text=FILL)

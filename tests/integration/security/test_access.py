@@ -38,11 +38,11 @@ def fill_disk(site, node, leader):
     site.callback(node.stop)
     node.start()
     wait_for("the node", lambda: node.name in node.online())
-    psql(leader, "CREATE TABLE t (b blob)")
+    psql(leader, "CREATE TABLE t (b text)")
     volume.eat()
 
     def is_behind():
-        written = psql(leader, "INSERT INTO t VALUES (randomblob(1000000))", "SELECT count(*) FROM t")
+        written = psql(leader, "INSERT INTO t VALUES (repeat('x', 1000000))", "SELECT count(*) FROM t")
         return int(written or 0) > int(psql(node, "SET mha.read_consistency = 'stale'", "SELECT count(*) FROM t") or 0) + 10
     wait_for("a stale store", is_behind)
     with open(node.dir / "state/ballast", "ab", buffering=0) as ballast, pytest.raises(OSError):

@@ -53,7 +53,7 @@ def test_what_is_wrong_is_said(lab):
 
 
 def test_a_dropped_user_is_out(lab):
-    assert "permission denied" in log_in(lab, lab.vip, sql="CREATE TABLE joes (a)").stderr
+    assert "permission denied" in log_in(lab, lab.vip, sql="CREATE TABLE joes (a int)").stderr
     assert shell(lab, "user", "drop", "joe").returncode == 0
     wait_for("joe to be refused", lambda: "password authentication failed" in log_in(lab, lab.vip).stderr)
     events = shell(lab, "cluster", "events").stdout

@@ -47,7 +47,7 @@ def test_a_dead_host_loses_its_sessions_but_not_one_that_returns_or_reads_slowly
         gone_port, dead_ports = port_of(gone), [port_of(idle), port_of(told)]
         for c in (told, back_told):
             c.execute("LISTEN news")
-        start(slow, "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100) SELECT hex(zeroblob(50000)) FROM n")
+        start(slow, "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100) SELECT repeat('0', 100000) FROM n")
         began = time.monotonic()
         with ports_cut_off(lab, dead_ports):
             with ports_cut_off(lab, [port_of(back), port_of(back_told)]):

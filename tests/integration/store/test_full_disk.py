@@ -20,7 +20,7 @@ RESERVED_ROWS = 70  # of write_big: more than fit into the three 8 MB segments t
 @pytest.fixture
 def small():
     """A lab of three whose n1 and n2 have small volumes for their stores."""
-    with Lab(nodes=3, engine="none") as lab:
+    with Lab(nodes=3, engine="none", dialect="sqlite") as lab:  # randomblob() keeps the snapshots from being compressed
         volumes = {}
         try:
             for host in ("n1", "n2"):

@@ -61,7 +61,7 @@ def test_a_survivor_goes_on_alone_and_an_old_majority_cannot_touch_it(tmp_path):
             lab.start(host)
         wait_for("the old majority to lead itself", lambda: any(generations(lab, h) > before[h] for h in rest))
         wait_for("the survivor to write beside them", writes(3))
-        assert lab.store_sql("SELECT group_concat(a) FROM t", best).strip() == "1,2,3"
+        assert lab.store_sql("SELECT string_agg(a::text, ',' ORDER BY a) FROM t", best).strip() == "1,2,3"
         assert mha(lab, best, "SELECT group_concat(name) FROM node").strip() == best
         assert int(mha(lab, best, "SELECT generation FROM controller")) > 1000000
 
