@@ -4,6 +4,7 @@
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/key_type.h"
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/sequence.h"
 #include "store/frontend/text/column_use.h"
@@ -177,6 +178,22 @@ static int check_translations(struct planner *p, const json_t *table, const char
 	return ERR_OK;
 }
 
+static bool is_in_key(const struct planner *p, const json_t *table, const char *name)
+{
+	const json_t *item;
+
+	for (size_t i = 0; (item = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
+		if (depend_is_key(item) && def_has_name(json_object_get(item, "columns"), name))
+			return true;
+	for (size_t i = 0; (item = json_array_get(p->objects, i)) != NULL; i++) {
+		struct words w = words_start(def_text(item, "sql"), 1);
+
+		if (words_eat(&w, "UNIQUE") && is_index_on(item, table, name))
+			return true;
+	}
+	return false;
+}
+
 static int alter_type(struct planner *p, json_t *table, json_t *column, const json_t *before)
 {
 	const char *name = def_text(column, "name"), *text = planner_expression(p, "USING"), *expr = NULL;
@@ -197,7 +214,10 @@ static int alter_type(struct planner *p, json_t *table, json_t *column, const js
 			                      "Drop its default or identity first.");
 		identity_remove(p, table, column);
 	}
+	if (is_in_key(p, table, name) && key_type_check_column(p, column) != ERR_OK)
+		return ERR_SQL;
 	identity_limit(p, table, column);
+	foreign_key_note_changed(p, table, name);
 	if (p->in->is_postgresql && check_translations(p, table, name, is_same_family(old.oid, type.oid)) != ERR_OK)
 		return ERR_SQL;
 	if (p->in->is_postgresql && old.oid == OID_BPCHAR && type.oid != OID_BPCHAR)
@@ -208,7 +228,6 @@ static int alter_type(struct planner *p, json_t *table, json_t *column, const js
 		planner_check(p, planner_format(p, "SELECT 1 FROM \"%w\" WHERE %s IS NULL", def_text(table, "name"), text),
 		              "23502", planner_format(p, "column \"%s\" would contain null values", name), "");
 	def_set(column, "source", text);
-	foreign_key_note_changed(p, table, name);
 	return text != NULL ? convert_default(p, table, column) : ERR_SQL;
 }
 
@@ -227,7 +246,11 @@ static int alter_default(struct planner *p, json_t *table, json_t *column, bool 
 	if (is_set && !def_is(note, "auto", "") && strcmp(def_text(note, "sequence"), sequence_of_default(p, expr)) == 0)
 		return ERR_OK;
 	identity_remove(p, table, column);
-	return define_default(p, table, column, expr);
+	if (define_default(p, table, column, expr) != ERR_OK)
+		return ERR_SQL;
+	if (is_set)
+		json_object_set_new(table_def_part(table, "d", def_text(column, "name")), "is_new", json_true());
+	return ERR_OK;
 }
 
 static int drop_not_null(struct planner *p, json_t *table, const char *name)

@@ -1,7 +1,9 @@
 #include "store/frontend/ddl/create.h"
 
 #include "store/frontend/ddl/define.h"
+#include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/key_type.h"
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/rebuild.h"
 #include "store/frontend/text/note.h"
@@ -39,6 +41,8 @@ static int read_table(struct planner *p, json_t *table)
 		return ERR_SQL;
 	if (json_array_size(json_object_get(table, "columns")) == 0)
 		return planner_refuse(p, "a table without columns", "Declare a column.");
+	if (foreign_key_check_defaults(p, table) != ERR_OK)
+		return ERR_SQL;
 	return identity_settle(p, table);
 }
 
@@ -48,6 +52,7 @@ int create_table(struct planner *p)
 	const char *name = read_new_name(p), *sql;
 	json_t *table = planner_keep(p, table_def_new(name != NULL ? name : ""));
 
+	p->is_skipped = is_optional && name != NULL && planner_find(p, name) != NULL;
 	json_object_set_new(table, "is_new", json_true());
 	if (p->in->is_postgresql)
 		def_set(json_object_get(table, "note"), "dialect", "postgresql");
@@ -57,7 +62,7 @@ int create_table(struct planner *p)
 	if (json_object_get(table, "restart") == NULL && json_array_size(p->steps) == 0 && !planner_has_changes(p)) {
 		p->out->form = DDL_PLAIN;
 		buf_puts(&p->out->sql, sql);
-	} else if (!is_optional || planner_find(p, name) == NULL) {
+	} else if (!p->is_skipped) {
 		planner_step(p, "native", sql, NULL);
 		planner_note_written(p, name);
 		identity_add_steps(p, table);
@@ -70,23 +75,28 @@ int create_table(struct planner *p)
 /* --- indexes --- */
 
 /* A column, a function call or an expression in parentheses. Adds its name to `names`. NULL: an error. */
-static const char *read_index_key(struct planner *p, const json_t *table, json_t *names)
+static const char *read_index_key(struct planner *p, const json_t *table, bool is_unique, json_t *names)
 {
 	struct token first = p->w.t, last = token_depth(&first) > 0 ? first : token_after(&first, p->w.end);
 	const json_t *column;
+	const char *expr;
 
 	json_array_append_new(names, token_is_name(&first) ? def_name(&first, true) : json_string("expr"));
 	if (token_depth(&last) <= 0) {
 		column = planner_require_column(p, table, planner_name(p));
-		return column != NULL ? planner_format(p, "\"%w\"", def_text(column, "name")) : NULL;
+		if (column == NULL || (is_unique && key_type_check_column(p, column) != ERR_OK))
+			return NULL;
+		return planner_format(p, "\"%w\"", def_text(column, "name"));
 	}
 	last = token_closing(last, p->w.end);
 	p->w.t = token_after(&last, p->w.end);
-	return define_translate(p, table, planner_format(p, "%.*s", (int)(last.at + last.len - first.at), first.at),
-	                        sqltype_of(0), true);
+	expr = planner_format(p, "%.*s", (int)(last.at + last.len - first.at), first.at);
+	if (is_unique && key_type_check_expression(p, table, expr) != ERR_OK)
+		return NULL;
+	return define_translate(p, table, expr, sqltype_of(0), true);
 }
 
-static int read_index_keys(struct planner *p, const json_t *table, json_t *names, struct buf *out)
+static int read_index_keys(struct planner *p, const json_t *table, bool is_unique, json_t *names, struct buf *out)
 {
 	const char *key;
 	bool is_descending;
@@ -96,7 +106,7 @@ static int read_index_keys(struct planner *p, const json_t *table, json_t *names
 	if (!planner_eat_symbol(p, '('))
 		return planner_syntax_error(p);
 	do {
-		key = read_index_key(p, table, names);
+		key = read_index_key(p, table, is_unique, names);
 		if (key == NULL)
 			return ERR_SQL;
 		if (planner_eat(p, "COLLATE") && define_read_collation(p) != ERR_OK)
@@ -138,12 +148,13 @@ static int create_any_index(struct planner *p, const char *unique)
 		name = planner_name(p);
 		if (name == NULL || name_case_check(p, planner_find(p, name), &p->last_name) != ERR_OK)
 			return ERR_SQL;
+		p->is_skipped = is_optional && planner_find(p, name) != NULL;
 	}
 	if (!planner_eat(p, "ON ONLY") && !planner_eat(p, "ON"))
 		return planner_syntax_error(p);
 	target = planner_object_name(p);
 	table = target != NULL ? planner_def(planner_require(p, target, "table")) : NULL;
-	rc = table != NULL ? read_index_keys(p, table, names, &keys) : ERR_SQL;
+	rc = table != NULL ? read_index_keys(p, table, unique[0] != '\0', names, &keys) : ERR_SQL;
 	table_part_eat_storage(&p->w);
 	if (rc == ERR_OK && planner_eat(p, "WHERE")) {
 		where = planner_expression(p, NULL);

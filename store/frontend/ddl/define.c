@@ -3,6 +3,7 @@
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/key_type.h"
 #include "store/frontend/ddl/sequence.h"
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/shadow/objects.h"
@@ -60,6 +61,7 @@ const char *define_translate(struct planner *p, const json_t *table, const char 
 	for (i = 0; i < scope.column_count; i++) {
 		scope_columns[i].name = (char *)def_text(json_array_get(columns, i), "name");
 		scope_columns[i].type = table_def_type(json_array_get(columns, i));
+		scope_columns[i].ignores_case = table_def_column_ignores_case(table, json_array_get(columns, i));
 	}
 	rc = translate_expression(&in, &scope, &out, p->e);
 	free(scope_columns);
@@ -265,6 +267,9 @@ static int define_key(struct planner *p, json_t *table, json_t *part)
 	if (is_primary && table_def_part(table, "p", NULL) != part)
 		return sqlerr_set(p->e, "42P16", "multiple primary keys for table \"%s\" are not allowed",
 		                  def_text(table, "name"));
+	for (i = 0; i < json_array_size(names); i++)
+		if (key_type_check_column(p, table_def_column(table, json_string_value(json_array_get(names, i)))) != ERR_OK)
+			return ERR_SQL;
 	/* In a table that SQLite's notation creates, a key may hold NULL. */
 	for (i = 0; is_primary && (p->in->is_postgresql || !json_is_true(json_object_get(table, "is_new"))) &&
 	            i < json_array_size(names);

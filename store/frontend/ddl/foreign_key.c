@@ -2,14 +2,58 @@
 
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
+#include "store/frontend/ddl/key_type.h"
 #include "store/frontend/ddl/script.h"
 
 #include <string.h>
 
 static bool can_compare(uint32_t child, uint32_t parent)
 {
-	return child == parent || child == 0 || parent == 0 || (sqltype_is_string(child) && sqltype_is_string(parent)) ||
+	return child == parent || (sqltype_is_string(child) && sqltype_is_string(parent)) ||
 	       (sqltype_is_integer(child) && (sqltype_is_integer(parent) || parent == OID_NUMERIC));
+}
+
+/* SQLite copies a key as it is stored. Integers have limit_cascades(). */
+static bool can_cascade(struct sqltype child, struct sqltype parent)
+{
+	bool is_unbounded = child.precision < 0;
+
+	if (sqltype_is_integer(child.oid))
+		return sqltype_is_integer(parent.oid);
+	if (child.oid == OID_BPCHAR || parent.oid == OID_BPCHAR)
+		return child.oid == parent.oid && child.precision == parent.precision;
+	if (is_unbounded || parent.precision < 0)
+		return is_unbounded;
+	return child.scale >= parent.scale && child.precision - child.scale >= parent.precision - parent.scale;
+}
+
+static int check_pair(struct planner *p, const json_t *own, const json_t *referenced, const json_t *part)
+{
+	struct sqltype child = table_def_type(own), parent = table_def_type(referenced);
+	const char *pair = planner_format(p, "\"%s\" and \"%s\"", def_text(own, "name"), def_text(referenced, "name"));
+
+	if (child.oid == 0 || parent.oid == 0)
+		return ERR_OK;
+	if (!can_compare(child.oid, parent.oid))
+		return sqlerr_set(p->e, "42804", "foreign key columns %s are of incompatible types", pair);
+	if (key_type_check_column(p, own) != ERR_OK || key_type_check_column(p, referenced) != ERR_OK)
+		return ERR_SQL;
+	if (p->is_skipped)
+		return ERR_OK;
+	if (child.oid == OID_BPCHAR && parent.oid != OID_BPCHAR) /* its padding would count */
+		return planner_refuse(p, planner_format(p, "a foreign key between the char(n) and text columns %s", pair),
+		                      "Give both columns the same type.");
+	if (def_is(part, "update", "c") && !can_cascade(child, parent))
+		return planner_refuse(p, planner_format(p, "ON UPDATE CASCADE between the different types of %s", pair),
+		                      "The referring column must hold every key unchanged: give it the key's type. To widen "
+		                      "both "
+		                      "columns, begin with the referring one.");
+	return ERR_OK;
+}
+
+static json_t *column_at(const json_t *table, const json_t *names, size_t i)
+{
+	return i < json_array_size(names) ? table_def_column(table, json_string_value(json_array_get(names, i))) : NULL;
 }
 
 /* Columns that are missing are reported elsewhere. */
@@ -17,15 +61,45 @@ static int check_types(struct planner *p, const json_t *table, const json_t *par
 {
 	const json_t *names = json_object_get(part, "columns"), *refs = depend_referenced_columns(parent, part);
 
-	for (size_t i = 0; p->in->is_postgresql && i < json_array_size(names) && i < json_array_size(refs); i++) {
-		const json_t *own = table_def_column(table, json_string_value(json_array_get(names, i)));
-		const json_t *column = table_def_column(parent, json_string_value(json_array_get(refs, i)));
-
-		if (own != NULL && column != NULL && !can_compare(table_def_type(own).oid, table_def_type(column).oid))
-			return sqlerr_set(p->e, "42804", "foreign key columns \"%s\" and \"%s\" are of incompatible types",
-			                  def_text(own, "name"), def_text(column, "name"));
-	}
+	for (size_t i = 0; p->in->is_postgresql && i < json_array_size(names); i++)
+		if (check_pair(p, column_at(table, names, i), column_at(parent, refs, i), part) != ERR_OK)
+			return ERR_SQL;
 	return ERR_OK;
+}
+
+static json_t *find_limit(const json_t *table, const char *column)
+{
+	json_t *part;
+
+	for (size_t i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
+		if (def_is(part, "name", TABLE_DEF_RANGE) && def_has_name(json_object_get(part, "columns"), column))
+			break;
+	return part;
+}
+
+/* ORMs let an integer refer to a bigint. A hidden check stops a cascade that does not fit. It only repeats the column's type,
+ * so it can stay until that changes. */
+static void limit_cascades(struct planner *p, json_t *table, const json_t *parent, const json_t *part)
+{
+	const json_t *names = json_object_get(part, "columns"), *refs = depend_referenced_columns(parent, part);
+
+	if (!table_def_is_typed(table) || !def_is(part, "update", "c"))
+		return;
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const json_t *column = column_at(table, names, i);
+		const char *name = def_text(column, "name");
+		uint32_t own = table_def_type(column).oid, key = table_def_type(column_at(parent, refs, i)).oid;
+		int max = own == OID_INT2 ? INT16_MAX : INT32_MAX;
+		json_t *check;
+
+		if ((own != OID_INT2 && own != OID_INT4) || key == own || key == OID_INT2 || find_limit(table, name) != NULL)
+			continue;
+		check = json_pack("{s:s, s:s, s:[O]}", "type", "c", "name", TABLE_DEF_RANGE, "columns",
+		                  json_object_get(column, "name"));
+		def_set(check, "text", planner_format(p, "CHECK (\"%w\" BETWEEN %d AND %d)", name, -max - 1, max));
+		json_array_append_new(json_object_get(table, "parts"), check);
+		planner_change(table, CHANGE_ROWS);
+	}
 }
 
 /* SQLite compares a foreign key by the collation of the referenced column. A character(n) is stored with its padding, which a
@@ -68,6 +142,7 @@ static int check_parent(struct planner *p, json_t *table, json_t *part)
 		return sqlerr_set(p->e, "42830", "number of referencing and referenced columns for foreign key disagree");
 	json_object_set(part, "refs", refs);
 	disregard_padding(p, table, parent, part);
+	limit_cascades(p, table, parent, part);
 	return ERR_OK;
 }
 
@@ -131,18 +206,51 @@ int foreign_key_define(struct planner *p, json_t *table, json_t *part)
 	return ERR_OK;
 }
 
+static void check_again(struct planner *p, json_t *table, const json_t *parent, json_t *part)
+{
+	json_object_set_new(part, "is_unchecked", json_true());
+	limit_cascades(p, table, parent, part);
+}
+
 void foreign_key_note_changed(struct planner *p, json_t *table, const char *column)
 {
 	const json_t *pairs = depend_referrers(p, def_text(table, "name"));
 	json_t *part;
 	size_t i;
 
+	depend_remove_part(table, find_limit(table, column));
 	for (i = 0; (part = json_array_get(json_array_get(pairs, i), 1)) != NULL; i++)
 		if (def_has_name(depend_referenced_columns(table, part), column))
-			json_object_set_new(part, "is_unchecked", json_true());
+			check_again(p, json_array_get(json_array_get(pairs, i), 0), table, part);
 	for (i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
 		if (def_is(part, "type", "f") && def_has_name(json_object_get(part, "columns"), column))
-			json_object_set_new(part, "is_unchecked", json_true());
+			check_again(p, table, planner_def(planner_find(p, def_text(part, "table"))), part);
+}
+
+/* SQLite computes the default without the session, so it would get another time and time zone. */
+int foreign_key_check_defaults(struct planner *p, const json_t *table)
+{
+	const json_t *fill, *part;
+	const json_t *parts = json_object_get(table, "parts");
+
+	for (size_t i = 0; p->in->is_postgresql && !p->is_skipped && (part = json_array_get(parts, i)) != NULL; i++) {
+		const json_t *names = json_object_get(part, "columns");
+
+		if (!def_is(part, "delete", "d") && !def_is(part, "update", "d"))
+			continue;
+		for (size_t k = 0; k < json_array_size(names); k++) {
+			fill = table_def_part(table, "d", json_string_value(json_array_get(names, k)));
+			if (def_is(fill, "text", "") || def_is(fill, "expr", "NULL") || def_is_constant(def_text(fill, "expr")))
+				continue;
+			if (json_object_get(part, "is_unchecked") != NULL || json_object_get(fill, "is_new") != NULL)
+				return planner_refuse(
+				        p,
+				        planner_format(p, "SET DEFAULT in a foreign key with the computed default of \"%s\"",
+				                       def_text(fill, "column")),
+				        "Use a constant default, or SET NULL.");
+		}
+	}
+	return ERR_OK;
 }
 
 int foreign_key_add_checks(struct planner *p, const json_t *table)
@@ -151,6 +259,8 @@ int foreign_key_add_checks(struct planner *p, const json_t *table)
 	const json_t *part;
 	size_t i;
 
+	if (foreign_key_check_defaults(p, table) != ERR_OK)
+		return ERR_SQL;
 	for (i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++) {
 		const char *parent = def_text(part, "table");
 

@@ -94,19 +94,6 @@ static const char *layout(struct planner *p, const json_t *table, size_t column_
 }
 
 /* SQLite reads a constant default for the rows that were stored without the column. */
-static bool is_constant(const char *sql)
-{
-	struct words w = words_start(sql, 0);
-	bool is_enclosed = words_eat_symbol(&w, '(');
-
-	if (!words_eat_symbol(&w, '-') && w.t.kind == TOKEN_WORD && token_is_word(&w.t, "x"))
-		words_next(&w);
-	if (w.t.kind != TOKEN_NUMBER && w.t.kind != TOKEN_STRING)
-		return false;
-	words_next(&w);
-	return (!is_enclosed || words_eat_symbol(&w, ')')) && w.t.kind == TOKEN_END;
-}
-
 static bool reads_its_source(const struct change *c, size_t column)
 {
 	const char *name = name_at(c->after, column), *fill = stored_default(c->after, name);
@@ -114,7 +101,7 @@ static bool reads_its_source(const struct change *c, size_t column)
 
 	if (table_def_part(c->after, "g", name) != NULL || !def_is(c->after, "options", "")) /* STRICT would check the type */
 		return false;
-	return fill[0] == '\0' ? strcmp(source, "NULL") == 0 : strcmp(source, fill) == 0 && is_constant(fill);
+	return fill[0] == '\0' ? strcmp(source, "NULL") == 0 : strcmp(source, fill) == 0 && def_is_constant(fill);
 }
 
 static bool keeps_layout(struct planner *p, const struct change *c)

@@ -1,28 +1,6 @@
 #include "store/frontend/ddl/name_case.h"
 
-#include "store/frontend/text/note.h"
-
 #include <string.h>
-
-static bool is_adopted(const json_t *table)
-{
-	return def_is(json_object_get(table, "note"), "dialect", "postgresql");
-}
-
-/* Quotes say nothing in a table of the sqlite dialect: a rename or a rebuild adds them. */
-static bool is_sqlites(json_t *object)
-{
-	const char *sql = def_text(object, "sql");
-
-	if (def_is(object, "type", "table") && !is_adopted(planner_def(object)))
-		return true;
-	return note_object_name(sql, strlen(sql)).kind == TOKEN_WORD;
-}
-
-static bool is_sqlites_column(const json_t *table, const json_t *column)
-{
-	return !is_adopted(table) || json_is_true(json_object_get(column, "is_bare"));
-}
 
 static bool is_exact(const struct planner *p, const json_t *item, const char *name)
 {
@@ -31,12 +9,12 @@ static bool is_exact(const struct planner *p, const json_t *item, const char *na
 
 bool name_case_finds(const struct planner *p, json_t *object, const char *name)
 {
-	return object != NULL && (is_exact(p, object, name) || is_sqlites(object));
+	return object != NULL && (is_exact(p, object, name) || table_def_ignores_case(def_text(object, "sql")));
 }
 
 bool name_case_finds_column(const struct planner *p, const json_t *table, const json_t *column, const char *name)
 {
-	return column != NULL && (is_exact(p, column, name) || is_sqlites_column(table, column));
+	return column != NULL && (is_exact(p, column, name) || table_def_column_ignores_case(table, column));
 }
 
 /* The state is not "already exists" or "does not exist", which programs take as permission to go on. */
@@ -57,19 +35,21 @@ static int check(struct planner *p, const char *type, const json_t *item, bool i
 
 int name_case_check(struct planner *p, json_t *object, const struct token *written)
 {
-	return object != NULL ? check(p, def_text(object, "type"), object, is_sqlites(object), written) : ERR_OK;
+	if (object == NULL)
+		return ERR_OK;
+	return check(p, def_text(object, "type"), object, table_def_ignores_case(def_text(object, "sql")), written);
 }
 
 int name_case_check_column(struct planner *p, const json_t *table, const json_t *column, const struct token *written)
 {
-	return column != NULL ? check(p, "column", column, is_sqlites_column(table, column), written) : ERR_OK;
+	return column != NULL ? check(p, "column", column, table_def_column_ignores_case(table, column), written) : ERR_OK;
 }
 
 void name_case_adopt(json_t *table)
 {
 	json_t *column;
 
-	if (is_adopted(table))
+	if (table_def_is_typed(table))
 		return;
 	def_set(json_object_get(table, "note"), "dialect", "postgresql");
 	json_object_set_new(table, "is_bare", json_true());

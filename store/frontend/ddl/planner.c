@@ -206,7 +206,7 @@ int planner_rehearse(struct planner *p, int (*read)(struct planner *p, json_t *t
 	struct planner trial = *p;
 	int rc;
 
-	trial.is_rehearsal = true;
+	trial.is_rehearsal = trial.is_skipped = true;
 	trial.out = &plan;
 	trial.objects = planner_keep(p, json_array());
 	trial.steps = planner_keep(p, json_array());

@@ -17,6 +17,7 @@ struct planner {
 	json_t *steps;          /* script.h */
 	json_t *kept;           /* what planner_keep() owns */
 	bool is_rehearsal;
+	bool is_skipped; /* IF [NOT] EXISTS leaves it undone, so it may repeat a definition that would be refused today */
 };
 
 /* Takes value and frees it when the planning ends. */

@@ -34,33 +34,16 @@ static const struct {
 	const char *part;
 	const char *sqlstate;
 } message_states[] = {
-        {"no such table", "42P01"},
-        {"no such view", "42P01"},
-        {"no such index", "42704"},
-        {"no such trigger", "42704"},
-        {"no such column", "42703"},
-        {"has no column named", "42703"},
-        {"no such function", "42883"},
-        {"wrong number of arguments", "42883"},
-        {"ambiguous column", "42702"},
-        {"already exists", "42P07"},
-        {"duplicate column name", "42701"},
-        {"no such savepoint", "3B001"},
-        {"syntax error", "42601"},
-        {"parser stack overflow", "54001"},
-        {"Recursion limit", "54001"},
-        {"no such module", "42704"},
-        {"incomplete input", "42601"},
-        {"unrecognized token", "42601"},
-        {"values for", "42601"}, /* table t has 2 columns but 3 values were supplied */
-        {"values were supplied", "42601"},
-        {"may not be modified", "42809"},
-        {"cannot modify", "42809"},
-        {"misuse of aggregate", "42803"},
-        {"integer overflow", "22003"},
-        {"malformed JSON", "22032"},
-        {"nonempty statement tail", "42601"},
-        {"interrupted", "57014"},
+        {"no such table", "42P01"},           {"no such view", "42P01"},        {"no such schema", "3F000"},
+        {"no such index", "42704"},           {"no such trigger", "42704"},     {"no such column", "42703"},
+        {"has no column named", "42703"},     {"no such function", "42883"},    {"wrong number of arguments", "42883"},
+        {"ambiguous column", "42702"},        {"already exists", "42P07"},      {"duplicate column name", "42701"},
+        {"no such savepoint", "3B001"},       {"syntax error", "42601"},        {"parser stack overflow", "54001"},
+        {"Recursion limit", "54001"},         {"no such module", "42704"},      {"incomplete input", "42601"},
+        {"unrecognized token", "42601"},      {"values for", "42601"}, /* table t has 2 columns but 3 values were supplied */
+        {"values were supplied", "42601"},    {"may not be modified", "42809"}, {"cannot modify", "42809"},
+        {"misuse of aggregate", "42803"},     {"integer overflow", "22003"},    {"malformed JSON", "22032"},
+        {"nonempty statement tail", "42601"}, {"interrupted", "57014"},
 };
 
 /* Extended codes before the primary code they belong to. */
@@ -105,6 +88,8 @@ const char *sqlstate_of(int code, const char *message)
 		code = SQLITE_CONSTRAINT_FOREIGNKEY; /* SQLite implements RESTRICT as a trigger */
 	if (code == SQLITE_CONSTRAINT_CHECK && strcmp(message, "CHECK constraint failed: mha_maxvalue") == 0)
 		return "2200H"; /* the end of a sequence */
+	if (code == SQLITE_CONSTRAINT_CHECK && strcmp(message, "CHECK constraint failed: mha_range") == 0)
+		return "22003"; /* a key has cascaded into a smaller integer */
 	for (i = 0; i < sizeof(code_states) / sizeof(code_states[0]); i++)
 		if (code_states[i].code == code)
 			return code_states[i].sqlstate;

@@ -165,7 +165,7 @@ void sqltype_declare(struct buf *out, struct sqltype t)
 {
 	if (enum_of(t.oid) != 0)
 		buf_printf(out, ENUM_WORD "%u ", enum_of(t.oid));
-	buf_puts(out, t.oid == OID_BPCHAR && t.precision < 0 ? "BPCHAR" : find(t.oid)->declared);
+	buf_puts(out, find(t.oid)->oid == OID_BPCHAR && t.precision < 0 ? "BPCHAR" : find(t.oid)->declared);
 	if (array_element(t.oid) != 0)
 		buf_puts(out, " ARRAY"); /* SQLite's grammar wants the modifier last */
 	put_modifier(out, t);

@@ -11,6 +11,7 @@
 #include "store/frontend/shadow/catalog_notes.h"
 #include "store/frontend/shadow/session_functions.h"
 #include "store/frontend/text/ddl.h"
+#include "store/frontend/text/table_def.h"
 #include "store/frontend/text/type_name.h"
 #include "store/frontend/text/words.h"
 
@@ -222,13 +223,18 @@ static void name_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	sqlite3_result_text(ctx, name, -1, SQLITE_TRANSIENT);
 }
 
-static void no_relation_function(sqlite3_context *ctx, int n, sqlite3_value **args)
+static void no_such_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	char text[NAME_SIZE];
 
 	(void)n;
-	snprintf(text, sizeof(text), "no such table: %.200s", text_of(args[0]));
+	snprintf(text, sizeof(text), "no such %s: %.200s", text_of(args[0]), text_of(args[1]));
 	sqlite3_result_error(ctx, text, -1);
+}
+
+static void ignores_case_function(sqlite3_context *ctx, int, sqlite3_value **args)
+{
+	sqlite3_result_int(ctx, table_def_ignores_case(text_of(args[0])));
 }
 
 /* --- types --- */
@@ -460,7 +466,8 @@ static const struct {
         {"mha_trigger_type", 1, trigger_type_function, NULL},
         {"mha_one_line", 1, one_line_function, NULL},
         {"mha_name", 1, name_function, NULL},
-        {"mha_no_relation", 1, no_relation_function, NULL},
+        {"mha_no_such", 2, no_such_function, NULL},
+        {"mha_ignores_case", 1, ignores_case_function, NULL},
         {"mha_type", 1, type_function, NULL},
         {"mha_named_type", 1, named_type_function, NULL},
         {"mha_typmod", 1, typmod_function, NULL},

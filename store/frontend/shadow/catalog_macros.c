@@ -13,8 +13,11 @@
 	" || CASE c.info->>'" key "' WHEN 'c' THEN ' ON " text " CASCADE' WHEN 'r' THEN ' ON " text " RESTRICT'"               \
 	" WHEN 'n' THEN ' ON " text " SET NULL' WHEN 'd' THEN ' ON " text " SET DEFAULT' ELSE '' END"
 #define RELATION_OID                                                                                                           \
-	"coalesce((SELECT oid FROM pg_catalog.pg_class WHERE relname = mha_name(?1) COLLATE NOCASE ORDER BY relnamespace"      \
-	" <> 2200, relname <> mha_name(?1) LIMIT 1), iif(typeof(?1) = 'integer' OR ?1 GLOB '[0-9]*', CAST(?1 AS INTEGER), "
+	"coalesce((SELECT oid FROM pg_catalog.pg_class c WHERE relname = mha_name(?1) COLLATE NOCASE"                          \
+	" AND (relname = mha_name(?1) OR (SELECT mha_ignores_case(sql) FROM pg_catalog.mha_object WHERE oid = c.oid) IS NOT "  \
+	"0)"                                                                                                                   \
+	" ORDER BY relnamespace <> 2200, relname <> mha_name(?1) LIMIT 1),"                                                    \
+	" iif(typeof(?1) = 'integer' OR ?1 GLOB '[0-9]*', CAST(?1 AS INTEGER), "
 
 /* Of the b-trees of a table's indexes, and of a table or an index itself. The rowid has no index, and a view no pages. */
 #define INDEXES_SIZE                                                                                                           \
@@ -36,6 +39,13 @@
 #define IS_USER(role)           role " = coalesce(" USER ", current_user())"
 #define RIGHT_OF(role)          "mha_needed_right(iif(" role " = 'mha', 'CREATE', 'CREATE WITH GRANT OPTION'))"
 #define HAS_PRIVILEGE(database) HAS_RIGHT("iif(?3 IS NULL, NULL, ?1)", database, "coalesce(?3, ?2)")
+
+/* A missing object gives NULL if it was given by its number, and an error if by its name. */
+#define IF_FOUND(kind, x, rows)                                                                                                \
+	" WHERE " x " IS NOT NULL AND iif(EXISTS (SELECT 1 FROM pg_catalog." rows "), 1,"                                      \
+	" iif(typeof(" x ") = 'integer', 0, mha_no_such('" kind "', " x ")))"
+#define IF_RELATION(kinds) IF_FOUND("table", OBJECT, "pg_class WHERE oid = regclass(" OBJECT ") AND relkind GLOB '" kinds "'")
+#define COLUMN             "iif(?4 IS NULL, ?2, ?3)"
 
 /* Functions that are a query: ?1, ?2 ... are their arguments, NULL where none is given. */
 static const struct {
@@ -93,7 +103,7 @@ static const struct {
         {"pg_opclass_is_visible", "SELECT 1"},
         {"pg_statistics_obj_is_visible", "SELECT 1"},
         /* Names and numbers: 'vm'::regclass is regclass('vm'), oid::regclass is regclassout(oid). */
-        {"regclass", "SELECT " RELATION_OID "mha_no_relation(?1))) WHERE ?1 IS NOT NULL"},
+        {"regclass", "SELECT " RELATION_OID "mha_no_such('table', ?1))) WHERE ?1 IS NOT NULL"},
         {"to_regclass", "SELECT " RELATION_OID "NULL))"},
         {"regclassout", "SELECT coalesce((SELECT iif(relnamespace = 13207, 'information_schema.', '') || quote_ident(relname)"
                         " FROM pg_catalog.pg_class WHERE oid = ?1), ?1)"},
@@ -117,7 +127,7 @@ static const struct {
         {"mha_sequence_table",
          "SELECT coalesce((SELECT tbl FROM pg_catalog.mha_sequence WHERE name = mha_name(?1) OR oid = ?1),"
          " (SELECT '_mha_sequence_' || name FROM pg_catalog.mha_object WHERE kind = 'sequence' AND name = mha_name(?1)),"
-         " mha_no_relation(?1)) WHERE ?1 IS NOT NULL"},
+         " mha_no_such('table', ?1)) WHERE ?1 IS NOT NULL"},
         /* Nothing has a partition, a rule, a function or statistics here. */
         {"shobj_description", "SELECT NULL"},
         {"pg_get_partkeydef", "SELECT NULL"},
@@ -149,13 +159,18 @@ static const struct {
         {"inet_server_port", "SELECT mha_fact('server_port')"},
         {"inet_client_addr", "SELECT mha_fact('client_addr')"},
         {"inet_client_port", "SELECT mha_fact('client_port')"},
-        {"has_table_privilege", HAS_PRIVILEGE("current_database()") " WHERE regclass(" OBJECT ") IS NOT NULL"},
-        {"has_any_column_privilege", HAS_PRIVILEGE("current_database()") " WHERE regclass(" OBJECT ") IS NOT NULL"},
-        {"has_column_privilege", HAS_RIGHT("iif(?4 IS NULL, NULL, ?1)", "current_database()", "coalesce(?4, ?3)")},
-        {"has_sequence_privilege",
-         HAS_RIGHT("iif(?3 IS NULL, NULL, ?1)", "current_database()", "replace(upper(coalesce(?3, ?2)), 'USAGE', 'UPDATE')")},
-        {"has_schema_privilege", HAS_PRIVILEGE("current_database()")},
-        {"has_function_privilege", HAS_PRIVILEGE("current_database()")},
+        {"has_table_privilege", HAS_PRIVILEGE("current_database()") IF_RELATION("*")},
+        {"has_any_column_privilege", HAS_PRIVILEGE("current_database()") IF_RELATION("*")},
+        {"has_column_privilege", HAS_RIGHT("iif(?4 IS NULL, NULL, ?1)", "current_database()", "coalesce(?4, ?3)")
+                                         IF_FOUND("column", COLUMN,
+                                                  "pg_attribute WHERE attrelid = regclass(iif(?4 IS NULL, ?1, ?2)) AND " COLUMN
+                                                  " IN (attname, attnum)")},
+        {"has_sequence_privilege", HAS_RIGHT("iif(?3 IS NULL, NULL, ?1)", "current_database()",
+                                             "replace(upper(coalesce(?3, ?2)), 'USAGE', 'UPDATE')") IF_RELATION("S")},
+        {"has_schema_privilege",
+         HAS_PRIVILEGE("current_database()") IF_FOUND("schema", OBJECT, "pg_namespace WHERE " OBJECT " IN (oid, nspname)")},
+        {"has_function_privilege",
+         HAS_PRIVILEGE("current_database()") IF_FOUND("function", OBJECT, "pg_proc WHERE oid = " OBJECT)},
         {"has_database_privilege", HAS_PRIVILEGE(DATABASE(OBJECT))},
         /* No role is a member of another. Whoever may write can change any object, like their owner "mha". */
         {"pg_has_role", "SELECT " IS_USER(ROLE(OBJECT)) " OR mha_right(" USER ", 'config') >= " RIGHT_OF(ROLE(OBJECT))},

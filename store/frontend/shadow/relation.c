@@ -168,6 +168,17 @@ static void read_indexes(struct shadow *sh, const char *table, struct relation_c
 	sqlite3_finalize(stmt);
 }
 
+static void read_names(struct relation *r, const char *definition)
+{
+	json_auto_t *table = table_def_read(definition, strlen(definition));
+
+	if (!table_def_ignores_case(definition))
+		r->name = mem_strdup(def_text(table, "name"));
+	for (size_t i = 0; i < r->column_count; i++)
+		r->columns[i].ignores_case =
+		        table_def_column_ignores_case(table, json_array_get(json_object_get(table, "columns"), i));
+}
+
 static void read_columns(struct shadow *sh, const char *database, const char *table, struct relation *r)
 {
 	static const char sql[] = "SELECT name, type, \"notnull\", dflt_value, pk, hidden,"
@@ -190,6 +201,7 @@ static void read_columns(struct shadow *sh, const char *database, const char *ta
 	if (definition != NULL && !r->is_catalog) {
 		read_spellings(sh, table, r);
 		read_annotations(r, definition);
+		read_names(r, definition);
 		r->is_volatile = strncasecmp(definition, "CREATE VIEW", 11) == 0 && volatile_calls_in(definition).count > 0;
 	}
 	for (size_t i = 0; i < r->column_count; i++)
@@ -252,6 +264,13 @@ const struct relation *relation_find(struct shadow *sh, const char *schema, cons
 	return r == NULL && schema == NULL && strncmp(name, "pg_", 3) == 0 ? find_in(sh, "pg_catalog", name) : r;
 }
 
+const struct relation *relation_find_exact(struct shadow *sh, const char *schema, const char *name)
+{
+	const struct relation *r = relation_find(sh, schema, name);
+
+	return r != NULL && (r->name == NULL || strcmp(r->name, name) == 0) ? r : NULL;
+}
+
 const struct relation_column *relation_column(const struct relation *r, const char *name)
 {
 	size_t i;
@@ -276,6 +295,7 @@ void relation_forget_all(struct shadow *sh)
 			free(entry->relation.columns[i].default_sql);
 		}
 		free(entry->relation.columns);
+		free(entry->relation.name);
 		free(entry->sql);
 		free(entry);
 	}

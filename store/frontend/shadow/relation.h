@@ -18,11 +18,13 @@ struct relation_column {
 	bool is_indexed, leads_index; /* of a char(n) only; leads: an index of all rows begins with it */
 	bool keeps_spelling;          /* a boolean or bytea that the sqlite dialect must not convert (text/spelling.h) */
 	bool has_dropped_default;     /* SQLite would still fill it in (TABLE_DEF_DROPPED) */
+	bool ignores_case;            /* its name is the sqlite dialect's (ddl/name_case.h) */
 	bool is_rowid;                /* NULL gives it the next number */
 };
 
 struct relation {
 	const char *sql; /* its name in SQLite, quoted */
+	char *name;      /* as the schema has it; NULL: any case refers to it (ddl/name_case.h) */
 	bool is_catalog;
 	bool is_normalized; /* RELATION_NORMALIZED exists */
 	bool is_volatile;   /* a view that calls a volatile function */
@@ -32,6 +34,9 @@ struct relation {
 
 /* schema NULL: the user's table, else pg_catalog's. NULL: there is none. Borrowed until the schema is loaded again. */
 const struct relation *relation_find(struct shadow *sh, const char *schema, const char *name);
+
+/* The same by the rules of the postgresql dialect, where case matters. */
+const struct relation *relation_find_exact(struct shadow *sh, const char *schema, const char *name);
 
 /* Without regard to case, as in SQLite. NULL: there is none. */
 const struct relation_column *relation_column(const struct relation *r, const char *name);

@@ -87,6 +87,19 @@ bool def_mentions(const char *sql, const char *name)
 	return is_found;
 }
 
+bool def_is_constant(const char *sql)
+{
+	struct words w = words_start(sql, 0);
+	bool is_enclosed = words_eat_symbol(&w, '(');
+
+	if (!words_eat_symbol(&w, '-') && w.t.kind == TOKEN_WORD && token_is_word(&w.t, "x"))
+		words_next(&w);
+	if (w.t.kind != TOKEN_NUMBER && w.t.kind != TOKEN_STRING)
+		return false;
+	words_next(&w);
+	return (!is_enclosed || words_eat_symbol(&w, ')')) && w.t.kind == TOKEN_END;
+}
+
 /* --- reading --- */
 
 static void read_annotation(json_t *column, const char *at, const char *end)
@@ -245,6 +258,32 @@ void table_def_complete(json_t *table)
 
 /* --- looking up --- */
 
+bool table_def_is_typed(const json_t *table)
+{
+	return def_is(json_object_get(table, "note"), "dialect", "postgresql");
+}
+
+/* Quotes say nothing in a table of the sqlite dialect: a rename or a rebuild adds them. */
+bool table_def_ignores_case(const char *sql)
+{
+	struct token name = note_object_name(sql, strlen(sql));
+	struct words w = words_start(sql, 1);
+	json_auto_t *note = NULL;
+
+	if (name.kind != TOKEN_QUOTED)
+		return true;
+	note = note_read(&name, w.end);
+	return (words_eat(&w, "TABLE") || words_eat(&w, "VIRTUAL")) && !def_is(note, "dialect", "postgresql");
+}
+
+/* A view of the postgresql dialect has no note, but the types of its columns. */
+bool table_def_column_ignores_case(const json_t *table, const json_t *column)
+{
+	bool is_typed_view = def_is(column, "type", "") && !def_is(column, "annotation", "");
+
+	return !(table_def_is_typed(table) || is_typed_view) || json_is_true(json_object_get(column, "is_bare"));
+}
+
 json_t *table_def_column(const json_t *table, const char *name)
 {
 	json_t *column;
@@ -350,7 +389,7 @@ json_int_t table_def_maximum(const json_t *table, const json_t *column)
 {
 	const json_t *note = json_object_get(column, "note");
 	json_int_t max = json_integer_value(json_object_get(note, "max")), limit = INT64_MAX;
-	bool is_typed = def_is(json_object_get(table, "note"), "dialect", "postgresql") && !def_is(note, "auto", "");
+	bool is_typed = table_def_is_typed(table) && !def_is(note, "auto", "");
 
 	if (is_typed && table_def_type(column).oid == OID_INT2)
 		limit = INT16_MAX;

@@ -36,6 +36,7 @@
 #define TABLE_DEF_COUNTER    "mha_counter"
 #define TABLE_DEF_UNIQUE_KEY "UNIQUE /*primary*/"
 #define TABLE_DEF_MAXVALUE   "mha_maxvalue"   /* the hidden check "CHECK (n >= column)" of a sequence that ends at n */
+#define TABLE_DEF_RANGE      "mha_range"      /* the hidden check of an integer into which a wider key cascades */
 #define SEQUENCE_VIEW        "_mha_sequence_" /* with its name, the view whose note has the options of an unused sequence */
 
 /* The column has no default, although SQLite's definition has one for the rows that do not store it, or makes it the rowid. */
@@ -53,6 +54,7 @@ json_t *def_name(const struct token *t, bool folds);
 void def_write_name(struct buf *out, const json_t *item); /* of a table or column, with its note */
 bool def_has_name(const json_t *names, const char *name);
 bool def_mentions(const char *sql, const char *name); /* as any word; for a column, see column_use.h */
+bool def_is_constant(const char *sql);                /* a number, a string or a blob */
 
 /* A stored CREATE TABLE, or the column list of a stored CREATE VIEW. Every constraint has a name. Returned. */
 json_t *table_def_read(const char *sql, size_t len);
@@ -69,6 +71,12 @@ void table_def_complete(json_t *table);
 
 /* PostgreSQL's name for what belongs to a table: table_column_label. columns may be NULL. Returned. */
 json_t *table_def_make_name(const char *table, const json_t *columns, const char *label, unsigned number);
+
+bool table_def_is_typed(const json_t *table); /* it belongs to the postgresql dialect */
+
+/* The sqlite dialect chose the name, so any case refers to it (ddl/name_case.h). sql is an object's stored text. */
+bool table_def_ignores_case(const char *sql);
+bool table_def_column_ignores_case(const json_t *table, const json_t *column);
 
 /* Borrowed; NULL: there is none. column NULL: the first part of the type. */
 json_t *table_def_column(const json_t *table, const char *name);

@@ -27,7 +27,7 @@ static struct table translate_item(struct translator *t, const struct from_item 
 
 const struct relation *from_find_table(struct translator *t, const struct from_item *table)
 {
-	const struct relation *r = relation_find(t->in->shadow, table->schema, table->name);
+	const struct relation *r = relation_find_exact(t->in->shadow, table->schema, table->name);
 
 	t->at = table->at;
 	if (r == NULL)

@@ -64,6 +64,7 @@ struct source *names_add_table(struct translator *t, const char *name, const str
 		sql = sql_name != NULL ? sql_format(t, "%s.%s", sql_name, sql) : sql;
 		c = column_new(t, r->columns[i].name, expr_of_column(t, sql, r->columns[i].type));
 		c->is_key = r->columns[i].is_key;
+		c->ignores_case = r->columns[i].ignores_case;
 		if (sql_name != NULL) {
 			c->expr.relation = r;
 			c->expr.column = &r->columns[i];
@@ -81,7 +82,7 @@ struct column *names_find(struct translator *t, const struct list *columns, cons
 	for (i = 0; i < columns->count; i++) {
 		struct column *c = columns->items[i];
 
-		if ((is_quoted || !c->expr.is_table_column ? strcmp(c->name, name) : strcasecmp(c->name, name)) != 0)
+		if ((is_quoted || !c->ignores_case ? strcmp(c->name, name) : strcasecmp(c->name, name)) != 0)
 			continue;
 		if (found != NULL && (found->term != NULL || strcmp(found->expr.sql, c->expr.sql) != 0))
 			translator_fail(t, "42702", "column reference \"%s\" is ambiguous", name);

@@ -12,7 +12,7 @@ struct column {
 	const char *name;
 	struct expr expr;
 	const struct source *source; /* NULL: it belongs to no table */
-	bool is_key;
+	bool is_key, ignores_case;
 	bool is_scalar;          /* of a select list: it has no aggregate, window function or subquery */
 	const struct term *term; /* of a select list's column that is not translated yet */
 };

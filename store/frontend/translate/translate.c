@@ -148,7 +148,7 @@ static int translate_once(const struct translate_input *in, bool cuts_names, boo
 	for (i = 0; i < columns.count; i++) {
 		const struct column *c = columns.items[i];
 
-		ret->columns[i] = (struct translate_column){mem_strdup(c->name), c->expr.type};
+		ret->columns[i] = (struct translate_column){.name = mem_strdup(c->name), .type = c->expr.type};
 	}
 	for (i = 0; i < ret->param_count; i++)
 		ret->params[i].oid = ret->params[i].oid != 0 ? ret->params[i].oid : OID_TEXT;
@@ -194,9 +194,10 @@ int translate_expression(const struct translate_input *in, const struct translat
 	names_enter(&t, &names);
 	for (i = 0; i < scope->column_count; i++) {
 		const struct translate_column *c = &scope->columns[i];
+		struct column *column = column_new(&t, c->name, expr_of_column(&t, sql_quote(&t, c->name, '"'), c->type));
 
-		list_add(&t.arena, &names.columns,
-		         column_new(&t, c->name, expr_of_column(&t, sql_quote(&t, c->name, '"'), c->type)));
+		column->ignores_case = c->ignores_case;
+		list_add(&t.arena, &names.columns, column);
 	}
 	if (scope->table != NULL)
 		names_add_source(&t, scope->table, names.columns);

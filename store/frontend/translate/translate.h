@@ -21,6 +21,7 @@ struct translate_input {
 struct translate_column {
 	char *name;
 	struct sqltype type;
+	bool ignores_case; /* in a translate_scope */
 };
 
 struct translate_param {

@@ -84,9 +84,10 @@ def test_random_statements(store, reference):  # noqa: F811
 @pytest.mark.seconds(3600)
 @pytest.mark.parametrize("quarter", range(4))
 @pytest.mark.topic("million")
-def test_a_million_random_statements(store, reference, quarter):  # noqa: F811
+def test_many_random_statements(store, reference, quarter):  # noqa: F811
+    """Half of the million. The other half is in test_postgresql_histories.py."""
     first = int(os.environ.get("MHA_TEST_SEED", 5))
-    compare(store, reference, range(first + quarter, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // PER_SEED, 4))
+    compare(store, reference, range(first + quarter, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // 2 // PER_SEED, 4))
 
 
 @pytest.mark.parametrize("sql", [
@@ -104,22 +105,9 @@ def test_case_changes_one_character_for_one(store):  # noqa: F811
 
 # docs/sql-dialects.md#known-differences. The last statement of each shows the difference.
 DIFFERENCES = {
-    "unique interval": "CREATE TABLE k (v interval UNIQUE); INSERT INTO k VALUES ('1 day'), ('24:00:00')",
-    "unique jsonb": "CREATE TABLE k (v jsonb UNIQUE); INSERT INTO k VALUES ('1.0'), ('1.00')",
     "stored lower": "CREATE TABLE k (v text); CREATE UNIQUE INDEX k_v ON k (lower(v)); INSERT INTO k VALUES ('É'), ('é')",
-    "length in a cascade": "CREATE TABLE k (v text PRIMARY KEY); CREATE TABLE r (v varchar(3) REFERENCES k ON UPDATE CASCADE);"
-                           "INSERT INTO k VALUES ('a'); INSERT INTO r VALUES ('a'); UPDATE k SET v = 'abcd'",
     "cascade in one table": "CREATE TABLE k (v int PRIMARY KEY, up int REFERENCES k ON UPDATE CASCADE); INSERT INTO k VALUES (1, NULL), (2, 1);"
                             "UPDATE k SET v = v + 10 RETURNING up",
-    "time zone of SET DEFAULT": "SET LOCAL TIME ZONE 'Asia/Shanghai'; CREATE TABLE k (v int, at timestamp, PRIMARY KEY (v, at));"
-                                "CREATE TABLE r (v int, at timestamp DEFAULT localtimestamp, FOREIGN KEY (v, at) REFERENCES k ON DELETE SET DEFAULT);"
-                                "INSERT INTO k VALUES (1, '2000-01-01'); INSERT INTO r SELECT * FROM k; DELETE FROM k;"
-                                "SELECT at > localtimestamp - interval '1 hour' FROM r",
-    "trailing zeros": "CREATE TABLE k (v numeric); INSERT INTO k VALUES (1.50); SELECT v FROM k",
-    "negative zero": "CREATE TABLE k (v real); INSERT INTO k VALUES ('-0'); SELECT v FROM k",
-    "moving sum": "SELECT sum(v) OVER (ORDER BY v ROWS 2 PRECEDING) FROM (VALUES (0::float8), (0.1), (0.2), (0.3)) AS k (v)",
-    "case of a name": 'CREATE TABLE k ("V" int); SELECT v FROM k',
-    "long alias": "SELECT 1 AS " + "a" * 64,
 }
 
 
@@ -134,6 +122,20 @@ def test_a_known_difference_is_gone(store, reference, name):  # noqa: F811
     finally:
         run_on_both(store, reference, "ROLLBACK")
     assert_promise(ours.sqlstate or ours == theirs, (ours, theirs))
+
+
+# docs/sql-dialects.md#known-differences: the store's text, and PostgreSQL's.
+@pytest.mark.parametrize("sql, texts", [
+    ("CREATE TABLE k (v numeric); INSERT INTO k VALUES (1.50); SELECT v FROM k", [b"1.5", b"1.50"]),
+    ("CREATE TABLE k (v real); INSERT INTO k VALUES ('-0'); SELECT v FROM k", [b"0", b"-0"]),
+    ("SELECT sum(v) OVER (ORDER BY v ROWS 2 PRECEDING) FROM (VALUES (0::float8), (0.1), (0.2), (0.3)) AS k (v) ORDER BY v DESC LIMIT 1",
+     [b"0.6", b"0.6000000000000001"])], ids=["trailing zeros", "negative zero", "moving sum"])
+def test_a_number_differs_only_in_its_text_or_last_digit(store, reference, sql, texts):  # noqa: F811
+    assert [rolled_back(c, sql).rows for c in (store, reference)] == [[[text]] for text in texts]
+
+
+def test_a_long_alias_is_not_cut(store, reference):  # noqa: F811
+    assert [answer(c, "SELECT 1 AS " + "a" * 64).columns for c in (store, reference)] == [[(b"a" * 64, 23)], [(b"a" * 63, 23)]]
 
 
 SCHEMA = """DROP TABLE IF EXISTS vm; DROP TABLE IF EXISTS host;

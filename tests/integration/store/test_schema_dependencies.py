@@ -154,3 +154,15 @@ def test_cascade_drops_only_the_foreign_keys_that_lose_their_key(node):  # noqa:
                      CREATE TABLE volume (early REFERENCES pool (name), a REFERENCES pool (desc), b REFERENCES pool (id), c REFERENCES pool (n))""")
         c.execute("ALTER TABLE pool DROP spare CASCADE; DROP INDEX by_id CASCADE; ALTER TABLE pool DROP CONSTRAINT one CASCADE")
         assert answer(c, """SELECT "from" FROM pragma_foreign_key_list('volume') ORDER BY 1""").rows == [[b"a"], [b"early"]]
+
+
+def test_a_missing_object_has_no_privileges(store, reference):  # noqa: F811
+    calls = ["schema_privilege({}, 'USAGE')", "sequence_privilege({}, 'USAGE')", "table_privilege({}, 'SELECT')"]
+    statements = [call.format(missing) for call in calls for missing in ("'missing'", "99999::oid")]
+    statements += ["function_privilege('missing()', 'EXECUTE')", "function_privilege(99999::oid, 'EXECUTE')", "schema_privilege('public', 'USAGE')",
+                   "schema_privilege(2200::oid, 'USAGE')", "sequence_privilege('k_id_seq', 'USAGE')", "column_privilege('missing', 'id', 'SELECT')"]
+    statements += [f"column_privilege({user}'k', {column}, 'SELECT')" for user in ("", "current_user, ")
+                   for column in ("'id'", "'missing'", "1::int2", "9::int2")]
+    statements = ["CREATE TABLE k (id serial)", *("SELECT has_" + call for call in statements)]
+    with store.transaction(force_rollback=True), reference.transaction(force_rollback=True):
+        assert outcomes(store, statements) == outcomes(reference, statements)

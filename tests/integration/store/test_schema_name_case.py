@@ -60,6 +60,13 @@ ALTER INDEX "ByName" RENAME TO "ByName"
 ALTER TABLE "Hosts" DROP "hostName", ADD hostname text
 ALTER TABLE IF EXISTS "Hosts" ADD IF NOT EXISTS "hostName" text; CREATE TABLE IF NOT EXISTS "Hosts" (n int); TRUNCATE "Hosts", "Hosts"
 DROP INDEX IF EXISTS "ByName"; DROP VIEW IF EXISTS "Racks"; DROP TABLE IF EXISTS "Hosts"; DROP SEQUENCE IF EXISTS "Counter"
+SELECT * FROM hosts; SELECT * FROM racks; SELECT * FROM "Other"; SELECT hostname FROM "Hosts"; SELECT rack FROM "Racks"
+INSERT INTO hosts VALUES (2); INSERT INTO "Hosts" (id, hostname) VALUES (2, 'b'); INSERT INTO "Hosts" ("ID") VALUES (2)
+UPDATE hosts SET rack = 2; UPDATE "Hosts" SET "Rack" = 2; DELETE FROM hosts; DELETE FROM "Hosts" WHERE hostname = 'a'
+INSERT INTO "Hosts" VALUES (2, 'a') ON CONFLICT (hostname) DO NOTHING; COPY hosts FROM STDIN; COPY "Hosts" (hostname) TO STDOUT
+ALTER TABLE other ADD hostname text; INSERT INTO other VALUES (1, 'outer'); SELECT (SELECT hostname FROM "Hosts") FROM other
+ALTER TABLE "Hosts" ADD CHECK (hostname <> ''); CREATE INDEX ON "Hosts" (lower(hostname)); CREATE VIEW v AS SELECT id FROM hosts
+SELECT to_regclass('hosts'), to_regclass('"Hosts"'), to_regclass('racks'), to_regclass('byname'), to_regclass('OTHER')
 """
 REFUSED = """
 ALTER TABLE "Hosts" ADD COLUMN IF NOT EXISTS hostname text
@@ -136,6 +143,9 @@ def test_an_application_keeps_its_spelling_when_it_changes_the_dialect(moved):
                          ALTER TABLE Hosts ADD IF NOT EXISTS hostName text, ADD IF NOT EXISTS Cores int UNIQUE;
                          ALTER TABLE hosts ALTER hostname SET NOT NULL; CREATE TABLE IF NOT EXISTS disk (host int REFERENCES hosts (id))""")
     assert moved.execute("SELECT hostname, cores FROM hosts").fetchall() == [("a", None)]
+    moved.execute("UPDATE hosts SET hostname = 'b' WHERE rack = 1; ALTER TABLE hosts ADD CHECK (rack > 0)")
+    assert moved.execute("SELECT id FROM racks").fetchall() == [(1,)]
+    assert moved.execute("SELECT to_regclass('hosts')::text").fetchall() == [('"Hosts"',)]
     moved.execute("""DROP TRIGGER IF EXISTS Added; DROP VIEW IF EXISTS Racks; DROP INDEX ByName; ALTER TABLE Hosts DROP IF EXISTS Rack;
                      TRUNCATE Hosts, disk; DROP TABLE IF EXISTS Hosts, disk""")
     assert moved.execute("SELECT name FROM sqlite_master WHERE tbl_name LIKE 'hosts'").fetchall() == []
