@@ -114,10 +114,9 @@ RULES = {
 }
 # Each evaluates its calls in a number and order that does not depend on PostgreSQL's plan.
 VOLATILE = ["<next>", "CASE <next> WHEN 0 THEN 5 WHEN 1 THEN <next> WHEN 2 THEN 7 ELSE 8 END", "nullif(<next>, <small>)",
-            "greatest(<next>, c_int2)", "least(c_int2, <next>, <next>)", "coalesce(c_int2, <next>)", "ascii(<next>::text)",
-            "(<next> IN (1, 2, 5))::int", "(3 IN (<next>, <next>))::int", "(<next> BETWEEN 1 AND 4)::int", "(SELECT <next>)",
-            "(SELECT <next> + id)", "length(replace('a1', 'a', <next>::text))", "cardinality(ARRAY[<next>])", "(ARRAY[4, 5])[<next>]",
-            "<volatile> + <volatile>", "nullif(<volatile>, <volatile>)"]
+            "greatest(<next>, c_int2)", "least(c_int2, <next>)", "coalesce(c_int2, <next>)", "ascii(<next>::text)",
+            "length(replace('a1', 'a', <next>::text))", "c_int2 + <volatile>", "nullif(<volatile>, c_int2)",
+            "CASE WHEN c_bool THEN <volatile> ELSE <volatile> END"]
 ANY_TYPE_RULES = ["CASE WHEN <bool> THEN <R> ELSE <R> END", "coalesce(<R>, <R>)", "(SELECT <R> FROM t WHERE id = <small>)"]
 ORDERED_RULES = ["nullif(<R>, <R>)", "greatest(<R>, <R>)", "least(<R>, <R>)", "CASE <T> WHEN <T> THEN <R> END"]
 STATEMENTS = [
@@ -140,10 +139,9 @@ STATEMENTS = [
     (0.5, "DELETE FROM t USING (SELECT <K> AS k FROM t ORDER BY id LIMIT 4) s <join> JOIN generate_series(1, 2) g ON g = 2 "
           "WHERE s.k = <K> RETURNING id"),
     (1, "DECLARE c CURSOR FOR SELECT id, <any>, <any> AS x FROM t ORDER BY id; FETCH 5 FROM c"),
-    (0.5, "SELECT id, <volatile> FROM t ORDER BY <K> <direction>, id LIMIT 5"),
-    (0.5, "SELECT v, v + 1, v FROM (SELECT <volatile> AS v FROM t ORDER BY id) s WHERE v <cmp> <small> ORDER BY 1"),
-    (0.5, "WITH w AS (SELECT id, <volatile> AS v FROM t ORDER BY id) SELECT a.v, b.v FROM w a <join> JOIN w b USING (id) ORDER BY id"),
-    (0.5, "SELECT <next> AS v FROM t <setop> SELECT 3 ORDER BY v <direction>"),
+    (0.5, "SELECT id, <volatile>, <volatile> FROM (SELECT * FROM t ORDER BY <K> <direction>, id) s LIMIT 5"),
+    (0.5, "SELECT v, v + 1, v FROM (SELECT <volatile> AS v FROM (SELECT * FROM t ORDER BY id) o) s ORDER BY 1"),
+    (0.5, "WITH w AS (SELECT id, <volatile> AS v FROM (SELECT * FROM t ORDER BY id) o) SELECT v, v FROM w WHERE v <cmp> <small> ORDER BY id"),
     (0.3, "CREATE TABLE d (id int PRIMARY KEY, v {declaration} DEFAULT <constant>, n int CHECK (n + 1 <cmp> <small>)); "
           "INSERT INTO d (id, n) VALUES (1, <small>); SELECT * FROM d"),
     (0.3, "CREATE TABLE d (id int PRIMARY KEY, v {declaration}); INSERT INTO d SELECT id, {column} FROM t; "

@@ -87,17 +87,23 @@ static int search_cb(void *arg, int action, const char *table, const char *colum
 	return SQLITE_OK;
 }
 
-bool objects_view_reads(struct shadow *sh, const char *view, const char *relation, const char *column)
+void objects_visit_view(struct shadow *sh, const char *view, objects_visit_cb *cb, void *arg)
 {
 	char *sql = sqlite3_mprintf("SELECT * FROM main.\"%w\"", view);
-	struct search s = {relation, column, false};
 	sqlite3_stmt *stmt = NULL;
 
-	sqlite3_set_authorizer(sh->db, search_cb, &s);
+	sqlite3_set_authorizer(sh->db, cb, arg);
 	(void)sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL);
 	sqlite3_set_authorizer(sh->db, shadow_authorize_cb, sh);
 	sqlite3_finalize(stmt);
 	sqlite3_free(sql);
+}
+
+bool objects_view_reads(struct shadow *sh, const char *view, const char *relation, const char *column)
+{
+	struct search s = {relation, column, false};
+
+	objects_visit_view(sh, view, search_cb, &s);
 	return s.is_found;
 }
 
@@ -144,11 +150,13 @@ const char *objects_sql(const struct shadow *sh, const char *name)
 	return "";
 }
 
-static int write_cb(void *arg, int action, const char *table, const char *column, const char *, const char *)
+static int write_cb(void *arg, int action, const char *table, const char *column, const char *, const char *trigger)
 {
 	if (action == SQLITE_INSERT || action == SQLITE_UPDATE || action == SQLITE_DELETE)
-		json_array_append_new(arg, json_pack("{s:i, s:o, s:o}", "action", action, "table", json_string_nocheck(table),
-		                                     "column", json_string_nocheck(column != NULL ? column : "")));
+		json_array_append_new(arg,
+		                      json_pack("{s:i, s:o, s:o, s:b}", "action", action, "table", json_string_nocheck(table),
+		                                "column", json_string_nocheck(column != NULL ? column : ""), "is_trigger",
+		                                trigger != NULL));
 	return SQLITE_OK;
 }
 

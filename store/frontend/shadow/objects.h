@@ -17,6 +17,10 @@ uint32_t objects_hash(const struct shadow *sh); /* the sum of ddl_hash() */
 /* False: an index or trigger of the store is missing here. */
 bool objects_are_complete(const struct shadow *sh);
 
+/* Call cb as SQLite's authorizer for all that a query of the view does. */
+typedef int objects_visit_cb(void *arg, int action, const char *a, const char *b, const char *database, const char *context);
+void objects_visit_view(struct shadow *sh, const char *view, objects_visit_cb *cb, void *arg);
+
 /* The view reads the table or view `relation`, directly or through other views; with a column, it reads that column. */
 bool objects_view_reads(struct shadow *sh, const char *view, const char *relation, const char *column);
 
@@ -26,8 +30,8 @@ json_t *objects_triggers_using(struct shadow *sh, const char *table, const char 
 /* The stored text of a table, view or index. Borrowed until the schema is loaded again; "": there is none. */
 const char *objects_sql(const struct shadow *sh, const char *name);
 
-/* What a statement can write, also through triggers and foreign keys: objects with table, column and action, which is
- * SQLITE_INSERT, SQLITE_UPDATE or SQLITE_DELETE. Returned. NULL: the shadow cannot prepare it. */
+/* What a statement can write, also through triggers and foreign keys: objects with table, column, is_trigger and action,
+ * which is SQLITE_INSERT, SQLITE_UPDATE or SQLITE_DELETE. Returned. NULL: the shadow cannot prepare it. */
 json_t *objects_writes(struct shadow *sh, const char *sql);
 
 /* The column to which SQLite gives the next number. */

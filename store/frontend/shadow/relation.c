@@ -2,7 +2,6 @@
 
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/shadow/shadow_internal.h"
-#include "store/frontend/shadow/volatile_calls.h"
 #include "store/frontend/text/spelling.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
@@ -202,7 +201,8 @@ static void read_columns(struct shadow *sh, const char *database, const char *ta
 		read_spellings(sh, table, r);
 		read_annotations(r, definition);
 		read_names(r, definition);
-		r->is_volatile = strncasecmp(definition, "CREATE VIEW", 11) == 0 && volatile_calls_in(definition).count > 0;
+		if (strncasecmp(definition, "CREATE VIEW", 11) == 0)
+			r->volatiles = volatile_calls_of_view(sh, table);
 	}
 	for (size_t i = 0; i < r->column_count; i++)
 		if (r->columns[i].type.oid == OID_BPCHAR)

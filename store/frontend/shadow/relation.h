@@ -4,6 +4,7 @@
 
 #include "store/frontend/pg/sqltype.h"
 #include "store/frontend/shadow/shadow.h"
+#include "store/frontend/shadow/volatile_calls.h"
 
 /* The view by which `mha-shell store normalize apply` marks a database whose rows are in the canonical forms. */
 #define RELATION_NORMALIZED "_mha_normalized"
@@ -26,8 +27,8 @@ struct relation {
 	const char *sql; /* its name in SQLite, quoted */
 	char *name;      /* as the schema has it; NULL: any case refers to it (ddl/name_case.h) */
 	bool is_catalog;
-	bool is_normalized; /* RELATION_NORMALIZED exists */
-	bool is_volatile;   /* a view that calls a volatile function */
+	bool is_normalized;              /* RELATION_NORMALIZED exists */
+	struct volatile_calls volatiles; /* of a view */
 	struct relation_column *columns;
 	size_t column_count;
 };

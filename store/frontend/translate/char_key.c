@@ -17,10 +17,10 @@ const char *char_key_range(struct translator *t, const struct expr *column, cons
 	                  value->sql);
 }
 
-/* A stored query could outlive the index, and a hidden table lacks the row that is being written. */
+/* A stored query could outlive the index, and a half changed table may lack the row that is being written. */
 bool char_key_can_search(const struct translator *t, const struct expr *column)
 {
-	return is_key(column) && column->column->leads_index && !t->in->is_stored && column->relation != t->hidden;
+	return is_key(column) && column->column->leads_index && !t->in->is_stored && !t->is_amid_changes;
 }
 
 /* The names are fixed, because GROUP BY and DISTINCT compare the text of expressions. */

@@ -38,9 +38,11 @@ struct selection compound_translate(struct translator *t, const struct query *q,
 	size_t i;
 
 	for (i = 0; i < q->arms.count; i++) {
+		unsigned joined = t->volatiles.joined_count;
+
 		arms[i] = translate_query(t, q->arms.items[i]);
-		if (recursive != NULL && recursive->is_used)
-			arms[i].tail = volatile_repeated(t, arms[i].tail);
+		if (recursive != NULL && recursive->is_used && t->volatiles.joined_count != joined)
+			volatile_refuse(t, "in a joined source of a recursive query");
 		arms[i] = arms[i].is_plain ? arms[i] : selection_wrap(t, &arms[i]);
 		if (arms[i].columns.count != arms[0].columns.count)
 			translator_fail(t, "42601",

@@ -7,7 +7,6 @@
 #include "store/frontend/translate/select.h"
 #include "store/frontend/translate/term.h"
 #include "store/frontend/translate/volatile.h"
-#include "store/frontend/translate/volatile_filter.h"
 
 #include <string.h>
 
@@ -18,9 +17,8 @@ struct table {
 
 /* How a query reads one of its items. */
 struct reading {
-	const struct term *where; /* it may be tested on the item's own rows; NULL: no such condition */
-	bool is_alone;            /* it is the only source of a SELECT */
-	bool is_optional;         /* an outer join adds null rows to it */
+	bool is_alone;    /* it is the only source of a SELECT */
+	bool is_optional; /* an outer join adds null rows to it */
 };
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading);
@@ -33,8 +31,8 @@ const struct relation *from_find_table(struct translator *t, const struct from_i
 	if (r == NULL)
 		translator_fail(t, "42P01", "relation \"%s%s%s\" does not exist", table->schema != NULL ? table->schema : "",
 		                table->schema != NULL ? "." : "", table->name);
-	else if (r == t->hidden)
-		translator_refuse(t, "a subquery on the target table in RETURNING or ON CONFLICT");
+	else
+		translator_note_read(t, table->name);
 	return t->has_failed ? NULL : r;
 }
 
@@ -100,13 +98,13 @@ static struct table translate_table(struct translator *t, const struct from_item
 		translator_fail(t, "42P19", "recursive reference to query \"%s\" must follow a UNION", q->name);
 	if (q != NULL) {
 		q->is_used = true;
+		for (size_t i = 0; i < q->reads.count; i++)
+			translator_note_read(t, q->reads.items[i]);
 		names_add_source(t, name_of(f), selection_columns_of(t, &q->columns, alias));
 	} else {
 		names_add_table(t, name_of(f), r, alias);
 	}
-	sql = q != NULL ? q->alias : r->sql;
-	if (r != NULL && r->is_volatile)
-		sql = volatile_source(t, sql_format(t, "SELECT * FROM %s", r->sql), VOLATILE_JOINED);
+	sql = q != NULL ? q->alias : volatile_relation(t, r, reading.is_alone ? VOLATILE_ALONE : VOLATILE_JOINED);
 	return read_source(t, f, reading, sql, alias);
 }
 
@@ -164,9 +162,6 @@ static struct table translate_subquery(struct translator *t, const struct from_i
 	query = selection_sql(t, &s, false);
 	source = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias));
 	from_rename(t, &source->columns, &f->column_aliases);
-	if (reading.where != NULL && volatile_of(t, query).count > 0)
-		query = sql_format(t, "SELECT * FROM (%s) AS %s WHERE %s", query, alias,
-		                   volatile_filter(t, &s, source, reading.where, reading.is_alone));
 	query = volatile_subquery(t, query, reading.is_alone ? VOLATILE_ALONE : VOLATILE_JOINED);
 	return read_source(t, f, reading, query, alias);
 }
@@ -261,10 +256,6 @@ static struct table translate_join(struct translator *t, const struct from_item 
 	struct table sides[2], joined = {0};
 	const char *on = "";
 
-	/* WHERE also sees the null rows that an outer join adds, and USING may give a column another type. */
-	reading.where = f->is_natural || f->using.count > 0 ? NULL : reading.where;
-	left.where = left.is_optional ? NULL : reading.where;
-	right.where = right.is_optional ? NULL : reading.where;
 	sides[0] = translate_item(t, f->left, left);
 
 	/* The right side sees the earlier tables, unless it is computed without them. */
@@ -315,7 +306,7 @@ static bool has_right_join(const struct from_item *f)
 /* In SQLite a comma binds like JOIN, which matters only in front of a RIGHT or FULL JOIN. */
 const char *from_translate(struct translator *t, const struct query *q)
 {
-	const struct reading reading = {.where = q->where, .is_alone = from_only_item(q) != NULL};
+	const struct reading reading = {.is_alone = from_only_item(q) != NULL};
 	size_t targets = t->scope->sources.count; /* of UPDATE or DELETE */
 	struct buf sql = {0};
 	size_t i;

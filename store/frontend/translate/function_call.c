@@ -68,7 +68,6 @@ static struct expr call_nullif(struct translator *t, const struct invocation *f)
 	bool keeps_type = sqltype_is_integer(oid) || sqltype_is_timestamp(oid) || own == OID_FLOAT4;
 	struct expr x;
 
-	volatile_operands(t, f->args);
 	x = coerce_to(t, volatile_once(t, f->args[0]), keeps_type && own != OID_UNKNOWN ? own : oid);
 	if (oid == OID_CIDR) /* it has only the operators of inet */
 		x = coerce_to(t, x, OID_INET);
@@ -178,10 +177,8 @@ static struct expr call_statement_time(struct translator *t, const struct invoca
 {
 	if (t->in->is_stored)
 		return expr_now(t);
-	if (f->name[0] == 'c') {
-		t->volatiles.clock_count++;
+	if (f->name[0] == 'c')
 		return expr_of(OID_TIMESTAMPTZ, FUNCTION_PREFIX "clock()");
-	}
 	t->out->has_now = true;
 	return expr_of(OID_TIMESTAMPTZ, "?2");
 }
@@ -327,8 +324,6 @@ struct expr function_call(struct translator *t, const struct term *call)
 	struct list sets;
 	size_t i;
 
-	if (volatile_calls_include(call->name))
-		t->volatiles.call_count++;
 	if (call->clauses != NULL || aggregate_has_name(call->name))
 		return aggregate_call(t, call);
 	sets = function_sets(t, call);

@@ -72,8 +72,6 @@ static struct expr in_list(struct translator *t, struct expr *items, size_t coun
 	size_t i;
 
 	for (i = 0; i < count; i++) {
-		if (i > 0 && volatile_of(t, items[i].sql).has_effect) /* SQLite would stop at the first match */
-			items[i] = volatile_once(t, items[i]);
 		items[i] = coerce_to(t, items[i], oid);
 		is_stored = is_stored && items[i].stored != NULL;
 		searches = searches && (i == 0 || items[i].constant != NULL || items[i].param != 0);
@@ -121,11 +119,12 @@ static struct expr translate_in(struct translator *t, const struct term *term)
 /* The elements of an array as a query. A NULL array is one NULL, which makes ANY and ALL NULL. */
 static struct selection select_elements(struct translator *t, const struct term *term, const struct expr *left)
 {
+	unsigned varying = volatile_count_varying(t);
 	struct expr array = translate_term(t, term_arg(term, 1));
 	struct selection s = {.with = "", .is_plain = true};
 	const char *alias = sql_alias(t);
 
-	if (volatile_of(t, array.sql).has_direct)
+	if (volatile_count_varying(t) != varying)
 		volatile_refuse(t, "in the array of ANY or ALL");
 	if (array.type.oid == OID_UNKNOWN)
 		array = coerce_to(t, array, array_of(operator_comparison_type(t, "=", left, &array)));
@@ -152,21 +151,21 @@ static bool is_in(const struct term *term)
 static struct expr translate_quantified(struct translator *t, const struct term *term)
 {
 	struct list fields = fields_of(t, term_arg(term, 0));
-	unsigned aggregates = aggregates_so_far(t), after_left;
+	unsigned aggregates = aggregates_so_far(t), varying = volatile_count_varying(t), after_left;
 	struct expr *lefts = translate_terms(t, &fields);
 	struct buf list = {0};
 	struct selection s;
 	size_t i;
 
+	if (!is_in(term) && volatile_count_varying(t) != varying)
+		volatile_refuse(t, "in front of ANY or ALL");
 	after_left = aggregates_so_far(t);
-	s = term->query != NULL ? translate_query(t, term->query) : select_elements(t, term, &lefts[0]);
+	s = term->query != NULL ? translate_sublink(t, term->query) : select_elements(t, term, &lefts[0]);
 	selection_make_known(t, &s);
 	if (s.columns.count != fields.count || (fields.count > 1 && !is_in(term)))
 		return translator_fail(t, "42601", "the subquery has the wrong number of columns");
 	if (aggregates_so_far(t) != (is_in(term) ? after_left : aggregates))
 		return translator_refuse(t, "an aggregate function in this operand of ANY or ALL");
-	if (!is_in(term) && volatile_of(t, lefts[0].sql).count > 0)
-		volatile_refuse(t, "in front of ANY or ALL");
 	if (!s.is_plain || (!is_in(term) && term->query != NULL))
 		s = selection_wrap_once(t, &s);
 	if (!is_in(term)) {

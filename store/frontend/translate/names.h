@@ -13,7 +13,6 @@ struct column {
 	struct expr expr;
 	const struct source *source; /* NULL: it belongs to no table */
 	bool is_key, ignores_case;
-	bool is_scalar;          /* of a select list: it has no aggregate, window function or subquery */
 	const struct term *term; /* of a select list's column that is not translated yet */
 };
 
@@ -29,6 +28,7 @@ struct named_query {
 	const char *name, *alias;
 	const struct cte *cte;
 	struct list columns; /* only their names and types */
+	struct list reads;   /* as translator.reads */
 	bool is_known, is_used;
 };
 
@@ -38,7 +38,6 @@ struct name_scope {
 	struct list columns;  /* that can be named without a table */
 	unsigned column_uses; /* references to its columns so far, also from subqueries */
 	size_t out_of_reach;  /* so many of the first sources cannot be used in the current part of FROM */
-	bool is_in_key;       /* of GROUP BY */
 	bool may_bind;        /* in the VALUES of an INSERT, where every assignment is sure to run */
 
 	/* While the select list, HAVING and ORDER BY are translated. */
@@ -48,7 +47,6 @@ struct name_scope {
 	const char *ungrouped; /* a column that was used outside of keys and aggregates */
 	struct list sets;      /* the SQL of each array that a set-returning function stands for */
 	const char *set_alias;
-	struct list volatile_keys; /* of GROUP BY, which are the first sets. A column's name is the SQL that it replaces */
 };
 
 void names_enter(struct translator *t, struct name_scope *scope);

@@ -7,7 +7,6 @@
 #include "store/frontend/translate/from.h"
 #include "store/frontend/translate/term.h"
 #include "store/frontend/translate/volatile.h"
-#include "store/frontend/translate/volatile_order.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -133,34 +132,28 @@ static struct list list_targets(struct translator *t, const struct list *targets
 	return columns;
 }
 
-/* Each subquery takes an alias. */
-static unsigned count_non_scalars(const struct translator *t)
-{
-	return t->alias_count + t->scope->aggregate_count + t->scope->window_count;
-}
-
-static void finish_targets(struct translator *t, const struct list *columns)
+static void finish_targets(struct translator *t, const struct list *columns, enum volatile_place place)
 {
 	size_t i;
 
 	for (i = 0; i < columns->count; i++) {
 		struct column *c = columns->items[i];
-		unsigned non_scalars = count_non_scalars(t);
 
+		t->volatiles.place = place;
 		if (c->term != NULL)
 			c->expr = translate_term(t, c->term);
 		else if (c->source != NULL)
 			names_note_use(t->scope, c);
-		c->is_scalar = count_non_scalars(t) == non_scalars;
 		c->term = NULL;
 	}
+	t->volatiles.place = PLACE_FOR_VALUES;
 }
 
 struct list translate_targets(struct translator *t, const struct list *targets)
 {
 	struct list columns = list_targets(t, targets);
 
-	finish_targets(t, &columns);
+	finish_targets(t, &columns, PLACE_FOR_VALUES);
 	return columns;
 }
 
@@ -184,6 +177,19 @@ static struct column *find_target(struct translator *t, const struct list *colum
 
 /* --- clauses --- */
 
+static bool is_random(const struct term *term)
+{
+	return term->kind == TERM_CALL && strcmp(term->name, "random") == 0;
+}
+
+/* Django groups by random() * weight in order to sort by it. A row shares such a key only if it is 0 or NULL, so it does not
+ * matter that SQLite draws another number for ORDER BY. */
+static bool is_weighted_draw(const struct term *term)
+{
+	return term->kind == TERM_OPERATOR && term->args.count == 2 && strcmp(term->name, "*") == 0 &&
+	       (is_random(term_arg(term, 0)) || is_random(term_arg(term, 1)));
+}
+
 /* Unlike in ORDER BY, a table's column comes before an alias. */
 static const char *translate_group(struct translator *t, const struct query *q, const struct list *columns)
 {
@@ -195,14 +201,17 @@ static const char *translate_group(struct translator *t, const struct query *q, 
 		bool is_input = term->kind == TERM_COLUMN && term->qualifier == NULL &&
 		                names_find(t, &t->scope->columns, term->name, term->is_quoted) != NULL;
 		struct column *key = is_input ? NULL : find_target(t, columns, term);
+		unsigned calls = t->volatiles.call_count;
 
+		t->volatiles.place = key == NULL && is_weighted_draw(term) ? PLACE_FOR_VALUES : PLACE_FOR_NONE;
 		if (key == NULL)
 			key = column_new(t, "", translate_term(t, term));
 		else if (key->term != NULL)
 			key->expr = translate_term(t, key->term);
 		key->term = NULL;
 		key->expr = coerce_known(t, key->expr);
-		key->expr = volatile_group_key(t, key->expr);
+		if (t->volatiles.call_count > calls + 1)
+			volatile_refuse(t, "in GROUP BY");
 		list_add(&t->arena, &t->scope->keys, key);
 		buf_printf(&sql, "%s%s", i > 0 ? ", " : " GROUP BY ", expr_key(t, &key->expr, false));
 	}
@@ -219,14 +228,18 @@ static struct expr sort_value(struct translator *t, const struct selection *s, c
 	return c->expr;
 }
 
-static bool is_selected(const struct selection *s, const struct expr *x)
+/* A key that names its column shares the column's text. Otherwise it means the first equal one. SIZE_MAX: there is none. */
+static size_t find_column(const struct selection *s, const struct expr *key)
 {
-	size_t i;
+	size_t found = SIZE_MAX;
 
-	for (i = 0; i < s->columns.count; i++)
-		if (strcmp(selection_expr(s, i)->sql, x->sql) == 0)
-			return true;
-	return false;
+	for (size_t i = s->columns.count; i-- > 0;) {
+		if (selection_expr(s, i)->sql == key->sql)
+			return i;
+		if (strcmp(selection_expr(s, i)->sql, key->sql) == 0)
+			found = i;
+	}
+	return found;
 }
 
 static struct expr *sort_values(struct translator *t, const struct selection *s, const struct list *order)
@@ -236,7 +249,7 @@ static struct expr *sort_values(struct translator *t, const struct selection *s,
 
 	for (i = 0; i < order->count; i++) {
 		values[i] = sort_value(t, s, ((const struct sort_key *)order->items[i])->term);
-		if (s->is_distinct && !is_selected(s, &values[i]))
+		if (s->is_distinct && find_column(s, &values[i]) == SIZE_MAX)
 			translator_fail(t, "42P10", "for SELECT DISTINCT, ORDER BY expressions must appear in select list");
 	}
 	return values;
@@ -253,13 +266,34 @@ static const char *order_sql(struct translator *t, const struct list *order, con
 	return sql_take(t, &sql);
 }
 
+/* A volatile key must be written once. If it is also selected, or if the keys are_repeated, s and the keys become the columns
+ * of a subquery. */
+static void share_keys(struct translator *t, struct selection *s, struct expr *keys, size_t count, bool are_repeated)
+{
+	size_t *positions = arena_alloc(&t->arena, (count + 1) * sizeof(*positions)), width = s->columns.count;
+	bool is_needed = false;
+
+	for (size_t i = 0; i < count; i++)
+		is_needed |= volatile_of(t, keys[i].sql).count > 0 && (are_repeated || find_column(s, &keys[i]) != SIZE_MAX);
+	if (!is_needed)
+		return;
+	for (size_t i = 0; i < count; i++) {
+		if (find_column(s, &keys[i]) == SIZE_MAX)
+			list_add(&t->arena, &s->columns, column_new(t, "", keys[i]));
+		positions[i] = find_column(s, &keys[i]);
+	}
+	*s = selection_wrap(t, s);
+	for (size_t i = 0; i < count; i++)
+		keys[i] = *selection_expr(s, positions[i]);
+	s->columns.count = width;
+}
+
 static void sort_rows(struct translator *t, const struct query *q, struct selection *s)
 {
 	struct expr *values = sort_values(t, s, &q->order);
 
-	volatile_order_keys_first(t, s, values, q->order.count, false);
+	share_keys(t, s, values, q->order.count, false);
 	s->tail = sql_format(t, "%s%s", s->tail, order_sql(t, &q->order, values));
-	volatile_order_effects_last(t, s, values, q->order.count);
 }
 
 /* DISTINCT ON keeps the rows that are first in their partitions. */
@@ -273,7 +307,7 @@ static struct selection keep_first_rows(struct translator *t, const struct query
 	memcpy(values, sort_values(t, &s, &q->order), q->order.count * sizeof(*values));
 	for (i = 0; i < q->distinct_on.count; i++)
 		values[q->order.count + i] = sort_value(t, &s, q->distinct_on.items[i]);
-	volatile_order_keys_first(t, &s, values, key_count, true);
+	share_keys(t, &s, values, key_count, true);
 	for (i = q->order.count; i < key_count; i++)
 		buf_printf(&partition, "%s%s", partition.len > 0 ? ", " : "", expr_key(t, &values[i], false));
 	number = sql_format(t, "row_number() OVER (PARTITION BY %s%s)", sql_take(t, &partition),
@@ -313,21 +347,44 @@ static void check_grouping(struct translator *t, const struct query *q)
 		translator_fail(t, "42803",
 		                "column \"%s\" must appear in the GROUP BY clause or be used in an aggregate function",
 		                scope->ungrouped);
-	if (scope->sets.count > scope->volatile_keys.count && (is_grouped || scope->window_count > 0))
+	if (scope->sets.count > 0 && (is_grouped || scope->window_count > 0))
 		translator_refuse(t, "a set-returning function in the select list of a query with aggregates");
 }
 
-static struct selection translate_select(struct translator *t, const struct query *q)
+/* PostgreSQL calls a function for the rows that it returns, in their order. SQLite calls it before it sorts or skips them. */
+static bool has_rows_in_order(const struct query *q)
+{
+	return !q->is_distinct && q->distinct_on.count + q->group.count + q->order.count == 0 && q->offset == NULL;
+}
+
+static void check_volatiles(struct translator *t, const struct selection *s, bool has_effects)
+{
+	if (has_effects && t->scope->window_count + t->scope->sets.count > 0)
+		translator_refuse(t, "a function with side effects beside a window or set-returning function");
+	for (size_t i = 0; i < t->scope->keys.count; i++) {
+		const char *key = ((const struct column *)t->scope->keys.items[i])->expr.sql;
+
+		for (size_t n = 0; volatile_of(t, key).count > 0 && n < s->columns.count; n++)
+			if (strstr(selection_expr(s, n)->sql, key) != NULL)
+				volatile_refuse(t, "in GROUP BY and in the select list");
+	}
+}
+
+static struct selection translate_select(struct translator *t, const struct query *q, bool is_admitted)
 {
 	struct selection s = {.with = "", .is_distinct = q->is_distinct, .is_plain = !q->is_distinct};
-	const char *from = from_translate(t, q), *where = translate_clause(t, "WHERE", q->where), *group, *having;
+	const char *from, *where, *group, *having;
+	unsigned effects;
 
+	t->volatiles.place = is_admitted && from_only_item(q) != NULL ? PLACE_FOR_EFFECTS : PLACE_FOR_VALUES;
+	from = from_translate(t, q);
+	where = volatile_where(t, q, &from);
 	s.columns = list_targets(t, &q->targets);
-	t->scope->is_in_key = true;
 	group = translate_group(t, q, &s.columns);
-	t->scope->is_in_key = false;
 	t->scope->is_output = t->scope->allows_sets = true;
-	finish_targets(t, &s.columns);
+	effects = t->volatiles.effect_count;
+	finish_targets(t, &s.columns, is_admitted && has_rows_in_order(q) ? PLACE_FOR_EFFECTS : PLACE_FOR_VALUES);
+	check_volatiles(t, &s, t->volatiles.effect_count != effects);
 	t->scope->allows_sets = false;
 	if (s.is_distinct)
 		selection_make_known(t, &s);
@@ -355,22 +412,12 @@ static const char *translate_count(struct translator *t, const struct term *term
 	return *ret >= 0 ? x.sql : sql_format(t, FUNCTION_PREFIX "limit(%s, %d)", x.sql, is_limit);
 }
 
-static bool has_effect(const struct translator *t, const struct selection *s)
-{
-	for (size_t i = 0; i < s->columns.count; i++)
-		if (volatile_of(t, selection_expr(s, i)->sql).has_effect)
-			return true;
-	return false;
-}
-
 static void add_limit(struct translator *t, const struct query *q, struct selection *s)
 {
 	int64_t count;
 
 	if (q->limit == NULL && q->offset == NULL)
 		return;
-	if (q->offset != NULL && has_effect(t, s)) /* PostgreSQL evaluates the skipped rows too */
-		*s = selection_wrap(t, s);
 	s->has_limit = true;
 	s->tail = sql_format(t, "%s LIMIT %s", s->tail, translate_count(t, q->limit, true, &count));
 	s->has_one_row = s->has_one_row || count == 0 || count == 1;
@@ -393,16 +440,20 @@ static unsigned count_column_uses(const struct name_scope *scope)
 static struct selection translate_defining(struct translator *t, const struct query *q, struct named_query *recursive)
 {
 	unsigned outer_uses = count_column_uses(t->scope);
+	const struct volatiles before = t->volatiles;
+	bool is_admitted = volatile_admit(t, q);
 	struct name_scope with_scope, scope;
 	struct selection s;
 	const char *with;
 
+	t->volatiles.is_ordered = false;
 	names_enter(t, &with_scope);
 	with = translate_with(t, q);
 	names_enter(t, &scope);
 	if (q->kind == QUERY_SELECT) {
-		s = translate_select(t, q);
+		s = translate_select(t, q, is_admitted && t->volatiles.effect_count == before.effect_count);
 	} else {
+		t->volatiles.place = PLACE_FOR_VALUES;
 		s = q->kind == QUERY_VALUES ? compound_values(t, q) : compound_translate(t, q, recursive);
 		scope.columns = s.columns;
 		sort_rows(t, q, &s);
@@ -410,8 +461,10 @@ static struct selection translate_defining(struct translator *t, const struct qu
 	names_leave(t);
 	add_limit(t, q, &s);
 	names_leave(t);
-	if (count_column_uses(t->scope) != outer_uses)
-		s.tail = volatile_repeated(t, s.tail);
+	if (count_column_uses(t->scope) != outer_uses && t->volatiles.joined_count != before.joined_count)
+		volatile_refuse(t, "in a WITH query or a joined source of a correlated subquery");
+	t->volatiles.place = before.place;
+	t->volatiles.is_ordered = before.is_ordered;
 	s.with = with;
 	s.is_plain = s.is_plain && with[0] == '\0' && q->order.count == 0 && !s.has_limit;
 	return s;
@@ -422,30 +475,44 @@ struct selection translate_query(struct translator *t, const struct query *q)
 	return translate_defining(t, q, NULL);
 }
 
-/* A reader in a subquery may run many times, and sees the same rows each time. */
-static enum volatile_use use_of(const struct translator *t, const struct query *reader, const struct cte *cte)
+/* A correlated subquery is evaluated like a call in its place. Any other has one result, also where SQLite copies its text. */
+struct selection translate_sublink(struct translator *t, const struct query *q)
 {
-	const struct from_item *f = from_only_item(reader);
+	unsigned outer_uses = count_column_uses(t->scope), varying = volatile_count_varying(t);
+	const struct volatiles before = t->volatiles;
+	struct selection s = translate_query(t, q);
+	bool has_one_row = s.has_one_row;
 
-	for (const struct name_scope *scope = t->scope; scope != NULL; scope = scope->outer)
-		if (scope->sources.count > 0)
-			return VOLATILE_ONCE;
-	if (f == NULL || f->kind != FROM_TABLE || f->schema != NULL || strcmp(f->name, cte->name) != 0)
-		return VOLATILE_ONCE;
-	return VOLATILE_ALONE;
+	if (t->volatiles.call_count == before.call_count)
+		return s;
+	if (count_column_uses(t->scope) == outer_uses) {
+		s = selection_wrap_once(t, &s);
+		s.has_one_row = has_one_row;
+		t->volatiles.steady_count += volatile_count_varying(t) - varying;
+		t->volatiles.joined_count = before.joined_count;
+	}
+	if (before.place < (volatile_count_varying(t) != varying ? PLACE_FOR_VALUES : PLACE_FOR_CLOCK))
+		volatile_refuse(t, "in a subquery in this place");
+	return s;
 }
 
 static const char *define_query(struct translator *t, const struct query *reader, const struct cte *cte)
 {
 	struct named_query *q = arena_alloc(&t->arena, sizeof(*q));
 	bool is_recursive = reader->is_recursive;
+	enum volatile_use use = volatile_reads_only(reader, cte) ? VOLATILE_ALONE : VOLATILE_ONCE;
+	unsigned calls = t->volatiles.call_count;
+	struct list reads = t->reads;
 	const char *sql;
 	struct selection s;
 
 	*q = (struct named_query){.name = cte->name, .alias = sql_alias(t), .cte = cte};
 	if (is_recursive)
 		list_add(&t->arena, &t->scope->queries, q);
+	t->reads = (struct list){0};
 	s = translate_defining(t, cte->query, is_recursive ? q : NULL);
+	q->reads = t->reads;
+	t->reads = reads;
 	selection_make_known(t, &s);
 	if (q->is_used && !s.is_plain)
 		translator_refuse(t, "WITH, ORDER BY or LIMIT in a recursive query");
@@ -454,11 +521,13 @@ static const char *define_query(struct translator *t, const struct query *reader
 	from_rename(t, &q->columns, &cte->column_aliases);
 	if (!is_recursive)
 		list_add(&t->arena, &t->scope->queries, q);
+	t->volatiles.joined_count += t->volatiles.call_count != calls;
 	if (q->is_used && s.compound != NULL) /* it may be endless, and end only by the LIMIT of the query that reads it */
-		return sql_format(t, "%s AS (%s)", q->alias, s.compound);
+		return sql_format(t, "%s AS %s(%s)", q->alias,
+		                  t->volatiles.call_count != calls && use != VOLATILE_ALONE ? "MATERIALIZED " : "", s.compound);
 	sql = selection_sql(t, &s, false);
-	if (volatile_of(t, sql).count > 0)
-		return sql_format(t, "%s AS %s", q->alias, volatile_definition(t, sql, use_of(t, reader, cte)));
+	if (t->volatiles.call_count != calls)
+		return sql_format(t, "%s AS %s", q->alias, volatile_definition(t, sql, use));
 	return sql_format(t, "%s AS %s(%s)", q->alias, cte->is_materialized ? "MATERIALIZED " : "", sql);
 }
 

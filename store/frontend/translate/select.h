@@ -15,6 +15,7 @@ struct selection {
 };
 
 struct selection translate_query(struct translator *t, const struct query *q);
+struct selection translate_sublink(struct translator *t, const struct query *q); /* a subquery in an expression */
 
 /* WITH adds its queries to the current scope. Returns its SQL, or "". */
 const char *translate_with(struct translator *t, const struct query *q);

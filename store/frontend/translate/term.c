@@ -39,19 +39,23 @@ struct expr *translate_terms(struct translator *t, const struct list *terms)
 
 const char *translate_condition(struct translator *t, const struct term *term, const char *clause)
 {
-	unsigned uses = t->scope->column_uses;
 	struct expr x = translate_term(t, term);
 
 	if (x.type.oid != OID_BOOL && x.type.oid != OID_UNKNOWN)
 		translator_fail(t, "42804", "argument of %s must be type boolean, not type %s", clause,
 		                type_title(t, x.type.oid));
-	x = coerce_to(t, x, OID_BOOL);
-	return term->kind == TERM_LOGIC ? x.sql : volatile_condition(t, x.sql, t->scope->column_uses != uses);
+	return coerce_to(t, x, OID_BOOL).sql;
 }
 
 const char *translate_clause(struct translator *t, const char *prefix, const struct term *term)
 {
-	return term != NULL ? sql_format(t, " %s %s", prefix, translate_condition(t, term, prefix)) : "";
+	enum volatile_place place = t->volatiles.place;
+	const char *sql;
+
+	t->volatiles.place = PLACE_FOR_CLOCK;
+	sql = term != NULL ? sql_format(t, " %s %s", prefix, translate_condition(t, term, prefix)) : "";
+	t->volatiles.place = place;
+	return sql;
 }
 
 static struct expr translate_logic(struct translator *t, const struct term *term)
@@ -62,13 +66,6 @@ static struct expr translate_logic(struct translator *t, const struct term *term
 	for (i = 0; i < term->args.count; i++) {
 		const char *operand = translate_condition(t, term_arg(term, i), term->name);
 
-		if (i > 0 && volatile_of(t, operand).has_effect) { /* SQLite would evaluate it also when the result is known */
-			const char *left = volatile_once(t, expr_of(OID_BOOL, sql_format(t, "(%s)", sql_take(t, &sql)))).sql;
-			int known = strcmp(term->name, "OR") == 0;
-
-			buf_printf(&sql, "iif(%s IS %d, %d, %s %s %s)", left, known, known, left, term->name, operand);
-			continue;
-		}
 		if (i > 0 || term->args.count == 1)
 			buf_printf(&sql, "%s%s ", i > 0 ? " " : "", term->name);
 		buf_puts(&sql, operand);
@@ -89,16 +86,6 @@ static struct expr translate_is(struct translator *t, const struct term *term)
 	return expr_of(OID_BOOL, sql_format(t, "(%s IS NULL)", x.stored != NULL ? x.stored : x.sql));
 }
 
-/* It is a term of its own, because it is evaluated only if no earlier value has matched. */
-static const char *match_subject(struct translator *t, struct expr subject, const struct term *value)
-{
-	struct volatile_frame frame = volatile_enter(t);
-	struct expr args[] = {subject, translate_term(t, value)};
-
-	volatile_operands(t, args);
-	return volatile_leave(t, &frame, operator_compare(t, "=", args[0], args[1])).sql;
-}
-
 /* PostgreSQL looks at ELSE first when it chooses the type. */
 static struct expr translate_case(struct translator *t, const struct term *term)
 {
@@ -116,7 +103,7 @@ static struct expr translate_case(struct translator *t, const struct term *term)
 		const struct term *when = term_arg(term, 2 * i);
 
 		if (has_subject)
-			conditions[i] = match_subject(t, subject, term_arg(when, 1));
+			conditions[i] = operator_compare(t, "=", subject, translate_term(t, term_arg(when, 1))).sql;
 		else
 			conditions[i] = translate_condition(t, when, "CASE/WHEN");
 		results[i + 1] = translate_term(t, term_arg(term, 2 * i + 1));
@@ -203,7 +190,7 @@ static struct expr translate_subscript(struct translator *t, const struct term *
 
 static struct expr translate_subquery(struct translator *t, const struct term *term)
 {
-	struct selection s = translate_query(t, term->query);
+	struct selection s = translate_sublink(t, term->query);
 	struct expr x;
 
 	selection_make_known(t, &s);
@@ -232,8 +219,6 @@ static struct expr translate_operator(struct translator *t, const struct term *t
 	if (term->kind == TERM_OPERATOR && term->args.count == 2 && term_arg(term, 0)->kind == TERM_ROW)
 		return membership_compare_rows(t, term->name, term_arg(term, 0), term_arg(term, 1));
 	args = translate_terms(t, &term->args);
-	if (term->args.count == 2)
-		volatile_operands(t, args);
 	if (term->kind == TERM_DISTINCT)
 		return operator_compare(t, "IS NOT", args[0], args[1]);
 	return term->args.count == 1 ? operator_prefix(t, term->name, args[0])
@@ -301,7 +286,7 @@ struct expr translate_term(struct translator *t, const struct term *term)
 	if (t->has_failed)
 		return expr_null();
 	t->at = term->at;
-	frame = volatile_enter(t);
+	frame = volatile_enter(t, term);
 	x = volatile_leave(t, &frame, translate_kind(t, term));
 	x.is_invariant = count_variants(t) == variants;
 	t->at = at;

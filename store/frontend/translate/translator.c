@@ -49,6 +49,14 @@ struct expr translator_refuse(struct translator *t, const char *construct)
 	return translator_fail(t, "0A000", "%s is not supported", construct);
 }
 
+void translator_note_read(struct translator *t, const char *name)
+{
+	for (size_t i = 0; i < t->reads.count; i++)
+		if (strcmp(t->reads.items[i], name) == 0)
+			return;
+	list_add(&t->arena, &t->reads, (void *)name);
+}
+
 /* --- text --- */
 
 static char *reserve(struct translator *t, size_t len)

@@ -23,6 +23,27 @@ struct expr {
 	const struct relation_column *column;
 };
 
+/* Which volatile functions may stand in a place (volatile.h). Each level includes those before it. */
+enum volatile_place {
+	PLACE_FOR_NONE = -2,
+	PLACE_FOR_CLOCK,   /* clock_timestamp(), which may be read more or less often */
+	PLACE_FOR_VALUES,  /* random() and its like. It is the level outside of queries: in a default, VALUES, SET and RETURNING
+	                    */
+	PLACE_FOR_EFFECTS, /* nextval() and its like */
+};
+
+struct volatiles {
+	enum volatile_place place;
+	unsigned call_count;          /* translated so far */
+	unsigned steady_count;        /* of them, those of the clock and of subqueries that run once */
+	unsigned effect_count;        /* and those with side effects */
+	unsigned joined_count;        /* of sources that are computed once, although PostgreSQL may compute them for each run */
+	const struct query *admitted; /* the next subquery that may have side effects */
+	unsigned depth;               /* of the current term */
+	bool is_ordered;              /* it evaluates its operands from left to right */
+	struct list bindings;         /* SQL that runs before it */
+};
+
 struct name_scope;
 
 struct translator {
@@ -36,16 +57,12 @@ struct translator {
 	unsigned *param_uses; /* how often each occurs in the text */
 	bool shifts_params;   /* the times are the first parameters */
 	bool has_collation;
+	bool is_amid_changes;                    /* in RETURNING and ON CONFLICT, which SQLite evaluates while it writes */
 	const char *deleted_with, *deleted_from; /* the clauses of translation.read_first */
 	unsigned alias_count, column_count;      /* of aliases and of references to columns so far */
-	struct {
-		unsigned call_count;   /* translated so far */
-		unsigned clock_count;  /* of them, those of clock_timestamp() */
-		unsigned depth;        /* of the current term */
-		struct list bindings;  /* SQL that runs before it */
-	} volatiles;                   /* volatile.h */
-	const struct relation *hidden; /* cannot be read here */
-	const char *at;                /* the place that an error names */
+	struct volatiles volatiles;
+	struct list reads; /* the names of the tables and views that have been read, also through WITH queries */
+	const char *at;    /* the place that an error names */
 	bool has_failed;
 	struct sqlerr *e;
 };
@@ -55,6 +72,8 @@ struct expr translator_fail(struct translator *t, const char *sqlstate, const ch
         __attribute__((format(printf, 3, 4)));
 struct expr translator_refuse(struct translator *t, const char *construct); /* 0A000 */
 struct expr translator_fail_as(struct translator *t, const struct sqlerr *e);
+
+void translator_note_read(struct translator *t, const char *name);
 
 /* Text in the arena. */
 const char *sql_format(struct translator *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

@@ -1,92 +1,109 @@
 #include "store/frontend/translate/volatile.h"
 
 #include "store/frontend/function/function.h"
-#include "store/frontend/text/token_step.h"
-#include "store/frontend/translate/coerce.h"
+#include "store/frontend/translate/from.h"
 #include "store/frontend/translate/names.h"
+#include "store/frontend/translate/term.h"
 
 #include <string.h>
 
 #define DEPTH_SLOTS 1024 /* more than terms can nest */
-#define JOINED_NAME "mha_joined"
 
 struct volatile_calls volatile_of(const struct translator *t, const char *sql)
 {
 	return t->volatiles.call_count > 0 ? volatile_calls_in(sql) : (struct volatile_calls){0};
 }
 
-void volatile_refuse(struct translator *t, const char *place)
+static void refuse(struct translator *t, const char *what, const char *place, bool has_effect)
 {
 	struct sqlerr e;
 
-	if (t->volatiles.call_count == t->volatiles.clock_count)
-		return;
-	sqlerr_set(&e, "0A000", "a volatile function %s is not supported", place);
-	sqlerr_hint(&e, "Call functions such as random() and nextval() in a WITH query of their own, and use its column.");
+	sqlerr_set(&e, "0A000", "%s %s is not supported", what, place);
+	if (has_effect)
+		sqlerr_hint(&e, "Call it alone in the select list of a SELECT that does not sort, group or skip rows. "
+		                "In an INSERT, write DEFAULT for a generated key.");
+	else
+		sqlerr_hint(&e,
+		            "Call it in the select list of a WITH query at the start of the statement, and use that column.");
 	translator_fail_as(t, &e);
+}
+
+void volatile_refuse(struct translator *t, const char *place)
+{
+	refuse(t, "a volatile function", place, false);
+}
+
+unsigned volatile_count_varying(const struct translator *t)
+{
+	return t->volatiles.call_count - t->volatiles.steady_count;
 }
 
 /* --- terms --- */
 
-struct volatile_frame volatile_enter(struct translator *t)
+static enum volatile_place place_needed(const struct term *term)
 {
-	struct volatile_frame frame = {t->volatiles.call_count, t->volatiles.bindings};
+	if (term->kind != TERM_CALL || !volatile_calls_include(term->name))
+		return PLACE_FOR_NONE;
+	if (volatile_calls_have_effect(term->name))
+		return PLACE_FOR_EFFECTS;
+	return strcmp(term->name, "clock_timestamp") == 0 ? PLACE_FOR_CLOCK : PLACE_FOR_VALUES;
+}
 
-	t->volatiles.bindings = (struct list){0};
-	t->volatiles.depth++;
+/* Both systems evaluate the same operands of such a term. They differ in AND, OR and IN. */
+static bool passes_effects(const struct term *term)
+{
+	return term->kind == TERM_CAST || term->kind == TERM_OPERATOR || term->kind == TERM_IS || term->kind == TERM_CASE ||
+	       (term->kind == TERM_CALL && term->clauses == NULL) || (term->kind == TERM_LOGIC && term->args.count == 1);
+}
+
+struct volatile_frame volatile_enter(struct translator *t, const struct term *term)
+{
+	struct volatile_frame frame = {term, t->volatiles, t->alias_count};
+	enum volatile_place needed = place_needed(term);
+	struct volatiles *v = &t->volatiles;
+
+	if (needed > v->place)
+		refuse(t, sql_format(t, "%s()", term->name), "in this place", needed == PLACE_FOR_EFFECTS);
+	v->call_count += needed != PLACE_FOR_NONE;
+	v->steady_count += needed == PLACE_FOR_CLOCK;
+	v->effect_count += needed == PLACE_FOR_EFFECTS;
+	if (v->place == PLACE_FOR_EFFECTS && !passes_effects(term))
+		v->place = PLACE_FOR_VALUES;
+	v->is_ordered = term->kind == TERM_CASE;
+	v->bindings = (struct list){0};
+	v->depth++;
 	return frame;
-}
-
-/* The slot of a bound operand depends on its depth, so it is not compared. */
-static bool is_same_term(const char *a, const char *b)
-{
-	const char *a_end = a + strlen(a), *b_end = b + strlen(b);
-	struct token x = token_next_solid(a, a_end), y = token_next_solid(b, b_end);
-	unsigned until_slot = 0;
-
-	for (; x.kind != TOKEN_END; x = token_after(&x, a_end), y = token_after(&y, b_end)) {
-		if (until_slot != 1 && (x.len != y.len || memcmp(x.at, y.at, x.len) != 0))
-			return false;
-		if (token_is_word(&x, FUNCTION_PREFIX "keep") || token_is_word(&x, FUNCTION_PREFIX "kept"))
-			until_slot = 2;
-		else if (until_slot > 0)
-			until_slot--;
-	}
-	return y.kind == TOKEN_END;
-}
-
-static struct expr as_group_key(const struct translator *t, struct expr x)
-{
-	const struct name_scope *scope = t->scope;
-
-	for (size_t i = 0; scope->is_output && i < scope->volatile_keys.count; i++) {
-		const struct column *key = scope->volatile_keys.items[i];
-
-		if (is_same_term(key->name, x.sql))
-			return key->expr;
-	}
-	return x;
 }
 
 struct expr volatile_leave(struct translator *t, const struct volatile_frame *frame, struct expr x)
 {
-	const struct list *bindings = &t->volatiles.bindings;
-	unsigned translated = t->volatiles.call_count - frame->call_count;
+	struct volatiles *v = &t->volatiles;
+	enum volatile_place needed = place_needed(frame->term);
+	unsigned calls = v->call_count - frame->before.call_count, effects = v->effect_count - frame->before.effect_count;
 
-	for (size_t i = bindings->count; i-- > 0;) {
-		const char *binding = bindings->items[i];
+	for (size_t i = v->bindings.count; i-- > 0;) {
+		const char *binding = v->bindings.items[i];
 
 		x = (struct expr){.sql = sql_format(t, "iif(%s, %s, NULL)", binding, x.sql), .type = x.type};
 	}
+	if (needed != PLACE_FOR_NONE && t->scope->is_in_aggregate) /* SQLite computes equal aggregates once */
+		x = expr_of(x.type.oid, sql_format(t, "iif(%u, %s, NULL)", v->call_count, x.sql));
 	/* A stored translation repeats an operand only to test its range or length. */
-	if (translated > 0 && !t->in->is_stored && volatile_calls_in(x.sql).count > translated)
-		volatile_refuse(t, "as this operand");
-	t->volatiles.bindings = frame->bindings;
-	t->volatiles.depth--;
-	return translated > 0 ? as_group_key(t, x) : x;
+	if (calls > 0 && !t->in->is_stored && volatile_calls_in(x.sql).count > calls)
+		refuse(t, "a volatile function", "as this operand", effects > 0);
+	/* SQLite evaluates an operand that has a subquery last, or skips it. Each subquery takes an alias. */
+	if (effects > (needed == PLACE_FOR_EFFECTS) && t->alias_count != frame->alias_count && frame->term->kind != TERM_CAST)
+		refuse(t, "a function with side effects", "beside a subquery", true);
+
+	/* Only CASE promises the order of its operands. In other terms, just one of them may have effects. */
+	v->is_ordered = frame->before.is_ordered;
+	v->place = effects > 0 && !v->is_ordered ? PLACE_FOR_VALUES : frame->before.place;
+	v->bindings = frame->before.bindings;
+	v->depth--;
+	return x;
 }
 
-/* The slot differs from those of all enclosing terms. Equal terms get equal text, which GROUP BY and ORDER BY compare. */
+/* The slot differs from those of all enclosing terms. Equal terms get equal text, which ORDER BY compares. */
 struct expr volatile_once(struct translator *t, struct expr x)
 {
 	size_t slot = t->volatiles.bindings.count * DEPTH_SLOTS + t->volatiles.depth;
@@ -99,57 +116,60 @@ struct expr volatile_once(struct translator *t, struct expr x)
 	return (struct expr){.sql = sql_format(t, FUNCTION_PREFIX "kept(%zu)", slot), .type = x.type};
 }
 
-/* SQLite would evaluate an operand that contains a subquery last, and skip it if the other one is NULL. */
-void volatile_operands(struct translator *t, struct expr args[2])
-{
-	struct volatile_calls left = volatile_of(t, args[0].sql), right = volatile_of(t, args[1].sql);
-
-	if (t->in->is_stored || !((left.has_effect && left.has_subquery) || (right.has_effect && right.has_subquery)))
-		return;
-	args[0] = volatile_once(t, args[0]);
-	args[1] = volatile_once(t, args[1]);
-}
-
-/* SQLite would evaluate the key of an index search once, and test a condition without columns in its outermost loop. */
-const char *volatile_condition(struct translator *t, const char *sql, bool has_columns)
-{
-	const struct list *sources = &t->scope->sources;
-
-	if (t->scope->is_output || t->scope->is_in_key || !volatile_of(t, sql).has_direct)
-		return sql;
-	for (size_t i = 0; !has_columns && sources->count > 1 && i < sources->count; i++) {
-		const struct list *columns = &((const struct source *)sources->items[i])->columns;
-
-		if (columns->count > 0)
-			sql = sql_format(t, "iif(0, %s, %s)", ((const struct column *)columns->items[0])->expr.sql, sql);
-	}
-	return sql_format(t, "(+%s)", sql);
-}
-
-/* SQLite would evaluate the key again for the output, so it becomes a set of one value that is joined to each row. */
-struct expr volatile_group_key(struct translator *t, struct expr x)
-{
-	struct name_scope *scope = t->scope;
-	const char *set, *element;
-	struct expr value;
-
-	if (!volatile_of(t, x.sql).has_direct)
-		return x;
-	if (t->in->is_stored) {
-		volatile_refuse(t, "in the GROUP BY of a view");
-		return x;
-	}
-	scope->set_alias = scope->set_alias != NULL ? scope->set_alias : sql_alias(t);
-	set = sql_format(t, FUNCTION_PREFIX "array(" FUNCTION_PREFIX "output(%s, %u, 'UTC'))", x.sql, x.type.oid);
-	element = sql_format(t, "(%s.value ->> %zu)", scope->set_alias, scope->sets.count);
-	value = coerce_from_element(t, element, x.type.oid);
-	value.type = x.type;
-	list_add(&t->arena, &scope->sets, (void *)set);
-	list_add(&t->arena, &scope->volatile_keys, column_new(t, x.sql, value));
-	return value;
-}
-
 /* --- queries --- */
+
+bool volatile_reads_only(const struct query *reader, const struct cte *cte)
+{
+	const struct from_item *f = from_only_item(reader);
+
+	return f != NULL && f->kind == FROM_TABLE && f->schema == NULL && strcmp(f->name, cte->name) == 0;
+}
+
+/* The statement may have effects, and so may the only source of such a query, if both systems read the same rows of it.
+ * PostgreSQL would test a condition inside a subquery, and SQLite would complete a WITH query in spite of a LIMIT. */
+bool volatile_admit(struct translator *t, const struct query *q)
+{
+	const struct from_item *f = from_only_item(q);
+	const struct cte *cte = q->ctes.count == 1 ? q->ctes.items[0] : NULL;
+	bool is_statement = t->scope->outer == NULL && t->volatiles.depth == 0;
+
+	if (!is_statement && q != t->volatiles.admitted)
+		return false;
+	if (is_statement && cte != NULL && !q->is_recursive && q->limit == NULL && volatile_reads_only(q, cte))
+		t->volatiles.admitted = cte->query;
+	else if (f != NULL && f->kind == FROM_QUERY && q->where == NULL && q->having == NULL)
+		t->volatiles.admitted = f->query;
+	return true;
+}
+
+/* SQLite would evaluate the key of an index search once, and test a condition in the outermost loop that has its columns. So a
+ * volatile condition mentions a column of the innermost loop. */
+const char *volatile_where(struct translator *t, const struct query *q, const char **from)
+{
+	const struct term *where = q->where;
+	bool is_list = where != NULL && where->kind == TERM_LOGIC && strcmp(where->name, "AND") == 0;
+	const char *row = NULL;
+	struct buf sql = {0};
+
+	t->volatiles.place = PLACE_FOR_VALUES;
+	for (size_t i = 0; where != NULL && i < (is_list ? where->args.count : 1); i++) {
+		unsigned varying = volatile_count_varying(t), uses = t->scope->column_uses;
+		const char *condition = translate_condition(t, is_list ? term_arg(where, i) : where, is_list ? "AND" : "WHERE");
+
+		buf_puts(&sql, i > 0 ? " AND " : " WHERE ");
+		if (volatile_count_varying(t) == varying || t->scope->columns.count == 0) {
+			buf_puts(&sql, condition);
+			continue;
+		}
+		if (t->scope->sources.count > 1 && (from == NULL || t->scope->column_uses != uses))
+			volatile_refuse(t, "in this condition of a join");
+		if (row == NULL && from != NULL)
+			*from = sql_format(t, "%s CROSS JOIN json_each('[0]') AS mha_row", *from);
+		row = from != NULL ? "mha_row.key" : ((const struct column *)t->scope->columns.items[0])->expr.sql;
+		buf_printf(&sql, "iif(0, %s, %s)", row, condition);
+	}
+	return sql_take(t, &sql);
+}
 
 /* OFFSET keeps SQLite from merging the query with its reader. */
 const char *volatile_definition(struct translator *t, const char *query, enum volatile_use use)
@@ -161,8 +181,10 @@ const char *volatile_definition(struct translator *t, const char *query, enum vo
  * statement if it copied the text around them, or built an automatic index. */
 const char *volatile_source(struct translator *t, const char *query, enum volatile_use use)
 {
-	const char *name = use == VOLATILE_JOINED ? JOINED_NAME : "mha_once", *definition = volatile_definition(t, query, use);
+	const char *name = use == VOLATILE_JOINED ? VOLATILE_JOINED_NAME : "mha_once";
+	const char *definition = volatile_definition(t, query, use);
 
+	t->volatiles.joined_count += use == VOLATILE_JOINED;
 	if (use == VOLATILE_ALONE)
 		return sql_format(t, "(WITH %s AS NOT MATERIALIZED %s SELECT * FROM %s NOT INDEXED)", name, definition, name);
 	return sql_format(t, "(WITH %s AS %s SELECT * FROM %s)", name, definition, name);
@@ -173,23 +195,11 @@ const char *volatile_subquery(struct translator *t, const char *query, enum vola
 	return volatile_of(t, query).count > 0 ? volatile_source(t, query, use) : sql_format(t, "(%s)", query);
 }
 
-const char *volatile_repeated(struct translator *t, const char *sql)
+const char *volatile_relation(struct translator *t, const struct relation *r, enum volatile_use use)
 {
-	const char *end = sql + strlen(sql);
-	struct token before = {0};
-	struct buf out = {0};
-
-	if (strstr(sql, JOINED_NAME) == NULL)
-		return sql;
-	for (struct token token = token_next_solid(sql, end); token.kind != TOKEN_END; token = token_after(&token, end)) {
-		struct token next = token_after(&token, end);
-
-		if (token_is_word(&before, JOINED_NAME) && token_is_word(&next, "MATERIALIZED")) {
-			buf_printf(&out, "%.*sNOT ", (int)(next.at - sql), sql);
-			sql = next.at;
-		}
-		before = token;
-	}
-	buf_puts(&out, sql);
-	return sql_take(t, &out);
+	if (r->volatiles.count == 0)
+		return r->sql;
+	t->volatiles.call_count++;
+	t->volatiles.joined_count += r->volatiles.is_joined;
+	return volatile_source(t, sql_format(t, "SELECT * FROM %s AS " VOLATILE_VIEW_ALIAS, r->sql), use);
 }

@@ -1,6 +1,6 @@
-/* Volatile functions, such as random() and nextval(). SQLite evaluates them once for each mention: it copies the expressions
- * of a subquery to where they are used, and many translations repeat an operand. These functions make it evaluate them as often
- * as PostgreSQL does. */
+/* Volatile functions, such as random() and nextval(). SQLite evaluates one at each mention, and its planner copies and moves
+ * expressions. So a call is accepted only in the places where SQLite is known to evaluate it as PostgreSQL does
+ * (docs/sql-dialects.md#volatile-functions). t->volatiles.place says what the current place accepts. */
 #ifndef STORE_FRONTEND_TRANSLATE_VOLATILE_H
 #define STORE_FRONTEND_TRANSLATE_VOLATILE_H
 
@@ -9,46 +9,51 @@
 
 struct volatile_calls volatile_of(const struct translator *t, const char *sql);
 
-/* 0A000: "a volatile function <place> is not supported". The clock may be read again, so it alone is never refused. */
+/* 0A000: "a volatile function <place> is not supported". */
 void volatile_refuse(struct translator *t, const char *place);
+
+/* The calls so far that must be evaluated for each row: neither of the clock, nor in a subquery that runs once. */
+unsigned volatile_count_varying(const struct translator *t);
+
+/* --- terms --- */
 
 /* The state of the enclosing term while one of its operands is translated. */
 struct volatile_frame {
-	unsigned call_count;
-	struct list bindings;
+	const struct term *term;
+	struct volatiles before;
+	unsigned alias_count;
 };
 
-/* Around the translation of each term. The term is refused if it repeats a volatile call. */
-struct volatile_frame volatile_enter(struct translator *t);
+/* Around the translation of each term. It is refused if it is a call in the wrong place, or if it repeats one. */
+struct volatile_frame volatile_enter(struct translator *t, const struct term *term);
 struct expr volatile_leave(struct translator *t, const struct volatile_frame *frame, struct expr x);
 
 /* An operand that the current term may repeat. If x is volatile, it is evaluated once, before the term. */
 struct expr volatile_once(struct translator *t, struct expr x);
 
-/* The operands of the current term's binary operator. Those with side effects are evaluated from left to right. */
-void volatile_operands(struct translator *t, struct expr args[2]);
+/* --- queries --- */
 
-/* A condition that SQLite tests for each row. has_columns: it uses a column of the current query. */
-const char *volatile_condition(struct translator *t, const char *sql, bool has_columns);
+/* The WITH query is the only source of the SELECT that defines it. */
+bool volatile_reads_only(const struct query *reader, const struct cte *cte);
 
-/* A key of GROUP BY. If it is volatile, it is computed once for each row, and equal terms of the output get that value. */
-struct expr volatile_group_key(struct translator *t, struct expr x);
+/* Begin a query. True: its select list may have side effects. */
+bool volatile_admit(struct translator *t, const struct query *q);
+
+/* " WHERE ...", or "". A source may be added to *from, which is the SQL of a SELECT's sources; from NULL: q is a write. */
+const char *volatile_where(struct translator *t, const struct query *q, const char **from);
 
 enum volatile_use {
 	VOLATILE_ALONE,  /* the reader's only source: a row is computed when it is read, and again when the reader runs again */
 	VOLATILE_ONCE,   /* all rows are computed once */
-	VOLATILE_JOINED, /* the same, except after volatile_repeated() */
+	VOLATILE_JOINED, /* the same, which is right only if the reader runs once: see t->volatiles.joined_count */
 };
 
 /* A volatile query whose columns have one value for each row: as what follows AS in a WITH query, and as a source for FROM. */
 const char *volatile_definition(struct translator *t, const char *query, enum volatile_use use);
 const char *volatile_source(struct translator *t, const char *query, enum volatile_use use);
 
-/* Any query as a source for FROM. */
+/* Any query, and any table or view, as a source for FROM. */
 const char *volatile_subquery(struct translator *t, const char *query, enum volatile_use use);
-
-/* The clauses of a query that runs many times. SQLite cannot materialize a joined source once for each run, so it may merge
- * them with the query instead. A column that is mentioned twice can then have two values, but no run repeats another's. */
-const char *volatile_repeated(struct translator *t, const char *sql);
+const char *volatile_relation(struct translator *t, const struct relation *r, enum volatile_use use);
 
 #endif

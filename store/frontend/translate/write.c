@@ -2,13 +2,17 @@
 
 #include "core/sql/token.h"
 #include "store/frontend/function/function.h"
+#include "store/frontend/shadow/objects.h"
+#include "store/frontend/text/table_def.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/from.h"
 #include "store/frontend/translate/select.h"
 #include "store/frontend/translate/stored.h"
 #include "store/frontend/translate/term.h"
+#include "store/frontend/translate/volatile.h"
 
 #include <string.h>
+#include <strings.h>
 
 /* SQLite accepts NULL in a primary key, and takes it for "the next number" in a rowid. */
 static bool needs_null_check(const struct relation_column *c)
@@ -299,7 +303,7 @@ static const char *translate_update(struct translator *t, const struct query *q,
 	unsigned aliases = t->alias_count;
 
 	set = translate_set(t, r, &q->set);
-	where = translate_clause(t, "WHERE", q->where);
+	where = volatile_where(t, q, NULL);
 	if (from[0] == '\0' && t->alias_count != aliases)
 		from = "(SELECT 1)";
 	return sql_format(t, "UPDATE %s SET %s%s%s%s", r->sql, set, from[0] != '\0' ? " FROM " : "", from, where);
@@ -321,7 +325,7 @@ static const char *row_identity(struct translator *t, const struct relation *r, 
 /* A join reads the tables of USING once. A correlated subquery would read them for each row. */
 static const char *translate_delete(struct translator *t, const struct query *q, const struct relation *r, const char *with)
 {
-	const char *from = from_translate(t, q), *where = translate_clause(t, "WHERE", q->where);
+	const char *from = from_translate(t, q), *where = volatile_where(t, q, NULL);
 	uint32_t oid;
 	bool has_rowid =
 	        shadow_column(t->in->shadow, q->table->name, "_rowid_", &oid) == 1 && relation_column(r, "_rowid_") == NULL;
@@ -341,6 +345,33 @@ static const char *translate_delete(struct translator *t, const struct query *q,
 	return sql_format(t, "DELETE FROM %s%s", r->sql, where);
 }
 
+/* --- whole statements --- */
+
+/* SQLite evaluates RETURNING and DO UPDATE between its changes. In PostgreSQL their subqueries see none of them. */
+static void check_late_reads(struct translator *t, const char *sql)
+{
+	json_auto_t *writes = t->reads.count > 0 && !t->has_failed ? objects_writes(t->in->shadow, sql) : NULL;
+	json_auto_t *tested = json_object();
+	struct sqlerr e;
+
+	for (size_t i = 0; i < json_array_size(writes); i++) {
+		const char *table = def_text(json_array_get(writes, i), "table");
+
+		for (size_t n = 0; json_object_get(tested, table) == NULL && n < t->reads.count; n++) {
+			if (strcasecmp(t->reads.items[n], table) != 0 &&
+			    !objects_view_reads(t->in->shadow, t->reads.items[n], table, NULL))
+				continue;
+			sqlerr_set(&e, "0A000",
+			           "a subquery in RETURNING or ON CONFLICT cannot read table \"%s\", which the statement "
+			           "changes",
+			           table);
+			sqlerr_hint(&e, "Read it in an earlier statement of the same transaction.");
+			translator_fail_as(t, &e);
+		}
+		json_object_set_new_nocheck(tested, table, json_true());
+	}
+}
+
 /* The target keeps its own name, because RETURNING knows no alias. */
 const char *write_translate(struct translator *t, const struct query *q, struct list *ret_returning)
 {
@@ -357,10 +388,13 @@ const char *write_translate(struct translator *t, const struct query *q, struct 
 		scope.columns = names_add_table(t, name, r, r->sql)->columns;
 	if (q->kind != QUERY_INSERT)
 		sql = q->kind == QUERY_UPDATE ? translate_update(t, q, r) : translate_delete(t, q, r, with);
-	t->hidden = r; /* SQLite would show it half changed */
+	t->is_amid_changes = true;
+	t->reads = (struct list){0};
 	if (q->conflict != NULL)
 		sql = sql_format(t, "%s%s", sql, translate_conflict(t, q->conflict, r, name));
 	*ret_returning = translate_targets(t, &q->targets);
 	names_leave(t);
-	return sql_format(t, "%s%s", with, sql);
+	sql = sql_format(t, "%s%s", with, sql);
+	check_late_reads(t, sql);
+	return sql;
 }

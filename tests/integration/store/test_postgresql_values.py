@@ -4,7 +4,6 @@ import re
 import psycopg
 import pytest
 import sqlrandom
-from limits import assert_promise, known_limit
 from sqlfixtures import node, node_survives  # noqa: F401
 from sqlreference import answer, counted, reference, run_on_both, store  # noqa: F401
 from storenode import NEEDS_STORED
@@ -18,101 +17,80 @@ INSERT INTO t (id, name) SELECT i, md5(i::text) FROM generate_series(1, 40) i"""
 
 # N is a call of nextval().
 COUNTED = """
-SELECT v, v FROM (SELECT N AS v FROM t) s ORDER BY 1
-SELECT count(*) FROM (SELECT N FROM t) s
-SELECT v, v FROM (VALUES (N), (N)) s (v)
-SELECT v, v FROM (SELECT N AS v UNION ALL SELECT N) s
-WITH w AS (SELECT N AS v) SELECT (SELECT v + id FROM w) FROM t ORDER BY id
-WITH w AS NOT MATERIALIZED (SELECT N AS v) SELECT * FROM w a, w b
-WITH w AS (SELECT id, N AS v FROM t ORDER BY id) SELECT v FROM w WHERE id = 7
-WITH RECURSIVE w (i, v) AS (SELECT 1, N UNION ALL SELECT i + 1, N FROM w WHERE i < 4) SELECT v, v FROM w
-SELECT id, N FROM t ORDER BY name LIMIT 3
-SELECT id, N FROM t ORDER BY name LIMIT 3 OFFSET 0
-SELECT N FROM t OFFSET 3
-SELECT id, N FROM t ORDER BY name DESC LIMIT 3 OFFSET 1 + 1
-WITH w AS (SELECT * FROM t) SELECT N FROM w LIMIT 2 OFFSET 5
-SELECT N + id FROM t ORDER BY name DESC
-SELECT id, (SELECT N + id) FROM t ORDER BY name
-SELECT id > 30 AND N > 2 OR id < 3 OR N > 9 FROM t
-SELECT N::numeric FROM t ORDER BY N::numeric DESC LIMIT 2
-SELECT DISTINCT (N % 3)::numeric FROM t ORDER BY 1
-SELECT DISTINCT ON (k) k FROM (SELECT N % 3 AS k FROM t) s ORDER BY k
-SELECT id % 2, count(*), N FROM t GROUP BY 1 ORDER BY 1 DESC
+SELECT N, N + id, -N FROM t
+SELECT N FROM t WHERE id % 2 = 0 LIMIT 3
+SELECT id, N FROM (SELECT id FROM t ORDER BY name DESC OFFSET 2) s LIMIT 3
+SELECT id, N FROM (SELECT * FROM (SELECT id FROM t ORDER BY name) a) s
+WITH w AS (SELECT * FROM t ORDER BY name) SELECT id, N FROM w
+SELECT N FROM t a, t b WHERE a.id < b.id
+SELECT N FROM t WHERE false
 SELECT sum(N), sum(N) FROM t
-SELECT count(*) FROM t WHERE id = N
-SELECT count(*) FROM t a, t b WHERE N % 2 = 0
-SELECT DISTINCT v FROM t, N v
-SELECT generate_series(1, N) FROM t WHERE id < 4
+SELECT count(*), N FROM t
+SELECT v, v FROM N v
 SELECT CASE N % 3 WHEN 0 THEN 'a' WHEN 1 THEN 'b' WHEN 2 THEN 'c' END FROM t
-SELECT nullif(N, nullif(N, 2)), greatest(N, 3, N) FROM t
-SELECT nullif(length(b), (SELECT N + id)), N FROM t
-SELECT length(b) = (SELECT N + id), (SELECT N + id) > length(b), N FROM t
-SELECT b || (SELECT N + id), length(b) & (SELECT N + id), N FROM t
-SELECT (SELECT N + id - id) < N, (SELECT N + id) || '-' || N FROM t
-SELECT 'x' || (SELECT N + id), (SELECT N + id) > 3, nullif(3, (SELECT N + id)), N FROM t
-SELECT length(b) IN ((SELECT N + id)), N FROM t
-SELECT CASE length(b) WHEN (SELECT N + id) THEN 1 END, N FROM t
-SELECT CASE N % 3 WHEN (SELECT N % 2 + id - id) THEN 1 END, CASE id WHEN 1 THEN 1 WHEN (SELECT N + id) THEN 2 END FROM t
-SELECT (length(b), 1) = ((SELECT N + id), 1), N FROM t
-SELECT setval('counter_id_seq', (SELECT max(id) FROM t)) ORDER BY 1
-SELECT v FROM (SELECT N AS v FROM t) s LIMIT 2
-SELECT v, v, id FROM (SELECT id, N AS v FROM t ORDER BY name) s WHERE v > 2 LIMIT 2 OFFSET 1
+SELECT CASE WHEN N % 3 = 0 THEN N END, CASE id WHEN 1 THEN 1 WHEN N THEN 2 END FROM t
+SELECT nullif(N, 2), greatest(N, 3), coalesce(length(b), N), length(b) = N, NOT N > 3, N IS NULL FROM t
+SELECT setval('counter_id_seq', (SELECT max(id) FROM t))::text
+SELECT setval('counter_id_seq', max(id)) FROM t
+SELECT setval('counter_id_seq', N + 5)
+SELECT v, v FROM (SELECT N AS v FROM t) s ORDER BY 1 DESC
+SELECT v, N FROM (SELECT N AS v FROM t) s
+SELECT count(*) FROM (SELECT N FROM t) s
+SELECT v FROM (SELECT N AS v FROM t) s LIMIT 2 OFFSET 1
 SELECT id FROM (SELECT id, N AS v FROM t) s LIMIT 2
 SELECT v, generate_series(1, 2) FROM (SELECT N AS v FROM t) s LIMIT 5
-SELECT count(*) FROM (SELECT N FROM t) s LIMIT 1
-WITH w AS (SELECT N AS v FROM t) SELECT v, v FROM w LIMIT 2
-WITH w AS (SELECT N AS v FROM t) SELECT v, (SELECT max(v) FROM w) FROM w LIMIT 2
-SELECT N FROM t WHERE id < 3 UNION ALL SELECT N FROM t LIMIT 4
-VALUES (N), (N), (N) LIMIT 2
 SELECT v FROM (SELECT * FROM (SELECT N AS v FROM t) a) s LIMIT 2
+WITH w AS (SELECT id, N AS v FROM t) SELECT v, v, (SELECT max(v) FROM w) FROM w WHERE id = 7
 WITH RECURSIVE r (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM r) SELECT * FROM (SELECT * FROM (SELECT i, N FROM r) a) s LIMIT 3
-SELECT (SELECT v FROM (SELECT N AS v) s WHERE t.id > 0) FROM t
-SELECT (SELECT v FROM (SELECT N AS v) s) FROM t
-SELECT (SELECT v + id FROM (SELECT * FROM (VALUES (N)) a (v)) s) FROM t
-SELECT (SELECT v + id FROM N v) FROM t
-SELECT x, x FROM (SELECT (SELECT v + id FROM (SELECT N AS v) s) AS x FROM t) k
-SELECT x FROM (SELECT (SELECT v FROM (VALUES (N)) s (v) WHERE t.id > 0) AS x FROM t) k
-SELECT (SELECT v + v FROM (SELECT N AS v) s, t WHERE t.id = o.id) FROM t o
-SELECT (SELECT v FROM (SELECT N AS v) s, t WHERE t.id = 1) FROM t o
-WITH RECURSIVE r (i, v) AS (SELECT 1, 0::bigint UNION ALL SELECT i + 1, x FROM r, (SELECT N AS x) s WHERE i < 5) SELECT v FROM r
-SELECT (SELECT sum(v + id) FROM (SELECT N AS v UNION ALL SELECT N) s) FROM t
-SELECT (SELECT v + v FROM (SELECT id, N AS v FROM t) s WHERE s.id = o.id) FROM t o
-SELECT (SELECT v + o.id FROM (SELECT N AS v FROM t WHERE id < 3 ORDER BY 1 DESC LIMIT 1) s) FROM t o
-SELECT (WITH w AS (SELECT N AS v) SELECT v + id FROM w) FROM t
-SELECT a.id, v FROM t a, (SELECT * FROM (SELECT N AS v FROM t WHERE id < 3) i) s WHERE a.id < 4 ORDER BY 1, 2
-SELECT id FROM t WHERE id > ALL (SELECT v FROM (SELECT N AS v FROM t WHERE id < 9) s)
-SELECT N % 3, count(*), sum(id) FROM t WHERE id > 5 GROUP BY 1 ORDER BY 1
-SELECT N % 3 + 1 FROM t GROUP BY N % 3 HAVING N % 3 > 0 ORDER BY N % 3 DESC
-SELECT max(N * 0), count(*) FROM t GROUP BY N * 0
-SELECT id, count(*) FROM t GROUP BY id, N * id % 7 ORDER BY N * id % 7, id
-SELECT nullif(N % 3, 1) + 1, count(*) FROM t GROUP BY nullif(N % 3, 1) ORDER BY 1
-SELECT (N % 2 / 3.0)::numeric(5, 2), (N % 4)::float8 / 7, N % 2 > 0, count(*) FROM t GROUP BY 1, 2, 3 ORDER BY 1, 2, 3
-SELECT count(*) FROM t GROUP BY N % 2, id % 3 ORDER BY 1
-SELECT N GROUP BY 1
-SELECT CASE WHEN N % 3 = 0 THEN 'a' ELSE 'b' END, count(*) FROM t GROUP BY CASE WHEN N % 3 = 0 THEN 'a' ELSE 'b' END ORDER BY 1
-SELECT a.id > 9 AND N > 0, count(*) FROM t a, t b GROUP BY a.id > 9 AND N > 0 HAVING (a.id > 9 AND N > 0) IS NOT TRUE
-SELECT rank() OVER (ORDER BY N BETWEEN 0 AND 999) FROM t GROUP BY N BETWEEN 0 AND 999
-SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7
-SELECT k, v, v FROM (SELECT id, N FROM t ORDER BY name) s (k, v) WHERE k % 2 = 0 AND v > 3 AND s.k < 30 LIMIT 4
-SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7 OR v = 2
-SELECT v FROM (SELECT id, N AS v FROM t ORDER BY id LIMIT 9) s WHERE id > 6
-SELECT v FROM (SELECT id % 4 AS k, N AS v FROM t GROUP BY 1) s WHERE k = 2
-SELECT t.id, v FROM (SELECT id, N AS v FROM t) s JOIN t ON t.id = s.id + 1 WHERE s.id > 37 ORDER BY 1
-SELECT t.id, v FROM t LEFT JOIN (SELECT id, N AS v FROM t) s ON t.id = s.id + 1 WHERE s.id IS NULL
-SELECT v FROM (SELECT id, N AS v, 1 / (id - 5) FROM t) s WHERE id = 7
 """.strip().splitlines()
 
+# R is a call of random().
 REFUSED = """
+SELECT id, N FROM t ORDER BY name LIMIT 3
+SELECT N FROM t OFFSET 3
+SELECT DISTINCT N FROM t
+SELECT DISTINCT ON (id) N FROM t
+SELECT id % 2, N FROM t GROUP BY 1
+SELECT N, row_number() OVER (ORDER BY name) FROM t
+SELECT generate_series(1, N) FROM t
+SELECT N - N
+SELECT id > 30 AND N > 2 FROM t
+SELECT 3 IN (1, N)
+SELECT (SELECT N + id) FROM t
+SELECT length(b) = N + (SELECT max(id) FROM t) FROM t
+SELECT count(*) FROM t WHERE id = N
+SELECT id FROM t ORDER BY N
+SELECT 1 FROM t LIMIT N
+SELECT N UNION ALL SELECT N LIMIT 1
+VALUES (N), (N) LIMIT 1
+SELECT v FROM t, N v
+SELECT v FROM (SELECT id, N AS v FROM t) s WHERE id = 7
+SELECT v FROM t, (SELECT N AS v) s
+WITH w AS (SELECT N AS v FROM t) SELECT v, (SELECT max(v) FROM w) FROM w LIMIT 2
+WITH w AS (SELECT N AS v FROM t) SELECT N, (SELECT max(v) FROM w) FROM w
 SELECT N > ALL (SELECT id FROM t) FROM t
-SELECT id = ANY (ARRAY[N::int] || 1) FROM t
-SELECT N, N FROM t ORDER BY 2 DESC
-SELECT (SELECT N + id) FROM t ORDER BY id LIMIT 5
 SELECT array_agg(DISTINCT N) FROM t
 SELECT N, currval('counter_id_seq')
 SELECT N, lastval()
 SELECT currval('counter_id_seq'), N FROM t
-SELECT lastval(), N, generate_series(1, 2)
-SELECT lastval() WHERE N > 0
+SELECT 1 FROM generate_series(1, 3) g WHERE pg_try_advisory_lock(g)
+SELECT R > ALL (SELECT id FROM t) FROM t
+SELECT id = ANY (ARRAY[R::int] || 1) FROM t
+SELECT floor(R * 9), count(*) FROM t GROUP BY 1
+SELECT R * id FROM t GROUP BY id, R * id
+SELECT count(*) FROM t GROUP BY clock_timestamp()
+SELECT count(*) FROM t GROUP BY (SELECT R)
+SELECT id FROM t GROUP BY id HAVING R < 0.5
+SELECT 1 FROM t a JOIN t b ON R < 0.5
+SELECT 1 FROM t a, t b WHERE a.id > R * 40
+SELECT 1 FROM t a JOIN t b ON b.id = (SELECT id FROM t WHERE id > a.id ORDER BY R LIMIT 1)
+DELETE FROM t USING t o WHERE R < 0.5
+INSERT INTO t (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET b = '' WHERE R < 0.5
+SELECT (SELECT u = u FROM (SELECT id, gen_random_uuid() AS u FROM t) s JOIN t USING (id) WHERE id = o.id) FROM t o
+SELECT (WITH w AS (SELECT id + R AS r) SELECT (SELECT r FROM w) = (SELECT r FROM w)) FROM t
+WITH RECURSIVE r (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM r, (SELECT R AS x) s WHERE i < 5 + x) SELECT * FROM r
+CREATE VIEW v AS SELECT id, R AS r FROM t; SELECT (SELECT r FROM v JOIN t USING (id) WHERE id = o.id) FROM t o
+CREATE VIEW v AS SELECT r FROM t, (SELECT R AS r) s; SELECT (SELECT max(r) FROM v WHERE id > 0) FROM t
 """.strip().splitlines()
 
 # Each returns true if every row has seen one value.
@@ -122,7 +100,28 @@ CONSISTENT = [
     "INSERT INTO t (id, a, b) SELECT -id, u, u FROM (SELECT id, gen_random_uuid() AS u FROM t) f RETURNING a::text = b",
     "CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; SELECT u = u FROM v",
     "CREATE VIEW v AS SELECT u = u AS same FROM (SELECT gen_random_uuid() AS u FROM t) f; SELECT same FROM v",
-    "SELECT count(*) = count(DISTINCT k) FROM (SELECT floor(random() * 9) AS k, count(*) FROM t GROUP BY 1) f",
+    "WITH w AS (SELECT floor(random() * 9) AS k FROM t) SELECT count(*) = count(DISTINCT k) FROM (SELECT k FROM w GROUP BY 1) f",
+    "CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; CREATE VIEW v2 AS SELECT * FROM v;"
+    "WITH w AS (SELECT * FROM v2) SELECT a.u = b.u FROM w a JOIN w b USING (id)",
+    "WITH RECURSIVE w (i, r) AS (SELECT 1, random() UNION ALL SELECT i + 1, random() FROM w WHERE i < 3)"
+    "SELECT count(DISTINCT (SELECT max(r) FROM w WHERE id > 0)) = 1 FROM t",
+    "WITH RECURSIVE w (r) AS (SELECT random() UNION ALL SELECT random() FROM w) SELECT r = r FROM w LIMIT 3",
+    "WITH w AS (SELECT random() AS r) SELECT count(DISTINCT (SELECT r FROM w WHERE id > 0)) = 1 FROM t",
+    "SELECT count(*) = 1 FROM (SELECT id FROM t GROUP BY id) s WHERE id = (SELECT id FROM t ORDER BY random() LIMIT 1)",
+    "SELECT count(*) = 5 FROM (SELECT DISTINCT id FROM t) s JOIN t USING (id) WHERE id IN (SELECT id FROM t ORDER BY random() LIMIT 5)",
+    "SELECT count(*) = 1 FROM (SELECT id FROM t LIMIT 1 OFFSET floor(random() * 40)) s",
+    "SELECT ARRAY(SELECT id FROM t ORDER BY random()) <> ARRAY(SELECT id FROM t ORDER BY id)",
+    "SELECT array_agg(id ORDER BY random()) <> array_agg(id ORDER BY random()) FROM t",
+    "SELECT count(*) = count(DISTINCT k) FROM (SELECT DISTINCT floor(random() * 9) AS k FROM t ORDER BY 1) f",
+    "SELECT count(*) = count(DISTINCT k) FROM (SELECT DISTINCT ON (1) floor(random() * 9) AS k FROM t) f",
+    # A condition is tested for each row. The chance that one of these fails by accident is below 1e-9.
+    "SELECT count(*) BETWEEN 1 AND 39 FROM t WHERE id > 0 AND random() < 0.5",
+    "SELECT count(*) BETWEEN 1 AND 39 FROM t WHERE id = id * floor(random() * 2)",
+    "SELECT count(*) BETWEEN 1 AND 39 FROM t o WHERE EXISTS (SELECT 1 FROM t WHERE id = o.id AND random() < 0.5)",
+    *(f"SELECT count(DISTINCT x) = 40 AND count(DISTINCT y) = 40 AND count(*) < 1600 FROM {source} WHERE random() < 0.5" for source in (
+        "t a (x), t b (y)", "(SELECT a.id AS x, b.id AS y FROM t a, t b) s")),
+    "UPDATE t SET b = (SELECT max(name) FROM t) WHERE random() < 0.5; SELECT count(b) BETWEEN 1 AND 39 FROM t",
+    "DELETE FROM t WHERE random() < 0.5; SELECT count(*) BETWEEN 1 AND 39 FROM t",
     "SELECT count(name) = 1 FROM t GROUP BY t.id, (random() * id::numeric) ORDER BY (random() * id::numeric) ASC",
     "UPDATE t SET a = (SELECT u FROM (SELECT gen_random_uuid() AS u) s WHERE t.id > 0); SELECT count(DISTINCT a) = 40 FROM t",
     "UPDATE t SET b = (SELECT name FROM (SELECT * FROM t ORDER BY random()) s WHERE s.id <> t.id LIMIT 1); SELECT count(DISTINCT b) > 2 FROM t",
@@ -132,8 +131,7 @@ CONSISTENT = [
     *(f"CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; UPDATE t o SET a = (SELECT u FROM {source} WHERE s.id = o.id % 2 + 1);"
       "SELECT count(DISTINCT a) = 40 FROM t" for source in (
           "v s", "(SELECT * FROM v) s", "(SELECT * FROM (SELECT id, gen_random_uuid() AS u FROM t) i) s",
-          "(VALUES (1, gen_random_uuid()), (2, gen_random_uuid())) s (id, u)", "t JOIN (SELECT id, gen_random_uuid() AS u FROM t) s USING (id)")),
-    "SELECT count(DISTINCT (SELECT id FROM (SELECT id, random() AS r FROM t) s JOIN t USING (id) WHERE id <> o.id ORDER BY r LIMIT 1)) > 2 FROM t o",
+          "(VALUES (1, gen_random_uuid()), (2, gen_random_uuid())) s (id, u)")),
     "SELECT c = c FROM (SELECT clock_timestamp() AS c FROM t) f",
     "SELECT CASE floor(random() * 2) WHEN 0 THEN true WHEN 1 THEN true END FROM t",
     "SELECT r = max(r) OVER (ROWS UNBOUNDED PRECEDING) FROM (SELECT random()::numeric AS r FROM t ORDER BY 1) f",
@@ -144,7 +142,7 @@ CONSISTENT = [
 
 
 def with_calls(sql):
-    return re.sub(r"\bN\b", sqlrandom.NEXT, sql)
+    return re.sub(r"\bR\b", "random()", re.sub(r"\bN\b", sqlrandom.NEXT, sql))
 
 
 @pytest.fixture(name="both")
@@ -166,7 +164,7 @@ def test_one_row_can_read_a_sequence_before_it_advances_it(both, read):
 
 
 @pytest.mark.parametrize("sql", REFUSED)
-def test_what_would_call_it_differently_is_refused(both, sql):
+def test_a_call_in_any_other_place_is_refused(both, sql):
     answer(both[0], f"SELECT {sqlrandom.NEXT}")
     with pytest.raises(psycopg.errors.FeatureNotSupported) as caught:
         both[0].execute(with_calls(sql))
@@ -174,12 +172,12 @@ def test_what_would_call_it_differently_is_refused(both, sql):
 
 
 @pytest.mark.parametrize("sql", [
-    "SELECT due < clock_timestamp() AS expired, count(*) FROM {} GROUP BY 1 ORDER BY 1",
-    "SELECT CASE WHEN due < clock_timestamp() THEN 1 END, count(*) FROM {} GROUP BY CASE WHEN due < clock_timestamp() THEN 1 END ORDER BY 1",
+    "SELECT t.id FROM t JOIN {} ON t.id = lease.id AND due < clock_timestamp() ORDER BY 1",
+    "SELECT t.id FROM t, {} WHERE t.id = lease.id AND due < clock_timestamp() ORDER BY 1",
+    "SELECT id FROM {} GROUP BY id HAVING max(due) < clock_timestamp() ORDER BY 1",
     "SELECT id FROM t WHERE clock_timestamp() > ALL (SELECT due FROM {} WHERE lease.id = t.id) ORDER BY 1",
-    "SELECT id FROM {} WHERE due < ANY (ARRAY[clock_timestamp()] || now()) ORDER BY 1",
-    "SELECT cardinality(array_agg(DISTINCT due < clock_timestamp())) FROM {}"])
-def test_reading_only_the_clock_is_never_refused(both, sql):
+    "SELECT id FROM {} WHERE due < ANY (ARRAY[clock_timestamp()] || now()) ORDER BY 1"])
+def test_any_condition_can_read_the_clock(both, sql):
     leases = "(SELECT id, now() + (id - 9.5) * interval '1 day' AS due FROM t) lease"
     ours, theirs = (answer(c, sql.format(leases)) for c in both)
     assert theirs.rows and ours == theirs
@@ -192,17 +190,10 @@ def test_a_row_sees_one_value(both, sql):
         assert result.rows and {row[0] for row in result.rows} == {b"t"}, result
 
 
-@known_limit("docs/limits.md#sql-results-that-differ")
-@pytest.mark.parametrize("sql", [
-    "SELECT (SELECT u = u FROM (SELECT id, gen_random_uuid() AS u FROM t) s JOIN t USING (id) WHERE id = o.id) FROM t o",
-    "SELECT (WITH w AS (SELECT id + random() AS r) SELECT (SELECT r FROM w) = (SELECT r FROM w)) FROM t",
-    "CREATE VIEW v AS SELECT id, gen_random_uuid() AS u FROM t; CREATE VIEW v2 AS SELECT * FROM v;"
-    "WITH w AS (SELECT * FROM v2) SELECT a.u = b.u FROM w a JOIN w b USING (id)",
-    "INSERT INTO counter DEFAULT VALUES; INSERT INTO counter DEFAULT VALUES RETURNING id = currval('counter_id_seq')"])
-def test_a_row_sees_one_value_in_every_construct(both, sql):
-    ours, theirs = (answer(c, sql) for c in both)
-    assert ours.rows and {row[0] for row in theirs.rows} == {b"t"}
-    assert_promise(ours == theirs, ours)
+def test_a_view_of_the_sqlite_dialect_on_a_volatile_view_has_one_value(both):
+    both[0].execute("""SET mha.dialect = sqlite; CREATE VIEW v AS SELECT id, hex(randomblob(9)) AS u FROM t;
+        CREATE VIEW v2 AS SELECT * FROM v; SET mha.dialect = postgresql""")
+    assert both[0].execute("SELECT bool_and(u = u) FROM v2").fetchone() == (True,)
 
 
 @pytest.mark.parametrize("key", ["'a'::text IS NULL", "1 IS NOT NULL", "false IS DISTINCT FROM NULL", "id > 3 AND false", "(1 IS NOT NULL)::int"])
