@@ -30,6 +30,8 @@ def test_what_cannot_work_is_refused_with_the_flag_to_give(boot):
         ((*POSTGRESQL, "--address", "10.77.0.12"), USAGE, "not configured on any interface"),
         ((*POSTGRESQL, "--bin-dir", "/srv"), USAGE, "postgres is not in"),
         ((*INIT, "--from", "/srv/backup", "--time", "2h"), USAGE, "group restore GROUP --time"),
+        ((*POSTGRESQL, "--dialect", "mysql"), USAGE, "--dialect must be"),
+        ((*INIT, "--from", "/srv/backup", "--dialect", "sqlite"), USAGE, "keeps its dialect"),
         ((*POSTGRESQL, "--time", "soon"), USAGE, "--timeout"),
         ((*POSTGRESQL, "--port", "5433"), USAGE, "--port"),
         ((*POSTGRESQL, "--port", "5432x"), USAGE, "not a number"),
@@ -184,11 +186,11 @@ def test_a_killed_init_is_completed_by_the_next_one(boot):
     assert "primary n1" in n1.run(*POSTGRESQL)
     assert status(n1)["vips"][0]["holder"] == "n1"
     agreeing = ("--clients", "10.77.0.0/24", "--data-dir", "/var/lib/postgresql/mha/main/", "--data-root", "/var/lib/postgresql/mha",
-                "--bin-dir", PG_BIN, "--os-user", "postgres", "--durability", "Sync", "--ports", "7400,7401,5433")
+                "--bin-dir", PG_BIN, "--os-user", "postgres", "--durability", "Sync", "--ports", "7400,7401,5433", "--dialect", "postgresql")
     assert "primary n1" in n1.run(*POSTGRESQL, *agreeing)
     for flag, value, reason in [("--clients", "10.9.0.0/16", "no hba rule"), ("--data-dir", "/srv/db", "not /srv/db"),
                                 ("--data-root", "/srv", "data_root"), ("--bin-dir", "/srv", "bin_dir"), ("--os-user", "mha", "os_user"),
-                                ("--durability", "async", "group policy")]:
+                                ("--durability", "async", "group policy"), ("--dialect", "sqlite", "has the postgresql dialect")]:
         assert_fails(n1, (*POSTGRESQL, flag, value), REFUSED, reason)
 
 
@@ -200,7 +202,8 @@ def test_hosts_join_a_cluster_that_was_set_up_by_hand(boot):
         vips: [{{address: {VIP}, owner: "group:shop"}}],
         instances: [{{group: shop, engine: postgresql, data_dir: /var/lib/postgresql/shop, port: 5500, os_user: postgres,
                      hba: [host all postgres 10.77.0.0/24 trust], settings: ["work_mem = '7MB'"]}}]}}""")
-    n1.run("mhad", "init")
+    n1.run("mhad", "init", "--dialect", "sqlite")
+    assert "sqlite" in n1.run("mha-shell", "sql", "-c", "SHOW mha.dialect")
     n2.run("mhad", "join", n1.call("mha-shell", "node", "add", "second").stdout.strip())
     assert sql(n2, "SHOW work_mem", "-h", "/run/mha4rdb/shop", "-p", "5500") == "7MB"
 

@@ -1,5 +1,6 @@
 """Which dialect a cluster's store has, by the way in which it was created, and that what we ship works in both."""
 
+import contextlib
 import json
 import os
 import signal
@@ -118,19 +119,33 @@ def children(pid):
         return [int(child) for child in f.read().split()]
 
 
-@pytest.mark.parametrize("killed_in", [None, "initialising", "member"])
-def test_no_client_of_a_new_cluster_ever_gets_the_sqlite_dialect(make, killed_in):
-    """Clients ask throughout the init, also without a leader's answer, and the node dies in one of the init's states."""
-    node, seen, done = make(), set(), threading.Event()
-    wait_for("the store", lambda: store_state(node))
+@contextlib.contextmanager
+def only_postgresql_is_seen(node):
+    """New sessions ask throughout, also for answers that need no leader."""
+    seen, done = set(), threading.Event()
 
     def watch(options):
         while not done.is_set():
             seen.add(ask(node, "SHOW mha.dialect", options=options))
     watchers = [threading.Thread(target=watch, args=(options,)) for options in ("", "-c mha.read_consistency=stale")]
+    wait_for("the store", lambda: store_state(node))
     for watcher in watchers:
         watcher.start()
     try:
+        yield
+        assert dialect_of(node) == "postgresql"
+        wait_for("a watcher's answer", lambda: "postgresql" in seen)
+    finally:
+        done.set()
+        for watcher in watchers:
+            watcher.join()
+    assert seen <= {None, "postgresql"}
+
+
+@pytest.mark.parametrize("killed_in", [None, "initialising", "member"])
+def test_no_client_gets_the_sqlite_dialect_during_an_init(make, killed_in):
+    node = make()
+    with only_postgresql_is_seen(node):
         if killed_in is not None:
             processes = [node.process.pid, *children(node.process.pid)]
             first = threading.Thread(target=init, args=(node,))
@@ -142,13 +157,13 @@ def test_no_client_of_a_new_cluster_ever_gets_the_sqlite_dialect(make, killed_in
             first.join()
             node.start()
         node.init()
-        assert dialect_of(node) == "postgresql"
-        wait_for("a watcher's answer", lambda: "postgresql" in seen)
-    finally:
-        done.set()
-        for watcher in watchers:
-            watcher.join()
-    assert seen <= {None, "postgresql"}
+
+
+def test_no_client_gets_the_sqlite_dialect_from_a_node_that_joins(make):
+    first, second = make(1), make(2)
+    first.init()
+    with only_postgresql_is_seen(second):
+        assert second.join(first.invite("n2")).returncode == 0
 
 
 @each_dialect
