@@ -88,6 +88,8 @@ struct sqltype parse_type(struct parser *p)
 	if ((t.kind == TOKEN_WORD || t.kind == TOKEN_QUOTED) && t.len < sizeof(text) && token_value(&t, text, sizeof(text)) &&
 	    sqltype_find_reg(text) != 0) {
 		parser_next(p);
+		if (parser_is(p, "["))
+			parser_refuse(p, "an array of regtype, regclass or their relatives");
 		return sqltype_of(sqltype_find_reg(text));
 	}
 	if (type_name_read_in(p->enums, &t, p->end, &type)) {

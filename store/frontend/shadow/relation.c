@@ -200,6 +200,7 @@ static void read_columns(struct shadow *sh, const char *database, const char *ta
 	if (definition != NULL && !r->is_catalog) {
 		read_spellings(sh, table, r);
 		read_annotations(r, definition);
+		r->is_sorted = strncasecmp(definition, "CREATE VIEW", 11) == 0 && strcasestr(definition, "ORDER BY") != NULL;
 		read_names(r, definition);
 		if (strncasecmp(definition, "CREATE VIEW", 11) == 0)
 			r->volatiles = volatile_calls_of_view(sh, table);

@@ -27,6 +27,7 @@ struct relation {
 	const char *sql; /* its name in SQLite, quoted */
 	char *name;      /* as the schema has it; NULL: any case refers to it (ddl/name_case.h) */
 	bool is_catalog;
+	bool is_sorted;                  /* a view that may have an ORDER BY */
 	bool is_normalized;              /* RELATION_NORMALIZED exists */
 	struct volatile_calls volatiles; /* of a view */
 	struct relation_column *columns;

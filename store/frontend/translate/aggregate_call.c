@@ -40,6 +40,10 @@ static struct expr call_count(struct translator *t, const struct aggregation *a)
 {
 	if (a->count == 0 && !a->clauses->is_star)
 		return no_such(t, a);
+	if (a->row != NULL && a->clauses->is_distinct)
+		return translator_refuse(t, "count(DISTINCT) of a whole row");
+	if (a->row != NULL)
+		return expr_of(OID_INT8, apply(t, a, "count", a->row->marker != NULL ? a->row->marker : "*"));
 	return expr_of(OID_INT8, apply(t, a, "count", a->count == 0 ? "*" : plain_arg(t, a)));
 }
 
@@ -248,6 +252,7 @@ struct expr aggregate_call(struct translator *t, const struct term *call)
 	struct aggregation a = {call->name, NULL, call->args.count, c, c->is_distinct ? "DISTINCT " : "", "", NULL};
 	const struct aggregate *f = find(call->name);
 	struct name_scope *scope = t->scope;
+	unsigned own_uses = scope->column_uses, outer_uses = names_count_uses(scope->outer);
 	struct expr result;
 
 	if (!scope->is_output || scope->is_in_aggregate)
@@ -271,6 +276,8 @@ struct expr aggregate_call(struct translator *t, const struct term *call)
 	if (c->window != NULL)
 		a.suffix = sql_format(t, "%s%s", a.suffix, translate_window(t, c->window));
 	result = f != NULL && a.count >= f->least && a.count <= f->most ? f->translate(t, &a) : no_such(t, &a);
+	if (c->window == NULL && scope->column_uses == own_uses && names_count_uses(scope->outer) != outer_uses)
+		translator_refuse(t, "an aggregate of only an enclosing query's columns"); /* it would belong to that query */
 	scope->is_in_aggregate = false;
 	result.is_table_column = false;
 	return result;

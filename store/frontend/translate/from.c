@@ -19,6 +19,7 @@ struct table {
 struct reading {
 	bool is_alone;    /* it is the only source of a SELECT */
 	bool is_optional; /* an outer join adds null rows to it */
+	bool is_filtered; /* the query has a WHERE */
 };
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading);
@@ -73,12 +74,20 @@ static struct named_query *find_query(const struct translator *t, const struct f
 	return NULL;
 }
 
-/* A row that an outer join adds is NULL as a value, unlike a row of NULLs. One more column tells them apart. */
+/* The table, WITH query or subquery that was last added to the scope. */
 static struct table read_source(struct translator *t, const struct from_item *f, struct reading reading, const char *sql,
-                                const char *alias)
+                                const char *alias, bool is_sorted)
 {
 	struct source *source = t->scope->sources.items[t->scope->sources.count - 1];
+	bool keeps_order = is_sorted && reading.is_alone && reading.is_filtered;
 
+	/* An automatic index would return the rows that match in another order. */
+	if (keeps_order && sql[0] == '(')
+		sql = sql_format(t, "(WITH %s AS NOT MATERIALIZED %s SELECT * FROM %s NOT INDEXED)", alias, sql, alias);
+	else if (keeps_order)
+		sql = sql_format(t, "(SELECT * FROM %s NOT INDEXED)", sql);
+
+	/* A row that an outer join adds is NULL as a value, unlike a row of NULLs. One more column tells them apart. */
 	if (reading.is_optional && has_name(f->row_names, source->name)) {
 		sql = sql_format(t, "(SELECT 1 AS %s, * FROM %s)", alias, sql);
 		source->marker = sql_format(t, "%s.%s", alias, alias);
@@ -105,7 +114,7 @@ static struct table translate_table(struct translator *t, const struct from_item
 		names_add_table(t, name_of(f), r, alias);
 	}
 	sql = q != NULL ? q->alias : volatile_relation(t, r, reading.is_alone ? VOLATILE_ALONE : VOLATILE_JOINED);
-	return read_source(t, f, reading, sql, alias);
+	return read_source(t, f, reading, sql, alias, q != NULL ? q->cte->query->order.count > 0 : r->is_sorted);
 }
 
 /* In SQLite only a table-valued function sees the tables to its left. So functions and LATERAL subqueries yield a JSON array
@@ -130,6 +139,8 @@ static struct table translate_lateral(struct translator *t, const struct from_it
 	struct buf texts = {0};
 	const char *rows;
 
+	if (t->in->is_stored)
+		translator_refuse(t, "a LATERAL subquery in a view");
 	if (volatile_of(t, selection_sql(t, &s, false)).count > 0)
 		volatile_refuse(t, "in a LATERAL subquery");
 	s = selection_wrap(t, &s);
@@ -163,7 +174,7 @@ static struct table translate_subquery(struct translator *t, const struct from_i
 	source = names_add_source(t, name_of(f), selection_columns_of(t, &s.columns, alias));
 	from_rename(t, &source->columns, &f->column_aliases);
 	query = volatile_subquery(t, query, reading.is_alone ? VOLATILE_ALONE : VOLATILE_JOINED);
-	return read_source(t, f, reading, query, alias);
+	return read_source(t, f, reading, query, alias, f->query->order.count > 0);
 }
 
 /* Any other function is a set of one value. */
@@ -231,6 +242,7 @@ static const char *merge(struct translator *t, const struct from_item *f, const 
 {
 	const struct column *a = names_find(t, &sides[0].columns, name, true),
 	                    *b = names_find(t, &sides[1].columns, name, true);
+	struct column *merged;
 	struct expr both[2];
 
 	if (a == NULL || b == NULL)
@@ -242,7 +254,9 @@ static const char *merge(struct translator *t, const struct from_item *f, const 
 	coerce_all(t, both, 2, "JOIN/USING");
 	if (f->join == JOIN_FULL)
 		both[0] = expr_of(both[0].type.oid, sql_format(t, "coalesce(%s, %s)", both[0].sql, both[1].sql));
-	list_add(&t->arena, to, column_new(t, name, both[f->join == JOIN_RIGHT]));
+	merged = column_new(t, name, both[f->join == JOIN_RIGHT]);
+	merged->source_number = a->source_number;
+	list_add(&t->arena, to, merged);
 	return operator_compare(t, "=", a->expr, b->expr).sql;
 }
 
@@ -306,7 +320,7 @@ static bool has_right_join(const struct from_item *f)
 /* In SQLite a comma binds like JOIN, which matters only in front of a RIGHT or FULL JOIN. */
 const char *from_translate(struct translator *t, const struct query *q)
 {
-	const struct reading reading = {.is_alone = from_only_item(q) != NULL};
+	const struct reading reading = {.is_alone = from_only_item(q) != NULL, .is_filtered = q->where != NULL};
 	size_t targets = t->scope->sources.count; /* of UPDATE or DELETE */
 	struct buf sql = {0};
 	size_t i;

@@ -45,9 +45,13 @@ struct source *names_add_source(struct translator *t, const char *name, struct l
 
 	if (name[0] != '\0' && find_source(t->scope, name) != NULL)
 		translator_fail(t, "42712", "table name \"%s\" specified more than once", name);
-	*s = (struct source){.name = name, .columns = columns, .number = t->scope->sources.count};
-	for (i = 0; i < columns.count; i++)
-		((struct column *)columns.items[i])->source = s;
+	*s = (struct source){.name = name, .columns = columns};
+	for (i = 0; i < columns.count; i++) {
+		struct column *c = columns.items[i];
+
+		c->source = s;
+		c->source_number = t->scope->sources.count;
+	}
 	list_add(&t->arena, &t->scope->sources, s);
 	return s;
 }
@@ -199,7 +203,19 @@ static const struct column *row_as_json(struct translator *t, const struct sourc
 		sql = sql_format(t, "iif(%s IS NULL, NULL, %s)", s->marker, sql);
 	row = column_new(t, sql_format(t, "%s.*", s->name), expr_of(OID_JSON, sql));
 	row->source = s;
+	row->source_number = s->columns.count > 0 ? ((const struct column *)s->columns.items[0])->source_number : 0;
 	return row;
+}
+
+static struct expr use_column(struct translator *t, struct name_scope *scope, const struct column *c)
+{
+	if (c->source_number < scope->out_of_reach)
+		return refuse(t, sql_format(t, "a reference to \"%s\" from this part of FROM", c->name),
+		              "Join the subquery or function to that table with JOIN or LEFT JOIN, without parentheses.");
+	scope->column_uses++;
+	t->column_count++;
+	names_note_use(scope, c);
+	return c->expr;
 }
 
 struct expr names_column(struct translator *t, const struct term *reference)
@@ -219,23 +235,33 @@ struct expr names_column(struct translator *t, const struct term *reference)
 	if (c == NULL && (!reference->may_be_row || t->in->is_stored))
 		return refuse(t, "a whole row in this place",
 		              "Name the columns. Only a statement's to_json(), json_agg() and their relatives take a row.");
-	c = c != NULL ? c : row_as_json(t, m.source);
-	if (c->source != NULL && c->source->number < m.scope->out_of_reach)
-		return refuse(t, sql_format(t, "a reference to \"%s\" from this part of FROM", c->source->name),
-		              "Join the subquery or function to that table with JOIN or LEFT JOIN, without parentheses.");
-	m.scope->column_uses++;
-	t->column_count++;
-	names_note_use(m.scope, c);
-	return c->expr;
+	return use_column(t, m.scope, c != NULL ? c : row_as_json(t, m.source));
 }
 
 struct list names_star(struct translator *t, const struct term *star)
 {
-	const struct source *s = star->qualifier != NULL ? find_source(t->scope, star->qualifier) : NULL;
+	if (star->qualifier == NULL) {
+		if (t->scope->sources.count == 0)
+			translator_fail(t, "42601", "SELECT * with no tables specified is not valid");
+		return t->scope->columns;
+	}
+	for (struct name_scope *scope = t->scope; scope != NULL; scope = scope->outer) {
+		const struct source *s = find_source(scope, star->qualifier);
 
-	if (star->qualifier != NULL && s == NULL)
-		fail_table(t, star->qualifier);
-	else if (t->scope->sources.count == 0)
-		translator_fail(t, "42601", "SELECT * with no tables specified is not valid");
-	return s != NULL ? s->columns : t->scope->columns;
+		for (size_t i = 0; s != NULL && scope != t->scope && i < s->columns.count; i++)
+			use_column(t, scope, s->columns.items[i]);
+		if (s != NULL)
+			return s->columns;
+	}
+	fail_table(t, star->qualifier);
+	return (struct list){0};
+}
+
+unsigned names_count_uses(const struct name_scope *scope)
+{
+	unsigned count = 0;
+
+	for (; scope != NULL; scope = scope->outer)
+		count += scope->column_uses;
+	return count;
 }

@@ -12,6 +12,7 @@ struct column {
 	const char *name;
 	struct expr expr;
 	const struct source *source; /* NULL: it belongs to no table */
+	size_t source_number;        /* the position in its scope of the source that it comes from */
 	bool is_key, ignores_case;
 	const struct term *term; /* of a select list's column that is not translated yet */
 };
@@ -19,7 +20,6 @@ struct column {
 struct source {
 	const char *name;
 	struct list columns;
-	size_t number;      /* its position in the scope */
 	const char *marker; /* SQL that is NULL in the rows that an outer join adds; NULL: it adds none */
 	bool is_scalar;     /* a function whose name stands for its only column */
 };
@@ -67,6 +67,9 @@ const struct source *names_row(struct translator *t, const struct term *term);
 
 struct expr names_column(struct translator *t, const struct term *reference);
 struct list names_star(struct translator *t, const struct term *star);
+
+/* The references so far to columns of the scope and of those around it. */
+unsigned names_count_uses(const struct name_scope *scope);
 
 /* The scope's select list uses the column. */
 void names_note_use(struct name_scope *scope, const struct column *c);

@@ -414,6 +414,7 @@ static const char *translate_count(struct translator *t, const struct term *term
 
 static void add_limit(struct translator *t, const struct query *q, struct selection *s)
 {
+	unsigned outer_uses = names_count_uses(t->scope);
 	int64_t count;
 
 	if (q->limit == NULL && q->offset == NULL)
@@ -423,23 +424,16 @@ static void add_limit(struct translator *t, const struct query *q, struct select
 	s->has_one_row = s->has_one_row || count == 0 || count == 1;
 	if (q->offset != NULL)
 		s->tail = sql_format(t, "%s OFFSET %s", s->tail, translate_count(t, q->offset, false, &count));
+	if (names_count_uses(t->scope) != outer_uses)
+		translator_refuse(t, "a column of an enclosing query in LIMIT or OFFSET");
 }
 
 /* --- whole queries --- */
 
-static unsigned count_column_uses(const struct name_scope *scope)
-{
-	unsigned count = 0;
-
-	for (; scope != NULL; scope = scope->outer)
-		count += scope->column_uses;
-	return count;
-}
-
 /* recursive: the query of a WITH RECURSIVE that q defines; NULL: none. */
 static struct selection translate_defining(struct translator *t, const struct query *q, struct named_query *recursive)
 {
-	unsigned outer_uses = count_column_uses(t->scope);
+	unsigned outer_uses = names_count_uses(t->scope);
 	const struct volatiles before = t->volatiles;
 	bool is_admitted = volatile_admit(t, q);
 	struct name_scope with_scope, scope;
@@ -461,7 +455,7 @@ static struct selection translate_defining(struct translator *t, const struct qu
 	names_leave(t);
 	add_limit(t, q, &s);
 	names_leave(t);
-	if (count_column_uses(t->scope) != outer_uses && t->volatiles.joined_count != before.joined_count)
+	if (names_count_uses(t->scope) != outer_uses && t->volatiles.joined_count != before.joined_count)
 		volatile_refuse(t, "in a WITH query or a joined source of a correlated subquery");
 	t->volatiles.place = before.place;
 	t->volatiles.is_ordered = before.is_ordered;
@@ -478,14 +472,14 @@ struct selection translate_query(struct translator *t, const struct query *q)
 /* A correlated subquery is evaluated like a call in its place. Any other has one result, also where SQLite copies its text. */
 struct selection translate_sublink(struct translator *t, const struct query *q)
 {
-	unsigned outer_uses = count_column_uses(t->scope), varying = volatile_count_varying(t);
+	unsigned outer_uses = names_count_uses(t->scope), varying = volatile_count_varying(t);
 	const struct volatiles before = t->volatiles;
 	struct selection s = translate_query(t, q);
 	bool has_one_row = s.has_one_row;
 
 	if (t->volatiles.call_count == before.call_count)
 		return s;
-	if (count_column_uses(t->scope) == outer_uses) {
+	if (names_count_uses(t->scope) == outer_uses) {
 		s = selection_wrap_once(t, &s);
 		s.has_one_row = has_one_row;
 		t->volatiles.steady_count += volatile_count_varying(t) - varying;

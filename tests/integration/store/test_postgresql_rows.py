@@ -17,6 +17,8 @@ CREATE TABLE vm (id int PRIMARY KEY, host_id int, name varchar(9), cpu int, spec
 CREATE INDEX vm_host ON vm (host_id, cpu);
 CREATE TABLE loose (host_id int, cpu int);
 CREATE VIEW big AS SELECT host_id, cpu FROM loose WHERE cpu IS NULL OR cpu > 1;
+CREATE VIEW sorted AS SELECT id, host_id FROM vm ORDER BY name DESC;
+CREATE VIEW lucky AS SELECT id, random() AS luck FROM vm;
 CREATE TABLE kinds (id int PRIMARY KEY, gone int, b boolean, s smallint, l bigint, n numeric(12, 3), r real, d float8, t text, v varchar(9),
     c char(4), y bytea, day date, clock time, ts timestamp, tz timestamptz, i interval, u uuid, j json, jb jsonb, ip inet, net cidr, mac macaddr,
     m mood, ai int[], at text[], atz timestamptz[], aj jsonb[], an numeric(4, 1)[], ab boolean[], ay bytea[], ad float8[],
@@ -79,6 +81,11 @@ SELECT json_agg(s) FROM (SELECT id FROM vm UNION ALL SELECT rack FROM host ORDER
 SELECT json_agg(s) FROM (SELECT DISTINCT ON (host_id) id FROM vm ORDER BY host_id DESC, id) s
 SELECT json_agg(s) FROM (SELECT host_id, count(*) FROM vm GROUP BY 1 ORDER BY 2, 1 DESC) s
 SELECT host_id, json_agg(s) FROM (SELECT host_id, id FROM vm ORDER BY name DESC) s GROUP BY 1 ORDER BY 1
+SELECT (SELECT json_agg(s) FROM sorted s WHERE host_id = h.id), (SELECT id FROM sorted WHERE host_id = h.id LIMIT 1) FROM host h ORDER BY h.id
+WITH s AS (SELECT * FROM vm ORDER BY name DESC) SELECT (SELECT json_agg(s) FROM s WHERE host_id = h.id) FROM host h ORDER BY id
+WITH s AS MATERIALIZED (SELECT * FROM vm ORDER BY name DESC) SELECT (SELECT json_agg(s) FROM s WHERE host_id = h.id) FROM host h ORDER BY id
+SELECT (SELECT json_agg(s) FROM (SELECT id, host_id FROM vm ORDER BY name DESC) s WHERE host_id = h.id) FROM host h ORDER BY id
+SELECT (SELECT json_agg(s) FROM (SELECT id, cpu FROM vm WHERE id > h.id ORDER BY name DESC LIMIT 3) s WHERE cpu = 2) FROM host h ORDER BY id
 SELECT json_agg(s), coalesce(json_agg(s), '[]'), count(s) FROM (SELECT id FROM vm WHERE false) s
 SELECT h.id, json_agg(v ORDER BY v.id), count(v.*) FROM host h LEFT JOIN vm v ON host_id = h.id GROUP BY 1 ORDER BY 1
 SELECT json_agg(v ORDER BY v.id) FILTER (WHERE v.id > 0) FROM host h LEFT JOIN vm v ON host_id = h.id GROUP BY h.id ORDER BY h.id
@@ -120,8 +127,9 @@ SELECT * FROM host h, LATERAL (WITH w AS MATERIALIZED (SELECT id FROM vm WHERE h
 SELECT * FROM host h, LATERAL (SELECT id AS v, rank() OVER (ORDER BY cpu) FROM vm WHERE host_id = h.id) u ORDER BY id, v
 SELECT * FROM host h JOIN LATERAL (SELECT id, cpu FROM vm WHERE cpu > h.rack) v USING (id) ORDER BY id
 SELECT * FROM host h, LATERAL (SELECT max(id) FROM vm) v ORDER BY id
-SELECT * FROM host h, LATERAL (SELECT max(h.id)) v
-SELECT * FROM host h, LATERAL (SELECT max(h.id) FROM vm) v
+SELECT to_json(l) FROM host h, LATERAL (SELECT h.*, 1 AS n) l ORDER BY h.id
+SELECT (SELECT to_json(s) FROM (SELECT h.*) s) FROM host h GROUP BY rack
+SELECT * FROM host FULL JOIN vm USING (id), LATERAL (SELECT id AS k) l ORDER BY 1
 SELECT * FROM host h, LATERAL (SELECT max(h.id + vm.id) FROM vm) v ORDER BY id
 SELECT * FROM host h, (SELECT h.id) v
 SELECT * FROM LATERAL (SELECT h.id) v, host h
@@ -146,6 +154,13 @@ SELECT * FROM host h RIGHT JOIN LATERAL (SELECT h.id) l ON true
 SELECT * FROM host h FULL JOIN generate_series(1, h.id) g ON true
 SELECT * FROM host h JOIN (vm CROSS JOIN LATERAL (SELECT h.id) l) ON true
 SELECT * FROM host h, LATERAL (SELECT h.id) l RIGHT JOIN vm ON true
+SELECT * FROM host JOIN vm USING (id) RIGHT JOIN LATERAL (SELECT id AS k) l ON true
+SELECT * FROM host h, LATERAL (SELECT max(h.id) FROM vm) v
+SELECT (SELECT json_agg(h) FROM vm) FROM host h
+SELECT count(DISTINCT l) FROM loose l
+SELECT * FROM host h, LATERAL (SELECT id FROM vm LIMIT h.id) l
+CREATE VIEW side AS SELECT n FROM host h, LATERAL (SELECT h.id AS n) l
+SELECT * FROM host h, LATERAL (SELECT luck FROM lucky WHERE id = h.id) l
 UPDATE host SET rack = n FROM LATERAL (SELECT host.id AS n) l
 SELECT * FROM host h, LATERAL (SELECT h.id, random()) l
 SELECT * FROM host h, LATERAL (SELECT id FROM vm WHERE host_id = h.id ORDER BY random() LIMIT 1) l
