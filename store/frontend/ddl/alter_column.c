@@ -32,7 +32,7 @@ static bool is_index_on(const json_t *object, const json_t *table, const char *c
 
 /* --- DROP COLUMN --- */
 
-static int drop_parts(struct planner *p, json_t *table, const char *name)
+static void drop_parts(json_t *table, const char *name)
 {
 	json_t *parts = json_object_get(table, "parts"), *part;
 	size_t i;
@@ -43,21 +43,54 @@ static int drop_parts(struct planner *p, json_t *table, const char *name)
 		part = json_array_get(parts, i);
 		if (def_is(part, "column", name) || def_has_name(json_object_get(part, "columns"), name))
 			json_array_remove(parts, i);
-		else if (def_is(part, "type", "g") && column_use_in_expression(def_text(part, "expr"), name))
+	}
+}
+
+/* The part of a generated column that uses the column; NULL: there is none. */
+static const json_t *find_generated(const json_t *table, const char *name)
+{
+	const json_t *part;
+
+	for (size_t i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
+		if (def_is(part, "type", "g") && column_use_in_expression(def_text(part, "expr"), name))
+			break;
+	return part;
+}
+
+static int drop_column(struct planner *p, const struct dropping *d, json_t *table, json_t *column)
+{
+	json_t *columns = json_object_get(table, "columns"), *object;
+	const char *own = def_text(table, "name"), *name = def_text(planner_keep(p, json_incref(column)), "name");
+	const json_t *generated;
+	size_t i;
+
+	drop_parts(table, name);
+	while ((generated = find_generated(table, name)) != NULL) {
+		if (!d->is_cascade)
 			return sqlerr_set(p->e, "2BP01",
 			                  "cannot drop column \"%s\" because generated column \"%s\" depends on it", name,
-			                  def_text(part, "column"));
+			                  def_text(generated, "column"));
+		if (drop_column(p, d, table, table_def_column(table, def_text(generated, "column"))) != ERR_OK)
+			return ERR_SQL;
 	}
-	return ERR_OK;
+	if (depend_drop_views(p, d, own, name) != ERR_OK || depend_drop_triggers(p, d, own, name) != ERR_OK)
+		return ERR_SQL;
+	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++)
+		if (is_index_on(object, table, name))
+			planner_drop(p, object);
+	for (i = 0; json_array_get(columns, i) != column;)
+		i++;
+	json_array_remove(columns, i);
+	planner_change(table, CHANGE_ROWS);
+	return depend_drop_orphans(p, d, table, planner_keep(p, json_pack("[o]", json_string_nocheck(name))));
 }
 
 int alter_column_drop(struct planner *p, json_t *table)
 {
-	json_t *columns = json_object_get(table, "columns"), *column, *object;
-	const char *own = def_text(table, "name"), *name;
+	json_t *column;
+	const char *name;
 	struct dropping d;
 	bool is_optional;
-	size_t i;
 
 	(void)planner_eat(p, "COLUMN");
 	is_optional = planner_eat(p, "IF EXISTS");
@@ -68,19 +101,8 @@ int alter_column_drop(struct planner *p, json_t *table)
 	if (is_optional && table_def_column(table, name) == NULL)
 		return ERR_OK;
 	column = planner_require_column(p, table, name);
-	d.what = planner_format(p, "column %s of table %s", name, own);
-	if (column == NULL || drop_parts(p, table, name) != ERR_OK || depend_drop_views(p, &d, own, name) != ERR_OK)
-		return ERR_SQL;
-	if (depend_drop_triggers(p, &d, own, name) != ERR_OK)
-		return ERR_SQL;
-	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++)
-		if (is_index_on(object, table, name))
-			planner_drop(p, object);
-	for (i = 0; json_array_get(columns, i) != column;)
-		i++;
-	json_array_remove(columns, i);
-	planner_change(table, CHANGE_ROWS);
-	return depend_drop_orphans(p, &d, table, planner_keep(p, json_pack("[o]", json_string_nocheck(name))));
+	d.what = planner_format(p, "column %s of table %s", name, def_text(table, "name"));
+	return column != NULL ? drop_column(p, &d, table, column) : ERR_SQL;
 }
 
 /* --- TYPE --- */
@@ -162,8 +184,8 @@ static int check_translations(struct planner *p, const json_t *table, const char
 	if (json_array_size(depend_views(p, def_text(table, "name"), name)) > 0)
 		return planner_refuse(p, "changing the type of a column used by a view",
 		                      "Drop the view and create it again afterwards.");
-	for (i = 0; !is_same && (item = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
-		if ((def_is(item, "type", "c") || def_is(item, "type", "g")) &&
+	for (i = 0; (item = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
+		if (((def_is(item, "type", "c") && !is_same) || def_is(item, "type", "g")) &&
 		    column_use_in_expression(def_text(item, "expr"), name))
 			return planner_refuse(p,
 			                      planner_format(p, "this change of type for a column used in \"%s\"",

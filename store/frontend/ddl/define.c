@@ -127,6 +127,9 @@ static int define_column(struct planner *p, json_t *table, json_t *column)
 	struct sqltype type;
 	struct token t;
 
+	if (p->in->is_postgresql && strcmp(def_text(table_def_column(table, name), "name"), name) != 0)
+		return planner_refuse(p, planner_format(p, "a second column named \"%s\" in another case", name),
+		                      "Choose another name.");
 	if (table_def_column(table, name) != column)
 		return sqlerr_set(p->e, "42701", "column \"%s\" of relation \"%s\" already exists", name,
 		                  def_text(table, "name"));

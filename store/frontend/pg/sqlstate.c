@@ -43,7 +43,7 @@ static const struct {
         {"unrecognized token", "42601"},      {"values for", "42601"}, /* table t has 2 columns but 3 values were supplied */
         {"values were supplied", "42601"},    {"may not be modified", "42809"}, {"cannot modify", "42809"},
         {"misuse of aggregate", "42803"},     {"integer overflow", "22003"},    {"malformed JSON", "22032"},
-        {"nonempty statement tail", "42601"}, {"interrupted", "57014"},
+        {"nonempty statement tail", "42601"}, {"interrupted", "57014"},         {"clause does not match any", "42P10"},
 };
 
 /* Extended codes before the primary code they belong to. */

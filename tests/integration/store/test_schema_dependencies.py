@@ -166,3 +166,12 @@ def test_a_missing_object_has_no_privileges(store, reference):  # noqa: F811
     statements = ["CREATE TABLE k (id serial)", *("SELECT has_" + call for call in statements)]
     with store.transaction(force_rollback=True), reference.transaction(force_rollback=True):
         assert outcomes(store, statements) == outcomes(reference, statements)
+
+
+@pytest.mark.parametrize("change", ["DROP n", "DROP n CASCADE", "ALTER n TYPE bigint"])
+def test_a_generated_column_depends_on_its_columns(store, reference, change):  # noqa: F811
+    statements = ["""CREATE TABLE k (id int, n int, twice int GENERATED ALWAYS AS (n * 2) STORED UNIQUE, other int GENERATED ALWAYS AS (id) STORED);
+                     CREATE VIEW v AS SELECT twice FROM k; CREATE TABLE r (n int REFERENCES k (twice)); INSERT INTO k VALUES (1, 2)""",
+                  "ALTER TABLE k " + change, "SELECT * FROM k", "SELECT * FROM v", "INSERT INTO r VALUES (9)"]
+    with store.transaction(force_rollback=True), reference.transaction(force_rollback=True):
+        assert outcomes(store, statements) == outcomes(reference, statements)

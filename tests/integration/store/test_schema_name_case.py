@@ -86,6 +86,7 @@ CREATE TABLE IF NOT EXISTS Hosts (n int)
 CREATE TABLE IF NOT EXISTS public."Other" (id serial PRIMARY KEY)
 CREATE TABLE IF NOT EXISTS racks (n int)
 CREATE TABLE hosts (n int)
+CREATE TABLE twins ("hostName" text, hostname text)
 CREATE UNIQUE INDEX IF NOT EXISTS byname ON "Hosts" ("hostName")
 CREATE VIEW racks AS SELECT 1 AS n
 CREATE OR REPLACE VIEW racks AS SELECT 5 AS "Rack"
