@@ -422,16 +422,16 @@ static struct on_conflict *parse_conflict(struct parser *p)
 {
 	struct on_conflict *c = arena_alloc(p->arena, sizeof(*c));
 
-	if (parser_is(p, "ON"))
-		parser_refuse(p, "ON CONFLICT with a constraint's name instead of its columns");
-	if (parser_eat(p, "(")) {
+	if (parser_eat(p, "ON CONSTRAINT")) {
+		c->constraint = parser_name(p);
+	} else if (parser_eat(p, "(")) {
 		c->keys = parse_terms(p);
 		parser_expect(p, ")");
 		c->key_where = parser_eat(p, "WHERE") ? parse_term(p) : NULL;
 	}
 	if (parser_eat(p, "DO NOTHING"))
 		return c;
-	if (c->keys.count == 0)
+	if (c->keys.count == 0 && c->constraint == NULL)
 		parser_fail(p);
 	parser_expect(p, "DO UPDATE");
 	c->set = parse_set(p);

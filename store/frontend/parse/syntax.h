@@ -94,6 +94,7 @@ struct cte {
 struct on_conflict {
 	struct list keys, set; /* of term, of target; no set: DO NOTHING */
 	struct term *key_where, *where;
+	const char *constraint; /* NULL: none. The translator puts its columns into keys */
 };
 
 enum query_kind { QUERY_SELECT, QUERY_VALUES, QUERY_COMPOUND, QUERY_INSERT, QUERY_UPDATE, QUERY_DELETE };

@@ -10,6 +10,7 @@
 #include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* A call in the statement's text. */
 struct call {
@@ -129,6 +130,22 @@ static void put_advance(struct session *s, const struct call *call, const char *
 	quote_text(out, table);
 }
 
+/* The session's values are written into the text before the statement runs. */
+static int refuse_stale_value(struct sqlerr *e)
+{
+	sqlerr_set(e, "0A000", "currval() and lastval() are not supported in a statement that advances their sequence");
+	sqlerr_hint(e, "Call them in a statement of their own, or get the key from RETURNING or nextval().");
+	return ERR_SQL;
+}
+
+/* The table for which an INSERT of the postgresql dialect generates keys; "": none. */
+static const char *generating_table(const struct statement *st)
+{
+	bool generates = st->info.key == KEY_GENERATED || st->info.key == KEY_UNKNOWN;
+
+	return st->typing != NULL && generates ? names_first(st->info.tables) : "";
+}
+
 static bool may_follow_advance(const struct counters *c, const struct call *call)
 {
 	return call->name.at > call->setval_end && (call->has_clauses || c->advanced.len > 0);
@@ -149,6 +166,8 @@ static int put_sequence_call(struct session *s, const struct call *call, const c
 		buf_puts(&value, "NULL");
 	else if (rc == ERR_OK && is_lookup)
 		quote_text(&value, name.data);
+	else if (rc == ERR_OK && is_currval && strcasecmp(name.data, generating_table(s->op.in.st)) == 0)
+		rc = refuse_stale_value(e);
 	else if (rc == ERR_OK && is_currval)
 		rc = put_currval(s, name.data, &value, e);
 	else if (rc == ERR_OK)
@@ -159,14 +178,6 @@ static int put_sequence_call(struct session *s, const struct call *call, const c
 	buf_done(&name);
 	buf_done(&value);
 	return rc;
-}
-
-/* The session's values are written into the text before the statement runs. */
-static int refuse_stale_value(struct sqlerr *e)
-{
-	sqlerr_set(e, "0A000", "currval() and lastval() are not supported in a statement that advances their sequence");
-	sqlerr_hint(e, "Call them in the next statement, or use the result of nextval().");
-	return ERR_SQL;
 }
 
 /* Leaves *ret_next unchanged if the call is not ours. */
@@ -180,6 +191,8 @@ static int put_call(struct session *s, const struct call *call, const char **ret
 		return info->is_local && !token_is_word(&call->name, "currval") ? ERR_OK
 		                                                                : put_sequence_call(s, call, ret_next, e);
 	if (token_is_word(&call->name, "lastval") && (info->uses & USES_NEXTVAL) != 0 && may_follow_advance(c, call))
+		return refuse_stale_value(e);
+	if (token_is_word(&call->name, "lastval") && generating_table(s->op.in.st)[0] != '\0')
 		return refuse_stale_value(e);
 	if (token_is_word(&call->name, "lastval") && c->lastval == 0)
 		return sqlerr_set(e, "55000", "lastval is not yet defined in this session");

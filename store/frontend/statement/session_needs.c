@@ -100,6 +100,7 @@ int session_needs_read(struct shadow *sh, const struct statement_context *cx, co
 	struct words w = {token_next_solid(sql, sql + len), sql + len};
 	const char *table = names_first(st->info.tables);
 	struct auto_key key;
+	enum shadow_key written;
 	bool overrides;
 
 	if (st->info.is_local || st->info.is_ddl || st->info.slot == SLOT_HELD)
@@ -112,8 +113,10 @@ int session_needs_read(struct shadow *sh, const struct statement_context *cx, co
 	}
 	if (table == NULL || !objects_auto_key(sh, table, &key))
 		return ERR_OK;
-	st->info.key = read_key(w, &key, &overrides);
-	if (!key.is_always || overrides || cx->is_copy || st->info.key == KEY_GENERATED)
+	written = read_key(w, &key, &overrides);
+	if (st->typing == NULL) /* else the translator has told it */
+		st->info.key = written;
+	if (!key.is_always || overrides || cx->is_copy || written == KEY_GENERATED)
 		return ERR_OK;
 	sqlerr_set(e, "428C9", "cannot insert a non-DEFAULT value into column \"%s\"", key.column);
 	sqlerr_hint(e, "It is an identity column defined as GENERATED ALWAYS.");

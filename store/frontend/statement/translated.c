@@ -25,6 +25,7 @@ static void describe(const struct statement_context *cx, struct translation *t, 
 	typing->has_times = t->has_now;
 	typing->sql_param_count = st->info.param_count;
 	st->typing = typing;
+	st->info.key = t->key;
 	st->info.param_count = t->param_count;
 	st->param_oids = t->param_count > 0 ? mem_alloc(t->param_count * sizeof(*st->param_oids)) : NULL;
 	for (i = 0; i < t->param_count; i++) {

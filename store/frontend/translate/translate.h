@@ -43,7 +43,8 @@ struct translation {
 	size_t column_count;
 	struct translate_param *params;
 	unsigned param_count;
-	bool has_now; /* the TRANSLATE_TIMES parameters precede the others */
+	enum shadow_key key; /* of an INSERT into a table whose key SQLite can generate */
+	bool has_now;        /* the TRANSLATE_TIMES parameters precede the others */
 };
 
 /* The statement begins as one that translate_statement() is responsible for. */

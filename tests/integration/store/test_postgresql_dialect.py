@@ -106,8 +106,6 @@ def test_case_changes_one_character_for_one(store):  # noqa: F811
 # docs/sql-dialects.md#known-differences. The last statement of each shows the difference.
 DIFFERENCES = {
     "stored lower": "CREATE TABLE k (v text); CREATE UNIQUE INDEX k_v ON k (lower(v)); INSERT INTO k VALUES ('É'), ('é')",
-    "cascade in one table": "CREATE TABLE k (v int PRIMARY KEY, up int REFERENCES k ON UPDATE CASCADE); INSERT INTO k VALUES (1, NULL), (2, 1);"
-                            "UPDATE k SET v = v + 10 RETURNING up",
 }
 
 
