@@ -204,11 +204,12 @@ static int rename_item(struct planner *p, json_t *table)
 
 /* --- the statements --- */
 
-/* These concern logical replication and the command CLUSTER, which the store lacks. */
+/* These concern logical replication, row security and the command CLUSTER, which the store lacks. */
 static bool eat_marking(struct planner *p)
 {
 	return planner_eat(p, "REPLICA IDENTITY FULL") || planner_eat(p, "REPLICA IDENTITY DEFAULT") ||
-	       planner_eat(p, "REPLICA IDENTITY NOTHING") || planner_eat(p, "SET WITHOUT CLUSTER");
+	       planner_eat(p, "REPLICA IDENTITY NOTHING") || planner_eat(p, "SET WITHOUT CLUSTER") ||
+	       planner_eat(p, "DISABLE ROW LEVEL SECURITY");
 }
 
 static int read_marked_index(struct planner *p, const json_t *table)

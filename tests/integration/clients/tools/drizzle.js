@@ -29,7 +29,7 @@ function define(isAltered) {
                           t => [c.primaryKey({columns: [t.vmId, t.slot]})]);
   const running = c.pgView('running').as(q => q.select({id: vms.id}).from(vms).where(eq(vms.state, 'up')));
   return {
-    state, hosts, vms, disks, ...(isAltered ? {running} : {}),
+    state, hosts, vms, disks, ...(isAltered ? {running} : {old: c.pgTable('old', {id: c.integer()})}),
     ofHosts: relations(hosts, ({many}) => ({vms: many(vms)})),
     ofVms: relations(vms, ({one, many}) => ({host: one(hosts, {fields: [vms.hostId], references: [hosts.id]}), disks: many(disks)})),
     ofDisks: relations(disks, ({one}) => ({vm: one(vms, {fields: [disks.vmId], references: [vms.id]})})),
