@@ -372,7 +372,7 @@ void repo_begin(const json_t *records)
 {
 	json_t *before = repo.settings;
 
-	repo.context.schema = object_number(records, "schema");
+	repo.context.has_long_term = object_number(records, "has_long_term") != 0;
 	repo.settings = read_row(REPO_ROW);
 	repo.context.settings = read_settings(repo.settings);
 	json_decref(repo.former);

@@ -11,8 +11,20 @@
 	"%s runs a release older than " DOWNGRADE_RELEASE " and is ignored: install " DOWNGRADE_RELEASE                        \
 	" or later on it and restart mhad"
 
-/* Every store is migrated to this version, and never further: a later one records the first use of a feature. */
-#define BASE_SCHEMA      13
-#define LONG_TERM_SCHEMA 14 /* weekly or monthly backups have been set */
+/* Every store is migrated to this version, and never further. A later one is a row of schema_version that records the first use
+ * of one feature, and says nothing about the versions below it. */
+#define BASE_SCHEMA             13
+#define LONG_TERM_SCHEMA        14 /* weekly or monthly backups have been set */
+#define STORED_FUNCTIONS_SCHEMA 15
+
+/* One that DOWNGRADE_RELEASE lacks. */
+struct downgrade_feature {
+	int version;
+	const char *name;        /* of its row */
+	const char *description; /* the subject of a sentence */
+};
+
+/* NULL: this build knows no such feature. */
+[[nodiscard]] const struct downgrade_feature *downgrade_feature(long long version);
 
 #endif

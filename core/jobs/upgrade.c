@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define SHOW_MS 5000
+#define LOOK_MS 5000
 
 static void refuse_newer(uint64_t store, const char *who)
 {
@@ -45,6 +46,27 @@ void upgrade_begin(const json_t *records)
 	heartbeats_own()->schema_store = version;
 	if (heartbeats_own()->schema != 0 && version > heartbeats_own()->schema)
 		refuse_newer(version, "read by this node");
+}
+
+static void version_cb(void *, const struct store_answer *got)
+{
+	uint64_t version = store_has_row(got) ? (uint64_t)records_number(got->res, 0, 0) : 0;
+
+	if (version > heartbeats_own()->schema_store)
+		heartbeats_own()->schema_store = version;
+}
+
+/* SQL sessions record features too. The heartbeats must tell that to a node that comes back with an older release. */
+void upgrade_tick(void)
+{
+	static int64_t next_ms;
+
+	if (this_node->leadership != LEADERSHIP_ACTIVE || heartbeats_own()->schema_store >= heartbeats_own()->schema)
+		return;
+	if (clock_now_ms() < next_ms || !records_can_look())
+		return;
+	next_ms = clock_now_ms() + LOOK_MS;
+	records_look("SELECT max(version) FROM schema_version", SHOW_MS, version_cb, nullptr);
 }
 
 void upgrade_heard(int node)
@@ -79,9 +101,7 @@ int upgrade_put_version(struct buf *sql, int64_t version, const char *name, stru
 {
 	int behind = find_behind((uint64_t)version, clock_now_ms());
 
-	if (heartbeats_own()->schema_store >= (uint64_t)version)
-		return ERR_OK;
-	if (version > DOWNGRADE_SCHEMA && behind != NODE_NONE)
+	if (version > DOWNGRADE_SCHEMA && heartbeats_own()->schema_store < (uint64_t)version && behind != NODE_NONE)
 		return err_set(e, ERR_REFUSED,
 		               "every node must be online and upgraded first, and %s is not: see `mha-shell node list`",
 		               node_name(behind));

@@ -9,6 +9,7 @@
 
 void upgrade_connected(void); /* the store answers: what does it know? */
 void upgrade_begin(const json_t *records);
+void upgrade_tick(void);
 void upgrade_heard(int node); /* its heartbeat was kept */
 
 /* For the first use of a feature: appends the SQL that records its version, which changes no table. ERR_REFUSED: the version

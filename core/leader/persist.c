@@ -22,6 +22,7 @@ const char *persist_load_sql(void)
 {
 	return "SELECT json_object("
 	       "'schema', (SELECT max(version) FROM schema_version),"
+	       "'has_long_term', (SELECT count(*) FROM schema_version WHERE name = 'long_term_backups'),"
 	       "'generation', (SELECT generation FROM controller),"
 	       "'nodes', (SELECT json_group_array(json_object('name', name, 'raft_id', raft_id, 'raft_address', raft_address, "
 	       "'role', role,"

@@ -110,7 +110,7 @@ static const struct part parts[] = {
         {.tick = job_rows_tick, .begin = job_rows_begin},
         {.tick = tasks_tick, .frames = "worker", .frame = tasks_frame},
         {.tick = task_relay_tick, .frames = "task-", .frame = task_relay_frame},
-        {.begin = upgrade_begin},
+        {.tick = upgrade_tick, .begin = upgrade_begin},
         {.tick = encryption_tick, .begin = encryption_begin},
         {.tick = disk_tick},
         {.tick = address_tick},

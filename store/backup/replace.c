@@ -1,5 +1,6 @@
 #include "store/backup/replace.h"
 
+#include "core/sql/own_functions.h"
 #include "store/backup/backup_extract.h"
 #include "store/backup/backup_source.h"
 #include "store/dq/names.h"
@@ -11,13 +12,14 @@
 #define DEFINITION "(SELECT json_group_array(sql) FROM sqlite_schema WHERE tbl_name = s.name AND type <> 'trigger')"
 
 /* In an order in which they can be dropped. Only a table whose rows can be compared by rowid has a definition. */
-enum { OBJECT_IS_WATCHED, OBJECT_NAME, OBJECT_DROP, OBJECT_DEFINITION, OBJECT_IS_OUTCOMES };
+enum { OBJECT_IS_WATCHED, OBJECT_NAME, OBJECT_DROP, OBJECT_DEFINITION, OBJECT_IS_OUTCOMES, OBJECT_TEXTS };
 static const char objects_sql[] =
         "SELECT s.type <> 'trigger' AND s.name NOT GLOB 'sqlite_*' AND s.name NOT GLOB '_mha_*',"
         " s.name, printf('DROP %s IF EXISTS \"%w\"', s.type, s.name),"
         " CASE WHEN t.type = 'table' AND NOT t.wr AND s.name NOT GLOB 'sqlite_*' AND s.name <> ''"
         " AND NOT EXISTS (SELECT 1 FROM pragma_table_xinfo(s.name) c WHERE c.name LIKE 'rowid') THEN " DEFINITION " END,"
-        " s.type = 'table' AND s.name = 'client_commit' AND instr(s.sql, 'is_applied')"
+        " s.type = 'table' AND s.name = 'client_commit' AND instr(s.sql, 'is_applied'),"
+        " (SELECT group_concat(sql, char(10)) FROM sqlite_schema WHERE tbl_name = s.tbl_name COLLATE NOCASE)"
         " FROM sqlite_schema s LEFT JOIN pragma_table_list(s.name) t ON s.type = 'table'"
         " WHERE s.type <> 'index' AND s.name <> 'sqlite_sequence'"
         " AND NOT (s.type = 'table' AND s.name IN ('mha_change', '" REPLACE_RECEIPT "'))"
@@ -37,6 +39,8 @@ static const char *text_of(sqlite3_stmt *object, int column)
 
 static int note_definition(struct plan *p, sqlite3_stmt *object, struct err *)
 {
+	if (text_of(object, OBJECT_TEXTS) != NULL && own_functions_in(text_of(object, OBJECT_TEXTS)))
+		p->replace->stores_functions = true;
 	if (text_of(object, OBJECT_DEFINITION) != NULL)
 		json_object_set_new_nocheck(p->definitions, text_of(object, OBJECT_DEFINITION), json_true());
 	return ERR_OK;

@@ -17,7 +17,8 @@ struct replace {
 	struct memory_of_node tightest_peer;
 	struct dq_sync *to;
 	struct restore_progress progress;
-	struct buf tables; /* the users' tables and views, old and new (store/dq/names.h) */
+	struct buf tables;     /* the users' tables and views, old and new (store/dq/names.h) */
+	bool stores_functions; /* the backup's schema needs STORED_FUNCTIONS_SCHEMA */
 };
 
 /* ERR_EXISTS: the transaction earlier_id has committed. After ERR_OK it never will. */

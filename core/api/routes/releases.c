@@ -53,19 +53,29 @@ static void explain_group(const struct ctl *ctl, size_t group, struct buf *reaso
 	}
 }
 
+void releases_note_schema(json_t *downgrade, int64_t version)
+{
+	const struct downgrade_feature *feature = downgrade_feature(version);
+
+	if (version <= DOWNGRADE_SCHEMA)
+		return;
+	json_object_set_new(downgrade, "possible", json_false());
+	json_object_set_new(downgrade, "reason",
+	                    json_sprintf("%s has raised the store to schema version %" PRId64,
+	                                 feature != nullptr ? feature->description : "a newer feature", version));
+}
+
 json_t *releases_downgrade(const struct ctl *ctl)
 {
 	struct buf reason = {0};
 	json_t *downgrade;
 
 	buf_puts(&reason, "");
-	if (heartbeats_own()->schema_store > DOWNGRADE_SCHEMA)
-		buf_printf(&reason, "a newer feature has raised the store to schema version %" PRIu64,
-		           heartbeats_own()->schema_store);
 	for (size_t group = 0; reason.len == 0 && ctl_group(ctl, group) != nullptr; group++)
 		explain_group(ctl, group, &reason);
 	downgrade =
 	        json_pack("{s:s,s:b,s:s}", "release", DOWNGRADE_RELEASE, "possible", reason.len == 0, "reason", reason.data);
 	buf_done(&reason);
+	releases_note_schema(downgrade, (int64_t)heartbeats_own()->schema_store);
 	return downgrade;
 }

@@ -10,5 +10,7 @@
 json_t *releases_of_node(int node);
 
 json_t *releases_downgrade(const struct ctl *ctl);
+/* Updates that object for a schema version that has just been read from the store. */
+void releases_note_schema(json_t *downgrade, int64_t version);
 
 #endif

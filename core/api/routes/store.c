@@ -59,6 +59,7 @@ static void read_cb(void *arg, const struct store_answer *got)
 	json_object_set_new(o, "database_limit_bytes", json_integer(j->database_limit_bytes));
 	json_object_set_new(o, "leader", json_string(this_node->config->node));
 	json_object_set_new(o, "schema_known", json_integer((json_int_t)heartbeats_own()->schema));
+	releases_note_schema(downgrade, object_number(o, "schema"));
 	json_object_set(o, "downgrade", downgrade);
 	json_object_set_new(o, "backup_dir", json_string(this_node->config->backup.dir));
 	json_object_set_new(o, "backup_every_s", json_integer(this_node->config->backup.every_s));

@@ -84,7 +84,7 @@ struct repo_context {
 	const struct config *config; /* only the names and roles of its nodes are used */
 	int self;
 	bool is_controller; /* it may commit to the store */
-	int64_t schema;     /* of the store */
+	bool has_long_term; /* the store has the record of LONG_TERM_SCHEMA */
 	struct repo_settings settings;
 };
 

@@ -1,6 +1,5 @@
 #include "core/jobs/data/repo_subject.h"
 
-#include "core/base/downgrade.h"
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -173,7 +172,7 @@ struct backup_long_term repo_long_term(const struct repo_subject *s)
 	const struct repo_context *c = s->context;
 	int64_t trusted_at = repo_wall_ms(s) - s->state.calendar.offset_ms;
 
-	return (struct backup_long_term){.is_set = c->schema >= LONG_TERM_SCHEMA,
+	return (struct backup_long_term){.is_set = c->has_long_term,
 	                                 .weeks = c->settings.weeks,
 	                                 .months = c->settings.months,
 	                                 .day = c->effects->local_ms(repo_wall_ms(s)) / DAY_MS,

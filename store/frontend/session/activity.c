@@ -1,6 +1,7 @@
 #include "store/frontend/session/activity.h"
 
 #include "store/frontend/session/facts.h"
+#include "store/frontend/session/feature.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/words.h"
@@ -141,8 +142,10 @@ static void deliver(struct frontend *f, const json_t *signal)
 json_t *activity_answer(void *arg, const json_t *request)
 {
 	struct frontend *f = arg;
-	json_t *signals = json_object_get(request, "signals"), *sessions, *waits;
+	json_t *signals = json_object_get(request, "signals"), *known = feature_answer(request), *sessions, *waits;
 
+	if (known != NULL)
+		return known;
 	for (size_t i = 0; i < json_array_size(signals); i++)
 		deliver(f, json_array_get(signals, i));
 	if (signals != NULL)

@@ -689,17 +689,19 @@ static int bind_input(struct session *s, struct sqlerr *e)
 	return rc;
 }
 
-static void start_sql(struct session *s)
+static bool needs_writer(const struct statement *st)
+{
+	return !st->info.is_readonly || statement_needs_slot(st);
+}
+
+/* e: why it cannot run, or NULL. */
+static void run_sql(struct session *s, const struct sqlerr *e)
 {
 	const struct statement *st = s->op.in.st;
-	bool writes = !st->info.is_readonly || statement_needs_slot(st);
-	struct sqlerr e = SQLERR_INIT;
+	bool writes = needs_writer(st);
 
-	/* A write could queue behind one migration after another. In a transaction it keeps the slot while it is translated. */
-	if (s->tx == TX_NONE && (statement_needs_slot(st) || (writes && s->schema.tries > 1)))
-		s->tx = TX_IMPLICIT;
-	if (exec_check(s, st, &e) != ERR_OK || bind_input(s, &e) != ERR_OK || counters_apply(s, &s->op.sql, &e) != ERR_OK)
-		exec_finish(s, &e);
+	if (e != NULL)
+		exec_finish(s, e);
 	else if (s->cancel_text != NULL) /* while the statement was being prepared */
 		fail(s, "57014", s->cancel_text);
 	else if (st->info.is_local)
@@ -718,6 +720,22 @@ static void start_sql(struct session *s)
 		write_start(s);
 	else
 		read_start(s);
+}
+
+static void start_sql(struct session *s)
+{
+	const struct statement *st = s->op.in.st;
+	struct sqlerr e = SQLERR_INIT;
+
+	/* A write could queue behind one migration after another. In a transaction it keeps the slot while it is translated. */
+	if (s->tx == TX_NONE && (statement_needs_slot(st) || (needs_writer(st) && s->schema.tries > 1)))
+		s->tx = TX_IMPLICIT;
+	if (exec_check(s, st, &e) != ERR_OK || bind_input(s, &e) != ERR_OK || counters_apply(s, &s->op.sql, &e) != ERR_OK)
+		exec_finish(s, &e);
+	else if (s->cancel_text == NULL && feature_stores_functions(s))
+		feature_require(s, STORED_FUNCTIONS_SCHEMA, run_sql);
+	else
+		run_sql(s, NULL);
 }
 
 bool exec_begin(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e))

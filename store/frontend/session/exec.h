@@ -5,6 +5,7 @@
 #include "core/base/str.h"
 #include "store/dq/dq.h"
 #include "store/frontend/pg/sqlstate.h"
+#include "store/frontend/session/feature.h"
 #include "store/frontend/statement/bind.h"
 #include "store/frontend/work/work.h"
 
@@ -53,6 +54,7 @@ struct op {
 	struct sqlerr row_error;        /* a row that could not be encoded, told when the statement has ended */
 	struct work *work;              /* a read or an autocommit write on its way */
 	struct slow_query *slow_query;
+	struct feature_use feature;
 	json_t *facts; /* of shadow_session; the next two are for facts.c */
 	size_t facts_step;
 	void (*facts_cb)(struct session *s);

@@ -3,6 +3,7 @@
 #include "store/backup/backup_extract.h"
 #include "store/backup/replace.h"
 #include "store/db/writer_log.h"
+#include "store/frontend/session/feature.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/session.h"
 #include "store/shim/workers.h"
@@ -85,12 +86,21 @@ static void thread_cb(uv_work_t *request)
 	r->error.code = (enum err_code)work(r, &r->error);
 }
 
+static void loaded_cb(struct session *s, const struct sqlerr *e)
+{
+	if (e != NULL)
+		fail(s, e->sqlstate, e->text);
+	else
+		local_finish(s, "CALL");
+}
+
 static void worked_cb(uv_work_t *request, int)
 {
 	struct session *s = request->data;
 	struct restoring *r = s->restoring;
 	const struct err e = r->error;
 	bool is_awaited = !r->replace.progress.is_cancelled && s->op.done != NULL;
+	bool stores_functions = r->procedure == LOAD && r->replace.stores_functions;
 	const char *sqlstate = e.code == ERR_EXISTS ? "42710" : "55000";
 
 	r->is_working = false;
@@ -102,6 +112,8 @@ static void worked_cb(uv_work_t *request, int)
 		restoring_drop(s);
 	if (is_awaited && e.code != ERR_OK)
 		local_fail(s, sqlstate, e.text);
+	else if (is_awaited && stores_functions)
+		feature_require(s, STORED_FUNCTIONS_SCHEMA, loaded_cb);
 	else if (is_awaited)
 		local_finish(s, "CALL");
 	session_unref(s);

@@ -11,8 +11,7 @@
 
 #include <string.h>
 
-#define TICK   (200 * MS)
-#define SCHEMA 14
+#define TICK (200 * MS)
 
 /* A run of ten minutes spans several times `keep`. */
 static const struct repo_settings settings = {.mode = REPO_ON,
@@ -121,7 +120,7 @@ static struct controller *controller_on(struct world *w, int node)
 	                                   .config = &jobs.config,
 	                                   .self = node,
 	                                   .is_controller = true,
-	                                   .schema = SCHEMA,
+	                                   .has_long_term = true,
 	                                   .settings = settings};
 	c->context.settings.weeks = w->has_long_term ? JOBS_WEEKS : 0;
 	c->context.settings.months = w->has_long_term ? 1 : 0;

@@ -27,6 +27,16 @@ void records_query(const char *sql, int, store_cb, void *)
 	fail_msg("unexpected query: %s", sql);
 }
 
+void records_look(const char *sql, int, store_cb, void *)
+{
+	fail_msg("unexpected query: %s", sql);
+}
+
+bool records_can_look(void)
+{
+	return false;
+}
+
 int64_t records_number(const PGresult *, int, int)
 {
 	return 0;
@@ -103,10 +113,17 @@ static void a_version_of_the_previous_release_waits_for_no_node(void **)
 	assert_true(can_record(LONG_TERM_SCHEMA));
 }
 
+static void a_later_version_does_not_stand_for_an_earlier_one(void **)
+{
+	fake.own.schema_store = NEXT;
+	assert_true(can_record(LONG_TERM_SCHEMA));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test_setup(a_version_is_recorded_when_every_member_knows_it, setup),
+	        cmocka_unit_test_setup(a_later_version_does_not_stand_for_an_earlier_one, setup),
 	        cmocka_unit_test_setup(the_previous_release_prevents_it, setup),
 	        cmocka_unit_test_setup(an_unreachable_member_prevents_it, setup),
 	        cmocka_unit_test_setup(a_removed_or_invited_node_does_not, setup),

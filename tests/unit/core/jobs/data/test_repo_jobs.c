@@ -237,7 +237,6 @@ static int set_up(void **state)
 	        .view = w.bench->ctl,
 	        .config = &config,
 	        .is_controller = true,
-	        .schema = 13,
 	        .settings = {REPO_ON, "t", .keep_ms = 168 * HOUR_MS, .log_interval_ms = 5000, .stall_limit_ms = MINUTE_MS},
 	};
 	repo_jobs_load(&w.store, &w.context, NULL, &w.saving, NULL, NULL);

@@ -1,0 +1,17 @@
+#include "core/base/downgrade.h"
+
+#include <stdcountof.h>
+#include <stddef.h>
+
+/* Each also has a file in schema/mha. */
+static const struct downgrade_feature features[] = {
+        {STORED_FUNCTIONS_SCHEMA, "stored_functions", "a table, index or view that calls the store's own functions"},
+};
+
+const struct downgrade_feature *downgrade_feature(long long version)
+{
+	for (size_t i = 0; i < countof(features); i++)
+		if (features[i].version == version)
+			return &features[i];
+	return nullptr;
+}

@@ -1,0 +1,2 @@
+-- Changes no table, and is never applied automatically. The first definition that calls one of the store's own functions records
+-- this version, because an earlier release could not evaluate it.
