@@ -103,6 +103,7 @@ function(mha_layer)
   list(POP_FRONT uses name)
   get_filename_component(program ${CMAKE_CURRENT_SOURCE_DIR} NAME)
   list(TRANSFORM uses PREPEND ${program}_)
+  list(TRANSFORM uses REPLACE "^${program}__" "") # a layer of another program
   file(STRINGS ${CMAKE_SOURCE_DIR}/contrib/layers.txt shared REGEX "^${program}/[*]:")
   string(REPLACE "/" "_" shared "${shared}")
   string(REGEX MATCHALL "core_[a-z]+" shared "${shared}")

@@ -25,7 +25,7 @@ def read_table() -> dict[str, list[str]]:
         if layer.endswith("/*"):
             shared[program_of(layer)] = names.split()
             continue
-        uses = shared.get(program_of(layer), []) + [f"{program_of(layer)}/{name}" for name in names.split()]
+        uses = shared.get(program_of(layer), []) + [name[1:] if name[0] == "/" else f"{program_of(layer)}/{name}" for name in names.split()]
         for used in uses:
             if used not in rows:
                 sys.exit(f"{TABLE}:{number}: {layer} may not use {used}, which has no row above this one")

@@ -2,10 +2,12 @@
 
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/sql/own_functions.h"
 #include "shell/dump/store_download.h"
 #include "shell/dump/store_fetch.h"
 #include "shell/dump/store_script.h"
 #include "shell/term/program.h"
+#include "store/frontend/function/function.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -146,6 +148,14 @@ static int extract(struct shell *sh, const struct options *o, const char *backup
 	return rc == ERR_OK && code != 0 ? err_set(e, ERR_IO, "could not read the backup %s", backup) : rc;
 }
 
+static int warn_of_functions(void *, sqlite3_stmt *row, struct err *)
+{
+	if (own_functions_in((const char *)sqlite3_column_text(row, 1)))
+		shell_say("%s calls the store's own functions: `store import` accepts it, but sqlite3 cannot evaluate it",
+		          sqlite3_column_text(row, 0));
+	return ERR_OK;
+}
+
 /* VACUUM removes what deleted rows have left in a backup's pages. With our patch of SQLite, it keeps the rowids. */
 static int make_copy(struct shell *sh, const struct options *o, const char *backup, const char *path, struct err *e)
 {
@@ -157,6 +167,10 @@ static int make_copy(struct shell *sh, const struct options *o, const char *back
 	if (rc == ERR_OK)
 		rc = backup != NULL ? script_exec(db, "DROP TABLE IF EXISTS mha_change; VACUUM", e)
 		                    : fetch_database(sh, o, db, e);
+	if (rc == ERR_OK)
+		rc = script_query(db,
+		                  sqlite3_mprintf("SELECT type || ' ' || name, sql FROM sqlite_schema WHERE sql IS NOT NULL"),
+		                  warn_of_functions, NULL, e);
 	sqlite3_close(db);
 	return rc;
 }
@@ -206,6 +220,7 @@ int store_export(struct shell *sh, const struct options *o, const char *const *a
 	if (fd < 0)
 		return err_sys(e, errno, "cannot create %s", is_stdout ? "a temporary file" : args[0]);
 	close(fd);
+	function_install();
 	rc = make_copy(sh, o, args[1], partial, e);
 	if (rc == ERR_OK)
 		rc = is_stdout ? convert(partial, sh->out.stream, e) : publish(partial, args[0], e);

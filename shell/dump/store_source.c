@@ -2,6 +2,7 @@
 
 #include "core/base/str.h"
 #include "shell/dump/store_script.h"
+#include "store/frontend/function/function.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -162,6 +163,7 @@ static int load_text(const char *text, bool is_strict, sqlite3 **ret, struct err
 
 int source_open_dump(const char *text, sqlite3 **ret, struct err *e)
 {
+	function_install();
 	return load_text(text, true, ret, e);
 }
 
@@ -201,6 +203,7 @@ int source_open(const char *path, sqlite3 **ret, struct err *e)
 
 	if (f == NULL)
 		return err_sys(e, errno, "cannot open it");
+	function_install();
 	buf_puts(&content, "");
 	while (strcmp(content.data, SQLITE_MAGIC) != 0 && (n = fread(chunk, 1, sizeof chunk, f)) > 0)
 		buf_add(&content, chunk, n);

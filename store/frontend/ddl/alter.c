@@ -7,11 +7,9 @@
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/rebuild.h"
 #include "store/frontend/ddl/sequence.h"
-#include "store/frontend/function/function.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/translate/stored.h"
-#include "store/frontend/translate/translator.h"
 
 #include <string.h>
 
@@ -27,14 +25,20 @@ static bool is_satisfied(const json_t *part)
 static const char *first_value(struct planner *p, const json_t *table, const json_t *column)
 {
 	const json_t *fill = table_def_part(table, "d", def_text(column, "name"));
+	const char *now = "(" STORED_STATEMENT_TIME ")", *text;
 	struct sqltype type = table_def_type(column);
+	struct buf sql = {0};
 
 	if (fill == NULL)
 		return "NULL";
-	if (!p->in->is_postgresql || !stored_is_now(def_text(fill, "expr"), type.oid))
+	if (!p->in->is_postgresql || !stored_default_needs_session(def_text(fill, "expr"), type.oid))
 		return def_text(fill, "expr");
-	return planner_format(p, FUNCTION_PREFIX "cast(%s || '+00:00', %d, %u, %d, %d, 0, %Q)", STORED_NOW, OID_TIMESTAMPTZ,
-	                      type.oid, type.precision, type.scale, p->in->zone != NULL ? p->in->zone : "UTC");
+	stored_put_default(&sql, def_text(fill, "expr"), type,
+	                   &(struct stored_session){now, now,
+	                                            planner_format(p, "%Q", p->in->zone != NULL ? p->in->zone : "UTC")});
+	text = planner_format(p, "%s", sql.data);
+	buf_done(&sql);
+	return text;
 }
 
 /* The sqlite dialect leaves types and expressions to SQLite, which gets to see none in a rehearsal. */

@@ -130,7 +130,7 @@ static const char *conversion(struct planner *p, const json_t *before, const cha
 	if (expr != NULL && check_using(p, expr) != ERR_OK)
 		return NULL;
 	if (is_typed || p->in->is_postgresql)
-		sql = define_translate(p, before, expr != NULL ? expr : quoted, type, false);
+		sql = define_translate(p, before, expr != NULL ? expr : quoted, type, STORED_NOWHERE);
 	if (sql == NULL && expr == NULL && strcmp(p->e->sqlstate, "42804") == 0) {
 		sqlerr_set(p->e, "42804", "column \"%s\" cannot be cast automatically to type %s", name,
 		           sqltype_title(type.oid));

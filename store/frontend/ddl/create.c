@@ -93,7 +93,7 @@ static const char *read_index_key(struct planner *p, const json_t *table, bool i
 	expr = planner_format(p, "%.*s", (int)(last.at + last.len - first.at), first.at);
 	if (is_unique && key_type_check_expression(p, table, expr) != ERR_OK)
 		return NULL;
-	return define_translate(p, table, expr, sqltype_of(0), true);
+	return define_translate(p, table, expr, sqltype_of(0), STORED_KEY);
 }
 
 static int read_index_keys(struct planner *p, const json_t *table, bool is_unique, json_t *names, struct buf *out)
@@ -158,7 +158,7 @@ static int create_any_index(struct planner *p, const char *unique)
 	table_part_eat_storage(&p->w);
 	if (rc == ERR_OK && planner_eat(p, "WHERE")) {
 		where = planner_expression(p, NULL);
-		where = where != NULL ? define_translate(p, table, where, sqltype_of(OID_BOOL), true) : NULL;
+		where = where != NULL ? define_translate(p, table, where, sqltype_of(OID_BOOL), STORED_KEY) : NULL;
 	}
 	p->out->form = DDL_PLAIN;
 	if (rc == ERR_OK && where != NULL)

@@ -44,16 +44,17 @@ const char *define_name_list(struct planner *p, const json_t *names)
 
 /* --- expressions --- */
 
-const char *define_translate(struct planner *p, const json_t *table, const char *expr, struct sqltype type, bool is_stored)
+const char *define_translate(struct planner *p, const json_t *table, const char *expr, struct sqltype type,
+                             enum stored_place place)
 {
 	const json_t *columns = json_object_get(table, "columns");
 	struct translate_column *scope_columns = mem_alloc((json_array_size(columns) + 1) * sizeof(*scope_columns));
-	struct translate_scope scope = {scope_columns, json_array_size(columns), type, def_text(table, "name")};
+	struct translate_scope scope = {scope_columns, json_array_size(columns), type, def_text(table, "name"), place};
 	struct translate_input in = {.shadow = p->in->shadow,
 	                             .sql = expr,
 	                             .len = strlen(expr),
 	                             .zone = p->in->zone,
-	                             .is_stored = is_stored};
+	                             .is_stored = place != STORED_NOWHERE};
 	struct buf out = {0};
 	size_t i;
 	int rc;
@@ -200,7 +201,7 @@ static int define_default_part(struct planner *p, json_t *table, json_t *column,
 	if (!p->in->is_postgresql && def_mentions(expr, "nextval") && strchr(expr, '(') != NULL)
 		return planner_refuse(p, "a default with nextval() in the sqlite dialect",
 		                      "Use SERIAL, or the postgresql dialect.");
-	stored = p->in->is_postgresql ? define_translate(p, NULL, expr, type, true) : sqlite_default(p, expr, type);
+	stored = p->in->is_postgresql ? define_translate(p, NULL, expr, type, STORED_DEFAULT) : sqlite_default(p, expr, type);
 	if (stored == NULL)
 		return ERR_SQL;
 	if (p->in->is_postgresql && strcmp(shown_default(p, expr, stored, type), stored) != 0)
@@ -294,7 +295,8 @@ static int define_expression(struct planner *p, json_t *table, json_t *part, str
 
 	if (expr[0] == '\0' || (!is_check && p->in->is_postgresql && !def_is(part, "rest", "STORED")))
 		return sqlerr_set(p->e, "42601", "syntax error in \"%s\"", def_text(part, "text"));
-	expr = p->in->is_postgresql ? define_translate(p, table, expr, type, true) : define_rewrite(p, expr);
+	expr = p->in->is_postgresql ? define_translate(p, table, expr, type, is_check ? STORED_CHECK : STORED_KEY)
+	                            : define_rewrite(p, expr);
 	if (expr == NULL)
 		return ERR_SQL;
 	def_set(part, "expr", expr);

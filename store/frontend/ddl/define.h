@@ -3,6 +3,7 @@
 #define STORE_FRONTEND_DEFINE_H
 
 #include "store/frontend/ddl/planner.h"
+#include "store/frontend/translate/translate.h"
 
 /* The integer type of SERIAL, BIGSERIAL and their like; 0: it is none of them. */
 uint32_t define_serial_type(const struct token *t);
@@ -24,7 +25,8 @@ void define_not_null(json_t *table, const char *column);
 
 /* An expression of the postgresql dialect over the table's columns (table may be NULL), assigned to the type. NULL: an error.
  */
-const char *define_translate(struct planner *p, const json_t *table, const char *expr, struct sqltype type, bool is_stored);
+const char *define_translate(struct planner *p, const json_t *table, const char *expr, struct sqltype type,
+                             enum stored_place place);
 
 /* An expression of the sqlite dialect. NULL: an error. */
 const char *define_rewrite(struct planner *p, const char *expr);

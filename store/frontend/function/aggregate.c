@@ -233,7 +233,7 @@ static void collect_final_cb(sqlite3_context *ctx)
 
 int aggregate_register(sqlite3 *db)
 {
-	int flags = SQLITE_UTF8 | SQLITE_DIRECTONLY, rc = SQLITE_OK, i;
+	int flags = SQLITE_UTF8 | SQLITE_INNOCUOUS, rc = SQLITE_OK, i;
 
 	for (i = 0; rc == SQLITE_OK && i < 2; i++)
 		rc = sqlite3_create_window_function(db, i == 0 ? FUNCTION_PREFIX "sum" : FUNCTION_PREFIX "avg", 1, flags,

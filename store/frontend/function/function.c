@@ -1,5 +1,6 @@
 #include "store/frontend/function/function.h"
 
+#include "core/base/str.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/value/input.h"
 
@@ -189,6 +190,19 @@ static int collate_cb(void *oid, int a_len, const void *a, int b_len, const void
 	return value_compare(*(const uint32_t *)oid, &x, &y);
 }
 
+/* These are part of the storage format: a name, its arguments and its results never change, and another name needs a new schema
+ * version (docs/adr/0095-stored-expressions-call-our-functions.md). */
+bool function_is_storable(const char *name)
+{
+	return str_is_one_of(name, "cast|store|output|limit|math|abs|round|float|sum|avg|single|collect|"
+	                           "case|substr|end|pad|repeat|reverse|split_part|concat|md5|bytes|hex|like|like_escape|regex|"
+	                           "add|difference|interval_add|interval_scale|extract|trunc|zone|from_unix|clock|"
+	                           "json_get|json_path|json_contains|json_exists|json_concat|json_delete|json_set|json_typeof|"
+	                           "json_members|to_json|json_build|array|array_element|array_bound|array_concat|"
+	                           "array_contains|array_position|array_remove|array_to_string|string_to_array|series|rows|"
+	                           "inet_within|broadcast|netmask|set_masklen|inet_add");
+}
+
 static int register_cb(sqlite3 *db, const char **, const struct sqlite3_api_routines *)
 {
 	static const struct function *const tables[] = {value_functions, number_functions, string_functions, pattern_functions,
@@ -205,8 +219,9 @@ static int register_cb(sqlite3 *db, const char **, const struct sqlite3_api_rout
 		                             (void *)&public, scalar_cb, NULL, NULL);
 	for (i = 0; i < countof(tables); i++) {
 		for (f = tables[i]; rc == SQLITE_OK && f->name != NULL; f++) {
-			int flags = SQLITE_UTF8 | SQLITE_DIRECTONLY | (f->flags & FUNCTION_VOLATILE ? 0 : SQLITE_DETERMINISTIC);
+			int flags = SQLITE_UTF8 | (f->flags & FUNCTION_VOLATILE ? 0 : SQLITE_DETERMINISTIC);
 
+			flags |= function_is_storable(f->name) ? SQLITE_INNOCUOUS : SQLITE_DIRECTONLY;
 			snprintf(name, sizeof(name), FUNCTION_PREFIX "%s", f->name);
 			rc = sqlite3_create_function(db, name, f->arg_count, flags, (void *)f, scalar_cb, NULL, NULL);
 		}

@@ -1,12 +1,12 @@
 /* Strings. Positions and lengths count characters. */
 #include "core/base/str.h"
 #include "store/frontend/function/call.h"
+#include "store/frontend/function/letter_case.h"
 
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unicase.h>
 #include <unistr.h>
 
 /* case(text, is upper): one character for one, so ß stays. Invalid UTF-8 is copied. */
@@ -24,7 +24,7 @@ static int change_case(struct call *c)
 			buf_add(&c->text, s, (size_t)(next - s));
 			continue;
 		}
-		code = is_upper ? uc_toupper(code) : uc_tolower(code);
+		code = is_upper ? letter_case_upper(code) : letter_case_lower(code);
 		buf_add(&c->text, bytes, (size_t)u8_uctomb(bytes, code, sizeof bytes));
 	}
 	return ERR_OK;

@@ -344,19 +344,35 @@ void copy_cancel(struct session *s)
 	fail(s, &e);
 }
 
-/* As in an INSERT, it is the transaction's start in the session's time zone. */
-static int add_default_now(struct session *s, const char *column, struct sqltype type, struct sqlerr *e)
+static int put_time(struct copy *c, int64_t us, struct buf *out, struct sqlerr *e)
+{
+	if (datetime_set(&c->value, OID_TIMESTAMPTZ, us, e) != ERR_OK)
+		return ERR_SQL;
+	literal_put(out, &c->value);
+	return ERR_OK;
+}
+
+/* The column gets the value that it would have in an INSERT. */
+static int add_session_default(struct session *s, const char *column, const char *sql, struct sqltype type, struct sqlerr *e)
 {
 	struct copy *c = s->command.copy;
+	struct buf transaction = {0}, statement = {0}, zone = {0};
+	int rc = put_time(c, s->command.tx_start, &transaction, e);
 
-	if (datetime_set(&c->value, OID_TIMESTAMPTZ, s->command.tx_start, e) != ERR_OK ||
-	    value_cast(&c->value, OID_TIMESTAMPTZ, &(struct cast){.to = type, .zone = c->zone}, e) != ERR_OK)
-		return ERR_SQL;
-	buf_puts(&c->now_names, ", ");
-	quote_name(&c->now_names, column);
-	buf_puts(&c->now_values, ", ");
-	literal_put(&c->now_values, &c->value);
-	return ERR_OK;
+	if (rc == ERR_OK)
+		rc = put_time(c, datetime_now(), &statement, e);
+	if (rc == ERR_OK) {
+		quote_text(&zone, prepare_context(s).zone);
+		buf_puts(&c->now_names, ", ");
+		quote_name(&c->now_names, column);
+		buf_puts(&c->now_values, ", ");
+		stored_put_default(&c->now_values, sql, type,
+		                   &(struct stored_session){transaction.data, statement.data, zone.data});
+	}
+	buf_done(&transaction);
+	buf_done(&statement);
+	buf_done(&zone);
+	return rc;
 }
 
 static int omit_dropped_default(struct session *s, const char *name, struct sqlerr *e)
@@ -396,8 +412,8 @@ static int type_cb(void *arg, const struct dq_value *values, size_t count, struc
 	}
 	if (!is_postgresql || is_listed)
 		return ERR_OK;
-	if (values[2].type == DQ_TEXT && stored_is_now(values[2].u.s.data, type.oid))
-		return add_default_now(s, values[0].u.s.data, type, e);
+	if (values[2].type == DQ_TEXT && stored_default_needs_session(values[2].u.s.data, type.oid))
+		return add_session_default(s, values[0].u.s.data, values[2].u.s.data, type, e);
 	return omit_dropped_default(s, values[0].u.s.data, e);
 }
 

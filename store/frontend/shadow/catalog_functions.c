@@ -11,6 +11,8 @@
 #include "store/frontend/shadow/catalog_notes.h"
 #include "store/frontend/shadow/session_functions.h"
 #include "store/frontend/text/ddl.h"
+#include "store/frontend/text/note.h"
+#include "store/frontend/text/quote.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/type_name.h"
 #include "store/frontend/text/words.h"
@@ -145,6 +147,51 @@ static void put_token(struct buf *out, const struct token *t)
 		buf_add(out, t->at, t->len);
 }
 
+static void put_name(struct buf *out, const char *name)
+{
+	if (needs_quotes(name))
+		quote_name(out, name);
+	else
+		buf_puts(out, name);
+}
+
+/* The user's text of a translation, with today's names (translate/stored_source.h). False: it has none. */
+static bool result_source(sqlite3_context *ctx, const char *sql)
+{
+	json_auto_t *source = note_source(sql), *names = json_array();
+	struct buf out = {0};
+
+	if (source == NULL)
+		return false;
+	for (struct words w = words_start(sql, 0); w.t.kind != TOKEN_END; words_next(&w))
+		if (w.t.kind == TOKEN_QUOTED)
+			json_array_append_new(names, def_name(&w.t, false));
+	for (size_t i = 0; i < json_array_size(source); i++) {
+		const json_t *piece = json_array_get(source, i);
+		const json_t *number = json_is_array(piece) ? json_array_get(piece, 0) : piece;
+		const char *name = json_string_value(json_array_get(names, (size_t)json_integer_value(number)));
+		const char *label = json_string_value(json_array_get(piece, 1));
+
+		if (json_is_string(piece))
+			buf_puts(&out, json_string_value(piece));
+		else if (name != NULL)
+			put_name(&out, name);
+		if (name != NULL && label != NULL && strcmp(name, label) != 0) {
+			buf_puts(&out, " AS ");
+			put_name(&out, label);
+		}
+	}
+	sqlite3_result_text(ctx, out.data, (int)out.len, SQLITE_TRANSIENT);
+	buf_done(&out);
+	return true;
+}
+
+static void source_function(sqlite3_context *ctx, int, sqlite3_value **args)
+{
+	if (!result_source(ctx, text_of(args[0])))
+		sqlite3_result_value(ctx, args[0]);
+}
+
 static bool is_operator(const struct token *t)
 {
 	return t->kind == TOKEN_SYMBOL && t->len == 1 && strchr("<>=!|+-*/%&", t->at[0]) != NULL;
@@ -165,7 +212,7 @@ static void one_line_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	struct buf out = {0};
 
 	(void)n;
-	if (sqlite3_value_type(args[0]) == SQLITE_NULL)
+	if (sqlite3_value_type(args[0]) == SQLITE_NULL || result_source(ctx, at))
 		return;
 	while (at < end) {
 		struct token t = token_next(at, end);
@@ -465,6 +512,7 @@ static const struct {
         {"mha_view_query", 1, piece_function, &view_query},
         {"mha_trigger_type", 1, trigger_type_function, NULL},
         {"mha_one_line", 1, one_line_function, NULL},
+        {"mha_source", 1, source_function, NULL},
         {"mha_name", 1, name_function, NULL},
         {"mha_no_such", 2, no_such_function, NULL},
         {"mha_ignores_case", 1, ignores_case_function, NULL},

@@ -50,7 +50,7 @@ static void read_before_deleting(struct translation *t, struct statement *st)
 int translated_read(struct shadow *sh, const struct statement_context *cx, const struct token *text, struct statement *st,
                     struct sqlerr *e)
 {
-	struct translate_input in = {sh, text->at, text->len, cx->zone, cx->param_oids, cx->param_count, false};
+	struct translate_input in = {sh, text->at, text->len, cx->zone, cx->param_oids, cx->param_count, false, false};
 	struct translation t;
 	int rc = translate_statement(&in, &t, e);
 

@@ -39,6 +39,23 @@ json_t *note_read(const struct token *name, const char *end)
 	return note != NULL ? note : json_object();
 }
 
+json_t *note_source(const char *sql)
+{
+	static const char start[] = PREFIX "{\"source\"";
+	const char *end = sql + strlen(sql);
+
+	for (struct token t = token_next(sql, end); t.kind != TOKEN_END; t = token_next(t.at + t.len, end)) {
+		const char *at = t.kind == TOKEN_SPACE ? memmem(t.at, t.len, start, strlen(start)) : NULL;
+
+		if (at != NULL) {
+			json_auto_t *note = note_read(&(struct token){.at = at}, end);
+
+			return json_incref(json_object_get(note, "source"));
+		}
+	}
+	return NULL;
+}
+
 void note_write(struct buf *out, const json_t *note)
 {
 	char *text = json_object_size(note) > 0 ? json_dumps(note, JSON_COMPACT) : NULL;

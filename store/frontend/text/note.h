@@ -13,6 +13,9 @@ struct token note_object_name(const char *sql, size_t len);
 /* The note behind a name; an empty object if there is none. Returned. */
 json_t *note_read(const struct token *name, const char *end);
 
+/* The source (translate/stored_source.h) of a translated expression or query. Returned; NULL: it has none. */
+json_t *note_source(const char *sql);
+
 /* Append a blank and the comment, unless the note is empty. */
 void note_write(struct buf *out, const json_t *note);
 

@@ -111,17 +111,43 @@ static const char *convert_plainly(struct translator *t, const struct expr *x, s
 	return t->in->is_stored && sqltype_is_integer(to.oid) ? stored_range_check(t, x->sql, to.oid) : NULL;
 }
 
+static uint32_t scalar_of(uint32_t oid)
+{
+	return element_type(oid) != 0 ? element_type(oid) : oid;
+}
+
+const char *coerce_zone(const struct translator *t, uint32_t oid)
+{
+	return scalar_of(oid) == OID_TIMESTAMPTZ ? t->zone_sql : "'UTC'";
+}
+
+/* Reading a date from text also needs the session's order of dates. */
+static const char *conversion_zone(const struct translator *t, uint32_t from, uint32_t to)
+{
+	bool is_text = from == OID_UNKNOWN || sqltype_is_string(from);
+
+	if (from == to)
+		return "'UTC'";
+	if (to == OID_TIMESTAMPTZ || (is_text && (to == OID_TIMESTAMP || to == OID_DATE || to == OID_TIME)))
+		return t->zone_sql;
+	return coerce_zone(t, from);
+}
+
 static struct expr convert(struct translator *t, struct expr x, struct sqltype to, enum coercion how)
 {
-	struct expr y = {.sql = convert_plainly(t, &x, to), .type = to, .is_now = x.is_now && rank_of(to.oid) / 10 == 2};
+	struct expr y = {.type = to};
 
-	if (t->in->is_stored && x.type.oid == OID_DATE)
-		y.is_now = false; /* it is midnight */
+	/* The stored spellings of the current time are not rounded, and a date is midnight. */
+	if (t->in->is_stored && (x.type.oid == OID_DATE || (how == COERCE_EXPLICIT && to.precision >= 0 && to.precision < 6)))
+		x.is_now = false;
+	y.is_now = x.is_now && rank_of(to.oid) / 10 == 2;
+	y.sql = convert_plainly(t, &x, to);
 	if (y.sql != NULL && to.oid == OID_NUMERIC)
 		y.stored = x.sql;
 	if (y.sql == NULL)
 		y.sql = sql_format(t, FUNCTION_PREFIX "cast(%s, %u, %u, %d, %d, %d, %s)", x.sql, x.type.oid, to.oid,
-		                   to.precision, to.scale, how == COERCE_EXPLICIT, t->zone_sql);
+		                   to.precision, to.scale, how == COERCE_EXPLICIT,
+		                   conversion_zone(t, scalar_of(x.type.oid), scalar_of(to.oid)));
 	return y;
 }
 
@@ -281,5 +307,6 @@ const char *coerce_to_json(struct translator *t, struct expr x)
 {
 	x = sqltype_is_reg(x.type.oid) ? coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT) : coerce_known(t, x);
 	return sql_format(t, FUNCTION_PREFIX "to_json(%s, %u, %s)", x.sql,
-	                  element_type(x.type.oid) != 0 ? array_of(element_type(x.type.oid)) : x.type.oid, t->zone_sql);
+	                  element_type(x.type.oid) != 0 ? array_of(element_type(x.type.oid)) : x.type.oid,
+	                  coerce_zone(t, x.type.oid));
 }

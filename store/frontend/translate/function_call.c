@@ -8,6 +8,7 @@
 #include "store/frontend/translate/names.h"
 #include "store/frontend/translate/operator.h"
 #include "store/frontend/translate/signature.h"
+#include "store/frontend/translate/stored.h"
 #include "store/frontend/translate/term.h"
 #include "store/frontend/translate/volatile.h"
 
@@ -110,9 +111,9 @@ static struct expr call_concat(struct translator *t, const struct invocation *f)
 		struct expr x = i == 0 && has_separator ? coerce_to(t, f->args[i], OID_TEXT) : coerce_known(t, f->args[i]);
 
 		x = sqltype_is_reg(x.type.oid) ? coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT) : x;
-		f->args[i].sql = sqltype_is_string(x.type.oid)
-		                         ? x.sql
-		                         : sql_format(t, FUNCTION_PREFIX "output(%s, %u, %s)", x.sql, x.type.oid, t->zone_sql);
+		f->args[i].sql = sqltype_is_string(x.type.oid) ? x.sql
+		                                               : sql_format(t, FUNCTION_PREFIX "output(%s, %u, %s)", x.sql,
+		                                                            x.type.oid, coerce_zone(t, x.type.oid));
 	}
 	return expr_of(OID_TEXT,
 	               sql_format(t, FUNCTION_PREFIX "concat(%s%s)", has_separator ? "" : "'', ", join_args(t, f, 0)));
@@ -175,16 +176,14 @@ static struct expr call_now(struct translator *t, const struct invocation *f)
 
 static struct expr call_statement_time(struct translator *t, const struct invocation *f)
 {
-	if (t->in->is_stored)
-		return expr_now(t);
 	if (f->name[0] == 'c')
 		return expr_of(OID_TIMESTAMPTZ, FUNCTION_PREFIX "clock()");
+	if (t->in->is_stored)
+		return expr_of(OID_TIMESTAMPTZ, "(" STORED_STATEMENT_TIME ")");
 	t->out->has_now = true;
 	return expr_of(OID_TIMESTAMPTZ, "?2");
 }
 
-/* In a default, now() AT TIME ZONE 'UTC' differs from STORED_NOW in spelling: an INSERT must not put local time in its place.
- */
 static struct expr call_timezone(struct translator *t, const struct invocation *f)
 {
 	const struct dq_value *zone = f->args[0].constant;
@@ -192,7 +191,7 @@ static struct expr call_timezone(struct translator *t, const struct invocation *
 
 	if (t->in->is_stored && f->args[1].is_now && f->args[1].type.oid == OID_TIMESTAMPTZ && zone != NULL &&
 	    zone->type == DQ_TEXT && strcasecmp(zone->u.s.data, "UTC") == 0)
-		return expr_of(OID_TIMESTAMP, "rtrim(rtrim(" STORED_CLOCK "), '0'), '.')");
+		return expr_of(OID_TIMESTAMP, STORED_UTC);
 	return signature_call(t, f->name, f->args, 2, &result) ? result : signature_fail(t, f->name, f->args, 2);
 }
 

@@ -127,7 +127,8 @@ static struct expr calculate(struct translator *t, char op, struct expr a, struc
 {
 	const char *x = coerce_to(t, a, oid).sql, *y = coerce_to(t, b, oid).sql, *sql;
 
-	if (!t->in->is_stored || oid == OID_NUMERIC || oid == OID_FLOAT4)
+	/* SQLite's floats overflow without an error. */
+	if (!t->in->is_stored || oid == OID_NUMERIC || oid == OID_FLOAT4 || (oid == OID_FLOAT8 && !t->in->has_old_meaning))
 		return call_math(t, &a, x, sql_format(t, "'%c', %s, %u", op, y, oid), oid);
 	sql = sql_format(t, "(%s %c %s)", x, op, y);
 	sql = oid == OID_FLOAT8 ? sql : stored_range_check(t, sql, oid);

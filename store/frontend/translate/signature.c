@@ -4,6 +4,7 @@
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/volatile.h"
+#include "store/frontend/value/interval.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -93,7 +94,39 @@ static const char *convert_arg(struct translator *t, struct expr x, char letter,
 	}
 }
 
-static const char *expand(struct translator *t, const char *template, const char *const *args, uint32_t element)
+/* Hours and less are the same in every time zone. */
+static bool is_clock_interval(struct translator *t, struct expr x)
+{
+	struct interval interval;
+	struct sqlerr ignored;
+
+	if (x.constant == NULL)
+		return false;
+	x = coerce_to(t, x, OID_INTERVAL);
+	return x.constant != NULL && x.constant->type == DQ_TEXT &&
+	       interval_parse(x.constant->u.s.data, &interval, &ignored) == ERR_OK && interval.months == 0 &&
+	       interval.days == 0;
+}
+
+static const char *zone_of(struct translator *t, const struct signature *s, const struct expr *args, uint32_t element)
+{
+	const char *interval = strchr(s->args, 'I');
+
+	if (strchr(s->args, 'Z') == NULL || (interval != NULL && is_clock_interval(t, args[interval - s->args])))
+		return coerce_zone(t, element);
+	return t->zone_sql;
+}
+
+/* SQLite's own functions change the case of ASCII letters only. */
+static const char *template_of(const struct translator *t, const struct signature *s)
+{
+	if (!t->in->is_stored || s->stored_sql == NULL || (strstr(s->sql, "@case") != NULL && !t->in->has_old_meaning))
+		return s->sql;
+	return s->stored_sql;
+}
+
+static const char *expand(struct translator *t, const char *template, const char *const *args, uint32_t element,
+                          const char *zone)
 {
 	struct buf sql = {0};
 	const char *c;
@@ -106,7 +139,7 @@ static const char *expand(struct translator *t, const char *template, const char
 		else if (*++c == 'e')
 			buf_printf(&sql, "%u", element);
 		else
-			buf_puts(&sql, *c == 'z' ? t->zone_sql : args[*c - '1']);
+			buf_puts(&sql, *c == 'z' ? zone : args[*c - '1']);
 	}
 	return sql_take(t, &sql);
 }
@@ -144,7 +177,7 @@ bool signature_call(struct translator *t, const char *name, const struct expr *a
 		sqls[i] = convert_arg(t, x, s->args[i], element);
 	}
 	*ret = expr_of(s->result == 'a' ? array_of(element) : type_of_letter(s->result),
-	               expand(t, t->in->is_stored && s->stored_sql != NULL ? s->stored_sql : s->sql, sqls, element));
+	               expand(t, template_of(t, s), sqls, element, zone_of(t, s, args, element)));
 	return true;
 }
 

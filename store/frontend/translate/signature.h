@@ -13,7 +13,7 @@ struct signature {
 	const char *name, *args;
 	char result;
 	const char *sql;        /* NULL: PostgreSQL has it, and it must not be mistaken for another */
-	const char *stored_sql; /* for a stored schema, if it differs */
+	const char *stored_sql; /* for a schema, with SQLite's own functions; NULL: the same */
 };
 
 /* Among variants that fit equally well, the first is preferred. NULL ends the table. */

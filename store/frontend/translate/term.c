@@ -8,6 +8,7 @@
 #include "store/frontend/translate/membership.h"
 #include "store/frontend/translate/operator.h"
 #include "store/frontend/translate/select.h"
+#include "store/frontend/translate/stored_source.h"
 #include "store/frontend/translate/volatile.h"
 #include "store/frontend/value/array_text.h"
 
@@ -290,6 +291,8 @@ struct expr translate_term(struct translator *t, const struct term *term)
 	x = volatile_leave(t, &frame, translate_kind(t, term));
 	x.is_invariant = count_variants(t) == variants;
 	t->at = at;
+	if (term->kind == TERM_COLUMN && t->in->is_stored)
+		stored_source_note_column(t, term, &x);
 	if (names_is_key(t->scope, x.sql))
 		t->scope->ungrouped = ungrouped;
 	return x;

@@ -8,6 +8,7 @@
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/select.h"
 #include "store/frontend/translate/stored.h"
+#include "store/frontend/translate/stored_source.h"
 #include "store/frontend/translate/term.h"
 #include "store/frontend/translate/write.h"
 
@@ -46,7 +47,7 @@ static void begin(struct translator *t, const struct parser *p)
 	size_t i;
 
 	t->has_failed = p->has_failed;
-	t->zone_sql = sql_quote(t, zone, '\'');
+	t->zone_sql = t->in->is_stored ? STORED_ZONE : sql_quote(t, zone, '\'');
 	if (zone_find(zone, &t->zone, &e) != ERR_OK)
 		translator_fail_as(t, &e);
 	for (i = 0; !t->has_failed && i < p->param_uses.count; i++) {
@@ -62,6 +63,18 @@ static void begin(struct translator *t, const struct parser *p)
 		out->params[i].oid = t->in->param_oids[i];
 }
 
+/* A column without a scale would lose the trailing zeros that the query shows. */
+static void check_view_column(struct translator *t, const struct column *c)
+{
+	struct sqlerr e;
+
+	if (c->expr.type.oid != OID_NUMERIC || c->expr.stored != NULL || c->expr.type.precision >= 0)
+		return;
+	sqlerr_set(&e, "0A000", "the calculated numeric column \"%s\" is not supported in a view without a scale", c->name);
+	sqlerr_hint(&e, "Cast it to numeric(p, s), to an integer or to double precision.");
+	translator_fail_as(t, &e);
+}
+
 /* A view's columns are read like a table's, so they have the stored form. */
 static void finish_columns(struct translator *t, const struct list *columns)
 {
@@ -72,8 +85,10 @@ static void finish_columns(struct translator *t, const struct list *columns)
 
 		c->expr = sqltype_is_reg(c->expr.type.oid) ? coerce(t, c->expr, sqltype_of(OID_TEXT), COERCE_EXPLICIT)
 		                                           : coerce_known(t, c->expr);
-		if (t->in->is_stored)
-			c->expr.sql = coerce_for_column(t, c->expr, sqltype_of(0), c->name);
+		if (!t->in->is_stored)
+			continue;
+		check_view_column(t, c);
+		c->expr.sql = coerce_for_column(t, c->expr, sqltype_of(0), c->name);
 	}
 }
 
@@ -124,12 +139,22 @@ static bool may_be_cut(const struct translate_input *in, const struct sqlerr *e)
 	return false;
 }
 
+/* SQLite keeps no comment in front of a view's query or behind it. */
+static const char *finish_view(struct translator *t, const char *sql)
+{
+	size_t first = token_next(sql, sql + strlen(sql)).len;
+
+	stored_check(t, sql, STORED_VIEW);
+	return sql_format(t, "%.*s%s%s", (int)first, sql, stored_source_comment(t, sql, true), sql + first);
+}
+
 static int translate_once(const struct translate_input *in, bool cuts_names, bool shifts_params, struct translation *ret,
                           struct sqlerr *e)
 {
 	struct translator t = {.in = in, .out = ret, .shifts_params = shifts_params, .e = e};
 	struct list columns = {0};
 	const struct query *q;
+	const char *sql;
 	struct parser p;
 	size_t i;
 
@@ -140,9 +165,8 @@ static int translate_once(const struct translate_input *in, bool cuts_names, boo
 	q = parse_statement(&p);
 	ret->size = (size_t)(p.t.at + p.t.len - in->sql);
 	begin(&t, &p);
-	buf_puts(&ret->sql, t.has_failed ? "" : translate_whole(&t, q, &columns));
-	if (in->is_stored)
-		stored_check(&t, ret->sql.data, STORED_VIEW);
+	sql = t.has_failed ? "" : translate_whole(&t, q, &columns);
+	buf_puts(&ret->sql, in->is_stored && !t.has_failed ? finish_view(&t, sql) : sql);
 	ret->column_count = columns.count;
 	ret->columns = mem_alloc((columns.count + 1) * sizeof(*ret->columns));
 	for (i = 0; i < columns.count; i++) {
@@ -169,6 +193,18 @@ int translate_statement(const struct translate_input *in, struct translation *re
 		return rc;
 	translation_done(ret); /* the times come first: SQLite numbers parameters quickly only in ascending order */
 	return translate_once(in, cuts_names, true, ret, e);
+}
+
+/* The outer parentheses may become those of CHECK, so the source needs a pair of its own. A column's note has its default. */
+static void put_expression(struct translator *t, const char *sql, enum stored_place place, struct buf *out)
+{
+	struct token first = token_next(sql, sql + strlen(sql));
+	bool is_one_token = first.len == strlen(sql);
+
+	if ((place == STORED_CHECK || place == STORED_KEY) && !(is_one_token && first.kind == TOKEN_QUOTED))
+		buf_printf(out, "((%s%s))", sql, stored_source_comment(t, sql, false));
+	else
+		buf_printf(out, is_one_token ? "%s" : "(%s)", sql);
 }
 
 int translate_expression(const struct translate_input *in, const struct translate_scope *scope, struct buf *out,
@@ -205,9 +241,9 @@ int translate_expression(const struct translate_input *in, const struct translat
 	if (result.has_now || result.param_count > 0)
 		translator_refuse(&t, "a parameter or the current time in this expression");
 	if (in->is_stored)
-		stored_check(&t, sql, scope->column_count > 0 ? STORED_ROW : STORED_DEFAULT);
+		stored_check(&t, sql, scope->place);
 	if (!t.has_failed)
-		buf_printf(out, token_next(sql, sql + strlen(sql)).len == strlen(sql) ? "%s" : "(%s)", sql);
+		put_expression(&t, sql, scope->place, out);
 	translation_done(&result);
 	arena_done(&t.arena);
 	return t.has_failed ? ERR_SQL : ERR_OK;

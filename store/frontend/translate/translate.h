@@ -4,6 +4,7 @@
 #define STORE_FRONTEND_TRANSLATE_H
 
 #include "core/base/str.h"
+#include "store/frontend/parse/arena.h"
 #include "store/frontend/pg/sqltype.h"
 #include "store/frontend/shadow/shadow.h"
 
@@ -15,7 +16,8 @@ struct translate_input {
 	const char *zone;           /* the setting TimeZone; NULL: UTC */
 	const uint32_t *param_oids; /* as the client declared them; 0: to be inferred */
 	unsigned param_count;
-	bool is_stored; /* it becomes part of the schema: only SQLite's own functions are used, and what needs more is 0A000 */
+	bool is_stored;       /* it becomes part of the schema (stored.h) */
+	bool has_old_meaning; /* with is_stored: spelled like the indexes of 0.5.0 and earlier, also where that is not exact */
 };
 
 struct translate_column {
@@ -43,8 +45,9 @@ struct translation {
 	size_t column_count;
 	struct translate_param *params;
 	unsigned param_count;
-	enum shadow_key key; /* of an INSERT into a table whose key SQLite can generate */
-	bool has_now;        /* the TRANSLATE_TIMES parameters precede the others */
+	enum shadow_key key;    /* of an INSERT into a table whose key SQLite can generate */
+	bool has_now;           /* the TRANSLATE_TIMES parameters precede the others */
+	struct list references; /* while a stored text is translated (stored_source.h) */
 };
 
 /* The statement begins as one that translate_statement() is responsible for. */
@@ -54,6 +57,9 @@ bool translate_is_wanted(const char *sql, size_t len);
 [[nodiscard]] int translate_statement(const struct translate_input *in, struct translation *ret, struct sqlerr *e);
 void translation_done(struct translation *t);
 
+/* What an expression is for. A key is that of an index, its condition, or a generated column: its results are stored. */
+enum stored_place { STORED_VIEW, STORED_DEFAULT, STORED_CHECK, STORED_KEY, STORED_NOWHERE };
+
 /* in->sql is one expression, of a default, a check, an index or USING. Its names are the given columns, which the result has
  * without their table. It is assigned to `type` and has the form in which a column stores it; oid 0: it keeps its own type. The
  * result is appended to out as a literal or in parentheses. */
@@ -62,6 +68,7 @@ struct translate_scope {
 	size_t column_count;
 	struct sqltype type;
 	const char *table; /* may qualify the columns; NULL: nothing may */
+	enum stored_place place;
 };
 [[nodiscard]] int translate_expression(const struct translate_input *in, const struct translate_scope *scope, struct buf *out,
                                        struct sqlerr *e);

@@ -58,9 +58,12 @@ static const char *assign(struct translator *t, struct expr x, const struct rela
 
 /* --- defaults --- */
 
-static bool is_default_now(const struct relation_column *c)
+static const char *session_default(struct translator *t, const struct relation_column *c)
 {
-	return stored_is_now(c->default_sql, c->type.oid);
+	struct buf sql = {0};
+
+	stored_put_default(&sql, c->default_sql, c->type, &(struct stored_session){expr_now(t).sql, "?2", t->zone_sql});
+	return sql_take(t, &sql);
 }
 
 /* A string that a released version stored as it was written. NULL: the default is something else. */
@@ -80,7 +83,8 @@ static const char *default_string(struct translator *t, const struct relation_co
 /* SQLite would give an omitted column another value than PostgreSQL. */
 static bool needs_default(struct translator *t, const struct relation_column *c)
 {
-	return c->has_dropped_default || is_default_now(c) || default_string(t, c) != NULL;
+	return c->has_dropped_default || stored_default_needs_session(c->default_sql, c->type.oid) ||
+	       default_string(t, c) != NULL;
 }
 
 static const char *default_of(struct translator *t, const struct relation_column *c)
@@ -89,8 +93,10 @@ static const char *default_of(struct translator *t, const struct relation_column
 
 	if (c->has_dropped_default)
 		return assign(t, expr_null(), c);
-	if (is_default_now(c) || text != NULL)
-		return coerce_for_column(t, text != NULL ? expr_string(t, text) : expr_now(t), c->type, c->name);
+	if (text != NULL)
+		return coerce_for_column(t, expr_string(t, text), c->type, c->name);
+	if (stored_default_needs_session(c->default_sql, c->type.oid))
+		return session_default(t, c);
 	return c->default_sql != NULL ? sql_format(t, "(%s)", c->default_sql) : "NULL";
 }
 
@@ -295,9 +301,8 @@ static void find_constraint(struct translator *t, const struct query *q)
 	}
 }
 
-/* The target has to be spelt like the index that it means. */
-static const char *conflict_keys(struct translator *t, const struct on_conflict *c, const struct relation *r, const char *name,
-                                 const char **ret_where)
+static const char *spell_keys(struct translator *t, const struct on_conflict *c, const struct relation *r, const char *name,
+                              bool has_old_meaning, const char **ret_where)
 {
 	const struct translate_input *in = t->in;
 	struct translate_input stored = *in;
@@ -306,6 +311,7 @@ static const char *conflict_keys(struct translator *t, const struct on_conflict 
 	size_t i;
 
 	stored.is_stored = true;
+	stored.has_old_meaning = has_old_meaning;
 	t->in = &stored;
 	names_enter(t, &scope);
 	scope.columns = names_add_table(t, name, r, NULL)->columns;
@@ -316,6 +322,17 @@ static const char *conflict_keys(struct translator *t, const struct on_conflict 
 	names_leave(t);
 	t->in = in;
 	return sql_take(t, &keys);
+}
+
+/* The target has to be spelt like the index that it means. An earlier release or the sqlite dialect may have created it. */
+static const char *conflict_keys(struct translator *t, const struct on_conflict *c, const struct relation *r, const char *name,
+                                 const char **ret_where)
+{
+	const char *keys = spell_keys(t, c, r, name, false, ret_where);
+
+	if ((own_functions_in(keys) || own_functions_in(*ret_where)) && !stored_has_index(t, r, keys, *ret_where))
+		return spell_keys(t, c, r, name, true, ret_where);
+	return keys;
 }
 
 /* SQLite would update a row again that this statement has just written. PostgreSQL refuses that. */

@@ -9,7 +9,6 @@ import uuid
 import psycopg
 import pytest
 import sqlrandom
-from limits import assert_promise, known_limit
 from sqlfixtures import node, node_survives, trio  # noqa: F401
 from sqlreference import answer, counted, reference, run_on_both, store  # noqa: F401
 from storenode import NEEDS_STORED
@@ -101,25 +100,6 @@ def test_floating_point_sums_are_rounded_alike(store, reference, sql):  # noqa: 
 def test_case_changes_one_character_for_one(store):  # noqa: F811
     result = answer(store, "SELECT upper('größe ǆ ı ɐ ﬁ 𐐨'), lower('İ ΟΔΟΣ ẞ Ⱥ')")
     assert [value.decode() for value in result.rows[0]] == ["GRÖßE Ǆ I Ɐ ﬁ 𐐀", "i οδοσ ß ⱥ"]
-
-
-# docs/sql-dialects.md#known-differences. The last statement of each shows the difference.
-DIFFERENCES = {
-    "stored lower": "CREATE TABLE k (v text); CREATE UNIQUE INDEX k_v ON k (lower(v)); INSERT INTO k VALUES ('É'), ('é')",
-}
-
-
-@known_limit("docs/limits.md#sql-results-that-differ")
-@pytest.mark.parametrize("name", DIFFERENCES)
-def test_a_known_difference_is_gone(store, reference, name):  # noqa: F811
-    *setup, last = DIFFERENCES[name].split(";")
-    try:
-        for sql in ("BEGIN", *setup):
-            run_on_both(store, reference, sql)
-        ours, theirs = answer(store, last), answer(reference, last)
-    finally:
-        run_on_both(store, reference, "ROLLBACK")
-    assert_promise(ours.sqlstate or ours == theirs, (ours, theirs))
 
 
 # docs/sql-dialects.md#known-differences: the store's text, and PostgreSQL's.
@@ -348,10 +328,6 @@ def test_stored_expressions_are_exact_or_refused_in_plain_words(store):  # noqa:
     for sql, words in [
         ("CREATE VIEW refused AS SELECT current_date", "local date or time is not supported in a view"),
         ("CREATE VIEW refused AS SELECT d FROM dated WHERE at < localtimestamp", "local date or time is not supported in a view"),
-        ("CREATE VIEW refused AS SELECT j ->> 'a' FROM dated", "JSON operator or function is not supported in a view"),
-        ("CREATE TABLE refused(d date DEFAULT coalesce(NULL, current_date, '2024-01-01'))", "local date or time is not supported in a default"),
-        ("CREATE TABLE refused(at timestamp DEFAULT current_date)", "not supported in a default: current_date"),
-        ("CREATE TABLE refused(tz timestamptz DEFAULT now() + interval '1 day')", "intervals is not supported in a default: now() +"),
         ("CREATE TABLE refused(d date CHECK (d <= current_date))", "current date or time is not supported in a check"),
         ("ALTER TABLE dated ADD CHECK (tz <= now())", "current date or time is not supported in a check"),
     ]:

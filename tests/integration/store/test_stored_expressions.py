@@ -1,4 +1,7 @@
 """A default, check, index, generated column or view means what its expression means in a query. A real PostgreSQL is the reference."""
+import hashlib
+import time
+
 import pytest
 from sqlfixtures import node, node_survives  # noqa: F401
 from sqlreference import answer, reference, run_on_both, store  # noqa: F401
@@ -45,3 +48,173 @@ def test_columns_may_be_qualified_by_their_table(both):
         INSERT INTO guests VALUES (2, 4);
         INSERT INTO guests VALUES (5, 1);
         SELECT * FROM guests ORDER BY cpu""")
+
+
+SOURCE = """CREATE TABLE t (id int, s text, j jsonb, n numeric(8,2), f float8, a int[], ip inet, at timestamp, tz timestamptz)"""
+ROWS = """
+    (1, 'Ömer', '{"k": "Été", "n": 7, "tags": ["a"]}', 1.25, 0.5, '{1,2}', '10.0.0.9', '2024-03-10 01:30', '2024-03-10 01:30+00');
+    (2, 'ÖMER ß İ', '{"k": 1.50, "n": -1}', -3, 3, '{}', '::1', '2024-12-31 23:59:59.999999', '2024-11-03 05:59+00');
+    (3, 'a-b_c', '{"k": null, "n": "12"}', 0, -1e300, '{3,NULL}', '9.0.0.0/8', '0001-01-01', '1999-12-31 20:00-08');
+    (4, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)""".strip().split(";\n")
+EXPRESSIONS = {
+    "lower(s)": "text", "upper(s)": "text", "s ILIKE 'öm%'": "boolean", "s NOT ILIKE '%É%'": "boolean", "s LIKE s || '%'": "boolean",
+    "s ~ '^[a-z_-]+$'": "boolean", "s ~* '^A\\-\\d*'": "boolean", "s !~ '\\s'": "boolean", "split_part(s, '-', 2)": "text", "md5(s)": "text",
+    "lpad(reverse(s), 9, '*')": "text", "j ->> 'k'": "text", "lower(j ->> 'k')": "text", "(j ->> 'n')::int": "int", "j #>> '{tags,0}'": "text",
+    "j ? 'tags'": "boolean", "j @> '{\"n\": 7}'": "boolean", "jsonb_typeof(j -> 'k')": "text", "(n * 1.1)::numeric(8,3)": "numeric(8,3)",
+    "n / 3 > 0.4": "boolean", "f * 2": "float8", "round(f)": "float8", "a[1]": "int", "cardinality(a)": "int", "a && ARRAY[2, 3]": "boolean",
+    "ip > '9.255.0.0'": "boolean", "ip << '::/0'": "boolean", "at + interval '1 month'": "timestamp", "date_trunc('month', at)": "timestamp",
+    "extract(year FROM at)::int": "int", "(tz AT TIME ZONE 'UTC')::date": "date", "left(s, -1) || id::text": "text",
+}
+
+
+@pytest.mark.parametrize("expression", EXPRESSIONS)
+def test_an_expression_has_its_value_in_every_place(both, expression):
+    """It is created in one time zone, and used in another."""
+    run_on_both(*both, f"""SET LOCAL TIME ZONE 'Asia/Shanghai'; {SOURCE};
+        CREATE TABLE checked {SOURCE[15:-1]}, wanted {EXPRESSIONS[expression]}, CHECK (({expression}) IS NOT DISTINCT FROM wanted));
+        ALTER TABLE t ADD g {EXPRESSIONS[expression]} GENERATED ALWAYS AS ({expression}) STORED;
+        CREATE UNIQUE INDEX i ON t (({expression}));
+        CREATE VIEW v AS SELECT id, {expression} AS x FROM t;
+        SET LOCAL TIME ZONE 'America/New_York'""")
+    assert_same(both, ";\n".join(f"INSERT INTO t VALUES {row} ON CONFLICT (({expression})) DO NOTHING" for row in ROWS * 2) + f""";
+        SELECT t.id, g, x, {expression} AS queried FROM t JOIN v USING (id) ORDER BY id;
+        INSERT INTO checked SELECT * FROM t;
+        UPDATE checked SET wanted = NULL;
+        INSERT INTO t VALUES {ROWS[0]}""")
+
+
+def test_errors_are_those_of_a_query(both):
+    run_on_both(*both, "CREATE TABLE t (f float8 CHECK (f * f >= 0), j jsonb); CREATE INDEX ON t (((j ->> 'n')::int))")
+    assert_same(both, """
+        INSERT INTO t VALUES (1e200, NULL);
+        INSERT INTO t VALUES (1, '{"n": "many"}');
+        SELECT count(*) FROM t""")
+
+
+def test_a_view_has_aggregates_subqueries_and_sets(both):
+    run_on_both(*both, f"{SOURCE}; INSERT INTO t VALUES {','.join(ROWS)}")
+    for query in ["SELECT avg(id)::numeric(9,3) AS a, sum(n)::numeric(9,2) AS b, string_agg(s, ',' ORDER BY id) AS c, array_agg(id) AS d FROM t",
+                  "SELECT id, (SELECT upper(s) FROM t u WHERE u.id = t.id + 1) AS next FROM t", "SELECT id, e FROM t, unnest(a) AS e",
+                  "SELECT id, jsonb_build_object('s', s, 'n', n) AS doc FROM t", "SELECT id FROM t WHERE tz < now() - interval '90 minutes'"]:
+        run_on_both(*both, f"CREATE VIEW v AS {query}")
+        assert_same(both, "SELECT * FROM v ORDER BY 1;\nDROP VIEW v")
+
+
+def test_a_query_uses_the_index_in_any_time_zone(both):
+    """A scan would divide by zero in the second row."""
+    ours = both[0]
+    ours.execute(f"{SOURCE}; INSERT INTO t VALUES {','.join(ROWS)}; SET LOCAL TIME ZONE 'Asia/Shanghai'")
+    for key, value in [("lower(s)", "lower('ÖMER')"), ("(j ->> 'n')::int", "7")]:
+        query = f"SELECT id FROM t WHERE 1 / (id - 2) < 0 AND {key} = {value}"
+        assert attempt(ours, query).sqlstate == "22012"
+        ours.execute(f"CREATE INDEX ON t (({key})); SET LOCAL TIME ZONE 'Europe/Paris'")
+        assert attempt(ours, query).rows == [[b"1"]]
+
+
+@pytest.mark.parametrize("sql, words", [
+    ("CREATE INDEX ON t (id) WHERE s ~ '^\\w+$'", "can differ between hosts"),
+    ("CREATE INDEX ON t (id) WHERE s ~ '[[:alpha:]]'", "can differ between hosts"),
+    ("CREATE INDEX ON t (id) WHERE s ~* 'é'", "can differ between hosts"),
+    ("CREATE INDEX ON t ((s ~ s))", "can differ between hosts"),
+    ("CREATE INDEX ON t ((tz AT TIME ZONE 'Europe/Paris'))", "time zone other than UTC"),
+    ("CREATE INDEX ON t (exp(f))", "power or logarithm"),
+    ("ALTER TABLE t ADD g float8 GENERATED ALWAYS AS (f ^ 0.3) STORED", "power or logarithm"),
+    ("CREATE INDEX ON t ((tz::date))", "session's local date or time"),
+    ("CREATE INDEX ON t ((s::date))", "session's local date or time"),
+    ("ALTER TABLE t ADD CHECK (tz + interval '1 day' > tz)", "session's local date or time"),
+    ("ALTER TABLE t ADD CHECK (tz < clock_timestamp())", "current date or time"),
+    ("CREATE VIEW v AS SELECT concat(tz) FROM t", "session's local date or time"),
+    ("CREATE VIEW v AS SELECT to_json(tz) FROM t", "session's local date or time"),
+    ("CREATE VIEW v AS SELECT avg(id) FROM t", "without a scale"),
+])
+def test_what_depends_on_the_session_or_the_host_is_refused(both, sql, words):
+    both[0].execute(SOURCE)
+    result = answer(both[0], sql)
+    assert result.sqlstate == "0A000" and words in result.message, result
+
+
+def test_a_check_may_depend_on_the_host(both):
+    run_on_both(*both, "CREATE TABLE t (s text CHECK (s ~* '^\\w+@é$'))")
+    assert_same(both, "INSERT INTO t VALUES ('Ömer@É');\nINSERT INTO t VALUES ('a b@é')")
+
+
+def test_the_case_of_letters_never_changes(store, reference):  # noqa: F811
+    """Indexes hold these results. A newer PostgreSQL may know more letters, but agrees on those that the store changes."""
+    text = "".join(chr(code) for code in range(1, 0x20000) if not 0xD800 <= code < 0xE000)
+    ours, theirs = (c.execute("SELECT lower(%s::text), upper(%s::text)", [text, text]).fetchone() for c in (store, reference))
+    assert hashlib.sha256("".join(ours).encode()).hexdigest() == "16362d787cced792a3012f20911fea8a7085f9091af5bfb924046384989b78d2"
+    for changed, expected in zip(ours, theirs):
+        assert all(a in (original, b) for original, a, b in zip(text, changed, expected, strict=True))
+
+
+# Each default, and a condition that its value x meets.
+DEFAULTS = [
+    ("timestamptz", "clock_timestamp()", "x > now() + interval '40 ms' AND x <= clock_timestamp()"),
+    ("timestamptz", "statement_timestamp()", "x > now() + interval '40 ms' AND x < statement_timestamp()"),
+    ("timestamp", "clock_timestamp()", "x > localtimestamp + interval '40 ms' AND x <= clock_timestamp()::timestamp"),
+    ("timestamp", "(now() AT TIME ZONE 'utc')", "x = now() AT TIME ZONE 'utc'"),
+    ("timestamp(2)", "timezone('utc', now())", "x = (now() AT TIME ZONE 'utc')::timestamp(2)"),
+    ("timestamptz", "(now() AT TIME ZONE 'utc')", "x = (now() AT TIME ZONE 'utc')::timestamptz"),
+    ("timestamp", "(now() AT TIME ZONE 'Asia/Tokyo')", "x = now() AT TIME ZONE 'Asia/Tokyo'"),
+    ("timestamp", "now()::timestamp(0)", "x = now()::timestamp(0)"),
+    ("timestamptz", "now()::timestamp(0)", "x = now()::timestamp(0)::timestamptz"),
+    ("timestamptz", "current_timestamp(1)", "x = current_timestamp(1)"),
+    ("timestamp(3)", "current_timestamp", "x = localtimestamp(3)"),
+    ("timestamptz", "(now() + interval '200 days')", "x = now() + interval '200 days'"),
+    ("timestamp", "current_date", "x = current_date"),
+    ("date", "(current_date + 30)", "x = current_date + 30"),
+    ("date", "coalesce(NULL, current_date)", "x = current_date"),
+    ("time", "localtime", "x = localtime"),
+    ("bigint", "extract(epoch FROM now())", "x = extract(epoch FROM now())::bigint"),
+    ("text", "now()", "x = now()::text"),
+    ("text", "upper('é')", "x = 'É'"),
+    ("jsonb", "jsonb_build_object('a', 1)", "x = '{\"a\": 1}'"),
+]
+
+
+@pytest.mark.parametrize("zone", ["Etc/GMT-14", "America/Adak"])
+def test_a_default_has_the_time_and_zone_of_the_writing_session(both, zone):
+    for number, (kind, default, condition) in enumerate(DEFAULTS):
+        run_on_both(*both, f"SET LOCAL TIME ZONE 'Europe/Paris'; CREATE TABLE t{number} (id int, x {kind} DEFAULT {default})")
+    time.sleep(0.05)  # the statements begin well after the transaction
+    for number, (kind, default, condition) in enumerate(DEFAULTS):
+        for c in both:
+            c.execute(f"SET LOCAL TIME ZONE '{zone}'")
+            c.execute(f"INSERT INTO t{number} (id) VALUES (%s), (2)", [1])
+            c.execute(f"INSERT INTO t{number} VALUES (3, NULL); UPDATE t{number} SET x = DEFAULT WHERE id = 3")
+            with c.cursor().copy(f"COPY t{number} (id) FROM STDIN") as copy:
+                copy.write("4\n")
+            assert c.execute(f"SELECT count(*) FROM t{number} WHERE {condition}").fetchone() == (4,), (kind, default, c is both[0])
+
+
+def test_an_added_column_rounds_its_default(both):
+    run_on_both(*both, "SET LOCAL TIME ZONE 'Etc/GMT-14'; CREATE TABLE t (id int); INSERT INTO t VALUES (1);"
+                       "ALTER TABLE t ADD x timestamp DEFAULT now()::timestamp(0), ADD y timestamptz DEFAULT clock_timestamp()")
+    assert_same(both, "SELECT x = date_trunc('second', x), x > localtimestamp - interval '1 s', y > now() FROM t")
+
+
+def test_the_catalog_shows_the_users_text_with_the_present_names(both):
+    def shown():
+        return [text for sql in ("SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname IN ('a', 'b') ORDER BY conname",
+                                 "SELECT indexdef FROM pg_indexes WHERE indexname = 'i'",
+                                 "SELECT generation_expression FROM information_schema.columns WHERE column_name = 'g'",
+                                 "SELECT pg_get_viewdef('v')") for text, in ours.execute(sql)]
+    ours = both[0]
+    ours.execute("""
+        CREATE TABLE vm (q int CONSTRAINT a CHECK ("vm"."q" + 1 > 0), name text, year date, tags int[], g text GENERATED ALWAYS AS (upper(name)) STORED,
+                         CONSTRAINT b CHECK (name LIKE '*/name%' OR extract(year FROM year) > tags[q] /* why */ AND tags @> ARRAY[q]));
+        CREATE TABLE host (name text);
+        CREATE INDEX i ON vm (lower(name) DESC, q, (q * 2)) WHERE name ~ '^a';
+        CREATE VIEW v AS SELECT vm.name, h.name AS host, (SELECT max(q) FROM (SELECT q FROM vm) s) AS vm FROM vm JOIN host h ON h.name ILIKE vm.name;""")
+    assert shown() == [
+        "CHECK ((q + 1 > 0))", "CHECK ((name LIKE '*/name%' OR extract(year FROM year) > tags[q] AND tags @> ARRAY[q]))",
+        "CREATE INDEX i ON public.vm USING btree (lower(name) DESC, q, (q * 2)) WHERE (name ~ '^a')", "upper(name)",
+        " SELECT vm.name, h.name AS host, (SELECT max(q) FROM (SELECT q FROM vm) s) AS vm FROM vm JOIN host h ON h.name ILIKE vm.name;"]
+    ours.execute('ALTER TABLE vm RENAME name TO "Label"; ALTER TABLE vm RENAME year TO born; ALTER TABLE vm RENAME TO guest')
+    ours.execute("ALTER TABLE guest ADD UNIQUE (born); SET LOCAL mha.dialect = sqlite")
+    ours.execute("ALTER TABLE guest RENAME q TO cpus")
+    assert shown() == [
+        "CHECK ((cpus + 1 > 0))", """CHECK (("Label" LIKE '*/name%' OR extract(year FROM born) > tags[cpus] AND tags @> ARRAY[cpus]))""",
+        """CREATE INDEX i ON public.guest USING btree (lower("Label") DESC, cpus, (cpus * 2)) WHERE ("Label" ~ '^a')""", 'upper("Label")',
+        ' SELECT guest."Label" AS name, h.name AS host, (SELECT max(q) FROM (SELECT cpus AS q FROM guest) s) AS vm FROM guest JOIN host h'
+        ' ON h.name ILIKE guest."Label";']
