@@ -29,7 +29,7 @@ function define(isAltered) {
                           t => [c.primaryKey({columns: [t.vmId, t.slot]})]);
   const running = c.pgView('running').as(q => q.select({id: vms.id}).from(vms).where(eq(vms.state, 'up')));
   return {
-    state, hosts, vms, disks, ...(isAltered ? {running} : {old: c.pgTable('old', {id: c.integer()})}),
+    state, hosts, vms, disks, ...(isAltered ? {running} : {old: c.pgTable('old', {id: c.integer()}), older: c.pgTable('older', {id: c.integer()})}),
     ofHosts: relations(hosts, ({many}) => ({vms: many(vms)})),
     ofVms: relations(vms, ({one, many}) => ({host: one(hosts, {fields: [vms.hostId], references: [hosts.id]}), disks: many(disks)})),
     ofDisks: relations(disks, ({one}) => ({vm: one(vms, {fields: [disks.vmId], references: [vms.id]})})),
@@ -65,6 +65,7 @@ async function crud(db, {hosts, vms, disks, running}) {
     filters: db.select({id: vms.id}).from(vms).where(and(ilike(vms.name, 'B%'), arrayContains(vms.tags, ['x']), inArray(vms.state, ['up']),
                                                          lt(vms.seen, new Date()), exists(db.select().from(disks).where(eq(disks.vmId, vms.id))))),
     view: db.select().from(running).orderBy(running.id),
+    from: db.update(vms).set({cpu: sql`${vms.cpu} + 1`}).from(hosts).where(and(eq(hosts.id, vms.hostId), eq(hosts.name, 'h2'))).returning(),
     delete: db.delete(hosts).where(eq(hosts.id, 2)).returning(),
   };
   for (const [name, query] of Object.entries(queries)) print('crud', name, await query.execute({id: 1, n: 1}));

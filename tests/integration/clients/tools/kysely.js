@@ -51,6 +51,8 @@ const queries = {
   rows: db.insertInto('vm').values([{name: 'b', host_id: 1, price: '1.5', tags: ['x', 'y z'], seen: NOON}, {name: 'c', host_id: 1, cpu: 8, seen: NOON},
                                     {name: 'd', host_id: 2, state: 'down', spec: {disks: [{gb: 10}, {gb: 20}]}, seen: NOON}]).returningAll(),
   upsert: db.insertInto('host').values({name: 'h1'}).onConflict(c => c.column('name').doUpdateSet(eb => ({boots: eb('host.boots', '+', 1)}))).returningAll(),
+  constraint: db.insertInto('host').values({name: 'h1', boots: 5})
+    .onConflict(c => c.constraint('host_name').doUpdateSet(eb => ({boots: eb.ref('excluded.boots')}))).returningAll(),
   array: hosts.select(eb => ['name', jsonArrayFrom(vmsOfHost(eb).selectAll('vm').orderBy('vm.name', 'desc')).as('vms')]),
   object: db.selectFrom('vm').orderBy('id').select(eb => [
     jsonBuildObject({name: eb.ref('name'), seen: eb.ref('seen')}).as('vm'),
@@ -63,6 +65,8 @@ const queries = {
   elements: db.selectFrom(['vm', sql`jsonb_array_elements(spec -> 'disks')`.as('disk')]).select(eb => eb.ref('disk', '->>').key('gb').as('gb')),
   with: db.with('big', q => q.selectFrom('vm').where('cpu', '>', 1).selectAll()).selectFrom('big').distinctOn('host_id').select('name').orderBy('host_id').orderBy('id'),
   window: db.selectFrom('vm').select(eb => eb.fn.sum('cpu').over(w => w.partitionBy('host_id').orderBy('id')).as('sum')).orderBy('id'),
+  from: db.updateTable('vm').from('host').whereRef('host.id', '=', 'vm.host_id').where('vm.name', '=', 'd').set({cpu: 3}).returning(['vm.cpu', 'host.name']),
+  using: db.deleteFrom('vm').using('host').whereRef('host.id', '=', 'vm.host_id').where('host.name', '=', 'h2').returning(['vm.id', 'host.name']),
 };
 
 async function main() {
