@@ -42,8 +42,8 @@ static struct expr call_count(struct translator *t, const struct aggregation *a)
 		return no_such(t, a);
 	if (a->row != NULL && a->clauses->is_distinct)
 		return translator_refuse(t, "count(DISTINCT) of a whole row");
-	if (a->row != NULL)
-		return expr_of(OID_INT8, apply(t, a, "count", a->row->marker != NULL ? a->row->marker : "*"));
+	if (a->row != NULL && a->row->marker != NULL) /* cheaper than its JSON */
+		return expr_of(OID_INT8, apply(t, a, "count", a->row->marker));
 	return expr_of(OID_INT8, apply(t, a, "count", a->count == 0 ? "*" : plain_arg(t, a)));
 }
 

@@ -19,7 +19,6 @@ struct table {
 struct reading {
 	bool is_alone;    /* it is the only source of a SELECT */
 	bool is_optional; /* an outer join adds null rows to it */
-	bool is_filtered; /* the query has a WHERE */
 };
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading);
@@ -74,14 +73,19 @@ static struct named_query *find_query(const struct translator *t, const struct f
 	return NULL;
 }
 
+static bool may_run_often(const struct name_scope *scope)
+{
+	return scope->outer != NULL && (scope->outer->sources.count > 0 || may_run_often(scope->outer));
+}
+
 /* The table, WITH query or subquery that was last added to the scope. */
 static struct table read_source(struct translator *t, const struct from_item *f, struct reading reading, const char *sql,
                                 const char *alias, bool is_sorted)
 {
 	struct source *source = t->scope->sources.items[t->scope->sources.count - 1];
-	bool keeps_order = is_sorted && reading.is_alone && reading.is_filtered;
+	bool keeps_order = is_sorted && reading.is_alone && may_run_often(t->scope);
 
-	/* An automatic index would return the rows that match in another order. */
+	/* For a query that runs often, SQLite would build an index, which returns the rows that match in another order. */
 	if (keeps_order && sql[0] == '(')
 		sql = sql_format(t, "(WITH %s AS NOT MATERIALIZED %s SELECT * FROM %s NOT INDEXED)", alias, sql, alias);
 	else if (keeps_order)
@@ -320,7 +324,7 @@ static bool has_right_join(const struct from_item *f)
 /* In SQLite a comma binds like JOIN, which matters only in front of a RIGHT or FULL JOIN. */
 const char *from_translate(struct translator *t, const struct query *q)
 {
-	const struct reading reading = {.is_alone = from_only_item(q) != NULL, .is_filtered = q->where != NULL};
+	const struct reading reading = {.is_alone = from_only_item(q) != NULL};
 	size_t targets = t->scope->sources.count; /* of UPDATE or DELETE */
 	struct buf sql = {0};
 	size_t i;

@@ -67,6 +67,7 @@ struct source *names_add_table(struct translator *t, const char *name, const str
 
 		sql = sql_name != NULL ? sql_format(t, "%s.%s", sql_name, sql) : sql;
 		c = column_new(t, r->columns[i].name, expr_of_column(t, sql, r->columns[i].type));
+		c->declared_name = r->columns[i].name;
 		c->is_key = r->columns[i].is_key;
 		c->ignores_case = r->columns[i].ignores_case;
 		if (sql_name != NULL) {
@@ -190,7 +191,7 @@ static const struct column *row_as_json(struct translator *t, const struct sourc
 
 	for (size_t i = 0; i < s->columns.count; i++) {
 		const struct column *c = s->columns.items[i];
-		const char *name = c->expr.column != NULL ? c->expr.column->name : c->name;
+		const char *name = c->declared_name != NULL ? c->declared_name : c->name;
 		struct buf key = {0};
 
 		json_text_quote(name, strlen(name) > PARSER_NAME_MAX ? str_border(name, PARSER_NAME_MAX) : strlen(name), &key);

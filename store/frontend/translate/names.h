@@ -10,6 +10,7 @@ struct source;
 /* A column of a table, a subquery or a select list. */
 struct column {
 	const char *name;
+	const char *declared_name; /* of a table's or view's column; NULL: it is another */
 	struct expr expr;
 	const struct source *source; /* NULL: it belongs to no table */
 	size_t source_number;        /* the position in its scope of the source that it comes from */

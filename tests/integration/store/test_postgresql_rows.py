@@ -86,6 +86,10 @@ WITH s AS (SELECT * FROM vm ORDER BY name DESC) SELECT (SELECT json_agg(s) FROM 
 WITH s AS MATERIALIZED (SELECT * FROM vm ORDER BY name DESC) SELECT (SELECT json_agg(s) FROM s WHERE host_id = h.id) FROM host h ORDER BY id
 SELECT (SELECT json_agg(s) FROM (SELECT id, host_id FROM vm ORDER BY name DESC) s WHERE host_id = h.id) FROM host h ORDER BY id
 SELECT (SELECT json_agg(s) FROM (SELECT id, cpu FROM vm WHERE id > h.id ORDER BY name DESC LIMIT 3) s WHERE cpu = 2) FROM host h ORDER BY id
+SELECT (SELECT count(v) FILTER (WHERE h.id > 1) FROM vm v) FROM host h ORDER BY id
+SELECT (SELECT json_agg(x) FROM (SELECT * FROM sorted) x WHERE host_id = h.id) FROM host h ORDER BY id
+SELECT count(DISTINCT r), bool_and(r = (to_json(s) ->> 'r')::float8) FROM host h LEFT JOIN (SELECT id, random() AS r FROM vm) s ON s.id >= h.id
+SELECT json_agg(s) FROM (SELECT host_id, id FROM vm ORDER BY name DESC LIMIT 9) s WHERE host_id = 1
 SELECT json_agg(s), coalesce(json_agg(s), '[]'), count(s) FROM (SELECT id FROM vm WHERE false) s
 SELECT h.id, json_agg(v ORDER BY v.id), count(v.*) FROM host h LEFT JOIN vm v ON host_id = h.id GROUP BY 1 ORDER BY 1
 SELECT json_agg(v ORDER BY v.id) FILTER (WHERE v.id > 0) FROM host h LEFT JOIN vm v ON host_id = h.id GROUP BY h.id ORDER BY h.id
@@ -106,7 +110,7 @@ SELECT row_to_json(id) FROM host
 INSERT INTO host AS h VALUES (1, 'x', 5) ON CONFLICT (id) DO UPDATE SET name = to_json(excluded)::text || to_json(h)::text RETURNING to_json(h)
 UPDATE kinds SET d = 2, n = 3, r = 1 RETURNING row_to_json(kinds)
 DELETE FROM vm v WHERE cpu = 2 RETURNING to_jsonb(v.*)
-UPDATE vm SET spec = to_jsonb(h) FROM host h WHERE h.id = host_id RETURNING spec
+UPDATE vm SET spec = to_jsonb(h) FROM host h (k) WHERE k = host_id RETURNING spec, to_json(h)
 """
 
 LATERALS = f"""
@@ -126,6 +130,8 @@ SELECT * FROM host h, LATERAL (WITH RECURSIVE n (i) AS (SELECT h.id UNION ALL SE
 SELECT * FROM host h, LATERAL (WITH w AS MATERIALIZED (SELECT id FROM vm WHERE host_id = h.id) SELECT * FROM w a, w b) u ORDER BY 1, 4, 5
 SELECT * FROM host h, LATERAL (SELECT id AS v, rank() OVER (ORDER BY cpu) FROM vm WHERE host_id = h.id) u ORDER BY id, v
 SELECT * FROM host h JOIN LATERAL (SELECT id, cpu FROM vm WHERE cpu > h.rack) v USING (id) ORDER BY id
+SELECT l.* FROM host h, LATERAL (SELECT * FROM sorted s WHERE host_id = h.id) l WHERE h.id = 1
+SELECT l.* FROM host h, LATERAL (SELECT json_agg(s) FROM sorted s WHERE host_id = h.id) l ORDER BY h.id
 SELECT * FROM host h, LATERAL (SELECT max(id) FROM vm) v ORDER BY id
 SELECT to_json(l) FROM host h, LATERAL (SELECT h.*, 1 AS n) l ORDER BY h.id
 SELECT (SELECT to_json(s) FROM (SELECT h.*) s) FROM host h GROUP BY rack
@@ -136,6 +142,9 @@ SELECT * FROM LATERAL (SELECT h.id) v, host h
 SELECT h.id, b.id, l.* FROM host h LEFT JOIN (vm b CROSS JOIN LATERAL (SELECT b.cpu + 1 AS n) l) ON b.host_id = h.id ORDER BY 1, 2
 WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT j FROM n, LATERAL (SELECT i + 1 AS j) l WHERE i < 3) SELECT * FROM n
 UPDATE host SET rack = c.n FROM vm v, LATERAL (SELECT count(*) AS n FROM host WHERE rack = v.host_id) c WHERE v.id = host.id RETURNING host.*
+UPDATE host SET rack = 7 FROM vm v, LATERAL (SELECT v.id * 2 AS n) c WHERE v.id = host.id RETURNING n, to_json(c), to_json(v), to_json(host)
+UPDATE host SET rack = 7 FROM vm v LEFT JOIN loose l ON l.host_id = v.id + 8 WHERE v.id = host.id RETURNING to_json(l)
+DELETE FROM host USING vm v LEFT JOIN loose l ON l.host_id = v.id + 8 WHERE v.id = host.id RETURNING to_json(l), to_json(v)
 DELETE FROM host USING vm v, LATERAL (SELECT count(*) AS n FROM host WHERE rack = v.host_id) c WHERE v.id = host.id AND n = 2 RETURNING host.id
 INSERT INTO loose SELECT id, n FROM host h, LATERAL (SELECT count(*) AS n FROM loose WHERE host_id < h.id) c RETURNING *
 """
