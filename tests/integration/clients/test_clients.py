@@ -41,7 +41,8 @@ class Driver:
     """A client's program, and the server that it talks to."""
 
     def __init__(self, name, server, environment):
-        self.client, self.server = CLIENTS[name], server
+        self.client = CLIENTS[name]
+        self.answers_as, self.server = ("postgresql", "store") if server == "new cluster" else (server, server)
         env = dict(os.environ, NODE_PATH=f"{programs.OUT}/node/node_modules", LC_ALL="C.UTF-8", **environment)
         self.process = subprocess.Popen(programs.command(name), env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
@@ -68,7 +69,7 @@ class Driver:
     def statement(self, sql, values):
         """The text and the values as this client wants them."""
         for name, by_server in TYPES.items():
-            sql = sql.replace(name, by_server[self.server])
+            sql = sql.replace(name, by_server[self.answers_as])
         for i in range(len(values), 0, -1):
             new = {"$": f"${i}", "inline": literal(values[i - 1])}.get(self.client.parameters, self.client.parameters)
             sql = sql.replace(f"${i}", new)
@@ -112,7 +113,7 @@ def types_of(rows):
 def objection(driver, step, wanted, answer):
     """What is wrong with an answer, or None."""
     if isinstance(wanted, Fails):
-        position = getattr(wanted.position, driver.server, None) if isinstance(wanted.position, By) else wanted.position
+        position = getattr(wanted.position, driver.answers_as, None) if isinstance(wanted.position, By) else wanted.position
         if answer.get("error") != wanted.code:
             return f"SQLSTATE {wanted.code} is expected"
         return f"position {position} is expected" if position and int(answer.get("position") or 0) != position else None
@@ -134,11 +135,12 @@ def objection(driver, step, wanted, answer):
     return None if wanted == answer.get("text" if isinstance(wanted, str) else "count") else f"{wanted!r} is expected"
 
 
-@pytest.fixture(scope="session", params=SERVERS)
+@pytest.fixture(scope="session", params=[*SERVERS, "new cluster"])
 def server(request):
-    if request.param == "store" and not STORED.exists():
+    """The plain store has the sqlite dialect. A new cluster's store has to give PostgreSQL's answers."""
+    if request.param != "postgresql" and not STORED.exists():
         pytest.skip(f"{STORED} is not built (MHA_BIN)")
-    with SERVERS[request.param]() as environment:
+    with SERVERS["store"]("postgresql") if request.param == "new cluster" else SERVERS[request.param]() as environment:
         yield request.param, environment
 
 

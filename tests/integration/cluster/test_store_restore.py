@@ -114,7 +114,7 @@ def test_export_and_refusals(lab):
     sql(lab, "CREATE TABLE wide (v text); INSERT INTO wide SELECT string_agg(md5(i::text), '') FROM generate_series(1, 25000) i")
     value, name = sql(lab, "SELECT v FROM wide"), save(lab)
     assert len(value) == 800000
-    sql(lab, "DROP TABLE wide")
+    sql(lab, "DROP TABLE wide; UPDATE t SET v = 2")
     for host in lab.hosts[:2]:
         assert value in lab.shell(host, "store", "export", "-", name).stdout
     refused(lab, "no backup", "store", "export", "-", "20010101-000000")
