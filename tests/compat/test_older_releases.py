@@ -98,6 +98,8 @@ def test_a_leader_and_primary_of_0_4_is_named_and_harms_nothing(is_degraded):
         cluster = Cluster(lab, probe, old)
         cluster.switch_over("n1")
         lab.wait_primary_leads()
+        if not is_degraded:  # otherwise the old leader may give up on n2 before it loses the leadership
+            lab.shell("n1", "-y", "group", "policy", "main", "on_standby_loss=block")
         released.install_programs(lab, new)
         listed = lab.run("exec", "n1", str(new / "mha-shell"), "--node", f"unix:{lab.dir}/n1/run/api.sock", "node", "list").stdout
         assert "the leader runs a release older than 0.5.0: upgrade node by node to 0.5.0 first" in " ".join(listed.split())
