@@ -221,11 +221,21 @@ static const char *translate_group(struct translator *t, const struct query *q, 
 static struct expr sort_value(struct translator *t, const struct selection *s, const struct term *term)
 {
 	struct column *c = find_target(t, &s->columns, term);
+	unsigned numbered = t->alias_count + t->scope->aggregate_count, calls = t->volatiles.call_count;
+	struct expr key;
 
-	if (c == NULL)
-		return coerce_known(t, translate_term(t, term));
-	c->expr = coerce_known(t, c->expr);
-	return c->expr;
+	if (c != NULL) {
+		c->expr = coerce_known(t, c->expr);
+		return c->expr;
+	}
+	key = coerce_known(t, translate_term(t, term));
+	if (t->volatiles.call_count == calls || t->alias_count + t->scope->aggregate_count == numbered)
+		return key;
+	/* PostgreSQL shares the value of an equal column, but the texts of subqueries and aggregates are never equal. */
+	for (size_t i = 0; i < s->columns.count; i++)
+		if (volatile_of(t, selection_expr(s, i)->sql).count > 0)
+			volatile_refuse(t, "in a subquery or an aggregate in ORDER BY, beside another in the select list,");
+	return key;
 }
 
 /* A key that names its column shares the column's text. Otherwise it means the first equal one. SIZE_MAX: there is none. */
@@ -374,7 +384,7 @@ static struct selection translate_select(struct translator *t, const struct quer
 {
 	struct selection s = {.with = "", .is_distinct = q->is_distinct, .is_plain = !q->is_distinct};
 	const char *from, *where, *group, *having;
-	unsigned effects;
+	struct volatiles before;
 
 	t->volatiles.place = is_admitted && from_only_item(q) != NULL ? PLACE_FOR_EFFECTS : PLACE_FOR_VALUES;
 	from = from_translate(t, q);
@@ -382,9 +392,9 @@ static struct selection translate_select(struct translator *t, const struct quer
 	s.columns = list_targets(t, &q->targets);
 	group = translate_group(t, q, &s.columns);
 	t->scope->is_output = t->scope->allows_sets = true;
-	effects = t->volatiles.effect_count;
+	before = t->volatiles;
 	finish_targets(t, &s.columns, is_admitted && has_rows_in_order(q) ? PLACE_FOR_EFFECTS : PLACE_FOR_VALUES);
-	check_volatiles(t, &s, t->volatiles.effect_count != effects);
+	check_volatiles(t, &s, t->volatiles.effect_count != before.effect_count);
 	t->scope->allows_sets = false;
 	if (s.is_distinct)
 		selection_make_known(t, &s);
@@ -398,6 +408,8 @@ static struct selection translate_select(struct translator *t, const struct quer
 	else
 		sort_rows(t, q, &s);
 	check_grouping(t, q);
+	if (t->volatiles.window_count != before.window_count && t->volatiles.call_count > before.call_count + 1)
+		volatile_refuse(t, "in a window, beside another one,"); /* PostgreSQL would share the value of equal keys */
 	return s;
 }
 
@@ -477,6 +489,7 @@ struct selection translate_sublink(struct translator *t, const struct query *q)
 	struct selection s = translate_query(t, q);
 	bool has_one_row = s.has_one_row;
 
+	t->alias_count++; /* callers recognize a subquery by that, also one without FROM */
 	if (t->volatiles.call_count == before.call_count)
 		return s;
 	if (names_count_uses(t->scope) == outer_uses) {

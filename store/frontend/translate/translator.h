@@ -37,6 +37,7 @@ struct volatiles {
 	unsigned call_count;          /* translated so far */
 	unsigned steady_count;        /* of them, those of the clock and of subqueries that run once */
 	unsigned effect_count;        /* and those with side effects */
+	unsigned window_count;        /* of window functions that contain such calls */
 	unsigned joined_count;        /* of sources that are computed once, although PostgreSQL may compute them for each run */
 	const struct query *admitted; /* the next subquery that may have side effects */
 	unsigned depth;               /* of the current term */

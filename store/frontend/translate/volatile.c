@@ -86,6 +86,7 @@ struct expr volatile_leave(struct translator *t, const struct volatile_frame *fr
 
 		x = (struct expr){.sql = sql_format(t, "iif(%s, %s, NULL)", binding, x.sql), .type = x.type};
 	}
+	v->window_count += calls > 0 && frame->term->clauses != NULL && frame->term->clauses->window != NULL;
 	if (needed != PLACE_FOR_NONE && t->scope->is_in_aggregate) /* SQLite computes equal aggregates once */
 		x = expr_of(x.type.oid, sql_format(t, "iif(%u, %s, NULL)", v->call_count, x.sql));
 	/* A stored translation repeats an operand only to test its range or length. */

@@ -58,6 +58,7 @@ SELECT id > 30 AND N > 2 FROM t
 SELECT 3 IN (1, N)
 SELECT (SELECT N + id) FROM t
 SELECT length(b) = N + (SELECT max(id) FROM t) FROM t
+SELECT length(b) = N + (SELECT id) FROM t
 SELECT count(*) FROM t WHERE id = N
 SELECT id FROM t ORDER BY N
 SELECT 1 FROM t LIMIT N
@@ -81,6 +82,9 @@ SELECT R * id FROM t GROUP BY id, R * id
 SELECT count(*) FROM t GROUP BY clock_timestamp()
 SELECT count(*) FROM t GROUP BY (SELECT R)
 SELECT id FROM t GROUP BY id HAVING R < 0.5
+SELECT sum(R) FROM t GROUP BY id ORDER BY sum(R)
+SELECT (SELECT R + id) FROM t ORDER BY (SELECT R + id)
+SELECT R, rank() OVER (ORDER BY R) FROM t
 SELECT 1 FROM t a JOIN t b ON R < 0.5
 SELECT 1 FROM t a, t b WHERE a.id > R * 40
 SELECT 1 FROM t a JOIN t b ON b.id = (SELECT id FROM t WHERE id > a.id ORDER BY R LIMIT 1)
@@ -114,6 +118,11 @@ CONSISTENT = [
     "SELECT array_agg(id ORDER BY random()) <> array_agg(id ORDER BY random()) FROM t",
     "SELECT count(*) = count(DISTINCT k) FROM (SELECT DISTINCT floor(random() * 9) AS k FROM t ORDER BY 1) f",
     "SELECT count(*) = count(DISTINCT k) FROM (SELECT DISTINCT ON (1) floor(random() * 9) AS k FROM t) f",
+    *(f"SELECT count(DISTINCT r) <= 2 FROM (SELECT {call} AS r FROM t) f" for key in ("floor(random() * 2)::numeric", "random() < 0.5")
+      for call in (f"rank() OVER (ORDER BY {key})", f"count(*) OVER (PARTITION BY {key})")),
+    "SELECT r >= coalesce(lag(r) OVER (), 0) FROM (SELECT sum(random()) AS r FROM t GROUP BY id ORDER BY r) f",
+    "SELECT r >= coalesce(lag(r) OVER (), 0) FROM (SELECT random()::numeric AS r FROM t ORDER BY random()::numeric) f",
+    "SELECT floor(random() * 2) IN (0, 1) AND (floor(random() * 2), 1) <= (1, 1) FROM t",
     # A condition is tested for each row. The chance that one of these fails by accident is below 1e-9.
     "SELECT count(*) BETWEEN 1 AND 39 FROM t WHERE id > 0 AND random() < 0.5",
     "SELECT count(*) BETWEEN 1 AND 39 FROM t WHERE id = id * floor(random() * 2)",
@@ -190,10 +199,12 @@ def test_a_row_sees_one_value(both, sql):
         assert result.rows and {row[0] for row in result.rows} == {b"t"}, result
 
 
-def test_a_view_of_the_sqlite_dialect_on_a_volatile_view_has_one_value(both):
-    both[0].execute("""SET mha.dialect = sqlite; CREATE VIEW v AS SELECT id, hex(randomblob(9)) AS u FROM t;
-        CREATE VIEW v2 AS SELECT * FROM v; SET mha.dialect = postgresql""")
-    assert both[0].execute("SELECT bool_and(u = u) FROM v2").fetchone() == (True,)
+@pytest.mark.parametrize("source", ["v", '(WITH mha_joined AS MATERIALIZED (SELECT * FROM "v") SELECT * FROM mha_joined)'], ids=["sqlite", "0.5.0"])
+def test_an_existing_view_on_a_volatile_view_has_one_value(both, source):
+    both[0].execute(f"""SET mha.dialect = sqlite; CREATE VIEW v AS SELECT id, hex(randomblob(9)) AS u FROM t;
+        CREATE VIEW v2 AS SELECT * FROM {source}; SET mha.dialect = postgresql""")
+    for sql in "SELECT u = u FROM v2", "WITH w AS (SELECT * FROM v2) SELECT a.u = b.u FROM w a JOIN w b USING (id)":
+        assert both[0].execute(sql).fetchall() == [(True,)] * 40
 
 
 @pytest.mark.parametrize("key", ["'a'::text IS NULL", "1 IS NOT NULL", "false IS DISTINCT FROM NULL", "id > 3 AND false", "(1 IS NOT NULL)::int"])
