@@ -105,3 +105,13 @@ def test_set_default_needs_a_constant(store, reference, schema, kind, default): 
     sql = parent + schema.format(kind, f"'2000-01-01'::{kind}") + f"; INSERT INTO r VALUES ('2024-01-01'); {change} WHERE v > '2001-01-01';"
     sql += "SELECT v::date FROM r"
     assert outcome(store, sql) == outcome(reference, sql) == [[b"2000-01-01"]]
+
+
+@pytest.mark.parametrize("dialect, sql", [("postgresql", "INSERT INTO node VALUES (2, 9) ON CONFLICT (id) DO UPDATE SET id = 3"),
+                                          ("sqlite", "INSERT INTO node VALUES (2, 9) ON CONFLICT (id) DO UPDATE SET id = 3"),
+                                          ("sqlite", "REPLACE INTO node VALUES (2, 9)")])
+def test_a_new_row_needs_its_parent_also_beside_set_null(store, dialect, sql):  # noqa: F811
+    schema = f"""SET LOCAL mha.dialect = {dialect};
+        CREATE TABLE node (id int PRIMARY KEY, up int REFERENCES node ON UPDATE SET NULL ON DELETE SET NULL);"""
+    assert outcome(store, schema + sql) == "23503"
+    assert outcome(store, schema + "INSERT INTO node VALUES (9, NULL), (1, 9); DELETE FROM node WHERE id = 9; SELECT * FROM node") == [[b"1", None]]
