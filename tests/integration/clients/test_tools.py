@@ -19,7 +19,8 @@ pytestmark = NEEDS_STORED
 SOURCES = pathlib.Path(__file__).resolve().parent / "tools"
 STEPS = ["migrate", "alter", "crud", "bulk", "introspect"]
 IN_CI = ["alembic_tool.py", "asyncpg_tool.py"]
-LONG = ["django_tool.py", "pgcli_tool.py", "knex.js", "sequelize.js", "typeorm.js", "drizzle.js", "kysely.js", "pdo.php", "sqlx.go", "activerecord.rb"]
+LONG = ["django_tool.py", "pgcli_tool.py", "knex.js", "sequelize.js", "typeorm.js", "drizzle.js", "kysely.js",
+        "pdo.php", "sqlx.go", "activerecord.rb"]
 
 
 def command(source):
