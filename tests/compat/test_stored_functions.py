@@ -72,9 +72,10 @@ def test_the_first_use_needs_every_node_and_says_so():
             c.execute(TABLE)
             c.execute("ALTER TABLE account ADD CHECK (id + 1 > 0 AND name LIKE '_%'), ADD at timestamp(3) DEFAULT now(), ALTER id TYPE int USING id * 2")
             plain.execute("CREATE TABLE copied AS SELECT id::text::inet FROM account")
+            plain.execute("SET mha.verbatim = on")
             for client, sql in [(c, INDEX), (c, "ALTER TABLE account ADD CHECK (doc ? 'a')"), (c, "ALTER TABLE account ALTER name SET DEFAULT md5('')"),
                                 (c, "CREATE OR REPLACE VIEW v AS SELECT upper(name) FROM account"),
-                                (plain, "ALTER TABLE account ADD x DEFAULT (\"MHA_PG_md5\" /**/ (''))"),
+                                (plain, "CREATE TABLE other (x DEFAULT (\"mha_pg_md5\" /**/ ('')))"),
                                 (plain, "CREATE TRIGGER t AFTER INSERT ON account BEGIN SELECT mha_pg_md5(''); END")]:
                 with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="n3 runs an older release"):
                     client.execute(sql)

@@ -51,6 +51,11 @@ int call_too_large(struct call *c)
 	return sqlerr_set(c->e, "54000", "the result of a function exceeds %d MB", CALL_RESULT_MAX_BYTES / 1024 / 1024);
 }
 
+int call_invalid(struct call *c)
+{
+	return sqlerr_set(c->e, "42883", "a definition calls one of the store's functions with invalid arguments");
+}
+
 bool call_is_interrupted(struct call *c)
 {
 	c->is_interrupted = c->is_interrupted || interrupt_is_due(sqlite3_context_db_handle(c->ctx));

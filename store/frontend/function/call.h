@@ -1,5 +1,5 @@
-/* One call of a scalar function. Only the translator writes calls, so the arguments have the types that it promises. Stored
- * values may still be anything, and are checked. */
+/* One call of a scalar function. The translator writes the calls, but stored values may be anything, and so may every
+ * argument in an imported schema. A wrong one may give any result or error, but must do no harm. */
 #ifndef STORE_FRONTEND_CALL_H
 #define STORE_FRONTEND_CALL_H
 
@@ -48,6 +48,7 @@ int call_return_text(struct call *c, const char *s, size_t len);
 int call_return_arg(struct call *c, int i);
 
 int call_too_large(struct call *c); /* 54000 */
+int call_invalid(struct call *c);   /* 42883: no translation has these arguments */
 
 /* For loops that can take long. Once it is true, the call fails whatever the function returns. */
 bool call_is_interrupted(struct call *c);

@@ -2,6 +2,8 @@
 
 #include "core/base/str.h"
 #include "store/frontend/function/call.h"
+#include "store/frontend/pg/types_array.h"
+#include "store/frontend/value/decimal.h"
 #include "store/frontend/value/input.h"
 
 #include <limits.h>
@@ -11,12 +13,28 @@
 
 #define STACK_ARGS 8
 
+static bool has_valid_modifier(struct sqltype type)
+{
+	uint32_t oid = array_element(type.oid) != 0 ? array_element(type.oid) : type.oid;
+
+	if (type.precision < 0)
+		return true;
+	if (sqltype_is_string(oid))
+		return type.precision <= CALL_RESULT_MAX_BYTES / 4;
+	if (oid == OID_NUMERIC)
+		return type.precision <= DECIMAL_DIGITS_MAX && type.scale >= -DECIMAL_DIGITS_MAX &&
+		       type.scale <= DECIMAL_DIGITS_MAX;
+	return type.precision <= 6;
+}
+
 /* cast(value, from, to, precision, scale, is explicit, zone) */
 static int cast(struct call *c)
 {
 	struct cast to = {.to = {(uint32_t)call_int(c, 2), (int)call_int(c, 3), (int)call_int(c, 4)},
 	                  .is_explicit = call_int(c, 5) != 0};
 
+	if (!has_valid_modifier(to.to))
+		return call_invalid(c);
 	if (call_zone(c, 6, &to.zone) != ERR_OK || value_cast(&c->args[0], (uint32_t)call_int(c, 1), &to, c->e) != ERR_OK)
 		return ERR_SQL;
 	return call_return_arg(c, 0);

@@ -409,9 +409,11 @@ static int to_json(struct call *c)
 /* json_build('[' or '{', the JSON texts of the elements or of keys and values in turns) */
 static int build(struct call *c)
 {
-	bool is_object = call_text(c, 0)[0] == '{';
+	bool is_object = c->count > 0 && call_text(c, 0)[0] == '{';
 	int i;
 
+	if (c->count == 0)
+		return call_invalid(c);
 	if (is_object && c->count % 2 == 0)
 		return sqlerr_set(c->e, "22023", "argument list must have even number of elements");
 	buf_puts(&c->text, call_text(c, 0));

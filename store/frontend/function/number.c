@@ -66,6 +66,8 @@ static int math_step(struct call *c)
 	uint32_t oid = (uint32_t)call_int(c, 3);
 	char op = call_text(c, 1)[0];
 
+	if (!type_is_number(oid) || op == '\0' || strchr(sqltype_is_float(oid) ? "+-*/^" : "+-*/%", op) == NULL)
+		return call_invalid(c);
 	if (call_read(c, 0, oid) != ERR_OK || call_read(c, 2, oid) != ERR_OK)
 		return ERR_SQL;
 	if (oid == OID_NUMERIC)
@@ -79,7 +81,7 @@ static int math(struct call *c)
 	int i;
 
 	if (c->count % 3 != 1)
-		return sqlerr_set(c->e, "42883", "wrong number of arguments to an arithmetic function");
+		return call_invalid(c);
 	for (i = 0; i + 3 < c->count; i += 3) {
 		struct call step = {.args = c->args + i, .count = 4, .result.v.type = DQ_NULL, .e = c->e};
 		int rc = math_step(&step);
@@ -100,6 +102,8 @@ static int absolute(struct call *c)
 	uint32_t oid = (uint32_t)call_int(c, 1);
 	const struct dq_value *v = &c->args[0].v;
 
+	if (!type_is_number(oid))
+		return call_invalid(c);
 	if (call_read(c, 0, oid) != ERR_OK)
 		return ERR_SQL;
 	if (v->type == DQ_FLOAT)

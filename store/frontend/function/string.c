@@ -124,7 +124,7 @@ static int concat(struct call *c)
 {
 	int i;
 
-	if (c->args[0].v.type == DQ_NULL)
+	if (c->count == 0 || c->args[0].v.type == DQ_NULL)
 		return ERR_OK;
 	for (i = 1; i < c->count; i++) {
 		if (c->args[i].v.type == DQ_NULL)

@@ -56,7 +56,7 @@ static int64_t add_months(int64_t us, int64_t months)
 static int add(struct call *c)
 {
 	uint32_t oid = (uint32_t)call_int(c, 3);
-	int64_t us, sign = call_int(c, 2);
+	int64_t us, sign = call_int(c, 2) < 0 ? -1 : 1;
 	struct zone zone = {0};
 	struct interval i;
 
@@ -95,7 +95,7 @@ static int difference(struct call *c)
 /* interval_add(a, b, sign) */
 static int interval_add(struct call *c)
 {
-	int64_t sign = call_int(c, 2);
+	int64_t sign = call_int(c, 2) < 0 ? -1 : 1;
 	struct interval a, b;
 
 	if (get_interval(c, 0, &a) != ERR_OK || get_interval(c, 1, &b) != ERR_OK)

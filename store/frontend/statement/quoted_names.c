@@ -76,18 +76,34 @@ static bool must_be_column(const struct token *t, const struct token *before, co
 	return compares_with_constant(next, end);
 }
 
-int quoted_names_check_reserved(const char *sql, size_t len, struct sqlerr *e)
+static bool is_storable(const struct token *before, const struct token *t)
+{
+	char name[64];
+
+	if (token_is_word(before, "COLLATE"))
+		return true;
+	return token_value(t, name, sizeof(name)) && function_is_storable(name + strlen(FUNCTION_PREFIX));
+}
+
+static int check_reserved(const char *sql, size_t len, bool may_define, struct sqlerr *e)
 {
 	const char *end = sql + len;
-	struct token t;
+	struct token t = token_next_solid(sql, end), before = t;
+	bool is_definition = may_define && token_is_word(&t, "CREATE");
 
 	if (strcasestr(sql, FUNCTION_PREFIX) == NULL)
 		return ERR_OK;
-	for (t = token_next_solid(sql, end); t.kind != TOKEN_END; t = token_after(&t, end))
+	for (; t.kind != TOKEN_END; before = t, t = token_after(&t, end))
 		if (token_is_name(&t) &&
-		    strncasecmp(t.at + (t.kind == TOKEN_QUOTED), FUNCTION_PREFIX, strlen(FUNCTION_PREFIX)) == 0)
+		    strncasecmp(t.at + (t.kind == TOKEN_QUOTED), FUNCTION_PREFIX, strlen(FUNCTION_PREFIX)) == 0 &&
+		    !(is_definition && is_storable(&before, &t)))
 			return sqlerr_set(e, "42883", "names that begin with " FUNCTION_PREFIX " are reserved for the store");
 	return ERR_OK;
+}
+
+int quoted_names_check_reserved(const char *sql, size_t len, struct sqlerr *e)
+{
+	return check_reserved(sql, len, true, e);
 }
 
 /* A name in backquotes is never a string, so SQLite itself tells whether it exists. */
@@ -133,7 +149,7 @@ bool quoted_names_have_strings(struct shadow *sh, const char *sql, size_t len)
 
 int quoted_names_check(struct shadow *sh, const char *sql, size_t len, bool *ret_has_strings, struct sqlerr *e)
 {
-	if (quoted_names_check_reserved(sql, len, e) != ERR_OK)
+	if (check_reserved(sql, len, false, e) != ERR_OK)
 		return ERR_SQL;
 	*ret_has_strings = quoted_names_have_strings(sh, sql, len);
 	return *ret_has_strings ? probe_names(sh, sql, len, false, e) : ERR_OK;

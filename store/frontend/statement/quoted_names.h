@@ -11,7 +11,7 @@
 /* SQLite takes one of its quoted words for a string. */
 bool quoted_names_have_strings(struct shadow *sh, const char *sql, size_t len);
 
-/* Only the check for reserved functions. */
+/* Only the check for reserved functions, for an import: its CREATE statements may have those that a schema can call. */
 [[nodiscard]] int quoted_names_check_reserved(const char *sql, size_t len, struct sqlerr *e);
 
 #endif

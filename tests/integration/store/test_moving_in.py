@@ -170,8 +170,8 @@ def test_stored_containment(both):
 @pytest.mark.parametrize("sql, feature", [
     ("CREATE SEQUENCE q CYCLE", "CYCLE"), ("CREATE SEQUENCE q MINVALUE 0", "starts below 1"), ("CREATE SEQUENCE q INCREMENT BY -1", "INCREMENT"),
     ("GRANT SELECT, INSERT ON TABLE public.t TO app", "privileges on tables"), ("REVOKE USAGE ON SCHEMA public FROM PUBLIC", "schemas"),
-    ("ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO app", "DEFAULT PRIVILEGES"), ("CREATE INDEX ON t (md5(name))", "md5()"),
-    ("CREATE TABLE n (a inet CHECK (a << 'fe80::/10'))", "containment"), ("CREATE TABLE n (a serial, b serial)", "second column")])
+    ("ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO app", "DEFAULT PRIVILEGES"), ("CREATE INDEX ON t ((name ~ '\\w'))", "regular expression"),
+    ("CREATE TABLE n (a date CHECK (a < current_date))", "current date"), ("CREATE TABLE n (a serial, b serial)", "second column")])
 def test_a_refusal_names_the_feature(both, sql, feature):
     found = answer(both[0], sql)
     assert found.sqlstate == "0A000" and feature in found.message

@@ -1,5 +1,7 @@
 """A default, check, index, generated column or view means what its expression means in a query. A real PostgreSQL is the reference."""
 import hashlib
+import itertools
+import random
 import time
 
 import pytest
@@ -218,3 +220,34 @@ def test_the_catalog_shows_the_users_text_with_the_present_names(both):
         """CREATE INDEX i ON public.guest USING btree (lower("Label") DESC, cpus, (cpus * 2)) WHERE ("Label" ~ '^a')""", 'upper("Label")',
         ' SELECT guest."Label" AS name, h.name AS host, (SELECT max(q) FROM (SELECT cpus AS q FROM guest) s) AS vm FROM guest JOIN host h'
         ' ON h.name ILIKE guest."Label";']
+
+
+# The functions that a schema may call, by the number of their arguments.
+STORABLE = {
+    0: "clock math concat array rows json_build collect", 1: "store reverse md5 hex zone from_unix json_typeof broadcast netmask sum avg single rows",
+    2: "limit abs float case repeat bytes like like_escape json_contains json_concat json_delete array_element array_concat array_to_string"
+       " string_to_array inet_add concat json_build",
+    3: "output round substr end split_part regex difference interval_add interval_scale json_path json_exists json_members to_json array_bound"
+       " array_position array_remove series inet_within set_masklen",
+    4: "math pad extract trunc json_get json_set array_contains", 5: "add", 6: "collect", 7: "cast math",
+}
+ARGUMENTS = ["NULL", "0", "1", "-1", "7", "2147483647", "-2147483647", "9223372036854775807", "1e999", "0.5", "''", "x'ff00'", "'x'", "'/'", "'^'", "'0'",
+             "'{'", "'{1,NULL}'", "'[1]'", "'UTC'", "'day'", "'2024-01-31 10:00:00'", "'1 mon'", "'10.0.0.1/8'",
+             *map(str, [16, 17, 23, 25, 701, 869, 1007, 1042, 1082, 1083, 1114, 1184, 1185, 1186, 1700, 3802])]
+
+
+def test_an_imported_definition_with_any_arguments_does_no_harm(node):  # noqa: F811
+    pick, states = random.Random(1), set()
+    calls = [f"{name}({', '.join(pick.choices(ARGUMENTS, k=count))})"
+             for count, names in STORABLE.items() for name in names.split() if name not in ("repeat", "pad", "series") for _ in range(1 + 4 * count)]
+    calls += ["math(1, 'x', 0, 1700)", *(f"cast({value}, {oid}, {oid}, {precision}, {scale}, 1, 'UTC')" for (value, oid), precision, scale in
+                                         itertools.product([("'10:00'", 1083), ("1", 1700), ("'a'", 1042)], [7, 2**31 - 1], [0, 1 - 2**31]))]
+    with node.pg3() as c, c.transaction(force_rollback=True):
+        assert attempt(c, "CREATE VIEW v AS SELECT mha_pg_md5('')").sqlstate == "42883"
+        c.execute("SET LOCAL mha.verbatim = on")
+        assert [attempt(c, sql).sqlstate for sql in ("SELECT mha_pg_md5('')", "CREATE VIEW v AS SELECT mha_pg_kept(0)")] == ["42883"] * 2
+        for start in range(0, len(calls), 25):
+            columns = [f"(SELECT typeof(mha_pg_{call})) AS c{n}" for n, call in enumerate(calls[start:start + 25])]
+            c.execute(f"CREATE VIEW v{start} AS SELECT {', '.join(columns)}")
+            states |= {attempt(c, f"SELECT c{n} FROM v{start}").sqlstate for n in range(len(columns))}
+    assert states >= {None, "42883", "22P02"} and not [state for state in states if state and state[:2] in ("08", "57", "XX")]
