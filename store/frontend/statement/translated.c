@@ -59,6 +59,11 @@ int translated_read(struct shadow *sh, const struct statement_context *cx, const
 		rc = shadow_prepare(sh, t.sql.data, t.sql.len, &st->info, e);
 		e->position = 0; /* it would be one in the translation */
 	}
+	if (rc == ERR_OK && st->info.revisits_table && t.deletes_many && t.read_first.len == 0) {
+		rc = sqlerr_set(e, "0A000", "deleting several rows that cascade into their own table needs the table's rowids");
+		sqlerr_hint(e, "It is WITHOUT ROWID, or has a column _rowid_. Delete one row at a time, by its primary key.");
+		shadow_info_done(&st->info);
+	}
 	if (rc == ERR_OK) {
 		if (st->info.revisits_table && t.read_first.len > 0)
 			read_before_deleting(&t, st);

@@ -40,7 +40,8 @@ struct translation {
 	/* Of a DELETE: a query that reads all its rows before it deletes them with mha_delete (ddl/script.h). SQLite's own
 	 * neither counts nor returns a row that the cascade of an earlier one has removed. */
 	struct buf read_first;
-	size_t size; /* bytes of the input that the statement took, its ';' included */
+	bool deletes_many; /* it is a DELETE that is not known to find one row at most */
+	size_t size;       /* bytes of the input that the statement took, its ';' included */
 	struct translate_column *columns;
 	size_t column_count;
 	struct translate_param *params;

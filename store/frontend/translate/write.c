@@ -3,6 +3,7 @@
 #include "core/sql/token.h"
 #include "store/frontend/function/function.h"
 #include "store/frontend/shadow/objects.h"
+#include "store/frontend/text/column_use.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/from.h"
@@ -335,6 +336,11 @@ static const char *conflict_keys(struct translator *t, const struct on_conflict 
 	return keys;
 }
 
+static bool names_column_of(const struct term *term, const char *name)
+{
+	return term->kind == TERM_COLUMN && strcmp(term->name, name) == 0;
+}
+
 /* SQLite would update a row again that this statement has just written. PostgreSQL refuses that. */
 static const char *refuse_repeated_keys(struct translator *t, const struct query *q, const struct insertion *in,
                                         const char *names, const char *rows)
@@ -343,6 +349,12 @@ static const char *refuse_repeated_keys(struct translator *t, const struct query
 	const char *keys = conflict_keys(t, q->conflict, in->table, name, &where);
 	size_t i;
 
+	for (i = 0; i < q->conflict->set.count; i++) {
+		const struct target *target = q->conflict->set.items[i];
+
+		if (column_use_in_expression(keys, target->name) && !names_column_of(target->term, target->name))
+			refuse(t, "changing the conflict key in an upsert of several rows", "Insert one row at a time.");
+	}
 	for (i = 0; i < in->table->column_count; i++) {
 		const struct relation_column *c = &in->table->columns[i];
 
@@ -574,11 +586,6 @@ static void check_late_reads(struct translator *t, const char *sql)
 	}
 }
 
-static bool names_column_of(const struct term *term, const char *name)
-{
-	return term->kind == TERM_COLUMN && strcmp(term->name, name) == 0;
-}
-
 /* The condition requires "column = constant". */
 static bool is_pinned(const struct term *where, const char *column)
 {
@@ -683,5 +690,6 @@ const char *write_translate(struct translator *t, const struct query *q, struct 
 	sql = sql_format(t, "%s%s", c.with, sql);
 	check_late_reads(t, sql);
 	check_cascades(t, q, r);
+	t->out->deletes_many = q->kind == QUERY_DELETE && updates_many(q, r);
 	return sql;
 }

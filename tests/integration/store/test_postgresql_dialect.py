@@ -84,9 +84,9 @@ def test_random_statements(store, reference):  # noqa: F811
 @pytest.mark.parametrize("quarter", range(4))
 @pytest.mark.topic("million")
 def test_many_random_statements(store, reference, quarter):  # noqa: F811
-    """Half of the million. The other half is in test_postgresql_histories.py."""
+    """Three quarters of the million. The rest is in test_postgresql_histories.py."""
     first = int(os.environ.get("MHA_TEST_SEED", 5))
-    compare(store, reference, range(first + quarter, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // 2 // PER_SEED, 4))
+    compare(store, reference, range(first + quarter, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) * 3 // 4 // PER_SEED, 4))
 
 
 @pytest.mark.parametrize("sql", [

@@ -115,3 +115,18 @@ def test_a_new_row_needs_its_parent_also_beside_set_null(store, dialect, sql):  
         CREATE TABLE node (id int PRIMARY KEY, up int REFERENCES node ON UPDATE SET NULL ON DELETE SET NULL);"""
     assert outcome(store, schema + sql) == "23503"
     assert outcome(store, schema + "INSERT INTO node VALUES (9, NULL), (1, 9); DELETE FROM node WHERE id = 9; SELECT * FROM node") == [[b"1", None]]
+
+
+@pytest.mark.parametrize("columns", ["_rowid_ int)", "n int) WITHOUT ROWID"])
+def test_a_delete_that_would_miss_cascaded_rows_is_refused(store, columns):  # noqa: F811
+    schema = f"""SET LOCAL mha.dialect = sqlite; CREATE TABLE node (id int PRIMARY KEY, up int REFERENCES node ON DELETE CASCADE, {columns};
+        SET LOCAL mha.dialect = postgresql; INSERT INTO node VALUES (1, NULL), (2, 1);"""
+    assert outcome(store, schema + "DELETE FROM node RETURNING id") == "0A000"
+    assert outcome(store, schema + "DELETE FROM node WHERE id = 1; SELECT count(*) FROM node") == [[b"0"]]
+
+
+def test_an_upsert_cannot_move_a_row_to_the_key_of_a_later_one(store, reference):  # noqa: F811
+    sql = "CREATE TABLE k (id int PRIMARY KEY); INSERT INTO k VALUES (1); INSERT INTO k VALUES {} ON CONFLICT (id) DO UPDATE SET id = {} RETURNING id"
+    assert [outcome(c, sql.format("(1), (2)", "2")) for c in (store, reference)] == ["0A000", "21000"]
+    for rows, value in ("(1)", "2"), ("(1), (2)", "excluded.id"):
+        assert outcome(store, sql.format(rows, value)) == outcome(reference, sql.format(rows, value))

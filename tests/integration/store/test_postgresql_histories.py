@@ -1,0 +1,143 @@
+"""Along a random history of schema changes and writes, each statement has PostgreSQL's result and leaves its data, or is refused."""
+import collections
+import os
+import re
+
+import psycopg
+import pytest
+import sqlhistory
+from sqlfixtures import node, node_survives  # noqa: F401
+from sqlreference import answer, reference, store  # noqa: F401
+from storenode import NEEDS_STORED
+
+pytestmark = NEEDS_STORED
+
+LENGTH = 200
+SCHEMA_CHANGES = ("CREATE", "ALTER", "DROP")
+CATALOG = """SELECT relname::text, conname::text, contype::text, attname::text FROM pg_constraint JOIN pg_class c ON c.oid = conrelid
+        LEFT JOIN pg_attribute ON attrelid = conrelid AND attnum = ANY (conkey) WHERE connamespace = 2200;
+    SELECT relname::text, relkind::text FROM pg_class WHERE relnamespace = 2200 AND (relkind <> 'i' OR relname ~ '^i[0-9]')"""
+ORPHANS = "SET LOCAL mha.dialect = sqlite; SELECT * FROM pragma_foreign_key_check"
+
+
+def contents(connection, sql):
+    """The columns and sorted rows of several queries, in one round trip."""
+    connection.pgconn.send_query(sql.encode())
+    found = []
+    while (r := connection.pgconn.get_result()) is not None:
+        columns = range(r.nfields)
+        rows = sorted(([r.get_value(n, i) for i in columns] for n in range(r.ntuples)), key=repr)
+        found.append(r.error_message if r.status == psycopg.pq.ExecStatus.FATAL_ERROR else ([(r.fname(i), r.ftype(i)) for i in columns], rows))
+    return found
+
+
+def in_any_order(result):
+    return result._replace(rows=sorted(result.rows, key=repr))
+
+
+def depends_on_the_plan(sql, failure):
+    """Only one of the two systems has failed."""
+    sqlstate = failure.sqlstate
+    if "update or delete on table" in failure.message:  # RESTRICT and the other actions run in any order; step() looks for orphans
+        return True
+    if sqlstate == "23505":  # an UPDATE checks a unique key after each row, in any order of the rows
+        return " x SET " in sql
+    if sqlstate in ("42P10", "42P22"):  # constants are folded before an index is chosen, and before its collation
+        return " ON CONFLICT " in sql or sql.startswith(SCHEMA_CHANGES)
+    return sqlstate.startswith("22") and " WHERE " in sql  # an operand that the result does not need may fail
+
+
+def verdict(sql, ours, theirs):
+    if ours.sqlstate and theirs.sqlstate:
+        return "both failed"
+    if ours.sqlstate in ("0A000", "42883", "42P10") or ours.sqlstate == "42804" and " TYPE " in sql:
+        return "refused"
+    if ours.sqlstate or theirs.sqlstate:
+        return "plan" if depends_on_the_plan(sql, ours if ours.sqlstate else theirs) else "wrong"
+    return "same" if in_any_order(ours) == in_any_order(theirs) else "wrong"
+
+
+class Comparison:
+    def __init__(self, *connections):
+        self.connections = connections
+        self.counts, self.reasons, self.wrong = collections.Counter(), collections.Counter(), []
+
+    def run(self, sql):
+        for c in self.connections:
+            assert answer(c, sql).message is None, sql
+
+    def difference(self, schema, more=""):
+        sql = "".join(f"SELECT * FROM {sqlhistory.identifier(relation.name)};" for relation in schema) + more
+        ours, theirs = (contents(c, sql) for c in self.connections)
+        return next(((a, b) for a, b in zip(ours, theirs) if a != b), None)
+
+    def step(self, history, sql):
+        """The verdict, and the difference if it is wrong."""
+        ours, theirs = (answer(c, sql) for c in self.connections)
+        outcome = verdict(sql, ours, theirs)
+        if outcome == "refused":
+            self.reasons[re.sub(r'".*"|\(.*|: .*', "", ours.message[8:])[:70]] += 1
+        if outcome == "plan" and theirs.sqlstate == "23503" and answer(self.connections[0], ORPHANS).rows != []:
+            outcome = "wrong"
+        if outcome != "same":
+            return outcome, (ours, theirs)
+        if ours.tag.startswith(b"SELECT") or ours.tag.endswith(b" 0"):  # the next comparison would show a change
+            return outcome, None
+        if sql.startswith(SCHEMA_CHANGES):
+            history.schema = sqlhistory.read_schema(self.connections[1])
+            difference = self.difference(history.schema, CATALOG if re.search(" DROP (?!DEFAULT|NOT)", sql) else "")
+        else:
+            difference = self.difference(history.tables())
+        return "wrong" if difference else "same", difference
+
+    def follow(self, seed):
+        """Most histories are one transaction, which is faster. Every eighth commits its statements."""
+        commits = seed % 8 == 0
+        keep, undo = ("COMMIT; BEGIN", "ROLLBACK; BEGIN") if commits else ("RELEASE one; SAVEPOINT one", "ROLLBACK TO one")
+        history, done = sqlhistory.History(seed), []
+        self.run("BEGIN; SAVEPOINT one")
+        for _ in range(LENGTH):
+            sql = history.statement()
+            outcome, difference = self.step(history, sql)
+            self.counts[outcome] += 1
+            if outcome == "wrong":
+                break
+            if outcome != "same":
+                self.run(undo)
+            elif not sql.startswith("SELECT"):
+                self.run(keep)
+                done.append(sql)
+        else:
+            sql, difference = "the catalog", self.difference([], CATALOG)
+        if difference:
+            self.wrong.append(f"seed {seed}: {sql}\n    {difference[0]}\n    {difference[1]}")
+            print(f"-- seed {seed}", *done, sep=";\n")
+        self.run("ROLLBACK")
+        for relation in reversed(sqlhistory.read_schema(self.connections[1])):
+            self.run(f"DROP {'VIEW' if relation.is_view else 'TABLE'} IF EXISTS {sqlhistory.identifier(relation.name)} CASCADE")
+
+
+def compare(store, reference, seeds):  # noqa: F811
+    comparison = Comparison(store, reference)
+    for seed in seeds:
+        comparison.follow(seed)
+    counts = comparison.counts
+    valid = counts["same"] + counts["refused"]
+    print(f"{dict(counts)}: {100 * counts['refused'] / valid:.2f} % of the valid statements refused\n", *comparison.reasons.most_common(30), sep="\n")
+    assert not comparison.wrong, "\n".join(text[:1500] for text in sorted(comparison.wrong, key=len)[:30])
+    assert counts["same"] > 0.5 * len(seeds) * LENGTH and counts["refused"] < 0.1 * valid and counts["plan"] < 0.01 * valid
+
+
+def test_random_histories(store, reference):  # noqa: F811
+    compare(store, reference, range(8))
+
+
+@pytest.mark.long
+@pytest.mark.seconds(3600)
+@pytest.mark.parametrize("quarter", range(4))
+@pytest.mark.topic("million")
+def test_many_random_histories(store, reference, quarter):  # noqa: F811
+    """A quarter of the million. The rest is in test_postgresql_dialect.py."""
+    count = int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // 16 // LENGTH
+    first = int(os.environ.get("MHA_TEST_SEED", 8)) + quarter * count
+    compare(store, reference, range(first, first + count))
