@@ -187,19 +187,30 @@ static bool is_now_literal(const struct expr *x)
 }
 
 /* As in PostgreSQL, a stored definition keeps the time of its creation. */
-static struct expr now_literal(struct translator *t)
+static struct expr now_literal(struct translator *t, struct sqltype to)
 {
 	struct value v = {0};
 	struct sqlerr e;
 	struct expr x;
 
 	if (!t->in->is_stored)
-		return expr_now(t);
+		return coerce(t, expr_now(t), to, COERCE_EXPLICIT);
 	if (datetime_set(&v, OID_TIMESTAMPTZ, datetime_now(), &e) != ERR_OK)
 		return translator_fail_as(t, &e);
 	x = expr_constant(t, &v.v, sqltype_of(OID_TIMESTAMPTZ));
 	value_done(&v);
-	return x;
+	return convert_constant(t, x, to, COERCE_EXPLICIT);
+}
+
+/* PostgreSQL reads a literal when it stores an expression, but converts between time zones whenever it evaluates it. */
+static bool can_fold(const struct translator *t, const struct expr *x, uint32_t to)
+{
+	if (x->constant == NULL)
+		return false;
+	if (!t->in->is_stored || t->in->has_old_meaning || x->constant->type == DQ_NULL)
+		return true;
+	return x->type.oid == OID_UNKNOWN || sqltype_is_string(x->type.oid) ||
+	       (scalar_of(x->type.oid) == OID_TIMESTAMPTZ) == (scalar_of(to) == OID_TIMESTAMPTZ);
 }
 
 struct expr coerce(struct translator *t, struct expr x, struct sqltype to, enum coercion how)
@@ -224,7 +235,7 @@ struct expr coerce(struct translator *t, struct expr x, struct sqltype to, enum 
 	if (enum_of(to.oid) != 0 && (from != to.oid || x.param != 0)) /* binding does not know the labels */
 		return convert_to_enum(t, x, to.oid);
 	if ((sqltype_is_timestamp(to.oid) || to.oid == OID_DATE) && is_now_literal(&x))
-		return coerce(t, now_literal(t), to, COERCE_EXPLICIT);
+		return now_literal(t, to);
 	if (keeps_value(from, to) || (from == to.oid && x.type.precision == to.precision && x.type.scale == to.scale)) {
 		x.type = from == to.oid ? x.type : to;
 		return x;
@@ -232,7 +243,7 @@ struct expr coerce(struct translator *t, struct expr x, struct sqltype to, enum 
 	if (sqltype_is_reg(from) ? sqltype_is_string(to.oid) : sqltype_is_reg(to.oid))
 		return convert_name(t, x, to, how);
 	x.type.oid = sqltype_is_reg(from) ? OID_OID : from;
-	return x.constant != NULL ? convert_constant(t, x, to, how) : convert(t, x, to, how);
+	return can_fold(t, &x, to.oid) ? convert_constant(t, x, to, how) : convert(t, x, to, how);
 }
 
 struct expr coerce_to(struct translator *t, struct expr x, uint32_t oid)

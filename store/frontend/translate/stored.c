@@ -78,6 +78,21 @@ static void check_key_call(struct translator *t, const char *name, struct words 
 		refuse(t, "a power or logarithm", STORED_KEY, "Its last digit can differ between hosts. Store it in a column.");
 }
 
+static int ignore_row_cb(void *, const struct dq_value *, size_t, struct sqlerr *)
+{
+	return ERR_OK;
+}
+
+/* An unsupported pattern would otherwise fail only later, in every write. */
+static void check_pattern(struct translator *t, const char *pattern)
+{
+	const char *sql = sql_format(t, "SELECT " FUNCTION_PREFIX "regex('', %s, 0)", sql_quote(t, pattern, '\''));
+	struct sqlerr e;
+
+	if (shadow_run(t->in->shadow, &(struct shadow_call){.sql = sql, .len = strlen(sql)}, ignore_row_cb, NULL, &e) != ERR_OK)
+		translator_fail_as(t, &e);
+}
+
 static void check_calls(struct translator *t, const char *sql, enum stored_place place)
 {
 	size_t prefix = strlen(FUNCTION_PREFIX);
@@ -95,6 +110,8 @@ static void check_calls(struct translator *t, const char *sql, enum stored_place
 			       "Calculate the value in the statement that reads or writes it.");
 		else if (place == STORED_KEY)
 			check_key_call(t, name, w);
+		if (strcmp(name, "regex") == 0 && literal_argument(t, w, 1) != NULL)
+			check_pattern(t, literal_argument(t, w, 1));
 	}
 }
 
@@ -118,7 +135,7 @@ void stored_check(struct translator *t, const char *sql, enum stored_place place
 		refuse(t, "the current date or time", place, "Compare with a column that has DEFAULT now(), or use a trigger.");
 	else if (place != STORED_DEFAULT && has_local_time(sql))
 		refuse(t, "an expression with the session's local date or time", place,
-		       "Convert a timestamptz with AT TIME ZONE 'UTC', or add hours instead of days. Do not cast text to a "
+		       "Convert with AT TIME ZONE 'UTC', or add hours instead of days. Do not cast text to a "
 		       "date.");
 	else
 		check_calls(t, sql, place);

@@ -345,7 +345,7 @@ static bool names_column_of(const struct term *term, const char *name)
 static const char *refuse_repeated_keys(struct translator *t, const struct query *q, const struct insertion *in,
                                         const char *names, const char *rows)
 {
-	const char *name = q->table->alias != NULL ? q->table->alias : q->table->name, *omitted = "", *where;
+	const char *name = q->table->alias != NULL ? q->table->alias : q->table->name, *omitted = "", *generated = "", *where;
 	const char *keys = conflict_keys(t, q->conflict, in->table, name, &where);
 	size_t i;
 
@@ -358,16 +358,23 @@ static const char *refuse_repeated_keys(struct translator *t, const struct query
 	for (i = 0; i < in->table->column_count; i++) {
 		const struct relation_column *c = &in->table->columns[i];
 
-		if (c->is_generated || (!has_column(&in->columns, c) && !needs_default(t, c)))
+		if (c->is_generated && (def_mentions(keys, c->name) || def_mentions(where, c->name))) {
+			json_auto_t *table = read_definition(t, q);
+
+			generated =
+			        sql_format(t, "%s, (%s) AS %s", generated,
+			                   def_text(table_def_part(table, "g", c->name), "expr"), sql_quote(t, c->name, '"'));
+		} else if (c->is_generated || (!has_column(&in->columns, c) && !needs_default(t, c))) {
 			omitted = sql_format(t, "%s, (%s) AS %s", omitted, c->default_sql != NULL ? c->default_sql : "NULL",
 			                     sql_quote(t, c->name, '"'));
+		}
 	}
 	/* A key equals itself unless it contains NULL. */
 	return sql_format(t,
 	                  "WITH mha_rows(%s) AS MATERIALIZED (%s) SELECT * FROM mha_rows WHERE " FUNCTION_PREFIX
-	                  "once((SELECT coalesce(max(mha_count), 0) FROM (SELECT count(*) AS mha_count FROM (SELECT * FROM"
+	                  "once((SELECT coalesce(max(mha_count), 0) FROM (SELECT count(*) AS mha_count FROM (SELECT *%s FROM"
 	                  " (SELECT *%s FROM mha_rows)%s) WHERE (%s) = (%s) GROUP BY %s)))",
-	                  names, rows, omitted, where, keys, keys, keys);
+	                  names, rows, generated, omitted, where, keys, keys, keys);
 }
 
 static bool inserts_many(const struct query *q)

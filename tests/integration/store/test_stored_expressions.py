@@ -93,6 +93,14 @@ def test_errors_are_those_of_a_query(both):
         SELECT count(*) FROM t""")
 
 
+def test_an_upsert_cannot_propose_a_generated_key_twice(both):
+    run_on_both(*both, "CREATE TABLE t (s text, suffix text DEFAULT 'X', g text GENERATED ALWAYS AS (lower(s || suffix)) STORED UNIQUE)")
+    assert_same(both, """
+        INSERT INTO t (s) VALUES ('Ö'), ('ö') ON CONFLICT (g) DO UPDATE SET s = excluded.s RETURNING g;
+        INSERT INTO t (s) VALUES ('Ö'), ('ü') ON CONFLICT (g) DO UPDATE SET s = excluded.s RETURNING g;
+        INSERT INTO t (s) VALUES ('ö'), ('a') ON CONFLICT (g) DO UPDATE SET s = excluded.s RETURNING s""")
+
+
 def test_a_view_has_aggregates_subqueries_and_sets(both):
     run_on_both(*both, f"{SOURCE}; INSERT INTO t VALUES {','.join(ROWS)}")
     for query in ["SELECT avg(id)::numeric(9,3) AS a, sum(n)::numeric(9,2) AS b, string_agg(s, ',' ORDER BY id) AS c, array_agg(id) AS d FROM t",
@@ -125,6 +133,8 @@ def test_a_query_uses_the_index_in_any_time_zone(both):
     ("CREATE INDEX ON t ((s::date))", "session's local date or time"),
     ("ALTER TABLE t ADD CHECK (tz + interval '1 day' > tz)", "session's local date or time"),
     ("ALTER TABLE t ADD CHECK (tz < clock_timestamp())", "current date or time"),
+    ("ALTER TABLE t ADD CHECK (tz > DATE '2020-01-01')", "session's local date or time"),
+    ("ALTER TABLE t ADD CHECK (s ~ '^(?!-)')", "regular expression"),
     ("CREATE VIEW v AS SELECT concat(tz) FROM t", "session's local date or time"),
     ("CREATE VIEW v AS SELECT to_json(tz) FROM t", "session's local date or time"),
     ("CREATE VIEW v AS SELECT avg(id) FROM t", "without a scale"),
@@ -169,6 +179,9 @@ DEFAULTS = [
     ("time", "localtime", "x = localtime"),
     ("bigint", "extract(epoch FROM now())", "x = extract(epoch FROM now())::bigint"),
     ("text", "now()", "x = now()::text"),
+    ("timestamptz", "'2020-01-01'::timestamp", "x = '2020-01-01'"),
+    ("timestamptz", "'2020-01-01'", "x = '2020-01-01 00:00+01'"),
+    ("timestamp", "'now'", "x - (now() AT TIME ZONE 'Europe/Paris') BETWEEN interval '0' AND interval '10 minutes'"),
     ("text", "upper('é')", "x = 'É'"),
     ("jsonb", "jsonb_build_object('a', 1)", "x = '{\"a\": 1}'"),
 ]
