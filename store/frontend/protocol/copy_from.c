@@ -13,6 +13,7 @@
 #include "store/frontend/text/words.h"
 #include "store/frontend/translate/stored.h"
 #include "store/frontend/value/datetime.h"
+#include "store/frontend/value/fit.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -28,6 +29,7 @@ void copy_from_free(struct copy *c)
 {
 	buf_done(&c->in);
 	buf_done(&c->bytes);
+	buf_done(&c->converting);
 	buf_done(&c->definition);
 	buf_done(&c->now_names);
 	buf_done(&c->now_values);
@@ -410,6 +412,8 @@ static int type_cb(void *arg, const struct dq_value *values, size_t count, struc
 			is_listed = true;
 		}
 	}
+	if (fit_converts_documents(type.oid, values[1].u.s.data))
+		names_add(&c->converting, values[0].u.s.data);
 	if (!is_postgresql || is_listed)
 		return ERR_OK;
 	if (values[2].type == DQ_TEXT && stored_default_needs_session(values[2].u.s.data, type.oid))

@@ -34,6 +34,7 @@ struct copy {
 	bool keeps_timestamps; /* as they are written: the sqlite dialect, in a database that is not normalized */
 	struct copy_field *fields;
 	struct sqltype *types; /* that the fields are read as */
+	struct buf converting; /* the names of the columns for fit_check_document() */
 	struct buf definition; /* of the table, when the types were found */
 	json_t *enums;
 	struct zone zone;

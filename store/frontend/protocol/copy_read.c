@@ -1,7 +1,9 @@
 /* COPY ... FROM STDIN: the client's bytes become rows of values, as PostgreSQL would read them. */
+#include "store/dq/names.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/protocol/copy_internal.h"
 #include "store/frontend/text/copy_binary.h"
+#include "store/frontend/value/fit.h"
 #include "store/frontend/value/input.h"
 #include "store/frontend/value/param.h"
 #include "store/frontend/value/result.h"
@@ -94,6 +96,9 @@ static int convert(struct copy *c, size_t column, struct dq_value *ret, struct s
 		return ERR_SQL;
 	if (enum_of(cast.to.oid) != 0 &&
 	    input_check_enum(&c->value, cast.to.oid, enum_find(c->enums, cast.to.oid), e) != ERR_OK)
+		return ERR_SQL;
+	if (names_have(c->converting.data, c->columns[column].name) &&
+	    fit_check_document(value_text(&c->value), c->columns[column].name, e) != ERR_OK)
 		return ERR_SQL;
 	if (is_kept)
 		return type_decode_param(cast.to.oid, FORMAT_TEXT, ret->u.s.data, ret->u.s.len, &c->cell, ret, e);

@@ -91,3 +91,7 @@ INSERT INTO pg_catalog.pg_attribute (attrelid, attname, atttypid, attstattarget,
     JOIN pg_catalog.mha_type t ON t.oid = mha_type(c.type);
 
 CREATE INDEX pg_catalog.mha_attribute ON pg_attribute (attrelid, attnum);
+
+-- The rows of pg_get_keywords().
+CREATE TABLE pg_catalog.mha_keyword (word TEXT);
+INSERT INTO pg_catalog.mha_keyword SELECT value FROM json_each(mha_keywords());

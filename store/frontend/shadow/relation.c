@@ -30,6 +30,8 @@ static const struct {
         {OID_OIDVECTOR, 0, " indclass indcollation proargtypes "},
         {0, OID_OID, " proallargtypes polroles conpfeqop conexclop "},
         {0, OID_TEXT, " reloptions attoptions attfdwoptions proargnames proargmodes stxkind relacl attacl nspacl datacl "},
+        {0, OID_TEXT, " defaclacl fdwacl lanacl lomacl proacl spcacl srvacl typacl evttags proconfig rolconfig setconfig "},
+        {0, OID_TEXT, " useconfig fdwoptions ftoptions spcoptions srvoptions umoptions "},
 };
 
 /* The catalog declares text and integers. Clients decode by the exact type, also that of array_agg() over these columns. */
@@ -38,6 +40,7 @@ static const struct {
 	const char *pattern;
 } catalog_scalars[] = {
         {OID_TEXT, OID_NAME, "@(?*name|*_schema|*_catalog|enumlabel)"},
+        {OID_TEXT, OID_REGPROC, "@(typinput|amproc)"},
         {OID_INT8, OID_OID, "*@(oid|relid|typid|reltype|basetype|subtype|rettype|namespace|owner|typelem|typarray)"},
         {OID_INT8, OID_OID,
          "@(relam|relfilenode|*tablespace|*collation|conindid|conparentid|datid|datdba|usesysid|?(ref)@(class|obj)id)"},

@@ -80,6 +80,6 @@ const struct phrase dialect_phrases[] = {
         {PHRASE_CATALOG, "generate_series(1, array_upper(current_schemas(false), 1)) as s(r)", "(SELECT 1 AS r) as s"},
         {PHRASE_CATALOG, "substring(pg_get_function_result(p.oid) from 0 for 6)",
          "substr(pg_get_function_result(p.oid), 1, 5)"},
-        {PHRASE_CATALOG, "pg_catalog.pg_get_keywords()", "(SELECT value AS word FROM json_each(mha_keywords()))"},
+        {PHRASE_CATALOG, "pg_catalog.pg_get_keywords()", "pg_catalog.mha_keyword"},
 };
 const size_t dialect_phrase_count = sizeof(dialect_phrases) / sizeof(dialect_phrases[0]);

@@ -1,6 +1,7 @@
 #include "store/frontend/statement/translated.h"
 
 #include "store/frontend/pg/enum_type.h"
+#include "store/frontend/statement/idiom.h"
 #include "store/frontend/text/rewrite.h"
 
 #include <stdlib.h>
@@ -51,9 +52,20 @@ int translated_read(struct shadow *sh, const struct statement_context *cx, const
                     struct sqlerr *e)
 {
 	struct translate_input in = {sh, text->at, text->len, cx->zone, cx->param_oids, cx->param_count, false, false};
+	struct buf replaced = {0};
+	size_t size = idiom_replace(text->at, text->len, &replaced);
 	struct translation t;
-	int rc = translate_statement(&in, &t, e);
+	int rc;
 
+	if (size > 0) {
+		in.sql = replaced.data;
+		in.len = replaced.len;
+	}
+	rc = translate_statement(&in, &t, e);
+	if (size > 0) {
+		t.size = size;
+		e->position = 0;
+	}
 	if (rc == ERR_OK) {
 		token_unnumber_params(t.sql.data, t.sql.len);
 		rc = shadow_prepare(sh, t.sql.data, t.sql.len, &st->info, e);
@@ -73,5 +85,6 @@ int translated_read(struct shadow *sh, const struct statement_context *cx, const
 		t.sql = (struct buf){0};
 	}
 	translation_done(&t);
+	buf_done(&replaced);
 	return rc;
 }

@@ -1,5 +1,6 @@
 #include "store/frontend/translate/catalog_calls.h"
 
+#include "store/frontend/function/function.h"
 #include "store/frontend/shadow/catalog.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/term.h"
@@ -24,6 +25,7 @@ static const struct catalog_function {
         {"last_insert_rowid", OID_INT8, {0}, true},
         {"changes", OID_INT8, {0}, true},
         {"total_changes", OID_INT8, {0}, true},
+        {"sqlite_version", OID_TEXT, {0}, true},
         {"pg_advisory_unlock_all", OID_TEXT, {0}, false},
         {"pg_advisory_unlock*", OID_BOOL, {OID_INT8, OID_INT8}, false},
         {"pg_try_advisory_*", OID_BOOL, {OID_INT8, OID_INT8}, false},
@@ -58,6 +60,45 @@ static bool is_internal(const char *name)
 	       strcmp(name, "concat") == 0;
 }
 
+/* %s shows a value as concat() does. */
+static const char *format_argument(struct translator *t, const struct term *arg, char conversion)
+{
+	struct expr x = coerce_known(t, translate_term(t, arg));
+	const char *text;
+
+	if (sqltype_is_reg(x.type.oid))
+		x = coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT);
+	text = sql_format(t, FUNCTION_PREFIX "output(%s, %u, %s)", x.sql, x.type.oid, t->zone_sql);
+	return conversion == 's' ? text : sql_format(t, FUNCTION_PREFIX "identifier(%s)", text);
+}
+
+static struct expr call_format(struct translator *t, const struct term *call)
+{
+	struct expr format = coerce_to(t, translate_term(t, term_arg(call, 0)), OID_TEXT);
+	const char *at = format.constant != nullptr && format.constant->type == DQ_TEXT ? format.constant->u.s.data : "%";
+	struct buf sql = {};
+	size_t used = 1;
+
+	while (*at != '\0' && !t->has_failed) {
+		int len = (int)strcspn(at, "%");
+
+		if (len > 0)
+			buf_printf(&sql, ", %s", sql_quote(t, sql_format(t, "%.*s", len, at), '\''));
+		else if (at[1] == '%')
+			buf_puts(&sql, ", '%'");
+		else if (at[1] != 's' && at[1] != 'I')
+			translator_refuse(t, "format() with anything but a constant text, %s, %I and %%");
+		else if (used == call->args.count)
+			translator_fail(t, "22023", "too few arguments for format()");
+		else
+			buf_printf(&sql, ", %s", format_argument(t, term_arg(call, used++), at[1]));
+		at += len > 0 ? len : at[1] != '\0' ? 2 : 1;
+	}
+	if (used < call->args.count)
+		translator_refuse(t, "format() with arguments that it does not use");
+	return expr_of(OID_TEXT, sql_format(t, FUNCTION_PREFIX "concat('', ''%s)", sql_take(t, &sql)));
+}
+
 bool catalog_call(struct translator *t, const struct term *call, struct expr *ret)
 {
 	const char *name = strcmp(call->name, "user") == 0 ? "current_user" : call->name;
@@ -65,6 +106,10 @@ bool catalog_call(struct translator *t, const struct term *call, struct expr *re
 	struct buf sql = {0};
 	size_t i;
 
+	if (strcmp(name, "format") == 0 && call->args.count > 0 && !t->in->is_stored) {
+		*ret = call_format(t, call);
+		return true;
+	}
 	while (fnmatch(f->pattern, name, 0) != 0)
 		f++;
 	if (is_internal(name) || !(f->is_always || catalog_has_function(name)))
@@ -79,6 +124,8 @@ bool catalog_call(struct translator *t, const struct term *call, struct expr *re
 		    arg->type.oid == OID_REGCLASS) /* a sequence is known by its name */
 			arg = term_arg(arg, 0);
 		x = translate_term(t, arg);
+		if (x.type.oid == OID_BYTEA) /* it would be taken for text */
+			translator_fail(t, "42883", "function %s() does not take bytea", name);
 		if (x.type.oid == OID_UNKNOWN)
 			x = coerce_to(t, x, i < 3 && f->args[i] != 0 ? f->args[i] : OID_TEXT);
 		buf_printf(&sql, "%s%s", i > 0 ? ", " : "", x.sql);

@@ -59,6 +59,7 @@ struct source *names_add_source(struct translator *t, const char *name, struct l
 struct source *names_add_table(struct translator *t, const char *name, const struct relation *r, const char *sql_name)
 {
 	struct list columns = {0};
+	struct source *source;
 	size_t i;
 
 	for (i = 0; i < r->column_count; i++) {
@@ -76,7 +77,9 @@ struct source *names_add_table(struct translator *t, const char *name, const str
 		}
 		list_add(&t->arena, &columns, c);
 	}
-	return names_add_source(t, name, columns);
+	source = names_add_source(t, name, columns);
+	source->catalog = r->is_catalog ? r->sql : nullptr;
+	return source;
 }
 
 struct column *names_find(struct translator *t, const struct list *columns, const char *name, bool is_quoted)
@@ -150,6 +153,15 @@ struct meaning {
 	const struct column *column;
 };
 
+/* The first column of a table of the catalog is NULL only in the rows that an outer join adds. */
+static const struct column *table_oid(struct translator *t, const struct source *s)
+{
+	const struct column *first = s->columns.items[0];
+	const char *sql = sql_format(t, "iif(%s IS NULL, NULL, regclass(%s))", first->expr.sql, sql_quote(t, s->catalog, '\''));
+
+	return column_new(t, "tableoid", expr_of(OID_OID, sql));
+}
+
 /* As in PostgreSQL, a column of any enclosing query comes before a table. */
 static struct meaning resolve(struct translator *t, const struct term *reference)
 {
@@ -162,6 +174,8 @@ static struct meaning resolve(struct translator *t, const struct term *reference
 			continue;
 		m.column = names_find(t, m.source != NULL ? &m.source->columns : &m.scope->columns, reference->name,
 		                      reference->is_quoted);
+		if (m.source != NULL && m.source->catalog != NULL && strcmp(reference->name, "tableoid") == 0)
+			m.column = table_oid(t, m.source);
 		if (m.column != NULL || m.source != NULL)
 			return m;
 	}

@@ -21,8 +21,9 @@ struct column {
 struct source {
 	const char *name;
 	struct list columns;
-	const char *marker; /* SQL that is NULL in the rows that an outer join adds; NULL: it adds none */
-	bool is_scalar;     /* a function whose name stands for its only column */
+	const char *catalog; /* the SQL of its name, if it is a table of the catalog */
+	const char *marker;  /* SQL that is NULL in the rows that an outer join adds; NULL: it adds none */
+	bool is_scalar;      /* a function whose name stands for its only column */
 };
 
 struct named_query {

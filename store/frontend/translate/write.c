@@ -11,6 +11,7 @@
 #include "store/frontend/translate/stored.h"
 #include "store/frontend/translate/term.h"
 #include "store/frontend/translate/volatile.h"
+#include "store/frontend/value/fit.h"
 
 #include <string.h>
 #include <strings.h>
@@ -46,8 +47,10 @@ static const char *assign(struct translator *t, struct expr x, const struct rela
 	if (c->is_generated)
 		return translator_fail(t, "428C9", "cannot assign a value to the generated column \"%s\"", c->name).sql;
 	sql = coerce_for_column(t, x, c->type, c->name);
-	if (x.param != 0 && t->param_uses[x.param - 1] == 1 && c->type.oid != 0 && t->scope->may_bind &&
-	    enum_of(c->type.oid) == 0) {
+	if (fit_converts_documents(c->type.oid, c->decltype)) {
+		sql = sql_format(t, FUNCTION_PREFIX "document(%s, %s)", sql, sql_quote(t, c->name, '\''));
+	} else if (x.param != 0 && t->param_uses[x.param - 1] == 1 && c->type.oid != 0 && t->scope->may_bind &&
+	           enum_of(c->type.oid) == 0) {
 		t->out->params[x.param - 1].column = c->type;
 		t->out->params[x.param - 1].is_key = needs_null_check(c);
 		return x.sql;

@@ -155,8 +155,7 @@ bool value_has_canonical_form(uint32_t oid)
 	       oid == OID_JSONB || oid == OID_BYTEA;
 }
 
-/* PostgreSQL's input drops the time of a date, an offset where the type has no zone, and digits past microseconds. */
-static bool loses_information(const char *text, uint32_t oid)
+bool value_loses_information(const char *text, uint32_t oid)
 {
 	const char *time = strchr(text, ':'), *fraction = time != NULL ? strchr(time, '.') : NULL;
 	const char *offset = time != NULL ? strpbrk(time, "+-") : NULL;
@@ -179,7 +178,7 @@ bool value_normalize(struct value *v, uint32_t oid)
 	if (v->v.type != DQ_TEXT || !value_has_canonical_form(oid))
 		return false;
 	value_set_text(&copy, v->v.u.s.data, v->v.u.s.len);
-	if (loses_information(copy.v.u.s.data, oid) || input_read(&copy, oid, &utc, &ignored) != ERR_OK ||
+	if (value_loses_information(copy.v.u.s.data, oid) || input_read(&copy, oid, &utc, &ignored) != ERR_OK ||
 	    value_compare(OID_TEXT, &copy.v, &v->v) == 0) {
 		value_done(&copy);
 		return false;

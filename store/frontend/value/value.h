@@ -45,6 +45,9 @@ struct cast {
 bool value_normalize(struct value *v, uint32_t oid);
 bool value_has_canonical_form(uint32_t oid); /* one of those types */
 
+/* PostgreSQL's input drops the time of a date, an offset where the type has no zone, and digits past microseconds. */
+bool value_loses_information(const char *text, uint32_t oid);
+
 /* The text that PostgreSQL sends for it. A value that is not of the type is shown as it is stored. */
 void value_output(struct value *v, uint32_t oid, const struct zone *zone);
 
