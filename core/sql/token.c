@@ -56,20 +56,26 @@ static struct token quoted(enum token_kind kind, const char *at, size_t skip, co
 	return make(TOKEN_BAD, at, end);
 }
 
-struct comments {
-	bool is_open, is_nested;
-};
+/* SQLite takes a byte order mark for white space, except inside a word. */
+static bool is_mark(const char *at, const char *end)
+{
+	return *at == '\xef' && end - at >= 3 && at[1] == '\xbb' && at[2] == '\xbf';
+}
 
-static struct token space(const char *at, const char *end, struct comments *seen)
+static struct token space(const char *at, const char *end, struct token_comments *seen)
 {
 	const char *p = at;
 
 	while (p < end) {
 		if (is_space(*p)) {
 			p++;
+		} else if (is_mark(p, end)) {
+			p += 3;
 		} else if (*p == '-' && p + 1 < end && p[1] == '-') {
-			while (p < end && *p != '\n')
-				p++;
+			for (bool has_return = false; p < end && *p != '\n'; p++) {
+				seen->hides_line |= has_return && !is_space(*p);
+				has_return |= *p == '\r';
+			}
 		} else if (*p == '/' && p + 1 < end && p[1] == '*') {
 			for (p += 2; p < end && !(p[0] == '*' && p + 1 < end && p[1] == '/'); p++)
 				if (p[0] == '/' && p + 1 < end && p[1] == '*')
@@ -85,10 +91,11 @@ static struct token space(const char *at, const char *end, struct comments *seen
 
 static struct token number(const char *at, const char *end)
 {
+	bool is_hex = end - at > 1 && (at[1] == 'x' || at[1] == 'X');
 	const char *p = at;
 
 	while (p < end && (isalnum((unsigned char)*p) || *p == '.' || *p == '_' ||
-	                   ((*p == '+' || *p == '-') && (p[-1] == 'e' || p[-1] == 'E') && at[0] != '0')))
+	                   ((*p == '+' || *p == '-') && (p[-1] == 'e' || p[-1] == 'E') && !is_hex)))
 		p++;
 	return make(TOKEN_NUMBER, at, p);
 }
@@ -126,8 +133,9 @@ struct token token_next(const char *at, const char *end)
 
 	if (at >= end)
 		return make(TOKEN_END, end, end);
-	if (is_space(*at) || (*at == '-' && at + 1 < end && at[1] == '-') || (*at == '/' && at + 1 < end && at[1] == '*'))
-		return space(at, end, &(struct comments){0});
+	if (is_space(*at) || is_mark(at, end) || (*at == '-' && at + 1 < end && at[1] == '-') ||
+	    (*at == '/' && at + 1 < end && at[1] == '*'))
+		return space(at, end, &(struct token_comments){0});
 	if (is_word_start(*at))
 		return word(at, end);
 	if (is_digit(*at) || (*at == '.' && at + 1 < end && is_digit(at[1])))
@@ -191,20 +199,22 @@ struct token token_next_behind(const struct token *last, const char *at, const c
 	return token_next(at, end);
 }
 
-bool token_is_open_comment(const char *at, const char *end)
+struct token_comments token_comments(const char *at, const char *end)
 {
-	struct comments seen = {0};
+	struct token_comments seen = {0};
 
 	(void)space(at, end, &seen);
-	return seen.is_open;
+	return seen;
 }
 
-bool token_is_nested_comment(const char *at, const char *end)
+bool token_is_blank(const char *at, const char *end)
 {
-	struct comments seen = {0};
+	struct token_comments seen = {0};
 
-	(void)space(at, end, &seen);
-	return seen.is_nested;
+	at += space(at, end, &seen).len;
+	while (at < end && *at == ';')
+		at += 1 + space(at + 1, end, &seen).len;
+	return at == end && !seen.hides_line;
 }
 
 static bool creates_trigger(const char *at, const char *end)

@@ -43,10 +43,16 @@ bool token_value(const struct token *t, char *dst, size_t cap);
 /* The token at `at`, behind the solid token `last`: behind ARRAY, '[' begins a list and not a name. */
 struct token token_next_behind(const struct token *last, const char *at, const char *end);
 
-/* The white space at `at` ends inside a block comment. */
-bool token_is_open_comment(const char *at, const char *end);
-/* It has a block comment in which another begins. */
-bool token_is_nested_comment(const char *at, const char *end);
+/* The comments in the white space at `at`. */
+struct token_comments {
+	bool is_open;    /* it ends inside a block comment */
+	bool is_nested;  /* it has a block comment in which another begins */
+	bool hides_line; /* a "--" comment goes on behind a carriage return, where PostgreSQL and editors end it */
+};
+struct token_comments token_comments(const char *at, const char *end);
+
+/* There are only semicolons, white space, and comments that hide no line. */
+bool token_is_blank(const char *at, const char *end);
 
 /* The end of the statement that starts at `at`: its ';', or `end`. The body of a trigger belongs to its statement. */
 const char *token_statement_end(const char *at, const char *end);

@@ -6,6 +6,9 @@
 
 #include <libpq-fe.h>
 
+/* Once this view exists, the sqlite dialect writes the canonical forms too (store/frontend/shadow/relation.h). */
+#define SQL_MARK_NORMALIZED "CREATE VIEW IF NOT EXISTS _mha_normalized AS SELECT 1 AS version"
+
 /* A new session in the sqlite dialect, whatever the default is. *ret is returned also after a failure: PQfinish. Errors as for
  * sql_open. */
 [[nodiscard]] int sql_connection_open_sqlite(struct shell *sh, const struct options *o, PGconn **ret, struct err *e);

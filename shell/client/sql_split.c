@@ -14,9 +14,11 @@ bool sql_split_is_empty(const char *text, size_t len)
 	const char *end = text + len;
 	struct token t = token_next_solid(text, end);
 
+	if (!token_is_blank(text, end))
+		return false;
 	while (token_is_symbol(&t, ';')) {
 		text = t.at + 1;
 		t = token_next_solid(text, end);
 	}
-	return t.kind == TOKEN_END && !token_is_open_comment(text, end);
+	return !token_comments(text, end).is_open;
 }

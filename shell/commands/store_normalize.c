@@ -13,9 +13,6 @@ static const char list_columns[] =
         " WHERE m.type = 'table' AND m.name NOT GLOB 'sqlite_*' AND m.name NOT GLOB 'mha_*' AND m.name NOT GLOB 'secret_*'"
         " AND i.type <> '' ORDER BY m.name, i.cid)";
 
-/* Once this view exists, the sqlite dialect writes the canonical forms too (store/frontend/shadow/relation.h). */
-static const char mark_and_commit[] = "CREATE VIEW IF NOT EXISTS _mha_normalized AS SELECT 1 AS version; COMMIT";
-
 struct normalization {
 	struct shell *sh;
 	PGconn *conn;
@@ -87,7 +84,7 @@ static int normalize_all(struct normalization *n, struct err *e)
 	PQclear(columns);
 	if (!n->applies)
 		return rc;
-	return rc == ERR_OK ? run(n, mark_and_commit, e) : err_wrap(e, "nothing was changed");
+	return rc == ERR_OK ? run(n, SQL_MARK_NORMALIZED "; COMMIT", e) : err_wrap(e, "nothing was changed");
 }
 
 static void print(const struct normalization *n)
@@ -126,7 +123,10 @@ int store_normalize(struct shell *sh, const struct options *o, const char *const
 	table_column(&n.table, "example", false, 0);
 	n.columns = json_array();
 	rc = sql_connection_open_sqlite(sh, o, &n.conn, e);
-	rc = rc == ERR_OK ? normalize_all(&n, e) : rc;
+	if (rc == ERR_OK) {
+		PQclear(PQexec(n.conn, "SET mha.protect_tables = off")); /* a node that refuses this protects none */
+		rc = normalize_all(&n, e);
+	}
 	if (rc == ERR_OK)
 		print(&n);
 	PQfinish(n.conn);

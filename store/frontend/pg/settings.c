@@ -51,6 +51,7 @@ static const struct {
         {SETTING_IDLE_TX_TIMEOUT, "1min", TIME},
         {SETTING_READ_CONSISTENCY, "linearizable", 0},
         {SETTING_DIALECT, "sqlite", 0},
+        {SETTING_PROTECT_TABLES, "off", SWITCH},
         {SETTING_VERBATIM, "off", SWITCH},
         {"search_path", "public", 0},
         {SETTING_ISOLATION, "serializable", LOCAL},

@@ -20,6 +20,7 @@
 /* The names that the front end itself asks for. */
 #define SETTING_READ_CONSISTENCY  "mha.read_consistency" /* "linearizable" or "stale" */
 #define SETTING_DIALECT           "mha.dialect"          /* "sqlite" or "postgresql" */
+#define SETTING_PROTECT_TABLES    "mha.protect_tables"   /* the sqlite dialect cannot write the other one's tables */
 #define SETTING_VERBATIM          "mha.verbatim"         /* the sqlite dialect rewrites nothing */
 #define SETTING_READ_ONLY         "transaction_read_only"
 #define SETTING_ISOLATION         "transaction_isolation"

@@ -14,13 +14,18 @@
 	"UPDATE secret_login SET " assignments,                                                                                \
 	        "UPDATE secret_role SET " assignments " WHERE name = ?2 AND (?3 OR (is_superuser = 0 AND mha_right = 0))"
 
+/* A row of the table policy needs no new schema version, and the previous release ignores it. */
+#define PROTECTION_ROW "'sql:protect_tables'"
+
 /* In the order of the columns that dialect_load() reads. */
-enum { STORED_DIALECT, STORED_ISOLATION, STORED_ALL };
+enum { STORED_DIALECT, STORED_ISOLATION, STORED_PROTECTION, STORED_ALL };
 static const struct {
 	const char *name, *database_sql, *role_sql;
 } stored[] = {
         [STORED_DIALECT] = {SETTING_DIALECT, UPDATES("dialect = ?1")},
         [STORED_ISOLATION] = {SETTING_DEFAULT_ISOLATION, UPDATES("isolation = ?1")},
+        [STORED_PROTECTION] = {SETTING_PROTECT_TABLES,
+                               "INSERT OR REPLACE INTO policy (name, value) VALUES (" PROTECTION_ROW ", coalesce(?1, 'off'))"},
         [STORED_ALL] = {"all", UPDATES("dialect = ?1, isolation = ?1")},
 };
 
@@ -80,7 +85,9 @@ void dialect_load(struct session *s, void (*cb)(struct session *s, const struct 
 	struct work_stmt st = {.sql = "SELECT coalesce((SELECT dialect FROM secret_role WHERE name = ?1),"
 	                              " (SELECT dialect FROM secret_login)),"
 	                              " coalesce((SELECT isolation FROM secret_role WHERE name = ?1),"
-	                              " (SELECT isolation FROM secret_login)) FROM (SELECT NULL AS isolation)",
+	                              " (SELECT isolation FROM secret_login)),"
+	                              " (SELECT value FROM policy WHERE name = " PROTECTION_ROW ")"
+	                              " FROM (SELECT NULL AS isolation)",
 	                       .params = &s->prepare.user,
 	                       .param_count = 1,
 	                       .returns_rows = true,
@@ -137,11 +144,15 @@ static int read_change(struct words *w, struct dialect_query *q, struct sqlerr *
 	while (q->setting < STORED_ALL && strcasecmp(name, stored[q->setting].name) != 0)
 		q->setting++;
 	if (q->setting == STORED_ALL && !(is_reset && strcasecmp(name, "all") == 0)) {
-		sqlerr_set(e, "0A000", "%s supports only SET and RESET of " SETTING_DIALECT " and " SETTING_DEFAULT_ISOLATION,
+		sqlerr_set(e, "0A000",
+		           "%s supports only SET and RESET of " SETTING_DIALECT ", " SETTING_PROTECT_TABLES
+		           " and " SETTING_DEFAULT_ISOLATION,
 		           q->s->op.in.st->tag);
 		sqlerr_hint(e, "Set other parameters in the session, or with options=-c in the connection string.");
 		return ERR_SQL;
 	}
+	if (q->role[0] != '\0' && stored[q->setting].role_sql == NULL)
+		return sqlerr_set(e, "0A000", "%s cannot be set for a role: use ALTER DATABASE", name);
 	if (!is_reset && (token_is_symbol(&w->t, '=') || token_is_word(&w->t, "TO"))) {
 		words_next(w);
 		is_reset = token_is_word(&w->t, "DEFAULT");

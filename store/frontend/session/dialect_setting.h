@@ -1,5 +1,5 @@
-/* The settings mha.dialect and default_transaction_isolation: a session's own value, else its role's, else the database's. The
- * last two are stored with the users and read once, when the session first needs them. */
+/* The settings mha.dialect, mha.protect_tables and default_transaction_isolation: a session's own value, else its role's, else
+ * the database's. The last two are stored in the system database and read once, when the session first needs them. */
 #ifndef STORE_FRONTEND_DIALECT_SETTING_H
 #define STORE_FRONTEND_DIALECT_SETTING_H
 

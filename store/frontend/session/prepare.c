@@ -31,8 +31,8 @@ struct statement_context prepare_context(const struct session *s)
 	if (cx.is_postgresql)
 		snprintf(cx.zone, sizeof(cx.zone), "%s%s", settings_get(&s->settings, SETTING_TIME_ZONE),
 		         strcmp(settings_get(&s->settings, "IntervalStyle"), "iso_8601") == 0 ? ZONE_ISO_INTERVALS : "");
-	else
-		cx.is_verbatim = strcmp(settings_get(&s->settings, SETTING_VERBATIM), "on") == 0;
+	cx.is_verbatim = !cx.is_postgresql && strcmp(settings_get(&s->settings, SETTING_VERBATIM), "on") == 0;
+	cx.protects_tables = !cx.is_postgresql && strcmp(settings_get(&s->settings, SETTING_PROTECT_TABLES), "on") == 0;
 	if (strcmp(order, "MDY") != 0)
 		snprintf(cx.zone + strlen(cx.zone), sizeof(cx.zone) - strlen(cx.zone), ";%s", order);
 	return cx;
@@ -43,7 +43,7 @@ static int translate(struct session *s, struct statement_cache *cache, struct st
 	struct statement_context cx = prepare_context(s);
 
 	if (s->prepare.is_sqlite)
-		cx = (struct statement_context){.zone = "UTC", .is_copy = true};
+		cx = (struct statement_context){.zone = "UTC", .protects_tables = cx.protects_tables, .is_copy = true};
 	if (s->prepare.declared != NULL) {
 		cx.param_oids = s->prepare.declared->oids;
 		cx.param_count = s->prepare.declared->param_count;
@@ -106,7 +106,8 @@ static bool shows_default(const struct prepare *p)
 
 	words_shown_name(p->text, name, sizeof(name));
 	return strcasecmp(name, SETTING_DIALECT) == 0 || strcasecmp(name, SETTING_ISOLATION) == 0 ||
-	       strcasecmp(name, SETTING_DEFAULT_ISOLATION) == 0 || strcasecmp(name, "all") == 0;
+	       strcasecmp(name, SETTING_DEFAULT_ISOLATION) == 0 || strcasecmp(name, SETTING_PROTECT_TABLES) == 0 ||
+	       strcasecmp(name, "all") == 0;
 }
 
 static void start(struct session *s, const struct sqlerr *failure)

@@ -150,6 +150,14 @@ const char *objects_sql(const struct shadow *sh, const char *name)
 	return "";
 }
 
+bool objects_have_word(const struct shadow *sh, const char *word)
+{
+	for (size_t i = 0; i < sh->rows.count; i++)
+		if (def_mentions(sh->rows.items[i].sql, word))
+			return true;
+	return false;
+}
+
 static int write_cb(void *arg, int action, const char *table, const char *column, const char *, const char *trigger)
 {
 	if (action == SQLITE_INSERT || action == SQLITE_UPDATE || action == SQLITE_DELETE)

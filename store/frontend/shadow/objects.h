@@ -30,6 +30,9 @@ json_t *objects_triggers_using(struct shadow *sh, const char *table, const char 
 /* The stored text of a table, view or index. Borrowed until the schema is loaded again; "": there is none. */
 const char *objects_sql(const struct shadow *sh, const char *name);
 
+/* A stored definition has this name or word. */
+bool objects_have_word(const struct shadow *sh, const char *word);
+
 /* What a statement can write, also through triggers and foreign keys: objects with table, column, is_trigger and action,
  * which is SQLITE_INSERT, SQLITE_UPDATE or SQLITE_DELETE. Returned. NULL: the shadow cannot prepare it. */
 json_t *objects_writes(struct shadow *sh, const char *sql);

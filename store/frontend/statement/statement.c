@@ -3,6 +3,9 @@
 #include "core/base/str.h"
 #include "store/frontend/ddl/ddl_plan.h"
 #include "store/frontend/pg/types.h"
+#include "store/frontend/shadow/catalog.h"
+#include "store/frontend/shadow/ownership.h"
+#include "store/frontend/statement/admission.h"
 #include "store/frontend/statement/canonical.h"
 #include "store/frontend/statement/columns.h"
 #include "store/frontend/statement/dialect.h"
@@ -124,7 +127,7 @@ enum statement_kind statement_kind_of(const char *sql, size_t len)
 
 bool statement_follows(const char *sql, size_t len)
 {
-	return first_token(sql, sql + len).kind != TOKEN_END;
+	return !token_is_blank(sql, sql + len);
 }
 
 bool statement_returns_rows(const struct statement *st)
@@ -279,6 +282,16 @@ static size_t count_year_last_dates(const char *sql, size_t len)
 	return count;
 }
 
+/* If SQLite's tokenizer ends the statement before ours does, the rest would run without having been looked at. */
+static int prepare_whole(struct shadow *sh, struct statement *st, size_t len, struct sqlerr *e)
+{
+	if (shadow_prepare(sh, st->sql, len, &st->info, e) != ERR_OK)
+		return ERR_SQL;
+	if (st->info.size < len && statement_follows(st->sql + st->info.size, len - st->info.size))
+		return sqlerr_set(e, "42601", "syntax error: the end of the statement is ambiguous");
+	return ERR_OK;
+}
+
 /* With SQLite's meaning. */
 static int read_rewritten(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len,
                           const struct token *first, struct statement *st, struct sqlerr *e)
@@ -294,7 +307,7 @@ static int read_rewritten(struct shadow *sh, const struct statement_context *cx,
 	}
 	st->sql = copy_text(d.sql.data, d.sql.len);
 	token_unnumber_params(st->sql, d.sql.len);
-	rc = shadow_prepare(sh, st->sql, d.sql.len, &st->info, e);
+	rc = prepare_whole(sh, st, d.sql.len, e);
 	rc = rc == ERR_OK ? quoted_names_check(sh, d.sql.data, d.sql.len, &st->has_quoted_strings, e) : rc;
 	if (rc == ERR_OK) {
 		st->size = (size_t)(first->at - sql) + d.size;
@@ -329,15 +342,13 @@ static int read_verbatim(struct shadow *sh, const char *sql, size_t len, const s
 
 	st->sql = copy_text(first->at, size);
 	token_unnumber_params(st->sql, size);
-	if (quoted_names_check_reserved(st->sql, size, e) != ERR_OK ||
-	    shadow_prepare(sh, st->sql, size, &st->info, e) != ERR_OK) {
+	if (quoted_names_check_reserved(st->sql, size, e) != ERR_OK || prepare_whole(sh, st, size, e) != ERR_OK) {
 		e->position += e->position > 0 ? token_position(sql, (size_t)(first->at - sql)) - 1 : 0;
 		statement_done(st);
 		return ERR_SQL;
 	}
-	st->sql[st->info.size] = '\0';
-	st->has_quoted_strings = quoted_names_have_strings(sh, st->sql, st->info.size);
-	st->size = (size_t)(first->at - sql) + st->info.size + (stop < sql + len ? 1 : 0);
+	st->has_quoted_strings = quoted_names_have_strings(sh, st->sql, size);
+	st->size = (size_t)(stop - sql) + (stop < sql + len ? 1 : 0);
 	fill_tag(st, *first, stop);
 	return ERR_OK;
 }
@@ -357,24 +368,8 @@ static int read_translated(struct shadow *sh, const struct statement_context *cx
 	return ERR_OK;
 }
 
-/* One of its names begins with one of the two prefixes. */
-static bool mentions(const struct token *first, const char *end, const char *a, const char *b)
-{
-	struct token t;
-
-	for (t = *first; t.kind != TOKEN_END && !token_is_symbol(&t, ';'); t = token_after(&t, end)) {
-		const char *name = t.at + (t.kind == TOKEN_QUOTED);
-
-		if ((t.kind == TOKEN_WORD || t.kind == TOKEN_QUOTED) &&
-		    ((t.len > strlen(a) && strncasecmp(name, a, strlen(a)) == 0) ||
-		     (t.len > strlen(b) && strncasecmp(name, b, strlen(b)) == 0)))
-			return true;
-	}
-	return false;
-}
-
-/* Clients' catalog queries use much of PostgreSQL's SQL, and do not depend on the dialect: what one way cannot read, the other
- * may. Queries of SQLite's own schema are written for SQLite. */
+/* Clients' catalog queries use much of PostgreSQL's SQL, so the sqlite dialect hands those that it cannot read to the translator.
+ * The opposite would answer a query with a meaning that its author did not ask for. */
 static int read_sql(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len,
                     const struct token *first, struct statement *st, struct sqlerr *e)
 {
@@ -385,33 +380,15 @@ static int read_sql(struct shadow *sh, const struct statement_context *cx, const
 
 	if (rc != ERR_OK && is_translated && e->position > 0)
 		e->position += token_position(sql, (size_t)(first->at - sql)) - 1;
-	if (rc != ERR_OK && is_query && strncmp(e->sqlstate, "22", 2) != 0) {
-		bool is_catalog = mentions(first, sql + len, "pg_", "information_"),
-		     is_own = is_translated && mentions(first, sql + len, "sqlite_", "pragma_");
-
-		if ((is_catalog || is_own) && (is_translated ? read_rewritten(sh, cx, sql, len, first, st, &ignored)
-		                                             : read_translated(sh, cx, &text, first, st, &ignored)) == ERR_OK)
-			rc = st->info.is_local || (is_own && st->info.is_readonly) ? ERR_OK : rc;
-	}
+	if (rc != ERR_OK && is_query && !is_translated && strncmp(e->sqlstate, "22", 2) != 0 &&
+	    catalog_is_wanted(text.at, (size_t)(token_statement_end(text.at, sql + len) - text.at)) &&
+	    read_translated(sh, cx, &text, first, st, &ignored) == ERR_OK && st->info.is_local)
+		rc = ERR_OK;
 	if (rc != ERR_OK)
 		statement_done(st);
 	else if (st->typing != NULL)
 		st->size += (size_t)(first->at - sql);
 	return rc;
-}
-
-/* Comments end as in SQLite. Where PostgreSQL's would go on, text that was commented out would run. */
-static int check_comments(const char *sql, const struct token *first, const char *end, struct sqlerr *e)
-{
-	for (struct token t = token_next(sql, end); t.kind != TOKEN_END; t = token_next(t.at + t.len, end)) {
-		if (t.at > first->at && token_is_symbol(&t, ';'))
-			break;
-		if (t.kind == TOKEN_SPACE && token_is_nested_comment(t.at, end))
-			return sqlerr_set(e, "0A000", "nested comments are not supported: use -- for the outer one");
-		if (t.kind == TOKEN_SPACE && token_is_open_comment(t.at, end))
-			return sqlerr_set(e, "42601", "unterminated /* comment");
-	}
-	return ERR_OK;
 }
 
 static int read_any_sql(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len,
@@ -437,24 +414,31 @@ static int read_any_sql(struct shadow *sh, const struct statement_context *cx, c
 	return rc;
 }
 
+/* A table that exists is not created again, and a comment changes no type. */
+static bool may_break_types(const struct statement *st)
+{
+	return !st->info.is_local && strcmp(st->tag, "CREATE TABLE") != 0 && strcmp(st->tag, "COMMENT") != 0;
+}
+
 int statement_read_in(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len, struct statement *ret,
                       struct sqlerr *e)
 {
-	const char *end = sql + len, *tag = "", *stop;
+	const char *end = sql + len, *tag = "";
 	struct token first = first_token(sql, end);
-	struct statement st = {0};
-	int rc;
+	const char *stop = token_statement_end(first.at, end);
+	struct statement st = {.kind = kind_of(&first, end, &tag)};
 
-	if (cx->is_postgresql && check_comments(sql, &first, end, e) != ERR_OK)
+	if (admission_check_text(sh, cx, sql, stop, e) != ERR_OK)
 		return ERR_SQL;
-	st.kind = kind_of(&first, end, &tag);
 	if (st.kind == STATEMENT_SQL) {
-		rc = read_any_sql(sh, cx, sql, len, &first, &st, e);
-		if (rc != ERR_OK)
-			return rc;
+		if (admission_check_verb(sql, &first, e) != ERR_OK || read_any_sql(sh, cx, sql, len, &first, &st, e) != ERR_OK)
+			return ERR_SQL;
+		if (cx->protects_tables && may_break_types(&st) && ownership_check(sh, st.sql, &st.info, e) != ERR_OK) {
+			statement_done(&st);
+			return ERR_SQL;
+		}
 		st.info.schema = shadow_version(sh);
 	} else {
-		stop = token_statement_end(first.at, end);
 		st.sql = copy_text(first.at, (size_t)(stop - first.at));
 		st.size = (size_t)(stop - sql) + (stop < end ? 1 : 0);
 		str_copy(st.tag, sizeof(st.tag), tag);

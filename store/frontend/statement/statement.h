@@ -63,6 +63,7 @@ struct statement_context {
 	const uint32_t *param_oids; /* as the client declared them; 0: not declared */
 	unsigned param_count;
 	bool is_verbatim; /* mha.verbatim, in the sqlite dialect */
+	bool protects_tables; /* mha.protect_tables, in the sqlite dialect */
 	bool is_copy;     /* it may give values to an identity column */
 };
 

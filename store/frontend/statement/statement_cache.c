@@ -89,6 +89,7 @@ static void set_key(struct statement_cache *c, const struct statement_context *c
 	if (cx->is_verbatim)
 		buf_add(&c->key, "", 1);
 	buf_add(&c->key, cx->is_postgresql ? "\0p" : "\0s", 2);
+	buf_add(&c->key, &cx->protects_tables, 1);
 	buf_add(&c->key, cx->zone, strlen(cx->zone) + 1);
 	if (cx->is_postgresql && cx->param_count > 0)
 		buf_add(&c->key, cx->param_oids, cx->param_count * sizeof(*cx->param_oids));

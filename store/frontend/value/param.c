@@ -16,6 +16,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistr.h>
 #include <strings.h>
 #include <uuid/uuid.h>
 
@@ -284,11 +285,24 @@ static int decode_binary(uint32_t oid, const char *data, size_t len, struct buf 
 	}
 }
 
+int type_check_utf8(const char *text, size_t len, struct sqlerr *e)
+{
+	const uint8_t *invalid = u8_check((const uint8_t *)text, len);
+
+	if (invalid == NULL)
+		return ERR_OK;
+	sqlerr_set(e, "22021", "invalid byte sequence for encoding \"UTF8\": 0x%02x", *invalid);
+	sqlerr_hint(e, "Convert the text to UTF-8, for example with iconv.");
+	return ERR_SQL;
+}
+
 static int check_text(const struct dq_value *v, struct sqlerr *e)
 {
-	if (v->type == DQ_TEXT && memchr(v->u.s.data, '\0', v->u.s.len) != NULL)
+	if (v->type != DQ_TEXT)
+		return ERR_OK;
+	if (memchr(v->u.s.data, '\0', v->u.s.len) != NULL)
 		return sqlerr_set(e, "22021", "text parameter contains a zero byte: send it as bytea");
-	return ERR_OK;
+	return type_check_utf8(v->u.s.data, v->u.s.len, e);
 }
 
 int type_decode_param(uint32_t oid, int format, const char *data, size_t len, struct buf *scratch, struct dq_value *ret,
@@ -429,5 +443,5 @@ int array_decode_param(uint32_t oid, int format, const char *data, size_t len, s
 	ret->type = DQ_TEXT;
 	ret->u.s.data = data;
 	ret->u.s.len = len;
-	return rc;
+	return rc == ERR_OK ? check_text(ret, e) : rc;
 }

@@ -4,6 +4,9 @@
 
 #include "store/frontend/pg/types.h"
 
+/* Errors: 22021. */
+[[nodiscard]] int type_check_utf8(const char *text, size_t len, struct sqlerr *e);
+
 /* A client's parameter as a value for dqlite. format 0: text, 1: binary. data is NULL for SQL's NULL. The value points into
  * data or scratch (what had to be decoded is appended there; it may move later values of the same scratch, so give each
  * parameter its own). Errors: 22P02, 22P03, 22003, 22021, 0A000. */

@@ -1,0 +1,79 @@
+#include "store/frontend/statement/admission.h"
+
+#include "store/frontend/shadow/objects.h"
+#include "store/frontend/text/table_def.h"
+#include "store/frontend/text/token_step.h"
+#include "store/frontend/value/param.h"
+
+#include <stdcountof.h>
+#include <string.h>
+#include <unistr.h>
+
+/* Earlier releases stored names that are not UTF-8. Such an object can still be read, exported and renamed. */
+static bool is_stored_name(const struct shadow *sh, const struct token *t)
+{
+	json_auto_t *name = token_is_name(t) ? def_name(t, false) : nullptr;
+
+	return name != nullptr && objects_have_word(sh, json_string_value(name));
+}
+
+static int check_encoding(const struct shadow *sh, const char *sql, const char *stop, struct sqlerr *e)
+{
+	if (u8_check((const uint8_t *)sql, (size_t)(stop - sql)) == nullptr)
+		return ERR_OK;
+	for (struct token t = token_next(sql, stop); t.kind != TOKEN_END; t = token_next(t.at + t.len, stop))
+		if (type_check_utf8(t.at, t.len, e) != ERR_OK && !is_stored_name(sh, &t))
+			return ERR_SQL;
+	return ERR_OK;
+}
+
+/* Comments end as in SQLite. Where PostgreSQL's would go on, text that was commented out would run, and where they would end
+ * earlier, text would vanish. */
+static int check_comments(bool is_postgresql, const char *at, const char *stop, struct sqlerr *e)
+{
+	struct token_comments comments = token_comments(at, stop);
+
+	if (comments.hides_line) {
+		sqlerr_set(e, "42601", "a -- comment contains a carriage return without a line feed");
+		sqlerr_hint(e, "End the lines with LF or CR LF.");
+		return ERR_SQL;
+	}
+	if (is_postgresql && comments.is_nested)
+		return sqlerr_set(e, "0A000", "nested comments are not supported: use -- for the outer one");
+	if (is_postgresql && comments.is_open)
+		return sqlerr_set(e, "42601", "unterminated /* comment");
+	return ERR_OK;
+}
+
+int admission_check_text(const struct shadow *sh, const struct statement_context *cx, const char *sql, const char *stop,
+                         struct sqlerr *e)
+{
+	size_t len = (size_t)(stop - sql);
+	struct token last = {};
+
+	if (check_encoding(sh, sql, stop, e) != ERR_OK)
+		return ERR_SQL;
+	if (cx->is_verbatim || (memchr(sql, '\r', len) == nullptr && memchr(sql, '/', len) == nullptr))
+		return ERR_OK;
+	for (struct token t = token_next(sql, stop); t.kind != TOKEN_END; t = token_next_behind(&last, t.at + t.len, stop)) {
+		if (t.kind != TOKEN_SPACE)
+			last = t;
+		else if (check_comments(cx->is_postgresql, t.at, stop, e) != ERR_OK)
+			return ERR_SQL;
+	}
+	return ERR_OK;
+}
+
+int admission_check_verb(const char *sql, const struct token *first, struct sqlerr *e)
+{
+	static const char *const verbs[] = {"SELECT",  "INSERT",  "UPDATE", "DELETE",  "WITH",    "VALUES",   "TABLE", "MERGE",
+	                                    "REPLACE", "CREATE",  "ALTER",  "DROP",    "COMMENT", "TRUNCATE", "LOCK",  "SET",
+	                                    "VACUUM",  "ANALYZE", "PRAGMA", "REINDEX", "EXPLAIN", "ATTACH",   "DETACH"};
+
+	if (token_is_symbol(first, '(') || token_is_one_of(first, verbs, countof(verbs)))
+		return ERR_OK;
+	sqlerr_set(e, "42601", "syntax error at or near \"%.*s\"",
+	           (int)str_border(first->at, first->len < 64 ? first->len : 64), first->at);
+	e->position = token_position(sql, (size_t)(first->at - sql));
+	return ERR_SQL;
+}
