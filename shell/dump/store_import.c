@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistr.h>
 
 #define BATCH_VALUES 2048 /* a row has no more */
 #define BATCH_BYTES  ((size_t)1 << 20)
@@ -22,6 +23,8 @@ struct import {
 	PGconn *conn;
 	struct progress progress;
 	int64_t tables, rows, rows_total;
+	bool normalizes;     /* the store speaks the postgresql dialect */
+	struct buf selected; /* ", a, b": what the current table stores of each column of VALUES */
 
 	/* The next INSERT. Parameters are binary, so that every value arrives exactly. */
 	struct buf sql, bytes;
@@ -38,7 +41,67 @@ static int run_statement(void *arg, const char *sql, struct err *e)
 	return sql_connection_check(im->sh, PQexec(im->conn, sql), sql, e);
 }
 
+/* The first value that a query returns is `expected`. */
+static bool answers(struct import *im, const char *sql, const char *expected)
+{
+	PGresult *result = PQexec(im->conn, sql);
+	bool is_same = PQntuples(result) > 0 && strcmp(PQgetvalue(result, 0, 0), expected) == 0;
+
+	PQclear(result);
+	return is_same;
+}
+
 /* --- rows --- */
+
+static int add_selected(void *arg, sqlite3_stmt *row, struct err *)
+{
+	buf_printf(arg, ", %s", sqlite3_column_text(row, 0));
+	return ERR_OK;
+}
+
+/* The store converts each value to its column's type as it inserts it, so no foreign key acts on the change. A rowid is always
+ * an integer, and a table behind a virtual one has no types. */
+static int select_columns(struct import *im, const struct script_table *t, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT coalesce((SELECT printf('mha_fit(column%d, %%Q, %%Q, %%Q)', c.type, c.name, coalesce((SELECT v.sql"
+	        " FROM sqlite_schema v WHERE c.type GLOB 'enum_*' AND v.name = '_mha_enum_' || CAST(substr(c.type, 6) AS "
+	        "int)), ''))"
+	        " FROM pragma_table_info(%Q) c WHERE %d AND printf('\"%%w\"', c.name) = %Q AND c.type <> ''"
+	        " AND (NOT c.pk OR EXISTS (SELECT 1 FROM pragma_index_list(%Q) WHERE origin = 'pk'))), 'column%d')";
+	const char *column = t->columns.data;
+	int rc = ERR_OK;
+
+	for (int n = 1; rc == ERR_OK && n <= t->column_count; n++, column += strlen(column) + 1)
+		rc = script_query(im->source, sqlite3_mprintf(sql, n, t->name, !t->is_prefilled, column, t->name, n),
+		                  add_selected, &im->selected, e);
+	return rc;
+}
+
+static int begin_insert(struct import *im, const struct script_table *t, struct err *e)
+{
+	char *head;
+
+	if (im->normalizes && im->selected.len == 0 && select_columns(im, t, e) != ERR_OK)
+		return ERR_SQL;
+	head = sqlite3_mprintf("INSERT INTO \"%w\" (%s) ", t->name, t->list.data);
+	buf_puts(&im->sql, head);
+	sqlite3_free(head);
+	if (im->normalizes)
+		buf_printf(&im->sql, "SELECT%s FROM (", im->selected.data + 1);
+	buf_puts(&im->sql, "VALUES ");
+	return ERR_OK;
+}
+
+static int check_encoding(sqlite3_stmt *row, int column, struct err *e)
+{
+	const unsigned char *text = sqlite3_column_text(row, column);
+
+	if (u8_check(text, (size_t)sqlite3_column_bytes(row, column)) == NULL)
+		return ERR_OK;
+	return err_set(e, ERR_SQL, "column \"%s\" contains text that is not UTF-8: convert it, or store it as a blob",
+	               sqlite3_column_name(row, column));
+}
 
 static int flush(struct import *im, struct err *e)
 {
@@ -48,6 +111,8 @@ static int flush(struct import *im, struct err *e)
 
 	if (im->value_count == 0)
 		return ERR_OK;
+	if (im->normalizes)
+		buf_puts(&im->sql, ")");
 	for (int i = 0; i < im->param_count; at += im->lengths[i++])
 		im->params[i] = at;
 	rc = sql_connection_check(im->sh,
@@ -106,17 +171,15 @@ static int add_row(void *arg, const struct script_table *t, sqlite3_stmt *row, s
 	bool is_full = im->value_count + t->column_count > BATCH_VALUES || im->bytes.len >= BATCH_BYTES;
 	int rc = is_full ? flush(im, e) : ERR_OK;
 
+	if (rc == ERR_OK && im->value_count == 0)
+		rc = begin_insert(im, t, e);
 	if (rc != ERR_OK)
 		return rc;
-	if (im->value_count == 0) {
-		char *head = sqlite3_mprintf("INSERT INTO \"%w\" (%s) VALUES ", t->name, t->list.data);
-
-		buf_puts(&im->sql, head);
-		sqlite3_free(head);
-	}
 	for (int i = 0; i < t->column_count; i++) {
 		int type = sqlite3_column_type(row, i);
 
+		if (type == SQLITE_TEXT && check_encoding(row, i, e) != ERR_OK)
+			return ERR_SQL;
 		buf_puts(&im->sql, i > 0 ? "," : im->value_count > 0 ? ",(" : "(");
 		if (type == SQLITE_NULL)
 			buf_puts(&im->sql, "NULL");
@@ -136,6 +199,7 @@ static int end_table(void *arg, const struct script_table *t, struct err *e)
 	struct import *im = arg;
 	int rc = flush(im, e);
 
+	buf_clear(&im->selected);
 	if (rc == ERR_OK && !t->is_prefilled && im->sh->out.format == OUT_TABLE && !progress_is_wanted(im->sh))
 		shell_say("sent table %s (%" PRId64 " of %" PRId64 " rows)", t->name, im->rows, im->rows_total);
 	return rc;
@@ -163,16 +227,41 @@ static int count_table(void *arg, const struct script_table *t, struct err *e)
 	return ERR_OK;
 }
 
-static int send_all(struct import *im, struct err *e)
+static bool has_sqlite_tables(struct import *im)
+{
+	return !answers(im,
+	                "SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT "
+	                "GLOB "
+	                "'mha_*' AND name <> 'client_commit' AND NOT instr(sql, '\"dialect\":\"postgresql\"')",
+	                "0");
+}
+
+/* Programs in the sqlite dialect must write the forms that their tables now have, unless the store has older rows. */
+static int send_and_mark(struct import *im, struct err *e)
 {
 	const struct script_sink sink = {run_statement, add_row, end_table, im, .skips_reserved = true};
+	bool is_all_canonical = im->normalizes && !has_sqlite_tables(im);
+	int rc = script_write(im->source, &sink, e);
+
+	if (rc == ERR_OK && is_all_canonical && has_sqlite_tables(im))
+		rc = run_statement(im, SQL_MARK_NORMALIZED, e);
+	return rc;
+}
+
+static int send_all(struct import *im, struct err *e)
+{
 	int rc = script_each_table(im->source, count_table, im, e);
 
-	PQclear(PQexec(im->conn, "SET mha.verbatim = on")); /* a node that refuses this converts no values */
+	if (rc == ERR_OK)
+		rc = run_statement(im, "RESET mha.dialect", e);
+	im->normalizes = !answers(im, "SHOW mha.dialect", "sqlite");
+	PQclear(PQexec(im->conn, "SET mha.protect_tables = off")); /* a node that refuses this protects none */
+	if (rc == ERR_OK)
+		rc = run_statement(im, "SET mha.dialect = 'sqlite'; SET mha.verbatim = on", e);
 	if (rc == ERR_OK)
 		rc = run_statement(im, "BEGIN; PRAGMA defer_foreign_keys = ON", e);
 	if (rc == ERR_OK)
-		rc = script_write(im->source, &sink, e);
+		rc = send_and_mark(im, e);
 	if (rc != ERR_OK)
 		return err_wrap(e, "nothing was imported");
 	return run_statement(im, "COMMIT", e);
@@ -210,6 +299,7 @@ static int import(struct shell *sh, const struct options *o, sqlite3 *source, st
 	PQfinish(im->conn);
 	buf_done(&im->sql);
 	buf_done(&im->bytes);
+	buf_done(&im->selected);
 	free(im);
 	return rc;
 }

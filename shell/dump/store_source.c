@@ -1,6 +1,7 @@
 #include "shell/dump/store_source.h"
 
 #include "core/base/str.h"
+#include "core/sql/token.h"
 #include "shell/dump/store_script.h"
 #include "store/frontend/function/function.h"
 
@@ -20,28 +21,18 @@ static bool begins_with(const char *text, const char *prefix)
 	return strncasecmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Skips white space, comments and a byte order mark. */
-static const char *skip_blanks(const char *p)
+static const char *skip_blanks(const char *p, const char *end)
 {
-	for (;;) {
-		p += strspn(p, " \t\r\n");
-		if (str_bom_len(p) > 0)
-			p += str_bom_len(p);
-		else if (begins_with(p, "--"))
-			p += strcspn(p, "\n");
-		else if (begins_with(p, "/*") && strstr(p + 2, "*/") != NULL)
-			p = strstr(p + 2, "*/") + 2;
-		else
-			return p;
-	}
+	return token_next_solid(p, end).at;
 }
 
 bool source_is_dump(const char *text)
 {
 	static const char first[] = "PRAGMA foreign_keys=OFF;";
+	const char *end = text + strlen(text);
 
-	text = skip_blanks(text);
-	return begins_with(text, first) && begins_with(skip_blanks(text + strlen(first)), "BEGIN TRANSACTION;");
+	text = skip_blanks(text, end);
+	return begins_with(text, first) && begins_with(skip_blanks(text + strlen(first), end), "BEGIN TRANSACTION;");
 }
 
 /* --- checks --- */
@@ -139,16 +130,28 @@ static int run_statement(sqlite3 *db, const char *sql, bool is_strict, const cha
 	return rc;
 }
 
+static int check_line_ends(const char *text, const char *end, struct err *e)
+{
+	for (struct token t = token_next(text, end); t.kind != TOKEN_END; t = token_next(t.at + t.len, end))
+		if (t.kind == TOKEN_SPACE && token_comments(t.at, end).hides_line)
+			return err_set(e, ERR_SQL,
+			               "a -- comment contains a carriage return without a line feed: end the lines with LF or "
+			               "CR LF");
+	return ERR_OK;
+}
+
 static int load_text(const char *text, bool is_strict, sqlite3 **ret, struct err *e)
 {
 	size_t line = 1;
-	const char *tail = text;
+	const char *tail = text, *end = text + strlen(text);
 
+	if (check_line_ends(text, end, e) != ERR_OK)
+		return ERR_SQL;
 	if (sqlite3_open(":memory:", ret) != SQLITE_OK)
 		return err_set(e, ERR_NOMEM, "out of memory");
 	sqlite3_limit(*ret, SQLITE_LIMIT_ATTACHED, 0); /* the text may not open files */
 	sqlite3_create_function(*ret, "unistr", 1, SQLITE_UTF8, NULL, unistr, NULL, NULL);
-	for (const char *at = skip_blanks(text); *at != '\0'; at = skip_blanks(tail)) {
+	for (const char *at = skip_blanks(text, end); *at != '\0'; at = skip_blanks(tail, end)) {
 		if (run_statement(*ret, at, is_strict, &tail, e) == ERR_OK)
 			continue;
 		while (text < at)
