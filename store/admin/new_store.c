@@ -10,8 +10,11 @@
 static int write_settings(struct dq_sync *mha, const char *dialect, struct err *e)
 {
 	const struct dq_value param = dq_param_text(dialect);
+	int rc = dq_sync_exec(mha, "UPDATE secret_login SET dialect = ?1", &param, 1, e);
 
-	return dq_sync_exec(mha, "UPDATE secret_login SET dialect = ?1", &param, 1, e);
+	if (rc != ERR_OK)
+		return rc;
+	return dq_sync_exec(mha, "INSERT INTO policy (name, value) VALUES ('sql:protect_tables', 'on')", nullptr, 0, e);
 }
 
 int new_store_fill(uint64_t id, const char *address, const char *dir, const char *dialect, struct err *e)

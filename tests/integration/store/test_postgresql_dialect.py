@@ -271,7 +271,7 @@ def test_the_session_overrides_the_role_and_the_role_the_database(trio):  # noqa
                 assert c.execute("SHOW mha.dialect").fetchone() == ("postgresql",)
                 assert answer(c, "ALTER DATABASE config SET mha.dialect = 'mysql'").sqlstate == "22023"
                 assert answer(c, "ALTER ROLE nobody SET mha.dialect TO sqlite").sqlstate == "42704"
-                assert answer(c, "SELECT total(1) FROM sqlite_master").sqlstate is None
+                assert answer(c, "SELECT total(1) FROM sqlite_master").sqlstate == "42883"
             admin.execute(f'CREATE ROLE "{user}"')
             admin.execute(f'ALTER ROLE "{user}" SET mha.dialect TO sqlite')
             assert dialect() == "sqlite"
