@@ -12,6 +12,8 @@ static int write_settings(struct dq_sync *mha, const char *dialect, struct err *
 	const struct dq_value param = dq_param_text(dialect);
 	int rc = dq_sync_exec(mha, "UPDATE secret_login SET dialect = ?1", &param, 1, e);
 
+	if (rc == ERR_OK) /* what ALTER DATABASE ... RESET returns to */
+		rc = dq_sync_exec(mha, "INSERT INTO policy (name, value) VALUES ('sql:initial_dialect', ?1)", &param, 1, e);
 	if (rc != ERR_OK)
 		return rc;
 	return dq_sync_exec(mha, "INSERT INTO policy (name, value) VALUES ('sql:protect_tables', 'on')", nullptr, 0, e);

@@ -10,9 +10,12 @@
 
 #define SYSTEM_DATABASE 1
 
-#define UPDATES(assignments)                                                                                                   \
-	"UPDATE secret_login SET " assignments,                                                                                \
-	        "UPDATE secret_role SET " assignments " WHERE name = ?2 AND (?3 OR (is_superuser = 0 AND mha_right = 0))"
+#define UPDATES(of_database, of_role)                                                                                          \
+	"UPDATE secret_login SET " of_database,                                                                                \
+	        "UPDATE secret_role SET " of_role " WHERE name = ?2 AND (?3 OR (is_superuser = 0 AND mha_right = 0))"
+
+/* RESET ALL must not give SQLite's meaning to a cluster that was created with PostgreSQL's (store/admin/new_store.c). */
+#define DATABASE_DIALECT "dialect = coalesce(?1, (SELECT value FROM policy WHERE name = 'sql:initial_dialect'))"
 
 /* A row of the table policy needs no new schema version, and the previous release ignores it. */
 #define PROTECTION_ROW "'sql:protect_tables'"
@@ -22,11 +25,11 @@ enum { STORED_DIALECT, STORED_ISOLATION, STORED_PROTECTION, STORED_ALL };
 static const struct {
 	const char *name, *database_sql, *role_sql;
 } stored[] = {
-        [STORED_DIALECT] = {SETTING_DIALECT, UPDATES("dialect = ?1")},
-        [STORED_ISOLATION] = {SETTING_DEFAULT_ISOLATION, UPDATES("isolation = ?1")},
+        [STORED_DIALECT] = {SETTING_DIALECT, UPDATES(DATABASE_DIALECT, "dialect = ?1")},
+        [STORED_ISOLATION] = {SETTING_DEFAULT_ISOLATION, UPDATES("isolation = ?1", "isolation = ?1")},
         [STORED_PROTECTION] = {SETTING_PROTECT_TABLES,
                                "INSERT OR REPLACE INTO policy (name, value) VALUES (" PROTECTION_ROW ", coalesce(?1, 'off'))"},
-        [STORED_ALL] = {"all", UPDATES("dialect = ?1, isolation = ?1")},
+        [STORED_ALL] = {"all", UPDATES(DATABASE_DIALECT ", isolation = ?1", "dialect = ?1, isolation = ?1")},
 };
 
 /* A statement on the system database; it outlives the call that starts it. */

@@ -82,12 +82,25 @@ def test_a_wrong_choice_creates_nothing(make):
     assert json.loads(init(node).stdout)["dialect"] == "postgresql"
 
 
-@pytest.mark.parametrize("stored, dialect", [("DEFAULT", "sqlite"), ("sqlite", "sqlite"), ("postgresql", "postgresql")])
+@each_dialect
+def test_a_reset_returns_to_the_dialect_that_the_cluster_was_created_with(make, dialect):
+    node = make()
+    node.init(*CHOICES[dialect])
+    other, = set(CHOICES) - {dialect}
+    for reset in "RESET ALL", "RESET mha.dialect", "SET mha.dialect TO DEFAULT":
+        node.shell("sql", "-c", f"ALTER DATABASE config SET mha.dialect = {other}")
+        assert dialect_of(node) == other
+        node.shell("sql", "-c", "ALTER DATABASE config " + reset)
+        assert dialect_of(node) == dialect
+
+
+@pytest.mark.parametrize("stored, dialect", [(None, "sqlite"), ("sqlite", "sqlite"), ("postgresql", "postgresql")])
 def test_a_restored_store_keeps_its_dialect(make, stored, dialect):
     """The releases up to 0.5 stored none."""
     old, new = make(1), make(2)
     old.init()
-    old.shell("sql", "-c", f"ALTER DATABASE config SET mha.dialect = {stored}")
+    with psycopg.connect(host=str(old.dir / "run"), port=old.peer_port + 2, dbname="mha", application_name="mha-control", autocommit=True) as c:
+        c.execute("UPDATE secret_login SET dialect = %s", (stored,))
     backup = json.loads(old.shell("-f", "json", "store", "backup").stdout)["path"]
     old.stop()
     assert json.loads(init(new, "--restore", backup).stdout)["dialect"] == dialect == dialect_of(new)
