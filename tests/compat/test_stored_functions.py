@@ -23,7 +23,8 @@ pytestmark = [pytest.mark.long, pytest.mark.seconds(1800)]
 TABLE = "CREATE TABLE account (id int, name text, load float8, doc jsonb)"
 INDEX = "CREATE UNIQUE INDEX IF NOT EXISTS by_name ON account (lower(name))"
 DEFINITIONS = f"""{TABLE}; {INDEX};
-    ALTER TABLE account ADD kind text GENERATED ALWAYS AS (upper(doc ->> 'kind')) STORED, ADD CHECK (name ~ '^\\w+$'), ALTER doc SET DEFAULT to_jsonb(lower('É'));
+    ALTER TABLE account ADD kind text GENERATED ALWAYS AS (upper(doc ->> 'kind')) STORED,
+        ADD CHECK (name ~ '^\\w+$'), ALTER doc SET DEFAULT to_jsonb(lower('É'));
     CREATE VIEW found AS SELECT name, kind FROM account WHERE name ILIKE 'ö%';
     INSERT INTO account (name, doc) VALUES ('Ömer', '{{"kind": "é"}}')"""
 
@@ -70,10 +71,12 @@ def test_the_first_use_needs_every_node_and_says_so():
             warnings = []
             c.add_notice_handler(lambda notice: warnings.append(notice.message_primary))
             c.execute(TABLE)
-            c.execute("ALTER TABLE account ADD CHECK (id + 1 > 0 AND name LIKE '_%'), ADD at timestamp(3) DEFAULT now(), ALTER id TYPE int USING id * 2")
+            c.execute("ALTER TABLE account ADD CHECK (id + 1 > 0 AND name LIKE '_%'), ADD at timestamp(3) DEFAULT now()")
+            c.execute("ALTER TABLE account ALTER id TYPE int USING id * 2")
             plain.execute("CREATE TABLE copied AS SELECT id::text::inet FROM account")
             plain.execute("SET mha.verbatim = on")
-            for client, sql in [(c, INDEX), (c, "ALTER TABLE account ADD CHECK (doc ? 'a')"), (c, "ALTER TABLE account ALTER name SET DEFAULT md5('')"),
+            for client, sql in [(c, INDEX), (c, "ALTER TABLE account ADD CHECK (doc ? 'a')"),
+                                (c, "ALTER TABLE account ALTER name SET DEFAULT md5('')"),
                                 (c, "CREATE OR REPLACE VIEW v AS SELECT upper(name) FROM account"),
                                 (plain, "CREATE TABLE other (x DEFAULT (\"mha_pg_md5\" /**/ ('')))"),
                                 (plain, "CREATE TRIGGER t AFTER INSERT ON account BEGIN SELECT mha_pg_md5(''); END")]:
@@ -128,7 +131,8 @@ def test_old_definitions_keep_their_meaning_and_the_way_back(tmp_path):
         install(node, STORED)
         cluster.write("upgraded again")
         with session(node) as c:
-            assert c.execute("SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 'small'").fetchone() == ("CHECK ((number + 1 < 9))",)
+            shown = c.execute("SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 'small'").fetchone()
+            assert shown == ("CHECK ((number + 1 < 9))",)
     with store_cluster(1) as cluster:
         node, = cluster.form()
         node.do("DROP TABLE t")

@@ -118,7 +118,7 @@ static uint32_t scalar_of(uint32_t oid)
 
 const char *coerce_zone(const struct translator *t, uint32_t oid)
 {
-	return scalar_of(oid) == OID_TIMESTAMPTZ ? t->zone_sql : "'UTC'";
+	return scalar_of(oid) == OID_TIMESTAMPTZ || scalar_of(oid) == OID_INTERVAL ? t->zone_sql : "'UTC'";
 }
 
 /* Reading a date from text also needs the session's order of dates. */
@@ -126,7 +126,7 @@ static const char *conversion_zone(const struct translator *t, uint32_t from, ui
 {
 	bool is_text = from == OID_UNKNOWN || sqltype_is_string(from);
 
-	if (from == to)
+	if (from == to || (from == OID_INTERVAL && to == OID_TIME))
 		return "'UTC'";
 	if (to == OID_TIMESTAMPTZ || (is_text && (to == OID_TIMESTAMP || to == OID_DATE || to == OID_TIME)))
 		return t->zone_sql;

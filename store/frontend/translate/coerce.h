@@ -28,8 +28,8 @@ struct expr coerce_from_element(struct translator *t, const char *sql, uint32_t 
 
 const char *coerce_to_json(struct translator *t, struct expr x);
 
-/* The time zone in which a value of the type is shown, as SQL. It is the session's only where that matters, so that a schema
- * can store the expression, and every session's query matches an index on it. */
+/* The time zone, with IntervalStyle, in which a value of the type is shown, as SQL. It is the session's only where that
+ * matters, so that a schema can store the expression, and every session's query matches an index on it. */
 const char *coerce_zone(const struct translator *t, uint32_t oid);
 
 #endif

@@ -134,7 +134,7 @@ void stored_check(struct translator *t, const char *sql, enum stored_place place
 	else if (has_time && (place == STORED_CHECK || place == STORED_KEY))
 		refuse(t, "the current date or time", place, "Compare with a column that has DEFAULT now(), or use a trigger.");
 	else if (place != STORED_DEFAULT && has_local_time(sql))
-		refuse(t, "an expression with the session's local date or time", place,
+		refuse(t, "an expression with the session's interval style or local date or time", place,
 		       "Convert with AT TIME ZONE 'UTC', or add hours instead of days. Do not cast text to a "
 		       "date.");
 	else

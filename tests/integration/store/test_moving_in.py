@@ -212,7 +212,8 @@ def test_a_dump_loads_with_psql_on_a_follower(trio, reference, tmp_path):  # noq
         try:
             subprocess.run(["pg_dump", "-d", reference.info.dsn, "-f", tmp_path / "dump", *options], check=True)
             done = trio[1].psql("-q", "-c", "SET mha.dialect = postgresql", "-f", tmp_path / "dump")
-            assert done.returncode == 0 and done.stderr == "", done.stderr
+            complaints = [line for line in done.stderr.splitlines() if "can no longer be downgraded" not in line]  # an index has lower()
+            assert done.returncode == 0 and complaints == [], done.stderr
             with trio[2].pg3(options=DIALECT) as store, store.transaction(), reference.transaction():
                 compare((store, reference), [sql for line in AFTER_THE_LOAD.strip().splitlines() for sql in line.split("; ")])
                 assert answer(store, "INSERT INTO seeded DEFAULT VALUES RETURNING id").rows == [[b"8"]]

@@ -129,14 +129,15 @@ def test_a_query_uses_the_index_in_any_time_zone(both):
     ("CREATE INDEX ON t ((tz AT TIME ZONE 'Europe/Paris'))", "time zone other than UTC"),
     ("CREATE INDEX ON t (exp(f))", "power or logarithm"),
     ("ALTER TABLE t ADD g float8 GENERATED ALWAYS AS (f ^ 0.3) STORED", "power or logarithm"),
-    ("CREATE INDEX ON t ((tz::date))", "session's local date or time"),
-    ("CREATE INDEX ON t ((s::date))", "session's local date or time"),
-    ("ALTER TABLE t ADD CHECK (tz + interval '1 day' > tz)", "session's local date or time"),
+    ("CREATE INDEX ON t ((tz::date))", "local date or time"),
+    ("CREATE INDEX ON t ((s::date))", "local date or time"),
+    ("ALTER TABLE t ADD CHECK (tz + interval '1 day' > tz)", "local date or time"),
     ("ALTER TABLE t ADD CHECK (tz < clock_timestamp())", "current date or time"),
-    ("ALTER TABLE t ADD CHECK (tz > DATE '2020-01-01')", "session's local date or time"),
+    ("ALTER TABLE t ADD CHECK (tz > DATE '2020-01-01')", "local date or time"),
     ("ALTER TABLE t ADD CHECK (s ~ '^(?!-)')", "regular expression"),
-    ("CREATE VIEW v AS SELECT concat(tz) FROM t", "session's local date or time"),
-    ("CREATE VIEW v AS SELECT to_json(tz) FROM t", "session's local date or time"),
+    ("CREATE INDEX ON t (((at - at)::text))", "session's interval style"),
+    ("CREATE VIEW v AS SELECT concat(tz) FROM t", "local date or time"),
+    ("CREATE VIEW v AS SELECT to_json(tz) FROM t", "local date or time"),
     ("CREATE VIEW v AS SELECT avg(id) FROM t", "without a scale"),
 ])
 def test_what_depends_on_the_session_or_the_host_is_refused(both, sql, words):
@@ -216,11 +217,13 @@ def test_the_catalog_shows_the_users_text_with_the_present_names(both):
                                  "SELECT pg_get_viewdef('v')") for text, in ours.execute(sql)]
     ours = both[0]
     ours.execute("""
-        CREATE TABLE vm (q int CONSTRAINT a CHECK ("vm"."q" + 1 > 0), name text, year date, tags int[], g text GENERATED ALWAYS AS (upper(name)) STORED,
+        CREATE TABLE vm (q int CONSTRAINT a CHECK ("vm"."q" + 1 > 0), name text, year date, tags int[],
+                         g text GENERATED ALWAYS AS (upper(name)) STORED,
                          CONSTRAINT b CHECK (name LIKE '*/name%' OR extract(year FROM year) > tags[q] /* why */ AND tags @> ARRAY[q]));
         CREATE TABLE host (name text);
         CREATE INDEX i ON vm (lower(name) DESC, q, (q * 2)) WHERE name ~ '^a';
-        CREATE VIEW v AS SELECT vm.name, h.name AS host, (SELECT max(q) FROM (SELECT q FROM vm) s) AS vm FROM vm JOIN host h ON h.name ILIKE vm.name;""")
+        CREATE VIEW v AS SELECT vm.name, h.name AS host, (SELECT max(q) FROM (SELECT q FROM vm) s) AS vm
+            FROM vm JOIN host h ON h.name ILIKE vm.name;""")
     assert shown() == [
         "CHECK ((q + 1 > 0))", "CHECK ((name LIKE '*/name%' OR extract(year FROM year) > tags[q] AND tags @> ARRAY[q]))",
         "CREATE INDEX i ON public.vm USING btree (lower(name) DESC, q, (q * 2)) WHERE (name ~ '^a')", "upper(name)",
@@ -244,8 +247,8 @@ STORABLE = {
        " array_position array_remove series inet_within set_masklen",
     4: "math pad extract trunc json_get json_set array_contains", 5: "add", 6: "collect", 7: "cast math",
 }
-ARGUMENTS = ["NULL", "0", "1", "-1", "7", "2147483647", "-2147483647", "9223372036854775807", "1e999", "0.5", "''", "x'ff00'", "'x'", "'/'", "'^'", "'0'",
-             "'{'", "'{1,NULL}'", "'[1]'", "'UTC'", "'day'", "'2024-01-31 10:00:00'", "'1 mon'", "'10.0.0.1/8'",
+ARGUMENTS = ["NULL", "0", "1", "-1", "7", "2147483647", "-2147483647", "9223372036854775807", "1e999", "0.5", "''", "x'ff00'", "'x'", "'/'",
+             "'^'", "'0'", "'{'", "'{1,NULL}'", "'[1]'", "'UTC'", "'day'", "'2024-01-31 10:00:00'", "'1 mon'", "'10.0.0.1/8'",
              *map(str, [16, 17, 23, 25, 701, 869, 1007, 1042, 1082, 1083, 1114, 1184, 1185, 1186, 1700, 3802])]
 
 
