@@ -124,7 +124,7 @@ def test_an_object_in_sqlites_notation_goes_only_with_a_column_that_it_uses(stor
             for name in NAMES:
                 with store.transaction(force_rollback=True):
                     store.execute(f'ALTER TABLE pool DROP COLUMN "{name}" CASCADE')
-                    fatal += [] if answer(store, "SELECT 1 FROM sqlite_master WHERE instr(sql, 'sought') > 0").rows else [name]
+                    fatal += [] if store.execute("SELECT 1 FROM sqlite_master WHERE sql LIKE '%sought%'").fetchall() else [name]
         assert fatal == used_columns(schema), schema
 
 
