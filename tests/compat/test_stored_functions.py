@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import pathlib
 import sqlite3
 import subprocess
 import sys
@@ -13,7 +14,7 @@ import pytest
 import backups
 import contents
 import released
-from lab import REPO, Lab
+from lab import REPO, Lab, wait_for
 from storebackups import restore, save
 from storecluster import store_cluster
 from storenode import BIN, STORED
@@ -223,7 +224,7 @@ def test_the_status_tells_why_and_long_term_backups_stay_a_record_of_their_own()
         lab.store_sql(f"SET mha.dialect = postgresql; {TABLE}; {INDEX}")
         reason = "not possible, because a table, index or view that calls the store's own functions has raised the store to schema version 15"
         assert reason in contents.shell(lab, "store", "status").stdout
-        released.wait_for("the controller to notice", lambda: reason in contents.shell(lab, "node", "list").stdout)
+        wait_for("the controller to notice", lambda: reason in contents.shell(lab, "node", "list").stdout)
 
         released.unpack(released.PREVIOUS, "long-term.tar.xz", lab.dir, "--exclude=n1")
         contents.shell(lab, "backup", "init", *backups.prepare(lab), "--force", timeout=backups.WAIT_S)
@@ -231,3 +232,9 @@ def test_the_status_tells_why_and_long_term_backups_stay_a_record_of_their_own()
         assert recorded() == [(15,)] and released.repository_owner(lab).items() >= {"weeks": "8", "months": "12"}.items()
         contents.shell(lab, "-y", "backup", "set", "keep_monthly=24", timeout=backups.WAIT_S)
         assert recorded() == [(14,), (15,)]
+
+        released.stop(lab, "n1")
+        released.install_programs(lab, old_programs())
+        lab.start("n1")
+        log = pathlib.Path(lab.dir, "n1/log/mhad.log")
+        wait_for("the previous release to refuse", lambda: "the store has schema version 15" in log.read_text())
