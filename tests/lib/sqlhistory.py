@@ -35,7 +35,8 @@ WORDS = {"cmp": ["=", "<>", "<>", "<", ">="], "like": ["'é%'", "'a%'", "'_'", "
 RULES = {
     "bool": ["<T> <cmp> <T>", "<int> <cmp> <int>", "<text> <cmp> <text>", "<T> IS NOT NULL", "<T> IS DISTINCT FROM <T>", "<bool> OR <bool>",
              "NOT <bool>", "<int> IN (1, 2, <int>)", "<int> NOT BETWEEN 4 AND <int>", "<text> NOT LIKE <like>", "<text> NOT ILIKE <like>",
-             "<text> ~ <regex>", "<text> !~* <regex>", "<jsonb> ? 'a'", "NOT <jsonb> @> <jsonb>", "<inet> <<= '10.0.0.0/8'", "<jsonb> ->> 'a' <> '1'"],
+             "<text> ~ <regex>", "<text> !~* <regex>", "<jsonb> ? 'a'", "NOT <jsonb> @> <jsonb>", "<inet> <<= '10.0.0.0/8'",
+             "<jsonb> ->> 'a' <> '1'"],
     "int": ["<int> + 1", "<int> * <int>", "<int> % 3", "length(<text>)", "abs(<int>)", "- <int>", "greatest(<int>, <int>)", "<bool>::int"],
     "text": ["lower(<text>)", "upper(<text>)", "lower(<text>)", "left(<text>, <int>::int)", "<text> || <text>", "<int>::text", "trim(<text>)",
              "<jsonb> ->> 'a'", "<jsonb> #>> '{a,b}'", "replace(<text>, 'a', 'É')"],

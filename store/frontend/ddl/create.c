@@ -74,6 +74,16 @@ int create_table(struct planner *p)
 
 /* --- indexes --- */
 
+/* SQLite would take such a key for the name of a column. */
+static bool is_string(const char *sql)
+{
+	struct words w = words_start(sql, 0);
+
+	while (token_is_symbol(&w.t, '('))
+		words_next(&w);
+	return words_skip(&w).kind == TOKEN_STRING && words_at_item_end(&w);
+}
+
 /* A column, a function call or an expression in parentheses. Adds its name to `names`. NULL: an error. */
 static const char *read_index_key(struct planner *p, const json_t *table, bool is_unique, json_t *names)
 {
@@ -93,7 +103,12 @@ static const char *read_index_key(struct planner *p, const json_t *table, bool i
 	expr = planner_format(p, "%.*s", (int)(last.at + last.len - first.at), first.at);
 	if (is_unique && key_type_check_expression(p, table, expr) != ERR_OK)
 		return NULL;
-	return define_translate(p, table, expr, sqltype_of(0), STORED_KEY);
+	expr = define_translate(p, table, expr, sqltype_of(0), STORED_KEY);
+	if (expr != NULL && is_string(expr)) {
+		planner_refuse(p, "an index key that is a constant string", "Use (true).");
+		return NULL;
+	}
+	return expr;
 }
 
 static int read_index_keys(struct planner *p, const json_t *table, bool is_unique, json_t *names, struct buf *out)

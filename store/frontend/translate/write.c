@@ -352,12 +352,6 @@ static const char *refuse_repeated_keys(struct translator *t, const struct query
 	const char *keys = conflict_keys(t, q->conflict, in->table, name, &where);
 	size_t i;
 
-	for (i = 0; i < q->conflict->set.count; i++) {
-		const struct target *target = q->conflict->set.items[i];
-
-		if (column_use_in_expression(keys, target->name) && !names_column_of(target->term, target->name))
-			refuse(t, "changing the conflict key in an upsert of several rows", "Insert one row at a time.");
-	}
 	for (i = 0; i < in->table->column_count; i++) {
 		const struct relation_column *c = &in->table->columns[i];
 
@@ -371,6 +365,13 @@ static const char *refuse_repeated_keys(struct translator *t, const struct query
 			omitted = sql_format(t, "%s, (%s) AS %s", omitted, c->default_sql != NULL ? c->default_sql : "NULL",
 			                     sql_quote(t, c->name, '"'));
 		}
+	}
+	for (i = 0; i < q->conflict->set.count; i++) {
+		const struct target *target = q->conflict->set.items[i];
+		bool is_key = column_use_in_expression(keys, target->name) || column_use_in_expression(generated, target->name);
+
+		if (is_key && !names_column_of(target->term, target->name))
+			refuse(t, "changing the conflict key in an upsert of several rows", "Insert one row at a time.");
 	}
 	/* A key equals itself unless it contains NULL. */
 	return sql_format(t,

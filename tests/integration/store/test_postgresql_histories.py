@@ -35,26 +35,14 @@ def in_any_order(result):
     return result._replace(rows=sorted(result.rows, key=repr))
 
 
-def depends_on_the_plan(sql, failure):
-    """Only one of the two systems has failed."""
-    sqlstate = failure.sqlstate
-    if "update or delete on table" in failure.message:  # RESTRICT and the other actions run in any order; step() looks for orphans
-        return True
-    if sqlstate == "23505":  # an UPDATE checks a unique key after each row, in any order of the rows
-        return " x SET " in sql
-    if sqlstate in ("42P10", "42P22"):  # constants are folded before an index is chosen, and before its collation
-        return " ON CONFLICT " in sql or sql.startswith(SCHEMA_CHANGES)
-    return sqlstate.startswith("22") and " WHERE " in sql  # an operand that the result does not need may fail
-
-
-def verdict(sql, ours, theirs):
-    if ours.sqlstate and theirs.sqlstate:
-        return "both failed"
-    if ours.sqlstate in ("0A000", "42883", "42P10") or ours.sqlstate == "42804" and " TYPE " in sql:
-        return "refused"
-    if ours.sqlstate or theirs.sqlstate:
-        return "plan" if depends_on_the_plan(sql, ours if ours.sqlstate else theirs) else "wrong"
-    return "same" if in_any_order(ours) == in_any_order(theirs) else "wrong"
+def is_refusal(sql, sqlstate):
+    if sqlstate == "42804":  # the default does not fit the new type
+        return " TYPE " in sql
+    if sqlstate == "42701":  # two columns differ only in case
+        return sql.startswith("CREATE VIEW")
+    if sqlstate == "21000":  # a key is repeated, though WHERE may skip its rows
+        return " DO UPDATE " in sql
+    return sqlstate in ("0A000", "42883", "42P10")
 
 
 class Comparison:
@@ -71,14 +59,40 @@ class Comparison:
         ours, theirs = (contents(c, sql) for c in self.connections)
         return next(((a, b) for a, b in zip(ours, theirs) if a != b), None)
 
+    def depends_on_the_plan(self, sql, ours, theirs):
+        """Only one of the two systems has failed."""
+        failure = ours if ours.sqlstate else theirs
+        if "update or delete on table" in failure.message:  # RESTRICT and the other actions run in any order
+            return ours.sqlstate or answer(self.connections[0], ORPHANS).rows == []
+        if ours.sqlstate == "23505" and re.search(r"ON CONFLICT \(.*\) WHERE .* DO ", sql):  # it fits a partial index and a whole one
+            return True
+        if failure.sqlstate == "23505":  # an UPDATE checks a unique key after each row, in any order of the rows
+            return " x SET " in sql
+        if ours.sqlstate:  # an operand that the result does not need may fail
+            return ours.sqlstate.startswith("22")
+        if theirs.sqlstate in ("42P10", "42P22"):  # constants are folded before an index or a collation is chosen
+            return True
+        if not theirs.sqlstate.startswith("22"):
+            return False
+        answer(self.connections[1], "ROLLBACK TO one")
+        is_constant = answer(self.connections[1], "EXPLAIN " + sql).sqlstate == theirs.sqlstate  # it fails even if no row needs it
+        return is_constant or theirs.sqlstate == "22003" and " WHERE " in sql
+
+    def verdict(self, sql, ours, theirs):
+        if ours.sqlstate and theirs.sqlstate:
+            return "both failed"
+        if is_refusal(sql, ours.sqlstate):
+            return "refused"
+        if ours.sqlstate or theirs.sqlstate:
+            return "plan" if self.depends_on_the_plan(sql, ours, theirs) else "wrong"
+        return "same" if in_any_order(ours) == in_any_order(theirs) else "wrong"
+
     def step(self, history, sql):
         """The verdict, and the difference if it is wrong."""
         ours, theirs = (answer(c, sql) for c in self.connections)
-        outcome = verdict(sql, ours, theirs)
+        outcome = self.verdict(sql, ours, theirs)
         if outcome == "refused":
             self.reasons[re.sub(r'".*"|\(.*|: .*', "", ours.message[8:])[:70]] += 1
-        if outcome == "plan" and theirs.sqlstate == "23503" and answer(self.connections[0], ORPHANS).rows != []:
-            outcome = "wrong"
         if outcome != "same":
             return outcome, (ours, theirs)
         if ours.tag.startswith(b"SELECT") or ours.tag.endswith(b" 0"):  # the next comparison would show a change
@@ -92,8 +106,7 @@ class Comparison:
 
     def follow(self, seed):
         """Most histories are one transaction, which is faster. Every eighth commits its statements."""
-        commits = seed % 8 == 0
-        keep, undo = ("COMMIT; BEGIN", "ROLLBACK; BEGIN") if commits else ("RELEASE one; SAVEPOINT one", "ROLLBACK TO one")
+        keep = "COMMIT; BEGIN; SAVEPOINT one" if seed % 8 == 0 else "RELEASE one; SAVEPOINT one"
         history, done = sqlhistory.History(seed), []
         self.run("BEGIN; SAVEPOINT one")
         for _ in range(LENGTH):
@@ -103,7 +116,7 @@ class Comparison:
             if outcome == "wrong":
                 break
             if outcome != "same":
-                self.run(undo)
+                self.run("ROLLBACK TO one")
             elif not sql.startswith("SELECT"):
                 self.run(keep)
                 done.append(sql)

@@ -130,3 +130,16 @@ def test_an_upsert_cannot_move_a_row_to_the_key_of_a_later_one(store, reference)
     assert [outcome(c, sql.format("(1), (2)", "2")) for c in (store, reference)] == ["0A000", "21000"]
     for rows, value in ("(1)", "2"), ("(1), (2)", "excluded.id"):
         assert outcome(store, sql.format(rows, value)) == outcome(reference, sql.format(rows, value))
+
+
+@pytest.mark.parametrize("rows", ["('a'), ('A')", "('a'), ('b')"])
+def test_an_upsert_finds_a_repeated_key_in_a_generated_column(store, reference, rows):  # noqa: F811
+    sql = f"""CREATE TABLE k (name text, n int DEFAULT 1, key text GENERATED ALWAYS AS (lower(name) || n::text) STORED UNIQUE);
+        INSERT INTO k (name) VALUES ('B'); INSERT INTO k (name) VALUES {rows} ON CONFLICT (key) DO UPDATE SET name = excluded.name RETURNING *"""
+    assert outcome(store, sql) == outcome(reference, sql)
+    assert outcome(store, sql.replace("excluded.name", "'a'")) == "0A000"
+
+
+def test_a_constant_key_is_no_column(store):  # noqa: F811
+    sql = "CREATE TABLE k (name text); CREATE UNIQUE INDEX ON k (({})); INSERT INTO k VALUES ('a'), ('b')"
+    assert [outcome(store, sql.format(key)) for key in ("'name'::text", "lower('name')", "true", "1")] == ["0A000", "23505", "23505", "23505"]
