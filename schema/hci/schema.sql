@@ -82,14 +82,17 @@ CREATE INDEX IF NOT EXISTS vms_by_host ON vms (host_id);
 CREATE INDEX IF NOT EXISTS volumes_by_vm ON volumes (vm_id);
 CREATE INDEX IF NOT EXISTS volume_replicas_by_disk ON volume_replicas (disk_id);
 
--- In MiB, because PostgreSQL's sum of BIGINT is a NUMERIC, which the subquery of a view cannot return.
 DROP VIEW IF EXISTS host_capacity;
 CREATE VIEW host_capacity AS
 SELECT h.name,
        h.state,
        h.cpu_cores,
-       (SELECT coalesce(sum(v.cpu_cores), 0) FROM vms v WHERE v.host_id = h.id AND v.power = 'on') AS cpu_cores_used,
-       h.memory_bytes / 1048576 AS memory_mib,
-       (SELECT coalesce(sum(CAST(v.memory_bytes / 1048576 AS INTEGER)), 0) FROM vms v WHERE v.host_id = h.id AND v.power = 'on') AS memory_mib_used,
-       (SELECT coalesce(sum(CAST(d.size_bytes / 1048576 AS INTEGER)), 0) FROM disks d WHERE d.host_id = h.id AND d.health = 'ok') AS disk_mib
-FROM hosts h;
+       sum(part.cpu_cores) AS cpu_cores_used,
+       h.memory_bytes,
+       sum(part.memory_bytes) AS memory_bytes_used,
+       sum(part.disk_bytes) AS disk_bytes
+FROM hosts h
+JOIN (SELECT id AS host_id, 0 AS cpu_cores, 0 AS memory_bytes, 0 AS disk_bytes FROM hosts
+      UNION ALL SELECT host_id, cpu_cores, memory_bytes, 0 FROM vms WHERE power = 'on'
+      UNION ALL SELECT host_id, 0, 0, size_bytes FROM disks WHERE health = 'ok') part ON part.host_id = h.id
+GROUP BY h.name, h.state, h.cpu_cores, h.memory_bytes;

@@ -189,9 +189,9 @@ def test_the_example_schema_loads_twice(make, dialect):
     with connect(node) as c:
         assert c.execute("INSERT INTO vms (name, host_id, cpu_cores, memory_bytes, power) VALUES ('new', 1, 2, 4294967296, 'on') "
                          "RETURNING id, is_ha").fetchall() == [(5, True)]
-        capacity = c.execute("SELECT name, cpu_cores_used, memory_mib_used, disk_mib FROM host_capacity ORDER BY name").fetchall()
-        disks = (1920383410176 >> 20) + (3840755982336 >> 20)
-        assert [[int(v) for v in row[1:]] for row in capacity] == [[6, 12288, disks], [12, 40960, disks], [0, 0, disks]]
+        capacity = c.execute("SELECT name, cpu_cores_used, memory_bytes_used, disk_bytes FROM host_capacity ORDER BY name").fetchall()
+        disks = 1920383410176 + 3840755982336
+        assert [[int(v) for v in row[1:]] for row in capacity] == [[6, 12 << 30, disks], [12, 40 << 30, disks], [0, 0, disks]]
         with pytest.raises(psycopg.errors.ForeignKeyViolation):
             c.execute("DELETE FROM networks WHERE name = 'tenant-a'")
 
