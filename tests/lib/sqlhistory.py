@@ -78,6 +78,7 @@ class History:
         self.random = random.Random(seed)
         self.pick = self.random.choice
         self.schema = []
+        self.renamed = []  # a new table of that name would have constraints that PostgreSQL numbers across tables
         self.targets = {}  # of ON CONFLICT, for each index
 
     def chance(self, share):
@@ -94,7 +95,10 @@ class History:
 
     def new_name(self, names, used):
         taken = {item.name if self.chance(0.3) else item.name.lower() for item in used}
-        return self.pick([name for name in names if name not in taken and name.lower() not in taken])
+        return self.pick([name for name in names if name not in taken and name.lower() not in taken] or [f"t{self.random.randrange(10**9)}"])
+
+    def new_relation(self):
+        return self.new_name([name for name in RELATIONS if name not in self.renamed], self.schema)
 
     def tables(self):
         return [r for r in self.schema if not r.is_view]
@@ -194,7 +198,7 @@ class History:
 
     def create_table(self):
         key = column_of(self.pick(NAMES), self.pick(["integer", "integer", "bigint"]))
-        table = Relation(self.new_name(RELATIONS, self.schema), False, [key], [], [], [], [])
+        table = Relation(self.new_relation(), False, [key], [], [], [], [])
         items = [f"{identifier(key.name)} {key.declaration} {self.pick(['PRIMARY KEY', 'PRIMARY KEY', 'NOT NULL UNIQUE'])}"]
         for _ in range(self.random.randint(2, 5)):
             column, text = self.column_definition(table)
@@ -226,7 +230,8 @@ class History:
     def rename(self):
         table = self.pick(self.tables())
         if self.chance(0.3):
-            return f"ALTER TABLE {self.name(table)} RENAME TO {identifier(self.new_name(RELATIONS, self.schema))}"
+            self.renamed.append(table.name)
+            return f"ALTER TABLE {self.name(table)} RENAME TO {identifier(self.new_relation())}"
         return f"ALTER TABLE {self.name(table)} RENAME {self.name(self.pick(table.columns))} TO {identifier(self.new_name(NAMES, table.columns))}"
 
     def create_index(self):
@@ -249,7 +254,7 @@ class History:
         values += [self.subquery("int", scope)] * self.chance(0.2)
         targets = ", ".join(f"{value} AS {identifier(name)}" for value, name in zip(values, self.random.sample(NAMES, 4)))
         where = self.maybe(0.4, f" WHERE {self.condition(scope)}")
-        return f"CREATE VIEW {identifier(self.new_name(RELATIONS, self.schema))} AS SELECT {targets} FROM {source}{where}"
+        return f"CREATE VIEW {identifier(self.new_relation())} AS SELECT {targets} FROM {source}{where}"
 
     def drop(self):
         relation = self.pick(self.schema)

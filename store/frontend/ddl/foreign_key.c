@@ -169,6 +169,17 @@ static bool sets_dropped_default(const json_t *table, const json_t *part)
 	return false;
 }
 
+static bool sets_generated_column(const json_t *table, const json_t *part)
+{
+	const json_t *names = json_object_get(part, "columns");
+	bool sets = strpbrk(def_text(part, "update"), "cnd") != NULL || strpbrk(def_text(part, "delete"), "nd") != NULL;
+
+	for (size_t i = 0; sets && i < json_array_size(names); i++)
+		if (table_def_part(table, "g", json_string_value(json_array_get(names, i))) != NULL)
+			return true;
+	return false;
+}
+
 int foreign_key_define(struct planner *p, json_t *table, json_t *part)
 {
 	const json_t *names = json_object_get(part, "columns");
@@ -188,6 +199,8 @@ int foreign_key_define(struct planner *p, json_t *table, json_t *part)
 	if (def_is(part, "match", "full") && json_array_size(names) > 1)
 		return planner_refuse(p, "MATCH FULL on several columns",
 		                      "Make the columns NOT NULL, or add a CHECK constraint.");
+	if (!p->is_skipped && sets_generated_column(table, part))
+		return sqlerr_set(p->e, "42601", "invalid action for foreign key constraint containing generated column");
 	if (sets_dropped_default(table, part))
 		return planner_refuse(p, "SET DEFAULT for a column whose default was dropped from a large table",
 		                      "Use SET NULL.");

@@ -143,3 +143,9 @@ def test_an_upsert_finds_a_repeated_key_in_a_generated_column(store, reference, 
 def test_a_constant_key_is_no_column(store):  # noqa: F811
     sql = "CREATE TABLE k (name text); CREATE UNIQUE INDEX ON k (({})); INSERT INTO k VALUES ('a'), ('b')"
     assert [outcome(store, sql.format(key)) for key in ("'name'::text", "lower('name')", "true", "1")] == ["0A000", "23505", "23505", "23505"]
+
+
+@pytest.mark.parametrize("action", ["ON UPDATE CASCADE", "ON DELETE SET NULL", "ON DELETE CASCADE"])
+def test_no_action_can_set_a_generated_column(store, reference, action):  # noqa: F811
+    sql = f"CREATE TABLE k (id int PRIMARY KEY); CREATE TABLE r (n int, v int GENERATED ALWAYS AS (n + 1) STORED REFERENCES k {action})"
+    assert outcome(store, sql) == outcome(reference, sql)
