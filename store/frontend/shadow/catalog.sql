@@ -118,9 +118,13 @@ INSERT INTO pg_catalog.pg_attrdef (oid, adrelid, adnum, adbin)
 
 INSERT INTO pg_catalog.pg_class (oid, relname, relnamespace, relowner, relfilenode, reltuples, relpersistence, relkind, relnatts, relispopulated, relreplident)
   SELECT oid, name, 2200, 10, oid, 1, 'p', 'S', 3, 1, 'n' FROM pg_catalog.mha_sequence WHERE is_relation;
+-- Like pg_sequence, but also with those that are no relation (statement/idiom.c).
+CREATE TABLE pg_catalog.mha_identity (relid INTEGER, attnum INTEGER, seqstart INTEGER, seqincrement INTEGER, seqmax INTEGER, seqmin INTEGER, seqcache INTEGER, seqcycle BOOLEAN);
+INSERT INTO pg_catalog.mha_identity
+  SELECT relid, attnum, start, 1, coalesce(note->>'max', CASE type WHEN 21 THEN 32767 WHEN 23 THEN 2147483647 ELSE 9223372036854775807 END), coalesce(note->>'min', 1), 1, 0
+  FROM pg_catalog.mha_sequence;
 INSERT INTO pg_catalog.pg_sequence (seqrelid, seqtypid, seqstart, seqincrement, seqmax, seqmin, seqcache, seqcycle)
-  SELECT oid, type, start, 1, coalesce(note->>'max', CASE type WHEN 21 THEN 32767 WHEN 23 THEN 2147483647 ELSE 9223372036854775807 END), coalesce(note->>'min', 1), 1, 0
-  FROM pg_catalog.mha_sequence WHERE is_relation;
+  SELECT oid, type, seqstart, seqincrement, seqmax, seqmin, seqcache, seqcycle FROM pg_catalog.mha_sequence JOIN pg_catalog.mha_identity USING (relid) WHERE is_relation;
 INSERT INTO pg_catalog.pg_sequences (schemaname, sequencename, sequenceowner, data_type, start_value, min_value, max_value, increment_by, cycle, cache_size, last_value)
   SELECT 'public', s.name, 'mha', format_type(s.type, NULL), s.start, q.seqmin, q.seqmax, 1, 0, 1, NULL
   FROM pg_catalog.mha_sequence s JOIN pg_catalog.pg_sequence q ON q.seqrelid = s.oid;

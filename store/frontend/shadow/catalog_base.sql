@@ -76,11 +76,6 @@ INSERT INTO pg_catalog.mha_type VALUES
   (3807, '_jsonb', -1, 0, 'b', 'A', 0, 3802, 0, 'array_in', 'i', 'x', 0, 'jsonb[]'),
   (4089, 'regnamespace', 4, 1, 'b', 'N', 0, 0, 4090, 'regnamespacein', 'i', 'p', 0, 'regnamespace');
 
--- An identity column's options, as json (type 114) for SQLAlchemy.
-CREATE TABLE pg_catalog.mha_identity (options "pg_type 114 TEXT");
-INSERT INTO pg_catalog.mha_identity VALUES (json_object('always', json('false'), 'start', 1, 'increment', 1, 'minvalue', 1,
-  'maxvalue', 9223372036854775807, 'cache', 1, 'cycle', json('false')));
-
 -- The catalogue's own relations.
 INSERT INTO pg_catalog.pg_class (oid, relname, relnamespace, relowner, relpersistence, relkind, relnatts, relispopulated, relreplident)
   SELECT t.oid, t.name, t.namespace, 10, 'p', t.kind, (SELECT count(*) FROM pragma_table_info(iif(t.namespace = 11, '', 'info_') || t.name, n.nspname)), 1, 'n'

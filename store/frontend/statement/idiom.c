@@ -17,6 +17,11 @@ static const struct idiom {
         {"(i.keys).x", "i.keys_x"},
         {"(result.keys).x", "result.keys_x"},
         {"pg_catalog.pg_get_keywords() WHERE", "pg_catalog.mha_keyword WHERE"},
+        /* SQLAlchemy 1.4: the sequence of a table of the sqlite dialect is no relation */
+        {"FROM pg_catalog.pg_sequence s JOIN pg_catalog.pg_class c on s.seqrelid = c.\"oid\" WHERE c.relkind = 'S'"
+         " AND a.attidentity != '' AND s.seqrelid ="
+         " pg_catalog.pg_get_serial_sequence(a.attrelid::regclass::text, a.attname)::regclass::oid",
+         "FROM pg_catalog.mha_identity s WHERE a.attidentity != '' AND s.relid = a.attrelid AND s.attnum = a.attnum"},
         /* pgcli and psql, on columns that refer to no function or operator */
         {"COALESCE(proallargtypes::regtype[], proargtypes::regtype[])::text[]", "coalesce(proargnames, proargnames)"},
         {"o.amopopr::pg_catalog.regoperator", "o.amopopr::text"},

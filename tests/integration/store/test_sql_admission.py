@@ -174,6 +174,18 @@ def test_the_captured_catalog_queries_are_answered(node):
     assert {name: a.message for name, a in answers.items() if a.sqlstate} == {}
 
 
+@pytest.mark.parametrize("dialect", DIALECTS)
+def test_sqlalchemy_finds_the_identities_of_both_dialects(node, dialect):
+    sql = re.search(r"(?ms)^-- 35 [^\n]*\n(.*?);\n", (REPO / "tests/data/catalog/statements.sql").read_text())[1]
+    with trial(node, "sqlite") as c:
+        c.execute("CREATE TABLE plain (id INTEGER PRIMARY KEY, n INTEGER); SET LOCAL mha.dialect = postgresql")
+        c.execute("CREATE TABLE typed (id int GENERATED ALWAYS AS IDENTITY (START WITH 5) PRIMARY KEY, n int)")
+        c.execute(f"SET LOCAL mha.dialect = {dialect}")
+        for table, expected in (("plain", (False, 1, 2**63 - 1)), ("typed", (True, 5, 2**31 - 1))):
+            identity, other = (row[-1] for row in c.execute(sql.replace("16386", f"'{table}'::regclass")))
+            assert ((identity["always"], identity["start"], identity["maxvalue"]), other) == (expected, None)
+
+
 def test_the_listings_of_psql_and_the_shell_are_answered(node):
     assert node.psql("-c", "ALTER DATABASE config SET mha.dialect = postgresql").returncode == 0
     try:
