@@ -24,7 +24,7 @@ void copy_set_where(const struct copy *c, uint64_t line, const char *column, con
 	if (value == NULL || (size_t)n >= sizeof(e->where))
 		return;
 	memcpy(shown, value->data, str_border(value->data, value->len < sizeof(shown) ? value->len : sizeof(shown) - 1));
-	if (copy_find_invalid(shown, strlen(shown)) == NULL)
+	if (str_is_utf8(shown))
 		snprintf(e->where + n, sizeof(e->where) - (size_t)n, ": \"%s\"", shown);
 }
 
@@ -38,13 +38,9 @@ static int fail_line(const struct copy *c, const struct copy_field *shown, struc
 
 static int check_encoding(const char *data, size_t len, struct sqlerr *e)
 {
-	const char *invalid = copy_find_invalid(data, len);
-
-	if (invalid == NULL)
-		return ERR_OK;
-	sqlerr_set(e, "22021", "invalid byte sequence for encoding \"UTF8\": 0x%02x", (unsigned char)*invalid);
-	sqlerr_hint(e, "Convert the file to UTF-8, for example with iconv.");
-	return ERR_SQL;
+	if (strnlen(data, len) < len)
+		return sqlerr_set(e, "22021", "invalid byte sequence for encoding \"UTF8\": 0x00");
+	return type_check_utf8(data, len, e);
 }
 
 /* COPY TO writes a REAL in a NUMERIC column with up to 17 digits, and that must load again. */

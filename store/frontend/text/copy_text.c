@@ -3,7 +3,6 @@
 #include "store/frontend/pg/types.h"
 
 #include <string.h>
-#include <unistr.h>
 
 /* --- in --- */
 
@@ -29,14 +28,6 @@ size_t copy_scan_line(struct copy_scan *scan, const struct copy_format *f, const
 		}
 	}
 	return 0;
-}
-
-const char *copy_find_invalid(const char *data, size_t len)
-{
-	size_t before_nul = strnlen(data, len);
-	const char *invalid = (const char *)u8_check((const uint8_t *)data, before_nul);
-
-	return invalid == NULL && before_nul < len ? data + before_nul : invalid;
 }
 
 bool copy_is_end(const char *line, size_t len)

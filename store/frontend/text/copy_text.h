@@ -18,9 +18,6 @@ struct copy_scan {
  * (call again with more). */
 size_t copy_scan_line(struct copy_scan *scan, const struct copy_format *f, const char *data, size_t len);
 
-/* The first byte that is NUL or not UTF-8; NULL: there is none. */
-const char *copy_find_invalid(const char *data, size_t len);
-
 /* "\." alone: nothing follows. */
 bool copy_is_end(const char *line, size_t len);
 

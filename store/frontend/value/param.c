@@ -16,8 +16,8 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistr.h>
 #include <strings.h>
+#include <unistr.h>
 #include <uuid/uuid.h>
 
 static void set_int(struct dq_value *v, int64_t i)
@@ -345,17 +345,14 @@ static void put_real(struct buf *out, double f)
 		type_put_real(out, f);
 }
 
-static int put_text(struct buf *out, const struct dq_value *v, struct sqlerr *e)
+/* type_decode_param() has checked that it is UTF-8. */
+static void put_text(struct buf *out, const struct dq_value *v)
 {
-	json_t *text = json_stringn(v->u.s.len > 0 ? v->u.s.data : "", v->u.s.len);
-	char *quoted = text != NULL ? json_dumps(text, JSON_ENCODE_ANY) : NULL;
+	json_auto_t *text = json_stringn_nocheck(v->u.s.len > 0 ? v->u.s.data : "", v->u.s.len);
+	char *quoted = json_dumps(text, JSON_ENCODE_ANY);
 
-	json_decref(text);
-	if (quoted == NULL)
-		return sqlerr_set(e, "22021", "array parameter contains invalid UTF-8");
 	buf_puts(out, quoted);
 	free(quoted);
-	return ERR_OK;
 }
 
 /* One element as the client sent it; data NULL: NULL. */
@@ -374,7 +371,7 @@ static int put_element(struct buf *out, uint32_t oid, int format, const char *da
 	else if (rc == ERR_OK && v.type == DQ_FLOAT)
 		put_real(out, v.u.f);
 	else if (rc == ERR_OK && v.type == DQ_TEXT)
-		rc = put_text(out, &v, e);
+		put_text(out, &v);
 	else if (rc == ERR_OK)
 		rc = sqlerr_set(e, "0A000", "arrays of bytea are not supported: send each value as a separate parameter");
 	buf_done(&scratch);
