@@ -31,7 +31,7 @@ struct function {
 	unsigned flags;
 };
 extern const struct function number_functions[], string_functions[], pattern_functions[], time_functions[], json_functions[],
-        array_functions[], inet_functions[], fit_functions[], identifier_functions[];
+        array_functions[], inet_functions[], fit_functions[];
 extern const struct function fit_public; /* its name has no prefix */
 
 int aggregate_register(sqlite3 *db);

@@ -7,7 +7,6 @@
 #include "store/frontend/text/type_name.h"
 #include "store/frontend/value/input.h"
 
-#include <string.h>
 #include <strings.h>
 
 /* document(value, column) */
@@ -23,8 +22,7 @@ const struct function fit_functions[] = {
 
 static int check_labels(struct call *c, uint32_t oid, const char *view)
 {
-	struct token name = note_object_name(view, strlen(view));
-	json_auto_t *type = note_read(&name, view + strlen(view));
+	json_auto_t *type = note_of_object(view);
 
 	return input_check_enum(&c->args[0], oid, type, c->e);
 }

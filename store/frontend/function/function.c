@@ -223,23 +223,20 @@ bool function_is_storable(const char *name)
 
 static int register_cb(sqlite3 *db, const char **, const struct sqlite3_api_routines *)
 {
-	static const struct function *const tables[] = {value_functions,     number_functions, string_functions,
-	                                                pattern_functions,   time_functions,   json_functions,
-	                                                array_functions,     inet_functions,   fit_functions,
-	                                                identifier_functions};
+	static const struct function *const tables[] = {value_functions,   number_functions, string_functions,
+	                                                pattern_functions, time_functions,   json_functions,
+	                                                array_functions,   inet_functions,   fit_functions};
 	static const uint32_t collated[] = {OID_NUMERIC, OID_INTERVAL, OID_JSONB, OID_INET};
-	static const struct function public = {"mha_normalize", 2, normalize, 0};
+	static const struct function normalize_public = {"mha_normalize", 2, normalize, 0};
+	static const struct function *const public[] = {&normalize_public, &fit_public};
 	int rc = aggregate_register(db);
 	const struct function *f;
 	char name[64];
 	size_t i;
 
-	if (rc == SQLITE_OK)
-		rc = sqlite3_create_function(db, public.name, public.arg_count, SQLITE_UTF8 | SQLITE_DIRECTONLY,
-		                             (void *)&public, scalar_cb, NULL, NULL);
-	if (rc == SQLITE_OK)
-		rc = sqlite3_create_function(db, fit_public.name, fit_public.arg_count, SQLITE_UTF8 | SQLITE_DIRECTONLY,
-		                             (void *)&fit_public, scalar_cb, NULL, NULL);
+	for (i = 0; rc == SQLITE_OK && i < countof(public); i++)
+		rc = sqlite3_create_function(db, public[i]->name, public[i]->arg_count, SQLITE_UTF8 | SQLITE_DIRECTONLY,
+		                             (void *)public[i], scalar_cb, NULL, NULL);
 	for (i = 0; i < countof(tables); i++) {
 		for (f = tables[i]; rc == SQLITE_OK && f->name != NULL; f++) {
 			int flags = SQLITE_UTF8 | (f->flags & FUNCTION_VOLATILE ? 0 : SQLITE_DETERMINISTIC);

@@ -2,6 +2,7 @@
 #include "core/base/str.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/function/letter_case.h"
+#include "store/frontend/text/quote.h"
 
 #include <openssl/evp.h>
 #include <stdlib.h>
@@ -170,6 +171,15 @@ static int check_hex(struct call *c)
 	return call_return_text(c, "", 0);
 }
 
+/* quote_ident(name), and identifier(name) for %I in format() */
+static int identifier(struct call *c)
+{
+	if (c->args[0].v.type == DQ_NULL)
+		return sqlerr_set(c->e, "22004", "null values cannot be formatted as an SQL identifier");
+	quote_if_needed(&c->text, call_text(c, 0));
+	return ERR_OK;
+}
+
 const struct function string_functions[] = {
         {"case", 2, change_case, 0},
         {"substr", 3, substring, 0},
@@ -179,6 +189,8 @@ const struct function string_functions[] = {
         {"reverse", 1, reverse, 0},
         {"split_part", 3, split_part, 0},
         {"concat", -1, concat, FUNCTION_TAKES_NULL},
+        {"identifier", 1, identifier, FUNCTION_TAKES_NULL},
+        {"quote_ident", 1, identifier, 0},
         {"md5", 1, md5, 0},
         {"bytes", 2, join_bytes, 0},
         {"hex", 1, check_hex, 0},

@@ -61,3 +61,11 @@ void list_add(struct arena *a, struct list *l, void *item)
 	}
 	l->items[l->count++] = item;
 }
+
+bool list_has_text(const struct list *texts, const char *text)
+{
+	for (size_t i = 0; i < texts->count; i++)
+		if (strcmp(texts->items[i], text) == 0)
+			return true;
+	return false;
+}

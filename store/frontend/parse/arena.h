@@ -22,5 +22,6 @@ struct list {
 	size_t count;
 };
 void list_add(struct arena *a, struct list *l, void *item);
+bool list_has_text(const struct list *texts, const char *text);
 
 #endif

@@ -124,16 +124,10 @@ static void trigger_type_function(sqlite3_context *ctx, int n, sqlite3_value **a
 	sqlite3_result_int(ctx, ddl_trigger_type(sql, strlen(sql)));
 }
 
+/* The catalog serves both dialects. */
 static bool needs_quotes(const char *s)
 {
-	const char *p;
-
-	if (!islower((unsigned char)*s) && *s != '_')
-		return true;
-	for (p = s; *p != '\0'; p++)
-		if (!islower((unsigned char)*p) && !isdigit((unsigned char)*p) && *p != '_' && *p != '$')
-			return true;
-	return sqlite3_keyword_check(s, (int)(p - s)) != 0;
+	return quote_is_needed(s) || sqlite3_keyword_check(s, (int)strlen(s)) != 0;
 }
 
 /* PostgreSQL shows a name in quotes only if it needs them. */
@@ -145,14 +139,6 @@ static void put_token(struct buf *out, const struct token *t)
 		buf_puts(out, name);
 	else
 		buf_add(out, t->at, t->len);
-}
-
-static void put_name(struct buf *out, const char *name)
-{
-	if (needs_quotes(name))
-		quote_name(out, name);
-	else
-		buf_puts(out, name);
 }
 
 /* The user's text of a translation, with today's names (translate/stored_source.h). False: it has none. */
@@ -175,10 +161,10 @@ static bool result_source(sqlite3_context *ctx, const char *sql)
 		if (json_is_string(piece))
 			buf_puts(&out, json_string_value(piece));
 		else if (name != NULL)
-			put_name(&out, name);
+			quote_if_needed(&out, name);
 		if (name != NULL && label != NULL && strcmp(name, label) != 0) {
 			buf_puts(&out, " AS ");
-			put_name(&out, label);
+			quote_if_needed(&out, label);
 		}
 	}
 	sqlite3_result_text(ctx, out.data, (int)out.len, SQLITE_TRANSIENT);

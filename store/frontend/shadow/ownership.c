@@ -6,14 +6,11 @@
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/table_def.h"
 
-#include <string.h>
 #include <strings.h>
 
 static bool is_typed(const struct shadow *sh, const char *table)
 {
-	const char *sql = objects_sql(sh, table);
-	struct token name = note_object_name(sql, strlen(sql));
-	json_auto_t *note = note_read(&name, sql + strlen(sql));
+	json_auto_t *note = note_of_object(objects_sql(sh, table));
 
 	return def_is(note, "dialect", "postgresql");
 }

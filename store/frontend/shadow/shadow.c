@@ -395,11 +395,8 @@ static void note_facts(struct schema_facts *f, const char *name, const char *sql
 	f->is_incomplete = f->is_incomplete || (!is_created && (is_trigger || strncasecmp(sql, "CREATE INDEX", 12) == 0 ||
 	                                                        strncasecmp(sql, "CREATE UNIQUE", 13) == 0));
 	f->has_last_id_default = f->has_last_id_default || (is_table && strcasestr(sql, "last_insert_rowid") != NULL);
-	if (strncmp(name, ENUM_VIEW, strlen(ENUM_VIEW)) == 0) {
-		struct token view = note_object_name(sql, strlen(sql));
-
-		json_array_append_new(f->enums, note_read(&view, sql + strlen(sql)));
-	}
+	if (strncmp(name, ENUM_VIEW, strlen(ENUM_VIEW)) == 0)
+		json_array_append_new(f->enums, note_of_object(sql));
 	if (is_trigger && calls_changes_first(sql))
 		names_add(&f->early_changes, name);
 }

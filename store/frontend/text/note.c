@@ -39,6 +39,13 @@ json_t *note_read(const struct token *name, const char *end)
 	return note != NULL ? note : json_object();
 }
 
+json_t *note_of_object(const char *sql)
+{
+	struct token name = note_object_name(sql, strlen(sql));
+
+	return note_read(&name, sql + strlen(sql));
+}
+
 json_t *note_source(const char *sql)
 {
 	static const char start[] = PREFIX "{\"source\"";

@@ -12,6 +12,7 @@ struct token note_object_name(const char *sql, size_t len);
 
 /* The note behind a name; an empty object if there is none. Returned. */
 json_t *note_read(const struct token *name, const char *end);
+json_t *note_of_object(const char *sql); /* behind note_object_name() */
 
 /* The source (translate/stored_source.h) of a translated expression or query. Returned; NULL: it has none. */
 json_t *note_source(const char *sql);

@@ -7,4 +7,8 @@
 void quote_name(struct buf *out, const char *name); /* "name" */
 void quote_text(struct buf *out, const char *text); /* 'text' */
 
+/* By the rule of PostgreSQL's quote_ident(). */
+[[nodiscard]] bool quote_is_needed(const char *name);
+void quote_if_needed(struct buf *out, const char *name);
+
 #endif

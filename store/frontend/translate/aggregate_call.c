@@ -132,9 +132,8 @@ static const char *collect(struct translator *t, const struct aggregation *a, en
 
 static struct expr call_array_agg(struct translator *t, const struct aggregation *a)
 {
-	struct expr x = a->args[0];
+	struct expr x = coerce_shown(t, a->args[0]);
 
-	x = sqltype_is_reg(x.type.oid) ? coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT) : x;
 	return expr_of(array_of(x.type.oid), collect(t, a, COLLECT_ARRAY, coerce_to_element(t, x), "''"));
 }
 

@@ -57,18 +57,13 @@ static const struct catalog_function {
 static bool is_internal(const char *name)
 {
 	return strncmp(name, "mha_", 4) == 0 || strncmp(name, "array_", 6) == 0 || strncmp(name, "reg", 3) == 0 ||
-	       strcmp(name, "concat") == 0;
+	       str_is_one_of(name, "concat|quote_ident");
 }
 
-/* %s shows a value as concat() does. */
 static const char *format_argument(struct translator *t, const struct term *arg, char conversion)
 {
-	struct expr x = coerce_known(t, translate_term(t, arg));
-	const char *text;
+	const char *text = coerce_to_output(t, translate_term(t, arg));
 
-	if (sqltype_is_reg(x.type.oid))
-		x = coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT);
-	text = sql_format(t, FUNCTION_PREFIX "output(%s, %u, %s)", x.sql, x.type.oid, t->zone_sql);
 	return conversion == 's' ? text : sql_format(t, FUNCTION_PREFIX "identifier(%s)", text);
 }
 

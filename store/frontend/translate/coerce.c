@@ -258,6 +258,19 @@ struct expr coerce_known(struct translator *t, struct expr x)
 	return x.type.oid == OID_UNKNOWN ? coerce_to(t, x, OID_TEXT) : x;
 }
 
+struct expr coerce_shown(struct translator *t, struct expr x)
+{
+	return sqltype_is_reg(x.type.oid) ? coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT) : coerce_known(t, x);
+}
+
+const char *coerce_to_output(struct translator *t, struct expr x)
+{
+	x = coerce_shown(t, x);
+	if (sqltype_is_string(x.type.oid))
+		return x.sql;
+	return sql_format(t, FUNCTION_PREFIX "output(%s, %u, %s)", x.sql, x.type.oid, coerce_zone(t, x.type.oid));
+}
+
 uint32_t coerce_common(struct translator *t, uint32_t a, uint32_t b, const char *construct)
 {
 	if (coerce_is_allowed(b, a, COERCE_IMPLICIT) && !(a == OID_TIME || b == OID_TIME))
@@ -316,7 +329,7 @@ struct expr coerce_from_element(struct translator *t, const char *sql, uint32_t 
 
 const char *coerce_to_json(struct translator *t, struct expr x)
 {
-	x = sqltype_is_reg(x.type.oid) ? coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT) : coerce_known(t, x);
+	x = coerce_shown(t, x);
 	return sql_format(t, FUNCTION_PREFIX "to_json(%s, %u, %s)", x.sql,
 	                  element_type(x.type.oid) != 0 ? array_of(element_type(x.type.oid)) : x.type.oid,
 	                  coerce_zone(t, x.type.oid));

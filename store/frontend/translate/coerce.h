@@ -13,6 +13,12 @@ struct expr coerce_to(struct translator *t, struct expr x, uint32_t oid); /* imp
 /* What is still of unknown type becomes text. */
 struct expr coerce_known(struct translator *t, struct expr x);
 
+/* The same, and a regclass or one of its relatives becomes its name. */
+struct expr coerce_shown(struct translator *t, struct expr x);
+
+/* The SQL of the text that a client would get for x. */
+const char *coerce_to_output(struct translator *t, struct expr x);
+
 /* The type that both a and b become in CASE, UNION and so on; either may be OID_UNKNOWN. */
 uint32_t coerce_common(struct translator *t, uint32_t a, uint32_t b, const char *construct);
 

@@ -51,16 +51,6 @@ static const char *name_of(const struct from_item *f)
 	return f->alias != NULL ? f->alias : f->name != NULL ? f->name : "";
 }
 
-static bool has_name(const struct list *names, const char *name)
-{
-	size_t i;
-
-	for (i = 0; i < names->count; i++)
-		if (strcmp(names->items[i], name) == 0)
-			return true;
-	return false;
-}
-
 static struct named_query *find_query(const struct translator *t, const struct from_item *f)
 {
 	const struct name_scope *scope;
@@ -92,7 +82,7 @@ static struct table read_source(struct translator *t, const struct from_item *f,
 		sql = sql_format(t, "(SELECT * FROM %s NOT INDEXED)", sql);
 
 	/* A row that an outer join adds is NULL as a value, unlike a row of NULLs. One more column tells them apart. */
-	if (reading.is_optional && has_name(f->row_names, source->name)) {
+	if (reading.is_optional && list_has_text(f->row_names, source->name)) {
 		sql = sql_format(t, "(SELECT 1 AS %s, * FROM %s)", alias, sql);
 		source->marker = sql_format(t, "%s.%s", alias, alias);
 	}
@@ -222,7 +212,7 @@ static void add_except(struct translator *t, struct list *to, const struct list 
 	size_t i;
 
 	for (i = 0; i < columns->count; i++)
-		if (!has_name(names, ((const struct column *)columns->items[i])->name))
+		if (!list_has_text(names, ((const struct column *)columns->items[i])->name))
 			list_add(&t->arena, to, columns->items[i]);
 }
 

@@ -107,14 +107,10 @@ static struct expr call_concat(struct translator *t, const struct invocation *f)
 
 	if (plain != NULL)
 		return expr_of(OID_TEXT, plain);
-	for (i = 0; i < f->count; i++) {
-		struct expr x = i == 0 && has_separator ? coerce_to(t, f->args[i], OID_TEXT) : coerce_known(t, f->args[i]);
-
-		x = sqltype_is_reg(x.type.oid) ? coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT) : x;
-		f->args[i].sql = sqltype_is_string(x.type.oid) ? x.sql
-		                                               : sql_format(t, FUNCTION_PREFIX "output(%s, %u, %s)", x.sql,
-		                                                            x.type.oid, coerce_zone(t, x.type.oid));
-	}
+	if (has_separator)
+		f->args[0] = coerce_to(t, f->args[0], OID_TEXT);
+	for (i = 0; i < f->count; i++)
+		f->args[i].sql = coerce_to_output(t, f->args[i]);
 	return expr_of(OID_TEXT,
 	               sql_format(t, FUNCTION_PREFIX "concat(%s%s)", has_separator ? "" : "'', ", join_args(t, f, 0)));
 }

@@ -137,15 +137,6 @@ static struct expr fail_table(struct translator *t, const char *name)
 	return translator_fail(t, "42P01", "missing FROM-clause entry for table \"%s\"", name);
 }
 
-static struct expr refuse(struct translator *t, const char *construct, const char *advice)
-{
-	struct sqlerr e;
-
-	sqlerr_set(&e, "0A000", "%s is not supported", construct);
-	sqlerr_hint(&e, "%s", advice);
-	return translator_fail_as(t, &e);
-}
-
 /* What a reference means: a column, else the whole row of a source, else nothing. */
 struct meaning {
 	struct name_scope *scope;
@@ -225,8 +216,9 @@ static const struct column *row_as_json(struct translator *t, const struct sourc
 static struct expr use_column(struct translator *t, struct name_scope *scope, const struct column *c)
 {
 	if (c->source_number < scope->out_of_reach)
-		return refuse(t, sql_format(t, "a reference to \"%s\" from this part of FROM", c->name),
-		              "Join the subquery or function to that table with JOIN or LEFT JOIN, without parentheses.");
+		return translator_advise(t, sql_format(t, "a reference to \"%s\" from this part of FROM", c->name),
+		                         "Join the subquery or function to that table with JOIN or LEFT JOIN, without "
+		                         "parentheses.");
 	scope->column_uses++;
 	t->column_count++;
 	names_note_use(scope, c);
@@ -248,8 +240,9 @@ struct expr names_column(struct translator *t, const struct term *reference)
 	if (c != NULL && reference->needs_row)
 		return translator_fail(t, "42883", "function row_to_json(%s) does not exist", type_title(t, c->expr.type.oid));
 	if (c == NULL && (!reference->may_be_row || t->in->is_stored))
-		return refuse(t, "a whole row in this place",
-		              "Name the columns. Only a statement's to_json(), json_agg() and their relatives take a row.");
+		return translator_advise(t, "a whole row in this place",
+		                         "Name the columns. Only a statement's to_json(), json_agg() and their relatives take "
+		                         "a row.");
 	return use_column(t, m.scope, c != NULL ? c : row_as_json(t, m.source));
 }
 

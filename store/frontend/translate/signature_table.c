@@ -104,6 +104,7 @@ const struct signature signatures[] = {
         {"reverse", "t", 't', "@reverse($1)", NULL},
         {"split_part", "tti", 't', "@split_part($1, $2, $3)", NULL},
         {"ascii", "t", 'i', "iif($1 = '', 0, unicode($1))", NULL},
+        {"quote_ident", "t", 't', "@quote_ident($1)", NULL},
         {"md5", "t", 't', "@md5($1)", NULL},
         {"md5", "y", 't', "@md5($1)", NULL},
         {"encode", "yt", 't', "(substr(@output($1, 17, 'UTC'), 3) || @hex($2))", NULL},

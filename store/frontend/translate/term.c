@@ -207,7 +207,7 @@ static struct expr translate_subquery(struct translator *t, const struct term *t
 	x = *selection_expr(&s, 0);
 	if (term->kind == TERM_SUBQUERY)
 		return expr_of(x.type.oid, sql_format(t, "(SELECT " FUNCTION_PREFIX "single(%s)%s)", x.sql, s.tail));
-	x = sqltype_is_reg(x.type.oid) ? coerce(t, x, sqltype_of(OID_TEXT), COERCE_EXPLICIT) : x;
+	x = coerce_shown(t, x);
 	return expr_of(array_of(x.type.oid),
 	               sql_format(t, "(SELECT coalesce(" FUNCTION_PREFIX "collect(%d, 0, %s, ''), '{}')%s)", COLLECT_ARRAY,
 	                          coerce_to_element(t, x), s.tail));

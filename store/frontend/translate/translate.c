@@ -83,8 +83,7 @@ static void finish_columns(struct translator *t, const struct list *columns)
 	for (i = 0; i < columns->count; i++) {
 		struct column *c = columns->items[i];
 
-		c->expr = sqltype_is_reg(c->expr.type.oid) ? coerce(t, c->expr, sqltype_of(OID_TEXT), COERCE_EXPLICIT)
-		                                           : coerce_known(t, c->expr);
+		c->expr = coerce_shown(t, c->expr);
 		if (!t->in->is_stored)
 			continue;
 		check_view_column(t, c);

@@ -49,12 +49,19 @@ struct expr translator_refuse(struct translator *t, const char *construct)
 	return translator_fail(t, "0A000", "%s is not supported", construct);
 }
 
+struct expr translator_advise(struct translator *t, const char *construct, const char *advice)
+{
+	struct sqlerr e;
+
+	sqlerr_set(&e, "0A000", "%s is not supported", construct);
+	sqlerr_hint(&e, "%s", advice);
+	return translator_fail_as(t, &e);
+}
+
 void translator_note_read(struct translator *t, const char *name)
 {
-	for (size_t i = 0; i < t->reads.count; i++)
-		if (strcmp(t->reads.items[i], name) == 0)
-			return;
-	list_add(&t->arena, &t->reads, (void *)name);
+	if (!list_has_text(&t->reads, name))
+		list_add(&t->arena, &t->reads, (void *)name);
 }
 
 /* --- text --- */

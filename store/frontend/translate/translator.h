@@ -27,8 +27,7 @@ struct expr {
 enum volatile_place {
 	PLACE_FOR_NONE = -2,
 	PLACE_FOR_CLOCK,   /* clock_timestamp(), which may be read more or less often */
-	PLACE_FOR_VALUES,  /* random() and its like. It is the level outside of queries: in a default, VALUES, SET and RETURNING
-	                    */
+	PLACE_FOR_VALUES,  /* random() and its like; the level of a default, VALUES, SET and RETURNING */
 	PLACE_FOR_EFFECTS, /* nextval() and its like */
 };
 
@@ -71,7 +70,8 @@ struct translator {
 /* These return NULL as an expression. fail_as takes the error from a callee. */
 struct expr translator_fail(struct translator *t, const char *sqlstate, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
-struct expr translator_refuse(struct translator *t, const char *construct); /* 0A000 */
+struct expr translator_refuse(struct translator *t, const char *construct);                     /* 0A000 */
+struct expr translator_advise(struct translator *t, const char *construct, const char *advice); /* the same, with this hint */
 struct expr translator_fail_as(struct translator *t, const struct sqlerr *e);
 
 void translator_note_read(struct translator *t, const char *name);

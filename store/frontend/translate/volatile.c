@@ -16,16 +16,12 @@ struct volatile_calls volatile_of(const struct translator *t, const char *sql)
 
 static void refuse(struct translator *t, const char *what, const char *place, bool has_effect)
 {
-	struct sqlerr e;
+	const char *advice = "Call it in the select list of a WITH query at the start of the statement, and use that column.";
 
-	sqlerr_set(&e, "0A000", "%s %s is not supported", what, place);
 	if (has_effect)
-		sqlerr_hint(&e, "Call it alone in the select list of a SELECT that does not sort, group or skip rows. "
-		                "In an INSERT, write DEFAULT for a generated key.");
-	else
-		sqlerr_hint(&e,
-		            "Call it in the select list of a WITH query at the start of the statement, and use that column.");
-	translator_fail_as(t, &e);
+		advice = "Call it alone in the select list of a SELECT that does not sort, group or skip rows. "
+		         "In an INSERT, write DEFAULT for a generated key.";
+	translator_advise(t, sql_format(t, "%s %s", what, place), advice);
 }
 
 void volatile_refuse(struct translator *t, const char *place)

@@ -24,15 +24,6 @@ static json_t *read_definition(const struct translator *t, const struct query *q
 	return table_def_read(sql, strlen(sql));
 }
 
-static void refuse(struct translator *t, const char *what, const char *instead)
-{
-	struct sqlerr e;
-
-	sqlerr_set(&e, "0A000", "%s is not supported", what);
-	sqlerr_hint(&e, "%s", instead);
-	translator_fail_as(t, &e);
-}
-
 /* SQLite accepts NULL in a primary key, and takes it for "the next number" in a rowid. */
 static bool needs_null_check(const struct relation_column *c)
 {
@@ -371,7 +362,8 @@ static const char *refuse_repeated_keys(struct translator *t, const struct query
 		bool is_key = column_use_in_expression(keys, target->name) || column_use_in_expression(generated, target->name);
 
 		if (is_key && !names_column_of(target->term, target->name))
-			refuse(t, "changing the conflict key in an upsert of several rows", "Insert one row at a time.");
+			translator_advise(t, "changing the conflict key in an upsert of several rows",
+			                  "Insert one row at a time.");
 	}
 	/* A key equals itself unless it contains NULL. */
 	return sql_format(t,
@@ -525,8 +517,9 @@ static void match_first(struct translator *t, const struct query *q, struct chan
 		value->expr.sql = sql_format(t, "mha_s%zu", i);
 	}
 	if (!is_identified)
-		refuse(t, "RETURNING another table's column from this statement",
-		       "The target must be a table with rowids, and keep its integer key. Read the column with a SELECT.");
+		translator_advise(t, "RETURNING another table's column from this statement",
+		                  "The target must be a table with rowids, and keep its integer key. Read the column with a "
+		                  "SELECT.");
 	c->with = sql_format(t, "%s%s mha_matched AS MATERIALIZED (SELECT %s._rowid_ AS mha_row%s FROM %s, %s%s GROUP BY 1) ",
 	                     c->with, c->with[0] != '\0' ? "," : "WITH", c->table->sql, sql_take(t, &values), c->from,
 	                     c->table->sql, c->where);
@@ -588,10 +581,11 @@ static void check_late_reads(struct translator *t, const char *sql)
 			const char *read = t->reads.items[n];
 
 			if (strcasecmp(read, table) == 0 || objects_view_reads(t->in->shadow, read, table, NULL))
-				refuse(t,
-				       sql_format(t, "a subquery on the changed table \"%s\" in RETURNING or ON CONFLICT",
-				                  table),
-				       "Read the table in an earlier statement of the same transaction.");
+				translator_advise(
+				        t,
+				        sql_format(t, "a subquery on the changed table \"%s\" in RETURNING or ON CONFLICT",
+				                   table),
+				        "Read the table in an earlier statement of the same transaction.");
 		}
 		json_object_set_new_nocheck(tested, table, json_true());
 	}
@@ -664,8 +658,8 @@ static void check_cascades(struct translator *t, const struct query *q, const st
 		excess += def_is(write, "table", q->table->name) && !json_is_true(json_object_get(write, "is_trigger"));
 	}
 	if (excess > 0)
-		refuse(t, "updating several rows' keys that cascade into their own table",
-		       "Update one row at a time, with WHERE primary_key = value.");
+		translator_advise(t, "updating several rows' keys that cascade into their own table",
+		                  "Update one row at a time, with WHERE primary_key = value.");
 }
 
 /* The target keeps its own name, because RETURNING knows no alias. */

@@ -209,6 +209,16 @@ def test_an_added_column_rounds_its_default(both):
     assert_same(both, "SELECT x = date_trunc('second', x), x > localtimestamp - interval '1 s', y > now() FROM t")
 
 
+def test_the_catalog_quotes_postgresqls_keywords(both):
+    """Without its quotes, a column "user" would be restored as the function current_user."""
+    assert_same(both, """
+        CREATE TABLE login ("user" text CONSTRAINT named CHECK ("user" IS NOT NULL), "a$" int, "only" int);
+        CREATE INDEX login_user ON login ("user", "a$", "only");
+        SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 'named';
+        SELECT indexdef FROM pg_indexes WHERE indexname = 'login_user';
+        SELECT quote_ident('user'), quote_ident('a$'), quote_ident('key'), quote_ident(''), quote_ident(NULL)""")
+
+
 def test_the_catalog_shows_the_users_text_with_the_present_names(both):
     def shown():
         return [text for sql in ("SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname IN ('a', 'b') ORDER BY conname",
