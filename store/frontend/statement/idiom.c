@@ -22,6 +22,10 @@ static const struct idiom {
          " AND a.attidentity != '' AND s.seqrelid ="
          " pg_catalog.pg_get_serial_sequence(a.attrelid::regclass::text, a.attname)::regclass::oid",
          "FROM pg_catalog.mha_identity s WHERE a.attidentity != '' AND s.relid = a.attrelid AND s.attnum = a.attnum"},
+        /* DBD::Pg's last_insert_id */
+        {"substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid) FROM '^nextval\\(''(.+)''::[\\w\\s]+\\)$')",
+         "CASE WHEN pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(''%''::regclass)'"
+         " THEN left(substring(pg_get_expr(d.adbin, d.adrelid), 10), -12) END"},
         /* pgcli and psql, on columns that refer to no function or operator */
         {"COALESCE(proallargtypes::regtype[], proargtypes::regtype[])::text[]", "coalesce(proargnames, proargnames)"},
         {"o.amopopr::pg_catalog.regoperator", "o.amopopr::text"},
