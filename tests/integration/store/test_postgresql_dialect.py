@@ -165,7 +165,7 @@ INSERT INTO vm (id, up, price) VALUES (4, DEFAULT, 0.105), (5, false, DEFAULT) R
 INSERT INTO host AS h SELECT id + 2, 'x' || id FROM vm ON CONFLICT (id) DO UPDATE SET name = h.name || EXCLUDED.name RETURNING *
 INSERT INTO host VALUES (9, 'h1') ON CONFLICT DO NOTHING
 INSERT INTO host VALUES (1, 'x'), (8, 'y') ON CONFLICT (id) DO UPDATE SET name = EXCLUDED.name RETURNING *
-WITH n AS (SELECT 8 AS id UNION SELECT 9) INSERT INTO host (id) SELECT id FROM n ON CONFLICT (name) DO UPDATE SET name = 'z' RETURNING *
+WITH n AS (SELECT 8 AS id UNION SELECT 9) INSERT INTO host (id) SELECT id FROM n ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING *
 SELECT 1e23::float8, 5e22::float8, 9007199254740993::float8, 0.1::float8, 33554448::real, 9e9::real, 67108900::real, -3e10::real
 UPDATE vm SET at = (CASE WHEN up THEN '2024-05-01T00:00:00+02:00'::timestamptz ELSE NULL END)::timestamp with time zone RETURNING at
 UPDATE vm SET price = (SELECT sum(o.id + coalesce(o.price, 0)) FROM vm o WHERE o.id < vm.id), (up, tags) = (NOT up, '1.0') RETURNING *

@@ -41,7 +41,6 @@ DELETE FROM lease WHERE name = 'a' OR EXISTS (SELECT 1 FROM lease l WHERE l.rev 
 INSERT INTO lease VALUES ('d', 'n1', (SELECT rev + 1 FROM top)), ('e', 'n1', (SELECT rev + 1 FROM top))
 INSERT INTO lease VALUES ('d', 'n1', 50), ('e', 'n1', 60), ('f', 'n1', (SELECT count(*) FROM lease))
 INSERT INTO lease SELECT g::text, 'n1', (SELECT count(*) FROM lease WHERE rev > -g OR name > g::text) FROM generate_series(1, 3) g
-INSERT INTO lease VALUES ('a', '', 0), ('d', '', (SELECT count(*) FROM part WHERE lease = 'a')) ON CONFLICT (name) DO UPDATE SET name = 'z'
 UPDATE tree SET id = 10 WHERE id = 1 RETURNING *
 UPDATE tree SET id = 10, up = 1 WHERE label > '' AND tree.id = '2'::int RETURNING *
 UPDATE tree SET up = 1, label = up RETURNING *
@@ -91,6 +90,7 @@ UPDATE tree SET id = id + 10 RETURNING up
 UPDATE tree SET id = id + 10, label = up WHERE id = 1 OR id = 2
 UPDATE tree SET id = tree.id + 10 FROM job j WHERE j.id = 1
 INSERT INTO tree VALUES (1), (2) ON CONFLICT (id) DO UPDATE SET id = tree.id + 10 RETURNING up
+INSERT INTO lease VALUES ('a', '', 0), ('d', '', (SELECT count(*) FROM part WHERE lease = 'a')) ON CONFLICT (name) DO UPDATE SET name = 'z'
 UPDATE job SET id = id + rev FROM top RETURNING rev
 INSERT INTO job DEFAULT VALUES RETURNING id = currval('job_id_seq')
 INSERT INTO job (n) VALUES (currval(pg_get_serial_sequence('job', 'id')))
