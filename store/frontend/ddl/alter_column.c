@@ -142,18 +142,37 @@ static const char *conversion(struct planner *p, const json_t *before, const cha
 	return sql != NULL ? planner_format(p, "(%s)", sql) : NULL;
 }
 
+/* The source of a default may have a local time, which another session would read as another instant. */
+static bool keeps_instants(const char *before, const char *after)
+{
+	static const char offset[] = "+00:00'";
+
+	for (struct words w = words_start(before, 0); w.t.kind != TOKEN_END; words_next(&w))
+		if (w.t.kind == TOKEN_STRING && w.t.len > sizeof(offset) &&
+		    memmem(w.t.at, w.t.len, offset, strlen(offset)) != NULL &&
+		    memmem(after, strlen(after), w.t.at, w.t.len) == NULL)
+			return false;
+	return true;
+}
+
 /* A constant, or a default whose source is known, is converted with the column. */
-static int convert_default(struct planner *p, json_t *table, json_t *column)
+static int convert_default(struct planner *p, json_t *table, json_t *column, uint32_t old_oid)
 {
 	const json_t *part = table_def_part(table, "d", def_text(column, "name"));
 	const char *expr = def_text(json_object_get(column, "note"), "default");
-	struct words w = words_start(def_text(part, "expr"), 0);
+	const char *stored = planner_format(p, "%s", def_text(part, "expr"));
+	struct words w = words_start(stored, 0);
 
 	if (expr[0] == '\0' && (w.t.kind == TOKEN_STRING || w.t.kind == TOKEN_NUMBER))
 		expr = def_text(part, "expr");
 	if (expr[0] == '\0' || (!p->in->is_postgresql && strcmp(expr, def_text(part, "expr")) != 0))
 		return ERR_OK;
-	if (define_default(p, table, column, planner_format(p, "%s", expr)) == ERR_OK)
+	if (p->in->is_postgresql && old_oid == OID_TIMESTAMPTZ && w.t.kind == TOKEN_STRING &&
+	    strcmp(expr, TABLE_DEF_DROPPED) != 0)
+		expr = planner_format(p, "%s::timestamp with time zone", stored);
+	if (define_default(p, table, column, planner_format(p, "%s", expr)) == ERR_OK &&
+	    (w.t.kind == TOKEN_STRING ||
+	     keeps_instants(stored, def_text(table_def_part(table, "d", def_text(column, "name")), "expr"))))
 		return ERR_OK;
 	sqlerr_set(p->e, "42804", "default for column \"%s\" cannot be cast automatically to the new type",
 	           def_text(column, "name"));
@@ -250,7 +269,7 @@ static int alter_type(struct planner *p, json_t *table, json_t *column, const js
 		planner_check(p, planner_format(p, "SELECT 1 FROM \"%w\" WHERE %s IS NULL", def_text(table, "name"), text),
 		              "23502", planner_format(p, "column \"%s\" would contain null values", name), "");
 	def_set(column, "source", text);
-	return text != NULL ? convert_default(p, table, column) : ERR_SQL;
+	return text != NULL ? convert_default(p, table, column, old.oid) : ERR_SQL;
 }
 
 /* --- the other actions --- */
