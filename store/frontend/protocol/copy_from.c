@@ -9,6 +9,7 @@
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/statement/literal.h"
 #include "store/frontend/text/quote.h"
+#include "store/frontend/text/table_def.h"
 #include "store/frontend/text/type_name.h"
 #include "store/frontend/text/words.h"
 #include "store/frontend/translate/stored.h"
@@ -421,6 +422,21 @@ static int type_cb(void *arg, const struct dq_value *values, size_t count, struc
 	return omit_dropped_default(s, values[0].u.s.data, e);
 }
 
+/* Where SQLite requires INTEGER or REAL, only an annotation has the width. */
+static void find_widths(struct session *s, struct copy *c)
+{
+	struct token t = token_next_solid(c->spec.table, c->spec.table + strlen(c->spec.table));
+	json_auto_t *name = def_name(&t, false);
+	const struct relation *table = relation_find(s->db->shadow, "public", json_string_value(name));
+
+	for (size_t i = 0; table != nullptr && i < c->column_count; i++) {
+		const struct relation_column *column = relation_column(table, c->columns[i].name);
+
+		if (column != nullptr && (c->types[i].oid == OID_INT4 || c->types[i].oid == OID_FLOAT4))
+			c->types[i] = column->type;
+	}
+}
+
 static int find_types(struct session *s, struct sqlerr *e)
 {
 	struct copy *c = s->command.copy;
@@ -435,7 +451,10 @@ static int find_types(struct session *s, struct sqlerr *e)
 		c->types[i] = sqltype_of(c->columns[i].oid);
 	if (zone_find(prepare_context(s).zone, &c->zone, e) != ERR_OK || read_definition(s, &c->definition, e) != ERR_OK)
 		return ERR_SQL;
-	return copy_describe_table(s, "SELECT name, type, dflt_value FROM pragma_table_xinfo(?1)", type_cb, s, e);
+	if (copy_describe_table(s, "SELECT name, type, dflt_value FROM pragma_table_xinfo(?1)", type_cb, s, e) != ERR_OK)
+		return ERR_SQL;
+	find_widths(s, c);
+	return ERR_OK;
 }
 
 static void checked_cb(struct session *s, const struct sqlerr *e)

@@ -181,6 +181,28 @@ static void read_names(struct relation *r, const char *definition)
 		        table_def_column_ignores_case(table, json_array_get(json_object_get(table, "columns"), i));
 }
 
+/* A view of the sqlite dialect shows a column's declared type without its annotation. */
+static void read_origins(struct shadow *sh, const char *view, struct relation *r)
+{
+	char *sql = sqlite3_mprintf("SELECT * FROM main.\"%w\"", view);
+	sqlite3_stmt *stmt = nullptr;
+
+	sqlite3_prepare_v2(sh->db, sql, -1, &stmt, nullptr);
+	for (int i = 0; i < sqlite3_column_count(stmt) && (size_t)i < r->column_count; i++) {
+		struct sqltype *type = &r->columns[i].type;
+		const char *name = sqlite3_column_table_name(stmt, i);
+		bool is_narrow = type->oid == OID_INT4 || type->oid == OID_FLOAT4;
+		const struct relation *table = is_narrow && name != nullptr ? relation_find(sh, "public", name) : nullptr;
+		const struct relation_column *origin =
+		        table != nullptr ? relation_column(table, sqlite3_column_origin_name(stmt, i)) : nullptr;
+
+		if (origin != nullptr && origin->type.oid == (type->oid == OID_INT4 ? OID_INT8 : OID_FLOAT8))
+			*type = origin->type;
+	}
+	sqlite3_finalize(stmt);
+	sqlite3_free(sql);
+}
+
 static void read_columns(struct shadow *sh, const char *database, const char *table, struct relation *r)
 {
 	static const char sql[] = "SELECT name, type, \"notnull\", dflt_value, pk, hidden,"
@@ -211,6 +233,9 @@ static void read_columns(struct shadow *sh, const char *database, const char *ta
 	for (size_t i = 0; i < r->column_count; i++)
 		if (r->columns[i].type.oid == OID_BPCHAR)
 			read_indexes(sh, table, &r->columns[i]);
+	if (definition != nullptr && !r->is_catalog && strncasecmp(definition, "CREATE VIEW", 11) == 0 &&
+	    strstr(definition, SQLTYPE_ANNOTATION) == nullptr)
+		read_origins(sh, table, r);
 	sh->is_trusted = false;
 	free(definition);
 }
