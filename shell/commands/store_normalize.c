@@ -1,14 +1,19 @@
 /* mha-shell store normalize: values that are not in the canonical form of their column's type (docs/sql-types.md). */
 #include "shell/commands/commands.h"
 
+#include "shell/client/column_readers.h"
 #include "shell/client/sql_connection.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Each column with a declared type, and the SQL of its name, of its table and of its canonical value. */
+/* Each column with a declared type, and the SQL of its name, of its table and of its canonical value. A date that does
+ * not begin with its year, such as 01/02/2024 or "today", has no certain meaning and stays. */
 static const char list_columns[] =
-        "SELECT t, c, printf('\"%w\"', t), printf('\"%w\"', c), printf('mha_normalize(\"%w\", %Q)', c, type)"
+        "SELECT t, c, printf('\"%w\"', t), printf('\"%w\"', c),"
+        " printf('iif(%d AND ltrim(\"%w\") NOT GLOB %Q, \"%w\", mha_normalize(\"%w\", %Q))', type LIKE 'date%' OR type LIKE "
+        "'time%',"
+        " c, iif(type LIKE 'date%' OR type LIKE 'timestamp%', '[0-9][0-9][0-9][0-9]*', '[0-9]*'), c, c, type)"
         " FROM (SELECT m.name AS t, i.name AS c, i.type AS type FROM sqlite_master m, pragma_table_info(m.name) i"
         " WHERE m.type = 'table' AND m.name NOT GLOB 'sqlite_*' AND m.name NOT GLOB 'mha_*' AND m.name NOT GLOB 'secret_*'"
         " AND i.type <> '' ORDER BY m.name, i.cid)";
@@ -19,6 +24,7 @@ struct normalization {
 	bool applies;
 	struct table table;
 	json_t *columns;
+	json_t *readers; /* the rows of READERS_SQL */
 };
 
 /* *ret is returned on success: PQclear. */
@@ -45,6 +51,30 @@ static void report(struct normalization *n, const char *table, const char *colum
 	                                            (json_int_t)strtoll(count, NULL, 10), "example", example));
 }
 
+static int list_readers(struct normalization *n, struct err *e)
+{
+	PGresult *rows;
+
+	if (query(n, READERS_SQL, &rows, e) != ERR_OK)
+		return ERR_SQL;
+	for (int i = 0; i < PQntuples(rows); i++)
+		readers_add(n->readers, PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1), PQgetvalue(rows, i, 2),
+		            PQgetvalue(rows, i, 3));
+	PQclear(rows);
+	return ERR_OK;
+}
+
+static int check_readers(const struct normalization *n, const char *table, const char *column, struct err *e)
+{
+	const char *reader = readers_find(n->readers, table, column);
+
+	if (reader == nullptr)
+		return ERR_OK;
+	return err_set(e, ERR_SQL,
+	               "%s depends on the present values: drop it, normalize, and create it again for the canonical forms",
+	               reader);
+}
+
 static int normalize_column(struct normalization *n, const PGresult *columns, int i, struct err *e)
 {
 	const char *table = PQgetvalue(columns, i, 2), *column = PQgetvalue(columns, i, 3),
@@ -66,6 +96,8 @@ static int normalize_column(struct normalization *n, const PGresult *columns, in
 	buf_printf(&sql, "UPDATE OR ABORT %s SET %s = %s WHERE %s IS NOT +%s COLLATE BINARY", table, column, canonical,
 	           canonical, column);
 	if (has_rows && n->applies)
+		rc = check_readers(n, PQgetvalue(columns, i, 0), PQgetvalue(columns, i, 1), e);
+	if (has_rows && n->applies && rc == ERR_OK)
 		rc = run(n, sql.data, e);
 	buf_done(&sql);
 	return rc == ERR_OK ? rc : err_wrap(e, "column %s of table %s", column, table);
@@ -77,6 +109,8 @@ static int normalize_all(struct normalization *n, struct err *e)
 	PGresult *columns;
 	int rc = n->applies ? run(n, "BEGIN IMMEDIATE; PRAGMA defer_foreign_keys = ON", e) : ERR_OK, i;
 
+	if (rc == ERR_OK && n->applies)
+		rc = list_readers(n, e);
 	if (rc != ERR_OK || (rc = query(n, list_columns, &columns, e)) != ERR_OK)
 		return rc;
 	for (i = 0; rc == ERR_OK && i < PQntuples(columns); i++)
@@ -122,6 +156,7 @@ int store_normalize(struct shell *sh, const struct options *o, const char *const
 	table_column(&n.table, "rows", true, 0);
 	table_column(&n.table, "example", false, 0);
 	n.columns = json_array();
+	n.readers = json_array();
 	rc = sql_connection_open_sqlite(sh, o, &n.conn, e);
 	if (rc == ERR_OK) {
 		PQclear(PQexec(n.conn, "SET mha.protect_tables = off")); /* a node that refuses this protects none */
@@ -132,5 +167,6 @@ int store_normalize(struct shell *sh, const struct options *o, const char *const
 	PQfinish(n.conn);
 	table_done(&n.table);
 	json_decref(n.columns);
+	json_decref(n.readers);
 	return rc;
 }

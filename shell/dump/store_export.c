@@ -19,6 +19,7 @@
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
+#include <unistr.h>
 
 /* --- SQL --- */
 
@@ -36,7 +37,8 @@ static void put_text(FILE *f, const char *text, int len)
 {
 	bool has_line_ends = strpbrk(text, "\r\n") != NULL;
 
-	if (strlen(text) != (size_t)len || (has_line_ends && strchr(text, '\\') != NULL)) {
+	if (strlen(text) != (size_t)len || u8_check((const uint8_t *)text, (size_t)len) != NULL ||
+	    (has_line_ends && strchr(text, '\\') != NULL)) {
 		fputs("CAST(", f);
 		put_blob(f, (const unsigned char *)text, len);
 		fputs(" AS TEXT)", f);

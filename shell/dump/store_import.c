@@ -1,9 +1,12 @@
 #include "shell/dump/store_import.h"
 
+#include "core/sql/token.h"
+#include "shell/client/column_readers.h"
 #include "shell/client/progress.h"
 #include "shell/client/sql_connection.h"
 #include "shell/dump/store_script.h"
 #include "shell/dump/store_source.h"
+#include "shell/dump/store_widen.h"
 
 #include <endian.h>
 #include <inttypes.h>
@@ -14,6 +17,7 @@
 
 #define BATCH_VALUES 2048 /* a row has no more */
 #define BATCH_BYTES  ((size_t)1 << 20)
+#define KEEP_VALUES  "to keep all values as they are, set PGOPTIONS='-c mha.dialect=sqlite'"
 
 enum { OID_BYTEA = 17, OID_INT8 = 20, OID_TEXT = 25, OID_FLOAT8 = 701 };
 
@@ -25,6 +29,7 @@ struct import {
 	int64_t tables, rows, rows_total;
 	bool normalizes;     /* the store speaks the postgresql dialect */
 	struct buf selected; /* ", a, b": what the current table stores of each column of VALUES */
+	json_t *readers;     /* the input's rows of READERS_SQL */
 
 	/* The next INSERT. Parameters are binary, so that every value arrives exactly. */
 	struct buf sql, bytes;
@@ -41,6 +46,36 @@ static int run_statement(void *arg, const char *sql, struct err *e)
 	return sql_connection_check(im->sh, PQexec(im->conn, sql), sql, e);
 }
 
+/* Bytes that are not UTF-8 become '?' in a comment, where they mean nothing. */
+static int repair_encoding(struct buf *sql, struct err *e)
+{
+	const char *end = sql->data + sql->len;
+
+	for (struct token t = token_next(sql->data, end); t.kind != TOKEN_END; t = token_next(t.at + t.len, end)) {
+		const uint8_t *bad;
+
+		while ((bad = u8_check((const uint8_t *)t.at, t.len)) != nullptr) {
+			if (t.kind != TOKEN_SPACE)
+				return err_set(e, ERR_SQL, "the definition is not UTF-8: convert it; " KEEP_VALUES);
+			sql->data[(const char *)bad - sql->data] = '?';
+		}
+	}
+	return ERR_OK;
+}
+
+static int run_adapted(void *arg, const char *sql, struct err *e)
+{
+	struct buf adapted = {};
+	int rc;
+
+	widen_statement(&adapted, sql);
+	rc = repair_encoding(&adapted, e);
+	if (rc == ERR_OK)
+		rc = run_statement(arg, adapted.data, e);
+	buf_done(&adapted);
+	return rc;
+}
+
 /* The first value that a query returns is `expected`. */
 static bool answers(struct import *im, const char *sql, const char *expected)
 {
@@ -53,10 +88,50 @@ static bool answers(struct import *im, const char *sql, const char *expected)
 
 /* --- rows --- */
 
-static int add_selected(void *arg, sqlite3_stmt *row, struct err *)
+static const char *text_of(sqlite3_stmt *row, int column)
 {
-	buf_printf(arg, ", %s", sqlite3_column_text(row, 0));
+	return (const char *)sqlite3_column_text(row, column);
+}
+
+static int add_reader(void *arg, sqlite3_stmt *row, struct err *)
+{
+	if (strcmp(text_of(row, 0), "action") != 0) /* an import updates no row */
+		readers_add(arg, text_of(row, 0), text_of(row, 1), text_of(row, 2), text_of(row, 3));
 	return ERR_OK;
+}
+
+static int refuse_change(void *, sqlite3_stmt *row, struct err *e)
+{
+	return err_set(e, ERR_SQL,
+	               "column \"%s\": %.40s would become %.40s, and %s depends on it: write the new form in both, or remove "
+	               "the "
+	               "latter from the input; " KEEP_VALUES,
+	               text_of(row, 0), text_of(row, 2), text_of(row, 3), text_of(row, 1));
+}
+
+/* The row is one of select_columns(). No value may change under a definition that reads it. */
+static int select_column(void *arg, sqlite3_stmt *row, struct err *e)
+{
+	static const char first_change[] =
+	        "SELECT %Q, %Q, quote(\"%w\"), quote(mha_fit(\"%w\", %s)) FROM \"%w\" WHERE \"%w\" IS NOT mha_fit(\"%w\", %s) "
+	        "COLLATE BINARY LIMIT 1";
+	struct import *im = arg;
+	const char *table = text_of(row, 0), *column = text_of(row, 1), *type = text_of(row, 2), *reader;
+	char *target;
+	int rc = ERR_OK;
+
+	if (sqlite3_column_int(row, 4) == 0 && widen_type(type) != nullptr)
+		type = widen_type(type);
+	target = sqlite3_mprintf("%Q, %Q, %Q", type, column, text_of(row, 3));
+	buf_printf(&im->selected, ", mha_fit(column%d, %s)", sqlite3_column_int(row, 5), target);
+	reader = readers_find(im->readers, table, column);
+	if (reader != nullptr)
+		rc = script_query(im->source,
+		                  sqlite3_mprintf(first_change, column, reader, column, column, target, table, column, column,
+		                                  target),
+		                  refuse_change, nullptr, e);
+	sqlite3_free(target);
+	return rc;
 }
 
 /* The store converts each value to its column's type as it inserts it, so no foreign key acts on the change. A rowid is always
@@ -64,18 +139,24 @@ static int add_selected(void *arg, sqlite3_stmt *row, struct err *)
 static int select_columns(struct import *im, const struct script_table *t, struct err *e)
 {
 	static const char sql[] =
-	        "SELECT coalesce((SELECT printf('mha_fit(column%d, %%Q, %%Q, %%Q)', c.type, c.name, coalesce((SELECT v.sql"
-	        " FROM sqlite_schema v WHERE c.type GLOB 'enum_*' AND v.name = '_mha_enum_' || CAST(substr(c.type, 6) AS "
-	        "int)), ''))"
-	        " FROM pragma_table_info(%Q) c WHERE %d AND printf('\"%%w\"', c.name) = %Q AND c.type <> ''"
-	        " AND (NOT c.pk OR EXISTS (SELECT 1 FROM pragma_index_list(%Q) WHERE origin = 'pk'))), 'column%d')";
+	        "SELECT s.name, c.name, c.type, coalesce((SELECT v.sql FROM sqlite_schema v WHERE c.type GLOB 'enum_*'"
+	        " AND v.name = '_mha_enum_' || CAST(substr(c.type, 6) AS int)), ''), instr(s.sql, "
+	        "'\"dialect\":\"postgresql\"'), %d"
+	        " FROM sqlite_schema s, pragma_table_info(s.name) c WHERE s.type = 'table' AND s.name = %Q"
+	        " AND printf('\"%%w\"', c.name) = %Q AND c.type <> ''"
+	        " AND (NOT c.pk OR EXISTS (SELECT 1 FROM pragma_index_list(s.name) WHERE origin = 'pk'))";
 	const char *column = t->columns.data;
-	int rc = ERR_OK;
 
-	for (int n = 1; rc == ERR_OK && n <= t->column_count; n++, column += strlen(column) + 1)
-		rc = script_query(im->source, sqlite3_mprintf(sql, n, t->name, !t->is_prefilled, column, t->name, n),
-		                  add_selected, &im->selected, e);
-	return rc;
+	for (int n = 1; n <= t->column_count; n++, column += strlen(column) + 1) {
+		size_t before = im->selected.len;
+
+		if (!t->is_prefilled &&
+		    script_query(im->source, sqlite3_mprintf(sql, n, t->name, column), select_column, im, e) != ERR_OK)
+			return ERR_SQL;
+		if (im->selected.len == before)
+			buf_printf(&im->selected, ", column%d", n);
+	}
+	return ERR_OK;
 }
 
 static int begin_insert(struct import *im, const struct script_table *t, struct err *e)
@@ -99,14 +180,18 @@ static int check_encoding(sqlite3_stmt *row, int column, struct err *e)
 
 	if (u8_check(text, (size_t)sqlite3_column_bytes(row, column)) == NULL)
 		return ERR_OK;
-	return err_set(e, ERR_SQL, "column \"%s\" contains text that is not UTF-8: convert it, or store it as a blob",
+	return err_set(e, ERR_SQL,
+	               "column \"%s\" contains text that is not UTF-8: convert it, or store it as a blob; " KEEP_VALUES,
 	               sqlite3_column_name(row, column));
 }
 
 static int flush(struct import *im, struct err *e)
 {
 	const char *at = im->bytes.data;
+	const char *sqlstate;
+	PGresult *result;
 	char state[64];
+	bool is_about_values;
 	int rc;
 
 	if (im->value_count == 0)
@@ -115,10 +200,14 @@ static int flush(struct import *im, struct err *e)
 		buf_puts(&im->sql, ")");
 	for (int i = 0; i < im->param_count; at += im->lengths[i++])
 		im->params[i] = at;
-	rc = sql_connection_check(im->sh,
-	                          PQexecParams(im->conn, im->sql.data, im->param_count, im->types, im->params, im->lengths,
-	                                       im->formats, 0),
-	                          im->sql.data, e);
+	result = PQexecParams(im->conn, im->sql.data, im->param_count, im->types, im->params, im->lengths, im->formats, 0);
+	sqlstate = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+	is_about_values = sqlstate != nullptr && (strncmp(sqlstate, "22", 2) == 0 || strncmp(sqlstate, "23", 2) == 0);
+	rc = sql_connection_check(im->sh, result, im->sql.data, e);
+	if (is_about_values && im->normalizes)
+		shell_say("each value must fit its column's type, and meet the constraints in that type's canonical form, such "
+		          "as 1 "
+		          "for 't' or a padded char(n): correct the value or the definition in the input; " KEEP_VALUES);
 	buf_clear(&im->sql);
 	buf_clear(&im->bytes);
 	im->value_count = im->param_count = 0;
@@ -157,7 +246,8 @@ static void add_bytes(struct import *im, sqlite3_stmt *row, int column)
 
 	if (len == 0) {
 		buf_puts(&im->sql, is_text ? "''" : "x''");
-	} else if (is_text && strlen(data) != (size_t)len) { /* a text parameter cannot hold a NUL */
+	} else if (is_text && (strlen(data) != (size_t)len || u8_check(data, (size_t)len) != nullptr)) {
+		/* A text parameter cannot hold these bytes. */
 		add_param(im, OID_BYTEA, data, len);
 		buf_puts(&im->sql, " || ''");
 	} else {
@@ -178,7 +268,7 @@ static int add_row(void *arg, const struct script_table *t, sqlite3_stmt *row, s
 	for (int i = 0; i < t->column_count; i++) {
 		int type = sqlite3_column_type(row, i);
 
-		if (type == SQLITE_TEXT && check_encoding(row, i, e) != ERR_OK)
+		if (im->normalizes && type == SQLITE_TEXT && check_encoding(row, i, e) != ERR_OK)
 			return ERR_SQL;
 		buf_puts(&im->sql, i > 0 ? "," : im->value_count > 0 ? ",(" : "(");
 		if (type == SQLITE_NULL)
@@ -239,7 +329,8 @@ static bool has_sqlite_tables(struct import *im)
 /* Programs in the sqlite dialect must write the forms that their tables now have, unless the store has older rows. */
 static int send_and_mark(struct import *im, struct err *e)
 {
-	const struct script_sink sink = {run_statement, add_row, end_table, im, .skips_reserved = true};
+	const struct script_sink sink = {im->normalizes ? run_adapted : run_statement, add_row, end_table, im,
+	                                 .skips_reserved = true};
 	bool is_all_canonical = im->normalizes && !has_sqlite_tables(im);
 	int rc = script_write(im->source, &sink, e);
 
@@ -255,6 +346,8 @@ static int send_all(struct import *im, struct err *e)
 	if (rc == ERR_OK)
 		rc = run_statement(im, "RESET mha.dialect", e);
 	im->normalizes = !answers(im, "SHOW mha.dialect", "sqlite");
+	if (rc == ERR_OK && im->normalizes)
+		rc = script_query(im->source, sqlite3_mprintf("%s", READERS_SQL), add_reader, im->readers, e);
 	PQclear(PQexec(im->conn, "SET mha.protect_tables = off")); /* a node that refuses this protects none */
 	if (rc == ERR_OK)
 		rc = run_statement(im, "SET mha.dialect = 'sqlite'; SET mha.verbatim = on", e);
@@ -290,6 +383,7 @@ static int import(struct shell *sh, const struct options *o, sqlite3 *source, st
 
 	im->sh = sh;
 	im->source = source;
+	im->readers = json_array();
 	im->progress.what = "import";
 	if (rc == ERR_OK)
 		rc = send_all(im, e);
@@ -300,6 +394,7 @@ static int import(struct shell *sh, const struct options *o, sqlite3 *source, st
 	buf_done(&im->sql);
 	buf_done(&im->bytes);
 	buf_done(&im->selected);
+	json_decref(im->readers);
 	free(im);
 	return rc;
 }

@@ -145,7 +145,8 @@ static int load_text(const char *text, bool is_strict, sqlite3 **ret, struct err
 	size_t line = 1;
 	const char *tail = text, *end = text + strlen(text);
 
-	if (check_line_ends(text, end, e) != ERR_OK)
+	/* A dump has the definitions as SQLite has read them. */
+	if (!source_is_dump(text) && check_line_ends(text, end, e) != ERR_OK)
 		return ERR_SQL;
 	if (sqlite3_open(":memory:", ret) != SQLITE_OK)
 		return err_set(e, ERR_NOMEM, "out of memory");

@@ -231,8 +231,11 @@ static int write_script(struct planner *p)
 {
 	char *steps = json_dumps(p->steps, JSON_COMPACT);
 
-	if (steps == NULL)
-		return sqlerr_set(p->e, "22021", "the statement or the table's definition is not valid UTF-8");
+	if (steps == NULL) {
+		sqlerr_set(p->e, "22021", "the statement or the table's definition is not valid UTF-8");
+		sqlerr_hint(p->e, "Create a new table with a definition in UTF-8, copy the rows, and drop this one.");
+		return ERR_SQL;
+	}
 	buf_printf(&p->out->sql, "SELECT 1 WHERE mha_script(%" PRIu32 ", ", objects_hash(p->in->shadow));
 	quote_text(&p->out->sql, steps);
 	buf_puts(&p->out->sql, ") IS NOT NULL"); /* it returns no row */

@@ -51,9 +51,11 @@ int admission_check_text(const struct shadow *sh, const struct statement_context
 	size_t len = (size_t)(stop - sql);
 	struct token last = {};
 
+	if (cx->is_verbatim) /* an import brings back what earlier releases have stored */
+		return ERR_OK;
 	if (check_encoding(sh, sql, stop, e) != ERR_OK)
 		return ERR_SQL;
-	if (cx->is_verbatim || (memchr(sql, '\r', len) == nullptr && memchr(sql, '/', len) == nullptr))
+	if (memchr(sql, '\r', len) == nullptr && memchr(sql, '/', len) == nullptr)
 		return ERR_OK;
 	for (struct token t = token_next(sql, stop); t.kind != TOKEN_END; t = token_next_behind(&last, t.at + t.len, stop)) {
 		if (t.kind != TOKEN_SPACE)

@@ -29,6 +29,18 @@ static bool holds_any_number(struct sqltype type)
 	return sqltype_is_float(type.oid) || sqltype_is_json(type.oid);
 }
 
+/* The meaning of 01/02/2024 depends on a setting, and that of "today" on the clock. */
+static bool is_ambiguous(const char *text, uint32_t oid)
+{
+	size_t digits;
+
+	text += strspn(text, " +-");
+	digits = strspn(text, "0123456789");
+	if (oid == OID_DATE || sqltype_is_timestamp(oid))
+		return digits < 4 && strcasecmp(text, "infinity") != 0;
+	return oid == OID_TIME && digits == 0;
+}
+
 /* PostgreSQL would round to the type's precision. */
 static int apply_modifier(struct value *v, struct sqltype type, struct sqlerr *e)
 {
@@ -56,6 +68,10 @@ int fit_value(struct value *v, struct sqltype type, struct sqlerr *e)
 		return sqlerr_set(e, "22021", "the text contains a zero byte");
 	if (v->v.type == DQ_TEXT && value_loses_information(value_text(v), type.oid))
 		return refuse(v, "would lose a part as type", type.oid, e);
+	if (v->v.type == DQ_TEXT && is_ambiguous(value_text(v), type.oid))
+		return refuse(v, "must be written as in ISO 8601 for type", type.oid, e);
+	if (v->v.type == DQ_INTEGER && sqltype_is_integer(type.oid) && !type_holds(type.oid, v->v.u.i))
+		return refuse(v, "is out of range for type", type.oid, e);
 	if (value_cast(v, from, &(struct cast){.to = is_scalar ? sqltype_of(type.oid) : type}, e) != ERR_OK)
 		return ERR_SQL;
 	if (is_scalar && type.precision >= 0 && apply_modifier(v, type, e) != ERR_OK)
