@@ -134,7 +134,9 @@ def test_stored_text_that_is_not_utf8_is_exported_and_restored(tmp_path):
             restore(node, backup)
             assert c.execute("SELECT hex(name) FROM old").fetchall() == [("E9",)]
             c.execute("DROP TABLE old, t")
-        assert b'table old: column "name" contains text that is not UTF-8' in shell(node, "store", "import", tmp_path / "out.db").stderr
+        assert shell(node, "store", "import", tmp_path / "out.db").returncode == 0
+        with node.pg3() as c:
+            assert c.execute("SELECT hex(name) FROM old").fetchall() == [("E9",)]
 
 
 # --- no second attempt ---
