@@ -141,32 +141,12 @@ static void put_token(struct buf *out, const struct token *t)
 		buf_add(out, t->at, t->len);
 }
 
-/* The user's text of a translation, with today's names (translate/stored_source.h). False: it has none. */
 static bool result_source(sqlite3_context *ctx, const char *sql)
 {
-	json_auto_t *source = note_source(sql), *names = json_array();
 	struct buf out = {0};
 
-	if (source == NULL)
+	if (!note_put_source(&out, sql))
 		return false;
-	for (struct words w = words_start(sql, 0); w.t.kind != TOKEN_END; words_next(&w))
-		if (w.t.kind == TOKEN_QUOTED)
-			json_array_append_new(names, def_name(&w.t, false));
-	for (size_t i = 0; i < json_array_size(source); i++) {
-		const json_t *piece = json_array_get(source, i);
-		const json_t *number = json_is_array(piece) ? json_array_get(piece, 0) : piece;
-		const char *name = json_string_value(json_array_get(names, (size_t)json_integer_value(number)));
-		const char *label = json_string_value(json_array_get(piece, 1));
-
-		if (json_is_string(piece))
-			buf_puts(&out, json_string_value(piece));
-		else if (name != NULL)
-			quote_if_needed(&out, name);
-		if (name != NULL && label != NULL && strcmp(name, label) != 0) {
-			buf_puts(&out, " AS ");
-			quote_if_needed(&out, label);
-		}
-	}
 	sqlite3_result_text(ctx, out.data, (int)out.len, SQLITE_TRANSIENT);
 	buf_done(&out);
 	return true;

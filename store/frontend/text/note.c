@@ -1,5 +1,7 @@
 #include "store/frontend/text/note.h"
 
+#include "store/frontend/text/quote.h"
+#include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
 
 #include <stdlib.h>
@@ -46,7 +48,7 @@ json_t *note_of_object(const char *sql)
 	return note_read(&name, sql + strlen(sql));
 }
 
-json_t *note_source(const char *sql)
+static json_t *find_source(const char *sql)
 {
 	static const char start[] = PREFIX "{\"source\"";
 	const char *end = sql + strlen(sql);
@@ -61,6 +63,33 @@ json_t *note_source(const char *sql)
 		}
 	}
 	return NULL;
+}
+
+bool note_put_source(struct buf *out, const char *sql)
+{
+	json_auto_t *source = find_source(sql), *names = json_array();
+
+	if (source == NULL)
+		return false;
+	for (struct words w = words_start(sql, 0); w.t.kind != TOKEN_END; words_next(&w))
+		if (w.t.kind == TOKEN_QUOTED)
+			json_array_append_new(names, def_name(&w.t, false));
+	for (size_t i = 0; i < json_array_size(source); i++) {
+		const json_t *piece = json_array_get(source, i);
+		const json_t *number = json_is_array(piece) ? json_array_get(piece, 0) : piece;
+		const char *name = json_string_value(json_array_get(names, (size_t)json_integer_value(number)));
+		const char *label = json_string_value(json_array_get(piece, 1));
+
+		if (json_is_string(piece))
+			buf_puts(out, json_string_value(piece));
+		else if (name != NULL)
+			quote_if_needed(out, name);
+		if (name != NULL && label != NULL && strcmp(name, label) != 0) {
+			buf_puts(out, " AS ");
+			quote_if_needed(out, label);
+		}
+	}
+	return true;
 }
 
 void note_write(struct buf *out, const json_t *note)

@@ -14,8 +14,8 @@ struct token note_object_name(const char *sql, size_t len);
 json_t *note_read(const struct token *name, const char *end);
 json_t *note_of_object(const char *sql); /* behind note_object_name() */
 
-/* The source (translate/stored_source.h) of a translated expression or query. Returned; NULL: it has none. */
-json_t *note_source(const char *sql);
+/* Append the user's text of a translation, with today's names (translate/stored_source.h). False: it has none. */
+[[nodiscard]] bool note_put_source(struct buf *out, const char *sql);
 
 /* Append a blank and the comment, unless the note is empty. */
 void note_write(struct buf *out, const json_t *note);

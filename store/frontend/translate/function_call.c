@@ -152,7 +152,7 @@ static struct expr call_enum_range(struct translator *t, const struct invocation
 		return signature_fail(t, f->name, f->args, f->count);
 	for (int i = 0; enum_label(type, i) != NULL; i++)
 		buf_printf(&labels, "%s%s", i > 0 ? ", " : "", sql_quote(t, enum_label(type, i), '\''));
-	return expr_of(array_of(oid), sql_format(t, FUNCTION_PREFIX "array(%s)", sql_take(t, &labels)));
+	return expr_of(array_of(oid), sql_format(t, FUNCTION_PREFIX "array(" ENUM_ORDER_MARK "%s)", oid, sql_take(t, &labels)));
 }
 
 static struct expr call_date(struct translator *t, const struct invocation *f)
