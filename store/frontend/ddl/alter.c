@@ -6,6 +6,7 @@
 #include "store/frontend/ddl/identity.h"
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/rebuild.h"
+#include "store/frontend/ddl/retype.h"
 #include "store/frontend/ddl/sequence.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/token_step.h"
@@ -250,21 +251,26 @@ static int run_action(struct planner *p, json_t *table, const json_t *before)
 	return alter_column(p, table, before);
 }
 
-static bool is_drop(struct words w)
+/* PostgreSQL carries out the actions in this order, wherever they stand. */
+enum pass { PASS_DROP, PASS_TYPE, PASS_REST };
+
+static enum pass pass_of(struct words w)
 {
 	if (words_eat(&w, "ALTER")) {
 		(void)words_eat(&w, "COLUMN");
 		words_next(&w);
+		if (words_eat(&w, "TYPE") || words_eat(&w, "SET DATA TYPE"))
+			return PASS_TYPE;
 	}
-	return token_is_word(&w.t, "DROP");
+	return token_is_word(&w.t, "DROP") ? PASS_DROP : PASS_REST;
 }
 
-/* PostgreSQL carries out what drops before the other actions, wherever it stands. */
-static int run_actions(struct planner *p, json_t *table, const json_t *before, bool are_drops)
+static int run_actions(struct planner *p, json_t *table, const json_t *before, struct words actions, enum pass pass)
 {
+	p->w = actions;
 	do {
-		if (is_drop(p->w) != are_drops ? planner_expression(p, NULL) == NULL
-		                               : planner_forgive(p, run_action(p, table, before)) != ERR_OK)
+		if (pass_of(p->w) != pass ? planner_expression(p, NULL) == NULL
+		                          : planner_forgive(p, run_action(p, table, before)) != ERR_OK)
 			return ERR_SQL;
 	} while (planner_eat_symbol(p, ','));
 	return planner_expect_end(p);
@@ -280,10 +286,10 @@ static int change_table(struct planner *p, json_t *table)
 	if (p->in->is_postgresql)
 		name_case_adopt(table);
 	before = planner_keep(p, json_deep_copy(table));
-	if (run_actions(p, table, before, true) != ERR_OK)
+	if (run_actions(p, table, before, actions, PASS_DROP) != ERR_OK ||
+	    run_actions(p, table, before, actions, PASS_TYPE) != ERR_OK || retype_table(p, table, before) != ERR_OK)
 		return ERR_SQL;
-	p->w = actions;
-	return run_actions(p, table, before, false);
+	return run_actions(p, table, before, actions, PASS_REST);
 }
 
 int alter_table(struct planner *p)

@@ -8,21 +8,10 @@
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/sequence.h"
 #include "store/frontend/text/column_use.h"
-#include "store/frontend/text/ddl.h"
 #include "store/frontend/text/table_part.h"
 #include "store/frontend/text/token_step.h"
 
 #include <string.h>
-
-/* An index's keys and condition. */
-static const char *index_body(const json_t *object)
-{
-	struct words w = words_start(def_text(object, "sql"), 0);
-
-	while (w.t.kind != TOKEN_END && !token_is_symbol(&w.t, '('))
-		words_next(&w);
-	return w.t.at;
-}
 
 static bool is_index_on(const json_t *object, const json_t *table, const char *column)
 {
@@ -180,45 +169,6 @@ static int convert_default(struct planner *p, json_t *table, json_t *column, uin
 	return ERR_SQL;
 }
 
-static bool is_same_family(uint32_t a, uint32_t b)
-{
-	return a == b || (sqltype_is_integer(a) && sqltype_is_integer(b)) ||
-	       ((a == OID_TEXT || a == OID_VARCHAR) && (b == OID_TEXT || b == OID_VARCHAR));
-}
-
-static bool has_expression(const json_t *index)
-{
-	const char *sql = def_text(index, "sql");
-	size_t len;
-
-	return ddl_index_where(sql, strlen(sql), &len) != NULL || strchr(index_body(index) + 1, '(') != NULL;
-}
-
-/* Views, checks and index expressions are stored as they were translated for the old type. */
-static int check_translations(struct planner *p, const json_t *table, const char *name, bool is_same)
-{
-	const json_t *item;
-	size_t i;
-
-	if (json_array_size(depend_views(p, def_text(table, "name"), name)) > 0)
-		return planner_refuse(p, "changing the type of a column used by a view",
-		                      "Drop the view and create it again afterwards.");
-	for (i = 0; (item = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
-		if (((def_is(item, "type", "c") && !is_same) || def_is(item, "type", "g")) &&
-		    column_use_in_expression(def_text(item, "expr"), name))
-			return planner_refuse(p,
-			                      planner_format(p, "this change of type for a column used in \"%s\"",
-			                                     def_text(item, "text")),
-			                      "Drop the constraint or generated column, and add it again afterwards.");
-	for (i = 0; !is_same && (item = json_array_get(p->objects, i)) != NULL; i++)
-		if (is_index_on(item, table, name) && has_expression(item))
-			return planner_refuse(p,
-			                      planner_format(p, "this change of type for a column used by index \"%s\"",
-			                                     def_text(item, "name")),
-			                      "Drop the index and create it again afterwards.");
-	return ERR_OK;
-}
-
 static bool is_in_key(const struct planner *p, const json_t *table, const char *name)
 {
 	const json_t *item;
@@ -243,9 +193,7 @@ static int alter_type(struct planner *p, json_t *table, json_t *column, const js
 	if (text == NULL || (planner_eat(p, "USING") && (expr = planner_expression(p, NULL)) == NULL))
 		return ERR_SQL;
 	if (!def_is(column, "source", "") || table_def_part(table, "g", name) != NULL)
-		return planner_refuse(p,
-		                      "changing the type of a generated column, or of one that this statement adds or has "
-		                      "changed",
+		return planner_refuse(p, "changing the type of a generated column, or of one that this statement has changed",
 		                      "Drop the column and add it with the new type.");
 	if (define_type(p, column, text, &type) != ERR_OK)
 		return ERR_SQL;
@@ -259,8 +207,6 @@ static int alter_type(struct planner *p, json_t *table, json_t *column, const js
 		return ERR_SQL;
 	identity_limit(p, table, column);
 	foreign_key_note_changed(p, table, name);
-	if (p->in->is_postgresql && check_translations(p, table, name, is_same_family(old.oid, type.oid)) != ERR_OK)
-		return ERR_SQL;
 	if (p->in->is_postgresql && old.oid == OID_BPCHAR && type.oid != OID_BPCHAR)
 		(void)define_trimming(table, name, false);
 	/* SQLite would replace NULL in a rowid by the next number. */

@@ -6,6 +6,7 @@
 #include "store/frontend/ddl/key_type.h"
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/rebuild.h"
+#include "store/frontend/ddl/retype.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/quote.h"
 #include "store/frontend/text/table_part.h"
@@ -219,7 +220,7 @@ static int write_view(struct planner *p, const json_t *view, const json_t *old, 
 		if (def_has_name(names, name))
 			return sqlerr_set(p->e, "42701", "column \"%s\" specified more than once", name);
 		if (was != NULL &&
-		    (strcmp(def_text(was, "name"), name) != 0 || table_def_type(was).oid != t->columns[i].type.oid))
+		    (strcmp(def_text(was, "name"), name) != 0 || !retype_is_same(table_def_type(was), t->columns[i].type)))
 			return sqlerr_set(p->e, "42P16", "cannot change name or type of view column \"%s\"",
 			                  def_text(was, "name"));
 		json_array_append_new(names, json_string_nocheck(name));
@@ -295,6 +296,8 @@ int create_or_replace_view(struct planner *p)
 	if (name == NULL || (old != NULL && planner_require(p, name, "view") == NULL))
 		return ERR_SQL;
 	rc = read_view(p, name, planner_def(old), &sql);
+	if (rc == ERR_OK && old != NULL)
+		rc = retype_check_view(p, def_text(old, "name"), sql.data);
 	if (rc == ERR_OK && old != NULL)
 		planner_step(p, "edit", def_text(old, "name"), sql.data); /* its triggers stay */
 	else if (rc == ERR_OK)

@@ -115,9 +115,9 @@ static int add_value(struct planner *p, json_t *type)
 		return ERR_OK;
 	if (ordering != NULL)
 		return planner_refuse(p,
-		                      planner_format(p, "adding a label while \"%s\" relies on their order",
+		                      planner_format(p, "adding a label while \"%s\" relies on their list or order",
 		                                     def_text(ordering, "name")),
-		                      "Drop the view, index or check, and create it again afterwards.");
+		                      "Drop the view, index, check or default, and create it again afterwards.");
 	return insert_label(p, type, position, label);
 }
 

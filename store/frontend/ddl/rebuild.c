@@ -197,6 +197,7 @@ static int rebuild_if_needed(struct planner *p, const json_t *object)
 static int store_table(struct planner *p, const json_t *object)
 {
 	json_t *table = json_object_get(object, "def");
+	const json_t *indexes = json_object_get(table, "new_indexes");
 	json_int_t change = json_integer_value(json_object_get(table, "change"));
 	const char *name = def_text(table, "name");
 
@@ -207,9 +208,12 @@ static int store_table(struct planner *p, const json_t *object)
 	if (json_array_size(json_object_get(table, "columns")) == 0)
 		return planner_refuse(p, "a table without columns", "Add the new column first, or drop the table.");
 	planner_note_written(p, name);
-	if (change == CHANGE_ROWS)
-		return rebuild_if_needed(p, object);
-	planner_step(p, "edit", name, planner_format(p, "CREATE TABLE %s", rebuild_table_text(p, table)));
+	if (change == CHANGE_DEFINITION)
+		planner_step(p, "edit", name, planner_format(p, "CREATE TABLE %s", rebuild_table_text(p, table)));
+	else if (rebuild_if_needed(p, object) != ERR_OK)
+		return ERR_SQL;
+	for (size_t i = 0; i < json_array_size(indexes); i++)
+		planner_step(p, "run", json_string_value(json_array_get(indexes, i)), NULL);
 	return ERR_OK;
 }
 
