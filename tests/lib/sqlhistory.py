@@ -20,7 +20,7 @@ KINDS = {"integer": "int", "bigint": "int", "smallint": "int", "text": "text", "
          "character(3)": "text", "bpchar": "text", "numeric(6,2)": "numeric", "numeric(4,0)": "numeric", "boolean": "bool", "jsonb": "jsonb",
          "interval": "interval", "inet": "inet", "date": "date", "timestamp without time zone": "timestamp", "integer[]": "int[]",
          "numeric[]": "numeric[]"}
-DECLARATIONS = ["integer"] * 6 + ["text"] * 5 + ["jsonb", "bigint", *KINDS]
+DECLARATIONS = ["integer"] * 6 + ["text"] * 5 + ["numeric(6,2)", "numeric(4,0)"] * 2 + ["jsonb", "bigint", *KINDS]
 VALUES = {
     "int": ["0", "1", "2", "3", "4", "5"] * 5 + ["-1", "40000", "3000000000"],
     "text": ["a", "A", "é", "É", "ß", "σ", "Σ", "ab", "a ", "", "1"] * 3 + ["École", "éCOLE", "a_b%"],
@@ -227,6 +227,18 @@ class History:
         table = self.pick(self.tables())
         return f"ALTER TABLE {self.name(table)} " + ", ".join(self.alteration(table) for _ in range(self.pick([1, 1, 1, 1, 2])))
 
+    def retype(self):
+        """Checks and indexes that calculate with a number, and changes of its width or scale."""
+        table = self.pick(self.tables())
+        numbers = [c for c in table.columns if c.kind == "numeric"] * 3 + [c for c in table.columns if c.kind == "int"]
+        column = self.pick(numbers)
+        name, other = self.name(column), self.name(self.pick(numbers))
+        check = f"ADD CHECK ({name} * 4 {self.pick(['<> 6', '<> 8', '<> 9', f'- {other} <> 6'])})"
+        change = f"ALTER {name} TYPE {self.pick([d for d in KINDS if KINDS[d] == column.kind])}"
+        if self.chance(0.2):
+            return self.index(table, *self.pick([(f"({name} * 2)", ""), (other, f" WHERE {name} * 4 > 6")]))
+        return f"ALTER TABLE {self.name(table)} {self.pick([check, change, change, f'{check}, {change}'])}"
+
     def rename(self):
         table = self.pick(self.tables())
         if self.chance(0.3):
@@ -239,7 +251,10 @@ class History:
         scope = self.scope(table)
         expression = f"({self.on_columns(self.pick(['text', 'text', 'int']), scope)})"
         keys = self.new_key(table) if self.chance(0.4) or "((" not in expression else expression + self.maybe(0.3, ", " + self.pick(scope)[1])
-        name, where = f"i{len(self.targets)}", self.maybe(0.25, f" WHERE {self.on_columns('bool', scope)}")
+        return self.index(table, keys, self.maybe(0.25, f" WHERE {self.on_columns('bool', scope)}"))
+
+    def index(self, table, keys, where):
+        name = f"i{len(self.targets)}"
         self.targets[name] = f"({keys}){where}"
         return f"CREATE {self.maybe(0.7, 'UNIQUE ')}INDEX {name} ON {self.name(table)} ({keys}{self.maybe(0.3, ' DESC')}){where}"
 
@@ -255,6 +270,18 @@ class History:
         targets = ", ".join(f"{value} AS {identifier(name)}" for value, name in zip(values, self.random.sample(NAMES, 4)))
         where = self.maybe(0.4, f" WHERE {self.condition(scope)}")
         return f"CREATE VIEW {identifier(self.new_relation())} AS SELECT {targets} FROM {source}{where}"
+
+    def replace_view(self):
+        """Its columns keep their names and kinds, but not always their lengths and scales."""
+        views, table = [r for r in self.schema if r.is_view], self.pick(self.tables())
+        if not views:
+            return self.create_view()
+        view, targets = self.pick(views), []
+        for column in view.columns:
+            value = self.expression(column.kind, self.scope(table, "x")) if targets else self.key(table, "x")
+            declaration = column.declaration if self.chance(0.8) else self.pick([d for d in KINDS if KINDS[d] == column.kind])
+            targets.append(f"{value}::{declaration} AS {identifier(column.name)}")
+        return f"CREATE OR REPLACE VIEW {self.name(view)} AS SELECT {', '.join(targets)} FROM {self.name(table)} x"
 
     def drop(self):
         relation = self.pick(self.schema)
@@ -356,5 +383,6 @@ class History:
             return self.create_table()
         room = len(self.schema) < 5
         weights = {self.create_table: 1 * room, self.create_view: 3 * room, self.alter_table: 7, self.rename: 1, self.create_index: 2.5,
-                   self.drop: 0.7, self.insert: 36, self.update: 19, self.delete: 5, self.write_after_with: 5, self.query: 20}
+                   self.retype: 4, self.replace_view: 1 * room, self.drop: 0.7,
+                   self.insert: 36, self.update: 19, self.delete: 5, self.write_after_with: 5, self.query: 20}
         return self.random.choices(list(weights), weights.values())[0]()
