@@ -2,12 +2,14 @@
 
 #include "store/frontend/function/function.h"
 #include "store/frontend/pg/types_array.h"
+#include "store/frontend/shadow/objects.h"
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/statement/infer.h"
 #include "store/frontend/statement/literal.h"
 #include "store/frontend/text/glob_sql.h"
 #include "store/frontend/text/rewrite.h"
 #include "store/frontend/text/spelling.h"
+#include "store/frontend/text/table_def.h"
 #include "store/frontend/text/time_sql.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/type_name.h"
@@ -19,6 +21,7 @@
 #include <strings.h>
 
 #define REPEATED_MAX_BYTES 200
+#define CONVERTED          "(/*canonical*/ " /* begins a trigger's value, so that an import does not convert it again */
 
 struct edit {
 	const char *from, *to;
@@ -392,6 +395,86 @@ static void observe_cb(void *arg, const struct expr_event *ev)
 	}
 }
 
+/* --- triggers --- */
+
+static void put_canonical_time(const struct editor *ed, const struct operand *value, uint32_t oid, struct buf *out)
+{
+	struct buf operand = {};
+
+	buf_puts(&operand, "(");
+	render(ed, value->at, value->stop, &operand);
+	buf_puts(&operand, ")");
+	buf_puts(out, CONVERTED);
+	if (is_clock(value) && oid == OID_TIMESTAMPTZ) {
+		buf_printf(out, "datetime%s || '+00:00'", operand.data);
+	} else if (may_repeat(value)) {
+		time_sql_canonical(out, oid, operand.data);
+	} else {
+		buf_puts(out, "SELECT ");
+		time_sql_canonical(out, oid, "mha_value");
+		buf_printf(out, " FROM (SELECT %s AS mha_value)", operand.data);
+	}
+	buf_puts(out, ")");
+	buf_done(&operand);
+}
+
+static void observe_trigger_cb(void *arg, const struct expr_event *ev)
+{
+	const struct operand *value = ev->left;
+	struct editor *ed = arg;
+	struct buf text = {};
+	struct token last = {.kind = TOKEN_END};
+
+	if (ev->kind != EXPR_ASSIGNMENT || value->at == nullptr || value->is_null || type_is_number(value->oid) ||
+	    strncmp(value->at, CONVERTED, strlen(CONVERTED)) == 0)
+		return;
+	for (struct words w = words_in(value->at, (size_t)(value->stop - value->at)); w.t.kind != TOKEN_END; words_next(&w))
+		last = w.t;
+	if (last.kind == TOKEN_END || token_is_symbol(&last, '.') || token_is_symbol(&last, '*')) /* * or table.* */
+		return;
+	if (last.kind == TOKEN_STRING && last.at == value->at)
+		(void)put_canonical(&text, value->at, value->stop, ev->oid);
+	else if (sqltype_is_timestamp(ev->oid) || ev->oid == OID_DATE || ev->oid == OID_TIME)
+		put_canonical_time(ed, value, ev->oid, &text);
+	if (text.len > 0)
+		replace(ed, value->at, value->stop, &text);
+}
+
+static bool is_typed_table(const struct shadow *sh, const struct token *table)
+{
+	json_auto_t *name = def_name(table, false);
+	const char *sql = objects_sql(sh, json_string_value(name));
+	json_auto_t *definition = table_def_read(sql, strlen(sql));
+
+	return table_def_is_typed(definition);
+}
+
+/* Keys, joins and the order of the postgresql dialect's tables rely on the canonical forms. */
+static void normalize_trigger(struct shadow *sh, struct editor *ed, struct words w)
+{
+	static const char *const verbs[] = {"INSERT", "REPLACE", "UPDATE"};
+	uint32_t params[1]; /* a trigger has none, but nothing is reported without the array */
+
+	for (bool has_more = words_seek(&w, "BEGIN"); has_more; has_more = w.t.kind != TOKEN_END) {
+		struct token verb = token_after(&w.t, w.end);
+		struct scope sc;
+		struct expr x;
+
+		for (w.t = verb; w.t.kind != TOKEN_END && !token_is_symbol(&w.t, ';');)
+			words_next(&w);
+		if (!token_is_one_of(&verb, verbs, countof(verbs)))
+			continue;
+		scope_init(&sc, sh, verb.at, (size_t)(w.t.at - verb.at), 1);
+		sc.observe_cb = observe_trigger_cb;
+		sc.observer = ed;
+		sc.steps = (unsigned)(w.t.at - verb.at);
+		expr_init(&x, &sc, verb.at, w.t.at, params);
+		if (sc.count > 0 && is_typed_table(sh, &sc.sources[0].table))
+			infer_range(&x, verb.at, w.t.at);
+		scope_done(&sc);
+	}
+}
+
 /* --- whole statements --- */
 
 /* name type ... DEFAULT 'literal', in CREATE TABLE and ALTER TABLE ... ADD */
@@ -487,9 +570,12 @@ static void observe(struct shadow *sh, const char *sql, size_t len, struct edito
 int canonical_apply(struct shadow *sh, const char *sql, size_t len, bool is_month_first, struct statement *st, struct sqlerr *e)
 {
 	struct editor ed = {.end = sql + len, .is_month_first = is_month_first, .e = e};
+	struct words w = words_in(sql, len);
 	struct buf text = {0};
 
-	if (st->info.is_ddl) {
+	if (words_eat(&w, "CREATE TRIGGER")) {
+		normalize_trigger(sh, &ed, w);
+	} else if (st->info.is_ddl) {
 		ed.is_normalized = relation_find(sh, "public", RELATION_NORMALIZED) != NULL;
 		normalize_defaults(&ed, sql);
 	} else {

@@ -33,8 +33,9 @@ static size_t target_columns(struct expr *x, uint32_t *oids)
 		}
 		words_next(&x->w);
 	} else if (scope_table_columns(x->sc, &table, &info)) {
-		for (; count < info.column_count && count < COLUMNS_MAX; count++)
-			oids[count] = scope_observed_type(x->sc, &table, info.columns[count].name, info.columns[count].oid);
+		for (size_t i = 0; i < info.column_count && count < COLUMNS_MAX; i++)
+			if (!scope_is_generated(x->sc, &table, info.columns[i].name))
+				oids[count++] = scope_observed_type(x->sc, &table, info.columns[i].name, info.columns[i].oid);
 		shadow_info_done(&info);
 	}
 	return count;

@@ -188,6 +188,14 @@ uint32_t scope_observed_type(const struct scope *sc, const struct token *table, 
 	return sc->observe_cb != NULL && value_has_canonical_form(oid) ? 0 : oid;
 }
 
+bool scope_is_generated(const struct scope *sc, const struct token *table, const char *column)
+{
+	const struct relation *r = find_relation(sc, table);
+	const struct relation_column *c = r != NULL ? relation_column(r, column) : NULL;
+
+	return c != NULL && c->is_generated;
+}
+
 bool scope_has_canonical_types(const struct scope *sc)
 {
 	size_t i, n;

@@ -46,6 +46,8 @@ uint32_t scope_column(struct scope *sc, const struct token *of, const struct tok
 /* The type that an observer gets for a column whose type is `oid` otherwise. */
 uint32_t scope_observed_type(const struct scope *sc, const struct token *table, const char *column, uint32_t oid);
 
+bool scope_is_generated(const struct scope *sc, const struct token *table, const char *column);
+
 /* One of its tables has a column of a type that SQLite lacks. */
 bool scope_has_canonical_types(const struct scope *sc);
 

@@ -27,6 +27,19 @@ static void expand(struct buf *out, const char *template, const char *operand)
 	}
 }
 
+void time_sql_canonical(struct buf *out, uint32_t oid, const char *operand)
+{
+	if (oid == OID_DATE)
+		expand(out, "iif(@ GLOB '____-__-__*', substr(@, 1, 10), @)", operand);
+	else if (oid == OID_TIME)
+		expand(out,
+		       "iif(@ GLOB '____-__-__?__:__:__*', substr(@, 12, 8) || %, "
+		       "iif(@ GLOB '__:__:__.*', rtrim(rtrim(@, '0'), '.'), @))",
+		       operand);
+	else
+		expand(out, oid == OID_TIMESTAMPTZ ? zoned : local, operand);
+}
+
 /* No spelling of an instant is two days away from its date. If the value has no date, the bound excludes nothing; if it is
  * NULL, so is the bound. */
 static void put_bound(struct buf *out, const struct time_comparison *c, bool is_upper)

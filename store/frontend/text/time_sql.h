@@ -15,6 +15,9 @@ struct time_comparison {
  */
 void time_sql_compare(struct buf *out, const struct time_comparison *c);
 
+/* Append the canonical form of a date, time or timestamp. The operand is repeated, and stays as it is unless it is ISO 8601. */
+void time_sql_canonical(struct buf *out, uint32_t oid, const char *operand);
+
 /* Append conditions that follow from the comparison in every time zone, and that an index can serve. Each ends with AND. */
 void time_sql_bounds(struct buf *out, const struct time_comparison *c);
 
