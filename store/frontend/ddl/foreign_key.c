@@ -13,7 +13,13 @@ static bool can_compare(uint32_t child, uint32_t parent)
 	       (sqltype_is_integer(child) && (sqltype_is_integer(parent) || parent == OID_NUMERIC));
 }
 
-/* SQLite copies a key as it is stored. Integers have limit_cascades(). */
+static bool is_shorter_varchar(struct sqltype child, struct sqltype parent)
+{
+	return child.oid == OID_VARCHAR && child.precision >= 0 && (parent.oid == OID_TEXT || parent.oid == OID_VARCHAR) &&
+	       (parent.precision < 0 || parent.precision > child.precision);
+}
+
+/* SQLite copies a key as it is stored. Integers and varchars have limit_cascades(). */
 static bool can_cascade(struct sqltype child, struct sqltype parent)
 {
 	bool is_unbounded = child.precision < 0;
@@ -27,10 +33,11 @@ static bool can_cascade(struct sqltype child, struct sqltype parent)
 	return child.scale >= parent.scale && child.precision - child.scale >= parent.precision - parent.scale;
 }
 
-static int check_pair(struct planner *p, const json_t *own, const json_t *referenced, const json_t *part)
+static int check_pair(struct planner *p, const json_t *table, const json_t *own, const json_t *referenced, const json_t *part)
 {
 	struct sqltype child = table_def_type(own), parent = table_def_type(referenced);
-	const char *pair = planner_format(p, "\"%s\" and \"%s\"", def_text(own, "name"), def_text(referenced, "name"));
+	const char *pair = planner_format(p, "\"%s\".\"%s\" and \"%s\".\"%s\"", def_text(table, "name"), def_text(own, "name"),
+	                                  def_text(part, "table"), def_text(referenced, "name"));
 
 	if (child.oid == 0 || parent.oid == 0)
 		return ERR_OK;
@@ -43,11 +50,11 @@ static int check_pair(struct planner *p, const json_t *own, const json_t *refere
 	if (child.oid == OID_BPCHAR && parent.oid != OID_BPCHAR) /* its padding would count */
 		return planner_refuse(p, planner_format(p, "a foreign key between the char(n) and text columns %s", pair),
 		                      "Give both columns the same type.");
-	if (def_is(part, "update", "c") && !can_cascade(child, parent))
+	if (def_is(part, "update", "c") && !can_cascade(child, parent) &&
+	    !(table_def_is_typed(table) && is_shorter_varchar(child, parent)))
 		return planner_refuse(p, planner_format(p, "ON UPDATE CASCADE between the different types of %s", pair),
 		                      "The referring column must hold every key unchanged: give it the key's type. To widen "
-		                      "both "
-		                      "columns, begin with the referring one.");
+		                      "both columns, begin with the referring one.");
 	return ERR_OK;
 }
 
@@ -62,7 +69,7 @@ static int check_types(struct planner *p, const json_t *table, const json_t *par
 	const json_t *names = json_object_get(part, "columns"), *refs = depend_referenced_columns(parent, part);
 
 	for (size_t i = 0; p->in->is_postgresql && i < json_array_size(names); i++)
-		if (check_pair(p, column_at(table, names, i), column_at(parent, refs, i), part) != ERR_OK)
+		if (check_pair(p, table, column_at(table, names, i), column_at(parent, refs, i), part) != ERR_OK)
 			return ERR_SQL;
 	return ERR_OK;
 }
@@ -72,13 +79,26 @@ static json_t *find_limit(const json_t *table, const char *column)
 	json_t *part;
 
 	for (size_t i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
-		if (def_is(part, "name", TABLE_DEF_RANGE) && def_has_name(json_object_get(part, "columns"), column))
+		if (table_def_is_limit(part) && def_has_name(json_object_get(part, "columns"), column))
 			break;
 	return part;
 }
 
-/* ORMs let an integer refer to a bigint. A hidden check stops a cascade that does not fit. It only repeats the column's type,
- * so it can stay until that changes. */
+/* The condition for a key to fit the column; NULL: none is needed. */
+static const char *limit_of(struct planner *p, const json_t *column, struct sqltype key)
+{
+	struct sqltype own = table_def_type(column);
+	int max = own.oid == OID_INT2 ? INT16_MAX : INT32_MAX;
+
+	if (is_shorter_varchar(own, key))
+		return planner_format(p, "length(\"%w\") <= %d", def_text(column, "name"), own.precision);
+	if ((own.oid != OID_INT2 && own.oid != OID_INT4) || key.oid == own.oid || key.oid == OID_INT2)
+		return nullptr;
+	return planner_format(p, "\"%w\" BETWEEN %d AND %d", def_text(column, "name"), -max - 1, max);
+}
+
+/* ORMs let an integer refer to a bigint, and a varchar(n) to a text. A hidden check stops a cascade that does not fit. It only
+ * repeats the column's type, so it can stay until that changes. */
 static void limit_cascades(struct planner *p, json_t *table, const json_t *parent, const json_t *part)
 {
 	const json_t *names = json_object_get(part, "columns"), *refs = depend_referenced_columns(parent, part);
@@ -87,16 +107,15 @@ static void limit_cascades(struct planner *p, json_t *table, const json_t *paren
 		return;
 	for (size_t i = 0; i < json_array_size(names); i++) {
 		const json_t *column = column_at(table, names, i);
-		const char *name = def_text(column, "name");
-		uint32_t own = table_def_type(column).oid, key = table_def_type(column_at(parent, refs, i)).oid;
-		int max = own == OID_INT2 ? INT16_MAX : INT32_MAX;
+		const char *limit = limit_of(p, column, table_def_type(column_at(parent, refs, i)));
+		const char *name = table_def_type(column).oid == OID_VARCHAR ? TABLE_DEF_LENGTH : TABLE_DEF_RANGE;
 		json_t *check;
 
-		if ((own != OID_INT2 && own != OID_INT4) || key == own || key == OID_INT2 || find_limit(table, name) != NULL)
+		if (limit == nullptr || find_limit(table, def_text(column, "name")) != NULL)
 			continue;
-		check = json_pack("{s:s, s:s, s:[O]}", "type", "c", "name", TABLE_DEF_RANGE, "columns",
-		                  json_object_get(column, "name"));
-		def_set(check, "text", planner_format(p, "CHECK (\"%w\" BETWEEN %d AND %d)", name, -max - 1, max));
+		check = json_pack("{s:s, s:s, s:[O]}", "type", "c", "name", name, "columns", json_object_get(column, "name"));
+		def_set(check, "expr", limit);
+		def_set(check, "text", planner_format(p, "CHECK (%s)", limit));
 		json_array_append_new(json_object_get(table, "parts"), check);
 		planner_change(table, CHANGE_ROWS);
 	}

@@ -90,6 +90,8 @@ const char *sqlstate_of(int code, const char *message)
 		return "2200H"; /* the end of a sequence */
 	if (code == SQLITE_CONSTRAINT_CHECK && strcmp(message, "CHECK constraint failed: mha_range") == 0)
 		return "22003"; /* a key has cascaded into a smaller integer */
+	if (code == SQLITE_CONSTRAINT_CHECK && strcmp(message, "CHECK constraint failed: mha_length") == 0)
+		return "22001";
 	for (i = 0; i < sizeof(code_states) / sizeof(code_states[0]); i++)
 		if (code_states[i].code == code)
 			return code_states[i].sqlstate;
@@ -141,5 +143,7 @@ int sqlerr_from_code(struct sqlerr *e, int code, const char *message)
 		fill_names(e, message);
 	if (strcmp(e->sqlstate, "2200H") == 0)
 		sqlerr_set(e, "2200H", "the sequence of the table's key has reached its maximum value");
+	else if (code == SQLITE_CONSTRAINT_CHECK && strncmp(e->sqlstate, "22", 2) == 0)
+		STR_COPY(e->text, "the value does not fit the type of a column that refers to a wider key");
 	return ERR_SQL;
 }

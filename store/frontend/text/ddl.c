@@ -23,7 +23,7 @@ json_t *ddl_constraints(const char *sql, size_t len)
 
 	for (i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
 		if (strchr("pufcg", def_text(part, "type")[0]) != NULL && !def_is(part, "name", TABLE_DEF_MAXVALUE) &&
-		    !def_is(part, "name", TABLE_DEF_RANGE))
+		    !table_def_is_limit(part))
 			json_array_append(constraints, part);
 	json_decref(table);
 	return constraints;

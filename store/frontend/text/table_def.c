@@ -54,13 +54,27 @@ void def_write_name(struct buf *out, const json_t *item)
 {
 	const char *name = def_text(item, "name");
 	struct token t = token_next(name, name + strlen(name));
-	bool is_word = t.kind == TOKEN_WORD && t.len == strlen(name) && sqlite3_keyword_check(name, (int)t.len) == 0;
+	bool is_bare = json_is_true(json_object_get(item, "is_bare")) && t.kind == TOKEN_WORD && t.len == strlen(name) &&
+	               strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL;
+	bool is_keyword = sqlite3_keyword_check(name, (int)strlen(name)) != 0;
+	json_auto_t *note = json_copy(json_object_get(item, "note"));
 
-	if (json_is_true(json_object_get(item, "is_bare")) && is_word && strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL)
+	json_object_del(note, "bare");
+	if (is_bare && is_keyword)
+		def_set(note, "bare", name);
+	if (is_bare && !is_keyword)
 		buf_puts(out, name);
 	else
 		quote_name(out, name);
-	note_write(out, json_object_get(item, "note"));
+	note_write(out, note);
+}
+
+static bool is_bare_name(const struct token *name, const char *end)
+{
+	json_auto_t *note = note_read(name, end);
+	char text[TABLE_DEF_NAME_MAX + 1];
+
+	return name->kind == TOKEN_WORD || (token_value(name, text, sizeof(text)) && strcmp(def_text(note, "bare"), text) == 0);
 }
 
 bool def_has_name(const json_t *names, const char *name)
@@ -132,7 +146,7 @@ void table_def_read_item(json_t *table, struct words *w, bool folds)
 		return;
 	if (!table_def_starts_constraint(&w->t)) {
 		column = json_pack("{s:o, s:b, s:o}", "name", def_name(&w->t, folds), "is_bare",
-		                   !folds && w->t.kind == TOKEN_WORD, "note", note_read(&w->t, w->end));
+		                   !folds && is_bare_name(&w->t, w->end), "note", note_read(&w->t, w->end));
 		json_array_append_new(json_object_get(table, "columns"), column);
 		words_next(w);
 		json_object_set_new(column, "type", table_part_read_type(w));
@@ -173,7 +187,7 @@ json_t *table_def_read(const char *sql, size_t len)
 	if (name.kind == TOKEN_END)
 		return table;
 	json_object_set_new(table, "name", def_name(&name, false));
-	json_object_set_new(table, "is_bare", json_boolean(name.kind == TOKEN_WORD));
+	json_object_set_new(table, "is_bare", json_boolean(is_bare_name(&name, w.end)));
 	json_object_set_new(table, "note", note_read(&name, w.end));
 	w.t = token_after(&name, w.end);
 	if (table_def_read_list(table, &w, false))
@@ -258,6 +272,11 @@ void table_def_complete(json_t *table)
 
 /* --- looking up --- */
 
+bool table_def_is_limit(const json_t *part)
+{
+	return def_is(part, "name", TABLE_DEF_RANGE) || def_is(part, "name", TABLE_DEF_LENGTH);
+}
+
 bool table_def_is_typed(const json_t *table)
 {
 	return def_is(json_object_get(table, "note"), "dialect", "postgresql");
@@ -270,7 +289,7 @@ bool table_def_ignores_case(const char *sql)
 	struct words w = words_start(sql, 1);
 	json_auto_t *note = NULL;
 
-	if (name.kind != TOKEN_QUOTED)
+	if (name.kind != TOKEN_QUOTED || is_bare_name(&name, w.end))
 		return true;
 	note = note_read(&name, w.end);
 	return (words_eat(&w, "TABLE") || words_eat(&w, "VIRTUAL")) && !def_is(note, "dialect", "postgresql");

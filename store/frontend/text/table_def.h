@@ -17,6 +17,7 @@
  * through renames, backups and exports:
  *   comment   of COMMENT ON
  *   dialect   "postgresql" for a table whose declared types mean what they mean in PostgreSQL
+ *   bare      the name, if it counts as one without quotes but is a keyword of SQLite; void after a rename
  *   default   the default as PostgreSQL shows it, or TABLE_DEF_DROPPED
  *   auto      "serial", or an identity's "always" or "default"; with sequence (its name), sequence_comment,
  *             start, min, max and is_awaited (the default came before CREATE SEQUENCE)
@@ -37,6 +38,7 @@
 #define TABLE_DEF_UNIQUE_KEY "UNIQUE /*primary*/"
 #define TABLE_DEF_MAXVALUE   "mha_maxvalue"   /* the hidden check "CHECK (n >= column)" of a sequence that ends at n */
 #define TABLE_DEF_RANGE      "mha_range"      /* the hidden check of an integer into which a wider key cascades */
+#define TABLE_DEF_LENGTH     "mha_length"     /* the same of a varchar(n) */
 #define SEQUENCE_VIEW        "_mha_sequence_" /* with its name, the view whose note has the options of an unused sequence */
 
 /* The column has no default, although SQLite's definition has one for the rows that do not store it, or makes it the rowid. */
@@ -72,6 +74,7 @@ void table_def_complete(json_t *table);
 /* PostgreSQL's name for what belongs to a table: table_column_label. columns may be NULL. Returned. */
 json_t *table_def_make_name(const char *table, const json_t *columns, const char *label, unsigned number);
 
+bool table_def_is_limit(const json_t *part);  /* TABLE_DEF_RANGE or TABLE_DEF_LENGTH */
 bool table_def_is_typed(const json_t *table); /* it belongs to the postgresql dialect */
 
 /* The sqlite dialect chose the name, so any case refers to it (ddl/name_case.h). sql is an object's stored text. */
