@@ -4,6 +4,7 @@
 #include "store/frontend/ddl/ddl_plan.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/shadow/catalog.h"
+#include "store/frontend/shadow/objects.h"
 #include "store/frontend/shadow/ownership.h"
 #include "store/frontend/statement/admission.h"
 #include "store/frontend/statement/canonical.h"
@@ -18,6 +19,7 @@
 #include "store/frontend/statement/translated.h"
 #include "store/frontend/text/rewrite.h"
 #include "store/frontend/text/role_parse.h"
+#include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/words.h"
 #include "store/frontend/value/datetime.h"
@@ -353,13 +355,30 @@ static int read_verbatim(struct shadow *sh, const char *sql, size_t len, const s
 	return ERR_OK;
 }
 
+/* MATCH and the other ways to search a virtual table are SQLite's notation. */
+static void hint_virtual_table(const struct shadow *sh, const struct token *text, struct sqlerr *e)
+{
+	if (!str_is_one_of(e->sqlstate, "42601|42703|42883|0A000"))
+		return;
+	for (struct words w = words_in(text->at, text->len); w.t.kind != TOKEN_END && !token_is_symbol(&w.t, ';');
+	     words_next(&w)) {
+		json_auto_t *name = token_is_name(&w.t) ? def_name(&w.t, false) : nullptr;
+
+		if (name != nullptr && strncasecmp(objects_sql(sh, json_string_value(name)), "CREATE VIRTUAL", 14) == 0)
+			sqlerr_hint(e, "\"%s\" is a virtual table. To search it, SET mha.dialect = 'sqlite' first.",
+			            json_string_value(name));
+	}
+}
+
 static int read_translated(struct shadow *sh, const struct statement_context *cx, const struct token *text,
                            const struct token *first, struct statement *st, struct sqlerr *e)
 {
 	struct token verb = *first;
 
-	if (translated_read(sh, cx, text, st, e) != ERR_OK)
+	if (translated_read(sh, cx, text, st, e) != ERR_OK) {
+		hint_virtual_table(sh, text, e);
 		return ERR_SQL;
+	}
 	while (token_is_symbol(&verb, '('))
 		verb = token_after(&verb, text->at + text->len);
 	fill_tag(st, verb, text->at + st->size);
@@ -368,8 +387,8 @@ static int read_translated(struct shadow *sh, const struct statement_context *cx
 	return ERR_OK;
 }
 
-/* Clients' catalog queries use much of PostgreSQL's SQL, so the sqlite dialect hands those that it cannot read to the translator.
- * The opposite would answer a query with a meaning that its author did not ask for. */
+/* Clients' catalog queries use much of PostgreSQL's SQL, so the sqlite dialect hands those that it cannot read to the
+ * translator. The opposite would answer a query with a meaning that its author did not ask for. */
 static int read_sql(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len,
                     const struct token *first, struct statement *st, struct sqlerr *e)
 {

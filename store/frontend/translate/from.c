@@ -28,6 +28,8 @@ const struct relation *from_find_table(struct translator *t, const struct from_i
 	const struct relation *r = relation_find_exact(t->in->shadow, table->schema, table->name);
 
 	t->at = table->at;
+	if (r == NULL && relation_find(t->in->shadow, table->schema, table->name) != NULL)
+		names_fail_case(t, "relation", table->name, relation_find(t->in->shadow, table->schema, table->name)->name);
 	if (r == NULL)
 		translator_fail(t, "42P01", "relation \"%s%s%s\" does not exist", table->schema != NULL ? table->schema : "",
 		                table->schema != NULL ? "." : "", table->name);

@@ -225,6 +225,25 @@ static struct expr use_column(struct translator *t, struct name_scope *scope, co
 	return c->expr;
 }
 
+void names_fail_case(struct translator *t, const char *kind, const char *name, const char *existing)
+{
+	struct sqlerr e;
+
+	sqlerr_set(&e, strcmp(kind, "column") == 0 ? "42703" : "42P01", "%s \"%s\" does not exist", kind, name);
+	sqlerr_hint(&e, "Perhaps you meant \"%s\", with the quotes.", existing);
+	translator_fail_as(t, &e);
+}
+
+static void fail_other_case(struct translator *t, const struct list *columns, const char *name)
+{
+	for (size_t i = 0; i < columns->count; i++) {
+		const struct column *c = columns->items[i];
+
+		if (strcasecmp(c->name, name) == 0)
+			names_fail_case(t, "column", name, c->name);
+	}
+}
+
 struct expr names_column(struct translator *t, const struct term *reference)
 {
 	const char *qualifier = reference->qualifier, *name = reference->name;
@@ -233,6 +252,10 @@ struct expr names_column(struct translator *t, const struct term *reference)
 
 	if (c == NULL && m.source == NULL && (qualifier != NULL || reference->is_all))
 		return fail_table(t, qualifier != NULL ? qualifier : name);
+	if (c == NULL && qualifier != NULL && !reference->is_all)
+		fail_other_case(t, &m.source->columns, name);
+	for (struct name_scope *s = t->scope; s != NULL && c == NULL && m.source == NULL; s = s->outer)
+		fail_other_case(t, &s->columns, name);
 	if (c == NULL && qualifier != NULL)
 		return translator_fail(t, "42703", "column %s.%s does not exist", qualifier, name);
 	if (c == NULL && m.source == NULL)

@@ -64,6 +64,9 @@ struct source *names_add_table(struct translator *t, const char *name, const str
  * case. */
 struct column *names_find(struct translator *t, const struct list *columns, const char *name, bool is_quoted);
 
+/* The "relation" or "column" does not exist, but one whose name differs only in case does. */
+void names_fail_case(struct translator *t, const char *kind, const char *name, const char *existing);
+
 /* The source whose whole row the term means; NULL: none. Where the term may_be_row, names_column() returns the row as json. */
 const struct source *names_row(struct translator *t, const struct term *term);
 

@@ -118,8 +118,10 @@ static const struct relation_column *add_column(struct translator *t, const stru
 {
 	const struct relation_column *c = relation_column(r, name);
 
-	if (c == NULL || (!c->ignores_case && strcmp(c->name, name) != 0))
+	if (c == NULL)
 		translator_fail(t, "42703", "column \"%s\" of relation %s does not exist", name, r->sql);
+	else if (!c->ignores_case && strcmp(c->name, name) != 0)
+		names_fail_case(t, "column", name, c->name);
 	else if (has_column(to, c))
 		translator_fail(t, "42701", "column \"%s\" specified more than once", name);
 	else
