@@ -63,11 +63,17 @@ static void begin(struct translator *t, const struct parser *p)
 		out->params[i].oid = t->in->param_oids[i];
 }
 
-/* A column without a scale would lose the trailing zeros that the query shows. */
-static void check_view_column(struct translator *t, const struct column *c)
+/* A column without a scale would lose the trailing zeros that the query shows. A constant has one. */
+static void check_view_column(struct translator *t, struct column *c)
 {
+	const struct dq_value *number = c->expr.type.oid == OID_NUMERIC ? c->expr.constant : NULL;
+	const char *point = number != NULL && number->type == DQ_TEXT ? strchr(number->u.s.data, '.') : NULL;
 	struct sqlerr e;
 
+	if (point != NULL && c->expr.type.precision < 0 && point[strlen(point) - 1] == '0') {
+		c->expr.type.precision = (int)number->u.s.len - 1;
+		c->expr.type.scale = (int)strlen(point) - 1;
+	}
 	if (c->expr.type.oid != OID_NUMERIC || c->expr.stored != NULL || c->expr.type.precision >= 0)
 		return;
 	sqlerr_set(&e, "0A000", "the calculated numeric column \"%s\" is not supported in a view without a scale", c->name);
