@@ -19,8 +19,8 @@ static void refuse(struct translator *t, const char *what, const char *place, bo
 	const char *advice = "Call it in the select list of a WITH query at the start of the statement, and use that column.";
 
 	if (has_effect)
-		advice = "Call it alone in the select list of a SELECT that does not sort, group or skip rows. "
-		         "In an INSERT, write DEFAULT for a generated key.";
+		advice = "Give it a column of its own in the outermost SELECT, and filter, sort or group in a subquery: "
+		         "SELECT f(x) FROM (SELECT ... ORDER BY x) s. To generate a key, write DEFAULT.";
 	translator_advise(t, sql_format(t, "%s %s", what, place), advice);
 }
 
@@ -50,6 +50,18 @@ static bool passes_effects(const struct term *term)
 {
 	return term->kind == TERM_CAST || term->kind == TERM_OPERATOR || term->kind == TERM_IS || term->kind == TERM_CASE ||
 	       (term->kind == TERM_CALL && term->clauses == NULL) || (term->kind == TERM_LOGIC && term->args.count == 1);
+}
+
+/* The others are literals, so no operand can make SQLite skip this one, and their order does not show. */
+static bool has_one_computed_operand(const struct term *term)
+{
+	size_t count = 0;
+
+	if (term->kind != TERM_CAST && term->kind != TERM_OPERATOR && term->kind != TERM_IS && term->kind != TERM_CALL)
+		return false;
+	for (size_t i = 0; i < term->args.count; i++)
+		count += term_arg(term, i)->kind != TERM_NUMBER && term_arg(term, i)->kind != TERM_STRING;
+	return count == 1;
 }
 
 struct volatile_frame volatile_enter(struct translator *t, const struct term *term)
@@ -89,7 +101,8 @@ struct expr volatile_leave(struct translator *t, const struct volatile_frame *fr
 	if (calls > 0 && !t->in->is_stored && volatile_calls_in(x.sql).count > calls)
 		refuse(t, "a volatile function", "as this operand", effects > 0);
 	/* SQLite evaluates an operand that has a subquery last, or skips it. Each subquery takes an alias. */
-	if (effects > (needed == PLACE_FOR_EFFECTS) && t->alias_count != frame->alias_count && frame->term->kind != TERM_CAST)
+	if (effects > (needed == PLACE_FOR_EFFECTS) && t->alias_count != frame->alias_count &&
+	    !has_one_computed_operand(frame->term))
 		refuse(t, "a function with side effects", "beside a subquery", true);
 
 	/* Only CASE promises the order of its operands. In other terms, just one of them may have effects. */
