@@ -67,7 +67,8 @@ CASCADES = ["CREATE TABLE k (v {parent} PRIMARY KEY); CREATE TABLE r (v {child} 
             "CREATE TABLE k (v {parent} PRIMARY KEY); CREATE TABLE r (v {child}); ALTER TABLE r ADD FOREIGN KEY (v) REFERENCES k ON UPDATE CASCADE",
             "CREATE TABLE k (v {child} PRIMARY KEY); CREATE TABLE r (v {child} REFERENCES k ON UPDATE CASCADE); ALTER TABLE k ALTER v TYPE {parent}",
             "CREATE TABLE k (v {parent} PRIMARY KEY); CREATE TABLE r (v {parent} REFERENCES k ON UPDATE CASCADE); ALTER TABLE r ALTER v TYPE {child}"]
-MUST_WORK = {*itertools.product(["smallint", "int", "bigint"], repeat=2), *itertools.product(["text", "varchar", "varchar(2)", "varchar(4)"], repeat=2)}
+MUST_WORK = {*itertools.product(["smallint", "int", "bigint"], repeat=2),
+             *itertools.product(["text", "varchar", "varchar(2)", "varchar(4)"], repeat=2)}
 
 
 @pytest.mark.parametrize("kinds, first, keys", FAMILIES, ids=[family[0][0] for family in FAMILIES])
