@@ -30,7 +30,8 @@ LIKE_POSTGRESQL = {
         INSERT INTO t VALUES (2, 1.5); ALTER TABLE t ALTER n TYPE numeric(8,3) USING n / 100
         INSERT INTO t VALUES (1, 0.001), (1, 0.002)
         INSERT INTO t VALUES (2, 0.001)""",
-    "wider integers": """CREATE TABLE t (used int, free int CHECK (used + free >= 0)); CREATE UNIQUE INDEX ON t ((used * 2), (- used)) WHERE used - 1 > 0
+    "wider integers": """CREATE TABLE t (used int, free int CHECK (used + free >= 0))
+        CREATE UNIQUE INDEX ON t ((used * 2), (- used)) WHERE used - 1 > 0
         INSERT INTO t VALUES (2, 2); ALTER TABLE t ALTER used TYPE bigint, ALTER free TYPE bigint
         INSERT INTO t VALUES (5000000000, 1)
         INSERT INTO t VALUES (2, 1)
@@ -119,8 +120,9 @@ def test_a_refusal_names_the_object_to_drop(store, statements, named):  # noqa: 
 
 def test_a_simple_definition_needs_no_source(store):  # noqa: F811
     with store.transaction(force_rollback=True):
-        for sql in (SQLITE, "CREATE TABLE t (a int CHECK (a > 0), s varchar(2) CHECK (length(s) > 0)); CREATE UNIQUE INDEX i ON t (lower(s)) WHERE a > 1",
-                    POSTGRESQL, "ALTER TABLE t ALTER a TYPE bigint, ALTER s TYPE varchar(9)", "INSERT INTO t VALUES (5000000000, 'abc')"):
+        for sql in (SQLITE, "CREATE TABLE t (a int CHECK (a > 0), s varchar(2) CHECK (length(s) > 0))",
+                    "CREATE UNIQUE INDEX i ON t (lower(s)) WHERE a > 1", POSTGRESQL,
+                    "ALTER TABLE t ALTER a TYPE bigint, ALTER s TYPE varchar(9)", "INSERT INTO t VALUES (5000000000, 'abc')"):
             store.execute(sql)
         assert answer(store, "INSERT INTO t VALUES (2, 'ABC')").sqlstate == "23505"
 
