@@ -296,3 +296,8 @@ unsigned names_count_uses(const struct name_scope *scope)
 		count += scope->column_uses;
 	return count;
 }
+
+bool names_is_column(const struct term *term, const char *name)
+{
+	return term->kind == TERM_COLUMN && strcmp(term->name, name) == 0;
+}

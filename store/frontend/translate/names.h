@@ -80,4 +80,7 @@ unsigned names_count_uses(const struct name_scope *scope);
 void names_note_use(struct name_scope *scope, const struct column *c);
 bool names_is_key(const struct name_scope *scope, const char *sql);
 
+/* The term is a column of that name, qualified or not. */
+[[nodiscard]] bool names_is_column(const struct term *term, const char *name);
+
 #endif

@@ -1,4 +1,4 @@
-/* INSERT, UPDATE and DELETE. Types and lengths are enforced here, where a value is assigned to a column. */
+/* INSERT, UPDATE and DELETE. */
 #ifndef STORE_FRONTEND_WRITE_H
 #define STORE_FRONTEND_WRITE_H
 
