@@ -42,7 +42,7 @@ static int read_table(struct planner *p, json_t *table)
 		return ERR_SQL;
 	if (json_array_size(json_object_get(table, "columns")) == 0)
 		return planner_refuse(p, "a table without columns", "Declare a column.");
-	if (foreign_key_check_defaults(p, table) != ERR_OK)
+	if (foreign_key_check_actions(p, table) != ERR_OK)
 		return ERR_SQL;
 	return identity_settle(p, table);
 }

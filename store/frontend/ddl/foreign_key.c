@@ -259,8 +259,36 @@ void foreign_key_note_changed(struct planner *p, json_t *table, const char *colu
 			check_again(p, table, planner_def(planner_find(p, def_text(part, "table"))), part);
 }
 
-/* SQLite computes the default without the session, so it would get another time and time zone. */
-int foreign_key_check_defaults(struct planner *p, const json_t *table)
+static bool actions_conflict(const json_t *a, const json_t *b, const char *event)
+{
+	const char *first = def_text(a, event), *second = def_text(b, event);
+
+	return strpbrk(first, "cnd") != nullptr && strpbrk(second, "cnd") != nullptr && strcmp(first, second) != 0;
+}
+
+/* The first action would take the row from the second, and SQLite runs them in another order than PostgreSQL. */
+static int check_rival_actions(struct planner *p, const json_t *table, const json_t *part)
+{
+	const json_t *names = json_object_get(part, "columns"), *other;
+
+	for (size_t i = 0; (other = json_array_get(json_object_get(table, "parts"), i)) != nullptr; i++) {
+		if (!def_is(other, "table", def_text(part, "table")))
+			continue;
+		if (!actions_conflict(part, other, "delete") && !actions_conflict(part, other, "update"))
+			continue;
+		for (size_t k = 0; k < json_array_size(names); k++) {
+			const char *name = json_string_value(json_array_get(names, k));
+
+			if (def_has_name(json_object_get(other, "columns"), name))
+				return planner_refuse(
+				        p, planner_format(p, "a second foreign key of \"%s\" with another action", name),
+				        "Drop the other foreign key to that table first, or give both the same action.");
+		}
+	}
+	return ERR_OK;
+}
+
+int foreign_key_check_actions(struct planner *p, const json_t *table)
 {
 	const json_t *fill, *part;
 	const json_t *parts = json_object_get(table, "parts");
@@ -268,8 +296,11 @@ int foreign_key_check_defaults(struct planner *p, const json_t *table)
 	for (size_t i = 0; p->in->is_postgresql && !p->is_skipped && (part = json_array_get(parts, i)) != NULL; i++) {
 		const json_t *names = json_object_get(part, "columns");
 
+		if (json_object_get(part, "is_unchecked") != NULL && check_rival_actions(p, table, part) != ERR_OK)
+			return ERR_SQL;
 		if (!def_is(part, "delete", "d") && !def_is(part, "update", "d"))
 			continue;
+		/* SQLite computes the default without the session, so it would get another time and time zone. */
 		for (size_t k = 0; k < json_array_size(names); k++) {
 			fill = table_def_part(table, "d", json_string_value(json_array_get(names, k)));
 			if (def_is(fill, "text", "") || def_is(fill, "expr", "NULL") || def_is_constant(def_text(fill, "expr")))
@@ -291,7 +322,7 @@ int foreign_key_add_checks(struct planner *p, const json_t *table)
 	const json_t *part;
 	size_t i;
 
-	if (foreign_key_check_defaults(p, table) != ERR_OK)
+	if (foreign_key_check_actions(p, table) != ERR_OK)
 		return ERR_SQL;
 	for (i = 0; (part = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++) {
 		const char *parent = def_text(part, "table");

@@ -10,8 +10,9 @@
 /* The column has a new type and new values: the foreign keys on both of its sides are checked again. */
 void foreign_key_note_changed(struct planner *p, json_t *table, const char *column);
 
-/* SET DEFAULT needs a constant default. Only new foreign keys and defaults ("is_new") are checked. */
-[[nodiscard]] int foreign_key_check_defaults(struct planner *p, const json_t *table);
+/* SET DEFAULT needs a constant default, and two foreign keys of a column must not act differently. Only new foreign keys and
+ * defaults ("is_new") are checked. */
+[[nodiscard]] int foreign_key_check_actions(struct planner *p, const json_t *table);
 
 /* Add the steps that check the table's new and changed foreign keys. They follow all other steps. An error if a
  * changed column can no longer be compared with the other side. */

@@ -153,3 +153,12 @@ def test_a_constant_key_is_no_column(store):  # noqa: F811
 def test_no_action_can_set_a_generated_column(store, reference, action):  # noqa: F811
     sql = f"CREATE TABLE k (id int PRIMARY KEY); CREATE TABLE r (n int, v int GENERATED ALWAYS AS (n + 1) STORED REFERENCES k {action})"
     assert outcome(store, sql) == outcome(reference, sql)
+
+
+@pytest.mark.parametrize("second", [", FOREIGN KEY (v) REFERENCES k {})", "); ALTER TABLE r ADD FOREIGN KEY (v) REFERENCES k {}"], ids=["create", "add"])
+@pytest.mark.parametrize("event, change", [("DELETE", "DELETE FROM k"), ("UPDATE", "UPDATE k SET v = 2")])
+def test_two_foreign_keys_of_a_column_cannot_act_differently(store, reference, second, event, change):  # noqa: F811
+    schema = f"CREATE TABLE k (v int PRIMARY KEY); CREATE TABLE r (v int REFERENCES k ON {event} CASCADE" + second
+    assert outcome(store, schema.format(f"ON {event} SET NULL")) == "0A000"
+    sql = schema.format(f"ON {event} CASCADE") + f"; INSERT INTO k VALUES (1); INSERT INTO r VALUES (1); {change}; SELECT * FROM r"
+    assert outcome(store, sql) == outcome(reference, sql) == ([] if event == "DELETE" else [[b"2"]])
