@@ -154,3 +154,11 @@ def test_many_random_histories(store, reference, quarter):  # noqa: F811
     count = int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // 16 // LENGTH
     first = int(os.environ.get("MHA_TEST_SEED", 8)) + quarter * count
     compare(store, reference, range(first, first + count))
+
+
+@pytest.mark.xfail(strict=True, raises=psycopg.errors.NotNullViolation, reason="SET NULL acts on a row that the statement deletes later")
+def test_set_null_spares_the_rows_that_are_deleted(store, reference):  # noqa: F811
+    for c in (reference, store):
+        with c.transaction(force_rollback=True):
+            c.execute("CREATE TABLE t (id int PRIMARY KEY, up int NOT NULL REFERENCES t ON DELETE SET NULL); INSERT INTO t VALUES (1, 2), (2, 1)")
+            assert c.execute("DELETE FROM t").rowcount == 2
