@@ -66,14 +66,15 @@ def test_only_the_selected_sessions_are_terminated(connect):
     admin, workers = connect(0, "root"), [connect(1, application_name=f"worker{i}") for i in range(7)]
     end, rows = "pg_terminate_backend(pid)", "FROM pg_stat_activity WHERE application_name LIKE 'worker%'"
     last = f"{rows} ORDER BY application_name DESC LIMIT 1"
-    limited = [f"SELECT {end} {last}", f"SELECT pg_cancel_backend(pid) {last}"]
-    limits_first = value(admin, "SHOW mha.dialect") == "postgresql"  # SQLite calls the function before it sorts
-    for sql in [f"WITH e AS (SELECT {end} {rows}) SELECT count(*) FROM e", *([] if limits_first else limited)]:
+    refused = [f"WITH e AS (SELECT {end} {rows}) SELECT count(*) FROM e", f"SELECT {end} {last}", f"SELECT pg_cancel_backend(pid) {last}"]
+    chosen = f"SELECT {end} FROM pg_stat_activity WHERE pid IN (SELECT pid {last})"
+    accepted = [chosen, f"SELECT {end} FROM (SELECT pid {last}) s", f"WITH s AS (SELECT pid {last}) SELECT {end} FROM s",
+                f"SELECT count({end}) FROM (SELECT pid {last}) s", f"SELECT pg_terminate_backend((SELECT pid {last}))"]
+    (refused if value(admin, "SHOW mha.dialect") == "postgresql" else accepted).append(chosen + " ORDER BY backend_start")
+    for sql in refused:
         with pytest.raises(psycopg.errors.FeatureNotSupported):
             admin.execute(sql)
-    for sql in (f"SELECT {end} FROM pg_stat_activity WHERE pid IN (SELECT pid {last}) ORDER BY backend_start",
-                f"SELECT {end} FROM (SELECT pid {last}) s", f"WITH s AS (SELECT pid {last}) SELECT {end} FROM s",
-                f"SELECT count({end}) FROM (SELECT pid {last}) s", f"SELECT pg_terminate_backend((SELECT pid {last}))", *limited[:limits_first]):
+    for sql in accepted:
         assert admin.execute(sql).fetchall() == [(1,)]
         workers.pop()
         assert set(admin.execute(f"SELECT pid {rows}")) == {(c.info.backend_pid,) for c in workers}, sql
