@@ -251,11 +251,13 @@ static int run_action(struct planner *p, json_t *table, const json_t *before)
 	return alter_column(p, table, before);
 }
 
-/* PostgreSQL carries out the actions in this order, wherever they stand. */
-enum pass { PASS_DROP, PASS_TYPE, PASS_REST };
+/* PostgreSQL carries out the actions in this order, wherever they stand. So it names a new column's checks first. */
+enum pass { PASS_DROP, PASS_TYPE, PASS_REST, PASS_CHECK };
 
 static enum pass pass_of(struct words w)
 {
+	if (words_eat(&w, "ADD CHECK"))
+		return PASS_CHECK;
 	if (words_eat(&w, "ALTER")) {
 		(void)words_eat(&w, "COLUMN");
 		words_next(&w);
@@ -289,7 +291,9 @@ static int change_table(struct planner *p, json_t *table)
 	if (run_actions(p, table, before, actions, PASS_DROP) != ERR_OK ||
 	    run_actions(p, table, before, actions, PASS_TYPE) != ERR_OK || retype_table(p, table, before) != ERR_OK)
 		return ERR_SQL;
-	return run_actions(p, table, before, actions, PASS_REST);
+	if (run_actions(p, table, before, actions, PASS_REST) != ERR_OK)
+		return ERR_SQL;
+	return run_actions(p, table, before, actions, PASS_CHECK);
 }
 
 int alter_table(struct planner *p)

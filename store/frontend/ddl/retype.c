@@ -102,6 +102,28 @@ static bool suits_any_range(const char *sql)
 	return strstr(sql, STORED_OVERFLOW) == nullptr && strstr(sql, FUNCTION_PREFIX) == nullptr;
 }
 
+/* PostgreSQL forgets a cast to the type that a value already has, so the source does not tell what it means for other types.
+ * That cannot concern a literal, with or without parentheses, or a cast to text. */
+static bool may_have_idle_cast(const char *source)
+{
+	struct words w = words_start(source, 0);
+	bool follows_literal = false, follows_opening = false, is_enclosed = false;
+
+	while (w.t.kind != TOKEN_END) {
+		struct token t = w.t;
+		bool is_cast = (t.kind == TOKEN_SYMBOL && t.len == 2) || token_is_word(&t, "AS");
+		bool is_literal = t.kind == TOKEN_NUMBER || t.kind == TOKEN_STRING;
+
+		words_next(&w);
+		if (is_cast && !follows_literal && !token_is_word(&w.t, "text"))
+			return true;
+		follows_literal = is_literal || (is_enclosed && token_is_symbol(&t, ')'));
+		is_enclosed = is_literal && follows_opening;
+		follows_opening = token_is_symbol(&t, '(');
+	}
+	return false;
+}
+
 /* The expression for the new types: sql itself if it stays. NULL: there is none.
  * The source counts only if it still gives sql for the old types. 'now', a time without a zone or a renamed enum may not. */
 static const char *translate_again(const struct retyping *r, const char *sql, struct sqltype type, enum stored_place place)
@@ -111,6 +133,8 @@ static const char *translate_again(const struct retyping *r, const char *sql, st
 
 	if (effect != ANOTHER_RANGE)
 		return effect == NO_EFFECT ? sql : nullptr;
+	if (source != nullptr && may_have_idle_cast(source))
+		return nullptr;
 	again = source != nullptr ? define_translate(r->p, r->before, source, type, place) : nullptr;
 	*r->p->e = (struct sqlerr)SQLERR_INIT;
 	if (again == nullptr || !has_same_words(again, sql))

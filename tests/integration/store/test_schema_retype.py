@@ -14,6 +14,14 @@ LIKE_POSTGRESQL = {
         ALTER TABLE t ALTER p TYPE numeric(12,4), ALTER d TYPE numeric(12,4)
         INSERT INTO t VALUES (1.0001, 1.0049)
         INSERT INTO t VALUES (1.0049, 1.0001)""",
+    "casts of literals and to text": """CREATE TABLE t (a int, s varchar(3), CHECK (a * 2 > (0)::int AND a <> '7'::int AND (s)::text <> 'x'))
+        ALTER TABLE t ALTER a TYPE bigint
+        INSERT INTO t VALUES (5000000000, 'a')
+        INSERT INTO t VALUES (7, 'a')""",
+    "names of checks": """CREATE TABLE t (a int, b int); ALTER TABLE t ADD CHECK (a < b), ADD c int CHECK (a < c)
+        ALTER TABLE t DROP CONSTRAINT t_check
+        INSERT INTO t VALUES (1, 2, 0)
+        INSERT INTO t VALUES (1, 0, 2)""",
     "precision": """CREATE TABLE t (p numeric(5,2), q int, CHECK (p * q >= 0))
         ALTER TABLE t ALTER p TYPE numeric(12,2)
         INSERT INTO t VALUES (123456.78, 1)
@@ -132,3 +140,12 @@ def test_the_sqlite_dialect_renews_a_translation_too(store):  # noqa: F811
         for sql in ("CREATE TABLE t (p numeric(5,1) CHECK (p * 2 <= 100))", SQLITE, "ALTER TABLE t ALTER p TYPE numeric(8,3)", POSTGRESQL):
             store.execute(sql)
         assert answer(store, "INSERT INTO t VALUES (50.04)").sqlstate == "23514"
+
+
+@pytest.mark.parametrize("operand", ["n::numeric(6,2)", "CAST(n AS numeric(6,2))", "(n + 0)::numeric(6,2)"])
+def test_a_cast_that_postgresql_may_have_forgotten_prevents_a_new_scale(store, operand):  # noqa: F811
+    """PostgreSQL drops the first two casts, and then does not round 0.004."""
+    with store.transaction(force_rollback=True):
+        store.execute(f"CREATE TABLE t (n numeric(6,2) CONSTRAINT c CHECK ({operand} <= 0))")
+        got = answer(store, "ALTER TABLE t ALTER n TYPE numeric(8,3)")
+        assert got.sqlstate == "0A000" and '"c"' in got.message
