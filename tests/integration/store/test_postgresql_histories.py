@@ -64,6 +64,8 @@ class Comparison:
         failure = ours if ours.sqlstate else theirs
         if "update or delete on table" in failure.message:  # RESTRICT and the other actions run in any order
             return ours.sqlstate or answer(self.connections[0], ORPHANS).rows == []
+        if ours.sqlstate == "23502" and " DELETE FROM " in " " + sql:  # SET NULL acts on a row that is deleted later
+            return True
         if ours.sqlstate == "23505" and re.search(r"ON CONFLICT \(.*\) WHERE .* DO ", sql):  # it fits a partial index and a whole one
             return True
         if failure.sqlstate == "23505":  # an UPDATE checks a unique key after each row, in any order of the rows
