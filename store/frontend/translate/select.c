@@ -442,6 +442,14 @@ static void add_limit(struct translator *t, const struct query *q, struct select
 
 /* --- whole queries --- */
 
+/* Both systems complete such a WITH query before its reader's select list, so the effects of the two cannot interleave. */
+static bool starts_with_one_row(const struct query *q)
+{
+	const struct cte *cte = q->ctes.count == 1 ? q->ctes.items[0] : nullptr;
+
+	return cte != nullptr && cte->query->kind == QUERY_SELECT && cte->query->from.count == 0;
+}
+
 /* recursive: the query of a WITH RECURSIVE that q defines; NULL: none. */
 static struct selection translate_defining(struct translator *t, const struct query *q, struct named_query *recursive)
 {
@@ -457,7 +465,9 @@ static struct selection translate_defining(struct translator *t, const struct qu
 	with = translate_with(t, q);
 	names_enter(t, &scope);
 	if (q->kind == QUERY_SELECT) {
-		s = translate_select(t, q, is_admitted && t->volatiles.effect_count == before.effect_count);
+		bool has_effects = t->volatiles.effect_count != before.effect_count;
+
+		s = translate_select(t, q, is_admitted && (!has_effects || starts_with_one_row(q)));
 	} else {
 		t->volatiles.place = PLACE_FOR_VALUES;
 		s = q->kind == QUERY_VALUES ? compound_values(t, q) : compound_translate(t, q, recursive);

@@ -164,3 +164,13 @@ def test_a_prepared_or_cached_write_notices_a_later_cascade_or_trigger(both, nod
     for run in reversed(runs):
         with pytest.raises(psycopg.errors.FeatureNotSupported, match="audit"):
             run()
+
+
+def test_the_effects_of_a_with_query_without_from_come_first(store, reference):  # noqa: F811
+    """Kysely takes its migration lock in this way."""
+    sql = """WITH s AS (SELECT set_config('lock_timeout', '5000', true) AS unused)
+             SELECT current_setting('lock_timeout'), set_config('lock_timeout', '7000', true) FROM s"""
+    for c in (store, reference):
+        with c.transaction(force_rollback=True):
+            assert answer(c, sql).rows == [[b"5s", b"7s"]]
+            assert answer(c, "SHOW lock_timeout").rows == [[b"7s"]]
