@@ -17,11 +17,13 @@ static const struct idiom {
         {"(i.keys).x", "i.keys_x"},
         {"(result.keys).x", "result.keys_x"},
         {"pg_catalog.pg_get_keywords() WHERE", "pg_catalog.mha_keyword WHERE"},
-        /* SQLAlchemy 1.4: the sequence of a table of the sqlite dialect is no relation */
+        /* SQLAlchemy 1.4: the sequence of a table of the sqlite dialect is not a relation */
         {"FROM pg_catalog.pg_sequence s JOIN pg_catalog.pg_class c on s.seqrelid = c.\"oid\" WHERE c.relkind = 'S'"
          " AND a.attidentity != '' AND s.seqrelid ="
          " pg_catalog.pg_get_serial_sequence(a.attrelid::regclass::text, a.attname)::regclass::oid",
          "FROM pg_catalog.mha_identity s WHERE a.attidentity != '' AND s.relid = a.attrelid AND s.attnum = a.attnum"},
+        /* ActiveRecord 6.1 */
+        {"t.typinput = 'array_in(cstring,oid,integer)'::regprocedure", "t.typinput::text = 'array_in'"},
         /* DBD::Pg's last_insert_id */
         {"substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid) FROM '^nextval\\(''(.+)''::[\\w\\s]+\\)$')",
          "CASE WHEN pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(''%''::regclass)'"
