@@ -31,7 +31,7 @@ static void refuse(struct translator *t, const char *what, enum stored_place pla
 	translator_fail_as(t, &e);
 }
 
-/* The argument, counted from 0, of the call whose parenthesis w is at. NULL: it is no literal. */
+/* The argument, counted from 0, of the call whose parenthesis w is at. NULL: it is not a literal. */
 static const char *literal_argument(struct translator *t, struct words w, unsigned index)
 {
 	struct token literal;
