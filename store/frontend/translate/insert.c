@@ -174,9 +174,13 @@ static const char *spell_keys(struct translator *t, const struct on_conflict *c,
 	t->in = &stored;
 	names_enter(t, &scope);
 	scope.columns = names_add_table(t, name, r, NULL)->columns;
-	for (i = 0; i < c->keys.count; i++)
-		buf_printf(&keys, "%s%s", i > 0 ? ", " : "",
-		           coerce_for_column(t, translate_term(t, c->keys.items[i]), sqltype_of(0), ""));
+	for (i = 0; i < c->keys.count; i++) {
+		struct expr key = translate_term(t, c->keys.items[i]);
+
+		if (key.constant != nullptr) /* SQLite finds no index for it */
+			translator_advise(t, "a constant as a conflict key", "Index a column that has a constant default.");
+		buf_printf(&keys, "%s%s", i > 0 ? ", " : "", coerce_for_column(t, key, sqltype_of(0), ""));
+	}
 	*ret_where = translate_clause(t, "WHERE", c->key_where);
 	names_leave(t);
 	t->in = in;

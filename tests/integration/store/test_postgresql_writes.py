@@ -174,3 +174,11 @@ def test_the_effects_of_a_with_query_without_from_come_first(store, reference): 
         with c.transaction(force_rollback=True):
             assert answer(c, sql).rows == [[b"5s", b"7s"]]
             assert answer(c, "SHOW lock_timeout").rows == [[b"7s"]]
+
+
+@pytest.mark.parametrize("key", ["true", "'f'::bool::int"])
+@pytest.mark.parametrize("source", ["VALUES (2)", "SELECT 2"])
+def test_a_constant_conflict_key_is_refused(store, source, key):  # noqa: F811
+    with store.transaction(force_rollback=True):
+        store.execute(f"CREATE TABLE single (n int); CREATE UNIQUE INDEX ON single (({key}))")
+        assert answer(store, f"INSERT INTO single {source} ON CONFLICT (({key})) DO UPDATE SET n = excluded.n").sqlstate == "0A000"
