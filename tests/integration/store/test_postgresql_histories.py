@@ -62,7 +62,7 @@ class Comparison:
     def depends_on_the_plan(self, sql, ours, theirs):
         """Only one of the two systems has failed."""
         failure = ours if ours.sqlstate else theirs
-        if "update or delete on table" in failure.message:  # RESTRICT and the other actions run in any order
+        if re.match("ERROR:  update or delete (on table|violates)", failure.message):  # RESTRICT and the other actions run in any order
             return ours.sqlstate or answer(self.connections[0], ORPHANS).rows == []
         if ours.sqlstate == "23502" and " DELETE FROM " in " " + sql:  # SET NULL acts on a row that is deleted later
             return True

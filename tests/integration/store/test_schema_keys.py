@@ -155,7 +155,8 @@ def test_no_action_can_set_a_generated_column(store, reference, action):  # noqa
     assert outcome(store, sql) == outcome(reference, sql)
 
 
-@pytest.mark.parametrize("second", [", FOREIGN KEY (v) REFERENCES k {})", "); ALTER TABLE r ADD FOREIGN KEY (v) REFERENCES k {}"], ids=["create", "add"])
+@pytest.mark.parametrize("second", [", FOREIGN KEY (v) REFERENCES k {})", "); ALTER TABLE r ADD FOREIGN KEY (v) REFERENCES k {}"],
+                         ids=["create", "add"])
 @pytest.mark.parametrize("event, change", [("DELETE", "DELETE FROM k"), ("UPDATE", "UPDATE k SET v = 2")])
 def test_two_foreign_keys_of_a_column_cannot_act_differently(store, reference, second, event, change):  # noqa: F811
     schema = f"CREATE TABLE k (v int PRIMARY KEY); CREATE TABLE r (v int REFERENCES k ON {event} CASCADE" + second
