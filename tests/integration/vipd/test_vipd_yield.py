@@ -85,6 +85,7 @@ def test_a_stranger_makes_nobody_yield(net, vip):
 def test_a_successor_ends_the_local_connections_of_an_expired_lease(net, vip):
     old, new = start(net)
     assert lease(old, vip, 1)["rc"] == 0
+    wait_for(lambda: f"local {vip} " in net.a.ip("route", "show", "table", "all"), "the local route, which IPv6 adds after the address")
     with listen(net.a), connect(net.a, vip) as local:
         assert lease(old, vip, 1, ms=1000)["rc"] == 0
         wait_for(lambda: not is_held(old), "the lease to expire")
