@@ -11,10 +11,7 @@ target_link_libraries(instances PRIVATE core_config core_ipc)
 add_executable(crowd crowd.c)
 target_link_libraries(crowd PRIVATE base PkgConfig::PQ)
 
-add_executable(raw_dqlite raw_dqlite.c dqload.c)
-target_link_libraries(raw_dqlite PRIVATE dqlite_plain bench_load store)
-
 add_executable(embedded embedded.c dqload.c)
 target_link_libraries(embedded PRIVATE mha4rdb dqlite_plain bench_load store)
 
-set_target_properties(pgload instances crowd raw_dqlite embedded PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+set_target_properties(pgload instances crowd embedded PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

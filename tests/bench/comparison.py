@@ -39,6 +39,13 @@ class Ratio:
         """By more than the noise."""
         return self.value * self.noise < limit
 
+    def verdict(self, least: float = 0, most: float = math.inf) -> str:
+        if math.isnan(self.value):
+            return "not measured"
+        if self.is_below(least) or self.is_above(most):
+            return "MISSED"
+        return "met" if self.is_above(least) and self.is_below(most) else "within the noise"
+
     def __str__(self) -> str:
         if math.isnan(self.value):
             return "too few runs"

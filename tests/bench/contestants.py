@@ -1,11 +1,8 @@
-"""Who takes part in `contrib/bench store`: clusters of three nodes on loopback addresses, each with ports of its own.
-
-A contestant is made, started, asked who leads, loaded through load_command(), and stopped. A new one is a class here and a line in
-CONTESTANTS; contrib/bench knows nothing else about it.
-"""
+"""The clusters of `contrib/bench store` and `operations`: three nodes on loopback addresses, with TLS between them and to the clients."""
 
 import contextlib
 import ctypes
+import dataclasses
 import http.client
 import json
 import os
@@ -20,6 +17,7 @@ import time
 import uuid
 
 import psycopg2
+import psycopg2.errors
 
 from nodecerts import Authority
 from peerprograms import find
@@ -29,11 +27,11 @@ from serverdirs import PG_BIN as POSTGRESQL
 LIMIT_S = 60
 HEARTBEAT_S = 0.2
 FAR = 9 * 10**18  # a lease that outlives the run: nobody but this cluster's own node leads it
-LATENCY_MS = {"fast": 20, "default": 40, "relaxed": 100}  # dqlite's network latency setting
 PR_SET_PDEATHSIG = 1
 LIBC = ctypes.CDLL(None, use_errno=True)
 SOURCES = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "bench")
 SETUP_HINT = "sudo contrib/setup --bench installs it"
+USER, PASSWORD = "bench", "correct-horse"
 
 
 class Unavailable(Exception):
@@ -68,8 +66,8 @@ class Server:
         with open(log_path, "ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent, **options)
 
-    def stop(self):
-        self.process.terminate()
+    def stop(self, number=signal.SIGTERM):
+        self.process.send_signal(number)
         try:
             self.process.wait(LIMIT_S)
         except subprocess.TimeoutExpired:
@@ -82,21 +80,49 @@ class Server:
                 raise RuntimeError("%s has ended: %s" % (self.log_path, f.read()[-2000:]))
 
 
+@dataclasses.dataclass(frozen=True)
+class Place:
+    """base: the directory for the data. bin, baseline: the programs of this build and of another."""
+
+    base: str
+    bin: str
+    profile: str = "default"
+    baseline: str | None = None
+
+    @property
+    def tests(self) -> str:
+        return os.path.join(os.path.dirname(self.bin), "tests")
+
+
 class Contestant:
-    """name: for --only; title: for the table; works: what it takes part in."""
+    """name: for --only; title: for the table; works: the loads of `contrib/bench store` in which it takes part."""
 
     name = title = ""
-    works = ("insert", "transaction", "select")
-    substitutes = {}  # what its load program does in place of a work
+    works = ()
     product = None  # the title and the program of another product, for its version
+    stop_signal = signal.SIGKILL  # the data is deleted anyway, and an orderly shutdown can take seconds
 
     def __init__(self, number, place):
-        """number tells its addresses from the others'; place: dirs.base, dirs.bin, dirs.tests, dirs.profile."""
+        """Clusters that run at the same time need different numbers."""
         self.place = place
-        self.dir = os.path.join(place.base, self.name)
+        self.dir = os.path.join(place.base, "c%d" % number)
         self.addresses = ["127.0.%d.%d" % (10 + number, i) for i in (1, 2, 3)]
         self.servers = []
         os.mkdir(self.dir)
+        self.authority = Authority(os.path.join(self.dir, "ca"), "bench")
+
+    @classmethod
+    @contextlib.contextmanager
+    def running(cls, number, place):
+        contestant = cls(number, place)
+        try:
+            contestant.start()
+            contestant.flush()
+            yield contestant
+        except psycopg2.Error as error:
+            raise RuntimeError("%s: %s" % (cls.title, error)) from error
+        finally:
+            contestant.stop()
 
     def start(self):
         raise NotImplementedError
@@ -105,9 +131,21 @@ class Contestant:
         """Any name of the present leader, or None."""
         raise NotImplementedError
 
-    def load_command(self):
-        """The load program and its --target, aimed at the present leader."""
+    def target(self):
+        """The connection string of the present leader."""
         raise NotImplementedError
+
+    def conninfo(self, address, port, database):
+        return "host=%s port=%d dbname=%s user=%s password=%s sslmode=verify-full sslrootcert=%s gssencmode=disable connect_timeout=10" % (
+            address, port, database, USER, PASSWORD, self.authority.ca)
+
+    def load_command(self):
+        """The load program, aimed at the present leader."""
+        return [os.path.join(self.place.tests, "pgload"), "--target", self.target()]
+
+    def flush(self):
+        """So that the kernel does not write the files of the set-up during a measurement."""
+        subprocess.run(["sync", "--file-system", self.dir], check=True)
 
     def check(self):
         for server in self.servers:
@@ -115,37 +153,8 @@ class Contestant:
 
     def stop(self):
         for server in self.servers:
-            server.stop()
+            server.stop(self.stop_signal)
         shutil.rmtree(self.dir, ignore_errors=True)
-
-
-class RawDqlite(Contestant):
-    name, title = "dqlite", "bare dqlite"
-
-    def start(self):
-        program = os.path.join(self.place.tests, "raw_dqlite")
-        self.nodes = ["%s:%d" % (a, free_ports(a, 1)[0]) for a in self.addresses]
-        self.program = program
-        for i, address in enumerate(self.nodes, 1):
-            directory = os.path.join(self.dir, "n%d" % i)
-            os.mkdir(directory)
-            self.servers.append(Server([program, "node", "--id", str(i), "--address", address, "--dir", directory, "--latency",
-                                        str(LATENCY_MS[self.place.profile])], directory + ".log"))
-        wait_for("bare dqlite to lead itself", self.leader)
-        for i, address in enumerate(self.nodes[1:], 2):
-            wait_for("node %d to be taken in" % i, lambda i=i, address=address: subprocess.run(
-                [program, "add", "--leader", self.leader() or "", "--id", str(i), "--address", address],
-                stderr=subprocess.DEVNULL, check=False).returncode == 0)
-
-    def leader(self):
-        for address in self.nodes:
-            asked = subprocess.run([self.program, "leader", "--address", address], capture_output=True, text=True, check=False)
-            if asked.stdout.strip():
-                return asked.stdout.strip()
-        return None
-
-    def load_command(self):
-        return [self.program, "load", "--target", wait_for("bare dqlite's leader", self.leader)]
 
 
 class Node:
@@ -213,18 +222,16 @@ class Control(threading.Thread):
 
 
 class Frontend(Contestant):
-    """Our store: mha-stored, without the control process, so that only the store is measured."""
+    """mha-stored with the settings of a new cluster, but without the control process, so that only the store is measured. It has no users."""
 
-    name, title = "plain", "the store"
-    works = (*Contestant.works, "typed", "update")
-    sql = "auth: insecure-trust"
+    sql = "auth: scram, tls: required"
     control = None
 
     def programs(self):
         return self.place.bin
 
-    def tls(self, _node):
-        return "{mode: insecure-plaintext}"
+    def tls(self, node):
+        return "{mode: files, ca: %s, cert: %s, key: %s}" % self.authority.issue(node.name, node.address)
 
     def start(self):
         self.nodes = [Node("n%d" % i, os.path.join(self.dir, "n%d" % i), a) for i, a in enumerate(self.addresses, 1)]
@@ -236,7 +243,7 @@ class Frontend(Contestant):
         self.control = Control(self.nodes)
         self.control.start()
         first, cluster = self.nodes[0], str(uuid.uuid4())
-        first.ask("CALL mha_init(%s, %s, %s)", "bench", cluster, self.place.profile)
+        self.create(first, cluster)
         wait_for("the first node to lead", lambda: first.info()["is_leader"] == "t")
         for n in self.nodes[1:]:
             n.ask("CALL mha_join(%s, %s)", cluster, self.place.profile)
@@ -244,9 +251,9 @@ class Frontend(Contestant):
             first.ask("CALL mha_add(%s, %s)", member, "%s:%d" % (n.address, n.raft))
             wait_for("%s to vote" % n.name, lambda m=member: first.ask("CALL mha_assign(%s, 'voter')", m) == [])
         wait_for("everybody to know the leader", lambda: all(n.info()["leader_id"] == first.info()["id"] for n in self.nodes))
-        with contextlib.closing(psycopg2.connect(host=first.run, port=first.sql, dbname="config", user="root")) as c:
-            c.autocommit = True
-            c.cursor().execute("ALTER DATABASE config SET mha.dialect = 'postgresql'")  # a baseline may lack mha_create
+
+    def create(self, node, cluster):
+        node.ask("CALL mha_create(%s, %s, %s, '')", "bench", cluster, self.place.profile)
 
     def stop(self):
         if self.control:
@@ -260,29 +267,22 @@ class Frontend(Contestant):
         n = self.leading()
         return n.name if n else None
 
-    def load_command(self):
-        n = wait_for("the leader of %s" % self.title, self.leading)
-        return [os.path.join(self.place.tests, "pgload"), "--target",
-                "host=%s port=%d dbname=config user=bench sslmode=disable connect_timeout=10" % (n.address, n.sql)]
 
-
-class Baseline(Frontend):
-    """The store of another build. It takes part only with --baseline."""
-
-    name, title = "baseline", "the baseline build"
-
-    def programs(self):
-        return self.place.baseline
-
-
-class TlsFrontend(Frontend):
-    name, title = "tls", "the store, TLS between nodes"
+class Store(Frontend):
+    name, title, works = "store", "the store", ("insert", "update", "select")
 
     def start(self):
-        self.authority = Authority(os.path.join(self.dir, "ca"), "bench")
         super().start()
         for n in self.nodes:
             self.check_encryption(n)
+        leader = wait_for("the leader", self.leading)
+        leader.ask("CREATE ROLE %s LOGIN PASSWORD '%s'" % (USER, PASSWORD))
+        leader.ask("GRANT readwrite ON DATABASE config TO " + USER)
+        wait_for("the first login", lambda: psycopg2.connect(self.target()).close() is None)
+
+    def target(self):
+        n = wait_for("the leader of %s" % self.title, self.leading)
+        return self.conninfo(n.address, n.sql, "config")
 
     def check_encryption(self, node):
         """A number that is called TLS's must be: the raft port of a node answers a TLS handshake, and with nothing older than 1.3."""
@@ -297,37 +297,58 @@ class TlsFrontend(Frontend):
         if version != "TLSv1.3":
             raise Unavailable("%s speaks %s on its raft port" % (node.name, version))
 
-    def tls(self, node):
-        ca, cert, key = self.authority.issue(node.name, node.address)
-        return "{mode: files, ca: %s, cert: %s, key: %s}" % (ca, cert, key)
+
+class Baseline(Store):
+    """The store of another build. It takes part only with --baseline."""
+
+    name, title = "baseline", "the baseline build"
+
+    def programs(self):
+        return self.place.baseline
+
+    def create(self, node, cluster):
+        try:
+            super().create(node, cluster)
+        except psycopg2.errors.UndefinedFunction:  # release 0.5.0
+            node.ask("CALL mha_init(%s, %s, %s)", "bench", cluster, self.place.profile)
+            with contextlib.closing(psycopg2.connect(host=node.run, port=node.sql, dbname="config", user="root")) as c:
+                c.autocommit = True
+                wait_for("the dialect", lambda: c.cursor().execute("ALTER DATABASE config SET mha.dialect = 'postgresql'") is None)
 
 
 class Etcd(Contestant):
-    """Three members as Debian ships them; its clients speak gRPC through its own Go client."""
+    """Three members with etcd's default settings. Members and clients authenticate with certificates."""
 
-    name, title, works = "etcd", "etcd", ("insert", "typed", "select")
-    substitutes = {"typed": "insert"}  # it has no types
+    name, title, works = "etcd", "etcd", ("insert",)
     product = ("etcd", "etcd")
+    address = "127.0.0.1"  # a member's certificate must name the source address of its connections
     connections = None  # chosen once, so that all runs are alike
 
     def start(self):
         if not find("etcd"):
             raise Unavailable("etcd is not installed: " + SETUP_HINT)
-        self.program = self.build_load()
-        self.clients, self.peers = (["%s:%d" % (a, free_ports(a, 1)[0]) for a in self.addresses] for _ in range(2))
-        cluster = ",".join("m%d=http://%s" % (i, p) for i, p in enumerate(self.peers))
-        for i, (client, peer) in enumerate(zip(self.clients, self.peers)):
+        ca, cert, key = self.authority.issue("etcd", self.address)
+        self.program = [self.build_load(), "--ca", ca, "--cert", cert, "--key", key]
+        self.context = ssl.create_default_context(cafile=ca)
+        self.context.load_cert_chain(cert, key)
+        self.clients, self.peers, self.gateways = (["%s:%d" % (self.address, port) for port in free_ports(self.address, 3)] for _ in range(3))
+        cluster = ",".join("m%d=https://%s" % (i, p) for i, p in enumerate(self.peers))
+        tls = [prefix + option for prefix in ("--", "--peer-")
+               for option in ("client-cert-auth", "trusted-ca-file=" + ca, "cert-file=" + cert, "key-file=" + key)]
+        for i, (client, peer, gateway) in enumerate(zip(self.clients, self.peers, self.gateways)):
             directory = os.path.join(self.dir, "m%d" % i)
+            # On a port that it shares with HTTP, gRPC over TLS would take the slower way through Go's HTTP server.
             self.servers.append(Server([find("etcd"), "--name", "m%d" % i, "--data-dir", directory, "--initial-cluster", cluster, "--log-level", "error",
-                                        "--listen-client-urls", "http://" + client, "--advertise-client-urls", "http://" + client,
-                                        "--listen-peer-urls", "http://" + peer, "--initial-advertise-peer-urls", "http://" + peer],
+                                        "--listen-client-urls", "https://" + client, "--advertise-client-urls", "https://" + client,
+                                        "--listen-client-http-urls", "https://" + gateway,
+                                        "--listen-peer-urls", "https://" + peer, "--initial-advertise-peer-urls", "https://" + peer, *tls],
                                        directory + ".log", env={"PATH": os.environ["PATH"]}))  # ETCD_* would be settings
         wait_for("etcd to have a leader", self.leader)
         Etcd.connections = Etcd.connections or max((1, 4, 32), key=self.rate_with)
 
     def rate_with(self, connections):
         """Clients share connections, and how many are best depends on the machine: it gets the number that it is fastest with."""
-        done = subprocess.run([self.program, "--target", self.leader(), "--work", "insert", "--clients", "64", "--seconds", "2",
+        done = subprocess.run([*self.program, "--target", self.target(), "--work", "insert", "--clients", "64", "--seconds", "1",
                                "--connections", str(connections)], capture_output=True, text=True, check=False)
         return json.loads(done.stdout)["ops_per_s"] if done.returncode == 0 else 0
 
@@ -347,71 +368,74 @@ class Etcd(Contestant):
 
     def leader(self):
         """The leading member's client address. A member knows itself and the leader by number."""
-        for address in self.clients:
-            connection = http.client.HTTPConnection(address, timeout=5)
+        for address, gateway in zip(self.clients, self.gateways):
+            connection = http.client.HTTPSConnection(gateway, timeout=5, context=self.context)
             try:
                 connection.request("POST", "/v3/maintenance/status", "{}")
                 status = json.load(connection.getresponse())
             finally:
                 connection.close()
-            if status.get("leader") == status["header"]["member_id"]:
+            if status.get("leader") == status.get("header", {}).get("member_id", ""):
                 return address
         return None
 
+    def target(self):
+        return wait_for("etcd's leader", self.leader)
+
     def load_command(self):
-        return [self.program, "--target", wait_for("etcd's leader", self.leader), "--connections", str(self.connections)]
+        return [*self.program, "--target", self.target(), "--connections", str(self.connections)]
 
 
 class Postgresql(Contestant):
-    """One server: what a read by key costs where nobody else is asked."""
+    """A primary that waits for one of two standbys, so that a commit is as durable as the store's. Like the store, it has the memory to
+    cache the data and to sort it, and it compares text by its bytes."""
 
-    name, title, works = "postgresql", "PostgreSQL", ("select",)
+    name, title, works = "postgresql", "PostgreSQL", ("update", "select")
     product = ("PostgreSQL", "postgres")
+    stop_signal = signal.SIGQUIT  # SIGKILL would leave its shared memory behind
+    settings = ("ssl=on", "unix_socket_directories=", "max_connections=300", "shared_buffers=512MB", "work_mem=64MB", "timezone=UTC",
+                "synchronous_standby_names=ANY 1 (*)")
 
     def start(self):
         if not os.path.exists(POSTGRESQL):
             raise Unavailable("PostgreSQL is not installed: sudo contrib/setup installs it")
-        data, address, options = os.path.join(self.dir, "data"), self.addresses[0], {}
+        self.port, self.options = free_ports(self.addresses[0], 1)[0], {"cwd": "/"}
+        _, self.cert, self.key = self.authority.issue("postgresql", self.addresses[0])
+        primary, password = os.path.join(self.dir, "n1"), os.path.join(self.dir, "password")
+        with open(password, "w", encoding="ascii") as f:
+            f.write(PASSWORD)
         if os.geteuid() == 0:  # which it refuses to run as
             owner = pwd.getpwnam("postgres")
-            os.chown(self.dir, owner.pw_uid, owner.pw_gid)
-            os.chmod(self.place.base, 0o711)
-            options = {"user": owner.pw_uid, "group": owner.pw_gid, "extra_groups": []}
-        subprocess.run([os.path.join(POSTGRESQL, "initdb"), "-D", data, "-U", "bench", "--auth", "trust", "--no-locale", "-E", "UTF8"],
-                       cwd="/", check=True, capture_output=True, **options)
-        self.target = "host=%s port=%d dbname=postgres user=bench sslmode=disable" % (address, free_ports(address, 1)[0])
-        self.servers.append(Server([os.path.join(POSTGRESQL, "postgres"), "-D", data, "-h", address, "-p", self.target.split()[1][5:],
-                                    "-k", "", "-c", "max_connections=300"], data + ".log", cwd="/", **options))
-        self.options = options
+            subprocess.run(["chown", "-R", "postgres:", self.dir], check=True)
+            self.options.update(user=owner.pw_uid, group=owner.pw_gid, extra_groups=[], env={"HOME": self.dir})
+        self.tool("initdb", "-D", primary, "-U", USER, "--pwfile", password, "--auth", "scram-sha-256", "--no-sync", "-E", "UTF8",
+                  "--locale=C", "--lc-ctype=C.UTF-8")
+        self.serve(primary, self.addresses[0])
         wait_for("PostgreSQL to answer", self.leader)
-
-    def leader(self):
-        psycopg2.connect(self.target).close()
-        return "itself"
-
-    def load_command(self):
-        return [os.path.join(self.place.tests, "pgload"), "--target", self.target]
-
-
-class ReplicatedPostgresql(Postgresql):
-    """A primary that waits for one of two standbys, so that a commit is as durable as the store's."""
-
-    name, title, works = "pg-sync", "PostgreSQL, synchronous replica", ("update",)
-
-    def start(self) -> None:
-        super().start()
         for i, address in enumerate(self.addresses[1:], 2):
-            data = os.path.join(self.dir, "standby%d" % i)
-            subprocess.run([os.path.join(POSTGRESQL, "pg_basebackup"), "-d", self.target, "-D", data, "-R", "-c", "fast", "--no-sync"],
-                           cwd="/", check=True, capture_output=True, **self.options)
-            self.servers.append(Server([os.path.join(POSTGRESQL, "postgres"), "-D", data, "-h", address, "-p", str(free_ports(address, 1)[0]),
-                                        "-k", "", "-c", "max_connections=300"], data + ".log", cwd="/", **self.options))
-        with contextlib.closing(psycopg2.connect(self.target)) as c:
+            standby = os.path.join(self.dir, "n%d" % i)
+            self.tool("pg_basebackup", "-d", self.target(), "-D", standby, "-R", "-c", "fast", "--no-sync", "--no-manifest")
+            self.serve(standby, address)
+        with contextlib.closing(psycopg2.connect(self.target())) as c:
             c.autocommit = True
             cursor = c.cursor()
-            cursor.execute("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'")
-            cursor.execute("SELECT pg_reload_conf()")
-            wait_for("both standbys", lambda: cursor.execute("SELECT FROM pg_stat_replication WHERE sync_state = 'quorum'") or cursor.rowcount == 2)
+            standbys = "SELECT FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE sync_state = 'quorum' AND ssl"
+            wait_for("both standbys", lambda: cursor.execute(standbys) or cursor.rowcount == 2)
+
+    def tool(self, name, *arguments):
+        subprocess.run([os.path.join(POSTGRESQL, name), *arguments], check=True, stdout=subprocess.DEVNULL, **self.options)
+
+    def serve(self, data, address):
+        settings = [*self.settings, "ssl_cert_file=" + self.cert, "ssl_key_file=" + self.key]
+        self.servers.append(Server([os.path.join(POSTGRESQL, "postgres"), "-D", data, "-h", address, "-p", str(self.port),
+                                    *("--" + setting for setting in settings)], data + ".log", **self.options))
+
+    def leader(self):
+        psycopg2.connect(self.target()).close()
+        return "itself"
+
+    def target(self):
+        return self.conninfo(self.addresses[0], self.port, "postgres")
 
 
-CONTESTANTS = (RawDqlite, Frontend, TlsFrontend, Etcd, Postgresql, ReplicatedPostgresql)
+CONTESTANTS = (Store, Etcd, Postgresql)

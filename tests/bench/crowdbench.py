@@ -7,10 +7,9 @@ import json
 import os
 import resource
 import subprocess
-import types
 
-from contestants import Frontend, TlsFrontend, die_with_parent
-from storebench import make_base
+from benchdisk import data_disk
+from contestants import Frontend, Place, die_with_parent
 
 FILES = 65536
 WARM_UP = 200  # connections: what the first ones allocate is not what each of them costs
@@ -23,8 +22,11 @@ class Idle(Frontend):
     name = "idle"
     sql = "auth: insecure-trust, max_connections: 50000"
 
+    def tls(self, _node):
+        return "{mode: insecure-plaintext}"
 
-class Crowd(TlsFrontend):
+
+class Crowd(Frontend):
     """Clients find TLS and need a password."""
 
     name = "crowd"
@@ -119,11 +121,9 @@ def crowd_in_words(result):
 
 def run(args):
     raise_file_limit()
-    place = types.SimpleNamespace(base=make_base(args.dir), bin=args.bin, tests=os.path.join(os.path.dirname(args.bin), "tests"), profile="default")
-    try:
+    with data_disk(args.dir, no_loop=True) as disk:
+        place = Place(disk.path, args.bin)
         if args.idle:
             print(idle_in_words(measure_idle(place, args.idle)), flush=True)
         if args.at_once:
             print(crowd_in_words(measure_crowd(place, args.at_once, args.user, args.password)), flush=True)
-    finally:
-        os.rmdir(place.base)

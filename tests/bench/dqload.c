@@ -18,7 +18,6 @@
 #define REQ_EXEC    5
 #define REQ_QUERY   6
 #define RES_STMT    5
-#define ROLE_VOTER  0
 
 static const char *const statements[LOAD_STEP_COUNT] = {"BEGIN IMMEDIATE", LOAD_SQL_INSERT "(?)", "COMMIT",
                                                         LOAD_SQL_SELECT "?"};
@@ -35,7 +34,7 @@ struct conn {
 	uint64_t code; /* of the last FAILURE */
 };
 
-int dqload_dial(const char *address)
+static int dqload_dial(const char *address)
 {
 	struct sockaddr_storage ss;
 	int fd, on = 1;
@@ -122,14 +121,6 @@ static int ask(struct conn *c, uint8_t type, const uint8_t **ret_body, size_t *r
 	int rc = send_out(c, e);
 
 	return rc != 0 ? rc : take_answer(c, type, ret_body, ret_len, e);
-}
-
-static int ask_empty(struct conn *c, struct err *e)
-{
-	const uint8_t *body;
-	size_t len;
-
-	return ask(c, DQ_RES_EMPTY, &body, &len, e);
 }
 
 /* --- connections --- */
@@ -325,23 +316,6 @@ int dqload_leader(const char *address, uint64_t *ret_id, char *ret_address, stru
 	if (rc == 0) {
 		*ret_id = (uint64_t)c->table.values[0].u.i;
 		str_copy(ret_address, NET_ADDRESS_CAP, c->table.values[1].u.s.data);
-	}
-	dq_conn_drop(c);
-	return rc;
-}
-
-int dqload_add(const char *leader, uint64_t id, const char *address, struct err *e)
-{
-	struct conn *c = NULL;
-	int rc = open_bare(leader, &c, e);
-
-	if (rc != 0)
-		return rc;
-	dq_encode_add(&c->out, id, address);
-	rc = ask_empty(c, e);
-	if (rc == 0) {
-		dq_encode_numbers(&c->out, DQ_REQ_ASSIGN, (uint64_t[]){id, ROLE_VOTER}, 2);
-		rc = ask_empty(c, e);
 	}
 	dq_conn_drop(c);
 	return rc;

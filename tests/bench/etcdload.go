@@ -4,9 +4,10 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"flag"
 	"fmt"
-	"math/rand"
 	"os"
 	"sort"
 	"strings"
@@ -19,53 +20,26 @@ import (
 
 const (
 	dataBytes   = 128
-	rows        = 10000
-	rowsPerPut  = 100 // of a transaction; etcd takes 128
 	warmUp      = 300 * time.Millisecond
 	answerLimit = 30 * time.Second
 )
 
-type operation func(ctx context.Context, c *clientv3.Client, client, number int) error
-
-func readKey(n int) string { return fmt.Sprintf("read/%08d", n) }
-
-func insert(data string) operation {
-	return func(ctx context.Context, c *clientv3.Client, client, number int) error {
-		_, err := c.Put(ctx, fmt.Sprintf("written/%04d/%08d", client, number), data)
-		return err
-	}
-}
-
-func read(ctx context.Context, c *clientv3.Client, _, _ int) error {
-	r, err := c.Get(ctx, readKey(rand.Intn(rows)))
-	if err == nil && (len(r.Kvs) != 1 || len(r.Kvs[0].Value) != dataBytes) {
-		return fmt.Errorf("a key is not there")
-	}
-	return err
-}
-
 // What earlier runs wrote goes away, so that each begins with the same database.
-func setUp(ctx context.Context, c *clientv3.Client, data string) error {
+func setUp(ctx context.Context, c *clientv3.Client) error {
 	r, err := c.Delete(ctx, "", clientv3.WithPrefix())
 	if err == nil {
 		_, err = c.Compact(ctx, r.Header.Revision)
-	}
-	for n := 0; n < rows && err == nil; n += rowsPerPut {
-		var puts []clientv3.Op
-		for i := n; i < n+rowsPerPut; i++ {
-			puts = append(puts, clientv3.OpPut(readKey(i), data))
-		}
-		_, err = c.Txn(ctx).Then(puts...).Commit()
 	}
 	return err
 }
 
 // Each client waits for its answer before it asks again.
-func serve(ctx context.Context, do operation, c *clientv3.Client, client int, start, end time.Time) ([]time.Duration, error) {
+func serve(ctx context.Context, c *clientv3.Client, client int, start, end time.Time) ([]time.Duration, error) {
 	var took []time.Duration
+	data := strings.Repeat("0123456789abcdef", dataBytes/16)
 	begin := time.Now()
 	for number := 0; begin.Before(end); number++ {
-		if err := do(ctx, c, client, number); err != nil {
+		if _, err := c.Put(ctx, fmt.Sprintf("written/%04d/%08d", client, number), data); err != nil {
 			return nil, err
 		}
 		now := time.Now()
@@ -83,7 +57,7 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func run(ctx context.Context, do operation, conns []*clientv3.Client, clients, seconds int) (all []time.Duration, cpu float64, err error) {
+func run(ctx context.Context, conns []*clientv3.Client, clients, seconds int) (all []time.Duration, cpu float64, err error) {
 	var wait sync.WaitGroup
 	var lock sync.Mutex
 	begin, cpuBefore := time.Now(), cpuTime()
@@ -93,7 +67,7 @@ func run(ctx context.Context, do operation, conns []*clientv3.Client, clients, s
 		wait.Add(1)
 		go func(i int) {
 			defer wait.Done()
-			took, failed := serve(ctx, do, conns[i%len(conns)], i, start, end)
+			took, failed := serve(ctx, conns[i%len(conns)], i, start, end)
 			lock.Lock()
 			defer lock.Unlock()
 			all = append(all, took...)
@@ -106,10 +80,21 @@ func run(ctx context.Context, do operation, conns []*clientv3.Client, clients, s
 	return all, float64(cpuTime()-cpuBefore) / float64(time.Since(begin)), err
 }
 
-func connect(ctx context.Context, target string, count int) (conns []*clientv3.Client, err error) {
+func loadCertificates(ca, cert, key string) (*tls.Config, error) {
+	authority, err := os.ReadFile(ca)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(authority)
+	own, err := tls.LoadX509KeyPair(cert, key)
+	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{own}}, err
+}
+
+func connect(ctx context.Context, config clientv3.Config, count int) (conns []*clientv3.Client, err error) {
 	for i := 0; i < count && err == nil; i++ {
 		var c *clientv3.Client
-		if c, err = clientv3.New(clientv3.Config{Endpoints: []string{target}, DialTimeout: 10 * time.Second}); err == nil {
+		if c, err = clientv3.New(config); err == nil {
 			conns = append(conns, c)
 			_, err = c.Get(ctx, "connected")
 		}
@@ -124,25 +109,20 @@ func printResult(work string, clients, seconds int, all []time.Duration, cpu flo
 		"\"max_us\": %.1f, \"load_cpu\": %.3f}\n", work, clients, seconds, len(all), float64(len(all))/float64(seconds), at(50), at(99), at(100), cpu)
 }
 
-func measure(target, work string, clients, seconds, connections int) error {
+func measure(config clientv3.Config, work string, clients, seconds, connections int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(seconds)*time.Second+answerLimit)
 	defer cancel()
-	data := strings.Repeat("0123456789abcdef", dataBytes/16)
 	if clients < connections {
 		connections = clients
 	}
-	conns, err := connect(ctx, target, connections)
+	conns, err := connect(ctx, config, connections)
 	if err != nil || work == "setup" {
 		if err == nil {
-			err = setUp(ctx, conns[0], data)
+			err = setUp(ctx, conns[0])
 		}
 		return err
 	}
-	do := insert(data)
-	if work == "select" {
-		do = read
-	}
-	all, cpu, err := run(ctx, do, conns, clients, seconds)
+	all, cpu, err := run(ctx, conns, clients, seconds)
 	if err == nil && len(all) == 0 {
 		err = fmt.Errorf("nothing was answered in time")
 	}
@@ -154,16 +134,24 @@ func measure(target, work string, clients, seconds, connections int) error {
 
 func main() {
 	target := flag.String("target", "", "host:port of the leader")
-	work := flag.String("work", "", "setup, insert or select")
+	work := flag.String("work", "", "setup or insert")
+	ca := flag.String("ca", "", "the CA's certificate")
+	cert := flag.String("cert", "", "the client's certificate")
+	key := flag.String("key", "", "its key")
 	clients := flag.Int("clients", 1, "")
 	seconds := flag.Int("seconds", 3, "")
 	connections := flag.Int("connections", 1, "at the most; clients share them")
 	flag.Parse()
-	if *target == "" || (*work != "setup" && *work != "insert" && *work != "select") || *clients < 1 || *seconds < 1 || *connections < 1 {
+	if *target == "" || (*work != "setup" && *work != "insert") || *clients < 1 || *seconds < 1 || *connections < 1 {
 		flag.Usage()
 		os.Exit(2)
 	}
-	if err := measure(*target, *work, *clients, *seconds, *connections); err != nil {
+	certificates, err := loadCertificates(*ca, *cert, *key)
+	if err == nil {
+		config := clientv3.Config{Endpoints: []string{"https://" + *target}, TLS: certificates, DialTimeout: 10 * time.Second}
+		err = measure(config, *work, *clients, *seconds, *connections)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "load:", err)
 		os.Exit(1)
 	}

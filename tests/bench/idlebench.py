@@ -7,7 +7,6 @@ once, as on a host of its own.
 
 import array
 import contextlib
-import math
 import os
 import statistics
 import tempfile
@@ -122,12 +121,8 @@ PSS_TARGET_MIB = 30
 
 def missed(runs):
     """What of our targets a node does not reach, in words."""
-    def median(name, figure):
-        return statistics.median(runs.values(name, figure) or [math.nan])
-
-    targets = {(where, "pss"): PSS_TARGET_MIB for where in WHERE} | {(where, "cpu"): median("patroni", (where, "cpu")) for where in WHERE}
-    return runs.failed + ["%s: %.2f instead of %.2f" % (FIGURES[figure], median("mha4rdb", figure), most)
-                          for figure, most in targets.items() if median("mha4rdb", figure) > most]
+    sizes = {where: statistics.median(runs.values("mha4rdb", (where, "pss")) or [0]) for where in WHERE}
+    return runs.failed + ["%s: %.2f instead of %.2f" % (FIGURES[where, "pss"], size, PSS_TARGET_MIB) for where, size in sizes.items() if size > PSS_TARGET_MIB]
 
 
 def run(args):

@@ -25,16 +25,12 @@
 struct work {
 	const char *name;
 	size_t step_count;
-	enum load_step steps[6];
+	enum load_step steps[5];
 };
 
 static const struct work works[] = {{"setup", 0, {0}},
                                     {"insert", 1, {LOAD_INSERT}},
-                                    {"transaction",
-                                     6,
-                                     {LOAD_BEGIN, LOAD_INSERT, LOAD_INSERT, LOAD_INSERT, LOAD_INSERT, LOAD_COMMIT}},
                                     {"select", 1, {LOAD_SELECT}},
-                                    {"typed", 1, {LOAD_TYPED}},
                                     {"update", 5, {LOAD_BEGIN, LOAD_SELECT, LOAD_UPDATE, LOAD_LOG, LOAD_COMMIT}}};
 
 struct client {
@@ -221,9 +217,7 @@ static int set_up(struct plan *p, struct err *e)
 	const char *const make[] =
 	        {"CREATE TABLE IF NOT EXISTS bench_read (id INTEGER PRIMARY KEY, data TEXT NOT NULL, n INTEGER DEFAULT 0)",
 	         "CREATE TABLE IF NOT EXISTS bench_log (id INTEGER, n INTEGER)",
-	         "CREATE TABLE IF NOT EXISTS bench_typed (n BIGINT, at TIMESTAMPTZ, is_up BOOLEAN, key UUID, doc JSONB)",
 	         "DELETE FROM bench_log",
-	         "DELETE FROM bench_typed",
 	         p->driver->create_written,
 	         "DELETE FROM bench_written",
 	         "DELETE FROM bench_read"};
@@ -272,7 +266,7 @@ static int parse(int argc, char **argv, struct plan *p, struct err *e)
 	}
 	if (rc == 0 && (p->target == NULL || p->work == NULL))
 		rc = err_set(e, ERR_INVAL,
-		             "usage: %s --target T --work setup|insert|typed|transaction|update|select [--clients N] "
+		             "usage: %s --target T --work setup|insert|update|select [--clients N] "
 		             "[--seconds S]",
 		             argv[0]);
 	return rc;

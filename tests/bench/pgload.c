@@ -6,12 +6,11 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-static const char *const names[LOAD_STEP_COUNT] = {"begin", "insert", "commit", "select", "typed", "update", "log"};
+static const char *const names[LOAD_STEP_COUNT] = {"begin", "insert", "commit", "select", "update", "log"};
 static const char *const statements[LOAD_STEP_COUNT] = {"BEGIN",
                                                         LOAD_SQL_INSERT "($1)",
                                                         "COMMIT",
                                                         LOAD_SQL_SELECT "$1",
-                                                        "INSERT INTO bench_typed VALUES ($1, $2, $3, $4, $5)",
                                                         "UPDATE bench_read SET n = n + 1 WHERE id = $1",
                                                         "INSERT INTO bench_log VALUES ($1, 1)"};
 
@@ -62,11 +61,8 @@ static int pg_fd(void *client)
 static int pg_send(void *client, enum load_step step, const struct load_row *row, struct err *e)
 {
 	char key[24];
-	/* The typed row has about as many bytes as the plain one, and spellings that need converting. */
-	const char *values[] = {step == LOAD_INSERT ? row->data : key, "2024-03-01T10:00:00+08:00", "true",
-	                        "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11",
-	                        "{\"name\":\"vm-0001\",\"cpus\":4,\"tags\":[\"web\",\"eu\"]}"};
-	int count = step == LOAD_TYPED ? 5 : step != LOAD_BEGIN && step != LOAD_COMMIT;
+	const char *values[] = {step == LOAD_INSERT ? row->data : key};
+	int count = step != LOAD_BEGIN && step != LOAD_COMMIT;
 
 	snprintf(key, sizeof key, "%" PRId64, row->key);
 	if (PQsendQueryPrepared(client, names[step], count, values, NULL, NULL, 0) == 0)

@@ -1,34 +1,28 @@
 """`contrib/bench store`: the rates and latencies of the store and of other products under the same loads. Each run has a fresh cluster."""
 
-import contextlib
 import functools
 import json
 import os
 import subprocess
 import sys
-import tempfile
-import types
 
 import psycopg2
 
 import benchdoc
+from benchdisk import data_disk
 from comparison import Runs, alternate, number
-from contestants import CONTESTANTS, Baseline
+from contestants import CONTESTANTS, Baseline, Place, Store
 from peerprograms import with_version
 from rounds import choice, chosen
 from storetargets import figure, judge
 
-# name: title, numbers of clients
-WORKS = {"insert": ("inserts", (1, 16, 64, 256)), "transaction": ("transactions of 4 inserts", (1, 16, 64)), "typed": ("typed inserts", (64, 256)),
-         "update": ("transactions", (1, 16, 64)), "select": ("reads by key", (1, 64))}
-PUBLISHED = (("insert", 1, "etcd"), ("insert", 64, "etcd"), ("update", 64, "pg-sync"), ("select", 64, "postgresql"))
+# name: title, numbers of clients, the product that the store is compared with
+WORKS = {"insert": ("inserts", (1, 64), "etcd"), "update": ("transactions", (64,), "postgresql"), "select": ("reads by key", (64,), "postgresql")}
 TITLES = {c.name: c.title for c in (*CONTESTANTS, Baseline)}
 KEYS = ("ops_per_s", "p50_us", "p99_us", "max_us", "load_cpu")
 WARM_UP_S = 1  # of a new cluster; the load programs also discard the start of each load
-SOCKET_MAX = 107
-DIR_MAX = SOCKET_MAX - len("/mha-bench-xxxxxxxx/longname/n1/run/.s.PGSQL.65535")
 TRIES = 3  # of one run that an election or an error disturbed
-STORE = "plain"  # whom everybody is compared to
+STORE = Store.name  # whom everybody is compared to
 BUSY_LOAD = 0.8  # of a core: a load program above that holds the servers back
 
 
@@ -36,7 +30,7 @@ def try_load(contestant, work, clients, seconds):
     contestant.check()
     before = contestant.leader()
     command = contestant.load_command() + ["--clients", str(clients), "--seconds", str(seconds)]
-    for step in ("setup", contestant.substitutes.get(work, work)):
+    for step in ("setup", work):
         done = subprocess.run(command + ["--work", step], capture_output=True, text=True, check=False, timeout=seconds + 120)
         if done.returncode != 0:
             raise RuntimeError(done.stderr.strip() or "the load program ended with %d" % done.returncode)
@@ -68,9 +62,10 @@ def rate(runs, name, work, clients):
     return runs.cell(name, figure(work, clients)) + (", limited by the client" if is_busy else "")
 
 
-def published_rows(runs):
+def published_rows(runs, loads):
     rows = [["per second", "the store", "other product", "its rate", "ratio of the store to it"]]
-    for work, clients, other in PUBLISHED:
+    for work, clients in loads:
+        other = WORKS[work][2]
         if runs.values(STORE, figure(work, clients)) and runs.values(other, figure(work, clients)):
             rows.append([title(work, clients), rate(runs, STORE, work, clients), TITLES[other], rate(runs, other, work, clients),
                          str(runs.ratio(STORE, other, figure(work, clients)))])
@@ -90,31 +85,10 @@ def detailed_rows(runs, loads):
 def report(runs, loads):
     judged = judge(runs, loads)
     missed = runs.failed + ["%s: ratio %s" % (target, ratio) for target, ratio, verdict in judged if verdict == "MISSED"]
-    return benchdoc.Result("", [published_rows(runs), detailed_rows(runs, loads), [["target", "ratio", ""], *judged]], missed if missed or judged else None)
+    return benchdoc.Result("", [published_rows(runs, loads), detailed_rows(runs, loads), [["target", "ratio", ""], *judged]], missed if missed or judged else None)
 
 
 # --- the run ---
-
-def filesystem_of(path):
-    """Its type; the mount with the longest matching path is the one."""
-    best = ("", "")
-    with open("/proc/mounts", encoding="utf-8") as f:
-        for line in f:
-            _, mount, kind = line.split()[:3]
-            if (path + "/").startswith(mount.rstrip("/") + "/") and len(mount) >= len(best[0]):
-                best = (mount, kind)
-    return best[1]
-
-
-def make_base(directory):
-    if len(os.path.abspath(directory)) > DIR_MAX:
-        sys.exit("bench: %s is too long a name: sockets lie below it, and theirs have %d bytes at the most" % (directory, SOCKET_MAX))
-    base = tempfile.mkdtemp(prefix="mha-bench-", dir=directory)
-    if filesystem_of(os.path.realpath(base)) in ("tmpfs", "ramfs"):
-        os.rmdir(base)
-        sys.exit("bench: %s is in memory, so its fsync costs nothing: name a folder on a disk with --dir" % directory)
-    return base
-
 
 def save(path, runs, loads, about):
     """about: the command, and where and when."""
@@ -151,30 +125,17 @@ def kinds_of(args, loads):
 
 
 def measure(args, kinds, loads):
-    place = types.SimpleNamespace(base=make_base(args.dir), bin=args.bin, tests=os.path.join(os.path.dirname(args.bin.rstrip("/")), "tests"),
-                                  profile=args.profile, baseline=args.baseline)
-
-    @contextlib.contextmanager
-    def start(kind):
-        contestant = kind(0, place)
-        try:
-            contestant.start()
-            yield contestant
-        except psycopg2.Error as error:
-            raise RuntimeError(error) from error
-        finally:
-            contestant.stop()
-
     def figures(contestant):
         for work, clients in loads:
             if work in contestant.works:
                 result = load(contestant, work, clients, args.seconds)
                 yield from ((figure(work, clients, key), result[key]) for key in KEYS)
 
-    try:
-        return alternate({kind.name: functools.partial(start, kind) for kind in kinds}, args.rounds, figures, lambda c: load(c, c.works[0], 16, WARM_UP_S))
-    finally:
-        os.rmdir(place.base)
+    with data_disk(args.dir, no_loop=args.no_loop) as disk:
+        args.machine += "; " + disk.description
+        place = Place(disk.path, args.bin, args.profile, args.baseline)
+        return alternate({kind.name: functools.partial(kind.running, 0, place) for kind in kinds}, args.rounds, figures,
+                         lambda c: load(c, c.works[0], 16, WARM_UP_S))
 
 
 def run(args):

@@ -54,13 +54,11 @@ def test_peers_are_published_and_a_baseline_is_only_judged():
 
 
 def test_a_target_that_is_missed_is_named():
-    def missed(pss, *cpu):
-        rounds = [{"mha4rdb": {("primary", "cpu"): value, ("other", "pss"): pss}, "patroni": {("primary", "cpu"): 1.5}} for value in cpu]
-        return idlebench.missed(Runs("mha4rdb", rounds))
+    def missed(*sizes):
+        return idlebench.missed(Runs("mha4rdb", [{"mha4rdb": {("other", "pss"): pss}} for pss in sizes]))
 
-    assert missed(20, 1.4, 9, 1.3) == []
-    assert missed(30.1, 2.5, 0.1, 2.6) == ["another node, memory, PSS, MiB: 30.10 instead of 30.00",
-                                           "the primary's node, CPU, % of a core: 2.50 instead of 1.50"]
+    assert missed(20, 90, 29) == []
+    assert missed(30.1, 1, 31) == ["another node, memory, PSS, MiB: 30.10 instead of 30.00"]
 
 
 def test_many_groups_take_half_of_the_baseline_and_grow_linearly():

@@ -1,4 +1,4 @@
-"""contrib/bench store, scale and all, as short as they can be: they end, they measure, they leave nothing behind."""
+"""contrib/bench store, operations, scale and all, as short as they can be: they end, they measure, they leave nothing behind."""
 
 import json
 import os
@@ -24,17 +24,27 @@ def work():
 
 def test_a_short_run_measures_and_cleans_up(tmp_path, work):
     out = tmp_path / "runs.json"
-    done = subprocess.run([REPO / "contrib/bench", "store", "--only", "dqlite,plain", "--rounds", "1", "--seconds", "1", "--clients", "2",
-                           "--profile", "relaxed", "--dir", work, "--json", out],
+    done = subprocess.run([REPO / "contrib/bench", "store", "--only", "store", "--rounds", "1", "--seconds", "1", "--clients", "2",
+                           "--profile", "relaxed", "--dir", work, "--no-loop", "--json", out],
                           env=dict(os.environ, MHA_BIN=str(BIN)), capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stderr
     runs = json.loads(out.read_text())["runs"]
-    for kind in ("insert", "transaction", "select"):
-        for name in ("dqlite", "plain"):
-            result = {figure.split()[1]: value for figure, value in runs["rounds"][0][name].items() if figure.startswith(kind)}
-            assert result["ops_per_s"] > 0 and 0 < result["load_cpu"] < 2
-            assert 0 < result["p50_us"] <= result["p99_us"] <= result["max_us"]
+    for kind in ("insert", "update", "select"):
+        result = {figure.split()[1]: value for figure, value in runs["rounds"][0]["store"].items() if figure.startswith(kind)}
+        assert result["ops_per_s"] > 0 and 0 < result["load_cpu"] < 2
+        assert 0 < result["p50_us"] <= result["p99_us"] <= result["max_us"]
     assert "the store" in done.stdout
+    assert list(work.iterdir()) == []
+
+
+@pytest.mark.long
+def test_operations_of_each_kind_agree_with_postgresql(work):
+    names = ["sum", "literals", "copy-out", "login", "copy-in", "delete"]
+    done = subprocess.run([REPO / "contrib/bench", "operations", "--quick", "--only", ",".join(names), "--timeout", "60", "--dir", work],
+                          env=dict(os.environ, MHA_BIN=str(BIN)), capture_output=True, text=True, timeout=500, check=False)
+    assert done.returncode == ("Missed: " in done.stdout), done.stderr  # a busy machine misses targets
+    assert [name for name in names if f"| {name} | 2 |" in done.stdout] == names, done.stdout
+    assert "differs" not in done.stdout and "without a journal" not in done.stdout
     assert list(work.iterdir()) == []
 
 
