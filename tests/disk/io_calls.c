@@ -1,18 +1,17 @@
 /* Replaces libc's file functions, for the program and its shared libraries, with ones that can fail.
  *
  * A failure also does the damage that a real one may do: a full disk takes a part of a write, a failed sync loses what was
- * appended since the last one, and an asynchronous write can report EIO although its data was stored. */
+ * appended since the last one, and a synchronous write can report EIO although its data was stored. */
 #include "tests/disk/io_fault.h"
 
 #include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/aio_abi.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 
 #define FILES_CAP   1024
 #define BLOCK_BYTES 4096
@@ -35,7 +34,6 @@ struct file {
 	dev_t device;
 	int flags;
 	off_t synced_bytes;
-	int async_error; /* for the write in progress */
 };
 
 static struct file files[FILES_CAP];
@@ -176,52 +174,30 @@ static int sync_file(int (*real)(int), int fd)
 	return -1;
 }
 
-/* dqlite submits one write at a time. When it opens a store, it probes with RWF_NOWAIT whether it needs its thread pool. Here
- * every second probe fails, so that both paths run on any file system. */
-static long submit(long context, struct iocb *request)
+/* Raft's log is opened with O_DSYNC, so a write can also fail after it has begun. */
+static ssize_t write_parts(typeof(pwritev) *real, int fd, const struct iovec *parts, int count, off_t offset)
 {
-	static _Atomic unsigned probes;
-	int fd = (int)request->aio_fildes;
+	struct iovec stored = parts[0];
+	int error;
 
-	if (!is_covered(fd))
-		return kernel(SYS_io_submit, (long[6]){context, 1, (long)&request});
-	if ((request->aio_rw_flags & RWF_NOWAIT) != 0 && probes++ % 2 == 1) {
-		errno = EOPNOTSUPP;
+	if (fails("write", NEEDS_SPACE, fd))
 		return -1;
-	}
-	if (fails("io_submit", NEEDS_SPACE, fd))
-		return -1;
-	files[fd].async_error = 0;
-	if (fails("async_write", NEEDS_SPACE, fd)) {
-		if (errno == ENOSPC)
-			request->aio_nbytes = partial(request->aio_nbytes);
-		if (errno != ENOSPC || request->aio_nbytes == 0)
-			files[fd].async_error = errno;
-	}
-	request->aio_rw_flags &= ~RWF_NOWAIT;
-	return kernel(SYS_io_submit, (long[6]){context, 1, (long)&request});
+	if (!is_covered(fd) || (files[fd].flags & O_DSYNC) == 0 || !fails("sync_write", NEEDS_SPACE, fd))
+		return real(fd, parts, count, offset);
+	error = errno;
+	stored.iov_len = partial(stored.iov_len);
+	if (stored.iov_len > 0)
+		return real(fd, &stored, 1, offset);
+	if (error == ENOSPC || real(fd, parts, count, offset) >= 0)
+		errno = error;
+	return -1;
 }
 
-static long complete(struct io_event *events, long count)
-{
-	for (long i = 0; i < count; i++) {
-		int fd = (int)((const struct iocb *)(uintptr_t)events[i].obj)->aio_fildes;
-
-		if (is_covered(fd) && files[fd].async_error != 0)
-			events[i].res = -files[fd].async_error;
-	}
-	return count;
-}
-
-/* dqlite and libuv make these calls without libc's wrappers. */
+/* libuv makes these calls without libc's wrappers. */
 static long system_call(long number, const long args[6])
 {
 	int fd = (int)args[0];
 
-	if (number == SYS_io_submit && args[1] == 1)
-		return submit(args[0], *(struct iocb **)args[2]);
-	if (number == SYS_io_getevents)
-		return complete((struct io_event *)args[3], kernel(number, args));
 	if (number == SYS_close)
 		return close_file(fd);
 	if (number == SYS_statx && fails_at("stat", NEEDS_DISK, fd, (const char *)args[1]))
@@ -255,7 +231,7 @@ REPLACE_64(int, mkostemp, (char *p, int flags),
 	return track(real(p, flags), AT_FDCWD, p, O_RDWR))
 REPLACE_64(FILE *, fopen, (const char *p, const char *mode), return open_stream(real, p, mode))
 REPLACE(int, close, (int fd), return close_file(fd))
-/* Each log file has one, for its asynchronous writes. */
+/* Each log file has one, for the completions of its writes. */
 REPLACE(int, eventfd, (unsigned n, int flags),
 	UNLESS(io_fault_is_own_code(caller) && io_fault_strikes("eventfd", NEEDS_DESCRIPTOR, caller), n, flags))
 
@@ -280,7 +256,7 @@ REPLACE_64(ssize_t, pread, (int fd, void *buf, size_t n, off_t at), ON_FILE("rea
 REPLACE(ssize_t, write, (int fd, const void *buf, size_t n), UNLESS(write_fails(fd, &n), fd, buf, n))
 REPLACE_64(ssize_t, pwrite, (int fd, const void *buf, size_t n, off_t at), UNLESS(write_fails(fd, &n), fd, buf, n, at))
 REPLACE(ssize_t, writev, (int fd, const void *parts, int n), ON_FILE("write", NEEDS_SPACE, fd, parts, n))
-REPLACE_64(ssize_t, pwritev, (int fd, const void *parts, int n, off_t at), ON_FILE("write", NEEDS_SPACE, fd, parts, n, at))
+REPLACE_64(ssize_t, pwritev, (int fd, const struct iovec *parts, int n, off_t at), return write_parts(real, fd, parts, n, at))
 REPLACE_64(ssize_t, sendfile, (int fd, int from, off_t *at, size_t n), UNLESS(write_fails(fd, &n), fd, from, at, n))
 REPLACE_64(int, ftruncate, (int fd, off_t size), ON_FILE("truncate", NEEDS_SPACE, fd, size))
 REPLACE_64(int, posix_fallocate, (int fd, off_t at, off_t n), if (fails("fallocate", NEEDS_SPACE, fd)) return errno; return real(fd, at, n))

@@ -29,7 +29,7 @@ def assert_survives(sweep, faults, share_reached):
 
 
 @pytest.mark.parametrize("name, patterns", [
-    ("embedded", [ROTATION, "async_write<.*uvWriterSubmitter", "async_write<.*uvWriterWork", "write<.*uvSnapshotPut",
+    ("embedded", [ROTATION, "sync_write<uvWriterThread", "write<.*uvSnapshotPut",
                   "unlink<.*uvSegmentKeepTrailing", "^backup sync<", "^restore rename<", "^crash read<", "^first_open mkdir<"]),
     ("cluster", [ROTATION, "^install write<.*uvSnapshotPut", "uvSnapshotGet", "^backup "]),
 ], ids=list(WORKLOADS))
@@ -45,7 +45,7 @@ def test_a_sample_of_faults_loses_no_row(name, count):
 
 @pytest.mark.parametrize("name, pattern", [
     ("embedded", "^reopen scandir<UvList<uvLoad.* EIO once"),
-    ("embedded", "^first_open async_write<.*[uU]vWriter.* ENOSPC lasting"),
+    ("embedded", "^first_open sync_write<uvWriterThread.* ENOSPC lasting"),
     ("cluster", "^init rename<.*node_init_end.* EIO once"),
 ], ids=["open", "schema-change", "init"])
 def test_a_failed_step_can_be_repeated(name, pattern):
@@ -54,7 +54,7 @@ def test_a_failed_step_can_be_repeated(name, pattern):
 
 @pytest.mark.lab
 @pytest.mark.long
-@pytest.mark.parametrize("pattern", ["rename<save_file.*node_init_end.* EIO once", "async_write<.*uvWriterSubmitter.* ENOSPC lasting"],
+@pytest.mark.parametrize("pattern", ["rename<save_file.*node_init_end.* EIO once", "sync_write<uvWriterThread.* ENOSPC lasting"],
                          ids=["identity", "schema"])
 def test_cluster_init_resumes_after_a_disk_error(pattern, monkeypatch):
     """The lab repeats `cluster init` until it succeeds."""
