@@ -1,5 +1,6 @@
 """A store with damaged files opens with all its rows, or says that it is damaged and changes nothing until it is repaired."""
 import collections
+import itertools
 import os
 import random
 import shutil
@@ -14,6 +15,7 @@ from storenode import NEEDS_STORED, wait_for
 
 pytestmark = NEEDS_STORED
 ROWS = 500
+SECTOR = 512
 DAMAGED = "damaged"
 
 
@@ -154,6 +156,23 @@ def test_a_torn_write_is_dropped(raft):
     overwrite(path, end, path.read_bytes()[start:end][:100])
     overwrite(open_segments(raft)[1], BLOCK, b"y" * BLOCK)
     assert outcome(raft) == ROWS
+
+
+@pytest.mark.parametrize("lost", [slice(1), slice(1, None), slice(3, 4), slice(-1, None)], ids=["first", "all but the first", "middle", "last"])
+@pytest.mark.parametrize("is_committed", [False, True], ids=["torn", "committed"])
+def test_a_write_that_lacks_sectors_is_damage_only_if_it_was_committed(raft, lost, is_committed):
+    """A write replaces zeros on the disk, so a power cut can leave any of its sectors."""
+    path = open_segments(raft)[0]
+    start, end, _ = batches(path)[-1]
+    write = path.read_bytes()[start:end]
+    if not is_committed:
+        start, end = end, end + len(write)
+        overwrite(path, start, write)
+    bounds = [start, *range(start // SECTOR * SECTOR + SECTOR, end, SECTOR), end]
+    sectors = [(left, right) for left, right in itertools.pairwise(bounds) if any(write[left - start:right - start])]
+    for left, right in sectors[lost]:
+        overwrite(path, left, bytes(right - left))
+    assert outcome(raft) == (DAMAGED if is_committed else ROWS)
 
 
 @pytest.mark.parametrize("lost, rows", [("last write", 1), ("newest segment", 30)], ids=["last write", "newest segment"])
