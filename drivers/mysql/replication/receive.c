@@ -391,31 +391,19 @@ int my_receiving_user(struct driver_ctx *ctx, const struct my_role *role, char *
 	return find_user(ctx, role, false, user, e);
 }
 
-/* Whether the receiver is set to present this node's certificate. */
-static bool presents_certificate(struct driver_ctx *ctx)
-{
-	const struct my_flavour *f = my_of(ctx)->f;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool is = my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
-	          (row = mysql_fetch_row(r)) != NULL && my_field(r, row, f->source_certificate)[0] != '\0';
-
-	mysql_free_result(r);
-	return is;
-}
-
-/* Whether the receiver is set to verify the upstream as it now should. */
-static bool verifies_as_due(struct driver_ctx *ctx, const struct my_role *role)
+/* Whether the receiver is set to verify the upstream as it now should, and to present this node's certificate or none. */
+static bool has_tls_settings(struct driver_ctx *ctx, const struct my_role *role, bool wants_certificate)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	struct auth_upstream upstream;
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	bool is = true;
+	bool is = !wants_certificate;
 
 	auth_find_upstream(ctx, role->host, TLS_PEER, &upstream);
 	if (my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL)
-		is = strcmp(my_field(r, row, f->source_ca), upstream.ca) == 0 &&
+		is = (my_field(r, row, f->source_certificate)[0] != '\0') == wants_certificate &&
+		     strcmp(my_field(r, row, f->source_ca), upstream.ca) == 0 &&
 		     (strcmp(my_field(r, row, f->source_identity), "Yes") == 0) == upstream.names_address;
 	mysql_free_result(r);
 	return is;
@@ -520,8 +508,7 @@ static int point(struct driver_ctx *ctx, const struct my_role *role, const char 
 	if (rc == ERR_OK && my_of(ctx)->is_keeper)
 		rc = diagnose_record(ctx, e);
 	/* Where logins are slow, a receiver that was restarted is still connecting at the next look. It must be left alone. */
-	if (rc == ERR_OK && strcmp(was, user) == 0 && presents_certificate(ctx) == my_of(ctx)->has_certificate &&
-	    verifies_as_due(ctx, role))
+	if (rc == ERR_OK && strcmp(was, user) == 0 && has_tls_settings(ctx, role, my_of(ctx)->has_certificate))
 		return is_receiver_working(ctx) ? ERR_OK : receive_again(ctx, ack, e);
 	/* With a long backlog it goes on receiving meanwhile: commits may wait for it. One that cannot apply is of no use to
 	 * them, and is repaired when it receives nothing. */
@@ -681,7 +668,7 @@ int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e)
 	my_of(ctx)->was_attached = my_of(ctx)->is_keeper && is[0] != '\0';
 	if (is[0] != '\0')
 		my_of(ctx)->source_waits = 0;
-	is_tls_outdated = tls_certificate(ctx, path) != NULL && (!presents_certificate(ctx) || !verifies_as_due(ctx, &role));
+	is_tls_outdated = tls_certificate(ctx, path) != NULL && !has_tls_settings(ctx, &role, true);
 	if (!is_tls_outdated && is[0] != '\0' &&
 	    (strcmp(is, my_sync_user(ctx->cfg->node, user)) == 0 || is_upstream_async(ctx, &role)))
 		return ERR_OK;

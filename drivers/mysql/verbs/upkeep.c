@@ -114,7 +114,8 @@ static int keep_primary(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
-static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *checks, struct err *e)
+/* is_first: of the passes of this round. */
+static int keep_once(struct driver_ctx *ctx, bool is_first, int *ret_pause_ms, struct err *checks, struct err *e)
 {
 	struct err why = ERR_INIT;
 	bool is_primary;
@@ -132,7 +133,7 @@ static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *chec
 		err_set(checks, why.code, "cannot revoke READ_ONLY ADMIN on this replica: %s", why.text);
 	if (durability_keep(ctx, &why) != ERR_OK)
 		err_set(checks, why.code, "cannot check the durability settings: %s", why.text);
-	if (relay_sync_keep(ctx, is_primary, &why) != ERR_OK)
+	if ((!is_primary || is_first) && relay_sync_keep(ctx, is_primary, &why) != ERR_OK) /* a primary writes no relay log */
 		err_set(checks, why.code, "cannot set " RELAY_SYNC_OPTION ": %s", why.text);
 	if ((is_primary ? events_resume(ctx, &why) : events_record(ctx, &why)) != ERR_OK)
 		err_set(checks, why.code, "cannot carry over the scheduled events: %s", why.text);
@@ -152,7 +153,7 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 	my_of(ctx)->is_keeper = true;
 	peer_close_idle(ctx, IDLE_MS);
 	do {
-		rc = keep_once(ctx, &pause_ms, &checks, e);
+		rc = keep_once(ctx, pause_ms == 0, &pause_ms, &checks, e);
 		usleep((unsigned)pause_ms * 1000);
 	} while (rc == ERR_OK && clock_now_ms() < until_ms);
 	if (rc == ERR_TIMEOUT)

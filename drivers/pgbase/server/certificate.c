@@ -113,10 +113,16 @@ static bool is_dormant(const struct driver_ctx *ctx, const struct buf *conf)
 
 	if (pg_conf_get(conf, "ssl") != NULL)
 		return pg_conf_is(conf, "ssl", "off");
-	pg_conf_add_file(&file, pg_data_path(ctx, "postgresql.conf", path));
-	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-		if (pg_conf_get(conf, names[i]) != NULL && !pg_conf_is(&file, names[i], pg_conf_get(conf, names[i])))
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		const char *value = pg_conf_get(conf, names[i]);
+
+		if (value == NULL)
+			continue;
+		if (file.len == 0)
+			pg_conf_add_file(&file, pg_data_path(ctx, "postgresql.conf", path));
+		if (!pg_conf_is(&file, names[i], value))
 			is_only_there = false;
+	}
 	buf_done(&file);
 	return is_only_there;
 }
@@ -137,7 +143,7 @@ static bool has_own_certificate(const struct tls_state *s, const struct buf *con
 }
 
 /* settings: those of the user. */
-static void state_init_with(const struct driver_ctx *ctx, const struct buf *settings, struct tls_state *s)
+static void state_init(const struct driver_ctx *ctx, const struct buf *settings, struct tls_state *s)
 {
 	static const struct buf none;
 	const struct buf *conf = node_mode(ctx) <= AUTH_OFF ? settings : &none;
@@ -154,15 +160,6 @@ static void state_init_with(const struct driver_ctx *ctx, const struct buf *sett
 	s->is_dormant = is_dormant(ctx, conf);
 	if (!has_own_certificate(s, conf))
 		s->cert = s->key = (struct user_file){0};
-}
-
-static void state_init(const struct driver_ctx *ctx, struct tls_state *s)
-{
-	struct buf conf = {0};
-
-	pg_conf_add_all(&conf, ctx);
-	state_init_with(ctx, &conf, s);
-	buf_done(&conf);
 }
 
 static void state_done(struct tls_state *s)
@@ -257,12 +254,12 @@ static int add_authorities(const struct driver_ctx *ctx, const struct tls_state 
 	return ERR_OK;
 }
 
-static int add_tls_settings(const struct driver_ctx *ctx, struct buf *b, struct err *e)
+static int add_tls_settings(const struct driver_ctx *ctx, const struct buf *conf, struct buf *b, struct err *e)
 {
 	struct tls_state s;
 	int rc;
 
-	state_init(ctx, &s);
+	state_init(ctx, conf, &s);
 	buf_puts(b, "ssl = on\n");
 	add_certificate(ctx, &s, b);
 	rc = add_authorities(ctx, &s, b, e);
@@ -285,18 +282,29 @@ static int check_file(const struct driver_ctx *ctx, const struct tls_state *s, c
 	return err_set(e, ERR_REFUSED, "cannot read %s \"%.200s\" (%s): %s", f->setting, f->path, strerror(f->error), effect);
 }
 
+static int check_files(const struct driver_ctx *ctx, const struct tls_state *s, struct err *e)
+{
+	const struct user_file *const files[] = {&s->cert, &s->key, &s->ca};
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && s->text.len > 0 && i < sizeof files / sizeof files[0]; i++)
+		rc = check_file(ctx, s, files[i], e);
+	return rc;
+}
+
 int pg_certificate_check(const struct driver_ctx *ctx, struct err *e)
 {
+	struct buf conf = {};
 	struct tls_state s;
-	const struct user_file *const files[] = {&s.cert, &s.key, &s.ca};
-	int rc = ERR_OK;
+	int rc;
 
 	if (pg_auth(ctx) == AUTH_OFF)
 		return ERR_OK;
-	state_init(ctx, &s);
-	for (size_t i = 0; rc == ERR_OK && s.text.len > 0 && i < sizeof files / sizeof files[0]; i++)
-		rc = check_file(ctx, &s, files[i], e);
+	pg_conf_add_all(&conf, ctx);
+	state_init(ctx, &conf, &s);
+	rc = check_files(ctx, &s, e);
 	state_done(&s);
+	buf_done(&conf);
 	return rc;
 }
 
@@ -321,7 +329,7 @@ static int check_start(const struct driver_ctx *ctx, const struct buf *conf, enu
 
 	if (mode == AUTH_OFF && !pg_conf_is(conf, "ssl", "on"))
 		return ERR_OK;
-	state_init_with(ctx, conf, &s);
+	state_init(ctx, conf, &s);
 	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++) {
 		const struct user_file *f = files[i];
 
@@ -343,6 +351,42 @@ int pg_certificate_check_start(const struct driver_ctx *ctx, const struct buf *c
 	return check_start(ctx, conf, pg_auth(ctx), has_data, e);
 }
 
+/* conf: all of the user's settings. */
+static int check_settings(const struct driver_ctx *ctx, const struct buf *conf, struct err *e)
+{
+	static const char *const lists[] = {"ssl_crl_file", "ssl_crl_dir"};
+	struct buf altered = {};
+	int rc = ERR_OK;
+
+	if (node_mode(ctx) > AUTH_OFF)
+		return ERR_OK;
+	pg_conf_add_auto(&altered, ctx);
+	if (pg_conf_is(&altered, "ssl", "off") || pg_conf_get(&altered, "ssl_ca_file") != NULL)
+		rc = err_set(e, ERR_REFUSED,
+		             "ALTER SYSTEM has set %s, so replicas cannot authenticate: reset it, or move it to "
+		             "postgresql.conf",
+		             pg_conf_is(&altered, "ssl", "off") ? "ssl = off" : "ssl_ca_file");
+	buf_done(&altered);
+	for (size_t i = 0; rc == ERR_OK && i < sizeof lists / sizeof lists[0]; i++)
+		if (pg_conf_get(conf, lists[i]) != NULL && !pg_conf_is(conf, lists[i], ""))
+			rc = err_set(e, ERR_REFUSED,
+			             "%s is set, so the server would refuse the cluster's certificates: remove it, or turn "
+			             "authenticated replication off",
+			             lists[i]);
+	return rc;
+}
+
+int pg_tls_check(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf conf = {};
+	int rc;
+
+	pg_conf_add_all(&conf, ctx);
+	rc = check_settings(ctx, &conf, e);
+	buf_done(&conf);
+	return rc;
+}
+
 int pg_certificate_check_auth(const struct driver_ctx *ctx, struct err *e)
 {
 	struct buf conf = {};
@@ -350,11 +394,13 @@ int pg_certificate_check_auth(const struct driver_ctx *ctx, struct err *e)
 
 	pg_conf_add_all(&conf, ctx);
 	rc = check_start(ctx, &conf, AUTH_PREFERRED, true, e);
+	if (rc == ERR_OK)
+		rc = check_settings(ctx, &conf, e);
 	buf_done(&conf);
-	return rc == ERR_OK ? pg_tls_check(ctx, e) : rc;
+	return rc;
 }
 
-int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e)
+static int write_conf(const struct driver_ctx *ctx, const struct buf *conf, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct buf b = {0};
@@ -362,68 +408,67 @@ int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e)
 
 	buf_puts(&b, "");
 	if (rc == ERR_OK && pg_auth(ctx) != AUTH_OFF && file_exists(driver_path(ctx, PG_CERT, path)))
-		rc = add_tls_settings(ctx, &b, e);
+		rc = add_tls_settings(ctx, conf, &b, e);
 	if (rc == ERR_OK)
 		rc = file_update(driver_path(ctx, PG_TLS_CONF, path), b.data, NULL, e);
 	buf_done(&b);
 	return rc;
 }
 
+int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf conf = {};
+	int rc;
+
+	pg_conf_add_all(&conf, ctx);
+	rc = write_conf(ctx, &conf, e);
+	buf_done(&conf);
+	return rc;
+}
+
 /* Changes whenever one of the files is replaced. 0: the server uses none. */
-static uint64_t stamp_files(const struct driver_ctx *ctx)
+static uint64_t stamp_files(const struct driver_ctx *ctx, const struct buf *conf, bool has_auth)
 {
 	static const char *const names[] = {PG_CERT, PG_TLS_CONF, AUTHORITIES, REVOKED};
 	char path[DRIVER_PATH_SIZE];
 	struct tls_state s;
 	uint64_t stamp = 0;
 
-	state_init(ctx, &s);
-	if (pg_auth(ctx) != AUTH_OFF || !s.is_dormant)
+	state_init(ctx, conf, &s);
+	if (has_auth || !s.is_dormant)
 		stamp = file_stamp(s.cert.path) + file_stamp(s.key.path) + file_stamp(s.ca.path);
+	/* A reload fails as a whole while a file cannot be read, so it is repeated when they all can. */
+	if (has_auth && check_files(ctx, &s, NULL) != ERR_OK)
+		stamp++;
 	state_done(&s);
-	for (size_t i = 0; pg_auth(ctx) != AUTH_OFF && i < sizeof names / sizeof names[0]; i++)
+	for (size_t i = 0; has_auth && i < sizeof names / sizeof names[0]; i++)
 		stamp += file_stamp(driver_path(ctx, names[i], path));
 	return stamp;
 }
 
-int pg_certificate_keep(struct driver_ctx *ctx, struct err *e)
+static int keep_loaded(struct driver_ctx *ctx, const struct buf *conf, struct err *e)
 {
 	bool has_auth = pg_auth(ctx) != AUTH_OFF;
-	int rc = has_auth ? pg_tls_conf_write(ctx, e) : ERR_OK;
+	int rc = has_auth ? write_conf(ctx, conf, e) : ERR_OK;
 	uint64_t stamp;
 
 	if (rc != ERR_OK)
 		return rc;
-	/* A reload fails as a whole while a file cannot be read, so it is repeated when they all can. */
-	stamp = stamp_files(ctx) + (pg_certificate_check(ctx, NULL) != ERR_OK);
+	stamp = stamp_files(ctx, conf, has_auth);
 	if (stamp != pg_of(ctx)->tls_stamp &&
 	    (rc = pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e)) != ERR_OK)
 		return rc;
 	pg_of(ctx)->tls_stamp = stamp;
-	return has_auth ? pg_tls_check(ctx, e) : ERR_OK;
+	return has_auth ? check_settings(ctx, conf, e) : ERR_OK;
 }
 
-int pg_tls_check(const struct driver_ctx *ctx, struct err *e)
+int pg_certificate_keep(struct driver_ctx *ctx, struct err *e)
 {
-	static const char *const lists[] = {"ssl_crl_file", "ssl_crl_dir"};
-	struct buf conf = {0};
-	int rc = ERR_OK;
+	struct buf conf = {};
+	int rc;
 
-	if (node_mode(ctx) > AUTH_OFF)
-		return ERR_OK;
-	pg_conf_add_auto(&conf, ctx);
-	if (pg_conf_is(&conf, "ssl", "off") || pg_conf_get(&conf, "ssl_ca_file") != NULL)
-		rc = err_set(e, ERR_REFUSED,
-		             "ALTER SYSTEM has set %s, so replicas cannot authenticate: reset it, or move it to "
-		             "postgresql.conf",
-		             pg_conf_is(&conf, "ssl", "off") ? "ssl = off" : "ssl_ca_file");
 	pg_conf_add_all(&conf, ctx);
-	for (size_t i = 0; rc == ERR_OK && i < sizeof lists / sizeof lists[0]; i++)
-		if (pg_conf_get(&conf, lists[i]) != NULL && !pg_conf_is(&conf, lists[i], ""))
-			rc = err_set(e, ERR_REFUSED,
-			             "%s is set, so the server would refuse the cluster's certificates: remove it, or turn "
-			             "authenticated replication off",
-			             lists[i]);
+	rc = keep_loaded(ctx, &conf, e);
 	buf_done(&conf);
 	return rc;
 }

@@ -111,12 +111,13 @@ static void add_line(const struct visitor *v, const char *line, const char *file
 	struct buf value = {0};
 
 	pg_conf_parse(line, name, &value);
-	snprintf(path, sizeof path, "%.*s%s", value.data[0] == '/' || slash == NULL ? 0 : (int)(slash + 1 - file), file,
-	         value.data);
 	seen.value = value.data;
 	seen.is_include =
 	        strcmp(name, "include") == 0 || strcmp(name, "include_if_exists") == 0 || strcmp(name, "include_dir") == 0;
 	v->visit(v->arg, &seen);
+	if (seen.is_include)
+		snprintf(path, sizeof path, "%.*s%s", value.data[0] == '/' || slash == NULL ? 0 : (int)(slash + 1 - file), file,
+		         value.data);
 	if (strcmp(name, "include_dir") == 0)
 		add_dir(v, path, depth + 1);
 	else if (seen.is_include)

@@ -1,11 +1,13 @@
 #include "drivers/pgbase/server/wraparound.h"
 
+#include "core/base/clock.h"
 #include "drivers/pgbase/server/connect.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define QUERY_LIMIT_MS 2000
+#define AGES_EVERY_MS  10000 /* while no age is alarming: the warning comes millions of IDs before the end */
 #define STOP_AGE       (INT32_MAX - 3000000)
 #define WARN_AGE_MIN   1000000000
 #define WARN_AGE_MAX   2050000000
@@ -66,9 +68,18 @@ static void describe(struct driver_ctx *ctx, const PGresult *r, int row, struct 
 
 void pg_wraparound_observe(struct driver_ctx *ctx, struct observed_service *ret)
 {
+	static struct {
+		pid_t pid;
+		int64_t due_ms;
+		uint32_t xid_age;
+	} last;
 	int64_t worst = 0;
 	PGresult *r;
 
+	if (last.pid == ctx->server_pid && clock_now_ms() < last.due_ms) {
+		ret->xid_age = last.xid_age;
+		return;
+	}
 	if (pg_query(ctx, ages_sql, QUERY_LIMIT_MS, &r, NULL) != ERR_OK)
 		return;
 	ret->xid_age = (uint32_t)number_at(r, 0, C_AGE);
@@ -81,6 +92,8 @@ void pg_wraparound_observe(struct driver_ctx *ctx, struct observed_service *ret)
 		describe(ctx, r, row, ret);
 	}
 	PQclear(r);
+	if (worst == 0)
+		last = (typeof(last)){ctx->server_pid, clock_now_ms() + AGES_EVERY_MS, ret->xid_age};
 }
 
 int pg_wraparound_keep(struct driver_ctx *ctx, struct err *e)

@@ -28,6 +28,7 @@
 #include <sys/param.h>
 
 #define CLAIM_LIMIT_MS 500
+#define SLOW_EVERY_MS  10000
 #define PEER_LIMIT_MS  1000
 #define QUERY_LIMIT_MS 2000
 #define NON_MEMBER_MS  1800000 /* for a slot that is no member's, as after the removal of a node */
@@ -415,24 +416,55 @@ static int check_hba(struct driver_ctx *ctx, struct err *e)
 	return pg_hba_is_modified(ctx) ? err_set(e, ERR_REFUSED, PG_HBA " was changed") : ERR_OK;
 }
 
-/* An error may last, and must not keep the others from their work. Most urgent first: an archive that blocks fills the disk. */
-int pg_upkeep(struct driver_ctx *ctx, struct err *e)
-{
-	static int (*const tasks[])(struct driver_ctx *, struct err *) = {check_hba,           pg_archive_keep,
-	                                                                  pg_timelines_tell,   pg_login_keep,
-	                                                                  pg_database_keep,    pg_certificate_keep,
-	                                                                  keep_slots,          keep_layout,
-	                                                                  pg_local_slots_warn, pg_restore_command_keep,
-	                                                                  pg_wraparound_keep,  pg_timelines_stop_expecting,
-	                                                                  pg_lost_clients_end, pg_old_wal_remove};
-	int rc = ERR_OK;
-	size_t i;
+typedef int task_fn(struct driver_ctx *ctx, struct err *e);
 
-	for (i = 0; i < sizeof tasks / sizeof tasks[0]; i++) {
+/* Returns the first error. An error may last, and must not keep the other tasks from their work. tasks ends with NULL. */
+static int run_tasks(struct driver_ctx *ctx, task_fn *const *tasks, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (; *tasks != nullptr; tasks++) {
 		struct err why = ERR_INIT;
 
-		if (tasks[i](ctx, &why) != ERR_OK && rc == ERR_OK)
+		if ((*tasks)(ctx, &why) != ERR_OK && rc == ERR_OK)
 			rc = err_set(e, why.code, "%s", why.text);
 	}
 	return rc;
+}
+
+/* What changes over hours is checked less often. A new server is checked immediately, and a failed check in every round. */
+static int keep_slowly_changing(struct driver_ctx *ctx, struct err *e)
+{
+	static int64_t due_ms; /* a process maintains one server at a time */
+	static pid_t pid;
+	int rc;
+
+	if (pid == ctx->server_pid && clock_now_ms() < due_ms)
+		return ERR_OK;
+	rc = run_tasks(ctx, (task_fn *const[]){keep_layout, pg_local_slots_warn, pg_wraparound_keep, nullptr}, e);
+	pid = ctx->server_pid;
+	due_ms = rc == ERR_OK ? clock_now_ms() + SLOW_EVERY_MS : 0;
+	return rc;
+}
+
+/* Most urgent first: an archive that blocks fills the disk. */
+int pg_upkeep(struct driver_ctx *ctx, struct err *e)
+{
+	static task_fn *const tasks[] = {
+	        check_hba,
+	        pg_archive_keep,
+	        pg_timelines_tell,
+	        pg_login_keep,
+	        pg_database_keep,
+	        pg_certificate_keep,
+	        keep_slots,
+	        keep_slowly_changing,
+	        pg_restore_command_keep,
+	        pg_timelines_stop_expecting,
+	        pg_lost_clients_end,
+	        pg_old_wal_remove,
+	        nullptr,
+	};
+
+	return run_tasks(ctx, tasks, e);
 }
