@@ -31,7 +31,7 @@ SIDES = {"store-large": (Store, 10), "postgresql-large": (Postgresql, 10), "stor
 TARGETS = {"ratio to PostgreSQL": ("store", "postgresql", 3), "ratio to PostgreSQL at ten times the size": ("store-large", "postgresql-large", 3),
            "growth": ("store-large", "store", 15)}
 MS = "ms"  # the only figure of a run
-ROUNDS = (4, 60)  # the fewest and the most
+ROUNDS = (5, 30)  # the fewest and the most
 
 
 class Client:
