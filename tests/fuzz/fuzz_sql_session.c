@@ -83,7 +83,8 @@ static bool drain(int fd)
 static void run_loop(void)
 {
 	uv_run(&loop, UV_RUN_NOWAIT);
-	while (frontend.slow_prepares.running + frontend.conversions.running > 0 || !TAILQ_EMPTY(&frontend.slices.waiting))
+	while (frontend.slow_prepares.queue.busy_lanes != 0 || frontend.conversions.busy_lanes != 0 ||
+	       !TAILQ_EMPTY(&frontend.slices.waiting))
 		uv_run(&loop, UV_RUN_ONCE);
 }
 

@@ -7,13 +7,6 @@
 #include <stddef.h>
 
 struct session;
-struct conversion;
-
-/* Zero-initialized is empty. */
-struct conversions {
-	struct conversion *waiting;
-	unsigned running;
-};
 
 /* The session must be busy. `work` reads about so many bytes, touches only the statement's own data, and ends early when the
  * budget is spent. `done` comes once on the loop, maybe immediately; e is nullptr after success. */

@@ -5,7 +5,7 @@
 #include "core/config/config.h"
 #include "store/admin/admin.h"
 #include "store/frontend/session/admission.h"
-#include "store/frontend/session/convert.h"
+#include "store/frontend/session/offload.h"
 #include "store/frontend/session/slice.h"
 #include "store/frontend/session/slow_prepare.h"
 #include "store/frontend/shadow/shadow.h"
@@ -37,9 +37,8 @@ struct frontend {
 	struct session_list sessions;
 	unsigned session_count;
 	unsigned admitted[ADMISSION_COUNT];
-	unsigned slow_query_count;            /* that are running */
 	struct slow_prepares slow_prepares;
-	struct conversions conversions;
+	struct offload_queue conversions, slow_queries;
 	struct slices slices;
 	TAILQ_HEAD(, status_ask) status_asks; /* sessions that wait for the control process' answer */
 	uint64_t last_status_ask;

@@ -9,6 +9,7 @@
 #include "store/frontend/session/advisory.h"
 #include "store/frontend/session/channel.h"
 #include "store/frontend/session/cluster.h"
+#include "store/frontend/session/convert.h"
 #include "store/frontend/session/counters.h"
 #include "store/frontend/session/exec.h"
 #include "store/frontend/session/internal.h"

@@ -2,26 +2,21 @@
 
 #include "store/frontend/pg/overrun.h"
 #include "store/frontend/session/session.h"
-#include "store/shim/workers.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <utlist.h>
 
 /* While it runs, the worker thread owns the members from `load` on. */
 struct slow_prepare {
-	struct slow_prepare *prev, *next;
-	uv_work_t work;
-	struct session *session;
+	struct offload offload;
+	struct slow_prepares *all;
 	void (*cb)(struct session *s);
-	enum { JOB_WAITING, JOB_RUNNING, JOB_DONE } state;
-	atomic_bool is_abandoned;
+	bool is_done;
 	const char *database;
 	uint64_t schema; /* shadow_identity() */
 
 	struct shadow_load *load;
-	struct shadow *shadow;
+	struct shadow *shadow; /* that of its lane; nullptr: it has not run */
 	struct statement_context cx;
 	struct buf sql, param_oids;
 	int rc;
@@ -31,8 +26,8 @@ struct slow_prepare {
 
 void slow_prepares_done(struct slow_prepares *all)
 {
-	while (all->spare_count > 0)
-		shadow_free(all->spares[--all->spare_count]);
+	for (size_t i = 0; i < SLOW_PREPARE_RUNNING_MAX; i++)
+		shadow_free(all->shadows[i]);
 }
 
 static void job_free(struct slow_prepare *job)
@@ -46,15 +41,9 @@ static void job_free(struct slow_prepare *job)
 
 /* --- in the worker thread --- */
 
-static bool is_abandoned_cb(void *arg)
-{
-	struct slow_prepare *job = arg;
-
-	return atomic_load(&job->is_abandoned);
-}
-
 static void update_shadow(struct slow_prepare *job)
 {
+	job->shadow = job->all->shadows[job->offload.lane];
 	if (job->shadow != nullptr && shadow_database(job->shadow) != job->database) {
 		shadow_free(job->shadow);
 		job->shadow = nullptr;
@@ -67,10 +56,11 @@ static void update_shadow(struct slow_prepare *job)
 	}
 }
 
-static void run_cb(uv_work_t *work)
+static void run_cb(void *arg)
 {
-	struct slow_prepare *job = work->data;
-	struct budget budget = {.cpu_ms = BUDGET_WORKER_MS, .should_stop = is_abandoned_cb, .arg = job, .is_soft = true};
+	struct slow_prepare *job = arg;
+	struct budget budget = {
+	        .cpu_ms = BUDGET_WORKER_MS, .should_stop = offload_is_abandoned, .arg = &job->offload, .is_soft = true};
 
 	update_shadow(job);
 	budget_begin(&budget);
@@ -80,50 +70,30 @@ static void run_cb(uv_work_t *work)
 
 /* --- on the loop --- */
 
-static void start_waiting(struct frontend *f);
-
-static void ran_cb(uv_work_t *work, int)
+static void end_cb(void *arg)
 {
-	struct slow_prepare *job = work->data;
-	struct session *s = job->session;
-	struct slow_prepares *all = &s->f->slow_prepares;
+	struct slow_prepare *job = arg;
+	struct session *s = job->offload.session;
 
-	shadow_take_catalog(s->db->shadow, job->shadow);
-	all->spares[all->spare_count++] = job->shadow;
-	all->running--;
-	job->state = JOB_DONE;
-	start_waiting(s->f);
-	if (atomic_load(&job->is_abandoned))
+	if (job->shadow != nullptr) {
+		shadow_take_catalog(s->db->shadow, job->shadow);
+		job->all->shadows[job->offload.lane] = job->shadow;
+	}
+	job->is_done = true;
+	if (offload_is_abandoned(&job->offload))
 		job_free(job);
 	else
 		job->cb(s);
-	session_unref(s);
 }
 
-static void start_waiting(struct frontend *f)
-{
-	struct slow_prepares *all = &f->slow_prepares;
-
-	while (all->waiting != nullptr && all->running < SLOW_PREPARE_RUNNING_MAX) {
-		struct slow_prepare *job = all->waiting;
-
-		DL_DELETE(all->waiting, job);
-		all->running++;
-		if (all->spare_count > 0)
-			job->shadow = all->spares[--all->spare_count];
-		job->state = JOB_RUNNING;
-		job->session->refs++;
-		(void)workers_queue(f->loop, &job->work, run_cb, ran_cb); /* fails only without a callback */
-	}
-}
+static const struct offload_kind kind = {.running_max = SLOW_PREPARE_RUNNING_MAX, .run = run_cb, .end = end_cb};
 
 struct slow_prepare *slow_prepare_start(struct session *s, const struct shadow *sh, const struct statement_context *cx,
                                         const char *sql, size_t len, void (*cb)(struct session *s))
 {
 	struct slow_prepare *job = mem_alloc(sizeof(*job));
 
-	job->work.data = job;
-	job->session = s;
+	job->all = &s->f->slow_prepares;
 	job->cb = cb;
 	job->database = shadow_database(sh);
 	job->schema = shadow_identity(sh);
@@ -132,8 +102,7 @@ struct slow_prepare *slow_prepare_start(struct session *s, const struct shadow *
 	buf_add(&job->param_oids, cx->param_oids, cx->param_count * sizeof(*cx->param_oids));
 	job->cx = *cx;
 	job->cx.param_oids = (const void *)job->param_oids.data;
-	DL_APPEND(s->f->slow_prepares.waiting, job);
-	start_waiting(s->f);
+	offload_start(&job->offload, &job->all->queue, &kind, s, job);
 	return job;
 }
 
@@ -141,18 +110,15 @@ void slow_prepare_free(struct slow_prepare *job)
 {
 	if (job == nullptr)
 		return;
-	if (job->state == JOB_RUNNING) {
-		atomic_store(&job->is_abandoned, true);
-		return;
-	}
-	if (job->state == JOB_WAITING)
-		DL_DELETE(job->session->f->slow_prepares.waiting, job);
-	job_free(job);
+	if (job->is_done)
+		job_free(job);
+	else
+		offload_abandon(&job->offload);
 }
 
 bool slow_prepare_is_done(const struct slow_prepare *job)
 {
-	return job->state == JOB_DONE;
+	return job->is_done;
 }
 
 bool slow_prepare_fits(const struct slow_prepare *job, const struct shadow *sh)

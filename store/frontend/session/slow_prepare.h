@@ -2,6 +2,7 @@
 #ifndef STORE_FRONTEND_SLOW_PREPARE_H
 #define STORE_FRONTEND_SLOW_PREPARE_H
 
+#include "store/frontend/session/offload.h"
 #include "store/frontend/statement/statement.h"
 
 #include <stddef.h>
@@ -13,11 +14,9 @@ struct slow_prepare;
 
 /* Zero-initialized is empty. */
 struct slow_prepares {
-	struct slow_prepare *waiting;
-	unsigned running;
-	/* Idle copies. They are kept, because building one takes time quadratic in the number of tables. */
-	struct shadow *spares[SLOW_PREPARE_RUNNING_MAX];
-	unsigned spare_count;
+	struct offload_queue queue;
+	/* One for each lane, or nullptr. They are kept, because building one takes time quadratic in the number of tables. */
+	struct shadow *shadows[SLOW_PREPARE_RUNNING_MAX];
 };
 void slow_prepares_done(struct slow_prepares *all);
 

@@ -1,22 +1,18 @@
 #include "store/frontend/session/slow_query.h"
 
 #include "store/dq/kept_rows.h"
+#include "store/frontend/session/offload.h"
 #include "store/frontend/session/session.h"
 #include "store/shim/budget.h"
-#include "store/shim/workers.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define RUNNING_MAX 16 /* on a node; more wait */
-#define RESULT_MAX  ((size_t)64 << 20)
+#define RESULT_MAX ((size_t)64 << 20)
 
-/* While it runs, the worker thread owns everything but session and is_abandoned. */
+/* While it runs, the worker thread owns everything but the job. */
 struct slow_query {
-	uv_work_t work;
-	struct session *session;
-	atomic_bool is_abandoned;
-	bool is_running;
+	struct offload job;
 	struct shadow *shadow;
 	struct settings settings;
 	struct shadow_session facts;
@@ -59,9 +55,9 @@ static int keep_row_cb(void *arg, const struct dq_value *values, size_t count, s
 	return ERR_OK;
 }
 
-static void run_cb(uv_work_t *work)
+static void run_cb(void *arg)
 {
-	struct slow_query *q = work->data;
+	struct slow_query *q = arg;
 
 	q->rc = shadow_run(q->shadow, &q->call, keep_row_cb, q, &q->error);
 }
@@ -70,7 +66,7 @@ static void run_cb(uv_work_t *work)
 
 static void answer(struct slow_query *q)
 {
-	struct session *s = q->session;
+	struct session *s = q->job.session;
 
 	s->op.slow_query = NULL;
 	for (size_t i = 0; q->rc == ERR_OK && i < q->row_count; i++, s->op.row_count++)
@@ -81,38 +77,16 @@ static void answer(struct slow_query *q)
 		exec_finish(s, &q->error);
 }
 
-static void start_waiting(struct frontend *f);
-
-static void ran_cb(uv_work_t *work, int)
+static void end_cb(void *arg)
 {
-	struct slow_query *q = work->data;
-	struct session *s = q->session;
+	struct slow_query *q = arg;
 
-	s->f->slow_query_count--;
-	start_waiting(s->f);
-	if (!atomic_load(&q->is_abandoned))
+	if (!offload_is_abandoned(&q->job))
 		answer(q);
 	query_free(q);
-	session_unref(s);
 }
 
-static void start_waiting(struct frontend *f)
-{
-	while (f->slow_query_count < RUNNING_MAX) {
-		struct session *first = NULL;
-
-		for (struct session *s = TAILQ_FIRST(&f->sessions); s != NULL; s = TAILQ_NEXT(s, link))
-			if (s->op.slow_query != NULL && !s->op.slow_query->is_running &&
-			    (first == NULL || s->op.deadline_ms < first->op.deadline_ms))
-				first = s;
-		if (first == NULL)
-			return;
-		f->slow_query_count++;
-		first->refs++;
-		first->op.slow_query->is_running = true;
-		(void)workers_queue(f->loop, &first->op.slow_query->work, run_cb, ran_cb); /* fails only without a callback */
-	}
-}
+static const struct offload_kind kind = {.running_max = 16, .run = run_cb, .end = end_cb};
 
 void slow_query_start(struct session *s, const struct shadow_session *facts)
 {
@@ -125,8 +99,6 @@ void slow_query_start(struct session *s, const struct shadow_session *facts)
 		exec_finish(s, &(struct sqlerr){.sqlstate = "53200", .text = "out of memory"});
 		return;
 	}
-	q->work.data = q;
-	q->session = s;
 	settings_copy(&q->settings, facts->settings);
 	q->facts = (struct shadow_session){.user = mem_strdup(facts->user),
 	                                   .pid = facts->pid,
@@ -140,15 +112,13 @@ void slow_query_start(struct session *s, const struct shadow_session *facts)
 	                               .param_count = op->in.param_count,
 	                               .session = &q->facts,
 	                               .budget_ms = BUDGET_WORKER_MS,
-	                               .is_abandoned = &q->is_abandoned};
+	                               .is_abandoned = &q->job.is_abandoned};
 	op->slow_query = q;
-	start_waiting(s->f);
+	offload_start(&q->job, &s->f->slow_queries, &kind, s, q);
 }
 
 void slow_query_abandon(struct slow_query *q)
 {
-	if (q != NULL && q->is_running)
-		atomic_store(&q->is_abandoned, true);
-	else if (q != NULL)
-		query_free(q);
+	if (q != NULL)
+		offload_abandon(&q->job);
 }
