@@ -21,6 +21,7 @@
 #define MIN_AGE_MS    1000
 #define SHARE         10 /* copying takes a tenth of the time at the most */
 #define MAX_BYTES     ((size_t)64 << 20)
+#define BATCH_BYTES   ((size_t)64 << 10)
 #define STORED_MS     5000
 #define WAIT_MS       10
 #define RUNNING_MAX   32
@@ -37,7 +38,8 @@ struct copy {
 struct mirror_job {
 	TAILQ_ENTRY(mirror_job) link;
 	struct mirror *m;
-	struct copy *copy; /* NULL: it waits */
+	enum { JOB_WAITING, JOB_RUNNING, JOB_ANSWERING, JOB_PAUSED } state;
+	struct copy *copy; /* while it runs */
 	bool has_own_connection;
 	uv_work_t work;
 	dq_cb cb;
@@ -50,6 +52,7 @@ struct mirror_job {
 	int code;
 	char message[256];
 	struct kept_rows rows;
+	struct dq_result rest; /* the rows that have not been passed on */
 };
 
 struct mirror {
@@ -67,9 +70,10 @@ struct mirror {
 	size_t bytes;      /* of all copies */
 	bool is_copying, is_closing;
 	int64_t copied_ms, took_ms; /* when copying began, and how long it took */
-	TAILQ_HEAD(, mirror_job) waiting;
+	TAILQ_HEAD(, mirror_job) waiting, answering;
 	unsigned running;
 	uv_timer_t timer;
+	uv_idle_t turn; /* runs while a job is answering */
 	void (*done_cb)(void *arg);
 	void *done_arg;
 };
@@ -133,6 +137,8 @@ static void run_on(sqlite3 *db, struct mirror_job *j)
 	str_copy(j->message, sizeof(j->message),
 	         rc == SQLITE_ROW ? "the result of a stale read is larger than 64 MB" : sqlite3_errmsg(db));
 	sqlite3_finalize(stmt);
+	if (j->code == 0)
+		kept_rows_show(&j->rows, &j->rest);
 	if (budget_end(&budget) == BUDGET_OUT_OF_MEMORY && j->code != 0) {
 		j->code = SQLITE_TOOBIG;
 		str_copy(j->message, sizeof(j->message), memory_limit_text);
@@ -163,18 +169,61 @@ static void run_cb(uv_work_t *work)
 
 /* --- answers --- */
 
+static void go_on(struct mirror *m);
+static void turn_cb(uv_idle_t *turn);
+
+static void await_turn(struct mirror_job *j)
+{
+	j->state = JOB_ANSWERING;
+	TAILQ_INSERT_TAIL(&j->m->answering, j, link);
+	uv_idle_start(&j->m->turn, turn_cb);
+}
+
+static struct dq_result take_batch(struct dq_result *rest)
+{
+	struct dq_result batch = *rest;
+	size_t bytes = 0;
+
+	for (batch.row_count = 0; rest->row_count > 0 && bytes < BATCH_BYTES; batch.row_count++) {
+		bytes += kept_values_size(rest->values, rest->column_count);
+		rest->values += rest->column_count;
+		rest->row_count--;
+	}
+	batch.is_last = rest->row_count == 0;
+	return batch;
+}
+
+/* The error, or the next batch. */
 static void answer(struct mirror_job *j)
 {
 	struct dq_result r = {.code = j->code, .message = j->message, .is_last = true, .was_sent = true};
 
+	if (atomic_load(&j->is_abandoned)) {
+		job_free(j);
+		return;
+	}
 	if (j->code == 0)
-		kept_rows_show(&j->rows, &r);
-	if (!atomic_load(&j->is_abandoned))
-		j->cb(j->arg, &r);
-	job_free(j);
+		r = take_batch(&j->rest);
+	if (!r.is_last)
+		await_turn(j); /* first: the callback may pause or abandon it */
+	j->cb(j->arg, &r);
+	if (r.is_last)
+		job_free(j);
 }
 
-static void go_on(struct mirror *m);
+static void turn_cb(uv_idle_t *turn)
+{
+	struct mirror *m = turn->data;
+	struct mirror_job *j = TAILQ_FIRST(&m->answering);
+
+	if (j == nullptr) {
+		uv_idle_stop(turn);
+		return;
+	}
+	TAILQ_REMOVE(&m->answering, j, link);
+	answer(j);
+	go_on(m);
+}
 
 static void ran_cb(uv_work_t *work, int status)
 {
@@ -290,6 +339,7 @@ static void start(struct mirror *m, struct mirror_job *j)
 {
 	TAILQ_REMOVE(&m->waiting, j, link);
 	m->running++;
+	j->state = JOB_RUNNING;
 	j->copy = m->copy;
 	j->copy->refs++;
 	j->has_own_connection = j->copy->is_in_use;
@@ -352,10 +402,21 @@ struct mirror_job *mirror_run(struct mirror *m, uint32_t schema, const char *sql
 	return j;
 }
 
+void mirror_pause(struct mirror_job *j, bool is_paused)
+{
+	if (is_paused && j->state == JOB_ANSWERING) {
+		TAILQ_REMOVE(&j->m->answering, j, link);
+		j->state = JOB_PAUSED;
+	} else if (!is_paused && j->state == JOB_PAUSED) {
+		await_turn(j);
+	}
+}
+
 void mirror_abandon(struct mirror_job *j)
 {
 	atomic_store(&j->is_abandoned, true);
-	if (j->copy != NULL)
+	mirror_pause(j, false); /* its next turn frees it */
+	if (j->state != JOB_WAITING)
 		return;
 	TAILQ_REMOVE(&j->m->waiting, j, link);
 	job_free(j);
@@ -371,8 +432,10 @@ struct mirror *mirror_new(uv_loop_t *loop, const struct node *node, const char *
 	m->age = age;
 	m->copying.work.data = m;
 	TAILQ_INIT(&m->waiting);
+	TAILQ_INIT(&m->answering);
 	uv_timer_init(loop, &m->timer);
-	m->timer.data = m;
+	uv_idle_init(loop, &m->turn);
+	m->timer.data = m->turn.data = m;
 	return m;
 }
 
@@ -386,13 +449,20 @@ static void closed_cb(uv_handle_t *timer)
 	free(m);
 }
 
-/* A worker has ended. */
+static void turn_closed_cb(uv_handle_t *turn)
+{
+	struct mirror *m = turn->data;
+
+	uv_close((uv_handle_t *)&m->timer, closed_cb);
+}
+
+/* A worker or a turn has ended. */
 static void go_on(struct mirror *m)
 {
 	if (!m->is_closing)
 		advance(m);
-	else if (m->running == 0 && !m->is_copying)
-		uv_close((uv_handle_t *)&m->timer, closed_cb);
+	else if (m->running == 0 && !m->is_copying && TAILQ_EMPTY(&m->answering))
+		uv_close((uv_handle_t *)&m->turn, turn_closed_cb);
 }
 
 void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg)

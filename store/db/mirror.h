@@ -22,9 +22,11 @@ enum mirror_age {
 struct mirror *mirror_new(uv_loop_t *loop, const struct node *node, const char *database, enum mirror_age age);
 void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg); /* nobody may wait any more; waits for what runs */
 
-/* Run a SELECT. sql and params are borrowed until the answer, which comes in one call with all rows. */
+/* Run a SELECT. sql and params are borrowed until the last answer. The rows come in batches, one in each
+ * iteration of the loop. */
 struct mirror_job *mirror_run(struct mirror *m, uint32_t schema, const char *sql, const struct dq_value *params,
                               size_t param_count, dq_cb cb, void *arg);
+void mirror_pause(struct mirror_job *j, bool is_paused); /* after its first batch: holds the others back */
 void mirror_abandon(struct mirror_job *j); /* cb will not come, and what runs is stopped */
 
 #endif

@@ -182,10 +182,10 @@ struct mirror_job *__wrap_mirror_run(struct mirror *m, uint32_t schema_version, 
 	return (struct mirror_job *)__wrap_reader_run(NULL, sql, params, count, cb, arg);
 }
 
-void __wrap_mirror_cancel(struct mirror_job *j);
-void __wrap_mirror_cancel(struct mirror_job *j)
+__typeof__(mirror_pause) __wrap_mirror_pause;
+void __wrap_mirror_pause(struct mirror_job *j, bool is_paused)
 {
-	(void)__wrap_reader_cancel((struct reader_job *)j);
+	__wrap_reader_pause((struct reader_job *)j, is_paused);
 }
 
 void __wrap_mirror_abandon(struct mirror_job *j);

@@ -85,7 +85,7 @@ static int put_row(const struct exec_input *in, const struct dq_value *values, s
 		else
 			rc = bind_encode(in->st, i, FORMAT_TEXT, &values[i], &c->cell, e);
 		if (rc != ERR_OK)
-			return ERR_SQL; /* what was put is cut off with the statement's rows */
+			return ERR_SQL;
 		if (i > 0)
 			buf_add(in->sink, &f->delimiter, 1);
 		copy_put_field(in->sink, f, is_null ? NULL : c->cell.data + 4, c->cell.len - 4, /* behind its length */

@@ -16,17 +16,32 @@
 
 #define CURSOR_MAX_BYTES (64 * 1024 * 1024) /* of all cursors of a session */
 
+/* Rows first, first + step, ...: count of them; then the cursor stands at position. */
+struct walk {
+	int64_t first, step, count, position;
+};
+
+/* The rows that are being sent. They have the types of the cursor's query, and are shown with the session's present settings. */
+struct sending {
+	struct walk walk;
+	struct statement query; /* its members are borrowed */
+	struct statement_typing typing;
+	struct dq_value *values; /* of one row */
+	int16_t format;          /* for an Execute */
+};
+
 struct cursor {
 	UT_hash_handle hh;
 	char name[64];
 	unsigned serial;
 	struct statement st; /* its query: the columns */
-	struct buf data;     /* rows: a size, then values as put_value() makes them */
+	struct buf data;     /* the rows' values, as put_value() makes them */
 	size_t *rows, count; /* where they begin in data */
 	size_t position;     /* 0: before the first, count + 1: behind the last */
 	bool is_hold, is_forward_only, is_binary;
 	char *text; /* the DECLARE */
 	time_t declared_at;
+	struct sending sending;
 };
 
 /* --- the table --- */
@@ -36,15 +51,21 @@ static void free_cursor(struct cursor *c)
 	statement_done(&c->st);
 	buf_done(&c->data);
 	free(c->rows);
+	free(c->sending.values);
 	free(c->text);
 	free(c);
+}
+
+static size_t size_of(const struct cursor *c, size_t row_count)
+{
+	return c->data.len + row_count * sizeof(*c->rows);
 }
 
 static void drop(struct session *s, struct cursor *c)
 {
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not follow uthash's links */
 	HASH_DEL(s->command.cursors, c);
-	s->command.cursor_bytes -= c->data.len;
+	s->command.cursor_bytes -= size_of(c, c->count);
 	free_cursor(c);
 }
 
@@ -145,35 +166,21 @@ static int keep_row(const struct exec_input *in, const struct dq_value *values, 
 {
 	struct session *s = in->arg;
 	struct buf *data = in->sink;
-	size_t start = data->len, size = 0, i;
+	struct cursor *c = find(s, "");
+	size_t row = s->op.row_count; /* begins at 0 again if the query is repeated */
 
-	buf_add(data, &size, sizeof(size));
-	for (i = 0; i < count; i++)
+	if ((row & (row - 1)) == 0)
+		c->rows = mem_resize(c->rows, (2 * row + 1) * sizeof(*c->rows));
+	c->rows[row] = data->len;
+	for (size_t i = 0; i < count; i++)
 		put_value(data, &values[i]);
-	size = data->len - start;
-	memcpy(data->data + start, &size, sizeof(size));
 	if (count != in->st->info.column_count)
 		return sqlerr_set(e, "0A000", "the schema has changed since this statement was prepared: retry the statement");
-	if (s->command.cursor_bytes + data->len <= CURSOR_MAX_BYTES)
+	if (s->command.cursor_bytes + size_of(c, row + 1) <= CURSOR_MAX_BYTES)
 		return ERR_OK;
 	sqlerr_set(e, "53400", "the cursors of this session exceed the memory limit of %d MB", CURSOR_MAX_BYTES / 1024 / 1024);
 	sqlerr_hint(e, "Select fewer rows, paginate by key, or use COPY ... TO STDOUT.");
 	return ERR_SQL;
-}
-
-static void index_rows(struct cursor *c)
-{
-	size_t at, size, n = 0;
-
-	for (at = 0; at < c->data.len; at += size) {
-		memcpy(&size, c->data.data + at, sizeof(size));
-		c->count++;
-	}
-	c->rows = mem_alloc((c->count + 1) * sizeof(*c->rows));
-	for (at = 0; at < c->data.len; at += size) {
-		memcpy(&size, c->data.data + at, sizeof(size));
-		c->rows[n++] = at;
-	}
 }
 
 /* --- DECLARE --- */
@@ -190,11 +197,12 @@ static void declared_cb(struct session *s, const struct sqlerr *e)
 		command_finish(s, NULL, e);
 		return;
 	}
-	index_rows(c);
+	c->count = s->op.row_count;
+	c->sending.values = mem_alloc(c->st.info.column_count * sizeof(*c->sending.values));
 	HASH_DEL(s->command.cursors, c);
 	statement_name(&w.t, c->name, sizeof(c->name));
 	HASH_ADD_STR(s->command.cursors, name, c);
-	s->command.cursor_bytes += c->data.len;
+	s->command.cursor_bytes += size_of(c, c->count);
 	command_finish(s, "DECLARE CURSOR", NULL);
 }
 
@@ -329,11 +337,6 @@ static bool read_fetch(const char *sql, struct fetch *f)
 	return ok && f->name[0] != '\0' && w.t.kind == TOKEN_END;
 }
 
-/* Rows first, first + step, ...: count of them; then the cursor stands at position. */
-struct walk {
-	int64_t first, step, count, position;
-};
-
 static struct walk one_row(int64_t row, int64_t last)
 {
 	struct walk walk = {row, 1, row >= 1 && row <= last, row < 1 ? 0 : row > last ? last + 1 : row};
@@ -371,31 +374,52 @@ static bool goes_back(const struct cursor *c, const struct fetch *f, const struc
 	       walk->step < 0;
 }
 
-/* The rows have the types of the cursor's query, and are shown with the session's present settings. */
-static int send_rows(const struct session *s, struct exec_input in, const struct cursor *c, const struct walk *walk,
-                     struct sqlerr *e)
+static const struct dq_value *get_row_cb(void *arg, uint64_t row)
 {
-	struct dq_value *values = mem_alloc((c->st.info.column_count + 1) * sizeof(*values));
-	struct statement_typing typing = {0};
-	struct statement query = c->st;
-	int64_t i;
-	size_t k;
-	int rc = ERR_OK;
+	const struct cursor *c = arg;
+	const struct walk *walk = &c->sending.walk;
+	const char *at = c->data.data + c->rows[walk->first + (int64_t)row * walk->step - 1];
 
-	in.st = &query;
-	if (query.typing != NULL) {
-		query.typing = &typing;
-		rc = zone_find(prepare_context(s).zone, &typing.zone, e);
-	}
-	for (i = 0; i < walk->count && rc == ERR_OK; i++) {
-		const char *at = c->data.data + c->rows[walk->first + i * walk->step - 1] + sizeof(size_t);
+	for (size_t i = 0; i < c->st.info.column_count; i++)
+		at = get_value(at, &c->sending.values[i]);
+	return c->sending.values;
+}
 
-		for (k = 0; k < c->st.info.column_count; k++)
-			at = get_value(at, &values[k]);
-		rc = exec_put_row(&in, values, c->st.info.column_count, e);
+/* Of `in`, only the formats and the sink count. The cursor moves even if a row fails, because rows may have been sent. */
+static void send_rows(struct session *s, struct cursor *c, const struct walk *walk, const struct exec_input *in,
+                      void (*done)(struct session *s, const struct sqlerr *e))
+{
+	struct sending *sending = &c->sending;
+	struct exec_input own = {
+	        .st = &sending->query, .formats = in->formats, .format_count = in->format_count, .sink = in->sink};
+	struct sqlerr e = SQLERR_INIT;
+
+	sending->walk = *walk;
+	sending->query = c->st;
+	if (!exec_begin(s, &own, done))
+		return;
+	c->position = (size_t)walk->position;
+	if (c->st.typing != nullptr) {
+		sending->query.typing = &sending->typing;
+		if (zone_find(prepare_context(s).zone, &sending->typing.zone, &e) != ERR_OK) {
+			exec_finish(s, &e);
+			return;
+		}
 	}
-	free(values);
-	return rc;
+	playback_start(s, &(struct playback){get_row_cb, c, (uint64_t)walk->count, c->st.info.column_count});
+}
+
+static void finish_fetch(struct session *s, uint64_t row_count, const struct sqlerr *e)
+{
+	char tag[64];
+
+	snprintf(tag, sizeof(tag), "%s %" PRIu64, s->command.in.st->tag, row_count);
+	command_finish(s, tag, e);
+}
+
+static void fetched_cb(struct session *s, const struct sqlerr *e)
+{
+	finish_fetch(s, s->op.row_count, e);
 }
 
 void cursor_fetch(struct session *s)
@@ -405,7 +429,6 @@ void cursor_fetch(struct session *s)
 	struct cursor *c;
 	struct walk walk;
 	struct sqlerr e = SQLERR_INIT;
-	char tag[64];
 
 	if (!read_fetch(s->command.in.st->sql, &f)) {
 		command_fail(s, "42601", "syntax error in %s: expected a direction, FROM and a cursor name",
@@ -425,28 +448,22 @@ void cursor_fetch(struct session *s)
 		command_finish(s, NULL, &e);
 		return;
 	}
-	if (!is_move && send_rows(s, s->command.in, c, &walk, &e) != ERR_OK) {
-		command_finish(s, NULL, &e);
+	if (!is_move) {
+		send_rows(s, c, &walk, &s->command.in, fetched_cb);
 		return;
 	}
 	c->position = (size_t)walk.position;
-	snprintf(tag, sizeof(tag), "%s %" PRId64, s->command.in.st->tag, walk.count);
-	command_finish(s, tag, NULL);
+	finish_fetch(s, (uint64_t)walk.count, nullptr);
 }
 
-int cursor_execute(struct session *s, const char *name, int limit, int *ret_rows, struct sqlerr *e)
+void cursor_execute(struct session *s, const char *name, int limit, void (*done)(struct session *s, const struct sqlerr *e))
 {
 	struct cursor *c = find(s, name);
 	struct fetch f = {.how = FETCH_FORWARD, .n = limit > 0 ? limit : INT64_MAX};
-	int16_t format = c->is_binary ? 1 : 0;
-	struct exec_input in = {.formats = &format, .format_count = 1, .sink = &s->out};
 	struct walk walk = plan(c, &f);
 
-	if (send_rows(s, in, c, &walk, e) != ERR_OK)
-		return ERR_SQL;
-	c->position = (size_t)walk.position;
-	*ret_rows = (int)walk.count;
-	return ERR_OK;
+	c->sending.format = c->is_binary ? 1 : 0;
+	send_rows(s, c, &walk, &(struct exec_input){.formats = &c->sending.format, .format_count = 1, .sink = &s->out}, done);
 }
 
 json_t *cursor_list(const struct cursor *cursors)

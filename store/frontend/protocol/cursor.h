@@ -22,8 +22,9 @@ const struct statement *cursor_of_fetch(struct session *s, const struct statemen
 bool cursor_is_binary(struct session *s, const struct statement *fetch);
 bool cursor_has_binary(struct session *s, const char *name);
 
-/* An Execute of the cursor as a portal: its next rows to the client, at most limit (0: all). */
-int cursor_execute(struct session *s, const char *name, int limit, int *ret_rows, struct sqlerr *e) MUST_USE;
+/* An Execute of the cursor as a portal: its next rows to the client, at most limit (0: all). done is as for exec_start, and
+ * finds their number in s->op.row_count. */
+void cursor_execute(struct session *s, const char *name, int limit, void (*done)(struct session *s, const struct sqlerr *e));
 
 /* [[name, statement, is_holdable, is_binary, is_scrollable, Unix time], ...], for pg_cursors. cursors: the session's. */
 json_t *cursor_list(const struct cursor *cursors);

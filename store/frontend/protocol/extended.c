@@ -353,18 +353,23 @@ static void put_tag(struct session *s, const char *tag, int rows)
 	msg_put_simple(&s->out, 'C', tag);
 }
 
-/* Rows of a portal that has been run, up to the limit. Who gets as many as it asked for is told that there may be more. */
+/* Who gets as many rows as it asked for is told that there may be more. */
+static void end_rows(struct session *s, const char *tag, int rows)
+{
+	if (s->extended.limit > 0 && rows == s->extended.limit)
+		msg_put_simple(&s->out, 's', NULL); /* PortalSuspended */
+	else
+		put_tag(s, tag, rows);
+	session_resume(s);
+}
+
+/* Rows of a portal that has been run, up to the limit. */
 static void send_rows(struct session *s)
 {
 	struct portal *portal = s->extended.running;
-	int limit = s->extended.limit, rows = portal_take_rows(portal, limit, &s->out);
 
 	s->extended.running = NULL;
-	if (limit > 0 && rows == limit)
-		msg_put_simple(&s->out, 's', NULL); /* PortalSuspended */
-	else
-		put_tag(s, portal->tag, rows);
-	session_resume(s);
+	end_rows(s, portal->tag, portal_take_rows(portal, s->extended.limit, &s->out));
 }
 
 static void prepare_again(struct session *s);
@@ -497,22 +502,24 @@ static bool is_outdated(const struct session *s, const struct statement *st)
 	return st->kind == STATEMENT_SQL && (st->info.epoch != shadow_epoch(s->db->shadow) || !schema_is_current(s));
 }
 
+static void cursor_executed_cb(struct session *s, const struct sqlerr *e)
+{
+	if (e != nullptr)
+		session_fail(s, e);
+	else
+		end_rows(s, "SELECT 0", (int)s->op.row_count);
+}
+
 /* What DECLARE has made is a portal too. */
 static void execute_cursor(struct session *s, const char *name, int limit)
 {
-	struct sqlerr e = SQLERR_INIT;
-	int rows = 0;
-
-	if (cursor_find(s, name) == NULL)
+	if (cursor_find(s, name) == NULL) {
 		fail(s, "34000", "portal \"%.64s\" does not exist", name);
-	else if (s->tx == TX_FAILED)
-		fail_aborted(s);
-	else if (cursor_execute(s, name, limit, &rows, &e) != ERR_OK)
-		session_fail(s, &e);
-	else if (limit > 0 && rows == limit)
-		msg_put_simple(&s->out, 's', NULL); /* PortalSuspended */
-	else
-		put_tag(s, "SELECT 0", rows);
+		return;
+	}
+	s->is_busy = true;
+	s->extended.limit = limit;
+	cursor_execute(s, name, limit, cursor_executed_cb);
 }
 
 static void handle_execute(struct session *s, struct msg_in *m)

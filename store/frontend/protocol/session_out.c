@@ -9,19 +9,54 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+
+#define SEAL_BYTES ((size_t)256 << 10) /* encrypted in one step of the loop */
 
 struct write {
 	uv_write_t req;
 	struct session *s;
 	struct buf data;
+	size_t taken; /* of data: these bytes are written, or on their way */
+	struct buf sealed;
 };
+
+static void write_done(struct write *w)
+{
+	buf_done(&w->data);
+	buf_done(&w->sealed);
+}
+
+/* The next bytes for the socket; borrowed from w. */
+static uv_buf_t take_part(struct write *w)
+{
+	char *at = w->data.data + w->taken;
+	size_t len = w->data.len - w->taken;
+
+	if (w->s->tls == nullptr) {
+		w->taken += len;
+		return uv_buf_init(at, (unsigned)len);
+	}
+	len = MIN(len, SEAL_BYTES);
+	w->taken += len;
+	buf_clear(&w->sealed);
+	sql_tls_seal(w->s, at, len, w->taken == w->data.len, &w->sealed);
+	return uv_buf_init(w->sealed.data, (unsigned)w->sealed.len);
+}
 
 static void written_cb(uv_write_t *req, int status)
 {
 	struct write *w = req->data;
 	struct session *s = w->s;
 
-	buf_done(&w->data);
+	if (s->phase != SESSION_CLOSED && status == 0 && w->taken < w->data.len) {
+		uv_buf_t part = take_part(w);
+
+		status = uv_write(req, &s->io.stream, &part, 1, written_cb);
+		if (status == 0)
+			return;
+	}
+	write_done(w);
 	free(w);
 	if (s->phase == SESSION_CLOSED)
 		return;
@@ -63,42 +98,39 @@ static void take_out(struct session *s, struct buf *ret)
 
 /* Most answers fit into the socket at once; then libuv's request, its callback and its epoll_ctl are spared. Returns what was
  * taken; an error comes again with the request for the rest. */
-static size_t write_now(struct session *s, const struct buf *data)
+static size_t write_now(struct session *s, const uv_buf_t *part)
 {
-	uv_buf_t buf = uv_buf_init(data->data, (unsigned)data->len);
-	int n = s->phase == SESSION_READY && data->len > 0 ? uv_try_write(&s->io.stream, &buf, 1) : 0;
+	int n = s->phase == SESSION_READY && part->len > 0 ? uv_try_write(&s->io.stream, part, 1) : 0;
 
 	return n > 0 ? (size_t)n : 0;
 }
 
 void session_flush(struct session *s)
 {
-	struct buf data = {0};
-	struct write *w;
-	uv_buf_t buf;
+	struct write first = {.s = s}, *w;
+	uv_buf_t part;
 	size_t done;
 
 	s->wants_flush = true;
 	if (s->is_writing || s->out.len == 0 || s->phase == SESSION_CLOSED)
 		return;
-	take_out(s, &data);
-	sql_tls_seal(s, &data);
+	take_out(s, &first.data);
 	s->wants_flush = false;
 	session_watch_client(s);
-	done = write_now(s, &data);
-	if (done == data.len) {
-		buf_done(&data);
+	part = take_part(&first);
+	done = write_now(s, &part);
+	if (done == part.len && first.taken == first.data.len) {
+		write_done(&first);
 		return;
 	}
 	w = mem_alloc(sizeof(*w));
-	w->s = s;
+	*w = first;
 	w->req.data = w;
-	w->data = data;
-	buf = uv_buf_init(data.data + done, (unsigned)(data.len - done));
+	part = uv_buf_init(part.base + done, (unsigned)(part.len - done));
 	s->is_writing = true;
-	if (uv_write(&w->req, &s->io.stream, &buf, 1, written_cb) != 0) {
+	if (uv_write(&w->req, &s->io.stream, &part, 1, written_cb) != 0) {
 		s->is_writing = false;
-		buf_done(&w->data);
+		write_done(w);
 		free(w);
 	}
 }

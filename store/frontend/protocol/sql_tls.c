@@ -8,6 +8,7 @@
 #include <openssl/ssl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define SLICE_NS   (2 * CLOCK_NS_PER_MS) /* of one turn of the loop, for handshakes */
 #define ROOM_BYTES 8192
@@ -257,22 +258,24 @@ bool sql_tls_take(struct session *s, size_t n)
 	return !is_stranger;
 }
 
-void sql_tls_seal(struct session *s, struct buf *data)
+/* One record at a time, because the BIO never shrinks, and each reset clears all of its memory. */
+void sql_tls_seal(struct session *s, const char *data, size_t len, bool is_last, struct buf *ret)
 {
 	struct sql_tls *t = s->tls;
 
-	if (t == NULL || data->len == 0)
+	if (!t->is_ready)
 		return;
-	if (!t->is_ready) {
-		buf_clear(data);
-		return;
+	for (size_t at = 0; at < len; at += SSL3_RT_MAX_PLAIN_LENGTH) {
+		/* Into memory; after a failure there is nothing to send. */
+		if (SSL_write(t->ssl, data + at, (int)MIN(len - at, SSL3_RT_MAX_PLAIN_LENGTH)) <= 0)
+			ERR_clear_error();
+		take_sealed(t, ret);
 	}
-	(void)SSL_write(t->ssl, data->data, (int)data->len); /* into memory; after a failure there is nothing to send */
-	if (s->phase == SESSION_ENDING && s->out.len == 0)
+	if (is_last && s->phase == SESSION_ENDING && s->out.len == 0) {
 		(void)SSL_shutdown(t->ssl);
-	ERR_clear_error();
-	buf_clear(data);
-	take_sealed(t, data);
+		ERR_clear_error();
+		take_sealed(t, ret);
+	}
 }
 
 size_t sql_tls_binding(const struct session *s, unsigned char *ret)

@@ -26,8 +26,8 @@ bool sql_tls_accept(struct session *s);
  * session is closed. */
 bool sql_tls_take(struct session *s, size_t n);
 
-/* What is to be sent, as it goes over the wire. Nothing changes for a session without encryption. */
-void sql_tls_seal(struct session *s, struct buf *data);
+/* For an encrypted session: appends the records for these bytes to ret. is_last: only s->out can follow them. */
+void sql_tls_seal(struct session *s, const char *data, size_t len, bool is_last, struct buf *ret);
 
 /* The hash of the certificate that this client was shown (RFC 5929, tls-server-end-point) into ret[64]; 0: none. */
 size_t sql_tls_binding(const struct session *s, unsigned char *ret);

@@ -73,6 +73,7 @@ void exec_discard_rows(struct session *s)
 static void end_statement(struct session *s)
 {
 	bound_done(&s->op.bound);
+	playback_stop(s);
 	slow_query_abandon(s->op.slow_query);
 	s->op.slow_query = NULL;
 	json_decref(s->op.facts);
@@ -180,19 +181,45 @@ int exec_format(const struct exec_input *in, size_t column)
 	return in->format_count == 0 ? FORMAT_TEXT : in->formats[in->format_count == 1 ? 0 : column];
 }
 
-int exec_put_row(const struct exec_input *in, const struct dq_value *values, size_t count, struct sqlerr *e)
+static int put_data_row(const struct exec_input *in, const struct dq_value *values, size_t count, struct sqlerr *e)
 {
-	size_t start = msg_begin(in->sink, 'D'), i;
-	int rc = ERR_OK;
+	size_t start = msg_begin(in->sink, 'D');
 
 	msg_put_i16(in->sink, (int16_t)count);
-	for (i = 0; i < count && rc == ERR_OK; i++)
-		rc = bind_encode(in->st, i, exec_format(in, i), &values[i], in->sink, e);
-	if (rc == ERR_OK)
-		msg_end(in->sink, start);
-	else
-		in->sink->len = start;
-	return rc;
+	for (size_t i = 0; i < count; i++)
+		if (bind_encode(in->st, i, exec_format(in, i), &values[i], in->sink, e) != ERR_OK)
+			return ERR_SQL;
+	msg_end(in->sink, start);
+	return ERR_OK;
+}
+
+int exec_add_row(struct op *op, const struct dq_value *values, size_t count, struct sqlerr *e)
+{
+	struct buf *sink = op->in.sink;
+	size_t start = sink->len;
+
+	if (start > OUT_MAX_BYTES)
+		return sqlerr_set(e, "54000",
+		                  "the result exceeds the buffer limit of %d MB: select fewer rows or fetch them faster",
+		                  OUT_MAX_BYTES / 1024 / 1024);
+	if (op->in.put_row(&op->in, values, count, e) != ERR_OK) {
+		sink->len = start; /* the rows before it may have been sent */
+		return ERR_SQL;
+	}
+	op->row_count++;
+	return ERR_OK;
+}
+
+bool exec_send_rows(struct session *s)
+{
+	struct op *op = &s->op;
+
+	if (op->in.sink != &s->out || s->out.len <= OUT_FLUSH_BYTES)
+		return false;
+	op->is_accepted = op->was_flushed = true;
+	s->protocol->flush(s);
+	op->is_paused = s->out.len > OUT_LONG_BYTES;
+	return op->is_paused;
 }
 
 /* The statement was prepared against the schema that it met. */
@@ -219,15 +246,9 @@ static int put_rows(struct op *op, const struct work_result *r, struct sqlerr *e
 	}
 	if (!has_same_columns(op, r))
 		return sqlerr_set(e, "0A000", "the schema has changed since this statement was prepared: retry the statement");
-	for (i = 0; i < r->row_count; i++) {
-		if (op->in.put_row(&op->in, &r->values[i * r->column_count], r->column_count, e) != ERR_OK)
+	for (i = 0; i < r->row_count; i++)
+		if (exec_add_row(op, &r->values[i * r->column_count], r->column_count, e) != ERR_OK)
 			return ERR_SQL;
-		op->row_count++;
-	}
-	if (op->in.sink->len > OUT_MAX_BYTES)
-		return sqlerr_set(e, "54000",
-		                  "the result exceeds the buffer limit of %d MB: select fewer rows or fetch them faster",
-		                  OUT_MAX_BYTES / 1024 / 1024);
 	return ERR_OK;
 }
 
@@ -269,12 +290,8 @@ static void read_cb(void *arg, const struct work_result *r)
 		exec_finish(s, &e);
 	} else if (r->is_last) {
 		exec_succeed(s);
-	} else if (op->in.sink == &s->out && s->out.len > OUT_FLUSH_BYTES) {
-		op->was_flushed = true;
-		s->protocol->flush(s);
-		op->is_paused = s->out.len > OUT_LONG_BYTES;
-		if (op->is_paused)
-			work_pause(op->work, true);
+	} else if (exec_send_rows(s)) {
+		work_pause(op->work, true);
 	}
 }
 
@@ -285,6 +302,8 @@ void exec_written(struct session *s)
 	s->op.is_paused = false;
 	if (s->op.work != NULL)
 		work_pause(s->op.work, false);
+	else if (s->op.playback.get_row != nullptr)
+		playback_resume(s);
 }
 
 static struct work_stmt stmt_to_run(const struct session *s)
@@ -556,10 +575,8 @@ static void tx_cb(void *arg, const struct work_result *r)
 	struct sqlerr e = SQLERR_INIT;
 
 	keep_rows(op, r);
-	if (r->may_show && op->in.sink == &s->out && s->out.len > OUT_FLUSH_BYTES) {
-		op->is_accepted = op->was_flushed = true;
-		s->protocol->flush(s);
-	}
+	if (r->may_show)
+		(void)exec_send_rows(s); /* a transaction does not wait for its client */
 	if (!r->is_last)
 		return;
 	op->changes = r->changes;
@@ -768,7 +785,7 @@ bool exec_begin(struct session *s, const struct exec_input *in, void (*done)(str
 	s->op.in = *in;
 	s->op.sql = in->st->sql;
 	if (in->put_row == NULL)
-		s->op.in.put_row = exec_put_row;
+		s->op.in.put_row = put_data_row;
 	s->op.done = done;
 	s->op.mark = in->sink->len;
 	if (in->describes && statement_returns_rows(in->st) && s->tx != TX_FAILED)
@@ -815,7 +832,7 @@ void exec_cancel(struct session *s)
 
 	if (prepare_cancel(s) || convert_cancel(s))
 		return;
-	if (s->activity.survey != NULL || s->op.slow_query != NULL) {
+	if (s->activity.survey != NULL || s->op.slow_query != NULL || s->op.playback.get_row != nullptr) {
 		fail(s, "57014", LIMIT_CANCEL_USER);
 		return;
 	}

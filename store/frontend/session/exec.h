@@ -6,6 +6,7 @@
 #include "store/dq/dq.h"
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/session/feature.h"
+#include "store/frontend/session/playback.h"
 #include "store/frontend/statement/bind.h"
 #include "store/frontend/work/work.h"
 
@@ -54,6 +55,7 @@ struct op {
 	struct sqlerr row_error;        /* a row that could not be encoded, told when the statement has ended */
 	struct work *work;              /* a read or an autocommit write on its way */
 	struct slow_query *slow_query;
+	struct playback playback;
 	struct feature_use feature;
 	json_t *facts; /* of shadow_session; the next two are for facts.c */
 	size_t facts_step;
@@ -91,13 +93,19 @@ bool exec_reads_snapshot(const struct session *s);
 /* Who asks, for work.h. */
 struct work_for exec_who(const struct session *s);
 
-/* --- for transaction.c and local.c --- */
+/* --- for transaction.c, local.c and playback.c --- */
 
 /* The end of the operation: e NULL and s->op.tag set, or what went wrong. */
 void exec_finish(struct session *s, const struct sqlerr *e);
 void exec_fail_work(struct session *s, const struct work_result *r);
 void exec_discard_rows(struct session *s); /* the statement will run again */
 void exec_succeed(struct session *s);      /* with the tag that the statement's rows or changes make */
+
+/* Adds one row to the operation's sink, or nothing if it fails. */
+[[nodiscard]] int exec_add_row(struct op *op, const struct dq_value *values, size_t count, struct sqlerr *e);
+
+/* Sends the accepted rows if enough have gathered. True: the client is behind, so no more are wanted until exec_written. */
+[[nodiscard]] bool exec_send_rows(struct session *s);
 
 /* Run s->op.in.st in the session's transaction; begin it when it has no slot yet. */
 void exec_in_tx(struct session *s);
@@ -117,8 +125,5 @@ void exec_describe(struct buf *out, const struct statement *st, const int16_t *f
 
 /* The enum type_format of a result's column. */
 int exec_format(const struct exec_input *in, size_t column);
-
-/* Append the DataRow of one row; returns ERR_SQL with e when a value cannot be encoded. */
-int exec_put_row(const struct exec_input *in, const struct dq_value *values, size_t count, struct sqlerr *e) MUST_USE;
 
 #endif

@@ -11,10 +11,7 @@
 
 static int local_row_cb(void *arg, const struct dq_value *values, size_t count, struct sqlerr *e)
 {
-	struct op *op = arg;
-
-	op->row_count++;
-	return op->in.put_row(&op->in, values, count, e);
+	return exec_add_row(arg, values, count, e);
 }
 
 static void run_sql(struct session *s)

@@ -13,6 +13,7 @@
 /* While it runs, the worker thread owns everything but the job. */
 struct slow_query {
 	struct offload job;
+	bool has_run;
 	struct shadow *shadow;
 	struct settings settings;
 	struct shadow_session facts;
@@ -64,26 +65,26 @@ static void run_cb(void *arg)
 
 /* --- on the loop --- */
 
-static void answer(struct slow_query *q)
+static const struct dq_value *get_row_cb(void *arg, uint64_t row)
 {
-	struct session *s = q->job.session;
+	struct slow_query *q = arg;
 
-	s->op.slow_query = NULL;
-	for (size_t i = 0; q->rc == ERR_OK && i < q->row_count; i++, s->op.row_count++)
-		q->rc = s->op.in.put_row(&s->op.in, q->rows[i], q->column_count, &q->error);
-	if (q->rc == ERR_OK)
-		exec_succeed(s);
-	else
-		exec_finish(s, &q->error);
+	return q->rows[row];
 }
 
 static void end_cb(void *arg)
 {
 	struct slow_query *q = arg;
+	struct session *s = q->job.session;
+	struct sqlerr error = q->error; /* the end of the operation frees q */
 
-	if (!offload_is_abandoned(&q->job))
-		answer(q);
-	query_free(q);
+	q->has_run = true;
+	if (offload_is_abandoned(&q->job))
+		query_free(q);
+	else if (q->rc != ERR_OK)
+		exec_finish(s, &error);
+	else
+		playback_start(s, &(struct playback){get_row_cb, q, q->row_count, q->column_count});
 }
 
 static const struct offload_kind kind = {.running_max = 16, .run = run_cb, .end = end_cb};
@@ -119,6 +120,8 @@ void slow_query_start(struct session *s, const struct shadow_session *facts)
 
 void slow_query_abandon(struct slow_query *q)
 {
-	if (q != NULL)
+	if (q != NULL && q->has_run)
+		query_free(q);
+	else if (q != NULL)
 		offload_abandon(&q->job);
 }

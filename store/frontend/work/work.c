@@ -290,7 +290,7 @@ void work_lose(struct work *w)
 
 void work_pause(struct work *w, bool is_paused)
 {
-	if (w->place != NULL && w->place->pause != NULL)
+	if (w->place != NULL)
 		w->place->pause(w, is_paused);
 }
 

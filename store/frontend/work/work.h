@@ -91,8 +91,8 @@ bool work_is_lost(const struct work *w);
 /* Rolls an idle transaction back, with the same effect. One that runs a statement is left alone. */
 void work_lose(struct work *w);
 
-/* The rows of the read that runs are not wanted for the moment, or again: a hint, some may come all the same. Only reads of
- * the leader outside transactions can wait. */
+/* The rows of the read that runs are not wanted for the moment, or again: a hint, some may come all the same. Only reads
+ * outside transactions can wait. */
 void work_pause(struct work *w, bool is_paused);
 
 /* Stop what runs: its answer comes soon, with 57014 if it did not end just before. */

@@ -5,7 +5,7 @@
 static void ran_cb(void *arg, const struct dq_result *r)
 {
 	struct work *w = arg;
-	struct work_result out = {.is_last = true,
+	struct work_result out = {.is_last = r->is_last,
 	                          .may_show = true,
 	                          .column_count = r->column_count,
 	                          .row_count = r->row_count,
@@ -13,7 +13,8 @@ static void ran_cb(void *arg, const struct dq_result *r)
 	                          .values = r->values};
 	struct sqlerr e = SQLERR_INIT;
 
-	w->mirror_job = NULL;
+	if (r->is_last)
+		w->mirror_job = NULL;
 	if (r->code == 0) {
 		work_answer(w, &out);
 	} else if (r->code == MIRROR_NOT_AVAILABLE) {
@@ -49,4 +50,10 @@ static void mirror_stop(struct work *w)
 	work_answer_canceled(w);
 }
 
-const struct work_place work_mirror = {mirror_start, mirror_stop, mirror_leave, NULL};
+static void mirror_hold(struct work *w, bool is_paused)
+{
+	if (w->mirror_job != nullptr)
+		mirror_pause(w->mirror_job, is_paused);
+}
+
+const struct work_place work_mirror = {mirror_start, mirror_stop, mirror_leave, mirror_hold};

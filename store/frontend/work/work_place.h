@@ -18,7 +18,7 @@ struct work_place {
 	/* No work_answer comes after this; whatever is held for w is let go. Called once for each w that this place has begun.
 	 */
 	void (*leave)(struct work *w);
-	void (*pause)(struct work *w, bool is_paused); /* NULL: it cannot */
+	void (*pause)(struct work *w, bool is_paused);
 };
 
 extern const struct work_place work_here, work_there, work_mirror;

@@ -1,5 +1,6 @@
 """Preparing a statement and converting its values honor its timeout and the limits, and never hold up the controller."""
 import contextlib
+import select
 import threading
 
 import psycopg
@@ -164,6 +165,43 @@ def test_a_long_script_lets_others_pass_and_can_be_canceled(node, connect):
     script.cancel()
     results = list(iter(script.pgconn.get_result, None))
     assert results[-1].error_field(psycopg.pq.DiagnosticField.SQLSTATE) == b"57014"
+
+
+MANY = "SELECT a, b, repeat('x', 300) AS text FROM generate_series(1, 400) a, generate_series(1, 300) b ORDER BY a, b"
+HELD_RESULTS = pytest.mark.parametrize(("setup", "sql"), [
+    (f"DECLARE c CURSOR WITH HOLD FOR {MANY}", "FETCH ALL c"),
+    ("SET mha.read_consistency = stale", MANY),
+    ("SET mha.read_consistency = stale", f"COPY ({MANY}) TO STDOUT"),
+    ("SELECT 1", MANY.replace("ORDER", "WHERE EXISTS (SELECT FROM pg_namespace) ORDER")),
+], ids=["FETCH", "stale", "stale COPY", "catalog"])
+
+
+@HELD_RESULTS
+def test_a_result_in_memory_is_encoded_as_its_client_reads_it(node, connect, setup, sql):
+    """It is larger than the sockets' buffers. If it were encoded in one step, it would be complete before its first byte left."""
+    c = start(connect("postgresql", setup), sql)
+    wait_for(lambda: select.select([c.pgconn.socket], [], [], 0)[0], "the first rows")
+    ask_as_controller(node)
+    c.cancel()
+    if sql.startswith("COPY"):
+        c.pgconn.get_result()
+        while c.pgconn.get_copy_data(0)[0] > 0:
+            pass
+    assert list(iter(c.pgconn.get_result, None))[-1].error_field(psycopg.pq.DiagnosticField.SQLSTATE) == b"57014"
+    assert value(c, "SELECT count(*) FROM item") == 4
+
+
+@HELD_RESULTS
+def test_a_result_in_memory_arrives_whole_after_a_pause(node, connect, setup, sql):
+    gone, c = start(connect("postgresql", setup), sql), start(connect("postgresql", setup), sql)
+    wait_for(lambda: len(select.select([c.pgconn.socket, gone.pgconn.socket], [], [], 0)[0]) == 2 and is_at_rest(node), "both to pause")
+    gone.close()
+    result = c.pgconn.get_result()
+    if sql.startswith("COPY"):
+        rows = [bytes(line).split()[:2] for _, line in iter(lambda: c.pgconn.get_copy_data(0), (-1, b""))]
+    else:
+        rows = [[result.get_value(i, 0), result.get_value(i, 1)] for i in range(result.ntuples)]
+    assert rows == [[b"%d" % a, b"%d" % b] for a in range(1, 401) for b in range(1, 301)]
 
 
 # --- memory ---
