@@ -49,7 +49,7 @@ static bool reads_committed(const struct session *s)
 
 bool exec_reads_snapshot(const struct session *s)
 {
-	return s->has_slot && !s->tx_has_written && !reads_committed(s);
+	return s->has_slot && !s->tx_has_written && (s->snapshot.is_open || !reads_committed(s));
 }
 
 /* --- the end of an operation --- */
@@ -338,10 +338,28 @@ static void read_start(struct session *s)
 	s->op.work = work_read(&who, &stmt, read_cb, s);
 }
 
+/* The schema has changed while a worker thread prepared the statement, and could do so every time. Within a transaction, a write
+ * keeps the slot and a read keeps its snapshot. After a single change, a stale read still does without a leader. */
+static bool needs_fixed_schema(const struct session *s)
+{
+	return s->schema.tries > (is_stale(s) ? 1 : 0) && s->prepare.job_count > 0;
+}
+
+/* A read that is not bound to the snapshot of the session's transaction. */
+static void read_latest(struct session *s)
+{
+	if (s->snapshot.is_open || needs_fixed_schema(s)) {
+		snapshot_open(s);
+		exec_in_tx(s);
+	} else {
+		read_start(s);
+	}
+}
+
 static void read_committed(struct session *s)
 {
 	s->settings.has_read_committed = true;
-	read_start(s);
+	read_latest(s);
 }
 
 /* --- beginning a transaction --- */
@@ -362,7 +380,7 @@ static enum tx_intent intent_of(const struct session *s)
 {
 	if (takes_slot(s->op.in.st))
 		return TX_INTENT_WRITE;
-	if (!exec_may_write(s) || reads_committed(s))
+	if (!exec_may_write(s) || reads_committed(s) || s->snapshot.is_open)
 		return TX_INTENT_READ;
 	if (s->tx == TX_IMPLICIT && s->ahead == AHEAD_OPEN && !s->writes_after_open)
 		return TX_INTENT_READ; /* most likely an autocommit read, which must not wait */
@@ -706,13 +724,6 @@ static bool needs_writer(const struct statement *st)
 	return !st->info.is_readonly || statement_needs_slot(st);
 }
 
-/* The schema has changed while a worker thread prepared the statement, and could do so every time. Within a transaction, a write
- * keeps the slot and a read keeps its snapshot. */
-static bool needs_fixed_schema(const struct session *s)
-{
-	return s->schema.tries > 0 && s->prepare.job_count > 0 && !s->op.in.st->info.is_local;
-}
-
 /* e: why it cannot run, or NULL. */
 static void run_sql(struct session *s, const struct sqlerr *e)
 {
@@ -727,20 +738,18 @@ static void run_sql(struct session *s, const struct sqlerr *e)
 		local_run_sql(s);
 	else if (strcmp(st->tag, "VACUUM") == 0 && !statement_needs_slot(st))
 		vacuum_start(s);
-	else if (!writes && is_stale(s))
-		read_start(s);
+	else if (!writes && (s->snapshot.is_open || is_stale(s)))
+		read_latest(s);
 	else if (!statement_writes_or_locks(st) && statement_returns_rows(st) && reads_committed(s))
 		read_committed(s);
 	else if (s->tx == TX_EXPLICIT || (s->tx == TX_IMPLICIT && (s->has_slot || writes || s->ahead >= AHEAD_WRITE)))
-		exec_in_tx(s);
-	else if (s->tx == TX_IMPLICIT && needs_fixed_schema(s))
 		exec_in_tx(s);
 	else if (writes && may_lack_form(&s->op))
 		own_start(s);
 	else if (writes)
 		write_start(s);
 	else
-		read_start(s);
+		read_latest(s);
 }
 
 static void bound_cb(struct session *s, const struct sqlerr *failure)
@@ -766,8 +775,10 @@ static void start_sql(struct session *s)
 	const struct statement *st = s->op.in.st;
 	struct sqlerr e = SQLERR_INIT;
 
+	if (takes_slot(st) || needs_writer(st)) /* it was a read in the earlier schema */
+		snapshot_close(s);
 	/* A write could queue behind one migration after another. In a transaction it keeps the slot while it is translated. */
-	if (s->tx == TX_NONE && (statement_needs_slot(st) || (needs_writer(st) && s->schema.tries > 1) || needs_fixed_schema(s)))
+	if (s->tx == TX_NONE && (statement_needs_slot(st) || (needs_writer(st) && (s->schema.tries > 1 || needs_fixed_schema(s)))))
 		s->tx = TX_IMPLICIT;
 	if (exec_check(s, st, &e) != ERR_OK || (misreads_date(s) && datetime_refuse_year_last(&e) != ERR_OK))
 		exec_finish(s, &e);
@@ -851,6 +862,7 @@ void exec_drop(struct session *s)
 	shadow_load_free(s->op.load);
 	s->op.load = NULL;
 	s->op.done = NULL;
+	snapshot_close(s);
 	transaction_forget(s);
 	end_statement(s);
 }

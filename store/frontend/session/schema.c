@@ -62,6 +62,7 @@ bool schema_retry(struct session *s, const struct statement *st)
 
 void schema_end_statement(struct session *s)
 {
+	snapshot_close(s);
 	s->schema = (struct schema_view){.snapshot = s->schema.snapshot};
 }
 

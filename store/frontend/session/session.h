@@ -18,6 +18,7 @@
 #include "store/frontend/session/protocol.h"
 #include "store/frontend/session/role.h"
 #include "store/frontend/session/schema.h"
+#include "store/frontend/session/snapshot.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -102,6 +103,7 @@ struct session {
 
 	struct slice_waiter slice;
 	struct schema_view schema;
+	struct snapshot snapshot;
 	struct prepare prepare;
 	struct conversion *conversion; /* on a worker thread; nullptr: none */
 	struct op op;

@@ -263,11 +263,10 @@ def test_a_bulk_update_with_parameters_through_a_follower(trio, dialect):  # noq
         assert value(c, "SELECT name FROM bulk WHERE id = 10900") == "p10900"
 
 
-@pytest.mark.parametrize(("last", "args"), [("0", None), ("%s", [0])], ids=["simple", "extended"])
-def test_a_large_statement_ends_beside_a_stream_of_schema_changes(connect, last, args):
-    c, other, stop = connect("postgresql", "SET statement_timeout = '60s'"), connect("postgresql"), threading.Event()
-    c.execute("CREATE TABLE kept (id integer PRIMARY KEY); INSERT INTO kept VALUES (1), (-1)")
-    numbers = joined("{i}", 30000)
+@pytest.fixture(name="migrating")
+def stream_of_schema_changes(connect):
+    other, stop = connect("postgresql"), threading.Event()
+    other.execute("CREATE TABLE kept (id integer PRIMARY KEY); INSERT INTO kept VALUES (1), (-1)")
 
     def migrate():
         while not stop.wait(0.01):
@@ -275,14 +274,35 @@ def test_a_large_statement_ends_beside_a_stream_of_schema_changes(connect, last,
             other.execute("DROP TABLE passing")
     thread = threading.Thread(target=migrate)
     thread.start()
-    try:
-        assert c.execute(f"SELECT count(*) FROM kept WHERE id IN ({numbers}, {last})", args).fetchone() == (1,)
-        assert c.execute(f"DELETE FROM kept WHERE id IN ({numbers}, {last})", args).rowcount == 1
-        assert thread.is_alive() and value(other, "SELECT count(*) FROM kept") == 1
-    finally:
-        stop.set()
-        thread.join()
-        c.execute("DROP TABLE kept")
+    yield
+    was_alive = thread.is_alive()
+    stop.set()
+    thread.join()
+    other.execute("DROP TABLE kept")
+    assert was_alive
+
+
+@pytest.mark.parametrize(("last", "args"), [("0", None), ("%s", [0])], ids=["simple", "extended"])
+@pytest.mark.parametrize("before", ["SELECT 1", "BEGIN ISOLATION LEVEL READ COMMITTED", "BEGIN ISOLATION LEVEL READ COMMITTED; SAVEPOINT s"],
+                         ids=["autocommit", "read committed", "savepoint"])
+def test_a_large_statement_ends_beside_a_stream_of_schema_changes(connect, migrating, before, last, args):
+    c, other = connect("postgresql", "SET statement_timeout = '60s'", before), connect("postgresql")
+    where = f"WHERE id IN ({joined('{i}', 30000)}, {last})"
+    for count in (2, 3):  # each read sees the latest commit
+        other.execute(f"INSERT INTO kept VALUES ({count})")
+        assert c.execute(f"SELECT count(*) FROM kept {where}", args).fetchone() == (count,)
+    if "SAVEPOINT" in before:
+        c.execute("ROLLBACK TO s")
+    assert c.execute(f"DELETE FROM kept {where}", args).rowcount == 3
+    c.execute("COMMIT")
+    assert value(other, "SELECT count(*) FROM kept") == 1
+
+
+@LONG
+def test_a_stale_read_ends_although_it_takes_longer_to_prepare_than_a_copy_lasts(connect, migrating):
+    c = connect("postgresql", "SET statement_timeout = '90s'", "SET mha.read_consistency = stale")
+    wait_for(lambda: value(c, "SELECT count(*) FROM kept") == 2, "the copy to have the table")
+    assert value(c, f"SELECT count(*) FROM kept WHERE id IN ({joined('{i}', 490000)})") == 1
 
 
 def test_a_large_statement_sees_its_transactions_schema(connect):
