@@ -27,6 +27,8 @@
 #define RUNNING_MAX   32
 #define OLD_MAX_BYTES ((size_t)512 << 20) /* of outdated copies that long reads still use */
 
+#define TOO_LARGE "the result of a stale read is larger than 64 MB: select fewer rows, or reset mha.read_consistency"
+
 struct copy {
 	struct backup_db image; /* its connection serves one job at a time; the others open their own on the same pages */
 	size_t bytes;
@@ -134,8 +136,7 @@ static void run_on(sqlite3 *db, struct mirror_job *j)
 			kept_rows_add(&j->rows, stmt);
 	}
 	j->code = rc == SQLITE_DONE ? 0 : rc == SQLITE_ROW ? SQLITE_TOOBIG : sqlite3_extended_errcode(db);
-	str_copy(j->message, sizeof(j->message),
-	         rc == SQLITE_ROW ? "the result of a stale read is larger than 64 MB" : sqlite3_errmsg(db));
+	str_copy(j->message, sizeof(j->message), rc == SQLITE_ROW ? TOO_LARGE : sqlite3_errmsg(db));
 	sqlite3_finalize(stmt);
 	if (j->code == 0)
 		kept_rows_show(&j->rows, &j->rest);

@@ -48,7 +48,7 @@ static const char *check_unhex(sqlite3_value **args)
 {
 	if ((int64_t)sqlite3_value_bytes(args[0]) * sqlite3_value_bytes(args[1]) <= COMPARISONS_MAX)
 		return NULL;
-	return "unhex() would compare more than 200 million pairs of characters";
+	return "unhex() would compare more than 200 million pairs of characters: remove the separators with replace()";
 }
 
 static int prepare(struct forwarder *f)

@@ -19,7 +19,7 @@
 #define OVERHEAD_BYTES INT64_C(24) /* the headers of SQLite and malloc, and padding; a syntax tree has many small parts */
 
 const char memory_limit_text[] = "the statement exceeds the memory limit of 512 MB, of 1 GB for all running reads, or of half "
-                                 "the memory that is available to the node";
+                                 "the memory that is available to the node: process fewer rows or smaller values at a time";
 
 static sqlite3_mem_methods inner;
 static atomic_int shares_taken;

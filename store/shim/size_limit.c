@@ -33,12 +33,13 @@ static const char transaction_text[] = "the transaction exceeds the limit of " I
         SIZE_LIMIT_TRANSACTION_MB) " of changed pages: split it into smaller transactions";
 static const char database_text[] =
         "the database has reached its size limit of " IN_MB(SIZE_LIMIT_DATABASE_MB) ": delete rows or drop tables";
-static const char temporary_text[] = "the statement exceeds the limit of " IN_MB(SIZE_LIMIT_TEMPORARY_MB) " of temporary data";
-static const char result_text[] = "the result exceeds the limit of " IN_MB(SIZE_LIMIT_RESULT_MB);
+static const char temporary_text[] =
+        "the statement exceeds the limit of " IN_MB(SIZE_LIMIT_TEMPORARY_MB) " of temporary data: sort or group less data";
+static const char result_text[] = "the result exceeds the limit of " IN_MB(SIZE_LIMIT_RESULT_MB) ": select fewer rows";
 static const char commit_text[] =
         "the commit exceeds the memory that is available to the node: split it into smaller transactions";
 static const char outdated_text[] = SCHEMA_CHECK_TEXT;
-static const char row_text[] = "a row of the result exceeds the limit of " IN_MB(ROW_MAX_MB);
+static const char row_text[] = "a row of the result exceeds the limit of " IN_MB(ROW_MAX_MB) ": select fewer columns";
 
 /* Follows dqlite's part of a write-ahead log or temporary file. Every connection has a log file object of its own, so that one
  * also holds the connection's state. */

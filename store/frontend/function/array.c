@@ -190,7 +190,7 @@ static int series(struct call *c)
 		return sqlerr_set(c->e, "22023", "step size cannot equal zero");
 	while ((step > 0 ? n <= last : n >= last) && !budget_is_spent()) {
 		if (++count > SERIES_MAX)
-			return sqlerr_set(c->e, "54000", "generate_series returns at most %d rows", SERIES_MAX);
+			return sqlerr_set(c->e, "54000", "generate_series returns at most %d rows: join two shorter series", SERIES_MAX);
 		snprintf(text, sizeof(text), "%" PRId64, n);
 		array_append(&c->text, text);
 		if (ckd_add(&n, n, step))

@@ -48,7 +48,8 @@ int call_return_arg(struct call *c, int i)
 
 int call_too_large(struct call *c)
 {
-	return sqlerr_set(c->e, "54000", "the result of a function exceeds %d MB", CALL_RESULT_MAX_BYTES / 1024 / 1024);
+	return sqlerr_set(c->e, "54000", "the result of a function exceeds %d MB: build the value in smaller parts",
+	                  CALL_RESULT_MAX_BYTES / 1024 / 1024);
 }
 
 int call_invalid(struct call *c)

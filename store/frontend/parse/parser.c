@@ -242,7 +242,7 @@ void parser_check_depth(struct parser *p, unsigned depth)
 {
 	if (p->has_failed || depth <= PARSER_DEPTH_MAX)
 		return;
-	sqlerr_set(p->e, "54001", "statement exceeds the nesting limit of %d levels", PARSER_DEPTH_MAX);
+	sqlerr_set(p->e, "54001", "statement exceeds the nesting limit of %d levels: nest it less deeply", PARSER_DEPTH_MAX);
 	stop(p);
 }
 

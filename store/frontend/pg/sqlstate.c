@@ -85,6 +85,14 @@ static const struct {
         {SQLITE_SCHEMA, "0A000"},
 };
 
+static bool is_limit_message(const char *message)
+{
+	for (size_t i = 0; i < countof(limit_messages); i++)
+		if (strstr(message, limit_messages[i]) != NULL)
+			return strstr(message, "() - max ") == NULL;
+	return false;
+}
+
 const char *sqlstate_of(int code, const char *message)
 {
 	size_t i;
@@ -106,9 +114,8 @@ const char *sqlstate_of(int code, const char *message)
 	for (i = 0; i < sizeof(message_states) / sizeof(message_states[0]); i++)
 		if (strstr(message, message_states[i].part) != NULL)
 			return message_states[i].sqlstate;
-	for (i = 0; i < countof(limit_messages); i++)
-		if (strstr(message, limit_messages[i]) != NULL && strstr(message, "() - max ") == NULL)
-			return strstr(message, "too many columns") != NULL ? "54011" : "54000";
+	if (is_limit_message(message))
+		return strstr(message, "too many columns") != NULL ? "54011" : "54000";
 	return (code & 0xff) == SQLITE_ERROR ? "42000" : "XX000";
 }
 
@@ -149,6 +156,8 @@ int sqlerr_from_code(struct sqlerr *e, int code, const char *message)
 	           message[0] != '\0' ? message : "the statement failed with an unknown error");
 	if ((code & 0xff) == SQLITE_CONSTRAINT)
 		fill_names(e, message);
+	if (strncmp(e->sqlstate, "54", 2) == 0 && (code & 0xff) == SQLITE_ERROR) /* our own texts name a remedy */
+		sqlerr_hint(e, "Simplify the statement, or split it into several. IN or VALUES can replace a long OR or UNION.");
 	if (strcmp(e->sqlstate, "2200H") == 0)
 		sqlerr_set(e, "2200H", "the sequence of the table's key has reached its maximum value");
 	else if (code == SQLITE_CONSTRAINT_CHECK && strncmp(e->sqlstate, "22", 2) == 0)

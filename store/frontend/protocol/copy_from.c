@@ -314,7 +314,8 @@ static void take_data(struct session *s, const struct msg_in *m)
 		c->in_at = 0;
 	}
 	if (c->in.len + m->len > 2 * LINE_MAX_BYTES) {
-		sqlerr_set(&e, "54000", "COPY line exceeds the limit of %d MB", LINE_MAX_BYTES / 1024 / 1024);
+		sqlerr_set(&e, "54000", "COPY line exceeds the limit of %d MB: split its values over several rows",
+		           LINE_MAX_BYTES / 1024 / 1024);
 		copy_set_where(c, c->line + 1, NULL, NULL, &e);
 		fail(s, &e);
 		return;

@@ -48,7 +48,7 @@ static int keep_row_cb(void *arg, const struct dq_value *values, size_t count, s
 
 	q->bytes += kept_values_size(values, count);
 	if (q->bytes > RESULT_MAX)
-		return sqlerr_set(e, "54000", "the result of a catalog query is larger than 64 MB");
+		return sqlerr_set(e, "54000", "the result of a catalog query is larger than 64 MB: select fewer rows");
 	if ((q->row_count & (q->row_count - 1)) == 0)
 		q->rows = mem_resize(q->rows, (2 * q->row_count + 1) * sizeof(struct dq_value *));
 	q->rows[q->row_count++] = kept_values_copy(values, count);

@@ -122,7 +122,7 @@ static int compile(struct shadow *sh, const char *sql, size_t len, sqlite3_stmt 
 	sh->uses = 0;
 	buf_clear(&sh->tables);
 	if (len > MSG_MAX_BYTES)
-		return sqlerr_set(e, "54000", "the statement is too long");
+		return sqlerr_set(e, "54000", "the statement is too long: split it into several");
 	if (check_words(sql, len, e) != ERR_OK)
 		return ERR_SQL;
 	if (overrun_check(e) != ERR_OK)
@@ -227,7 +227,7 @@ int shadow_prepare(struct shadow *sh, const char *sql, size_t len, struct shadow
 		info.param_count = (unsigned)sqlite3_bind_parameter_count(stmt);
 		rc = decide_place(sh, stmt, &info, e);
 		if (rc == ERR_OK && !info.is_local && sqlite3_column_count(stmt) > COLUMN_MAX_COUNT)
-			rc = sqlerr_set(e, "54011", "the result has too many columns: %d (maximum %d)",
+			rc = sqlerr_set(e, "54011", "the result has too many columns: %d (maximum %d): use several queries",
 			                sqlite3_column_count(stmt), COLUMN_MAX_COUNT);
 		if (rc == ERR_OK && sqlite3_column_count(stmt) > 0)
 			rc = check_view(sh, sql, &info, e);

@@ -32,7 +32,7 @@ static int read_parse(struct prepared *p, struct msg_in *m, struct sqlerr *e)
 		return rc;
 	count = (uint16_t)msg_get_i16(m);
 	if (count > TOKEN_MAX_PARAMS)
-		return sqlerr_set(e, "54000", "too many parameters: %d (maximum %d)", count, TOKEN_MAX_PARAMS);
+		return sqlerr_set(e, "54000", "too many parameters: %d (maximum %d): pass an array, or use COPY", count, TOKEN_MAX_PARAMS);
 	prepared_need_params(p, params.count > (unsigned)count ? params.count : (unsigned)count);
 	for (i = 0; i < count; i++)
 		p->oids[i] = (uint32_t)msg_get_i32(m);

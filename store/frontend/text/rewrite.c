@@ -110,7 +110,7 @@ static int check_size(const struct token *t, unsigned *tokens, unsigned *depth, 
 	else if (token_is_symbol(t, ')') && *depth > 0)
 		--*depth;
 	if (*depth > MAX_DEPTH)
-		return sqlerr_set(e, "54001", "statement exceeds the nesting limit of %d levels", MAX_DEPTH);
+		return sqlerr_set(e, "54001", "statement exceeds the nesting limit of %d levels: nest it less deeply", MAX_DEPTH);
 	if (t->kind != TOKEN_SPACE && ++*tokens > MAX_TOKENS) {
 		sqlerr_set(e, "54000", "statement exceeds the limit of %d tokens", MAX_TOKENS);
 		sqlerr_hint(e, "Use COPY, or split it into several statements.");

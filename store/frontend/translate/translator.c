@@ -78,7 +78,7 @@ void translator_note_read(struct translator *t, const char *name)
 static char *reserve(struct translator *t, size_t len)
 {
 	if (t->arena.total_bytes + len > ARENA_BASE_BYTES + ARENA_BYTES_PER_BYTE * t->in->len)
-		translator_fail(t, "54001", "the statement is too complex");
+		translator_fail(t, "54001", "the statement is too complex: split it into several");
 	return t->has_failed || translator_is_stopped(t) ? NULL : arena_alloc(&t->arena, len + 1);
 }
 

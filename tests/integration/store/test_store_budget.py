@@ -1,5 +1,6 @@
 """Preparing a statement and converting its values honor its timeout and the limits, and never hold up the controller."""
 import contextlib
+import re
 import select
 import threading
 
@@ -332,7 +333,10 @@ def test_a_large_statement_sees_its_transactions_schema(connect):
 def test_a_statement_just_below_and_far_above_a_limit(connect, dialect, make, below, above, sqlstate):
     c = connect(dialect)
     c.execute(make(below))
-    assert value(c, make(above)) == sqlstate
+    with pytest.raises(psycopg.Error) as refusal:
+        c.execute(make(above))
+    assert refusal.value.sqlstate == sqlstate
+    assert refusal.value.diag.message_hint or re.search(r": (use|nest|split) ", refusal.value.diag.message_primary), "no remedy"
 
 
 def test_a_series_is_complete_or_an_error(connect):
