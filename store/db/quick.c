@@ -112,24 +112,23 @@ bool quick_may_try(const struct quick_history *h, const char *sql, const struct 
 
 /* --- statements --- */
 
-/* The connection itself knows what is prepared on it; the newest comes first. */
+/* The connection itself knows what is prepared on it; the newest comes first. Others prepare statements too (schema_check), so
+ * more than one can be beyond the limit. */
 sqlite3_stmt *quick_find(sqlite3 *db, const char *sql)
 {
-	sqlite3_stmt *stmt = NULL, *oldest = NULL;
 	size_t count = 0, prefix = strlen(INTERRUPT_GUEST);
 
-	while ((stmt = sqlite3_next_stmt(db, stmt)) != NULL) {
+	for (sqlite3_stmt *stmt = sqlite3_next_stmt(db, NULL), *next; stmt != NULL; stmt = next) {
 		const char *text = sqlite3_sql(stmt);
 
+		next = sqlite3_next_stmt(db, stmt);
 		if (text == NULL || strncmp(text, INTERRUPT_GUEST, prefix) != 0) /* NULL: a virtual table's blob handle */
 			continue;
 		if (strcmp(text + prefix, sql) == 0)
 			return stmt;
-		oldest = stmt;
-		count++;
+		if (++count >= STATEMENTS_MAX)
+			sqlite3_finalize(stmt);
 	}
-	if (count >= STATEMENTS_MAX)
-		sqlite3_finalize(oldest);
 	return NULL;
 }
 

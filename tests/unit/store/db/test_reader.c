@@ -205,6 +205,28 @@ static void more_statements_than_are_kept(void **state)
 }
 
 /* They hold every connection that dqlite is asked on; the short one is answered all the same. */
+static void the_kept_statements_do_not_grow(void **)
+{
+	sqlite3 *db;
+	size_t count = 0;
+
+	assert_int_equal(sqlite3_open(":memory:", &db), SQLITE_OK);
+	for (int i = 0; i < 3000; i++) {
+		sqlite3_stmt *pin;
+		char sql[32];
+
+		snprintf(sql, sizeof sql, "SELECT %d", i);
+		assert_null(quick_find(db, sql));
+		assert_non_null(quick_prepare(db, sql));
+		assert_int_equal(schema_check(db, 1, &pin), SQLITE_OK);
+		sqlite3_reset(pin);
+	}
+	for (sqlite3_stmt *stmt; (stmt = sqlite3_next_stmt(db, nullptr)) != nullptr; count++)
+		sqlite3_finalize(stmt);
+	assert_in_range(count, 32, 33);
+	sqlite3_close(db);
+}
+
 static void endless_reads_do_not_hold_up_short_ones(void **state)
 {
 	struct answer endless[8] = {0};
@@ -294,6 +316,7 @@ int main(void)
 	        cmocka_unit_test_setup_teardown(each_commit_is_seen, setup, teardown),
 	        cmocka_unit_test_setup_teardown(new_columns_are_seen, setup, teardown),
 	        cmocka_unit_test_setup_teardown(more_statements_than_are_kept, setup, teardown),
+	        cmocka_unit_test(the_kept_statements_do_not_grow),
 	        cmocka_unit_test_setup_teardown(endless_reads_do_not_hold_up_short_ones, setup, teardown),
 	        cmocka_unit_test_setup_teardown(a_short_read_gets_another_try_while_it_waits, setup, teardown),
 	        cmocka_unit_test_setup_teardown(locks_of_others_are_not_waited_for, setup, teardown),
