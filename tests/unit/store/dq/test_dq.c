@@ -64,8 +64,8 @@ static void three_hundred_parameters_arrive(void **state)
 static void long_results_come_in_parts_and_in_order(void **state)
 {
 	(void)state;
-	bench_query("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 3000) SELECT i FROM n");
-	assert_int_equal(t.answer.rows, 3000);
+	bench_query("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 30000) SELECT i FROM n");
+	assert_int_equal(t.answer.rows, 30000);
 	assert_true(t.answer.calls > 1);
 	assert_string_equal(t.answer.cells[1000], "1001");
 }

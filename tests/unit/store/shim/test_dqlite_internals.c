@@ -129,11 +129,11 @@ static void short_name_cb(void *arg, const struct dq_result *r)
 }
 
 /* Without the hook, dqlite sends the name again and again, and never the row. */
-static void a_column_name_longer_than_a_page_is_shortened(void **)
+static void a_column_name_longer_than_a_batch_is_shortened(void **)
 {
-	char sql[8192];
+	static char sql[70100];
 
-	snprintf(sql, sizeof sql, "SELECT 1 AS c%0*d", 8000, 0);
+	snprintf(sql, sizeof sql, "SELECT 1 AS c%0*d", 70000, 0);
 	dq_query(t.dq, sql, NULL, 0, short_name_cb, new_answer());
 	assert_int_equal(wait_code(), 0);
 	assert_int_equal(t.answer.rows, 1);
@@ -338,7 +338,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	        WITH_NODE(values_are_not_converted_by_declared_type),
-	        WITH_NODE(a_column_name_longer_than_a_page_is_shortened),
+	        WITH_NODE(a_column_name_longer_than_a_batch_is_shortened),
 	        WITH_NODE(a_row_over_the_limit_is_refused),
 	        WITH_NODE(an_error_after_some_rows_keeps_its_code_and_text),
 	        WITH_NODE(opening_a_connection_reads_no_page),
