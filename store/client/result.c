@@ -10,15 +10,12 @@ struct mha_result {
 	int rows, columns;
 	bool is_tagged; /* each value says its type */
 	int *types;     /* else of each column, enum mha_type */
-	struct blob *blobs;
+	struct blob *blobs; /* one for each value, row by row; nullptr until the first is decoded */
 };
 
-/* A decoded value; few results have any. */
 struct blob {
-	struct blob *next;
-	int row, column;
 	size_t size;
-	unsigned char *data;
+	unsigned char *data; /* nullptr: not decoded */
 };
 
 /* Numbers that no double holds (numeric) stay text. */
@@ -62,15 +59,11 @@ mha_result *result_new(PGresult *pg)
 
 void mha_result_free(mha_result *r)
 {
-	struct blob *b;
-
 	if (r == NULL)
 		return;
-	while ((b = r->blobs) != NULL) {
-		r->blobs = b->next;
-		PQfreemem(b->data);
-		free(b);
-	}
+	for (size_t i = 0; r->blobs != nullptr && i < (size_t)r->rows * (size_t)r->columns; i++)
+		PQfreemem(r->blobs[i].data);
+	free(r->blobs);
 	PQclear(r->pg);
 	free(r->types);
 	free(r);
@@ -150,15 +143,11 @@ static const struct blob *decode(const mha_result *r, int row, int column, const
 	mha_result *keeper = (mha_result *)(uintptr_t)r; /* what it shows stays the same */
 	struct blob *b;
 
-	for (b = r->blobs; b != NULL; b = b->next)
-		if (b->row == row && b->column == column)
-			return b;
-	b = mem_alloc(sizeof *b);
-	b->row = row;
-	b->column = column;
-	b->data = PQunescapeBytea((const unsigned char *)text, &b->size);
-	b->next = keeper->blobs;
-	keeper->blobs = b;
+	if (r->blobs == nullptr)
+		keeper->blobs = mem_alloc((size_t)r->rows * (size_t)r->columns * sizeof(*b));
+	b = &keeper->blobs[(size_t)row * (size_t)r->columns + (size_t)column];
+	if (b->data == nullptr)
+		b->data = PQunescapeBytea((const unsigned char *)text, &b->size);
 	return b;
 }
 
