@@ -143,21 +143,19 @@ size_t copy_split(const struct copy_format *f, char *line, size_t len, struct co
 
 static void put_text(struct buf *out, const struct copy_format *f, const char *data, size_t len)
 {
-	static const char from[] = "\b\f\n\r\t\v", to[] = "bfnrtv";
-	size_t start = 0, i;
+	static const char letters[256] = {['\b'] = 'b', ['\f'] = 'f', ['\n'] = 'n', ['\r'] = 'r',
+	                                  ['\t'] = 't', ['\v'] = 'v', ['\\'] = '\\'};
+	char delimiter = f->delimiter;
+	size_t start = 0;
 
-	for (i = 0; i < len; i++) {
-		const char *p = data[i] != '\0' ? strchr(from, data[i]) : NULL;
+	for (size_t i = 0; i < len; i++) {
+		char letter = letters[(unsigned char)data[i]];
 
-		if (p == NULL && data[i] != '\\' && data[i] != f->delimiter)
+		if (letter == '\0' && data[i] != delimiter)
 			continue;
 		buf_add(out, data + start, i - start);
-		buf_add(out, "\\", 1);
-		start = i;
-		if (p != NULL) {
-			buf_add(out, &to[p - from], 1);
-			start = i + 1;
-		}
+		buf_add(out, (char[]){'\\', letter != '\0' ? letter : delimiter}, 2);
+		start = i + 1;
 	}
 	buf_add(out, data + start, len - start);
 }
@@ -174,23 +172,30 @@ static bool needs_quotes(const struct copy_format *f, const char *data, size_t l
 	return false;
 }
 
+static void put_quoted(struct buf *out, const struct copy_format *f, const char *data, size_t len)
+{
+	size_t start = 0;
+
+	buf_add(out, &f->quote, 1);
+	for (size_t i = 0; i < len; i++) {
+		if (data[i] != f->quote && data[i] != f->escape)
+			continue;
+		buf_add(out, data + start, i - start);
+		buf_add(out, &f->escape, 1);
+		start = i;
+	}
+	buf_add(out, data + start, len - start);
+	buf_add(out, &f->quote, 1);
+}
+
 void copy_put_field(struct buf *out, const struct copy_format *f, const char *data, size_t len, bool is_forced, bool is_only)
 {
-	size_t i;
-
-	if (data == NULL) {
+	if (data == NULL)
 		buf_puts(out, f->null);
-	} else if (!f->is_csv) {
+	else if (!f->is_csv)
 		put_text(out, f, data, len);
-	} else if (!is_forced && !needs_quotes(f, data, len, is_only)) {
+	else if (is_forced || needs_quotes(f, data, len, is_only))
+		put_quoted(out, f, data, len);
+	else
 		buf_add(out, data, len);
-	} else {
-		buf_add(out, &f->quote, 1);
-		for (i = 0; i < len; i++) {
-			if (data[i] == f->quote || data[i] == f->escape)
-				buf_add(out, &f->escape, 1);
-			buf_add(out, &data[i], 1);
-		}
-		buf_add(out, &f->quote, 1);
-	}
 }
