@@ -41,12 +41,13 @@ static void check_ask(struct msg_in m)
 static void check_answer(struct msg_in m)
 {
 	struct sqlerr e = SQLERR_INIT;
+	struct work_outcome earlier[WORK_REPEATS_MAX];
 	struct work_result r;
 	struct buf out = {0};
 	void *memory;
 	uint32_t id;
 
-	if (work_frame_get_answer(&m, &id, &r, &e, &memory)) {
+	if (work_frame_get_answer(&m, &id, &r, &e, &memory) && work_frame_get_earlier(&m, &r, earlier)) {
 		work_frame_put_answer(&out, id, &r);
 		FUZZ_CHECK(out.len > 0);
 	}

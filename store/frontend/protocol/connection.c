@@ -10,6 +10,7 @@
 #include "store/frontend/protocol/keepalive.h"
 #include "store/frontend/protocol/limit.h"
 #include "store/frontend/protocol/login.h"
+#include "store/frontend/protocol/lookahead.h"
 #include "store/frontend/protocol/simple.h"
 #include "store/frontend/protocol/sql_tls.h"
 #include "store/frontend/protocol/startup.h"
@@ -135,6 +136,7 @@ void session_fail(struct session *s, const struct sqlerr *e)
 	msg_put_error(&s->out, "ERROR", limit_explain(s, e, &canceled));
 	limit_stop(s);
 	schema_end_statement(s);
+	repeat_forget(&s->repeats);
 	if (s->tx == TX_NONE || s->tx == TX_IMPLICIT)
 		command_end_tx(s, false);
 	if (s->simple.is_active)
@@ -411,7 +413,8 @@ static void setup_unix(struct session *s)
 
 static struct session *session_new(struct frontend *f, bool is_unix)
 {
-	static const struct protocol protocol = {session_flush, session_end, limit_cancel, copy_is_reading, cursor_list};
+	static const struct protocol protocol = {session_flush,   session_end, limit_cancel,
+	                                         copy_is_reading, cursor_list, lookahead_repeats};
 	struct session *s = mem_alloc(sizeof(*s));
 	uint32_t random[2] = {0, 0};
 

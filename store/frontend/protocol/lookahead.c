@@ -3,9 +3,13 @@
 #include "core/sql/token.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/statement/portal.h"
+#include "store/frontend/work/work_frame.h"
+#include "store/shim/budget.h"
 
 #include <string.h>
 #include <uthash.h>
+
+#define REPEATS_MAX_BYTES ((size_t)256 << 10) /* of their messages */
 
 bool lookahead_is_needed(const struct session *s, const struct statement *st)
 {
@@ -96,19 +100,85 @@ enum session_ahead lookahead_text(const char *sql, size_t len)
 	return ahead == AHEAD_UNCHECKED ? AHEAD_READS : ahead;
 }
 
+/* The message at *at, which moves behind it. False: it has not arrived. */
+static bool peek_message(const struct session *s, size_t *at, struct msg_in *ret)
+{
+	const char *why;
+	size_t size;
+
+	if (*at == s->in.len || msg_next(s->in.data + *at, s->in.len - *at, false, ret, &size, &why) != FRAME_OK)
+		return false;
+	*at += size;
+	return true;
+}
+
 enum session_ahead lookahead_pipeline(const struct session *s)
 {
 	enum session_ahead ahead = AHEAD_UNCHECKED;
-	size_t at = s->in_at, size;
+	size_t at = s->in_at;
 	bool has_parse = false;
-	const char *why;
 	struct msg_in m;
 
-	while (ahead == AHEAD_UNCHECKED && at < s->in.len &&
-	       msg_next(s->in.data + at, s->in.len - at, false, &m, &size, &why) == FRAME_OK) {
+	while (ahead == AHEAD_UNCHECKED && peek_message(s, &at, &m)) {
 		has_parse = has_parse || (m.type == 'P' && m.len > 0 && m.body[0] == '\0');
 		ahead = check_message(s, &m, has_parse);
-		at += size;
 	}
 	return ahead == AHEAD_UNCHECKED ? AHEAD_OPEN : ahead;
+}
+
+/* --- repeats --- */
+
+/* A Bind of p to the unnamed portal, perhaps its Describe, and its Execute. ret_bind: behind the two names. */
+static bool peek_execution(struct session *s, const struct prepared *p, size_t *at, struct msg_in *ret_bind)
+{
+	const struct prepared *named;
+	const char *name;
+	struct msg_in m;
+
+	if (!peek_message(s, at, ret_bind) || ret_bind->type != 'B' || msg_get_string(ret_bind)[0] != '\0')
+		return false;
+	name = msg_get_string(ret_bind);
+	HASH_FIND_STR(s->extended.statements, name, named);
+	if (named != p || !peek_message(s, at, &m))
+		return false;
+	if (m.type == 'D' && m.len == 2 && memcmp(m.body, "P", 2) == 0 && !peek_message(s, at, &m))
+		return false;
+	return m.type == 'E' && m.len == 5 && m.body[0] == '\0';
+}
+
+static bool put_params(const struct session *s, struct prepared *p, const struct msg_in *bind, struct buf *ret)
+{
+	struct portal *portal = portal_new("", p, bind);
+	struct bound bound = {};
+	struct sqlerr e;
+	int rc = portal_decode(portal, &e);
+
+	if (rc == ERR_OK) {
+		bound = (struct bound){.params = portal->values, .count = p->param_count};
+		rc = bind_params(&p->st, s->command.tx_start, &bound, &e);
+	}
+	if (budget_is_spent())
+		rc = ERR_SQL;
+	if (rc == ERR_OK)
+		work_frame_put_values(ret, bound.params, bound.count);
+	bound_done(&bound);
+	portal_free(portal);
+	return rc == ERR_OK;
+}
+
+size_t lookahead_repeats(struct session *s, size_t max, struct buf *ret)
+{
+	struct budget budget = {.cpu_ms = BUDGET_TRY_MS};
+	struct prepared *p = s->extended.running != nullptr ? s->extended.running->prepared : nullptr;
+	size_t at = s->in_at, count = 0;
+	struct msg_in bind;
+
+	if (p == nullptr || &p->st != s->op.in.st) /* a COPY or an EXECUTE, which runs another statement */
+		return 0;
+	budget_begin(&budget);
+	while (count < max && peek_execution(s, p, &at, &bind) && at - s->in_at <= REPEATS_MAX_BYTES &&
+	       put_params(s, p, &bind, ret))
+		count++;
+	(void)budget_end(&budget);
+	return count;
 }

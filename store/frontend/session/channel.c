@@ -160,7 +160,7 @@ int channel_notify(void *arg, const char *channel, const char *payload, struct s
 void channel_put_queued(const struct session *s, struct buf *list)
 {
 	for (const struct channel_message *m = s->channels.queued; m != NULL; m = m->next)
-		work_frame_put_notification(list, m->params);
+		work_frame_put_values(list, m->params, SERVICE_PARAM_COUNT);
 }
 
 static void notify_sender(const struct channel_message *m)

@@ -624,16 +624,32 @@ static void tx_cb(void *arg, const struct work_result *r)
 	}
 }
 
+static void repeated_cb(void *arg, const struct work_result *r)
+{
+	struct work_result first = repeat_keep(arg, r);
+
+	tx_cb(arg, &first);
+}
+
 static void tx_run(struct session *s)
 {
 	struct work_stmt stmt = stmt_to_run(s);
+	struct work_result result;
+	struct buf repeats = {};
+	struct sqlerr e;
 
+	if (repeat_take(&s->repeats, &result, &e)) {
+		tx_cb(s, &result);
+		return;
+	}
 	s->op.is_first_write = !s->tx_has_written && takes_slot(s->op.in.st);
 	if (s->op.is_first_write)
 		s->tx_has_written = s->tx_may_block = true;
 	if (s->op.is_first_write && s->ahead == AHEAD_OPEN)
 		s->writes_after_open = true;
-	work_run(s->tx_work, &stmt, tx_cb, s);
+	repeat_gather(s, &stmt, &repeats);
+	work_run(s->tx_work, &stmt, stmt.repeat_count > 0 ? repeated_cb : tx_cb, s);
+	buf_done(&repeats);
 }
 
 static void tx_begun_cb(void *arg, const struct work_result *r)
@@ -863,6 +879,7 @@ void exec_drop(struct session *s)
 	s->op.load = NULL;
 	s->op.done = NULL;
 	snapshot_close(s);
+	repeat_forget(&s->repeats);
 	transaction_forget(s);
 	end_statement(s);
 }

@@ -13,6 +13,7 @@ struct protocol {
 	void (*cancel)(struct session *s, const char *text);    /* limit_cancel */
 	bool (*is_copying)(const struct session *s);            /* copy_is_reading */
 	json_t *(*list_cursors)(const struct cursor *cursors);  /* cursor_list */
+	size_t (*list_repeats)(struct session *s, size_t max, struct buf *ret); /* lookahead_repeats */
 };
 
 #define LIMIT_CANCEL_USER "canceling statement due to user request"

@@ -16,6 +16,7 @@
 #include "store/frontend/session/notify.h"
 #include "store/frontend/session/prepare.h"
 #include "store/frontend/session/protocol.h"
+#include "store/frontend/session/repeat.h"
 #include "store/frontend/session/role.h"
 #include "store/frontend/session/schema.h"
 #include "store/frontend/session/snapshot.h"
@@ -104,6 +105,7 @@ struct session {
 	struct slice_waiter slice;
 	struct schema_view schema;
 	struct snapshot snapshot;
+	struct repeats repeats;
 	struct prepare prepare;
 	struct conversion *conversion; /* on a worker thread; nullptr: none */
 	struct op op;

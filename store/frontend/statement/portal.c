@@ -281,7 +281,7 @@ int portal_decode(struct portal *portal, struct sqlerr *e)
 	return read_bind(portal, &(struct msg_in){.body = portal->data, .len = portal->data_len}, e);
 }
 
-static void portal_free(struct portal *portal)
+void portal_free(struct portal *portal)
 {
 	free_values(portal);
 	free(portal->data);

@@ -60,6 +60,7 @@ void prepared_describe_params(const struct prepared *p, struct buf *out); /* Par
  * changed. */
 struct portal *portal_new(const char *name, struct prepared *p, const struct msg_in *m);
 int portal_decode(struct portal *portal, struct sqlerr *e) MUST_USE;
+void portal_free(struct portal *portal); /* it is in no table */
 void portal_remove(struct portal **table, struct portal *portal);
 
 /* Move at most limit (0: all) of the stored rows to out. Returns how many. */

@@ -1,4 +1,5 @@
 /* Work of other nodes, on the node that leads. */
+#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "store/frontend/work/database.h"
 #include "store/frontend/work/feed.h"
@@ -12,6 +13,7 @@
 
 #define QUEUE_LONG_BYTES ((size_t)4 << 20)
 #define QUEUE_MAX_BYTES  ((size_t)128 << 20)
+#define REPEAT_MS        5 /* after which no further repeat begins: they share one statement_timeout */
 
 struct guest {
 	TAILQ_ENTRY(guest) next;
@@ -31,6 +33,10 @@ struct guest_work {
 	struct dq_value *values;
 	bool is_too_much;
 	bool is_held; /* the other node's client is slow */
+	/* Of a request with repeats. */
+	struct work_stmt st; /* with those that have not begun */
+	int64_t repeat_until_ms;
+	struct buf earlier; /* struct work_outcome */
 };
 
 /* --- answers --- */
@@ -39,6 +45,7 @@ static void free_request(struct guest_work *gw)
 {
 	free(gw->text);
 	free(gw->values);
+	buf_done(&gw->earlier);
 	gw->text = NULL;
 	gw->values = NULL;
 }
@@ -95,6 +102,39 @@ static void answer_cb(void *arg, const struct work_result *r)
 		free_request(gw);
 }
 
+/* False: none is left, or there is no time for it. */
+static bool take_repeat(struct guest_work *gw)
+{
+	struct msg_in list = {.body = gw->st.repeats, .len = gw->st.repeat_bytes};
+
+	if (gw->st.repeat_count == 0 || clock_now_ms() >= gw->repeat_until_ms ||
+	    !work_frame_get_values(&list, gw->values, gw->st.param_count))
+		return false;
+	gw->st.repeat_count--;
+	gw->st.repeats = list.body;
+	gw->st.repeat_bytes = list.len;
+	return true;
+}
+
+static void repeated_cb(void *arg, const struct work_result *r)
+{
+	struct guest_work *gw = arg;
+	struct work_result all = *r;
+
+	if (!r->is_last)
+		return;
+	if (r->error == nullptr && take_repeat(gw)) {
+		buf_add(&gw->earlier, &(struct work_outcome){r->changes, r->effect}, sizeof(struct work_outcome));
+		if (r->effect.is_known)
+			gw->st.last_id = r->effect.last_id;
+		work_run(gw->work, &gw->st, repeated_cb, gw);
+		return;
+	}
+	all.earlier = (const void *)gw->earlier.data;
+	all.earlier_count = gw->earlier.len / sizeof(struct work_outcome);
+	answer_cb(gw, &all);
+}
+
 /* --- requests --- */
 
 static struct guest_work *find(struct guest *g, uint32_t id)
@@ -132,8 +172,10 @@ static bool continue_work(struct guest *g, const struct work_ask *q, char *text,
 	gw->kind = q->kind;
 	gw->text = text;
 	gw->values = values;
+	gw->st = q->st;
+	gw->repeat_until_ms = clock_now_ms() + REPEAT_MS;
 	if (q->kind == WORK_RUN)
-		work_run(gw->work, &q->st, answer_cb, gw);
+		work_run(gw->work, &q->st, q->st.repeat_count > 0 ? repeated_cb : answer_cb, gw);
 	else if (q->kind == WORK_COMMIT)
 		work_commit(gw->work, &q->st, answer_cb, gw);
 	else

@@ -93,6 +93,7 @@ static void cut(struct link *l)
 
 static void take_answer(struct link *l, struct msg_in *m)
 {
+	struct work_outcome earlier[WORK_REPEATS_MAX];
 	struct work_result r;
 	struct sqlerr e = SQLERR_INIT;
 	struct work *w = NULL;
@@ -101,6 +102,8 @@ static void take_answer(struct link *l, struct msg_in *m)
 
 	if (work_frame_get_answer(m, &id, &r, &e, &memory))
 		HASH_FIND(hh, l->works, &id, sizeof(id), w);
+	if (w != NULL && w->kind == WORK_RUN && w->st.repeat_count > 0 && !work_frame_get_earlier(m, &r, earlier))
+		w = NULL;
 	if (w != NULL && w->is_busy) /* else it was left in the meantime */
 		work_answer(w, &r);
 	free(memory);

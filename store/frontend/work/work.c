@@ -275,6 +275,11 @@ bool work_is_idle_tx(const struct work *w)
 	return w->is_tx && !w->is_busy;
 }
 
+bool work_is_forwarded(const struct work *w)
+{
+	return w->place == &work_there;
+}
+
 bool work_is_lost(const struct work *w)
 {
 	return w->is_lost;

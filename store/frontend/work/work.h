@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #define WORK_EMPTY_QUERY "SELECT 1 WHERE 0"
+#define WORK_REPEATS_MAX 255
 
 struct works;
 struct database;
@@ -38,9 +39,18 @@ struct work_stmt {
 	/* See struct writer_stmt. */
 	uint32_t schema;
 	bool is_unlogged;
-	/* Of work_commit (work_frame_put_notification); copied. */
+	/* Of work_commit (work_frame_get_notification); copied. */
 	const char *notifications;
 	size_t notification_bytes;
+	/* Of a forwarded work_run without rows: the parameters of further executions (work_frame_put_values); copied. The leader
+	 * runs as many as it likes, in order, and none after an error. Release 0.5 runs none. */
+	const char *repeats;
+	size_t repeat_count, repeat_bytes;
+};
+
+struct work_outcome {
+	uint64_t changes;
+	struct effect effect;
 };
 
 struct work_result {
@@ -55,6 +65,9 @@ struct work_result {
 	size_t column_count, row_count; /* row_count: of this call */
 	const char *const *columns;
 	const struct dq_value *values; /* row_count * column_count, row by row */
+	/* With repeats, the answer is that of the last execution, and these have succeeded before it. */
+	const struct work_outcome *earlier;
+	size_t earlier_count;
 };
 
 /* Comes on the loop, never from inside the call that asked; once, or for rows several times (is_last ends it). Rows of a read
@@ -86,6 +99,8 @@ void work_finish(struct work *w, bool is_commit, work_cb cb, void *arg);
  * with 57P03 (not applied). work_notify is for a transaction that has not begun on the leader. */
 void work_commit(struct work *w, const struct work_stmt *st, work_cb cb, void *arg);
 struct work *work_notify(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
+/* Another node leads the transaction. */
+bool work_is_forwarded(const struct work *w);
 /* The transaction is gone (the leadership changed while nothing ran). */
 bool work_is_lost(const struct work *w);
 /* Rolls an idle transaction back, with the same effect. One that runs a statement is left alone. */

@@ -84,6 +84,19 @@ static void get_value(struct msg_in *m, struct dq_value *v)
 	}
 }
 
+void work_frame_put_values(struct buf *list, const struct dq_value *values, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		put_value(list, &values[i]);
+}
+
+bool work_frame_get_values(struct msg_in *list, struct dq_value *ret_values, size_t count)
+{
+	for (size_t i = 0; i < count && !list->is_bad; i++)
+		get_value(list, &ret_values[i]);
+	return !list->is_bad;
+}
+
 /* --- a set of names: it lies in the frame as it lies in memory --- */
 
 static void put_names(struct buf *out, const char *set)
@@ -106,19 +119,11 @@ static const char *get_names(struct msg_in *m)
 
 /* --- notifications --- */
 
-void work_frame_put_notification(struct buf *list, const struct dq_value *values)
-{
-	for (size_t i = 0; i < SERVICE_PARAM_COUNT; i++)
-		put_value(list, &values[i]);
-}
-
 bool work_frame_get_notification(struct msg_in *list, struct dq_value *ret_values)
 {
-	if (list->len == 0)
+	if (list->len == 0 || !work_frame_get_values(list, ret_values, SERVICE_PARAM_COUNT))
 		return false;
-	for (size_t i = 0; i < SERVICE_PARAM_COUNT; i++)
-		get_value(list, &ret_values[i]);
-	return !list->is_bad && ret_values[SERVICE_OWNER].type == DQ_INTEGER && ret_values[SERVICE_NAME].type == DQ_TEXT &&
+	return ret_values[SERVICE_OWNER].type == DQ_INTEGER && ret_values[SERVICE_NAME].type == DQ_TEXT &&
 	       ret_values[SERVICE_NUMBER].type == DQ_INTEGER && ret_values[SERVICE_ARGUMENT].type == DQ_TEXT;
 }
 
@@ -132,9 +137,13 @@ static void put_client(struct buf *out, const struct work_stmt *st)
 	put_byte(out, st->intent);
 	msg_put_i32(out, (int32_t)st->schema);
 	msg_put_i32(out, (int32_t)st->client.shape);
-	if (st->notification_bytes > 0) {
+	if (st->notification_bytes > 0 || st->repeat_count > 0) {
 		msg_put_i32(out, (int32_t)st->notification_bytes);
 		buf_add(out, st->notifications, st->notification_bytes);
+	}
+	if (st->repeat_count > 0) {
+		put_byte(out, (unsigned)st->repeat_count);
+		buf_add(out, st->repeats, st->repeat_bytes);
 	}
 }
 
@@ -156,12 +165,17 @@ static bool get_client(struct msg_in *m, struct work_stmt *st)
 		st->notification_bytes = (uint32_t)msg_get_i32(m);
 		st->notifications = msg_get_bytes(m, st->notification_bytes);
 	}
+	if (m->len > 0) {
+		st->repeat_count = (unsigned char)msg_get_byte(m);
+		st->repeat_bytes = m->len;
+		st->repeats = msg_get_bytes(m, m->len);
+	}
 	return !m->is_bad && st->intent <= TX_INTENT_WRITE && strlen(label) < sizeof(st->client.label);
 }
 
 void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 {
-	size_t start = msg_begin(out, FRAME_ASK), i;
+	size_t start = msg_begin(out, FRAME_ASK);
 	bool has_text = q->kind <= WORK_RUN && q->kind != WORK_BEGIN;
 
 	msg_put_i32(out, (int32_t)q->id);
@@ -175,12 +189,11 @@ void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 		msg_put_string(out, q->st.sql);
 		put_names(out, q->st.tables);
 		msg_put_i32(out, (int32_t)q->st.param_count);
-		for (i = 0; i < q->st.param_count; i++)
-			put_value(out, &q->st.params[i]);
+		work_frame_put_values(out, q->st.params, q->st.param_count);
 		if (q->st.last_id != 0)
 			msg_put_i64(out, q->st.last_id);
 	}
-	if (q->st.client.pid != 0 || q->st.schema != SCHEMA_ANY || q->st.notification_bytes > 0)
+	if (q->st.client.pid != 0 || q->st.schema != SCHEMA_ANY || q->st.notification_bytes > 0 || q->st.repeat_count > 0)
 		put_client(out, &q->st);
 	msg_end(out, start);
 }
@@ -188,7 +201,6 @@ void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **ret_values)
 {
 	unsigned flags;
-	size_t i;
 
 	memset(q, 0, sizeof(*q));
 	*ret_values = NULL;
@@ -213,8 +225,8 @@ bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **
 	if (m->is_bad || q->st.param_count > m->len) /* each takes a byte at the least */
 		return false;
 	*ret_values = mem_alloc((q->st.param_count + 1) * sizeof(**ret_values));
-	for (i = 0; i < q->st.param_count && !m->is_bad; i++)
-		get_value(m, &(*ret_values)[i]);
+	if (!work_frame_get_values(m, *ret_values, q->st.param_count))
+		return false;
 	q->st.params = *ret_values;
 	if ((flags & HAS_LAST_ID) != 0)
 		q->st.last_id = get_i64(m);
@@ -252,6 +264,39 @@ static void get_error(struct msg_in *m, struct sqlerr *e)
 	str_copy(e->column, sizeof(e->column), msg_get_string(m));
 }
 
+static unsigned flags_of(const struct effect *effect)
+{
+	return (effect->is_known ? HAS_EFFECT : 0) | (effect->has_inserted ? HAS_INSERTED : 0);
+}
+
+static void put_effect(struct buf *out, const struct effect *effect)
+{
+	if (!effect->is_known)
+		return;
+	msg_put_i64(out, effect->last_id);
+	msg_put_i64(out, (int64_t)effect->total_changes);
+}
+
+static void get_effect(struct msg_in *m, unsigned flags, struct effect *ret)
+{
+	if ((flags & HAS_EFFECT) == 0)
+		return;
+	ret->is_known = true;
+	ret->has_inserted = (flags & HAS_INSERTED) != 0;
+	ret->last_id = get_i64(m);
+	ret->total_changes = (uint64_t)get_i64(m);
+}
+
+/* The end of an answer, which only a request with repeats can get. */
+static void put_earlier(struct buf *out, const struct work_result *r)
+{
+	for (size_t i = 0; i < r->earlier_count; i++) {
+		put_byte(out, flags_of(&r->earlier[i].effect));
+		msg_put_i64(out, (int64_t)r->earlier[i].changes);
+		put_effect(out, &r->earlier[i].effect);
+	}
+}
+
 void work_frame_put_answer(struct buf *out, uint32_t id, const struct work_result *r)
 {
 	size_t start = msg_begin(out, FRAME_ANSWER), i;
@@ -259,8 +304,7 @@ void work_frame_put_answer(struct buf *out, uint32_t id, const struct work_resul
 	msg_put_i32(out, (int32_t)id);
 	put_byte(out, (r->is_last ? IS_LAST : 0) | (r->is_lost ? IS_LOST : 0) | (r->can_repeat ? CAN_REPEAT : 0) |
 	                      (r->may_show ? MAY_SHOW : 0) | (r->error != NULL ? IS_ERROR : 0) |
-	                      (r->effect.is_known ? HAS_EFFECT : 0) | (r->effect.has_inserted ? HAS_INSERTED : 0) |
-	                      (r->is_outdated ? IS_OUTDATED : 0));
+	                      flags_of(&r->effect) | (r->is_outdated ? IS_OUTDATED : 0));
 	if (r->error != NULL) {
 		put_error(out, r->error);
 	} else {
@@ -269,13 +313,10 @@ void work_frame_put_answer(struct buf *out, uint32_t id, const struct work_resul
 		msg_put_i32(out, (int32_t)r->row_count);
 		for (i = 0; i < r->column_count; i++)
 			msg_put_string(out, r->columns[i]);
-		for (i = 0; i < r->column_count * r->row_count; i++)
-			put_value(out, &r->values[i]);
-		if (r->effect.is_known) {
-			msg_put_i64(out, r->effect.last_id);
-			msg_put_i64(out, (int64_t)r->effect.total_changes);
-		}
+		work_frame_put_values(out, r->values, r->column_count * r->row_count);
+		put_effect(out, &r->effect);
 	}
+	put_earlier(out, r);
 	msg_end(out, start);
 }
 
@@ -295,8 +336,7 @@ static void get_rows(struct msg_in *m, struct work_result *r, void **ret_memory)
 	names = (const char **)(values + n);
 	for (i = 0; i < columns; i++)
 		names[i] = msg_get_string(m);
-	for (i = 0; i < n && !m->is_bad; i++)
-		get_value(m, &values[i]);
+	(void)work_frame_get_values(m, values, n);
 	r->column_count = columns;
 	r->row_count = rows;
 	r->columns = names;
@@ -319,15 +359,21 @@ bool work_frame_get_answer(struct msg_in *m, uint32_t *ret_id, struct work_resul
 	if ((flags & IS_ERROR) != 0) {
 		get_error(m, e);
 		r->error = e;
-		return !m->is_bad;
+	} else {
+		r->changes = (uint64_t)get_i64(m);
+		get_rows(m, r, ret_memory);
+		get_effect(m, flags, &r->effect);
 	}
-	r->changes = (uint64_t)get_i64(m);
-	get_rows(m, r, ret_memory);
-	if ((flags & HAS_EFFECT) != 0) {
-		r->effect.is_known = true;
-		r->effect.has_inserted = (flags & HAS_INSERTED) != 0;
-		r->effect.last_id = get_i64(m);
-		r->effect.total_changes = (uint64_t)get_i64(m);
+	return !m->is_bad;
+}
+
+bool work_frame_get_earlier(struct msg_in *m, struct work_result *r, struct work_outcome ret[WORK_REPEATS_MAX])
+{
+	for (r->earlier = ret; m->len > 0 && !m->is_bad && r->earlier_count < WORK_REPEATS_MAX; r->earlier_count++) {
+		unsigned flags = (unsigned char)msg_get_byte(m);
+
+		ret[r->earlier_count] = (struct work_outcome){.changes = (uint64_t)get_i64(m)};
+		get_effect(m, flags, &ret[r->earlier_count].effect);
 	}
 	return !m->is_bad;
 }

@@ -52,8 +52,14 @@ bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **
 /* An answer; what r points to lies in m's bytes, in e, and in *ret_memory: returned, free it (also after false). */
 bool work_frame_get_answer(struct msg_in *m, uint32_t *ret_id, struct work_result *r, struct sqlerr *e, void **ret_memory);
 
+/* The rest of the last answer to a request with repeats; r then points to ret. */
+bool work_frame_get_earlier(struct msg_in *m, struct work_result *r, struct work_outcome ret[WORK_REPEATS_MAX]);
+
+/* False: the list has ended or is broken. */
+void work_frame_put_values(struct buf *list, const struct dq_value *values, size_t count);
+bool work_frame_get_values(struct msg_in *list, struct dq_value *ret_values, size_t count);
+
 /* One notification of a commit: the values of enum service_param. False: the list has ended or is broken. */
-void work_frame_put_notification(struct buf *list, const struct dq_value *values);
 bool work_frame_get_notification(struct msg_in *list, struct dq_value *ret_values);
 
 void work_frame_put_watch(struct buf *out, enum work_frame_type type, const struct watch_ask *a);
