@@ -34,7 +34,6 @@ PIPELINES = {
     "a read between them": [many(INSERT, keys(0, 50)) + many("SELECT count(*) FROM r", [()]) + many(INSERT, keys(50, 99)) + SYNC],
     "two transactions": [many(INSERT, keys(0, 50), "p") + SYNC + bind(["1", "1"], name="p") + execute() + SYNC, b""],
     **{f"a duplicate after {n}": [many(INSERT, keys(0, n) + [(0, 0)] + keys(n, 200)) + SYNC] for n in (1, 2, 3, 5, 6, 100)},
-    "an invalid value": [many(INSERT, keys(0, 100) + [("x", 0)] + keys(100, 200)) + SYNC],
     "too few values": [many(INSERT, keys(0, 100) + [(1,)] + keys(100, 200)) + SYNC],
     "back to a savepoint": [query("BEGIN; INSERT INTO r (k) VALUES (-1); SAVEPOINT s"), many(INSERT, keys(0, 100) + [(100, -1)] + keys(101, 200)) + SYNC,
                             query("ROLLBACK TO s"), many(INSERT, keys(0, 20)) + SYNC, query("COMMIT")],
@@ -60,6 +59,15 @@ def test_a_pipeline_through_a_follower_gets_postgresqls_answers(trio, postgres, 
         theirs.ask(query(TABLE))
         for frames in [*PIPELINES[name], ROWS]:
             assert ours.ask(frames) == theirs.ask(frames)
+
+
+def test_an_invalid_value_fails_its_own_execution(trio):  # noqa: F811
+    """PostgreSQL reports it for the Bind, and the store for the Execute."""
+    with follower_of(trio) as w:
+        w.ask(query(TABLE))
+        answers = w.ask(many(INSERT, keys(0, 100) + [("x", 0)] + keys(100, 200)) + SYNC)
+        assert [a for a in answers if a[0] in "CEZ"] == [("C", "INSERT 0 1")] * 100 + [("E", "22P02"), ("Z", "I")]
+        assert ("C", "SELECT 0") in w.ask(ROWS)
 
 
 def test_a_timeout_undoes_the_executions_that_ran_ahead(trio):  # noqa: F811

@@ -168,12 +168,13 @@ def test_a_long_script_lets_others_pass_and_can_be_canceled(node, connect):
     assert results[-1].error_field(psycopg.pq.DiagnosticField.SQLSTATE) == b"57014"
 
 
-MANY = "SELECT a, b, repeat('x', 300) AS text FROM generate_series(1, 400) a, generate_series(1, 300) b ORDER BY a, b"
+MANY = (f"WITH n(i) AS (VALUES {joined('({next})', 150)}) "
+        "SELECT a.i AS a, b.i AS b, '" + "x" * 1500 + "' AS text FROM n a, n b ORDER BY 1, 2")
 HELD_RESULTS = pytest.mark.parametrize(("setup", "sql"), [
     (f"DECLARE c CURSOR WITH HOLD FOR {MANY}", "FETCH ALL c"),
     ("SET mha.read_consistency = stale", MANY),
     ("SET mha.read_consistency = stale", f"COPY ({MANY}) TO STDOUT"),
-    ("SELECT 1", MANY.replace("ORDER", "WHERE EXISTS (SELECT FROM pg_namespace) ORDER")),
+    ("SELECT 1", MANY.replace("ORDER", ", pg_namespace WHERE nspname = 'public' ORDER")),
 ], ids=["FETCH", "stale", "stale COPY", "catalog"])
 
 
@@ -188,7 +189,8 @@ def test_a_result_in_memory_is_encoded_as_its_client_reads_it(node, connect, set
         c.pgconn.get_result()
         while c.pgconn.get_copy_data(0)[0] > 0:
             pass
-    assert list(iter(c.pgconn.get_result, None))[-1].error_field(psycopg.pq.DiagnosticField.SQLSTATE) == b"57014"
+    last = list(iter(c.pgconn.get_result, None))[-1]
+    assert last.error_field(psycopg.pq.DiagnosticField.SQLSTATE) == b"57014", last.error_message
     assert value(c, "SELECT count(*) FROM item") == 4
 
 
@@ -202,7 +204,7 @@ def test_a_result_in_memory_arrives_whole_after_a_pause(node, connect, setup, sq
         rows = [bytes(line).split()[:2] for _, line in iter(lambda: c.pgconn.get_copy_data(0), (-1, b""))]
     else:
         rows = [[result.get_value(i, 0), result.get_value(i, 1)] for i in range(result.ntuples)]
-    assert rows == [[b"%d" % a, b"%d" % b] for a in range(1, 401) for b in range(1, 301)]
+    assert rows == [[b"%d" % a, b"%d" % b] for a in range(1, 151) for b in range(1, 151)]
 
 
 # --- memory ---
