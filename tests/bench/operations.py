@@ -124,7 +124,7 @@ OPERATIONS = (
     Operation("in-list", "long `IN` list", literal_list, 1000, "values"),
     Operation("result", "large result", "SELECT * FROM vm ORDER BY id"),
     Operation("copy-out", "`COPY TO`", "COPY (SELECT * FROM vm ORDER BY id) TO STDOUT"),
-    Operation("login", "login with TLS and SCRAM", lambda size, _: [LOGIN] * size, 2, "logins"),
+    Operation("login", "login with TLS and SCRAM", lambda size, _: [LOGIN] * size, 1, "login"),
     Operation("copy-in", "`COPY FROM`", "COPY event FROM STDIN", 5000, before=NO_EVENTS, check=EVENTS),
     Operation("values", "`INSERT` with many `VALUES`", literal_rows, 500, before=NO_EVENTS, check=EVENTS),
     Operation("update", "`UPDATE` of a foreign key", "UPDATE volume SET pool_id = 1 + pool_id % ($n / 10), bytes = bytes * 2", 1000,

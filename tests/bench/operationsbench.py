@@ -59,6 +59,7 @@ class Client:
     def create_data(self, operation: Operation) -> None:
         """The tables that it names, with statistics."""
         self.runs = itertools.count()
+        self.cursor.execute("SET statement_timeout = 0")  # the previous operation may have failed
         words = set(re.findall(r"\w+", " ".join([self.statements(operation, 0)[0], *operation.before])))
         for table in (table for table in DATA if table in words - self.created):
             for sql in (*DATA[table], "VACUUM ANALYZE " + table):
@@ -93,9 +94,8 @@ class Client:
         except psycopg2.errors.QueryCanceled:
             if timeout_s == 0:
                 raise
-            return math.inf
-        finally:
-            self.cursor.execute("SET statement_timeout = 0")
+            took = math.inf
+        self.cursor.execute("SET statement_timeout = 0")
         if results is not None and operation.check:
             self.cursor.execute(operation.check)
             results.append(self.cursor.fetchall())
@@ -211,6 +211,8 @@ def run(args: argparse.Namespace) -> Result:
         for operation in (operation for operation in OPERATIONS if operation.name in names):
             begun = time.monotonic()
             outcome = measure(operation, clients, args)
+            if lost := [side for side, client in clients.items() if client.connection.closed]:
+                sys.exit(f"bench: {operation.name}: the connection to {lost[0]} was lost: {outcome.runs.failed[0]}")
             outcomes.append(outcome)
             shown = [f"{side} {outcome.time(side)} ms" for side in SIDES] + [f"noise {outcome.noise()}", *outcome.runs.failed]
             print(f"  {operation.name}, {time.monotonic() - begun:.0f} s: {'; '.join(shown)}", file=sys.stderr, flush=True)
