@@ -4,12 +4,16 @@ import re
 
 TABLES = "big", "middle", "small"
 # Keys of one family can be compared with each other. "{}" stands for the table's prefix.
-KEYS = {"number": ["{}id", "{}k", "coalesce({}k, {}id)", "nullif({}k, 0)"],
-        "text": ["{}t", "{}u", "coalesce({}t, {}u)", "({}u || '')", "CAST({}id AS text)"],
+KEYS = {"number": ["{}id", "{}k", "coalesce({}k, {}id)", "nullif({}k, 0)", "({}k + 0)"],
+        "text": ["{}t", "{}u", "coalesce({}t, {}u)", "({}u || '')", "CAST({}id AS text)", "lower({}t)"],
         "char": ["{}c"]}
 FILTERS = ["{}state = 'on'", "{}state = 'off'", "{}state <> 'new'", "{}n = 1", "{}n < 5", "{}n IS NULL", "{}k IS NOT NULL", "{}n IN (2, 3, 7)",
            "{}id > 500000", "{}t >= '5'", "({}n = 3 OR {}state = 'new')", "coalesce({}n, 0) = 0"]
 SECOND_KEYS = ["n", "state", "k"]
+# Subqueries with a table's columns. SQLite merges some with their reader, and stores others or runs them beside it.
+SOURCES = ["SELECT * FROM {table} WHERE {condition}", "SELECT DISTINCT * FROM {table} WHERE {condition}",
+           "SELECT id, k + 0 AS k, coalesce(t, u) AS t, u, c, state, 1 AS n FROM {table}", "SELECT * FROM {table} ORDER BY id DESC LIMIT 300",
+           "SELECT * FROM {table} WHERE n < 5 UNION ALL SELECT * FROM {table} WHERE {condition}"]
 
 
 def of(template: str, table: str = "") -> str:
@@ -58,21 +62,28 @@ class Generator:
         return self.pick([f"{key} = {self.value(family)}", f"{key} {self.pick(['', 'NOT '])}IN ({', '.join(self.value(family) for _ in range(4))})"])
 
     def keys(self, outer: str, inner: str, needs_index: bool) -> tuple[str, str]:
-        """The inner key has an index or can get an automatic one. Otherwise the run would consist of a few quadratic joins."""
+        """needs_index: PostgreSQL would otherwise scan the inner table for each outer row, which is affordable only for a small one."""
         while True:
             family = KEYS[self.pick(self.families)]
             left, right = self.pick(family), self.pick(family)
-            if right in self.indexed[inner] or ("(" not in right and not needs_index) or ("small" in (outer, inner) and self.maybe(0.1)):
+            if not needs_index or right in self.indexed[inner] or "big" not in (outer, inner) or "small" in (outer, inner):
                 return of(left, outer), of(right, inner)
+
+    def source(self, table: str) -> str:
+        return f"({self.pick(SOURCES).format(table=table, condition=self.condition(table))}) {table}" if self.maybe(0.2) else table
+
+    def second_key(self, outer: str, inner: str) -> str:
+        """Often nothing. An index on such a column is a poor way to join."""
+        column = self.pick(SECOND_KEYS)
+        return f" AND {outer}.{column} {self.pick(['=', '=', 'IS NOT DISTINCT FROM', '<='])} {inner}.{column}" if self.maybe(0.3) else ""
 
     def joined(self, tables: list[str]) -> tuple[str, list[str]]:
         """A FROM clause, and the keys that it compares."""
-        sql, used = tables[0], [tables[0] + ".id"]
+        sql, used = self.source(tables[0]), [tables[0] + ".id"]
         for i, table in enumerate(tables[1:], 1):
             kind = self.pick(["", "", "LEFT", "RIGHT", "FULL"])
-            keys = self.keys(self.pick(tables[:i]), table, kind in ("RIGHT", "FULL"))
-            source = f"(SELECT * FROM {table} WHERE {self.condition(table)}) {table}" if kind in ("", "LEFT") and self.maybe(0.1) else table
-            sql += f" {kind} JOIN {source} ON {' = '.join(self.random.sample(keys, 2))}"
+            keys = self.keys(self.pick(tables[:i]), table, False)
+            sql += f" {kind} JOIN {self.source(table)} ON {' = '.join(self.random.sample(keys, 2))}{self.second_key(self.pick(tables[:i]), table)}"
             sql += f" AND {self.condition(self.pick(tables[:i + 1]))}" if self.maybe(0.25) else ""
             used += [*keys, table + ".id"]
         return sql, used
@@ -81,9 +92,10 @@ class Generator:
         left, right = self.keys(outer, inner[0], True)
         rest, negation = f"FROM {self.joined(inner)[0]} WHERE {self.condition(self.pick(inner))}", self.pick(["", "", "NOT "])
         forms = [f"{left} {negation}IN (SELECT {right} {rest}{self.pick(['', f' AND {right} IS NOT NULL'])})",
-                 f"({left}, {outer}.n) IN (SELECT {right}, {inner[0]}.n {rest})"]
+                 f"({left}, {outer}.n) {negation}IN (SELECT {right}, {inner[0]}.n {rest})",
+                 f"{negation}EXISTS (SELECT 1 {rest} AND {right} = {left}{self.second_key(outer, inner[0])})"]
         if len(inner) == 1:
-            forms += [f"{negation}EXISTS (SELECT 1 {rest} AND {right} = {left})", f"1 < (SELECT count(*) {rest} AND {left} = {right})"]
+            forms.append(f"1 < (SELECT count(*) {rest} AND {left} = {right})")
         return self.pick(forms)
 
     def query(self, tables: list[str]) -> str:
