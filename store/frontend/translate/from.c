@@ -19,6 +19,7 @@ struct table {
 struct reading {
 	bool is_alone;    /* it is the only source of a SELECT */
 	bool is_optional; /* an outer join adds null rows to it */
+	bool is_tested;   /* by EXISTS, which the order of rows cannot affect */
 };
 
 static struct table translate_item(struct translator *t, const struct from_item *f, struct reading reading);
@@ -75,7 +76,7 @@ static struct table read_source(struct translator *t, const struct from_item *f,
                                 const char *alias, bool is_sorted)
 {
 	struct source *source = t->scope->sources.items[t->scope->sources.count - 1];
-	bool keeps_order = is_sorted && reading.is_alone && may_run_often(t->scope);
+	bool keeps_order = is_sorted && reading.is_alone && !reading.is_tested && may_run_often(t->scope);
 
 	/* For a query that runs often, SQLite would build an index, which returns the rows that match in another order. */
 	if (keeps_order && sql[0] == '(')
@@ -173,10 +174,16 @@ static struct table translate_subquery(struct translator *t, const struct from_i
 	return read_source(t, f, reading, query, alias, f->query->order.count > 0);
 }
 
+/* SQLite can index a subquery, but not a table-valued function. OFFSET keeps it from merging the subquery with its reader. */
+const char *from_indexable(struct translator *t, const char *rows)
+{
+	return volatile_of(t, rows).count > 0 ? rows : sql_format(t, "(SELECT key, value FROM %s LIMIT -1 OFFSET 0)", rows);
+}
+
 /* Any other function is a set of one value. */
 static struct table translate_function(struct translator *t, const struct from_item *f)
 {
-	unsigned uses = t->scope->column_uses;
+	unsigned uses = t->scope->column_uses, all_uses = names_count_uses(t->scope);
 	struct list sets = function_sets(t, f->call), columns = {0};
 	const char *alias = sql_alias(t), *rows;
 	struct buf arrays = {0};
@@ -201,6 +208,8 @@ static struct table translate_function(struct translator *t, const struct from_i
 	rows = sql_format(t, "json_each(" FUNCTION_PREFIX "rows(%s))", sql_take(t, &arrays));
 	if (t->scope->column_uses == uses && volatile_of(t, rows).count > 0)
 		rows = volatile_source(t, sql_format(t, "SELECT key, value FROM %s", rows), VOLATILE_ONCE);
+	else if (names_count_uses(t->scope) == all_uses)
+		rows = from_indexable(t, rows);
 	source = names_add_source(t, name_of(f), columns);
 	source->marker = sql_format(t, "%s.key", alias);
 	source->is_scalar = columns.count == 1;
@@ -316,7 +325,7 @@ static bool has_right_join(const struct from_item *f)
 /* In SQLite a comma binds like JOIN, which matters only in front of a RIGHT or FULL JOIN. */
 const char *from_translate(struct translator *t, const struct query *q)
 {
-	const struct reading reading = {.is_alone = from_only_item(q) != NULL};
+	const struct reading reading = {.is_alone = from_only_item(q) != NULL, .is_tested = q == t->tested && q->having == NULL};
 	size_t targets = t->scope->sources.count; /* of UPDATE or DELETE */
 	struct buf sql = {0};
 	size_t i;

@@ -15,4 +15,7 @@ const struct relation *from_find_table(struct translator *t, const struct from_i
 
 void from_rename(struct translator *t, const struct list *columns, const struct list *aliases);
 
+/* A call of json_each() that uses no other source of its query, as a source that a join can index. */
+const char *from_indexable(struct translator *t, const char *rows);
+
 #endif

@@ -22,6 +22,11 @@ static struct list fields_of(struct translator *t, const struct term *term)
 	return one;
 }
 
+static bool is_inequality(const char *op)
+{
+	return str_is_one_of(op, "<|<=|>|>=");
+}
+
 /* Convert both to the type in which they are compared, and append the left one to a list. */
 static void pair(struct translator *t, struct buf *lefts, struct expr left, struct expr *right, bool needs_order)
 {
@@ -46,7 +51,7 @@ struct expr membership_compare_rows(struct translator *t, const char *op, const 
 	for (i = 0; i < a->args.count; i++) {
 		struct expr left = translate_term(t, term_arg(a, i)), right = translate_term(t, term_arg(b, i));
 
-		pair(t, &lefts, left, &right, strcmp(op, "=") != 0 && strcmp(op, "<>") != 0);
+		pair(t, &lefts, left, &right, is_inequality(op));
 		buf_printf(&rights, "%s%s", i > 0 ? ", " : "", right.sql);
 	}
 	return expr_of(OID_BOOL, sql_format(t, "((%s) %s (%s))", sql_take(t, &lefts), op, sql_take(t, &rights)));
@@ -137,6 +142,26 @@ static struct selection select_elements(struct translator *t, const struct term 
 	return s;
 }
 
+/* The least value of s, the greatest, and a NULL if it has one, computed once. They decide an inequality with ANY or ALL. */
+static struct selection select_extremes(struct translator *t, const char *op, const struct expr *left, struct selection s)
+{
+	struct expr value = expr_of(selection_expr(&s, 0)->type.oid, "c1");
+	const char *all = sql_alias(t), *few = sql_alias(t), *key;
+	struct buf sql = {0};
+
+	value = coerce_to(t, value, operator_comparison_type(t, op, left, &value));
+	key = expr_key(t, &value, true);
+	buf_printf(&sql, " FROM (WITH %s AS MATERIALIZED (%s), %s AS MATERIALIZED (", all, selection_sql(t, &s, false), few);
+	for (int i = 0; i < 2; i++)
+		buf_printf(&sql, "SELECT * FROM (SELECT c1 FROM %s ORDER BY %s %s NULLS LAST LIMIT 1) UNION ALL ", all, key,
+		           i == 0 ? "ASC" : "DESC");
+	buf_printf(&sql, "SELECT * FROM (SELECT c1 FROM %s WHERE c1 IS NULL LIMIT 1)) SELECT * FROM %s) AS %s", all, few, few);
+	return (struct selection){.columns = selection_columns_of(t, &s.columns, few),
+	                          .with = "",
+	                          .tail = sql_take(t, &sql),
+	                          .is_plain = true};
+}
+
 static unsigned aggregates_so_far(const struct translator *t)
 {
 	return t->scope->aggregate_count + t->scope->window_count;
@@ -151,7 +176,7 @@ static bool is_in(const struct term *term)
 static struct expr translate_quantified(struct translator *t, const struct term *term)
 {
 	struct list fields = fields_of(t, term_arg(term, 0));
-	unsigned aggregates = aggregates_so_far(t), varying = volatile_count_varying(t), after_left;
+	unsigned aggregates = aggregates_so_far(t), varying = volatile_count_varying(t), after_left, uses;
 	struct expr *lefts = translate_terms(t, &fields);
 	struct buf list = {0};
 	struct selection s;
@@ -160,6 +185,7 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 	if (!is_in(term) && volatile_count_varying(t) != varying)
 		volatile_refuse(t, "in front of ANY or ALL");
 	after_left = aggregates_so_far(t);
+	uses = names_count_uses(t->scope);
 	s = term->query != NULL ? translate_sublink(t, term->query) : select_elements(t, term, &lefts[0]);
 	selection_make_known(t, &s);
 	if (s.columns.count != fields.count || (fields.count > 1 && !is_in(term)))
@@ -168,6 +194,8 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 		return translator_refuse(t, "an aggregate function in this operand of ANY or ALL");
 	if (!s.is_plain || (!is_in(term) && term->query != NULL))
 		s = selection_wrap_once(t, &s);
+	if (term->query != NULL && is_inequality(term->name) && names_count_uses(t->scope) == uses)
+		s = select_extremes(t, term->name, &lefts[0], s);
 	if (!is_in(term)) {
 		*selection_expr(&s, 0) =
 		        coerce_to(t, operator_apply(t, term->name, lefts[0], *selection_expr(&s, 0)), OID_BOOL);

@@ -336,15 +336,19 @@ static struct selection keep_first_rows(struct translator *t, const struct query
 static const char *join_sets(struct translator *t, const char *from)
 {
 	struct buf arrays = {0};
+	const char *rows;
 	size_t i;
 
 	if (t->scope->sets.count == 0)
 		return from;
 	for (i = 0; i < t->scope->sets.count; i++)
 		buf_printf(&arrays, "%s%s", i > 0 ? ", " : "", (const char *)t->scope->sets.items[i]);
-	if (from[0] != '\0') /* CROSS JOIN makes the sets the inner loop: they are computed for each row, and the rows once */
-		from = sql_format(t, t->volatiles.call_count > 0 ? "%s CROSS JOIN " : "%s, ", from);
-	return sql_format(t, "%sjson_each(" FUNCTION_PREFIX "rows(%s)) AS %s", from, sql_take(t, &arrays), t->scope->set_alias);
+	rows = sql_format(t, "json_each(" FUNCTION_PREFIX "rows(%s))", sql_take(t, &arrays));
+	if (from[0] == '\0')
+		return sql_format(t, "%s AS %s", from_indexable(t, rows), t->scope->set_alias);
+	/* CROSS JOIN makes the sets the inner loop: they are computed for each row, and the rows once. */
+	return sql_format(t, "%s%s%s AS %s", from, t->volatiles.call_count > 0 ? " CROSS JOIN " : ", ", rows,
+	                  t->scope->set_alias);
 }
 
 static void check_grouping(struct translator *t, const struct query *q)

@@ -191,9 +191,11 @@ static struct expr translate_subscript(struct translator *t, const struct term *
 
 static struct expr translate_subquery(struct translator *t, const struct term *term)
 {
-	struct selection s = translate_sublink(t, term->query);
+	struct selection s;
 	struct expr x;
 
+	t->tested = term->kind == TERM_EXISTS ? term->query : NULL;
+	s = translate_sublink(t, term->query);
 	selection_make_known(t, &s);
 	if (term->kind == TERM_EXISTS)
 		return expr_of(OID_BOOL, sql_format(t, "EXISTS (%s)", selection_sql(t, &s, false)));

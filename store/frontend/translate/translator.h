@@ -54,6 +54,7 @@ struct translator {
 	const char *zone_sql; /* with the order of dates */
 	const json_t *enums;
 	struct name_scope *scope;
+	const struct query *tested; /* by the EXISTS that was begun last */
 	unsigned *param_uses; /* how often each occurs in the text */
 	bool shifts_params;   /* the times are the first parameters */
 	bool has_collation;
