@@ -80,7 +80,8 @@ static void buf_reserve(struct buf *b, size_t more)
 
 void buf_add(struct buf *b, const void *data, size_t len)
 {
-	buf_reserve(b, len);
+	if (b->len + len >= b->cap)
+		buf_reserve(b, len);
 	if (len > 0)
 		memcpy(b->data + b->len, data, len);
 	b->len += len;
@@ -94,19 +95,24 @@ void buf_puts(struct buf *b, const char *s)
 
 void buf_printf(struct buf *b, const char *fmt, ...)
 {
-	va_list ap, again;
+	char short_text[256];
+	va_list ap;
 	int n;
 
 	va_start(ap, fmt);
-	va_copy(again, ap);
-	n = vsnprintf(NULL, 0, fmt, ap);
+	n = vsnprintf(short_text, sizeof(short_text), fmt, ap);
 	va_end(ap);
-	if (n > 0) {
-		buf_reserve(b, (size_t)n);
-		vsnprintf(b->data + b->len, (size_t)n + 1, fmt, again);
-		b->len += (size_t)n;
+	if (n <= 0)
+		return;
+	if ((size_t)n < sizeof(short_text)) {
+		buf_add(b, short_text, (size_t)n);
+		return;
 	}
-	va_end(again);
+	buf_reserve(b, (size_t)n);
+	va_start(ap, fmt);
+	vsnprintf(b->data + b->len, (size_t)n + 1, fmt, ap);
+	va_end(ap);
+	b->len += (size_t)n;
 }
 
 void buf_clear(struct buf *b)
@@ -134,8 +140,13 @@ void *mem_alloc(size_t size)
 
 void *mem_resize(void *p, size_t size)
 {
-	mem_count_bytes -= (int64_t)malloc_usable_size(p);
-	p = realloc(p, size > 0 ? size : 1);
+	size = size > 0 ? size : 1;
+	if (p == NULL) {
+		p = malloc(size);
+	} else {
+		mem_count_bytes -= (int64_t)malloc_usable_size(p);
+		p = realloc(p, size);
+	}
 	if (p == NULL)
 		abort();
 	mem_count_bytes += (int64_t)malloc_usable_size(p);
