@@ -3,11 +3,11 @@
 #include "store/frontend/function/call.h"
 #include "store/frontend/value/array_text.h"
 #include "store/frontend/value/json_text.h"
+#include "store/frontend/value/text_set.h"
+#include "store/frontend/pg/digits.h"
 #include "store/shim/budget.h"
 
-#include <inttypes.h>
 #include <stdckdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -102,16 +102,27 @@ static size_t find(const struct array_items *a, uint32_t oid, const char *item)
 /* array_contains(a, b, element type, needs all of b) */
 static int contains(struct call *c)
 {
-	bool needs_all = call_int(c, 3) != 0, result = needs_all;
+	bool needs_all = call_int(c, 3) != 0, has_null = false;
+	struct text_set wanted = {.oid = (uint32_t)call_int(c, 2)};
 	struct array_items a, b = {0};
 	int rc = split(c, 0, &a) != ERR_OK ? ERR_SQL : split(c, 1, &b);
-	size_t i;
+	size_t enough;
 
-	for (i = 0; result == needs_all && i < b.count && !budget_is_spent(); i++)
-		result = b.items[i] != NULL && find(&a, (uint32_t)call_int(c, 2), b.items[i]) < a.count;
+	for (size_t i = 0; i < b.count && !budget_is_spent(); i++) {
+		if (b.items[i] != NULL)
+			text_set_add(&wanted, b.items[i], strlen(b.items[i]));
+		else
+			has_null = true;
+	}
+	text_set_sort(&wanted);
+	enough = needs_all ? wanted.count : 1;
+	for (size_t i = 0; wanted.marked_count < enough && i < a.count && !budget_is_spent(); i++)
+		if (a.items[i] != NULL)
+			(void)text_set_mark(&wanted, a.items[i], strlen(a.items[i]));
+	value_set_int(&c->result, wanted.marked_count >= enough && !(needs_all && has_null));
+	text_set_done(&wanted);
 	array_items_done(&a);
 	array_items_done(&b);
-	value_set_int(&c->result, result);
 	return rc;
 }
 
@@ -184,15 +195,15 @@ static int from_string(struct call *c)
 static int series(struct call *c)
 {
 	int64_t n = call_int(c, 0), last = call_int(c, 1), step = call_int(c, 2), count = 0;
-	char text[24];
+	char text[DIGITS_MAX + 2] = "";
 
 	if (step == 0)
 		return sqlerr_set(c->e, "22023", "step size cannot equal zero");
 	while ((step > 0 ? n <= last : n >= last) && !budget_is_spent()) {
 		if (++count > SERIES_MAX)
-			return sqlerr_set(c->e, "54000", "generate_series returns at most %d rows: join two shorter series", SERIES_MAX);
-		snprintf(text, sizeof(text), "%" PRId64, n);
-		array_append(&c->text, text);
+			return sqlerr_set(c->e, "54000", "generate_series returns at most %d rows: join two shorter series",
+			                  SERIES_MAX);
+		array_append(&c->text, digits_signed_before(text + sizeof(text) - 1, n, 1));
 		if (ckd_add(&n, n, step))
 			break;
 	}

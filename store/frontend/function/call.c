@@ -1,23 +1,25 @@
 #include "store/frontend/function/call.h"
 
+#include "store/frontend/value/decimal.h"
 #include "store/shim/budget.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-const char *call_text(struct call *c, int i)
+static bool is_canonical_number(const struct dq_value *v, uint32_t oid)
 {
-	return value_text(&c->args[i]);
-}
-
-int64_t call_int(struct call *c, int i)
-{
-	return c->args[i].v.type == DQ_INTEGER ? c->args[i].v.u.i : strtoll(call_text(c, i), NULL, 10);
+	if (v->type == DQ_INTEGER)
+		return sqltype_is_integer(oid) && type_holds(oid, v->u.i);
+	if (v->type == DQ_TEXT)
+		return oid == OID_NUMERIC && decimal_is_canonical(v->u.s.data, v->u.s.len);
+	return v->type == DQ_FLOAT && oid == OID_FLOAT8;
 }
 
 int call_read(struct call *c, int i, uint32_t oid)
 {
+	if (is_canonical_number(&c->args[i].v, oid))
+		return ERR_OK;
 	return value_cast(&c->args[i], oid, &(struct cast){.to = sqltype_of(oid)}, c->e);
 }
 
@@ -86,7 +88,7 @@ void call_export(sqlite3_context *ctx, int rc, const struct value *v, const stru
 	} else if (v->v.type == DQ_FLOAT) {
 		sqlite3_result_double(ctx, v->v.u.f);
 	} else if (v->v.type == DQ_TEXT) {
-		sqlite3_result_text64(ctx, v->v.u.s.data, v->v.u.s.len, SQLITE_TRANSIENT, SQLITE_UTF8);
+		sqlite3_result_text64(ctx, v->v.u.s.data, v->v.u.s.len, SQLITE_TRANSIENT, SQLITE_UTF8_ZT);
 	} else if (v->v.type == DQ_BLOB) {
 		sqlite3_result_blob64(ctx, v->v.u.s.data, v->v.u.s.len, SQLITE_TRANSIENT);
 	}

@@ -6,6 +6,7 @@
 
 #include "store/frontend/value/value.h"
 
+#include <stdlib.h>
 #include <sqlite3.h>
 
 #define CALL_RESULT_MAX_BYTES (64 * 1024 * 1024)
@@ -36,8 +37,15 @@ extern const struct function fit_public; /* its name has no prefix */
 
 int aggregate_register(sqlite3 *db);
 
-const char *call_text(struct call *c, int i);
-int64_t call_int(struct call *c, int i);
+static inline const char *call_text(struct call *c, int i)
+{
+	return c->args[i].v.type == DQ_TEXT ? c->args[i].v.u.s.data : value_text(&c->args[i]);
+}
+
+static inline int64_t call_int(struct call *c, int i)
+{
+	return c->args[i].v.type == DQ_INTEGER ? c->args[i].v.u.i : strtoll(call_text(c, i), nullptr, 10);
+}
 
 /* Convert argument i to the canonical form of the type. */
 [[nodiscard]] int call_read(struct call *c, int i, uint32_t oid);

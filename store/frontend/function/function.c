@@ -17,10 +17,12 @@
 
 static bool has_valid_modifier(struct sqltype type)
 {
-	uint32_t oid = array_element(type.oid) != 0 ? array_element(type.oid) : type.oid;
+	uint32_t oid = type.oid;
 
 	if (type.precision < 0)
 		return true;
+	if (oid != OID_NUMERIC && array_element(oid) != 0)
+		oid = array_element(oid);
 	if (sqltype_is_string(oid))
 		return type.precision <= CALL_RESULT_MAX_BYTES / 4;
 	if (oid == OID_NUMERIC)
@@ -66,13 +68,19 @@ static int normalize(struct call *c)
 	return call_return_arg(c, 0);
 }
 
+static void free_definition_cb(void *type)
+{
+	json_decref(type);
+}
+
 /* enum(value, type, its definition) */
 static int check_enum(struct call *c)
 {
-	json_t *type = json_loads(call_text(c, 2), 0, NULL);
+	json_t *parsed = sqlite3_get_auxdata(c->ctx, 2), *type = parsed != NULL ? parsed : json_loads(call_text(c, 2), 0, NULL);
 	int rc = input_check_enum(&c->args[0], (uint32_t)call_int(c, 1), type, c->e);
 
-	json_decref(type);
+	if (parsed == NULL)
+		sqlite3_set_auxdata(c->ctx, 2, type, free_definition_cb);
 	return rc != ERR_OK ? rc : call_return_arg(c, 0);
 }
 
@@ -198,7 +206,8 @@ static void scalar_cb(sqlite3_context *ctx, int count, sqlite3_value **values)
 	if (c.args != few)
 		mem_free(c.args);
 	value_done(&c.result);
-	buf_done(&c.text);
+	if (c.text.data != NULL)
+		buf_done(&c.text);
 }
 
 /* A collation cannot fail, and a comparison that ended early could misplace a row in an index. */

@@ -4,6 +4,7 @@
 #include "store/frontend/value/array_text.h"
 #include "store/frontend/value/datetime.h"
 #include "store/frontend/value/json_text.h"
+#include "store/frontend/value/text_set.h"
 #include "store/shim/budget.h"
 
 #include <math.h>
@@ -18,16 +19,6 @@ static int get_document(struct call *c, int i, struct json_span *ret)
 static bool is_container(struct json_span v)
 {
 	return v.at[0] == '{' || v.at[0] == '[';
-}
-
-static bool is_string(struct json_span v, const char *text)
-{
-	struct sqlerr ignored;
-	struct buf own = {0};
-	bool is_same = v.at[0] == '"' && json_text_unquote(v, &own, &ignored) == ERR_OK && strcmp(own.data, text) == 0;
-
-	buf_done(&own);
-	return is_same;
 }
 
 static int64_t count_members(struct json_span v)
@@ -47,7 +38,7 @@ static struct json_span find_key(struct json_span v, const char *key)
 	struct json_member m = {0};
 
 	while (v.at[0] == '{' && json_text_next(v, &m))
-		found = is_string(m.key, key) ? m.value : found;
+		found = json_text_is_string(m.key, key) ? m.value : found;
 	return found;
 }
 
@@ -76,10 +67,15 @@ static struct json_span find_step(struct json_span v, const char *step)
 	return v.at[0] == '[' && read_index(step, &index) ? find_index(v, index) : find_key(v, step);
 }
 
+static bool is_null(struct json_span v, bool is_text)
+{
+	return v.at == NULL || (is_text && v.at[0] == 'n');
+}
+
 /* As text, a string loses its quotes and null is NULL: nothing is appended. */
 static int put_member(struct json_span v, bool is_text, struct buf *out, struct sqlerr *e)
 {
-	if (v.at == NULL || (is_text && v.at[0] == 'n'))
+	if (is_null(v, is_text))
 		return ERR_OK;
 	if (is_text && v.at[0] == '"')
 		return json_text_unquote(v, out, e);
@@ -92,12 +88,14 @@ static int get(struct call *c)
 {
 	struct json_span v;
 
-	if (get_document(c, 0, &v) != ERR_OK)
+	if (c->args[1].v.type != DQ_INTEGER) {
+		if (json_text_find(call_text(c, 0), call_text(c, 1), &v, c->e) != ERR_OK)
+			return ERR_SQL;
+	} else if (get_document(c, 0, &v) != ERR_OK) {
 		return ERR_SQL;
-	if (c->args[1].v.type != DQ_INTEGER)
-		v = find_key(v, call_text(c, 1));
-	else if (is_container(v) || call_int(c, 3) == 0 || call_int(c, 1) < -1 || call_int(c, 1) > 0)
+	} else if (is_container(v) || call_int(c, 3) == 0 || call_int(c, 1) < -1 || call_int(c, 1) > 0) {
 		v = find_index(v, call_int(c, 1));
+	}
 	return put_member(v, call_int(c, 2) != 0, &c->text, c->e);
 }
 
@@ -107,10 +105,13 @@ static int get_path(struct call *c)
 	struct array_items path;
 	struct json_span v = {0};
 	int rc = array_split(call_text(c, 1), &path, c->e);
-	size_t i;
+	size_t i = 0;
 
-	rc = rc == ERR_OK ? get_document(c, 0, &v) : rc;
-	for (i = 0; v.at != NULL && i < path.count; i++)
+	if (rc == ERR_OK && path.count > 0 && path.items[0] != NULL && call_text(c, 0)[0] == '{')
+		rc = json_text_find(call_text(c, 0), path.items[i++], &v, c->e);
+	else if (rc == ERR_OK)
+		rc = get_document(c, 0, &v);
+	for (; v.at != NULL && i < path.count; i++)
 		v = path.items[i] != NULL ? find_step(v, path.items[i]) : (struct json_span){0};
 	array_items_done(&path);
 	return rc == ERR_OK ? put_member(v, call_int(c, 2) != 0, &c->text, c->e) : rc;
@@ -123,26 +124,54 @@ static bool is_equal(struct json_span a, struct json_span b)
 	return value_compare(OID_JSONB, &x, &y) == 0;
 }
 
-static bool contains(struct call *c, struct json_span a, struct json_span b);
+static bool contains(struct json_span a, struct json_span b);
 
-static bool has_member(struct call *c, struct json_span a, const struct json_member *wanted)
+static bool matches(struct json_span of, const struct json_member *m, const struct json_member *wanted)
 {
-	struct json_member m = {0};
+	return (of.at[0] == '[' || is_equal(m->key, wanted->key)) && contains(m->value, wanted->value);
+}
 
-	while (json_text_next(a, &m))
-		if ((a.at[0] == '[' || is_equal(m.key, wanted->key)) && contains(c, m.value, wanted->value))
+/* The search begins behind the last match, and wraps around. Keys are sorted, so all searches together take one pass. */
+static bool has_member(struct json_span a, const struct json_member *wanted, struct json_member *last)
+{
+	const char *start = last->value.at;
+
+	while (json_text_next(a, last))
+		if (matches(a, last, wanted))
+			return true;
+	for (*last = (struct json_member){}; start != NULL && json_text_next(a, last) && last->value.at <= start;)
+		if (matches(a, last, wanted))
 			return true;
 	return false;
 }
 
-static bool contains(struct call *c, struct json_span a, struct json_span b)
+static bool has_all_scalars(struct json_span a, struct json_span b)
 {
-	struct json_member wanted = {0};
+	struct text_set wanted = {.oid = OID_JSONB};
+	bool has_all;
 
-	if (!is_container(a) || a.at[0] != b.at[0])
-		return !is_container(a) && is_equal(a, b);
+	for (struct json_member m = {}; json_text_next(b, &m);)
+		if (!is_container(m.value))
+			text_set_add(&wanted, m.value.at, m.value.len);
+	text_set_sort(&wanted);
+	for (struct json_member m = {}; wanted.marked_count < wanted.count && json_text_next(a, &m);)
+		if (!is_container(m.value))
+			(void)text_set_mark(&wanted, m.value.at, m.value.len);
+	has_all = wanted.marked_count == wanted.count;
+	text_set_done(&wanted);
+	return has_all;
+}
+
+static bool contains(struct json_span a, struct json_span b)
+{
+	struct json_member wanted = {}, last = {};
+
+	if (!is_container(a) && !is_container(b))
+		return is_equal(a, b);
+	if (a.at[0] != b.at[0] || (a.at[0] == '[' && !has_all_scalars(a, b)))
+		return false;
 	while (json_text_next(b, &wanted))
-		if (!has_member(c, a, &wanted))
+		if ((a.at[0] == '{' || is_container(wanted.value)) && !has_member(a, &wanted, &last))
 			return false;
 	return true;
 }
@@ -154,34 +183,67 @@ static int contains_document(struct call *c)
 
 	if (get_document(c, 0, &a) != ERR_OK || get_document(c, 1, &scalar.value) != ERR_OK)
 		return ERR_SQL;
-	return call_return_int(c, a.at[0] == '[' && !is_container(scalar.value) ? has_member(c, a, &scalar)
-	                                                                        : contains(c, a, scalar.value));
+	if (a.at[0] == '[' && !is_container(scalar.value))
+		return call_return_int(c, has_member(a, &scalar, &(struct json_member){}));
+	return call_return_int(c, contains(a, scalar.value));
 }
 
-static bool has_key(struct json_span v, const char *key)
-{
-	struct json_member m = {0};
+/* The elements of a text[] other than NULL. */
+struct keys {
+	struct array_items items;
+	struct text_set set;
+};
 
-	while (json_text_next(v, &m))
-		if (is_string(v.at[0] == '{' ? m.key : m.value, key))
-			return true;
-	return is_string(v, key);
+static int read_keys(struct call *c, int arg, struct keys *ret)
+{
+	int rc = array_split(call_text(c, arg), &ret->items, c->e);
+
+	ret->set = (struct text_set){.oid = OID_TEXT};
+	for (size_t i = 0; i < ret->items.count && !budget_is_spent(); i++)
+		if (ret->items.items[i] != NULL)
+			text_set_add(&ret->set, ret->items.items[i], strlen(ret->items.items[i]));
+	text_set_sort(&ret->set);
+	return rc;
+}
+
+static void keys_done(struct keys *keys)
+{
+	text_set_done(&keys->set);
+	array_items_done(&keys->items);
+}
+
+/* Returns whether the value is a string among the keys. */
+static bool mark_key(struct keys *keys, struct json_span v)
+{
+	struct sqlerr ignored;
+	struct buf text = {};
+	bool is_key;
+
+	if (v.at[0] != '"' || memchr(v.at, '\\', v.len) == NULL)
+		return v.at[0] == '"' && text_set_mark(&keys->set, v.at + 1, v.len - 2);
+	is_key = json_text_unquote(v, &text, &ignored) == ERR_OK && text_set_mark(&keys->set, text.data, text.len);
+	buf_done(&text);
+	return is_key;
 }
 
 /* json_exists(document, text[], needs all) */
 static int exists(struct call *c)
 {
-	bool needs_all = call_int(c, 2) != 0, result = needs_all;
-	struct array_items keys;
+	struct keys keys;
 	struct json_span v;
-	int rc = array_split(call_text(c, 1), &keys, c->e);
-	size_t i;
+	int rc = read_keys(c, 1, &keys);
+	size_t enough = call_int(c, 2) != 0 ? keys.set.count : 1;
 
-	rc = rc == ERR_OK ? get_document(c, 0, &v) : rc;
-	for (i = 0; rc == ERR_OK && result == needs_all && i < keys.count && !budget_is_spent(); i++)
-		result = keys.items[i] != NULL ? has_key(v, keys.items[i]) : result;
-	array_items_done(&keys);
-	return rc == ERR_OK ? call_return_int(c, result) : rc;
+	if (rc == ERR_OK)
+		rc = get_document(c, 0, &v);
+	if (rc == ERR_OK) {
+		(void)mark_key(&keys, v);
+		for (struct json_member m = {}; keys.set.marked_count < enough && json_text_next(v, &m);)
+			(void)mark_key(&keys, v.at[0] == '{' ? m.key : m.value);
+		value_set_int(&c->result, keys.set.marked_count >= enough);
+	}
+	keys_done(&keys);
+	return rc;
 }
 
 /* --- new documents --- */
@@ -189,9 +251,9 @@ static int exists(struct call *c)
 /* out holds the opening bracket and the members so far. */
 static void add_member(struct buf *out, const struct json_member *m)
 {
-	buf_puts(out, out->len > 1 ? "," : "");
+	buf_add(out, ", ", out->len > 1 ? 2 : 0);
 	buf_add(out, m->key.at, m->key.len);
-	buf_puts(out, m->key.len > 0 ? ":" : "");
+	buf_add(out, ": ", m->key.len > 0 ? 2 : 0);
 	buf_add(out, m->value.at, m->value.len);
 }
 
@@ -230,7 +292,7 @@ static int concatenate(struct call *c)
 static int delete_members(struct call *c)
 {
 	bool is_index = c->args[1].v.type == DQ_INTEGER;
-	struct array_items keys = {0};
+	struct keys keys = {};
 	struct json_member m = {0};
 	struct json_span v;
 	const char *at_index;
@@ -242,16 +304,11 @@ static int delete_members(struct call *c)
 		return sqlerr_set(c->e, "22023", "cannot delete from %s",
 		                  is_container(v) ? "object using integer index" : "scalar");
 	at_index = is_index ? find_index(v, call_int(c, 1)).at : NULL;
-	rc = is_index ? ERR_OK : array_split(call_text(c, 1), &keys, c->e);
-	for (buf_add(&c->text, v.at, 1); json_text_next(v, &m);) {
-		bool is_deleted = m.value.at == at_index;
-
-		for (size_t i = 0; i < keys.count && !is_deleted && !budget_is_spent(); i++)
-			is_deleted = keys.items[i] != NULL && is_string(v.at[0] == '{' ? m.key : m.value, keys.items[i]);
-		if (!is_deleted)
+	rc = is_index ? ERR_OK : read_keys(c, 1, &keys);
+	for (buf_add(&c->text, v.at, 1); json_text_next(v, &m);)
+		if (m.value.at != at_index && !mark_key(&keys, v.at[0] == '{' ? m.key : m.value))
 			add_member(&c->text, &m);
-	}
-	array_items_done(&keys);
+	keys_done(&keys);
 	return rc == ERR_OK ? close_container(c) : rc;
 }
 
@@ -336,18 +393,21 @@ static int type_of(struct call *c)
 static int list_members(struct call *c)
 {
 	struct json_member m = {0};
+	struct buf item = {0};
 	struct json_span v;
 	int rc = get_document(c, 0, &v);
 
 	if (rc == ERR_OK && v.at[0] != call_text(c, 1)[0])
 		return sqlerr_set(c->e, "22023", "the JSON value is not an %s", call_text(c, 1)[0] == '[' ? "array" : "object");
 	while (rc == ERR_OK && json_text_next(v, &m)) {
-		struct buf item = {0};
+		struct json_span member = call_int(c, 2) == 0 ? m.key : m.value;
+		bool is_text = call_int(c, 2) != 1;
 
-		rc = put_member(call_int(c, 2) == 0 ? m.key : m.value, call_int(c, 2) != 1, &item, c->e);
-		array_append(&c->text, item.data);
-		buf_done(&item);
+		buf_clear(&item);
+		rc = put_member(member, is_text, &item, c->e);
+		array_append(&c->text, is_null(member, is_text) ? NULL : item.data);
 	}
+	buf_done(&item);
 	array_finish(&c->text, &c->result);
 	return rc;
 }
@@ -355,6 +415,7 @@ static int list_members(struct call *c)
 static int put_scalar(struct call *c, struct value *v, uint32_t oid, const struct zone *zone)
 {
 	bool is_bare = sqltype_is_json(oid) || oid == OID_BOOL || (type_is_number(oid) && oid != OID_OID);
+	size_t start = c->text.len;
 	struct buf text = {0};
 	int64_t us;
 
@@ -362,18 +423,17 @@ static int put_scalar(struct call *c, struct value *v, uint32_t oid, const struc
 	if (oid == OID_TIMESTAMPTZ && datetime_get(oid, &v->v, &us, c->e) == ERR_OK) {
 		datetime_put_zoned(&text, us, zone, true);
 		value_take_text(v, &text);
-	} else if (!sqltype_is_string(oid) && oid != OID_INET &&
+	} else if (!sqltype_is_string(oid) && oid != OID_INET && !(v->v.type == DQ_INTEGER && sqltype_is_integer(oid)) &&
 	           value_cast(v, oid, &(struct cast){.to = sqltype_of(OID_TEXT), .zone = *zone}, c->e) != ERR_OK) {
 		return ERR_SQL;
 	}
-	buf_puts(&text, value_text(v));
-	if (oid == OID_TIMESTAMP && text.len > 10 && text.data[10] == ' ')
-		text.data[10] = 'T';
-	if (is_bare)
-		buf_puts(&c->text, text.data);
-	else
-		json_text_quote(text.data, text.len, &c->text);
-	buf_done(&text);
+	if (is_bare) {
+		buf_puts(&c->text, value_text(v));
+		return ERR_OK;
+	}
+	json_text_quote(value_text(v), strlen(value_text(v)), &c->text);
+	if (oid == OID_TIMESTAMP && c->text.len > start + 11 && c->text.data[start + 11] == ' ')
+		c->text.data[start + 11] = 'T';
 	return ERR_OK;
 }
 
@@ -394,9 +454,15 @@ static int to_json(struct call *c)
 	rc = array_split(call_text(c, 0), &a, c->e);
 	buf_puts(&c->text, "[");
 	for (i = 0; rc == ERR_OK && i < a.count && !budget_is_spent(); i++) {
-		buf_printf(&c->text, "%s%s", i > 0 ? "," : "", a.items[i] == NULL ? "null" : "");
-		if (a.items[i] == NULL)
+		buf_add(&c->text, ",", i > 0);
+		if (a.items[i] == NULL) {
+			buf_puts(&c->text, "null");
 			continue;
+		}
+		if (element == OID_TEXT) {
+			json_text_quote(a.items[i], strlen(a.items[i]), &c->text);
+			continue;
+		}
 		value_set_text(&item, a.items[i], strlen(a.items[i]));
 		rc = value_cast(&item, OID_UNKNOWN, &(struct cast){.to = sqltype_of(element)}, c->e);
 		rc = rc == ERR_OK ? put_scalar(c, &item, element, &zone) : rc;
@@ -421,11 +487,15 @@ static int build(struct call *c)
 	for (i = 1; i < c->count && !budget_is_spent(); i++) {
 		const char *text = c->args[i].v.type != DQ_NULL ? call_text(c, i) : "null";
 		bool is_key = is_object && i % 2 == 1;
-		const char *quote = is_key && text[0] != '"' ? "\"" : "";
+		bool needs_quotes = is_key && text[0] != '"';
 
 		if (is_key && strchr("n[{", text[0]) != NULL)
 			return sqlerr_set(c->e, "22023", "the key of an object must be a scalar, and not null");
-		buf_printf(&c->text, "%s%s%s%s", i == 1 ? "" : is_object && !is_key ? " : " : ", ", quote, text, quote);
+		if (i > 1)
+			buf_puts(&c->text, is_object && !is_key ? " : " : ", ");
+		buf_add(&c->text, "\"", needs_quotes);
+		buf_puts(&c->text, text);
+		buf_add(&c->text, "\"", needs_quotes);
 	}
 	buf_puts(&c->text, is_object ? "}" : "]");
 	return ERR_OK;

@@ -8,6 +8,14 @@
 
 #define STEPS_PER_LOOK 65536
 
+/* Where the pattern behind a % can match next. */
+static const char *next_candidate(const char *s, const char *pattern)
+{
+	if (*pattern == '%' || *pattern == '_' || *pattern == '\\' || (*pattern & 0xc0) == 0x80)
+		return s;
+	return strchrnul(s, *pattern);
+}
+
 /* After a mismatch only the last % needs another try, so the time is at most the product of the lengths. */
 static int match_like(struct call *c, const char *s, const char *pattern)
 {
@@ -20,7 +28,9 @@ static int match_like(struct call *c, const char *s, const char *pattern)
 			return ERR_OK;
 		if (*pattern == '%') {
 			retry_pattern = ++pattern;
-			retry_s = s;
+			if (*pattern == '\0')
+				return call_return_int(c, true);
+			s = retry_s = next_candidate(s, pattern);
 		} else if (*pattern == '_') {
 			pattern++;
 			s = str_skip_chars(s, 1);
@@ -29,7 +39,7 @@ static int match_like(struct call *c, const char *s, const char *pattern)
 			s++;
 		} else if (retry_pattern != NULL) {
 			pattern = retry_pattern;
-			s = retry_s = str_skip_chars(retry_s, 1);
+			s = retry_s = next_candidate(str_skip_chars(retry_s, 1), pattern);
 		} else {
 			return call_return_int(c, false);
 		}

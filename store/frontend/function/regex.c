@@ -7,7 +7,6 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <ctype.h>
 #include <pcre2.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,18 +15,20 @@
 #define STATES_MAX        2000 /* the match limit: partial matches that are followed at the same time */
 #define INTS_PER_STATE    6
 
-/* PCRE2's DFA matcher starts over at each position. This prefix makes it one pass, with a callout for each character. */
-#define ONE_PASS "(?:(?C).)*"
-#define OPTIONS                                                                                                                \
-	(PCRE2_UTF | PCRE2_UCP | PCRE2_DOTALL | PCRE2_DOLLAR_ENDONLY | PCRE2_ANCHORED | PCRE2_NO_AUTO_CAPTURE |                \
-	 PCRE2_NO_AUTO_POSSESS)
+/* Backtracking is much faster than the DFA matcher, but can take exponential time. It gets this many steps at each position,
+ * or a share of the total in a short text. */
+#define STEPS_PER_POSITION 100
+#define STEPS_TOTAL        100000
+#define BACKTRACK_MAX_KB   512
+
+#define OPTIONS (PCRE2_UTF | PCRE2_UCP | PCRE2_DOTALL | PCRE2_DOLLAR_ENDONLY | PCRE2_NO_AUTO_CAPTURE | PCRE2_NO_AUTO_POSSESS)
 
 struct regex {
-	pcre2_code *code;
+	pcre2_code *backtracking, *dfa; /* the second is compiled when the first has given up */
 	pcre2_match_data *data;
-	pcre2_match_context *context;
+	pcre2_match_context *limited, *unlimited;
 	bool ignores_case;
-	int workspace[STATES_MAX * INTS_PER_STATE];
+	int *workspace;
 };
 
 /* --- from PostgreSQL's syntax to PCRE2's. Each function returns the end of its part, or NULL if it is not supported. --- */
@@ -82,8 +83,8 @@ static const char *put_bracket(const char *s, bool ignores_case, struct buf *out
 	return s != NULL ? s + 1 : NULL;
 }
 
-/* The matcher counts the repetitions of a bare atom, so that its states never merge. It does not count those of a group. */
-static const char *put_atom(const char *s, bool ignores_case, struct buf *out)
+/* The DFA matcher counts the repetitions of a bare atom, so that its states never merge. It does not count those of a group. */
+static const char *put_atom(const char *s, bool ignores_case, bool is_dfa, struct buf *out)
 {
 	struct buf atom = {0};
 
@@ -95,7 +96,7 @@ static const char *put_atom(const char *s, bool ignores_case, struct buf *out)
 		buf_add(&atom, s, (size_t)(str_skip_chars(s, 1) - s));
 		s += atom.len;
 	}
-	if (s != NULL && (*s == '+' || (*s == '{' && strncmp(s + 1 + strspn(s + 1, "0123456789"), ",}", 2) == 0)))
+	if (s != NULL && is_dfa && (*s == '+' || (*s == '{' && strncmp(s + 1 + strspn(s + 1, "0123456789"), ",}", 2) == 0)))
 		buf_printf(out, "(%s)", atom.data);
 	else if (s != NULL)
 		buf_puts(out, atom.data);
@@ -121,14 +122,15 @@ static const char *put_quantifier(const char *s, struct buf *out)
 	return end + (*end == '?');
 }
 
-static bool convert(const char *s, bool ignores_case, struct buf *out)
+/* The DFA matcher starts over at each position. Its prefix makes it one pass. Both have a callout for each position. */
+static bool convert(const char *s, bool ignores_case, bool is_dfa, struct buf *out)
 {
 	bool may_repeat = true; /* at the beginning, PCRE2 reports the error */
 	int depth = 0;
 
 	if (strlen(s) > PATTERN_MAX_BYTES)
 		return false;
-	buf_puts(out, ONE_PASS "(?:");
+	buf_puts(out, is_dfa ? "(?:(?C).)*(?:" : "(?C)(?:");
 	while (s != NULL && *s != '\0' && depth >= 0) {
 		if (strchr("*+?{", *s) != NULL) {
 			s = may_repeat ? put_quantifier(s, out) : NULL;
@@ -139,7 +141,7 @@ static bool convert(const char *s, bool ignores_case, struct buf *out)
 			buf_add(out, s, 1);
 			s += strncmp(s, "(?:", 3) == 0 ? 3 : 1;
 		} else {
-			s = put_atom(s, ignores_case, out);
+			s = put_atom(s, ignores_case, is_dfa, out);
 			may_repeat = true;
 		}
 	}
@@ -153,9 +155,12 @@ static void regex_free(void *arg)
 {
 	struct regex *r = arg;
 
-	pcre2_code_free(r->code);
+	pcre2_code_free(r->backtracking);
+	pcre2_code_free(r->dfa);
 	pcre2_match_data_free(r->data);
-	pcre2_match_context_free(r->context);
+	pcre2_match_context_free(r->limited);
+	pcre2_match_context_free(r->unlimited);
+	mem_free(r->workspace);
 	mem_free(r);
 }
 
@@ -169,40 +174,58 @@ static int too_complex(const char *pattern, struct sqlerr *e)
 	return sqlerr_set(e, "54000", "the regular expression \"%.64s\" is too complex: use smaller bounds", pattern);
 }
 
-static int compile(struct regex *r, const struct regex_search *search, struct sqlerr *e)
+static int compile(const struct regex_search *search, bool is_dfa, pcre2_code **ret, struct sqlerr *e)
 {
+	uint32_t options = OPTIONS | (is_dfa ? PCRE2_ANCHORED : 0) | (search->ignores_case ? PCRE2_CASELESS : 0);
 	struct buf text = {0};
 	PCRE2_SIZE offset;
 	int code;
 
-	if (!convert(search->pattern, search->ignores_case, &text)) {
+	if (!convert(search->pattern, search->ignores_case, is_dfa, &text)) {
 		buf_done(&text);
 		sqlerr_set(e, "0A000", "the regular expression \"%.64s\" is not supported", search->pattern);
 		sqlerr_hint(e, "Use POSIX extended syntax with \\d, \\s and \\w, in at most %d bytes.", PATTERN_MAX_BYTES);
 		return ERR_SQL;
 	}
-	r->ignores_case = search->ignores_case;
-	r->code = pcre2_compile((PCRE2_SPTR)text.data, text.len, OPTIONS | (r->ignores_case ? PCRE2_CASELESS : 0), &code,
-	                        &offset, NULL);
+	*ret = pcre2_compile((PCRE2_SPTR)text.data, text.len, options, &code, &offset, NULL);
 	buf_done(&text);
-	if (r->code == NULL && code == PCRE2_ERROR_PATTERN_TOO_LARGE)
+	if (*ret == NULL && code == PCRE2_ERROR_PATTERN_TOO_LARGE)
 		return too_complex(search->pattern, e);
-	if (r->code == NULL)
+	if (*ret == NULL)
 		return sqlerr_set(e, "2201B", "invalid regular expression: \"%.64s\"", search->pattern);
-	r->data = pcre2_match_data_create(1, NULL);
-	r->context = pcre2_match_context_create(NULL);
-	if (r->data == NULL || r->context == NULL)
-		return sqlerr_set(e, "53200", "out of memory for a regular expression");
 	return ERR_OK;
+}
+
+static int prepare(struct regex *r, const struct regex_search *search, struct sqlerr *e)
+{
+	r->ignores_case = search->ignores_case;
+	r->data = pcre2_match_data_create(1, NULL);
+	r->limited = pcre2_match_context_create(NULL);
+	r->unlimited = pcre2_match_context_create(NULL);
+	if (r->data == NULL || r->limited == NULL || r->unlimited == NULL)
+		return sqlerr_set(e, "53200", "out of memory for a regular expression");
+	pcre2_set_callout(r->limited, callout_cb, NULL);
+	pcre2_set_callout(r->unlimited, callout_cb, NULL);
+	pcre2_set_heap_limit(r->limited, BACKTRACK_MAX_KB);
+	return compile(search, false, &r->backtracking, e);
 }
 
 static int run(struct regex *r, const struct regex_search *search, bool *ret, struct sqlerr *e)
 {
+	PCRE2_SPTR text = (PCRE2_SPTR)search->text;
+	size_t len = strlen(search->text);
 	int rc;
 
-	pcre2_set_callout(r->context, callout_cb, NULL);
-	rc = pcre2_dfa_match(r->code, (PCRE2_SPTR)search->text, PCRE2_ZERO_TERMINATED, 0, PCRE2_DFA_SHORTEST, r->data,
-	                     r->context, r->workspace, countof(r->workspace));
+	pcre2_set_match_limit(r->limited, STEPS_PER_POSITION + (uint32_t)(STEPS_TOTAL / (len + 1)));
+	rc = pcre2_match(r->backtracking, text, len, 0, 0, r->data, r->limited);
+	if (rc == PCRE2_ERROR_MATCHLIMIT || rc == PCRE2_ERROR_HEAPLIMIT) {
+		if (r->dfa == NULL && compile(search, true, &r->dfa, e) != ERR_OK)
+			return ERR_SQL;
+		if (r->workspace == NULL)
+			r->workspace = mem_alloc(STATES_MAX * INTS_PER_STATE * sizeof(*r->workspace));
+		rc = pcre2_dfa_match(r->dfa, text, len, 0, PCRE2_DFA_SHORTEST, r->data, r->unlimited, r->workspace,
+		                     STATES_MAX * INTS_PER_STATE);
+	}
 	if (rc == PCRE2_ERROR_CALLOUT)
 		return sqlerr_set(e, "57014", "interrupted");
 	if (rc <= PCRE2_ERROR_UTF8_ERR1 && rc >= PCRE2_ERROR_UTF8_ERR21)
@@ -221,7 +244,7 @@ int regex_match(sqlite3_context *ctx, const struct regex_search *search, bool *r
 	if (r != NULL && r->ignores_case == search->ignores_case)
 		return run(r, search, ret, e);
 	r = mem_alloc(sizeof(*r));
-	if (compile(r, search, e) != ERR_OK) {
+	if (prepare(r, search, e) != ERR_OK) {
 		regex_free(r);
 		return ERR_SQL;
 	}

@@ -9,7 +9,27 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <pthread.h>
 #include <unistr.h>
+
+/* Append the ASCII characters at s in the given case. Returns their end. */
+static const char *put_ascii(struct buf *out, const char *s, bool is_upper)
+{
+	char first = is_upper ? 'a' : 'A', *to;
+	size_t len = 0;
+
+	while (s[len] != '\0' && (s[len] & 0x80) == 0)
+		len++;
+	if (len > 0 && (s[len] & 0xc0) == 0x80) /* a stray continuation byte belongs to the character before it */
+		len--;
+	if (len == 0)
+		return s;
+	buf_add(out, s, len);
+	to = out->data + out->len - len;
+	for (size_t i = 0; i < len; i++)
+		to[i] ^= (unsigned char)(to[i] - first) < 26 ? 0x20 : 0;
+	return s + len;
+}
 
 /* case(text, is upper): one character for one, so ß stays. Invalid UTF-8 is copied. */
 static int change_case(struct call *c)
@@ -21,6 +41,9 @@ static int change_case(struct call *c)
 		uint8_t bytes[4];
 		ucs4_t code;
 
+		next = put_ascii(&c->text, s, is_upper);
+		if (next > s)
+			continue;
 		next = str_skip_chars(s, 1);
 		if (u8_mbtoucr(&code, (const uint8_t *)s, (size_t)(next - s)) != next - s) {
 			buf_add(&c->text, s, (size_t)(next - s));
@@ -58,25 +81,41 @@ static int take_end(struct call *c)
 	return return_chars(c, call_int(c, 2) != 0 ? len - count : 0, count);
 }
 
+/* The text is not empty. */
+static void put_repeated(struct buf *out, const char *text, int64_t count)
+{
+	size_t len = strlen(text);
+	char block[256], *end = block;
+	int64_t per_block = count < (int64_t)(sizeof(block) / len) ? count : (int64_t)(sizeof(block) / len);
+
+	for (int64_t i = 0; i < per_block; i++)
+		end = mempcpy(end, text, len);
+	for (; per_block > 0 && count >= per_block; count -= per_block)
+		buf_add(out, block, (size_t)(end - block));
+	for (; count > 0; count--)
+		buf_add(out, text, len);
+}
+
 /* pad(text, length, fill, is right) */
 static int pad(struct call *c)
 {
-	const char *text = call_text(c, 0), *fill = call_text(c, 2), *at = fill;
-	int64_t missing = call_int(c, 1) - str_count_chars(text);
+	const char *text = call_text(c, 0), *fill = call_text(c, 2);
+	int64_t missing = call_int(c, 1) - str_count_chars(text), rounds;
 
 	if (missing <= 0 || fill[0] == '\0')
 		return return_chars(c, 0, call_int(c, 1));
 	if (missing > CALL_RESULT_MAX_BYTES / 4)
 		return call_too_large(c);
+	rounds = missing / str_count_chars(fill);
+	if (rounds > 0 && strlen(fill) > (size_t)(CALL_RESULT_MAX_BYTES / rounds))
+		return call_too_large(c);
 	buf_puts(&c->text, call_int(c, 3) != 0 ? text : "");
-	for (; missing > 0 && c->text.len < CALL_RESULT_MAX_BYTES && !budget_is_spent(); missing--) {
-		const char *next = str_skip_chars(at, 1);
-
-		buf_add(&c->text, at, (size_t)(next - at));
-		at = *next != '\0' ? next : fill;
-	}
+	put_repeated(&c->text, fill, rounds);
+	buf_add(&c->text, fill, (size_t)(str_skip_chars(fill, missing % str_count_chars(fill)) - fill));
+	if (c->text.len > CALL_RESULT_MAX_BYTES)
+		return call_too_large(c);
 	buf_puts(&c->text, call_int(c, 3) != 0 ? "" : text);
-	return missing > 0 ? call_too_large(c) : ERR_OK;
+	return ERR_OK;
 }
 
 static int repeat(struct call *c)
@@ -86,8 +125,9 @@ static int repeat(struct call *c)
 
 	if (count > 0 && strlen(text) > (size_t)(CALL_RESULT_MAX_BYTES / count))
 		return call_too_large(c);
-	for (buf_puts(&c->text, ""); count > 0 && !budget_is_spent(); count--)
-		buf_puts(&c->text, text);
+	buf_puts(&c->text, "");
+	if (count > 0)
+		put_repeated(&c->text, text, count);
 	return ERR_OK;
 }
 
@@ -97,9 +137,9 @@ static int reverse(struct call *c)
 	size_t at = strlen(text);
 
 	for (buf_puts(&c->text, text); *text != '\0'; text = next) {
-		next = str_skip_chars(text, 1);
-		at -= (size_t)(next - text);
-		memcpy(c->text.data + at, text, (size_t)(next - text));
+		next = (text[1] & 0xc0) == 0x80 ? str_skip_chars(text, 1) : text + 1;
+		for (const char *byte = next; byte > text;)
+			c->text.data[--at] = *--byte;
 	}
 	return ERR_OK;
 }
@@ -138,13 +178,23 @@ static int concat(struct call *c)
 	return ERR_OK;
 }
 
+static EVP_MD *md5_method;
+
+/* With EVP_md5(), OpenSSL would search its providers for each row. */
+static void fetch_md5_cb(void)
+{
+	md5_method = EVP_MD_fetch(nullptr, "MD5", nullptr);
+}
+
 static int md5(struct call *c)
 {
 	const char *text = call_text(c, 0);
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	unsigned char digest[EVP_MAX_MD_SIZE];
 	char hex[33];
 
-	if (EVP_Digest(text, c->args[0].v.u.s.len, digest, NULL, EVP_md5(), NULL) != 1)
+	pthread_once(&once, fetch_md5_cb);
+	if (md5_method == nullptr || EVP_Digest(text, c->args[0].v.u.s.len, digest, NULL, md5_method, NULL) != 1)
 		return sqlerr_set(c->e, "0A000", "OpenSSL does not provide MD5 on this node");
 	return call_return_text(c, str_hex(digest, 16, hex), 32);
 }

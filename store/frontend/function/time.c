@@ -4,9 +4,7 @@
 #include "store/frontend/value/decimal.h"
 #include "store/frontend/value/interval.h"
 
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -168,9 +166,9 @@ static int read_field(struct call *c, uint32_t oid, enum field *ret)
 	enum field f;
 
 	for (f = 0; f <= EPOCH; f++) {
-		size_t len = strlen(names[f]);
+		size_t len = (name[0] | 0x20) == names[f][0] ? strlen(names[f]) : 0;
 
-		if (strncasecmp(name, names[f], len) == 0 &&
+		if (len > 0 && strncasecmp(name, names[f], len) == 0 &&
 		    (name[len] == '\0' || (f <= YEAR && f != QUARTER && strcasecmp(name + len, "s") == 0))) {
 			*ret = f;
 			return ERR_OK;
@@ -212,10 +210,8 @@ static int64_t date_field(const struct civil *t, enum field f)
 
 static int return_scaled(struct call *c, int64_t n, int scale)
 {
-	char text[32];
-
-	snprintf(text, sizeof(text), "%" PRId64 "e-%d", n, scale);
-	return decimal_parse(text, &c->text, c->e);
+	decimal_put_integer(&c->text, n, scale);
+	return ERR_OK;
 }
 
 static int return_time_field(struct call *c, int64_t us, enum field f)

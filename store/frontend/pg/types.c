@@ -192,10 +192,9 @@ bool type_is_number(uint32_t oid)
 
 int type_hex_value(char c)
 {
-	static const char hex_digits[] = "0123456789abcdef";
-	const char *p = c != '\0' ? strchr(hex_digits, c >= 'A' && c <= 'F' ? c | 0x20 : c) : NULL;
+	unsigned digit = (unsigned)c - '0', letter = (unsigned)(c | 0x20) - 'a';
 
-	return p != NULL ? (int)(p - hex_digits) : -1;
+	return digit < 10 ? (int)digit : letter < 6 ? (int)letter + 10 : -1;
 }
 
 bool type_read_uuid(const char *s, size_t len, char *ret_bytes)

@@ -1,8 +1,7 @@
 #include "store/frontend/pg/types_time.h"
 
+#include "store/frontend/pg/digits.h"
 #include "store/frontend/pg/types.h"
-
-#include <inttypes.h>
 
 #define FIRST_YEAR    (-4713)
 #define LAST_YEAR     9999
@@ -10,11 +9,6 @@
 #define MARCH_TO_2000 730425 /* from 0000-03-01 to 2000-01-01 */
 
 /* --- the calendar: years begin in March, so that the leap day is the last --- */
-
-int64_t floor_div(int64_t a, int64_t b)
-{
-	return a / b - (a % b < 0);
-}
 
 int64_t calendar_days(int64_t year, int month, int day)
 {
@@ -39,26 +33,32 @@ static bool put_date(struct buf *out, int64_t days)
 {
 	int64_t year;
 	int month, day;
+	char text[] = "-0000-00-00";
 
 	calendar_date(days, &year, &month, &day);
 	if (year < FIRST_YEAR || year > LAST_YEAR)
 		return false;
-	buf_printf(out, "%s%04" PRId64 "-%02d-%02d", year < 0 ? "-" : "", year < 0 ? -year : year, month, day);
+	(void)digits_before(text + 5, digits_magnitude(year), 4);
+	(void)digits_before(text + 8, (uint64_t)month, 2);
+	(void)digits_before(text + 11, (uint64_t)day, 2);
+	buf_puts(out, text + (year >= 0));
 	return true;
 }
 
 /* The fraction as short as it can be. */
 static void put_time(struct buf *out, int64_t us)
 {
-	int64_t seconds = us / SECOND_US;
+	uint64_t seconds = (uint64_t)(us / SECOND_US), fraction = (uint64_t)(us % SECOND_US);
+	char text[] = "00:00:00.000000";
+	size_t len = fraction != 0 ? sizeof(text) - 1 : 8;
 
-	buf_printf(out, "%02d:%02d:%02d", (int)(seconds / 3600), (int)(seconds / 60 % 60), (int)(seconds % 60));
-	if (us % SECOND_US == 0)
-		return;
-	buf_printf(out, ".%06d", (int)(us % SECOND_US));
-	while (out->data[out->len - 1] == '0')
-		out->len--;
-	out->data[out->len] = '\0';
+	(void)digits_before(text + 2, seconds / 3600, 2);
+	(void)digits_before(text + 5, seconds / 60 % 60, 2);
+	(void)digits_before(text + 8, seconds % 60, 2);
+	(void)digits_before(text + 15, fraction, 6);
+	while (fraction != 0 && text[len - 1] == '0')
+		len--;
+	buf_add(out, text, len);
 }
 
 bool time_put_text(struct buf *out, uint32_t oid, int64_t raw)

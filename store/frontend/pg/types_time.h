@@ -17,7 +17,11 @@
 int64_t calendar_days(int64_t year, int month, int day);
 void calendar_date(int64_t days, int64_t *year, int *month, int *day);
 
-int64_t floor_div(int64_t a, int64_t b); /* b > 0 */
+/* b > 0. Inline, so that a constant needs no division. */
+static inline int64_t floor_div(int64_t a, int64_t b)
+{
+	return a / b - (a % b < 0);
+}
 
 /* Append the text for a binary one: "2024-02-29", "12:30:00.5", "2024-02-29 12:30:00", and with "+00:00" for timestamptz, which
  * both SQLite and the clients read (many clients know no "Z"). False: outside the years -4713 to 9999 that SQLite's functions

@@ -7,7 +7,24 @@
 #include <string.h>
 #include <strings.h>
 
-#define BLANKS " \t\r\n\v\f"
+#define BLANKS         " \t\r\n\v\f"
+#define ITEMS_PER_LOOK 64 /* at the budget */
+
+/* The characters for which an element needs quotes, and the terminator. */
+static const bool is_special[256] = {['\0'] = true, ['{'] = true,  ['}'] = true,  [','] = true,  ['"'] = true,  ['\\'] = true,
+                                     [' '] = true,  ['\t'] = true, ['\r'] = true, ['\n'] = true, ['\v'] = true, ['\f'] = true};
+
+static const char *skip_blanks(const char *s)
+{
+	while (*s == ' ' || (*s >= '\t' && *s <= '\r'))
+		s++;
+	return s;
+}
+
+static bool spells_null(const char *item, size_t len)
+{
+	return len == 4 && (item[0] | 0x20) == 'n' && strcasecmp(item, "NULL") == 0;
+}
 
 /* No item is longer than its notation, and a delimiter makes room for its terminator. */
 static void begin(const char *text, struct array_items *a)
@@ -18,8 +35,7 @@ static void begin(const char *text, struct array_items *a)
 
 static void add(struct array_items *a, char *item)
 {
-	if ((a->count & (a->count - 1)) == 0)
-		a->items = mem_resize(a->items, (2 * a->count + 1) * sizeof(*a->items));
+	a->items = mem_grow(a->items, a->count, sizeof(*a->items));
 	a->items[a->count++] = item;
 }
 
@@ -30,11 +46,16 @@ static const char *read_item(const char *s, const char *delimiters, struct array
 	char *item = a->text_end;
 	size_t len = 0, kept = 0;
 
-	if (budget_is_spent())
+	if (a->count % ITEMS_PER_LOOK == 0 && budget_is_spent())
 		return NULL;
-	for (s += is_quoted; *s != '\0' && strchr(is_quoted ? "\"" : delimiters, *s) == NULL; s++) {
-		bool is_escaped = *s == '\\' && s[1] != '\0';
+	for (s += is_quoted;; s++) {
+		bool is_escaped;
 
+		for (; !is_special[(unsigned char)*s]; kept = len)
+			item[len++] = *s++;
+		if (*s == '\0' || (is_quoted ? *s == '"' : *s == ',' || strchr(delimiters, *s) != NULL))
+			break;
+		is_escaped = *s == '\\' && s[1] != '\0';
 		s += is_escaped;
 		is_plain = is_plain && !is_escaped;
 		item[len++] = *s;
@@ -42,9 +63,9 @@ static const char *read_item(const char *s, const char *delimiters, struct array
 	}
 	item[kept] = '\0';
 	a->text_end += kept + 1;
-	add(a, is_plain && strcasecmp(item, "NULL") == 0 ? NULL : item);
+	add(a, is_plain && spells_null(item, kept) ? NULL : item);
 	if (is_quoted)
-		return *s == '"' ? s + 1 + strspn(s + 1, BLANKS) : NULL;
+		return *s == '"' ? skip_blanks(s + 1) : NULL;
 	return kept > 0 ? s : NULL;
 }
 
@@ -62,14 +83,14 @@ static void split_vector(const char *s, struct array_items *a)
 
 int array_split(const char *text, struct array_items *ret, struct sqlerr *e)
 {
-	const char *s = text + strspn(text, BLANKS), *first;
+	const char *s = skip_blanks(text), *first;
 
 	begin(text, ret);
-	if (s[strspn(s, "-0123456789 ")] == '\0') {
+	if (*s != '{' && s[strspn(s, "-0123456789 ")] == '\0') {
 		split_vector(s, ret);
 		return ERR_OK;
 	}
-	first = s + 1 + strspn(s + 1, BLANKS);
+	first = skip_blanks(s + 1);
 	if (*s == '{' && *first == '{')
 		return sqlerr_set(e, "0A000", "arrays with more than one dimension are not supported");
 	if (*s != '{')
@@ -78,9 +99,9 @@ int array_split(const char *text, struct array_items *ret, struct sqlerr *e)
 		s = first;
 	else
 		do
-			s = read_item(s + 1 + strspn(s + 1, BLANKS), ",{}\"", ret);
+			s = read_item(skip_blanks(s + 1), ",{}\"", ret);
 		while (s != NULL && *s == ',');
-	if (s == NULL || *s != '}' || s[1 + strspn(s + 1, BLANKS)] != '\0')
+	if (s == NULL || *s != '}' || *skip_blanks(s + 1) != '\0')
 		return sqlerr_set(e, "22P02", "malformed array literal: \"%.64s\"", text);
 	return ERR_OK;
 }
@@ -109,19 +130,29 @@ void array_items_done(struct array_items *a)
 
 void array_append(struct buf *array, const char *item)
 {
+	size_t plain = 0;
+
 	if (budget_is_spent())
 		return;
-	buf_puts(array, array->len == 0 ? "{" : ",");
-	if (item == NULL || (item[0] != '\0' && strpbrk(item, "{},\"\\" BLANKS) == NULL && strcasecmp(item, "NULL") != 0)) {
-		buf_puts(array, item != NULL ? item : "NULL");
+	buf_add(array, array->len == 0 ? "{" : ",", 1);
+	if (item == NULL) {
+		buf_puts(array, "NULL");
 		return;
 	}
-	for (buf_puts(array, "\""); *item != '\0'; item++) {
-		if (*item == '"' || *item == '\\')
-			buf_puts(array, "\\");
-		buf_add(array, item, 1);
+	while (!is_special[(unsigned char)item[plain]])
+		plain++;
+	if (plain > 0 && item[plain] == '\0' && !spells_null(item, plain)) {
+		buf_add(array, item, plain);
+		return;
 	}
-	buf_puts(array, "\"");
+	for (buf_add(array, "\"", 1);; item += plain + 1) {
+		plain = strcspn(item, "\"\\");
+		buf_add(array, item, plain);
+		if (item[plain] == '\0')
+			break;
+		buf_add(array, item[plain] == '"' ? "\\\"" : "\\\\", 2);
+	}
+	buf_add(array, "\"", 1);
 }
 
 void array_finish(struct buf *array, struct value *ret)

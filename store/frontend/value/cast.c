@@ -7,12 +7,12 @@
 #include "store/frontend/value/interval.h"
 #include "store/frontend/value/network.h"
 #include "store/frontend/value/value.h"
+#include "store/frontend/value/float_text.h"
 #include "store/shim/budget.h"
 
-#include <float.h>
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
+#include <float.h>
 #include <string.h>
 
 static const struct zone utc;
@@ -43,8 +43,28 @@ static void round_numeric(struct value *v, int scale)
 {
 	struct buf out = {0};
 
+	if (decimal_scale(value_text(v)) == scale)
+		return;
 	decimal_round(value_text(v), scale, DECIMAL_NEAREST, &out);
 	value_take_text(v, &out);
+}
+
+/* Most numbers in a numeric column are a small multiple of its last digit. False: v is something else, and stays as it is. */
+static bool put_at_scale(struct value *v, struct sqltype t)
+{
+	static const double powers[] = {1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15};
+	struct buf text = {};
+	double f, multiple;
+
+	if (dq_has_bytes(&v->v) || t.precision < 0 || t.scale < 0 || t.scale > DBL_DIG)
+		return false;
+	f = v->v.type == DQ_FLOAT ? v->v.u.f : (double)v->v.u.i;
+	multiple = rint(f * powers[t.scale]);
+	if (fabs(multiple) >= powers[t.precision < DBL_DIG ? t.precision : DBL_DIG] || multiple / powers[t.scale] != f)
+		return false;
+	decimal_put_integer(&text, (int64_t)multiple, t.scale);
+	value_take_text(v, &text);
+	return true;
 }
 
 static int fit_time(struct value *v, struct sqltype t, struct sqlerr *e)
@@ -83,11 +103,11 @@ static int out_of_range(uint32_t oid, struct sqlerr *e)
 static int convert_float(struct value *v, uint32_t from, uint32_t to, struct sqlerr *e)
 {
 	double f = v->v.u.f, whole = rint(f);
-	char text[40];
+	struct buf text = {};
 
 	if (to == OID_NUMERIC) {
-		value_set_text(v, text,
-		               (size_t)snprintf(text, sizeof(text), "%.*g", from == OID_FLOAT4 ? FLT_DIG : DBL_DIG, f));
+		float_text_put_rounded(&text, f, from == OID_FLOAT4);
+		value_take_text(v, &text);
 		return input_read(v, to, &utc, e);
 	}
 	if (to == OID_FLOAT4 && ((isinf((float)f) && !isinf(f)) || ((float)f == 0 && f != 0)))
@@ -233,6 +253,10 @@ int value_cast(struct value *v, uint32_t from, const struct cast *c, struct sqle
 
 	if (v->v.type == DQ_NULL)
 		return ERR_OK;
+	if (from == OID_NUMERIC && to == from && put_at_scale(v, c->to))
+		return ERR_OK;
+	if (is_numeric(from) && is_numeric(to))
+		return convert_number(v, from, to, e) != ERR_OK ? ERR_SQL : apply_modifier(v, c, e);
 	if (array_element(to) != 0)
 		return convert_array(v, from, c, e);
 	if (to == OID_CHAR && (from == OID_UNKNOWN || sqltype_is_string(from)) && !begins_with_ascii(value_text(v)))
@@ -243,8 +267,6 @@ int value_cast(struct value *v, uint32_t from, const struct cast *c, struct sqle
 		rc = input_read(v, to, &c->zone, e);
 	if (sqltype_is_string(to))
 		convert_to_string(v, from, c);
-	else if (is_numeric(from) && is_numeric(to))
-		rc = convert_number(v, from, to, e);
 	else if (is_temporal(from) && is_temporal(to))
 		rc = convert_time(v, from, c, e);
 	else if (from == OID_JSONB && is_numeric(to))

@@ -1,3 +1,4 @@
+#include "store/frontend/pg/digits.h"
 #include "store/frontend/value/datetime.h"
 
 #include <ctype.h>
@@ -36,18 +37,21 @@ static bool take(struct fields *f, char c)
 	return true;
 }
 
-static size_t digits_at(const char *s)
+static void skip_blanks(struct fields *f)
 {
-	return strspn(s, "0123456789");
+	while (*f->at == ' ' || *f->at == '\t' || *f->at == '\r' || *f->at == '\n')
+		f->at++;
 }
 
 /* At least `least` digits, and as many as there are up to `most`. */
 static bool take_number(struct fields *f, int least, int most, int *ret)
 {
-	int n;
+	int n, value = 0;
 
-	for (*ret = 0, n = 0; n < most && isdigit((unsigned char)*f->at); n++)
-		*ret = *ret * 10 + *f->at++ - '0';
+	for (n = 0; n < most && f->at[n] >= '0' && f->at[n] <= '9'; n++)
+		value = value * 10 + f->at[n] - '0';
+	f->at += n;
+	*ret = value;
 	return n >= least;
 }
 
@@ -111,9 +115,14 @@ static bool take_time(struct fields *f)
 	len = *f->at == '.' ? 1 + digits_at(f->at + 1) : 0;
 	if (len + 2 > sizeof(fraction))
 		return false;
-	memcpy(fraction + 1, f->at, f->is_sqlite && len > 7 ? 7 : len);
+	if (len > 7 && !f->is_sqlite) {
+		memcpy(fraction + 1, f->at, len);
+		f->fraction_us = (int64_t)rint(strtod(fraction, NULL) * 1e6);
+	} else {
+		for (size_t i = 1; i <= 6; i++)
+			f->fraction_us = f->fraction_us * 10 + (i < len ? f->at[i] - '0' : 0);
+	}
 	f->at += len;
-	f->fraction_us = (int64_t)rint(strtod(fraction, NULL) * 1e6);
 	return true;
 }
 
@@ -134,15 +143,17 @@ static bool take_offset(struct fields *f)
 static bool take_zone(struct fields *f)
 {
 	struct sqlerr ignored;
-	size_t len = strcspn(f->at, BLANKS);
-	char name[64] = "";
+	char name[64];
+	size_t len;
 
 	f->has_zone = true;
 	if (*f->at == '+' || *f->at == '-')
 		return take_offset(f);
+	len = strcspn(f->at, BLANKS);
 	if (len >= sizeof(name))
 		return false;
 	memcpy(name, f->at, len);
+	name[len] = '\0';
 	f->at += len;
 	if (strcasecmp(name, "Z") == 0 || strcasecmp(name, "UTC") == 0 || strcasecmp(name, "GMT") == 0)
 		return true;
@@ -151,18 +162,19 @@ static bool take_zone(struct fields *f)
 
 static bool read_fields(struct fields *f)
 {
-	f->at += strspn(f->at, BLANKS);
+	skip_blanks(f);
 	if (f->at[digits_at(f->at)] != ':' && !take_date(f))
 		return false;
-	f->at += strspn(f->at, BLANKS);
+	skip_blanks(f);
 	f->at += (*f->at | 0x20) == 't' && isdigit((unsigned char)f->at[1]);
 	if (isdigit((unsigned char)*f->at) && !take_time(f))
 		return false;
 	f->zone_at = f->at;
-	f->at += strspn(f->at, BLANKS);
+	skip_blanks(f);
 	if (*f->at != '\0' && !take_zone(f))
 		return false;
-	return f->at[strspn(f->at, BLANKS)] == '\0';
+	skip_blanks(f);
+	return *f->at == '\0';
 }
 
 static int64_t time_of(const struct fields *f)
@@ -174,8 +186,9 @@ static bool is_in_range(const struct fields *f)
 {
 	if (f->minute > 59 || f->second > 60 || time_of(f) > DAY_US)
 		return false;
-	return !f->has_date || ((f->year >= 1 || f->is_sqlite) && f->month >= 1 && f->month <= 12 && f->day >= 1 &&
-	                        calendar_days(f->year, f->month, f->day) < calendar_days(f->year, f->month + 1, 1));
+	return !f->has_date ||
+	       ((f->year >= 1 || f->is_sqlite) && f->month >= 1 && f->month <= 12 && f->day >= 1 &&
+	        (f->day <= 28 || calendar_days(f->year, f->month, f->day) < calendar_days(f->year, f->month + 1, 1)));
 }
 
 static bool read_special(const char *s, int64_t *ret)
@@ -193,7 +206,7 @@ int datetime_parse(uint32_t oid, const char *s, const struct zone *zone, int64_t
 {
 	struct fields f = {.at = s, .order = zone->date_order};
 
-	if (oid != OID_TIME && read_special(s, ret))
+	if (oid != OID_TIME && digits_at(s) == 0 && read_special(s, ret))
 		return ERR_OK;
 	if (!read_fields(&f) || !(oid == OID_TIME ? f.has_time && strpbrk(s, "Tt") == NULL : f.has_date)) {
 		sqlerr_set(e, "22007", "invalid input syntax for type %s: \"%.64s\"", sqltype_title(oid), s);
@@ -275,9 +288,12 @@ void datetime_put_zoned(struct buf *out, int64_t us, const struct zone *zone, bo
 		return;
 	if (is_iso)
 		out->data[start + 10] = 'T';
-	buf_printf(out, "%c%02d", offset < 0 ? '-' : '+', abs(offset) / 3600);
-	if (is_iso || offset % 3600 != 0)
-		buf_printf(out, ":%02d", abs(offset) / 60 % 60);
+	buf_add(out, offset < 0 ? "-" : "+", 1);
+	digits_put(out, abs(offset) / 3600, 2);
+	if (is_iso || offset % 3600 != 0) {
+		buf_add(out, ":", 1);
+		digits_put(out, abs(offset) / 60 % 60, 2);
+	}
 	if (offset % 60 != 0)
 		buf_printf(out, ":%02d", abs(offset) % 60);
 }

@@ -10,6 +10,12 @@
 /* Append the canonical text of " +1.5e3 ". Errors: 22P02, 22003, and 0A000 for NaN and infinities. */
 [[nodiscard]] int decimal_parse(const char *s, struct buf *out, struct sqlerr *e);
 
+bool decimal_is_canonical(const char *s, size_t len);
+
+/* Append the canonical text of digits * 10^-scale, and of n * 10^-scale. */
+void decimal_put_digits(struct buf *out, bool is_negative, const char *digits, size_t len, int scale);
+void decimal_put_integer(struct buf *out, int64_t n, int scale);
+
 /* The others take canonical texts. */
 
 int decimal_scale(const char *a);
@@ -18,6 +24,17 @@ int decimal_compare(const char *a, size_t a_len, const char *b, size_t b_len);
 
 /* op is one of + - * / %. Errors: 22012, 22003. */
 [[nodiscard]] int decimal_calculate(char op, const char *a, const char *b, struct buf *out, struct sqlerr *e);
+
+/* A number in base 10^9, with room for the product or the dividend of two canonical ones. Zero-initialised is 0. */
+struct decimal {
+	int count, scale; /* the value is limbs * 10^-scale */
+	bool is_negative;
+	uint32_t limbs[3 * DECIMAL_DIGITS_MAX / 9 + 4]; /* the lowest first; the highest is not 0 */
+};
+
+/* For sums. op is + or -. Errors: 22003. */
+[[nodiscard]] int decimal_accumulate(struct decimal *total, char op, const char *a, struct sqlerr *e);
+void decimal_put(struct buf *out, const struct decimal *d);
 
 enum decimal_rounding { DECIMAL_NEAREST, DECIMAL_TRUNCATE, DECIMAL_FLOOR, DECIMAL_CEILING };
 

@@ -105,14 +105,21 @@ static int read_uuid(struct value *v, const char *text, struct sqlerr *e)
 
 static bool decode_hex(const char *s, struct buf *out)
 {
-	for (s += strspn(s, " \t\r\n"); *s != '\0'; s += 2 + strspn(s + 2, " \t\r\n")) {
-		char byte;
+	size_t len = out->len;
 
-		if (type_hex_value(s[0]) < 0 || type_hex_value(s[1]) < 0)
+	buf_add(out, s, strlen(s) / 2); /* room for the bytes */
+	for (; *s != '\0'; s++) {
+		int high = type_hex_value(s[0]), low = type_hex_value(s[1]);
+
+		if (high >= 0 && low >= 0) {
+			out->data[len++] = (char)(high << 4 | low);
+			s++;
+		} else if (strchr(" \t\r\n", *s) == NULL) {
 			return false;
-		byte = (char)(type_hex_value(s[0]) << 4 | type_hex_value(s[1]));
-		buf_add(out, &byte, 1);
+		}
 	}
+	out->len = len;
+	out->data[len] = '\0';
 	return true;
 }
 
@@ -162,6 +169,10 @@ int input_read(struct value *v, uint32_t oid, const struct zone *zone, struct sq
 
 	if (strlen(s) != v->v.u.s.len)
 		return sqlerr_set(e, "22021", "invalid byte sequence for encoding \"UTF8\": 0x00");
+	if (oid == OID_NUMERIC && decimal_is_canonical(s, v->v.u.s.len))
+		return ERR_OK;
+	if (oid == OID_JSONB && json_text_is_canonical((struct json_span){s, v->v.u.s.len}, false))
+		return ERR_OK;
 	if (oid == OID_BOOL)
 		return read_bool(v, s, e);
 	if (sqltype_is_integer(oid))

@@ -1,5 +1,6 @@
 #include "store/frontend/value/interval.h"
 
+#include "store/frontend/pg/digits.h"
 #include "store/frontend/pg/types_time.h"
 
 #include <ctype.h>
@@ -8,29 +9,30 @@
 #include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <stdcountof.h>
 #include <strings.h>
 
-#define BLANKS    " \t\r\n"
-#define DIGITS    "0123456789"
-#define MINUTE_US (60 * SECOND_US)
-#define HOUR_US   (60 * MINUTE_US)
-#define US_MAX    (INT64_MAX / 4) /* the sum of two, or of one and a timestamp, cannot overflow */
+#define MINUTE_US    (60 * SECOND_US)
+#define HOUR_US      (60 * MINUTE_US)
+#define US_MAX       (INT64_MAX / 4) /* the sum of two, or of one and a timestamp, cannot overflow */
+#define NAME_SIZE    16
+#define FRACTION_MAX 30 /* characters */
 
 enum unit { YEAR, MONTH, WEEK, DAY, HOUR, MINUTE, SECOND, MILLISECOND, MICROSECOND, UNIT_COUNT };
 
 static const struct {
-	const char *names; /* each between blanks */
+	char names[5][NAME_SIZE]; /* padded with zeros */
 	int64_t months, days, us;
 } units[] = {
-        [YEAR] = {" y yr yrs year years ", 12, 0, 0},
-        [MONTH] = {" mon mons month months ", 1, 0, 0},
-        [WEEK] = {" w week weeks ", 0, 7, 0},
-        [DAY] = {" d day days ", 0, 1, 0},
-        [HOUR] = {" h hr hrs hour hours ", 0, 0, HOUR_US},
-        [MINUTE] = {" m min mins minute minutes ", 0, 0, MINUTE_US},
-        [SECOND] = {" s sec secs second seconds ", 0, 0, SECOND_US},
-        [MILLISECOND] = {" ms msec msecs millisecond milliseconds ", 0, 0, 1000},
-        [MICROSECOND] = {" us usec usecs microsecond microseconds ", 0, 0, 1},
+        [YEAR] = {{"y", "yr", "yrs", "year", "years"}, 12, 0, 0},
+        [MONTH] = {{"mon", "mons", "month", "months"}, 1, 0, 0},
+        [WEEK] = {{"w", "week", "weeks"}, 0, 7, 0},
+        [DAY] = {{"d", "day", "days"}, 0, 1, 0},
+        [HOUR] = {{"h", "hr", "hrs", "hour", "hours"}, 0, 0, HOUR_US},
+        [MINUTE] = {{"m", "min", "mins", "minute", "minutes"}, 0, 0, MINUTE_US},
+        [SECOND] = {{"s", "sec", "secs", "second", "seconds"}, 0, 0, SECOND_US},
+        [MILLISECOND] = {{"ms", "msec", "msecs", "millisecond", "milliseconds"}, 0, 0, 1000},
+        [MICROSECOND] = {{"us", "usec", "usecs", "microsecond", "microseconds"}, 0, 0, 1},
 };
 
 struct reader {
@@ -49,14 +51,19 @@ static bool read_amount(struct reader *r, struct amount *ret)
 {
 	int sign = *r->at == '-' ? -1 : 1;
 	const char *at = r->at + (*r->at == '-' || *r->at == '+');
-	size_t whole = strspn(at, DIGITS), fraction = at[whole] == '.' ? 1 + strspn(at + whole + 1, DIGITS) : 0;
-	char text[32] = "0";
+	size_t whole = digits_at(at), fraction = at[whole] == '.' ? 1 + digits_at(at + whole + 1) : 0;
 
-	if ((whole == 0 && fraction < 2) || whole > 18 || fraction + 2 > sizeof(text))
+	if ((whole == 0 && fraction < 2) || whole > 18 || fraction > FRACTION_MAX)
 		return false;
-	memcpy(text + 1, at + whole, fraction);
-	ret->whole = whole > 0 ? sign * strtoll(at, NULL, 10) : 0;
-	ret->fraction = sign * strtod(text, NULL);
+	*ret = (struct amount){};
+	for (size_t i = 0; i < whole; i++)
+		ret->whole = ret->whole * 10 + sign * (at[i] - '0');
+	if (fraction > 0) {
+		char text[FRACTION_MAX + 2] = "0";
+
+		memcpy(text + 1, at + whole, fraction);
+		ret->fraction = sign * strtod(text, NULL);
+	}
 	r->at = at + whole + fraction;
 	return true;
 }
@@ -72,20 +79,34 @@ static void add_product(struct reader *r, int64_t *sum, int64_t a, int64_t b)
 /* A fraction of a year is rounded to months. Other fractions are carried down to days and microseconds. */
 static bool add(struct reader *r, enum unit unit, struct amount a)
 {
-	double days = a.fraction * (unit == MONTH ? 30 : (double)units[unit].days);
-	double us = units[unit].us > 0 ? a.fraction * (double)units[unit].us : (days - trunc(days)) * (double)DAY_US;
 	unsigned bits = 1u << unit | (unit == SECOND && a.fraction != 0 ? 1u << MILLISECOND | 1u << MICROSECOND : 0);
+	double days, us;
 
 	if ((r->seen & bits) != 0)
 		return false;
 	r->seen |= bits;
 	add_product(r, &r->sum.months, a.whole, units[unit].months);
-	add_product(r, &r->sum.months, unit == YEAR ? (int64_t)rint(a.fraction * 12) : 0, 1);
 	add_product(r, &r->sum.days, a.whole, units[unit].days);
-	add_product(r, &r->sum.days, (int64_t)days, 1);
 	add_product(r, &r->sum.us, a.whole, units[unit].us);
+	if (a.fraction == 0)
+		return true;
+	days = a.fraction * (unit == MONTH ? 30 : (double)units[unit].days);
+	us = units[unit].us > 0 ? a.fraction * (double)units[unit].us : (days - trunc(days)) * (double)DAY_US;
+	add_product(r, &r->sum.months, unit == YEAR ? (int64_t)rint(a.fraction * 12) : 0, 1);
+	add_product(r, &r->sum.days, (int64_t)days, 1);
 	add_product(r, &r->sum.us, (int64_t)us + (us - trunc(us) > 0.5) - (us - trunc(us) < -0.5), 1);
 	return true;
+}
+
+static bool ends_field(char c)
+{
+	return c == '\0' || c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
+static void skip_blanks(struct reader *r)
+{
+	while (*r->at != '\0' && ends_field(*r->at))
+		r->at++;
 }
 
 /* [+-]h:m[:s[.f]] */
@@ -101,37 +122,41 @@ static bool read_clock(struct reader *r)
 		r->at += unit > HOUR && *r->at == ':' && isdigit((unsigned char)r->at[1]);
 		if (isdigit((unsigned char)*r->at) && !read_amount(r, &a))
 			return false;
+		if (a.fraction != 0 && unit == SECOND)
+			a.fraction = rint(a.fraction * 1e6) / 1e6;
 		if ((unit < SECOND && a.fraction != 0) || (unit > HOUR && a.whole > 59) ||
-		    !add(r, unit, (struct amount){sign * a.whole, sign * rint(a.fraction * 1e6) / 1e6}))
+		    !add(r, unit, (struct amount){sign * a.whole, sign * a.fraction}))
 			return false;
 	}
 	r->seen |= 1u << MILLISECOND | 1u << MICROSECOND;
-	return strchr(BLANKS, *r->at) != NULL;
+	return ends_field(*r->at);
 }
 
 static bool is_clock(const char *s)
 {
 	s += *s == '-' || *s == '+';
-	return isdigit((unsigned char)*s) && s[strspn(s, DIGITS)] == ':';
+	return isdigit((unsigned char)*s) && s[digits_at(s)] == ':';
 }
 
 /* A number without a unit is seconds at the end, and days in front of a time. */
 static enum unit read_unit(struct reader *r)
 {
 	const char *start = r->at;
-	char word[20] = " ";
-	size_t len = 1;
-	enum unit unit;
+	char word[NAME_SIZE] = "";
+	size_t len = 0;
 
-	r->at += strspn(r->at, BLANKS);
+	skip_blanks(r);
 	if (*r->at == '\0' || (r->at > start && is_clock(r->at)))
 		return *r->at == '\0' ? SECOND : DAY;
-	while (isalpha((unsigned char)*r->at) && len + 2 < sizeof(word))
-		word[len++] = *r->at++;
-	word[len] = ' ';
-	for (unit = YEAR; unit < UNIT_COUNT && strcasestr(units[unit].names, word) == NULL;)
-		unit++;
-	return strchr(BLANKS, *r->at) != NULL ? unit : UNIT_COUNT;
+	while ((unsigned)((*r->at | 0x20) - 'a') < 26 && len + 1 < sizeof(word))
+		word[len++] = (char)(*r->at++ | 0x20);
+	if (len == 0 || !ends_field(*r->at))
+		return UNIT_COUNT;
+	for (enum unit unit = YEAR; unit < UNIT_COUNT; unit++)
+		for (size_t i = 0; i < countof(units[unit].names); i++)
+			if (units[unit].names[i][0] == word[0] && memcmp(units[unit].names[i], word, sizeof(word)) == 0)
+				return unit;
+	return UNIT_COUNT;
 }
 
 static bool read_words(struct reader *r)
@@ -140,8 +165,8 @@ static bool read_words(struct reader *r)
 	enum unit unit;
 
 	r->at += *r->at == '@';
-	for (r->at += strspn(r->at, BLANKS); *r->at != '\0'; r->at += strspn(r->at, BLANKS)) {
-		if (strcasecmp(r->at, "ago") == 0) {
+	for (skip_blanks(r); *r->at != '\0'; skip_blanks(r)) {
+		if ((*r->at | 0x20) == 'a' && strcasecmp(r->at, "ago") == 0) {
 			r->is_too_large = r->is_too_large || ckd_sub(&r->sum.months, 0, r->sum.months) ||
 			                  ckd_sub(&r->sum.days, 0, r->sum.days) || ckd_sub(&r->sum.us, 0, r->sum.us);
 			break;
@@ -197,8 +222,11 @@ static void put_field(struct buf *out, int64_t n, const char *unit, bool *follow
 {
 	if (n == 0)
 		return;
-	buf_printf(out, "%s%s%" PRId64 " %s%s", out->len > 0 ? " " : "", *follows_negative && n > 0 ? "+" : "", n, unit,
-	           n != 1 ? "s" : "");
+	buf_add(out, " ", out->len > 0);
+	buf_add(out, "+", *follows_negative && n > 0);
+	digits_put(out, n, 1);
+	buf_puts(out, unit);
+	buf_add(out, "s", n != 1);
 	*follows_negative = n < 0;
 }
 
@@ -209,15 +237,15 @@ int interval_set(struct value *v, const struct interval *i, struct sqlerr *e)
 
 	if (!fits(i))
 		return sqlerr_set(e, "22008", "interval out of range");
-	put_field(&out, i->months / 12, "year", &follows_negative);
-	put_field(&out, i->months % 12, "mon", &follows_negative);
-	put_field(&out, i->days, "day", &follows_negative);
-	if ((i->us != 0 || out.len == 0) && time_put_text(&clock, OID_TIME, llabs(i->us) % HOUR_US))
-		buf_printf(&out, "%s%s%02lld%s", out.len > 0 ? " " : "",
-		           i->us < 0          ? "-"
-		           : follows_negative ? "+"
-		                              : "",
-		           llabs(i->us) / HOUR_US, clock.data + 2);
+	put_field(&out, i->months / 12, " year", &follows_negative);
+	put_field(&out, i->months % 12, " mon", &follows_negative);
+	put_field(&out, i->days, " day", &follows_negative);
+	if ((i->us != 0 || out.len == 0) && time_put_text(&clock, OID_TIME, llabs(i->us) % HOUR_US)) {
+		buf_add(&out, " ", out.len > 0);
+		buf_add(&out, i->us < 0 ? "-" : "+", i->us < 0 || follows_negative);
+		digits_put(&out, llabs(i->us) / HOUR_US, 2);
+		buf_puts(&out, clock.data + 2);
+	}
 	buf_done(&clock);
 	value_take_text(v, &out);
 	return ERR_OK;

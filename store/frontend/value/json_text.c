@@ -3,6 +3,8 @@
 #include "core/base/mem_count.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/value/decimal.h"
+#include "store/frontend/pg/digits.h"
+#include "store/frontend/value/value.h"
 #include "store/shim/budget.h"
 
 #include <assert.h>
@@ -11,13 +13,20 @@
 #include <unistr.h>
 
 #define DEPTH_MAX 200
-#define DIGITS    "0123456789"
 
 static const char escape_letters[] = "\"\\bfnrt/", escaped[] = "\"\\\b\f\n\r\t/";
 
 static const char *skip_blanks(const char *s)
 {
-	return s + strspn(s, " \t\r\n");
+	while (*s <= ' ' && (*s == ' ' || *s == '\n' || *s == '\t' || *s == '\r'))
+		s++;
+	return s;
+}
+
+/* It stands for itself in a string. */
+static bool is_plain(char c)
+{
+	return (unsigned char)c >= 0x20 && c != '"' && c != '\\';
 }
 
 /* --- syntax: each function returns the end of what it skips, or NULL --- */
@@ -35,22 +44,31 @@ static long read_code(const char *s)
 	return code;
 }
 
-static const char *skip_string(const char *s)
+static const char *skip_escapes(const char *s)
 {
-	if (*s++ != '"')
-		return NULL;
 	for (; *s != '"'; s++) {
-		if ((unsigned char)*s < 0x20)
-			return NULL;
-		if (*s == '\\' && (*++s == 'u' ? read_code(s + 1) < 0 : *s == '\0' || strchr(escape_letters, *s) == NULL))
+		if (is_plain(*s))
+			continue;
+		if (*s != '\\' || (*++s == 'u' ? read_code(s + 1) < 0 : *s == '\0' || strchr(escape_letters, *s) == NULL))
 			return NULL;
 	}
 	return s + 1;
 }
 
+static inline const char *skip_string(const char *s)
+{
+	if (*s++ != '"')
+		return NULL;
+	while (is_plain(*s))
+		s++;
+	return *s == '"' ? s + 1 : skip_escapes(s);
+}
+
 static const char *skip_digits(const char *s)
 {
-	return strspn(s, DIGITS) > 0 ? s + strspn(s, DIGITS) : NULL;
+	size_t len = digits_at(s);
+
+	return len > 0 ? s + len : NULL;
 }
 
 static const char *skip_number(const char *s)
@@ -64,46 +82,88 @@ static const char *skip_number(const char *s)
 	return s;
 }
 
-static const char *skip_value(const char *s, int depth)
+struct search {
+	const char *key;
+	struct json_span found;
+};
+
+static const char *skip_container(const char *s, int depth, struct search *search);
+
+static inline const char *skip_value(const char *s, int depth, struct search *search)
+{
+	switch (*s) {
+	case '"':
+		return skip_string(s);
+	case '{':
+	case '[':
+		return skip_container(s, depth, search);
+	case 't':
+		return strncmp(s, "true", 4) == 0 ? s + 4 : NULL;
+	case 'f':
+		return strncmp(s, "false", 5) == 0 ? s + 5 : NULL;
+	case 'n':
+		return strncmp(s, "null", 4) == 0 ? s + 4 : NULL;
+	default:
+		return skip_number(s);
+	}
+}
+
+static const char *skip_container(const char *s, int depth, struct search *search)
 {
 	char close = *s == '{' ? '}' : ']';
 
-	if (*s == '"')
-		return skip_string(s);
-	if (strncmp(s, "true", 4) == 0 || strncmp(s, "null", 4) == 0 || strncmp(s, "false", 5) == 0)
-		return s + 4 + (*s == 'f');
-	if (*s != '{' && *s != '[')
-		return skip_number(s);
 	if (*skip_blanks(s + 1) == close)
 		return skip_blanks(s + 1) + 1;
+	if (depth >= DEPTH_MAX)
+		return NULL;
 	do {
-		s = skip_blanks(s + 1);
-		if (close == '}' && ((s = skip_string(s)) == NULL || *(s = skip_blanks(s)) != ':'))
-			return NULL;
-		s = depth < DEPTH_MAX ? skip_value(skip_blanks(s + (close == '}')), depth + 1) : NULL;
+		const char *key = skip_blanks(s + 1), *value = key;
+		bool is_wanted = false;
+
+		if (close == '}') {
+			s = skip_string(key);
+			if (s == NULL || *skip_blanks(s) != ':')
+				return NULL;
+			is_wanted =
+			        search != NULL && json_text_is_string((struct json_span){key, (size_t)(s - key)}, search->key);
+			value = skip_blanks(skip_blanks(s) + 1);
+		}
+		s = skip_value(value, depth + 1, NULL);
 		if (s == NULL)
 			return NULL;
+		if (is_wanted)
+			search->found = (struct json_span){value, (size_t)(s - value)};
 		s = skip_blanks(s);
 	} while (*s == ',');
 	return *s == close ? s + 1 : NULL;
 }
 
-int json_text_check(const char *s, struct json_span *ret, struct sqlerr *e)
+static int check(const char *s, struct search *search, struct json_span *ret, struct sqlerr *e)
 {
-	const char *start = skip_blanks(s), *end = skip_value(start, 0);
+	const char *start = skip_blanks(s), *end = skip_value(start, 0, search);
 
 	if (end == NULL || *skip_blanks(end) != '\0') {
 		sqlerr_set(e, "22P02", "invalid input syntax for type json");
 		sqlerr_hint(e, "The text must be valid JSON, nested at most %d levels deep.", DEPTH_MAX);
 		return ERR_SQL;
 	}
-	*ret = (struct json_span){start, (size_t)(end - start)};
+	*ret = search != NULL ? search->found : (struct json_span){start, (size_t)(end - start)};
 	return ERR_OK;
+}
+
+int json_text_check(const char *s, struct json_span *ret, struct sqlerr *e)
+{
+	return check(s, NULL, ret, e);
+}
+
+int json_text_find(const char *s, const char *key, struct json_span *ret, struct sqlerr *e)
+{
+	return check(s, &(struct search){.key = key}, ret, e);
 }
 
 static struct json_span span_at(const char *s)
 {
-	return (struct json_span){s, (size_t)(skip_value(s, 0) - s)};
+	return (struct json_span){s, (size_t)(skip_value(s, 0, NULL) - s)};
 }
 
 bool json_text_next(struct json_span of, struct json_member *m)
@@ -154,15 +214,34 @@ int json_text_unquote(struct json_span string, struct buf *out, struct sqlerr *e
 	}
 }
 
+bool json_text_is_string(struct json_span value, const char *text)
+{
+	const char *s = value.at + 1;
+	struct sqlerr ignored;
+	struct buf own = {};
+	size_t same = 0;
+	bool is_same;
+
+	if (value.at[0] != '"')
+		return false;
+	while (s[same] == text[same] && is_plain(s[same]))
+		same++;
+	if (s[same] != '\\')
+		return s[same] == '"' && text[same] == '\0';
+	is_same = json_text_unquote(value, &own, &ignored) == ERR_OK && strcmp(own.data, text) == 0;
+	buf_done(&own);
+	return is_same;
+}
+
 void json_text_quote(const char *s, size_t len, struct buf *out)
 {
 	size_t i, start = 0;
 
-	buf_puts(out, "\"");
+	buf_add(out, "\"", 1);
 	for (i = 0; i < len; i++) {
 		const char *special;
 
-		if ((unsigned char)s[i] >= 0x20 && s[i] != '"' && s[i] != '\\')
+		if (is_plain(s[i]))
 			continue;
 		if (budget_is_spent())
 			break;
@@ -170,34 +249,110 @@ void json_text_quote(const char *s, size_t len, struct buf *out)
 		buf_add(out, s + start, i - start);
 		start = i + 1;
 		if (special != NULL)
-			buf_printf(out, "\\%c", escape_letters[special - escaped]);
+			buf_add(out, (char[]){'\\', escape_letters[special - escaped]}, 2);
 		else
 			buf_printf(out, "\\u%04x", s[i]);
 	}
 	buf_add(out, s + start, len - start);
-	buf_puts(out, "\"");
+	buf_add(out, "\"", 1);
 }
 
 /* --- the canonical form --- */
 
-struct entry {
-	struct buf key;
-	struct json_span value;
-};
-
-static int compare_keys(const struct entry *a, const struct entry *b)
+/* Shorter keys come first. */
+static int compare_keys(struct json_span a, struct json_span b)
 {
-	if (a->key.len != b->key.len)
-		return a->key.len < b->key.len ? -1 : 1;
-	return memcmp(a->key.data, b->key.data, a->key.len);
+	if (a.len != b.len)
+		return a.len < b.len ? -1 : 1;
+	return memcmp(a.at, b.at, a.len);
 }
+
+static bool has_prefix(const char *s, const char *end, const char *prefix)
+{
+	return (size_t)(end - s) >= strlen(prefix) && memcmp(s, prefix, strlen(prefix)) == 0;
+}
+
+static const char *skip_plain_string(const char *s, const char *end)
+{
+	if (!has_prefix(s, end, "\""))
+		return NULL;
+	for (s++; s < end && is_plain(*s);)
+		s++;
+	return has_prefix(s, end, "\"") ? s + 1 : NULL;
+}
+
+static const char *skip_canonical_number(const char *s, const char *end, bool trims_zeros)
+{
+	const char *start = s;
+	bool has_point = false;
+
+	for (; s < end && *s >= '-' && *s <= '9'; s++)
+		has_point |= *s == '.';
+	return decimal_is_canonical(start, (size_t)(s - start)) && !(trims_zeros && has_point && s[-1] == '0') ? s : NULL;
+}
+
+static const char *skip_canonical(const char *s, const char *end, bool trims_zeros, int depth)
+{
+	struct json_span last_key = {};
+	char close;
+
+	if (has_prefix(s, end, "\""))
+		return skip_plain_string(s, end);
+	if (has_prefix(s, end, "true") || has_prefix(s, end, "null") || has_prefix(s, end, "false"))
+		return s + 4 + (*s == 'f');
+	if (has_prefix(s, end, "{}") || has_prefix(s, end, "[]"))
+		return s + 2;
+	if (s == end || (*s != '{' && *s != '['))
+		return skip_canonical_number(s, end, trims_zeros);
+	close = *s == '{' ? '}' : ']';
+	for (s++; depth < DEPTH_MAX; s += 2) {
+		if (close == '}') {
+			const char *colon = skip_plain_string(s, end);
+
+			if (colon == NULL || !has_prefix(colon, end, ": ") ||
+			    compare_keys(last_key, (struct json_span){s, (size_t)(colon - s)}) >= 0)
+				return NULL;
+			last_key = (struct json_span){s, (size_t)(colon - s)};
+			s = colon + 2;
+		}
+		s = skip_canonical(s, end, trims_zeros, depth + 1);
+		if (s == NULL || !has_prefix(s, end, ", "))
+			return s != NULL && s < end && *s == close ? s + 1 : NULL;
+	}
+	return NULL;
+}
+
+bool json_text_is_canonical(struct json_span text, bool trims_zeros)
+{
+	return text.len > 0 && skip_canonical(text.at, text.at + text.len, trims_zeros, 0) == text.at + text.len;
+}
+
+struct entry {
+	struct json_span key, value; /* key: its characters, in the document or in `unescaped` */
+	char *unescaped;
+};
 
 static int compare_entries(const void *x, const void *y)
 {
 	const struct entry *a = x, *b = y;
-	int order = budget_is_spent() ? 0 : compare_keys(a, b);
+	int order = budget_is_spent() ? 0 : compare_keys(a->key, b->key);
 
 	return order != 0 ? order : (a->value.at > b->value.at) - (a->value.at < b->value.at);
+}
+
+static int read_entry(const struct json_member *m, struct entry *ret, struct sqlerr *e)
+{
+	struct buf text = {};
+	int rc;
+
+	assert(m->key.at != NULL);
+	*ret = (struct entry){.key = {m->key.at + 1, m->key.len - 2}, .value = m->value};
+	if (memchr(m->key.at, '\\', m->key.len) == NULL)
+		return ERR_OK;
+	rc = json_text_unquote(m->key, &text, e);
+	ret->key = (struct json_span){text.data, text.len};
+	ret->unescaped = text.data;
+	return rc;
 }
 
 static int put_object(struct json_span object, bool trims_zeros, struct buf *out, struct sqlerr *e)
@@ -208,27 +363,25 @@ static int put_object(struct json_span object, bool trims_zeros, struct buf *out
 	int rc = ERR_OK;
 
 	while (rc == ERR_OK && json_text_next(object, &m)) {
-		assert(m.key.at != NULL);
-		if ((count & (count - 1)) == 0)
-			entries = mem_resize(entries, (2 * count + 1) * sizeof(*entries));
-		entries[count] = (struct entry){.value = m.value};
-		rc = json_text_unquote(m.key, &entries[count++].key, e);
+		entries = mem_grow(entries, count, sizeof(*entries));
+		rc = read_entry(&m, &entries[count++], e);
 	}
 	if (count > 1)
 		qsort(entries, count, sizeof(*entries), compare_entries);
-	buf_puts(out, "{");
+	buf_add(out, "{", 1);
 	for (i = 0; i < count; i++) {
-		bool is_last = i + 1 == count || compare_keys(&entries[i], &entries[i + 1]) != 0; /* of its key: it wins */
+		bool is_last =
+		        i + 1 == count || compare_keys(entries[i].key, entries[i + 1].key) != 0; /* of its key: it wins */
 
 		if (rc == ERR_OK && is_last && !budget_is_spent()) {
-			buf_puts(out, out->len > start + 1 ? ", " : "");
-			json_text_quote(entries[i].key.data, entries[i].key.len, out);
-			buf_puts(out, ": ");
+			buf_add(out, ", ", out->len > start + 1 ? 2 : 0);
+			json_text_quote(entries[i].key.at, entries[i].key.len, out);
+			buf_add(out, ": ", 2);
 			rc = json_text_canonical(entries[i].value, trims_zeros, out, e);
 		}
-		buf_done(&entries[i].key);
+		mem_free(entries[i].unescaped);
 	}
-	buf_puts(out, "}");
+	buf_add(out, "}", 1);
 	mem_free(entries);
 	return rc;
 }
@@ -242,8 +395,6 @@ static int put_scalar(struct json_span value, bool trims_zeros, struct buf *out,
 	if (value.at[0] == '"') {
 		rc = json_text_unquote(value, &text, e);
 		json_text_quote(text.data, text.len, out);
-	} else if (strchr("tfn", value.at[0]) != NULL) {
-		buf_add(out, value.at, value.len);
 	} else {
 		buf_add(&text, value.at, value.len);
 		rc = decimal_parse(text.data, out, e);
@@ -261,6 +412,10 @@ int json_text_canonical(struct json_span value, bool trims_zeros, struct buf *ou
 	size_t start = out->len;
 	int rc = ERR_OK;
 
+	if (json_text_is_canonical(value, trims_zeros)) {
+		buf_add(out, value.at, value.len);
+		return ERR_OK;
+	}
 	if (value.at[0] == '{')
 		return put_object(value, trims_zeros, out, e);
 	if (value.at[0] != '[')

@@ -1,9 +1,9 @@
 #include "store/frontend/value/network.h"
 
+#include "store/frontend/pg/digits.h"
 #include "store/frontend/pg/messages.h"
 
 #include <arpa/inet.h>
-#include <ctype.h>
 #include <stdcountof.h>
 #include <string.h>
 
@@ -13,13 +13,10 @@
 
 struct network network_fill(struct network n, bool is_set)
 {
-	for (int bit = n.bits; bit < 8 * n.size; bit++) {
-		unsigned char mask = (unsigned char)(0x80 >> bit % 8);
+	for (int i = n.bits / 8; i < n.size; i++) {
+		unsigned char mask = i == n.bits / 8 ? (unsigned char)(0xff >> n.bits % 8) : 0xff;
 
-		if (is_set)
-			n.bytes[bit / 8] |= mask;
-		else
-			n.bytes[bit / 8] &= (unsigned char)~mask;
+		n.bytes[i] = is_set ? n.bytes[i] | mask : n.bytes[i] & (unsigned char)~mask;
 	}
 	return n;
 }
@@ -45,20 +42,22 @@ int network_compare(const struct network *a, const struct network *b)
 
 static bool is_valid(uint32_t oid, const struct network *n)
 {
-	struct network masked = network_fill(*n, false);
-
-	return n->bits <= 8 * n->size && (oid != OID_CIDR || memcmp(masked.bytes, n->bytes, sizeof(n->bytes)) == 0);
+	return n->bits <= 8 * n->size &&
+	       (oid != OID_CIDR || memcmp(network_fill(*n, false).bytes, n->bytes, sizeof(n->bytes)) == 0);
 }
 
 /* --- text --- */
 
 static bool read_octet(const char **at, int *ret)
 {
-	const char *start = *at;
+	const char *start = *at, *end = start;
+	int octet = 0;
 
-	for (*ret = 0; isdigit((unsigned char)**at) && *ret <= 255; ++*at)
-		*ret = *ret * 10 + **at - '0';
-	return *at > start && *ret <= 255;
+	for (; *end >= '0' && *end <= '9' && octet <= 255; end++)
+		octet = octet * 10 + *end - '0';
+	*at = end;
+	*ret = octet;
+	return end > start && octet <= 255;
 }
 
 /* Octets that lie outside the netmask may be left out: 10.1/16. */
@@ -135,9 +134,18 @@ void network_put(struct buf *out, uint32_t oid, const struct network *n)
 		buf_printf(out, "%02x:%02x:%02x:%02x:%02x:%02x", b[0], b[1], b[2], b[3], b[4], b[5]);
 		return;
 	}
-	buf_puts(out, inet_ntop(n->size == 4 ? AF_INET : AF_INET6, b, text, sizeof(text)));
-	if (oid == OID_CIDR || n->bits != 8 * n->size)
-		buf_printf(out, "/%d", n->bits);
+	if (n->size == 4) {
+		for (int i = 0; i < 4; i++) {
+			buf_add(out, ".", i > 0);
+			digits_put(out, b[i], 1);
+		}
+	} else {
+		buf_puts(out, inet_ntop(AF_INET6, b, text, sizeof(text)));
+	}
+	if (oid == OID_CIDR || n->bits != 8 * n->size) {
+		buf_add(out, "/", 1);
+		digits_put(out, n->bits, 1);
+	}
 }
 
 /* --- binary: an IP address follows its family, its bits, whether it is a cidr, and its size --- */

@@ -3,6 +3,7 @@
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/types_numeric.h"
 #include "store/frontend/value/datetime.h"
+#include "store/frontend/pg/digits.h"
 #include "store/frontend/value/network.h"
 
 #include <inttypes.h>
@@ -44,26 +45,12 @@ static bool is_text(const struct dq_value *v)
 	return v->type == DQ_TEXT || v->type == DQ_ISO8601;
 }
 
-/* By hand: most of what clients read are integers. */
-static void add_integer(struct buf *out, int64_t i)
-{
-	char text[20], *p = text + sizeof(text);
-	uint64_t left = i < 0 ? -(uint64_t)i : (uint64_t)i;
-
-	do
-		*--p = (char)('0' + left % 10);
-	while ((left /= 10) > 0);
-	if (i < 0)
-		*--p = '-';
-	buf_add(out, p, (size_t)(text + sizeof(text) - p));
-}
-
 static void add_number(struct buf *out, const struct dq_value *v)
 {
 	if (v->type == DQ_FLOAT)
 		type_put_real(out, v->u.f);
 	else
-		add_integer(out, v->u.i);
+		digits_put(out, v->u.i, 1);
 }
 
 /* Its length word is filled in when the digits stand behind it; they are fewer than 256. */

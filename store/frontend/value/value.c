@@ -8,23 +8,18 @@
 #include "store/frontend/value/interval.h"
 #include "store/frontend/value/json_text.h"
 #include "store/frontend/value/network.h"
+#include "store/frontend/pg/digits.h"
+#include "store/frontend/value/float_text.h"
+#include "core/base/mem_count.h"
 #include "store/shim/budget.h"
 
 #include <errno.h>
 #include <float.h>
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 static const struct zone utc;
-
-void value_done(struct value *v)
-{
-	buf_done(&v->bytes);
-	v->v.type = DQ_NULL;
-}
 
 void value_set_null(struct value *v)
 {
@@ -43,8 +38,9 @@ void value_set_float(struct value *v, double f)
 
 void value_take_text(struct value *v, struct buf *text)
 {
-	buf_puts(text, "");
-	buf_done(&v->bytes);
+	if (text->data == NULL)
+		buf_puts(text, "");
+	value_done(v);
 	v->bytes = *text;
 	v->v = (struct dq_value){.type = DQ_TEXT, .u.s = {text->data, text->len}};
 	*text = (struct buf){0};
@@ -54,48 +50,15 @@ void value_set_text(struct value *v, const char *s, size_t len)
 {
 	struct buf text = {0};
 
-	buf_add(&text, len > 0 ? s : "", len);
-	value_take_text(v, &text);
-}
-
-/* PostgreSQL does not use digits that lie exactly halfway between f and its neighbor, although they would round to f. */
-static bool is_halfway(const char *text, double f, bool is_single)
-{
-	long double exact = strtold(text, NULL), neighbor;
-	double toward = exact > f ? INFINITY : -INFINITY;
-	char digits[80];
-	size_t len = strcspn(text, "e");
-
-	neighbor = is_single ? nextafterf((float)f, (float)toward) : nextafter(f, toward);
-	if (exact != (f + neighbor) / 2)
-		return false;
-	snprintf(digits, sizeof(digits), "%.60Le", exact); /* strtold may have rounded to it */
-	return strncmp(digits, text, len) == 0 && digits[len + strspn(digits + len, ".0")] == 'e';
-}
-
-/* The shortest digits that read back as f, laid out as PostgreSQL does. */
-static void put_float(struct buf *out, double f, bool is_single)
-{
-	int plain_max = is_single ? FLT_DIG : DBL_DIG, digits = fabs(f) < (is_single ? FLT_MIN : DBL_MIN) ? 1 : plain_max;
-	char text[40], *mark;
-	int exponent;
-
-	if (isinf(f)) {
-		buf_puts(out, f > 0 ? "Infinity" : "-Infinity");
+	if (len > 0 && len < v->bytes.cap) { /* s may be a part of the old text */
+		memmove(v->bytes.data, s, len);
+		v->bytes.data[len] = '\0';
+		v->bytes.len = len;
+		v->v = (struct dq_value){.type = DQ_TEXT, .u.s = {v->bytes.data, len}};
 		return;
 	}
-	do
-		snprintf(text, sizeof(text), "%.*e", digits - 1, f);
-	while (((is_single ? strtof(text, NULL) : strtod(text, NULL)) != f || is_halfway(text, f, is_single)) &&
-	       ++digits <= 17);
-	mark = strchr(text, 'e');
-	exponent = (int)strtol(mark + 1, NULL, 10);
-	while (digits > 1 && *--mark == '0')
-		digits--;
-	if (exponent < -4 || exponent >= plain_max)
-		buf_printf(out, "%.*e", digits - 1, f);
-	else
-		buf_printf(out, "%.*f", digits - 1 > exponent ? digits - 1 - exponent : 0, f);
+	buf_add(&text, len > 0 ? s : "", len);
+	value_take_text(v, &text);
 }
 
 const char *value_text(struct value *v)
@@ -107,9 +70,9 @@ const char *value_text(struct value *v)
 	if (v->v.type == DQ_BLOB)
 		buf_add(&text, v->v.u.s.data, v->v.u.s.len);
 	else if (v->v.type == DQ_FLOAT)
-		put_float(&text, v->v.u.f, false);
+		float_text_put(&text, v->v.u.f, false);
 	else
-		buf_printf(&text, "%" PRId64, v->v.u.i);
+		digits_put(&text, v->v.u.i, 1);
 	value_take_text(v, &text);
 	return v->v.u.s.data;
 }
@@ -235,7 +198,7 @@ void value_output(struct value *v, uint32_t oid, const struct zone *zone)
 	else if (oid == OID_BOOL && v->v.type == DQ_INTEGER && type_holds(oid, v->v.u.i))
 		buf_puts(&out, v->v.u.i != 0 ? "t" : "f");
 	else if (oid == OID_FLOAT4 && v->v.type == DQ_FLOAT && (float)v->v.u.f == v->v.u.f)
-		put_float(&out, v->v.u.f, true);
+		float_text_put(&out, v->v.u.f, true);
 	else if (oid == OID_TIMESTAMPTZ && datetime_get(oid, &v->v, &us, &ignored) == ERR_OK)
 		datetime_put_zoned(&out, us, zone, false);
 	else if (oid == OID_INTERVAL && zone->has_iso_intervals && interval_parse(value_text(v), &interval, &ignored) == ERR_OK)
@@ -275,30 +238,53 @@ static void put_json_key(const char *s, struct buf *out)
 		buf_puts(out, s);
 }
 
-/* The texts need not be terminated. */
-static int compare_parsed(uint32_t oid, const struct dq_value *a, const struct dq_value *b)
+static int compare_documents(const struct dq_value *a, const struct dq_value *b)
 {
-	struct buf x = {0}, y = {0}, x_key = {0}, y_key = {0};
-	struct interval i = {0}, j = {0};
-	struct sqlerr ignored;
+	const struct dq_value *documents[] = {a, b};
+	struct buf keys[2] = {};
+	struct json_span spans[2];
 	int order;
 
-	buf_add(&x, a->u.s.data, a->u.s.len);
-	buf_add(&y, b->u.s.data, b->u.s.len);
-	if (oid == OID_JSONB) {
-		put_json_key(x.data, &x_key);
-		put_json_key(y.data, &y_key);
-		order = compare_bytes(x_key.data, x_key.len, y_key.data, y_key.len);
-	} else if (interval_parse(x.data, &i, &ignored) == ERR_OK && interval_parse(y.data, &j, &ignored) == ERR_OK) {
-		order = interval_compare(&i, &j);
-	} else {
-		order = strcmp(x.data, y.data);
+	if (a->u.s.len == b->u.s.len && compare_bytes(a->u.s.data, a->u.s.len, b->u.s.data, b->u.s.len) == 0)
+		return 0;
+	for (int i = 0; i < 2; i++) {
+		struct buf text = {};
+
+		spans[i] = (struct json_span){documents[i]->u.s.data, documents[i]->u.s.len};
+		if (json_text_is_canonical(spans[i], true))
+			continue;
+		buf_add(&text, spans[i].at, spans[i].len); /* a collation's texts are not terminated */
+		put_json_key(text.data, &keys[i]);
+		spans[i] = (struct json_span){keys[i].data, keys[i].len};
+		buf_done(&text);
 	}
-	buf_done(&x);
-	buf_done(&y);
-	buf_done(&x_key);
-	buf_done(&y_key);
+	order = compare_bytes(spans[0].at, spans[0].len, spans[1].at, spans[1].len);
+	buf_done(&keys[0]);
+	buf_done(&keys[1]);
 	return order;
+}
+
+/* A collation's texts are not terminated. */
+static bool read_interval(const struct dq_value *v, struct interval *ret)
+{
+	char short_text[96], *text = v->u.s.len < sizeof(short_text) ? short_text : mem_alloc(v->u.s.len + 1);
+	struct sqlerr ignored;
+	bool is_valid;
+
+	*(char *)mempcpy(text, v->u.s.data, v->u.s.len) = '\0';
+	is_valid = interval_parse(text, ret, &ignored) == ERR_OK;
+	if (text != short_text)
+		mem_free(text);
+	return is_valid;
+}
+
+static int compare_intervals(const struct dq_value *a, const struct dq_value *b)
+{
+	struct interval i, j;
+
+	if (read_interval(a, &i) && read_interval(b, &j))
+		return interval_compare(&i, &j);
+	return compare_bytes(a->u.s.data, strnlen(a->u.s.data, a->u.s.len), b->u.s.data, strnlen(b->u.s.data, b->u.s.len));
 }
 
 int value_compare(uint32_t oid, const struct dq_value *a, const struct dq_value *b)
@@ -318,7 +304,9 @@ int value_compare(uint32_t oid, const struct dq_value *a, const struct dq_value 
 		return network_compare(&x, &y);
 	if (oid == OID_BPCHAR)
 		return compare_bytes(a->u.s.data, unpadded_len(a), b->u.s.data, unpadded_len(b));
-	if (oid == OID_INTERVAL || oid == OID_JSONB)
-		return compare_parsed(oid, a, b);
+	if (oid == OID_INTERVAL)
+		return compare_intervals(a, b);
+	if (oid == OID_JSONB)
+		return compare_documents(a, b);
 	return compare_bytes(a->u.s.data, a->u.s.len, b->u.s.data, b->u.s.len);
 }

@@ -11,12 +11,26 @@
 #include "store/frontend/pg/sqltype.h"
 #include "store/frontend/value/zone.h"
 
+/* Make room for one more behind the count items of an array that starts as NULL. Returned: free with mem_free. */
+static inline void *mem_grow(void *items, size_t count, size_t item_bytes)
+{
+	if (count != 0 && (count < 8 || (count & (count - 1)) != 0))
+		return items;
+	return mem_resize(items, (count == 0 ? 8 : 2 * count) * item_bytes);
+}
+
 /* Zero-initialise it, and end it with value_done. */
 struct value {
 	struct dq_value v; /* its bytes are borrowed, or those of `bytes`; TEXT is terminated */
 	struct buf bytes;
 };
-void value_done(struct value *v);
+
+static inline void value_done(struct value *v)
+{
+	if (v->bytes.data != nullptr)
+		buf_done(&v->bytes);
+	v->v.type = DQ_NULL;
+}
 
 void value_set_null(struct value *v);
 void value_set_int(struct value *v, int64_t i);

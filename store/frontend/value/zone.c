@@ -229,7 +229,7 @@ static bool cut_suffix(char *name, const char *suffix)
 	return true;
 }
 
-int zone_find(const char *name, struct zone *ret, struct sqlerr *e)
+static int find_with_styles(const char *name, struct zone *ret, struct sqlerr *e)
 {
 	enum date_order order = DATE_MONTH_FIRST;
 	char plain[ZONE_NAME_SIZE];
@@ -246,6 +246,22 @@ int zone_find(const char *name, struct zone *ret, struct sqlerr *e)
 		return ERR_SQL;
 	ret->has_iso_intervals = has_iso_intervals;
 	ret->date_order = order;
+	return ERR_OK;
+}
+
+/* A statement names its zone again for each row. Rules are never unloaded, so the answer stays right. */
+int zone_find(const char *name, struct zone *ret, struct sqlerr *e)
+{
+	static thread_local char last_name[ZONE_NAME_SIZE];
+	static thread_local struct zone last;
+
+	if (name[0] == '\0' || strcmp(name, last_name) != 0) {
+		if (find_with_styles(name, &last, e) != ERR_OK)
+			return ERR_SQL;
+		if (!STR_COPY(last_name, name))
+			last_name[0] = '\0';
+	}
+	*ret = last;
 	return ERR_OK;
 }
 
