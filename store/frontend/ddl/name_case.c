@@ -52,6 +52,7 @@ void name_case_adopt(json_t *table)
 	if (table_def_is_typed(table))
 		return;
 	def_set(json_object_get(table, "note"), "dialect", "postgresql");
+	def_set(json_object_get(table, "note"), "origin", "sqlite"); /* its rows need not have the canonical forms */
 	json_object_set_new(table, "is_bare", json_true());
 	for (size_t i = 0; (column = json_array_get(json_object_get(table, "columns"), i)) != NULL; i++)
 		json_object_set_new(column, "is_bare", json_true());

@@ -40,7 +40,7 @@ struct statement_context prepare_context(const struct session *s)
 		snprintf(cx.zone, sizeof(cx.zone), "%s%s", settings_get(&s->settings, SETTING_TIME_ZONE),
 		         strcmp(settings_get(&s->settings, "IntervalStyle"), "iso_8601") == 0 ? ZONE_ISO_INTERVALS : "");
 	cx.is_verbatim = !cx.is_postgresql && strcmp(settings_get(&s->settings, SETTING_VERBATIM), "on") == 0;
-	cx.protects_tables = !cx.is_postgresql && strcmp(settings_get(&s->settings, SETTING_PROTECT_TABLES), "on") == 0;
+	cx.protects_tables = strcmp(settings_get(&s->settings, SETTING_PROTECT_TABLES), "on") == 0;
 	if (strcmp(order, "MDY") != 0)
 		snprintf(cx.zone + strlen(cx.zone), sizeof(cx.zone) - strlen(cx.zone), ";%s", order);
 	return cx;
@@ -129,7 +129,9 @@ static enum outcome translate(struct session *s, bool is_past, struct statement 
 	enum outcome outcome;
 
 	if (s->prepare.is_sqlite)
-		cx = (struct statement_context){.zone = "UTC", .protects_tables = cx.protects_tables, .is_copy = true};
+		cx = (struct statement_context){.zone = "UTC",
+		                                .protects_tables = cx.protects_tables && !cx.is_postgresql,
+		                                .is_copy = true};
 	if (s->prepare.declared != NULL) {
 		cx.param_oids = s->prepare.declared->oids;
 		cx.param_count = s->prepare.declared->param_count;
@@ -154,7 +156,8 @@ static void read_past(struct session *s, const struct sqlerr *e)
 		s->prepare.cb(s, &st, NULL);
 	} else if (outcome == FAILED) {
 		if (why.hint[0] == '\0')
-			sqlerr_hint(&why, "The schema has changed since this transaction began. End the transaction to see the change.");
+			sqlerr_hint(&why, "The schema has changed since this transaction began. End the transaction to see the "
+			                  "change.");
 		s->prepare.cb(s, NULL, &why);
 	}
 }
@@ -162,8 +165,8 @@ static void read_past(struct session *s, const struct sqlerr *e)
 /* Writes always run on the latest schema, so only that translation shows whether the statement needs the snapshot's. */
 static void read_text(struct session *s, const struct sqlerr *e)
 {
-	bool is_past = schema_is_past(s) && !s->command.writes &&
-	               statement_kind_of(s->prepare.text, s->prepare.len) == STATEMENT_SQL;
+	bool is_past =
+	        schema_is_past(s) && !s->command.writes && statement_kind_of(s->prepare.text, s->prepare.len) == STATEMENT_SQL;
 	struct statement st;
 	struct sqlerr why = SQLERR_INIT;
 	enum outcome outcome = e == NULL ? translate(s, false, &st, &why) : FAILED;
@@ -254,7 +257,11 @@ void prepare_declared(struct session *s, const struct prepared *p,
 {
 	bool had_only_names = p->st.sql != NULL && !p->st.has_quoted_strings;
 
-	begin(s, &(struct prepare){.text = p->text, .len = strlen(p->text), .cb = cb, .declared = p, .had_only_names = had_only_names});
+	begin(s, &(struct prepare){.text = p->text,
+	                           .len = strlen(p->text),
+	                           .cb = cb,
+	                           .declared = p,
+	                           .had_only_names = had_only_names});
 }
 
 void prepare_drop(struct session *s)

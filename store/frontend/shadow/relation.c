@@ -177,9 +177,12 @@ static void read_names(struct relation *r, const char *definition)
 
 	if (!table_def_ignores_case(definition))
 		r->name = mem_strdup(def_text(table, "name"));
-	for (size_t i = 0; i < r->column_count; i++)
-		r->columns[i].ignores_case =
-		        table_def_column_ignores_case(table, json_array_get(json_object_get(table, "columns"), i));
+	for (size_t i = 0; i < r->column_count; i++) {
+		struct relation_column *c = &r->columns[i];
+
+		c->ignores_case = table_def_column_ignores_case(table, json_array_get(json_object_get(table, "columns"), i));
+		c->is_typed = table_def_is_typed(table) && !def_is(json_object_get(table, "note"), "origin", "sqlite");
+	}
 }
 
 /* A view of the sqlite dialect shows a column's declared type without its annotation. */

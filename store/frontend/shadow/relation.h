@@ -20,6 +20,7 @@ struct relation_column {
 	bool keeps_spelling;          /* a boolean or bytea that the sqlite dialect must not convert (text/spelling.h) */
 	bool has_dropped_default;     /* SQLite would still fill it in (TABLE_DEF_DROPPED) */
 	bool ignores_case;            /* its name is the sqlite dialect's (ddl/name_case.h) */
+	bool is_typed;                /* the postgresql dialect has created its table */
 	bool is_rowid;                /* NULL gives it the next number */
 };
 

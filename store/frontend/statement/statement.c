@@ -460,7 +460,8 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 	if (st.kind == STATEMENT_SQL) {
 		if (admission_check_verb(sql, &first, e) != ERR_OK || read_any_sql(sh, cx, sql, len, &first, &st, e) != ERR_OK)
 			return ERR_SQL;
-		if (cx->protects_tables && may_break_types(&st) && ownership_check(sh, st.sql, &st.info, e) != ERR_OK) {
+		if (cx->protects_tables && !cx->is_postgresql && may_break_types(&st) &&
+		    ownership_check(sh, st.sql, &st.info, e) != ERR_OK) {
 			statement_done(&st);
 			return ERR_SQL;
 		}

@@ -43,13 +43,13 @@ enum statement_kind {
 
 struct statement {
 	enum statement_kind kind;
-	char *sql;                   /* the text of this statement alone, without its ';' */
-	size_t size;                 /* bytes it took of the text it stood in, the ';' included */
-	size_t start;                /* of them, what stands before its first word */
-	char tag[32];                /* "INSERT 0", "SELECT", "CREATE TABLE": numbers are added where the protocol wants them */
-	struct shadow_info info;     /* of STATEMENT_SQL */
-	bool has_quoted_strings;     /* in double quotes (quoted_names.h) */
-	bool hides_rows;             /* they are only counted */
+	char *sql;               /* the text of this statement alone, without its ';' */
+	size_t size;             /* bytes it took of the text it stood in, the ';' included */
+	size_t start;            /* of them, what stands before its first word */
+	char tag[32];            /* "INSERT 0", "SELECT", "CREATE TABLE": numbers are added where the protocol wants them */
+	struct shadow_info info; /* of STATEMENT_SQL */
+	bool has_quoted_strings; /* in double quotes (quoted_names.h) */
+	bool hides_rows;         /* they are only counted */
 	struct statement_typing *typing; /* of a translated one (translated.h); NULL: it has SQLite's meaning */
 	uint32_t *canonical_oids;    /* else the declared type that each parameter meets (canonical.h); NULL: none has one */
 	struct statement_kept *kept; /* NULL: what this points to is its own; else it is shared, and not to be changed */
@@ -62,9 +62,9 @@ struct statement_context {
 	char zone[ZONE_NAME_SIZE];  /* for zone_find(); the sqlite dialect is always in UTC */
 	const uint32_t *param_oids; /* as the client declared them; 0: not declared */
 	unsigned param_count;
-	bool is_verbatim; /* mha.verbatim, in the sqlite dialect */
-	bool protects_tables; /* mha.protect_tables, in the sqlite dialect */
-	bool is_copy;     /* it may give values to an identity column */
+	bool is_verbatim;     /* mha.verbatim, in the sqlite dialect */
+	bool protects_tables; /* mha.protect_tables */
+	bool is_copy;         /* it may give values to an identity column */
 };
 
 /* Kind of the first statement of sql[len] by its first words alone. */

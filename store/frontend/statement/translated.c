@@ -51,7 +51,13 @@ static void read_before_deleting(struct translation *t, struct statement *st)
 int translated_read(struct shadow *sh, const struct statement_context *cx, const struct token *text, struct statement *st,
                     struct sqlerr *e)
 {
-	struct translate_input in = {sh, text->at, text->len, cx->zone, cx->param_oids, cx->param_count, false, false};
+	struct translate_input in = {.shadow = sh,
+	                             .sql = text->at,
+	                             .len = text->len,
+	                             .zone = cx->zone,
+	                             .param_oids = cx->param_oids,
+	                             .param_count = cx->param_count,
+	                             .protects_tables = cx->protects_tables};
 	struct buf replaced = {0};
 	size_t size = idiom_replace(text->at, text->len, &replaced);
 	struct translation t;

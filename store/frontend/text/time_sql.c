@@ -42,31 +42,34 @@ void time_sql_canonical(struct buf *out, uint32_t oid, const char *operand)
 
 /* No spelling of an instant is two days away from its date. If the value has no date, the bound excludes nothing; if it is
  * NULL, so is the bound. */
-static void put_bound(struct buf *out, const struct time_comparison *c, bool is_upper)
+static void put_bound(struct buf *out, const struct time_comparison *c, const char *op, bool is_upper, const char *next)
 {
-	buf_printf(out, "%s %s coalesce(date(substr(%s, 1, 10) || ' 00:00', '%s days'), iif(%s IS NULL, NULL, %s)) AND ",
-	           c->column, is_upper ? "<=" : ">=", c->value, is_upper ? "+3" : "-2", c->value,
-	           is_upper ? "X'FF'" : "-9e999");
+	buf_printf(out, "%s %s coalesce(date(substr(%s, 1, 10) || ' 00:00', '%s days'), iif(%s IS NULL, NULL, %s)) %s ",
+	           c->column, op, c->value, is_upper ? "+3" : "-2", c->value, is_upper ? "X'FF'" : "-9e999", next);
 }
 
 void time_sql_bounds(struct buf *out, const struct time_comparison *c)
 {
 	if (c->op[0] == '=' || c->op[0] == '>')
-		put_bound(out, c, false);
+		put_bound(out, c, ">=", false, "AND");
 	if (c->op[0] == '=' || (c->op[0] == '<' && c->op[1] != '>'))
-		put_bound(out, c, true);
+		put_bound(out, c, "<=", true, "AND");
 }
 
+/* Only the rows between both bounds are converted. */
 void time_sql_compare(struct buf *out, const struct time_comparison *c)
 {
 	const char *template = c->oid == OID_TIMESTAMPTZ ? zoned : local;
 
 	buf_puts(out, "(");
 	time_sql_bounds(out, c);
+	buf_puts(out, "(");
+	if (c->is_value_canonical && c->op[0] != '=')
+		put_bound(out, c, c->op[0] == '>' ? ">" : "<", c->op[0] == '>', "OR");
 	expand(out, template, c->column);
 	buf_printf(out, " %s ", c->op);
 	expand(out, c->is_value_canonical ? "@" : template, c->value);
-	buf_puts(out, ")");
+	buf_puts(out, "))");
 }
 
 const char *time_sql_mirror(const char *op)

@@ -45,6 +45,12 @@ static bool is_fixed(const struct expr *x)
 	return x->constant != NULL || x->param != 0 || x->is_now;
 }
 
+/* Only this dialect can have written the column. */
+static bool has_canonical_rows(const struct translator *t, const struct expr *column)
+{
+	return t->in->protects_tables && column->column != nullptr && column->column->is_typed;
+}
+
 /* name and "char" are compared as text, but they cut a literal first. */
 static struct expr cut_literal(struct translator *t, struct expr x, uint32_t other)
 {
@@ -73,7 +79,8 @@ static struct expr compare(struct translator *t, const char *op, struct expr a, 
 	if (oid == OID_NUMERIC || oid == OID_INTERVAL || oid == OID_JSONB || oid == OID_BPCHAR)
 		return expr_of(OID_BOOL, sql_format(t, "(+%s %s +%s)", expr_collated(t, &a, needs_order), op, b.sql));
 	if (!sqltype_is_timestamp(oid) || op[0] == 'I' || t->in->is_stored ||
-	    !(a.is_table_column ? is_fixed(&b) : b.is_table_column && is_fixed(&a)))
+	    !(a.is_table_column ? is_fixed(&b) : b.is_table_column && is_fixed(&a)) ||
+	    has_canonical_rows(t, a.is_table_column ? &a : &b))
 		return expr_of(OID_BOOL, sql_format(t, "(%s %s %s)", expr_collated(t, &a, needs_order), op, b.sql));
 	if (a.is_table_column)
 		time_sql_compare(&sql, &(struct time_comparison){oid, a.sql, op, b.sql, true});

@@ -16,6 +16,7 @@ struct translate_input {
 	const char *zone;           /* the setting TimeZone; NULL: UTC */
 	const uint32_t *param_oids; /* as the client declared them; 0: to be inferred */
 	unsigned param_count;
+	bool protects_tables; /* mha.protect_tables: the tables of this dialect hold only canonical forms */
 	bool is_stored;       /* it becomes part of the schema (stored.h) */
 	bool has_old_meaning; /* with is_stored: spelled like the indexes of 0.5.0 and earlier, also where that is not exact */
 };
