@@ -327,6 +327,25 @@ struct expr coerce_from_element(struct translator *t, const char *sql, uint32_t 
 	return expr_of(oid, sql);
 }
 
+/* SQLite reads integers from JSON itself. */
+static bool is_listed_as_number(uint32_t element)
+{
+	return element == OID_INT2 || element == OID_INT4 || element == OID_INT8;
+}
+
+const char *coerce_to_list(struct translator *t, const char *array, uint32_t element)
+{
+	return sql_format(t, FUNCTION_PREFIX "to_json(%s, %u, 'UTC')", array,
+	                  array_of(is_listed_as_number(element) ? element : OID_TEXT));
+}
+
+struct expr coerce_from_list(struct translator *t, const char *alias, uint32_t element)
+{
+	const char *value = sql_format(t, "(+%s.value)", alias); /* without the column's affinity */
+
+	return is_listed_as_number(element) ? expr_of(element, value) : coerce_from_element(t, value, element);
+}
+
 const char *coerce_to_json(struct translator *t, struct expr x)
 {
 	x = coerce_shown(t, x);

@@ -38,4 +38,8 @@ const char *coerce_to_json(struct translator *t, struct expr x);
  * matters, so that a schema can store the expression, and every session's query matches an index on it. */
 const char *coerce_zone(const struct translator *t, uint32_t oid);
 
+/* An array as a JSON list for json_each(), and the element in the current row of that table. */
+const char *coerce_to_list(struct translator *t, const char *array, uint32_t element);
+struct expr coerce_from_list(struct translator *t, const char *alias, uint32_t element);
+
 #endif

@@ -189,11 +189,18 @@ static struct table translate_function(struct translator *t, const struct from_i
 	struct buf arrays = {0};
 	struct source *source;
 
-	for (size_t i = 0; i < sets.count; i++) {
-		const struct column *set = sets.items[i];
-		const char *name = sets.count == 1 ? name_of(f) : f->name;
+	if (sets.count == 1) { /* a flat list saves parsing each row again */
+		const struct column *set = sets.items[0];
+		uint32_t oid = element_type(set->expr.type.oid);
 
-		add_element(t, &columns, set->name != NULL ? set->name : name, element_type(set->expr.type.oid), alias);
+		list_add(&t->arena, &columns,
+		         column_new(t, set->name != NULL ? set->name : name_of(f), coerce_from_list(t, alias, oid)));
+		buf_puts(&arrays, coerce_to_list(t, set->expr.sql, oid));
+	}
+	for (size_t i = 0; sets.count > 1 && i < sets.count; i++) {
+		const struct column *set = sets.items[i];
+
+		add_element(t, &columns, set->name != NULL ? set->name : f->name, element_type(set->expr.type.oid), alias);
 		buf_printf(&arrays, "%s%s", i > 0 ? ", " : "", set->expr.sql);
 	}
 	if (sets.count == 0) {
@@ -205,7 +212,8 @@ static struct table translate_function(struct translator *t, const struct from_i
 	if (f->has_ordinality)
 		list_add(&t->arena, &columns,
 		         column_new(t, "ordinality", expr_of(OID_INT8, sql_format(t, "(%s.key + 1)", alias))));
-	rows = sql_format(t, "json_each(" FUNCTION_PREFIX "rows(%s))", sql_take(t, &arrays));
+	rows = sql_format(t, sets.count == 1 ? "json_each(%s)" : "json_each(" FUNCTION_PREFIX "rows(%s))",
+	                  sql_take(t, &arrays));
 	if (t->scope->column_uses == uses && volatile_of(t, rows).count > 0)
 		rows = volatile_source(t, sql_format(t, "SELECT key, value FROM %s", rows), VOLATILE_ONCE);
 	else if (names_count_uses(t->scope) == all_uses)

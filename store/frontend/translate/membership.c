@@ -135,10 +135,10 @@ static struct selection select_elements(struct translator *t, const struct term 
 		array = coerce_to(t, array, array_of(operator_comparison_type(t, "=", left, &array)));
 	if (element_type(array.type.oid) == 0)
 		translator_fail(t, "42809", "op ANY/ALL (array) requires array on right side");
-	list_add(&t->arena, &s.columns,
-	         column_new(t, "",
-	                    coerce_from_element(t, sql_format(t, "(%s.value ->> 0)", alias), element_type(array.type.oid))));
-	s.tail = sql_format(t, " FROM json_each(" FUNCTION_PREFIX "rows(coalesce(%s, '{NULL}'))) AS %s", array.sql, alias);
+	list_add(&t->arena, &s.columns, column_new(t, "", coerce_from_list(t, alias, element_type(array.type.oid))));
+	s.tail = sql_format(t, " FROM json_each(%s) AS %s",
+	                    coerce_to_list(t, sql_format(t, "coalesce(%s, '{NULL}')", array.sql), element_type(array.type.oid)),
+	                    alias);
 	return s;
 }
 
@@ -172,6 +172,35 @@ static bool is_in(const struct term *term)
 	return strcmp(term->name, term->is_all ? "<>" : "=") == 0;
 }
 
+/* value = ANY (column) searches each row's array directly, which is much cheaper than a subquery over its elements. Without a
+ * match, a NULL on either side makes the result NULL, unless the array is empty. False: the operands are something else. */
+static bool search_column(struct translator *t, const struct term *term, struct expr left, struct expr *ret)
+{
+	struct expr array;
+	const char *value, *sql;
+	uint32_t oid;
+
+	if (t->in->is_stored || term->query != NULL || !is_in(term) || !left.is_invariant ||
+	    term_arg(term, 1)->kind != TERM_COLUMN)
+		return false;
+	array = translate_term(t, term_arg(term, 1));
+	oid = array_element(array.type.oid);
+	if (!array.is_table_column || !(oid == OID_TEXT || oid == OID_VARCHAR || oid == OID_UUID || sqltype_is_integer(oid)))
+		return false;
+	oid = operator_comparison_type(t, "=", &left, &(struct expr){.type = sqltype_of(oid)});
+	if (oid != OID_TEXT && oid != OID_UUID && !sqltype_is_integer(oid))
+		return false;
+	value = coerce_to_element(t, coerce_to(t, left, oid));
+	sql = sql_format(t,
+	                 "CASE WHEN %1$s IS NULL THEN iif(" FUNCTION_PREFIX "array_bound(%2$s, 1, 2) OR %2$s IS NULL, NULL, 0)"
+	                 " WHEN " FUNCTION_PREFIX "array_position(%2$s, %1$s, %3$u) IS NOT NULL THEN 1"
+	                 " WHEN %2$s NOT LIKE '%%NULL%%' THEN 0"
+	                 " WHEN %2$s IS NOT NULL AND " FUNCTION_PREFIX "array_position(%2$s, NULL, %3$u) IS NULL THEN 0 END",
+	                 value, array.sql, oid);
+	*ret = expr_of(OID_BOOL, term->is_all ? sql_format(t, "(NOT %s)", sql) : sql);
+	return true;
+}
+
 /* "true is among the results" is ANY, and "false is not among them" is ALL, with SQL's rules for NULL. */
 static struct expr translate_quantified(struct translator *t, const struct term *term)
 {
@@ -179,9 +208,12 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 	unsigned aggregates = aggregates_so_far(t), varying = volatile_count_varying(t), after_left, uses;
 	struct expr *lefts = translate_terms(t, &fields);
 	struct buf list = {0};
+	struct expr found;
 	struct selection s;
 	size_t i;
 
+	if (fields.count == 1 && search_column(t, term, lefts[0], &found))
+		return found;
 	if (!is_in(term) && volatile_count_varying(t) != varying)
 		volatile_refuse(t, "in front of ANY or ALL");
 	after_left = aggregates_so_far(t);

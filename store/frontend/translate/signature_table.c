@@ -4,6 +4,10 @@
 	"lower(hex(randomblob(4)) || '-' || hex(randomblob(2)) || '-4' || substr(hex(randomblob(2)), 2) || '-' || "            \
 	"substr('89ab', (random() & 3) + 1, 1) || substr(hex(randomblob(2)), 2) || '-' || hex(randomblob(6)))"
 
+/* SQLite's function returns 0 for a value that is no array, and PostgreSQL's fails. */
+#define JSON_LENGTH        "iif(@json_typeof($1) = 'array', json_array_length($1), @json_members($1, '[', 1))"
+#define JSON_LENGTH_STORED "json_array_length(@rows(@json_members($1, '[', 1)) || substr($1, 1, 0))"
+
 /* The numbers in the SQL are type OIDs: 17 bytea, 20 bigint, 21 smallint, 23 integer, 114 json, 700 real, 701 double precision,
  * 705 unknown, 1082 date, 1083 time, 1114 timestamp, 1184 timestamptz, 1186 interval, 1700 numeric, 3802 jsonb. */
 const struct signature signatures[] = {
@@ -183,9 +187,9 @@ const struct signature signatures[] = {
         {"jsonb_set", "JAJ", 'J', "@json_set($1, $2, $3, 1)", NULL},
         {"jsonb_set", "JAJb", 'J', "@json_set($1, $2, $3, $4)", NULL},
         {"json_typeof", "j", 't', "@json_typeof($1)", NULL},
-        {"json_array_length", "j", 'i', "json_array_length(@rows(@json_members($1, '[', 1)) || substr($1, 1, 0))", NULL},
+        {"json_array_length", "j", 'i', JSON_LENGTH, JSON_LENGTH_STORED},
         {"jsonb_typeof", "J", 't', "@json_typeof($1)", NULL},
-        {"jsonb_array_length", "J", 'i', "json_array_length(@rows(@json_members($1, '[', 1)) || substr($1, 1, 0))", NULL},
+        {"jsonb_array_length", "J", 'i', JSON_LENGTH, JSON_LENGTH_STORED},
         {"row_to_json", "j", 'j', "$1", NULL}, /* names_column() has made the row json */
         {"to_json", "X", 'j', "$1", NULL},
         {"to_jsonb", "X", 'J', "@cast($1, 114, 3802, -1, 0, 0, 'UTC')", NULL},
