@@ -53,6 +53,7 @@ def compare(store, reference, seeds):  # noqa: F811
     counts, reasons, wrong = collections.Counter(), collections.Counter(), []
     for seed in seeds:
         generator = sqlrandom.Generator(seed)
+        store.execute(f"SET mha.protect_tables = {'on' if seed % 2 else 'off'}")  # it changes some translations
         for sql in (f"SET TIME ZONE '{sqlrandom.ZONES[seed % len(sqlrandom.ZONES)]}'", "DROP TABLE IF EXISTS t", *generator.setup()):
             run_on_both(store, reference, sql)
         as_text = dict(zip(reference.execute("SELECT oid, typarray FROM pg_type WHERE typname = 'mood'").fetchone(), (25, 1009)))
