@@ -365,12 +365,12 @@ def test_a_write_can_be_canceled_in_a_group_with_an_endless_one(connect, node, i
 
 
 @pytest.mark.parametrize("expression", [
-    "repeat('ab', 1000000) ~ '[ab]{1,250}[ab]{1,250}c'",
+    "repeat('ab', 1000000) || '!c' ~ '[ab]{1,250}[ab]{1,250}c'",
     "repeat('a', 5000000) LIKE '%' || repeat('a', 50000) || 'b'",
     "ltrim(repeat('a', 1000000), repeat('b', 1000000) || 'a')",
-    "('[' || repeat('1,', 100000) || '2]')::jsonb @> ('[' || repeat('2,', 100000) || '2]')::jsonb",
-    "('{' || repeat('1,', 100000) || '2}')::int[] @> ('{' || repeat('2,', 100000) || '2}')::int[]",
-    "pg_backend_pid(), repeat('ab', 1000000) ~ '[ab]{1,250}[ab]{1,250}c'",
+    "('[' || repeat('[1],', 30000) || '[2]]')::jsonb @> ('[' || repeat('[2],', 30000) || '[2]]')::jsonb",
+    "ARRAY['a'] @> string_to_array(repeat('a,b,c,d,', 1000000), ',')",
+    "pg_backend_pid(), repeat('ab', 1000000) || '!c' ~ '[ab]{1,250}[ab]{1,250}c'",
     "repeat('a', 5000000) LIKE '%" + "a" * 40000 + "b'",
 ], ids=lambda sql: sql[:60])
 def test_an_expensive_function_can_be_interrupted(connect, expression):
