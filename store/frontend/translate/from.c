@@ -333,7 +333,8 @@ static bool has_right_join(const struct from_item *f)
 /* In SQLite a comma binds like JOIN, which matters only in front of a RIGHT or FULL JOIN. */
 const char *from_translate(struct translator *t, const struct query *q)
 {
-	const struct reading reading = {.is_alone = from_only_item(q) != NULL, .is_tested = q == t->tested && q->having == NULL};
+	const struct reading reading = {.is_alone = from_only_item(q) != NULL,
+	                                .is_tested = q == t->tested && q->having == NULL};
 	size_t targets = t->scope->sources.count; /* of UPDATE or DELETE */
 	struct buf sql = {0};
 	size_t i;

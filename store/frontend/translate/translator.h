@@ -55,8 +55,8 @@ struct translator {
 	const json_t *enums;
 	struct name_scope *scope;
 	const struct query *tested; /* by the EXISTS that was begun last */
-	unsigned *param_uses; /* how often each occurs in the text */
-	bool shifts_params;   /* the times are the first parameters */
+	unsigned *param_uses;       /* how often each occurs in the text */
+	bool shifts_params;         /* the times are the first parameters */
 	bool has_collation;
 	bool is_amid_changes;                    /* in RETURNING and ON CONFLICT, which SQLite evaluates while it writes */
 	const char *deleted_with, *deleted_from; /* the clauses of translation.read_first */

@@ -68,7 +68,8 @@ def test_a_search_that_alternates_with_a_range_finds_each_row(c):
 
 def test_a_key_that_the_query_would_not_evaluate_cannot_fail_it(c):
     c.execute("UPDATE a SET least = n WHERE n <> 400; UPDATE b SET least = n WHERE n <> 500; UPDATE b SET tenant = 2 WHERE n = 500")
-    assert value(c, "SELECT count(*) FROM a WHERE n <> 400 AND 1 = (SELECT count(*) FROM b WHERE b.tenant <= a.tenant AND abs(b.least) = a.n)") == ROWS - 2
+    matches = "SELECT count(*) FROM b WHERE b.tenant <= a.tenant AND abs(b.least) = a.n"
+    assert value(c, f"SELECT count(*) FROM a WHERE n <> 400 AND 1 = ({matches})") == ROWS - 2
     assert value(c, "SELECT count(*) FROM a WHERE 1 = (SELECT count(*) FROM x WHERE x.id + a.least > 0 AND x.n + 0 = abs(a.least))") == ROWS - 1
     assert value(c, "SELECT count(*) FROM a JOIN b ON a.n + 0 = abs(b.least)") == "22003"
 
