@@ -157,7 +157,8 @@ int advisory_call(void *arg, const struct shadow_lock *call, bool *ret, struct s
 	} else if (l != NULL) {
 		hold(l, call);
 	} else if (HASH_COUNT(a->held) >= LOCKS_MAX) {
-		return sqlerr_set(e, "54000", "a session cannot hold more than %d advisory locks: release some first", LOCKS_MAX);
+		return sqlerr_set(e, "54000", "a session cannot hold more than %d advisory locks: release some first",
+		                  LOCKS_MAX);
 	} else {
 		l = a->pending = mem_alloc(sizeof(*l));
 		l->s = s;

@@ -42,7 +42,8 @@ static int add(struct session *s, struct channel_message **list, const char *con
 		if (is_message(*list, text[0], text[1]))
 			return ERR_OK;
 	if (count >= LIST_MAX)
-		return sqlerr_set(e, "54000", "too many channels or queued notifications (maximum %d): use UNLISTEN, or commit sooner",
+		return sqlerr_set(e, "54000",
+		                  "too many channels or queued notifications (maximum %d): use UNLISTEN, or commit sooner",
 		                  LIST_MAX);
 	m = *ret = *list = mem_alloc(sizeof(*m) + len + 1);
 	m->s = s;

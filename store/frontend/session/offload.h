@@ -43,8 +43,8 @@ struct offload {
 void offload_start(struct offload *job, struct offload_queue *queue, const struct offload_kind *kind, struct session *s,
                    void *arg);
 
-/* Before `end` only, and at the latest when the session closes. True: the job is running, and ends later. False: it was waiting,
- * and has ended inside this call, without `run`. */
+/* Before `end` only, and at the latest when the session closes. True: the job is running, and ends later. False: it was
+ * waiting, and has ended inside this call, without `run`. */
 bool offload_abandon(struct offload *job);
 
 /* On any thread. It can be the should_stop of a budget, with the struct offload as its argument. */

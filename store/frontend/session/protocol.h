@@ -8,11 +8,11 @@
 struct cursor;
 
 struct protocol {
-	void (*flush)(struct session *s);                       /* session_flush */
-	void (*end)(struct session *s, const struct sqlerr *e); /* session_end */
-	void (*cancel)(struct session *s, const char *text);    /* limit_cancel */
-	bool (*is_copying)(const struct session *s);            /* copy_is_reading */
-	json_t *(*list_cursors)(const struct cursor *cursors);  /* cursor_list */
+	void (*flush)(struct session *s);                                       /* session_flush */
+	void (*end)(struct session *s, const struct sqlerr *e);                 /* session_end */
+	void (*cancel)(struct session *s, const char *text);                    /* limit_cancel */
+	bool (*is_copying)(const struct session *s);                            /* copy_is_reading */
+	json_t *(*list_cursors)(const struct cursor *cursors);                  /* cursor_list */
 	size_t (*list_repeats)(struct session *s, size_t max, struct buf *ret); /* lookahead_repeats */
 };
 

@@ -10,8 +10,10 @@ void snapshot_open(struct session *s)
 	assert(!s->tx_has_written);
 	if (s->snapshot.is_open)
 		return;
-	s->snapshot = (struct snapshot){
-	        .is_open = true, .tx_work = s->tx_work, .has_slot = s->has_slot, .tx_may_block = s->tx_may_block};
+	s->snapshot = (struct snapshot){.is_open = true,
+	                                .tx_work = s->tx_work,
+	                                .has_slot = s->has_slot,
+	                                .tx_may_block = s->tx_may_block};
 	s->tx_work = nullptr;
 	s->has_slot = false;
 }

@@ -35,7 +35,8 @@ PIPELINES = {
     "two transactions": [many(INSERT, keys(0, 50), "p") + SYNC + bind(["1", "1"], name="p") + execute() + SYNC, b""],
     **{f"a duplicate after {n}": [many(INSERT, keys(0, n) + [(0, 0)] + keys(n, 200)) + SYNC] for n in (1, 2, 3, 5, 6, 100)},
     "too few values": [many(INSERT, keys(0, 100) + [(1,)] + keys(100, 200)) + SYNC],
-    "back to a savepoint": [query("BEGIN; INSERT INTO r (k) VALUES (-1); SAVEPOINT s"), many(INSERT, keys(0, 100) + [(100, -1)] + keys(101, 200)) + SYNC,
+    "back to a savepoint": [query("BEGIN; INSERT INTO r (k) VALUES (-1); SAVEPOINT s"),
+                            many(INSERT, keys(0, 100) + [(100, -1)] + keys(101, 200)) + SYNC,
                             query("ROLLBACK TO s"), many(INSERT, keys(0, 20)) + SYNC, query("COMMIT")],
     "after DDL": [query("BEGIN; ALTER TABLE r ADD COLUMN more int"), many(INSERT, keys(0, 100)) + SYNC, query("COMMIT")],
 }
