@@ -87,6 +87,12 @@ bool budget_is_spent(void)
 	return check(b) != BUDGET_LEFT;
 }
 
+void budget_skip_try(void)
+{
+	if (current != nullptr && !current->is_exempt && current->cpu_ms == BUDGET_TRY_MS && current->state == BUDGET_LEFT)
+		current->state = BUDGET_OUT_OF_TIME;
+}
+
 static int stop_cb(sqlite3 *)
 {
 	return budget_is_spent();

@@ -39,6 +39,9 @@ enum budget_state budget_end(struct budget *b);
 /* Cheap enough for every iteration of a loop. False outside a budget. */
 [[nodiscard]] bool budget_is_spent(void);
 
+/* The work has turned out to be long. If it is only being tried on the event loop, its budget is spent now. */
+void budget_skip_try(void);
+
 /* The CPU time that this thread has used. It costs a system call. */
 [[nodiscard]] int64_t budget_thread_ms(void);
 

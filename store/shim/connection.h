@@ -6,4 +6,8 @@
 
 int connection_open(const char *name, sqlite3 **ret, int flags, const char *vfs); /* like sqlite3_open_v2 */
 
+/* Commits the open transaction if that is wanted and the budget is not spent (budget.h), and else rolls it back. True: it has
+ * been committed. */
+[[nodiscard]] bool connection_end_transaction(sqlite3 *db, bool wants_commit);
+
 #endif

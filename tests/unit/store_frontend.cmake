@@ -6,6 +6,8 @@ mha_unit_test(test_frontend_types_time SOURCES unit/store/frontend/pg/test_front
 mha_unit_test(test_frontend_infer SOURCES unit/store/frontend/statement/test_frontend_infer.c LIBS store)
 mha_unit_test(test_frontend_statement_cache SOURCES unit/store/frontend/statement/test_frontend_statement_cache.c LIBS store)
 mha_unit_test(test_frontend_shadow SOURCES unit/store/frontend/shadow/test_frontend_shadow.c LIBS store)
+mha_unit_test(test_frontend_load SOURCES unit/store/frontend/shadow/test_frontend_load.c LIBS store)
+mha_unit_test(test_schema_reload SOURCES unit/store/sqlite/test_schema_reload.c LIBS store)
 mha_unit_test(test_frontend_dialect SOURCES unit/store/frontend/statement/test_frontend_dialect.c LIBS store)
 mha_unit_test(test_frontend_catalog SOURCES unit/store/frontend/shadow/test_frontend_catalog.c LIBS store)
 target_compile_definitions(test_frontend_catalog PRIVATE DATA="${CMAKE_CURRENT_SOURCE_DIR}/data/catalog")

@@ -5,12 +5,24 @@
 #include "store/frontend/text/token_step.h"
 
 #include <string.h>
+#include <strings.h>
+
+#define NAME_PREFIX_BYTES 24
 
 /* Without reading its definition, which is slow. A quote in a name is doubled in the text. */
 static bool may_mention(const json_t *object, const char *name)
 {
 	return json_object_get(object, "def") != NULL || strpbrk(name, "\"'`") != NULL ||
 	       strcasestr(def_text(object, "sql"), name) != NULL;
+}
+
+/* The name is in the text or a note, or it is made of the table's, of which at least the beginning is kept. */
+bool depend_may_name(const json_t *object, const char *name)
+{
+	const char *table = def_text(object, "name");
+
+	return strpbrk(name, "\\*") != NULL || may_mention(object, name) ||
+	       strncasecmp(name, table, strnlen(table, NAME_PREFIX_BYTES)) == 0;
 }
 
 json_t *depend_referrers(struct planner *p, const char *table)
@@ -73,7 +85,8 @@ json_t *depend_table_of_key(struct planner *p, const char *name)
 	json_t *object;
 
 	for (size_t i = 0; (object = json_array_get(p->objects, i)) != NULL; i++)
-		if (def_is(object, "type", "table") && depend_is_key(table_def_constraint(planner_def(object), name)))
+		if (def_is(object, "type", "table") && depend_may_name(object, name) &&
+		    depend_is_key(table_def_constraint(planner_def(object), name)))
 			break;
 	return object;
 }

@@ -36,6 +36,9 @@ void depend_remove_part(json_t *table, const json_t *part);
 
 bool depend_is_key(const json_t *part); /* a primary key or a unique constraint */
 
+/* False: the table has no constraint or sequence of this name. Much faster than reading its definition. */
+bool depend_may_name(const json_t *object, const char *name);
+
 /* The index of a key has the constraint's name. Returns the object of its table; NULL: there is none. */
 json_t *depend_table_of_key(struct planner *p, const char *name);
 

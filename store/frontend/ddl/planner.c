@@ -3,6 +3,7 @@
 #include "store/dq/names.h"
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/pg/overrun.h"
+#include "store/frontend/shadow/objects.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/token_step.h"
 
@@ -223,13 +224,9 @@ int planner_rehearse(struct planner *p, int (*read)(struct planner *p, json_t *t
 
 json_t *planner_find(const struct planner *p, const char *name)
 {
-	json_t *object;
-	size_t i;
+	json_t *object = p->is_rehearsal ? NULL : objects_find_listed(p->in->shadow, name);
 
-	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++)
-		if (def_is(object, "name", name) && !def_is(object, "type", "trigger") && !def_is(object, "type", ""))
-			break;
-	return object;
+	return def_is(object, "type", "") ? NULL : object;
 }
 
 json_t *planner_find_note(const struct planner *p, const char *view)

@@ -1,5 +1,6 @@
 #include "store/frontend/ddl/sequence.h"
 
+#include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/identity.h"
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/pg/types.h"
@@ -7,21 +8,9 @@
 
 #include <string.h>
 
-#define NAME_PREFIX_BYTES 24
-
 static const char *view_name(struct planner *p, const char *name)
 {
 	return planner_format(p, SEQUENCE_VIEW "%s", name);
-}
-
-/* Reading every definition would make each statement of a dump slow. A sequence is named in a note, or after its table, of
- * whose name at least the beginning is kept. */
-static bool may_use(const json_t *object, const char *name)
-{
-	const char *table = def_text(object, "name");
-
-	return strpbrk(name, "\"\\*") != NULL || strstr(def_text(object, "sql"), name) != NULL ||
-	       strncmp(name, table, strnlen(table, NAME_PREFIX_BYTES)) == 0;
 }
 
 json_t *sequence_user(struct planner *p, const char *name)
@@ -29,7 +18,7 @@ json_t *sequence_user(struct planner *p, const char *name)
 	json_t *object, *sequence;
 
 	for (size_t i = 0; (object = json_array_get(p->objects, i)) != NULL; i++) {
-		if (!def_is(object, "type", "table") || !may_use(object, name))
+		if (!def_is(object, "type", "table") || !depend_may_name(object, name))
 			continue;
 		sequence = planner_keep(p, table_def_sequence_name(planner_def(object)));
 		if (sequence != NULL && strcmp(json_string_value(sequence), name) == 0)

@@ -5,6 +5,7 @@
 #include "store/frontend/pg/types.h"
 #include "store/frontend/shadow/catalog_internal.h"
 #include "store/shim/budget.h"
+#include "store/shim/connection.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -12,6 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+
+#define SMALL_RELATIONS 40 /* an update of more is not tried on the event loop */
 
 static const char roles_sql[] =
         "DELETE FROM pg_catalog.pg_authid; DELETE FROM pg_catalog.pg_roles; DELETE FROM pg_catalog.pg_user;"
@@ -68,7 +71,7 @@ static void run(struct catalog *c, const char *sql)
 	}
 }
 
-struct catalog *catalog_new(sqlite3 *db, const char *database, const struct schema_rows *rows, const json_t *roles)
+struct catalog *catalog_new(sqlite3 *db, const char *database, struct schema_rows *rows, const json_t *roles)
 {
 	struct catalog *c = mem_alloc(sizeof(*c));
 
@@ -85,6 +88,7 @@ void catalog_free(struct catalog *c)
 	if (c == NULL)
 		return;
 	catalog_end_macros(c);
+	json_decref(c->changed);
 	free(c);
 }
 
@@ -170,7 +174,7 @@ static void make_images(struct catalog *c)
 
 static void attach(struct catalog *c)
 {
-	c->is_loaded = true;
+	c->is_attached = true;
 	sqlite3_limit(c->db, SQLITE_LIMIT_ATTACHED, 2);
 	run(c, "ATTACH ':memory:' AS pg_catalog; ATTACH ':memory:' AS information_schema");
 	sqlite3_limit(c->db, SQLITE_LIMIT_ATTACHED, 0);
@@ -187,61 +191,193 @@ static bool copy_schema(struct catalog *c, const struct catalog *from, const cha
 	                           SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE) == SQLITE_OK;
 }
 
+/* Only an update reads the rows. */
+static void copy_rows(struct schema_rows *rows, const struct schema_rows *from)
+{
+	rows->items = (struct schema_row **)mem_alloc((from->count + 1) * sizeof(struct schema_row *));
+	for (; rows->count < from->count; rows->count++) {
+		const struct schema_row *row = from->items[rows->count];
+
+		rows->items[rows->count] = schema_row_new(row->rowid, row->name, row->sql);
+		rows->items[rows->count]->is_missing = row->is_missing;
+	}
+}
+
 bool catalog_copy(struct catalog *c, const struct catalog *from)
 {
-	c->has_information = from->has_information;
-	if (from->is_loaded)
+	c->state = from->state;
+	c->changed = json_deep_copy(from->changed);
+	if (from->state == CATALOG_OUTDATED)
+		copy_rows(c->rows, from->rows);
+	if (from->is_attached)
 		attach(c);
 	return copy_schema(c, from, "main") &&
-	       (!from->is_loaded || (copy_schema(c, from, images[0].schema) && copy_schema(c, from, images[1].schema)));
+	       (!from->is_attached || (copy_schema(c, from, images[0].schema) && copy_schema(c, from, images[1].schema)));
 }
 
-static void detach(struct catalog *c)
-{
-	struct budget exempt = {.is_exempt = true};
-
-	budget_begin(&exempt);
-	catalog_end_macros(c);
-	if (!sqlite3_get_autocommit(c->db))
-		run(c, "ROLLBACK");
-	if (c->is_loaded)
-		run(c, "DETACH pg_catalog; DETACH information_schema");
-	c->is_loaded = c->has_information = false;
-	(void)budget_end(&exempt);
-}
-
-void catalog_take(struct catalog *c, const struct catalog *from)
-{
-	if (!from->is_loaded || (c->is_loaded && (c->has_information || !from->has_information)))
-		return;
-	detach(c);
-	attach(c);
-	c->has_information = from->has_information;
-	if (copy_schema(c, from, images[0].schema) && copy_schema(c, from, images[1].schema))
-		run(c, roles_sql);
-	else
-		detach(c);
-}
-
-static void attach_images(struct catalog *c)
+void catalog_attach(struct catalog *c)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 	struct budget exempt = {.is_exempt = true};
 
+	if (c->is_attached)
+		return;
 	budget_begin(&exempt);
 	attach(c);
 	pthread_mutex_lock(&lock);
 	if (!copy_image(c, &images[0]) || !copy_image(c, &images[1]))
 		make_images(c);
 	pthread_mutex_unlock(&lock);
+	run(c, roles_sql);
 	(void)budget_end(&exempt);
 }
 
-static void fill(struct catalog *c, const char *sql)
+/* --- updating --- */
+
+/* A node on which tables come and go, and where nobody reads the catalog, must not collect their names. */
+void catalog_outdate(struct catalog *c, const struct schema_row *row)
+{
+	c->state = CATALOG_OUTDATED;
+	if (c->changed == NULL)
+		return;
+	json_object_set_new_nocheck(c->changed, row->key, json_null());
+	if (json_object_size(c->changed) > c->rows->count + SMALL_RELATIONS) {
+		json_decref(c->changed);
+		c->changed = NULL;
+	}
+}
+
+/* A statement of one row with one number. */
+static int64_t count_rows(struct catalog *c, const char *sql)
+{
+	sqlite3_stmt *stmt = NULL;
+	int64_t count = 0;
+
+	if (sqlite3_prepare_v2(c->db, sql, -1, &stmt, NULL) == SQLITE_OK && sqlite3_step(stmt) == SQLITE_ROW)
+		count = sqlite3_column_int64(stmt, 0);
+	sqlite3_finalize(stmt);
+	return count;
+}
+
+static void insert_key(sqlite3_stmt *stmt, const char *key)
+{
+	if (budget_is_spent())
+		return;
+	sqlite3_bind_text(stmt, 1, key, -1, SQLITE_STATIC);
+	sqlite3_step(stmt);
+	sqlite3_reset(stmt);
+}
+
+/* Fills mha_outdated, and returns it as a set of keys. */
+static json_t *find_outdated(struct catalog *c)
+{
+	json_t *keys = json_object();
+	sqlite3_stmt *stmt = NULL;
+
+	sqlite3_prepare_v2(c->db, "INSERT OR IGNORE INTO pg_catalog.mha_outdated VALUES (?)", -1, &stmt, NULL);
+	for (void *at = json_object_iter(c->changed); at != NULL; at = json_object_iter_next(c->changed, at))
+		insert_key(stmt, json_object_iter_key(at));
+	for (size_t i = 0; c->changed == NULL && i < c->rows->count; i++)
+		insert_key(stmt, c->rows->items[i]->key);
+	sqlite3_finalize(stmt);
+	if (c->changed != NULL)
+		run(c, catalog_outdated_sql);
+	else
+		run(c, "INSERT OR IGNORE INTO pg_catalog.mha_outdated SELECT tbl FROM pg_catalog.mha_object");
+
+	sqlite3_prepare_v2(c->db, "SELECT name FROM pg_catalog.mha_outdated", -1, &stmt, NULL);
+	while (sqlite3_step(stmt) == SQLITE_ROW)
+		json_object_set_new_nocheck(keys, (const char *)sqlite3_column_text(stmt, 0), json_null());
+	sqlite3_finalize(stmt);
+	return keys;
+}
+
+static bool is_shown(const struct schema_row *row)
+{
+	bool is_sqlites_table = row->sql[0] == '\0' && row->kind == SCHEMA_TABLE;
+
+	return !row->is_missing && !is_sqlites_table && str_is_utf8(row->name);
+}
+
+static void add_objects(struct catalog *c, const json_t *keys)
+{
+	static const char sql[] = "INSERT INTO pg_catalog.mha_object VALUES (16384 + ?1, ?2, ?3, ?4, ?5, mha_notes(?5))";
+	sqlite3_stmt *stmt = NULL;
+
+	sqlite3_prepare_v2(c->db, sql, -1, &stmt, NULL);
+	for (size_t i = 0; i < c->rows->count && !budget_is_spent(); i++) {
+		const struct schema_row *row = c->rows->items[i];
+
+		if (json_object_get(keys, row->key) == NULL || !is_shown(row))
+			continue;
+		sqlite3_bind_int64(stmt, 1, row->rowid);
+		sqlite3_bind_text(stmt, 2, schema_kind_name(row->kind), -1, SQLITE_STATIC);
+		sqlite3_bind_text(stmt, 3, row->name, -1, SQLITE_STATIC);
+		sqlite3_bind_text(stmt, 4, row->key, -1, SQLITE_STATIC);
+		sqlite3_bind_text(stmt, 5, row->sql[0] != '\0' ? row->sql : NULL, -1, SQLITE_STATIC);
+		sqlite3_step(stmt);
+		sqlite3_reset(stmt);
+	}
+	sqlite3_finalize(stmt);
+}
+
+/* These tables have no column for the number of a row's relation. It is in the rowid, above the lowest 28 bits. */
+static void remove_rows(struct catalog *c, const char *schema, const char *const *tables, const char *relations)
+{
+	struct buf sql = {0};
+
+	for (; *tables != NULL; tables++)
+		buf_printf(&sql,
+		           "DELETE FROM %s%s WHERE rowid IN (SELECT t.rowid FROM pg_catalog.%s r CROSS JOIN %s%s t"
+		           " ON t.rowid >= r.oid << 28 AND t.rowid < (r.oid + 1) << 28);",
+		           schema, *tables, relations, schema, *tables);
+	run(c, sql.data);
+	buf_done(&sql);
+}
+
+static void update_pg_catalog(struct catalog *c)
+{
+	static const char *const views[] = {"pg_tables",  "pg_statio_all_tables", "pg_views",
+	                                    "pg_indexes", "pg_sequences",         NULL};
+	json_auto_t *keys = NULL;
+
+	if ((c->changed != NULL ? json_object_size(c->changed) : c->rows->count) > SMALL_RELATIONS)
+		budget_skip_try();
+	keys = find_outdated(c);
+	if (count_rows(c, "SELECT count(*) FROM pg_catalog.mha_object WHERE tbl IN pg_catalog.mha_outdated") > 0) {
+		run(c, catalog_remove_sql);
+		remove_rows(c, "pg_catalog.", views, "mha_gone");
+	}
+	add_objects(c, keys);
+	run(c, catalog_sql);
+}
+
+static void update_information(struct catalog *c)
+{
+	static const char *const views[] = {"tables",
+	                                    "columns",
+	                                    "table_constraints",
+	                                    "key_column_usage",
+	                                    "constraint_column_usage",
+	                                    "constraint_table_usage",
+	                                    "referential_constraints",
+	                                    "check_constraints",
+	                                    "sequences",
+	                                    "views",
+	                                    "triggers",
+	                                    NULL};
+
+	if (count_rows(c, "SELECT count(*) FROM pg_catalog.mha_pending") > SMALL_RELATIONS)
+		budget_skip_try();
+	remove_rows(c, "information_schema.info_", views, "mha_pending");
+	run(c, catalog_information_sql);
+}
+
+static bool run_update(struct catalog *c, void (*update)(struct catalog *c))
 {
 	run(c, "BEGIN");
-	run(c, sql);
-	run(c, "COMMIT");
+	update(c);
+	return connection_end_transaction(c->db, true);
 }
 
 static bool mentions(const char *sql, size_t len, const char *word)
@@ -254,24 +390,24 @@ static bool mentions(const char *sql, size_t len, const char *word)
 	return false;
 }
 
-void catalog_load(struct catalog *c, const char *sql, size_t len)
+void catalog_update(struct catalog *c, const char *sql, size_t len)
 {
-	bool needs_information = !c->has_information && mentions(sql, len, "information_schema.\"info_");
-
-	if (c->is_loaded && !needs_information)
-		return;
-	if (!c->is_loaded) {
-		attach_images(c);
-		fill(c, catalog_sql);
-		fill(c, roles_sql);
+	catalog_attach(c);
+	if (c->state == CATALOG_OUTDATED && run_update(c, update_pg_catalog)) {
+		c->state = CATALOG_HAS_PG;
+		json_decref(c->changed);
+		c->changed = json_object();
 	}
-	if (needs_information) {
-		c->has_information = true;
-		fill(c, catalog_information_sql);
-	}
-	if (budget_is_spent())
-		detach(c);
+	if (c->state == CATALOG_HAS_PG && mentions(sql, len, "info_") && run_update(c, update_information))
+		c->state = CATALOG_HAS_INFORMATION;
 }
+
+bool catalog_is_ahead(const struct catalog *a, const struct catalog *b)
+{
+	return a->state > b->state;
+}
+
+/* --- the rest --- */
 
 uint32_t catalog_type(const char *decltype)
 {
@@ -307,16 +443,16 @@ bool catalog_is_truth(const char *name, size_t len)
 void catalog_fill_roles(struct catalog *c, const json_t *roles)
 {
 	c->roles = roles;
-	if (c->is_loaded)
+	if (c->is_attached)
 		run(c, roles_sql);
 }
 
 void catalog_set_session(struct catalog *c, struct shadow_session *session, const char *sql, size_t len)
 {
 	c->session = session;
-	if (session != NULL && c->is_loaded &&
+	if (session != NULL && c->is_attached &&
 	    (mentions(sql, len, "pg_settings") || mentions(sql, len, "pg_stat_activity") || mentions(sql, len, "pg_cursors")))
 		run(c, session_sql);
-	if (session != NULL && c->is_loaded && json_object_get(session->facts, SHADOW_COUNTERS) != NULL)
+	if (session != NULL && c->is_attached && json_object_get(session->facts, SHADOW_COUNTERS) != NULL)
 		run(c, counters_sql);
 }

@@ -1,5 +1,6 @@
-/* PostgreSQL's catalogue of the shadow's schema: pg_catalog and information_schema as attached in-memory databases, filled when
- * a statement first needs them, and the functions that clients use with them. */
+/* PostgreSQL's catalogue of the shadow's schema: pg_catalog and information_schema as attached in-memory databases, and the
+ * functions that clients use with them. A statement that reads them first brings them up to date, relation by relation
+ * (docs/adr/0125-a-schema-change-costs-what-it-changes.md). */
 #ifndef STORE_FRONTEND_CATALOG_H
 #define STORE_FRONTEND_CATALOG_H
 
@@ -16,14 +17,23 @@ struct catalog;
 
 /* For the connection db, whose schema is complete. database, rows and roles ([[name, is_admin], ...]) are borrowed. The
  * authorizer must let the catalogue through while it loads. */
-struct catalog *catalog_new(sqlite3 *db, const char *database, const struct schema_rows *rows, const json_t *roles);
+struct catalog *catalog_new(sqlite3 *db, const char *database, struct schema_rows *rows, const json_t *roles);
 void catalog_free(struct catalog *c); /* before the connection is closed */
 
 /* The text may need the tables. Errs on the side of yes. */
 bool catalog_is_wanted(const char *sql, size_t len);
 
-/* Attach and fill what the text needs, if that has not been done. If the budget is spent meanwhile, nothing is attached. */
-void catalog_load(struct catalog *c, const char *sql, size_t len);
+/* Create the tables, if that has not been done. */
+void catalog_attach(struct catalog *c);
+
+/* The schema has lost or gained this row. */
+void catalog_outdate(struct catalog *c, const struct schema_row *row);
+
+/* Bring what the text needs up to date. If the budget is spent meanwhile, it stays outdated. */
+void catalog_update(struct catalog *c, const char *sql, size_t len);
+
+/* Of two catalogs for the same schema: more of a is up to date. */
+bool catalog_is_ahead(const struct catalog *a, const struct catalog *b);
 
 /* The roles have changed. */
 void catalog_fill_roles(struct catalog *c, const json_t *roles);
@@ -43,10 +53,10 @@ bool catalog_is_truth(const char *name, size_t len);
 /* A function that only the shadow has. */
 bool catalog_has_function(const char *name);
 
+/* Such a function queries the tables. */
+bool catalog_is_read_by(const char *function);
+
 /* Give a new catalog's connection the schema and the catalog of another. False: out of memory. */
 bool catalog_copy(struct catalog *c, const struct catalog *from);
-
-/* Copy the tables of another catalog of the same schema, if that has more of them. */
-void catalog_take(struct catalog *c, const struct catalog *from);
 
 #endif

@@ -85,7 +85,65 @@ INSERT INTO pg_catalog.pg_attribute (attrelid, attname, atttypid, attstattarget,
   FROM pg_catalog.mha_table r, pragma_table_info(iif(r.namespace = 11, '', 'info_') || r.name, iif(r.namespace = 11, 'pg_catalog', 'information_schema')) c
     JOIN pg_catalog.mha_type t ON t.oid = mha_type(c.type);
 
+INSERT INTO pg_catalog.pg_tables (schemaname, tablename, tableowner)
+  SELECT 'pg_catalog', relname, 'mha' FROM pg_catalog.pg_class WHERE relkind = 'r';
+
+-- What there is in the store (catalog.sql). tbl is the key of a row (schema_rows.h).
+CREATE TABLE pg_catalog.mha_object (oid INTEGER PRIMARY KEY, kind, name COLLATE NOCASE, tbl, sql, notes);
+CREATE TABLE pg_catalog.mha_column (relid INTEGER, attnum INTEGER, name TEXT COLLATE NOCASE, decl, is_notnull, dflt, pk, generated, is_rowid, note,
+  PRIMARY KEY (relid, attnum)) WITHOUT ROWID;
+CREATE TABLE pg_catalog.mha_sequence (oid INTEGER PRIMARY KEY, name, relid INTEGER, tbl, attnum, attname COLLATE NOCASE, type, start, is_relation, is_serial, note);
+CREATE TABLE pg_catalog.mha_constraint (oid INTEGER PRIMARY KEY, relid INTEGER, n, type, name, columns, info, keys, refid INTEGER, refs, indexid INTEGER);
+CREATE TABLE pg_catalog.mha_index (oid INTEGER PRIMARY KEY, relid INTEGER, name, source, is_unique, is_primary, pred, sql);
+CREATE TABLE pg_catalog.mha_key (indexid INTEGER, n INTEGER, attnum, text, is_desc, PRIMARY KEY (indexid, n)) WITHOUT ROWID;
+-- Like pg_sequence, but also with those that are no relation (statement/idiom.c).
+CREATE TABLE pg_catalog.mha_identity (relid INTEGER PRIMARY KEY, attnum INTEGER, seqstart INTEGER, seqincrement INTEGER, seqmax INTEGER, seqmin INTEGER,
+  seqcache INTEGER, seqcycle BOOLEAN);
+-- The rows of relation relid depend on the object of this name, which may not exist.
+CREATE TABLE pg_catalog.mha_use (relid INTEGER, name COLLATE NOCASE, PRIMARY KEY (relid, name)) WITHOUT ROWID;
+
+-- The sets of an update: the keys to do again, the numbers of what is removed and added, and the tables that gain or lose a referrer.
+CREATE TABLE pg_catalog.mha_outdated (name PRIMARY KEY) WITHOUT ROWID;
+CREATE TABLE pg_catalog.mha_gone (oid INTEGER PRIMARY KEY);
+CREATE TABLE pg_catalog.mha_new (oid INTEGER PRIMARY KEY);
+CREATE TABLE pg_catalog.mha_touched (oid INTEGER PRIMARY KEY);
+-- The tables and views for which information_schema is outdated.
+CREATE TABLE pg_catalog.mha_pending (oid INTEGER PRIMARY KEY);
+
+-- For updates, and for clients that ask about one relation at a time.
+CREATE INDEX pg_catalog.mha_object_name ON mha_object (name);
+CREATE INDEX pg_catalog.mha_object_tbl ON mha_object (tbl);
+CREATE INDEX pg_catalog.mha_object_view ON mha_object (kind) WHERE kind = 'view';
+CREATE INDEX pg_catalog.mha_object_enum ON mha_object (kind) WHERE kind = 'enum';
+CREATE INDEX pg_catalog.mha_sequence_relid ON mha_sequence (relid);
+CREATE INDEX pg_catalog.mha_sequence_name ON mha_sequence (name);
+CREATE INDEX pg_catalog.mha_constraint_relid ON mha_constraint (relid);
+CREATE INDEX pg_catalog.mha_constraint_refid ON mha_constraint (refid) WHERE refid IS NOT NULL;
+CREATE INDEX pg_catalog.mha_index_relid ON mha_index (relid);
+CREATE INDEX pg_catalog.mha_use_name ON mha_use (name);
 CREATE INDEX pg_catalog.mha_attribute ON pg_attribute (attrelid, attnum);
+CREATE INDEX pg_catalog.mha_attrdef ON pg_attrdef (adrelid, adnum);
+CREATE INDEX pg_catalog.mha_class ON pg_class (relname);
+CREATE INDEX pg_catalog.mha_class_nocase ON pg_class (relname COLLATE NOCASE);
+CREATE INDEX pg_catalog.mha_conrelid ON pg_constraint (conrelid);
+CREATE INDEX pg_catalog.mha_confrelid ON pg_constraint (confrelid);
+CREATE INDEX pg_catalog.mha_objid ON pg_depend (objid);
+CREATE INDEX pg_catalog.mha_refobjid ON pg_depend (refobjid);
+CREATE INDEX pg_catalog.mha_description ON pg_description (objoid, objsubid);
+CREATE INDEX pg_catalog.mha_indexrelid ON pg_index (indexrelid);
+CREATE INDEX pg_catalog.mha_indrelid ON pg_index (indrelid);
+CREATE INDEX pg_catalog.mha_indexes ON pg_indexes (tablename);
+CREATE INDEX pg_catalog.mha_seqrelid ON pg_sequence (seqrelid);
+CREATE INDEX pg_catalog.mha_tables ON pg_tables (tablename);
+CREATE INDEX pg_catalog.mha_tgrelid ON pg_trigger (tgrelid);
+CREATE INDEX information_schema.mha_info_tables ON info_tables (table_name);
+CREATE INDEX information_schema.mha_info_columns ON info_columns (table_name);
+CREATE INDEX information_schema.mha_info_constraint_table ON info_table_constraints (table_name);
+CREATE INDEX information_schema.mha_info_constraint ON info_table_constraints (constraint_name);
+CREATE INDEX information_schema.mha_info_key_table ON info_key_column_usage (table_name);
+CREATE INDEX information_schema.mha_info_key ON info_key_column_usage (constraint_name);
+CREATE INDEX information_schema.mha_info_usage ON info_constraint_column_usage (constraint_name);
+CREATE INDEX information_schema.mha_info_referential ON info_referential_constraints (constraint_name);
 
 -- The rows of pg_get_keywords().
 CREATE TABLE pg_catalog.mha_keyword (word TEXT);

@@ -40,15 +40,6 @@ static void result_json(sqlite3_context *ctx, json_t *j)
 	json_decref(j);
 }
 
-static void ids_function(sqlite3_context *ctx, int n, sqlite3_value **args)
-{
-	const struct catalog *c = sqlite3_user_data(ctx);
-
-	(void)n;
-	(void)args;
-	result_json(ctx, schema_rows_ids(c->rows));
-}
-
 /* SQLite's: they are what a client has to quote here. */
 static void keywords_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
@@ -465,7 +456,6 @@ static const struct {
 	void (*function)(sqlite3_context *ctx, int n, sqlite3_value **args);
 	const void *data; /* NULL: the catalogue */
 } functions[] = {
-        {"mha_ids", 0, ids_function, NULL},
         {"mha_roles", 0, roles_function, NULL},
         {"mha_keywords", 0, keywords_function, NULL},
         {"mha_role_oid", 1, role_oid_function, NULL},

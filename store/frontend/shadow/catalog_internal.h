@@ -26,7 +26,8 @@ struct catalog_table {
 extern const struct catalog_table catalog_tables[];
 extern const size_t catalog_table_count;
 
-extern const char catalog_base_sql[], catalog_sql[], catalog_information_sql[]; /* the files of these names */
+/* The files of these names. */
+extern const char catalog_base_sql[], catalog_outdated_sql[], catalog_remove_sql[], catalog_sql[], catalog_information_sql[];
 
 #define CATALOG_MACROS_MAX 100
 
@@ -34,11 +35,13 @@ extern const char catalog_base_sql[], catalog_sql[], catalog_information_sql[]; 
 struct catalog {
 	sqlite3 *db;
 	const char *database;
-	const struct schema_rows *rows; /* borrowed */
+	struct schema_rows *rows;       /* borrowed */
 	const json_t *roles;            /* [[name, is_admin], ...]; borrowed */
 	struct shadow_session *session; /* of the statement that runs; NULL: none */
 	sqlite3_stmt *macros[CATALOG_MACROS_MAX];
-	bool is_loaded, has_information; /* pg_catalog is filled, and so is information_schema */
+	bool is_attached;
+	enum { CATALOG_OUTDATED, CATALOG_HAS_PG, CATALOG_HAS_INFORMATION } state; /* what is up to date */
+	json_t *changed; /* a set: the keys of the rows that have changed since the last update; NULL: all */
 };
 
 /* Make the functions known to the connection. */

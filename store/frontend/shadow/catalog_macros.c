@@ -1,5 +1,6 @@
 /* PostgreSQL's functions that are a query of the catalogue's tables: one line here, no code. */
 #include "core/base/str.h"
+#include "store/frontend/shadow/catalog.h"
 #include "store/frontend/shadow/catalog_internal.h"
 
 #include <stdlib.h>
@@ -221,7 +222,7 @@ static void macro_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 		sqlite3_result_value(ctx, sqlite3_column_value(stmt, 0));
 	if ((rc & 0xff) == SQLITE_INTERRUPT || (rc & 0xff) == SQLITE_NOMEM)
 		sqlite3_result_error_code(ctx, rc);
-	else if ((rc & 0xff) == SQLITE_ERROR && m->c->is_loaded && strcmp(macros[m->index].name, "mha_columns") != 0)
+	else if ((rc & 0xff) == SQLITE_ERROR && m->c->is_attached && strcmp(macros[m->index].name, "mha_columns") != 0)
 		sqlite3_result_error(ctx, sqlite3_errmsg(m->c->db), -1);
 	if (stmt != NULL) {
 		sqlite3_reset(stmt);
@@ -256,12 +257,22 @@ void catalog_end_macros(struct catalog *c)
 	}
 }
 
+static const char *find_macro(const char *name)
+{
+	for (size_t i = 0; i < MACRO_COUNT; i++)
+		if (strcasecmp(name, macros[i].name) == 0)
+			return macros[i].sql;
+	return NULL;
+}
+
 bool catalog_has_macro(const char *name)
 {
-	size_t i;
+	return find_macro(name) != NULL;
+}
 
-	for (i = 0; i < MACRO_COUNT; i++)
-		if (strcasecmp(name, macros[i].name) == 0)
-			return true;
-	return false;
+bool catalog_is_read_by(const char *function)
+{
+	const char *sql = find_macro(function);
+
+	return sql != NULL && (strstr(sql, "pg_catalog.") != NULL || strstr(sql, "regclass(") != NULL);
 }

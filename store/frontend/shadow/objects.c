@@ -8,54 +8,41 @@
 #include <string.h>
 #include <strings.h>
 
-#define MEMBER_COUNT 4
-
-/* The last list's object with this text, unless a planner has changed it. The order of the objects stays, so the search goes on
- * from *position. */
-static json_t *find_listed(const json_t *listing, size_t *position, const char *sql)
+/* It is kept for the next list, unless a planner has changed it. */
+static json_t *list_row(const struct shadow *sh, struct schema_row *row)
 {
-	for (size_t i = *position; i < json_array_size(listing); i++) {
-		json_t *object = json_array_get(listing, i);
+	const struct schema_row *owner;
 
-		if (strcmp(def_text(object, "sql"), sql) != 0)
-			continue;
-		*position = i + 1;
-		if (json_object_size(object) != MEMBER_COUNT || json_object_get(object, "type") == NULL)
-			return NULL;
-		return json_incref(object);
-	}
-	return NULL;
+	if (json_object_size(row->listed) == 4 && json_object_get(row->listed, "type") != nullptr)
+		return row->listed;
+	owner = schema_rows_find(sh->rows, row->table);
+	json_decref(row->listed);
+	row->listed = json_object();
+	def_set(row->listed, "type", schema_kind_name(row->kind));
+	def_set(row->listed, "name", row->name);
+	def_set(row->listed, "table", owner != nullptr ? owner->name : row->table);
+	def_set(row->listed, "sql", row->sql);
+	return row->listed;
 }
 
 json_t *objects_list(struct shadow *sh)
 {
-	static const char sql[] =
-	        "SELECT type, name, tbl_name, sql FROM main.sqlite_master WHERE sql IS NOT NULL ORDER BY rowid";
-	static const char *const keys[MEMBER_COUNT] = {"type", "name", "table", "sql"};
 	json_t *list = json_array();
-	sqlite3_stmt *stmt = NULL;
-	size_t position = 0;
-	struct budget exempt = {.is_exempt = true}; /* the planner relies on a complete list */
 
-	budget_begin(&exempt);
-	sh->is_trusted = true;
-	(void)sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL);
-	while (stmt != NULL && sqlite3_step(stmt) == SQLITE_ROW) {
-		json_t *object = find_listed(sh->listing, &position, (const char *)sqlite3_column_text(stmt, 3));
+	for (size_t i = 0; i < sh->rows->count; i++) {
+		struct schema_row *row = sh->rows->items[i];
 
-		if (object == NULL) {
-			object = json_object();
-			for (int i = 0; i < MEMBER_COUNT; i++)
-				def_set(object, keys[i], (const char *)sqlite3_column_text(stmt, i));
-		}
-		json_array_append_new(list, object);
+		if (row->sql[0] != '\0' && !row->is_missing)
+			json_array_append(list, list_row(sh, row));
 	}
-	sqlite3_finalize(stmt);
-	sh->is_trusted = false;
-	(void)budget_end(&exempt);
-	json_decref(sh->listing);
-	sh->listing = list;
-	return json_incref(list);
+	return list;
+}
+
+json_t *objects_find_listed(const struct shadow *sh, const char *name)
+{
+	const struct schema_row *row = schema_rows_find(sh->rows, name);
+
+	return row != nullptr ? row->listed : nullptr;
 }
 
 json_t *objects_enums(const struct shadow *sh)
@@ -151,16 +138,15 @@ json_t *objects_triggers_using(struct shadow *sh, const char *table, const char 
 
 const char *objects_sql(const struct shadow *sh, const char *name)
 {
-	for (size_t i = 0; i < sh->rows.count; i++)
-		if (!sh->rows.items[i].is_trigger && strcasecmp(sh->rows.items[i].name, name) == 0)
-			return sh->rows.items[i].sql;
-	return "";
+	const struct schema_row *row = schema_rows_find(sh->rows, name);
+
+	return row != nullptr ? row->sql : "";
 }
 
 bool objects_have_word(const struct shadow *sh, const char *word)
 {
-	for (size_t i = 0; i < sh->rows.count; i++)
-		if (def_mentions(sh->rows.items[i].sql, word))
+	for (size_t i = 0; i < sh->rows->count; i++)
+		if (def_mentions(sh->rows->items[i]->sql, word))
 			return true;
 	return false;
 }
@@ -209,21 +195,16 @@ static json_t *find_auto_key(const char *sql)
 /* The authorizer calls it, so it prepares no statement. */
 bool objects_auto_key(struct shadow *sh, const char *table, struct auto_key *ret)
 {
-	json_t *key = json_object_get(sh->facts.keys, table);
+	struct schema_row *row = schema_rows_find(sh->rows, table);
+	const json_t *key;
 
-	for (size_t i = 0; key == NULL && strncmp(table, "sqlite_", 7) != 0 && i < sh->rows.count; i++) {
-		const struct schema_row *row = &sh->rows.items[i];
+	if (row != NULL && row->auto_key == NULL && strncasecmp(row->sql, "CREATE TABLE", 12) == 0) {
+		json_auto_t *found = find_auto_key(row->sql);
 
-		if (strcmp(row->name, table) != 0 || strncasecmp(row->sql, "CREATE TABLE", 12) != 0)
-			continue;
-		key = find_auto_key(row->sql);
-		json_object_set_new_nocheck(sh->facts.keys, table, key);
-		if (budget_is_spent()) { /* it may be wrong */
-			json_object_del(sh->facts.keys, table);
-			key = NULL;
-			break;
-		}
+		if (!budget_is_spent()) /* otherwise it may be wrong */
+			row->auto_key = json_incref(found);
 	}
+	key = row != NULL ? row->auto_key : NULL;
 	*ret = (struct auto_key){json_string_value(json_array_get(key, 0)), (size_t)json_integer_value(json_array_get(key, 1)),
 	                         json_is_true(json_array_get(key, 2))};
 	return ret->column != NULL;

@@ -11,6 +11,9 @@
  * One list can be in use at a time; its user may add members to an object, or delete its type. */
 json_t *objects_list(struct shadow *sh);
 
+/* The table, view or index of that list, without regard to case. Borrowed; NULL: there is none. */
+json_t *objects_find_listed(const struct shadow *sh, const char *name);
+
 json_t *objects_enums(const struct shadow *sh); /* pg/enum_type.h; borrowed until the schema is loaded again */
 uint32_t objects_hash(const struct shadow *sh); /* the sum of ddl_hash() */
 

@@ -127,37 +127,37 @@ static void add_column(struct relation *r, sqlite3_stmt *row)
 	r->columns[r->column_count++] = c;
 }
 
-static void read_spellings(struct shadow *sh, const char *table, struct relation *r)
+static bool has_spellings(const struct relation_column *c)
 {
-	static const char sql[] = "SELECT sql, name = '" RELATION_NORMALIZED "' AS is_mark FROM main.sqlite_master"
-	                          " WHERE is_mark OR tbl_name = ?1 COLLATE NOCASE"
-	                          " OR (type IN ('view', 'trigger') AND instr(lower(sql), lower(?1))) ORDER BY is_mark DESC";
-	sqlite3_stmt *stmt = NULL;
+	return c->canonical_oid == OID_BOOL || c->canonical_oid == OID_BYTEA;
+}
 
-	if (sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL) != SQLITE_OK)
-		return;
-	sqlite3_bind_text(stmt, 1, table, -1, SQLITE_STATIC);
-	while (!r->is_normalized && sqlite3_step(stmt) == SQLITE_ROW) {
-		const char *text = text_at(stmt, 0);
+static void read_spellings(const struct shadow *sh, const struct schema_row *table, struct relation *r)
+{
+	bool is_needed = false;
 
-		r->is_normalized = sqlite3_column_int(stmt, 1) != 0;
-		for (size_t i = 0; !r->is_normalized && i < r->column_count; i++) {
+	for (size_t i = 0; i < r->column_count; i++)
+		is_needed |= has_spellings(&r->columns[i]);
+	for (size_t k = 0; is_needed && k < sh->rows->count && !budget_is_spent(); k++) {
+		const struct schema_row *row = sh->rows->items[k];
+		bool is_program = row->kind == SCHEMA_VIEW || row->kind == SCHEMA_TRIGGER;
+
+		if (strcmp(row->key, table->key) != 0 && !(is_program && strcasestr(row->sql, table->name) != nullptr))
+			continue;
+		for (size_t i = 0; i < r->column_count; i++) {
 			struct relation_column *c = &r->columns[i];
 
-			if (c->canonical_oid == OID_BOOL || c->canonical_oid == OID_BYTEA)
-				c->keeps_spelling = c->keeps_spelling || spelling_matters(text, text + strlen(text), c->name);
+			if (has_spellings(c) && spelling_matters(row->sql, row->sql + strlen(row->sql), c->name))
+				c->keeps_spelling = true;
 		}
 	}
-	sqlite3_finalize(stmt);
 }
 
 /* A view's column counts as indexed, because its table's may be. */
-static void read_indexes(struct shadow *sh, const char *table, struct relation_column *c)
+static void read_indexes(struct shadow *sh, const char *table, bool is_view, struct relation_column *c)
 {
-	static const char sql[] =
-	        "SELECT count(*) OR ?1 COLLATE NOCASE IN (SELECT name FROM main.sqlite_master WHERE type = 'view'),"
-	        " max(k.seqno = 0 AND NOT i.partial AND k.coll = 'BINARY')"
-	        " FROM pragma_index_list(?1) i, pragma_index_xinfo(i.name) k WHERE k.key AND k.name = ?2";
+	static const char sql[] = "SELECT count(*), max(k.seqno = 0 AND NOT i.partial AND k.coll = 'BINARY')"
+	                          " FROM pragma_index_list(?1) i, pragma_index_xinfo(i.name) k WHERE k.key AND k.name = ?2";
 	sqlite3_stmt *stmt = NULL;
 
 	if (sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL) != SQLITE_OK)
@@ -165,7 +165,7 @@ static void read_indexes(struct shadow *sh, const char *table, struct relation_c
 	sqlite3_bind_text(stmt, 1, table, -1, SQLITE_STATIC);
 	sqlite3_bind_text(stmt, 2, c->name, -1, SQLITE_STATIC);
 	if (sqlite3_step(stmt) == SQLITE_ROW) {
-		c->is_indexed = sqlite3_column_int(stmt, 0) != 0;
+		c->is_indexed = is_view || sqlite3_column_int(stmt, 0) != 0;
 		c->leads_index = sqlite3_column_int(stmt, 1) != 0;
 	}
 	sqlite3_finalize(stmt);
@@ -210,51 +210,37 @@ static void read_origins(struct shadow *sh, const char *view, struct relation *r
 static void read_columns(struct shadow *sh, const char *database, const char *table, struct relation *r)
 {
 	static const char sql[] = "SELECT name, type, \"notnull\", dflt_value, pk, hidden,"
-	                          " EXISTS (SELECT 1 FROM pragma_index_list(?1, ?2) WHERE origin = 'pk'),"
-	                          " (SELECT sql FROM main.sqlite_master WHERE name = ?1 COLLATE NOCASE AND type <> 'trigger')"
+	                          " EXISTS (SELECT 1 FROM pragma_index_list(?1, ?2) WHERE origin = 'pk')"
 	                          " FROM pragma_table_xinfo(?1, ?2) WHERE hidden <> 1";
+	const struct schema_row *row = r->is_catalog ? NULL : schema_rows_find(sh->rows, table);
+	const char *definition = row != NULL ? row->sql : "";
+	bool is_view = row != NULL && row->kind == SCHEMA_VIEW;
 	sqlite3_stmt *stmt = NULL;
-	char *definition = NULL;
 
 	sh->is_trusted = true;
 	if (sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL) == SQLITE_OK) {
 		sqlite3_bind_text(stmt, 1, table, -1, SQLITE_STATIC);
 		sqlite3_bind_text(stmt, 2, database, -1, SQLITE_STATIC);
-		while (sqlite3_step(stmt) == SQLITE_ROW) {
+		while (sqlite3_step(stmt) == SQLITE_ROW)
 			add_column(r, stmt);
-			definition = definition != NULL ? definition : mem_strdup(text_at(stmt, 7));
-		}
 	}
 	sqlite3_finalize(stmt);
-	if (definition != NULL && !r->is_catalog) {
-		read_spellings(sh, table, r);
+	if (r->column_count > 0 && !r->is_catalog) {
+		r->is_normalized = schema_rows_find(sh->rows, RELATION_NORMALIZED) != NULL;
+		if (row != NULL && !r->is_normalized)
+			read_spellings(sh, row, r);
 		read_annotations(r, definition);
-		r->is_sorted = strncasecmp(definition, "CREATE VIEW", 11) == 0 && strcasestr(definition, "ORDER BY") != NULL;
+		r->is_sorted = is_view && strcasestr(definition, "ORDER BY") != NULL;
 		read_names(r, definition);
-		if (strncasecmp(definition, "CREATE VIEW", 11) == 0)
+		if (is_view)
 			r->volatiles = volatile_calls_of_view(sh, table);
 	}
 	for (size_t i = 0; i < r->column_count; i++)
 		if (r->columns[i].type.oid == OID_BPCHAR)
-			read_indexes(sh, table, &r->columns[i]);
-	if (definition != nullptr && !r->is_catalog && strncasecmp(definition, "CREATE VIEW", 11) == 0 &&
-	    strstr(definition, SQLTYPE_ANNOTATION) == nullptr)
+			read_indexes(sh, table, is_view, &r->columns[i]);
+	if (r->column_count > 0 && is_view && strstr(definition, SQLTYPE_ANNOTATION) == nullptr)
 		read_origins(sh, table, r);
 	sh->is_trusted = false;
-	free(definition);
-}
-
-/* The catalog is built when a statement first mentions it. */
-static void load_catalog(struct shadow *sh, const char *table_sql)
-{
-	struct buf sql = {0};
-	struct shadow_info info;
-	struct sqlerr ignored;
-
-	buf_printf(&sql, "SELECT 1 FROM %s", table_sql);
-	if (shadow_prepare(sh, sql.data, sql.len, &info, &ignored) == ERR_OK)
-		shadow_info_done(&info);
-	buf_done(&sql);
 }
 
 static void relation_done(struct relation *r)
@@ -281,7 +267,7 @@ static const struct relation *find_in(struct shadow *sh, const char *database, c
 	HASH_FIND_STR(sh->relations, sql, entry);
 	if (entry == NULL) {
 		if (r.is_catalog)
-			load_catalog(sh, sql);
+			shadow_attach_catalog(sh);
 		buf_printf(&table, "%s%s", prefix, name);
 		read_columns(sh, database, table.data, &r);
 		buf_done(&table);
@@ -327,15 +313,29 @@ const struct relation_column *relation_column(const struct relation *r, const ch
 	return NULL;
 }
 
-void relation_forget_all(struct shadow *sh)
+static void forget(struct shadow *sh, bool keeps_catalog)
 {
 	struct relation_entry *entry = sh->relations, *next;
 
 	HASH_CLEAR(hh, sh->relations);
 	for (; entry != NULL; entry = next) {
 		next = entry->hh.next;
+		if (keeps_catalog && entry->relation.is_catalog) {
+			HASH_ADD_KEYPTR(hh, sh->relations, entry->sql, strlen(entry->sql), entry);
+			continue;
+		}
 		relation_done(&entry->relation);
 		free(entry->sql);
 		free(entry);
 	}
+}
+
+void relation_forget_tables(struct shadow *sh)
+{
+	forget(sh, true);
+}
+
+void relation_forget_all(struct shadow *sh)
+{
+	forget(sh, false);
 }

@@ -44,6 +44,7 @@ const struct relation *relation_find_exact(struct shadow *sh, const char *schema
 /* Without regard to case, as in SQLite. NULL: there is none. */
 const struct relation_column *relation_column(const struct relation *r, const char *name);
 
+void relation_forget_tables(struct shadow *sh); /* and views, but not those of the catalog */
 void relation_forget_all(struct shadow *sh);
 
 #endif

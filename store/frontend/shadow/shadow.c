@@ -1,20 +1,15 @@
 #include "store/frontend/shadow/shadow.h"
 
-#include "core/base/log.h"
 #include "core/base/str.h"
 #include "store/dq/names.h"
 #include "store/dq/sqlite_value.h"
 #include "store/frontend/function/function.h"
-#include "store/frontend/pg/enum_type.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/overrun.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/shadow/catalog.h"
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/shadow/shadow_internal.h"
-#include "store/frontend/text/ddl.h"
-#include "store/frontend/text/note.h"
-#include "store/frontend/text/quote.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/words.h"
 #include "store/shim/budget.h"
@@ -29,20 +24,21 @@
 #include <string.h>
 #include <strings.h>
 
-struct shadow_load {
-	struct schema_rows rows;
-	uint32_t version;
-	uint64_t base_epoch; /* of the schema to which the rows are added; 0: they are the whole schema */
-	uint32_t creations;  /* rows that a statement of their own has created */
-	bool has_side_effects;
-};
-
 /* --- preparing --- */
 
-static void load_catalog(struct shadow *sh, const char *sql, size_t len)
+void shadow_attach_catalog(struct shadow *sh)
 {
 	sh->is_trusted = true;
-	catalog_load(sh->catalog, sql, len);
+	catalog_attach(sh->catalog);
+	sh->is_trusted = false;
+}
+
+/* For the statement that was compiled last. */
+static void update_catalog(struct shadow *sh, const char *sql, size_t len)
+{
+	sh->is_trusted = true;
+	if (sh->reads_catalog || sh->needs_catalog)
+		catalog_update(sh->catalog, sql, len);
 	sh->is_trusted = false;
 }
 
@@ -118,7 +114,7 @@ static int compile(struct shadow *sh, const char *sql, size_t len, sqlite3_stmt 
 
 	sh->is_ddl = sh->is_alone = sh->reads_tables = sh->reads_catalog = sh->uses_local = sh->is_secret = sh->is_refused =
 	        false;
-	sh->has_effects = sh->fires_triggers = sh->revisits_table = false;
+	sh->needs_catalog = sh->has_effects = sh->fires_triggers = sh->revisits_table = false;
 	sh->uses = 0;
 	buf_clear(&sh->tables);
 	if (len > MSG_MAX_BYTES)
@@ -127,6 +123,8 @@ static int compile(struct shadow *sh, const char *sql, size_t len, sqlite3_stmt 
 		return ERR_SQL;
 	if (overrun_check(e) != ERR_OK)
 		return ERR_SQL;
+	if (catalog_is_wanted(sql, len))
+		shadow_attach_catalog(sh);
 	if (words_eat(&w, "ANALYZE") && w.t.kind == TOKEN_END) { /* here it would include the attached catalog */
 		*ret_size = len;
 		return sqlite3_prepare_v2(sh->db, "ANALYZE main", -1, ret, NULL) == SQLITE_OK ? ERR_OK
@@ -211,8 +209,6 @@ int shadow_prepare(struct shadow *sh, const char *sql, size_t len, struct shadow
 	sqlite3_stmt *stmt = NULL;
 	int rc;
 
-	if (!budget_is_spent() && catalog_is_wanted(sql, len))
-		load_catalog(sh, sql, len);
 	rc = compile(sh, sql, len, &stmt, &info.size, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -237,12 +233,14 @@ int shadow_prepare(struct shadow *sh, const char *sql, size_t len, struct shadow
 			name_functions(&info);
 		sqlite3_finalize(stmt);
 	}
-	if (rc == ERR_OK && sh->uses_local) /* for the run; now the work can still move to another thread */
-		load_catalog(sh, sql, len);
+	if (rc == ERR_OK) { /* for the run; now the work can still move to another thread */
+		update_catalog(sh, sql, len);
+		rc = overrun_check(e);
+	}
 	if (rc == ERR_OK)
 		*ret = info;
 	else
-		free(info.tables);
+		shadow_info_done(&info);
 	return rc;
 }
 
@@ -279,16 +277,6 @@ static bool is_abandoned_cb(void *arg)
 	return call->is_abandoned != NULL && atomic_load(call->is_abandoned);
 }
 
-/* Preparing the statement has normally built it. */
-static int require_catalog(struct shadow *sh, const struct shadow_call *call, struct sqlerr *e)
-{
-	struct budget budget = {.cpu_ms = BUDGET_CONVERT_MS, .is_soft = true};
-
-	budget_begin(&budget);
-	load_catalog(sh, call->sql, call->len);
-	return overrun_end(&budget, "building the system catalog", ERR_OK, e);
-}
-
 static void set_session(struct shadow *sh, const struct shadow_call *call)
 {
 	sh->is_trusted = true;
@@ -306,7 +294,8 @@ static int end_budget(struct budget *budget, const struct shadow_call *call, int
 		return sqlerr_set(e, "54000", "%s", memory_limit_text);
 	if (call->session != NULL)
 		call->session->is_over_budget = true;
-	return sqlerr_set(e, "57014", "canceling a query of the catalog or the session after %d ms of CPU time", budget->cpu_ms);
+	return sqlerr_set(e, "57014", "canceling a query of the catalog or the session after %d ms of CPU time",
+	                  budget->cpu_ms);
 }
 
 static int step_all(struct shadow *sh, sqlite3_stmt *stmt, shadow_row_cb row_cb, void *arg, struct sqlerr *e)
@@ -334,13 +323,11 @@ int shadow_run(struct shadow *sh, const struct shadow_call *call, shadow_row_cb 
 	size_t size;
 	int rc;
 
-	if (catalog_is_wanted(call->sql, call->len) && require_catalog(sh, call, e) != ERR_OK)
-		return ERR_SQL;
 	budget_begin(&budget);
 	rc = compile(sh, call->sql, call->len, &stmt, &size, e);
+	if (rc == ERR_OK) /* preparing the statement has done it, unless the schema has changed since */
+		update_catalog(sh, call->sql, call->len);
 	rc = end_budget(&budget, call, rc, e);
-	if (rc == ERR_OK && sh->uses_local)
-		rc = require_catalog(sh, call, e);
 	if (rc != ERR_OK || stmt == NULL) {
 		sqlite3_finalize(stmt);
 		return rc;
@@ -373,7 +360,7 @@ void shadow_set_roles(struct shadow *sh, const struct shadow_role *roles, size_t
 	sh->roles = list;
 }
 
-/* --- loading --- */
+/* --- life --- */
 
 static sqlite3 *open_memory(void)
 {
@@ -390,245 +377,21 @@ static sqlite3 *open_memory(void)
 	return db;
 }
 
-struct shadow_load *shadow_load_new(void)
+void shadow_connect(struct shadow *sh)
 {
-	return mem_alloc(sizeof(struct shadow_load));
+	sh->db = open_memory();
+	sh->catalog = catalog_new(sh->db, sh->database, sh->rows, sh->roles);
 }
 
-struct shadow_load *shadow_load_copy(const struct shadow *sh)
+void shadow_disconnect(struct shadow *sh)
 {
-	struct shadow_load *l = shadow_load_new();
-
-	l->version = sh->version;
-	for (size_t i = 0; i < sh->rows.count; i++)
-		schema_rows_add(&l->rows, sh->rows.items[i].rowid, sh->rows.items[i].name, sh->rows.items[i].sql);
-	return l;
-}
-
-struct shadow_load *shadow_load_new_additions(const struct shadow *sh, int64_t *ret_last_rowid)
-{
-	struct shadow_load *l = shadow_load_new();
-
-	l->base_epoch = sh->epoch;
-	*ret_last_rowid = sh->rows.count > 0 ? sh->rows.items[sh->rows.count - 1].rowid : 0;
-	return l;
-}
-
-void shadow_load_set_version(struct shadow_load *l, uint32_t version)
-{
-	l->version = version;
-}
-
-static bool calls_changes_first(const char *sql)
-{
-	const char *end = sql + strlen(sql);
-	struct token t = token_next_solid(sql, end), next;
-
-	for (; t.kind != TOKEN_END && !token_is_symbol(&t, ';'); t = next) {
-		next = token_after(&t, end);
-		if (token_is_word(&t, "changes") && token_is_symbol(&next, '(') && token_after(&next, end).at[0] == ')')
-			return true;
-	}
-	return false;
-}
-
-static void note_facts(struct schema_facts *f, const char *name, const char *sql, bool is_created)
-{
-	bool is_table = strncasecmp(sql, "CREATE TABLE", 12) == 0, is_trigger = strncasecmp(sql, "CREATE TRIGGER", 14) == 0;
-
-	f->hash += ddl_hash(name, sql);
-	f->is_incomplete = f->is_incomplete || (!is_created && (is_trigger || strncasecmp(sql, "CREATE INDEX", 12) == 0 ||
-	                                                        strncasecmp(sql, "CREATE UNIQUE", 13) == 0));
-	f->has_last_id_default = f->has_last_id_default || (is_table && strcasestr(sql, "last_insert_rowid") != NULL);
-	if (strncmp(name, ENUM_VIEW, strlen(ENUM_VIEW)) == 0)
-		json_array_append_new(f->enums, note_of_object(sql));
-	if (is_trigger && calls_changes_first(sql))
-		names_add(&f->early_changes, name);
-}
-
-static void facts_done(struct schema_facts *f)
-{
-	json_decref(f->keys);
-	json_decref(f->enums);
-	buf_done(&f->early_changes);
-}
-
-void shadow_load_add_row(struct shadow_load *l, int64_t rowid, const char *name, const char *sql)
-{
-	schema_rows_add(&l->rows, rowid, name, sql);
-	if (sql == NULL)
-		return;
-	l->creations++;
-	if (strncmp(name, "sqlite_", 7) == 0 || strncasecmp(sql, "CREATE VIRTUAL", 14) == 0)
-		l->has_side_effects = true;
-}
-
-/* Each statement that changes the schema raises the version by one. If the new rows account for that, no other has changed. */
-bool shadow_load_is_enough(const struct shadow_load *l, const struct shadow *sh)
-{
-	return l->base_epoch == 0 || (l->base_epoch == sh->epoch && !l->has_side_effects && l->creations > 0 &&
-	                              l->version == sh->version + l->creations);
-}
-
-void shadow_load_free(struct shadow_load *l)
-{
-	if (l == NULL)
-		return;
-	schema_rows_done(&l->rows);
-	free(l);
-}
-
-/* Mark the rows that the connection has, and append a DROP for each of its other objects. False: it cannot be brought up to
- * date that way, because a virtual table has tables of its own, or SQLite's statistics cannot be dropped. */
-static bool compare_objects(struct shadow *sh, struct buf *drops)
-{
-	static const char query[] = "SELECT sql, name, type FROM main.sqlite_master WHERE sql IS NOT NULL";
-	sqlite3_stmt *stmt = NULL;
-	bool has_virtual = false, ok = sqlite3_prepare_v2(sh->db, query, -1, &stmt, NULL) == SQLITE_OK;
-
-	for (size_t i = 0; i < sh->rows.count; i++)
-		sh->rows.items[i].is_present = false;
-	while (ok && sqlite3_step(stmt) == SQLITE_ROW) {
-		const char *sql = (const char *)sqlite3_column_text(stmt, 0), *name;
-		struct schema_row *row = schema_rows_find(&sh->rows, sql);
-
-		has_virtual = has_virtual || strncasecmp(sql, "CREATE VIRTUAL", 14) == 0;
-		if (row != NULL) {
-			row->is_present = true;
-			continue;
-		}
-		name = (const char *)sqlite3_column_text(stmt, 1);
-		if (strncmp(name, "sqlite_stat", 11) == 0)
-			ok = sh->rows.has_statistics;
-		if (strncmp(name, "sqlite_", 7) == 0)
-			continue;
-		buf_printf(drops, "DROP %s IF EXISTS main.", (const char *)sqlite3_column_text(stmt, 2));
-		quote_name(drops, name);
-		buf_puts(drops, ";");
-	}
-	sqlite3_finalize(stmt);
-	return ok && !(has_virtual && drops->len > 0);
-}
-
-/* A table takes its indexes and triggers along, so the objects are compared again. */
-static bool drop_outdated(struct shadow *sh)
-{
-	struct buf drops = {0};
-	bool ok = compare_objects(sh, &drops);
-
-	if (ok && drops.len > 0)
-		ok = sqlite3_exec(sh->db, drops.data, NULL, NULL, NULL) == SQLITE_OK && compare_objects(sh, &drops);
-	buf_done(&drops);
-	return ok;
-}
-
-/* Notes how to drop the table that was to be created last. */
-static int note_creation_cb(void *arg, int action, const char *table, const char *b, const char *database, const char *trigger)
-{
-	struct buf *drop = arg;
-
-	(void)b;
-	(void)database;
-	(void)trigger;
-	if (action == SQLITE_CREATE_TABLE) {
-		buf_clear(drop);
-		buf_puts(drop, "DROP TABLE main.");
-		quote_name(drop, table);
-	}
-	return SQLITE_OK;
-}
-
-/* VACUUM lists a virtual table after the tables that hold its data. It creates those itself, so each one that is in its way is
- * dropped. */
-static bool create_virtual_table(sqlite3 *db, const char *sql)
-{
-	struct buf drop = {0};
-	bool is_created;
-
-	do {
-		buf_clear(&drop);
-		sqlite3_set_authorizer(db, note_creation_cb, &drop);
-		is_created = sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK;
-		sqlite3_set_authorizer(db, NULL, NULL);
-	} while (!is_created && drop.len > 0 && sqlite3_exec(db, drop.data, NULL, NULL, NULL) == SQLITE_OK);
-	buf_done(&drop);
-	return is_created;
-}
-
-static bool create_object(sqlite3 *db, const char *sql)
-{
-	if (strncasecmp(sql, "CREATE VIRTUAL", 14) == 0)
-		return create_virtual_table(db, sql);
-	return sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK;
-}
-
-static void create_missing(struct shadow *sh, size_t first, bool is_empty)
-{
-	for (size_t i = first; i < sh->rows.count; i++) {
-		const struct schema_row *row = &sh->rows.items[i];
-		bool is_created;
-
-		if (row->sql[0] == '\0')
-			continue;
-		is_created = (row->is_present && !is_empty) || create_object(sh->db, row->sql);
-		note_facts(&sh->facts, row->name, row->sql, is_created);
-		if (!is_created)
-			log_debug("shadow", "skipped \"%s\" in the schema cache: %s", row->name, sqlite3_errmsg(sh->db));
-	}
-	if (sh->rows.has_statistics)
-		sqlite3_exec(sh->db, "ANALYZE sqlite_master", NULL, NULL, NULL); /* only creates the table of statistics */
-}
-
-/* Returns how many of the rows the shadow had before. */
-static size_t take_rows(struct shadow *sh, struct shadow_load *l)
-{
-	size_t kept = l->base_epoch != 0 ? sh->rows.count : 0;
-
-	schema_rows_settle(&l->rows);
-	if (l->base_epoch != 0) {
-		for (size_t i = 0; i < l->rows.count; i++)
-			schema_rows_add(&sh->rows, l->rows.items[i].rowid, l->rows.items[i].name, l->rows.items[i].sql);
-		schema_rows_settle(&sh->rows);
-	} else {
-		schema_rows_done(&sh->rows);
-		sh->rows = l->rows;
-		l->rows = (struct schema_rows){0};
-	}
-	sh->version = l->version;
-	shadow_load_free(l);
-	return kept;
-}
-
-/* Only the difference is applied: each CREATE reads all of sqlite_master, so creating everything takes quadratic time. */
-void shadow_load_finish(struct shadow_load *l, struct shadow *sh)
-{
-	size_t kept;
-	bool is_empty;
-
-	relation_forget_all(sh);
 	catalog_free(sh->catalog);
-	kept = take_rows(sh, l);
-	if (sh->db != NULL) {
-		sqlite3_set_authorizer(sh->db, NULL, NULL);
-		sqlite3_db_config(sh->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
-		sqlite3_exec(sh->db, "DETACH pg_catalog; DETACH information_schema", NULL, NULL, NULL);
-	}
-	is_empty = sh->db == NULL || sqlite3_db_filename(sh->db, "information_schema") != NULL ||
-	           (kept == 0 && !drop_outdated(sh));
-	if (is_empty) {
-		sqlite3_close(sh->db);
-		sh->db = open_memory();
-		kept = 0;
-	}
-	if (kept == 0) {
-		facts_done(&sh->facts);
-		sh->facts = (struct schema_facts){.enums = json_array(), .keys = json_object()};
-	}
-	json_object_clear(sh->facts.keys);
-	sh->catalog = catalog_new(sh->db, sh->database, &sh->rows, sh->roles);
-	create_missing(sh, kept, is_empty);
-	sh->epoch++;
-	/* As in dqlite: what a foreign key writes is seen, too. */
+	sqlite3_close(sh->db);
+}
+
+/* As in dqlite, what a foreign key writes is seen too. */
+void shadow_guard(struct shadow *sh)
+{
 	sqlite3_db_config(sh->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
 	sqlite3_set_authorizer(sh->db, shadow_authorize_cb, sh);
 }
@@ -639,35 +402,66 @@ struct shadow *shadow_new(const char *database)
 
 	function_install();
 	sh->database = database;
+	sh->epoch = 1;
+	sh->rows = mem_alloc(sizeof(*sh->rows));
+	sh->facts.enums = json_array();
 	shadow_set_roles(sh, NULL, 0);
-	shadow_load_finish(shadow_load_new(), sh);
+	shadow_connect(sh);
+	shadow_guard(sh);
 	return sh;
 }
 
 struct shadow *shadow_copy(struct shadow *sh)
 {
-	struct shadow *copy = mem_alloc(sizeof(*copy));
+	struct shadow *copy = shadow_new(sh->database);
+	bool is_copied;
 
-	copy->database = sh->database;
-	copy->db = open_memory();
-	copy->roles = json_deep_copy(sh->roles);
-	copy->catalog = catalog_new(copy->db, copy->database, &copy->rows, copy->roles);
+	json_array_clear(copy->roles);
+	for (size_t i = 0; i < json_array_size(sh->roles); i++)
+		json_array_append_new(copy->roles, json_deep_copy(json_array_get(sh->roles, i)));
+	sh->is_trusted = copy->is_trusted = true;
+	is_copied = catalog_copy(copy->catalog, sh->catalog);
+	sh->is_trusted = copy->is_trusted = false;
+	if (is_copied)
+		return copy;
+	shadow_free(copy);
+	return NULL;
+}
+
+/* The shadow keeps its place in the node: its address, its epoch and its roles. */
+static void move_in(struct shadow *sh, const struct shadow *from)
+{
+	sh->db = from->db;
+	sh->version = from->version;
+	sh->rows = from->rows;
+	sh->facts = from->facts;
+	sh->catalog = from->catalog;
+	sh->relations = from->relations;
+	shadow_guard(sh);
 	sh->is_trusted = true;
-	if (!catalog_copy(copy->catalog, sh->catalog)) {
-		shadow_free(copy);
-		copy = NULL;
-	}
+	catalog_fill_roles(sh->catalog, sh->roles);
 	sh->is_trusted = false;
-	return copy;
+}
+
+static void exchange(struct shadow *a, struct shadow *b)
+{
+	struct shadow old = *a;
+
+	move_in(a, b);
+	move_in(b, &old);
+}
+
+void shadow_swap(struct shadow *sh, struct shadow *other)
+{
+	exchange(sh, other);
+	sh->epoch++;
 }
 
 void shadow_take_catalog(struct shadow *sh, struct shadow *from)
 {
-	if (from->database != sh->database || shadow_identity(from) != shadow_identity(sh))
-		return;
-	sh->is_trusted = from->is_trusted = true;
-	catalog_take(sh->catalog, from->catalog);
-	sh->is_trusted = from->is_trusted = false;
+	if (from->database == sh->database && shadow_identity(from) == shadow_identity(sh) &&
+	    catalog_is_ahead(from->catalog, sh->catalog))
+		exchange(sh, from);
 }
 
 void shadow_free(struct shadow *sh)
@@ -675,12 +469,11 @@ void shadow_free(struct shadow *sh)
 	if (sh == NULL)
 		return;
 	relation_forget_all(sh);
-	catalog_free(sh->catalog);
-	sqlite3_close(sh->db);
+	shadow_disconnect(sh);
 	buf_done(&sh->tables);
-	facts_done(&sh->facts);
-	schema_rows_done(&sh->rows);
-	json_decref(sh->listing);
+	schema_rows_done(sh->rows);
+	free(sh->rows);
+	json_decref(sh->facts.enums);
 	json_decref(sh->roles);
 	free(sh);
 }
@@ -698,7 +491,7 @@ uint32_t shadow_version(const struct shadow *sh)
 /* The version alone is not enough: a transaction that changes the schema can be rolled back. */
 uint64_t shadow_identity(const struct shadow *sh)
 {
-	return (uint64_t)sh->version << 32 | sh->facts.hash;
+	return (uint64_t)sh->version << 32 | sh->facts.layout;
 }
 
 const char *shadow_database(const struct shadow *sh)

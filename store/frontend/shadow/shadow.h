@@ -76,7 +76,10 @@ uint32_t shadow_version(const struct shadow *sh);
 uint64_t shadow_identity(const struct shadow *sh); /* equal for two shadows of one database that have the same schema */
 const char *shadow_database(const struct shadow *sh);
 
-/* Spares sh the building of its catalog, if `from` has built one for the same schema. */
+/* Exchange the schemas of two shadows of one database, with their catalogs. It counts as a load of sh. */
+void shadow_swap(struct shadow *sh, struct shadow *other);
+
+/* If `from` has the same schema and a catalog that is more up to date, sh gets that one, and `from` the other. */
 void shadow_take_catalog(struct shadow *sh, struct shadow *from);
 
 /* Describe the first statement of sql[len] (SQLite's syntax). Errors carry SQLSTATE and, where SQLite tells it, the position in
@@ -154,7 +157,10 @@ bool shadow_load_is_enough(const struct shadow_load *l, const struct shadow *sh)
 void shadow_load_set_version(struct shadow_load *l, uint32_t version);
 void shadow_load_add_row(struct shadow_load *l, int64_t rowid, const char *name,
                          const char *sql);                         /* rowid: numbers the object */
-void shadow_load_finish(struct shadow_load *l, struct shadow *sh); /* takes l */
+/* Takes l, and returns a load that does not depend on the rows of sh. l must be enough for sh. */
+struct shadow_load *shadow_load_complete(struct shadow_load *l, const struct shadow *sh);
+/* Takes l, unless it returns false: then the thread's budget is spent (budget.h), and sh is as it was. */
+bool shadow_load_finish(struct shadow_load *l, struct shadow *sh);
 void shadow_load_free(struct shadow_load *l);
 
 #endif

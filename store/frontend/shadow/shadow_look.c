@@ -29,10 +29,7 @@ static bool is_catalog(const char *database)
 /* count(*) of a table names no database, nor does a WITH clause that looks like one. */
 static bool has_object(const struct shadow *sh, const char *name)
 {
-	for (size_t i = 0; i < sh->rows.count; i++)
-		if (strcasecmp(sh->rows.items[i].name, name) == 0)
-			return true;
-	return false;
+	return schema_rows_find(sh->rows, name) != NULL || schema_rows_find_trigger(sh->rows, name) != NULL;
 }
 
 /* The schema is here as well, and json_each() reads no table. */
@@ -63,8 +60,10 @@ static void note_action(struct shadow *sh, int action, const char *a, const char
 	case SQLITE_FUNCTION:
 		if (b != NULL && session_functions_use(b) != 0) {
 			sh->uses |= session_functions_use(b);
+			sh->needs_catalog |= (sh->uses & (USES_SEQUENCE | USES_NEXTVAL)) != 0; /* to find the sequence */
 		} else if (b != NULL && catalog_has_function(b)) {
 			sh->uses_local = true;
+			sh->needs_catalog |= catalog_is_read_by(b);
 			sh->has_effects = sh->has_effects || session_functions_have_effect(b);
 			str_copy(sh->function, sizeof(sh->function), b);
 		}
@@ -117,24 +116,18 @@ static bool allows_write(int action, const char *database, struct guard_refusal 
 	return false;
 }
 
-static bool is_trigger(const struct shadow *sh, const char *name)
-{
-	for (size_t i = 0; name != NULL && i < sh->rows.count; i++)
-		if (sh->rows.items[i].is_trigger && strcmp(sh->rows.items[i].name, name) == 0)
-			return true;
-	return false;
-}
-
 /* The session writes its values into the statement's own text. Inside a view or trigger, SQLite's would be another session's,
  * except the last rowid with which a write starts (effect.h) and the changes of the trigger's own statements. */
 static bool allows_function(struct shadow *sh, const char *function, const char *context)
 {
 	unsigned use = context != NULL ? session_functions_use(function) : 0;
+	const struct schema_row *trigger;
 
 	if (use == 0 || !has_object(sh, context))
 		return true;
-	if (is_trigger(sh, context) &&
-	    (use == USES_LAST_ID || (use == USES_CHANGES && !names_have(sh->facts.early_changes.data, context))))
+	trigger = schema_rows_find_trigger(sh->rows, context);
+	if (trigger != NULL && strcmp(trigger->name, context) == 0 &&
+	    (use == USES_LAST_ID || (use == USES_CHANGES && !trigger->calls_changes_first)))
 		return true;
 	sh->refusal.sqlstate = "0A000";
 	snprintf(sh->refusal.text, sizeof(sh->refusal.text), "%.32s() cannot be used in view or trigger \"%.64s\"", function,
