@@ -25,7 +25,7 @@
 struct quick {
 	struct dq *dq;
 	uint64_t id; /* of the statement by which dqlite's side of dq is known; 0: it is not */
-	bool is_asking;
+	bool is_asking, needs_schema;
 	struct quick_history history;
 	void (*done_cb)(void *arg);
 	void *done_arg;
@@ -51,6 +51,9 @@ static void get_to_know(struct quick *q)
 
 	if (q->is_asking)
 		return;
+	if (q->needs_schema)
+		quick_forget_schema(q->dq);
+	q->needs_schema = false;
 	q->is_asking = true;
 	q->id = interrupt_next_id();
 	interrupt_put_mark(&sql, q->id);
@@ -59,15 +62,25 @@ static void get_to_know(struct quick *q)
 	buf_done(&sql);
 }
 
-void quick_reconnect(struct quick *q)
+static void forgotten_cb(void *, const struct dq_result *)
 {
-	q->id = 0;
-	dq_reset(q->dq);
+	/* A failure costs at most the new statistics. */
+}
+
+/* Unlike a new connection, this one keeps the parsed form of the tables that have not changed. */
+void quick_forget_schema(struct dq *dq)
+{
+	dq_exec(dq, "PRAGMA writable_schema = RESET", NULL, 0, forgotten_cb, NULL);
+}
+
+void quick_reload_schema(struct quick *q)
+{
+	q->needs_schema = true;
 }
 
 static sqlite3 *borrow(struct quick *q)
 {
-	sqlite3 *db = q->id != 0 && !q->is_asking ? interrupt_borrow(q->id) : NULL;
+	sqlite3 *db = q->id != 0 && !q->is_asking && !q->needs_schema ? interrupt_borrow(q->id) : NULL;
 
 	if (db == NULL)
 		get_to_know(q);

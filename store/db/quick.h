@@ -29,7 +29,7 @@ struct quick_history {
 };
 
 struct quick *quick_new(uv_loop_t *loop, const char *address, const char *database);
-void quick_reconnect(struct quick *q);
+void quick_reload_schema(struct quick *q); /* and the statistics, on dqlite's thread, before it is used again */
 void quick_close(struct quick *q, void (*done_cb)(void *arg), void *arg);
 
 /* Never blocks for long. False: ask dqlite; ret is empty then. */
@@ -41,6 +41,9 @@ bool quick_is_slow(const struct quick *q, const char *sql); /* it has recently f
 /* quick_run on a connection that the caller has borrowed. */
 bool quick_read(struct quick_history *h, sqlite3 *db, uint32_t schema, const char *sql, const struct dq_value *params,
                 size_t param_count, struct kept_rows *ret);
+
+/* The next statement on this connection loads the schema and the statistics again. */
+void quick_forget_schema(struct dq *dq);
 
 /* The size of the database's write-ahead log; -1: not known at the moment. */
 int64_t quick_wal_bytes(struct quick *q);

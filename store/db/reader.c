@@ -32,7 +32,7 @@ struct reader_conn {
 	struct reader_snapshot *snapshot;
 	uint64_t id; /* the mark of the job, or of all jobs of the snapshot */
 	bool is_rolling_back;
-	bool needs_reset;          /* before it is used again */
+	bool needs_schema;         /* before it is used again */
 	int64_t taken_ms, used_ms; /* when it was last free; when its last job began */
 };
 
@@ -123,19 +123,19 @@ static struct reader_conn *take_conn(struct reader *r)
 		dq_set_timeout(c->dq, UINT_MAX); /* AGE_MAX_MS applies */
 		TAILQ_INSERT_TAIL(&r->conns, c, link);
 	}
-	if (c->needs_reset)
-		dq_reset(c->dq);
-	c->needs_reset = false;
+	if (c->needs_schema)
+		quick_forget_schema(c->dq);
+	c->needs_schema = false;
 	c->id = interrupt_next_id();
 	c->taken_ms = clock_now_ms();
 	return c;
 }
 
-void reader_reconnect(struct reader *r)
+void reader_reload_schema(struct reader *r)
 {
 	for (struct reader_conn *c = TAILQ_FIRST(&r->conns); c != NULL; c = TAILQ_NEXT(c, link))
-		c->needs_reset = true;
-	quick_reconnect(r->quick);
+		c->needs_schema = true;
+	quick_reload_schema(r->quick);
 }
 
 static void conn_closed_cb(void *arg)

@@ -21,8 +21,8 @@ struct reader *reader_new(uv_loop_t *loop, const char *address, const char *data
 /* All jobs must have been abandoned or have ended. */
 void reader_close(struct reader *r, void (*done_cb)(void *arg), void *arg);
 
-/* Later jobs get new connections. SQLite does not notice that another connection has run ANALYZE. */
-void reader_reconnect(struct reader *r);
+/* Later jobs load the schema again. SQLite does not notice that another connection has run ANALYZE. */
+void reader_reload_schema(struct reader *r);
 
 /* Run one read-only statement; sql is copied, params are borrowed until the last callback (as for dq_query). The job is gone
  * after that. */

@@ -21,6 +21,6 @@ void database_committed(struct works *ws, struct database *db, bool is_ddl)
 	if (!is_ddl)
 		return;
 	schema_outdate(db);
-	reader_reconnect(db->reader);
+	reader_reload_schema(db->reader);
 	guest_tell_schema(ws, db);
 }
