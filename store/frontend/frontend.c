@@ -146,6 +146,7 @@ static void part_closed(void *arg)
 		shadow_free(f->works.databases[i].past);
 	}
 	slow_prepares_done(&f->slow_prepares);
+	slow_loads_done(&f->slow_loads);
 	notify_source_free(f->works.notify);
 	news_free(f->works.news);
 	if (f->done_cb != NULL)

@@ -617,7 +617,7 @@ static void tx_cb(void *arg, const struct work_result *r)
 		if (op->in.st->info.is_ddl) {
 			s->tx_has_ddl = true;
 			schema_outdate(s->db);
-			schema_load_change(s, tx_loaded);
+			schema_load(s, tx_loaded);
 		} else {
 			exec_succeed(s);
 		}

@@ -61,6 +61,8 @@ struct op {
 	size_t facts_step;
 	void (*facts_cb)(struct session *s);
 	struct shadow_load *load;               /* a schema on its way */
+	struct shadow *load_into;               /* the latest or the past */
+	struct slow_load *slow_load;            /* once it has come, if a worker thread loads it */
 	char load_sql[200];                     /* its query */
 	uint64_t load_changes, load_leadership; /* as they were when it began */
 	void (*loaded)(struct session *s, const struct sqlerr *e);

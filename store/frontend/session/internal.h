@@ -7,6 +7,7 @@
 #include "store/frontend/session/admission.h"
 #include "store/frontend/session/offload.h"
 #include "store/frontend/session/slice.h"
+#include "store/frontend/session/slow_load.h"
 #include "store/frontend/session/slow_prepare.h"
 #include "store/frontend/shadow/shadow.h"
 #include "store/frontend/work/database.h"
@@ -37,6 +38,7 @@ struct frontend {
 	struct session_list sessions;
 	unsigned session_count;
 	unsigned admitted[ADMISSION_COUNT];
+	struct slow_loads slow_loads;
 	struct slow_prepares slow_prepares;
 	struct offload_queue conversions, slow_queries;
 	struct slices slices;

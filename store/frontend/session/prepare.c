@@ -267,6 +267,7 @@ void prepare_declared(struct session *s, const struct prepared *p,
 void prepare_drop(struct session *s)
 {
 	slice_leave(s);
+	schema_drop_load(s);
 	slow_prepare_free(s->prepare.job);
 	s->prepare.job = nullptr;
 }
@@ -279,7 +280,7 @@ bool prepare_cancel(struct session *s)
 	struct sqlerr e = SQLERR_INIT;
 
 	if (!is_waiting)
-		return false;
+		return schema_cancel_load(s);
 	if (statement_kind_of(p->text, p->len) != STATEMENT_SQL)
 		return true;
 	prepare_drop(s);

@@ -1,6 +1,7 @@
 #include "store/frontend/session/schema.h"
 
 #include "store/frontend/session/session.h"
+#include "store/frontend/session/slow_load.h"
 #include "store/frontend/statement/statement_cache.h"
 
 #include <inttypes.h>
@@ -80,88 +81,92 @@ static void add_rows(struct shadow_load *l, const struct work_result *r)
 	}
 }
 
-/* True: the last row has come, and sh shows the schema. */
-static bool take_rows(struct session *s, const struct work_result *r, struct shadow *sh)
+static void end_load(struct session *s, const struct sqlerr *e)
 {
+	if (e != NULL && s->db->owner == s) /* the shadow lacks its last change */
+		s->db->owner = NULL;
+	s->op.loaded(s, e);
+}
+
+static void shown_cb(struct session *s)
+{
+	struct database *db = s->db;
+
+	s->op.slow_load = NULL;
+	if (s->op.load_into == db->past) {
+		s->schema.snapshot = shadow_version(db->past);
+	} else {
+		db->loaded_changes = s->op.load_changes;
+		db->loaded_leadership = s->op.load_leadership;
+		db->owner = owner_for(s);
+		db->is_uncommitted = db->owner != NULL;
+	}
+	end_load(s, NULL);
+}
+
+static void read_rows(struct session *s, bool tries_additions);
+
+static void rows_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
 	struct op *op = &s->op;
 	struct shadow_load *load = op->load;
 
 	if (r->error == NULL)
 		add_rows(load, r);
 	if (!r->is_last)
-		return false;
+		return;
 	op->work = NULL;
 	op->load = NULL;
-	if (r->error != NULL || !shadow_load_is_enough(load, sh)) {
+	if (r->error != NULL) {
 		shadow_load_free(load);
-		return false;
+		end_load(s, r->error);
+	} else if (!shadow_load_is_enough(load, op->load_into)) {
+		shadow_load_free(load);
+		read_rows(s, false);
+	} else if (slow_load_try(s, load, op->load_into, shown_cb, &op->slow_load)) {
+		shown_cb(s);
 	}
-	shadow_load_finish(load, sh);
-	return true;
 }
 
-static void rows_cb(void *arg, const struct work_result *r)
+static void read_rows(struct session *s, bool tries_additions)
 {
-	struct session *s = arg;
+	struct work_for who = exec_who(s);
+	struct work_stmt stmt = query;
+	struct op *op = &s->op;
+	int64_t last_rowid;
 
-	if (take_rows(s, r, s->db->shadow)) {
-		s->db->loaded_changes = s->op.load_changes;
-		s->db->loaded_leadership = s->op.load_leadership;
-		s->db->owner = owner_for(s);
-		s->db->is_uncommitted = s->db->owner != NULL;
-	} else if (r->is_last && r->error == NULL) {
-		schema_load(s, s->op.loaded);
-		return;
+	if (tries_additions) {
+		op->load = shadow_load_new_additions(s->db->shadow, &last_rowid);
+		snprintf(op->load_sql, sizeof(op->load_sql), ROWS " WHERE rowid > %" PRId64 VERSION, last_rowid);
+		stmt.sql = op->load_sql;
+	} else {
+		op->load = shadow_load_new();
 	}
-	if (r->is_last)
-		s->op.loaded(s, r->error);
+	op->load_changes = s->db->schema_changes;
+	op->load_leadership = node_leader(s->f->node)->change_count;
+	who.is_stale = who.is_stale && !s->schema.needs_leader;
+	if (who.is_stale) /* old: enough for this session */
+		op->load_changes--;
+	if (s->has_slot && s->tx_has_ddl) /* otherwise it may read an old snapshot, and all sessions share the shadow */
+		work_run(s->tx_work, &stmt, rows_cb, s);
+	else
+		op->work = work_read(&who, &stmt, rows_cb, s);
 }
 
-static void begin_load(struct session *s, struct shadow_load *load, void (*cb)(struct session *s, const struct sqlerr *e))
+/* Versions compare only within one history: the committed one, or that of the session's own transaction. */
+static bool shows_own_history(const struct session *s)
 {
-	s->op.loaded = cb;
-	s->op.load = load;
-	s->op.load_changes = s->db->schema_changes;
-	s->op.load_leadership = node_leader(s->f->node)->change_count;
+	const struct database *db = s->db;
+
+	return db->loaded_leadership == node_leader(s->f->node)->change_count && (!db->is_uncommitted || db->owner == s);
 }
 
 void schema_load(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
 {
-	struct work_for who = exec_who(s);
-
-	who.is_stale = who.is_stale && !s->schema.needs_leader;
-	begin_load(s, shadow_load_new(), cb);
-	if (who.is_stale) /* old: enough for this session */
-		s->op.load_changes--;
-	if (s->has_slot && s->tx_has_ddl) /* otherwise it may read an old snapshot, and all sessions share the shadow */
-		work_run(s->tx_work, &query, rows_cb, s);
-	else
-		s->op.work = work_read(&who, &query, rows_cb, s);
-}
-
-void schema_load_change(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
-{
-	struct work_stmt additions = query;
-	int64_t last_rowid;
-
-	if (s->db->owner != s || !s->has_slot || exec_who(s).is_stale) {
-		schema_load(s, cb);
-		return;
-	}
-	begin_load(s, shadow_load_new_additions(s->db->shadow, &last_rowid), cb);
-	snprintf(s->op.load_sql, sizeof(s->op.load_sql), ROWS " WHERE rowid > %" PRId64 VERSION, last_rowid);
-	additions.sql = s->op.load_sql;
-	work_run(s->tx_work, &additions, rows_cb, s);
-}
-
-static void past_rows_cb(void *arg, const struct work_result *r)
-{
-	struct session *s = arg;
-
-	if (take_rows(s, r, s->db->past))
-		s->schema.snapshot = shadow_version(s->db->past);
-	if (r->is_last)
-		s->op.loaded(s, r->error);
+	s->op.loaded = cb;
+	s->op.load_into = s->db->shadow;
+	read_rows(s, shows_own_history(s));
 }
 
 void schema_load_past(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
@@ -177,6 +182,40 @@ void schema_load_past(struct session *s, void (*cb)(struct session *s, const str
 		return;
 	}
 	s->op.loaded = cb;
+	s->op.load_into = db->past;
 	s->op.load = shadow_load_new();
-	work_run(s->tx_work, &query, past_rows_cb, s);
+	work_run(s->tx_work, &query, rows_cb, s);
+}
+
+void schema_drop_load(struct session *s)
+{
+	slow_load_abandon(s->op.slow_load);
+	s->op.slow_load = NULL;
+}
+
+bool schema_cancel_load(struct session *s)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	if (s->op.slow_load == NULL)
+		return false;
+	schema_drop_load(s);
+	sqlerr_set(&e, "57014", LIMIT_CANCEL_USER);
+	end_load(s, &e);
+	return true;
+}
+
+void schema_commit(struct session *s)
+{
+	if (s->db->owner == s)
+		s->db->is_uncommitted = false;
+}
+
+void schema_disown(struct session *s)
+{
+	if (!s->tx_has_ddl && (s->db == NULL || s->db->owner != s))
+		return;
+	schema_outdate(s->db);
+	if (s->db->owner == s)
+		s->db->owner = NULL;
 }

@@ -22,10 +22,18 @@ struct schema_view {
 bool schema_is_current(const struct session *s);
 
 /* Load it from the store (through the session's own transaction when it has one). cb comes once; an error leaves the shadow as
- * it was. */
+ * it was. If objects have only been created since the last load, only those are read. */
 void schema_load(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e));
-/* The same after the session's transaction has changed it. If that only created objects, only those are read. */
-void schema_load_change(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e));
+
+/* For a load that a worker thread is finishing. Dropped, it has no callback; canceled, it fails now. False: there is none. */
+void schema_drop_load(struct session *s);
+bool schema_cancel_load(struct session *s);
+
+/* The session's transaction has committed, so the schema that the shadow shows for it will last. */
+void schema_commit(struct session *s);
+
+/* The transaction has ended or has gone back to a savepoint: what the shadow shows for it is no longer the session's. */
+void schema_disown(struct session *s);
 
 /* This node may hear of a change a moment after others have seen it. */
 bool schema_may_lag(const struct session *s);

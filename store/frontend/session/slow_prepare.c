@@ -50,10 +50,8 @@ static void update_shadow(struct slow_prepare *job)
 	}
 	if (job->shadow == nullptr)
 		job->shadow = shadow_new(job->database);
-	if (shadow_identity(job->shadow) != job->schema) {
-		shadow_load_finish(job->load, job->shadow);
+	if (shadow_identity(job->shadow) != job->schema && shadow_load_finish(job->load, job->shadow))
 		job->load = nullptr;
-	}
 }
 
 static void run_cb(void *arg)

@@ -15,7 +15,7 @@ struct slow_prepare;
 /* Zero-initialized is empty. */
 struct slow_prepares {
 	struct offload_queue queue;
-	/* One for each lane, or nullptr. They are kept, because building one takes time quadratic in the number of tables. */
+	/* One for each lane, or nullptr. They are kept, so that a job loads only what has changed. */
 	struct shadow *shadows[SLOW_PREPARE_RUNNING_MAX];
 };
 void slow_prepares_done(struct slow_prepares *all);

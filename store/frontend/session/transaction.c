@@ -24,13 +24,9 @@ static void finish_tag(struct session *s, const char *tag)
 
 /* --- losing it --- */
 
-/* The shadow showed a schema that will not be. */
 static void forget_schema(struct session *s)
 {
-	if (s->tx_has_ddl || (s->db != NULL && s->db->owner == s)) {
-		schema_outdate(s->db);
-		s->db->owner = NULL;
-	}
+	schema_disown(s);
 	s->tx_has_ddl = s->tx_has_written = s->tx_may_block = false;
 	s->schema.snapshot = SCHEMA_ANY;
 }
@@ -71,6 +67,13 @@ static void ended_cb(void *arg, const struct work_result *r)
 	s->op.ended(s, r->error);
 }
 
+static void committed_cb(void *arg, const struct work_result *r)
+{
+	if (r->is_last && r->error == NULL)
+		schema_commit(arg);
+	ended_cb(arg, r);
+}
+
 static void commit_and_notify(struct session *s)
 {
 	struct work_stmt st = {.client.pid = s->pid};
@@ -82,7 +85,7 @@ static void commit_and_notify(struct session *s)
 	st.notification_bytes = list.len;
 	who.is_stale = false;
 	if (s->has_slot)
-		work_commit(s->tx_work, &st, ended_cb, s);
+		work_commit(s->tx_work, &st, committed_cb, s);
 	else
 		s->tx_work = work_notify(&who, &st, ended_cb, s);
 	buf_done(&list);
@@ -102,7 +105,7 @@ void exec_end_tx(struct session *s, bool is_commit, void (*ended)(struct session
 		transaction_forget(s);
 		ended(s, NULL);
 	} else {
-		work_finish(s->tx_work, is_commit, ended_cb, s);
+		work_finish(s->tx_work, is_commit, is_commit ? committed_cb : ended_cb, s);
 	}
 }
 
@@ -182,8 +185,7 @@ void transaction_note(struct session *s)
 		break;
 	case STATEMENT_ROLLBACK_TO:
 		s->tx = TX_EXPLICIT;
-		if (s->tx_has_ddl)
-			schema_outdate(s->db);
+		schema_disown(s);
 		break;
 	default:
 		break;
