@@ -166,6 +166,15 @@ static void end_round(struct world *w)
 	sim_post(&w->q, w->q.now_us + PAUSE, (struct sim_event){.fn = on_round});
 }
 
+/* Without a synchronous replica only a switchover can move the primary. After one has failed, the minute until the retry and
+ * GRAY_BOUND outlast the round. A second failure is not excused. */
+static bool awaits_retry(const struct world *w, int group)
+{
+	const struct group_record *rec = &w->store.rec[group];
+
+	return rec->primary == trouble.sick && rec->sync_set == 0 && rec->backoff.failures == 1;
+}
+
 static void on_sample(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
@@ -173,7 +182,7 @@ static void on_sample(void *world, const struct sim_event *e)
 	trouble.samples++;
 	trouble.store_served += is_store_served(w);
 	for (int g = 0; g < w->group_count; g++)
-		trouble.served[g] += is_served(w, g) || is_kept_by_refusal(w, g);
+		trouble.served[g] += is_served(w, g) || is_kept_by_refusal(w, g) || awaits_retry(w, g);
 	if (w->q.now_us < trouble.end_us)
 		sim_post(&w->q, w->q.now_us + SAMPLE, *e);
 	else
