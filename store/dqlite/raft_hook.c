@@ -16,7 +16,8 @@
 #include <src/raft/replication.h>
 #include <src/server.h>
 
-#define REDIAL_MS 75 /* after an attempt to connect has failed */
+#define REDIAL_MS        75    /* after an attempt to connect has failed */
+#define LONG_PROBE_BYTES 16384 /* a shorter one is cheap to repeat */
 
 /* Handling an entry or a snapshot of this size blocks each node's thread. A node whose host still answers may pause its
  * transfer for LARGE_AFTER_MS, plus a second for every LARGE_BYTES_PER_S. After that it counts as hung. */
@@ -106,8 +107,16 @@ static bool is_large_lacking(const struct raft_hook *h)
 	return false;
 }
 
-/* A follower stops waiting when the leader's connection is lost, or soon after it has applied the entry. The leader also waits
- * for the followers to apply it. */
+/* A busy leader's host still answers. The loss of the connection alone would show a dead host only after seconds. */
+static bool is_leader_gone(const struct raft_hook *h)
+{
+	const char *address = h->raft->follower_state.current_leader.address;
+
+	return h->leader.link == nullptr || (address != nullptr && h->p.is_unreachable(h->p.arg, address));
+}
+
+/* A follower stops waiting when the leader is gone, or soon after it has applied the entry. The leader also waits for the
+ * followers to apply it. */
 static void wait_for_large(struct raft_hook *h)
 {
 	struct raft *r = h->raft;
@@ -115,7 +124,7 @@ static void wait_for_large(struct raft_hook *h)
 
 	if (now_ms >= h->large.until_ms || r->current_term != h->large.term || r->state == RAFT_CANDIDATE)
 		return;
-	if (r->state == RAFT_FOLLOWER && h->leader.link == NULL)
+	if (r->state == RAFT_FOLLOWER && is_leader_gone(h))
 		return;
 	r->election_timer_start = now_ms;
 	if (is_large_lacking(h))
@@ -189,15 +198,22 @@ static void leader_stored_cb(struct raft_io_append *req, int status)
 		h->p.replicated(h->p.arg);
 }
 
+static size_t bytes_of(const struct raft_entry entries[], unsigned count)
+{
+	size_t bytes = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		bytes += entries[i].buf.len;
+	return bytes;
+}
+
 /* A leader appends before it sends, so the announcement precedes both the checksum and the entry. */
 static int append_noted(struct raft_io *io, struct raft_io_append *req, const struct raft_entry entries[], unsigned count,
                         raft_io_append_cb cb)
 {
 	struct raft_hook *h = current;
-	size_t bytes = 0;
+	size_t bytes = bytes_of(entries, count);
 
-	for (unsigned i = 0; i < count; i++)
-		bytes += entries[i].buf.len;
 	if (bytes >= LARGE_BYTES)
 		expect_large(h, bytes, logLastIndex(h->raft->log));
 	if (h->raft->state != RAFT_LEADER)
@@ -321,16 +337,21 @@ static void lost_cb(const void *link)
 		h->p.leader_lost(h->p.arg, h->raft->follower_state.current_leader.address, h->leader.term);
 }
 
-/* Raft refuses candidates while it has a leader, but learns of one only from a complete message. After a restart, the first
- * message can be a whole snapshot. */
-static bool disturbs_transfer(const struct raft_hook *h, const struct raft_message *m)
+/* Raft learns of a leader only from a complete message. After a restart, the first message can be a whole snapshot. */
+static bool is_joining(const struct raft_hook *h)
 {
 	const struct raft *r = h->raft;
 
-	if (m->type != RAFT_IO_REQUEST_VOTE || m->request_vote.disrupt_leader || m->server_id == h->leader.id)
-		return false;
 	return leader_id(r) == 0 && h->leader.link != NULL && h->leader.term >= r->current_term &&
 	       h->io.time(r->io) - h->leader.received_ms < r->election_timeout;
+}
+
+/* Raft itself refuses candidates only while it has a leader. */
+static bool disturbs_transfer(const struct raft_hook *h, const struct raft_message *m)
+{
+	if (m->type != RAFT_IO_REQUEST_VOTE || m->request_vote.disrupt_leader || m->server_id == h->leader.id)
+		return false;
+	return is_joining(h);
 }
 
 static void recv_cb(struct raft_io *io, struct raft_message *m)
@@ -412,13 +433,14 @@ static void first_tick_cb(uv_timer_t *timer)
 	tick_cb(h->raft->io);
 }
 
-static bool is_probe(const struct raft *r, const struct raft_message *m)
+static bool is_long_probe(const struct raft *r, const struct raft_message *m)
 {
 	unsigned i = configurationIndexOf(&r->configuration, m->server_id);
 
-	if (r->state != RAFT_LEADER || m->type != RAFT_IO_APPEND_ENTRIES || m->append_entries.n_entries == 0)
+	if (r->state != RAFT_LEADER || m->type != RAFT_IO_APPEND_ENTRIES || i == r->configuration.n)
 		return false;
-	return i < r->configuration.n && r->leader_state.progress[i].state == PROGRESS__PROBE;
+	return r->leader_state.progress[i].state == PROGRESS__PROBE &&
+	       bytes_of(m->append_entries.entries, m->append_entries.n_entries) > LONG_PROBE_BYTES;
 }
 
 static int send_filtered(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m, raft_io_send_cb cb)
@@ -426,7 +448,7 @@ static int send_filtered(struct raft_io *io, struct raft_io_send *req, const str
 	struct raft_hook *h = current;
 	struct raft_envelope v = envelope_of(m);
 
-	if (is_probe(h->raft, m))
+	if (is_long_probe(h->raft, m))
 		v.probe_index = m->append_entries.prev_log_index + 1;
 	if (!h->p.send(h->p.arg, &v))
 		return RAFT_NOCONNECTION;
@@ -501,6 +523,7 @@ struct raft_view raft_hook_view(const struct raft_hook *h)
 	        .applied_term = raft_hook_log_term(h, r->last_applied),
 	        .is_leader = r->state == RAFT_LEADER,
 	        .has_leader = leader_id(r) != 0,
+	        .is_joining = is_joining(h),
 	};
 
 	v.voter_count = configurationVoterCount(&r->configuration);

@@ -61,6 +61,10 @@ const _Atomic uint64_t *front_sent_ms(const struct front *f);
 /* From any thread. The same for the node at one address, by clock_now_ms(); 0: never. */
 [[nodiscard]] int64_t front_transfer_ms(struct front *f, const char *address);
 
+/* From any thread. The host at this address has left Raft's last messages unacknowledged for 0.1 s or more. Its kernel
+ * acknowledges them even while its process is busy or hangs. */
+[[nodiscard]] bool front_is_unreachable(struct front *f, const char *address);
+
 /* From any thread. Soon closes the connection that carries Raft's messages to this address, with all that is queued for it. */
 void front_reset_raft(struct front *f, const char *address);
 

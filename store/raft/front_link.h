@@ -80,6 +80,7 @@ struct front_node {
 	char name[FRONT_NAME_CAP], address[NET_ADDRESS_CAP];
 	bool is_removed, is_arbiter;
 	int64_t transfer_ms; /* see front_transfer_ms */
+	bool is_unreachable; /* see front_is_unreachable */
 	bool is_to_reset;    /* see front_reset_raft */
 };
 

@@ -55,6 +55,18 @@ int64_t front_transfer_ms(struct front *f, const char *address)
 	return ms;
 }
 
+bool front_is_unreachable(struct front *f, const char *address)
+{
+	const struct front_node *n;
+	bool is_unreachable;
+
+	pthread_mutex_lock(&f->lock);
+	n = find_node(f, address);
+	is_unreachable = n != nullptr && n->is_unreachable;
+	pthread_mutex_unlock(&f->lock);
+	return is_unreachable;
+}
+
 void front_reset_raft(struct front *f, const char *address)
 {
 	struct front_node *n;
@@ -67,7 +79,7 @@ void front_reset_raft(struct front *f, const char *address)
 }
 
 /* True: the link is to be reset. */
-static bool update_node(const struct link *l, bool is_transferring)
+static bool update_node(const struct link *l, bool is_transferring, bool is_unreachable)
 {
 	struct front *f = l->front;
 	bool is_to_reset = false;
@@ -78,6 +90,7 @@ static bool update_node(const struct link *l, bool is_transferring)
 	if (n != nullptr) {
 		if (is_transferring)
 			n->transfer_ms = clock_now_ms();
+		n->is_unreachable = is_unreachable;
 		is_to_reset = n->is_to_reset;
 		n->is_to_reset = false;
 	}
@@ -91,7 +104,7 @@ static void watch_outgoing(struct link *l)
 	uint64_t now_ms = uv_now(&f->loop);
 	int fd = l->outside.fd, before_bytes = l->queued_bytes;
 	struct tcp_info tcp;
-	bool has_advanced, is_transferring, is_to_reset;
+	bool has_advanced, is_transferring, is_unreachable, is_to_reset;
 
 	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &tcp, &(socklen_t){sizeof tcp}) != 0 ||
 	    ioctl(fd, SIOCOUTQ, &l->queued_bytes) != 0)
@@ -101,7 +114,9 @@ static void watch_outgoing(struct link *l)
 	is_transferring = before_bytes > BACKLOG_BYTES && has_advanced;
 	if (is_transferring)
 		f->sent_ms = now_ms;
-	is_to_reset = update_node(l, is_transferring);
+	is_unreachable =
+	        before_bytes > 0 && tcp.tcpi_unacked > 0 && tcp.tcpi_last_ack_recv > WATCH_MS + 2 * tcp.tcpi_rtt / 1000;
+	is_to_reset = update_node(l, is_transferring, is_unreachable);
 	if (!is_to_reset && !is_stalled(l, &tcp, now_ms))
 		return;
 	(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));

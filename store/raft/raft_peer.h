@@ -44,6 +44,7 @@ struct raft_peer {
 	struct pace_voter pace;
 	struct pace_queue queue;
 	uint64_t probe_index; /* of the last probe (struct raft_envelope) */
+	int64_t probe_ms;     /* when it was sent */
 	int64_t transfer_ms;  /* front_transfer_ms at the last tick */
 };
 

@@ -24,7 +24,7 @@
 #define NEWS_MS 60000 /* how long the status tells of a rollback that is over */
 
 #define CLOSE_MS    1500   /* a peer is keeping up if it has what this node had one to two such intervals ago */
-#define PROBE_MS    250    /* after a transfer has last advanced */
+#define PROBE_MS    250    /* after a probe was sent, or its transfer has last advanced */
 #define PACE_LOG_MS 600000 /* between log lines about flow control */
 
 struct voter {
@@ -45,6 +45,7 @@ struct voter {
 	uint64_t highest_run;           /* of this member, in any peer's mark */
 	uint64_t goal_term, goal_index; /* while behind: the end of the leader's log; goal_term 0: not known yet */
 	int64_t led_ms;                 /* when it last had a leader, or started */
+	int64_t joining_ms;             /* when the view last had is_joining */
 	struct lag lag;
 	unsigned peer_count;
 	struct raft_peer peers[RAFT_PEERS_MAX];
@@ -58,6 +59,7 @@ struct voter {
 		const struct raft_peer *slowest; /* while commits wait; nullptr: they do not, or for this node's disk */
 		uint64_t close_index, next_close_index;
 		int64_t close_ms, logged_ms;
+		int64_t flow_ms; /* when a leader last sent its log to this node, or this node was an established leader */
 		_Atomic int64_t room_bytes;
 	} pace;
 
@@ -243,6 +245,8 @@ static void send_reports(struct voter *v)
 {
 	struct raft_peer *p;
 
+	if (!v->view.is_leader && raft_hook_is_busy(v->hook)) /* is_unreachable_cb needs messages for the host to acknowledge */
+		report_soon(v);
 	for (unsigned i = 0; (p = next_holder(v, &i)) != NULL;)
 		p->is_wanted = true;
 	for (p = v->peers; p < v->peers + v->peer_count; p++)
@@ -361,6 +365,8 @@ static void track_progress(struct voter *v)
 {
 	if (v->view.has_leader || v->led_ms == 0)
 		v->led_ms = v->now_ms;
+	if (v->view.is_joining)
+		v->joining_ms = v->now_ms;
 	lag_update(&v->lag, &v->view, v->peers, v->peer_count, v->now_ms);
 }
 
@@ -369,18 +375,20 @@ static void publish_status(struct voter *v)
 	const struct raft_peer *diverged = find_diverged(v), *cloned = NULL, *foreign = NULL;
 	char names[6][FRONT_NAME_CAP];
 	struct raft_status s;
-	bool is_usual;
+	bool is_leaderless, is_joining, is_usual;
 
 	for (const struct raft_peer *p = v->peers; p < v->peers + v->peer_count; p++) {
 		cloned = peer_is_cloned(p, v->now_ms) ? p : cloned;
 		foreign = peer_is_live(p, v->now_ms) && p->is_leader && expects_other(v, p) ? p : foreign;
 	}
 	track_progress(v);
+	is_leaderless = v->now_ms - v->led_ms >= LAG_MS + v->p.election_ms;
+	is_joining = v->joining_ms > v->led_ms && v->now_ms - v->joining_ms < LAG_MS && diverged == nullptr;
 	s = raft_status_of(&(struct raft_findings){
-	        .has_leader = v->view.has_leader,
+	        .has_leader = v->view.has_leader || is_joining,
 	        .is_voter = v->view.is_voter,
-	        .is_leaderless = v->now_ms - v->led_ms >= LAG_MS + v->p.election_ms,
-	        .is_lagging = v->lag.is_lagging,
+	        .is_leaderless = is_leaderless && !is_joining,
+	        .is_lagging = v->lag.is_lagging || (is_leaderless && is_joining),
 	        .is_behind = v->self.is_behind,
 	        .was_emptied = v->was_emptied,
 	        .has_caught_up = v->caught_up_ms != 0 && v->now_ms - v->caught_up_ms < NEWS_MS,
@@ -530,7 +538,10 @@ static void tick_pace(struct voter *v)
 	const struct raft_peer *slowest;
 	char name[FRONT_NAME_CAP];
 
-	if (v->now_ms - v->pace.close_ms >= CLOSE_MS) {
+	/* A voter cannot catch up between two leaders, so that time must not make it look as if it had not kept up. */
+	if (v->view.is_leader && v->pace.log.term == v->view.term && v->now_ms - v->pace.log.elected_ms >= PACE_STALL_MS)
+		v->pace.flow_ms = v->now_ms;
+	if (v->pace.close_ms == 0 || v->pace.flow_ms - v->pace.close_ms >= CLOSE_MS) {
 		v->pace.close_index = v->pace.close_ms != 0 ? v->pace.next_close_index : v->view.last_index;
 		v->pace.next_close_index = v->view.last_index;
 		v->pace.close_ms = v->now_ms;
@@ -677,6 +688,7 @@ static bool receive_cb(void *arg, const struct raft_envelope *m)
 		take_report(v, p, m);
 		return false;
 	case RAFT_KIND_LOG:
+		v->pace.flow_ms = v->now_ms;
 		return !is_outvoted(v) && peer_is_admitted(p, v->now_ms) && may_take_log(v, p, m);
 	case RAFT_KIND_ACK:
 		return peer_is_admitted(p, v->now_ms);
@@ -704,14 +716,19 @@ static bool send_cb(void *arg, const struct raft_envelope *m)
 
 	v->now_ms = clock_now_ms();
 	p->is_wanted = true;
-
-	/* dqlite repeats a probe once the kernel has taken it. On a slow link, the next decision would wait behind the copy. */
-	if (m->probe_index != 0 && m->probe_index == p->probe_index &&
-	    v->now_ms - front_transfer_ms(v->p.front, m->peer.address) < PROBE_MS)
+	if (!peer_is_admitted(p, v->now_ms))
 		return false;
-	if (m->probe_index != 0)
-		p->probe_index = m->probe_index;
-	return peer_is_admitted(p, v->now_ms) && (m->kind != RAFT_KIND_VOTE_REQUEST || may_elect(v, v->is_best));
+	if (m->probe_index == 0)
+		return m->kind != RAFT_KIND_VOTE_REQUEST || may_elect(v, v->is_best);
+
+	/* dqlite repeats a probe once the kernel has taken it. On a slow link, the next decision would wait behind the copy.
+	 * The proxy needs up to 0.2 s to notice a transfer. */
+	if (m->probe_index == p->probe_index &&
+	    (v->now_ms - p->probe_ms < PROBE_MS || v->now_ms - front_transfer_ms(v->p.front, m->peer.address) < PROBE_MS))
+		return false;
+	p->probe_index = m->probe_index;
+	p->probe_ms = v->now_ms;
+	return true;
 }
 
 static void alarm_cb(void *arg)
@@ -737,6 +754,13 @@ static void leader_lost_cb(void *arg, const char *address, uint64_t term)
 
 	succession_begin(&v->succession, address, term);
 	alarm_cb(v);
+}
+
+static bool is_unreachable_cb(void *arg, const char *address)
+{
+	const struct voter *v = arg;
+
+	return front_is_unreachable(v->p.front, address);
 }
 
 static void favor_incumbent(struct voter *v)
@@ -875,6 +899,7 @@ struct raft_hook_params voter_hooks(struct voter *v, struct dqlite_node *n)
 	        .send = send_cb,
 	        .replicated = update_pace,
 	        .leader_lost = leader_lost_cb,
+	        .is_unreachable = is_unreachable_cb,
 	        .alarm = alarm_cb,
 	        .stopping = stopping_cb,
 	};

@@ -39,8 +39,8 @@ struct raft_envelope {
 	enum raft_kind kind;
 	struct raft_member peer; /* only id and address are set */
 
-	uint64_t probe_index; /* outgoing: the first of the entries that are sent to a member whose position is unconfirmed; or
-	                         0 */
+	/* Outgoing: the first entry of a long message to a member whose position is unconfirmed; otherwise 0. */
+	uint64_t probe_index;
 
 	/* Of incoming messages only. */
 	const char *report;
@@ -59,6 +59,7 @@ struct raft_view {
 	bool is_leader, has_leader, is_voter, is_sole_voter;
 	bool may_succeed; /* a voting follower that has lost its leader's connection, and has all that the leader sent */
 	bool is_storing;  /* its leader's entries or snapshot are not on disk yet */
+	bool is_joining;  /* it has no leader yet, because the first message from one is still arriving */
 };
 
 struct raft_hook_params {
@@ -79,6 +80,8 @@ struct raft_hook_params {
 	void (*replicated)(void *arg);
 	/* The leader's connection has ended, and this node may succeed it. */
 	void (*leader_lost)(void *arg, const char *address, uint64_t term);
+	/* This member's host does not answer. Asked about the leader while raft_hook_is_busy. */
+	bool (*is_unreachable)(void *arg, const char *address);
 	/* See raft_hook_set_alarm. */
 	void (*alarm)(void *arg);
 	/* The node stops, and applies no further entry. */

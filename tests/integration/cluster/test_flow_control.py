@@ -1,12 +1,16 @@
 """The store paces applications' commits for a slow voter that is in step, and for no other."""
 
 import contextlib
+import io
+import json
 import os
 import pathlib
 import signal
+import sqlite3
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import backups
 import psycopg2
 import pytest
 import transactions
@@ -97,9 +101,21 @@ def test_a_stalled_voter_slows_nobody_and_does_not_count_until_it_has_caught_up(
         assert passed_bytes() < 300 * ROW_BYTES
         until_bytes = passed_bytes() + 3_000_000  # longer than two rounds of raft_lag.c
         while passed_bytes() < until_bytes:
-            assert arbiter_store(lab) != ""  # after a restart, it knows no leader until the first long message has arrived
+            assert LAGGING in arbiter_store(lab)
             assert lab.status()["health"]["status"] == "degraded"
         assert recoveries() == before
+    wait_for("its recovery", lambda: arbiter_store(lab) == "")
+
+
+@pytest.mark.long
+def test_a_restarted_voter_is_catching_up_while_the_leaders_first_message_arrives(lab):
+    lab.crash("arb")
+    lab.store_sql(insert("while it is down", 20_000_000))
+    with lab.slow_link("arb", 8) as passed_bytes:
+        lab.start("arb")
+        wait_for("its report", lambda: LAGGING in arbiter_store(lab))
+        while passed_bytes() < 10_000_000:  # twice as long as a node may be without a leader
+            assert LAGGING in arbiter_store(lab)
     wait_for("its recovery", lambda: arbiter_store(lab) == "")
 
 
@@ -122,6 +138,23 @@ def test_a_new_leader_paces_for_the_slow_voter_too(lab):
 
 
 @pytest.mark.long
+@pytest.mark.timing
+def test_a_new_leader_sends_a_slow_voters_backlog_once():
+    """With this profile, dqlite repeats its first message before the proxy can have noticed the transfer."""
+    backlog_bytes = 900_000
+    with Lab(nodes=2, arbiter=True, dialect="sqlite", profile="fast") as lab:
+        lab.store_sql("CREATE TABLE image (name TEXT, data BLOB)")
+        old = lab.wait_primary_leads()["leader"]
+        new, = set(lab.data_hosts) - {old}
+        with session(lab) as cursor, lab.slow_link("arb", 4) as passed_bytes:
+            cursor.execute(insert("backlog", backlog_bytes))
+            lab.crash(old)
+            before_bytes = passed_bytes()
+            wait_for("the failover", lambda: lab.group(lab.status_from(new) or {}).get("primary") == new)
+            assert backlog_bytes < passed_bytes() - before_bytes < 2 * backlog_bytes
+
+
+@pytest.mark.long
 def test_the_backlog_of_a_voter_that_never_catches_up_does_not_fill_the_leaders_memory(lab):
     pids = lab.pids("arb", "mha-stored")
     status = pathlib.Path(f"/proc/{lab.pids(lab.primary(), 'mha-stored')[0]}/status")
@@ -139,3 +172,37 @@ def test_the_backlog_of_a_voter_that_never_catches_up_does_not_fill_the_leaders_
             lab.signal(pids, signal.SIGCONT)
         assert max(rewrite(cursor, 50) for _ in range(16)) < before_mb + 450
     wait_for("its recovery", lambda: arbiter_store(lab) == "")
+
+
+def prepare_copy(lab, cursor):
+    return lambda: cursor.copy_expert("COPY image (name) FROM STDIN", io.StringIO("loaded\n"))
+
+
+def prepare_import(lab, cursor):
+    with contextlib.closing(sqlite3.connect(f"{lab.dir}/import.db")) as source:
+        source.executescript("CREATE TABLE imported (name TEXT); INSERT INTO imported VALUES ('loaded')")
+    return lambda: lab.run("exec", lab.primary(), "mha-shell", "store", "import", f"{lab.dir}/import.db")
+
+
+def prepare_restore(lab, cursor):
+    backups.init(lab)
+    cursor.execute(insert("loaded", 1))
+    name = json.loads(lab.shell(lab.primary(), "-f", "json", "backup", "create", timeout=backups.WAIT_S).stdout)["jobs"][0]["backup"]
+    cursor.execute("DELETE FROM image")
+    return lambda: lab.shell(lab.primary(), "-y", "store", "restore", "--backup", name, timeout=backups.WAIT_S)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("prepare, table", [(prepare_copy, "image"), (prepare_import, "imported"), (prepare_restore, "image")],
+                         ids=["copy", "import", "restore"])
+def test_a_bulk_load_waits_for_a_slow_voters_backlog(lab, prepare, table):
+    """The last test of its lab, since it leaves backups on."""
+    backlog_bytes = 30_000_000
+    with session(lab) as cursor:
+        load = prepare(lab, cursor)
+        with lab.slow_link("arb", 20) as passed_bytes:
+            cursor.execute(insert("backlog", backlog_bytes))
+            load()
+            assert backlog_bytes - passed_bytes() < 2_500_000  # one second
+        cursor.execute(f"SELECT count(*) FROM {table} WHERE name = 'loaded'")
+        assert cursor.fetchall() == [(1,)]

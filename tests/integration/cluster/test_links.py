@@ -5,6 +5,7 @@ import heapq
 import os
 import pathlib
 import select
+import signal
 import socket
 import subprocess
 import threading
@@ -13,6 +14,7 @@ import time
 import pytest
 from disturbances import switch_outage
 from lab import Lab, enter_namespace, wait_for
+from stopwatch import Stopwatch
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
@@ -159,4 +161,30 @@ def test_a_leader_that_dies_during_a_large_commit_is_replaced():
         lab.crash(leader)
         other = next(h for h in lab.hosts if h != leader)
         wait_for("the failover", lambda: lab.group(lab.status_from(other) or {}).get("primary") == other, seconds=20)
+        commit.join()
+
+
+@pytest.mark.long
+@pytest.mark.timing
+def test_voters_wait_for_a_large_commit_only_while_the_leaders_host_answers():
+    """The leader's own connections stay open, as those of a dead host do for some seconds."""
+    def has_campaigned():
+        return any("no leader is known" in log.read_text()[seen:] or "(this node)" in log.read_text()[seen:] for log, seen in logs)
+
+    limit_ms = 7000  # the voters allow a busy leader 8.4 s for 55 MB
+    with Lab(nodes=2, arbiter=True, profile="default") as lab:
+        leader = slow_leader(lab, "100mbit")
+        pids = [lab.pids(leader, "mhad")[0], *lab.pids(leader, "mha-stored")]  # the supervisor would replace the store
+        logs = [(log := pathlib.Path(lab.dir, host, "log/mhad.log"), len(log.read_text())) for host in lab.hosts if host != leader]
+        commit = threading.Thread(target=insert_megabytes, args=(lab, 55, False))
+        commit.start()
+        wait_for("the transfer", lambda: sent_bytes(lab, leader) > 2e6)
+        with Stopwatch() as watch:
+            lab.signal(pids, signal.SIGSTOP)
+            time.sleep(3)  # the kernel sends what it has, and two election timeouts pass
+            assert not has_campaigned()
+            run(lab, leader, "nft", f"table ip deaf {{ chain in {{ type filter hook input priority 0; tcp dport {RAFT_PORT} drop; }}; }}")
+            wait_for("an election", has_campaigned)
+        assert watch.is_within(limit_ms), watch
+        lab.signal(pids, signal.SIGCONT)
         commit.join()
