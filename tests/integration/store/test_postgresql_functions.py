@@ -145,7 +145,7 @@ def test_a_protected_table_is_searched_for_the_exact_time(store, kind):  # noqa:
     """A condition that is tested first fails for the rows one second away."""
     store.execute(f"""SET mha.protect_tables = on; DROP TABLE IF EXISTS event; CREATE TABLE event (n int, at {kind}); CREATE INDEX ON event (at);
         INSERT INTO event SELECT n, '2024-01-01'::{kind} + n * interval '1 second' FROM generate_series(0, 2) n""")
-    assert store.execute("SELECT n FROM event WHERE 1 / (n % 2) = 1 AND at = '2024-01-01 00:00:01'").fetchall() == [(1,)]
+    assert store.execute("SELECT n FROM event WHERE 1 / (extract(second FROM at)::int % 2) = 1 AND at = '2024-01-01 00:00:01'").fetchall() == [(1,)]
 
 
 @pytest.mark.parametrize("creator, protection", [("postgresql", "off"), ("sqlite", "on")])
