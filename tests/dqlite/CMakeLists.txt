@@ -17,6 +17,7 @@ endfunction()
 set_directory_properties(PROPERTIES COMPILE_OPTIONS "-w;-O0;-g1;-UNDEBUG" INCLUDE_DIRECTORIES ${SOURCE})
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 set(CMAKE_EXPORT_COMPILE_COMMANDS OFF)
+set(CMAKE_C_STANDARD 11) # as for dqlite itself: munit uses ATOMIC_VAR_INIT, which C23 has removed
 
 find_test_sources(libtest.la)
 list(REMOVE_ITEM FILES ${SOURCE}/test/raft/lib/aio.c)
