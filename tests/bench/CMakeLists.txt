@@ -11,7 +11,7 @@ target_link_libraries(instances PRIVATE core_config core_ipc)
 add_executable(crowd crowd.c)
 target_link_libraries(crowd PRIVATE base PkgConfig::PQ)
 
-add_executable(embedded embedded.c dqload.c)
-target_link_libraries(embedded PRIVATE mha4rdb dqlite_plain bench_load store)
+add_executable(embedded embedded.c)
+target_link_libraries(embedded PRIVATE mha4rdb base sqlite)
 
 set_target_properties(pgload instances crowd embedded PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

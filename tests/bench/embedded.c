@@ -1,15 +1,14 @@
-/* A store inside one process: libmha4rdb beside dqlite and SQLite alone. One client, one row of 128 bytes for each commit.
+/* A store inside one process: libmha4rdb beside SQLite. One client, one row of 128 bytes for each commit.
  *
- *   embedded mha|dqlite|sqlite DIR COMMITS [ADDRESS]     ADDRESS: host:port for dqlite
+ *   embedded mha|sqlite DIR COMMITS
  *
- * Prints one line of JSON: us from the call that opens it to the first row that is read, us of a commit, kB of memory. */
+ * Prints one line of JSON: us from the call that opens it to the first row that is read, us of each commit and of closing,
+ * kB of memory. */
 #include "core/base/str.h"
 #include "store/client/mha4rdb.h"
-#include "tests/bench/dqload.h"
+#include "tests/bench/load.h"
 
-#include <dqlite.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,11 +16,10 @@
 #include <time.h>
 
 #define CREATE_SQL "CREATE TABLE IF NOT EXISTS bench_written (id INTEGER PRIMARY KEY, data TEXT)"
-#define WAIT_MS    10000
 
 struct contestant {
 	const char *name;
-	void (*open)(const char *dir, const char *address); /* returns when a row was read */
+	void (*open)(const char *dir); /* returns when a row was read */
 	void (*write)(const struct load_row *row);
 	void (*close)(void);
 };
@@ -50,9 +48,8 @@ static void mha_check(int rc)
 		die("mha", mha_errmsg());
 }
 
-static void open_mha(const char *dir, const char *address)
+static void open_mha(const char *dir)
 {
-	(void)address;
 	mha_check(mha_open(dir, NULL, &handle));
 	mha_check(mha_exec(handle, "SELECT count(*) FROM sqlite_schema", NULL, 0, NULL));
 }
@@ -69,54 +66,6 @@ static void close_mha(void)
 	mha_close(handle);
 }
 
-/* --- dqlite --- */
-
-static dqlite_node *node;
-static void *client;
-
-static void dq_check(int rc, const struct err *e)
-{
-	if (rc != 0)
-		die("dqlite", e->text);
-}
-
-static void open_dqlite(const char *dir, const char *address)
-{
-	struct err e = ERR_INIT;
-	char leader[64];
-	uint64_t id = 0;
-
-	if (address == NULL || dqlite_node_create(1, address, dir, &node) != 0 ||
-	    dqlite_node_set_bind_address(node, address) != 0 || dqlite_node_set_network_latency_ms(node, 20) != 0 ||
-	    dqlite_node_start(node) != 0)
-		die("dqlite", node != NULL ? dqlite_node_errmsg(node) : "it takes an address");
-	for (int64_t end = now_us() + WAIT_MS * 1000; id == 0 && now_us() < end;)
-		dq_check(dqload_leader(address, &id, leader, &e), &e);
-	dq_check(dqload_driver.connect(address, &client, &e), &e);
-	dq_check(dqload_driver.exec(client, CREATE_SQL, &e), &e);
-	dq_check(dqload_driver.prepare(client, LOAD_INSERT, &e), &e);
-}
-
-static void write_dqlite(const struct load_row *row)
-{
-	struct pollfd fd = {.fd = dqload_driver.fd(client), .events = POLLIN};
-	struct err e = ERR_INIT;
-	bool is_done = false;
-
-	dq_check(dqload_driver.send(client, LOAD_INSERT, row, &e), &e);
-	while (!is_done) {
-		(void)poll(&fd, 1, WAIT_MS);
-		dq_check(dqload_driver.receive(client, &is_done, &e), &e);
-	}
-}
-
-static void close_dqlite(void)
-{
-	dqload_driver.close(client);
-	(void)dqlite_node_stop(node);
-	dqlite_node_destroy(node);
-}
-
 /* --- SQLite --- */
 
 static sqlite3 *db;
@@ -128,11 +77,10 @@ static void sqlite_check(int rc)
 		die("sqlite", sqlite3_errmsg(db));
 }
 
-static void open_sqlite(const char *dir, const char *address)
+static void open_sqlite(const char *dir)
 {
 	char path[512];
 
-	(void)address;
 	snprintf(path, sizeof path, "%s/db", dir);
 	sqlite_check(sqlite3_open(path, &db));
 	sqlite_check(sqlite3_exec(db, "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; " CREATE_SQL, NULL, NULL, NULL));
@@ -156,15 +104,7 @@ static void close_sqlite(void)
 /* --- measuring --- */
 
 static const struct contestant contestants[] = {{"mha", open_mha, write_mha, close_mha},
-                                                {"dqlite", open_dqlite, write_dqlite, close_dqlite},
                                                 {"sqlite", open_sqlite, write_sqlite, close_sqlite}};
-
-static int compare(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return (x > y) - (x < y);
-}
 
 static long memory_kb(void)
 {
@@ -180,13 +120,13 @@ static long memory_kb(void)
 	return kb;
 }
 
-static void run(const struct contestant *c, const char *dir, size_t count, const char *address)
+static void run(const struct contestant *c, const char *dir, size_t count)
 {
 	struct load_row row = {0};
-	int64_t *times = mem_alloc((count + 1) * sizeof *times), start = now_us(), open_us;
-	long idle_kb;
+	int64_t *times = mem_alloc((count + 1) * sizeof *times), start = now_us(), open_us, close_us;
+	long idle_kb, kb;
 
-	c->open(dir, address);
+	c->open(dir);
 	open_us = now_us() - start;
 	idle_kb = memory_kb();
 	if (c->open == open_mha)
@@ -197,21 +137,26 @@ static void run(const struct contestant *c, const char *dir, size_t count, const
 		c->write(&row);
 		times[i] = now_us() - start;
 	}
-	qsort(times, count, sizeof *times, compare);
-	printf("{\"open_us\": %" PRId64 ", \"p50_us\": %" PRId64 ", \"p99_us\": %" PRId64 ", \"idle_kb\": %ld, \"kb\": %ld}\n",
-	       open_us, times[count / 2], times[count * 99 / 100], idle_kb, memory_kb());
-	free(times);
+	kb = memory_kb();
+	start = now_us();
 	c->close();
+	close_us = now_us() - start;
+	printf("{\"open_us\": %" PRId64 ", \"close_us\": %" PRId64 ", \"idle_kb\": %ld, \"kb\": %ld, \"commits_us\": [", open_us,
+	       close_us, idle_kb, kb);
+	for (size_t i = 0; i < count; i++)
+		printf("%s%" PRId64, i > 0 ? ", " : "", times[i]);
+	puts("]}");
+	free(times);
 }
 
 int main(int argc, char **argv)
 {
-	for (size_t i = 0; argc >= 4 && i < sizeof contestants / sizeof *contestants; i++) {
+	for (size_t i = 0; argc == 4 && i < sizeof contestants / sizeof *contestants; i++) {
 		if (strcmp(argv[1], contestants[i].name) != 0)
 			continue;
-		run(&contestants[i], argv[2], strtoul(argv[3], NULL, 10), argc > 4 ? argv[4] : NULL);
+		run(&contestants[i], argv[2], strtoul(argv[3], NULL, 10));
 		return EXIT_SUCCESS;
 	}
-	fprintf(stderr, "embedded: say mha, dqlite or sqlite, DIR and COMMITS\n");
+	fprintf(stderr, "embedded: say mha or sqlite, DIR and COMMITS\n");
 	return 2;
 }

@@ -86,10 +86,12 @@ def test_two_owners_are_a_missed_target_of_ours_alone():
 
 
 def test_a_store_in_an_application_is_held_to_its_targets():
-    run = {"open": 149, "commit": 0.5, "memory": 19}
-    assert embeddedbench.missed(steady({"mha": run, "dqlite": run})) == []
-    assert embeddedbench.missed(steady({"mha": {"open": 151, "commit": 0.6, "memory": 21}, "dqlite": run})) == [
-        "open, ms: 151.00 instead of 150", "memory, MB: 21.00 instead of 20", "commit against dqlite: 1.20 (noise 0 %) instead of 1.15"]
+    run = {"open": 37, "create": 50, "later mean": 0.5, "later median": 0.4, "memory": 19}
+    others = {"sqlite": run, "baseline": {"open": 150, "create": 210}}
+    assert embeddedbench.missed(steady({"mha": run, **others})) == []
+    assert embeddedbench.missed(steady({"mha": {**run, "create": 63, "later mean": 0.6, "memory": 21}, **others})) == [
+        "memory, MB: 21.00 instead of 20", "later commits, mean against SQLite: 1.20 instead of 1",
+        "open a new store against baseline: 0.30 instead of 0.25"]
 
 
 def test_errors_count_from_the_crash_and_the_target_from_the_move_of_the_vip():
