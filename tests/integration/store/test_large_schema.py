@@ -121,7 +121,7 @@ def test_a_large_schema_and_its_catalog_are_not_built_on_the_event_loop(node):  
         def build_catalog():
             assert value(others[0], TABLES) == tables
 
-        assert share_of_the_loop(node, load) < 0.25
+        assert share_of_the_loop(node, load) < 0.06  # dqlite's connections parse the schema too
         assert share_of_the_loop(node, build_catalog) < 0.25
 
 
