@@ -183,7 +183,7 @@ static void close_parts(struct frontend *f)
 	guest_close_all(&f->works);
 	work_drop_abandoned(&f->works);
 	link_close_all(&f->works);
-	uv_close((uv_handle_t *)&f->slices.timer, slices_closed_cb);
+	slices_close(&f->slices, slices_closed_cb);
 	gate_close(&f->works.gate, gate_closed_cb);
 	service_close(&f->works.service, service_closed_cb);
 	mirror_close(f->works.control_mirror, part_closed, f);

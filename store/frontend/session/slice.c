@@ -23,7 +23,15 @@ void slices_init(struct slices *all, uv_loop_t *loop)
 	*all = (struct slices){};
 	TAILQ_INIT(&all->waiting);
 	uv_timer_init(loop, &all->timer);
-	all->timer.data = all;
+	uv_idle_init(loop, &all->next);
+	all->timer.data = all->next.data = all;
+}
+
+/* Handles finish closing in the reverse order. */
+void slices_close(struct slices *all, uv_close_cb cb)
+{
+	uv_close((uv_handle_t *)&all->timer, cb);
+	uv_close((uv_handle_t *)&all->next, nullptr);
 }
 
 /* The pause is limited by the CPU time, because an iteration is also long when other processes have the CPU. */
@@ -33,7 +41,7 @@ static bool is_over(struct slices *all)
 	int64_t overrun_ms = now_ms - (int64_t)uv_now(all->timer.loop) - SLICE_MS;
 
 	if (overrun_ms > 0) {
-		int64_t pause_ms = MIN(overrun_ms, budget_thread_ms() - all->sampled_cpu_ms);
+		int64_t pause_ms = MIN(overrun_ms, budget_thread_ms() - all->sampled_cpu_ms - SLICE_MS);
 
 		if (pause_ms >= LONG_STEP_MS)
 			pause_ms *= LONG_PAUSE_FACTOR;
@@ -57,30 +65,44 @@ int64_t slice_elapsed_ms(const struct session *s)
 	return read_now_ms() - (int64_t)uv_now(s->f->loop);
 }
 
-static void serve_cb(uv_timer_t *timer);
+static void serve_cb(uv_idle_t *next);
 
-/* Never 0: older versions of libuv would then run the timer again without polling. */
-static void start_timer(struct slices *all)
-{
-	int64_t ms = all->paused_until_ms - (int64_t)uv_now(all->timer.loop);
-
-	uv_timer_start(&all->timer, serve_cb, (uint64_t)MAX(ms, 1), 0);
-}
-
-static void serve_cb(uv_timer_t *timer)
+static void resume_cb(uv_timer_t *timer)
 {
 	struct slices *all = timer->data;
+
+	uv_idle_start(&all->next, serve_cb);
+}
+
+/* Without a pause, the loop only polls before it goes on. A timer would leave it asleep for a millisecond after each slice. */
+static void serve_later(struct slices *all)
+{
+	int64_t pause_ms = all->paused_until_ms - read_now_ms();
+
+	if (pause_ms <= 0) {
+		uv_idle_start(&all->next, serve_cb);
+		return;
+	}
+	uv_idle_stop(&all->next);
+	uv_timer_start(&all->timer, resume_cb, (uint64_t)(all->paused_until_ms - (int64_t)uv_now(all->timer.loop)), 0);
+}
+
+static void serve_cb(uv_idle_t *next)
+{
+	struct slices *all = next->data;
 	struct slice_waiter *w;
 
-	uv_update_time(timer->loop); /* the queue has a slice of its own, so new arrivals cannot starve it */
+	uv_update_time(next->loop); /* the queue has a slice of its own, so new arrivals cannot starve it */
 	while (!is_over(all) && (w = TAILQ_FIRST(&all->waiting)) != nullptr) {
 		void (*cb)(struct session *s) = w->cb;
 
 		slice_leave(w->session);
 		cb(w->session);
 	}
-	if (!TAILQ_EMPTY(&all->waiting))
-		start_timer(all);
+	if (TAILQ_EMPTY(&all->waiting))
+		uv_idle_stop(next);
+	else
+		serve_later(all);
 }
 
 void slice_wait(struct session *s, void (*cb)(struct session *s))
@@ -90,8 +112,7 @@ void slice_wait(struct session *s, void (*cb)(struct session *s))
 	slice_leave(s);
 	s->slice = (struct slice_waiter){.session = s, .cb = cb};
 	TAILQ_INSERT_TAIL(&all->waiting, &s->slice, link);
-	if (!uv_is_active((uv_handle_t *)&all->timer))
-		start_timer(all);
+	serve_later(all);
 }
 
 void slice_leave(struct session *s)

@@ -17,14 +17,15 @@ struct slice_waiter {
 };
 
 struct slices {
-	uv_timer_t timer;
+	uv_idle_t next;   /* serves the queue in the next iteration */
+	uv_timer_t timer; /* likewise, after a pause */
 	TAILQ_HEAD(, slice_waiter) waiting;
 	int64_t paused_until_ms;
 	int64_t sampled_ms, sampled_cpu_ms;
 };
 
-/* The caller closes the timer, after the last session. */
 void slices_init(struct slices *all, uv_loop_t *loop);
+void slices_close(struct slices *all, uv_close_cb cb); /* after the last session; cb gets the timer */
 
 /* True: the session must wait before its next step. Also call it after a step, which accounts for an overrun. */
 bool slice_is_over(struct session *s);
