@@ -15,7 +15,6 @@
 #define PATTERN_MAX    100  /* bytes */
 #define STEPS_MAX      4000 /* of SQLite's machine: some tenths of a millisecond */
 #define STEPS_PER_LOOK 100
-#define RESULT_MAX     ((size_t)64 << 10)
 #define SLOW_MS        2 /* the loop has others to serve */
 #define SLOW_FOR_NS    (30000 * CLOCK_NS_PER_MS)
 
@@ -120,7 +119,7 @@ bool quick_may_try(const struct quick_history *h, const char *sql, const struct 
 	int64_t now_ns = clock_now_ns();
 
 	return len < QUICK_TEXT_MAX && now_ns >= h->paused_until_ns && !is_slow(h, str_hash(sql, len), now_ns) &&
-	       kept_values_size(params, param_count) < RESULT_MAX;
+	       kept_values_size(params, param_count) < QUICK_BYTES_MAX;
 }
 
 /* --- statements --- */
@@ -170,12 +169,17 @@ static int stop(void *arg)
 	return *steps >= STEPS_MAX;
 }
 
+void quick_limit_steps(sqlite3 *db, int *steps)
+{
+	sqlite3_progress_handler(db, steps != NULL ? STEPS_PER_LOOK : 0, stop, steps);
+}
+
 static int step(sqlite3_stmt *stmt, struct kept_rows *ret)
 {
 	int rc = sqlite3_step(stmt);
 
 	kept_rows_begin(ret, stmt); /* the first step prepares anew when the schema has changed */
-	while (rc == SQLITE_ROW && kept_rows_size(ret) < RESULT_MAX) {
+	while (rc == SQLITE_ROW && kept_rows_size(ret) < QUICK_BYTES_MAX) {
 		kept_rows_add(ret, stmt);
 		rc = sqlite3_step(stmt);
 	}
@@ -208,7 +212,7 @@ static int run(sqlite3 *db, uint32_t schema, const char *sql, const struct dq_va
 /* What one step can do: values, and patterns, over which a single function may work for long. */
 void quick_limit(sqlite3 *db, struct quick_limits *limits)
 {
-	*limits = (struct quick_limits){.length = sqlite3_limit(db, SQLITE_LIMIT_LENGTH, RESULT_MAX),
+	*limits = (struct quick_limits){.length = sqlite3_limit(db, SQLITE_LIMIT_LENGTH, QUICK_BYTES_MAX),
 	                                .pattern_length = sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, PATTERN_MAX),
 	                                .begun_ms = budget_thread_ms(),
 	                                .budget.cpu_ms = QUICK_BUDGET_MS};
@@ -257,9 +261,9 @@ bool quick_read(struct quick_history *h, sqlite3 *db, uint32_t schema, const cha
 	if (!is_select(sql) || !quick_may_try(h, sql, params, param_count))
 		return false;
 	quick_limit(db, &limits);
-	sqlite3_progress_handler(db, STEPS_PER_LOOK, stop, &steps);
+	quick_limit_steps(db, &steps);
 	rc = run(db, schema, sql, params, param_count, ret);
-	sqlite3_progress_handler(db, 0, NULL, NULL);
+	quick_limit_steps(db, NULL);
 	if (!quick_unlimit(h, db, &limits) || (rc != SQLITE_DONE && !is_passing(rc)))
 		quick_note_slow(h, sql);
 	if (rc != SQLITE_DONE)

@@ -24,7 +24,7 @@ struct quick_history {
 		int64_t until_ns;
 	} slow[QUICK_SLOW_MAX];
 	unsigned next_slow;
-	unsigned debt; /* grows with each run that takes too long, and shrinks with the others */
+	unsigned debt;           /* grows with each run that takes too long, and shrinks with the others */
 	int64_t paused_until_ns; /* after such a run at the highest debt, for as long as it took */
 };
 
@@ -50,8 +50,9 @@ int64_t quick_wal_bytes(struct quick *q);
 
 /* --- for quick_write.c --- */
 
-#define QUICK_TEXT_MAX  4096 /* bytes */
-#define QUICK_BUDGET_MS 10   /* of CPU time, for compiling, and for steps that are expensive */
+#define QUICK_TEXT_MAX  4096               /* bytes */
+#define QUICK_BYTES_MAX ((size_t)64 << 10) /* of a value, of all parameters, and of a result */
+#define QUICK_BUDGET_MS 10                 /* of CPU time, for compiling, and for steps that are expensive */
 
 bool quick_may_try(const struct quick_history *h, const char *sql, const struct dq_value *params, size_t param_count);
 void quick_note_slow(struct quick_history *h, const char *sql);
@@ -69,5 +70,8 @@ struct quick_limits {
 };
 void quick_limit(sqlite3 *db, struct quick_limits *limits); /* limits is borrowed until quick_unlimit */
 bool quick_unlimit(struct quick_history *h, sqlite3 *db, struct quick_limits *limits);
+
+/* Interrupts what runs from now on after some thousand steps, which it counts in *steps. NULL ends that. */
+void quick_limit_steps(sqlite3 *db, int *steps);
 
 #endif

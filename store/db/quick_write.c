@@ -32,10 +32,17 @@ static bool is_unbounded(sqlite3_stmt *explain)
 	return false;
 }
 
+/* The program's prologue, which is listed last. Its only loop finds the counter of an AUTOINCREMENT table. */
+static bool begins_prologue(sqlite3_stmt *explain)
+{
+	return sqlite3_stricmp((const char *)sqlite3_column_text(explain, EXPLAIN_OPCODE), "Transaction") == 0;
+}
+
 static bool is_bounded(sqlite3 *db, const char *sql)
 {
 	char text[QUICK_TEXT_MAX + 8];
 	sqlite3_stmt *explain;
+	bool has_no_loop;
 	int rc;
 
 	snprintf(text, sizeof(text), "EXPLAIN %s", sql);
@@ -43,9 +50,10 @@ static bool is_bounded(sqlite3 *db, const char *sql)
 		return false;
 	do
 		rc = sqlite3_step(explain);
-	while (rc == SQLITE_ROW && !is_unbounded(explain));
+	while (rc == SQLITE_ROW && !is_unbounded(explain) && !begins_prologue(explain));
+	has_no_loop = rc == SQLITE_ROW && begins_prologue(explain);
 	sqlite3_finalize(explain);
-	return rc == SQLITE_DONE;
+	return has_no_loop;
 }
 
 /* A new trigger or a dropped index changes the program, so the version is part of the cached text. */
@@ -77,17 +85,24 @@ static void note_error(sqlite3 *db, struct quick_written *ret)
 	STR_COPY(ret->message, hook_sqlite3_errmsg(db));
 }
 
-bool quick_execute(sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count, struct quick_written *ret)
+static sqlite3_stmt *prepare(sqlite3 *db, const char *sql, struct quick_written *ret)
 {
 	sqlite3_stmt *prepared = quick_find(db, sql);
-	bool is_done;
 
 	if (prepared == NULL)
 		prepared = quick_prepare(db, sql);
-	if (prepared == NULL) {
+	if (prepared == NULL)
 		note_error(db, ret);
+	return prepared;
+}
+
+bool quick_execute(sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count, struct quick_written *ret)
+{
+	sqlite3_stmt *prepared = prepare(db, sql, ret);
+	bool is_done;
+
+	if (prepared == NULL)
 		return false;
-	}
 	sqlite_value_bind(prepared, params, param_count);
 	is_done = hook_sqlite3_step(prepared) == SQLITE_DONE;
 	if (!is_done)
@@ -102,38 +117,66 @@ static bool execute(sqlite3 *db, const char *sql, struct quick_written *ret)
 	return quick_execute(db, sql, NULL, 0, ret);
 }
 
-static void step(sqlite3_stmt *prepared, const struct writer_stmt *stmt, struct quick_written *ret)
+static void step(sqlite3_stmt *prepared, const struct writer_stmt *stmt, uint64_t id, struct kept_rows *rows,
+                 struct quick_written *ret)
 {
 	sqlite3 *db = sqlite3_db_handle(prepared);
-	uint64_t id = interrupt_next_id();
-	struct effect_watch watch = {0};
+	int rc;
 
 	sqlite_value_bind(prepared, stmt->params, stmt->param_count);
-	effect_watch(&watch, id, names_first(stmt->tables), stmt->last_id);
 	effect_note_start(db, id);
-	if (hook_sqlite3_step(prepared) != SQLITE_DONE)
+	rc = hook_sqlite3_step(prepared);
+	if (stmt->returns_rows) {
+		kept_rows_begin(rows, prepared);
+		for (; rc == SQLITE_ROW && kept_rows_size(rows) < QUICK_BYTES_MAX; rc = hook_sqlite3_step(prepared))
+			kept_rows_add(rows, prepared);
+	}
+	if (rc != SQLITE_DONE)
 		note_error(db, ret);
 	effect_note_end(db, id);
-	ret->effect = effect_take(&watch);
 	ret->changes = (uint64_t)sqlite3_changes64(db);
 	sqlite3_reset(prepared);
 	sqlite3_clear_bindings(prepared); /* borrowed values */
+}
+
+static int check_schema(sqlite3 *db, const struct writer_stmt *stmt)
+{
+	sqlite3_stmt *pin;
+	int rc = schema_check(db, stmt->schema, &pin);
+
+	sqlite3_reset(pin);
+	return rc;
+}
+
+void quick_write_any(sqlite3 *db, const struct writer_stmt *stmt, uint64_t id, struct kept_rows *rows,
+                     struct quick_written *ret)
+{
+	sqlite3_stmt *prepared;
+	int steps = 0;
+
+	assert(!sqlite3_get_autocommit(db)); /* a commit here would bypass Raft */
+	ret->code = check_schema(db, stmt);
+	prepared = ret->code == SQLITE_OK ? prepare(db, stmt->sql, ret) : NULL;
+	if (prepared == NULL)
+		return;
+	quick_limit_steps(db, &steps);
+	step(prepared, stmt, id, rows, ret);
+	quick_limit_steps(db, NULL);
 }
 
 bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, const struct writer_stmt *stmt,
                  struct quick_written *ret)
 {
 	struct quick_limits limits;
-	sqlite3_stmt *prepared, *pin;
-	int rc;
+	struct effect_watch watch = {0};
+	sqlite3_stmt *prepared;
+	uint64_t id;
 
 	assert(!sqlite3_get_autocommit(db)); /* a commit here would bypass Raft */
 	if (stmt->returns_rows || stmt->is_alone || stmt->is_ddl || stmt->is_unmergeable || !is_row_change(stmt->sql) ||
 	    !quick_may_try(h, stmt->sql, stmt->params, stmt->param_count))
 		return false;
-	rc = schema_check(db, stmt->schema, &pin);
-	sqlite3_reset(pin);
-	if (rc != SQLITE_OK)
+	if (check_schema(db, stmt) != SQLITE_OK)
 		return false;
 	ret->code = 0;
 	ret->message[0] = '\0';
@@ -145,7 +188,10 @@ bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, 
 		return !execute(db, "RELEASE mha_quick", ret);
 	}
 	quick_limit(db, &limits);
-	step(prepared, stmt, ret);
+	id = interrupt_next_id();
+	effect_watch(&watch, id, names_first(stmt->tables), stmt->last_id);
+	step(prepared, stmt, id, NULL, ret);
+	ret->effect = effect_take(&watch);
 	if (!quick_unlimit(h, db, &limits) || (ret->code != 0 && (ret->code & 0xff) != SQLITE_CONSTRAINT))
 		quick_note_slow(h, stmt->sql);
 	if (ret->code != 0)

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#define GROUP_MAX     512
 #define BUSY_RETRY_MS 5 /* another connection writes (a migration, a dying one): it ends soon */
 #define BUSY_LIMIT_MS 10000
 #define PACE_POLL_MS  2
@@ -26,9 +25,10 @@ const struct dq_result writer_lost = {.code = DQ_NOT_LEADER, .message = "the sto
 
 /* A state leads to itself when its request is repeated. Every failure of dqlite takes one of these edges too. */
 static const unsigned transitions[] = {
-        [WRITER_IDLE] = TO(IDLE) | TO(LEARN) | TO(UNLOCK) | TO(SINGLE) | TO(JOINED) | TO(GROUP) | TO(TX_BEGIN),
+        [WRITER_IDLE] = TO(IDLE) | TO(LEARN) | TO(UNLOCK) | TO(SHORT) | TO(SINGLE) | TO(JOINED) | TO(GROUP) | TO(TX_BEGIN),
         [WRITER_LEARN] = TO(LEARN) | TO(IDLE),
         [WRITER_UNLOCK] = TO(IDLE),
+        [WRITER_SHORT] = TO(UNLOCK) | TO(IDLE),
         [WRITER_SINGLE] = TO(SINGLE) | TO(IDLE),
         [WRITER_JOINED] = TO(JOINED) | TO(GROUP) | TO(IDLE),
         [WRITER_GROUP] = TO(GROUP) | TO(IDLE),
@@ -100,18 +100,23 @@ static void put_back(struct writer *w, struct writer_unit *u)
 		TAILQ_INSERT_HEAD(&w->waiting, u, link);
 }
 
-bool writer_start_over(struct writer *w, const struct dq_result *r)
+void writer_put_back(struct writer *w)
 {
 	struct writer_unit *u;
 
-	if (r->code != DQ_NOT_OPEN || w->has_started_over || !w->events.has_log || w->is_closing)
-		return false;
-	w->has_started_over = true;
-	w->log.state = WRITER_LOG_UNKNOWN;
 	while ((u = TAILQ_LAST(&w->group, unit_list)) != NULL) {
 		TAILQ_REMOVE(&w->group, u, link);
 		put_back(w, u);
 	}
+}
+
+bool writer_start_over(struct writer *w, const struct dq_result *r)
+{
+	if (r->code != DQ_NOT_OPEN || w->has_started_over || !w->events.has_log || w->is_closing)
+		return false;
+	w->has_started_over = true;
+	w->log.state = WRITER_LOG_UNKNOWN;
+	writer_put_back(w);
 	if (w->tx != NULL)
 		put_back(w, w->tx);
 	w->tx = NULL;
@@ -229,12 +234,12 @@ static void learn(struct writer *w)
 /* --- the queue --- */
 
 /* Out of the queue; beside the others with the same text, so that they can be merged. */
-static void take(struct writer *w, struct writer_unit *u)
+void writer_take(struct writer *w, struct writer_unit *u)
 {
 	struct writer_unit *like = TAILQ_LAST(&w->group, unit_list);
 
 	stats_waited(clock_now_ns() - u->queued_ns);
-	while (like != NULL && !writer_unit_is_like(like, u))
+	while (like != NULL && w->state != WRITER_SHORT && !writer_unit_is_like(like, u))
 		like = TAILQ_PREV(like, unit_list, link);
 	TAILQ_REMOVE(&w->waiting, u, link);
 	if (like != NULL)
@@ -244,7 +249,7 @@ static void take(struct writer *w, struct writer_unit *u)
 	w->group_count++;
 }
 
-static bool can_share(const struct writer_unit *u)
+bool writer_can_share(const struct writer_unit *u)
 {
 	return u != NULL && !u->is_tx && !u->stmt.is_alone && !u->stmt.returns_rows;
 }
@@ -253,16 +258,16 @@ static void take_group(struct writer *w)
 {
 	struct writer_unit *u = TAILQ_FIRST(&w->waiting);
 	size_t params = u->stmt.param_count, bytes = u->bytes;
-	bool is_shared = can_share(u);
+	bool is_shared = writer_can_share(u);
 
 	w->group_count = 0;
-	take(w, u);
-	while (is_shared && can_share(u = TAILQ_FIRST(&w->waiting)) && w->group_count < GROUP_MAX) {
+	writer_take(w, u);
+	while (is_shared && writer_can_share(u = TAILQ_FIRST(&w->waiting)) && w->group_count < WRITER_GROUP_MAX) {
 		params += u->stmt.param_count;
 		bytes += u->bytes;
 		if (params > JOIN_MAX_PARAMS || bytes > JOIN_MAX_BYTES)
 			break;
-		take(w, u);
+		writer_take(w, u);
 	}
 }
 
@@ -273,6 +278,12 @@ static void unlocked_cb(void *arg, const struct dq_result *r)
 	(void)writer_note_lost(w, r);
 	writer_set_state(w, WRITER_IDLE);
 	writer_advance(w);
+}
+
+void writer_unlock(struct writer *w)
+{
+	writer_set_state(w, WRITER_UNLOCK);
+	dq_exec(w->dq, "ROLLBACK", NULL, 0, unlocked_cb, w);
 }
 
 static void paced_cb(uv_timer_t *timer)
@@ -289,21 +300,24 @@ static bool has_room(const struct writer *w)
 void writer_advance(struct writer *w)
 {
 	struct writer_unit *u = TAILQ_FIRST(&w->waiting);
-	bool was_paced = w->is_paced;
+	bool was_withheld = w->is_withheld;
+	bool is_paced, is_behind;
 
 	if (w->state != WRITER_IDLE || w->is_delivering || w->is_closing)
 		return;
-	w->is_paced = u != nullptr && !has_room(w);
-	if (!was_paced || !w->is_paced)
+	is_paced = u != nullptr && !has_room(w);
+	/* A statement that had run could not be canceled any more, so it stays in the queue while an entry is in flight. */
+	is_behind = u != nullptr && !u->is_tx && writer_is_ahead(w);
+	w->is_withheld = is_paced || is_behind;
+	if (!was_withheld || !w->is_withheld)
 		w->taken_ms = clock_now_ms();
 	if (writer_chain_must_end(w)) {
-		writer_set_state(w, WRITER_UNLOCK);
-		dq_exec(w->dq, "ROLLBACK", NULL, 0, unlocked_cb, w);
+		writer_unlock(w);
 		return;
 	}
-	if (u == NULL)
+	if (u == NULL || is_behind)
 		return;
-	if (w->is_paced) {
+	if (is_paced) {
 		uv_timer_start(&w->timer, paced_cb, PACE_POLL_MS, 0);
 	} else if (w->log.state == WRITER_LOG_UNKNOWN) {
 		learn(w);
@@ -313,7 +327,7 @@ void writer_advance(struct writer *w)
 		stats_waited(clock_now_ns() - u->queued_ns);
 		writer_set_state(w, WRITER_TX_BEGIN);
 		writer_tx_begin(w);
-	} else {
+	} else if (!writer_short_start(w)) {
 		take_group(w);
 		writer_group_start(w);
 	}
@@ -332,6 +346,7 @@ struct writer_unit *writer_submit(struct writer *w, const struct writer_stmt *st
 	struct writer_unit *u = writer_unit_new(w, cb, arg);
 
 	writer_unit_set_stmt(u, stmt);
+	u->is_short = writer_short_accepts(w, stmt);
 	if (stmt->client != NULL)
 		u->client = *stmt->client;
 	return enqueue(w, u);
@@ -364,7 +379,7 @@ bool writer_is_migrating(const struct writer *w)
 
 int64_t writer_held_ms(const struct writer *w)
 {
-	return w->state == WRITER_IDLE && !w->is_paced ? 0 : clock_now_ms() - w->taken_ms;
+	return w->state == WRITER_IDLE && !w->is_withheld ? 0 : clock_now_ms() - w->taken_ms;
 }
 
 const struct writer_client *writer_holder(const struct writer *w)
@@ -435,10 +450,13 @@ void writer_cancel(struct writer_unit *u)
 		writer_unit_complete(u, &interrupted);
 		return;
 	}
+	if (u->is_sealed)
+		return;
 	if (u->is_tx && (u != w->tx || w->state != WRITER_TX_RUN || writer_chain_withdraw(w)))
 		return;
 	u->is_to_stop = u->is_canceled = true;
-	if (u != w->tx)
+	u->is_short = false; /* only dqlite honors the interrupt, should it run again */
+	if (u != w->tx && w->state != WRITER_SHORT)
 		writer_group_split_soon(w);
 	interrupt_request(u->id);                 /* also when its turn in the group has not come yet */
 	if (u->run_id != 0 && u->run_id != u->id) /* merged with others: they start over without it */
@@ -490,6 +508,7 @@ static void timer_closed_cb(uv_handle_t *handle)
 		w->done_cb(w->done_arg);
 	buf_done(&w->tables);
 	free(w->chain);
+	free(w->shorts);
 	free(w);
 }
 
@@ -507,6 +526,7 @@ void writer_close(struct writer *w, void (*done_cb)(void *arg), void *arg)
 	w->is_closing = true;
 	w->done_cb = done_cb;
 	w->done_arg = arg;
+	writer_short_close(w);
 	while ((u = TAILQ_FIRST(&w->waiting)) != NULL) {
 		struct dq_result r = {.code = DQ_DISCONNECTED, .message = "the store is stopping", .is_last = true};
 

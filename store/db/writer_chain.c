@@ -15,6 +15,10 @@
 #define LOCK_MAX_MS    200 /* once no entry is in flight */
 #define LOCK_MAX_PAGES 1000
 
+/* An entry costs every node about as much as several transactions, so under load it waits for more of them. */
+#define HOLD_MAX_MS  15
+#define HOLD_TURN_MS 3 /* a transaction that needs the slot for so long is not waited for */
+
 #define PAGE_BYTES 4096 /* dqlite's */
 
 #define CACHE_MAX_BYTES (3 << 20) /* SQLite's cache exceeds its 2 MB only for a transaction that is too large for the loop */
@@ -25,11 +29,14 @@ struct writer_chain {
 	struct unit_list sealed; /* ended, and waiting for their entries */
 	uint64_t last_entry;
 	unsigned last_pages; /* of that entry */
+	unsigned last_count; /* its transactions */
+	int64_t last_ms;     /* when the first of them was sealed */
 	bool is_broken;      /* the connection must not be used again */
 	bool has_lost;       /* a transaction that the open one may have seen */
 	unsigned pages;      /* since dqlite took the write lock */
 	uv_timer_t expiry;   /* active for LOCK_MAX_MS from then */
 	uv_timer_t deadline; /* fires no later than the time limit of the first sealed transaction */
+	uv_timer_t hold;     /* active while the last entry is held */
 	uv_async_t news;
 	uv_idle_t soon;
 };
@@ -70,12 +77,13 @@ static void answer_entry(struct writer *w)
 
 	while ((u = TAILQ_FIRST(&c->sealed)) != NULL && u->entry == entry) {
 		TAILQ_REMOVE(&c->sealed, u, link);
-		if (u->is_commit) {
+		if (u->is_commit)
 			writes++;
+		if (u->is_announcer) {
 			w->has_started_over = false;
 			w->events.committed(w->events.arg, u->revision, u->tables.data, false);
 		}
-		if (u->tables.len == 0)
+		if (u->is_tx && u->tables.len == 0)
 			u->revision = 0;
 		writer_unit_complete_kept(u);
 	}
@@ -83,19 +91,20 @@ static void answer_entry(struct writer *w)
 		stats_committed(clock_now_ns() - sealed_ns, writes);
 }
 
-/* The commits of the entries up to `last` get this failure. All other transactions are rolled back for certain. */
+/* The commits that have pages in the entries up to `last` get this failure. All others are certain to have no effect. */
 static void fail_sealed(struct writer *w, uint64_t last, const struct dq_result *failure)
 {
 	struct writer_chain *c = w->chain;
 	struct writer_unit *u;
 
 	c->is_broken = true;
+	uv_timer_stop(&c->hold);
 	while ((u = TAILQ_FIRST(&c->sealed)) != NULL) {
 		TAILQ_REMOVE(&c->sealed, u, link);
 		c->has_lost = w->has_lost_chain = true;
 		if (w->tx != NULL)
 			writer_unit_keep(w->tx, &writer_lost);
-		writer_unit_complete(u, u->is_commit && u->entry <= last ? failure : &writer_lost);
+		writer_unit_complete(u, u->is_commit && u->has_pages && u->entry <= last ? failure : &writer_lost);
 	}
 }
 
@@ -143,6 +152,12 @@ static void deadline_cb(uv_timer_t *deadline)
 	writer_advance(w);
 }
 
+static void release(struct writer_chain *c)
+{
+	uv_timer_stop(&c->hold);
+	raft_chain_send(c->raft);
+}
+
 static enum dq_gate gate_cb(void *arg)
 {
 	struct writer *w = arg;
@@ -152,8 +167,11 @@ static enum dq_gate gate_cb(void *arg)
 
 	if (raft == NULL)
 		return DQ_GATE_OPEN;
-	if (!TAILQ_EMPTY(&c->sealed))
+	if (!TAILQ_EMPTY(&c->sealed)) {
+		release(c);
 		return DQ_GATE_WAIT;
+	}
+	uv_timer_stop(&c->hold);
 	db = writer_chain_borrow(w, c->id);
 	raft_chain_detach(raft);
 	c->raft = NULL;
@@ -208,42 +226,106 @@ static bool commit(struct writer *w, sqlite3 *db, struct quick_written *ret)
 	return ret->code == 0 && quick_execute(db, "COMMIT", NULL, 0, ret);
 }
 
-/* False: the transaction has failed, and none of its pages will be sent. */
-static bool seal(struct writer *w, sqlite3 *db, bool is_commit)
+void writer_chain_start(struct writer *w, sqlite3 *db, uint64_t id)
 {
 	struct writer_chain *c = w->chain;
-	struct writer_unit *u = w->tx;
-	struct quick_written result = {0};
-	unsigned pages = 0;
 
-	c->is_broken = is_commit ? !commit(w, db, &result) : !quick_execute(db, "ROLLBACK", NULL, 0, &result);
-	if (c->is_broken) {
-		writer_unit_keep(u, &(struct dq_result){.code = result.code, .message = result.message});
+	c->id = id;
+	if (c->raft != NULL)
+		return;
+	c->raft = raft_chain_begin(db, &c->news);
+	c->last_entry = 0;
+}
+
+/* Ends the transaction of these units, which it takes, and begins the next. False: it has failed, none of its pages will be
+ * sent, and the units are where they were. */
+static bool seal(struct writer *w, sqlite3 *db, struct unit_list *units, bool is_commit, struct quick_written *ret)
+{
+	struct writer_chain *c = w->chain;
+	int64_t now_ns = clock_now_ns();
+	bool is_announced = false;
+	struct writer_unit *u;
+	unsigned pages = 0;
+	uint64_t entry;
+
+	c->is_broken = is_commit ? !commit(w, db, ret) : !quick_execute(db, "ROLLBACK", NULL, 0, ret);
+	if (c->is_broken)
 		return false;
+	entry = raft_chain_seal(c->raft, &pages);
+	if (entry != c->last_entry || TAILQ_EMPTY(&c->sealed)) {
+		c->last_pages = c->last_count = 0;
+		c->last_ms = now_ns / CLOCK_NS_PER_MS;
 	}
-	u->entry = raft_chain_seal(c->raft, &pages);
-	if (u->entry != c->last_entry || TAILQ_EMPTY(&c->sealed))
-		c->last_pages = 0;
-	c->last_entry = u->entry;
+	c->last_entry = entry;
+	c->last_count++;
 	c->last_pages += pages;
 	c->pages += pages;
-	u->sealed_ns = clock_now_ns();
-	u->is_commit = is_commit;
-	if (is_commit) {
-		u->revision = w->revision;
-		names_add_all(&u->tables, w->tables.data);
+
+	TAILQ_FOREACH(u, units, link) {
+		u->is_sealed = true;
+		u->entry = entry;
+		u->sealed_ns = now_ns;
+		u->has_pages = pages > 0;
+		u->is_commit = is_commit && u->code == 0;
+		u->revision = u->is_commit ? w->revision : 0;
+		if (u->is_commit && !is_announced) {
+			u->is_announcer = is_announced = true;
+			names_add_all(&u->tables, w->tables.data);
+		}
 	}
-	TAILQ_INSERT_TAIL(&c->sealed, u, link);
+	TAILQ_CONCAT(&c->sealed, units, link);
 	if (!uv_is_active((uv_handle_t *)&c->deadline))
 		uv_timer_start(&c->deadline, deadline_cb, DQ_TIMEOUT_MS, 0);
-	c->is_broken = !quick_execute(db, "BEGIN IMMEDIATE", NULL, 0, &result);
+	c->is_broken = !quick_execute(db, "BEGIN IMMEDIATE", NULL, 0, ret);
 	return true;
+}
+
+static void held_cb(uv_timer_t *hold)
+{
+	const struct writer *w = hold->data;
+
+	release(w->chain);
+}
+
+/* Only while more transactions are queued than the entry has: those that remain then keep the slot busy until it is committed.
+ * They are likely to be as quick as the one that has just ended. */
+static bool is_worth_holding(const struct writer *w)
+{
+	const struct writer_chain *c = w->chain;
+	const struct writer_unit *u = TAILQ_FIRST(&w->waiting);
+	int64_t now_ms = clock_now_ms();
+	unsigned queued = 0;
+
+	if (w->tx == NULL || now_ms - w->taken_ms >= HOLD_TURN_MS || now_ms - c->last_ms >= HOLD_MAX_MS)
+		return false;
+	for (; u != NULL && u->is_tx && queued <= c->last_count; u = TAILQ_NEXT(u, link))
+		queued++;
+	return queued > c->last_count;
+}
+
+/* After a seal. No client decides how long the entry is held: the timer releases it unless another transaction ends. */
+static void pass_slot_on(struct writer *w)
+{
+	struct writer_chain *c = w->chain;
+	struct raft_chain_progress p;
+
+	if (is_worth_holding(w))
+		uv_timer_start(&c->hold, held_cb, HOLD_TURN_MS, 0);
+	else
+		release(c);
+	p = raft_chain_progress(c->raft);
+	if (c->last_entry <= p.committed || p.code != 0)
+		uv_async_send(&c->news);
+	w->tx = NULL;
+	writer_set_state(w, WRITER_IDLE);
+	writer_advance(w);
 }
 
 bool writer_chain_finish(struct writer *w, bool is_commit)
 {
 	struct writer_chain *c = w->chain;
-	struct raft_chain_progress p;
+	struct unit_list units = TAILQ_HEAD_INITIALIZER(units);
+	struct quick_written result = {0};
 	bool is_sealed;
 	sqlite3 *db;
 
@@ -256,23 +338,28 @@ bool writer_chain_finish(struct writer *w, bool is_commit)
 		interrupt_give_back(db);
 		return false;
 	}
-	if (c->raft == NULL)
-		c->raft = raft_chain_begin(db, &c->news);
-	c->id = w->tx->id;
-	is_sealed = seal(w, db, is_commit);
+	writer_chain_start(w, db, w->tx->id);
+	TAILQ_INSERT_TAIL(&units, w->tx, link);
+	is_sealed = seal(w, db, &units, is_commit, &result);
 	interrupt_give_back(db);
-	if (!is_sealed) {
+	if (is_sealed) {
+		pass_slot_on(w);
+	} else {
+		writer_unit_keep(w->tx, &(struct dq_result){.code = result.code, .message = result.message});
 		writer_tx_rollback(w);
-		return true;
 	}
-	raft_chain_send(c->raft);
-	p = raft_chain_progress(c->raft);
-	if (w->tx->entry <= p.committed || p.code != 0)
-		uv_async_send(&c->news);
-	w->tx = NULL;
-	writer_set_state(w, WRITER_IDLE);
-	writer_advance(w);
 	return true;
+}
+
+bool writer_chain_commit_group(struct writer *w, sqlite3 *db)
+{
+	struct quick_written result = {0};
+	bool is_sealed = may_commit(w, db) && seal(w, db, &w->group, true, &result);
+
+	interrupt_give_back(db);
+	if (is_sealed)
+		pass_slot_on(w);
+	return is_sealed;
 }
 
 /* --- the beginning of the next --- */
@@ -288,18 +375,24 @@ static void begun_cb(uv_idle_t *soon)
 	writer_tx_begun(soon->data, &(struct dq_result){.message = "", .is_last = true});
 }
 
-bool writer_chain_begin(struct writer *w)
+uint64_t writer_chain_continue(struct writer *w)
 {
 	struct writer_chain *c = w->chain;
 
-	if (is_chained(w)) {
-		w->tx->id = c->id;
-		uv_idle_start(&c->soon, begun_cb);
-	} else if (c != NULL) {
-		c->pages = 0;
-		uv_timer_start(&c->expiry, expired_cb, LOCK_MAX_MS, 0);
-	}
-	return is_chained(w);
+	if (is_chained(w))
+		return c->id;
+	c->pages = 0;
+	uv_timer_start(&c->expiry, expired_cb, LOCK_MAX_MS, 0);
+	return 0;
+}
+
+bool writer_chain_begin(struct writer *w)
+{
+	if (w->chain == NULL || writer_chain_continue(w) == 0)
+		return false;
+	w->tx->id = w->chain->id;
+	uv_idle_start(&w->chain->soon, begun_cb);
+	return true;
 }
 
 bool writer_chain_must_end(const struct writer *w)
@@ -313,7 +406,7 @@ bool writer_chain_must_end(const struct writer *w)
 	p = raft_chain_progress(c->raft);
 	if (c->is_broken || p.code != 0 || w->log.state == WRITER_LOG_UNKNOWN)
 		return true;
-	if ((next != NULL && !next->is_tx) || c->pages >= LOCK_MAX_PAGES)
+	if ((next != NULL && !next->is_tx && !writer_short_is_next(w)) || c->pages >= LOCK_MAX_PAGES)
 		return true;
 	return p.committed == c->last_entry && !uv_is_active((const uv_handle_t *)&c->expiry);
 }
@@ -328,10 +421,12 @@ void writer_share_commits(struct writer *w)
 	TAILQ_INIT(&c->sealed);
 	uv_timer_init(w->timer.loop, &c->expiry);
 	uv_timer_init(w->timer.loop, &c->deadline);
+	uv_timer_init(w->timer.loop, &c->hold);
 	uv_async_init(w->timer.loop, &c->news, news_cb);
 	uv_idle_init(w->timer.loop, &c->soon);
-	c->expiry.data = c->deadline.data = c->news.data = c->soon.data = w;
+	c->expiry.data = c->deadline.data = c->hold.data = c->news.data = c->soon.data = w;
 	dq_set_gate(w->dq, gate_cb, w);
+	writer_short_init(w);
 }
 
 /* The handles are closed before the writer is freed, which takes two rounds of the loop. */
@@ -350,6 +445,7 @@ void writer_chain_close(struct writer *w)
 	fail_sealed(w, UINT64_MAX, &stopping);
 	uv_close((uv_handle_t *)&c->expiry, NULL);
 	uv_close((uv_handle_t *)&c->deadline, NULL);
+	uv_close((uv_handle_t *)&c->hold, NULL);
 	uv_close((uv_handle_t *)&c->news, NULL);
 	uv_close((uv_handle_t *)&c->soon, NULL);
 }

@@ -104,6 +104,7 @@ void writer_unit_free(struct writer_unit *u)
 	(void)effect_take(&u->watch);
 	free((struct dq_value *)u->stmt.params);
 	free(u->message);
+	kept_rows_done(&u->rows);
 	buf_done(&u->tables);
 	free(u);
 }
@@ -138,5 +139,9 @@ void writer_unit_complete_kept(struct writer_unit *u)
 	                      .is_last = true,
 	                      .was_sent = u->was_sent};
 
+	if (u->code == 0 && u->rows.column_count > 0) { /* like dqlite's answer to a query, it has no count of changes */
+		kept_rows_show(&u->rows, &r);
+		r.revision = u->revision;
+	}
 	writer_unit_complete(u, &r);
 }

@@ -5,6 +5,7 @@
 
 #include "core/base/str.h"
 #include "store/db/writer.h"
+#include "store/dq/kept_rows.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,6 +16,7 @@ struct writer_unit {
 	struct writer *w;
 	struct writer_client client;
 	bool is_tx, is_abandoned, is_canceled;
+	bool is_short; /* an autocommit statement that may be tried on the loop */
 	int64_t queued_ns;
 	struct writer_stmt stmt; /* one piece of memory, at params */
 	size_t bytes;            /* of its text and its values */
@@ -30,8 +32,12 @@ struct writer_unit {
 	char *message;
 	uint64_t last_id, changes, revision;
 	bool was_sent;
-	/* Of a transaction that has ended in a chain (writer_chain.c). */
-	bool is_commit;
+	struct kept_rows rows; /* of a short statement */
+	/* Of a unit that has ended in a chain (writer_chain.c). */
+	bool is_sealed;
+	bool is_commit;    /* and not a rollback, or a statement that was refused */
+	bool has_pages;    /* its transaction has changed the database */
+	bool is_announcer; /* it has the tables of its transaction, and is the first of it to succeed */
 	uint64_t entry;
 	int64_t sealed_ns;
 	struct buf tables;

@@ -3,8 +3,11 @@
 #include "core/base/str.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include <src/leader.h>
 #include <src/server.h>
@@ -14,14 +17,18 @@ struct raft_chain {
 	/* of dqlite's thread */
 	struct dqlite_node *node;
 	void (*close_io)(struct raft_io *io, raft_io_close_cb cb);
-	uv_async_t wake;
+	uv_poll_t wake;
 	struct raft_apply apply;
 	struct leader *sender; /* held while an entry is in flight */
+
+	/* Not a uv_async_t: before libuv 1.45, its receiver spins until the sender has returned, and Raft's thread has the
+	 * priority to preempt the sender first. */
+	int wake_fd;
 
 	pthread_mutex_t lock; /* of the rest; taken after the connection's mutex */
 	sqlite3 *db;          /* NULL: no chain has begun */
 	uv_async_t *news;
-	uint64_t sealed, sent; /* entries */
+	uint64_t sealed, released, sent; /* entries */
 	struct raft_chain_progress progress;
 };
 
@@ -78,12 +85,12 @@ static bool is_due(struct raft_chain *c)
 	bool due;
 
 	pthread_mutex_lock(&c->lock);
-	due = c->progress.code == 0 && c->sent == c->progress.committed && c->sealed > c->sent;
+	due = c->progress.code == 0 && c->sent == c->progress.committed && c->released > c->sent;
 	pthread_mutex_unlock(&c->lock);
 	return due;
 }
 
-static void wake_cb(uv_async_t *wake);
+static void send_if_due(struct raft_chain *c);
 
 static void applied_cb(struct raft_apply *apply, int status)
 {
@@ -100,7 +107,7 @@ static void applied_cb(struct raft_apply *apply, int status)
 	c->sender = NULL;
 	report(c, status);
 	leader_release(sender);
-	wake_cb(&c->wake);
+	send_if_due(c);
 }
 
 static int take_entry(struct raft_chain *c, struct vfsTransaction *ret)
@@ -117,9 +124,8 @@ static int take_entry(struct raft_chain *c, struct vfsTransaction *ret)
 	return rc == SQLITE_OK ? RAFT_OK : RAFT_NOMEM;
 }
 
-static void wake_cb(uv_async_t *wake)
+static void send_if_due(struct raft_chain *c)
 {
-	struct raft_chain *c = wake->data;
 	struct vfsTransaction entry;
 	struct leader *sender;
 	int status;
@@ -143,6 +149,15 @@ static void wake_cb(uv_async_t *wake)
 		applied_cb(&c->apply, status);
 }
 
+static void wake_cb(uv_poll_t *wake, int, int)
+{
+	struct raft_chain *c = wake->data;
+	eventfd_t count;
+
+	(void)eventfd_read(c->wake_fd, &count);
+	send_if_due(c);
+}
+
 static void close_io(struct raft_io *io, raft_io_close_cb cb)
 {
 	struct raft_chain *c = CONTAINER_OF(io, struct dqlite_node, raft_io)->chain;
@@ -153,21 +168,29 @@ static void close_io(struct raft_io *io, raft_io_close_cb cb)
 
 /* --- on the writer's thread --- */
 
-struct raft_chain *raft_chain_new(struct dqlite_node *n)
+int raft_chain_new(struct dqlite_node *n, struct raft_chain **ret, struct err *e)
 {
-	struct raft_chain *c = mem_alloc(sizeof *c);
+	int wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	struct raft_chain *c;
 
+	if (wake_fd < 0)
+		return err_sys(e, errno, "eventfd");
+	c = *ret = mem_alloc(sizeof *c);
+	c->wake_fd = wake_fd;
 	c->node = n;
 	c->close_io = n->raft_io.close;
 	pthread_mutex_init(&c->lock, NULL);
-	(void)uv_async_init(&n->loop, &c->wake, wake_cb); /* cannot fail: it shares a descriptor that every loop has */
+	(void)uv_poll_init(&n->loop, &c->wake, wake_fd); /* cannot fail with a new eventfd */
+	(void)uv_poll_start(&c->wake, UV_READABLE, wake_cb);
 	c->wake.data = c->apply.data = n->chain = c;
 	n->raft_io.close = close_io;
-	return c;
+	return ERR_OK;
 }
 
 void raft_chain_free(struct raft_chain *c)
 {
+	if (c != NULL)
+		close(c->wake_fd);
 	free(c);
 }
 
@@ -183,7 +206,7 @@ struct raft_chain *raft_chain_begin(sqlite3 *db, uv_async_t *news)
 	assert(c->db == NULL);
 	c->db = db;
 	c->news = news;
-	c->sealed = c->sent = 0;
+	c->sealed = c->released = c->sent = 0;
 	c->progress = (struct raft_chain_progress){0};
 	pthread_mutex_unlock(&c->lock);
 	return c;
@@ -205,8 +228,11 @@ uint64_t raft_chain_seal(struct raft_chain *c, unsigned *pages)
 
 void raft_chain_send(struct raft_chain *c)
 {
+	pthread_mutex_lock(&c->lock);
+	c->released = c->sealed;
+	pthread_mutex_unlock(&c->lock);
 	if (is_due(c))
-		uv_async_send(&c->wake);
+		(void)eventfd_write(c->wake_fd, 1);
 }
 
 void raft_chain_end(struct raft_chain *c)

@@ -176,9 +176,11 @@ static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p,
 {
 	struct raft_hook_params hooks;
 	const struct err *cause;
+	int rc = raft_chain_new(d->node, &d->chain, e);
 
+	if (rc != 0)
+		return rc;
 	d->snapshots = raft_snapshot_policy_new(d->node, p->is_small);
-	d->chain = raft_chain_new(d->node);
 	raft_hook_log_disk_errors(d->node);
 	if (d->voter == NULL)
 		return dqlite_node_start(d->node) == 0 ? 0 : fail(d->node, p, "start", e);

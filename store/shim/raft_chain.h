@@ -6,6 +6,8 @@
 #ifndef STORE_RAFT_CHAIN_H
 #define STORE_RAFT_CHAIN_H
 
+#include "core/base/err.h"
+
 #include <sqlite3.h>
 #include <stdint.h>
 #include <uv.h>
@@ -21,7 +23,7 @@ struct raft_chain_progress {
 };
 
 /* Before the node starts. Returned: raft_chain_free, after the node is destroyed. */
-struct raft_chain *raft_chain_new(struct dqlite_node *n);
+[[nodiscard]] int raft_chain_new(struct dqlite_node *n, struct raft_chain **ret, struct err *e);
 void raft_chain_free(struct raft_chain *c); /* NULL is fine */
 
 /* These three need the connection on loan (interrupt.h). news is signaled when the progress changes. */
@@ -30,7 +32,8 @@ struct raft_chain *raft_chain_begin(sqlite3 *db, uv_async_t *news);
 uint64_t raft_chain_seal(struct raft_chain *c, unsigned *pages);
 void raft_chain_end(struct raft_chain *c); /* every entry is committed, and a write transaction is open */
 
-void raft_chain_send(struct raft_chain *c); /* what was sealed */
+/* Sends the last entry once the one before it is committed. Until then, more transactions can join it. */
+void raft_chain_send(struct raft_chain *c);
 struct raft_chain_progress raft_chain_progress(struct raft_chain *c);
 void raft_chain_detach(struct raft_chain *c); /* news is no longer signaled */
 

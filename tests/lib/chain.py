@@ -1,12 +1,14 @@
 """Transactions that wait for Raft together, because the leader's followers are frozen."""
 import concurrent.futures
 import contextlib
+import json
 import os
 import signal
 import threading
 import time
 
 import psycopg2
+from storenode import wait_for
 
 
 def freeze(*nodes):
@@ -29,6 +31,10 @@ def outcome(cursor, sql):
     return cursor.fetchall() if cursor.description else "ok"
 
 
+def entries(node):
+    return json.loads(node.do("SHOW mha.stats")[0][0])["commits"]
+
+
 class Chain(contextlib.ExitStack):
     def __init__(self, leader, followers):
         super().__init__()
@@ -44,6 +50,14 @@ class Chain(contextlib.ExitStack):
 
     def start(self, cursor, sql):
         return self.pool.submit(outcome, cursor, sql)
+
+    def queue(self, sql, cursor=None):
+        """Returns its future once it waits for the write slot."""
+        cursor = cursor or self.cursor()
+        is_blocked = f"SELECT cardinality(pg_blocking_pids({cursor.connection.get_backend_pid()}))"
+        future = self.start(cursor, sql)
+        wait_for(lambda: self.leader.do(is_blocked) == [(1,)], "the statement to wait")
+        return future
 
     def commit(self, statements, queue_s=0):
         """Runs each statement in a transaction, and returns the futures of their commits. Other clients get queue_s to queue up ahead."""

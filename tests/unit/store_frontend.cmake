@@ -18,5 +18,6 @@ foreach(name store_writer store_writer_log)
   mha_unit_test(test_${name} SOURCES unit/store/db/test_${name}.c unit/store/db/writer_fixture.c ${CMAKE_SOURCE_DIR}/store/db/writer.c ${CMAKE_SOURCE_DIR}/store/db/writer_tx.c
     ${CMAKE_SOURCE_DIR}/store/db/writer_unit.c ${CMAKE_SOURCE_DIR}/store/db/writer_join.c ${CMAKE_SOURCE_DIR}/store/db/writer_group.c
     ${CMAKE_SOURCE_DIR}/store/db/writer_merge.c ${CMAKE_SOURCE_DIR}/store/db/writer_log.c ${CMAKE_SOURCE_DIR}/store/dq/stats.c ${CMAKE_SOURCE_DIR}/store/dq/names.c
+    ${CMAKE_SOURCE_DIR}/store/dq/kept_rows.c ${CMAKE_SOURCE_DIR}/store/dq/sqlite_value.c ${CMAKE_SOURCE_DIR}/store/shim/column.c
     LIBS base PkgConfig::UV sqlite Threads::Threads)
 endforeach()

@@ -5,7 +5,7 @@ import contextlib
 import json
 
 import pytest
-from chain import Chain, outcome, thaw
+from chain import Chain, entries, outcome, thaw
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
@@ -35,10 +35,6 @@ def three_nodes():
         nodes.form()[0].do("CREATE TABLE host (id INTEGER PRIMARY KEY); CREATE TABLE ballast (id INTEGER PRIMARY KEY, b BLOB);"
                            "CREATE TABLE vm (id INTEGER PRIMARY KEY, host INTEGER REFERENCES host DEFERRABLE INITIALLY DEFERRED)")
         yield nodes
-
-
-def entries(node):
-    return json.loads(node.do("SHOW mha.stats")[0][0])["commits"]
 
 
 @pytest.fixture(name="pile_up")
@@ -121,6 +117,34 @@ def test_a_reader_that_has_left_the_chain_cannot_write_on_outdated_reads(pile_up
     assert last.result(60) == [(0,)]
     thaw(*chain.followers)
     assert outcome(holder, "INSERT INTO vm VALUES (100, NULL)") == "40001"
+
+
+@pytest.fixture(name="healthy")
+def healthy_chain(cluster):
+    cluster.write(f"healthy {len(cluster.written)}")
+    leader = leader_of(cluster.nodes)
+    leader.do("DELETE FROM vm")
+    with Chain(leader, [n for n in cluster.nodes if n is not leader]) as chain:
+        yield chain
+
+
+def test_a_commit_does_not_wait_for_an_idle_successor(healthy):
+    for i in range(3):  # only a quick transaction's entry is held, and the first ones have statements to compile
+        blocker, idle = healthy.cursor(), healthy.cursor()
+        blocker.execute("BEGIN IMMEDIATE; SELECT 1")
+        first = healthy.queue(f"BEGIN IMMEDIATE; {INSERTS[i]}; COMMIT")
+        second = healthy.queue("SET idle_in_transaction_session_timeout = 0; BEGIN IMMEDIATE; SELECT 1", idle)
+        others = [healthy.queue("BEGIN IMMEDIATE; SELECT 1; COMMIT") for _ in range(3)]
+        blocker.execute("ROLLBACK")
+        assert (first.result(20), second.result(20)) == ("ok", [(1,)])
+        assert outcome(idle, "COMMIT") == "ok"
+        assert [other.result(60) for other in others] == ["ok"] * 3
+
+
+def test_a_commit_without_changes_never_has_an_unknown_outcome(healthy):
+    commit, = healthy.commit(INSERTS[:1])
+    assert outcome(healthy.cursor(), "BEGIN IMMEDIATE; DELETE FROM host WHERE id = 1; COMMIT") == "40001"
+    assert commit.result(60) == "08007"
 
 
 def test_transactions_on_a_full_text_index(cluster):

@@ -86,6 +86,25 @@ void writer_chain_close(struct writer *w)
 	(void)w;
 }
 
+bool writer_is_ahead(const struct writer *)
+{
+	return false;
+}
+
+bool writer_short_accepts(const struct writer *, const struct writer_stmt *)
+{
+	return false;
+}
+
+bool writer_short_start(struct writer *)
+{
+	return false;
+}
+
+void writer_short_close(struct writer *)
+{
+}
+
 void interrupt_count(uint64_t id)
 {
 	ear.is_counted[id] = true;
