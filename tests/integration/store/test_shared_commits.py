@@ -143,7 +143,7 @@ def test_a_commit_does_not_wait_for_an_idle_successor(healthy):
 
 def test_a_commit_without_changes_never_has_an_unknown_outcome(healthy):
     commit, = healthy.commit(INSERTS[:1])
-    assert outcome(healthy.cursor(), "BEGIN IMMEDIATE; DELETE FROM host WHERE id = 1; COMMIT") == "40001"
+    assert outcome(healthy.cursor(), "BEGIN IMMEDIATE; SELECT count(*) FROM host; COMMIT") == "40001"
     assert commit.result(60) == "08007"
 
 
