@@ -57,8 +57,10 @@ static void update_shadow(struct slow_prepare *job)
 static void run_cb(void *arg)
 {
 	struct slow_prepare *job = arg;
-	struct budget budget = {
-	        .cpu_ms = BUDGET_WORKER_MS, .should_stop = offload_is_abandoned, .arg = &job->offload, .is_soft = true};
+	struct budget budget = {.cpu_ms = BUDGET_WORKER_MS,
+	                        .should_stop = offload_is_abandoned,
+	                        .arg = &job->offload,
+	                        .is_soft = true};
 
 	update_shadow(job);
 	budget_begin(&budget);
