@@ -66,6 +66,16 @@ def test_a_search_that_alternates_with_a_range_finds_each_row(c):
     assert value(c, "SELECT sum((SELECT count(*) FROM b WHERE b.id > a.id - 40 AND b.id <= a.id AND b.tenant + 0 = a.tenant)) FROM a") == 11620
 
 
+@pytest.mark.parametrize("column", ["id", "n"])
+def test_min_and_max_see_each_value_of_an_in_list(c, column):
+    c.execute("UPDATE a SET tenant = n % 2; UPDATE b SET tenant = n % 2; UPDATE x SET tenant = -n;"
+              "CREATE UNIQUE INDEX b_n ON b (n); CREATE INDEX x_n ON x (n, tenant)")
+    search = f"b.{column} IN (SELECT id FROM x) AND b.tenant = a.tenant"
+    assert value(c, f"SELECT count(*) FROM a WHERE {ROWS} - tenant = (SELECT max(b.id) FROM b WHERE {search})") == ROWS
+    assert value(c, f"SELECT count(*) FROM a WHERE tenant - {ROWS} = "
+                    f"(SELECT min(x.tenant) FROM b CROSS JOIN x WHERE {search} AND x.n = b.id)") == ROWS
+
+
 def test_a_key_that_the_query_would_not_evaluate_cannot_fail_it(c):
     c.execute("UPDATE a SET least = n WHERE n <> 400; UPDATE b SET least = n WHERE n <> 500; UPDATE b SET tenant = 2 WHERE n = 500")
     matches = "SELECT count(*) FROM b WHERE b.tenant <= a.tenant AND abs(b.least) = a.n"
