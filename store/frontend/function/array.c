@@ -54,8 +54,8 @@ static int element(struct call *c)
 /* array_bound(array, dimension, what): the lower bound (0), the upper one (1) or the length (2). */
 static int bound(struct call *c)
 {
-	struct array_items a;
-	int rc = split(c, 0, &a);
+	struct array_items a = {.count = array_count_canonical(call_text(c, 0)), .lower = 1};
+	int rc = a.count > 0 ? ERR_OK : split(c, 0, &a);
 	int64_t count = (int64_t)a.count, what = call_int(c, 2);
 
 	if (count > 0 && call_int(c, 1) == 1)
@@ -71,8 +71,14 @@ static int concatenate(struct call *c)
 	if (c->args[0].v.type == DQ_NULL && c->args[1].v.type == DQ_NULL)
 		return ERR_OK;
 	for (i = 0; rc == ERR_OK && i < 2; i++) {
+		const char *text = call_text(c, i);
 		struct array_items a;
 
+		if (array_count_canonical(text) > 0) {
+			buf_puts(&c->text, c->text.len == 0 ? "{" : ",");
+			buf_add(&c->text, text + 1, strlen(text) - 2);
+			continue;
+		}
 		rc = split(c, i, &a);
 		for (size_t n = 0; n < a.count; n++)
 			array_append(&c->text, a.items[n]);

@@ -121,6 +121,8 @@ static bool is_equal(struct json_span a, struct json_span b)
 {
 	struct dq_value x = {.type = DQ_TEXT, .u.s = {a.at, a.len}}, y = {.type = DQ_TEXT, .u.s = {b.at, b.len}};
 
+	if (a.at[0] == '"' && memchr(a.at, '\\', a.len) == NULL && memchr(b.at, '\\', b.len) == NULL)
+		return a.len == b.len && memcmp(a.at, b.at, a.len) == 0;
 	return value_compare(OID_JSONB, &x, &y) == 0;
 }
 

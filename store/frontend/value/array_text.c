@@ -23,7 +23,7 @@ static const char *skip_blanks(const char *s)
 
 static bool spells_null(const char *item, size_t len)
 {
-	return len == 4 && (item[0] | 0x20) == 'n' && strcasecmp(item, "NULL") == 0;
+	return len == 4 && (item[0] | 0x20) == 'n' && strncasecmp(item, "NULL", len) == 0;
 }
 
 /* No item is longer than its notation, and a delimiter makes room for its terminator. */
@@ -126,6 +126,39 @@ void array_items_done(struct array_items *a)
 	mem_free((void *)a->items);
 	mem_free(a->text);
 	*a = (struct array_items){.lower = a->lower};
+}
+
+/* Returns the end of an element that array_append() writes this way; NULL: there is none. */
+static const char *skip_canonical_item(const char *item)
+{
+	const char *s = item;
+	bool needs_quotes = false;
+
+	if (*s != '"') {
+		while (!is_special[(unsigned char)*s])
+			s++;
+		return s > item && (!spells_null(item, (size_t)(s - item)) || memcmp(item, "NULL", 4) == 0) ? s : nullptr;
+	}
+	for (s = ++item; *s != '"'; s++) {
+		needs_quotes |= is_special[(unsigned char)*s];
+		if (*s == '\0' || (*s == '\\' && *++s != '"' && *s != '\\'))
+			return nullptr;
+	}
+	return needs_quotes || s == item || spells_null(item, (size_t)(s - item)) ? s + 1 : nullptr;
+}
+
+size_t array_count_canonical(const char *text)
+{
+	const char *s = text;
+	size_t count = 0;
+
+	if (*s != '{')
+		return 0;
+	do {
+		s = skip_canonical_item(s + 1);
+		count++;
+	} while (s != nullptr && *s == ',');
+	return s != nullptr && strcmp(s, "}") == 0 ? count : 0;
 }
 
 void array_append(struct buf *array, const char *item)

@@ -18,6 +18,9 @@ struct array_items {
 [[nodiscard]] int array_flatten(const char *text, struct array_items *ret, struct sqlerr *e);
 void array_items_done(struct array_items *a);
 
+/* The number of elements, if array_append() would write them as exactly this text. Otherwise 0. */
+size_t array_count_canonical(const char *text);
+
 /* Append an element (NULL: SQL's NULL) to an array that starts as an empty buffer. array_finish() takes the buffer. */
 void array_append(struct buf *array, const char *item);
 void array_finish(struct buf *array, struct value *ret);

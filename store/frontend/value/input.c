@@ -171,7 +171,7 @@ int input_read(struct value *v, uint32_t oid, const struct zone *zone, struct sq
 		return sqlerr_set(e, "22021", "invalid byte sequence for encoding \"UTF8\": 0x00");
 	if (oid == OID_NUMERIC && decimal_is_canonical(s, v->v.u.s.len))
 		return ERR_OK;
-	if (oid == OID_JSONB && json_text_is_canonical((struct json_span){s, v->v.u.s.len}, false))
+	if (oid == OID_JSONB && json_text_is_canonical((struct json_span){s, v->v.u.s.len}, nullptr))
 		return ERR_OK;
 	if (oid == OID_BOOL)
 		return read_bool(v, s, e);

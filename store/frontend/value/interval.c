@@ -197,6 +197,78 @@ static bool read_iso(struct reader *r)
 	return r->seen != 0;
 }
 
+/* --- the canonical form, which a sort reads for each comparison --- */
+
+/* Returns the number of digits. It stops at `most`. */
+static inline int take_digits(const char **at, int most, int64_t *ret)
+{
+	const char *s = *at;
+	int64_t n = 0;
+	int len = 0;
+
+	for (; len < most && s[len] >= '0' && s[len] <= '9'; len++)
+		n = n * 10 + s[len] - '0';
+	*at = s + len;
+	*ret = n;
+	return len;
+}
+
+/* What follows the hours, up to the end of the text: ":05:06.5". */
+static bool read_canonical_clock(const char *s, int64_t *ret_us)
+{
+	int64_t minutes, seconds, us = 0;
+
+	if (*s++ != ':' || take_digits(&s, 2, &minutes) < 2 || *s++ != ':' || take_digits(&s, 2, &seconds) < 2)
+		return false;
+	if (*s == '.') {
+		s++;
+		for (int len = take_digits(&s, 6, &us); len < 6; len++)
+			us *= 10;
+	}
+	*ret_us = minutes * MINUTE_US + seconds * SECOND_US + us;
+	return *s == '\0' && s[-1] != '.' && minutes < 60 && seconds < 60;
+}
+
+/* False: only read_words() can tell what the text means. Eight digits cannot overflow. */
+static bool read_canonical(const char *s, struct interval *ret)
+{
+	struct interval sum = {};
+
+	for (enum unit next = YEAR;;) {
+		int64_t sign = *s == '-' ? -1 : 1, n;
+
+		s += *s == '-' || *s == '+';
+		if (take_digits(&s, 8, &n) == 0)
+			return false;
+		if (*s == ':') {
+			if (!read_canonical_clock(s, &sum.us))
+				return false;
+			sum.us = sign * (n * HOUR_US + sum.us);
+			break;
+		}
+		if (next <= DAY && strncmp(s, " day", 4) == 0) {
+			sum.days = sign * n;
+			next = HOUR;
+		} else if (next <= MONTH && strncmp(s, " mon", 4) == 0) {
+			sum.months += sign * n;
+			next = DAY;
+		} else if (next == YEAR && strncmp(s, " year", 5) == 0) {
+			sum.months = sign * n * 12;
+			next = MONTH;
+		} else {
+			return false;
+		}
+		s += next == MONTH ? 5 : 4;
+		s += *s == 's';
+		if (*s == '\0')
+			break;
+		if (*s++ != ' ')
+			return false;
+	}
+	*ret = sum;
+	return true;
+}
+
 static bool fits(const struct interval *i)
 {
 	return type_holds(OID_INT4, i->months) && type_holds(OID_INT4, i->days) && i->us <= US_MAX && i->us >= -US_MAX;
@@ -206,7 +278,7 @@ int interval_parse(const char *s, struct interval *ret, struct sqlerr *e)
 {
 	struct reader r = {.at = s};
 
-	if (!(*s == 'P' ? read_iso(&r) : read_words(&r))) {
+	if (!read_canonical(s, &r.sum) && !(*s == 'P' ? read_iso(&r) : read_words(&r))) {
 		sqlerr_set(e, "22007", "invalid input syntax for type interval: \"%.64s\"", s);
 		sqlerr_hint(e, "Use a notation such as '1 day 2 hours', '1 day 02:00:00' or 'P1DT2H'.");
 		return ERR_SQL;

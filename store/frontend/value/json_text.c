@@ -272,42 +272,77 @@ static bool has_prefix(const char *s, const char *end, const char *prefix)
 	return (size_t)(end - s) >= strlen(prefix) && memcmp(s, prefix, strlen(prefix)) == 0;
 }
 
-static const char *skip_plain_string(const char *s, const char *end)
+/* One pass over a text that is expected to be canonical. */
+struct scan {
+	const char *end;
+	struct buf *trimmed; /* nullptr: numbers keep their zeros */
+	const char *copied;  /* the text before this is in `trimmed` */
+};
+
+/* Keys have no escapes here, because their order is that of their characters. */
+static inline const char *skip_canonical_string(const char *s, const char *end, bool is_key)
 {
 	if (!has_prefix(s, end, "\""))
 		return NULL;
-	for (s++; s < end && is_plain(*s);)
-		s++;
-	return has_prefix(s, end, "\"") ? s + 1 : NULL;
+	for (s++;; s += 2) {
+		while (s < end && is_plain(*s))
+			s++;
+		if (has_prefix(s, end, "\""))
+			return s + 1;
+		if (is_key || end - s < 2 || *s != '\\' || s[1] == '/' || s[1] == '\0' || strchr(escape_letters, s[1]) == NULL)
+			return NULL;
+	}
 }
 
-static const char *skip_canonical_number(const char *s, const char *end, bool trims_zeros)
+static const char *skip_canonical_number(const char *s, struct scan *scan)
 {
-	const char *start = s;
+	const char *start = s, *kept;
 	bool has_point = false;
 
-	for (; s < end && *s >= '-' && *s <= '9'; s++)
+	for (; s < scan->end && *s >= '-' && *s <= '9'; s++)
 		has_point |= *s == '.';
-	return decimal_is_canonical(start, (size_t)(s - start)) && !(trims_zeros && has_point && s[-1] == '0') ? s : NULL;
+	if (!decimal_is_canonical(start, (size_t)(s - start)))
+		return NULL;
+	if (scan->trimmed == nullptr || !has_point || s[-1] != '0')
+		return s;
+	for (kept = s; kept[-1] == '0';)
+		kept--;
+	kept -= kept[-1] == '.';
+	buf_add(scan->trimmed, scan->copied, (size_t)(kept - scan->copied));
+	scan->copied = s;
+	return s;
 }
 
-static const char *skip_canonical(const char *s, const char *end, bool trims_zeros, int depth)
-{
-	struct json_span last_key = {};
-	char close;
+static const char *skip_canonical_container(const char *s, struct scan *scan, int depth);
 
-	if (has_prefix(s, end, "\""))
-		return skip_plain_string(s, end);
-	if (has_prefix(s, end, "true") || has_prefix(s, end, "null") || has_prefix(s, end, "false"))
-		return s + 4 + (*s == 'f');
-	if (has_prefix(s, end, "{}") || has_prefix(s, end, "[]"))
+static inline const char *skip_canonical(const char *s, struct scan *scan, int depth)
+{
+	switch (s < scan->end ? *s : '\0') {
+	case '"':
+		return skip_canonical_string(s, scan->end, false);
+	case '{':
+	case '[':
+		return skip_canonical_container(s, scan, depth);
+	case 't':
+	case 'n':
+		return has_prefix(s, scan->end, "true") || has_prefix(s, scan->end, "null") ? s + 4 : NULL;
+	case 'f':
+		return has_prefix(s, scan->end, "false") ? s + 5 : NULL;
+	default:
+		return skip_canonical_number(s, scan);
+	}
+}
+
+static const char *skip_canonical_container(const char *s, struct scan *scan, int depth)
+{
+	const char *end = scan->end, close = *s == '{' ? '}' : ']';
+	struct json_span last_key = {};
+
+	if (end - s >= 2 && s[1] == close)
 		return s + 2;
-	if (s == end || (*s != '{' && *s != '['))
-		return skip_canonical_number(s, end, trims_zeros);
-	close = *s == '{' ? '}' : ']';
 	for (s++; depth < DEPTH_MAX; s += 2) {
 		if (close == '}') {
-			const char *colon = skip_plain_string(s, end);
+			const char *colon = skip_canonical_string(s, end, true);
 
 			if (colon == NULL || !has_prefix(colon, end, ": ") ||
 			    compare_keys(last_key, (struct json_span){s, (size_t)(colon - s)}) >= 0)
@@ -315,16 +350,29 @@ static const char *skip_canonical(const char *s, const char *end, bool trims_zer
 			last_key = (struct json_span){s, (size_t)(colon - s)};
 			s = colon + 2;
 		}
-		s = skip_canonical(s, end, trims_zeros, depth + 1);
+		s = skip_canonical(s, scan, depth + 1);
 		if (s == NULL || !has_prefix(s, end, ", "))
 			return s != NULL && s < end && *s == close ? s + 1 : NULL;
 	}
 	return NULL;
 }
 
-bool json_text_is_canonical(struct json_span text, bool trims_zeros)
+bool json_text_is_canonical(struct json_span text, struct buf *trimmed)
 {
-	return text.len > 0 && skip_canonical(text.at, text.at + text.len, trims_zeros, 0) == text.at + text.len;
+	struct scan scan;
+	bool is_canonical;
+
+	if (text.len == 0)
+		return false;
+	scan = (struct scan){.end = text.at + text.len, .trimmed = trimmed, .copied = text.at};
+	is_canonical = skip_canonical(text.at, &scan, 0) == scan.end;
+	if (scan.copied == text.at)
+		return is_canonical;
+	if (is_canonical)
+		buf_add(trimmed, scan.copied, (size_t)(scan.end - scan.copied));
+	else
+		buf_clear(trimmed);
+	return is_canonical;
 }
 
 struct entry {
@@ -408,14 +456,19 @@ static int put_scalar(struct json_span value, bool trims_zeros, struct buf *out,
 
 int json_text_canonical(struct json_span value, bool trims_zeros, struct buf *out, struct sqlerr *e)
 {
+	struct buf trimmed = {};
+	bool is_canonical = json_text_is_canonical(value, trims_zeros ? &trimmed : nullptr);
 	struct json_member m = {0};
 	size_t start = out->len;
 	int rc = ERR_OK;
 
-	if (json_text_is_canonical(value, trims_zeros)) {
+	if (is_canonical && trimmed.len > 0)
+		buf_add(out, trimmed.data, trimmed.len);
+	else if (is_canonical)
 		buf_add(out, value.at, value.len);
+	buf_done(&trimmed);
+	if (is_canonical)
 		return ERR_OK;
-	}
 	if (value.at[0] == '{')
 		return put_object(value, trims_zeros, out, e);
 	if (value.at[0] != '[')

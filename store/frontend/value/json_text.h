@@ -28,8 +28,9 @@ bool json_text_next(struct json_span of, struct json_member *m);
  * makes 1.0 and 1 the same text. Errors: 22P02, 22P05, 22003. */
 [[nodiscard]] int json_text_canonical(struct json_span value, bool trims_zeros, struct buf *out, struct sqlerr *e);
 
-/* The text, which may be invalid and unterminated, is its own canonical form. False also where a string has an escape. */
-bool json_text_is_canonical(struct json_span text, bool trims_zeros);
+/* The text, which may be invalid and unterminated, is its own canonical form. False also for some escapes. If it is, and a
+ * fraction in it ends in a zero, the empty buffer `trimmed` (may be nullptr) receives the text without such zeros. */
+bool json_text_is_canonical(struct json_span text, struct buf *trimmed);
 
 /* The value is a string with these characters. */
 bool json_text_is_string(struct json_span value, const char *text);

@@ -33,7 +33,7 @@ int network_compare_prefixes(struct network a, struct network b)
 
 int network_compare(const struct network *a, const struct network *b)
 {
-	int order = network_compare_prefixes(*a, *b);
+	int order = a->size == b->size && a->bits == b->bits ? 0 : network_compare_prefixes(*a, *b);
 
 	if (order == 0)
 		order = a->bits - b->bits;
@@ -74,6 +74,32 @@ static bool read_ipv4(const char *at, struct network *n)
 	return false;
 }
 
+/* Four octets and perhaps a netmask, read in place, because a sort does so for each comparison. False: ask read_ip(). */
+static bool read_usual_ip(const char *s, const char *end, struct network *n)
+{
+	int numbers[5] = {[4] = 32};
+
+	for (int i = 0;; i++) {
+		const char *start = s;
+		int number = 0;
+
+		for (; s < end && *s >= '0' && *s <= '9' && number <= 255; s++)
+			number = number * 10 + *s - '0';
+		if (s == start || number > 255)
+			return false;
+		numbers[i] = number;
+		if (s == end && i >= 3)
+			break;
+		if (s == end || i == 4 || *s++ != (i < 3 ? '.' : '/'))
+			return false;
+	}
+	for (int i = 0; i < 4; i++)
+		n->bytes[i] = (unsigned char)numbers[i];
+	n->size = 4;
+	n->bits = numbers[4];
+	return true;
+}
+
 static bool read_ip(char *text, struct network *n)
 {
 	char *slash = strchr(text, '/');
@@ -111,12 +137,14 @@ bool network_parse(uint32_t oid, const char *s, size_t len, struct network *ret)
 {
 	static const char *const layouts[] = {"x:x:x:x:x:x", "x-x-x-x-x-x", "xxx:xxx", "xxx-xxx",
 	                                      "xx.xx.xx",    "xx-xx-xx",    "xxxxxx"};
-	char text[64] = "";
+	char text[64];
 
 	*ret = (struct network){.size = MAC_SIZE};
 	if (len == 0 || len >= sizeof(text))
 		return false;
-	memcpy(text, s, len);
+	if (oid != OID_MACADDR && read_usual_ip(s, s + len, ret))
+		return is_valid(oid, ret);
+	*(char *)mempcpy(text, s, len) = '\0';
 	if (oid != OID_MACADDR)
 		return read_ip(text, ret) && is_valid(oid, ret);
 	for (size_t i = 0; i < countof(layouts); i++)

@@ -229,13 +229,17 @@ static size_t unpadded_len(const struct dq_value *v)
 }
 
 /* A text that equal documents share. */
-static void put_json_key(const char *s, struct buf *out)
+static void put_json_key(struct json_span given, struct buf *out)
 {
 	struct json_span document;
 	struct sqlerr ignored;
+	struct buf text = {};
 
-	if (json_text_check(s, &document, &ignored) != ERR_OK || json_text_canonical(document, true, out, &ignored) != ERR_OK)
-		buf_puts(out, s);
+	buf_add(&text, given.at, given.len); /* a collation's texts are not terminated */
+	if (json_text_check(text.data, &document, &ignored) != ERR_OK ||
+	    json_text_canonical(document, true, out, &ignored) != ERR_OK)
+		buf_puts(out, text.data);
+	buf_done(&text);
 }
 
 static int compare_documents(const struct dq_value *a, const struct dq_value *b)
@@ -248,19 +252,16 @@ static int compare_documents(const struct dq_value *a, const struct dq_value *b)
 	if (a->u.s.len == b->u.s.len && compare_bytes(a->u.s.data, a->u.s.len, b->u.s.data, b->u.s.len) == 0)
 		return 0;
 	for (int i = 0; i < 2; i++) {
-		struct buf text = {};
-
 		spans[i] = (struct json_span){documents[i]->u.s.data, documents[i]->u.s.len};
-		if (json_text_is_canonical(spans[i], true))
-			continue;
-		buf_add(&text, spans[i].at, spans[i].len); /* a collation's texts are not terminated */
-		put_json_key(text.data, &keys[i]);
-		spans[i] = (struct json_span){keys[i].data, keys[i].len};
-		buf_done(&text);
+		if (!json_text_is_canonical(spans[i], &keys[i]))
+			put_json_key(spans[i], &keys[i]);
+		if (keys[i].data != nullptr)
+			spans[i] = (struct json_span){keys[i].data, keys[i].len};
 	}
 	order = compare_bytes(spans[0].at, spans[0].len, spans[1].at, spans[1].len);
-	buf_done(&keys[0]);
-	buf_done(&keys[1]);
+	for (int i = 0; i < 2; i++)
+		if (keys[i].data != nullptr)
+			buf_done(&keys[i]);
 	return order;
 }
 
