@@ -8,8 +8,12 @@
 #include "store/frontend/translate/select.h"
 #include "store/frontend/translate/term.h"
 #include "store/frontend/translate/volatile.h"
+#include "store/frontend/value/array_text.h"
 
 #include <string.h>
+
+#define CHAINED_PATTERNS_MAX      32  /* SQLite limits the depth of an expression */
+#define CHAINED_OPERAND_MAX_BYTES 256 /* its SQL is repeated for each pattern */
 
 /* A single value counts as a row of one. */
 static struct list fields_of(struct translator *t, const struct term *term)
@@ -121,20 +125,32 @@ static struct expr translate_in(struct translator *t, const struct term *term)
 	return expr_of(OID_BOOL, sql_format(t, "(%s)", sql_take(t, &sql)));
 }
 
-/* The elements of an array as a query. A NULL array is one NULL, which makes ANY and ALL NULL. */
-static struct selection select_elements(struct translator *t, const struct term *term, const struct expr *left)
+static bool is_pattern_match(const struct term *term)
+{
+	return strchr(term->name, '~') != nullptr;
+}
+
+static struct expr translate_array_operand(struct translator *t, const struct term *term, const struct expr *left)
 {
 	unsigned varying = volatile_count_varying(t);
 	struct expr array = translate_term(t, term_arg(term, 1));
-	struct selection s = {.with = "", .is_plain = true};
-	const char *alias = sql_alias(t);
 
 	if (volatile_count_varying(t) != varying)
 		volatile_refuse(t, "in the array of ANY or ALL");
 	if (array.type.oid == OID_UNKNOWN)
-		array = coerce_to(t, array, array_of(operator_comparison_type(t, "=", left, &array)));
+		array = coerce_to(t, array,
+		                  array_of(is_pattern_match(term) ? OID_TEXT : operator_comparison_type(t, "=", left, &array)));
 	if (element_type(array.type.oid) == 0)
 		translator_fail(t, "42809", "op ANY/ALL (array) requires array on right side");
+	return array;
+}
+
+/* The elements of an array as a query. A NULL array is one NULL, which makes ANY and ALL NULL. */
+static struct selection select_elements(struct translator *t, struct expr array)
+{
+	struct selection s = {.with = "", .is_plain = true};
+	const char *alias = sql_alias(t);
+
 	list_add(&t->arena, &s.columns, column_new(t, "", coerce_from_list(t, alias, element_type(array.type.oid))));
 	s.tail = sql_format(t, " FROM json_each(%s) AS %s",
 	                    coerce_to_list(t, sql_format(t, "coalesce(%s, '{NULL}')", array.sql), element_type(array.type.oid)),
@@ -201,6 +217,33 @@ static bool search_column(struct translator *t, const struct term *term, struct 
 	return true;
 }
 
+/* A few constant patterns become a chain of OR or AND, which saves a subquery for each row. False: they are something else. */
+static bool chain_patterns(struct translator *t, const struct term *term, struct expr left, struct expr array, struct expr *ret)
+{
+	const char *joint = term->is_all ? " AND " : " OR ";
+	struct array_items patterns;
+	struct sqlerr ignored;
+	struct buf sql = {};
+	bool is_short;
+
+	if (t->in->is_stored || strlen(left.sql) > CHAINED_OPERAND_MAX_BYTES || !is_pattern_match(term) ||
+	    array_element(array.type.oid) != OID_TEXT || array.constant == nullptr || array.constant->type != DQ_TEXT)
+		return false;
+	is_short = array_split(array.constant->u.s.data, &patterns, &ignored) == ERR_OK && patterns.count > 0 &&
+	           patterns.count <= CHAINED_PATTERNS_MAX;
+	for (size_t i = 0; is_short && i < patterns.count; i++) {
+		const char *pattern = patterns.items[i], *match = "NULL";
+
+		if (pattern != nullptr)
+			match = operator_apply(t, term->name, left, coerce_to(t, expr_string(t, pattern), OID_TEXT)).sql;
+		buf_printf(&sql, "%s%s", i > 0 ? joint : "", match);
+	}
+	array_items_done(&patterns);
+	if (is_short)
+		*ret = expr_of(OID_BOOL, sql_format(t, "(%s)", sql_take(t, &sql)));
+	return is_short;
+}
+
 /* "true is among the results" is ANY, and "false is not among them" is ALL, with SQL's rules for NULL. */
 static struct expr translate_quantified(struct translator *t, const struct term *term)
 {
@@ -208,7 +251,7 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 	unsigned aggregates = aggregates_so_far(t), varying = volatile_count_varying(t), after_left, uses;
 	struct expr *lefts = translate_terms(t, &fields);
 	struct buf list = {0};
-	struct expr found;
+	struct expr found, array = {};
 	struct selection s;
 	size_t i;
 
@@ -218,7 +261,9 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 		volatile_refuse(t, "in front of ANY or ALL");
 	after_left = aggregates_so_far(t);
 	uses = names_count_uses(t->scope);
-	s = term->query != NULL ? translate_sublink(t, term->query) : select_elements(t, term, &lefts[0]);
+	if (term->query == NULL)
+		array = translate_array_operand(t, term, &lefts[0]);
+	s = term->query != NULL ? translate_sublink(t, term->query) : select_elements(t, array);
 	selection_make_known(t, &s);
 	if (s.columns.count != fields.count || (fields.count > 1 && !is_in(term)))
 		return translator_fail(t, "42601", "the subquery has the wrong number of columns");
@@ -231,6 +276,8 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 	if (!is_in(term)) {
 		*selection_expr(&s, 0) =
 		        coerce_to(t, operator_apply(t, term->name, lefts[0], *selection_expr(&s, 0)), OID_BOOL);
+		if (chain_patterns(t, term, lefts[0], array, &found))
+			return found;
 		return expr_of(OID_BOOL,
 		               sql_format(t, "(%s IN (%s))", term->is_all ? "0 NOT" : "1", selection_sql(t, &s, false)));
 	}

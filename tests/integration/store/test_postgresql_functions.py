@@ -98,6 +98,13 @@ def test_documents(agree, rng):
           "('{}' || a::jsonb) - ARRAY['b', '']", "jsonb_array_length('[]' || a::jsonb)")
 
 
+def test_documents_are_equal_whatever_zeros_end_their_numbers(agree):
+    values = ["1", "1.0", "1.00", "10", "10.0", "1.01", "1.010", "0", "0.0", '"1.0"', '"1"', r'"\" 1.0"', r'"\" 1"', r'"\\"', r'"\/"', '"/"']
+    pairs = [(layout % (a, a), layout % (a, b)) for layout in ("[%s, %s]", '{"a": %s, "1.0": [%s]}', '{"b": %s, "a": %s}')
+             for a in values for b in values]
+    agree(pairs, "a::jsonb = b::jsonb", "a::jsonb @> b::jsonb", "b::jsonb", "count(*) OVER (PARTITION BY b::jsonb)")
+
+
 @pytest.mark.parametrize("text", ["01", "-", "1.", "[1, ]", '{"a": 1, }', '{"a": }', "[1, 2", "[1]]", "truee", '"a', "1.2.3", "1/2", ""])
 def test_what_only_looks_canonical_is_refused(store, text):  # noqa: F811
     assert answer(store, f"SELECT '{text}'::jsonb").sqlstate == "22P02"
@@ -109,6 +116,12 @@ def test_what_only_looks_canonical_is_refused(store, text):  # noqa: F811
 def test_arrays_as_sets(agree, rng, kind, items):
     pairs = [["{" + ",".join(rng.choices(items, k=rng.randrange(most))) + "}" for most in (12, 4)] for _ in range(300)]
     agree(pairs, f"a::{kind}[]", *(f"a::{kind}[] {op} b::{kind}[]" for op in ("@>", "<@", "&&")))
+
+
+def test_arrays_are_joined_and_counted(agree, rng):
+    items = ["a", '"a"', '"a b"', '""', '"NULL"', '"null"', "NULL", "null", "nulls", r'"\\\""', r'"\a b"', r"a\,", " a", '"{,}"']
+    pairs = [["{" + ",".join(rng.choices(items, k=rng.randrange(4))) + "}" for _ in range(2)] for _ in range(300)]
+    agree(pairs, "a::text[] || b::text[]", "cardinality(a::text[])", "array_lower(a::text[], 1)", "array_upper(b::text[], 1)")
 
 
 @pytest.mark.parametrize("kind", ["text", "varchar", "int", "bigint"])
@@ -128,9 +141,26 @@ def test_strings_and_patterns(agree, rng):
     agree(pairs, "lower(a)", "upper(a)", "reverse(a)", "a LIKE b", "a ILIKE b", "repeat(a, id % 300)", "lpad(a, id % 600, b)", "rpad(a, id % 9, b)")
 
 
+@pytest.mark.parametrize("operator", ["LIKE", "NOT LIKE", "ILIKE", "~", "!~*"])
+def test_any_and_all_of_some_patterns(agree, operator):
+    many = "'{" + ",".join(f"a{n}" for n in range(40)) + "}'"
+    arrays = ["'{}'", "NULL::text[]", "'{NULL}'", "'{a%,NULL}'", """'{"a ",_b}'""", "ARRAY['a%', '%B', '[a]']", "ARRAY[b, 'b']", many]
+    agree([(text, "a_") for text in ("", "a", "ab", "AB", "b", "[a]", "a39")],
+          *(f"ARRAY[{', '.join(f'{left} {operator} {quantifier} ({array})' for array in arrays)}]"
+            for left in ("a", "nullif(a, 'b')", "a::char(2)") for quantifier in ("ANY", "ALL")))
+
+
 def test_a_regular_expression_has_one_answer_whichever_matcher_gives_it(agree):
     texts = ["a" * n + end for n in (0, 3, 30, 3000) for end in ("", "b", "cb")]
     agree([(text, pattern) for text in texts for pattern in ("^(a+)+b$", "(a|aa)*b", "a*a*a*c?b", "^a{3,}$", "[a-c]+b")], "a ~ b", "upper(a) ~* b")
+
+
+def test_intervals_and_addresses_are_sorted(agree, rng):
+    fields = (["", "1 year", "-2 years"], ["", "1 mon", "+12 mons", "-11 mons", "1 month"], ["", "1 day", "-30 days", "+360 days"],
+              ["00:00:00", "24:00:00", "-00:00:00.5", "+720:00:00.000001", "-1:02:03", "99999999:59:59", "1:2", "3 s"])
+    pairs = [(" ".join(filter(None, map(rng.choice, fields))),
+              rng.choice(["10.0.0.%d", "10.%d.0.1", "::%d"]) % rng.randrange(12) + rng.choice(["", "/8", "/13", "/32"])) for _ in range(400)]
+    agree(pairs, "a::interval", "rank() OVER (ORDER BY a::interval)", "rank() OVER (ORDER BY b::inet)")
 
 
 def test_fractions_of_seconds(agree):
