@@ -102,7 +102,8 @@ def test_a_stalled_leader_that_no_peer_confirms_terminates_its_lock_holders():
 
 @pytest.mark.parametrize("index", [0, 1], ids=["leader", "forwarded"])
 @pytest.mark.parametrize("before, sql, sqlstate", [
-    ("", "INSERT INTO t VALUES ('late')", "08007"), ("BEGIN; INSERT INTO t VALUES ('late')", "COMMIT", "08007"),
+    pytest.param("", f"INSERT INTO t VALUES (trim('late{' ' * 5000}'))", "08007", id="a long statement goes to dqlite"),
+    ("", "INSERT INTO t VALUES ('lost')", "57014"), ("BEGIN; INSERT INTO t VALUES ('late')", "COMMIT", "08007"),
     ("BEGIN; INSERT INTO t VALUES ('lost')", "CREATE TABLE lost (a)", "57014"), ("", "BEGIN IMMEDIATE", "57014"),
     ("", "DROP TABLE IF EXISTS absent", "57014")])
 def test_a_statement_times_out_during_a_stall(index, before, sql, sqlstate):
@@ -110,6 +111,7 @@ def test_a_statement_times_out_during_a_stall(index, before, sql, sqlstate):
         nodes = cluster.form(1)
         cluster.add(nodes[1], "standby")
         with nodes[index].pg3() as session:
+            session.execute("CREATE TABLE other (a)")  # ends the chain of commits, in which a write could begin without Raft's thread
             session.execute(f"SELECT * FROM t; SET statement_timeout = 500; {before}")
             with raft_stopped(nodes[0].process.pid):
                 assert pool.submit(session.execute, sql).exception(timeout=30).sqlstate == sqlstate
