@@ -7,11 +7,15 @@
 #include "store/dq/names.h"
 #include "store/shim/interrupt.h"
 
+#include <inttypes.h>
 #include <sqlite3.h>
 #include <stdlib.h>
 
 #define SPLIT_MS     100
 #define PLAIN_GROUPS 32 /* after a merged one that failed: where one row is refused, others will be */
+
+/* Named after its unit: if it could not be set, the undo must not find that of an earlier statement. */
+#define SAVEPOINT "mha_unit_%" PRIu64
 
 static void run_begin(struct writer *w);
 static void run_joined(struct writer *w);
@@ -158,18 +162,32 @@ static void next(struct writer *w)
 		commit(w);
 }
 
-/* A BEGIN inside a transaction fails; one that succeeds shows that the failed statement (ON CONFLICT ROLLBACK) ended the
- * transaction, and with it what others had done in it. A failure other than SQLITE_ERROR proves neither. */
-static void probe_cb(void *arg, const struct dq_result *r)
+/* Without the savepoint, the failed statement (ON CONFLICT ROLLBACK) may have ended the transaction, and with it what others
+ * had done in it. */
+static void undone_cb(void *arg, const struct dq_result *r)
 {
 	struct writer *w = arg;
 
-	if (r->code == SQLITE_ERROR)
+	if (r->code == 0)
 		next(w);
 	else if (writer_note_lost(w, r))
 		deliver(w, &writer_lost);
 	else
 		roll_back(w, rollback_cb);
+}
+
+/* With ON CONFLICT FAIL or RAISE(FAIL), SQLite keeps what the statement did before its error. */
+static void undo_current(struct writer *w)
+{
+	struct buf sql = {};
+
+	if (w->group_count == 1) {
+		roll_back(w, rollback_cb);
+		return;
+	}
+	buf_printf(&sql, "ROLLBACK TO " SAVEPOINT, w->current->id);
+	dq_exec(w->dq, sql.data, nullptr, 0, undone_cb, w);
+	buf_done(&sql);
 }
 
 /* Rows are told as they come; the end only when it is committed. COMMIT was not sent, so whatever broke, nothing of the group
@@ -196,7 +214,7 @@ static void stmt_cb(void *arg, const struct dq_result *r)
 	}
 	writer_unit_keep(u, r);
 	if (r->code != 0)
-		dq_exec(w->dq, "BEGIN", NULL, 0, probe_cb, w);
+		undo_current(w);
 	else
 		next(w);
 }
@@ -205,6 +223,8 @@ static void send_unit(struct writer *w, struct writer_unit *u, dq_cb cb)
 {
 	struct buf sql = {0};
 
+	if (w->group_count > 1)
+		buf_printf(&sql, "SAVEPOINT " SAVEPOINT ";", u->id);
 	writer_unit_put_marked(u, &sql, &u->stmt);
 	if (u->stmt.returns_rows)
 		dq_query(w->dq, sql.data, u->stmt.params, u->stmt.param_count, cb, w);

@@ -17,7 +17,9 @@ ODD = {
     "returning nothing": ("DELETE FROM vm WHERE id = 2 RETURNING id", [], (0, 0)),
     "duplicate": ("INSERT INTO vm (id, name) VALUES (2, 'ab'), (1, 'ab')", "23505", (0, 0)),
     "duplicate with returning": ("INSERT INTO vm (id, name) VALUES (2, 'ab'), (1, 'ab') RETURNING id", "23505", (0, 0)),
-    "or fail": ("INSERT OR FAIL INTO vm (id, name) VALUES (2, 'ab'), (1, 'ab')", "23505", (1, 2)),
+    "or fail": ("INSERT OR FAIL INTO vm (id, name) VALUES (2, 'ab'), (1, 'ab')", "23505", (0, 0)),
+    "or fail with returning": ("INSERT OR FAIL INTO vm (id, name) VALUES (2, 'ab'), (1, 'ab') RETURNING id", "23505", (0, 0)),
+    "trigger that fails": ("INSERT INTO vm (id, name) VALUES (2, 'ab'), (3, 'refused')", "P0001", (0, 0)),
     "or rollback": ("INSERT OR ROLLBACK INTO vm (id, name) VALUES (1, 'ab')", "23505", (0, 0)),
     "deferred key": ("INSERT INTO vm VALUES (2, 'ab', 999)", "23503", (0, 0)),
     "overflow": ("INSERT INTO vm (id, name) VALUES (2, 'ab'), (3, abs(-9223372036854775807 - 1))", "22003", (0, 0)),
@@ -32,7 +34,8 @@ ODD = {
 def three_nodes():
     with store_cluster(3, profile="relaxed") as nodes:
         nodes.form()[0].do("CREATE TABLE counter (id INTEGER PRIMARY KEY, n INTEGER);"
-                           "CREATE TABLE vm (id INTEGER PRIMARY KEY, name TEXT, host INTEGER REFERENCES counter DEFERRABLE INITIALLY DEFERRED)")
+                           "CREATE TABLE vm (id INTEGER PRIMARY KEY, name TEXT, host INTEGER REFERENCES counter DEFERRABLE INITIALLY DEFERRED);"
+                           "CREATE TRIGGER refuse AFTER INSERT ON vm WHEN new.name = 'refused' BEGIN SELECT RAISE(FAIL, 'refused'); END")
         yield nodes
 
 
@@ -78,6 +81,14 @@ def test_statements_that_return_rows_share_a_commit_and_a_notification(chain):
         return [(json.loads(n.payload)["rev"],) for n in watcher.connection.notifies]
     wait_for(lambda: logged[-1] in revisions(), "the notifications")
     assert revisions() == logged
+
+
+@pytest.mark.parametrize("name", ["or fail", "or fail with returning", "trigger that fails"])
+def test_a_lone_statement_that_fails_leaves_nothing_in_a_watched_table(chain, name):
+    chain.cursor().execute('LISTEN "table:vm"')
+    sql, result, _ = ODD[name]
+    assert outcome(chain.cursor(), sql) == result
+    assert chain.leader.do("SELECT id FROM vm") == [(1,)]
 
 
 def test_without_a_quorum_only_what_was_sent_has_an_unknown_outcome(cluster, chain):

@@ -42,14 +42,18 @@ static void submit_four(void)
 		submit(names[i]);
 }
 
+/* The requests until b and c have run one by one. */
+#define UNTIL_C(joined)                                                                                                        \
+	"a;BEGIN IMMEDIATE+" joined "+COMMIT;ROLLBACK;BEGIN IMMEDIATE;SAVEPOINT mha_unit_2+b;SAVEPOINT mha_unit_3+c;"
+
 static void a_failing_statement_fails_alone(void **state)
 {
 	(void)state;
 	submit_four();
-	ANSWER(0, SQLITE_CONSTRAINT, 0, 0, 0, SQLITE_CONSTRAINT, SQLITE_ERROR /* the transaction lives */, 0);
+	ANSWER(0, SQLITE_CONSTRAINT, 0, 0, 0, SQLITE_CONSTRAINT, 0 /* the transaction lives */, 0);
 	assert_string_equal(told, "a:0 ");
 	ANSWER(0);
-	assert_string_equal(fake.log.data, "a;BEGIN IMMEDIATE+b+c+d+COMMIT;ROLLBACK;BEGIN IMMEDIATE;b;c;BEGIN;d;COMMIT");
+	assert_string_equal(fake.log.data, UNTIL_C("b+c+d") "ROLLBACK TO mha_unit_3;SAVEPOINT mha_unit_4+d;COMMIT");
 	assert_string_equal(told, "a:0 b:0 c:19 d:0 ");
 }
 
@@ -81,7 +85,7 @@ static void a_request_that_ended_without_its_commit_starts_over(void **state)
 	ANSWER(0, 0, 0, 0, 0, 0);
 	assert_string_equal(told, "a:0 ");
 	ANSWER(0);
-	assert_string_equal(fake.log.data, "a;BEGIN IMMEDIATE+b+c+d+COMMIT;ROLLBACK;BEGIN IMMEDIATE;b;c;d;COMMIT");
+	assert_string_equal(fake.log.data, UNTIL_C("b+c+d") "SAVEPOINT mha_unit_4+d;COMMIT");
 	assert_string_equal(told, "a:0 b:0 c:0 d:0 ");
 }
 
@@ -101,7 +105,7 @@ static void one_of_many_can_be_stopped_and_stays_stopped_when_they_start_over(vo
 	assert_true(ear.was_stopped[3]); /* SQLite stops it as soon as it starts */
 	ANSWER(SQLITE_INTERRUPT);
 	assert_false(ear.was_stopped[3]);
-	ANSWER(SQLITE_ERROR, 0, 0);
+	ANSWER(0, 0, 0);
 	assert_string_equal(told, "a:0 b:0 c:9 d:0 ");
 }
 
@@ -129,10 +133,10 @@ static void a_statement_that_ends_the_transaction_costs_others_nothing(void **st
 {
 	(void)state;
 	submit_four();
-	ANSWER(0, SQLITE_CONSTRAINT, 0, 0, 0, SQLITE_CONSTRAINT, 0 /* BEGIN works: it was gone */, 0);
+	ANSWER(0, SQLITE_CONSTRAINT, 0, 0, 0, SQLITE_CONSTRAINT, SQLITE_ERROR /* no such savepoint */, 0);
 	assert_string_equal(told, "a:0 c:19 ");
 	ANSWER(0, 0);
-	assert_string_equal(fake.log.data, "a;BEGIN IMMEDIATE+b+c+d+COMMIT;ROLLBACK;BEGIN IMMEDIATE;b;c;BEGIN;ROLLBACK;b;d");
+	assert_string_equal(fake.log.data, UNTIL_C("b+c+d") "ROLLBACK TO mha_unit_3;ROLLBACK;b;d");
 	assert_string_equal(told, "a:0 c:19 b:0 d:0 ");
 }
 
@@ -140,8 +144,8 @@ static void a_group_does_not_continue_in_a_transaction_that_may_be_gone(void **s
 {
 	(void)state;
 	submit_four();
-	ANSWER(0, SQLITE_CONSTRAINT, 0, 0, 0, SQLITE_CONSTRAINT, SQLITE_NOMEM /* BEGIN */, 0, 0);
-	assert_string_equal(fake.log.data, "a;BEGIN IMMEDIATE+b+c+d+COMMIT;ROLLBACK;BEGIN IMMEDIATE;b;c;BEGIN;ROLLBACK;b;d");
+	ANSWER(0, SQLITE_CONSTRAINT, 0, 0, 0, SQLITE_CONSTRAINT, SQLITE_NOMEM /* ROLLBACK TO */, 0, 0);
+	assert_string_equal(fake.log.data, UNTIL_C("b+c+d") "ROLLBACK TO mha_unit_3;ROLLBACK;b;d");
 	ANSWER(0);
 	assert_string_equal(told, "a:0 c:19 b:0 d:0 ");
 }
@@ -154,7 +158,7 @@ static void a_commit_that_fails_runs_its_statements_one_by_one(void **state)
 	submit("c");
 	ANSWER(0, SQLITE_CONSTRAINT_FOREIGNKEY, 0, 0, 0, 0, SQLITE_CONSTRAINT_FOREIGNKEY, 0);
 	ANSWER(SQLITE_CONSTRAINT_FOREIGNKEY, 0);
-	assert_string_equal(fake.log.data, "a;BEGIN IMMEDIATE+b+c+COMMIT;ROLLBACK;BEGIN IMMEDIATE;b;c;COMMIT;ROLLBACK;b;c");
+	assert_string_equal(fake.log.data, UNTIL_C("b+c") "COMMIT;ROLLBACK;b;c");
 	assert_string_equal(told, "a:0 b:787 c:0 ");
 }
 
