@@ -15,12 +15,20 @@ struct run {
 	void (*cb)(void *arg, const struct err *e, unsigned applied);
 	void *arg;
 	unsigned applied;
+	unsigned uncommitted;
 	int64_t version; /* of the store */
 	struct err e;
 };
 
-/* Each migration: BEGIN IMMEDIATE, the file, its row, COMMIT. A step's callback starts the next. */
+/* Each migration: BEGIN IMMEDIATE, the file, its row, COMMIT. A step's callback starts the next. A new store has no rows that
+ * could make a transaction large, so its migrations share one. */
 static void begin(struct run *run);
+static void apply(struct run *run);
+
+static bool is_due(const struct migration *m)
+{
+	return m->version != 0 && m->version <= BASE_SCHEMA;
+}
 
 static void finish(struct run *run)
 {
@@ -60,7 +68,8 @@ static void committed_cb(void *arg, const struct dq_result *r)
 		fail_migration(run, r);
 		return;
 	}
-	run->applied++;
+	run->applied += run->uncommitted;
+	run->uncommitted = 0;
 	run->next++;
 	begin(run);
 }
@@ -69,10 +78,17 @@ static void recorded_cb(void *arg, const struct dq_result *r)
 {
 	struct run *run = arg;
 
-	if (r->code != 0)
+	if (r->code != 0) {
 		fail_migration(run, r);
-	else
+		return;
+	}
+	run->uncommitted++;
+	if (run->version == 0 && is_due(run->next + 1)) {
+		run->next++;
+		apply(run);
+	} else {
 		dq_exec(run->dq, "COMMIT", NULL, 0, committed_cb, run);
+	}
 }
 
 static void applied_cb(void *arg, const struct dq_result *r)
@@ -95,6 +111,11 @@ static void applied_cb(void *arg, const struct dq_result *r)
 	dq_exec(run->dq, "INSERT INTO schema_version (version, name, applied_at) VALUES (?, ?, ?)", row, 3, recorded_cb, run);
 }
 
+static void apply(struct run *run)
+{
+	dq_exec(run->dq, run->next->sql, NULL, 0, applied_cb, run);
+}
+
 static void begun_cb(void *arg, const struct dq_result *r)
 {
 	struct run *run = arg;
@@ -102,12 +123,12 @@ static void begun_cb(void *arg, const struct dq_result *r)
 	if (r->code != 0)
 		fail_migration(run, r);
 	else
-		dq_exec(run->dq, run->next->sql, NULL, 0, applied_cb, run);
+		apply(run);
 }
 
 static void begin(struct run *run)
 {
-	if (run->next->version == 0 || run->next->version > BASE_SCHEMA)
+	if (!is_due(run->next))
 		finish(run);
 	else
 		dq_exec(run->dq, "BEGIN IMMEDIATE", NULL, 0, begun_cb, run);

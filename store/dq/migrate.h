@@ -16,10 +16,10 @@ struct migration {
 extern const struct migration migrations_mha[];
 
 /* Apply what is missing, each in one transaction that also writes its row of schema_version(version, name, applied_at: ms since
- * 1970). d (on the leader) and list are borrowed until cb, which comes once, with the number of migrations applied now. Running
- * it again after any failure is safe, the ambiguous ones included: what is there is not applied twice. ERR_REFUSED: the store
- * is newer than this program. ERR_SQL names the migration. ERR_AMBIGUOUS: run it again. ERR_TIMEOUT: another connection
- * has the write lock. */
+ * 1970); in a new store, all in the same transaction. d (on the leader) and list are borrowed until cb, which comes once, with
+ * the number of migrations applied now. Running it again after any failure is safe, the ambiguous ones included: what is there
+ * is not applied twice. ERR_REFUSED: the store is newer than this program. ERR_SQL names the migration. ERR_AMBIGUOUS: run it
+ * again. ERR_TIMEOUT: another connection has the write lock. */
 void migrate_run(struct dq *d, const struct migration *list, void (*cb)(void *arg, const struct err *e, unsigned applied),
                  void *arg);
 

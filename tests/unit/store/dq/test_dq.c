@@ -301,22 +301,33 @@ static void failing_migration_leaves_nothing_behind(void **state)
 {
 	static const struct migration bad[] = {
 	        {1, "good", "CREATE TABLE m1 (i);\n-- a comment at the end\n"},
-	        {2, "bad", "CREATE TABLE m2 (i); INSERT INTO m2 VALUES (1); INSERT INTO nothing VALUES (1);"},
+	        {2, "good", "CREATE TABLE m2 (i)"},
+	        {3, "bad", "CREATE TABLE m3 (i); INSERT INTO m3 VALUES (1); INSERT INTO nothing VALUES (1);"},
 	        {0, NULL, NULL},
 	};
-	static const struct migration good[] = {{1, "good", "oops"}, {2, "better", "CREATE TABLE m2 (i)"}, {0, NULL, NULL}};
+	static const struct migration good[] = {{1, "good", "oops"},
+	                                        {2, "good", "oops"},
+	                                        {3, "better", "CREATE TABLE m3 (i)"},
+	                                        {0, NULL, NULL}};
+	const struct migration first[] = {bad[0], {0, NULL, NULL}};
 	struct migrated m;
 
 	(void)state;
+	m = migrate(bad); /* a new store gets all or none */
+	assert_int_equal(m.e.code, ERR_SQL);
+	assert_int_equal(m.applied, 0);
+	assert_non_null(strstr(m.e.text, "3 (bad)"));
+	assert_string_equal(bench_query("SELECT count(*) FROM sqlite_schema WHERE name GLOB 'm[123]'"), "0");
+	assert_int_equal(migrate(first).applied, 1);
 	m = migrate(bad);
 	assert_int_equal(m.e.code, ERR_SQL);
 	assert_int_equal(m.applied, 1);
-	assert_non_null(strstr(m.e.text, "2 (bad)"));
-	assert_string_equal(bench_query("SELECT count(*) FROM sqlite_schema WHERE name = 'm2'"), "0");
+	assert_non_null(strstr(m.e.text, "3 (bad)"));
+	assert_string_equal(bench_query("SELECT count(*) FROM sqlite_schema WHERE name = 'm3'"), "0");
 	m = migrate(good);
 	assert_int_equal(m.e.code, 0);
 	assert_int_equal(m.applied, 1);
-	assert_string_equal(bench_query("SELECT group_concat(version || name) FROM schema_version"), "1good,2better");
+	assert_string_equal(bench_query("SELECT group_concat(version || name) FROM schema_version"), "1good,2good,3better");
 }
 
 static void newer_store_is_refused(void **state)
