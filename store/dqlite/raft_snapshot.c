@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include <src/raft/log.h>
+#include <src/raft/uv.h>
 #include <src/server.h>
 
 #define MAX_ENTRIES        32768              /* bounds the replay at a start */
@@ -100,8 +101,12 @@ struct raft_snapshot_policy *raft_snapshot_policy_new(struct dqlite_node *n, boo
 	                                   .raft = &n->raft,
 	                                   .threshold = n->raft.snapshot.threshold,
 	                                   .trailing = n->raft.snapshot.trailing};
-	if (is_embedded) /* no follower needs the entries before a snapshot */
+	if (is_embedded) { /* no follower needs the entries before a snapshot */
+		struct uv *uv = n->raft_io.impl;
+
 		p->trailing = TRAILING_MIN;
+		uv->max_trailing_bytes = 0;
+	}
 	p->fsm.apply = apply;
 	p->fsm.snapshot = take;
 	p->fsm.restore = restore;
