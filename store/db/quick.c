@@ -289,16 +289,24 @@ bool quick_run(struct quick *q, uint32_t schema, const char *sql, const struct d
 	return is_done;
 }
 
-int64_t quick_wal_bytes(struct quick *q)
+int64_t quick_wal_bytes_of(sqlite3 *db)
 {
-	sqlite3 *db = borrow(q);
 	sqlite3_file *file = NULL;
 	sqlite3_int64 bytes = -1;
 
-	if (db == NULL)
-		return -1;
 	if (sqlite3_file_control(db, NULL, SQLITE_FCNTL_JOURNAL_POINTER, &file) == SQLITE_OK && file->pMethods != NULL)
 		(void)file->pMethods->xFileSize(file, &bytes);
+	return bytes;
+}
+
+int64_t quick_wal_bytes(struct quick *q)
+{
+	sqlite3 *db = borrow(q);
+	int64_t bytes;
+
+	if (db == NULL)
+		return -1;
+	bytes = quick_wal_bytes_of(db);
 	interrupt_give_back(db);
 	return bytes;
 }

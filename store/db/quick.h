@@ -47,6 +47,7 @@ void quick_forget_schema(struct dq *dq);
 
 /* The size of the database's write-ahead log; -1: not known at the moment. */
 int64_t quick_wal_bytes(struct quick *q);
+int64_t quick_wal_bytes_of(sqlite3 *db);
 
 /* --- for quick_write.c --- */
 

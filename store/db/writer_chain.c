@@ -11,15 +11,16 @@
 
 #include <assert.h>
 
-/* Checkpoints and other connections' writes wait for the write lock, so it is released after either of these. */
-#define LOCK_MAX_MS    200 /* once no entry is in flight */
-#define LOCK_MAX_PAGES 1000
+/* Checkpoints and other connections' writes wait for the write lock, so it is released when a checkpoint is due, or after this.
+ */
+#define LOCK_MAX_MS 200 /* once no entry is in flight */
 
 /* An entry costs every node about as much as several transactions, so under load it waits for more of them. */
 #define HOLD_MAX_MS  15
 #define HOLD_TURN_MS 3 /* a transaction that needs the slot for so long is not waited for */
 
-#define PAGE_BYTES 4096 /* dqlite's */
+#define PAGE_BYTES  4096 /* dqlite's */
+#define FRAME_BYTES (PAGE_BYTES + 24)
 
 #define CACHE_MAX_BYTES (3 << 20) /* SQLite's cache exceeds its 2 MB only for a transaction that is too large for the loop */
 
@@ -33,8 +34,8 @@ struct writer_chain {
 	int64_t last_ms;     /* when the first of them was sealed */
 	bool is_broken;      /* the connection must not be used again */
 	bool has_lost;       /* a transaction that the open one may have seen */
-	unsigned pages;      /* since dqlite took the write lock */
-	uv_timer_t expiry;   /* active for LOCK_MAX_MS from then */
+	unsigned pages;      /* in the WAL, since a checkpoint was last due */
+	uv_timer_t expiry;   /* active for LOCK_MAX_MS after dqlite took the write lock */
 	uv_timer_t deadline; /* fires no later than the time limit of the first sealed transaction */
 	uv_timer_t hold;     /* active while the last entry is held */
 	uv_async_t news;
@@ -235,6 +236,7 @@ void writer_chain_start(struct writer *w, sqlite3 *db, uint64_t id)
 		return;
 	c->raft = raft_chain_begin(db, &c->news);
 	c->last_entry = 0;
+	c->pages = (unsigned)(quick_wal_bytes_of(db) / FRAME_BYTES % raft_chain_checkpoint_pages(c->raft));
 }
 
 /* Ends the transaction of these units, which it takes, and begins the next. False: it has failed, none of its pages will be
@@ -381,7 +383,6 @@ uint64_t writer_chain_continue(struct writer *w)
 
 	if (is_chained(w))
 		return c->id;
-	c->pages = 0;
 	uv_timer_start(&c->expiry, expired_cb, LOCK_MAX_MS, 0);
 	return 0;
 }
@@ -406,7 +407,7 @@ bool writer_chain_must_end(const struct writer *w)
 	p = raft_chain_progress(c->raft);
 	if (c->is_broken || p.code != 0 || w->log.state == WRITER_LOG_UNKNOWN)
 		return true;
-	if ((next != NULL && !next->is_tx && !writer_short_is_next(w)) || c->pages >= LOCK_MAX_PAGES)
+	if ((next != NULL && !next->is_tx && !writer_short_is_next(w)) || c->pages >= raft_chain_checkpoint_pages(c->raft))
 		return true;
 	return p.committed == c->last_entry && !uv_is_active((const uv_handle_t *)&c->expiry);
 }

@@ -168,7 +168,7 @@ static void close_io(struct raft_io *io, raft_io_close_cb cb)
 
 /* --- on the writer's thread --- */
 
-int raft_chain_new(struct dqlite_node *n, struct raft_chain **ret, struct err *e)
+int raft_chain_new(struct dqlite_node *n, unsigned checkpoint_pages, struct raft_chain **ret, struct err *e)
 {
 	int wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	struct raft_chain *c;
@@ -184,6 +184,7 @@ int raft_chain_new(struct dqlite_node *n, struct raft_chain **ret, struct err *e
 	(void)uv_poll_start(&c->wake, UV_READABLE, wake_cb);
 	c->wake.data = c->apply.data = n->chain = c;
 	n->raft_io.close = close_io;
+	n->config.vfs.checkpoint_threshold = checkpoint_pages;
 	return ERR_OK;
 }
 
@@ -192,6 +193,11 @@ void raft_chain_free(struct raft_chain *c)
 	if (c != NULL)
 		close(c->wake_fd);
 	free(c);
+}
+
+unsigned raft_chain_checkpoint_pages(const struct raft_chain *c)
+{
+	return c->node->config.vfs.checkpoint_threshold;
 }
 
 struct raft_chain *raft_chain_begin(sqlite3 *db, uv_async_t *news)

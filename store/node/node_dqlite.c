@@ -28,6 +28,10 @@
  * that the slowest hundredth of the commits pays more than it gains. */
 #define SNAPSHOT_SMALL 192
 
+/* The WAL is in memory too. */
+#define CHECKPOINT_PAGES       1000
+#define CHECKPOINT_PAGES_SMALL 200
+
 /* raft allocates segments of 8 MiB ahead of need, two at a time, and a snapshot stands beside the old one for a while. */
 #define DISK_NEEDED_BYTES ((uint64_t)32 << 20)
 
@@ -176,7 +180,7 @@ static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p,
 {
 	struct raft_hook_params hooks;
 	const struct err *cause;
-	int rc = raft_chain_new(d->node, &d->chain, e);
+	int rc = raft_chain_new(d->node, p->is_small ? CHECKPOINT_PAGES_SMALL : CHECKPOINT_PAGES, &d->chain, e);
 
 	if (rc != 0)
 		return rc;

@@ -22,9 +22,11 @@ struct raft_chain_progress {
 	char message[256];
 };
 
-/* Before the node starts. Returned: raft_chain_free, after the node is destroyed. */
-[[nodiscard]] int raft_chain_new(struct dqlite_node *n, struct raft_chain **ret, struct err *e);
+/* Before the node starts. Returned: raft_chain_free, after the node is destroyed. A checkpoint becomes due when the WAL has
+ * checkpoint_pages, and waits for the end of the chain. */
+[[nodiscard]] int raft_chain_new(struct dqlite_node *n, unsigned checkpoint_pages, struct raft_chain **ret, struct err *e);
 void raft_chain_free(struct raft_chain *c); /* NULL is fine */
+unsigned raft_chain_checkpoint_pages(const struct raft_chain *c);
 
 /* These three need the connection on loan (interrupt.h). news is signaled when the progress changes. */
 struct raft_chain *raft_chain_begin(sqlite3 *db, uv_async_t *news);
