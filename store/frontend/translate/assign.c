@@ -16,6 +16,17 @@ static bool needs_null_check(const struct relation_column *c)
 	return c->is_rowid || (c->is_key && !c->is_not_null);
 }
 
+/* Comparisons rely on the canonical form in a table of this dialect. A computed timestamp can come from a table of the sqlite
+ * dialect, which keeps any spelling. */
+static struct expr respell_timestamp(struct translator *t, struct expr x, const struct relation_column *c)
+{
+	uint32_t oid = x.type.oid;
+
+	if (!c->is_typed || !sqltype_is_timestamp(oid) || oid != c->type.oid || x.is_invariant || x.param != 0)
+		return x;
+	return expr_of(oid, sql_format(t, FUNCTION_PREFIX "cast(%s, %u, %u, -1, 0, 0, 'UTC')", x.sql, oid, oid));
+}
+
 /* A parameter that occurs only here is converted when it is bound: SQLite compiles many function calls in quadratic time. */
 const char *assign_value(struct translator *t, struct expr x, const struct relation_column *c)
 {
@@ -23,7 +34,7 @@ const char *assign_value(struct translator *t, struct expr x, const struct relat
 
 	if (c->is_generated)
 		return translator_fail(t, "428C9", "cannot assign a value to the generated column \"%s\"", c->name).sql;
-	sql = coerce_for_column(t, x, c->type, c->name);
+	sql = coerce_for_column(t, respell_timestamp(t, x, c), c->type, c->name);
 	if (fit_converts_documents(c->type.oid, c->decltype)) {
 		sql = sql_format(t, FUNCTION_PREFIX "document(%s, %s)", sql, sql_quote(t, c->name, '\''));
 	} else if (x.param != 0 && t->param_uses[x.param - 1] == 1 && c->type.oid != 0 && t->scope->may_bind &&

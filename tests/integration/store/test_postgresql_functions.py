@@ -178,6 +178,29 @@ def test_a_protected_table_is_searched_for_the_exact_time(store, kind):  # noqa:
     assert store.execute("SELECT n FROM event WHERE 1 / (extract(second FROM at)::int % 2) = 1 AND at = '2024-01-01 00:00:01'").fetchall() == [(1,)]
 
 
+@pytest.mark.parametrize("kind", ["timestamp", "timestamptz", "timestamp(3)"])
+def test_a_time_from_a_table_of_the_sqlite_dialect_is_found_in_a_protected_table(store, kind):  # noqa: F811
+    for sql in ("SET mha.dialect = sqlite", "DROP TABLE IF EXISTS old", f"CREATE TABLE old (at {kind})",
+                "INSERT INTO old VALUES ('2024-01-01' || 'T10:00:00.500Z')", "SET mha.dialect = postgresql", "SET mha.protect_tables = on",
+                "DROP TABLE IF EXISTS event", f"CREATE TABLE event (n int PRIMARY KEY, at {kind})"):
+        store.execute(sql)
+    for write in ("INSERT INTO event SELECT 1, at FROM old", "INSERT INTO event SELECT 1, max(at) FROM old",
+                  "INSERT INTO event VALUES (1, (SELECT at FROM old))", "INSERT INTO event VALUES (2, now()), (1, (SELECT at FROM old))",
+                  f"INSERT INTO event SELECT 2, '2020-01-01'::{kind} UNION ALL SELECT 1, at FROM old",
+                  "UPDATE event SET at = old.at FROM old", "UPDATE event SET (n, at) = (1, (SELECT at FROM old))",
+                  "INSERT INTO event VALUES (0) ON CONFLICT (n) DO UPDATE SET at = (SELECT at FROM old)"):
+        store.execute(f"DELETE FROM event; INSERT INTO event VALUES (0); {write}")
+        assert store.execute("SELECT count(*) FROM event WHERE at = '2024-01-01 10:00:00.5'").fetchone() == (1,), write
+
+
+def test_an_update_converts_the_times_that_normalizing_keeps(store):  # noqa: F811
+    for sql in ("DROP TABLE IF EXISTS event", "CREATE TABLE event (a timestamp, b timestamptz)", "SET mha.dialect = sqlite",
+                "INSERT INTO event VALUES ('2024-01-01T10:00:00+02:00', '2024-01-01T10:00:00.123456789Z')",
+                "SET mha.dialect = postgresql", "SET mha.protect_tables = on", "UPDATE event SET a = a, b = b"):
+        store.execute(sql)
+    assert store.execute("SELECT count(*) FROM event WHERE a = '2024-01-01 10:00' AND b = '2024-01-01 10:00:00.123457'").fetchone() == (1,)
+
+
 @pytest.mark.parametrize("creator, protection", [("postgresql", "off"), ("sqlite", "on")])
 def test_other_tables_may_hold_other_spellings(store, creator, protection):  # noqa: F811
     for sql in ("DROP TABLE IF EXISTS event", f"SET mha.dialect = {creator}", "CREATE TABLE event (at timestamptz)", "SET mha.dialect = sqlite",
