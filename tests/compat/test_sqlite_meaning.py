@@ -195,7 +195,7 @@ NEEDS = "(stored (rows|indexes|definitions)|the postgresql dialect)"
 
 def test_a_patch_that_keeps_an_older_answer_says_what_needs_it():
     headers = {path.name[:4]: path.read_text().partition("\n--- ")[0] for path in (REPO / "store/sqlite/patches").glob("*.patch")}
-    kinds = {number: re.match(r".*\n\n(Compatibility|Upstream bug|Planner|Feature)\b", header) for number, header in headers.items()}
+    kinds = {number: re.match(r".*\n\n(Compatibility|Upstream bug|Planner|Speed|Feature)\b", header) for number, header in headers.items()}
     assert [number for number, kind in kinds.items() if not kind] == []
     compatible = {number for number, kind in kinds.items() if kind[1] == "Compatibility"}
     for number, header in headers.items():
