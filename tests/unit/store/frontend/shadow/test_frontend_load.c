@@ -30,8 +30,8 @@ static const char *const changes[] = {
         "CREATE VIEW v%d AS SELECT * FROM \"q\"\"%d\"",
         "CREATE VIRTUAL TABLE f%d USING fts5(a, b%d)",
         "CREATE VIEW _mha_sequence_s%d AS SELECT NULL",
-        "CREATE VIEW _mha_enum_18790482%d0 /*mha{\"enum\":\"e%d\",\"oid\":18790482%d0,\"labels\":[\"x\",\"y%d\"]}*/ AS SELECT "
-        "NULL",
+        ("CREATE VIEW _mha_enum_18790482%d0 /*mha{\"enum\":\"e%d\",\"oid\":18790482%d0,\"labels\":[\"x\",\"y%d\"]}*/ AS SELECT "
+         "NULL"),
         "CREATE INDEX i%d ON T%d (b DESC)",
         "CREATE UNIQUE INDEX i%d ON t%d (b, a + 1) WHERE a > %d",
         "CREATE TRIGGER t%d AFTER DELETE ON main.T%d BEGIN SELECT old.a; END",
