@@ -74,6 +74,8 @@ static void end_statement(struct session *s)
 {
 	bound_done(&s->op.bound);
 	playback_stop(s);
+	if (local_is_waiting(s))
+		slice_leave(s);
 	slow_query_abandon(s->op.slow_query);
 	s->op.slow_query = NULL;
 	json_decref(s->op.facts);
@@ -859,7 +861,8 @@ void exec_cancel(struct session *s)
 
 	if (prepare_cancel(s) || convert_cancel(s))
 		return;
-	if (s->activity.survey != NULL || s->op.slow_query != NULL || s->op.playback.get_row != nullptr) {
+	if (s->activity.survey != NULL || s->op.slow_query != NULL || s->op.playback.get_row != nullptr ||
+	    local_is_waiting(s)) {
 		fail(s, "57014", LIMIT_CANCEL_USER);
 		return;
 	}

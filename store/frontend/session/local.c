@@ -14,6 +14,8 @@ static int local_row_cb(void *arg, const struct dq_value *values, size_t count, 
 	return exec_add_row(arg, values, count, e);
 }
 
+static void rerun_cb(struct session *s);
+
 static void run_sql(struct session *s)
 {
 	struct op *op = &s->op;
@@ -43,7 +45,7 @@ static void run_sql(struct session *s)
 	} else if (facts.is_over_budget && may_move) {
 		exec_discard_rows(s);
 		slow_query_start(s, &facts);
-	} else if (advisory_wait(s, run_sql)) {
+	} else if (advisory_wait(s, rerun_cb)) {
 		exec_discard_rows(s);
 	} else {
 		exec_finish(s, &e);
@@ -51,9 +53,40 @@ static void run_sql(struct session *s)
 	json_decref(cursors);
 }
 
+static void rerun_cb(struct session *s)
+{
+	if (slice_is_late(s))
+		slice_wait(s, run_sql);
+	else
+		run_sql(s);
+}
+
+/* Other sessions have had the shadow meanwhile, and it may show their uncommitted changes. */
+static void waited_cb(struct session *s)
+{
+	s->op.is_outdated = !schema_is_current(s);
+	if (s->op.is_outdated)
+		local_fail(s, "40001", "the schema has changed");
+	else
+		run_sql(s);
+}
+
+static void ready_cb(struct session *s)
+{
+	if (slice_is_late(s))
+		slice_wait(s, waited_cb);
+	else
+		run_sql(s);
+}
+
 static void collected_cb(struct session *s)
 {
-	activity_prepare(s, run_sql);
+	activity_prepare(s, ready_cb);
+}
+
+bool local_is_waiting(const struct session *s)
+{
+	return s->slice.cb == run_sql || s->slice.cb == waited_cb;
 }
 
 void local_run_sql(struct session *s)

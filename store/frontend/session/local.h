@@ -9,6 +9,7 @@ struct session;
 
 /* s->op.in.st is SQL about nothing but the catalogue and the session: the shadow answers it. */
 void local_run_sql(struct session *s);
+[[nodiscard]] bool local_is_waiting(const struct session *s); /* for a slice (slice.h) */
 
 /* For statements that are answered elsewhere: a row of text, the end with its command tag, a failure. */
 void local_put_row(struct session *s, const char *const *values, size_t count);

@@ -13,7 +13,6 @@
 #include <strings.h>
 
 #define LOOP_TEXT_BYTES 8192 /* a longer statement is not tried on the loop */
-#define LOOP_LATE_MS    100  /* nor is any, once this iteration has lasted so long */
 #define JOBS_MAX        3    /* for one statement, while the schema keeps changing */
 
 enum outcome { PREPARED, FAILED, PENDING };
@@ -81,13 +80,13 @@ static enum outcome take_job(struct session *s, const struct shadow *sh, struct 
 	return FAILED;
 }
 
-static bool may_try_on_loop(const struct session *s)
+static bool may_try_on_loop(struct session *s)
 {
 	const struct prepare *p = &s->prepare;
 
 	if (p->len > LOOP_TEXT_BYTES && statement_size(p->text, LOOP_TEXT_BYTES) == LOOP_TEXT_BYTES)
 		return false;
-	return slice_elapsed_ms(s) < LOOP_LATE_MS;
+	return !slice_is_late(s);
 }
 
 /* The controller's own statements have no budget, and never wait for a worker thread. */

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #define SLICE_MS 4
+#define LATE_MS  100
 
 /* A failover is a chain of commits, and each passes several nodes' loops. All fit into the pause after a long step. */
 #define LONG_STEP_MS      150
@@ -60,9 +61,12 @@ bool slice_is_over(struct session *s)
 	return !s->is_control && is_over(&s->f->slices);
 }
 
-int64_t slice_elapsed_ms(const struct session *s)
+bool slice_is_late(struct session *s)
 {
-	return read_now_ms() - (int64_t)uv_now(s->f->loop);
+	int64_t now_ms = read_now_ms();
+
+	return slice_is_over(s) &&
+	       MAX(now_ms - (int64_t)uv_now(s->f->loop), s->f->slices.paused_until_ms - now_ms) >= LATE_MS;
 }
 
 static void serve_cb(uv_idle_t *next);

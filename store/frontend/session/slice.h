@@ -30,8 +30,9 @@ void slices_close(struct slices *all, uv_close_cb cb); /* after the last session
 /* True: the session must wait before its next step. Also call it after a step, which accounts for an overrun. */
 bool slice_is_over(struct session *s);
 
-/* How long this iteration of the loop has lasted. */
-[[nodiscard]] int64_t slice_elapsed_ms(const struct session *s);
+/* True: the slice is over by far, or a long pause has begun. For a costly step that follows a wait for something else: many
+ * sessions can end that wait at the same moment, such as when a leader has been elected. */
+[[nodiscard]] bool slice_is_late(struct session *s);
 
 /* cb comes once, in a later iteration, unless the session leaves the queue first. */
 void slice_wait(struct session *s, void (*cb)(struct session *s));

@@ -157,6 +157,22 @@ def test_many_costly_statements_do_not_add_up(node, connect):
     assert passed < 60 and set(results) == {"57014"}
 
 
+def test_costly_statements_that_end_a_wait_together_do_not_add_up(node, connect):
+    holder = connect("sqlite", "SELECT pg_advisory_lock(7)")
+    waiters = [start(connect("sqlite"), f"SELECT pg_advisory_xact_lock_shared(7), ({ENDLESS})") for _ in range(12)]
+    wait_for(lambda: is_at_rest(node), "the clients to wait")
+    with contextlib.closing(node.control()) as control:
+        start(holder, "SELECT pg_advisory_unlock(7)")
+        wait_for(lambda: not all(map(is_running, waiters)), "the first client to end")
+        for _ in range(5):
+            control.cursor().execute("SHOW mha.node")
+        assert sum(map(is_running, waiters)) >= 6
+    for waiter in waiters:
+        waiter.cancel()
+    assert {outcome(waiter) for waiter in waiters} == {"57014"}
+    assert value(waiters[-1], "SELECT pg_try_advisory_xact_lock(7)")
+
+
 def test_a_long_script_lets_others_pass_and_can_be_canceled(node, connect):
     script = start(connect("postgresql"), joined("SELECT {i}, current_user", 190000, "; "))
     while script.pgconn.flush():
