@@ -153,6 +153,17 @@ static void read_spellings(const struct shadow *sh, const struct schema_row *tab
 	}
 }
 
+static bool is_named_in_a_trigger_body(const struct shadow *sh, const char *table)
+{
+	for (const struct schema_row *row = sh->rows->triggers_by_name; row != nullptr; row = row->hh.next) {
+		struct words w = words_start(row->sql, 0);
+
+		if (words_seek(&w, "BEGIN") && def_mentions(w.t.at, table))
+			return true;
+	}
+	return false;
+}
+
 /* A view's column counts as indexed, because its table's may be. */
 static void read_indexes(struct shadow *sh, const char *table, bool is_view, struct relation_column *c)
 {
@@ -235,9 +246,14 @@ static void read_columns(struct shadow *sh, const char *database, const char *ta
 		if (is_view)
 			r->volatiles = volatile_calls_of_view(sh, table);
 	}
-	for (size_t i = 0; i < r->column_count; i++)
-		if (r->columns[i].type.oid == OID_BPCHAR)
-			read_indexes(sh, table, is_view, &r->columns[i]);
+	for (size_t i = 0; i < r->column_count; i++) {
+		struct relation_column *c = &r->columns[i];
+
+		if (c->type.oid == OID_BPCHAR)
+			read_indexes(sh, table, is_view, c);
+		if (c->is_typed && sqltype_is_timestamp(c->type.oid))
+			c->is_trigger_target = is_named_in_a_trigger_body(sh, table);
+	}
 	if (r->column_count > 0 && is_view && strstr(definition, SQLTYPE_ANNOTATION) == nullptr)
 		read_origins(sh, table, r);
 	sh->is_trusted = false;

@@ -21,6 +21,7 @@ struct relation_column {
 	bool has_dropped_default;     /* SQLite would still fill it in (TABLE_DEF_DROPPED) */
 	bool ignores_case;            /* its name is the sqlite dialect's (ddl/name_case.h) */
 	bool is_typed;                /* the postgresql dialect has created its table */
+	bool is_trigger_target;       /* of a timestamp only: a trigger may write its table, in any spelling */
 	bool is_rowid;                /* NULL gives it the next number */
 };
 

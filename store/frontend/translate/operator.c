@@ -45,10 +45,12 @@ static bool is_fixed(const struct expr *x)
 	return x->constant != NULL || x->param != 0 || x->is_now;
 }
 
-/* Only this dialect can have written the column. */
+/* Only this dialect can write the column. A trigger's statements have SQLite's meaning. */
 static bool has_canonical_rows(const struct translator *t, const struct expr *column)
 {
-	return t->in->protects_tables && column->column != nullptr && column->column->is_typed;
+	const struct relation_column *c = column->column;
+
+	return t->in->protects_tables && c != nullptr && c->is_typed && !c->is_trigger_target;
 }
 
 /* name and "char" are compared as text, but they cut a literal first. */

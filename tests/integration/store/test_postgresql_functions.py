@@ -193,6 +193,19 @@ def test_a_time_from_a_table_of_the_sqlite_dialect_is_found_in_a_protected_table
         assert store.execute("SELECT count(*) FROM event WHERE at = '2024-01-01 10:00:00.5'").fetchone() == (1,), write
 
 
+@pytest.mark.parametrize("write", ["INSERT INTO event SELECT * FROM old", "UPDATE \"EVENT\" SET (n, at) = (SELECT * FROM old)"])
+def test_a_time_that_a_trigger_does_not_convert_is_found_in_a_protected_table(store, write):  # noqa: F811
+    count = "SELECT count(*) FROM event WHERE at = '2024-01-01 10:00:00+00'"
+    for sql in ("DROP TABLE IF EXISTS event", "CREATE TABLE event (n int, at timestamptz)", "INSERT INTO event VALUES (0)",
+                "SET mha.protect_tables = on", count, "SET mha.dialect = sqlite", "DROP TABLE IF EXISTS old",
+                "CREATE TABLE old (n int, at timestamptz)", f"CREATE TRIGGER copy AFTER INSERT ON old BEGIN {write}; END",
+                "INSERT INTO old VALUES (1, '2024-01-01' || 'T12:00:00+02:00')", "SET mha.dialect = postgresql"):
+        store.execute(sql)
+    assert store.execute(count).fetchone() == (1,)
+    store.execute("SET mha.dialect = sqlite")
+    store.execute("DROP TABLE old")
+
+
 def test_an_update_converts_the_times_that_normalizing_keeps(store):  # noqa: F811
     for sql in ("DROP TABLE IF EXISTS event", "CREATE TABLE event (a timestamp, b timestamptz)", "SET mha.dialect = sqlite",
                 "INSERT INTO event VALUES ('2024-01-01T10:00:00+02:00', '2024-01-01T10:00:00.123456789Z')",
