@@ -64,7 +64,8 @@ def start(host):
 def start_by_hand(host, more):
     put(host, NODE_YAML, f"cluster: hand\nnode: n1\naddress: 10.77.0.11\nuser: mha\nprofile: relaxed\n{more}")
     start(host)
-    wait_for("the node", lambda: host.call("test", "-S", "/run/mha4rdb/.s.PGSQL.5433").returncode == 0)
+    for name in ".s.PGSQL.5433", "api.sock":  # two processes open them
+        wait_for(name, lambda name=name: host.call("test", "-S", "/run/mha4rdb/" + name).returncode == 0)
 
 
 def create_by_hand(host, more):
