@@ -89,21 +89,31 @@ def test_clients_beyond_the_limit_lock_out_nobody_else(hosts, token, send):
 
 
 @pytest.mark.parametrize("index", [pytest.param(0, marks=pytest.mark.long), 1], ids=["leader", "other"])
-def test_followers_beyond_the_limit_lock_out_nobody_else(hosts, send, index):
+def test_followers_beyond_the_limit_lock_out_nobody_else(hosts, token, send, index):
+    """In rounds, because a follower waits for 30 s at most, and so many TLS handshakes can take longer."""
     host = leader_and_other(hosts)[index]
-    last = wait_for("the events", lambda: ask(host, "/v1/events?limit=1")[2].get("events"))[0]["id"]
-    follow = f"/v1/events?after={last + 10}&wait=30"  # a stray event wakes nobody
-    followers = [send(host, follow) for _ in range(3 * FOLLOWERS)]
-    for refused in followers[FOLLOWERS:]:
-        code, body = answer(refused)
-        assert code == 503 and f"waiting for events on node {host.name} (maximum {FOLLOWERS})" in body["message"]
-    assert answer(send(host, "/health"))[0] == 200
-    assert answer(send(host, "/v1/status"))[0] == 200
-    root = send(host, follow, is_root=True)
-    for i in range(11):
-        assert host.shell("token", "add", f"event-{index}-{i}").returncode == 0
-    for follower in root, *followers[:FOLLOWERS]:
-        assert answer(follower)[1]["events"][0]["id"] == last + 11
+    followers = []
+    for i in range(FOLLOWERS):
+        if i % 128 == 0:
+            keep_alive(followers, token)
+        followers.append(send(host, "/v1/routes"))
+        assert answer(followers[-1])[0] == 200
+    for turn in range(4):
+        last = wait_for("the events", lambda: ask(host, "/v1/events?limit=1")[2].get("events"))[0]["id"]
+        follow = f"/v1/events?after={last + 10}&wait=30"  # a stray event wakes nobody
+        for follower in followers:
+            follower.request("GET", follow, headers={"Authorization": "Bearer " + token})
+        assert answer(send(host, "/v1/status"))[0] == 200
+        for refused in [send(host, follow) for _ in range(FOLLOWERS // 2)]:
+            code, body = answer(refused)
+            assert code == 503 and f"waiting for events on node {host.name} (maximum {FOLLOWERS})" in body["message"]
+        assert answer(send(host, "/health"))[0] == 200
+        assert answer(send(host, "/v1/status"))[0] == 200
+        root = send(host, follow, is_root=True)
+        for i in range(11):
+            assert host.shell("token", "add", f"event-{index}-{turn}-{i}").returncode == 0
+        for follower in root, *followers:
+            assert answer(follower)[1]["events"][0]["id"] == last + 11
 
 
 def test_events_are_filtered_by_group(hosts):
