@@ -10,8 +10,11 @@
 #define BASE_TRY_H
 
 #include "core/base/err.h"
+#include "core/base/str.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -50,5 +53,10 @@ static inline void close_local(const int *fd)
 		close(*fd);
 	errno = saved;
 }
+
+DEFINE_RELEASE(char *, mem_free_secret)
+DEFINE_RELEASE(DIR *, closedir)
+/* For a stream that is only read: the result of fclose is lost. */
+DEFINE_RELEASE(FILE *, fclose)
 
 #endif
