@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <string.h>
 
@@ -25,7 +26,7 @@ void doctor_note(struct doctor *d, bool is_ok, const char *what, const char *sai
 
 void doctor_note_rows(struct doctor *d, const char *what, const PGresult *rows)
 {
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	int row, column;
 
 	for (row = 0; row < PQntuples(rows); row++)
@@ -34,5 +35,4 @@ void doctor_note_rows(struct doctor *d, const char *what, const PGresult *rows)
 			           PQgetisnull(rows, row, column) ? "NULL" : PQgetvalue(rows, row, column),
 			           column + 1 < PQnfields(rows) ? "  " : "\n");
 	doctor_note(d, true, what, b.len > 0 ? b.data : "no rows");
-	buf_done(&b);
 }

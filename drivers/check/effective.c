@@ -1,16 +1,15 @@
 #include "drivers/check/effective.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <stdlib.h>
 
 static json_t *text_json(const char *text)
 {
-	char *utf8 = str_utf8(text);
-	json_t *string = json_string(utf8);
+	AUTO(free_local) char *utf8 = str_utf8(text);
 
-	free(utf8);
-	return string;
+	return json_string(utf8);
 }
 
 void effective_add_setting(struct effective *to, const char *name, const char *value, const char *source)

@@ -1,5 +1,7 @@
 #include "drivers/check/inspect.h"
 
+#include "core/base/try.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdarg.h>
@@ -14,14 +16,12 @@ void inspect_report(struct defects *found, enum defect_kind kind, const char *ob
 {
 	struct defect d = {.kind = kind, .key = str_hash(object, strlen(object))};
 	va_list args;
-	char *valid;
 
 	va_start(args, format);
 	vsnprintf(d.text, sizeof d.text, format, args);
 	va_end(args);
-	valid = str_utf8(d.text);
+	AUTO(free_local) char *valid = str_utf8(d.text);
 	STR_COPY(d.text, valid);
-	free(valid);
 	defects_add(found, &d);
 }
 

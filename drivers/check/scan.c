@@ -1,6 +1,7 @@
 #include "drivers/check/scan.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/task.h"
 
 #include <stdlib.h>
@@ -13,15 +14,13 @@
 
 void scan_add_table(json_t *tables, const char *database, const char *table, const char *name, int64_t bytes, bool is_catalog)
 {
-	struct buf key = {0};
-	char *text = str_utf8(name);
+	AUTO(buf_done) struct buf key = {};
+	AUTO(free_local) char *text = str_utf8(name);
 
 	buf_printf(&key, "%zu:%s%s", strlen(database), database, table);
 	json_object_set_new(tables, key.data,
 	                    json_pack("{s:s,s:s,s:s,s:I,s:b}", "database", database, "table", table, "name", text, "bytes",
 	                              (json_int_t)bytes, "catalog", is_catalog));
-	free(text);
-	buf_done(&key);
 }
 
 void scan_begin_lock(struct scan *s)

@@ -1,5 +1,6 @@
 #include "drivers/check/survey.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 
 #include <errno.h>
@@ -54,7 +55,7 @@ void survey_done(struct survey *s)
 
 void survey_add(struct survey *s, json_t *list, const char *format, ...)
 {
-	char *text;
+	AUTO(free_local) char *text = nullptr;
 	va_list ap;
 
 	va_start(ap, format);
@@ -64,7 +65,6 @@ void survey_add(struct survey *s, json_t *list, const char *format, ...)
 	if (json_array_append_new(list, json_string(text)) != 0 && s->error.code == ERR_OK)
 		(void)err_set(&s->error, ERR_REFUSED, "\"%.*s\" cannot be carried over: convert it to UTF-8",
 		              (int)strcspn(text, "="), text);
-	free(text);
 }
 
 void survey_add_variable(struct survey *s, const char *variable)
@@ -83,30 +83,28 @@ const char *survey_find_host_zone(char *buf)
 
 void survey_add_listen(struct survey *s, const char *list)
 {
-	char *copy = mem_strdup(list), *rest = copy, *address;
+	AUTO(free_local) char *copy = mem_strdup(list);
+	char *rest = copy, *address;
 
 	while ((address = strsep(&rest, ", \t\"")) != NULL)
 		if (address[0] != '\0')
 			survey_add(s, s->listen, "%s", address);
-	free(copy);
 }
 
 void survey_add_login(struct survey *s, const char *name, bool is_local, bool has_credential)
 {
-	char *valid = str_utf8(name);
+	AUTO(free_local) char *valid = str_utf8(name);
 	json_t *login = json_pack("{s:s,s:b,s:b}", "name", valid, "is_local", is_local, "has_credential", has_credential);
 
 	json_array_append_new(s->logins, login);
-	free(valid);
 }
 
 /* Configuration files may have any encoding. */
 void survey_add_file(struct survey *s, const char *name, const struct buf *content)
 {
-	char *hex = mem_alloc(2 * content->len + 1);
+	AUTO(free_local) char *hex = mem_alloc(2 * content->len + 1);
 
 	json_object_set_new(s->files, name, json_string(str_hex(content->data, content->len, hex)));
-	free(hex);
 }
 
 void survey_require(struct survey *s, const char *path)

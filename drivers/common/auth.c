@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 
 #include <fcntl.h>
@@ -29,27 +30,24 @@ enum replication_auth auth_mode(const struct driver_ctx *ctx)
 {
 	enum replication_auth mode = AUTH_UNKNOWN;
 	char path[SHARED_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	int rc = file_read_tail(shared_path(ctx, REPLICATION_AUTH_FILE, path), MODE_MAX, &text, NULL);
 
 	if (text.data != NULL)
 		mode = replication_auth_parse(text.data);
-	buf_done(&text);
 	return mode == AUTH_UNKNOWN && rc == ERR_OK ? AUTH_REQUIRED : mode;
 }
 
 int auth_copy_certificate(const struct driver_ctx *ctx, const char *name, bool *ret_changed, struct err *e)
 {
 	char from[SHARED_SIZE], to[DRIVER_PATH_SIZE];
-	struct buf pem = {0};
+	AUTO(buf_done) struct buf pem = {};
 	int rc = file_read_tail(shared_path(ctx, CERTIFICATE, from), CERTIFICATE_MAX, &pem, e);
 
 	if (rc == ERR_NOTFOUND || (rc == ERR_OK && pem.len == 0))
-		rc = err_set(e, ERR_NOTFOUND, "this node has no certificate for its database servers yet");
-	if (rc == ERR_OK)
-		rc = file_update(driver_path(ctx, name, to), pem.data, ret_changed, e);
-	buf_done(&pem);
-	return rc;
+		return err_set(e, ERR_NOTFOUND, "this node has no certificate for its database servers yet");
+	TRY(rc);
+	return file_update(driver_path(ctx, name, to), pem.data, ret_changed, e);
 }
 
 /* The next PEM block with this label, up to its last dash, or NULL. *text moves past it. */
@@ -96,20 +94,21 @@ static bool has_all_cas(const struct buf *revoked, const char *certificate)
 int auth_copy_revocations(const struct driver_ctx *ctx, const char *certificate, const char *name, bool *ret_is_complete,
                           bool *ret_changed, struct err *e)
 {
-	struct buf own = {}, revoked = {}, lists = {};
+	AUTO(buf_done) struct buf own = {}, revoked = {}, lists = {};
 	char path[SHARED_SIZE];
-	int rc = ERR_OK;
 
-	if (file_read_tail(driver_path(ctx, certificate, path), CERTIFICATE_MAX, &own, nullptr) == ERR_OK &&
-	    file_read_tail(shared_path(ctx, AUTH_REVOKED_FILE, path), AUTH_REVOKED_MAX, &revoked, nullptr) == ERR_OK)
-		add_blocks(revoked.data, "X509 CRL", &lists);
-	*ret_is_complete = lists.len > 0 && has_all_cas(&revoked, own.data);
-	if (lists.len > 0 && name != nullptr)
-		rc = file_update(driver_path(ctx, name, path), lists.data, ret_changed, e);
-	buf_done(&own);
-	buf_done(&revoked);
-	buf_done(&lists);
-	return rc;
+	*ret_is_complete = false;
+	if (file_read_tail(driver_path(ctx, certificate, path), CERTIFICATE_MAX, &own, nullptr) != ERR_OK)
+		return ERR_OK;
+	if (file_read_tail(shared_path(ctx, AUTH_REVOKED_FILE, path), AUTH_REVOKED_MAX, &revoked, nullptr) != ERR_OK)
+		return ERR_OK;
+	add_blocks(revoked.data, "X509 CRL", &lists);
+	if (lists.len == 0)
+		return ERR_OK;
+	*ret_is_complete = has_all_cas(&revoked, own.data);
+	if (name == nullptr)
+		return ERR_OK;
+	return file_update(driver_path(ctx, name, path), lists.data, ret_changed, e);
 }
 
 /* False if the peer has no file. */
@@ -130,7 +129,7 @@ static bool begins_with(const struct buf *text, const char *prefix)
 void auth_find_upstream(const struct driver_ctx *ctx, const char *address, const char *certificate, struct auth_upstream *ret)
 {
 	char path[SHARED_SIZE];
-	struct buf issuers = {};
+	AUTO(buf_done) struct buf issuers = {};
 
 	*ret = (struct auth_upstream){};
 	if (auth_mode(ctx) != AUTH_REQUIRED)
@@ -142,7 +141,6 @@ void auth_find_upstream(const struct driver_ctx *ctx, const char *address, const
 		STR_COPY(ret->ca, path);
 		ret->names_address = begins_with(&issuers, AUTH_NAMES_ADDRESS);
 	}
-	buf_done(&issuers);
 }
 
 void auth_read_shared(const struct driver_ctx *ctx, const char *name, struct buf *ret)
@@ -158,26 +156,21 @@ void auth_read_shared(const struct driver_ctx *ctx, const char *name, struct buf
 /* The reader waits for the last line. */
 bool auth_post(const struct driver_ctx *ctx, const char *name, const char *text)
 {
-	struct buf old = {}, new = {};
+	AUTO(buf_done) struct buf old = {}, new = {};
 	char path[SHARED_SIZE];
-	bool is_posted;
-	int fd;
 
 	buf_printf(&new, "%s" AUTH_MAILBOX_END, text);
 	auth_read_shared(ctx, name, &old);
-	is_posted = strcmp(old.data, new.data) == 0;
-	if (!is_posted && (fd = open(shared_path(ctx, name, path), O_WRONLY | O_TRUNC | O_CLOEXEC)) >= 0) {
-		is_posted = write(fd, new.data, new.len) == (ssize_t)new.len;
-		close(fd);
-	}
-	buf_done(&old);
-	buf_done(&new);
-	return is_posted;
+	if (strcmp(old.data, new.data) == 0)
+		return true;
+
+	AUTO(close_local) int fd = open(shared_path(ctx, name, path), O_WRONLY | O_TRUNC | O_CLOEXEC);
+	return fd >= 0 && write(fd, new.data, new.len) == (ssize_t)new.len;
 }
 
 void auth_publish(const struct driver_ctx *ctx, const char *pem, const char *ca_path)
 {
-	struct buf certificates = {}, cas = {};
+	AUTO(buf_done) struct buf certificates = {}, cas = {};
 
 	add_blocks(pem, "CERTIFICATE", &certificates);
 	if (certificates.len == 0)
@@ -185,20 +178,17 @@ void auth_publish(const struct driver_ctx *ctx, const char *pem, const char *ca_
 	if (ca_path[0] != '\0' && file_read_tail(ca_path, BUNDLE_MAX, &cas, nullptr) == ERR_OK)
 		add_blocks(cas.data, "CERTIFICATE", &certificates);
 	(void)auth_post(ctx, AUTH_SERVED_FILE, certificates.data); /* the next check does it again */
-	buf_done(&certificates);
-	buf_done(&cas);
 }
 
 static void report_unverified(const struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	for (unsigned i = 0; i < ctx->peers.count; i++) {
 		char path[SHARED_SIZE];
-		struct buf issuers = {};
+		AUTO(buf_done) struct buf issuers = {};
 
 		if (read_issuers(ctx, ctx->peers.address[i], path, &issuers) && begins_with(&issuers, AUTH_UNVERIFIED))
 			findings_set(&ret->findings, HEALTH_UNAUTHENTICATED, "the server at %s is not verified, because %.200s",
 			             ctx->peers.address[i], issuers.data + strlen(AUTH_UNVERIFIED));
-		buf_done(&issuers);
 	}
 }
 

@@ -1,6 +1,7 @@
 #include "drivers/common/backup.h"
 
 #include "core/base/file.h"
+#include "core/base/try.h"
 #include "drivers/common/failed_start.h"
 
 #include <glob.h>
@@ -32,10 +33,12 @@ char *backup_batch_dir(const struct backup_recovery *r, size_t index, char buf[P
 int backup_fetch_batch(const struct backup_recovery *r, size_t index, char ret_dir[PATH_MAX], struct err *e)
 {
 	char path[PATH_MAX];
-	int rc = file_make_dirs(backup_batch_dir(r, index, ret_dir), 0700, e);
+	int rc;
 
-	while (rc == ERR_OK)
+	TRY(file_make_dirs(backup_batch_dir(r, index, ret_dir), 0700, e));
+	do
 		rc = r->logs->fetch(r->logs, index, path, e);
+	while (rc == ERR_OK);
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
@@ -98,26 +101,23 @@ void backup_files_done(struct backup_files *files)
 
 int backup_each_match(const char *dir, const char *pattern, file_entry_fn *fn, const void *arg, struct err *e)
 {
-	struct buf full = {0};
-	glob_t found = {0};
-	int rc = ERR_OK, result;
+	AUTO(buf_done) struct buf full = {};
+	AUTO(globfree) glob_t found = {};
 
 	for (const char *at = dir; *at != '\0'; at++)
 		buf_printf(&full, "%s%c", strchr("\\*?[{", *at) != NULL ? "\\" : "", *at);
 	buf_printf(&full, "/%s", pattern);
-	result = glob(full.data, GLOB_BRACE, NULL, &found);
+	int result = glob(full.data, GLOB_BRACE, NULL, &found);
 	if (result != 0 && result != GLOB_NOMATCH)
-		rc = err_set(e, ERR_IO, "could not list the files in \"%s\"", dir);
-	for (size_t i = 0; rc == ERR_OK && i < found.gl_pathc; i++) {
+		return err_set(e, ERR_IO, "could not list the files in \"%s\"", dir);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
 		char *path = found.gl_pathv[i], *slash = strrchr(path, '/');
 
 		if (slash[1] == '\0') /* the pattern selects directories */
 			*slash = '\0';
-		rc = fn(path, basename(path), arg, e);
+		TRY(fn(path, basename(path), arg, e));
 	}
-	globfree(&found);
-	buf_done(&full);
-	return rc;
+	return ERR_OK;
 }
 
 int backup_remove_entry(const char *path, const char *, const void *, struct err *e)
@@ -137,7 +137,7 @@ int backup_refuse_link(const char *path, const char *name, const void *, struct 
 void backup_warn(struct backup_outcome *outcome, const char *format, ...)
 {
 	char text[sizeof outcome->warning];
-	struct buf all = {0};
+	AUTO(buf_done) struct buf all = {};
 	va_list ap;
 
 	va_start(ap, format);
@@ -147,19 +147,16 @@ void backup_warn(struct backup_outcome *outcome, const char *format, ...)
 		buf_printf(&all, "%s; ", outcome->warning);
 	buf_puts(&all, text);
 	STR_COPY(outcome->warning, all.data);
-	buf_done(&all);
 }
 
 int backup_explain_exit(const char *log_path, struct err *e)
 {
 	const char *cause = NULL;
-	struct buf log = {0};
+	AUTO(buf_done) struct buf log = {};
 
 	if (file_read_tail(log_path, LOG_TAIL, &log, NULL) == ERR_OK && log.len > 0)
 		cause = failed_start_cause(log.data);
 	if (cause == NULL)
 		cause = "it logged no error";
-	err_set(e, ERR_IO, "the temporary server exited: %.*s", (int)strcspn(cause, "\n"), cause);
-	buf_done(&log);
-	return ERR_IO;
+	return err_set(e, ERR_IO, "the temporary server exited: %.*s", (int)strcspn(cause, "\n"), cause);
 }

@@ -1,5 +1,6 @@
 #include "drivers/common/document.h"
 
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 
@@ -48,7 +49,7 @@ void document_pick(const char *text, const char *scope, const char *kind, struct
 /* A line is NAME = 'VALUE', with quotes and backslashes doubled. */
 void document_add_settings(const char *text, const char *scope, json_t *settings)
 {
-	struct buf lines = {0}, value = {0};
+	AUTO(buf_done) struct buf lines = {}, value = {};
 	char *save = NULL, *line, *at;
 
 	document_pick(text, scope, "set", &lines);
@@ -62,8 +63,6 @@ void document_add_settings(const char *text, const char *scope, json_t *settings
 		line[strcspn(line, " ")] = '\0';
 		json_object_set_new(settings, line, json_string(value.data));
 	}
-	buf_done(&lines);
-	buf_done(&value);
 }
 
 void document_remove_persisted(struct buf *text)

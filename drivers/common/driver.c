@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/common/work_msg.h"
 #include "drivers/host/disk_work.h"
@@ -119,10 +120,11 @@ const char *driver_variable(const struct driver_ctx *ctx, const char *name)
  * The system's own bin directories may hold links to programs elsewhere, for which that would be wrong. */
 int driver_set_libraries(const struct driver_ctx *ctx, const char *list, bool has_others, struct err *e)
 {
-	char home[PATH_MAX], real[PATH_MAX], *copy = mem_strdup(list), *rest = copy;
-	struct buf value = {0};
+	char home[PATH_MAX], real[PATH_MAX];
+	AUTO(free_local) char *copy = mem_strdup(list);
+	char *rest = copy;
+	AUTO(buf_done) struct buf value = {};
 	size_t len = 0;
-	int rc = ERR_OK;
 
 	if (ctx->inst->bin_dir != NULL && realpath(ctx->inst->bin_dir, home) != NULL &&
 	    fnmatch("?(/usr|/usr/local)/?(s)bin", home, FNM_EXTMATCH) != 0)
@@ -133,10 +135,8 @@ int driver_set_libraries(const struct driver_ctx *ctx, const char *list, bool ha
 		else if (has_others || dir == copy)
 			buf_printf(&value, ":%s", dir);
 	if (value.data != NULL && setenv("LD_LIBRARY_PATH", value.data + 1, 1) != 0)
-		rc = err_sys(e, errno, "environment");
-	buf_done(&value);
-	free(copy);
-	return rc;
+		return err_sys(e, errno, "environment");
+	return ERR_OK;
 }
 
 /* libpq's variables would redirect the driver's own connections. */
@@ -145,15 +145,14 @@ int driver_open(struct driver_ctx *ctx, struct err *e)
 	const char *libraries = driver_variable(ctx, "LD_LIBRARY_PATH");
 
 	for (unsigned i = 0; i < ctx->inst->environment_count; i++) {
-		char *name = mem_strdup(ctx->inst->environment[i]), *value = name;
-		bool is_set = strncmp(strsep(&value, "="), "PG", 2) == 0 || setenv(name, value, 1) == 0;
+		AUTO(free_local) char *name = mem_strdup(ctx->inst->environment[i]);
+		char *value = name;
 
-		free(name);
-		if (!is_set)
+		if (strncmp(strsep(&value, "="), "PG", 2) != 0 && setenv(name, value, 1) != 0)
 			return err_set(e, ERR_NOMEM, "out of memory for the environment");
 	}
-	if (libraries != NULL && driver_set_libraries(ctx, libraries, true, e) != ERR_OK)
-		return (int)e->code;
+	if (libraries != NULL)
+		TRY(driver_set_libraries(ctx, libraries, true, e));
 	return ctx->driver->open(ctx, e);
 }
 
@@ -212,9 +211,10 @@ int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)
 	while (((pid = procs_find_main(real, program)) != 0 || (pid = procs_find_locker(real, NULL)) != 0) &&
 	       clock_now_ms() < until_ms)
 		usleep(20000);
-	return pid == 0 ? ERR_OK
-	                : err_set(e, ERR_REFUSED, "a server that mha-dbd did not start is running in \"%s\": stop it first",
-	                          ctx->inst->data_dir);
+	if (pid == 0)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "a server that mha-dbd did not start is running in \"%s\": stop it first",
+	               ctx->inst->data_dir);
 }
 
 /* By its handle, as the guard sees it too: a later order must not find the guard believing that the server runs. */

@@ -1,6 +1,7 @@
 #include "drivers/common/epoch.h"
 
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 
 #include <errno.h>
@@ -12,18 +13,15 @@ int epoch_read(const char *path, struct epochs *ret, struct err *e)
 {
 	struct epochs v;
 	char text[64];
-	FILE *f;
-	int n;
 
-	f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
 	if (f == NULL && errno == ENOENT) {
 		*ret = (struct epochs){0, 0};
 		return ERR_OK;
 	}
 	if (f == NULL)
 		return err_sys(e, errno, "open \"%s\"", path);
-	n = fgets(text, sizeof text, f) != NULL ? sscanf(text, "%" SCNu64 " %" SCNu64, &v.seen, &v.promoted) : 0;
-	fclose(f);
+	int n = fgets(text, sizeof text, f) != NULL ? sscanf(text, "%" SCNu64 " %" SCNu64, &v.seen, &v.promoted) : 0;
 	if (n != 2)
 		return err_set(e, ERR_IO,
 		               "\"%s\" does not contain two epochs: write \"SEEN PROMOTED\" to it, using the group's epoch "
@@ -44,10 +42,8 @@ static int write_epochs(const char *path, struct epochs v, struct err *e)
 int epoch_forget_promotion(const char *path, struct err *e)
 {
 	struct epochs have;
-	int rc = epoch_read(path, &have, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(epoch_read(path, &have, e));
 	if (have.promoted == 0)
 		return save_confirm(path, e);
 	have.promoted = 0;
@@ -57,11 +53,8 @@ int epoch_forget_promotion(const char *path, struct err *e)
 int epoch_raise(const char *path, struct epochs v, struct err *e)
 {
 	struct epochs have;
-	int rc;
 
-	rc = epoch_read(path, &have, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(epoch_read(path, &have, e));
 	if (v.seen <= have.seen && v.promoted <= have.promoted)
 		return save_confirm(path, e);
 	if (v.seen < have.seen)

@@ -1,6 +1,7 @@
 #include "drivers/common/failed_start.h"
 
 #include "core/base/fs_space.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 
@@ -80,15 +81,13 @@ static const char *line_before_last(const struct buf *text)
 static bool is_port_taken(uint16_t port)
 {
 	struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
-	bool is_taken;
+	AUTO(close_local) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int on = 1;
 
 	if (fd < 0)
 		return false;
-	is_taken = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-	           bind(fd, (struct sockaddr *)&address, sizeof address) != 0 && errno == EADDRINUSE;
-	close(fd);
-	return is_taken;
+	return setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+	       bind(fd, (struct sockaddr *)&address, sizeof address) != 0 && errno == EADDRINUSE;
 }
 
 static bool is_disk_full(const struct driver_ctx *ctx)
@@ -121,11 +120,8 @@ int failed_start_describe(const struct driver_ctx *ctx, const struct buf *text, 
 
 int failed_start_explain(const struct driver_ctx *ctx, struct err *e)
 {
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	failed_start_read(&text);
-	rc = failed_start_describe(ctx, &text, mark.path, e);
-	buf_done(&text);
-	return rc;
+	return failed_start_describe(ctx, &text, mark.path, e);
 }

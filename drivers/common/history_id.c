@@ -1,5 +1,6 @@
 #include "drivers/common/history_id.h"
 
+#include "core/base/try.h"
 #include "drivers/common/auth.h"
 #include "drivers/host/file.h"
 
@@ -14,15 +15,13 @@
 int history_id_read(const char *dir, uint64_t *ret, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	snprintf(path, sizeof path, "%s/" HISTORY_ID_FILE, dir);
-	rc = file_read_tail(path, TEXT_SIZE, &text, e);
+	int rc = file_read_tail(path, TEXT_SIZE, &text, e);
 	*ret = text.data != NULL ? strtoull(text.data, NULL, 10) : 0;
 	if (*ret > INT64_MAX)
 		*ret = 0;
-	buf_done(&text);
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
@@ -50,30 +49,27 @@ int history_id_write(const struct driver_ctx *ctx, uint64_t id, struct err *e)
 int history_id_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool was_promoted, struct err *e)
 {
 	enum log_relation relation = LOG_UNKNOWN;
-	bool has_id;
 	uint64_t id;
-	int rc;
 
 	if (order->history == 0 || ctx->server_pid != 0)
 		return ERR_OK;
-	if ((rc = history_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK)
-		return rc;
-	has_id = id == order->history;
+	TRY(history_id_read(ctx->inst->data_dir, &id, e));
+	bool has_id = id == order->history;
+
 	/* A replica that is no longer fenced may have been started by hand and written to. */
 	if (has_id && (was_promoted || driver_is_fenced(ctx->driver, ctx->inst)))
 		return ERR_OK;
 	if (ctx->driver->compare_log != NULL) {
 		auth_wait(ctx);
-		rc = ctx->driver->compare_log(ctx, order, &relation, e);
+		int rc = ctx->driver->compare_log(ctx, order, &relation, e);
+
+		/* With the group's id it starts even if there is no primary to ask, because a failover may need it. */
+		if (rc != ERR_OK)
+			return has_id ? ERR_OK : rc;
 	}
-	/* With the group's id it starts even if there is no primary to ask, because a failover may need it. */
-	if (rc != ERR_OK)
-		return has_id ? ERR_OK : rc;
 	if (relation == LOG_CONTAINED || (relation == LOG_UNKNOWN && (id == 0 || has_id)))
 		return history_id_write(ctx, order->history, e);
-	rc = history_id_write(ctx, DBD_HISTORY_DIVERGED, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(history_id_write(ctx, DBD_HISTORY_DIVERGED, e));
 	return err_set(e, ERR_REFUSED, "its data has another history than node \"%s\": it will be set aside and reinitialized",
 	               order->peer_node);
 }

@@ -1,6 +1,7 @@
 #include "drivers/common/node_files.h"
 
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 
 #include <limits.h>
@@ -38,8 +39,7 @@ bool node_files_add(const struct driver_ctx *ctx, const char *path, struct buf *
 int node_files_save(const struct driver_ctx *ctx, const struct buf *list, struct err *e)
 {
 	char saved[DRIVER_PATH_SIZE], path[PATH_MAX];
-	struct buf all = {}, text = {};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf all = {}, text = {};
 
 	if (file_exists(driver_path(ctx, SAVED_FILE, saved)))
 		return ERR_OK;
@@ -54,29 +54,21 @@ int node_files_save(const struct driver_ctx *ctx, const struct buf *list, struct
 		buf_add(&all, relative, strlen(relative) + 1);
 		buf_add(&all, text.data, text.len + 1);
 	}
-	rc = save_file(saved, all.data, all.len, 0600, e);
-	buf_done(&all);
-	buf_done(&text);
-	return rc;
+	return save_file(saved, all.data, all.len, 0600, e);
 }
 
 /* PostgreSQL refuses a key that its group can read. */
 static int restore_file(const struct driver_ctx *ctx, const char *relative, const char *text, struct err *e)
 {
 	bool is_shared = file_is_group_dir(ctx->inst->data_dir);
+	AUTO(buf_done) struct buf present = {};
 	char path[PATH_MAX];
-	struct buf present = {};
-	bool is_same = file_read_tail(data_path(ctx, relative, path), FILE_MAX, &present, nullptr) == ERR_OK &&
-	               present.len > 0 && strcmp(present.data, text) == 0;
 
-	buf_done(&present);
-	if (is_same)
+	if (file_read_tail(data_path(ctx, relative, path), FILE_MAX, &present, nullptr) == ERR_OK && present.len > 0 &&
+	    strcmp(present.data, text) == 0)
 		return ERR_OK;
 	*strrchr(path, '/') = '\0';
-	int rc = file_make_dirs(path, is_shared ? 0750 : 0700, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_make_dirs(path, is_shared ? 0750 : 0700, e));
 	is_shared = is_shared && strstr(text, "PRIVATE KEY") == nullptr;
 	return save_file(data_path(ctx, relative, path), text, strlen(text), is_shared ? 0640 : 0600, e);
 }
@@ -84,20 +76,19 @@ static int restore_file(const struct driver_ctx *ctx, const char *relative, cons
 int node_files_restore(const struct driver_ctx *ctx, struct err *e)
 {
 	char saved[DRIVER_PATH_SIZE];
-	struct buf all = {};
+	AUTO(buf_done) struct buf all = {};
 	int rc = file_read_tail(driver_path(ctx, SAVED_FILE, saved), SAVED_MAX, &all, e);
 
-	for (size_t at = 0; rc == ERR_OK && at < all.len;) {
+	if (rc != ERR_OK && rc != ERR_NOTFOUND)
+		return rc;
+	for (size_t at = 0; at < all.len;) {
 		const char *relative = all.data + at;
 
 		at += strlen(relative) + 1;
 		if (at >= all.len)
 			break;
-		rc = restore_file(ctx, relative, all.data + at, e);
+		TRY(restore_file(ctx, relative, all.data + at, e));
 		at += strlen(all.data + at) + 1;
 	}
-	buf_done(&all);
-	if (rc == ERR_OK || rc == ERR_NOTFOUND)
-		rc = file_remove(saved, e);
-	return rc;
+	return file_remove(saved, e);
 }

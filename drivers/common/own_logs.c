@@ -1,6 +1,7 @@
 #include "drivers/common/own_logs.h"
 
 #include "core/base/fs_space.h"
+#include "core/base/try.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
@@ -28,9 +29,14 @@ struct log {
 
 struct logs {
 	const char *root;
-	struct log *files; /* free it */
+	struct log *files;
 	size_t count;
 };
+
+static void logs_done(struct logs *logs)
+{
+	free(logs->files);
+}
 
 /* An entry is the kind, then "./DIR/PATTERN" and a NUL. */
 void own_logs_add(const struct driver_ctx *ctx, struct buf *list, enum own_log_kind kind, const char *dir, const char *pattern)
@@ -65,12 +71,11 @@ static struct logs find_logs(const char *root, const struct buf *list)
 		struct log log = {.kind = (enum own_log_kind)entry[0]};
 		const struct dirent *d;
 		char *name;
-		DIR *dir;
 
 		snprintf(log.path, sizeof log.path - NAME_MAX, "%s/%s", root, entry + 1);
 		name = strrchr(log.path, '/') + 1;
 		*name = '\0';
-		dir = file_open_dir(log.path);
+		AUTO(closedir_local) DIR *dir = file_open_dir(log.path);
 		if (dir == NULL)
 			continue;
 		while ((d = file_next_entry(dir)) != NULL) {
@@ -79,7 +84,6 @@ static struct logs find_logs(const char *root, const struct buf *list)
 			    S_ISREG(log.st.st_mode))
 				buf_add(&found, &log, sizeof log);
 		}
-		closedir(dir);
 	}
 	return (struct logs){root, (void *)found.data, found.len / sizeof(struct log)};
 }
@@ -96,16 +100,13 @@ static void restore_age_and_mode(const char *root, const char *relative, const s
 
 static int link_logs(const struct driver_ctx *ctx, const struct logs *logs, const char *to, struct err *e)
 {
-	int rc = ERR_OK;
-
-	for (size_t i = 0; rc == ERR_OK && i < logs->count; i++) {
+	for (size_t i = 0; i < logs->count; i++) {
 		const char *relative = logs->files[i].path + strlen(logs->root) + 1;
 
-		rc = set_aside_link(ctx, logs->root, to, relative, e);
-		if (rc == ERR_OK)
-			restore_age_and_mode(to, relative, &logs->files[i].st);
+		TRY(set_aside_link(ctx, logs->root, to, relative, e));
+		restore_age_and_mode(to, relative, &logs->files[i].st);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 static int remove_logs(const struct logs *logs, struct err *e)
@@ -116,75 +117,53 @@ static int remove_logs(const struct logs *logs, struct err *e)
 	return ERR_OK;
 }
 
-static int move_out(const struct driver_ctx *ctx, const struct buf *list, const struct logs *own, struct err *e)
-{
-	char held[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE];
-	int rc = driver_require_stopped(ctx, e);
-
-	if (rc == ERR_OK)
-		rc = set_aside_work_dir(ctx, HELD_DIR, held, sizeof held, e);
-	if (rc == ERR_OK)
-		rc = file_remove_tree(held, true, e);
-	if (rc == ERR_OK)
-		rc = link_logs(ctx, own, held, e);
-	if (rc == ERR_OK)
-		rc = tree_sync(&(struct tree){held, NULL}, e);
-	if (rc == ERR_OK)
-		rc = file_write(driver_path(ctx, HELD_FILE, marker), list->data, list->len, e);
-	if (rc == ERR_OK) /* a rewind would write through the hard links */
-		rc = remove_logs(own, e);
-	return rc;
-}
-
 int own_logs_hold(const struct driver_ctx *ctx, struct err *e)
 {
-	struct buf list = {0};
-	struct logs own;
-	int rc = ERR_OK;
+	char held[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE];
+	AUTO(buf_done) struct buf list = {};
 
 	if (ctx->server_pid != 0 || ctx->driver->list_own_logs == NULL)
 		return ERR_OK;
 	ctx->driver->list_own_logs(ctx, &list);
-	own = find_logs(ctx->inst->data_dir, &list);
-	if (own.count > 0)
-		rc = move_out(ctx, &list, &own, e);
-	free(own.files);
-	buf_done(&list);
-	return rc;
+	AUTO(logs_done) struct logs own = find_logs(ctx->inst->data_dir, &list);
+	if (own.count == 0)
+		return ERR_OK;
+
+	TRY(driver_require_stopped(ctx, e));
+	TRY(set_aside_work_dir(ctx, HELD_DIR, held, sizeof held, e));
+	TRY(file_remove_tree(held, true, e));
+	TRY(link_logs(ctx, &own, held, e));
+	TRY(tree_sync(&(struct tree){held, NULL}, e));
+	TRY(file_write(driver_path(ctx, HELD_FILE, marker), list.data, list.len, e));
+
+	/* A rewind would write through the hard links. */
+	return remove_logs(&own, e);
 }
 
-static bool move_back(const struct driver_ctx *ctx, const char *held, const char *marker)
+static int move_back(const struct driver_ctx *ctx, const char *held, const char *marker)
 {
-	struct buf list = {0};
-	int rc = file_read_tail(marker, INT32_MAX, &list, NULL);
-	struct logs own = find_logs(held, &list), copied = find_logs(ctx->inst->data_dir, &list);
+	AUTO(buf_done) struct buf list = {};
 
-	if (rc == ERR_OK)
-		rc = remove_logs(&copied, NULL);
-	if (rc == ERR_OK)
-		rc = link_logs(ctx, &own, ctx->inst->data_dir, NULL);
-	free(own.files);
-	free(copied.files);
-	buf_done(&list);
-	return rc == ERR_OK && own.count > 0;
+	TRY(file_read_tail(marker, INT32_MAX, &list, NULL));
+	AUTO(logs_done) struct logs own = find_logs(held, &list), copied = find_logs(ctx->inst->data_dir, &list);
+
+	TRY(remove_logs(&copied, NULL));
+	TRY(link_logs(ctx, &own, ctx->inst->data_dir, NULL));
+	return own.count > 0 ? ERR_OK : ERR_NOTFOUND;
 }
 
 int own_logs_return(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char held[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE];
-	int rc;
 
 	if (!file_exists(driver_path(ctx, HELD_FILE, marker)))
 		return ERR_OK;
-	rc = set_aside_work_dir(ctx, HELD_DIR, held, sizeof held, e);
+	TRY(set_aside_work_dir(ctx, HELD_DIR, held, sizeof held, e));
 	/* A directory with nothing but logs would be refused as a stranger's. */
-	if (rc == ERR_OK && file_exists(held) && (file_is_empty_dir(ctx->inst->data_dir) || !move_back(ctx, held, marker)))
-		rc = set_aside_publish(ctx, order->epoch, HELD_DIR, "the server's logs", e);
-	if (rc == ERR_OK)
-		rc = file_remove(marker, e);
-	if (rc == ERR_OK)
-		rc = file_remove_tree(held, true, e);
-	return rc;
+	if (file_exists(held) && (file_is_empty_dir(ctx->inst->data_dir) || move_back(ctx, held, marker) != ERR_OK))
+		TRY(set_aside_publish(ctx, order->epoch, HELD_DIR, "the server's logs", e));
+	TRY(file_remove(marker, e));
+	return file_remove_tree(held, true, e);
 }
 
 static int compare_age(const void *a, const void *b)
@@ -210,11 +189,10 @@ static off_t shrink(const struct log *log, time_t newest)
 
 int own_logs_limit(const struct driver_ctx *ctx, struct err *e)
 {
-	struct buf list = {0};
+	AUTO(buf_done) struct buf list = {};
 	struct fs_space fs;
 	struct stat data;
-	struct logs own;
-	off_t excess, freed = 0;
+	off_t freed = 0;
 	size_t count = 0;
 
 	if (ctx->driver->list_own_logs == NULL)
@@ -223,9 +201,9 @@ int own_logs_limit(const struct driver_ctx *ctx, struct err *e)
 		return err_sys(e, errno, "stat \"%s\"", ctx->inst->data_dir);
 	if (!fs_space_read(ctx->inst->data_dir, &fs))
 		return ERR_OK;
-	excess = -(off_t)(fs.total_bytes / 10);
+	off_t excess = -(off_t)(fs.total_bytes / 10);
 	ctx->driver->list_own_logs(ctx, &list);
-	own = find_logs(ctx->inst->data_dir, &list);
+	AUTO(logs_done) struct logs own = find_logs(ctx->inst->data_dir, &list);
 	for (size_t i = 0; i < own.count; i++)
 		if (own.files[i].kind != OWN_LOG_AUDIT && own.files[i].st.st_dev == data.st_dev) {
 			excess += own.files[i].st.st_size;
@@ -238,7 +216,5 @@ int own_logs_limit(const struct driver_ctx *ctx, struct err *e)
 	if (freed > 0)
 		driver_note(ctx, ERR_REFUSED, "removed %lld MB of old server logs, which took over a tenth of the data disk",
 		            (long long)(freed >> 20));
-	free(own.files);
-	buf_done(&list);
 	return ERR_OK;
 }

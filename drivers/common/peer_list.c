@@ -1,6 +1,8 @@
 #include "drivers/common/peer_list.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 
 #include <arpa/inet.h>
@@ -44,19 +46,17 @@ static int add_names(struct peer_list *l, const char *names, struct err *e)
 int peer_list_take(const struct dbd_msg *m, struct peer_list *ret, struct err *e)
 {
 	struct peer_list l = {0};
-	unsigned i;
-	int rc = add_names(&l, m->sync_members, e);
 
 	if (m->peer_count > DBD_MAX_PEERS)
 		return err_set(e, ERR_INVAL, "%u peers; the maximum is %d", m->peer_count, DBD_MAX_PEERS);
-	for (i = 0; rc == ERR_OK && i < m->peer_count; i++) {
+	TRY(add_names(&l, m->sync_members, e));
+	for (unsigned i = 0; i < m->peer_count; i++) {
 		if (memchr(m->peers[i], '\0', sizeof m->peers[i]) == NULL)
 			return err_set(e, ERR_INVAL, "the address of peer %u is not terminated", i);
-		rc = add(&l, m->peers[i], e);
+		TRY(add(&l, m->peers[i], e));
 	}
-	if (rc == ERR_OK)
-		*ret = l;
-	return rc;
+	*ret = l;
+	return ERR_OK;
 }
 
 bool peer_list_is_same(const struct peer_list *a, const struct peer_list *b)
@@ -82,37 +82,40 @@ void peer_list_from_config(const struct config *cfg, struct peer_list *ret)
 			dbd_msg_add_name(ret->names, sizeof ret->names, cfg->nodes[i].name);
 }
 
+static int read_list(const char *path, struct peer_list *ret, struct err *e)
+{
+	AUTO(buf_done) struct buf text = {};
+	struct peer_list l = {0};
+	char *save = NULL;
+
+	TRY(file_read_tail(path, FILE_MAX, &text, e));
+	for (char *line = text_first_line(&text, &save); line != NULL; line = strtok_r(NULL, "\n", &save)) {
+		if (strncmp(line, NAMES, strlen(NAMES)) == 0)
+			TRY(add_names(&l, line + strlen(NAMES), e));
+		else
+			TRY(add(&l, line, e));
+	}
+	*ret = l;
+	return ERR_OK;
+}
+
 int peer_list_load(const char *path, struct peer_list *ret, struct err *e)
 {
-	struct peer_list l = {0};
-	struct buf text = {0};
-	char *line, *save = NULL;
-	int rc = file_read_tail(path, FILE_MAX, &text, e);
+	int rc = read_list(path, ret, e);
 
-	if (rc == ERR_OK && text.data != NULL)
-		for (line = strtok_r(text.data, "\n", &save); rc == ERR_OK && line != NULL; line = strtok_r(NULL, "\n", &save)) {
-			if (strncmp(line, NAMES, strlen(NAMES)) == 0)
-				rc = add_names(&l, line + strlen(NAMES), e);
-			else
-				rc = add(&l, line, e);
-		}
-	buf_done(&text);
-	if (rc == ERR_OK)
-		*ret = l;
-	return rc == ERR_OK || rc == ERR_NOTFOUND ? rc : err_wrap(e, "\"%s\"", path);
+	if (rc == ERR_OK || rc == ERR_NOTFOUND)
+		return rc;
+	return err_wrap(e, "\"%s\"", path);
 }
 
 int peer_list_save(const char *path, const struct peer_list *l, struct err *e)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	unsigned i;
-	int rc;
 
 	for (i = 0; i < l->count; i++)
 		buf_printf(&text, "%s\n", l->address[i]);
 	if (l->names[0] != '\0')
 		buf_printf(&text, NAMES "%s\n", l->names);
-	rc = file_update(path, text.data != NULL ? text.data : "", NULL, e);
-	buf_done(&text);
-	return rc;
+	return file_update(path, text.data != NULL ? text.data : "", NULL, e);
 }

@@ -1,6 +1,7 @@
 #include "drivers/common/persisted.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
 
@@ -30,11 +31,9 @@ static char *data_path(const struct driver_ctx *ctx, const char *name, char path
 
 static int write_json(const char *path, const json_t *value, struct err *e)
 {
-	char *text = json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS);
-	int rc = file_update(path, text, nullptr, e);
+	AUTO(free_local) char *text = json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS);
 
-	free(text);
-	return rc;
+	return file_update(path, text, nullptr, e);
 }
 
 static void state_done(struct state *s)
@@ -45,7 +44,7 @@ static void state_done(struct state *s)
 		close(s->lock);
 }
 
-#define STATE(name) [[gnu::cleanup(state_done)]] struct state name = {.lock = -1}
+#define STATE(name) AUTO(state_done) struct state name = {.lock = -1}
 
 /* The leader's task runs beside the worker that applies the document. */
 static int state_lock(const struct driver_ctx *ctx, struct state *s, struct err *e)
@@ -129,10 +128,9 @@ uint32_t persisted_id(const struct driver_ctx *ctx)
 	changes = diff(s.entries, s.local);
 	id = PERSISTED_SETTLED;
 	if (json_object_size(changes) > 0) {
-		char *text = json_dumps(changes, JSON_SORT_KEYS);
+		AUTO(free_local) char *text = json_dumps(changes, JSON_SORT_KEYS);
 
 		id = str_hash(text, strlen(text)) | 2;
-		free(text);
 	}
 	return id;
 }
@@ -174,13 +172,9 @@ static json_t *pick_own(const struct driver_ctx *ctx, json_t *changes)
 
 static int write_file(struct driver_ctx *ctx, struct state *s, json_t *changes, struct err *e)
 {
-	int rc;
-
 	if (json_object_size(changes) == 0)
 		return ERR_OK;
-	rc = ctx->driver->persisted->write(ctx, changes, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(ctx->driver->persisted->write(ctx, changes, e));
 	json_object_clear(s->local);
 	if (!ctx->driver->persisted->read(ctx, s->local))
 		return err_set(e, ERR_IO, "could not read %s", ctx->driver->persisted->file);
@@ -221,15 +215,12 @@ static int mirror(struct driver_ctx *ctx, struct state *s, json_t *wanted, struc
 	json_auto_t *changes = diff(s->entries, s->local), *missing = diff(s->local, wanted);
 	const char *name;
 	json_t *value;
-	int rc;
 
 	json_object_foreach(changes, name, value) {
 		if (json_object_del(missing, name) != 0) /* the document has this change */
 			settle(s, name);
 	}
-	rc = write_file(ctx, s, missing, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(write_file(ctx, s, missing, e));
 	json_object_foreach(missing, name, value) {
 		settle(s, name);
 	}
@@ -238,16 +229,13 @@ static int mirror(struct driver_ctx *ctx, struct state *s, json_t *wanted, struc
 
 static uint64_t read_wanted(const struct driver_ctx *ctx, bool is_primary, json_t **ret)
 {
-	struct buf document = {};
-	uint64_t version = 0;
+	AUTO(buf_done) struct buf document = {};
 
 	*ret = nullptr;
-	if (document_read(ctx, "current", &document, nullptr) == ERR_OK) {
-		version = document_version(document.data);
-		*ret = wanted_entries(ctx, document.data, is_primary);
-	}
-	buf_done(&document);
-	return version;
+	if (document_read(ctx, "current", &document, nullptr) != ERR_OK)
+		return 0;
+	*ret = wanted_entries(ctx, document.data, is_primary);
+	return document_version(document.data);
 }
 
 static int write_own(const struct driver_ctx *ctx, const struct state *s, struct err *e)
@@ -263,26 +251,20 @@ int persisted_sync(struct driver_ctx *ctx, bool is_primary, struct err *e)
 	json_auto_t *wanted = nullptr;
 	uint64_t version = read_wanted(ctx, is_primary, &wanted);
 	STATE(s);
-	int rc = state_lock(ctx, &s, e);
 
-	if (rc == ERR_OK)
-		rc = persisted_remember(ctx, e);
-	if (rc != ERR_OK || !state_read(ctx, &s))
-		return rc;
+	TRY(state_lock(ctx, &s, e));
+	TRY(persisted_remember(ctx, e));
+	if (!state_read(ctx, &s))
+		return ERR_OK;
 	if (wanted == nullptr || (version == 0 && object_number(s.base, "version") != 0))
 		return ERR_OK; /* a new node has not received the document yet */
 
 	if (strcmp(object_text(s.base, "node"), ctx->cfg->node) != 0)
-		rc = restore_own(ctx, &s, e);
-	if (rc == ERR_OK)
-		rc = mirror(ctx, &s, wanted, e);
-	if (rc != ERR_OK)
-		return rc;
+		TRY(restore_own(ctx, &s, e));
+	TRY(mirror(ctx, &s, wanted, e));
 	json_object_update_new(s.base, json_pack("{s:s,s:s,s:I}", "group", ctx->inst->group, "node", ctx->cfg->node, "version",
 	                                         (json_int_t)version));
-	rc = state_write(ctx, &s, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(state_write(ctx, &s, e));
 	return write_own(ctx, &s, e);
 }
 
@@ -304,13 +286,14 @@ static int settle_listed(const struct driver_ctx *ctx, struct state *s, json_t *
 
 json_t *persisted_serve(const struct driver_ctx *ctx, const json_t *request)
 {
-	json_auto_t *changes = nullptr;
 	STATE(s);
 
-	if (state_lock(ctx, &s, nullptr) != ERR_OK || !state_read(ctx, &s) ||
-	    settle_listed(ctx, &s, json_object_get(request, "settled"), nullptr) != ERR_OK)
+	if (state_lock(ctx, &s, nullptr) != ERR_OK || !state_read(ctx, &s))
 		return json_pack("{s:b}", "done", true);
-	changes = diff(s.entries, s.local);
+	if (settle_listed(ctx, &s, json_object_get(request, "settled"), nullptr) != ERR_OK)
+		return json_pack("{s:b}", "done", true);
+
+	json_auto_t *changes = diff(s.entries, s.local);
 	return json_pack("{s:b,s:O,s:o}", "done", true, "changes", changes, "own", pick_own(ctx, changes));
 }
 
@@ -348,16 +331,14 @@ int persisted_mark_changed(const struct driver_ctx *ctx, const char *name, struc
 {
 	char path[DRIVER_PATH_SIZE];
 	STATE(s);
-	int rc = persisted_remember(ctx, e);
 
-	if (rc != ERR_OK || !state_read(ctx, &s) || json_object_get(s.local, name) == nullptr)
-		return rc;
+	TRY(persisted_remember(ctx, e));
+	if (!state_read(ctx, &s) || json_object_get(s.local, name) == nullptr)
+		return ERR_OK;
 	json_auto_t *own = read_own(ctx);
 
 	json_object_set(own, name, json_object_get(s.local, name));
 	json_object_del(s.entries, name);
-	rc = write_json(driver_path(ctx, OWN_FILE, path), own, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(write_json(driver_path(ctx, OWN_FILE, path), own, e));
 	return state_write(ctx, &s, e);
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/process_stat.h"
+#include "core/base/try.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/common/work_msg.h"
 #include "drivers/host/periodic.h"
@@ -55,7 +56,7 @@ static void add_process(const char *dir, struct sample *s)
 /* The worker leads a session. Of the worker itself only the main thread counts, because this one reads all the time. */
 static struct sample take_sample(void)
 {
-	DIR *proc = opendir("/proc");
+	AUTO(closedir_local) DIR *proc = opendir("/proc");
 	struct sample s = {.is_busy = proc == NULL || progress.is_assumed};
 	const struct dirent *entry;
 	pid_t self = getpid();
@@ -69,8 +70,6 @@ static struct sample take_sample(void)
 		snprintf(dir, sizeof dir, "/proc/%s%d", pid == self ? "self/task/" : "", (int)pid);
 		add_process(dir, &s);
 	}
-	if (proc != NULL)
-		closedir(proc);
 	return s;
 }
 

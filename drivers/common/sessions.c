@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,6 +22,11 @@ struct sessions {
 	struct session *all;
 	size_t count;
 };
+
+static void sessions_done(struct sessions *list)
+{
+	free(list->all);
+}
 
 void sessions_add(struct sessions *list, const char *const row[SESSION_COLUMNS])
 {
@@ -62,15 +68,13 @@ static int list_clients(struct driver_ctx *ctx, struct sessions *list, struct er
 
 static int end_all(struct driver_ctx *ctx, const struct sessions *list, struct err *e)
 {
-	struct buf ids = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf ids = {};
 
 	for (size_t i = 0; i < list->count; i++)
 		buf_printf(&ids, ",%" PRIu64, list->all[i].id);
 	if (ids.len > 0)
-		rc = ctx->driver->end_sessions(ctx, ids.data + 1, e);
-	buf_done(&ids);
-	return rc;
+		TRY(ctx->driver->end_sessions(ctx, ids.data + 1, e));
+	return ERR_OK;
 }
 
 static int oldest_first(const void *a, const void *b)
@@ -82,7 +86,7 @@ static int oldest_first(const void *a, const void *b)
 
 int sessions_report(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 {
-	struct sessions list = {0};
+	AUTO(sessions_done) struct sessions list = {};
 	int rc = list_clients(ctx, &list, e);
 
 	ret->sessions = (uint32_t)list.count;
@@ -90,7 +94,6 @@ int sessions_report(struct driver_ctx *ctx, struct dbd_report *ret, struct err *
 		qsort(list.all, list.count, sizeof *list.all, oldest_first);
 	for (size_t i = 0; i < list.count && i < MAX_TRANSACTIONS && list.all[i].transaction.age_s > 0; i++)
 		ret->transactions[i] = list.all[i].transaction;
-	free(list.all);
 	return rc;
 }
 
@@ -119,11 +122,9 @@ static int wait_for_open(struct driver_ctx *ctx, const struct sessions *first, s
 	for (;;) {
 		size_t open = 0, others = 0;
 		uint64_t example = 0;
-		int rc;
 
 		usleep((unsigned)ctx->driver->sessions_every_ms * 1000);
-		if ((rc = list_clients(ctx, now, e)) != ERR_OK)
-			return rc;
+		TRY(list_clients(ctx, now, e));
 		for (size_t i = 0; i < now->count; i++) {
 			if (is_awaited(first, &now->all[i])) {
 				example = now->all[i].id;
@@ -138,44 +139,44 @@ static int wait_for_open(struct driver_ctx *ctx, const struct sessions *first, s
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "%zu transaction%s did not finish within %d ms (session %" PRIu64 "%s)",
 			               open, open == 1 ? "" : "s", drain_ms, example, open == 1 ? "" : " and others");
-		if ((rc = end_all(ctx, now, e)) != ERR_OK)
-			return rc;
+		TRY(end_all(ctx, now, e));
 	}
 }
 
 int sessions_drain(struct driver_ctx *ctx, int drain_ms, struct err *e)
 {
-	struct sessions first = {0}, now = {0};
+	AUTO(sessions_done) struct sessions first = {}, now = {};
 	bool has_open = false;
-	int rc = list_clients(ctx, &first, e);
 
+	TRY(list_clients(ctx, &first, e));
 	for (size_t i = 0; i < first.count; i++)
 		has_open = has_open || first.all[i].began[0] != '\0';
-	if (rc == ERR_OK && has_open) {
-		if (ctx->driver->refuse_sessions != NULL)
-			ctx->driver->refuse_sessions(ctx);
-		rc = wait_for_open(ctx, &first, &now, drain_ms, e);
-	}
-	free(first.all);
-	free(now.all);
-	return rc;
+	if (!has_open)
+		return ERR_OK;
+	if (ctx->driver->refuse_sessions != NULL)
+		ctx->driver->refuse_sessions(ctx);
+	return wait_for_open(ctx, &first, &now, drain_ms, e);
+}
+
+static int end_if_replica(struct driver_ctx *ctx, struct err *e)
+{
+	AUTO(sessions_done) struct sessions list = {};
+
+	TRY(ctx->driver->list_sessions(ctx, &list, e));
+
+	/* Checked after the listing, so that no session in the list can have connected to a primary. */
+	if (list.count == 0 || !driver_is_fenced(ctx->driver, ctx->inst))
+		return ERR_OK;
+	log_info(ctx->obj, "ending %zu sessions on the replica", list.count);
+	return end_all(ctx, &list, e);
 }
 
 void sessions_end_readers(struct driver_ctx *ctx)
 {
-	struct sessions list = {0};
 	struct err e = ERR_INIT;
-	int rc;
 
 	if (ctx->server_pid == 0 || ctx->driver->list_sessions == NULL)
 		return;
-	rc = ctx->driver->list_sessions(ctx, &list, &e);
-	/* Checked after the listing, so that no session in the list can have connected to a primary. */
-	if (rc == ERR_OK && list.count > 0 && driver_is_fenced(ctx->driver, ctx->inst)) {
-		log_info(ctx->obj, "ending %zu sessions on the replica", list.count);
-		rc = end_all(ctx, &list, &e);
-	}
-	if (rc != ERR_OK)
+	if (end_if_replica(ctx, &e) != ERR_OK)
 		log_warn(ctx->obj, "could not end the sessions on the replica: %s", e.text);
-	free(list.all);
 }

@@ -3,6 +3,7 @@
 #include "core/base/fs_space.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/space.h"
 #include "drivers/host/tree.h"
@@ -53,15 +54,21 @@ char *set_aside_preferred_dir(const struct config_instance *inst, char *buf)
 	return buf;
 }
 
+static int make_writable_dir(const char *dir, struct err *e)
+{
+	TRY(file_make_dirs(dir, 0700, e));
+	if (access(dir, W_OK) != 0)
+		return err_sys(e, errno, "write to \"%s\"", dir);
+	return ERR_OK;
+}
+
 static int make_root(const struct driver_ctx *ctx, char *root, struct err *e)
 {
-	int rc = file_make_dirs(set_aside_preferred_dir(ctx->inst, root), 0700, e);
-
-	if (rc == ERR_OK && access(root, W_OK) != 0)
-		rc = err_sys(e, errno, "write to \"%s\"", root);
-	if (rc != ERR_OK && ctx->inst->set_aside_dir == NULL)
-		rc = file_make_dirs(driver_path(ctx, "set-aside", root), 0700, e);
-	return rc == ERR_OK ? rc : err_wrap(e, "set_aside_dir");
+	if (make_writable_dir(set_aside_preferred_dir(ctx->inst, root), e) == ERR_OK)
+		return ERR_OK;
+	if (ctx->inst->set_aside_dir == NULL && file_make_dirs(driver_path(ctx, "set-aside", root), 0700, e) == ERR_OK)
+		return ERR_OK;
+	return err_wrap(e, "set_aside_dir");
 }
 
 /* Several instances may share a directory, so names carry the group. Returns buf. */
@@ -89,20 +96,20 @@ static uint64_t bytes_on_data_disk(const struct driver_ctx *ctx, const char *roo
 {
 	char path[DRIVER_PATH_SIZE + NAME_MAX + 2];
 	const struct tree entry = {path, NULL};
-	const struct dirent *d;
 	struct stat here, data;
 	uint64_t total = 0, bytes;
-	DIR *dir;
 
-	if (stat(root, &here) != 0 || stat(ctx->inst->data_dir, &data) != 0 || here.st_dev != data.st_dev ||
-	    (dir = opendir(root)) == NULL)
+	if (stat(root, &here) != 0 || stat(ctx->inst->data_dir, &data) != 0 || here.st_dev != data.st_dev)
 		return 0;
-	while ((d = readdir(dir)) != NULL) {
+
+	AUTO(closedir_local) DIR *dir = opendir(root);
+	if (dir == NULL)
+		return 0;
+	for (const struct dirent *d; (d = readdir(dir)) != NULL;) {
 		snprintf(path, sizeof path, "%s/%s", root, d->d_name);
 		if (is_own_entry(ctx, d->d_name) && tree_measure(&entry, NULL, &bytes, NULL) == ERR_OK)
 			total += bytes;
 	}
-	closedir(dir);
 	return total;
 }
 
@@ -142,9 +149,9 @@ int set_aside_give_up(int rc, struct err *e)
 static int prepare_root(const struct driver_ctx *ctx, char *root, struct err *e)
 {
 	char partial[PATH_MAX];
-	int rc = make_root(ctx, root, e);
 
-	return rc == ERR_OK ? file_remove_tree(work_path(ctx, root, "partial", partial, sizeof partial), true, e) : rc;
+	TRY(make_root(ctx, root, e));
+	return file_remove_tree(work_path(ctx, root, "partial", partial, sizeof partial), true, e);
 }
 
 static void name_entry(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *kind, struct set_aside *s)
@@ -169,10 +176,9 @@ int set_aside_begin(const struct driver_ctx *ctx, const struct dbd_msg *order, c
                     struct set_aside *ret, struct err *e)
 {
 	char root[DRIVER_PATH_SIZE];
-	int rc;
 
-	if ((rc = prepare_root(ctx, root, e)) != ERR_OK || (rc = check_space(ctx, root, bytes, e)) != ERR_OK)
-		return rc;
+	TRY(prepare_root(ctx, root, e));
+	TRY(check_space(ctx, root, bytes, e));
 	name_entry(ctx, order, kind, ret);
 	return file_make_dirs(work_path(ctx, root, "partial", ret->dir, sizeof ret->dir), 0700, e);
 }
@@ -189,8 +195,7 @@ int set_aside_copy(const struct set_aside *s, const char *path, struct err *e)
 static int write_info(const struct driver_ctx *ctx, const struct set_aside *s, const char *what, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	snprintf(path, sizeof path, "%s/" INFO_FILE, s->dir);
 	buf_printf(&text, INFO_START "%s\nGroup: %s\nNode: %s\nEngine: %s\nData directory: %s", what, ctx->inst->group,
@@ -202,40 +207,38 @@ static int write_info(const struct driver_ctx *ctx, const struct set_aside *s, c
 		                           "then delete this directory.\n");
 	buf_puts(&text, "See the runbook \"Retrieving set-aside data\" (runbooks/set-aside.md).\n"
 	                "To keep this directory without an alert, create a file named " KEEP_FILE " in it.\n");
-	rc = file_write(path, text.data, text.len, e);
-	buf_done(&text);
-	return rc;
+	return file_write(path, text.data, text.len, e);
 }
 
-int set_aside_commit(const struct driver_ctx *ctx, const struct set_aside *s, const char *what, struct err *e)
+int set_aside_commit(const struct driver_ctx *ctx, struct set_aside *s, const char *what, struct err *e)
 {
 	const struct tree entry = {s->dir, NULL};
 	char path[PATH_MAX];
 	size_t len = (size_t)snprintf(path, sizeof path, "%.*s/%s", (int)(strrchr(s->dir, '/') - s->dir), s->dir, s->name);
 	uint64_t bytes;
-	int rc;
 
-	if ((rc = write_info(ctx, s, what, e)) != ERR_OK || (rc = tree_measure(&entry, NULL, &bytes, e)) != ERR_OK ||
-	    (rc = tree_sync(&entry, e)) != ERR_OK)
-		return rc;
+	TRY(write_info(ctx, s, what, e));
+	TRY(tree_measure(&entry, NULL, &bytes, e));
+	TRY(tree_sync(&entry, e));
 	for (unsigned i = 2; file_exists(path); i++)
 		snprintf(path + len, sizeof path - len, "-%u", i);
 	if (rename(s->dir, path) != 0)
 		return err_sys(e, errno, "rename \"%s\"", s->dir);
-	rc = save_sync_parent(path, e);
-	if (rc == ERR_OK && !s->is_provisional)
+	s->dir[0] = '\0';
+	TRY(save_sync_parent(path, e));
+	if (!s->is_provisional)
 		driver_note(ctx, ERR_EXISTS, "set aside %" PRIu64 " MB in %s: %s", megabytes(bytes), path, what);
-	return rc;
+	return ERR_OK;
 }
 
 int set_aside_settle(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char root[DRIVER_PATH_SIZE];
 	struct set_aside s;
-	int rc = prepare_root(ctx, root, e);
 
-	if (rc != ERR_OK || !file_exists(work_path(ctx, root, PROVISIONAL, s.dir, sizeof s.dir)))
-		return rc;
+	TRY(prepare_root(ctx, root, e));
+	if (!file_exists(work_path(ctx, root, PROVISIONAL, s.dir, sizeof s.dir)))
+		return ERR_OK;
 	if (order == NULL)
 		return file_remove_tree(s.dir, true, e);
 	name_entry(ctx, order, "data", &s);
@@ -245,10 +248,8 @@ int set_aside_settle(const struct driver_ctx *ctx, const struct dbd_msg *order, 
 int set_aside_publish(const struct driver_ctx *ctx, uint64_t epoch, const char *purpose, const char *what, struct err *e)
 {
 	struct set_aside s;
-	int rc = set_aside_work_dir(ctx, purpose, s.dir, sizeof s.dir, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(set_aside_work_dir(ctx, purpose, s.dir, sizeof s.dir, e));
 	name_entry(ctx, &(struct dbd_msg){.epoch = epoch}, purpose, &s);
 	s.proof = "it has no data of the database";
 	return set_aside_commit(ctx, &s, what, e);
@@ -256,7 +257,8 @@ int set_aside_publish(const struct driver_ctx *ctx, uint64_t epoch, const char *
 
 void set_aside_abort(const struct set_aside *s)
 {
-	(void)!file_remove_tree(s->dir, true, NULL); /* set_aside_begin tries again and reports a failure */
+	if (s->dir[0] != '\0')
+		(void)file_remove_tree(s->dir, true, NULL); /* set_aside_begin tries again and reports a failure */
 }
 
 int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follow, struct err *e)
@@ -264,27 +266,24 @@ int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follo
 	const struct tree data = {ctx->inst->data_dir, follow};
 	char root[DRIVER_PATH_SIZE];
 	uint64_t bytes;
-	int rc;
 
-	if ((rc = prepare_root(ctx, root, e)) != ERR_OK || (rc = tree_measure(&data, root, &bytes, e)) != ERR_OK)
-		return rc;
+	TRY(prepare_root(ctx, root, e));
+	TRY(tree_measure(&data, root, &bytes, e));
 	return check_space(ctx, root, bytes, e);
 }
 
 static bool has_entry(const struct driver_ctx *ctx, const char *root, uint64_t epoch, const char *kind)
 {
 	char pattern[160];
-	const struct dirent *entry;
-	bool is_found = false;
-	DIR *dir = opendir(root);
+	AUTO(closedir_local) DIR *dir = opendir(root);
 
 	if (dir == NULL)
 		return false;
 	snprintf(pattern, sizeof pattern, "%s-????????T??????Z-epoch%" PRIu64 "-%s", ctx->inst->group, epoch, kind);
-	while (!is_found && (entry = readdir(dir)) != NULL)
-		is_found = fnmatch(pattern, entry->d_name, 0) == 0;
-	closedir(dir);
-	return is_found;
+	for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
+		if (fnmatch(pattern, entry->d_name, 0) == 0)
+			return true;
+	return false;
 }
 
 static int add_link(const struct tree_entry *entry, void *text, struct err *)
@@ -299,38 +298,36 @@ static int add_link(const struct tree_entry *entry, void *text, struct err *)
 static int record_links(const struct tree *data, const char *entry, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf text = {0};
-	int rc = tree_visit(data, &(struct tree_visitor){.visit = add_link, .arg = &text}, e);
+	AUTO(buf_done) struct buf text = {};
 
+	TRY(tree_visit(data, &(struct tree_visitor){.visit = add_link, .arg = &text}, e));
 	snprintf(path, sizeof path, "%s/" LINKS_FILE, entry);
-	if (rc == ERR_OK && text.len > 0)
-		rc = file_write(path, text.data, text.len, e);
-	buf_done(&text);
-	return rc;
+	if (text.len > 0)
+		TRY(file_write(path, text.data, text.len, e));
+	return ERR_OK;
 }
 
 bool set_aside_read_link(const char *copy, const char *relative, char *ret)
 {
 	char path[PATH_MAX], key[PATH_MAX];
-	const char *line = NULL;
-	struct buf text = {0};
-	bool is_found;
+	AUTO(buf_done) struct buf text = {};
 
 	snprintf(path, sizeof path, "%s/" LINKS_FILE, copy);
+	if (file_read_tail(path, LINKS_MAX, &text, NULL) != ERR_OK || text.len == 0)
+		return false;
+
 	snprintf(key, sizeof key, "\n%s -> ", relative);
-	if (file_read_tail(path, LINKS_MAX, &text, NULL) == ERR_OK && text.len > 0)
-		line = strstr(text.data, key);
-	is_found = line != NULL;
-	if (is_found)
-		snprintf(ret, PATH_MAX, "%.*s", (int)strcspn(line + strlen(key), "\n"), line + strlen(key));
-	buf_done(&text);
-	return is_found;
+	const char *line = strstr(text.data, key);
+	if (line == NULL)
+		return false;
+	snprintf(ret, PATH_MAX, "%.*s", (int)strcspn(line + strlen(key), "\n"), line + strlen(key));
+	return true;
 }
 
 static void list_data_in(const struct driver_ctx *ctx, const char *root, uint64_t epoch, struct buf *ret)
 {
 	const struct dirent *d;
-	DIR *dir = opendir(root);
+	AUTO(closedir_local) DIR *dir = opendir(root);
 
 	if (dir == NULL)
 		return;
@@ -340,7 +337,6 @@ static void list_data_in(const struct driver_ctx *ctx, const char *root, uint64_
 		if (at != NULL && strtoull(at + strlen("-epoch"), &at, 10) > epoch && fnmatch("-data*", at, 0) == 0)
 			buf_printf(ret, "%s/%s%c", root, d->d_name, '\0');
 	}
-	closedir(dir);
 }
 
 void set_aside_list_data(const struct driver_ctx *ctx, uint64_t epoch, struct buf *ret)
@@ -354,13 +350,10 @@ void set_aside_list_data(const struct driver_ctx *ctx, uint64_t epoch, struct bu
 int set_aside_copy_data(const char *from, const char *const *follow, const char *to, struct err *e)
 {
 	const struct tree data = {from, follow};
-	int rc = file_make_dirs(to, 0700, e);
 
-	if (rc == ERR_OK)
-		rc = tree_copy(&data, to, e);
-	if (rc == ERR_OK)
-		rc = record_links(&data, to, e);
-	return rc;
+	TRY(file_make_dirs(to, 0700, e));
+	TRY(tree_copy(&data, to, e));
+	return record_links(&data, to, e);
 }
 
 int set_aside_strip(const char *copy, struct err *e)
@@ -380,114 +373,97 @@ int set_aside_before_rewind(const struct driver_ctx *ctx, const struct dbd_msg *
 {
 	const struct tree data = {ctx->inst->data_dir, follow};
 	char root[DRIVER_PATH_SIZE];
-	struct set_aside s;
 	uint64_t bytes;
-	int rc;
 
 	if (order->mode != DBD_REJOIN_KEEP)
 		return ERR_OK;
-	rc = make_root(ctx, root, e);
-	if (rc != ERR_OK || has_entry(ctx, root, order->epoch, "data"))
-		return rc;
-	if ((rc = tree_measure(&data, NULL, &bytes, e)) != ERR_OK ||
-	    (rc = set_aside_begin(ctx, order, "data", bytes, &s, e)) != ERR_OK)
-		return rc;
-	if ((rc = set_aside_copy_data(data.root, follow, s.dir, e)) != ERR_OK ||
-	    (rc = set_aside_commit(ctx, &s, "the data directory from before an unfit replica took over", e)) != ERR_OK)
-		set_aside_abort(&s);
-	return rc;
+	TRY(make_root(ctx, root, e));
+	if (has_entry(ctx, root, order->epoch, "data"))
+		return ERR_OK;
+	TRY(tree_measure(&data, NULL, &bytes, e));
+
+	AUTO(set_aside_abort) struct set_aside s = {};
+	TRY(set_aside_begin(ctx, order, "data", bytes, &s, e));
+	TRY(set_aside_copy_data(data.root, follow, s.dir, e));
+	return set_aside_commit(ctx, &s, "the data directory from before an unfit replica took over", e);
 }
 
 int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *follow, struct err *e)
 {
 	const struct tree data = {ctx->inst->data_dir, follow};
-	struct set_aside s;
-	int rc;
+	AUTO(set_aside_abort) struct set_aside s = {};
 
-	if ((rc = set_aside_check_space(ctx, follow, e)) != ERR_OK ||
-	    (rc = set_aside_begin(ctx, order, "data", 0, &s, e)) != ERR_OK)
-		return rc;
-	if ((rc = tree_link(&data, s.dir, e)) != ERR_OK || (rc = record_links(&data, s.dir, e)) != ERR_OK ||
-	    (rc = set_aside_commit(ctx, &s, "the old data directory", e)) != ERR_OK)
-		set_aside_abort(&s);
-	return rc;
+	TRY(set_aside_check_space(ctx, follow, e));
+	TRY(set_aside_begin(ctx, order, "data", 0, &s, e));
+	TRY(tree_link(&data, s.dir, e));
+	TRY(record_links(&data, s.dir, e));
+	return set_aside_commit(ctx, &s, "the old data directory", e);
 }
 
 static int add_file(const struct driver_ctx *ctx, const char *target, const char *dir, const char *relative, bool may_link,
                     struct err *e)
 {
-	char from[PATH_MAX], to[PATH_MAX], *slash;
+	char from[PATH_MAX], to[PATH_MAX];
 	struct stat st;
-	int rc;
 
 	snprintf(from, sizeof from, "%s/%s", dir, relative);
 	snprintf(to, sizeof to, "%s/%s", target, relative);
-	slash = strrchr(to, '/');
+	char *slash = strrchr(to, '/');
 	*slash = '\0';
-	rc = file_make_dirs(to, 0700, e);
+	TRY(file_make_dirs(to, 0700, e));
 	*slash = '/';
-	if (rc != ERR_OK || (may_link && linkat(AT_FDCWD, from, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0))
-		return rc;
+	if (may_link && linkat(AT_FDCWD, from, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0)
+		return ERR_OK;
 	if (stat(from, &st) != 0)
 		return err_sys(e, errno, "stat \"%s\"", from);
-	rc = check_space(ctx, target, (uint64_t)st.st_size, e);
-	return rc == ERR_OK ? file_copy(from, to, e) : rc;
+	TRY(check_space(ctx, target, (uint64_t)st.st_size, e));
+	return file_copy(from, to, e);
 }
 
 int set_aside_link(const struct driver_ctx *ctx, const char *from, const char *to, const char *relative, struct err *e)
 {
 	char path[PATH_MAX];
-	int rc = add_file(ctx, to, from, relative, true, e);
 
+	TRY(add_file(ctx, to, from, relative, true, e));
 	snprintf(path, sizeof path, "%s/%s", to, relative);
-	if (rc == ERR_OK)
-		rc = file_sync(path, e);
-	if (rc == ERR_OK)
-		rc = save_sync_parent(path, e);
-	return rc;
+	TRY(file_sync(path, e));
+	return save_sync_parent(path, e);
 }
 
 static int add_files(const struct driver_ctx *ctx, const struct set_aside *s, const char *dir, const struct buf *list,
                      bool may_link, struct err *e)
 {
-	int rc = ERR_OK;
-
-	for (size_t at = 0; rc == ERR_OK && at < list->len; at += strlen(list->data + at) + 1)
-		rc = add_file(ctx, s->dir, dir, list->data + at, may_link, e);
-	return rc;
+	for (size_t at = 0; at < list->len; at += strlen(list->data + at) + 1)
+		TRY(add_file(ctx, s->dir, dir, list->data + at, may_link, e));
+	return ERR_OK;
 }
 
 int set_aside_files(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir,
                     const struct set_aside_files *files, struct err *e)
 {
 	const char *first = files->removed.len > 0 ? files->removed.data : files->changed.data;
-	struct set_aside s;
+	AUTO(set_aside_abort) struct set_aside s = {};
 	char what[160];
-	int rc;
 
 	if (first == NULL)
 		return ERR_OK;
-	rc = set_aside_begin(ctx, order, "files", 0, &s, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(set_aside_begin(ctx, order, "files", 0, &s, e));
+	TRY(add_files(ctx, &s, dir, &files->removed, true, e));
+	TRY(add_files(ctx, &s, dir, &files->changed, false, e));
+
 	/* The order's mode says nothing of files that the peer has lost. */
 	s.proof = files->are_unused ? "the primary no longer uses these files" : NULL;
 	snprintf(what, sizeof what, "files that %s lacks, such as %.80s", order->peer_node, first);
-	if ((rc = add_files(ctx, &s, dir, &files->removed, true, e)) != ERR_OK ||
-	    (rc = add_files(ctx, &s, dir, &files->changed, false, e)) != ERR_OK ||
-	    (rc = set_aside_commit(ctx, &s, what, e)) != ERR_OK)
-		set_aside_abort(&s);
-	return rc;
+	return set_aside_commit(ctx, &s, what, e);
 }
 
 int set_aside_work_dir(const struct driver_ctx *ctx, const char *purpose, char *buf, size_t size, struct err *e)
 {
 	char root[DRIVER_PATH_SIZE];
-	int rc = make_root(ctx, root, e);
 
-	if (rc == ERR_OK)
-		work_path(ctx, root, purpose, buf, size);
-	return rc;
+	TRY(make_root(ctx, root, e));
+	work_path(ctx, root, purpose, buf, size);
+	return ERR_OK;
 }
 
 /* Seconds since the entry's file was written; -1 if it does not exist. */
@@ -518,43 +494,38 @@ static int skip_gap(const char *entry, time_t now, struct err *e)
 	static const char *const files[] = {INFO_FILE, EXPIRING_FILE};
 	char path[PATH_MAX];
 	struct stat st;
-	time_t gap_s;
-	int rc = ERR_OK;
 
 	if (stat(entry, &st) != 0)
 		return err_sys(e, errno, "stat \"%s\"", entry);
-	gap_s = now - st.st_mtime;
+	time_t gap_s = now - st.st_mtime;
 	if (gap_s > -SEEN_S && gap_s < SEEN_S)
 		return ERR_OK;
-	for (size_t i = 0; rc == ERR_OK && i < countof(files); i++) {
+	for (size_t i = 0; i < countof(files); i++) {
 		snprintf(path, sizeof path, "%s/%s", entry, files[i]);
 		if (stat(path, &st) == 0 && (gap_s > GAP_S || st.st_mtime > now))
-			rc = set_time(path, MIN(st.st_mtime + gap_s, now), e);
+			TRY(set_time(path, MIN(st.st_mtime + gap_s, now), e));
 	}
-	return rc == ERR_OK ? set_time(entry, now, e) : rc;
+	return set_time(entry, now, e);
 }
 
 /* Promise 4. Releases up to 0.5 recorded no reason, and only two of their descriptions prove one. */
 static bool may_expire(const char *entry)
 {
 	char path[PATH_MAX];
-	struct buf text = {0};
-	bool is_proven = false;
+	AUTO(buf_done) struct buf text = {};
 
 	snprintf(path, sizeof path, "%s/" INFO_FILE, entry);
-	if (file_read_tail(path, INFO_MAX, &text, NULL) == ERR_OK && text.len > 0 && strstr(text.data, INFO_STAYS) == NULL)
-		is_proven = strstr(text.data, INFO_EXPIRES) != NULL ||
-		            strstr(text.data, INFO_START "0 commits, ") == text.data ||
-		            strstr(text.data, INFO_START "the server's logs\n") == text.data;
-	buf_done(&text);
-	return is_proven;
+	if (file_read_tail(path, INFO_MAX, &text, NULL) != ERR_OK || text.len == 0 || strstr(text.data, INFO_STAYS) != NULL)
+		return false;
+	return strstr(text.data, INFO_EXPIRES) != NULL || strstr(text.data, INFO_START "0 commits, ") == text.data ||
+	       strstr(text.data, INFO_START "the server's logs\n") == text.data;
 }
 
 /* ret_oldest is replaced by an entry whose name is earlier. */
 static unsigned count_kept_in(const struct driver_ctx *ctx, const char *root, char ret_oldest[PATH_MAX])
 {
 	char entry[DRIVER_PATH_SIZE + NAME_MAX + 2];
-	DIR *dir = opendir(root);
+	AUTO(closedir_local) DIR *dir = opendir(root);
 	const struct dirent *d;
 	unsigned count = 0;
 
@@ -570,7 +541,6 @@ static unsigned count_kept_in(const struct driver_ctx *ctx, const char *root, ch
 		if (ret_oldest[0] == '\0' || strcmp(entry, ret_oldest) < 0)
 			str_copy(ret_oldest, PATH_MAX, entry);
 	}
-	closedir(dir);
 	return count;
 }
 
@@ -594,27 +564,21 @@ static int expire_entry(const struct driver_ctx *ctx, const char *entry, const c
 {
 	int64_t days = ctx->inst->set_aside_days != NULL ? *ctx->inst->set_aside_days : CONFIG_SET_ASIDE_DAYS;
 	time_t now = time(NULL);
-	int64_t announced_s;
 	char mark[PATH_MAX];
-	int rc;
 
 	snprintf(mark, sizeof mark, "%s/" EXPIRING_FILE, entry);
 	if (age_of(entry, INFO_FILE, now) < 0)
 		return ERR_OK;
 	if (days == 0 || age_of(entry, KEEP_FILE, now) >= 0 || !may_expire(entry))
 		return file_remove(mark, e);
-	rc = skip_gap(entry, now, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(skip_gap(entry, now, e));
 	if (age_of(entry, INFO_FILE, now) < (days - 1) * DAY_S)
 		return file_remove(mark, e);
-	announced_s = age_of(entry, EXPIRING_FILE, now);
+	int64_t announced_s = age_of(entry, EXPIRING_FILE, now);
 	if (announced_s < 0) {
-		rc = file_write(mark, "", 0, e);
-		if (rc == ERR_OK)
-			driver_note(ctx, ERR_EXISTS, "set-aside data expires in 24 hours; to keep it, create %s/" KEEP_FILE,
-			            entry);
-		return rc;
+		TRY(file_write(mark, "", 0, e));
+		driver_note(ctx, ERR_EXISTS, "set-aside data expires in 24 hours; to keep it, create %s/" KEEP_FILE, entry);
+		return ERR_OK;
 	}
 	if (announced_s < DAY_S || file_exists(trash))
 		return ERR_OK;
@@ -640,26 +604,24 @@ void set_aside_describe_usage(const struct driver_ctx *ctx, char *buf, size_t si
 static int expire_in(const struct driver_ctx *ctx, const char *root, struct err *e)
 {
 	char entry[DRIVER_PATH_SIZE + NAME_MAX + 2], trash[PATH_MAX];
-	DIR *dir = opendir(root);
+	AUTO(closedir_local) DIR *dir = opendir(root);
 	const struct dirent *d;
-	int rc = ERR_OK;
 
 	if (dir == NULL)
 		return ERR_OK;
 	work_path(ctx, root, "expired", trash, sizeof trash);
-	while (rc == ERR_OK && (d = readdir(dir)) != NULL) {
+	while ((d = readdir(dir)) != NULL) {
 		snprintf(entry, sizeof entry, "%s/%s", root, d->d_name);
 		if (is_own_entry(ctx, d->d_name))
-			rc = expire_entry(ctx, entry, trash, e);
+			TRY(expire_entry(ctx, entry, trash, e));
 	}
-	closedir(dir);
-	return rc == ERR_OK ? file_remove_some(trash, e) : rc;
+	return file_remove_some(trash, e);
 }
 
 int set_aside_expire(const struct driver_ctx *ctx, struct err *e)
 {
 	char root[DRIVER_PATH_SIZE];
-	int rc = expire_in(ctx, set_aside_preferred_dir(ctx->inst, root), e);
 
-	return rc == ERR_OK ? expire_in(ctx, driver_path(ctx, "set-aside", root), e) : rc;
+	TRY(expire_in(ctx, set_aside_preferred_dir(ctx->inst, root), e));
+	return expire_in(ctx, driver_path(ctx, "set-aside", root), e);
 }

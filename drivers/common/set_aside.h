@@ -33,13 +33,15 @@ char *set_aside_preferred_dir(const struct config_instance *inst, char *buf);
 /* Copy the file at path into the entry under its base name. */
 [[nodiscard]] int set_aside_copy(const struct set_aside *s, const char *path, struct err *e);
 
-/* Flush the entry, give it its final name and record the event. what: a short noun phrase, "WAL from 0/3000148". */
-[[nodiscard]] int set_aside_commit(const struct driver_ctx *ctx, const struct set_aside *s, const char *what, struct err *e);
+/* Flush the entry, give it its final name and record the event. what: a short noun phrase, "WAL from 0/3000148". Clears s->dir
+ * once the entry has that name. */
+[[nodiscard]] int set_aside_commit(const struct driver_ctx *ctx, struct set_aside *s, const char *what, struct err *e);
 
 /* Publish the provisional entry of a DBD_INSTALL if there is one, or with order NULL remove it. */
 [[nodiscard]] int set_aside_settle(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 
-/* Remove an entry that turned out to be unnecessary or could not be filled. */
+/* Remove an entry that turned out to be unnecessary or could not be filled. Does nothing to one that is zeroed or committed, so
+ * it can be named in AUTO. */
 void set_aside_abort(const struct set_aside *s);
 
 /* A complete entry with the stopped server's whole data directory, which stays as it is. Files on the same file system become

@@ -1,6 +1,7 @@
 #include "drivers/common/standalone.h"
 
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 
 #include <errno.h>
@@ -24,16 +25,13 @@ int standalone_write(const struct driver_ctx *ctx, const char *name, const char 
 
 int standalone_keep_certificate(const struct driver_ctx *ctx, const char *path, char *ret, struct err *e)
 {
-	struct buf pem = {0};
-	int rc = file_read_tail(path, PEM_MAX, &pem, e);
+	AUTO(buf_done) struct buf pem = {};
 
+	TRY(file_read_tail(path, PEM_MAX, &pem, e));
 	snprintf(ret, DRIVER_PATH_SIZE, "%s/" CERTIFICATE, ctx->inst->data_dir);
-	if (rc == ERR_OK)
-		rc = save_file(ret, pem.data, pem.len, 0600, e);
-	if (rc == ERR_OK)
-		printf("The server keeps its TLS certificate in %s. It is no longer renewed: replace it with your own.\n", ret);
-	buf_done(&pem);
-	return rc;
+	TRY(save_file(ret, pem.data, pem.len, 0600, e));
+	printf("The server keeps its TLS certificate in %s. It is no longer renewed: replace it with your own.\n", ret);
+	return ERR_OK;
 }
 
 /* Not by a pattern: the logs and tablespaces of a user may be called mha.* too. */
@@ -44,16 +42,15 @@ int standalone_remove_markers(const struct driver_ctx *ctx, struct err *e)
 	                                    "purged",      "reset",       "seed",         "starting", "unchecked",
 	                                    "examined",    "group-files", "other-values", "persisted"};
 	char path[DRIVER_PATH_SIZE];
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < countof(names); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		snprintf(path, sizeof path, "%s/mha.%s", ctx->inst->data_dir, names[i]);
-		rc = file_remove(path, e);
+		TRY(file_remove(path, e));
 	}
-	if (rc != ERR_OK || ctx->driver->log_dir == NULL)
-		return rc;
+	if (ctx->driver->log_dir == NULL)
+		return ERR_OK;
 	snprintf(path, sizeof path, "%s/%s/mha.disk", ctx->inst->data_dir, ctx->driver->log_dir);
 	if (file_exists(path))
-		rc = file_remove(path, e);
-	return rc;
+		TRY(file_remove(path, e));
+	return ERR_OK;
 }

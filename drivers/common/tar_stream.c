@@ -1,6 +1,7 @@
 #include "drivers/common/tar_stream.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -53,16 +54,13 @@ int tar_stream_read(struct tar_stream *s, void *data, size_t len, struct err *e)
 static int read_header(struct tar_stream *s, struct header *h, struct err *e)
 {
 	char chunk[CHUNK_BYTES];
-	int rc = ERR_OK;
 
 	s->left += (BLOCK_BYTES - s->bytes % BLOCK_BYTES) % BLOCK_BYTES;
 	s->bytes = 0;
-	while (rc == ERR_OK && s->left > 0)
-		rc = tar_stream_read(s, chunk, MIN(s->left, sizeof chunk), e);
-	if (rc == ERR_OK && !s->has_ended)
-		rc = read_exactly(s->fd, h, sizeof *h, e);
-	if (rc != ERR_OK)
-		return rc;
+	while (s->left > 0)
+		TRY(tar_stream_read(s, chunk, MIN(s->left, sizeof chunk), e));
+	if (!s->has_ended)
+		TRY(read_exactly(s->fd, h, sizeof *h, e));
 	s->has_ended |= h->name[0] == '\0' && h->magic[0] == '\0';
 	if (s->has_ended)
 		return err_set(e, ERR_NOTFOUND, "the archive has no more files");
@@ -77,10 +75,10 @@ static int read_extension(struct tar_stream *s, struct extension *x, struct err 
 {
 	char text[CHUNK_BYTES], *key;
 	size_t size = MIN(s->left, sizeof text - 1), len;
-	int rc = tar_stream_read(s, text, size, e);
 
+	TRY(tar_stream_read(s, text, size, e));
 	text[size] = '\0';
-	for (size_t at = 0; rc == ERR_OK && at < size; at += len) {
+	for (size_t at = 0; at < size; at += len) {
 		len = strtoul(text + at, &key, 10);
 		if (len == 0 || len > size - at)
 			return err_set(e, ERR_PROTOCOL, "the archive has an invalid extended header");
@@ -90,21 +88,18 @@ static int read_extension(struct tar_stream *s, struct extension *x, struct err 
 		else if (strncmp(key, " size=", strlen(" size=")) == 0)
 			x->bytes = strtoull(key + strlen(" size="), NULL, 10);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 static int read_entry(struct tar_stream *s, struct header *h, struct err *e)
 {
 	struct extension x = {0};
-	int rc = read_header(s, h, e);
 
-	if (rc == ERR_OK && h->type == TYPE_PAX) {
-		rc = read_extension(s, &x, e);
-		if (rc == ERR_OK)
-			rc = read_header(s, h, e);
+	TRY(read_header(s, h, e));
+	if (h->type == TYPE_PAX) {
+		TRY(read_extension(s, &x, e));
+		TRY(read_header(s, h, e));
 	}
-	if (rc != ERR_OK)
-		return rc;
 	if (x.bytes != 0)
 		s->bytes = s->left = x.bytes;
 	if (x.name[0] == '\0')
@@ -117,12 +112,8 @@ int tar_stream_next(struct tar_stream *s, struct err *e)
 {
 	struct header h = {0};
 
-	while (h.type != TYPE_FILE) {
-		int rc = read_entry(s, &h, e);
-
-		if (rc != ERR_OK)
-			return rc;
-	}
+	while (h.type != TYPE_FILE)
+		TRY(read_entry(s, &h, e));
 	s->total_bytes += s->bytes;
 	return ERR_OK;
 }
@@ -130,22 +121,21 @@ int tar_stream_next(struct tar_stream *s, struct err *e)
 int tar_stream_save(struct tar_stream *s, const char *path, struct err *e)
 {
 	char chunk[CHUNK_BYTES];
-	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), rc = ERR_OK;
+	AUTO(close_local) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
 	if (fd < 0)
 		return err_sys(e, errno, "could not create \"%s\"", path);
 	if (ftruncate(fd, (off_t)s->left) != 0)
-		rc = err_sys(e, errno, "could not resize \"%s\"", path);
-	for (off_t at = 0; rc == ERR_OK && s->left > 0; at += CHUNK_BYTES) {
+		return err_sys(e, errno, "could not resize \"%s\"", path);
+	for (off_t at = 0; s->left > 0; at += CHUNK_BYTES) {
 		size_t len = MIN(s->left, sizeof chunk);
 
-		rc = tar_stream_read(s, chunk, len, e);
-		if (rc != ERR_OK || (chunk[0] == 0 && memcmp(chunk, chunk + 1, len - 1) == 0))
+		TRY(tar_stream_read(s, chunk, len, e));
+		if (chunk[0] == 0 && memcmp(chunk, chunk + 1, len - 1) == 0)
 			continue;
 		errno = ENOSPC; /* the cause of a short write */
 		if (pwrite(fd, chunk, len, at) != (ssize_t)len)
-			rc = err_sys(e, errno, "could not write \"%s\"", path);
+			return err_sys(e, errno, "could not write \"%s\"", path);
 	}
-	close(fd);
-	return rc;
+	return ERR_OK;
 }

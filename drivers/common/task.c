@@ -1,5 +1,6 @@
 #include "drivers/common/task.h"
 
+#include "core/base/try.h"
 #include "core/ipc/seqsock.h"
 #include "core/ipc/task_msg.h"
 #include "drivers/common/work_msg.h"
@@ -12,7 +13,7 @@
 void task_send(const char *to, json_t *message)
 {
 	struct pollfd p = {WORK_FD, POLLOUT, 0};
-	struct buf packets = {0};
+	AUTO(buf_done) struct buf packets = {};
 
 	if (to != NULL)
 		json_object_set_new(message, "to", json_string(to));
@@ -25,18 +26,16 @@ void task_send(const char *to, json_t *message)
 			break;
 		}
 	}
-	buf_done(&packets);
 }
 
 json_t *task_receive(void)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	json_t *message = NULL;
 	struct task_msg m;
 
 	while (seq_recv(WORK_FD, &m, sizeof m, NULL) == ERR_OK && !task_msg_join(&text, &m, &message))
 		(void)task_poll(WORK_FD, -1);
-	buf_done(&text);
 	return message;
 }
 

@@ -1,5 +1,6 @@
 #include "drivers/host/clients.h"
 
+#include "core/base/try.h"
 #include "core/os/tcp_list.h"
 
 #include <arpa/inet.h>
@@ -64,13 +65,12 @@ static void add_connection(void *arg, const struct inet_diag_msg *m, const struc
 int clients_read(uint16_t port, struct clients *ret, struct err *e)
 {
 	struct reading r = {.clients = ret, .port = port};
-	int rc;
 
-	*ret = (struct clients){0};
-	rc = tcp_list(1U << TCP_ESTABLISHED | 1U << TCP_LISTEN, true, add_connection, &r, e);
-	if (rc == ERR_OK && !r.has_listener) /* as in a sandbox that lists no sockets */
+	*ret = (struct clients){};
+	TRY(tcp_list(1U << TCP_ESTABLISHED | 1U << TCP_LISTEN, true, add_connection, &r, e));
+	if (!r.has_listener) /* as in a sandbox that lists no sockets */
 		return err_set(e, ERR_NOTFOUND, "the kernel's list of sockets lacks the server's port %u", port);
-	return rc;
+	return ERR_OK;
 }
 
 void clients_done(struct clients *c)

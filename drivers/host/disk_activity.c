@@ -1,5 +1,7 @@
 #include "drivers/host/disk_activity.h"
 
+#include "core/base/try.h"
+
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
@@ -23,7 +25,7 @@ struct disk_devices disk_activity_find(const char *dir)
 	char fsid[UUID_STR_LEN];
 	struct statfs fs;
 	struct stat st;
-	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd < 0)
 		return found;
@@ -33,7 +35,6 @@ struct disk_devices disk_activity_find(const char *dir)
 	} else if (fstat(fd, &st) == 0) {
 		snprintf(found.pattern, sizeof found.pattern, "/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev));
 	}
-	close(fd);
 	return found;
 }
 
@@ -42,16 +43,14 @@ static uint64_t read_field(const char *device, const char *file, int index)
 {
 	char path[PATH_MAX], text[256], *at = text;
 	uint64_t value = 0;
-	FILE *f;
 
 	snprintf(path, sizeof path, "%s/%s", device, file);
-	f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
 	if (f == nullptr)
 		return 0;
 	if (fgets(text, sizeof text, f) != nullptr)
 		for (int i = 0; i <= index; i++)
 			value = strtoull(at, &at, 10);
-	fclose(f);
 	return value;
 }
 
@@ -59,7 +58,7 @@ bool disk_activity_shows_stall(struct disk_activity *last, const struct disk_dev
 {
 	bool is_same = strcmp(last->devices.pattern, devices->pattern) == 0;
 	bool has_counters = false, has_advanced = false, has_stuck_device = false;
-	glob_t found = {0};
+	AUTO(globfree) glob_t found = {};
 
 	last->devices = *devices;
 	(void)glob(devices->pattern, 0, nullptr, &found);
@@ -80,6 +79,5 @@ bool disk_activity_shows_stall(struct disk_activity *last, const struct disk_dev
 		else if (has_queued_writes)
 			has_stuck_device = true;
 	}
-	globfree(&found);
 	return has_counters && (!is_same || !has_advanced || has_stuck_device);
 }

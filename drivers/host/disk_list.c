@@ -1,6 +1,7 @@
 #include "drivers/host/disk_list.h"
 
 #include "core/base/fs_space.h"
+#include "core/base/try.h"
 
 #include <glob.h>
 #include <libgen.h>
@@ -18,13 +19,12 @@ void disk_list_add(struct buf *dirs, const char *dir)
 void disk_list_add_matches(struct buf *dirs, const char *dir, const char *pattern)
 {
 	char path[PATH_MAX];
-	glob_t found = {0};
+	AUTO(globfree) glob_t found = {};
 
 	snprintf(path, sizeof path, "%s/%s", dir, pattern);
 	if (glob(path, GLOB_BRACE, NULL, &found) == 0)
 		for (size_t i = 0; i < found.gl_pathc; i++)
 			disk_list_add(dirs, found.gl_pathv[i]);
-	globfree(&found);
 }
 
 /* The topmost directory on the same device. */
@@ -32,7 +32,6 @@ static void name_disk(const char *dir, dev_t device, struct disk_space *ret)
 {
 	char path[PATH_MAX], parent[PATH_MAX];
 	const char *name = path;
-	char *text;
 	struct stat st;
 
 	if (realpath(dir, path) == NULL)
@@ -48,9 +47,8 @@ static void name_disk(const char *dir, dev_t device, struct disk_space *ret)
 	}
 	if (strlen(path) >= sizeof ret->path)
 		name += strlen(path) - (sizeof ret->path - 1);
-	text = str_utf8(name);
+	AUTO(free_local) char *text = str_utf8(name);
 	STR_COPY(ret->path, text);
-	free(text);
 }
 
 static double free_share(const struct disk_space *d)

@@ -1,6 +1,7 @@
 #include "drivers/host/disk_work.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/host/procs.h"
 
 #include <fnmatch.h>
@@ -41,24 +42,21 @@ static struct disk_work take_sample(pid_t server, const char *names)
 {
 	char path[PATH_SIZE], child[16];
 	struct disk_work sum = {0};
-	glob_t threads;
-	FILE *children;
+	AUTO(globfree) glob_t threads = {};
 
 	snprintf(path, sizeof path, "/proc/%d/task/*", (int)server);
 	if (glob(path, GLOB_NOSORT, NULL, &threads) != 0)
 		return sum;
 	for (size_t i = 0; i < threads.gl_pathc; i++)
 		add_task(threads.gl_pathv[i], "comm", names, &sum);
-	globfree(&threads);
 	snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)server, (int)server);
-	children = fopen(path, "re");
+	AUTO(fclose_local) FILE *children = fopen(path, "re");
 	if (children == NULL)
 		return sum;
 	while (fscanf(children, "%15s", child) == 1) {
 		snprintf(path, sizeof path, "/proc/%s/task/%s", child, child);
 		add_task(path, "cmdline", names, &sum);
 	}
-	fclose(children);
 	return sum;
 }
 

@@ -3,6 +3,7 @@
 #include "core/base/log.h"
 #include "core/base/save.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -69,13 +70,11 @@ int file_write(const char *path, const void *data, size_t len, struct err *e)
 
 int file_update(const char *path, const char *text, bool *ret_changed, struct err *e)
 {
-	struct buf old = {0};
+	AUTO(buf_done) struct buf old = {};
 	size_t len = strlen(text);
-	bool is_same;
 
-	is_same = file_read_tail(path, len + 1, &old, NULL) == ERR_OK && old.len == len &&
-	          memcmp(old.data != NULL ? old.data : "", text, len) == 0;
-	buf_done(&old);
+	bool is_same = file_read_tail(path, len + 1, &old, NULL) == ERR_OK && old.len == len &&
+	               memcmp(old.data != NULL ? old.data : "", text, len) == 0;
 	if (ret_changed != NULL)
 		*ret_changed = !is_same;
 	return is_same ? save_confirm(path, e) : file_write(path, text, len, e);
@@ -91,17 +90,14 @@ bool file_exists(const char *path)
 
 bool file_is_empty_dir(const char *path)
 {
-	struct dirent *d;
-	bool is_empty = true;
-	DIR *dir = opendir(path);
+	AUTO(closedir_local) DIR *dir = opendir(path);
 
 	if (dir == NULL)
 		return errno == ENOENT;
-	while (is_empty && (d = file_next_entry(dir)) != NULL)
-		is_empty = strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0 || strcmp(d->d_name, "lost+found") == 0;
-	is_empty = is_empty && errno == 0;
-	closedir(dir);
-	return is_empty;
+	for (const struct dirent *d; (d = file_next_entry(dir)) != NULL;)
+		if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0 && strcmp(d->d_name, "lost+found") != 0)
+			return false;
+	return errno == 0;
 }
 
 int file_remove_some(const char *path, struct err *e)

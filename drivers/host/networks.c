@@ -1,6 +1,7 @@
 #include "drivers/host/networks.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -50,30 +51,23 @@ static bool has_only_guest_ports(int fd, const char *bridge)
 
 static bool is_internal_bridge(const char *interface)
 {
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	AUTO(close_local) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct ethtool_drvinfo info;
-	bool is_internal;
 
 	if (fd < 0)
 		return false;
-	is_internal = strcmp(driver_of(fd, interface, &info), "bridge") == 0 && has_only_guest_ports(fd, interface);
-	close(fd);
-	return is_internal;
+	return strcmp(driver_of(fd, interface, &info), "bridge") == 0 && has_only_guest_ports(fd, interface);
 }
 
 static bool is_forwarding(const struct network *n)
 {
 	char path[PATH_MAX];
-	bool is_on;
-	FILE *f;
 
 	snprintf(path, sizeof path, "/proc/sys/net/ipv%d/conf/%s/forwarding", n->own.family == AF_INET ? 4 : 6, n->interface);
-	f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
 	if (f == NULL)
 		return false;
-	is_on = fgetc(f) == '1';
-	fclose(f);
-	return is_on;
+	return fgetc(f) == '1';
 }
 
 static const unsigned char *bytes_of(const struct sockaddr *address, int family)

@@ -3,6 +3,7 @@
 #include "core/base/process.h"
 #include "core/base/process_stat.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -88,13 +89,9 @@ bool procs_is_server(pid_t pid, const char *real_dir, const char *program)
 
 size_t procs_read(const char *path, char *buf, size_t size)
 {
-	FILE *f = fopen(path, "re");
-	size_t len = 0;
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
+	size_t len = f != NULL ? fread(buf, 1, size - 1, f) : 0;
 
-	if (f != NULL) {
-		len = fread(buf, 1, size - 1, f);
-		fclose(f);
-	}
 	buf[len] = '\0';
 	return len;
 }
@@ -125,34 +122,32 @@ static pid_t next_pid(DIR *proc)
 
 pid_t procs_find_main(const char *real_dir, const char *program)
 {
-	pid_t pid, found = 0;
-	DIR *proc = opendir("/proc");
+	AUTO(closedir_local) DIR *proc = opendir("/proc");
 
 	if (proc == NULL)
 		return 0;
-	while (found == 0 && (pid = next_pid(proc)) > 0)
+	for (pid_t pid; (pid = next_pid(proc)) > 0;)
 		if (matches(pid, real_dir, program) && !matches(process_stat_of(pid).parent, real_dir, program))
-			found = pid;
-	closedir(proc);
-	return found;
+			return pid;
+	return 0;
 }
 
 /* Through a handle that is checked after it was opened: the number may have passed to a stranger meanwhile. */
 static bool signal_one(pid_t pid, const char *real_dir, const char *program, int sig)
 {
-	struct process p;
-	bool is_ours = process_open(&p, pid) && matches(pid, real_dir, program);
+	AUTO(process_close) struct process p = {};
 
-	if (is_ours && sig != 0)
+	if (!process_open(&p, pid) || !matches(pid, real_dir, program))
+		return false;
+	if (sig != 0)
 		process_signal(&p, sig);
-	process_close(&p);
-	return is_ours;
+	return true;
 }
 
 size_t procs_signal(const char *real_dir, const char *program, int sig, pid_t except)
 {
 	size_t count = 0;
-	DIR *proc = opendir("/proc");
+	AUTO(closedir_local) DIR *proc = opendir("/proc");
 	pid_t pid;
 
 	if (proc == NULL)
@@ -160,7 +155,6 @@ size_t procs_signal(const char *real_dir, const char *program, int sig, pid_t ex
 	while ((pid = next_pid(proc)) > 0)
 		if (pid != except && matches(pid, real_dir, program) && signal_one(pid, real_dir, program, sig))
 			count++;
-	closedir(proc);
 	return count;
 }
 
@@ -168,12 +162,11 @@ size_t procs_signal(const char *real_dir, const char *program, int sig, pid_t ex
 static pid_t locker_of(const char *path)
 {
 	struct flock l = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	bool is_locked = fd >= 0 && fcntl(fd, F_GETLK, &l) == 0 && l.l_type != F_UNLCK;
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-	if (fd >= 0)
-		close(fd);
-	return !is_locked ? 0 : l.l_pid > 0 ? l.l_pid : -1;
+	if (fd < 0 || fcntl(fd, F_GETLK, &l) != 0 || l.l_type == F_UNLCK)
+		return 0;
+	return l.l_pid > 0 ? l.l_pid : -1;
 }
 
 /* MariaDB's program may have been started by its old name. */
@@ -204,12 +197,11 @@ pid_t procs_find_locker(const char *real_dir, const char *program)
 bool procs_kill_locker(const char *real_dir, const char *program)
 {
 	pid_t pid = procs_find_locker(real_dir, program);
-	struct process p;
-	bool is_killed =
-	        process_open(&p, pid) && procs_find_locker(real_dir, program) == pid && process_signal(&p, SIGKILL) == 0;
+	AUTO(process_close) struct process p = {};
 
-	process_close(&p);
-	return is_killed;
+	if (!process_open(&p, pid) || procs_find_locker(real_dir, program) != pid)
+		return false;
+	return process_signal(&p, SIGKILL) == 0;
 }
 
 static bool says(pid_t pid, const char *text, char *ret, size_t size)
@@ -227,21 +219,19 @@ static bool says(pid_t pid, const char *text, char *ret, size_t size)
 
 pid_t procs_find_child(pid_t parent, const char *text, char *ret, size_t size)
 {
-	DIR *proc = opendir("/proc");
-	pid_t pid, found = 0;
+	AUTO(closedir_local) DIR *proc = opendir("/proc");
 
 	if (proc == NULL)
 		return 0;
-	while (found == 0 && (pid = next_pid(proc)) > 0)
+	for (pid_t pid; (pid = next_pid(proc)) > 0;)
 		if (process_stat_of(pid).parent == parent && says(pid, text, ret, size))
-			found = pid;
-	closedir(proc);
-	return found;
+			return pid;
+	return 0;
 }
 
 static size_t kill_others(pid_t self)
 {
-	DIR *proc = opendir("/proc");
+	AUTO(closedir_local) DIR *proc = opendir("/proc");
 	size_t count = 0;
 	pid_t pid;
 
@@ -250,7 +240,6 @@ static size_t kill_others(pid_t self)
 	while ((pid = next_pid(proc)) > 0)
 		if (pid != self && process_stat_of(pid).group == self && kill(pid, SIGKILL) == 0)
 			count++;
-	closedir(proc);
 	return count;
 }
 
@@ -266,37 +255,31 @@ void procs_kill_group(void)
 void procs_reset_oom_score(pid_t pid)
 {
 	char path[48];
-	int fd;
 
 	snprintf(path, sizeof path, "/proc/%d/oom_score_adj", (int)pid);
-	fd = open(path, O_WRONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(path, O_WRONLY | O_CLOEXEC);
 	if (fd < 0)
 		return;
 	(void)!write(fd, "0", 1);
-	close(fd);
 }
 
 bool procs_is_alive(pid_t pid, int wait_ms)
 {
-	struct process p;
-	bool is_running = process_open(&p, pid) && !process_has_ended(&p, wait_ms);
+	AUTO(process_close) struct process p = {};
 
-	process_close(&p);
-	return is_running;
+	return process_open(&p, pid) && !process_has_ended(&p, wait_ms);
 }
 
 int procs_start_scratch(const char *const *argv, const char *log_path, struct spawned *ret, struct err *e)
 {
+	AUTO(close_local) int log_fd = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	struct spawn_opts o = SPAWN_INIT;
-	int rc;
 
+	if (log_fd < 0)
+		return err_sys(e, errno, "create \"%s\"", log_path);
 	o.argv = argv;
 	o.cwd = "/";
 	o.parent_death_signal = SIGKILL;
-	o.stdout_fd = o.stderr_fd = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	if (o.stdout_fd < 0)
-		return err_sys(e, errno, "create \"%s\"", log_path);
-	rc = spawn_start(&o, ret, e);
-	close(o.stdout_fd);
-	return rc;
+	o.stdout_fd = o.stderr_fd = log_fd;
+	return spawn_start(&o, ret, e);
 }

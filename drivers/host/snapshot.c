@@ -1,5 +1,6 @@
 #include "drivers/host/snapshot.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 
@@ -61,9 +62,7 @@ void snapshot_add(struct buf *places, const char *dir, const char *pattern)
 
 static int each_place(const struct buf *places, int (*fn)(const struct place *p, struct err *e), struct err *e)
 {
-	int rc = ERR_OK;
-
-	for (size_t at = 0; rc == ERR_OK && at < places->len;) {
+	for (size_t at = 0; at < places->len;) {
 		struct place p = {.dir = places->data + at};
 
 		snprintf(p.saved, sizeof p.saved, "%s/" SWAP_KEPT "%zu", p.dir, at);
@@ -72,9 +71,9 @@ static int each_place(const struct buf *places, int (*fn)(const struct place *p,
 			return err_set(e, ERR_IO, "the list of a snapshot's directories is damaged");
 		p.pattern = places->data + at;
 		at += strlen(p.pattern) + 1;
-		rc = fn(&p, e);
+		TRY(fn(&p, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 static bool is_work_dir(const char *name)
@@ -94,15 +93,12 @@ static file_entry_fn link_entry;
 static int link_dir(const char *from, const char *to, const char *pattern, struct err *e)
 {
 	struct stat st;
-	int rc;
 
 	if (stat(from, &st) != 0 || (mkdir(to, 0700) != 0 && errno != EEXIST))
 		return err_sys(e, errno, "copy \"%s\" to \"%s\"", from, to);
 	if (chmod(to, (st.st_mode & 07777) | 0700) != 0 && errno != EPERM)
 		return err_sys(e, errno, "set the permissions of \"%s\"", to);
-	rc = file_each_entry(from, link_entry, &(struct target){to, pattern}, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_each_entry(from, link_entry, &(struct target){to, pattern}, e));
 	return file_sync(to, e);
 }
 
@@ -111,7 +107,6 @@ static int link_entry(const char *path, const char *name, const void *arg, struc
 	const struct target *t = arg;
 	char to[PATH_MAX], text[PATH_MAX];
 	struct stat st;
-	int rc;
 
 	if (!is_covered(path, name, t->pattern))
 		return ERR_OK;
@@ -126,9 +121,7 @@ static int link_entry(const char *path, const char *name, const void *arg, struc
 	/* The kernel may refuse to link another user's file. */
 	if (file_read_link(path, text))
 		return file_set_link(to, text, e);
-	rc = file_copy(path, to, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_copy(path, to, e));
 	return file_sync(to, e);
 }
 
@@ -143,22 +136,17 @@ static int remove_entry(const char *path, const char *name, const void *pattern,
 
 static int drop(const struct place *p, struct err *e)
 {
-	int rc = file_remove_tree(p->saved, true, e);
-
-	if (rc != ERR_OK || !file_exists(p->dir))
-		return rc;
+	TRY(file_remove_tree(p->saved, true, e));
+	if (!file_exists(p->dir))
+		return ERR_OK;
 	return file_sync(p->dir, e);
 }
 
 static int take(const struct place *p, struct err *e)
 {
-	int rc = file_remove_tree(p->saved, true, e);
-
-	if (rc == ERR_OK)
-		rc = link_dir(p->dir, p->saved, p->pattern, e);
-	if (rc == ERR_OK)
-		rc = file_sync(p->dir, e);
-	return rc;
+	TRY(file_remove_tree(p->saved, true, e));
+	TRY(link_dir(p->dir, p->saved, p->pattern, e));
+	return file_sync(p->dir, e);
 }
 
 static int require(const struct place *p, struct err *e)
@@ -170,10 +158,7 @@ static int require(const struct place *p, struct err *e)
 
 static int roll_back(const struct place *p, struct err *e)
 {
-	int rc = file_each_entry(p->dir, remove_entry, p->pattern, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_each_entry(p->dir, remove_entry, p->pattern, e));
 	return link_dir(p->saved, p->dir, "*", e);
 }
 
@@ -184,10 +169,7 @@ int snapshot_take(const struct buf *places, struct err *e)
 
 int snapshot_roll_back(const struct buf *places, struct err *e)
 {
-	int rc = each_place(places, require, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(each_place(places, require, e));
 	return each_place(places, roll_back, e);
 }
 

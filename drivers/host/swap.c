@@ -1,6 +1,7 @@
 #include "drivers/host/swap.h"
 
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
 
@@ -80,11 +81,10 @@ static int remove_entry(const char *path, const char *name, const void *arg, str
 int swap_fill(const char *from, const char *to, struct err *e)
 {
 	const struct tree source = {from, NULL}, target = {to, NULL};
-	int rc;
 
-	if ((rc = file_each_entry(to, remove_entry, NULL, e)) != ERR_OK || (rc = tree_link(&source, to, e)) != ERR_OK ||
-	    (rc = tree_sync(&target, e)) != ERR_OK)
-		return rc;
+	TRY(file_each_entry(to, remove_entry, NULL, e));
+	TRY(tree_link(&source, to, e));
+	TRY(tree_sync(&target, e));
 	return remove_entry(from, "", NULL, e);
 }
 
@@ -112,9 +112,8 @@ static int move_entry(const char *path, const char *name, const void *to, struct
 
 static int move_entries(const char *from, const char *to, struct err *e)
 {
-	int rc = file_each_entry(from, move_entry, to, e);
-
-	return rc == ERR_OK ? file_sync(to, e) : rc;
+	TRY(file_each_entry(from, move_entry, to, e));
+	return file_sync(to, e);
 }
 
 /* An empty directory on another disk, by link or mount, was prepared for this database. */
@@ -138,33 +137,31 @@ static int refuse_stranger(const char *data_dir, struct err *e)
 
 int swap_claim(const char *data_dir, const char *marker, struct err *e)
 {
-	int rc = file_exists(marker) && file_exists(data_dir) ? file_each_entry(data_dir, remove_entry, NULL, e) : ERR_OK;
-
-	if (rc == ERR_OK)
-		rc = refuse_stranger(data_dir, e);
-	return rc == ERR_OK ? file_write(marker, "", 0, e) : rc;
+	if (file_exists(marker) && file_exists(data_dir))
+		TRY(file_each_entry(data_dir, remove_entry, NULL, e));
+	TRY(refuse_stranger(data_dir, e));
+	return file_write(marker, "", 0, e);
 }
 
 int swap_prepare(const char *data_dir, const char *copy, bool is_known, struct err *e)
 {
-	int rc = file_make_dirs(data_dir, 0700, e);
-
-	if (rc == ERR_OK && !is_known && !file_exists(copy))
-		rc = refuse_stranger(data_dir, e);
-	return rc == ERR_OK ? file_remove_tree(copy, true, e) : rc;
+	TRY(file_make_dirs(data_dir, 0700, e));
+	if (!is_known && !file_exists(copy))
+		TRY(refuse_stranger(data_dir, e));
+	return file_remove_tree(copy, true, e);
 }
 
 int swap_data_dir(const char *data_dir, struct err *e)
 {
 	char copy[PATH_SIZE], old[PATH_SIZE];
-	int rc;
 
 	snprintf(copy, sizeof copy, "%s/" SWAP_NEW, data_dir);
 	snprintf(old, sizeof old, "%s/" SWAP_OLD, data_dir);
-	if ((rc = file_remove_tree(old, true, e)) != ERR_OK || (rc = file_make_dirs(old, 0700, e)) != ERR_OK ||
-	    (rc = file_each_entry(data_dir, fill_mount_point, copy, e)) != ERR_OK ||
-	    (rc = move_entries(data_dir, old, e)) != ERR_OK || (rc = move_entries(copy, data_dir, e)) != ERR_OK)
-		return rc;
+	TRY(file_remove_tree(old, true, e));
+	TRY(file_make_dirs(old, 0700, e));
+	TRY(file_each_entry(data_dir, fill_mount_point, copy, e));
+	TRY(move_entries(data_dir, old, e));
+	TRY(move_entries(copy, data_dir, e));
 	return file_remove_tree(copy, true, e);
 }
 

@@ -1,5 +1,6 @@
 #include "drivers/host/tree.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 
@@ -83,30 +84,31 @@ static int fail_unless_vanished(const struct walk *w, const char *action, struct
 static int walk_dir(struct walk *w, struct err *e)
 {
 	size_t len = strlen(w->path);
-	DIR *dir = file_open_dir(w->path);
-	const struct dirent *d;
-	struct statx st;
-	int rc = ERR_OK;
+	AUTO(closedir_local) DIR *dir = file_open_dir(w->path);
 
 	if (dir == NULL)
 		return fail_unless_vanished(w, "open", e);
-	for (errno = 0; rc == ERR_OK && (d = file_next_entry(dir)) != NULL; errno = 0) {
+	for (const struct dirent *d; (d = file_next_entry(dir)) != NULL;) {
+		struct statx st;
+
 		if (is_skipped(d->d_name))
 			continue;
 		if ((size_t)snprintf(w->path + len, sizeof w->path - len, "/%s", d->d_name) >= sizeof w->path - len)
-			rc = err_sys(e, ENAMETOOLONG, "read \"%s\"", w->tree->root);
-		else if (w->visitor.skipped != NULL && fnmatch(w->visitor.skipped, relative(w), FNM_EXTMATCH) == 0)
+			return err_sys(e, ENAMETOOLONG, "read \"%s\"", w->tree->root);
+		if (w->visitor.skipped != NULL && fnmatch(w->visitor.skipped, relative(w), FNM_EXTMATCH) == 0)
 			continue;
-		else if (!examine_entry(w, &st))
-			rc = fail_unless_vanished(w, "stat", e);
-		else if ((rc = w->visit(w, &st, e)) == ERR_OK && S_ISDIR(st.stx_mode))
-			rc = walk_dir(w, e);
+		if (!examine_entry(w, &st)) {
+			TRY(fail_unless_vanished(w, "stat", e));
+			continue;
+		}
+		TRY(w->visit(w, &st, e));
+		if (S_ISDIR(st.stx_mode))
+			TRY(walk_dir(w, e));
 	}
 	w->path[len] = '\0';
-	if (rc == ERR_OK && errno != 0)
-		rc = err_sys(e, errno, "read \"%s\"", w->path);
-	closedir(dir);
-	return rc;
+	if (errno != 0) /* from file_next_entry */
+		return err_sys(e, errno, "read \"%s\"", w->path);
+	return ERR_OK;
 }
 
 static int walk(struct walk *w, struct err *e)
@@ -132,14 +134,12 @@ static int add_size(struct walk *w, const struct statx *st, struct err *)
 int tree_measure(const struct tree *t, const char *target, uint64_t *ret_bytes, struct err *e)
 {
 	struct walk w = {.tree = t, .visit = add_size, .target = target};
-	int rc;
 
 	if (target != NULL && examine(target, 0, &w.target_st) != 0)
 		return err_sys(e, errno, "stat \"%s\"", target);
-	rc = walk(&w, e);
-	if (rc == ERR_OK)
-		*ret_bytes = w.bytes;
-	return rc;
+	TRY(walk(&w, e));
+	*ret_bytes = w.bytes;
+	return ERR_OK;
 }
 
 static int copy_symlink(const char *from, const char *to, struct err *e)
@@ -200,19 +200,17 @@ static bool transfer(int in, int out)
 
 int tree_copy_rest(const char *from, const char *to, struct err *e)
 {
-	int in = open(from, O_RDONLY | O_CLOEXEC), out, rc = ERR_OK;
+	AUTO(close_local) int in = open(from, O_RDONLY | O_CLOEXEC);
 
 	if (in < 0 && errno == ENOENT)
 		return err_set(e, ERR_NOTFOUND, "\"%s\" does not exist", from);
 	if (in < 0)
 		return err_sys(e, errno, "open \"%s\"", from);
-	out = open(to, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+	AUTO(close_local) int out = open(to, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (out < 0 || !transfer(in, out))
-		rc = err_sys(e, errno, "copy \"%s\" to \"%s\"", from, to);
-	if (out >= 0)
-		close(out);
-	close(in);
-	return rc;
+		return err_sys(e, errno, "copy \"%s\" to \"%s\"", from, to);
+	return ERR_OK;
 }
 
 static int call_visitor(struct walk *w, const struct statx *st, struct err *e)
@@ -247,7 +245,7 @@ static int sync_file(struct walk *w, const struct statx *st, struct err *e)
 int tree_sync(const struct tree *t, struct err *e)
 {
 	struct walk w = {.tree = t, .visit = sync_file};
-	int rc = walk(&w, e);
 
-	return rc == ERR_OK ? file_sync(t->root, e) : rc;
+	TRY(walk(&w, e));
+	return file_sync(t->root, e);
 }
