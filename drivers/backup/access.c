@@ -1,6 +1,7 @@
 #include "drivers/backup/access.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/backup/restic/locks.h"
 #include "drivers/backup/restore.h"
 #include "drivers/backup/snapshots.h"
@@ -43,6 +44,14 @@ static int check_writing(const struct restic *r, bool is_quick, struct err *e)
 	return is_quick ? ERR_OK : check_remote(r, e);
 }
 
+static int check_repositories(const struct operation *op, bool is_quick, struct err *e)
+{
+	TRY(check_writing(&op->restic, is_quick, e));
+	if (op->ctx != NULL)
+		TRY(check_writing(&op->bases, is_quick, e));
+	return ERR_OK;
+}
+
 static bool is_still_there(const struct restic *r, const char *id)
 {
 	char path[PATH_MAX];
@@ -56,10 +65,8 @@ static bool is_still_there(const struct restic *r, const char *id)
 static int check_contents(struct operation *op, struct err *e)
 {
 	const char *name = op->order->name;
-	int rc = snapshots_list_as_owner(op, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(snapshots_list_as_owner(op, e));
 	for (size_t i = 0; i < op->manifests.count; i++) {
 		const struct manifest *m = &op->manifests.all[i];
 
@@ -90,7 +97,7 @@ static struct backup_lack *add_lack(struct backup_answer *answer, unsigned versi
 static void find_lacks(struct operation *op, const struct backup_summary *summary)
 {
 	const struct backup_entry *passed = NULL;
-	struct capacity disks;
+	AUTO(capacity_done) struct capacity disks = {};
 
 	capacity_init_cached(&disks, op->ctx);
 	for (size_t i = summary->backup_count; i-- > 0;) {
@@ -107,38 +114,37 @@ static void find_lacks(struct operation *op, const struct backup_summary *summar
 		else
 			add_lack(op->answer, base->version, e.text)->bytes = base->bytes;
 	}
-	capacity_done(&disks);
 }
 
 /* Only this host can see that its own prune has exited, and the primary's base backups wait for that. */
 static void unlock_bases(struct operation *op)
 {
 	struct err e = ERR_INIT;
-	int lock;
+	AUTO(operation_unlock_local) int lock = -1;
 
 	if (operation_lock(op->ctx, OPERATION_BASE, false, &lock, NULL) != ERR_OK)
 		return;
 	if (locks_remove_dead(&op->bases, false, op->order, op->answer, &e) != ERR_OK && e.code != ERR_REFUSED)
 		log_warn(op->ctx->obj, "could not examine the locks of the base backups: %s", e.text);
-	operation_unlock(lock);
 }
 
 int access_check(struct operation *op, struct err *e)
 {
 	const char *seen = op->order->seen;
 	bool is_quick = seen[0] != '\0' && is_still_there(&op->restic, seen);
-	int rc = check_writing(&op->restic, is_quick, e);
+	int rc = check_repositories(op, is_quick, e);
 
-	if (rc == ERR_OK && op->ctx != NULL)
-		rc = check_writing(&op->bases, is_quick, e);
+	/* The answer describes this node even if it cannot write. */
 	op->answer->is_writing = operation_is_running(op, OPERATION_LOGS) || operation_is_running(op, OPERATION_BASE);
 	if (rc == ERR_OK && op->ctx != NULL && (!is_quick || op->order->may_be_locked))
 		unlock_bases(op);
-	if (rc == ERR_OK && op->ctx == NULL && !op->order->is_in_doubt && !op->answer->is_writing)
-		rc = spare_dumps_settle(op, e);
 	if (op->ctx != NULL && op->order->summary != NULL)
 		find_lacks(op, op->order->summary);
-	if (rc != ERR_OK || is_quick)
-		return rc;
+	TRY(rc);
+
+	if (op->ctx == NULL && !op->order->is_in_doubt && !op->answer->is_writing)
+		TRY(spare_dumps_settle(op, e));
+	if (is_quick)
+		return ERR_OK;
 	return check_contents(op, e);
 }

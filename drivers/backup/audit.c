@@ -1,5 +1,6 @@
 #include "drivers/backup/audit.h"
 
+#include "core/base/try.h"
 #include "drivers/backup/snapshots.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
@@ -21,6 +22,11 @@ struct audit {
 	bool is_intact;
 	unsigned changes; /* findings that were recorded, and snapshots that were removed */
 };
+
+static void audit_done(struct audit *a)
+{
+	buf_done(&a->report);
+}
 
 static bool has_subdirectories(const struct operation *op, const struct restic *r)
 {
@@ -46,9 +52,8 @@ static enum restic_outcome read_snapshot(const struct operation *op, const struc
 int audit_read(const struct operation *op, const struct restic *r, const char *id, bool *ret_is_intact, struct err *e)
 {
 	enum restic_outcome outcome = RESTIC_FAILED;
-	int rc = ERR_OK;
 
-	for (int reads = 0; reads < 2 && rc == ERR_OK && outcome != RESTIC_LOST; reads++) {
+	for (int reads = 0; reads < 2 && outcome != RESTIC_LOST; reads++) {
 		struct err cause = ERR_INIT;
 		int64_t sum;
 
@@ -56,13 +61,12 @@ int audit_read(const struct operation *op, const struct restic *r, const char *i
 		*ret_is_intact = outcome == RESTIC_OK;
 		if (*ret_is_intact)
 			return ERR_OK;
-		if (operation_check(e) != ERR_OK)
-			return ERR_REFUSED;
+		TRY(operation_check(e));
 		if (outcome == RESTIC_DENIED)
 			return err_set(e, ERR_IO, "%s", cause.text);
-		rc = restic_sum_snapshots(r, &sum, e);
+		TRY(restic_sum_snapshots(r, &sum, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 void audit_record(struct operation *op, const struct manifest *m, enum finding finding, int64_t at_ms)
@@ -87,14 +91,12 @@ void audit_record(struct operation *op, const struct manifest *m, enum finding f
 
 int audit_files(struct operation *op, const struct manifest *m, bool *ret_is_intact, struct err *e)
 {
-	bool is_base = m->kind == MANIFEST_BASE;
-	int rc = is_base ? audit_read(op, &op->bases, m->data, ret_is_intact, e)
-	                 : audit_read(op, &op->restic, m->id, ret_is_intact, e);
-
-	if (rc == ERR_OK && *ret_is_intact && m->extra[0] != '\0')
-		rc = audit_read(op, &op->bases, m->extra, ret_is_intact, e);
-	if (rc != ERR_OK)
-		return rc;
+	if (m->kind == MANIFEST_BASE)
+		TRY(audit_read(op, &op->bases, m->data, ret_is_intact, e));
+	else
+		TRY(audit_read(op, &op->restic, m->id, ret_is_intact, e));
+	if (*ret_is_intact && m->extra[0] != '\0')
+		TRY(audit_read(op, &op->bases, m->extra, ret_is_intact, e));
 	if (!*ret_is_intact)
 		op->answer->is_damaged = true;
 	if (*ret_is_intact == (m->damage != NULL))
@@ -128,17 +130,11 @@ static bool is_named(const struct audit *a, const struct manifest *snapshot)
  */
 static int run_exclusively(const struct audit *a, const char *const *args, struct err *e)
 {
-	struct operation *op = a->op;
-	int lock, rc;
+	AUTO(operation_unlock_local) int lock = -1;
 
-	if (a->restic == &op->bases || op->order->op == BACKUP_OP_LOGS)
-		return restic_run(a->restic, args, NULL, e);
-	rc = operation_lock(op->ctx, OPERATION_LOGS, true, &lock, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = restic_run(a->restic, args, NULL, e);
-	operation_unlock(lock);
-	return rc;
+	if (a->restic != &a->op->bases && a->op->order->op != BACKUP_OP_LOGS)
+		TRY(operation_lock(a->op->ctx, OPERATION_LOGS, true, &lock, e));
+	return restic_run(a->restic, args, NULL, e);
 }
 
 /* A manifest is all in its tags, so it is simply stored again. */
@@ -146,14 +142,11 @@ static int remove_lost(struct audit *a, const struct manifest *snapshot, struct 
 {
 	const char *forget[] = {"forget", snapshot->id, NULL};
 	struct err cause = ERR_INIT;
-	int rc = ERR_OK;
 
 	if (read_snapshot(a->op, a->restic, snapshot->id, &cause) != RESTIC_LOST) /* any other error may pass */
 		return ERR_OK;
 	if (snapshot->kind != MANIFEST_DATA && snapshot->kind != MANIFEST_LOGS)
-		rc = snapshots_store_manifest(a->op, snapshot, e);
-	if (rc != ERR_OK)
-		return rc;
+		TRY(snapshots_store_manifest(a->op, snapshot, e));
 	log_warn("backup", "snapshot %.8s is damaged and has been replaced -> removing it", snapshot->id);
 	a->changes++;
 	return run_exclusively(a, forget, e);
@@ -164,16 +157,15 @@ static int remove_lost(struct audit *a, const struct manifest *snapshot, struct 
 static int audit_snapshot(struct audit *a, const struct manifest *snapshot, const struct manifest *user, struct err *e)
 {
 	bool is_awaiting_base = user != NULL && manifests_await_base(&a->op->manifests, user), is_intact = false;
-	int rc = ERR_OK;
 
 	if (user == NULL && snapshot->kind == MANIFEST_LOGS) /* it was shipped during this audit */
 		return ERR_OK;
 	if (user == NULL)
-		rc = audit_read(a->op, a->restic, snapshot->id, &is_intact, e);
+		TRY(audit_read(a->op, a->restic, snapshot->id, &is_intact, e));
 	else if (!is_awaiting_base || !is_named(a, snapshot))
-		rc = audit_files(a->op, user, &is_intact, e);
-	if (rc != ERR_OK || is_intact)
-		return rc;
+		TRY(audit_files(a->op, user, &is_intact, e));
+	if (is_intact)
+		return ERR_OK;
 	if (user == NULL || (user->damage != NULL && !is_awaiting_base && !a->op->order->must_keep_all))
 		return remove_lost(a, snapshot, e);
 	a->is_intact = false;
@@ -209,16 +201,13 @@ static int audit_snapshots(struct audit *a, struct err *e)
 {
 	struct operation *op = a->op;
 	struct restic storage = *a->restic;
-	struct manifests listed = {0};
-	bool must_read_all;
-	int rc;
+	AUTO(manifests_done) struct manifests listed = {};
 
 	storage.is_uncached = !a->has_passed;
-	rc = snapshots_read(&storage, &listed, e);
-	if (rc == ERR_OK)
-		rc = snapshots_require_complete(&listed, e);
-	must_read_all = !is_report_complete(a, &listed);
-	for (size_t i = listed.count; rc == ERR_OK && i-- > 0;) {
+	TRY(snapshots_read(&storage, &listed, e));
+	TRY(snapshots_require_complete(&listed, e));
+	bool must_read_all = !is_report_complete(a, &listed);
+	for (size_t i = listed.count; i-- > 0;) {
 		const struct manifest *snapshot = &listed.all[i], *user = find_user(op, snapshot);
 
 		if (a->changes == CHANGES_MAX && op->order->audit == BACKUP_AUDIT_ALL) {
@@ -227,19 +216,16 @@ static int audit_snapshots(struct audit *a, struct err *e)
 			break;
 		}
 		if (must_read_all || is_named(a, snapshot) || (user != NULL && user->damage != NULL))
-			rc = audit_snapshot(a, snapshot, user, e);
+			TRY(audit_snapshot(a, snapshot, user, e));
 	}
-	for (size_t i = 0; rc == ERR_OK && a->restic == &op->bases && i < op->manifests.count; i++) {
+	for (size_t i = 0; a->restic == &op->bases && i < op->manifests.count; i++) {
 		const struct manifest *m = &op->manifests.all[i];
 		bool is_intact;
 
 		if (m->damage == NULL && (!is_listed(&listed, m->data) || !is_listed(&listed, m->extra)))
-			rc = audit_files(op, m, &is_intact, e);
+			TRY(audit_files(op, m, &is_intact, e));
 	}
-	manifests_done(&listed);
-	if (rc != ERR_OK || (a->has_passed && !op->answer->is_recorded && !op->answer->is_damaged))
-		return rc;
-	return snapshots_list_as_owner(op, e);
+	return ERR_OK;
 }
 
 /* Reads all data in the course of a week, but none while a backup is waiting. */
@@ -261,14 +247,13 @@ static enum restic_outcome check(struct audit *a, struct err *e)
 static int find_damage(struct audit *a, struct err *found, struct err *e)
 {
 	int64_t sum;
-	int rc;
 
 	if (check(a, found) == RESTIC_OK)
 		return ERR_OK;
-	rc = restic_sum_snapshots(a->restic, &sum, e);
-	if (rc == ERR_OK && check(a, found) == RESTIC_DENIED) /* a new index would omit intact files */
+	TRY(restic_sum_snapshots(a->restic, &sum, e));
+	if (check(a, found) == RESTIC_DENIED) /* a new index would omit intact files */
 		return err_set(e, ERR_IO, "%s", found->text);
-	return rc;
+	return ERR_OK;
 }
 
 /* restic stores nothing that its index lists, so every later backup would lack what a lost file had. A corrupt data file may
@@ -276,30 +261,25 @@ static int find_damage(struct audit *a, struct err *found, struct err *e)
 static int repair(const struct audit *a, struct err *e)
 {
 	const char *args[] = {"rebuild-index", "--no-cache", NULL};
-	int rc = directory_set_aside(a->restic, "snapshots", e);
 
-	if (rc == ERR_OK && a->op->order->is_spoiling)
-		rc = directory_set_aside(a->restic, "data", e);
-	if (rc == ERR_OK)
-		rc = run_exclusively(a, args, e);
-	if (rc != ERR_OK)
-		return err_wrap(e, "could not repair the repository");
-	return snapshots_list_as_owner(a->op, e);
+	TRY(directory_set_aside(a->restic, "snapshots", e));
+	if (a->op->order->is_spoiling)
+		TRY(directory_set_aside(a->restic, "data", e));
+	return run_exclusively(a, args, e);
 }
 
 static int check_and_repair(struct audit *a, struct err *e)
 {
-	struct backup_answer *answer = a->op->answer;
 	struct err found = ERR_INIT;
-	int rc = find_damage(a, &found, e);
 
-	if (rc != ERR_OK || (a->has_passed && !a->op->order->is_spoiling))
-		return rc;
-	rc = repair(a, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(find_damage(a, &found, e));
+	if (a->has_passed && !a->op->order->is_spoiling)
+		return ERR_OK;
+	if (repair(a, e) != ERR_OK)
+		return err_wrap(e, "could not repair the repository");
+	TRY(snapshots_list_as_owner(a->op, e));
 	if (!a->has_passed)
-		STR_COPY(answer->found, found.text);
+		STR_COPY(a->op->answer->found, found.text);
 	if (a->op->order->audit != BACKUP_AUDIT_REPAIR) /* only now does it name the trees that lack data */
 		check(a, &found);
 	return ERR_OK;
@@ -315,22 +295,24 @@ static bool has_damaged_batch(const struct manifests *s)
 
 int audit_repository(struct operation *op, const struct restic *r, bool *ret_is_intact, struct err *e)
 {
-	struct audit a = {.op = op, .restic = r, .hour = (int)(clock_wall_ms() / HOUR_MS % WEEK_HOURS), .is_intact = true};
-	int rc;
-
 	if (op->order->audit == BACKUP_AUDIT_NONE) {
 		*ret_is_intact = !has_damaged_batch(&op->manifests);
 		return ERR_OK;
 	}
+
+	int hour = (int)(clock_wall_ms() / HOUR_MS % WEEK_HOURS);
+	AUTO(audit_done) struct audit a = {.op = op, .restic = r, .hour = hour, .is_intact = true};
+
 	buf_puts(&a.report, "");
-	rc = check_and_repair(&a, e);
-	if (rc == ERR_OK && op->order->audit == BACKUP_AUDIT_REPAIR) {
-		a.is_intact = a.has_passed;
+	TRY(check_and_repair(&a, e));
+	if (op->order->audit == BACKUP_AUDIT_REPAIR) {
 		op->answer->is_audit_due = true;
-	} else if (rc == ERR_OK) {
-		rc = audit_snapshots(&a, e);
+		*ret_is_intact = a.has_passed;
+		return ERR_OK;
 	}
+	TRY(audit_snapshots(&a, e));
+	if (!a.has_passed || op->answer->is_recorded || op->answer->is_damaged)
+		TRY(snapshots_list_as_owner(op, e));
 	*ret_is_intact = a.is_intact;
-	buf_done(&a.report);
-	return rc;
+	return ERR_OK;
 }

@@ -1,5 +1,6 @@
 #include "drivers/backup/base.h"
 
+#include "core/base/try.h"
 #include "drivers/backup/snapshots.h"
 #include "core/base/clock.h"
 #include "drivers/backup/audit.h"
@@ -42,7 +43,6 @@ static int store_files(struct operation *op, struct backup_files *files, struct 
 	struct backup_files extras = {0};
 	struct backup_base base = {.term = m.term, .history = m.history};
 	int64_t bytes_before = directory_data_bytes(&op->bases);
-	int rc;
 
 	m.at_ms = op->order->at_ms != 0 ? op->order->at_ms : clock_wall_ms();
 	directory_keep_reserve(&op->restic);
@@ -51,15 +51,12 @@ static int store_files(struct operation *op, struct backup_files *files, struct 
 	m.name = base.name;
 	if (op->ctx == NULL && (op->order->is_in_doubt || op->answer->may_resume))
 		spare_dumps_keep(op, base.name, files);
-	if ((rc = snapshots_store(op, files, &m, &data, e)) != ERR_OK)
-		return rc;
+	TRY(snapshots_store(op, files, &m, &data, e));
 	if (op->steps != NULL && op->steps->end_base != NULL && files->to.len == 0) {
-		if ((rc = file_make_dirs(backup_path(op->private_dir, "extra", extras.dir), 0700, e)) != ERR_OK ||
-		    (rc = op->steps->end_base(op->ctx, extras.dir, files, e)) != ERR_OK)
-			return rc;
+		TRY(file_make_dirs(backup_path(op->private_dir, "extra", extras.dir), 0700, e));
+		TRY(op->steps->end_base(op->ctx, extras.dir, files, e));
 		m.at_ms = clock_wall_ms();
-		if ((rc = snapshots_store(op, &extras, &m, &extra, e)) != ERR_OK)
-			return rc;
+		TRY(snapshots_store(op, &extras, &m, &extra, e));
 		base.extra = extra.id;
 	}
 	STR_COPY(base.setup, files->setup);
@@ -80,30 +77,29 @@ static int prepare_manifest(struct operation *op, struct manifest *ret, struct e
 	const struct backup_cursor *cursor = op->order->summary != NULL ? op->order->summary->cursor : NULL;
 	int64_t sum;
 	bool is_current = cursor != NULL && directory_sum_snapshots(&op->restic, &sum) && sum == cursor->id_sum;
-	int rc = is_current ? ERR_OK : snapshots_list_as_owner(op, e);
 
+	if (!is_current)
+		TRY(snapshots_list_as_owner(op, e));
 	*ret = snapshots_new_manifest(op, MANIFEST_DATA);
 	if (is_current) {
 		ret->term = cursor->term;
 		ret->serial = cursor->serial + 1;
 	}
-	return rc;
+	return ERR_OK;
 }
 
 int base_copy(struct operation *op, struct err *e)
 {
-	struct backup_files files = {0};
+	AUTO(backup_files_done) struct backup_files files = {};
 	struct manifest m;
-	int rc;
 
-	if ((rc = operation_admit(op, e)) != ERR_OK || (rc = prepare_manifest(op, &m, e)) != ERR_OK ||
-	    (rc = snapshots_unlock(op, &op->bases, e)) != ERR_OK || (rc = operation_make_work_dir(op, e)) != ERR_OK)
-		return rc;
+	TRY(operation_admit(op, e));
+	TRY(prepare_manifest(op, &m, e));
+	TRY(snapshots_unlock(op, &op->bases, e));
+	TRY(operation_make_work_dir(op, e));
 	operation_progress("copying", 0, 0);
-	if ((rc = op->steps->begin_base(op->ctx, op->work_dir, &files, e)) == ERR_OK)
-		rc = store_files(op, &files, m, e);
-	backup_files_done(&files);
-	return rc;
+	TRY(op->steps->begin_base(op->ctx, op->work_dir, &files, e));
+	return store_files(op, &files, m, e);
 }
 
 int base_complete(struct operation *op, const struct backup_base *base, struct err *e)
@@ -137,19 +133,15 @@ int base_complete(struct operation *op, const struct backup_base *base, struct e
 int base_put(struct operation *op, struct err *e)
 {
 	struct backup_files files = {0};
-	const struct backup_base *base;
 	bool is_intact;
-	int rc;
 
 	if (op->order->dir == NULL || !STR_COPY(files.dir, op->order->dir))
 		return err_set(e, ERR_INVAL, "the backup request names no directory");
-	if ((rc = snapshots_list_as_writer(op, e)) != ERR_OK || (rc = snapshots_unlock(op, &op->bases, e)) != ERR_OK ||
-	    (rc = store_files(op, &files, snapshots_new_manifest(op, MANIFEST_DATA), e)) != ERR_OK)
-		return rc;
-	base = op->answer->base;
-	rc = audit_read(op, &op->bases, base->data, &is_intact, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(snapshots_list_as_writer(op, e));
+	TRY(snapshots_unlock(op, &op->bases, e));
+	TRY(store_files(op, &files, snapshots_new_manifest(op, MANIFEST_DATA), e));
+	const struct backup_base *base = op->answer->base;
+	TRY(audit_read(op, &op->bases, base->data, &is_intact, e));
 	if (is_intact)
 		return base_complete(op, base, e);
 	op->answer->is_damaged = true;

@@ -1,5 +1,6 @@
 #include "drivers/backup/capacity.h"
 
+#include "core/base/try.h"
 #include "drivers/backup/operation.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/space.h"
@@ -87,15 +88,14 @@ void capacity_init(struct capacity *c, const struct driver_ctx *ctx)
 
 static bool load_cache(struct capacity *c, const char *path)
 {
-	json_t *cache = json_load_file(path, 0, NULL), *disks, *bytes;
+	json_auto_t *cache = json_load_file(path, 0, NULL);
+	json_t *disks, *bytes;
 	json_int_t until, tables, moved, now = time(NULL);
 	const char *dir;
 
 	if (json_unpack(cache, "{sI sI sI so}", "until", &until, "tables", &tables, "moved", &moved, "disks", &disks) != 0 ||
-	    until <= now || until > now + CACHE_MAX_S) {
-		json_decref(cache);
+	    until <= now || until > now + CACHE_MAX_S)
 		return false;
-	}
 	c->table_bytes = (uint64_t)tables;
 	c->moved_bytes = (uint64_t)moved;
 	json_object_foreach(disks, dir, bytes) {
@@ -104,7 +104,6 @@ static bool load_cache(struct capacity *c, const char *path)
 		d->table_bytes = (uint64_t)json_integer_value(bytes);
 		STR_COPY(d->dir, dir);
 	}
-	json_decref(cache);
 	return true;
 }
 
@@ -112,14 +111,13 @@ static bool load_cache(struct capacity *c, const char *path)
 static void save_cache(const struct capacity *c, const char *path)
 {
 	json_int_t until = time(NULL) + (json_int_t)MIN(c->file_count / FILES_PER_S, CACHE_MAX_S);
-	json_t *disks = json_object(), *cache;
+	json_t *disks = json_object();
 
 	for (size_t i = 0; i < c->disk_count; i++)
 		json_object_set_new_nocheck(disks, c->disks[i].dir, json_integer((json_int_t)c->disks[i].table_bytes));
-	cache = json_pack("{sI sI sI so}", "until", until, "tables", (json_int_t)c->table_bytes, "moved",
-	                  (json_int_t)c->moved_bytes, "disks", disks);
+	json_auto_t *cache = json_pack("{sI sI sI so}", "until", until, "tables", (json_int_t)c->table_bytes, "moved",
+	                               (json_int_t)c->moved_bytes, "disks", disks);
 	(void)json_dump_file(cache, path, 0);
-	json_decref(cache);
 }
 
 void capacity_init_cached(struct capacity *c, const struct driver_ctx *ctx)
@@ -164,14 +162,11 @@ int capacity_check(const struct capacity *c, uint64_t bytes, struct err *e)
 {
 	uint64_t needed = bytes + c->moved_bytes;
 	char dir[PATH_MAX];
-	const char *root;
-	int rc = set_aside_work_dir(c->ctx, OPERATION_RESTORE, dir, sizeof dir, e);
 
-	for (size_t i = 0; rc == ERR_OK && i < c->disk_count; i++)
-		rc = space_require(c->disks[i].dir, MIN(bytes, c->disks[i].table_bytes), e);
-	if (rc != ERR_OK)
-		return rc;
-	root = dirname(dir);
+	TRY(set_aside_work_dir(c->ctx, OPERATION_RESTORE, dir, sizeof dir, e));
+	for (size_t i = 0; i < c->disk_count; i++)
+		TRY(space_require(c->disks[i].dir, MIN(bytes, c->disks[i].table_bytes), e));
+	const char *root = dirname(dir);
 	if (space_spare_bytes(root) < needed) {
 		uint64_t freed = temporary_bytes(c->ctx);
 

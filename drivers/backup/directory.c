@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/save.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
 
@@ -26,23 +27,20 @@ static int check_entry(const char *path, const char *name, const void *aside, st
 {
 	const char *argv[] = {"/usr/bin/sha256sum", "--zero", path, NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
-	struct buf hash = {0};
-	bool is_corrupt;
-	int rc;
+	AUTO(buf_done) struct buf hash = {};
 
 	if (strlen(name) == 2)
 		return file_each_entry(path, check_entry, aside, e);
 	if (strlen(name) != HASH_CHARS)
 		return ERR_OK;
-	rc = tool_run(&t, &hash, e);
-	is_corrupt = rc == ERR_OK && hash.len > HASH_CHARS && strstr(hash.data, name) != hash.data;
-	buf_done(&hash);
-	if (!is_corrupt)
-		return save_is_absent(path) ? ERR_OK : rc;
-	log_warn("backup", "\"%s\" is damaged -> moving it to \"%s\"", path, (const char *)aside);
-	rc = file_make_dirs(aside, 0700, e);
+
+	int rc = tool_run(&t, &hash, e);
 	if (rc != ERR_OK)
-		return rc;
+		return save_is_absent(path) ? ERR_OK : rc;
+	if (hash.len <= HASH_CHARS || strstr(hash.data, name) == hash.data)
+		return ERR_OK;
+	log_warn("backup", "\"%s\" is damaged -> moving it to \"%s\"", path, (const char *)aside);
+	TRY(file_make_dirs(aside, 0700, e));
 	return file_move_into(path, aside, name, e);
 }
 
@@ -85,16 +83,14 @@ int64_t directory_data_bytes(const struct restic *r)
 void directory_keep_reserve(const struct restic *r)
 {
 	char path[PATH_MAX];
-	int fd;
 
 	if (path_of(r, RESERVE_FILE, path) == NULL)
 		return;
-	fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	AUTO(close_local) int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return;
 	if (posix_fallocate(fd, 0, RESERVE_BYTES) != 0)
 		unlink(path);
-	close(fd);
 }
 
 void directory_use_reserve(const struct restic *r)

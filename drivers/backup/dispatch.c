@@ -1,5 +1,6 @@
 #include "drivers/backup/dispatch.h"
 
+#include "core/base/try.h"
 #include "drivers/backup/snapshots.h"
 #include "drivers/backup/access.h"
 #include "drivers/backup/base.h"
@@ -42,21 +43,21 @@ static int open_bases(struct operation *op, struct err *e)
 
 static int run_init(struct operation *op, struct err *e)
 {
-	struct manifest owner;
-	bool is_taking_over;
-	int rc;
-
 	if (operation_admit(op, e) == ERR_REFUSED)
 		return ERR_REFUSED;
-	rc = snapshots_list_as_writer(op, e);
-	is_taking_over = rc == ERR_EXISTS && op->order->may_take_over;
+
+	int rc = snapshots_list_as_writer(op, e);
+	bool is_taking_over = rc == ERR_EXISTS && op->order->may_take_over;
+
 	if (rc == ERR_IO || rc == ERR_INVAL)
-		rc = create_repository(&op->restic, e);
+		TRY(create_repository(&op->restic, e));
 	else if (rc == ERR_OK || rc == ERR_NOTFOUND || is_taking_over)
-		rc = snapshots_unlock(op, &op->restic, e);
-	if (rc != ERR_OK || (rc = open_bases(op, e)) != ERR_OK)
+		TRY(snapshots_unlock(op, &op->restic, e));
+	else
 		return rc;
-	owner = snapshots_new_manifest(op, MANIFEST_OWNER);
+	TRY(open_bases(op, e));
+
+	struct manifest owner = snapshots_new_manifest(op, MANIFEST_OWNER);
 	owner.cluster = op->order->cluster;
 	owner.name = op->order->token;
 	if (is_taking_over) {
@@ -81,19 +82,14 @@ static int run_check(struct operation *op, struct err *e)
 
 static int run_list(struct operation *op, struct err *e)
 {
-	int rc = snapshots_list(op, e);
-
-	if (rc == ERR_OK)
-		op->answer->summary = snapshots_summary(op);
-	return rc;
+	TRY(snapshots_list(op, e));
+	op->answer->summary = snapshots_summary(op);
+	return ERR_OK;
 }
 
 static int run_put(struct operation *op, struct err *e)
 {
-	int rc = base_put(op, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(base_put(op, e));
 	op->answer->summary = snapshots_summary(op);
 	STR_COPY(op->answer->ticket, op->order->ticket);
 	return ERR_OK;
@@ -101,10 +97,10 @@ static int run_put(struct operation *op, struct err *e)
 
 static int run_restore(struct operation *op, struct err *e)
 {
-	int rc = op->order->op == BACKUP_OP_RESTORE_KEPT ? kept_stage(op, e) : restore_stage(op, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	if (op->order->op == BACKUP_OP_RESTORE_KEPT)
+		TRY(kept_stage(op, e));
+	else
+		TRY(restore_stage(op, e));
 	return install_plan_isolation(op, e);
 }
 

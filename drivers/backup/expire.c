@@ -1,5 +1,6 @@
 #include "drivers/backup/expire.h"
 
+#include "core/base/try.h"
 #include "drivers/backup/snapshots.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
@@ -17,19 +18,18 @@ static int forget(const struct restic *r, const struct manifests *s, size_t *ret
 {
 	const char *args[FORGET_MAX + 2] = {"forget"};
 	size_t count = 0;
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < s->count; i++) {
+	for (size_t i = 0; i < s->count; i++) {
 		if (s->all[i].is_expired)
 			args[++count] = s->all[i].id;
 		if (count == 0 || (count < FORGET_MAX && i + 1 < s->count))
 			continue;
 		args[count + 1] = NULL;
-		rc = restic_run(r, args, NULL, e);
+		TRY(restic_run(r, args, NULL, e));
 		*ret_count += count;
 		count = 0;
 	}
-	return rc;
+	return ERR_OK;
 }
 
 static int record_long_term(struct operation *op, struct err *e)
@@ -49,64 +49,59 @@ static int forget_old(struct operation *op, size_t *ret_count, struct err *e)
 {
 	int64_t now_ms = clock_wall_ms();
 	struct err ignored = ERR_INIT;
-	int rc = snapshots_require_complete(&op->manifests, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(snapshots_require_complete(&op->manifests, e));
 	if (op->order->now_ms != 0)
 		now_ms = op->order->now_ms;
 	long_term_mark(&op->manifests, &op->order->long_term);
 	manifests_expire(&op->manifests, MIN(now_ms, clock_wall_ms()) - op->order->keep_ms, now_ms);
-	rc = forget(&op->restic, &op->manifests, ret_count, e);
-	if (rc == ERR_OK && record_long_term(op, &ignored) != ERR_OK) /* a full repository has yet to be pruned */
+	TRY(forget(&op->restic, &op->manifests, ret_count, e));
+	if (record_long_term(op, &ignored) != ERR_OK) /* a full repository has yet to be pruned */
 		log_warn("backup", "could not record keep_weekly and keep_monthly in the repository: %s", ignored.text);
-	return rc;
+	return ERR_OK;
 }
 
 static int forget_unused(struct operation *op, size_t *ret_count, struct err *e)
 {
-	struct manifests files = {0};
-	int rc = snapshots_read(&op->bases, &files, e);
+	AUTO(manifests_done) struct manifests files = {};
 
-	if (rc == ERR_OK)
-		rc = snapshots_list_as_owner(op, e);
-	if (rc == ERR_OK)
-		rc = snapshots_require_complete(&op->manifests, e);
-	if (rc == ERR_OK) {
-		manifests_expire_data(&op->manifests, &files);
-		rc = forget(&op->bases, &files, ret_count, e);
-	}
-	manifests_done(&files);
-	return rc;
+	TRY(snapshots_read(&op->bases, &files, e));
+	TRY(snapshots_list_as_owner(op, e));
+	TRY(snapshots_require_complete(&op->manifests, e));
+	manifests_expire_data(&op->manifests, &files);
+	return forget(&op->bases, &files, ret_count, e);
 }
 
 /* The first prune needs almost no space, and also removes what failed uploads have left. */
-static int expire(struct operation *op, const struct restic *r, struct err *e)
+static int audit_and_prune(struct operation *op, const struct restic *r, struct err *e)
 {
 	const char *prune[] = {"prune", "--max-repack-size=0", NULL}, *repack[] = {"prune", NULL};
 	bool is_intact = false;
 	size_t count = 0;
-	int rc;
 
-	directory_use_reserve(r);
-	rc = directory_set_aside(r, "locks", e);
-	if (rc == ERR_OK)
-		rc = snapshots_unlock(op, r, e);
-	if (rc == ERR_OK)
-		rc = audit_repository(op, r, &is_intact, e);
+	TRY(directory_set_aside(r, "locks", e));
+	TRY(snapshots_unlock(op, r, e));
+	TRY(audit_repository(op, r, &is_intact, e));
+
 	/* What looks replaced may be the only intact copy, and a prune that resumes would delete what this one repacks. */
-	if (op->order->must_keep_all || op->answer->may_resume) {
-		directory_keep_reserve(r);
-		return rc;
-	}
-	if (rc == ERR_OK && (r == &op->restic || op->ctx == NULL))
-		rc = forget_old(op, &count, e);
-	if (rc == ERR_OK && r == &op->bases)
-		rc = forget_unused(op, &count, e);
-	if (rc == ERR_OK && is_intact)
-		rc = restic_run(r, prune, NULL, e);
-	if (rc == ERR_OK && is_intact && count > 0)
-		rc = restic_run(r, repack, NULL, e);
+	if (op->order->must_keep_all || op->answer->may_resume)
+		return ERR_OK;
+	if (r == &op->restic || op->ctx == NULL)
+		TRY(forget_old(op, &count, e));
+	if (r == &op->bases)
+		TRY(forget_unused(op, &count, e));
+	if (!is_intact)
+		return ERR_OK;
+	TRY(restic_run(r, prune, NULL, e));
+	if (count > 0)
+		TRY(restic_run(r, repack, NULL, e));
+	return ERR_OK;
+}
+
+static int expire(struct operation *op, const struct restic *r, struct err *e)
+{
+	directory_use_reserve(r);
+	int rc = audit_and_prune(op, r, e);
 	directory_keep_reserve(r);
 	return rc;
 }
@@ -120,27 +115,22 @@ int expire_logs(struct operation *op, struct err *e)
 int expire_bases(struct operation *op, struct err *e)
 {
 	struct err logs = ERR_INIT;
-	int logs_rc = ERR_OK, rc = snapshots_list_as_owner(op, e);
+	int logs_rc = ERR_OK;
 	bool is_intact;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(snapshots_list_as_owner(op, e));
 	if (op->order->audit == BACKUP_AUDIT_ALL)
 		logs_rc = audit_repository(op, &op->restic, &is_intact, &logs);
 	if (logs_rc != ERR_OK) /* the repository may have been taken over */
-		rc = snapshots_list_as_owner(op, e);
-	if (rc == ERR_OK)
-		rc = expire(op, &op->bases, e);
-	if (rc != ERR_OK || logs_rc == ERR_OK)
-		return rc;
-	return err_set(e, (enum err_code)logs_rc, "their logs: %s", logs.text);
+		TRY(snapshots_list_as_owner(op, e));
+	TRY(expire(op, &op->bases, e));
+	if (logs_rc != ERR_OK)
+		return err_set(e, (enum err_code)logs_rc, "their logs: %s", logs.text);
+	return ERR_OK;
 }
 
 int expire_store(struct operation *op, struct err *e)
 {
-	int rc = snapshots_list_as_writer(op, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(snapshots_list_as_writer(op, e));
 	return expire(op, &op->bases, e);
 }

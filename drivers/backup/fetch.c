@@ -1,6 +1,7 @@
 #include "drivers/backup/fetch.h"
 
 #include "core/base/file.h"
+#include "core/base/try.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -100,34 +101,39 @@ static void rewind_cb(struct backup_logs *logs)
 
 static int start_batches(struct fetch *f, size_t index, struct err *e)
 {
-	int rc = operation_check(e);
-
+	TRY(operation_check(e));
 	if (index != f->current)
 		rewind_cb(&f->logs);
 	f->current = index;
-	for (size_t i = index; rc == ERR_OK && i < index + DUMPS && i < f->r->batch_count; i++) {
+	for (size_t i = index; i < index + DUMPS && i < f->r->batch_count; i++) {
 		struct dump *d = &f->dumps[i % DUMPS];
 
 		if (d->id == f->batches[i]->id)
 			continue;
 		stop_dump(d);
-		rc = start_dump(d, &f->op->restic, f->batches[i]->id, e);
+		TRY(start_dump(d, &f->op->restic, f->batches[i]->id, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
-static int fetch_file(struct fetch *f, char path[PATH_MAX], struct err *e)
+static int save_next_file(struct fetch *f, struct dump *d, char path[PATH_MAX], struct err *e)
 {
-	struct dump *d = &f->dumps[f->current % DUMPS];
 	char dir[PATH_MAX];
-	int rc = file_make_dirs(backup_batch_dir(f->r, f->current, dir), 0700, e);
 
-	if (rc == ERR_OK)
-		rc = tar_stream_next(&d->files, e);
-	if (rc == ERR_OK)
-		rc = operation_require_space(f->op, f->r->work_dir, d->files.bytes, e);
-	if (rc == ERR_OK)
-		rc = tar_stream_save(&d->files, backup_path(dir, basename(d->files.name), path), e);
+	TRY(file_make_dirs(backup_batch_dir(f->r, f->current, dir), 0700, e));
+	TRY(tar_stream_next(&d->files, e));
+	TRY(operation_require_space(f->op, f->r->work_dir, d->files.bytes, e));
+	return tar_stream_save(&d->files, backup_path(dir, basename(d->files.name), path), e);
+}
+
+static int fetch_file(struct fetch *f, size_t index, char path[PATH_MAX], struct err *e)
+{
+	struct dump *d = &f->dumps[index % DUMPS];
+
+	TRY(start_batches(f, index, e));
+
+	int rc = save_next_file(f, d, path, e);
+
 	if (rc != ERR_PROTOCOL && !d->files.has_ended)
 		return rc == ERR_NOTFOUND ? ERR_IO : rc;
 	if (finish_dump(d, 0, e) != ERR_OK)
@@ -138,12 +144,9 @@ static int fetch_file(struct fetch *f, char path[PATH_MAX], struct err *e)
 static int fetch_cb(struct backup_logs *logs, size_t index, char ret_path[PATH_MAX], struct err *e)
 {
 	struct fetch *f = (struct fetch *)logs;
-	int rc;
 
 	assert(index < f->r->batch_count);
-	rc = start_batches(f, index, e);
-	if (rc == ERR_OK)
-		rc = fetch_file(f, ret_path, e);
+	int rc = fetch_file(f, index, ret_path, e);
 	if (rc != ERR_OK && rc != ERR_NOTFOUND && f->failed == NULL) {
 		f->failed = f->batches[index];
 		f->error = *e;
@@ -180,6 +183,14 @@ const struct manifest *fetch_logs_close(struct backup_logs *logs, struct err *e)
 	return failed;
 }
 
+static int read_through(const struct restic *r, const char *id, struct err *e)
+{
+	struct dump d;
+
+	TRY(start_dump(&d, r, id, e));
+	return finish_dump(&d, 0, e);
+}
+
 enum fetch_verdict fetch_check_base(struct operation *op, const struct manifest *base, struct err *e)
 {
 	struct dump d;
@@ -192,7 +203,7 @@ enum fetch_verdict fetch_check_base(struct operation *op, const struct manifest 
 	is_sound = op->steps->check_stream != NULL && op->steps->check_stream(op->ctx, &s, &found) == ERR_OK;
 	if (finish_dump(&d, base->bytes, e) != ERR_OK)
 		return FETCH_FAILED;
-	if (base->extra[0] != '\0' && (start_dump(&d, &op->bases, base->extra, e) != ERR_OK || finish_dump(&d, 0, e) != ERR_OK))
+	if (base->extra[0] != '\0' && read_through(&op->bases, base->extra, e) != ERR_OK)
 		return FETCH_FAILED;
 	if (is_sound)
 		return FETCH_SOUND;

@@ -1,5 +1,6 @@
 #include "drivers/backup/install.h"
 
+#include "core/base/try.h"
 #include "core/config/mapping.h"
 #include "drivers/backup/staged.h"
 #include "drivers/backup/tail.h"
@@ -48,20 +49,20 @@ struct trial {
 static int read_trial(const struct driver_ctx *ctx, struct trial *ret, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], *at;
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
+	*ret = (struct trial){};
 	buf_puts(&text, "");
-	rc = file_read_tail(driver_path(ctx, TRIAL_FILE, path), TRIAL_SIZE, &text, e);
+	int rc = file_read_tail(driver_path(ctx, TRIAL_FILE, path), TRIAL_SIZE, &text, e);
+	if (rc != ERR_OK)
+		return rc == ERR_NOTFOUND ? ERR_OK : rc;
+
 	ret->phase = (enum phase)strtoul(text.data, &at, 10);
 	ret->copy = strtoull(at, &at, 10);
 	ret->epoch = strtoull(at, &at, 10);
-	if (rc == ERR_NOTFOUND)
-		rc = ERR_OK;
-	else if (rc == ERR_OK && (*at != '\n' || ret->phase > PHASE_ENDED))
-		rc = err_set(e, ERR_IO, "\"%s\" is damaged: remove it and move the data directory away", path);
-	buf_done(&text);
-	return rc;
+	if (*at != '\n' || ret->phase > PHASE_ENDED)
+		return err_set(e, ERR_IO, "\"%s\" is damaged: remove it and move the data directory away", path);
+	return ERR_OK;
 }
 
 static int enter(const struct driver_ctx *ctx, struct trial *t, enum phase phase, struct err *e)
@@ -91,11 +92,9 @@ int install_check_space(struct operation *op, const char *copy, struct err *e)
 {
 	const char *data_dir = op->ctx->inst->data_dir;
 	uint64_t bytes;
-	int rc;
 
-	if ((rc = tree_measure(&(struct tree){copy, NULL}, data_dir, &bytes, e)) != ERR_OK ||
-	    (rc = operation_require_space(op, data_dir, bytes, e)) != ERR_OK)
-		return rc;
+	TRY(tree_measure(&(struct tree){copy, NULL}, data_dir, &bytes, e));
+	TRY(operation_require_space(op, data_dir, bytes, e));
 	/* Other errors come from files that the running server removes meanwhile. */
 	if (set_aside_give_up(op->steps->set_aside(op->ctx, NULL, e), e) == ERR_UNREACHABLE)
 		return err_wrap(e, "the current data could not be kept");
@@ -115,10 +114,10 @@ int install_plan_isolation(const struct operation *op, struct err *e)
 	const struct backup_order *order = op->order;
 	char path[DRIVER_PATH_SIZE];
 	struct epochs clone;
-	int rc = epoch_read(driver_path(op->ctx, CLONE_EPOCH, path), &clone, e);
 
-	if (rc != ERR_OK || clone.seen == 0)
-		return rc;
+	TRY(epoch_read(driver_path(op->ctx, CLONE_EPOCH, path), &clone, e));
+	if (clone.seen == 0)
+		return ERR_OK;
 	if (order->op == BACKUP_OP_RESTORE_KEPT ? order->kept_epoch < clone.seen : order->is_repo_off)
 		return file_write(driver_path(op->ctx, STAGED_CLONED, path), "", 0, e);
 	return ERR_OK;
@@ -137,42 +136,32 @@ int install_await_trial(const struct operation *op, struct err *e)
 static int with_places(const struct driver_ctx *ctx, int (*fn)(const struct buf *places, struct err *e), struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf places = {0};
-	int rc = file_read_tail(driver_path(ctx, PLACES_FILE, path), INT32_MAX, &places, e);
+	AUTO(buf_done) struct buf places = {};
 
-	if (rc == ERR_OK)
-		rc = fn(&places, e);
-	buf_done(&places);
-	return rc;
+	TRY(file_read_tail(driver_path(ctx, PLACES_FILE, path), INT32_MAX, &places, e));
+	return fn(&places, e);
 }
 
 static int record_places(struct driver_ctx *ctx, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf places = {0};
-	int rc = staged_dir(ctx, path, e);
+	AUTO(buf_done) struct buf places = {};
 
-	if (rc == ERR_OK)
-		rc = snapshot_init(&places, ctx->inst->data_dir, e);
-	if (rc == ERR_OK) {
-		snapshot_add(&places, ctx->state_dir, STATE_FILES);
-		rc = ctx->driver->backup->list_places(ctx, path, &places, e);
-	}
-	if (rc == ERR_OK)
-		rc = file_write(driver_path(ctx, PLACES_FILE, path), places.data, places.len, e);
-	buf_done(&places);
-	return rc;
+	TRY(staged_dir(ctx, path, e));
+	TRY(snapshot_init(&places, ctx->inst->data_dir, e));
+	snapshot_add(&places, ctx->state_dir, STATE_FILES);
+	TRY(ctx->driver->backup->list_places(ctx, path, &places, e));
+	return file_write(driver_path(ctx, PLACES_FILE, path), places.data, places.len, e);
 }
 
 static int keep_old_data(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	uint64_t bytes;
-	int rc = tail_keep(ctx, e);
 
-	if (rc == ERR_OK)
-		rc = tree_measure(&(struct tree){ctx->inst->data_dir, NULL}, NULL, &bytes, e);
-	if (rc != ERR_OK || bytes == 0)
-		return rc;
+	TRY(tail_keep(ctx, e));
+	TRY(tree_measure(&(struct tree){ctx->inst->data_dir, NULL}, NULL, &bytes, e));
+	if (bytes == 0)
+		return ERR_OK;
 	return set_aside_give_up(ctx->driver->backup->set_aside(ctx, order, e), e);
 }
 
@@ -180,57 +169,42 @@ static int keep_old_data(struct driver_ctx *ctx, const struct dbd_msg *order, st
 static int exchange(struct driver_ctx *ctx, struct err *e)
 {
 	char staged[PATH_MAX], copy[PATH_MAX], path[DRIVER_PATH_SIZE];
-	int rc = staged_dir(ctx, staged, e);
 
+	TRY(staged_dir(ctx, staged, e));
 	backup_path(ctx->inst->data_dir, SWAP_NEW, copy);
-	if (rc == ERR_OK)
-		rc = swap_prepare(ctx->inst->data_dir, copy, true, e);
-	if (rc == ERR_OK)
-		rc = file_make_dirs(copy, 0700, e);
-	if (rc == ERR_OK)
-		rc = tree_link(&(struct tree){staged, NULL}, copy, e);
-	if (rc == ERR_OK)
-		rc = tree_sync(&(struct tree){copy, NULL}, e);
-	if (rc == ERR_OK) /* this removes the old files */
-		rc = ctx->driver->backup->install(ctx, copy, e);
-	if (rc == ERR_OK)
-		rc = file_remove(driver_path(ctx, INSPECT_DAMAGE_FILE, path), e);
-	if (rc == ERR_OK && file_exists(driver_path(ctx, STAGED_CLONED, path)))
-		rc = file_write(driver_path(ctx, MAPPING_CLONE_MARK, path), "", 0, e);
-	return rc;
+	TRY(swap_prepare(ctx->inst->data_dir, copy, true, e));
+	TRY(file_make_dirs(copy, 0700, e));
+	TRY(tree_link(&(struct tree){staged, NULL}, copy, e));
+	TRY(tree_sync(&(struct tree){copy, NULL}, e));
+
+	/* This removes the old files. */
+	TRY(ctx->driver->backup->install(ctx, copy, e));
+	TRY(file_remove(driver_path(ctx, INSPECT_DAMAGE_FILE, path), e));
+	if (file_exists(driver_path(ctx, STAGED_CLONED, path)))
+		TRY(file_write(driver_path(ctx, MAPPING_CLONE_MARK, path), "", 0, e));
+	return ERR_OK;
 }
 
 static int finish_commit(struct driver_ctx *ctx, struct trial *t, struct err *e)
 {
-	int rc = set_aside_settle(ctx, &(struct dbd_msg){.epoch = t->epoch, .mode = DBD_REJOIN_REQUESTED}, e);
-
 	assert(t->phase == PHASE_COMMITTED);
-	if (rc == ERR_OK)
-		rc = tail_confirm(ctx, e);
-	if (rc == ERR_OK)
-		rc = with_places(ctx, snapshot_drop, e);
-	if (rc == ERR_OK)
-		rc = enter(ctx, t, PHASE_ENDED, e);
-	return rc;
+	TRY(set_aside_settle(ctx, &(struct dbd_msg){.epoch = t->epoch, .mode = DBD_REJOIN_REQUESTED}, e));
+	TRY(tail_confirm(ctx, e));
+	TRY(with_places(ctx, snapshot_drop, e));
+	return enter(ctx, t, PHASE_ENDED, e);
 }
 
 /* Backup workers change the staged copy only under this lock, and only while there is no trial. */
 static int begin(struct driver_ctx *ctx, struct trial *t, uint64_t copy, struct err *e)
 {
-	int lock, rc = staged_require(ctx, STAGED_AS_COPY, copy, e);
+	AUTO(operation_unlock_local) int lock = -1;
 
-	if (rc == ERR_OK)
-		rc = operation_lock(ctx, OPERATION_RESTORE, true, &lock, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(staged_require(ctx, STAGED_AS_COPY, copy, e));
+	TRY(operation_lock(ctx, OPERATION_RESTORE, true, &lock, e));
 	*t = (struct trial){.copy = copy};
-	rc = staged_require(ctx, STAGED_AS_COPY, copy, e);
-	if (rc == ERR_OK)
-		rc = record_places(ctx, e);
-	if (rc == ERR_OK)
-		rc = enter(ctx, t, PHASE_OLD, e);
-	close(lock);
-	return rc;
+	TRY(staged_require(ctx, STAGED_AS_COPY, copy, e));
+	TRY(record_places(ctx, e));
+	return enter(ctx, t, PHASE_OLD, e);
 }
 
 /* Even if the record of the trial is lost, an unfinished copy must not pass for the group's data. */
@@ -239,10 +213,8 @@ static int mark_as_foreign(const struct driver_ctx *ctx, struct err *e)
 	struct config_instance inst = *ctx->inst;
 	struct driver_ctx staged = *ctx;
 	char dir[PATH_MAX];
-	int rc = staged_dir(ctx, dir, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(staged_dir(ctx, dir, e));
 	inst.data_dir = dir;
 	staged.inst = &inst;
 	return history_id_write(&staged, DBD_HISTORY_DIVERGED, e);
@@ -252,80 +224,71 @@ static int mark_as_foreign(const struct driver_ctx *ctx, struct err *e)
 static int finish_upgrade(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char dir[PATH_MAX];
-	int rc = staged_dir(ctx, dir, e);
 
-	if (rc == ERR_OK)
-		rc = ctx->driver->backup->finish_upgrade(ctx, dir, order->epoch, e);
-	if (rc == ERR_OK)
-		rc = record_places(ctx, e);
-	return rc;
+	TRY(staged_dir(ctx, dir, e));
+	TRY(ctx->driver->backup->finish_upgrade(ctx, dir, order->epoch, e));
+	return record_places(ctx, e);
 }
 
 static int replace(struct driver_ctx *ctx, struct trial *t, const struct dbd_msg *order, struct err *e)
 {
-	int rc = staged_require(ctx, STAGED_AS_COPY, t->copy, e);
-
 	assert(t->phase == PHASE_OLD || t->phase == PHASE_MIXED);
-	if (rc == ERR_OK && t->phase == PHASE_OLD && ctx->driver->backup->finish_upgrade != NULL)
-		rc = finish_upgrade(ctx, order, e);
-	if (rc == ERR_OK)
-		rc = mark_as_foreign(ctx, e);
-	if (rc == ERR_OK && t->phase == PHASE_OLD)
-		rc = with_places(ctx, snapshot_take, e);
-	else if (rc == ERR_OK)
-		rc = with_places(ctx, snapshot_roll_back, e);
-	if (rc == ERR_OK)
-		rc = set_aside_settle(ctx, NULL, e);
-	if (rc == ERR_OK)
-		rc = enter(ctx, t, PHASE_MIXED, e);
-	if (rc == ERR_OK)
-		rc = keep_old_data(ctx, order, e);
-	if (rc == ERR_OK)
-		rc = exchange(ctx, e);
-	if (rc == ERR_OK)
-		rc = enter(ctx, t, PHASE_NEW, e);
-	return rc;
+	TRY(staged_require(ctx, STAGED_AS_COPY, t->copy, e));
+	if (t->phase == PHASE_OLD && ctx->driver->backup->finish_upgrade != NULL)
+		TRY(finish_upgrade(ctx, order, e));
+	TRY(mark_as_foreign(ctx, e));
+	if (t->phase == PHASE_OLD)
+		TRY(with_places(ctx, snapshot_take, e));
+	else
+		TRY(with_places(ctx, snapshot_roll_back, e));
+	TRY(set_aside_settle(ctx, NULL, e));
+	TRY(enter(ctx, t, PHASE_MIXED, e));
+	TRY(keep_old_data(ctx, order, e));
+	TRY(exchange(ctx, e));
+	return enter(ctx, t, PHASE_NEW, e);
+}
+
+static int install(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct dbd_msg create = {.type = DBD_INSTALL, .epoch = order->epoch};
+	struct trial t;
+
+	TRY(read_trial(ctx, &t, e));
+	TRY(driver_require_stopped(ctx, e));
+	if (t.phase == PHASE_COMMITTED)
+		TRY(finish_commit(ctx, &t, e));
+	if (!is_open(&t))
+		TRY(begin(ctx, &t, order->history, e));
+	if (t.copy != order->history)
+		return err_set(e, ERR_REFUSED, "the copy of another restore is still installed");
+	if (t.phase != PHASE_NEW)
+		TRY(replace(ctx, &t, order, e));
+
+	/* The staged copy goes before a server writes to the files that it shares. */
+	TRY(staged_discard(ctx, e));
+	return ctx->driver->create.run(ctx, &create, e);
 }
 
 int install_copy(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	struct dbd_msg create = {.type = DBD_INSTALL, .epoch = order->epoch};
-	struct trial t;
-	int rc = read_trial(ctx, &t, e);
+	int rc = install(ctx, order, e);
 
-	if (rc == ERR_OK)
-		rc = driver_require_stopped(ctx, e);
-	if (rc == ERR_OK && t.phase == PHASE_COMMITTED)
-		rc = finish_commit(ctx, &t, e);
-	if (rc == ERR_OK && !is_open(&t))
-		rc = begin(ctx, &t, order->history, e);
-	if (rc == ERR_OK && t.copy != order->history)
-		rc = err_set(e, ERR_REFUSED, "the copy of another restore is still installed");
-	if (rc == ERR_OK && t.phase != PHASE_NEW)
-		rc = replace(ctx, &t, order, e);
-	if (rc == ERR_OK) /* before a server writes to the files that it shares */
-		rc = staged_discard(ctx, e);
-	if (rc == ERR_OK)
-		rc = ctx->driver->create.run(ctx, &create, e);
-	ctx->note[0] = '\0'; /* it reports an adoption */
+	ctx->note[0] = '\0'; /* the verb `create` reports an adoption */
 	return rc;
 }
 
 /* An empty data directory was replaced meanwhile. What was set aside is then all that remains of the old data. */
 static int roll_back(struct driver_ctx *ctx, struct trial *t, const struct dbd_msg *order, struct err *e)
 {
-	int rc = ERR_OK;
-
 	if (t->phase == PHASE_NEW)
-		rc = enter(ctx, t, PHASE_MIXED, e);
-	if (rc == ERR_OK)
-		rc = with_places(ctx, snapshot_roll_back, e);
+		TRY(enter(ctx, t, PHASE_MIXED, e));
+
+	int rc = with_places(ctx, snapshot_roll_back, e);
 	if (rc == ERR_NOTFOUND && file_is_empty_dir(ctx->inst->data_dir))
 		rc = set_aside_settle(ctx, order, e);
 	if (rc == ERR_NOTFOUND)
 		return err_wrap(e, "mount the missing disk, or else move the data directory away");
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	return enter(ctx, t, PHASE_OLD, e);
 }
 
@@ -333,24 +296,18 @@ int install_revert(struct driver_ctx *ctx, const struct dbd_msg *order, struct e
 {
 	char path[DRIVER_PATH_SIZE];
 	struct trial t;
-	int rc = read_trial(ctx, &t, e);
 
-	if (rc != ERR_OK || !is_open(&t))
-		return rc;
-	rc = driver_require_stopped(ctx, e);
-	if (rc == ERR_OK)
-		rc = staged_discard(ctx, e);
-	if (rc == ERR_OK && t.phase != PHASE_OLD)
-		rc = roll_back(ctx, &t, order, e);
-	if (rc == ERR_OK)
-		rc = set_aside_settle(ctx, NULL, e);
-	if (rc == ERR_OK)
-		rc = tail_drop(ctx, e);
-	if (rc == ERR_OK)
-		rc = with_places(ctx, snapshot_drop, e);
-	if (rc == ERR_OK)
-		rc = file_remove(driver_path(ctx, TRIAL_FILE, path), e);
-	return rc;
+	TRY(read_trial(ctx, &t, e));
+	if (!is_open(&t))
+		return ERR_OK;
+	TRY(driver_require_stopped(ctx, e));
+	TRY(staged_discard(ctx, e));
+	if (t.phase != PHASE_OLD)
+		TRY(roll_back(ctx, &t, order, e));
+	TRY(set_aside_settle(ctx, NULL, e));
+	TRY(tail_drop(ctx, e));
+	TRY(with_places(ctx, snapshot_drop, e));
+	return file_remove(driver_path(ctx, TRIAL_FILE, path), e);
 }
 
 static bool is_permitted(const struct driver_ctx *ctx, const struct trial *t, const struct dbd_msg *order)
@@ -371,23 +328,20 @@ static bool is_permitted(const struct driver_ctx *ctx, const struct trial *t, co
 int install_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_is_approved, struct err *e)
 {
 	struct trial t;
-	int rc = read_trial(ctx, &t, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_trial(ctx, &t, e));
 	if (is_open(&t) && !is_permitted(ctx, &t, order))
 		return err_set(e, ERR_REFUSED, "a restore is replacing the data of this instance");
 	if (is_open(&t) && (order->type == DBD_PROMOTE || order->type == DBD_CREATE)) {
 		t.epoch = order->epoch;
-		rc = enter(ctx, &t, PHASE_COMMITTED, e); /* there is no way back from here */
+		TRY(enter(ctx, &t, PHASE_COMMITTED, e)); /* there is no way back from here */
 	}
 	*ret_is_approved = t.phase >= PHASE_COMMITTED && t.epoch == order->epoch;
-	if (rc != ERR_OK || t.phase != PHASE_COMMITTED)
-		return rc;
-	rc = progress_start(e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = finish_commit(ctx, &t, e);
+	if (t.phase != PHASE_COMMITTED)
+		return ERR_OK;
+
+	TRY(progress_start(e));
+	int rc = finish_commit(ctx, &t, e);
 	progress_stop();
 	return rc;
 }

@@ -1,5 +1,6 @@
 #include "drivers/backup/keys.h"
 
+#include "core/base/try.h"
 #include "drivers/backup/snapshots.h"
 #include "core/base/object.h"
 #include "drivers/backup/access.h"
@@ -17,7 +18,7 @@
 static void add_directories(const char *store_dir, json_t *groups)
 {
 	char path[PATH_MAX];
-	DIR *dir = opendir(backup_path(store_dir, "..", path));
+	AUTO(closedir_local) DIR *dir = opendir(backup_path(store_dir, "..", path));
 	const struct dirent *entry;
 
 	if (dir == NULL) /* it need not be readable */
@@ -25,18 +26,17 @@ static void add_directories(const char *store_dir, json_t *groups)
 	while ((entry = readdir(dir)) != NULL)
 		if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0 && str_is_name(entry->d_name + strlen(PREFIX)))
 			json_object_set_new(groups, entry->d_name + strlen(PREFIX), json_string(""));
-	closedir(dir);
 }
 
 int keys_find_owners(struct operation *op, struct err *e)
 {
 	json_t *groups = json_deep_copy(op->order->groups), *owner;
 	const char *store_dir = restic_directory(&op->restic), *name;
-	int rc = access_check(op, e);
 
 	op->answer->groups = groups;
-	if (rc != ERR_OK || store_dir == NULL)
-		return rc;
+	TRY(access_check(op, e));
+	if (store_dir == NULL)
+		return ERR_OK;
 	add_directories(store_dir, groups);
 	json_object_foreach(groups, name, owner) {
 		char dir[PATH_MAX], logs[PATH_MAX], uid[16];
@@ -65,21 +65,16 @@ static int use_password(const char *password, struct err *e)
 static int find_key(const struct restic *r, const char *password, char ret[ID_SIZE], struct err *e)
 {
 	const char *args[] = {"key", "list", "--no-lock", "--json", NULL};
-	json_auto_t *keys = NULL;
-	struct buf out = {0};
-	enum restic_outcome outcome;
-	int rc = use_password(password, e);
+	AUTO(buf_done) struct buf out = {};
 
-	if (rc != ERR_OK)
-		return rc;
-	outcome = restic_try(r, args, NULL, &out, e);
-	if (outcome == RESTIC_OK)
-		keys = json_loads(strstr(out.data, "[{"), JSON_DISABLE_EOF_CHECK, NULL);
-	buf_done(&out);
+	TRY(use_password(password, e));
+	enum restic_outcome outcome = restic_try(r, args, NULL, &out, e);
 	if (outcome == RESTIC_NO_REPOSITORY)
 		return ERR_UNREACHABLE;
 	if (outcome != RESTIC_OK)
 		return outcome == RESTIC_WRONG_PASSWORD ? ERR_NOTFOUND : ERR_IO;
+
+	json_auto_t *keys = json_loads(strstr(out.data, "[{"), JSON_DISABLE_EOF_CHECK, NULL);
 	for (size_t i = 0; i < json_array_size(keys); i++)
 		if (json_is_true(json_object_get(json_array_get(keys, i), "current")))
 			return object_copy(json_array_get(keys, i), "id", ret, ID_SIZE, e);
@@ -91,13 +86,11 @@ static int add_key(struct operation *op, const char *password, struct err *e)
 {
 	const char *args[] = {"key", "add", NULL};
 	char id[ID_SIZE];
-	int rc = snapshots_unlock(op, &op->restic, e);
 
-	if (rc == ERR_OK && restic_try(&op->restic, args, password, NULL, e) != RESTIC_OK)
-		rc = ERR_IO;
-	if (rc == ERR_OK)
-		rc = find_key(&op->restic, password, id, e);
-	return rc;
+	TRY(snapshots_unlock(op, &op->restic, e));
+	if (restic_try(&op->restic, args, password, NULL, e) != RESTIC_OK)
+		return ERR_IO;
+	return find_key(&op->restic, password, id, e);
 }
 
 /* restic runs with the password that stays, and refuses to remove the key that it uses. So that key always remains. */
@@ -108,13 +101,9 @@ static int remove_keys(struct operation *op, const char *password, const char *r
 	int rc;
 
 	while ((rc = find_key(&op->restic, retired, id, e)) == ERR_OK) {
-		rc = use_password(password, e);
-		if (rc == ERR_OK)
-			rc = snapshots_unlock(op, &op->restic, e);
-		if (rc == ERR_OK)
-			rc = restic_run(&op->restic, args, NULL, e);
-		if (rc != ERR_OK)
-			return rc;
+		TRY(use_password(password, e));
+		TRY(snapshots_unlock(op, &op->restic, e));
+		TRY(restic_run(&op->restic, args, NULL, e));
 	}
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
@@ -130,11 +119,12 @@ int keys_change(struct operation *op, struct err *e)
 		rc = find_key(&op->restic, op->order->others[i].password, id, e);
 	if (!op->order->is_required && (rc == ERR_NOTFOUND || rc == ERR_UNREACHABLE))
 		return ERR_OK;
-	if (rc == ERR_OK && !has_key)
-		rc = add_key(op, password, e);
+	TRY(rc);
+	if (!has_key)
+		TRY(add_key(op, password, e));
 	if (!op->order->must_remove)
-		return rc;
-	for (size_t i = 0; rc == ERR_OK && i < op->order->other_count; i++)
-		rc = remove_keys(op, password, op->order->others[i].password, e);
-	return rc;
+		return ERR_OK;
+	for (size_t i = 0; i < op->order->other_count; i++)
+		TRY(remove_keys(op, password, op->order->others[i].password, e));
+	return ERR_OK;
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/fs_space.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/task.h"
@@ -90,18 +91,6 @@ static void report_activity(void)
 	pthread_mutex_unlock(&report.lock);
 }
 
-static int run_reporting(struct operation *op, operation_fn *fn, struct err *e)
-{
-	struct periodic reporter;
-	int rc = periodic_start(&reporter, REPORT_MS, report_activity, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	rc = fn(op, e);
-	periodic_stop(&reporter);
-	return rc;
-}
-
 static void remove_dir(const char *dir, bool with_itself)
 {
 	struct err e = ERR_INIT;
@@ -111,19 +100,32 @@ static void remove_dir(const char *dir, bool with_itself)
 }
 
 /* A drill has a cache of its own, because the shared one could hide damage. */
-static int run_locked(struct operation *op, const char *root, operation_fn *fn, struct err *e)
+static int run_reporting(struct operation *op, const char *root, operation_fn *fn, struct err *e)
 {
 	const struct backup_repo *repo = op->order->repo;
+	struct periodic reporter;
 	char cache[PATH_MAX];
-	int rc = ERR_OK;
 
-	remove_dir(op->private_dir, false);
 	backup_path(op->order->op == BACKUP_OP_DRILL ? op->private_dir : root, "cache", cache);
-	if (op->uses_repository &&
-	    (rc = restic_init(&op->restic, repo, op->ctx != NULL ? "/logs" : "", op->private_dir, cache, e)) == ERR_OK)
-		rc = restic_init(&op->bases, repo, op->ctx != NULL ? RESTIC_BASES_SUFFIX : "", op->private_dir, cache, e);
-	if (rc == ERR_OK)
-		rc = run_reporting(op, fn, e);
+	if (op->uses_repository) {
+		TRY(restic_init(&op->restic, repo, op->ctx != NULL ? "/logs" : "", op->private_dir, cache, e));
+		TRY(restic_init(&op->bases, repo, op->ctx != NULL ? RESTIC_BASES_SUFFIX : "", op->private_dir, cache, e));
+	}
+	TRY(periodic_start(&reporter, REPORT_MS, report_activity, e));
+	int rc = fn(op, e);
+	periodic_stop(&reporter);
+	return rc;
+}
+
+/* fd: of private_dir. */
+static int run_locked(struct operation *op, int fd, const char *root, operation_fn *fn, struct err *e)
+{
+	if (flock(fd, LOCK_EX) != 0)
+		return err_sys(e, errno, "lock \"%s\"", op->private_dir);
+	TRY(operation_check(e));
+	remove_dir(op->private_dir, false);
+
+	int rc = run_reporting(op, root, fn, e);
 	if (rc != ERR_OK && is_disk_full) {
 		op->answer->has_no_space = true;
 		rc = operation_check(e);
@@ -141,43 +143,36 @@ int operation_run(struct operation *op, const char *name, operation_fn *fn, stru
 	const char *parent = op->ctx != NULL ? op->ctx->state_dir : op->order->work_dir;
 	struct periodic watcher;
 	char root[PATH_MAX];
-	int fd, rc;
 
 	if (parent == NULL || parent[0] != '/')
 		return err_set(e, ERR_INVAL, "the backup request names no work directory");
 	backup_path(backup_path(parent, "restic", root), name, op->private_dir);
-	if ((rc = file_make_dirs(op->private_dir, 0700, e)) != ERR_OK)
-		return rc;
-	fd = open(op->private_dir, O_RDONLY | O_CLOEXEC);
+	TRY(file_make_dirs(op->private_dir, 0700, e));
+
+	AUTO(close_local) int fd = open(op->private_dir, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return err_sys(e, errno, "open \"%s\"", op->private_dir);
 	setpgid(0, 0); /* fails if this process leads a session, and so a group, already */
 	signal(SIGINT, SIG_IGN);
-	if ((rc = periodic_start(&watcher, WATCH_MS, watch, e)) == ERR_OK) {
-		if (flock(fd, LOCK_EX) != 0)
-			rc = err_sys(e, errno, "lock \"%s\"", op->private_dir);
-		else if ((rc = operation_check(e)) == ERR_OK)
-			rc = run_locked(op, root, fn, e);
-		periodic_stop(&watcher);
-	}
+
+	TRY(periodic_start(&watcher, WATCH_MS, watch, e));
+	int rc = run_locked(op, fd, root, fn, e);
+	periodic_stop(&watcher);
 	procs_kill_group();
-	close(fd);
 	return rc;
 }
 
 int operation_lock(const struct driver_ctx *ctx, const char *name, bool may_wait, int *ret_fd, struct err *e)
 {
 	char root[DRIVER_PATH_SIZE], dir[PATH_MAX];
-	int rc, fd = open(backup_path(driver_path(ctx, "restic", root), name, dir), O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(backup_path(driver_path(ctx, "restic", root), name, dir), O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0)
 		return err_sys(e, errno, "open \"%s\"", dir);
-	if (flock(fd, may_wait ? LOCK_EX : LOCK_EX | LOCK_NB) != 0) {
-		rc = err_sys(e, errno, "lock \"%s\"", dir);
-		close(fd);
-		return rc;
-	}
+	if (flock(fd, may_wait ? LOCK_EX : LOCK_EX | LOCK_NB) != 0)
+		return err_sys(e, errno, "lock \"%s\"", dir);
 	*ret_fd = fd;
+	fd = -1;
 	return ERR_OK;
 }
 
@@ -189,14 +184,11 @@ void operation_unlock(int fd)
 bool operation_is_running(const struct operation *op, const char *name)
 {
 	char root[PATH_MAX], dir[PATH_MAX];
-	int fd = open(backup_path(backup_path(op->private_dir, "..", root), name, dir), O_RDONLY | O_CLOEXEC);
-	bool is_running;
+	AUTO(close_local) int fd = open(backup_path(backup_path(op->private_dir, "..", root), name, dir), O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0)
 		return false;
-	is_running = flock(fd, LOCK_SH | LOCK_NB) != 0;
-	close(fd);
-	return is_running;
+	return flock(fd, LOCK_SH | LOCK_NB) != 0;
 }
 
 void operation_progress(const char *phase, int64_t bytes, int64_t total_bytes)
@@ -212,13 +204,12 @@ void operation_progress(const char *phase, int64_t bytes, int64_t total_bytes)
 
 void operation_warn(struct operation *op, const char *text)
 {
-	struct buf all = {0};
+	AUTO(buf_done) struct buf all = {};
 
 	if (op->answer->warning[0] != '\0')
 		buf_printf(&all, "%s; ", op->answer->warning);
 	buf_puts(&all, text);
 	STR_COPY(op->answer->warning, all.data);
-	buf_done(&all);
 }
 
 int operation_admit(const struct operation *op, struct err *e)
@@ -230,17 +221,14 @@ int operation_admit(const struct operation *op, struct err *e)
 
 int operation_make_work_dir(struct operation *op, struct err *e)
 {
-	int rc;
-
-	if ((rc = set_aside_work_dir(op->ctx, strrchr(op->private_dir, '/') + 1, op->work_dir, PATH_MAX, e)) != ERR_OK ||
-	    (rc = file_remove_tree(op->work_dir, true, e)) != ERR_OK)
-		return rc;
-	rc = file_make_dirs(op->work_dir, 0700, e);
+	TRY(set_aside_work_dir(op->ctx, strrchr(op->private_dir, '/') + 1, op->work_dir, PATH_MAX, e));
+	TRY(file_remove_tree(op->work_dir, true, e));
+	TRY(file_make_dirs(op->work_dir, 0700, e));
 	/* A base backup that stages no copy must work on a nearly full disk. It may still buffer logs there. */
 	if (op->order->op == BACKUP_OP_BASE)
 		enough_bytes = MAX(fs_free_bytes(op->work_dir) / 2, LAST_BYTES);
 	watched_dir = op->work_dir;
-	return rc;
+	return ERR_OK;
 }
 
 int operation_require_space(struct operation *op, const char *dir, uint64_t bytes, struct err *e)

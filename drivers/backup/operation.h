@@ -34,6 +34,13 @@ typedef int operation_fn(struct operation *op, struct err *e);
 [[nodiscard]] int operation_lock(const struct driver_ctx *ctx, const char *name, bool may_wait, int *ret_fd, struct err *e);
 void operation_unlock(int fd);
 
+/* For AUTO; -1: not locked. */
+static inline void operation_unlock_local(const int *fd)
+{
+	if (*fd >= 0)
+		operation_unlock(*fd);
+}
+
 /* Whether this node runs an operation of another name for op's group, or for the store. */
 bool operation_is_running(const struct operation *op, const char *name);
 

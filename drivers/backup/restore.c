@@ -4,6 +4,7 @@
 #include "core/base/locate.h"
 #include "core/base/log.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/contents/plan.h"
 #include "drivers/backup/fetch.h"
@@ -31,7 +32,9 @@ static bool is_damaged(struct operation *op, const struct manifest *m)
 	struct err e = ERR_INIT;
 	bool is_intact;
 
-	return operation_check(&e) == ERR_OK && audit_files(op, m, &is_intact, &e) == ERR_OK && !is_intact;
+	if (operation_check(&e) != ERR_OK)
+		return false;
+	return audit_files(op, m, &is_intact, &e) == ERR_OK && !is_intact;
 }
 
 /* The latest state is not the one that a restore has replaced. */
@@ -51,13 +54,17 @@ static int make_plan(struct operation *op, const struct backup_target *target, s
 	return ERR_OK;
 }
 
+static int fetch_files(struct operation *op, const struct manifest *base, const char *dir, struct err *e)
+{
+	TRY(restic_fetch(&op->bases, base->data, dir, e));
+	if (base->extra[0] != '\0')
+		TRY(restic_fetch(&op->bases, base->extra, dir, e));
+	return ERR_OK;
+}
+
 static int fetch_base(struct operation *op, struct manifest *base, const char *dir, struct err *e)
 {
-	int rc = restic_fetch(&op->bases, base->data, dir, e);
-
-	if (rc == ERR_OK && base->extra[0] != '\0')
-		rc = restic_fetch(&op->bases, base->extra, dir, e);
-	if (rc == ERR_OK)
+	if (fetch_files(op, base, dir, e) == ERR_OK)
 		return ERR_OK;
 	(void)is_damaged(op, base); /* for the record; an earlier base is worth trying whatever the cause */
 	base->has_failed = operation_check(NULL) == ERR_OK;
@@ -74,11 +81,9 @@ static int require_programs(struct operation *op, unsigned version, struct err *
 
 int restore_check_node(struct operation *op, const struct capacity *disks, int64_t bytes, unsigned version, struct err *e)
 {
-	int rc = require_programs(op, version, e);
+	TRY(require_programs(op, version, e));
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = capacity_check(disks, (uint64_t)bytes + REPLAY_BYTES, e);
+	int rc = capacity_check(disks, (uint64_t)bytes + REPLAY_BYTES, e);
 	op->answer->has_no_space |= rc != ERR_OK;
 	return rc;
 }
@@ -89,7 +94,9 @@ static int check_without_space(struct operation *op, const struct manifest *base
 	struct err found = ERR_INIT, lack = *e;
 	enum fetch_verdict verdict;
 
-	if (base->has_sound_pages || operation_check(NULL) != ERR_OK || operation_make_work_dir(op, &found) != ERR_OK)
+	if (base->has_sound_pages || operation_check(NULL) != ERR_OK)
+		return ERR_REFUSED;
+	if (operation_make_work_dir(op, &found) != ERR_OK)
 		return ERR_REFUSED;
 	operation_progress("fetching", 0, base->bytes);
 	verdict = fetch_check_base(op, base, &found);
@@ -143,8 +150,6 @@ static int replay(struct operation *op, struct manifest *base, struct backup_rec
 {
 	struct backup_outcome outcome = {0};
 	bool is_whole = r.time_ms == 0 && r.position == NULL;
-	const struct manifest *unfetched;
-	int rc;
 
 	r.outcome = &outcome;
 	r.is_foreign = is_rehearsal(op);
@@ -152,10 +157,10 @@ static int replay(struct operation *op, struct manifest *base, struct backup_rec
 	r.must_check = r.is_drill || !was_recovered(base);
 	operation_progress("replaying", 0, 0);
 	r.logs = fetch_logs_open(op, &r, base->first);
-	rc = op->steps->recover(op->ctx, &r, e);
-	unfetched = fetch_logs_close(r.logs, e);
-	if (operation_check(e) != ERR_OK)
-		return ERR_REFUSED;
+	int rc = op->steps->recover(op->ctx, &r, e);
+	const struct manifest *unfetched = fetch_logs_close(r.logs, e);
+
+	TRY(operation_check(e));
 	if (unfetched != NULL) { /* every earlier base needs this batch too */
 		json_decref(outcome.settings);
 		if (!op->answer->has_no_space && is_damaged(op, unfetched))
@@ -187,18 +192,13 @@ static int replay(struct operation *op, struct manifest *base, struct backup_rec
 static int follow_plan(struct operation *op, const struct restore_plan *plan, struct backup_recovery *r, struct err *e)
 {
 	struct manifest *base = &op->manifests.all[plan->base - op->manifests.all];
-	int rc;
 
 	if (strcmp(base->engine, op->ctx->inst->engine) != 0)
 		return err_set(e, ERR_REFUSED, "backup %s is of %s, but the group runs %s", base->name, base->engine,
 		               op->ctx->inst->engine);
-	rc = require_programs(op, base->version, e);
-	if (rc == ERR_OK)
-		rc = operation_make_work_dir(op, e);
-	if (rc == ERR_OK)
-		rc = operation_require_space(op, op->work_dir, (uint64_t)base->bytes + REPLAY_BYTES, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(require_programs(op, base->version, e));
+	TRY(operation_make_work_dir(op, e));
+	TRY(operation_require_space(op, op->work_dir, (uint64_t)base->bytes + REPLAY_BYTES, e));
 	r->name = backup_op_names[op->order->op];
 	r->work_dir = op->work_dir;
 	r->base_from = base->from;
@@ -216,25 +216,23 @@ static int follow_plan(struct operation *op, const struct restore_plan *plan, st
 	STR_COPY(op->answer->backup, base->name);
 
 	operation_progress("fetching", 0, base->bytes);
-	rc = fetch_base(op, base, r->data_dir, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(fetch_base(op, base, r->data_dir, e));
 	operation_progress("fetching", base->bytes, base->bytes);
 	return replay(op, base, *r, e);
 }
 
-/* A merged batch is lost, but the batches that it has replaced may still exist. e keeps the first error. */
+/* A merged batch is lost, but the batches that it has replaced may still exist. */
 static int retry_without_batch(struct operation *op, struct backup_target target, struct backup_recovery *r, struct err *e)
 {
-	struct err later = ERR_INIT;
 	char base[BACKUP_NAME_SIZE];
 	struct restore_plan plan;
 
 	STR_COPY(base, op->answer->backup);
 	target.base = base;
-	if (snapshots_list(op, &later) != ERR_OK || op->manifests.is_incomplete ||
-	    make_plan(op, &target, &plan, &later) != ERR_OK || follow_plan(op, &plan, r, &later) != ERR_OK)
-		return (int)e->code;
+	TRY(snapshots_list(op, e));
+	TRY(snapshots_require_complete(&op->manifests, e));
+	TRY(make_plan(op, &target, &plan, e));
+	TRY(follow_plan(op, &plan, r, e));
 	operation_warn(op, "a batch of logs is damaged, so other copies of its logs were used");
 	return ERR_OK;
 }
@@ -246,21 +244,19 @@ static int recover(struct operation *op, struct backup_recovery *r, struct err *
 	const struct backup_target *target = op->order->target != NULL ? op->order->target : &latest;
 	struct err later = ERR_INIT;
 	struct restore_plan plan;
-	int rc = snapshots_list(op, e);
 
-	if (rc == ERR_OK && backup_target_is_latest(target))
-		rc = snapshots_require_complete(&op->manifests, e);
-	if (rc == ERR_OK)
-		rc = make_plan(op, target, &plan, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = follow_plan(op, &plan, r, e);
+	TRY(snapshots_list(op, e));
+	if (backup_target_is_latest(target))
+		TRY(snapshots_require_complete(&op->manifests, e));
+	TRY(make_plan(op, target, &plan, e));
+
+	int rc = follow_plan(op, &plan, r, e);
 	if (rc != ERR_OK && r->is_drill && op->answer->has_no_space)
 		return check_without_space(op, plan.base, e);
 	while (r->is_drill && plan.base->lacks_files && make_plan(op, target, &plan, &later) == ERR_OK)
 		(void)follow_plan(op, &plan, r, &later);
 	if (rc != ERR_OK && !r->is_drill && !plan.base->has_failed && op->answer->is_recorded)
-		return retry_without_batch(op, *target, r, e);
+		return retry_without_batch(op, *target, r, &later) == ERR_OK ? ERR_OK : (int)e->code;
 	while (rc != ERR_OK && !r->is_drill && plan.base->has_failed && make_plan(op, target, &plan, &later) == ERR_OK) {
 		log_warn(op->ctx->obj, "%s -> trying backup %s", e->text, plan.base->name);
 		if (follow_plan(op, &plan, r, &later) != ERR_OK)
@@ -282,57 +278,54 @@ int restore_drill(struct operation *op, struct err *e)
 /* Also removes what a killed restore has left. A trial removes its staged copy itself. */
 int restore_discard(struct operation *op, struct err *e)
 {
-	int rc = set_aside_work_dir(op->ctx, OPERATION_RESTORE, op->work_dir, PATH_MAX, e);
-
-	if (rc != ERR_OK || install_on_trial(op->ctx) != 0)
-		return rc;
+	TRY(set_aside_work_dir(op->ctx, OPERATION_RESTORE, op->work_dir, PATH_MAX, e));
+	if (install_on_trial(op->ctx) != 0)
+		return ERR_OK;
 	return staged_discard(op->ctx, e);
 }
 
 /* A tablespace or the present data may be what did not fit, and then another node may succeed. */
 static void note_lack_of_space(struct operation *op)
 {
-	struct capacity disks;
+	AUTO(capacity_done) struct capacity disks = {};
 
 	capacity_init(&disks, op->ctx);
 	if (disks.moved_bytes > 0 && capacity_check(&disks, disks.table_bytes + REPLAY_BYTES, NULL) != ERR_OK)
 		op->answer->has_no_space = true;
-	capacity_done(&disks);
 }
 
 int restore_prepare_staging(struct operation *op, struct err *e)
 {
-	int rc = install_await_trial(op, e);
+	TRY(install_await_trial(op, e));
+	TRY(file_make_dirs(op->ctx->inst->data_dir, 0700, e));
+	return staged_discard(op->ctx, e);
+}
 
-	if (rc == ERR_OK)
-		rc = file_make_dirs(op->ctx->inst->data_dir, 0700, e);
-	if (rc == ERR_OK)
-		rc = staged_discard(op->ctx, e);
-	return rc;
+static int recover_and_check_space(struct operation *op, struct backup_recovery *r, struct err *e)
+{
+	TRY(recover(op, r, e));
+	return install_check_space(op, r->data_dir, e);
 }
 
 int restore_stage(struct operation *op, struct err *e)
 {
 	struct backup_recovery r = {.is_copy = op->order->is_copy, .is_forced = op->order->is_forced};
-	int rc = restore_prepare_staging(op, e);
 
-	if (rc == ERR_OK)
-		rc = recover(op, &r, e);
-	if (rc == ERR_OK)
-		rc = install_check_space(op, r.data_dir, e);
-	if (rc != ERR_OK && op->answer->backup[0] != '\0')
-		note_lack_of_space(op);
-	if (rc == ERR_OK)
-		rc = tail_prepare(op, e);
-	if (rc != ERR_OK)
+	TRY(restore_prepare_staging(op, e));
+	int rc = recover_and_check_space(op, &r, e);
+	if (rc != ERR_OK) {
+		if (op->answer->backup[0] != '\0')
+			note_lack_of_space(op);
 		return rc;
+	}
+	TRY(tail_prepare(op, e));
 	return staged_put(op->ctx, r.data_dir, STAGED_AS_COPY, op->order->copy_id, e);
 }
 
 /* No cluster is left to list them. */
 static int add_names(const struct operation *op, struct err *e)
 {
-	struct buf names = {0};
+	AUTO(buf_done) struct buf names = {};
 	struct err cause = *e;
 	size_t shown = 0, skipped = 0;
 
@@ -346,8 +339,15 @@ static int add_names(const struct operation *op, struct err *e)
 	}
 	if (shown > 0)
 		err_set(e, cause.code, "%.280s; its backups include: %s", cause.text, names.data);
-	buf_done(&names);
 	return cause.code;
+}
+
+static int plan_store(struct operation *op, const struct backup_target *target, struct restore_plan *ret, struct err *e)
+{
+	TRY(snapshots_list(op, e));
+	if (target->backup == NULL)
+		TRY(snapshots_require_complete(&op->manifests, e));
+	return manifests_plan(&op->manifests, target, ret, e);
 }
 
 static int fetch_store(struct operation *op, const char *dir, struct err *e)
@@ -355,22 +355,18 @@ static int fetch_store(struct operation *op, const char *dir, struct err *e)
 	const char *name = op->order->name;
 	struct backup_target target = {.backup = name, .has_time = op->order->time_ms != 0, .time_ms = op->order->time_ms};
 	struct restore_plan plan;
-	int rc = snapshots_list(op, e);
+	int rc = plan_store(op, &target, &plan, e);
 
-	if (rc == ERR_OK && name == NULL)
-		rc = snapshots_require_complete(&op->manifests, e);
-	if (rc == ERR_OK)
-		rc = manifests_plan(&op->manifests, &target, &plan, e);
 	if (rc == ERR_NOTFOUND && name != NULL)
-		err_set(e, ERR_NOTFOUND, "the store has no backup \"%.40s\"", op->order->name);
+		err_set(e, ERR_NOTFOUND, "the store has no backup \"%.40s\"", name);
 	if (rc != ERR_OK)
 		return add_names(op, e);
 	STR_COPY(op->answer->name, plan.base->name);
 	op->answer->at_ms = plan.base->at_ms;
-	rc = operation_require_space(op, op->private_dir, (uint64_t)plan.base->bytes, e);
-	if (rc == ERR_OK && fetch_base(op, &op->manifests.all[plan.base - op->manifests.all], dir, e) != ERR_OK)
+	TRY(operation_require_space(op, op->private_dir, (uint64_t)plan.base->bytes, e));
+	if (fetch_base(op, &op->manifests.all[plan.base - op->manifests.all], dir, e) != ERR_OK)
 		return add_names(op, e);
-	return rc;
+	return ERR_OK;
 }
 
 int restore_store(struct operation *op, struct err *e)
@@ -383,19 +379,17 @@ int restore_store(struct operation *op, struct err *e)
 int restore_drill_store(struct operation *op, struct err *e)
 {
 	char name[PATH_MAX], program[PATH_MAX], dir[PATH_MAX], file[PATH_MAX];
-	int rc, status;
+	int status;
 	const char *argv[] = {program, "--verify", file, NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .ret_status = &status};
 
-	if ((rc = locate_sibling("mha-stored", program, e)) != ERR_OK)
-		return rc;
+	TRY(locate_sibling("mha-stored", program, e));
 	if (op->order->file == NULL || !STR_COPY(name, op->order->file))
 		return err_set(e, ERR_INVAL, "the backup request names no file");
-	rc = fetch_store(op, backup_path(op->private_dir, "files", dir), e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(fetch_store(op, backup_path(op->private_dir, "files", dir), e));
 	backup_path(dir, basename(name), file);
-	rc = tool_run(&t, NULL, e);
+
+	int rc = tool_run(&t, NULL, e);
 	if (rc != ERR_OK && WIFEXITED(status))
 		audit_record(op, manifests_newest(&op->manifests, MANIFEST_BASE), FINDING_BROKEN, clock_wall_ms());
 	return rc;

@@ -1,5 +1,6 @@
 #include "drivers/backup/serve.h"
 
+#include "core/base/try.h"
 #include "drivers/backup/dispatch.h"
 #include "core/base/log.h"
 #include "drivers/backup/install.h"
@@ -15,6 +16,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+static void order_free(struct backup_order **order)
+{
+	backup_order_set(order, NULL);
+}
 
 static void serve_order(struct driver_ctx *ctx, const struct backup_order *order)
 {
@@ -47,11 +53,10 @@ static struct backup_order *read_order(json_t *message)
 
 void backup_serve(struct driver_ctx *ctx, json_t *message)
 {
-	struct backup_order *order = read_order(message);
+	AUTO(order_free) struct backup_order *order = read_order(message);
 
 	if (order != NULL)
 		serve_order(ctx, order);
-	backup_order_set(&order, NULL);
 }
 
 /* The order must not choose where this user writes its temporary files. */
@@ -73,36 +78,33 @@ static void serve_rekey(struct backup_order order)
 void backup_serve_keys(void)
 {
 	json_auto_t *message = backup_await_order();
-	struct backup_order *order = read_order(message);
+	AUTO(order_free) struct backup_order *order = read_order(message);
 
 	if (order != NULL && order->op == BACKUP_OP_REKEY)
 		serve_rekey(*order);
-	backup_order_set(&order, NULL);
 }
 
 static int sweep_operation(const struct driver_ctx *ctx, const char *operation, struct err *e)
 {
 	char dir[PATH_MAX];
-	int rc;
 
 	if (set_aside_work_dir(ctx, operation, dir, sizeof dir, NULL) != ERR_OK)
 		return ERR_OK; /* the next operation reports it */
-	rc = file_remove_some(dir, e);
-	if (rc != ERR_OK || strcmp(operation, OPERATION_RESTORE) != 0 || install_on_trial(ctx) != 0)
-		return rc;
+	TRY(file_remove_some(dir, e));
+	if (strcmp(operation, OPERATION_RESTORE) != 0 || install_on_trial(ctx) != 0)
+		return ERR_OK;
 	return staged_expire(ctx, e);
 }
 
 int backup_sweep(const struct driver_ctx *ctx, struct err *e)
 {
 	static const char *const operations[] = {OPERATION_BASE, "drill", OPERATION_RESTORE};
-	int lock, rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < countof(operations); i++) {
-		if (operation_lock(ctx, operations[i], false, &lock, NULL) != ERR_OK)
-			continue;
-		rc = sweep_operation(ctx, operations[i], e);
-		operation_unlock(lock);
+	for (size_t i = 0; i < countof(operations); i++) {
+		AUTO(operation_unlock_local) int lock = -1;
+
+		if (operation_lock(ctx, operations[i], false, &lock, NULL) == ERR_OK)
+			TRY(sweep_operation(ctx, operations[i], e));
 	}
-	return rc;
+	return ERR_OK;
 }

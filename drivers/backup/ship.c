@@ -7,6 +7,7 @@
 #include "drivers/backup/ship.h"
 
 #include "core/base/fs_space.h"
+#include "core/base/try.h"
 #include "drivers/backup/snapshots.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
@@ -40,6 +41,12 @@ struct round {
 	struct backup_files files;
 };
 
+static void round_done(struct round *r)
+{
+	backup_files_done(&r->files);
+	backup_cursor_set(&r->cursor, NULL);
+}
+
 /* An empty one if the order has none for this history. */
 static const struct backup_cursor *cursor_of(const struct operation *op)
 {
@@ -68,18 +75,17 @@ static uint64_t free_bytes(const struct operation *op)
 static int hold(struct operation *op, const struct backup_cursor *cursor, struct err *e)
 {
 	uint64_t bytes = 0;
-	int rc;
 
 	if (op->order->is_in_doubt || op->answer->may_resume) {
-		rc = op->steps->hold_logs(op->ctx, NULL, &bytes, e);
-		if (rc != ERR_OK || bytes <= log_space_limit(op->ctx, op->ctx->driver->log_dir, bytes) / 2)
-			return rc;
+		TRY(op->steps->hold_logs(op->ctx, NULL, &bytes, e));
+		if (bytes <= log_space_limit(op->ctx, op->ctx->driver->log_dir, bytes) / 2)
+			return ERR_OK;
 		log_warn(op->ctx->obj, "%" PRIu64 " MB of logs are waiting for a check of the repository -> releasing them",
 		         bytes >> 20);
 	}
-	rc = op->steps->hold_logs(op->ctx, cursor->anchor, &bytes, e);
-	if (rc != ERR_OK || bytes <= log_space_limit(op->ctx, op->ctx->driver->log_dir, bytes))
-		return rc;
+	TRY(op->steps->hold_logs(op->ctx, cursor->anchor, &bytes, e));
+	if (bytes <= log_space_limit(op->ctx, op->ctx->driver->log_dir, bytes))
+		return ERR_OK;
 	log_warn(op->ctx->obj, "%" PRIu64 " MB of logs are waiting for the backup repository -> no longer keeping them",
 	         bytes >> 20);
 	return op->steps->release_logs(op->ctx, e);
@@ -128,7 +134,9 @@ static void withdraw(struct operation *op, const struct manifest *batch)
 	const struct manifest *m;
 	struct err e = ERR_INIT;
 
-	if (operation_check(&e) != ERR_OK || snapshots_list(op, &e) != ERR_OK)
+	if (operation_check(&e) != ERR_OK)
+		return;
+	if (snapshots_list(op, &e) != ERR_OK)
 		return;
 	m = manifests_newest(&op->manifests, MANIFEST_LOGS);
 	if (m == NULL || m->at_ms != batch->at_ms)
@@ -156,12 +164,12 @@ static bool is_merge_due(const struct round *r)
 static int list_files(struct round *r, const char *after, struct err *e)
 {
 	struct operation *op = r->op;
-	struct backup_files last = {0};
-	int rc;
+	struct backup_files last = {};
 
 	if (!r->is_stopped)
 		return op->steps->list_logs(op->ctx, after, &r->files, e);
-	rc = op->steps->last_logs(op->ctx, after, &last, e);
+
+	int rc = op->steps->last_logs(op->ctx, after, &last, e);
 	buf_done(&last.to);
 	last.to = r->files.to;
 	r->files = last;
@@ -178,15 +186,23 @@ static bool is_replaced(const struct operation *op, const struct manifest *lost,
 	return false;
 }
 
+/* Keeps only `to`. */
+static void forget_files(struct backup_files *files)
+{
+	struct buf to = files->to;
+
+	files->to = (struct buf){};
+	backup_files_done(files);
+	*files = (struct backup_files){.to = to};
+}
+
 /* Moves *after back to the first gap that a damaged batch has left, and that the server's logs can still fill. */
 static int find_gap(struct round *r, const char **after, struct err *e)
 {
 	const struct operation *op = r->op;
 	struct backup_files *held = &r->files;
-	struct buf end = {0};
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < op->manifests.count; i++) {
+	for (size_t i = 0; i < op->manifests.count; i++) {
 		const struct manifest *m = &op->manifests.all[i];
 		const char *start;
 
@@ -199,17 +215,14 @@ static int find_gap(struct round *r, const char **after, struct err *e)
 		if (is_replaced(op, m, start))
 			continue;
 		if (held->from.len == 0)
-			rc = list_files(r, start, e);
-		if (rc == ERR_OK && held->from.len > 0 && op->steps->contains(start, held->from.data)) {
+			TRY(list_files(r, start, e));
+		if (held->from.len > 0 && op->steps->contains(start, held->from.data)) {
 			*after = start;
 			break;
 		}
 	}
-	end = held->to;
-	held->to = (struct buf){0};
-	backup_files_done(held);
-	*held = (struct backup_files){.to = end};
-	return rc;
+	forget_files(held);
+	return ERR_OK;
 }
 
 static bool has_new_setup(const struct round *r)
@@ -221,16 +234,12 @@ static bool has_new_setup(const struct round *r)
 static int list_batch(struct round *r, const char *after, bool is_merging, struct err *e)
 {
 	const struct backup_summary *summary = r->op->order->summary;
-	int rc = list_files(r, is_merging ? r->cursor->anchor : after, e);
 
+	TRY(list_files(r, is_merging ? r->cursor->anchor : after, e));
 	r->may_end_range = has_new_setup(r) || r->files.barrier.len > 0;
-	if (rc == ERR_OK && is_merging && r->may_end_range) {
-		struct backup_files merged = r->files;
-
-		r->files = (struct backup_files){.to = merged.to};
-		merged.to = (struct buf){0};
-		backup_files_done(&merged);
-		rc = list_files(r, after, e);
+	if (is_merging && r->may_end_range) {
+		forget_files(&r->files);
+		TRY(list_files(r, after, e));
 	}
 	r->batch.setup = r->files.setup;
 	r->batch.barrier = r->files.barrier.data;
@@ -240,7 +249,13 @@ static int list_batch(struct round *r, const char *after, bool is_merging, struc
 		r->batch.barrier_ms = summary->ranges[summary->range_count - 1].to_ms;
 	else /* a new primary or leader does not know that time */
 		r->batch.barrier_ms = r->files.idle_ms;
-	return rc;
+	return ERR_OK;
+}
+
+static int store_and_check(struct round *r, struct restic_stored *ret, struct err *e)
+{
+	TRY(snapshots_store(r->op, &r->files, &r->batch, ret, e));
+	return check_files(&r->files, e);
 }
 
 static int store_batch(struct round *r, const char *after, struct err *e)
@@ -249,14 +264,14 @@ static int store_batch(struct round *r, const char *after, struct err *e)
 	bool is_merging = !r->is_stopped && is_merge_due(r);
 	struct restic_stored stored;
 	struct operation *op = r->op;
-	int rc;
 
-	if ((rc = list_batch(r, after, is_merging, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
-		return rc;
+	TRY(list_batch(r, after, is_merging, e));
+	TRY(check_files(&r->files, e));
 	r->batch.from = r->files.from.data;
 	r->batch.bytes = backup_files_bytes(&r->files);
-	if ((rc = snapshots_store(op, &r->files, &r->batch, &stored, e)) != ERR_OK ||
-	    (rc = check_files(&r->files, e)) != ERR_OK) {
+
+	int rc = store_and_check(r, &stored, e);
+	if (rc != ERR_OK) {
 		withdraw(op, &r->batch);
 		return rc;
 	}
@@ -294,24 +309,21 @@ static void describe(struct round *r)
 
 static int list(struct round *r, struct err *e)
 {
-	int rc = snapshots_list_as_writer(r->op, e);
-
-	if (rc == ERR_OK)
-		describe(r);
-	return rc;
+	TRY(snapshots_list_as_writer(r->op, e));
+	describe(r);
+	return ERR_OK;
 }
 
 /* A round with a base needs the manifests anyway. One that may not rest also checks the key, in case it stores nothing. */
 static int read_sum(struct round *r, int64_t *ret, struct err *e)
 {
 	struct operation *op = r->op;
-	int rc = ERR_OK;
 
 	if (!r->is_listed && (op->order->base != NULL || r->cursor->position == NULL))
-		rc = list(r, e);
+		TRY(list(r, e));
 	*ret = op->manifests.id_sum;
-	if (rc != ERR_OK || r->is_listed)
-		return rc;
+	if (r->is_listed)
+		return ERR_OK;
 	if (op->order->may_rest)
 		return snapshots_sum(op, ret, e);
 	return restic_sum_snapshots(&op->restic, ret, e);
@@ -324,21 +336,19 @@ static int begin(struct round *r, struct err *e)
 	struct operation *op = r->op;
 	bool has_cursor = r->cursor->position != NULL, was_stored = false;
 	int64_t expected = r->cursor->id_sum, sum;
-	int rc = read_sum(r, &sum, e);
 
-	if (rc != ERR_OK || (has_cursor && sum == expected))
-		return rc;
+	TRY(read_sum(r, &sum, e));
+	if (has_cursor && sum == expected)
+		return ERR_OK;
 	clear_cursor(r);
 	if (r->is_listed)
 		describe(r);
 	else
-		rc = list(r, e);
-	if (rc == ERR_OK)
-		rc = snapshots_unlock(op, &op->restic, e);
-	if (rc == ERR_OK)
-		rc = tail_store(op, &was_stored, e);
-	if (rc != ERR_OK || !was_stored)
-		return rc;
+		TRY(list(r, e));
+	TRY(snapshots_unlock(op, &op->restic, e));
+	TRY(tail_store(op, &was_stored, e));
+	if (!was_stored)
+		return ERR_OK;
 	return list(r, e);
 }
 
@@ -346,26 +356,24 @@ static int begin(struct round *r, struct err *e)
 static int find_end(struct round *r, const char *after, char mark[BACKUP_MARK_SIZE], struct err *e)
 {
 	struct operation *op = r->op;
-	struct backup_files last = {0};
-	int rc;
 
 	if (!r->is_stopped) {
-		rc = operation_admit(op, e);
-		if (rc != ERR_OK)
-			return rc;
+		TRY(operation_admit(op, e));
 		return op->steps->close_log(op->ctx, after, mark, &r->files.to, e);
 	}
 	mark[0] = '\0';
 	if (history_id_differs(op->ctx->inst->data_dir, &(struct dbd_msg){.history = (uint64_t)r->batch.history}))
 		return err_set(e, ERR_REFUSED, "the stopped server's data has another history than the group");
-	rc = r->is_salvage ? ERR_OK : driver_require_stopped(op->ctx, e);
-	if (rc == ERR_OK)
-		rc = op->steps->last_logs(op->ctx, NULL, &last, e);
-	if (rc == ERR_OK)
-		buf_puts(&r->files.to, last.to.data);
+	if (!r->is_salvage)
+		TRY(driver_require_stopped(op->ctx, e));
+
+	AUTO(backup_files_done) struct backup_files last = {};
+	int rc = op->steps->last_logs(op->ctx, NULL, &last, e);
+
 	op->answer->is_partial = last.is_partial;
-	backup_files_done(&last);
-	return rc;
+	TRY(rc);
+	buf_puts(&r->files.to, last.to.data);
+	return ERR_OK;
 }
 
 /* Within an epoch, the previous round and the newest batch have read this host's clock. */
@@ -391,7 +399,6 @@ static int ship(struct round *r, struct err *e)
 	struct operation *op = r->op;
 	const struct manifest *newest = manifests_newest_batch(&op->manifests, op->order->history);
 	char mark[BACKUP_MARK_SIZE] = "";
-	int rc;
 
 	stamp_batch(r);
 	r->batch.origin = op->order->origin;
@@ -399,8 +406,7 @@ static int ship(struct round *r, struct err *e)
 	r->batch.serial = r->cursor->serial + 1;
 	if (!op->order->is_requested || op->order->skips_idle)
 		STR_COPY(mark, r->cursor->mark);
-	if ((rc = find_end(r, after, mark, e)) != ERR_OK)
-		return rc;
+	TRY(find_end(r, after, mark, e));
 	r->batch.from = r->batch.to = r->files.to.data;
 	if (r->is_salvage && newest != NULL && !op->steps->contains(r->batch.to, newest->to))
 		return err_set(e, ERR_REFUSED, "its logs do not continue the stored ones");
@@ -408,8 +414,8 @@ static int ship(struct round *r, struct err *e)
 		return err_set(e, ERR_REFUSED, "the server's log does not continue the stored one");
 	if (after == NULL) {
 		after = find_stored(op, &r->batch, op->manifests.count);
-		if (op->order->is_in_doubt && (rc = find_gap(r, &after, e)) != ERR_OK)
-			return rc;
+		if (op->order->is_in_doubt)
+			TRY(find_gap(r, &after, e));
 		if (after != NULL)
 			set_anchor(r->cursor, after);
 	}
@@ -417,14 +423,13 @@ static int ship(struct round *r, struct err *e)
 	if (r->batch.step_ms != 0 && after != NULL && op->steps->contains(after, r->batch.to))
 		after = NULL;
 	if (after == NULL || !op->steps->contains(after, r->batch.to)) {
-		rc = store_batch(r, after, e);
-		if (rc == ERR_OK && !r->is_listed &&
-		    (r->may_end_range || !op->steps->contains(r->cursor->position, r->batch.from)))
-			rc = list(r, e);
+		TRY(store_batch(r, after, e));
+		if (!r->is_listed && (r->may_end_range || !op->steps->contains(r->cursor->position, r->batch.from)))
+			TRY(list(r, e));
 	}
 	backup_text_set(&r->cursor->position, r->batch.to);
 	STR_COPY(r->cursor->mark, mark);
-	return rc;
+	return ERR_OK;
 }
 
 /* Comes before the shipping, which may need the space or the repair. Its failure is reported separately. */
@@ -432,11 +437,10 @@ static int expire(struct round *r, struct err *e)
 {
 	struct err expiry = ERR_INIT;
 	struct operation *op = r->op;
-	int rc = snapshots_list_as_writer(op, e);
+
+	TRY(snapshots_list_as_writer(op, e));
 	bool is_cursor_valid = op->manifests.id_sum == r->cursor->id_sum;
 
-	if (rc != ERR_OK)
-		return rc;
 	op->answer->has_expired = true;
 	if (expire_logs(op, &expiry) != ERR_OK)
 		STR_COPY(op->answer->expiry_error, expiry.text);
@@ -450,16 +454,15 @@ static int expire(struct round *r, struct err *e)
 static int record_base(struct round *r, const struct backup_base *base, struct err *e)
 {
 	int64_t sum = r->cursor->id_sum;
-	int rc = r->has_stored ? snapshots_sum(r->op, &sum, e) : ERR_OK;
 
 	assert(r->is_listed);
-	if (rc == ERR_OK && sum != r->cursor->id_sum)
-		rc = list(r, e);
-	if (rc == ERR_OK)
-		rc = base_complete(r->op, base, e);
-	if (rc == ERR_OK)
-		describe(r);
-	return rc;
+	if (r->has_stored)
+		TRY(snapshots_sum(r->op, &sum, e));
+	if (sum != r->cursor->id_sum)
+		TRY(list(r, e));
+	TRY(base_complete(r->op, base, e));
+	describe(r);
+	return ERR_OK;
 }
 
 /* Whether nothing was committed since the last round. An error is left to the full round. */
@@ -483,21 +486,18 @@ static int run_round(struct round *r, struct err *e)
 {
 	const struct backup_order *order = r->op->order;
 	const struct backup_base *base = order->base;
-	int rc = ERR_OK;
 
 	if (order->has_expiry)
-		rc = expire(r, e);
+		TRY(expire(r, e));
 	else if (order->may_rest && base == NULL && is_idle(r))
 		return ERR_OK;
-	if (rc == ERR_OK)
-		rc = begin(r, e);
-	if (rc == ERR_OK)
-		rc = ship(r, e);
-	if (rc == ERR_OK && !r->is_stopped)
-		rc = hold(r->op, r->cursor, e);
-	if (rc == ERR_OK && base != NULL)
-		rc = record_base(r, base, e);
-	return rc;
+	TRY(begin(r, e));
+	TRY(ship(r, e));
+	if (!r->is_stopped)
+		TRY(hold(r->op, r->cursor, e));
+	if (base != NULL)
+		TRY(record_base(r, base, e));
+	return ERR_OK;
 }
 
 /* Nothing was committed between the last batch and this round, so the range reaches up to the round. */
@@ -525,19 +525,12 @@ static struct backup_summary *summarize(const struct round *r)
 
 int ship_logs(struct operation *op, struct err *e)
 {
-	struct round r = {.op = op};
-	int rc = ERR_OK;
+	AUTO(round_done) struct round r = {.op = op, .is_stopped = op->order->is_stopped, .is_salvage = op->order->is_salvage};
 
 	backup_cursor_set(&r.cursor, cursor_of(op));
-	r.is_stopped = op->order->is_stopped;
-	r.is_salvage = op->order->is_salvage;
 	if (!r.is_stopped)
-		rc = hold(op, r.cursor, e);
-	if (rc == ERR_OK)
-		rc = run_round(&r, e);
-	if (rc == ERR_OK)
-		op->answer->summary = summarize(&r);
-	backup_files_done(&r.files);
-	backup_cursor_set(&r.cursor, NULL);
-	return rc;
+		TRY(hold(op, r.cursor, e));
+	TRY(run_round(&r, e));
+	op->answer->summary = summarize(&r);
+	return ERR_OK;
 }

@@ -1,6 +1,7 @@
 #include "drivers/backup/snapshots.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/backup/contents/long_term.h"
 #include "drivers/backup/contents/summary.h"
 #include "drivers/backup/directory.h"
@@ -13,28 +14,26 @@
 static int read_once(const struct restic *r, struct manifests *ret, struct err *e)
 {
 	const char *args[] = {"snapshots", "--no-lock", "--json", NULL};
-	struct buf out = {0};
+	AUTO(buf_done) struct buf out = {};
 	int64_t sum;
-	int rc = restic_run(r, args, &out, e);
 
-	if (rc == ERR_OK)
-		rc = manifests_parse(ret, out.data, e);
-	if (rc == ERR_OK && strcspn(out.data, "\n") + 1 < out.len) {
-		rc = restic_sum_snapshots(r, &sum, e);
-		ret->is_incomplete = sum != ret->id_sum;
-	}
-	buf_done(&out);
+	TRY(restic_run(r, args, &out, e));
+	TRY(manifests_parse(ret, out.data, e));
+	if (strcspn(out.data, "\n") + 1 >= out.len)
+		return ERR_OK;
+
+	int rc = restic_sum_snapshots(r, &sum, e);
+	ret->is_incomplete = sum != ret->id_sum;
 	return rc;
 }
 
 /* Another operation may have added or removed a snapshot meanwhile. */
 int snapshots_read(const struct restic *r, struct manifests *ret, struct err *e)
 {
-	int rc = read_once(r, ret, e);
-
-	if (rc == ERR_OK && ret->is_incomplete)
-		rc = read_once(r, ret, e);
-	return rc;
+	TRY(read_once(r, ret, e));
+	if (ret->is_incomplete)
+		TRY(read_once(r, ret, e));
+	return ERR_OK;
 }
 
 int snapshots_require_complete(const struct manifests *s, struct err *e)
@@ -47,11 +46,10 @@ int snapshots_require_complete(const struct manifests *s, struct err *e)
 
 int snapshots_list(struct operation *op, struct err *e)
 {
-	int rc;
-
 	if (op->steps != NULL)
 		op->manifests.contains = op->steps->contains;
-	rc = snapshots_read(&op->restic, &op->manifests, e);
+
+	int rc = snapshots_read(&op->restic, &op->manifests, e);
 	if (op->manifests.is_incomplete)
 		op->answer->is_damaged = true;
 	return rc;
@@ -61,29 +59,21 @@ int snapshots_list(struct operation *op, struct err *e)
 static int replace_lost_owner(struct operation *op, struct err *e)
 {
 	struct manifest owner = snapshots_new_manifest(op, MANIFEST_OWNER);
-	int rc;
 
 	if (manifests_newest(&op->manifests, MANIFEST_OWNER) != NULL || manifests_last_write(&op->manifests) == NULL ||
 	    manifests_are_foreign(&op->manifests, op->order))
 		return ERR_OK;
 	owner.cluster = op->order->cluster;
 	owner.name = op->order->token;
-	rc = snapshots_store_manifest(op, &owner, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(snapshots_store_manifest(op, &owner, e));
 	return snapshots_list(op, e);
 }
 
 int snapshots_list_as_owner(struct operation *op, struct err *e)
 {
-	const struct manifest *owner;
-	int rc = snapshots_list(op, e);
-
-	if (rc == ERR_OK)
-		rc = replace_lost_owner(op, e);
-	if (rc != ERR_OK)
-		return rc;
-	owner = manifests_newest(&op->manifests, MANIFEST_OWNER);
+	TRY(snapshots_list(op, e));
+	TRY(replace_lost_owner(op, e));
+	const struct manifest *owner = manifests_newest(&op->manifests, MANIFEST_OWNER);
 	if (owner == NULL)
 		return err_set(e, ERR_NOTFOUND, "the repository has not been set up: run `backup init`");
 	if (strcmp(owner->cluster, op->order->cluster) != 0)
@@ -93,14 +83,13 @@ int snapshots_list_as_owner(struct operation *op, struct err *e)
 
 int snapshots_list_as_writer(struct operation *op, struct err *e)
 {
-	int rc = snapshots_list_as_owner(op, e);
-
-	if (rc == ERR_OK && manifests_are_foreign(&op->manifests, op->order))
+	TRY(snapshots_list_as_owner(op, e));
+	if (manifests_are_foreign(&op->manifests, op->order))
 		return err_set(e, ERR_EXISTS,
 		               "the repository has backups that this cluster did not write, so one of two copies of it was "
 		               "cloned or restored from a snapshot: repeat `mha-shell backup init` with --force on the copy "
 		               "that is to continue");
-	return rc;
+	return ERR_OK;
 }
 
 int snapshots_sum(const struct operation *op, int64_t *ret, struct err *e)
@@ -147,31 +136,26 @@ int snapshots_store(struct operation *op, const struct backup_files *files, cons
                     struct err *e)
 {
 	struct restic_stored stored = {0};
-	struct buf tags = {0};
-	int rc = operation_check(e);
+	AUTO(buf_done) struct buf tags = {};
 
+	TRY(operation_check(e));
 	manifest_format(m, &tags);
-	if (rc == ERR_OK)
-		rc = restic_store(m->kind == MANIFEST_DATA ? &op->bases : &op->restic, files, tags.data, &stored, e);
+	TRY(restic_store(m->kind == MANIFEST_DATA ? &op->bases : &op->restic, files, tags.data, &stored, e));
 	if (ret != NULL)
 		*ret = stored;
-	buf_done(&tags);
-	return rc;
+	return ERR_OK;
 }
 
 static int store_manifest(struct operation *op, const struct manifest *m, struct restic_stored *ret, struct err *e)
 {
-	struct backup_files files = {0};
-	struct buf text = {0};
+	struct backup_files files = {};
+	AUTO(buf_done) struct buf text = {};
 	char path[PATH_MAX];
-	int rc;
 
 	manifest_format(m, &text);
-	if ((rc = file_make_dirs(backup_path(op->private_dir, "manifest", files.dir), 0700, e)) == ERR_OK &&
-	    (rc = file_write(backup_path(files.dir, MANIFEST_FILE, path), text.data, text.len, e)) == ERR_OK)
-		rc = snapshots_store(op, &files, m, ret, e);
-	buf_done(&text);
-	return rc;
+	TRY(file_make_dirs(backup_path(op->private_dir, "manifest", files.dir), 0700, e));
+	TRY(file_write(backup_path(files.dir, MANIFEST_FILE, path), text.data, text.len, e));
+	return snapshots_store(op, &files, m, ret, e);
 }
 
 int snapshots_store_manifest(struct operation *op, const struct manifest *m, struct err *e)
@@ -182,9 +166,7 @@ int snapshots_store_manifest(struct operation *op, const struct manifest *m, str
 int snapshots_add_manifest(struct operation *op, const struct manifest *m, struct err *e)
 {
 	struct restic_stored stored;
-	int rc = store_manifest(op, m, &stored, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(store_manifest(op, m, &stored, e));
 	return manifests_add(&op->manifests, m, stored.id, e);
 }

@@ -1,6 +1,7 @@
 #include "drivers/backup/spare_dumps.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/backup/audit.h"
 #include "drivers/backup/snapshots.h"
 #include "drivers/host/file.h"
@@ -20,24 +21,16 @@ static int copy_dump(const char *from, const char *root, const char *to, struct 
 {
 	const struct tree dump = {from, NULL};
 	uint64_t bytes, kept_bytes;
-	int rc = file_make_dirs(root, 0700, e);
 
-	if (rc == ERR_OK)
-		rc = file_remove_tree(to, true, e);
-	if (rc == ERR_OK)
-		rc = tree_measure(&dump, NULL, &bytes, e);
-	if (rc == ERR_OK)
-		rc = tree_measure(&(struct tree){root, NULL}, NULL, &kept_bytes, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_make_dirs(root, 0700, e));
+	TRY(file_remove_tree(to, true, e));
+	TRY(tree_measure(&dump, NULL, &bytes, e));
+	TRY(tree_measure(&(struct tree){root, NULL}, NULL, &kept_bytes, e));
 	if (bytes + kept_bytes > space_spare_bytes(root) / SPACE_SHARE)
 		return err_set(e, ERR_REFUSED, "the copies in \"%s\" would take too much of the free space", root);
-	rc = file_make_dirs(to, 0700, e);
-	if (rc == ERR_OK)
-		rc = tree_copy(&dump, to, e);
-	if (rc == ERR_OK)
-		rc = tree_sync(&(struct tree){to, NULL}, e);
-	return rc;
+	TRY(file_make_dirs(to, 0700, e));
+	TRY(tree_copy(&dump, to, e));
+	return tree_sync(&(struct tree){to, NULL}, e);
 }
 
 void spare_dumps_keep(const struct operation *op, const char *name, struct backup_files *files)
@@ -58,34 +51,29 @@ static int store_again(struct operation *op, const struct manifest *base, const 
 	struct manifest data = snapshots_new_manifest(op, MANIFEST_DATA);
 	struct backup_files files = {0};
 	bool is_intact;
-	int rc;
 
 	operation_progress("copying", 0, 0);
 	STR_COPY(files.dir, dir);
 	data.name = base->name;
-	rc = snapshots_store(op, &files, &data, NULL, e);
-	if (rc == ERR_OK)
-		rc = audit_files(op, base, &is_intact, e);
-	if (rc == ERR_OK && !is_intact)
+	TRY(snapshots_store(op, &files, &data, NULL, e));
+	TRY(audit_files(op, base, &is_intact, e));
+	if (!is_intact)
 		log_warn("backup", "backup %s stays damaged although its files were stored again", base->name);
-	return rc;
+	return ERR_OK;
 }
 
 int spare_dumps_settle(struct operation *op, struct err *e)
 {
 	char root[PATH_MAX], dir[PATH_MAX];
-	int rc;
 
 	if (file_is_empty_dir(root_of(op, root)))
 		return ERR_OK;
-	rc = snapshots_list_as_owner(op, e);
-	for (size_t i = 0; rc == ERR_OK && i < op->manifests.count; i++) {
+	TRY(snapshots_list_as_owner(op, e));
+	for (size_t i = 0; i < op->manifests.count; i++) {
 		const struct manifest *m = &op->manifests.all[i];
 
 		if (m->kind == MANIFEST_BASE && m->damage != NULL && !file_is_empty_dir(backup_path(root, m->name, dir)))
-			rc = store_again(op, m, dir, e);
+			TRY(store_again(op, m, dir, e));
 	}
-	if (rc != ERR_OK)
-		return rc;
 	return file_remove_tree(root, true, e);
 }

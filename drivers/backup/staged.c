@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
@@ -42,42 +43,28 @@ int staged_dir(const struct driver_ctx *ctx, char ret[PATH_MAX], struct err *e)
 int staged_put(const struct driver_ctx *ctx, const char *dir, const char *mark, uint64_t number, struct err *e)
 {
 	char path[PATH_MAX], text[MARK_SIZE];
-	int rc;
 
 	progress_assume(true); /* a flush shows in no counter */
-	rc = tree_sync(&(struct tree){dir, NULL}, e);
+	int rc = tree_sync(&(struct tree){dir, NULL}, e);
 	progress_assume(false);
-	if (rc == ERR_OK)
-		rc = staged_dir(ctx, path, e);
-	if (rc == ERR_OK && rename(dir, path) != 0)
-		rc = err_sys(e, errno, "rename \"%s\"", dir);
-	if (rc == ERR_OK)
-		rc = save_sync_parent(path, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
+
+	TRY(staged_dir(ctx, path, e));
+	if (rename(dir, path) != 0)
+		return err_sys(e, errno, "rename \"%s\"", dir);
+	TRY(save_sync_parent(path, e));
 	snprintf(text, sizeof text, "%" PRIu64 " %" PRId64, number, clock_now_ms() / 1000);
 	return file_write(driver_path(ctx, mark, path), text, strlen(text), e);
 }
 
-static int read_mark(const struct driver_ctx *ctx, const char *mark, uint64_t *ret, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	int rc;
-
-	buf_puts(&text, "");
-	rc = file_read_tail(driver_path(ctx, mark, path), MARK_SIZE, &text, e);
-	*ret = strtoull(text.data, NULL, 10);
-	buf_done(&text);
-	return rc;
-}
-
 int staged_require(const struct driver_ctx *ctx, const char *mark, uint64_t number, struct err *e)
 {
-	uint64_t found;
-	int rc = read_mark(ctx, mark, &found, e);
+	char path[DRIVER_PATH_SIZE];
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_NOTFOUND || (rc == ERR_OK && found != number))
+	buf_puts(&text, "");
+	int rc = file_read_tail(driver_path(ctx, mark, path), MARK_SIZE, &text, e);
+	if (rc == ERR_NOTFOUND || (rc == ERR_OK && strtoull(text.data, NULL, 10) != number))
 		return err_set(e, ERR_NOTFOUND, "the recovered copy is no longer on this node: repeat the restore");
 	return rc;
 }
@@ -88,24 +75,17 @@ static int unmark(const struct driver_ctx *ctx, char ret_dir[PATH_MAX], struct e
 	static const char *const marks[] = {STAGED_AS_COPY, STAGED_CLONED};
 	char path[DRIVER_PATH_SIZE];
 
-	for (size_t i = 0; i < countof(marks); i++) {
-		int rc = file_remove(driver_path(ctx, marks[i], path), e);
-
-		if (rc != ERR_OK)
-			return rc;
-	}
+	for (size_t i = 0; i < countof(marks); i++)
+		TRY(file_remove(driver_path(ctx, marks[i], path), e));
 	return staged_dir(ctx, ret_dir, e);
 }
 
 int staged_discard(const struct driver_ctx *ctx, struct err *e)
 {
 	char dir[PATH_MAX];
-	int rc = staged_check_abandoned(ctx, e);
 
-	if (rc == ERR_OK)
-		rc = unmark(ctx, dir, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(staged_check_abandoned(ctx, e));
+	TRY(unmark(ctx, dir, e));
 	return file_remove_tree(dir, true, e);
 }
 
@@ -114,9 +94,8 @@ static bool is_recent(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
 	const char *uptime = NULL;
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	struct stat st;
-	bool is;
 
 	if (stat(driver_path(ctx, STAGED_AS_COPY, path), &st) != 0)
 		return false;
@@ -124,20 +103,15 @@ static bool is_recent(const struct driver_ctx *ctx)
 		return true;
 	if (file_read_tail(path, MARK_SIZE, &text, NULL) == ERR_OK && text.len > 0)
 		uptime = strchr(text.data, ' ');
-	is = uptime != NULL && llabs(clock_now_ms() / 1000 - strtoll(uptime, NULL, 10)) < LIFETIME_S;
-	buf_done(&text);
-	return is;
+	return uptime != NULL && llabs(clock_now_ms() / 1000 - strtoll(uptime, NULL, 10)) < LIFETIME_S;
 }
 
 int staged_expire(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[PATH_MAX];
-	int rc;
 
 	if (is_recent(ctx) || staged_check_abandoned(ctx, nullptr) != ERR_OK)
 		return ERR_OK;
-	rc = unmark(ctx, path, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(unmark(ctx, path, e));
 	return file_remove_some(path, e);
 }

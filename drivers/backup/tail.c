@@ -1,5 +1,6 @@
 #include "drivers/backup/tail.h"
 
+#include "core/base/try.h"
 #include "drivers/backup/snapshots.h"
 #include "core/ipc/field_rows.h"
 #include "core/base/clock.h"
@@ -42,7 +43,14 @@ static const struct field tail_fields[] = {
 };
 #undef RECORD
 
-/* NULL: it is missing or invalid. Returned: fields_free. */
+static void tail_free(struct tail *tail)
+{
+	fields_free(tail_fields, tail);
+}
+
+DEFINE_RELEASE(struct tail *, tail_free)
+
+/* NULL: it is missing or invalid. Returned: tail_free. */
 static struct tail *load(const struct driver_ctx *ctx, const char *name)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -54,21 +62,18 @@ static struct tail *load(const struct driver_ctx *ctx, const char *name)
 static int save(const struct driver_ctx *ctx, const char *name, const struct tail *tail, struct err *e)
 {
 	json_auto_t *value = fields_json(tail_fields, tail);
-	char path[DRIVER_PATH_SIZE], *text = json_dumps(value, JSON_COMPACT);
-	int rc = file_write(driver_path(ctx, name, path), text, strlen(text), e);
+	char path[DRIVER_PATH_SIZE];
+	AUTO(free_local) char *text = json_dumps(value, JSON_COMPACT);
 
-	free(text);
-	return rc;
+	return file_write(driver_path(ctx, name, path), text, strlen(text), e);
 }
 
 static int clear(const struct driver_ctx *ctx, const char *file, const char *purpose, char dir[PATH_MAX], struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc;
 
-	if ((rc = file_remove(driver_path(ctx, file, path), e)) != ERR_OK ||
-	    (rc = set_aside_work_dir(ctx, purpose, dir, PATH_MAX, e)) != ERR_OK)
-		return rc;
+	TRY(file_remove(driver_path(ctx, file, path), e));
+	TRY(set_aside_work_dir(ctx, purpose, dir, PATH_MAX, e));
 	return file_remove_tree(dir, true, e);
 }
 
@@ -86,15 +91,13 @@ int tail_prepare(struct operation *op, struct err *e)
 static int link_files(const struct backup_files *files, const char *dir, struct err *e)
 {
 	char name[NAME_MAX + 1], from[PATH_MAX], to[PATH_MAX];
-	int rc = file_make_dirs(dir, 0700, e);
 
-	for (const char *at = files->names.data; rc == ERR_OK && *at != '\0'; at += strcspn(at, "\n") + 1) {
+	TRY(file_make_dirs(dir, 0700, e));
+	for (const char *at = files->names.data; *at != '\0'; at += strcspn(at, "\n") + 1) {
 		snprintf(name, sizeof name, "%.*s", (int)strcspn(at, "\n"), at);
 		if (link(backup_path(files->dir, name, from), backup_path(dir, name, to)) != 0)
-			rc = file_copy(from, to, e);
+			TRY(file_copy(from, to, e));
 	}
-	if (rc != ERR_OK)
-		return rc;
 	return tree_sync(&(struct tree){dir, NULL}, e);
 }
 
@@ -104,16 +107,15 @@ static int keep(struct driver_ctx *ctx, struct tail *cursor, struct backup_files
 	const char *after = cursor->position;
 	char dir[PATH_MAX];
 	uint64_t history;
-	int rc = steps->last_logs(ctx, after, files, e);
 
-	if (rc != ERR_OK || (rc = history_id_read(ctx->inst->data_dir, &history, e)) != ERR_OK)
-		return rc;
+	TRY(steps->last_logs(ctx, after, files, e));
+	TRY(history_id_read(ctx->inst->data_dir, &history, e));
 	if (history != (uint64_t)cursor->history || files->names.len == 0 || !steps->contains(files->to.data, after))
 		return err_set(e, ERR_REFUSED, "they do not continue the stored ones");
 	if (files->is_partial)
 		return err_set(e, ERR_IO, "their end could not be read");
-	if ((rc = clear(ctx, NEXT_FILE, NEXT_DIR, dir, e)) != ERR_OK || (rc = link_files(files, dir, e)) != ERR_OK)
-		return rc;
+	TRY(clear(ctx, NEXT_FILE, NEXT_DIR, dir, e));
+	TRY(link_files(files, dir, e));
 	backup_text_set(&cursor->from, files->from.data);
 	backup_text_set(&cursor->to, files->to.data);
 	cursor->at_ms = clock_wall_ms();
@@ -129,16 +131,14 @@ int tail_drop(const struct driver_ctx *ctx, struct err *e)
 
 int tail_keep(struct driver_ctx *ctx, struct err *e)
 {
-	struct tail *cursor = load(ctx, CURSOR_FILE);
-	struct backup_files files = {0};
+	AUTO(tail_free_local) struct tail *cursor = load(ctx, CURSOR_FILE);
+	AUTO(backup_files_done) struct backup_files files = {};
 	struct err why = ERR_INIT;
-	int rc = tail_drop(ctx, e);
 
-	if (rc == ERR_OK && cursor != NULL && cursor->position != NULL && keep(ctx, cursor, &files, &why) != ERR_OK)
+	TRY(tail_drop(ctx, e));
+	if (cursor != NULL && cursor->position != NULL && keep(ctx, cursor, &files, &why) != ERR_OK)
 		log_warn(ctx->obj, "could not keep the last logs of the replaced data for an undo: %s", why.text);
-	backup_files_done(&files);
-	fields_free(tail_fields, cursor);
-	return rc;
+	return ERR_OK;
 }
 
 static int move(const char *from, const char *to, struct err *e)
@@ -151,18 +151,14 @@ static int move(const char *from, const char *to, struct err *e)
 int tail_confirm(const struct driver_ctx *ctx, struct err *e)
 {
 	char from[PATH_MAX], to[PATH_MAX];
-	int rc;
 
 	if (!file_exists(driver_path(ctx, NEXT_FILE, from)))
 		return tail_drop(ctx, e);
-	rc = set_aside_work_dir(ctx, NEXT_DIR, from, PATH_MAX, e);
-	if (rc == ERR_OK && file_exists(from)) {
-		rc = clear(ctx, TAIL_FILE, TAIL_DIR, to, e);
-		if (rc == ERR_OK)
-			rc = move(from, to, e);
+	TRY(set_aside_work_dir(ctx, NEXT_DIR, from, PATH_MAX, e));
+	if (file_exists(from)) {
+		TRY(clear(ctx, TAIL_FILE, TAIL_DIR, to, e));
+		TRY(move(from, to, e));
 	}
-	if (rc != ERR_OK)
-		return rc;
 	return move(driver_path(ctx, NEXT_FILE, from), driver_path(ctx, TAIL_FILE, to), e);
 }
 
@@ -181,26 +177,22 @@ static bool is_current(const struct operation *op, const struct tail *tail, cons
 int tail_store(struct operation *op, bool *ret_was_stored, struct err *e)
 {
 	struct manifest batch = snapshots_new_manifest(op, MANIFEST_LOGS);
-	struct tail *tail = load(op->ctx, TAIL_FILE);
+	AUTO(tail_free_local) struct tail *tail = load(op->ctx, TAIL_FILE);
 	struct backup_files files = {0};
-	int rc;
 
 	*ret_was_stored = false;
 	if (tail == NULL)
 		return ERR_OK;
-	rc = set_aside_work_dir(op->ctx, TAIL_DIR, files.dir, PATH_MAX, e);
+	TRY(set_aside_work_dir(op->ctx, TAIL_DIR, files.dir, PATH_MAX, e));
 	batch.is_final = true;
 	batch.history = tail->history;
 	batch.at_ms = tail->at_ms;
 	batch.from = tail->from;
 	batch.to = tail->to;
 	batch.bytes = backup_files_bytes(&files);
-	if (rc == ERR_OK && tail->to != NULL && !file_is_empty_dir(files.dir))
+	if (tail->to != NULL && !file_is_empty_dir(files.dir))
 		*ret_was_stored = is_current(op, tail, &batch);
 	if (*ret_was_stored)
-		rc = snapshots_store(op, &files, &batch, NULL, e);
-	if (rc == ERR_OK)
-		rc = clear(op->ctx, TAIL_FILE, TAIL_DIR, files.dir, e);
-	fields_free(tail_fields, tail);
-	return rc;
+		TRY(snapshots_store(op, &files, &batch, NULL, e));
+	return clear(op->ctx, TAIL_FILE, TAIL_DIR, files.dir, e);
 }

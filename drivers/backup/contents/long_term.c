@@ -1,5 +1,7 @@
 #include "drivers/backup/contents/long_term.h"
 
+#include "core/base/try.h"
+
 #include <stdlib.h>
 #include <time.h>
 
@@ -59,12 +61,11 @@ static struct period *list_periods(struct manifests *s, period_fn *period_of, si
 static void mark(struct manifests *s, period_fn *period_of, int64_t count, int64_t today, bool is_monthly)
 {
 	int64_t later = 0, present = period_of(today);
-	struct period *all;
 	size_t i;
 
 	if (count == 0)
 		return;
-	all = list_periods(s, period_of, &i);
+	AUTO(free_local) struct period *all = list_periods(s, period_of, &i);
 	while (i-- > 0) {
 		bool is_past = all[i].number <= present;
 		bool is_kept = later <= count || (is_past && present - all[i].number <= count);
@@ -72,7 +73,6 @@ static void mark(struct manifests *s, period_fn *period_of, int64_t count, int64
 		*(is_monthly ? &all[i].base->is_monthly : &all[i].base->is_weekly) = is_kept;
 		later += is_past;
 	}
-	free(all);
 }
 
 void long_term_describe(const struct manifests *s, const struct backup_long_term *policy, struct manifest *owner)

@@ -1,6 +1,7 @@
 #include "drivers/backup/contents/manifest.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/common/crossing.h"
 
 #include <inttypes.h>
@@ -357,18 +358,14 @@ int manifests_parse(struct manifests *s, const char *text, struct err *e)
 	if (at == NULL && strstr(text, "[]") == NULL && strstr(text, "null") == NULL)
 		return err_set(e, ERR_PROTOCOL, "restic did not list the snapshots: %.200s", text);
 	while (at != NULL && *at != ']') {
-		json_t *snapshot = NULL;
+		json_auto_t *snapshot = NULL;
 		json_error_t error;
-		int rc;
 
 		if (at < end)
 			snapshot = json_loadb(at + 1, (size_t)(end - at - 1), JSON_DISABLE_EOF_CHECK, &error);
 		if (snapshot == NULL)
 			return err_set(e, ERR_PROTOCOL, "restic's list of snapshots is incomplete");
-		rc = add_snapshot(s, snapshot, e);
-		json_decref(snapshot);
-		if (rc != ERR_OK)
-			return rc;
+		TRY(add_snapshot(s, snapshot, e));
 		at += 1 + error.position;
 	}
 	link_all(s);
@@ -378,10 +375,9 @@ int manifests_parse(struct manifests *s, const char *text, struct err *e)
 /* Every manifest is read again from its tags, which clears what was derived from the others. */
 int manifests_add(struct manifests *s, const struct manifest *m, const char *id, struct err *e)
 {
-	struct manifest *old = s->all;
+	AUTO(free_local) struct manifest *old = s->all;
 	size_t count = s->count;
 	struct buf texts = {0};
-	int rc;
 
 	buf_printf(&texts, "id=%s,", id);
 	manifest_format(m, &texts);
@@ -391,12 +387,11 @@ int manifests_add(struct manifests *s, const struct manifest *m, const char *id,
 	s->id_sum += manifest_id_number(id);
 	s->all = NULL;
 	s->count = 0;
-	rc = add_manifest(s, texts, e);
-	for (size_t i = 0; rc == ERR_OK && i < count; i++)
-		rc = add_manifest(s, old[i].texts, e);
-	free(old);
+	TRY(add_manifest(s, texts, e));
+	for (size_t i = 0; i < count; i++)
+		TRY(add_manifest(s, old[i].texts, e));
 	link_all(s);
-	return rc;
+	return ERR_OK;
 }
 
 void manifests_done(struct manifests *s)

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 
@@ -127,9 +128,8 @@ static int examine(const struct restic *r, const char *id, struct findings *f, s
 	const char *args[] = {"cat", "--no-lock", "lock", id, NULL};
 	struct err reading = ERR_INIT;
 	json_auto_t *lock = NULL;
-	struct buf out = {0};
+	AUTO(buf_done) struct buf out = {};
 	char path[PATH_MAX];
-	enum restic_outcome outcome;
 	struct stat st;
 
 	if (restic_directory(r) != NULL) {
@@ -139,10 +139,9 @@ static int examine(const struct restic *r, const char *id, struct findings *f, s
 		if (access(path, R_OK) != 0 && errno == EACCES)
 			return age_s(st.st_mtime) > STALE_S ? ERR_OK : refuse_unreadable(id, e);
 	}
-	outcome = restic_try(r, args, NULL, &out, &reading);
+	enum restic_outcome outcome = restic_try(r, args, NULL, &out, &reading);
 	if (outcome == RESTIC_OK)
 		lock = json_loads(out.data + strcspn(out.data, "{"), JSON_DISABLE_EOF_CHECK, NULL);
-	buf_done(&out);
 	if (outcome == RESTIC_DENIED)
 		return refuse_unreadable(id, e);
 	return lock != NULL ? judge(r, lock, f, e) : ERR_OK;
@@ -150,15 +149,14 @@ static int examine(const struct restic *r, const char *id, struct findings *f, s
 
 static int examine_all(const struct restic *r, const char *ids, struct findings *f, struct err *e)
 {
-	char *copy = mem_strdup(ids), *rest = copy;
+	AUTO(free_local) char *copy = mem_strdup(ids);
+	char *rest = copy;
 	const char *line;
-	int rc = ERR_OK;
 
-	while (rc == ERR_OK && (line = strsep(&rest, "\n")) != NULL)
+	while ((line = strsep(&rest, "\n")) != NULL)
 		if (strspn(line, "0123456789abcdef") == ID_CHARS)
-			rc = examine(r, line, f, e);
-	free(copy);
-	return rc;
+			TRY(examine(r, line, f, e));
+	return ERR_OK;
 }
 
 /* For a repository in a directory, this saves a start of restic. */
@@ -192,21 +190,17 @@ int locks_remove_dead(const struct restic *r, bool are_workers_gone, const struc
                       struct backup_answer *answer, struct err *e)
 {
 	const char *list[] = {"list", "--no-lock", "locks", NULL};
-	struct buf before = {0}, after = {0};
+	AUTO(buf_done) struct buf before = {}, after = {};
 	struct findings f = {0};
-	int rc;
 
 	if (!may_have_locks(r))
 		return ERR_OK;
-	rc = restic_run(r, list, &before, e);
-	if (rc == ERR_OK)
-		rc = examine_all(r, before.data, &f, e);
+	TRY(restic_run(r, list, &before, e));
+	TRY(examine_all(r, before.data, &f, e));
 	/* restic cannot remove a single lock, so none may have been taken or renewed meanwhile. */
-	if (rc == ERR_OK && before.len > 0 && !f.is_used)
-		rc = restic_run(r, list, &after, e);
-	if (rc == ERR_OK && after.len > 0 && strcmp(before.data, after.data) == 0)
-		rc = unlock(r, &f, are_workers_gone, order, answer, e);
-	buf_done(&before);
-	buf_done(&after);
-	return rc;
+	if (before.len > 0 && !f.is_used)
+		TRY(restic_run(r, list, &after, e));
+	if (after.len > 0 && strcmp(before.data, after.data) == 0)
+		TRY(unlock(r, &f, are_workers_gone, order, answer, e));
+	return ERR_OK;
 }

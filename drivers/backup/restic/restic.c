@@ -5,6 +5,7 @@
 #include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/backup/contents/manifest.h"
 #include "drivers/host/file.h"
 
@@ -58,16 +59,13 @@ static int find_program(struct restic *r, struct err *e)
 /* ssh rejects a key without a final newline or with carriage returns. */
 static int write_secret(const char *secret, const char *name, const char *dir, char path[PATH_MAX], struct err *e)
 {
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	for (const char *at = secret; *at != '\0'; at++)
 		if (*at != '\r')
 			buf_add(&text, at, 1);
 	buf_puts(&text, "\n");
-	rc = file_write(backup_path(dir, name, path), text.data, text.len, e);
-	buf_done(&text);
-	return rc;
+	return file_write(backup_path(dir, name, path), text.data, text.len, e);
 }
 
 /* address: "USER@HOST:PATH" or "//USER@HOST:PORT/PATH". restic 0.14 can only replace the whole ssh command. */
@@ -76,7 +74,6 @@ static int set_ssh(struct restic *r, const struct backup_repo *repo, const char 
 	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@.-_:[]";
 	size_t len = strcspn(address, ":");
 	char path[PATH_MAX];
-	int rc = ERR_OK;
 
 	if (strncmp(address, "//", 2) == 0) {
 		address += 2;
@@ -87,15 +84,15 @@ static int set_ssh(struct restic *r, const struct backup_repo *repo, const char 
 	buf_puts(&r->ssh_option, "--option=sftp.command=ssh -oBatchMode=yes -oConnectTimeout=10 -oServerAliveInterval=10");
 	buf_puts(&r->ssh_option, " -oLogLevel=ERROR"); /* hides a login banner */
 	if (is_set(repo->ssh_key)) {
-		rc = write_secret(repo->ssh_key, "ssh_key", dir, path, e);
+		TRY(write_secret(repo->ssh_key, "ssh_key", dir, path, e));
 		buf_printf(&r->ssh_option, " -oIdentitiesOnly=yes -i '%s'", path);
 	}
-	if (rc == ERR_OK && is_set(repo->known_hosts)) {
-		rc = write_secret(repo->known_hosts, "known_hosts", dir, path, e);
+	if (is_set(repo->known_hosts)) {
+		TRY(write_secret(repo->known_hosts, "known_hosts", dir, path, e));
 		buf_printf(&r->ssh_option, " -oStrictHostKeyChecking=yes '-oUserKnownHostsFile=%s'", path);
 	}
 	buf_printf(&r->ssh_option, " -s ssh://%.*s sftp", (int)len, address);
-	return rc;
+	return ERR_OK;
 }
 
 /* The order comes from the store, which must not be able to name a program: so no rclone, and no arbitrary variables. */
@@ -143,23 +140,20 @@ int restic_init(struct restic *r, const struct backup_repo *repo, const char *su
 {
 	const char *address = repo != NULL ? repo->address : NULL;
 	char path[PATH_MAX];
-	int rc;
 
 	if (address == NULL)
 		return err_set(e, ERR_INVAL, "the backup request names no repository");
-	if ((rc = find_program(r, e)) != ERR_OK || (rc = set_environment(repo, private_dir, cache_dir, e)) != ERR_OK)
-		return rc;
-	rc = set_zone(r, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(find_program(r, e));
+	TRY(set_environment(repo, private_dir, cache_dir, e));
+	TRY(set_zone(r, e));
 	buf_printf(&r->repo_option, "--repo=%s%s", address, suffix);
 	if (strncmp(address, "sftp:", 5) == 0)
 		return set_ssh(r, repo, address + 5, private_dir, e);
 	if (is_set(repo->ca)) {
-		rc = write_secret(repo->ca, "ca", private_dir, path, e);
+		TRY(write_secret(repo->ca, "ca", private_dir, path, e));
 		buf_printf(&r->ca_option, "--cacert=%s", path);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 void restic_done(struct restic *r)
@@ -261,7 +255,7 @@ static void split_off_ssh(struct buf *out, struct buf *ret)
 static enum restic_outcome read_outcome(bool has_succeeded, struct buf *out)
 {
 	enum restic_outcome outcome = RESTIC_OK;
-	struct buf ssh = {0};
+	AUTO(buf_done) struct buf ssh = {};
 
 	split_off_ssh(out, &ssh);
 	if (!has_succeeded)
@@ -271,7 +265,6 @@ static enum restic_outcome read_outcome(bool has_succeeded, struct buf *out)
 		buf_clear(out);
 		buf_add(out, ssh.data, ssh.len);
 	}
-	buf_done(&ssh);
 	return outcome;
 }
 
@@ -334,12 +327,11 @@ static enum restic_outcome run_in(const struct restic *r, const char *dir, const
 	                 .ret_status = ret_status};
 	int64_t until_ms = clock_now_ms() + LOCK_WAIT_MS;
 	size_t count = 0, used = 0;
-	const char **argv;
 	enum restic_outcome outcome;
 
 	while (args[count] != NULL)
 		count++;
-	argv = (const char **)mem_alloc(sizeof head + (count + 1) * sizeof *argv);
+	AUTO(free_local) const char **argv = (const char **)mem_alloc(sizeof head + (count + 1) * sizeof *argv);
 	for (size_t i = 0; i < countof(head); i++)
 		if (head[i] != NULL)
 			argv[used++] = head[i];
@@ -352,7 +344,6 @@ static enum restic_outcome run_in(const struct restic *r, const char *dir, const
 		usleep(LOCK_POLL_US);
 		outcome = run_once(t, args[0], out, e);
 	}
-	free((void *)argv);
 	if (outcome != RESTIC_OK)
 		explain(args[0], outcome, out, e);
 	return outcome;
@@ -366,11 +357,9 @@ int restic_run(const struct restic *r, const char *const *args, struct buf *out,
 enum restic_outcome restic_try(const struct restic *r, const char *const *args, const char *input, struct buf *out,
                                struct err *e)
 {
-	struct buf own = {0};
-	enum restic_outcome outcome = run_in(r, "/", args, input, out != NULL ? out : &own, NULL, e);
+	AUTO(buf_done) struct buf own = {};
 
-	buf_done(&own);
-	return outcome;
+	return run_in(r, "/", args, input, out != NULL ? out : &own, NULL, e);
 }
 
 static bool has_vanished(const struct backup_files *files, const char *item)
@@ -386,14 +375,13 @@ static int read_messages(const struct backup_files *files, char *lines, struct r
 {
 	bool has_summary = false;
 	const char *line;
-	int rc = ERR_OK;
 
-	while (rc == ERR_OK && (line = strsep(&lines, "\n")) != NULL) {
-		json_t *m = json_loads(line + strcspn(line, "{"), 0, NULL);
+	while ((line = strsep(&lines, "\n")) != NULL) {
+		json_auto_t *m = json_loads(line + strcspn(line, "{"), 0, NULL);
 		const char *type = object_text(m, "message_type"), *item = object_text(m, "item");
 
 		if (strcmp(type, "error") == 0 && !(files->may_vanish && has_vanished(files, item)))
-			rc = err_set(e, ERR_IO, "restic could not read \"%s\": check its permissions and its disk", item);
+			return err_set(e, ERR_IO, "restic could not read \"%s\": check its permissions and its disk", item);
 		if (strcmp(type, "summary") == 0) {
 			ret->bytes = object_number(m, "total_bytes_processed");
 			ret->added_bytes =
@@ -401,11 +389,10 @@ static int read_messages(const struct backup_files *files, char *lines, struct r
 			STR_COPY(ret->id, object_text(m, "snapshot_id"));
 			has_summary = ret->id[0] != '\0';
 		}
-		json_decref(m);
 	}
-	if (rc == ERR_OK && !has_summary)
+	if (!has_summary)
 		return err_set(e, ERR_PROTOCOL, "restic did not confirm the snapshot");
-	return rc;
+	return ERR_OK;
 }
 
 /* Each tag is an argument of its own, because GTID positions grow. */
@@ -431,10 +418,10 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 {
 	const char *args[ARGS_MAX] = {"backup", "--json", "--force", "."};
 	struct restic fed = *r;
-	char *own_tags = mem_strdup(tags);
-	struct buf out = {0};
+	AUTO(free_local) char *own_tags = mem_strdup(tags);
+	AUTO(buf_done) struct buf out = {};
 	size_t count = 4;
-	int rc, status = 0;
+	int status = 0;
 
 	fed.stream_fd = files->stream_fd;
 	if (files->stream_fd != 0) {
@@ -449,38 +436,35 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 		args[count++] = "--exclude";
 		args[count++] = *pattern;
 	}
-	rc = add_tags(own_tags, args, &count, e);
-	if (rc == ERR_OK && run_in(&fed, files->dir, args, files->names.data, &out, &status, e) != RESTIC_OK)
-		rc = ERR_IO;
-	free(own_tags);
-	if (rc == ERR_OK || (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE))
-		rc = read_messages(files, out.data, ret, e);
-	buf_done(&out);
-	return rc;
+	TRY(add_tags(own_tags, args, &count, e));
+
+	enum restic_outcome outcome = run_in(&fed, files->dir, args, files->names.data, &out, &status, e);
+	if (outcome != RESTIC_OK && !(WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE))
+		return ERR_IO;
+	return read_messages(files, out.data, ret, e);
 }
 
 int restic_sum_snapshots(const struct restic *r, int64_t *ret, struct err *e)
 {
 	const char *args[] = {"list", "--no-lock", "snapshots", NULL}, *line;
-	struct buf out = {0};
-	int rc = restic_run(r, args, &out, e);
+	AUTO(buf_done) struct buf out = {};
 
 	*ret = 0;
-	for (char *rest = out.data; rc == ERR_OK && (line = strsep(&rest, "\n")) != NULL;)
+	TRY(restic_run(r, args, &out, e));
+	for (char *rest = out.data; (line = strsep(&rest, "\n")) != NULL;)
 		if (strspn(line, "0123456789abcdef") == ID_CHARS)
 			*ret += manifest_id_number(line);
-	buf_done(&out);
-	return rc;
+	return ERR_OK;
 }
 
 int restic_fetch(const struct restic *r, const char *id, const char *dir, struct err *e)
 {
 	const char *args[] = {"restore", "--no-lock", "--target", dir, id, NULL};
-	int rc = file_make_dirs(dir, 0700, e);
 
-	if (rc == ERR_OK && (rc = restic_run(r, args, NULL, e)) != ERR_OK)
-		err_wrap(e, "snapshot %.8s is damaged or unreachable", id);
-	return rc;
+	TRY(file_make_dirs(dir, 0700, e));
+	if (restic_run(r, args, NULL, e) != ERR_OK)
+		return err_wrap(e, "snapshot %.8s is damaged or unreachable", id);
+	return ERR_OK;
 }
 
 int restic_dump(const struct restic *r, const char *id, int fd, struct err *e)

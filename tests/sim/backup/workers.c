@@ -204,9 +204,10 @@ int operation_lock(const struct driver_ctx *, const char *name, bool may_wait, i
 {
 	struct process *p = (struct process *)worker;
 
-	*ret_fd = 0;
-	if (worker->is_judge)
+	if (worker->is_judge) {
+		*ret_fd = 0;
 		return ERR_OK;
+	}
 	if (!may_wait && is_locked(name))
 		return ERR_REFUSED;
 	while (is_locked(name))
