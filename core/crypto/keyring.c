@@ -7,6 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+void keyring_done(struct keyring *r)
+{
+	explicit_bzero(r, sizeof *r);
+}
+
 const struct keyring_key *keyring_find(const struct keyring *r, const char *id)
 {
 	for (unsigned i = 0; i < r->count; i++)
@@ -106,7 +111,7 @@ int keyring_save(const struct config *c, const struct keyring *r, struct err *e)
 	}
 	if (rc == ERR_OK && text.len > old_len)
 		rc = trust_files_save(c, KEYRING_FILE, text.data, e);
-	explicit_bzero(&saved, sizeof saved);
+	keyring_done(&saved);
 	wipe(&text);
 	return rc;
 }

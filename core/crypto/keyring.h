@@ -23,6 +23,9 @@ struct keyring {
 	struct keyring_key keys[KEYRING_MAX];
 };
 
+/* Overwrites the keys. */
+void keyring_done(struct keyring *r);
+
 /* The key whose id is the first KEYRING_ID_LEN characters of id, or NULL. Borrowed. */
 const struct keyring_key *keyring_find(const struct keyring *r, const char *id);
 

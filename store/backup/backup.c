@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/crypto/repository.h"
 #include "store/backup/backup_job.h"
 #include "store/shim/workers.h"
@@ -255,48 +256,38 @@ static struct backup_job *job_new(const struct config *c, const struct node *n, 
 
 int backup_start(struct backup *b, const char *to, uint64_t revision, struct err *e)
 {
-	struct backup_job *j;
-	int rc;
-
 	if (b->job != NULL)
 		return err_set(e, ERR_REFUSED,
 		               "a backup is already in progress: wait for it to finish (mha-shell store status)");
 	if (b->is_valid != NULL && !b->is_valid(b->judge_arg))
 		return err_set(e, ERR_REFUSED, "this node does not hold the leader lease: run the backup on the leader");
-	j = job_new(b->config, b->node, revision);
-	rc = backup_job_place(j, to, e);
-	if (rc != 0) {
-		free(j);
-		return rc;
-	}
+
+	AUTO(free_local) struct backup_job *j = job_new(b->config, b->node, revision);
+	TRY(backup_job_place(j, to, e));
 	b->job = j;
+	j = NULL;
 	b->start_ms = clock_now_ms();
 	b->status = (struct backup_status){.state = BACKUP_RUNNING,
 	                                   .phase = "reading",
 	                                   .revision = revision,
-	                                   .at_ms = j->info.at_ms};
+	                                   .at_ms = b->job->info.at_ms};
 	workers_queue(b->loop, &b->work, pin_cb, pinned_cb);
 	return 0;
 }
 
 int backup_alone(const struct config *c, const struct node *n, const char *path, struct err *e)
 {
-	struct backup_job *j = job_new(c, n, 0);
-	int rc = backup_job_place(j, path, e);
+	AUTO(free_local) struct backup_job *j = job_new(c, n, 0);
 
-	if (rc == 0)
-		rc = backup_job_prepare(j, e);
+	TRY(backup_job_place(j, path, e));
+	int rc = backup_job_prepare(j, e);
 	if (rc == ERR_EXISTS)
-		rc = e->code = ERR_INVAL;
-	if (rc == 0)
-		rc = backup_job_pin(j, node_engine(n), e);
-	if (rc == 0) {
-		backup_job_run(j);
-		*e = j->e;
-		rc = (int)e->code;
-	}
-	free(j);
-	return rc;
+		return e->code = ERR_INVAL;
+	TRY(rc);
+	TRY(backup_job_pin(j, node_engine(n), e));
+	backup_job_run(j);
+	*e = j->e;
+	return (int)e->code;
 }
 
 /* --- life --- */

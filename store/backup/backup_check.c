@@ -1,6 +1,8 @@
 #include "store/backup/backup_check.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
+#include "core/crypto/digest.h"
 #include "store/node/node_integrity.h"
 #include "store/shim/connection.h"
 
@@ -65,18 +67,17 @@ void backup_db_close(struct backup_db *d)
 /* Calls row for each row; stops when it returns false. */
 static int each_row(sqlite3 *db, const char *sql, bool (*row)(void *arg, sqlite3_stmt *st), void *arg, struct err *e)
 {
-	sqlite3_stmt *st = NULL;
-	int rc = sqlite3_prepare_v2(db, sql, -1, &st, NULL);
+	AUTO(sqlite3_finalize_local) sqlite3_stmt *st = NULL;
+	int step;
 
-	while (rc == SQLITE_OK) {
-		rc = sqlite3_step(st);
-		if (rc == SQLITE_ROW)
-			rc = row(arg, st) ? SQLITE_OK : SQLITE_DONE;
-	}
-	if (rc != SQLITE_DONE)
-		err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
-	sqlite3_finalize(st);
-	return rc == SQLITE_DONE ? 0 : ERR_INVAL;
+	if (sqlite3_prepare_v2(db, sql, -1, &st, NULL) != SQLITE_OK)
+		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
+	while ((step = sqlite3_step(st)) == SQLITE_ROW)
+		if (!row(arg, st))
+			return ERR_OK;
+	if (step != SQLITE_DONE)
+		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
+	return ERR_OK;
 }
 
 int backup_db_check(const struct backup_db *d, struct err *e)
@@ -121,15 +122,13 @@ static bool count_table(void *arg, sqlite3_stmt *st)
 {
 	struct counting *c = arg;
 	const struct backup_db d = {.db = c->db};
-	char *sql = sqlite3_mprintf("SELECT count(*) FROM \"%w\"", sqlite3_column_text(st, 0));
+	AUTO(sqlite3_free_local) char *count = sqlite3_mprintf("SELECT count(*) FROM \"%w\"", sqlite3_column_text(st, 0));
+	AUTO(sqlite3_free_local) char *check = sqlite3_mprintf("PRAGMA main.foreign_key_check(%Q)", sqlite3_column_text(st, 0));
 
 	c->counts->tables++;
-	c->counts->rows += backup_db_number(&d, sql, 0);
-	sqlite3_free(sql);
+	c->counts->rows += backup_db_number(&d, count, 0);
 	/* This fails for a foreign key whose parent has no such key, which SQLite accepts in a schema. */
-	sql = sqlite3_mprintf("PRAGMA main.foreign_key_check(%Q)", sqlite3_column_text(st, 0));
-	(void)each_row(c->db, sql, count_orphan, c->counts, NULL);
-	sqlite3_free(sql);
+	(void)each_row(c->db, check, count_orphan, c->counts, NULL);
 	return true;
 }
 
@@ -137,13 +136,11 @@ int backup_db_count(const struct backup_db *d, struct backup_counts *ret, struct
 {
 	struct backup_counts counts = {0};
 	struct counting c = {d->db, &counts};
-	int rc = each_row(d->db,
-	                  "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'",
-	                  count_table, &c, e);
 
-	if (rc == 0)
-		*ret = counts;
-	return rc;
+	TRY(each_row(d->db, "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'",
+	             count_table, &c, e));
+	*ret = counts;
+	return ERR_OK;
 }
 
 /* --- the rows of a table --- */
@@ -177,15 +174,13 @@ static bool copy_description(void *arg, sqlite3_stmt *st)
 
 int backup_table_describe(sqlite3 *db, const char *name, struct backup_table *ret, struct err *e)
 {
-	char *sql = sqlite3_mprintf(describe_sql, name, name);
-	int rc;
+	AUTO(sqlite3_free_local) char *sql = sqlite3_mprintf(describe_sql, name, name);
 
 	*ret = (struct backup_table){0};
-	rc = each_row(db, sql, copy_description, ret, e);
-	sqlite3_free(sql);
-	if (rc == ERR_OK && ret->columns == NULL)
+	TRY(each_row(db, sql, copy_description, ret, e));
+	if (ret->columns == NULL)
 		return err_set(e, ERR_NOTFOUND, "table %s does not exist", name);
-	return rc;
+	return ERR_OK;
 }
 
 void backup_table_done(struct backup_table *t)
@@ -233,39 +228,35 @@ static bool add_table(void *arg, sqlite3_stmt *st)
 {
 	struct digest *g = arg;
 	const char *name = (const char *)sqlite3_column_text(st, 0);
-	struct backup_table t;
-	int rc = backup_table_describe(g->db, name, &t, &g->failure);
+	AUTO(backup_table_done) struct backup_table t = {};
 
+	if (backup_table_describe(g->db, name, &t, &g->failure) != ERR_OK)
+		return false;
 	EVP_DigestUpdate(g->md, name, strlen(name));
-	if (rc == ERR_OK)
-		rc = each_row(g->db, t.select, add_row, g, &g->failure);
-	backup_table_done(&t);
-	return rc == ERR_OK;
+	return each_row(g->db, t.select, add_row, g, &g->failure) == ERR_OK;
 }
 
 int backup_db_digest(const struct backup_db *d, char *buf, struct err *e)
 {
-	struct digest g = {.db = d->db, .md = EVP_MD_CTX_new()};
+	AUTO(EVP_MD_CTX_free_local) EVP_MD_CTX *md = EVP_MD_CTX_new();
+	struct digest g = {.db = d->db, .md = md};
 	unsigned char sum[32];
-	int rc;
 
 	EVP_DigestInit_ex(g.md, EVP_sha256(), NULL);
-	rc = each_row(d->db,
-	              "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE name NOT LIKE 'sqlite\\_stat%' ESCAPE '\\' "
-	              "ORDER BY "
-	              "type, name",
-	              add_row, &g, e);
-	if (rc == 0)
-		rc = each_row(d->db,
-		              "SELECT s.name FROM sqlite_schema s JOIN pragma_table_list t ON t.name = s.name AND "
-		              "t.schema = "
-		              "'main' WHERE s.type = 'table' AND s.name NOT LIKE 'sqlite\\_stat%' ESCAPE '\\' AND t.type <> "
-		              "'virtual' ORDER BY s.name",
-		              add_table, &g, e);
+	TRY(each_row(d->db,
+	             "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE name NOT LIKE 'sqlite\\_stat%' ESCAPE '\\' "
+	             "ORDER BY "
+	             "type, name",
+	             add_row, &g, e));
+	TRY(each_row(d->db,
+	             "SELECT s.name FROM sqlite_schema s JOIN pragma_table_list t ON t.name = s.name AND "
+	             "t.schema = "
+	             "'main' WHERE s.type = 'table' AND s.name NOT LIKE 'sqlite\\_stat%' ESCAPE '\\' AND t.type <> "
+	             "'virtual' ORDER BY s.name",
+	             add_table, &g, e));
 	if (g.failure.code != ERR_OK)
-		rc = err_set(e, ERR_INVAL, "%s", g.failure.text);
+		return err_set(e, ERR_INVAL, "%s", g.failure.text);
 	EVP_DigestFinal_ex(g.md, sum, NULL);
-	EVP_MD_CTX_free(g.md);
 	str_hex(sum, sizeof sum, buf);
-	return rc;
+	return ERR_OK;
 }

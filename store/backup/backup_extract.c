@@ -1,6 +1,7 @@
 #include "store/backup/backup_extract.h"
 
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "store/backup/backup_source.h"
 
 #include <errno.h>
@@ -12,50 +13,39 @@
 
 int backup_extract_open(const char *path, struct backup_db *ret, struct err *e)
 {
+	AUTO(backup_db_close) struct backup_db d = {};
 	struct backup_info info;
-	struct backup_db d;
-	int rc = backup_file_read(path, &info, e);
 
-	if (rc == 0)
-		rc = backup_source_unpack(path, &info, 0, &d, e);
-	if (rc != 0)
-		return rc;
-	rc = backup_db_check(&d, e);
-	if (rc != 0) {
-		backup_db_close(&d);
-		return rc;
-	}
+	TRY(backup_file_read(path, &info, e));
+	TRY(backup_source_unpack(path, &info, 0, &d, e));
+	TRY(backup_db_check(&d, e));
 	*ret = d;
-	return 0;
+	d = (struct backup_db){};
+	return ERR_OK;
 }
 
-static int save_database(const struct backup_db *d, const char *output, struct err *e)
+static int write_and_rename(const struct backup_db *d, int fd, const char *from, const char *to, struct err *e)
 {
-	char beside[PATH_MAX + 16];
-	int fd, rc;
-
-	snprintf(beside, sizeof beside, "%s.XXXXXX", output);
-	fd = mkostemp(beside, O_CLOEXEC);
-	if (fd < 0)
-		return err_sys(e, errno, "cannot create %s", output);
-	rc = backup_file_put_source(d->source, fd, e);
-	if (rc == 0 && (fsync(fd) != 0 || rename(beside, output) != 0))
-		rc = err_sys(e, errno, "could not write");
-	close(fd);
-	if (rc == 0)
-		return save_sync_parent(output, e);
-	(void)unlink(beside);
-	return err_wrap(e, "%s", output);
+	TRY(backup_file_put_source(d->source, fd, e));
+	if (fsync(fd) != 0 || rename(from, to) != 0)
+		return err_sys(e, errno, "could not write");
+	return ERR_OK;
 }
 
 int backup_extract(const char *path, const char *output, struct err *e)
 {
-	struct backup_db d;
-	int rc = backup_extract_open(path, &d, e);
+	AUTO(backup_db_close) struct backup_db d = {};
+	char beside[PATH_MAX + 16];
 
-	if (rc != 0)
-		return rc;
-	rc = save_database(&d, output, e);
-	backup_db_close(&d);
-	return rc;
+	TRY(backup_extract_open(path, &d, e));
+	snprintf(beside, sizeof beside, "%s.XXXXXX", output);
+
+	AUTO(close_local) int fd = mkostemp(beside, O_CLOEXEC);
+	if (fd < 0)
+		return err_sys(e, errno, "cannot create %s", output);
+	if (write_and_rename(&d, fd, beside, output, e) != ERR_OK) {
+		(void)unlink(beside);
+		return err_wrap(e, "%s", output);
+	}
+	return save_sync_parent(output, e);
 }

@@ -1,6 +1,8 @@
 #include "store/backup/backup_file.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
+#include "core/crypto/digest.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +31,9 @@ struct output {
 	uint64_t bytes, synced_bytes;
 };
 
+DEFINE_RELEASE(ZSTD_CCtx *, ZSTD_freeCCtx)
+DEFINE_RELEASE(ZSTD_DCtx *, ZSTD_freeDCtx)
+
 static EVP_MD_CTX *sum_new(void)
 {
 	EVP_MD_CTX *sum = EVP_MD_CTX_new();
@@ -38,13 +43,11 @@ static EVP_MD_CTX *sum_new(void)
 	return sum;
 }
 
-/* Frees sum. */
 static void sum_finish(EVP_MD_CTX *sum, char ret[2 * SUM_SIZE + 1])
 {
 	unsigned char bytes[SUM_SIZE];
 
 	EVP_DigestFinal_ex(sum, bytes, NULL);
-	EVP_MD_CTX_free(sum);
 	str_hex(bytes, SUM_SIZE, ret);
 }
 
@@ -90,18 +93,17 @@ int backup_file_read_source(struct page_source *source, size_t offset, char *buf
 int backup_file_put_source(struct page_source *source, int fd, struct err *e)
 {
 	struct output file = {.fd = fd};
-	char *chunk = mem_alloc(CHUNK);
-	int rc = ERR_OK, errnum;
+	AUTO(free_local) char *chunk = mem_alloc(CHUNK);
 
-	while (rc == ERR_OK && file.bytes < source->bytes) {
+	while (file.bytes < source->bytes) {
 		size_t bytes = MIN(CHUNK, source->bytes - file.bytes);
 
-		rc = backup_file_read_source(source, file.bytes, chunk, bytes, e);
-		if (rc == ERR_OK && (errnum = put(&file, chunk, bytes)) != 0)
-			rc = err_sys(e, errnum, "could not write");
+		TRY(backup_file_read_source(source, file.bytes, chunk, bytes, e));
+		int errnum = put(&file, chunk, bytes);
+		if (errnum != 0)
+			return err_sys(e, errnum, "could not write");
 	}
-	free(chunk);
-	return rc;
+	return ERR_OK;
 }
 
 static int compress(ZSTD_CCtx *z, ZSTD_inBuffer in, bool is_last, struct output *file, struct err *e)
@@ -125,11 +127,10 @@ static int compress(ZSTD_CCtx *z, ZSTD_inBuffer in, bool is_last, struct output 
 
 static int write_part(int fd, struct backup_part *p, struct page_source *source, struct err *e)
 {
-	ZSTD_CCtx *z = ZSTD_createCCtx();
-	EVP_MD_CTX *sum = sum_new();
+	AUTO(ZSTD_freeCCtx_local) ZSTD_CCtx *z = ZSTD_createCCtx();
+	AUTO(EVP_MD_CTX_free_local) EVP_MD_CTX *sum = sum_new();
 	struct output file = {.fd = fd};
-	char *chunk = mem_alloc(CHUNK);
-	int rc;
+	AUTO(free_local) char *chunk = mem_alloc(CHUNK);
 
 	ZSTD_CCtx_setParameter(z, ZSTD_c_compressionLevel, LEVEL);
 	ZSTD_CCtx_setParameter(z, ZSTD_c_checksumFlag, 1);
@@ -138,17 +139,14 @@ static int write_part(int fd, struct backup_part *p, struct page_source *source,
 	do {
 		size_t bytes = MIN(CHUNK, source->bytes - p->bytes);
 
-		rc = backup_file_read_source(source, p->bytes, chunk, bytes, e);
+		TRY(backup_file_read_source(source, p->bytes, chunk, bytes, e));
 		EVP_DigestUpdate(sum, chunk, bytes);
 		p->bytes += bytes;
-		if (rc == ERR_OK)
-			rc = compress(z, (ZSTD_inBuffer){chunk, bytes, 0}, p->bytes == source->bytes, &file, e);
-	} while (rc == ERR_OK && p->bytes < source->bytes);
+		TRY(compress(z, (ZSTD_inBuffer){chunk, bytes, 0}, p->bytes == source->bytes, &file, e));
+	} while (p->bytes < source->bytes);
 	p->stored_bytes = file.bytes;
 	sum_finish(sum, p->sha256);
-	ZSTD_freeCCtx(z);
-	free(chunk);
-	return rc == ERR_OK ? rc : err_wrap(e, "database %s", p->name);
+	return ERR_OK;
 }
 
 static json_t *part_json(const struct backup_part *p)
@@ -160,16 +158,16 @@ static json_t *part_json(const struct backup_part *p)
 static int write_head(int fd, const struct backup_info *info, struct err *e)
 {
 	unsigned char head[BACKUP_HEAD_BYTES] = MAGIC;
-	json_t *o = json_pack("{s:i,s:s,s:s,s:s,s:s,s:I,s:I,s:I,s:[o,o]}", "format", 1, "cluster", info->cluster, "uuid",
-	                      info->uuid, "node", info->node, "program", info->program, "revision", (json_int_t)info->revision,
-	                      "schema_version", (json_int_t)info->schema_version, "at_ms", (json_int_t)info->at_ms, "databases",
-	                      part_json(&info->parts[0]), part_json(&info->parts[1]));
+	json_auto_t *o =
+	        json_pack("{s:i,s:s,s:s,s:s,s:s,s:I,s:I,s:I,s:[o,o]}", "format", 1, "cluster", info->cluster, "uuid",
+	                  info->uuid, "node", info->node, "program", info->program, "revision", (json_int_t)info->revision,
+	                  "schema_version", (json_int_t)info->schema_version, "at_ms", (json_int_t)info->at_ms, "databases",
+	                  part_json(&info->parts[0]), part_json(&info->parts[1]));
 	size_t len;
 
 	if (info->keys[0] != '\0')
 		json_object_set_new(o, "keys", json_string(info->keys));
 	len = json_dumpb(o, (char *)head + MAGIC_SIZE, sizeof head - MAGIC_SIZE - SUM_SIZE - 1, JSON_COMPACT);
-	json_decref(o);
 	if (len == 0 || len > sizeof head - MAGIC_SIZE - SUM_SIZE - 1)
 		return err_set(e, ERR_INVAL, "the backup header is too large");
 	EVP_Digest(head, sizeof head - SUM_SIZE, head + sizeof head - SUM_SIZE, NULL, EVP_sha256(), NULL);
@@ -178,31 +176,35 @@ static int write_head(int fd, const struct backup_info *info, struct err *e)
 	return 0;
 }
 
+static int write_contents(int fd, struct backup_info *info, struct page_source *const sources[BACKUP_PARTS], struct err *e)
+{
+	static const char room[BACKUP_HEAD_BYTES];
+
+	if (write_all(fd, room, sizeof room) != 0)
+		return err_sys(e, errno, "could not write the backup header");
+	for (unsigned i = 0; i < BACKUP_PARTS; i++)
+		if (write_part(fd, &info->parts[i], sources[i], e) != ERR_OK)
+			return err_wrap(e, "database %s", info->parts[i].name);
+	TRY(write_head(fd, info, e));
+	if (fsync(fd) != 0)
+		return err_sys(e, errno, "sync");
+	return ERR_OK;
+}
+
 int backup_file_write(const char *path, struct backup_info *info, struct page_source *const sources[BACKUP_PARTS],
                       struct err *e)
 {
-	static const char room[BACKUP_HEAD_BYTES];
-	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-	int rc = 0;
+	AUTO(close_local) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 
 	if (fd < 0 && errno == EEXIST)
 		return err_set(e, ERR_EXISTS, "%s already exists: choose another name, or move the file", path);
 	if (fd < 0)
 		return err_sys(e, errno, "cannot create %s", path);
-	if (write_all(fd, room, sizeof room) != 0)
-		rc = err_sys(e, errno, "could not write the backup header");
-	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++)
-		rc = write_part(fd, &info->parts[i], sources[i], e);
-	if (rc == 0)
-		rc = write_head(fd, info, e);
-	if (rc == 0 && fsync(fd) != 0)
-		rc = err_sys(e, errno, "sync");
-	close(fd);
-	if (rc != 0) {
+	if (write_contents(fd, info, sources, e) != ERR_OK) {
 		(void)unlink(path);
 		return err_wrap(e, "cannot write %s", path);
 	}
-	return 0;
+	return ERR_OK;
 }
 
 /* --- reading --- */
@@ -254,8 +256,6 @@ static bool parse_info(const json_t *o, struct backup_info *ret)
 static int check_head(const unsigned char *head, struct backup_info *ret, struct err *e)
 {
 	unsigned char sum[SUM_SIZE];
-	json_t *o;
-	int rc = 0;
 
 	EVP_Digest(head, BACKUP_HEAD_BYTES - SUM_SIZE, sum, NULL, EVP_sha256(), NULL);
 	if (memcmp(head, MAGIC, MAGIC_SIZE - 1) != 0)
@@ -264,12 +264,11 @@ static int check_head(const unsigned char *head, struct backup_info *ret, struct
 		return err_set(e, ERR_INVAL, "damaged backup header (checksum mismatch)");
 	if (memcmp(head, MAGIC, MAGIC_SIZE) != 0)
 		return err_set(e, ERR_INVAL, "the backup was written by a newer version of mha4rdb");
-	o = json_loads((const char *)head + MAGIC_SIZE, 0, NULL);
+	json_auto_t *o = json_loads((const char *)head + MAGIC_SIZE, 0, NULL);
 	if (json_integer_value(json_object_get(o, "format")) != 1 || !parse_info(o, ret))
-		rc = err_set(e, ERR_INVAL,
-		             "the backup header lacks required fields: it may have been written by a newer version");
-	json_decref(o);
-	return rc;
+		return err_set(e, ERR_INVAL,
+		               "the backup header lacks required fields: it may have been written by a newer version");
+	return ERR_OK;
 }
 
 static int check_size(int fd, const struct backup_info *info, struct err *e)
@@ -305,32 +304,32 @@ static int open_file(const char *path, int *ret, struct err *e)
 	return 0;
 }
 
-int backup_file_read(const char *path, struct backup_info *ret, struct err *e)
+static int read_head(int fd, struct backup_info *ret, struct err *e)
 {
 	unsigned char head[BACKUP_HEAD_BYTES];
-	struct backup_info info = {0};
-	ssize_t n;
-	int fd, rc = open_file(path, &fd, e);
+	ssize_t n = pread(fd, head, sizeof head, 0);
 
-	if (rc != 0)
-		return rc;
-	n = pread(fd, head, sizeof head, 0);
 	if (n < 0)
-		rc = err_sys(e, errno, "could not read the file");
-	else if (n < (ssize_t)sizeof head)
-		rc = n >= MAGIC_SIZE && memcmp(head, MAGIC, MAGIC_SIZE) == 0
-		             ? err_set(e, ERR_INVAL, "the file is truncated: it has %zd bytes, but the header alone has %d", n,
-		                       BACKUP_HEAD_BYTES)
-		             : err_set(e, ERR_INVAL, "not a store backup");
-	else
-		rc = check_head(head, &info, e);
-	if (rc == 0)
-		rc = check_size(fd, &info, e);
-	close(fd);
-	if (rc != 0)
+		return err_sys(e, errno, "could not read the file");
+	if (n < (ssize_t)sizeof head && n >= MAGIC_SIZE && memcmp(head, MAGIC, MAGIC_SIZE) == 0)
+		return err_set(e, ERR_INVAL, "the file is truncated: it has %zd bytes, but the header alone has %d", n,
+		               BACKUP_HEAD_BYTES);
+	if (n < (ssize_t)sizeof head)
+		return err_set(e, ERR_INVAL, "not a store backup");
+	TRY(check_head(head, ret, e));
+	return check_size(fd, ret, e);
+}
+
+int backup_file_read(const char *path, struct backup_info *ret, struct err *e)
+{
+	struct backup_info info = {0};
+	AUTO(close_local) int fd = -1;
+
+	TRY(open_file(path, &fd, e));
+	if (read_head(fd, &info, e) != ERR_OK)
 		return err_wrap(e, "%s", path);
 	*ret = info;
-	return 0;
+	return ERR_OK;
 }
 
 struct unpacking {
@@ -368,40 +367,38 @@ static int decompress(struct unpacking *u, ZSTD_inBuffer in, struct err *e)
 
 static int unpack(int fd, off_t at, const struct backup_part *p, int to, struct err *e)
 {
-	struct unpacking u = {.part = p, .z = ZSTD_createDCtx(), .sum = sum_new(), .file.fd = to};
+	AUTO(ZSTD_freeDCtx_local) ZSTD_DCtx *z = ZSTD_createDCtx();
+	AUTO(EVP_MD_CTX_free_local) EVP_MD_CTX *sum = sum_new();
+	AUTO(free_local) char *chunk = mem_alloc(CHUNK);
+	struct unpacking u = {.part = p, .z = z, .sum = sum, .file.fd = to};
 	const off_t end = at + (off_t)p->stored_bytes;
-	char *chunk = mem_alloc(CHUNK), sum[2 * SUM_SIZE + 1];
-	int rc = ERR_OK;
+	char sha256[2 * SUM_SIZE + 1];
 
-	while (rc == ERR_OK && at < end) {
+	while (at < end) {
 		ssize_t n = pread(fd, chunk, MIN(CHUNK, (size_t)(end - at)), at);
 
 		if (n <= 0)
-			rc = err_sys(e, n < 0 ? errno : EIO, "could not read database %s", p->name);
-		else
-			rc = decompress(&u, (ZSTD_inBuffer){chunk, (size_t)n, 0}, e);
+			return err_sys(e, n < 0 ? errno : EIO, "could not read database %s", p->name);
+		TRY(decompress(&u, (ZSTD_inBuffer){chunk, (size_t)n, 0}, e));
 		at += n;
 	}
-	sum_finish(u.sum, sum);
-	if (rc == ERR_OK && (!u.has_ended || u.file.bytes != p->bytes))
-		rc = err_set(e, ERR_INVAL, "database %s is damaged: unexpected end of data", p->name);
-	if (rc == ERR_OK && strcmp(sum, p->sha256) != 0)
-		rc = err_set(e, ERR_INVAL, "database %s is damaged: checksum mismatch", p->name);
-	ZSTD_freeDCtx(u.z);
-	free(chunk);
-	return rc;
+	if (!u.has_ended || u.file.bytes != p->bytes)
+		return err_set(e, ERR_INVAL, "database %s is damaged: unexpected end of data", p->name);
+	sum_finish(sum, sha256);
+	if (strcmp(sha256, p->sha256) != 0)
+		return err_set(e, ERR_INVAL, "database %s is damaged: checksum mismatch", p->name);
+	return ERR_OK;
 }
 
 int backup_file_unpack(const char *path, const struct backup_info *info, unsigned i, int to, struct err *e)
 {
 	off_t at = BACKUP_HEAD_BYTES;
-	int fd, rc = open_file(path, &fd, e);
+	AUTO(close_local) int fd = -1;
 
-	if (rc != 0)
-		return rc;
+	TRY(open_file(path, &fd, e));
 	for (unsigned k = 0; k < i; k++)
 		at += (off_t)info->parts[k].stored_bytes;
-	rc = unpack(fd, at, &info->parts[i], to, e);
-	close(fd);
-	return rc == 0 ? 0 : err_wrap(e, "%s", path);
+	if (unpack(fd, at, &info->parts[i], to, e) != ERR_OK)
+		return err_wrap(e, "%s", path);
+	return ERR_OK;
 }

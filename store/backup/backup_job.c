@@ -3,6 +3,7 @@
 #include "core/base/random.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "store/backup/backup_check.h"
 #include "store/backup/backup_keys.h"
 
@@ -71,9 +72,7 @@ void backup_job_unpin(struct backup_job *j)
 int backup_job_pin(struct backup_job *j, struct dqlite_node *n, struct err *e)
 {
 	for (unsigned i = 0; i < BACKUP_PARTS; i++) {
-		int rc = backup_source_pin(n, j->info.parts[i].name, &j->databases[i], e);
-
-		if (rc != 0) {
+		if (backup_source_pin(n, j->info.parts[i].name, &j->databases[i], e) != ERR_OK) {
 			backup_job_unpin(j);
 			return err_wrap(e, "database %s", j->info.parts[i].name);
 		}
@@ -82,28 +81,24 @@ int backup_job_pin(struct backup_job *j, struct dqlite_node *n, struct err *e)
 	return 0;
 }
 
-static int check_databases(const struct backup_job *j, struct err *e)
+static int check_database(const struct backup_job *j, unsigned i, struct err *e)
 {
-	for (unsigned i = 0; i < BACKUP_PARTS; i++) {
-		int rc = backup_db_check(&j->databases[i], e);
-
-		if (rc == 0 && i == 1)
-			rc = backup_keys_check(&j->info, &j->databases[i], e);
-		if (rc != 0)
-			return err_wrap(e, "database %s", j->info.parts[i].name);
-	}
-	return 0;
+	TRY(backup_db_check(&j->databases[i], e));
+	if (i == 1)
+		TRY(backup_keys_check(&j->info, &j->databases[i], e));
+	return ERR_OK;
 }
 
-/* The checksums are those of the pages that check_databases has read. */
-static int check_written(const char *path, struct err *e)
+static int check_and_write(struct backup_job *j, const char *path, struct err *e)
 {
-	struct backup_info info;
-	int rc = backup_file_read(path, &info, e);
+	struct page_source *const sources[BACKUP_PARTS] = {j->databases[0].source, j->databases[1].source};
 
-	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++)
-		rc = backup_file_unpack(path, &info, i, -1, e);
-	return rc;
+	j->info.schema_version = backup_db_number(&j->databases[1], "SELECT max(version) FROM schema_version", 0);
+	TRY(backup_keys_load(j->config, &j->info, e));
+	for (unsigned i = 0; i < BACKUP_PARTS; i++)
+		if (check_database(j, i, e) != ERR_OK)
+			return err_wrap(e, "database %s", j->info.parts[i].name);
+	return backup_file_write(path, &j->info, sources, e);
 }
 
 static int newest_first(const void *a, const void *b)
@@ -117,18 +112,16 @@ static void remove_old(struct backup_job *j)
 {
 	const struct config_backup *b = &j->config->backup;
 	char pattern[96], present[PATH_MAX], path[PATH_MAX];
-	char **names = mem_alloc(NAMES_MAX * sizeof *names);
+	AUTO(free_local) char **names = mem_alloc(NAMES_MAX * sizeof *names);
 	struct dirent *entry;
 	unsigned count = 0, later = 0, earlier = 0;
-	DIR *dir = opendir(b->dir);
+	AUTO(closedir_local) DIR *dir = opendir(b->dir);
 
 	snprintf(pattern, sizeof pattern, "%s-@(20*|19??????T??????Z)" SUFFIX, j->config->cluster);
 	default_name(j, present);
 	while (dir != NULL && count < NAMES_MAX && (entry = readdir(dir)) != NULL)
 		if (fnmatch(pattern, entry->d_name, FNM_EXTMATCH) == 0)
 			names[count++] = mem_strdup(entry->d_name);
-	if (dir != NULL)
-		closedir(dir);
 	qsort(names, count, sizeof *names, newest_first);
 	for (unsigned i = 0; i < count; i++) {
 		unsigned newer = strcmp(names[i], present) > 0 ? later++ : earlier++;
@@ -138,37 +131,40 @@ static void remove_old(struct backup_job *j)
 			j->removed++;
 		free(names[i]);
 	}
-	free(names);
 }
 
-/* Another store may have taken the name meanwhile. NFS has no RENAME_NOREPLACE. */
-static int publish(const char *beside, const char *path, struct err *e)
+static int check_and_publish(const char *beside, const char *path, struct err *e)
 {
-	int rc = renameat2(AT_FDCWD, beside, AT_FDCWD, path, RENAME_NOREPLACE);
+	struct backup_info info;
 
-	if (rc != 0 && errno == EINVAL && save_is_absent(path))
-		rc = rename(beside, path);
-	if (rc == 0)
+	/* The checksums are those of the pages that check_database has read. */
+	TRY(backup_file_read(beside, &info, e));
+	for (unsigned i = 0; i < BACKUP_PARTS; i++)
+		TRY(backup_file_unpack(beside, &info, i, -1, e));
+
+	/* Another store may have taken the name meanwhile. NFS has no RENAME_NOREPLACE. */
+	if (renameat2(AT_FDCWD, beside, AT_FDCWD, path, RENAME_NOREPLACE) == 0)
 		return ERR_OK;
-	rc = err_sys(e, errno, "cannot rename %s", beside);
+	if (errno == EINVAL && save_is_absent(path) && rename(beside, path) == 0)
+		return ERR_OK;
+
+	int rc = err_sys(e, errno, "cannot rename %s", beside);
 	return access(path, F_OK) == 0 ? err_set(e, ERR_EXISTS, EXISTS, path) : rc;
 }
 
 static int finish(struct backup_job *j, const char *beside, struct err *e)
 {
 	struct stat st;
-	int rc = check_written(beside, e);
+	int rc = check_and_publish(beside, j->path, e);
 
-	if (rc == 0)
-		rc = publish(beside, j->path, e);
-	if (rc != 0) {
+	if (rc != ERR_OK) {
 		(void)unlink(beside);
 		return rc;
 	}
 	if (stat(j->path, &st) == 0)
 		j->bytes = (uint64_t)st.st_size;
 	rc = save_sync_parent(j->path, e);
-	if (rc != 0)
+	if (rc != ERR_OK)
 		(void)unlink(j->path); /* so that the backup can be repeated */
 	else if (j->is_in_dir)
 		remove_old(j);
@@ -177,22 +173,16 @@ static int finish(struct backup_job *j, const char *beside, struct err *e)
 
 void backup_job_run(struct backup_job *j)
 {
-	struct page_source *const sources[BACKUP_PARTS] = {j->databases[0].source, j->databases[1].source};
 	char beside[PATH_MAX + 16];
 	unsigned number;
-	int rc;
 
 	random_fill(&number, sizeof number);
 	snprintf(beside, sizeof beside, "%s.part%u", j->path, number);
-	j->info.schema_version = backup_db_number(&j->databases[1], "SELECT max(version) FROM schema_version", 0);
-	rc = backup_keys_load(j->config, &j->info, &j->e);
-	if (rc == 0)
-		rc = check_databases(j, &j->e);
-	if (rc == 0)
-		rc = backup_file_write(beside, &j->info, sources, &j->e);
+
+	int rc = check_and_write(j, beside, &j->e);
 	backup_job_unpin(j);
-	if (rc == 0)
-		rc = finish(j, beside, &j->e);
-	if (rc == 0)
+	if (rc != ERR_OK)
+		return;
+	if (finish(j, beside, &j->e) == ERR_OK)
 		j->e.code = ERR_OK;
 }

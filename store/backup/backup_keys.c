@@ -1,6 +1,8 @@
 #include "store/backup/backup_keys.h"
 
+#include "core/base/try.h"
 #include "core/crypto/cipher.h"
+#include "store/shim/connection.h"
 #include "core/crypto/keyring.h"
 
 #include <string.h>
@@ -13,48 +15,43 @@ static const char encrypted_sql[] =
 
 int backup_keys_load(const struct config *c, struct backup_info *info, struct err *e)
 {
-	struct keyring r = {0};
-	int rc = keyring_load(c, &r, e);
+	AUTO(keyring_done) struct keyring r = {};
 
+	TRY(keyring_load(c, &r, e));
 	keyring_format(&r, info->keys);
-	explicit_bzero(&r, sizeof r);
-	return rc;
+	return ERR_OK;
 }
 
 int backup_keys_check(const struct backup_info *info, const struct backup_db *mha, struct err *e)
 {
-	struct keyring r = {0};
-	sqlite3_stmt *st = NULL;
-	int rc, step;
+	AUTO(keyring_done) struct keyring r = {};
+	AUTO(sqlite3_finalize_local) sqlite3_stmt *st = NULL;
 
 	/* Stores of early schema versions lack the tables. */
 	if (backup_db_number(mha, "SELECT count(*) FROM sqlite_schema WHERE name IN ('secret_alert_sink', 'group_config')", 0) <
 	    2)
 		return ERR_OK;
-	rc = keyring_parse(&r, info->keys, e);
+	TRY(keyring_parse(&r, info->keys, e));
 	(void)sqlite3_prepare_v2(mha->db, encrypted_sql, -1, &st, NULL);
-	while (rc == ERR_OK && (step = sqlite3_step(st)) != SQLITE_DONE) {
+	for (int step; (step = sqlite3_step(st)) != SQLITE_DONE;) {
 		const char *id = step == SQLITE_ROW ? (const char *)sqlite3_column_text(st, 0) : NULL;
 
 		if (id == NULL)
-			rc = err_set(e, ERR_SQL, "could not list the encrypted secrets: %s", sqlite3_errmsg(mha->db));
-		else if (keyring_find(&r, id) == NULL)
-			rc = err_set(e, ERR_INVAL,
-			             "its secrets could not be restored: key %.*s is not in tls/" KEYRING_FILE " of node %s",
-			             KEYRING_ID_LEN, id, info->node);
+			return err_set(e, ERR_SQL, "could not list the encrypted secrets: %s", sqlite3_errmsg(mha->db));
+		if (keyring_find(&r, id) == NULL)
+			return err_set(e, ERR_INVAL,
+			               "its secrets could not be restored: key %.*s is not in tls/" KEYRING_FILE " of node %s",
+			               KEYRING_ID_LEN, id, info->node);
 	}
-	sqlite3_finalize(st);
-	explicit_bzero(&r, sizeof r);
-	return rc;
+	return ERR_OK;
 }
 
 int backup_keys_restore(const struct config *c, const struct backup_info *info, struct err *e)
 {
-	struct keyring r = {0};
-	int rc = keyring_parse(&r, info->keys, e);
+	AUTO(keyring_done) struct keyring r = {};
 
-	if (rc == ERR_OK && r.count > 0)
-		rc = keyring_save(c, &r, e);
-	explicit_bzero(&r, sizeof r);
-	return rc;
+	TRY(keyring_parse(&r, info->keys, e));
+	if (r.count > 0)
+		TRY(keyring_save(c, &r, e));
+	return ERR_OK;
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/fs_space.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "store/dqlite/raft_pages.h"
 #include "store/shim/memory_limit.h"
 
@@ -50,18 +51,17 @@ int backup_source_pin(struct dqlite_node *n, const char *database, struct backup
 int backup_source_copy(const struct backup_db *d, void **ret, struct err *e)
 {
 	size_t bytes = d->source->bytes;
-	char *copy;
 
 	if (bytes > (1 << 20) && memory_limit_require((int64_t)bytes, NULL, e) != ERR_OK)
 		return ERR_REFUSED;
-	copy = malloc(bytes + 1);
+
+	AUTO(free_local) char *copy = malloc(bytes + 1);
 	if (copy == NULL)
 		return err_set(e, ERR_NOMEM, "out of memory for %zu bytes", bytes);
-	if (backup_file_read_source(d->source, 0, copy, bytes, e) != ERR_OK) {
-		free(copy);
+	if (backup_file_read_source(d->source, 0, copy, bytes, e) != ERR_OK)
 		return ERR_REFUSED;
-	}
 	*ret = copy;
+	copy = NULL;
 	return ERR_OK;
 }
 
@@ -101,17 +101,13 @@ static int create_temporary(uint64_t bytes, int *ret, struct err *e)
 
 int backup_source_unpack(const char *path, const struct backup_info *info, unsigned i, struct backup_db *ret, struct err *e)
 {
-	struct file_source *file;
-	int fd, rc = create_temporary(info->parts[i].bytes, &fd, e);
+	AUTO(close_local) int fd = -1;
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = backup_file_unpack(path, info, i, fd, e);
-	if (rc != ERR_OK) {
-		close(fd);
-		return rc;
-	}
-	file = mem_alloc(sizeof *file);
+	TRY(create_temporary(info->parts[i].bytes, &fd, e));
+	TRY(backup_file_unpack(path, info, i, fd, e));
+
+	struct file_source *file = mem_alloc(sizeof *file);
 	*file = (struct file_source){{.read = read_file_cb, .arg = file, .bytes = info->parts[i].bytes}, fd};
+	fd = -1;
 	return backup_db_open_source(&file->source, close_file_cb, ret, e);
 }

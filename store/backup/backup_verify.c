@@ -2,34 +2,37 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "store/backup/backup_keys.h"
 #include "store/backup/backup_source.h"
 
 #include <inttypes.h>
 #include <jansson.h>
 
+static int check_database(const struct backup_info *info, unsigned i, const struct backup_db *d, struct backup_counts *ret,
+                          struct err *e)
+{
+	TRY(backup_db_check(d, e));
+	if (i == 1)
+		TRY(backup_keys_check(info, d, e));
+	return backup_db_count(d, ret, e);
+}
+
 static int check_part(const char *path, const struct backup_info *info, unsigned i, struct backup_counts *ret, struct err *e)
 {
-	const struct backup_part *p = &info->parts[i];
-	struct backup_db d;
-	int rc = backup_source_unpack(path, info, i, &d, e);
+	AUTO(backup_db_close) struct backup_db d = {};
 
-	if (rc != 0)
-		return rc;
-	rc = backup_db_check(&d, e);
-	if (rc == 0 && i == 1)
-		rc = backup_keys_check(info, &d, e);
-	if (rc == 0)
-		rc = backup_db_count(&d, ret, e);
-	backup_db_close(&d);
-	return rc == 0 ? 0 : err_wrap(e, "%s: database %s", path, p->name);
+	TRY(backup_source_unpack(path, info, i, &d, e));
+	if (check_database(info, i, &d, ret, e) != ERR_OK)
+		return err_wrap(e, "%s: database %s", path, info->parts[i].name);
+	return ERR_OK;
 }
 
 static void print_json(const char *path, const struct backup_info *info, const struct backup_counts *counts, FILE *out)
 {
 	char at[32];
 	json_t *list = json_array();
-	json_t *o =
+	json_auto_t *o =
 	        json_pack("{s:i,s:s,s:s,s:s,s:s,s:s,s:s,s:I,s:I}", "version", 1, "file", path, "cluster", info->cluster, "uuid",
 	                  info->uuid, "node", info->node, "program", info->program, "at", clock_format_wall(info->at_ms, at),
 	                  "revision", (json_int_t)info->revision, "schema_version", (json_int_t)info->schema_version);
@@ -43,7 +46,6 @@ static void print_json(const char *path, const struct backup_info *info, const s
 	json_object_set_new(o, "databases", list);
 	json_dumpf(o, out, JSON_COMPACT | JSON_PRESERVE_ORDER);
 	fputc('\n', out);
-	json_decref(o);
 }
 
 static void print_text(const char *path, const struct backup_info *info, const struct backup_counts *counts, FILE *out)
@@ -68,11 +70,10 @@ int backup_verify(const char *path, bool is_json, FILE *out, struct err *e)
 {
 	struct backup_counts counts[BACKUP_PARTS];
 	struct backup_info info;
-	int rc = backup_file_read(path, &info, e);
 
-	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++)
-		rc = check_part(path, &info, i, &counts[i], e);
-	if (rc == 0)
-		(is_json ? print_json : print_text)(path, &info, counts, out);
-	return rc;
+	TRY(backup_file_read(path, &info, e));
+	for (unsigned i = 0; i < BACKUP_PARTS; i++)
+		TRY(check_part(path, &info, i, &counts[i], e));
+	(is_json ? print_json : print_text)(path, &info, counts, out);
+	return ERR_OK;
 }

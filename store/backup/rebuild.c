@@ -3,11 +3,13 @@
 #include "core/base/file.h"
 #include "core/base/random.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "store/backup/restore.h"
 #include "store/backup/salvage.h"
 #include "store/node/node_damage.h"
 #include "store/node/node_dqlite.h"
 #include "store/node/node_integrity.h"
+#include "store/shim/connection.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -30,114 +32,109 @@ struct rebuild {
 	struct buf *report;
 };
 
+static void rebuild_done(struct rebuild *r)
+{
+	for (int i = 0; i < DATABASES; i++)
+		backup_db_close(&r->sources[i]);
+}
+
 static int keep_file(const struct rebuild *r, const char *name, const char *suffix, const void *data, size_t bytes,
                      struct err *e)
 {
 	char path[PATH_MAX];
-	int rc = file_make_dirs(r->kept, 0700, e);
 
+	TRY(file_make_dirs(r->kept, 0700, e));
 	snprintf(path, sizeof path, "%s/%s%s", r->kept, name, suffix);
-	if (rc == ERR_OK)
-		rc = save_sync_parent(r->kept, e);
-	return rc == ERR_OK ? save_file(path, data, bytes, 0600, e) : rc;
+	TRY(save_sync_parent(r->kept, e));
+	return save_file(path, data, bytes, 0600, e);
 }
 
 static int keep_rejected(const struct rebuild *r, int i, struct err *e)
 {
 	sqlite3_int64 bytes = 0;
-	void *data = sqlite3_serialize(r->sources[i].db, SALVAGE_REJECTED, &bytes, 0);
-	int rc;
+	AUTO(sqlite3_free_local) char *data = (char *)sqlite3_serialize(r->sources[i].db, SALVAGE_REJECTED, &bytes, 0);
 
 	if (data == NULL && bytes != 0)
 		return err_set(e, ERR_NOMEM, "out of memory for the rejected rows");
-	rc = keep_file(r, names[i], ".rejected.sqlite", data, (size_t)bytes, e);
-	sqlite3_free(data);
-	return rc;
+	return keep_file(r, names[i], ".rejected.sqlite", data, (size_t)bytes, e);
+}
+
+static int salvage(struct rebuild *r, int i, void *image, size_t bytes, struct err *e)
+{
+	if (r->is_applied)
+		TRY(keep_file(r, names[i], ".sqlite", image, bytes, e));
+	TRY(salvage_database(image, bytes, &r->sources[i], r->report, e));
+	if (r->is_applied)
+		TRY(keep_rejected(r, i, e));
+	return ERR_OK;
 }
 
 static int read_source(struct rebuild *r, int i, struct dq_sync *s, struct err *e)
 {
 	void *image;
 	size_t bytes;
-	int rc = dq_sync_dump(s, names[i], &image, &bytes, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(dq_sync_dump(s, names[i], &image, &bytes, e));
 	if (r->findings[i].code == ERR_OK)
-		return backup_db_open(image, bytes, &r->sources[i], e);
+		return backup_db_open(image, bytes, &r->sources[i], e); /* takes image */
+
+	AUTO(free_local) void *corrupt = image;
 	buf_printf(r->report, "Database %s is corrupt: %s. A repair copies its readable rows:\n", names[i],
 	           r->findings[i].text);
-	if (r->is_applied)
-		rc = keep_file(r, names[i], ".sqlite", image, bytes, e);
-	if (rc == ERR_OK)
-		rc = salvage_database(image, bytes, &r->sources[i], r->report, e);
-	free(image);
-	if (rc == ERR_OK && r->is_applied)
-		rc = keep_rejected(r, i, e);
-	return rc == ERR_OK ? rc : err_wrap(e, "database %s is corrupt", names[i]);
+	if (salvage(r, i, corrupt, bytes, e) != ERR_OK)
+		return err_wrap(e, "database %s is corrupt", names[i]);
+	return ERR_OK;
 }
 
 /* Leaves the copy unfit for any other use. */
 static int read_sources(struct rebuild *r, struct err *e)
 {
-	struct node_dqlite *node;
-	struct dq_sync *s;
-	int rc = node_dqlite_take_over(&r->node, e);
+	AUTO(node_dqlite_stop_local) struct node_dqlite *node = NULL;
 
-	if (rc == ERR_OK)
-		rc = node_dqlite_start_private(&r->node, &node, e);
-	if (rc != ERR_OK)
-		return rc;
-	s = dq_sync_new(r->node.local, "scratch");
-	rc = dq_sync_wait_leader(s, r->node.id, LEADER_MS, e);
-	if (rc == ERR_OK) /* a commit shows that the whole log is applied */
-		rc = dq_sync_exec(s, "CREATE TABLE barrier (a)", NULL, 0, e);
-	for (int i = 0; rc == ERR_OK && i < DATABASES; i++) {
+	TRY(node_dqlite_take_over(&r->node, e));
+	TRY(node_dqlite_start_private(&r->node, &node, e));
+
+	/* A commit shows that the whole log is applied. */
+	AUTO(dq_sync_free_local) struct dq_sync *s = dq_sync_new(r->node.local, "scratch");
+	TRY(dq_sync_wait_leader(s, r->node.id, LEADER_MS, e));
+	TRY(dq_sync_exec(s, "CREATE TABLE barrier (a)", NULL, 0, e));
+
+	for (int i = 0; i < DATABASES; i++) {
 		int found = node_integrity_check(node_dqlite_node(node), names[i], 0, NULL, NULL, &r->findings[i]);
 
 		if (found == NODE_INTEGRITY_CORRUPT)
 			r->is_corrupt = true;
 		else if (found != ERR_OK)
-			rc = err_set(e, ERR_IO, "could not check database %s: %s", names[i], r->findings[i].text);
+			return err_set(e, ERR_IO, "could not check database %s: %s", names[i], r->findings[i].text);
 	}
-	for (int i = 0; rc == ERR_OK && r->is_corrupt && i < DATABASES; i++)
-		rc = read_source(r, i, s, e);
-	dq_sync_free(s);
-	node_dqlite_stop(node);
-	return rc;
+	for (int i = 0; r->is_corrupt && i < DATABASES; i++)
+		TRY(read_source(r, i, s, e));
+	return ERR_OK;
 }
 
 static int write_store(const struct rebuild *r, struct err *e)
 {
 	struct restore_progress progress = {0};
-	struct node_dqlite *node = NULL;
-	int rc = file_remove_tree(r->node.dir, true, e);
+	AUTO(node_dqlite_stop_local) struct node_dqlite *node = NULL;
 
-	if (rc == ERR_OK)
-		rc = file_make_dirs(r->node.dir, 0700, e);
-	if (rc == ERR_OK)
-		rc = node_dqlite_bootstrap(&r->node, e);
-	if (rc == ERR_OK)
-		rc = node_dqlite_start_private(&r->node, &node, e);
-	for (int i = 0; rc == ERR_OK && i < DATABASES; i++) {
-		struct dq_sync *s = dq_sync_new(r->node.local, names[i]);
+	TRY(file_remove_tree(r->node.dir, true, e));
+	TRY(file_make_dirs(r->node.dir, 0700, e));
+	TRY(node_dqlite_bootstrap(&r->node, e));
+	TRY(node_dqlite_start_private(&r->node, &node, e));
+	for (int i = 0; i < DATABASES; i++) {
+		AUTO(dq_sync_free_local) struct dq_sync *s = dq_sync_new(r->node.local, names[i]);
 
-		rc = dq_sync_wait_leader(s, r->node.id, LEADER_MS, e);
-		if (rc == ERR_OK)
-			rc = restore_load(&r->sources[i], s, &progress, e);
-		if (rc == ERR_OK)
-			rc = restore_compare(node_dqlite_node(node), &r->sources[i], names[i], e);
-		dq_sync_free(s);
+		TRY(dq_sync_wait_leader(s, r->node.id, LEADER_MS, e));
+		TRY(restore_load(&r->sources[i], s, &progress, e));
+		TRY(restore_compare(node_dqlite_node(node), &r->sources[i], names[i], e));
 	}
-	node_dqlite_stop(node);
-	return rc;
+	return ERR_OK;
 }
 
 static int run(struct rebuild *r, const struct node_disk *d, const char *copy, struct err *e)
 {
 	uint64_t socket_number; /* not the id, which a copy of an embedded store shares */
 	unsigned number = 0;
-	int rc;
 
 	do
 		snprintf(r->kept, sizeof r->kept, "%s/corrupt.%u", d->data_parent, ++number);
@@ -149,26 +146,25 @@ static int run(struct rebuild *r, const struct node_disk *d, const char *copy, s
 	                                      .local = node_dqlite_local_address(socket_number, r->local),
 	                                      .latency_ms = LATENCY_MS,
 	                                      .has_peers = node_disk_has_peers(d)};
-	rc = read_sources(r, e);
-	if (rc == ERR_OK && r->is_corrupt)
-		buf_printf(r->report, "It keeps the original and the rejected rows in %s.\n", r->kept);
-	if (rc == ERR_OK && r->is_corrupt && r->is_applied)
-		rc = write_store(r, e);
-	for (int i = 0; i < DATABASES; i++)
-		backup_db_close(&r->sources[i]);
-	return rc;
+	TRY(read_sources(r, e));
+	if (!r->is_corrupt)
+		return ERR_OK;
+	buf_printf(r->report, "It keeps the original and the rejected rows in %s.\n", r->kept);
+	if (r->is_applied)
+		TRY(write_store(r, e));
+	return ERR_OK;
 }
 
 int rebuild_copy(const struct node_disk *d, const char *copy, struct buf *report, struct err *e)
 {
-	struct rebuild r = {.is_applied = true, .report = report};
+	AUTO(rebuild_done) struct rebuild r = {.is_applied = true, .report = report};
 	int rc = run(&r, d, copy, e);
 
-	if (rc == ERR_OK && !r.is_corrupt)
-		rc = err_set(e, ERR_REFUSED, "this node's databases are intact and need no repair; nothing was changed");
-	if (rc != ERR_OK)
-		node_disk_drop_copy(copy);
-	return rc;
+	if (rc == ERR_OK && r.is_corrupt)
+		return ERR_OK;
+	node_disk_drop_copy(copy);
+	TRY(rc);
+	return err_set(e, ERR_REFUSED, "this node's databases are intact and need no repair; nothing was changed");
 }
 
 static int replace_data(const struct rebuild *r, const struct node_disk *d, struct err *e)
@@ -185,21 +181,27 @@ static int replace_data(const struct rebuild *r, const struct node_disk *d, stru
 	return node_damage_exchange(d, r->node.dir, aside, e);
 }
 
+static int repair_on_copy(struct node_disk *d, bool is_applied, char ret_copy[PATH_MAX], struct buf *report, struct err *e)
+{
+	AUTO(rebuild_done) struct rebuild r = {.is_applied = is_applied && !node_disk_has_peers(d), .report = report};
+
+	TRY(node_disk_copy_data(d, ret_copy, e));
+	TRY(run(&r, d, ret_copy, e));
+	if (r.is_corrupt && is_applied)
+		TRY(replace_data(&r, d, e));
+	return ERR_OK;
+}
+
 int rebuild_repair(struct node_disk *d, bool is_applied, struct buf *report, struct err *e)
 {
-	struct rebuild r = {.is_applied = is_applied && !node_disk_has_peers(d), .report = report};
 	char copy[PATH_MAX];
-	int rc;
 
 	node_disk_follow_link(d);
-	rc = node_damage_repair(d, is_applied, report, e);
-	if (rc != ERR_OK || report->len > 0 || !node_disk_has_data(d))
-		return rc;
-	rc = node_disk_copy_data(d, copy, e);
-	if (rc == ERR_OK)
-		rc = run(&r, d, copy, e);
-	if (rc == ERR_OK && r.is_corrupt && is_applied)
-		rc = replace_data(&r, d, e);
+	TRY(node_damage_repair(d, is_applied, report, e));
+	if (report->len > 0 || !node_disk_has_data(d))
+		return ERR_OK;
+
+	int rc = repair_on_copy(d, is_applied, copy, report, e);
 	node_disk_drop_copy(copy);
 	return rc;
 }

@@ -1,9 +1,11 @@
 #include "store/backup/replace.h"
 
+#include "core/base/try.h"
 #include "core/sql/own_functions.h"
 #include "store/backup/backup_extract.h"
 #include "store/backup/backup_source.h"
 #include "store/dq/names.h"
+#include "store/shim/connection.h"
 #include "store/shim/size_limit.h"
 
 #include <jansson.h>
@@ -31,6 +33,15 @@ struct plan {
 	json_t *definitions; /* of the backup's tables, as keys */
 	struct buf compared, ignored;
 };
+
+static void plan_done(struct plan *p)
+{
+	backup_db_close(&p->backup);
+	backup_db_close(&p->present);
+	json_decref(p->definitions);
+	buf_done(&p->compared);
+	buf_done(&p->ignored);
+}
 
 static const char *text_of(sqlite3_stmt *object, int column)
 {
@@ -61,90 +72,73 @@ static int keep_or_drop(struct plan *p, sqlite3_stmt *object, struct err *e)
 static int visit_objects(struct plan *p, sqlite3 *db, int (*visit)(struct plan *p, sqlite3_stmt *object, struct err *e),
                          struct err *e)
 {
-	sqlite3_stmt *object = NULL;
-	int rc = ERR_OK;
+	AUTO(sqlite3_finalize_local) sqlite3_stmt *object = NULL;
+	int step;
 
 	if (sqlite3_prepare_v2(db, objects_sql, -1, &object, NULL) != SQLITE_OK)
 		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
-	while (rc == ERR_OK && sqlite3_step(object) == SQLITE_ROW) {
+	while ((step = sqlite3_step(object)) == SQLITE_ROW) {
 		if (sqlite3_column_int(object, OBJECT_IS_WATCHED) != 0)
 			names_add(&p->replace->tables, text_of(object, OBJECT_NAME));
-		rc = visit(p, object, e);
+		TRY(visit(p, object, e));
 	}
-	if (sqlite3_finalize(object) != SQLITE_OK)
+	if (step != SQLITE_DONE)
 		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
-	return rc;
+	return ERR_OK;
 }
 
 int replace_begin(struct replace *r, const char *earlier_id, struct err *e)
 {
 	int64_t count = 0, mode;
-	int rc;
 
 	r->to = dq_sync_new(r->address, "config");
 	/* As for clients (size_limit.c): no page is written before the commit, and freed pages are not overwritten. */
-	rc = dq_sync_exec(r->to, RESTORE_LOAD_PRAGMAS "; PRAGMA cache_spill = OFF", NULL, 0, e);
-	if (rc == ERR_OK)
-		rc = dq_sync_number(r->to, "PRAGMA secure_delete = FAST", &mode, e);
-	if (rc == ERR_OK)
-		rc = dq_sync_exec(r->to, "BEGIN IMMEDIATE", NULL, 0, e);
-	if (rc == ERR_OK)
-		rc = dq_sync_exec(r->to, "CREATE TABLE IF NOT EXISTS " REPLACE_RECEIPT " (id TEXT)", NULL, 0, e);
-	if (rc == ERR_OK)
-		rc = dq_sync_number_for(r->to, "SELECT count(*) FROM " REPLACE_RECEIPT " WHERE id = ?", earlier_id, &count, e);
+	TRY(dq_sync_exec(r->to, RESTORE_LOAD_PRAGMAS "; PRAGMA cache_spill = OFF", NULL, 0, e));
+	TRY(dq_sync_number(r->to, "PRAGMA secure_delete = FAST", &mode, e));
+	TRY(dq_sync_exec(r->to, "BEGIN IMMEDIATE", NULL, 0, e));
+	TRY(dq_sync_exec(r->to, "CREATE TABLE IF NOT EXISTS " REPLACE_RECEIPT " (id TEXT)", NULL, 0, e));
+	TRY(dq_sync_number_for(r->to, "SELECT count(*) FROM " REPLACE_RECEIPT " WHERE id = ?", earlier_id, &count, e));
 	if (count > 0)
 		return err_set(e, ERR_EXISTS, "the restore has already committed");
-	return rc;
+	return ERR_OK;
 }
 
-/* The changed pages stay in memory until the commit, and any page of the backup may be among them. */
-static int require_memory_to_load(const char *path, struct err *e)
+static int load(struct replace *r, const char *path, struct err *e)
 {
+	AUTO(plan_done) struct plan p = {.replace = r, .definitions = json_object()};
 	struct backup_info info;
-	int rc = backup_file_read(path, &info, e);
 
-	return rc == ERR_OK ? memory_limit_require((int64_t)info.parts[0].bytes, NULL, e) : rc;
+	/* The changed pages stay in memory until the commit, and any page of the backup may be among them. */
+	TRY(backup_file_read(path, &info, e));
+	TRY(memory_limit_require((int64_t)info.parts[0].bytes, NULL, e));
+
+	TRY(backup_extract_open(path, &p.backup, e));
+	TRY(backup_source_pin(r->node, "config", &p.present, e));
+	names_add_all(&p.ignored, "mha_change\0" REPLACE_RECEIPT "\0");
+	TRY(visit_objects(&p, p.backup.db, note_definition, e));
+	TRY(visit_objects(&p, p.present.db, keep_or_drop, e));
+
+	const struct restore_kept kept = {&p.present, p.compared.data, p.ignored.data};
+	TRY(restore_load_over(&p.backup, &kept, r->to, &r->progress, e));
+	if (p.present.source->has_failed) /* its rows would have counted as missing */
+		return err_set(e, ERR_IO, "the present data became unreadable");
+	return ERR_OK;
 }
 
 int replace_load(struct replace *r, const char *path, struct err *e)
 {
-	struct plan p = {.replace = r, .definitions = json_object()};
-	int rc = require_memory_to_load(path, e);
+	TRY(load(r, path, e));
 
-	if (rc == ERR_OK)
-		rc = backup_extract_open(path, &p.backup, e);
-	names_add_all(&p.ignored, "mha_change\0" REPLACE_RECEIPT "\0");
-	if (rc == ERR_OK)
-		rc = backup_source_pin(r->node, "config", &p.present, e);
-	if (rc == ERR_OK)
-		rc = visit_objects(&p, p.backup.db, note_definition, e);
-	if (rc == ERR_OK)
-		rc = visit_objects(&p, p.present.db, keep_or_drop, e);
-	if (rc == ERR_OK) {
-		const struct restore_kept kept = {&p.present, p.compared.data, p.ignored.data};
-
-		rc = restore_load_over(&p.backup, &kept, r->to, &r->progress, e);
-	}
-	if (rc == ERR_OK && p.present.source->has_failed) /* its rows would have counted as missing */
-		rc = err_set(e, ERR_IO, "the present data became unreadable");
-	backup_db_close(&p.backup);
-	backup_db_close(&p.present);
-	json_decref(p.definitions);
-	buf_done(&p.compared);
-	buf_done(&p.ignored);
-	if (rc == ERR_OK)
-		rc = memory_limit_require(MEMORY_COMMIT_COPIES * size_limit_exempt_bytes(), &r->tightest_peer, e);
-	return rc;
+	/* The backup is closed by now, so its memory counts as free. */
+	return memory_limit_require(MEMORY_COMMIT_COPIES * size_limit_exempt_bytes(), &r->tightest_peer, e);
 }
 
 int replace_commit(struct replace *r, const char *id, struct err *e)
 {
 	const struct dq_value param = dq_param_text(id);
-	int rc = dq_sync_exec(r->to, "INSERT INTO " REPLACE_RECEIPT " VALUES (?)", &param, 1, e);
 
-	if (rc == ERR_OK)
-		rc = dq_sync_exec(r->to, "COMMIT", NULL, 0, e);
-	return rc;
+	TRY(dq_sync_exec(r->to, "INSERT INTO " REPLACE_RECEIPT " VALUES (?)", &param, 1, e));
+	return dq_sync_exec(r->to, "COMMIT", NULL, 0, e);
 }
 
 void replace_done(struct replace *r)

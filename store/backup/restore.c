@@ -1,6 +1,7 @@
 #include "store/backup/restore.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/config/mapping.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
@@ -65,8 +66,7 @@ static int write_events(struct dq_sync *s, const struct backup_info *info, struc
 {
 	char text[400], at[32];
 	struct dq_value params[2] = {dq_param_integer(clock_wall_ms())};
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	snprintf(text, sizeof text, "restored from a backup of cluster %s (%s) taken on %s at %s", info->cluster, info->uuid,
 	         info->node, clock_format_wall(info->at_ms, at));
@@ -76,71 +76,67 @@ static int write_events(struct dq_sync *s, const struct backup_info *info, struc
 	for (size_t i = 0; i < sizeof warnings / sizeof *warnings; i++)
 		buf_printf(&sql, " UNION ALL %s", warnings[i]);
 	buf_puts(&sql, ") WHERE text IS NOT NULL");
-	rc = dq_sync_exec(s, sql.data, params, 2, e);
-	buf_done(&sql);
-	return rc;
+	return dq_sync_exec(s, sql.data, params, 2, e);
 }
 
 static int settle_mha(struct dq_sync *s, const struct backup_info *info, struct err *e)
 {
-	int rc = dq_sync_migrate(s, migrations_mha, e);
-
-	if (rc == 0)
-		rc = dq_sync_exec(s, "BEGIN IMMEDIATE", NULL, 0, e);
-	if (rc == 0)
-		rc = dq_sync_exec(s, "UPDATE controller SET generation = generation + " NUMBER_STEP ", node = '', since = 0",
-		                  NULL, 0, e);
-	if (rc == 0)
-		rc = write_events(s, info, e);
-	for (size_t i = 0; rc == 0 && i < sizeof settle / sizeof *settle; i++)
-		rc = dq_sync_exec(s, settle[i], NULL, 0, e);
-	return rc == 0 ? dq_sync_exec(s, "COMMIT", NULL, 0, e) : rc;
+	TRY(dq_sync_migrate(s, migrations_mha, e));
+	TRY(dq_sync_exec(s, "BEGIN IMMEDIATE", NULL, 0, e));
+	TRY(dq_sync_exec(s, "UPDATE controller SET generation = generation + " NUMBER_STEP ", node = '', since = 0", NULL, 0,
+	                 e));
+	TRY(write_events(s, info, e));
+	for (size_t i = 0; i < sizeof settle / sizeof *settle; i++)
+		TRY(dq_sync_exec(s, settle[i], NULL, 0, e));
+	return dq_sync_exec(s, "COMMIT", NULL, 0, e);
 }
 
 /* What came out must hold what went in. */
 int restore_compare(struct dqlite_node *n, const struct backup_db *from, const char *name, struct err *e)
 {
 	char before[65], after[65];
-	struct backup_db to;
-	int rc = backup_source_pin(n, name, &to, e);
+	AUTO(backup_db_close) struct backup_db to = {};
 
-	if (rc != 0)
-		return rc;
-	rc = backup_db_check(&to, e);
-	if (rc == 0)
-		rc = backup_db_digest(from, before, e);
-	if (rc == 0)
-		rc = backup_db_digest(&to, after, e);
-	if (rc == 0 && strcmp(before, after) != 0)
-		rc = err_set(e, ERR_INVAL, "the restored data differs from the backup (SHA-256 %.12s..., not %.12s...)", after,
-		             before);
-	backup_db_close(&to);
-	return rc;
+	TRY(backup_source_pin(n, name, &to, e));
+	TRY(backup_db_check(&to, e));
+	TRY(backup_db_digest(from, before, e));
+	TRY(backup_db_digest(&to, after, e));
+	if (strcmp(before, after) != 0)
+		return err_set(e, ERR_INVAL, "the restored data differs from the backup (SHA-256 %.12s..., not %.12s...)",
+		               after, before);
+	return ERR_OK;
 }
 
-static int load_part(struct restore *r, const struct backup_info *info, unsigned i, struct node_dqlite *node, struct err *e)
+static int load_database(struct restore *r, const struct backup_info *info, unsigned i, const struct backup_db *from,
+                         struct node_dqlite *node, struct err *e)
 {
 	const char *name = info->parts[i].name;
 	char local[DQLITE_LOCAL_CAP];
-	struct dq_sync *s;
-	struct backup_db from;
-	int rc = backup_source_unpack(r->path, info, i, &from, e);
+	AUTO(dq_sync_free_local) struct dq_sync *s = dq_sync_new(node_dqlite_local_address(r->id, local), name);
 
-	if (rc != 0)
-		return rc;
-	s = dq_sync_new(node_dqlite_local_address(r->id, local), name);
-	rc = backup_db_check(&from, e);
-	if (rc == 0)
-		rc = dq_sync_wait_leader(s, r->id, LEADER_MS, e);
-	if (rc == 0)
-		rc = restore_load(&from, s, &r->progress, e);
-	if (rc == 0)
-		rc = restore_compare(node_dqlite_node(node), &from, name, e);
-	if (rc == 0 && i == 1)
-		rc = settle_mha(s, info, e);
-	dq_sync_free(s);
-	backup_db_close(&from);
-	return rc == 0 ? 0 : err_wrap(e, "database %s", name);
+	TRY(backup_db_check(from, e));
+	TRY(dq_sync_wait_leader(s, r->id, LEADER_MS, e));
+	TRY(restore_load(from, s, &r->progress, e));
+	TRY(restore_compare(node_dqlite_node(node), from, name, e));
+	if (i == 1)
+		TRY(settle_mha(s, info, e));
+	return ERR_OK;
+}
+
+static int load_databases(struct restore *r, const struct backup_info *info, struct err *e)
+{
+	struct node_dqlite_params p = {.id = r->id, .address = r->address, .dir = r->dir, .latency_ms = LATENCY_MS};
+	AUTO(node_dqlite_stop_local) struct node_dqlite *node = NULL;
+
+	TRY(node_dqlite_start_private(&p, &node, e));
+	for (unsigned i = 0; i < BACKUP_PARTS; i++) {
+		AUTO(backup_db_close) struct backup_db from = {};
+
+		TRY(backup_source_unpack(r->path, info, i, &from, e));
+		if (load_database(r, info, i, &from, node, e) != ERR_OK)
+			return err_wrap(e, "database %s", info->parts[i].name);
+	}
+	return ERR_OK;
 }
 
 static int check_version(const struct backup_info *info, struct err *e)
@@ -159,21 +155,12 @@ static int check_version(const struct backup_info *info, struct err *e)
 
 static int run(struct restore *r, struct err *e)
 {
-	struct node_dqlite_params p = {.id = r->id, .address = r->address, .dir = r->dir, .latency_ms = LATENCY_MS};
-	struct node_dqlite *node = NULL;
 	struct backup_info info;
-	int rc = backup_file_read(r->path, &info, e);
 
-	if (rc == 0)
-		rc = check_version(&info, e);
-	if (rc == 0)
-		rc = node_dqlite_start_private(&p, &node, e);
-	if (rc != 0)
-		return rc;
-	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++)
-		rc = load_part(r, &info, i, node, e);
-	node_dqlite_stop(node);
-	return rc == 0 ? backup_keys_restore(r->config, &info, e) : rc;
+	TRY(backup_file_read(r->path, &info, e));
+	TRY(check_version(&info, e));
+	TRY(load_databases(r, &info, e));
+	return backup_keys_restore(r->config, &info, e);
 }
 
 void restore_run(struct restore *r)

@@ -1,7 +1,9 @@
 #include "store/backup/restore_load.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "store/dq/names.h"
+#include "store/shim/connection.h"
 #include "store/shim/memory_limit.h"
 
 #include <inttypes.h>
@@ -35,19 +37,17 @@ static int commit(struct load *l)
 
 static int ensure_transaction(struct load *l)
 {
-	int rc = 0;
-
 	if (l->progress->is_cancelled)
 		return err_set(l->e, ERR_REFUSED, "the restore was cancelled");
 	if (l->kept.present != NULL)
-		return 0;
+		return ERR_OK;
 	if (l->tx_bytes >= TX_BYTES)
-		rc = commit(l);
-	if (rc == 0 && l->tx_bytes == 0) {
-		rc = dq_sync_exec(l->to, "BEGIN IMMEDIATE", NULL, 0, l->e);
+		TRY(commit(l));
+	if (l->tx_bytes == 0) {
+		TRY(dq_sync_exec(l->to, "BEGIN IMMEDIATE", NULL, 0, l->e));
 		l->tx_bytes = 1;
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* --- rows --- */
@@ -63,7 +63,7 @@ struct batch {
 	struct buf copies;
 };
 
-static void batch_done(struct batch *b)
+static void batch_free(struct batch *b)
 {
 	buf_done(&b->head);
 	buf_done(&b->values);
@@ -71,28 +71,30 @@ static void batch_done(struct batch *b)
 	free(b);
 }
 
+DEFINE_RELEASE(struct batch *, batch_free)
+
 static int flush(struct load *l, struct batch *b)
 {
-	struct buf sql = {0};
-	int rc = b->rows > 0 ? ensure_transaction(l) : 0;
+	AUTO(buf_done) struct buf sql = {};
 
-	if (rc == 0 && b->rows > 0) {
-		for (size_t i = 0; i < b->count; i++)
-			if (b->params[i].type == DQ_TEXT || b->params[i].type == DQ_BLOB)
-				b->params[i].u.s.data = b->copies.data + b->offsets[i];
-		buf_add(&sql, b->head.data, b->head.len);
-		buf_add(&sql, b->values.data, b->values.len);
-		if (b->is_delete)
-			buf_puts(&sql, ")");
-		rc = dq_sync_exec(l->to, sql.data, b->params, b->count, l->e);
-		l->tx_bytes += sql.len + b->copies.len;
-		atomic_fetch_add(&l->progress->rows, (int64_t)b->rows);
-		buf_done(&sql);
-	}
+	if (b->rows == 0)
+		return ERR_OK;
+	TRY(ensure_transaction(l));
+	for (size_t i = 0; i < b->count; i++)
+		if (b->params[i].type == DQ_TEXT || b->params[i].type == DQ_BLOB)
+			b->params[i].u.s.data = b->copies.data + b->offsets[i];
+	buf_add(&sql, b->head.data, b->head.len);
+	buf_add(&sql, b->values.data, b->values.len);
+	if (b->is_delete)
+		buf_puts(&sql, ")");
+	TRY(dq_sync_exec(l->to, sql.data, b->params, b->count, l->e));
+
+	l->tx_bytes += sql.len + b->copies.len;
+	atomic_fetch_add(&l->progress->rows, (int64_t)b->rows);
 	b->rows = b->count = 0;
 	buf_clear(&b->values);
 	buf_clear(&b->copies);
-	return rc;
+	return ERR_OK;
 }
 
 /* One value: a parameter, or what a parameter cannot carry spelled out. */
@@ -137,12 +139,10 @@ static void add_value(struct batch *b, sqlite3_stmt *st, int column)
 
 static int add_row(struct load *l, struct batch *b, sqlite3_stmt *st)
 {
-	int columns = b->is_delete ? 1 : sqlite3_column_count(st), rc = 0;
+	int columns = b->is_delete ? 1 : sqlite3_column_count(st);
 
 	if (b->count + (size_t)columns > BATCH_VALUES || b->copies.len > BATCH_BYTES)
-		rc = flush(l, b);
-	if (rc != 0)
-		return rc;
+		TRY(flush(l, b));
 	buf_puts(&b->values, b->rows++ == 0 ? "(" : ",(");
 	for (int i = 0; i < columns; i++) {
 		if (i > 0)
@@ -150,7 +150,7 @@ static int add_row(struct load *l, struct batch *b, sqlite3_stmt *st)
 		add_value(b, st, i);
 	}
 	buf_puts(&b->values, ")");
-	return 0;
+	return ERR_OK;
 }
 
 static bool is_same_value(sqlite3_value *a, sqlite3_value *b)
@@ -184,71 +184,56 @@ static bool has_row(sqlite3_stmt *lookup, sqlite3_stmt *row)
 /* Sends the rows of `from` that `except` does not have. except may be NULL. */
 static int select_rows(struct load *l, struct batch *b, const char *sql, sqlite3 *from, sqlite3 *except)
 {
-	sqlite3_stmt *st = NULL, *lookup = NULL;
-	struct buf lookup_sql = {0};
-	int step = SQLITE_ROW, rc = 0;
+	AUTO(sqlite3_finalize_local) sqlite3_stmt *st = NULL, *lookup = NULL;
+	AUTO(buf_done) struct buf lookup_sql = {};
+	int step;
 
 	if (sqlite3_prepare_v2(from, sql, -1, &st, NULL) != SQLITE_OK)
 		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(from));
 	buf_printf(&lookup_sql, "%s WHERE rowid = ?", sql);
 	if (except != NULL && sqlite3_prepare_v2(except, lookup_sql.data, -1, &lookup, NULL) != SQLITE_OK)
-		rc = err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(except));
-	while (rc == 0 && (step = sqlite3_step(st)) == SQLITE_ROW)
+		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(except));
+	while ((step = sqlite3_step(st)) == SQLITE_ROW)
 		if (lookup == NULL || !has_row(lookup, st))
-			rc = add_row(l, b, st);
-	if (rc == 0 && step != SQLITE_DONE)
-		rc = err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(from));
-	if (rc == 0)
-		rc = flush(l, b);
-	buf_done(&lookup_sql);
-	sqlite3_finalize(lookup);
-	sqlite3_finalize(st);
-	return rc;
+			TRY(add_row(l, b, st));
+	if (step != SQLITE_DONE)
+		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(from));
+	return flush(l, b);
 }
 
 /* --- tables --- */
 
 static void quote(struct buf *b, const char *name)
 {
-	char *s = sqlite3_mprintf("\"%w\"", name);
+	AUTO(sqlite3_free_local) char *s = sqlite3_mprintf("\"%w\"", name);
 
 	buf_puts(b, s);
-	sqlite3_free(s);
 }
 
 static int delete_other_rows(struct load *l, const char *table, const char *select)
 {
-	struct batch *b = mem_alloc(sizeof *b);
-	int rc;
+	AUTO(batch_free_local) struct batch *b = mem_alloc(sizeof *b);
 
 	b->is_delete = true;
 	buf_puts(&b->head, "DELETE FROM ");
 	quote(&b->head, table);
 	buf_puts(&b->head, " WHERE rowid IN (");
-	rc = select_rows(l, b, select, l->kept.present->db, l->from);
-	batch_done(b);
-	return rc;
+	return select_rows(l, b, select, l->kept.present->db, l->from);
 }
 
 static int copy_table(struct load *l, const char *table)
 {
 	sqlite3 *present = names_have(l->kept.compared, table) ? l->kept.present->db : NULL;
-	struct batch *b = mem_alloc(sizeof *b);
-	struct backup_table t;
-	int rc = backup_table_describe(l->from, table, &t, l->e);
+	AUTO(batch_free_local) struct batch *b = mem_alloc(sizeof *b);
+	AUTO(backup_table_done) struct backup_table t = {};
 
-	if (rc == 0) {
-		buf_puts(&b->head, "INSERT OR ABORT INTO ");
-		quote(&b->head, table);
-		buf_printf(&b->head, " (%s) VALUES ", t.columns);
-	}
-	if (rc == 0 && present != NULL)
-		rc = delete_other_rows(l, table, t.select);
-	if (rc == 0)
-		rc = select_rows(l, b, t.select, l->from, present);
-	backup_table_done(&t);
-	batch_done(b);
-	return rc;
+	TRY(backup_table_describe(l->from, table, &t, l->e));
+	buf_puts(&b->head, "INSERT OR ABORT INTO ");
+	quote(&b->head, table);
+	buf_printf(&b->head, " (%s) VALUES ", t.columns);
+	if (present != NULL)
+		TRY(delete_other_rows(l, table, t.select));
+	return select_rows(l, b, t.select, l->from, present);
 }
 
 /* --- schema --- */
@@ -256,28 +241,23 @@ static int copy_table(struct load *l, const char *table)
 /* Calls one for (name, sql) of each row. */
 static int each_object(struct load *l, const char *list, int (*one)(struct load *l, const char *name, const char *sql))
 {
-	sqlite3_stmt *st = NULL;
-	int rc = 0;
+	AUTO(sqlite3_finalize_local) sqlite3_stmt *st = NULL;
 
 	if (sqlite3_prepare_v2(l->from, list, -1, &st, NULL) != SQLITE_OK)
 		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(l->from));
-	while (rc == 0 && sqlite3_step(st) == SQLITE_ROW) {
+	while (sqlite3_step(st) == SQLITE_ROW) {
 		const char *name = (const char *)sqlite3_column_text(st, 0);
 
-		rc = one(l, name, (const char *)sqlite3_column_text(st, 1));
-		if (rc != 0)
-			err_wrap(l->e, "%s", name);
+		if (one(l, name, (const char *)sqlite3_column_text(st, 1)) != ERR_OK)
+			return err_wrap(l->e, "%s", name);
 	}
-	sqlite3_finalize(st);
-	return rc;
+	return ERR_OK;
 }
 
-static int create(struct load *l, const char *name, const char *sql)
+static int create(struct load *l, const char *, const char *sql)
 {
-	int rc = ensure_transaction(l);
-
-	(void)name;
-	return rc == 0 ? dq_sync_exec(l->to, sql, NULL, 0, l->e) : rc;
+	TRY(ensure_transaction(l));
+	return dq_sync_exec(l->to, sql, NULL, 0, l->e);
 }
 
 static int create_unless_kept(struct load *l, const char *table, const char *sql)
@@ -288,18 +268,15 @@ static int create_unless_kept(struct load *l, const char *table, const char *sql
 }
 
 /* What AUTOINCREMENT or ANALYZE has put there by itself gives way. */
-static int empty_and_fill(struct load *l, const char *table, const char *definition)
+static int empty_and_fill(struct load *l, const char *table, const char *)
 {
-	struct buf sql = {0};
-	int rc = ensure_transaction(l);
+	AUTO(buf_done) struct buf sql = {};
 
-	(void)definition;
 	buf_puts(&sql, "DELETE FROM ");
 	quote(&sql, table);
-	if (rc == 0)
-		rc = dq_sync_exec(l->to, sql.data, NULL, 0, l->e);
-	buf_done(&sql);
-	return rc == 0 ? copy_table(l, table) : rc;
+	TRY(ensure_transaction(l));
+	TRY(dq_sync_exec(l->to, sql.data, NULL, 0, l->e));
+	return copy_table(l, table);
 }
 
 static int fill(struct load *l, const char *table, const char *definition)
@@ -325,33 +302,26 @@ static int set_pragma(struct load *l, const char *name)
 static int load_all(struct load *l)
 {
 	const struct backup_db d = {.db = l->from};
-	int rc = each_object(l, TABLES "name NOT GLOB 'sqlite_*'", create_unless_kept);
 
+	TRY(each_object(l, TABLES "name NOT GLOB 'sqlite_*'", create_unless_kept));
 	/* sqlite_sequence outlives the last table that uses it, and cannot be created directly. */
-	if (rc == 0 && backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_sequence'", 0) > 0)
-		rc = create(l, "", "CREATE TABLE mha_counted (id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE mha_counted");
-	if (rc == 0)
-		rc = each_object(l, TABLES "rootpage <> 0 AND name NOT GLOB 'sqlite_*'", fill);
-	if (rc == 0)
-		rc = each_object(l, TABLES "name = 'sqlite_sequence'", empty_and_fill);
-	if (rc == 0)
-		rc = each_object(l, "SELECT tbl_name, sql FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL",
-		                 create_unless_kept);
-	if (rc == 0)
-		rc = each_object(l,
-		                 "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'trigger') ORDER BY type DESC, "
-		                 "rowid",
-		                 create);
-	if (rc == 0 && backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'", 0) > 0) {
-		rc = create(l, "sqlite_stat1", "ANALYZE sqlite_schema");
-		if (rc == 0)
-			rc = each_object(l, TABLES "name GLOB 'sqlite_stat*'", empty_and_fill);
+	if (backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_sequence'", 0) > 0)
+		TRY(create(l, "", "CREATE TABLE mha_counted (id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE mha_counted"));
+	TRY(each_object(l, TABLES "rootpage <> 0 AND name NOT GLOB 'sqlite_*'", fill));
+	TRY(each_object(l, TABLES "name = 'sqlite_sequence'", empty_and_fill));
+	TRY(each_object(l, "SELECT tbl_name, sql FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL",
+	                create_unless_kept));
+	TRY(each_object(l,
+	                "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'trigger') ORDER BY type DESC, "
+	                "rowid",
+	                create));
+	if (backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'", 0) > 0) {
+		TRY(create(l, "sqlite_stat1", "ANALYZE sqlite_schema"));
+		TRY(each_object(l, TABLES "name GLOB 'sqlite_stat*'", empty_and_fill));
 	}
-	if (rc == 0)
-		rc = set_pragma(l, "user_version");
-	if (rc == 0)
-		rc = set_pragma(l, "application_id");
-	return rc == 0 ? commit(l) : rc;
+	TRY(set_pragma(l, "user_version"));
+	TRY(set_pragma(l, "application_id"));
+	return commit(l);
 }
 
 static void count_rows(struct load *l)
@@ -370,16 +340,14 @@ int restore_load(const struct backup_db *from, struct dq_sync *to, struct restor
 	                                 "SELECT (page_count - freelist_count) * page_size"
 	                                 " FROM pragma_page_count, pragma_freelist_count, pragma_page_size",
 	                                 0);
-	int rc = memory_limit_require(LOAD_COPIES * bytes, NULL, e);
 
+	TRY(memory_limit_require(LOAD_COPIES * bytes, NULL, e));
 	count_rows(&l);
-	if (rc == 0)
-		rc = dq_sync_exec(to, RESTORE_LOAD_PRAGMAS, NULL, 0, e);
-	if (rc == 0)
-		rc = load_all(&l);
-	if (rc == 0) /* migrations may follow */
-		rc = dq_sync_exec(to, "PRAGMA verbatim_rows = OFF", NULL, 0, e);
-	return rc;
+	TRY(dq_sync_exec(to, RESTORE_LOAD_PRAGMAS, NULL, 0, e));
+	TRY(load_all(&l));
+
+	/* Migrations may follow. */
+	return dq_sync_exec(to, "PRAGMA verbatim_rows = OFF", NULL, 0, e);
 }
 
 int restore_load_over(const struct backup_db *from, const struct restore_kept *kept, struct dq_sync *to,

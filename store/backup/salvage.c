@@ -2,6 +2,7 @@
  * by putting it in the place of the root. Indexes are not read. See SQLite's file format for the offsets. */
 #include "store/backup/salvage.h"
 
+#include "core/base/try.h"
 #include "store/backup/restore_load.h"
 #include "store/shim/connection.h"
 
@@ -37,6 +38,13 @@ struct table {
 	int64_t kept, rejected, unreadable_rows, unreadable_pages, shared_pages;
 };
 
+static void table_done(struct table *t)
+{
+	sqlite3_finalize(t->select);
+	sqlite3_finalize(t->insert);
+	sqlite3_finalize(t->reject);
+}
+
 static void fail(struct salvage *s, sqlite3 *db)
 {
 	if (s->failure.code == ERR_OK)
@@ -48,14 +56,12 @@ static sqlite3_stmt *prepare(struct salvage *s, sqlite3 *db, const char *format,
 {
 	sqlite3_stmt *st = NULL;
 	va_list args;
-	char *sql;
 
 	va_start(args, format);
-	sql = sqlite3_vmprintf(format, args);
+	AUTO(sqlite3_free_local) char *sql = sqlite3_vmprintf(format, args);
 	va_end(args);
 	if (sqlite3_prepare_v2(db, sql, -1, &st, NULL) != SQLITE_OK)
 		fail(s, db);
-	sqlite3_free(sql);
 	return st;
 }
 
@@ -241,15 +247,12 @@ static void mark_free_pages(struct salvage *s)
 /* Gives the image a schema with only the table DETACHED, rooted in page 2, which can decode the rows of any table. */
 static void replace_schema(struct salvage *s, const char *columns)
 {
-	unsigned char *model;
-
 	run(s, prepare(s, s->to, "ATTACH ':memory:' AS model"));
 	run(s, prepare(s, s->to, "PRAGMA model.page_size = %d", PAGE_BYTES));
 	run(s, prepare(s, s->to, "CREATE TABLE model." DETACHED " (%s)", columns));
-	model = sqlite3_serialize(s->to, "model", NULL, 0);
+	AUTO(sqlite3_free_local) char *model = (char *)sqlite3_serialize(s->to, "model", NULL, 0);
 	if (model != NULL)
 		memcpy(s->image, model, PAGE_BYTES);
-	sqlite3_free(model);
 	memset(s->image + PAGE_COUNT_AT, 0, 4); /* SQLite then takes the size of the image */
 	open_image(s);
 }
@@ -257,8 +260,8 @@ static void replace_schema(struct salvage *s, const char *columns)
 /* Leaves that neither a table nor the free list leads to. They may hold committed rows as well as deleted ones. */
 static void copy_detached_rows(struct salvage *s)
 {
-	struct table t = {.root = 2, .tree = ROWID_TREE};
-	struct buf columns = {0}, params = {0};
+	AUTO(table_done) struct table t = {.root = 2, .tree = ROWID_TREE};
+	AUTO(buf_done) struct buf columns = {}, params = {};
 
 	for (int i = 1; i <= s->width && i <= WIDTH_MAX; i++) {
 		buf_printf(&columns, ",c%d", i);
@@ -275,10 +278,6 @@ static void copy_detached_rows(struct salvage *s)
 			walk(s, &t, i, 0);
 	report_count(s, "  DETACHED rows, which belong to no table", t.kept);
 	report_count(s, "  LOST rows, which are detached and unreadable", t.unreadable_rows);
-	sqlite3_finalize(t.select);
-	sqlite3_finalize(t.insert);
-	buf_done(&columns);
-	buf_done(&params);
 }
 
 /* --- the schema --- */
@@ -299,8 +298,8 @@ static void prepare_table(struct salvage *s, struct table *t, const char *name, 
 
 static void copy_table(struct salvage *s, const char *name, sqlite3_stmt *object)
 {
-	struct table t = {.root = (uint32_t)sqlite3_column_int64(object, 1), .tree = ROWID_TREE};
-	struct backup_table description;
+	AUTO(table_done) struct table t = {.root = (uint32_t)sqlite3_column_int64(object, 1), .tree = ROWID_TREE};
+	AUTO(backup_table_done) struct backup_table description = {};
 	struct err e = ERR_INIT;
 	int rc = backup_table_describe(s->to, name, &description, &e);
 
@@ -308,7 +307,6 @@ static void copy_table(struct salvage *s, const char *name, sqlite3_stmt *object
 		prepare_table(s, &t, name, &description);
 	else if (rc != ERR_NOTFOUND) /* statistics, or a lost table, whose rows count as detached */
 		s->failure = e;
-	backup_table_done(&description);
 	if (s->failure.code == ERR_OK && (t.select != NULL || sqlite3_strglob("sqlite_*", name) == 0))
 		walk(s, &t, t.root, 0);
 	if (sqlite3_column_count(t.select) > s->width)
@@ -320,9 +318,6 @@ static void copy_table(struct salvage *s, const char *name, sqlite3_stmt *object
 		report_count(s, "    LOST pages, with an unknown number of rows", t.unreadable_pages);
 		report_count(s, "    SHARED pages, whose rows may belong to another table", t.shared_pages);
 	}
-	sqlite3_finalize(t.select);
-	sqlite3_finalize(t.insert);
-	sqlite3_finalize(t.reject);
 }
 
 static void create_object(struct salvage *s, const char *name, sqlite3_stmt *object)

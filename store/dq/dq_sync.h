@@ -2,6 +2,7 @@
 #ifndef STORE_DQ_SYNC_H
 #define STORE_DQ_SYNC_H
 
+#include "core/base/try.h"
 #include "store/dq/dq.h"
 #include "store/dq/migrate.h"
 
@@ -9,6 +10,7 @@ struct dq_sync;
 
 struct dq_sync *dq_sync_new(const char *address, const char *database); /* returned: dq_sync_free */
 void dq_sync_free(struct dq_sync *s);                                   /* NULL is fine */
+DEFINE_RELEASE(struct dq_sync *, dq_sync_free)
 
 /* Parameters. text is borrowed. */
 struct dq_value dq_param_text(const char *text);

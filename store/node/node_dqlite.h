@@ -2,6 +2,7 @@
 #ifndef STORE_NODE_DQLITE_H
 #define STORE_NODE_DQLITE_H
 
+#include "core/base/try.h"
 #include "core/config/config.h"
 #include "core/base/err.h"
 #include "core/crypto/tls.h"
@@ -56,6 +57,7 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 /* The node alone, without a port: a cluster of one that only this process reaches. */
 int node_dqlite_start_private(const struct node_dqlite_params *p, struct node_dqlite **ret, struct err *e) MUST_USE;
 void node_dqlite_stop(struct node_dqlite *d); /* NULL is fine */
+DEFINE_RELEASE(struct node_dqlite *, node_dqlite_stop)
 
 struct dqlite_node *node_dqlite_node(struct node_dqlite *d);               /* borrowed */
 struct front *node_dqlite_front(struct node_dqlite *d);                    /* borrowed */
