@@ -1,5 +1,6 @@
 #include "vipd/allow.h"
 
+#include "core/base/try.h"
 #include "core/os/resolve.h"
 #include "core/base/str.h"
 
@@ -195,9 +196,8 @@ static int add_port_range(struct allow *a, char **words, unsigned count, struct 
 	if (dash == NULL)
 		return err_set(e, ERR_INVAL, "expected \"port-range FIRST-LAST\"");
 	*dash = '\0';
-	if (str_to_u64(words[1], "the first port", 1, 65535, &first, e) != ERR_OK ||
-	    str_to_u64(dash + 1, "the last port", first, 65535, &last, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(str_to_u64(words[1], "the first port", 1, 65535, &first, e));
+	TRY(str_to_u64(dash + 1, "the last port", first, 65535, &last, e));
 	if (a->port_range_count == ALLOW_MAX_NETS)
 		return err_set(e, ERR_INVAL, "more than %d port-ranges", ALLOW_MAX_NETS);
 	a->port_ranges[a->port_range_count++] = (struct allow_range){(uint16_t)first, (uint16_t)last};

@@ -88,8 +88,11 @@ static void send_pairs(struct announce *a, unsigned vip, unsigned count)
 
 	for (i = 0; i < count; i++) {
 		/* A packet that is lost (link down, queue full) is made up for by the schedule. */
-		if (!a->is_ours(a->ctx, vip) || send_packet(a, vip, addr, ARP_ANNOUNCE_REQUEST, NULL) != ERR_OK ||
-		    (is_v4 && send_packet(a, vip, addr, ARP_ANNOUNCE_REPLY, NULL) != ERR_OK))
+		if (!a->is_ours(a->ctx, vip))
+			return;
+		if (send_packet(a, vip, addr, ARP_ANNOUNCE_REQUEST, NULL) != ERR_OK)
+			return;
+		if (is_v4 && send_packet(a, vip, addr, ARP_ANNOUNCE_REPLY, NULL) != ERR_OK)
 			return;
 	}
 }

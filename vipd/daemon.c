@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "vipd/announce.h"
 #include "vipd/claims.h"
 #include "vipd/conflict.h"
@@ -522,6 +523,12 @@ static void address_removed(void *ctx, const struct netlink_link *link, struct v
 	tell(l, vip, 0, NULL, text);
 }
 
+static int add_again(unsigned vip, struct err *e)
+{
+	TRY(op_address_remove(NULL, vip, e));
+	return op_address_set(NULL, vip, e);
+}
+
 /* The kernel appends an IPv4 address, so a VIP that was added again before the host's own address has become the first. Scripts
  * and masquerading use the first one, and ifupdown2 would delete all addresses at every reload. */
 static void address_added(void *ctx, const struct netlink_link *link, struct vip_addr addr)
@@ -536,7 +543,7 @@ static void address_added(void *ctx, const struct netlink_link *link, struct vip
 		if (link_of(vip)->index != link->index || !is_ours(NULL, vip) ||
 		    vip_addr_family(d.allow.vips[vip].addr) != AF_INET)
 			continue;
-		if (op_address_remove(NULL, vip, &e) != ERR_OK || op_address_set(NULL, vip, &e) != ERR_OK)
+		if (add_again(vip, &e) != ERR_OK)
 			log_warn(link->name, "%s", e.text);
 	}
 }

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/config/config.h"
 #include "core/base/log.h"
@@ -246,19 +247,28 @@ static int check_interfaces(const struct config *c, const struct allow *allow, s
 	return ERR_OK;
 }
 
+static int probe_address(const struct arguments *a, struct err *e)
+{
+	struct allow allow;
+
+	TRY(allow_single(a->probe, &allow, e));
+	struct vip_addr addr = allow.vips[0].addr;
+
+	/* A missing file must not pass for a missing interface. */
+	if (a->allow != NULL) {
+		if (allow_load(a->allow, &allow, e) != ERR_OK)
+			return ERR_INVAL;
+		TRY(allow_claim_vip(&allow, addr, e));
+	}
+	return check_vip(&allow, (unsigned)allow_find_vip(&allow, addr), true, e);
+}
+
 /* Returns the exit code. */
 static int probe(const struct arguments *a)
 {
 	struct err e = ERR_INIT;
-	struct allow allow;
-	int rc = allow_single(a->probe, &allow, &e);
-	struct vip_addr addr = allow.vips[0].addr;
+	int rc = probe_address(a, &e);
 
-	if (rc == ERR_OK && a->allow != NULL &&
-	    (allow_load(a->allow, &allow, &e) != ERR_OK || allow_claim_vip(&allow, addr, &e) != ERR_OK))
-		rc = ERR_INVAL;
-	if (rc == ERR_OK)
-		rc = check_vip(&allow, (unsigned)allow_find_vip(&allow, addr), true, &e);
 	if (rc == ERR_OK)
 		return 0;
 	fprintf(stderr, "%s\n", e.text);

@@ -1,6 +1,7 @@
 #include "vipd/netlink.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "vipd/system/nlsock.h"
 #include "vipd/uplink.h"
 
@@ -337,22 +338,29 @@ static void review_link(struct netlink *n, unsigned i, const struct choice *c)
 	set_link(n, &n->links[i], to);
 }
 
+static void choice_done(struct choice *c)
+{
+	free(c->all);
+}
+
 /* Updates what depends on other interfaces: which one is in a subnet, and whether a bridge has an uplink. */
 static void review_links(struct netlink *n)
 {
-	struct choice c = {.net = n};
+	AUTO(choice_done) struct choice c = {.net = n};
 	bool is_needed = false;
 
 	for (unsigned i = 0; i < n->link_count && n->has_changed; i++)
 		is_needed |= n->allow->links[i].follows_subnet || n->links[i].kind == LINK_BRIDGE ||
 		             n->links[i].kind == LINK_STACKED;
-	if (is_needed && dump(n, RTM_GETLINK, collect_link, &c, NULL) == ERR_OK &&
-	    dump(n, RTM_GETADDR, rank_address, &c, NULL) == ERR_OK) {
-		n->has_changed = false;
-		for (unsigned i = 0; i < n->link_count; i++)
-			review_link(n, i, &c);
-	}
-	free(c.all);
+	if (!is_needed)
+		return;
+	if (dump(n, RTM_GETLINK, collect_link, &c, NULL) != ERR_OK)
+		return;
+	if (dump(n, RTM_GETADDR, rank_address, &c, NULL) != ERR_OK)
+		return;
+	n->has_changed = false;
+	for (unsigned i = 0; i < n->link_count; i++)
+		review_link(n, i, &c);
 }
 
 int netlink_open(struct netlink *n, const struct allow *allow, struct err *e)

@@ -3,6 +3,7 @@
 #include "core/backup/repo.h"
 #include "core/base/object.h"
 #include "core/base/random.h"
+#include "core/base/try.h"
 #include "core/config/policy.h"
 #include "core/crypto/repository.h"
 #include "core/host/nodes.h"
@@ -246,31 +247,24 @@ bool repo_init_is_running(void)
 
 int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct err *e)
 {
-	json_t *credentials = json_object_get(request, "credentials"), *settings;
+	json_t *credentials = json_object_get(request, "credentials");
 	bool is_read_only = json_is_true(json_object_get(request, "read_only"));
 	char address[REPOSITORY_ADDRESS_SIZE], token[17];
-	int rc;
 
-	if ((rc = repository_check(object_text(request, "repository"), credentials, address, e)) != ERR_OK ||
-	    (rc = check_cluster(address, e)) != ERR_OK)
-		return rc;
-	if (keep_change(address, credentials, e) != ERR_OK)
-		return e->code;
+	TRY(repository_check(object_text(request, "repository"), credentials, address, e));
+	TRY(check_cluster(address, e));
+	TRY(keep_change(address, credentials, e));
 	random_hex(8, token);
-	settings = json_pack("{s:s,s:O,s:s,s:s,s:{}}", "repository", address, "credentials", credentials, "token", token,
-	                     "mode", is_read_only ? "read_only" : "on", "checked");
+	json_auto_t *settings = json_pack("{s:s,s:O,s:s,s:s,s:{}}", "repository", address, "credentials", credentials, "token",
+	                                  token, "mode", is_read_only ? "read_only" : "on", "checked");
 	json_object_update_missing(settings, repo_settings());
 	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;) {
 		struct policy_value v = policy_read(POLICY_BACKUP, p->name, object_text(repo_former_settings(), p->name));
 
 		json_object_update_missing_new(settings, json_pack("{s:s}", p->name, v.text));
 	}
-	rc = repo_init_set(settings, json_object_get(request, "settings"), e);
-	if (rc != ERR_OK) {
-		json_decref(settings);
-		return rc;
-	}
-	init.settings = settings;
+	TRY(repo_init_set(settings, json_object_get(request, "settings"), e));
+	init.settings = json_incref(settings);
 	init.is_forced = json_is_true(json_object_get(request, "force"));
 	init.must_exist = json_is_true(json_object_get(request, "must_exist"));
 	init.turn = 0;

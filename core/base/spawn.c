@@ -167,7 +167,11 @@ static _Noreturn void run_child(const struct spawn_opts *o, const struct identit
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	if (o->new_session)
 		setsid();
-	if (arrange_fds(o, &fail_fd) != 0 || (o->cwd != NULL && chdir(o->cwd) != 0) || become_user(id, o->ambient_caps) != 0)
+	if (arrange_fds(o, &fail_fd) != 0)
+		goto fail;
+	if (o->cwd != NULL && chdir(o->cwd) != 0)
+		goto fail;
+	if (become_user(id, o->ambient_caps) != 0)
 		goto fail;
 	/* Last, because changing the user clears it; the parent may have died before it was set. */
 	if (o->parent_death_signal != 0 && prctl(PR_SET_PDEATHSIG, o->parent_death_signal) != 0)

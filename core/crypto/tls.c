@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/crypto/pki_read.h"
 #include "core/base/str.h"
 #include "core/crypto/rotation.h"
@@ -110,6 +111,12 @@ static void refuse(struct tls *t, const struct creds_stamp *stamp, const struct 
 	}
 }
 
+static int load_unrevoked(const struct config *c, struct creds **ret, struct err *e)
+{
+	TRY(creds_load(c, true, ret, e));
+	return creds_check_unrevoked(c, *ret, e);
+}
+
 static void look(struct tls *t)
 {
 	struct creds_stamp stamp;
@@ -120,7 +127,7 @@ static void look(struct tls *t)
 	creds_look(t->config, &stamp);
 	if (memcmp(&stamp, &t->stamp, sizeof stamp) == 0)
 		return;
-	if (creds_load(t->config, true, &k, &e) != ERR_OK || creds_check_unrevoked(t->config, k, &e) != ERR_OK) {
+	if (load_unrevoked(t->config, &k, &e) != ERR_OK) {
 		creds_unref(k);
 		t->files_seen = 0; /* the same files may become valid later */
 		refuse(t, &stamp, &e);

@@ -1,6 +1,7 @@
 #include "core/crypto/tls_creds.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/crypto/pki_read.h"
 #include "core/base/str.h"
 #include "core/crypto/rotation.h"
@@ -205,15 +206,16 @@ static int load_pinned(const struct config *c, struct creds *k, struct err *e)
 }
 
 /* If the file is unusable, clients get the present certificate. */
-static void load_previous(const struct config *c, struct creds *k)
+static int load_previous(const struct config *c, struct creds *k)
 {
-	char path[PATH_CAP], *text = NULL;
+	AUTO(mem_free_secret_local) char *text = NULL;
+	char path[PATH_CAP];
 
-	if (read_file(creds_path(c, CREDS_PREVIOUS, path), PKI_PEM_MAX, true, &text, NULL) != ERR_OK)
-		return;
-	if (pki_read_key(text, &k->previous_key, NULL) == ERR_OK && pki_read_certs(text, &k->previous_chain, NULL) == ERR_OK)
-		k->previous_cert = sk_X509_shift(k->previous_chain);
-	mem_free_secret(text);
+	TRY(read_file(creds_path(c, CREDS_PREVIOUS, path), PKI_PEM_MAX, true, &text, NULL));
+	TRY(pki_read_key(text, &k->previous_key, NULL));
+	TRY(pki_read_certs(text, &k->previous_chain, NULL));
+	k->previous_cert = sk_X509_shift(k->previous_chain);
+	return ERR_OK;
 }
 
 bool creds_is_pinned(const struct creds *k, STACK_OF(X509) * chain)

@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/crypto/base64.h"
 #include "core/crypto/digest.h"
 #include "core/os/uuid.h"
@@ -160,28 +161,31 @@ static int check_fields(const struct token *t, struct err *e)
 	return wrong == NULL ? ERR_OK : err_set(e, ERR_INVAL, "invalid join token: malformed \"%s\"", wrong);
 }
 
+static void wipe(struct token *t)
+{
+	explicit_bzero(t, sizeof *t);
+}
+
 static int read_object(const json_t *o, struct token *ret, struct err *e)
 {
-	struct token t;
-	int rc;
+	AUTO(wipe) struct token t = {};
 
-	memset(&t, 0, sizeof t);
 	if (!json_is_object(o))
 		return err_set(e, ERR_INVAL, "the join token is damaged: copy the complete token again");
 	if (json_integer_value(json_object_get(o, "v")) != VERSION)
 		return err_set(e, ERR_INVAL, "unsupported join token version: install the same release as the cluster");
-	if ((rc = take_text(o, "cluster", t.cluster, sizeof t.cluster, e)) == ERR_OK &&
-	    (rc = take_text(o, "uuid", t.uuid, sizeof t.uuid, e)) == ERR_OK &&
-	    (rc = take_text(o, "mode", t.mode, sizeof t.mode, e)) == ERR_OK &&
-	    (rc = take_text(o, "ca", t.ca, sizeof t.ca, e)) == ERR_OK &&
-	    (rc = take_text(o, "node", t.node, sizeof t.node, e)) == ERR_OK &&
-	    (rc = take_text(o, "role", t.role, sizeof t.role, e)) == ERR_OK &&
-	    (rc = take_text(o, "id", t.id, sizeof t.id, e)) == ERR_OK &&
-	    (rc = take_text(o, "secret", t.secret, sizeof t.secret, e)) == ERR_OK &&
-	    (rc = take_addresses(o, &t, e)) == ERR_OK && (rc = check_fields(&t, e)) == ERR_OK)
-		*ret = t;
-	explicit_bzero(&t, sizeof t);
-	return rc;
+	TRY(take_text(o, "cluster", t.cluster, sizeof t.cluster, e));
+	TRY(take_text(o, "uuid", t.uuid, sizeof t.uuid, e));
+	TRY(take_text(o, "mode", t.mode, sizeof t.mode, e));
+	TRY(take_text(o, "ca", t.ca, sizeof t.ca, e));
+	TRY(take_text(o, "node", t.node, sizeof t.node, e));
+	TRY(take_text(o, "role", t.role, sizeof t.role, e));
+	TRY(take_text(o, "id", t.id, sizeof t.id, e));
+	TRY(take_text(o, "secret", t.secret, sizeof t.secret, e));
+	TRY(take_addresses(o, &t, e));
+	TRY(check_fields(&t, e));
+	*ret = t;
+	return ERR_OK;
 }
 
 int token_parse(const char *text, struct token *ret, struct err *e)

@@ -2,6 +2,7 @@
 
 #include "core/base/file.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/config/replication_auth.h"
 #include "core/crypto/pki.h"
 #include "core/base/save.h"
@@ -180,27 +181,32 @@ int trust_files_save_pair(const struct config *c, const struct trust_pair *p, st
 	return rc;
 }
 
+static int finish_certificate_change(const struct config *c, int dir, struct err *e)
+{
+	AUTO(free_local) char *ca = NULL, *cert = NULL;
+	AUTO(mem_free_secret_local) char *key = NULL;
+
+	TRY(trust_files_load(c, TRUST_CERT SUFFIX, &cert, e));
+	TRY(trust_files_load(c, TRUST_KEY, &key, e));
+	TRY(trust_files_load(c, TRUST_CA, &ca, e));
+	TRY(pki_check(ca, cert, key, e));
+	return take_place(dir, TRUST_CERT, e);
+}
+
 void trust_files_repair(const struct config *c)
 {
-	char *ca = NULL, *key = NULL, *cert = NULL;
 	struct err e = ERR_INIT;
-	int dir;
+	AUTO(close_local) int dir = -1;
 
 	if (open_dir(c, &dir, &e) != ERR_OK)
 		return;
-	if (trust_files_load(c, TRUST_CERT SUFFIX, &cert, &e) == ERR_OK && trust_files_load(c, TRUST_KEY, &key, &e) == ERR_OK &&
-	    trust_files_load(c, TRUST_CA, &ca, &e) == ERR_OK && pki_check(ca, cert, key, &e) == ERR_OK &&
-	    take_place(dir, TRUST_CERT, &e) == ERR_OK)
+	if (finish_certificate_change(c, dir, &e) == ERR_OK)
 		log_info("tls", "completed a certificate change that was interrupted by a crash");
 	(void)unlinkat(dir, TRUST_CERT SUFFIX, 0);
 	(void)unlinkat(dir, TRUST_KEY SUFFIX, 0);
 	(void)unlinkat(dir, TRUST_CA SUFFIX, 0);
 	if (faccessat(dir, TRUST_CA, F_OK, 0) == 0)
 		publish_ca(dir);
-	mem_free_secret(key);
-	free(cert);
-	free(ca);
-	close(dir);
 }
 
 /* --- for the database servers --- */

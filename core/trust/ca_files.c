@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/crypto/trust_files.h"
 #include "core/node/heartbeats.h"
 #include "core/node/outbox.h"
@@ -126,17 +127,26 @@ void ca_files_frame(int node, const char *, const json_t *o)
 
 /* --- reporting --- */
 
+static void pair_done(struct buf *pair)
+{
+	mem_free_secret(pair->data);
+}
+
+static int check_against_new_ca(enum pki_kind kind)
+{
+	AUTO(pair_done) struct buf pair = {};
+
+	TRY(read_pair(kind, &pair, nullptr));
+	return pki_check(object_text(files.applied, "new_ca"), pair.data, pair.data, nullptr);
+}
+
 /* True if the certificate is from the new CA already. */
 static bool renew(enum pki_kind kind)
 {
-	struct buf pair = {};
-	bool is_new = read_pair(kind, &pair, nullptr) == ERR_OK &&
-	              pki_check(object_text(files.applied, "new_ca"), pair.data, pair.data, nullptr) == ERR_OK;
-
-	mem_free_secret(pair.data);
-	if (!is_new)
-		trust_want_new(kind);
-	return is_new;
+	if (check_against_new_ca(kind) == ERR_OK)
+		return true;
+	trust_want_new(kind);
+	return false;
 }
 
 static void renew_certificates(void)

@@ -5,6 +5,7 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/config/replication_auth.h"
 #include "core/crypto/crl.h"
 #include "core/crypto/rotation.h"
@@ -155,22 +156,26 @@ static void add_remembered(struct buf *serials)
 	free(remembered.list);
 }
 
+static int sign_one(const PGresult *cas, int row, const char *serials, struct buf *lists, struct err *e)
+{
+	AUTO(mem_free_secret_local) char *key = nullptr;
+
+	TRY(secrets_decrypt(CIPHER_CONTEXT_CA, PQgetvalue(cas, row, 1), &key, e));
+	return crl_sign(PQgetvalue(cas, row, 0), key, serials, lists, e);
+}
+
 static void sign_all(const PGresult *cas, struct buf *lists)
 {
-	struct buf serials = {};
+	AUTO(buf_done) struct buf serials = {};
 
 	buf_puts(&serials, PQgetvalue(cas, 0, 2));
 	add_remembered(&serials);
 	for (int row = 0; row < PQntuples(cas); row++) {
 		struct err e = ERR_INIT;
-		char *key = nullptr;
 
-		if (secrets_decrypt(CIPHER_CONTEXT_CA, PQgetvalue(cas, row, 1), &key, &e) != ERR_OK ||
-		    crl_sign(PQgetvalue(cas, row, 0), key, serials.data, lists, &e) != ERR_OK)
+		if (sign_one(cas, row, serials.data, lists, &e) != ERR_OK)
 			log_debug("tls", "no revocation list: %s", e.text); /* the node that has asked warns */
-		mem_free_secret(key);
 	}
-	buf_done(&serials);
 }
 
 static void cas_read(void *arg, const struct store_answer *got)

@@ -138,12 +138,13 @@ static int parse_since(const char *text, int64_t *ret_ms, struct err *e)
 	char midnight[32];
 	uint64_t ago_ms;
 
-	snprintf(midnight, sizeof midnight, "%.20s 00:00", text);
-	if (text[strspn(text, "0123456789")] != '\0' && units_ms(text, &ago_ms))
+	if (text[strspn(text, "0123456789")] != '\0' && units_ms(text, &ago_ms)) {
 		*ret_ms = clock_wall_ms() - (int64_t)ago_ms;
-	else if (time_text_parse_past(text, clock_wall_ms(), ret_ms, e) != ERR_OK &&
-	         time_text_parse_past(midnight, clock_wall_ms(), ret_ms, NULL) != ERR_OK)
-		return err_wrap(e, "--since");
+	} else if (time_text_parse_past(text, clock_wall_ms(), ret_ms, e) != ERR_OK) {
+		snprintf(midnight, sizeof midnight, "%.20s 00:00", text);
+		if (time_text_parse_past(midnight, clock_wall_ms(), ret_ms, NULL) != ERR_OK)
+			return err_wrap(e, "--since");
+	}
 	*ret_ms = MAX(*ret_ms, 0);
 	return ERR_OK;
 }

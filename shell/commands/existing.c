@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/file.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/config_spelling.h"
 #include "core/crypto/pki.h"
 #include "core/os/resolve.h"
@@ -117,18 +118,19 @@ static int compare_repository(const struct request *r, struct err *e)
 /* A certificate is of use only with its key, so it exists if --out has a valid one. */
 static int compare_certificate(const struct request *r, struct err *e)
 {
-	const json_t *listed = NULL;
 	char path[PATH_MAX];
-	struct buf pem = {0};
-	struct pki_info info = {0};
+	AUTO(buf_done) struct buf pem = {};
+	struct pki_info info = {};
 
 	if (r->options->out_dir == NULL)
 		return ERR_OK;
 	snprintf(path, sizeof path, "%s/admin.pem", r->options->out_dir);
-	if (file_read_tail(path, PKI_PEM_MAX, &pem, NULL) == ERR_OK && pem.len > 0 &&
-	    pki_describe(pem.data, &info, NULL) == ERR_OK)
-		listed = object_find(json_object_get(r->reply, "certificates"), "serial", info.serial);
-	buf_done(&pem);
+	if (file_read_tail(path, PKI_PEM_MAX, &pem, NULL) != ERR_OK || pem.len == 0)
+		return ERR_OK;
+	if (pki_describe(pem.data, &info, NULL) != ERR_OK)
+		return ERR_OK;
+
+	const json_t *listed = object_find(json_object_get(r->reply, "certificates"), "serial", info.serial);
 	if (listed == NULL || api_string(listed, "revoked")[0] != '\0' || info.not_after_s * 1000 < clock_wall_ms())
 		return ERR_OK;
 	return compare("name", info.subject.name, r->args[0], e);

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/crypto/cipher.h"
 #include "core/crypto/pki.h"
 #include "core/os/secrecy.h"
@@ -39,11 +40,12 @@ struct ca {
 static void read_serial(const struct config *c, char *ret, size_t cap)
 {
 	struct pki_info info = {0};
-	char *pem = NULL;
+	AUTO(free_local) char *pem = NULL;
 
-	if (trust_files_load(c, TRUST_CERT, &pem, NULL) == ERR_OK && pki_describe(pem, &info, NULL) == ERR_OK)
+	if (trust_files_load(c, TRUST_CERT, &pem, NULL) != ERR_OK)
+		return;
+	if (pki_describe(pem, &info, NULL) == ERR_OK)
 		str_copy(ret, cap, info.serial);
-	free(pem);
 }
 
 static int check_node(const struct config *c, struct dq_sync *s, struct err *e)
