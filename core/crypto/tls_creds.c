@@ -369,7 +369,7 @@ static int load_files(const struct config *c, struct creds *k, struct err *e)
 		rc = load_revoked(c, k, e);
 	if (rc == ERR_OK && k->pinned == NULL) /* it is written before the second CA, and removed after it */
 		rc = load_pinned(c, k, e);
-	load_previous(c, k);
+	(void)load_previous(c, k);
 	if (rc == ERR_NOTFOUND && e != NULL)
 		e->code = ERR_INVAL;
 	return rc == ERR_NOTFOUND ? ERR_INVAL : rc;
@@ -404,7 +404,7 @@ int creds_reload_revoked(const struct config *c, const struct creds *old, struct
 	X509_up_ref(k->cert = old->cert);
 	EVP_PKEY_up_ref(k->key = old->key);
 	k->own = old->own;
-	load_previous(c, k);
+	(void)load_previous(c, k);
 	rc = load_revoked(c, k, e);
 	if (rc == ERR_OK)
 		rc = load_pinned(c, k, e);
