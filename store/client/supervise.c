@@ -363,7 +363,9 @@ static int load_config(struct supervisor *s, const char *state_dir)
 		return fail(MHA_ENOTFOUND, "supervise: could not read %s: %s", s->mha->options.supervise, strerror(errno));
 	if (strchr(dbd, '/') == NULL || dbd[0] == '/' || realpath(dbd, s->program) == NULL)
 		str_copy(s->program, sizeof s->program, dbd);
-	if (kernel_check(&e) != ERR_OK || config_load(s->file, &s->config, &e) != ERR_OK)
+	if (kernel_check(&e) != ERR_OK)
+		return fail_err(&e);
+	if (config_load(s->file, &s->config, &e) != ERR_OK)
 		return fail_err(&e);
 	if (s->config->instances_count != 1)
 		return fail(MHA_EINVAL, "%s: instances has %u entries, but exactly one is required", s->file,

@@ -194,8 +194,11 @@ bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, 
 	ret->effect = effect_take(&watch);
 	if (!quick_unlimit(h, db, &limits) || (ret->code != 0 && (ret->code & 0xff) != SQLITE_CONSTRAINT))
 		quick_note_slow(h, stmt->sql);
-	if (ret->code != 0)
-		return !execute(db, "ROLLBACK TO mha_quick", ret) || !execute(db, "RELEASE mha_quick", ret);
+	if (ret->code != 0) {
+		if (!execute(db, "ROLLBACK TO mha_quick", ret))
+			return true;
+		return !execute(db, "RELEASE mha_quick", ret);
+	}
 	(void)execute(db, "RELEASE mha_quick", ret);
 	return true;
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "store/shim/raft_file.h"
 
 #include <dirent.h>
@@ -142,8 +143,9 @@ static int choose_snapshot(struct node_check *c, struct err *e)
 			continue;
 		raise_to(&c->known_index, f->r.last);
 		meta = find_meta(c, f);
-		if (read_file(c, f, e) != 0 || (meta != NULL && read_file(c, meta, e) != 0))
-			return ERR_IO;
+		TRY(read_file(c, f, e));
+		if (meta != NULL)
+			TRY(read_file(c, meta, e));
 		if (meta == NULL)
 			snprintf(f->fault, sizeof f->fault, "%s.meta is missing", f->r.name);
 		else if (meta->fault[0] != '\0')

@@ -5,6 +5,7 @@
 #include "core/base/log.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -51,8 +52,8 @@ int node_disk_copy_data(struct node_disk *d, char *ret_dir, struct err *e)
 
 	if (snprintf(ret_dir, PATH_MAX, "%.*s.%s", PATH_MAX - 16, d->data_dir, suffix) >= PATH_MAX - 16)
 		return err_set(e, ERR_INVAL, "path %s is too long", d->data_dir);
-	if (file_remove_tree(ret_dir, true, e) != ERR_OK || file_make_dirs(ret_dir, 0700, e) != ERR_OK)
-		return ERR_IO;
+	TRY(file_remove_tree(ret_dir, true, e));
+	TRY(file_make_dirs(ret_dir, 0700, e));
 	return file_each_entry(d->data_dir, copy_entry, ret_dir, e);
 }
 

@@ -1,5 +1,6 @@
 #include "store/frontend/ddl/alter.h"
 
+#include "core/base/try.h"
 #include "store/frontend/ddl/alter_column.h"
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
@@ -63,16 +64,15 @@ static int add_definition(struct planner *p, json_t *table)
 {
 	const json_t *columns = json_object_get(table, "columns"), *parts = json_object_get(table, "parts");
 	size_t first_column = json_array_size(columns), first_part = json_array_size(parts), i;
-	json_t *column;
 
 	if (!token_is_name(&p->w.t))
 		return planner_syntax_error(p);
 	table_def_read_item(table, &p->w, p->in->is_postgresql);
-	column = json_array_get(columns, first_column);
+	json_t *column = json_array_get(columns, first_column);
 	if (column == NULL && json_array_size(parts) == first_part)
 		return planner_syntax_error(p);
-	if (define_items(p, table, first_column, first_part) != ERR_OK || check_sqlites_syntax(p, table) != ERR_OK)
-		return ERR_SQL;
+	TRY(define_items(p, table, first_column, first_part));
+	TRY(check_sqlites_syntax(p, table));
 	if (column != NULL)
 		def_set(column, "source", first_value(p, table, column));
 	planner_change(table, CHANGE_DEFINITION);
@@ -281,18 +281,16 @@ static int run_actions(struct planner *p, json_t *table, const json_t *before, s
 static int change_table(struct planner *p, json_t *table)
 {
 	const struct words actions = p->w;
-	const json_t *before;
 
 	if (planner_eat(p, "RENAME"))
 		return rename_item(p, table);
 	if (p->in->is_postgresql)
 		name_case_adopt(table);
-	before = planner_keep(p, json_deep_copy(table));
-	if (run_actions(p, table, before, actions, PASS_DROP) != ERR_OK ||
-	    run_actions(p, table, before, actions, PASS_TYPE) != ERR_OK || retype_table(p, table, before) != ERR_OK)
-		return ERR_SQL;
-	if (run_actions(p, table, before, actions, PASS_REST) != ERR_OK)
-		return ERR_SQL;
+	const json_t *before = planner_keep(p, json_deep_copy(table));
+	TRY(run_actions(p, table, before, actions, PASS_DROP));
+	TRY(run_actions(p, table, before, actions, PASS_TYPE));
+	TRY(retype_table(p, table, before));
+	TRY(run_actions(p, table, before, actions, PASS_REST));
 	return run_actions(p, table, before, actions, PASS_CHECK);
 }
 

@@ -1,5 +1,6 @@
 #include "store/frontend/ddl/alter_column.h"
 
+#include "core/base/try.h"
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/foreign_key.h"
@@ -59,11 +60,10 @@ static int drop_column(struct planner *p, const struct dropping *d, json_t *tabl
 			return sqlerr_set(p->e, "2BP01",
 			                  "cannot drop column \"%s\" because generated column \"%s\" depends on it", name,
 			                  def_text(generated, "column"));
-		if (drop_column(p, d, table, table_def_column(table, def_text(generated, "column"))) != ERR_OK)
-			return ERR_SQL;
+		TRY(drop_column(p, d, table, table_def_column(table, def_text(generated, "column"))));
 	}
-	if (depend_drop_views(p, d, own, name) != ERR_OK || depend_drop_triggers(p, d, own, name) != ERR_OK)
-		return ERR_SQL;
+	TRY(depend_drop_views(p, d, own, name));
+	TRY(depend_drop_triggers(p, d, own, name));
 	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++)
 		if (is_index_on(object, table, name))
 			planner_drop(p, object);

@@ -1,5 +1,6 @@
 #include "store/frontend/ddl/create.h"
 
+#include "core/base/try.h"
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
@@ -38,12 +39,11 @@ static int read_table(struct planner *p, json_t *table)
 		p->w.t = token_next(p->w.end, p->w.end);
 	}
 	table_part_eat_storage(&p->w);
-	if (planner_expect_end(p) != ERR_OK || define_items(p, table, 0, 0) != ERR_OK)
-		return ERR_SQL;
+	TRY(planner_expect_end(p));
+	TRY(define_items(p, table, 0, 0));
 	if (json_array_size(json_object_get(table, "columns")) == 0)
 		return planner_refuse(p, "a table without columns", "Declare a column.");
-	if (foreign_key_check_actions(p, table) != ERR_OK)
-		return ERR_SQL;
+	TRY(foreign_key_check_actions(p, table));
 	return identity_settle(p, table);
 }
 

@@ -1,5 +1,6 @@
 #include "store/frontend/ddl/ddl_plan.h"
 
+#include "core/base/try.h"
 #include "store/frontend/ddl/alter.h"
 #include "store/frontend/ddl/comment.h"
 #include "store/frontend/ddl/create.h"
@@ -256,11 +257,13 @@ static int plan_statement(struct planner *p)
 		                      "Run ALTER DATABASE config SET mha.dialect = 'postgresql' before creating the tables.");
 	p->out->tag = statements[i].tag;
 	p->out->is_ddl = statements[i].is_ddl;
-	if (check_tokens(p) != ERR_OK || statements[i].plan(p) != ERR_OK || planner_expect_end(p) != ERR_OK)
-		return ERR_SQL;
+	TRY(check_tokens(p));
+	TRY(statements[i].plan(p));
+	TRY(planner_expect_end(p));
 	if (p->out->form != DDL_SCRIPT)
 		return ERR_OK;
-	return rebuild_changed_tables(p) == ERR_OK ? write_script(p) : ERR_SQL;
+	TRY(rebuild_changed_tables(p));
+	return write_script(p);
 }
 
 int ddl_plan(const struct ddl_input *in, struct ddl_plan *ret, struct sqlerr *e)

@@ -1,5 +1,6 @@
 #include "store/frontend/ddl/define.h"
 
+#include "core/base/try.h"
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
@@ -330,8 +331,8 @@ static int define_collation(struct planner *p, json_t *part)
 	if (!p->in->is_postgresql)
 		return ERR_OK;
 	p->w = words_start(def_text(part, "expr"), 0);
-	if (define_read_collation(p) != ERR_OK || planner_expect_end(p) != ERR_OK)
-		return ERR_SQL;
+	TRY(define_read_collation(p));
+	TRY(planner_expect_end(p));
 	p->w = position;
 	def_set(part, "text", "COLLATE BINARY");
 	return ERR_OK;

@@ -1,5 +1,6 @@
 #include "store/frontend/ddl/foreign_key.h"
 
+#include "core/base/try.h"
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/key_type.h"
@@ -43,8 +44,8 @@ static int check_pair(struct planner *p, const json_t *table, const json_t *own,
 		return ERR_OK;
 	if (!can_compare(child.oid, parent.oid))
 		return sqlerr_set(p->e, "42804", "foreign key columns %s are of incompatible types", pair);
-	if (key_type_check_column(p, own) != ERR_OK || key_type_check_column(p, referenced) != ERR_OK)
-		return ERR_SQL;
+	TRY(key_type_check_column(p, own));
+	TRY(key_type_check_column(p, referenced));
 	if (p->is_skipped)
 		return ERR_OK;
 	if (child.oid == OID_BPCHAR && parent.oid != OID_BPCHAR) /* its padding would count */

@@ -110,17 +110,24 @@ static bool edit(sqlite3_context *ctx, const char *name, const char *sql)
 {
 	sqlite3 *db = sqlite3_context_db_handle(ctx);
 	struct answer version, none;
-	bool ok = query(ctx, "PRAGMA schema_version", &version);
+
+	if (!query(ctx, "PRAGMA schema_version", &version))
+		return false;
 
 	sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
-	ok = ok &&
-	     query_taken(ctx,
-	                 sqlite3_mprintf("UPDATE sqlite_master SET sql = %Q WHERE name = %Q AND type <> 'trigger'", sql, name),
-	                 &none);
+	bool is_updated = query_taken(ctx,
+	                              sqlite3_mprintf("UPDATE sqlite_master SET sql = %Q WHERE name = %Q AND type <> 'trigger'",
+	                                              sql, name),
+	                              &none);
 	sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 0, NULL);
-	return ok && query(ctx, "PRAGMA writable_schema = RESET", &none) &&
-	       query_taken(ctx, sqlite3_mprintf("PRAGMA schema_version = %lld", (long long)version.value + 1), &none) &&
-	       query(ctx, "SELECT 1 FROM sqlite_master", &none);
+	if (!is_updated)
+		return false;
+
+	if (!query(ctx, "PRAGMA writable_schema = RESET", &none))
+		return false;
+	if (!query_taken(ctx, sqlite3_mprintf("PRAGMA schema_version = %lld", (long long)version.value + 1), &none))
+		return false;
+	return query(ctx, "SELECT 1 FROM sqlite_master", &none);
 }
 
 static bool run_step(sqlite3_context *ctx, const json_t *step)
@@ -311,8 +318,9 @@ static void store_counter(sqlite3_context *ctx, const unsigned char *table, int6
 {
 	struct answer none;
 
-	if (!query_taken(ctx, sqlite3_mprintf("DELETE FROM sqlite_sequence WHERE name = %Q", table), &none) ||
-	    !query_taken(ctx, sqlite3_mprintf("INSERT INTO sqlite_sequence VALUES (%Q, %lld)", table, (long long)counter),
+	if (!query_taken(ctx, sqlite3_mprintf("DELETE FROM sqlite_sequence WHERE name = %Q", table), &none))
+		return;
+	if (!query_taken(ctx, sqlite3_mprintf("INSERT INTO sqlite_sequence VALUES (%Q, %lld)", table, (long long)counter),
 	                 &none))
 		return;
 	sqlite3_set_last_insert_rowid(sqlite3_context_db_handle(ctx), result);
@@ -325,8 +333,9 @@ static void nextval_function(sqlite3_context *ctx, int, sqlite3_value **args)
 	struct answer highest = {0}, counter = {0};
 	int64_t last;
 
-	if (!read_highest_key(ctx, table, &highest) ||
-	    !query_taken(ctx, sqlite3_mprintf("SELECT seq FROM sqlite_sequence WHERE name = %Q", table), &counter))
+	if (!read_highest_key(ctx, table, &highest))
+		return;
+	if (!query_taken(ctx, sqlite3_mprintf("SELECT seq FROM sqlite_sequence WHERE name = %Q", table), &counter))
 		return;
 	last = highest.value > counter.value ? highest.value : counter.value;
 	if (last == INT64_MAX)

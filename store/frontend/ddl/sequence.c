@@ -1,5 +1,6 @@
 #include "store/frontend/ddl/sequence.h"
 
+#include "core/base/try.h"
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/identity.h"
 #include "store/frontend/ddl/name_case.h"
@@ -149,16 +150,16 @@ int sequence_create(struct planner *p)
 	bool is_optional = planner_eat(p, "IF NOT EXISTS");
 	const char *name = planner_new_name(p), *options = p->w.t.at;
 	json_t *trial = planner_keep(p, json_pack("{s:s, s:s, s:{}}", "name", "", "type", "BIGINT", "note"));
-	json_t *note = planner_keep(p, json_object()), *user;
+	json_t *note = planner_keep(p, json_object());
 
 	if (name == NULL)
 		return ERR_SQL;
 	(void)words_seek(&p->w, "OWNED");
 	def_set(note, "options", planner_format(p, "%.*s", (int)(p->w.t.at - options), options));
-	if (identity_add(p, planner_keep(p, table_def_new("")), trial, "serial", def_text(note, "options")) != ERR_OK ||
-	    (planner_eat(p, "OWNED BY") && read_owner(p, NULL) != ERR_OK))
-		return ERR_SQL;
-	user = sequence_user(p, name);
+	TRY(identity_add(p, planner_keep(p, table_def_new("")), trial, "serial", def_text(note, "options")));
+	if (planner_eat(p, "OWNED BY"))
+		TRY(read_owner(p, NULL));
+	json_t *user = sequence_user(p, name);
 	if (user != NULL && json_object_get(json_object_get(table_def_rowid_column(user), "note"), "is_awaited") != NULL)
 		return create_awaited(p, user, name, def_text(note, "options"));
 	if (name_case_finds(p, planner_find(p, name), name) || sequence_exists(p, name))

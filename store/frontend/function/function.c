@@ -2,6 +2,7 @@
 
 #include "core/base/mem_count.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/value/decimal.h"
@@ -39,8 +40,8 @@ static int cast(struct call *c)
 
 	if (!has_valid_modifier(to.to))
 		return call_invalid(c);
-	if (call_zone(c, 6, &to.zone) != ERR_OK || value_cast(&c->args[0], (uint32_t)call_int(c, 1), &to, c->e) != ERR_OK)
-		return ERR_SQL;
+	TRY(call_zone(c, 6, &to.zone));
+	TRY(value_cast(&c->args[0], (uint32_t)call_int(c, 1), &to, c->e));
 	return call_return_arg(c, 0);
 }
 
@@ -56,8 +57,8 @@ static int convert(struct call *c)
 		to.zone.date_order = (enum date_order)call_int(c, 5);
 	if (!dq_has_bytes(&v->v) && (type_is_number(from) || from == OID_BOOL))
 		from = v->v.type == DQ_INTEGER ? OID_INT8 : call_int(c, 4) != 0 ? OID_FLOAT8 : OID_NUMERIC;
-	if (value_cast(v, from, &to, c->e) != ERR_OK || value_store(v, to.to.oid, c->e) != ERR_OK)
-		return ERR_SQL;
+	TRY(value_cast(v, from, &to, c->e));
+	TRY(value_store(v, to.to.oid, c->e));
 	return call_return_arg(c, 0);
 }
 

@@ -1,4 +1,5 @@
 /* Functions of inet and cidr. */
+#include "core/base/try.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/value/network.h"
 
@@ -18,8 +19,8 @@ static int within(struct call *c)
 {
 	struct network a, b;
 
-	if (read_inet(c, 0, &a) != ERR_OK || read_inet(c, 1, &b) != ERR_OK)
-		return ERR_SQL;
+	TRY(read_inet(c, 0, &a));
+	TRY(read_inet(c, 1, &b));
 	return call_return_int(c, network_compare_prefixes(a, b) == 0 && a.bits - b.bits >= call_int(c, 2));
 }
 

@@ -1,4 +1,5 @@
 /* json and jsonb. */
+#include "core/base/try.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/value/array_text.h"
@@ -183,8 +184,8 @@ static int contains_document(struct call *c)
 	struct json_member scalar = {0};
 	struct json_span a;
 
-	if (get_document(c, 0, &a) != ERR_OK || get_document(c, 1, &scalar.value) != ERR_OK)
-		return ERR_SQL;
+	TRY(get_document(c, 0, &a));
+	TRY(get_document(c, 1, &scalar.value));
 	if (a.at[0] == '[' && !is_container(scalar.value))
 		return call_return_int(c, has_member(a, &scalar, &(struct json_member){}));
 	return call_return_int(c, contains(a, scalar.value));
@@ -276,8 +277,8 @@ static int concatenate(struct call *c)
 	struct json_span parts[2];
 	int i;
 
-	if (get_document(c, 0, &parts[0]) != ERR_OK || get_document(c, 1, &parts[1]) != ERR_OK)
-		return ERR_SQL;
+	TRY(get_document(c, 0, &parts[0]));
+	TRY(get_document(c, 1, &parts[1]));
 	buf_puts(&c->text, parts[0].at[0] == '{' && parts[1].at[0] == '{' ? "{" : "[");
 	for (i = 0; i < 2; i++) {
 		struct json_member m = {0};

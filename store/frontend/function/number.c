@@ -1,4 +1,5 @@
 /* Arithmetic that reports overflow and division by zero. */
+#include "core/base/try.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/value/decimal.h"
 
@@ -68,8 +69,8 @@ static int math_step(struct call *c)
 
 	if (!type_is_number(oid) || op == '\0' || strchr(sqltype_is_float(oid) ? "+-*/^" : "+-*/%", op) == NULL)
 		return call_invalid(c);
-	if (call_read(c, 0, oid) != ERR_OK || call_read(c, 2, oid) != ERR_OK)
-		return ERR_SQL;
+	TRY(call_read(c, 0, oid));
+	TRY(call_read(c, 2, oid));
 	if (oid == OID_NUMERIC)
 		return decimal_calculate(op, call_text(c, 0), call_text(c, 2), &c->text, c->e);
 	return sqltype_is_float(oid) ? calculate_float(c, op, oid) : calculate_integer(c, op, oid);

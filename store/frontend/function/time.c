@@ -1,4 +1,5 @@
 /* Dates, times and intervals. */
+#include "core/base/try.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/value/datetime.h"
 #include "store/frontend/value/decimal.h"
@@ -58,9 +59,10 @@ static int add(struct call *c)
 	struct zone zone = {0};
 	struct interval i;
 
-	if (get_time(c, 0, oid, &us) != ERR_OK || get_interval(c, 1, &i) != ERR_OK ||
-	    (oid == OID_TIMESTAMPTZ && call_zone(c, 4, &zone) != ERR_OK))
-		return ERR_SQL;
+	TRY(get_time(c, 0, oid, &us));
+	TRY(get_interval(c, 1, &i));
+	if (oid == OID_TIMESTAMPTZ)
+		TRY(call_zone(c, 4, &zone));
 	if (datetime_is_infinite(us))
 		return call_return_arg(c, 0);
 	if (oid == OID_TIME)
@@ -78,13 +80,13 @@ static int add(struct call *c)
 static int difference(struct call *c)
 {
 	uint32_t oid = (uint32_t)call_int(c, 2);
-	int64_t a, b, days;
+	int64_t a, b;
 
-	if (get_time(c, 0, oid, &a) != ERR_OK || get_time(c, 1, oid, &b) != ERR_OK)
-		return ERR_SQL;
+	TRY(get_time(c, 0, oid, &a));
+	TRY(get_time(c, 1, oid, &b));
 	if (datetime_is_infinite(a) || datetime_is_infinite(b))
 		return sqlerr_set(c->e, "22008", "cannot subtract infinite dates or timestamps");
-	days = oid == OID_TIME ? 0 : (a - b) / DAY_US;
+	int64_t days = oid == OID_TIME ? 0 : (a - b) / DAY_US;
 	if (oid == OID_DATE)
 		return call_return_int(c, days);
 	return interval_set(&c->result, &(struct interval){0, days, a - b - days * DAY_US}, c->e);
@@ -96,8 +98,8 @@ static int interval_add(struct call *c)
 	int64_t sign = call_int(c, 2) < 0 ? -1 : 1;
 	struct interval a, b;
 
-	if (get_interval(c, 0, &a) != ERR_OK || get_interval(c, 1, &b) != ERR_OK)
-		return ERR_SQL;
+	TRY(get_interval(c, 0, &a));
+	TRY(get_interval(c, 1, &b));
 	return interval_set(&c->result,
 	                    &(struct interval){a.months + sign * b.months, a.days + sign * b.days, a.us + sign * b.us}, c->e);
 }
@@ -111,21 +113,20 @@ static double round_to_millionth(double x)
 static int interval_scale(struct call *c)
 {
 	bool divides = call_int(c, 2) != 0;
-	double f, months, days, us, carried_days, seconds;
 	struct interval i;
 
-	if (get_interval(c, 0, &i) != ERR_OK || call_read(c, 1, OID_FLOAT8) != ERR_OK)
-		return ERR_SQL;
-	f = c->args[1].v.u.f;
+	TRY(get_interval(c, 0, &i));
+	TRY(call_read(c, 1, OID_FLOAT8));
+	double f = c->args[1].v.u.f;
 	if (divides && f == 0)
 		return sqlerr_set(c->e, "22012", "division by zero");
-	months = divides ? (double)i.months / f : (double)i.months * f;
-	days = divides ? (double)i.days / f : (double)i.days * f;
-	us = divides ? (double)i.us / f : (double)i.us * f;
+	double months = divides ? (double)i.months / f : (double)i.months * f;
+	double days = divides ? (double)i.days / f : (double)i.days * f;
+	double us = divides ? (double)i.us / f : (double)i.us * f;
 	if (!(fabs(months) <= INT32_MAX && fabs(days) <= INT32_MAX && fabs(us) < 0x1p62))
 		return sqlerr_set(c->e, "22008", "interval out of range");
-	carried_days = round_to_millionth((months - trunc(months)) * 30);
-	seconds = round_to_millionth((days - trunc(days) + carried_days - trunc(carried_days)) * 86400);
+	double carried_days = round_to_millionth((months - trunc(months)) * 30);
+	double seconds = round_to_millionth((days - trunc(days) + carried_days - trunc(carried_days)) * 86400);
 	i.months = (int64_t)months;
 	i.days = (int64_t)days + (int64_t)carried_days + (int64_t)(seconds / 86400);
 	i.us = (int64_t)rint(us + (seconds - trunc(seconds / 86400) * 86400) * 1e6);
@@ -242,15 +243,14 @@ static int extract(struct call *c)
 	uint32_t oid = (uint32_t)call_int(c, 2);
 	struct zone zone = {0};
 	enum field f = EPOCH;
-	struct civil t;
 	int64_t us;
 
-	if (read_field(c, oid, &f) != ERR_OK || (oid == OID_TIMESTAMPTZ && call_zone(c, 3, &zone) != ERR_OK))
-		return ERR_SQL;
+	TRY(read_field(c, oid, &f));
+	if (oid == OID_TIMESTAMPTZ)
+		TRY(call_zone(c, 3, &zone));
 	if (oid == OID_INTERVAL)
 		return extract_from_interval(c, f);
-	if (get_time(c, 1, oid, &us) != ERR_OK)
-		return ERR_SQL;
+	TRY(get_time(c, 1, oid, &us));
 	if (datetime_is_infinite(us))
 		return sqlerr_set(c->e, "0A000", "fields of an infinite date or timestamp are not supported");
 	if (f == EPOCH && oid == OID_DATE)
@@ -259,7 +259,7 @@ static int extract(struct call *c)
 		return return_scaled(c, us + (oid == OID_TIME ? 0 : UNIX_DAYS * DAY_US), 6);
 	if (oid == (f <= HOUR ? OID_DATE : OID_TIME))
 		return unsupported_field(c, oid);
-	t = civil_of(datetime_to_local(us, &zone));
+	struct civil t = civil_of(datetime_to_local(us, &zone));
 	return f <= HOUR ? return_time_field(c, oid == OID_TIME ? us : t.us, f) : return_scaled(c, date_field(&t, f), 0);
 }
 
@@ -270,17 +270,17 @@ static int truncate_time(struct call *c)
 	uint32_t oid = (uint32_t)call_int(c, 2);
 	struct zone zone = {0};
 	enum field f = EPOCH;
-	struct civil t;
 	int64_t us;
 
-	if (read_field(c, oid, &f) != ERR_OK || get_time(c, 1, oid, &us) != ERR_OK ||
-	    (oid == OID_TIMESTAMPTZ && call_zone(c, 3, &zone) != ERR_OK))
-		return ERR_SQL;
+	TRY(read_field(c, oid, &f));
+	TRY(get_time(c, 1, oid, &us));
+	if (oid == OID_TIMESTAMPTZ)
+		TRY(call_zone(c, 3, &zone));
 	if (f > YEAR)
 		return unsupported_field(c, oid);
 	if (datetime_is_infinite(us))
 		return call_return_arg(c, 1);
-	t = civil_of(datetime_to_local(us, &zone));
+	struct civil t = civil_of(datetime_to_local(us, &zone));
 	if (f <= HOUR)
 		return datetime_set(&c->result, oid, us - t.us % units[f], c->e);
 	if (f == WEEK)

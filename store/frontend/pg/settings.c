@@ -1,5 +1,6 @@
 #include "store/frontend/pg/settings.h"
 
+#include "core/base/try.h"
 #include "core/base/units.h"
 #include "store/frontend/pg/messages.h"
 
@@ -390,8 +391,8 @@ int settings_set(struct settings *s, const char *name, const char *value, bool *
 	const char *kept;
 	size_t i;
 
-	if (find_known(name, &i, e) != ERR_OK || check(s, i, value, normal, sizeof(normal), &kept, e) != ERR_OK)
-		return ERR_SQL;
+	TRY(find_known(name, &i, e));
+	TRY(check(s, i, value, normal, sizeof(normal), &kept, e));
 	free(s->values[i]);
 	s->values[i] = copy_or_null(kept != NULL ? kept : value == NULL ? s->first[i] : NULL);
 	*ret_reported = (known[i].flags & REPORTED) != 0;
@@ -451,8 +452,8 @@ int settings_change(struct settings *s, const char *name, const char *value, boo
 	const char *kept;
 	size_t i;
 
-	if (find_known(name, &i, e) != ERR_OK || check(s, i, value, normal, sizeof(normal), &kept, e) != ERR_OK)
-		return ERR_SQL;
+	TRY(find_known(name, &i, e));
+	TRY(check(s, i, value, normal, sizeof(normal), &kept, e));
 	if ((known[i].flags & IDENTITY) != 0 && value != NULL && strcmp(value, value_at(s, i)) != 0)
 		return sqlerr_set(e, "55P02", "parameter \"%s\" cannot be changed", known[i].name);
 	if (strcmp(known[i].name, SETTING_ISOLATION) == 0 && s->has_read_committed && (kept == NULL || !is_read_committed(kept)))

@@ -1,5 +1,6 @@
 /* COPY ... FROM STDIN. The client's lines are gathered to INSERTs of as many rows as one request carries. While one runs
  * nothing more is taken from the client, so memory stays bounded. */
+#include "core/base/try.h"
 #include "store/dq/names.h"
 #include "store/frontend/protocol/command.h"
 #include "store/frontend/protocol/connection.h"
@@ -464,12 +465,17 @@ static int find_types(struct session *s, struct sqlerr *e)
 	c->types = mem_alloc(c->column_count * sizeof(*c->types));
 	for (size_t i = 0; i < c->column_count; i++)
 		c->types[i] = sqltype_of(c->columns[i].oid);
-	if (zone_find(prepare_context(s).zone, &c->zone, e) != ERR_OK || read_definition(s, &c->definition, e) != ERR_OK)
-		return ERR_SQL;
-	if (copy_describe_table(s, "SELECT name, type, dflt_value FROM pragma_table_xinfo(?1)", type_cb, s, e) != ERR_OK)
-		return ERR_SQL;
+	TRY(zone_find(prepare_context(s).zone, &c->zone, e));
+	TRY(read_definition(s, &c->definition, e));
+	TRY(copy_describe_table(s, "SELECT name, type, dflt_value FROM pragma_table_xinfo(?1)", type_cb, s, e));
 	find_widths(s, c);
 	return ERR_OK;
+}
+
+static int check_and_find_types(struct session *s, struct sqlerr *e)
+{
+	TRY(exec_check(s, &s->command.inner, e));
+	return find_types(s, e);
 }
 
 static void checked_cb(struct session *s, const struct sqlerr *e)
@@ -477,7 +483,7 @@ static void checked_cb(struct session *s, const struct sqlerr *e)
 	struct copy *c = s->command.copy;
 	struct sqlerr own = SQLERR_INIT;
 
-	if (e == NULL && (exec_check(s, &s->command.inner, &own) != ERR_OK || find_types(s, &own) != ERR_OK))
+	if (e == NULL && check_and_find_types(s, &own) != ERR_OK)
 		e = &own;
 	if (e != NULL) {
 		fail(s, e);

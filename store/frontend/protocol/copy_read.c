@@ -1,4 +1,5 @@
 /* COPY ... FROM STDIN: the client's bytes become rows of values, as PostgreSQL would read them. */
+#include "core/base/try.h"
 #include "store/dq/names.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/protocol/copy_internal.h"
@@ -68,34 +69,31 @@ static int convert(struct copy *c, size_t column, struct dq_value *ret, struct s
 {
 	const struct copy_field *f = &c->fields[column];
 	struct cast cast = {.to = c->types[column]};
-	bool is_kept;
 
 	*ret = (struct dq_value){.type = DQ_TEXT, .u.s = {f->data, f->len}};
 	buf_clear(&c->cell);
 	if (!c->spec.format.is_binary)
 		cast.zone = c->zone;
-	else if (type_decode_param(c->columns[column].oid, FORMAT_BINARY, f->data, f->len, &c->cell, ret, e) != ERR_OK)
-		return ERR_SQL;
+	else
+		TRY(type_decode_param(c->columns[column].oid, FORMAT_BINARY, f->data, f->len, &c->cell, ret, e));
 	if (ret->type != DQ_TEXT && cast.to.oid != OID_NUMERIC)
 		return ERR_OK;
-	if (ret->type == DQ_TEXT && check_encoding(ret->u.s.data, ret->u.s.len, e) != ERR_OK)
-		return ERR_SQL;
-	if (ret->type == DQ_TEXT)
+	if (ret->type == DQ_TEXT) {
+		TRY(check_encoding(ret->u.s.data, ret->u.s.len, e));
 		value_set_text(&c->value, ret->u.s.data, ret->u.s.len);
-	else
+	} else {
 		c->value.v = *ret;
+	}
 	(void)value_text(&c->value);
-	is_kept = c->keeps_timestamps && sqltype_is_timestamp(cast.to.oid) && ret->type == DQ_TEXT && ret->u.s.len < 64 &&
-	          is_iso_timestamp(value_text(&c->value));
-	if (value_cast(&c->value, OID_UNKNOWN, &cast, e) != ERR_OK ||
-	    (value_store(&c->value, cast.to.oid, e) != ERR_OK && !is_exact_real(c)))
+	bool is_kept = c->keeps_timestamps && sqltype_is_timestamp(cast.to.oid) && ret->type == DQ_TEXT && ret->u.s.len < 64 &&
+	               is_iso_timestamp(value_text(&c->value));
+	TRY(value_cast(&c->value, OID_UNKNOWN, &cast, e));
+	if (value_store(&c->value, cast.to.oid, e) != ERR_OK && !is_exact_real(c))
 		return ERR_SQL;
-	if (enum_of(cast.to.oid) != 0 &&
-	    input_check_enum(&c->value, cast.to.oid, enum_find(c->enums, cast.to.oid), e) != ERR_OK)
-		return ERR_SQL;
-	if (names_have(c->converting.data, c->columns[column].name) &&
-	    fit_check_document(value_text(&c->value), c->columns[column].name, e) != ERR_OK)
-		return ERR_SQL;
+	if (enum_of(cast.to.oid) != 0)
+		TRY(input_check_enum(&c->value, cast.to.oid, enum_find(c->enums, cast.to.oid), e));
+	if (names_have(c->converting.data, c->columns[column].name))
+		TRY(fit_check_document(value_text(&c->value), c->columns[column].name, e));
 	if (is_kept)
 		return type_decode_param(cast.to.oid, FORMAT_TEXT, ret->u.s.data, ret->u.s.len, &c->cell, ret, e);
 	*ret = c->value.v;

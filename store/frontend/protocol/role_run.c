@@ -1,6 +1,7 @@
 #include "store/frontend/protocol/role_run.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "store/frontend/session/role.h"
 #include "store/frontend/session/session.h"
 
@@ -273,12 +274,18 @@ static int check(const struct session *s, const struct role_command *c, struct s
 	return ERR_OK;
 }
 
+static int parse_and_check(struct session *s, struct role_command *ret, struct sqlerr *e)
+{
+	TRY(role_parse(s->op.in.st->sql, ret, e));
+	return check(s, ret, e);
+}
+
 void role_run(struct session *s)
 {
 	struct role_command c;
 	struct sqlerr e = SQLERR_INIT;
 
-	if (role_parse(s->op.in.st->sql, &c, &e) != ERR_OK || check(s, &c, &e) != ERR_OK)
+	if (parse_and_check(s, &c, &e) != ERR_OK)
 		exec_finish(s, &e);
 	else if (s->f->roles == NULL)
 		fail(s, "57P01", "the store on this node is shutting down", "");

@@ -1,5 +1,6 @@
 #include "store/frontend/protocol/startup.h"
 
+#include "core/base/try.h"
 #include "core/config/client_tls.h"
 #include "store/frontend/protocol/connection.h"
 #include "store/frontend/protocol/limit.h"
@@ -122,7 +123,7 @@ static bool take_parameter(struct session *s, const char *name, const char *valu
 	return rc == ERR_OK;
 }
 
-static void set_identity(struct session *s)
+static int set_identity(struct session *s)
 {
 	struct sqlerr e = SQLERR_INIT;
 	bool is_reported;
@@ -130,9 +131,8 @@ static void set_identity(struct session *s)
 	/* The control process: the same user, over the unix socket (store/admin/admin.h). */
 	s->is_control =
 	        s->is_unix && s->is_own_user && strcmp(settings_get(&s->settings, "application_name"), CONTROL_NAME) == 0;
-	if (settings_set(&s->settings, "session_authorization", s->user, &is_reported, &e) != ERR_OK ||
-	    settings_set(&s->settings, "is_superuser", s->is_admin ? "on" : "off", &is_reported, &e) != ERR_OK)
-		refuse(s, "28000", "invalid user name");
+	TRY(settings_set(&s->settings, "session_authorization", s->user, &is_reported, &e));
+	return settings_set(&s->settings, "is_superuser", s->is_admin ? "on" : "off", &is_reported, &e);
 }
 
 static void begin(struct session *s, struct msg_in *m)
@@ -165,7 +165,8 @@ static void begin(struct session *s, struct msg_in *m)
 		session_end(s, &e);
 		return;
 	}
-	set_identity(s);
+	if (set_identity(s) != ERR_OK)
+		refuse(s, "28000", "invalid user name");
 	if (s->phase >= SESSION_ENDING)
 		return;
 	if (s->admission == ADMISSION_EXCESS && !s->is_control) {

@@ -1,5 +1,6 @@
 #include "store/frontend/session/dialect_setting.h"
 
+#include "core/base/try.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/words.h"
@@ -213,15 +214,23 @@ static int check_privilege(struct dialect_query *q, struct sqlerr *e)
 	return sqlerr_set(e, "42501", "permission denied: %s requires privilege admin on database config", s->op.in.st->tag);
 }
 
+static int read_and_check(const char *sql, struct dialect_query *q, struct sqlerr *e)
+{
+	struct words w = words_start(sql, 1);
+
+	TRY(read_target(&w, q, e));
+	TRY(read_change(&w, q, e));
+	return check_privilege(q, e);
+}
+
 void dialect_alter(struct session *s)
 {
 	struct work_for who = {.ws = &s->f->works, .db = &s->f->works.databases[SYSTEM_DATABASE]};
 	struct dialect_query *q = mem_alloc(sizeof(*q));
-	struct words w = words_start(s->op.in.st->sql, 1);
 	struct sqlerr e = SQLERR_INIT;
 
 	q->s = s;
-	if (read_target(&w, q, &e) != ERR_OK || read_change(&w, q, &e) != ERR_OK || check_privilege(q, &e) != ERR_OK) {
+	if (read_and_check(s->op.in.st->sql, q, &e) != ERR_OK) {
 		free(q);
 		exec_finish(s, &e);
 		return;

@@ -1,6 +1,7 @@
 #include "store/frontend/session/exec.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "store/db/yield.h"
 #include "store/dq/kept_rows.h"
 #include "store/frontend/pg/messages.h"
@@ -788,6 +789,14 @@ static void bound_cb(struct session *s, const struct sqlerr *failure)
 		run_sql(s, NULL);
 }
 
+static int check_sql(struct session *s, const struct statement *st, struct sqlerr *e)
+{
+	TRY(exec_check(s, st, e));
+	if (misreads_date(s))
+		return datetime_refuse_year_last(e);
+	return ERR_OK;
+}
+
 static void start_sql(struct session *s)
 {
 	const struct statement *st = s->op.in.st;
@@ -798,7 +807,7 @@ static void start_sql(struct session *s)
 	/* A write could queue behind one migration after another. In a transaction it keeps the slot while it is translated. */
 	if (s->tx == TX_NONE && (statement_needs_slot(st) || (needs_writer(st) && (s->schema.tries > 1 || needs_fixed_schema(s)))))
 		s->tx = TX_IMPLICIT;
-	if (exec_check(s, st, &e) != ERR_OK || (misreads_date(s) && datetime_refuse_year_last(&e) != ERR_OK))
+	if (check_sql(s, st, &e) != ERR_OK)
 		exec_finish(s, &e);
 	else if (st->typing == NULL && st->canonical_oids == NULL) /* nothing is converted */
 		convert_start(s, 0, bind_input, bound_cb);

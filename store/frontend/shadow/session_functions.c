@@ -1,5 +1,7 @@
 #include "store/frontend/shadow/session_functions.h"
 
+#include "core/base/try.h"
+
 #include <inttypes.h>
 #include <stdcountof.h>
 #include <stdio.h>
@@ -73,6 +75,12 @@ static int read_key(int n, sqlite3_value **args, char *key, struct sqlerr *e)
 	return ERR_OK;
 }
 
+static int run_lock(struct shadow_session *s, int n, sqlite3_value **args, struct shadow_lock *call, bool *ret)
+{
+	TRY(read_key(n, args, call->key, &s->error));
+	return s->lock(s->arg, call, ret, &s->error);
+}
+
 static void lock_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	const struct lock_function *f = sqlite3_user_data(ctx);
@@ -83,7 +91,7 @@ static void lock_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	if (s == NULL ||
 	    (n > 0 && (sqlite3_value_type(args[0]) == SQLITE_NULL || sqlite3_value_type(args[n - 1]) == SQLITE_NULL)))
 		return;
-	if (read_key(n, args, call.key, &s->error) != ERR_OK || s->lock(s->arg, &call, &result, &s->error) != ERR_OK)
+	if (run_lock(s, n, args, &call, &result) != ERR_OK)
 		sqlite3_result_error(ctx, s->error.text, -1);
 	else if (call.is_try || call.action == SHADOW_UNLOCK)
 		sqlite3_result_int(ctx, result);

@@ -1,6 +1,7 @@
 #include "store/frontend/statement/statement.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "store/frontend/ddl/ddl_plan.h"
 #include "store/frontend/pg/overrun.h"
 #include "store/frontend/pg/types.h"
@@ -343,6 +344,12 @@ static int read_rewritten(struct shadow *sh, const struct statement_context *cx,
 	return rc;
 }
 
+static int prepare_verbatim(struct shadow *sh, struct statement *st, size_t size, struct sqlerr *e)
+{
+	TRY(quoted_names_check_reserved(st->sql, size, e));
+	return prepare_whole(sh, st, size, e);
+}
+
 /* As it is written: no notation is translated and no value is converted. */
 static int read_verbatim(struct shadow *sh, const char *sql, size_t len, const struct token *first, struct statement *st,
                          struct sqlerr *e)
@@ -352,7 +359,7 @@ static int read_verbatim(struct shadow *sh, const char *sql, size_t len, const s
 
 	st->sql = copy_text(first->at, size);
 	token_unnumber_params(st->sql, size);
-	if (quoted_names_check_reserved(st->sql, size, e) != ERR_OK || prepare_whole(sh, st, size, e) != ERR_OK) {
+	if (prepare_verbatim(sh, st, size, e) != ERR_OK) {
 		e->position += e->position > 0 ? token_position(sql, (size_t)(first->at - sql)) - 1 : 0;
 		statement_done(st);
 		return ERR_SQL;
@@ -447,6 +454,15 @@ static bool may_break_types(const struct statement *st)
 	return !st->info.is_local && strcmp(st->tag, "CREATE TABLE") != 0 && strcmp(st->tag, "COMMENT") != 0;
 }
 
+static int check_prepared(struct shadow *sh, const struct statement_context *cx, struct statement *st, struct sqlerr *e)
+{
+	if (cx->protects_tables && !cx->is_postgresql && may_break_types(st))
+		TRY(ownership_check(sh, st->sql, &st->info, e));
+
+	/* A step that tolerates errors may have mistaken an interruption for one. */
+	return overrun_check(e);
+}
+
 int statement_read_in(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len, struct statement *ret,
                       struct sqlerr *e)
 {
@@ -455,18 +471,11 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 	const char *stop = token_statement_end(first.at, end);
 	struct statement st = {.kind = kind_of(&first, end, &tag)};
 
-	if (admission_check_text(sh, cx, sql, stop, e) != ERR_OK)
-		return ERR_SQL;
+	TRY(admission_check_text(sh, cx, sql, stop, e));
 	if (st.kind == STATEMENT_SQL) {
-		if (admission_check_verb(sql, &first, e) != ERR_OK || read_any_sql(sh, cx, sql, len, &first, &st, e) != ERR_OK)
-			return ERR_SQL;
-		if (cx->protects_tables && !cx->is_postgresql && may_break_types(&st) &&
-		    ownership_check(sh, st.sql, &st.info, e) != ERR_OK) {
-			statement_done(&st);
-			return ERR_SQL;
-		}
-		/* A step that tolerates errors may have mistaken an interruption for one. */
-		if (overrun_check(e) != ERR_OK) {
+		TRY(admission_check_verb(sql, &first, e));
+		TRY(read_any_sql(sh, cx, sql, len, &first, &st, e));
+		if (check_prepared(sh, cx, &st, e) != ERR_OK) {
 			statement_done(&st);
 			return ERR_SQL;
 		}

@@ -1,5 +1,6 @@
 #include "store/frontend/text/copy_spec.h"
 
+#include "core/base/try.h"
 #include "core/sql/token.h"
 #include "store/frontend/text/words.h"
 
@@ -381,15 +382,18 @@ int copy_spec_read(const char *sql, struct copy_spec *ret, struct sqlerr *e)
 
 	memset(ret, 0, sizeof(*ret));
 	ret->format.is_binary = words_eat(&w, "BINARY");
-	if (read_source(&w, ret, e) != ERR_OK || read_direction(&w, ret, e) != ERR_OK)
-		return ERR_SQL;
+	TRY(read_source(&w, ret, e));
+	TRY(read_direction(&w, ret, e));
 	if (!words_eat(&w, "WITH"))
 		(void)words_eat(&w, "USING");
-	if (token_is_symbol(&w.t, '(') ? read_new_options(&w, ret, e) != ERR_OK : read_old_options(&w, ret, e) != ERR_OK)
-		return ERR_SQL;
+	if (token_is_symbol(&w.t, '('))
+		TRY(read_new_options(&w, ret, e));
+	else
+		TRY(read_old_options(&w, ret, e));
 	if (token_is_word(&w.t, "WHERE"))
 		return sqlerr_set(e, "0A000", "COPY FROM ... WHERE is not supported");
 	if (w.t.kind != TOKEN_END)
 		return syntax_error(&w, e);
-	return check_options(ret, e) == ERR_OK ? complete(ret, e) : ERR_SQL;
+	TRY(check_options(ret, e));
+	return complete(ret, e);
 }

@@ -1,5 +1,6 @@
 #include "store/frontend/value/value.h"
 
+#include "core/base/try.h"
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/value/array_text.h"
 #include "store/frontend/value/datetime.h"
@@ -228,18 +229,23 @@ static size_t unpadded_len(const struct dq_value *v)
 	return len;
 }
 
-/* A text that equal documents share. */
-static void put_json_key(struct json_span given, struct buf *out)
+static int put_canonical_json(const char *text, struct buf *out)
 {
 	struct json_span document;
 	struct sqlerr ignored;
-	struct buf text = {};
+
+	TRY(json_text_check(text, &document, &ignored));
+	return json_text_canonical(document, true, out, &ignored);
+}
+
+/* A text that equal documents share. */
+static void put_json_key(struct json_span given, struct buf *out)
+{
+	AUTO(buf_done) struct buf text = {};
 
 	buf_add(&text, given.at, given.len); /* a collation's texts are not terminated */
-	if (json_text_check(text.data, &document, &ignored) != ERR_OK ||
-	    json_text_canonical(document, true, out, &ignored) != ERR_OK)
+	if (put_canonical_json(text.data, out) != ERR_OK)
 		buf_puts(out, text.data);
-	buf_done(&text);
 }
 
 static int compare_documents(const struct dq_value *a, const struct dq_value *b)
