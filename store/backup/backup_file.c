@@ -1,5 +1,6 @@
 #include "store/backup/backup_file.h"
 
+#include "core/base/object.h"
 #include "core/base/str.h"
 #include "core/base/try.h"
 #include "core/crypto/digest.h"
@@ -209,48 +210,48 @@ int backup_file_write(const char *path, struct backup_info *info, struct page_so
 
 /* --- reading --- */
 
-static bool copy_text(const json_t *o, const char *key, char *dst, size_t cap)
-{
-	const char *s = json_string_value(json_object_get(o, key));
-
-	return s != NULL && str_copy(dst, cap, s);
-}
-
-static bool copy_number(const json_t *o, const char *key, uint64_t *ret)
+static int copy_number(const json_t *o, const char *key, uint64_t *ret)
 {
 	const json_t *n = json_object_get(o, key);
 
 	if (!json_is_integer(n) || json_integer_value(n) < 0)
-		return false;
+		return ERR_INVAL;
 	*ret = (uint64_t)json_integer_value(n);
-	return true;
+	return ERR_OK;
 }
 
-static bool parse_info(const json_t *o, struct backup_info *ret)
+static int parse_info(const json_t *o, struct backup_info *ret)
 {
 	static const char *const names[BACKUP_PARTS] = {"config", "mha"};
 	const json_t *list = json_object_get(o, "databases");
 	uint64_t schema, at;
-	bool ok = copy_text(o, "cluster", ret->cluster, sizeof ret->cluster) &&
-	          copy_text(o, "uuid", ret->uuid, sizeof ret->uuid) && copy_text(o, "node", ret->node, sizeof ret->node) &&
-	          copy_text(o, "program", ret->program, sizeof ret->program) && copy_number(o, "revision", &ret->revision) &&
-	          copy_number(o, "schema_version", &schema) && copy_number(o, "at_ms", &at) &&
-	          json_array_size(list) == BACKUP_PARTS &&
-	          (json_object_get(o, "keys") == NULL || copy_text(o, "keys", ret->keys, sizeof ret->keys));
 
-	for (unsigned i = 0; ok && i < BACKUP_PARTS; i++) {
+	if (object_number(o, "format") != 1 || json_array_size(list) != BACKUP_PARTS)
+		return ERR_INVAL;
+	TRY(object_copy(o, "cluster", ret->cluster, sizeof ret->cluster, NULL));
+	TRY(object_copy(o, "uuid", ret->uuid, sizeof ret->uuid, NULL));
+	TRY(object_copy(o, "node", ret->node, sizeof ret->node, NULL));
+	TRY(object_copy(o, "program", ret->program, sizeof ret->program, NULL));
+	TRY(copy_number(o, "revision", &ret->revision));
+	TRY(copy_number(o, "schema_version", &schema));
+	TRY(copy_number(o, "at_ms", &at));
+	if (json_object_get(o, "keys") != NULL)
+		TRY(object_copy(o, "keys", ret->keys, sizeof ret->keys, NULL));
+
+	for (unsigned i = 0; i < BACKUP_PARTS; i++) {
 		const json_t *p = json_array_get(list, i);
 		struct backup_part *part = &ret->parts[i];
 
-		ok = copy_text(p, "name", part->name, sizeof part->name) && strcmp(part->name, names[i]) == 0 &&
-		     copy_number(p, "bytes", &part->bytes) && copy_number(p, "stored_bytes", &part->stored_bytes) &&
-		     copy_text(p, "sha256", part->sha256, sizeof part->sha256);
+		TRY(object_copy(p, "name", part->name, sizeof part->name, NULL));
+		if (strcmp(part->name, names[i]) != 0)
+			return ERR_INVAL;
+		TRY(copy_number(p, "bytes", &part->bytes));
+		TRY(copy_number(p, "stored_bytes", &part->stored_bytes));
+		TRY(object_copy(p, "sha256", part->sha256, sizeof part->sha256, NULL));
 	}
-	if (ok) {
-		ret->schema_version = (int64_t)schema;
-		ret->at_ms = (int64_t)at;
-	}
-	return ok;
+	ret->schema_version = (int64_t)schema;
+	ret->at_ms = (int64_t)at;
+	return ERR_OK;
 }
 
 static int check_head(const unsigned char *head, struct backup_info *ret, struct err *e)
@@ -265,7 +266,7 @@ static int check_head(const unsigned char *head, struct backup_info *ret, struct
 	if (memcmp(head, MAGIC, MAGIC_SIZE) != 0)
 		return err_set(e, ERR_INVAL, "the backup was written by a newer version of mha4rdb");
 	json_auto_t *o = json_loads((const char *)head + MAGIC_SIZE, 0, NULL);
-	if (json_integer_value(json_object_get(o, "format")) != 1 || !parse_info(o, ret))
+	if (parse_info(o, ret) != ERR_OK)
 		return err_set(e, ERR_INVAL,
 		               "the backup header lacks required fields: it may have been written by a newer version");
 	return ERR_OK;
