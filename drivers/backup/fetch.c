@@ -74,10 +74,12 @@ static int finish_dump(struct dump *d, int64_t bytes, struct err *e)
 {
 	const char *id = d->id;
 	char rest[4096];
-	int rc = ERR_OK;
+	int rc;
 
-	while (rc == ERR_OK)
+	assert(id != NULL);
+	do
 		rc = tar_stream_next(&d->files, e);
+	while (rc == ERR_OK);
 	while (read(d->files.fd, rest, sizeof rest) > 0)
 		;
 	stop_dump(d);

@@ -199,6 +199,7 @@ static int begin(struct driver_ctx *ctx, struct trial *t, uint64_t copy, struct 
 {
 	AUTO(operation_unlock_local) int lock = -1;
 
+	assert(!is_open(t));
 	TRY(staged_require(ctx, STAGED_AS_COPY, copy, e));
 	TRY(operation_lock(ctx, OPERATION_RESTORE, true, &lock, e));
 	*t = (struct trial){.copy = copy};
@@ -280,6 +281,7 @@ int install_copy(struct driver_ctx *ctx, const struct dbd_msg *order, struct err
 /* An empty data directory was replaced meanwhile. What was set aside is then all that remains of the old data. */
 static int roll_back(struct driver_ctx *ctx, struct trial *t, const struct dbd_msg *order, struct err *e)
 {
+	assert(t->phase == PHASE_MIXED || t->phase == PHASE_NEW);
 	if (t->phase == PHASE_NEW)
 		TRY(enter(ctx, t, PHASE_MIXED, e));
 

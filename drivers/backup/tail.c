@@ -11,6 +11,7 @@
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,6 +109,7 @@ static int keep(struct driver_ctx *ctx, struct tail *cursor, struct backup_files
 	char dir[PATH_MAX];
 	uint64_t history;
 
+	assert(after != NULL);
 	TRY(steps->last_logs(ctx, after, files, e));
 	TRY(history_id_read(ctx->inst->data_dir, &history, e));
 	if (history != (uint64_t)cursor->history || files->names.len == 0 || !steps->contains(files->to.data, after))

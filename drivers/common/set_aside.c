@@ -8,6 +8,7 @@
 #include "drivers/host/space.h"
 #include "drivers/host/tree.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -212,6 +213,8 @@ static int write_info(const struct driver_ctx *ctx, const struct set_aside *s, c
 
 int set_aside_commit(const struct driver_ctx *ctx, struct set_aside *s, const char *what, struct err *e)
 {
+	assert(s->dir[0] != '\0');
+
 	const struct tree entry = {s->dir, NULL};
 	char path[PATH_MAX];
 	size_t len = (size_t)snprintf(path, sizeof path, "%.*s/%s", (int)(strrchr(s->dir, '/') - s->dir), s->dir, s->name);

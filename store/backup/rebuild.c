@@ -11,6 +11,7 @@
 #include "store/node/node_integrity.h"
 #include "store/shim/connection.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,12 +172,14 @@ static int replace_data(const struct rebuild *r, const struct node_disk *d, stru
 {
 	char aside[PATH_MAX];
 
+	assert(r->is_corrupt);
 	if (node_disk_has_peers(d))
 		return err_set(e, ERR_REFUSED,
 		               "a database is corrupt, and one node of a cluster cannot be repaired alone: see "
 		               "corrupt-store.md for `mhad recover --repair`; nothing was changed");
 	if (unlink(d->marks_path) != 0 && errno != ENOENT) /* it describes the old log */
 		return err_sys(e, errno, "cannot remove %s", d->marks_path);
+	assert(r->is_applied); /* so write_store has filled the copy */
 	snprintf(aside, sizeof aside, "%s/raft", r->kept);
 	return node_damage_exchange(d, r->node.dir, aside, e);
 }
