@@ -13,7 +13,7 @@
 /* A change is measured in bytes of definitions, and each object counts as some more. */
 #define OBJECT_BYTES 512
 #define SMALL_BYTES  (64 * 1024) /* a larger change is not tried on the event loop */
-#define DROPS_MAX    64          /* more than are kept; each DROP reads all of sqlite_master, so starting afresh is faster */
+#define DROPS_MAX    64          /* more than are kept; each DROP reads all of sqlite_master, so starting from scratch is faster */
 
 /* Most schema changes bring all rows again, so a row has no allocation of its own. */
 struct shadow_load {
@@ -140,14 +140,14 @@ struct change {
 	struct row_list added;   /* owned, until the shadow takes them */
 	json_t *dropped;         /* the keys of the removed tables and views, whose indexes and triggers go with them */
 	size_t bytes;
-	bool is_afresh; /* nothing is kept, not even the connection */
+	bool is_from_scratch; /* nothing is kept, not even the connection */
 };
 
-static void change_begin(struct change *c, const struct shadow_load *l, const struct shadow *sh, bool is_afresh)
+static void change_begin(struct change *c, const struct shadow_load *l, const struct shadow *sh, bool is_from_scratch)
 {
 	size_t size = sizeof(struct schema_row *);
 
-	*c = (struct change){.dropped = json_object(), .is_afresh = is_afresh};
+	*c = (struct change){.dropped = json_object(), .is_from_scratch = is_from_scratch};
 	c->next.items = (struct schema_row **)mem_resize(nullptr, (sh->rows->count + l->count + 1) * size);
 	c->removed.items = (struct schema_row **)mem_resize(nullptr, (sh->rows->count + 1) * size);
 	c->added.items = (struct schema_row **)mem_resize(nullptr, (l->count + 1) * size);
@@ -190,7 +190,7 @@ static void compare(struct change *c, const struct shadow_load *l, const struct 
 		const char *name = l->text.data + e->name_at, *sql = l->text.data + e->sql_at;
 		struct schema_row *row;
 
-		while (at < rows->count && (c->is_afresh || rows->items[at]->rowid < e->rowid))
+		while (at < rows->count && (c->is_from_scratch || rows->items[at]->rowid < e->rowid))
 			remove_row(c, rows->items[at++]);
 		row = at < rows->count ? rows->items[at] : nullptr;
 		if (row != nullptr && row->rowid == e->rowid && strcmp(row->name, name) == 0 && strcmp(row->sql, sql) == 0 &&
@@ -324,7 +324,7 @@ static bool apply_in_place(const struct change *c, struct shadow *sh)
 	return ok;
 }
 
-static bool apply_afresh(const struct change *c, struct shadow *sh)
+static bool apply_from_scratch(const struct change *c, struct shadow *sh)
 {
 	struct shadow fresh = {.database = sh->database, .rows = sh->rows, .roles = sh->roles};
 	bool ok;
@@ -382,14 +382,14 @@ static void take_rows(struct change *c, struct shadow *sh)
 	c->next.items = old;
 }
 
-static bool load(const struct shadow_load *l, struct shadow *sh, bool is_afresh)
+static bool load(const struct shadow_load *l, struct shadow *sh, bool is_from_scratch)
 {
 	struct change c;
 	bool ok;
 
-	change_begin(&c, l, sh, is_afresh);
+	change_begin(&c, l, sh, is_from_scratch);
 	compare(&c, l, sh->rows);
-	ok = !budget_is_spent() && (is_afresh ? apply_afresh(&c, sh) : apply_in_place(&c, sh));
+	ok = !budget_is_spent() && (is_from_scratch ? apply_from_scratch(&c, sh) : apply_in_place(&c, sh));
 	if (ok) {
 		if (c.removed.count > 0 || c.added.count > 0)
 			relation_forget_tables(sh);
