@@ -196,6 +196,7 @@ int link_start(uv_loop_t *loop, const struct config *c, const struct link_handle
 	l->ticked_ms = clock_now_ms();
 	uv_timer_init(loop, &l->tick);
 	l->tick.data = l;
+	backlog_init(l);
 	link_peers_changed(l);
 	rc = create_context(l, e);
 	if (rc == ERR_OK)
@@ -217,6 +218,7 @@ void link_stop(struct link_hub *l)
 		return;
 	l->is_stopping = true;
 	link_unlisten(l);
+	backlog_close(l);
 	link_peers_stop(l);
 	link_http_stop(l);
 	uv_timer_start(&l->tick, on_tick, STOP_TICK_MS, STOP_TICK_MS);

@@ -96,6 +96,17 @@ static bool make_room(struct link_hub *l)
 
 void guest_accept(struct link_hub *l, int fd, bool is_local)
 {
+	char from[64];
+
+	describe_end(fd, is_local, from, sizeof from);
+	if (is_local || l->is_tls_off || (is_peer_address(l, from) && count_guests_from(l, from) < PEER_GUESTS))
+		guest_admit(l, fd, is_local);
+	else
+		backlog_add(l, fd, from);
+}
+
+void guest_admit(struct link_hub *l, int fd, bool is_local)
+{
 	lws_sock_file_fd_type descriptor = {.sockfd = fd};
 	struct conn *c;
 	struct lws *wsi;

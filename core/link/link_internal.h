@@ -25,6 +25,7 @@
 #define LINK_USER_TIMEOUT_MS   1000
 #define LINK_QUEUE_MAX         (2 * 1024 * 1024)
 #define LINK_GUESTS_MAX        64 /* connections that have not been admitted to another pool */
+#define LINK_BACKLOG_MAX       512 /* accepted, and waiting to become guests */
 #define LINK_ROOTS_MAX         128
 #define LINK_CONNS_MAX         (LINK_GUESTS_MAX + LINK_ROOTS_MAX + LINK_CLIENTS_MAX + 4 * CONFIG_NODES_MAX)
 #define LINK_LOCAL_NAME        "the unix socket"
@@ -121,6 +122,12 @@ struct refusals {
 	int64_t others_said_ms;
 };
 
+struct backlog {
+	uv_idle_t turn;
+	struct arrival *arrivals;
+	unsigned count;
+};
+
 struct link_hub {
 	uv_loop_t *loop;
 	const struct config *config;
@@ -138,6 +145,7 @@ struct link_hub {
 	struct listener listeners[3];
 	struct listener vip_listeners[CATALOG_VIPS_MAX];
 	struct refusals refusals;
+	struct backlog backlog;
 	uv_timer_t tick;
 	int64_t ticked_ms;
 	struct peer peers[CONFIG_NODES_MAX];
@@ -204,9 +212,15 @@ void link_set_socket_options(int fd);
 /* Tells the kernel that the cached MAC address of this host is still valid. Nothing is sent. */
 void link_keep_neighbor(const char *address, uint16_t port);
 
+/* link_backlog.c */
+void backlog_init(struct link_hub *l);
+void backlog_add(struct link_hub *l, int fd, const char *from); /* fd is taken */
+void backlog_close(struct link_hub *l);
+
 /* link_guest.c */
-/* fd is taken: handed to libwebsockets, or closed. */
+/* fd is taken: handed to libwebsockets, or closed. A client's connection passes through the backlog first. */
 void guest_accept(struct link_hub *l, int fd, bool is_local);
+void guest_admit(struct link_hub *l, int fd, bool is_local);
 /* Look at who is at the other end, once; afterwards who, name and why of c are set. */
 void guest_identify(struct conn *c);
 /* Does a page of another site send this request? */

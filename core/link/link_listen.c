@@ -14,8 +14,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define BACKLOG        128
-#define ACCEPTS_A_TURN 16
+#define BACKLOG        1024
+#define ACCEPTS_A_TURN 64
 
 void link_set_socket_options(int fd)
 {

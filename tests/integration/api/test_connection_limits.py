@@ -3,9 +3,13 @@
 import contextlib
 import http.client
 import json
+import os
 import resource
+import signal
 import socket
 import ssl
+import struct
+import subprocess
 
 import pytest
 
@@ -13,7 +17,8 @@ from apihosts import ask, status, store, voters
 from lab import wait_for
 
 PROFILE = "relaxed"
-CLIENTS, FOLLOWERS, ROOTS = 512, 256, 128
+CLIENTS, FOLLOWERS, ROOTS, HANDSHAKES = 512, 256, 128, 512
+SO_TIMESTAMPNS = 35
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 
@@ -114,6 +119,46 @@ def test_followers_beyond_the_limit_lock_out_nobody_else(hosts, token, send, ind
             assert host.shell("token", "add", f"event-{index}-{turn}-{i}").returncode == 0
         for follower in root, *followers:
             assert answer(follower)[1]["events"][0]["id"] == last + 11
+
+
+def client_hello():
+    sent = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        TLS.wrap_bio(ssl.MemoryBIO(), sent).do_handshake()
+    return sent.read()
+
+
+def answered_at(sock):
+    """When the kernel received the server's first bytes. None: the server has closed the connection instead."""
+    with contextlib.suppress(ConnectionResetError):
+        data, control, _, _ = sock.recvmsg(1, 64)
+        if data:
+            return struct.unpack("qq", control[0][2])
+    return None
+
+
+@pytest.mark.usefixtures("token")
+def test_handshakes_of_one_client_delay_nobody_else(hosts):
+    peer, host = leader_and_other(hosts)
+    control = int(subprocess.check_output(["pgrep", "-x", "-P", str(host.process.pid), "mhad"]))
+    hello = client_hello()
+    with contextlib.ExitStack() as stack:
+        def knock(source):
+            sock = stack.enter_context(socket.create_connection((host.address, 7400), 60, (source, 0)))
+            sock.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
+            sock.sendall(hello)
+            return sock
+        os.kill(control, signal.SIGSTOP)
+        try:
+            crowd = [knock("127.0.0.1") for _ in range(900)]
+            others = [knock(peer.address), knock("127.0.0.2")]
+        finally:
+            os.kill(control, signal.SIGCONT)
+        times = [answered_at(sock) for sock in others]  # first: closing a connection moves its time stamp
+        served = [at for at in map(answered_at, crowd) if at]
+        assert HANDSHAKES - 10 <= len(served) <= HANDSHAKES + 30
+        for at in times:
+            assert sum(earlier < at for earlier in served) < 30
 
 
 def test_events_are_filtered_by_group(hosts):
