@@ -109,10 +109,10 @@ static bool is_serving(const struct agent *a, const struct instance *in)
 /* The position of a copy on trial says nothing about the group's data. */
 static void hide_trial(struct instance_report *r)
 {
-	r->fault = FAULT_NO_POSITION;
+	r->fault = DBD_FAULT_NO_POSITION;
 	str_copy(r->fault_text, sizeof r->fault_text, "its data is set aside until the new data is accepted");
 	r->position = r->timeline = 0;
-	r->durable = (struct log_position){0, 0};
+	r->durable_position = r->durable_timeline = 0;
 	r->system_id[0] = '\0';
 }
 
@@ -124,8 +124,6 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->server = d->server;
 	str_copy(r->group, sizeof r->group, in->setup.group);
 	r->port = in->setup.port;
-	r->process = (enum inst_process)d->process;
-	r->role = (enum inst_role)d->role;
 	r->is_detached = d->is_detached != 0 && in->is_ordered && in->detached_step == in->order.step;
 	r->detach_epoch = in->is_ordered ? in->order.epoch : 0;
 	r->is_leased = is_serving(a, in) || (in->vip_until_ms > a->now_ms && in->vip_epoch != 0);
@@ -133,16 +131,13 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->lease_epoch = in->lease.value != 0 ? in->lease.value : in->vip_epoch;
 	r->is_checkpointed = in->is_ordered && in->checkpointed_step == in->order.step;
 	r->upstream = d->upstream[0] != '\0' ? agent_find_node(a, d->upstream) : NODE_NONE;
-	r->disk = (enum inst_disk)d->disk;
 	r->disk_age_ms = d->disk_age_ms > 0 ? aged(a, in, d->disk_age_ms) : 0;
 	r->was_disk_stalled = in->stalled_until_ms != 0 && a->now_ms < in->stalled_until_ms;
 	r->was_paused = a->now_ms < a->disturbance.settled_ms || a->now_ms < in->pause.settled_ms;
-	r->is_suspended = d->is_suspended != 0;
 	if (r->is_suspended && lease_is_valid(&in->lease, a->now_ms))
 		r->tenure = in->lease.tenure;
 	r->probe_age_ms = aged(a, in, d->probe_age_ms);
 	r->received_age_ms = aged(a, in, d->received_age_ms);
-	r->durable = (struct log_position){d->durable_timeline, d->durable_position};
 	r->is_rejoining = in->is_rejoining || d->verb == DBD_REWIND || d->verb == DBD_REBUILD;
 	r->epoch = in->epoch;
 	r->step = in->is_ordered ? in->order.step : 0;
@@ -156,10 +151,6 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	str_copy(r->verb, sizeof r->verb, verb_name(in->verb));
 	if (in->error[0] != '\0' && in->is_ordered && in->error_step == in->order.step)
 		str_copy(r->error, sizeof r->error, in->error);
-	r->fault = (enum inst_fault)d->fault;
-	r->replication = (enum inst_replication)d->replication;
-	if (d->replication == DBD_REPLICATION_LOGIN_REFUSED) /* 0.5.0 rejects a value that it does not know */
-		r->replication = REPLICATION_RECEIVER_FAILED;
 	if (d->on_trial != 0 && d->on_trial != in->order.history)
 		hide_trial(r);
 	reads_fill_report(a, in, r);

@@ -54,7 +54,8 @@ bool facts_is_up(const struct group *g)
 {
 	const struct instance_report *r = &g->inst[g->rec.primary].r;
 
-	if (r->process != PROC_RUNNING || r->role != ROLE_PRIMARY || r->promoted_epoch != g->rec.epoch || r->is_suspended)
+	if (r->process != DBD_PROC_RUNNING || r->role != DBD_ROLE_PRIMARY || r->promoted_epoch != g->rec.epoch ||
+	    r->is_suspended)
 		return false;
 	/* A restart keeps the epoch, and a new controller may hold a report from before the server stopped. */
 	return g->rec.state != STATE_RESTARTING || took_step(g, g->rec.primary);
@@ -67,7 +68,7 @@ static bool is_replaying(const struct ctl *c, const struct group *g)
 	const struct view_instance *v = &g->inst[g->rec.primary];
 
 	if (g->rec.state == STATE_RESTARTING)
-		return v->r.process == PROC_STARTING;
+		return v->r.process == DBD_PROC_STARTING;
 	if (g->rec.state != STATE_PROMOTING || v->r.backlog == 0)
 		return false;
 	return v->r.is_progressing || c->now_ms - v->replayed_ms <= REPLAY_FRESH_MS;
@@ -78,7 +79,7 @@ static bool is_replica_starting(const struct ctl *c, const struct group *g)
 {
 	for (int node = 0; node < c->node_count; node++)
 		if (node != g->rec.primary && view_is_fresh(c, g, node) && g->inst[node].is_known &&
-		    g->inst[node].r.process == PROC_STARTING && g->inst[node].r.error[0] == '\0')
+		    g->inst[node].r.process == DBD_PROC_STARTING && g->inst[node].r.error[0] == '\0')
 			return true;
 	return false;
 }
@@ -102,24 +103,24 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 		return f;
 	is_up = facts_is_up(g);
 	f |= when(is_up, F_UP);
-	f |= when(r->process == PROC_ABSENT && g->rec.epoch < g->rec.restored_epoch, F_DATA_MISSING);
+	f |= when(r->process == DBD_PROC_ABSENT && g->rec.epoch < g->rec.restored_epoch, F_DATA_MISSING);
 	f |= when(r->is_leased && r->lease_epoch == g->rec.epoch, F_LEASED);
-	f |= when(r->process == PROC_STOPPED || r->process == PROC_ABSENT, F_DOWN);
+	f |= when(r->process == DBD_PROC_STOPPED || r->process == DBD_PROC_ABSENT, F_DOWN);
 	f |= when(r->is_suspended, F_SUSPENDED);
 	f |= when(r->tenure != 0 && r->tenure != g->rec.resumed && r->promoted_epoch == g->rec.epoch, F_RESUMABLE);
 	f |= when(r->is_lease_expired, F_EXPIRED);
 	f |= when(r->is_restarting, F_RESTART_ASKED);
 	f |= when(fence_is_released(c, g), F_FENCED);
-	f |= when(r->fault == FAULT_RESET, F_RESET);
+	f |= when(r->fault == DBD_FAULT_RESET, F_RESET);
 	f |= when(v->is_rolled_back, F_ROLLED_BACK);
 	f |= when(v->is_rolled_back && force_keeps_primary(c, g), F_PRIMARY_BEST);
 	f |= when(reboot_awaited(c, g) != 0, F_COMPARING);
 	/* Disks may fill together. Each replica measures its own once more before the primary moves there. */
-	f |= when(r->disk == DISK_FULL && (g->rec.state != STATE_STEADY || c->now_ms - v->full_ms > DISK_STALL_MS), F_FULL);
-	f |= when(r->disk == DISK_FULL && r->disk_error[0] != '\0', F_DISK_FAILS);
-	f |= when(r->process == PROC_STOPPED && r->is_clean && took_step(g, g->rec.primary), F_STOPPED_CLEAN);
+	f |= when(r->disk == DBD_DISK_FULL && (g->rec.state != STATE_STEADY || c->now_ms - v->full_ms > DISK_STALL_MS), F_FULL);
+	f |= when(r->disk == DBD_DISK_FULL && r->disk_error[0] != '\0', F_DISK_FAILS);
+	f |= when(r->process == DBD_PROC_STOPPED && r->is_clean && took_step(g, g->rec.primary), F_STOPPED_CLEAN);
 	/* The checkpoint only shortens the stop. A disk that makes it fail is the reason to leave. */
-	f |= when((r->is_checkpointed || (r->disk == DISK_FULL && r->error[0] != '\0')) && took_step(g, g->rec.primary),
+	f |= when((r->is_checkpointed || (r->disk == DBD_DISK_FULL && r->error[0] != '\0')) && took_step(g, g->rec.primary),
 	          F_CHECKPOINTED);
 	f |= when(took_step(g, g->rec.primary) && !is_up && r->verb[0] == '\0' && r->error[0] != '\0' && !is_replaying(c, g),
 	          F_FAILED);
@@ -291,8 +292,9 @@ static fact_set target_facts(const struct ctl *c, const struct group *g)
 	f |= when(fitness_delays_switchover(c, g), F_TARGET_BUSY);
 	f |= when(fitness_can_relieve(c, g, target) && c->now_ms - g->since_ms >= UPKEEP_PAUSE_MS, F_RELIEF);
 	/* The stopped primary's position is where its shutdown record begins: whoever has that much has every commit. */
-	f |= when(p->process == PROC_STOPPED && p->is_clean && p->position > 0 && t->position >= p->position, F_TARGET_HAS_ALL);
-	f |= when(p->process == PROC_STOPPED && p->verb[0] == '\0' && !t->is_receiving, F_STREAM_ENDED);
+	f |= when(p->process == DBD_PROC_STOPPED && p->is_clean && p->position > 0 && t->position >= p->position,
+	          F_TARGET_HAS_ALL);
+	f |= when(p->process == DBD_PROC_STOPPED && p->verb[0] == '\0' && !t->is_receiving, F_STREAM_ENDED);
 	return f;
 }
 
@@ -432,7 +434,7 @@ struct sync_step facts_sync_step(const struct ctl *c, const struct group *g)
 
 #ifndef SYNC_BREAK_DURABLE /* the simulator's self-test must notice */
 	/* Such a server acknowledges commits like one that waits for nobody. */
-	if (p->fault == FAULT_NOT_DURABLE)
+	if (p->fault == DBD_FAULT_NOT_DURABLE)
 		in.told = (struct quorum){0, 0};
 #endif
 	return sync_plan(&in);
@@ -476,7 +478,7 @@ static bool has_room(const struct ctl *c, const struct group *g)
 	if (target == NODE_NONE || c->now_ms - g->since_ms < UPKEEP_PAUSE_MS)
 		return false;
 	r = &g->inst[target].r;
-	if (r->disk != DISK_FINE)
+	if (r->disk != DBD_DISK_FINE)
 		return false;
 	return r->disk_free_bytes == 0 || r->disk_free_bytes >= 2 * (uint64_t)DISK_FULL_BYTES;
 }
@@ -527,7 +529,7 @@ fact_set facts_basic(const struct ctl *c, const struct group *g)
 		f |= when(g->rec.sync_set == 0 && node_set_count(g->rec.instances) > 1, F_UNPROTECTED);
 		f |= when(is_held(c, g), F_HELD);
 		f |= when(g->inst[g->rec.primary].r.sync_members != 0, F_WAITS);
-		f |= when(g->inst[g->rec.primary].r.fault == FAULT_NOT_DURABLE, F_NOT_DURABLE);
+		f |= when(g->inst[g->rec.primary].r.fault == DBD_FAULT_NOT_DURABLE, F_NOT_DURABLE);
 	}
 	return f;
 }

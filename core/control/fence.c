@@ -19,7 +19,7 @@ bool fence_is_released(const struct ctl *c, const struct group *g)
 	/* Its node may be about to start a restored copy, from which no replica must stream. */
 	if ((goal_is_replacing(&g->rec) || g->rec.op == OP_START) && (r->step != g->rec.step || strcmp(r->verb, "start") == 0))
 		return false;
-	return view_is_fresh(c, g, g->rec.primary) && g->inst[g->rec.primary].is_known && r->process == PROC_STOPPED &&
+	return view_is_fresh(c, g, g->rec.primary) && g->inst[g->rec.primary].is_known && r->process == DBD_PROC_STOPPED &&
 	       !r->is_leased;
 }
 

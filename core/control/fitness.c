@@ -108,11 +108,11 @@ static bool has_reason(const struct ctl *c, const struct group *g, int node, enu
 			return unfit(why, "%s", r->other_values);
 		return (g->failed_verify & node_bit(node)) != 0 && unfit(why, "its data failed verification");
 	case UNFIT_REPLICATION:
-		return (r->replication == REPLICATION_ERRANT || r->replication == REPLICATION_APPLIER_STOPPED ||
-		        r->replication == REPLICATION_APPLIER_STUCK) &&
+		return (r->replication == DBD_REPLICATION_ERRANT || r->replication == DBD_REPLICATION_APPLIER_STOPPED ||
+		        r->replication == DBD_REPLICATION_APPLIER_STUCK) &&
 		       unfit(why, "%s", r->replication_text);
 	case UNFIT_UNCONFIRMED:
-		if (r->process == PROC_RUNNING && !rank_is_working(g, node))
+		if (r->process == DBD_PROC_RUNNING && !rank_is_working(g, node))
 			return unfit(why, "its server is not responding");
 		return stall_is_unconfirmed(c, g, node) && unfit(why, "it does not confirm what the primary sends");
 	case UNFIT_FILE:
@@ -222,7 +222,7 @@ bool fitness_delays_switchover(const struct ctl *c, const struct group *g)
 	for (int node = 0; node < c->node_count; node++)
 		if ((g->rec.sync_set & node_bit(node)) != 0 && stall_receive_lag_ms(c, g, node) > BEHIND_MS)
 			return true;
-	return g->inst[target].r.apply_delay_s > 0 && g->inst[target].r.replication != REPLICATION_APPLIER_PAUSED;
+	return g->inst[target].r.apply_delay_s > 0 && g->inst[target].r.replication != DBD_REPLICATION_APPLIER_PAUSED;
 }
 
 /* The primary was unfit when it was promoted, and still is. */

@@ -12,8 +12,8 @@ static struct log_position on_disk(const struct group *g, int node)
 
 	if (history_id_is_other(g, node) || fault_voids_position(r->fault))
 		return (struct log_position){0, 0};
-	if (r->durable.position > r->position)
-		return (struct log_position){r->timeline, r->durable.position};
+	if (r->durable_position > r->position)
+		return (struct log_position){r->timeline, r->durable_position};
 	return (struct log_position){r->timeline, r->position};
 }
 
@@ -110,7 +110,7 @@ void force_preview(const struct ctl *c, size_t group, struct force_preview *ret)
 
 		if ((g->rec.instances & node_bit(node)) == 0)
 			continue;
-		if (!view_is_fresh(c, g, node) || (r->process != PROC_RUNNING && !r->is_log_end))
+		if (!view_is_fresh(c, g, node) || (r->process != DBD_PROC_RUNNING && !r->is_log_end))
 			ret->unknown |= node_bit(node);
 		if (rank_check(c, g, node, true) == RANK_OK || is_startable(c, g, node) ||
 		    (node == g->rec.primary && can_keep_primary(c, g))) {

@@ -54,10 +54,10 @@ static node_set equal_standbys(const struct ctl *c, const struct group *g, int p
 	for (node = 0; node < c->node_count; node++) {
 		const struct instance_report *r = &g->inst[node].r;
 
-		if (node == primary || node == g->rec.primary || !view_is_fresh(c, g, node) || r->process != PROC_RUNNING)
+		if (node == primary || node == g->rec.primary || !view_is_fresh(c, g, node) || r->process != DBD_PROC_RUNNING)
 			continue;
 		/* A replica that is ahead of the final position of a failover's choice has to be rewound first. */
-		if (r->role == ROLE_REPLICA && rank_may_sync(c, g, node) && rank_compare_position(r, p) >= 0 &&
+		if (r->role == DBD_ROLE_REPLICA && rank_may_sync(c, g, node) && rank_compare_position(r, p) >= 0 &&
 		    !(p->is_detached && rank_compare_position(r, p) > 0))
 			s |= node_bit(node);
 	}
@@ -71,7 +71,7 @@ static node_set running_replicas(const struct ctl *c, const struct group *g, int
 
 	for (node = 0; node < c->node_count; node++)
 		if (node != primary && node != g->rec.primary && rank_may_sync(c, g, node) && view_is_fresh(c, g, node) &&
-		    g->inst[node].r.process == PROC_RUNNING && g->inst[node].r.role == ROLE_REPLICA)
+		    g->inst[node].r.process == DBD_PROC_RUNNING && g->inst[node].r.role == DBD_ROLE_REPLICA)
 			s |= node_bit(node);
 	return s;
 }
@@ -292,7 +292,7 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 	switch (rule->action) {
 	case DO_CREATE:
 		create_on(c, g, g->rec.primary,
-		          g->inst[g->rec.primary].r.process == PROC_ABSENT ? SOURCE_EMPTY : SOURCE_EXISTING);
+		          g->inst[g->rec.primary].r.process == DBD_PROC_ABSENT ? SOURCE_EMPTY : SOURCE_EXISTING);
 		break;
 	case DO_RESTART:
 		next->target = NODE_NONE;

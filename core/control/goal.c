@@ -154,7 +154,7 @@ static node_set unstopped(const struct ctl *c, const struct group *g)
 
 	for (int node = 0; node < c->node_count; node++) {
 		const struct instance_report *r = &g->inst[node].r;
-		bool is_down = r->process == PROC_STOPPED || r->process == PROC_ABSENT;
+		bool is_down = r->process == DBD_PROC_STOPPED || r->process == DBD_PROC_ABSENT;
 
 		if (r->step == g->rec.step && is_down && r->verb[0] == '\0' && !r->is_leased)
 			nodes &= ~node_bit(node);
@@ -252,7 +252,7 @@ static fact_set restore_facts(const struct ctl *c, const struct group *g)
 		return F_COPY_FAILED;
 	if (!is_asked || r->history != goal->copy || r->verb[0] != '\0' || (stopping(c, g) & ~node_bit(goal->node)) != 0)
 		return 0;
-	if (goal_trial_start(c, g) != 0 && (r->process != PROC_RUNNING || !r->is_accepting))
+	if (goal_trial_start(c, g) != 0 && (r->process != DBD_PROC_RUNNING || !r->is_accepting))
 		return 0;
 	return F_COPY_READY;
 }

@@ -23,8 +23,8 @@ static bool reports_unpromoted(const struct ctl *c, const struct group *g)
 	const struct instance_report *p = &g->inst[g->rec.primary].r;
 	uint32_t timeline = g->rec.handover.start.timeline;
 
-	return timeline != 0 && view_is_fresh(c, g, g->rec.primary) && p->timeline != 0 && p->fault == FAULT_NONE &&
-	       !g->marks[g->rec.primary].is_rolled_back && p->role != ROLE_PRIMARY && p->promoted_epoch < g->rec.epoch &&
+	return timeline != 0 && view_is_fresh(c, g, g->rec.primary) && p->timeline != 0 && p->fault == DBD_FAULT_NONE &&
+	       !g->marks[g->rec.primary].is_rolled_back && p->role != DBD_ROLE_PRIMARY && p->promoted_epoch < g->rec.epoch &&
 	       p->timeline <= timeline;
 }
 
@@ -124,7 +124,7 @@ bool handover_is_optional(const struct ctl *c, const struct group *g)
 
 	if (g->rec.state != STATE_PROMOTING || g->rec.prepare_ms == 0 || origin == NODE_NONE || !handover_may_return(g, origin))
 		return false;
-	return view_is_fresh(c, g, origin) && !c->nodes[origin].is_leaving && g->inst[origin].r.disk != DISK_FULL;
+	return view_is_fresh(c, g, origin) && !c->nodes[origin].is_leaving && g->inst[origin].r.disk != DBD_DISK_FULL;
 }
 
 bool handover_is_final(const struct ctl *c, const struct group *g)
@@ -152,7 +152,7 @@ bool handover_has_caught_up(const struct ctl *c, const struct group *g, int node
 	return true;
 #endif
 	return r->timeline == start->timeline && r->position >= start->position &&
-	       r->position >= g->inst[g->rec.primary].r.position && r->replication != REPLICATION_ERRANT;
+	       r->position >= g->inst[g->rec.primary].r.position && r->replication != DBD_REPLICATION_ERRANT;
 }
 
 bool handover_is_held_down(const struct ctl *c, const struct group *g, int node)
@@ -166,7 +166,7 @@ static bool can_start(const struct ctl *c, const struct group *g, int node)
 	const struct instance_report *r = &g->inst[node].r;
 	bool has_failed = g->rec.state == STATE_FENCING && r->step == g->rec.step && r->error[0] != '\0';
 
-	return rank_check(c, g, node, true) == RANK_NOT_RUNNING && r->process != PROC_ABSENT && !has_failed;
+	return rank_check(c, g, node, true) == RANK_NOT_RUNNING && r->process != DBD_PROC_ABSENT && !has_failed;
 }
 
 bool handover_is_primary_lost(const struct ctl *c, const struct group *g)

@@ -32,7 +32,7 @@ void history_id_begin(const struct group *g, uint64_t id, struct group_record *n
 	next->replaced_history = 0;
 	next->earlier_histories = (struct id_list){0};
 	/* Promise 4: a new, empty database replaces nothing. The primary's disk may only be missing. */
-	if (g->inst[next->primary].r.process == PROC_ABSENT)
+	if (g->inst[next->primary].r.process == DBD_PROC_ABSENT)
 		return;
 	next->replaced_history = g->rec.history;
 	next->earlier_histories.ids[0] = g->rec.replaced_history;
@@ -82,8 +82,8 @@ static bool is_comparable(const struct ctl *c, const struct group *g, int node)
 	if (!order_is_primary_up(c, g) || p->position == 0 || p->was_paused || p->was_disk_stalled ||
 	    g->marks[g->rec.primary].is_rolled_back)
 		return false;
-	return view_is_fresh(c, g, node) && r->step == g->rec.step && r->process == PROC_RUNNING && r->role == ROLE_REPLICA &&
-	       r->timeline == p->timeline && !config_counts_transactions(g->rec.engine);
+	return view_is_fresh(c, g, node) && r->step == g->rec.step && r->process == DBD_PROC_RUNNING &&
+	       r->role == DBD_ROLE_REPLICA && r->timeline == p->timeline && !config_counts_transactions(g->rec.engine);
 }
 
 /* A replica often seems ahead, because its report is the newer one. Only a position that the primary had later proves it.

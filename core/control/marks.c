@@ -27,7 +27,7 @@ static bool has_reached(const struct group *g, int node, struct log_position goa
 
 	if (history_id_is_other(g, node))
 		return goal.position == 0;
-	return log_position_reaches(furthest(r->durable, (struct log_position){r->timeline, r->position}), goal);
+	return log_position_reaches(furthest(report_durable(r), (struct log_position){r->timeline, r->position}), goal);
 }
 
 bool marks_is_behind(const struct group *g, int node)
@@ -49,7 +49,7 @@ struct log_position marks_floor(const struct group *g)
 #ifdef MARKS_BREAK_FLOOR
 	return own;
 #endif
-	if (g->rec.state != STATE_RESTARTING || p->role == ROLE_PRIMARY || strcmp(p->verb, "promote") == 0)
+	if (g->rec.state != STATE_RESTARTING || p->role == DBD_ROLE_PRIMARY || strcmp(p->verb, "promote") == 0)
 		return own;
 	/* The primary's own mark can be a second old. It also had everything that its synchronous replicas received from it.
 	 * One that is streaming may already have more from the restarted primary than the primary's last report shows. */
@@ -78,11 +78,11 @@ static bool is_conclusive(const struct ctl *c, const struct group *g, int node)
 	bool is_new_run = g->marks[node].incarnation == 0 || g->marks[node].incarnation != c->nodes[node].incarnation;
 	bool is_after_mark = is_new_run && g->inst[node].seen_ms >= c->start_ms;
 
-	if (r->process == PROC_STOPPED)
+	if (r->process == DBD_PROC_STOPPED)
 		return r->is_log_end && (is_current || (r->generation == 0 && is_after_mark));
-	if (r->process != PROC_RUNNING || !r->is_accepting || r->position == 0 || !is_current)
+	if (r->process != DBD_PROC_RUNNING || !r->is_accepting || r->position == 0 || !is_current)
 		return false;
-	return r->role == ROLE_PRIMARY ? node == g->rec.primary : r->is_detached;
+	return r->role == DBD_ROLE_PRIMARY ? node == g->rec.primary : r->is_detached;
 }
 
 /* A replica has the timeline that this restart began, and the primary's host has not rebooted. So a report from before the
@@ -139,7 +139,7 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 {
 	const struct instance_report *r = &g->inst[node].r;
 	struct mark *m = &g->marks[node], before = *m;
-	struct log_position promised = r->durable;
+	struct log_position promised = report_durable(r);
 
 	/* This controller was deposed and does not know yet. The position may come from a later primary. */
 	if (r->generation > c->generation)

@@ -103,7 +103,7 @@ bool objection_prefers_restart(const struct ctl *c, const struct group *g)
 	if (((local->kinds | local->unknown) & ~g->rec.disposable & LOST_BY_MOVE) == 0)
 		return false;
 	r = &g->inst[primary].r;
-	return r->process == PROC_STOPPED && r->is_clean && r->disk == DISK_FINE && view_is_online(c, primary) &&
+	return r->process == DBD_PROC_STOPPED && r->is_clean && r->disk == DBD_DISK_FINE && view_is_online(c, primary) &&
 	       !c->nodes[primary].is_leaving;
 }
 

@@ -63,8 +63,8 @@ bool order_is_primary_up(const struct ctl *c, const struct group *g)
 {
 	const struct instance_report *p = &g->inst[g->rec.primary].r;
 
-	return g->rec.state == STATE_STEADY && view_is_fresh(c, g, g->rec.primary) && p->process == PROC_RUNNING &&
-	       p->role == ROLE_PRIMARY && p->promoted_epoch == g->rec.epoch && !p->is_suspended;
+	return g->rec.state == STATE_STEADY && view_is_fresh(c, g, g->rec.primary) && p->process == DBD_PROC_RUNNING &&
+	       p->role == DBD_ROLE_PRIMARY && p->promoted_epoch == g->rec.epoch && !p->is_suspended;
 }
 
 static void order_replica(const struct ctl *c, const struct group *g, int node, struct order *o)

@@ -66,7 +66,7 @@ bool rank_is_working(const struct group *g, int node)
 {
 	const struct instance_report *r = &g->inst[node].r;
 
-	return r->process == PROC_RUNNING && r->probe_age_ms <= STUCK_PROBE_MS;
+	return r->process == DBD_PROC_RUNNING && r->probe_age_ms <= STUCK_PROBE_MS;
 }
 
 static bool is_unusable(const struct instance_report *r)
@@ -174,11 +174,11 @@ static enum rank_reject check_server(const struct ctl *c, const struct group *g,
 		return RANK_FAULT;
 	if (history_id_is_other(g, node))
 		return RANK_HISTORY;
-	if (r->process != PROC_RUNNING)
+	if (r->process != DBD_PROC_RUNNING)
 		return RANK_NOT_RUNNING;
 	if (!rank_is_working(g, node))
 		return RANK_STUCK;
-	if (r->role != ROLE_REPLICA)
+	if (r->role != DBD_ROLE_REPLICA)
 		return RANK_NOT_REPLICA;
 	if (r->position == 0)
 		return RANK_NO_POSITION;
@@ -193,7 +193,7 @@ static bool can_keep_primary(const struct ctl *c, const struct group *g)
 	if (g->rec.state != STATE_STEADY || !view_is_fresh(c, g, primary) || !view_is_online(c, primary) ||
 	    g->inst[primary].is_rolled_back || !vip_can_serve(c, g, primary, NULL, 0))
 		return false;
-	return g->inst[primary].r.process == PROC_STOPPED || (rank_is_working(g, primary) && g->inst[primary].r.is_leased);
+	return g->inst[primary].r.process == DBD_PROC_STOPPED || (rank_is_working(g, primary) && g->inst[primary].r.is_leased);
 }
 
 /* An unfit replica is passed over only for a primary that serves, or has stopped and has not failed to restart. */
@@ -201,11 +201,11 @@ static bool is_primary_preferred(const struct ctl *c, const struct group *g)
 {
 	int primary = g->rec.primary;
 
-	if (primary == NODE_NONE || g->inst[primary].r.disk != DISK_FINE || c->nodes[primary].is_leaving)
+	if (primary == NODE_NONE || g->inst[primary].r.disk != DBD_DISK_FINE || c->nodes[primary].is_leaving)
 		return false;
 	if (g->rec.state != STATE_FENCING)
 		return can_keep_primary(c, g);
-	return fence_is_released(c, g) && view_is_online(c, primary) && g->inst[primary].r.process == PROC_STOPPED &&
+	return fence_is_released(c, g) && view_is_online(c, primary) && g->inst[primary].r.process == DBD_PROC_STOPPED &&
 	       !g->inst[primary].is_rolled_back && g->failed == 0 && g->rec.handover.origin == 0;
 }
 
@@ -273,7 +273,7 @@ bool rank_is_emergency(const struct ctl *c, const struct group *g)
 
 	if (primary == NODE_NONE)
 		return false;
-	return c->nodes[primary].is_leaving || g->inst[primary].r.disk == DISK_FULL || vip_is_out(c, g) ||
+	return c->nodes[primary].is_leaving || g->inst[primary].r.disk == DBD_DISK_FULL || vip_is_out(c, g) ||
 	       (g->rec.state == STATE_CHECKPOINT && g->rec.prepare_ms == 0);
 }
 
@@ -298,14 +298,14 @@ enum rank_reject rank_check_target(const struct ctl *c, const struct group *g, i
 
 static bool has_broken_applier(const struct group *g, int node)
 {
-	enum inst_replication state = g->inst[node].r.replication;
+	enum dbd_replication state = g->inst[node].r.replication;
 
-	return state == REPLICATION_ERRANT || state == REPLICATION_APPLIER_STOPPED;
+	return state == DBD_REPLICATION_ERRANT || state == DBD_REPLICATION_APPLIER_STOPPED;
 }
 
 bool rank_can_confirm(const struct group *g, int node)
 {
-	return !history_id_is_other(g, node) && g->inst[node].r.fault == FAULT_NONE && !has_broken_applier(g, node);
+	return !history_id_is_other(g, node) && g->inst[node].r.fault == DBD_FAULT_NONE && !has_broken_applier(g, node);
 }
 
 bool rank_may_sync(const struct ctl *c, const struct group *g, int node)
@@ -324,7 +324,7 @@ static bool has_backlog(const struct group *g, int node)
 static bool is_better(const struct ctl *c, const struct group *g, bool is_forced, int node, int best)
 {
 	int order = rank_compare_position(&g->inst[node].r, &g->inst[best].r);
-	enum inst_disk disk = g->inst[node].r.disk, best_disk = g->inst[best].r.disk;
+	enum dbd_disk disk = g->inst[node].r.disk, best_disk = g->inst[best].r.disk;
 	const int *priority = g->rec.tags.priority;
 	unfit_set unfit = fitness_of(c, g, node), best_unfit = fitness_of(c, g, best);
 
@@ -439,7 +439,7 @@ const char *rank_way_out(const struct ctl *c, const struct group *g, int node, b
 		return "";
 	if (g->rec.has_backups && !view_is_fresh(c, g, g->rec.primary))
 		return "; bring the primary's host back, or risk data loss with `group restore` or `group failover --force`";
-	if (g->rec.has_backups && g->inst[g->rec.primary].r.process != PROC_RUNNING)
+	if (g->rec.has_backups && g->inst[g->rec.primary].r.process != DBD_PROC_RUNNING)
 		return "; use `group restore` or `group failover --force` to accept possible data loss";
 	if (!view_is_fresh(c, g, g->rec.primary))
 		return "; bring the primary's host back, or use `group failover --force` to accept possible data loss";

@@ -53,7 +53,7 @@ static void note_applied(const struct ctl *c, struct group *g, int node)
 	struct read_view *v = &g->reads;
 	const struct instance_report *r = &g->inst[node].r;
 
-	if (!view_is_fresh(c, g, node) || r->process != PROC_RUNNING)
+	if (!view_is_fresh(c, g, node) || r->process != DBD_PROC_RUNNING)
 		v->applied_ms[node] = 0;
 	if (!view_is_fresh(c, g, node) || !r->is_readable ||
 	    (order_is_primary_up(c, g) && !upstream_reaches(c, g, node, NODE_NONE)))
@@ -313,7 +313,7 @@ static bool awaits_holder(const struct ctl *c, const struct group *g)
 {
 	int node = chosen(g);
 
-	if (node == NODE_NONE || g->inst[node].r.process == PROC_STOPPED)
+	if (node == NODE_NONE || g->inst[node].r.process == DBD_PROC_STOPPED)
 		return false;
 	if (stall_awaits_node(c, node) || unserved_is_excused(c, g, node))
 		return true;

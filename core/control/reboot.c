@@ -26,7 +26,7 @@ node_set reboot_detached(const struct ctl *c, const struct group *g)
 	if (!is_checked(c, g))
 		return 0;
 	p = &g->inst[g->rec.primary].r;
-	if (p->role == ROLE_PRIMARY || strcmp(p->verb, "promote") == 0)
+	if (p->role == DBD_ROLE_PRIMARY || strcmp(p->verb, "promote") == 0)
 		return 0;
 	return g->rec.sync_set;
 }
@@ -40,9 +40,9 @@ static bool may_still_answer(const struct ctl *c, const struct group *g, int nod
 		return view_is_online(c, node) ? !is_late : c->now_ms - g->since_ms < SILENT_WAIT_MS;
 	if (!g->inst[node].is_known)
 		return true;
-	if (r->process == PROC_RUNNING)
+	if (r->process == DBD_PROC_RUNNING)
 		return rank_is_working(g, node) && (r->error[0] == '\0' || !is_late);
-	return r->process != PROC_ABSENT && r->error[0] == '\0' && !history_id_stays_stopped(g, node);
+	return r->process != DBD_PROC_ABSENT && r->error[0] == '\0' && !history_id_stays_stopped(g, node);
 }
 
 node_set reboot_awaited(const struct ctl *c, const struct group *g)

@@ -100,7 +100,7 @@ bool stall_awaits_replica(const struct ctl *c, const struct group *g, int node)
 #endif
 	if (!view_is_fresh(c, g, node))
 		return stall_awaits_node(c, node);
-	return g->inst[node].r.process == PROC_RUNNING && (stall_is_settling(c) || g->inst[g->rec.primary].r.was_paused);
+	return g->inst[node].r.process == DBD_PROC_RUNNING && (stall_is_settling(c) || g->inst[g->rec.primary].r.was_paused);
 }
 
 /* It receives through a connection that does not acknowledge, and may have to apply its backlog before it can change that. */
@@ -119,7 +119,7 @@ static bool is_confirming(const struct group *g, const struct standby_report *s,
 	const struct view_instance *v = &g->inst[s->node];
 
 	/* MySQL goes on listing a half-open connection, and may wait for the acknowledgement of a commit that has arrived. */
-	if (config_counts_transactions(g->rec.engine) && v->r.replication == REPLICATION_RECEIVER_FAILED &&
+	if (config_counts_transactions(g->rec.engine) && v->r.replication == DBD_REPLICATION_RECEIVER_FAILED &&
 	    now_ms - v->seen_ms <= RECENT_MS)
 		return false;
 	if (s->flushed >= g->inst[g->rec.primary].r.position ||

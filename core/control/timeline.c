@@ -28,7 +28,7 @@ static bool is_last_unused(const struct ctl *c, const struct group *g)
 
 	if (g->rec.state != STATE_FENCING || !view_is_ordered_boot(c, g, g->rec.primary))
 		return false;
-	return v->is_rolled_back || (handover_is_final(c, g) && v->r.timeline != 0 && v->r.fault == FAULT_NONE);
+	return v->is_rolled_back || (handover_is_final(c, g) && v->r.timeline != 0 && v->r.fault == DBD_FAULT_NONE);
 }
 
 void timeline_assign(const struct ctl *c, const struct group *g, struct group_record *next)
@@ -54,7 +54,7 @@ void timeline_confirm(const struct ctl *c, const struct group *g, struct group_r
 {
 	const struct instance_report *r = &g->inst[g->rec.primary].r;
 
-	if (r->durable.position != 0 && (g->rec.state == STATE_CREATING || r->timeline + 1 == g->rec.timeline))
+	if (r->durable_position != 0 && (g->rec.state == STATE_CREATING || r->timeline + 1 == g->rec.timeline))
 		next->timeline = r->timeline;
 	if (g->rec.is_skipping && r->timeline >= g->rec.timeline)
 		next->skipped_ms = c->now_ms + c->wall_ahead_ms;

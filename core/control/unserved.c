@@ -30,7 +30,7 @@ static int64_t observed_ms(const struct ctl *c, const struct view_instance *v)
 /* Its mha-dbd was replaced, and the server has not answered the new one. */
 static bool is_unheard(const struct group *g, const struct instance_report *r)
 {
-	return r->process == PROC_STARTING && r->role == ROLE_UNKNOWN && r->promoted_epoch == g->rec.epoch &&
+	return r->process == DBD_PROC_STARTING && r->role == DBD_ROLE_UNKNOWN && r->promoted_epoch == g->rec.epoch &&
 	       r->verb[0] == '\0';
 }
 
@@ -39,10 +39,10 @@ static bool must_answer(const struct group *g, int node)
 	const struct instance_report *r = &g->inst[node].r;
 
 	if (node != g->rec.primary)
-		return r->process == PROC_RUNNING && r->verb[0] == '\0';
+		return r->process == DBD_PROC_RUNNING && r->verb[0] == '\0';
 	/* A server refuses sessions while it drains and stops. The stop has its own timeout, which a hung disk defeats. */
 	if (r->is_restarting)
-		return r->disk == DISK_HANGS;
+		return r->disk == DBD_DISK_HANGS;
 	return facts_is_up(g) || is_unheard(g, r);
 }
 
@@ -220,7 +220,7 @@ void unserved_note_restart(struct group *g, int node)
 /* The primary may have acknowledged commits that no replica has. */
 static bool is_lossy(const struct group *g)
 {
-	return g->rec.sync_set == 0 || g->inst[g->rec.primary].r.fault == FAULT_NOT_DURABLE;
+	return g->rec.sync_set == 0 || g->inst[g->rec.primary].r.fault == DBD_FAULT_NOT_DURABLE;
 }
 
 /* Short symptoms leave a primary that serves between them. However they add up, they justify no loss of commits, and no crash
@@ -252,7 +252,7 @@ static bool is_past(const struct ctl *c, const struct group *g, int node, enum s
 static bool is_delayed(const struct ctl *c, const struct group *g, int node)
 {
 	const struct view_instance *v = &g->inst[node];
-	bool has_exited = v->is_known && v->r.process == PROC_STOPPED;
+	bool has_exited = v->is_known && v->r.process == DBD_PROC_STOPPED;
 
 	if (g->rec.failover_delay_ms == 0 || has_exited || c->nodes[node].is_stopping)
 		return false;
@@ -270,7 +270,7 @@ static bool may_hold_lease(const struct ctl *c, const struct group *g)
 #ifdef ACCOUNT_BREAK_LEASE /* the simulator's self-test must notice */
 	return false;
 #endif
-	if (c->nodes[g->rec.primary].is_stopping || (v->is_known && v->r.process == PROC_STOPPED))
+	if (c->nodes[g->rec.primary].is_stopping || (v->is_known && v->r.process == DBD_PROC_STOPPED))
 		return false;
 	return c->now_ms - v->seen_ms < c->profile->lease_ms;
 }

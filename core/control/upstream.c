@@ -8,7 +8,7 @@
 
 void upstream_note(struct view_instance *v, const struct instance_report *r, int primary, int64_t now_ms)
 {
-	bool is_deaf = r->process == PROC_RUNNING && r->role == ROLE_REPLICA && !r->is_receiving;
+	bool is_deaf = r->process == DBD_PROC_RUNNING && r->role == DBD_ROLE_REPLICA && !r->is_receiving;
 
 	if (!r->is_receiving)
 		v->receiving_ms = 0;
@@ -29,7 +29,7 @@ bool upstream_reaches(const struct ctl *c, const struct group *g, int node, int 
 	for (steps = 0; steps < c->node_count && node != without && view_is_fresh(c, g, node); steps++) {
 		const struct instance_report *r = &g->inst[node].r;
 
-		if (r->process != PROC_RUNNING || r->role != ROLE_REPLICA || !r->is_receiving)
+		if (r->process != DBD_PROC_RUNNING || r->role != DBD_ROLE_REPLICA || !r->is_receiving)
 			return false;
 		if (r->upstream == g->rec.primary)
 			return true;

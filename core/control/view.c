@@ -30,7 +30,7 @@ bool view_is_fresh(const struct ctl *c, const struct group *g, int node)
 
 static bool is_serving(const struct instance_report *r)
 {
-	return r->process == PROC_RUNNING && r->role == ROLE_PRIMARY && r->is_leased;
+	return r->process == DBD_PROC_RUNNING && r->role == DBD_ROLE_PRIMARY && r->is_leased;
 }
 
 /* Tracks when a primary's failure happened, as opposed to when it was detected. Call with a new report before it replaces the
@@ -40,7 +40,7 @@ static void outage_note(const struct ctl *c, struct group *g, int node, const st
 	struct view_instance *v = &g->inst[node];
 	/* The exit of a server is reported at once. */
 	bool has_just_exited =
-	        is_serving(&v->r) && view_is_fresh(c, g, node) && r->process == PROC_STOPPED && !r->is_lease_expired;
+	        is_serving(&v->r) && view_is_fresh(c, g, node) && r->process == DBD_PROC_STOPPED && !r->is_lease_expired;
 
 	if (is_serving(r) && r->probe_age_ms > STUCK_PROBE_MS)
 		v->working_ms = c->now_ms - r->probe_age_ms;
@@ -101,7 +101,7 @@ bool view_is_detached(const struct ctl *c, const struct group *g, int node)
 	const struct instance_report *r = &g->inst[node].r;
 
 	return view_is_fresh(c, g, node) && r->step == g->rec.step && r->is_detached && r->detach_epoch == g->rec.epoch &&
-	       r->process == PROC_RUNNING && r->role == ROLE_REPLICA;
+	       r->process == DBD_PROC_RUNNING && r->role == DBD_ROLE_REPLICA;
 }
 
 const char *view_node_name(const struct ctl *c, int node)
@@ -148,7 +148,7 @@ static void note_streaming(struct group *g, const struct instance_report *r, int
 /* A server that has ended tells less from its files than it had written, and so does one that recovers from a crash. */
 void view_note_written(struct group *g, const struct instance_report *r)
 {
-	if (r->process != PROC_RUNNING || r->timeline < g->written_timeline ||
+	if (r->process != DBD_PROC_RUNNING || r->timeline < g->written_timeline ||
 	    (r->timeline == g->written_timeline && r->position <= g->written))
 		return;
 	g->written = r->position;
@@ -159,8 +159,8 @@ void view_note_written(struct group *g, const struct instance_report *r)
 static bool has_advanced(const struct instance_report *old, const struct instance_report *r)
 {
 	if (r->is_progressing) /* an attempt that follows a failed one may be one of an endless series */
-		return r->error[0] == '\0' || r->backlog > 0 || r->process == PROC_STARTING;
-	if (old->role != ROLE_REPLICA || r->role != ROLE_REPLICA || r->is_receiving)
+		return r->error[0] == '\0' || r->backlog > 0 || r->process == DBD_PROC_STARTING;
+	if (old->role != DBD_ROLE_REPLICA || r->role != DBD_ROLE_REPLICA || r->is_receiving)
 		return false;
 	return r->position > old->position || r->backlog < old->backlog;
 }
@@ -188,7 +188,7 @@ static void take_report(struct ctl *c, int node, const struct instance_report *r
 		g->inst[node].progress_ms = c->now_ms;
 	if (r->disk_wait_ms > DISK_WAIT_MS)
 		g->inst[node].waited_ms = c->now_ms;
-	if (r->disk == DISK_FULL && g->inst[node].r.disk != DISK_FULL)
+	if (r->disk == DBD_DISK_FULL && g->inst[node].r.disk != DBD_DISK_FULL)
 		g->inst[node].full_ms = c->now_ms;
 	g->inst[node].r = *r;
 	g->inst[node].r.local = local;

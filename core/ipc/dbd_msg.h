@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #define DBD_MSG_VERSION  8
 #define DBD_NAME_SIZE    40
@@ -107,28 +108,6 @@ enum dbd_loss {
 	DBD_LOSS_ANY
 };
 
-/* Why an instance cannot be relied on. If several apply, the report names the first. */
-enum dbd_fault {
-	DBD_FAULT_NONE = 0,
-	DBD_FAULT_INCOMPLETE,  /* the copy lacks data that its position claims: never promoted */
-	DBD_FAULT_NO_POSITION, /* its position or log cannot be read: no candidate, and its answer does not count */
-	DBD_FAULT_RESET,       /* its replication history was erased or has a gap: the data is intact but has no position */
-	/* A primary can acknowledge commits that its synchronous replicas will not have, or a replica can confirm commits that
-	   it would lose in a crash. When this ends on a primary, sync_since moves to the current position. */
-	DBD_FAULT_NOT_DURABLE
-};
-
-/* Why a running replica does not keep up with its upstream. If several apply, the report names the first. */
-enum dbd_replication {
-	DBD_REPLICATION_OK = 0,
-	DBD_REPLICATION_ERRANT,          /* it has transactions that its upstream lacks */
-	DBD_REPLICATION_APPLIER_STOPPED, /* by an error or by an administrator */
-	DBD_REPLICATION_APPLIER_PAUSED,  /* replay is paused; a promotion resumes it */
-	DBD_REPLICATION_APPLIER_STUCK,   /* it runs and has a backlog, but has applied nothing for a long time */
-	DBD_REPLICATION_RECEIVER_FAILED, /* it does not stream from its upstream, and the server says why */
-	DBD_REPLICATION_LOGIN_REFUSED    /* the same, because the upstream denies access */
-};
-
 enum dbd_lease_mode {
 	DBD_LEASE_STOP = 0, /* at expiry the primary is stopped `immediate`, then with SIGKILL */
 	/* At expiry it is suspended. DBD_STOP, a higher epoch and DBD_SUSPEND_LIMIT_MS then kill it. Other verbs are refused as
@@ -140,16 +119,6 @@ enum dbd_lease_mode {
 
 /* RESTART is FAST, and reports then have is_restarting, so that the leader does not fail over. */
 enum dbd_stop_mode { DBD_STOP_FAST = 1, DBD_STOP_IMMEDIATE, DBD_STOP_RESTART };
-
-enum dbd_process {
-	DBD_PROC_ABSENT = 0 /* no data directory */,
-	DBD_PROC_STOPPED,
-	DBD_PROC_STARTING,
-	DBD_PROC_RUNNING,
-	DBD_PROC_STOPPING
-};
-enum dbd_disk { DBD_DISK_FINE = 0, DBD_DISK_FULL, DBD_DISK_HANGS };
-enum dbd_role { DBD_ROLE_UNKNOWN = 0, DBD_ROLE_PRIMARY, DBD_ROLE_REPLICA };
 
 /* For whoever finds another system's data: its identifier, the group's. */
 #define DBD_FOREIGN_DATA                                                                                                       \
@@ -168,39 +137,22 @@ struct dbd_standby {
 	uint8_t pad[6];
 };
 
+/* The other fields go no further than the agent, or it translates them. */
 struct dbd_report {
 	SERVER_REPORT;
-	uint8_t process;     /* enum dbd_process, from the pidfd */
-	uint8_t role;        /* enum dbd_role, from the last probe that succeeded since the process started */
-	uint8_t is_detached; /* DETACH done and nothing received since */
-	uint8_t verb;        /* enum dbd_msg_type in progress, 0: none */
+	uint64_t on_trial;     /* the id of the copy that DBD_REVERT would discard; 0: none */
+	uint32_t verb_seconds; /* how long the verb in progress has run */
+	uint32_t probe_us;     /* how long the last answered probe took; 0: none yet */
+	uint16_t sync_count;   /* primary: commits wait for so many of sync_members; 0: for one */
+	uint16_t open_files;   /* descriptors of the guard; 0: not known */
+	uint8_t verb;          /* enum dbd_msg_type in progress, 0: none */
+	uint8_t is_starved;    /* STARTING: recovery waits for something that nobody has sent for long */
+	uint8_t may_write;     /* the server was told to become a primary; until it has ended, whatever `role` says */
 	uint8_t standby_count;
-	uint8_t is_suspended;         /* the rest is as last seen before that */
-	int32_t probe_age_ms;         /* since the last successful probe, or since the server was found; -1: none runs */
-	int32_t received_age_ms;      /* since the last message from the upstream; -1: none */
-	uint32_t verb_seconds;        /* how long the verb in progress has run */
-	uint64_t sync_since;          /* primary: position at which the present sync_members took effect in the server */
-	uint64_t epoch;               /* highest epoch seen, from disk */
-	char upstream[DBD_NAME_SIZE]; /* node it is set to receive from; "": nobody */
-	char sync_members[DBD_MAX_STANDBYS * DBD_NAME_SIZE]; /* comma separated, as in force in the server */
 	struct dbd_standby standbys[DBD_MAX_STANDBYS];
+	char upstream[DBD_NAME_SIZE];                        /* node it is set to receive from; "": nobody */
+	char sync_members[DBD_MAX_STANDBYS * DBD_NAME_SIZE]; /* comma separated, as in force in the server */
 	char last_error[192]; /* of the last verb or start that failed; "" after one that worked */
-	uint8_t disk;         /* enum dbd_disk: the data directory's */
-	uint8_t is_starved;   /* STARTING: recovery waits for something that nobody has sent for long */
-	uint8_t may_write;    /* the server was told to become a primary; until it has ended, whatever `role` says */
-	uint32_t probe_us;    /* how long the last answered probe took; 0: none yet */
-	uint16_t sync_count;  /* primary: commits wait for so many of sync_members; 0: for one */
-	uint16_t open_files;  /* descriptors of the guard; 0: not known */
-
-	/* A position that the server is certain to reach again from its own disk after a power loss: the end of a complete,
-	   flushed record. Never overstated; 0: unknown. Same unit as `position`. A detached replica reports all that it has. */
-	uint64_t durable_position;
-	uint32_t durable_timeline;
-	uint8_t fault; /* enum dbd_fault */
-
-	uint8_t replication; /* enum dbd_replication */
-	int32_t disk_age_ms; /* since a synchronous write to the data directory last completed; 0: no server runs */
-	uint64_t on_trial;   /* the id of the copy that DBD_REVERT would discard; 0: none */
 };
 
 #define DBD_REPLY_BUSY 1 /* the mode of a reply: another verb is in progress */
@@ -233,6 +185,8 @@ struct dbd_msg {
 
 /* A reply that says nothing of the verb: another one is in progress. */
 bool dbd_msg_is_busy(const struct dbd_msg *m);
+
+#define DBD_IS_ENDED(text) (memchr(text, '\0', sizeof(text)) != NULL)
 
 /* Every text ends within its field, and the report's counts and choices are ones there are. The programs trust each other with
  * the database, not with their memory: whoever receives a message asks this first. */

@@ -1,6 +1,7 @@
 #include "core/ipc/fields.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <sys/param.h>
 #include <stdio.h>
@@ -236,6 +237,8 @@ static void print_value(const struct config *c, const struct field *f, const cha
 	case FIELD_LIST:
 		print_elements(c, f, object, b);
 		break;
+	case FIELD_INLINE: /* it has no value of its own */
+		abort();
 	}
 }
 
@@ -271,6 +274,10 @@ void fields_print(const struct config *c, const struct field *table, const void 
 {
 	assert(b->len > 0);
 	for (const struct field *f = table; f->key != NULL; f++) {
+		if (f->type == FIELD_INLINE) {
+			fields_print(c, f->fields, (const char *)object + f->offset, b);
+			continue;
+		}
 		if (!is_sent(c, f, object))
 			continue;
 		buf_puts(b, b->data[b->len - 1] == '{' ? "\"" : ",\"");
@@ -436,11 +443,13 @@ static int read_field(const struct config *c, const struct field *f, const json_
 
 int fields_read(const struct config *c, const struct field *table, const json_t *o, void *object, struct err *e)
 {
-	int rc = ERR_OK;
-
-	for (const struct field *f = table; f->key != NULL && rc == ERR_OK; f++)
-		rc = read_field(c, f, json_object_get(o, f->key), object, e);
-	return rc;
+	for (const struct field *f = table; f->key != NULL; f++) {
+		if (f->type == FIELD_INLINE)
+			TRY(fields_read(c, f->fields, o, (char *)object + f->offset, e));
+		else
+			TRY(read_field(c, f, json_object_get(o, f->key), object, e));
+	}
+	return ERR_OK;
 }
 
 /* Advances *at if it begins with `text`. */
@@ -535,6 +544,11 @@ bool fields_scan(const struct config *c, const struct field *table, const char *
 	for (const struct field *f = table; f->key != NULL; f++) {
 		const char *next = *at;
 
+		if (f->type == FIELD_INLINE) {
+			if (!fields_scan(c, f->fields, at, (char *)object + f->offset))
+				return false;
+			continue;
+		}
 		if (f->type == FIELD_NODE)
 			store((char *)object + f->offset, f->size, (uint64_t)FIELDS_NO_NODE);
 		if ((next[-1] == '{' || skip(&next, ",")) && skip(&next, "\"") && skip(&next, f->key) && skip(&next, "\":")) {
@@ -641,10 +655,38 @@ void fields_make_utf8(const struct field *table, void *object)
 	for (const struct field *f = table; f->key != NULL; f++) {
 		char *text = (char *)object + f->offset, *utf8;
 
+		if (f->type == FIELD_INLINE)
+			fields_make_utf8(f->fields, text);
 		if (f->type != FIELD_TEXT || text[0] == '\0')
 			continue;
 		utf8 = str_utf8(text);
 		str_copy(text, f->size, utf8);
 		free(utf8);
 	}
+}
+
+static bool is_sound(const struct field *f, const char *object)
+{
+	const char *member = object + f->offset;
+
+	assert(!is_pointer(f));
+	if (f->type == FIELD_STRING || f->type == FIELD_TEXT)
+		return memchr(member, '\0', f->size) != NULL;
+	if (f->type == FIELD_UINT)
+		return f->max == 0 || load(member, f->size) <= f->max;
+	if (f->type == FIELD_ARRAY && count_elements(f, object) > f->size / f->element_size)
+		return false;
+	assert(f->type != FIELD_ARRAY || f->fields != NULL);
+	for (size_t i = 0; f->fields != NULL && i < count_elements(f, object); i++)
+		if (!fields_are_sound(f->fields, member + i * f->element_size))
+			return false;
+	return true;
+}
+
+bool fields_are_sound(const struct field *table, const void *object)
+{
+	for (const struct field *f = table; f->key != NULL; f++)
+		if (!is_sound(f, object))
+			return false;
+	return true;
 }

@@ -29,6 +29,7 @@ enum field_type {
 	FIELD_SET,       /* a node_set; rejected if a name is unknown */
 	FIELD_KNOWN_SET, /* a node_set; empty if a name is unknown, as that of a node that has just joined */
 	FIELD_STRUCT,    /* a struct in the struct */
+	FIELD_INLINE,    /* the same, but its keys are in the enclosing object; its own key is "" */
 	FIELD_ARRAY,     /* an array in the struct; surplus elements are dropped */
 	FIELD_LIST,      /* a pointer to an array, which fields_read() allocates */
 	FIELD_OBJECT     /* a pointer to one struct, which fields_read() allocates; NULL if the key is missing */
@@ -50,7 +51,7 @@ struct field {
 	uint64_t max;                 /* UINT: the highest value, 0 for all that fit; LIST: the most elements */
 	const char *chars;            /* STRING: the allowed characters; NULL for all */
 	const char *const *names;     /* ENUM: NULL-terminated */
-	const struct field *fields;   /* STRUCT, ARRAY, LIST, OBJECT: the element's table; NULL for strings */
+	const struct field *fields;   /* STRUCT, INLINE, ARRAY, LIST, OBJECT: the element's table; NULL for strings */
 	bool (*accept)(void *object); /* ARRAY, LIST: called for each element that was read; false drops it */
 	size_t element_size, count_offset, count_size, flag_offset;
 };
@@ -78,6 +79,10 @@ void fields_free(const struct field *table, void *object);
 
 /* Makes the FIELD_TEXT members valid UTF-8, as sending them would. Does not descend into elements. */
 void fields_make_utf8(const struct field *table, void *object);
+
+/* Checks a struct without pointers that another process has written: every string ends within its member, and no number or
+ * count exceeds its maximum. */
+bool fields_are_sound(const struct field *table, const void *object);
 
 /* A node is its index in the configuration, and a set has one bit for each. They are sent as "n1" and "n1,n2". */
 int fields_node(const struct config *c, const char *name);

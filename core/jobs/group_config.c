@@ -198,7 +198,7 @@ static void ask_replicas(struct try *t, const struct group_record *r, int judge,
 		const struct instance_report *report = ctl_instance(leader_view(), index, node);
 
 		if (node == judge || (r->instances & node_bit(node)) == 0 || report == NULL ||
-		    report->process != PROC_RUNNING || !ctl_is_online(leader_view(), node, clock_now_ms()))
+		    report->process != DBD_PROC_RUNNING || !ctl_is_online(leader_view(), node, clock_now_ms()))
 			continue;
 		t->replicas |= node_bit(node);
 		buf_clear(&own);

@@ -61,7 +61,7 @@ static const struct instance_report *current_report(size_t index, int node)
 	if (node == NODE_NONE)
 		return NULL;
 	r = ctl_instance(leader_view(), index, node);
-	if (r != NULL && g->state == STATE_REMOVING && r->step == g->step && r->process == PROC_STOPPED)
+	if (r != NULL && g->state == STATE_REMOVING && r->step == g->step && r->process == DBD_PROC_STOPPED)
 		return r; /* nothing starts that server again */
 	return ctl_is_online(leader_view(), node, clock_now_ms()) ? r : NULL;
 }
@@ -73,7 +73,7 @@ static node_set empty_nodes(size_t index)
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
 		const struct instance_report *r = current_report(index, node);
 
-		if (r != NULL && r->process == PROC_ABSENT)
+		if (r != NULL && r->process == DBD_PROC_ABSENT)
 			nodes |= node_bit(node);
 	}
 	return nodes;
@@ -87,7 +87,7 @@ static bool is_intact(size_t index, int node)
 		return false;
 	if (r == NULL)
 		return true;
-	if (r->process == PROC_ABSENT || r->is_rejoining || fault_voids_position(r->fault))
+	if (r->process == DBD_PROC_ABSENT || r->is_rejoining || fault_voids_position(r->fault))
 		return false;
 	return r->history == 0 || r->history == ctl_group(leader_view(), index)->history;
 }
@@ -115,7 +115,8 @@ static bool covers_sync_set(size_t index, int node)
 	for (int other = 0; r != NULL && other < (int)this_node->config->nodes_count; other++) {
 		const struct instance_report *o = current_report(index, other);
 
-		if (o != NULL && o->is_log_end && is_intact(index, other) && log_position_reaches(r->durable, o->durable))
+		if (o != NULL && o->is_log_end && is_intact(index, other) &&
+		    log_position_reaches(report_durable(r), report_durable(o)))
 			ahead &= ~node_bit(other);
 	}
 	return node_set_count(ahead) < g->sync_need;
@@ -134,9 +135,9 @@ static bool is_complete(size_t index, int node)
 		return true;
 	if (g->halted_from != STATE_STEADY || primary == NULL || !primary->is_clean || !has_primary(index))
 		return false;
-	if (r == NULL || r->process != PROC_STOPPED || r->timeline != primary->timeline || primary->position == 0)
+	if (r == NULL || r->process != DBD_PROC_STOPPED || r->timeline != primary->timeline || primary->position == 0)
 		return false;
-	return r->position >= primary->position || r->durable.position >= primary->position;
+	return r->position >= primary->position || r->durable_position >= primary->position;
 }
 
 void kept_data_put(struct buf *sql, size_t index)

@@ -83,7 +83,7 @@ static const struct instance_report *report_of(const struct group_record *g, int
 		index++;
 	const struct instance_report *r = ctl_instance(leader_view(), index, node);
 
-	return r != nullptr && r->process == PROC_RUNNING && r->is_accepting ? r : nullptr;
+	return r != nullptr && r->process == DBD_PROC_RUNNING && r->is_accepting ? r : nullptr;
 }
 
 /* NULL unless it is running as the primary, and its release reports changes. */
@@ -91,7 +91,7 @@ static const struct instance_report *primary_of(const struct group_record *g)
 {
 	const struct instance_report *r = report_of(g, g->primary);
 
-	return r != nullptr && r->role == ROLE_PRIMARY && r->persisted_id != 0 ? r : nullptr;
+	return r != nullptr && r->role == DBD_ROLE_PRIMARY && r->persisted_id != 0 ? r : nullptr;
 }
 
 static const char *statement_of(const struct group_record *g)

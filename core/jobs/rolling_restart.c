@@ -71,9 +71,10 @@ static void look(size_t index, struct rolling_view *v)
 		const struct instance_report *r = ctl_instance(leader_view(), index, (int)i);
 		bool is_primary = (int)i == g->primary;
 
-		if (r == NULL || !ctl_is_online(leader_view(), (int)i, now) || r->process != PROC_RUNNING || !r->is_accepting)
+		if (r == NULL || !ctl_is_online(leader_view(), (int)i, now) || r->process != DBD_PROC_RUNNING ||
+		    !r->is_accepting)
 			continue;
-		if (is_primary ? r->role == ROLE_PRIMARY && r->is_leased : r->role == ROLE_REPLICA && r->is_receiving)
+		if (is_primary ? r->role == DBD_ROLE_PRIMARY && r->is_leased : r->role == DBD_ROLE_REPLICA && r->is_receiving)
 			v->ready |= node_bit((int)i);
 	}
 }
@@ -118,7 +119,7 @@ static void look_at_settings(struct restart *s, size_t index, struct rolling_vie
 			continue;
 		if (r->config_version < group_configs_version(g->name) && s->job.now_ms - s->job.step_ms < CONFIG_MS)
 			v->unsettled |= node_bit(node);
-		if (r->role == ROLE_REPLICA && g->tags.delay[node][0] != '\0') {
+		if (r->role == DBD_ROLE_REPLICA && g->tags.delay[node][0] != '\0') {
 			v->ready |= node_bit(node);
 		} else if (r->is_lowering &&
 		           (r->limits_id == 0 || (primary->limits_id != 0 && r->limits_id != primary->limits_id))) {
@@ -453,7 +454,7 @@ static void note_backlog(struct restart *s, size_t index)
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
 		const struct instance_report *r = ctl_instance(leader_view(), index, node);
 
-		if (r == NULL || r->role != ROLE_REPLICA)
+		if (r == NULL || r->role != DBD_ROLE_REPLICA)
 			continue;
 		if (r->apply_delay_s == 0) {
 			s->behind_ms = 0;

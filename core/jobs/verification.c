@@ -207,7 +207,7 @@ static node_set ready_nodes(const struct verification *v, node_set *ret_wanted)
 		if (g->state != STATE_STEADY || r == NULL || !ctl_is_online(leader_view(), node, v->job.now_ms) ||
 		    !r->is_accepting || r->verb[0] != '\0')
 			continue;
-		if (node == g->primary ? r->role == ROLE_PRIMARY : r->is_receiving)
+		if (node == g->primary ? r->role == DBD_ROLE_PRIMARY : r->is_receiving)
 			ready |= node_bit(node);
 	}
 	return ready;

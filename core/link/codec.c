@@ -1,8 +1,8 @@
 #include "core/link/codec.h"
 
 #include "core/base/str.h"
-#include "core/config/replication_auth.h"
 #include "core/ipc/field_rows.h"
+#include "core/ipc/report_fields.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -37,140 +37,32 @@ static const struct field standby_fields[] = {
 };
 #undef RECORD
 
-#define RECORD struct defect
-static const struct field defect_fields[] = {
-        {FIELD("kind", kind, UINT)},
-        {FIELD("key", key, UINT)},
-        {FIELD("text", text, TEXT)},
-        {0},
-};
-#undef RECORD
-
-static bool accept_disk(void *object)
-{
-	const struct disk_space *d = object;
-
-	return d->total_bytes > 0;
-}
-
-#define RECORD struct disk_space
-static const struct field disk_fields[] = {
-        {FIELD("path", path, TEXT)},
-        {FIELD("free", free_bytes, UINT)},
-        {FIELD("total", total_bytes, UINT)},
-        {0},
-};
-#undef RECORD
-
 #define RECORD struct instance_report
 static const struct field report_fields[] = {
         {FIELD("group", group, STRING)},
         {FIELD("port", port, UINT)},
-        {FIELD("process", process, UINT), .max = PROC_STOPPING},
-        {FIELD("role", role, UINT), .max = ROLE_REPLICA},
-        {FIELD("accepting", is_accepting, BOOL)},
-        {FIELD("receiving", is_receiving, BOOL)},
-        {FIELD("detached", is_detached, BOOL)},
-        {FIELD("clean", is_clean, BOOL)},
+        {FIELD("", server, INLINE), .fields = server_report_fields},
         {FIELD("leased", is_leased, BOOL)},
         {FIELD("checkpointed", is_checkpointed, BOOL)},
         {FIELD("upstream", upstream, NODE)},
-        {FIELD("disk", disk, UINT), .max = DISK_HANGS},
-        {FIELD("probe_age", probe_age_ms, AGE)},
-        {FIELD("received_age", received_age_ms, AGE)},
-        {FIELD("timeline", timeline, UINT)},
-        {FIELD("position", position, UINT)},
-        {FIELD("backlog", backlog, UINT)},
-        {FIELD("apply_delay_s", apply_delay_s, UINT)},
-        {FIELD("epoch", epoch, UINT)},
-        {FIELD("promoted", promoted_epoch, UINT)},
-        {FIELD("history", history, UINT)},
         {FIELD("lease_epoch", lease_epoch, UINT)},
         {FIELD("detach_epoch", detach_epoch, UINT)},
         {FIELD("step", step, UINT)},
         {FIELD("generation", generation, UINT)},
         {FIELD("answers", answers, UINT)},
-        {FIELD("sync_since", sync_since, UINT)},
         {FIELD("sync", sync_members, SET)},
         {FIELD("sync_count", sync_count, UINT), .max = MAX_NODES},
         {FIELD("verb", verb, TEXT)},
-        {FIELD("copied", copied_bytes, UINT)},
-        {FIELD("copy", copy_bytes, UINT)},
-        {FIELD("position_text", position_text, TEXT)},
-        {FIELD("system_id", system_id, STRING)},
         {FIELD("error", error, TEXT)},
-        {FIELD("config", config_version, UINT)},
-        {FIELD("restart_pending", is_restart_pending, BOOL)},
-        {FIELD("restarting", is_restarting, BOOL)},
-        {FIELD("lowering", is_lowering, BOOL)},
-        {FIELD("limits", limits_id, UINT)},
-        {FIELD("persisted", persisted_id, UINT)},
-        {FIELD("settings", settings_id, UINT)},
-        {FIELD("config_text", config_text, TEXT)},
-        {FIELD("durable", durable.position, UINT)},
-        {FIELD("durable_timeline", durable.timeline, UINT)},
         {FIELD("readable", is_readable, BOOL)},
         {FIELD("read_lease", read_lease, UINT)},
-        {FIELD("log_end", is_log_end, BOOL)},
         {FIELD("rejoining", is_rejoining, BOOL)},
         {ELEMENTS("standbys", standbys, ARRAY, standby_count), .fields = standby_fields, .accept = accept_standby},
-        {FIELD("fault", fault, UINT), .max = FAULT_NOT_DURABLE},
-        {FIELD("unlogged", is_unlogged, BOOL)},
         {FIELD("reached", ports_reached, KNOWN_SET)},
         {FIELD("missed", ports_missed, KNOWN_SET)},
-        {ELEMENTS("defects", defects.list, ARRAY, defects.count), .fields = defect_fields},
-        {FIELD("inspected", is_inspected, BOOL)},
-        {FIELD("stopgap", is_stopgap, BOOL)},
-        {FIELD("fault_text", fault_text, TEXT)},
-        {FIELD("replication", replication, UINT), .max = REPLICATION_RECEIVER_FAILED},
-        {FIELD("replication_text", replication_text, TEXT)},
-        {FIELD("failure", failure, TEXT)},
-        {FIELD("rebuilds", rebuilds, UINT)},
-        {FIELD("rebuild_error", rebuild_error, TEXT)},
-        {FIELD("disk_age", disk_age_ms, UINT), .max = INT32_MAX},
         {FIELD("disk_stalled", was_disk_stalled, BOOL)},
         {FIELD("was_paused", was_paused, BOOL)},
-        {FIELD("suspended", is_suspended, BOOL)},
         {FIELD("tenure", tenure, UINT)},
-        {FIELD("lease_expired", is_lease_expired, BOOL)},
-        {FIELD("auth", auth, UINT), .max = AUTH_REQUIRED},
-        {FIELD("auth_next", auth_next, UINT), .max = AUTH_REQUIRED},
-        {FIELD("address_trusted", is_address_trusted, BOOL)},
-        {FIELD("async", is_async, BOOL)},
-        {FIELD("activity", has_activity, BOOL)},
-        {FIELD("sessions", sessions, UINT)},
-        {FIELD("commits", commits, UINT)},
-        {FIELD("xact0_age", transactions[0].age_s, UINT)},
-        {FIELD("xact0", transactions[0].session, TEXT)},
-        {FIELD("xact1_age", transactions[1].age_s, UINT)},
-        {FIELD("xact1", transactions[1].session, TEXT)},
-        {FIELD("xact2_age", transactions[2].age_s, UINT)},
-        {FIELD("xact2", transactions[2].session, TEXT)},
-        {FIELD("xid_age", xid_age, UINT)},
-        {FIELD("progressing", is_progressing, BOOL)},
-        {FIELD("unflushed", is_unflushed, BOOL)},
-        {FIELD("flush_relaxed", is_flush_relaxed, BOOL)},
-        {FIELD("may_lack_commits", may_lack_commits, BOOL)},
-        {FIELD("major", major, UINT)},
-        {FIELD("server_version", version, TEXT)},
-        {ELEMENTS("disks", disks.list, ARRAY, disks.count), .fields = disk_fields, .accept = accept_disk},
-        {FIELD("retention", disks.retention, TEXT)},
-        {FIELD("missing_file", missing_file, TEXT)},
-        {FIELD("other_values", other_values, TEXT)},
-        {FIELD("slots_held", slots_held, UINT)},
-        {FIELD("slots_unready", slots_unready, UINT)},
-        {FIELD("slot_text", slot_text, TEXT)},
-        {FIELD("local_checks", local.checks, UINT)},
-        {FIELD("local", local.kinds, UINT)},
-        {FIELD("local_unknown", local.unknown, UINT)},
-        {FIELD("local_tables", local.tables, TEXT)},
-        {FIELD("local_slots", local.slots, TEXT)},
-        {FIELD("certificate", certificate_s, UINT)},
-        {FIELD("findings", findings.lines, TEXT)},
-        {FIELD("disk_error", disk_error, TEXT)},
-        {FIELD("disk_free", disk_free_bytes, UINT)},
-        {FIELD("disk_dead", is_disk_dead, BOOL)},
-        {FIELD("disk_wait", disk_wait_ms, UINT), .max = INT32_MAX},
         {0},
 };
 #undef RECORD

@@ -96,7 +96,7 @@ static void note_point(size_t group, int64_t now_ms)
 	const struct instance_report *p = r->primary == NODE_NONE ? NULL : ctl_instance(leader_view(), group, r->primary);
 	struct way *w = &gauge.ways[group];
 
-	if (p == NULL || p->role != ROLE_PRIMARY)
+	if (p == NULL || p->role != DBD_ROLE_PRIMARY)
 		return;
 	if (w->epoch != r->epoch || strcmp(w->group, r->name) != 0)
 		w->count = 0;

@@ -133,7 +133,7 @@ static void add_fitness(const struct health *h, size_t index, int node, struct s
 	const struct instance_report *r = ctl_instance(leader_view(), index, node);
 	const char *group = ctl_group(leader_view(), index)->name;
 	const char *const *labels = METRIC_LABELS("group", group, "node", node_name(node));
-	bool is_running = r != NULL && (h->reporting[index] & node_bit(node)) != 0 && r->process == PROC_RUNNING;
+	bool is_running = r != NULL && (h->reporting[index] & node_bit(node)) != 0 && r->process == DBD_PROC_RUNNING;
 	unfit_set reasons = fitness_of(leader_view(), fitness_group(leader_view(), index), node);
 
 	samples_add(s, METRIC_REPLICA_APPLY_DELAY, is_running ? r->apply_delay_s : 0, labels)->is_least = !is_running;

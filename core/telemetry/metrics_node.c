@@ -107,8 +107,8 @@ static void add_instances(struct samples *s)
 		const struct instance_report *r = &hb->reports[i];
 		const char *const *group = METRIC_LABELS("group", r->group);
 
-		samples_add(s, METRIC_INSTANCE_UP, r->process == PROC_RUNNING && r->is_accepting, group);
-		samples_add(s, METRIC_INSTANCE_PRIMARY, r->process == PROC_RUNNING && r->role == ROLE_PRIMARY, group);
+		samples_add(s, METRIC_INSTANCE_UP, r->process == DBD_PROC_RUNNING && r->is_accepting, group);
+		samples_add(s, METRIC_INSTANCE_PRIMARY, r->process == DBD_PROC_RUNNING && r->role == DBD_ROLE_PRIMARY, group);
 		if (r->probe_age_ms >= 0)
 			samples_add(s, METRIC_INSTANCE_PROBE_AGE, (double)r->probe_age_ms / 1000, group);
 		if (r->xid_age > 0)

@@ -70,7 +70,7 @@ void applier_judge(struct applier *a, const struct observed_replica *seen, int64
 	if (r->is_receiving || r->upstream[0] == '\0')
 		return;
 	if (seen->is_login_refused)
-		driver_replication(r, DBD_REPLICATION_LOGIN_REFUSED, "login refused by %s: %s", r->upstream,
+		driver_replication(r, DBD_REPLICATION_RECEIVER_FAILED, "login refused by %s: %s", r->upstream,
 		                   seen->receiver_error);
 	else
 		driver_replication(r, DBD_REPLICATION_RECEIVER_FAILED, "not streaming from %s: %s", r->upstream,

@@ -9,11 +9,12 @@ import subprocess
 import threading
 import time
 
+from c_layout import CONSTANTS, members
 from lab import gauss_home
 from ports import free_ports
 from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX, PG_BIN
 
-NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 8
+PEERS_MAX, ADDRESS, VERSION = (CONSTANTS[name] for name in ("DBD_MAX_PEERS", "DBD_ADDRESS_SIZE", "DBD_MSG_VERSION"))
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
  PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE, CHECK_ADOPTION, INSTALL, REVERT, DIAGNOSE) = range(1, 24)
 FAST, IMMEDIATE = 1, 2
@@ -21,7 +22,7 @@ REJOIN_REQUESTED, REJOIN_REDUNDANT = 2, 3
 LEASE_STOP, LEASE_SUSPEND, LEASE_RESUME = range(3)
 PROMOTE_PLAIN, PROMOTE_CONTINUE, PROMOTE_RETURN, PROMOTE_OPTIONAL = range(4)
 FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_RESET, FAULT_NOT_DURABLE = range(5)
-REPLICATION_OK, ERRANT, APPLIER_STOPPED, APPLIER_PAUSED, APPLIER_STUCK, RECEIVER_FAILED, LOGIN_REFUSED = range(7)
+REPLICATION_OK, ERRANT, APPLIER_STOPPED, APPLIER_PAUSED, APPLIER_STUCK, RECEIVER_FAILED = range(6)
 ABSENT, STOPPED, STARTING, RUNNING, STOPPING = range(5)
 UNKNOWN, PRIMARY, REPLICA = range(3)
 DISK_FINE, DISK_FULL, DISK_HANGS = range(3)
@@ -30,79 +31,26 @@ OK, INVAL, TIMEOUT, UNREACHABLE, REFUSED, NOTFOUND = 0, 1, 5, 6, 8, 9
 REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 
-class Standby(c.Structure):
-    _fields_ = [("name", c.c_char * NAME), ("flushed", c.c_uint64), ("is_streaming", c.c_uint8), ("is_sync", c.c_uint8),
-                ("pad", c.c_uint8 * 6)]
-
-
-class Transaction(c.Structure):
-    _fields_ = [("age_s", c.c_uint32), ("session", c.c_char * 92)]
-
-
-class Defect(c.Structure):
-    _fields_ = [("kind", c.c_uint32), ("key", c.c_uint32), ("text", c.c_char * 160)]
-
-
-class LocalData(c.Structure):
-    _fields_ = [("checks", c.c_uint32), ("kinds", c.c_uint8), ("unknown", c.c_uint8), ("tables", c.c_char * 72), ("slots", c.c_char * 56)]
-
-
-class Disk(c.Structure):
-    _fields_ = [("free_bytes", c.c_uint64), ("total_bytes", c.c_uint64), ("path", c.c_char * 64)]
-
-
-class Disks(c.Structure):
-    _fields_ = [("count", c.c_uint32), ("list", Disk * 8), ("retention", c.c_char * 128)]
-
-
-def fields_of(kind, names):
-    return [(name, kind) for name in names.split()]
-
-
 class ServerReport(c.Structure):
-    _fields_ = [
-        *fields_of(c.c_uint64, "position promoted_epoch history config_version copied_bytes copy_bytes commits"),
-        *fields_of(c.c_uint32, "timeline backlog apply_delay_s sessions rebuilds xid_age"), ("auth", c.c_int32),
-        *fields_of(c.c_uint8, "is_accepting is_receiving is_async is_clean is_log_end is_lease_expired is_restart_pending"),
-        *fields_of(c.c_uint8, "is_address_trusted auth_next is_inspected is_stopgap has_activity"),
-        ("system_id", c.c_char * NAME), ("position_text", c.c_char * 64),
-        *fields_of(c.c_char * 192, "config_text fault_text replication_text failure rebuild_error"),
-        *fields_of(c.c_uint8, "is_progressing is_unflushed is_flush_relaxed may_lack_commits major is_restarting is_lowering is_unlogged"),
-        ("limits_id", c.c_uint32), ("persisted_id", c.c_uint32), ("version", c.c_char * 16),
-        ("defect_count", c.c_uint32), ("defects", Defect * 4), ("disk_wait_ms", c.c_uint32), ("disk_error", c.c_char * 160),
-        ("disk_free_bytes", c.c_uint64), ("is_disk_dead", c.c_uint8), ("disks", Disks),
-        *fields_of(c.c_char * 192, "missing_file other_values"), *fields_of(c.c_uint32, "slots_held slots_unready"), ("slot_text", c.c_char * 128),
-        ("settings_id", c.c_uint32), ("certificate_s", c.c_uint64), ("local", LocalData),
-        ("findings", c.c_char * 1024), ("transactions", Transaction * 3)]
+    _fields_ = members("struct server_report")
 
     def finding(self, code):
-        return dict(line.split(b" ", 1) for line in self.findings.splitlines()).get(code.encode(), b"")
+        return dict(line.split(b" ", 1) for line in self.findings.lines.splitlines()).get(code.encode(), b"")
 
 
 class Report(ServerReport):
-    _fields_ = [
-        *fields_of(c.c_uint8, "process role is_detached verb standby_count is_suspended"),
-        ("probe_age_ms", c.c_int32), ("received_age_ms", c.c_int32), ("verb_seconds", c.c_uint32), ("sync_since", c.c_uint64),
-        ("epoch", c.c_uint64), ("upstream", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
-        ("standbys", Standby * STANDBYS), ("last_error", c.c_char * 192), *fields_of(c.c_uint8, "disk is_starved may_write"),
-        ("probe_us", c.c_uint32), ("sync_count", c.c_uint16), ("open_files", c.c_uint16), ("durable_position", c.c_uint64),
-        ("durable_timeline", c.c_uint32), ("fault", c.c_uint8), ("replication", c.c_uint8), ("disk_age_ms", c.c_int32),
-        ("on_trial", c.c_uint64)]
+    _fields_ = members("struct dbd_report")
 
     def standby(self, name):
         return next((s for s in self.standbys[:self.standby_count] if s.name.decode() == name), None)
 
     def __str__(self):
-        return " ".join("%s=%s" % (n, getattr(self, n)) for n, _ in ServerReport._fields_ + self._fields_ if n != "standbys")
+        values = {n: getattr(self, n) for n, _ in ServerReport._fields_ + self._fields_} | {"findings": self.findings.lines}
+        return " ".join("%s=%s" % item for item in values.items() if isinstance(item[1], (int, bytes)))
 
 
 class Msg(c.Structure):
-    _fields_ = [("version", c.c_uint16), ("type", c.c_uint16), ("seq", c.c_uint32), ("rc", c.c_int32), ("grace_ms", c.c_int32),
-                ("generation", c.c_uint64), ("epoch", c.c_uint64), ("deadline_ns", c.c_int64), ("mode", c.c_uint16),
-                ("peer_port", c.c_uint16), ("sync_count", c.c_uint16), ("peer_count", c.c_uint16), ("peer_node", c.c_char * NAME),
-                ("peer_host", c.c_char * HOST), ("system_id", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
-                ("peers", c.c_char * ADDRESS * PEERS_MAX), ("text", c.c_char * 256), ("report", Report), ("drain_ms", c.c_int32),
-                ("loss", c.c_uint32), ("history", c.c_uint64)]
+    _fields_ = [(name, Report if name == "report" else kind) for name, kind in members("struct dbd_msg")]
 
 
 def now_ns():

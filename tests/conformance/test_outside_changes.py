@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from dbd import CREATE, DETACH, FAST, IMMEDIATE, LOGIN_REFUSED, REPLICATION_OK, REWIND, STOP, STOPPED
+from dbd import CREATE, DETACH, FAST, IMMEDIATE, RECEIVER_FAILED, REPLICATION_OK, REWIND, STOP, STOPPED
 from dbd_steps import primary, replica_of
 from engine_users import engines
 from mysql_nodes import admin, without_repairs
@@ -17,7 +17,7 @@ from pg_nodes import run
 
 def is_refused(report, reason):
     text = report.replication_text
-    return report.replication == LOGIN_REFUSED and text.startswith(b"login refused by n1: ") and reason in text
+    return report.replication == RECEIVER_FAILED and text.startswith(b"login refused by n1: ") and reason in text
 
 
 @pytest.mark.long

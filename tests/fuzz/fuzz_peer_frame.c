@@ -24,7 +24,7 @@ static void check_bounds(const struct frame *f)
 		FUZZ_CHECK(hb->node == 1 && hb->ask_count <= MAX_GROUPS + 1 && hb->report_count <= MAX_GROUPS);
 		FUZZ_CHECK((hb->voters.members >> config.nodes_count) == 0);
 		for (i = 0; i < hb->report_count; i++)
-			FUZZ_CHECK(hb->reports[i].process <= PROC_STOPPING && hb->reports[i].role <= ROLE_REPLICA);
+			FUZZ_CHECK(hb->reports[i].process <= DBD_PROC_STOPPING && hb->reports[i].role <= DBD_ROLE_REPLICA);
 	} else if (f->type == FRAME_REPLY) {
 		FUZZ_CHECK(f->reply.voter == 1);
 	} else if (f->type == FRAME_ORDER) {

@@ -35,14 +35,14 @@ void unfit_fill(struct world *w, int node, struct heartbeat *hb)
 		r->ports_missed = others & closed;
 		if (h->has_unlogged_rows)
 			r->local = (struct local_data){.checks = 2, .kinds = LOCAL_UNLOGGED, .tables = "app.public.u"};
-		r->is_inspected = r->process == PROC_RUNNING;
+		r->is_inspected = r->process == DBD_PROC_RUNNING;
 		if (h->flaw == FLAW_DATABASE)
 			defects_add(&r->defects, &(struct defect){DEFECT_DATABASE, 0, "a tablespace is missing"});
 		if (h->flaw == FLAW_DAMAGE)
 			defects_add(&r->defects, &(struct defect){DEFECT_DAMAGE, (uint32_t)node, "a page is damaged"});
-		if (h->flaw == FLAW_REPLAY && r->role == ROLE_REPLICA)
+		if (h->flaw == FLAW_REPLAY && r->role == DBD_ROLE_REPLICA)
 			r->apply_delay_s = (uint32_t)((w->q.now_us - h->flaw_us) / SECOND);
-		if (r->defects.count == 0 || r->role == ROLE_REPLICA)
+		if (r->defects.count == 0 || r->role == DBD_ROLE_REPLICA)
 			h->is_stopgap[i] = r->defects.count > 0;
 		r->is_stopgap = h->is_stopgap[i];
 	}

@@ -127,7 +127,7 @@ static void warn_of_servers(struct request *q, const struct group_record *g)
 		r = ctl_instance(leader_view(), index_of(g), node);
 		if (r == NULL || !ctl_is_online(leader_view(), node, clock_now_ms()))
 			snprintf(text, sizeof text, "%s is unreachable, so its server may still be running", node_name(node));
-		else if (r->process != PROC_ABSENT && !r->is_clean)
+		else if (r->process != DBD_PROC_ABSENT && !r->is_clean)
 			snprintf(text, sizeof text, "the server on %s was not shut down cleanly", node_name(node));
 		if (text[0] != '\0')
 			warn(q, g->name, text);

@@ -34,7 +34,7 @@ static bool say_no(struct question *q, const char *group, const char *why)
 /* It works by the measure of the controller: one that hangs gets no clients, one slow answer sends nobody away. */
 static bool is_up(struct question *q, const struct instance_report *r)
 {
-	return (r->process == PROC_RUNNING && r->probe_age_ms >= 0 && r->probe_age_ms <= STUCK_PROBE_MS) ||
+	return (r->process == DBD_PROC_RUNNING && r->probe_age_ms >= 0 && r->probe_age_ms <= STUCK_PROBE_MS) ||
 	       say_no(q, r->group, "the local server is not responding");
 }
 
@@ -74,7 +74,7 @@ static bool serves_vips(struct question *q, const char *group)
 
 static bool is_primary(struct question *q, const struct instance_report *r)
 {
-	if (r->process != PROC_RUNNING || r->role != ROLE_PRIMARY)
+	if (r->process != DBD_PROC_RUNNING || r->role != DBD_ROLE_PRIMARY)
 		return say_no(q, r->group, "the local instance is not the primary");
 	return is_up(q, r) && serves_vips(q, r->group) && has_lease(q, r);
 }
@@ -95,7 +95,7 @@ static const struct instance_report *find_primary(const char *group)
 		for (k = 0; k < l->heartbeat.report_count; k++) {
 			const struct instance_report *r = &l->heartbeat.reports[k];
 
-			if (strcmp(r->group, group) == 0 && r->process == PROC_RUNNING && r->role == ROLE_PRIMARY &&
+			if (strcmp(r->group, group) == 0 && r->process == DBD_PROC_RUNNING && r->role == DBD_ROLE_PRIMARY &&
 			    r->is_leased)
 				return r;
 		}
@@ -149,17 +149,17 @@ static bool is_replica(struct question *q, const struct instance_report *r)
 {
 	const struct instance_report *p = find_primary(r->group);
 
-	if (r->process != PROC_RUNNING || r->role != ROLE_REPLICA)
+	if (r->process != DBD_PROC_RUNNING || r->role != DBD_ROLE_REPLICA)
 		return say_no(q, r->group, "the local instance is not a running replica");
 	if (!is_up(q, r))
 		return false;
-	if (r->fault == FAULT_INCOMPLETE)
+	if (r->fault == DBD_FAULT_INCOMPLETE)
 		return say_no(q, r->group, r->fault_text);
 	for (uint32_t i = 0; i < r->defects.count; i++)
 		if (p == NULL || !defects_have(&p->defects, &r->defects.list[i]))
 			return say_no(q, r->group, r->defects.list[i].text);
 	/* An operator who pauses replay wants to read the old state. */
-	if (!health_is_applying(r) && r->replication != REPLICATION_APPLIER_PAUSED)
+	if (!health_is_applying(r) && r->replication != DBD_REPLICATION_APPLIER_PAUSED)
 		return say_no(q, r->group, r->replication_text);
 	if (r->is_read_port_closed)
 		return say_no(q, r->group, "the port of the local replica is not open to clients");
@@ -181,13 +181,13 @@ static bool is_synchronous(struct question *q, const struct instance_report *r)
 
 static bool is_readable(struct question *q, const struct instance_report *r)
 {
-	return r->role == ROLE_PRIMARY ? is_primary(q, r) : is_replica(q, r);
+	return r->role == DBD_ROLE_PRIMARY ? is_primary(q, r) : is_replica(q, r);
 }
 
 /* It does what it is there for: a primary that clients reach, or a replica that receives. */
 static bool is_ready(struct question *q, const struct instance_report *r)
 {
-	if (r->role == ROLE_PRIMARY)
+	if (r->role == DBD_ROLE_PRIMARY)
 		return is_primary(q, r);
 	return is_up(q, r) && (r->is_receiving || say_no(q, r->group, "the local replica is not streaming")) &&
 	       (health_is_applying(r) || say_no(q, r->group, r->replication_text));

@@ -178,9 +178,9 @@ static json_t *vip_list(const struct ctl *ctl, const struct health *h)
 
 static const char *instance_role(const struct instance_report *r)
 {
-	if (r->process != PROC_RUNNING || r->role == ROLE_UNKNOWN)
+	if (r->process != DBD_PROC_RUNNING || r->role == DBD_ROLE_UNKNOWN)
 		return "down";
-	return r->role == ROLE_PRIMARY ? "primary" : "replica";
+	return r->role == DBD_ROLE_PRIMARY ? "primary" : "replica";
 }
 
 static const char *instance_state(const struct instance_report *r)
@@ -189,13 +189,13 @@ static const char *instance_state(const struct instance_report *r)
 
 	if (r->is_suspended)
 		return "suspended";
-	if (r->process == PROC_RUNNING && r->probe_age_ms > STUCK_PROBE_MS)
+	if (r->process == DBD_PROC_RUNNING && r->probe_age_ms > STUCK_PROBE_MS)
 		return "not responding";
-	if (r->process == PROC_RUNNING && r->role == ROLE_REPLICA && !r->is_receiving)
+	if (r->process == DBD_PROC_RUNNING && r->role == DBD_ROLE_REPLICA && !r->is_receiving)
 		return "not receiving";
-	if (r->process == PROC_RUNNING && r->role == ROLE_REPLICA && !health_is_applying(r))
+	if (r->process == DBD_PROC_RUNNING && r->role == DBD_ROLE_REPLICA && !health_is_applying(r))
 		return "not applying";
-	return r->verb[0] != '\0' && r->process != PROC_RUNNING ? r->verb : names[r->process];
+	return r->verb[0] != '\0' && r->process != DBD_PROC_RUNNING ? r->verb : names[r->process];
 }
 
 static void add_tag(char *buf, size_t size, const char *tag, const char *value)
@@ -250,11 +250,11 @@ static const char *instance_error(const struct ctl *ctl, size_t group, int node)
 
 	if (r->error[0] != '\0')
 		return r->error;
-	if (r->fault != FAULT_NONE)
+	if (r->fault != DBD_FAULT_NONE)
 		return r->fault_text;
 	if (r->failure[0] != '\0')
 		return r->failure;
-	if (r->replication != REPLICATION_OK)
+	if (r->replication != DBD_REPLICATION_OK)
 		return r->replication_text;
 	return ctl_is_rolled_back(ctl, group, node) ? "its disk was rolled back and it has not caught up" : "";
 }
@@ -267,7 +267,7 @@ static json_t *fitness_json(const struct ctl *ctl, size_t index, int node)
 	char why[FITNESS_TEXT_SIZE];
 	json_t *reasons;
 
-	if (node == g->rec.primary || r->process != PROC_RUNNING || r->role != ROLE_REPLICA)
+	if (node == g->rec.primary || r->process != DBD_PROC_RUNNING || r->role != DBD_ROLE_REPLICA)
 		return json_null();
 	reasons = json_array();
 	for (enum unfit_reason reason = 0; reason < UNFIT_COUNT; reason++)
@@ -317,7 +317,7 @@ static json_t *instance_json(const struct ctl *ctl, const struct health *h, cons
 	                    r->certificate_s != 0 ? json_integer((json_int_t)r->certificate_s * 1000) : json_null());
 	json_object_set_new(o, "port", json_integer(r->port));
 	json_object_set_new(o, "server_version", api_text(r->version));
-	json_object_set_new(o, "upstream", json_string(r->role == ROLE_REPLICA ? node_name(r->upstream) : ""));
+	json_object_set_new(o, "upstream", json_string(r->role == DBD_ROLE_REPLICA ? node_name(r->upstream) : ""));
 	json_object_set_new(o, "tags", json_string(tags_text(g, node, tags, sizeof tags)));
 	if (lag < 0)
 		json_object_set_new(o, "lag_bytes", json_null());

@@ -78,7 +78,7 @@ static bool is_disk_stalled(const struct ctl *c, const struct view_instance *v)
 
 	if (v->unserved.is_stuttering && v->waited_ms != 0 && c->now_ms - v->waited_ms < ACCOUNT_STUTTER_MS)
 		return true;
-	return v->r.disk == DISK_HANGS || (is_repeated && v->r.disk_wait_ms > DISK_WAIT_MS);
+	return v->r.disk == DBD_DISK_HANGS || (is_repeated && v->r.disk_wait_ms > DISK_WAIT_MS);
 }
 
 /* Returns whether clients can commit. */
@@ -128,14 +128,14 @@ static void judge_replica(const struct subject *s, int node, bool has_primary)
 
 	if (health_is_stopped(&s->g->rec) || s->g->rec.state == STATE_RESTORING)
 		return;
-	if (r->process != PROC_RUNNING)
+	if (r->process != DBD_PROC_RUNNING)
 		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the replica on %s is not running%s%s", name,
 		           r->verb[0] != '\0' ? "; operation in progress: " : "", r->verb);
 	else if (!rank_is_working(s->g, node))
 		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the replica on %s is not responding", name);
-	else if (r->role != ROLE_REPLICA)
+	else if (r->role != DBD_ROLE_REPLICA)
 		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the server on %s is not running as a replica", name);
-	else if (r->replication != REPLICATION_OK && (has_primary || r->replication != REPLICATION_RECEIVER_FAILED))
+	else if (r->replication != DBD_REPLICATION_OK && (has_primary || r->replication != DBD_REPLICATION_RECEIVER_FAILED))
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "replication to %s is broken: %s", name,
 		           r->replication_text);
 	else if (has_primary && stall_is_unconfirmed(s->c, s->g, node))
@@ -155,7 +155,7 @@ static void judge_fitness(const struct subject *s, int node)
 
 	if (!rank_is_working(s->g, node))
 		return;
-	if (s->g->inst[node].r.replication == REPLICATION_OK)
+	if (s->g->inst[node].r.replication == DBD_REPLICATION_OK)
 		reasons |= UNFIT_BIT(UNFIT_APPLY_DELAY);
 	if (node == s->g->rec.primary && fitness_explain_primary(s->c, s->g, why)[0] != '\0')
 		health_add(s->h, HEALTH_PRIMARY_IMPAIRED, s->index, node, "the primary on %s is impaired: %s", name, why);
@@ -187,7 +187,7 @@ static void judge_instance(const struct subject *s, int node)
 	const struct instance_report *r = &s->g->inst[node].r;
 	const char *name = view_node_name(s->c, node);
 	/* Its node hides the position of a copy on trial, so that no failover chooses it. */
-	bool is_on_trial = goal_is_replacing(&s->g->rec) && node == s->g->rec.goal.node && r->fault == FAULT_NO_POSITION;
+	bool is_on_trial = goal_is_replacing(&s->g->rec) && node == s->g->rec.goal.node && r->fault == DBD_FAULT_NO_POSITION;
 
 	judge_fitness(s, node);
 	judge_space(s, node);
@@ -198,20 +198,20 @@ static void judge_instance(const struct subject *s, int node)
 	else if (r->error[0] != '\0')
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, r->error);
 	health_add_reported(s->h, &r->findings, s->index, node, name);
-	if (r->fault == FAULT_NOT_DURABLE || r->is_unlogged)
+	if (r->fault == DBD_FAULT_NOT_DURABLE || r->is_unlogged)
 		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name,
 		           r->fault_text[0] != '\0' ? r->fault_text : "the server has lost its binary log");
-	else if (r->fault != FAULT_NONE && !is_on_trial)
+	else if (r->fault != DBD_FAULT_NONE && !is_on_trial)
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "the copy on %s is unusable: %s", name,
 		           r->fault_text);
 	if (node == s->g->rec.primary && (s->g->failed_verify & node_bit(node)) != 0)
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "the data of the primary on %s failed verification",
 		           name);
-	if (r->disk == DISK_FULL && r->disk_error[0] != '\0')
+	if (r->disk == DBD_DISK_FULL && r->disk_error[0] != '\0')
 		health_add(s->h, HEALTH_DATA_DISK, s->index, node, "a disk of %s takes no writes: %s", name, r->disk_error);
-	else if (r->disk != DISK_FINE || r->disk_wait_ms > DISK_WRITE_MS)
+	else if (r->disk != DBD_DISK_FINE || r->disk_wait_ms > DISK_WRITE_MS)
 		health_add(s->h, HEALTH_DATA_DISK, s->index, node, "the data disk on %s is %s", name,
-		           r->disk == DISK_FULL ? "full" : "not responding");
+		           r->disk == DBD_DISK_FULL ? "full" : "not responding");
 }
 
 static void judge_instances(const struct subject *s, bool has_primary)

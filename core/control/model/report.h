@@ -13,29 +13,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum inst_process { PROC_ABSENT, PROC_STOPPED, PROC_STARTING, PROC_RUNNING, PROC_STOPPING };
-enum inst_role { ROLE_UNKNOWN, ROLE_PRIMARY, ROLE_REPLICA };
-
-enum inst_disk { DISK_FINE, DISK_FULL, DISK_HANGS };
-
-/* The same values as enum dbd_fault. */
-enum inst_fault { FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_RESET, FAULT_NOT_DURABLE };
-
 /* With these faults the reported position says nothing about the instance's data. */
-static inline bool fault_voids_position(enum inst_fault fault)
+static inline bool fault_voids_position(enum dbd_fault fault)
 {
-	return fault == FAULT_INCOMPLETE || fault == FAULT_NO_POSITION || fault == FAULT_RESET;
+	return fault == DBD_FAULT_INCOMPLETE || fault == DBD_FAULT_NO_POSITION || fault == DBD_FAULT_RESET;
 }
-
-/* The same values as enum dbd_replication. */
-enum inst_replication {
-	REPLICATION_OK,
-	REPLICATION_ERRANT,
-	REPLICATION_APPLIER_STOPPED,
-	REPLICATION_APPLIER_PAUSED,
-	REPLICATION_APPLIER_STUCK,
-	REPLICATION_RECEIVER_FAILED
-};
 
 /* A point in a group's history. Along one history neither part ever decreases. */
 struct log_position {
@@ -64,27 +46,19 @@ struct standby_report {
 #define DISK_STALL_MS 2700
 #define DISK_WAIT_MS  (DISK_STALL_MS - DISK_WRITE_MS) /* a write that takes longer has stalled */
 
-/* One instance as its node sees it now. */
+/* One instance as its node sees it now: the report of its mha-dbd, and what the agent adds. */
 struct instance_report {
 	SERVER_REPORT;
 	char group[NAME_SIZE];
-	uint16_t port; /* on which the server listens */
-	enum inst_process process;
-	enum inst_role role;
-	bool is_detached;     /* receives from nobody, and the position is final, under detach_epoch */
+	uint16_t port;        /* on which the server listens */
 	bool is_leased;       /* its node holds the group's lease for `lease_epoch` */
 	bool is_checkpointed; /* the checkpoint of step `step` is done */
 	int upstream;         /* node it is set to receive from, or NODE_NONE */
-	enum inst_disk disk;  /* the data directory's */
-	int probe_age_ms;     /* -1: never */
-	int received_age_ms;  /* -1: never */
-	uint64_t epoch;       /* highest seen */
 	uint64_t lease_epoch;
 	uint64_t detach_epoch; /* epoch of the order under which it detached */
 	uint64_t step;         /* of the last order it took */
 	uint64_t generation;   /* same */
 	uint64_t answers;      /* same: the heartbeat of its node that the order answered */
-	uint64_t sync_since;
 	node_set sync_members; /* as in force in the server */
 	int sync_count;        /* same: commits wait for so many of them */
 	int standby_count;
@@ -92,18 +66,11 @@ struct instance_report {
 	char verb[16];   /* in progress, "" none */
 	char error[192]; /* "" none */
 
-	struct log_position durable; /* survives a power loss */
-	bool is_rejoining;           /* a rewind or reinitialization has begun, and it does not stream yet */
-	enum inst_fault fault;
-
-	int disk_age_ms;       /* since a synchronous write last completed; 0: no server runs */
-	bool was_disk_stalled; /* that exceeded DISK_STALL_MS in the last seconds */
+	bool is_rejoining;     /* a rewind or reinitialization has begun, and it does not stream yet */
+	bool was_disk_stalled; /* disk_age_ms exceeded DISK_STALL_MS in the last seconds */
 	bool was_paused;       /* in the last seconds its host was paused or isolated, or this primary could not send its log */
 
-	bool is_suspended; /* a primary whose lease has expired */
-	uint64_t tenure;   /* of the lease that a suspended primary holds again; 0: it holds none */
-
-	enum inst_replication replication; /* of a running replica */
+	uint64_t tenure; /* of the lease that a suspended primary holds again; 0: it holds none */
 
 	node_set ports_reached, ports_missed; /* the group's other servers, as this node's probes find their ports */
 
@@ -112,11 +79,17 @@ struct instance_report {
 	uint64_t read_lease;      /* the value under which it holds the read-only VIPs; 0: it does not */
 };
 
+/* What survives a power loss. */
+static inline struct log_position report_durable(const struct instance_report *r)
+{
+	return (struct log_position){r->durable_timeline, r->durable_position};
+}
+
 /* False if the replica's applier has stopped, is stuck or was paused: its position then says nothing about its lag. */
 static inline bool health_is_applying(const struct instance_report *r)
 {
-	return r->replication != REPLICATION_APPLIER_STOPPED && r->replication != REPLICATION_APPLIER_STUCK &&
-	       r->replication != REPLICATION_APPLIER_PAUSED;
+	return r->replication != DBD_REPLICATION_APPLIER_STOPPED && r->replication != DBD_REPLICATION_APPLIER_STUCK &&
+	       r->replication != DBD_REPLICATION_APPLIER_PAUSED;
 }
 
 /* One lease request of a heartbeat. */

@@ -81,7 +81,7 @@ static void probe_node(int node, int64_t now_ms)
 		const struct instance_report *r = &l->heartbeat.reports[i];
 		struct probed_group *g = find(r->group);
 
-		if (g == NULL || r->port == 0 || r->process != PROC_RUNNING)
+		if (g == NULL || r->port == 0 || r->process != DBD_PROC_RUNNING)
 			continue;
 		g->running |= node_bit(node);
 		take_result(g, node, l->at_ms > round_ms && r->is_accepting, now_ms);

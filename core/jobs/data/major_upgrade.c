@@ -36,7 +36,7 @@ static int check_servers(const struct repo_subject *s, struct err *e)
 	for (int node = 0; node < MAX_NODES; node++) {
 		const struct instance_report *r = repo_instance(s, node);
 
-		if ((g->instances & node_bit(node)) != 0 && (r == NULL || r->process != PROC_RUNNING))
+		if ((g->instances & node_bit(node)) != 0 && (r == NULL || r->process != DBD_PROC_RUNNING))
 			return err_set(e, ERR_REFUSED, "the server on %s is not running", repo_node_name(s->context, node));
 	}
 	return ERR_OK;

@@ -21,7 +21,8 @@ bool repo_logs_is_serving(const struct repo_subject *s)
 	const struct group_record *g = repo_group(s);
 	const struct instance_report *r = repo_primary(s);
 
-	return g == NULL || (g->state == STATE_STEADY && r != NULL && r->process == PROC_RUNNING && r->role == ROLE_PRIMARY);
+	return g == NULL ||
+	       (g->state == STATE_STEADY && r != NULL && r->process == DBD_PROC_RUNNING && r->role == DBD_ROLE_PRIMARY);
 }
 
 bool repo_logs_needs_base(const struct repo_subject *s)
@@ -114,7 +115,7 @@ static bool has_stopped_primary(const struct repo_subject *s)
 
 	if (r == NULL || group_has_unlogged_commits(g))
 		return false;
-	return r->process == PROC_STOPPED && (g->state == STATE_STOPPED || g->state == STATE_REMOVING);
+	return r->process == DBD_PROC_STOPPED && (g->state == STATE_STOPPED || g->state == STATE_REMOVING);
 }
 
 bool repo_logs_can_answer(const struct repo_subject *s)

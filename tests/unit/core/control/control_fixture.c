@@ -106,8 +106,8 @@ static void be_replica(struct bench *b, int node, int upstream)
 {
 	struct instance_report *r = &b->reports[node];
 
-	r->process = PROC_RUNNING;
-	r->role = ROLE_REPLICA;
+	r->process = DBD_PROC_RUNNING;
+	r->role = DBD_ROLE_REPLICA;
 	r->is_receiving = true;
 	r->upstream = upstream;
 	r->received_age_ms = 10;
@@ -148,8 +148,8 @@ int bench_setup(void **state)
 		b.reports[node].probe_age_ms = 10;
 	}
 	ctl_add_group(b.ctl, &g);
-	b.reports[N1].process = PROC_RUNNING;
-	b.reports[N1].role = ROLE_PRIMARY;
+	b.reports[N1].process = DBD_PROC_RUNNING;
+	b.reports[N1].role = DBD_ROLE_PRIMARY;
 	b.reports[N1].promoted_epoch = b.reports[N1].lease_epoch = 1;
 	b.reports[N1].is_leased = true;
 	b.reports[N1].timeline = 1;

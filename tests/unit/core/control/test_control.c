@@ -48,7 +48,7 @@ static void dead_primary_is_fenced_before_promotion(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_leased = false;
 	bench_beat(b, N1);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
@@ -127,8 +127,8 @@ static void a_primary_that_answers_nobody_is_replaced_whoever_asks(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N1].process = PROC_STARTING;
-	b->reports[N1].role = ROLE_UNKNOWN;
+	b->reports[N1].process = DBD_PROC_STARTING;
+	b->reports[N1].role = DBD_ROLE_UNKNOWN;
 	b->reports[N1].probe_age_ms = 1000;
 	bench_run(b, 1000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
@@ -172,7 +172,7 @@ static void switchover_goes_step_by_step_and_answers(void **state)
 	bench_beat(b, N1);
 	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
 	b->reports[N1].step = bench_record(b)->step;
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_clean = true;
 	b->reports[N1].is_leased = false;
 	b->reports[N1].position = 2000;
@@ -182,7 +182,7 @@ static void switchover_goes_step_by_step_and_answers(void **state)
 	bench_beat(b, N3);
 	assert_int_equal(bench_record(b)->state, STATE_PROMOTING);
 	assert_int_equal(bench_record(b)->primary, N3);
-	b->reports[N3].role = ROLE_PRIMARY;
+	b->reports[N3].role = DBD_ROLE_PRIMARY;
 	b->reports[N3].promoted_epoch = b->reports[N3].lease_epoch = 2;
 	b->reports[N3].is_leased = true;
 	bench_beat(b, N3);
@@ -206,7 +206,7 @@ static void a_switchover_whose_target_dies_is_abandoned_at_once(void **state)
 	b->reports[N1].is_checkpointed = true;
 	bench_beat(b, N1);
 	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
-	b->reports[N1].process = PROC_STOPPING;
+	b->reports[N1].process = DBD_PROC_STOPPING;
 	b->is_cut[N3] = true;
 	bench_run(b, 1000);
 	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
@@ -227,18 +227,18 @@ static void a_long_crash_recovery_is_no_failed_restart(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N1].process = b->reports[N2].process = b->reports[N3].process = PROC_STOPPED;
+	b->reports[N1].process = b->reports[N2].process = b->reports[N3].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_accepting = false;
 	bench_beat(b, N2);
 	bench_beat(b, N3);
 	bench_run(b, 3000);
 	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
 	b->reports[N1].step = bench_record(b)->step;
-	b->reports[N1].process = PROC_STARTING;
+	b->reports[N1].process = DBD_PROC_STARTING;
 	snprintf(b->reports[N1].error, sizeof b->reports[N1].error, "it does not accept queries yet");
 	bench_run(b, 40000);
 	assert_string_equal(bench_record(b)->reason, "n1 is being restarted");
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	bench_run(b, 400);
 	assert_non_null(strstr(bench_record(b)->reason, "n1 cannot be restarted"));
 }
@@ -247,11 +247,11 @@ static void a_primary_on_a_full_disk_hands_over_to_one_with_room(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N1].disk = b->reports[N2].disk = b->reports[N3].disk = DISK_FULL;
+	b->reports[N1].disk = b->reports[N2].disk = b->reports[N3].disk = DBD_DISK_FULL;
 	bench_run(b, 5000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(bench_record(b)->reason, "no replica with free space"));
-	b->reports[N3].disk = DISK_FINE;
+	b->reports[N3].disk = DBD_DISK_FINE;
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
 	assert_int_equal(bench_record(b)->target, N3);
@@ -261,9 +261,9 @@ static void disks_that_fill_together_move_nothing(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N1].disk = DISK_FULL;
+	b->reports[N1].disk = DBD_DISK_FULL;
 	bench_run(b, DISK_WRITE_MS);
-	b->reports[N2].disk = b->reports[N3].disk = DISK_FULL;
+	b->reports[N2].disk = b->reports[N3].disk = DBD_DISK_FULL;
 	bench_run(b, 5000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(bench_record(b)->reason, "no replica with free space"));
@@ -288,7 +288,7 @@ static void an_unclean_stop_on_a_full_disk_is_a_failover(void **state)
 	b->reports[N1].is_checkpointed = true;
 	bench_run(b, 400);
 	b->reports[N1].step = bench_record(b)->step;
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_leased = false;
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
@@ -302,7 +302,7 @@ static void switchover_to_an_unfit_node_is_refused_with_the_reason(void **state)
 	struct bench *b = *state;
 	struct event e = {.type = EVENT_COMMAND};
 
-	b->reports[N3].process = PROC_STOPPED;
+	b->reports[N3].process = DBD_PROC_STOPPED;
 	bench_run(b, 400);
 	e.u.command.request_id = 78;
 	e.u.command.kind = COMMAND_SWITCHOVER;
@@ -532,7 +532,7 @@ static void status_pages_see_who_is_there_and_who_could_take_over(void **state)
 	assert_null(ctl_instance(b->ctl, 1, N2));
 	assert_true(ctl_can_hand_over(b->ctl, 0, why, sizeof why));
 	b->is_cut[N2] = true;
-	b->reports[N3].process = PROC_STOPPED;
+	b->reports[N3].process = DBD_PROC_STOPPED;
 	bench_run(b, 1000);
 	assert_false(ctl_can_hand_over(b->ctl, 0, why, sizeof why));
 	assert_string_equal(why, "n2 is not reachable; n3 has no running server");
@@ -548,7 +548,7 @@ static void lost_commit_silences_the_controller(void **state)
 	struct heartbeat hb = {.node = N1, .number = 9999, .incarnation = 1, .report_count = 1, .reports = &b->reports[N1]};
 	struct event e = {.type = EVENT_HEARTBEAT, .now_ms = b->now_ms};
 
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_leased = false;
 	e.u.heartbeat = &hb;
 	ctl_step(b->ctl, &e, &b->u);
@@ -630,7 +630,7 @@ static void a_stop_that_precedes_the_failover_does_not_replace_the_fence(void **
 	b->fence = FENCE_REQUIRED;
 	bench_begin_again(b, 0, NULL);
 	bench_run(b, 1000);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_leased = false;
 	b->reports[N1].lease_epoch = 0;
 	bench_run(b, 200);
@@ -650,7 +650,7 @@ static void a_switchover_whose_target_was_removed_promotes_a_complete_replica(vo
 
 	stored.state = STATE_STOPPING;
 	stored.op = OP_SWITCHOVER;
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_clean = true;
 	b->reports[N1].is_leased = false;
 	b->reports[N1].lease_epoch = 0;

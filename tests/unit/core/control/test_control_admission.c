@@ -127,10 +127,11 @@ static void a_switchover_target_must_keep_what_it_has_not_flushed(void **state)
 	r.op = OP_SWITCHOVER;
 	r.target = N2;
 	b->reports[N2].is_unflushed = true;
-	b->reports[N2].durable = (struct log_position){1, 900};
+	b->reports[N2].durable_timeline = 1;
+	b->reports[N2].durable_position = 900;
 	bench_begin_again(b, 0, &r);
 	bench_beat(b, N2);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_clean = true;
 	b->reports[N1].is_leased = false;
 	bench_run(b, 600);

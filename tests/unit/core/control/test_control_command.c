@@ -69,7 +69,7 @@ static void a_lasting_reason_follows_its_cause(void **state)
 	bench_run(b, 5000);
 	assert_non_null(strstr(bench_record(b)->reason, "n3 is not reachable"));
 	b->is_cut[N3] = false;
-	b->reports[N3].process = PROC_STOPPED;
+	b->reports[N3].process = DBD_PROC_STOPPED;
 	bench_run(b, 10000);
 	assert_non_null(strstr(bench_record(b)->reason, "n3 has no running server"));
 }
@@ -172,7 +172,7 @@ static void a_group_without_a_primary_answers_commands(void **state)
 	b->reports[N1].step = bench_record(b)->step;
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->is_cut[N2] = b->is_cut[N3] = true;
 	bench_run(b, 4000);
 	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);

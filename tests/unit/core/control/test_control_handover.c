@@ -23,8 +23,8 @@ static void report_stopped(struct bench *b, int node)
 	struct instance_report *r = &b->reports[node];
 
 	r->step = bench_record(b)->step;
-	r->process = PROC_STOPPED;
-	r->role = ROLE_UNKNOWN;
+	r->process = DBD_PROC_STOPPED;
+	r->role = DBD_ROLE_UNKNOWN;
 	r->is_receiving = r->is_leased = false;
 	r->error[0] = '\0';
 	bench_beat(b, node);
@@ -32,8 +32,8 @@ static void report_stopped(struct bench *b, int node)
 
 static void report_detached(struct bench *b, int node, uint64_t position)
 {
-	b->reports[node].process = PROC_RUNNING;
-	b->reports[node].role = ROLE_REPLICA;
+	b->reports[node].process = DBD_PROC_RUNNING;
+	b->reports[node].role = DBD_ROLE_REPLICA;
 	bench_detach(b, node, position);
 	bench_beat(b, node);
 }
@@ -49,7 +49,7 @@ static void report_serving(struct bench *b, int node)
 {
 	struct instance_report *r = &b->reports[node];
 
-	r->role = ROLE_PRIMARY;
+	r->role = DBD_ROLE_PRIMARY;
 	r->promoted_epoch = r->lease_epoch = bench_record(b)->epoch;
 	r->is_leased = true;
 	bench_beat(b, node);
@@ -189,12 +189,14 @@ static void a_candidate_whose_disk_was_restored_may_have_been_promoted(void **st
 
 	bench_lose_primary(b);
 	bench_run(b, 1000);
-	b->reports[N2].durable = (struct log_position){1, 1500};
+	b->reports[N2].durable_timeline = 1;
+	b->reports[N2].durable_position = 1500;
 	report_detached(b, N2, 1500);
 	report_detached(b, N3, 1400);
 	assert_state(b, STATE_PROMOTING, N2);
 	b->reports[N2].position = 1200;
-	b->reports[N2].durable = (struct log_position){1, 1200};
+	b->reports[N2].durable_timeline = 1;
+	b->reports[N2].durable_position = 1200;
 	b->reports[N2].is_log_end = true;
 	report_stopped(b, N2);
 	report_stopped(b, N2);
@@ -244,7 +246,7 @@ static void an_expired_lease_is_named_and_the_outage_counts_from_it(void **state
 
 	b->reports[N1].is_leased = false;
 	bench_run(b, 800);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_lease_expired = true;
 	e.now_ms = b->now_ms;
 	ctl_step(b->ctl, &e, &b->u);

@@ -98,7 +98,7 @@ static void crash_server(struct bench *b)
 {
 	bench_beat(b, N2);
 	bench_beat(b, N3);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_leased = false;
 	bench_beat(b, N1);
 }

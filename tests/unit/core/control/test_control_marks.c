@@ -12,7 +12,8 @@ static void store_marks(struct bench *b, uint64_t position)
 	for (int node = 0; node < NODES; node++) {
 		b->boots[node] = 100 + (uint64_t)node;
 		b->reports[node].position = position;
-		b->reports[node].durable = (struct log_position){1, position};
+		b->reports[node].durable_timeline = 1;
+		b->reports[node].durable_position = position;
 	}
 	bench_run(b, 400);
 }
@@ -22,11 +23,12 @@ static void boot_stopped(struct bench *b, int node, uint64_t position)
 	struct instance_report *r = &b->reports[node];
 
 	b->boots[node] += 10;
-	r->process = PROC_STOPPED;
-	r->role = ROLE_UNKNOWN;
+	r->process = DBD_PROC_STOPPED;
+	r->role = DBD_ROLE_UNKNOWN;
 	r->is_receiving = r->is_leased = false;
 	r->position = position;
-	r->durable = (struct log_position){1, position};
+	r->durable_timeline = 1;
+	r->durable_position = position;
 	r->is_log_end = true;
 }
 
@@ -34,8 +36,8 @@ static void start_detached(struct bench *b, int node)
 {
 	struct instance_report *r = &b->reports[node];
 
-	r->process = PROC_RUNNING;
-	r->role = ROLE_REPLICA;
+	r->process = DBD_PROC_RUNNING;
+	r->role = DBD_ROLE_REPLICA;
 	r->is_accepting = true;
 	r->is_log_end = false;
 	bench_detach(b, node, r->position);
@@ -95,7 +97,8 @@ static void report_that_answers_a_later_controller_moves_no_mark(void **state)
 	b->is_deaf[N2] = true;
 	b->reports[N2].generation++;
 	b->reports[N2].position = 3000;
-	b->reports[N2].durable = (struct log_position){2, 3000};
+	b->reports[N2].durable_timeline = 2;
+	b->reports[N2].durable_position = 3000;
 	bench_run(b, 400);
 	assert_null(ctl_take_marks(b->ctl, 0));
 	assert_false(ctl_is_rolled_back(b->ctl, 0, N1));
@@ -171,7 +174,8 @@ static void overtake_primary(struct bench *b, bool has_rebooted)
 		boot_stopped(b, N1, 2000);
 	b->reports[N2].timeline = bench_record(b)->timeline;
 	b->reports[N2].position = 2100;
-	b->reports[N2].durable = (struct log_position){bench_record(b)->timeline, 2100};
+	b->reports[N2].durable_timeline = bench_record(b)->timeline;
+	b->reports[N2].durable_position = 2100;
 	bench_run(b, 400);
 }
 
@@ -257,10 +261,10 @@ static void force_is_not_suggested_while_a_replica_is_starting(void **state)
 	start_detached(b, N2); /* the failover has begun */
 	bench_run(b, 2000);
 	assert_non_null(strstr(bench_record(b)->reason, "waiting for the replicas to start"));
-	b->reports[N3].process = PROC_STARTING;
+	b->reports[N3].process = DBD_PROC_STARTING;
 	bench_run(b, 60000);
 	assert_non_null(strstr(bench_record(b)->reason, "waiting for the replicas to start"));
-	b->reports[N3].process = PROC_STOPPED;
+	b->reports[N3].process = DBD_PROC_STOPPED;
 	bench_run(b, 400);
 	assert_non_null(strstr(bench_record(b)->reason, "only n3 received"));
 	start_detached(b, N3);
@@ -283,13 +287,13 @@ static void primary_without_durable_commits_degrades_the_group(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N1].fault = FAULT_NOT_DURABLE;
+	b->reports[N1].fault = DBD_FAULT_NOT_DURABLE;
 	memcpy(b->reports[N1].fault_text, "fsync is off", sizeof "fsync is off");
 	bench_run(b, 3000);
 	assert_int_equal(bench_record(b)->sync_set, 0);
 	assert_string_equal(bench_record(b)->reason, "degraded to asynchronous: fsync is off");
 	assert_int_equal(b->orders[N1].sync_members, 6);
-	b->reports[N1].fault = FAULT_NONE;
+	b->reports[N1].fault = DBD_FAULT_NONE;
 	bench_run(b, 3000);
 	assert_int_equal(bench_record(b)->sync_set, 6);
 }
@@ -299,8 +303,8 @@ static void primary_with_an_erased_history_stays_the_primary_in_a_new_epoch(void
 	struct bench *b = *state;
 
 	store_marks(b, 2000);
-	b->reports[N1].fault = FAULT_RESET;
-	b->reports[N1].position = b->reports[N1].durable.position = 0;
+	b->reports[N1].fault = DBD_FAULT_RESET;
+	b->reports[N1].position = b->reports[N1].durable_position = 0;
 	bench_run(b, 200);
 	bench_detach(b, N2, 2000);
 	bench_detach(b, N3, 2000);
@@ -319,7 +323,7 @@ static void incomplete_copy_is_not_promoted_even_by_force(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N2].fault = FAULT_INCOMPLETE;
+	b->reports[N2].fault = DBD_FAULT_INCOMPLETE;
 	b->reports[N2].position = 5000;
 	bench_run(b, 200);
 	force(b);
@@ -345,7 +349,7 @@ static void timeline_is_skipped_after_a_promotion_that_may_have_gone_unseen(void
 		assert_int_equal(bench_record(b)->is_skipping, round);
 		b->is_cut[N2] = true;
 	}
-	b->reports[N3].role = ROLE_PRIMARY;
+	b->reports[N3].role = DBD_ROLE_PRIMARY;
 	b->reports[N3].timeline = 3;
 	b->reports[N3].promoted_epoch = b->reports[N3].lease_epoch = 3;
 	b->reports[N3].is_leased = true;

@@ -93,7 +93,7 @@ static void a_full_disk_moves_the_primary(void **state)
 	struct bench *b = *state;
 
 	report_unlogged(b);
-	b->reports[N1].disk = DISK_FULL;
+	b->reports[N1].disk = DBD_DISK_FULL;
 	bench_run(b, 5000);
 	finish_checkpoint(b);
 	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
@@ -104,7 +104,7 @@ static void a_crash_fails_over(void **state)
 	struct bench *b = *state;
 
 	report_unlogged(b);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	bench_beat(b, N1);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
 }
@@ -114,7 +114,7 @@ static void a_clean_shutdown_is_followed_by_a_restart_in_place(void **state)
 	struct bench *b = *state;
 
 	report_unlogged(b);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_clean = true;
 	bench_beat(b, N1);
 	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);

@@ -101,7 +101,7 @@ static void a_failover_does_not_wait(void **state)
 
 	begin(b);
 	bench_run(b, 400);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_leased = false;
 	bench_beat(b, N1);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
@@ -152,7 +152,7 @@ static void the_end_of_a_failover_is_told(void **state)
 	bench_detach(b, N2, 1500);
 	bench_detach(b, N3, 1500);
 	bench_run(b, 200);
-	b->reports[N2].role = ROLE_PRIMARY;
+	b->reports[N2].role = DBD_ROLE_PRIMARY;
 	b->reports[N2].promoted_epoch = b->reports[N2].lease_epoch = bench_record(b)->epoch;
 	b->reports[N2].is_leased = true;
 	bench_run(b, 400);

@@ -57,7 +57,7 @@ static void a_shutdown_may_be_slow(void **state)
 	begin_switchover(b);
 	b->reports[N1].is_checkpointed = true;
 	bench_run(b, 200);
-	b->reports[N1].process = PROC_STOPPING;
+	b->reports[N1].process = DBD_PROC_STOPPING;
 	expect_wait_while_progressing(b, STATE_STOPPING, FAST_STOP_MS + 5000);
 }
 
@@ -77,14 +77,14 @@ static void one_transaction_may_take_long_to_apply_before_a_promotion(void **sta
 /* n2 is a candidate, but n3 may have commits that it lacks. */
 static void begin_recovery(struct bench *b)
 {
-	b->reports[N1].process = b->reports[N2].process = b->reports[N3].process = PROC_STOPPED;
+	b->reports[N1].process = b->reports[N2].process = b->reports[N3].process = DBD_PROC_STOPPED;
 	b->reports[N1].is_accepting = false;
 	bench_beat(b, N2);
 	bench_beat(b, N3);
 	bench_run(b, 3000);
 	b->reports[N1].step = bench_record(b)->step;
-	b->reports[N1].process = PROC_STARTING;
-	b->reports[N2].process = PROC_RUNNING;
+	b->reports[N1].process = DBD_PROC_STARTING;
+	b->reports[N2].process = DBD_PROC_RUNNING;
 }
 
 static void a_recovery_is_not_interrupted_for_a_futile_failover(void **state)
@@ -100,7 +100,7 @@ static void a_recovery_delays_no_failover_that_can_succeed(void **state)
 	begin_recovery(b);
 	b->reports[N1].is_progressing = true;
 	bench_run(b, LONG_MS);
-	b->reports[N3].process = PROC_RUNNING;
+	b->reports[N3].process = DBD_PROC_RUNNING;
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
 }

@@ -194,7 +194,7 @@ static void lag_is_counted_from_what_the_primary_had_written_not_from_its_last_c
 
 	begin_async(b, 40 * MB, 16 * MB);
 	b->is_cut[N1] = false;
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	b->reports[N1].position = 2000;
 	bench_run(b, 1000);
 	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
@@ -222,7 +222,7 @@ static void a_full_or_hanging_disk_comes_last(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N2].disk = DISK_FULL;
+	b->reports[N2].disk = DBD_DISK_FULL;
 	begin_async(b, 2000, 0);
 	bench_run(b, 1500);
 	bench_detach(b, N2, 1500);
@@ -236,7 +236,7 @@ static void a_full_disk_costs_no_acknowledged_commit(void **state)
 {
 	struct bench *b = *state;
 
-	b->reports[N2].disk = DISK_HANGS;
+	b->reports[N2].disk = DBD_DISK_HANGS;
 	bench_lose_primary(b);
 	bench_run(b, 1500);
 	bench_detach(b, N2, 1500);
@@ -330,7 +330,7 @@ static void where_the_new_primary_left_the_old_timeline_is_recorded_when_it_is_u
 
 	fail_over_to_n2(b);
 	assert_int_equal(bench_record(b)->fork.timeline, 0);
-	p->role = ROLE_PRIMARY;
+	p->role = DBD_ROLE_PRIMARY;
 	p->promoted_epoch = p->lease_epoch = bench_record(b)->epoch;
 	p->is_leased = true;
 	p->is_detached = false;

@@ -14,16 +14,16 @@ static void report_loss(struct bench *b)
 	struct instance_report *r = &b->reports[N1];
 
 	r->is_unlogged = 1;
-	r->fault = FAULT_RESET;
+	r->fault = DBD_FAULT_RESET;
 	r->position = 0;
-	r->process = PROC_STOPPING;
+	r->process = DBD_PROC_STOPPING;
 	bench_beat(b, N1);
 }
 
 static void report_stopped(struct bench *b)
 {
-	b->reports[N1].process = PROC_STOPPED;
-	b->reports[N1].role = ROLE_UNKNOWN;
+	b->reports[N1].process = DBD_PROC_STOPPED;
+	b->reports[N1].role = DBD_ROLE_UNKNOWN;
 	b->reports[N1].is_leased = false;
 	bench_run(b, 200);
 }
@@ -96,9 +96,9 @@ static void come_up(struct bench *b)
 	struct instance_report *r = &b->reports[N1];
 
 	r->is_unlogged = 0;
-	r->fault = FAULT_NONE;
-	r->process = PROC_RUNNING;
-	r->role = ROLE_PRIMARY;
+	r->fault = DBD_FAULT_NONE;
+	r->process = DBD_PROC_RUNNING;
+	r->role = DBD_ROLE_PRIMARY;
 	r->promoted_epoch = r->lease_epoch = bench_record(b)->epoch;
 	r->timeline = (uint32_t)r->promoted_epoch;
 	r->position = 1;

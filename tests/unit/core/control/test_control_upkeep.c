@@ -66,7 +66,7 @@ static void a_hand_over_that_failed_waits_before_it_is_tried_again(void **state)
 	b->reports[N1].is_checkpointed = true;
 	bench_run(b, 200);
 	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
-	b->reports[N1].process = PROC_STOPPING;
+	b->reports[N1].process = DBD_PROC_STOPPING;
 	bench_run(b, FAST_STOP_MS + 4000);
 	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
 	bench_run(b, 1200);
@@ -85,7 +85,7 @@ static void a_primary_in_maintenance_goes_on_when_nobody_can_take_over(void **st
 	struct bench *b = *state;
 
 	bench_begin_again(b, node_bit(N1) | node_bit(N2), NULL);
-	b->reports[N3].process = PROC_STOPPED;
+	b->reports[N3].process = DBD_PROC_STOPPED;
 	bench_run(b, 20000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(bench_record(b)->reason, "n1 is in maintenance but remains the primary"));
@@ -183,7 +183,7 @@ static void a_rejection_names_its_tag(void **state)
 /* The server on n1 ends, its node goes on. */
 static void end_server(struct bench *b, bool is_ended)
 {
-	b->reports[N1].process = is_ended ? PROC_STOPPED : PROC_RUNNING;
+	b->reports[N1].process = is_ended ? DBD_PROC_STOPPED : DBD_PROC_RUNNING;
 	b->reports[N1].is_leased = !is_ended;
 	b->reports[N1].step = bench_record(b)->step;
 	bench_run(b, 400);
@@ -507,7 +507,7 @@ static void a_new_primary_without_a_standby_waits_for_the_first_that_comes(void 
 	bench_run(b, 200);
 	assert_int_equal(bench_record(b)->primary, N2);
 	assert_int_equal(b->orders[N2].sync_members, node_bit(N1));
-	p->role = ROLE_PRIMARY;
+	p->role = DBD_ROLE_PRIMARY;
 	p->promoted_epoch = p->lease_epoch = bench_record(b)->epoch;
 	p->is_leased = true;
 	p->is_detached = false;

@@ -250,7 +250,7 @@ static void a_crashed_server_is_restarted_rather_than_replaced_by_an_unreachable
 
 	at(N2)->fault = at(N3)->fault = VIP_FAULT_NO_CARRIER;
 	bench_run(b, 200);
-	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].process = DBD_PROC_STOPPED;
 	bench_run(b, 200);
 	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
 }

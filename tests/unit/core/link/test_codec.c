@@ -116,13 +116,13 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 {
 	struct lease_ask asks[] = {{"controller", 7, false}, {"group:main", 3, true}};
 	struct instance_report r = {.group = "main",
-	                            .process = PROC_RUNNING,
-	                            .role = ROLE_PRIMARY,
+	                            .process = DBD_PROC_RUNNING,
+	                            .role = DBD_ROLE_PRIMARY,
 	                            .is_leased = true,
 	                            .upstream = NODE_NONE,
 	                            .probe_age_ms = 12,
 	                            .received_age_ms = -1,
-	                            .disk = DISK_HANGS,
+	                            .disk = DBD_DISK_HANGS,
 	                            .position = 0x123456789abcULL,
 	                            .backlog = 77,
 	                            .sync_members = 6,

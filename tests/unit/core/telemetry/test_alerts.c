@@ -257,8 +257,8 @@ static int begin(void **state)
 	t.now_ms = 1000000;
 	t.groups[0] = (struct group_record){.name = "main", .state = STATE_STEADY, .epoch = 1, .instances = 3};
 	t.group_count = 1;
-	t.reports[0] = (struct instance_report){.role = ROLE_PRIMARY, .position = 1000};
-	t.reports[1] = (struct instance_report){.role = ROLE_REPLICA, .position = 1000};
+	t.reports[0] = (struct instance_report){.role = DBD_ROLE_PRIMARY, .position = 1000};
+	t.reports[1] = (struct instance_report){.role = DBD_ROLE_REPLICA, .position = 1000};
 	fake.node.config = &config;
 	fake.ctl = (struct ctl *)&t;
 	fake.node.leadership = LEADERSHIP_ACTIVE;

@@ -225,8 +225,9 @@ static void add_node(int node)
 	t.vips[node] = (struct vip_reports){.count = 1, .list = {{.address = VIP, .interface = "eth1", .probed = N1}}};
 	t.vips[node].list[0].reach = VIP_REACH_OPEN;
 	t.vips[node].list[0].is_held = node == N1;
-	t.reports[node] = (struct instance_report){.group = "main", .process = PROC_RUNNING, .timeline = 1, .position = 1000};
-	t.reports[node].role = node == N1 ? ROLE_PRIMARY : ROLE_REPLICA;
+	t.reports[node] =
+	        (struct instance_report){.group = "main", .process = DBD_PROC_RUNNING, .timeline = 1, .position = 1000};
+	t.reports[node].role = node == N1 ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
 	t.reports[node].is_receiving = node != N1;
 	if (node == N1)
 		return;
@@ -349,7 +350,7 @@ static void break_instance(enum health_reason reason)
 {
 	switch (reason) {
 	case HEALTH_NO_PRIMARY:
-		t.reports[N1].process = PROC_STOPPED;
+		t.reports[N1].process = DBD_PROC_STOPPED;
 		break;
 	case HEALTH_COMMITS_BLOCKED:
 		t.reports[N1].standby_count = 0;
@@ -358,7 +359,7 @@ static void break_instance(enum health_reason reason)
 		t.group.marks[N2] = (struct mark){.high = {1, 2000}, .is_rolled_back = true};
 		break;
 	case HEALTH_DATA_DISK:
-		t.reports[N2].disk = DISK_FULL;
+		t.reports[N2].disk = DBD_DISK_FULL;
 		break;
 	case HEALTH_DISK_LOW:
 		t.reports[N2].disks = (struct disks){1, {{199 << 20, 1000 << 20, "/"}}, ""};
@@ -367,13 +368,13 @@ static void break_instance(enum health_reason reason)
 		strcpy(t.reports[N1].missing_file, "cannot read server.key");
 		break;
 	case HEALTH_NOT_DURABLE:
-		t.reports[N1].fault = FAULT_NOT_DURABLE;
+		t.reports[N1].fault = DBD_FAULT_NOT_DURABLE;
 		break;
 	case HEALTH_REPLICA_DOWN:
-		t.reports[N2].process = PROC_STOPPED;
+		t.reports[N2].process = DBD_PROC_STOPPED;
 		break;
 	case HEALTH_REPLICATION_BROKEN:
-		t.reports[N2].replication = REPLICATION_APPLIER_STOPPED;
+		t.reports[N2].replication = DBD_REPLICATION_APPLIER_STOPPED;
 		break;
 	case HEALTH_PRIMARY_IMPAIRED:
 		t.reports[N1].defects = (struct defects){1, {{DEFECT_DAMAGE, 1, "a page is damaged"}}};
@@ -515,7 +516,7 @@ static void a_switchover_fires_no_alert(void **)
 		pass(2000);
 	t.group.state = STATE_STEADY;
 	set_sync(0, 0);
-	t.reports[N2].process = PROC_STARTING;
+	t.reports[N2].process = DBD_PROC_STARTING;
 	for (int s = 0; s < 50; s += 2)
 		pass(2000);
 	assert_null(t.written.data);
@@ -529,7 +530,7 @@ static void a_stopped_group_fires_one_alert(void **)
 	t.group.goal.kind = GOAL_STOP;
 	t.group.read_vips = (struct read_vips){1, {"10.0.0.110"}};
 	for (int node = N1; node <= N3; node++)
-		t.reports[node].process = PROC_STOPPED;
+		t.reports[node].process = DBD_PROC_STOPPED;
 	expect_group("down 0 stopped");
 	pass(DAY_MS);
 	pass(DAY_MS);
@@ -659,13 +660,13 @@ static void five_nodes_tolerate_two_failures_only_with_two_confirmations(void **
 static void a_failover_that_would_wait_is_not_promised(void **)
 {
 	begin(3);
-	t.reports[N3].process = PROC_STOPPED; /* it may be the only one with the last commit */
+	t.reports[N3].process = DBD_PROC_STOPPED; /* it may be the only one with the last commit */
 	expect_group("degraded 0 replica_down no_failover");
 	set_sync(node_bit(N2), 1);
 	expect_group("degraded 1 replica_down");
 	t.group.standby_loss = STANDBY_LOSS_BLOCK; /* n2 would have no synchronous replica */
 	expect_group("degraded 0 replica_down no_failover");
-	t.reports[N3].process = PROC_RUNNING;
+	t.reports[N3].process = DBD_PROC_RUNNING;
 	expect_group("ok 1");
 	t.group.failovers = (struct limit){.count = 1, .window_ms = 60000, .at_ms = {t.now_ms - 20000}};
 	expect_group("degraded 0 no_failover");
@@ -681,7 +682,7 @@ static void a_replica_must_advance_while_it_is_behind(void **)
 	expect_group("down 0 commits_blocked replication_broken replication_broken");
 	t.reports[N1].standbys[0].flushed = t.reports[N1].standbys[1].flushed = 0;
 	expect_group("ok 1");
-	t.reports[N2].replication = REPLICATION_APPLIER_STOPPED;
+	t.reports[N2].replication = DBD_REPLICATION_APPLIER_STOPPED;
 	expect_group("degraded 0 replication_broken no_failover");
 	end();
 }

@@ -100,17 +100,17 @@ static int ask(const char *noun, const char *group)
 	return t.status;
 }
 
-static void serve(enum inst_role role)
+static void serve(enum dbd_role role)
 {
 	t.r = (struct instance_report){.group = "main",
-	                               .process = PROC_RUNNING,
+	                               .process = DBD_PROC_RUNNING,
 	                               .role = role,
 	                               .is_accepting = true,
-	                               .is_receiving = role == ROLE_REPLICA,
-	                               .is_leased = role == ROLE_PRIMARY,
+	                               .is_receiving = role == DBD_ROLE_REPLICA,
+	                               .is_leased = role == DBD_ROLE_PRIMARY,
 	                               .probe_age_ms = 100};
 	t.hb = (struct heartbeat){.reports = &t.r, .report_count = 1};
-	t.is_valid = role == ROLE_PRIMARY;
+	t.is_valid = role == DBD_ROLE_PRIMARY;
 	t.store = (struct store_state){.name = "ok"};
 	t.vips = (struct vip_reports){.count = 2, .list = {{.address = "10.0.0.100"}, {.address = "10.0.0.101"}}};
 }
@@ -123,11 +123,11 @@ static void a_server_that_hangs_gets_no_clients(void **state)
 
 	(void)state;
 	for (i = 0; i < sizeof replica / sizeof replica[0]; i++) {
-		serve(ROLE_REPLICA);
+		serve(DBD_ROLE_REPLICA);
 		assert_int_equal(ask(replica[i], "main"), 200);
 		t.r.probe_age_ms = STUCK_PROBE_MS + 1;
 		assert_int_equal(ask(replica[i], "main"), 503);
-		serve(ROLE_PRIMARY);
+		serve(DBD_ROLE_PRIMARY);
 		assert_int_equal(ask(primary[i], "main"), 200);
 		t.r.probe_age_ms = STUCK_PROBE_MS + 1;
 		assert_int_equal(ask(primary[i], "main"), 503);
@@ -137,12 +137,12 @@ static void a_server_that_hangs_gets_no_clients(void **state)
 static void one_slow_answer_sends_nobody_away(void **state)
 {
 	(void)state;
-	serve(ROLE_REPLICA);
+	serve(DBD_ROLE_REPLICA);
 	t.r.is_accepting = false;
 	t.r.probe_age_ms = 600;
 	assert_int_equal(ask("replica", NULL), 200);
 	assert_int_equal(ask("health", "main"), 200);
-	serve(ROLE_PRIMARY);
+	serve(DBD_ROLE_PRIMARY);
 	t.r.is_accepting = false;
 	t.r.probe_age_ms = 600;
 	assert_int_equal(ask("primary", NULL), 200);
@@ -155,7 +155,7 @@ static void a_lease_that_has_lapsed_since_the_last_heartbeat_counts_no_more(void
 	size_t i;
 
 	(void)state;
-	serve(ROLE_PRIMARY);
+	serve(DBD_ROLE_PRIMARY);
 	for (i = 0; i < sizeof nouns / sizeof nouns[0]; i++) {
 		t.is_valid = true;
 		assert_int_equal(ask(nouns[i], "main"), 200);
@@ -167,7 +167,7 @@ static void a_lease_that_has_lapsed_since_the_last_heartbeat_counts_no_more(void
 static void a_controller_without_its_lease_does_not_lead(void **state)
 {
 	(void)state;
-	serve(ROLE_PRIMARY);
+	serve(DBD_ROLE_PRIMARY);
 	assert_int_equal(ask("leader", NULL), 200);
 	t.is_valid = false;
 	assert_int_equal(ask("leader", NULL), 503);
@@ -176,7 +176,7 @@ static void a_controller_without_its_lease_does_not_lead(void **state)
 static void a_node_with_a_failed_store_is_not_healthy(void **state)
 {
 	(void)state;
-	serve(ROLE_PRIMARY);
+	serve(DBD_ROLE_PRIMARY);
 	t.store = (struct store_state){.name = "no_leader"};
 	assert_int_equal(ask("health", NULL), 200);
 	t.store = (struct store_state){.name = "diverged"};
@@ -189,7 +189,7 @@ static void a_node_with_a_failed_store_is_not_healthy(void **state)
 static void a_primary_that_cannot_serve_its_vip_gets_no_clients(void **state)
 {
 	(void)state;
-	serve(ROLE_PRIMARY);
+	serve(DBD_ROLE_PRIMARY);
 	t.vips.list[1].fault = VIP_FAULT_NO_CARRIER;
 	assert_int_equal(ask("primary", NULL), 200);
 	t.vips.list[0].fault = VIP_FAULT_NO_INTERFACE;
@@ -199,18 +199,18 @@ static void a_primary_that_cannot_serve_its_vip_gets_no_clients(void **state)
 static void a_replica_that_applies_nothing_gets_no_clients(void **state)
 {
 	(void)state;
-	serve(ROLE_REPLICA);
-	t.r.replication = REPLICATION_APPLIER_PAUSED;
+	serve(DBD_ROLE_REPLICA);
+	t.r.replication = DBD_REPLICATION_APPLIER_PAUSED;
 	assert_int_equal(ask("replica", NULL), 200);
 	assert_int_equal(ask("readiness", NULL), 503);
-	t.r.replication = REPLICATION_APPLIER_STOPPED;
+	t.r.replication = DBD_REPLICATION_APPLIER_STOPPED;
 	assert_int_equal(ask("replica", NULL), 503);
 }
 
 static void a_node_whose_instance_does_not_report_is_not_ready(void **state)
 {
 	(void)state;
-	serve(ROLE_REPLICA);
+	serve(DBD_ROLE_REPLICA);
 	assert_int_equal(ask("readiness", NULL), 200);
 	t.hb.report_count = 0;
 	assert_int_equal(ask("readiness", NULL), 503);
