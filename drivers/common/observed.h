@@ -3,7 +3,7 @@
 #ifndef DRIVERS_OBSERVED_H
 #define DRIVERS_OBSERVED_H
 
-#include "core/base/findings.h"
+#include "core/base/server_report.h"
 
 #include <stdint.h>
 
@@ -21,17 +21,15 @@ struct observed_replica {
 
 /* What a server's clients meet. On a replica only `commits` is needed. */
 struct observed_service {
-	uint64_t commits;
+	SERVER_REPORT; /* its fields of the sources ACTIVITY and CHECKS are reported */
 	bool is_primary;
 	unsigned connections, connection_limit; /* an ordinary client is refused at the limit */
 	char read_only_setting[48];             /* that is on for the whole server */
 	char write_error[160];                  /* any other reason why a write would fail */
-	uint32_t xid_age;                       /* as in the report */
 	char login_error[152];                  /* of a new session */
 	char closed_databases[100];             /* their names, if all the applications' databases refuse clients */
 	bool is_locked;                         /* a global lock blocks writes */
 	uint64_t lock_holder;                   /* its session */
-	struct finding_list findings;
 };
 
 /* The columns of a session, as text. NULL counts as "", and a flag is "1". */

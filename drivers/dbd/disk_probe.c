@@ -162,7 +162,7 @@ static int report(const struct device *next, struct err *e)
 {
 	struct work_msg m = {.type = WORK_DISK_OK, .seq = probe.seq, .devices = next->below};
 
-	m.order.report.disk = (uint8_t)probe.verdict.disk;
+	m.order.report.disk = probe.verdict.disk;
 	m.order.report.disk_free_bytes = probe.verdict.free_bytes;
 	m.order.report.is_disk_dead = probe.verdict.has_failed && probe.verdict.is_dead;
 	if (probe.verdict.has_failed)

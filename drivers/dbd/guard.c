@@ -324,7 +324,7 @@ int guard_run(const struct config *cfg, const char *config_path, const char *gro
 	g.server.pidfd = -1;
 	g.server.phase = DBD_PROC_STOPPED;
 	g.server.immediate_at_ns = g.server.kill_at_ns = g.server.leftovers_at_ns = GUARD_NEVER;
-	g.report.received_age_ms = -1;
+	upkeep_forget(&g);
 	helper_init(&g.prober, "probe");
 	helper_init(&g.worker, "verb");
 	helper_init(&g.keeper, "upkeep");

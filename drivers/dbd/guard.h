@@ -1,6 +1,7 @@
 /* The guard: keeps the database server's lease and is its parent. One epoll loop; nothing in it waits for a disk, a database or
  * another process while a server runs, because it must be able to stop a primary at the deadline whatever hangs. All that may
- * hang is done by two worker processes, which it kills and replaces. Internal header of guard*.c. */
+ * hang is done by up to four workers (work_msg.h), which it kills and replaces. Tasks and backups get a process of their own
+ * (guard_task.c). Internal header of guard*.c. */
 #ifndef DRIVERS_GUARD_H
 #define DRIVERS_GUARD_H
 
@@ -21,9 +22,9 @@
 
 #define GUARD_NEVER INT64_MAX
 
-/* A worker process: the prober, the one that runs verbs, or the keeper of what needs regular care. */
+/* A worker process: the prober, the one that runs verbs, the keeper of what needs regular care, or the one that runs hooks. */
 struct helper {
-	const char *task; /* "probe", "verb" or "upkeep", as on its command line */
+	const char *task; /* "probe", "verb", "upkeep" or "hook", as on its command line */
 	struct spawned proc;
 	int sock;     /* -1: not running */
 	uint32_t seq; /* of the question it has not answered, 0: idle */
@@ -37,7 +38,7 @@ struct server {
 	pid_t pid; /* 0: stopped, then phase says STOPPED */
 	struct process process;
 	int pidfd;               /* only wakes the loop */
-	uint8_t phase;           /* enum dbd_process */
+	enum dbd_process phase;
 	int64_t since_ns;        /* when it was started or found */
 	bool is_fenced;          /* a fence is under way */
 	bool is_hurried;         /* a shutdown that we did not order has been made a fast one */
@@ -68,32 +69,16 @@ struct pending {
 	uint64_t copied_bytes, copy_bytes; /* rebuild only, as in reports */
 };
 
-/* The group's configuration document, as far as the server has it. */
-struct configured {
-	bool is_due;   /* there is a new one */
-	int64_t at_ns; /* not before */
-	pid_t pid;     /* server and role that it was put into force for */
-	uint8_t role;
-	int64_t other_ns; /* since when they are others, 0: they are not */
-	uint64_t version;
-	bool is_restart_pending;
-	bool is_restarting, is_lowering; /* as in reports, like the next */
-	uint32_t limits_id;
-	uint8_t auth, is_address_trusted; /* as in reports */
-	char text[192];                   /* settings that wait for a restart, or why it is not in force */
-};
-
-/* The driver's repair of durability settings. */
-struct repair {
-	bool is_due;     /* a probe has asked for it, and it has not succeeded since */
+struct chore {
+	bool is_due;
 	int64_t at_ns;   /* not before */
-	char error[192]; /* as logged last */
+	char error[192]; /* of the last attempt */
 };
 
 /* The hook that runs, or ran last, and what on_role_change was told last. */
 struct hook_state {
-	uint8_t kind;      /* enum hook_kind */
-	uint8_t told_role; /* enum dbd_role */
+	enum hook_kind kind;
+	enum dbd_role told_role;
 	int64_t since_ns;
 };
 
@@ -133,17 +118,14 @@ struct guard {
 	int64_t disk_ok_ns;    /* when it last answered */
 	int64_t moved_ns;      /* when the server's position last changed */
 	struct {
-		bool is_full, is_dead;
 		bool has_answered; /* in this round */
-		uint64_t free_bytes;
-		char error[160];
 		struct disk_devices devices; /* that owe the answer */
 		struct disk_activity activity;
 		int64_t sampled_ns, busy_ns; /* when that was last read, and when it last showed no stall */
 	} disk;
 	char upkeep_error[192]; /* as logged last */
 	struct pending verb;
-	struct dbd_report report; /* as sent: worker's facts and the guard's own */
+	struct dbd_report report; /* each source's last word; fill_report adds what changes with time */
 	int64_t changed_ns;       /* when a probe found something new */
 	int64_t progress_ns;      /* when long work of the server or the worker last advanced; 0: never */
 	int64_t asked_at_ns;      /* when the last probe began */
@@ -160,34 +142,16 @@ struct guard {
 	int64_t watch_until_ns; /* the end of streaming is expected */
 	struct peer_list peers; /* as named last by the control process */
 	bool has_peers;         /* it has named some since this guard started */
-	bool has_peers_due;     /* the worker has to be told */
-	int64_t peers_at_ns;    /* not before */
-	char peers_error[192];  /* why not, as logged last */
-	struct configured config;
-	struct repair repair;
+	struct chore chores[CHORE_COUNT];
+	struct {
+		pid_t pid; /* the server and role that the group's document was last applied for */
+		enum dbd_role role;
+		int64_t other_ns; /* since when they are others, 0: they are not */
+	} configured;
 	struct failures failures;
 	struct applier applier;
-	struct {
-		pid_t pid; /* of the server that was counted; 0: not known */
-		uint32_t sessions;
-		uint64_t commits;
-		struct transaction_report transactions[MAX_TRANSACTIONS];
-		uint32_t xid_age;
-	} activity;
-	struct {
-		pid_t pid; /* of the server that the rest is about; 0: none */
-		struct server_report report;
-	} detected;
 	struct local_result local;
-	uint32_t slots_held; /* as last found: a stopped primary's slots still count */
-	struct {
-		pid_t pid; /* of the server whose databases have all been checked */
-		struct defects defects;
-		bool is_stopgap;
-	} inspected;
-	unsigned stalls;   /* rewinds and rebuilds in a row that were ended for lack of progress */
-	uint32_t rebuilds; /* as in reports */
-	char rebuild_error[192];
+	unsigned stalls;      /* rewinds and rebuilds in a row that were ended for lack of progress */
 	bool is_probe_stale;  /* a verb has ended since the last probe began */
 	bool is_probe_final;  /* no process of the server has run since the last probe began */
 	int64_t listen_at_ns; /* connections wait until then, or until the first probe is answered; GUARD_NEVER: accepting */
@@ -250,10 +214,16 @@ void helper_start(struct guard *g, struct helper *h);
 void helper_kill(struct guard *g, struct helper *h, const char *why);
 /* Send a question; false when the worker is gone or does not read (it is killed then). limit_ms 0: no answer is expected. */
 bool helper_ask(struct guard *g, struct helper *h, struct work_msg *m, int limit_ms);
+/* False if m does not answer the open question. Otherwise the worker is idle again. */
+bool helper_take_answer(struct helper *h, const struct work_msg *m);
 void helper_on_readable(struct guard *g, struct helper *h);
 void helper_on_child(struct guard *g, pid_t pid, bool is_stopped);
 void helper_tick(struct guard *g, int64_t now_ns);
 int64_t helper_due_ns(const struct guard *g);
+
+/* guard_chores.c */
+void chores_tick(struct guard *g, int64_t now_ns);
+void chores_on_done(struct guard *g, const struct work_msg *m);
 
 /* guard_task.c */
 void guard_task_on_child(struct guard *g, bool is_stopped);
@@ -270,9 +240,9 @@ void upkeep_on_door_ok(struct guard *g, const struct work_msg *m);
 void upkeep_on_kept(struct guard *g, const struct work_msg *m);
 /* How long the disk or new sessions, *ret_what, have not been answered; 0 while that means nothing yet. */
 int64_t upkeep_hung_ms(const struct guard *g, int64_t now_ns, const char **ret_what);
-/* enum dbd_disk, as reports say it. */
-/* Adds what the detectors have found. */
-void upkeep_fill_report(const struct guard *g, struct dbd_report *r);
+/* Clears what the keeper has found on a server. Call while none runs. */
+void upkeep_forget(struct guard *g);
+/* Adds how long the disk has been waited for. */
 void upkeep_fill_disk(const struct guard *g, int64_t now_ns, struct dbd_report *r);
 
 /* guard_overload.c */

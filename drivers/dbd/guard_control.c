@@ -78,24 +78,6 @@ static int32_t age_ms(int64_t since_ns, int64_t now_ns)
 	return age > INT32_MAX ? INT32_MAX : (int32_t)age;
 }
 
-static void fill_health(const struct guard *g, struct dbd_report *r)
-{
-	str_copy(r->failure, sizeof r->failure, failures_current(&g->failures, clock_now_ms()));
-	r->defects = g->inspected.defects;
-	r->is_inspected = g->server.pid != 0 && g->inspected.pid == g->server.pid;
-	r->is_stopgap = g->inspected.is_stopgap;
-	r->rebuilds = g->rebuilds;
-	str_copy(r->rebuild_error, sizeof r->rebuild_error, g->rebuild_error);
-	upkeep_fill_report(g, r);
-	r->has_activity = g->server.pid != 0 && g->activity.pid == g->server.pid;
-	r->sessions = r->has_activity ? g->activity.sessions : 0;
-	r->commits = r->has_activity ? g->activity.commits : 0;
-	if (!r->has_activity)
-		return;
-	r->xid_age = g->activity.xid_age;
-	memcpy(r->transactions, g->activity.transactions, sizeof r->transactions);
-}
-
 /* What the workers saw, completed by what the guard knows at this instant. */
 static void fill_report(const struct guard *g, struct dbd_report *r)
 {
@@ -104,7 +86,8 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	int64_t now_ns = clock_now_ns(), hung_ms = upkeep_hung_ms(g, now_ns, &what);
 
 	*r = g->report;
-	fill_health(g, r);
+	str_copy(r->failure, sizeof r->failure, failures_current(&g->failures, clock_now_ms()));
+	r->local = local_check_report(&g->local, g->driver, g->server.pid);
 	r->process = g->server.phase;
 	r->verb = (uint8_t)g->verb.type;
 	r->verb_seconds = g->verb.type != 0 ? (uint32_t)((now_ns - g->verb.since_ns) / (1000 * MS)) : 0;
@@ -134,14 +117,6 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->disk_age_ms = g->server.pid != 0
 	                         ? age_ms(g->disk_ok_ns > g->server.since_ns ? g->disk_ok_ns : g->server.since_ns, now_ns)
 	                         : 0;
-	r->config_version = g->config.version;
-	r->auth = g->config.auth;
-	r->is_address_trusted = g->config.is_address_trusted;
-	r->is_restart_pending = g->config.is_restart_pending;
-	r->is_restarting = g->config.is_restarting;
-	r->is_lowering = g->config.is_lowering;
-	r->limits_id = g->config.limits_id;
-	str_copy(r->config_text, sizeof r->config_text, g->config.text);
 	r->sync_since = r->role == DBD_ROLE_PRIMARY ? l->sync_since : 0;
 }
 
@@ -228,8 +203,8 @@ static void record_outcome(struct guard *g, int rc, const char *text)
 	if (g->verb.stall_ms > 0 && rc == ERR_OK)
 		g->stalls = 0;
 	if (type == DBD_REBUILD) {
-		g->rebuilds++;
-		str_copy(g->rebuild_error, sizeof g->rebuild_error, cause);
+		g->report.rebuilds++;
+		str_copy(g->report.rebuild_error, sizeof g->report.rebuild_error, cause);
 	}
 	announce_failures(g);
 }
@@ -297,8 +272,8 @@ static void on_peers(struct guard *g, const struct dbd_msg *m)
 
 	if (rc == ERR_OK && (!g->has_peers || !peer_list_is_same(&named, &g->peers))) {
 		g->peers = named;
-		g->has_peers = g->has_peers_due = true;
-		g->peers_at_ns = 0;
+		g->has_peers = g->chores[CHORE_PEERS].is_due = true;
+		g->chores[CHORE_PEERS].at_ns = 0;
 	}
 	reply(g, m->seq, rc, e.text);
 }
@@ -398,7 +373,7 @@ static void on_stop(struct guard *g, const struct dbd_msg *m)
 		reply(g, m->seq, ERR_INVAL, "stop: the mode must be fast or immediate");
 		return;
 	}
-	g->config.is_restarting = m->mode == DBD_STOP_RESTART && g->server.pid != 0;
+	g->report.is_restarting = m->mode == DBD_STOP_RESTART && g->server.pid != 0;
 	suspend_kill(g, "a stop was requested");
 	g->verb.is_interrupted = true;
 	if (g->verb.type == DBD_STOP)
@@ -506,8 +481,8 @@ static void on_request(struct guard *g, const struct dbd_msg *m)
 	} else if (m->type == DBD_PEERS) {
 		on_peers(g, m);
 	} else if (m->type == DBD_CONFIG) {
-		g->config.is_due = g->driver->configure != NULL;
-		g->config.at_ns = 0;
+		g->chores[CHORE_CONFIG].is_due = true;
+		g->chores[CHORE_CONFIG].at_ns = 0;
 		reply(g, m->seq, ERR_OK, "");
 	} else if (m->type != DBD_LEASE && m->type != DBD_STOP && driver_verb_of(g->driver, m->type) == NULL) {
 		reply(g, m->seq, ERR_PROTOCOL, "unknown request type");

@@ -3,7 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "core/config/replication_auth.h"
+#include "core/ipc/report_fields.h"
 #include "core/ipc/seqsock.h"
 
 #include <errno.h>
@@ -22,14 +22,6 @@
 #define QUICK_START_MS          1000 /* a longer start is a recovery, which frequent probes slow down */
 #define PROBE_EVERY_STOPPED_MS  500
 #define PROBE_LIMIT_MS          5000
-#define PEERS_LIMIT_MS          10000
-#define PEERS_AGAIN_MS          1000
-#define CONFIG_LIMIT_MS         10000
-#define CONFIG_AGAIN_MS         1000
-#define CONFIG_LOOK_MS          5000 /* what was said last may have come right by itself */
-#define CONFIG_CALM_MS          1000 /* after a start or a change of role: failover has other things to do first */
-#define REPAIR_LIMIT_MS         20000
-#define REPAIR_AGAIN_MS         1000
 #define PROBE_FAILURES          3 /* a single probe may time out on a busy host */
 #define RESTART_AFTER_MS        50
 #define RESTART_MAX_DOUBLINGS   6
@@ -128,8 +120,8 @@ void helper_kill(struct guard *g, struct helper *h, const char *why)
 	delay_restart(h);
 	if (h == &g->worker) {
 		g->run.type = 0;
-		g->config.is_due = g->driver->configure != NULL;
-		g->has_peers_due = g->has_peers; /* it may have died before it did what it was told */
+		g->chores[CHORE_CONFIG].is_due = true;
+		g->chores[CHORE_PEERS].is_due = g->has_peers; /* it may have died before it did what it was told */
 	}
 	if (h == &g->hooker && was_busy)
 		hook_ended(g, ERR_TIMEOUT, why);
@@ -171,6 +163,14 @@ bool helper_ask(struct guard *g, struct helper *h, struct work_msg *m, int limit
 	return false;
 }
 
+bool helper_take_answer(struct helper *h, const struct work_msg *m)
+{
+	if (m->seq != h->seq)
+		return false;
+	h->seq = h->failures = 0;
+	return true;
+}
+
 /* What others may be waiting for. */
 static bool has_changed(const struct dbd_report *old, const struct dbd_report *new)
 {
@@ -186,7 +186,7 @@ static void track_durability(struct guard *g, const struct dbd_report *old)
 
 	if (old->fault != DBD_FAULT_NOT_DURABLE || r->fault != DBD_FAULT_NONE)
 		return;
-	if (g->repair.is_due) {
+	if (g->chores[CHORE_REPAIR].is_due) {
 		r->fault = old->fault;
 		memcpy(r->fault_text, old->fault_text, sizeof r->fault_text);
 	} else if (r->role == DBD_ROLE_PRIMARY && g->lease.map->sync_since != 0) {
@@ -230,9 +230,10 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		return;
 	}
 	*r = *seen;
+	server_report_take(&r->server, &kept.server, ~FROM_PROBE);
 	memcpy(r->last_error, kept.last_error, sizeof r->last_error);
 	if (r->persisted_id != kept.persisted_id && kept.persisted_id > PERSISTED_SETTLED)
-		g->config.is_due = true; /* a change may have to be reverted */
+		g->chores[CHORE_CONFIG].is_due = true; /* a change may have to be reverted */
 	if (g->server.pid == 0) {
 		r->role = DBD_ROLE_UNKNOWN;
 		r->is_log_end = r->is_log_end &&
@@ -249,7 +250,8 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		keep_position(r, &kept);
 	if (r->position != kept.position)
 		g->moved_ns = clock_now_ns();
-	g->repair.is_due = g->repair.is_due || (m->needs_repair && g->driver->repair != NULL);
+	if (m->needs_repair && g->driver->repair != NULL)
+		g->chores[CHORE_REPAIR].is_due = true;
 	track_durability(g, &kept);
 	applier_judge(&g->applier, &m->replica, clock_now_ms(), r);
 	failures_set(&g->failures, FAILURE_SERVER, "", clock_now_ms());
@@ -287,9 +289,8 @@ static bool is_quiet(const struct guard *g)
 
 static void on_probed(struct guard *g, const struct work_msg *m)
 {
-	if (m->seq != g->prober.seq)
+	if (!helper_take_answer(&g->prober, m))
 		return;
-	g->prober.seq = g->prober.failures = 0;
 	g->probe_us = (uint32_t)((clock_now_ns() - g->asked_at_ns) / 1000);
 	guard_progress_note(g, m->watch);
 	if (m->is_stopping && m->server_pid == g->server.pid)
@@ -317,9 +318,8 @@ static void on_done(struct guard *g, const struct work_msg *m)
 {
 	struct lease *l = g->lease.map;
 
-	if (m->seq != g->worker.seq)
+	if (!helper_take_answer(&g->worker, m))
 		return;
-	g->worker.seq = g->worker.failures = 0;
 	g->watch_until_ns = 0;
 	if (m->sync_since != 0 && g->server.pid != 0)
 		l->sync_since = m->sync_since;
@@ -340,145 +340,16 @@ static void on_done(struct guard *g, const struct work_msg *m)
 	control_verb_done(g, m->rc, m->order.text);
 }
 
-/* Between verbs only: no verb ever waits for it, except for one that comes right after. A server that does not answer would
- * only hold the worker up. */
-static void send_peers(struct guard *g, int64_t now_ns)
-{
-	struct work_msg m = {.type = WORK_PEERS};
-
-	if (!g->has_peers_due || now_ns < g->peers_at_ns || g->is_exiting || g->verb.type != 0 || !helper_is_up(&g->worker) ||
-	    g->worker.seq != 0 || (g->server.pid != 0 && !g->report.is_accepting))
-		return;
-	m.order.peer_count = (uint16_t)g->peers.count;
-	memcpy(m.order.peers, g->peers.address, sizeof m.order.peers);
-	memcpy(m.order.sync_members, g->peers.names, sizeof m.order.sync_members);
-	g->peers_at_ns = now_ns + PEERS_AGAIN_MS * MS;
-	g->has_peers_due = false;
-	helper_ask(g, &g->worker, &m, PEERS_LIMIT_MS);
-}
-
-static void on_peered(struct guard *g, const struct work_msg *m)
-{
-	if (m->seq == g->worker.seq) /* else a verb came right after */
-		g->worker.seq = g->worker.failures = 0;
-	if (m->rc != ERR_OK)
-		g->has_peers_due = true;
-	if (m->rc == ERR_OK)
-		log_info(g->obj, "%u nodes may replicate from this server", g->peers.count);
-	else if (strcmp(g->peers_error, m->order.text) != 0)
-		log_warn(g->obj, "could not apply the replication access rules: %s -> retrying", m->order.text);
-	control_failure(g, FAILURE_PEERS, "applying the replication access rules", m->order.text);
-	snprintf(g->peers_error, sizeof g->peers_error, "%.190s", m->order.text);
-}
-
-/* Also for a server that has just started or changed its role: settings may depend on it, and what waited for a restart waits
- * no longer. Between verbs only, as above. */
-static void send_config(struct guard *g, int64_t now_ns)
-{
-	struct work_msg m = {.type = WORK_CONFIG};
-	struct configured *c = &g->config;
-	bool is_other = g->server.pid != 0 && (c->pid != g->server.pid || c->role != g->report.role);
-
-	if (!is_other || c->other_ns == 0)
-		c->other_ns = is_other ? now_ns : 0;
-	is_other = is_other && now_ns - c->other_ns >= CONFIG_CALM_MS * MS;
-	is_other = is_other || (g->server.pid != 0 && c->text[0] != '\0' && now_ns - c->at_ns >= CONFIG_LOOK_MS * MS);
-	if (g->driver->configure == NULL || (!c->is_due && !is_other) || now_ns < c->at_ns || g->is_exiting ||
-	    g->verb.type != 0 || !helper_is_up(&g->worker) || g->worker.seq != 0 ||
-	    (g->server.pid != 0 && !g->report.is_accepting))
-		return;
-	c->at_ns = now_ns + CONFIG_AGAIN_MS * MS;
-	c->is_due = false;
-	c->pid = g->server.pid;
-	c->role = g->report.role;
-	helper_ask(g, &g->worker, &m, CONFIG_LIMIT_MS);
-}
-
-/* Said at once when it is news. */
-static void take_configured(struct guard *g, const struct dbd_report *r)
-{
-	struct configured *c = &g->config;
-	bool is_pending = r->is_restart_pending != 0;
-
-	c->auth = r->auth >= 0 && r->auth <= AUTH_REQUIRED ? (uint8_t)r->auth : AUTH_UNKNOWN;
-	c->is_address_trusted = r->is_address_trusted;
-	if (r->limits_id != 0 && c->pid == g->server.pid) {
-		c->is_lowering = r->is_lowering != 0;
-		c->limits_id = r->limits_id;
-	}
-	if (c->version == r->config_version && c->is_restart_pending == is_pending && strcmp(c->text, r->config_text) == 0)
-		return;
-	log_info(g->obj, "applied version %llu of the group configuration%s%s", (unsigned long long)r->config_version,
-	         is_pending                  ? "; a restart is pending for "
-	         : r->config_text[0] != '\0' ? "; "
-	                                     : "",
-	         r->config_text);
-	c->version = r->config_version;
-	c->is_restart_pending = is_pending;
-	str_copy(c->text, sizeof c->text, r->config_text);
-	control_report(g);
-}
-
-static void on_configured(struct guard *g, const struct work_msg *m)
-{
-	struct configured *c = &g->config;
-	char text[sizeof c->text];
-
-	if (m->seq == g->worker.seq) /* else a verb came right after */
-		g->worker.seq = g->worker.failures = 0;
-	if (m->rc == ERR_OK) {
-		take_configured(g, &m->order.report);
-		return;
-	}
-	c->is_due = true;
-	str_copy(text, sizeof text, m->order.text);
-	if (strcmp(c->text, text) == 0)
-		return;
-	log_warn(g->obj, "could not apply the group configuration: %s -> retrying", text);
-	str_copy(c->text, sizeof c->text, text);
-	c->is_restart_pending = c->is_lowering = false;
-	control_report(g);
-}
-
-static void send_repair(struct guard *g, int64_t now_ns)
-{
-	struct work_msg m = {.type = WORK_REPAIR};
-
-	if (g->server.pid == 0)
-		g->repair.is_due = false;
-	if (!g->repair.is_due || now_ns < g->repair.at_ns || g->is_exiting || g->verb.type != 0 || !helper_is_up(&g->worker) ||
-	    g->worker.seq != 0 || !g->report.is_accepting)
-		return;
-	g->repair.at_ns = now_ns + REPAIR_AGAIN_MS * MS;
-	helper_ask(g, &g->worker, &m, REPAIR_LIMIT_MS);
-}
-
-static void on_repaired(struct guard *g, const struct work_msg *m)
-{
-	if (m->seq == g->worker.seq) /* else a verb came right after */
-		g->worker.seq = g->worker.failures = 0;
-	g->repair.is_due = m->rc != ERR_OK;
-	if (m->rc != ERR_OK && strncmp(g->repair.error, m->order.text, sizeof g->repair.error - 1) != 0)
-		log_warn(g->obj, "could not restore the durability settings: %s -> retrying", m->order.text);
-	control_failure(g, FAILURE_REPAIR, "restoring the durability settings", m->order.text);
-	str_copy(g->repair.error, sizeof g->repair.error, m->order.text);
-	g->next_probe_ns = 0;
-}
-
 static void on_hooked(struct guard *g, const struct work_msg *m)
 {
-	if (m->seq != g->hooker.seq)
-		return;
-	g->hooker.seq = g->hooker.failures = 0;
-	hook_ended(g, m->rc, m->order.text);
+	if (helper_take_answer(&g->hooker, m))
+		hook_ended(g, m->rc, m->order.text);
 }
 
 static void on_halted(struct guard *g, const struct work_msg *m)
 {
-	if (m->seq != g->worker.seq)
-		return;
-	g->worker.seq = g->worker.failures = 0;
-	control_halted(g, m->rc, m->order.text);
+	if (helper_take_answer(&g->worker, m))
+		control_halted(g, m->rc, m->order.text);
 }
 
 static void on_progress(struct guard *g)
@@ -506,14 +377,14 @@ static void on_copied(struct guard *g, const struct dbd_report *r)
 	g->verb.copy_bytes = r->copy_bytes;
 }
 
-#define IS_ENDED(text) (memchr(text, '\0', sizeof(text)) != NULL)
-
 /* A worker reads what a database says, so it may be made to say anything. */
 static bool is_sound(const struct work_msg *m)
 {
 	return m->argv_len <= sizeof m->argv && (m->argv_len == 0 || m->argv[m->argv_len - 1] == '\0') &&
-	       IS_ENDED(m->replica.resume_call) && IS_ENDED(m->replica.applier_wait) && IS_ENDED(m->replica.applier_error) &&
-	       IS_ENDED(m->replica.receiver_error) && dbd_msg_is_sound(&m->order);
+	       DBD_IS_ENDED(m->replica.resume_call) && DBD_IS_ENDED(m->replica.applier_wait) &&
+	       DBD_IS_ENDED(m->replica.applier_error) && DBD_IS_ENDED(m->replica.receiver_error) &&
+	       DBD_IS_ENDED(m->write_error) && DBD_IS_ENDED(m->set_aside) && m->chore < CHORE_COUNT &&
+	       dbd_msg_is_sound(&m->order);
 }
 
 void helper_on_readable(struct guard *g, struct helper *h)
@@ -534,18 +405,14 @@ void helper_on_readable(struct guard *g, struct helper *h)
 			on_probed(g, &m);
 		else if (m.type == WORK_DONE && h == &g->worker)
 			on_done(g, &m);
-		else if (m.type == WORK_PEERED && h == &g->worker)
-			on_peered(g, &m);
+		else if (m.type == WORK_CHORE_DONE && h == &g->worker)
+			chores_on_done(g, &m);
 		else if (m.type == WORK_DISK_OK && h == &g->keeper)
 			upkeep_on_disk_ok(g, &m);
 		else if (m.type == WORK_DOOR_OK && h == &g->keeper)
 			upkeep_on_door_ok(g, &m);
 		else if (m.type == WORK_KEPT && h == &g->keeper)
 			upkeep_on_kept(g, &m);
-		else if (m.type == WORK_CONFIGURED && h == &g->worker)
-			on_configured(g, &m);
-		else if (m.type == WORK_REPAIRED && h == &g->worker)
-			on_repaired(g, &m);
 		else if (m.type == WORK_NOTE)
 			on_note(g, &m);
 		else if (m.type == WORK_HOOKED && h == &g->hooker)
@@ -648,9 +515,7 @@ void helper_tick(struct guard *g, int64_t now_ns)
 	hook_tick(g);
 	if (helper_is_up(&g->prober) && g->prober.seq == 0 && now_ns >= g->next_probe_ns)
 		send_probe(g, now_ns);
-	send_repair(g, now_ns);
-	send_config(g, now_ns);
-	send_peers(g, now_ns); /* no timers of their own: probes wake the loop often enough */
+	chores_tick(g, now_ns);
 	upkeep_tick(g, now_ns);
 }
 

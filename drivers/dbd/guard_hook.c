@@ -4,7 +4,6 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/str.h"
 #include "drivers/dbd/hook.h"
 
 #include <stdio.h>
@@ -24,13 +23,9 @@ bool hook_is_wanted(const struct guard *g)
 
 static bool ask(struct guard *g, enum hook_kind k, enum dbd_role role, enum dbd_role old)
 {
-	struct work_msg m = {.type = WORK_HOOK};
+	struct work_msg m = {.type = WORK_HOOK, .hook = {k, role, old}};
 
-	m.order.mode = (uint16_t)k;
-	m.order.epoch = g->lease.map->seen_epoch;
-	str_copy(m.order.peer_node, sizeof m.order.peer_node, hook_role(old));
-	str_copy(m.order.text, sizeof m.order.text, hook_role(role));
-	g->hook = (struct hook_state){.kind = (uint8_t)k, .told_role = g->hook.told_role, .since_ns = clock_now_ns()};
+	g->hook = (struct hook_state){.kind = k, .told_role = g->hook.told_role, .since_ns = clock_now_ns()};
 	return helper_ask(g, &g->hooker, &m, (int)hook_config(g->cfg, k)->limit_s * 1000 + SLACK_MS);
 }
 
@@ -47,7 +42,7 @@ bool hook_before_stop(struct guard *g)
 
 void hook_ended(struct guard *g, int rc, const char *text)
 {
-	const char *name = hook_name((enum hook_kind)g->hook.kind);
+	const char *name = hook_name(g->hook.kind);
 	char note[256];
 
 	snprintf(note, sizeof note, "hook %s %s after %d ms%s%.180s", name, rc == ERR_OK ? "succeeded" : "failed",
@@ -66,11 +61,11 @@ void hook_ended(struct guard *g, int rc, const char *text)
 /* A server that has only stopped has no other role yet. */
 void hook_tick(struct guard *g)
 {
-	uint8_t role = g->report.role, old = g->hook.told_role;
+	enum dbd_role role = g->report.role, old = g->hook.told_role;
 
 	if (!has_hook(g, HOOK_ON_ROLE_CHANGE) || g->server.pid == 0 || role == DBD_ROLE_UNKNOWN || role == old ||
 	    !helper_is_up(&g->hooker) || g->hooker.seq != 0 || g->is_exiting)
 		return;
 	g->hook.told_role = role;
-	ask(g, HOOK_ON_ROLE_CHANGE, (enum dbd_role)role, (enum dbd_role)old);
+	ask(g, HOOK_ON_ROLE_CHANGE, role, old);
 }

@@ -94,7 +94,7 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 	s->since_ns = clock_now_ns();
 	s->phase = DBD_PROC_STARTING;
 	s->is_fenced = s->is_hurried = false;
-	g->config.is_restarting = false;
+	g->report.is_restarting = false;
 	s->exit_status = -1;
 	s->immediate_at_ns = s->kill_at_ns = GUARD_NEVER;
 	if (g->lease.map->server_pid != pid)
@@ -371,9 +371,10 @@ void server_on_pidfd(struct guard *g)
 	g->report.role = DBD_ROLE_UNKNOWN;
 	g->report.is_accepting = g->report.is_receiving = g->report.is_detached = g->report.is_clean = 0;
 	g->report.standby_count = 0;
-	g->config.limits_id = 0;
+	g->report.limits_id = 0;
 	g->report.sync_members[0] = '\0';
 	forget_health(g);
+	upkeep_forget(g);
 	socket_link_remove(g->cfg, g->inst);
 	if (was_ordered) {
 		log_info(g->obj, "the server has stopped");

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/ipc/report_fields.h"
 #include "drivers/dbd/disk_probe.h"
 
 #include <string.h>
@@ -13,6 +14,8 @@
 #define SLOW_MS         3000
 #define HUNG_MS         10000 /* a disk that is only busy may well need seconds */
 #define HUNG_LIMIT_MS   60000 /* for one of several disks, while commits go on */
+
+static const struct server_report nothing;
 
 static void watch_device(struct guard *g, int64_t now_ns)
 {
@@ -42,8 +45,8 @@ void upkeep_tick(struct guard *g, int64_t now_ns)
 		g->disk_since_ns = now_ns;
 	if (g->door_since_ns == 0)
 		g->door_since_ns = now_ns;
-	m.is_settled = g->verb.type == 0 && g->config.pid == g->server.pid;
-	m.order.report.config_version = g->config.version;
+	m.is_settled = g->verb.type == 0 && g->configured.pid == g->server.pid;
+	m.order.report.config_version = g->report.config_version;
 	if (helper_ask(g, &g->keeper, &m, UPKEEP_LIMIT_MS))
 		g->keeper.until_ns = GUARD_NEVER;
 }
@@ -70,18 +73,15 @@ void upkeep_on_disk_ok(struct guard *g, const struct work_msg *m)
 	forgive(g, &g->disk_since_ns, now_ns);
 	g->disk_ok_ns = now_ns;
 	g->disk_since_ns = now_ns + DISK_PROBE_REPEAT_MS * MS;
-	if (r->disk_error[0] != '\0' && g->disk.error[0] == '\0')
+	if (r->disk_error[0] != '\0' && g->report.disk_error[0] == '\0')
 		log_warn(g->obj, "a disk takes no writes: %s", r->disk_error);
-	else if (is_full != g->disk.is_full)
+	else if (r->disk != g->report.disk)
 		log_warn(g->obj, "%s",
 		         is_full ? "the data directory's disk is full: this instance is the last choice in a failover"
 		                 : "the data directory's disk has free space again");
-	g->disk.is_full = is_full;
-	g->disk.is_dead = r->is_disk_dead;
+	server_report_take(&g->report.server, &r->server, FROM_DISK);
 	g->disk.has_answered = true;
-	g->disk.free_bytes = r->disk_free_bytes;
 	g->disk.devices = m->devices;
-	str_copy(g->disk.error, sizeof g->disk.error, r->disk_error);
 }
 
 void upkeep_on_door_ok(struct guard *g, const struct work_msg *m)
@@ -90,95 +90,58 @@ void upkeep_on_door_ok(struct guard *g, const struct work_msg *m)
 		forgive(g, &g->door_since_ns, clock_now_ns());
 }
 
-/* Only a complete inspection proves that earlier defects are gone. */
-static void take_defects(struct guard *g, const struct work_msg *m)
-{
-	const struct dbd_report *r = &m->order.report;
-
-	if (m->server_pid != g->server.pid || (!r->is_inspected && r->defects.count == 0))
-		return;
-	g->inspected.defects = r->defects;
-	if (r->is_inspected)
-		g->inspected.pid = m->server_pid;
-	if (r->defects.count == 0 || g->report.role == DBD_ROLE_REPLICA)
-		g->inspected.is_stopgap = r->defects.count > 0;
-}
-
-static void copy_from_server(struct server_report *to, const struct server_report *from)
-{
-	to->findings = from->findings;
-	to->certificate_s = from->certificate_s;
-	to->auth_next = from->auth_next;
-	to->settings_id = from->settings_id;
-	to->slots_unready = from->slots_unready;
-	str_copy(to->slot_text, sizeof to->slot_text, from->slot_text);
-}
-
-static void copy_from_host(struct server_report *to, const struct server_report *from)
-{
-	to->disks = from->disks;
-	str_copy(to->missing_file, sizeof to->missing_file, from->missing_file);
-}
-
 /* Before the first check of a server, none of its slots is known to be ready. */
-static const struct server_report *detected_of(const struct guard *g, pid_t pid)
+void upkeep_forget(struct guard *g)
 {
-	static const struct server_report nothing, unchecked = {.slots_unready = UINT32_MAX};
-
-	if (g->detected.pid == pid && pid != 0)
-		return &g->detected.report;
-	return g->driver->observe_slots != NULL ? &unchecked : &nothing;
+	server_report_take(&g->report.server, &nothing, FROM_HOST | FROM_CHECKS | FROM_ACTIVITY);
+	if (g->driver->observe_slots != NULL)
+		g->report.slots_unready = UINT32_MAX;
+	g->report.is_inspected = false;
 }
 
-/* A server that was too busy to answer keeps its findings, so that their alerts do not end and begin again. */
-static void take_detected(struct guard *g, const struct work_msg *m)
+static void take_round(struct guard *g, const struct work_msg *m)
 {
-	const struct dbd_report *r = &m->order.report;
+	const struct server_report *seen = &m->order.report.server;
+	struct server_report *r = &g->report.server;
 
-	if (g->detected.pid != m->server_pid)
-		g->detected.report = *detected_of(g, m->server_pid);
-	g->detected.pid = m->server_pid;
-	copy_from_host(&g->detected.report, &r->server);
-	if (!r->has_activity)
+	if (seen->has_activity)
+		r->slots_held = seen->slots_held;
+	if (g->server.pid == 0 || m->server_pid != g->server.pid)
 		return;
-	copy_from_server(&g->detected.report, &r->server);
-	g->slots_held = r->slots_held;
-}
-
-void upkeep_fill_report(const struct guard *g, struct dbd_report *r)
-{
-	copy_from_host(&r->server, detected_of(g, g->server.pid));
-	copy_from_server(&r->server, detected_of(g, g->server.pid));
-	r->slots_held = g->slots_held;
-	r->local = local_check_report(&g->local, g->driver, g->server.pid);
+	server_report_take(r, seen, FROM_HOST);
+	/* A server that was too busy to answer keeps its findings, so that their alerts do not end and begin again. */
+	if (seen->has_activity)
+		server_report_take(r, seen, FROM_CHECKS | FROM_ACTIVITY);
+	else
+		server_report_take(r, &nothing, FROM_ACTIVITY);
+	/* Only a complete inspection proves that earlier defects are gone. */
+	if (!seen->is_inspected && seen->defects.count == 0)
+		return;
+	r->defects = seen->defects;
+	if (seen->is_inspected)
+		r->is_inspected = true;
+	if (seen->defects.count == 0 || r->role == DBD_ROLE_REPLICA)
+		r->is_stopgap = seen->defects.count > 0;
 }
 
 void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 {
-	if (m->seq != g->keeper.seq)
+	if (!helper_take_answer(&g->keeper, m))
 		return;
-	g->keeper.seq = g->keeper.failures = 0;
 	g->disk_since_ns = 0;
 	if (m->rc != ERR_OK && strcmp(g->upkeep_error, m->order.text) != 0) {
 		if (g->report.is_accepting) /* libpq takes a starting or stopping openGauss for a crashed one */
 			log_warn(g->obj, "maintenance: %s -> retrying", m->order.text);
-		g->config.is_due = g->driver->configure != NULL; /* a slot may be lost, which the status has to say */
+		g->chores[CHORE_CONFIG].is_due = true; /* a slot may be lost, which the status has to say */
 	}
 	str_copy(g->upkeep_error, sizeof g->upkeep_error, m->order.text);
 	/* A server that is starting, and a broken replication, are reported as such. */
 	control_failure(g, FAILURE_UPKEEP, "maintenance",
 	                g->report.is_accepting && g->report.replication == DBD_REPLICATION_OK ? m->order.text : "");
-	failures_set(&g->failures, FAILURE_WRITES, m->server_pid == g->server.pid ? m->order.report.failure : "",
-	             clock_now_ms());
-	failures_set(&g->failures, FAILURE_DISK, m->order.report.fault_text, clock_now_ms());
-	take_defects(g, m);
-	take_detected(g, m);
+	failures_set(&g->failures, FAILURE_WRITES, m->server_pid == g->server.pid ? m->write_error : "", clock_now_ms());
+	failures_set(&g->failures, FAILURE_DISK, m->set_aside, clock_now_ms());
+	take_round(g, m);
 	local_check_take(&g->local, m);
-	g->activity.pid = m->order.report.has_activity ? m->server_pid : 0;
-	g->activity.sessions = m->order.report.sessions;
-	g->activity.commits = m->order.report.commits;
-	g->activity.xid_age = m->order.report.xid_age;
-	memcpy(g->activity.transactions, m->order.report.transactions, sizeof g->activity.transactions);
 }
 
 /* The test write may be queued behind the server's writes. That is not a hang while the position advances. */
@@ -195,13 +158,9 @@ void upkeep_fill_disk(const struct guard *g, int64_t now_ns, struct dbd_report *
 {
 	int64_t hung_ms = disk_hung_ms(g, now_ns);
 
-	r->disk = g->disk.is_full ? DBD_DISK_FULL : DBD_DISK_FINE;
 	if (hung_ms > SLOW_MS)
 		r->disk = DBD_DISK_HANGS;
 	r->disk_wait_ms = (uint32_t)MIN(MIN(hung_ms, (now_ns - g->disk.busy_ns) / MS), INT32_MAX);
-	r->is_disk_dead = g->disk.is_dead;
-	r->disk_free_bytes = g->disk.free_bytes;
-	str_copy(r->disk_error, sizeof r->disk_error, g->disk.error);
 }
 
 /* Nobody knocks while the disk is waited for, so the disk is named first. */

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -22,36 +23,32 @@ const struct config_hook *hook_config(const struct config *c, enum hook_kind k)
 	return all[k];
 }
 
-const char *hook_role(enum dbd_role r)
+static const char *role_name(enum dbd_role r)
 {
 	return r == DBD_ROLE_PRIMARY ? "primary" : r == DBD_ROLE_REPLICA ? "replica" : "none";
 }
 
-static int set_environment(const struct driver_ctx *ctx, const struct hook_call *call, struct err *e)
+int hook_run(const struct driver_ctx *ctx, struct hook_call call, uint64_t epoch, struct err *e)
 {
-	char epoch[24];
-
-	snprintf(epoch, sizeof epoch, "%" PRIu64, call->epoch);
-	if (setenv("MHA_GROUP", ctx->inst->group, 1) != 0 || setenv("MHA_NODE", ctx->cfg->node, 1) != 0 ||
-	    setenv("MHA_ROLE", call->role, 1) != 0 || setenv("MHA_OLD_ROLE", call->old_role, 1) != 0 ||
-	    setenv("MHA_EPOCH", epoch, 1) != 0)
-		return err_sys(e, errno, "environment");
-	return ERR_OK;
-}
-
-int hook_run(const struct driver_ctx *ctx, const struct hook_call *call, struct err *e)
-{
-	const struct config_hook *h = hook_config(ctx->cfg, call->kind);
+	const struct config_hook *h = hook_config(ctx->cfg, call.kind);
 	const char *argv[] = {"/bin/sh", "-c", h->command, NULL};
-	struct tool t = {.argv = argv, .name = hook_name(call->kind), .limit_ms = (int)h->limit_s * 1000};
-	int rc;
+	struct tool t = {.argv = argv, .name = hook_name(call.kind), .limit_ms = (int)h->limit_s * 1000};
+	char number[24];
 
 	if (h->command == NULL)
 		return ERR_OK;
-	rc = set_environment(ctx, call, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = tool_run(&t, NULL, e);
+	snprintf(number, sizeof number, "%" PRIu64, epoch);
+	const char *const variables[][2] = {{"MHA_GROUP", ctx->inst->group},
+	                                    {"MHA_NODE", ctx->cfg->node},
+	                                    {"MHA_ROLE", role_name(call.role)},
+	                                    {"MHA_OLD_ROLE", role_name(call.old_role)},
+	                                    {"MHA_EPOCH", number}};
+
+	for (size_t i = 0; i < countof(variables); i++)
+		if (setenv(variables[i][0], variables[i][1], 1) != 0)
+			return err_sys(e, errno, "environment");
+	int rc = tool_run(&t, NULL, e);
+
 	procs_kill_group();
 	return rc;
 }

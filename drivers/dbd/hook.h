@@ -5,21 +5,13 @@
 #define DRIVERS_HOOK_H
 
 #include "drivers/common/driver.h"
-
-enum hook_kind { HOOK_BEFORE_PROMOTE, HOOK_BEFORE_STOP, HOOK_ON_ROLE_CHANGE };
-
-struct hook_call {
-	enum hook_kind kind;
-	const char *role, *old_role; /* "primary", "replica" or "none" */
-	uint64_t epoch;
-};
+#include "drivers/common/work_msg.h"
 
 const char *hook_name(enum hook_kind k);
 const struct config_hook *hook_config(const struct config *c,
                                       enum hook_kind k); /* borrowed; command is NULL when there is none */
-const char *hook_role(enum dbd_role r);
 
 /* Blocks up to the hook's limit. No hook is fine. The error ends in the last line that it wrote. */
-int hook_run(const struct driver_ctx *ctx, const struct hook_call *call, struct err *e) MUST_USE;
+int hook_run(const struct driver_ctx *ctx, struct hook_call call, uint64_t epoch, struct err *e) MUST_USE;
 
 #endif

@@ -2,15 +2,16 @@
 #ifndef DRIVERS_SERVICE_H
 #define DRIVERS_SERVICE_H
 
-#include "core/ipc/dbd_msg.h"
 #include "drivers/common/observed.h"
+
+#include <stddef.h>
 
 /* Zero-initialized. */
 struct service {
 	bool was_full;
 };
 
-/* Fill in r's commits, and its failure if this is a primary on which a new client cannot write. */
-void service_judge(struct service *s, const struct observed_service *seen, struct dbd_report *r);
+/* Writes the reason to ret_error if this is a primary on which a new client cannot write. */
+void service_judge(struct service *s, const struct observed_service *seen, char *ret_error, size_t size);
 
 #endif

@@ -7,6 +7,7 @@
 #include "core/config/mapping.h"
 #include "core/config/roster.h"
 #include "core/config/settings_snapshot.h"
+#include "core/ipc/report_fields.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/backup/install.h"
 #include "drivers/backup/serve.h"
@@ -70,6 +71,8 @@ struct worker {
 	char epoch_path[DRIVER_PATH_SIZE];
 };
 
+static const struct hook_call before_promote = {HOOK_BEFORE_PROMOTE, DBD_ROLE_PRIMARY, DBD_ROLE_REPLICA};
+
 static int wait_packet(struct work_msg *m, int limit_ms, struct err *e)
 {
 	int64_t until = clock_now_ms() + limit_ms;
@@ -121,12 +124,10 @@ static int run_server(struct driver_ctx *ctx, const char *const *argv, struct er
 /* The operator's own check. Not for a primary that only starts again: nothing changes hands. */
 static int check_promotion(struct worker *w, const struct work_msg *ask, struct err *e)
 {
-	struct hook_call call = {HOOK_BEFORE_PROMOTE, "primary", "replica", ask->order.epoch};
-
 	if (ask->order.type != DBD_PROMOTE || ask->promoted_epoch == ask->order.epoch ||
 	    (ask->order.mode == DBD_PROMOTE_RETURN && ask->promoted_epoch != 0))
 		return ERR_OK;
-	return hook_run(&w->ctx, &call, e);
+	return hook_run(&w->ctx, before_promote, ask->order.epoch, e);
 }
 
 /* Around a verb that replaces the files of the data directory. */
@@ -168,7 +169,6 @@ static int run_copy(struct worker *w, const struct driver_verb *v, const struct 
 /* The history id is last: it says that the copy is ready to start. */
 static int install(struct worker *w, const struct dbd_msg *order, struct err *e)
 {
-	struct hook_call call = {HOOK_BEFORE_PROMOTE, "primary", "replica", order->epoch + 1};
 	uint64_t id;
 	int rc;
 
@@ -179,7 +179,7 @@ static int install(struct worker *w, const struct dbd_msg *order, struct err *e)
 	if (rc != ERR_OK || id == order->history)
 		return rc;
 	progress_assume(true);
-	rc = hook_run(&w->ctx, &call, e);
+	rc = hook_run(&w->ctx, before_promote, order->epoch + 1, e);
 	progress_assume(false);
 	if (rc != ERR_OK)
 		return rc;
@@ -427,16 +427,18 @@ static void load_peers(struct worker *w)
 		log_warn(w->obj, "%s -> allowing replication from the nodes in the configuration", e.text);
 }
 
-static void observe_clients(struct worker *w, struct dbd_report *ret)
+static void observe_clients(struct worker *w, struct work_msg *ret)
 {
+	struct dbd_report *r = &ret->order.report;
 	struct observed_service seen = {0};
 
 	if (w->driver->observe_service == NULL || w->driver->observe_service(&w->ctx, &seen, NULL) != ERR_OK)
 		return;
 	if (w->disk.error[0] != '\0')
 		str_copy(seen.write_error, sizeof seen.write_error, w->disk.error);
-	service_judge(&w->service, &seen, ret);
-	ret->has_activity = sessions_report(&w->ctx, ret, NULL) == ERR_OK;
+	service_judge(&w->service, &seen, ret->write_error, sizeof ret->write_error);
+	server_report_take(&r->server, &seen.server, FROM_ACTIVITY | FROM_CHECKS);
+	r->has_activity = sessions_report(&w->ctx, r, NULL) == ERR_OK;
 }
 
 static int maintain(struct worker *w, const struct work_msg *ask, struct work_msg *ret, struct err *e)
@@ -465,8 +467,8 @@ static int maintain(struct worker *w, const struct work_msg *ask, struct work_ms
 		ret->rc = own_logs_limit(&w->ctx, &why);
 	}
 	if (w->disk.disk == DBD_DISK_FULL && !w->disk.has_failed)
-		set_aside_describe_usage(&w->ctx, ret->order.report.fault_text, sizeof ret->order.report.fault_text);
-	observe_clients(w, &ret->order.report);
+		set_aside_describe_usage(&w->ctx, ret->set_aside, sizeof ret->set_aside);
+	observe_clients(w, ret);
 	if (ret->order.report.has_activity && ask->is_settled)
 		settings_watch_run(&w->settings, &w->ctx, ask->order.report.config_version);
 	if (w->settings.pid == w->ctx.server_pid)
@@ -494,11 +496,13 @@ static int keep(struct worker *w, const struct work_msg *ask, struct work_msg *r
 	return rc == ERR_OK ? seq_send(WORK_FD, ret, sizeof *ret, e) : rc;
 }
 
-static int run_hook(struct worker *w, const struct work_msg *ask, struct err *e)
+static int run_chore(struct worker *w, const struct work_msg *ask, struct dbd_report *ret, struct err *e)
 {
-	struct hook_call call = {(enum hook_kind)ask->order.mode, ask->order.text, ask->order.peer_node, ask->order.epoch};
-
-	return hook_run(&w->ctx, &call, e);
+	if (ask->chore == CHORE_REPAIR)
+		return w->driver->repair(&w->ctx, e);
+	if (ask->chore == CHORE_CONFIG)
+		return w->driver->configure(&w->ctx, ret, e);
+	return take_peers(w, ask, e);
 }
 
 static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
@@ -520,23 +524,16 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 	case WORK_VERB:
 		answer_verb(w, ask, &ret);
 		break;
-	case WORK_PEERS:
-		ret.type = WORK_PEERED;
-		ret.rc = take_peers(w, ask, e);
+	case WORK_CHORE:
+		ret.type = WORK_CHORE_DONE;
+		ret.chore = ask->chore;
+		ret.rc = run_chore(w, ask, &ret.order.report, e);
 		break;
 	case WORK_UPKEEP:
 		return keep(w, ask, &ret, e);
-	case WORK_CONFIG:
-		ret.type = WORK_CONFIGURED;
-		ret.rc = w->driver->configure(&w->ctx, &ret.order.report, e);
-		break;
-	case WORK_REPAIR:
-		ret.type = WORK_REPAIRED;
-		ret.rc = w->driver->repair(&w->ctx, e);
-		break;
 	case WORK_HOOK:
 		ret.type = WORK_HOOKED;
-		ret.rc = run_hook(w, ask, e);
+		ret.rc = hook_run(&w->ctx, ask->hook, ask->seen_epoch, e);
 		break;
 	case WORK_DRAIN:
 		ret.type = WORK_HALTED;
