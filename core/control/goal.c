@@ -1,5 +1,6 @@
 /* Stopping, starting, removing and restoring a group (ADR 0064). A request is a state that its sender repeats, and its outcome
  * is read from the group's record, so both outlast a controller. */
+#include "core/base/try.h"
 #include "core/control/facts.h"
 #include "core/control/history_id.h"
 #include "core/control/rank.h"
@@ -85,8 +86,7 @@ static int check_goal(const struct group *g, enum goal_kind kind, struct err *e)
 
 static int check_restore(const struct ctl *c, const struct group *g, const struct goal *goal, struct err *e)
 {
-	if (check_goal(g, GOAL_RESTORE, e) != ERR_OK)
-		return ERR_REFUSED;
+	TRY(check_goal(g, GOAL_RESTORE, e));
 	if (goal->copy == g->withdrawn)
 		return err_set(e, ERR_REFUSED, "the %s was cancelled", op_kind_name(goal_copy_op(goal)));
 	if (goal->copy <= g->rec.history || goal->copy <= g->rec.goal.copy)

@@ -125,12 +125,11 @@ static size_t plain_length(const char *text)
 
 static void print_json(const json_t *value, struct buf *b)
 {
-	char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+	AUTO(mem_free_secret_local) char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
 
 	if (text == NULL)
 		abort();
 	buf_puts(b, text);
-	mem_free_secret(text);
 }
 
 static void print_string(const char *text, struct buf *b)
@@ -142,11 +141,10 @@ static void print_string(const char *text, struct buf *b)
 		buf_add(b, text, len);
 		buf_add(b, "\"", 1);
 	} else {
-		char *utf8 = str_utf8(text); /* a server's message can be in any encoding */
+		AUTO(mem_free_secret_local) char *utf8 = str_utf8(text); /* a server's message can be in any encoding */
 		json_auto_t *value = json_string(utf8);
 
 		print_json(value, b);
-		mem_free_secret(utf8);
 	}
 }
 
@@ -653,15 +651,15 @@ void fields_free(const struct field *table, void *object)
 void fields_make_utf8(const struct field *table, void *object)
 {
 	for (const struct field *f = table; f->key != NULL; f++) {
-		char *text = (char *)object + f->offset, *utf8;
+		char *text = (char *)object + f->offset;
 
 		if (f->type == FIELD_INLINE)
 			fields_make_utf8(f->fields, text);
 		if (f->type != FIELD_TEXT || text[0] == '\0')
 			continue;
-		utf8 = str_utf8(text);
+		AUTO(free_local) char *utf8 = str_utf8(text);
+
 		str_copy(text, f->size, utf8);
-		free(utf8);
 	}
 }
 

@@ -1,6 +1,7 @@
 #include "core/ipc/seqsock.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <errno.h>
 #include <string.h>
@@ -43,68 +44,51 @@ static int read_peer(int fd, struct seq_peer *ret_peer, struct err *e)
 int seq_listen(const char *path, int *ret_fd, struct err *e)
 {
 	struct sockaddr_un sa;
-	int fd, rc;
 
-	rc = fill_address(path, &sa, e);
-	if (rc != ERR_OK)
-		return rc;
-	fd = socket(AF_UNIX, SOCK_FLAGS, 0);
+	TRY(fill_address(path, &sa, e));
+	AUTO(close_local) int fd = socket(AF_UNIX, SOCK_FLAGS, 0);
+
 	if (fd < 0)
 		return err_sys(e, errno, "socket");
 	unlink(path);
-	if (bind(fd, (struct sockaddr *)&sa, sizeof sa) != 0 || chmod(path, 0600) != 0 || listen(fd, BACKLOG) != 0) {
-		rc = err_sys(e, errno, "could not listen on \"%s\"", path);
-		close(fd);
-		return rc;
-	}
+	if (bind(fd, (struct sockaddr *)&sa, sizeof sa) != 0 || chmod(path, 0600) != 0 || listen(fd, BACKLOG) != 0)
+		return err_sys(e, errno, "could not listen on \"%s\"", path);
 	*ret_fd = fd;
+	fd = -1;
 	return ERR_OK;
 }
 
 int seq_accept(int listen_fd, int *ret_fd, struct seq_peer *ret_peer, struct err *e)
 {
-	int fd, rc;
+	AUTO(close_local) int fd = accept4(listen_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
-	fd = accept4(listen_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED || errno == EINTR)) {
 		*ret_fd = -1;
 		return ERR_OK;
 	}
 	if (fd < 0)
 		return err_sys(e, errno, "accept");
-	rc = read_peer(fd, ret_peer, e);
-	if (rc != ERR_OK) {
-		close(fd);
-		return rc;
-	}
+	TRY(read_peer(fd, ret_peer, e));
 	*ret_fd = fd;
+	fd = -1;
 	return ERR_OK;
 }
 
 int seq_connect(const char *path, int *ret_fd, struct seq_peer *ret_peer, struct err *e)
 {
 	struct sockaddr_un sa;
-	int fd, rc;
 
-	rc = fill_address(path, &sa, e);
-	if (rc != ERR_OK)
-		return rc;
-	fd = socket(AF_UNIX, SOCK_FLAGS, 0);
+	TRY(fill_address(path, &sa, e));
+	AUTO(close_local) int fd = socket(AF_UNIX, SOCK_FLAGS, 0);
+
 	if (fd < 0)
 		return err_sys(e, errno, "socket");
 	(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &(int){SEND_BYTES}, sizeof(int));
-	if (connect(fd, (struct sockaddr *)&sa, sizeof sa) != 0) {
-		int saved = errno;
-
-		close(fd);
-		return err_set(e, ERR_UNREACHABLE, "could not connect to \"%s\": %s", path, strerror(saved));
-	}
-	rc = read_peer(fd, ret_peer, e);
-	if (rc != ERR_OK) {
-		close(fd);
-		return rc;
-	}
+	if (connect(fd, (struct sockaddr *)&sa, sizeof sa) != 0)
+		return err_set(e, ERR_UNREACHABLE, "could not connect to \"%s\": %s", path, strerror(errno));
+	TRY(read_peer(fd, ret_peer, e));
 	*ret_fd = fd;
+	fd = -1;
 	return ERR_OK;
 }
 

@@ -1,17 +1,17 @@
 #include "core/ipc/task_msg.h"
 
-#include <stdlib.h>
+#include "core/base/try.h"
+
 #include <string.h>
 
 void task_msg_split(const json_t *message, struct buf *packets)
 {
 	size_t len = json_dumpb(message, NULL, 0, JSON_COMPACT);
 	size_t size = (len / sizeof(struct task_msg) + 1) * sizeof(struct task_msg);
-	char *text = mem_alloc(size);
+	AUTO(free_local) char *text = mem_alloc(size);
 
 	json_dumpb(message, text, size, JSON_COMPACT);
 	buf_add(packets, text, size);
-	free(text);
 }
 
 bool task_msg_join(struct buf *text, const struct task_msg *packet, json_t **ret)

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "drivers/check/inspect.h"
 #include "drivers/common/set_aside.h"
@@ -52,7 +53,7 @@ void detectors_note_program(const struct driver_ctx *ctx, const char *const *arg
 static void check_program(const struct driver_ctx *ctx, struct finding_list *ret)
 {
 	char note[PATH_MAX], now[IDENTITY_SIZE], *path;
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 
 	if (file_read_tail(note_path(ctx, note), PATH_MAX, &text, NULL) == ERR_OK && text.len > 0 &&
 	    strtol(text.data, &path, 10) == ctx->server_pid && *path++ == ' ') {
@@ -62,7 +63,6 @@ static void check_program(const struct driver_ctx *ctx, struct finding_list *ret
 			findings_set(ret, HEALTH_PROGRAM_REPLACED,
 			             "%s has changed since the server started: run `group restart %s`", path, ctx->inst->group);
 	}
-	buf_done(&text);
 }
 
 static void check_certificate(int64_t expiry_s, struct dbd_report *ret)

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/fs_space.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/check/inspect.h"
 #include "drivers/common/work_msg.h"
@@ -49,33 +50,35 @@ static struct {
 static int write_unnamed(const char *dir, int pages, bool is_synced)
 {
 	static const char page[4096];
-	int error = 0, fd = open(dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+	AUTO(close_local) int fd = open(dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 
 	if (fd < 0)
 		return errno == EOPNOTSUPP || errno == EISDIR ? 0 : errno; /* no O_TMPFILE here */
-	for (int i = 0; error == 0 && i < pages; i++)
+	for (int i = 0; i < pages; i++)
 		if (write(fd, page, sizeof page) < 0)
-			error = errno;
-	if (error == 0 && is_synced && fdatasync(fd) != 0)
-		error = errno;
-	close(fd);
-	return error;
+			return errno;
+	if (is_synced && fdatasync(fd) != 0)
+		return errno;
+	return 0;
 }
 
 /* Overwriting a file needs no commit of the file system's journal, which would wait for other files. */
 static int write_named(const char *dir, bool may_create)
 {
 	char path[DRIVER_PATH_SIZE + 16];
-	int error = 0, fd;
 
 	snprintf(path, sizeof path, "%s/mha.disk", dir);
-	fd = open(path, O_WRONLY | (may_create ? O_CREAT : 0) | O_CLOEXEC | O_NOFOLLOW, 0600);
+	AUTO(close_local) int fd = open(path, O_WRONLY | (may_create ? O_CREAT : 0) | O_CLOEXEC | O_NOFOLLOW, 0600);
+
 	if (fd < 0)
 		return errno;
-	if ((file_is_group_dir(dir) && fchmod(fd, 0640) != 0) || pwrite(fd, "mha\n", 4, 0) < 0 || fdatasync(fd) != 0)
-		error = errno;
-	close(fd);
-	return error;
+	if (file_is_group_dir(dir) && fchmod(fd, 0640) != 0)
+		return errno;
+	if (pwrite(fd, "mha\n", 4, 0) < 0)
+		return errno;
+	if (fdatasync(fd) != 0)
+		return errno;
+	return 0;
 }
 
 /* A directory may have been dropped since it was listed. Permissions are no fault of the disk, and a move would not be their
@@ -111,7 +114,7 @@ static void add_device(const char *dir, bool can_fill)
 
 static void list_directories(const struct driver_ctx *ctx)
 {
-	struct buf fixed = {0};
+	AUTO(buf_done) struct buf fixed = {};
 
 	buf_clear(&probe.dirs);
 	if (ctx->driver->inspect != NULL)
@@ -120,7 +123,6 @@ static void list_directories(const struct driver_ctx *ctx)
 	probe.growing_len = probe.dirs.len;
 	if (fixed.len > 0)
 		buf_add(&probe.dirs, fixed.data, fixed.len);
-	buf_done(&fixed);
 
 	probe.device_count = 0;
 	add_device(ctx->inst->data_dir, true);
@@ -207,7 +209,6 @@ static void judge(struct disk_verdict *v)
 int disk_probe_start(const struct driver_ctx *ctx, uint32_t seq, struct disk_verdict *ret, struct err *e)
 {
 	struct disk_verdict v = {0};
-	int rc;
 
 	probe.ctx = ctx;
 	probe.seq = seq;
@@ -224,8 +225,8 @@ int disk_probe_start(const struct driver_ctx *ctx, uint32_t seq, struct disk_ver
 	try_next_directory(&v);
 	judge(&v);
 	*ret = probe.verdict = v;
-	rc = report(probe.devices, e);
-	return rc == ERR_OK ? periodic_start(&probe.repeater, DISK_PROBE_REPEAT_MS, repeat, e) : rc;
+	TRY(report(probe.devices, e));
+	return periodic_start(&probe.repeater, DISK_PROBE_REPEAT_MS, repeat, e);
 }
 
 void disk_probe_stop(void)

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/check/doctor_note.h"
 #include "drivers/check/effective.h"
 #include "drivers/dbd/registry.h"
@@ -14,7 +15,7 @@
 static void note_report(struct doctor *d, const struct dbd_report *r)
 {
 	static const char *const roles[] = {"unknown", "primary", "replica"};
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	unsigned i;
 
 	buf_printf(&b, "role=%s  position=%s  timeline=%u  system_id=%s  receiving=%d  upstream=%s  detached=%d  clean=%d\n",
@@ -26,7 +27,6 @@ static void note_report(struct doctor *d, const struct dbd_report *r)
 		           r->standbys[i].is_sync);
 	doctor_note(d, r->system_id[0] != '\0' && (r->is_accepting || r->process == DBD_PROC_STOPPED),
 	            "server state as mha-dbd reports it", b.data);
-	buf_done(&b);
 }
 
 static void examine(const struct driver *driver, struct driver_ctx *ctx, struct doctor *d)
@@ -47,34 +47,33 @@ static void examine(const struct driver *driver, struct driver_ctx *ctx, struct 
 		doctor_note(d, driver->knock(ctx, &e) == ERR_OK, "the server accepts a new session", e.text);
 }
 
-/* Prints the reason of a failure. */
-static bool open_instance(const struct config *cfg, const char *group, struct driver_ctx *ctx)
+static int open_instance(const struct config *cfg, const char *group, struct driver_ctx *ctx, struct err *e)
 {
 	const struct config_instance *inst = config_find_instance(cfg, group);
-	struct err e = ERR_INIT;
 	char real[PATH_MAX];
 
 	*ctx = (struct driver_ctx){.driver = driver_find(inst->engine), .cfg = cfg, .inst = inst, .obj = "doctor"};
 	snprintf(ctx->state_dir, sizeof ctx->state_dir, "%s/dbd/%s", cfg->state_dir, group);
 	snprintf(ctx->socket_dir, sizeof ctx->socket_dir, "%s/%s", cfg->run_dir, group);
 	peer_list_from_config(cfg, &ctx->peers);
-	if (setup_become(inst, &e) != ERR_OK || driver_open(ctx, &e) != ERR_OK) {
-		fprintf(stderr, "mha-dbd: %s\n", e.text);
-		return false;
-	}
+	TRY(setup_become(inst, e));
+	TRY(driver_open(ctx, e));
 	ctx->server_pid = procs_find_main(procs_real_dir(inst->data_dir, real), ctx->driver->program);
 	if (ctx->server_pid == 0) /* /proc hides the directory of a server that has a capability */
 		ctx->server_pid = procs_find_locker(real, ctx->driver->program);
-	return true;
+	return ERR_OK;
 }
 
 int doctor_run(const struct config *cfg, const char *group)
 {
 	struct doctor d = {.out = stdout, .since_ms = clock_now_ms()};
+	struct err e = ERR_INIT;
 	struct driver_ctx ctx;
 
-	if (!open_instance(cfg, group, &ctx))
+	if (open_instance(cfg, group, &ctx, &e) != ERR_OK) {
+		fprintf(stderr, "mha-dbd: %s\n", e.text);
 		return 2;
+	}
 	printf("Group %s on node %s, %s in %s.\n"
 	       "This check changes nothing. The report contains addresses, versions and settings, but no data or passwords.\n"
 	       "\n",
@@ -90,11 +89,13 @@ int doctor_print_effective(const struct config *cfg, const char *group)
 	struct effective found;
 	struct err e = ERR_INIT;
 	struct driver_ctx ctx;
-	json_t *all;
+	json_auto_t *all = NULL;
 	int rc;
 
-	if (!open_instance(cfg, group, &ctx))
+	if (open_instance(cfg, group, &ctx, &e) != ERR_OK) {
+		fprintf(stderr, "mha-dbd: %s\n", e.text);
 		return 2;
+	}
 	found = (struct effective){json_array(), json_array()};
 	all = json_pack("{s:i,s:s,s:s,s:o,s:o}", "version", 1, "group", group, "node", cfg->node, "settings", found.settings,
 	                "rules", found.rules);
@@ -109,6 +110,5 @@ int doctor_print_effective(const struct config *cfg, const char *group)
 		json_dumpf(all, stdout, JSON_COMPACT);
 	else
 		fprintf(stderr, "%s\n", e.text);
-	json_decref(all);
 	return rc != ERR_OK;
 }

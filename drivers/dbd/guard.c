@@ -5,6 +5,7 @@
 #include "core/base/log.h"
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
+#include "core/base/try.h"
 #include "core/ipc/task_msg.h"
 #include "core/os/memory_lock.h"
 #include "drivers/dbd/registry.h"
@@ -82,19 +83,14 @@ static int open_timer(struct guard *g, int *ret_fd, unsigned kind, struct err *e
 /* Orphans of the database server must come to us: a zombie that init reaps late looks alive to the next server. */
 static int open_loop(struct guard *g, struct err *e)
 {
-	int rc;
-
 	g->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
 	if (g->epoll_fd < 0)
 		return err_sys(e, errno, "epoll_create1");
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0)
 		return err_sys(e, errno, "become a child subreaper");
-	rc = open_signals(g, e);
-	if (rc == ERR_OK)
-		rc = open_timer(g, &g->lease_timer_fd, GUARD_LEASE, e);
-	if (rc == ERR_OK)
-		rc = open_timer(g, &g->tick_fd, GUARD_TICK, e);
-	return rc;
+	TRY(open_signals(g, e));
+	TRY(open_timer(g, &g->lease_timer_fd, GUARD_LEASE, e));
+	return open_timer(g, &g->tick_fd, GUARD_TICK, e);
 }
 
 /* A continued lease file knows the epochs; without one (a new boot) they come from the disk. */
@@ -102,17 +98,14 @@ static int read_epochs(struct guard *g, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct epochs v;
-	int rc;
 
 	if (g->lease.is_continued)
 		return ERR_OK;
 	snprintf(path, sizeof path, "%s/dbd/%s/epoch", g->cfg->state_dir, g->inst->group);
-	rc = epoch_read(path, &v, e);
-	if (rc == ERR_OK) {
-		g->lease.map->seen_epoch = v.seen;
-		g->lease.map->promoted_epoch = v.promoted;
-	}
-	return rc;
+	TRY(epoch_read(path, &v, e));
+	g->lease.map->seen_epoch = v.seen;
+	g->lease.map->promoted_epoch = v.promoted;
+	return ERR_OK;
 }
 
 /* The lock first: two guards of one group must not share a socket. Then a server that an earlier guard left, because its
@@ -121,49 +114,40 @@ static int read_epochs(struct guard *g, struct err *e)
 static int open_state(struct guard *g, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	bool is_first;
-	int rc;
 
 	snprintf(path, sizeof path, "%s/dbd-%s.lease", g->cfg->run_dir, g->inst->group);
-	rc = lease_open(path, &g->lease, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = read_epochs(g, e);
-	is_first = rc == ERR_OK && g->lease.map->seen_epoch == 0;
-	server_adopt(g, is_first);
-	if (rc == ERR_OK)
-		rc = setup_listen(g->socket_path, g->control_uid, &g->listen_fd, e);
-	if (rc == ERR_OK)
-		rc = setup_listen(g->task_path, g->control_uid, &g->task_listen_fd, e);
-	if (rc == ERR_OK)
-		rc = guard_watch(g, g->task_listen_fd, GUARD_TASK, e);
-	if (rc == ERR_OK)
-		rc = setup_listen(g->backup_path, g->control_uid, &g->backup_listen_fd, e);
-	if (rc == ERR_OK)
-		rc = guard_watch(g, g->backup_listen_fd, GUARD_BACKUP, e);
+	TRY(lease_open(path, &g->lease, e));
+	int rc = read_epochs(g, e);
+	bool is_first = rc == ERR_OK && g->lease.map->seen_epoch == 0;
+
+	server_adopt(g, is_first); /* also without the epochs */
+	TRY(rc);
+	TRY(setup_listen(g->socket_path, g->control_uid, &g->listen_fd, e));
+	TRY(setup_listen(g->task_path, g->control_uid, &g->task_listen_fd, e));
+	TRY(guard_watch(g, g->task_listen_fd, GUARD_TASK, e));
+	TRY(setup_listen(g->backup_path, g->control_uid, &g->backup_listen_fd, e));
+	TRY(guard_watch(g, g->backup_listen_fd, GUARD_BACKUP, e));
 	/* A stopped server's first report carries its position. A running one may need a lease, which must not wait. */
 	g->listen_at_ns = g->server.pid == 0 ? clock_now_ns() + FIRST_PROBE_MS * MS : 0;
-	if (rc == ERR_OK)
-		rc = setup_become(g->inst, e);
+	TRY(setup_become(g->inst, e));
 	g->is_unused = is_first || file_exists(g->unused_path);
-	return rc == ERR_OK && is_first ? file_write(g->unused_path, "", 0, e) : rc;
+	if (!is_first)
+		return ERR_OK;
+	return file_write(g->unused_path, "", 0, e);
 }
 
 static int guard_init(struct guard *g, struct err *e)
 {
 	struct passwd *pw = g->cfg->user != NULL ? getpwnam(g->cfg->user) : NULL;
-	int rc = locate_self(g->self, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(locate_self(g->self, e));
 	if (g->cfg->user != NULL && pw == NULL)
 		return err_set(e, ERR_NOTFOUND, "user: the OS user \"%s\" does not exist: create it or choose another user",
 		               g->cfg->user);
 	g->control_uid = pw != NULL ? pw->pw_uid : geteuid();
-	rc = setup_dirs(g->cfg, g->inst, e);
-	if (rc == ERR_OK)
-		rc = open_loop(g, e);
-	return rc == ERR_OK ? open_state(g, e) : rc;
+	TRY(setup_dirs(g->cfg, g->inst, e));
+	TRY(open_loop(g, e));
+	return open_state(g, e);
 }
 
 static void begin_exit(struct guard *g)

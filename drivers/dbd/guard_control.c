@@ -4,14 +4,17 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/ipc/seqsock.h"
 #include "core/os/open_files.h"
 #include "drivers/dbd/hook.h"
 
+#include <assert.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define MS                      CLOCK_NS_PER_MS
@@ -91,9 +94,11 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->process = g->server.phase;
 	r->verb = (uint8_t)g->verb.type;
 	r->verb_seconds = g->verb.type != 0 ? (uint32_t)((now_ns - g->verb.since_ns) / (1000 * MS)) : 0;
-	r->probe_age_ms = g->probed_at_ns != 0 ? overload_excuse(g, now_ns, age_ms(g->probed_at_ns, now_ns))
-	                  : g->server.pid != 0 ? age_ms(g->server.since_ns, now_ns)
-	                                       : -1;
+	r->probe_age_ms = -1;
+	if (g->probed_at_ns != 0)
+		r->probe_age_ms = overload_excuse(g, now_ns, age_ms(g->probed_at_ns, now_ns));
+	else if (g->server.pid != 0)
+		r->probe_age_ms = age_ms(g->server.since_ns, now_ns);
 	if (hung_ms > 0) { /* sessions may still answer from memory; the database does not work */
 		r->is_accepting = 0;
 		if (r->probe_age_ms < hung_ms)
@@ -114,9 +119,7 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->is_lease_expired = l->is_expired != 0;
 	r->is_suspended = suspend_is_active(g);
 	upkeep_fill_disk(g, now_ns, r);
-	r->disk_age_ms = g->server.pid != 0
-	                         ? age_ms(g->disk_ok_ns > g->server.since_ns ? g->disk_ok_ns : g->server.since_ns, now_ns)
-	                         : 0;
+	r->disk_age_ms = g->server.pid != 0 ? age_ms(MAX(g->disk_ok_ns, g->server.since_ns), now_ns) : 0;
 	r->sync_since = r->role == DBD_ROLE_PRIMARY ? l->sync_since : 0;
 }
 
@@ -396,10 +399,8 @@ static void on_stop(struct guard *g, const struct dbd_msg *m)
 static int license_promotion(struct guard *g, const struct dbd_msg *m, struct err *e)
 {
 	int64_t now_ns = clock_now_ns(), expires_ns;
-	int rc = lease_expiry(m->deadline_ns, now_ns, &expires_ns, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(lease_expiry(m->deadline_ns, now_ns, &expires_ns, e));
 	if (expires_ns <= now_ns)
 		return err_set(e, ERR_REFUSED, "the command's lease has already expired: use a later deadline");
 	g->verb.was_writable = g->lease.map->may_write != 0;
@@ -413,9 +414,9 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 {
 	const struct driver_verb *v = driver_verb_of(g->driver, m->type);
 	struct work_msg ask = {.type = WORK_VERB};
-	int limit_ms = v->limit_ms;
 	struct err e = ERR_INIT;
 
+	assert(v != NULL);
 	if (g->verb.type == DBD_DIAGNOSE && m->type != DBD_DIAGNOSE) /* it may be waiting for a primary that has failed */
 		helper_kill(g, &g->worker, "interrupted by another command");
 	if (g->verb.type != 0 || suspend_is_active(g)) {
@@ -444,6 +445,8 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 		helper_start(g, &g->worker);
 	ask.order = *m;
 	control_report(g);
+	int limit_ms = v->limit_ms;
+
 	if (m->type == DBD_PROMOTE)
 		limit_ms += (int)hook_config(g->cfg, HOOK_BEFORE_PROMOTE)->limit_s * 1000;
 	/* The source may be healthy and slow to begin, with a long checkpoint for instance, so each attempt waits longer. */

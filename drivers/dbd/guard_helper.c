@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/ipc/report_fields.h"
 #include "core/ipc/seqsock.h"
 
@@ -38,20 +39,29 @@ bool helper_is_up(const struct helper *h)
 	return h->sock >= 0;
 }
 
+static enum guard_kind kind_of(const struct guard *g, const struct helper *h)
+{
+	if (h == &g->hooker)
+		return GUARD_HOOKER;
+	return h == &g->prober ? GUARD_PROBER : h == &g->worker ? GUARD_WORKER : GUARD_KEEPER;
+}
+
 /* Its death takes nothing with it but what it was doing: the tools it runs are in its session and die with it, the server is
  * not. It is the very program that runs here: after an upgrade another one may lie at its path, with other messages. */
-static int spawn_helper(struct guard *g, struct helper *h, int child_fd, struct err *e)
+static int spawn_helper(struct guard *g, struct helper *h, const int fds[2], struct err *e)
 {
 	const char *argv[] = {g->self, "--worker", h->task, "--config", g->config_path, "--group", g->inst->group, NULL};
 	struct spawn_opts o = SPAWN_INIT;
 
 	o.argv = argv;
 	o.program = "/proc/self/exe";
-	o.keep_fds[0] = child_fd;
+	o.keep_fds[0] = fds[1];
 	o.keep_fd_count = 1;
 	o.parent_death_signal = SIGKILL;
 	o.new_session = true;
-	return spawn_start(&o, &h->proc, e);
+	TRY(spawn_start(&o, &h->proc, e));
+	close(h->proc.pidfd);
+	return guard_watch(g, fds[0], kind_of(g, h), e);
 }
 
 static void delay_restart(struct helper *h)
@@ -59,13 +69,6 @@ static void delay_restart(struct helper *h)
 	unsigned doublings = h->failures < RESTART_MAX_DOUBLINGS ? h->failures : RESTART_MAX_DOUBLINGS;
 
 	h->restart_at_ns = clock_now_ns() + (RESTART_AFTER_MS << doublings) * MS;
-}
-
-static enum guard_kind kind_of(const struct guard *g, const struct helper *h)
-{
-	if (h == &g->hooker)
-		return GUARD_HOOKER;
-	return h == &g->prober ? GUARD_PROBER : h == &g->worker ? GUARD_WORKER : GUARD_KEEPER;
 }
 
 static void report_failure(struct guard *g, const struct helper *h, const char *cause)
@@ -80,7 +83,7 @@ static void report_failure(struct guard *g, const struct helper *h, const char *
 void helper_start(struct guard *g, struct helper *h)
 {
 	struct err e = ERR_INIT;
-	int fds[2], rc;
+	int fds[2];
 
 	h->seq = 0;
 	delay_restart(h);
@@ -90,12 +93,9 @@ void helper_start(struct guard *g, struct helper *h)
 		report_failure(g, h, e.text);
 		return;
 	}
-	rc = spawn_helper(g, h, fds[1], &e);
+	int rc = spawn_helper(g, h, fds, &e);
+
 	close(fds[1]);
-	if (rc == ERR_OK) {
-		close(h->proc.pidfd);
-		rc = guard_watch(g, fds[0], kind_of(g, h), &e);
-	}
 	if (rc != ERR_OK) {
 		log_error(g->obj, "could not start worker \"%s\": %s", h->task, e.text);
 		report_failure(g, h, e.text);
@@ -447,13 +447,16 @@ static void send_probe(struct guard *g, int64_t now_ns)
 	struct work_msg m = {.type = WORK_PROBE, .is_overloaded = overload_is_recent(g, now_ns)};
 	bool is_calm = g->verb.type == 0 && now_ns - g->changed_ns >= CALM_AFTER_MS * MS;
 	bool is_quick_start = g->server.phase == DBD_PROC_STARTING && now_ns - g->server.since_ns < QUICK_START_MS * MS;
-	int every_ms = g->server.pid == 0 ? PROBE_EVERY_STOPPED_MS
-	               : is_quick_start   ? PROBE_EVERY_STARTING_MS
-	               : is_calm          ? PROBE_EVERY_CALM_MS
-	                                  : PROBE_EVERY_MS;
+	int every_ms = PROBE_EVERY_MS;
 
 	if (now_ns < g->watch_until_ns && g->report.is_receiving)
 		every_ms = PROBE_EVERY_WATCHING_MS;
+	else if (g->server.pid == 0)
+		every_ms = PROBE_EVERY_STOPPED_MS;
+	else if (is_quick_start)
+		every_ms = PROBE_EVERY_STARTING_MS;
+	else if (is_calm)
+		every_ms = PROBE_EVERY_CALM_MS;
 	g->next_probe_ns = now_ns + every_ms * MS;
 	g->asked_at_ns = now_ns;
 	g->is_probe_stale = false;

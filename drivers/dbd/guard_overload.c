@@ -1,6 +1,7 @@
 /* Tells a server that is waiting for CPU time from one that hangs. A failover would only move the load to another host. */
 #include "core/base/clock.h"
 #include "core/base/process_stat.h"
+#include "core/base/try.h"
 #include "drivers/dbd/guard.h"
 
 #include <glob.h>
@@ -19,7 +20,7 @@
 static int count_runnable(long pid, int enough)
 {
 	char pattern[64];
-	glob_t found;
+	AUTO(globfree) glob_t found = {};
 	int count = 0;
 
 	snprintf(pattern, sizeof pattern, "/proc/%ld/task/*/stat", pid);
@@ -27,7 +28,6 @@ static int count_runnable(long pid, int enough)
 		return 0;
 	for (size_t i = 0; i < found.gl_pathc && count < enough; i++)
 		count += process_stat_read(found.gl_pathv[i]).state == 'R';
-	globfree(&found);
 	return count;
 }
 
@@ -36,19 +36,17 @@ static bool has_long_run_queue(pid_t pid)
 {
 	char path[64], child[16];
 	cpu_set_t cpus;
-	FILE *children;
-	int missing;
 
 	if (sched_getaffinity(pid, sizeof cpus, &cpus) != 0)
 		return false;
-	missing = THREADS_PER_CPU * CPU_COUNT(&cpus);
+	int missing = THREADS_PER_CPU * CPU_COUNT(&cpus);
+
 	missing -= count_runnable(pid, missing);
 	snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid, (int)pid);
-	if ((children = fopen(path, "re")) == NULL)
-		return missing == 0;
-	while (missing > 0 && fscanf(children, "%15s", child) == 1)
+	AUTO(fclose_local) FILE *children = fopen(path, "re");
+
+	while (children != NULL && missing > 0 && fscanf(children, "%15s", child) == 1)
 		missing -= count_runnable(strtol(child, NULL, 10), missing);
-	fclose(children);
 	return missing == 0;
 }
 

@@ -2,6 +2,7 @@
  * carries no data. If both die, the kernel closes it and sends the server its signal for an immediate stop. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/dbd/guard.h"
 #include "drivers/dbd/sentinel.h"
 
@@ -48,6 +49,8 @@ static int spawn_sentinel(struct guard *g, struct err *e)
 	struct spawn_opts o = SPAWN_INIT;
 	struct spawned proc;
 
+	if (g->sentinel.server_pid == 0)
+		TRY(arm_tripwire(g, e));
 	snprintf(server, sizeof server, "%d", (int)g->server.pid);
 	snprintf(serial, sizeof serial, "%u", (unsigned)++g->lease.map->sentinel_serial);
 	o.argv = argv;
@@ -58,8 +61,7 @@ static int spawn_sentinel(struct guard *g, struct err *e)
 	o.keep_fds[2] = g->sentinel.tripwire[1];
 	o.keep_fd_count = 3;
 	o.new_session = true;
-	if (spawn_start(&o, &proc, e) != ERR_OK)
-		return (int)e->code;
+	TRY(spawn_start(&o, &proc, e));
 	close(proc.pidfd);
 	g->sentinel.pid = proc.pid;
 	return ERR_OK;
@@ -85,6 +87,6 @@ void guard_sentinel_tick(struct guard *g, int64_t now_ns)
 	if (primary == 0 || g->sentinel.pid != 0 || now_ns < g->sentinel.start_at_ns)
 		return;
 	g->sentinel.start_at_ns = now_ns + RESTART_AFTER_MS * CLOCK_NS_PER_MS;
-	if ((g->sentinel.server_pid == 0 && arm_tripwire(g, &e) != ERR_OK) || spawn_sentinel(g, &e) != ERR_OK)
+	if (spawn_sentinel(g, &e) != ERR_OK)
 		log_error(g->obj, "could not start " SENTINEL_NAME ": %s -> retrying", e.text);
 }

@@ -3,10 +3,12 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/dbd/socket_link.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -89,6 +91,7 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 {
 	struct server *s = &g->server;
 
+	assert(s->pid == 0);
 	s->pid = pid;
 	s->pidfd = pidfd;
 	s->since_ns = clock_now_ns();
@@ -187,29 +190,26 @@ static size_t split_argv(const struct work_msg *ask, const char *argv[RUN_ARGS])
 static int spawn_unprotected(const struct guard *g, const struct spawn_opts *o, struct spawned *ret, struct err *e)
 {
 	const char *variable = g->driver->oom_variable;
-	int rc;
 
 	if (variable != NULL && setenv(variable, "/proc/self/oom_score_adj", 0) != 0)
 		return err_sys(e, errno, "environment");
-	rc = spawn_start(o, ret, e);
-	if (rc == ERR_OK && variable == NULL)
+	TRY(spawn_start(o, ret, e));
+	if (variable == NULL)
 		procs_reset_oom_score(ret->pid);
-	return rc;
+	return ERR_OK;
 }
 
 /* No server runs here, so there is none to stop: the disk may be touched. The server is not tied to the guard's life by a death
  * signal: the next guard takes it over together with the lease. The mark goes first: from here on whatever runs in this data
  * directory is the group's. */
-static void spawn_server(struct guard *g)
+static int start_server(struct guard *g, struct err *e)
 {
 	bool is_promotion = g->verb.type == DBD_PROMOTE;
 	struct spawn_opts o = SPAWN_INIT;
 	const char *argv[RUN_ARGS];
 	struct spawned proc;
-	struct err e = ERR_INIT;
-	int rc, log_fd;
+	AUTO(close_local) int log_fd = open(g->log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
-	log_fd = open(g->log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	procs_real_dir(g->inst->data_dir, g->real_dir);
 	o.argv = argv;
 	o.variables = g->inst->environment;
@@ -220,20 +220,21 @@ static void spawn_server(struct guard *g)
 	g->lease.map->may_write = is_promotion; /* the worker makes it a primary without asking again */
 	g->lease.map->sync_since = 0;
 	if (split_argv(&g->run, argv) == 0)
-		rc = err_set(&e, ERR_INVAL, "no program to start");
-	else if (is_promotion && g->lease.map->expires_ns <= clock_now_ns())
-		rc = err_set(&e, ERR_REFUSED, "the promotion's lease expired before the server was started");
-	else
-		rc = file_remove(g->unused_path, &e);
-	g->is_unused = g->is_unused && rc != ERR_OK;
-	if (rc == ERR_OK)
-		rc = spawn_unprotected(g, &o, &proc, &e);
-	if (log_fd >= 0)
-		close(log_fd);
-	if (rc == ERR_OK) {
-		process_open(&g->server.process, proc.pid);
-		rc = attach(g, proc.pid, proc.pidfd, &e);
-	}
+		return err_set(e, ERR_INVAL, "no program to start");
+	if (is_promotion && g->lease.map->expires_ns <= clock_now_ns())
+		return err_set(e, ERR_REFUSED, "the promotion's lease expired before the server was started");
+	TRY(file_remove(g->unused_path, e));
+	g->is_unused = false;
+	TRY(spawn_unprotected(g, &o, &proc, e));
+	process_open(&g->server.process, proc.pid);
+	return attach(g, proc.pid, proc.pidfd, e);
+}
+
+static void spawn_server(struct guard *g)
+{
+	struct err e = ERR_INIT;
+	int rc = start_server(g, &e);
+
 	answer_run(g, g->run.seq, rc, e.text);
 	g->run.type = 0;
 	if (rc == ERR_OK)

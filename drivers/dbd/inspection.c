@@ -1,6 +1,7 @@
 #include "drivers/dbd/inspection.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/check/inspect.h"
 #include "drivers/host/sockets.h"
 
@@ -83,18 +84,17 @@ static void check_server(struct inspection *in, struct driver_ctx *ctx, int64_t 
 {
 	struct scope *server = find_or_add(in, "");
 	struct defects found = {0};
-	struct buf names = {0};
+	AUTO(buf_done) struct buf names = {};
 
-	if (now_ms >= server->due_ms && ctx->driver->inspect->server(ctx, &names, &found, NULL) == ERR_OK) {
-		server->due_ms = now_ms + SERVER_EVERY_MS;
-		check_port(in, ctx, &found);
-		take_findings(server, &found);
-		server->is_listed = true;
-		for (size_t at = 0; at < names.len; at += strlen(names.data + at) + 1)
-			find_or_add(in, names.data + at)->is_listed = true;
-		drop_unlisted(in);
-	}
-	buf_done(&names);
+	if (now_ms < server->due_ms || ctx->driver->inspect->server(ctx, &names, &found, NULL) != ERR_OK)
+		return;
+	server->due_ms = now_ms + SERVER_EVERY_MS;
+	check_port(in, ctx, &found);
+	take_findings(server, &found);
+	server->is_listed = true;
+	for (size_t at = 0; at < names.len; at += strlen(names.data + at) + 1)
+		find_or_add(in, names.data + at)->is_listed = true;
+	drop_unlisted(in);
 }
 
 static void check_database(struct scope *s, struct driver_ctx *ctx, int64_t now_ms)

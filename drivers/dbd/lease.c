@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,58 +16,37 @@
 
 static int read_boot_id(char *buf, size_t cap, struct err *e)
 {
-	int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-	ssize_t n;
+	AUTO(close_local) int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0)
 		return err_sys(e, errno, "open /proc/sys/kernel/random/boot_id");
 	memset(buf, 0, cap);
-	n = read(fd, buf, cap - 1);
-	close(fd);
-	if (n <= 0)
+	if (read(fd, buf, cap - 1) <= 0)
 		return err_set(e, ERR_IO, "/proc/sys/kernel/random/boot_id is empty");
-	return ERR_OK;
-}
-
-static int map_file(int fd, const char *path, struct lease **ret, struct err *e)
-{
-	void *p;
-
-	if (flock(fd, LOCK_EX | LOCK_NB) != 0)
-		return err_set(e, ERR_EXISTS, "\"%s\" is locked: another mha-dbd is running for this group", path);
-	if (ftruncate(fd, sizeof(struct lease)) != 0)
-		return err_sys(e, errno, "resize \"%s\"", path);
-	p = mmap(NULL, sizeof(struct lease), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	if (p == MAP_FAILED)
-		return err_sys(e, errno, "map \"%s\"", path);
-	*ret = p;
 	return ERR_OK;
 }
 
 int lease_open(const char *path, struct lease_file *ret, struct err *e)
 {
 	char boot_id[sizeof ret->map->boot_id];
-	struct lease *map = NULL;
-	int fd, rc;
 
-	rc = read_boot_id(boot_id, sizeof boot_id, e);
-	if (rc != ERR_OK)
-		return rc;
-	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	TRY(read_boot_id(boot_id, sizeof boot_id, e));
+	AUTO(close_local) int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
 	if (fd < 0)
 		return err_sys(e, errno, "open \"%s\"", path);
-	rc = map_file(fd, path, &map, e);
-	if (rc != ERR_OK) {
-		close(fd);
-		return rc;
-	}
-	ret->unlocked_fd = open(path, O_RDWR | O_CLOEXEC);
-	if (ret->unlocked_fd < 0) {
-		rc = err_sys(e, errno, "open \"%s\"", path);
-		munmap(map, sizeof *map);
-		close(fd);
-		return rc;
-	}
+	if (flock(fd, LOCK_EX | LOCK_NB) != 0)
+		return err_set(e, ERR_EXISTS, "\"%s\" is locked: another mha-dbd is running for this group", path);
+	if (ftruncate(fd, sizeof(struct lease)) != 0)
+		return err_sys(e, errno, "resize \"%s\"", path);
+	AUTO(close_local) int unlocked_fd = open(path, O_RDWR | O_CLOEXEC);
+
+	if (unlocked_fd < 0)
+		return err_sys(e, errno, "open \"%s\"", path);
+	struct lease *map = mmap(NULL, sizeof *map, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+
+	if (map == MAP_FAILED)
+		return err_sys(e, errno, "map \"%s\"", path);
 	ret->is_continued = map->magic == LEASE_MAGIC && memcmp(map->boot_id, boot_id, sizeof boot_id) == 0;
 	if (!ret->is_continued) {
 		memset(map, 0, sizeof *map);
@@ -75,6 +55,8 @@ int lease_open(const char *path, struct lease_file *ret, struct err *e)
 	}
 	ret->map = map;
 	ret->fd = fd;
+	ret->unlocked_fd = unlocked_fd;
+	fd = unlocked_fd = -1;
 	return ERR_OK;
 }
 

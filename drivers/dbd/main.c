@@ -1,4 +1,5 @@
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "core/config/catalog.h"
 #include "core/config/roster.h"
@@ -95,26 +96,70 @@ static int parse_options(int argc, char **argv, struct options *ret)
 static int find_programs(const struct config *cfg, struct config_instance *inst, const struct options *o, struct err *e)
 {
 	bool is_set = inst->bin_dir[0] != '\0';
-	int rc;
 
 	if (o->worker == NULL && !o->is_doctor)
 		return ERR_OK;
-	rc = bin_dir_resolve(cfg, inst, e);
-	if (rc != ERR_OK || is_set || o->is_doctor || strcmp(o->worker, "verb") != 0)
-		return rc;
+	TRY(bin_dir_resolve(cfg, inst, e));
+	if (is_set || o->is_doctor || strcmp(o->worker, "verb") != 0)
+		return ERR_OK;
 	log_info("config", "group %s: bin_dir is not set, using %s", inst->group, inst->bin_dir);
 	if (bin_dir_remember(cfg, inst, e) != ERR_OK)
 		log_warn("config", "%s", e->text);
 	return ERR_OK;
 }
 
+static int load_config(const char *path, struct config **ret, struct err *e)
+{
+	TRY(kernel_check(e));
+	return config_load(path, ret, e);
+}
+
+static int run(struct config *cfg, const struct options *o)
+{
+	struct err e = ERR_INIT;
+
+	log_init("mha-dbd", cfg->node);
+	if (roster_apply(cfg, &e) != ERR_OK)
+		log_warn("config", "could not load the member list: %s", e.text);
+	if (o->is_unmanage || o->is_revert)
+		return unmanage_run(cfg, o->group, o->is_revert);
+	bool is_listed = config_find_instance(cfg, o->group) != NULL;
+
+	if (catalog_apply(cfg, NULL, &e) != ERR_OK)
+		log_warn("config", "%s", e.text);
+	const struct config_instance *inst = config_find_instance(cfg, o->group);
+
+	if (inst == NULL && is_listed) {
+		log_info("config", "the instance of group %s in %s is not in use", o->group, o->config);
+		return EXIT_GROUP_REMOVED;
+	}
+	if (inst == NULL) {
+		log_error("config", "%s: no instance of group \"%s\": add it under instances, or choose another group",
+		          o->config, o->group);
+		return 2;
+	}
+	if (driver_find(inst->engine) == NULL) {
+		log_error("config", "%s: instances: engine: unknown engine \"%s\"", o->config, inst->engine);
+		return 2;
+	}
+	if (find_programs(cfg, &cfg->instances[inst - cfg->instances], o, &e) != ERR_OK) {
+		log_error("config", "%s: %s", o->config, e.text);
+		return 2;
+	}
+	if (o->is_effective)
+		return doctor_print_effective(cfg, o->group);
+	if (o->is_doctor)
+		return doctor_run(cfg, o->group);
+	if (o->worker != NULL)
+		return worker_run(cfg, o->group, o->worker);
+	return guard_run(cfg, o->config, o->group);
+}
+
 int main(int argc, char **argv)
 {
 	struct options o = {0};
-	const struct config_instance *inst;
 	struct err e = ERR_INIT;
 	struct config *cfg;
-	bool is_listed;
 	int rc;
 
 	log_init("mha-dbd", NULL);
@@ -135,42 +180,11 @@ int main(int argc, char **argv)
 		backup_serve(NULL, message);
 		return 0;
 	}
-	if (kernel_check(&e) != ERR_OK || config_load(o.config, &cfg, &e) != ERR_OK) {
+	if (load_config(o.config, &cfg, &e) != ERR_OK) {
 		log_error("config", "%s", e.text);
 		return 2;
 	}
-	log_init("mha-dbd", cfg->node);
-	if (roster_apply(cfg, &e) != ERR_OK)
-		log_warn("config", "could not load the member list: %s", e.text);
-	if (o.is_unmanage || o.is_revert) {
-		rc = unmanage_run(cfg, o.group, o.is_revert);
-		config_free(cfg);
-		return rc;
-	}
-	is_listed = config_find_instance(cfg, o.group) != NULL;
-	if (catalog_apply(cfg, NULL, &e) != ERR_OK)
-		log_warn("config", "%s", e.text);
-	inst = config_find_instance(cfg, o.group);
-	if (inst == NULL && is_listed) {
-		log_info("config", "the instance of group %s in %s is not in use", o.group, o.config);
-		rc = EXIT_GROUP_REMOVED;
-	} else if (inst == NULL) {
-		log_error("config", "%s: no instance of group \"%s\": add it under instances, or choose another group",
-		          o.config, o.group);
-		rc = 2;
-	} else if (driver_find(inst->engine) == NULL) {
-		log_error("config", "%s: instances: engine: unknown engine \"%s\"", o.config, inst->engine);
-		rc = 2;
-	} else if (find_programs(cfg, &cfg->instances[inst - cfg->instances], &o, &e) != ERR_OK) {
-		log_error("config", "%s: %s", o.config, e.text);
-		rc = 2;
-	} else if (o.is_effective) {
-		rc = doctor_print_effective(cfg, o.group);
-	} else if (o.is_doctor) {
-		rc = doctor_run(cfg, o.group);
-	} else {
-		rc = o.worker != NULL ? worker_run(cfg, o.group, o.worker) : guard_run(cfg, o.config, o.group);
-	}
+	rc = run(cfg, &o);
 	config_free(cfg);
 	return rc;
 }

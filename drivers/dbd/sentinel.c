@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/priority.h"
 #include "core/base/process.h"
+#include "core/base/try.h"
 #include "core/os/memory_lock.h"
 #include "drivers/dbd/lease.h"
 #include "drivers/dbd/registry.h"
@@ -75,8 +76,7 @@ static int open_sentinel(struct sentinel *s, char **argv, struct err *e)
 	s->lease = mmap(nullptr, sizeof *s->lease, PROT_READ | PROT_WRITE, MAP_SHARED, SENTINEL_FD_LEASE, 0);
 	if (s->lease == MAP_FAILED)
 		return err_sys(e, errno, "map the lease file");
-	if (open_timers(s, e) != ERR_OK) /* first, because process_watch may start a thread */
-		return (int)e->code;
+	TRY(open_timers(s, e)); /* first, because process_watch may start a thread */
 	if (!process_open(&s->server, pid) || (s->server_fd = process_watch(pid)) < 0)
 		return err_sys(e, errno, "monitor the server (process %d)", (int)pid);
 	return ERR_OK;

@@ -1,5 +1,6 @@
 #include "drivers/dbd/setup.h"
 
+#include "core/base/try.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/set_aside.h"
@@ -35,42 +36,7 @@ static int find_user(const struct config_instance *inst, struct passwd **ret, st
 
 static int make_dir_for(const char *path, unsigned mode, const struct passwd *pw, struct err *e)
 {
-	int rc = file_make_dirs(path, mode, e);
-
-	if (rc == ERR_OK && pw != NULL && chown(path, pw->pw_uid, pw->pw_gid) != 0)
-		return err_sys(e, errno, "change the owner of \"%s\" to \"%s\"", path, pw->pw_name);
-	return rc;
-}
-
-static int make_all(const struct config *cfg, const struct config_instance *inst, const struct passwd *pw, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	int rc;
-
-	if (strlen(cfg->state_dir) > PATH_MAX_LEN || strlen(cfg->run_dir) > PATH_MAX_LEN ||
-	    strlen(inst->data_dir) > PATH_MAX_LEN || strlen(inst->bin_dir) > PATH_MAX_LEN)
-		return err_set(e, ERR_INVAL, "state_dir, run_dir, data_dir and bin_dir must not be longer than %d bytes",
-		               PATH_MAX_LEN);
-	/* The parents stay root's; only the leaves belong to the server's user. */
-	rc = file_make_dirs(cfg->run_dir, 0755, e);
-	if (rc != ERR_OK)
-		return rc;
-	snprintf(path, sizeof path, "%s/dbd/%s", cfg->state_dir, inst->group);
-	rc = make_dir_for(path, 0700, pw, e);
-	if (rc != ERR_OK)
-		return err_wrap(e, "state_dir");
-	snprintf(path, sizeof path, "%s/%s", cfg->run_dir, inst->group);
-	rc = make_dir_for(path, 0700, pw, e);
-	if (rc != ERR_OK)
-		return err_wrap(e, "run_dir");
-	snprintf(path, sizeof path, "%s/dbd-%s.lease", cfg->run_dir, inst->group);
-	if (pw != NULL && access(path, F_OK) != 0) {
-		FILE *f = fopen(path, "we");
-
-		if (f == NULL)
-			return err_sys(e, errno, "create \"%s\"", path);
-		fclose(f);
-	}
+	TRY(file_make_dirs(path, mode, e));
 	if (pw != NULL && chown(path, pw->pw_uid, pw->pw_gid) != 0)
 		return err_sys(e, errno, "change the owner of \"%s\" to \"%s\"", path, pw->pw_name);
 	return ERR_OK;
@@ -92,12 +58,12 @@ static void set_environment(const char *user)
 int setup_become(const struct config_instance *inst, struct err *e)
 {
 	struct passwd *pw;
-	int death_signal = 0, rc;
+	int death_signal = 0;
 
 	set_environment(inst->os_user);
-	rc = find_user(inst, &pw, e);
-	if (rc != ERR_OK || pw == NULL)
-		return rc;
+	TRY(find_user(inst, &pw, e));
+	if (pw == NULL)
+		return ERR_OK;
 	/* Whoever started us may want us to end with him; the kernel forgets that when the user changes. */
 	if (prctl(PR_GET_PDEATHSIG, &death_signal) != 0 || initgroups(pw->pw_name, pw->pw_gid) != 0 ||
 	    setgid(pw->pw_gid) != 0 || setuid(pw->pw_uid) != 0 || prctl(PR_SET_PDEATHSIG, death_signal) != 0)
@@ -109,17 +75,13 @@ int setup_become(const struct config_instance *inst, struct err *e)
  * connection. So where the socket cannot be given to the control process' user, everybody may knock. */
 int setup_listen(const char *path, uid_t control_uid, int *ret_fd, struct err *e)
 {
-	int fd, rc;
+	AUTO(close_local) int fd = -1;
 
-	rc = seq_listen(path, &fd, e);
-	if (rc != ERR_OK)
-		return rc;
-	if (control_uid != geteuid() && chown(path, control_uid, (gid_t)-1) != 0 && chmod(path, 0666) != 0) {
-		rc = err_sys(e, errno, "grant access to \"%s\" to uid %d", path, (int)control_uid);
-		close(fd);
-		return rc;
-	}
+	TRY(seq_listen(path, &fd, e));
+	if (control_uid != geteuid() && chown(path, control_uid, (gid_t)-1) != 0 && chmod(path, 0666) != 0)
+		return err_sys(e, errno, "grant access to \"%s\" to uid %d", path, (int)control_uid);
 	*ret_fd = fd;
+	fd = -1;
 	return ERR_OK;
 }
 
@@ -135,14 +97,37 @@ static void make_set_aside_dir(const struct config_instance *inst, const struct 
 
 int setup_dirs(const struct config *cfg, const struct config_instance *inst, struct err *e)
 {
+	char path[DRIVER_PATH_SIZE];
 	struct passwd *pw;
-	int rc = find_user(inst, &pw, e);
 
-	if (rc == ERR_OK)
-		rc = make_all(cfg, inst, pw, e);
-	if (rc == ERR_OK && pw != NULL && !file_exists(inst->data_dir))
-		rc = make_dir_for(inst->data_dir, 0700, pw, e);
-	if (rc == ERR_OK && pw != NULL)
-		make_set_aside_dir(inst, pw);
-	return rc;
+	TRY(find_user(inst, &pw, e));
+	if (strlen(cfg->state_dir) > PATH_MAX_LEN || strlen(cfg->run_dir) > PATH_MAX_LEN ||
+	    strlen(inst->data_dir) > PATH_MAX_LEN || strlen(inst->bin_dir) > PATH_MAX_LEN)
+		return err_set(e, ERR_INVAL, "state_dir, run_dir, data_dir and bin_dir must not be longer than %d bytes",
+		               PATH_MAX_LEN);
+	/* The parents stay root's; only the leaves belong to the server's user. */
+	TRY(file_make_dirs(cfg->run_dir, 0755, e));
+	snprintf(path, sizeof path, "%s/dbd/%s", cfg->state_dir, inst->group);
+	if (make_dir_for(path, 0700, pw, e) != ERR_OK)
+		return err_wrap(e, "state_dir");
+	snprintf(path, sizeof path, "%s/%s", cfg->run_dir, inst->group);
+	if (make_dir_for(path, 0700, pw, e) != ERR_OK)
+		return err_wrap(e, "run_dir");
+	if (pw == NULL)
+		return ERR_OK;
+
+	snprintf(path, sizeof path, "%s/dbd-%s.lease", cfg->run_dir, inst->group);
+	if (access(path, F_OK) != 0) {
+		FILE *f = fopen(path, "we");
+
+		if (f == NULL)
+			return err_sys(e, errno, "create \"%s\"", path);
+		fclose(f);
+	}
+	if (chown(path, pw->pw_uid, pw->pw_gid) != 0)
+		return err_sys(e, errno, "change the owner of \"%s\" to \"%s\"", path, pw->pw_name);
+	if (!file_exists(inst->data_dir))
+		TRY(make_dir_for(inst->data_dir, 0700, pw, e));
+	make_set_aside_dir(inst, pw);
+	return ERR_OK;
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/usual_socket.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
@@ -19,18 +20,15 @@ static bool is_stale_socket(const char *path)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	struct stat st;
-	bool is_stale;
-	int fd;
 
 	if (lstat(path, &st) != 0 || !S_ISSOCK(st.st_mode))
 		return false;
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	AUTO(close_local) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
 	if (fd < 0)
 		return false;
 	STR_COPY(address.sun_path, path);
-	is_stale = connect(fd, (const struct sockaddr *)&address, sizeof address) != 0 && errno == ECONNREFUSED;
-	close(fd);
-	return is_stale;
+	return connect(fd, (const struct sockaddr *)&address, sizeof address) != 0 && errno == ECONNREFUSED;
 }
 
 /* The link of a group that had the port before, and whose mha-dbd was killed. */

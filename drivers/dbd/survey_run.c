@@ -1,6 +1,7 @@
 #include "drivers/dbd/survey_run.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/check/survey.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/host/file.h"
@@ -24,15 +25,14 @@ static bool read_proc(pid_t pid, const char *name, struct buf *out)
 {
 	char chunk[PATH_MAX];
 	ssize_t n;
-	int fd;
 
 	snprintf(chunk, sizeof chunk, "/proc/%d/%s", (int)pid, name);
-	fd = open(chunk, O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(chunk, O_RDONLY | O_CLOEXEC);
+
 	if (fd < 0)
 		return false;
 	while ((n = read(fd, chunk, sizeof chunk)) > 0)
 		buf_add(out, chunk, (size_t)n);
-	close(fd);
 	return n == 0;
 }
 
@@ -77,83 +77,84 @@ static int become_owner(const char *user, struct err *e)
 static int add_rewritten_file(const char *path, const char *name, const void *arg, struct err *)
 {
 	struct survey *s = *(struct survey *const *)arg;
-	struct buf content = {0};
+	AUTO(buf_done) struct buf content = {};
 
 	if (fnmatch(REWRITTEN, name, FNM_EXTMATCH) == 0 && json_object_get(s->files, name) == NULL &&
 	    file_read_tail(path, FILE_MAX_BYTES, &content, NULL) == ERR_OK && content.len < FILE_MAX_BYTES)
 		survey_add_file(s, name, &content);
-	buf_done(&content);
 	return ERR_OK;
 }
 
-/* The driver's checks write their files to a temporary state directory. */
 static int ask_driver(struct driver_ctx *ctx, struct survey *s, struct err *e)
 {
-	int rc;
+	TRY(driver_open(ctx, e));
+	int rc = ctx->driver->survey(ctx, s, e);
 
-	if (access(ctx->inst->data_dir, R_OK | W_OK | X_OK) != 0)
-		return err_sys(e, errno, "the OS user \"%s\" cannot use it", ctx->inst->os_user);
-	STR_COPY(ctx->state_dir, "/tmp/mha-survey-XXXXXX");
-	if (mkdtemp(ctx->state_dir) == NULL)
-		return err_sys(e, errno, "could not create a directory in /tmp");
-	snprintf(ctx->socket_dir, sizeof ctx->socket_dir, "%s/%s", ctx->cfg->run_dir, ctx->inst->group);
-	peer_list_from_config(ctx->cfg, &ctx->peers);
-	rc = driver_open(ctx, e);
-	if (rc == ERR_OK) {
-		rc = ctx->driver->survey(ctx, s, e);
-		ctx->driver->close(ctx);
-	}
-	if (rc == ERR_OK)
-		rc = file_each_entry(ctx->inst->data_dir, add_rewritten_file, (const void *)&s, e);
-	(void)!file_remove_tree(ctx->state_dir, true, NULL);
-	return rc;
+	ctx->driver->close(ctx);
+	TRY(rc);
+	return file_each_entry(ctx->inst->data_dir, add_rewritten_file, (const void *)&s, e);
 }
 
 static int answer(struct config *cfg, const json_t *request, json_t **ret, struct err *e)
 {
 	struct driver_ctx ctx = {.cfg = cfg, .inst = cfg->instances, .obj = "survey"};
-	struct survey s;
-	int rc;
 
 	if (cfg->instances_count != 1 || (ctx.driver = driver_find(ctx.inst->engine)) == NULL || ctx.driver->survey == NULL)
 		return err_set(e, ERR_INVAL, "the request must have one instance of an engine that can be adopted");
+	AUTO(survey_done) struct survey s = {};
+
 	survey_init(&s);
 	s.to_restore = json_object_get(request, "statements");
 	s.port = ctx.inst->port;
 	if (!json_is_true(json_object_get(request, "has_port")))
 		cfg->instances->port = 0;
-	if ((rc = read_process(&ctx, json_object_get(request, "variables"), &s, e)) == ERR_OK &&
-	    (rc = become_owner(ctx.inst->os_user, e)) == ERR_OK && (rc = ask_driver(&ctx, &s, e)) == ERR_OK)
-		*ret = json_pack("{s:i,s:i,s:i,s:O,s:O,s:O,s:O,s:O,s:O,s:O,s:O,s:O*}", "pid", s.pid, "stop_signal",
-		                 ctx.driver->fast_signal, "port", s.port, "settings", s.settings, "hba", s.hba, "environment",
-		                 s.environment, "required_paths", s.required_paths, "differences", s.differences, "files",
-		                 s.files, "statements", s.statements, "listen", s.listen, "logins", s.logins);
-	survey_done(&s);
+	TRY(read_process(&ctx, json_object_get(request, "variables"), &s, e));
+	TRY(become_owner(ctx.inst->os_user, e));
+	if (access(ctx.inst->data_dir, R_OK | W_OK | X_OK) != 0)
+		return err_sys(e, errno, "the OS user \"%s\" cannot use it", ctx.inst->os_user);
+
+	/* The driver's checks write their files to a temporary state directory. */
+	STR_COPY(ctx.state_dir, "/tmp/mha-survey-XXXXXX");
+	if (mkdtemp(ctx.state_dir) == NULL)
+		return err_sys(e, errno, "could not create a directory in /tmp");
+	snprintf(ctx.socket_dir, sizeof ctx.socket_dir, "%s/%s", cfg->run_dir, ctx.inst->group);
+	peer_list_from_config(cfg, &ctx.peers);
+	int rc = ask_driver(&ctx, &s, e);
+
+	(void)!file_remove_tree(ctx.state_dir, true, NULL);
+	TRY(rc);
+	*ret = json_pack("{s:i,s:i,s:i,s:O,s:O,s:O,s:O,s:O,s:O,s:O,s:O,s:O*}", "pid", s.pid, "stop_signal",
+	                 ctx.driver->fast_signal, "port", s.port, "settings", s.settings, "hba", s.hba, "environment",
+	                 s.environment, "required_paths", s.required_paths, "differences", s.differences, "files", s.files,
+	                 "statements", s.statements, "listen", s.listen, "logins", s.logins);
+	return ERR_OK;
+}
+
+static int parse_and_answer(const json_t *request, json_t **ret, struct err *e)
+{
+	struct config *cfg;
+
+	TRY(config_parse(object_text(request, "config"), "node.yaml", &cfg, e));
+	int rc = answer(cfg, request, ret, e);
+
+	config_free(cfg);
 	return rc;
 }
 
 int survey_run(const char *path)
 {
-	int fd = open(path, O_RDWR | O_CLOEXEC), rc;
-	json_t *request = json_loadfd(fd, 0, NULL), *reply = NULL;
-	struct config *cfg = NULL;
+	AUTO(close_local) int fd = open(path, O_RDWR | O_CLOEXEC);
+	json_auto_t *request = json_loadfd(fd, 0, NULL), *reply = NULL;
 	struct err e = ERR_INIT;
 
 	if (request == NULL) {
 		fprintf(stderr, "mha-dbd: could not read a request from %s\n", path);
 		return 2;
 	}
-	if (config_parse(object_text(request, "config"), "node.yaml", &cfg, &e) != ERR_OK ||
-	    answer(cfg, request, &reply, &e) != ERR_OK) {
-		char *text = str_utf8(e.text);
+	if (parse_and_answer(request, &reply, &e) != ERR_OK) {
+		AUTO(free_local) char *text = str_utf8(e.text);
 
 		reply = json_pack("{s:s}", "error", text);
-		free(text);
 	}
-	rc = json_dumpfd(reply, fd, JSON_COMPACT);
-	json_decref(request);
-	json_decref(reply);
-	config_free(cfg);
-	close(fd);
-	return rc != 0;
+	return json_dumpfd(reply, fd, JSON_COMPACT) != 0;
 }

@@ -1,5 +1,6 @@
 #include "drivers/dbd/unmanage.h"
 
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "core/config/catalog_removed.h"
 #include "core/config/roster.h"
@@ -21,20 +22,18 @@
 static int convert_once(struct driver_ctx *ctx, long long id, struct err *e)
 {
 	char name[48], marker[DRIVER_PATH_SIZE], history[DRIVER_PATH_SIZE];
-	int rc;
 
 	snprintf(name, sizeof name, "unmanaged.%lld", id);
 	if (file_exists(driver_path(ctx, name, marker)))
 		return ERR_OK;
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = driver_open(ctx, e)) != ERR_OK)
-		return rc;
-	rc = ctx->driver->unmanage(ctx, e);
+	TRY(driver_require_stopped(ctx, e));
+	TRY(driver_open(ctx, e));
+	int rc = ctx->driver->unmanage(ctx, e);
+
 	ctx->driver->close(ctx);
+	TRY(rc);
 	snprintf(history, sizeof history, "%s/" HISTORY_ID_FILE, ctx->inst->data_dir);
-	if (rc == ERR_OK)
-		rc = file_remove(history, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_remove(history, e));
 	return file_write(marker, "", 0, e);
 }
 
@@ -42,27 +41,26 @@ static int convert_once(struct driver_ctx *ctx, long long id, struct err *e)
 static void show_log(const struct driver_ctx *ctx, const char *name)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 
 	if (file_read_tail(driver_path(ctx, name, path), SHOWN_BYTES, &text, NULL) == ERR_OK && text.len > 0)
 		printf("the end of %s:\n%s\n", path, text.data);
-	buf_done(&text);
 }
 
 static int revert(struct driver_ctx *ctx, struct err *e)
 {
 	char history[DRIVER_PATH_SIZE];
-	int rc;
 
 	show_log(ctx, "command.log");
 	show_log(ctx, "server.log");
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = driver_open(ctx, e)) != ERR_OK)
-		return rc;
-	rc = ctx->driver->revert(ctx, e);
+	TRY(driver_require_stopped(ctx, e));
+	TRY(driver_open(ctx, e));
+	int rc = ctx->driver->revert(ctx, e);
+
 	ctx->driver->close(ctx);
 	snprintf(history, sizeof history, "%s/" HISTORY_ID_FILE, ctx->inst->data_dir);
-	if (file_remove(history, e) != ERR_OK || standalone_remove_markers(ctx, e) != ERR_OK)
-		return ERR_IO;
+	TRY(file_remove(history, e)); /* also if the driver has failed */
+	TRY(standalone_remove_markers(ctx, e));
 	return rc;
 }
 
@@ -72,21 +70,18 @@ static int run(struct config *cfg, const char *group, bool is_revert, struct err
 	struct config_instance *inst = cfg->instances;
 	struct roster roster;
 	long long id = 0;
-	int rc = ERR_OK;
 
 	if (!is_revert)
-		rc = catalog_removed_take(cfg, group, &inst, &id, e);
+		TRY(catalog_removed_take(cfg, group, &inst, &id, e));
 	else if (cfg->instances_count != 1 || strcmp(inst->group, group) != 0 ||
 	         (roster_load(cfg, &roster, NULL) == ERR_OK && roster.count > 1))
-		rc = err_set(e, ERR_REFUSED, "group %s is not being adopted: use `mhad unmanage`", group);
-	if (rc != ERR_OK)
-		return rc;
+		return err_set(e, ERR_REFUSED, "group %s is not being adopted: use `mhad unmanage`", group);
 	ctx.inst = inst;
 	ctx.driver = driver_find(inst->engine);
 	if (ctx.driver == NULL || ctx.driver->unmanage == NULL)
 		return err_set(e, ERR_REFUSED, "engine \"%s\" cannot run without mha4rdb", inst->engine);
-	if ((rc = setup_become(inst, e)) != ERR_OK || (rc = bin_dir_resolve(cfg, inst, e)) != ERR_OK)
-		return rc;
+	TRY(setup_become(inst, e));
+	TRY(bin_dir_resolve(cfg, inst, e));
 	snprintf(ctx.state_dir, sizeof ctx.state_dir, "%s/dbd/%s", cfg->state_dir, group);
 	snprintf(ctx.socket_dir, sizeof ctx.socket_dir, "%s/%s", cfg->run_dir, group);
 	if (chdir(ctx.state_dir) != 0)

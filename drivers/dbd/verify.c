@@ -10,6 +10,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/check/scan.h"
 #include "drivers/common/task.h"
 #include "drivers/common/work_msg.h"
@@ -82,11 +83,9 @@ static bool idle(struct scan *s, int fd, int64_t until_ms)
 
 static json_t *text_json(const char *text)
 {
-	char *valid = str_utf8(text);
-	json_t *o = json_string(valid);
+	AUTO(free_local) char *valid = str_utf8(text);
 
-	free(valid);
-	return o;
+	return json_string(valid);
 }
 
 /* --- requests, on every node --- */
@@ -108,13 +107,11 @@ static int list_own(struct verify *v, struct err *e)
 /* Each call hands over the next few. */
 static int list_tables(struct verify *v, json_t *answer, struct err *e)
 {
-	json_t *page;
+	if (v->tables == NULL)
+		TRY(list_own(v, e));
+	json_t *page = json_object();
 	void *first;
-	int rc;
 
-	if (v->tables == NULL && (rc = list_own(v, e)) != ERR_OK)
-		return rc;
-	page = json_object();
 	while (json_object_size(page) < LIST_PAGE && (first = json_object_iter(v->tables)) != NULL) {
 		json_object_set(page, json_object_iter_key(first), json_object_iter_value(first));
 		json_object_del(v->tables, json_object_iter_key(first));
@@ -164,22 +161,20 @@ static void select_table(struct scan *s, const json_t *table)
 /* The size in the list may be outdated, so a table with more than one range is left unread. */
 static int read_small_table(struct scan *s, const json_t *table, bool with_check, json_t *result, struct err *e)
 {
-	int rc;
-
 	select_table(s, table);
-	rc = s->steps->open(s, e);
-	if (rc == ERR_OK && !is_catalog(table))
-		rc = s->steps->bound(s, RANGE_ROWS, e);
-	if (rc != ERR_OK || s->to[0] != '\0')
-		return rc;
+	TRY(s->steps->open(s, e));
+	if (!is_catalog(table))
+		TRY(s->steps->bound(s, RANGE_ROWS, e));
+	if (s->to[0] != '\0')
+		return ERR_OK;
 	if (with_check)
-		rc = s->steps->check(s, e);
-	if (rc == ERR_OK && !is_catalog(table))
-		rc = s->steps->snapshot(s, e);
-	if (rc == ERR_OK && !is_catalog(table))
-		rc = add_sum(s, result, e);
-	json_object_set_new(result, "read", json_boolean(rc == ERR_OK));
-	return rc;
+		TRY(s->steps->check(s, e));
+	if (!is_catalog(table)) {
+		TRY(s->steps->snapshot(s, e));
+		TRY(add_sum(s, result, e));
+	}
+	json_object_set_new(result, "read", json_true());
+	return ERR_OK;
 }
 
 static int read_batch(struct verify *v, const json_t *request, json_t *answer, struct err *e)
@@ -203,7 +198,6 @@ static int run_request(struct verify *v, const json_t *request, json_t *answer, 
 {
 	const char *op = object_text(request, "op");
 	struct scan *s = &v->scan;
-	int rc;
 
 	select_table(s, request);
 	STR_COPY(s->from, object_text(request, "lower"));
@@ -215,8 +209,8 @@ static int run_request(struct verify *v, const json_t *request, json_t *answer, 
 	if (strcmp(op, "check") == 0)
 		return s->steps->check(s, e);
 	if (strcmp(op, "snapshot") == 0) {
-		if ((rc = reach(s, object_text(request, "position"), e)) != ERR_OK || (rc = s->steps->open(s, e)) != ERR_OK)
-			return rc;
+		TRY(reach(s, object_text(request, "position"), e));
+		TRY(s->steps->open(s, e));
 		return s->steps->snapshot(s, e);
 	}
 	if (strcmp(op, "sum") != 0)
@@ -286,15 +280,13 @@ static bool await_answers(struct verify *v)
 {
 	for (unsigned i = 1; i < v->count; i++) {
 		while (v->copies[i].is_awaited) {
-			json_t *answer;
-
 			if (!idle(&v->scan, WORK_FD, FOREVER))
 				return false;
-			answer = task_receive();
+			json_auto_t *answer = task_receive();
+
 			for (struct copy *c = v->copies; c < v->copies + v->count; c++)
 				if (object_number(answer, "seq") == v->seq && strcmp(object_text(answer, "from"), c->node) == 0)
 					take_answer(c, json_incref(answer));
-			json_decref(answer);
 		}
 	}
 	return true;
@@ -304,8 +296,8 @@ static bool await_answers(struct verify *v)
 static bool ask(struct verify *v, const char *op, bool with_primary)
 {
 	const struct scan *s = &v->scan;
-	json_t *request = json_pack("{s:s,s:I,s:s,s:s,s:s,s:s,s:s?}", "op", op, "seq", ++v->seq, "database", s->database,
-	                            "table", s->table, "lower", s->from, "upper", s->to, "position", v->position.data);
+	json_auto_t *request = json_pack("{s:s,s:I,s:s,s:s,s:s,s:s,s:s?}", "op", op, "seq", ++v->seq, "database", s->database,
+	                                 "table", s->table, "lower", s->from, "upper", s->to, "position", v->position.data);
 
 	if (v->batch != NULL)
 		json_object_update_new(request, json_pack("{s:O,s:b}", "batch", v->batch, "check", !v->copies->lacks_checks));
@@ -320,7 +312,6 @@ static bool ask(struct verify *v, const char *op, bool with_primary)
 		take_answer(v->copies, answer_request(v, request));
 		v->sum_ms = clock_now_ms() - since_ms;
 	}
-	json_decref(request);
 	return await_answers(v);
 }
 
@@ -393,7 +384,9 @@ static void throttle(struct verify *v, int64_t bytes)
 static bool ask_for_snapshots(struct verify *v)
 {
 	buf_clear(&v->position);
-	return own_step(v, v->scan.steps->position(&v->scan, &v->position, &v->copies->result)) && ask(v, "snapshot", false);
+	if (!own_step(v, v->scan.steps->position(&v->scan, &v->position, &v->copies->result)))
+		return false;
+	return ask(v, "snapshot", false);
 }
 
 static bool take_snapshots(struct verify *v)
@@ -469,7 +462,8 @@ static bool all_agree(const struct verify *v)
  * see. */
 static void name_differences(struct verify *v)
 {
-	struct buf others = {0}, text = {0};
+	AUTO(buf_done) struct buf others = {};
+	AUTO(buf_done) struct buf text = {};
 	bool has_majority = false;
 
 	for (struct copy *c = v->copies; c < v->copies + v->count; c++)
@@ -492,8 +486,6 @@ static void name_differences(struct verify *v)
 			buf_puts(&text, "; no majority shows which is right");
 		add_finding(v, c, v->name, "different", text.data);
 	}
-	buf_done(&others);
-	buf_done(&text);
 }
 
 /* Compares the range that begins at `from`, and sets `to`. False: the table was rewritten, and `from` is void. */
@@ -786,13 +778,12 @@ void verify_serve(struct driver_ctx *ctx)
 		return;
 	s->own = mem_alloc(s->steps->own_size);
 	while (idle(s, WORK_FD, FOREVER)) {
-		json_t *request = task_receive();
+		json_auto_t *request = task_receive();
 
 		if (v.count == 0 && strcmp(object_text(request, "op"), "verify") == 0)
 			lead(&v, request);
 		else if (v.count == 0 && request != NULL)
 			task_send(object_text(request, "from"), answer_request(&v, request));
-		json_decref(request);
 	}
 	s->steps->close(s);
 	json_decref(v.tables);

@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/mapping.h"
 #include "core/config/roster.h"
 #include "core/config/settings_snapshot.h"
@@ -40,6 +41,7 @@
 #include "drivers/host/procs.h"
 #include "drivers/host/swap.h"
 
+#include <assert.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -97,7 +99,6 @@ static int run_server(struct driver_ctx *ctx, const char *const *argv, struct er
 	struct work_msg m = {.type = WORK_RUN};
 	const char *const *command = argv;
 	size_t len = 0;
-	int rc;
 
 	for (; *argv != NULL; argv++) {
 		size_t n = strlen(*argv) + 1;
@@ -108,17 +109,16 @@ static int run_server(struct driver_ctx *ctx, const char *const *argv, struct er
 		len += n;
 	}
 	m.argv_len = (uint16_t)len;
-	rc = seq_send(WORK_FD, &m, sizeof m, e);
+	TRY(seq_send(WORK_FD, &m, sizeof m, e));
 	/* The guard may have told an epoch meanwhile; it is stored again with the next order. */
 	do
-		rc = rc == ERR_OK ? wait_packet(&m, RUN_LIMIT_MS, e) : rc;
-	while (rc == ERR_OK && m.type != WORK_RAN);
-	if (rc != ERR_OK)
-		return rc;
+		TRY(wait_packet(&m, RUN_LIMIT_MS, e));
+	while (m.type != WORK_RAN);
 	ctx->server_pid = m.server_pid;
-	if (m.rc == ERR_OK)
-		detectors_note_program(ctx, command);
-	return m.rc == ERR_OK ? ERR_OK : err_set(e, (enum err_code)m.rc, "%s", m.order.text);
+	if (m.rc != ERR_OK)
+		return err_set(e, (enum err_code)m.rc, "%s", m.order.text);
+	detectors_note_program(ctx, command);
+	return ERR_OK;
 }
 
 /* The operator's own check. Not for a primary that only starts again: nothing changes hands. */
@@ -130,74 +130,53 @@ static int check_promotion(struct worker *w, const struct work_msg *ask, struct 
 	return hook_run(&w->ctx, before_promote, ask->order.epoch, e);
 }
 
-/* Around a verb that replaces the files of the data directory. */
-static int begin_replacing(struct worker *w, struct err *e)
+/* The history id is last: it says that the copy is ready to start. */
+static int install(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	int rc = progress_start(e);
+	uint64_t id;
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = own_logs_hold(&w->ctx, e);
-	if (rc != ERR_OK)
-		progress_stop();
+	auth_wait(ctx);
+	TRY(install_copy(ctx, order, e));
+	TRY(history_id_read(ctx->inst->data_dir, &id, e));
+	if (id == order->history)
+		return ERR_OK;
+	progress_assume(true);
+	int rc = hook_run(ctx, before_promote, order->epoch + 1, e);
+
+	progress_assume(false);
+	TRY(rc);
+	return history_id_write(ctx, order->history, e);
+}
+
+static int run_without_own_logs(struct driver_ctx *ctx, driver_verb_fn *run, const struct dbd_msg *order, struct err *e)
+{
+	TRY(own_logs_hold(ctx, e));
+	int rc = run(ctx, order, e);
+
+	(void)!own_logs_return(ctx, order, NULL); /* the next verb tries again, and reports a failure */
 	return rc;
 }
 
-static void end_replacing(struct worker *w, const struct dbd_msg *order)
+/* A verb that replaces the files of the data directory. */
+static int run_replacing(struct driver_ctx *ctx, driver_verb_fn *run, const struct dbd_msg *order, struct err *e)
 {
-	(void)!own_logs_return(&w->ctx, order, NULL); /* the next verb tries again, and reports a failure */
+	TRY(progress_start(e));
+	int rc = run_without_own_logs(ctx, run, order, e);
+
 	progress_stop();
+	return rc;
 }
 
 /* A rewind or rebuild. */
 static int run_copy(struct worker *w, const struct driver_verb *v, const struct dbd_msg *order, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc = begin_replacing(w, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = v->run(&w->ctx, order, e);
-	end_replacing(w, order);
-	if (rc == ERR_OK)
-		rc = history_id_write(&w->ctx, order->history, e);
-	if (rc == ERR_OK && order->type == DBD_REBUILD)
-		rc = file_remove(driver_path(&w->ctx, INSPECT_DAMAGE_FILE, path), e);
-	return rc == ERR_OK ? epoch_forget_promotion(w->epoch_path, e) : rc;
-}
-
-/* The history id is last: it says that the copy is ready to start. */
-static int install(struct worker *w, const struct dbd_msg *order, struct err *e)
-{
-	uint64_t id;
-	int rc;
-
-	auth_wait(&w->ctx);
-	rc = install_copy(&w->ctx, order, e);
-	if (rc == ERR_OK)
-		rc = history_id_read(w->ctx.inst->data_dir, &id, e);
-	if (rc != ERR_OK || id == order->history)
-		return rc;
-	progress_assume(true);
-	rc = hook_run(&w->ctx, before_promote, order->epoch + 1, e);
-	progress_assume(false);
-	if (rc != ERR_OK)
-		return rc;
-	return history_id_write(&w->ctx, order->history, e);
-}
-
-static int run_trial(struct worker *w, const struct dbd_msg *order, struct err *e)
-{
-	int rc = begin_replacing(w, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	if (order->type == DBD_INSTALL)
-		rc = install(w, order, e);
-	else
-		rc = install_revert(&w->ctx, order, e);
-	end_replacing(w, order);
-	return rc;
+	TRY(run_replacing(&w->ctx, v->run, order, e));
+	TRY(history_id_write(&w->ctx, order->history, e));
+	if (order->type == DBD_REBUILD)
+		TRY(file_remove(driver_path(&w->ctx, INSPECT_DAMAGE_FILE, path), e));
+	return epoch_forget_promotion(w->epoch_path, e);
 }
 
 /* Readers would hold up the replay, and then keep their locks and connection slots on the primary. */
@@ -231,10 +210,10 @@ static int detach(struct worker *w, const struct dbd_msg *order, struct err *e)
 static int checkpoint(struct worker *w, const struct dbd_msg *order, struct err *e)
 {
 	int64_t since_ms = clock_now_ms();
-	int rc = w->driver->checkpoint.run(&w->ctx, order, e);
 
-	if (rc != ERR_OK || clock_now_ms() - since_ms < LONG_CHECKPOINT_MS)
-		return rc;
+	TRY(w->driver->checkpoint.run(&w->ctx, order, e));
+	if (clock_now_ms() - since_ms < LONG_CHECKPOINT_MS)
+		return ERR_OK;
 	return w->driver->checkpoint.run(&w->ctx, order, e);
 }
 
@@ -249,23 +228,29 @@ static bool is_false_mark(const struct driver_ctx *ctx)
 	return strstr(members.readdressed, MAPPING_CLONE) == NULL;
 }
 
+static int isolate_clone(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
+{
+	TRY(ctx->driver->backup->isolate_clone(ctx, e));
+	return install_record_clone(ctx, epoch, e);
+}
+
 /* The mark of a clone stays until its server has started: a rewind or a rebuild may replace the files before that. */
 static int run_isolated(struct worker *w, const struct driver_verb *v, const struct dbd_msg *order, struct err *e)
 {
 	const struct backup_steps *steps = w->driver->backup;
 	char mark[DRIVER_PATH_SIZE];
-	int rc;
 
 	if (w->ctx.server_pid != 0 || steps == NULL || steps->isolate_clone == NULL ||
 	    !file_exists(driver_path(&w->ctx, MAPPING_CLONE_MARK, mark)))
 		return v->run(&w->ctx, order, e);
 	if (is_false_mark(&w->ctx)) {
-		rc = file_remove(mark, e);
-		return rc == ERR_OK ? v->run(&w->ctx, order, e) : rc;
+		TRY(file_remove(mark, e));
+		return v->run(&w->ctx, order, e);
 	}
-	if (steps->isolate_clone(&w->ctx, e) != ERR_OK || install_record_clone(&w->ctx, order->epoch, e) != ERR_OK)
+	if (isolate_clone(&w->ctx, order->epoch, e) != ERR_OK)
 		return err_wrap(e, "could not isolate the clone from its original");
-	rc = v->run(&w->ctx, order, e);
+	int rc = v->run(&w->ctx, order, e);
+
 	if (w->ctx.server_pid != 0)
 		(void)!file_remove(mark, NULL); /* otherwise the next start isolates it again */
 	return rc;
@@ -278,7 +263,6 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	const struct driver_verb *v = driver_verb_of(w->driver, order->type);
 	struct epochs seen = {ask->seen_epoch, 0};
 	bool is_approved = false;
-	int rc;
 
 	if (v == NULL)
 		return err_set(e, ERR_PROTOCOL, "unknown operation %u", order->type);
@@ -286,42 +270,41 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 		return v->run(&w->ctx, order, e);
 	if (order->epoch > seen.seen)
 		seen.seen = order->epoch;
-	rc = epoch_raise(w->epoch_path, seen, e);
-	if (rc == ERR_OK) /* if it was deleted, no server starts, and the replica would be reinitialized in vain */
-		rc = file_make_dirs(w->ctx.socket_dir, 0700, e);
-	if (rc == ERR_OK)
-		rc = own_logs_return(&w->ctx, order, e);
-	if (rc == ERR_OK && (order->type == DBD_INSTALL || order->type == DBD_REVERT))
-		return run_trial(w, order, e);
-	if (rc == ERR_OK)
-		rc = install_admit(&w->ctx, order, &is_approved, e);
-	if (rc == ERR_OK && !is_approved)
-		rc = check_promotion(w, ask, e);
-	if (rc == ERR_OK && (order->type == DBD_CREATE || order->type == DBD_REWIND || order->type == DBD_REBUILD))
+	TRY(epoch_raise(w->epoch_path, seen, e));
+	/* If it was deleted, no server starts, and the replica would be reinitialized in vain. */
+	TRY(file_make_dirs(w->ctx.socket_dir, 0700, e));
+	TRY(own_logs_return(&w->ctx, order, e));
+	if (order->type == DBD_INSTALL)
+		return run_replacing(&w->ctx, install, order, e);
+	if (order->type == DBD_REVERT)
+		return run_replacing(&w->ctx, install_revert, order, e);
+
+	TRY(install_admit(&w->ctx, order, &is_approved, e));
+	if (!is_approved)
+		TRY(check_promotion(w, ask, e));
+	if (order->type == DBD_CREATE || order->type == DBD_REWIND || order->type == DBD_REBUILD)
 		auth_wait(&w->ctx);
-	if (rc == ERR_OK && (order->type == DBD_FOLLOW || order->type == DBD_REWIND))
-		rc = history_id_admit(&w->ctx, order, ask->promoted_epoch != 0, e);
-	if (rc == ERR_OK && order->type == DBD_CREATE)
-		rc = staged_check_abandoned(&w->ctx, e);
-	if (rc == ERR_OK && (order->type == DBD_REWIND || order->type == DBD_REBUILD))
+	if (order->type == DBD_FOLLOW || order->type == DBD_REWIND)
+		TRY(history_id_admit(&w->ctx, order, ask->promoted_epoch != 0, e));
+	if (order->type == DBD_CREATE)
+		TRY(staged_check_abandoned(&w->ctx, e));
+
+	if (order->type == DBD_REWIND || order->type == DBD_REBUILD)
 		return run_copy(w, v, order, e);
-	if (rc == ERR_OK && order->type == DBD_DETACH)
+	if (order->type == DBD_DETACH)
 		return detach(w, order, e);
-	if (rc == ERR_OK && order->type == DBD_CHECKPOINT)
+	if (order->type == DBD_CHECKPOINT)
 		return checkpoint(w, order, e);
-	if (rc == ERR_OK && order->type == DBD_PROMOTE)
-		prepare_promotion(w);
-	if (rc == ERR_OK)
-		rc = run_isolated(w, v, order, e);
-	if (rc != ERR_OK || order->type != DBD_PROMOTE)
-		return rc;
+	if (order->type != DBD_PROMOTE)
+		return run_isolated(w, v, order, e);
+
+	prepare_promotion(w);
+	TRY(run_isolated(w, v, order, e));
+	TRY(history_id_write(&w->ctx, order->history, e));
 	seen.promoted = order->epoch;
-	rc = history_id_write(&w->ctx, order->history, e);
-	if (rc == ERR_OK)
-		rc = epoch_raise(w->epoch_path, seen, e);
-	if (rc == ERR_OK)
-		ret->promoted_epoch = order->epoch;
-	return rc;
+	TRY(epoch_raise(w->epoch_path, seen, e));
+	ret->promoted_epoch = order->epoch;
+	return ERR_OK;
 }
 
 /* An unreadable id may be that of another history. A running primary has the group's, and keeps serving.
@@ -404,16 +387,6 @@ static void answer_verb(struct worker *w, const struct work_msg *ask, struct wor
 		local_check_run(&w->local, &w->ctx, ret);
 }
 
-static int take_peers(struct worker *w, const struct work_msg *ask, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	int rc = peer_list_take(&ask->order, &w->ctx.peers, e);
-
-	if (rc == ERR_OK)
-		rc = peer_list_save(driver_path(&w->ctx, PEER_LIST_FILE, path), &w->ctx.peers, e);
-	return rc == ERR_OK && w->driver->peers != NULL ? w->driver->peers(&w->ctx, e) : rc;
-}
-
 /* What was named last counts; a damaged file is replaced by the next message. */
 static void load_peers(struct worker *w)
 {
@@ -441,68 +414,76 @@ static void observe_clients(struct worker *w, struct work_msg *ret)
 	r->has_activity = sessions_report(&w->ctx, r, NULL) == ERR_OK;
 }
 
+static int clean_up(struct worker *w, struct err *e)
+{
+	if (w->driver->upkeep != NULL)
+		TRY(w->driver->upkeep(&w->ctx, e));
+	TRY(swap_remove_some(w->ctx.inst->data_dir, e));
+	TRY(set_aside_expire(&w->ctx, e));
+	TRY(backup_sweep(&w->ctx, e));
+	if (clock_now_ms() < w->logs_due_ms)
+		return ERR_OK;
+	w->logs_due_ms = clock_now_ms() + LOGS_EVERY_MS;
+	return own_logs_limit(&w->ctx, e);
+}
+
 static int maintain(struct worker *w, const struct work_msg *ask, struct work_msg *ret, struct err *e)
 {
+	struct dbd_report *r = &ret->order.report;
 	struct err why = ERR_INIT;
-	int rc = ERR_OK;
 
 	ret->server_pid = w->ctx.server_pid;
 	socket_link_keep(w->ctx.cfg, w->ctx.inst, w->ctx.server_pid);
 	if (w->driver->knock == NULL || w->driver->knock(&w->ctx, NULL) == ERR_OK) {
 		ret->type = WORK_DOOR_OK;
-		rc = seq_send(WORK_FD, ret, sizeof *ret, e);
+		TRY(seq_send(WORK_FD, ret, sizeof *ret, e));
 	}
-	if (rc != ERR_OK)
-		return rc;
 	ret->type = WORK_KEPT;
-	ret->rc = w->driver->upkeep != NULL ? w->driver->upkeep(&w->ctx, &why) : ERR_OK;
-	if (ret->rc == ERR_OK)
-		ret->rc = swap_remove_some(w->ctx.inst->data_dir, &why);
-	if (ret->rc == ERR_OK)
-		ret->rc = set_aside_expire(&w->ctx, &why);
-	if (ret->rc == ERR_OK)
-		ret->rc = backup_sweep(&w->ctx, &why);
-	if (ret->rc == ERR_OK && clock_now_ms() >= w->logs_due_ms) {
-		w->logs_due_ms = clock_now_ms() + LOGS_EVERY_MS;
-		ret->rc = own_logs_limit(&w->ctx, &why);
-	}
+	ret->rc = clean_up(w, &why);
+	if (ret->rc != ERR_OK)
+		STR_COPY(ret->order.text, why.text);
 	if (w->disk.disk == DBD_DISK_FULL && !w->disk.has_failed)
 		set_aside_describe_usage(&w->ctx, ret->set_aside, sizeof ret->set_aside);
 	observe_clients(w, ret);
-	if (ret->order.report.has_activity && ask->is_settled)
+	if (r->has_activity && ask->is_settled)
 		settings_watch_run(&w->settings, &w->ctx, ask->order.report.config_version);
 	if (w->settings.pid == w->ctx.server_pid)
-		ret->order.report.settings_id = w->settings.id;
-	detectors_run(&w->detectors, &w->ctx, disk_probe_directories(), &ret->order.report);
-	if (ret->order.report.has_activity && w->driver->check_auth != NULL)
-		auth_report(&w->ctx, &ret->order.report);
-	if (ret->order.report.has_activity || w->driver->observe_service == NULL)
-		inspection_run(&w->inspection, &w->ctx, clock_now_ms(), &ret->order.report);
-	if (ret->order.report.has_activity && local_check_is_due(&w->local, &w->ctx))
+		r->settings_id = w->settings.id;
+	detectors_run(&w->detectors, &w->ctx, disk_probe_directories(), r);
+	if (r->has_activity && w->driver->check_auth != NULL)
+		auth_report(&w->ctx, r);
+	if (r->has_activity || w->driver->observe_service == NULL)
+		inspection_run(&w->inspection, &w->ctx, clock_now_ms(), r);
+	if (r->has_activity && local_check_is_due(&w->local, &w->ctx))
 		local_check_run(&w->local, &w->ctx, ret);
-	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? why.text : "");
 	return ERR_OK;
 }
 
 static int keep(struct worker *w, const struct work_msg *ask, struct work_msg *ret, struct err *e)
 {
-	int rc = disk_probe_start(&w->ctx, ret->seq, &w->disk, e);
+	TRY(disk_probe_start(&w->ctx, ret->seq, &w->disk, e));
+	int rc = maintain(w, ask, ret, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = maintain(w, ask, ret, e);
 	rotate_log(w);
 	disk_probe_stop();
-	return rc == ERR_OK ? seq_send(WORK_FD, ret, sizeof *ret, e) : rc;
+	TRY(rc);
+	return seq_send(WORK_FD, ret, sizeof *ret, e);
 }
 
 static int run_chore(struct worker *w, const struct work_msg *ask, struct dbd_report *ret, struct err *e)
 {
+	char path[DRIVER_PATH_SIZE];
+
 	if (ask->chore == CHORE_REPAIR)
 		return w->driver->repair(&w->ctx, e);
 	if (ask->chore == CHORE_CONFIG)
 		return w->driver->configure(&w->ctx, ret, e);
-	return take_peers(w, ask, e);
+	assert(ask->chore == CHORE_PEERS);
+	TRY(peer_list_take(&ask->order, &w->ctx.peers, e));
+	TRY(peer_list_save(driver_path(&w->ctx, PEER_LIST_FILE, path), &w->ctx.peers, e));
+	if (w->driver->peers == NULL)
+		return ERR_OK;
+	return w->driver->peers(&w->ctx, e);
 }
 
 static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
@@ -566,12 +547,40 @@ static void use_null_stdin(void)
 	}
 }
 
+/* ERR_UNREACHABLE is the normal end: the other side has closed the connection. */
+static int serve(struct worker *w, const char *task, struct err *e)
+{
+	TRY(driver_open(&w->ctx, e));
+	if (strcmp(task, "task") == 0) {
+		procs_reset_oom_score(getpid());
+		verify_serve(&w->ctx);
+		return ERR_UNREACHABLE;
+	}
+	if (strcmp(task, "backup") == 0) {
+		json_auto_t *order = backup_await_order();
+
+		if (strcmp(object_text(order, "op"), SNAPSHOT_OP) == 0)
+			settings_serve(&w->ctx);
+		else if (strcmp(object_text(order, "op"), "persisted") == 0)
+			task_send(NULL, persisted_serve(&w->ctx, order));
+		else
+			backup_serve(&w->ctx, order);
+		return ERR_UNREACHABLE;
+	}
+	if (strcmp(task, "verb") == 0)
+		(void)!persisted_remember(&w->ctx, NULL); /* the next start repeats it, and reports a failure */
+	for (;;) {
+		struct work_msg m;
+
+		TRY(wait_packet(&m, -1, e));
+		TRY(answer(w, &m, e));
+	}
+}
+
 int worker_run(const struct config *cfg, const char *group, const char *task)
 {
 	struct worker w = {0};
-	struct work_msg m;
 	struct err e = ERR_INIT;
-	int rc;
 
 	w.ctx.cfg = cfg;
 	w.ctx.inst = config_find_instance(cfg, group);
@@ -589,27 +598,8 @@ int worker_run(const struct config *cfg, const char *group, const char *task)
 	if (strcmp(task, "verb") == 0) /* it runs the users' commands and the copies */
 		procs_reset_oom_score(getpid());
 	load_peers(&w);
-	rc = driver_open(&w.ctx, &e);
-	if (rc == ERR_OK && strcmp(task, "verb") == 0)
-		(void)!persisted_remember(&w.ctx, NULL); /* the next start repeats it, and reports a failure */
-	if (rc == ERR_OK && strcmp(task, "task") == 0) {
-		procs_reset_oom_score(getpid());
-		verify_serve(&w.ctx);
-		rc = ERR_UNREACHABLE;
-	}
-	if (rc == ERR_OK && strcmp(task, "backup") == 0) {
-		json_auto_t *order = backup_await_order();
+	int rc = serve(&w, task, &e);
 
-		if (strcmp(object_text(order, "op"), SNAPSHOT_OP) == 0)
-			settings_serve(&w.ctx);
-		else if (strcmp(object_text(order, "op"), "persisted") == 0)
-			task_send(NULL, persisted_serve(&w.ctx, order));
-		else
-			backup_serve(&w.ctx, order);
-		rc = ERR_UNREACHABLE;
-	}
-	while (rc == ERR_OK && (rc = wait_packet(&m, -1, &e)) == ERR_OK)
-		rc = answer(&w, &m, &e);
 	if (rc != ERR_UNREACHABLE)
 		log_error(w.obj, "worker \"%s\": %s", task, e.text);
 	inspection_done(&w.inspection);

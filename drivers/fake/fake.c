@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/locate.h"
 #include "core/base/random.h"
+#include "core/base/try.h"
 #include "drivers/common/history_id.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
@@ -49,7 +50,7 @@ static int ask(const char *host, unsigned port, const char *line, char *answer, 
 {
 	struct sockaddr_in sa = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
 	struct timeval limit = {0, ASK_LIMIT_MS * 1000};
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	AUTO(close_local) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	ssize_t n = -1;
 
 	if (fd < 0)
@@ -59,7 +60,6 @@ static int ask(const char *host, unsigned port, const char *line, char *answer, 
 	if (inet_pton(AF_INET, host, &sa.sin_addr) == 1 && connect(fd, (struct sockaddr *)&sa, sizeof sa) == 0 &&
 	    dprintf(fd, "%s\n", line) > 0)
 		n = recv(fd, answer, LINE_SIZE - 1, 0);
-	close(fd);
 	if (n <= 0)
 		return err_set(e, ERR_UNREACHABLE, "the server at %s:%u does not respond", host, port);
 	answer[n] = '\0';
@@ -77,10 +77,8 @@ static int read_status(const struct driver_ctx *ctx, struct fake_status *ret, st
 	char line[LINE_SIZE];
 	struct fake_status s = {0};
 	char *sync, *standbys;
-	int rc = ask_own(ctx, "STATUS", line, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(ask_own(ctx, "STATUS", line, e));
 	sync = strchr(line, '|');
 	standbys = sync != NULL ? strchr(sync + 1, '|') : NULL;
 	if (standbys == NULL || sscanf(line, "%15s %u %" SCNu64 " %39s %d %lld", s.role, &s.timeline, &s.position, s.system_id,
@@ -96,14 +94,13 @@ static int read_status(const struct driver_ctx *ctx, struct fake_status *ret, st
 static void read_role(const struct driver_ctx *ctx, struct fake_role *ret)
 {
 	char path[DRIVER_PATH_SIZE];
-	FILE *f = fopen(driver_path(ctx, ROLE_FILE, path), "re");
+	AUTO(fclose_local) FILE *f = fopen(driver_path(ctx, ROLE_FILE, path), "re");
 
 	memset(ret, 0, sizeof *ret);
 	if (f == NULL)
 		return;
 	if (fscanf(f, "%39s %63s %u %u %319s", ret->node, ret->host, &ret->port, &ret->sync_count, ret->sync_members) != 5)
 		memset(ret, 0, sizeof *ret);
-	fclose(f);
 	if (strcmp(ret->node, "-") == 0)
 		ret->node[0] = '\0';
 	if (strcmp(ret->sync_members, "-") == 0)
@@ -118,12 +115,13 @@ static const char *word(const char *s)
 static int write_role(const struct driver_ctx *ctx, const struct fake_role *r, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], text[LINE_SIZE], answer[LINE_SIZE];
-	int rc;
 
 	snprintf(text, sizeof text, "%s %s %u %u %s\n", word(r->node), word(r->host), r->node[0] != '\0' ? r->port : 0,
 	         r->sync_count, word(r->sync_members));
-	rc = file_update(driver_path(ctx, ROLE_FILE, path), text, NULL, e);
-	return rc == ERR_OK && ctx->server_pid != 0 ? ask_own(ctx, "RELOAD", answer, e) : rc;
+	TRY(file_update(driver_path(ctx, ROLE_FILE, path), text, NULL, e));
+	if (ctx->server_pid == 0)
+		return ERR_OK;
+	return ask_own(ctx, "RELOAD", answer, e);
 }
 
 static int set_upstream(struct fake_role *r, const struct dbd_msg *order, struct err *e)
@@ -139,7 +137,7 @@ static int set_upstream(struct fake_role *r, const struct dbd_msg *order, struct
 static int read_control(const struct driver_ctx *ctx, struct fake_status *ret, bool *ret_clean, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], state[16];
-	FILE *f = fopen(data_path(ctx, "fake_control", path), "re");
+	AUTO(fclose_local) FILE *f = fopen(data_path(ctx, "fake_control", path), "re");
 	int n;
 
 	if (f == NULL && errno != ENOENT)
@@ -148,7 +146,6 @@ static int read_control(const struct driver_ctx *ctx, struct fake_status *ret, b
 		return err_set(e, ERR_REFUSED, "\"%s\" contains no database: create or reinitialize this instance",
 		               ctx->inst->data_dir);
 	n = fscanf(f, "%39s %u %" SCNu64 " %15s", ret->system_id, &ret->timeline, &ret->position, state);
-	fclose(f);
 	*ret_clean = n == 4 && strcmp(state, "clean") == 0;
 	return n == 4 ? ERR_OK : err_set(e, ERR_IO, "\"%s\" is corrupt", path);
 }
@@ -165,14 +162,13 @@ static int check_system_id(const struct driver_ctx *ctx, const struct dbd_msg *o
 {
 	struct fake_status s;
 	bool is_clean;
-	int rc;
 
 	if (order->system_id[0] == '\0')
 		return ERR_OK;
-	rc = read_control(ctx, &s, &is_clean, e);
-	if (rc == ERR_OK && strcmp(s.system_id, order->system_id) != 0)
+	TRY(read_control(ctx, &s, &is_clean, e));
+	if (strcmp(s.system_id, order->system_id) != 0)
 		return err_set(e, ERR_REFUSED, DBD_FOREIGN_DATA, s.system_id, order->system_id);
-	return rc;
+	return ERR_OK;
 }
 
 static int set_fenced(const struct driver_ctx *ctx, struct err *e)
@@ -199,14 +195,13 @@ static int find_program(const struct driver_ctx *ctx, char *buf, struct err *e)
 static int require_role(const struct driver_ctx *ctx, const char *wanted, struct err *e)
 {
 	struct fake_status s;
-	int rc;
 
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped");
-	rc = read_status(ctx, &s, e);
-	if (rc == ERR_OK && strcmp(s.role, wanted) != 0)
+	TRY(read_status(ctx, &s, e));
+	if (strcmp(s.role, wanted) != 0)
 		return err_set(e, ERR_REFUSED, "the server is running as a %s: stop it first", s.role);
-	return rc;
+	return ERR_OK;
 }
 
 static int wait_answering(const struct driver_ctx *ctx, struct err *e)
@@ -228,23 +223,26 @@ static int start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err
 	char program[DRIVER_PATH_SIZE], port[8], role_path[DRIVER_PATH_SIZE];
 	const char *argv[] = {program, ctx->inst->data_dir, port, ctx->cfg->node, role_path, NULL};
 	struct fake_role r;
-	int rc;
 
 	if (ctx->server_pid != 0) {
-		rc = require_role(ctx, "replica", e);
-		if (rc != ERR_OK || order->peer_node[0] == '\0')
-			return rc;
+		TRY(require_role(ctx, "replica", e));
+		if (order->peer_node[0] == '\0')
+			return ERR_OK;
 	}
 	read_role(ctx, &r);
 	r.node[0] = '\0';
-	if ((rc = find_program(ctx, program, e)) != ERR_OK || (rc = check_system_id(ctx, order, e)) != ERR_OK ||
-	    (order->type != DBD_PROMOTE && order->peer_node[0] != '\0' && (rc = set_upstream(&r, order, e)) != ERR_OK) ||
-	    (rc = write_role(ctx, &r, e)) != ERR_OK || ctx->server_pid != 0 || (rc = set_fenced(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(find_program(ctx, program, e));
+	TRY(check_system_id(ctx, order, e));
+	if (order->type != DBD_PROMOTE && order->peer_node[0] != '\0')
+		TRY(set_upstream(&r, order, e));
+	TRY(write_role(ctx, &r, e));
+	if (ctx->server_pid != 0)
+		return ERR_OK;
+	TRY(set_fenced(ctx, e));
 	snprintf(port, sizeof port, "%u", ctx->inst->port);
 	driver_path(ctx, ROLE_FILE, role_path);
-	rc = ctx->run_server(ctx, argv, e);
-	return rc == ERR_OK ? wait_answering(ctx, e) : rc;
+	TRY(ctx->run_server(ctx, argv, e));
+	return wait_answering(ctx, e);
 }
 
 static int follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -259,17 +257,18 @@ static int create(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	char program[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
 	struct fake_status s = {.timeline = 1, .position = 1};
 	uint64_t id;
-	int rc;
 
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = find_program(ctx, program, e)) != ERR_OK ||
-	    (rc = file_make_dirs(ctx->inst->data_dir, 0700, e)) != ERR_OK)
-		return rc;
-	if (file_exists(data_path(ctx, "fake_control", path)))
-		return (rc = check_system_id(ctx, order, e)) == ERR_OK ? set_fenced(ctx, e) : rc;
+	TRY(driver_require_stopped(ctx, e));
+	TRY(find_program(ctx, program, e));
+	TRY(file_make_dirs(ctx->inst->data_dir, 0700, e));
+	if (file_exists(data_path(ctx, "fake_control", path))) {
+		TRY(check_system_id(ctx, order, e));
+		return set_fenced(ctx, e);
+	}
 	random_fill(&id, sizeof id);
 	snprintf(s.system_id, sizeof s.system_id, "%" PRIu64, id);
-	rc = set_fenced(ctx, e);
-	return rc == ERR_OK ? write_control(ctx, &s, e) : rc;
+	TRY(set_fenced(ctx, e));
+	return write_control(ctx, &s, e);
 }
 
 static int set_sync(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_promotion, struct err *e)
@@ -287,11 +286,10 @@ static int set_sync(struct driver_ctx *ctx, const struct dbd_msg *order, bool is
 static int note_since(struct driver_ctx *ctx, struct err *e)
 {
 	struct fake_status s;
-	int rc = read_status(ctx, &s, e);
 
-	if (rc == ERR_OK)
-		ctx->sync_since = s.position;
-	return rc;
+	TRY(read_status(ctx, &s, e));
+	ctx->sync_since = s.position;
+	return ERR_OK;
 }
 
 /* A stopped primary is not fenced, except right after its creation. */
@@ -309,35 +307,32 @@ static uint32_t choose_timeline(const struct driver_ctx *ctx, const struct dbd_m
 static int promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char line[32], answer[LINE_SIZE];
-	int rc;
 
 	snprintf(line, sizeof line, "PROMOTE %u", choose_timeline(ctx, order));
-	if ((rc = check_system_id(ctx, order, e)) != ERR_OK || (rc = set_sync(ctx, order, true, e)) != ERR_OK ||
-	    (ctx->server_pid == 0 && (rc = start(ctx, order, e)) != ERR_OK))
-		return rc;
+	TRY(check_system_id(ctx, order, e));
+	TRY(set_sync(ctx, order, true, e));
+	if (ctx->server_pid == 0)
+		TRY(start(ctx, order, e));
 	ctx->is_committed = true;
-	rc = ask_own(ctx, line, answer, e);
-	return rc == ERR_OK ? note_since(ctx, e) : rc;
+	TRY(ask_own(ctx, line, answer, e));
+	return note_since(ctx, e);
 }
 
 static int sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	int rc = require_role(ctx, "primary", e);
-
-	if (rc == ERR_OK)
-		rc = set_sync(ctx, order, false, e);
-	return rc == ERR_OK ? note_since(ctx, e) : rc;
+	TRY(require_role(ctx, "primary", e));
+	TRY(set_sync(ctx, order, false, e));
+	return note_since(ctx, e);
 }
 
-static int detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+static int detach(struct driver_ctx *ctx, const struct dbd_msg *, struct err *e)
 {
 	struct fake_role r;
-	int rc = require_role(ctx, "replica", e);
 
-	(void)order;
+	TRY(require_role(ctx, "replica", e));
 	read_role(ctx, &r);
 	r.node[0] = '\0';
-	return rc == ERR_OK ? write_role(ctx, &r, e) : rc;
+	return write_role(ctx, &r, e);
 }
 
 static int checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -352,14 +347,12 @@ static int set_aside_diverged(struct driver_ctx *ctx, const struct dbd_msg *orde
 	char path[DRIVER_PATH_SIZE], line[LINE_SIZE];
 	struct fake_status own, fork = *peer;
 	bool is_clean;
-	int rc;
 
 	if (!file_exists(data_path(ctx, "fake_control", path)))
 		return ERR_OK;
 	if (read_control(ctx, &own, &is_clean, NULL) == ERR_OK && strcmp(own.system_id, peer->system_id) == 0 &&
 	    !history_id_differs(ctx->inst->data_dir, order)) {
-		if ((rc = ask(order->peer_host, order->peer_port, "FORK", line, e)) != ERR_OK)
-			return rc;
+		TRY(ask(order->peer_host, order->peer_port, "FORK", line, e));
 		if ((own.timeline == peer->timeline || sscanf(line, "%u %" SCNu64, &fork.timeline, &fork.position) == 2) &&
 		    own.timeline == fork.timeline && own.position <= fork.position)
 			return ERR_OK;
@@ -373,41 +366,38 @@ static int copy_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct
 	char line[LINE_SIZE];
 	struct fake_status s = {0};
 	struct fake_role r;
-	int rc;
 
 	read_role(ctx, &r);
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = set_upstream(&r, order, e)) != ERR_OK ||
-	    (rc = ask(order->peer_host, order->peer_port, "STATUS", line, e)) != ERR_OK)
-		return rc;
+	TRY(driver_require_stopped(ctx, e));
+	TRY(set_upstream(&r, order, e));
+	TRY(ask(order->peer_host, order->peer_port, "STATUS", line, e));
 	if (sscanf(line, "%15s %u %" SCNu64 " %39s", s.role, &s.timeline, &s.position, s.system_id) != 4)
 		return err_set(e, ERR_PROTOCOL, "invalid status from node \"%s\"", order->peer_node);
 	if (order->system_id[0] != '\0' && strcmp(s.system_id, order->system_id) != 0)
 		return err_set(e, ERR_REFUSED, "node \"%s\" has a different database (system identifier %s, the group's is %s)",
 		               order->peer_node, s.system_id, order->system_id);
-	if ((rc = set_aside_diverged(ctx, order, &s, e)) != ERR_OK ||
-	    (rc = file_make_dirs(ctx->inst->data_dir, 0700, e)) != ERR_OK || (rc = set_fenced(ctx, e)) != ERR_OK ||
-	    (rc = write_control(ctx, &s, e)) != ERR_OK)
-		return rc;
+	TRY(set_aside_diverged(ctx, order, &s, e));
+	TRY(file_make_dirs(ctx->inst->data_dir, 0700, e));
+	TRY(set_fenced(ctx, e));
+	TRY(write_control(ctx, &s, e));
 	return write_role(ctx, &r, e);
 }
 
 static int rewind_copy(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	int rc = check_system_id(ctx, order, e);
-
-	return rc == ERR_OK ? copy_peer(ctx, order, e) : rc;
+	TRY(check_system_id(ctx, order, e));
+	return copy_peer(ctx, order, e);
 }
 
 static int diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct fake_status own, peer;
 	char line[LINE_SIZE];
-	int rc = read_status(ctx, &own, e);
 
-	if (rc == ERR_OK)
-		rc = ask(order->peer_host, order->peer_port, "STATUS", line, e);
-	if (rc != ERR_OK || sscanf(line, "%15s %u %" SCNu64, peer.role, &peer.timeline, &peer.position) != 3)
-		return rc;
+	TRY(read_status(ctx, &own, e));
+	TRY(ask(order->peer_host, order->peer_port, "STATUS", line, e));
+	if (sscanf(line, "%15s %u %" SCNu64, peer.role, &peer.timeline, &peer.position) != 3)
+		return ERR_OK;
 	if (peer.timeline < own.timeline || peer.position < own.position)
 		return err_set(e, ERR_STRANDED, "this replica is ahead of node \"%s\"", order->peer_node);
 	return ERR_OK;

@@ -11,6 +11,7 @@
  *   RELOAD             OK */
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 
 #include <arpa/inet.h>
@@ -84,13 +85,12 @@ static void save(const char *state)
 
 static void load(void)
 {
-	FILE *f = fopen("fake_control", "re");
+	AUTO(fclose_local) FILE *f = fopen("fake_control", "re");
 
 	if (f == NULL || fscanf(f, "%39s %u %" SCNu64, db.system_id, &db.timeline, &db.position) != 3) {
 		fprintf(stderr, "FATAL: no fake_control here\n");
 		exit(1);
 	}
-	fclose(f);
 	db.is_primary = access("fenced", F_OK) != 0;
 }
 
@@ -105,7 +105,7 @@ static void drop_upstream(void)
 /* ROLE_FILE: "host port sync_count sync_members", "-" for none. */
 static void load_role(void)
 {
-	FILE *f = fopen(db.role_file, "re");
+	AUTO(fclose_local) FILE *f = fopen(db.role_file, "re");
 
 	drop_upstream();
 	db.upstream_port = db.sync_count = 0;
@@ -116,7 +116,6 @@ static void load_role(void)
 		db.upstream_port = 0;
 	if (strcmp(db.sync_members, "-") == 0)
 		db.sync_members[0] = '\0';
-	fclose(f);
 }
 
 static bool is_durable(uint64_t position)
@@ -172,7 +171,7 @@ static void note_standby(const char *name, uint64_t position)
 static void say_status(int fd)
 {
 	int64_t now_ms = clock_now_ms();
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	unsigned i;
 
 	buf_printf(&b, "%s %u %" PRIu64 " %s %d %lld|%s|", db.is_primary ? "primary" : "replica", db.timeline, db.position,
@@ -183,7 +182,6 @@ static void say_status(int fd)
 			buf_printf(&b, "%s:%" PRIu64 ",", db.standbys[i].name, db.standbys[i].position);
 	buf_puts(&b, "\n");
 	say(fd, b.data);
-	buf_done(&b);
 }
 
 static void promote(int fd, unsigned timeline)
