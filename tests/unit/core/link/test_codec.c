@@ -394,6 +394,66 @@ static void malformed_frames_are_refused_by_name(void **state)
 	}
 }
 
+/* Every key of that release's report except "wraparound", which is a finding now. */
+static void a_report_of_0_5_0_keeps_its_keys_and_values(void **)
+{
+	char text[] =
+	        "{'t':'hb','reports':[{'group':'s0','port':2,'process':4,'role':2,'accepting':true,'receiving':true,"
+	        "'detached':true,'clean':true,'leased':true,'checkpointed':true,'upstream':'n1','disk':2,'probe_age':13,"
+	        "'received_age':14,'timeline':15,'position':16,'backlog':17,'apply_delay_s':18,'epoch':19,'promoted':20,"
+	        "'history':21,'lease_epoch':22,'detach_epoch':23,'step':24,'generation':25,'answers':26,'sync_since':27,"
+	        "'sync':'n1,n3','sync_count':2,'verb':'t29','copied':31,'copy':32,'position_text':'t32','system_id':'s33',"
+	        "'error':'t34','config':36,'restart_pending':true,'restarting':true,'lowering':true,'limits':40,"
+	        "'config_text':'t40','durable':42,'durable_timeline':43,'readable':true,'read_lease':45,'log_end':true,"
+	        "'rejoining':true,'standbys':[{'node':'n3','streaming':true,'flushed':7}],'fault':4,'unlogged':true,"
+	        "'reached':'n3','missed':'n3','defects':[{'kind':1,'key':2,'text':'d'}],'inspected':true,'stopgap':true,"
+	        "'fault_text':'t55','replication':5,'replication_text':'t57','failure':'t58','rebuilds':60,"
+	        "'rebuild_error':'t60','disk_age':62,'disk_stalled':true,'was_paused':true,'suspended':true,'tenure':66,"
+	        "'lease_expired':true,'auth':3,'address_trusted':true,'async':true,'activity':true,'sessions':72,"
+	        "'commits':73,'xact0_age':74,'xact0':'t74','xact1_age':76,'xact1':'t76','xact2_age':78,'xact2':'t78',"
+	        "'xid_age':80,'progressing':true,'unflushed':true,'flush_relaxed':true,'may_lack_commits':true,'major':86,"
+	        "'server_version':'t86','disks':[{'path':'/','free':1,'total':2}],'retention':'t88','missing_file':'t89',"
+	        "'slots_held':91,'slots_unready':92,'slot_text':'t92','certificate':94,'findings':'t94','disk_error':'t95',"
+	        "'disk_free':97,'disk_dead':true,'disk_wait':99}]}";
+
+	for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;)
+		*quote = '"';
+	assert_int_equal(decode(text, NULL), ERR_OK);
+	char *own = encode(&frame);
+	json_auto_t *received = json_loads(text, 0, NULL), *sent = json_loads(own, 0, NULL);
+
+	if (!json_equal(received, sent))
+		fail_msg("sent on as %s", own);
+	free(own);
+}
+
+static void a_report_with_a_value_out_of_range_is_refused(void **)
+{
+	static const struct {
+		const char *key;
+		long long max;
+	} ranges[] = {{"process", 4},
+	              {"role", 2},
+	              {"disk", 2},
+	              {"fault", 4},
+	              {"replication", 5},
+	              {"auth", 3},
+	              {"auth_next", 3},
+	              {"sync_count", 16},
+	              {"disk_age", INT32_MAX},
+	              {"disk_wait", INT32_MAX}};
+	char json[128];
+
+	for (size_t i = 0; i < sizeof ranges / sizeof ranges[0]; i++) {
+		for (int excess = 0; excess <= 1; excess++) {
+			snprintf(json, sizeof json,
+			         "{\"t\":\"hb\",\"reports\":[{\"probe_age\":0,\"received_age\":0,\"%s\":%lld}]}", ranges[i].key,
+			         ranges[i].max + excess);
+			assert_int_equal(decode(json, NULL), excess == 0 ? ERR_OK : ERR_PROTOCOL);
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -407,6 +467,8 @@ int main(void)
 	        cmocka_unit_test(the_sender_is_the_link_and_not_what_the_text_says),
 	        cmocka_unit_test(scanning_agrees_with_jansson_on_damaged_frames),
 	        cmocka_unit_test(malformed_frames_are_refused_by_name),
+	        cmocka_unit_test(a_report_of_0_5_0_keeps_its_keys_and_values),
+	        cmocka_unit_test(a_report_with_a_value_out_of_range_is_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
