@@ -1,5 +1,6 @@
 #include "drivers/mysql/backup/backup.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/backup/base_copy.h"
 #include "drivers/mysql/backup/batch.h"
 #include "drivers/mysql/backup/kept.h"
@@ -18,13 +19,12 @@
 
 static bool contains(const char *whole, const char *part)
 {
-	struct gtid_set all = {0}, some = {0};
-	bool is = gtid_parse(&all, whole, NULL) == ERR_OK && gtid_parse(&some, part, NULL) == ERR_OK &&
-	          gtid_is_within(&some, &all, NULL);
+	AUTO(gtid_done) struct gtid_set all = {};
+	AUTO(gtid_done) struct gtid_set some = {};
 
-	gtid_done(&all);
-	gtid_done(&some);
-	return is;
+	if (gtid_parse(&all, whole, NULL) != ERR_OK)
+		return false;
+	return gtid_parse(&some, part, NULL) == ERR_OK && gtid_is_within(&some, &all, NULL);
 }
 
 /* MySQL's base backup needs the client program. */
@@ -56,14 +56,14 @@ static int check_programs(struct driver_ctx *ctx, unsigned series, struct err *e
 {
 	char program[MY_PATH_SIZE];
 	unsigned long installed;
-	int rc = version_read(ctx, &installed, e);
 
-	if (rc == ERR_OK && installed / 100 < series)
+	TRY(version_read(ctx, &installed, e));
+	if (installed / 100 < series)
 		return err_set(e, ERR_REFUSED, "the backup needs %s %u.%u, but %lu.%lu is installed", ctx->inst->engine,
 		               series / 100, series % 100, installed / 10000, installed / 100 % 100);
-	if (rc == ERR_OK && my_of(ctx)->f->is_mariadb)
-		rc = my_find_program(ctx, "mariadb-backup", program, e);
-	return rc;
+	if (my_of(ctx)->f->is_mariadb)
+		TRY(my_find_program(ctx, "mariadb-backup", program, e));
+	return ERR_OK;
 }
 
 static int list_places(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e)
@@ -75,26 +75,20 @@ static int list_places(struct driver_ctx *ctx, const char *copy, struct buf *pla
 
 static int set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	int rc;
-
 	if (order == NULL)
 		return layout_check_space(ctx, e);
-	if ((rc = external_tables_gather(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(external_tables_gather(ctx, e));
 	return layout_set_aside(ctx, order, e);
 }
 
 static int install(struct driver_ctx *ctx, const char *copy, struct err *e)
 {
 	struct my_id id;
-	int rc;
 
 	my_draw_id(ctx, &id);
-	if ((rc = my_id_write(copy, &id, e)) != ERR_OK || (rc = persisted_keep(ctx, copy, e)) != ERR_OK)
-		return rc;
-	rc = group_files_add_missing(ctx->inst->data_dir, copy, e); /* a backup of release 0.5.0 has none */
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_id_write(copy, &id, e));
+	TRY(persisted_keep(ctx, copy, e));
+	TRY(group_files_add_missing(ctx->inst->data_dir, copy, e)); /* a backup of release 0.5.0 has none */
 	return my_exchange(ctx, copy, &(struct my_role){0}, e);
 }
 

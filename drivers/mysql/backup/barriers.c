@@ -1,5 +1,6 @@
 #include "drivers/mysql/backup/barriers.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/replication/statement.h"
 #include "drivers/mysql/replication/unrepeatable.h"
 #include "drivers/mysql/log/binlog_event.h"
@@ -16,15 +17,12 @@ int barriers_record_tables(struct driver_ctx *ctx, struct err *e)
 	        "AND engine IN ('MEMORY', 'FEDERATED', 'SPIDER', 'CONNECT', 'S3')";
 	json_auto_t *tables = json_pack("{s[] s[]}", "memory", "remote");
 	char path[DRIVER_PATH_SIZE];
-	MYSQL_RES *found = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *found = NULL;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, sql, DRIVER_COPY_MS, &found, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_query(ctx, sql, DRIVER_COPY_MS, &found, e));
 	while ((row = mysql_fetch_row(found)) != NULL)
 		json_array_append_new(json_object_get(tables, row[0]), json_pack("[ss]", row[1], row[2]));
-	mysql_free_result(found);
 	return my_write_json(driver_path(ctx, TABLES_FILE, path), tables, e);
 }
 
@@ -94,7 +92,7 @@ static bool is_barrier_statement(struct barriers *b, const struct binlog_file *f
 {
 	struct err ignored = ERR_INIT;
 	struct unrepeatable u = {};
-	struct statement s;
+	AUTO(statement_done) struct statement s = {};
 	bool is_ddl = at == t->last, is_barrier = false;
 
 	b->memory.may_convert = false;
@@ -103,7 +101,6 @@ static bool is_barrier_statement(struct barriers *b, const struct binlog_file *f
 		is_barrier = emptied_follow(&b->memory, s.database, s.text.data, is_ddl, &ignored) != ERR_OK ||
 		             (is_ddl && (barriers_has_outside_path(s) || is_barrier_ddl(&s, b->memory.may_convert)));
 	}
-	buf_done(&s.text);
 	if (unrepeatable_decide_after(b->conn, f, at, &u, &ignored) != ERR_OK)
 		b->conn = nullptr; /* its answer may still come */
 	return is_barrier || u.when != UNREPEATABLE_NEVER;

@@ -1,6 +1,7 @@
 #include "drivers/mysql/backup/base_copy.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
 #include "drivers/host/space.h"
@@ -37,7 +38,7 @@
 static uint64_t measure_files(const char *dir, const char *pattern)
 {
 	char path[PATH_MAX];
-	glob_t found = {0};
+	AUTO(globfree) glob_t found = {};
 	uint64_t bytes = 0;
 	struct stat st;
 
@@ -45,7 +46,6 @@ static uint64_t measure_files(const char *dir, const char *pattern)
 	for (size_t i = 0; i < found.gl_pathc; i++)
 		if (fnmatch(NOT_COPIED, basename(found.gl_pathv[i]), FNM_EXTMATCH) != 0 && stat(found.gl_pathv[i], &st) == 0)
 			bytes += (uint64_t)st.st_size;
-	globfree(&found);
 	return bytes;
 }
 
@@ -64,34 +64,28 @@ static uint64_t measure_copy(const struct driver_ctx *ctx)
 static int read_copy_position(struct driver_ctx *ctx, const char *dir, struct buf *out, struct err *e)
 {
 	char path[MY_PATH_SIZE], name[256] = "", offset[24] = "";
-	struct buf notes = {0}, paths = {0};
-	struct binlog_state state = {0};
-	const char *line;
+	AUTO(buf_done) struct buf notes = {};
+	AUTO(buf_done) struct buf paths = {};
+	AUTO(binlog_state_done) struct binlog_state state = {};
 	size_t purged;
-	int rc;
 
 	buf_puts(&notes, "");
-	rc = file_read_tail(my_copy_info_path(dir, "info", path), 1 << 20, &notes, e);
-	line = strstr(notes.data, "\nbinlog_pos = ");
-	if (rc == ERR_OK &&
-	    (line == NULL || sscanf(line, "\nbinlog_pos = filename '%255[^']', position '%23[0-9]", name, offset) != 2))
-		rc = err_set(e, ERR_PROTOCOL, "mariadb-backup did not report the position of its copy");
-	if (rc == ERR_OK)
-		rc = held_logs_list(ctx, &paths, &purged, e);
-	while (rc == ERR_OK && out->len == 0 && paths.len > 0) {
+	TRY(file_read_tail(my_copy_info_path(dir, "info", path), 1 << 20, &notes, e));
+	const char *line = strstr(notes.data, "\nbinlog_pos = ");
+	if (line == NULL || sscanf(line, "\nbinlog_pos = filename '%255[^']', position '%23[0-9]", name, offset) != 2)
+		return err_set(e, ERR_PROTOCOL, "mariadb-backup did not report the position of its copy");
+	TRY(held_logs_list(ctx, &paths, &purged, e));
+	while (out->len == 0 && paths.len > 0) {
 		const char *log = held_logs_pop(&paths);
 
 		if (strcmp(basename(log), basename(name)) != 0)
 			continue;
-		rc = binlog_read_prefix(log, strtoull(offset, NULL, 10), &state, e);
+		TRY(binlog_read_prefix(log, strtoull(offset, NULL, 10), &state, e));
 		gtid_format(&state.set, out);
 	}
-	if (rc == ERR_OK && out->len == 0)
-		rc = err_set(e, ERR_NOTFOUND, "the binary log \"%s\", at which the copy ends, is missing", name);
-	buf_done(&notes);
-	buf_done(&paths);
-	gtid_done(&state.set);
-	return rc;
+	if (out->len == 0)
+		return err_set(e, ERR_NOTFOUND, "the binary log \"%s\", at which the copy ends, is missing", name);
+	return ERR_OK;
 }
 
 static int list_tablespaces(const struct driver_ctx *ctx, const char *dir, struct err *e)
@@ -106,42 +100,32 @@ static int list_tablespaces(const struct driver_ctx *ctx, const char *dir, struc
 static int prepare(struct driver_ctx *ctx, const char *dir, struct err *e)
 {
 	const char *argv[] = {"/bin/sh", "-c", "rm -f \"$1\"/*/*.isl", "mha-dbd", dir, NULL};
-	int rc = tool_run(&(struct tool){.argv = argv, .limit_ms = DRIVER_COPY_MS}, NULL, e);
 
-	if (rc == ERR_OK)
-		rc = my_prepare_copy(ctx, dir, e);
-	if (rc == ERR_OK)
-		rc = completeness_check_tablespaces(dir, e);
-	return rc;
+	TRY(tool_run(&(struct tool){.argv = argv, .limit_ms = DRIVER_COPY_MS}, NULL, e));
+	TRY(my_prepare_copy(ctx, dir, e));
+	return completeness_check_tablespaces(dir, e);
 }
 
 /* A replay on a copy that ends at an extra GTID (applied.h) would skip the primary's transaction of that number. */
 static int check_copy_position(struct driver_ctx *ctx, const char *position, struct err *e)
 {
-	struct gtid_set copied = {0}, applied = {0};
+	AUTO(gtid_done) struct gtid_set copied = {};
+	AUTO(gtid_done) struct gtid_set applied = {};
 	bool has_extra = false;
-	int rc = gtid_parse(&copied, position, e);
 
-	if (rc == ERR_OK)
-		rc = applied_read(ctx, &applied, e);
-	if (rc == ERR_OK)
-		rc = applied_find_extra(ctx, &has_extra, e);
-	if (rc == ERR_OK && (has_extra || gtid_limit(&copied, &applied)))
-		rc = err_set(e, ERR_IO,
-		             "this replica's binary log has a GTID that it has not applied, so its copy has no position");
-	gtid_done(&copied);
-	gtid_done(&applied);
-	return rc == ERR_OK ? errant_require_exact_log(ctx, e) : rc;
+	TRY(gtid_parse(&copied, position, e));
+	TRY(applied_read(ctx, &applied, e));
+	TRY(applied_find_extra(ctx, &has_extra, e));
+	if (has_extra || gtid_limit(&copied, &applied))
+		return err_set(e, ERR_IO,
+		               "this replica's binary log has a GTID that it has not applied, so its copy has no position");
+	return errant_require_exact_log(ctx, e);
 }
 
 static int finish_copy(struct driver_ctx *ctx, struct backup_files *files, const char *list_dir, struct err *e)
 {
-	int rc = read_copy_position(ctx, files->dir, &files->from, e);
-
-	if (rc == ERR_OK)
-		rc = check_copy_position(ctx, files->from.data, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_copy_position(ctx, files->dir, &files->from, e));
+	TRY(check_copy_position(ctx, files->from.data, e));
 	buf_puts(&files->to, files->from.data);
 	return list_tablespaces(ctx, list_dir, e);
 }
@@ -173,23 +157,17 @@ static int copy_mariadb(struct driver_ctx *ctx, bool is_stream, struct backup_fi
 	                      ret->dir,
 	                      NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "mariadb-backup", .output_max = SIZE_MAX};
-	int rc = my_find_program(ctx, t.name, program, e);
 
+	TRY(my_find_program(ctx, t.name, program, e));
 	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
-	if (rc == ERR_OK)
-		rc = file_make_dirs(ret->dir, 0700, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_make_dirs(ret->dir, 0700, e));
 	if (unlink(driver_path(ctx, BARRIERS_MARK, path)) == 0 || is_stream)
 		checkpoint(ctx);
 	if (is_stream)
 		return base_stream_start(ctx, argv, ret, e);
-	rc = tool_run(&t, NULL, e);
-	if (rc == ERR_OK)
-		rc = finish_copy(ctx, ret, ret->dir, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = prepare(ctx, ret->dir, e);
+	TRY(tool_run(&t, NULL, e));
+	TRY(finish_copy(ctx, ret, ret->dir, e));
+	int rc = prepare(ctx, ret->dir, e);
 	if (rc != ERR_OK) /* for the next attempt */
 		checkpoint(ctx);
 	return rc;
@@ -218,20 +196,16 @@ static int copy_mysql(struct driver_ctx *ctx, struct backup_files *ret, struct e
 	char program[MY_PATH_SIZE], socket[108];
 	const char *argv[] = {program, "--no-defaults", "-u", my_of(ctx)->user, "-S", my_socket_path(ctx, socket), NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "CLONE"};
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
-	if ((rc = my_find_program(ctx, f->engine, program, e)) != ERR_OK ||
-	    (rc = batch_query_position(ctx, f->committed, &ret->from, e)) != ERR_OK ||
-	    (rc = completeness_check_donor(my_of(ctx)->conn, e)) != ERR_OK)
-		return rc;
+	TRY(my_find_program(ctx, f->engine, program, e));
+	TRY(batch_query_position(ctx, f->committed, &ret->from, e));
+	TRY(completeness_check_donor(my_of(ctx)->conn, e));
 	buf_puts(&sql, "SET sql_mode=''; CLONE LOCAL DATA DIRECTORY=");
 	my_add_literal(&sql, ret->dir);
 	t.input = sql.data;
-	rc = run_clone(&t, e);
-	buf_done(&sql);
-	if (rc != ERR_OK || (rc = batch_query_position(ctx, f->executed, &ret->to, e)) != ERR_OK)
-		return rc;
+	TRY(run_clone(&t, e));
+	TRY(batch_query_position(ctx, f->executed, &ret->to, e));
 	return completeness_check_donor(my_of(ctx)->conn, e);
 }
 
@@ -240,28 +214,22 @@ int my_begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_fi
 {
 	uint64_t bytes = measure_copy(ctx);
 	char notes[PATH_MAX];
-	int rc = confinement_check_source(ctx, e);
 
-	if (rc == ERR_OK)
-		rc = file_make_dirs(backup_path(work_dir, NOTES, notes), 0700, e);
-	if (rc == ERR_OK)
-		rc = recovery_settings_record(ctx, notes, ret->setup, e);
-	if (rc == ERR_OK)
-		rc = group_files_add_missing(ctx->inst->data_dir, notes, e);
-	if (rc == ERR_OK)
-		rc = barriers_record_tables(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(confinement_check_source(ctx, e));
+	TRY(file_make_dirs(backup_path(work_dir, NOTES, notes), 0700, e));
+	TRY(recovery_settings_record(ctx, notes, ret->setup, e));
+	TRY(group_files_add_missing(ctx->inst->data_dir, notes, e));
+	TRY(barriers_record_tables(ctx, e));
 	backup_path(work_dir, "data", ret->dir);
 	events_await_resume(ctx);
 	if (my_of(ctx)->f->is_mariadb)
-		rc = copy_mariadb(ctx, space_spare_bytes(work_dir) < bytes + bytes / 4, ret, e);
+		TRY(copy_mariadb(ctx, space_spare_bytes(work_dir) < bytes + bytes / 4, ret, e));
 	else if (space_require(work_dir, bytes, e) != ERR_OK)
-		rc = err_wrap(e, "MySQL needs a temporary copy for a base backup, so free up space or change set_aside_dir");
+		return err_wrap(e, "MySQL needs a temporary copy for a base backup, so free up space or change set_aside_dir");
 	else
-		rc = copy_mysql(ctx, ret, e);
-	if (rc != ERR_OK || ret->stream_fd != 0)
-		return rc;
+		TRY(copy_mysql(ctx, ret, e));
+	if (ret->stream_fd != 0)
+		return ERR_OK;
 	return file_each_entry(notes, backup_move_entry, ret->dir, e);
 }
 
@@ -275,12 +243,9 @@ static int copy_entry(const char *path, const char *name, const void *dir, struc
 int my_end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e)
 {
 	char notes[PATH_MAX];
-	int rc = base_stream_end(files, e);
 
-	if (rc == ERR_OK)
-		rc = finish_copy(ctx, files, extra_dir, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(base_stream_end(files, e));
+	TRY(finish_copy(ctx, files, extra_dir, e));
 	return file_each_entry(backup_path(files->dir, "../" NOTES, notes), copy_entry, extra_dir, e);
 }
 
@@ -294,14 +259,10 @@ int my_unpack_base(struct driver_ctx *ctx, const char *dir, struct err *e)
 	char program[MY_PATH_SIZE], path[PATH_MAX];
 	const char *argv[] = {"/bin/bash", "-c", script, "mha-dbd", program, dir, backup_path(dir, BASE_STREAM, path), NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "mbstream"};
-	int rc;
 
 	if (!file_exists(path))
 		return ERR_OK;
-	rc = my_find_program(ctx, t.name, program, e);
-	if (rc == ERR_OK)
-		rc = tool_run(&t, NULL, e);
-	if (rc == ERR_OK)
-		rc = prepare(ctx, dir, e);
-	return rc;
+	TRY(my_find_program(ctx, t.name, program, e));
+	TRY(tool_run(&t, NULL, e));
+	return prepare(ctx, dir, e);
 }

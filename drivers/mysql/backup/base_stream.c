@@ -4,6 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/spawn.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/base_copy.h"
 #include "drivers/mysql/server/connect.h"
@@ -38,16 +39,12 @@ static _Atomic int64_t stalled_ms; /* for how long, when the writer was killed; 
 static bool is_blocking_sessions(struct driver_ctx *ctx)
 {
 	static const char sql[] = "SELECT id FROM information_schema.processlist WHERE state = 'Waiting for backup lock'";
-	struct buf id = {0};
-	MYSQL *conn;
-	bool is_blocking;
+	AUTO(buf_done) struct buf id = {};
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 
 	if (my_open_own(ctx, MY_QUERY_MS, &conn, NULL) != ERR_OK)
 		return true; /* sessions that wait may have taken every connection */
-	is_blocking = my_text(conn, sql, MY_QUERY_MS, &id, NULL) != ERR_OK || id.len > 0;
-	mysql_close(conn);
-	buf_done(&id);
-	return is_blocking;
+	return my_text(conn, sql, MY_QUERY_MS, &id, NULL) != ERR_OK || id.len > 0;
 }
 
 /* False if the reader has gone. Nothing is dropped in a stall: the writer may already have exited with success. */
@@ -81,6 +78,8 @@ static void relay_free(struct relay *r)
 	free(r);
 }
 
+DEFINE_RELEASE(struct relay *, relay_free)
+
 static void *run_relay(void *arg)
 {
 	struct relay *r = arg;
@@ -98,7 +97,7 @@ static int start_writer(const char *const *argv, struct backup_files *files, str
 	struct spawn_opts o = SPAWN_INIT;
 	struct spawned writer;
 	char path[PATH_MAX];
-	int fds[2], rc;
+	int fds[2];
 
 	if (pipe2(fds, O_CLOEXEC) != 0)
 		return err_sys(e, errno, "create a pipe");
@@ -106,14 +105,11 @@ static int start_writer(const char *const *argv, struct backup_files *files, str
 	o.argv = argv;
 	o.cwd = "/";
 	o.parent_death_signal = SIGKILL;
-	o.stdout_fd = fds[1];
-	o.stderr_fd = open(backup_path(files->dir, LOG, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	rc = spawn_start(&o, &writer, e);
-	close(fds[1]);
-	if (o.stderr_fd >= 0)
-		close(o.stderr_fd);
-	if (rc != ERR_OK)
-		return rc;
+	AUTO(close_local) int output = fds[1];
+	AUTO(close_local) int log = open(backup_path(files->dir, LOG, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	o.stdout_fd = output;
+	o.stderr_fd = log;
+	TRY(spawn_start(&o, &writer, e));
 	r->writer_pidfd = writer.pidfd;
 	files->stream_pid = writer.pid;
 	return ERR_OK;
@@ -121,9 +117,8 @@ static int start_writer(const char *const *argv, struct backup_files *files, str
 
 int base_stream_start(struct driver_ctx *ctx, const char *const *argv, struct backup_files *files, struct err *e)
 {
-	struct relay *r;
 	pthread_t thread;
-	int fds[2], rc;
+	int fds[2];
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0)
 		return err_sys(e, errno, "create a socket pair");
@@ -131,25 +126,22 @@ int base_stream_start(struct driver_ctx *ctx, const char *const *argv, struct ba
 	files->stream_fd = fds[0];
 	files->stream_name = BASE_STREAM;
 	stalled_ms = 0;
-	r = mem_alloc(sizeof *r);
+	AUTO(relay_free_local) struct relay *r = mem_alloc(sizeof *r);
 	r->ctx = ctx;
 	r->to_fd = fds[1];
 	r->from_fd = r->writer_pidfd = -1;
-	rc = start_writer(argv, files, r, e);
-	if (rc == ERR_OK && pthread_create(&thread, NULL, run_relay, r) != 0)
-		rc = err_set(e, ERR_NOMEM, "could not start a thread for the backup's stream");
-	if (rc == ERR_OK)
-		pthread_detach(thread);
-	else
-		relay_free(r);
-	return rc;
+	TRY(start_writer(argv, files, r, e));
+	if (pthread_create(&thread, NULL, run_relay, r) != 0)
+		return err_set(e, ERR_NOMEM, "could not start a thread for the backup's stream");
+	r = NULL; /* the thread frees it */
+	pthread_detach(thread);
+	return ERR_OK;
 }
 
 static int explain_failure(const char *dir, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf log = {0};
-	const char *line;
+	AUTO(buf_done) struct buf log = {};
 
 	if (stalled_ms != 0)
 		return err_set(e, ERR_IO,
@@ -158,11 +150,9 @@ static int explain_failure(const char *dir, struct err *e)
 		               (int)(stalled_ms / 1000));
 	buf_puts(&log, "\n");
 	(void)!file_read_tail(backup_path(dir, LOG, path), 1024, &log, NULL);
-	line = memrchr(log.data, '\n', log.len - 1);
+	const char *line = memrchr(log.data, '\n', log.len - 1);
 	line = line != NULL ? line + 1 : log.data;
-	err_set(e, ERR_IO, "mariadb-backup failed: %.*s", (int)strcspn(line, "\n"), line);
-	buf_done(&log);
-	return ERR_IO;
+	return err_set(e, ERR_IO, "mariadb-backup failed: %.*s", (int)strcspn(line, "\n"), line);
 }
 
 int base_stream_end(struct backup_files *files, struct err *e)

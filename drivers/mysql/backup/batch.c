@@ -3,6 +3,7 @@
 #include "drivers/mysql/backup/batch.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/barriers.h"
 #include "drivers/mysql/backup/bookmarks.h"
@@ -36,52 +37,42 @@ struct series {
 
 static int query_set(struct driver_ctx *ctx, const char *sql, struct gtid_set *set, struct err *e)
 {
-	struct buf text = {0};
-	int rc = my_query_text(ctx, sql, BACKUP_SQL_MS, &text, e);
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_OK && text.len > 0)
-		rc = gtid_parse(set, text.data, e);
-	buf_done(&text);
-	return rc;
+	TRY(my_query_text(ctx, sql, BACKUP_SQL_MS, &text, e));
+	if (text.len > 0)
+		TRY(gtid_parse(set, text.data, e));
+	return ERR_OK;
 }
 
 int batch_query_position(struct driver_ctx *ctx, const char *sql, struct buf *out, struct err *e)
 {
-	struct gtid_set set = {0};
-	int rc = query_set(ctx, sql, &set, e);
+	AUTO(gtid_done) struct gtid_set set = {};
 
+	TRY(query_set(ctx, sql, &set, e));
 	gtid_format(&set, out);
-	gtid_done(&set);
-	return rc;
+	return ERR_OK;
 }
 
 /* gtid_purged also has the files that only our links keep. The header of the server's first file lists those. */
 static int series_init(struct series *s, struct err *e)
 {
-	struct binlog_file first = {0};
-	struct buf sql = {0};
+	AUTO(binlog_close) struct binlog_file first = {};
+	AUTO(buf_done) struct buf sql = {};
 	char path[PATH_MAX];
 	size_t purged;
-	int rc;
 
 	if (my_of(s->ctx)->f->is_mariadb)
 		return held_logs_list(s->ctx, &s->paths, &purged, e);
 	buf_puts(&sql, "SELECT GTID_SUBTRACT('");
-	rc = batch_query_position(s->ctx, "SELECT @@global.gtid_purged", &sql, e);
-	if (rc == ERR_OK)
-		rc = held_logs_list(s->ctx, &s->paths, &purged, e);
-	if (rc == ERR_OK) {
-		snprintf(path, sizeof path, "%.*s", (int)strcspn(s->paths.data + purged, "\n"), s->paths.data + purged);
-		rc = binlog_open(path, &first, e);
-	}
+	TRY(batch_query_position(s->ctx, "SELECT @@global.gtid_purged", &sql, e));
+	TRY(held_logs_list(s->ctx, &s->paths, &purged, e));
+	snprintf(path, sizeof path, "%.*s", (int)strcspn(s->paths.data + purged, "\n"), s->paths.data + purged);
+	TRY(binlog_open(path, &first, e));
 	buf_puts(&sql, "', '");
 	gtid_format(&first.set, &sql);
 	buf_puts(&sql, "')");
-	if (rc == ERR_OK)
-		rc = query_set(s->ctx, sql.data, &s->unlogged, e);
-	binlog_close(&first);
-	buf_done(&sql);
-	return rc;
+	return query_set(s->ctx, sql.data, &s->unlogged, e);
 }
 
 static void series_done(struct series *s)
@@ -95,65 +86,52 @@ static void series_done(struct series *s)
 /* Adds the end of the newest file to `end`. */
 static int read_end(struct driver_ctx *ctx, struct gtid_set *end, struct err *e)
 {
-	struct series s = {.ctx = ctx};
-	struct binlog_file f = {0};
-	int rc = series_init(&s, e);
+	AUTO(series_done) struct series s = {.ctx = ctx};
+	AUTO(binlog_close) struct binlog_file f = {};
 
-	if (rc == ERR_OK)
-		rc = binlog_open(held_logs_pop(&s.paths), &f, e);
-	if (rc == ERR_OK)
-		rc = bookmarks_pass_known(ctx, &f, NULL, e);
-	if (rc == ERR_OK) {
-		bookmarks_add(ctx, &f);
-		gtid_add_all(end, &s.unlogged);
-		gtid_add_all(end, &f.set);
-	}
-	binlog_close(&f);
-	series_done(&s);
-	return rc;
+	TRY(series_init(&s, e));
+	TRY(binlog_open(held_logs_pop(&s.paths), &f, e));
+	TRY(bookmarks_pass_known(ctx, &f, NULL, e));
+	bookmarks_add(ctx, &f);
+	gtid_add_all(end, &s.unlogged);
+	gtid_add_all(end, &f.set);
+	return ERR_OK;
 }
 
-/* MariaDB shows a GTID just before the file has it (flushed.c). A file that still lacks a commit is damaged, and nothing could
- * be shipped until the server leaves it. */
+/* MariaDB shows a GTID just before the file has it (flushed.c). ERR_NOTFOUND: the file is missing, or still lacks a commit. */
 static int reach(struct driver_ctx *ctx, const struct gtid_set *committed, struct gtid_set *end, struct err *e)
 {
-	int rc = read_end(ctx, end, e);
-
-	if (rc == ERR_OK && !gtid_is_within(committed, end, NULL) && my_of(ctx)->f->is_mariadb) {
-		rc = my_query(ctx, "SHOW MASTER STATUS", BACKUP_SQL_MS, NULL, e);
-		if (rc == ERR_OK)
-			rc = read_end(ctx, end, e);
+	TRY(read_end(ctx, end, e));
+	if (!gtid_is_within(committed, end, NULL) && my_of(ctx)->f->is_mariadb) {
+		TRY(my_query(ctx, "SHOW MASTER STATUS", BACKUP_SQL_MS, NULL, e));
+		TRY(read_end(ctx, end, e));
 	}
-	if ((rc == ERR_OK && gtid_is_within(committed, end, NULL)) || (rc != ERR_OK && rc != ERR_NOTFOUND))
-		return rc;
-	log_warn(ctx->obj, "the open binary log is damaged or missing -> starting a new one");
-	rc = my_query(ctx, "FLUSH LOCAL BINARY LOGS", BACKUP_SQL_MS, NULL, e);
-	if (rc != ERR_OK)
-		return rc;
-	return read_end(ctx, end, e);
+	return gtid_is_within(committed, end, NULL) ? ERR_OK : ERR_NOTFOUND;
 }
 
 int batch_find_end(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	struct gtid_set committed = {0}, end = {0};
+	AUTO(gtid_done) struct gtid_set committed = {};
+	AUTO(gtid_done) struct gtid_set end = {};
 	bool is_primary = false;
-	int rc = query_set(ctx, f->is_mariadb ? f->executed : f->committed, &committed, e);
 
 	(void)last; /* the position changes only with a commit */
 	mark[0] = '\0';
-	if (rc == ERR_OK)
-		rc = my_is_primary(ctx, &is_primary, e);
-	if (rc == ERR_OK && !is_primary)
-		rc = err_set(e, ERR_REFUSED, "this server is not the primary");
-	if (rc == ERR_OK) /* or else the position that has not moved would extend the restorable range */
-		rc = lost_log_check(ctx, e);
-	if (rc == ERR_OK)
-		rc = reach(ctx, &committed, &end, e);
+	TRY(query_set(ctx, f->is_mariadb ? f->executed : f->committed, &committed, e));
+	TRY(my_is_primary(ctx, &is_primary, e));
+	if (!is_primary)
+		return err_set(e, ERR_REFUSED, "this server is not the primary");
+	TRY(lost_log_check(ctx, e)); /* or else the position that has not moved would extend the restorable range */
+	int rc = reach(ctx, &committed, &end, e);
+	if (rc == ERR_NOTFOUND) { /* nothing could be shipped until the server leaves that file */
+		log_warn(ctx->obj, "the open binary log is damaged or missing -> starting a new one");
+		TRY(my_query(ctx, "FLUSH LOCAL BINARY LOGS", BACKUP_SQL_MS, NULL, e));
+		rc = read_end(ctx, &end, e);
+	}
+	TRY(rc);
 	gtid_format(&end, ret_end);
-	gtid_done(&committed);
-	gtid_done(&end);
-	return rc;
+	return ERR_OK;
 }
 
 /* Also removes what a killed round has staged there. */
@@ -174,13 +152,10 @@ static char *staged_path(const struct backup_files *files, uint64_t number, char
 
 static int write_part(const char *path, const struct buf *header, const unsigned char *data, size_t size, struct err *e)
 {
-	bool is_written;
 	FILE *out;
-	int rc = binlog_create(path, header, &out, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	is_written = fwrite(data, 1, size, out) == size && !ferror(out);
+	TRY(binlog_create(path, header, &out, e));
+	bool is_written = fwrite(data, 1, size, out) == size && !ferror(out);
 	if (fclose(out) != 0 || !is_written)
 		return err_sys(e, errno, "write \"%s\"", path);
 	return ERR_OK;
@@ -195,7 +170,7 @@ static int64_t time_before_ms(const struct binlog_file *f, const struct binlog_t
 static int pass_part(struct series *s, struct binlog_file *f, struct backup_files *files, struct err *e)
 {
 	struct binlog_transaction t, last = {0};
-	struct barriers barriers;
+	AUTO(barriers_done) struct barriers barriers = {};
 	size_t begin = f->at;
 	int rc;
 
@@ -215,7 +190,6 @@ static int pass_part(struct series *s, struct binlog_file *f, struct backup_file
 	}
 	if (s->is_staged && barriers.conn == nullptr)
 		my_disconnect(my_of(s->ctx));
-	barriers_done(&barriers);
 	if (last.end != 0 && files->barrier.len == 0)
 		gtid_format(&(struct gtid_set){&last.gtid, 1, 1}, &files->barrier);
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
@@ -225,66 +199,65 @@ static int pass_part(struct series *s, struct binlog_file *f, struct backup_file
 static int add_part(struct series *s, const char *log, struct binlog_file *f, struct backup_files *files, struct err *e)
 {
 	bool is_whole = f->at == f->header_size && files->names.len > 0;
-	struct gtid_set from = {0};
-	struct buf header = {0};
+	AUTO(gtid_done) struct gtid_set from = {};
+	AUTO(buf_done) struct buf header = {};
 	char path[PATH_MAX];
 	size_t begin = f->at;
-	int rc;
 
 	binlog_add_header(f, &header);
 	gtid_add_all(&f->set, &s->unlogged);
 	gtid_add_all(&from, &f->set);
-	rc = pass_part(s, f, files, e);
-	if (rc == ERR_OK && !gtid_is_within(&s->from, &f->set, NULL))
-		rc = ERR_NOTFOUND;
-	if (rc == ERR_OK && s->is_staged) {
+	TRY(pass_part(s, f, files, e));
+	if (!gtid_is_within(&s->from, &f->set, NULL))
+		return ERR_NOTFOUND;
+	if (s->is_staged) {
 		staged_path(files, held_logs_number(log), path);
 		if (!is_whole || link(log, path) != 0)
-			rc = write_part(path, &header, f->data + begin, f->at - begin, e);
+			TRY(write_part(path, &header, f->data + begin, f->at - begin, e));
 		log = path;
 	}
-	if (rc == ERR_OK) {
-		buf_printf(&files->names, "%s\n", basename(log));
-		gtid_done(&s->from);
-		gtid_add_all(&s->from, &from);
-	}
-	gtid_done(&from);
-	buf_done(&header);
-	return rc;
+	buf_printf(&files->names, "%s\n", basename(log));
+	gtid_done(&s->from);
+	gtid_add_all(&s->from, &from);
+	return ERR_OK;
 }
 
 /* A file that the server has begun after the batch's end is skipped. One that was damaged after a part of it was stored counts
  * from the next bookmark, where the series then begins. */
 static int add_file(struct series *s, const char *log, struct backup_files *files, struct err *e)
 {
-	struct binlog_file f;
-	int rc = binlog_open(log, &f, e);
+	AUTO(binlog_close) struct binlog_file f = {};
 
 	if (files->dir[0] == '\0')
 		choose_dir(files, log);
-	if (rc == ERR_OK && gtid_is_within(&f.set, &s->from, NULL)) {
-		rc = bookmarks_pass_known(s->ctx, &f, &s->after, e);
-		if (rc == ERR_OK)
-			rc = add_part(s, log, &f, files, e);
-		while (rc == ERR_NOTFOUND && bookmarks_skip(s->ctx, &f)) {
-			rc = add_part(s, log, &f, files, e);
-			s->paths.len = 0;
-		}
+	TRY(binlog_open(log, &f, e));
+	if (!gtid_is_within(&f.set, &s->from, NULL))
+		return ERR_OK;
+	TRY(bookmarks_pass_known(s->ctx, &f, &s->after, e));
+	int rc = add_part(s, log, &f, files, e);
+	while (rc == ERR_NOTFOUND && bookmarks_skip(s->ctx, &f)) {
+		rc = add_part(s, log, &f, files, e);
+		s->paths.len = 0;
 	}
-	binlog_close(&f);
 	return rc;
+}
+
+static int add_files(struct series *s, const char *after, struct backup_files *files, struct err *e)
+{
+	TRY(gtid_parse(&s->after, after != NULL ? after : "", e));
+	while (s->paths.len > 0) {
+		TRY(add_file(s, held_logs_pop(&s->paths), files, e));
+		if (files->names.len > 0 && (after == NULL || gtid_is_within(&s->from, &s->after, NULL)))
+			break;
+	}
+	return ERR_OK;
 }
 
 /* From s->from back to `after`, or to a lost or damaged file. */
 static int walk_back(struct series *s, const char *after, struct backup_files *files, struct err *e)
 {
-	int rc = gtid_parse(&s->after, after != NULL ? after : "", e);
+	int rc = add_files(s, after, files, e);
 
-	while (rc == ERR_OK && s->paths.len > 0) {
-		rc = add_file(s, held_logs_pop(&s->paths), files, e);
-		if (files->names.len > 0 && (after == NULL || gtid_is_within(&s->from, &s->after, NULL)))
-			break;
-	}
 	buf_clear(&files->from);
 	gtid_format(&s->from, &files->from);
 	if (rc == ERR_NOTFOUND || (rc == ERR_PROTOCOL && files->names.len > 0))
@@ -296,28 +269,25 @@ static int walk_back(struct series *s, const char *after, struct backup_files *f
 static void add_overdue_events(struct driver_ctx *ctx, struct backup_files *files)
 {
 	char path[PATH_MAX];
-	struct buf list = {0};
+	AUTO(buf_done) struct buf list = {};
 
-	if (events_list_overdue(ctx, &list, NULL) == ERR_OK && list.len > 0 &&
-	    file_update(backup_path(files->dir, EVENTS_OVERDUE, path), list.data, NULL, NULL) == ERR_OK)
+	if (events_list_overdue(ctx, &list, NULL) != ERR_OK || list.len == 0)
+		return;
+	if (file_update(backup_path(files->dir, EVENTS_OVERDUE, path), list.data, NULL, NULL) == ERR_OK)
 		buf_puts(&files->names, EVENTS_OVERDUE "\n");
-	buf_done(&list);
 }
 
 int batch_list(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
-	struct series s = {.ctx = ctx, .is_staged = true};
+	AUTO(series_done) struct series s = {.ctx = ctx, .is_staged = true};
 	struct err why = ERR_INIT;
 	char path[DRIVER_PATH_SIZE];
-	int rc = series_init(&s, e);
 
-	if (rc == ERR_OK)
-		rc = gtid_parse(&s.from, files->to.data, e);
-	if (rc == ERR_OK)
-		rc = walk_back(&s, after, files, e);
-	series_done(&s);
-	if (rc != ERR_OK || files->names.len == 0)
-		return rc;
+	TRY(series_init(&s, e));
+	TRY(gtid_parse(&s.from, files->to.data, e));
+	TRY(walk_back(&s, after, files, e));
+	if (files->names.len == 0)
+		return ERR_OK;
 	if (files->barrier.len > 0)
 		(void)!file_write(driver_path(ctx, BARRIERS_MARK, path), "", 0, NULL);
 	add_overdue_events(ctx, files);
@@ -331,36 +301,32 @@ static int open_last(struct series *s, struct backup_files *files, struct binlog
 {
 	char value[OPTION_VALUE_SIZE], path[PATH_MAX];
 	const char *log_bin = layout_binlog(s->ctx, value);
-	int rc;
 
 	if (log_bin[0] != '/')
 		log_bin = backup_path(s->ctx->inst->data_dir, value, path);
 	choose_dir(files, log_bin);
-	rc = held_logs_find(s->ctx, log_bin, &s->paths, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = err_set(e, ERR_NOTFOUND, "the binary log is missing");
+	TRY(held_logs_find(s->ctx, log_bin, &s->paths, e));
+	int rc = err_set(e, ERR_NOTFOUND, "the binary log is missing");
 	while (rc != ERR_OK && s->paths.len > 0) {
 		binlog_close(f);
 		STR_COPY(path, held_logs_pop(&s->paths));
 		rc = binlog_open(path, f, e);
 	}
-	if (rc == ERR_OK)
-		buf_printf(&s->paths, "%s\n", path);
-	return rc;
+	TRY(rc);
+	buf_printf(&s->paths, "%s\n", path);
+	return ERR_OK;
 }
 
 /* Sets files->to. The binary log is stored even if the relay log cannot be. */
 static void add_received(const struct series *s, const struct received *relay, const struct binlog_file *last,
                          struct backup_files *files)
 {
-	struct gtid_set end = {0};
+	AUTO(gtid_done) struct gtid_set end = {};
 	struct err e = ERR_INIT;
 	char path[PATH_MAX];
-	int rc;
 
 	gtid_add_all(&end, &s->from);
-	rc = received_copy(relay, last, &end, staged_path(files, held_logs_number(s->paths.data) + 1, path), &e);
+	int rc = received_copy(relay, last, &end, staged_path(files, held_logs_number(s->paths.data) + 1, path), &e);
 	files->is_partial |= rc != ERR_OK;
 	if (rc != ERR_OK)
 		log_warn(s->ctx->obj, "could not back up the whole relay log: %s", e.text);
@@ -370,35 +336,25 @@ static void add_received(const struct series *s, const struct received *relay, c
 	} else {
 		gtid_format(&s->from, &files->to);
 	}
-	gtid_done(&end);
 }
 
 /* No MySQL server can tell what its clone began with, but that is part of MY_BASE and of `after`. */
 int batch_list_last(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
-	struct series s = {.ctx = ctx};
-	struct binlog_file last = {0};
-	struct received relay = {0};
-	int rc = ERR_OK;
+	AUTO(series_done) struct series s = {.ctx = ctx};
+	AUTO(binlog_close) struct binlog_file last = {};
+	AUTO(received_close) struct received relay = {};
 
 	files->is_partial = received_open(ctx->inst->data_dir, &relay, e) != ERR_OK;
 	if (files->is_partial)
 		log_warn(ctx->obj, "could not back up the relay log: %s", e->text);
 	if (!my_of(ctx)->f->is_mariadb) {
 		(void)!my_read_base(ctx, &s.from, NULL);
-		rc = gtid_parse(&s.unlogged, after != NULL ? after : "", e);
+		TRY(gtid_parse(&s.unlogged, after != NULL ? after : "", e));
 	}
-	if (rc == ERR_OK)
-		rc = open_last(&s, files, &last, e);
-	if (rc == ERR_OK)
-		rc = bookmarks_pass_known(ctx, &last, NULL, e);
+	TRY(open_last(&s, files, &last, e));
+	TRY(bookmarks_pass_known(ctx, &last, NULL, e));
 	gtid_add_all(&s.from, &last.set);
-	if (rc == ERR_OK) {
-		add_received(&s, &relay, &last, files);
-		rc = walk_back(&s, after, files, e);
-	}
-	received_close(&relay);
-	binlog_close(&last);
-	series_done(&s);
-	return rc;
+	add_received(&s, &relay, &last, files);
+	return walk_back(&s, after, files, e);
 }

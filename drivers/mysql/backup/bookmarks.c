@@ -1,6 +1,7 @@
 /* The file is an array of [log, offset, position], newest first. */
 #include "drivers/mysql/backup/bookmarks.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/server/server.h"
 
@@ -19,63 +20,54 @@ static json_int_t identify(const struct binlog_file *f)
 void bookmarks_add(const struct driver_ctx *ctx, const struct binlog_file *f)
 {
 	char path[MY_PATH_SIZE];
-	json_t *all = json_load_file(my_run_path(ctx, BOOKMARKS, path), 0, NULL);
-	struct buf position = {0};
-	json_t *mark;
+	json_auto_t *all = json_load_file(my_run_path(ctx, BOOKMARKS, path), 0, NULL);
+	AUTO(buf_done) struct buf position = {};
 
 	if (all == NULL)
 		all = json_array();
 	gtid_format(&f->set, &position);
-	mark = json_pack("[IIs]", identify(f), (json_int_t)f->at, position.data);
+	json_auto_t *mark = json_pack("[IIs]", identify(f), (json_int_t)f->at, position.data);
 	if (!json_equal(mark, json_array_get(all, 0))) {
 		json_array_insert(all, 0, mark);
 		json_array_remove(all, BOOKMARKS_MAX);
 		json_dump_file(all, path, JSON_COMPACT); /* a partial file does not parse */
 	}
-	json_decref(mark);
-	json_decref(all);
-	buf_done(&position);
 }
 
 /* Only forward, and not beyond `known`, which may be NULL. */
 static bool move_to(struct binlog_file *f, json_t *mark, const struct gtid_set *known)
 {
-	struct gtid_set set = {0};
+	AUTO(gtid_done) struct gtid_set set = {};
 	json_int_t log, offset;
 	const char *position;
-	bool can_move;
 
 	if (json_unpack(mark, "[IIs]", &log, &offset, &position) != 0 || log != identify(f) || (size_t)offset <= f->at ||
 	    (size_t)offset > f->size)
 		return false;
-	can_move = gtid_parse(&set, position, NULL) == ERR_OK && (known == NULL || gtid_is_within(&set, known, NULL));
-	if (can_move) {
-		gtid_add_all(&f->set, &set);
-		f->at = (size_t)offset;
-	}
-	gtid_done(&set);
-	return can_move;
+	if (gtid_parse(&set, position, NULL) != ERR_OK || (known != NULL && !gtid_is_within(&set, known, NULL)))
+		return false;
+	gtid_add_all(&f->set, &set);
+	f->at = (size_t)offset;
+	return true;
 }
 
 int bookmarks_pass_known(const struct driver_ctx *ctx, struct binlog_file *f, const struct gtid_set *known, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	json_t *all = json_load_file(my_run_path(ctx, BOOKMARKS, path), 0, NULL);
+	json_auto_t *all = json_load_file(my_run_path(ctx, BOOKMARKS, path), 0, NULL);
 
 	for (size_t i = 0; i < json_array_size(all); i++)
 		move_to(f, json_array_get(all, i), known);
-	json_decref(all);
 	return binlog_pass_known(f, known, e);
 }
 
 bool bookmarks_skip(const struct driver_ctx *ctx, struct binlog_file *f)
 {
 	char path[MY_PATH_SIZE];
-	json_t *all = json_load_file(my_run_path(ctx, BOOKMARKS, path), 0, NULL);
+	json_auto_t *all = json_load_file(my_run_path(ctx, BOOKMARKS, path), 0, NULL);
 	bool has_moved = false;
 
 	for (size_t i = json_array_size(all); i-- > 0 && !has_moved;)
 		has_moved = move_to(f, json_array_get(all, i), NULL);
-	json_decref(all);
 	return has_moved;
 }

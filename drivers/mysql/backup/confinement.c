@@ -1,6 +1,7 @@
 #include "drivers/mysql/backup/confinement.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/common/backup.h"
 #include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/server/connect.h"
@@ -30,30 +31,26 @@ int confinement_check_system_files(const char *value, struct err *e)
 
 void confinement_flatten_system_files(json_t *settings)
 {
-	char *files = mem_strdup(object_text(settings, SYSTEM_FILES_OPTION)), *save = NULL;
-	struct buf flat = {0};
+	AUTO(free_local) char *files = mem_strdup(object_text(settings, SYSTEM_FILES_OPTION));
+	char *save = NULL;
+	AUTO(buf_done) struct buf flat = {};
 
 	for (char *file = strtok_r(files, ";", &save); file != NULL; file = strtok_r(NULL, ";", &save))
 		buf_printf(&flat, "%s%s", flat.len > 0 ? ";" : "", basename(file));
 	if (flat.len > 0)
 		json_object_set_new(settings, SYSTEM_FILES_OPTION, json_string(flat.data));
-	buf_done(&flat);
-	free(files);
 }
 
 /* Both programs copy what other links lead to. MySQL's CLONE refuses a tablespace outside by itself. */
 int confinement_check_source(struct driver_ctx *ctx, struct err *e)
 {
 	bool is_mariadb = my_of(ctx)->f->is_mariadb;
-	struct buf files = {0};
-	int rc = my_query_text(ctx, "SELECT @@global." SYSTEM_FILES_OPTION, BACKUP_SQL_MS, &files, e);
+	AUTO(buf_done) struct buf files = {};
 
-	if (rc == ERR_OK && files.len > 0)
-		rc = confinement_check_system_files(files.data, e);
-	buf_done(&files);
-	if (rc != ERR_OK)
-		return rc;
-	rc = backup_each_match(ctx->inst->data_dir, is_mariadb ? "*/*.MA[DI]" : "*/*.ibd", backup_refuse_link, NULL, e);
+	TRY(my_query_text(ctx, "SELECT @@global." SYSTEM_FILES_OPTION, BACKUP_SQL_MS, &files, e));
+	if (files.len > 0)
+		TRY(confinement_check_system_files(files.data, e));
+	int rc = backup_each_match(ctx->inst->data_dir, is_mariadb ? "*/*.MA[DI]" : "*/*.ibd", backup_refuse_link, NULL, e);
 	if (rc == ERR_REFUSED)
 		return err_wrap(e, "%s", is_mariadb ? LINKED_ARIA_ADVICE : LINKED_INNODB_ADVICE);
 	return rc;
@@ -66,9 +63,6 @@ static int refuse_link_file(const char *, const char *name, const void *, struct
 
 int confinement_check_copy(const char *dir, struct err *e)
 {
-	int rc = backup_each_match(dir, SERVER_FILES, backup_refuse_link, NULL, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(backup_each_match(dir, SERVER_FILES, backup_refuse_link, NULL, e));
 	return backup_each_match(dir, "*/*.isl", refuse_link_file, NULL, e);
 }

@@ -1,5 +1,6 @@
 #include "drivers/mysql/backup/emptied.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/server/connect.h"
 
@@ -37,21 +38,22 @@ int emptied_update(struct emptied *m, struct err *e)
 {
 	static const char sql[] = "SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema NOT IN "
 	                          "('information_schema', 'performance_schema', 'sys') AND engine = 'MEMORY'";
-	struct emptied now = {.conn = m->conn, .tables = json_array()};
-	MYSQL_RES *found = NULL;
+	json_auto_t *tables = json_array();
+	struct emptied now = {.conn = m->conn, .tables = tables};
+	AUTO(mysql_free_result_local) MYSQL_RES *found = NULL;
 	MYSQL_ROW row;
-	int rc = my_run(m->conn, sql, DRIVER_COPY_MS, &found, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(found)) != NULL)
+	TRY(my_run(m->conn, sql, DRIVER_COPY_MS, &found, e));
+	while ((row = mysql_fetch_row(found)) != NULL)
 		if (m->tables == NULL || m->may_rename || has_table(m, row[DATABASE], row[TABLE]))
 			json_array_append_new(now.tables, json_pack("[ss]", row[DATABASE], row[TABLE]));
-	mysql_free_result(found);
-	for (size_t i = 0; rc == ERR_OK && m->may_convert && i < json_array_size(m->tables); i++)
+	for (size_t i = 0; m->may_convert && i < json_array_size(m->tables); i++)
 		if (!has_table(&now, name_of(m, i, DATABASE), name_of(m, i, TABLE)))
-			rc = refuse(m, i, e);
+			return refuse(m, i, e);
 	json_decref(m->tables);
 	*m = now;
-	return rc;
+	json_incref(tables);
+	return ERR_OK;
 }
 
 static bool is_letter(char c)

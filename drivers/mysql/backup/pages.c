@@ -1,9 +1,11 @@
 #include "drivers/mysql/backup/pages.h"
 
+#include "core/base/try.h"
 #include "drivers/host/crc32c.h"
 #include "drivers/mysql/backup/base_copy.h"
 #include "drivers/mysql/log/binlog_event.h"
 
+#include <assert.h>
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -159,30 +161,29 @@ static int check_pages(struct check *c, const char *name, uint64_t offset, uint6
 {
 	bool is_system = matches(name, "ibdata*");
 	struct format *f = is_system ? &c->system : &c->table;
-	int rc = ERR_OK;
 
 	if (!is_system && strcmp(name, c->table_name) != 0) {
 		STR_COPY(c->table_name, name);
 		f->page_bytes = 0;
 	}
-	while (rc == ERR_OK && end - offset >= PAGE_MIN_BYTES) {
-		rc = take(c, c->page, PAGE_MIN_BYTES, e);
+	while (end - offset >= PAGE_MIN_BYTES) {
+		TRY(take(c, c->page, PAGE_MIN_BYTES, e));
 		if (offset == 0 && f->page_bytes == 0)
 			*f = read_format(c->page);
 		if (f->page_bytes == 0 && is_zero(c->page, PAGE_MIN_BYTES)) {
 			offset += PAGE_MIN_BYTES;
 			continue;
 		}
-		if (rc != ERR_OK || f->page_bytes == 0 || end - offset < f->page_bytes || offset % f->page_bytes != 0)
+		if (f->page_bytes == 0 || end - offset < f->page_bytes || offset % f->page_bytes != 0)
 			break;
-		rc = take(c, c->page + PAGE_MIN_BYTES, f->page_bytes - PAGE_MIN_BYTES, e);
-		if (rc == ERR_OK)
-			rc = check_page(c, name, f, offset, e);
+		assert(f->page_bytes >= PAGE_MIN_BYTES && f->page_bytes <= sizeof c->page);
+		TRY(take(c, c->page + PAGE_MIN_BYTES, f->page_bytes - PAGE_MIN_BYTES, e));
+		TRY(check_page(c, name, f, offset, e));
 		offset += f->page_bytes;
 	}
 	if (offset != end)
 		err_set(&c->unchecked, ERR_REFUSED, "\"%s\" has an unknown format", name);
-	return rc;
+	return ERR_OK;
 }
 
 /* Reads exactly so many bytes. mariadb-backup gives the extension .new to a table that is created meanwhile. */
@@ -190,49 +191,43 @@ static int check_part(struct check *c, const char *name, uint64_t offset, uint64
 {
 	const struct tar_stream *files = c->stream->files;
 	uint64_t left_after = files->left - MIN(bytes, files->left);
-	int rc = ERR_OK;
 
 	if (matches(basename(name), "*.@(ibd|ibu|new)") || matches(name, "@(ibdata|undo?(_))+([0-9])"))
-		rc = check_pages(c, name, offset, offset + bytes, e);
+		TRY(check_pages(c, name, offset, offset + bytes, e));
 	else if (matches(name, "*/*.M[AY]D") && !matches(name, "@(mysql|sys)/*"))
 		err_set(&c->unchecked, ERR_REFUSED, "\"%s\" does not belong to InnoDB", name);
-	while (rc == ERR_OK && files->left > left_after)
-		rc = take(c, c->page, MIN(files->left - left_after, sizeof c->page), e);
-	return rc;
+	while (files->left > left_after)
+		TRY(take(c, c->page, MIN(files->left - left_after, sizeof c->page), e));
+	return ERR_OK;
 }
 
 static int check_chunk(struct check *c, struct err *e)
 {
 	unsigned char header[CHUNK_HEADER_BYTES], payload[CHUNK_PAYLOAD_BYTES];
 	char name[PATH_MAX] = "";
-	int rc = take(c, header, sizeof header, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(take(c, header, sizeof header, e));
 	if (memcmp(header, CHUNK_MAGIC, strlen(CHUNK_MAGIC)) != 0 || (header[9] != 'P' && header[9] != 'E') ||
 	    little(header + 10, 4) >= sizeof name)
 		return err_set(e, ERR_REFUSED, "the stream of mariadb-backup has an unknown format");
-	rc = take(c, name, little(header + 10, 4), e);
-	if (rc != ERR_OK || header[9] == 'E')
-		return rc;
-	rc = take(c, payload, sizeof payload, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(take(c, name, little(header + 10, 4), e));
+	if (header[9] == 'E')
+		return ERR_OK;
+	TRY(take(c, payload, sizeof payload, e));
 	return check_part(c, name + strspn(name, "./"), little(payload + 8, 8), little(payload, 8), e);
 }
 
 int pages_check_stream(struct driver_ctx *, struct backup_stream *s, struct err *e)
 {
 	struct check c = {.stream = s, .unchecked = ERR_INIT};
+
 	int rc;
 
 	while ((rc = tar_stream_next(s->files, e)) == ERR_OK) {
 		if (strcmp(s->files->name, BASE_STREAM) != 0)
-			rc = check_part(&c, s->files->name, 0, s->files->bytes, e);
-		while (rc == ERR_OK && s->files->left > 0)
-			rc = check_chunk(&c, e);
-		if (rc != ERR_OK)
-			return rc;
+			TRY(check_part(&c, s->files->name, 0, s->files->bytes, e));
+		while (s->files->left > 0)
+			TRY(check_chunk(&c, e));
 	}
 	if (rc != ERR_NOTFOUND)
 		return rc;

@@ -1,4 +1,5 @@
 /* The transactions to replay are collected into a relay log, which is applied and removed whenever it has grown large. */
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/backup.h"
@@ -13,6 +14,7 @@
 #include "drivers/mysql/replication/unrepeatable.h"
 #include "drivers/mysql/server/connect.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -53,6 +55,18 @@ struct replay {
 	bool has_loaded_zones; /* the last transaction changed the tables of time zones */
 };
 
+static void replay_done(struct replay *p)
+{
+	if (p->relay != NULL)
+		fclose(p->relay);
+	buf_done(&p->overdue);
+	gtid_done(&p->collected);
+	buf_done(&p->milestones);
+	gtid_done(&p->position);
+	json_decref(p->events.statuses);
+	json_decref(p->emptied.tables);
+}
+
 static int run(const struct replay *p, const char *sql, struct err *e)
 {
 	return my_run(p->conn, sql, DRIVER_COPY_MS, NULL, e);
@@ -69,20 +83,20 @@ static int read_position(const struct replay *p, struct buf *ret, struct err *e)
 /* A MySQL copy has the channels of its source. A MariaDB copy does not know its position, but base_from is exact for it. */
 static int prepare(struct replay *p, struct err *e)
 {
-	struct buf position = {0}, sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf position = {};
+	AUTO(buf_done) struct buf sql = {};
 
 	if (!p->f->is_mariadb) {
-		if ((rc = run(p, "RESET REPLICA ALL", e)) == ERR_OK && (rc = read_position(p, &position, e)) == ERR_OK)
-			rc = gtid_parse(&p->position, position.data, e);
-	} else if ((rc = gtid_parse(&p->position, p->r->base_from, e)) == ERR_OK) {
+		TRY(run(p, "RESET REPLICA ALL", e));
+		TRY(read_position(p, &position, e));
+		TRY(gtid_parse(&p->position, position.data, e));
+	} else {
+		TRY(gtid_parse(&p->position, p->r->base_from, e));
 		gtid_list(&p->position, false, &position);
 		buf_printf(&sql, "SET GLOBAL gtid_slave_pos='%s'", position.len > 0 ? position.data : "");
-		rc = run(p, sql.data, e);
+		TRY(run(p, sql.data, e));
 	}
-	buf_done(&position);
-	buf_done(&sql);
-	return rc;
+	return ERR_OK;
 }
 
 /* The server opens its relay log once it has a source. The receiver is never started. With automatic positioning, MySQL does
@@ -99,21 +113,16 @@ static int open_relay_log(const struct replay *p, struct err *e)
 static int start_applier(const struct replay *p, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf files = {0};
-	int rc = run(p, "FLUSH LOCAL RELAY LOGS", e);
+	AUTO(buf_done) struct buf files = {};
 
-	if (rc == ERR_OK)
-		rc = binlog_list(p->r->work_dir, "relay", &files, e);
-	if (rc == ERR_OK && files.len == 0)
-		rc = err_set(e, ERR_IO, "the temporary server has no relay log");
-	if (rc == ERR_OK)
-		rc = run(p, "FLUSH LOCAL RELAY LOGS", e);
-	if (rc == ERR_OK && rename(backup_path(p->r->work_dir, COLLECTED, path), held_logs_pop(&files)) != 0)
-		rc = err_sys(e, errno, "rename \"%s\"", path);
-	if (rc == ERR_OK)
-		rc = run(p, p->f->start_sql, e);
-	buf_done(&files);
-	return rc;
+	TRY(run(p, "FLUSH LOCAL RELAY LOGS", e));
+	TRY(binlog_list(p->r->work_dir, "relay", &files, e));
+	if (files.len == 0)
+		return err_set(e, ERR_IO, "the temporary server has no relay log");
+	TRY(run(p, "FLUSH LOCAL RELAY LOGS", e));
+	if (rename(backup_path(p->r->work_dir, COLLECTED, path), held_logs_pop(&files)) != 0)
+		return err_sys(e, errno, "rename \"%s\"", path);
+	return run(p, p->f->start_sql, e);
 }
 
 static void add_milestone(struct replay *p, const struct binlog_transaction *t)
@@ -130,7 +139,7 @@ static void add_milestone(struct replay *p, const struct binlog_transaction *t)
 /* The logs are good up to the second in which the applier has stopped. */
 static void refute(const struct replay *p, const char *position)
 {
-	struct gtid_set applied = {0};
+	AUTO(gtid_done) struct gtid_set applied = {};
 	bool is_applied = gtid_parse(&applied, position, NULL) == ERR_OK;
 	struct milestone m;
 
@@ -140,107 +149,103 @@ static void refute(const struct replay *p, const char *position)
 		is_applied = gtid_is_applied(&(struct gtid_set){&m.gtid, 1, 1}, &applied);
 		p->r->outcome->commit_ms = m.second * 1000 - 1;
 	}
-	gtid_done(&applied);
+}
+
+static int explain_stop(const struct replay *p, MYSQL_RES *status, MYSQL_ROW row, struct buf *ret_position, struct err *e)
+{
+	AUTO(buf_done) struct buf cause = {};
+	char text[MY_APPLIER_ERROR_SIZE];
+
+	TRY(read_position(p, ret_position, e));
+	if (p->f->applier_error != NULL)
+		TRY(my_text(p->conn, p->f->applier_error, BACKUP_SQL_MS, &cause, e));
+	return err_set(e, ERR_IO, "the replay failed (%s) after the position %s",
+	               my_applier_error(status, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text),
+	               ret_position->data);
 }
 
 static int check_applier(const struct replay *p, struct err *e)
 {
-	struct buf cause = {0}, position = {0};
-	char text[MY_APPLIER_ERROR_SIZE];
-	MYSQL_RES *status = NULL;
-	MYSQL_ROW row = NULL;
-	int rc = my_run(p->conn, p->f->receiver, DRIVER_COPY_MS, &status, e);
+	AUTO(buf_done) struct buf position = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *status = NULL;
 
-	if (rc == ERR_OK && (row = mysql_fetch_row(status)) == NULL)
-		rc = err_set(e, ERR_IO, "the temporary server has no applier");
-	if (rc == ERR_OK && strcmp(my_field(status, row, p->f->sql_running), "Yes") != 0 &&
-	    (rc = read_position(p, &position, e)) == ERR_OK &&
-	    (p->f->applier_error == NULL || (rc = my_text(p->conn, p->f->applier_error, BACKUP_SQL_MS, &cause, e)) == ERR_OK))
-		rc = err_set(e, ERR_IO, "the replay failed (%s) after the position %s",
-		             my_applier_error(status, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text),
-		             position.data);
-	if (rc != ERR_OK && row != NULL && text_has_item(MISMATCH_ERRORS, ',', my_field(status, row, "Last_SQL_Errno")))
+	TRY(my_run(p->conn, p->f->receiver, DRIVER_COPY_MS, &status, e));
+	MYSQL_ROW row = mysql_fetch_row(status);
+	if (row == NULL)
+		return err_set(e, ERR_IO, "the temporary server has no applier");
+	if (strcmp(my_field(status, row, p->f->sql_running), "Yes") == 0)
+		return ERR_OK;
+	int rc = explain_stop(p, status, row, &position, e);
+	if (text_has_item(MISMATCH_ERRORS, ',', my_field(status, row, "Last_SQL_Errno")))
 		refute(p, position.len > 0 ? position.data : "");
-	mysql_free_result(status);
-	buf_done(&cause);
-	buf_done(&position);
 	return rc;
 }
 
 static int apply(const struct replay *p, struct err *e)
 {
-	struct buf sql = {0}, result = {0};
-	int rc = start_applier(p, e);
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(buf_done) struct buf result = {};
 
+	assert(p->last[0] != '\0');
+	TRY(start_applier(p, e));
 	buf_printf(&sql, p->f->wait, p->last, 1);
-	while (rc == ERR_OK && (rc = my_text(p->conn, sql.data, DRIVER_COPY_MS, &result, e)) == ERR_OK &&
-	       (result.len == 0 || result.data[0] != '0')) {
+	for (;;) {
+		TRY(my_text(p->conn, sql.data, DRIVER_COPY_MS, &result, e));
+		if (result.len > 0 && result.data[0] == '0')
+			return run(p, p->f->stop, e);
 		buf_clear(&result);
-		rc = check_applier(p, e);
+		TRY(check_applier(p, e));
 	}
-	buf_done(&sql);
-	buf_done(&result);
-	return rc == ERR_OK ? run(p, p->f->stop, e) : rc;
 }
 
 static int check_position(const struct replay *p, struct err *e)
 {
-	struct gtid_set applied = {0};
-	struct buf text = {0};
-	int rc;
+	AUTO(gtid_done) struct gtid_set applied = {};
+	AUTO(buf_done) struct buf text = {};
 
-	if ((rc = read_position(p, &text, e)) == ERR_OK && (rc = gtid_parse(&applied, text.data, e)) == ERR_OK &&
-	    !gtid_is_applied(&p->collected, &applied))
-		rc = err_set(e, ERR_IO, "some transactions were not replayed: the position is %s", text.data);
-	gtid_done(&applied);
-	buf_done(&text);
-	return rc;
+	TRY(read_position(p, &text, e));
+	TRY(gtid_parse(&applied, text.data, e));
+	if (!gtid_is_applied(&p->collected, &applied))
+		return err_set(e, ERR_IO, "some transactions were not replayed: the position is %s", text.data);
+	return ERR_OK;
 }
 
 static int apply_collected(struct replay *p, struct err *e)
 {
-	int rc = ERR_OK;
-
 	if (p->relay == NULL)
-		return rc;
-	if (fclose(p->relay) != 0)
-		rc = err_sys(e, errno, "write to \"%s\"", p->r->work_dir);
+		return ERR_OK;
+	bool is_written = fclose(p->relay) == 0;
 	p->relay = NULL;
-	if (rc == ERR_OK)
-		rc = apply(p, e);
-	if (rc == ERR_OK)
-		rc = check_position(p, e);
-	if (rc != ERR_OK)
-		return rc;
+	if (!is_written)
+		return err_sys(e, errno, "write to \"%s\"", p->r->work_dir);
+	TRY(apply(p, e));
+	TRY(check_position(p, e));
 	p->r->outcome->commit_ms = p->last_ms;
 	if (p->f->is_mariadb)
 		return ERR_OK;
-	rc = run(p, "FLUSH LOCAL BINARY LOGS", e); /* MySQL has logged it all again */
-	if (rc != ERR_OK)
-		return rc;
+	TRY(run(p, "FLUSH LOCAL BINARY LOGS", e)); /* MySQL has logged it all again */
 	return run(p, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY", e);
 }
 
 static int follow_statement(struct replay *p, const struct binlog_file *f, const struct binlog_transaction *t, size_t at,
                             struct err *e)
 {
-	struct statement s;
-	int rc = statement_read(p->conn, f, at, &s, e);
+	AUTO(statement_done) struct statement s = {};
 
-	if (rc == ERR_OK && s.text.len > 0 && barriers_has_outside_path(s))
-		rc = err_set(e, ERR_REFUSED,
-		             "a tablespace was created with a path outside the copy: restore an earlier position");
-	if (rc == ERR_OK && s.text.len > 0)
-		rc = emptied_follow(&p->emptied, s.database, s.text.data, at == t->last, e);
-	if (rc == ERR_OK && at == t->last && !s.has_failed)
-		rc = event_log_follow(&p->events, &s, e);
-	buf_done(&s.text);
-	return rc;
+	TRY(statement_read(p->conn, f, at, &s, e));
+	if (s.text.len > 0 && barriers_has_outside_path(s))
+		return err_set(e, ERR_REFUSED,
+		               "a tablespace was created with a path outside the copy: restore an earlier position");
+	if (s.text.len > 0)
+		TRY(emptied_follow(&p->emptied, s.database, s.text.data, at == t->last, e));
+	if (at == t->last && !s.has_failed)
+		TRY(event_log_follow(&p->events, &s, e));
+	return ERR_OK;
 }
 
 static int write_header(struct replay *p, const struct binlog_file *f, struct err *e)
 {
-	struct buf header = {0};
+	AUTO(buf_done) struct buf header = {};
 	char path[PATH_MAX];
 
 	if (p->relay == NULL) {
@@ -251,7 +256,6 @@ static int write_header(struct replay *p, const struct binlog_file *f, struct er
 	}
 	binlog_add_relay_header(f, &header);
 	fwrite(header.data, 1, header.len, p->relay);
-	buf_done(&header);
 	return ERR_OK;
 }
 
@@ -289,33 +293,29 @@ static int prepare_for(struct replay *p, const struct binlog_file *f, const stru
 	bool is_of_batch_server = little(f->data + t->begin + 5, 4) == p->settings->batch_server_id;
 	bool needs_settings = is_of_batch_server && (p->settings->is_pending || has_new_zones);
 	bool is_large = p->relay != NULL && ftell(p->relay) >= RELAY_BYTES;
-	int rc = ERR_OK;
 
 	p->has_loaded_zones = is_loading;
 	if (needs_settings || has_new_zones || is_large)
-		rc = apply_collected(p, e);
-	if (rc == ERR_OK && needs_settings)
-		rc = recovery_settings_follow(p->settings, p->conn, e);
-	return rc;
+		TRY(apply_collected(p, e));
+	if (needs_settings)
+		TRY(recovery_settings_follow(p->settings, p->conn, e));
+	return ERR_OK;
 }
 
 /* Whether an ALTER TABLE is repeatable depends on the table, so everything before it is applied first. */
 static int require_repeatable(struct replay *p, const struct binlog_file *f, size_t at, struct err *e)
 {
 	struct unrepeatable u = {};
-	struct statement s;
-	int rc = statement_read(p->conn, f, at, &s, e);
+	AUTO(statement_done) struct statement s = {};
 
-	if (rc == ERR_OK)
-		unrepeatable_parse(s, &u);
-	buf_done(&s.text);
-	if (rc != ERR_OK || u.when == UNREPEATABLE_NEVER)
-		return rc;
-	rc = apply_collected(p, e);
-	if (rc == ERR_OK)
-		rc = unrepeatable_decide_before(p->conn, p->f->is_mariadb, &u, e);
-	if (rc != ERR_OK || u.when == UNREPEATABLE_NEVER)
-		return rc;
+	TRY(statement_read(p->conn, f, at, &s, e));
+	unrepeatable_parse(s, &u);
+	if (u.when == UNREPEATABLE_NEVER)
+		return ERR_OK;
+	TRY(apply_collected(p, e));
+	TRY(unrepeatable_decide_before(p->conn, p->f->is_mariadb, &u, e));
+	if (u.when == UNREPEATABLE_NEVER)
+		return ERR_OK;
 	if (p->r->is_forced) {
 		snprintf(p->r->outcome->warning, sizeof p->r->outcome->warning, "%s has given other values than the original",
 		         u.cause);
@@ -328,31 +328,10 @@ static int require_repeatable(struct replay *p, const struct binlog_file *f, siz
 	               u.cause, p->last[0] != '\0' ? p->last : p->r->base_to);
 }
 
-/* An incident before the first transaction may be older than the base backup. */
-static int collect(void *replay, const struct binlog_file *f, const struct binlog_transaction *t, bool is_first, struct err *e)
+static int add_events(struct replay *p, const struct binlog_file *f, const struct binlog_transaction *t, struct err *e)
 {
-	struct replay *p = replay;
-	int rc = ERR_OK;
-
-	if (t->follows_incident && p->last[0] != '\0')
-		return err_set(e, ERR_PROTOCOL, "the server could not log some changes after the position %s", p->last);
-	rc = prepare_for(p, f, t, e);
-	for (size_t at = t->begin; rc == ERR_OK && at < t->end; at += binlog_event_size(f->data, f->size, at))
-		if (f->data[at + 4] == EVENT_QUERY || f->data[at + 4] == EVENT_QUERY_COMPRESSED_MARIADB)
-			rc = require_repeatable(p, f, at, e);
-	if (p->is_refused)
-		p->last_ms = binlog_commit_ms(f->data + t->begin, t->end - t->begin) / 1000 * 1000;
-	if (rc != ERR_OK)
-		return rc;
-	if (restarts_sequence(p, f->data + t->begin, t->end - t->begin) || is_first || p->relay == NULL)
-		rc = write_header(p, f, e);
-	snprintf(p->last, sizeof p->last, "%s%c%" PRIu64, t->gtid.key, p->f->is_mariadb ? '-' : ':', t->gtid.last);
-	p->last_ms = binlog_commit_ms(f->data + t->begin, binlog_event_size(f->data, f->size, t->begin));
-	if (p->f->is_mariadb)
-		p->last_ms -= p->last_ms % 1000;
-	add_milestone(p, t);
-	gtid_add(&p->collected, t->gtid.key, t->gtid.first, t->gtid.last);
-	for (size_t at = t->begin, size; rc == ERR_OK && at < t->end; at += size) {
+	assert(p->relay != NULL);
+	for (size_t at = t->begin, size; at < t->end; at += size) {
 		const unsigned char *event = f->data + at;
 
 		size = binlog_event_size(f->data, f->size, at);
@@ -361,13 +340,39 @@ static int collect(void *replay, const struct binlog_file *f, const struct binlo
 		if (ferror(p->relay))
 			return err_sys(e, errno, "write to \"%s\"", p->r->work_dir);
 		if (event[4] == EVENT_QUERY || event[4] == EVENT_QUERY_COMPRESSED_MARIADB)
-			rc = follow_statement(p, f, t, at, e);
+			TRY(follow_statement(p, f, t, at, e));
 	}
-	if (rc == ERR_OK && p->emptied.is_stale) {
-		rc = apply_collected(p, e);
-		if (rc == ERR_OK)
-			rc = emptied_update(&p->emptied, e);
+	if (!p->emptied.is_stale)
+		return ERR_OK;
+	TRY(apply_collected(p, e));
+	return emptied_update(&p->emptied, e);
+}
+
+/* An incident before the first transaction may be older than the base backup. */
+static int collect(void *replay, const struct binlog_file *f, const struct binlog_transaction *t, bool is_first, struct err *e)
+{
+	struct replay *p = replay;
+
+	if (t->follows_incident && p->last[0] != '\0')
+		return err_set(e, ERR_PROTOCOL, "the server could not log some changes after the position %s", p->last);
+	TRY(prepare_for(p, f, t, e));
+	for (size_t at = t->begin; at < t->end; at += binlog_event_size(f->data, f->size, at)) {
+		if (f->data[at + 4] != EVENT_QUERY && f->data[at + 4] != EVENT_QUERY_COMPRESSED_MARIADB)
+			continue;
+		int rc = require_repeatable(p, f, at, e);
+		if (p->is_refused)
+			p->last_ms = binlog_commit_ms(f->data + t->begin, t->end - t->begin) / 1000 * 1000;
+		TRY(rc);
 	}
+	if (restarts_sequence(p, f->data + t->begin, t->end - t->begin) || is_first || p->relay == NULL)
+		TRY(write_header(p, f, e));
+	snprintf(p->last, sizeof p->last, "%s%c%" PRIu64, t->gtid.key, p->f->is_mariadb ? '-' : ':', t->gtid.last);
+	p->last_ms = binlog_commit_ms(f->data + t->begin, binlog_event_size(f->data, f->size, t->begin));
+	if (p->f->is_mariadb)
+		p->last_ms -= p->last_ms % 1000;
+	add_milestone(p, t);
+	gtid_add(&p->collected, t->gtid.key, t->gtid.first, t->gtid.last);
+	int rc = add_events(p, f, t, e);
 	p->is_refused = rc == ERR_REFUSED;
 	if (p->is_refused)
 		return err_wrap(e, "the replay failed at the position %s", p->last);
@@ -388,47 +393,25 @@ static int begin_batch(void *replay, const char *dir, struct err *e)
 	return file_read_tail(path, OVERDUE_MAX, &p->overdue, e);
 }
 
-/* A base backup of MySQL is refused with a MEMORY table. */
-static int replay_all(struct replay *p, struct err *e)
-{
-	int rc = prepare(p, e);
-
-	if (rc == ERR_OK)
-		rc = open_relay_log(p, e);
-	if (rc == ERR_OK)
-		rc = event_log_begin(&p->events, e);
-	if (rc == ERR_OK && p->f->is_mariadb)
-		rc = emptied_update(&p->emptied, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = stored_logs_read(p->r, &p->position, &(struct stored_logs_reader){begin_batch, collect, p}, e);
-	if (rc == ERR_PROTOCOL || p->is_refused) {
-		p->r->outcome->fault = BACKUP_BAD_REPLAY;
-		p->r->outcome->commit_ms = p->last_ms - 1;
-	}
-	if (rc != ERR_OK)
-		return rc;
-	return apply_collected(p, e);
-}
-
 int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_recovery *r, struct recovery_settings *settings,
                 struct err *e)
 {
-	struct replay p = {conn, f, r, settings, .events = {conn, json_object()}, .emptied.conn = conn};
-	int rc = replay_all(&p, e);
+	AUTO(replay_done) struct replay p = {conn, f, r, settings, .events = {conn, json_object()}, .emptied.conn = conn};
 
-	if (rc == ERR_OK && p.last[0] != '\0') {
-		rc = event_log_save(&p.events, r->data_dir, e);
-		if (rc == ERR_OK)
-			rc = events_disable_finished(conn, MIN(p.last_ms, r->end_ms), p.overdue.data, e);
+	TRY(prepare(&p, e));
+	TRY(open_relay_log(&p, e));
+	TRY(event_log_begin(&p.events, e));
+	if (f->is_mariadb) /* a base backup of MySQL is refused with a MEMORY table */
+		TRY(emptied_update(&p.emptied, e));
+	int rc = stored_logs_read(r, &p.position, &(struct stored_logs_reader){begin_batch, collect, &p}, e);
+	if (rc == ERR_PROTOCOL || p.is_refused) {
+		r->outcome->fault = BACKUP_BAD_REPLAY;
+		r->outcome->commit_ms = p.last_ms - 1;
 	}
-	if (p.relay != NULL)
-		fclose(p.relay);
-	buf_done(&p.overdue);
-	gtid_done(&p.collected);
-	buf_done(&p.milestones);
-	gtid_done(&p.position);
-	json_decref(p.events.statuses);
-	json_decref(p.emptied.tables);
-	return rc;
+	TRY(rc);
+	TRY(apply_collected(&p, e));
+	if (p.last[0] == '\0')
+		return ERR_OK;
+	TRY(event_log_save(&p.events, r->data_dir, e));
+	return events_disable_finished(conn, MIN(p.last_ms, r->end_ms), p.overdue.data, e);
 }

@@ -1,6 +1,7 @@
 #include "drivers/mysql/backup/settings.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/confinement.h"
@@ -56,21 +57,19 @@
 /* Plugins add up; any other option replaces its earlier value. */
 static void put(json_t *settings, const char *name, const char *value)
 {
-	struct buf list = {0};
-	char *items, *save = NULL;
+	AUTO(buf_done) struct buf list = {};
+	char *save = NULL;
 
 	if (!IS_ONE_OF(name, "plugin_load|" PLUGINS)) {
 		json_object_set_new(settings, name, json_string(value));
 		return;
 	}
-	items = mem_strdup(value);
+	AUTO(free_local) char *items = mem_strdup(value);
 	buf_puts(&list, object_text(settings, PLUGINS));
 	for (char *item = strtok_r(items, ";", &save); item != NULL; item = strtok_r(NULL, ";", &save))
 		if (!text_has_item(list.data, ';', item))
 			buf_printf(&list, "%s%s", list.len > 0 ? ";" : "", item);
 	json_object_set_new(settings, PLUGINS, json_string(list.data));
-	buf_done(&list);
-	free(items);
 }
 
 static void put_matching(json_t *settings, json_t *from, const char *pattern)
@@ -92,16 +91,15 @@ static void put_matching(json_t *settings, json_t *from, const char *pattern)
 static int read_present(struct driver_ctx *ctx, const char *pattern, json_t *settings, struct err *e)
 {
 	char name[OPTION_NAME_SIZE], value[OPTION_VALUE_SIZE];
-	json_t *group = json_object();
-	int rc = my_add_group_settings(ctx, group, e);
+	json_auto_t *group = json_object();
 
+	TRY(my_add_group_settings(ctx, group, e));
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++) {
 		options_split(ctx->inst->settings[i], name, value);
 		put(settings, name, value);
 	}
 	put_matching(settings, group, pattern);
-	json_decref(group);
-	return rc;
+	return ERR_OK;
 }
 
 static void set_zone(const char *tz)
@@ -113,14 +111,14 @@ static void set_zone(const char *tz)
 /* Of a server on this data directory. Fixed instants in January and July identify the zone on any host. */
 static json_t *describe_system_zone(const struct driver_ctx *ctx, const char *data_dir)
 {
-	char zone[PATH_MAX], *own = getenv("TZ") != nullptr ? mem_strdup(getenv("TZ")) : nullptr;
+	char zone[PATH_MAX];
+	AUTO(free_local) char *own = getenv("TZ") != nullptr ? mem_strdup(getenv("TZ")) : nullptr;
 	struct tm winter = {0}, summer = {0};
 
 	set_zone(zone_find(ctx, data_dir, zone));
 	localtime_r(&(time_t){1768435200}, &winter);
 	localtime_r(&(time_t){1784073600}, &summer);
 	set_zone(own);
-	free(own);
 	return json_sprintf("%ld %ld", winter.tm_gmtoff, summer.tm_gmtoff);
 }
 
@@ -129,26 +127,23 @@ static int read_plugins(struct driver_ctx *ctx, json_t *record, struct err *e)
 	static const char plugins[] = "SELECT GROUP_CONCAT(plugin_name ORDER BY plugin_name) FROM information_schema.plugins "
 	                              "WHERE plugin_library IS NOT NULL AND plugin_status = 'ACTIVE'";
 	static const char components[] = "SELECT GROUP_CONCAT(' ', component_urn ORDER BY component_urn) FROM mysql.component";
-	struct buf names = {0};
-	int rc = my_query_text(ctx, plugins, BACKUP_SQL_MS, &names, e);
+	AUTO(buf_done) struct buf names = {};
 
-	if (rc == ERR_OK && !my_of(ctx)->f->is_mariadb)
-		rc = my_query_text(ctx, components, BACKUP_SQL_MS, &names, e);
-	buf_puts(&names, "");
+	TRY(my_query_text(ctx, plugins, BACKUP_SQL_MS, &names, e));
+	if (!my_of(ctx)->f->is_mariadb)
+		TRY(my_query_text(ctx, components, BACKUP_SQL_MS, &names, e));
 	json_object_set_new(record, "plugins", json_string(names.data));
-	buf_done(&names);
-	return rc;
+	return ERR_OK;
 }
 
 static int read_running(struct driver_ctx *ctx, json_t *record, char ret_setup[BACKUP_SETUP_SIZE], struct err *e)
 {
 	json_auto_t *running = json_object(), *server_id = NULL;
-	MYSQL_RES *variables = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *variables = NULL;
 	MYSQL_ROW row;
-	char *text;
-	int rc = my_query(ctx, "SHOW GLOBAL VARIABLES", BACKUP_SQL_MS, &variables, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(variables)) != NULL) {
+	TRY(my_query(ctx, "SHOW GLOBAL VARIABLES", BACKUP_SQL_MS, &variables, e));
+	while ((row = mysql_fetch_row(variables)) != NULL) {
 		const char *name = strcmp(row[0], "time_zone") == 0 ? ZONE : row[0];
 
 		if (strcmp(name, "server_id") == 0)
@@ -157,17 +152,12 @@ static int read_running(struct driver_ctx *ctx, json_t *record, char ret_setup[B
 		if (row[1] != NULL && IS_ONE_OF(name, FORMAT "|" EFFECTS) && (row[1][0] != '\0' || !IS_ONE_OF(name, "*_table")))
 			put(running, name, row[1]);
 	}
-	mysql_free_result(variables);
-	if (rc == ERR_OK)
-		rc = read_plugins(ctx, record, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_plugins(ctx, record, e));
 	json_object_set(record, "running", running);
 	if (strcmp(object_text(running, ZONE), "SYSTEM") == 0)
 		json_object_set_new(record, "offsets", describe_system_zone(ctx, ctx->inst->data_dir));
-	text = json_dumps(record, JSON_SORT_KEYS);
+	AUTO(free_local) char *text = json_dumps(record, JSON_SORT_KEYS);
 	snprintf(ret_setup, BACKUP_SETUP_SIZE, "%08x", str_hash(text, strlen(text)));
-	free(text);
 	json_object_set(record, "server_id", server_id);
 	return ERR_OK;
 }
@@ -177,12 +167,9 @@ int recovery_settings_record(struct driver_ctx *ctx, const char *dir, char ret_s
 	json_auto_t *present = json_object(), *record = json_object(), *configured = json_object();
 	char path[PATH_MAX], zone[PATH_MAX];
 	const char *tz = zone_find(ctx, ctx->inst->data_dir, zone);
-	int rc = read_present(ctx, "@(" FORMAT "|" NEEDED ")", present, e);
 
-	if (rc == ERR_OK)
-		rc = read_running(ctx, record, ret_setup, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_present(ctx, "@(" FORMAT "|" NEEDED ")", present, e));
+	TRY(read_running(ctx, record, ret_setup, e));
 	persisted_list(ctx->inst->data_dir, present);
 	put_matching(configured, present, "@(" FORMAT "|" NEEDED "|" QUERIES ")");
 	json_object_set(record, "configured", configured);
@@ -193,11 +180,9 @@ int recovery_settings_record(struct driver_ctx *ctx, const char *dir, char ret_s
 	if (tz[0] != '/')
 		json_object_set_new(record, "tz", json_string(tz));
 	else if (realpath(tz, path) != NULL)
-		rc = file_copy(path, backup_path(dir, ZONE_FILE, (char[PATH_MAX]){0}), e);
+		TRY(file_copy(path, backup_path(dir, ZONE_FILE, (char[PATH_MAX]){0}), e));
 	else
 		json_object_set_new(record, "tz", json_string("UTC0"));
-	if (rc != ERR_OK)
-		return rc;
 	return my_write_json(backup_path(dir, RECORD, path), record, e);
 }
 
@@ -205,13 +190,11 @@ int recovery_settings_add_to_batch(struct driver_ctx *ctx, struct backup_files *
 {
 	json_auto_t *record = json_object();
 	char path[PATH_MAX];
-	int rc = read_running(ctx, record, files->setup, e);
 
-	if (rc == ERR_OK)
-		rc = my_write_json(backup_path(files->dir, RECOVERY_SETTINGS_OF_BATCH, path), record, e);
-	if (rc == ERR_OK)
-		buf_puts(&files->names, RECOVERY_SETTINGS_OF_BATCH "\n");
-	return rc;
+	TRY(read_running(ctx, record, files->setup, e));
+	TRY(my_write_json(backup_path(files->dir, RECOVERY_SETTINGS_OF_BATCH, path), record, e));
+	buf_puts(&files->names, RECOVERY_SETTINGS_OF_BATCH "\n");
+	return ERR_OK;
 }
 
 /* A character set and a collation must agree. Two servers with one keyring overwrite each other's keys. */
@@ -241,45 +224,39 @@ static int take_system_zone(const struct driver_ctx *ctx, const struct backup_re
                             struct err *e)
 {
 	char path[PATH_MAX];
-	int rc = ERR_OK;
 
 	if (file_exists(backup_path(r->data_dir, ZONE_FILE, path))) {
-		rc = file_move_into(path, r->work_dir, ZONE_FILE, e);
+		TRY(file_move_into(path, r->work_dir, ZONE_FILE, e));
 		json_object_set_new(s->record, "tz", json_sprintf(":%s/" ZONE_FILE, r->work_dir));
 	} else if (json_object_get(s->record, "tz") == nullptr ||
 	           (driver_variable(ctx, "TZ") == nullptr && file_exists(backup_path(r->data_dir, ZONE_NAME_FILE, path)))) {
 		json_object_set_new(s->record, "tz", json_string(zone_find(ctx, r->data_dir, path)));
 	}
 	s->system_zone = json_string_value(json_object_get(s->record, "tz"));
-	return rc;
+	return ERR_OK;
 }
 
 int recovery_settings_take(struct driver_ctx *ctx, const struct backup_recovery *r, struct recovery_settings *ret,
                            struct err *e)
 {
 	char path[PATH_MAX];
-	json_t *configured;
-	int rc;
 
 	*ret = (struct recovery_settings){.scratch = json_object(), .lacking = json_object(), .present = json_object()};
 	ret->record = json_pack("{s{}}", "running");
 	json_object_update_new(ret->record, json_load_file(backup_path(r->data_dir, RECORD, path), 0, NULL));
-	configured = json_object_get(ret->record, "configured");
+	json_t *configured = json_object_get(ret->record, "configured");
 	confinement_flatten_system_files(configured);
 	confinement_flatten_system_files(json_object_get(ret->record, "running"));
-	rc = read_present(ctx, "*", ret->present, e);
+	TRY(read_present(ctx, "*", ret->present, e));
 	persisted_list(r->data_dir, ret->present); /* data that was set aside has these instead of a record */
 	json_object_set(ret->present, ZONE, json_object_get(ret->present, "time_zone"));
 	put_matching(ret->scratch, configured, "@(" NEEDED ")");
 	put_matching(ret->scratch, ret->present, "@(" FORMAT "|" NEEDED "|" HOST ")");
 	put_matching(ret->scratch, json_object_get(ret->record, "running"), "@(" FORMAT "|" NEEDED ")");
-	if (rc == ERR_OK && r->is_copy)
-		rc = find_lacking(configured, ret->present, ret->lacking, e);
-	if (rc == ERR_OK)
-		rc = take_system_zone(ctx, r, ret, e);
-	if (rc == ERR_OK)
-		rc = file_remove(path, e);
-	return rc;
+	if (r->is_copy)
+		TRY(find_lacking(configured, ret->present, ret->lacking, e));
+	TRY(take_system_zone(ctx, r, ret, e));
+	return file_remove(path, e);
 }
 
 /* False if either is unknown. */
@@ -301,17 +278,14 @@ void recovery_settings_read_batch(struct recovery_settings *s, const char *path)
 
 static int set_global(MYSQL *conn, const char *name, const char *value, struct err *e)
 {
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_printf(&sql, "SET GLOBAL `%s` = ", strcmp(name, ZONE) == 0 ? "time_zone" : name);
 	if (fnmatch("+([0-9])", value, FNM_EXTMATCH) == 0)
 		buf_puts(&sql, value);
 	else
 		my_add_literal(&sql, value);
-	rc = my_run(conn, sql.data, BACKUP_SQL_MS, NULL, e);
-	buf_done(&sql);
-	return rc;
+	return my_run(conn, sql.data, BACKUP_SQL_MS, NULL, e);
 }
 
 /* The server refuses a setting that needs a restart, and a zone that the logs have yet to load. */
@@ -341,13 +315,6 @@ int recovery_settings_follow(struct recovery_settings *s, MYSQL *conn, struct er
 	return my_run(conn, "SET SESSION time_zone = DEFAULT", BACKUP_SQL_MS, NULL, e); /* for CHECK TABLE */
 }
 
-static void warn(struct backup_outcome *outcome, const char *subject, const char *text)
-{
-	size_t len = strlen(outcome->warning);
-
-	snprintf(outcome->warning + len, sizeof outcome->warning - len, "%s%s %s", len > 0 ? "; " : "", subject, text);
-}
-
 void recovery_settings_finish(const struct driver_ctx *ctx, struct recovery_settings *s, const struct backup_recovery *r)
 {
 	const char *running = object_text(json_object_get(s->record, "running"), ZONE);
@@ -363,11 +330,12 @@ void recovery_settings_finish(const struct driver_ctx *ctx, struct recovery_sett
 			put(s->lacking, ZONE, running);
 	}
 	if (s->changed[0] != '\0')
-		warn(r->outcome, s->changed,
-		     "has changed since the base backup, and the logs do not show exactly when: check the tables and generated "
-		     "columns that depend on it");
+		backup_warn(r->outcome,
+		            "%s has changed since the base backup, and the logs do not show exactly when: check the tables and "
+		            "generated columns that depend on it",
+		            s->changed);
 	if (is_system && !r->is_drill && differ(s->record, host, "offsets"))
-		warn(r->outcome, "this host", "has another time zone than the source had: set " ZONE " to the source's");
+		backup_warn(r->outcome, "this host has another time zone than the source had: set " ZONE " to the source's");
 }
 
 void recovery_settings_done(struct recovery_settings *s)

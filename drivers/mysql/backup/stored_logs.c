@@ -1,5 +1,6 @@
 #include "drivers/mysql/backup/stored_logs.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/commit_times.h"
 #include "drivers/mysql/backup/settings.h"
@@ -40,51 +41,43 @@ static bool is_done(struct pass *p)
 /* What the end lacks was written after its batch, and may have been lost in a failover. */
 static int read_file(struct pass *p, const char *path, struct err *e)
 {
+	AUTO(binlog_close) struct binlog_file f = {};
 	struct binlog_transaction t;
-	struct binlog_file f;
 	bool is_first = true;
-	int rc = binlog_open(path, &f, e);
 
-	while (rc == ERR_OK && !is_done(p)) {
-		rc = binlog_peek(&f, &t, e);
-		if (rc == ERR_NOTFOUND || (rc == ERR_OK && !gtid_has_range(p->end, &t.gtid))) {
-			rc = ERR_OK;
+	TRY(binlog_open(path, &f, e));
+	while (!is_done(p)) {
+		int rc = binlog_peek(&f, &t, e);
+
+		if (rc == ERR_NOTFOUND)
 			break;
-		}
-		if (rc != ERR_OK)
+		TRY(rc);
+		if (!gtid_has_range(p->end, &t.gtid))
 			break;
 		if (!gtid_has_range(p->position, &t.gtid)) {
-			if (is_first && !gtid_is_within(&f.set, p->position, NULL)) {
-				rc = err_set(e, ERR_PROTOCOL, "transactions are missing before a binary log (%s)",
-				             basename(path));
-				break;
-			}
+			if (is_first && !gtid_is_within(&f.set, p->position, NULL))
+				return err_set(e, ERR_PROTOCOL, "transactions are missing before a binary log (%s)",
+				               basename(path));
 			gtid_add(p->position, t.gtid.key, t.gtid.first, t.gtid.last);
-			rc = p->fn(p->arg, &f, &t, is_first, e);
+			TRY(p->fn(p->arg, &f, &t, is_first, e));
 			is_first = false;
 			p->left--;
 		}
 		binlog_pass(&f, &t);
 	}
-	binlog_close(&f);
-	return rc;
+	return ERR_OK;
 }
 
 static int read_directory(struct pass *p, const char *dir, struct err *e)
 {
+	AUTO(held_logs_listing_done) struct held_logs_listing files = {};
 	char path[PATH_MAX];
-	struct dirent **names;
-	int count = scandir(dir, &names, NULL, held_logs_compare), rc = ERR_OK;
 
-	if (count < 0)
-		return err_sys(e, errno, "read \"%s\"", dir);
-	for (int i = 0; i < count; i++) {
-		if (rc == ERR_OK && names[i]->d_name[0] != '.' && !is_done(p))
-			rc = read_file(p, backup_path(dir, names[i]->d_name, path), e);
-		free(names[i]);
-	}
-	free((void *)names);
-	return rc;
+	TRY(held_logs_scan(dir, &files, e));
+	for (int i = 0; i < files.count; i++)
+		if (files.entries[i]->d_name[0] != '.' && !is_done(p))
+			TRY(read_file(p, backup_path(dir, files.entries[i]->d_name, path), e));
+	return ERR_OK;
 }
 
 /* Files arrive in the order of their names. That is not the order of the log if they are a stopped server's, which records no
@@ -92,14 +85,11 @@ static int read_directory(struct pass *p, const char *dir, struct err *e)
 static bool is_next(const struct pass *p, const char *dir, const char *path)
 {
 	char record[PATH_MAX];
-	struct binlog_file f;
-	bool has_no_gap;
+	AUTO(binlog_close) struct binlog_file f = {};
 
 	if (!file_exists(backup_path(dir, RECOVERY_SETTINGS_OF_BATCH, record)))
 		return false;
-	has_no_gap = binlog_open(path, &f, NULL) == ERR_OK && gtid_is_within(&f.set, p->position, NULL);
-	binlog_close(&f);
-	return has_no_gap;
+	return binlog_open(path, &f, NULL) == ERR_OK && gtid_is_within(&f.set, p->position, NULL);
 }
 
 /* Leaves the files in dir that have to wait for others. */
@@ -107,47 +97,38 @@ static int read_arriving(struct backup_logs *logs, struct pass *p, const char *d
 {
 	char path[PATH_MAX];
 	bool has_begun = false;
+
 	int rc;
 
 	while ((rc = logs->fetch(logs, p->batch, path, e)) == ERR_OK) {
 		if (basename(path)[0] == '.')
 			continue;
 		if (!has_begun)
-			rc = p->reader->begin_batch(p->reader->arg, dir, e);
+			TRY(p->reader->begin_batch(p->reader->arg, dir, e));
 		has_begun = true;
-		if (rc == ERR_OK && is_next(p, dir, path)) {
-			rc = read_file(p, path, e);
-			if (rc == ERR_OK)
-				rc = file_remove(path, e);
+		if (is_next(p, dir, path)) {
+			TRY(read_file(p, path, e));
+			TRY(file_remove(path, e));
 		}
-		if (rc != ERR_OK || is_done(p))
-			return rc;
+		if (is_done(p))
+			return ERR_OK;
 	}
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-static int read_batch(const struct backup_recovery *r, struct pass *p, struct err *e)
-{
-	char dir[PATH_MAX];
-	int rc = read_arriving(r->logs, p, backup_batch_dir(r, p->batch, dir), e);
-
-	if (rc == ERR_OK)
-		rc = read_directory(p, dir, e);
-	if (rc != ERR_OK)
-		return rc;
-	return file_remove_tree(dir, true, e);
-}
-
 static int read_all(const struct backup_recovery *r, struct pass *p, struct err *e)
 {
-	int rc = ERR_OK;
+	char dir[PATH_MAX];
 
 	p->missing = p->target->ranges;
-	for (; rc == ERR_OK && p->batch < r->batch_count && !is_done(p); p->batch++)
-		rc = read_batch(r, p, e);
-	if (rc == ERR_OK && !is_done(p))
+	for (; p->batch < r->batch_count && !is_done(p); p->batch++) {
+		TRY(read_arriving(r->logs, p, backup_batch_dir(r, p->batch, dir), e));
+		TRY(read_directory(p, dir, e));
+		TRY(file_remove_tree(dir, true, e));
+	}
+	if (!is_done(p))
 		return err_set(e, ERR_PROTOCOL, "the stored binary logs end before the target");
-	return rc;
+	return ERR_OK;
 }
 
 static void add_stamp(struct commit_times *times, const struct binlog_file *f, const struct binlog_transaction *t)
@@ -184,22 +165,17 @@ static int scan(void *search, const struct binlog_file *f, const struct binlog_t
 /* Advances the replay, and sets replay->left. */
 static int find_time(const struct backup_recovery *r, struct pass *replay, struct err *e)
 {
-	struct gtid_set position = {0};
+	AUTO(gtid_done) struct gtid_set position = {};
 	struct search s = {.replay = replay};
 	uint64_t count = 0;
-	int rc;
 
 	s.scan = (struct pass){&position,  replay->end, replay->end, .left = UINT64_MAX, .reader = replay->reader,
 	                       .fn = scan, .arg = &s};
 	gtid_add_all(&position, replay->position);
 	commit_times_init(&s.times, r->time_ms, r->base_ms, r->end_ms);
 	s.times.crossing.doubt = r->doubt;
-	rc = read_all(r, &s.scan, e);
-	gtid_done(&position);
-	if (rc == ERR_OK)
-		rc = commit_times_find(&s.times, &count, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_all(r, &s.scan, e));
+	TRY(commit_times_find(&s.times, &count, e));
 	assert(count >= s.replayed);
 	replay->left = count - s.replayed;
 	r->logs->rewind(r->logs);
@@ -209,17 +185,13 @@ static int find_time(const struct backup_recovery *r, struct pass *replay, struc
 int stored_logs_read(const struct backup_recovery *r, struct gtid_set *position, const struct stored_logs_reader *reader,
                      struct err *e)
 {
-	struct gtid_set end = {0}, target = {0};
+	AUTO(gtid_done) struct gtid_set end = {};
+	AUTO(gtid_done) struct gtid_set target = {};
 	struct pass p = {position, &end, &target, .left = UINT64_MAX, .reader = reader, .fn = reader->take, .arg = reader->arg};
-	int rc = gtid_parse(&end, r->end, e);
 
-	if (rc == ERR_OK)
-		rc = gtid_parse(&target, r->position != NULL ? r->position : r->end, e);
-	if (rc == ERR_OK && r->time_ms != 0)
-		rc = find_time(r, &p, e);
-	if (rc == ERR_OK)
-		rc = read_all(r, &p, e);
-	gtid_done(&end);
-	gtid_done(&target);
-	return rc;
+	TRY(gtid_parse(&end, r->end, e));
+	TRY(gtid_parse(&target, r->position != NULL ? r->position : r->end, e));
+	if (r->time_ms != 0)
+		TRY(find_time(r, &p, e));
+	return read_all(r, &p, e);
 }

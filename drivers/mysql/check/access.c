@@ -1,5 +1,6 @@
 #include "drivers/mysql/check/access.h"
 
+#include "core/base/try.h"
 #include "drivers/check/inspect.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -56,11 +57,9 @@ static int check_remote(struct driver_ctx *ctx, struct err *e)
 	static const char administrators[] = "@(root|mysql|mysql.*|mariadb.sys|debian-sys-maint)";
 	bool has_application = false, has_remote = false;
 	MYSQL_ROW row;
-	MYSQL_RES *r;
-	int rc = my_query(ctx, sql, INSPECT_LIMIT_MS, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_query(ctx, sql, INSPECT_LIMIT_MS, &r, e));
 	while ((row = mysql_fetch_row(r)) != NULL) {
 		if (is_own(ctx, row[0]))
 			continue;
@@ -68,7 +67,6 @@ static int check_remote(struct driver_ctx *ctx, struct err *e)
 		has_application |=
 		        fnmatch(administrators, row[0], FNM_EXTMATCH) != 0 && strcmp(row[0], ctx->inst->os_user) != 0;
 	}
-	mysql_free_result(r);
 	if (has_application && !has_remote)
 		return err_set(e, ERR_REFUSED, "create an account for the network of the clients");
 	return ERR_OK;
@@ -78,12 +76,10 @@ static int check_guests(struct driver_ctx *ctx, const struct networks *all, cons
 {
 	static const char sql[] = "SELECT user, GROUP_CONCAT(host SEPARATOR ' ') FROM mysql.user GROUP BY user ORDER BY user";
 	MYSQL_ROW row;
-	MYSQL_RES *r;
-	int rc = my_query(ctx, sql, INSPECT_LIMIT_MS, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_query(ctx, sql, INSPECT_LIMIT_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		bool is_host_admitted = false, is_guest_admitted = false;
 
 		if (is_own(ctx, row[0]))
@@ -95,10 +91,9 @@ static int check_guests(struct driver_ctx *ctx, const struct networks *all, cons
 			is_guest_admitted |= matches(host, &guests->own);
 		}
 		if (is_host_admitted && !is_guest_admitted)
-			rc = err_set(e, ERR_REFUSED, "create an account of user \"%.40s\" for that network", row[0]);
+			return err_set(e, ERR_REFUSED, "create an account of user \"%.40s\" for that network", row[0]);
 	}
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }
 
 int my_access_check(struct driver_ctx *ctx, const struct networks *all, const struct network *guests, struct err *e)

@@ -1,6 +1,7 @@
 /* The running server's global variables, with their sources. Accounts take the place of access rules, and are not listed. */
 #include "drivers/check/effective.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/server/connect.h"
@@ -83,23 +84,20 @@ int my_list_effective(struct driver_ctx *ctx, struct effective *ret, struct err 
 {
 	char path[MY_PATH_SIZE], text[32];
 	json_auto_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 	long long expiry_s = 0;
 	bool is_expiry_ours = false;
-	int rc = expiry_is_ours(ctx, &is_expiry_ours, e);
 
-	if (rc == ERR_OK)
-		rc = expiry_read(ctx, &expiry_s, e);
-	if (rc == ERR_OK)
-		rc = my_query(ctx, my_of(ctx)->f->is_mariadb ? mariadb_sql : mysql_sql, EFFECTIVE_LIMIT_MS, &r, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(expiry_is_ours(ctx, &is_expiry_ours, e));
+	TRY(expiry_read(ctx, &expiry_s, e));
+	TRY(my_query(ctx, my_of(ctx)->f->is_mariadb ? mariadb_sql : mysql_sql, EFFECTIVE_LIMIT_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		const char *value = is_expiry_ours && expiry_is_option(ctx, row[NAME]) ? show_expiry(row[NAME], expiry_s, text)
 		                                                                       : row[VALUE];
 
 		effective_add_setting(ret, row[NAME], value,
 		                      name_source(ctx, row[NAME], row[ORIGIN] != NULL ? row[ORIGIN] : "AUTO", applied));
 	}
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }

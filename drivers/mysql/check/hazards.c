@@ -1,5 +1,6 @@
 #include "drivers/mysql/check/hazards.h"
 
+#include "core/base/try.h"
 #include "drivers/check/doctor_note.h"
 #include "drivers/check/survey.h"
 #include "drivers/common/text.h"
@@ -48,15 +49,13 @@ static const char mysql_configured[] =
 
 static bool has_file(const struct driver_ctx *ctx, const char *pattern, char *ret)
 {
-	glob_t found;
-	bool has;
+	AUTO(globfree) glob_t found = {};
 
 	snprintf(ret, MY_PATH_SIZE, "%s/%s", ctx->inst->data_dir, pattern);
-	has = glob(ret, 0, NULL, &found) == 0;
-	if (has)
-		str_copy(ret, MY_PATH_SIZE, found.gl_pathv[0]);
-	globfree(&found);
-	return has;
+	if (glob(ret, 0, NULL, &found) != 0)
+		return false;
+	str_copy(ret, MY_PATH_SIZE, found.gl_pathv[0]);
+	return true;
 }
 
 static int check_files(const struct driver_ctx *ctx, struct err *e)
@@ -94,61 +93,57 @@ static int check_settings(struct driver_ctx *ctx, struct err *e)
 
 int hazards_check_adoption(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = check_files(ctx, e);
-
-	return rc == ERR_OK ? check_settings(ctx, e) : rc;
+	TRY(check_files(ctx, e));
+	return check_settings(ctx, e);
 }
 
 /* MySQL caches the number of rows for a day. MariaDB skips the comment. */
 int hazards_check_restart(MYSQL *conn, struct err *e)
 {
-	struct buf tables = {};
-	int rc = my_run(conn, "SET @mha = 0 /*!80000 , SESSION information_schema_stats_expiry = 0 */", CATALOG_LIMIT_MS,
-	                nullptr, e);
+	AUTO(buf_done) struct buf tables = {};
 
-	if (rc == ERR_OK)
-		rc = my_text(conn, TABLES "engine = 'MEMORY' AND table_rows > 0", CATALOG_LIMIT_MS, &tables, e);
-	if (rc == ERR_OK && tables.len > 0)
-		rc = err_set(e, ERR_REFUSED,
-		             "its restart would empty MEMORY tables (%.200s): convert them to InnoDB, or discard their rows by "
-		             "emptying them or by stopping the server",
-		             tables.data);
-	buf_done(&tables);
-	return rc;
+	TRY(my_run(conn, "SET @mha = 0 /*!80000 , SESSION information_schema_stats_expiry = 0 */", CATALOG_LIMIT_MS, nullptr,
+	           e));
+	TRY(my_text(conn, TABLES "engine = 'MEMORY' AND table_rows > 0", CATALOG_LIMIT_MS, &tables, e));
+	if (tables.len > 0)
+		return err_set(e, ERR_REFUSED,
+		               "its restart would empty MEMORY tables (%.200s): convert them to InnoDB, or discard their rows "
+		               "by "
+		               "emptying them or by stopping the server",
+		               tables.data);
+	return ERR_OK;
 }
 
 /* found stays empty if all is well. */
 static int find(MYSQL *conn, size_t i, struct buf *found, struct err *e)
 {
-	struct buf objects = {0};
-	int rc = my_text(conn, hazards[i].sql, CATALOG_LIMIT_MS, &objects, e);
+	AUTO(buf_done) struct buf objects = {};
 
 	buf_clear(found);
+	TRY(my_text(conn, hazards[i].sql, CATALOG_LIMIT_MS, &objects, e));
 	if (objects.len > 0)
 		buf_printf(found, "%s (%.500s)", hazards[i].advice, objects.data);
-	buf_done(&objects);
-	return rc;
+	return ERR_OK;
 }
 
 void hazards_survey(MYSQL *conn, struct survey *s)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 
-	for (size_t i = 0; i < countof(hazards) && find(conn, i, &text, NULL) != ERR_TIMEOUT; i++)
+	for (size_t i = 0; i < countof(hazards) && find(conn, i, &text, NULL) != ERR_TIMEOUT; i++) {
 		if (text.len > 0) {
-			char *valid = str_utf8(text.data);
+			AUTO(free_local) char *valid = str_utf8(text.data);
 
 			survey_add(s, s->differences, "%s", valid);
-			free(valid);
 		}
-	buf_done(&text);
+	}
 }
 
 void hazards_note(struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE], *save = NULL;
-	struct buf text = {0};
-	MYSQL *conn = NULL;
+	AUTO(buf_done) struct buf text = {};
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 
 	options_list_ignored(ctx, &text);
 	for (char *line = text_first_line(&text, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
@@ -157,21 +152,21 @@ void hazards_note(struct driver_ctx *ctx)
 		for (size_t i = 0; i < countof(hazards) && find(conn, i, &text, NULL) != ERR_TIMEOUT; i++)
 			if (text.len > 0)
 				driver_note(ctx, ERR_INVAL, "%s", text.data);
-	mysql_close(conn);
-	buf_done(&text);
 }
 
 /* Its option files will no longer be read. MySQL forgets the source of a variable as soon as any session sets it. */
 static void examine_options(struct driver_ctx *ctx, MYSQL *conn, struct doctor *d)
 {
 	char value[OPTION_VALUE_SIZE];
-	struct buf lost = {0}, taken = {0}, unsure = {0};
+	AUTO(buf_done) struct buf lost = {};
+	AUTO(buf_done) struct buf taken = {};
+	AUTO(buf_done) struct buf unsure = {};
 	struct err e = ERR_INIT;
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 	int rc = my_run(conn, my_of(ctx)->f->is_mariadb ? mariadb_configured : mysql_configured, MY_STATEMENT_MS, &r, &e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	while ((row = my_next_row(r)) != NULL) {
 		if (options_reason(ctx, row[0]) != NULL)
 			buf_printf(&taken, "%s: %s\n", row[0], options_reason(ctx, row[0]));
 		else if (!options_get(ctx, row[0], value) && strcmp(row[0], "basedir") != 0)
@@ -181,10 +176,6 @@ static void examine_options(struct driver_ctx *ctx, MYSQL *conn, struct doctor *
 	doctor_note(d, rc == ERR_OK && lost.len == 0, "`settings` has the other options of the running server",
 	            rc == ERR_OK ? lost.data : e.text);
 	doctor_note(d, true, "variables that were set at run time: add those that you need to `settings`", unsure.data);
-	mysql_free_result(r);
-	buf_done(&lost);
-	buf_done(&taken);
-	buf_done(&unsure);
 }
 
 /* A server that has not been adopted is reached through the socket that `settings` name. */
@@ -193,8 +184,8 @@ static void examine_server(struct driver_ctx *ctx, bool is_ours, struct doctor *
 	char socket[OPTION_VALUE_SIZE];
 	struct call_address other = {.socket = socket, .user = my_of(ctx)->user, .is_plain = true};
 	struct err e = ERR_INIT;
-	struct buf found = {0};
-	MYSQL *conn = NULL;
+	AUTO(buf_done) struct buf found = {};
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 	int rc;
 
 	if (is_ours)
@@ -208,24 +199,25 @@ static void examine_server(struct driver_ctx *ctx, bool is_ours, struct doctor *
 		         my_of(ctx)->f->by_socket);
 	doctor_note(d, rc == ERR_OK, "the OS user can log in through the socket",
 	            rc == ERR_OK ? mysql_get_server_info(conn) : e.text);
-	if (rc == ERR_OK && !is_ours)
+	if (rc != ERR_OK)
+		return;
+	if (!is_ours)
 		examine_options(ctx, conn, d);
-	for (size_t i = 0; rc == ERR_OK && i < countof(hazards); i++) {
+	for (size_t i = 0; i < countof(hazards); i++) {
 		rc = find(conn, i, &found, &e);
-		doctor_note(d, rc == ERR_OK && found.len == 0, hazards[i].check,
-		            rc != ERR_OK    ? e.text
-		            : found.len > 0 ? found.data
-		                            : NULL);
-		rc = rc == ERR_SQL ? ERR_OK : rc;
+		if (rc == ERR_OK)
+			doctor_note(d, found.len == 0, hazards[i].check, found.len > 0 ? found.data : NULL);
+		else
+			doctor_note(d, false, hazards[i].check, e.text);
+		if (rc != ERR_OK && rc != ERR_SQL)
+			break;
 	}
-	mysql_close(conn);
-	buf_done(&found);
 }
 
 void hazards_examine(struct driver_ctx *ctx, struct doctor *d)
 {
 	bool is_ours = my_has_id(ctx->inst->data_dir);
-	struct buf ignored = {0};
+	AUTO(buf_done) struct buf ignored = {};
 	struct err e = ERR_INIT;
 	char real[PATH_MAX];
 	unsigned long version;
@@ -242,7 +234,6 @@ void hazards_examine(struct driver_ctx *ctx, struct doctor *d)
 	}
 	options_list_ignored(ctx, &ignored);
 	doctor_note(d, true, "entries of `settings` that are ignored", ignored.data);
-	buf_done(&ignored);
 	if (my_has_database(ctx)) {
 		rc = check_files(ctx, &e);
 		doctor_note(d, rc == ERR_OK, "the data directory can be used in a group", rc == ERR_OK ? NULL : e.text);

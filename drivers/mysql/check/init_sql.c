@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/connect.h"
@@ -14,22 +15,27 @@ static bool is_invalid(unsigned code)
 	       code == ER_BAD_DB_ERROR || code == ER_BAD_FIELD_ERROR;
 }
 
-static int prepare(struct driver_ctx *ctx, const char *statement, struct err *e)
+static int send_prepare(struct driver_ctx *ctx, const char *statement, struct err *e)
 {
-	struct err why = ERR_INIT;
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_puts(&sql, "SET SESSION sql_mode=@@global.sql_mode, @statement=");
 	my_add_literal(&sql, statement);
-	rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, &why);
-	buf_done(&sql);
-	if (rc == ERR_OK)
-		rc = my_query(ctx, "PREPARE candidate FROM @statement", MY_QUERY_MS, NULL, &why);
+	TRY(my_query(ctx, sql.data, MY_QUERY_MS, NULL, e));
+	return my_query(ctx, "PREPARE candidate FROM @statement", MY_QUERY_MS, NULL, e);
+}
+
+static int prepare(struct driver_ctx *ctx, const char *statement, struct err *e)
+{
+	struct err why = ERR_INIT;
+	int rc = send_prepare(ctx, statement, &why);
+
 	if (rc == ERR_SQL && my_of(ctx)->conn != NULL)
 		rc = is_invalid(mysql_errno(my_of(ctx)->conn)) ? ERR_INVAL : ERR_OK;
 	my_disconnect(my_of(ctx)); /* our other statements need their own sql_mode */
-	return rc == ERR_OK ? rc : err_set(e, (enum err_code)rc, "%.*s", error_text_length(why.text), why.text);
+	if (rc != ERR_OK)
+		return err_set(e, (enum err_code)rc, "%.*s", error_text_length(why.text), why.text);
+	return ERR_OK;
 }
 
 /* Up to the first semicolon outside quotes. */
@@ -51,22 +57,21 @@ static size_t statement_length(const char *sql)
 
 int init_sql_check(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
 {
-	struct buf one = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf one = {};
 
 	if ((strcmp(name, "init_connect") != 0 && strcmp(name, "init_slave") != 0 && strcmp(name, "init_replica") != 0) ||
 	    value == NULL || !my_has_started(ctx))
 		return ERR_OK;
 	if (prepare(ctx, value, NULL) == ERR_OK) /* a compound statement has semicolons of its own */
 		return ERR_OK;
-	while (rc == ERR_OK && *(value += strspn(value, "; \t")) != '\0') {
+	while (*(value += strspn(value, "; \t")) != '\0') {
 		size_t len = statement_length(value);
 
 		buf_clear(&one);
 		buf_add(&one, value, len);
-		rc = prepare(ctx, one.data, e);
+		if (prepare(ctx, one.data, e) != ERR_OK)
+			return err_wrap(e, "%s", name);
 		value += len;
 	}
-	buf_done(&one);
-	return rc == ERR_OK ? rc : err_wrap(e, "%s", name);
+	return ERR_OK;
 }

@@ -1,6 +1,7 @@
 /* A bound is a value of the primary key: its columns in hexadecimal, numbers in decimal, each followed by a comma. A range
  * excludes its lower bound and includes its upper one. */
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/connect.h"
@@ -63,24 +64,22 @@ __attribute__((format(printf, 4, 5))) static int run(struct scan *s, MYSQL *conn
 	struct session *own = s->own;
 	va_list ap;
 	char *sql;
-	int rc;
 
 	if (conn == NULL)
 		return err_set(e, ERR_REFUSED, "reading it kept a client or replay waiting");
 	va_start(ap, format);
-	rc = vasprintf(&sql, format, ap);
+	int len = vasprintf(&sql, format, ap);
 	va_end(ap);
-	if (rc < 0)
+	if (len < 0)
 		return err_set(e, ERR_NOMEM, "out of memory for a statement");
 	mysql_free_result(own->result);
 	own->result = NULL;
-	rc = call_send(conn, sql);
+	int rc = call_send(conn, sql);
 	free(sql);
 	if (rc != ERR_OK)
 		return classify(conn, e);
 	own->busy = conn;
-	if ((rc = scan_wait(s, call_socket(conn), INT64_MAX, e)) != ERR_OK)
-		return rc;
+	TRY(scan_wait(s, call_socket(conn), INT64_MAX, e));
 	own->busy = NULL;
 	if (mysql_read_query_result(conn) != 0 || call_result(conn, &own->result, clock_now_ms() + RESULT_MS) != ERR_OK)
 		return classify(conn, e);
@@ -113,7 +112,6 @@ static void close_session(struct scan *s)
 static int reset_session(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
-	int rc;
 
 	if (own->is_reading) {
 		own->is_reading = false;
@@ -121,9 +119,8 @@ static int reset_session(struct scan *s, struct err *e)
 	}
 	if (own->conn != NULL)
 		return ERR_OK;
-	if ((rc = my_open_own(s->ctx, SCAN_QUERY_MS, &own->watch, e)) != ERR_OK ||
-	    (rc = my_open_own(s->ctx, SCAN_QUERY_MS, &own->conn, e)) != ERR_OK)
-		return rc;
+	TRY(my_open_own(s->ctx, SCAN_QUERY_MS, &own->watch, e));
+	TRY(my_open_own(s->ctx, SCAN_QUERY_MS, &own->conn, e));
 	return run(s, own->conn, e, "SET SESSION lock_wait_timeout = 2, %s = 0",
 	           my_of(s->ctx)->f->is_mariadb ? "query_cache_type" : "information_schema_stats_expiry");
 }
@@ -133,26 +130,24 @@ static int list(struct scan *s, json_t *tables, struct err *e)
 {
 	struct session *own = s->own;
 	MYSQL_ROW row;
-	int rc = reset_session(s, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = run(s, own->conn, e,
-	         "SELECT table_schema, table_name, CONCAT(table_schema, '.', table_name), COALESCE(data_length, 0) FROM "
-	         "information_schema.tables WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND table_schema NOT IN "
-	         "('mysql', 'sys', 'performance_schema', 'information_schema') AND UPPER(COALESCE(engine, '')) NOT IN "
-	         "('MEMORY', "
-	         "'BLACKHOLE', 'FEDERATED', 'MRG_MYISAM', 'CONNECT', 'SPIDER', 'SPHINX') ORDER BY 1, 2");
-	while (rc == ERR_OK && (row = mysql_fetch_row(own->result)) != NULL)
+	TRY(reset_session(s, e));
+	TRY(run(s, own->conn, e,
+	        "SELECT table_schema, table_name, CONCAT(table_schema, '.', table_name), COALESCE(data_length, 0) FROM "
+	        "information_schema.tables WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND table_schema NOT IN "
+	        "('mysql', 'sys', 'performance_schema', 'information_schema') AND UPPER(COALESCE(engine, '')) NOT IN "
+	        "('MEMORY', "
+	        "'BLACKHOLE', 'FEDERATED', 'MRG_MYISAM', 'CONNECT', 'SPIDER', 'SPHINX') ORDER BY 1, 2"));
+	while ((row = mysql_fetch_row(own->result)) != NULL)
 		scan_add_table(tables, row[0], row[1], row[2], strtoll(row[3], NULL, 10), false);
-	return rc;
+	return ERR_OK;
 }
 
 static int open_table(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
-	int rc = reset_session(s, e);
 
+	TRY(reset_session(s, e));
 	buf_clear(&own->table);
 	text_add_quoted(&own->table, '`', '`', s->database);
 	buf_puts(&own->table, ".");
@@ -162,20 +157,8 @@ static int open_table(struct scan *s, struct err *e)
 	my_add_literal(&own->where, s->database);
 	buf_puts(&own->where, " AND table_name = ");
 	my_add_literal(&own->where, s->table);
-	if (rc != ERR_OK)
-		return rc;
 	/* Only reading a row shows that the tablespace was discarded for an import. */
 	return run(s, own->conn, e, "SELECT 1 FROM %s LIMIT 1", own->table.data);
-}
-
-static int read_versioning(struct scan *s, struct err *e)
-{
-	struct session *own = s->own;
-	int rc = run(s, own->conn, e, "SELECT 1 FROM information_schema.tables WHERE %s AND table_type = 'SYSTEM VERSIONED'",
-	             own->where.data);
-
-	own->has_history = rc == ERR_OK && mysql_num_rows(own->result) > 0;
-	return rc;
 }
 
 /* False for a type whose values do not compare with literals in the order of the index, such as ENUM and FLOAT. */
@@ -197,19 +180,18 @@ static int read_key(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
 	MYSQL_ROW row;
-	int rc = run(s, own->conn, e,
-	             "SELECT " QUOTED_COLUMN
-	             ", data_type, COALESCE(character_set_name, ''), sub_part IS NULL AND collation <=> 'A' "
-	             "FROM (SELECT column_name, seq_in_index, sub_part, collation FROM information_schema.statistics WHERE %s "
-	             "AND "
-	             "index_name = 'PRIMARY' LIMIT 64) k JOIN (SELECT column_name, data_type, character_set_name FROM "
-	             "information_schema.columns WHERE %s AND " IS_REPLICATED
-	             " LIMIT 4096) c USING (column_name) ORDER BY seq_in_index",
-	             own->where.data, own->where.data);
 
 	memset(own->key, 0, sizeof own->key);
 	own->key_count = 0;
-	while (rc == ERR_OK && own->key_count < KEY_COLUMNS_MAX && (row = mysql_fetch_row(own->result)) != NULL) {
+	TRY(run(s, own->conn, e,
+	        "SELECT " QUOTED_COLUMN ", data_type, COALESCE(character_set_name, ''), sub_part IS NULL AND collation <=> 'A' "
+	        "FROM (SELECT column_name, seq_in_index, sub_part, collation FROM information_schema.statistics WHERE %s "
+	        "AND "
+	        "index_name = 'PRIMARY' LIMIT 64) k JOIN (SELECT column_name, data_type, character_set_name FROM "
+	        "information_schema.columns WHERE %s AND " IS_REPLICATED
+	        " LIMIT 4096) c USING (column_name) ORDER BY seq_in_index",
+	        own->where.data, own->where.data));
+	while (own->key_count < KEY_COLUMNS_MAX && (row = mysql_fetch_row(own->result)) != NULL) {
 		struct key_column *column = &own->key[own->key_count];
 
 		if (row[3][0] != '1' || !choose_literal(column, row[1], row[2]))
@@ -217,13 +199,16 @@ static int read_key(struct scan *s, struct err *e)
 		STR_COPY(column->name, row[0]);
 		own->key_count++;
 	}
-	return rc == ERR_OK ? read_versioning(s, e) : rc;
+	TRY(run(s, own->conn, e, "SELECT 1 FROM information_schema.tables WHERE %s AND table_type = 'SYSTEM VERSIONED'",
+	        own->where.data));
+	own->has_history = mysql_num_rows(own->result) > 0;
+	return ERR_OK;
 }
 
 /* Appends "the key is above the bound", or its opposite. The optimizers use no index for a comparison of rows. */
 static void add_comparison(struct buf *sql, const struct session *own, const char *bound, bool is_above)
 {
-	struct buf value = {0};
+	AUTO(buf_done) struct buf value = {};
 	unsigned i;
 
 	for (i = 0; i < own->key_count && strchr(bound, ',') != NULL; i++) {
@@ -241,7 +226,6 @@ static void add_comparison(struct buf *sql, const struct session *own, const cha
 	buf_puts(sql, is_above && i > 0 ? "FALSE" : "TRUE");
 	while (i-- > 0)
 		buf_puts(sql, ")");
-	buf_done(&value);
 }
 
 static void add_range(struct buf *sql, const struct scan *s)
@@ -259,16 +243,12 @@ static int bound(struct scan *s, int64_t rows, struct err *e)
 {
 	struct session *own = s->own;
 	uint32_t layout = s->layout;
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	MYSQL_ROW row;
-	int rc =
-	        run(s, own->conn, e, "SELECT 1 FROM information_schema.tables WHERE %s AND engine = 'InnoDB'", own->where.data);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(run(s, own->conn, e, "SELECT 1 FROM information_schema.tables WHERE %s AND engine = 'InnoDB'", own->where.data));
 	s->lacks_snapshots = mysql_num_rows(own->result) == 0;
-	if ((rc = read_key(s, e)) != ERR_OK)
-		return rc;
+	TRY(read_key(s, e));
 	s->layout = str_hash((const char *)own->key, sizeof own->key);
 	if (own->key_count == 0 || (s->from[0] != '\0' && s->layout != layout))
 		return ERR_OK;
@@ -283,11 +263,10 @@ static int bound(struct scan *s, int64_t rows, struct err *e)
 	for (unsigned i = 0; i < own->key_count; i++)
 		buf_printf(&sql, "%s %s", i == 0 ? " ORDER BY" : ",", own->key[i].name);
 	own->is_reading = true;
-	rc = run(s, own->conn, e, "SELECT CONCAT(%s LIMIT %lld, 1", sql.data, (long long)rows - 1);
-	if (rc == ERR_OK && (row = mysql_fetch_row(own->result)) != NULL && row[0] != NULL)
+	TRY(run(s, own->conn, e, "SELECT CONCAT(%s LIMIT %lld, 1", sql.data, (long long)rows - 1));
+	if ((row = mysql_fetch_row(own->result)) != NULL && row[0] != NULL)
 		STR_COPY(s->to, row[0]);
-	buf_done(&sql);
-	return rc;
+	return ERR_OK;
 }
 
 /* Only without autocommit does MariaDB wait for the transactions that have written to an InnoDB table. The server's timeouts,
@@ -295,14 +274,11 @@ static int bound(struct scan *s, int64_t rows, struct err *e)
 static int lock(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
-	int rc = my_open_own(s->ctx, SCAN_QUERY_MS, &own->lock, e);
 
-	if (rc == ERR_OK)
-		rc = run(s, own->lock, e,
-		         "SET SESSION autocommit = 0, innodb_table_locks = 1, lock_wait_timeout = 1, "
-		         "innodb_lock_wait_timeout = 1, wait_timeout = 1");
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_open_own(s->ctx, SCAN_QUERY_MS, &own->lock, e));
+	TRY(run(s, own->lock, e,
+	        "SET SESSION autocommit = 0, innodb_table_locks = 1, lock_wait_timeout = 1, "
+	        "innodb_lock_wait_timeout = 1, wait_timeout = 1"));
 	scan_begin_lock(s);
 	return run(s, own->lock, e, "LOCK TABLES %s READ", own->table.data);
 }
@@ -323,8 +299,7 @@ static int snapshot(struct scan *s, struct err *e)
 	int rc = run(s, own->conn, e, "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY");
 
 	own->is_reading = true;
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	return run(s, own->conn, e, "SELECT 1 FROM %s LIMIT 0", own->table.data);
 }
 
@@ -345,31 +320,29 @@ static void add_value(struct buf *sql, const char *column, const char *type)
 static int sum_definition(struct scan *s, unsigned long long *ret, struct err *e)
 {
 	struct session *own = s->own;
-	struct buf triggers = {0};
+	AUTO(buf_done) struct buf triggers = {};
 	MYSQL_ROW row;
-	int rc;
 
 	my_add_literal(&triggers, s->database);
 	buf_puts(&triggers, " AND event_object_table = ");
 	my_add_literal(&triggers, s->table);
-	rc = run(s, own->conn, e,
-	         "SELECT CRC32(engine) FROM information_schema.tables WHERE %s UNION ALL "
-	         "SELECT CRC32(CONCAT_WS(',', ordinal_position, data_type, character_maximum_length, numeric_precision, "
-	         "numeric_scale)) FROM information_schema.columns WHERE %s UNION ALL "
-	         "SELECT CRC32(column_name) + seq_in_index FROM information_schema.statistics WHERE %s AND non_unique = 0 "
-	         "UNION ALL SELECT CRC32(trigger_name) FROM information_schema.triggers WHERE event_object_schema = %s",
-	         own->where.data, own->where.data, own->where.data, triggers.data);
-	while (rc == ERR_OK && (row = mysql_fetch_row(own->result)) != NULL)
+	TRY(run(s, own->conn, e,
+	        "SELECT CRC32(engine) FROM information_schema.tables WHERE %s UNION ALL "
+	        "SELECT CRC32(CONCAT_WS(',', ordinal_position, data_type, character_maximum_length, numeric_precision, "
+	        "numeric_scale)) FROM information_schema.columns WHERE %s UNION ALL "
+	        "SELECT CRC32(column_name) + seq_in_index FROM information_schema.statistics WHERE %s AND non_unique = 0 "
+	        "UNION ALL SELECT CRC32(trigger_name) FROM information_schema.triggers WHERE event_object_schema = %s",
+	        own->where.data, own->where.data, own->where.data, triggers.data));
+	while ((row = mysql_fetch_row(own->result)) != NULL)
 		if (row[0] != NULL)
 			*ret += strtoull(row[0], NULL, 10);
-	buf_done(&triggers);
-	return rc;
+	return ERR_OK;
 }
 
 /* Independent of the order of the rows. */
 static uint32_t sum_result(MYSQL_RES *result)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	uint32_t total = 0;
 	MYSQL_ROW row;
 
@@ -382,7 +355,6 @@ static uint32_t sum_result(MYSQL_RES *result)
 		}
 		total += str_hash(text.data, text.len);
 	}
-	buf_done(&text);
 	return total;
 }
 
@@ -390,47 +362,43 @@ static uint32_t sum_result(MYSQL_RES *result)
 static int sum_details(struct scan *s, struct scan_sum *ret, struct err *e)
 {
 	struct session *own = s->own;
-	int rc = run(s, own->conn, e,
-	             "SELECT ordinal_position, column_type, is_nullable, column_default, collation_name, extra "
-	             "FROM information_schema.columns WHERE %s",
-	             own->where.data);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(run(s, own->conn, e,
+	        "SELECT ordinal_position, column_type, is_nullable, column_default, collation_name, extra "
+	        "FROM information_schema.columns WHERE %s",
+	        own->where.data));
 	ret->version = (uint32_t)mysql_get_server_version(own->conn);
 	ret->details = sum_result(own->result);
-	rc = run(s, own->conn, e,
-	         "SELECT column_name, ordinal_position, referenced_table_schema, k.referenced_table_name, "
-	         "referenced_column_name, REPLACE(CONCAT(update_rule, ',', delete_rule), 'NO ACTION', 'RESTRICT') FROM "
-	         "(SELECT * FROM information_schema.key_column_usage WHERE %s LIMIT 65536) k JOIN "
-	         "(SELECT * FROM information_schema.referential_constraints WHERE constraint%s LIMIT 65536) r "
-	         "USING (constraint_name)",
-	         own->where.data, own->where.data + strlen("table"));
-	if (rc == ERR_OK)
-		ret->details += sum_result(own->result);
-	return rc;
+	TRY(run(s, own->conn, e,
+	        "SELECT column_name, ordinal_position, referenced_table_schema, k.referenced_table_name, "
+	        "referenced_column_name, REPLACE(CONCAT(update_rule, ',', delete_rule), 'NO ACTION', 'RESTRICT') FROM "
+	        "(SELECT * FROM information_schema.key_column_usage WHERE %s LIMIT 65536) k JOIN "
+	        "(SELECT * FROM information_schema.referential_constraints WHERE constraint%s LIMIT 65536) r "
+	        "USING (constraint_name)",
+	        own->where.data, own->where.data + strlen("table")));
+	ret->details += sum_result(own->result);
+	return ERR_OK;
 }
 
 static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 {
-	struct buf values = {0}, lengths = {0}, range = {0};
+	AUTO(buf_done) struct buf values = {};
+	AUTO(buf_done) struct buf lengths = {};
+	AUTO(buf_done) struct buf range = {};
 	struct session *own = s->own;
 	unsigned long long definition = 0;
 	unsigned measured = 0;
 	MYSQL_ROW row;
-	int rc = read_key(s, e);
 
-	if (rc == ERR_OK && s->from[0] == '\0')
-		rc = sum_definition(s, &definition, e);
-	if (rc == ERR_OK && s->from[0] == '\0')
-		rc = sum_details(s, ret, e);
-	if (rc == ERR_OK)
-		rc = run(s, own->conn, e,
-		         "SELECT " QUOTED_COLUMN ", data_type FROM information_schema.columns WHERE %s AND extra NOT LIKE "
-		         "'%%VIRTUAL%%' AND " IS_REPLICATED " ORDER BY ordinal_position",
-		         own->where.data);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_key(s, e));
+	if (s->from[0] == '\0') {
+		TRY(sum_definition(s, &definition, e));
+		TRY(sum_details(s, ret, e));
+	}
+	TRY(run(s, own->conn, e,
+	        "SELECT " QUOTED_COLUMN ", data_type FROM information_schema.columns WHERE %s AND extra NOT LIKE "
+	        "'%%VIRTUAL%%' AND " IS_REPLICATED " ORDER BY ordinal_position",
+	        own->where.data));
 	buf_puts(&values, "_binary ',', ''");
 	buf_puts(&lengths, "0");
 	while ((row = mysql_fetch_row(own->result)) != NULL) {
@@ -439,20 +407,17 @@ static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 			buf_printf(&lengths, " + IFNULL(LENGTH(%s), 0)", row[0]);
 	}
 	add_range(&range, s);
-	rc = run(s, own->conn, e,
-	         "SELECT COUNT(*), IFNULL(SUM(CAST(CONV(LEFT(SHA2(CONCAT_WS(%s), 256), 16), 16, 10) AS UNSIGNED)), 0), "
-	         "IFNULL(SUM(%s), 0)%s",
-	         values.data, lengths.data, range.data);
-	if (rc == ERR_OK && (row = mysql_fetch_row(own->result)) != NULL) {
+	TRY(run(s, own->conn, e,
+	        "SELECT COUNT(*), IFNULL(SUM(CAST(CONV(LEFT(SHA2(CONCAT_WS(%s), 256), 16), 16, 10) AS UNSIGNED)), 0), "
+	        "IFNULL(SUM(%s), 0)%s",
+	        values.data, lengths.data, range.data));
+	if ((row = mysql_fetch_row(own->result)) != NULL) {
 		ret->rows = strtoll(row[0], NULL, 10);
 		ret->bytes = strtoll(row[2], NULL, 10) + ret->rows * ROW_OVERHEAD_BYTES;
 		snprintf(ret->digest, sizeof ret->digest, "%s %x %llx", row[1], str_hash(values.data, values.len), definition);
-		rc = reset_session(s, e);
+		TRY(reset_session(s, e));
 	}
-	buf_done(&values);
-	buf_done(&lengths);
-	buf_done(&range);
-	return rc;
+	return ERR_OK;
 }
 
 /* CHECK TABLE returns no error codes. Its last row is the verdict: of the type "error" for damage, and a "status" other than
@@ -465,8 +430,8 @@ static int check(struct scan *s, struct err *e)
 	int rc = reset_session(s, e);
 
 	own->is_reading = true;
-	if (rc != ERR_OK || (rc = run(s, own->conn, e, "CHECK TABLE %s", own->table.data)) != ERR_OK)
-		return rc;
+	TRY(rc);
+	TRY(run(s, own->conn, e, "CHECK TABLE %s", own->table.data));
 	while ((row = mysql_fetch_row(own->result)) != NULL) {
 		if (last == NULL)
 			STR_COPY(first, row[3]);
@@ -483,23 +448,22 @@ static int position(struct scan *s, struct buf *ret, struct err *e)
 {
 	struct session *own = s->own;
 	MYSQL_ROW row;
-	int rc = run(s, own->conn, e, "SELECT @@global.%s", my_of(s->ctx)->f->is_mariadb ? "gtid_binlog_pos" : "gtid_executed");
 
-	if (rc == ERR_OK && (row = mysql_fetch_row(own->result)) != NULL && row[0] != NULL)
+	TRY(run(s, own->conn, e, "SELECT @@global.%s", my_of(s->ctx)->f->is_mariadb ? "gtid_binlog_pos" : "gtid_executed"));
+	if ((row = mysql_fetch_row(own->result)) != NULL && row[0] != NULL)
 		buf_puts(ret, row[0]);
-	return rc;
+	return ERR_OK;
 }
 
 static int reach(struct scan *s, const char *goal, struct err *e)
 {
 	struct session *own = s->own;
 	MYSQL_ROW row;
-	int rc;
 
 	if (strpbrk(goal, "'\\") != NULL)
 		return err_set(e, ERR_PROTOCOL, "invalid position");
-	if ((rc = reset_session(s, e)) != ERR_OK || (rc = run(s, own->conn, e, my_of(s->ctx)->f->wait, goal, 1)) != ERR_OK)
-		return rc;
+	TRY(reset_session(s, e));
+	TRY(run(s, own->conn, e, my_of(s->ctx)->f->wait, goal, 1));
 	if ((row = mysql_fetch_row(own->result)) == NULL || row[0] == NULL || strcmp(row[0], "0") != 0)
 		return err_set(e, ERR_TIMEOUT, "timed out");
 	return ERR_OK;
@@ -510,9 +474,8 @@ static int reach(struct scan *s, const char *goal, struct err *e)
 static bool is_blocking(struct scan *s)
 {
 	struct session *own = s->own;
-	struct buf found = {0};
+	AUTO(buf_done) struct buf found = {};
 	char sql[320];
-	bool is;
 
 	if (!own->is_reading)
 		return false;
@@ -521,9 +484,7 @@ static bool is_blocking(struct scan *s)
 	         "= "
 	         "'Waiting for schema metadata lock') AND (time < 5 OR user = 'system user') LIMIT 1",
 	         mysql_thread_id(own->conn));
-	is = my_text(own->watch, sql, SCAN_QUERY_MS, &found, NULL) != ERR_OK || found.len > 0;
-	buf_done(&found);
-	return is;
+	return my_text(own->watch, sql, SCAN_QUERY_MS, &found, NULL) != ERR_OK || found.len > 0;
 }
 
 const struct scan_steps my_scan_steps = {

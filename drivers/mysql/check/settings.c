@@ -1,6 +1,7 @@
 /* The global variables of a running server that the leader compares. */
 #include "drivers/check/settings.h"
 
+#include "core/base/try.h"
 #include "core/config/config_spelling.h"
 #include "core/config/settings_snapshot.h"
 #include "drivers/check/inspect.h"
@@ -70,27 +71,25 @@ static bool is_ignored(const struct driver_ctx *ctx, const char *name)
 /* Adds the rows of sql, a name and perhaps a value, to an object. */
 static int read_variables(struct driver_ctx *ctx, const char *sql, json_t *ret, struct err *e)
 {
-	MYSQL_RES *result = nullptr;
+	AUTO(mysql_free_result_local) MYSQL_RES *result = nullptr;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, sql, INSPECT_LIMIT_MS, &result, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(result)) != nullptr) {
+	TRY(my_query(ctx, sql, INSPECT_LIMIT_MS, &result, e));
+	while ((row = mysql_fetch_row(result)) != nullptr) {
 		const char *value = mysql_num_fields(result) > 1 && row[1] != nullptr ? row[1] : "";
 
 		if (!is_ignored(ctx, row[0]))
 			json_object_set_new(ret, row[0], json_string_nocheck(value));
 	}
-	mysql_free_result(result);
-	return rc;
+	return ERR_OK;
 }
 
 /* The server may have started in another zone than the host has now. */
 static int describe_system_zone(struct driver_ctx *ctx, struct buf *out, struct err *e)
 {
 	long offsets_s[SETTINGS_ZONE_WEEKS];
-	struct buf sql = {0}, answer = {0};
-	char *at;
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(buf_done) struct buf answer = {};
 
 	buf_puts(&sql, "SELECT CONCAT_WS(' '");
 	for (long week = 0; week < SETTINGS_ZONE_WEEKS; week++) {
@@ -99,16 +98,13 @@ static int describe_system_zone(struct driver_ctx *ctx, struct buf *out, struct 
 		buf_printf(&sql, ", UNIX_TIMESTAMP(CONVERT_TZ(FROM_UNIXTIME(%ld), '+00:00', 'SYSTEM')) - %ld", time_s, time_s);
 	}
 	buf_puts(&sql, ")");
-	buf_puts(&answer, "");
-	rc = my_query_text(ctx, sql.data, INSPECT_LIMIT_MS, &answer, e);
-	at = answer.data;
+	TRY(my_query_text(ctx, sql.data, INSPECT_LIMIT_MS, &answer, e));
+	char *at = answer.data;
 	for (int week = 0; week < SETTINGS_ZONE_WEEKS; week++)
 		offsets_s[week] = (long)strtod(at, &at);
 	buf_puts(out, "SYSTEM: ");
 	settings_describe_zone(offsets_s, out);
-	buf_done(&sql);
-	buf_done(&answer);
-	return rc;
+	return ERR_OK;
 }
 
 static bool sets_variable(const char *option, const char *variable)
@@ -152,18 +148,17 @@ static int add_variables(struct driver_ctx *ctx, const char *document, json_t *a
 {
 	json_auto_t *defaults = json_object(), *ordered = json_object(), *wanted = nullptr, *pending = nullptr;
 	char scope[DOCUMENT_SCOPE_SIZE], configured[OPTION_VALUE_SIZE];
-	struct buf zone = {0};
+	AUTO(buf_done) struct buf zone = {};
 	const char *name;
 	json_t *value;
-	int rc = read_variables(ctx, my_of(ctx)->f->is_mariadb ? mariadb_defaults_sql : mysql_defaults_sql, defaults, e);
 
+	TRY(read_variables(ctx, my_of(ctx)->f->is_mariadb ? mariadb_defaults_sql : mysql_defaults_sql, defaults, e));
 	snprintf(scope, sizeof scope, "node:%s", ctx->cfg->node);
 	options_take_scope(document, scope, ordered);
 	options_take_scope(document, "primary", ordered);
 	options_take_scope(document, "replica", ordered);
 	wanted = options_of_role(ctx, document, false); /* what depends on the role is not compared */
 	pending = list_pending(wanted, applied);
-
 	json_object_foreach(variables, name, value) {
 		/* MariaDB misses the origin of a variable whose option has code of its own. */
 		bool is_configured = has_variable(wanted, name) || options_get(ctx, name, configured) ||
@@ -174,8 +169,8 @@ static int add_variables(struct driver_ctx *ctx, const char *document, json_t *a
 			flags |= SETTING_ORDERED;
 		else if (has_variable(pending, name))
 			flags |= SETTING_PENDING;
-		if (rc == ERR_OK && strcmp(name, "time_zone") == 0 && strcmp(json_string_value(value), "SYSTEM") == 0) {
-			rc = describe_system_zone(ctx, &zone, e);
+		if (strcmp(name, "time_zone") == 0 && strcmp(json_string_value(value), "SYSTEM") == 0) {
+			TRY(describe_system_zone(ctx, &zone, e));
 			settings_snapshot_add(snapshot, name, zone.data, flags, ZONE_REMEDY);
 			continue;
 		}
@@ -183,21 +178,19 @@ static int add_variables(struct driver_ctx *ctx, const char *document, json_t *a
 			flags |= SETTING_DEFAULT;
 		settings_snapshot_add(snapshot, name, json_string_value(value), flags, nullptr);
 	}
-	buf_done(&zone);
-	return rc;
+	return ERR_OK;
 }
 
 /* Clients may have pinned it. It changes only with a start. */
 static int add_public_key(struct driver_ctx *ctx, json_t *snapshot, struct err *e)
 {
-	MYSQL_RES *result = nullptr;
+	AUTO(mysql_free_result_local) MYSQL_RES *result = nullptr;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, "SHOW GLOBAL STATUS LIKE '" PUBLIC_KEY "'", INSPECT_LIMIT_MS, &result, e);
 
-	if (rc == ERR_OK && (row = mysql_fetch_row(result)) != nullptr && row[1] != nullptr)
+	TRY(my_query(ctx, "SHOW GLOBAL STATUS LIKE '" PUBLIC_KEY "'", INSPECT_LIMIT_MS, &result, e));
+	if ((row = mysql_fetch_row(result)) != nullptr && row[1] != nullptr)
 		settings_snapshot_add(snapshot, PUBLIC_KEY, row[1], SETTING_SECRET, KEY_REMEDY);
-	mysql_free_result(result);
-	return rc;
+	return ERR_OK;
 }
 
 static uint32_t hash_values(json_t *values)
@@ -218,15 +211,15 @@ int my_inspect_settings(struct driver_ctx *ctx, const char *document, uint32_t *
 {
 	char path[MY_PATH_SIZE];
 	json_auto_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, nullptr), *variables = json_object();
-	int rc = read_variables(ctx, "SHOW GLOBAL VARIABLES", variables, e);
-	uint32_t hash = (hash_values(variables) + hash_values(applied)) << 1 | 1;
 
-	if (rc != ERR_OK || hash == *stamp)
-		return rc;
+	TRY(read_variables(ctx, "SHOW GLOBAL VARIABLES", variables, e));
+	uint32_t hash = (hash_values(variables) + hash_values(applied)) << 1 | 1;
+	if (hash == *stamp)
+		return ERR_OK;
 	*stamp = hash;
 	settings_snapshot_describe(snapshot, mysql_get_server_info(my_of(ctx)->conn), SETTINGS_GROUP_REMEDY);
-	rc = add_variables(ctx, document, applied, variables, snapshot, e);
-	if (rc == ERR_OK && !my_of(ctx)->f->is_mariadb)
-		rc = add_public_key(ctx, snapshot, e);
-	return rc;
+	TRY(add_variables(ctx, document, applied, variables, snapshot, e));
+	if (!my_of(ctx)->f->is_mariadb)
+		TRY(add_public_key(ctx, snapshot, e));
+	return ERR_OK;
 }

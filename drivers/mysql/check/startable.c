@@ -1,5 +1,6 @@
 #include "drivers/mysql/check/startable.h"
 
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/host/disk_list.h"
@@ -75,12 +76,11 @@ static int check_writable(const struct setting *s, struct err *e)
 static int check_directories(const struct setting *s, struct err *e)
 {
 	char list[OPTION_VALUE_SIZE], path[MY_PATH_SIZE], *save = NULL;
-	int rc = ERR_OK;
 
 	STR_COPY(list, s->value);
-	for (char *dir = strtok_r(list, ":", &save); rc == ERR_OK && dir != NULL; dir = strtok_r(NULL, ":", &save))
-		rc = check_access(resolve(s->ctx, dir, path), W_OK | X_OK, e);
-	return rc;
+	for (char *dir = strtok_r(list, ":", &save); dir != NULL; dir = strtok_r(NULL, ":", &save))
+		TRY(check_access(resolve(s->ctx, dir, path), W_OK | X_OK, e));
+	return ERR_OK;
 }
 
 static int check_memory(const struct setting *s, struct err *e)
@@ -113,18 +113,16 @@ static int check_on(const struct setting *s, struct err *e)
 static int check_unchanged(const struct setting *s, struct err *e)
 {
 	char sql[OPTION_NAME_SIZE + 32];
-	struct buf current = {0};
+	AUTO(buf_done) struct buf current = {};
 	double wanted = strcmp(s->value, "ON") == 0 ? 1 : options_parse_size(s->value);
-	int rc;
 
 	if (s->server == NULL)
 		return ERR_OK;
 	snprintf(sql, sizeof sql, "SELECT @@global.%s", s->name);
-	rc = my_text(s->server, sql, MY_QUERY_MS, &current, e);
+	TRY(my_text(s->server, sql, MY_QUERY_MS, &current, e));
 	if (current.len > 0 && wanted != options_parse_size(current.data))
-		rc = err_set(e, ERR_INVAL, "the database was created with %s, which cannot be changed", current.data);
-	buf_done(&current);
-	return rc;
+		return err_set(e, ERR_INVAL, "the database was created with %s, which cannot be changed", current.data);
+	return ERR_OK;
 }
 
 /* MariaDB has no data dictionary that would record it. It starts, and no longer finds names with capitals. */
@@ -133,18 +131,16 @@ static int check_name_case(const struct setting *s, struct err *e)
 	static const char sql[] = "SELECT CONCAT(table_schema, '.', table_name) AS n FROM information_schema.tables WHERE "
 	                          "@@lower_case_table_names = 0 AND table_schema <> 'information_schema' HAVING BINARY n <> "
 	                          "LOWER(n) LIMIT 1";
-	struct buf name = {0};
-	int rc;
+	AUTO(buf_done) struct buf name = {};
 
 	if (!my_flavour_of(s->ctx->inst->engine)->is_mariadb)
 		return check_unchanged(s, e);
 	if (s->server == NULL || check_off(s, NULL) == ERR_OK)
 		return ERR_OK;
-	rc = my_text(s->server, sql, MY_STATEMENT_MS, &name, e);
+	TRY(my_text(s->server, sql, MY_STATEMENT_MS, &name, e));
 	if (name.len > 0)
-		rc = err_set(e, ERR_INVAL, "the table %s would no longer be found: rename it to lower case first", name.data);
-	buf_done(&name);
-	return rc;
+		return err_set(e, ERR_INVAL, "the table %s would no longer be found: rename it to lower case first", name.data);
+	return ERR_OK;
 }
 
 static int check_tls_version(const struct setting *s, struct err *e)
@@ -176,15 +172,13 @@ static int check_data_file(const struct setting *s, struct err *e)
 /* Time zones and storage engines are installed in the database. */
 static int check_in_session(const struct setting *s, struct err *e)
 {
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	if (s->server == NULL)
 		return ERR_OK;
 	buf_printf(&sql, "SET SESSION %s = ", strcmp(s->name, "default_time_zone") == 0 ? "time_zone" : s->name);
 	my_add_literal(&sql, s->value);
-	rc = my_run(s->server, sql.data, MY_QUERY_MS, NULL, e);
-	buf_done(&sql);
+	int rc = my_run(s->server, sql.data, MY_QUERY_MS, NULL, e);
 	if (rc == ERR_SQL)
 		rc = e->code = ERR_INVAL;
 	return rc;
@@ -236,19 +230,17 @@ int startable_check(const struct driver_ctx *ctx, MYSQL *server, const json_t *s
 static bool is_plugin_missing(const struct setting *s, const json_t *settings, const char *library)
 {
 	char dir[OPTION_VALUE_SIZE], path[PATH_MAX];
-	struct buf dirs = {0};
-	bool is_missing;
+	AUTO(buf_done) struct buf dirs = {};
 
 	if (get_setting(s->ctx, settings, "plugin_dir", dir))
 		disk_list_add(&dirs, dir);
 	else
 		disk_list_add_matches(&dirs, s->ctx->inst->bin_dir, PLUGIN_DIRS);
-	is_missing = dirs.len > 0;
+	bool is_missing = dirs.len > 0;
 	for (size_t at = 0; is_missing && at < dirs.len; at += strlen(dirs.data + at) + 1) {
 		snprintf(path, sizeof path, "%s/%s%s", dirs.data + at, library, strstr(library, ".so") != NULL ? "" : ".so");
 		is_missing = access(path, R_OK) != 0;
 	}
-	buf_done(&dirs);
 	return is_missing;
 }
 
@@ -286,24 +278,22 @@ int startable_check_files(const struct driver_ctx *ctx, bool has_data, struct er
 {
 	char name[OPTION_NAME_SIZE], value[OPTION_VALUE_SIZE];
 	json_auto_t *settings = NULL;
-	struct buf document = {0};
+	AUTO(buf_done) struct buf document = {};
 	const char *key;
 	json_t *one;
-	int rc = tls_check_files(ctx, has_data, e);
 
+	TRY(tls_check_files(ctx, has_data, e));
 	if (document_read(ctx, "current", &document, NULL) == ERR_OK)
 		settings = options_of_role(ctx, document.data, true);
-	buf_done(&document);
-	for (unsigned i = 0; rc == ERR_OK && i < ctx->inst->settings_count; i++) {
+	for (unsigned i = 0; i < ctx->inst->settings_count; i++) {
 		options_split(ctx->inst->settings[i], name, value);
 		if (strcmp(name, "plugin_load_add") == 0 || get_setting(ctx, settings, name, value)) /* the former adds up */
-			rc = check_named_file(&(struct setting){ctx, NULL, name, value}, settings, has_data, e);
+			TRY(check_named_file(&(struct setting){ctx, NULL, name, value}, settings, has_data, e));
 	}
 	json_object_foreach(settings, key, one) {
-		if (rc == ERR_OK)
-			rc = check_named_file(&(struct setting){ctx, NULL, key, json_string_value(one)}, settings, has_data, e);
+		TRY(check_named_file(&(struct setting){ctx, NULL, key, json_string_value(one)}, settings, has_data, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* Returned: json_decref. NULL stands for no settings. */
@@ -318,7 +308,7 @@ static json_t *read_start_settings(const struct driver_ctx *ctx)
 char *startable_log_path(struct driver_ctx *ctx, char path[STARTABLE_LOG_SIZE])
 {
 	char value[OPTION_VALUE_SIZE];
-	json_t *settings = read_start_settings(ctx);
+	json_auto_t *settings = read_start_settings(ctx);
 	bool is_named = get_setting(ctx, settings, "log_error", value) && value[0] != '\0' && strcmp(value, "ON") != 0 &&
 	                strcmp(value, "stderr") != 0;
 
@@ -326,7 +316,6 @@ char *startable_log_path(struct driver_ctx *ctx, char path[STARTABLE_LOG_SIZE])
 		driver_path(ctx, MY_LOG, path);
 	else if (strchr(strrchr(resolve(ctx, value, path), '/'), '.') == NULL)
 		str_copy(path + strlen(path), sizeof ".err", ".err");
-	json_decref(settings);
 	return path;
 }
 
@@ -339,28 +328,26 @@ void startable_mark_log(struct driver_ctx *ctx)
 
 static bool fails_without_data(struct driver_ctx *ctx, json_t *settings, struct err *why)
 {
-	struct buf log = {0};
-	bool is_same;
+	AUTO(buf_done) struct buf log = {};
 
 	failed_start_read(&log);
-	is_same = log.len > 0 && my_trial(ctx, NULL, settings, why) == ERR_INVAL && strstr(log.data, why->text) != NULL;
-	buf_done(&log);
-	return is_same;
+	return log.len > 0 && my_trial(ctx, NULL, settings, why) == ERR_INVAL && strstr(log.data, why->text) != NULL;
 }
 
 /* The validation does not know installed plugins, so its complaint counts only if the server made the same one. */
 int startable_explain(struct driver_ctx *ctx, struct err *e)
 {
-	json_t *settings = read_start_settings(ctx);
+	json_auto_t *settings = read_start_settings(ctx);
 	struct err why = ERR_INIT;
 	int rc = failed_start_explain(ctx, e);
 
-	if (rc == ERR_IO && startable_check(ctx, NULL, settings, &why) == ERR_INVAL)
-		rc = err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
-	else if (rc == ERR_IO && options_validate(ctx, settings, &why) == ERR_INVAL && strstr(e->text, why.text) != NULL)
-		rc = e->code = ERR_CONFIG;
-	else if (rc == ERR_IO && my_of(ctx)->f->is_mariadb && fails_without_data(ctx, settings, &why))
-		rc = err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
-	json_decref(settings);
-	return rc;
+	if (rc != ERR_IO)
+		return rc;
+	if (startable_check(ctx, NULL, settings, &why) == ERR_INVAL)
+		return err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
+	if (options_validate(ctx, settings, &why) == ERR_INVAL && strstr(e->text, why.text) != NULL)
+		return e->code = ERR_CONFIG;
+	if (my_of(ctx)->f->is_mariadb && fails_without_data(ctx, settings, &why))
+		return err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
+	return ERR_IO;
 }

@@ -1,10 +1,11 @@
 /* Turns the options that survey_options.c has found into `settings`. */
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
+#include "drivers/mysql/check/access.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/hazards.h"
 #include "drivers/mysql/check/startable.h"
-#include "drivers/mysql/check/survey_logins.h"
 #include "drivers/mysql/check/survey_options.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/external_tables.h"
@@ -14,10 +15,13 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <glob.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LIMIT_MS 60000
@@ -47,6 +51,13 @@ struct import {
 	struct buf help;    /* lists the options that the program knows without plugins */
 	bool has_own_files; /* the option files are this database's, and not only this host's */
 };
+
+static void import_done(struct import *m)
+{
+	mysql_close(m->server);
+	found_done(&m->found);
+	buf_done(&m->help);
+}
 
 static bool matches(const char *text, const char *pattern)
 {
@@ -93,41 +104,46 @@ static int log_in(const struct import *m, MYSQL **ret, struct err *e)
 
 static int refuse_replica(const struct import *m, MYSQL *conn, struct err *e)
 {
-	MYSQL_RES *r = NULL;
-	int rc = ERR_OK;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (my_run(conn, my_of(m->ctx)->f->is_mariadb ? "SHOW ALL SLAVES STATUS" : "SHOW REPLICA STATUS", LIMIT_MS, &r, NULL) ==
-	            ERR_OK &&
-	    mysql_num_rows(r) > 0)
-		rc = err_set(e, ERR_REFUSED,
-		             "it is a replica of another server: adopt that one, or run STOP REPLICA and RESET REPLICA ALL");
-	mysql_free_result(r);
-	return rc;
+	const char *sql = my_of(m->ctx)->f->is_mariadb ? "SHOW ALL SLAVES STATUS" : "SHOW REPLICA STATUS";
+
+	if (my_run(conn, sql, LIMIT_MS, &r, NULL) == ERR_OK && mysql_num_rows(r) > 0)
+		return err_set(e, ERR_REFUSED,
+		               "it is a replica of another server: adopt that one, or run STOP REPLICA and RESET REPLICA ALL");
+	return ERR_OK;
+}
+
+/* Sets m->server. */
+static int read_running(struct import *m, struct err *e)
+{
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
+	AUTO(buf_done) struct buf dir = {};
+
+	TRY(log_in(m, &conn, e));
+	TRY(my_text(conn, "SELECT @@datadir", LIMIT_MS, &dir, e));
+	if (dir.len == 0 || survey_inside(m->ctx, dir.data) == NULL)
+		return ERR_REFUSED;
+	TRY(found_add_running(m->ctx, conn, m->survey, &m->found, e));
+	m->server = conn;
+	conn = NULL;
+	return ERR_OK;
 }
 
 static int ask_server(struct import *m, struct err *e)
 {
 	struct err why = {.text = "another server answers at its socket"};
 	struct survey *s = m->survey;
-	struct buf dir = {0};
-	MYSQL *conn = NULL;
-	int rc = ERR_OK;
 
-	if (log_in(m, &conn, &why) == ERR_OK && my_text(conn, "SELECT @@datadir", LIMIT_MS, &dir, &why) == ERR_OK &&
-	    dir.len > 0 && survey_inside(m->ctx, dir.data) != NULL &&
-	    found_add_running(m->ctx, conn, s, &m->found, &why) == ERR_OK) {
-		rc = refuse_replica(m, conn, e);
-		if (rc == ERR_OK)
-			rc = hazards_check_restart(conn, e);
-		hazards_survey(conn, s);
-		m->server = conn;
-	} else {
+	if (read_running(m, &why) != ERR_OK) {
 		survey_add(s, s->differences, "changes made with SET GLOBAL are lost, because they could not be read: %s",
 		           why.text);
-		mysql_close(conn);
+		return ERR_OK;
 	}
-	buf_done(&dir);
-	return rc;
+	TRY(refuse_replica(m, m->server, e));
+	TRY(hazards_check_restart(m->server, e));
+	hazards_survey(m->server, s);
+	return ERR_OK;
 }
 
 /* --- one option --- */
@@ -137,15 +153,14 @@ static int read_help(struct import *m, struct err *e)
 	char program[MY_PATH_SIZE], data[MY_PATH_SIZE];
 	const char *argv[] = {program, "--no-defaults", data, "--verbose", "--help", NULL};
 	const struct tool t = {.argv = argv, .limit_ms = LIMIT_MS};
-	int rc = my_find_program(m->ctx, my_of(m->ctx)->f->program, program, e);
 
+	TRY(my_find_program(m->ctx, my_of(m->ctx)->f->program, program, e));
 	snprintf(data, sizeof data, "--datadir=%s", m->ctx->state_dir);
 	buf_puts(&m->help, "");
-	if (rc == ERR_OK)
-		rc = tool_run(&t, &m->help, e);
+	TRY(tool_run(&t, &m->help, e));
 	for (char *at = m->help.data; (at = strchr(at, '-')) != NULL;)
 		*at = '_';
-	return rc;
+	return ERR_OK;
 }
 
 static bool is_built_in(const struct import *m, const char *name)
@@ -182,7 +197,7 @@ static bool is_unchanged(const struct import *m, const struct found_option *o)
 static void add_setting(const struct import *m, const struct found_option *o, const char *value)
 {
 	bool is_quoted = value[0] == '\0' || strpbrk(value, " \t\n#\"'\\") != NULL;
-	struct buf line = {0};
+	AUTO(buf_done) struct buf line = {};
 
 	buf_printf(&line, "%s%s", o->is_loose || !is_built_in(m, o->name) ? "loose_" : "", o->name);
 	if (o->has_value) {
@@ -195,21 +210,19 @@ static void add_setting(const struct import *m, const struct found_option *o, co
 		buf_puts(&line, is_quoted ? "\"" : "");
 	}
 	survey_add(m->survey, m->survey->settings, "%s", line.data);
-	buf_done(&line);
 }
 
 static void add_plugins(const struct import *m, const struct found_option *o)
 {
-	char *copy = mem_strdup(o->value), *rest = copy, *plugin;
-	struct buf kept = {0};
+	AUTO(free_local) char *copy = mem_strdup(o->value);
+	char *rest = copy, *plugin;
+	AUTO(buf_done) struct buf kept = {};
 
 	while ((plugin = strsep(&rest, ";")) != NULL)
 		if (!matches(plugin, MANAGED_PLUGINS))
 			buf_printf(&kept, ";%s", plugin);
 	if (kept.len > 0)
 		add_setting(m, o, kept.data + 1);
-	buf_done(&kept);
-	free(copy);
 }
 
 /* What the server creates in the data directory follows that directory. Every other path is the same on all hosts. */
@@ -259,7 +272,7 @@ static void report_managed(const struct import *m, const struct found_option *o)
 	char line[OPTION_NAME_SIZE + OPTION_VALUE_SIZE], *lines[] = {line};
 	struct config_instance alone = *m->ctx->inst;
 	struct driver_ctx ctx = *m->ctx;
-	struct buf ignored = {0};
+	AUTO(buf_done) struct buf ignored = {};
 
 	snprintf(line, sizeof line, "%s=%s", o->name, o->value);
 	alone.settings = lines;
@@ -274,7 +287,6 @@ static void report_managed(const struct import *m, const struct found_option *o)
 		survey_add(m->survey, m->survey->differences, "%s is replaced: the primary accepts writes", line);
 	else if (matches(o->name, "bind_address"))
 		add_setting(m, o, o->value);
-	buf_done(&ignored);
 }
 
 static int carry(const struct import *m, const struct found_option *o, struct err *e)
@@ -318,13 +330,66 @@ static int carry(const struct import *m, const struct found_option *o, struct er
 	return ERR_OK;
 }
 
+/* --- where it listens, and which accounts can log in by TCP --- */
+
+enum { NAME, HOST, HAS_CREDENTIAL };
+
+/* A credential is a password, a client certificate, or a plugin that asks another system. MariaDB's further methods are in
+ * auth_or, where {} stands for the account's main one. Its ed25519 stores a key for the empty password too. */
+#define PLUGIN "COALESCE(JSON_VALUE(priv, '$.plugin'), '')"
+#define SECRET "COALESCE(JSON_VALUE(priv, '$.authentication_string'), '')"
+#define OTHERS "REPLACE(COALESCE(JSON_EXTRACT(priv, '$.auth_or'), ''), ' ', '')"
+static const char mariadb_logins_sql[] =
+        "SELECT CONCAT(QUOTE(user), '@', QUOTE(host)), host, COALESCE(JSON_VALUE(priv, '$.ssl_type'), 0) > 1 OR "
+        "((" SECRET " NOT IN ('', '4LH+dBF+G5W2CKTyId8xR3SyDqZoQjUNUVNxx8aWbG4') OR " PLUGIN
+        " IN ('unix_socket', 'pam', 'gssapi')) AND " OTHERS
+        " NOT REGEXP '_password\"(,\"authentication_string\":\"\")?[}]') FROM mysql.global_priv WHERE host <> '' AND "
+        "COALESCE(JSON_VALUE(priv, '$.account_locked'), '0') NOT IN ('1', 'true') AND "
+        "(" PLUGIN " <> 'unix_socket' OR " OTHERS " <> '') ORDER BY 1";
+static const char mysql_logins_sql[] =
+        "SELECT CONCAT(QUOTE(user), '@', QUOTE(host)), host, ssl_type IN ('X509', 'SPECIFIED') OR "
+        "COALESCE(authentication_string, '') <> '' OR plugin LIKE 'authentication%' FROM mysql.user WHERE "
+        "account_locked = 'N' AND plugin NOT IN ('auth_socket', 'mysql_no_login') ORDER BY 1";
+
+/* Then every OS user can already use the accounts for localhost. */
+static bool has_public_socket(MYSQL *server)
+{
+	AUTO(buf_done) struct buf path = {};
+	struct stat st;
+	bool is_public = my_text(server, "SELECT @@socket", LIMIT_MS, &path, NULL) == ERR_OK && path.len > 0;
+
+	for (char *at = path.data; is_public && strcmp(at, "/") != 0; at = dirname(at))
+		is_public = at[0] == '/' && stat(at, &st) == 0 && (st.st_mode & S_IXOTH) != 0;
+	return is_public;
+}
+
+/* Fills s->listen, and s->logins if the accounts can be read. server: NULL if there is no connection. */
+static void add_logins(struct driver_ctx *ctx, MYSQL *server, const struct found_options *f, struct survey *s)
+{
+	const char *skip = found_get(f, "skip_networking"), *bind = found_get(f, "bind_address");
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+
+	/* A managed server keeps ::, whichever families that means to it. */
+	if (skip == NULL || fnmatch("@(0|off|false)", skip, FNM_EXTMATCH | FNM_CASEFOLD) == 0)
+		survey_add_listen(s, bind == NULL || bind[0] == '\0' || strcmp(bind, "::") == 0 ? "*" : bind);
+	if (server == NULL ||
+	    my_run(server, my_of(ctx)->f->is_mariadb ? mariadb_logins_sql : mysql_logins_sql, LIMIT_MS, &r, NULL) != ERR_OK)
+		return;
+	bool is_public = has_public_socket(server);
+	s->logins = json_array();
+	while ((row = mysql_fetch_row(r)) != NULL)
+		if (!is_public || strcmp(row[HOST], "localhost") != 0)
+			survey_add_login(s, row[NAME], my_access_is_local(row[HOST]), row[HAS_CREDENTIAL][0] == '1');
+}
+
 /* --- what no option says --- */
 
 /* A log without a name is named after the host or the pid file. */
 static void keep_binlog_name(const struct import *m)
 {
 	char pattern[MY_PATH_SIZE];
-	glob_t found;
+	AUTO(globfree) glob_t found = {};
 
 	snprintf(pattern, sizeof pattern, "%s/*-bin.index", m->ctx->inst->data_dir);
 	if (glob(pattern, 0, NULL, &found) == 0) {
@@ -335,7 +400,6 @@ static void keep_binlog_name(const struct import *m)
 				survey_add(m->survey, m->survey->settings, "log_bin=%.*s", (int)strcspn(name, "."), name);
 		}
 	}
-	globfree(&found);
 }
 
 /* The server's default time zone is that of its host, and the other hosts may have another. */
@@ -387,25 +451,26 @@ static void keep_defaults(const struct import *m)
 static int import_options(struct import *m, struct err *e)
 {
 	struct survey *s = m->survey;
-	const char *dir;
-	int rc;
 
-	if ((rc = found_add_startup(m->ctx, s, &m->found, e)) != ERR_OK || (rc = version_check(m->ctx, e)) != ERR_OK ||
-	    (rc = read_help(m, e)) != ERR_OK || (s->pid != 0 && (rc = ask_server(m, e)) != ERR_OK))
-		return rc;
-	dir = found_get(&m->found, "datadir");
+	TRY(found_add_startup(m->ctx, s, &m->found, e));
+	TRY(version_check(m->ctx, e));
+	TRY(read_help(m, e));
+	if (s->pid != 0)
+		TRY(ask_server(m, e));
+	const char *dir = found_get(&m->found, "datadir");
 	m->has_own_files = s->pid != 0 || matches(survey_inside(m->ctx, dir != NULL ? dir : "/var/lib/mysql"), "");
 	if (!m->has_own_files)
 		survey_add(s, s->differences,
 		           "it gets the options of this host's default server; to keep others, start it first");
 	else if (found_get(&m->found, "port") != NULL && !matches(found_get(&m->found, "port"), "0"))
 		s->port = (unsigned)strtoul(found_get(&m->found, "port"), NULL, 10);
-	for (size_t i = 0; rc == ERR_OK && i < m->found.count; i++)
-		rc = carry(m, &m->found.list[i], e);
+	for (size_t i = 0; i < m->found.count; i++)
+		TRY(carry(m, &m->found.list[i], e));
 	keep_defaults(m);
-	survey_logins(m->ctx, m->server, &m->found, s);
+	add_logins(m->ctx, m->server, &m->found, s);
 	external_tables_survey(m->ctx, s);
-	return rc;
+	TRY(survey_apply(s, m->ctx, e));
+	return hazards_check_adoption(m->ctx, e);
 }
 
 /* The option files may have been edited since the server was started. */
@@ -434,17 +499,11 @@ static int restore_globals(const struct import *m, struct err *e)
 
 int my_survey(struct driver_ctx *ctx, struct survey *s, struct err *e)
 {
-	struct import m = {.ctx = ctx, .survey = s};
-	int rc;
+	AUTO(import_done) struct import m = {.ctx = ctx, .survey = s};
+	int rc = import_options(&m, e);
 
-	if ((rc = import_options(&m, e)) == ERR_OK && (rc = survey_apply(s, ctx, e)) == ERR_OK)
-		rc = hazards_check_adoption(ctx, e);
 	if (s->to_restore != NULL)
-		rc = restore_globals(&m, e);
-	else if (rc == ERR_OK)
-		rc = check_start(&m, e);
-	mysql_close(m.server);
-	found_done(&m.found);
-	buf_done(&m.help);
-	return rc;
+		return restore_globals(&m, e);
+	TRY(rc);
+	return check_start(&m, e);
 }

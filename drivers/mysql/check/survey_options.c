@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -100,16 +101,16 @@ static int add_files(struct driver_ctx *ctx, const struct survey *s, struct foun
 	char program[MY_PATH_SIZE];
 	const char *argv[FILE_OPTIONS_MAX + 6] = {"/usr/bin/env", "-C", "/", program}, *dir = survey_variable(s, "PWD");
 	const struct tool t = {.argv = argv, .limit_ms = LIMIT_MS, .name = my_of(ctx)->f->program};
-	struct buf output = {0};
+	AUTO(buf_done) struct buf output = {};
 	size_t count = 4;
-	int rc = my_find_program(ctx, t.name, program, e);
 
+	TRY(my_find_program(ctx, t.name, program, e));
 	for (size_t i = 0; i < countof(variables); i++)
 		if (survey_variable(s, variables[i]) != NULL && setenv(variables[i], survey_variable(s, variables[i]), 1) != 0)
 			return err_sys(e, errno, "environment");
 	for (const char *a = NULL; count < FILE_OPTIONS_MAX + 4 && (a = survey_next(&s->arguments, a)) != NULL;) {
 		if (strcmp(a, "--no-defaults") == 0)
-			return rc;
+			return ERR_OK;
 		if (fnmatch(FILE_OPTIONS, a, FNM_EXTMATCH) == 0)
 			argv[count++] = a;
 		if (dir != NULL && fnmatch("--defaults-*file=[!/]*", a, 0) == 0)
@@ -117,12 +118,12 @@ static int add_files(struct driver_ctx *ctx, const struct survey *s, struct foun
 	}
 	argv[count] = "--print-defaults";
 	buf_puts(&output, "");
-	if (rc == ERR_OK && (rc = tool_run(&t, &output, e)) == ERR_OK)
+	int rc = tool_run(&t, &output, e);
+	if (rc == ERR_OK)
 		add_printed(output.data, f);
 	else if (output.len > 0)
-		rc = err_set(e, ERR_REFUSED, "the OS user \"%s\" cannot read the server's option files: %.*s", my_of(ctx)->user,
-		             (int)strcspn(output.data, "\n"), output.data);
-	buf_done(&output);
+		return err_set(e, ERR_REFUSED, "the OS user \"%s\" cannot read the server's option files: %.*s",
+		               my_of(ctx)->user, (int)strcspn(output.data, "\n"), output.data);
 	return rc;
 }
 
@@ -178,26 +179,22 @@ int found_add_startup(struct driver_ctx *ctx, struct survey *s, struct found_opt
 	static const char *const variables[][2] = {{"MYSQL_TCP_PORT", "port"},
 	                                           {"MYSQL_UNIX_PORT", "socket"},
 	                                           {"TMPDIR", "tmpdir"}};
-	const char *unit_options = survey_variable(s, "MYSQLD_OPTS"), *load;
+	const char *unit_options = survey_variable(s, "MYSQLD_OPTS");
 	char path[MY_PATH_SIZE];
-	json_t *persisted;
-	int rc;
 
 	for (const char *at = unit_options; s->pid == 0 && at != NULL && *at != '\0'; at++)
 		buf_add(&s->arguments, *at == ' ' ? "" : at, 1);
 	for (size_t i = 0; i < countof(variables); i++)
 		if (survey_variable(s, variables[i][0]) != NULL)
 			add(f, variables[i][1], survey_variable(s, variables[i][0]));
-	if ((rc = add_files(ctx, s, f, e)) != ERR_OK)
-		return rc;
+	TRY(add_files(ctx, s, f, e));
 	add_arguments(s, f);
-	load = found_get(f, "persisted_globals_load");
+	const char *load = found_get(f, "persisted_globals_load");
 	if (load != NULL && fnmatch("@(0|off|false)", load, FNM_EXTMATCH | FNM_CASEFOLD) == 0)
 		return ERR_OK;
 	snprintf(path, sizeof path, "%s/mysqld-auto.cnf", ctx->inst->data_dir);
-	persisted = json_load_file(path, 0, NULL);
+	json_auto_t *persisted = json_load_file(path, 0, NULL);
 	add_persisted(persisted, f);
-	json_decref(persisted);
 	return ERR_OK;
 }
 
@@ -207,41 +204,38 @@ static int add_key_caches(MYSQL *conn, struct found_options *f, struct err *e)
 	static const char sql[] =
 	        "SELECT CONCAT(key_cache_name, '.key_buffer_size'), full_size FROM information_schema.key_caches "
 	        "WHERE key_cache_name <> 'default' AND segment_number IS NULL";
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_run(conn, sql, LIMIT_MS, &r, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+	TRY(my_run(conn, sql, LIMIT_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL)
 		add(f, row[0], row[1]);
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }
 
 /* SET GLOBAL of either changes both, but only that one is reported as changed. */
 static int add_character_set(MYSQL *conn, struct found_options *f, struct err *e)
 {
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_run(conn, "SELECT @@global.character_set_server, @@global.collation_server", LIMIT_MS, &r, e);
 
-	if (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_run(conn, "SELECT @@global.character_set_server, @@global.collation_server", LIMIT_MS, &r, e));
+	if ((row = mysql_fetch_row(r)) != NULL) {
 		add(f, "character_set_server", row[0]);
 		add(f, "collation_server", row[1]);
 	}
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }
 
 static void add_statement(struct survey *s, const char *name, const char *value)
 {
-	struct buf literal = {0};
+	AUTO(buf_done) struct buf literal = {};
 
 	if (fnmatch("?(-)+([0-9])?(.+([0-9]))", value, FNM_EXTMATCH) == 0)
 		buf_puts(&literal, value);
 	else
 		my_add_literal(&literal, value);
 	survey_add(s, s->statements, "SET GLOBAL %s=%s", name, literal.data);
-	buf_done(&literal);
 }
 
 int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct survey *s, struct found_options *f, struct err *e)
@@ -252,11 +246,11 @@ int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct survey *s, str
 	static const char mysql[] = "SELECT variable_name, variable_value, variable_source = 'DYNAMIC' FROM "
 	                            "performance_schema.variables_info JOIN performance_schema.global_variables USING "
 	                            "(variable_name) WHERE variable_source NOT IN ('COMPILED', 'COMMAND_LINE') ORDER BY 1";
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_run(conn, my_of(ctx)->f->is_mariadb ? mariadb : mysql, LIMIT_MS, &r, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_run(conn, my_of(ctx)->f->is_mariadb ? mariadb : mysql, LIMIT_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		const char *name = option_of(row[0]), *known = found_get(f, name);
 
 		if (row[1] == NULL || fnmatch(NOT_SETTINGS, name, FNM_EXTMATCH) == 0)
@@ -264,12 +258,11 @@ int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct survey *s, str
 		if (row[2][0] == '1')
 			add_statement(s, row[0], row[1]);
 		if (row[2][0] == '1' && fnmatch("@(character_set|collation)_server", name, FNM_EXTMATCH) == 0)
-			rc = add_character_set(conn, f, e);
+			TRY(add_character_set(conn, f, e));
 		else if (known == NULL || (row[2][0] == '1' && strcmp(known, row[1]) != 0))
 			add(f, name, row[1])->is_variable = true;
 	}
-	mysql_free_result(r);
-	if (rc == ERR_OK && my_of(ctx)->f->is_mariadb)
-		rc = add_key_caches(conn, f, e);
-	return rc;
+	if (my_of(ctx)->f->is_mariadb)
+		TRY(add_key_caches(conn, f, e));
+	return ERR_OK;
 }

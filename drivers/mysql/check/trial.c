@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
@@ -38,24 +39,21 @@ static bool is_tried(const char *line)
 static int add_options(struct driver_ctx *ctx, json_t *settings, struct buf *b, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], option[OPTION_NAME_SIZE], *save = NULL;
-	json_t *loose = json_object(), *value;
-	struct buf all = {0};
+	json_auto_t *loose = json_object();
+	json_t *value;
+	AUTO(buf_done) struct buf all = {};
 	const char *name;
-	int rc;
 
 	json_object_foreach(settings, name, value) {
 		snprintf(option, sizeof option, "loose_%s", name);
 		json_object_set(loose, option, value);
 	}
-	rc = options_write_scratch(ctx, driver_path(ctx, TRIAL_CONF, path), loose, e);
-	if (rc == ERR_OK)
-		rc = file_read_tail(path, CONF_MAX_BYTES, &all, e);
+	TRY(options_write_scratch(ctx, driver_path(ctx, TRIAL_CONF, path), loose, e));
+	TRY(file_read_tail(path, CONF_MAX_BYTES, &all, e));
 	for (char *line = text_first_line(&all, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
 		if (is_tried(line))
 			buf_printf(b, "%s\n", line);
-	json_decref(loose);
-	buf_done(&all);
-	return rc;
+	return ERR_OK;
 }
 
 static int prepare(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
@@ -63,54 +61,47 @@ static int prepare(struct driver_ctx *ctx, MYSQL *server, json_t *settings, stru
 	static const char plugins[] = "SELECT GROUP_CONCAT(DISTINCT 'plugin_load_add=', dl SEPARATOR '\n') FROM mysql.plugin";
 	bool is_mariadb = my_of(ctx)->f->is_mariadb;
 	char path[DRIVER_PATH_SIZE];
-	struct buf b = {0};
-	int rc;
+	AUTO(buf_done) struct buf b = {};
 
-	if ((rc = file_remove_tree(driver_path(ctx, TRIAL, path), true, e)) != ERR_OK ||
-	    (rc = file_make_dirs(path, 0700, e)) != ERR_OK ||
-	    (rc = file_make_dirs(driver_path(ctx, TRIAL_DATA, path), 0700, e)) != ERR_OK ||
-	    (rc = file_update(driver_path(ctx, TRIAL_SQL, path), is_mariadb ? "SHUTDOWN;\n" : "DO 1;\n", NULL, e)) != ERR_OK)
-		return rc;
-	rc = add_options(ctx, settings, &b, e);
+	TRY(file_remove_tree(driver_path(ctx, TRIAL, path), true, e));
+	TRY(file_make_dirs(path, 0700, e));
+	TRY(file_make_dirs(driver_path(ctx, TRIAL_DATA, path), 0700, e));
+	TRY(file_update(driver_path(ctx, TRIAL_SQL, path), is_mariadb ? "SHUTDOWN;\n" : "DO 1;\n", NULL, e));
+	TRY(add_options(ctx, settings, &b, e));
 	buf_puts(&b, replacements);
 	buf_printf(&b, "tmpdir=%s\n", driver_path(ctx, TRIAL, path));
 	buf_printf(&b, "datadir=%s\n", driver_path(ctx, TRIAL_DATA, path));
-	if (rc == ERR_OK && is_mariadb && server != NULL)
-		rc = my_text(server, plugins, MY_QUERY_MS, &b, e);
+	if (is_mariadb && server != NULL)
+		TRY(my_text(server, plugins, MY_QUERY_MS, &b, e));
 	buf_puts(&b, "\n");
-	if (rc == ERR_OK)
-		rc = file_write(driver_path(ctx, TRIAL_CONF, path), b.data, b.len, e);
-	buf_done(&b);
-	return rc;
+	return file_write(driver_path(ctx, TRIAL_CONF, path), b.data, b.len, e);
 }
 
 /* MariaDB runs without system tables. MySQL does not, and takes seconds to create them. */
-static int run(struct driver_ctx *ctx, struct err *e)
+static int run(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
 {
 	char conf[DRIVER_PATH_SIZE], sql[DRIVER_PATH_SIZE];
 	const char *mode = my_of(ctx)->f->is_mariadb ? "--skip-grant-tables" : "--initialize-insecure", *cause;
-	struct buf output = {0};
+	AUTO(buf_done) struct buf output = {};
 	struct temporary t = {.data = TEMPORARY_EMPTY,
 	                      .conf = driver_path(ctx, TRIAL_CONF, conf),
 	                      .init_file = driver_path(ctx, TRIAL_SQL, sql),
 	                      .more = {mode},
 	                      .limit_ms = TRIAL_LIMIT_MS,
 	                      .ret_output = &output};
-	int rc = temporary_start(ctx, &t, e);
 
+	TRY(prepare(ctx, server, settings, e));
+	int rc = temporary_start(ctx, &t, e);
 	if (rc == ERR_IO && (cause = failed_start_cause(output.data)) != NULL)
 		rc = err_set(e, ERR_INVAL, "%.*s", (int)strcspn(cause, "\n"), cause);
-	buf_done(&output);
 	return rc;
 }
 
 int my_trial(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc = prepare(ctx, server, settings, e);
+	int rc = run(ctx, server, settings, e);
 
-	if (rc == ERR_OK)
-		rc = run(ctx, e);
 	(void)!file_remove_tree(driver_path(ctx, TRIAL, path), true, NULL); /* the next trial removes what is left */
 	return rc;
 }

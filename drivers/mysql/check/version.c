@@ -1,4 +1,5 @@
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/server.h"
 
@@ -69,14 +70,12 @@ int version_read(const struct driver_ctx *ctx, unsigned long *ret, struct err *e
 	char program[MY_PATH_SIZE];
 	const char *argv[] = {program, "--no-defaults", "--version", nullptr};
 	struct tool t = {.argv = argv, .limit_ms = LIMIT_MS};
-	struct buf output = {0};
-	int rc = my_find_program(ctx, f->program, program, e);
+	AUTO(buf_done) struct buf output = {};
 
 	*ret = 0;
-	if (rc == ERR_OK && (rc = tool_run(&t, &output, e)) == ERR_OK)
-		rc = judge(f, program, output.data, ret, e);
-	buf_done(&output);
-	return rc;
+	TRY(my_find_program(ctx, f->program, program, e));
+	TRY(tool_run(&t, &output, e));
+	return judge(f, program, output.data, ret, e);
 }
 
 int version_check(const struct driver_ctx *ctx, struct err *e)

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-/* What has been read of a series of log files. Zero-initialised is empty; gtid_done(&set) frees. */
+/* What has been read of a series of log files. Zero-initialised is empty; binlog_state_done frees. */
 struct binlog_state {
 	struct gtid_set set; /* complete transactions, and those that a file's header lists */
 	size_t count;        /* how many transactions and list entries were seen */
@@ -20,6 +20,11 @@ struct binlog_state {
 	uint64_t number;
 	bool is_standalone; /* its next statement completes it */
 };
+
+static inline void binlog_state_done(struct binlog_state *state)
+{
+	gtid_done(&state->set);
+}
 
 /* Append the paths of the series `name` ("binlog", "relay") in dir to ret, oldest first, each followed by a newline. A series
  * that does not exist is empty. ERR_PROTOCOL: files exist but their index does not. */

@@ -1,4 +1,5 @@
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/mysql/log/binlog_event.h"
 
 #include <stdio.h>
@@ -260,10 +261,8 @@ int binlog_take_event(const unsigned char *event, size_t size, struct binlog_sta
 {
 	struct reader r = body_of(event, size);
 	bool is_complete = false;
-	int rc = check_event(event, size, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(check_event(event, size, e));
 	switch (event[4]) {
 	case EVENT_LIST_MARIADB:
 		s->count += take_list(event + HEADER_SIZE, size - HEADER_SIZE, &s->set);
@@ -301,15 +300,12 @@ int binlog_take_event(const unsigned char *event, size_t size, struct binlog_sta
 int binlog_scan(const unsigned char *data, size_t size, struct binlog_state *state, struct err *e)
 {
 	size_t at = MAGIC_SIZE, last = at, len;
-	int rc = binlog_check_magic(data, size, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(binlog_check_magic(data, size, e));
 	if (binlog_event_size(data, size, at) == 0 || data[at + 4] != EVENT_FORMAT)
 		return err_set(e, ERR_PROTOCOL, "the log's header is damaged");
 	for (; (len = binlog_event_size(data, size, at)) != 0; at += len) {
-		if ((rc = binlog_take_event(data + at, len, state, e)) != ERR_OK)
-			return rc;
+		TRY(binlog_take_event(data + at, len, state, e));
 		last = at;
 	}
 	state->is_closed = at == size && (little(data + MAGIC_SIZE + 17, 2) & FLAG_IN_USE) == 0;
@@ -331,18 +327,18 @@ int binlog_find(const unsigned char *data, size_t size, const struct gtid_set *k
 {
 	struct binlog_state s = {0};
 	size_t at = MAGIC_SIZE, len;
-	int rc = binlog_check_magic(data, size, e);
 
 	*ret_offset = 0;
-	for (; rc == ERR_OK && *ret_offset == 0 && (len = binlog_event_size(data, size, at)) != 0; at += len) {
-		rc = check_event(data + at, len, e);
-		if (rc != ERR_OK || !binlog_is_gtid(data + at))
+	TRY(binlog_check_magic(data, size, e));
+	for (; *ret_offset == 0 && (len = binlog_event_size(data, size, at)) != 0; at += len) {
+		TRY(check_event(data + at, len, e));
+		if (!binlog_is_gtid(data + at))
 			continue;
 		begin_transaction(data + at, len, &s);
 		if (binlog_begins_unknown(data + at, &s, known))
 			*ret_offset = at;
 	}
-	return rc;
+	return ERR_OK;
 }
 
 bool binlog_is_revocable(const unsigned char *data, size_t size, size_t offset)

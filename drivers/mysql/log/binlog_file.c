@@ -1,5 +1,6 @@
 #include "drivers/mysql/log/binlog_file.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/log/binlog_event.h"
 
 #include <assert.h>
@@ -53,17 +54,14 @@ bool binlog_is_mariadb(const struct binlog_file *f)
 static int open_file(const char *path, bool must_flush, struct binlog_file *ret, struct err *e)
 {
 	struct binlog_state header = {0};
-	int rc;
 
 	*ret = (struct binlog_file){0};
-	rc = binlog_map_file(path, must_flush, &ret->data, &ret->size, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(binlog_map_file(path, must_flush, &ret->data, &ret->size, e));
 	ret->header_size = format_end(ret) + binlog_event_size(ret->data, ret->size, format_end(ret));
 	ret->at = ret->header_size;
 	if (format_end(ret) < MAGIC_SIZE + FORMAT_MIN || ret->header_size == format_end(ret))
 		return err_set(e, ERR_PROTOCOL, "the log is encrypted or damaged (%s)", basename(path));
-	rc = binlog_scan(ret->data, ret->header_size, &header, e);
+	int rc = binlog_scan(ret->data, ret->header_size, &header, e);
 	ret->set = header.set;
 	return rc;
 }
@@ -89,10 +87,9 @@ void binlog_close(struct binlog_file *f)
 int binlog_peek(const struct binlog_file *f, struct binlog_transaction *ret, struct err *e)
 {
 	struct binlog_transaction t = {.end = f->at};
-	struct binlog_state s = {0};
-	int rc = ERR_OK;
+	AUTO(binlog_state_done) struct binlog_state s = {};
 
-	while (rc == ERR_OK && (t.begin == 0 || s.key[0] != '\0')) {
+	while (t.begin == 0 || s.key[0] != '\0') {
 		const unsigned char *event = f->data + t.end;
 		size_t size = binlog_event_size(f->data, f->size, t.end);
 
@@ -107,19 +104,17 @@ int binlog_peek(const struct binlog_file *f, struct binlog_transaction *ret, str
 			t.follows_incident = true;
 		t.last = t.end;
 		t.end += size;
-		rc = binlog_take_event(event, size, &s, e);
+		TRY(binlog_take_event(event, size, &s, e));
 	}
-	if (rc == ERR_OK) {
-		assert(s.set.count == 1);
-		t.gtid = s.set.ranges[0];
-		*ret = t;
-	}
-	gtid_done(&s.set);
-	return rc;
+	assert(s.set.count == 1);
+	t.gtid = s.set.ranges[0];
+	*ret = t;
+	return ERR_OK;
 }
 
 void binlog_pass(struct binlog_file *f, const struct binlog_transaction *t)
 {
+	assert(t->end > f->at && t->end <= f->size);
 	gtid_add(&f->set, t->gtid.key, t->gtid.first, t->gtid.last);
 	f->at = t->end;
 }
@@ -166,14 +161,13 @@ static void add_format(const struct binlog_file *f, struct buf *out)
 
 void binlog_add_header(const struct binlog_file *f, struct buf *out)
 {
-	struct buf list = {0};
-	size_t begin;
+	AUTO(buf_done) struct buf list = {};
 
 	buf_add(out, MAGIC, MAGIC_SIZE);
 	add_format(f, out);
 	if (f->data[format_end(f) + 4] != EVENT_LIST_MARIADB)
 		return;
-	begin = out->len;
+	size_t begin = out->len;
 	buf_add(out, f->data + format_end(f), HEADER_SIZE);
 	add_number(out, f->set.count, 4);
 	gtid_list(&f->set, true, &list);
@@ -183,7 +177,6 @@ void binlog_add_header(const struct binlog_file *f, struct buf *out)
 		add_number(out, strtoull(at + 1, &at, 10), 8);
 	}
 	end_event(out, begin, binlog_trailer_size(f));
-	buf_done(&list);
 }
 
 int binlog_create(const char *path, const struct buf *header, FILE **ret, struct err *e)

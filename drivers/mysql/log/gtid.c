@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/mysql/log/gtid.h"
 
 #include <ctype.h>
@@ -70,10 +71,9 @@ static int parse_part(struct gtid_set *s, const char *uuid, char *key, const cha
 
 static int parse_one(struct gtid_set *s, char *text, struct err *e)
 {
-	char key[GTID_KEY_SIZE], *save = NULL, *uuid, *part;
+	char key[GTID_KEY_SIZE], *save = NULL, *part;
 	unsigned domain, server;
 	uint64_t number;
-	int rc = ERR_OK;
 
 	if (!is_uuid(text)) {
 		if (sscanf(text, "%u-%u-%" SCNu64, &domain, &server, &number) != 3)
@@ -82,22 +82,21 @@ static int parse_one(struct gtid_set *s, char *text, struct err *e)
 		gtid_add(s, key, 1, number);
 		return ERR_OK;
 	}
-	uuid = strtok_r(text, ":", &save);
+	char *uuid = strtok_r(text, ":", &save);
 	str_copy(key, sizeof key, uuid);
-	while (rc == ERR_OK && (part = strtok_r(NULL, ":", &save)) != NULL)
-		rc = parse_part(s, uuid, key, part, e);
-	return rc;
+	while ((part = strtok_r(NULL, ":", &save)) != NULL)
+		TRY(parse_part(s, uuid, key, part, e));
+	return ERR_OK;
 }
 
 int gtid_parse(struct gtid_set *s, const char *text, struct err *e)
 {
-	char *copy = mem_strdup(text), *save = NULL, *one;
-	int rc = ERR_OK;
+	AUTO(free_local) char *copy = mem_strdup(text);
+	char *save = NULL;
 
-	for (one = strtok_r(copy, ", \n\t", &save); rc == ERR_OK && one != NULL; one = strtok_r(NULL, ", \n\t", &save))
-		rc = parse_one(s, one, e);
-	free(copy);
-	return rc;
+	for (char *one = strtok_r(copy, ", \n\t", &save); one != NULL; one = strtok_r(NULL, ", \n\t", &save))
+		TRY(parse_one(s, one, e));
+	return ERR_OK;
 }
 
 void gtid_format(const struct gtid_set *s, struct buf *out)

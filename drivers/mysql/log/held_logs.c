@@ -1,9 +1,11 @@
 #include "drivers/mysql/log/held_logs.h"
 
+#include "core/base/try.h"
 #include "drivers/common/backup.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/log/binlog.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,20 +21,33 @@ uint64_t held_logs_number(const char *path)
 	return dot != NULL ? strtoull(dot + 1, NULL, 10) : 0;
 }
 
-int held_logs_compare(const struct dirent **a, const struct dirent **b)
+static int compare_numbers(const struct dirent **a, const struct dirent **b)
 {
 	uint64_t left = held_logs_number((*a)->d_name), right = held_logs_number((*b)->d_name);
 
 	return (left > right) - (left < right);
 }
 
-static int is_held(const struct dirent *entry)
+int held_logs_scan(const char *dir, struct held_logs_listing *ret, struct err *e)
 {
-	return strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0;
+	int count = scandir(dir, &ret->entries, NULL, compare_numbers);
+
+	if (count < 0)
+		return err_sys(e, errno, "read \"%s\"", dir);
+	ret->count = count;
+	return ERR_OK;
+}
+
+void held_logs_listing_done(struct held_logs_listing *l)
+{
+	for (int i = 0; i < l->count; i++)
+		free(l->entries[i]);
+	free((void *)l->entries);
 }
 
 const char *held_logs_pop(struct buf *paths)
 {
+	assert(paths->len > 0);
 	paths->data[--paths->len] = '\0';
 	while (paths->len > 0 && paths->data[paths->len - 1] != '\n')
 		paths->len--;
@@ -78,12 +93,10 @@ static bool has_directory(const struct buf *dirs, const char *dir)
 
 static int read_index(const struct driver_ctx *ctx, struct index *ret, struct err *e)
 {
-	int rc = binlog_list(ctx->inst->data_dir, "binlog", &ret->paths, e);
-	struct buf dirs = {0};
+	AUTO(buf_done) struct buf dirs = {};
 	char dir[PATH_MAX];
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(binlog_list(ctx->inst->data_dir, "binlog", &ret->paths, e));
 	if (ret->paths.len == 0)
 		return err_set(e, ERR_NOTFOUND, "the binary log is missing");
 	snprintf(dir, sizeof dir, "%.*s", (int)strcspn(ret->paths.data, "\n"), ret->paths.data);
@@ -95,50 +108,44 @@ static int read_index(const struct driver_ctx *ctx, struct index *ret, struct er
 	if (!has_directory(&dirs, ctx->inst->data_dir))
 		buf_printf(&ret->dirs, "%s\n", ctx->inst->data_dir);
 	buf_puts(&ret->dirs, dirs.data);
-	buf_done(&dirs);
 	return ERR_OK;
 }
 
 /* Append the paths of the links with a number below `end`, oldest first. */
 static int list_links_in(const char *dir, uint64_t end, struct buf *ret, struct err *e)
 {
-	struct dirent **names;
-	int count = scandir(dir, &names, is_held, held_logs_compare);
+	AUTO(held_logs_listing_done) struct held_logs_listing files = {};
 
-	if (count < 0)
-		return err_sys(e, errno, "read \"%s\"", dir);
-	for (int i = 0; i < count; i++) {
-		if (held_logs_number(names[i]->d_name) < end)
-			buf_printf(ret, "%s/%s\n", dir, names[i]->d_name);
-		free(names[i]);
+	TRY(held_logs_scan(dir, &files, e));
+	for (int i = 0; i < files.count; i++) {
+		const char *name = files.entries[i]->d_name;
+
+		if (strncmp(name, PREFIX, strlen(PREFIX)) == 0 && held_logs_number(name) < end)
+			buf_printf(ret, "%s/%s\n", dir, name);
 	}
-	free((void *)names);
 	return ERR_OK;
 }
 
 static int list_links(const struct index *index, uint64_t end, struct buf *ret, struct err *e)
 {
 	char dir[PATH_MAX];
-	int rc = ERR_OK;
 
-	for (size_t at = 0; rc == ERR_OK && at < index->dirs.len; at += strlen(dir) + 1) {
+	for (size_t at = 0; at < index->dirs.len; at += strlen(dir) + 1) {
 		snprintf(dir, sizeof dir, "%.*s", (int)strcspn(index->dirs.data + at, "\n"), index->dirs.data + at);
-		rc = list_links_in(dir, end, ret, e);
+		TRY(list_links_in(dir, end, ret, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 int held_logs_list(const struct driver_ctx *ctx, struct buf *ret, size_t *ret_purged, struct err *e)
 {
-	struct index index = {0};
-	int rc;
+	AUTO(index_done) struct index index = {};
 
-	if ((rc = read_index(ctx, &index, e)) == ERR_OK && (rc = list_links(&index, index.first, ret, e)) == ERR_OK) {
-		*ret_purged = ret->len;
-		buf_puts(ret, index.paths.data);
-	}
-	index_done(&index);
-	return rc;
+	TRY(read_index(ctx, &index, e));
+	TRY(list_links(&index, index.first, ret, e));
+	*ret_purged = ret->len;
+	buf_puts(ret, index.paths.data);
+	return ERR_OK;
 }
 
 /* A link beyond the end of the index is from before a reset of the log. */
@@ -146,19 +153,15 @@ int held_logs_find(const struct driver_ctx *ctx, const char *log_bin, struct buf
 {
 	char dir[PATH_MAX], path[PATH_MAX + 32];
 	uint64_t found = 0, last = UINT64_MAX;
-	struct index index = {0};
-	struct dirent **names;
-	int count;
+	AUTO(index_done) struct index index = {};
+	AUTO(held_logs_listing_done) struct held_logs_listing files = {};
 
 	if (read_index(ctx, &index, NULL) == ERR_OK)
 		last = held_logs_number(index.paths.data);
-	index_done(&index);
 	snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(log_bin, '/') - log_bin), log_bin);
-	count = scandir(dir, &names, NULL, held_logs_compare);
-	if (count < 0)
-		return err_sys(e, errno, "read \"%s\"", dir);
-	for (int i = 0; i < count; i++) {
-		unsigned long long number = held_logs_number(names[i]->d_name);
+	TRY(held_logs_scan(dir, &files, e));
+	for (int i = 0; i < files.count; i++) {
+		unsigned long long number = held_logs_number(files.entries[i]->d_name);
 
 		snprintf(path, sizeof path, "%s.%06llu", log_bin, number);
 		if (!file_exists(path) && number <= last)
@@ -166,9 +169,7 @@ int held_logs_find(const struct driver_ctx *ctx, const char *log_bin, struct buf
 		if (number > found && file_exists(path))
 			buf_printf(ret, "%s\n", path);
 		found = number;
-		free(names[i]);
 	}
-	free((void *)names);
 	return ERR_OK;
 }
 
@@ -189,84 +190,65 @@ static int add_link(const char *path, bool *ret_is_new, struct err *e)
 
 static bool begins_within(const char *path, const struct gtid_set *stored)
 {
-	struct binlog_state header = {0};
-	bool is = binlog_read_prefix(path, 0, &header, NULL) == ERR_OK && gtid_is_within(&header.set, stored, NULL);
+	AUTO(binlog_state_done) struct binlog_state header = {};
 
-	gtid_done(&header.set);
-	return is;
+	return binlog_read_prefix(path, 0, &header, NULL) == ERR_OK && gtid_is_within(&header.set, stored, NULL);
 }
 
 /* Remove the links outside first..last. Only those of purged files take space. */
 static int trim(const struct index *index, uint64_t first, uint64_t last, uint64_t *ret_bytes, struct err *e)
 {
-	struct buf links = {0};
-	int rc = list_links(index, UINT64_MAX, &links, e);
+	AUTO(buf_done) struct buf links = {};
 	struct stat st;
 
 	*ret_bytes = 0;
-	while (rc == ERR_OK && links.len > 0) {
+	TRY(list_links(index, UINT64_MAX, &links, e));
+	while (links.len > 0) {
 		const char *path = held_logs_pop(&links);
 
 		if (held_logs_number(path) < first || held_logs_number(path) > last)
-			rc = file_remove(path, e);
+			TRY(file_remove(path, e));
 		else if (stat(path, &st) == 0 && st.st_nlink == 1)
 			*ret_bytes += (uint64_t)st.st_size;
 	}
-	buf_done(&links);
-	return rc;
+	return ERR_OK;
 }
 
 /* Without a position, new links reach back to the existing ones. */
-static int keep(const struct index *index, struct buf *paths, const struct gtid_set *stored, uint64_t *ret_bytes, struct err *e)
+int held_logs_keep(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e)
 {
-	struct buf links = {0};
-	int rc = list_links(index, UINT64_MAX, &links, e);
-	bool has_links = links.len > 0, is_new;
+	AUTO(gtid_done) struct gtid_set stored = {};
+	AUTO(index_done) struct index index = {};
+	AUTO(buf_done) struct buf paths = {};
+	AUTO(buf_done) struct buf links = {};
 	uint64_t first = 0, last = 0;
 
-	buf_done(&links);
-	while (rc == ERR_OK && first == 0 && paths->len > 0) {
-		const char *path = held_logs_pop(paths);
+	if (position != NULL)
+		TRY(gtid_parse(&stored, position, e));
+	TRY(read_index(ctx, &index, e));
+	TRY(list_links(&index, index.first, &paths, e));
+	buf_puts(&paths, index.paths.data);
+	TRY(list_links(&index, UINT64_MAX, &links, e));
+	while (first == 0 && paths.len > 0) {
+		const char *path = held_logs_pop(&paths);
+		bool is_new;
 
 		if (last == 0)
 			last = held_logs_number(path);
-		rc = add_link(path, &is_new, e);
-		if (stored == NULL && (!has_links || !is_new))
+		TRY(add_link(path, &is_new, e));
+		if (position == NULL && (links.len == 0 || !is_new))
 			break;
-		if (stored != NULL && begins_within(path, stored))
+		if (position != NULL && begins_within(path, &stored))
 			first = held_logs_number(path);
 	}
-	if (rc != ERR_OK)
-		return rc;
-	return trim(index, first, last, ret_bytes, e);
-}
-
-int held_logs_keep(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e)
-{
-	struct gtid_set stored = {0};
-	struct index index = {0};
-	struct buf paths = {0};
-	int rc = position != NULL ? gtid_parse(&stored, position, e) : ERR_OK;
-
-	if (rc == ERR_OK && (rc = read_index(ctx, &index, e)) == ERR_OK &&
-	    (rc = list_links(&index, index.first, &paths, e)) == ERR_OK) {
-		buf_puts(&paths, index.paths.data);
-		rc = keep(&index, &paths, position != NULL ? &stored : NULL, ret_bytes, e);
-	}
-	gtid_done(&stored);
-	index_done(&index);
-	buf_done(&paths);
-	return rc;
+	return trim(&index, first, last, ret_bytes, e);
 }
 
 int held_logs_release(struct driver_ctx *ctx, struct err *e)
 {
-	struct index index = {0};
+	AUTO(index_done) struct index index = {};
 	uint64_t bytes;
-	int rc = read_index(ctx, &index, e);
 
-	if (rc == ERR_OK)
-		rc = trim(&index, 1, 0, &bytes, e);
-	index_done(&index);
-	return rc;
+	TRY(read_index(ctx, &index, e));
+	return trim(&index, 1, 0, &bytes, e);
 }

@@ -23,7 +23,14 @@ uint64_t held_logs_number(const char *path);
 /* Remove the last path from such a list. It is valid until the list grows. */
 const char *held_logs_pop(struct buf *paths);
 
-/* For scandir: by the number of the file, whichever name it has. */
-int held_logs_compare(const struct dirent **a, const struct dirent **b);
+/* The entries of a directory, ordered by their number, whichever name they have. */
+struct held_logs_listing {
+	struct dirent **entries;
+	int count;
+};
+
+/* *ret must be zero-initialized. */
+[[nodiscard]] int held_logs_scan(const char *dir, struct held_logs_listing *ret, struct err *e);
+void held_logs_listing_done(struct held_logs_listing *l);
 
 #endif

@@ -1,8 +1,10 @@
 #include "drivers/mysql/log/received.h"
 
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/mysql/log/binlog_event.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,19 +31,18 @@ void received_close(struct received *r)
 
 static int map_all(const char *data_dir, struct received *r, struct err *e)
 {
-	struct buf paths = {0};
+	AUTO(buf_done) struct buf paths = {};
 	char *save = NULL;
-	int rc = binlog_list(data_dir, "relay", &paths, e);
 
-	for (char *path = text_first_line(&paths, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
-		struct binlog_file f = {0};
+	TRY(binlog_list(data_dir, "relay", &paths, e));
+	for (char *path = text_first_line(&paths, &save); path != NULL; path = strtok_r(NULL, "\n", &save)) {
+		struct binlog_file f = {};
 
-		rc = binlog_map(path, &f.data, &f.size, e);
+		TRY(binlog_map(path, &f.data, &f.size, e));
 		r->files = mem_resize(r->files, (r->count + 1) * sizeof f);
 		r->files[r->count++] = f;
 	}
-	buf_done(&paths);
-	return rc;
+	return ERR_OK;
 }
 
 /* The server may purge a file after its index was read. */
@@ -68,27 +69,24 @@ static bool is_framing(unsigned type)
 
 static int create(struct copy *c, struct err *e)
 {
-	struct buf header = {0};
-	int rc;
+	AUTO(buf_done) struct buf header = {};
 
+	assert(c->out == NULL);
 	binlog_add_header(c->last, &header);
-	rc = binlog_create(c->path, &header, &c->out, e);
 	c->size = (off_t)header.len;
-	buf_done(&header);
-	return rc;
+	return binlog_create(c->path, &header, &c->out, e);
 }
 
 /* After a reconnection, the source sends an interrupted transaction again from its start. */
 static int copy_event(struct copy *c, const unsigned char *event, size_t size, struct err *e)
 {
 	bool was_open = c->state.key[0] != '\0';
-	int rc;
 
 	if (was_open && binlog_trailer_size(c->last) > 0 && !binlog_is_intact(event, size))
 		return err_set(e, ERR_PROTOCOL, "the relay log is damaged");
-	rc = binlog_take_event(event, size, &c->state, e);
-	if (rc != ERR_OK || (!was_open && !binlog_is_gtid(event)))
-		return rc;
+	TRY(binlog_take_event(event, size, &c->state, e));
+	if (!was_open && !binlog_is_gtid(event))
+		return ERR_OK;
 	if (binlog_is_gtid(event)) {
 		if (!binlog_begins_unknown(event, &c->state, &c->state.set)) {
 			c->state.key[0] = '\0';
@@ -96,8 +94,8 @@ static int copy_event(struct copy *c, const unsigned char *event, size_t size, s
 		}
 		if (binlog_is_intact(event, size) != (binlog_trailer_size(c->last) > 0))
 			return err_set(e, ERR_PROTOCOL, "the relay log is damaged, or its source has another binlog_checksum");
-		if (c->out == NULL && (rc = create(c, e)) != ERR_OK)
-			return rc;
+		if (c->out == NULL)
+			TRY(create(c, e));
 		if (fseeko(c->out, c->size, SEEK_SET) != 0)
 			return err_sys(e, errno, "write \"%s\"", c->path);
 	}
@@ -111,24 +109,29 @@ static int copy_event(struct copy *c, const unsigned char *event, size_t size, s
 static int copy_file(struct copy *c, const struct binlog_file *f, bool is_last, struct err *e)
 {
 	size_t at = MAGIC_SIZE, size;
-	int rc = binlog_check_magic(f->data, f->size, e);
 
-	for (; rc == ERR_OK && (size = binlog_event_size(f->data, f->size, at)) != 0; at += size)
+	TRY(binlog_check_magic(f->data, f->size, e));
+	for (; (size = binlog_event_size(f->data, f->size, at)) != 0; at += size)
 		if (!is_framing(f->data[at + 4]))
-			rc = copy_event(c, f->data + at, size, e);
-	if (rc == ERR_OK && at < f->size && !is_last)
+			TRY(copy_event(c, f->data + at, size, e));
+	if (at < f->size && !is_last)
 		return err_set(e, ERR_PROTOCOL, "the relay log is truncated");
-	return rc;
+	return ERR_OK;
+}
+
+static int copy_files(struct copy *c, const struct received *r, struct err *e)
+{
+	for (size_t i = 0; i < r->count; i++)
+		TRY(copy_file(c, &r->files[i], i + 1 == r->count, e));
+	return ERR_OK;
 }
 
 int received_copy(const struct received *r, const struct binlog_file *last, struct gtid_set *known, const char *path,
                   struct err *e)
 {
 	struct copy c = {.last = last, .path = path, .state.set = *known};
-	int rc = ERR_OK;
+	int rc = copy_files(&c, r, e);
 
-	for (size_t i = 0; rc == ERR_OK && i < r->count; i++)
-		rc = copy_file(&c, &r->files[i], i + 1 == r->count, e);
 	*known = c.state.set;
 	if (c.out == NULL)
 		return rc;

@@ -21,7 +21,8 @@
 [[nodiscard]] int applied_find_extra(struct driver_ctx *ctx, bool *ret_is_found, struct err *e);
 
 /* Turn gtid_strict_mode off for some work, and then give it its former value, so that such work can nest. rc is the work's
- * result, which is returned if it is an error. After an interruption, durability.c sets the variable back. */
+ * result, which is returned if it is an error. A failure to suspend it needs no restore. After an interruption, durability.c
+ * sets the variable back. */
 [[nodiscard]] int applied_suspend_strict_mode(struct driver_ctx *ctx, bool *ret_was_on, struct err *e);
 [[nodiscard]] int applied_restore_strict_mode(struct driver_ctx *ctx, bool was_on, int rc, struct err *e);
 

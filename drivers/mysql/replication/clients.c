@@ -1,6 +1,7 @@
 #include "drivers/mysql/replication/clients.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/sessions.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -13,10 +14,9 @@
 int clients_disconnect(struct driver_ctx *ctx, unsigned long spared, struct err *e)
 {
 	char sql[384];
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 	unsigned count = 0;
-	int rc;
 
 	snprintf(sql, sizeof sql,
 	         "SELECT id FROM information_schema.processlist WHERE id NOT IN (CONNECTION_ID(), %lu) AND user <> 'system "
@@ -24,15 +24,13 @@ int clients_disconnect(struct driver_ctx *ctx, unsigned long spared, struct err 
 	         "AND command NOT IN ('Daemon', 'Binlog Dump', 'Binlog Dump GTID') AND LOWER(COALESCE(state, '')) NOT REGEXP "
 	         "'semi-sync|commit$'",
 	         spared);
-	rc = my_query(ctx, sql, MY_QUERY_MS, &r, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_query(ctx, sql, MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		snprintf(sql, sizeof sql, "KILL %.20s", row[0]);
 		count += my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) == ERR_OK; /* it may have ended by itself */
 	}
-	mysql_free_result(r);
-	if (rc == ERR_OK)
-		log_info(ctx->obj, "a statement or lock is in the way -> disconnected %u sessions", count);
-	return rc;
+	log_info(ctx->obj, "a statement or lock is in the way -> disconnected %u sessions", count);
+	return ERR_OK;
 }
 
 /* The statement is admitted and takes locks as a write does, but logs nothing. No server starts without the table. A dump may
@@ -43,7 +41,7 @@ static void try_write(struct driver_ctx *ctx, struct observed_service *ret)
 	const char *sql = "SELECT /*+ SET_VAR(lock_wait_timeout = 1) */ 1 FROM mysql.db WHERE false FOR UPDATE";
 	struct my *my = my_of(ctx);
 	struct err why = ERR_INIT;
-	struct buf in_use = {0};
+	AUTO(buf_done) struct buf in_use = {};
 
 	if (my->f->is_mariadb)
 		sql = "SELECT 1 FROM mysql.db WHERE false FOR UPDATE NOWAIT";
@@ -53,7 +51,6 @@ static void try_write(struct driver_ctx *ctx, struct observed_service *ret)
 		ret->is_locked = my_query_text(ctx, in_use_sql, MY_QUERY_MS, &in_use, NULL) == ERR_OK && in_use.len == 0;
 	else if (mysql_errno(my->conn) != ER_NO_SUCH_TABLE)
 		STR_COPY(ret->write_error, why.text);
-	buf_done(&in_use);
 }
 
 /* A lock that blocks only commits is found by those who wait for it. In MySQL a backup lock blocks only DDL. MariaDB shows who
@@ -87,17 +84,16 @@ static void observe_locks(struct driver_ctx *ctx, struct observed_service *ret)
 int clients_observe(struct driver_ctx *ctx, struct observed_service *ret, struct err *e)
 {
 	struct my *my = my_of(ctx);
-	struct gtid_set executed = {0};
-	struct buf variable = {0};
-	int rc = my_executed(ctx, &executed, e);
+	AUTO(gtid_done) struct gtid_set executed = {};
+	AUTO(buf_done) struct buf variable = {};
 
+	TRY(my_executed(ctx, &executed, e));
 	ret->commits = gtid_position(&executed);
-	gtid_done(&executed);
-	if (rc != ERR_OK || (rc = my_is_primary(ctx, &ret->is_primary, e)) != ERR_OK || !ret->is_primary)
-		return rc;
+	TRY(my_is_primary(ctx, &ret->is_primary, e));
+	if (!ret->is_primary)
+		return ERR_OK;
 	if (my_keep(ctx, my_text(my->conn, my->f->refusal, MY_QUERY_MS, &variable, NULL)) == ERR_OK && variable.len > 0)
 		STR_COPY(ret->read_only_setting, variable.data);
-	buf_done(&variable);
 	ret->connections = ret->connection_limit = (unsigned)reserve_full_limit(ctx);
 	try_write(ctx, ret);
 	observe_locks(ctx, ret);
@@ -108,10 +104,9 @@ int clients_observe(struct driver_ctx *ctx, struct observed_service *ret, struct
  * seconds, in the time zone of the server's host. */
 int clients_list(struct driver_ctx *ctx, struct sessions *ret, struct err *e)
 {
-	struct buf sql = {0};
-	MYSQL_RES *r = NULL;
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc;
 
 	buf_printf(&sql,
 	           "SELECT p.id, p.user, COALESCE(p.db, 'none'), t.trx_started, IF(t.trx_id < 281474976710656, t.trx_id, 0),"
@@ -123,24 +118,20 @@ int clients_list(struct driver_ctx *ctx, struct sessions *ret, struct err *e)
 	           " AND p.user NOT IN ('system user', 'event_scheduler', 'unauthenticated user', '%s')"
 	           " AND (p.user <> '%s' OR p.time >= 2)",
 	           my_of(ctx)->user, ctx->inst->replication_user, my_of(ctx)->user);
-	rc = my_query(ctx, sql.data, MY_QUERY_MS, &r, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+	TRY(my_query(ctx, sql.data, MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL)
 		sessions_add(ret, (const char *const *)row);
-	mysql_free_result(r);
-	buf_done(&sql);
-	return rc;
+	return ERR_OK;
 }
 
 int clients_end(struct driver_ctx *ctx, const char *ids, struct err *e)
 {
 	while (*ids != '\0') {
-		int rc, length = (int)strcspn(ids, ",");
+		int length = (int)strcspn(ids, ",");
 		char sql[32];
 
 		snprintf(sql, sizeof sql, "KILL %.*s", length, ids);
-		rc = my_query(ctx, sql, MY_STATEMENT_MS, NULL, e); /* MariaDB can take 2 s to wake a session */
-		if (rc != ERR_OK && rc != ERR_SQL)
-			return rc;
+		TRY(my_query_kill(ctx, sql, MY_STATEMENT_MS, e)); /* MariaDB can take 2 s to wake a session */
 		ids += length + (ids[length] == ',');
 	}
 	return ERR_OK;

@@ -1,6 +1,7 @@
 #include "drivers/mysql/replication/completeness.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -31,22 +32,21 @@ static const char unlogged_session[] = "SELECT thread_id FROM performance_schema
 /* A donor that is managed by version 0.1 has not granted the privileges for this; completeness_check_copy covers its tables. */
 int completeness_check_donor(MYSQL *donor, struct err *e)
 {
-	struct buf found = {0};
-	int rc = my_text(donor, uncloned_table, DRIVER_COPY_MS, &found, e);
+	AUTO(buf_done) struct buf found = {};
 
-	if (rc == ERR_OK && found.len > 0)
-		rc = err_set(e, ERR_REFUSED, "MySQL cannot clone %.80s: convert it to InnoDB on the primary", found.data);
-	if (rc == ERR_OK && (rc = my_text(donor, unlogged_session, CATALOG_LIMIT_MS, &found, e)) == ERR_SQL &&
-	    mysql_errno(donor) == ER_TABLEACCESS_DENIED_ERROR)
-		rc = ERR_OK;
-	if (rc == ERR_OK && found.len > 0)
-		rc = err_set(e, ERR_REFUSED,
-		             "a session on the primary (thread %.20s) has sql_log_bin=0, so a copy could miss its changes: "
-		             "wait "
-		             "for it to finish or close it",
-		             found.data);
-	buf_done(&found);
-	return rc;
+	TRY(my_text(donor, uncloned_table, DRIVER_COPY_MS, &found, e));
+	if (found.len > 0)
+		return err_set(e, ERR_REFUSED, "MySQL cannot clone %.80s: convert it to InnoDB on the primary", found.data);
+	int rc = my_text(donor, unlogged_session, CATALOG_LIMIT_MS, &found, e);
+	if (rc == ERR_SQL && mysql_errno(donor) == ER_TABLEACCESS_DENIED_ERROR)
+		return ERR_OK;
+	TRY(rc);
+	if (found.len > 0)
+		return err_set(e, ERR_REFUSED,
+		               "a session on the primary (thread %.20s) has sql_log_bin=0, so a copy could miss its changes: "
+		               "wait for it to finish or close it",
+		               found.data);
+	return ERR_OK;
 }
 
 int completeness_mark_copy(const char *dir, struct err *e)
@@ -60,21 +60,19 @@ int completeness_mark_copy(const char *dir, struct err *e)
 int completeness_check_copy(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE], text[192];
-	struct buf table = {0};
-	int rc;
+	AUTO(buf_done) struct buf table = {};
 
 	if (!file_exists(my_data_path(ctx, UNCHECKED, path)))
 		return ERR_OK;
-	if ((rc = my_connect(ctx, MY_QUERY_MS, e)) == ERR_OK)
-		rc = my_keep(ctx, my_text(my_of(ctx)->conn, uncloned_table, CATALOG_LIMIT_MS, &table, e));
-	if (rc == ERR_OK && table.len > 0) {
+	TRY(my_connect(ctx, MY_QUERY_MS, e));
+	TRY(my_keep(ctx, my_text(my_of(ctx)->conn, uncloned_table, CATALOG_LIMIT_MS, &table, e)));
+	if (table.len > 0) {
 		snprintf(text, sizeof text,
 		         "%.80s is empty in this copy: convert it to InnoDB on the primary, then reinitialize this replica",
 		         table.data);
-		rc = fault_set(ctx, MY_FAULT_INCOMPLETE, text, e);
+		TRY(fault_set(ctx, MY_FAULT_INCOMPLETE, text, e));
 	}
-	buf_done(&table);
-	return rc == ERR_OK ? file_remove(path, e) : rc;
+	return file_remove(path, e);
 }
 
 /* A partition's file is TABLE#P#NAME.ibd. */
@@ -111,56 +109,49 @@ static const char *find_filter(MYSQL_RES *r, MYSQL_ROW row)
 int completeness_check_filters(struct driver_ctx *ctx, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	const char *filter = NULL;
-	struct buf variable = {0};
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
+	AUTO(buf_done) struct buf variable = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	char text[192];
-	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
 
-	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL && (filter = find_filter(r, row)) == NULL &&
-	    (rc = my_keep(ctx, my_text(my_of(ctx)->conn, f->skips_errors, MY_QUERY_MS, &variable, e))) == ERR_OK)
+	TRY(my_query(ctx, f->receiver, MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	if (row == NULL)
+		return ERR_OK;
+	const char *filter = find_filter(r, row);
+	if (filter == NULL) {
+		TRY(my_keep(ctx, my_text(my_of(ctx)->conn, f->skips_errors, MY_QUERY_MS, &variable, e)));
 		filter = variable.data;
-	if (filter != NULL) {
-		snprintf(text, sizeof text,
-		         "%.40s made this replica skip changes: remove the setting, then reinitialize the replica", filter);
-		if (!fault_get(ctx, MY_FAULT_INCOMPLETE, NULL, 0))
-			driver_note(ctx, ERR_INVAL, "%s", text);
-		rc = fault_set(ctx, MY_FAULT_INCOMPLETE, text, e);
 	}
-	mysql_free_result(r);
-	buf_done(&variable);
-	return rc;
+	if (filter == NULL)
+		return ERR_OK;
+	snprintf(text, sizeof text, "%.40s made this replica skip changes: remove the setting, then reinitialize the replica",
+	         filter);
+	if (!fault_get(ctx, MY_FAULT_INCOMPLETE, NULL, 0))
+		driver_note(ctx, ERR_INVAL, "%s", text);
+	return fault_set(ctx, MY_FAULT_INCOMPLETE, text, e);
 }
 
 /* A replica that stays connected is not told when gtid_purged is set on its upstream, as loading a dump does. */
 int completeness_check_purged(struct driver_ctx *ctx, MYSQL *upstream, struct err *e)
 {
-	struct gtid_set purged = {0}, own = {0};
+	AUTO(gtid_done) struct gtid_set purged = {};
+	AUTO(gtid_done) struct gtid_set own = {};
 	const struct gtid_range *missing = NULL;
-	struct buf answer = {0};
+	AUTO(buf_done) struct buf answer = {};
 	char text[192];
-	int rc;
 
 	if (my_of(ctx)->f->is_mariadb)
 		return ERR_OK;
-	rc = my_text(upstream, "SELECT @@global.gtid_purged", MY_QUERY_MS, &answer, e);
-	if (rc == ERR_OK && (rc = gtid_parse(&purged, answer.data != NULL ? answer.data : "", e)) == ERR_OK)
-		rc = my_own_history(ctx, &own, e);
-	if (rc == ERR_OK && gtid_is_within(&purged, &own, &missing)) {
-		rc = fault_clear(ctx, MY_FAULT_PURGED, e);
-	} else if (rc == ERR_OK) {
-		snprintf(text, sizeof text,
-		         "lacks transactions of %.36s that are in the primary's gtid_purged: reinitialize this replica (if a "
-		         "dump is "
-		         "being loaded, after that has finished)",
-		         missing->key);
-		rc = fault_set(ctx, MY_FAULT_PURGED, text, e);
-	}
-	gtid_done(&purged);
-	gtid_done(&own);
-	buf_done(&answer);
-	return rc;
+	TRY(my_text(upstream, "SELECT @@global.gtid_purged", MY_QUERY_MS, &answer, e));
+	TRY(gtid_parse(&purged, answer.data != NULL ? answer.data : "", e));
+	TRY(my_own_history(ctx, &own, e));
+	if (gtid_is_within(&purged, &own, &missing))
+		return fault_clear(ctx, MY_FAULT_PURGED, e);
+	snprintf(text, sizeof text,
+	         "lacks transactions of %.36s that are in the primary's gtid_purged: reinitialize this replica (if a dump is "
+	         "being loaded, after that has finished)",
+	         missing->key);
+	return fault_set(ctx, MY_FAULT_PURGED, text, e);
 }
 
 int completeness_require(const struct driver_ctx *ctx, struct err *e)

@@ -1,7 +1,9 @@
 #include "drivers/mysql/replication/copy_port.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <netdb.h>
 #include <openssl/err.h>
@@ -69,10 +71,9 @@ static int open_socket(const char *address, unsigned port, int flags, struct soc
 static int listen_at(struct copy_port *p, const char *address, unsigned port, struct err *e)
 {
 	struct sockaddr_storage a = {};
-	int fd = -1, on = 1, rc = open_socket(address, port, SOCK_NONBLOCK, &a, &fd, e);
+	int fd = -1, on = 1;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(open_socket(address, port, SOCK_NONBLOCK, &a, &fd, e));
 	p->fds[p->count++] = (struct pollfd){fd, POLLIN, 0};
 	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 || bind(fd, (struct sockaddr *)&a, sizeof a) != 0 ||
 	    listen(fd, WAITING_MAX) != 0)
@@ -82,23 +83,21 @@ static int listen_at(struct copy_port *p, const char *address, unsigned port, st
 
 int copy_port_new(const char *address, unsigned port, const char *pem, bool is_verified, struct copy_port **ret, struct err *e)
 {
-	struct copy_port *p = mem_alloc(sizeof *p);
-	int rc = listen_at(p, address, port, e);
+	AUTO(copy_port_free_local) struct copy_port *p = mem_alloc(sizeof *p);
 
 	p->sender = -1;
-	if (rc == ERR_OK && pem != NULL)
-		rc = load_certificate(p, pem, is_verified, e);
-	if (rc == ERR_OK)
-		*ret = p;
-	else
-		copy_port_free(p);
-	return rc;
+	TRY(listen_at(p, address, port, e));
+	if (pem != NULL)
+		TRY(load_certificate(p, pem, is_verified, e));
+	*ret = p;
+	p = NULL;
+	return ERR_OK;
 }
 
 static int take_socket(struct copy_port *p, size_t i)
 {
+	assert(i < p->count);
 	int fd = p->fds[i].fd;
-
 	p->count--;
 	memmove(p->fds + i, p->fds + i + 1, (p->count - i) * sizeof p->fds[0]);
 	return fd;
@@ -158,12 +157,14 @@ static int await_sender(struct copy_port *p, int limit_ms, struct err *e)
 				continue;
 			if (is_sender(p, p->fds[i].fd)) {
 				p->sender = take_socket(p, i);
+				stop_listening(p);
 				return ERR_OK;
 			}
 			close(take_socket(p, i));
 		}
 		accept_one(p);
 	}
+	stop_listening(p);
 	if (p->tls_error != NULL)
 		return err_set(e, ERR_IO, "no copy arrived (TLS: %s): see clone.log on the source node", p->tls_error);
 	return err_set(e, ERR_IO, "no copy arrived at the database port: check the firewall, and clone.log on the source node");
@@ -221,11 +222,7 @@ static int unpack_encrypted(struct copy_port *p, struct tool *unpack, struct err
 
 int copy_port_receive(struct copy_port *p, struct tool *unpack, struct err *e)
 {
-	int rc = await_sender(p, CONNECT_MS, e);
-
-	stop_listening(p);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(await_sender(p, CONNECT_MS, e));
 	if (p->tls != NULL)
 		return unpack_encrypted(p, unpack, e);
 	unpack->stdin_fd = p->sender;
@@ -235,12 +232,10 @@ int copy_port_receive(struct copy_port *p, struct tool *unpack, struct err *e)
 int copy_port_read(struct copy_port *p, int limit_ms, struct buf *ret, struct err *e)
 {
 	char data[SSL3_RT_MAX_PLAIN_LENGTH];
-	int rc = await_sender(p, limit_ms, e);
 	size_t size;
 
-	stop_listening(p);
-	if (rc != ERR_OK)
-		return rc;
+	assert(p->tls != NULL);
+	TRY(await_sender(p, limit_ms, e));
 	if (!set_read_timeout(p->sender, HANDSHAKE_S))
 		return err_sys(e, errno, "setsockopt");
 	while (ret->len < MESSAGE_MAX && SSL_read_ex(p->session, data, sizeof data, &size) == 1)
@@ -264,10 +259,8 @@ static int connect_to(struct copy_port *p, const char *address, unsigned port, s
 {
 	struct timeval timeout = {.tv_sec = SEND_S};
 	struct sockaddr_storage a = {};
-	int rc = open_socket(address, port, 0, &a, &p->sender, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(open_socket(address, port, 0, &a, &p->sender, e));
 	if (setsockopt(p->sender, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0 ||
 	    !set_read_timeout(p->sender, SEND_S) || connect(p->sender, (struct sockaddr *)&a, sizeof a) != 0)
 		return err_sys(e, errno, "cannot connect to port %u of %s", port, address);
@@ -289,17 +282,13 @@ static int send_encrypted(struct copy_port *p, const char *address, const struct
 
 int copy_port_send(const char *address, unsigned port, const char *pem, const struct buf *message, struct err *e)
 {
-	struct copy_port *p = mem_alloc(sizeof *p);
-	int rc;
+	AUTO(copy_port_free_local) struct copy_port *p = mem_alloc(sizeof *p);
 
 	p->sender = -1;
-	rc = connect_to(p, address, port, e);
-	if (rc == ERR_OK && pem != nullptr)
-		rc = load_certificate(p, pem, true, e);
-	else if (rc == ERR_OK)
+	TRY(connect_to(p, address, port, e));
+	if (pem != nullptr)
+		TRY(load_certificate(p, pem, true, e));
+	else
 		p->tls = SSL_CTX_new(TLS_method());
-	if (rc == ERR_OK)
-		rc = send_encrypted(p, address, message, e);
-	copy_port_free(p);
-	return rc;
+	return send_encrypted(p, address, message, e);
 }

@@ -5,6 +5,7 @@
 #define DRIVERS_MYSQL_REPLICATION_COPY_PORT_H
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 
 struct copy_port;
 
@@ -20,6 +21,7 @@ struct copy_port;
 [[nodiscard]] int copy_port_read(struct copy_port *p, int limit_ms, struct buf *ret, struct err *e);
 
 void copy_port_free(struct copy_port *p);
+DEFINE_RELEASE(struct copy_port *, copy_port_free)
 
 /* The other end of copy_port_read. With pem, both sides need a certificate of its CA, the receiver for `address`. */
 [[nodiscard]] int copy_port_send(const char *address, unsigned port, const char *pem, const struct buf *message, struct err *e);

@@ -4,6 +4,7 @@
  * back-off delays by up to the length of the outage. Meanwhile commits, new sessions and KILL itself hang. So the old
  * connection must be gone before the replica returns, and before the server is suspended. */
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/os/tcp_counter.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -28,7 +29,7 @@ static bool has_host_retransmitted(void)
 /* Appends ":PORT," for the remote end of each dead connection to the server. */
 static void list_dead_ports(const char *table, unsigned server_port, struct buf *out)
 {
-	FILE *f = fopen(table, "re");
+	AUTO(fclose_local) FILE *f = fopen(table, "re");
 	char line[256], local[8], remote[8], state[8], timeouts[16];
 
 	if (f == NULL)
@@ -40,7 +41,6 @@ static void list_dead_ports(const char *table, unsigned server_port, struct buf 
 		    strtoul(timeouts, NULL, 16) >= DEAD_TIMEOUTS)
 			buf_printf(out, ":%lu,", strtoul(remote, NULL, 16));
 	}
-	fclose(f);
 }
 
 static void kill_dumps(struct driver_ctx *ctx, const char *dead_ports, int limit_ms)
@@ -48,7 +48,7 @@ static void kill_dumps(struct driver_ctx *ctx, const char *dead_ports, int limit
 	static const char list[] = "SELECT CONCAT('KILL ', id), CONCAT(':', SUBSTRING_INDEX(host, ':', -1), ','), host "
 	                           "FROM information_schema.processlist "
 	                           "WHERE command LIKE 'Binlog Dump%' AND user LIKE 'mha\\_sync\\_%'";
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 
 	if (my_query(ctx, list, limit_ms, &r, NULL) != ERR_OK)
@@ -57,12 +57,11 @@ static void kill_dumps(struct driver_ctx *ctx, const char *dead_ports, int limit
 		if (row[1] != NULL && strstr(dead_ports, row[1]) != NULL &&
 		    my_query(ctx, row[0], limit_ms, NULL, NULL) == ERR_OK)
 			log_info(ctx->obj, "the replica at %s acknowledges no packets -> closing its connection", row[2]);
-	mysql_free_result(r);
 }
 
 void my_end_dead_dumps(struct driver_ctx *ctx, int limit_ms)
 {
-	struct buf ports = {0};
+	AUTO(buf_done) struct buf ports = {};
 
 	if (!has_host_retransmitted())
 		return;
@@ -70,5 +69,4 @@ void my_end_dead_dumps(struct driver_ctx *ctx, int limit_ms)
 	list_dead_ports("/proc/self/net/tcp6", ctx->inst->port, &ports);
 	if (ports.len > 0)
 		kill_dumps(ctx, ports.data, limit_ms);
-	buf_done(&ports);
 }

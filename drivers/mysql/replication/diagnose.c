@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/diagnose.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/replication/history.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -49,16 +50,14 @@ int diagnose_record(struct driver_ctx *ctx, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	struct err found = ERR_INIT;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL && check_threads(f, r, row, &found) != ERR_OK) {
-		found.text[TEXT_SIZE - 1] = '\0';
-		rc = fault_set(ctx, MY_FAULT_STRANDED, found.text, e);
-	}
-	mysql_free_result(r);
-	return rc;
+	TRY(my_query(ctx, f->receiver, MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	if (row == NULL || check_threads(f, r, row, &found) == ERR_OK)
+		return ERR_OK;
+	found.text[TEXT_SIZE - 1] = '\0';
+	return fault_set(ctx, MY_FAULT_STRANDED, found.text, e);
 }
 
 int my_diagnose(struct driver_ctx *ctx, const struct dbd_msg *, struct err *e)

@@ -1,5 +1,6 @@
 /* The other half of clone.c: a copy of this server, or of its group_files.h, for each node that asks for one. */
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/os/resolve.h"
 #include "core/base/tool.h"
 #include "drivers/mysql/replication/completeness.h"
@@ -53,60 +54,53 @@ static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, co
 	                      strstr(request, "_checkpoint") != NULL ? TABLESPACES_CHECKPOINT : "",
 	                      NULL};
 	struct tool t = {.argv = argv, .limit_ms = START_LIMIT_MS};
-	int rc = my_find_program(ctx, "mariadb-backup", program, e);
 
+	TRY(my_find_program(ctx, "mariadb-backup", program, e));
 	if (is_verified) /* socat compares the certificate with the host's address */
 		snprintf(options, sizeof options, ",verify=1,cert=%s,cafile=%s", driver_path(ctx, TLS_PEER, conf), conf);
 	else if (is_encrypted)
 		str_copy(options, sizeof options, ",verify=0");
 	driver_path(ctx, MY_CONF, conf);
 	snprintf(port_text, sizeof port_text, "%u", port);
-	return rc == ERR_OK ? tool_run(&t, NULL, e) : rc;
+	return tool_run(&t, NULL, e);
 }
 
-/* A failure is the asking node's to report. */
-static void send_files(struct driver_ctx *ctx, const char *host, const char *request)
+static int send_files(struct driver_ctx *ctx, const char *host, const char *request, struct err *e)
 {
 	unsigned port = (unsigned)strtoul(request + strlen(ASKED_FILES), nullptr, 10);
 	char pem[DRIVER_PATH_SIZE];
-	struct err why = ERR_INIT;
-	struct buf packed = {};
-	int rc = group_files_pack(ctx->inst->data_dir, &packed, &why);
+	AUTO(buf_done) struct buf packed = {};
 
+	TRY(group_files_pack(ctx->inst->data_dir, &packed, e));
 	driver_path(ctx, TLS_PEER, pem);
-	if (rc == ERR_OK)
-		rc = copy_port_send(host, port, strstr(request, "_verified") != nullptr ? pem : nullptr, &packed, &why);
-	if (rc != ERR_OK)
-		log_warn(ctx->obj, "cannot send the time zone and the RSA keys: %s", why.text);
-	buf_done(&packed);
+	return copy_port_send(host, port, strstr(request, "_verified") != nullptr ? pem : nullptr, &packed, e);
 }
 
 /* Unless skip_name_resolve is on, the server lists a client by its DNS name, which its certificate does not have. */
 static void read_address(const char *client, char ret[DBD_ADDRESS_SIZE])
 {
-	char *name = mem_strdup(client), *port = strrchr(name, ':');
+	AUTO(free_local) char *name = mem_strdup(client);
+	char *port = strrchr(name, ':');
 
 	if (port != nullptr)
 		*port = '\0';
 	if (resolve_address(name, ret, NULL) != ERR_OK)
 		str_copy(ret, DBD_ADDRESS_SIZE, name);
-	free(name);
 }
 
 /* The copy goes to the host that the question came from. Ending the question answers it. */
 int my_serve_clones(struct driver_ctx *ctx, bool is_primary, struct err *e)
 {
 	char sql[512], host[DBD_ADDRESS_SIZE];
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc;
 
 	snprintf(sql, sizeof sql,
 	         "SELECT id, host, info FROM information_schema.processlist WHERE user = '%s' AND info LIKE 'SELECT "
 	         "SLEEP(%%%s%%'",
 	         ctx->inst->replication_user, is_primary && my_of(ctx)->f->is_mariadb ? "mha_" : ASKED_FILES);
-	rc = my_query(ctx, sql, MY_QUERY_MS, &r, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_query(ctx, sql, MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		const char *port = strstr(row[2], ASKED), *files = strstr(row[2], ASKED_FILES);
 
 		read_address(row[1], host);
@@ -114,12 +108,15 @@ int my_serve_clones(struct driver_ctx *ctx, bool is_primary, struct err *e)
 		if ((port == NULL && files == nullptr) || my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) != ERR_OK)
 			continue; /* it has given up */
 		if (files != nullptr) {
-			send_files(ctx, host, files);
+			struct err why = ERR_INIT;
+
+			/* A failure is the asking node's to report. */
+			if (send_files(ctx, host, files, &why) != ERR_OK)
+				log_warn(ctx->obj, "cannot send the time zone and the RSA keys: %s", why.text);
 			continue;
 		}
 		log_info(ctx->obj, "%s requested a copy of this server -> sending it", host);
-		rc = send_copy(ctx, host, (unsigned)strtoul(port + strlen(ASKED), NULL, 10), port, e);
+		TRY(send_copy(ctx, host, (unsigned)strtoul(port + strlen(ASKED), NULL, 10), port, e));
 	}
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }

@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/durability.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
@@ -43,7 +44,7 @@ struct check {
 	const struct my_flavour *f;
 	struct my_role role;
 	bool is_primary, is_unflushed, may_repair, is_wrong;
-	MYSQL_RES *status;
+	MYSQL_RES *status; /* during check_all */
 };
 
 /* The fault is recorded before the repair, so that a worker that is killed in between does not hide it. */
@@ -76,40 +77,36 @@ static int check_variable(struct check *c, const struct rule *rule, const char *
 {
 	char count[16], text[192];
 	const char *wanted = rule->value != NULL ? rule->value : count;
-	int rc;
 
 	snprintf(count, sizeof count, "%u", c->role.sync_count);
 	if (strcmp(value, wanted) == 0)
 		return ERR_OK;
 	snprintf(text, sizeof text, "%s was changed to %.20s, which can lose acknowledged commits; setting it back to %s",
 	         name_of(c, rule), value, wanted);
-	if ((rc = found(c, text, e)) != ERR_OK || !c->may_repair)
-		return rc;
+	TRY(found(c, text, e));
+	if (!c->may_repair)
+		return ERR_OK;
 	snprintf(text, sizeof text, "SET GLOBAL %s=%s", name_of(c, rule), wanted);
 	return my_query(c->ctx, text, MY_QUERY_MS, NULL, e);
 }
 
 static int check_variables(struct check *c, struct err *e)
 {
-	struct buf sql = {0};
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row = NULL;
-	size_t i;
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	for (i = 0; i < RULE_COUNT; i++)
+	for (size_t i = 0; i < RULE_COUNT; i++)
 		if (name_of(c, &rules[i]) != NULL)
 			buf_printf(&sql, "%s @@global.%s AS %s", sql.len > 0 ? "," : "SELECT", name_of(c, &rules[i]),
 			           name_of(c, &rules[i]));
-	rc = my_query(c->ctx, sql.data, MY_QUERY_MS, &r, e);
-	if (rc == ERR_OK && (r == NULL || (row = mysql_fetch_row(r)) == NULL))
-		rc = err_set(e, ERR_PROTOCOL, "the server did not return its settings");
-	for (i = 0; rc == ERR_OK && i < RULE_COUNT; i++)
+	TRY(my_query(c->ctx, sql.data, MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	if (row == NULL)
+		return err_set(e, ERR_PROTOCOL, "the server did not return its settings");
+	for (size_t i = 0; i < RULE_COUNT; i++)
 		if (name_of(c, &rules[i]) != NULL)
-			rc = check_variable(c, &rules[i], my_field(r, row, name_of(c, &rules[i])), e);
-	mysql_free_result(r);
-	buf_done(&sql);
-	return rc;
+			TRY(check_variable(c, &rules[i], my_field(r, row, name_of(c, &rules[i])), e));
+	return ERR_OK;
 }
 
 /* "" if the server has no such status variable. */
@@ -128,13 +125,13 @@ static const char *status_of(const struct check *c, const char *name)
 static int check_waiting(struct check *c, struct err *e)
 {
 	char on[160];
-	int rc;
 
 	if (strcmp(status_of(c, c->f->is_mariadb ? "Rpl_semi_sync_master_status" : "Rpl_semi_sync_source_status"), "ON") == 0)
 		return ERR_OK;
-	rc = found(c, "the server fell back to asynchronous replication; enabling semi-synchronous replication again", e);
-	if (rc != ERR_OK || !c->may_repair || (rc = my_query(c->ctx, c->f->semi_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
-		return rc;
+	TRY(found(c, "the server fell back to asynchronous replication; enabling semi-synchronous replication again", e));
+	if (!c->may_repair)
+		return ERR_OK;
+	TRY(my_query(c->ctx, c->f->semi_off, MY_STATEMENT_MS, NULL, e));
 	snprintf(on, sizeof on, c->f->semi_on, c->role.sync_count);
 	return my_query(c->ctx, on, MY_STATEMENT_MS, NULL, e);
 }
@@ -164,37 +161,41 @@ static int check_acknowledging(struct check *c, struct err *e)
 	const char *status = status_of(c, c->f->is_mariadb ? "Rpl_semi_sync_slave_status" : "Rpl_semi_sync_replica_status");
 	char user[MY_USER_SIZE], member[MY_USER_SIZE];
 	long long is_enabled = 0;
-	int rc = my_receiving_user(c->ctx, &c->role, user, e);
 
-	if (rc != ERR_OK || user[0] == '\0' || (rc = my_query_number(c->ctx, c->f->ack_is_on, &is_enabled, e)) != ERR_OK)
-		return rc;
-	if (strcmp(user, my_sync_user(c->ctx->cfg->node, member)) == 0 ? is_enabled != 0
-	                                                               : is_enabled == 0 && strcmp(status, "ON") != 0)
+	TRY(my_receiving_user(c->ctx, &c->role, user, e));
+	if (user[0] == '\0')
 		return ERR_OK;
-	rc = found(c, "semi-synchronous acknowledgement was switched on or off on this replica; setting it back", e);
-	return rc == ERR_OK && c->may_repair ? my_stop_receiver(c->ctx, MY_STATEMENT_MS, e) : rc;
+	TRY(my_query_number(c->ctx, c->f->ack_is_on, &is_enabled, e));
+	bool is_member = strcmp(user, my_sync_user(c->ctx->cfg->node, member)) == 0;
+	if (is_member && is_enabled != 0)
+		return ERR_OK;
+	if (!is_member && is_enabled == 0 && strcmp(status, "ON") != 0)
+		return ERR_OK;
+	TRY(found(c, "semi-synchronous acknowledgement was switched on or off on this replica; setting it back", e));
+	return c->may_repair ? my_stop_receiver(c->ctx, MY_STATEMENT_MS, e) : ERR_OK;
 }
 
 static int check_all(struct check *c, struct err *e)
 {
-	int rc;
+	static const char status_sql[] =
+	        "SHOW GLOBAL STATUS WHERE variable_name LIKE 'Rpl_semi_sync%' OR variable_name = 'Innodb_redo_log_enabled'";
+	AUTO(mysql_free_result_local) MYSQL_RES *status = NULL;
 
 	c->is_unflushed = relay_sync_is_unflushed(c->ctx);
-	if ((rc = my_role_read(c->ctx, &c->role, e)) != ERR_OK || (rc = my_is_primary(c->ctx, &c->is_primary, e)) != ERR_OK ||
-	    (rc = check_variables(c, e)) != ERR_OK ||
-	    (rc = my_query(c->ctx,
-	                   "SHOW GLOBAL STATUS WHERE variable_name LIKE 'Rpl_semi_sync%' OR variable_name = "
-	                   "'Innodb_redo_log_enabled'",
-	                   MY_QUERY_MS, &c->status, e)) != ERR_OK)
-		return rc;
+	TRY(my_role_read(c->ctx, &c->role, e));
+	TRY(my_is_primary(c->ctx, &c->is_primary, e));
+	TRY(check_variables(c, e));
+	TRY(my_query(c->ctx, status_sql, MY_QUERY_MS, &status, e));
+	c->status = status;
 	if (strcmp(status_of(c, "Innodb_redo_log_enabled"), "OFF") == 0)
-		rc = found(c, "the redo log is disabled; run ALTER INSTANCE ENABLE INNODB REDO_LOG", e);
-	if (rc == ERR_OK && is_waiting(c) && (rc = check_waiting(c, e)) == ERR_OK)
-		rc = check_strangers(c, e);
-	if (rc == ERR_OK && !c->is_primary)
-		rc = check_acknowledging(c, e);
-	mysql_free_result(c->status);
-	return rc;
+		TRY(found(c, "the redo log is disabled; run ALTER INSTANCE ENABLE INNODB REDO_LOG", e));
+	if (is_waiting(c)) {
+		TRY(check_waiting(c, e));
+		TRY(check_strangers(c, e));
+	}
+	if (!c->is_primary)
+		TRY(check_acknowledging(c, e));
+	return ERR_OK;
 }
 
 int durability_enforce(struct driver_ctx *ctx, struct err *e)
@@ -208,16 +209,16 @@ int durability_enforce(struct driver_ctx *ctx, struct err *e)
 static int end_fault(const struct check *c, struct err *e)
 {
 	struct my *my = my_of(c->ctx);
-	struct gtid_set all = {0};
-	int rc = ERR_OK;
+	AUTO(gtid_done) struct gtid_set all = {};
 
-	if (my->catch_up_to == 0 &&
-	    (rc = my_query(c->ctx, "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS", MY_STATEMENT_MS, NULL, e)) == ERR_OK &&
-	    (rc = my_executed(c->ctx, &all, e)) == ERR_OK && (rc = binlog_flush(c->ctx->inst->data_dir, e)) == ERR_OK)
+	if (my->catch_up_to == 0) {
+		TRY(my_query(c->ctx, "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS", MY_STATEMENT_MS, NULL, e));
+		TRY(my_executed(c->ctx, &all, e));
+		TRY(binlog_flush(c->ctx->inst->data_dir, e));
 		my->catch_up_to = gtid_position(&all);
-	gtid_done(&all);
-	if (rc != ERR_OK || (is_waiting(c) && my->replicated < my->catch_up_to))
-		return rc;
+	}
+	if (is_waiting(c) && my->replicated < my->catch_up_to)
+		return ERR_OK;
 	my->catch_up_to = 0;
 	return fault_clear(c->ctx, MY_FAULT_SETTING, e);
 }
@@ -227,36 +228,31 @@ int durability_keep(struct driver_ctx *ctx, struct err *e)
 {
 	struct my *my = my_of(ctx);
 	struct check c = {.ctx = ctx, .f = my->f};
-	int fd, rc = check_all(&c, e);
+	AUTO(close_local) int lock = -1;
 
-	if (c.is_wrong && fault_get(ctx, MY_FAULT_UNLOGGED, NULL, 0)) /* lost_log_take has changed a setting */
-		return rc;
-	if (rc == ERR_OK && c.is_wrong && (rc = my_lock(ctx, &fd, e)) == ERR_OK) {
-		my->catch_up_to = 0;
-		rc = durability_enforce(ctx, e);
-		close(fd);
-	}
-	return rc == ERR_OK && !c.is_wrong && fault_get(ctx, MY_FAULT_SETTING, NULL, 0) ? end_fault(&c, e) : rc;
+	TRY(check_all(&c, e));
+	if (!c.is_wrong)
+		return fault_get(ctx, MY_FAULT_SETTING, NULL, 0) ? end_fault(&c, e) : ERR_OK;
+	if (fault_get(ctx, MY_FAULT_UNLOGGED, NULL, 0)) /* lost_log_take has changed a setting */
+		return ERR_OK;
+	TRY(my_lock(ctx, &lock, e));
+	my->catch_up_to = 0;
+	return durability_enforce(ctx, e);
 }
 
 /* Not asked later: the statement blocks while a commit waits for a replica. MySQL 8.4 has renamed it. */
 int durability_check_start(struct driver_ctx *ctx, struct err *e)
 {
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool is_filtered;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	int rc = my_query(ctx, "SHOW MASTER STATUS", MY_STATEMENT_MS, &r, e);
 
 	if (rc == ERR_SQL)
 		rc = my_query(ctx, "SHOW BINARY LOG STATUS", MY_STATEMENT_MS, &r, e);
-	if (rc != ERR_OK)
-		return rc;
-	row = r != NULL ? mysql_fetch_row(r) : NULL;
-	is_filtered =
+	TRY(rc);
+	MYSQL_ROW row = r != NULL ? mysql_fetch_row(r) : NULL;
+	bool is_filtered =
 	        row == NULL || my_field(r, row, "Binlog_Do_DB")[0] != '\0' || my_field(r, row, "Binlog_Ignore_DB")[0] != '\0';
-	mysql_free_result(r);
-	if ((rc = fault_clear(ctx, MY_FAULT_SETTING, e)) != ERR_OK)
-		return rc;
+	TRY(fault_clear(ctx, MY_FAULT_SETTING, e));
 	if (!is_filtered)
 		return fault_clear(ctx, MY_FAULT_LOG_FILTER, e);
 	return fault_set(ctx, MY_FAULT_LOG_FILTER,

@@ -1,6 +1,7 @@
 /* A server has a new identity at every start (identity.c). Until it is promoted, whatever has that identity is errant. */
 #include "drivers/mysql/replication/errant.h"
 
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/applied.h"
@@ -23,7 +24,7 @@ static void read_identity(const struct driver_ctx *ctx, char *ret)
 {
 	static const char option[] = "server-uuid=";
 	char path[MY_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	const char *at;
 	struct my_id id;
 
@@ -37,7 +38,6 @@ static void read_identity(const struct driver_ctx *ctx, char *ret)
 	           text.data != NULL && (at = strstr(text.data, option)) != NULL) {
 		snprintf(ret, GTID_KEY_SIZE, "%.*s", UUID_LENGTH, at + strlen(option));
 	}
-	buf_done(&text);
 }
 
 static bool has_identity(const char *key, const char *identity)
@@ -50,12 +50,11 @@ static bool has_identity(const char *key, const char *identity)
 /* A server that version 0.1 started has kept the identity that it had as a primary. */
 static bool is_new_since_start(const struct driver_ctx *ctx, const char *key)
 {
-	struct gtid_set base = {0};
+	AUTO(gtid_done) struct gtid_set base = {};
 	bool is_new = my_read_base(ctx, &base, NULL) == ERR_OK;
 
 	for (size_t i = 0; is_new && i < base.count; i++)
 		is_new = strcmp(base.ranges[i].key, key) != 0;
-	gtid_done(&base);
 	return is_new;
 }
 
@@ -73,7 +72,7 @@ static int read_record(const struct driver_ctx *ctx, struct buf *ret, struct err
 void errant_split(const struct driver_ctx *ctx, struct gtid_set *set, struct gtid_set *ret)
 {
 	char identity[GTID_KEY_SIZE];
-	struct buf record = {0};
+	AUTO(buf_done) struct buf record = {};
 	size_t kept = 0;
 
 	read_identity(ctx, identity);
@@ -88,49 +87,43 @@ void errant_split(const struct driver_ctx *ctx, struct gtid_set *set, struct gti
 			gtid_add(ret, r.key, r.first, r.last);
 	}
 	set->count = kept;
-	buf_done(&record);
 }
 
 static int find(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
 {
-	struct gtid_set executed = {0};
-	int rc = my_executed(ctx, &executed, e);
+	AUTO(gtid_done) struct gtid_set executed = {};
 
-	if (rc == ERR_OK)
-		errant_split(ctx, &executed, ret);
-	gtid_done(&executed);
-	return rc;
+	TRY(my_executed(ctx, &executed, e));
+	errant_split(ctx, &executed, ret);
+	return ERR_OK;
 }
 
 /* Adds the unrecorded keys to record, and returns whether there were any in *ret_is_new. */
 static int find_new(struct driver_ctx *ctx, struct buf *record, bool *ret_is_new, struct err *e)
 {
-	struct gtid_set errant = {0};
-	int rc = find(ctx, &errant, e);
+	AUTO(gtid_done) struct gtid_set errant = {};
 
 	*ret_is_new = false;
+	TRY(find(ctx, &errant, e));
 	buf_clear(record);
-	if (rc == ERR_OK)
-		rc = read_record(ctx, record, e);
-	for (size_t i = 0; rc == ERR_OK && i < errant.count; i++) {
+	TRY(read_record(ctx, record, e));
+	for (size_t i = 0; i < errant.count; i++) {
 		if (!text_has_item(record->data, '\n', errant.ranges[i].key)) {
 			buf_printf(record, "%s\n", errant.ranges[i].key);
 			*ret_is_new = true;
 		}
 	}
-	gtid_done(&errant);
-	return rc;
+	return ERR_OK;
 }
 
 static int write_mark(struct driver_ctx *ctx, struct err *e)
 {
 	static const char *const statements[] = {"SET SESSION gtid_domain_id=" MARK_DOMAIN, "FLUSH USER_RESOURCES",
 	                                         "SET SESSION gtid_domain_id=@@global.gtid_domain_id"};
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < countof(statements); i++)
-		rc = my_query(ctx, statements[i], MY_STATEMENT_MS, NULL, e);
-	return rc;
+	for (size_t i = 0; i < countof(statements); i++)
+		TRY(my_query(ctx, statements[i], MY_STATEMENT_MS, NULL, e));
+	return ERR_OK;
 }
 
 bool errant_is_mark(const struct gtid_range *gtid)
@@ -150,29 +143,27 @@ static uint64_t count_marks(const struct gtid_set *set)
 
 static int find_unmarked_extra(struct driver_ctx *ctx, bool *ret_is_found, struct err *e)
 {
-	struct gtid_set errant = {0};
-	int rc = applied_find_extra(ctx, ret_is_found, e);
+	AUTO(gtid_done) struct gtid_set errant = {};
 
-	if (rc == ERR_OK && *ret_is_found) {
-		rc = find(ctx, &errant, e);
-		*ret_is_found = count_marks(&errant) == 0;
-	}
-	gtid_done(&errant);
-	return rc;
+	TRY(applied_find_extra(ctx, ret_is_found, e));
+	if (!*ret_is_found)
+		return ERR_OK;
+	TRY(find(ctx, &errant, e));
+	*ret_is_found = count_marks(&errant) == 0;
+	return ERR_OK;
 }
 
 static int record_key(const struct driver_ctx *ctx, const char *key, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf record = {0};
-	int rc = read_record(ctx, &record, e);
+	AUTO(buf_done) struct buf record = {};
 
-	if (rc == ERR_OK && !text_has_item(record.data, '\n', key)) {
+	TRY(read_record(ctx, &record, e));
+	if (!text_has_item(record.data, '\n', key)) {
 		buf_printf(&record, "%s\n", key);
-		rc = file_write(my_data_path(ctx, RECORD, path), record.data, record.len, e);
+		TRY(file_write(my_data_path(ctx, RECORD, path), record.data, record.len, e));
 	}
-	buf_done(&record);
-	return rc;
+	return ERR_OK;
 }
 
 /* An extra GTID cannot be told from the primary's once that has been applied too. A mark under this server's identity can, by
@@ -181,80 +172,70 @@ static int mark_inexact_log(struct driver_ctx *ctx, struct err *e)
 {
 	char key[GTID_KEY_SIZE];
 	struct my_id id;
-	int rc = my_id_read(ctx->inst->data_dir, &id, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_id_read(ctx->inst->data_dir, &id, e));
 	snprintf(key, sizeof key, MARK_DOMAIN "-%u", id.server);
-	rc = record_key(ctx, key, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(record_key(ctx, key, e));
 	return write_mark(ctx, e);
 }
 
 int errant_check_log(struct driver_ctx *ctx, struct err *e)
 {
 	bool is_found;
-	int rc = find_unmarked_extra(ctx, &is_found, e);
 
-	if (rc != ERR_OK || !is_found)
-		return rc;
-	rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(find_unmarked_extra(ctx, &is_found, e));
+	if (!is_found)
+		return ERR_OK;
+	TRY(my_stop_receiver(ctx, MY_STATEMENT_MS, e));
 	return mark_inexact_log(ctx, e);
 }
 
 int errant_reject_key(struct driver_ctx *ctx, const char *key, struct err *e)
 {
-	int rc = record_key(ctx, key, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(record_key(ctx, key, e));
 	return mark_inexact_log(ctx, e);
 }
 
 int errant_require_exact_log(const struct driver_ctx *ctx, struct err *e)
 {
-	struct buf record = {0};
-	int rc = read_record(ctx, &record, e);
+	AUTO(buf_done) struct buf record = {};
 
-	if (rc == ERR_OK && strstr(record.data, "\n" MARK_DOMAIN "-") != NULL)
-		rc = err_set(e, ERR_REFUSED,
-		             "this replica has logged a statement under an extra GTID: it must be reinitialized");
-	buf_done(&record);
-	return rc;
+	TRY(read_record(ctx, &record, e));
+	if (strstr(record.data, "\n" MARK_DOMAIN "-") != NULL)
+		return err_set(e, ERR_REFUSED,
+		               "this replica has logged a statement under an extra GTID: it must be reinitialized");
+	return ERR_OK;
 }
 
 /* A promotion may be under way, so a finding counts only under the lock. */
 int errant_keep(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf record = {0};
+	AUTO(buf_done) struct buf record = {};
 	bool is_new, has_extra = false;
-	int fd, rc = find_new(ctx, &record, &is_new, e);
+	AUTO(close_local) int lock = -1;
 
-	if (rc == ERR_OK)
-		rc = find_unmarked_extra(ctx, &has_extra, e);
-	if (rc == ERR_OK && (is_new || has_extra) && (rc = my_lock(ctx, &fd, e)) == ERR_OK) {
-		if ((rc = errant_check_log(ctx, e)) == ERR_OK && (rc = find_new(ctx, &record, &is_new, e)) == ERR_OK &&
-		    is_new && (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) == ERR_OK)
-			rc = file_write(my_data_path(ctx, RECORD, path), record.data, record.len, e);
-		close(fd);
-	}
-	buf_done(&record);
-	return rc;
+	TRY(find_new(ctx, &record, &is_new, e));
+	TRY(find_unmarked_extra(ctx, &has_extra, e));
+	if (!is_new && !has_extra)
+		return ERR_OK;
+	TRY(my_lock(ctx, &lock, e));
+	TRY(errant_check_log(ctx, e));
+	TRY(find_new(ctx, &record, &is_new, e));
+	if (!is_new)
+		return ERR_OK;
+	TRY(my_stop_receiver(ctx, MY_STATEMENT_MS, e));
+	return file_write(my_data_path(ctx, RECORD, path), record.data, record.len, e);
 }
 
 int errant_accept(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc;
 
 	if (!file_exists(my_data_path(ctx, RECORD, path)))
 		return ERR_OK;
-	if ((rc = my_connect(ctx, MY_QUERY_MS, e)) != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(my_connect(ctx, MY_QUERY_MS, e));
+	TRY(my_write_base(ctx, e));
 	return file_remove(path, e);
 }
 
@@ -263,16 +244,14 @@ int errant_accept(struct driver_ctx *ctx, struct err *e)
  * transaction of a new file, from which backups continue. */
 int errant_mark(struct driver_ctx *ctx, struct err *e)
 {
-	struct gtid_set errant = {0};
-	int rc = my_of(ctx)->f->is_mariadb ? find(ctx, &errant, e) : ERR_OK;
-	bool is_errant = errant.count > 0 || (my_of(ctx)->f->is_mariadb && fault_get(ctx, MY_FAULT_OTHER_VALUES, nullptr, 0));
+	AUTO(gtid_done) struct gtid_set errant = {};
 
-	gtid_done(&errant);
-	if (rc != ERR_OK || !is_errant)
-		return rc;
-	rc = my_query(ctx, "FLUSH LOCAL BINARY LOGS", MY_STATEMENT_MS, NULL, e);
-	if (rc != ERR_OK)
-		return rc;
+	if (!my_of(ctx)->f->is_mariadb)
+		return ERR_OK;
+	TRY(find(ctx, &errant, e));
+	if (errant.count == 0 && !fault_get(ctx, MY_FAULT_OTHER_VALUES, nullptr, 0))
+		return ERR_OK;
+	TRY(my_query(ctx, "FLUSH LOCAL BINARY LOGS", MY_STATEMENT_MS, NULL, e));
 	return write_mark(ctx, e);
 }
 
@@ -293,14 +272,12 @@ int errant_adopt(struct driver_ctx *ctx, struct err *e)
 
 static int check_errant(struct driver_ctx *ctx, bool *ret_is_errant, struct err *e)
 {
-	struct gtid_set errant = {0};
-	int rc = errant_check_log(ctx, e);
+	AUTO(gtid_done) struct gtid_set errant = {};
 
-	if (rc == ERR_OK)
-		rc = find(ctx, &errant, e);
+	TRY(errant_check_log(ctx, e));
+	TRY(find(ctx, &errant, e));
 	*ret_is_errant = errant.count > 0;
-	gtid_done(&errant);
-	return rc;
+	return ERR_OK;
 }
 
 /* MariaDB gives an errant transaction the number that the primary gives to its next one, and gtid_strict_mode rejects the
@@ -308,20 +285,15 @@ static int check_errant(struct driver_ctx *ctx, bool *ret_is_errant, struct err 
 int errant_apply(struct driver_ctx *ctx, int (*apply)(struct driver_ctx *, struct err *), struct err *e)
 {
 	bool is_errant, was_strict = false;
-	int rc;
 
 	if (!my_of(ctx)->f->is_mariadb)
 		return apply(ctx, e);
-	rc = check_errant(ctx, &is_errant, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(check_errant(ctx, &is_errant, e));
 	if (!is_errant) {
-		rc = apply(ctx, e);
+		int rc = apply(ctx, e);
 		if (rc != ERR_SQL || check_errant(ctx, &is_errant, NULL) != ERR_OK || !is_errant)
 			return rc;
 	}
-	rc = applied_suspend_strict_mode(ctx, &was_strict, e);
-	if (rc == ERR_OK)
-		rc = apply(ctx, e);
-	return applied_restore_strict_mode(ctx, was_strict, rc, e);
+	TRY(applied_suspend_strict_mode(ctx, &was_strict, e));
+	return applied_restore_strict_mode(ctx, was_strict, apply(ctx, e), e);
 }

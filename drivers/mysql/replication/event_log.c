@@ -1,6 +1,7 @@
 #include "drivers/mysql/replication/event_log.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/common/backup.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/events.h"
@@ -23,22 +24,19 @@ static int make_key(MYSQL *conn, const char *name, size_t len, unsigned collatio
                     struct err *e)
 {
 	size_t quoted = len > 1 && (name[0] == '`' || name[0] == '"') ? 1 : 0;
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
+	buf_clear(ret);
+	buf_puts(ret, "");
 	buf_printf(&sql, "SET collation_connection = %u", collation);
-	rc = my_run(conn, sql.data, BACKUP_SQL_MS, NULL, e);
+	TRY(my_run(conn, sql.data, BACKUP_SQL_MS, NULL, e));
 	buf_clear(&sql);
 	buf_puts(&sql, "SET @name = CONVERT(CAST(x'");
 	for (size_t i = quoted; i < len - quoted; i += name[i] == name[0] ? 1 + quoted : 1)
 		buf_printf(&sql, "%02x", (unsigned char)name[i]);
 	buf_puts(&sql, "' AS CHAR) USING utf8mb4), collation_connection = 'utf8mb4_general_ci'");
-	buf_clear(ret);
-	buf_puts(ret, "");
-	if (rc == ERR_OK && (rc = my_run(conn, sql.data, BACKUP_SQL_MS, NULL, e)) == ERR_OK)
-		rc = my_text(conn, query, BACKUP_SQL_MS, ret, e);
-	buf_done(&sql);
-	return rc;
+	TRY(my_run(conn, sql.data, BACKUP_SQL_MS, NULL, e));
+	return my_text(conn, query, BACKUP_SQL_MS, ret, e);
 }
 
 static int take_key(struct parser *s, const char *query, struct buf *ret, struct err *e)
@@ -54,15 +52,14 @@ static int take_name(struct parser *s, struct err *e)
 {
 	static const char database_sql[] = "SELECT " DATABASE_KEY("@name");
 	struct statement ahead = s->sql;
-	int rc;
 
 	if (statement_next(&ahead) && statement_is(&ahead, "."))
-		rc = take_key(s, database_sql, &s->database_key, e);
+		TRY(take_key(s, database_sql, &s->database_key, e));
 	else
-		rc = make_key(s->log->conn, s->sql.database, strlen(s->sql.database), STATEMENT_UTF8, database_sql,
-		              &s->database_key, e);
+		TRY(make_key(s->log->conn, s->sql.database, strlen(s->sql.database), STATEMENT_UTF8, database_sql,
+		             &s->database_key, e));
 	statement_take(&s->sql, ".");
-	return rc == ERR_OK ? take_key(s, "SELECT " EVENT_KEY("@name"), &s->event_key, e) : rc;
+	return take_key(s, "SELECT " EVENT_KEY("@name"), &s->event_key, e);
 }
 
 static bool take_condition(struct parser *s)
@@ -82,20 +79,17 @@ static json_t *events_of(const struct event_log *log, const char *database_key)
 static int follow_event(struct parser *s, bool is_create, bool is_drop, struct err *e)
 {
 	bool is_conditional = take_condition(s);
-	int rc = take_name(s, e);
 	char status[32];
-	json_t *events;
 
-	if (rc != ERR_OK)
-		return rc;
-	events = events_of(s->log, s->database_key.data);
+	TRY(take_name(s, e));
+	json_t *events = events_of(s->log, s->database_key.data);
 	if (is_create && is_conditional && json_object_get(events, s->event_key.data) != NULL)
 		return ERR_OK;
 	STR_COPY(status, is_create ? "ENABLED" : object_text(events, s->event_key.data));
 	json_object_del(events, s->event_key.data);
-	while (rc == ERR_OK && s->sql.token < s->sql.end && !statement_is(&s->sql, "DO")) {
+	while (s->sql.token < s->sql.end && !statement_is(&s->sql, "DO")) {
 		if (statement_take(&s->sql, "RENAME") && statement_take(&s->sql, "TO"))
-			rc = take_name(s, e);
+			TRY(take_name(s, e));
 		else if (statement_take(&s->sql, "ENABLE"))
 			STR_COPY(status, "ENABLED");
 		else if (statement_take(&s->sql, "DISABLE"))
@@ -105,7 +99,7 @@ static int follow_event(struct parser *s, bool is_create, bool is_drop, struct e
 	}
 	if (!is_drop)
 		json_object_set_new(events_of(s->log, s->database_key.data), s->event_key.data, json_string(status));
-	return rc;
+	return ERR_OK;
 }
 
 static void skip_definer(struct parser *s)
@@ -186,30 +180,25 @@ void event_log_add_existing(struct event_log *log, MYSQL_RES *events)
 
 int event_log_begin(struct event_log *log, struct err *e)
 {
-	MYSQL_RES *events = NULL;
-	int rc = my_run(log->conn, list_sql, BACKUP_SQL_MS, &events, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *events = NULL;
 
-	if (rc == ERR_OK) {
-		event_log_take(log, events);
-		event_log_add_existing(log, events);
-	}
-	mysql_free_result(events);
-	return rc;
+	TRY(my_run(log->conn, list_sql, BACKUP_SQL_MS, &events, e));
+	event_log_take(log, events);
+	event_log_add_existing(log, events);
+	return ERR_OK;
 }
 
 int event_log_save(const struct event_log *log, const char *data_dir, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf record = {0};
-	MYSQL_RES *events = NULL;
+	AUTO(buf_done) struct buf record = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *events = NULL;
 	MYSQL_ROW row;
-	int rc = my_run(log->conn, list_sql, BACKUP_SQL_MS, &events, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
+	TRY(my_run(log->conn, list_sql, BACKUP_SQL_MS, &events, e));
+	while ((row = mysql_fetch_row(events)) != NULL)
 		buf_printf(&record, "\n%s %s", row[3], event_log_status(log, row[0], row[1]));
-	if (record.len > 0)
-		rc = file_update(backup_path(data_dir, EVENTS_RECORD, path), record.data, NULL, e);
-	mysql_free_result(events);
-	buf_done(&record);
-	return rc;
+	if (record.len == 0)
+		return ERR_OK;
+	return file_update(backup_path(data_dir, EVENTS_RECORD, path), record.data, NULL, e);
 }

@@ -1,6 +1,7 @@
 #include "drivers/mysql/replication/event_track.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/log/held_logs.h"
@@ -10,24 +11,25 @@
 #define REREAD_BYTES (1 << 20) /* cheaper to read again than to flush a new offset */
 
 /* Reads only the headers of the other log events. The server may be in the middle of writing the last one. */
-static int follow_file(struct event_track *t, const struct binlog_file *f, bool is_skipped, struct err *e)
+static int follow_file(struct event_track *t, const char *path, bool is_skipped, struct err *e)
 {
-	size_t at = t->offset > 0 ? (size_t)t->offset : f->header_size, size;
-	int rc = ERR_OK;
+	AUTO(binlog_close) struct binlog_file f = {};
 
-	for (; rc == ERR_OK && at < f->size && (size = binlog_event_size(f->data, f->size, at)) > 0; at += size) {
-		unsigned type = f->data[at + 4];
-		struct statement s;
+	TRY(binlog_open_unflushed(path, &f, e));
+	size_t at = t->offset > 0 ? (size_t)t->offset : f.header_size, size;
+	t->offset = (json_int_t)at;
+	for (; at < f.size && (size = binlog_event_size(f.data, f.size, at)) > 0; at += size) {
+		AUTO(statement_done) struct statement s = {};
+		unsigned type = f.data[at + 4];
 
+		t->offset = (json_int_t)(at + size); /* a statement that fails is not followed again */
 		if (is_skipped || (type != EVENT_QUERY && type != EVENT_QUERY_COMPRESSED_MARIADB))
 			continue;
-		rc = statement_read(t->log.conn, f, at, &s, e);
-		if (rc == ERR_OK && !s.has_failed)
-			rc = event_log_follow(&t->log, &s, e);
-		buf_done(&s.text);
+		TRY(statement_read(t->log.conn, &f, at, &s, e));
+		if (!s.has_failed)
+			TRY(event_log_follow(&t->log, &s, e));
 	}
-	t->offset = (json_int_t)at;
-	return rc;
+	return ERR_OK;
 }
 
 /* Without a saved position, the server's own statuses are newer than its log, which is only skipped. */
@@ -43,8 +45,6 @@ static int follow_files(struct event_track *t, struct buf *paths, json_int_t las
 	}
 	for (char *path = text_first_line(paths, &save); path != NULL; path = strtok_r(NULL, "\n", &save)) {
 		json_int_t number = (json_int_t)held_logs_number(path);
-		struct binlog_file f;
-		int rc;
 
 		if (number < t->file)
 			continue;
@@ -53,31 +53,29 @@ static int follow_files(struct event_track *t, struct buf *paths, json_int_t las
 			t->file = number;
 			t->offset = 0;
 		}
-		rc = binlog_open_unflushed(path, &f, e);
-		if (rc == ERR_OK)
-			rc = follow_file(t, &f, !has_begun, e);
-		binlog_close(&f);
+		int rc = follow_file(t, path, !has_begun, e);
 		if (rc == ERR_PROTOCOL || rc == ERR_NOTFOUND || rc == ERR_SQL)
 			t->has_gap = true;
-		else if (rc != ERR_OK)
-			return rc;
+		else
+			TRY(rc);
 	}
 	return ERR_OK;
 }
 
-static int catch_up(struct driver_ctx *ctx, struct event_track *t, struct buf *paths, struct err *e)
+static int catch_up(struct driver_ctx *ctx, struct event_track *t, struct err *e)
 {
-	json_int_t last = (json_int_t)held_logs_number(paths->data);
 	bool has_begun = t->file != 0;
-	MYSQL_RES *events = NULL;
-	int rc = my_run(t->log.conn, event_log_query(my_of(ctx)->f), MY_QUERY_MS, &events, e);
+	AUTO(buf_done) struct buf paths = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *events = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
+	buf_puts(&paths, "");
+	TRY(binlog_list(ctx->inst->data_dir, "binlog", &paths, e));
+	json_int_t last = (json_int_t)held_logs_number(paths.data);
+	TRY(my_run(t->log.conn, event_log_query(my_of(ctx)->f), MY_QUERY_MS, &events, e));
 	t->has_events = mysql_num_rows(events) > 0;
 	event_log_take(&t->log, events);
 	if (t->has_events) {
-		rc = follow_files(t, paths, last, e);
+		TRY(follow_files(t, &paths, last, e));
 	} else {
 		/* The files were listed before the events, so the first CREATE EVENT will not be in an earlier one. */
 		t->file = last;
@@ -87,32 +85,23 @@ static int catch_up(struct driver_ctx *ctx, struct event_track *t, struct buf *p
 		json_object_clear(t->log.statuses);
 	if (!has_begun || t->has_gap)
 		event_log_add_existing(&t->log, events);
-	mysql_free_result(events);
-	return rc;
+	if (t->log.has_followed)
+		TRY(my_run(t->log.conn, "SET NAMES utf8mb4", MY_QUERY_MS, NULL, e));
+	return ERR_OK;
 }
 
 int event_track_init(struct driver_ctx *ctx, struct event_track *t, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf paths = {0};
-	int rc;
 
 	*t = (struct event_track){.saved = json_load_file(my_data_path(ctx, EVENT_TRACK_FILE, path), 0, NULL)};
 	t->file = object_number(t->saved, "file");
 	t->offset = object_number(t->saved, "offset");
 	t->log.statuses = json_object();
 	json_object_update_new(t->log.statuses, json_deep_copy(json_object_get(t->saved, "statuses")));
-	rc = my_connect(ctx, MY_QUERY_MS, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_connect(ctx, MY_QUERY_MS, e));
 	t->log.conn = my_of(ctx)->conn;
-	buf_puts(&paths, "");
-	rc = binlog_list(ctx->inst->data_dir, "binlog", &paths, e);
-	if (rc == ERR_OK)
-		rc = catch_up(ctx, t, &paths, e);
-	buf_done(&paths);
-	if (rc == ERR_OK && t->log.has_followed)
-		rc = my_run(t->log.conn, "SET NAMES utf8mb4", MY_QUERY_MS, NULL, e);
+	int rc = catch_up(ctx, t, e);
 	t->log.conn = NULL;
 	return my_keep(ctx, rc);
 }
@@ -121,17 +110,13 @@ int event_track_init(struct driver_ctx *ctx, struct event_track *t, struct err *
 int event_track_save(const struct driver_ctx *ctx, const struct event_track *t, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	json_t *state;
-	int rc;
 
 	if (!t->log.has_followed && t->file == object_number(t->saved, "file") &&
 	    t->offset < object_number(t->saved, "offset") + REREAD_BYTES &&
 	    json_equal(t->log.statuses, json_object_get(t->saved, "statuses")))
 		return ERR_OK;
-	state = json_pack("{s:I,s:I,s:O}", "file", t->file, "offset", t->offset, "statuses", t->log.statuses);
-	rc = my_write_json(my_data_path(ctx, EVENT_TRACK_FILE, path), state, e);
-	json_decref(state);
-	return rc;
+	json_auto_t *state = json_pack("{s:I,s:I,s:O}", "file", t->file, "offset", t->offset, "statuses", t->log.statuses);
+	return my_write_json(my_data_path(ctx, EVENT_TRACK_FILE, path), state, e);
 }
 
 void event_track_done(struct event_track *t)

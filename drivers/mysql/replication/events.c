@@ -1,11 +1,13 @@
 #include "drivers/mysql/replication/events.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/event_track.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
 
+#include <assert.h>
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -49,69 +51,68 @@ static const char alter_sql[] =
 /* A session of its own, whose changes stay on this server. */
 static int open_list(struct driver_ctx *ctx, const char *condition, MYSQL **ret_conn, MYSQL_RES **ret, struct err *e)
 {
-	struct buf sql = {0};
-	int rc = my_open_own(ctx, MY_QUERY_MS, ret_conn, e);
+	AUTO(buf_done) struct buf sql = {};
 
+	TRY(my_open_own(ctx, MY_QUERY_MS, ret_conn, e));
 	buf_printf(&sql, "%s%s", list_sql, condition);
-	if (rc == ERR_OK &&
-	    (rc = my_run(*ret_conn, "SET SESSION sql_log_bin=0, SESSION lock_wait_timeout=1", MY_QUERY_MS, NULL, e)) == ERR_OK)
-		rc = my_run(*ret_conn, sql.data, MY_STATEMENT_MS, ret, e);
-	buf_done(&sql);
-	return rc;
+	TRY(my_run(*ret_conn, "SET SESSION sql_log_bin=0, SESSION lock_wait_timeout=1", MY_QUERY_MS, NULL, e));
+	return my_run(*ret_conn, sql.data, MY_STATEMENT_MS, ret, e);
 }
 
 /* ALTER EVENT stores the session's character set with the event, so the session takes the event's. */
 static int alter(MYSQL *conn, MYSQL_ROW event, const char *status, struct err *e)
 {
-	struct buf sql = {0}, statement = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(buf_done) struct buf statement = {};
 
 	buf_printf(&sql, "SET NAMES '%s' COLLATE '%s'", event[COLUMN_CHARSET], event[COLUMN_COLLATION]);
-	rc = my_run(conn, sql.data, MY_QUERY_MS, NULL, e);
+	TRY(my_run(conn, sql.data, MY_QUERY_MS, NULL, e));
 	buf_clear(&sql);
 	buf_printf(&sql, "%s'%s'", alter_sql, event[COLUMN_KEY]);
-	if (rc == ERR_OK && (rc = my_text(conn, sql.data, MY_QUERY_MS, &statement, e)) == ERR_OK && statement.len > 0) {
-		buf_puts(&statement, status);
-		rc = my_run(conn, statement.data, MY_QUERY_MS, NULL, e);
-	}
-	buf_done(&sql);
-	buf_done(&statement);
-	return rc;
+	TRY(my_text(conn, sql.data, MY_QUERY_MS, &statement, e));
+	if (statement.len == 0)
+		return ERR_OK;
+	buf_puts(&statement, status);
+	return my_run(conn, statement.data, MY_QUERY_MS, NULL, e);
 }
 
 /* The time of the last change is kept. MySQL 8.2 renamed the status. */
 static int disable(MYSQL *conn, MYSQL_ROW event, struct err *e)
 {
 	char sql[64];
-	int rc;
 
 	snprintf(sql, sizeof sql, "SET timestamp=%.20s", event[COLUMN_ALTERED]);
-	rc = my_run(conn, sql, MY_QUERY_MS, NULL, e);
-	if (rc == ERR_OK || rc == ERR_SQL)
-		rc = alter(conn, event, "DISABLE ON SLAVE", e);
+	int rc = my_run(conn, sql, MY_QUERY_MS, NULL, e);
+	if (rc != ERR_SQL)
+		TRY(rc);
+	rc = alter(conn, event, "DISABLE ON SLAVE", e);
 	return rc == ERR_SQL ? alter(conn, event, "DISABLE ON REPLICA", e) : rc;
 }
 
 /* The record is written first: the next start would not find the events that have been disabled. */
 static int suspend_all(struct driver_ctx *ctx, MYSQL *conn, MYSQL_RES *events, struct err *e)
 {
-	const struct my_flavour *f = my_of(ctx)->f;
 	char path[MY_PATH_SIZE];
-	struct buf record = {0};
+	AUTO(buf_done) struct buf record = {};
 	MYSQL_ROW row;
-	int rc = file_read_tail(my_data_path(ctx, EVENTS_RECORD, path), RECORD_MAX, &record, e), shut;
+	int rc = file_read_tail(my_data_path(ctx, EVENTS_RECORD, path), RECORD_MAX, &record, e);
 
+	if (rc != ERR_NOTFOUND)
+		TRY(rc);
 	while ((row = mysql_fetch_row(events)) != NULL)
 		buf_printf(&record, "\n%s@%s ENABLED", row[COLUMN_KEY], row[COLUMN_ALTERED]);
-	if ((rc == ERR_OK || rc == ERR_NOTFOUND) && (rc = file_update(path, record.data, NULL, e)) == ERR_OK)
-		rc = my_query(ctx, f->let_admin, MY_QUERY_MS, NULL, e);
-	buf_done(&record);
+	assert(record.len > 0);
+	TRY(file_update(path, record.data, NULL, e));
+	TRY(my_query(ctx, my_of(ctx)->f->let_admin, MY_QUERY_MS, NULL, e));
 	mysql_data_seek(events, 0);
-	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
-		if ((rc = disable(conn, row, e)) != ERR_OK)
+	while ((row = mysql_fetch_row(events)) != NULL) {
+		rc = disable(conn, row, e);
+		if (rc != ERR_OK) {
 			err_wrap(e, "cannot disable event %s", row[COLUMN_NAME]);
-	shut = my_query(ctx, f->shut_admin, MY_STATEMENT_MS, NULL, rc == ERR_OK ? e : NULL);
-	return rc == ERR_OK ? shut : rc;
+			return rc;
+		}
+	}
+	return ERR_OK;
 }
 
 int events_mark_clone(struct driver_ctx *ctx, struct err *e)
@@ -125,20 +126,15 @@ int events_mark_clone(struct driver_ctx *ctx, struct err *e)
 
 static int disable_all(struct driver_ctx *ctx, MYSQL *conn, MYSQL_RES *events, struct err *e)
 {
-	const struct my_flavour *f = my_of(ctx)->f;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, f->let_admin, MY_QUERY_MS, NULL, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL) {
-		rc = alter(conn, row, "DISABLE", e);
-		if (rc == ERR_OK)
-			driver_note(ctx, ERR_REFUSED,
-			            "disabled event %.60s on this clone: run ALTER EVENT ... ENABLE if it should run",
-			            row[COLUMN_NAME]);
+	TRY(my_query(ctx, my_of(ctx)->f->let_admin, MY_QUERY_MS, NULL, e));
+	while ((row = mysql_fetch_row(events)) != NULL) {
+		TRY(alter(conn, row, "DISABLE", e));
+		driver_note(ctx, ERR_REFUSED, "disabled event %.60s on this clone: run ALTER EVENT ... ENABLE if it should run",
+		            row[COLUMN_NAME]);
 	}
-	if (my_query(ctx, f->shut_admin, MY_STATEMENT_MS, NULL, e) != ERR_OK)
-		return ERR_IO;
-	return rc;
+	return ERR_OK;
 }
 
 static bool has_record(const struct driver_ctx *ctx)
@@ -151,52 +147,48 @@ static bool has_record(const struct driver_ctx *ctx)
 static int remove_record(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc = file_remove(my_data_path(ctx, EVENTS_RECORD, path), e);
 
-	return rc == ERR_OK ? file_remove(my_data_path(ctx, EVENT_TRACK_FILE, path), e) : rc;
+	TRY(file_remove(my_data_path(ctx, EVENTS_RECORD, path), e));
+	return file_remove(my_data_path(ctx, EVENT_TRACK_FILE, path), e);
 }
 
 /* Without the record, a promotion does not enable the events that are still in the relay log either. */
 static int isolate_clone(struct driver_ctx *ctx, struct err *e)
 {
-	char path[MY_PATH_SIZE];
-	MYSQL_RES *events = NULL;
-	MYSQL *conn = NULL;
-	int rc = remove_record(ctx, e);
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *events = NULL;
 
-	if (rc == ERR_OK)
-		rc = open_list(ctx, "<> 'DISABLED'", &conn, &events, e);
-	if (rc == ERR_OK)
-		rc = disable_all(ctx, conn, events, e);
-	mysql_free_result(events);
-	mysql_close(conn);
-	if (rc == ERR_OK)
-		return file_remove(my_data_path(ctx, CLONE_MARK, path), e);
-	(void)!my_query(ctx, "SET GLOBAL event_scheduler=OFF", MY_STATEMENT_MS, NULL, NULL); /* the start may go on */
+	TRY(remove_record(ctx, e));
+	TRY(open_list(ctx, "<> 'DISABLED'", &conn, &events, e));
+	int rc = disable_all(ctx, conn, events, e);
+	if (my_query(ctx, my_of(ctx)->f->shut_admin, MY_STATEMENT_MS, NULL, e) != ERR_OK)
+		return ERR_IO;
 	return rc;
 }
 
 int events_suspend(struct driver_ctx *ctx, struct err *e)
 {
-	MYSQL_RES *events = NULL;
-	MYSQL *conn = NULL;
-	struct event_track track;
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *events = NULL;
+	AUTO(event_track_done) struct event_track track = {};
 	char path[MY_PATH_SIZE];
-	int rc;
 
-	if (file_exists(my_data_path(ctx, CLONE_MARK, path)))
-		return isolate_clone(ctx, e);
-	rc = event_track_init(ctx, &track, e);
-	if (rc == ERR_OK)
-		rc = event_track_save(ctx, &track, e);
-	event_track_done(&track);
-	if (rc == ERR_OK)
-		rc = open_list(ctx, "= 'ENABLED'", &conn, &events, e);
-	if (rc == ERR_OK && mysql_num_rows(events) > 0)
-		rc = suspend_all(ctx, conn, events, e);
-	mysql_free_result(events);
-	mysql_close(conn);
-	return rc;
+	if (file_exists(my_data_path(ctx, CLONE_MARK, path))) {
+		int rc = isolate_clone(ctx, e);
+
+		if (rc == ERR_OK)
+			return file_remove(path, e);
+		(void)!my_query(ctx, "SET GLOBAL event_scheduler=OFF", MY_STATEMENT_MS, NULL, NULL); /* the start may go on */
+		return rc;
+	}
+	TRY(event_track_init(ctx, &track, e));
+	TRY(event_track_save(ctx, &track, e));
+	TRY(open_list(ctx, "= 'ENABLED'", &conn, &events, e));
+	if (mysql_num_rows(events) == 0)
+		return ERR_OK;
+	int rc = suspend_all(ctx, conn, events, e);
+	int shut = my_query(ctx, my_of(ctx)->f->shut_admin, MY_STATEMENT_MS, NULL, rc == ERR_OK ? e : NULL);
+	return rc == ERR_OK ? shut : rc;
 }
 
 static bool is_outdated(const struct buf *record)
@@ -218,7 +210,7 @@ static void mark_outdated(const struct driver_ctx *ctx, struct buf *record)
 /* The log does not show everything: the scheduler disables an event after its last run. */
 static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, struct event_track *track, struct buf *record)
 {
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL *upstream;
 	MYSQL_ROW row;
 
@@ -231,28 +223,28 @@ static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, str
 		mark_outdated(ctx, record);
 	if (r != NULL && !track->has_gap)
 		event_log_take(&track->log, r);
-	mysql_free_result(r);
 }
 
 /* An upstream that shows no events may only be hiding them from this account. */
 int events_record(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE], user[MY_USER_SIZE] = "";
-	struct event_track track;
-	struct buf record = {0};
+	AUTO(event_track_done) struct event_track track = {};
+	AUTO(buf_done) struct buf record = {};
 	struct my_role role;
-	int rc = event_track_init(ctx, &track, e);
 
-	if (rc == ERR_OK && track.has_events && (rc = my_role_read(ctx, &role, e)) == ERR_OK &&
-	    (rc = my_receiving_user(ctx, &role, user, e)) == ERR_OK && user[0] != '\0')
-		ask_upstream(ctx, &role, &track, &record);
-	if (rc == ERR_OK)
-		rc = event_track_save(ctx, &track, e);
-	if (rc == ERR_OK && track.has_events && (record.len > 0 || !file_exists(my_data_path(ctx, EVENTS_RECORD, path))))
-		rc = file_update(my_data_path(ctx, EVENTS_RECORD, path), record.len > 0 ? record.data : "", NULL, e);
-	event_track_done(&track);
-	buf_done(&record);
-	return rc;
+	TRY(event_track_init(ctx, &track, e));
+	if (track.has_events) {
+		TRY(my_role_read(ctx, &role, e));
+		TRY(my_receiving_user(ctx, &role, user, e));
+		if (user[0] != '\0')
+			ask_upstream(ctx, &role, &track, &record);
+	}
+	TRY(event_track_save(ctx, &track, e));
+	my_data_path(ctx, EVENTS_RECORD, path);
+	if (track.has_events && (record.len > 0 || !file_exists(path)))
+		TRY(file_update(path, record.len > 0 ? record.data : "", NULL, e));
+	return ERR_OK;
 }
 
 static bool is_recorded(const struct buf *record, const char *key, const char *at, const char *time, const char *status)
@@ -304,31 +296,27 @@ static int resume_one(struct driver_ctx *ctx, MYSQL *conn, MYSQL_ROW event, cons
 int events_resume(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf record = {0};
-	MYSQL_RES *events = NULL;
+	AUTO(buf_done) struct buf record = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *events = NULL;
 	long long is_read_only = 0;
-	struct event_track track;
-	MYSQL *conn = NULL;
+	AUTO(event_track_done) struct event_track track = {};
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 	MYSQL_ROW row;
-	int rc;
 
 	if (!has_record(ctx))
 		return ERR_OK;
-	if ((rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_read_only, e)) != ERR_OK || is_read_only != 0)
-		return rc;
-	rc = event_track_init(ctx, &track, e);
-	if (rc == ERR_OK && file_exists(my_data_path(ctx, EVENTS_RECORD, path)))
-		rc = file_read_tail(path, RECORD_MAX, &record, e);
+	TRY(my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_read_only, e));
+	if (is_read_only != 0)
+		return ERR_OK;
+	TRY(event_track_init(ctx, &track, e));
+	if (file_exists(my_data_path(ctx, EVENTS_RECORD, path)))
+		TRY(file_read_tail(path, RECORD_MAX, &record, e));
 	/* A dump of the mysql database reaches a MariaDB replica as rows of mysql.event, which its scheduler misses. */
-	if (rc == ERR_OK && track.has_events)
-		rc = open_list(ctx, my_of(ctx)->f->is_mariadb ? "<> 'DISABLED'" : "LIKE '%SIDE_DISABLED'", &conn, &events, e);
-	while (rc == ERR_OK && events != NULL && (row = mysql_fetch_row(events)) != NULL)
-		rc = resume_one(ctx, conn, row, find_status(row, &track, &record), e);
-	event_track_done(&track);
-	mysql_free_result(events);
-	mysql_close(conn);
-	buf_done(&record);
-	return rc == ERR_OK ? remove_record(ctx, e) : rc;
+	if (track.has_events)
+		TRY(open_list(ctx, my_of(ctx)->f->is_mariadb ? "<> 'DISABLED'" : "LIKE '%SIDE_DISABLED'", &conn, &events, e));
+	while ((row = my_next_row(events)) != NULL)
+		TRY(resume_one(ctx, conn, row, find_status(row, &track, &record), e));
+	return remove_record(ctx, e);
 }
 
 void events_await_resume(const struct driver_ctx *ctx)
@@ -347,20 +335,17 @@ int events_list_overdue(struct driver_ctx *ctx, struct buf *ret, struct err *e)
 
 int events_disable_finished(MYSQL *conn, int64_t at_ms, const char *overdue, struct err *e)
 {
-	MYSQL_RES *events = NULL;
-	struct buf sql = {0};
+	AUTO(mysql_free_result_local) MYSQL_RES *events = NULL;
+	AUTO(buf_done) struct buf sql = {};
 	MYSQL_ROW row;
-	int rc;
 
 	buf_printf(&sql, "%s<> 'DISABLED' AND " DUE_BY "%lld", list_sql, (long long)(at_ms / 1000));
-	rc = my_run(conn, sql.data, MY_STATEMENT_MS, &events, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL) {
+	TRY(my_run(conn, sql.data, MY_STATEMENT_MS, &events, e));
+	while ((row = mysql_fetch_row(events)) != NULL) {
 		if (strstr(overdue, row[COLUMN_RUN_KEY]) != NULL)
-			rc = disable(conn, row, e); /* until the promotion: MySQL would run it before it may write */
+			TRY(disable(conn, row, e)); /* until the promotion: MySQL would run it before it may write */
 		else
-			rc = alter(conn, row, "DISABLE", e);
+			TRY(alter(conn, row, "DISABLE", e));
 	}
-	mysql_free_result(events);
-	buf_done(&sql);
-	return rc == ERR_OK ? my_run(conn, "SET NAMES utf8mb4", MY_STATEMENT_MS, NULL, e) : rc;
+	return my_run(conn, "SET NAMES utf8mb4", MY_STATEMENT_MS, NULL, e);
 }

@@ -2,6 +2,7 @@
  * reconnection in progress. A failover waits for that stop, so the connection is closed here. This needs Linux 5.6 and
  * permission to trace the server; otherwise the delay remains. */
 #include "core/base/process.h"
+#include "core/base/try.h"
 #include "drivers/host/sockets.h"
 #include "drivers/mysql/replication/replication.h"
 
@@ -44,17 +45,15 @@ static void shut_calls(pid_t server, const char *table, unsigned port)
 	char path[64], line[LINE_SIZE];
 	unsigned long inode;
 	unsigned to, state;
-	FILE *f;
 
 	snprintf(path, sizeof path, "/proc/%d/net/%s", (int)server, table);
-	f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
 	if (f == NULL)
 		return;
 	while (fgets(line, sizeof line, f) != NULL)
 		if (sscanf(line, " %*u: %*[^:]:%*x %*[^:]:%x %x %*s %*s %*s %*u %*u %lu", &to, &state, &inode) == 3 &&
 		    to == port && state == CONNECTING)
 			shut_if_owned(server, inode);
-	fclose(f);
 }
 
 void my_hang_up(pid_t server, unsigned port)

@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/harmless.h"
 
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/log/binlog_event.h"
@@ -29,71 +30,69 @@ static bool is_harmless(const struct binlog_file *f, const struct binlog_transac
 /* ERR_REFUSED: the file has another transaction that `known` lacks. Adds the harmless ones to `known`. */
 static int scan_file(const char *path, struct gtid_set *known, struct err *e)
 {
+	AUTO(binlog_close) struct binlog_file f = {};
 	struct binlog_transaction t;
-	struct binlog_file f;
-	int rc = binlog_open(path, &f, e);
 
-	if (rc == ERR_OK && !gtid_is_within(&f.set, known, NULL))
-		rc = ERR_REFUSED;
-	while (rc == ERR_OK && (rc = binlog_peek(&f, &t, e)) == ERR_OK) {
+	TRY(binlog_open(path, &f, e));
+	if (!gtid_is_within(&f.set, known, NULL))
+		return ERR_REFUSED;
+	for (;;) {
+		int rc = binlog_peek(&f, &t, e);
+
+		if (rc == ERR_NOTFOUND)
+			return ERR_OK;
+		TRY(rc);
 		if (!gtid_has_range(known, &t.gtid) && !is_harmless(&f, &t))
-			rc = ERR_REFUSED;
+			return ERR_REFUSED;
 		gtid_add(known, t.gtid.key, t.gtid.first, t.gtid.last);
 		binlog_pass(&f, &t);
 	}
-	binlog_close(&f);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
 /* A log that cannot be read proves nothing. */
 static bool is_rest_harmless(const char *dir, const struct gtid_set *own, const struct gtid_set *theirs)
 {
-	struct gtid_set known = {0};
+	AUTO(gtid_done) struct gtid_set known = {};
 	struct err why = ERR_INIT;
-	struct buf files = {0};
+	AUTO(buf_done) struct buf files = {};
 	char *save = NULL;
 	size_t offset = 0;
-	int rc = binlog_rest(dir, theirs, &files, &offset, &why);
-	bool is;
 
+	if (binlog_rest(dir, theirs, &files, &offset, &why) != ERR_OK || offset == 0)
+		return false;
 	gtid_add_all(&known, theirs);
-	for (char *path = text_first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save))
-		rc = scan_file(path, &known, &why);
-	is = rc == ERR_OK && offset > 0 && gtid_is_within(own, &known, NULL);
-	gtid_done(&known);
-	buf_done(&files);
-	return is;
+	for (char *path = text_first_line(&files, &save); path != NULL; path = strtok_r(NULL, "\n", &save))
+		if (scan_file(path, &known, &why) != ERR_OK)
+			return false;
+	return gtid_is_within(own, &known, NULL);
 }
 
-static int write_seed(struct driver_ctx *ctx, const struct gtid_set *set, struct err *e)
+static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, struct binlog_state *relay)
 {
-	char path[MY_PATH_SIZE];
-	struct buf text = {0};
-	int rc = held_logs_release(ctx, e);
-
-	gtid_format(set, &text);
-	if (rc == ERR_OK)
-		rc = file_write(my_data_path(ctx, MY_SEED, path), text.data, text.len, e);
-	buf_done(&text);
-	return rc;
+	TRY(errant_require_exact_log(ctx, NULL));
+	TRY(my_read_base(ctx, &log->set, NULL));
+	TRY(binlog_read(ctx->inst->data_dir, log, NULL));
+	return binlog_read_relay(ctx->inst->data_dir, relay, NULL);
 }
 
 /* Only what the server has written as a replica qualifies, and the primary must have all that it has received. */
 int harmless_forget(struct driver_ctx *ctx, const struct gtid_set *theirs, bool *ret_is_forgotten, struct err *e)
 {
-	const char *dir = ctx->inst->data_dir;
-	struct binlog_state log = {0}, relay = {0};
-	bool is = errant_require_exact_log(ctx, NULL) == ERR_OK && my_read_base(ctx, &log.set, NULL) == ERR_OK &&
-	          binlog_read(dir, &log, NULL) == ERR_OK && binlog_read_relay(dir, &relay, NULL) == ERR_OK &&
-	          gtid_is_within(&relay.set, theirs, NULL) && is_rest_harmless(dir, &log.set, theirs);
-	int rc = ERR_OK;
+	AUTO(binlog_state_done) struct binlog_state log = {};
+	AUTO(binlog_state_done) struct binlog_state relay = {};
+	AUTO(buf_done) struct buf seed = {};
+	char path[MY_PATH_SIZE];
 
+	*ret_is_forgotten = false;
+	if (read_logs(ctx, &log, &relay) != ERR_OK)
+		return ERR_OK;
+	if (!gtid_is_within(&relay.set, theirs, NULL) || !is_rest_harmless(ctx->inst->data_dir, &log.set, theirs))
+		return ERR_OK;
 	errant_split(ctx, &log.set, NULL);
-	is = is && log.set.count > 0 && gtid_is_within(&log.set, theirs, NULL) && !errant_may_skip(&log.set, theirs);
-	if (is)
-		rc = write_seed(ctx, &log.set, e);
-	gtid_done(&log.set);
-	gtid_done(&relay.set);
-	*ret_is_forgotten = is;
-	return rc;
+	if (log.set.count == 0 || !gtid_is_within(&log.set, theirs, NULL) || errant_may_skip(&log.set, theirs))
+		return ERR_OK;
+	*ret_is_forgotten = true;
+	TRY(held_logs_release(ctx, e));
+	gtid_format(&log.set, &seed);
+	return file_write(my_data_path(ctx, MY_SEED, path), seed.data, seed.len, e);
 }

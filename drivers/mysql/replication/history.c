@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/history.h"
 
+#include "core/base/try.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
 #include "drivers/mysql/server/server.h"
@@ -8,33 +9,27 @@
 
 static bool had_mark_at_start(const struct driver_ctx *ctx)
 {
-	struct gtid_set base = {0};
-	bool had = my_read_base(ctx, &base, NULL) == ERR_OK && gtid_timeline(&base) > 0;
+	AUTO(gtid_done) struct gtid_set base = {};
 
-	gtid_done(&base);
-	return had;
+	return my_read_base(ctx, &base, NULL) == ERR_OK && gtid_timeline(&base) > 0;
 }
 
 int history_check(const struct driver_ctx *ctx, const char *executed, bool is_primary, struct err *e)
 {
-	struct gtid_set set = {0};
-	int rc = gtid_parse(&set, executed != NULL ? executed : "", e);
+	AUTO(gtid_done) struct gtid_set set = {};
 
-	if (rc == ERR_OK && gtid_timeline(&set) == 0 && (is_primary || had_mark_at_start(ctx)))
-		rc = fault_set(ctx, MY_FAULT_RESET, RESET_TEXT, e);
-	gtid_done(&set);
-	return rc;
+	TRY(gtid_parse(&set, executed != NULL ? executed : "", e));
+	if (gtid_timeline(&set) == 0 && (is_primary || had_mark_at_start(ctx)))
+		TRY(fault_set(ctx, MY_FAULT_RESET, RESET_TEXT, e));
+	return ERR_OK;
 }
 
 int history_check_start(struct driver_ctx *ctx, struct err *e)
 {
-	struct buf executed = {0};
-	int rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &executed, e));
+	AUTO(buf_done) struct buf executed = {};
 
-	if (rc == ERR_OK)
-		rc = history_check(ctx, executed.data, false, e);
-	buf_done(&executed);
-	return rc;
+	TRY(my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &executed, e)));
+	return history_check(ctx, executed.data, false, e);
 }
 
 bool history_is_lost(const struct driver_ctx *ctx, char *buf, size_t cap)

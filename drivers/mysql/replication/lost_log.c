@@ -1,6 +1,7 @@
 #include "drivers/mysql/replication/lost_log.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/log/binlog.h"
@@ -34,10 +35,7 @@ void lost_log_report(const struct driver_ctx *ctx, struct dbd_report *ret)
  * Crash recovery would roll those back. With the value 3, InnoDB flushes every commit itself. */
 static int flush_commits(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = my_query(ctx, "SET GLOBAL innodb_flush_log_at_trx_commit=3", FLUSH_MS, NULL, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_query(ctx, "SET GLOBAL innodb_flush_log_at_trx_commit=3", FLUSH_MS, NULL, e));
 	return my_query(ctx, "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS", FLUSH_MS, NULL, e);
 }
 
@@ -73,13 +71,12 @@ int lost_log_check(struct driver_ctx *ctx, struct err *e)
 /* The server does not start with an index of missing files, as after their disk was replaced. They would be erased anyway. */
 static int forget_missing_logs(const struct driver_ctx *ctx, struct err *e)
 {
-	char index[MY_PATH_SIZE], *path, *save = NULL;
-	struct buf files = {0};
+	char index[MY_PATH_SIZE], *save = NULL;
+	AUTO(buf_done) struct buf files = {};
 	bool has_logs = binlog_list(ctx->inst->data_dir, "binlog", &files, NULL) != ERR_OK;
 
-	for (path = text_first_line(&files, &save); path != NULL; path = strtok_r(NULL, "\n", &save))
+	for (char *path = text_first_line(&files, &save); path != NULL; path = strtok_r(NULL, "\n", &save))
 		has_logs = has_logs || access(path, F_OK) == 0 || errno != ENOENT;
-	buf_done(&files);
 	return has_logs ? ERR_OK : file_remove(my_data_path(ctx, "binlog.index", index), e);
 }
 
@@ -87,36 +84,29 @@ static int forget_missing_logs(const struct driver_ctx *ctx, struct err *e)
 int lost_log_check_files(const struct driver_ctx *ctx, struct err *e)
 {
 	enum my_fault fault = fault_of_role(ctx);
-	struct binlog_state log = {0};
+	AUTO(binlog_state_done) struct binlog_state log = {};
 	bool is_lost = fault_get(ctx, fault, NULL, 0);
-	int rc;
 
 	if (!is_lost && my_flavour_of(ctx->inst->engine)->is_mariadb)
 		is_lost = binlog_read(ctx->inst->data_dir, &log, NULL) == ERR_OK && log.lacks_successor;
-	gtid_done(&log.set);
 	if (!is_lost)
 		return ERR_OK;
-	rc = fault_set(ctx, fault, LOST_TEXT, e);
-	return rc == ERR_OK && fault == MY_FAULT_UNLOGGED ? forget_missing_logs(ctx, e) : rc;
+	TRY(fault_set(ctx, fault, LOST_TEXT, e));
+	return fault == MY_FAULT_UNLOGGED ? forget_missing_logs(ctx, e) : ERR_OK;
 }
 
 int lost_log_forget(const struct driver_ctx *ctx, struct err *e)
 {
-	int rc = fault_clear(ctx, MY_FAULT_LOG_LOST, e);
-
-	return rc == ERR_OK ? fault_clear(ctx, MY_FAULT_UNLOGGED, e) : rc;
+	TRY(fault_clear(ctx, MY_FAULT_LOG_LOST, e));
+	return fault_clear(ctx, MY_FAULT_UNLOGGED, e);
 }
 
 /* Otherwise the next GTID would follow the last logged one, and neither a replica nor a backup would notice the gap. */
 int lost_log_erase_history(struct driver_ctx *ctx, struct err *e)
 {
-	int rc;
-
 	if (!fault_get(ctx, MY_FAULT_UNLOGGED, NULL, 0))
 		return ERR_OK;
 	log_warn(ctx->obj, "the binary log lacks commits -> beginning a new GTID history");
-	rc = held_logs_release(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(held_logs_release(ctx, e));
 	return my_query(ctx, "RESET MASTER", DRIVER_COPY_MS, NULL, e);
 }

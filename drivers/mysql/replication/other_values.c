@@ -1,6 +1,7 @@
 #include "drivers/mysql/replication/other_values.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/log/binlog_event.h"
@@ -27,62 +28,59 @@ static int examine(struct scan *scan, const struct binlog_file *f, size_t at, st
 {
 	MYSQL *conn = my_of(scan->ctx)->conn;
 	struct unrepeatable u = {};
-	struct statement s;
+	AUTO(statement_done) struct statement s = {};
 	char text[192];
 	int rc = statement_read(conn, f, at, &s, e);
 
-	if (rc == ERR_OK)
-		unrepeatable_parse(s, &u);
-	buf_done(&s.text);
 	if (rc == ERR_SQL || rc == ERR_PROTOCOL) /* no later attempt could read it, and the server must still start */
 		return ERR_OK;
+	TRY(rc);
+	unrepeatable_parse(s, &u);
 	if (scan->is_primary) {
 		scan->must_announce |= u.when == UNREPEATABLE_ALWAYS;
-		return rc;
+		return ERR_OK;
 	}
 	if (u.is_announcement)
 		u.when = UNREPEATABLE_ALWAYS;
 	scan->has_decided |= u.when != UNREPEATABLE_NEVER;
-	if (rc == ERR_OK)
-		rc = unrepeatable_decide_after(conn, f, at, &u, e);
-	if (rc != ERR_OK || u.when == UNREPEATABLE_NEVER || fault_get(scan->ctx, MY_FAULT_OTHER_VALUES, nullptr, 0))
-		return rc;
+	TRY(unrepeatable_decide_after(conn, f, at, &u, e));
+	if (u.when == UNREPEATABLE_NEVER || fault_get(scan->ctx, MY_FAULT_OTHER_VALUES, nullptr, 0))
+		return ERR_OK;
 	snprintf(text, sizeof text, "%s gave this replica other values than the primary", u.cause);
 	driver_note(scan->ctx, ERR_INVAL, "%s -> it will be reinitialized", text);
 	return fault_set(scan->ctx, MY_FAULT_OTHER_VALUES, text, e);
 }
 
-/* The server may be in the middle of writing the last event. An encrypted log cannot be examined. */
+/* The server may be in the middle of writing the last event. */
 static int scan_file(struct scan *scan, const char *path, struct err *e)
 {
-	struct binlog_file f;
+	AUTO(binlog_close) struct binlog_file f = {};
 	int rc = binlog_open_unflushed(path, &f, e);
 	size_t at = scan->offset > 0 ? (size_t)scan->offset : f.header_size, size;
 
-	for (; rc == ERR_OK && at < f.size && (size = binlog_event_size(f.data, f.size, at)) > 0; at += size) {
+	scan->offset = (json_int_t)at;
+	TRY(rc);
+	for (; at < f.size && (size = binlog_event_size(f.data, f.size, at)) > 0; at += size) {
 		unsigned type = f.data[at + 4];
 
+		scan->offset = (json_int_t)(at + size);
 		if (!scan->is_first && (type == EVENT_QUERY || type == EVENT_QUERY_COMPRESSED_MARIADB))
-			rc = examine(scan, &f, at, e);
+			TRY(examine(scan, &f, at, e));
 	}
-	scan->offset = (json_int_t)at;
-	binlog_close(&f);
-	return rc == ERR_PROTOCOL || rc == ERR_NOTFOUND ? ERR_OK : rc;
+	return ERR_OK;
 }
 
 static int scan_files(struct scan *scan, struct buf *paths, struct err *e)
 {
 	json_int_t last = (json_int_t)held_logs_number(paths->data);
 	char *save = nullptr;
-	int rc = ERR_OK;
 
 	scan->is_first = scan->file == 0 || scan->file > last;
 	if (scan->is_first) {
 		scan->file = last;
 		scan->offset = 0;
 	}
-	for (char *path = text_first_line(paths, &save); rc == ERR_OK && path != nullptr;
-	     path = strtok_r(nullptr, "\n", &save)) {
+	for (char *path = text_first_line(paths, &save); path != nullptr; path = strtok_r(nullptr, "\n", &save)) {
 		json_int_t number = (json_int_t)held_logs_number(path);
 
 		if (number < scan->file)
@@ -90,24 +88,24 @@ static int scan_files(struct scan *scan, struct buf *paths, struct err *e)
 		if (number > scan->file)
 			scan->offset = 0;
 		scan->file = number;
-		rc = scan_file(scan, path, e);
+		int rc = scan_file(scan, path, e);
+		if (rc != ERR_PROTOCOL && rc != ERR_NOTFOUND) /* an encrypted log cannot be examined */
+			TRY(rc);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* Replicas log the rows of such a statement, and not its text. The announcement waits for them like any commit, so it has a
  * session of its own, and its answer is not needed. */
 static int announce(struct driver_ctx *ctx, struct err *e)
 {
-	MYSQL *conn = nullptr;
-	int rc = my_open_own(ctx, MY_QUERY_MS, &conn, e);
+	AUTO(mysql_close_local) MYSQL *conn = nullptr;
 
+	TRY(my_open_own(ctx, MY_QUERY_MS, &conn, e));
+	int rc = my_run(conn, "SET sql_log_bin=1", MY_QUERY_MS, nullptr, e);
 	if (rc != ERR_OK)
-		return rc;
-	rc = my_run(conn, "SET sql_log_bin=1", MY_QUERY_MS, nullptr, e);
-	if (rc == ERR_OK)
-		rc = my_run(conn, UNREPEATABLE_ANNOUNCEMENT, MY_QUERY_MS, nullptr, e);
-	mysql_close(conn);
+		return rc == ERR_TIMEOUT ? ERR_OK : rc;
+	rc = my_run(conn, UNREPEATABLE_ANNOUNCEMENT, MY_QUERY_MS, nullptr, e);
 	return rc == ERR_TIMEOUT ? ERR_OK : rc;
 }
 
@@ -119,17 +117,14 @@ static int advance(struct driver_ctx *ctx, struct buf *paths, struct err *e)
 	json_auto_t *saved = json_load_file(path, 0, nullptr), *reached = nullptr;
 	struct scan scan = {.ctx = ctx, .is_primary = !driver_is_fenced(ctx->driver, ctx->inst)};
 	struct my *my = my_of(ctx);
-	int rc;
 
 	if (json_is_true(json_object_get(saved, "primary")) == scan.is_primary) {
 		scan.file = object_number(saved, "file");
 		scan.offset = stamp == my->examined_stamp ? my->examined_offset : object_number(saved, "offset");
 	}
-	rc = my_keep(ctx, scan_files(&scan, paths, e));
-	if (rc == ERR_OK && scan.must_announce)
-		rc = announce(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_keep(ctx, scan_files(&scan, paths, e)));
+	if (scan.must_announce)
+		TRY(announce(ctx, e));
 	if (!scan.is_first && !scan.has_decided && !scan.must_announce && scan.file == object_number(saved, "file") &&
 	    scan.offset < object_number(saved, "offset") + REREAD_BYTES) {
 		my->examined_stamp = stamp;
@@ -142,30 +137,24 @@ static int advance(struct driver_ctx *ctx, struct buf *paths, struct err *e)
 
 int other_values_find(struct driver_ctx *ctx, struct err *e)
 {
-	struct buf paths = {};
-	int rc;
+	AUTO(buf_done) struct buf paths = {};
 
 	if (fault_get(ctx, MY_FAULT_OTHER_VALUES, nullptr, 0))
 		return ERR_OK;
-	rc = my_connect(ctx, MY_QUERY_MS, e);
-	if (rc == ERR_OK)
-		rc = binlog_list(ctx->inst->data_dir, "binlog", &paths, e);
-	if (rc == ERR_OK && paths.len > 0)
-		rc = advance(ctx, &paths, e);
-	buf_done(&paths);
-	return rc;
+	TRY(my_connect(ctx, MY_QUERY_MS, e));
+	TRY(binlog_list(ctx->inst->data_dir, "binlog", &paths, e));
+	if (paths.len > 0)
+		TRY(advance(ctx, &paths, e));
+	return ERR_OK;
 }
 
 int other_values_adopt(struct driver_ctx *ctx, struct err *e)
 {
 	char text[192];
-	int rc;
 
 	if (fault_get(ctx, MY_FAULT_OTHER_VALUES, text, sizeof text))
 		driver_note(ctx, ERR_INVAL, "promoted although %s", text);
-	rc = other_values_forget_position(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(other_values_forget_position(ctx, e));
 	return fault_clear(ctx, MY_FAULT_OTHER_VALUES, e);
 }
 

@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/history.h"
@@ -27,7 +28,7 @@ static void take_history(const struct gtid_set *all, struct dbd_report *ret)
 static int32_t measure_age(struct driver_ctx *ctx, const char *received, const char *log_position)
 {
 	struct my *my = my_of(ctx);
-	struct buf beats = {0};
+	AUTO(buf_done) struct buf beats = {};
 	char heard[sizeof my->heard];
 	int64_t now_ms = clock_now_ms();
 
@@ -40,7 +41,6 @@ static int32_t measure_age(struct driver_ctx *ctx, const char *received, const c
 	} else {
 		my_disconnect(my);
 	}
-	buf_done(&beats);
 	return my->heard_ms != 0 ? (int32_t)(now_ms - my->heard_ms) : -1;
 }
 
@@ -49,11 +49,10 @@ static void take_worker_wait(struct driver_ctx *ctx)
 {
 	static const char sql[] = "SELECT state FROM information_schema.processlist WHERE user = 'system user' AND "
 	                          "state LIKE 'Waiting for % lock' LIMIT 1";
-	struct buf state = {0};
+	AUTO(buf_done) struct buf state = {};
 
 	if (my_keep(ctx, my_text(my_of(ctx)->conn, sql, driver_probe_ms(ctx), &state, NULL)) == ERR_OK && state.len > 0)
 		str_copy(ctx->replica.applier_wait, sizeof ctx->replica.applier_wait, state.data);
-	buf_done(&state);
 }
 
 static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
@@ -61,7 +60,7 @@ static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
 	struct observed_replica *seen = &ctx->replica;
 	struct my *my = my_of(ctx);
 	char text[MY_APPLIER_ERROR_SIZE];
-	struct buf cause = {0};
+	AUTO(buf_done) struct buf cause = {};
 
 	seen->is_delayed = strtol(my_field(r, row, "SQL_Delay"), NULL, 10) != 0;
 	str_copy(seen->applier_wait, sizeof seen->applier_wait,
@@ -76,7 +75,6 @@ static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
 		buf_clear(&cause);
 	str_copy(seen->applier_error, sizeof seen->applier_error,
 	         my_applier_error(r, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text));
-	buf_done(&cause);
 }
 
 /* Access denied (two codes), host not allowed, account locked (MySQL, MariaDB). */
@@ -147,10 +145,9 @@ static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MY
 /* Errant transactions count neither as received nor as applied. */
 static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, struct gtid_set *applied, struct dbd_report *ret)
 {
-	struct gtid_set errant = {0};
+	AUTO(gtid_done) struct gtid_set errant = {};
 	struct err why = ERR_INIT;
 	char last[sizeof ret->position_text];
-	uint64_t backlog;
 
 	errant_split(ctx, all, &errant);
 	take_history(all, ret);
@@ -159,7 +156,7 @@ static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, s
 	ctx->replica.received = ret->position;
 	ctx->replica.applied = ret->durable_position = gtid_position(applied);
 	ret->durable_timeline = gtid_timeline(applied);
-	backlog = ret->position > ctx->replica.applied ? ret->position - ctx->replica.applied : 0;
+	uint64_t backlog = ret->position > ctx->replica.applied ? ret->position - ctx->replica.applied : 0;
 	ret->backlog = backlog > UINT32_MAX ? UINT32_MAX : (uint32_t)backlog;
 	gtid_text(&errant, last, sizeof last);
 	if (errant.count > 0 && errant_require_exact_log(ctx, &why) == ERR_REFUSED)
@@ -167,7 +164,14 @@ static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, s
 	else if (errant.count > 0)
 		driver_replication(ret, DBD_REPLICATION_ERRANT,
 		                   "errant transaction %s was written on this replica: it must be repaired", last);
-	gtid_done(&errant);
+}
+
+static int read_committed(struct driver_ctx *ctx, struct gtid_set *ret)
+{
+	AUTO(buf_done) struct buf text = {};
+
+	TRY(my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->committed, driver_probe_ms(ctx), &text, NULL)));
+	return gtid_parse(ret, text.data != NULL ? text.data : "", NULL);
 }
 
 /* What a replica has received is durable if its relay log is flushed. If not, only what it has applied is, which ret has on
@@ -176,8 +180,7 @@ static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct flushed_point durable = {ret->position, ret->timeline}, applied = {ret->durable_position, ret->durable_timeline};
 	struct my *my = my_of(ctx);
-	struct gtid_set committed = {0};
-	struct buf text = {0};
+	AUTO(gtid_done) struct gtid_set committed = {};
 
 	if (ret->is_unflushed)
 		durable = applied;
@@ -188,74 +191,93 @@ static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
 		if (ret->role == DBD_ROLE_PRIMARY || ret->is_unflushed)
 			durable = my->flushed.known;
 	} else if (ret->role == DBD_ROLE_PRIMARY) {
-		if (my_keep(ctx, my_text(my->conn, my->f->committed, driver_probe_ms(ctx), &text, NULL)) != ERR_OK ||
-		    gtid_parse(&committed, text.data != NULL ? text.data : "", NULL) != ERR_OK)
+		if (read_committed(ctx, &committed) != ERR_OK)
 			gtid_done(&committed);
 		durable = (struct flushed_point){gtid_position(&committed), gtid_timeline(&committed)};
 	}
 	/* A commit may have followed the reading of the position. */
 	ret->durable_position = durable.position < ret->position ? durable.position : ret->position;
 	ret->durable_timeline = durable.timeline;
-	gtid_done(&committed);
-	buf_done(&text);
 }
 
-static void take_running(struct driver_ctx *ctx, const struct buf *executed, const struct buf *recorded, MYSQL_RES *receiver,
-                         struct dbd_report *ret)
-{
-	struct err why = ERR_INIT;
-	struct gtid_set all = {0}, applied = {0}, bound = {0};
-	int rc = history_check(ctx, executed->data, ret->role == DBD_ROLE_PRIMARY, &why);
+/* The answers of a running server to one probe. */
+struct answers {
+	struct buf fenced, waits, executed, recorded;
+	MYSQL_RES *receiver;
+	struct my_id id;
+};
 
-	if (rc == ERR_OK && executed->len > 0)
-		rc = gtid_parse(&applied, executed->data, &why);
-	if (rc == ERR_OK && recorded->len > 0)
-		rc = gtid_parse(&bound, recorded->data, &why);
+static void answers_done(struct answers *a)
+{
+	buf_done(&a->fenced);
+	buf_done(&a->waits);
+	buf_done(&a->executed);
+	buf_done(&a->recorded);
+	mysql_free_result(a->receiver);
+}
+
+static int ask_server(struct driver_ctx *ctx, struct answers *a)
+{
+	struct my *my = my_of(ctx);
+
+	TRY(my_text(my->conn, my->f->is_fenced, driver_probe_ms(ctx), &a->fenced, NULL));
+	if (a->fenced.data == NULL)
+		return ERR_PROTOCOL;
+	TRY(my_text(my->conn, my->f->executed, driver_probe_ms(ctx), &a->executed, NULL));
+	if (my->f->recorded != NULL)
+		TRY(my_text(my->conn, my->f->recorded, driver_probe_ms(ctx), &a->recorded, NULL));
+	TRY(my_run(my->conn, my->f->receiver, driver_probe_ms(ctx), &a->receiver, NULL));
+	TRY(my_text(my->conn, my->f->semi_is_on, driver_probe_ms(ctx), &a->waits, NULL));
+	return my_id_read(ctx->inst->data_dir, &a->id, NULL);
+}
+
+static int take_position(struct driver_ctx *ctx, const struct answers *a, struct dbd_report *ret, struct err *e)
+{
+	AUTO(gtid_done) struct gtid_set all = {};
+	AUTO(gtid_done) struct gtid_set applied = {};
+	AUTO(gtid_done) struct gtid_set bound = {};
+
+	TRY(history_check(ctx, a->executed.data, ret->role == DBD_ROLE_PRIMARY, e));
+	if (a->executed.len > 0)
+		TRY(gtid_parse(&applied, a->executed.data, e));
+	if (a->recorded.len > 0)
+		TRY(gtid_parse(&bound, a->recorded.data, e));
 	gtid_align(&applied, &bound); /* see applied.h */
 	gtid_add_all(&all, &applied);
-	if (rc != ERR_OK || my_add_received(my_of(ctx)->f, receiver, &all, &why) != ERR_OK) {
-		driver_fault(ret, DBD_FAULT_NO_POSITION, "cannot read the server's GTID position: %s", why.text);
-	} else if (ret->role == DBD_ROLE_REPLICA) {
+	TRY(my_add_received(my_of(ctx)->f, a->receiver, &all, e));
+	if (ret->role == DBD_ROLE_REPLICA)
 		take_replica_history(ctx, &all, &applied, ret);
-	} else {
+	else
 		take_history(&all, ret);
-	}
-	gtid_done(&all);
-	gtid_done(&applied);
-	gtid_done(&bound);
+	return ERR_OK;
 }
 
 static void probe_running(struct driver_ctx *ctx, const struct my_role *role, struct dbd_report *ret)
 {
 	struct my *my = my_of(ctx);
-	struct buf fenced = {0}, waits = {0}, executed = {0}, recorded = {0};
-	MYSQL_RES *r = NULL;
-	struct my_id id = {0};
+	AUTO(answers_done) struct answers a = {};
+	struct err why = ERR_INIT;
 
 	if (my_connect(ctx, driver_probe_ms(ctx), NULL) != ERR_OK)
 		return;
-	if (my_text(my->conn, my->f->is_fenced, driver_probe_ms(ctx), &fenced, NULL) == ERR_OK && fenced.data != NULL &&
-	    my_text(my->conn, my->f->executed, driver_probe_ms(ctx), &executed, NULL) == ERR_OK &&
-	    (my->f->recorded == NULL || my_text(my->conn, my->f->recorded, driver_probe_ms(ctx), &recorded, NULL) == ERR_OK) &&
-	    my_run(my->conn, my->f->receiver, driver_probe_ms(ctx), &r, NULL) == ERR_OK &&
-	    my_text(my->conn, my->f->semi_is_on, driver_probe_ms(ctx), &waits, NULL) == ERR_OK &&
-	    my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK) {
+	if (ask_server(ctx, &a) == ERR_OK) {
 		unsigned version = (unsigned)mysql_get_server_version(my->conn);
 
 		snprintf(ret->version, sizeof ret->version, "%u.%u.%u", version / 10000, version / 100 % 100, version % 100);
 		ret->is_accepting = 1;
-		ret->role = my_counts_as_primary(ctx, fenced.data[0] == '1') ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
-		str_copy(ret->system_id, sizeof ret->system_id, id.system);
-		take_running(ctx, &executed, &recorded, r, ret);
+		ret->role = my_counts_as_primary(ctx, a.fenced.data[0] == '1') ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
+		str_copy(ret->system_id, sizeof ret->system_id, a.id.system);
+		if (take_position(ctx, &a, ret, &why) != ERR_OK)
+			driver_fault(ret, DBD_FAULT_NO_POSITION, "cannot read the server's GTID position: %s", why.text);
 	} else {
 		my_disconnect(my); /* a late answer must not be taken for another one's */
 	}
 	if (ret->is_accepting && ret->role == DBD_ROLE_REPLICA) {
-		take_receiver(ctx, role, r, ret);
-		take_replication(ctx, r, ret);
-		defer_extra_gtid(ctx, r, ret);
+		take_receiver(ctx, role, a.receiver, ret);
+		take_replication(ctx, a.receiver, ret);
+		defer_extra_gtid(ctx, a.receiver, ret);
 	} else if (ret->is_accepting) {
-		if (waits.data != NULL && waits.data[0] == '1') {
+		if (a.waits.data != NULL && a.waits.data[0] == '1') {
 			str_copy(ret->sync_members, sizeof ret->sync_members, role->sync_members);
 			ret->sync_count = (uint16_t)role->sync_count;
 		}
@@ -268,35 +290,33 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 		take_durable(ctx, ret);
 	else
 		ret->durable_position = 0;
-	mysql_free_result(r);
-	buf_done(&fenced);
-	buf_done(&waits);
-	buf_done(&executed);
-	buf_done(&recorded);
 }
 
 /* MySQL keeps some GTIDs in a table only (gtid_purged), and the relay log is the server's to judge: there the files give a
  * lower bound, and the end of the log is known once the server has been started. MariaDB's binary log may have an extra GTID
  * (applied.h), which its relay log does not reach. */
-static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, struct dbd_report *ret, bool *ret_is_lost,
-                     struct err *e)
+static int read_logs(const struct driver_ctx *ctx, struct dbd_report *ret, bool *ret_is_new, bool *ret_is_lost, struct err *e)
 {
 	const char *dir = ctx->inst->data_dir;
 	bool is_mariadb = my_flavour_of(ctx->inst->engine)->is_mariadb;
-	struct binlog_state relay = {0};
-	int rc = binlog_read(dir, log, e);
+	AUTO(binlog_state_done) struct binlog_state log = {};
+	AUTO(binlog_state_done) struct binlog_state relay = {};
+	int rc = my_read_base(ctx, &log.set, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	ret->is_clean = log->is_closed;
-	*ret_is_lost = log->lacks_successor && is_mariadb;
-	rc = binlog_read_relay(dir, &relay, e);
+	*ret_is_new = rc == ERR_NOTFOUND;
+	TRY(rc);
+	take_history(&log.set, ret);
+	TRY(binlog_read(dir, &log, e));
+	ret->is_clean = log.is_closed;
+	*ret_is_lost = log.lacks_successor && is_mariadb;
+	TRY(binlog_read_relay(dir, &relay, e));
 	if (is_mariadb)
-		gtid_limit(&log->set, &relay.set);
-	gtid_add_all(&log->set, &relay.set);
+		gtid_limit(&log.set, &relay.set);
+	gtid_add_all(&log.set, &relay.set);
 	ret->is_log_end = is_mariadb && relay.count == 0;
-	gtid_done(&relay.set);
-	return rc;
+	errant_split(ctx, &log.set, NULL);
+	take_history(&log.set, ret);
+	return ERR_OK;
 }
 
 /* After my_halt the server itself has said what it has, so logs that cannot be parsed do not matter. A directory on which no
@@ -304,19 +324,11 @@ static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, str
  * timeline shows the controller that it has not been promoted. */
 static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 {
-	struct binlog_state log = {0};
 	struct err why = ERR_INIT;
-	int rc = my_read_base(ctx, &log.set, &why);
-	bool is_new = rc == ERR_NOTFOUND, is_log_lost = false;
+	bool is_new, is_log_lost = false;
 
 	memset(ret, 0, sizeof *ret);
-	if (rc == ERR_OK)
-		take_history(&log.set, ret);
-	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &is_log_lost, &why)) == ERR_OK) {
-		errant_split(ctx, &log.set, NULL);
-		take_history(&log.set, ret);
-	}
-	gtid_done(&log.set);
+	int rc = read_logs(ctx, ret, &is_new, &is_log_lost, &why);
 	if (errant_require_exact_log(ctx, NULL) == ERR_REFUSED) {
 		*ret = (struct dbd_report){.timeline = ret->timeline};
 		return ERR_OK;

@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/purge.h"
 
+#include "core/base/try.h"
 #include "drivers/common/log_space.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
@@ -67,43 +68,35 @@ static int purge(struct driver_ctx *ctx, const json_t *paths, long long expiry_s
 	static bool is_announced;
 	size_t expired = expiry_advance(ctx, paths, expiry_s), excess = count_excess(ctx, paths);
 	bool is_ours;
-	int rc;
 
 	if (expired == 0 && excess == 0)
 		return ERR_OK;
-	rc = expiry_is_ours(ctx, &is_ours, e);
-	if (rc == ERR_OK && !is_ours)
-		rc = my_query_number(ctx, "SELECT @@global.binlog_expire_logs_seconds", &expiry_s, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(expiry_is_ours(ctx, &is_ours, e));
+	if (!is_ours)
+		TRY(my_query_number(ctx, "SELECT @@global.binlog_expire_logs_seconds", &expiry_s, e));
 	if (is_ours && expired > 0)
 		return purge_to(ctx, path_at(paths, MIN(expired, EXPIRE_AT_ONCE)), e);
 	if (excess == 0 || expiry_s != (my_of(ctx)->f->is_mariadb ? MARIADB_EXPIRY_S : MYSQL_EXPIRY_S))
 		return ERR_OK;
-	rc = purge_to(ctx, path_at(paths, excess), e);
-	if (rc == ERR_OK && !is_announced && !file_exists(path_at(paths, 0))) {
+	TRY(purge_to(ctx, path_at(paths, excess), e));
+	if (!is_announced && !file_exists(path_at(paths, 0))) {
 		is_announced = true;
 		driver_note(ctx, ERR_REFUSED,
 		            "the binary logs take more space than is free -> purging the oldest before they expire");
 	}
-	return rc;
+	return ERR_OK;
 }
 
 int purge_logs(struct driver_ctx *ctx, struct err *e)
 {
-	json_t *paths = json_array();
-	struct buf list = {0};
+	json_auto_t *paths = json_array();
+	AUTO(buf_done) struct buf list = {};
 	long long expiry_s;
 	char *save = NULL;
-	int rc = binlog_list(ctx->inst->data_dir, "binlog", &list, e);
 
+	TRY(binlog_list(ctx->inst->data_dir, "binlog", &list, e));
 	for (char *path = text_first_line(&list, &save); path != NULL; path = strtok_r(NULL, "\n", &save))
 		json_array_append_new(paths, json_string_nocheck(path));
-	if (rc == ERR_OK)
-		rc = expiry_read(ctx, &expiry_s, e);
-	if (rc == ERR_OK)
-		rc = purge(ctx, paths, expiry_s, e);
-	json_decref(paths);
-	buf_done(&list);
-	return rc;
+	TRY(expiry_read(ctx, &expiry_s, e));
+	return purge(ctx, paths, expiry_s, e);
 }

@@ -1,5 +1,6 @@
 /* Receiving from another server: attach, follow, detach. */
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/auth.h"
 #include "drivers/common/sessions.h"
 #include "drivers/common/text.h"
@@ -74,48 +75,39 @@ int my_add_received(const struct my_flavour *f, MYSQL_RES *receiver, struct gtid
 
 int my_history(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gtid_set *ret, struct err *e)
 {
-	struct buf executed = {0};
-	MYSQL_RES *r = NULL;
-	int rc = my_text(conn, f->executed, limit_ms, &executed, e);
+	AUTO(buf_done) struct buf executed = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (rc == ERR_OK && executed.len > 0)
-		rc = gtid_parse(ret, executed.data, e);
-	if (rc == ERR_OK)
-		rc = applied_correct(conn, f, limit_ms, ret, e);
-	if (rc == ERR_OK)
-		rc = my_run(conn, f->receiver, limit_ms, &r, e);
-	if (rc == ERR_OK)
-		rc = my_add_received(f, r, ret, e);
-	mysql_free_result(r);
-	buf_done(&executed);
-	return rc;
+	TRY(my_text(conn, f->executed, limit_ms, &executed, e));
+	if (executed.len > 0)
+		TRY(gtid_parse(ret, executed.data, e));
+	TRY(applied_correct(conn, f, limit_ms, ret, e));
+	TRY(my_run(conn, f->receiver, limit_ms, &r, e));
+	return my_add_received(f, r, ret, e);
 }
 
 int my_own_history(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
 {
-	int rc = my_connect(ctx, MY_QUERY_MS, e);
-
-	return rc == ERR_OK ? my_keep(ctx, my_history(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, ret, e)) : rc;
+	TRY(my_connect(ctx, MY_QUERY_MS, e));
+	return my_keep(ctx, my_history(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, ret, e));
 }
 
 int my_executed(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
 {
-	struct buf text = {0};
-	int rc = my_query_text(ctx, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e);
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_OK && text.data != NULL)
-		rc = gtid_parse(ret, text.data, e);
-	buf_done(&text);
-	return rc;
+	TRY(my_query_text(ctx, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e));
+	if (text.data != NULL)
+		TRY(gtid_parse(ret, text.data, e));
+	return ERR_OK;
 }
 
-/* Once it is killed, only its id identifies the receiver: its command is listed as "Killed". */
-static int find_receiver_thread(struct driver_ctx *ctx, long long killed, long long *ret, struct err *e)
+/* The row of f->receiver, borrowed from *ret, which is returned. NULL: the server has none, or does not answer. */
+static MYSQL_ROW find_status(struct driver_ctx *ctx, MYSQL_RES **ret)
 {
-	char sql[160];
-
-	snprintf(sql, sizeof sql, "%s OR id = %lld", my_of(ctx)->f->receiver_thread, killed);
-	return my_query_number(ctx, sql, ret, e);
+	if (my_query(ctx, my_of(ctx)->f->receiver, MY_QUERY_MS, ret, NULL) != ERR_OK)
+		return NULL;
+	return my_next_row(*ret);
 }
 
 /* Told to stop, MariaDB's receiver waits for the rest of its time-out first, and then it makes a call. */
@@ -124,53 +116,55 @@ static int end_receiver_thread(struct driver_ctx *ctx, int limit_ms, struct err 
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	long long id = 0, was = 0;
 	unsigned looks = 0;
-	char kill[48];
-	int rc;
+	char sql[160];
 
-	while ((rc = find_receiver_thread(ctx, was, &id, e)) == ERR_OK && id != 0 && clock_now_ms() < until_ms) {
-		snprintf(kill, sizeof kill, "KILL %lld", id);
-		if (id != was && my_query(ctx, kill, MY_QUERY_MS, NULL, NULL) != ERR_OK)
+	for (;;) {
+		/* Once it is killed, only its id identifies the receiver: its command is listed as "Killed". */
+		snprintf(sql, sizeof sql, "%s OR id = %lld", my_of(ctx)->f->receiver_thread, was);
+		TRY(my_query_number(ctx, sql, &id, e));
+		if (id == 0 || clock_now_ms() >= until_ms)
+			return ERR_OK;
+		snprintf(sql, sizeof sql, "KILL %lld", id);
+		if (id != was && my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) != ERR_OK)
 			return ERR_OK; /* it has ended by itself */
 		was = id;
 		if (++looks > QUICK_LOOKS)
 			my_hang_up(ctx->server_pid, ctx->inst->port);
 		usleep(looks > QUICK_LOOKS ? MY_POLL_MS * 1000 : 1000);
 	}
-	return rc;
 }
 
 int my_stop_receiver(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	int rc = ERR_OK;
 
-	if (f->receiver_thread != NULL)
-		rc = end_receiver_thread(ctx, limit_ms, e);
-	else /* MySQL takes 2 s to stop a receiver that is reconnecting to a dead host */
+	if (f->receiver_thread != NULL) {
+		TRY(end_receiver_thread(ctx, limit_ms, e));
+	} else {
+		/* MySQL takes 2 s to stop a receiver that is reconnecting to a dead host */
 		my_hang_up(ctx->server_pid, ctx->inst->port);
-	return rc == ERR_OK ? my_query(ctx, f->stop_io, limit_ms, NULL, e) : rc;
+	}
+	return my_query(ctx, f->stop_io, limit_ms, NULL, e);
 }
 
 /* One that was stopped in the middle of something goes on where it was. */
 static int start_applier(struct driver_ctx *ctx, bool has_backlog, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool is_idle, is_deaf, is_account_error;
-	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	is_idle = rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
-	          (has_backlog || my_field(r, row, f->received)[0] != '\0') &&
-	          strcmp(my_field(r, row, f->sql_running), "No") == 0;
-	is_deaf = is_idle && strcmp(my_field(r, row, f->io_running), "No") == 0;
-	is_account_error = is_deaf && strtol(my_field(r, row, "Last_SQL_Errno"), NULL, 10) == ER_CANNOT_USER;
-	mysql_free_result(r);
-	if (is_account_error && has_backlog)
-		rc = my_record_logged(ctx, e);
-	if (rc == ERR_OK && is_deaf)
-		rc = my_keep_relay(ctx, e);
-	return rc == ERR_OK && is_idle ? my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e) : rc;
+	TRY(my_query(ctx, f->receiver, MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	if (row == NULL || strcmp(my_field(r, row, f->sql_running), "No") != 0)
+		return ERR_OK;
+	if (!has_backlog && my_field(r, row, f->received)[0] == '\0')
+		return ERR_OK;
+	if (strcmp(my_field(r, row, f->io_running), "No") == 0) {
+		if (has_backlog && strtol(my_field(r, row, "Last_SQL_Errno"), NULL, 10) == ER_CANNOT_USER)
+			TRY(my_record_logged(ctx, e));
+		TRY(my_keep_relay(ctx, e));
+	}
+	return my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e);
 }
 
 /* ret_received: "" when nothing was, and then the applier need not run. NULL: it has to. */
@@ -178,19 +172,17 @@ static int read_applier(struct driver_ctx *ctx, struct buf *ret_received, struct
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	char text[MY_APPLIER_ERROR_SIZE];
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
-	    (ret_received == NULL || my_field(r, row, f->received)[0] != '\0')) {
-		if (strcmp(my_field(r, row, f->sql_running), "Yes") != 0)
-			rc = err_set(e, ERR_SQL, "the relay log cannot be applied: %s", my_applier_error(r, row, NULL, text));
-		else if (ret_received != NULL)
-			buf_puts(ret_received, my_field(r, row, f->received));
-	}
-	mysql_free_result(r);
-	return rc;
+	TRY(my_query(ctx, f->receiver, MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	if (row == NULL || (ret_received != NULL && my_field(r, row, f->received)[0] == '\0'))
+		return ERR_OK;
+	if (strcmp(my_field(r, row, f->sql_running), "Yes") != 0)
+		return err_set(e, ERR_SQL, "the relay log cannot be applied: %s", my_applier_error(r, row, NULL, text));
+	if (ret_received != NULL)
+		buf_puts(ret_received, my_field(r, row, f->received));
+	return ERR_OK;
 }
 
 /* Whether the applier had stopped at OPTION_APPLIER_TABLE, and now goes on without it. The filter is not set in advance,
@@ -211,15 +203,22 @@ static bool pass_applier_table(struct driver_ctx *ctx)
 	return start_applier(ctx, true, NULL) == ERR_OK;
 }
 
+static int restart_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
+{
+	TRY(start_applier(ctx, true, e));
+	return read_applier(ctx, ret_received, e);
+}
+
 /* An administrator's statement about our accounts fails here if the primary had restored them and this server has not yet. */
 static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
 {
 	int rc = read_applier(ctx, ret_received, e);
 
-	for (int i = 0; rc == ERR_SQL && i < ACCOUNT_RETRIES && (pass_applier_table(ctx) || my_restore_replica_accounts(ctx));
-	     i++)
-		if ((rc = start_applier(ctx, true, e)) == ERR_OK)
-			rc = read_applier(ctx, ret_received, e);
+	for (int i = 0; rc == ERR_SQL && i < ACCOUNT_RETRIES; i++) {
+		if (!pass_applier_table(ctx) && !my_restore_replica_accounts(ctx))
+			break;
+		rc = restart_applier(ctx, ret_received, e);
+	}
 	return rc;
 }
 
@@ -227,49 +226,41 @@ static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struc
 int my_wait_applied(struct driver_ctx *ctx, const char *aim, int limit_ms, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	long long left = 0;
-	MYSQL_RES *r;
-	MYSQL_ROW row;
-	int rc;
 
 	buf_printf(&sql, my_of(ctx)->f->wait, aim, limit_ms > 0 ? WAIT_MS / 1000 : 0);
 	do {
-		r = NULL;
-		rc = my_query(ctx, sql.data, WAIT_MS + MY_QUERY_MS, &r, e);
-		if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL)
+		AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
+
+		TRY(my_query(ctx, sql.data, WAIT_MS + MY_QUERY_MS, &r, e));
+		MYSQL_ROW row = my_next_row(r);
+		if (row != NULL)
 			left = row[0] != NULL ? strtoll(row[0], NULL, 10) : -1;
-		mysql_free_result(r);
-		if (rc == ERR_OK && left != 0)
-			rc = check_applier(ctx, NULL, e);
-	} while (rc == ERR_OK && left != 0 && clock_now_ms() < until_ms);
-	buf_done(&sql);
-	if (rc == ERR_OK && left != 0)
-		return err_set(e, ERR_TIMEOUT, "the relay log was not applied within %d ms", limit_ms);
-	return rc;
+		if (left == 0)
+			return ERR_OK;
+		TRY(check_applier(ctx, NULL, e));
+	} while (clock_now_ms() < until_ms);
+	return err_set(e, ERR_TIMEOUT, "the relay log was not applied within %d ms", limit_ms);
 }
 
 /* Until the applier has got to *aim, or, when that is empty, to what is received by now: *aim says then what that is. */
 static int drain_to(struct driver_ctx *ctx, struct buf *aim, int limit_ms, struct err *e)
 {
-	struct buf received = {0};
-	int rc = start_applier(ctx, false, e);
+	AUTO(buf_done) struct buf received = {};
 
-	if (rc == ERR_OK)
-		rc = check_applier(ctx, &received, e);
-	if (rc == ERR_OK && aim->len == 0 && received.len > 0)
+	TRY(start_applier(ctx, false, e));
+	TRY(check_applier(ctx, &received, e));
+	if (aim->len == 0 && received.len > 0)
 		buf_puts(aim, received.data);
-	buf_done(&received);
-	return rc == ERR_OK && aim->len > 0 ? my_wait_applied(ctx, aim->data, limit_ms, e) : rc;
+	return aim->len > 0 ? my_wait_applied(ctx, aim->data, limit_ms, e) : ERR_OK;
 }
 
 int my_drain(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
-	struct buf aim = {0};
-	int rc = drain_to(ctx, &aim, limit_ms, e);
+	AUTO(buf_done) struct buf aim = {};
 
-	buf_done(&aim);
-	return rc;
+	return drain_to(ctx, &aim, limit_ms, e);
 }
 
 /* While it receives, the end moves away from a replica that is steadily behind. So the keeper, whose tries are short, goes on
@@ -278,53 +269,48 @@ int my_drain(struct driver_ctx *ctx, int limit_ms, struct err *e)
 static int drain_most(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	struct my *my = my_of(ctx);
-	bool is_near = false;
-	int rc = ERR_OK;
 
 	if (!my->is_keeper)
 		return my_drain(ctx, limit_ms, e);
-	while (rc == ERR_OK && !is_near) {
+	for (;;) {
 		if (my->aim.len == 0)
 			my->aim_ms = clock_now_ms();
-		if ((rc = drain_to(ctx, &my->aim, limit_ms, e)) == ERR_TIMEOUT)
+		int rc = drain_to(ctx, &my->aim, limit_ms, e);
+		if (rc == ERR_TIMEOUT)
 			return rc;
-		is_near = clock_now_ms() - my->aim_ms <= NEAR_MS;
 		buf_done(&my->aim);
+		if (rc != ERR_OK || clock_now_ms() - my->aim_ms <= NEAR_MS)
+			return rc;
 	}
-	return rc;
 }
 
 /* Promise 2: attached first and compared later, a server with transactions of its own would go on with both histories. */
 static int check_history(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	struct gtid_set own = {0}, theirs = {0};
+	AUTO(gtid_done) struct gtid_set own = {};
+	AUTO(gtid_done) struct gtid_set theirs = {};
 	const struct gtid_range *extra;
-	int rc = my_own_history(ctx, &own, e);
 
-	if (rc == ERR_OK)
-		rc = my_history(upstream, f, MY_QUERY_MS, &theirs, e);
-	if (rc == ERR_OK && !gtid_is_within(&own, &theirs, &extra))
-		rc = err_set(e, ERR_REFUSED,
-		             "this server has transaction %s:%llu, which node \"%s\" lacks: rewind or reinitialize it",
-		             extra->key, (unsigned long long)extra->last, role->upstream);
+	TRY(my_own_history(ctx, &own, e));
+	TRY(my_history(upstream, f, MY_QUERY_MS, &theirs, e));
+	if (!gtid_is_within(&own, &theirs, &extra))
+		return err_set(e, ERR_REFUSED,
+		               "this server has transaction %s:%llu, which node \"%s\" lacks: rewind or reinitialize it",
+		               extra->key, (unsigned long long)extra->last, role->upstream);
 	/* One that waits for its reinitialization anyway may confirm commits until then. */
-	if (rc == ERR_OK && errant_may_skip(&own, &theirs) && !fault_get(ctx, MY_FAULT_OTHER_VALUES, nullptr, 0))
-		rc = err_set(e, ERR_REFUSED,
-		             "node \"%s\" has errant transactions that this replica could skip: it must be reinitialized",
-		             role->upstream);
-	gtid_done(&own);
-	gtid_done(&theirs);
-	return rc;
+	if (errant_may_skip(&own, &theirs) && !fault_get(ctx, MY_FAULT_OTHER_VALUES, nullptr, 0))
+		return err_set(e, ERR_REFUSED,
+		               "node \"%s\" has errant transactions that this replica could skip: it must be reinitialized",
+		               role->upstream);
+	return ERR_OK;
 }
 
 static bool answers(MYSQL *upstream, const char *sql, char digit)
 {
-	struct buf text = {0};
-	bool is = my_text(upstream, sql, MY_QUERY_MS, &text, NULL) == ERR_OK && text.data != NULL && text.data[0] == digit;
+	AUTO(buf_done) struct buf text = {};
 
-	buf_done(&text);
-	return is;
+	return my_text(upstream, sql, MY_QUERY_MS, &text, NULL) == ERR_OK && text.data != NULL && text.data[0] == digit;
 }
 
 /* A replica that has diverged from the primary stops receiving, and is repaired because of that. A server that is being made
@@ -337,9 +323,8 @@ static int verify_history(struct driver_ctx *ctx, const struct my_role *role, MY
 		return fault_clear(ctx, MY_FAULT_DIVERGED, e);
 	if (rc != ERR_REFUSED || !answers(upstream, my_of(ctx)->f->is_fenced, '0'))
 		return rc;
-	if ((rc = fault_set(ctx, MY_FAULT_DIVERGED, e->text, e)) != ERR_OK ||
-	    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK)
-		return rc;
+	TRY(fault_set(ctx, MY_FAULT_DIVERGED, e->text, e));
+	TRY(my_stop_receiver(ctx, MY_STATEMENT_MS, e));
 	return e->code = ERR_REFUSED;
 }
 
@@ -348,17 +333,16 @@ static int verify_history(struct driver_ctx *ctx, const struct my_role *role, MY
 static bool choose_user(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, char user[MY_USER_SIZE])
 {
 	struct call_address door = {.host = role->host, .port = role->port, .user = user};
-	struct buf waits = {0};
-	MYSQL *conn = NULL;
+	AUTO(buf_done) struct buf waits = {};
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 	int rc = my_text(upstream, my_of(ctx)->f->has_open_doors, MY_QUERY_MS, &waits, NULL);
 
 	my_sync_user(ctx->cfg->node, user);
-	if (rc != ERR_OK || waits.data == NULL || waits.data[0] != '1' ||
-	    (rc = my_open_peer(ctx, &door, MY_PEER_LIMIT_MS, &conn, NULL)) != ERR_OK)
+	bool is_open = rc == ERR_OK && waits.data != NULL && waits.data[0] == '1';
+	if (is_open)
+		rc = my_open_peer(ctx, &door, MY_PEER_LIMIT_MS, &conn, NULL);
+	if (!is_open || rc != ERR_OK)
 		str_copy(user, MY_USER_SIZE, ctx->inst->replication_user);
-	if (conn != NULL)
-		mysql_close(conn);
-	buf_done(&waits);
 	return rc != ERR_NOMEM && rc != ERR_TIMEOUT;
 }
 
@@ -373,17 +357,16 @@ static bool is_pointed_at(const struct my_flavour *f, MYSQL_RES *r, MYSQL_ROW ro
 static int find_user(struct driver_ctx *ctx, const struct my_role *role, bool is_any, char user[MY_USER_SIZE], struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
 	user[0] = '\0';
-	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
-	    (is_any || strcmp(my_field(r, row, f->io_running), "Yes") == 0) &&
-	    strcmp(my_field(r, row, f->sql_running), "Yes") == 0 && is_pointed_at(f, r, row, role))
+	TRY(my_query(ctx, f->receiver, MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	if (row == NULL || (!is_any && strcmp(my_field(r, row, f->io_running), "Yes") != 0))
+		return ERR_OK;
+	if (strcmp(my_field(r, row, f->sql_running), "Yes") == 0 && is_pointed_at(f, r, row, role))
 		str_copy(user, MY_USER_SIZE, my_field(r, row, f->source_user));
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }
 
 int my_receiving_user(struct driver_ctx *ctx, const struct my_role *role, char *user, struct err *e)
@@ -396,17 +379,15 @@ static bool has_tls_settings(struct driver_ctx *ctx, const struct my_role *role,
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	struct auth_upstream upstream;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool is = !wants_certificate;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
 	auth_find_upstream(ctx, role->host, TLS_PEER, &upstream);
-	if (my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL)
-		is = (my_field(r, row, f->source_certificate)[0] != '\0') == wants_certificate &&
-		     strcmp(my_field(r, row, f->source_ca), upstream.ca) == 0 &&
-		     (strcmp(my_field(r, row, f->source_identity), "Yes") == 0) == upstream.names_address;
-	mysql_free_result(r);
-	return is;
+	MYSQL_ROW row = find_status(ctx, &r);
+	if (row == NULL)
+		return !wants_certificate;
+	return (my_field(r, row, f->source_certificate)[0] != '\0') == wants_certificate &&
+	       strcmp(my_field(r, row, f->source_ca), upstream.ca) == 0 &&
+	       (strcmp(my_field(r, row, f->source_identity), "Yes") == 0) == upstream.names_address;
 }
 
 /* The receiver logs in as our own connection to the upstream just did. */
@@ -416,7 +397,8 @@ static void write_source(struct driver_ctx *ctx, const char *format, const struc
 	bool has_certificate = my_of(ctx)->has_certificate;
 	char path[DRIVER_PATH_SIZE];
 	struct auth_upstream upstream;
-	struct buf file = {0}, ca = {0};
+	AUTO(buf_done) struct buf file = {};
+	AUTO(buf_done) struct buf ca = {};
 
 	auth_find_upstream(ctx, role->host, TLS_PEER, &upstream);
 	my_add_literal(&ca, upstream.ca);
@@ -424,8 +406,6 @@ static void write_source(struct driver_ctx *ctx, const char *format, const struc
 	buf_printf(sql, format, role->host, role->port, user);
 	buf_printf(sql, my_of(ctx)->f->source_tls, has_certificate || my_is_encrypted(ctx), file.data, ca.data,
 	           upstream.names_address);
-	buf_done(&file);
-	buf_done(&ca);
 }
 
 /* A new source makes the server forget what it has received and not applied, so that is applied first: it may be what a commit
@@ -433,13 +413,13 @@ static void write_source(struct driver_ctx *ctx, const char *format, const struc
 static int point_anew(struct driver_ctx *ctx, const char *source, int drain_ms, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	int rc;
 
-	if ((rc = my_drain(ctx, drain_ms, e)) != ERR_OK || (rc = my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = errant_check_log(ctx, e)) != ERR_OK || (rc = errant_require_exact_log(ctx, e)) != ERR_OK ||
-	    (rc = my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, source, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
-		return rc;
+	TRY(my_drain(ctx, drain_ms, e));
+	TRY(my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e));
+	TRY(errant_check_log(ctx, e));
+	TRY(errant_require_exact_log(ctx, e));
+	TRY(my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e));
+	TRY(my_query(ctx, source, MY_STATEMENT_MS, NULL, e));
 	return my_query(ctx, f->start, MY_STATEMENT_MS, NULL, e);
 }
 
@@ -448,11 +428,9 @@ static int point_anew(struct driver_ctx *ctx, const char *source, int drain_ms, 
 static int point_again(struct driver_ctx *ctx, const char *source, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	int rc;
 
-	if ((rc = my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, source, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
-		return rc;
+	TRY(my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e));
+	TRY(my_query(ctx, source, MY_STATEMENT_MS, NULL, e));
 	return my_query(ctx, f->start_io, MY_STATEMENT_MS, NULL, e);
 }
 
@@ -460,37 +438,28 @@ static int point_again(struct driver_ctx *ctx, const char *source, struct err *e
 static bool is_receiver_working(struct driver_ctx *ctx)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool is = my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
-	          (row = mysql_fetch_row(r)) != NULL && strcmp(my_field(r, row, f->io_running), "No") != 0 &&
-	          strcmp(my_field(r, row, "Last_IO_Errno"), "0") == 0;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
+	MYSQL_ROW row = find_status(ctx, &r);
 
-	mysql_free_result(r);
-	return is;
+	return row != NULL && strcmp(my_field(r, row, f->io_running), "No") != 0 &&
+	       strcmp(my_field(r, row, "Last_IO_Errno"), "0") == 0;
 }
 
 /* From the same source as before, at once instead of at its next try. The applier does not notice. A change to another user
  * that was given up half-way may have left the wrong answer to who acknowledges. */
 static int receive_again(struct driver_ctx *ctx, const char *ack, struct err *e)
 {
-	int rc;
-
-	if ((rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
-	    (rc = my_query(ctx, ack, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
-		return rc;
+	TRY(my_stop_receiver(ctx, MY_STATEMENT_MS, e));
+	TRY(my_query(ctx, ack, MY_STATEMENT_MS, NULL, e));
 	return my_query(ctx, my_of(ctx)->f->start_io, MY_STATEMENT_MS, NULL, e);
 }
 
 static bool has_applier_failed(struct driver_ctx *ctx)
 {
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool has_failed = my_query(ctx, my_of(ctx)->f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
-	                  (row = mysql_fetch_row(r)) != NULL && my_has_applier_error(my_of(ctx)->f, r, row);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
+	MYSQL_ROW row = find_status(ctx, &r);
 
-	mysql_free_result(r);
-	return has_failed;
+	return row != NULL && my_has_applier_error(my_of(ctx)->f, r, row);
 }
 
 static int point(struct driver_ctx *ctx, const struct my_role *role, const char *user, int drain_ms, struct err *e)
@@ -498,33 +467,33 @@ static int point(struct driver_ctx *ctx, const struct my_role *role, const char 
 	const struct my_flavour *f = my_of(ctx)->f;
 	const char *ack = strcmp(user, ctx->inst->replication_user) != 0 ? f->ack_on : f->ack_off;
 	char was[MY_USER_SIZE];
-	struct buf source = {0};
-	MYSQL_RES *r = NULL;
-	bool has_source;
-	int rc;
+	AUTO(buf_done) struct buf source = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
 	(void)pass_applier_table(ctx);
-	rc = find_user(ctx, role, true, was, e);
-	if (rc == ERR_OK && my_of(ctx)->is_keeper)
-		rc = diagnose_record(ctx, e);
+	TRY(find_user(ctx, role, true, was, e));
+	if (my_of(ctx)->is_keeper)
+		TRY(diagnose_record(ctx, e));
 	/* Where logins are slow, a receiver that was restarted is still connecting at the next look. It must be left alone. */
-	if (rc == ERR_OK && strcmp(was, user) == 0 && has_tls_settings(ctx, role, my_of(ctx)->has_certificate))
+	if (strcmp(was, user) == 0 && has_tls_settings(ctx, role, my_of(ctx)->has_certificate))
 		return is_receiver_working(ctx) ? ERR_OK : receive_again(ctx, ack, e);
 	/* With a long backlog it goes on receiving meanwhile: commits may wait for it. One that cannot apply is of no use to
 	 * them, and is repaired when it receives nothing. */
-	if (rc == ERR_OK && (f->source_again == NULL || has_applier_failed(ctx)) &&
-	    (rc = drain_most(ctx, drain_ms, e)) == ERR_SQL && my_stop_receiver(ctx, MY_STATEMENT_MS, NULL) != ERR_OK)
-		return err_wrap(e, "(its receiver could not be stopped)");
-	if (rc != ERR_OK || (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
-	    (rc = my_query(ctx, ack, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, f->receiver, MY_STATEMENT_MS, &r, e)) != ERR_OK)
-		return rc;
-	has_source = f->source_again != NULL && r != NULL && mysql_num_rows(r) > 0;
-	mysql_free_result(r);
+	if (f->source_again == NULL || has_applier_failed(ctx)) {
+		int rc = drain_most(ctx, drain_ms, e);
+
+		if (rc == ERR_SQL && my_stop_receiver(ctx, MY_STATEMENT_MS, NULL) != ERR_OK)
+			return err_wrap(e, "(its receiver could not be stopped)");
+		TRY(rc);
+	}
+	TRY(my_stop_receiver(ctx, MY_STATEMENT_MS, e));
+	TRY(my_query(ctx, ack, MY_STATEMENT_MS, NULL, e));
+	TRY(my_query(ctx, f->receiver, MY_STATEMENT_MS, &r, e));
+	bool has_source = f->source_again != NULL && r != NULL && mysql_num_rows(r) > 0;
 	write_source(ctx, has_source ? f->source_again : f->source, role, user, &source);
-	rc = has_source ? point_again(ctx, source.data, e) : point_anew(ctx, source.data, drain_ms, e);
-	buf_done(&source);
-	return rc;
+	if (has_source)
+		return point_again(ctx, source.data, e);
+	return point_anew(ctx, source.data, drain_ms, e);
 }
 
 /* The lock is taken only now that the upstream has answered: no verb ever waits for another host. Meanwhile one may have named
@@ -535,19 +504,20 @@ static int change_source(struct driver_ctx *ctx, const struct my_role *seen, MYS
 	struct my_role role;
 	bool is_awaited = strcmp(user, ctx->inst->replication_user) != 0 && !answers(upstream, my_of(ctx)->f->semi_is_on, '0');
 	bool is_primary;
-	int fd, rc = my_lock(ctx, &fd, e);
+	AUTO(close_local) int lock = -1;
 
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = my_is_primary(ctx, &is_primary, e)) == ERR_OK &&
-	    !is_primary && strcmp(role.upstream, seen->upstream) == 0 && strcmp(role.host, seen->host) == 0 &&
-	    role.port == seen->port && (rc = history_require(ctx, e)) == ERR_OK &&
-	    (rc = verify_history(ctx, &role, upstream, e)) == ERR_OK && (rc = errant_accept(ctx, e)) == ERR_OK &&
-	    (rc = completeness_check_purged(ctx, upstream, e)) == ERR_OK &&
-	    (rc = relay_sync_attach(ctx, is_awaited, e)) == ERR_OK)
-		rc = point(ctx, &role, user, drain_ms, e);
-	close(fd);
-	return rc;
+	TRY(my_lock(ctx, &lock, e));
+	TRY(my_role_read(ctx, &role, e));
+	TRY(my_is_primary(ctx, &is_primary, e));
+	if (is_primary || strcmp(role.upstream, seen->upstream) != 0 || strcmp(role.host, seen->host) != 0 ||
+	    role.port != seen->port)
+		return ERR_OK;
+	TRY(history_require(ctx, e));
+	TRY(verify_history(ctx, &role, upstream, e));
+	TRY(errant_accept(ctx, e));
+	TRY(completeness_check_purged(ctx, upstream, e));
+	TRY(relay_sync_attach(ctx, is_awaited, e));
+	return point(ctx, &role, user, drain_ms, e);
 }
 
 /* A primary, or a replica that receives and passes on. A server that does neither is about to be promoted and does not know yet
@@ -556,15 +526,14 @@ static int change_source(struct driver_ctx *ctx, const struct my_role *seen, MYS
 static bool is_source(struct driver_ctx *ctx, MYSQL *upstream)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool is = answers(upstream, f->is_promoted, '1');
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (!is && my_run(upstream, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
-	    (row = mysql_fetch_row(r)) != NULL)
-		is = strcmp(my_field(r, row, f->io_running), "Yes") == 0;
-	mysql_free_result(r);
-	return is;
+	if (answers(upstream, f->is_promoted, '1'))
+		return true;
+	if (my_run(upstream, f->receiver, MY_QUERY_MS, &r, NULL) != ERR_OK)
+		return false;
+	MYSQL_ROW row = my_next_row(r);
+	return row != NULL && strcmp(my_field(r, row, f->io_running), "Yes") == 0;
 }
 
 static bool wait_source(struct driver_ctx *ctx, MYSQL *upstream)
@@ -583,28 +552,30 @@ static bool wait_source(struct driver_ctx *ctx, MYSQL *upstream)
  * a later change of doors. */
 static bool must_catch_up(struct driver_ctx *ctx, MYSQL *upstream)
 {
-	struct gtid_set own = {0}, theirs = {0};
+	AUTO(gtid_done) struct gtid_set own = {};
+	AUTO(gtid_done) struct gtid_set theirs = {};
 	struct my *my = my_of(ctx);
-	bool is_behind = my->is_keeper && ++my->source_waits >= SOURCE_WAITS && my_own_history(ctx, &own, NULL) == ERR_OK &&
-	                 my_history(upstream, my->f, MY_QUERY_MS, &theirs, NULL) == ERR_OK &&
-	                 gtid_position(&own) < gtid_position(&theirs);
 
-	gtid_done(&own);
-	gtid_done(&theirs);
-	return is_behind;
+	if (!my->is_keeper || ++my->source_waits < SOURCE_WAITS)
+		return false;
+	if (my_own_history(ctx, &own, NULL) != ERR_OK)
+		return false;
+	if (my_history(upstream, my->f, MY_QUERY_MS, &theirs, NULL) != ERR_OK)
+		return false;
+	return gtid_position(&own) < gtid_position(&theirs);
 }
 
 /* The upstream would let this replica confirm commits, and has no other that does. */
 static bool is_only_confirmer(struct driver_ctx *ctx, MYSQL *upstream, const char *user)
 {
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool is = strcmp(user, ctx->inst->replication_user) != 0 &&
-	          my_run(upstream, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_clients'", MY_QUERY_MS, &r, NULL) == ERR_OK &&
-	          r != NULL && (row = mysql_fetch_row(r)) != NULL && strcmp(row[1], "0") == 0;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	mysql_free_result(r);
-	return is;
+	if (strcmp(user, ctx->inst->replication_user) == 0)
+		return false;
+	if (my_run(upstream, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_clients'", MY_QUERY_MS, &r, NULL) != ERR_OK)
+		return false;
+	MYSQL_ROW row = my_next_row(r);
+	return row != NULL && strcmp(row[1], "0") == 0;
 }
 
 /* A change of the source needs the locks that a dump or a report may hold. They must not keep a new primary from committing. */
@@ -626,72 +597,65 @@ static int join_upstream(struct driver_ctx *ctx, const struct my_role *role, MYS
 static bool is_upstream_async(struct driver_ctx *ctx, const struct my_role *role)
 {
 	MYSQL *upstream;
-	struct buf doors = {0};
-	bool is;
+	AUTO(buf_done) struct buf doors = {};
 
 	if (peer_acquire(ctx, role->host, role->port, MY_PEER_LIMIT_MS, &upstream, NULL) != ERR_OK)
 		return false;
 	peer_release(ctx, upstream, my_text(upstream, my_of(ctx)->f->has_open_doors, MY_QUERY_MS, &doors, NULL));
-	is = doors.data != NULL && doors.data[0] == '0';
-	buf_done(&doors);
-	return is;
+	return doors.data != NULL && doors.data[0] == '0';
 }
 
 /* Backup tools stop the applier while they hold their locks. Starting it would wait for those locks and hang the backup. */
 static bool is_paused(struct driver_ctx *ctx, const struct my_role *role)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	bool is = my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
-	          (row = mysql_fetch_row(r)) != NULL && strcmp(my_field(r, row, f->io_running), "Yes") == 0 &&
-	          !my_has_applier_error(f, r, row) && is_pointed_at(f, r, row, role);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
+	MYSQL_ROW row = find_status(ctx, &r);
 
-	mysql_free_result(r);
-	return is;
+	return row != NULL && strcmp(my_field(r, row, f->io_running), "Yes") == 0 && !my_has_applier_error(f, r, row) &&
+	       is_pointed_at(f, r, row, role);
 }
 
 int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e)
 {
 	char is[MY_USER_SIZE], user[MY_USER_SIZE], path[DRIVER_PATH_SIZE];
-	MYSQL *upstream = NULL;
+	AUTO(mysql_close_local) MYSQL *upstream = NULL;
 	struct my_role role;
-	bool is_tls_outdated;
-	int rc = my_role_read(ctx, &role, e);
 
-	if (rc != ERR_OK || role.upstream[0] == '\0' || (rc = find_user(ctx, &role, false, is, e)) != ERR_OK)
-		return rc;
+	TRY(my_role_read(ctx, &role, e));
+	if (role.upstream[0] == '\0')
+		return ERR_OK;
+	TRY(find_user(ctx, &role, false, is, e));
 	if (is[0] == '\0' && my_of(ctx)->was_attached && is_paused(ctx, &role))
 		return ERR_OK;
-	if (is[0] != '\0' && !my_of(ctx)->was_attached && (rc = fault_clear(ctx, MY_FAULT_STRANDED, e)) != ERR_OK)
-		return rc;
+	if (is[0] != '\0' && !my_of(ctx)->was_attached)
+		TRY(fault_clear(ctx, MY_FAULT_STRANDED, e));
 	my_of(ctx)->was_attached = my_of(ctx)->is_keeper && is[0] != '\0';
 	if (is[0] != '\0')
 		my_of(ctx)->source_waits = 0;
-	is_tls_outdated = tls_certificate(ctx, path) != NULL && !has_tls_settings(ctx, &role, true);
+	bool is_tls_outdated = tls_certificate(ctx, path) != NULL && !has_tls_settings(ctx, &role, true);
 	if (!is_tls_outdated && is[0] != '\0' &&
 	    (strcmp(is, my_sync_user(ctx->cfg->node, user)) == 0 || is_upstream_async(ctx, &role)))
 		return ERR_OK;
 	if (my_connect_peer(ctx, role.upstream, role.host, role.port, &upstream, NULL) != ERR_OK)
 		return ERR_OK; /* reports show that nothing is received; the keeper tries again */
-	if ((wait_source(ctx, upstream) || must_catch_up(ctx, upstream)) && choose_user(ctx, &role, upstream, user) &&
-	    (strcmp(is, user) != 0 || (is_tls_outdated && my_of(ctx)->has_certificate)))
-		rc = is[0] == '\0' ? join_upstream(ctx, &role, upstream, user, drain_ms, e)
-		                   : change_source(ctx, &role, upstream, user, drain_ms, e);
-	mysql_close(upstream);
-	return rc;
+	if (!wait_source(ctx, upstream) && !must_catch_up(ctx, upstream))
+		return ERR_OK;
+	if (!choose_user(ctx, &role, upstream, user))
+		return ERR_OK;
+	if (strcmp(is, user) == 0 && !(is_tls_outdated && my_of(ctx)->has_certificate))
+		return ERR_OK;
+	if (is[0] == '\0')
+		return join_upstream(ctx, &role, upstream, user, drain_ms, e);
+	return change_source(ctx, &role, upstream, user, drain_ms, e);
 }
 
 /* MySQL's receiver reconnects by itself, also to a primary that has come back with less than this replica has, and the primary
- * accepts it. Releases upstream. */
+ * accepts it. */
 static int compare_with_upstream(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, struct err *e)
 {
-	int rc = completeness_check_purged(ctx, upstream, e);
-
-	if (rc == ERR_OK)
-		rc = verify_history(ctx, role, upstream, e);
-	peer_release(ctx, upstream, rc);
-	return rc == ERR_REFUSED || rc == ERR_UNREACHABLE || rc == ERR_TIMEOUT ? ERR_OK : rc;
+	TRY(completeness_check_purged(ctx, upstream, e));
+	return verify_history(ctx, role, upstream, e);
 }
 
 /* A MySQL server that is being stopped sends everything and then waits for its replicas to leave, eight seconds, which a
@@ -701,23 +665,28 @@ int my_watch_upstream(struct driver_ctx *ctx, struct err *e)
 {
 	struct my *my = my_of(ctx);
 	struct my_role role;
-	struct gtid_set all = {0};
+	AUTO(gtid_done) struct gtid_set all = {};
 	char user[MY_USER_SIZE];
 	MYSQL *upstream = NULL;
-	int rc = ERR_OK;
 
-	if (my->f->is_mariadb || (rc = my_role_read(ctx, &role, e)) != ERR_OK || role.upstream[0] == '\0' ||
-	    (rc = find_user(ctx, &role, false, user, e)) != ERR_OK || user[0] == '\0')
-		return rc;
+	if (my->f->is_mariadb)
+		return ERR_OK;
+	TRY(my_role_read(ctx, &role, e));
+	if (role.upstream[0] == '\0')
+		return ERR_OK;
+	TRY(find_user(ctx, &role, false, user, e));
+	if (user[0] == '\0')
+		return ERR_OK;
 	if (peer_acquire(ctx, role.host, role.port, MY_PEER_LIMIT_MS, &upstream, NULL) != ERR_UNREACHABLE) {
-		if (upstream != NULL)
-			rc = compare_with_upstream(ctx, &role, upstream, e);
 		my->quiet = 0;
-		return rc;
+		if (upstream == NULL)
+			return ERR_OK;
+		int rc = compare_with_upstream(ctx, &role, upstream, e);
+		peer_release(ctx, upstream, rc);
+		return rc == ERR_REFUSED || rc == ERR_UNREACHABLE || rc == ERR_TIMEOUT ? ERR_OK : rc;
 	}
-	rc = my_own_history(ctx, &all, e);
+	int rc = my_own_history(ctx, &all, e);
 	my->quiet = rc == ERR_OK && gtid_position(&all) == my->quiet_at ? my->quiet + 1 : 0;
 	my->quiet_at = gtid_position(&all);
-	gtid_done(&all);
 	return my->quiet < QUIET_LOOKS ? rc : my_stop_receiver(ctx, MY_STATEMENT_MS, e);
 }

@@ -3,6 +3,7 @@
 #include "drivers/mysql/replication/relay_sync.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/os/boot_id.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/log/binlog.h"
@@ -46,13 +47,12 @@ bool relay_sync_is_unflushed(const struct driver_ctx *ctx)
 static bool was_unflushed_at_reboot(const struct driver_ctx *ctx)
 {
 	char path[MY_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	uint64_t boot;
 	int rc = file_read_tail(my_data_path(ctx, UNFLUSHED, path), MY_PATH_SIZE, &text, NULL);
 	bool is_same_boot =
 	        text.len > 0 && boot_id_get(ctx->socket_dir, &boot, NULL) == ERR_OK && strtoull(text.data, NULL, 10) == boot;
 
-	buf_done(&text);
 	return rc != ERR_NOTFOUND && !is_same_boot;
 }
 
@@ -76,32 +76,25 @@ static int set_variable(struct driver_ctx *ctx, uint32_t period, struct err *e)
 int relay_sync_flush(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc;
 
 	if (!relay_sync_is_unflushed(ctx))
 		return ERR_OK;
-	rc = set_variable(ctx, EACH_EVENT, e);
-	if (rc == ERR_OK)
-		rc = binlog_flush(ctx->inst->data_dir, e);
-	if (rc == ERR_OK)
-		rc = file_remove(my_data_path(ctx, UNFLUSHED, path), e);
-	return rc;
+	TRY(set_variable(ctx, EACH_EVENT, e));
+	TRY(binlog_flush(ctx->inst->data_dir, e));
+	return file_remove(my_data_path(ctx, UNFLUSHED, path), e);
 }
 
 static int set_period(struct driver_ctx *ctx, uint32_t period, struct err *e)
 {
 	char path[MY_PATH_SIZE], text[24];
 	uint64_t boot;
-	int rc;
 
 	if (period == EACH_EVENT)
 		return relay_sync_flush(ctx, e);
-	rc = boot_id_get(ctx->socket_dir, &boot, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(boot_id_get(ctx->socket_dir, &boot, e));
 	snprintf(text, sizeof text, "%" PRIu64 "\n", boot);
-	rc = file_update(my_data_path(ctx, UNFLUSHED, path), text, NULL, e);
-	return rc == ERR_OK ? set_variable(ctx, period, e) : rc;
+	TRY(file_update(my_data_path(ctx, UNFLUSHED, path), text, NULL, e));
+	return set_variable(ctx, period, e);
 }
 
 int relay_sync_attach(struct driver_ctx *ctx, bool is_awaited, struct err *e)
@@ -112,80 +105,81 @@ int relay_sync_attach(struct driver_ctx *ctx, bool is_awaited, struct err *e)
 int relay_sync_promote(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc = relay_sync_flush(ctx, e);
 
-	if (rc == ERR_OK && file_exists(my_data_path(ctx, REBOOTED, path)))
-		rc = file_remove(path, e);
-	return rc;
+	TRY(relay_sync_flush(ctx, e));
+	if (file_exists(my_data_path(ctx, REBOOTED, path)))
+		TRY(file_remove(path, e));
+	return ERR_OK;
 }
 
 int relay_sync_start(struct driver_ctx *ctx, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	char from[MY_PATH_SIZE], to[MY_PATH_SIZE];
-	int rc = set_variable(ctx, EACH_EVENT, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(set_variable(ctx, EACH_EVENT, e));
 	if (!was_unflushed_at_reboot(ctx))
 		return relay_sync_flush(ctx, e);
 	/* MySQL's applier may have recorded a position beyond what is left of the relay log. */
 	if (!f->is_mariadb)
-		rc = my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e);
-	if (rc == ERR_OK && rename(my_data_path(ctx, UNFLUSHED, from), my_data_path(ctx, REBOOTED, to)) != 0)
+		TRY(my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e));
+	if (rename(my_data_path(ctx, UNFLUSHED, from), my_data_path(ctx, REBOOTED, to)) != 0)
 		return err_sys(e, errno, "cannot rename \"%s\"", from);
-	return rc;
+	return ERR_OK;
 }
 
-/* Whether the upstream answers sql with this digit. ret_history, unless NULL, is read after that. */
+/* ret_history, unless NULL, is read after the answer. */
+static int read_answer(const struct my_flavour *f, MYSQL *upstream, const char *sql, struct buf *ret,
+                       struct gtid_set *ret_history)
+{
+	TRY(my_text(upstream, sql, UPSTREAM_MS, ret, NULL));
+	if (ret_history != NULL)
+		TRY(my_history(upstream, f, UPSTREAM_MS, ret_history, NULL));
+	return ERR_OK;
+}
+
+/* Whether the upstream answers sql with this digit. */
 static bool ask_upstream(struct driver_ctx *ctx, const struct my_role *role, const char *sql, char digit,
                          struct gtid_set *ret_history)
 {
-	struct buf answer = {0};
+	AUTO(buf_done) struct buf answer = {};
 	MYSQL *upstream;
-	bool is_match;
-	int rc = peer_acquire(ctx, role->host, role->port, UPSTREAM_MS, &upstream, NULL);
 
-	if (rc != ERR_OK)
+	if (peer_acquire(ctx, role->host, role->port, UPSTREAM_MS, &upstream, NULL) != ERR_OK)
 		return false;
-	rc = my_text(upstream, sql, UPSTREAM_MS, &answer, NULL);
-	if (rc == ERR_OK && ret_history != NULL)
-		rc = my_history(upstream, my_of(ctx)->f, UPSTREAM_MS, ret_history, NULL);
+	int rc = read_answer(my_of(ctx)->f, upstream, sql, &answer, ret_history);
 	peer_release(ctx, upstream, rc);
-	is_match = rc == ERR_OK && answer.len > 0 && answer.data[0] == digit;
-	buf_done(&answer);
-	return is_match;
+	return rc == ERR_OK && answer.len > 0 && answer.data[0] == digit;
 }
 
 /* A primary has every acknowledged commit. Another replica may not. */
 static bool has_caught_up(struct driver_ctx *ctx, const struct my_role *role)
 {
-	struct gtid_set goal = {0}, own = {0};
-	bool has_goal = ask_upstream(ctx, role, my_of(ctx)->f->is_promoted, '1', &goal), is_reached = false;
-	int64_t until_ms = clock_now_ms() + UPSTREAM_MS;
+	AUTO(gtid_done) struct gtid_set goal = {};
 
-	while (has_goal && !is_reached && clock_now_ms() < until_ms) {
+	if (!ask_upstream(ctx, role, my_of(ctx)->f->is_promoted, '1', &goal))
+		return false;
+	for (int64_t until_ms = clock_now_ms() + UPSTREAM_MS; clock_now_ms() < until_ms;) {
+		AUTO(gtid_done) struct gtid_set own = {};
+
 		usleep(POLL_MS * 1000);
-		is_reached = my_own_history(ctx, &own, NULL) == ERR_OK && gtid_is_within(&goal, &own, NULL);
-		gtid_done(&own);
+		if (my_own_history(ctx, &own, NULL) == ERR_OK && gtid_is_within(&goal, &own, NULL))
+			return true;
 	}
-	gtid_done(&goal);
-	return is_reached;
+	return false;
 }
 
 /* The upstream was asked without the lock, so an operation may have replaced it since. */
 static int change_period(struct driver_ctx *ctx, const struct my_role *seen, uint32_t period, struct err *e)
 {
 	struct my_role role;
-	int fd, rc = my_lock(ctx, &fd, e);
+	AUTO(close_local) int lock = -1;
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = my_role_read(ctx, &role, e);
-	if (rc == ERR_OK && strcmp(role.upstream, seen->upstream) == 0)
-		rc = set_period(ctx, period, e);
-	close(fd);
-	return rc;
+	TRY(my_lock(ctx, &lock, e));
+	TRY(my_role_read(ctx, &role, e));
+	if (strcmp(role.upstream, seen->upstream) == 0)
+		TRY(set_period(ctx, period, e));
+	return ERR_OK;
 }
 
 static int keep_replica(struct driver_ctx *ctx, long long current, struct err *e)
@@ -194,35 +188,30 @@ static int keep_replica(struct driver_ctx *ctx, long long current, struct err *e
 	bool is_unflushed = relay_sync_is_unflushed(ctx);
 	char user[MY_USER_SIZE], path[MY_PATH_SIZE];
 	struct my_role role;
-	int rc = my_role_read(ctx, &role, e);
 
-	if (rc != ERR_OK || role.upstream[0] == '\0')
-		return rc;
-	rc = my_receiving_user(ctx, &role, user, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_role_read(ctx, &role, e));
+	if (role.upstream[0] == '\0')
+		return ERR_OK;
+	TRY(my_receiving_user(ctx, &role, user, e));
 	/* A new member connects as such before commits wait for it, and must not fall behind again meanwhile. */
 	if (strcmp(user, ctx->inst->replication_user) == 0 ||
 	    (is_unflushed && period == EACH_EVENT && ask_upstream(ctx, &role, my_of(ctx)->f->semi_is_on, '0', NULL)))
 		period = choose_period(ctx, false);
 	if (period != current || is_unflushed != (period != EACH_EVENT))
-		rc = change_period(ctx, &role, period, e);
-	if (rc == ERR_OK && user[0] != '\0' && file_exists(my_data_path(ctx, REBOOTED, path)) && has_caught_up(ctx, &role))
-		rc = file_remove(path, e);
-	return rc;
+		TRY(change_period(ctx, &role, period, e));
+	if (user[0] != '\0' && file_exists(my_data_path(ctx, REBOOTED, path)) && has_caught_up(ctx, &role))
+		TRY(file_remove(path, e));
+	return ERR_OK;
 }
 
 /* A primary only shows the value: it is restarted before it receives anything. */
 int relay_sync_keep(struct driver_ctx *ctx, bool is_primary, struct err *e)
 {
 	long long current;
-	uint32_t period;
-	int rc = my_query_number(ctx, "SELECT @@global." RELAY_SYNC_OPTION, &current, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_query_number(ctx, "SELECT @@global." RELAY_SYNC_OPTION, &current, e));
 	if (!is_primary)
 		return keep_replica(ctx, current, e);
-	period = choose_period(ctx, true);
+	uint32_t period = choose_period(ctx, true);
 	return period != current ? set_variable(ctx, period, e) : ERR_OK;
 }

@@ -79,5 +79,7 @@ char *my_applier_error(MYSQL_RES *receiver, MYSQL_ROW row, const char *cause, ch
 void my_read_standbys(struct driver_ctx *ctx, int limit_ms, struct dbd_report *ret);
 /* Until the replica `only` ("": each one that answers) has as much as this. ERR_TIMEOUT names one that has not. */
 [[nodiscard]] int my_wait_standbys(struct driver_ctx *ctx, const char *only, uint64_t position, int limit_ms, struct err *e);
+/* The same for all that this server has now. */
+[[nodiscard]] int my_wait_caught_up(struct driver_ctx *ctx, const char *only, int limit_ms, struct err *e);
 
 #endif

@@ -2,6 +2,7 @@
  * the keeper does it and the prober reads its notes. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -37,7 +38,7 @@ static struct call_address address_of(const struct driver_ctx *ctx, MYSQL_RES *r
 static int ask(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row, int limit_ms, uint64_t *ret)
 {
 	struct call_address replica = address_of(ctx, r, row);
-	struct gtid_set all = {0};
+	AUTO(gtid_done) struct gtid_set all = {};
 	MYSQL *conn;
 	int rc = peer_acquire(ctx, replica.host, replica.port, limit_ms, &conn, NULL);
 
@@ -45,10 +46,9 @@ static int ask(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row, int limit_ms
 		return rc == ERR_TIMEOUT ? ERR_UNREACHABLE : rc;
 	rc = my_history(conn, my_of(ctx)->f, limit_ms, &all, NULL);
 	peer_release(ctx, conn, rc);
-	if (rc == ERR_OK)
-		*ret = gtid_position(&all);
-	gtid_done(&all);
-	return rc;
+	TRY(rc);
+	*ret = gtid_position(&all);
+	return ERR_OK;
 }
 
 /* Not durable: it is about this moment. A reader sees the old notes or the new ones. */
@@ -96,18 +96,21 @@ static uint64_t common_position(const uint64_t *members, unsigned count, unsigne
 static int look_for_stuck(struct driver_ctx *ctx, const struct my_role *role, uint64_t replicated, struct err *e)
 {
 	struct my *my = my_of(ctx);
-	struct gtid_set own = {0};
+	AUTO(gtid_done) struct gtid_set own = {};
 	long long waiting = 0;
-	int rc = role->sync_count > 0 ? my_query_number(ctx, my->f->waiting, &waiting, e) : ERR_OK;
+	unsigned stuck = my->stuck;
+	bool has_moved = replicated != my->replicated;
 
-	if (rc == ERR_OK && waiting > 0)
-		rc = my_own_history(ctx, &own, e);
-	my->stuck = rc == ERR_OK && waiting > 0 && replicated >= gtid_position(&own) && replicated == my->replicated
-	                    ? my->stuck + 1
-	                    : 0;
+	my->stuck = 0;
 	my->replicated = replicated;
-	gtid_done(&own);
-	return rc;
+	if (role->sync_count > 0)
+		TRY(my_query_number(ctx, my->f->waiting, &waiting, e));
+	if (waiting <= 0)
+		return ERR_OK;
+	TRY(my_own_history(ctx, &own, e));
+	if (replicated >= gtid_position(&own) && !has_moved)
+		my->stuck = stuck + 1;
+	return ERR_OK;
 }
 
 static void release_commits(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
@@ -134,38 +137,31 @@ static bool is_noted(const struct buf *notes, const char *node)
 int my_note_standbys(struct driver_ctx *ctx, const struct my_role *role, struct err *e)
 {
 	char user[MY_USER_SIZE + 2], name[MY_USER_SIZE];
-	struct buf notes = {0}, users = {0};
-	MYSQL_RES *r = NULL;
+	AUTO(buf_done) struct buf notes = {};
+	AUTO(buf_done) struct buf users = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 	uint64_t has, members[DBD_MAX_STANDBYS];
 	unsigned count = 0;
-	bool is_sync;
-	int rc = my_query(ctx, my_of(ctx)->f->standbys, MY_QUERY_MS, &r, e);
 
-	if (rc == ERR_OK)
-		rc = list_users(ctx, &users, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_query(ctx, my_of(ctx)->f->standbys, MY_QUERY_MS, &r, e));
+	TRY(list_users(ctx, &users, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		const char *node = my_field(r, row, "User");
 
 		if (!str_is_name(node) || is_noted(&notes, node) || ask(ctx, r, row, NOTE_MS, &has) != ERR_OK)
 			continue;
 		snprintf(user, sizeof user, ",%s,", my_sync_user(node, name));
-		is_sync = text_has_item(role->sync_members, ',', node) && users.data != NULL &&
-		          strstr(users.data, user) != NULL;
+		bool is_sync =
+		        text_has_item(role->sync_members, ',', node) && users.data != NULL && strstr(users.data, user) != NULL;
 		if (is_sync && count < DBD_MAX_STANDBYS)
 			members[count++] = has;
 		if (is_sync && my_of(ctx)->stuck % (STUCK_LOOKS + 1) == STUCK_LOOKS)
 			release_commits(ctx, r, row);
 		buf_printf(&notes, "%s %" PRIu64 " %d\n", node, has, is_sync);
 	}
-	mysql_free_result(r);
-	if (rc == ERR_OK) {
-		replace_notes(ctx, &notes);
-		rc = look_for_stuck(ctx, role, common_position(members, count, role->sync_count), e);
-	}
-	buf_done(&notes);
-	buf_done(&users);
-	return rc;
+	replace_notes(ctx, &notes);
+	return look_for_stuck(ctx, role, common_position(members, count, role->sync_count), e);
 }
 
 /* One whose host is gone stays in the list for a quarter of an hour. It is left out: nobody is promoted who lacks something. */
@@ -180,24 +176,31 @@ static bool lacks(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row, uint64_t 
 int my_wait_standbys(struct driver_ctx *ctx, const char *only, uint64_t position, int limit_ms, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, my_of(ctx)->f->standbys, MY_QUERY_MS, &r, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_query(ctx, my_of(ctx)->f->standbys, MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		const char *node = my_field(r, row, "User");
 
 		if (only[0] != '\0' && strcmp(node, only) != 0)
 			continue;
-		while (rc == ERR_OK && str_is_name(node) && lacks(ctx, r, row, position)) {
+		while (str_is_name(node) && lacks(ctx, r, row, position)) {
 			if (clock_now_ms() >= until_ms)
-				rc = err_set(e, ERR_TIMEOUT, "node \"%s\" did not receive all transactions within %d ms", node,
-				             limit_ms);
+				return err_set(e, ERR_TIMEOUT, "node \"%s\" did not receive all transactions within %d ms",
+				               node, limit_ms);
 			usleep(MY_POLL_MS * 1000);
 		}
 	}
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
+}
+
+int my_wait_caught_up(struct driver_ctx *ctx, const char *only, int limit_ms, struct err *e)
+{
+	AUTO(gtid_done) struct gtid_set all = {};
+
+	TRY(my_own_history(ctx, &all, e));
+	return my_wait_standbys(ctx, only, gtid_position(&all), limit_ms, e);
 }
 
 static void take_notes(const struct driver_ctx *ctx, struct dbd_report *ret)
@@ -206,7 +209,7 @@ static void take_notes(const struct driver_ctx *ctx, struct dbd_report *ret)
 	int64_t at_ms = 0;
 	uint64_t has;
 	unsigned is_sync, i;
-	FILE *f = fopen(notes_path(ctx, path), "re");
+	AUTO(fclose_local) FILE *f = fopen(notes_path(ctx, path), "re");
 
 	if (f == NULL)
 		return;
@@ -217,7 +220,6 @@ static void take_notes(const struct driver_ctx *ctx, struct dbd_report *ret)
 					ret->standbys[i].flushed = has;
 					ret->standbys[i].is_sync = is_sync != 0;
 				}
-	fclose(f);
 }
 
 static bool is_listed(const struct dbd_report *report, const char *node)
@@ -233,7 +235,7 @@ static bool is_listed(const struct dbd_report *report, const char *node)
 /* Who receives is known at once, what he has as soon as he was asked. */
 void my_read_standbys(struct driver_ctx *ctx, int limit_ms, struct dbd_report *ret)
 {
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 
 	ret->standby_count = 0;
@@ -249,6 +251,5 @@ void my_read_standbys(struct driver_ctx *ctx, int limit_ms, struct dbd_report *r
 		str_copy(ret->standbys[ret->standby_count].name, DBD_NAME_SIZE, node);
 		ret->standbys[ret->standby_count++].is_streaming = 1;
 	}
-	mysql_free_result(r);
 	take_notes(ctx, ret);
 }

@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/statement.h"
 
+#include "core/base/try.h"
 #include "drivers/common/backup.h"
 #include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/server/connect.h"
@@ -140,8 +141,7 @@ bool statement_take(struct statement *s, const char *word)
 static int uncompress_text(MYSQL *conn, const unsigned char *data, size_t size, struct buf *ret, struct err *e)
 {
 	size_t count = size > 8 ? data[0] & 7U : 0;
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_puts(&sql, "SELECT UNCOMPRESS(x'");
 	for (size_t i = 0; i < 4; i++)
@@ -149,9 +149,7 @@ static int uncompress_text(MYSQL *conn, const unsigned char *data, size_t size, 
 	for (size_t i = 1 + count; i < size; i++)
 		buf_printf(&sql, "%02x", data[i]);
 	buf_puts(&sql, "')");
-	rc = my_text(conn, sql.data, BACKUP_SQL_MS, ret, e);
-	buf_done(&sql);
-	return rc;
+	return my_text(conn, sql.data, BACKUP_SQL_MS, ret, e);
 }
 
 int statement_read(MYSQL *conn, const struct binlog_file *f, size_t at, struct statement *ret, struct err *e)
@@ -159,14 +157,13 @@ int statement_read(MYSQL *conn, const struct binlog_file *f, size_t at, struct s
 	const unsigned char *event = f->data + at;
 	size_t size = binlog_event_size(f->data, f->size, at) - binlog_trailer_size(f);
 	struct binlog_statement logged = {0};
-	int rc = ERR_OK;
 
 	*ret = (struct statement){.collation = STATEMENT_UTF8, .is_mariadb = binlog_is_mariadb(f)};
 	if (size < HEADER_SIZE || !binlog_parse_query(event, size, &logged) || logged.text[-1] != '\0')
 		return err_set(e, ERR_PROTOCOL, "the log has a damaged statement");
 	buf_puts(&ret->text, "");
 	if (event[4] == EVENT_QUERY_COMPRESSED_MARIADB)
-		rc = uncompress_text(conn, logged.text, logged.text_len, &ret->text, e);
+		TRY(uncompress_text(conn, logged.text, logged.text_len, &ret->text, e));
 	else
 		buf_add(&ret->text, logged.text, logged.text_len);
 	read_variables(ret, logged.variables, logged.variables_len);
@@ -174,5 +171,5 @@ int statement_read(MYSQL *conn, const struct binlog_file *f, size_t at, struct s
 	ret->has_failed = little(event + ERROR_CODE_AT, 2) != 0;
 	ret->token = ret->at = ret->text.data;
 	ret->end = ret->text.data + ret->text.len;
-	return rc;
+	return ERR_OK;
 }

@@ -19,7 +19,7 @@ struct statement {
 };
 
 /* The query event at the offset `at`, before its first token. Any server's connection serves to uncompress it. Free
- * ret->text with buf_done, also after a failure. */
+ * *ret with statement_done, also after a failure. */
 [[nodiscard]] int statement_read(MYSQL *conn, const struct binlog_file *f, size_t at, struct statement *ret, struct err *e);
 
 /* Move to the next token. False: there is none. */
@@ -27,5 +27,11 @@ bool statement_next(struct statement *s);
 /* Whether the current token is this unquoted word. statement_take then moves on. */
 bool statement_is(const struct statement *s, const char *word);
 bool statement_take(struct statement *s, const char *word);
+
+/* Not for a copy, which shares the text. */
+static inline void statement_done(struct statement *s)
+{
+	buf_done(&s->text);
+}
 
 #endif

@@ -1,6 +1,7 @@
 #include "drivers/mysql/replication/stuck_accounts.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/mysql/server/connect.h"
 
 #include <signal.h>
@@ -29,7 +30,7 @@ void stuck_accounts_prepare(struct driver_ctx *ctx, const struct my_role *role)
  * accounts. */
 static long long find_waiting_session(struct my *my)
 {
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 	long long id = 0;
 
@@ -40,7 +41,6 @@ static long long find_waiting_session(struct my *my)
 	while ((row = mysql_fetch_row(r)) != NULL)
 		if (strstr(my_field(r, row, "State"), "semi-sync ACK") != NULL && strcmp(my_field(r, row, "Time"), "0") != 0)
 			id = strtoll(my_field(r, row, "Id"), NULL, 10);
-	mysql_free_result(r);
 	return id;
 }
 

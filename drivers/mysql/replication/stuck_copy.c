@@ -8,10 +8,12 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/mysql/replication/clients.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 
+#include <assert.h>
 #include <glob.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -25,23 +27,22 @@
 static int check_waiting_in_vain(struct driver_ctx *ctx, const struct my_role *role, bool *ret, struct err *e)
 {
 	long long replicas = 0, waiting = 0;
-	int rc = my_query_number(ctx, my_of(ctx)->f->acknowledgers, &replicas, e);
 
-	if (rc == ERR_OK && replicas < role->sync_count)
-		rc = my_query_number(ctx, "SELECT SUM(" AWAITS_ACK ")" PROCESSES, &waiting, e);
+	TRY(my_query_number(ctx, my_of(ctx)->f->acknowledgers, &replicas, e));
+	if (replicas < role->sync_count)
+		TRY(my_query_number(ctx, "SELECT SUM(" AWAITS_ACK ")" PROCESSES, &waiting, e));
 	*ret = waiting > 0;
-	return rc;
+	return ERR_OK;
 }
 
 static long long count_copies(const struct driver_ctx *ctx)
 {
 	char pattern[DRIVER_PATH_SIZE];
-	glob_t found = {0};
+	AUTO(globfree) glob_t found = {};
 	long long count = 0;
 
 	if (glob(driver_path(ctx, "clone-*", pattern), GLOB_NOSORT, NULL, &found) == 0)
 		count = (long long)found.gl_pathc;
-	globfree(&found);
 	return count;
 }
 
@@ -51,7 +52,6 @@ static int check_stalled_backup(struct driver_ctx *ctx, bool *ret, struct err *e
 {
 	long long copies = count_copies(ctx), stalled = 0;
 	char sql[640];
-	int rc;
 
 	*ret = false;
 	if (copies == 0)
@@ -63,9 +63,9 @@ static int check_stalled_backup(struct driver_ctx *ctx, bool *ret, struct err *e
 	         "'(?s)^([[:space:]]|/[*].*?[*]/)*(SELECT|INSERT|UPDATE|DELETE|REPLACE|COMMIT|BACKUP)')" PROCESSES
 	         " WHERE time >= 2 AND user <> 'system user'",
 	         copies);
-	rc = my_query_number(ctx, sql, &stalled, e);
+	TRY(my_query_number(ctx, sql, &stalled, e));
 	*ret = stalled > 0;
-	return rc;
+	return ERR_OK;
 }
 
 /* MySQL runs one CLONE at a time. A base backup cannot finish now, and would keep the replicas out for five minutes. */
@@ -73,14 +73,13 @@ static int cancel_base_backup(struct driver_ctx *ctx, struct err *e)
 {
 	long long id = 0;
 	char text[384];
-	int rc;
 
 	snprintf(text, sizeof text,
 	         "SELECT IF(SUM(%s AND time >= 30), MAX(IF(user = '%s' AND info LIKE 'CLONE LOCAL%%', id, 0)), 0)" PROCESSES,
 	         AWAITS_ACK, my_of(ctx)->user);
-	rc = my_query_number(ctx, text, &id, e);
-	if (rc != ERR_OK || id == 0)
-		return rc;
+	TRY(my_query_number(ctx, text, &id, e));
+	if (id == 0)
+		return ERR_OK;
 	driver_note(ctx, ERR_TIMEOUT, "a base backup cannot finish while commits wait for a replica -> cancelling it");
 	snprintf(text, sizeof text, "%lld", id);
 	return clients_end(ctx, text, e);
@@ -111,19 +110,20 @@ static int hold_off_writers(struct driver_ctx *ctx, struct err *e)
 	struct my *my = my_of(ctx);
 	long long is_pending = 0;
 	char sql[160];
-	int rc = my_open_own(ctx, MY_QUERY_MS, &my->fence, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	assert(my->fence == NULL);
+	TRY(my_open_own(ctx, MY_QUERY_MS, &my->fence, e));
 	if (call_send(my->fence, "FLUSH TABLES WITH READ LOCK") != ERR_OK)
 		return err_set(e, ERR_SQL, "%s", mysql_error(my->fence));
 	snprintf(sql, sizeof sql, "SELECT state LIKE 'Waiting for %%'" PROCESSES " WHERE id = %lu", mysql_thread_id(my->fence));
-	while ((rc = my_query_number(ctx, sql, &is_pending, e)) == ERR_OK && !is_pending) {
+	for (;;) {
+		TRY(my_query_number(ctx, sql, &is_pending, e));
+		if (is_pending)
+			return ERR_OK;
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "cannot hold off writers for a replica's copy");
 		usleep(MY_POLL_MS * 1000);
 	}
-	return rc;
 }
 
 /* The server would notice a closed connection only a second later. */
@@ -132,6 +132,7 @@ static int admit_writers(struct driver_ctx *ctx, struct err *e)
 	struct my *my = my_of(ctx);
 	char id[24];
 
+	assert(my->fence != NULL);
 	snprintf(id, sizeof id, "%lu", mysql_thread_id(my->fence));
 	mysql_close(my->fence);
 	my->fence = NULL;
@@ -143,14 +144,13 @@ static int admit_writers(struct driver_ctx *ctx, struct err *e)
 static int check_idle_is_safe(struct driver_ctx *ctx, bool *ret, struct err *e)
 {
 	long long is_held = 0;
-	int rc;
 
 	*ret = true;
 	if (!my_of(ctx)->f->is_mariadb)
 		return ERR_OK;
-	rc = my_query_number(ctx, "SELECT SUM(info = 'BACKUP STAGE BLOCK_COMMIT')" PROCESSES, &is_held, e);
-	*ret = rc == ERR_OK && is_held > 0 && mysql_get_server_version(my_of(ctx)->conn) >= STAGES_SINCE;
-	return rc;
+	TRY(my_query_number(ctx, "SELECT SUM(info = 'BACKUP STAGE BLOCK_COMMIT')" PROCESSES, &is_held, e));
+	*ret = is_held > 0 && mysql_get_server_version(my_of(ctx)->conn) >= STAGES_SINCE;
+	return ERR_OK;
 }
 
 /* Appends their ids, comma separated, the leaders of commit groups last. Our own account is spared only while it is known not
@@ -158,14 +158,12 @@ static int check_idle_is_safe(struct driver_ctx *ctx, bool *ret, struct err *e)
 static int list_writers(struct driver_ctx *ctx, struct buf *out, struct err *e)
 {
 	struct my *my = my_of(ctx);
-	struct buf sql = {0};
-	MYSQL_RES *r = NULL;
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 	bool is_idle_safe;
-	int rc = check_idle_is_safe(ctx, &is_idle_safe, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(check_idle_is_safe(ctx, &is_idle_safe, e));
 	buf_printf(&sql,
 	           "SELECT id" PROCESSES " WHERE id <> %lu AND command NOT IN ('Daemon', 'Binlog Dump', 'Binlog Dump GTID') "
 	           "AND user NOT IN ('system user', 'unauthenticated user', '%s') AND (user <> '%s' OR time >= 2 AND "
@@ -175,44 +173,39 @@ static int list_writers(struct driver_ctx *ctx, struct buf *out, struct err *e)
 	if (is_idle_safe)
 		buf_puts(&sql, " AND command <> 'Sleep'");
 	buf_puts(&sql, " OR " AWAITS_ACK " ORDER BY " AWAITS_ACK ", time");
-	rc = my_query(ctx, sql.data, MY_QUERY_MS, &r, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+	TRY(my_query(ctx, sql.data, MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL)
 		buf_printf(out, "%s%s", out->len > 0 ? "," : "", row[0]);
-	mysql_free_result(r);
-	buf_done(&sql);
-	return rc;
+	return ERR_OK;
 }
 
 static int require_killed(struct driver_ctx *ctx, const char *ids, struct err *e)
 {
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	long long alive = 0;
-	int rc;
 
 	buf_printf(&sql, "SELECT COUNT(*)" PROCESSES " WHERE command <> 'Killed' AND id IN (%s)", ids);
-	rc = my_query_number(ctx, sql.data, &alive, e);
-	buf_done(&sql);
-	if (rc == ERR_OK && alive > 0)
+	TRY(my_query_number(ctx, sql.data, &alive, e));
+	if (alive > 0)
 		return err_set(e, ERR_TIMEOUT, "cannot disconnect %lld sessions that keep a replica from being copied", alive);
-	return rc;
+	return ERR_OK;
 }
 
 static int end_commits(struct driver_ctx *ctx, const struct my_role *role, struct err *e)
 {
 	bool needs_ack = !my_of(ctx)->f->is_mariadb;
 	struct log_place end = {0};
-	struct buf ids = {0};
-	int rc = needs_ack ? acknowledge_find_end(ctx, &end, e) : ERR_OK;
+	AUTO(buf_done) struct buf ids = {};
 
-	if (rc == ERR_OK)
-		rc = list_writers(ctx, &ids, e);
-	if (rc == ERR_OK && ids.len > 0)
-		rc = clients_end(ctx, ids.data, e);
-	if (rc == ERR_OK && ids.len > 0 && needs_ack)
-		rc = require_killed(ctx, ids.data, e);
-	buf_done(&ids);
-	if (rc != ERR_OK || !needs_ack)
-		return rc;
+	if (needs_ack)
+		TRY(acknowledge_find_end(ctx, &end, e));
+	TRY(list_writers(ctx, &ids, e));
+	if (ids.len > 0)
+		TRY(clients_end(ctx, ids.data, e));
+	if (ids.len > 0 && needs_ack)
+		TRY(require_killed(ctx, ids.data, e));
+	if (!needs_ack)
+		return ERR_OK;
 	return acknowledge_killed(ctx, &end, role->sync_count, e);
 }
 
@@ -221,15 +214,13 @@ static int finish_release(struct driver_ctx *ctx, const struct my_role *role, st
 {
 	long long killed = 0;
 	bool is_in_vain;
-	int rc = my_query_number(ctx, "SELECT SUM(command = 'Killed')" PROCESSES, &killed, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_query_number(ctx, "SELECT SUM(command = 'Killed')" PROCESSES, &killed, e));
 	if (killed == 0)
 		return admit_writers(ctx, e);
-	rc = check_waiting_in_vain(ctx, role, &is_in_vain, e);
-	if (rc != ERR_OK || !is_in_vain)
-		return rc;
+	TRY(check_waiting_in_vain(ctx, role, &is_in_vain, e));
+	if (!is_in_vain)
+		return ERR_OK;
 	return end_commits(ctx, role, e);
 }
 
@@ -237,23 +228,23 @@ int stuck_copy_release(struct driver_ctx *ctx, const struct my_role *role, struc
 {
 	struct my *my = my_of(ctx);
 	bool is_in_vain = false, is_stalled;
-	int rc;
 
 	if (my->fence != NULL)
 		return finish_release(ctx, role, e);
-	rc = role->sync_count > 0 ? check_waiting_in_vain(ctx, role, &is_in_vain, e) : ERR_OK;
-	if (rc != ERR_OK || !is_in_vain)
-		return rc;
-	rc = my->f->is_mariadb ? ERR_OK : cancel_base_backup(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = my->f->is_mariadb ? check_stalled_backup(ctx, &is_stalled, e) : check_stalled_clone(ctx, &is_stalled, e);
-	if (rc != ERR_OK || !is_stalled)
-		return rc;
+	if (role->sync_count > 0)
+		TRY(check_waiting_in_vain(ctx, role, &is_in_vain, e));
+	if (!is_in_vain)
+		return ERR_OK;
+	if (my->f->is_mariadb) {
+		TRY(check_stalled_backup(ctx, &is_stalled, e));
+	} else {
+		TRY(cancel_base_backup(ctx, e));
+		TRY(check_stalled_clone(ctx, &is_stalled, e));
+	}
+	if (!is_stalled)
+		return ERR_OK;
 	log_warn(ctx->obj, "a replica's copy waits for commits that wait for a replica -> disconnecting their sessions");
 	my->cloned_ms = clock_now_ms();
-	rc = hold_off_writers(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(hold_off_writers(ctx, e));
 	return end_commits(ctx, role, e);
 }

@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/unrepeatable.h"
 
+#include "core/base/try.h"
 #include "drivers/common/backup.h"
 #include "drivers/common/text.h"
 #include "drivers/mysql/log/binlog_event.h"
@@ -316,9 +317,9 @@ void unrepeatable_parse(struct statement s, struct unrepeatable *ret)
 /* A table that is gone or stays locked counts as having rows. */
 int unrepeatable_decide_before(MYSQL *conn, bool is_mariadb, struct unrepeatable *u, struct err *e)
 {
-	struct buf sql = {}, answer = {};
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(buf_done) struct buf answer = {};
 	struct err why = ERR_INIT;
-	int rc;
 
 	if (u->when == UNREPEATABLE_NEVER || u->when == UNREPEATABLE_ALWAYS)
 		return ERR_OK;
@@ -337,10 +338,8 @@ int unrepeatable_decide_before(MYSQL *conn, bool is_mariadb, struct unrepeatable
 		my_add_literal(&sql, u->table);
 		buf_puts(&sql, ")");
 	}
-	rc = my_text(conn, sql.data, BACKUP_SQL_MS, &answer, &why);
+	int rc = my_text(conn, sql.data, BACKUP_SQL_MS, &answer, &why);
 	u->when = answer.len > 0 && answer.data[0] == '1' ? UNREPEATABLE_NEVER : UNREPEATABLE_ALWAYS;
-	buf_done(&sql);
-	buf_done(&answer);
 	return rc == ERR_OK || rc == ERR_SQL ? ERR_OK : err_set(e, why.code, "%s", why.text);
 }
 
@@ -381,9 +380,8 @@ static enum effect effect_of_statement(struct statement s, const struct unrepeat
 static enum effect effect_of(MYSQL *conn, const struct binlog_file *f, size_t at, size_t size, const struct unrepeatable *u)
 {
 	unsigned type = f->data[at + 4];
-	enum effect effect = UNKNOWN_EFFECT;
 	const char *database, *table;
-	struct statement s = {};
+	AUTO(statement_done) struct statement s = {};
 
 	if (binlog_parse_table_map(f->data + at, size, &database, &table))
 		return strcasecmp(database, u->database) == 0 && strcasecmp(table, u->table) == 0 ? CHANGES_SOME : KEEPS_ROWS;
@@ -394,9 +392,8 @@ static enum effect effect_of(MYSQL *conn, const struct binlog_file *f, size_t at
 	if (type != EVENT_QUERY && type != EVENT_QUERY_COMPRESSED_MARIADB)
 		return KEEPS_ROWS;
 	if ((type == EVENT_QUERY || conn != nullptr) && statement_read(conn, f, at, &s, nullptr) == ERR_OK)
-		effect = effect_of_statement(s, u);
-	buf_done(&s.text);
-	return effect;
+		return effect_of_statement(s, u);
+	return UNKNOWN_EFFECT;
 }
 
 /* A migration often fills a new table at once, so the server's answer counts only if the log shows no later change. */

@@ -9,12 +9,14 @@
  * administrator's statements about them do replicate, so every server has the same ones, and a closed door is a locked
  * account. */
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/auth.h"
 #include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/server/tls.h"
 
+#include <assert.h>
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,11 +55,11 @@ static void add_user(const struct driver_ctx *ctx, const char *user, struct buf 
 
 static void add_nodes(const struct driver_ctx *ctx, const char *names, struct buf *list)
 {
-	char user[MY_USER_SIZE], *copy = mem_strdup(names), *save = NULL;
+	char user[MY_USER_SIZE], *save = NULL;
+	AUTO(free_local) char *copy = mem_strdup(names);
 
 	for (char *name = strtok_r(copy, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save))
 		add_user(ctx, my_sync_user(name, user), list);
-	free(copy);
 }
 
 /* The accounts as 'user'@'host', each with a comma behind it. */
@@ -111,20 +113,18 @@ static bool is_true(const char *field)
 /* Ours have no password. A missing account is created locked. */
 static int compare(struct driver_ctx *ctx, const struct my_role *role, bool is_primary, struct accounts *a, struct err *e)
 {
-	char account[384], *copy, *save = NULL, *one;
+	char account[384], *save = NULL;
 	const char *ssl_type;
-	struct buf sql = {0}, there = {0}, unlocked = {0};
-	MYSQL_RES *r = NULL;
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(buf_done) struct buf there = {};
+	AUTO(buf_done) struct buf unlocked = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = tls_requirement(ctx, &ssl_type, NULL, e);
 
+	TRY(tls_requirement(ctx, &ssl_type, NULL, e));
 	buf_printf(&sql, "%s WHERE user = '%s' OR user LIKE 'mha\\_sync\\_%%'", my_of(ctx)->f->accounts,
 	           ctx->inst->replication_user);
-	if (rc == ERR_OK)
-		rc = my_query(ctx, sql.data, MY_QUERY_MS, &r, e);
-	buf_done(&sql);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_query(ctx, sql.data, MY_QUERY_MS, &r, e));
 	list_wanted(ctx, role, is_primary, a);
 	while ((row = mysql_fetch_row(r)) != NULL) {
 		bool has_password = is_true(row[C_HAS_PASSWORD]);
@@ -143,9 +143,8 @@ static int compare(struct driver_ctx *ctx, const struct my_role *role, bool is_p
 				buf_puts(&unlocked, account);
 		}
 	}
-	mysql_free_result(r);
-	copy = mem_strdup(a->wanted.data != NULL ? a->wanted.data : "");
-	for (one = strtok_r(copy, ",", &save); one != NULL; one = strtok_r(NULL, ",", &save)) {
+	AUTO(free_local) char *copy = mem_strdup(a->wanted.data != NULL ? a->wanted.data : "");
+	for (char *one = strtok_r(copy, ",", &save); one != NULL; one = strtok_r(NULL, ",", &save)) {
 		snprintf(account, sizeof account, "%s,", one);
 		if (!has(&there, account))
 			buf_puts(&a->missing, account);
@@ -154,37 +153,29 @@ static int compare(struct driver_ctx *ctx, const struct my_role *role, bool is_p
 		if (!has(&a->open, account) && has(&unlocked, account))
 			buf_puts(&a->to_lock, account);
 	}
-	free(copy);
-	buf_done(&there);
-	buf_done(&unlocked);
 	return ERR_OK;
 }
 
 static int change(MYSQL *conn, const char *before, const struct buf *accounts, const char *after, struct err *e)
 {
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	if (accounts->len == 0)
 		return ERR_OK;
 	buf_printf(&sql, "%s %.*s%s", before, (int)accounts->len - 1, accounts->data, after);
-	rc = my_run(conn, sql.data, MY_QUERY_MS * 2, NULL, e);
-	buf_done(&sql);
-	return rc;
+	return my_run(conn, sql.data, MY_QUERY_MS * 2, NULL, e);
 }
 
 static int create_identified(MYSQL *conn, const struct buf *accounts, const char *by, const char *require, struct err *e)
 {
-	char *copy = mem_strdup(accounts->data), *save = NULL;
-	struct buf list = {0};
-	int rc;
+	AUTO(free_local) char *copy = mem_strdup(accounts->data);
+	char *save = NULL;
+	AUTO(buf_done) struct buf list = {};
 
+	assert(accounts->len > 0);
 	for (char *one = strtok_r(copy, ",", &save); one != NULL; one = strtok_r(NULL, ",", &save))
 		buf_printf(&list, "%s %s,", one, by);
-	rc = change(conn, "CREATE USER IF NOT EXISTS", &list, require, e);
-	free(copy);
-	buf_done(&list);
-	return rc;
+	return change(conn, "CREATE USER IF NOT EXISTS", &list, require, e);
 }
 
 /* A password policy rejects an account without a password, although this one is protected by a certificate or an address.
@@ -192,9 +183,9 @@ static int create_identified(MYSQL *conn, const struct buf *accounts, const char
 static int create_under_policy(MYSQL *conn, const struct my_flavour *f, const struct buf *accounts, const char *require,
                                struct err *e)
 {
-	struct buf convert = {0};
-	char *copy = mem_strdup(accounts->data), *save = NULL;
-	int rc;
+	AUTO(buf_done) struct buf convert = {};
+	AUTO(free_local) char *copy = mem_strdup(accounts->data);
+	char *save = NULL;
 
 	buf_printf(&convert, "%sCONCAT(QUOTE(user), '@', QUOTE(host)) IN (", f->drop_password);
 	for (char *one = strtok_r(copy, ",", &save); one != NULL; one = strtok_r(NULL, ",", &save)) {
@@ -202,12 +193,9 @@ static int create_under_policy(MYSQL *conn, const struct my_flavour *f, const st
 		buf_puts(&convert, ", ");
 	}
 	buf_puts(&convert, "'')");
-	if ((rc = create_identified(conn, accounts, f->by_socket, require, e)) == ERR_OK &&
-	    (rc = my_run(conn, convert.data, MY_QUERY_MS * 2, NULL, e)) == ERR_OK)
-		rc = my_run(conn, "FLUSH LOCAL PRIVILEGES", MY_QUERY_MS * 2, NULL, e);
-	free(copy);
-	buf_done(&convert);
-	return rc;
+	TRY(create_identified(conn, accounts, f->by_socket, require, e));
+	TRY(my_run(conn, convert.data, MY_QUERY_MS * 2, NULL, e));
+	return my_run(conn, "FLUSH LOCAL PRIVILEGES", MY_QUERY_MS * 2, NULL, e);
 }
 
 /* MySQL shows events only to an account that may change them, so an account that is trusted by its address does not see them.
@@ -215,23 +203,21 @@ static int create_under_policy(MYSQL *conn, const struct my_flavour *f, const st
 static int create(struct driver_ctx *ctx, MYSQL *conn, const struct buf *accounts, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	struct buf require = {0};
+	AUTO(buf_done) struct buf require = {};
 	const char *ssl_type;
 	char grant[128];
-	int rc = tls_requirement(ctx, &ssl_type, &require, e);
 
+	TRY(tls_requirement(ctx, &ssl_type, &require, e));
 	buf_puts(&require, " ACCOUNT LOCK");
 	snprintf(grant, sizeof grant, "GRANT %s ON *.* TO", f->grants);
-	if (rc == ERR_OK && (rc = create_identified(conn, accounts, f->by_plugin, require.data, e)) == ERR_SQL &&
-	    mysql_errno(conn) == ER_NOT_VALID_PASSWORD)
+	int rc = create_identified(conn, accounts, f->by_plugin, require.data, e);
+	if (rc == ERR_SQL && mysql_errno(conn) == ER_NOT_VALID_PASSWORD)
 		rc = create_under_policy(conn, f, accounts, require.data, e);
-	buf_done(&require);
-	if (rc != ERR_OK || (rc = change(conn, f->table_grant, accounts, "", e)) != ERR_OK ||
-	    (rc = change(conn, grant, accounts, "", e)) != ERR_OK)
-		return rc;
-	if (f->event_grant != NULL && auth_mode(ctx) == AUTH_REQUIRED &&
-	    (rc = change(conn, f->event_grant, accounts, "", e)) != ERR_OK)
-		return rc;
+	TRY(rc);
+	TRY(change(conn, f->table_grant, accounts, "", e));
+	TRY(change(conn, grant, accounts, "", e));
+	if (f->event_grant != NULL && auth_mode(ctx) == AUTH_REQUIRED)
+		TRY(change(conn, f->event_grant, accounts, "", e));
 	return change(conn, "ALTER USER", accounts, ADMIN_ACCOUNT_OPTIONS, e);
 }
 
@@ -240,16 +226,14 @@ static int create(struct driver_ctx *ctx, MYSQL *conn, const struct buf *account
 static int change_all(struct driver_ctx *ctx, MYSQL *conn, const void *accounts, struct err *e)
 {
 	const struct accounts *a = accounts;
-	int rc;
 
-	if ((rc = change(conn, "ALTER USER", &a->to_lock, " ACCOUNT LOCK", e)) != ERR_OK ||
-	    (rc = change(conn, "DROP USER IF EXISTS", &a->extra, "", e)) != ERR_OK)
-		return rc;
-	if (a->missing.len > 0 &&
-	    ((rc = my_run(conn, "ALTER USER CURRENT_USER()" ADMIN_ACCOUNT_OPTIONS, MY_QUERY_MS * 2, NULL, e)) != ERR_OK ||
-	     (rc = change(conn, "DROP USER IF EXISTS", &a->missing, "", e)) != ERR_OK ||
-	     (rc = create(ctx, conn, &a->missing, e)) != ERR_OK))
-		return rc;
+	TRY(change(conn, "ALTER USER", &a->to_lock, " ACCOUNT LOCK", e));
+	TRY(change(conn, "DROP USER IF EXISTS", &a->extra, "", e));
+	if (a->missing.len > 0) {
+		TRY(my_run(conn, "ALTER USER CURRENT_USER()" ADMIN_ACCOUNT_OPTIONS, MY_QUERY_MS * 2, NULL, e));
+		TRY(change(conn, "DROP USER IF EXISTS", &a->missing, "", e));
+		TRY(create(ctx, conn, &a->missing, e));
+	}
 	return change(conn, "ALTER USER", &a->to_unlock, " ACCOUNT UNLOCK", e);
 }
 
@@ -274,13 +258,13 @@ static bool is_stranger(const struct driver_ctx *ctx, const struct accounts *a, 
 static int end_strangers(struct driver_ctx *ctx, const struct accounts *a, unsigned *ret_count, struct err *e)
 {
 	char sql[64];
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, "SELECT id, user, host FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'",
-	                  MY_QUERY_MS, &r, e);
 
 	*ret_count = 0;
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_query(ctx, "SELECT id, user, host FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'",
+	             MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		if (!is_stranger(ctx, a, row[1], row[2]))
 			continue;
 		++*ret_count;
@@ -288,57 +272,53 @@ static int end_strangers(struct driver_ctx *ctx, const struct accounts *a, unsig
 		if (my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) != ERR_OK)
 			continue; /* it has gone by itself */
 	}
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }
 
 int my_accounts(struct driver_ctx *ctx, const struct my_role *role, bool is_primary, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + GONE_LIMIT_MS;
-	struct accounts a = {0};
-	unsigned left = 1;
-	int rc;
+	AUTO(accounts_done) struct accounts a = {};
 
-	if ((rc = admin_ensure(ctx, e)) != ERR_OK)
-		return rc;
-	rc = compare(ctx, role, is_primary, &a, e);
-	if (rc == ERR_OK && (is_damaged(&a) || a.extra.len > 0))
-		rc = admin_run_unlogged(ctx, change_all, &a, e);
-	while (rc == ERR_OK && (rc = end_strangers(ctx, &a, &left, e)) == ERR_OK && left > 0) {
+	TRY(admin_ensure(ctx, e));
+	TRY(compare(ctx, role, is_primary, &a, e));
+	if (is_damaged(&a) || a.extra.len > 0)
+		TRY(admin_run_unlogged(ctx, change_all, &a, e));
+	for (;;) {
+		unsigned left;
+
+		TRY(end_strangers(ctx, &a, &left, e));
+		if (left == 0)
+			return ERR_OK;
 		if (clock_now_ms() >= until_ms)
-			rc = err_set(e, ERR_TIMEOUT,
-			             "%u replicas that are no longer allowed to replicate from this server are still connected",
-			             left);
+			return err_set(e, ERR_TIMEOUT,
+			               "%u replicas that are no longer allowed to replicate from this server are still "
+			               "connected",
+			               left);
 		usleep(MY_POLL_MS * 1000);
 	}
-	accounts_done(&a);
-	return rc;
 }
 
 /* The list of peers may be newer than this process. */
 static int find_damage(struct driver_ctx *ctx, const struct my_role *role, bool is_primary, bool *ret, struct err *e)
 {
-	struct accounts a = {0};
+	AUTO(accounts_done) struct accounts a = {};
 	char path[DRIVER_PATH_SIZE];
 	struct peer_list peers;
-	int rc;
 
 	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
 		ctx->peers = peers;
-	rc = compare(ctx, role, is_primary, &a, e);
+	TRY(compare(ctx, role, is_primary, &a, e));
 	/* A policy that cannot be read is no reason to stop asking for certificates. */
 	*ret = is_damaged(&a) && !(a.needs_certificate && auth_mode(ctx) == AUTH_UNKNOWN);
-	accounts_done(&a);
-	return rc;
+	return ERR_OK;
 }
 
 static int restore(struct driver_ctx *ctx, const struct my_role *role, bool is_primary, struct err *e)
 {
-	int rc = my_accounts(ctx, role, is_primary, e);
-
-	if (rc == ERR_OK)
-		driver_note(ctx, ERR_REFUSED, "restored the replication accounts: they were missing or had been changed");
-	return rc;
+	TRY(my_accounts(ctx, role, is_primary, e));
+	driver_note(ctx, ERR_REFUSED, "restored the replication accounts: they were missing or had been changed");
+	return ERR_OK;
 }
 
 /* A server that is neither the primary nor has an upstream may be in the middle of its promotion. */
@@ -346,30 +326,29 @@ static int check_or_restore(struct driver_ctx *ctx, bool is_locked, bool *ret_is
 {
 	struct my_role role;
 	bool is_primary;
-	int rc;
 
 	*ret_is_due = false;
-	if ((rc = my_role_read(ctx, &role, e)) != ERR_OK || (rc = my_is_primary(ctx, &is_primary, e)) != ERR_OK ||
-	    (!is_primary && role.upstream[0] == '\0'))
-		return rc;
-	if ((rc = find_damage(ctx, &role, is_primary, ret_is_due, e)) != ERR_OK || !*ret_is_due || !is_locked)
-		return rc;
+	TRY(my_role_read(ctx, &role, e));
+	TRY(my_is_primary(ctx, &is_primary, e));
+	if (!is_primary && role.upstream[0] == '\0')
+		return ERR_OK;
+	TRY(find_damage(ctx, &role, is_primary, ret_is_due, e));
+	if (!*ret_is_due || !is_locked)
+		return ERR_OK;
 	return restore(ctx, &role, is_primary, e);
 }
 
 int my_restore_accounts(struct driver_ctx *ctx, struct err *e)
 {
 	bool is_due;
-	int fd, rc = check_or_restore(ctx, false, &is_due, e);
+	AUTO(close_local) int lock = -1;
 
-	if (rc != ERR_OK || !is_due)
-		return rc;
+	TRY(check_or_restore(ctx, false, &is_due, e));
+	if (!is_due)
+		return ERR_OK;
 	usleep(MY_SETTLE_MS * 1000);
-	if ((rc = my_lock(ctx, &fd, e)) != ERR_OK)
-		return rc;
-	rc = check_or_restore(ctx, true, &is_due, e);
-	close(fd);
-	return rc;
+	TRY(my_lock(ctx, &lock, e));
+	return check_or_restore(ctx, true, &is_due, e);
 }
 
 bool my_restore_replica_accounts(struct driver_ctx *ctx)
@@ -387,15 +366,12 @@ int my_renew_accounts(struct driver_ctx *ctx, struct err *e)
 {
 	struct my_role role;
 	bool is_primary;
-	int fd, rc;
+	AUTO(close_local) int lock = -1;
 
-	if ((rc = my_is_primary(ctx, &is_primary, e)) != ERR_OK || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
-		return rc;
-	rc = my_role_read(ctx, &role, e);
-	if (rc == ERR_OK)
-		rc = my_accounts(ctx, &role, is_primary, e);
-	close(fd);
-	return rc;
+	TRY(my_is_primary(ctx, &is_primary, e));
+	TRY(my_lock(ctx, &lock, e));
+	TRY(my_role_read(ctx, &role, e));
+	return my_accounts(ctx, &role, is_primary, e);
 }
 
 /* A start creates them too. */

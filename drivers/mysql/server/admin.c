@@ -1,5 +1,6 @@
 #include "drivers/mysql/server/admin.h"
 
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/mysql/server/connect.h"
 
@@ -21,19 +22,24 @@ void admin_add_statements(struct driver_ctx *ctx, struct buf *out)
  * locked, which proves nothing. */
 int admin_check(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
-	struct buf sql = {0}, count = {0};
-	MYSQL *conn;
-	int rc = my_open_admin(ctx, limit_ms, &conn, e);
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(buf_done) struct buf count = {};
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_open_admin(ctx, limit_ms, &conn, e));
 	buf_printf(&sql, "%s AND host = 'localhost' AND user = '%s'", my_of(ctx)->f->admins, my_of(ctx)->user);
 	if (my_text(conn, sql.data, MY_QUERY_MS, &count, NULL) == ERR_OK && count.len > 0 && count.data[0] == '0')
-		rc = err_set(e, ERR_REFUSED, "it was removed from the grant tables, or changed there");
-	mysql_close(conn);
-	buf_done(&sql);
-	buf_done(&count);
-	return rc;
+		return err_set(e, ERR_REFUSED, "it was removed from the grant tables, or changed there");
+	return ERR_OK;
+}
+
+static int change_unlogged(struct driver_ctx *ctx, admin_change_fn *change, const void *arg, struct err *e)
+{
+	struct my *my = my_of(ctx);
+
+	TRY(my_run(my->conn, "SET SESSION sql_log_bin=0, lock_wait_timeout=3", CHANGE_MS, NULL, e));
+	TRY(my_run(my->conn, my->f->let_admin, CHANGE_MS, NULL, e));
+	return change(ctx, my->conn, arg, e);
 }
 
 /* The server gives up on a lock before we give up on the session, which may be the last one that has privileges. A primary
@@ -42,40 +48,30 @@ int admin_run_unlogged(struct driver_ctx *ctx, admin_change_fn *change, const vo
 {
 	struct my *my = my_of(ctx);
 	long long was_shut = driver_is_fenced(ctx->driver, ctx->inst);
-	int rc = my_connect(ctx, MY_QUERY_MS, e);
 
-	if (rc == ERR_OK && was_shut == 0 && !my->f->is_mariadb)
-		rc = my_query_number(ctx, "SELECT @@global.super_read_only", &was_shut, e);
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = my_run(my->conn, "SET SESSION sql_log_bin=0, lock_wait_timeout=3", CHANGE_MS, NULL, e)) == ERR_OK &&
-	    (rc = my_run(my->conn, my->f->let_admin, CHANGE_MS, NULL, e)) == ERR_OK)
-		rc = change(ctx, my->conn, arg, e);
-	rc = my_keep(ctx, rc);
+	TRY(my_connect(ctx, MY_QUERY_MS, e));
+	if (was_shut == 0 && !my->f->is_mariadb)
+		TRY(my_query_number(ctx, "SELECT @@global.super_read_only", &was_shut, e));
+	int rc = my_keep(ctx, change_unlogged(ctx, change, arg, e));
 	if (rc == ERR_SQL && mysql_errno(my->conn) == ER_LOCK_WAIT_TIMEOUT)
 		rc = err_set(e, ERR_TIMEOUT, "another session has locked the grant tables or the whole server");
 	if (my_query(ctx, "SET SESSION sql_log_bin=1, lock_wait_timeout=31536000", CHANGE_MS, NULL, NULL) != ERR_OK)
 		my_disconnect(my);
-	if (was_shut != 0) {
-		struct err why = ERR_INIT;
-
-		if (my_query(ctx, my->f->shut_admin, MY_QUERY_MS, NULL, &why) != ERR_OK && rc == ERR_OK)
-			rc = err_set(e, why.code, "%s", why.text);
-	}
-	return rc;
+	if (was_shut == 0)
+		return rc;
+	int shut = my_query(ctx, my->f->shut_admin, MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL);
+	return rc == ERR_OK ? shut : rc;
 }
 
 static int run_statements(struct driver_ctx *ctx, MYSQL *conn, struct err *e)
 {
-	struct buf script = {0};
+	AUTO(buf_done) struct buf script = {};
 	char *save = NULL;
-	int rc = ERR_OK;
 
 	admin_add_statements(ctx, &script);
-	for (char *sql = text_first_line(&script, &save); rc == ERR_OK && sql != NULL; sql = strtok_r(NULL, "\n", &save))
-		rc = my_run(conn, sql, CHANGE_MS, NULL, e);
-	buf_done(&script);
-	return rc;
+	for (char *sql = text_first_line(&script, &save); sql != NULL; sql = strtok_r(NULL, "\n", &save))
+		TRY(my_run(conn, sql, CHANGE_MS, NULL, e));
+	return ERR_OK;
 }
 
 /* An account that is in the server's memory but not in its tables can only be dropped. FLUSH PRIVILEGES is left to the
@@ -88,8 +84,7 @@ static int restore(struct driver_ctx *ctx, MYSQL *conn, const void *, struct err
 	if (rc == ERR_OK || mysql_errno(conn) == ER_LOCK_WAIT_TIMEOUT || (rc != ERR_SQL && rc != ERR_REFUSED))
 		return rc;
 	snprintf(drop, sizeof drop, "DROP USER IF EXISTS '%s'@'localhost'", my_of(ctx)->user);
-	if ((rc = my_run(conn, drop, CHANGE_MS, NULL, e)) != ERR_OK)
-		return rc;
+	TRY(my_run(conn, drop, CHANGE_MS, NULL, e));
 	return run_statements(ctx, conn, e);
 }
 

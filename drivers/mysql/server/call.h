@@ -6,10 +6,14 @@
 #define DRIVERS_MYSQL_SERVER_CALL_H
 
 #include "core/base/err.h"
+#include "core/base/try.h"
 
 #include <mysql.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+DEFINE_RELEASE(MYSQL *, mysql_close)
+DEFINE_RELEASE(MYSQL_RES *, mysql_free_result)
 
 struct call_address {
 	const char *socket; /* NULL: host and port */

@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/mysql/server/call.h"
 
 #include <poll.h>
@@ -63,17 +64,15 @@ static int open_connection(MYSQL *conn, const struct call_address *to, int64_t u
 int call_connect(MYSQL *conn, const struct call_address *to, int64_t until_ms)
 {
 	const char *bundle = getenv(CA_FILE);
-	struct buf saved = {0};
-	int rc;
+	AUTO(buf_done) struct buf saved = {};
 
 	if (!to->is_encrypted || to->ca != NULL)
 		return open_connection(conn, to, until_ms);
 	if (bundle != NULL)
 		buf_puts(&saved, bundle);
 	(void)setenv(CA_FILE, "/dev/null", 1);
-	rc = open_connection(conn, to, until_ms);
+	int rc = open_connection(conn, to, until_ms);
 	(void)(saved.data != NULL ? setenv(CA_FILE, saved.data, 1) : unsetenv(CA_FILE));
-	buf_done(&saved);
 	return rc;
 }
 

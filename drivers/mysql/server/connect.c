@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/auth.h"
 #include "drivers/common/text.h"
 #include "drivers/host/abandoned.h"
@@ -56,11 +57,14 @@ static int say_error(MYSQL *conn, struct err *e)
 	}
 }
 
-static int set_session(MYSQL *conn, int64_t until_ms)
+static int log_in(MYSQL *conn, const struct call_address *to, int64_t until_ms)
 {
-	const char *engine = strstr(mysql_get_server_info(conn), "MariaDB") != NULL ? "mariadb" : "mysql";
 	char sql[sizeof SESSION + 128];
 
+	TRY(call_connect(conn, to, until_ms));
+	if (to->is_plain)
+		return ERR_OK;
+	const char *engine = strstr(mysql_get_server_info(conn), "MariaDB") != NULL ? "mariadb" : "mysql";
 	snprintf(sql, sizeof sql, SESSION "%s", my_flavour_of(engine)->session);
 	return call_query(conn, sql, until_ms);
 }
@@ -69,16 +73,13 @@ int my_open(const struct call_address *to, int limit_ms, MYSQL **ret, struct err
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	const char *server = to->socket != NULL ? to->socket : to->host;
-	MYSQL *conn;
-	int rc = abandoned_wait(server, limit_ms, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	conn = mysql_init(NULL);
+	TRY(abandoned_wait(server, limit_ms, e));
+	MYSQL *conn = mysql_init(NULL);
 	if (conn == NULL)
 		return err_set(e, ERR_NOMEM, "out of memory for a connection");
-	if ((rc = call_connect(conn, to, until_ms)) == ERR_OK &&
-	    (to->is_plain || (rc = set_session(conn, until_ms)) == ERR_OK)) {
+	int rc = log_in(conn, to, until_ms);
+	if (rc == ERR_OK) {
 		*ret = conn;
 		return ERR_OK;
 	}
@@ -98,27 +99,26 @@ int my_open_peer(struct driver_ctx *ctx, const struct call_address *to, int limi
 	char path[DRIVER_PATH_SIZE];
 	struct call_address peer = *to;
 	struct auth_upstream upstream;
-	int rc;
 
 	auth_find_upstream(ctx, to->host, TLS_PEER, &upstream);
 	peer.ca = upstream.ca[0] != '\0' ? upstream.ca : NULL;
 	peer.names_host = upstream.names_address;
 	peer.certificate = tls_certificate(ctx, path);
 	peer.is_encrypted = peer.certificate != NULL || my_is_encrypted(ctx);
-	rc = my_open(&peer, limit_ms, ret, e);
+	int rc = my_open(&peer, limit_ms, ret, e);
 	if (rc != ERR_OK && rc != ERR_TIMEOUT && peer.certificate != NULL && auth_mode(ctx) == AUTH_PREFERRED) {
 		peer.certificate = NULL;
 		peer.is_encrypted = my_is_encrypted(ctx);
 		rc = my_open(&peer, limit_ms, ret, e);
 	}
-	if (rc == ERR_OK && peer.ca != NULL && mysql_get_ssl_cipher(*ret) == NULL) {
+	TRY(rc);
+	if (peer.ca != NULL && mysql_get_ssl_cipher(*ret) == NULL) {
 		mysql_close(*ret);
 		*ret = NULL;
 		return err_set(e, ERR_REFUSED, "the server does not offer TLS, so it cannot be verified");
 	}
-	if (rc == ERR_OK)
-		my_of(ctx)->has_certificate = peer.certificate != NULL && mysql_get_ssl_cipher(*ret) != NULL;
-	return rc;
+	my_of(ctx)->has_certificate = peer.certificate != NULL && mysql_get_ssl_cipher(*ret) != NULL;
+	return ERR_OK;
 }
 
 int my_open_own(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err *e)
@@ -132,39 +132,37 @@ int my_open_own(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err *e
 /* A session keeps the global privileges that it has logged in with, so one that lacks some must not be kept. */
 int my_open_admin(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err *e)
 {
-	struct buf sql = {0}, found = {0};
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(buf_done) struct buf found = {};
 	long needed = 1;
-	MYSQL *conn = NULL;
-	int rc = my_open_own(ctx, limit_ms, &conn, e);
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_open_own(ctx, limit_ms, &conn, e));
 	buf_printf(&sql,
 	           "SELECT COUNT(*) FROM information_schema.user_privileges WHERE grantee = \"'%s'@'localhost'\" AND "
 	           "is_grantable = 'YES' AND privilege_type IN (" ADMIN_PRIVILEGES "%s)",
 	           my_of(ctx)->user, my_of(ctx)->f->admin_privileges);
 	for (const char *at = sql.data; (at = strchr(at, ',')) != NULL; at++)
 		needed++;
-	rc = my_text(conn, sql.data, limit_ms, &found, e);
-	if (rc == ERR_OK && found.len > 0 && strtol(found.data, NULL, 10) < needed)
-		rc = err_set(e, ERR_REFUSED, "the account '%s'@'localhost' has lost privileges", my_of(ctx)->user);
-	buf_done(&sql);
-	buf_done(&found);
-	if (rc == ERR_OK)
-		*ret = conn;
-	else
-		mysql_close(conn);
-	return rc;
+	TRY(my_text(conn, sql.data, limit_ms, &found, e));
+	if (found.len > 0 && strtol(found.data, NULL, 10) < needed)
+		return err_set(e, ERR_REFUSED, "the account '%s'@'localhost' has lost privileges", my_of(ctx)->user);
+	*ret = conn;
+	conn = NULL;
+	return ERR_OK;
+}
+
+static int exchange(MYSQL *conn, const char *sql, int64_t until_ms, MYSQL_RES **ret)
+{
+	TRY(call_query(conn, sql, until_ms));
+	return call_result(conn, ret, until_ms);
 }
 
 int my_run(MYSQL *conn, const char *sql, int limit_ms, MYSQL_RES **ret, struct err *e)
 {
-	int64_t until_ms = clock_now_ms() + limit_ms;
 	MYSQL_RES *r = NULL;
-	int rc = call_query(conn, sql, until_ms);
+	int rc = exchange(conn, sql, clock_now_ms() + limit_ms, &r);
 
-	if (rc == ERR_OK)
-		rc = call_result(conn, &r, until_ms);
 	if (rc == ERR_TIMEOUT) {
 		abandoned_add(conn->unix_socket != NULL ? conn->unix_socket : conn->host, call_socket(conn));
 		return err_set(e, ERR_TIMEOUT, "the server did not answer \"%.60s\" within %d ms", sql, limit_ms);
@@ -204,14 +202,11 @@ int my_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	struct my *my = my_of(ctx);
 	struct err why = ERR_INIT;
-	int rc;
 
 	if (my->conn != NULL && my->conn_pid == ctx->server_pid && !my_is_closed(my->conn))
 		return ERR_OK;
 	my_disconnect(my);
-	rc = my_open_admin(ctx, limit_ms, &my->conn, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_open_admin(ctx, limit_ms, &my->conn, e));
 	my->conn_pid = ctx->server_pid;
 	if (!my_has_started(ctx))
 		return ERR_OK;
@@ -231,44 +226,43 @@ int my_keep(struct driver_ctx *ctx, int rc)
 int my_query(struct driver_ctx *ctx, const char *sql, int limit_ms, MYSQL_RES **ret, struct err *e)
 {
 	struct my *my = my_of(ctx);
-	int rc = my_connect(ctx, limit_ms, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_connect(ctx, limit_ms, e));
 	return my_keep(ctx, my_run(my->conn, sql, limit_ms, ret, e));
 }
 
 int my_text(MYSQL *conn, const char *sql, int limit_ms, struct buf *out, struct err *e)
 {
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	int rc = my_run(conn, sql, limit_ms, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL && row[0] != NULL)
+	TRY(my_run(conn, sql, limit_ms, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	if (row != NULL && row[0] != NULL)
 		buf_puts(out, row[0]);
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }
 
 int my_query_text(struct driver_ctx *ctx, const char *sql, int limit_ms, struct buf *out, struct err *e)
 {
-	int rc = my_connect(ctx, limit_ms, e);
-
 	buf_puts(out, "");
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_connect(ctx, limit_ms, e));
 	return my_keep(ctx, my_text(my_of(ctx)->conn, sql, limit_ms, out, e));
 }
 
 int my_query_number(struct driver_ctx *ctx, const char *sql, long long *ret, struct err *e)
 {
-	struct buf text = {0};
-	int rc = my_query_text(ctx, sql, MY_QUERY_MS, &text, e);
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_OK)
-		*ret = text.data != NULL ? strtoll(text.data, NULL, 10) : 0;
-	buf_done(&text);
-	return rc;
+	TRY(my_query_text(ctx, sql, MY_QUERY_MS, &text, e));
+	*ret = text.data != NULL ? strtoll(text.data, NULL, 10) : 0;
+	return ERR_OK;
+}
+
+int my_query_kill(struct driver_ctx *ctx, const char *sql, int limit_ms, struct err *e)
+{
+	int rc = my_query(ctx, sql, limit_ms, NULL, e);
+
+	return rc == ERR_SQL ? ERR_OK : rc;
 }
 
 int my_connect_peer(struct driver_ctx *ctx, const char *node, const char *host, unsigned port, MYSQL **ret, struct err *e)
@@ -279,6 +273,11 @@ int my_connect_peer(struct driver_ctx *ctx, const char *node, const char *host, 
 	if (rc != ERR_OK)
 		err_wrap(e, "node \"%s\" at %s:%u", node, host, port);
 	return rc; /* callers without e look at the code */
+}
+
+MYSQL_ROW my_next_row(MYSQL_RES *r)
+{
+	return r != NULL ? mysql_fetch_row(r) : NULL;
 }
 
 const char *my_field(MYSQL_RES *r, MYSQL_ROW row, const char *name)

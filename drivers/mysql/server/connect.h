@@ -25,9 +25,13 @@ bool my_is_closed(MYSQL *conn); /* an idle connection, by the server */
 [[nodiscard]] int my_text(MYSQL *conn, const char *sql, int limit_ms, struct buf *out, struct err *e);
 [[nodiscard]] int my_query_text(struct driver_ctx *ctx, const char *sql, int limit_ms, struct buf *out, struct err *e);
 [[nodiscard]] int my_query_number(struct driver_ctx *ctx, const char *sql, long long *ret, struct err *e);
+/* Run a KILL statement. A session that has ended by itself is no error. */
+[[nodiscard]] int my_query_kill(struct driver_ctx *ctx, const char *sql, int limit_ms, struct err *e);
 /* The server's replication user at a node. *ret is returned: mysql_close. */
 [[nodiscard]] int my_connect_peer(struct driver_ctx *ctx, const char *node, const char *host, unsigned port, MYSQL **ret,
                                   struct err *e);
+/* NULL at the end, and if r is NULL. Borrowed from r. */
+MYSQL_ROW my_next_row(MYSQL_RES *r);
 /* By name; "" when there is none. Borrowed from row. */
 const char *my_field(MYSQL_RES *r, MYSQL_ROW row, const char *name);
 char *my_socket_path(const struct driver_ctx *ctx, char buf[108]);

@@ -1,4 +1,5 @@
 /* The files and markers that say what state a data directory is in. */
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -48,36 +49,30 @@ int my_check_whole(const struct driver_ctx *ctx, struct err *e)
 int my_write_base(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf text = {0};
-	int rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e));
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_OK)
-		rc = file_write(my_data_path(ctx, MY_BASE, path), text.data != NULL ? text.data : "", text.len, e);
-	buf_done(&text);
-	return rc;
+	TRY(my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e)));
+	return file_write(my_data_path(ctx, MY_BASE, path), text.data != NULL ? text.data : "", text.len, e);
 }
 
 int my_read_base(const struct driver_ctx *ctx, struct gtid_set *set, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf text = {0};
-	int rc = file_read_tail(my_data_path(ctx, MY_BASE, path), BASE_MAX, &text, e);
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_OK && text.data != NULL)
-		rc = gtid_parse(set, text.data, e);
-	buf_done(&text);
-	return rc;
+	TRY(file_read_tail(my_data_path(ctx, MY_BASE, path), BASE_MAX, &text, e));
+	if (text.data != NULL)
+		TRY(gtid_parse(set, text.data, e));
+	return ERR_OK;
 }
 
 bool my_is_final(const struct driver_ctx *ctx, uint64_t position)
 {
 	char path[MY_PATH_SIZE];
-	struct buf text = {0};
-	bool is = file_read_tail(my_data_path(ctx, MY_FINAL, path), NUMBER_MAX, &text, NULL) == ERR_OK && text.data != NULL &&
-	          strtoull(text.data, NULL, 10) == position;
+	AUTO(buf_done) struct buf text = {};
 
-	buf_done(&text);
-	return is;
+	return file_read_tail(my_data_path(ctx, MY_FINAL, path), NUMBER_MAX, &text, NULL) == ERR_OK && text.data != NULL &&
+	       strtoull(text.data, NULL, 10) == position;
 }
 
 int my_forget_final(const struct driver_ctx *ctx, struct err *e)

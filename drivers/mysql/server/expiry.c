@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
@@ -37,17 +38,18 @@ int expiry_is_ours(struct driver_ctx *ctx, bool *ret, struct err *e)
 	        "' AND variable_value = 'OFF' AND NOT EXISTS (SELECT 1 FROM performance_schema.variables_info "
 	        "WHERE variable_name = '" AUTO_PURGE "' AND variable_source IN ('DYNAMIC', 'PERSISTED'))";
 	long long is = 0;
-	int rc = my_query_number(ctx, my_of(ctx)->f->is_mariadb ? mariadb : mysql, &is, e);
 
+	TRY(my_query_number(ctx, my_of(ctx)->f->is_mariadb ? mariadb : mysql, &is, e));
 	*ret = is != 0;
-	return rc;
+	return ERR_OK;
 }
 
 /* The last of the overridden options wins, as in an option file. The buffers stay as they are if the user has set none. */
 static void find_option(struct driver_ctx *ctx, char *ret_name, char *ret_value)
 {
 	char path[MY_PATH_SIZE], name[OPTION_NAME_SIZE], value[OPTION_VALUE_SIZE];
-	json_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL), *setting;
+	json_auto_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
+	json_t *setting;
 	const char *key;
 
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++) {
@@ -61,13 +63,11 @@ static void find_option(struct driver_ctx *ctx, char *ret_name, char *ret_value)
 			str_copy(ret_value, OPTION_VALUE_SIZE, object_text(applied, key));
 		}
 	}
-	json_decref(applied);
 }
 
 int expiry_read(struct driver_ctx *ctx, long long *ret_s, struct err *e)
 {
 	char name[OPTION_NAME_SIZE] = "", value[OPTION_VALUE_SIZE] = "ON";
-	int rc;
 
 	*ret_s = 0;
 	find_option(ctx, name, value);
@@ -80,10 +80,10 @@ int expiry_read(struct driver_ctx *ctx, long long *ret_s, struct err *e)
 	}
 	if (strcasecmp(value, "ON") != 0 && strcasecmp(value, "true") != 0 && strcmp(value, "1") != 0)
 		return ERR_OK;
-	rc = my_query_number(ctx, "SELECT @@global." SECONDS, ret_s, e);
-	if (rc == ERR_OK && *ret_s == 0 && mysql_get_server_version(my_of(ctx)->conn) < 80200)
-		rc = my_query_number(ctx, "SELECT @@global." DAYS " * 86400", ret_s, e);
-	return rc;
+	TRY(my_query_number(ctx, "SELECT @@global." SECONDS, ret_s, e));
+	if (*ret_s == 0 && mysql_get_server_version(my_of(ctx)->conn) < 80200)
+		TRY(my_query_number(ctx, "SELECT @@global." DAYS " * 86400", ret_s, e));
+	return ERR_OK;
 }
 
 /* 0: the file is gone. */

@@ -1,6 +1,7 @@
 #include "drivers/mysql/server/external_tables.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/check/survey.h"
 #include "drivers/host/disk_list.h"
 #include "drivers/host/file.h"
@@ -30,15 +31,13 @@ static void find(const char *dir, const char *pattern, glob_t *ret)
 
 static int read_link_file(const char *path, struct table *ret, struct err *e)
 {
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	buf_puts(&text, "");
-	rc = file_read_tail(path, PATH_MAX - 1, &text, e);
+	TRY(file_read_tail(path, PATH_MAX - 1, &text, e));
 	snprintf(ret->outside, sizeof ret->outside, "%.*s", (int)strcspn(text.data, "\r\n"), text.data);
 	snprintf(ret->inside, sizeof ret->inside, "%.*sibd", (int)(strlen(path) - strlen("isl")), path);
-	buf_done(&text);
-	return rc;
+	return ERR_OK;
 }
 
 /* One of the two paths has the whole file at every instant. If `to` exists, the file is kept beside it as NAME.moved. */
@@ -62,7 +61,7 @@ static const char *base_of(const struct table *t, char *buf)
 
 uint64_t external_tables_measure(const struct driver_ctx *ctx)
 {
-	glob_t links = {0};
+	AUTO(globfree) glob_t links = {};
 	uint64_t bytes = 0;
 	struct table t;
 	struct stat st;
@@ -71,21 +70,19 @@ uint64_t external_tables_measure(const struct driver_ctx *ctx)
 	for (size_t i = 0; i < links.gl_pathc; i++)
 		if (read_link_file(links.gl_pathv[i], &t, NULL) == ERR_OK && stat(t.outside, &st) == 0)
 			bytes += (uint64_t)st.st_size;
-	globfree(&links);
 	return bytes;
 }
 
 void external_tables_list_directories(const struct driver_ctx *ctx, struct buf *dirs)
 {
 	char list[OPTION_VALUE_SIZE], *rest = list;
-	glob_t links = {0};
+	AUTO(globfree) glob_t links = {};
 	struct table t;
 
 	find(ctx->inst->data_dir, "*/*.isl", &links);
 	for (size_t i = 0; i < links.gl_pathc; i++)
 		if (read_link_file(links.gl_pathv[i], &t, NULL) == ERR_OK)
 			disk_list_add(dirs, dirname(t.outside));
-	globfree(&links);
 	if (!options_get(ctx, "innodb_directories", list))
 		return;
 	while (rest != NULL)
@@ -96,13 +93,12 @@ void external_tables_survey(const struct driver_ctx *ctx, struct survey *s)
 {
 	char base[PATH_MAX];
 	struct table t;
-	glob_t links = {0};
+	AUTO(globfree) glob_t links = {};
 
 	find(ctx->inst->data_dir, "*/*.isl", &links);
 	for (size_t i = 0; i < links.gl_pathc; i++)
 		if (read_link_file(links.gl_pathv[i], &t, NULL) == ERR_OK)
 			survey_require(s, base_of(&t, base));
-	globfree(&links);
 }
 
 static void add_place(struct buf *places, char *path)
@@ -117,57 +113,54 @@ static void add_place(struct buf *places, char *path)
 
 static int gather_linked(const struct driver_ctx *ctx, struct buf *places, struct err *e)
 {
+	AUTO(globfree) glob_t links = {};
 	struct table t;
-	glob_t links = {0};
-	int rc = ERR_OK;
 
 	find(ctx->inst->data_dir, "*/*.isl", &links);
-	for (size_t i = 0; rc == ERR_OK && i < links.gl_pathc; i++) {
-		rc = read_link_file(links.gl_pathv[i], &t, e);
-		if (rc != ERR_OK || !file_exists(t.outside) || survey_inside(ctx, t.outside) != NULL)
+	for (size_t i = 0; i < links.gl_pathc; i++) {
+		TRY(read_link_file(links.gl_pathv[i], &t, e));
+		if (!file_exists(t.outside) || survey_inside(ctx, t.outside) != NULL)
 			continue;
-		if (places != NULL)
+		if (places != NULL) {
 			add_place(places, t.outside);
-		else if ((rc = move(t.outside, t.inside, e)) == ERR_OK)
-			rc = file_remove(links.gl_pathv[i], e);
+		} else {
+			TRY(move(t.outside, t.inside, e));
+			TRY(file_remove(links.gl_pathv[i], e));
+		}
 	}
-	globfree(&links);
-	return rc;
+	return ERR_OK;
 }
 
 static int gather_directory(const struct driver_ctx *ctx, const char *dir, struct buf *places, struct err *e)
 {
 	char inside[PATH_MAX];
-	glob_t files = {0};
-	int rc = ERR_OK;
+	AUTO(globfree) glob_t files = {};
 
 	find(dir, "{*,*/*}.ibd", &files);
-	for (size_t i = 0; rc == ERR_OK && i < files.gl_pathc; i++) {
+	for (size_t i = 0; i < files.gl_pathc; i++) {
 		snprintf(inside, sizeof inside, "%s/%s", ctx->inst->data_dir, files.gl_pathv[i] + strlen(dir));
 		if (survey_inside(ctx, files.gl_pathv[i]) != NULL)
 			continue;
 		if (places != NULL)
 			add_place(places, files.gl_pathv[i]);
 		else
-			rc = move(files.gl_pathv[i], inside, e);
+			TRY(move(files.gl_pathv[i], inside, e));
 	}
-	globfree(&files);
-	return rc;
+	return ERR_OK;
 }
 
 /* With `places`, the files are only listed there. */
 static int gather(const struct driver_ctx *ctx, struct buf *places, struct err *e)
 {
 	char list[OPTION_VALUE_SIZE], *save = NULL;
-	int rc = ERR_OK;
 
 	if (my_flavour_of(ctx->inst->engine)->is_mariadb)
 		return gather_linked(ctx, places, e);
 	if (!options_get(ctx, "innodb_directories", list))
 		return ERR_OK;
-	for (char *dir = strtok_r(list, ";", &save); rc == ERR_OK && dir != NULL; dir = strtok_r(NULL, ";", &save))
-		rc = gather_directory(ctx, dir, places, e);
-	return rc;
+	for (char *dir = strtok_r(list, ";", &save); dir != NULL; dir = strtok_r(NULL, ";", &save))
+		TRY(gather_directory(ctx, dir, places, e));
+	return ERR_OK;
 }
 
 int external_tables_gather(const struct driver_ctx *ctx, struct err *e)
@@ -185,18 +178,15 @@ int external_tables_place(const struct driver_ctx *ctx, struct err *e)
 {
 	char base[PATH_MAX];
 	struct table t;
-	glob_t links = {0};
-	int rc = ERR_OK;
+	AUTO(globfree) glob_t links = {};
 
 	find(ctx->inst->data_dir, "*/*.isl", &links);
-	for (size_t i = 0; rc == ERR_OK && i < links.gl_pathc; i++) {
-		if ((rc = read_link_file(links.gl_pathv[i], &t, e)) != ERR_OK)
-			break;
+	for (size_t i = 0; i < links.gl_pathc; i++) {
+		TRY(read_link_file(links.gl_pathv[i], &t, e));
 		if (file_exists(t.inside) && access(base_of(&t, base), W_OK) == 0 && !file_exists(t.outside))
-			rc = move(t.inside, t.outside, e);
+			TRY(move(t.inside, t.outside, e));
 		else
-			rc = file_remove(links.gl_pathv[i], e);
+			TRY(file_remove(links.gl_pathv[i], e));
 	}
-	globfree(&links);
-	return rc;
+	return ERR_OK;
 }

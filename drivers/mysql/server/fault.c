@@ -1,5 +1,6 @@
 #include "drivers/mysql/server/fault.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/state.h"
 
@@ -57,19 +58,18 @@ int fault_set(const struct driver_ctx *ctx, enum my_fault fault, const char *tex
 int fault_clear(const struct driver_ctx *ctx, enum my_fault fault, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc = ERR_OK;
 
-	for (int i = 0; rc == ERR_OK && fault_path(ctx, fault, i, path) != NULL; i++)
+	for (int i = 0; fault_path(ctx, fault, i, path) != NULL; i++)
 		if (file_exists(path))
-			rc = file_remove(path, e);
-	return rc;
+			TRY(file_remove(path, e));
+	return ERR_OK;
 }
 
 /* A file that cannot be read counts, except for the faults that can be anywhere: a dead disk must not prevent a failover. */
 bool fault_get(const struct driver_ctx *ctx, enum my_fault fault, char *buf, size_t cap)
 {
 	char path[MY_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	bool is_set = false;
 
 	for (int i = 0; !is_set && fault_path(ctx, fault, i, path) != NULL; i++)
@@ -77,7 +77,6 @@ bool fault_get(const struct driver_ctx *ctx, enum my_fault fault, char *buf, siz
 			is_set = file_read_tail(path, MY_PATH_SIZE, &text, NULL) != ERR_NOTFOUND;
 	if (is_set && buf != NULL)
 		str_copy(buf, cap, text.data != NULL ? text.data : faults[fault].file);
-	buf_done(&text);
 	return is_set;
 }
 

@@ -5,6 +5,7 @@
 #include "drivers/mysql/server/flushed.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/mysql/server/connect.h"
 
 #include <poll.h>
@@ -22,7 +23,7 @@ void flushed_done(struct flushed *f)
 static void collect(struct flushed *f, int wait_ms, int64_t until_ms)
 {
 	struct pollfd p = {call_socket(f->conn), POLLIN, 0};
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
 	if (poll(&p, 1, wait_ms) <= 0)
 		return;
@@ -33,7 +34,6 @@ static void collect(struct flushed *f, int wait_ms, int64_t until_ms)
 		f->is_log_lost = true;
 	else
 		f->known = f->asked;
-	mysql_free_result(r);
 }
 
 void flushed_update(struct driver_ctx *ctx, struct flushed *f, struct flushed_point written, int limit_ms)

@@ -4,6 +4,7 @@
  * server, and who comes next goes on with it: crash recovery may have taken hours. Only when something was being applied the
  * server has to end, because it may still be at work on that for a client that is gone. The mark is not empty then. */
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/server.h"
 
@@ -26,26 +27,20 @@ int my_begin_start(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 	int flags = O_RDWR | (ctx->server_pid == 0 ? O_CREAT : 0) | O_CLOEXEC | O_NOFOLLOW;
-	int fd = open(my_data_path(ctx, MY_STARTING, path), flags, 0600), rc;
+	AUTO(close_local) int fd = open(my_data_path(ctx, MY_STARTING, path), flags, 0600);
 	struct stat st;
 
-	if (fd < 0 && errno == ENOENT && ctx->server_pid != 0) {
-		*ret_fd = -1;
+	*ret_fd = -1;
+	if (fd < 0 && errno == ENOENT && ctx->server_pid != 0)
 		return ERR_OK;
-	}
 	if (fd < 0 || flock(fd, LOCK_EX) != 0 || fstat(fd, &st) != 0)
-		rc = err_sys(e, errno, "cannot open \"%s\"", path);
-	else
-		rc = save_sync_parent(path, e);
-	if (rc == ERR_OK && st.st_nlink > 0) {
+		return err_sys(e, errno, "cannot open \"%s\"", path);
+	TRY(save_sync_parent(path, e));
+	if (st.st_nlink > 0) {
 		*ret_fd = fd;
-		return ERR_OK;
+		fd = -1;
 	}
-	if (fd >= 0)
-		close(fd);
-	if (rc == ERR_OK)
-		*ret_fd = -1;
-	return rc;
+	return ERR_OK;
 }
 
 int my_finish_start(const struct driver_ctx *ctx, struct err *e)
@@ -58,14 +53,13 @@ int my_finish_start(const struct driver_ctx *ctx, struct err *e)
 int my_spoil_start(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int fd = open(my_data_path(ctx, MY_STARTING, path), O_WRONLY | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
+	AUTO(close_local) int fd = open(my_data_path(ctx, MY_STARTING, path), O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
 
 	if (fd < 0)
 		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "cannot open \"%s\"", path);
 	if (pwrite(fd, "applying\n", 9, 0) != 9)
-		rc = err_sys(e, errno, "cannot write to \"%s\"", path);
-	close(fd);
-	return rc;
+		return err_sys(e, errno, "cannot write to \"%s\"", path);
+	return ERR_OK;
 }
 
 bool my_is_spoiled(int fd)

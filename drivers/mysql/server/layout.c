@@ -2,6 +2,7 @@
 
 #include "core/base/fs_space.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/common/own_logs.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/text.h"
@@ -13,6 +14,7 @@
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -107,6 +109,7 @@ static bool find_place(const struct driver_ctx *ctx, size_t kind, struct place *
 	char value[OPTION_VALUE_SIZE], data[PATH_MAX], *name;
 	const char *inner, *dir = value;
 
+	assert(kind < PLACE_COUNT);
 	memset(p, 0, sizeof *p);
 	memcpy((void *)p->patterns, (const void *)kinds[kind].patterns, sizeof p->patterns);
 	if (kind == 0 && (name = strrchr(layout_binlog(ctx, value), '/')) != NULL) {
@@ -153,29 +156,26 @@ static bool matches(const struct place *p, const char *name)
 
 static int visit_dir(const struct driver_ctx *ctx, const struct place *p, const char *dir, visit_fn *visit, struct err *e)
 {
-	DIR *files = file_open_dir(dir);
+	AUTO(closedir_local) DIR *files = file_open_dir(dir);
 	const struct dirent *d;
-	int rc = ERR_OK;
 
 	if (files == NULL)
 		return err_sys(e, errno, "cannot read \"%s\"", dir);
-	while (rc == ERR_OK && (d = file_next_entry(files)) != NULL)
+	while ((d = file_next_entry(files)) != NULL)
 		if (matches(p, d->d_name))
-			rc = visit(ctx, p, d->d_name, e);
-	closedir(files);
-	return rc;
+			TRY(visit(ctx, p, d->d_name, e));
+	return ERR_OK;
 }
 
 /* The files of all places outside the data directory; with is_inside, what has their names in the data directory. */
 static int visit_outside(const struct driver_ctx *ctx, bool is_inside, visit_fn *visit, struct err *e)
 {
 	struct place p;
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < PLACE_COUNT; i++)
+	for (size_t i = 0; i < PLACE_COUNT; i++)
 		if (find_place(ctx, i, &p) && p.is_outside)
-			rc = visit_dir(ctx, &p, is_inside ? ctx->inst->data_dir : p.real, visit, e);
-	return rc;
+			TRY(visit_dir(ctx, &p, is_inside ? ctx->inst->data_dir : p.real, visit, e));
+	return ERR_OK;
 }
 
 static int add_link(const struct driver_ctx *ctx, const struct place *p, const char *name, struct err *e)
@@ -202,9 +202,13 @@ static int remove_link(const struct driver_ctx *ctx, const struct place *p, cons
 static int rewrite_index(const struct driver_ctx *ctx, const char *from, const char *dir, struct err *e)
 {
 	char path[FULL_SIZE], *save = NULL;
-	struct buf old = {0}, text = {0};
+	AUTO(buf_done) struct buf old = {};
+	AUTO(buf_done) struct buf text = {};
 	int rc = file_read_tail(from, INDEX_MAX, &old, e);
 
+	if (rc == ERR_NOTFOUND)
+		return ERR_OK;
+	TRY(rc);
 	for (char *line = text_first_line(&old, &save); line != NULL; line = strtok_r(NULL, "\n", &save)) {
 		const char *name = strrchr(line, '/') != NULL ? strrchr(line, '/') + 1 : line;
 
@@ -216,21 +220,9 @@ static int rewrite_index(const struct driver_ctx *ctx, const char *from, const c
 			buf_printf(&text, "%s\n",
 			           file_exists(join(ctx->inst->data_dir, name, path)) ? path : join(dir, name, path));
 	}
-	if (rc == ERR_OK && text.len > 0)
-		rc = file_update(join(ctx->inst->data_dir, "binlog.index", path), text.data, NULL, e);
-	buf_done(&old);
-	buf_done(&text);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
-}
-
-static int prepare_index(const struct driver_ctx *ctx, struct err *e)
-{
-	char index[FULL_SIZE];
-	struct place p;
-
-	if (!find_place(ctx, 0, &p))
+	if (text.len == 0)
 		return ERR_OK;
-	return rewrite_index(ctx, join(ctx->inst->data_dir, "binlog.index", index), p.dir, e);
+	return file_update(join(ctx->inst->data_dir, "binlog.index", path), text.data, NULL, e);
 }
 
 /* False if the unmanaged server has no index other than ours. A server whose log_bin was changed has left an outdated one, so
@@ -269,30 +261,34 @@ int layout_take_index(const struct driver_ctx *ctx, struct err *e)
 int layout_return_index(const struct driver_ctx *ctx, struct err *e)
 {
 	char theirs[FULL_SIZE], ours[FULL_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	bool is_ours_current;
-	int rc;
 
 	if (!find_indexes(ctx, theirs, ours, &is_ours_current) || !is_ours_current)
 		return ERR_OK;
-	rc = file_read_tail(ours, INDEX_MAX, &text, e);
-	if (rc == ERR_OK)
-		rc = file_write(theirs, text.data, text.len, e);
-	buf_done(&text);
-	return rc == ERR_OK ? file_remove(ours, e) : rc;
+	TRY(file_read_tail(ours, INDEX_MAX, &text, e));
+	TRY(file_write(theirs, text.data, text.len, e));
+	return file_remove(ours, e);
 }
 
 int layout_prepare(const struct driver_ctx *ctx, struct err *e)
 {
+	char index[FULL_SIZE];
 	struct place p;
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < PLACE_COUNT; i++)
-		if (find_place(ctx, i, &p) && (rc = file_make_dirs(p.dir, 0700, e)) != ERR_OK)
+	for (size_t i = 0; i < PLACE_COUNT; i++) {
+		if (!find_place(ctx, i, &p))
+			continue;
+		int rc = file_make_dirs(p.dir, 0700, e);
+		if (rc != ERR_OK) {
 			err_wrap(e, "%s", kinds[i].option);
-	if (rc == ERR_OK)
-		rc = visit_outside(ctx, true, remove_link, e); /* left by an interrupted layout_set_aside */
-	return rc == ERR_OK ? prepare_index(ctx, e) : rc;
+			return rc;
+		}
+	}
+	TRY(visit_outside(ctx, true, remove_link, e)); /* left by an interrupted layout_set_aside */
+	if (!find_place(ctx, 0, &p))
+		return ERR_OK;
+	return rewrite_index(ctx, join(ctx->inst->data_dir, "binlog.index", index), p.dir, e);
 }
 
 static int refuse_file(const struct driver_ctx *ctx, const struct place *p, const char *name, struct err *e)
@@ -316,35 +312,35 @@ static int remove_file(const struct driver_ctx *, const struct place *p, const c
 	return file_remove(path, e);
 }
 
-/* Remove the database's files from the places outside the data directory. */
-static int layout_clear(const struct driver_ctx *ctx, struct err *e)
-{
-	return visit_outside(ctx, false, remove_file, e);
-}
-
 /* The outside files are linked into the data directory meanwhile, so that the entry is a database that runs by itself. Its
  * index must not name the live server's files. order NULL: only check the space. */
-static int set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, bool is_rewind, struct err *e)
+static int link_and_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, bool is_rewind, struct err *e)
 {
 	const char *follow[PLACE_COUNT * PATTERNS + 1] = {NULL};
-	struct place *places = mem_alloc(PLACE_COUNT * sizeof *places);
+	AUTO(free_local) struct place *places = mem_alloc(PLACE_COUNT * sizeof *places);
 	char index[FULL_SIZE];
 	size_t count = 0;
-	int rc, restored;
 
 	for (size_t i = 0; i < PLACE_COUNT; i++)
 		for (size_t k = 0; k < PATTERNS && (k > 0 || find_place(ctx, i, &places[i])); k++)
 			if (places[i].is_outside && places[i].patterns[k] != NULL)
 				follow[count++] = places[i].patterns[k];
-	rc = visit_outside(ctx, false, add_link, e);
-	if (rc == ERR_OK && order != NULL && places[0].is_outside)
-		rc = rewrite_index(ctx, join(ctx->inst->data_dir, "binlog.index", index), NULL, e);
-	if (rc == ERR_OK && is_rewind)
-		rc = set_aside_before_rewind(ctx, order, follow, e);
-	else if (rc == ERR_OK)
-		rc = order != NULL ? set_aside_data_dir(ctx, order, follow, e) : set_aside_check_space(ctx, follow, e);
-	restored = layout_prepare(ctx, rc == ERR_OK ? e : NULL);
-	free(places);
+	TRY(visit_outside(ctx, false, add_link, e));
+	if (order != NULL && places[0].is_outside)
+		TRY(rewrite_index(ctx, join(ctx->inst->data_dir, "binlog.index", index), NULL, e));
+	if (is_rewind)
+		return set_aside_before_rewind(ctx, order, follow, e);
+	if (order != NULL)
+		return set_aside_data_dir(ctx, order, follow, e);
+	return set_aside_check_space(ctx, follow, e);
+}
+
+/* The links and the index are restored also after a failure. */
+static int set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, bool is_rewind, struct err *e)
+{
+	int rc = link_and_set_aside(ctx, order, is_rewind, e);
+	int restored = layout_prepare(ctx, rc == ERR_OK ? e : NULL);
+
 	return rc == ERR_OK ? restored : rc;
 }
 
@@ -387,23 +383,22 @@ int layout_gather(const struct driver_ctx *ctx, const char *copy, bool is_live, 
 {
 	char path[FULL_SIZE], data[PATH_MAX];
 	struct place p;
-	int rc = ERR_OK;
 
 	if (realpath(ctx->inst->data_dir, data) == NULL)
 		return err_sys(e, errno, "cannot resolve \"%s\"", ctx->inst->data_dir);
-	for (size_t i = 0; rc == ERR_OK && i < PLACE_COUNT; i++) {
+	for (size_t i = 0; i < PLACE_COUNT; i++) {
 		if (!find_place(ctx, i, &p) || p.real[0] == '\0')
 			continue;
 		if (!p.is_outside)
-			rc = file_each_entry(join(copy, below(p.real, data), path), gather_file, &(struct gathering){&p, copy},
-			                     e);
+			TRY(file_each_entry(join(copy, below(p.real, data), path), gather_file, &(struct gathering){&p, copy},
+			                    e));
 		else if (is_live)
-			rc = file_each_entry(p.real, gather_file, &(struct gathering){&p, copy}, e);
+			TRY(file_each_entry(p.real, gather_file, &(struct gathering){&p, copy}, e));
 		/* What remains is a link to the instance's files, or a second copy of them. */
-		if (rc == ERR_OK && p.is_outside && p.top[0] != '\0' && unlink(join(copy, p.top, path)) != 0)
-			rc = file_remove_tree(path, true, e);
+		if (p.is_outside && p.top[0] != '\0' && unlink(join(copy, p.top, path)) != 0)
+			TRY(file_remove_tree(path, true, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 void layout_list_directories(const struct driver_ctx *ctx, struct buf *dirs, struct buf *fixed)
@@ -431,18 +426,17 @@ int layout_visit_outside(const struct driver_ctx *ctx, const struct tree_visitor
 	char others[OPTION_VALUE_SIZE + 64];
 	struct tree_visitor own = *v;
 	struct place p;
-	int rc = ERR_OK;
 
 	own.skipped = others;
 	for (size_t i = 0; i < PLACE_COUNT; i++) {
 		if (!find_place(ctx, i, &p) || !p.is_outside || is_mounted(ctx, &p))
 			continue;
-		for (size_t k = 0; rc == ERR_OK && k < PATTERNS && p.patterns[k] != NULL; k++) {
+		for (size_t k = 0; k < PATTERNS && p.patterns[k] != NULL; k++) {
 			snprintf(others, sizeof others, "!(%s?(/*))", p.patterns[k]);
-			rc = tree_visit(&(struct tree){p.real, NULL}, &own, e);
+			TRY(tree_visit(&(struct tree){p.real, NULL}, &own, e));
 		}
 	}
-	return rc;
+	return ERR_OK;
 }
 
 static void add_log(const struct driver_ctx *ctx, struct buf *list, enum own_log_kind kind, char *path)
@@ -500,15 +494,15 @@ static int keep_link(const struct driver_ctx *ctx, const struct place *p, const 
 int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e)
 {
 	struct place p;
-	int rc = layout_clear(ctx, e);
 
-	for (size_t i = 0; rc == ERR_OK && i < PLACE_COUNT; i++)
+	TRY(visit_outside(ctx, false, remove_file, e));
+	for (size_t i = 0; i < PLACE_COUNT; i++)
 		if (find_place(ctx, i, &p))
-			rc = keep_link(ctx, &p, copy, e);
-	if (rc != ERR_OK || (rc = swap_data_dir(ctx->inst->data_dir, e)) != ERR_OK || (rc = layout_prepare(ctx, e)) != ERR_OK)
-		return rc;
-	for (size_t i = 1; rc == ERR_OK && i < PLACE_COUNT; i++) /* a copy has no binary logs */
+			TRY(keep_link(ctx, &p, copy, e));
+	TRY(swap_data_dir(ctx->inst->data_dir, e));
+	TRY(layout_prepare(ctx, e));
+	for (size_t i = 1; i < PLACE_COUNT; i++) /* a copy has no binary logs */
 		if (find_place(ctx, i, &p))
-			rc = visit_dir(ctx, &p, ctx->inst->data_dir, move_out, e);
-	return rc == ERR_OK ? external_tables_place(ctx, e) : rc;
+			TRY(visit_dir(ctx, &p, ctx->inst->data_dir, move_out, e));
+	return external_tables_place(ctx, e);
 }

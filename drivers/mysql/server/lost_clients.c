@@ -2,9 +2,11 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/clients.h"
 #include "drivers/mysql/server/connect.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,6 +46,7 @@ static enum client_state state_of(const struct clients *clients, const char *hos
 {
 	char address[HOST_SIZE];
 
+	assert(port_of(host) != 0);
 	snprintf(address, sizeof address, "%.*s", (int)(strrchr(host, ':') - host), host);
 	return clients_state(clients, is_idle ? address : NULL, port_of(host));
 }
@@ -52,69 +55,60 @@ static enum client_state state_of(const struct clients *clients, const char *hos
  * again. And each connection that is in both lists must belong to some session, or it could be this one's. */
 static bool is_proven_closed(struct driver_ctx *ctx, const struct clients *first, const char *host)
 {
-	uint8_t *ports = mem_alloc(CLIENTS_PORT_COUNT);
-	struct clients second = {0};
-	MYSQL_RES *r = NULL;
+	AUTO(free_local) uint8_t *ports = mem_alloc(CLIENTS_PORT_COUNT);
+	AUTO(clients_done) struct clients second = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	bool is_closed = my_query(ctx, SESSIONS, MY_QUERY_MS, &r, NULL) == ERR_OK &&
-	                 clients_read((uint16_t)ctx->inst->port, &second, NULL) == ERR_OK &&
-	                 state_of(&second, host, false) == CLIENT_CLOSED;
 
+	if (my_query(ctx, SESSIONS, MY_QUERY_MS, &r, NULL) != ERR_OK)
+		return false;
+	if (clients_read((uint16_t)ctx->inst->port, &second, NULL) != ERR_OK)
+		return false;
+	if (state_of(&second, host, false) != CLIENT_CLOSED)
+		return false;
 	clients_mark_ports(first, ports, IN_FIRST_LIST);
 	clients_mark_ports(&second, ports, IN_SECOND_LIST);
-	while (is_closed && (row = mysql_fetch_row(r)) != NULL)
+	while ((row = mysql_fetch_row(r)) != NULL)
 		ports[port_of(row[1])] |= IN_PROCESS_LIST;
-	is_closed = is_closed && memchr(ports, IN_FIRST_LIST | IN_SECOND_LIST, CLIENTS_PORT_COUNT) == NULL;
-	mysql_free_result(r);
-	clients_done(&second);
-	free(ports);
-	return is_closed;
+	return memchr(ports, IN_FIRST_LIST | IN_SECOND_LIST, CLIENTS_PORT_COUNT) == NULL;
 }
 
 /* The sessions are listed before the connections, so a new one is not taken for closed. The server notices by itself that an
  * idle session's connection is closed. */
 static int end_lost(struct driver_ctx *ctx, bool is_idle, struct err *e)
 {
-	struct clients clients = {0};
-	MYSQL_RES *r = NULL;
+	AUTO(clients_done) struct clients clients = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_query(ctx, is_idle ? IDLE : WAITING, MY_QUERY_MS, &r, e);
-	bool is_known = rc == ERR_OK && clients_read((uint16_t)ctx->inst->port, &clients, NULL) == ERR_OK;
 
-	while (is_known && rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
-		enum client_state state;
+	TRY(my_query(ctx, is_idle ? IDLE : WAITING, MY_QUERY_MS, &r, e));
+	if (clients_read((uint16_t)ctx->inst->port, &clients, NULL) != ERR_OK)
+		return ERR_OK;
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		char sql[48];
 
 		if (port_of(row[1]) == 0)
 			continue;
-		state = state_of(&clients, row[1], is_idle);
+		enum client_state state = state_of(&clients, row[1], is_idle);
 		if (state == CLIENT_CONNECTED)
 			continue;
 		if (state == CLIENT_CLOSED && (is_idle || !is_proven_closed(ctx, &clients, row[1])))
 			continue;
 		log_info(ctx->obj, "client %s is gone -> terminating its session", row[1]);
 		snprintf(sql, sizeof sql, "KILL CONNECTION %s", row[0]);
-		rc = my_query(ctx, sql, MY_QUERY_MS, NULL, e);
-		if (rc == ERR_SQL) /* it has ended meanwhile */
-			rc = ERR_OK;
+		TRY(my_query_kill(ctx, sql, MY_QUERY_MS, e));
 	}
-	mysql_free_result(r);
-	clients_done(&clients);
-	return rc;
+	return ERR_OK;
 }
 
 /* Whether a SHOW statement returns a value other than "" and 0. */
 static int is_set(struct driver_ctx *ctx, const char *sql, bool *ret, struct err *e)
 {
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	int rc = my_query(ctx, sql, MY_QUERY_MS, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
-	row = mysql_fetch_row(r);
+	TRY(my_query(ctx, sql, MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = mysql_fetch_row(r);
 	*ret = row != NULL && row[1] != NULL && row[1][0] != '\0' && strcmp(row[1], "0") != 0;
-	mysql_free_result(r);
 	return ERR_OK;
 }
 
@@ -122,13 +116,13 @@ static int is_set(struct driver_ctx *ctx, const char *sql, bool *ret, struct err
 static int end_waiting(struct driver_ctx *ctx, struct err *e)
 {
 	bool has_waits = false, has_proxies = false;
-	int rc = is_set(ctx, LOCK_WAITS, &has_waits, e);
 
-	if (rc != ERR_OK || !has_waits)
-		return rc;
-	rc = is_set(ctx, PROXIES, &has_proxies, e);
-	if (rc != ERR_OK || has_proxies)
-		return rc;
+	TRY(is_set(ctx, LOCK_WAITS, &has_waits, e));
+	if (!has_waits)
+		return ERR_OK;
+	TRY(is_set(ctx, PROXIES, &has_proxies, e));
+	if (has_proxies)
+		return ERR_OK;
 	return end_lost(ctx, false, e);
 }
 
@@ -141,24 +135,22 @@ static int end_idle(struct driver_ctx *ctx, struct err *e)
 	long long patience_s = 0;
 	struct clients clients;
 	bool has_silent = clients_read((uint16_t)ctx->inst->port, &clients, NULL) == ERR_OK && clients.has_silent;
-	int rc = ERR_OK;
 
 	clients_done(&clients);
 	if (has_silent && my_of(ctx)->f->is_mariadb)
-		rc = my_query_number(ctx, sql, &patience_s, e);
-	if (rc != ERR_OK || !has_silent || patience_s > CLIENTS_SILENT_S)
-		return rc;
+		TRY(my_query_number(ctx, sql, &patience_s, e));
+	if (!has_silent || patience_s > CLIENTS_SILENT_S)
+		return ERR_OK;
 	return end_lost(ctx, true, e);
 }
 
 int my_lost_clients_end(struct driver_ctx *ctx, struct err *e)
 {
 	static int64_t due_ms; /* a process maintains one server */
-	int rc;
 
 	if (clock_now_ms() < due_ms)
 		return ERR_OK;
 	due_ms = clock_now_ms() + LOST_CLIENTS_EVERY_MS;
-	rc = end_waiting(ctx, e);
-	return rc == ERR_OK ? end_idle(ctx, e) : rc;
+	TRY(end_waiting(ctx, e));
+	return end_idle(ctx, e);
 }

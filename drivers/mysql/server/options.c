@@ -1,6 +1,7 @@
 #include "drivers/mysql/server/options.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "core/config/config_spelling.h"
 #include "drivers/common/document.h"
 #include "drivers/common/text.h"
@@ -271,26 +272,20 @@ json_t *options_of_role(const struct driver_ctx *ctx, const char *document, bool
 
 static int read_start_settings(const struct driver_ctx *ctx, json_t **ret, struct err *e)
 {
-	struct buf document = {0};
-	int rc = document_read(ctx, "current", &document, e);
+	AUTO(buf_done) struct buf document = {};
 
-	if (rc == ERR_OK)
-		*ret = options_of_role(ctx, document.data, false);
-	buf_done(&document);
-	return rc;
+	TRY(document_read(ctx, "current", &document, e));
+	*ret = options_of_role(ctx, document.data, false);
+	return ERR_OK;
 }
 
 bool options_get_for_replica(const struct driver_ctx *ctx, const char *name, char *ret)
 {
-	json_t *settings = NULL;
-	bool is_set;
+	json_auto_t *settings = NULL;
 
 	if (read_start_settings(ctx, &settings, NULL) == ERR_OK && json_object_get(settings, name) != NULL)
-		is_set = str_copy(ret, OPTION_VALUE_SIZE, json_string_value(json_object_get(settings, name)));
-	else
-		is_set = options_get(ctx, name, ret);
-	json_decref(settings);
-	return is_set;
+		return str_copy(ret, OPTION_VALUE_SIZE, json_string_value(json_object_get(settings, name)));
+	return options_get(ctx, name, ret);
 }
 
 /* MariaDB's events can write behind read_only. */
@@ -407,23 +402,19 @@ static int begin_file(const struct driver_ctx *ctx, bool is_scratch, struct buf 
 int options_write(struct driver_ctx *ctx, unsigned server_id, struct err *e)
 {
 	char path[MY_PATH_SIZE], log[OPTION_VALUE_SIZE];
-	json_t *settings = NULL;
-	struct buf b = {0};
-	int rc;
+	json_auto_t *settings = NULL;
+	AUTO(buf_done) struct buf b = {};
 
-	if ((rc = read_start_settings(ctx, &settings, e)) == ERR_OK && (rc = begin_file(ctx, false, &b, e)) == ERR_OK) {
-		add_quoted(settings, "loose_", &b);
-		if (options_defer_scheduler(ctx))
-			buf_puts(&b, "event_scheduler=OFF\n");
-		buf_printf(&b, "log_bin=%s\n", layout_binlog(ctx, log));
-		add_managed(ctx, server_id, &b);
-		rc = tls_add_options(ctx, &b, e);
-	}
-	if (rc == ERR_OK && (rc = file_update(driver_path(ctx, MY_CONF, path), b.data, NULL, e)) == ERR_OK)
-		rc = my_write_json(my_run_path(ctx, MY_APPLIED, path), settings, e);
-	json_decref(settings);
-	buf_done(&b);
-	return rc;
+	TRY(read_start_settings(ctx, &settings, e));
+	TRY(begin_file(ctx, false, &b, e));
+	add_quoted(settings, "loose_", &b);
+	if (options_defer_scheduler(ctx))
+		buf_puts(&b, "event_scheduler=OFF\n");
+	buf_printf(&b, "log_bin=%s\n", layout_binlog(ctx, log));
+	add_managed(ctx, server_id, &b);
+	TRY(tls_add_options(ctx, &b, e));
+	TRY(file_update(driver_path(ctx, MY_CONF, path), b.data, NULL, e));
+	return my_write_json(my_run_path(ctx, MY_APPLIED, path), settings, e);
 }
 
 /* The binary log and its GTIDs go on for the user's own readers and backups. */
@@ -432,12 +423,9 @@ int options_add_standalone(const struct driver_ctx *ctx, struct buf *b, struct e
 	static const char *const kept[] = {"binlog_expire_logs_seconds", "binlog_format", "skip_name_resolve", "socket",
 	                                   "server_id"};
 	char value[OPTION_VALUE_SIZE];
-	struct buf document = {0};
-	json_t *settings;
-	int rc = document_read(ctx, "current", &document, e);
+	AUTO(buf_done) struct buf document = {};
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(document_read(ctx, "current", &document, e));
 	buf_puts(b, "[mysqld]\n");
 	for (size_t i = 0; i < countof(kept); i++)
 		if (options_get(ctx, kept[i], value) && !is_omitted(ctx, kept[i]))
@@ -445,7 +433,7 @@ int options_add_standalone(const struct driver_ctx *ctx, struct buf *b, struct e
 	if (!is_mariadb(ctx) && !file_exists(MYSQL_FILES))
 		buf_puts(b, "secure_file_priv=NULL\n");
 	add_settings(ctx, false, b);
-	settings = options_of_role(ctx, document.data, true);
+	json_auto_t *settings = options_of_role(ctx, document.data, true);
 	add_quoted(settings, "loose_", b);
 	if (!is_mariadb(ctx))
 		buf_puts(b, "plugin_load_add=auth_socket.so\ngtid_mode=ON\nenforce_gtid_consistency=ON\nsuper_read_only=OFF\n");
@@ -453,22 +441,17 @@ int options_add_standalone(const struct driver_ctx *ctx, struct buf *b, struct e
 	if (!options_get(ctx, "bind_address", value) || !is_wildcard(value))
 		STR_COPY(value, "*");
 	buf_printf(b, "read_only=OFF\nbind_address=%s\nport=%u\ndatadir=%s\n", value, ctx->inst->port, ctx->inst->data_dir);
-	json_decref(settings);
-	buf_done(&document);
 	return ERR_OK;
 }
 
 int options_write_scratch(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e)
 {
-	struct buf b = {0};
-	int rc = begin_file(ctx, true, &b, e);
+	AUTO(buf_done) struct buf b = {};
 
+	TRY(begin_file(ctx, true, &b, e));
 	add_quoted(more, "", &b);
 	add_managed(ctx, 1, &b);
-	if (rc == ERR_OK)
-		rc = file_update(path, b.data, NULL, e);
-	buf_done(&b);
-	return rc;
+	return file_update(path, b.data, NULL, e);
 }
 
 static bool may_reach_outside(const char *line)
@@ -481,9 +464,10 @@ static bool may_reach_outside(const char *line)
 int options_write_confined(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e)
 {
 	char tmp[DRIVER_PATH_SIZE], *save = NULL;
-	struct buf b = {0}, users = {0};
-	int rc = file_make_dirs(driver_path(ctx, "tmp", tmp), 0700, e);
+	AUTO(buf_done) struct buf b = {};
+	AUTO(buf_done) struct buf users = {};
 
+	TRY(file_make_dirs(driver_path(ctx, "tmp", tmp), 0700, e));
 	add_defaults(ctx, tmp, &b);
 	add_settings(ctx, true, &users);
 	add_quoted(more, "", &users);
@@ -491,26 +475,19 @@ int options_write_confined(struct driver_ctx *ctx, const char *path, const json_
 		if (!may_reach_outside(line))
 			buf_printf(&b, "%s\n", line);
 	add_managed(ctx, 1, &b);
-	if (rc == ERR_OK)
-		rc = file_update(path, b.data, NULL, e);
-	buf_done(&users);
-	buf_done(&b);
-	return rc;
+	return file_update(path, b.data, NULL, e);
 }
 
 int options_write_bare(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e)
 {
-	struct buf b = {0};
-	int rc;
+	AUTO(buf_done) struct buf b = {};
 
 	add_defaults(ctx, ".", &b);
 	if (!is_mariadb(ctx))
 		buf_puts(&b, "replicate_ignore_table=" OPTION_APPLIER_TABLE "\n");
 	add_quoted(more, "", &b);
 	add_managed(ctx, 1, &b);
-	rc = file_update(path, b.data, NULL, e);
-	buf_done(&b);
-	return rc;
+	return file_update(path, b.data, NULL, e);
 }
 
 /* MariaDB exits with 0 after an invalid option of a storage engine, and both take an invalid Boolean for OFF. */
@@ -535,19 +512,17 @@ int options_validate(struct driver_ctx *ctx, const json_t *more, struct err *e)
 	char program[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], conf[MY_PATH_SIZE], data[MY_PATH_SIZE];
 	const char *argv[] = {program, conf, data, "--validate-config", NULL, NULL};
 	struct tool t = {.argv = argv, .limit_ms = VALIDATE_LIMIT_MS};
-	struct buf output = {0};
-	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+	AUTO(buf_done) struct buf output = {};
 
+	TRY(my_find_program(ctx, my_of(ctx)->f->program, program, e));
 	if (is_mariadb(ctx)) {
 		argv[3] = "--help";
 		argv[4] = "--verbose";
 	}
 	snprintf(data, sizeof data, "--datadir=%s", driver_path(ctx, "tmp", path));
 	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, "candidate.cnf", path));
-	if (rc != ERR_OK || (rc = options_write_scratch(ctx, path, more, e)) != ERR_OK)
-		return rc;
-	rc = tool_run(&t, &output, e);
-	rc = explain(rc, output.data != NULL ? output.data : "", e);
-	buf_done(&output);
-	return rc == ERR_OK ? file_remove(path, e) : rc;
+	TRY(options_write_scratch(ctx, path, more, e));
+	int rc = tool_run(&t, &output, e);
+	TRY(explain(rc, output.data != NULL ? output.data : "", e));
+	return file_remove(path, e);
 }

@@ -1,7 +1,10 @@
 #include "drivers/mysql/server/peer.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/mysql/server/connect.h"
+
+#include <assert.h>
 
 static void close_peer(struct peer *p)
 {
@@ -27,14 +30,13 @@ int peer_acquire(struct driver_ctx *ctx, const char *host, unsigned port, int li
 {
 	struct call_address to = {.host = host, .port = port, .user = ctx->inst->replication_user};
 	struct peer *p = my_of(ctx)->is_keeper || my_of(ctx)->is_halting ? find_peer(my_of(ctx), host, port) : NULL;
-	int rc;
 
 	if (p == NULL)
 		return my_open_peer(ctx, &to, limit_ms, ret, e);
 	if (p->conn != NULL && my_is_closed(p->conn))
 		close_peer(p);
-	if (p->conn == NULL && (rc = my_open_peer(ctx, &to, limit_ms, &p->conn, e)) != ERR_OK)
-		return rc;
+	if (p->conn == NULL)
+		TRY(my_open_peer(ctx, &to, limit_ms, &p->conn, e));
 	STR_COPY(p->host, host);
 	p->port = port;
 	p->used_ms = clock_now_ms();
@@ -46,6 +48,7 @@ void peer_release(struct driver_ctx *ctx, MYSQL *conn, int rc)
 {
 	struct my *my = my_of(ctx);
 
+	assert(conn != NULL);
 	for (struct peer *p = my->peers; p < my->peers + PEER_COUNT; p++) {
 		if (p->conn != conn)
 			continue;

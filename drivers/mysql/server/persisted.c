@@ -1,5 +1,6 @@
 #include "drivers/mysql/server/persisted.h"
 
+#include "core/base/try.h"
 #include "drivers/common/persisted.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/layout.h"
@@ -57,18 +58,17 @@ int persisted_remove(const struct driver_ctx *ctx, const json_t *options, struct
 {
 	char path[MY_PATH_SIZE];
 	json_error_t error;
-	json_t *all;
-	int rc = ERR_OK;
 
 	if (!file_exists(my_data_path(ctx, PERSISTED_FILE, path)))
 		return ERR_OK;
-	all = json_load_file(path, 0, &error);
+	json_auto_t *all = json_load_file(path, 0, &error);
 	if (all == NULL)
 		return err_set(e, ERR_IO, "cannot read \"%s\": %s: correct or remove the file", path, error.text);
-	if (remove_from(ctx, all, options) > 0)
-		rc = json_object_size(all) > 1 ? my_write_json(path, all, e) : file_remove(path, e); /* one is "Version" */
-	json_decref(all);
-	return rc;
+	if (remove_from(ctx, all, options) == 0)
+		return ERR_OK;
+	if (json_object_size(all) > 1) /* one is "Version" */
+		return my_write_json(path, all, e);
+	return file_remove(path, e);
 }
 
 int persisted_remove_managed(const struct driver_ctx *ctx, struct err *e)
@@ -93,12 +93,10 @@ static void list_section(json_t *section, json_t *settings)
 void persisted_list(const char *data_dir, json_t *settings)
 {
 	char path[PATH_MAX];
-	json_t *all;
 
 	snprintf(path, sizeof path, "%s/" PERSISTED_FILE, data_dir);
-	all = json_load_file(path, 0, NULL);
+	json_auto_t *all = json_load_file(path, 0, NULL);
 	list_section(all, settings);
-	json_decref(all);
 }
 
 /* offline_mode closes one server to its clients. Shared, it would close every server that could take over. */
@@ -136,7 +134,6 @@ static int keep_file(const struct driver_ctx *ctx, const char *copy, const char 
 
 int persisted_keep(const struct driver_ctx *ctx, const char *copy, struct err *e)
 {
-	int rc = keep_file(ctx, copy, PERSISTED_FILE, e);
-
-	return rc == ERR_OK ? keep_file(ctx, copy, PERSISTED_BASE, e) : rc;
+	TRY(keep_file(ctx, copy, PERSISTED_FILE, e));
+	return keep_file(ctx, copy, PERSISTED_BASE, e);
 }

@@ -3,6 +3,7 @@
 #include "drivers/mysql/server/read_only.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -26,22 +27,20 @@
 /* SHOW GRANTS reads the server's memory, which lacks the accounts of a dump that is still being loaded. */
 static int has_privilege(MYSQL *conn, const char *account, bool *ret, struct err *e)
 {
-	struct buf sql = {0};
-	MYSQL_RES *r = NULL;
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc;
 
 	*ret = false;
 	buf_printf(&sql, "SHOW GRANTS FOR %s", account);
-	rc = my_run(conn, sql.data, MY_QUERY_MS, &r, e);
-	buf_done(&sql);
+	int rc = my_run(conn, sql.data, MY_QUERY_MS, &r, e);
 	if (rc == ERR_SQL && mysql_errno(conn) == ER_NONEXISTING_GRANT)
 		return ERR_OK;
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+	TRY(rc);
+	while ((row = mysql_fetch_row(r)) != NULL)
 		if (strstr(row[0], "ALL PRIVILEGES ON *.* ") != NULL || strstr(row[0], " READ_ONLY ADMIN") != NULL)
 			*ret = true;
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }
 
 /* Appends the accounts and roles that have the privilege now, comma separated. */
@@ -49,50 +48,45 @@ static int list_writers(MYSQL *conn, struct buf *out, struct err *e)
 {
 	static const char sql[] = "SET STATEMENT lock_wait_timeout=0 FOR SELECT " ACCOUNT
 	                          " FROM mysql.global_priv WHERE " MAY_WRITE " AND NOT " IS_OURS;
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc = my_run(conn, sql, MY_QUERY_MS, &r, e);
 
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+	TRY(my_run(conn, sql, MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL) {
 		bool can_write;
 
-		rc = has_privilege(conn, row[0], &can_write, e);
-		if (rc == ERR_OK && can_write)
+		TRY(has_privilege(conn, row[0], &can_write, e));
+		if (can_write)
 			buf_printf(out, "%s%s", out->len > 0 ? ", " : "", row[0]);
 	}
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }
 
 /* One statement, which the server completes even if this process is killed. */
 static int revoke_locked(MYSQL *conn, struct err *e)
 {
-	struct buf writers = {0}, sql = {0};
-	int rc = list_writers(conn, &writers, e);
+	AUTO(buf_done) struct buf writers = {};
+	AUTO(buf_done) struct buf sql = {};
 
-	if (rc == ERR_OK && writers.len > 0) {
+	TRY(list_writers(conn, &writers, e));
+	if (writers.len > 0) {
 		buf_printf(&sql,
 		           "BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN " RESTORE_ROWS
 		           "; RESIGNAL; END; " SAVE_ROWS "; REVOKE READ_ONLY ADMIN ON *.* FROM %s; " RESTORE_ROWS "; END",
 		           writers.data);
-		rc = my_run(conn, sql.data, MY_STATEMENT_MS, NULL, e);
+		TRY(my_run(conn, sql.data, MY_STATEMENT_MS, NULL, e));
 	}
-	buf_done(&writers);
-	buf_done(&sql);
-	return rc;
+	return ERR_OK;
 }
 
 /* The lock keeps the applier, dumps and backups from seeing the changed rows. */
 static int revoke_all(struct driver_ctx *, MYSQL *conn, const void *, struct err *e)
 {
-	int unlocked, rc = my_run(conn, "LOCK TABLES mysql.global_priv WRITE, mysql.db WRITE WAIT 1", MY_STATEMENT_MS, NULL, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	rc = revoke_locked(conn, e);
+	TRY(my_run(conn, "LOCK TABLES mysql.global_priv WRITE, mysql.db WRITE WAIT 1", MY_STATEMENT_MS, NULL, e));
+	int rc = revoke_locked(conn, e);
 	if (rc == ERR_TIMEOUT || rc == ERR_UNREACHABLE)
 		return rc; /* the connection will be closed */
-	unlocked = my_run(conn, "UNLOCK TABLES", MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL);
+	int unlocked = my_run(conn, "UNLOCK TABLES", MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL);
 	return rc == ERR_OK ? unlocked : rc;
 }
 
@@ -100,31 +94,23 @@ static int revoke_all(struct driver_ctx *, MYSQL *conn, const void *, struct err
 static int end_privileged_sessions(struct driver_ctx *ctx, struct err *e)
 {
 	char sql[1024];
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc;
 
 	snprintf(sql, sizeof sql,
 	         "SET STATEMENT lock_wait_timeout=1 FOR SELECT CONCAT('KILL ', id) FROM information_schema.processlist WHERE "
 	         "id > %lld AND user <> '%s' AND CAST(user AS BINARY) IN (SELECT user FROM mysql.global_priv WHERE " MAY_WRITE
 	         " OR JSON_VALUE(priv, '$.default_role') <> '')",
 	         my_of(ctx)->last_read_only_session, my_of(ctx)->user);
-	rc = my_query(ctx, sql, MY_QUERY_MS, &r, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
-		rc = my_query(ctx, row[0], MY_STATEMENT_MS, NULL, e);
-		if (rc == ERR_SQL)
-			rc = ERR_OK; /* it has ended by itself */
-	}
-	mysql_free_result(r);
-	return rc;
+	TRY(my_query(ctx, sql, MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL)
+		TRY(my_query_kill(ctx, row[0], MY_STATEMENT_MS, e));
+	return ERR_OK;
 }
 
 static int enforce(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = admin_run_unlogged(ctx, revoke_all, NULL, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(admin_run_unlogged(ctx, revoke_all, NULL, e));
 	return end_privileged_sessions(ctx, e);
 }
 
@@ -133,16 +119,18 @@ static int restore_rows(struct driver_ctx *, MYSQL *conn, const void *, struct e
 	return my_run(conn, RESTORE_ROWS, MY_STATEMENT_MS, NULL, e);
 }
 
+static int restore_and_enforce(struct driver_ctx *ctx, struct err *e)
+{
+	TRY(admin_run_unlogged(ctx, restore_rows, NULL, e));
+	return enforce(ctx, e);
+}
+
 /* Grant tables that cannot be changed do not keep a server down. The maintenance worker tries again, and reports it. */
 int read_only_start(struct driver_ctx *ctx, struct err *e)
 {
-	int rc;
-
 	if (!my_of(ctx)->f->is_mariadb)
 		return ERR_OK;
-	rc = admin_run_unlogged(ctx, restore_rows, NULL, e);
-	if (rc == ERR_OK)
-		rc = enforce(ctx, e);
+	int rc = restore_and_enforce(ctx, e);
 	if (rc != ERR_SQL)
 		return rc;
 	log_warn(ctx->obj, "cannot revoke READ_ONLY ADMIN: %s", e->text);
@@ -159,32 +147,26 @@ int read_only_keep(struct driver_ctx *ctx, struct err *e)
 {
 	static const char newest_sql[] = "SELECT MAX(id) FROM information_schema.processlist";
 	struct my *my = my_of(ctx);
-	struct buf writers = {0};
+	AUTO(buf_done) struct buf writers = {};
 	long long newest = 0;
-	bool has_writers;
-	int fd, rc;
+	AUTO(close_local) int lock = -1;
 
 	if (!my->f->is_mariadb)
 		return ERR_OK;
-	rc = my_query_number(ctx, newest_sql, &newest, e);
-	if (rc == ERR_OK)
-		rc = my_keep(ctx, list_writers(my->conn, &writers, e));
-	has_writers = writers.len > 0;
-	buf_done(&writers);
-	if (rc != ERR_OK)
-		return rc == ERR_SQL && is_table_busy(my->conn) ? ERR_OK : rc;
-	if (!has_writers) {
+	TRY(my_query_number(ctx, newest_sql, &newest, e));
+	int rc = my_keep(ctx, list_writers(my->conn, &writers, e));
+	if (rc == ERR_SQL && is_table_busy(my->conn))
+		return ERR_OK;
+	TRY(rc);
+	if (writers.len == 0) {
 		my->last_read_only_session = newest;
 		return ERR_OK;
 	}
 	/* A promotion may be under way, so a finding counts only under the lock. */
-	rc = my_lock(ctx, &fd, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_lock(ctx, &lock, e));
 	if (driver_is_fenced(ctx->driver, ctx->inst))
-		rc = enforce(ctx, e);
-	close(fd);
-	return rc;
+		TRY(enforce(ctx, e));
+	return ERR_OK;
 }
 
 int read_only_end(struct driver_ctx *ctx, struct err *e)

@@ -5,6 +5,7 @@
 #include "drivers/mysql/server/reserve.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
 
@@ -60,19 +61,15 @@ static struct limits choose(const struct my_flavour *f, struct limits configured
 
 static int read_server(struct my *my, int limit_ms, struct limits *ret, long *ret_connected, struct err *e)
 {
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	int rc = my_run(my->conn, my->f->connections, limit_ms, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
-	row = r != NULL ? mysql_fetch_row(r) : NULL;
-	if (row != NULL) {
-		*ret = (struct limits){strtol(row[0], NULL, 10), strtol(row[1], NULL, 10)};
-		*ret_connected = strtol(row[2], NULL, 10);
-	}
-	mysql_free_result(r);
-	return row != NULL ? ERR_OK : err_set(e, ERR_PROTOCOL, "the server does not report Threads_connected");
+	TRY(my_run(my->conn, my->f->connections, limit_ms, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	if (row == NULL)
+		return err_set(e, ERR_PROTOCOL, "the server does not report Threads_connected");
+	*ret = (struct limits){strtol(row[0], NULL, 10), strtol(row[1], NULL, 10)};
+	*ret_connected = strtol(row[2], NULL, 10);
+	return ERR_OK;
 }
 
 /* Clients are kept out before the reserve opens, and until it has closed. */
@@ -93,21 +90,18 @@ static int set_limits(struct my *my, struct limits current, struct limits wanted
 static int adjust(struct driver_ctx *ctx, int fd, int limit_ms, struct err *e)
 {
 	struct my *my = my_of(ctx);
-	struct limits current = {0}, configured, wanted;
+	struct limits current = {0};
 	long connected = 0;
-	int rc = read_server(my, limit_ms, &current, &connected, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	configured = read_configured(fd, ctx->server_pid, current);
-	wanted = choose(my->f, configured, connected);
+	TRY(read_server(my, limit_ms, &current, &connected, e));
+	struct limits configured = read_configured(fd, ctx->server_pid, current);
+	struct limits wanted = choose(my->f, configured, connected);
 	if (wanted.total == current.total && wanted.per_user == current.per_user)
 		return ERR_OK;
 	if (connected >= configured.total)
 		log_warn(ctx->obj, "all %ld connections are in use -> opening the reserve for replication", configured.total);
-	if ((rc = save_configured(fd, ctx->server_pid, configured, e)) != ERR_OK ||
-	    (rc = set_limits(my, current, wanted, limit_ms, e)) != ERR_OK)
-		return rc;
+	TRY(save_configured(fd, ctx->server_pid, configured, e));
+	TRY(set_limits(my, current, wanted, limit_ms, e));
 	if (wanted.total == configured.total && ftruncate(fd, 0) != 0)
 		return err_sys(e, errno, "cannot clear the saved connection limits");
 	return ERR_OK;
@@ -116,29 +110,27 @@ static int adjust(struct driver_ctx *ctx, int fd, int limit_ms, struct err *e)
 int reserve_keep(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int fd, rc = ERR_OK;
 
-	fd = open(my_run_path(ctx, SAVED, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	AUTO(close_local) int fd = open(my_run_path(ctx, SAVED, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
 	if (fd < 0)
 		return err_sys(e, errno, "cannot open \"%s\"", path);
 	if (flock(fd, LOCK_EX | LOCK_NB) == 0) /* else another worker is doing the same */
-		rc = my_keep(ctx, adjust(ctx, fd, limit_ms, e));
-	close(fd);
-	return rc;
+		TRY(my_keep(ctx, adjust(ctx, fd, limit_ms, e)));
+	return ERR_OK;
 }
 
 long reserve_full_limit(struct driver_ctx *ctx)
 {
 	char path[MY_PATH_SIZE];
-	struct limits current = {0}, configured = {0};
+	struct limits current = {};
 	long connected = 0;
-	int fd = open(my_run_path(ctx, SAVED, path), O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(my_run_path(ctx, SAVED, path), O_RDONLY | O_CLOEXEC);
 
-	if (fd < 0)
+	if (fd < 0 || my_connect(ctx, MY_QUERY_MS, NULL) != ERR_OK)
 		return 0;
-	if (my_connect(ctx, MY_QUERY_MS, NULL) == ERR_OK &&
-	    my_keep(ctx, read_server(my_of(ctx), MY_QUERY_MS, &current, &connected, NULL)) == ERR_OK)
-		configured = read_configured(fd, ctx->server_pid, current);
-	close(fd);
+	if (my_keep(ctx, read_server(my_of(ctx), MY_QUERY_MS, &current, &connected, NULL)) != ERR_OK)
+		return 0;
+	struct limits configured = read_configured(fd, ctx->server_pid, current);
 	return current.total == configured.total + RESERVE ? configured.total : 0;
 }

@@ -1,4 +1,5 @@
 /* What the driver keeps about an instance. */
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -30,18 +31,16 @@ int my_role_read(const struct driver_ctx *ctx, struct my_role *ret, struct err *
 {
 	char path[DRIVER_PATH_SIZE];
 	struct my_role r = {0};
-	struct buf text = {0};
-	int n, rc = file_read_tail(driver_path(ctx, MY_ROLE, path), FILE_MAX, &text, e);
+	AUTO(buf_done) struct buf text = {};
+	int rc = file_read_tail(driver_path(ctx, MY_ROLE, path), FILE_MAX, &text, e);
 
 	if (rc == ERR_NOTFOUND) {
 		*ret = r;
 		return ERR_OK;
 	}
-	if (rc != ERR_OK)
-		return rc;
-	n = sscanf(text.data != NULL ? text.data : "", "%39s %63s %u %u %319s", r.upstream, r.host, &r.port, &r.sync_count,
-	           r.sync_members);
-	buf_done(&text);
+	TRY(rc);
+	int n = sscanf(text.data != NULL ? text.data : "", "%39s %63s %u %u %319s", r.upstream, r.host, &r.port, &r.sync_count,
+	               r.sync_members);
 	if (n != 5)
 		return err_set(e, ERR_IO, "\"%s\" is damaged: remove it", path);
 	unword(r.upstream);
@@ -85,21 +84,18 @@ bool my_has_id(const char *data_dir)
 int my_id_read(const char *data_dir, struct my_id *ret, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	struct my_id id = {0};
-	int n, rc;
 
 	snprintf(path, sizeof path, "%s/" MY_ID, data_dir);
-	rc = file_read_tail(path, FILE_MAX, &text, e);
+	int rc = file_read_tail(path, FILE_MAX, &text, e);
 	if (rc == ERR_NOTFOUND)
 		return err_set(e, ERR_REFUSED,
 		               "data directory \"%s\" holds a database that does not belong to this cluster: move away its "
 		               "contents, and it will be reinitialized from the primary",
 		               data_dir);
-	if (rc != ERR_OK)
-		return rc;
-	n = sscanf(text.data != NULL ? text.data : "", "%39s %u", id.system, &id.server);
-	buf_done(&text);
+	TRY(rc);
+	int n = sscanf(text.data != NULL ? text.data : "", "%39s %u", id.system, &id.server);
 	if (n != 2)
 		return err_set(e, ERR_IO, "\"%s\" is damaged: reinitialize this instance", path);
 	*ret = id;
@@ -118,14 +114,13 @@ int my_id_write(const char *data_dir, const struct my_id *id, struct err *e)
 int my_check_system_id(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_id id;
-	int rc;
 
 	if (order->system_id[0] == '\0')
 		return ERR_OK;
-	rc = my_id_read(ctx->inst->data_dir, &id, e);
-	if (rc == ERR_OK && strcmp(id.system, order->system_id) != 0)
+	TRY(my_id_read(ctx->inst->data_dir, &id, e));
+	if (strcmp(id.system, order->system_id) != 0)
 		return err_set(e, ERR_REFUSED, DBD_FOREIGN_DATA, id.system, order->system_id);
-	return rc;
+	return ERR_OK;
 }
 
 char *my_run_path(const struct driver_ctx *ctx, const char *name, char *buf)
@@ -136,11 +131,11 @@ char *my_run_path(const struct driver_ctx *ctx, const char *name, char *buf)
 
 int my_write_json(const char *path, const json_t *value, struct err *e)
 {
-	char *text = json_dumps(value, JSON_COMPACT);
-	int rc = text != NULL ? file_update(path, text, NULL, e) : err_set(e, ERR_NOMEM, "out of memory for \"%s\"", path);
+	AUTO(free_local) char *text = json_dumps(value, JSON_COMPACT);
 
-	free(text);
-	return rc;
+	if (text == NULL)
+		return err_set(e, ERR_NOMEM, "out of memory for \"%s\"", path);
+	return file_update(path, text, NULL, e);
 }
 
 int my_lock(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
@@ -182,17 +177,18 @@ int my_mark_promoted(const struct driver_ctx *ctx, struct err *e)
 int my_is_primary(struct driver_ctx *ctx, bool *ret, struct err *e)
 {
 	long long is_fenced = 0;
-	int rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_fenced, e);
 
-	if (rc == ERR_OK)
-		*ret = my_counts_as_primary(ctx, is_fenced != 0);
-	return rc;
+	TRY(my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_fenced, e));
+	*ret = my_counts_as_primary(ctx, is_fenced != 0);
+	return ERR_OK;
 }
 
 int my_require_replica(struct driver_ctx *ctx, const char *why, struct err *e)
 {
 	bool is_primary;
-	int rc = my_is_primary(ctx, &is_primary, e);
 
-	return rc == ERR_OK && is_primary ? err_set(e, ERR_REFUSED, "the server is running as a primary: %s", why) : rc;
+	TRY(my_is_primary(ctx, &is_primary, e));
+	if (is_primary)
+		return err_set(e, ERR_REFUSED, "the server is running as a primary: %s", why);
+	return ERR_OK;
 }

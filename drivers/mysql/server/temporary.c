@@ -1,6 +1,7 @@
 #include "drivers/mysql/server/temporary.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/host/procs.h"
 #include "drivers/mysql/server/server.h"
 
@@ -51,21 +52,16 @@ int temporary_start(struct driver_ctx *ctx, const struct temporary *t, struct er
 {
 	const char *argv[WORDS_MAX + 1] = {0};
 	char program[MY_PATH_SIZE];
-	struct buf words = {0};
+	AUTO(buf_done) struct buf words = {};
 	size_t count = 0;
-	int rc = my_find_program(ctx, t->program != NULL ? t->program : my_of(ctx)->f->program, program, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_find_program(ctx, t->program != NULL ? t->program : my_of(ctx)->f->program, program, e));
 	add_command(&words, program, t);
 	for (size_t at = 0; at < words.len; at += strlen(words.data + at) + 1) {
 		assert(count < WORDS_MAX);
 		argv[count++] = words.data + at;
 	}
 	if (t->ret_process != NULL)
-		rc = procs_start_scratch(argv, t->output_path, t->ret_process, e);
-	else
-		rc = tool_run(&(struct tool){.argv = argv, .limit_ms = t->limit_ms}, t->ret_output, e);
-	buf_done(&words);
-	return rc;
+		return procs_start_scratch(argv, t->output_path, t->ret_process, e);
+	return tool_run(&(struct tool){.argv = argv, .limit_ms = t->limit_ms}, t->ret_output, e);
 }

@@ -1,6 +1,7 @@
 #include "drivers/mysql/server/tls.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/common/auth.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
@@ -68,26 +69,23 @@ static bool can_use_revocations(const struct driver_ctx *ctx)
 static int write_files(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf peer = {0}, trusted = {0};
+	AUTO(buf_done) struct buf peer = {};
+	AUTO(buf_done) struct buf trusted = {};
 	bool is_changed = false, has_new_list = false, is_complete;
-	const char *certificates;
-	int rc = auth_copy_certificate(ctx, TLS_PEER, NULL, e);
 
-	if (rc == ERR_OK && (rc = file_read_tail(driver_path(ctx, TLS_PEER, path), PEM_MAX, &peer, e)) == ERR_OK &&
-	    (rc = add_own_ca(ctx, &trusted, e)) == ERR_NOTFOUND)
-		rc = e->code = ERR_INVAL;
-	if (rc == ERR_OK) {
-		certificates = peer.data != NULL ? strstr(peer.data, "-----BEGIN CERTIFICATE") : NULL;
-		buf_printf(&trusted, "\n%s", certificates != NULL ? certificates : "");
-		rc = file_update(driver_path(ctx, TRUSTED, path), trusted.data, &is_changed, e);
-	}
-	if (rc == ERR_OK)
-		rc = auth_copy_revocations(ctx, TLS_PEER, REVOKED, &is_complete, &has_new_list, e);
-	if (rc == ERR_OK && (is_changed || has_new_list))
-		rc = file_update(my_run_path(ctx, STALE, path), "", NULL, e);
-	buf_done(&peer);
-	buf_done(&trusted);
-	return rc;
+	TRY(auth_copy_certificate(ctx, TLS_PEER, NULL, e));
+	TRY(file_read_tail(driver_path(ctx, TLS_PEER, path), PEM_MAX, &peer, e));
+	int rc = add_own_ca(ctx, &trusted, e);
+	if (rc == ERR_NOTFOUND)
+		return e->code = ERR_INVAL;
+	TRY(rc);
+	const char *certificates = peer.data != NULL ? strstr(peer.data, "-----BEGIN CERTIFICATE") : NULL;
+	buf_printf(&trusted, "\n%s", certificates != NULL ? certificates : "");
+	TRY(file_update(driver_path(ctx, TRUSTED, path), trusted.data, &is_changed, e));
+	TRY(auth_copy_revocations(ctx, TLS_PEER, REVOKED, &is_complete, &has_new_list, e));
+	if (is_changed || has_new_list)
+		TRY(file_update(my_run_path(ctx, STALE, path), "", NULL, e));
+	return ERR_OK;
 }
 
 int tls_fetch(const struct driver_ctx *ctx, struct err *e)
@@ -136,26 +134,25 @@ int tls_check_files(const struct driver_ctx *ctx, bool has_data, struct err *e)
 int tls_add_options(const struct driver_ctx *ctx, struct buf *conf, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc;
 
 	/* MariaDB would exit without naming the file. */
 	if (my_flavour_of(ctx->inst->engine)->is_mariadb && tls_check_files(ctx, true, e) != ERR_OK)
 		return ERR_CONFIG;
-	rc = auth_mode(ctx) >= AUTH_PREFERRED ? write_files(ctx, e) : ERR_NOTFOUND;
+	int rc = auth_mode(ctx) >= AUTH_PREFERRED ? write_files(ctx, e) : ERR_NOTFOUND;
 	if (rc == ERR_OK) {
 		buf_printf(conf, "ssl_ca=%s\n", driver_path(ctx, TRUSTED, path));
 		if (can_use_revocations(ctx))
 			buf_printf(conf, "ssl_crl=%s\n", driver_path(ctx, REVOKED, path));
 		driver_path(ctx, TLS_PEER, path);
 	} else if (rc == ERR_NOTFOUND && my_is_encrypted(ctx) && my_flavour_of(ctx->inst->engine)->is_mariadb) {
-		rc = my_make_certificate(ctx, e);
+		TRY(my_make_certificate(ctx, e));
 		driver_path(ctx, MY_CERT, path);
 	} else {
 		return rc == ERR_NOTFOUND ? ERR_OK : rc;
 	}
 	if (!has_own_certificate(ctx))
 		buf_printf(conf, "ssl_cert=%s\nssl_key=%s\n", path, path);
-	return rc == ERR_OK ? file_remove(my_run_path(ctx, STALE, path), e) : rc;
+	return file_remove(my_run_path(ctx, STALE, path), e);
 }
 
 /* In the notation in which the servers compare it. */
@@ -169,19 +166,16 @@ static int add_issuer(const struct driver_ctx *ctx, struct buf *clause, struct e
 	                      driver_path(ctx, TLS_PEER, path),
 	                      NULL};
 	struct tool t = {.argv = argv, .limit_ms = TOOL_LIMIT_MS};
-	struct buf output = {0};
-	int rc = tool_run(&t, &output, e);
-	char *name = rc == ERR_OK && output.data != NULL ? strchr(output.data, '/') : NULL;
+	AUTO(buf_done) struct buf output = {};
 
-	if (name != NULL) {
-		name[strcspn(name, "\n")] = '\0';
-		buf_puts(clause, " REQUIRE ISSUER ");
-		my_add_literal(clause, name);
-	} else if (rc == ERR_OK) {
-		rc = err_set(e, ERR_PROTOCOL, "the certificate in \"%s\" has no issuer", path);
-	}
-	buf_done(&output);
-	return rc;
+	TRY(tool_run(&t, &output, e));
+	char *name = output.data != NULL ? strchr(output.data, '/') : NULL;
+	if (name == NULL)
+		return err_set(e, ERR_PROTOCOL, "the certificate in \"%s\" has no issuer", path);
+	name[strcspn(name, "\n")] = '\0';
+	buf_puts(clause, " REQUIRE ISSUER ");
+	my_add_literal(clause, name);
+	return ERR_OK;
 }
 
 /* The certificates of a CA in `settings` belong to applications, and must not open these accounts. */
@@ -218,7 +212,7 @@ static void publish(const struct driver_ctx *ctx, int64_t served_expiry_s)
 {
 	char value[OPTION_VALUE_SIZE], path[DRIVER_PATH_SIZE + OPTION_VALUE_SIZE], cas[DRIVER_PATH_SIZE];
 	bool is_own = options_get(ctx, "ssl_cert", value);
-	struct buf pem = {};
+	AUTO(buf_done) struct buf pem = {};
 
 	driver_path(ctx, TLS_PEER, path);
 	if (is_own)
@@ -226,7 +220,6 @@ static void publish(const struct driver_ctx *ctx, int64_t served_expiry_s)
 	if (file_read_tail(path, PEM_MAX, &pem, nullptr) == ERR_OK && pem.len > 0 &&
 	    (!is_own || read_expiry(pem.data) == served_expiry_s))
 		auth_publish(ctx, pem.data, driver_path(ctx, TRUSTED, cas));
-	buf_done(&pem);
 }
 
 /* MariaDB tells only a session that uses TLS. */
@@ -235,36 +228,28 @@ int tls_read_served_expiry(struct driver_ctx *ctx, int64_t *ret_s, struct err *e
 	bool is_mariadb = my_of(ctx)->f->is_mariadb;
 	char path[DRIVER_PATH_SIZE], socket[108];
 	struct call_address own = {.socket = my_socket_path(ctx, socket), .user = my_of(ctx)->user, .is_encrypted = is_mariadb};
-	MYSQL_RES *r = NULL;
-	MYSQL *conn = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 	struct tm tm = {0};
-	MYSQL_ROW row;
-	int rc;
 
 	if (is_switched_off(ctx) || (!has_own_certificate(ctx) && (is_mariadb || tls_certificate(ctx, path) != NULL))) {
 		publish(ctx, 0);
 		*ret_s = 0;
 		return ERR_OK;
 	}
-	rc = my_open(&own, MY_QUERY_MS, &conn, e);
-	if (rc == ERR_OK)
-		rc = my_run(conn, "SHOW STATUS LIKE 'Ssl_server_not_after'", MY_QUERY_MS, &r, e);
-	if (rc == ERR_OK) {
-		row = mysql_fetch_row(r);
-		*ret_s = row != NULL && row[1] != NULL && strptime(row[1], "%b %d %T %Y", &tm) != NULL ? timegm(&tm) : 0;
-		publish(ctx, *ret_s);
-	}
-	mysql_free_result(r);
-	mysql_close(conn);
-	return rc;
+	TRY(my_open(&own, MY_QUERY_MS, &conn, e));
+	TRY(my_run(conn, "SHOW STATUS LIKE 'Ssl_server_not_after'", MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = mysql_fetch_row(r);
+	*ret_s = row != NULL && row[1] != NULL && strptime(row[1], "%b %d %T %Y", &tm) != NULL ? timegm(&tm) : 0;
+	publish(ctx, *ret_s);
+	return ERR_OK;
 }
 
 /* MariaDB keeps the setting of its start. */
 static int choose_revocations(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf sql = {};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	if (my_of(ctx)->f->is_mariadb || !has_only_our_ca(ctx) || tls_certificate(ctx, path) == nullptr)
 		return ERR_OK;
@@ -273,27 +258,24 @@ static int choose_revocations(struct driver_ctx *ctx, struct err *e)
 		my_add_literal(&sql, driver_path(ctx, REVOKED, path));
 	else
 		buf_puts(&sql, "NULL");
-	rc = my_query(ctx, sql.data, MY_QUERY_MS, nullptr, e);
-	buf_done(&sql);
-	return rc;
+	return my_query(ctx, sql.data, MY_QUERY_MS, nullptr, e);
 }
 
 static int reload(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc = choose_revocations(ctx, e);
 
-	if (rc == ERR_OK)
-		rc = my_query(ctx, my_of(ctx)->f->reload_tls, MY_QUERY_MS, NULL, e);
-	return rc == ERR_OK ? file_remove(my_run_path(ctx, STALE, path), e) : rc;
+	TRY(choose_revocations(ctx, e));
+	TRY(my_query(ctx, my_of(ctx)->f->reload_tls, MY_QUERY_MS, NULL, e));
+	return file_remove(my_run_path(ctx, STALE, path), e);
 }
 
 int tls_keep(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc = tls_fetch(ctx, e);
 
-	return rc == ERR_OK && file_exists(my_run_path(ctx, STALE, path)) ? reload(ctx, e) : rc;
+	TRY(tls_fetch(ctx, e));
+	return file_exists(my_run_path(ctx, STALE, path)) ? reload(ctx, e) : ERR_OK;
 }
 
 static uint64_t stamp_own_file(const struct driver_ctx *ctx, const char *option)
@@ -310,40 +292,33 @@ static uint64_t stamp_own_file(const struct driver_ctx *ctx, const char *option)
 int tls_keep_own(struct driver_ctx *ctx, struct err *e)
 {
 	uint64_t stamp = stamp_own_file(ctx, "ssl_cert") + stamp_own_file(ctx, "ssl_key");
-	int rc;
 
 	if (stamp == my_of(ctx)->tls_stamp || is_switched_off(ctx) || tls_check_files(ctx, true, NULL) != ERR_OK)
 		return ERR_OK;
-	rc = reload(ctx, e);
-	if (rc == ERR_OK)
-		my_of(ctx)->tls_stamp = stamp;
-	return rc;
+	TRY(reload(ctx, e));
+	my_of(ctx)->tls_stamp = stamp;
+	return ERR_OK;
 }
 
 static int set_path(struct driver_ctx *ctx, const char *variable, const char *file, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_printf(&sql, "SET GLOBAL %s=", variable);
 	my_add_literal(&sql, driver_path(ctx, file, path));
-	rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
-	buf_done(&sql);
-	return rc;
+	return my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
 }
 
 static int is_using_files(struct driver_ctx *ctx, bool *ret, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	long long is_used = 0;
-	int rc;
 
 	buf_puts(&sql, "SELECT @@global.ssl_ca <=> ");
 	my_add_literal(&sql, driver_path(ctx, TRUSTED, path));
-	rc = my_query_number(ctx, sql.data, &is_used, e);
-	buf_done(&sql);
+	int rc = my_query_number(ctx, sql.data, &is_used, e);
 	*ret = is_used != 0;
 	return rc;
 }
@@ -356,50 +331,58 @@ static int use_files(struct driver_ctx *ctx, bool *ret_is_used, struct err *e)
 	int rc = is_using_files(ctx, &is_used, e);
 
 	*ret_is_used = is_used || !my_of(ctx)->f->is_mariadb;
-	if (rc != ERR_OK || is_used || !*ret_is_used)
-		return rc;
-	if (!has_own_certificate(ctx) && (rc = set_path(ctx, "ssl_cert", TLS_PEER, e)) == ERR_OK)
-		rc = set_path(ctx, "ssl_key", TLS_PEER, e);
-	if (rc == ERR_OK && (rc = set_path(ctx, "ssl_ca", TRUSTED, e)) == ERR_OK)
-		rc = file_update(my_run_path(ctx, STALE, path), "", NULL, e);
-	return rc;
+	TRY(rc);
+	if (is_used || !*ret_is_used)
+		return ERR_OK;
+	if (!has_own_certificate(ctx)) {
+		TRY(set_path(ctx, "ssl_cert", TLS_PEER, e));
+		TRY(set_path(ctx, "ssl_key", TLS_PEER, e));
+	}
+	TRY(set_path(ctx, "ssl_ca", TRUSTED, e));
+	return file_update(my_run_path(ctx, STALE, path), "", NULL, e);
 }
 
 /* A receiver that is connected without the certificate would be refused at its next reconnect. my_attach changes it. */
 static int check_receiver(struct driver_ctx *ctx, bool *ret_is_ready, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	MYSQL_RES *r = NULL;
-	MYSQL_ROW row;
-	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 
-	*ret_is_ready = r == NULL || (row = mysql_fetch_row(r)) == NULL ||
-	                strcmp(my_field(r, row, f->io_running), "Yes") != 0 ||
+	TRY(my_query(ctx, f->receiver, MY_QUERY_MS, &r, e));
+	MYSQL_ROW row = my_next_row(r);
+	*ret_is_ready = row == NULL || strcmp(my_field(r, row, f->io_running), "Yes") != 0 ||
 	                my_field(r, row, f->source_certificate)[0] != '\0';
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
+}
+
+/* ERR_NOTFOUND: the node has no certificate yet. */
+static int adopt_certificate(struct driver_ctx *ctx, bool *ret_is_ready, struct buf *pending, struct err *e)
+{
+	TRY(write_files(ctx, e));
+	TRY(use_files(ctx, ret_is_ready, e));
+	if (!*ret_is_ready) {
+		buf_printf(pending, "%s" REPLICATION_AUTH_POLICY, pending->len > 0 ? ", " : "");
+		return ERR_OK;
+	}
+	TRY(tls_keep(ctx, e));
+	return check_receiver(ctx, ret_is_ready, e);
 }
 
 int tls_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct buf *pending, struct err *e)
 {
 	enum replication_auth mode = auth_mode(ctx);
 	bool is_ready = true;
-	int rc = mode >= AUTH_PREFERRED ? write_files(ctx, e) : ERR_OK;
+	int rc = mode >= AUTH_PREFERRED ? adopt_certificate(ctx, &is_ready, pending, e) : ERR_OK;
 
 	ret->is_address_trusted = 1;
-	if (rc == ERR_OK && mode >= AUTH_PREFERRED && (rc = use_files(ctx, &is_ready, e)) == ERR_OK) {
-		if (!is_ready)
-			buf_printf(pending, "%s" REPLICATION_AUTH_POLICY, pending->len > 0 ? ", " : "");
-		else if ((rc = tls_keep(ctx, e)) == ERR_OK)
-			rc = check_receiver(ctx, &is_ready, e);
-	}
 	if (rc == ERR_NOTFOUND || !is_ready)
 		snprintf(ret->config_text, sizeof ret->config_text, REPLICATION_AUTH_POLICY " is waiting for %s",
 		         is_ready ? "this node's certificate" : "the upstream to accept this node's certificate");
 	if (rc == ERR_NOTFOUND)
 		return ERR_OK;
-	if (rc != ERR_OK || (mode != AUTH_UNKNOWN && (rc = my_renew_accounts(ctx, e)) != ERR_OK))
-		return rc;
+	TRY(rc);
+	if (mode != AUTH_UNKNOWN)
+		TRY(my_renew_accounts(ctx, e));
 	ret->is_address_trusted = mode != AUTH_REQUIRED;
 	ret->auth = (uint8_t)(is_ready ? mode : AUTH_UNKNOWN);
 	return ERR_OK;
@@ -414,37 +397,33 @@ static int try_login(struct driver_ctx *ctx, struct err *e)
 	                           .user = ctx->inst->replication_user,
 	                           .is_encrypted = true,
 	                           .certificate = driver_path(ctx, TLS_PEER, path)};
-	MYSQL *conn = nullptr;
-	int rc = my_open(&own, MY_QUERY_MS, &conn, e);
+	AUTO(mysql_close_local) MYSQL *conn = nullptr;
 
-	if (rc == ERR_OK && mysql_get_ssl_cipher(conn) == nullptr)
-		rc = err_set(e, ERR_REFUSED, "the server does not offer TLS");
-	mysql_close(conn);
-	return rc;
+	TRY(my_open(&own, MY_QUERY_MS, &conn, e));
+	if (mysql_get_ssl_cipher(conn) == nullptr)
+		return err_set(e, ERR_REFUSED, "the server does not offer TLS");
+	return ERR_OK;
 }
 
 int tls_check_auth(struct driver_ctx *ctx, enum replication_auth next, struct err *e)
 {
 	char value[OPTION_VALUE_SIZE];
-	struct buf ca = {};
+	AUTO(buf_done) struct buf ca = {};
 	bool is_used = true;
-	int rc;
 
 	if (is_switched_off(ctx))
 		return err_set(e, ERR_REFUSED, "`settings` in node.yaml turns TLS off");
 	if (options_get(ctx, "ssl_crl", value) || options_get(ctx, "ssl_crlpath", value))
 		return err_set(e, ERR_REFUSED,
 		               "with ssl_crl or ssl_crlpath, the server would refuse the cluster's certificates");
-	rc = add_own_ca(ctx, &ca, e);
-	buf_done(&ca);
-	if (rc == ERR_OK)
-		rc = tls_check_files(ctx, true, e);
-	if (rc != ERR_OK || next != AUTH_REQUIRED)
-		return rc;
-	rc = is_using_files(ctx, &is_used, e);
-	if (rc == ERR_OK && !is_used && my_of(ctx)->f->is_mariadb)
+	TRY(add_own_ca(ctx, &ca, e));
+	TRY(tls_check_files(ctx, true, e));
+	if (next != AUTH_REQUIRED)
+		return ERR_OK;
+	TRY(is_using_files(ctx, &is_used, e));
+	if (!is_used && my_of(ctx)->f->is_mariadb)
 		return err_set(e, ERR_REFUSED, "the server needs a restart: run `group restart %s`", ctx->inst->group);
-	return rc == ERR_OK ? try_login(ctx, e) : rc;
+	return try_login(ctx, e);
 }
 
 void tls_report_stopped(const struct driver_ctx *ctx, struct dbd_report *ret)

@@ -1,5 +1,6 @@
 #include "drivers/mysql/server/zone.h"
 
+#include "core/base/try.h"
 #include "drivers/common/backup.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/server.h"
@@ -38,38 +39,31 @@ static const char *find_name(const char *tz, char link[PATH_MAX])
 int zone_record(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[PATH_MAX], real[PATH_MAX], link[PATH_MAX], record[MY_PATH_SIZE];
-	const char *tz = getenv("TZ"), *name;
-	struct buf rules = {};
-	int rc;
+	const char *tz = getenv("TZ");
+	AUTO(buf_done) struct buf rules = {};
 
 	if (tz != nullptr && tz[0] == ':')
 		tz++;
 	if (tz == nullptr || strcmp(tz, "localtime") == 0)
 		tz = ZONE_HOST_FILE;
-	name = find_name(tz, link);
+	const char *name = find_name(tz, link);
 	my_data_path(ctx, ZONE_RULES_FILE, record);
 	if (tz[0] != '\0' && realpath(rules_path(tz, path), real) != nullptr) {
-		rc = file_read_tail(real, RULES_MAX, &rules, e);
-		if (rc == ERR_OK)
-			rc = file_write(record, rules.data, rules.len, e);
+		TRY(file_read_tail(real, RULES_MAX, &rules, e));
+		TRY(file_write(record, rules.data, rules.len, e));
 	} else {
-		rc = file_remove(record, e);
+		TRY(file_remove(record, e));
 		if (name[0] == '\0')
 			name = "UTC0";
 	}
-	buf_done(&rules);
-	if (rc != ERR_OK)
-		return rc;
 	return file_update(my_data_path(ctx, ZONE_NAME_FILE, record), name, nullptr, e);
 }
 
 int zone_forget(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc = file_remove(my_data_path(ctx, ZONE_NAME_FILE, path), e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_remove(my_data_path(ctx, ZONE_NAME_FILE, path), e));
 	return file_remove(my_data_path(ctx, ZONE_RULES_FILE, path), e);
 }
 
@@ -77,7 +71,7 @@ int zone_forget(const struct driver_ctx *ctx, struct err *e)
 const char *zone_find(const struct driver_ctx *ctx, const char *data_dir, char buf[PATH_MAX])
 {
 	char path[PATH_MAX];
-	struct buf name = {};
+	AUTO(buf_done) struct buf name = {};
 
 	if (driver_variable(ctx, "TZ") != nullptr || !file_exists(backup_path(data_dir, ZONE_NAME_FILE, path)))
 		return getenv("TZ");
@@ -85,7 +79,6 @@ const char *zone_find(const struct driver_ctx *ctx, const char *data_dir, char b
 		buf[0] = '\0';
 	else
 		snprintf(buf, PATH_MAX, "%.*s", (int)strcspn(name.data, "\n"), name.data);
-	buf_done(&name);
 	if (buf[0] != '\0' && file_exists(rules_path(buf, path)))
 		return buf;
 	if (file_exists(backup_path(data_dir, ZONE_RULES_FILE, path)))

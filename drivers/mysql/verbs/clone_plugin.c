@@ -1,6 +1,7 @@
 /* A copy of a running MySQL by its CLONE statement. The statement runs in a server, and the instance's own may be damaged or
  * missing: so it runs in an empty one that lives for this statement only, and writes to a directory of its own. */
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/common/auth.h"
 #include "drivers/common/progress.h"
@@ -27,23 +28,18 @@
 int my_add_group_settings(struct driver_ctx *ctx, json_t *settings, struct err *e)
 {
 	char loose[OPTION_NAME_SIZE + 8];
-	struct buf document = {0};
-	json_t *group, *value;
+	AUTO(buf_done) struct buf document = {};
+	json_t *value;
 	const char *name;
-	int rc = document_read(ctx, "current", &document, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	group = options_of_role(ctx, document.data, false);
+	TRY(document_read(ctx, "current", &document, e));
+	json_auto_t *group = options_of_role(ctx, document.data, false);
 	json_object_del(group, "init_file");
 	json_object_del(group, "log_error");
-	json_object_foreach(group, name, value)
-	{
+	json_object_foreach(group, name, value) {
 		snprintf(loose, sizeof loose, "loose_%s", name);
 		json_object_set(settings, loose, value);
 	}
-	json_decref(group);
-	buf_done(&document);
 	return ERR_OK;
 }
 
@@ -52,46 +48,32 @@ static int add_donor_settings(struct driver_ctx *ctx, const struct dbd_msg *orde
 {
 	static const char sql[] = "SHOW GLOBAL VARIABLES WHERE variable_name IN ('character_set_server', 'collation_server', "
 	                          "'character_set_filesystem')";
-	MYSQL_RES *r = NULL;
+	AUTO(mysql_free_result_local) MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	MYSQL *donor;
-	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &donor, e);
+	AUTO(mysql_close_local) MYSQL *donor = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = my_run(donor, sql, MY_QUERY_MS, &r, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+	TRY(my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &donor, e));
+	TRY(my_run(donor, sql, MY_QUERY_MS, &r, e));
+	while ((row = mysql_fetch_row(r)) != NULL)
 		json_object_set_new(settings, row[0], json_string(row[1]));
-	mysql_free_result(r);
-	mysql_close(donor);
-	return rc;
-}
-
-static int write_options(struct driver_ctx *ctx, const struct dbd_msg *order, const char *path, struct err *e)
-{
-	json_t *settings = json_object();
-	int rc;
-
-	if ((rc = my_add_group_settings(ctx, settings, e)) == ERR_OK &&
-	    (rc = add_donor_settings(ctx, order, settings, e)) == ERR_OK)
-		rc = options_write_confined(ctx, path, settings, e);
-	json_decref(settings);
-	return rc;
+	return ERR_OK;
 }
 
 static int make_empty(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
 {
+	json_auto_t *settings = json_object();
 	char path[DRIVER_PATH_SIZE];
 	struct temporary t = {.data = TEMPORARY_EMPTY,
 	                      .conf = driver_path(ctx, RECIPIENT_CONF, path),
 	                      .data_dir = dir,
 	                      .more = {"--skip-log-bin", "--initialize-insecure"},
 	                      .limit_ms = INSTALL_LIMIT_MS};
-	int rc;
 
-	if ((rc = write_options(ctx, order, path, e)) != ERR_OK || (rc = file_remove_tree(dir, true, e)) != ERR_OK ||
-	    (rc = file_make_dirs(dir, 0700, e)) != ERR_OK)
-		return rc;
+	TRY(my_add_group_settings(ctx, settings, e));
+	TRY(add_donor_settings(ctx, order, settings, e));
+	TRY(options_write_confined(ctx, path, settings, e));
+	TRY(file_remove_tree(dir, true, e));
+	TRY(file_make_dirs(dir, 0700, e));
 	return temporary_start(ctx, &t, e);
 }
 
@@ -113,8 +95,7 @@ static int set_certificate(const struct driver_ctx *ctx, const char *host, MYSQL
 {
 	struct auth_upstream donor;
 	char path[DRIVER_PATH_SIZE];
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_puts(&sql, "SET GLOBAL clone_ssl_cert=");
 	my_add_literal(&sql, driver_path(ctx, TLS_PEER, path));
@@ -123,9 +104,7 @@ static int set_certificate(const struct driver_ctx *ctx, const char *host, MYSQL
 	auth_find_upstream(ctx, host, TLS_PEER, &donor);
 	buf_puts(&sql, ", GLOBAL clone_ssl_ca=");
 	my_add_literal(&sql, donor.ca);
-	rc = my_run(conn, sql.data, MY_QUERY_MS, NULL, e);
-	buf_done(&sql);
-	return rc;
+	return my_run(conn, sql.data, MY_QUERY_MS, NULL, e);
 }
 
 /* A donor gives one copy at a time. */
@@ -133,47 +112,54 @@ static int clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char
 {
 	int64_t until_ms = clock_now_ms() + START_LIMIT_MS;
 	struct call_address empty = {.socket = socket, .user = "root"};
-	MYSQL *conn = NULL;
+	AUTO(mysql_close_local) MYSQL *conn = NULL;
 	char sql[2048];
+
 	int rc;
 
 	while ((rc = my_open(&empty, MY_QUERY_MS, &conn, e)) != ERR_OK && clock_now_ms() < until_ms)
 		usleep(20 * MY_POLL_MS * 1000);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	snprintf(sql, sizeof sql, "SET GLOBAL clone_valid_donor_list='%s:%u'", order->peer_host, order->peer_port);
-	rc = my_run(conn, sql, MY_QUERY_MS, NULL, e);
-	if (rc == ERR_OK && my_of(ctx)->has_certificate)
-		rc = set_certificate(ctx, order->peer_host, conn, e);
+	TRY(my_run(conn, sql, MY_QUERY_MS, NULL, e));
+	if (my_of(ctx)->has_certificate)
+		TRY(set_certificate(ctx, order->peer_host, conn, e));
 	snprintf(sql, sizeof sql, "CLONE INSTANCE FROM '%s'@'%s':%u IDENTIFIED BY '' DATA DIRECTORY='%s'%s",
 	         ctx->inst->replication_user, order->peer_host, order->peer_port, dir,
 	         my_of(ctx)->has_certificate ? " REQUIRE SSL" : "");
-	while (rc == ERR_OK && (rc = my_run(conn, sql, DRIVER_COPY_MS, NULL, e)) == ERR_SQL &&
-	       strstr(e->text, DONOR_IS_BUSY) != NULL) {
-		rc = ERR_OK;
+	for (;;) {
+		rc = my_run(conn, sql, DRIVER_COPY_MS, NULL, e);
+		if (rc != ERR_SQL || strstr(e->text, DONOR_IS_BUSY) == NULL)
+			return rc;
 		progress_assume(true); /* the node that is being served notices if its copy stalls */
 		sleep(2);
 		progress_assume(false);
 	}
-	mysql_close(conn);
+}
+
+static int clone_in_empty(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, const char *empty,
+                          struct err *e)
+{
+	struct spawned server;
+	char socket[108];
+
+	snprintf(socket, sizeof socket, "%.90s/clone.sock", ctx->socket_dir);
+	TRY(make_empty(ctx, order, empty, e));
+	TRY(start_empty(ctx, empty, socket, &server, e));
+	int rc = clone(ctx, order, dir, socket, e);
+	kill(server.pid, SIGKILL); /* what is of worth lies in dir, complete */
+	waitpid(server.pid, NULL, 0);
+	close(server.pidfd);
 	return rc;
 }
 
 int my_clone_by_plugin(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
 {
-	char empty[DRIVER_PATH_SIZE], socket[108];
-	struct spawned server;
-	int rc;
+	char empty[DRIVER_PATH_SIZE];
+	int rc = clone_in_empty(ctx, order, dir, driver_path(ctx, "recipient", empty), e);
+	int removed = file_remove_tree(empty, true, rc == ERR_OK ? e : NULL);
 
-	snprintf(socket, sizeof socket, "%.90s/clone.sock", ctx->socket_dir);
-	driver_path(ctx, "recipient", empty);
-	if ((rc = make_empty(ctx, order, empty, e)) == ERR_OK && (rc = start_empty(ctx, empty, socket, &server, e)) == ERR_OK) {
-		rc = clone(ctx, order, dir, socket, e);
-		kill(server.pid, SIGKILL); /* what is of worth lies in dir, complete */
-		waitpid(server.pid, NULL, 0);
-		close(server.pidfd);
-	}
-	if (file_remove_tree(empty, true, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
-		rc = (int)e->code;
-	return rc == ERR_OK ? rc : err_wrap(e, "cannot clone node \"%s\"", order->peer_node);
+	if (rc != ERR_OK || removed != ERR_OK)
+		return err_wrap(e, "cannot clone node \"%s\"", order->peer_node);
+	return ERR_OK;
 }

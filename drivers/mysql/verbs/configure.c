@@ -1,5 +1,6 @@
 /* These servers do not reread their option file, so changes are applied with SET GLOBAL. MY_APPLIED has the document's settings
  * that are in effect; whatever differs from it and cannot be set is waiting for a restart. */
+#include "core/base/try.h"
 #include "core/config/config_spelling.h"
 #include "core/config/replication_auth.h"
 #include "drivers/common/document.h"
@@ -55,30 +56,26 @@ static unsigned last_error(struct driver_ctx *ctx)
 /* value NULL: the server's default. */
 static int set_variable(struct driver_ctx *ctx, const char *scope, const char *name, const char *value, struct err *e)
 {
-	struct buf sql = {0};
-	size_t start;
-	int rc = ERR_OK;
-	bool is_sent;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_printf(&sql, "SET %s %s=%s", scope, persisted_variable_of(name), value == NULL ? "DEFAULT" : "");
-	start = sql.len;
-	is_sent = value == NULL || add_unquoted(value, &sql);
-	if (is_sent)
-		rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
-	if (value != NULL && (!is_sent || (rc == ERR_SQL && last_error(ctx) == ER_WRONG_TYPE_FOR_VAR))) {
-		sql.len = start;
-		my_add_literal(&sql, value);
-		rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
+	size_t start = sql.len;
+	if (value == NULL || add_unquoted(value, &sql)) {
+		int rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
+
+		if (value == NULL || rc != ERR_SQL || last_error(ctx) != ER_WRONG_TYPE_FOR_VAR)
+			return rc;
 	}
-	buf_done(&sql);
-	return rc;
+	sql.len = start;
+	my_add_literal(&sql, value);
+	return my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
 }
 
 /* After the DBA's SET PERSIST_ONLY the running value is to stay. *ret_is_running: it was SET PERSIST. */
 static bool is_persisted_here(struct driver_ctx *ctx, const char *name, const json_t *wanted, bool *ret_is_running)
 {
 	json_auto_t *entries = json_object();
-	struct buf sql = {};
+	AUTO(buf_done) struct buf sql = {};
 	long long count = 0;
 
 	if (!persisted_read(ctx, entries) || !json_equal(wanted, json_object_get(entries, name)))
@@ -89,36 +86,46 @@ static bool is_persisted_here(struct driver_ctx *ctx, const char *name, const js
 	my_add_literal(&sql, json_string_value(wanted));
 	bool is_known = my_query_number(ctx, sql.data, &count, nullptr) == ERR_OK;
 
-	buf_done(&sql);
 	*ret_is_running = count > 0;
 	return is_known;
+}
+
+/* ERR_SQL: the value takes effect at the next start. */
+static int set_running(struct driver_ctx *ctx, const char *name, const json_t *wanted, const json_t *applied)
+{
+	bool is_ours = strcasecmp(name, RELAY_SYNC_OPTION) == 0; /* the maintenance worker applies it */
+	char fallback[OPTION_VALUE_SIZE];
+	bool is_running = false;
+
+	if (expiry_is_option(ctx, name))
+		TRY(expiry_is_ours(ctx, &is_ours, NULL));
+	if (is_ours)
+		return ERR_OK;
+	if (!json_is_null(json_object_get(applied, name)) && is_persisted_here(ctx, name, wanted, &is_running))
+		return is_running ? ERR_OK : ERR_SQL;
+	const char *value = json_string_value(wanted);
+	if (wanted == NULL && options_get(ctx, name, fallback))
+		value = fallback;
+	if (value == NULL && strcmp(name, "default_time_zone") == 0)
+		value = "SYSTEM"; /* DEFAULT is the zone with which the server was started */
+	return set_variable(ctx, "GLOBAL", name, value, NULL);
 }
 
 /* A variable that the server refuses to change now, or an option that is no variable, takes effect at the next start. */
 static int change(struct driver_ctx *ctx, const char *name, json_t *wanted, json_t *applied, struct buf *pending)
 {
-	char fallback[OPTION_VALUE_SIZE];
-	const char *value = wanted != NULL ? json_string_value(wanted) : options_get(ctx, name, fallback) ? fallback : NULL;
-	bool is_ours = strcasecmp(name, RELAY_SYNC_OPTION) == 0; /* the maintenance worker applies it */
-	bool is_running = false;
-	int rc = ERR_OK;
+	int rc = set_running(ctx, name, wanted, applied);
 
-	if (value == NULL && strcmp(name, "default_time_zone") == 0)
-		value = "SYSTEM"; /* DEFAULT is the zone with which the server was started */
-	if (expiry_is_option(ctx, name))
-		rc = expiry_is_ours(ctx, &is_ours, NULL);
-	if (rc == ERR_OK && !is_ours && !json_is_null(json_object_get(applied, name)) &&
-	    is_persisted_here(ctx, name, wanted, &is_running))
-		rc = is_running ? ERR_OK : ERR_SQL;
-	else if (rc == ERR_OK && !is_ours)
-		rc = set_variable(ctx, "GLOBAL", name, value, NULL);
-	if (rc == ERR_SQL)
+	if (rc == ERR_SQL) {
 		buf_printf(pending, "%s%s", pending->len > 0 ? ", " : "", name);
-	else if (rc == ERR_OK && wanted != NULL)
+		return ERR_OK;
+	}
+	TRY(rc);
+	if (wanted != NULL)
 		json_object_set(applied, name, wanted);
-	else if (rc == ERR_OK)
+	else
 		json_object_del(applied, name);
-	return rc == ERR_SQL ? ERR_OK : rc;
+	return ERR_OK;
 }
 
 static bool is_applied(const char *name, const json_t *wanted, const json_t *applied)
@@ -132,11 +139,10 @@ static bool is_applied(const char *name, const json_t *wanted, const json_t *app
 static bool needs_restart_to_unset(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE], value[OPTION_VALUE_SIZE];
-	struct buf conf = {0};
+	AUTO(buf_done) struct buf conf = {};
 	bool was_set = file_read_tail(driver_path(ctx, MY_CONF, path), CONF_MAX, &conf, NULL) == ERR_OK && conf.len > 0 &&
 	               strstr(conf.data, CHARACTER_SET_OPTION) != NULL;
 
-	buf_done(&conf);
 	return was_set && !character_set_is_configured(ctx->inst) && !options_get_for_replica(ctx, CHARACTER_SET_OPTION, value);
 }
 
@@ -146,7 +152,6 @@ static int change_character_set(struct driver_ctx *ctx, json_t *wanted, json_t *
 	json_t *character_set = json_object_get(wanted, CHARACTER_SET_OPTION);
 	json_t *collation = json_object_get(wanted, COLLATION_OPTION);
 	char fallback[OPTION_VALUE_SIZE];
-	int rc;
 
 	if (is_applied(CHARACTER_SET_OPTION, wanted, applied) && is_applied(COLLATION_OPTION, wanted, applied))
 		return ERR_OK;
@@ -155,9 +160,7 @@ static int change_character_set(struct driver_ctx *ctx, json_t *wanted, json_t *
 		return ERR_OK;
 	}
 	json_object_set_new(applied, COLLATION_OPTION, json_null()); /* unknown if this is interrupted */
-	rc = change(ctx, CHARACTER_SET_OPTION, character_set, applied, pending);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(change(ctx, CHARACTER_SET_OPTION, character_set, applied, pending));
 	if (collation != NULL || options_get(ctx, COLLATION_OPTION, fallback))
 		return change(ctx, COLLATION_OPTION, collation, applied, pending);
 	json_object_del(applied, COLLATION_OPTION);
@@ -167,13 +170,14 @@ static int change_character_set(struct driver_ctx *ctx, json_t *wanted, json_t *
 static int apply_settings(struct driver_ctx *ctx, json_t *wanted, struct buf *pending, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	json_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL), *names, *value;
+	json_auto_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
+	json_t *value;
 	const char *name;
-	int rc = ERR_OK, saved;
+	int rc = ERR_OK;
 
 	if (applied == NULL)
 		applied = json_object();
-	names = json_copy(applied);
+	json_auto_t *names = json_copy(applied);
 	json_object_update(names, wanted);
 	if (json_object_del(names, COLLATION_OPTION) == 0)
 		json_object_set_new(names, CHARACTER_SET_OPTION, json_null());
@@ -187,64 +191,55 @@ static int apply_settings(struct driver_ctx *ctx, json_t *wanted, struct buf *pe
 		err_set(e, (enum err_code)rc, "the server did not answer SET GLOBAL %s", name);
 		break;
 	}
-	saved = my_write_json(path, applied, rc == ERR_OK ? e : NULL);
-	json_decref(names);
-	json_decref(applied);
+	int saved = my_write_json(path, applied, rc == ERR_OK ? e : NULL);
 	return rc == ERR_OK ? saved : rc;
 }
 
-static int apply_running(struct driver_ctx *ctx, const char *document, struct dbd_report *ret, struct err *e)
+static int apply_running(struct driver_ctx *ctx, const char *document, struct dbd_report *ret, struct buf *pending,
+                         struct err *e)
 {
-	struct buf pending = {0};
-	json_t *wanted;
 	bool is_primary;
-	int rc = my_is_primary(ctx, &is_primary, e);
 
-	if (rc == ERR_OK)
-		rc = persisted_sync(ctx, is_primary, e);
-	if (rc != ERR_OK)
-		return rc;
-	wanted = options_of_role(ctx, document, is_primary);
-	if ((rc = apply_settings(ctx, wanted, &pending, e)) == ERR_OK)
-		rc = tls_configure(ctx, ret, &pending, e);
-	ret->is_restart_pending = pending.len > 0;
-	if (pending.len > 0)
-		STR_COPY(ret->config_text, pending.data);
-	json_decref(wanted);
-	buf_done(&pending);
-	return rc;
+	TRY(my_is_primary(ctx, &is_primary, e));
+	TRY(persisted_sync(ctx, is_primary, e));
+	json_auto_t *wanted = options_of_role(ctx, document, is_primary);
+	TRY(apply_settings(ctx, wanted, pending, e));
+	return tls_configure(ctx, ret, pending, e);
 }
 
 /* A stopped server needs nothing: every start writes the option file. */
 int configure_apply(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 {
-	struct buf document = {0};
-	int rc = document_read(ctx, "current", &document, e);
+	AUTO(buf_done) struct buf document = {};
 
-	if (rc == ERR_OK && ctx->server_pid != 0)
-		rc = apply_running(ctx, document.data, ret, e);
-	else if (rc == ERR_OK)
+	TRY(document_read(ctx, "current", &document, e));
+	if (ctx->server_pid != 0) {
+		AUTO(buf_done) struct buf pending = {};
+		int rc = apply_running(ctx, document.data, ret, &pending, e);
+
+		ret->is_restart_pending = pending.len > 0;
+		if (pending.len > 0)
+			STR_COPY(ret->config_text, pending.data);
+		TRY(rc);
+	} else {
 		tls_report_stopped(ctx, ret);
-	if (rc == ERR_OK)
-		ret->config_version = document_version(document.data);
-	buf_done(&document);
-	return rc;
+	}
+	ret->config_version = document_version(document.data);
+	return ERR_OK;
 }
 
 static int check_kinds(const struct driver_ctx *ctx, const char *document, const char *scope, struct err *e)
 {
 	static const char *const kinds[] = {"hba", "slot", "delay"};
-	struct buf found = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf found = {};
 
-	for (size_t i = 0; rc == ERR_OK && i < countof(kinds); i++) {
+	for (size_t i = 0; i < countof(kinds); i++) {
 		document_pick(document, scope, kinds[i], &found);
 		if (found.len > 0)
-			rc = err_set(e, ERR_REFUSED, "%s is not supported with %s: remove it from the document%s", kinds[i],
-			             ctx->inst->engine, strcmp(kinds[i], "delay") == 0 ? ", and see docs/mysql.md" : "");
+			return err_set(e, ERR_REFUSED, "%s is not supported with %s: remove it from the document%s", kinds[i],
+			               ctx->inst->engine, strcmp(kinds[i], "delay") == 0 ? ", and see docs/mysql.md" : "");
 	}
-	buf_done(&found);
-	return rc;
+	return ERR_OK;
 }
 
 static int check_name(const struct driver_ctx *ctx, const char *name, struct err *e)
@@ -316,13 +311,14 @@ static int write_persisted(struct driver_ctx *ctx, json_t *changes, struct err *
 		if (!needs_restart(ctx, name))
 			json_object_set_new(applied, name, json_null());
 	}
-	int rc = my_write_json(path, applied, e);
-
+	TRY(my_write_json(path, applied, e));
 	json_object_foreach(changes, name, value) {
-		if (rc == ERR_OK || rc == ERR_SQL)
-			rc = persist(ctx, name, value, e);
+		int rc = persist(ctx, name, value, e);
+
+		if (rc != ERR_SQL)
+			TRY(rc);
 	}
-	return rc == ERR_SQL ? ERR_OK : rc;
+	return ERR_OK;
 }
 
 const struct persisted_steps my_persisted_steps = {.file = PERSISTED_FILE, .read = persisted_read, .write = write_persisted};
@@ -344,17 +340,14 @@ static bool is_installed(struct driver_ctx *ctx, const char *name)
 static int check_type(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
 {
 	char sql[OPTION_NAME_SIZE + 32], *end;
-	MYSQL_RES *result = NULL;
-	const MYSQL_FIELD *field;
-	bool is_number, is_boolean;
+	AUTO(mysql_free_result_local) MYSQL_RES *result = NULL;
 
 	snprintf(sql, sizeof sql, "SELECT @@global.%.63s", name);
 	if (!my_has_started(ctx) || my_query(ctx, sql, MY_QUERY_MS, &result, NULL) != ERR_OK || result == NULL)
 		return ERR_OK;
-	field = mysql_fetch_field(result);
-	is_number = field->type == MYSQL_TYPE_LONGLONG;
-	is_boolean = is_number && field->length == 1;
-	mysql_free_result(result);
+	const MYSQL_FIELD *field = mysql_fetch_field(result);
+	bool is_number = field->type == MYSQL_TYPE_LONGLONG;
+	bool is_boolean = is_number && field->length == 1;
 	if (is_boolean && fnmatch("?(on|off|true|false|1|0)", value, FNM_EXTMATCH | FNM_CASEFOLD) != 0)
 		return err_set(e, ERR_INVAL, "invalid value \"%.60s\" for %s: use ON or OFF", value, name);
 	(void)strtoll(value, &end, 10);
@@ -365,36 +358,34 @@ static int check_type(struct driver_ctx *ctx, const char *name, const char *valu
 
 static int try_scope(struct driver_ctx *ctx, const char *document, const char *scope, struct err *e)
 {
-	json_t *settings = json_object(), *candidate = json_object(), *value;
+	json_auto_t *settings = json_object();
+	json_auto_t *candidate = json_object();
+	json_t *value;
 	json_auto_t *persisted = json_object(); /* SET PERSIST also takes variables that are not options */
 	bool is_role = strcmp(scope, "primary") == 0 || strcmp(scope, "replica") == 0;
 	char option[OPTION_NAME_SIZE];
 	const char *name;
-	int rc = check_kinds(ctx, document, scope, e);
 
+	TRY(check_kinds(ctx, document, scope, e));
 	options_take_scope(document, DOCUMENT_PERSISTED, persisted);
 	options_take_scope(document, scope, settings);
 	options_resolve_character_set(ctx, settings);
 	json_object_foreach(settings, name, value) {
-		if (rc == ERR_OK && (rc = check_name(ctx, name, e)) == ERR_OK && is_role && needs_restart(ctx, name))
-			rc = err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
-			             scope, name);
-		if (rc == ERR_OK)
-			rc = check_type(ctx, name, json_string_value(value), e);
-		if (rc == ERR_OK)
-			rc = check_transport(ctx, name, json_string_value(value), e);
-		if (rc == ERR_OK)
-			rc = init_sql_check(ctx, name, json_string_value(value), e);
+		TRY(check_name(ctx, name, e));
+		if (is_role && needs_restart(ctx, name))
+			return err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
+			               scope, name);
+		TRY(check_type(ctx, name, json_string_value(value), e));
+		TRY(check_transport(ctx, name, json_string_value(value), e));
+		TRY(init_sql_check(ctx, name, json_string_value(value), e));
 		bool is_loose = json_object_get(persisted, name) != nullptr || is_installed(ctx, name);
 
 		snprintf(option, sizeof option, "%s%s", is_loose ? "loose_" : "", name);
 		json_object_set(candidate, option, value);
 	}
-	if (rc == ERR_OK && json_object_size(candidate) > 0)
-		rc = options_validate(ctx, candidate, e);
-	json_decref(settings);
-	json_decref(candidate);
-	return rc;
+	if (json_object_size(candidate) > 0)
+		TRY(options_validate(ctx, candidate, e));
+	return ERR_OK;
 }
 
 /* MySQL's trial takes seconds, so it is kept for changes that only a start applies. */
@@ -416,40 +407,31 @@ static bool needs_trial(struct driver_ctx *ctx, json_t *settings, const json_t *
 static int try_start(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	json_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
+	json_auto_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
 	struct err why = ERR_INIT, current = ERR_INIT;
-	int rc = ERR_OK;
 
-	if (needs_trial(ctx, settings, applied) && my_trial(ctx, server, settings, &why) == ERR_INVAL &&
-	    (my_trial(ctx, server, applied, &current) != ERR_INVAL || strcmp(why.text, current.text) != 0))
-		rc = err_set(e, ERR_INVAL, "the server would not start: %.300s", why.text);
-	json_decref(applied);
-	return rc;
+	if (!needs_trial(ctx, settings, applied) || my_trial(ctx, server, settings, &why) != ERR_INVAL)
+		return ERR_OK;
+	if (my_trial(ctx, server, applied, &current) == ERR_INVAL && strcmp(why.text, current.text) == 0)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "the server would not start: %.300s", why.text);
 }
 
 int configure_try(struct driver_ctx *ctx, const struct dbd_msg *, struct err *e)
 {
 	char scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE];
-	struct buf document = {0};
-	MYSQL *server = NULL;
-	json_t *at_start;
-	unsigned count;
-	int rc = document_read(ctx, "candidate", &document, e);
+	AUTO(buf_done) struct buf document = {};
+	AUTO(mysql_close_local) MYSQL *server = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
-	count = document_scopes(document.data, scopes);
-	at_start = options_of_role(ctx, document.data, false);
+	TRY(document_read(ctx, "candidate", &document, e));
+	unsigned count = document_scopes(document.data, scopes);
+	json_auto_t *at_start = options_of_role(ctx, document.data, false);
 	if (my_has_started(ctx))
-		rc = my_open_own(ctx, MY_QUERY_MS, &server, e);
-	if (rc == ERR_OK)
-		rc = startable_check(ctx, server, at_start, e);
-	for (unsigned i = 0; rc == ERR_OK && i < count; i++)
-		rc = try_scope(ctx, document.data, scopes[i], e);
-	if (rc == ERR_OK && server != NULL)
-		rc = try_start(ctx, server, at_start, e);
-	mysql_close(server);
-	json_decref(at_start);
-	buf_done(&document);
-	return rc;
+		TRY(my_open_own(ctx, MY_QUERY_MS, &server, e));
+	TRY(startable_check(ctx, server, at_start, e));
+	for (unsigned i = 0; i < count; i++)
+		TRY(try_scope(ctx, document.data, scopes[i], e));
+	if (server != NULL)
+		TRY(try_start(ctx, server, at_start, e));
+	return ERR_OK;
 }

@@ -1,4 +1,5 @@
 #include "core/base/random.h"
+#include "core/base/try.h"
 #include "drivers/common/history_id.h"
 #include "drivers/common/persisted.h"
 #include "drivers/host/file.h"
@@ -29,15 +30,13 @@
 static int run_logged(struct driver_ctx *ctx, struct temporary t, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf said = {0};
-	int rc;
+	AUTO(buf_done) struct buf said = {};
 
 	t.ret_output = &said;
-	rc = temporary_start(ctx, &t, e);
+	int rc = temporary_start(ctx, &t, e);
 	if (rc != ERR_OK && said.data != NULL &&
 	    file_write(driver_path(ctx, "command.log", path), said.data, said.len, NULL) == ERR_OK)
 		rc = err_wrap(e, "(full output in \"%s\")", path);
-	buf_done(&said);
 	return rc;
 }
 
@@ -51,17 +50,18 @@ static int make_database(struct driver_ctx *ctx, struct err *e)
 	                      .data_dir = my_data_path(ctx, SWAP_NEW, fresh),
 	                      .more = {install[1], install[2]},
 	                      .limit_ms = INSTALL_LIMIT_MS};
-	int rc;
 
 	driver_path(ctx, MY_CREATING, marker);
-	if ((!file_exists(marker) && (rc = layout_require_unused(ctx, e)) != ERR_OK) ||
-	    (rc = swap_claim(dir, marker, e)) != ERR_OK || (rc = file_make_dirs(dir, 0700, e)) != ERR_OK ||
-	    (rc = file_make_dirs(fresh, 0700, e)) != ERR_OK || (rc = options_write_scratch(ctx, path, NULL, e)) != ERR_OK ||
-	    (rc = run_logged(ctx, t, e)) != ERR_OK)
-		return rc;
-	rc = tree_sync(&(struct tree){fresh, NULL}, e); /* MariaDB leaves some of its system tables unflushed */
-	if (rc != ERR_OK || (rc = layout_swap(ctx, fresh, e)) != ERR_OK || (rc = swap_remove_old(dir, e)) != ERR_OK)
-		return rc;
+	if (!file_exists(marker))
+		TRY(layout_require_unused(ctx, e));
+	TRY(swap_claim(dir, marker, e));
+	TRY(file_make_dirs(dir, 0700, e));
+	TRY(file_make_dirs(fresh, 0700, e));
+	TRY(options_write_scratch(ctx, path, NULL, e));
+	TRY(run_logged(ctx, t, e));
+	TRY(tree_sync(&(struct tree){fresh, NULL}, e)); /* MariaDB leaves some of its system tables unflushed */
+	TRY(layout_swap(ctx, fresh, e));
+	TRY(swap_remove_old(dir, e));
 	return file_remove(marker, e);
 }
 
@@ -73,29 +73,23 @@ static int run_statements(struct driver_ctx *ctx, const char *sql, struct err *e
 	                      .init_file = driver_path(ctx, "statements.sql", path),
 	                      .more = {"--skip-log-bin"},
 	                      .limit_ms = BOOTSTRAP_LIMIT_MS};
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	buf_printf(&text, "%sSHUTDOWN;\n", sql);
-	rc = file_write(path, text.data, text.len, e);
-	if (rc == ERR_OK)
-		rc = run_logged(ctx, t, e);
-	buf_done(&text);
-	return rc;
+	TRY(file_write(path, text.data, text.len, e));
+	return run_logged(ctx, t, e);
 }
 
 /* The OS user administers the server through its socket. In a new database root does so too, and has no password to lose. */
 int my_add_admin(struct driver_ctx *ctx, bool is_new, struct err *e)
 {
 	const char *user = my_of(ctx)->user;
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	admin_add_statements(ctx, &sql);
 	if (is_new)
 		buf_printf(&sql, "ALTER USER root@localhost %s;\n", my_of(ctx)->f->by_socket);
-	rc = run_statements(ctx, sql.data, e);
-	buf_done(&sql);
+	int rc = run_statements(ctx, sql.data, e);
 	return rc == ERR_OK ? rc : err_wrap(e, "cannot create the account for OS user \"%s\"", user);
 }
 
@@ -128,48 +122,41 @@ static bool is_foreign(const struct driver_ctx *ctx)
 /* Everything that can be checked without the server comes first, so that the operator learns of it before stopping theirs. */
 int my_check_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	int rc = version_check(ctx, e);
-
 	(void)order;
-	if (rc == ERR_OK && ctx->inst->bootstrap.command != NULL)
+	TRY(version_check(ctx, e));
+	if (ctx->inst->bootstrap.command != NULL)
 		return err_set(e, ERR_INVAL,
 		               "bootstrap.command is supported for postgresql only: put a database into \"%s\" yourself and it "
 		               "will be adopted",
 		               ctx->inst->data_dir);
-	if (rc == ERR_OK && is_foreign(ctx))
-		rc = hazards_check_adoption(ctx, e);
-	return rc == ERR_OK ? driver_require_stopped(ctx, e) : rc;
+	if (is_foreign(ctx))
+		TRY(hazards_check_adoption(ctx, e));
+	return driver_require_stopped(ctx, e);
 }
 
 /* The database may have just been copied here, with its logs and tables in other directories. */
 static int flush_existing(const struct driver_ctx *ctx, struct err *e)
 {
-	struct buf places = {0};
-	int rc = snapshot_init(&places, ctx->inst->data_dir, e);
+	AUTO(buf_done) struct buf places = {};
 
-	if (rc == ERR_OK) {
-		layout_list_places(ctx, &places);
-		rc = external_tables_list_places(ctx, &places, e);
-	}
-	if (rc == ERR_OK)
-		rc = flush_disks(ctx->inst->data_dir, &places, e);
-	buf_done(&places);
-	return rc;
+	TRY(snapshot_init(&places, ctx->inst->data_dir, e));
+	layout_list_places(ctx, &places);
+	TRY(external_tables_list_places(ctx, &places, e));
+	return flush_disks(ctx->inst->data_dir, &places, e);
 }
 
 static int begin_adoption(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc = layout_prepare(ctx, e);
 
-	if (rc == ERR_OK)
-		rc = layout_take_index(ctx, e);
+	TRY(layout_prepare(ctx, e));
+	TRY(layout_take_index(ctx, e));
 	snprintf(ctx->note, sizeof ctx->note,
 	         "adopted the existing database; its options now come from `settings`, not from my.cnf, and "
 	         "'%.32s'@'localhost' "
 	         "logs in by its OS user",
 	         my_of(ctx)->user);
-	return rc == ERR_OK ? file_write(driver_path(ctx, MY_ADOPTED, path), "", 0, e) : rc;
+	return file_write(driver_path(ctx, MY_ADOPTED, path), "", 0, e);
 }
 
 /* The fence's mark is last: it says that all the rest is done. */
@@ -179,36 +166,32 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	struct my_id id;
 	bool is_new = !has_whole_database(ctx);
 	bool has_served = !is_new && !is_foreign(ctx) && file_exists(my_data_path(ctx, HISTORY_ID_FILE, path));
-	int rc = my_check_create(ctx, order, e);
 
-	if (rc == ERR_OK)
-		rc = is_new ? expiry_begin(ctx, e) : flush_existing(ctx, e);
-	if (rc == ERR_OK)
-		rc = persisted_adopt(ctx, order, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_check_create(ctx, order, e));
+	if (is_new)
+		TRY(expiry_begin(ctx, e));
+	else
+		TRY(flush_existing(ctx, e));
+	TRY(persisted_adopt(ctx, order, e));
 	my_draw_id(ctx, &id);
 	if (is_new)
-		rc = make_database(ctx, e);
+		TRY(make_database(ctx, e));
 	else if (is_foreign(ctx))
-		rc = begin_adoption(ctx, e);
-	if (rc == ERR_OK && !my_has_id(ctx->inst->data_dir))
-		rc = lost_log_forget(ctx, e);
-	if (rc == ERR_OK && !my_has_id(ctx->inst->data_dir))
-		rc = zone_record(ctx, e);
-	if (rc == ERR_OK && !my_has_id(ctx->inst->data_dir))
-		rc = my_id_write(ctx->inst->data_dir, &id, e);
-	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
-	if (rc != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
-	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || file_exists(path))
-		return rc;
-	rc = lost_log_check_files(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+		TRY(begin_adoption(ctx, e));
+	if (!my_has_id(ctx->inst->data_dir)) {
+		TRY(lost_log_forget(ctx, e));
+		TRY(zone_record(ctx, e));
+		TRY(my_id_write(ctx->inst->data_dir, &id, e));
+	}
+	TRY(my_id_read(ctx->inst->data_dir, &id, e));
+	TRY(my_check_system_id(ctx, order, e));
+	if (file_exists(my_data_path(ctx, MY_FENCED, path)))
+		return ERR_OK;
+	TRY(lost_log_check_files(ctx, e));
 	/* A former primary has the account. After a crash it could not start without its binary log, as my_add_admin does. */
 	if (has_served)
 		return my_set_fenced(ctx, e);
-	if ((rc = options_write(ctx, id.server, e)) != ERR_OK || (rc = my_add_admin(ctx, is_new, e)) != ERR_OK)
-		return rc;
+	TRY(options_write(ctx, id.server, e));
+	TRY(my_add_admin(ctx, is_new, e));
 	return my_set_fenced(ctx, e);
 }

@@ -1,4 +1,5 @@
 /* The verbs that set and clear a replica's upstream. */
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
@@ -15,66 +16,54 @@
 /* From somebody else than before nothing may arrive any more, whether or not the new one can be reached. */
 static int name_upstream(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	struct my_role role, old;
-	int fd, rc = my_lock(ctx, &fd, e);
+	AUTO(close_local) int lock = -1;
+	struct my_role old;
 
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = my_role_read(ctx, &old, e)) == ERR_OK) {
-		role = old;
-		rc = my_role_set_upstream(&role, order, e);
-	}
-	if (rc == ERR_OK && (strcmp(old.host, role.host) != 0 || old.port != role.port))
-		rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e);
-	if (rc == ERR_OK)
-		rc = my_role_write(ctx, &role, e);
-	close(fd);
-	if (rc == ERR_OK)
-		rc = fault_clear(ctx, MY_FAULT_STRANDED, e);
-	return rc == ERR_OK ? fault_clear(ctx, MY_FAULT_DIVERGED, e) : rc;
+	TRY(my_lock(ctx, &lock, e));
+	TRY(my_role_read(ctx, &old, e));
+	struct my_role role = old;
+	TRY(my_role_set_upstream(&role, order, e));
+	if (strcmp(old.host, role.host) != 0 || old.port != role.port)
+		TRY(my_stop_receiver(ctx, MY_STATEMENT_MS, e));
+	TRY(my_role_write(ctx, &role, e));
+	TRY(fault_clear(ctx, MY_FAULT_STRANDED, e));
+	return fault_clear(ctx, MY_FAULT_DIVERGED, e);
 }
 
 int my_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 	struct my_role role = {0};
-	int rc = my_role_set_upstream(&role, order, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_role_set_upstream(&role, order, e));
 	if (ctx->server_pid == 0 && my_check_system_id(ctx, order, nullptr) == ERR_OK && my_has_id(ctx->inst->data_dir) &&
 	    !file_exists(my_data_path(ctx, GROUP_FILES_MARK, path)))
 		my_refresh_group_files(ctx, &role);
-	if (!my_has_started(ctx))
-		rc = my_start_fenced(ctx, order, NULL, e);
-	else if ((rc = my_require_replica(ctx,
-	                                  "stop it, and rewind it if it has diverged, before it replicates from another server",
-	                                  e)) == ERR_OK)
-		rc = my_check_system_id(ctx, order, e);
-	if (rc == ERR_OK)
-		rc = name_upstream(ctx, order, e);
-	return rc == ERR_OK ? my_attach(ctx, DRAIN_LIMIT_MS, e) : rc;
+	if (!my_has_started(ctx)) {
+		TRY(my_start_fenced(ctx, order, NULL, e));
+	} else {
+		TRY(my_require_replica(ctx,
+		                       "stop it, and rewind it if it has diverged, before it replicates from another server",
+		                       e));
+		TRY(my_check_system_id(ctx, order, e));
+	}
+	TRY(name_upstream(ctx, order, e));
+	return my_attach(ctx, DRAIN_LIMIT_MS, e);
 }
 
 int my_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_role role;
-	int fd, rc;
+	AUTO(close_local) int lock = -1;
 
 	if (!my_has_started(ctx))
 		return err_set(e, ERR_REFUSED, "the server is stopped or starting, so there is no replication to stop");
-	if ((rc = my_require_replica(ctx, "there is no replication to stop", e)) != ERR_OK ||
-	    (rc = my_lock(ctx, &fd, e)) != ERR_OK)
-		return rc;
-	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK) {
-		role.upstream[0] = '\0';
-		rc = my_role_write(ctx, &role, e);
-	}
+	TRY(my_require_replica(ctx, "there is no replication to stop", e));
+	TRY(my_lock(ctx, &lock, e));
+	TRY(my_role_read(ctx, &role, e));
+	role.upstream[0] = '\0';
+	TRY(my_role_write(ctx, &role, e));
 	/* Returns when the receiver has ended; what it was in the middle of does not count as received. */
-	if (rc == ERR_OK)
-		rc = my_stop_receiver(ctx, order->grace_ms, e);
-	if (rc == ERR_OK)
-		rc = relay_sync_flush(ctx, e);
-	close(fd);
-	return rc;
+	TRY(my_stop_receiver(ctx, order->grace_ms, e));
+	return relay_sync_flush(ctx, e);
 }

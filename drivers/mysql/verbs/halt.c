@@ -2,6 +2,7 @@
  * need no more than that nothing is under way: what is committed is on the disk. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/clients.h"
 #include "drivers/mysql/replication/lost_log.h"
@@ -47,21 +48,22 @@ static int run_fence(struct driver_ctx *ctx, const char *sql, int64_t until_ms, 
 {
 	MYSQL *conn = my_of(ctx)->fence;
 	struct pollfd p = {call_socket(conn), POLLIN, 0};
-	int rc;
 
 	*ret_is_granted = false;
 	if (call_send(conn, sql) != ERR_OK)
 		return err_set(e, ERR_SQL, "%s", mysql_error(conn));
 	for (unsigned look = 0; poll(&p, 1, look == 0 ? PATIENCE_MS : LOOK_MS) <= 0; look++) {
-		if (look == 0 && (rc = clients_disconnect(ctx, mysql_thread_id(conn), e)) != ERR_OK)
-			return rc;
+		if (look == 0)
+			TRY(clients_disconnect(ctx, mysql_thread_id(conn), e));
 		if (look > 0 && is_only_rolling_back(ctx))
 			return ERR_OK;
 		if (look > 0 && clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "commits did not end in time");
 	}
 	*ret_is_granted = mysql_read_query_result(conn) == 0;
-	return *ret_is_granted ? ERR_OK : err_set(e, ERR_SQL, "%s", mysql_error(conn));
+	if (!*ret_is_granted)
+		return err_set(e, ERR_SQL, "%s", mysql_error(conn));
+	return ERR_OK;
 }
 
 /* MyISAM tables that are open when the server is killed are marked as crashed. MariaDB's fence flushes them. */
@@ -70,38 +72,31 @@ static int fence(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	struct my *my = my_of(ctx);
 	bool is_granted = false;
-	int rc;
 
 	mysql_close(my->fence);
 	my->fence = NULL;
-	rc = my_open_own(ctx, FENCE_LIMIT_MS, &my->fence, e);
-	for (size_t i = 0; rc == ERR_OK && i < 2 && my->f->fence[i] != NULL; i++)
-		rc = run_fence(ctx, my->f->fence[i], until_ms, &is_granted, e);
-	if (rc == ERR_OK && is_granted && !my->f->is_mariadb &&
-	    my_run(my->fence, "FLUSH LOCAL TABLES", FLUSH_LIMIT_MS, NULL, NULL) != ERR_OK)
+	TRY(my_open_own(ctx, FENCE_LIMIT_MS, &my->fence, e));
+	for (size_t i = 0; i < 2 && my->f->fence[i] != NULL; i++)
+		TRY(run_fence(ctx, my->f->fence[i], until_ms, &is_granted, e));
+	if (is_granted && !my->f->is_mariadb && my_run(my->fence, "FLUSH LOCAL TABLES", FLUSH_LIMIT_MS, NULL, NULL) != ERR_OK)
 		log_info(ctx->obj, "tables that are being read stay open");
-	return rc;
+	return ERR_OK;
 }
 
 /* A commit that waits in vain for an acknowledgement holds up the fence: then the server is stopped as always. */
 static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, int fence_ms, struct err *e)
 {
 	char path[MY_PATH_SIZE], number[NUMBER_MAX];
-	struct gtid_set all = {0};
-	int64_t since_ms = clock_now_ms(), fenced_ms;
-	uint64_t position;
-	int rc = fence(ctx, fence_ms, e);
+	AUTO(gtid_done) struct gtid_set all = {};
+	int64_t since_ms = clock_now_ms();
 
-	fenced_ms = clock_now_ms();
-	if (rc == ERR_OK)
-		rc = lost_log_check(ctx, e);
-	if (rc == ERR_OK)
-		rc = my_own_history(ctx, &all, e);
-	position = gtid_position(&all);
-	gtid_done(&all);
-	if (rc != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK ||
-	    (rc = my_wait_standbys(ctx, order->peer_node, position, STANDBYS_LIMIT_MS, e)) != ERR_OK)
-		return rc;
+	TRY(fence(ctx, fence_ms, e));
+	int64_t fenced_ms = clock_now_ms();
+	TRY(lost_log_check(ctx, e));
+	TRY(my_own_history(ctx, &all, e));
+	uint64_t position = gtid_position(&all);
+	TRY(my_write_base(ctx, e));
+	TRY(my_wait_standbys(ctx, order->peer_node, position, STANDBYS_LIMIT_MS, e));
 	log_info(ctx->obj, "writes stopped after %lld ms, the replicas caught up after %lld ms",
 	         (long long)(fenced_ms - since_ms), (long long)(clock_now_ms() - since_ms));
 	snprintf(number, sizeof number, "%" PRIu64 "\n", position);
@@ -113,20 +108,16 @@ static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, int fence_m
 static int halt_without_space(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct err why = ERR_INIT;
-	struct gtid_set all = {0};
 	struct my_role role;
-	int rc;
 
 	if (halt(ctx, order, PATIENCE_MS, &why) == ERR_OK)
 		return ERR_OK;
 	log_warn(ctx->obj, "the disk is too full for a clean stop: %s", why.text);
-	rc = my_role_read(ctx, &role, e);
-	if (rc != ERR_OK || role.sync_count > 0)
-		return rc;
-	if (my_own_history(ctx, &all, &why) != ERR_OK ||
-	    my_wait_standbys(ctx, order->peer_node, gtid_position(&all), STANDBYS_LIMIT_MS, &why) != ERR_OK)
+	TRY(my_role_read(ctx, &role, e));
+	if (role.sync_count > 0)
+		return ERR_OK;
+	if (my_wait_caught_up(ctx, order->peer_node, STANDBYS_LIMIT_MS, &why) != ERR_OK)
 		log_warn(ctx->obj, "the replicas may lack the last commits: %s", why.text);
-	gtid_done(&all);
 	return ERR_OK;
 }
 
@@ -144,7 +135,6 @@ int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 		rc = halt(ctx, order, order->peer_node[0] != '\0' ? HANDOVER_LIMIT_MS : FENCE_LIMIT_MS, e);
 	my_of(ctx)->is_halting = false;
 	peer_close_idle(ctx, 0);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	return series_require_same(ctx, e);
 }

@@ -2,6 +2,7 @@
  * from snapshots. Nothing on the disk shows that, so every start takes a new identity. With the old one the server would skip
  * its own transactions when the primary sends them back, and would assign their GTIDs a second time. */
 #include "core/base/random.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
@@ -31,7 +32,7 @@ static unsigned rank_node(const struct driver_ctx *ctx)
 static unsigned draw_server_id(const struct driver_ctx *ctx, unsigned previous)
 {
 	char path[MY_PATH_SIZE], key[16];
-	struct buf history = {};
+	AUTO(buf_done) struct buf history = {};
 	uint32_t id;
 
 	buf_puts(&history, "");
@@ -42,7 +43,6 @@ static unsigned draw_server_id(const struct driver_ctx *ctx, unsigned previous)
 		id = (id % RANDOM_IDS + 1) << 8 | rank_node(ctx);
 		snprintf(key, sizeof key, "-%u", id);
 	} while (id == previous || strstr(history.data, key) != nullptr);
-	buf_done(&history);
 	return id;
 }
 
@@ -51,17 +51,11 @@ int identity_renew(struct driver_ctx *ctx, struct err *e)
 	const char *dir = ctx->inst->data_dir;
 	char uuid_file[MY_PATH_SIZE];
 	struct my_id id;
-	int rc;
 
 	snprintf(uuid_file, sizeof uuid_file, "%s/auto.cnf", dir); /* MySQL generates a UUID when this file is missing */
-	rc = my_id_read(dir, &id, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_id_read(dir, &id, e));
 	id.server = draw_server_id(ctx, id.server);
-	rc = my_id_write(dir, &id, e);
-	if (rc == ERR_OK)
-		rc = file_remove(uuid_file, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_id_write(dir, &id, e));
+	TRY(file_remove(uuid_file, e));
 	return options_write(ctx, id.server, e);
 }

@@ -1,6 +1,7 @@
 /* Becoming primary, and whom commits wait for. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/sessions.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
@@ -18,6 +19,7 @@
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/verbs/verbs.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -45,46 +47,36 @@ static int set_members(const struct driver_ctx *ctx, struct my_role *role, const
 	return ERR_OK;
 }
 
-/* A member has received nothing while it reconnected. If it is slow to make up for that, commits wait for the rest. */
-static int let_member_catch_up(struct driver_ctx *ctx, const char *node, struct err *e)
-{
-	struct gtid_set all = {0};
-	int rc = my_own_history(ctx, &all, e);
-
-	if (rc == ERR_OK)
-		rc = my_wait_standbys(ctx, node, gtid_position(&all), DOORS_LIMIT_MS, e);
-	gtid_done(&all);
-	return rc == ERR_TIMEOUT ? ERR_OK : rc;
-}
-
 /* Members that receive already change doors before commits wait: what they have received through the other one they never
  * acknowledge. One that does not come is not waited for; commits will wait for it. */
 static int let_members_in(struct driver_ctx *ctx, const struct my_role *role, struct err *e)
 {
+	static const char there_sql[] = "SELECT COUNT(DISTINCT user) FROM information_schema.processlist WHERE command LIKE "
+	                                "'Binlog Dump%' AND user LIKE 'mha\\_sync\\_%'";
 	int64_t since_ms = clock_now_ms(), limit_ms;
 	long long there = 0, members = 1, streaming = 0;
 	struct dbd_report seen = {0};
-	const char *at;
-	int rc;
 
-	for (at = role->sync_members; (at = strchr(at, ',')) != NULL; at++)
+	assert(role->sync_count > 0);
+	for (const char *at = role->sync_members; (at = strchr(at, ',')) != NULL; at++)
 		members++;
 	my_read_standbys(ctx, MY_QUERY_MS, &seen);
 	for (unsigned i = 0; i < seen.standby_count; i++)
 		streaming += text_has_item(role->sync_members, ',', seen.standbys[i].name);
 	do {
 		usleep(2 * MY_POLL_MS * 1000);
-		rc = my_query_number(ctx,
-		                     "SELECT COUNT(DISTINCT user) FROM information_schema.processlist WHERE command LIKE "
-		                     "'Binlog Dump%' AND user LIKE "
-		                     "'mha\\_sync\\_%'",
-		                     &there, e);
+		TRY(my_query_number(ctx, there_sql, &there, e));
 		limit_ms = there < streaming && there < role->sync_count ? RECONNECT_MS : DOORS_LIMIT_MS;
-	} while (rc == ERR_OK && there < members && clock_now_ms() - since_ms < limit_ms);
-	for (unsigned i = 0; rc == ERR_OK && i < seen.standby_count; i++)
-		if (text_has_item(role->sync_members, ',', seen.standbys[i].name))
-			rc = let_member_catch_up(ctx, seen.standbys[i].name, e);
-	return rc;
+	} while (there < members && clock_now_ms() - since_ms < limit_ms);
+	/* A member has received nothing while it reconnected. If it is slow to make up for that, commits wait for the rest. */
+	for (unsigned i = 0; i < seen.standby_count; i++) {
+		if (!text_has_item(role->sync_members, ',', seen.standbys[i].name))
+			continue;
+		int rc = my_wait_caught_up(ctx, seen.standbys[i].name, DOORS_LIMIT_MS, e);
+		if (rc != ERR_TIMEOUT)
+			TRY(rc);
+	}
+	return ERR_OK;
 }
 
 /* Nobody but a member can acknowledge before commits wait for it; while they wait for nobody it does not matter who would. */
@@ -93,53 +85,46 @@ static int wait_for_members(struct driver_ctx *ctx, const struct my_role *role, 
 	const struct my_flavour *f = my_of(ctx)->f;
 	char on[160], doors[128];
 	long long is_on = 0;
-	int rc;
 
 	snprintf(on, sizeof on, f->semi_on, role->sync_count);
 	snprintf(doors, sizeof doors, f->open_doors, role->sync_count);
-	if (role->sync_count == 0 && (rc = my_query(ctx, f->semi_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
-		return rc;
-	if ((rc = my_accounts(ctx, role, true, e)) != ERR_OK ||
-	    (rc = my_query(ctx, doors, MY_STATEMENT_MS, NULL, e)) != ERR_OK || role->sync_count == 0 ||
-	    (rc = my_query_number(ctx, f->semi_is_on, &is_on, e)) != ERR_OK)
-		return rc;
-	if (has_replicas && is_on == 0 && (rc = let_members_in(ctx, role, e)) != ERR_OK)
-		return rc;
+	if (role->sync_count == 0)
+		TRY(my_query(ctx, f->semi_off, MY_STATEMENT_MS, NULL, e));
+	TRY(my_accounts(ctx, role, true, e));
+	TRY(my_query(ctx, doors, MY_STATEMENT_MS, NULL, e));
+	if (role->sync_count == 0)
+		return ERR_OK;
+	TRY(my_query_number(ctx, f->semi_is_on, &is_on, e));
+	if (has_replicas && is_on == 0)
+		TRY(let_members_in(ctx, role, e));
 	return my_query(ctx, on, MY_STATEMENT_MS, NULL, e);
 }
 
 static int note_since(struct driver_ctx *ctx, struct err *e)
 {
-	struct gtid_set all = {0};
-	int rc = my_own_history(ctx, &all, e);
+	AUTO(gtid_done) struct gtid_set all = {};
 
-	if (rc == ERR_OK)
-		ctx->sync_since = gtid_position(&all);
-	gtid_done(&all);
-	return rc;
+	TRY(my_own_history(ctx, &all, e));
+	ctx->sync_since = gtid_position(&all);
+	return ERR_OK;
 }
 
 /* The promotion's own transaction (gtid.h). Nobody can write yet and no commit waits, so it is the first of its epoch. */
 static int write_mark(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	struct gtid_set all = {0};
+	AUTO(gtid_done) struct gtid_set all = {};
 	struct my_id id;
 	char sql[160];
-	uint64_t number = 0;
-	size_t i;
-	int rc = my_id_read(ctx->inst->data_dir, &id, e);
 
-	if (rc == ERR_OK)
-		rc = my_own_history(ctx, &all, e);
-	if (rc == ERR_OK)
-		number = gtid_mark_number(&all, id.system, epoch);
-	for (i = 0; rc == ERR_OK && gtid_timeline(&all) < number && i < 4 && f->mark[i] != NULL; i++) {
+	TRY(my_id_read(ctx->inst->data_dir, &id, e));
+	TRY(my_own_history(ctx, &all, e));
+	uint64_t number = gtid_mark_number(&all, id.system, epoch);
+	for (size_t i = 0; gtid_timeline(&all) < number && i < 4 && f->mark[i] != NULL; i++) {
 		snprintf(sql, sizeof sql, f->mark[i], id.system, (unsigned)number);
-		rc = my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
+		TRY(my_query(ctx, sql, MY_STATEMENT_MS, NULL, e));
 	}
-	gtid_done(&all);
-	return rc;
+	return ERR_OK;
 }
 
 /* Everything received is applied. A transaction whose end never came, because the old primary died in the middle of it, is
@@ -153,8 +138,8 @@ static int stop_applier(struct driver_ctx *ctx, const struct dbd_msg *order, str
 		return rc;
 	log_warn(ctx->obj,
 	         "the applier is waiting for the rest of a transaction that will not arrive -> restarting the server");
-	if ((rc = my_kill_and_wait(ctx, e)) != ERR_OK || (rc = my_start_fenced(ctx, order, NULL, e)) != ERR_OK)
-		return rc;
+	TRY(my_kill_and_wait(ctx, e));
+	TRY(my_start_fenced(ctx, order, NULL, e));
 	return my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e);
 }
 
@@ -188,42 +173,35 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	char path[MY_PATH_SIZE];
 	/* Positions of the erased history and of the new one must not meet in one epoch. */
 	bool is_restart = order->mode == DBD_PROMOTE_CONTINUE && ctx->promoted_epoch == order->epoch;
-	int rc = is_restart ? history_require(ctx, e) : ERR_OK;
 
-	if (rc != ERR_OK || (rc = completeness_check_filters(ctx, e)) != ERR_OK ||
-	    (rc = completeness_require(ctx, e)) != ERR_OK || (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
-	    (rc = errant_apply(ctx, drain, e)) != ERR_OK || (rc = stop_applier(ctx, order, e)) != ERR_OK)
-		return rc;
-	rc = check_values(ctx, order, e);
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = errant_check_log(ctx, e)) != ERR_OK || (rc = my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, f->ack_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
-		return rc;
+	assert(role->upstream[0] == '\0');
+	if (is_restart)
+		TRY(history_require(ctx, e));
+	TRY(completeness_check_filters(ctx, e));
+	TRY(completeness_require(ctx, e));
+	TRY(my_stop_receiver(ctx, MY_STATEMENT_MS, e));
+	TRY(errant_apply(ctx, drain, e));
+	TRY(stop_applier(ctx, order, e));
+	TRY(check_values(ctx, order, e));
+	TRY(errant_check_log(ctx, e));
+	TRY(my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e));
+	TRY(my_query(ctx, f->ack_off, MY_STATEMENT_MS, NULL, e));
 	/* mariadb-backup records gtid_current_pos, which would omit what was written under an earlier server id. */
-	if ((rc = my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
-		return rc;
-	rc = errant_mark(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e));
+	TRY(errant_mark(ctx, e));
 	ctx->is_committed = true;
-	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
-	if ((rc = file_remove(path, e)) != ERR_OK || (rc = my_query(ctx, f->let_admin, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = errant_adopt(ctx, e)) != ERR_OK || (rc = write_mark(ctx, order->epoch, e)) != ERR_OK ||
-	    (rc = fault_clear(ctx, MY_FAULT_RESET, e)) != ERR_OK || (rc = fault_clear(ctx, MY_FAULT_UNLOGGED, e)) != ERR_OK)
-		return rc;
-	rc = other_values_adopt(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = relay_sync_promote(ctx, e)) != ERR_OK)
-		return rc;
-	rc = read_only_end(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_remove(my_data_path(ctx, MY_FENCED, path), e));
+	TRY(my_query(ctx, f->let_admin, MY_STATEMENT_MS, NULL, e));
+	TRY(errant_adopt(ctx, e));
+	TRY(write_mark(ctx, order->epoch, e));
+	TRY(fault_clear(ctx, MY_FAULT_RESET, e));
+	TRY(fault_clear(ctx, MY_FAULT_UNLOGGED, e));
+	TRY(other_values_adopt(ctx, e));
+	TRY(relay_sync_promote(ctx, e));
+	TRY(read_only_end(ctx, e));
 	memory_tables_truncate(ctx);
-	if ((rc = wait_for_members(ctx, role, false, e)) != ERR_OK ||
-	    (rc = my_query(ctx, f->unfence, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
-		return rc;
+	TRY(wait_for_members(ctx, role, false, e));
+	TRY(my_query(ctx, f->unfence, MY_STATEMENT_MS, NULL, e));
 	return my_mark_promoted(ctx, e);
 }
 
@@ -232,41 +210,45 @@ int my_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 {
 	struct my_role role;
 	bool is_primary;
-	int fd, rc;
+	AUTO(close_local) int lock = -1;
 
-	rc = my_has_started(ctx) ? my_check_system_id(ctx, order, e) : my_start_fenced(ctx, order, NULL, e);
-	if (rc != ERR_OK || (rc = my_is_primary(ctx, &is_primary, e)) != ERR_OK || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
-		return rc;
-	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = set_members(ctx, &role, order, e)) == ERR_OK) {
-		role.upstream[0] = '\0';
-		rc = my_role_write(ctx, &role, e);
-	}
-	if (rc == ERR_OK)
-		rc = is_primary ? wait_for_members(ctx, &role, true, e) : take_over(ctx, &role, order, e);
-	close(fd);
-	return rc == ERR_OK ? note_since(ctx, e) : rc;
+	if (my_has_started(ctx))
+		TRY(my_check_system_id(ctx, order, e));
+	else
+		TRY(my_start_fenced(ctx, order, NULL, e));
+	TRY(my_is_primary(ctx, &is_primary, e));
+	TRY(my_lock(ctx, &lock, e));
+	TRY(my_role_read(ctx, &role, e));
+	TRY(set_members(ctx, &role, order, e));
+	role.upstream[0] = '\0';
+	TRY(my_role_write(ctx, &role, e));
+	if (is_primary)
+		TRY(wait_for_members(ctx, &role, true, e));
+	else
+		TRY(take_over(ctx, &role, order, e));
+	return note_since(ctx, e);
 }
 
 int my_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_role role;
 	bool is_primary;
-	int fd, rc;
+	AUTO(close_local) int lock = -1;
 
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped: synchronous replicas are set when it is promoted");
-	rc = my_is_primary(ctx, &is_primary, e);
-	if (rc == ERR_OK && !is_primary)
+	TRY(my_is_primary(ctx, &is_primary, e));
+	if (!is_primary)
 		return err_set(e, ERR_REFUSED, "the server is a replica: synchronous replicas are set when it is promoted");
-	if (rc != ERR_OK || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
-		return rc;
+	TRY(my_lock(ctx, &lock, e));
+	TRY(my_role_read(ctx, &role, e));
 	/* The agent repeats this order when it sees that commits do not wait. That must not repair the setting unnoticed. */
-	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK &&
-	    (order->sync_members[0] == '\0' || (rc = durability_enforce(ctx, e)) == ERR_OK) &&
-	    (rc = set_members(ctx, &role, order, e)) == ERR_OK && (rc = my_role_write(ctx, &role, e)) == ERR_OK)
-		rc = wait_for_members(ctx, &role, true, e);
-	close(fd);
-	return rc == ERR_OK ? note_since(ctx, e) : rc;
+	if (order->sync_members[0] != '\0')
+		TRY(durability_enforce(ctx, e));
+	TRY(set_members(ctx, &role, order, e));
+	TRY(my_role_write(ctx, &role, e));
+	TRY(wait_for_members(ctx, &role, true, e));
+	return note_since(ctx, e);
 }
 
 /* What makes a stop long is the buffer pool's dirty pages. */

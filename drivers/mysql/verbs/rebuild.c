@@ -1,5 +1,6 @@
 /* The way back of a member whose data has to change: undo what the peer lacks, or take a copy of the peer. */
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/history_id.h"
 #include "drivers/common/meter.h"
 #include "drivers/common/node_files.h"
@@ -25,15 +26,18 @@
 
 #include <stdio.h>
 
+static int ask_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct gtid_set *ret, struct err *e)
+{
+	AUTO(mysql_close_local) MYSQL *peer = NULL;
+
+	TRY(my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &peer, e));
+	return my_history(peer, my_of(ctx)->f, MY_QUERY_MS, ret, e);
+}
+
 static int peer_history(struct driver_ctx *ctx, const struct dbd_msg *order, struct gtid_set *ret, struct err *e)
 {
-	MYSQL *peer;
-	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &peer, e);
+	int rc = ask_peer(ctx, order, ret, e);
 
-	if (rc == ERR_OK) {
-		rc = my_history(peer, my_of(ctx)->f, MY_QUERY_MS, ret, e);
-		mysql_close(peer);
-	}
 	if (rc == ERR_TIMEOUT || rc == ERR_NOMEM) /* a busy peer is no reason to replace the data here */
 		rc = e->code = ERR_UNREACHABLE;
 	return rc;
@@ -42,16 +46,15 @@ static int peer_history(struct driver_ctx *ctx, const struct dbd_msg *order, str
 /* A script that cannot be written is no error: *ret_saved is false then, and the caller must keep the data in another way. */
 static int salvage(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_saved, struct err *e)
 {
-	struct gtid_set theirs = {0};
+	AUTO(gtid_done) struct gtid_set theirs = {};
 	struct err why = ERR_INIT;
-	int rc = peer_history(ctx, order, &theirs, e);
 
 	*ret_saved = false;
-	if (rc == ERR_OK && my_salvage(ctx, order, &theirs, ret_saved, &why) != ERR_OK)
+	TRY(peer_history(ctx, order, &theirs, e));
+	if (my_salvage(ctx, order, &theirs, ret_saved, &why) != ERR_OK)
 		log_warn(ctx->obj, "cannot extract the transactions that %s lacks: %s -> they stay in the data directory",
 		         order->peer_node, why.text);
-	gtid_done(&theirs);
-	return rc;
+	return ERR_OK;
 }
 
 /* A database without an id is not ours and is left alone. *ret_has_data: false also for the remains of an interrupted attempt,
@@ -64,46 +67,42 @@ static int prepare_dir(struct driver_ctx *ctx, const char *copy, bool *ret_has_d
 	        file_exists(driver_path(ctx, MY_REBUILDING, path)) || file_exists(driver_path(ctx, MY_CREATING, path));
 	bool is_ours = is_half_done || my_has_id(dir);
 	struct my_id id;
-	int rc;
 
 	*ret_has_data = is_ours && !is_half_done;
 	if (!is_ours && my_has_database(ctx))
 		return my_id_read(dir, &id, e); /* says what is missing */
-	if ((!my_has_id(dir) && (rc = version_check(ctx, e)) != ERR_OK) || (rc = swap_prepare(dir, copy, is_ours, e)) != ERR_OK)
-		return rc;
+	if (!my_has_id(dir))
+		TRY(version_check(ctx, e));
+	TRY(swap_prepare(dir, copy, is_ours, e));
 	if (!is_ours && layout_require_unused(ctx, NULL) != ERR_OK)
 		*ret_has_data = true; /* the logs have outlived the data disk */
-	if (is_ours && !my_of(ctx)->f->is_mariadb && (rc = external_tables_gather(ctx, e)) != ERR_OK)
-		return rc; /* CLONE overwrites no file */
+	if (is_ours && !my_of(ctx)->f->is_mariadb)
+		TRY(external_tables_gather(ctx, e)); /* CLONE overwrites no file */
 	return *ret_has_data ? layout_check_space(ctx, e) : ERR_OK;
 }
 
-static bool read_logs(struct driver_ctx *ctx, struct binlog_state *ret)
+static int read_logs(struct driver_ctx *ctx, struct binlog_state *ret)
 {
-	const char *dir = ctx->inst->data_dir;
-
-	return my_read_base(ctx, &ret->set, NULL) == ERR_OK && binlog_read(dir, ret, NULL) == ERR_OK &&
-	       binlog_read_relay(dir, ret, NULL) == ERR_OK;
+	TRY(my_read_base(ctx, &ret->set, NULL));
+	TRY(binlog_read(ctx->inst->data_dir, ret, NULL));
+	return binlog_read_relay(ctx->inst->data_dir, ret, NULL);
 }
 
 /* Whether the peer has every transaction of the stopped server, as when a replica has only fallen behind the peer's logs. */
 static bool is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order)
 {
-	struct binlog_state log = {0};
-	struct gtid_set theirs = {0};
+	AUTO(binlog_state_done) struct binlog_state log = {};
+	AUTO(gtid_done) struct gtid_set theirs = {};
 	struct err e = ERR_INIT;
-	bool is_within = false;
 
 	if (history_id_differs(ctx->inst->data_dir, order) || !my_has_id(ctx->inst->data_dir) ||
 	    my_check_system_id(ctx, order, &e) != ERR_OK)
 		return false;
 	if (lost_log_check_files(ctx, &e) != ERR_OK || history_is_lost(ctx, NULL, 0))
 		return false;
-	if (read_logs(ctx, &log) && peer_history(ctx, order, &theirs, &e) == ERR_OK)
-		is_within = gtid_is_within(&log.set, &theirs, NULL);
-	gtid_done(&log.set);
-	gtid_done(&theirs);
-	return is_within;
+	if (read_logs(ctx, &log) != ERR_OK)
+		return false;
+	return peer_history(ctx, order, &theirs, &e) == ERR_OK && gtid_is_within(&log.set, &theirs, NULL);
 }
 
 /* The whole directory is always kept: changes that were made with sql_log_bin=0 leave no trace, so no script is known to be
@@ -112,13 +111,13 @@ static int set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct
 {
 	struct dbd_msg known = *order;
 	bool is_saved;
-	int rc = salvage(ctx, order, &is_saved, e);
 
-	if (rc == ERR_OK && order->mode == DBD_REJOIN_PLAIN && !is_saved && is_on_peer(ctx, order))
+	TRY(salvage(ctx, order, &is_saved, e));
+	if (order->mode == DBD_REJOIN_PLAIN && !is_saved && is_on_peer(ctx, order))
 		known.mode = DBD_REJOIN_REDUNDANT;
-	if (rc == ERR_OK && my_of(ctx)->f->is_mariadb)
-		rc = external_tables_gather(ctx, e);
-	return rc == ERR_OK ? layout_set_aside(ctx, &known, e) : rc;
+	if (my_of(ctx)->f->is_mariadb)
+		TRY(external_tables_gather(ctx, e));
+	return layout_set_aside(ctx, &known, e);
 }
 
 /* No copy brings these. Without options, MySQL uses the files with the default names. */
@@ -129,29 +128,41 @@ static int save_certificate(const struct driver_ctx *ctx, struct err *e)
 	                                       {"ssl_ca", "ca.pem"},
 	                                       {"ssl_crl", ""}};
 	char value[OPTION_VALUE_SIZE];
-	struct buf list = {};
+	AUTO(buf_done) struct buf list = {};
 
 	for (size_t i = 0; i < countof(files); i++)
 		node_files_add(ctx, options_get(ctx, files[i][0], value) ? value : files[i][1], &list);
-	int rc = node_files_save(ctx, &list, e);
-
-	buf_done(&list);
-	return rc;
+	return node_files_save(ctx, &list, e);
 }
 
 int my_exchange(struct driver_ctx *ctx, const char *copy, const struct my_role *role, struct err *e)
 {
 	char marker[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
-	int rc;
 
 	driver_path(ctx, MY_REBUILDING, marker);
-	if ((rc = save_certificate(ctx, e)) != ERR_OK || (rc = file_write(marker, "", 0, e)) != ERR_OK ||
-	    (rc = layout_swap(ctx, copy, e)) != ERR_OK || (rc = node_files_restore(ctx, e)) != ERR_OK ||
-	    (rc = file_remove(marker, e)) != ERR_OK || (rc = swap_remove_old(ctx->inst->data_dir, e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, MY_CREATING, other), e)) != ERR_OK ||
-	    (rc = fault_clear(ctx, MY_FAULT_SETTING, e)) != ERR_OK || (rc = lost_log_forget(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(save_certificate(ctx, e));
+	TRY(file_write(marker, "", 0, e));
+	TRY(layout_swap(ctx, copy, e));
+	TRY(node_files_restore(ctx, e));
+	TRY(file_remove(marker, e));
+	TRY(swap_remove_old(ctx->inst->data_dir, e));
+	TRY(file_remove(driver_path(ctx, MY_CREATING, other), e));
+	TRY(fault_clear(ctx, MY_FAULT_SETTING, e));
+	TRY(lost_log_forget(ctx, e));
 	return my_role_write(ctx, role, e);
+}
+
+/* Everything before the exchange. After a failure the copy is of no use. */
+static int copy_peer(struct driver_ctx *ctx, const struct dbd_msg *order, const char *copy, bool has_data, struct err *e)
+{
+	meter_start(copy, NULL, 0);
+	int rc = space_watch_end(my_clone(ctx, order, copy, e), e);
+	meter_stop();
+	TRY(rc);
+	TRY(driver_require_stopped(ctx, e));
+	if (has_data)
+		TRY(set_aside(ctx, order, e));
+	return persisted_keep(ctx, copy, e);
 }
 
 int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -159,26 +170,18 @@ int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	char copy[MY_PATH_SIZE];
 	struct my_role role;
 	bool has_data;
-	int rc;
 
 	snprintf(copy, sizeof copy, "%s/" SWAP_NEW, ctx->inst->data_dir);
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK ||
-	    (rc = prepare_dir(ctx, copy, &has_data, e)) != ERR_OK)
-		return rc;
+	TRY(driver_require_stopped(ctx, e));
+	TRY(my_role_read(ctx, &role, e));
+	TRY(my_role_set_upstream(&role, order, e));
+	TRY(tls_fetch(ctx, e));
+	TRY(prepare_dir(ctx, copy, &has_data, e));
 	/* A member's server may start without some of them, and its group must regain redundancy. */
 	if (!has_data && startable_check_files(ctx, false, e) != ERR_OK)
 		return e->code = ERR_REFUSED;
-	rc = space_watch_begin(ctx->inst->data_dir, e);
-	if (rc != ERR_OK)
-		return rc;
-	meter_start(copy, NULL, 0);
-	rc = space_watch_end(my_clone(ctx, order, copy, e), e);
-	meter_stop();
-	if (rc == ERR_OK && (rc = driver_require_stopped(ctx, e)) == ERR_OK && has_data)
-		rc = set_aside(ctx, order, e);
-	if (rc == ERR_OK)
-		rc = persisted_keep(ctx, copy, e);
+	TRY(space_watch_begin(ctx->inst->data_dir, e));
+	int rc = copy_peer(ctx, order, copy, has_data, e);
 	if (rc != ERR_OK) {
 		if (!my_of(ctx)->f->is_mariadb && has_data && driver_require_stopped(ctx, NULL) == ERR_OK)
 			(void)!external_tables_gather(ctx, NULL); /* the old data does not start beside the copy's files */
@@ -196,26 +199,28 @@ static int start_to_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, 
 {
 	static const char *const truncating[] = {"--init-rpl-role=SLAVE", "--rpl-semi-sync-slave-enabled=1", NULL};
 	bool is_saved = false;
-	int rc = my_of(ctx)->f->is_mariadb && role->sync_count > 0 ? salvage(ctx, order, &is_saved, e) : ERR_OK;
 
-	return rc == ERR_OK ? my_start_fenced(ctx, order, is_saved ? truncating : NULL, e) : rc;
+	if (my_of(ctx)->f->is_mariadb && role->sync_count > 0)
+		TRY(salvage(ctx, order, &is_saved, e));
+	return my_start_fenced(ctx, order, is_saved ? truncating : NULL, e);
 }
 
 static int compare_running(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role,
                            const struct gtid_set *theirs, bool *ret_has_parted, struct err *e)
 {
-	struct gtid_set own = {0};
-	int rc = start_to_rewind(ctx, order, role, e);
+	AUTO(gtid_done) struct gtid_set own = {};
 
-	if (rc != ERR_OK)
+	TRY(start_to_rewind(ctx, order, role, e));
+	int rc = my_own_history(ctx, &own, e);
+	if (rc != ERR_OK) {
+		(void)!my_stop_and_wait(ctx, NULL);
 		return rc;
-	if ((rc = my_own_history(ctx, &own, e)) == ERR_OK)
-		*ret_has_parted = !gtid_is_within(&own, theirs, NULL);
-	gtid_done(&own);
+	}
+	*ret_has_parted = !gtid_is_within(&own, theirs, NULL);
 	/* MySQL's clean stop takes seconds, longer than another recovery of a server that has just started. */
-	if (rc == ERR_OK && !*ret_has_parted && !my_of(ctx)->f->is_mariadb && role->sync_count > 0)
+	if (!*ret_has_parted && !my_of(ctx)->f->is_mariadb && role->sync_count > 0)
 		return my_kill_and_wait(ctx, e);
-	return my_stop_and_wait(ctx, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK ? (int)e->code : rc;
+	return my_stop_and_wait(ctx, e);
 }
 
 /* A commit that waits for a replica is in the binary log and only prepared in InnoDB. MySQL's recovery rolls it back if the log
@@ -224,10 +229,10 @@ static int revoke_waiting(struct driver_ctx *ctx, const struct dbd_msg *order, c
                           struct err *e)
 {
 	bool is_saved;
-	int rc = salvage(ctx, order, &is_saved, e);
 
-	if (rc != ERR_OK || !is_saved)
-		return rc;
+	TRY(salvage(ctx, order, &is_saved, e));
+	if (!is_saved)
+		return ERR_OK;
 	return binlog_revoke(ctx->inst->data_dir, theirs, ret_is_cut, e);
 }
 
@@ -236,20 +241,20 @@ static int revoke_waiting(struct driver_ctx *ctx, const struct dbd_msg *order, c
 static int compare(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role, bool *ret_has_parted,
                    struct err *e)
 {
-	struct binlog_state log = {0};
-	struct gtid_set theirs = {0};
-	bool is_read = read_logs(ctx, &log);
+	AUTO(binlog_state_done) struct binlog_state log = {};
+	AUTO(gtid_done) struct gtid_set theirs = {};
+	bool is_read = read_logs(ctx, &log) == ERR_OK;
 	bool must_start = !is_read || my_of(ctx)->f->is_mariadb;
-	int rc = peer_history(ctx, order, &theirs, e);
 
+	TRY(peer_history(ctx, order, &theirs, e));
 	*ret_has_parted = !is_read || !gtid_is_within(&log.set, &theirs, NULL);
-	if (rc == ERR_OK && *ret_has_parted && !must_start && role->sync_count > 0 && !driver_is_fenced(ctx->driver, ctx->inst))
-		rc = revoke_waiting(ctx, order, &theirs, &must_start, e);
-	if (rc == ERR_OK && *ret_has_parted && must_start)
-		rc = compare_running(ctx, order, role, &theirs, ret_has_parted, e);
-	gtid_done(&log.set);
-	gtid_done(&theirs);
-	return rc;
+	if (!*ret_has_parted)
+		return ERR_OK;
+	if (!must_start && role->sync_count > 0 && !driver_is_fenced(ctx->driver, ctx->inst))
+		TRY(revoke_waiting(ctx, order, &theirs, &must_start, e));
+	if (must_start)
+		TRY(compare_running(ctx, order, role, &theirs, ret_has_parted, e));
+	return ERR_OK;
 }
 
 /* GTIDs identify their transactions, because every start takes a new identity (identity.c). */
@@ -257,60 +262,55 @@ int my_compare_log(struct driver_ctx *ctx, const struct dbd_msg *order, enum log
 {
 	const struct my_role no_truncation = {0};
 	bool has_parted = true;
-	int rc;
 
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_check_system_id(ctx, order, e)) != ERR_OK ||
-	    (rc = my_check_whole(ctx, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK ||
-	    (rc = compare(ctx, order, &no_truncation, &has_parted, e)) != ERR_OK)
-		return rc;
+	TRY(driver_require_stopped(ctx, e));
+	TRY(my_check_system_id(ctx, order, e));
+	TRY(my_check_whole(ctx, e));
+	TRY(tls_fetch(ctx, e));
+	TRY(compare(ctx, order, &no_truncation, &has_parted, e));
 	*ret = has_parted ? LOG_DIVERGED : LOG_CONTAINED;
 	return ERR_OK;
 }
 
-/* These servers cannot take a commit back, so a former primary that has one too many becomes a copy of the peer. */
-static int replace(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
-{
-	str_copy(ctx->note, sizeof ctx->note, "it had transactions that the primary lacks and was reinitialized");
-	return my_rebuild(ctx, order, e);
-}
-
 static int forget_harmless(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_has_parted, struct err *e)
 {
-	struct gtid_set theirs = {0};
+	AUTO(gtid_done) struct gtid_set theirs = {};
 	bool is_forgotten = false;
-	int rc = peer_history(ctx, order, &theirs, e);
 
-	if (rc == ERR_OK)
-		rc = harmless_forget(ctx, &theirs, &is_forgotten, e);
-	gtid_done(&theirs);
-	if (rc == ERR_OK && is_forgotten) {
+	TRY(peer_history(ctx, order, &theirs, e));
+	TRY(harmless_forget(ctx, &theirs, &is_forgotten, e));
+	if (is_forgotten) {
 		STR_COPY(ctx->note, "its errant transactions changed no data and were removed from its history");
 		*ret_has_parted = false;
 	}
-	return rc;
+	return ERR_OK;
 }
 
 int my_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_role role;
 	bool has_parted = true;
-	int rc;
 
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_check_system_id(ctx, order, e)) != ERR_OK ||
-	    (rc = my_check_whole(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK)
-		return rc;
-	rc = lost_log_check_files(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(driver_require_stopped(ctx, e));
+	TRY(my_check_system_id(ctx, order, e));
+	TRY(my_check_whole(ctx, e));
+	TRY(my_role_read(ctx, &role, e));
+	TRY(my_role_set_upstream(&role, order, e));
+	TRY(tls_fetch(ctx, e));
+	TRY(lost_log_check_files(ctx, e));
 	if (fault_get(ctx, MY_FAULT_PURGED, NULL, 0) || history_is_lost(ctx, NULL, 0))
 		return my_rebuild(ctx, order, e); /* replication cannot bring it up to date */
 	/* This comes first, because the comparison can set the errant transactions aside. */
-	if (driver_is_fenced(ctx->driver, ctx->inst) && (rc = forget_harmless(ctx, order, &has_parted, e)) != ERR_OK)
-		return rc;
-	if (has_parted && (rc = compare(ctx, order, &role, &has_parted, e)) != ERR_OK)
-		return rc;
-	if (!has_parted && order->mode == DBD_REJOIN_KEEP && (rc = layout_keep(ctx, order, e)) != ERR_OK)
-		return rc;
-	return has_parted ? replace(ctx, order, e) : my_role_write(ctx, &role, e);
+	if (driver_is_fenced(ctx->driver, ctx->inst))
+		TRY(forget_harmless(ctx, order, &has_parted, e));
+	if (has_parted)
+		TRY(compare(ctx, order, &role, &has_parted, e));
+	/* These servers cannot take a commit back, so a former primary that has one too many becomes a copy of the peer. */
+	if (has_parted) {
+		str_copy(ctx->note, sizeof ctx->note, "it had transactions that the primary lacks and was reinitialized");
+		return my_rebuild(ctx, order, e);
+	}
+	if (order->mode == DBD_REJOIN_KEEP)
+		TRY(layout_keep(ctx, order, e));
+	return my_role_write(ctx, &role, e);
 }

@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/common/persisted.h"
 #include "drivers/host/file.h"
@@ -27,6 +28,7 @@
 #include "drivers/mysql/verbs/series.h"
 #include "drivers/mysql/verbs/verbs.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -89,8 +91,9 @@ static int run_server(struct driver_ctx *ctx, const char *const *extra, struct e
 	const char *argv[ARGS_MAX] = {"/usr/bin/env", "SSL_CERT_FILE=/dev/null", "SSL_CERT_DIR=" CA_DIR};
 	const char *system_zone = zone_find(ctx, ctx->inst->data_dir, zone);
 	size_t n = can_skip_ca_bundle(ctx) ? 3 : 1;
-	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
 
+	startable_mark_log(ctx);
+	TRY(my_find_program(ctx, my_of(ctx)->f->program, program, e));
 	if (system_zone != nullptr) {
 		snprintf(tz, sizeof tz, "TZ=%s", system_zone);
 		argv[n++] = tz;
@@ -101,8 +104,7 @@ static int run_server(struct driver_ctx *ctx, const char *const *extra, struct e
 	while (extra != NULL && *extra != NULL && n + 1 < ARGS_MAX)
 		argv[n++] = *extra++;
 	argv[n] = NULL;
-	startable_mark_log(ctx);
-	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
+	return ctx->run_server(ctx, argv, e);
 }
 
 int my_stop_and_wait(struct driver_ctx *ctx, struct err *e)
@@ -123,52 +125,44 @@ int my_kill_and_wait(struct driver_ctx *ctx, struct err *e)
 	return driver_stop_server(ctx, SIGKILL, STOP_LIMIT_MS, e);
 }
 
-/* An option that we do not know of may have let it write. */
-static int check_fenced(struct driver_ctx *ctx, struct err *e)
-{
-	bool is_primary;
-	int rc = my_is_primary(ctx, &is_primary, e);
-
-	return rc == ERR_OK && is_primary
-	               ? err_set(e, ERR_REFUSED, "the server started with read_only=0: remove the cause from `settings`")
-	               : rc;
-}
-
-/* A server whose events cannot be read or disabled still starts, but MariaDB's scheduler does not. */
 static int start_scheduler(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = events_suspend(ctx, e);
-
-	if (rc == ERR_OK && options_defer_scheduler(ctx))
-		rc = my_query(ctx, "SET GLOBAL event_scheduler=ON", MY_STATEMENT_MS, NULL, e);
-	if (rc == ERR_SQL)
-		driver_note(ctx, rc, "scheduled events may not work on this server: %s", e->text);
-	return rc == ERR_SQL ? ERR_OK : rc;
+	TRY(events_suspend(ctx, e));
+	if (options_defer_scheduler(ctx))
+		TRY(my_query(ctx, "SET GLOBAL event_scheduler=ON", MY_STATEMENT_MS, NULL, e));
+	return ERR_OK;
 }
 
 static int complete(struct driver_ctx *ctx, struct err *e)
 {
 	struct my_role nobody = {0};
-	int rc;
+	bool is_primary;
 
-	if ((rc = check_fenced(ctx, e)) != ERR_OK || (rc = read_only_start(ctx, e)) != ERR_OK)
-		return rc;
-	rc = other_values_find(ctx, e); /* before a seed replaces the log */
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = my_sow_seed(ctx, e)) != ERR_OK || (rc = lost_log_erase_history(ctx, e)) != ERR_OK ||
-	    (rc = history_check_start(ctx, e)) != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK ||
-	    (rc = durability_check_start(ctx, e)) != ERR_OK || (rc = completeness_check_copy(ctx, e)) != ERR_OK ||
-	    (rc = my_accounts(ctx, &nobody, false, e)) != ERR_OK || (rc = start_scheduler(ctx, e)) != ERR_OK)
-		return rc;
+	/* An option that we do not know of may have let it write. */
+	TRY(my_is_primary(ctx, &is_primary, e));
+	if (is_primary)
+		return err_set(e, ERR_REFUSED, "the server started with read_only=0: remove the cause from `settings`");
+	TRY(read_only_start(ctx, e));
+	TRY(other_values_find(ctx, e)); /* before a seed replaces the log */
+	TRY(my_sow_seed(ctx, e));
+	TRY(lost_log_erase_history(ctx, e));
+	TRY(history_check_start(ctx, e));
+	TRY(my_write_base(ctx, e));
+	TRY(durability_check_start(ctx, e));
+	TRY(completeness_check_copy(ctx, e));
+	TRY(my_accounts(ctx, &nobody, false, e));
+	/* A server whose events cannot be read or disabled still starts, but MariaDB's scheduler does not. */
+	int rc = start_scheduler(ctx, e);
+	if (rc == ERR_SQL)
+		driver_note(ctx, rc, "scheduled events may not work on this server: %s", e->text);
+	else
+		TRY(rc);
 	hazards_note(ctx);
 	memory_tables_open(ctx);
-	rc = other_values_find(ctx, e); /* a new log is examined from here on */
-	if (rc == ERR_OK)
-		rc = relay_sync_start(ctx, e);
-	if (rc == ERR_OK)
-		rc = my_recover_relay(ctx, e);
-	return rc == ERR_OK ? my_finish_start(ctx, e) : rc;
+	TRY(other_values_find(ctx, e)); /* a new log is examined from here on */
+	TRY(relay_sync_start(ctx, e));
+	TRY(my_recover_relay(ctx, e));
+	return my_finish_start(ctx, e);
 }
 
 /* What every start has to do once the server answers. A server for which that fails is ended, unless it is only busy: then who
@@ -185,46 +179,36 @@ static int my_complete_start(struct driver_ctx *ctx, struct err *e)
 /* The stop is a clean one: the account is restored without the binary log, which crash recovery needs. */
 static int start_with_new_account(struct driver_ctx *ctx, const char *const *extra, struct err *e)
 {
-	int rc;
-
 	driver_note(ctx, ERR_REFUSED, "restoring the account '%s'@'localhost': %s", my_of(ctx)->user, e->text);
-	if ((rc = my_stop_and_wait(ctx, e)) != ERR_OK || (rc = my_add_admin(ctx, false, e)) != ERR_OK ||
-	    (rc = run_server(ctx, extra, e)) != ERR_OK)
-		return rc;
+	TRY(my_stop_and_wait(ctx, e));
+	TRY(my_add_admin(ctx, false, e));
+	TRY(run_server(ctx, extra, e));
 	return wait_answer(ctx, e);
 }
 
 static bool has_unresolved_commits(void)
 {
-	struct buf log = {0};
-	bool has;
+	AUTO(buf_done) struct buf log = {};
 
 	failed_start_read(&log);
-	has = log.len > 0 && strstr(log.data, "--tc-heuristic-recover") != NULL;
-	buf_done(&log);
-	return has;
+	return log.len > 0 && strstr(log.data, "--tc-heuristic-recover") != NULL;
 }
 
 /* A stopping MariaDB closes its binary log before InnoDB flushes the last commits. After a power failure in between, it finds
  * prepared transactions and exits, because it looks them up only in a log that was not closed. */
 static int start_with_recovery(struct driver_ctx *ctx, const char *const *extra, struct err *e)
 {
-	int rc = binlog_mark_in_use(ctx->inst->data_dir, e);
-
-	if (rc != ERR_OK)
+	if (binlog_mark_in_use(ctx->inst->data_dir, e) != ERR_OK)
 		return err_wrap(e, "cannot resolve the server's prepared transactions");
 	log_warn(ctx->obj, "the server's last shutdown was interrupted -> starting it with crash recovery");
-	rc = run_server(ctx, extra, e);
-	return rc == ERR_OK ? wait_answer(ctx, e) : rc;
+	TRY(run_server(ctx, extra, e));
+	return wait_answer(ctx, e);
 }
 
 static int launch(struct driver_ctx *ctx, const char *const *extra, struct err *e)
 {
-	int rc;
-
-	if ((rc = run_server(ctx, extra, e)) != ERR_OK)
-		return rc;
-	rc = wait_answer(ctx, e);
+	TRY(run_server(ctx, extra, e));
+	int rc = wait_answer(ctx, e);
 	if (rc != ERR_OK && ctx->server_pid == 0 && has_unresolved_commits())
 		rc = start_with_recovery(ctx, extra, e);
 	if (rc == ERR_REFUSED)
@@ -239,12 +223,9 @@ static int upgrade(struct driver_ctx *ctx, struct err *e)
 	static const char *const options[] = {TEMPORARY_OPTIONS, "--enforce-storage-engine=", NULL};
 	struct err why = ERR_INIT;
 	char socket[108];
-	int rc = my_spoil_start(ctx, e);
 
-	if (rc == ERR_OK)
-		rc = launch(ctx, options, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_spoil_start(ctx, e));
+	TRY(launch(ctx, options, e));
 	memory_tables_open(ctx);
 	if (series_upgrade(ctx, ctx->inst->data_dir, my_socket_path(ctx, socket), &why) == ERR_OK)
 		driver_note(ctx, ERR_OK, "upgraded the system tables with mariadb-upgrade");
@@ -259,30 +240,26 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 	char path[MY_PATH_SIZE];
 	struct err why = ERR_INIT;
 	unsigned long version;
-	int rc;
 
+	assert(mark >= 0);
 	if (version_read(ctx, &version, &why) == ERR_REFUSED)
 		driver_note(ctx, why.code, "%s", why.text);
-	rc = lost_log_check_files(ctx, e);
-	if (rc == ERR_OK && driver_variable(ctx, "TZ") != nullptr) /* for new replicas and backups */
-		rc = zone_record(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = my_set_fenced(ctx, e)) != ERR_OK || (rc = my_forget_final(ctx, e)) != ERR_OK ||
-	    (rc = file_remove(my_run_path(ctx, MY_PROMOTED, path), e)) != ERR_OK || (rc = layout_prepare(ctx, e)) != ERR_OK ||
-	    (rc = persisted_remove_managed(ctx, e)) != ERR_OK || (rc = my_mend_relay(ctx, e)) != ERR_OK ||
-	    (rc = identity_renew(ctx, e)) != ERR_OK)
-		return rc;
-	rc = persisted_sync(ctx, false, e);
-	if (rc != ERR_OK)
-		return rc;
-	if (series_needs_upgrade(ctx->inst->data_dir, version) && (rc = upgrade(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(lost_log_check_files(ctx, e));
+	if (driver_variable(ctx, "TZ") != nullptr) /* for new replicas and backups */
+		TRY(zone_record(ctx, e));
+	TRY(my_set_fenced(ctx, e));
+	TRY(my_forget_final(ctx, e));
+	TRY(file_remove(my_run_path(ctx, MY_PROMOTED, path), e));
+	TRY(layout_prepare(ctx, e));
+	TRY(persisted_remove_managed(ctx, e));
+	TRY(my_mend_relay(ctx, e));
+	TRY(identity_renew(ctx, e));
+	TRY(persisted_sync(ctx, false, e));
+	if (series_needs_upgrade(ctx->inst->data_dir, version))
+		TRY(upgrade(ctx, e));
 	if (ftruncate(mark, 0) != 0)
 		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");
-	rc = launch(ctx, extra, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(launch(ctx, extra, e));
 	return my_complete_start(ctx, e);
 }
 
@@ -290,10 +267,10 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 static int go_on(struct driver_ctx *ctx, int mark, const char *const *extra, struct err *e)
 {
 	struct err why = ERR_INIT;
-	int rc;
 
 	my_disconnect(my_of(ctx));
-	if ((rc = wait_answer(ctx, &why)) == ERR_REFUSED)
+	int rc = wait_answer(ctx, &why);
+	if (rc == ERR_REFUSED)
 		rc = my_kill_and_wait(ctx, &why);
 	if (ctx->server_pid == 0)
 		return start_anew(ctx, mark, extra, e);
@@ -301,36 +278,38 @@ static int go_on(struct driver_ctx *ctx, int mark, const char *const *extra, str
 		return err_set(e, (enum err_code)rc, "%s", why.text);
 	if (extra == NULL && !my_is_spoiled(mark))
 		return my_complete_start(ctx, e);
-	return (rc = my_kill_and_wait(ctx, e)) == ERR_OK ? start_anew(ctx, mark, extra, e) : rc;
+	TRY(my_kill_and_wait(ctx, e));
+	return start_anew(ctx, mark, extra, e);
 }
 
 int my_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *extra, struct err *e)
 {
 	struct my_id id;
-	int fd, rc;
+	AUTO(close_local) int fd = -1;
 
-	if ((rc = my_check_whole(ctx, e)) != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
-	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || (rc = my_begin_start(ctx, &fd, e)) != ERR_OK || fd < 0)
-		return rc;
-	rc = ctx->server_pid != 0 ? go_on(ctx, fd, extra, e) : start_anew(ctx, fd, extra, e);
-	close(fd);
-	return rc;
+	TRY(my_check_whole(ctx, e));
+	TRY(my_id_read(ctx->inst->data_dir, &id, e));
+	TRY(my_check_system_id(ctx, order, e));
+	TRY(my_begin_start(ctx, &fd, e));
+	if (fd < 0)
+		return ERR_OK;
+	if (ctx->server_pid != 0)
+		return go_on(ctx, fd, extra, e);
+	return start_anew(ctx, fd, extra, e);
 }
 
 int my_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_role role;
-	int rc;
 
 	if (order->peer_node[0] != '\0')
 		return my_follow(ctx, order, e);
 	if (my_has_started(ctx))
 		return my_require_replica(ctx, "stop it first", e);
-	if ((rc = my_role_read(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(my_role_read(ctx, &role, e));
 	role.upstream[0] = '\0';
-	rc = my_role_write(ctx, &role, e);
-	return rc == ERR_OK ? my_start_fenced(ctx, order, NULL, e) : rc;
+	TRY(my_role_write(ctx, &role, e));
+	return my_start_fenced(ctx, order, NULL, e);
 }
 
 void my_refresh_group_files(struct driver_ctx *ctx, const struct my_role *role)
@@ -344,25 +323,19 @@ void my_refresh_group_files(struct driver_ctx *ctx, const struct my_role *role)
 int my_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_role role;
-	int rc;
 
 	if (ctx->server_pid == 0)
 		return ERR_OK;
-	if ((rc = my_require_replica(ctx, "restart it with a switchover", e)) != ERR_OK ||
-	    (rc = my_role_read(ctx, &role, e)) != ERR_OK)
-		return rc;
-	rc = my_stop_and_wait(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_require_replica(ctx, "restart it with a switchover", e));
+	TRY(my_role_read(ctx, &role, e));
+	TRY(my_stop_and_wait(ctx, e));
 	my_refresh_group_files(ctx, &role);
-	rc = my_start_fenced(ctx, order, NULL, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_start_fenced(ctx, order, NULL, e));
 	if (role.upstream[0] != '\0')
-		rc = my_attach(ctx, 0, e);
-	if (rc == ERR_OK && series_is_half_upgraded(ctx->inst->data_dir)) /* ends a rolling restart before the switchover */
+		TRY(my_attach(ctx, 0, e));
+	if (series_is_half_upgraded(ctx->inst->data_dir)) /* ends a rolling restart before the switchover */
 		return err_set(e, ERR_REFUSED, "the server is running, but mariadb-upgrade has failed: see `cluster events`");
-	return rc;
+	return ERR_OK;
 }
 
 /* What it had received may take hours to apply, which a verb has. It ends in good order, so that nothing is recovered twice;
@@ -373,9 +346,10 @@ static int leave_to_verb(struct driver_ctx *ctx, struct err *e)
 
 	log_warn(ctx->obj, "the server's start was interrupted and its relay log is not applied -> restarting it");
 	my_disconnect(my_of(ctx));
-	if (rc == ERR_OK && kill(ctx->server_pid, SIGTERM) != 0)
+	TRY(rc);
+	if (kill(ctx->server_pid, SIGTERM) != 0)
 		return err_sys(e, errno, "cannot stop process %d", (int)ctx->server_pid);
-	return rc;
+	return ERR_OK;
 }
 
 /* The list of peers may be newer than this process. */
@@ -387,8 +361,7 @@ static int finish_start(struct driver_ctx *ctx, struct err *e)
 
 	if (rc == ERR_REFUSED)
 		return leave_to_verb(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
 		ctx->peers = peers;
 	log_info(ctx->obj, "the server's start was interrupted -> completing it");
@@ -400,19 +373,13 @@ static int finish_start(struct driver_ctx *ctx, struct err *e)
 int my_mend_half_start(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int fd = open(my_data_path(ctx, MY_STARTING, path), O_RDWR | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
+	AUTO(close_local) int fd = open(my_data_path(ctx, MY_STARTING, path), O_RDWR | O_CLOEXEC | O_NOFOLLOW);
 	struct stat st;
 
-	if (fd < 0)
+	if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) != 0 || fstat(fd, &st) != 0 || st.st_nlink == 0)
 		return ERR_OK;
-	if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_nlink > 0) {
-		if (!my_is_spoiled(fd)) {
-			rc = finish_start(ctx, e);
-		} else {
-			log_warn(ctx->obj, "the server's start was interrupted -> killing and restarting it");
-			rc = my_kill_and_wait(ctx, e);
-		}
-	}
-	close(fd);
-	return rc;
+	if (!my_is_spoiled(fd))
+		return finish_start(ctx, e);
+	log_warn(ctx->obj, "the server's start was interrupted -> killing and restarting it");
+	return my_kill_and_wait(ctx, e);
 }

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "core/config/catalog_removed.h"
 #include "drivers/common/standalone.h"
 #include "drivers/host/file.h"
@@ -21,32 +22,27 @@
 static int add_certificate(const struct driver_ctx *ctx, struct buf *text, struct err *e)
 {
 	char value[OPTION_VALUE_SIZE], path[DRIVER_PATH_SIZE], copy[DRIVER_PATH_SIZE];
-	int rc;
 
 	if (options_get(ctx, "ssl_cert", value))
 		return ERR_OK;
 	if (tls_certificate(ctx, path) == NULL && !file_exists(driver_path(ctx, MY_CERT, path)))
 		return ERR_OK;
-	rc = standalone_keep_certificate(ctx, path, copy, e);
+	TRY(standalone_keep_certificate(ctx, path, copy, e));
 	buf_printf(text, "ssl_cert=%s\nssl_key=%s\n", copy, copy);
-	return rc;
+	return ERR_OK;
 }
 
 static int write_options(const struct driver_ctx *ctx, struct err *e)
 {
 	char buf[PATH_MAX];
 	const char *zone = zone_find(ctx, ctx->inst->data_dir, buf);
-	struct buf text = {0};
-	int rc = options_add_standalone(ctx, &text, e);
+	AUTO(buf_done) struct buf text = {};
 
+	TRY(options_add_standalone(ctx, &text, e));
 	if (zone != nullptr && zone[0] != '/')
 		buf_printf(&text, "# The group's time zone was %s. If this host has another, set TZ for the server.\n", zone);
-	if (rc == ERR_OK)
-		rc = add_certificate(ctx, &text, e);
-	if (rc == ERR_OK)
-		rc = standalone_write(ctx, STANDALONE_OPTIONS, text.data, e);
-	buf_done(&text);
-	return rc;
+	TRY(add_certificate(ctx, &text, e));
+	return standalone_write(ctx, STANDALONE_OPTIONS, text.data, e);
 }
 
 /* An account with the name of replication_user and a password is the user's. That of the OS user stays, because it may be the
@@ -54,8 +50,7 @@ static int write_options(const struct driver_ctx *ctx, struct err *e)
 static int write_statements(struct driver_ctx *ctx, const char *path, const char *last, struct err *e)
 {
 	const char *table = "user", *password = "authentication_string";
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	if (my_of(ctx)->f->is_mariadb) {
 		table = "global_priv";
@@ -69,19 +64,15 @@ static int write_statements(struct driver_ctx *ctx, const char *path, const char
 	           "PREPARE dropping FROM @statement;\nEXECUTE dropping;\n"
 	           "ALTER USER IF EXISTS '%s'@'localhost' WITH MAX_USER_CONNECTIONS 0;\n%s",
 	           table, password, ctx->inst->replication_user, my_of(ctx)->user, last);
-	rc = file_write(path, sql.data, sql.len, e);
-	buf_done(&sql);
-	return rc;
+	return file_write(path, sql.data, sql.len, e);
 }
 
 /* Starts a server that drops our accounts, and then runs `last`. */
 static int start_server(struct driver_ctx *ctx, struct temporary t, const char *last, struct err *e)
 {
 	char sql[DRIVER_PATH_SIZE], log[DRIVER_PATH_SIZE];
-	int rc = write_statements(ctx, driver_path(ctx, "statements.sql", sql), last, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(write_statements(ctx, driver_path(ctx, "statements.sql", sql), last, e));
 	t.init_file = sql;
 	t.error_log = driver_path(ctx, MY_LOG, log);
 	return temporary_start(ctx, &t, e);
@@ -104,14 +95,10 @@ static int drop_accounts(struct driver_ctx *ctx, struct err *e)
 
 int my_unmanage(struct driver_ctx *ctx, struct err *e)
 {
-	int rc;
-
-	if ((rc = my_check_whole(ctx, e)) != ERR_OK || (rc = write_options(ctx, e)) != ERR_OK ||
-	    (rc = drop_accounts(ctx, e)) != ERR_OK)
-		return rc;
-	rc = zone_forget(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_check_whole(ctx, e));
+	TRY(write_options(ctx, e));
+	TRY(drop_accounts(ctx, e));
+	TRY(zone_forget(ctx, e));
 	return standalone_remove_markers(ctx, e);
 }
 
@@ -124,12 +111,11 @@ static int revert_start(struct driver_ctx *ctx, struct err *e)
 	struct temporary t = {.conf = driver_path(ctx, MY_CONF, conf),
 	                      .ret_process = &server,
 	                      .output_path = driver_path(ctx, "revert.log", output)};
-	int rc = start_server(ctx, t, "", e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(start_server(ctx, t, "", e));
 	close(server.pidfd);
 	ctx->server_pid = server.pid;
+	int rc;
 	while ((rc = my_connect(ctx, MY_QUERY_MS, e)) == ERR_UNREACHABLE || rc == ERR_TIMEOUT) {
 		if (waitpid(server.pid, NULL, WNOHANG) != 0)
 			return err_set(e, ERR_IO, "the server did not start: drop the accounts mha_*, and enable your events");
@@ -150,7 +136,9 @@ int my_revert(struct driver_ctx *ctx, struct err *e)
 
 	if (file_exists(my_data_path(ctx, MY_BASE, path)))
 		rc = revert_start(ctx, e);
-	if (layout_return_index(ctx, e) != ERR_OK || zone_forget(ctx, e) != ERR_OK)
+	if (layout_return_index(ctx, e) != ERR_OK)
+		return ERR_IO;
+	if (zone_forget(ctx, e) != ERR_OK)
 		return ERR_IO;
 	return rc;
 }

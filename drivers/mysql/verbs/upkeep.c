@@ -1,6 +1,7 @@
 /* The keeper's part: it looks again and again at what may hang, and puts right what verbs had to leave. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/replication/durability.h"
@@ -37,14 +38,11 @@
 
 static int restore_admin(struct driver_ctx *ctx, struct err *e)
 {
-	int fd, rc;
+	AUTO(close_local) int lock = -1;
 
 	usleep(MY_SETTLE_MS * 1000);
-	if ((rc = my_lock(ctx, &fd, e)) != ERR_OK)
-		return rc;
-	rc = admin_ensure(ctx, e);
-	close(fd);
-	return rc;
+	TRY(my_lock(ctx, &lock, e));
+	return admin_ensure(ctx, e);
 }
 
 /* ERR_REFUSED: no open session can restore the account, so only a restart will. The controller deals with such a primary, as
@@ -83,13 +81,11 @@ int my_knock(struct driver_ctx *ctx, struct err *e)
 /* Another door may be open, or the upstream may be reached again, or be about to stop. */
 static int keep_replica(struct driver_ctx *ctx, struct err *e)
 {
-	int rc;
-
 	if (history_is_lost(ctx, NULL, 0))
 		return my_stop_receiver(ctx, MY_STATEMENT_MS, e); /* a replica that receives nothing is repaired */
-	if ((rc = completeness_check_filters(ctx, e)) != ERR_OK || (rc = errant_keep(ctx, e)) != ERR_OK ||
-	    (rc = my_watch_upstream(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(completeness_check_filters(ctx, e));
+	TRY(errant_keep(ctx, e));
+	TRY(my_watch_upstream(ctx, e));
 	return my_attach(ctx, DRAIN_MS, e);
 }
 
@@ -98,20 +94,16 @@ static int keep_primary(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 	struct my_role role;
-	int rc;
 
-	if ((rc = my_mark_promoted(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = my_note_standbys(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(my_mark_promoted(ctx, e));
+	TRY(my_role_read(ctx, &role, e));
+	TRY(my_note_standbys(ctx, &role, e));
 	if (!file_exists(my_data_path(ctx, GROUP_FILES_MARK, path)))
 		(void)!file_write(path, "", 0, nullptr); /* a full disk must not stop the rest */
-	rc = my_serve_clones(ctx, true, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = stuck_copy_release(ctx, &role, e);
-	if (rc == ERR_OK)
-		stuck_accounts_prepare(ctx, &role);
-	return rc;
+	TRY(my_serve_clones(ctx, true, e));
+	TRY(stuck_copy_release(ctx, &role, e));
+	stuck_accounts_prepare(ctx, &role);
+	return ERR_OK;
 }
 
 /* is_first: of the passes of this round. */
@@ -119,10 +111,8 @@ static int keep_once(struct driver_ctx *ctx, bool is_first, int *ret_pause_ms, s
 {
 	struct err why = ERR_INIT;
 	bool is_primary;
-	int rc = my_is_primary(ctx, &is_primary, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(my_is_primary(ctx, &is_primary, e));
 	*ret_pause_ms = is_primary ? PRIMARY_MS : REPLICA_MS;
 	if (!my_has_started(ctx))
 		return my_mend_half_start(ctx, e);
@@ -144,6 +134,12 @@ static int keep_once(struct driver_ctx *ctx, bool is_first, int *ret_pause_ms, s
 	return is_primary ? keep_primary(ctx, e) : keep_replica(ctx, e);
 }
 
+static int keep_certificates(struct driver_ctx *ctx, struct err *e)
+{
+	TRY(tls_keep(ctx, e));
+	return tls_keep_own(ctx, e);
+}
+
 int my_upkeep(struct driver_ctx *ctx, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + ROUND_MS;
@@ -160,7 +156,7 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 		stuck_accounts_end(ctx);
 	if (rc != ERR_TIMEOUT && my_has_started(ctx) && my_restore_accounts(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot restore the replication accounts");
-	if (rc == ERR_OK && my_has_started(ctx) && (tls_keep(ctx, &checks) != ERR_OK || tls_keep_own(ctx, &checks) != ERR_OK))
+	if (rc == ERR_OK && my_has_started(ctx) && keep_certificates(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot load the renewed certificate");
 	if (rc != ERR_TIMEOUT && my_has_started(ctx) && my_lost_clients_end(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot end the sessions of lost clients");
