@@ -331,6 +331,11 @@ def test_events_that_could_reach_another_server_do_not_run_on_a_copy(user, node)
     run(n, "INSTALL SONAME 'ha_federatedx'; CREATE TABLE app.far ENGINE = FEDERATED CONNECTION = 'mysql://app@127.0.0.1:%d/app/t'" % n.port)
     repo.back_up()
     assert repo.run("restore", copy_id=COPY, copy=True)["settings"] == {"event_scheduler": "OFF"}
+    insert(n, 1)
+    run(n, "ALTER TABLE app.t ADD u char(36) NOT NULL DEFAULT UUID()")
+    repo.ship()
+    warning = repo.run("restore", copy_id=COPY, copy=True, target={}, forced=True)["warning"]
+    assert "has given other values" in warning and "they do not run" in warning, "one warning must not replace another"
 
 
 @both

@@ -271,9 +271,9 @@ static int contain_events(const struct scratch *s, json_t *lacking, struct err *
 	TRY(my_text(s->conn, sql, DRIVER_COPY_MS, &found, e));
 	if (found.len > 0) {
 		json_object_set_new(lacking, "event_scheduler", json_string("OFF"));
-		STR_COPY(s->r->outcome->warning,
-		         "scheduled events could write to other systems, so they do not run: set event_scheduler=ON with "
-		         "`group edit-config`");
+		backup_warn(s->r->outcome,
+		            "scheduled events could write to other systems, so they do not run: set event_scheduler=ON with "
+		            "`group edit-config`");
 	}
 	return ERR_OK;
 }
@@ -284,11 +284,10 @@ static int recover(struct scratch *s, struct recovery_settings *settings, struct
 	struct err why = ERR_INIT;
 
 	TRY(start(s, e));
-	/* Before the replay, because the logs may continue under the new version. After a failure the first start tries again.
-	 */
+	/* Before the replay: the logs may continue under the new version. After a failure the first start tries again. */
 	if (series_needs_upgrade(s->r->data_dir, mysql_get_server_version(s->conn)) &&
 	    series_upgrade(s->ctx, s->r->data_dir, s->socket, &why) != ERR_OK)
-		STR_COPY(s->r->outcome->warning, why.text);
+		backup_warn(s->r->outcome, "%s", why.text);
 	TRY(replay_logs(s->conn, my_of(s->ctx)->f, s->r, settings, e));
 	if (s->r->must_check)
 		TRY(check_tables(s, e));

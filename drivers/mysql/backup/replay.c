@@ -49,10 +49,11 @@ struct replay {
 	char last[GTID_KEY_SIZE + 24]; /* its GTID; "": none */
 	int64_t last_ms;               /* and its time */
 	uint64_t sequence;
-	bool is_refused;       /* the last transaction needs rows that no backup has */
-	struct buf milestones; /* an array */
-	struct buf overdue;    /* EVENTS_OVERDUE of the last batch that was read */
-	bool has_loaded_zones; /* the last transaction changed the tables of time zones */
+	bool is_refused;            /* the last transaction needs rows that no backup has */
+	struct buf milestones;      /* an array */
+	struct buf overdue;         /* EVENTS_OVERDUE of the last batch that was read */
+	struct unrepeatable forced; /* the last statement that was replayed by force */
+	bool has_loaded_zones;      /* the last transaction changed the tables of time zones */
 };
 
 static void replay_done(struct replay *p)
@@ -317,8 +318,7 @@ static int require_repeatable(struct replay *p, const struct binlog_file *f, siz
 	if (u.when == UNREPEATABLE_NEVER)
 		return ERR_OK;
 	if (p->r->is_forced) {
-		snprintf(p->r->outcome->warning, sizeof p->r->outcome->warning, "%s has given other values than the original",
-		         u.cause);
+		p->forced = u;
 		return ERR_OK;
 	}
 	p->is_refused = true;
@@ -410,6 +410,8 @@ int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_rec
 	}
 	TRY(rc);
 	TRY(apply_collected(&p, e));
+	if (p.forced.when != UNREPEATABLE_NEVER)
+		backup_warn(r->outcome, "%s has given other values than the original", p.forced.cause);
 	if (p.last[0] == '\0')
 		return ERR_OK;
 	TRY(event_log_save(&p.events, r->data_dir, e));
