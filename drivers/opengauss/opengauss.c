@@ -1,5 +1,6 @@
 #include "drivers/opengauss/opengauss.h"
 
+#include "core/base/try.h"
 #include "drivers/opengauss/backup/backup.h"
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/replication/replication.h"
@@ -23,19 +24,6 @@
 #define MINUTES 60000
 #define HOURS   (60 * MINUTES)
 
-/* The tools look for the server where the environment says, and must speak the language that is parsed here. */
-static int set_environment(struct driver_ctx *ctx, struct err *e)
-{
-	char home[DRIVER_PATH_SIZE], libraries[DRIVER_PATH_SIZE];
-
-	og_environment(ctx, home, libraries);
-	if (setenv("LC_ALL", "C", 1) != 0 || setenv("PGHOST", ctx->socket_dir, 1) != 0 || unsetenv("PGOPTIONS") != 0 ||
-	    unsetenv("PGSERVICE") != 0 || unsetenv("PGPORT") != 0 || setenv("PGDATA", ctx->inst->data_dir, 1) != 0 ||
-	    setenv("GAUSSHOME", strchr(home, '=') + 1, 1) != 0)
-		return err_sys(e, errno, "environment");
-	return driver_set_libraries(ctx, strchr(libraries, '=') + 1, false, e);
-}
-
 static const struct pg_scan_dialect scan_dialect = {
         .connect_database = og_connect_database,
         .flushed = "SELECT pg_current_xlog_location()",
@@ -45,13 +33,18 @@ static const struct pg_scan_dialect scan_dialect = {
 
 static int open_driver(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = pg_open_session(ctx, e);
+	char home[DRIVER_PATH_SIZE], libraries[DRIVER_PATH_SIZE];
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_open_session(ctx, e));
 	pg_of(ctx)->connect = og_connect;
 	pg_of(ctx)->scan_dialect = &scan_dialect;
-	return set_environment(ctx, e);
+	/* The tools look for the server where the environment says, and must speak the language that is parsed here. */
+	og_environment(ctx, home, libraries);
+	if (setenv("LC_ALL", "C", 1) != 0 || setenv("PGHOST", ctx->socket_dir, 1) != 0 || unsetenv("PGOPTIONS") != 0 ||
+	    unsetenv("PGSERVICE") != 0 || unsetenv("PGPORT") != 0 || setenv("PGDATA", ctx->inst->data_dir, 1) != 0 ||
+	    setenv("GAUSSHOME", strchr(home, '=') + 1, 1) != 0)
+		return err_sys(e, errno, "environment");
+	return driver_set_libraries(ctx, strchr(libraries, '=') + 1, false, e);
 }
 
 /* The reserved connections come on top of max_connections. Only the clients' port goes through the thread pool. */
@@ -60,11 +53,11 @@ static int observe_service(struct driver_ctx *ctx, struct observed_service *ret,
 	static const char sql[] = "SELECT count(*), (SELECT setting FROM pg_settings WHERE name = 'max_connections')"
 	                          " FROM pg_stat_activity WHERE client_port IS NOT NULL AND datid <> 0";
 	struct err why = ERR_INIT;
-	int rc = pg_observe_clients(ctx, sql, ret, e);
 
-	if (rc == ERR_OK && ret->is_primary && pg_knock(ctx, &why) != ERR_OK)
+	TRY(pg_observe_clients(ctx, sql, ret, e));
+	if (ret->is_primary && pg_knock(ctx, &why) != ERR_OK)
 		str_copy(ret->login_error, sizeof ret->login_error, why.text);
-	return rc;
+	return ERR_OK;
 }
 
 static int resume_replay(struct driver_ctx *ctx, struct err *e)
@@ -90,19 +83,23 @@ static void resume_to_reconnect(struct driver_ctx *ctx)
 	struct pg_role role;
 	char value[8];
 
-	if (pg_role_read(ctx, &role, &why) == ERR_OK && role.upstream[0] != '\0' &&
-	    og_query_text(ctx, sql, value, sizeof value, &why) == ERR_OK && pg_is_true(value) &&
-	    resume_replay(ctx, &why) == ERR_OK)
+	if (pg_role_read(ctx, &role, &why) != ERR_OK || role.upstream[0] == '\0')
+		return;
+	if (og_query_text(ctx, sql, value, sizeof value, &why) != ERR_OK || !pg_is_true(value))
+		return;
+	if (resume_replay(ctx, &why) == ERR_OK)
 		driver_note(ctx, ERR_OK, "resumed WAL replay, because a paused replica cannot connect to %s", role.upstream);
 }
 
 static int upkeep(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = pg_certificate_take(ctx, e), slots_rc = og_slots_upkeep(ctx, e);
+	int rc = pg_certificate_take(ctx, e);
+	int slots_rc = og_slots_upkeep(ctx, e);
 
 	resume_to_reconnect(ctx);
 	og_settings_end_delay(ctx);
-	return slots_rc != ERR_OK ? slots_rc : rc;
+	TRY(slots_rc);
+	return rc;
 }
 
 /* clang-format off */

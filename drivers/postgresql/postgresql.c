@@ -1,5 +1,6 @@
 #include "drivers/postgresql/postgresql.h"
 
+#include "core/base/try.h"
 #include "drivers/pgbase/check/inspect.h"
 #include "drivers/pgbase/check/scan.h"
 #include "drivers/pgbase/server/activity.h"
@@ -22,13 +23,12 @@
 
 static int open_driver(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = pg_open_session(ctx, e);
-
+	TRY(pg_open_session(ctx, e));
 	/* Tools must speak the language that is parsed here, and no PG* variable may redirect a connection. */
-	if (rc == ERR_OK && (setenv("LC_ALL", "C", 1) != 0 || unsetenv("PGHOST") != 0 || unsetenv("PGOPTIONS") != 0 ||
-	                     unsetenv("PGSERVICE") != 0 || unsetenv("PGDATA") != 0))
-		rc = err_sys(e, errno, "environment");
-	return rc;
+	if (setenv("LC_ALL", "C", 1) != 0 || unsetenv("PGHOST") != 0 || unsetenv("PGOPTIONS") != 0 ||
+	    unsetenv("PGSERVICE") != 0 || unsetenv("PGDATA") != 0)
+		return err_sys(e, errno, "environment");
+	return ERR_OK;
 }
 
 const struct driver driver_postgresql = {

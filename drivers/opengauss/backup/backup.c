@@ -1,6 +1,7 @@
 #include "drivers/opengauss/backup/backup.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/space.h"
 #include "drivers/host/tree.h"
@@ -35,11 +36,9 @@ static const char *const excluded[] = {"mha.disk",     "mha.history", ".mha-*", 
 static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err *e)
 {
 	struct pg_control control;
-	int rc;
 
-	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_current_xlog_location()", BACKUP_SQL_MS, &ret->written, e)) != ERR_OK ||
-	    (rc = og_terms_open(ctx, ctx->inst->data_dir, &ret->wal, &control, e)) != ERR_OK)
-		return rc;
+	TRY(pg_backup_query_lsn(ctx, "SELECT pg_current_xlog_location()", BACKUP_SQL_MS, &ret->written, e));
+	TRY(og_terms_open(ctx, ctx->inst->data_dir, &ret->wal, &control, e));
 	STR_COPY(ret->system_id, control.system_id);
 	return og_terms_read(&ret->wal, ret->written, &ret->terms, e);
 }
@@ -60,11 +59,11 @@ static int pass_secret(struct driver_ctx *ctx, struct err *e)
 	static const char sql[] =
 	        "SELECT concat('-c repl_uuid=', setting) FROM pg_settings WHERE name = 'repl_uuid' AND length(setting) > 0";
 	char options[OG_VALUE_SIZE];
-	int rc = og_query_text(ctx, sql, options, sizeof options, e);
 
-	if (rc == ERR_OK && setenv("PGOPTIONS", options, 1) != 0)
+	TRY(og_query_text(ctx, sql, options, sizeof options, e));
+	if (setenv("PGOPTIONS", options, 1) != 0)
 		return err_sys(e, errno, "environment");
-	return rc;
+	return ERR_OK;
 }
 
 static int drop_slots_except(struct driver_ctx *ctx, const char *name, struct err *e)
@@ -85,20 +84,17 @@ static int replace_slot(struct driver_ctx *ctx, const char *old, uint64_t lsn, s
 {
 	const char *name = strcmp(old, OG_BACKUP_SLOT "0") == 0 ? OG_BACKUP_SLOT "1" : OG_BACKUP_SLOT "0";
 	char sql[128];
-	PGconn *conn;
-	int rc;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
-	if ((rc = drop_slots_except(ctx, old, e)) != ERR_OK || (rc = pass_secret(ctx, e)) != ERR_OK)
-		return rc;
-	rc = og_connect_sender(ctx, &conn, e);
+	TRY(drop_slots_except(ctx, old, e));
+	TRY(pass_secret(ctx, e));
+	int rc = og_connect_sender(ctx, &conn, e);
 	unsetenv("PGOPTIONS");
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	snprintf(sql, sizeof sql, "CREATE_REPLICATION_SLOT %s PHYSICAL " PG_LSN, name, PG_LSN_PARTS(lsn));
-	rc = pg_run(conn, sql, BACKUP_SQL_MS, NULL, e);
-	PQfinish(conn);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_run(conn, sql, BACKUP_SQL_MS, NULL, e));
+	PQfinish(conn); /* the session holds the new slot */
+	conn = nullptr;
 	return drop_slots_except(ctx, name, e);
 }
 
@@ -108,21 +104,19 @@ static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret
 	static const char sql[] =
 	        "SELECT slot_name, restart_lsn" OUR_SLOTS " ORDER BY pg_xlog_location_diff(restart_lsn, '0/0')";
 	char slot[PG_SLOT_SIZE] = "none";
-	uint64_t held = 0, wanted;
+	uint64_t held = 0;
 	struct pg_source s;
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (pg_data_has(ctx, OG_FENCED))
 		return release_logs(ctx, e);
-	if ((rc = read_source(ctx, &s, e)) != ERR_OK || (rc = og_query(ctx, sql, BACKUP_SQL_MS, &r, e)) != ERR_OK)
-		return rc;
+	TRY(read_source(ctx, &s, e));
+	TRY(og_query(ctx, sql, BACKUP_SQL_MS, &r, e));
 	if (PQntuples(r) > 0) {
 		STR_COPY(slot, PQgetvalue(r, 0, 0));
 		held = pg_parse_lsn(PQgetvalue(r, 0, 1));
 	}
-	PQclear(r);
-	wanted = og_terms_oldest(&s.wal, s.written);
+	uint64_t wanted = og_terms_oldest(&s.wal, s.written);
 	if (position != NULL)
 		wanted = MAX(wanted, MIN(pg_position_parse(position).position, s.written) - s.wal.segment_bytes);
 	wanted -= wanted % s.wal.segment_bytes;
@@ -135,51 +129,42 @@ static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret
 static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
 {
 	struct pg_source s;
-	int rc = pg_backup_await_write(ctx, "SELECT pg_current_xlog_insert_location()", "SELECT pg_current_xlog_location()", e);
 
-	if (rc == ERR_OK)
-		rc = read_source(ctx, &s, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_backup_await_write(ctx, "SELECT pg_current_xlog_insert_location()", "SELECT pg_current_xlog_location()", e));
+	TRY(read_source(ctx, &s, e));
 	return pg_backup_close_log(&s, last, mark, ret_end, e);
 }
 
 static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct pg_source s;
-	int rc = read_source(ctx, &s, e);
 
-	if (rc == ERR_OK)
-		pg_backup_list_segments(&s, after, files);
-	return rc;
+	TRY(read_source(ctx, &s, e));
+	pg_backup_list_segments(&s, after, files);
+	return ERR_OK;
 }
 
 /* The names of segments show no fork, so after a build the newest one may be left over. The checkpoint is a safer start. */
 static int read_files(struct driver_ctx *ctx, struct pg_source *ret, struct err *e)
 {
 	struct pg_control control;
-	struct pg_scan scan;
-	int rc;
 
 	*ret = (struct pg_source){.wal = {.data_dir = ctx->inst->data_dir, .is_opengauss = true}};
 	if (og_terms_open(ctx, ctx->inst->data_dir, &ret->wal, &control, e) != ERR_OK)
 		return pg_backup_read_files(ret, e);
 	STR_COPY(ret->system_id, control.system_id);
-	scan = pg_backup_scan_from(&ret->wal, control.checkpoint);
-	rc = pg_wal_scan(&ret->wal, DRIVER_COPY_MS, &scan, e);
+	struct pg_scan scan = pg_backup_scan_from(&ret->wal, control.checkpoint);
+	TRY(pg_wal_scan(&ret->wal, DRIVER_COPY_MS, &scan, e));
 	ret->written = scan.end;
-	return rc;
+	return ERR_OK;
 }
 
 static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct pg_source s;
-	int rc = read_files(ctx, &s, e);
 
-	if (rc == ERR_OK)
-		rc = og_terms_read(&s.wal, s.written, &s.terms, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_files(ctx, &s, e));
+	TRY(og_terms_read(&s.wal, s.written, &s.terms, e));
 	return pg_backup_last_logs(&s, after, files, e);
 }
 
@@ -214,38 +199,35 @@ static int run_basebackup(struct driver_ctx *ctx, const char *locations, const c
 	                              "--xlog-method=fetch",
 	                              "--rw-timeout=3600"};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
-	struct buf options = {0};
-	int rc = file_each_entry(locations, add_mapping, &(struct mappings){spaces, &options}, e);
+	AUTO(buf_done) struct buf options = {};
 	size_t n = 0;
 
+	TRY(file_each_entry(locations, add_mapping, &(struct mappings){spaces, &options}, e));
 	snprintf(port, sizeof port, "%u", ctx->inst->port); /* the program adds 1 itself */
 	while (argv[n] != NULL)
 		n++;
-	for (size_t at = 0; rc == ERR_OK && at < options.len; at += strlen(options.data + at) + 1) {
+	for (size_t at = 0; at < options.len; at += strlen(options.data + at) + 1) {
 		argv[n++] = options.data + at;
 		if (n == ARGS_MAX)
-			rc = err_set(e, ERR_REFUSED, "there are too many tablespaces with an absolute location");
+			return err_set(e, ERR_REFUSED, "there are too many tablespaces with an absolute location");
 	}
-	if (rc == ERR_OK && (rc = pg_find_program(ctx, og_flavour(ctx)->basebackup, program, e)) == ERR_OK &&
-	    (rc = pass_secret(ctx, e)) == ERR_OK)
-		rc = tool_run(&t, NULL, e);
+	TRY(pg_find_program(ctx, og_flavour(ctx)->basebackup, program, e));
+	TRY(pass_secret(ctx, e));
+	int rc = tool_run(&t, NULL, e);
 	unsetenv("PGOPTIONS");
-	buf_done(&options);
 	return rc;
 }
 
 static int read_label(const char *copy, uint64_t *ret_start, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf text = {0};
-	int rc = file_read_tail(backup_path(copy, "backup_label", path), LABEL_BYTES, &text, e);
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_OK && text.len > 0 && strncmp(text.data, LABEL_START, strlen(LABEL_START)) == 0)
-		*ret_start = pg_parse_lsn(text.data + strlen(LABEL_START));
-	else if (rc == ERR_OK)
-		rc = err_set(e, ERR_PROTOCOL, "\"%s\" does not begin with a WAL location", path);
-	buf_done(&text);
-	return rc;
+	TRY(file_read_tail(backup_path(copy, "backup_label", path), LABEL_BYTES, &text, e));
+	if (text.len == 0 || strncmp(text.data, LABEL_START, strlen(LABEL_START)) != 0)
+		return err_set(e, ERR_PROTOCOL, "\"%s\" does not begin with a WAL location", path);
+	*ret_start = pg_parse_lsn(text.data + strlen(LABEL_START));
+	return ERR_OK;
 }
 
 /* If the walk fails because a file was removed, only the worker's watch of the disk applies. */
@@ -254,8 +236,9 @@ static int require_space(const struct driver_ctx *ctx, const char *work_dir, str
 	uint64_t all, wal, relative = 0;
 	char dir[DRIVER_PATH_SIZE];
 
-	if (tree_measure(&(struct tree){ctx->inst->data_dir, pg_linked_dirs}, NULL, &all, NULL) != ERR_OK ||
-	    tree_measure(&(struct tree){pg_data_path(ctx, "pg_xlog", dir), NULL}, NULL, &wal, NULL) != ERR_OK)
+	if (tree_measure(&(struct tree){ctx->inst->data_dir, pg_linked_dirs}, NULL, &all, NULL) != ERR_OK)
+		return ERR_OK;
+	if (tree_measure(&(struct tree){pg_data_path(ctx, "pg_xlog", dir), NULL}, NULL, &wal, NULL) != ERR_OK)
 		return ERR_OK;
 	/* Relative tablespaces were also counted through their links. */
 	(void)!tree_measure(&(struct tree){pg_data_path(ctx, "pg_location", dir), NULL}, NULL, &relative, NULL);
@@ -270,24 +253,20 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	char locations[PATH_MAX], spaces[PATH_MAX], path[PATH_MAX];
 	struct pg_source s;
 	uint64_t start = 0, end;
-	int rc = pg_links_check(ctx, e);
 
-	if (rc == ERR_OK)
-		rc = require_space(ctx, work_dir, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_links_check(ctx, e));
+	TRY(require_space(ctx, work_dir, e));
 	backup_path(work_dir, PG_LOCATIONS, locations);
-	if ((rc = file_make_dirs(backup_path(work_dir, "data", ret->dir), 0700, e)) != ERR_OK ||
-	    (rc = pg_backup_spaces_record(ctx, work_dir, e)) != ERR_OK ||
-	    (rc = file_make_dirs(backup_path(work_dir, "pg_location", spaces), 0700, e)) != ERR_OK ||
-	    (rc = run_basebackup(ctx, locations, spaces, ret->dir, e)) != ERR_OK ||
-	    (rc = file_make_dirs(backup_path(ret->dir, "pg_location", path), 0700, e)) != ERR_OK ||
-	    (rc = file_each_entry(spaces, backup_move_entry, path, e)) != ERR_OK || (rc = read_source(ctx, &s, e)) != ERR_OK ||
-	    (rc = read_label(ret->dir, &start, e)) != ERR_OK ||
-	    (rc = file_move_into(locations, ret->dir, PG_LOCATIONS, e)) != ERR_OK)
-		return rc;
-	if ((rc = pg_backup_written_end(&s, &end, e)) != ERR_OK)
-		return rc;
+	TRY(file_make_dirs(backup_path(work_dir, "data", ret->dir), 0700, e));
+	TRY(pg_backup_spaces_record(ctx, work_dir, e));
+	TRY(file_make_dirs(backup_path(work_dir, "pg_location", spaces), 0700, e));
+	TRY(run_basebackup(ctx, locations, spaces, ret->dir, e));
+	TRY(file_make_dirs(backup_path(ret->dir, "pg_location", path), 0700, e));
+	TRY(file_each_entry(spaces, backup_move_entry, path, e));
+	TRY(read_source(ctx, &s, e));
+	TRY(read_label(ret->dir, &start, e));
+	TRY(file_move_into(locations, ret->dir, PG_LOCATIONS, e));
+	TRY(pg_backup_written_end(&s, &end, e));
 	pg_position_format(&s, start, &ret->from);
 	pg_position_format(&s, end, &ret->to);
 	ret->excluded = excluded;
@@ -297,10 +276,8 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 static int check_programs(struct driver_ctx *ctx, unsigned, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE];
-	int rc = og_find_server(ctx, program, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(og_find_server(ctx, program, e));
 	return pg_find_program(ctx, "pg_controldata", program, e);
 }
 

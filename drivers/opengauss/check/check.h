@@ -22,10 +22,6 @@ extern const struct driver_inspect og_inspect;
 /* Is a process with this command line (arguments end with NUL) one? Borrowed, static; NULL: no. */
 const char *og_rival_of(const char *cmdline, size_t len);
 
-/* settings.c: see struct driver_inspect. */
-[[nodiscard]] int og_inspect_settings(struct driver_ctx *ctx, const char *document, uint32_t *stamp, json_t *snapshot,
-                                      struct err *e);
-
 /* survey.c: finds the settings of a database that is about to be adopted. See struct driver. */
 int og_survey(struct driver_ctx *ctx, struct survey *s, struct err *e);
 /* After a full build, which keeps the local postgresql.conf: add the adopted settings to it, unless it has had them. */

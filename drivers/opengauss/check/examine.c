@@ -1,6 +1,7 @@
 /* This driver was written by reading and is tested against a double: on a real server the report says what is different there.
  */
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/check/doctor_note.h"
 #include "drivers/common/auth.h"
 #include "drivers/opengauss/check/check.h"
@@ -45,14 +46,13 @@ static const char *const words[] = {"failover", "notify",      "build", "query",
 static void try_statement(struct driver_ctx *ctx, struct doctor *d, const char *sql)
 {
 	struct err e = ERR_INIT;
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (og_query(ctx, sql, STATEMENT_MS, &r, &e) != ERR_OK) {
 		doctor_note(d, false, sql, e.text);
 		return;
 	}
 	doctor_note_rows(d, sql, r);
-	PQclear(r);
 }
 
 static void try_banner(struct driver_ctx *ctx, struct doctor *d)
@@ -67,50 +67,52 @@ static void try_banner(struct driver_ctx *ctx, struct doctor *d)
 
 static void try_settings(struct driver_ctx *ctx, struct doctor *d)
 {
+	static const char title[] = "the server supports all parameters that mha-dbd sets; unknown:";
 	struct err e = ERR_INIT;
 	char text[256] = "";
-	int rc = og_query_text(ctx, settings_sql, text, sizeof text, &e);
 
-	doctor_note(d, rc == ERR_OK && text[0] == '\0', "the server supports all parameters that mha-dbd sets; unknown:",
-	            rc != ERR_OK      ? e.text
-	            : text[0] != '\0' ? text
-	                              : "none");
+	if (og_query_text(ctx, settings_sql, text, sizeof text, &e) != ERR_OK)
+		doctor_note(d, false, title, e.text);
+	else
+		doctor_note(d, text[0] == '\0', title, text[0] != '\0' ? text : "none");
 }
 
 static void try_query(struct driver_ctx *ctx, struct doctor *d)
 {
 	static const char *const args[] = {"query", NULL};
-	struct buf out = {0};
+	AUTO(buf_done) struct buf out = {};
 	struct err e = ERR_INIT;
 	int rc = og_ctl(ctx, args, STATEMENT_MS, &out, &e);
 
 	doctor_note(d, rc == ERR_OK && out.data != NULL && og_is_live(out.data),
 	            "the control program's query returns the live state", out.data != NULL ? out.data : e.text);
-	buf_done(&out);
 }
 
-static void try_help(struct driver_ctx *ctx, struct doctor *d)
+static int list_missing_words(struct driver_ctx *ctx, struct buf *missing, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE];
 	const char *argv[] = {program, "--help", NULL};
 	struct tool t = {.argv = argv, .limit_ms = STATEMENT_MS};
-	struct buf out = {0}, missing = {0};
-	struct err e = ERR_INIT;
-	int rc = pg_find_program(ctx, og_flavour(ctx)->ctl, program, &e);
-	size_t i;
+	AUTO(buf_done) struct buf out = {};
 
-	if (rc == ERR_OK)
-		rc = tool_run(&t, &out, &e);
-	for (i = 0; rc == ERR_OK && i < sizeof words / sizeof words[0]; i++)
+	TRY(pg_find_program(ctx, og_flavour(ctx)->ctl, program, e));
+	TRY(tool_run(&t, &out, e));
+	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
 		if (out.data == NULL || strstr(out.data, words[i]) == NULL)
-			buf_printf(&missing, "%s\n", words[i]);
-	doctor_note(d, rc == ERR_OK && missing.len == 0,
-	            "the control program supports all commands that mha-dbd uses; missing:",
-	            rc != ERR_OK      ? e.text
-	            : missing.len > 0 ? missing.data
-	                              : "none");
-	buf_done(&out);
-	buf_done(&missing);
+			buf_printf(missing, "%s\n", words[i]);
+	return ERR_OK;
+}
+
+static void try_help(struct driver_ctx *ctx, struct doctor *d)
+{
+	static const char title[] = "the control program supports all commands that mha-dbd uses; missing:";
+	AUTO(buf_done) struct buf missing = {};
+	struct err e = ERR_INIT;
+
+	if (list_missing_words(ctx, &missing, &e) != ERR_OK)
+		doctor_note(d, false, title, e.text);
+	else
+		doctor_note(d, missing.len == 0, title, missing.len > 0 ? missing.data : "none");
 }
 
 static void try_files(struct driver_ctx *ctx, struct doctor *d)
@@ -130,7 +132,7 @@ static void try_files(struct driver_ctx *ctx, struct doctor *d)
 static void try_hazards(struct driver_ctx *ctx, struct doctor *d)
 {
 	struct err e = ERR_INIT;
-	struct buf changes = {0};
+	AUTO(buf_done) struct buf changes = {};
 	int rc = og_hazards_check(ctx, &e);
 
 	doctor_note(d, rc == ERR_OK, "the version and the configuration can be managed", rc != ERR_OK ? e.text : NULL);
@@ -138,7 +140,6 @@ static void try_hazards(struct driver_ctx *ctx, struct doctor *d)
 	doctor_note(d, rc == ERR_OK, "base backups and builds can copy all data", rc != ERR_OK ? e.text : NULL);
 	rc = og_settings_preview(ctx, &changes, &e);
 	doctor_note(d, rc == ERR_OK, "changes to postgresql.conf at the next start:", rc != ERR_OK ? e.text : changes.data);
-	buf_done(&changes);
 }
 
 void og_examine(struct driver_ctx *ctx, struct doctor *d)

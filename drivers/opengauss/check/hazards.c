@@ -1,4 +1,5 @@
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/server/conf_file.h"
 #include "drivers/opengauss/server/replconninfo.h"
@@ -17,26 +18,23 @@
 static int check_version(struct driver_ctx *ctx, bool *ret_is_readable_in_extreme_rto, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE];
-	const char *argv[] = {program, "--version", NULL}, *text, *at;
+	const char *argv[] = {program, "--version", NULL};
 	struct tool t = {.argv = argv, .limit_ms = OG_COMMAND_MS};
-	struct buf out = {0};
-	unsigned long major;
-	int rc;
+	AUTO(buf_done) struct buf out = {};
 
 	*ret_is_readable_in_extreme_rto = true;
 	if (strcmp(og_flavour(ctx)->engine, "opengauss") != 0)
 		return ERR_OK;
-	if ((rc = og_find_server(ctx, program, e)) == ERR_OK && (rc = tool_run(&t, &out, e)) == ERR_OK) {
-		text = out.data != NULL ? out.data : "";
-		at = strstr(text, "(openGauss");
-		major = at != NULL ? strtoul(at + strcspn(at, " "), NULL, 10) : 0;
-		*ret_is_readable_in_extreme_rto = major > OLDEST_MAJOR && strstr(text, "-lite") == NULL;
-		if (major < OLDEST_MAJOR || major > NEWEST_MAJOR)
-			rc = err_set(e, ERR_REFUSED, "\"%.*s\" is not supported: bin_dir must contain openGauss %d to %d",
-			             (int)strnlen(text, strcspn(text, ")\n") + (at != NULL)), text, OLDEST_MAJOR, NEWEST_MAJOR);
-	}
-	buf_done(&out);
-	return rc;
+	TRY(og_find_server(ctx, program, e));
+	TRY(tool_run(&t, &out, e));
+	const char *text = out.data != NULL ? out.data : "";
+	const char *at = strstr(text, "(openGauss");
+	unsigned long major = at != NULL ? strtoul(at + strcspn(at, " "), NULL, 10) : 0;
+	*ret_is_readable_in_extreme_rto = major > OLDEST_MAJOR && strstr(text, "-lite") == NULL;
+	if (major < OLDEST_MAJOR || major > NEWEST_MAJOR)
+		return err_set(e, ERR_REFUSED, "\"%.*s\" is not supported: bin_dir must contain openGauss %d to %d",
+		               (int)strnlen(text, strcspn(text, ")\n") + (at != NULL)), text, OLDEST_MAJOR, NEWEST_MAJOR);
+	return ERR_OK;
 }
 
 static int check_nodes(const struct driver_ctx *ctx, struct err *e)
@@ -84,17 +82,13 @@ static int check_settings(const struct driver_ctx *ctx, const struct og_conf *c,
 int og_hazards_check(struct driver_ctx *ctx, struct err *e)
 {
 	bool is_readable_in_extreme_rto;
-	struct og_conf c = {0};
-	int rc;
+	AUTO(og_conf_done) struct og_conf c = {};
 
-	if ((rc = check_nodes(ctx, e)) != ERR_OK || (rc = check_version(ctx, &is_readable_in_extreme_rto, e)) != ERR_OK)
-		return rc;
+	TRY(check_nodes(ctx, e));
+	TRY(check_version(ctx, &is_readable_in_extreme_rto, e));
 	if (pg_data_has(ctx, "postgresql.conf"))
-		rc = og_conf_read(ctx, &c, e);
+		TRY(og_conf_read(ctx, &c, e));
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++)
 		buf_printf(&c.text, "\n%s", ctx->inst->settings[i]);
-	if (rc == ERR_OK)
-		rc = check_settings(ctx, &c, is_readable_in_extreme_rto, e);
-	og_conf_done(&c);
-	return rc;
+	return check_settings(ctx, &c, is_readable_in_extreme_rto, e);
 }

@@ -1,4 +1,5 @@
 /* Two managers of one server would promote and stop it against each other: whoever comes second, which is us, keeps away. */
+#include "core/base/try.h"
 #include "drivers/host/procs.h"
 #include "drivers/opengauss/check/check.h"
 
@@ -73,18 +74,17 @@ static const char *look_at(const char *pid)
 
 int og_check_alone(const struct driver_ctx *ctx, struct err *e)
 {
-	DIR *proc = opendir("/proc");
+	AUTO(closedir_local) DIR *proc = opendir("/proc");
 	const char *name = NULL;
 	char pid[24] = "";
 	struct dirent *d;
 
-	while (proc != NULL && name == NULL && (d = readdir(proc)) != NULL)
+	while (proc != NULL && name == NULL && (d = readdir(proc)) != NULL) {
 		if (isdigit((unsigned char)d->d_name[0])) {
 			str_copy(pid, sizeof pid, d->d_name);
 			name = look_at(pid);
 		}
-	if (proc != NULL)
-		closedir(proc);
+	}
 	if (name == NULL)
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED,

@@ -1,5 +1,6 @@
 /* A build copies all files of the data directory except postgresql.conf, so the adopted settings reach new replicas in a file
  * of their own. As `settings` of node.yaml, they would undo the DBA's later changes at every start. */
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/server/conf_file.h"
@@ -21,7 +22,7 @@
 
 static void carry_settings(struct survey *s, struct survey_conf *c)
 {
-	struct buf values = {0}, shared = {0};
+	AUTO(buf_done) struct buf values = {}, shared = {};
 
 	pg_conf_add_file(&values, c->staged);
 	for (const char *name = NULL; (name = pg_conf_next(&values, name)) != NULL;) {
@@ -38,8 +39,6 @@ static void carry_settings(struct survey *s, struct survey_conf *c)
 	buf_puts(&c->text, MARK);
 	survey_add_file(s, "postgresql.conf", &c->text);
 	survey_add_file(s, ADOPTED, &shared);
-	buf_done(&values);
-	buf_done(&shared);
 }
 
 static int check_ident(const struct driver_ctx *ctx, const struct survey_conf *c, struct err *e)
@@ -51,59 +50,46 @@ static int check_ident(const struct driver_ctx *ctx, const struct survey_conf *c
 	return err_set(e, ERR_REFUSED, "ident_file points elsewhere: keep pg_ident.conf in data_dir, and remove the setting");
 }
 
-/* These rules stay in force, after those of mha-dbd. */
-static int add_logins(const struct driver_ctx *ctx, struct survey *s, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	struct buf rules = {0};
-	int rc = file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), HBA_MAX, &rules, e);
-
-	survey_conf_add_logins(s, rules.data);
-	buf_done(&rules);
-	return rc;
-}
-
 /* For the checks, a temporary entry of `settings` holds the new postgresql.conf. */
 static int check(struct driver_ctx *ctx, struct survey *s, const struct survey_conf *c, struct err *e)
 {
-	struct buf changes = {0};
+	AUTO(buf_done) struct buf changes = {};
 	char *rest, *line;
-	int rc = survey_apply(s, ctx, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(survey_apply(s, ctx, e));
 	s->instance.settings[s->instance.settings_count++] = c->text.data;
-	rc = og_hazards_check(ctx, e);
+	int rc = og_hazards_check(ctx, e);
 	s->instance.settings_count--;
-	if (rc == ERR_OK && (rc = og_check_alone(ctx, e)) == ERR_OK)
-		rc = og_settings_preview(ctx, &changes, e);
+	TRY(rc);
+	TRY(og_check_alone(ctx, e));
+	TRY(og_settings_preview(ctx, &changes, e));
 	for (rest = changes.data; (line = strsep(&rest, "\n")) != NULL && line[0] != '\0';)
 		survey_add(s, s->differences, "%s", line);
-	buf_done(&changes);
-	return rc;
+	return ERR_OK;
 }
 
 int og_survey(struct driver_ctx *ctx, struct survey *s, struct err *e)
 {
-	struct survey_conf c = {0};
-	int rc;
+	AUTO(survey_conf_done) struct survey_conf c = {};
+	AUTO(buf_done) struct buf rules = {};
+	char path[DRIVER_PATH_SIZE];
 
-	if ((rc = survey_conf_read(ctx, s, &c, e)) == ERR_OK && (rc = check_ident(ctx, &c, e)) == ERR_OK) {
-		if (survey_variable(s, "GAUSSLOG") != NULL)
-			survey_require(s, survey_variable(s, "GAUSSLOG"));
-		carry_settings(s, &c);
-		rc = check(ctx, s, &c, e);
-	}
-	if (rc == ERR_OK)
-		rc = add_logins(ctx, s, e);
-	survey_conf_done(&c);
-	return rc;
+	TRY(survey_conf_read(ctx, s, &c, e));
+	TRY(check_ident(ctx, &c, e));
+	if (survey_variable(s, "GAUSSLOG") != NULL)
+		survey_require(s, survey_variable(s, "GAUSSLOG"));
+	carry_settings(s, &c);
+	TRY(check(ctx, s, &c, e));
+	/* These rules stay in force, after those of mha-dbd. */
+	TRY(file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), HBA_MAX, &rules, e));
+	survey_conf_add_logins(s, rules.data);
+	return ERR_OK;
 }
 
 static int add_adopted(struct driver_ctx *ctx, struct og_conf *c, const void *, struct err *)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf values = {0};
+	AUTO(buf_done) struct buf values = {};
 
 	if (c->text.len > 0 && strstr(c->text.data, MARK) != NULL)
 		return ERR_OK;
@@ -112,7 +98,6 @@ static int add_adopted(struct driver_ctx *ctx, struct og_conf *c, const void *, 
 		og_conf_set_text(c, name, pg_conf_get(&values, name));
 	buf_puts(&c->text, "\n" MARK);
 	buf_puts(&c->changes, ADOPTED "\n");
-	buf_done(&values);
 	return ERR_OK;
 }
 
@@ -126,21 +111,16 @@ int og_survey_inherit(struct driver_ctx *ctx, struct err *e)
 int og_survey_write_shared(const struct driver_ctx *ctx, const char *text, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf shared = {0};
-	int rc;
+	AUTO(buf_done) struct buf shared = {};
 
 	while (*text != '\0') {
 		char name[PG_CONF_NAME_SIZE] = "";
 		size_t len = strcspn(text, "\n");
-		struct buf value = {0};
 
-		pg_conf_parse(text, name, &value);
-		buf_done(&value);
+		pg_conf_parse(text, name, NULL);
 		if (fnmatch(OF_ONE_NODE, name, FNM_EXTMATCH | FNM_CASEFOLD) != 0 && strcmp(name, "ident_file") != 0)
 			buf_printf(&shared, "%.*s\n", (int)len, text);
 		text += len + (text[len] == '\n');
 	}
-	rc = file_write(pg_data_path(ctx, "postgresql.conf", path), shared.data, shared.len, e);
-	buf_done(&shared);
-	return rc;
+	return file_write(pg_data_path(ctx, "postgresql.conf", path), shared.data, shared.len, e);
 }

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/opengauss/log/terms.h"
 #include "drivers/common/backup.h"
 #include "drivers/pgbase/server/server.h"
@@ -5,10 +6,7 @@
 int og_terms_open(struct driver_ctx *ctx, const char *data_dir, struct pg_wal *ret, struct pg_control *ret_control,
                   struct err *e)
 {
-	int rc = pg_read_control_within(ctx, data_dir, BACKUP_SQL_MS, ret_control, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_read_control_within(ctx, data_dir, BACKUP_SQL_MS, ret_control, e));
 	if (ret_control->segment_bytes == 0)
 		return err_set(e, ERR_PROTOCOL, "pg_controldata does not show the size of a WAL segment");
 	*ret = (struct pg_wal){.data_dir = data_dir, .is_opengauss = true};
@@ -32,13 +30,11 @@ uint64_t og_terms_oldest(const struct pg_wal *w, uint64_t end)
 int og_terms_read(const struct pg_wal *w, uint64_t end, struct pg_history *ret, struct err *e)
 {
 	struct pg_scan scan = {0}, next;
-	int rc = ERR_OK;
 
-	for (uint64_t at = og_terms_oldest(w, end); rc == ERR_OK && at < end && pg_wal_seek(w, at, &next);
-	     at += w->segment_bytes) {
+	for (uint64_t at = og_terms_oldest(w, end); at < end && pg_wal_seek(w, at, &next); at += w->segment_bytes) {
 		scan.until = next.end;
 		if (scan.term != 0 && scan.term != next.term)
-			rc = pg_wal_scan(w, DRIVER_COPY_MS, &scan, e);
+			TRY(pg_wal_scan(w, DRIVER_COPY_MS, &scan, e));
 		if (scan.term != next.term) { /* nothing before leads here */
 			ret->count = 0;
 			pg_history_fork(ret, next.term, 0);
@@ -46,8 +42,6 @@ int og_terms_read(const struct pg_wal *w, uint64_t end, struct pg_history *ret, 
 		scan = next;
 		scan.terms = ret;
 	}
-	if (rc != ERR_OK)
-		return rc;
 	if (scan.term == 0)
 		return err_set(e, ERR_REFUSED,
 		               "the WAL in \"%s\" does not have the format of openGauss: use the server's own backup tools",

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/replication/replication.h"
 #include "drivers/opengauss/server/server.h"
@@ -66,13 +67,12 @@ bool og_channel_is_from(const char *channel, const char *host, uint16_t port)
 /* What a standby has replayed ends with a record that was flushed here. */
 static bool take_standbys(struct driver_ctx *ctx, struct dbd_report *ret)
 {
-	PGresult *r;
-	int i;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	ret->standby_count = 0;
 	if (og_query(ctx, og_standbys_sql, driver_probe_ms(ctx), &r, NULL) != ERR_OK)
 		return false;
-	for (i = 0; i < PQntuples(r) && i < DBD_MAX_STANDBYS; i++) {
+	for (int i = 0; i < PQntuples(r) && i < DBD_MAX_STANDBYS; i++) {
 		struct dbd_standby *s = &ret->standbys[ret->standby_count++];
 		const char *sync = PQgetvalue(r, i, 3);
 		uint64_t replayed = pg_parse_lsn(PQgetvalue(r, i, 4));
@@ -84,7 +84,6 @@ static bool take_standbys(struct driver_ctx *ctx, struct dbd_report *ret)
 		if (replayed > ret->durable_position && replayed <= ret->position)
 			ret->durable_position = replayed;
 	}
-	PQclear(r);
 	return true;
 }
 
@@ -92,17 +91,17 @@ static bool take_standbys(struct driver_ctx *ctx, struct dbd_report *ret)
 static void take_flushed(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct pg *pg = pg_of(ctx);
-	uint64_t flushed;
-	PGresult *r;
-	int rc = pg->lacks_flush_lsn ? ERR_SQL : og_query(ctx, "SELECT pg_get_flush_lsn()", driver_probe_ms(ctx), &r, NULL);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
+	if (pg->lacks_flush_lsn)
+		return;
+	int rc = og_query(ctx, "SELECT pg_get_flush_lsn()", driver_probe_ms(ctx), &r, NULL);
 	pg->lacks_flush_lsn = rc == ERR_SQL;
 	if (rc != ERR_OK)
 		return;
-	flushed = pg_parse_lsn(PQgetvalue(r, 0, 0));
+	uint64_t flushed = pg_parse_lsn(PQgetvalue(r, 0, 0));
 	if (flushed % WAL_PAGE_BYTES != 0 && flushed > ret->durable_position)
 		ret->durable_position = flushed;
-	PQclear(r);
 }
 
 /* pg_settings costs more than the rest of the probe, which a busy server must still answer in time. It is read only on a
@@ -124,12 +123,11 @@ static int query_weak(struct driver_ctx *ctx, PGresult **ret)
 static bool take_durability(struct driver_ctx *ctx, const struct pg_role *role, struct dbd_report *ret)
 {
 	bool is_sync = ret->role == DBD_ROLE_PRIMARY && role->sync_members[0] != '\0';
-	const char *weak;
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (query_weak(ctx, &r) != ERR_OK)
 		return false;
-	weak = PQgetvalue(r, 0, 0);
+	const char *weak = PQgetvalue(r, 0, 0);
 	if (strncmp(weak, "fsync", strlen("fsync")) == 0)
 		ret->durable_position = 0;
 	if (!is_sync && weak[0] == 's')
@@ -141,19 +139,17 @@ static bool take_durability(struct driver_ctx *ctx, const struct pg_role *role, 
 	if (is_sync)
 		pg_durability_check_overrides(ctx, pg_is_true(PQgetvalue(r, 0, 2)), ret);
 	pg_durability_report(ctx, weak, ret);
-	PQclear(r);
 	return true;
 }
 
 static void take_lock(struct driver_ctx *ctx, struct dbd_report *ret)
 {
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (ret->is_receiving || og_query(ctx, og_lock_sql, driver_probe_ms(ctx), &r, NULL) != ERR_OK)
 		return;
 	ret->is_detached = PQntuples(r) == 1 && strcmp(PQgetvalue(r, 0, 0), "prohibit_connection") == 0 &&
 	                   strcmp(PQgetvalue(r, 0, 1), "true") == 0;
-	PQclear(r);
 }
 
 /* A derivative may lack the function or the setting. Its replay is then not judged. */
@@ -162,13 +158,12 @@ static void take_replay(struct driver_ctx *ctx, uint64_t replayed, struct dbd_re
 	static const char sql[] = "SELECT pg_is_xlog_replay_paused(), current_setting('recovery_min_apply_delay') <> '0'";
 	struct observed_replica *seen = &ctx->replica;
 	struct pg *pg = pg_of(ctx);
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	pg_receiver_report(ctx, ret);
 	if (pg->lacks_replay_state)
 		return;
-	rc = og_query(ctx, sql, driver_probe_ms(ctx), &r, NULL);
+	int rc = og_query(ctx, sql, driver_probe_ms(ctx), &r, NULL);
 	pg->lacks_replay_state = rc == ERR_SQL;
 	if (rc != ERR_OK)
 		return;
@@ -180,7 +175,6 @@ static void take_replay(struct driver_ctx *ctx, uint64_t replayed, struct dbd_re
 	/* A position at the end of a page may lie inside a record that began on it or on the page before. */
 	if (ret->position % WAL_PAGE_BYTES == 0 && (ret->position - replayed) / WAL_PAGE_BYTES < 2)
 		seen->received = replayed;
-	PQclear(r);
 }
 
 /* "(openGauss 6.0.2 build ...", or "PostgreSQL 9.2.4 (Vastbase G100 V2.2 (Build ...". */
@@ -233,16 +227,17 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 int og_read_term(const struct driver_ctx *ctx, uint32_t *ret, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	int rc = file_read_tail(pg_data_path(ctx, "term_file", path), sizeof *ret, &text, e);
 
 	*ret = 0;
-	if (rc == ERR_OK && text.len == sizeof *ret)
-		memcpy(ret, text.data, sizeof *ret);
-	else if (rc == ERR_OK)
-		rc = err_set(e, ERR_IO, "\"%s\" is truncated", path);
-	buf_done(&text);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	if (rc == ERR_NOTFOUND)
+		return ERR_OK;
+	TRY(rc);
+	if (text.len != sizeof *ret)
+		return err_set(e, ERR_IO, "\"%s\" is truncated", path);
+	memcpy(ret, text.data, sizeof *ret);
+	return ERR_OK;
 }
 
 /* The WAL format is not PostgreSQL's, so the end of the log is known only after a start. */
@@ -265,7 +260,7 @@ void og_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct pg *pg = pg_of(ctx);
 	struct pg_role role = {0};
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (pg_role_read(ctx, &role, NULL) != ERR_OK)
 		role.upstream[0] = '\0';
@@ -279,7 +274,6 @@ void og_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		return;
 	if (PQntuples(r) == 1)
 		take_row(ctx, r, &role, ret);
-	PQclear(r);
 	ret->is_accepting = ret->is_accepting && take_durability(ctx, &role, ret);
 	ret->durable_timeline = ret->durable_position != 0 ? ret->timeline : 0;
 	if (!pg->has_control) /* once per session */
@@ -294,18 +288,17 @@ int og_repair(struct driver_ctx *ctx, struct err *e)
 {
 	struct dbd_report seen = {0}, after = {0};
 	struct pg_role role;
-	bool is_sync;
-	int rc;
 
 	og_probe(ctx, &seen);
 	if (!seen.is_accepting)
 		return err_set(e, ERR_UNREACHABLE, "the server does not respond");
-	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || seen.fault == DBD_FAULT_NONE)
-		return rc;
-	is_sync = seen.role == DBD_ROLE_PRIMARY && role.sync_members[0] != '\0';
-	if ((rc = pg_durability_reset(ctx, is_sync, e)) != ERR_OK ||
-	    (rc = og_settings_write_durability(ctx, is_sync ? &role : NULL, e)) != ERR_OK || (rc = og_reload(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(pg_role_read(ctx, &role, e));
+	if (seen.fault == DBD_FAULT_NONE)
+		return ERR_OK;
+	bool is_sync = seen.role == DBD_ROLE_PRIMARY && role.sync_members[0] != '\0';
+	TRY(pg_durability_reset(ctx, is_sync, e));
+	TRY(og_settings_write_durability(ctx, is_sync ? &role : NULL, e));
+	TRY(og_reload(ctx, e));
 	usleep(SETTLE_MS * 1000);
 	ctx->needs_repair = false;
 	og_probe(ctx, &after);

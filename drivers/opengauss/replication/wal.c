@@ -1,4 +1,5 @@
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/opengauss/replication/replication.h"
 #include "drivers/opengauss/server/layout.h"
@@ -6,6 +7,7 @@
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -30,12 +32,11 @@ struct wal {
 
 static int find_wal(struct driver_ctx *ctx, struct wal *w, struct err *e)
 {
-	int rc = pg_read_control(ctx, ctx->inst->data_dir, &w->control, e);
-
-	og_layout_wal(ctx, w->dir);
-	if (rc == ERR_OK && w->control.segment_bytes == 0)
+	TRY(pg_read_control(ctx, ctx->inst->data_dir, &w->control, e));
+	if (w->control.segment_bytes == 0)
 		return err_set(e, ERR_PROTOCOL, "pg_controldata does not show the size of a WAL segment");
-	return rc;
+	og_layout_wal(ctx, w->dir);
+	return ERR_OK;
 }
 
 static int connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct wal *w)
@@ -51,37 +52,29 @@ static int connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, str
 static bool read_own(const struct wal *w, const char *name, uint32_t offset, void *buf, size_t len)
 {
 	char path[PATH_MAX];
-	bool is_read;
-	int fd;
 
 	snprintf(path, sizeof path, "%s/%s", w->dir, name);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	is_read = pread(fd, buf, len, offset) == (ssize_t)len;
-	close(fd);
-	return is_read;
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC);
+	return fd >= 0 && pread(fd, buf, len, offset) == (ssize_t)len;
 }
 
 static enum log_relation compare(const struct wal *w, const char *name, uint32_t offset, uint32_t len)
 {
-	enum log_relation relation = LOG_UNKNOWN;
-	unsigned char own[PAGE_BYTES], *theirs;
+	unsigned char own[PAGE_BYTES];
 	size_t their_len = 0;
 	char sql[160];
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	snprintf(sql, sizeof sql, "SELECT pg_catalog.pg_read_binary_file('%.16s/%.24s', %u::int8, %u::int8, true)",
 	         strrchr(w->dir, '/') + 1, name, offset, len);
-	if (w->peer == NULL || len == 0 || len > sizeof own || !read_own(w, name, offset, own, len) ||
-	    pg_run(w->peer, sql, OG_PEER_MS, &r, NULL) != ERR_OK)
+	if (w->peer == NULL || len == 0 || len > sizeof own || !read_own(w, name, offset, own, len))
 		return LOG_UNKNOWN;
-	theirs = PQunescapeBytea((const unsigned char *)PQgetvalue(r, 0, 0), &their_len);
-	if (theirs != NULL && their_len == len)
-		relation = memcmp(own, theirs, len) == 0 ? LOG_CONTAINED : LOG_DIVERGED;
-	PQfreemem(theirs);
-	PQclear(r);
-	return relation;
+	if (pg_run(w->peer, sql, OG_PEER_MS, &r, NULL) != ERR_OK)
+		return LOG_UNKNOWN;
+	AUTO(PQfreemem_local) unsigned char *theirs = PQunescapeBytea((const unsigned char *)PQgetvalue(r, 0, 0), &their_len);
+	if (theirs == NULL || their_len != len)
+		return LOG_UNKNOWN;
+	return memcmp(own, theirs, len) == 0 ? LOG_CONTAINED : LOG_DIVERGED;
 }
 
 /* The shutdown checkpoint is the last record. It begins with its length, and contains its time and checksum. */
@@ -89,6 +82,7 @@ static bool find_last_record(const struct wal *w, char name[NAME_LEN + 1], uint3
 {
 	const struct pg_control *c = &w->control;
 
+	assert(c->segment_bytes != 0);
 	snprintf(name, NAME_LEN + 1, "%08X%08X%08X", c->checkpoint_timeline, (uint32_t)(c->checkpoint >> 32),
 	         (uint32_t)c->checkpoint / c->segment_bytes);
 	*ret_offset = (uint32_t)c->checkpoint % c->segment_bytes;
@@ -119,11 +113,10 @@ int og_wal_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log
 	struct err unreadable = ERR_INIT;
 	char name[NAME_LEN + 1];
 	uint32_t offset, len;
-	int rc = pg_check_system_id(ctx, order, e);
 
-	if (rc != ERR_OK || find_wal(ctx, &w, &unreadable) != ERR_OK || strcmp(c->state, PG_SHUT_DOWN) != 0 ||
-	    pg_data_has(ctx, "backup_label"))
-		return rc;
+	TRY(pg_check_system_id(ctx, order, e));
+	if (find_wal(ctx, &w, &unreadable) != ERR_OK || strcmp(c->state, PG_SHUT_DOWN) != 0 || pg_data_has(ctx, "backup_label"))
+		return ERR_OK;
 	if (!find_last_record(&w, name, &offset, &len))
 		return ERR_OK;
 	connect_peer(ctx, order, &w);
@@ -168,40 +161,25 @@ static int list_segments(const struct wal *w, struct buf *names, struct err *e)
 	return ERR_OK;
 }
 
-static int copy_segments(struct driver_ctx *ctx, const struct dbd_msg *order, const struct wal *w, const struct buf *names,
-                         struct err *e)
-{
-	char path[PATH_MAX];
-	struct set_aside s;
-	int rc = set_aside_begin(ctx, order, "wal", names->len / (NAME_LEN + 1) * w->control.segment_bytes, &s, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	for (size_t at = 0; rc == ERR_OK && at < names->len; at += NAME_LEN + 1) {
-		snprintf(path, sizeof path, "%s/%s", w->dir, names->data + at);
-		rc = set_aside_copy(&s, path, e);
-	}
-	if (rc != ERR_OK || (rc = set_aside_commit(ctx, &s, "the WAL before an incremental build", e)) != ERR_OK)
-		set_aside_abort(&s);
-	return rc;
-}
-
 int og_wal_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	struct buf names = {0};
+	AUTO(buf_done) struct buf names = {};
 	struct wal w = {0};
-	int rc = find_wal(ctx, &w, e);
+	AUTO(set_aside_abort) struct set_aside s = {};
+	char path[PATH_MAX];
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(find_wal(ctx, &w, e));
 	/* The build would time out as well, and a failed one costs a full copy. */
 	if (connect_peer(ctx, order, &w) == ERR_TIMEOUT)
 		return err_set(e, ERR_UNREACHABLE, "node \"%s\" does not answer a login: the local data is unchanged",
 		               order->peer_node);
-	rc = list_segments(&w, &names, e);
+	int rc = list_segments(&w, &names, e);
 	PQfinish(w.peer);
-	if (rc == ERR_OK)
-		rc = copy_segments(ctx, order, &w, &names, e);
-	buf_done(&names);
-	return rc;
+	TRY(rc);
+	TRY(set_aside_begin(ctx, order, "wal", names.len / (NAME_LEN + 1) * w.control.segment_bytes, &s, e));
+	for (size_t at = 0; at < names.len; at += NAME_LEN + 1) {
+		snprintf(path, sizeof path, "%s/%s", w.dir, names.data + at);
+		TRY(set_aside_copy(&s, path, e));
+	}
+	return set_aside_commit(ctx, &s, "the WAL before an incremental build", e);
 }

@@ -1,6 +1,7 @@
 /* gs_ctl and gs_guc, or what the product calls them. */
 #include "core/base/clock.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/opengauss/server/server.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -32,10 +33,8 @@ int og_ctl(struct driver_ctx *ctx, const char *const *args, int limit_ms, struct
 	struct tool t = {.argv = argv, .limit_ms = limit_ms};
 	bool has_dir = false;
 	unsigned n = 1;
-	int rc = pg_find_program(ctx, og_flavour(ctx)->ctl, program, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_find_program(ctx, og_flavour(ctx)->ctl, program, e));
 	for (; *args != NULL && n + 3 < ARGS_MAX; args++) {
 		has_dir = has_dir || strcmp(*args, "-D") == 0;
 		argv[n++] = *args;
@@ -68,7 +67,9 @@ int og_find_server(const struct driver_ctx *ctx, char *buf, struct err *e)
 	const struct og_flavour *f = og_flavour(ctx);
 	int rc = pg_find_program(ctx, f->server[0], buf, e);
 
-	return rc == ERR_NOTFOUND && f->server[1] != NULL ? pg_find_program(ctx, f->server[1], buf, e) : rc;
+	if (rc == ERR_NOTFOUND && f->server[1] != NULL)
+		return pg_find_program(ctx, f->server[1], buf, e);
+	return rc;
 }
 
 int og_guc(struct driver_ctx *ctx, const char *command, char *const *settings, unsigned count, struct err *e)
@@ -77,10 +78,8 @@ int og_guc(struct driver_ctx *ctx, const char *command, char *const *settings, u
 	const char *argv[ARGS_MAX] = {program, command, "-D", ctx->inst->data_dir};
 	struct tool t = {.argv = argv, .limit_ms = OG_COMMAND_MS};
 	unsigned i, n = 4;
-	int rc = pg_find_program(ctx, og_flavour(ctx)->guc, program, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_find_program(ctx, og_flavour(ctx)->guc, program, e));
 	if (4 + 2 * count >= ARGS_MAX)
 		return err_set(e, ERR_INVAL, "instances: settings: there are more than %d", ARGS_MAX / 2 - 30);
 	for (i = 0; i < count; i++) {

@@ -1,6 +1,7 @@
 #include "drivers/opengauss/server/conf_file.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
@@ -31,16 +32,16 @@ bool og_conf_get(const struct og_conf *c, const char *name, char ret[OG_VALUE_SI
 	bool is_found = false;
 
 	ret[0] = '\0';
-	for (const char *line = first_line(c); *line != '\0'; line = next_line(line))
+	for (const char *line = first_line(c); *line != '\0'; line = next_line(line)) {
 		if (pg_conf_line_sets(line, name)) {
 			char found[PG_CONF_NAME_SIZE];
-			struct buf value = {0};
+			AUTO(buf_done) struct buf value = {};
 
 			pg_conf_parse(line, found, &value);
 			str_copy(ret, OG_VALUE_SIZE, value.data);
-			buf_done(&value);
 			is_found = true;
 		}
+	}
 	return is_found;
 }
 
@@ -93,7 +94,7 @@ void og_conf_set(struct og_conf *c, const char *name, const char *word)
 
 void og_conf_set_text(struct og_conf *c, const char *name, const char *text)
 {
-	struct buf literal = {0};
+	AUTO(buf_done) struct buf literal = {};
 
 	buf_puts(&literal, "'");
 	for (const char *at = text; *at != '\0'; at++) {
@@ -103,7 +104,6 @@ void og_conf_set_text(struct og_conf *c, const char *name, const char *text)
 	}
 	buf_puts(&literal, "'");
 	set(c, name, text, literal.data);
-	buf_done(&literal);
 }
 
 void og_conf_default(struct og_conf *c, const char *name, const char *word)
@@ -148,18 +148,17 @@ static int lock(int fd, const char *path, struct err *e)
 int og_conf_update(struct driver_ctx *ctx, og_conf_edit_fn *edit, const void *arg, bool *ret_changed, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int fd = open(pg_data_path(ctx, "postgresql.conf.lock", path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	struct og_conf c = {0};
-	int rc;
+	AUTO(close_local) int fd = open(pg_data_path(ctx, "postgresql.conf.lock", path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	AUTO(og_conf_done) struct og_conf c = {};
 
 	if (fd < 0)
 		return err_sys(e, errno, "open \"%s\"", path);
-	if ((rc = lock(fd, path, e)) == ERR_OK && (rc = og_conf_read(ctx, &c, e)) == ERR_OK &&
-	    (rc = edit(ctx, &c, arg, e)) == ERR_OK && c.changes.len > 0)
-		rc = file_write(pg_data_path(ctx, "postgresql.conf", path), c.text.data, c.text.len, e);
-	if (rc == ERR_OK && ret_changed != NULL)
+	TRY(lock(fd, path, e));
+	TRY(og_conf_read(ctx, &c, e));
+	TRY(edit(ctx, &c, arg, e));
+	if (c.changes.len > 0)
+		TRY(file_write(pg_data_path(ctx, "postgresql.conf", path), c.text.data, c.text.len, e));
+	if (ret_changed != NULL)
 		*ret_changed = c.changes.len > 0;
-	og_conf_done(&c);
-	close(fd);
-	return rc;
+	return ERR_OK;
 }

@@ -1,5 +1,6 @@
 #include "drivers/opengauss/server/hba.h"
 
+#include "core/base/try.h"
 #include "drivers/common/auth.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/server/tls.h"
@@ -46,7 +47,7 @@ static bool has_line(const char *text, const char *wanted)
  * written only while one of them runs (window.h). */
 static void add_peer_rules(struct driver_ctx *ctx, bool trusts_own_address, struct buf *rules)
 {
-	struct buf admitted = {};
+	AUTO(buf_done) struct buf admitted = {};
 
 	auth_read_shared(ctx, AUTH_ADMITTED_FILE, &admitted);
 	buf_puts(rules, "host replication all 0.0.0.0/32 reject\n");
@@ -63,7 +64,6 @@ static void add_peer_rules(struct driver_ctx *ctx, bool trusts_own_address, stru
 		if (has_line(admitted.data, address) || (is_own && trusts_own_address))
 			buf_printf(rules, "%s all \"%s\" %s/%d trust\n", type, user, address, bits);
 	}
-	buf_done(&admitted);
 }
 
 int og_hba_write(struct driver_ctx *ctx, bool *ret_changed, struct err *e)
@@ -73,44 +73,33 @@ int og_hba_write(struct driver_ctx *ctx, bool *ret_changed, struct err *e)
 
 int og_hba_write_trusting(struct driver_ctx *ctx, bool trusts_own_address, bool *ret_changed, struct err *e)
 {
-	struct buf text = {0}, rules = {0}, merged = {0};
+	AUTO(buf_done) struct buf text = {}, rules = {}, merged = {};
 	const char *user = pg_of(ctx)->user;
 	char path[DRIVER_PATH_SIZE];
-	unsigned i;
-	int rc;
 
 	buf_printf(&rules, "local all \"%s\" trust\n", user);
 	if (ctx->peers.count > 0)
 		add_peer_rules(ctx, trusts_own_address, &rules);
-	for (i = 0; i < ctx->inst->hba_count; i++)
+	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
 		buf_printf(&rules, "%s\n", ctx->inst->hba[i]);
-	rc = file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), CONF_MAX, &text, e);
-	if (rc == ERR_OK) {
-		og_hba_merge(text.data != NULL ? text.data : "", rules.data, &merged);
-		rc = file_update(path, merged.data, ret_changed, e);
-	}
-	buf_done(&text);
-	buf_done(&rules);
-	buf_done(&merged);
-	return rc;
+	TRY(file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), CONF_MAX, &text, e));
+	og_hba_merge(text.data != NULL ? text.data : "", rules.data, &merged);
+	return file_update(path, merged.data, ret_changed, e);
 }
 
 int og_hba_release(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], *end;
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	ctx->peers.count = 0;
-	if ((rc = og_hba_write(ctx, NULL, e)) != ERR_OK)
-		return rc;
-	rc = file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), CONF_MAX, &text, e);
-	if (rc == ERR_OK && (end = strstr(text.data, HBA_END)) != NULL) {
+	TRY(og_hba_write(ctx, NULL, e));
+	TRY(file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), CONF_MAX, &text, e));
+	if ((end = strstr(text.data, HBA_END)) != NULL) {
 		memmove(end, end + strlen(HBA_END), strlen(end + strlen(HBA_END)) + 1);
-		rc = file_update(path, text.data + strlen(HBA_BEGIN), NULL, e);
+		TRY(file_update(path, text.data + strlen(HBA_BEGIN), NULL, e));
 	}
-	buf_done(&text);
-	return rc;
+	return ERR_OK;
 }
 
 /* The next field of a rule without its quotes, or "" at the end. A list continues after a comma. */

@@ -1,5 +1,6 @@
 #include "drivers/opengauss/server/layout.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 #include "drivers/host/tree.h"
@@ -68,14 +69,15 @@ static int move_entry(const char *path, const char *name, const void *arg, struc
 {
 	const struct move *m = arg;
 
-	return stays(name, m->wal) ? ERR_OK : file_move_into(path, m->to, name, e);
+	if (stays(name, m->wal))
+		return ERR_OK;
+	return file_move_into(path, m->to, name, e);
 }
 
 static int move_entries(const char *from, const char *to, const char *wal, struct err *e)
 {
-	int rc = file_each_entry(from, move_entry, &(struct move){to, wal}, e);
-
-	return rc == ERR_OK ? file_sync(to, e) : rc;
+	TRY(file_each_entry(from, move_entry, &(struct move){to, wal}, e));
+	return file_sync(to, e);
 }
 
 /* An absolute location may have the same word in its path, but then its files are not in this directory. */
@@ -107,35 +109,33 @@ int og_layout_relink(const char *dir, const char *final_dir, struct err *e)
 
 static int move_to_stage(const struct driver_ctx *ctx, char *ret_dir, struct err *e)
 {
-	int rc = file_make_dirs(pg_data_path(ctx, STAGE, ret_dir), 0700, e);
-
-	return rc == ERR_OK ? move_entries(ctx->inst->data_dir, ret_dir, wal_name(ctx), e) : rc;
+	TRY(file_make_dirs(pg_data_path(ctx, STAGE, ret_dir), 0700, e));
+	return move_entries(ctx->inst->data_dir, ret_dir, wal_name(ctx), e);
 }
 
 int og_layout_stage(const struct driver_ctx *ctx, char *ret_dir, struct err *e)
 {
 	char wal[DRIVER_PATH_SIZE], link[PATH_MAX];
-	int rc;
 
 	str_copy(ret_dir, DRIVER_PATH_SIZE, ctx->inst->data_dir);
 	if (!is_wal_mounted(ctx))
 		return ERR_OK;
-	if ((rc = move_to_stage(ctx, ret_dir, e)) != ERR_OK || (rc = og_layout_relink(ret_dir, ret_dir, e)) != ERR_OK)
-		return rc;
+	TRY(move_to_stage(ctx, ret_dir, e));
+	TRY(og_layout_relink(ret_dir, ret_dir, e));
 	snprintf(link, sizeof link, "%s/%s", ret_dir, wal_name(ctx));
-	return symlink(og_layout_wal(ctx, wal), link) == 0 ? ERR_OK : err_sys(e, errno, "link \"%s\"", link);
+	if (symlink(og_layout_wal(ctx, wal), link) != 0)
+		return err_sys(e, errno, "link \"%s\"", link);
+	return ERR_OK;
 }
 
 int og_layout_unstage(const struct driver_ctx *ctx, struct err *e)
 {
 	char stage[DRIVER_PATH_SIZE];
-	int rc;
 
 	if (!file_exists(pg_data_path(ctx, STAGE, stage)))
 		return ERR_OK;
-	if ((rc = move_entries(stage, ctx->inst->data_dir, wal_name(ctx), e)) != ERR_OK ||
-	    (rc = og_layout_relink(ctx->inst->data_dir, ctx->inst->data_dir, e)) != ERR_OK)
-		return rc;
+	TRY(move_entries(stage, ctx->inst->data_dir, wal_name(ctx), e));
+	TRY(og_layout_relink(ctx->inst->data_dir, ctx->inst->data_dir, e));
 	return file_remove_tree(stage, true, e);
 }
 
@@ -146,22 +146,20 @@ int og_layout_sync(const struct driver_ctx *ctx, struct err *e)
 
 static bool has_only_empty_wal(const struct driver_ctx *ctx, const char *wal)
 {
-	DIR *dir = file_open_dir(ctx->inst->data_dir);
-	bool is_empty = dir != NULL && file_is_empty_dir(wal);
-	const struct dirent *d;
+	AUTO(closedir_local) DIR *dir = file_open_dir(ctx->inst->data_dir);
 
-	while (is_empty && (d = file_next_entry(dir)) != NULL)
-		is_empty = stays(d->d_name, wal_name(ctx));
-	if (dir != NULL)
-		closedir(dir);
-	return is_empty;
+	if (dir == NULL || !file_is_empty_dir(wal))
+		return false;
+	for (const struct dirent *d; (d = file_next_entry(dir)) != NULL;)
+		if (!stays(d->d_name, wal_name(ctx)))
+			return false;
+	return true;
 }
 
 int og_layout_claim(const struct driver_ctx *ctx, const char *marker, char *ret_dir, char *ret_wal, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], real[PATH_MAX];
 	struct stat st;
-	int rc;
 
 	if (lstat(og_layout_wal(ctx, path), &st) != 0 || (!S_ISLNK(st.st_mode) && !is_wal_mounted(ctx))) {
 		str_copy(ret_dir, DRIVER_PATH_SIZE, ctx->inst->data_dir);
@@ -178,8 +176,8 @@ int og_layout_claim(const struct driver_ctx *ctx, const char *marker, char *ret_
 		               "choose another directory",
 		               ctx->inst->data_dir);
 	/* Whatever is here now is left from an interrupted attempt. */
-	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = move_to_stage(ctx, ret_dir, e)) != ERR_OK ||
-	    (rc = file_remove_tree(ret_dir, false, e)) != ERR_OK)
-		return rc;
+	TRY(file_write(marker, "", 0, e));
+	TRY(move_to_stage(ctx, ret_dir, e));
+	TRY(file_remove_tree(ret_dir, false, e));
 	return file_remove_tree(real, false, e);
 }

@@ -1,5 +1,6 @@
 #include "drivers/opengauss/server/replconninfo.h"
 
+#include "core/base/try.h"
 #include "drivers/opengauss/server/server.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/server.h"
@@ -76,16 +77,14 @@ void og_replconninfo_set(const struct driver_ctx *ctx, struct og_conf *c, const 
 static int edit(struct driver_ctx *ctx, struct og_conf *c, const void *, struct err *e)
 {
 	struct pg_role role;
-	int rc = pg_role_read(ctx, &role, e);
 
-	if (rc == ERR_OK)
-		og_replconninfo_set(ctx, c, &role, role.host[0] == '\0' && !pg_data_has(ctx, OG_FENCED));
-	return rc;
+	TRY(pg_role_read(ctx, &role, e));
+	og_replconninfo_set(ctx, c, &role, role.host[0] == '\0' && !pg_data_has(ctx, OG_FENCED));
+	return ERR_OK;
 }
 
 int og_replconninfo_reload(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = og_conf_update(ctx, edit, NULL, NULL, e);
-
-	return rc == ERR_OK ? og_reload(ctx, e) : rc;
+	TRY(og_conf_update(ctx, edit, NULL, NULL, e));
+	return og_reload(ctx, e);
 }

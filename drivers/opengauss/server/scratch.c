@@ -1,5 +1,6 @@
 #include "drivers/opengauss/server/scratch.h"
 
+#include "core/base/try.h"
 #include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
@@ -24,14 +25,13 @@
 void og_scratch_settings(const struct driver_ctx *ctx, const char *copy, struct buf *ret)
 {
 	char path[PATH_MAX];
-	struct buf own = {0};
+	AUTO(buf_done) struct buf own = {};
 
 	pg_conf_add_file(ret, backup_path(copy, "postgresql.conf", path));
 	pg_conf_add_user(&own, ctx);
 	for (const char *name = NULL; (name = pg_conf_next(&own, name)) != NULL;)
 		if (fnmatch(LICENCE, name, FNM_EXTMATCH) == 0)
 			pg_conf_add(ret, name, pg_conf_get(&own, name));
-	buf_done(&own);
 }
 
 void og_scratch_isolate(struct og_conf *conf)
@@ -53,8 +53,7 @@ static int write_conf(const struct driver_ctx *ctx, const struct buf *source, co
 	static const char kept[] = "@(pgxc_node_name|max_prepared_transactions|wal_level|enable_ustore|max_replication_slots|"
 	                           "max_locks_per_transaction|timezone|" LICENCE ")";
 	char path[PATH_MAX];
-	struct og_conf c = {0};
-	int rc;
+	AUTO(og_conf_done) struct og_conf c = {};
 
 	buf_printf(&c.text, "%sport = %u\n", fixed, ctx->inst->port);
 	og_scratch_isolate(&c);
@@ -62,46 +61,34 @@ static int write_conf(const struct driver_ctx *ctx, const struct buf *source, co
 	for (const char *name = NULL; (name = pg_conf_next(source, name)) != NULL;)
 		if (fnmatch(kept, name, FNM_EXTMATCH) == 0)
 			og_conf_set_text(&c, name, pg_conf_get(source, name));
-	rc = file_write(backup_path(data_dir, "postgresql.conf", path), c.text.data, c.text.len, e);
-	og_conf_done(&c);
-	return rc;
+	return file_write(backup_path(data_dir, "postgresql.conf", path), c.text.data, c.text.len, e);
 }
 
 /* The server accepts sessions during its recovery, whatever hot_standby says. */
 static bool has_recovered(struct driver_ctx *ctx)
 {
-	PGconn *conn;
-	PGresult *r;
-	bool is_done;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
 	if (og_connect_database(ctx, "postgres", BACKUP_SQL_MS, &conn, NULL) != ERR_OK)
 		return false;
-	r = PQexec(conn, "SELECT 1 WHERE NOT pg_is_in_recovery()");
-	is_done = PQntuples(r) == 1;
-	PQclear(r);
-	PQfinish(conn);
-	return is_done;
+	AUTO(PQclear_local) PGresult *r = PQexec(conn, "SELECT 1 WHERE NOT pg_is_in_recovery()");
+	return PQntuples(r) == 1;
 }
 
 /* Before version 3 there is no such catalog. */
 static int disable_subscriptions(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
-	PGconn *conn;
-	PGresult *found = nullptr;
-	int rc = og_connect_database(ctx, "postgres", BACKUP_SQL_MS, &conn, e);
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
+	AUTO(PQclear_local) PGresult *found = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = pg_run(conn, "SELECT 1 FROM pg_subscription WHERE subenabled", BACKUP_SQL_MS, &found, e);
-	if (rc == ERR_SQL) {
-		rc = ERR_OK;
-	} else if (rc == ERR_OK && PQntuples(found) > 0) {
-		rc = pg_run(conn, "SET TRANSACTION READ WRITE; " PG_DISABLE_SUBSCRIPTIONS_SQL, BACKUP_SQL_MS, nullptr, e);
-		pg_subscriptions_warn(r);
-	}
-	PQclear(found);
-	PQfinish(conn);
-	return rc;
+	TRY(og_connect_database(ctx, "postgres", BACKUP_SQL_MS, &conn, e));
+	int rc = pg_run(conn, "SELECT 1 FROM pg_subscription WHERE subenabled", BACKUP_SQL_MS, &found, e);
+	if (rc != ERR_SQL)
+		TRY(rc);
+	if (PQntuples(found) == 0)
+		return ERR_OK;
+	pg_subscriptions_warn(r);
+	return pg_run(conn, "SET TRANSACTION READ WRITE; " PG_DISABLE_SUBSCRIPTIONS_SQL, BACKUP_SQL_MS, nullptr, e);
 }
 
 static bool exits_within(const struct spawned *server, int ms)
@@ -123,14 +110,11 @@ static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 	const char *argv[] = {"/usr/bin/env", "-u", "PGHOST", "-u", "GAUSSLOG", libraries, program, "-D", r->data_dir, NULL};
 	struct spawned server;
 	bool is_recovered = false;
-	int rc = og_find_server(ctx, program, e), status = 0;
+	int rc = ERR_OK, status = 0;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(og_find_server(ctx, program, e));
 	og_environment(ctx, home, libraries);
-	rc = procs_start_scratch(argv, backup_path(r->work_dir, PG_LOG, log), &server, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(procs_start_scratch(argv, backup_path(r->work_dir, PG_LOG, log), &server, e));
 	while (!is_recovered && !exits_within(&server, POLL_MS))
 		is_recovered = has_recovered(ctx);
 	if (is_recovered && !r->is_drill)
@@ -139,23 +123,24 @@ static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 		rc = err_set(e, ERR_TIMEOUT, "the temporary server did not shut down");
 	waitpid(server.pid, &status, 0);
 	close(server.pidfd);
-	if (rc == ERR_OK && (!is_recovered || status != 0))
+	TRY(rc);
+	if (!is_recovered || status != 0)
 		return backup_explain_exit(log, e);
-	return rc;
+	return ERR_OK;
 }
 
 int og_scratch_run(struct driver_ctx *ctx, const struct buf *source, const struct backup_recovery *r, struct err *e)
 {
 	struct driver_ctx own = *ctx;
 	char socket_dir[PATH_MAX];
-	int rc;
 
 	STR_COPY(own.socket_dir, backup_path(ctx->socket_dir, r->name, socket_dir));
-	if ((rc = file_remove_tree(socket_dir, true, e)) != ERR_OK || (rc = file_make_dirs(socket_dir, 0700, e)) != ERR_OK ||
-	    (rc = write_conf(&own, source, r->data_dir, e)) != ERR_OK)
-		return rc;
-	rc = ERR_TIMEOUT;
+	TRY(file_remove_tree(socket_dir, true, e));
+	TRY(file_make_dirs(socket_dir, 0700, e));
+	TRY(write_conf(&own, source, r->data_dir, e));
+	int rc = ERR_TIMEOUT;
 	for (int i = 0; i < ATTEMPTS && rc == ERR_TIMEOUT; i++)
 		rc = run(&own, r, e);
-	return rc != ERR_OK ? rc : file_remove_tree(socket_dir, true, e);
+	TRY(rc);
+	return file_remove_tree(socket_dir, true, e);
 }

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/host/abandoned.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/server/server.h"
@@ -77,18 +78,12 @@ int og_connect_database(struct driver_ctx *ctx, const char *database, int limit_
 	                            "options", "sslmode", "gssencmode", NULL};
 	const char *const values[] = {ctx->socket_dir, port,      pg_of(ctx)->user, database, "gs_ctl",
 	                              OPTIONS,         "disable", "disable",        NULL};
-	PGconn *conn = NULL;
-	int rc;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
 	snprintf(port, sizeof port, "%u", socket_port(ctx));
-	rc = open_session(keys, values, limit_ms, &conn, e);
-	if (rc == ERR_OK)
-		rc = pg_run(conn, mode_sql, limit_ms, NULL, e);
-	if (rc == ERR_OK)
-		*ret = conn;
-	else
-		PQfinish(conn);
-	return rc;
+	TRY(open_session(keys, values, limit_ms, &conn, e));
+	TRY(pg_run(conn, mode_sql, limit_ms, NULL, e));
+	return pg_hand_over(&conn, ret);
 }
 
 int og_connect_sender(struct driver_ctx *ctx, PGconn **ret, struct err *e)
@@ -107,12 +102,10 @@ int og_log_in(struct driver_ctx *ctx, const struct dbd_msg *order, PGconn **ret,
 	const char *const keys[] = {"host", "port", "user", "dbname", "application_name", "options", "gssencmode", NULL};
 	const char *const values[] = {order->peer_host, port,    pg_of(ctx)->user, "postgres",
 	                              "gs_rewind",      OPTIONS, "disable",        NULL};
-	int rc;
 
 	snprintf(port, sizeof port, "%u", order->peer_port);
-	rc = open_session(keys, values, OG_PEER_MS, ret, e);
-	if (rc == ERR_OK)
-		return rc;
+	if (open_session(keys, values, OG_PEER_MS, ret, e) == ERR_OK)
+		return ERR_OK;
 	snprintf(port, sizeof port, "%u", OG_HA_PORT(order->peer_port)); /* past the thread pool */
 	return open_session(keys, values, OG_PEER_MS, ret, e);
 }
@@ -127,21 +120,22 @@ int og_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, PGconn 
 	return rc;
 }
 
+static int open_kept(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	TRY(og_connect_database(ctx, "postgres", limit_ms, &pg_of(ctx)->conn, e));
+	return pg_run(pg_of(ctx)->conn, SETUP_SQL, limit_ms, NULL, e);
+}
+
 int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	struct pg *pg = pg_of(ctx);
 	struct err why = ERR_INIT;
-	int rc;
 
 	if (pg_is_connected(ctx))
 		return ERR_OK;
 	pg_disconnect(pg);
-	if ((rc = abandoned_wait(ctx->socket_dir, limit_ms, e)) != ERR_OK)
-		return rc;
-	rc = og_connect_database(ctx, "postgres", limit_ms, &pg->conn, &why);
-	if (rc == ERR_OK)
-		rc = pg_run(pg->conn, SETUP_SQL, limit_ms, NULL, &why);
-	if (rc != ERR_OK) {
+	TRY(abandoned_wait(ctx->socket_dir, limit_ms, e));
+	if (open_kept(ctx, limit_ms, &why) != ERR_OK) {
 		pg_disconnect(pg);
 		og_explain_refusal(ctx, &why);
 		return err_set(e, why.code, "%s", why.text);
@@ -158,18 +152,17 @@ int og_query(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **r
 	bool is_kept = pg_of(ctx)->conn != NULL;
 	int rc = pg_query(ctx, sql, limit_ms, ret, e);
 
-	return rc == ERR_UNREACHABLE && is_kept ? pg_query(ctx, sql, limit_ms, ret, e) : rc;
+	if (rc == ERR_UNREACHABLE && is_kept)
+		return pg_query(ctx, sql, limit_ms, ret, e);
+	return rc;
 }
 
 int og_query_text(struct driver_ctx *ctx, const char *sql, char *buf, size_t cap, struct err *e)
 {
-	PGresult *r;
-	int rc = og_query(ctx, sql, OG_SQL_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(og_query(ctx, sql, OG_SQL_MS, &r, e));
 	str_copy(buf, cap, PQntuples(r) > 0 && PQnfields(r) > 0 ? PQgetvalue(r, 0, 0) : "");
-	PQclear(r);
 	return ERR_OK;
 }
 
@@ -206,9 +199,7 @@ int og_read_role(struct driver_ctx *ctx, enum og_role *ret, struct err *e)
 int og_read_position(struct driver_ctx *ctx, uint64_t *ret, struct err *e)
 {
 	char text[OG_LSN_SIZE];
-	int rc = og_query_text(ctx, "SELECT pg_current_xlog_location()", text, sizeof text, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(og_query_text(ctx, "SELECT pg_current_xlog_location()", text, sizeof text, e));
 	return pg_read_lsn(text, ret, e);
 }

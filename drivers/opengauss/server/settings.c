@@ -1,6 +1,7 @@
 /* The product's tools read postgresql.conf and pg_hba.conf of the data directory and nothing else, so the managed settings are
  * stored there. docs/opengauss.md lists them with their reasons. */
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/host/clients.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/server/conf_file.h"
@@ -30,17 +31,14 @@ struct managed {
 int og_role_write(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf b = {0};
-	int rc;
+	AUTO(buf_done) struct buf b = {};
 
 	buf_printf(&b,
 	           "# Written by mha-dbd with every order; changes are lost.\nmha.upstream = '%s'\nmha.host = '%s'\nmha.port = "
 	           "'%u'\n"
 	           "mha.sync_members = '%s'\nmha.sync_count = '%u'\n",
 	           role->upstream, role->host, role->port, role->sync_members, role->sync_count);
-	rc = file_update(driver_path(ctx, PG_ROLE_CONF, path), b.data, NULL, e);
-	buf_done(&b);
-	return rc;
+	return file_update(driver_path(ctx, PG_ROLE_CONF, path), b.data, NULL, e);
 }
 
 /* synchronous_standby_names is always set: its default makes a primary without standbys wait for ever. */
@@ -48,13 +46,12 @@ static int edit_sync(struct driver_ctx *ctx, struct og_conf *c, const void *arg,
 {
 	const struct pg_role *role = arg;
 	char commit[OG_VALUE_SIZE];
-	struct buf names = {0};
+	AUTO(buf_done) struct buf names = {};
 
 	(void)ctx;
 	(void)e;
 	pg_role_sync_names(role, &names);
 	og_conf_set_text(c, "synchronous_standby_names", names.data != NULL ? names.data : "");
-	buf_done(&names);
 	if (role->sync_members[0] == '\0')
 		return ERR_OK;
 	og_conf_get(c, "synchronous_commit", commit);
@@ -72,7 +69,9 @@ static int edit_durability(struct driver_ctx *ctx, struct og_conf *c, const void
 		og_conf_set(c, "enable_stream_replication", "on");
 	og_conf_set(c, "fsync", "on");
 	og_conf_set(c, "full_page_writes", "on");
-	return arg != NULL ? edit_sync(ctx, c, arg, e) : ERR_OK;
+	if (arg != NULL)
+		return edit_sync(ctx, c, arg, e);
+	return ERR_OK;
 }
 
 static bool is_in_node_settings(const struct driver_ctx *ctx, const char *name)
@@ -124,14 +123,13 @@ static int edit_for_build(struct driver_ctx *ctx, struct og_conf *c, const void 
 {
 	static const char *const names[] = {"repl_auth_mode", "repl_uuid"};
 	char value[OG_VALUE_SIZE];
-	struct og_conf node = {0};
+	AUTO(og_conf_done) struct og_conf node = {};
 
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++)
 		buf_printf(&node.text, "%s\n", ctx->inst->settings[i]);
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
 		if (og_conf_get(&node, names[i], value))
 			og_conf_set_text(c, names[i], value);
-	og_conf_done(&node);
 	return edit_managed(ctx, c, arg, e);
 }
 
@@ -147,50 +145,51 @@ int og_settings_write(struct driver_ctx *ctx, const struct pg_role *role, bool i
 {
 	const struct config_instance *inst = ctx->inst;
 	const struct managed m = {role, is_primary};
-	int rc = inst->settings_count > 0 ? og_guc(ctx, "set", inst->settings, inst->settings_count, e) : ERR_OK;
 
-	if (rc == ERR_OK)
-		rc = og_conf_update(ctx, edit_managed, &m, NULL, e);
-	return rc == ERR_OK ? og_hba_write(ctx, NULL, e) : rc;
+	if (inst->settings_count > 0)
+		TRY(og_guc(ctx, "set", inst->settings, inst->settings_count, e));
+	TRY(og_conf_update(ctx, edit_managed, &m, NULL, e));
+	return og_hba_write(ctx, NULL, e);
 }
 
 int og_settings_preview(struct driver_ctx *ctx, struct buf *out, struct err *e)
 {
 	struct pg_role role;
 	const struct managed m = {&role, !pg_data_has(ctx, OG_FENCED)};
-	struct og_conf c;
-	int rc;
+	AUTO(og_conf_done) struct og_conf c = {};
 
-	if ((rc = og_conf_read(ctx, &c, e)) == ERR_OK && (rc = pg_role_read(ctx, &role, e)) == ERR_OK &&
-	    (rc = edit_managed(ctx, &c, &m, e)) == ERR_OK)
-		buf_puts(out, c.changes.len > 0 ? c.changes.data : "none");
-	og_conf_done(&c);
-	return rc;
+	TRY(og_conf_read(ctx, &c, e));
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(edit_managed(ctx, &c, &m, e));
+	buf_puts(out, c.changes.len > 0 ? c.changes.data : "none");
+	return ERR_OK;
 }
 
 static int is_sync_in_force(struct driver_ctx *ctx, const struct pg_role *role, bool *ret, struct err *e)
 {
 	char text[sizeof role->sync_members + 64];
-	struct buf wanted = {0};
-	int rc = og_query_text(ctx, "SHOW synchronous_standby_names", text, sizeof text, e);
+	AUTO(buf_done) struct buf wanted = {};
 
+	TRY(og_query_text(ctx, "SHOW synchronous_standby_names", text, sizeof text, e));
 	pg_role_sync_names(role, &wanted);
-	if (rc == ERR_OK)
-		*ret = strcmp(text, wanted.data != NULL ? wanted.data : "") == 0;
-	buf_done(&wanted);
-	return rc;
+	*ret = strcmp(text, wanted.data != NULL ? wanted.data : "") == 0;
+	return ERR_OK;
 }
 
 int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + RELOAD_MS;
 	bool is_done = false, is_changed = false;
-	int rc = is_sync_in_force(ctx, role, &is_done, e);
 
-	if (rc != ERR_OK || (rc = og_conf_update(ctx, edit_sync, role, &is_changed, e)) != ERR_OK || (is_done && !is_changed))
-		return rc;
-	rc = og_reload(ctx, e);
-	while (rc == ERR_OK && (rc = is_sync_in_force(ctx, role, &is_done, e)) == ERR_OK && !is_done) {
+	TRY(is_sync_in_force(ctx, role, &is_done, e));
+	TRY(og_conf_update(ctx, edit_sync, role, &is_changed, e));
+	if (is_done && !is_changed)
+		return ERR_OK;
+	TRY(og_reload(ctx, e));
+	for (;;) {
+		TRY(is_sync_in_force(ctx, role, &is_done, e));
+		if (is_done)
+			break;
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT,
 			               "the server has not applied synchronous_standby_names: check for an ALTER SYSTEM "
@@ -199,7 +198,7 @@ int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct er
 	}
 	/* Sessions know them now. That commits wait at all is switched by another thread, which shows nothing of it. */
 	usleep(TOLD_MS * 1000);
-	return rc;
+	return ERR_OK;
 }
 
 int og_settings_write_durability(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
@@ -216,6 +215,12 @@ static int edit_delay(struct driver_ctx *ctx, struct og_conf *c, const void *arg
 	return ERR_OK;
 }
 
+static int reset_delay(struct driver_ctx *ctx, bool *ret_changed, struct err *e)
+{
+	TRY(og_conf_update(ctx, edit_delay, NULL, ret_changed, e));
+	return og_reload(ctx, e);
+}
+
 void og_settings_end_delay(struct driver_ctx *ctx)
 {
 	static const char sql[] = "SELECT 1 FROM pg_settings WHERE name = '" DELAY "' AND setting <> '0'";
@@ -225,7 +230,7 @@ void og_settings_end_delay(struct driver_ctx *ctx)
 
 	if (!pg_data_has(ctx, OG_FENCED) || og_query_text(ctx, sql, value, sizeof value, &why) != ERR_OK || value[0] != '1')
 		return;
-	if (og_conf_update(ctx, edit_delay, NULL, &is_changed, &why) != ERR_OK || og_reload(ctx, &why) != ERR_OK)
+	if (reset_delay(ctx, &is_changed, &why) != ERR_OK)
 		driver_note(ctx, ERR_REFUSED, "could not reset " DELAY ": %s", why.text);
 	else if (is_changed)
 		driver_note(ctx, ERR_REFUSED, "reset " DELAY " to 0, because a delayed replica would block failovers");
@@ -233,10 +238,10 @@ void og_settings_end_delay(struct driver_ctx *ctx)
 
 int og_peers(struct driver_ctx *ctx, struct err *e)
 {
-	int rc;
-
 	if (!pg_has_cluster(ctx) || pg_data_has(ctx, OG_BUILDING))
 		return ERR_OK;
-	rc = og_hba_write(ctx, NULL, e);
-	return rc == ERR_OK && ctx->server_pid != 0 ? og_replconninfo_reload(ctx, e) : rc;
+	TRY(og_hba_write(ctx, NULL, e));
+	if (ctx->server_pid != 0)
+		return og_replconninfo_reload(ctx, e);
+	return ERR_OK;
 }

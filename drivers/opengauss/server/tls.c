@@ -1,5 +1,6 @@
 #include "drivers/opengauss/server/tls.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/server/hba.h"
 #include "drivers/opengauss/server/replconninfo.h"
@@ -23,16 +24,13 @@ static bool has_file(const struct driver_ctx *ctx, const char *name)
 int og_tls_prepare(const struct driver_ctx *ctx, struct buf *args, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf values = {0};
-	int rc = pg_tls_conf_write(ctx, e);
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx), values = {};
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_tls_conf_write(ctx, &conf, e));
 	pg_conf_add_file(&values, driver_path(ctx, PG_TLS_CONF, path));
 	for (const char *name = NULL; (name = pg_conf_next(&values, name)) != NULL;)
 		if (!str_is_one_of(name, "ssl_ca_file|ssl_crl_file")) /* peers present no certificate */
 			buf_printf(args, "-c%c%s=%s%c", '\0', name, pg_conf_get(&values, name), '\0');
-	buf_done(&values);
 	if (args->len > 0)
 		return file_update(driver_path(ctx, STARTED, path), "", NULL, e);
 	if (pg_auth(ctx) == AUTH_REQUIRED)
@@ -49,35 +47,39 @@ bool og_tls_is_required(const struct driver_ctx *ctx)
 static bool has_secret(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf conf = {};
-	bool has;
+	AUTO(buf_done) struct buf conf = {};
 
 	pg_conf_add_file(&conf, pg_data_path(ctx, "postgresql.conf", path));
-	has = conf.len == 0 || (pg_conf_is(&conf, "repl_auth_mode", "uuid") && pg_conf_get(&conf, "repl_uuid") != nullptr &&
-	                        !pg_conf_is(&conf, "repl_uuid", ""));
-	buf_done(&conf);
-	return has;
+	return conf.len == 0 || (pg_conf_is(&conf, "repl_auth_mode", "uuid") && pg_conf_get(&conf, "repl_uuid") != nullptr &&
+	                         !pg_conf_is(&conf, "repl_uuid", ""));
 }
 
 int og_tls_check_auth(struct driver_ctx *ctx, enum replication_auth next, struct err *e)
 {
 	if (next == AUTH_REQUIRED && !has_file(ctx, STARTED))
 		return err_set(e, ERR_REFUSED, "the server needs a restart: run `group restart %s`", ctx->inst->group);
-	return pg_certificate_check_auth(ctx, e);
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx);
+	return pg_certificate_check_auth(ctx, &conf, e);
+}
+
+static int update_rules(struct driver_ctx *ctx, struct err *e)
+{
+	bool is_changed = false;
+
+	if (ctx->server_pid != 0)
+		TRY(og_hba_write(ctx, &is_changed, e));
+	if (is_changed)
+		TRY(og_replconninfo_reload(ctx, e));
+	return ERR_OK;
 }
 
 int og_tls_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 {
 	enum replication_auth mode = auth_mode(ctx);
-	bool is_changed = false;
-	int rc;
+	int rc = update_rules(ctx, e);
 
-	rc = ctx->server_pid != 0 ? og_hba_write(ctx, &is_changed, e) : ERR_OK;
-	if (rc == ERR_OK && is_changed)
-		rc = og_replconninfo_reload(ctx, e);
 	og_window_reset(ctx); /* no verb runs, so any request is left over */
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	ret->is_address_trusted = mode != AUTH_REQUIRED || !has_secret(ctx);
 	if (ctx->server_pid != 0 && mode >= AUTH_PREFERRED && !has_file(ctx, STARTED)) {
 		ret->is_restart_pending = 1;

@@ -2,11 +2,13 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/auth.h"
 #include "drivers/opengauss/server/hba.h"
 #include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/server/session.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -22,21 +24,18 @@ static unsigned depth;
 static bool request(const struct driver_ctx *ctx, const char *host, int limit_ms)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
-	struct buf text = {}, answer = {};
-	bool is_posted;
+	AUTO(buf_done) struct buf text = {}, answer = {};
 
 	buf_printf(&text, "%lld", (long long)clock_now_ns());
 	if (host != nullptr)
 		buf_printf(&text, " %s", host);
-	is_posted = auth_post(ctx, AUTH_LOGIN_FILE, text.data);
+	bool is_posted = auth_post(ctx, AUTH_LOGIN_FILE, text.data);
 	while (is_posted && clock_now_ms() < until_ms) {
 		auth_read_shared(ctx, AUTH_PAUSED_FILE, &answer);
 		if (strcmp(answer.data, text.data) == 0)
 			break;
 		usleep(FILE_POLL_MS * 1000);
 	}
-	buf_done(&text);
-	buf_done(&answer);
 	return is_posted;
 }
 
@@ -70,6 +69,7 @@ void og_window_open(struct driver_ctx *ctx, const struct dbd_msg *order)
 
 void og_window_close(struct driver_ctx *ctx, const struct dbd_msg *order)
 {
+	assert(depth > 0);
 	if (--depth > 0)
 		return;
 	if (request(ctx, nullptr, OWN_MS))
@@ -80,25 +80,26 @@ void og_window_close(struct driver_ctx *ctx, const struct dbd_msg *order)
 static int trust_own_address(struct driver_ctx *ctx, bool is_trusted, int limit_ms, struct err *e)
 {
 	struct dbd_msg own = {.peer_port = ctx->inst->port};
-	int rc = og_hba_write_trusting(ctx, is_trusted, nullptr, e);
 
 	STR_COPY(own.peer_host, ctx->cfg->address);
-	if (rc == ERR_OK)
-		rc = og_reload(ctx, e);
-	if (rc == ERR_OK)
-		await_trust(ctx, &own, is_trusted, limit_ms);
-	return rc;
+	TRY(og_hba_write_trusting(ctx, is_trusted, nullptr, e));
+	TRY(og_reload(ctx, e));
+	await_trust(ctx, &own, is_trusted, limit_ms);
+	return ERR_OK;
 }
 
 /* gs_ctl asks the server for its role, at this node's address. */
+static int run_trusted(struct driver_ctx *ctx, const char *const *args, struct err *e)
+{
+	TRY(trust_own_address(ctx, true, OWN_MS, e));
+	return og_ctl(ctx, args, OG_COMMAND_MS, nullptr, e);
+}
 int og_ctl_in_window(struct driver_ctx *ctx, const char *const *args, struct err *e)
 {
 	struct err why = ERR_INIT;
 	bool is_paused = request(ctx, nullptr, OWN_MS);
-	int rc = trust_own_address(ctx, true, OWN_MS, e);
+	int rc = run_trusted(ctx, args, e);
 
-	if (rc == ERR_OK)
-		rc = og_ctl(ctx, args, OG_COMMAND_MS, nullptr, e);
 	/* The guard has the rules written again after a change of role. */
 	if (trust_own_address(ctx, false, is_paused ? OWN_MS : 0, &why) != ERR_OK)
 		log_warn(ctx->obj, "could not end the trust in this node's address: %s", why.text);

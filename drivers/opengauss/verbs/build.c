@@ -1,6 +1,7 @@
 /* gs_ctl build: a copy of the primary, or an old primary made to match it. It may throw away what is here before it has found
  * out that nobody answers there, so that is found out first. */
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
 #include "drivers/host/space.h"
@@ -48,23 +49,22 @@ static int finish_connect(int fd)
 static int check_reachable(const struct dbd_msg *order, struct err *e)
 {
 	struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM}, *a;
-	int fd, error = 0;
+	int error = 0;
 	char port[8];
 
 	snprintf(port, sizeof port, "%u", order->peer_port);
 	if (getaddrinfo(order->peer_host, port, &hints, &a) != 0)
 		return err_set(e, ERR_INVAL, "invalid address \"%s\"", order->peer_host);
-	fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	AUTO(close_local) int fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0 || (connect(fd, a->ai_addr, a->ai_addrlen) != 0 && errno != EINPROGRESS))
 		error = errno;
 	else
 		error = finish_connect(fd);
-	if (fd >= 0)
-		close(fd);
 	freeaddrinfo(a);
-	return error == 0 ? ERR_OK
-	                  : err_set(e, ERR_UNREACHABLE, "node \"%s\" at %s:%u: %s: the local data is unchanged",
-	                            order->peer_node, order->peer_host, order->peer_port, strerror(error));
+	if (error != 0)
+		return err_set(e, ERR_UNREACHABLE, "node \"%s\" at %s:%u: %s: the local data is unchanged", order->peer_node,
+		               order->peer_host, order->peer_port, strerror(error));
+	return ERR_OK;
 }
 
 /* The last line says only that the build has failed. Another one shows repl_uuid. */
@@ -85,13 +85,18 @@ static void explain_failure(char *output, struct err *e)
 
 static int run_build(struct driver_ctx *ctx, const char *const *args, struct err *e)
 {
-	struct buf out = {0};
+	AUTO(buf_done) struct buf out = {};
 	int rc = og_ctl(ctx, args, DRIVER_COPY_MS, &out, e);
 
 	if (rc != ERR_OK)
 		explain_failure(out.data, e);
-	buf_done(&out);
 	return rc;
+}
+
+static int run_watched(struct driver_ctx *ctx, const char *const *args, struct err *e)
+{
+	TRY(space_watch_begin(ctx->inst->data_dir, e));
+	return space_watch_end(run_build(ctx, args, e), e);
 }
 
 /* The old files have been set aside. A build that has reached the reserve gives back the space of its tables and its WAL. */
@@ -99,10 +104,8 @@ static int run_full_build(struct driver_ctx *ctx, const char *const *args, const
 {
 	static const char *const large[] = {"base", "pg_xlog", "pg_wal"};
 	char path[DRIVER_PATH_SIZE + sizeof "/pg_xlog/"];
-	int rc = space_watch_begin(ctx->inst->data_dir, e);
+	int rc = run_watched(ctx, args, e);
 
-	if (rc == ERR_OK)
-		rc = space_watch_end(run_build(ctx, args, e), e);
 	if (rc == ERR_OK || space_spare_bytes(ctx->inst->data_dir) > 0)
 		return rc;
 	if (file_write(pg_data_path(ctx, SWAP_INCOMPLETE, path), "", 0, NULL) != ERR_OK)
@@ -120,32 +123,36 @@ static int build(struct driver_ctx *ctx, const struct dbd_msg *order, const char
 {
 	char path[DRIVER_PATH_SIZE], fenced[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE];
 	const char *const args[] = {"build", "-b", kind, "-q", "-D", dir, NULL};
-	int rc = file_write(driver_path(ctx, marker, path), "", 0, e);
+	bool is_full = strcmp(kind, "full") == 0;
 
 	str_copy(dir, sizeof dir, ctx->inst->data_dir);
-	if (rc != ERR_OK || (strcmp(kind, "full") == 0 && (rc = og_layout_stage(ctx, dir, e)) != ERR_OK))
-		return rc;
-	rc = strcmp(kind, "full") == 0 ? run_full_build(ctx, args, dir, e) : run_build(ctx, args, e);
-	if (rc != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK)
-		return rc;
-	if (strcmp(kind, "full") == 0 && (rc = og_survey_inherit(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(file_write(driver_path(ctx, marker, path), "", 0, e));
+	if (is_full) {
+		TRY(og_layout_stage(ctx, dir, e));
+		TRY(run_full_build(ctx, args, dir, e));
+	} else {
+		TRY(run_build(ctx, args, e));
+	}
+	TRY(og_layout_unstage(ctx, e));
+	TRY(pg_check_system_id(ctx, order, e));
+	if (is_full)
+		TRY(og_survey_inherit(ctx, e));
 	snprintf(fenced, sizeof fenced, "%s/" OG_FENCED, ctx->inst->data_dir);
-	if ((rc = file_write(fenced, "", 0, e)) != ERR_OK || (rc = og_layout_sync(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(file_write(fenced, "", 0, e));
+	TRY(og_layout_sync(ctx, e));
 	return file_remove(path, e);
 }
 
 /* What both need; *role is written when the build has ended well. */
 static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_role *role, struct err *e)
 {
-	int rc;
-
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = og_check_alone(ctx, e)) != ERR_OK ||
-	    (rc = pg_role_read(ctx, role, e)) != ERR_OK || (rc = pg_role_set_upstream(role, order, e)) != ERR_OK ||
-	    (rc = check_reachable(order, e)) != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK ||
-	    (rc = og_hazards_check(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(driver_require_stopped(ctx, e));
+	TRY(og_check_alone(ctx, e));
+	TRY(pg_role_read(ctx, role, e));
+	TRY(pg_role_set_upstream(role, order, e));
+	TRY(check_reachable(order, e));
+	TRY(og_layout_unstage(ctx, e));
+	TRY(og_hazards_check(ctx, e));
 	return og_layout_remove_lost_found(ctx, e);
 }
 
@@ -154,16 +161,13 @@ static int ask_peer(struct driver_ctx *ctx, const struct dbd_msg *order, const c
                     struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + wait_ms;
-	PGconn *conn;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 	int rc;
 
 	while ((rc = og_connect_peer(ctx, order, &conn, e)) != ERR_OK && clock_now_ms() < until_ms)
 		usleep(ADMIT_POLL_MS * 1000);
-	if (rc != ERR_OK)
-		return rc;
-	rc = pg_run(conn, sql, OG_PEER_MS, ret, e);
-	PQfinish(conn);
-	return rc;
+	TRY(rc);
+	return pg_run(conn, sql, OG_PEER_MS, ret, e);
 }
 
 static int copy_secret(struct driver_ctx *ctx, struct og_conf *c, const void *theirs, struct err *e)
@@ -184,18 +188,14 @@ static int copy_secret(struct driver_ctx *ctx, struct og_conf *c, const void *th
 /* The directory may be left from another database. If the primary cannot be asked, the build shows whether that matters. */
 static int renew_secret(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	struct og_conf theirs = {0};
+	AUTO(og_conf_done) struct og_conf theirs = {};
 	struct err why = ERR_INIT;
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (ask_peer(ctx, order, CONF_SQL, 0, &r, &why) != ERR_OK)
 		return ERR_OK;
 	buf_puts(&theirs.text, PQgetvalue(r, 0, 0));
-	PQclear(r);
-	rc = og_conf_update(ctx, copy_secret, &theirs, NULL, e);
-	og_conf_done(&theirs);
-	return rc;
+	return og_conf_update(ctx, copy_secret, &theirs, NULL, e);
 }
 
 /* A build needs a postgresql.conf and does not copy one. A derivative that does not hand it out costs a gs_initdb. */
@@ -203,8 +203,7 @@ static int prepare_dir(struct driver_ctx *ctx, const struct dbd_msg *order, stru
 {
 	char marker[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE], wal[DRIVER_PATH_SIZE];
 	struct err why = ERR_INIT;
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (!file_exists(driver_path(ctx, PG_CREATING, marker)) && pg_data_has(ctx, "postgresql.conf"))
 		return renew_secret(ctx, order, e);
@@ -213,23 +212,13 @@ static int prepare_dir(struct driver_ctx *ctx, const struct dbd_msg *order, stru
 		            order->peer_node, why.text);
 		return og_initdb(ctx, NULL, e);
 	}
-	if ((rc = og_layout_claim(ctx, marker, dir, wal, e)) == ERR_OK && (rc = og_layout_unstage(ctx, e)) == ERR_OK &&
-	    (rc = file_make_dirs(ctx->inst->data_dir, 0700, e)) == ERR_OK)
-		rc = og_survey_write_shared(ctx, PQgetvalue(r, 0, 0), e);
-	PQclear(r);
-	if (rc == ERR_OK && chmod(ctx->inst->data_dir, 0700) != 0)
+	TRY(og_layout_claim(ctx, marker, dir, wal, e));
+	TRY(og_layout_unstage(ctx, e));
+	TRY(file_make_dirs(ctx->inst->data_dir, 0700, e));
+	TRY(og_survey_write_shared(ctx, PQgetvalue(r, 0, 0), e));
+	if (chmod(ctx->inst->data_dir, 0700) != 0)
 		return err_sys(e, errno, "chmod \"%s\"", ctx->inst->data_dir);
-	return rc == ERR_OK ? file_remove(marker, e) : rc;
-}
-
-static int clear_markers(struct driver_ctx *ctx, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	int rc = file_remove(driver_path(ctx, PG_REWINDING, path), e);
-
-	if (rc == ERR_OK)
-		rc = file_remove(pg_data_path(ctx, SWAP_INCOMPLETE, path), e);
-	return rc == ERR_OK ? file_remove(driver_path(ctx, PG_CREATING, path), e) : rc;
+	return file_remove(marker, e);
 }
 
 /* The old files stay as hard links, so the build needs about as much space again. */
@@ -238,11 +227,9 @@ static int keep_data_dir(struct driver_ctx *ctx, const struct dbd_msg *order, st
 	const struct tree data = {ctx->inst->data_dir, NULL};
 	struct set_aside trial;
 	uint64_t bytes;
-	int rc;
 
-	if ((rc = tree_measure(&data, NULL, &bytes, e)) != ERR_OK ||
-	    (rc = set_aside_begin(ctx, order, "data", bytes, &trial, e)) != ERR_OK)
-		return rc;
+	TRY(tree_measure(&data, NULL, &bytes, e));
+	TRY(set_aside_begin(ctx, order, "data", bytes, &trial, e));
 	set_aside_abort(&trial);
 	return set_aside_data_dir(ctx, order, pg_linked_dirs, e);
 }
@@ -253,13 +240,13 @@ static int set_aside_data(struct driver_ctx *ctx, const struct dbd_msg *order, s
 	char marker[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
 	bool is_retry = file_exists(driver_path(ctx, PG_REBUILDING, marker)) &&
 	                (pg_data_has(ctx, SWAP_INCOMPLETE) || pg_data_has(ctx, OG_BUILDING) || !pg_has_cluster(ctx));
-	int rc;
 
 	if (!pg_has_remains(ctx) || (file_exists(driver_path(ctx, PG_CREATING, path)) && !pg_has_cluster(ctx)))
 		return ERR_OK;
-	if ((rc = og_only_copy_release(ctx, order, e)) != ERR_OK ||
-	    (!is_retry && (rc = keep_data_dir(ctx, order, e)) != ERR_OK) || (rc = file_write(marker, "", 0, e)) != ERR_OK)
-		return rc;
+	TRY(og_only_copy_release(ctx, order, e));
+	if (!is_retry)
+		TRY(keep_data_dir(ctx, order, e));
+	TRY(file_write(marker, "", 0, e));
 	return file_write(pg_data_path(ctx, SWAP_INCOMPLETE, path), "", 0, e);
 }
 
@@ -269,50 +256,46 @@ int og_diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 {
 	static const char sql[] = "SELECT detail_information FROM pg_stat_get_stream_replications() WHERE detail_information"
 	                          " IN ('WAL segment removed', 'Timeline not matched')";
-	PGresult *r;
-	int rc = og_query(ctx, sql, OG_PEER_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(og_query(ctx, sql, OG_PEER_MS, &r, e));
 	if (PQntuples(r) > 0)
-		rc = err_set(e, ERR_STRANDED, "this replica cannot continue with the WAL of node \"%s\": %s", order->peer_node,
-		             PQgetvalue(r, 0, 0));
-	PQclear(r);
-	return rc;
+		return err_set(e, ERR_STRANDED, "this replica cannot continue with the WAL of node \"%s\": %s",
+		               order->peer_node, PQgetvalue(r, 0, 0));
+	return ERR_OK;
 }
 
 static int rewind_in_window(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_role role, struct err *e)
 {
 	enum log_relation relation = LOG_UNKNOWN;
 	char path[DRIVER_PATH_SIZE];
-	int rc;
 
-	if ((rc = renew_secret(ctx, order, e)) != ERR_OK || (rc = og_settings_write_for_build(ctx, &role, e)) != ERR_OK ||
-	    (rc = set_aside_before_rewind(ctx, order, pg_linked_dirs, e)) != ERR_OK ||
-	    (rc = og_only_copy_release(ctx, order, e)) != ERR_OK || (rc = og_wal_compare(ctx, order, &relation, e)) != ERR_OK)
-		return rc;
+	TRY(renew_secret(ctx, order, e));
+	TRY(og_settings_write_for_build(ctx, &role, e));
+	TRY(set_aside_before_rewind(ctx, order, pg_linked_dirs, e));
+	TRY(og_only_copy_release(ctx, order, e));
+	TRY(og_wal_compare(ctx, order, &relation, e));
 	if (relation == LOG_CONTAINED) {
-		rc = file_write(pg_data_path(ctx, OG_FENCED, path), "", 0, e);
-		return rc == ERR_OK ? og_role_write(ctx, &role, e) : rc;
+		TRY(file_write(pg_data_path(ctx, OG_FENCED, path), "", 0, e));
+		return og_role_write(ctx, &role, e);
 	}
-	if ((rc = og_wal_set_aside(ctx, order, e)) != ERR_OK || (rc = og_only_copy_hold(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(og_wal_set_aside(ctx, order, e));
+	TRY(og_only_copy_hold(ctx, e));
 	if (build(ctx, order, "incremental", PG_REWINDING, e) != ERR_OK)
 		return err_wrap(e, "incremental build from node \"%s\" failed, reinitialize the instance", order->peer_node);
-	rc = og_only_copy_release(ctx, order, e);
-	return rc == ERR_OK ? og_role_write(ctx, &role, e) : rc;
+	TRY(og_only_copy_release(ctx, order, e));
+	return og_role_write(ctx, &role, e);
 }
 
 int og_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
-	int rc;
 
-	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK ||
-	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK)
-		return rc;
+	TRY(prepare(ctx, order, &role, e));
+	TRY(pg_check_whole(ctx, e));
+	TRY(pg_check_system_id(ctx, order, e));
 	og_window_open(ctx, order);
-	rc = rewind_in_window(ctx, order, role, e);
+	int rc = rewind_in_window(ctx, order, role, e);
 	og_window_close(ctx, order);
 	return rc;
 }
@@ -324,39 +307,38 @@ static int build_all_databases(struct driver_ctx *ctx, const struct dbd_msg *ord
 	static const char sql[] = "SELECT concat('base/', d) FROM pg_catalog.pg_ls_dir('base') d WHERE d ~ '^[0-9]+$'";
 	char marker[DRIVER_PATH_SIZE];
 	struct err why = ERR_INIT;
-	PGresult *dirs;
-	int rc;
+	AUTO(PQclear_local) PGresult *dirs = nullptr;
 
-	if (ask_peer(ctx, order, sql, 0, &dirs, &why) != ERR_OK)
-		dirs = NULL;
-	rc = build(ctx, order, "full", PG_REBUILDING, e);
-	for (int i = 0; rc == ERR_OK && i < PQntuples(dirs); i++) {
+	(void)ask_peer(ctx, order, sql, 0, &dirs, &why);
+	TRY(build(ctx, order, "full", PG_REBUILDING, e));
+	for (int i = 0; i < PQntuples(dirs); i++) {
 		if (pg_data_has(ctx, PQgetvalue(dirs, i, 0)))
 			continue;
-		rc = file_write(driver_path(ctx, PG_REBUILDING, marker), "", 0, e);
-		if (rc == ERR_OK)
-			rc = err_set(e, ERR_REFUSED,
-			             "the build skipped \"%s\" of node \"%s\", as it does a symbolic link: " PG_LINK_ADVICE,
-			             PQgetvalue(dirs, i, 0), order->peer_node);
+		TRY(file_write(driver_path(ctx, PG_REBUILDING, marker), "", 0, e));
+		return err_set(e, ERR_REFUSED,
+		               "the build skipped \"%s\" of node \"%s\", as it does a symbolic link: " PG_LINK_ADVICE,
+		               PQgetvalue(dirs, i, 0), order->peer_node);
 	}
-	PQclear(dirs);
-	return rc;
+	return ERR_OK;
 }
 
 int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
+	char path[DRIVER_PATH_SIZE];
 	struct pg_role role;
-	int rc;
 
 	if (ctx->inst->clone.command != NULL || ctx->inst->clone.from != NULL)
 		return err_set(e, ERR_REFUSED,
 		               "instances: clone is not supported for %s, which builds replicas with %s: remove it",
 		               og_flavour(ctx)->title, og_flavour(ctx)->ctl);
-	if (pg_files_check_before_copy(ctx, NULL, e) != ERR_OK)
-		return e->code;
-	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = set_aside_data(ctx, order, e)) != ERR_OK ||
-	    (rc = prepare_dir(ctx, order, e)) != ERR_OK || (rc = og_settings_write_for_build(ctx, &role, e)) != ERR_OK ||
-	    (rc = build_all_databases(ctx, order, e)) != ERR_OK || (rc = clear_markers(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(pg_files_check_before_copy(ctx, NULL, e));
+	TRY(prepare(ctx, order, &role, e));
+	TRY(set_aside_data(ctx, order, e));
+	TRY(prepare_dir(ctx, order, e));
+	TRY(og_settings_write_for_build(ctx, &role, e));
+	TRY(build_all_databases(ctx, order, e));
+	TRY(file_remove(driver_path(ctx, PG_REWINDING, path), e));
+	TRY(file_remove(pg_data_path(ctx, SWAP_INCOMPLETE, path), e));
+	TRY(file_remove(driver_path(ctx, PG_CREATING, path), e));
 	return og_role_write(ctx, &role, e);
 }

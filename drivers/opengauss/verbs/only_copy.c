@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/verbs/verbs.h"
@@ -14,7 +15,7 @@
 
 struct walk {
 	const char *from, *to; /* the tree that is read, and its counterpart */
-	struct set_aside_files *gone;
+	struct buf *gone;
 };
 
 /* They stay open until a release succeeds, which may be in a later operation. */
@@ -31,7 +32,9 @@ static int hold_open(const char *path, const char *held, struct err *e)
 	descriptors = mem_resize(descriptors, (descriptor_count + 1) * sizeof *descriptors);
 	descriptors[descriptor_count++] = fd;
 	snprintf(target, sizeof target, "/proc/%d/fd/%d", (int)getpid(), fd);
-	return symlink(target, held) == 0 ? ERR_OK : err_sys(e, errno, "create \"%s\"", held);
+	if (symlink(target, held) != 0)
+		return err_sys(e, errno, "create \"%s\"", held);
+	return ERR_OK;
 }
 
 static void close_descriptors(void)
@@ -46,36 +49,47 @@ static int hold_entry(const char *path, const char *name, const void *arg, struc
 	char held[PATH_MAX];
 	struct stat st;
 
-	if (stat(path, &st) != 0)
-		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "stat \"%s\"", path);
+	if (stat(path, &st) != 0) {
+		if (errno != ENOENT)
+			return err_sys(e, errno, "stat \"%s\"", path);
+		return ERR_OK;
+	}
 	snprintf(held, sizeof held, "%s%s", w->to, path + strlen(w->from));
 	if (S_ISDIR(st.st_mode) && strcmp(name, "lost+found") != 0) {
-		int rc = file_make_dirs(held, 0700, e);
-
-		return rc == ERR_OK ? file_each_entry(path, hold_entry, w, e) : rc;
+		TRY(file_make_dirs(held, 0700, e));
+		return file_each_entry(path, hold_entry, w, e);
 	}
 	if (!S_ISREG(st.st_mode) || st.st_size == 0 || strspn(name, "0123456789") == 0 || strstr(name, "_fsm") != NULL ||
 	    strstr(name, "_vm") != NULL)
 		return ERR_OK;
-	return link(path, held) == 0 ? ERR_OK : hold_open(path, held, e);
+	if (link(path, held) != 0)
+		return hold_open(path, held, e);
+	return ERR_OK;
 }
 
-int og_only_copy_hold(const struct driver_ctx *ctx, struct err *e)
+static int hold_dirs(const struct driver_ctx *ctx, struct err *e)
 {
 	static const char *const dirs[] = {"base", "global", "pg_tblspc"};
 	char held[DRIVER_PATH_SIZE + 80], path[PATH_MAX];
 	const struct walk w = {ctx->inst->data_dir, held, NULL};
+
+	TRY(set_aside_work_dir(ctx, "held", held, sizeof held, e));
+	for (size_t i = 0; i < countof(dirs); i++) {
+		snprintf(path, sizeof path, "%s/%s", w.from, dirs[i]);
+		TRY(hold_entry(path, dirs[i], &w, e));
+	}
+	return ERR_OK;
+}
+
+int og_only_copy_hold(const struct driver_ctx *ctx, struct err *e)
+{
 	struct rlimit files;
-	int rc = set_aside_work_dir(ctx, "held", held, sizeof held, e);
 
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
 		setrlimit(RLIMIT_NOFILE, &files);
 	}
-	for (size_t i = 0; rc == ERR_OK && i < countof(dirs); i++) {
-		snprintf(path, sizeof path, "%s/%s", w.from, dirs[i]);
-		rc = hold_entry(path, dirs[i], &w, e);
-	}
+	int rc = hold_dirs(ctx, e);
 	if (rc != ERR_OK)
 		close_descriptors();
 	return rc;
@@ -96,25 +110,21 @@ static int find_gone(const char *path, const char *, const void *arg, struct err
 		return ERR_OK;
 	snprintf(original, sizeof original, "%s/%s", w->to, relative);
 	if (!file_exists(original))
-		buf_add(&w->gone->removed, relative, strlen(relative) + 1);
+		buf_add(w->gone, relative, strlen(relative) + 1);
 	return ERR_OK;
 }
 
 int og_only_copy_release(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char held[DRIVER_PATH_SIZE + 80];
-	struct set_aside_files gone = {0};
+	AUTO(buf_done) struct buf gone = {};
 	const struct walk w = {held, ctx->inst->data_dir, &gone};
-	int rc = set_aside_work_dir(ctx, "held", held, sizeof held, e);
 
-	if (rc != ERR_OK || !file_exists(held))
-		return rc;
-	rc = file_each_entry(held, find_gone, &w, e);
-	if (rc == ERR_OK)
-		rc = set_aside_files(ctx, order, held, &gone, e);
-	buf_done(&gone.removed);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(set_aside_work_dir(ctx, "held", held, sizeof held, e));
+	if (!file_exists(held))
+		return ERR_OK;
+	TRY(file_each_entry(held, find_gone, &w, e));
+	TRY(set_aside_files(ctx, order, held, &(struct set_aside_files){.removed = gone}, e));
 	close_descriptors();
 	return file_remove_tree(held, true, e);
 }

@@ -2,6 +2,7 @@
  * come after the role has changed. The server is asked. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/server/replconninfo.h"
@@ -32,14 +33,14 @@
 static int wait_true(struct driver_ctx *ctx, const char *sql, int limit_ms, int times, const char *failure, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
-	int rc, seen = 0;
+	int seen = 0;
 	char value[8];
 
 	for (;;) {
-		rc = og_query_text(ctx, sql, value, sizeof value, e);
-		seen = rc == ERR_OK && pg_is_true(value) ? seen + 1 : 0;
-		if (rc != ERR_OK || seen == times)
-			return rc;
+		TRY(og_query_text(ctx, sql, value, sizeof value, e));
+		seen = pg_is_true(value) ? seen + 1 : 0;
+		if (seen == times)
+			return ERR_OK;
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "%s", failure);
 		usleep(OG_POLL_MS * 1000);
@@ -51,16 +52,16 @@ int og_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	char sql[320];
 	struct pg_role role;
 	enum og_role is;
-	int rc;
 
 	if (ctx->server_pid == 0)
 		return og_start(ctx, order, e);
-	if ((rc = og_check_alone(ctx, e)) != ERR_OK ||
-	    (rc = og_require_standby(ctx, "stop it first, and rewind it if it has diverged", &is, e)) != ERR_OK ||
-	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = og_role_write(ctx, &role, e)) != ERR_OK ||
-	    (rc = og_receive(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(og_check_alone(ctx, e));
+	TRY(og_require_standby(ctx, "stop it first, and rewind it if it has diverged", &is, e));
+	TRY(pg_check_system_id(ctx, order, e));
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(pg_role_set_upstream(&role, order, e));
+	TRY(og_role_write(ctx, &role, e));
+	TRY(og_receive(ctx, &role, e));
 	snprintf(sql, sizeof sql,
 	         "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_get_wal_receiver() WHERE channel IS NOT NULL AND channel NOT LIKE "
 	         "'%%<--%s:%u')",
@@ -118,13 +119,12 @@ int og_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 {
 	struct pg_role role;
 	enum og_role is;
-	int rc;
 
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped and is not streaming");
-	if ((rc = og_require_standby(ctx, "it has no upstream", &is, e)) != ERR_OK ||
-	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = og_forget_upstream(ctx, role, e)) != ERR_OK)
-		return rc;
+	TRY(og_require_standby(ctx, "it has no upstream", &is, e));
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(og_forget_upstream(ctx, role, e));
 	og_settings_end_delay(ctx);
 	return prohibit_connections(ctx, order->grace_ms, e);
 }
@@ -133,8 +133,7 @@ int og_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
  * nothing of it, and is given time. */
 static int settle(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	usleep(SETTLE_MS * 1000);
 	buf_printf(&sql,
@@ -142,20 +141,8 @@ static int settle(struct driver_ctx *ctx, const struct pg_role *role, struct err
 	           "concat('WalSender to Standby[', replace('%s', ',', '],WalSender to Standby['), ']'), ',')))), true) "
 	           "FROM pg_stat_replication WHERE application_name LIKE 'WalSender to Standby[%%'",
 	           role->sync_members);
-	rc = wait_true(ctx, sql.data, SETTLE_LIMIT_MS, 1, "a WAL sender has not applied the new list of synchronous replicas",
-	               e);
-	buf_done(&sql);
-	return rc;
-}
-
-/* The role file names members only while the server has some: anything else is a fault to the probe. */
-static int change_sync(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
-{
-	int rc = role->sync_members[0] == '\0' ? og_role_write(ctx, role, e) : ERR_OK;
-
-	if (rc == ERR_OK)
-		rc = og_reload_sync(ctx, role, e);
-	return rc == ERR_OK ? og_role_write(ctx, role, e) : rc;
+	return wait_true(ctx, sql.data, SETTLE_LIMIT_MS, 1, "a WAL sender has not applied the new list of synchronous replicas",
+	                 e);
 }
 
 int og_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -164,16 +151,6 @@ int og_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped");
 	return og_query(ctx, "CHECKPOINT", DRIVER_COPY_MS, NULL, e);
-}
-
-static int remove_mark(struct driver_ctx *ctx, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	int rc = file_remove(pg_data_path(ctx, OG_FENCED, path), e);
-
-	if (rc == ERR_OK)
-		ctx->is_committed = true;
-	return rc;
 }
 
 /* The epoch is the term: standbys learn it with the WAL, and who has the higher one is the newer. */
@@ -200,11 +177,12 @@ static int become_primary(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 	int64_t now_ms = clock_now_ms(), until_ms = now_ms + PROMOTE_MS, again_ms = now_ms;
 	struct err said = ERR_INIT;
 	enum og_role is;
-	int rc = og_replconninfo_reload(ctx, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	while ((rc = og_read_role(ctx, &is, e)) == ERR_OK && !is_promoted(ctx, is)) {
+	TRY(og_replconninfo_reload(ctx, e));
+	for (;;) {
+		TRY(og_read_role(ctx, &is, e));
+		if (is_promoted(ctx, is))
+			return ERR_OK;
 		now_ms = clock_now_ms();
 		if (now_ms >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "the promotion has not completed%s%.200s",
@@ -215,7 +193,6 @@ static int become_primary(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 		}
 		usleep(OG_POLL_MS * 1000);
 	}
-	return rc;
 }
 
 /* The server must know the members before it accepts its first write. One that starts reads them from its files; one that runs
@@ -223,16 +200,13 @@ static int become_primary(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 static int apply_sync(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_role *role, struct err *e)
 {
 	struct err why = ERR_INIT;
-	int rc;
 
 	if (ctx->server_pid != 0) {
-		rc = og_reload_sync(ctx, role, &why);
-		if (rc == ERR_OK)
+		if (og_reload_sync(ctx, role, &why) == ERR_OK)
 			return ERR_OK;
 		if (strstr(why.text, "in pending mode") == NULL)
 			return err_set(e, why.code, "%s", why.text);
-		if ((rc = pg_stop_and_wait(ctx, ANSWER_MS, e)) != ERR_OK)
-			return rc;
+		TRY(pg_stop_and_wait(ctx, ANSWER_MS, e));
 	}
 	return og_start_fenced(ctx, order, ANSWER_MS, e);
 }
@@ -241,35 +215,43 @@ static int apply_sync(struct driver_ctx *ctx, const struct dbd_msg *order, const
 static int choose_term(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t *ret, struct err *e)
 {
 	char term[16] = "";
-	int rc = ERR_OK;
 
-	if (order->mode != DBD_PROMOTE_CONTINUE)
-		rc = og_query_text(ctx, "SELECT term FROM pg_last_xlog_replay_location()", term, sizeof term, e);
+	if (order->mode != DBD_PROMOTE_CONTINUE) {
+		int rc = og_query_text(ctx, "SELECT term FROM pg_last_xlog_replay_location()", term, sizeof term, e);
+
+		if (rc != ERR_OK && strstr(e->text, "in pending mode") == NULL)
+			return rc;
+	}
 	*ret = order->epoch;
 	if (strtoull(term, NULL, 10) >= order->epoch)
 		*ret += strtoull(term, NULL, 10);
-	return rc != ERR_OK && strstr(e->text, "in pending mode") != NULL ? ERR_OK : rc;
+	return ERR_OK;
 }
 
 int og_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
+	char path[DRIVER_PATH_SIZE];
 	struct pg_role role;
 	enum og_role is;
 	uint64_t term;
-	int rc;
 
-	if ((rc = og_check_alone(ctx, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK)
-		return rc;
+	TRY(og_check_alone(ctx, e));
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(pg_role_set_sync(&role, order, e));
 	role.upstream[0] = role.host[0] = '\0';
-	if ((rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = og_role_write(ctx, &role, e)) != ERR_OK ||
-	    (order->mode == DBD_PROMOTE_CONTINUE && (rc = og_start_direct(ctx, order, ANSWER_MS, e)) != ERR_OK) ||
-	    (rc = apply_sync(ctx, order, &role, e)) != ERR_OK || (rc = og_read_role(ctx, &is, e)) != ERR_OK ||
-	    (is != OG_PRIMARY && ((rc = choose_term(ctx, order, &term, e)) != ERR_OK || (rc = remove_mark(ctx, e)) != ERR_OK ||
-	                          (rc = become_primary(ctx, term, e)) != ERR_OK)) ||
-	    (rc = wait_true(ctx, "SELECT NOT pg_is_in_recovery()", PROMOTE_MS, 1, "the new primary is still recovering", e)) !=
-	            ERR_OK)
-		return rc;
+	TRY(pg_check_system_id(ctx, order, e));
+	TRY(og_role_write(ctx, &role, e));
+	if (order->mode == DBD_PROMOTE_CONTINUE)
+		TRY(og_start_direct(ctx, order, ANSWER_MS, e));
+	TRY(apply_sync(ctx, order, &role, e));
+	TRY(og_read_role(ctx, &is, e));
+	if (is != OG_PRIMARY) {
+		TRY(choose_term(ctx, order, &term, e));
+		TRY(file_remove(pg_data_path(ctx, OG_FENCED, path), e));
+		ctx->is_committed = true;
+		TRY(become_primary(ctx, term, e));
+	}
+	TRY(wait_true(ctx, "SELECT NOT pg_is_in_recovery()", PROMOTE_MS, 1, "the new primary is still recovering", e));
 	pg_subscriptions_stop_at_gap(ctx, order->loss);
 	return og_read_position(ctx, &ctx->sync_since, e);
 }
@@ -278,18 +260,21 @@ int og_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 {
 	struct pg_role role;
 	enum og_role is;
-	int rc;
 
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped: synchronous replicas are set during promotion");
-	rc = og_read_role(ctx, &is, e);
-	if (rc == ERR_OK && is == OG_NORMAL)
-		rc = become_primary(ctx, order->epoch, e);
-	else if (rc == ERR_OK && is != OG_PRIMARY)
+	TRY(og_read_role(ctx, &is, e));
+	if (is == OG_NORMAL)
+		TRY(become_primary(ctx, order->epoch, e));
+	else if (is != OG_PRIMARY)
 		return err_set(e, ERR_REFUSED, "the server is a replica: synchronous replicas are set during promotion");
-	if (rc != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = change_sync(ctx, &role, e)) != ERR_OK ||
-	    (rc = settle(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(pg_role_set_sync(&role, order, e));
+	/* The role file names members only while the server has some: anything else is a fault to the probe. */
+	if (role.sync_members[0] == '\0')
+		TRY(og_role_write(ctx, &role, e));
+	TRY(og_reload_sync(ctx, &role, e));
+	TRY(og_role_write(ctx, &role, e));
+	TRY(settle(ctx, &role, e));
 	return og_read_position(ctx, &ctx->sync_since, e);
 }

@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
@@ -34,12 +35,10 @@
 static bool has_version(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	bool has = file_read_tail(pg_data_path(ctx, "PG_VERSION", path), 16, &text, NULL) == ERR_OK && text.len > 0 &&
-	           strspn(text.data, "0123456789") > 0;
+	AUTO(buf_done) struct buf text = {};
 
-	buf_done(&text);
-	return has;
+	return file_read_tail(pg_data_path(ctx, "PG_VERSION", path), 16, &text, NULL) == ERR_OK && text.len > 0 &&
+	       strspn(text.data, "0123456789") > 0;
 }
 
 /* The server writes OPTIONS_FILE when it has its settings, libraries, sockets and shared memory. Of the data it has read only
@@ -49,8 +48,9 @@ static int explain_death(struct driver_ctx *ctx, struct err *e)
 	struct err why = ERR_INIT;
 	struct pg_control control;
 
-	if (failed_start_explain(ctx, e) == ERR_IO && !pg_data_has(ctx, OPTIONS_FILE) && has_version(ctx) &&
-	    pg_read_control(ctx, ctx->inst->data_dir, &control, &why) == ERR_OK)
+	if (failed_start_explain(ctx, e) != ERR_IO || pg_data_has(ctx, OPTIONS_FILE) || !has_version(ctx))
+		return (int)e->code;
+	if (pg_read_control(ctx, ctx->inst->data_dir, &control, &why) == ERR_OK)
 		e->code = ERR_CONFIG;
 	return (int)e->code;
 }
@@ -89,21 +89,20 @@ static int run_server(struct driver_ctx *ctx, const char *mode, struct err *e)
 	char program[DRIVER_PATH_SIZE], home[DRIVER_PATH_SIZE], libraries[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
 	const char *argv[ARGS_MAX] = {"/usr/bin/env",      home, libraries, "LC_ALL=C", program, "-D",
 	                              ctx->inst->data_dir, "-M", mode};
-	struct buf args = {0};
+	AUTO(buf_done) struct buf args = {};
 	size_t n = 0;
-	int rc = og_tls_prepare(ctx, &args, e);
 
+	TRY(og_tls_prepare(ctx, &args, e));
 	while (argv[n] != NULL)
 		n++;
 	for (size_t at = 0; at < args.len && n + 1 < ARGS_MAX; at += strlen(args.data + at) + 1)
 		argv[n++] = args.data + at;
 	og_environment(ctx, home, libraries);
 	failed_start_mark(driver_path(ctx, PG_LOG, path));
-	if (rc == ERR_OK && (rc = og_find_server(ctx, program, e)) == ERR_OK && (rc = og_hba_write(ctx, NULL, e)) == ERR_OK &&
-	    (rc = file_remove(pg_data_path(ctx, OPTIONS_FILE, path), e)) == ERR_OK)
-		rc = ctx->run_server(ctx, argv, e);
-	buf_done(&args);
-	return rc;
+	TRY(og_find_server(ctx, program, e));
+	TRY(og_hba_write(ctx, NULL, e));
+	TRY(file_remove(pg_data_path(ctx, OPTIONS_FILE, path), e));
+	return ctx->run_server(ctx, argv, e);
 }
 
 /* The guard knows that no server runs here; the number in a dead one's file may be somebody else's by now. What was locked for
@@ -111,11 +110,11 @@ static int run_server(struct driver_ctx *ctx, const char *mode, struct err *e)
 static int remove_remains(const struct driver_ctx *ctx, bool has_upstream, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc;
 
-	rc = file_remove(pg_data_path(ctx, "postmaster.pid", path), e);
-	snprintf(path, sizeof path, "%s/" OG_LOCK, ctx->inst->data_dir);
-	return rc == ERR_OK && has_upstream ? file_remove(path, e) : rc;
+	TRY(file_remove(pg_data_path(ctx, "postmaster.pid", path), e));
+	if (has_upstream)
+		TRY(file_remove(pg_data_path(ctx, OG_LOCK, path), e));
+	return ERR_OK;
 }
 
 static int start_server(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_primary, int limit_ms, struct err *e)
@@ -123,26 +122,26 @@ static int start_server(struct driver_ctx *ctx, const struct dbd_msg *order, boo
 	char path[DRIVER_PATH_SIZE];
 	struct err why = ERR_INIT;
 	struct pg_role role;
-	int rc;
 
-	if ((rc = og_check_alone(ctx, e)) != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK ||
-	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = og_hazards_check(ctx, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, is_primary, e)) != ERR_OK)
-		return rc;
+	TRY(og_check_alone(ctx, e));
+	TRY(pg_check_whole(ctx, e));
+	TRY(pg_check_system_id(ctx, order, e));
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(og_hazards_check(ctx, e));
+	TRY(og_settings_write(ctx, &role, is_primary, e));
 	if (og_hba_check(ctx, &why) != ERR_OK) /* an existing group must still start */
 		driver_note(ctx, ERR_REFUSED, "%s", why.text);
 	if (og_layout_remove_lost_found(ctx, &why) != ERR_OK) /* this server can run, but not be copied */
 		driver_note(ctx, ERR_REFUSED, "%s", why.text);
 	snprintf(path, sizeof path, "%s/" OG_FENCED, ctx->inst->data_dir);
 	ctx->is_committed = is_primary;
-	if ((rc = is_primary ? file_remove(path, e) : file_write(path, "", 0, e)) != ERR_OK ||
-	    (rc = remove_remains(ctx, is_primary || role.upstream[0] != '\0', e)) != ERR_OK ||
-	    (rc = run_server(ctx,
-	                     is_primary                 ? "primary"
-	                     : role.upstream[0] != '\0' ? "standby"
-	                                                : "pending",
-	                     e)) != ERR_OK)
-		return rc;
+	const char *mode = role.upstream[0] != '\0' ? "standby" : "pending";
+	if (is_primary)
+		TRY(file_remove(path, e));
+	else
+		TRY(file_write(path, "", 0, e));
+	TRY(remove_remains(ctx, is_primary || role.upstream[0] != '\0', e));
+	TRY(run_server(ctx, is_primary ? "primary" : mode, e));
 	return wait_answer(ctx, limit_ms, e);
 }
 
@@ -163,11 +162,10 @@ int og_start_direct(struct driver_ctx *ctx, const struct dbd_msg *order, int lim
 
 int og_require_standby(struct driver_ctx *ctx, const char *why, enum og_role *ret, struct err *e)
 {
-	int rc = og_read_role(ctx, ret, e);
-
-	if (rc == ERR_OK && *ret != OG_STANDBY && *ret != OG_PENDING)
+	TRY(og_read_role(ctx, ret, e));
+	if (*ret != OG_STANDBY && *ret != OG_PENDING)
 		return err_set(e, ERR_REFUSED, "the server is a primary: %s", why);
-	return rc;
+	return ERR_OK;
 }
 
 /* `notify` changes the role a moment after it has ended, or not at all: it is told again until the server says so. */
@@ -176,9 +174,11 @@ static int become_standby(struct driver_ctx *ctx, struct err *e)
 	static const char *const notify[] = {"notify", "-M", "standby", "-W", NULL};
 	int64_t now_ms = clock_now_ms(), until_ms = now_ms + ROLE_MS, again_ms = now_ms;
 	enum og_role role;
-	int rc;
 
-	while ((rc = og_read_role(ctx, &role, e)) == ERR_OK && role == OG_PENDING) {
+	for (;;) {
+		TRY(og_read_role(ctx, &role, e));
+		if (role != OG_PENDING)
+			return ERR_OK;
 		now_ms = clock_now_ms();
 		if (now_ms >= until_ms)
 			return err_set(e, ERR_TIMEOUT,
@@ -189,7 +189,6 @@ static int become_standby(struct driver_ctx *ctx, struct err *e)
 			again_ms = clock_now_ms() + AGAIN_MS;
 		usleep(OG_POLL_MS * 1000);
 	}
-	return rc;
 }
 
 /* The upstream may still be becoming a primary, and its first commits will wait for this replica. */
@@ -209,26 +208,29 @@ static void hasten_receiver(struct driver_ctx *ctx, const struct pg_role *role)
 
 int og_forget_upstream(struct driver_ctx *ctx, struct pg_role role, struct err *e)
 {
-	int rc;
-
 	role.upstream[0] = role.host[0] = '\0';
-	rc = og_role_write(ctx, &role, e);
-	return rc == ERR_OK ? og_replconninfo_reload(ctx, e) : rc;
+	TRY(og_role_write(ctx, &role, e));
+	return og_replconninfo_reload(ctx, e);
 }
 
 /* disable_conn lifts the lock of a detach. The new replconninfo ends a receiver that streams from another server. */
-int og_receive(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+static int start_receiver(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
 	char sql[160];
-	int rc;
 
 	snprintf(sql, sizeof sql, "SELECT * FROM pg_catalog.disable_conn('specify_connection', '%s', %u)", role->host,
 	         OG_HA_PORT(role->port));
-	rc = og_query(ctx, sql, OG_SQL_MS, NULL, e);
-	if (rc == ERR_OK)
-		rc = og_replconninfo_reload(ctx, e);
-	if (rc == ERR_OK && (rc = become_standby(ctx, e)) == ERR_OK)
-		hasten_receiver(ctx, role);
+	TRY(og_query(ctx, sql, OG_SQL_MS, NULL, e));
+	TRY(og_replconninfo_reload(ctx, e));
+	TRY(become_standby(ctx, e));
+	hasten_receiver(ctx, role);
+	return ERR_OK;
+}
+
+int og_receive(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+{
+	int rc = start_receiver(ctx, role, e);
+
 	/* The agent tries again only while the report names another upstream. */
 	if (rc != ERR_OK)
 		(void)og_forget_upstream(ctx, *role, &(struct err)ERR_INIT);
@@ -240,39 +242,42 @@ int og_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 	bool has_peer = order->peer_node[0] != '\0';
 	struct pg_role role;
 	enum og_role is;
-	int rc;
 
 	if (ctx->server_pid != 0) {
-		rc = og_require_standby(ctx, "stop it first", &is, e);
-		return rc == ERR_OK && has_peer ? og_follow(ctx, order, e) : rc;
+		TRY(og_require_standby(ctx, "stop it first", &is, e));
+		if (has_peer)
+			return og_follow(ctx, order, e);
+		return ERR_OK;
 	}
-	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(pg_role_read(ctx, &role, e));
 	role.upstream[0] = role.host[0] = '\0';
-	if (has_peer && (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK)
-		return rc;
-	if ((rc = og_role_write(ctx, &role, e)) != ERR_OK)
-		return rc;
-	rc = og_start_fenced(ctx, order, START_ANSWER_MS, e);
+	if (has_peer)
+		TRY(pg_role_set_upstream(&role, order, e));
+	TRY(og_role_write(ctx, &role, e));
+	int rc = og_start_fenced(ctx, order, START_ANSWER_MS, e);
 	if (rc == ERR_TIMEOUT) {
 		/* Fenced and running is what was asked for; a standby answers when it has received enough. */
 		str_copy(ctx->note, sizeof ctx->note, e->text);
 		return ERR_OK;
 	}
-	return rc == ERR_OK && has_peer ? og_receive(ctx, &role, e) : rc;
+	TRY(rc);
+	if (has_peer)
+		return og_receive(ctx, &role, e);
+	return ERR_OK;
 }
 
 int og_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
 	enum og_role is;
-	int rc;
 
 	if (ctx->server_pid == 0)
 		return ERR_OK;
-	if ((rc = og_require_standby(ctx, "restart it with a switchover", &is, e)) != ERR_OK ||
-	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_stop_and_wait(ctx, STOP_MS, e)) != ERR_OK ||
-	    (rc = og_start_fenced(ctx, order, START_ANSWER_MS, e)) != ERR_OK)
-		return rc;
-	return role.upstream[0] != '\0' ? og_receive(ctx, &role, e) : ERR_OK;
+	TRY(og_require_standby(ctx, "restart it with a switchover", &is, e));
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(pg_stop_and_wait(ctx, STOP_MS, e));
+	TRY(og_start_fenced(ctx, order, START_ANSWER_MS, e));
+	if (role.upstream[0] != '\0')
+		return og_receive(ctx, &role, e);
+	return ERR_OK;
 }

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/common/standalone.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/replication/slots.h"
@@ -14,19 +15,17 @@
 static int keep_tls(const struct driver_ctx *ctx, struct og_conf *c, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], copy[DRIVER_PATH_SIZE];
-	struct buf managed = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf managed = {};
 
 	pg_conf_add_file(&managed, driver_path(ctx, PG_TLS_CONF, path));
 	if (pg_conf_is(&managed, "ssl", "on"))
 		og_conf_set(c, "ssl", "on");
 	if (pg_conf_is(&managed, "ssl_cert_file", driver_path(ctx, PG_CERT, path))) {
-		rc = standalone_keep_certificate(ctx, path, copy, e);
+		TRY(standalone_keep_certificate(ctx, path, copy, e));
 		og_conf_set_text(c, "ssl_cert_file", copy);
 		og_conf_set_text(c, "ssl_key_file", copy);
 	}
-	buf_done(&managed);
-	return rc;
+	return ERR_OK;
 }
 
 static int edit(struct driver_ctx *ctx, struct og_conf *c, const void *, struct err *e)
@@ -52,12 +51,12 @@ static int edit(struct driver_ctx *ctx, struct og_conf *c, const void *, struct 
 int og_unmanage(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc;
 
-	if ((rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = og_slots_remove(ctx, e)) != ERR_OK ||
-	    (rc = og_conf_update(ctx, edit, NULL, NULL, e)) != ERR_OK || (rc = og_hba_release(ctx, e)) != ERR_OK ||
-	    (rc = file_remove(pg_data_path(ctx, OG_LOCK, path), e)) != ERR_OK)
-		return rc;
+	TRY(pg_check_whole(ctx, e));
+	TRY(og_slots_remove(ctx, e));
+	TRY(og_conf_update(ctx, edit, NULL, NULL, e));
+	TRY(og_hba_release(ctx, e));
+	TRY(file_remove(pg_data_path(ctx, OG_LOCK, path), e));
 	return standalone_remove_markers(ctx, e);
 }
 

@@ -1,5 +1,6 @@
 #include "drivers/pgbase/backup/backup_conf.h"
 
+#include "core/base/try.h"
 #include "drivers/common/backup.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
@@ -26,26 +27,17 @@ struct keeping {
 
 static int replace_dir(const char *from, const char *to, struct err *e)
 {
-	int rc = file_remove_tree(to, true, e);
-
-	if (rc == ERR_OK)
-		rc = file_make_dirs(to, 0700, e);
-	if (rc == ERR_OK)
-		rc = tree_copy(&(struct tree){from, NULL}, to, e);
-	if (rc == ERR_OK)
-		rc = tree_sync(&(struct tree){to, NULL}, e);
-	return rc;
+	TRY(file_remove_tree(to, true, e));
+	TRY(file_make_dirs(to, 0700, e));
+	TRY(tree_copy(&(struct tree){from, NULL}, to, e));
+	return tree_sync(&(struct tree){to, NULL}, e);
 }
 
 static int replace_file(const char *from, const char *to, struct err *e)
 {
-	int rc = file_remove(to, e);
-
-	if (rc == ERR_OK)
-		rc = file_copy(from, to, e);
-	if (rc == ERR_OK)
-		rc = file_sync(to, e);
-	return rc;
+	TRY(file_remove(to, e));
+	TRY(file_copy(from, to, e));
+	return file_sync(to, e);
 }
 
 /* The whole entry of the data directory through which the path leads. */
@@ -102,15 +94,12 @@ void pg_backup_conf_list(const struct driver_ctx *ctx, struct buf *out)
 bool pg_backup_conf_is_link(const struct driver_ctx *ctx, const char *name)
 {
 	char path[PATH_MAX], target[PATH_MAX];
-	struct buf names = {0};
-	bool is_named;
+	AUTO(buf_done) struct buf names = {};
 
 	if (!file_read_link(backup_path(ctx->inst->data_dir, name, path), target))
 		return false;
 	pg_backup_conf_list(ctx, &names);
-	is_named = text_has_item(names.data, '/', name) || strcmp(name, "postgresql.auto.conf") == 0;
-	buf_done(&names);
-	return is_named;
+	return text_has_item(names.data, '/', name) || strcmp(name, "postgresql.auto.conf") == 0;
 }
 
 /* A link whose target cannot be read completely, such as a shared directory of keys, stays a link. */
@@ -119,18 +108,17 @@ static int copy_linked(const char *path, const char *name, const void *keeping, 
 	const struct keeping *k = keeping;
 	char to[PATH_MAX], target[PATH_MAX];
 	struct stat st;
-	int rc = ERR_NOTFOUND;
 
 	if (!pg_backup_conf_is_link(k->ctx, name) || !file_read_link(path, target))
 		return ERR_OK;
 	backup_path(k->copy, name, to);
-	if (stat(path, &st) == 0)
-		rc = S_ISDIR(st.st_mode) ? replace_dir(path, to, NULL) : replace_file(path, to, NULL);
-	if (rc == ERR_OK)
-		return ERR_OK;
-	rc = backup_remove_entry(to, name, NULL, e);
-	if (rc != ERR_OK)
-		return rc;
+	if (stat(path, &st) == 0) {
+		int rc = S_ISDIR(st.st_mode) ? replace_dir(path, to, NULL) : replace_file(path, to, NULL);
+
+		if (rc == ERR_OK)
+			return ERR_OK;
+	}
+	TRY(backup_remove_entry(to, name, NULL, e));
 	return file_set_link(to, target, e);
 }
 

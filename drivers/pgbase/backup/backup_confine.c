@@ -1,5 +1,6 @@
 #include "drivers/pgbase/backup/backup_confine.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_conf.h"
 #include "drivers/pgbase/check/links.h"
@@ -25,14 +26,11 @@ static int remove_node_link(const char *path, const char *name, const void *copy
 	const struct copy *c = copy;
 	char other[PATH_MAX];
 	size_t len = strlen(name);
-	int rc;
 
 	if (!file_read_link(path, other) || fnmatch(PG_DATA_ENTRY, name, FNM_EXTMATCH) == 0 ||
 	    pg_backup_conf_is_link(c->ctx, name))
 		return ERR_OK;
-	rc = file_remove(path, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_remove(path, e));
 	if (strcmp(name, "pg_stat_tmp") == 0)
 		return file_make_dirs(path, 0700, e);
 	if (c->log_dir != NULL && strncmp(c->log_dir, name, len) == 0 && c->log_dir[len] == '/')
@@ -47,8 +45,11 @@ static int require_inside(const char *path, const char *relative, const void *co
 	char target[PATH_MAX] = "", real[PATH_MAX];
 	size_t len = strlen(c->root);
 
-	if (pg_links_is_foreign(relative))
-		return c->is_beside_source || fnmatch("*/pgsql_tmp*", relative, 0) == 0 ? file_remove(path, e) : ERR_OK;
+	if (pg_links_is_foreign(relative)) {
+		if (c->is_beside_source || fnmatch("*/pgsql_tmp*", relative, 0) == 0)
+			return file_remove(path, e);
+		return ERR_OK;
+	}
 	if (realpath(path, real) != NULL && strncmp(real, c->root, len) == 0 && real[len] == '/')
 		return ERR_OK;
 	(void)file_read_link(path, target);
@@ -59,20 +60,14 @@ static int require_inside(const char *path, const char *relative, const void *co
 int pg_backup_confine(const struct driver_ctx *copy, const struct backup_recovery *r, struct err *e)
 {
 	struct copy c = {.ctx = copy, .is_beside_source = r->is_copy};
-	struct buf conf = {0};
-	int rc;
 
 	if (realpath(r->data_dir, c.root) == NULL)
 		return err_sys(e, errno, "resolve \"%s\"", r->data_dir);
-	rc = pg_links_visit(c.root, require_inside, &c, e);
+	int rc = pg_links_visit(c.root, require_inside, &c, e);
 	if (rc == ERR_REFUSED)
 		r->outcome->fault = BACKUP_MISSING_FILES;
-	if (rc != ERR_OK)
-		return rc;
-
-	pg_conf_add_all(&conf, copy);
+	TRY(rc);
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(copy);
 	c.log_dir = pg_conf_get(&conf, "log_directory");
-	rc = file_each_entry(c.root, remove_node_link, &c, e);
-	buf_done(&conf);
-	return rc;
+	return file_each_entry(c.root, remove_node_link, &c, e);
 }

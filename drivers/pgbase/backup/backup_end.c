@@ -1,6 +1,7 @@
 #include "drivers/pgbase/backup/backup_end.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 
@@ -20,19 +21,18 @@ int pg_backup_await_write(struct driver_ctx *ctx, const char *inserted_sql, cons
 {
 	int64_t until_ms = clock_now_ms() + WRITE_MS;
 	uint64_t inserted, written;
-	int rc = pg_backup_query_lsn(ctx, inserted_sql, BACKUP_SQL_MS, &inserted, e);
 
-	for (int polls = 0; rc == ERR_OK; polls++) {
-		rc = pg_backup_query_lsn(ctx, written_sql, BACKUP_SQL_MS, &written, e);
-		if (rc != ERR_OK || written >= inserted)
-			break;
+	TRY(pg_backup_query_lsn(ctx, inserted_sql, BACKUP_SQL_MS, &inserted, e));
+	for (int polls = 0;; polls++) {
+		TRY(pg_backup_query_lsn(ctx, written_sql, BACKUP_SQL_MS, &written, e));
+		if (written >= inserted)
+			return ERR_OK;
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "the server has not written its WAL within %d s", WRITE_MS / 1000);
 		if (polls == 0)
-			rc = pg_query(ctx, "START TRANSACTION; SELECT txid_current(); ROLLBACK", BACKUP_SQL_MS, NULL, e);
+			TRY(pg_query(ctx, "START TRANSACTION; SELECT txid_current(); ROLLBACK", BACKUP_SQL_MS, NULL, e));
 		usleep(POLL_US);
 	}
-	return rc;
 }
 
 /* Scans up to `until`. It begins in the segment that holds `position`, or before it if no complete record begins there. */
@@ -53,16 +53,14 @@ static int scan_to_end(const struct pg_wal *w, uint64_t position, uint64_t until
 int pg_backup_written_end(const struct pg_source *s, uint64_t *ret, struct err *e)
 {
 	struct pg_scan scan;
-	int rc;
 
 	if (!s->wal.is_opengauss && s->written % s->wal.page_bytes != 0) { /* see pg_wal_record_end */
 		*ret = s->written;
 		return ERR_OK;
 	}
-	rc = scan_to_end(&s->wal, s->written - 1, s->written, &scan, e);
-	if (rc == ERR_OK)
-		*ret = scan.end;
-	return rc;
+	TRY(scan_to_end(&s->wal, s->written - 1, s->written, &scan, e));
+	*ret = scan.end;
+	return ERR_OK;
 }
 
 /* The position alone does not show an idle server: checkpoints and the background writer add records too. */
@@ -83,10 +81,8 @@ int pg_backup_close_log(const struct pg_source *s, const char *last, char mark[B
 {
 	uint64_t end;
 	char path[PG_WAL_PATH_SIZE];
-	int rc = pg_backup_written_end(s, &end, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_backup_written_end(s, &end, e));
 	pg_position_format(s, end, ret_end);
 	if (last != NULL && mark[0] != '\0' && pg_position_contains(ret_end->data, last) &&
 	    is_idle_between(&s->wal, pg_position_parse(last).position, end)) {
@@ -130,17 +126,12 @@ int pg_backup_read_files(struct pg_source *s, struct err *e)
 {
 	char dir[PG_WAL_PATH_SIZE];
 	struct pg_scan scan;
-	int rc;
 
 	s->written = 0;
-	rc = file_each_entry(pg_wal_dir(&s->wal, dir), take_segment, (const void *)&s, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_each_entry(pg_wal_dir(&s->wal, dir), take_segment, (const void *)&s, e));
 	if (s->written == 0)
 		return err_set(e, ERR_NOTFOUND, "there is no WAL in \"%s\"", dir);
-	rc = scan_to_end(&s->wal, s->written, UINT64_MAX, &scan, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(scan_to_end(&s->wal, s->written, UINT64_MAX, &scan, e));
 	s->written = scan.end;
 	s->wal.history.count = pg_history_find(&s->wal.history, scan.timeline) + 1;
 	return ERR_OK;
@@ -150,12 +141,11 @@ int pg_backup_read_files(struct pg_source *s, struct err *e)
 int pg_backup_last_logs(const struct pg_source *s, const char *after, struct backup_files *files, struct err *e)
 {
 	struct pg_scan scan;
-	int rc;
 
 	pg_position_format(s, s->written, &files->to);
 	pg_backup_list_segments(s, after, files);
-	rc = scan_to_end(&s->wal, pg_position_parse(files->from.data).position, s->written, &scan, e);
-	if (rc == ERR_OK && scan.end != s->written)
+	TRY(scan_to_end(&s->wal, pg_position_parse(files->from.data).position, s->written, &scan, e));
+	if (scan.end != s->written)
 		return err_set(e, ERR_IO, "the WAL in \"%s\" is damaged at " PG_LSN, files->dir, PG_LSN_PARTS(scan.end));
-	return rc;
+	return ERR_OK;
 }

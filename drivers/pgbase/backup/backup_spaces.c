@@ -1,5 +1,6 @@
 #include "drivers/pgbase/backup/backup_spaces.h"
 
+#include "core/base/try.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
@@ -38,17 +39,15 @@ int pg_backup_spaces_list(struct driver_ctx *ctx, struct buf *names, struct err 
 	static const char sql[] =
 	        "SELECT format('pg_tblspc/%s/PG_%s_%s', oid, current_setting('server_version_num')::int / 10000, "
 	        "catalog_version_no) FROM pg_ls_dir('pg_tblspc') oid, pg_control_system() WHERE oid ~ '^[0-9]+$'";
-	PGresult *r;
-	int rc = pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
+	int rc = ERR_OK;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e));
 	for (int i = 0; i < PQntuples(r); i++) {
 		buf_printf(names, "%s\n", PQgetvalue(r, i, 0));
 		if (!pg_data_has(ctx, PQgetvalue(r, i, 0)))
 			rc = err_set(e, ERR_IO, "the tablespace \"%s\" is missing: mount its disk", PQgetvalue(r, i, 0));
 	}
-	PQclear(r);
 	return rc;
 }
 
@@ -65,10 +64,8 @@ static int record(const char *path, const char *oid, const void *arg, struct err
 int pg_backup_spaces_record(const struct driver_ctx *ctx, const char *dir, struct err *e)
 {
 	char from[PATH_MAX], to[PATH_MAX];
-	int rc = file_make_dirs(backup_path(dir, PG_LOCATIONS, to), 0700, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_make_dirs(backup_path(dir, PG_LOCATIONS, to), 0700, e));
 	return file_each_entry(pg_data_path(ctx, "pg_tblspc", from), record, &(struct walk){ctx, to}, e);
 }
 
@@ -125,10 +122,8 @@ static int move_outside(const struct walk *w, const char *oid, char location[PAT
 static int check_room(const char *files, const char *location, struct err *e)
 {
 	uint64_t bytes;
-	int rc = tree_measure(&(struct tree){files, NULL}, location, &bytes, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(tree_measure(&(struct tree){files, NULL}, location, &bytes, e));
 	if (access(location, W_OK) != 0)
 		return err_sys(e, errno, "cannot write to the tablespace \"%s\"", location);
 	if (bytes > 0 && space_require(location, bytes, e) != ERR_OK)
@@ -141,22 +136,19 @@ static int choose(const char *link, const char *oid, const void *arg, struct err
 {
 	const struct walk *w = arg;
 	char files[PATH_MAX], location[PATH_MAX];
-	int rc;
 
 	if (!file_exists(space_path(w->dir, oid, files))) /* dropped before the target */
 		return file_remove(link, e);
 	if (!file_read_link(link, location))
 		return err_sys(e, errno, "read \"%s\"", link);
-	if ((rc = move_outside(w, oid, location, e)) != ERR_OK)
-		return rc;
+	TRY(move_outside(w, oid, location, e));
 	if (!pg_space_is_available(w->ctx, location))
 		snprintf(location + strlen(location), sizeof location - strlen(location), "-%s", w->ctx->inst->group);
 	if (!pg_space_is_available(w->ctx, location))
 		return err_set(e, ERR_REFUSED, "tablespace: \"%s\" contains files of another database: empty it", location);
 	if (file_make_dirs(location, 0700, e) != ERR_OK)
 		return err_wrap(e, "tablespace: create \"%s\" for the server's user on every data node", location);
-	if ((rc = check_room(files, location, e)) != ERR_OK)
-		return rc;
+	TRY(check_room(files, location, e));
 	return file_set_link(link, location, e);
 }
 
@@ -170,23 +162,19 @@ int pg_backup_spaces_choose(const struct driver_ctx *ctx, const char *copy, stru
 static int stage(const char *link, const char *oid, const void *copy, struct err *e)
 {
 	char files[PATH_MAX], staged[PATH_MAX], location[PATH_MAX];
-	int rc;
 
 	if (!file_read_link(link, location))
 		return err_sys(e, errno, "read \"%s\"", link);
-	if ((rc = file_make_dirs(backup_path(location, SWAP_NEW, staged), 0700, e)) != ERR_OK ||
-	    (rc = swap_fill(space_path(copy, oid, files), staged, e)) != ERR_OK)
-		return rc;
+	TRY(file_make_dirs(backup_path(location, SWAP_NEW, staged), 0700, e));
+	TRY(swap_fill(space_path(copy, oid, files), staged, e));
 	return file_set_link(files, staged, e);
 }
 
 int pg_backup_spaces_stage(const char *copy, struct err *e)
 {
 	char dir[PATH_MAX];
-	int rc = file_each_entry(backup_path(copy, PG_LOCATIONS, dir), stage, copy, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_each_entry(backup_path(copy, PG_LOCATIONS, dir), stage, copy, e));
 	return file_remove_tree(dir, true, e);
 }
 
@@ -200,7 +188,7 @@ static int list_place(const char *link, const char *oid, const void *arg, struct
 {
 	const struct listing *l = arg;
 	char files[PATH_MAX], version[NAME_MAX + 1];
-	DIR *dir = file_open_dir(space_path(l->database, oid, files));
+	AUTO(closedir_local) DIR *dir = file_open_dir(space_path(l->database, oid, files));
 	const struct dirent *d;
 	unsigned count = 0;
 
@@ -209,7 +197,6 @@ static int list_place(const char *link, const char *oid, const void *arg, struct
 	while ((d = file_next_entry(dir)) != NULL)
 		if (strncmp(d->d_name, "PG_", 3) == 0 && count++ == 0)
 			STR_COPY(version, d->d_name);
-	closedir(dir);
 	if (count == 1)
 		snapshot_add(l->places, link, version);
 	return ERR_OK;
@@ -218,12 +205,12 @@ static int list_place(const char *link, const char *oid, const void *arg, struct
 int pg_backup_list_places(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e)
 {
 	char dir[PATH_MAX];
-	int rc = file_each_entry(backup_path(copy, PG_LOCATIONS, dir), list_place, &(struct listing){copy, places}, e);
 
+	TRY(file_each_entry(backup_path(copy, PG_LOCATIONS, dir), list_place, &(struct listing){copy, places}, e));
 	snapshot_add(places, pg_data_path(ctx, "pg_wal", dir), "*");
 	snapshot_add(places, pg_data_path(ctx, "pg_xlog", dir), "*");
-	if (rc != ERR_OK || !file_exists(pg_data_path(ctx, "pg_tblspc", dir)))
-		return rc;
+	if (!file_exists(pg_data_path(ctx, "pg_tblspc", dir)))
+		return ERR_OK;
 	return file_each_entry(dir, list_place, &(struct listing){ctx->inst->data_dir, places}, e);
 }
 

@@ -1,5 +1,6 @@
 #include "drivers/pgbase/backup/backup_wal.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/server/connect.h"
@@ -58,13 +59,10 @@ void pg_position_format(const struct pg_source *s, uint64_t lsn, struct buf *out
 
 int pg_backup_query_lsn(struct driver_ctx *ctx, const char *sql, int limit_ms, uint64_t *ret, struct err *e)
 {
-	PGresult *r;
-	int rc = pg_query(ctx, sql, limit_ms, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx, sql, limit_ms, &r, e));
 	*ret = pg_parse_lsn(PQgetvalue(r, 0, 0));
-	PQclear(r);
 	return ERR_OK;
 }
 
@@ -97,14 +95,12 @@ void pg_backup_list_segments(const struct pg_source *s, const char *after, struc
 int pg_backup_gather_segments(const struct pg_wal *w, const struct backup_recovery *r, struct err *e)
 {
 	char from[PATH_MAX], to[PG_WAL_PATH_SIZE];
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && i < r->batch_count; i++) {
-		rc = backup_fetch_batch(r, i, from, e);
-		if (rc == ERR_OK)
-			rc = file_each_entry(from, backup_move_entry, pg_wal_dir(w, to), e);
+	for (size_t i = 0; i < r->batch_count; i++) {
+		TRY(backup_fetch_batch(r, i, from, e));
+		TRY(file_each_entry(from, backup_move_entry, pg_wal_dir(w, to), e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 struct pg_scan pg_backup_scan_from(const struct pg_wal *w, uint64_t start)
@@ -124,31 +120,28 @@ static bool has_passed_time(const struct backup_recovery *r, const struct pg_sca
  * by then, and not just before the next one. */
 int pg_backup_find_last(const struct pg_wal *w, const struct backup_recovery *r, uint64_t *ret, struct err *e)
 {
-	struct pg_scan base = pg_backup_scan_from(w, pg_position_parse(r->base_from).position), rest;
+	struct pg_scan base = pg_backup_scan_from(w, pg_position_parse(r->base_from).position);
 	struct crossing stamps = {.time_ms = r->time_ms, .doubt = r->doubt};
 	char locations[PATH_MAX];
-	uint64_t last;
-	int rc;
 
 	base.until = pg_position_parse(r->base_to).position;
 	base.locations = backup_path(r->data_dir, PG_LOCATIONS, locations);
-	if ((rc = file_make_dirs(locations, 0700, e)) != ERR_OK || (rc = pg_wal_scan(w, DRIVER_COPY_MS, &base, e)) != ERR_OK)
-		return rc;
-	rest = base;
+	TRY(file_make_dirs(locations, 0700, e));
+	TRY(pg_wal_scan(w, DRIVER_COPY_MS, &base, e));
+	struct pg_scan rest = base;
 	rest.until = pg_position_parse(r->position != NULL ? r->position : r->end).position;
 	rest.commit_ms = 0;
 	rest.stamps = &stamps;
 	crossing_add(&stamps, r->base_ms, 0);
-	if ((rc = pg_wal_scan(w, DRIVER_COPY_MS, &rest, e)) != ERR_OK)
-		return rc;
+	TRY(pg_wal_scan(w, DRIVER_COPY_MS, &rest, e));
 	if (rest.is_complete && rest.end < rest.until && !has_passed_time(r, &rest)) {
 		r->outcome->fault = BACKUP_BAD_REPLAY;
 		r->outcome->commit_ms = rest.commit_ms;
 		return err_set(e, ERR_IO, "the stored WAL is damaged or missing at " PG_LSN, PG_LSN_PARTS(rest.end));
 	}
-	last = rest.last;
-	if (r->time_ms != 0 && (rc = crossing_find(&stamps, rest.last_commit, &last, e)) != ERR_OK)
-		return rc;
+	uint64_t last = rest.last;
+	if (r->time_ms != 0)
+		TRY(crossing_find(&stamps, rest.last_commit, &last, e));
 	*ret = MAX(base.last, last);
 	if (r->time_ms == 0)
 		r->outcome->commit_ms = rest.commit_ms;
@@ -158,13 +151,11 @@ int pg_backup_find_last(const struct pg_wal *w, const struct backup_recovery *r,
 int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *r, struct pg_scan *ret, struct err *e)
 {
 	uint64_t last = 0;
-	int rc = pg_backup_find_last(w, r, &last, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_backup_find_last(w, r, &last, e));
 	*ret = pg_backup_scan_from(w, last);
 	ret->stop_at = last;
-	rc = pg_wal_scan(w, DRIVER_COPY_MS, ret, e);
+	int rc = pg_wal_scan(w, DRIVER_COPY_MS, ret, e);
 	if (r->time_ms != 0)
 		r->outcome->commit_ms = ret->commit_ms;
 	return rc;

@@ -1,5 +1,6 @@
 #include "drivers/pgbase/check/access.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/check/hba_rule.h"
 
@@ -47,24 +48,21 @@ static bool admits(const struct hba_rule *r, const struct rejects *rejects, cons
 int pg_access_check(const struct driver_ctx *ctx, const char *hba_path, const struct network *guests, struct err *e)
 {
 	struct rejects rejects = {0};
-	struct buf text = {0};
-	bool is_admitted = false;
-	int rc = file_read_tail(hba_path, FILE_MAX, &text, e);
+	AUTO(buf_done) struct buf text = {};
 
-	for (char *rest = text.data; rest != NULL && !is_admitted;) {
+	TRY(file_read_tail(hba_path, FILE_MAX, &text, e));
+	for (char *rest = text.data; rest != NULL;) {
 		struct hba_rule r;
 
 		if (!hba_rule_parse(strsep(&rest, "\n"), &r) || !is_for_clients(ctx, &r))
 			continue;
-		if (strcmp(r.method, "reject") != 0)
-			is_admitted = admits(&r, &rejects, guests);
-		else if (strcmp(r.type, "host") == 0 && strcmp(r.database, "all") == 0 && strcmp(r.user, "all") == 0 &&
-		         rejects.count < REJECTS_MAX)
+		bool is_reject = strcmp(r.method, "reject") == 0;
+		if (!is_reject && admits(&r, &rejects, guests))
+			return ERR_OK;
+		if (is_reject && strcmp(r.type, "host") == 0 && strcmp(r.database, "all") == 0 && strcmp(r.user, "all") == 0 &&
+		    rejects.count < REJECTS_MAX)
 			rejects.list[rejects.count++] = r;
 	}
-	buf_done(&text);
-	if (rc != ERR_OK || is_admitted)
-		return rc;
 	return err_set(e, ERR_REFUSED, "add an hba rule for %s",
 	               guests != NULL ? "that network" : "the network of the clients");
 }

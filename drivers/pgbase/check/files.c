@@ -1,6 +1,7 @@
 #include "drivers/pgbase/check/files.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/check/inspect.h"
 #include "drivers/common/document.h"
@@ -24,30 +25,26 @@
 /* Every installation has PL/pgSQL. False if its layout is none of the usual ones. */
 static bool find_library_dir(const struct driver_ctx *ctx, unsigned major, char ret[PATH_MAX])
 {
-	glob_t found = {0};
-	bool is_found;
+	AUTO(globfree) glob_t found = {};
 
 	snprintf(ret, PATH_MAX, "%s/../{lib,lib64}/{,postgresql/,pgsql/}plpgsql.so", pg_bin_dir(ctx, major));
-	is_found = glob(ret, GLOB_BRACE, NULL, &found) == 0;
-	if (is_found)
-		str_copy(ret, PATH_MAX, dirname(found.gl_pathv[0]));
-	globfree(&found);
-	return is_found;
+	if (glob(ret, GLOB_BRACE, NULL, &found) != 0)
+		return false;
+	str_copy(ret, PATH_MAX, dirname(found.gl_pathv[0]));
+	return true;
 }
 
 /* path may begin with $libdir, and may lack the suffix. */
 static bool is_installed(const struct driver_ctx *ctx, const char *library_dir, const char *path)
 {
 	bool is_below = strncmp(path, LIBDIR, strlen(LIBDIR)) == 0;
-	struct buf full = {0};
-	bool is_found;
+	AUTO(buf_done) struct buf full = {};
 
 	buf_printf(&full, "%s%s", is_below ? library_dir : "", is_below ? path + strlen(LIBDIR) : path);
-	is_found = !inspect_is_missing(ctx, full.data);
+	if (!inspect_is_missing(ctx, full.data))
+		return true;
 	buf_puts(&full, ".so");
-	is_found = is_found || !inspect_is_missing(ctx, full.data);
-	buf_done(&full);
-	return is_found;
+	return !inspect_is_missing(ctx, full.data);
 }
 
 /* As the server searches: a bare name along the path, and then any name as it is. */
@@ -100,7 +97,7 @@ static int check_list(const struct driver_ctx *ctx, const struct buf *conf, unsi
 
 static void add_document(struct buf *conf, const struct driver_ctx *ctx)
 {
-	struct buf text = {0}, lines = {0}, value = {0};
+	AUTO(buf_done) struct buf text = {}, lines = {}, value = {};
 	char name[PG_CONF_NAME_SIZE], scope[DOCUMENT_SCOPE_SIZE];
 
 	snprintf(scope, sizeof scope, "node:%s", ctx->cfg->node);
@@ -115,35 +112,29 @@ static void add_document(struct buf *conf, const struct driver_ctx *ctx)
 		if (name[0] != '\0')
 			pg_conf_add(conf, name, value.len > 0 ? value.data : "");
 	}
-	buf_done(&text);
-	buf_done(&lines);
-	buf_done(&value);
 }
 
-/* conf: the settings of postgresql.conf; taken. */
+/* conf: the settings of postgresql.conf, to which the others are added. */
 static int check(const struct driver_ctx *ctx, struct buf *conf, unsigned major, bool has_data, struct err *e)
 {
 	static const char *const lists[] = {"shared_preload_libraries", "session_preload_libraries", "local_preload_libraries",
 	                                    "archive_library"};
-	int rc;
 
 	pg_conf_add_node(conf, ctx);
 	add_document(conf, ctx);
 	pg_conf_add_auto(conf, ctx);
-	rc = pg_certificate_check_start(ctx, conf, has_data, e);
-	for (size_t i = 0; rc == ERR_OK && i < countof(lists); i++)
-		rc = check_list(ctx, conf, major, lists[i], e);
-	buf_done(conf);
-	return rc;
+	TRY(pg_certificate_check_start(ctx, conf, has_data, e));
+	for (size_t i = 0; i < countof(lists); i++)
+		TRY(check_list(ctx, conf, major, lists[i], e));
+	return ERR_OK;
 }
 
 int pg_files_check(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf conf = {0};
+	AUTO(buf_done) struct buf conf = {};
 
-	if (pg_certificate_check(ctx, e) != ERR_OK)
-		return ERR_REFUSED;
+	TRY(pg_certificate_check(ctx, e));
 	pg_conf_add_file(&conf, pg_data_path(ctx, "postgresql.conf", path));
 	return check(ctx, &conf, bin_dir_data_major(ctx->inst->data_dir), true, e);
 }
@@ -152,9 +143,9 @@ int pg_files_check(const struct driver_ctx *ctx, struct err *e)
 static void add_peer_file(struct buf *conf, PGconn *peer, const char *file)
 {
 	char sql[128], name[PG_CONF_NAME_SIZE];
-	struct buf text = {0}, value = {0};
-	unsigned char *bytes = NULL;
-	PGresult *r = NULL;
+	AUTO(buf_done) struct buf text = {}, value = {};
+	AUTO(PQfreemem_local) unsigned char *bytes = nullptr;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 	size_t len;
 
 	snprintf(sql, sizeof sql, "SELECT pg_read_binary_file('%s', 0, 1048576, true)", file);
@@ -171,37 +162,30 @@ static void add_peer_file(struct buf *conf, PGconn *peer, const char *file)
 		else if (name[0] != '\0')
 			pg_conf_add(conf, name, value.len > 0 ? value.data : "");
 	}
-	PQfreemem(bytes);
-	PQclear(r);
-	buf_done(&text);
-	buf_done(&value);
 }
 
 static bool has_document(const struct driver_ctx *ctx)
 {
-	struct buf text = {0};
-	bool has_version = document_read(ctx, "current", &text, NULL) == ERR_OK && document_version(text.data) != 0;
+	AUTO(buf_done) struct buf text = {};
 
-	buf_done(&text);
-	return has_version;
+	return document_read(ctx, "current", &text, NULL) == ERR_OK && document_version(text.data) != 0;
 }
 
 /* The group's configuration reaches a new node a moment after its first order. */
 static void await_document(const struct driver_ctx *ctx, PGconn *peer)
 {
 	int64_t end_ms = clock_now_ms() + DOCUMENT_WAIT_MS;
-	PGresult *r = NULL;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 	bool is_expected = pg_run(peer, "SELECT current_setting('mha.config', true)", INSPECT_LIMIT_MS, &r, NULL) == ERR_OK &&
 	                   strtoull(PQgetvalue(r, 0, 0), NULL, 10) != 0;
 
-	PQclear(r);
 	while (is_expected && !has_document(ctx) && clock_now_ms() < end_ms)
 		usleep(50000);
 }
 
 int pg_files_check_before_copy(const struct driver_ctx *ctx, PGconn *peer, struct err *e)
 {
-	struct buf copied = {0}, conf = {0};
+	AUTO(buf_done) struct buf copied = {}, conf = {};
 
 	if (peer != NULL) {
 		await_document(ctx, peer);
@@ -212,6 +196,5 @@ int pg_files_check_before_copy(const struct driver_ctx *ctx, PGconn *peer, struc
 	for (const char *name = NULL; (name = pg_conf_next(&copied, name)) != NULL;)
 		if (strncmp(name, "ssl_", strlen("ssl_")) != 0 || pg_conf_get(&copied, "ssl") != NULL)
 			pg_conf_add(&conf, name, pg_conf_get(&copied, name));
-	buf_done(&copied);
 	return check(ctx, &conf, (unsigned)PQserverVersion(peer) / 10000, false, e);
 }

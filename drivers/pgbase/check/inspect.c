@@ -1,5 +1,6 @@
 #include "drivers/pgbase/check/inspect.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/check/access.h"
 #include "drivers/pgbase/check/files.h"
@@ -50,10 +51,9 @@ static const char *find_cause(const char *error)
 static void check_damage(struct driver_ctx *ctx, const struct pg_inspect_dialect *d, struct defects *found)
 {
 	char path[DRIVER_PATH_SIZE], *text;
-	struct buf record = {0};
-	PGresult *r = NULL;
+	AUTO(buf_done) struct buf record = {};
+	AUTO(PQclear_local) PGresult *r = nullptr;
 	bool is_known = d->query(ctx, d->damage_sql, INSPECT_LIMIT_MS, &r, NULL) == ERR_OK;
-	int rc;
 
 	driver_path(ctx, INSPECT_DAMAGE_FILE, path);
 	if (is_known && PQntuples(r) > 0) {
@@ -62,36 +62,32 @@ static void check_damage(struct driver_ctx *ctx, const struct pg_inspect_dialect
 			buf_puts(&record, "the shared catalogs");
 		else
 			buf_printf(&record, "database \"%s\"", PQgetvalue(r, 0, 0));
-		rc = file_update(path, record.data, NULL, NULL);
-		(void)rc; /* the next check tries again */
-	} else if (file_read_tail(path, DRIVER_PATH_SIZE, &record, NULL) == ERR_OK && record.len > 0 && is_known &&
-	           strtol(record.data, NULL, 10) == ctx->server_pid && file_remove(path, NULL) == ERR_OK) {
-		buf_clear(&record);
+		(void)!file_update(path, record.data, NULL, NULL); /* the next check tries again */
+	} else if (file_read_tail(path, DRIVER_PATH_SIZE, &record, NULL) == ERR_OK && record.len > 0) {
+		bool is_retracted = is_known && strtol(record.data, NULL, 10) == ctx->server_pid;
+
+		if (is_retracted && file_remove(path, NULL) == ERR_OK)
+			return;
 	}
 	if (record.len > 0 && (text = strchr(record.data, ' ')) != NULL)
 		inspect_report(found, DEFECT_DAMAGE, text, "%s", text + 1);
-	buf_done(&record);
-	PQclear(r);
 }
 
 static bool has_version_dir(const char *tablespace)
 {
-	DIR *dir = opendir(tablespace);
-	bool is_found = false;
+	AUTO(closedir_local) DIR *dir = opendir(tablespace);
 
-	if (dir == NULL)
-		return false;
-	for (struct dirent *entry; !is_found && (entry = readdir(dir)) != NULL;)
-		is_found = strncmp(entry->d_name, "PG_", 3) == 0;
-	closedir(dir);
-	return is_found;
+	for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;)
+		if (strncmp(entry->d_name, "PG_", 3) == 0)
+			return true;
+	return false;
 }
 
 /* By the links: replay removes a tablespace's directory before its row in the catalog. */
 static void check_tablespaces(const struct driver_ctx *ctx, struct defects *found)
 {
 	char links[DRIVER_PATH_SIZE], link[PATH_MAX], target[PG_SPACE_SIZE];
-	DIR *dir = opendir(pg_data_path(ctx, "pg_tblspc", links));
+	AUTO(closedir_local) DIR *dir = opendir(pg_data_path(ctx, "pg_tblspc", links));
 
 	if (dir == NULL)
 		return;
@@ -104,20 +100,16 @@ static void check_tablespaces(const struct driver_ctx *ctx, struct defects *foun
 			               "the tablespace in \"%.*s\" is missing: check that its disk is mounted", (int)len,
 			               target);
 	}
-	closedir(dir);
 }
 
 int pg_inspect_server(struct driver_ctx *ctx, const struct pg_inspect_dialect *d, struct buf *databases, struct defects *found,
                       struct err *e)
 {
-	PGresult *r;
-	int rc = d->query(ctx, databases_sql, INSPECT_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(d->query(ctx, databases_sql, INSPECT_LIMIT_MS, &r, e));
 	for (int i = 0; i < PQntuples(r); i++)
 		buf_add(databases, PQgetvalue(r, i, 0), strlen(PQgetvalue(r, i, 0)) + 1);
-	PQclear(r);
 	check_damage(ctx, d, found);
 	check_tablespaces(ctx, found);
 	return ERR_OK;
@@ -126,10 +118,10 @@ int pg_inspect_server(struct driver_ctx *ctx, const struct pg_inspect_dialect *d
 /* Replay creates the directories of a missing tablespace again, so those prove nothing. */
 static int check_files(const struct driver_ctx *ctx, PGconn *conn, const char *sql, struct defects *found, struct err *e)
 {
-	PGresult *r = NULL;
-	int rc = pg_run(conn, sql, INSPECT_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+	TRY(pg_run(conn, sql, INSPECT_LIMIT_MS, &r, e));
+	for (int i = 0; i < PQntuples(r); i++) {
 		const char *path = PQgetvalue(r, i, 1);
 
 		if (PQgetisnull(r, i, 1) || !inspect_is_missing(ctx, path))
@@ -138,18 +130,17 @@ static int check_files(const struct driver_ctx *ctx, PGconn *conn, const char *s
 		               path, PQgetvalue(r, i, 0));
 		break;
 	}
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
 /* LOAD would run the library's code. */
 static int check_libraries(const struct driver_ctx *ctx, PGconn *conn, const char *sql, struct defects *found, struct err *e)
 {
 	char suffixed[PATH_MAX];
-	PGresult *r = NULL;
-	int rc = pg_run(conn, sql, INSPECT_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+	TRY(pg_run(conn, sql, INSPECT_LIMIT_MS, &r, e));
+	for (int i = 0; i < PQntuples(r); i++) {
 		const char *name = PQgetvalue(r, i, 0), *path = PQgetvalue(r, i, 1);
 
 		snprintf(suffixed, sizeof suffixed, "%s.so", path);
@@ -157,58 +148,51 @@ static int check_libraries(const struct driver_ctx *ctx, PGconn *conn, const cha
 			inspect_report(found, DEFECT_DATABASE, name,
 			               "database \"%s\" needs the library \"%s\", which is not installed", PQdb(conn), name);
 	}
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
 static int check_collations(PGconn *conn, struct defects *found, struct err *e)
 {
 	char sql[384];
-	PGresult *r = NULL;
-	int rc = pg_run(conn, collations_sql, INSPECT_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+	TRY(pg_run(conn, collations_sql, INSPECT_LIMIT_MS, &r, e));
+	for (int i = 0; i < PQntuples(r); i++) {
 		const char *name = PQgetvalue(r, i, 0);
 		struct err why = ERR_INIT;
 
 		snprintf(sql, sizeof sql, "SELECT 'a'::text < 'b'::text COLLATE %s", name);
-		rc = pg_run(conn, sql, INSPECT_LIMIT_MS, NULL, &why);
-		if (rc == ERR_SQL && find_cause(why.text) != NULL)
+		int rc = pg_run(conn, sql, INSPECT_LIMIT_MS, NULL, &why);
+		if (rc != ERR_SQL)
+			TRY(rc);
+		else if (find_cause(why.text) != NULL)
 			inspect_report(found, DEFECT_DATABASE, name, "database \"%s\" cannot use the collation %s: %s",
 			               PQdb(conn), name, find_cause(why.text));
-		if (rc == ERR_SQL)
-			rc = ERR_OK;
 	}
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
+/* Leaves the connection with verbose errors, which have the SQLSTATE. */
 static int check_contents(const struct driver_ctx *ctx, const struct pg_inspect_dialect *d, PGconn *conn, struct defects *found,
                           struct err *e)
 {
-	int rc = ERR_OK;
-
 	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
 	if (d->files_sql != NULL)
-		rc = check_files(ctx, conn, d->files_sql, found, e);
-	if (rc == ERR_OK && d->libraries_sql != NULL)
-		rc = check_libraries(ctx, conn, d->libraries_sql, found, e);
-	if (rc == ERR_OK)
-		rc = check_collations(conn, found, e);
-	PQsetErrorVerbosity(conn, PQERRORS_DEFAULT);
-	return rc;
+		TRY(check_files(ctx, conn, d->files_sql, found, e));
+	if (d->libraries_sql != NULL)
+		TRY(check_libraries(ctx, conn, d->libraries_sql, found, e));
+	return check_collations(conn, found, e);
 }
 
 int pg_require_unlocked(struct driver_ctx *ctx, const struct pg_inspect_dialect *d, const char *name, struct err *e)
 {
-	PGresult *r = NULL;
-	int rc = d->query(ctx, locked_sql, INSPECT_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++)
+	TRY(d->query(ctx, locked_sql, INSPECT_LIMIT_MS, &r, e));
+	for (int i = 0; i < PQntuples(r); i++)
 		if (strcmp(PQgetvalue(r, i, 0), name) == 0)
-			rc = err_set(e, ERR_REFUSED, "database \"%s\" is locked", name);
-	PQclear(r);
-	return rc;
+			return err_set(e, ERR_REFUSED, "database \"%s\" is locked", name);
+	return ERR_OK;
 }
 
 int pg_inspect_database(struct driver_ctx *ctx, const struct pg_inspect_dialect *d, const char *name, struct defects *found,
@@ -216,29 +200,25 @@ int pg_inspect_database(struct driver_ctx *ctx, const struct pg_inspect_dialect 
 {
 	struct pg *pg = pg_of(ctx);
 	struct err why = ERR_INIT;
-	PGconn *conn;
-	int rc = pg_require_unlocked(ctx, d, name, e);
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_require_unlocked(ctx, d, name, e));
 	if (strcmp(PQdb(pg->conn), name) == 0) {
-		rc = check_contents(ctx, d, pg->conn, found, e);
+		int rc = check_contents(ctx, d, pg->conn, found, e);
+
+		PQsetErrorVerbosity(pg->conn, PQERRORS_DEFAULT);
 		if (rc != ERR_OK && rc != ERR_SQL)
 			pg_disconnect(pg);
 		return rc;
 	}
-	rc = d->connect(ctx, name, INSPECT_LIMIT_MS, &conn, &why);
-	if (rc == ERR_OK) {
-		rc = check_contents(ctx, d, conn, found, e);
-		PQfinish(conn);
-		return rc;
-	}
+	if (d->connect(ctx, name, INSPECT_LIMIT_MS, &conn, &why) == ERR_OK)
+		return check_contents(ctx, d, conn, found, e);
 	if (find_cause(why.text) == NULL)
 		return err_set(e, why.code, "%s", why.text);
 	/* A replica removes the files of a dropped database under this lock, before it removes the name. */
-	if ((rc = pg_require_unlocked(ctx, d, name, e)) == ERR_OK)
-		inspect_report(found, DEFECT_DATABASE, name, "database \"%s\" does not open: %s", name, find_cause(why.text));
-	return rc;
+	TRY(pg_require_unlocked(ctx, d, name, e));
+	inspect_report(found, DEFECT_DATABASE, name, "database \"%s\" does not open: %s", name, find_cause(why.text));
+	return ERR_OK;
 }
 
 /* The files are those of the oldest relations of each tablespace. A library that is searched along a path is left out. */

@@ -1,5 +1,6 @@
 #include "drivers/pgbase/check/links.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 #include "drivers/pgbase/server/server.h"
@@ -40,22 +41,24 @@ static int search_entry(const char *path, const char *name, const void *arg, str
 	const struct search *s = arg;
 	const char *relative = path + s->root_len;
 	struct stat st;
-	int rc;
 
 	if (!is_data(relative, name))
 		return ERR_OK;
-	if (lstat(path, &st) != 0)
-		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "stat \"%s\"", path);
+	if (lstat(path, &st) != 0) {
+		if (errno != ENOENT)
+			return err_sys(e, errno, "stat \"%s\"", path);
+		return ERR_OK;
+	}
 	if (S_ISREG(st.st_mode) || fnmatch(s->skipped, relative, FNM_EXTMATCH) == 0)
 		return ERR_OK;
 	if (S_ISLNK(st.st_mode)) {
-		rc = s->fn(path, relative, s->arg, e);
-		if (rc != ERR_OK || stat(path, &st) != 0)
-			return rc;
+		TRY(s->fn(path, relative, s->arg, e));
+		if (stat(path, &st) != 0)
+			return ERR_OK;
 	}
 	if (!S_ISDIR(st.st_mode) || pg_links_is_foreign(relative))
 		return ERR_OK;
-	rc = file_each_entry(path, search_entry, s, e);
+	int rc = file_each_entry(path, search_entry, s, e);
 	return file_exists(path) ? rc : ERR_OK; /* a database was dropped meanwhile */
 }
 

@@ -1,5 +1,6 @@
 #include "drivers/pgbase/check/retention.h"
 
+#include "core/base/try.h"
 #include "drivers/host/disk_list.h"
 #include "drivers/pgbase/server/connect.h"
 
@@ -29,7 +30,7 @@ void pg_list_directories(const struct driver_ctx *ctx, struct buf *dirs, struct 
 static uint64_t measure_wal(const struct driver_ctx *ctx, const char *wal_dir)
 {
 	char pattern[32];
-	struct buf files = {0};
+	AUTO(buf_done) struct buf files = {};
 	uint64_t bytes = 0;
 	struct stat st;
 
@@ -38,14 +39,13 @@ static uint64_t measure_wal(const struct driver_ctx *ctx, const char *wal_dir)
 	for (size_t at = 0; at < files.len; at += strlen(files.data + at) + 1)
 		if (stat(files.data + at, &st) == 0)
 			bytes += (uint64_t)st.st_size;
-	buf_done(&files);
 	return bytes;
 }
 
 static uint64_t measure_unarchived(const struct driver_ctx *ctx, const char *wal_dir)
 {
 	char path[DRIVER_PATH_SIZE + 64];
-	struct buf marks = {0};
+	AUTO(buf_done) struct buf marks = {};
 	uint64_t bytes = 0;
 	struct stat st;
 
@@ -58,21 +58,19 @@ static uint64_t measure_unarchived(const struct driver_ctx *ctx, const char *wal
 		if (stat(path, &st) == 0)
 			bytes += (uint64_t)st.st_size;
 	}
-	buf_done(&marks);
 	return bytes;
 }
 
 void pg_find_retention_with(struct driver_ctx *ctx, const char *sql, const char *wal_dir, struct disks *ret)
 {
 	struct retention most = {0};
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (pg_query(ctx, sql, INSPECT_LIMIT_MS, &r, NULL) != ERR_OK)
 		return;
 	inspect_retains(&most, ARCHIVE, measure_unarchived(ctx, wal_dir), "WAL");
 	if (PQntuples(r) > 0 && strtoll(PQgetvalue(r, 0, 1), NULL, 10) > 0)
 		inspect_retains(&most, PQgetvalue(r, 0, 0), strtoull(PQgetvalue(r, 0, 1), NULL, 10), "WAL");
-	PQclear(r);
 	if (most.bytes > 0 && most.bytes < measure_wal(ctx, wal_dir) / 4) /* removing it would free little */
 		most.text[0] = '\0';
 	STR_COPY(ret->retention, most.text);

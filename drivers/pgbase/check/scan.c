@@ -2,6 +2,7 @@
 #include "drivers/pgbase/check/scan.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/pgbase/server/connect.h"
 
 #include <stdarg.h>
@@ -76,7 +77,6 @@ __attribute__((format(printf, 4, 5))) static int run(struct scan *s, PGconn *con
 	char sql[2048];
 	PGresult *r;
 	va_list ap;
-	int rc;
 
 	va_start(ap, format);
 	vsnprintf(sql, sizeof sql, format, ap);
@@ -87,8 +87,7 @@ __attribute__((format(printf, 4, 5))) static int run(struct scan *s, PGconn *con
 		return err_set(e, ERR_REFUSED, "reading it kept a client or replay waiting");
 	for (;;) {
 		while (PQconsumeInput(conn) != 0 && PQisBusy(conn))
-			if ((rc = scan_wait(s, PQsocket(conn), INT64_MAX, e)) != ERR_OK)
-				return rc;
+			TRY(scan_wait(s, PQsocket(conn), INT64_MAX, e));
 		if ((r = PQgetResult(conn)) == NULL)
 			break;
 		PQclear(own->result);
@@ -108,14 +107,13 @@ __attribute__((format(printf, 4, 5))) static int run(struct scan *s, PGconn *con
 static int ask(struct scan *s, const char *sql, PGresult **ret, struct err *e)
 {
 	struct pg *pg = pg_of(s->ctx);
-	int rc = ERR_OK, limit_ms = SCAN_QUERY_MS;
+	int limit_ms = SCAN_QUERY_MS;
 
 	if (s->unlock_ms != 0)
 		limit_ms = (int)(s->unlock_ms - clock_now_ms());
 	else
-		rc = pg_connect(s->ctx, limit_ms, e);
-	if (rc == ERR_OK)
-		rc = pg_run(pg->conn, sql, limit_ms, ret, e);
+		TRY(pg_connect(s->ctx, limit_ms, e));
+	int rc = pg_run(pg->conn, sql, limit_ms, ret, e);
 	if (rc != ERR_OK)
 		pg_disconnect(pg);
 	return rc;
@@ -157,36 +155,31 @@ static int use_database(struct scan *s, unsigned long database, struct err *e)
 {
 	struct session *own = s->own;
 	char sql[160];
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (own->conn != NULL && own->database == database)
 		return end_snapshot(s, e);
 	close_session(s);
 	snprintf(sql, sizeof sql, DATABASES " AND oid = %lu", database);
-	if ((rc = ask(s, sql, &r, e)) != ERR_OK)
-		return rc;
+	TRY(ask(s, sql, &r, e));
 	if (PQntuples(r) == 0)
-		rc = err_set(e, ERR_NOTFOUND, "the database does not exist");
-	else
-		rc = dialect(s)->connect_database(s->ctx, PQgetvalue(r, 0, 1), SCAN_QUERY_MS, &own->conn, e);
-	PQclear(r);
-	if (rc == ERR_OK && has_version(s, 14))
-		rc = run(s, own->conn, e, "SET client_connection_check_interval = 100; SET enable_tidscan = on");
-	if (rc == ERR_OK && has_version(s, 10))
-		rc = run(s, own->conn, e, "SET max_parallel_workers_per_gather = 0; SET ignore_checksum_failure = off");
-	if (rc != ERR_OK)
-		return rc;
+		return err_set(e, ERR_NOTFOUND, "the database does not exist");
+	TRY(dialect(s)->connect_database(s->ctx, PQgetvalue(r, 0, 1), SCAN_QUERY_MS, &own->conn, e));
+	if (has_version(s, 14))
+		TRY(run(s, own->conn, e, "SET client_connection_check_interval = 100; SET enable_tidscan = on"));
+	if (has_version(s, 10))
+		TRY(run(s, own->conn, e, "SET max_parallel_workers_per_gather = 0; SET ignore_checksum_failure = off"));
 	/* The text of a row must not depend on a node's settings. */
-	rc = run(s, own->conn, e,
-	         "SET search_path = pg_catalog; SET timezone = 'UTC'; SET datestyle = 'ISO, YMD'; SET intervalstyle = "
-	         "postgres; "
-	         "SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C'; SET quote_all_identifiers = off; "
-	         "SET application_name = 'mha-verify'; SET zero_damaged_pages = off; SELECT pg_backend_pid(), "
-	         "set_config('client_encoding', CASE WHEN e IN "
-	         "('SQL_ASCII', 'MULE_INTERNAL') THEN e ELSE 'UTF8' END, false), (SELECT reset_val = 'remote_apply' FROM "
-	         "pg_settings "
-	         "WHERE name = 'synchronous_commit') FROM current_setting('server_encoding') e");
+	int rc = run(s, own->conn, e,
+	             "SET search_path = pg_catalog; SET timezone = 'UTC'; SET datestyle = 'ISO, YMD'; SET intervalstyle = "
+	             "postgres; "
+	             "SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C'; SET quote_all_identifiers = "
+	             "off; "
+	             "SET application_name = 'mha-verify'; SET zero_damaged_pages = off; SELECT pg_backend_pid(), "
+	             "set_config('client_encoding', CASE WHEN e IN "
+	             "('SQL_ASCII', 'MULE_INTERNAL') THEN e ELSE 'UTF8' END, false), (SELECT reset_val = 'remote_apply' FROM "
+	             "pg_settings "
+	             "WHERE name = 'synchronous_commit') FROM current_setting('server_encoding') e");
 	own->do_commits_wait = rc == ERR_OK && pg_is_true(field(own, 2));
 	own->database = database;
 	STR_COPY(own->pid, field(own, 0));
@@ -198,28 +191,27 @@ static int use_database(struct scan *s, unsigned long database, struct err *e)
 static int list_database(struct scan *s, const char *database, json_t *tables, struct err *e)
 {
 	struct session *own = s->own;
-	int rc = use_database(s, number(database), e);
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = run(s, own->conn, e,
-	         "SELECT oid, concat(quote_ident(current_database()), '.', oid::regclass), CASE WHEN oid < 16384 THEN 0 WHEN "
-	         "oid IN (SELECT relation FROM pg_locks WHERE mode = 'AccessExclusiveLock') THEN 0 ELSE pg_relation_size(oid) "
-	         "END, relkind = 'S' OR oid < 16384 AND NOT (relname = 'pg_largeobject' AND "
-	         "pg_relation_size('pg_largeobject') > 0) FROM pg_class "
-	         "WHERE relkind IN ('r', 'm', 'S') AND relpersistence = 'p' AND relnamespace <> 100 AND "
-	         "coalesce(reloptions::text, '-') !~* 'segment=(on|true|yes|1)' ORDER BY oid DESC");
-	for (int i = 0; rc == ERR_OK && i < PQntuples(own->result); i++)
+	TRY(use_database(s, number(database), e));
+	TRY(run(s, own->conn, e,
+	        "SELECT oid, concat(quote_ident(current_database()), '.', oid::regclass), CASE WHEN oid < 16384 THEN 0 WHEN "
+	        "oid IN (SELECT relation FROM pg_locks WHERE mode = 'AccessExclusiveLock') THEN 0 ELSE pg_relation_size(oid) "
+	        "END, relkind = 'S' OR oid < 16384 AND NOT (relname = 'pg_largeobject' AND "
+	        "pg_relation_size('pg_largeobject') > 0) FROM pg_class "
+	        "WHERE relkind IN ('r', 'm', 'S') AND relpersistence = 'p' AND relnamespace <> 100 AND "
+	        "coalesce(reloptions::text, '-') !~* 'segment=(on|true|yes|1)' ORDER BY oid DESC"));
+	for (int i = 0; i < PQntuples(own->result); i++)
 		scan_add_table(tables, database, PQgetvalue(own->result, i, 0), PQgetvalue(own->result, i, 1),
 		               strtoll(PQgetvalue(own->result, i, 2), NULL, 10), pg_is_true(PQgetvalue(own->result, i, 3)));
-	return rc;
+	return ERR_OK;
 }
 
 static int list(struct scan *s, json_t *tables, struct err *e)
 {
-	PGresult *r = NULL;
-	int rc = ask(s, DATABASES " ORDER BY oid DESC", &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
+	int rc = ERR_OK;
 
+	TRY(ask(s, DATABASES " ORDER BY oid DESC", &r, e));
 	for (int i = 0; i < PQntuples(r); i++) {
 		struct err why = ERR_INIT;
 		int listed = list_database(s, PQgetvalue(r, i, 0), tables, &why);
@@ -227,23 +219,18 @@ static int list(struct scan *s, json_t *tables, struct err *e)
 		if (listed != ERR_OK && listed != ERR_NOTFOUND)
 			rc = err_set(e, ERR_SQL, "database \"%s\": %s", PQgetvalue(r, i, 1), why.text);
 	}
-	PQclear(r);
 	return rc;
 }
 
 static int open_table(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
-	int rc = use_database(s, number(s->database), e);
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = run(s, own->conn, e,
-	         "SELECT oid::regclass, relfilenode, pg_relation_size(oid) / b::int, b FROM pg_class, "
-	         "current_setting('block_size') b WHERE oid = %lu AND relpersistence = 'p' AND %s",
-	         number(s->table), has_version(s, 10) ? "relispopulated" : "true");
-	if (rc != ERR_OK)
-		return rc;
+	TRY(use_database(s, number(s->database), e));
+	TRY(run(s, own->conn, e,
+	        "SELECT oid::regclass, relfilenode, pg_relation_size(oid) / b::int, b FROM pg_class, "
+	        "current_setting('block_size') b WHERE oid = %lu AND relpersistence = 'p' AND %s",
+	        number(s->table), has_version(s, 10) ? "relispopulated" : "true"));
 	if (PQntuples(own->result) == 0)
 		return err_set(e, ERR_NOTFOUND, "the table does not exist");
 	STR_COPY(own->table, field(own, 0));
@@ -268,17 +255,13 @@ static int bound(struct scan *s, int64_t rows, struct err *)
 static int lock(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
-	int rc = dialect(s)->connect_database(s->ctx, PQdb(own->conn), SCAN_QUERY_MS, &own->lock, e);
 
-	if (rc == ERR_OK)
-		rc = pg_connect(s->ctx, SCAN_QUERY_MS, e);
-	if (rc == ERR_OK)
-		rc = run(s, own->lock, e, "SET client_encoding = '%s'; SET statement_timeout = 30",
-		         pg_encoding_to_char(PQclientEncoding(own->conn)));
-	if (rc == ERR_OK && has_version(s, 10))
-		rc = run(s, own->lock, e, "SET idle_in_transaction_session_timeout = 50");
-	if (rc != ERR_OK)
-		return rc;
+	TRY(dialect(s)->connect_database(s->ctx, PQdb(own->conn), SCAN_QUERY_MS, &own->lock, e));
+	TRY(pg_connect(s->ctx, SCAN_QUERY_MS, e));
+	TRY(run(s, own->lock, e, "SET client_encoding = '%s'; SET statement_timeout = 30",
+	        pg_encoding_to_char(PQclientEncoding(own->conn))));
+	if (has_version(s, 10))
+		TRY(run(s, own->lock, e, "SET idle_in_transaction_session_timeout = 50"));
 	scan_begin_lock(s);
 	return run(s, own->lock, e, "BEGIN; LOCK TABLE ONLY %s IN SHARE MODE", own->table);
 }
@@ -308,7 +291,6 @@ static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 	struct session *own = s->own;
 	unsigned long first = number(s->from), end = own->blocks;
 	char range[128] = "true";
-	int rc;
 
 	if (s->to[0] != '\0') {
 		end = number(s->to);
@@ -316,12 +298,10 @@ static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 	} else if (first > 0) {
 		snprintf(range, sizeof range, "ctid >= '(%lu,0)'", first);
 	}
-	rc = run(s, own->conn, e,
-	         "SET LOCAL enable_seqscan = %d; SET LOCAL enable_indexonlyscan = off; SELECT count(*), sum(%s) FROM "
-	         "(SELECT textin(record_out(ROW(t.*))) AS r FROM ONLY %s t WHERE %s) texts",
-	         first == 0 && s->to[0] == '\0', dialect(s)->hash, own->table, range);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(run(s, own->conn, e,
+	        "SET LOCAL enable_seqscan = %d; SET LOCAL enable_indexonlyscan = off; SELECT count(*), sum(%s) FROM "
+	        "(SELECT textin(record_out(ROW(t.*))) AS r FROM ONLY %s t WHERE %s) texts",
+	        first == 0 && s->to[0] == '\0', dialect(s)->hash, own->table, range));
 	ret->rows = strtoll(field(own, 0), NULL, 10);
 	STR_COPY(ret->digest, field(own, 1));
 	if (end > first)
@@ -331,55 +311,61 @@ static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 
 /* amcheck's functions are declared as temporary objects, without the extension. Replicas see them in the catalog, and the
  * server drops them with this session. Those that a crashed server has left are dropped here. */
+static int declare_functions(struct scan *s, struct err *e)
+{
+	struct session *own = s->own;
+
+	TRY(run(s, own->conn, e,
+	        "SELECT string_agg(oid::regprocedure::text, ', ') FROM (SELECT oid " OUR_FUNCTIONS
+	        "IN ('mha_check_index', 'mha_check_heap', 'mha_check_pages') LIMIT 10) orphans"));
+	if (field(own, 0)[0] != '\0')
+		TRY(run(s, own->conn, e, "DROP FUNCTION IF EXISTS %s", field(own, 0)));
+	return run(s, own->conn, e,
+	           "CREATE FUNCTION pg_temp.mha_check_index(regclass, bool) RETURNS void LANGUAGE C STRICT AS "
+	           "'$libdir/amcheck', 'bt_index_check'; "
+	           "CREATE FUNCTION pg_temp.mha_check_pages(regclass, text, text, int8, int8) RETURNS int8 "
+	           "LANGUAGE C AS '$libdir/pg_prewarm', 'pg_prewarm'; "
+	           "REVOKE ALL ON FUNCTION pg_temp.mha_check_index, pg_temp.mha_check_pages FROM PUBLIC");
+}
+
 static int prepare_check(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
-	int rc;
 
 	if (dialect(s) != &postgresql)
 		return err_set(e, ERR_CONFIG, "indexes were not checked: this engine has no check that runs on replicas");
 	if (own->has_functions)
 		return ERR_OK;
-	rc = run(s, own->conn, e,
-	         "SELECT string_agg(oid::regprocedure::text, ', ') FROM (SELECT oid " OUR_FUNCTIONS
-	         "IN ('mha_check_index', 'mha_check_heap', 'mha_check_pages') LIMIT 10) orphans");
-	if (rc == ERR_OK && field(own, 0)[0] != '\0')
-		rc = run(s, own->conn, e, "DROP FUNCTION IF EXISTS %s", field(own, 0));
-	if (rc == ERR_OK)
-		rc = run(s, own->conn, e,
-		         "CREATE FUNCTION pg_temp.mha_check_index(regclass, bool) RETURNS void LANGUAGE C STRICT AS "
-		         "'$libdir/amcheck', 'bt_index_check'; "
-		         "CREATE FUNCTION pg_temp.mha_check_pages(regclass, text, text, int8, int8) RETURNS int8 "
-		         "LANGUAGE C AS '$libdir/pg_prewarm', 'pg_prewarm'; "
-		         "REVOKE ALL ON FUNCTION pg_temp.mha_check_index, pg_temp.mha_check_pages FROM PUBLIC");
+	int rc = declare_functions(s, e);
 	if (has_state(own->result, "58P01"))
 		return err_set(e, ERR_CONFIG, "indexes were not checked: install PostgreSQL's contrib module amcheck");
-	if (rc == ERR_OK && has_version(s, 14))
-		rc = run(s, own->conn, e,
-		         "CREATE FUNCTION pg_temp.mha_check_heap(regclass, bool, bool, text, int8, int8, OUT blkno int8, "
-		         "OUT offnum int, OUT attnum int, OUT msg text) RETURNS SETOF record LANGUAGE C AS '$libdir/amcheck', "
-		         "'verify_heapam'; REVOKE ALL ON FUNCTION pg_temp.mha_check_heap FROM PUBLIC");
-	own->has_functions = rc == ERR_OK;
-	return rc;
+	TRY(rc);
+	if (has_version(s, 14))
+		TRY(run(s, own->conn, e,
+		        "CREATE FUNCTION pg_temp.mha_check_heap(regclass, bool, bool, text, int8, int8, OUT blkno int8, "
+		        "OUT offnum int, OUT attnum int, OUT msg text) RETURNS SETOF record LANGUAGE C AS '$libdir/amcheck', "
+		        "'verify_heapam'; REVOKE ALL ON FUNCTION pg_temp.mha_check_heap FROM PUBLIC"));
+	own->has_functions = true;
+	return ERR_OK;
 }
 
 static int find_functions(struct scan *s, char *schema, size_t size, struct err *e)
 {
 	struct session *own = s->own;
-	int rc;
 
 	str_copy(schema, size, "pg_temp");
 	if (own->has_functions)
 		return ERR_OK;
-	rc = run(s, own->conn, e,
-	         "LOAD '$libdir/amcheck'; LOAD '$libdir/pg_prewarm'; SELECT pronamespace::regnamespace " OUR_FUNCTIONS
-	         "= 'mha_check_index'");
+	int rc = run(s, own->conn, e,
+	             "LOAD '$libdir/amcheck'; LOAD '$libdir/pg_prewarm'; SELECT pronamespace::regnamespace " OUR_FUNCTIONS
+	             "= 'mha_check_index'");
 	if (has_state(own->result, "58P01"))
 		return err_set(e, ERR_CONFIG, "indexes were not checked: install PostgreSQL's contrib module amcheck");
-	if (rc == ERR_OK && PQntuples(own->result) == 0)
+	TRY(rc);
+	if (PQntuples(own->result) == 0)
 		return err_set(e, ERR_REFUSED, "the session on the primary has ended");
 	str_copy(schema, size, field(own, 0));
-	return rc;
+	return ERR_OK;
 }
 
 /* In short statements, because replay cancels a long one. */
@@ -387,17 +373,16 @@ static int check_heap(struct scan *s, const char *schema, struct err *e)
 {
 	const unsigned long step = 2048;
 	struct session *own = s->own;
-	int rc = ERR_OK;
 
-	for (unsigned long block = 0; rc == ERR_OK && block < own->blocks; block += step) {
-		rc = run(s, own->conn, e,
-		         "SELECT blkno, msg FROM (SELECT oid FROM pg_class WHERE oid = %lu AND relam = 2 OFFSET 0) c, "
-		         "%s.mha_check_heap(c.oid::regclass, true, false, 'none'::text, %lu::int8, least(%lu, %lu)::int8 - 1)",
-		         number(s->table), schema, block, block + step, own->blocks);
-		if (rc == ERR_OK && PQntuples(own->result) > 0)
-			rc = err_set(e, ERR_IO, "block %s: %s", field(own, 0), field(own, 1));
+	for (unsigned long block = 0; block < own->blocks; block += step) {
+		TRY(run(s, own->conn, e,
+		        "SELECT blkno, msg FROM (SELECT oid FROM pg_class WHERE oid = %lu AND relam = 2 OFFSET 0) c, "
+		        "%s.mha_check_heap(c.oid::regclass, true, false, 'none'::text, %lu::int8, least(%lu, %lu)::int8 - 1)",
+		        number(s->table), schema, block, block + step, own->blocks));
+		if (PQntuples(own->result) > 0)
+			return err_set(e, ERR_IO, "block %s: %s", field(own, 0), field(own, 1));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* Looking up every row reads the whole table in one snapshot, for which replay may not wait. It would run the owner's
@@ -419,25 +404,24 @@ static int check_btree(struct scan *s, const char *schema, const char *oid, bool
 static int check(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
-	PGresult *indexes;
 	char schema[32];
-	int rc;
 
-	if ((rc = end_snapshot(s, e)) != ERR_OK || (rc = find_functions(s, schema, sizeof schema, e)) != ERR_OK)
-		return rc;
-	if (has_version(s, 14) && (rc = check_heap(s, schema, e)) != ERR_OK)
-		return rc;
-	rc = run(s, own->conn, e,
-	         "SELECT c.oid, CASE relkind WHEN 'S' THEN 'sequence ' ELSE 'index ' END || c.oid::regclass, relam = 403, "
-	         "is_plain FROM (SELECT indexrelid, indrelid >= 16384 AND indexprs IS NULL AND indpred IS NULL FROM pg_index "
-	         "WHERE indrelid IN (%lu, (SELECT reltoastrelid FROM pg_class WHERE oid = %lu)) AND indisvalid AND indisready "
-	         "UNION ALL SELECT seqrelid, false FROM pg_sequence WHERE seqrelid = %lu) r (id, is_plain) "
-	         "JOIN pg_class c ON c.oid = id",
-	         number(s->table), number(s->table), number(s->table));
-	indexes = own->result;
+	TRY(end_snapshot(s, e));
+	TRY(find_functions(s, schema, sizeof schema, e));
+	if (has_version(s, 14))
+		TRY(check_heap(s, schema, e));
+	TRY(run(s, own->conn, e,
+	        "SELECT c.oid, CASE relkind WHEN 'S' THEN 'sequence ' ELSE 'index ' END || c.oid::regclass, relam = 403, "
+	        "is_plain FROM (SELECT indexrelid, indrelid >= 16384 AND indexprs IS NULL AND indpred IS NULL FROM pg_index "
+	        "WHERE indrelid IN (%lu, (SELECT reltoastrelid FROM pg_class WHERE oid = %lu)) AND indisvalid AND indisready "
+	        "UNION ALL SELECT seqrelid, false FROM pg_sequence WHERE seqrelid = %lu) r (id, is_plain) "
+	        "JOIN pg_class c ON c.oid = id",
+	        number(s->table), number(s->table), number(s->table)));
+	AUTO(PQclear_local) PGresult *indexes = own->result;
 	own->result = NULL;
-	for (int i = 0; rc == ERR_OK && i < PQntuples(indexes); i++) {
+	for (int i = 0; i < PQntuples(indexes); i++) {
 		const char *oid = PQgetvalue(indexes, i, 0);
+		int rc;
 
 		if (pg_is_true(PQgetvalue(indexes, i, 2)))
 			rc = check_btree(s, schema, oid, pg_is_true(PQgetvalue(indexes, i, 3)), e);
@@ -445,64 +429,57 @@ static int check(struct scan *s, struct err *e)
 			rc = run(s, own->conn, e, "SELECT %s.mha_check_pages(%s::regclass, 'buffer', 'main', NULL, NULL)",
 			         schema, oid);
 		if (rc != ERR_OK)
-			rc = err_wrap(e, "%s", PQgetvalue(indexes, i, 1));
+			return err_wrap(e, "%s", PQgetvalue(indexes, i, 1));
 	}
-	PQclear(indexes);
-	return rc;
+	return ERR_OK;
 }
 
 static int read_position(struct scan *s, const char *sql, unsigned long long *ret, struct err *e)
 {
 	const char *text = "";
 	char *slash;
-	PGresult *r;
-	int rc = ask(s, sql, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(ask(s, sql, &r, e));
 	if (PQntuples(r) > 0)
 		text = PQgetvalue(r, 0, 0);
 	*ret = strtoull(text, &slash, 16) << 32;
-	if (*slash == '/')
-		*ret |= strtoull(slash + 1, NULL, 16);
-	else
-		rc = err_set(e, ERR_PROTOCOL, "invalid WAL position \"%s\"", text);
-	PQclear(r);
-	return rc;
+	if (*slash != '/')
+		return err_set(e, ERR_PROTOCOL, "invalid WAL position \"%s\"", text);
+	*ret |= strtoull(slash + 1, NULL, 16);
+	return ERR_OK;
 }
 
 /* An asynchronous commit is visible before it is flushed and sent. A row lock is the smallest write whose commit flushes it.
  * Without the table's lock, missing such a commit only costs another attempt. */
 static int position(struct scan *s, struct buf *ret, struct err *e)
 {
+	static const char flush_sql[] =
+	        "BEGIN READ WRITE; SET LOCAL synchronous_commit = local; SELECT 1 FROM pg_am LIMIT 1 FOR SHARE; COMMIT";
 	unsigned long long flushed = 0;
-	int rc = ERR_OK;
 
 	if (s->unlock_ms != 0)
-		rc = ask(s,
-		         "BEGIN READ WRITE; SET LOCAL synchronous_commit = local; SELECT 1 FROM pg_am LIMIT 1 FOR SHARE; "
-		         "COMMIT",
-		         NULL, e);
-	if (rc == ERR_OK)
-		rc = read_position(s, dialect(s)->flushed, &flushed, e);
+		TRY(ask(s, flush_sql, NULL, e));
+	TRY(read_position(s, dialect(s)->flushed, &flushed, e));
 	buf_printf(ret, "%llu", flushed);
-	return rc;
+	return ERR_OK;
 }
 
 static int reach(struct scan *s, const char *goal, struct err *e)
 {
 	int64_t since_ms = clock_now_ms();
-	unsigned long long replayed;
-	int rc;
 
-	while ((rc = read_position(s, dialect(s)->replayed, &replayed, e)) == ERR_OK && replayed < strtoull(goal, NULL, 10)) {
+	for (;;) {
+		unsigned long long replayed;
+
+		TRY(read_position(s, dialect(s)->replayed, &replayed, e));
+		if (replayed >= strtoull(goal, NULL, 10))
+			return ERR_OK;
 		int64_t now_ms = clock_now_ms();
-
-		rc = scan_wait(s, -1, now_ms + 1 + (now_ms - since_ms) / 50, e);
+		int rc = scan_wait(s, -1, now_ms + 1 + (now_ms - since_ms) / 50, e);
 		if (rc != ERR_TIMEOUT || now_ms - since_ms > REACH_MS)
-			break;
+			return rc;
 	}
-	return rc;
 }
 
 /* Dropping, renaming and copying a database lock it, and then wait for its sessions to end. */
@@ -510,9 +487,8 @@ static bool is_blocking(struct scan *s)
 {
 	struct session *own = s->own;
 	const char *conflict = "false";
-	bool has_waiter, has_conflict;
 	char sql[1024];
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (own->pid[0] == '\0')
 		return false;
@@ -526,9 +502,8 @@ static bool is_blocking(struct scan *s)
 	         conflict, own->pid, own->database);
 	if (ask(s, sql, &r, NULL) != ERR_OK)
 		return true;
-	has_waiter = pg_is_true(PQgetvalue(r, 0, 0));
-	has_conflict = pg_is_true(PQgetvalue(r, 0, 1));
-	PQclear(r);
+	bool has_waiter = pg_is_true(PQgetvalue(r, 0, 0));
+	bool has_conflict = pg_is_true(PQgetvalue(r, 0, 1));
 	if (!has_conflict)
 		own->conflict_ms = 0;
 	else if (own->conflict_ms == 0)

@@ -1,5 +1,6 @@
 #include "drivers/pgbase/check/served_certificate.h"
 
+#include "core/base/try.h"
 #include "drivers/check/inspect.h"
 #include "drivers/common/auth.h"
 #include "drivers/host/file.h"
@@ -19,33 +20,29 @@
 #define TIMEOUT_S 1 /* for each send and receive */
 #define PEM_MAX   (1 << 20)
 
-/* The server offers no TLS on its Unix socket. *ret_fd is returned. */
-static int request_tls(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
+DEFINE_RELEASE(struct addrinfo *, freeaddrinfo)
+
+/* The server offers no TLS on its Unix socket. The caller closes *fd, also after a failure. */
+static int request_tls(const struct driver_ctx *ctx, int *fd, struct err *e)
 {
 	static const unsigned char request[] = {0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f};
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
 	const struct timeval timeout = {.tv_sec = TIMEOUT_S};
 	char port[8], answer = 0;
-	struct addrinfo *address;
-	int fd, rc = ERR_OK;
+	AUTO(freeaddrinfo_local) struct addrinfo *address = nullptr;
 
 	snprintf(port, sizeof port, "%u", ctx->inst->port);
 	if (getaddrinfo(ctx->cfg->address, port, &hints, &address) != 0)
 		return err_set(e, ERR_INVAL, "\"%s\" is not an address", ctx->cfg->address);
-	fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0 ||
-	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
-	    connect(fd, address->ai_addr, address->ai_addrlen) != 0 || send(fd, request, sizeof request, MSG_NOSIGNAL) < 0 ||
-	    recv(fd, &answer, 1, 0) < 0)
-		rc = err_sys(e, errno, "could not connect to port %s", port);
-	else if (answer != 'S')
-		rc = err_set(e, ERR_REFUSED, "the server does not offer TLS");
-	freeaddrinfo(address);
-	if (rc == ERR_OK)
-		*ret_fd = fd;
-	else if (fd >= 0)
-		close(fd);
-	return rc;
+	*fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (*fd < 0 || setsockopt(*fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0 ||
+	    setsockopt(*fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
+	    connect(*fd, address->ai_addr, address->ai_addrlen) != 0 || send(*fd, request, sizeof request, MSG_NOSIGNAL) < 0 ||
+	    recv(*fd, &answer, 1, 0) < 0)
+		return err_sys(e, errno, "could not connect to port %s", port);
+	if (answer != 'S')
+		return err_set(e, ERR_REFUSED, "the server does not offer TLS");
+	return ERR_OK;
 }
 
 static int64_t find_first_expiry(const SSL *ssl)
@@ -76,11 +73,10 @@ static void publish_chain(const struct driver_ctx *ctx, const SSL *ssl, const ch
 
 static void publish_file(const struct driver_ctx *ctx, const char *path)
 {
-	struct buf pem = {};
+	AUTO(buf_done) struct buf pem = {};
 
 	if (file_read_tail(path, PEM_MAX, &pem, nullptr) == ERR_OK)
 		auth_publish(ctx, pem.data, "");
-	buf_done(&pem);
 }
 
 /* The server logs nothing about a client that leaves in good order before it has asked for a session. */
@@ -109,21 +105,15 @@ int pg_read_served_expiry(struct driver_ctx *ctx, int64_t *ret_s, struct err *e)
 {
 	static const char sql[] = "SELECT current_setting('ssl_cert_file') WHERE current_setting('ssl') = 'on'";
 	char file[DRIVER_PATH_SIZE] = "", ours[DRIVER_PATH_SIZE];
-	int fd = -1, rc = pg_query_text(ctx, sql, file, sizeof file, e);
+	AUTO(close_local) int fd = -1;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query_text(ctx, sql, file, sizeof file, e));
 	if (file[0] == '\0' || strcmp(file, driver_path(ctx, PG_CERT, ours)) == 0) {
 		publish_file(ctx, file);
 		*ret_s = 0;
 		return ERR_OK;
 	}
-	rc = pg_query_text(ctx, "SELECT current_setting('ssl_ca_file')", file, sizeof file, e);
-	if (rc == ERR_OK)
-		rc = request_tls(ctx, &fd, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = shake_hands(ctx, fd, file, ret_s, e);
-	close(fd);
-	return rc;
+	TRY(pg_query_text(ctx, "SELECT current_setting('ssl_ca_file')", file, sizeof file, e));
+	TRY(request_tls(ctx, &fd, e));
+	return shake_hands(ctx, fd, file, ret_s, e);
 }

@@ -2,6 +2,7 @@
  * those of applications. Such values come from the files, which are read only when the server has just read them too. */
 #include "drivers/pgbase/check/settings.h"
 
+#include "core/base/try.h"
 #include "core/config/settings_snapshot.h"
 #include "drivers/check/inspect.h"
 #include "drivers/check/settings.h"
@@ -51,10 +52,16 @@ struct reader {
 	json_t *snapshot;
 };
 
+static void reader_done(struct reader *r)
+{
+	buf_done(&r->files);
+	buf_done(&r->ordered);
+}
+
 static void read_ordered(struct reader *r, const char *document)
 {
 	char scope[DOCUMENT_SCOPE_SIZE], name[PG_CONF_NAME_SIZE], *save = nullptr;
-	struct buf lines = {0};
+	AUTO(buf_done) struct buf lines = {};
 
 	snprintf(scope, sizeof scope, "node:%s", r->ctx->cfg->node);
 	document_pick(document, scope, "set", &lines);
@@ -64,7 +71,6 @@ static void read_ordered(struct reader *r, const char *document)
 		pg_conf_parse(line, name, nullptr);
 		pg_conf_add(&r->ordered, name, "");
 	}
-	buf_done(&lines);
 }
 
 static bool is_ignored(const struct reader *r, const char *name)
@@ -80,83 +86,79 @@ static unsigned ordered_flag(const struct reader *r, const char *name)
 /* Replaces value by the answer to sql, unless the server refuses the statement. */
 static int ask_value(struct reader *r, const char *sql, struct buf *value, struct err *e)
 {
-	PGresult *result = nullptr;
+	AUTO(PQclear_local) PGresult *result = nullptr;
 	int rc = pg_query(r->ctx, sql, INSPECT_LIMIT_MS, &result, e);
 
-	if (rc == ERR_OK && PQntuples(result) == 1) {
+	if (rc == ERR_SQL)
+		return ERR_OK;
+	TRY(rc);
+	if (PQntuples(result) == 1) {
 		buf_clear(value);
 		buf_puts(value, PQgetvalue(result, 0, 0));
 	}
-	PQclear(result);
-	return rc == ERR_SQL ? ERR_OK : rc;
+	return ERR_OK;
 }
 
 /* The server spells a value from a file as it would show it. The change lasts only for this statement. */
 static int normalize(struct reader *r, const char *name, struct buf *value, struct err *e)
 {
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_printf(&sql, "SELECT pg_catalog.set_config('%s', E", name);
 	text_add_quoted(&sql, '\'', '\\', value->data);
 	buf_puts(&sql, ", true)");
 	/* backslash_quote may forbid \', and a value with a quote has no other spelling anyway. */
-	rc = strchr(value->data, '\'') == nullptr ? ask_value(r, sql.data, value, e) : ERR_OK;
-	buf_done(&sql);
-	return rc;
+	if (strchr(value->data, '\'') == nullptr)
+		TRY(ask_value(r, sql.data, value, e));
+	return ERR_OK;
 }
 
 static int describe_host_zone(struct reader *r, struct buf *value, struct err *e)
 {
 	long offsets_s[SETTINGS_ZONE_WEEKS] = {0};
-	PGresult *result = nullptr;
+	AUTO(PQclear_local) PGresult *result = nullptr;
 	char sql[256];
-	int rc;
 
 	snprintf(sql, sizeof sql,
 	         "SELECT extract(epoch FROM timezone('localtime', t) - timezone('UTC', t)) FROM "
 	         "(SELECT to_timestamp(%d + w * %d) AS t FROM generate_series(0, %d) w) weeks ORDER BY t",
 	         SETTINGS_ZONE_START_S, SETTINGS_WEEK_S, SETTINGS_ZONE_WEEKS - 1);
-	rc = pg_query(r->ctx, sql, INSPECT_LIMIT_MS, &result, e);
+	int rc = pg_query(r->ctx, sql, INSPECT_LIMIT_MS, &result, e);
+	if (rc == ERR_SQL)
+		return ERR_OK;
+	TRY(rc);
 	for (int week = 0; week < PQntuples(result) && week < SETTINGS_ZONE_WEEKS; week++)
 		offsets_s[week] = strtol(PQgetvalue(result, week, 0), nullptr, 10);
-	PQclear(result);
-	if (rc == ERR_OK) {
-		buf_puts(value, ": ");
-		settings_describe_zone(offsets_s, value);
-	}
-	return rc == ERR_SQL ? ERR_OK : rc;
+	buf_puts(value, ": ");
+	settings_describe_zone(offsets_s, value);
+	return ERR_OK;
 }
 
 static int add_parameter(struct reader *r, const PGresult *rows, int row, struct err *e)
 {
-	const char *name = PQgetvalue(rows, row, NAME), *source = PQgetvalue(rows, row, SOURCE), *in_file;
+	const char *name = PQgetvalue(rows, row, NAME), *source = PQgetvalue(rows, row, SOURCE);
 	bool is_hidden = str_is_one_of(source, "client|session|user|database|database user|global|override");
 	bool is_settable = str_is_one_of(PQgetvalue(rows, row, CONTEXT), "user|superuser");
 	char lower[PG_CONF_NAME_SIZE], text[PG_CONF_NAME_SIZE + 48];
-	struct buf value = {0};
-	unsigned flags;
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf value = {};
 
 	snprintf(text, sizeof text, "%s = 0", name);
 	pg_conf_parse(text, lower, nullptr);
-	in_file = pg_conf_get(&r->files, lower);
-	flags = ordered_flag(r, lower);
+	const char *in_file = pg_conf_get(&r->files, lower);
+	unsigned flags = ordered_flag(r, lower);
 	if (is_hidden ? in_file == nullptr : strcmp(source, "default") == 0)
 		flags |= SETTING_DEFAULT;
-
 	if (is_hidden && in_file != nullptr)
 		buf_puts(&value, in_file);
 	else
 		buf_puts(&value, PQgetvalue(rows, row, is_hidden ? BOOT_VALUE : VALUE));
 	snprintf(text, sizeof text, "SELECT pg_catalog.current_setting('%s')", lower);
 	if (is_hidden && is_settable && value.len > 0)
-		rc = normalize(r, lower, &value, e);
+		TRY(normalize(r, lower, &value, e));
 	else if (!is_hidden && PQgetvalue(rows, row, UNIT)[0] != '\0')
-		rc = ask_value(r, text, &value, e);
-	if (rc == ERR_OK && strcmp(lower, "timezone") == 0 && strcasecmp(value.data, "localtime") == 0)
-		rc = describe_host_zone(r, &value, e);
-
+		TRY(ask_value(r, text, &value, e));
+	if (strcmp(lower, "timezone") == 0 && strcasecmp(value.data, "localtime") == 0)
+		TRY(describe_host_zone(r, &value, e));
 	if (pg_is_true(PQgetvalue(rows, row, IS_PENDING)))
 		flags |= SETTING_PENDING;
 	if (r->dialect->pending_sql == nullptr && strcmp(PQgetvalue(rows, row, CONTEXT), "postmaster") == 0) {
@@ -166,36 +168,32 @@ static int add_parameter(struct reader *r, const PGresult *rows, int row, struct
 			flags |= SETTING_PENDING;
 	}
 	settings_snapshot_add(r->snapshot, name, value.data, flags, nullptr);
-	buf_done(&value);
-	return rc;
+	return ERR_OK;
 }
 
 static int add_parameters(struct reader *r, struct err *e)
 {
 	const char *pending = r->dialect->pending_sql != nullptr ? r->dialect->pending_sql : "false";
-	PGresult *rows = nullptr;
-	struct buf sql = {0};
-	int rc;
+	AUTO(PQclear_local) PGresult *rows = nullptr;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_printf(&sql,
 	           "SELECT name, setting, unit, context, source, boot_val, %s FROM pg_catalog.pg_settings "
 	           "WHERE context <> 'internal' ORDER BY name",
 	           pending);
-	rc = pg_query(r->ctx, sql.data, INSPECT_LIMIT_MS, &rows, e);
-	for (int row = 0; rc == ERR_OK && row < PQntuples(rows); row++) {
+	TRY(pg_query(r->ctx, sql.data, INSPECT_LIMIT_MS, &rows, e));
+	for (int row = 0; row < PQntuples(rows); row++) {
 		const char *name = PQgetvalue(rows, row, NAME);
 
 		if (strchr(name, '.') == nullptr && !is_ignored(r, name))
-			rc = add_parameter(r, rows, row, e);
+			TRY(add_parameter(r, rows, row, e));
 	}
-	PQclear(rows);
-	buf_done(&sql);
 
 	/* Whether the server lists those of an extension depends on what this session has loaded. */
 	for (const char *name = nullptr; (name = pg_conf_next(&r->files, name)) != nullptr;)
 		if (strchr(name, '.') != nullptr && !is_ignored(r, name))
 			settings_snapshot_add(r->snapshot, name, pg_conf_get(&r->files, name), ordered_flag(r, name), nullptr);
-	return rc;
+	return ERR_OK;
 }
 
 int pg_settings_read(struct driver_ctx *ctx, const struct pg_settings_dialect *d, const char *document, uint32_t *stamp,
@@ -203,26 +201,19 @@ int pg_settings_read(struct driver_ctx *ctx, const struct pg_settings_dialect *d
 {
 	static const char sql[] = "SELECT pg_catalog.pg_conf_load_time(), pg_catalog.current_setting('config_file'), "
 	                          "pg_catalog.version()";
-	struct reader r = {.ctx = ctx, .dialect = d, .snapshot = snapshot};
-	PGresult *server = nullptr;
-	uint32_t loaded;
-	int rc = pg_query(ctx, sql, INSPECT_LIMIT_MS, &server, e);
+	AUTO(reader_done) struct reader r = {.ctx = ctx, .dialect = d, .snapshot = snapshot};
+	AUTO(PQclear_local) PGresult *server = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	loaded = str_hash(PQgetvalue(server, 0, 0), (size_t)PQgetlength(server, 0, 0)) | 1;
-	if (loaded != *stamp) {
-		*stamp = loaded;
-		settings_snapshot_describe(snapshot, PQgetvalue(server, 0, 2), d->remedy);
-		pg_conf_add_file(&r.files, PQgetvalue(server, 0, 1));
-		pg_conf_add_auto(&r.files, ctx);
-		read_ordered(&r, document);
-		rc = add_parameters(&r, e);
-	}
-	PQclear(server);
-	buf_done(&r.files);
-	buf_done(&r.ordered);
-	return rc;
+	TRY(pg_query(ctx, sql, INSPECT_LIMIT_MS, &server, e));
+	uint32_t loaded = str_hash(PQgetvalue(server, 0, 0), (size_t)PQgetlength(server, 0, 0)) | 1;
+	if (loaded == *stamp)
+		return ERR_OK;
+	*stamp = loaded;
+	settings_snapshot_describe(snapshot, PQgetvalue(server, 0, 2), d->remedy);
+	pg_conf_add_file(&r.files, PQgetvalue(server, 0, 1));
+	pg_conf_add_auto(&r.files, ctx);
+	read_ordered(&r, document);
+	return add_parameters(&r, e);
 }
 
 /* The server's flag stays set when a setting is removed before its restart. */

@@ -1,5 +1,6 @@
 #include "drivers/pgbase/check/survey_conf.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/check/hba_rule.h"
 #include "drivers/pgbase/server/conf_file.h"
@@ -96,7 +97,7 @@ static void read_command_line(const struct driver_ctx *ctx, struct survey *s, ch
 {
 	char path[DRIVER_PATH_SIZE], *argv[ARGUMENTS_MAX + 1] = {NULL};
 	const char *variable = survey_variable(s, "PGDATA");
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	int argc, letter;
 
 	str_copy(dir, PATH_MAX, variable != NULL ? variable : "");
@@ -112,31 +113,26 @@ static void read_command_line(const struct driver_ctx *ctx, struct survey *s, ch
 				add_option(s, letter, optarg, options);
 		}
 	}
-	buf_done(&text);
 }
 
 /* --- the files --- */
 
 static bool names_data_dir(const struct driver_ctx *ctx, const char *file)
 {
-	struct buf values = {0};
-	bool is_named;
+	AUTO(buf_done) struct buf values = {};
 
 	pg_conf_add_file(&values, file);
-	is_named = is_data_dir(ctx, pg_conf_get(&values, "data_directory"));
-	buf_done(&values);
-	return is_named;
+	return is_data_dir(ctx, pg_conf_get(&values, "data_directory"));
 }
 
 void survey_conf_find_debian(const struct driver_ctx *ctx, char ret[PATH_MAX])
 {
-	glob_t debian;
+	AUTO(globfree) glob_t debian = {};
 
 	if (glob("/etc/postgresql/*/*/" MAIN_CONF, 0, NULL, &debian) == 0)
 		for (size_t i = 0; i < debian.gl_pathc; i++)
 			if (names_data_dir(ctx, debian.gl_pathv[i]))
 				str_copy(ret, PATH_MAX, debian.gl_pathv[i]);
-	globfree(&debian);
 }
 
 /* A copy of a data directory has the command line of the original, whose file is used only if there is no other. */
@@ -205,7 +201,7 @@ static void copy_line(void *arg, const struct pg_conf_line *line)
 static void copy_files(const struct driver_ctx *ctx, struct survey *s, const char *file, const struct buf *options,
                        struct buf *text)
 {
-	struct buf auto_text = {0}, altered = {0};
+	AUTO(buf_done) struct buf auto_text = {}, altered = {};
 	struct copy conf = {ctx, text, false}, automatic = {ctx, &auto_text, false};
 	char path[DRIVER_PATH_SIZE];
 
@@ -225,8 +221,6 @@ static void copy_files(const struct driver_ctx *ctx, struct survey *s, const cha
 	}
 	if (automatic.is_needed)
 		survey_add_file(s, AUTO_CONF, &auto_text);
-	buf_done(&auto_text);
-	buf_done(&altered);
 }
 
 /* --- what other hosts need --- */
@@ -282,7 +276,8 @@ static bool is_in_use(const struct buf *values, const char *name)
 
 static void require_for_setting(const struct driver_ctx *ctx, struct survey *s, const char *name, const char *value)
 {
-	char *copy = mem_strdup(value), *rest = copy, *word;
+	AUTO(free_local) char *copy = mem_strdup(value);
+	char *rest = copy;
 
 	/* A host without Debian's self-signed certificate gets the node's. */
 	if ((is_one_of(name, PATHS) && survey_inside(ctx, value) == NULL && strstr(value, "ssl-cert-snakeoil") == NULL) ||
@@ -293,36 +288,33 @@ static void require_for_setting(const struct driver_ctx *ctx, struct survey *s, 
 
 		if (*rest == '"' || *rest == '\'')
 			ends = *rest++ == '"' ? "\"" : "'";
-		word = strsep(&rest, ends);
+		char *word = strsep(&rest, ends);
 		if (is_one_of(name, COMMANDS))
 			require_for_word(s, word);
 		else if (is_one_of(name, "@(*_preload_libraries|archive_library)"))
 			require_library(ctx, s, word);
 	}
-	free(copy);
 }
 
 static void require_tablespaces(const struct driver_ctx *ctx, struct survey *s)
 {
 	char pattern[DRIVER_PATH_SIZE];
-	glob_t links;
+	AUTO(globfree) glob_t links = {};
 
-	if (glob(pg_data_path(ctx, "pg_tblspc/*", pattern), 0, NULL, &links) == 0) {
-		for (size_t i = 0; i < links.gl_pathc; i++) {
-			char target[PATH_MAX] = "";
+	if (glob(pg_data_path(ctx, "pg_tblspc/*", pattern), 0, NULL, &links) != 0)
+		return;
+	for (size_t i = 0; i < links.gl_pathc; i++) {
+		char target[PATH_MAX] = "";
 
-			if (readlink(links.gl_pathv[i], target, sizeof target - 1) > 0 && survey_inside(ctx, target) == NULL)
-				survey_require(s, target);
-		}
+		if (readlink(links.gl_pathv[i], target, sizeof target - 1) > 0 && survey_inside(ctx, target) == NULL)
+			survey_require(s, target);
 	}
-	globfree(&links);
 }
 
 int survey_conf_read(const struct driver_ctx *ctx, struct survey *s, struct survey_conf *c, struct err *e)
 {
 	char *file = c->file;
-	const char *listen;
-	struct buf options = {0};
+	AUTO(buf_done) struct buf options = {};
 
 	read_command_line(ctx, s, c->dir, &options);
 	find_main_file(ctx, s, pg_conf_get(&options, "config_file"), c->dir, file);
@@ -333,7 +325,6 @@ int survey_conf_read(const struct driver_ctx *ctx, struct survey *s, struct surv
 	if (options.len > 0)
 		buf_add(&c->values, options.data, options.len);
 	copy_files(ctx, s, file, &options, &c->text);
-	buf_done(&options);
 	if (access(file, R_OK) != 0)
 		return err_sys(e, errno, "could not read its configuration, %s", file);
 	if (pg_conf_get(&c->values, "port") != NULL)
@@ -342,7 +333,7 @@ int survey_conf_read(const struct driver_ctx *ctx, struct survey *s, struct surv
 	for (const char *name = NULL; (name = pg_conf_next(&c->values, name)) != NULL;)
 		if (is_in_use(&c->values, name))
 			require_for_setting(ctx, s, name, pg_conf_get(&c->values, name));
-	listen = pg_conf_get(&c->values, "listen_addresses");
+	const char *listen = pg_conf_get(&c->values, "listen_addresses");
 	survey_add_listen(s, listen != NULL ? listen : "localhost");
 	survey_add(s, s->differences, "the Unix socket moves to %s, which only %s can use; other local clients need TCP",
 	           ctx->socket_dir, ctx->inst->os_user);
@@ -353,24 +344,22 @@ void survey_conf_add_logins(struct survey *s, const char *rules)
 {
 	/* With ident, the client's host says who the user is. */
 	static const char checked[] = "scram-sha-256|md5|password|sha256|sm3|cert|gss|krb5|ldap|radius|pam|oauth";
-	char *copy = mem_strdup(rules != NULL ? rules : ""), *rest = copy;
+	AUTO(free_local) char *copy = mem_strdup(rules != NULL ? rules : "");
+	char *rest = copy;
 
 	s->logins = json_array();
 	while (rest != NULL) {
-		struct buf name = {0};
+		AUTO(buf_done) struct buf name = {};
 		struct hba_rule r;
-		bool is_local;
 
 		if (!hba_rule_parse(strsep(&rest, "\n"), &r) || strcmp(r.method, "reject") == 0)
 			continue;
-		is_local = hba_rule_is_local(&r);
+		bool is_local = hba_rule_is_local(&r);
 		buf_printf(&name, "%s %s %s %s %s", r.type, r.database, r.user, r.address, r.method);
 		survey_add_login(s, name.data, is_local,
 		                 str_is_one_of(r.method, checked) || r.needs_certificate ||
 		                         (is_local && strcmp(r.method, "ident") == 0));
-		buf_done(&name);
 	}
-	free(copy);
 }
 
 struct origin {

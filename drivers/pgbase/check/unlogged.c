@@ -1,6 +1,7 @@
 #include "drivers/pgbase/check/unlogged.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/pgbase/server/connect.h"
 
 #include <glob.h>
@@ -41,22 +42,18 @@ static void add(struct search *s, const char *database, const char *relation)
 static int list_init_forks(const struct driver_ctx *ctx, glob_t *ret, struct err *e)
 {
 	static const char *const patterns[] = {"base/*/*_init", "pg_tblspc/*/PG_*/*/*_init"};
-	struct buf pattern = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf pattern = {};
 
-	for (int i = 0; i < 2 && rc == ERR_OK; i++) {
-		int result;
-
+	for (int i = 0; i < 2; i++) {
 		buf_clear(&pattern);
 		for (const char *at = ctx->inst->data_dir; *at != '\0'; at++)
 			buf_printf(&pattern, "%s%c", strchr("*?[\\", *at) != nullptr ? "\\" : "", *at);
 		buf_printf(&pattern, "/%s", patterns[i]);
-		result = glob(pattern.data, GLOB_NOSORT | (ret->gl_pathc > 0 ? GLOB_APPEND : 0), nullptr, ret);
+		int result = glob(pattern.data, GLOB_NOSORT | (ret->gl_pathc > 0 ? GLOB_APPEND : 0), nullptr, ret);
 		if (result != 0 && result != GLOB_NOMATCH)
-			rc = err_set(e, ERR_IO, "could not list \"%s\"", pattern.data);
+			return err_set(e, ERR_IO, "could not list \"%s\"", pattern.data);
 	}
-	buf_done(&pattern);
-	return rc;
+	return ERR_OK;
 }
 
 static bool has_init_fork(const glob_t *forks, const char *database_oid)
@@ -76,60 +73,54 @@ static bool has_init_fork(const glob_t *forks, const char *database_oid)
 /* A relation that is being changed, or that shows neither a row nor its end in time, is not known to be empty. */
 static int search_relations(struct search *s, PGconn *conn, struct err *e)
 {
-	PGresult *r = nullptr;
-	int rc = pg_run(conn, relations_sql, INSPECT_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc == ERR_OK)
-		rc = pg_run(conn, "SET statement_timeout = 500", INSPECT_LIMIT_MS, nullptr, e);
-	for (int i = 0; rc == ERR_OK && !s->is_full && i < PQntuples(r); i++) {
-		PGresult *rows = nullptr;
+	TRY(pg_run(conn, relations_sql, INSPECT_LIMIT_MS, &r, e));
+	TRY(pg_run(conn, "SET statement_timeout = 500", INSPECT_LIMIT_MS, nullptr, e));
+	for (int i = 0; !s->is_full && i < PQntuples(r); i++) {
+		AUTO(PQclear_local) PGresult *rows = nullptr;
 
 		if (clock_now_ms() > s->until_ms)
-			rc = err_set(e, ERR_TIMEOUT, "reading the unlogged tables takes too long");
-		else if (!pg_is_true(PQgetvalue(r, i, 2)))
-			rc = pg_run(conn, PQgetvalue(r, i, 1), INSPECT_LIMIT_MS, &rows, e);
-		if (rc == ERR_SQL)
-			rc = ERR_OK;
-		if (rc == ERR_OK && (rows == nullptr || PQntuples(rows) > 0))
+			return err_set(e, ERR_TIMEOUT, "reading the unlogged tables takes too long");
+		if (!pg_is_true(PQgetvalue(r, i, 2))) {
+			int rc = pg_run(conn, PQgetvalue(r, i, 1), INSPECT_LIMIT_MS, &rows, e);
+
+			if (rc != ERR_SQL)
+				TRY(rc);
+		}
+		if (rows == nullptr || PQntuples(rows) > 0)
 			add(s, PQdb(conn), PQgetvalue(r, i, 0));
-		PQclear(rows);
 	}
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
 static int search_database(struct search *s, struct driver_ctx *ctx, const struct pg_inspect_dialect *d, const char *name,
                            struct err *e)
 {
-	PGconn *conn = nullptr;
-	int rc = pg_require_unlocked(ctx, d, name, e);
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
-	if (rc == ERR_OK)
-		rc = d->connect(ctx, name, INSPECT_LIMIT_MS, &conn, e);
-	if (rc == ERR_OK)
-		rc = search_relations(s, conn, e);
-	PQfinish(conn);
-	return rc;
+	TRY(pg_require_unlocked(ctx, d, name, e));
+	TRY(d->connect(ctx, name, INSPECT_LIMIT_MS, &conn, e));
+	return search_relations(s, conn, e);
 }
 
 int pg_find_unlogged(struct driver_ctx *ctx, const struct pg_inspect_dialect *d, struct local_data *ret, struct err *e)
 {
 	struct search s = {.found = ret, .until_ms = clock_now_ms() + LIMIT_MS};
-	glob_t forks = {0};
-	PGresult *r = nullptr;
-	int rc = list_init_forks(ctx, &forks, e);
+	AUTO(globfree) glob_t forks = {};
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc == ERR_OK && forks.gl_pathc > 0)
-		rc = d->query(ctx, databases_sql, INSPECT_LIMIT_MS, &r, e);
-	for (int i = 0; rc == ERR_OK && !s.is_full && i < PQntuples(r); i++) {
+	TRY(list_init_forks(ctx, &forks, e));
+	if (forks.gl_pathc == 0)
+		return ERR_OK;
+	TRY(d->query(ctx, databases_sql, INSPECT_LIMIT_MS, &r, e));
+	for (int i = 0; !s.is_full && i < PQntuples(r); i++) {
 		if (!has_init_fork(&forks, PQgetvalue(r, i, 0)))
 			continue;
 		if (pg_is_true(PQgetvalue(r, i, 2)))
-			rc = search_database(&s, ctx, d, PQgetvalue(r, i, 1), e);
+			TRY(search_database(&s, ctx, d, PQgetvalue(r, i, 1), e));
 		else
 			add(&s, PQgetvalue(r, i, 1), "*");
 	}
-	PQclear(r);
-	globfree(&forks);
-	return rc;
+	return ERR_OK;
 }

@@ -1,8 +1,10 @@
 #include "drivers/pgbase/log/history.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,8 +13,8 @@
 
 static void append(struct pg_history *h, uint32_t timeline, uint64_t end)
 {
+	assert(h->count >= 0 && h->count <= PG_HISTORY_MAX);
 	uint64_t begin = h->count > 0 ? h->part[h->count - 1].end : 0;
-
 	if (h->count == PG_HISTORY_MAX)
 		memmove(h->part, h->part + 1, (size_t)--h->count * sizeof h->part[0]);
 	h->part[h->count].timeline = timeline;
@@ -45,17 +47,14 @@ void pg_history_parse(const char *text, uint32_t timeline, struct pg_history *re
 int pg_history_read(const struct driver_ctx *ctx, uint32_t timeline, struct pg_history *ret, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	snprintf(path, sizeof path, "%s/pg_wal/%08X.history", ctx->inst->data_dir, timeline);
-	rc = file_read_tail(path, HISTORY_MAX_BYTES, &text, e);
-	if (rc == ERR_NOTFOUND)
-		rc = ERR_OK;
-	if (rc == ERR_OK)
-		pg_history_parse(text.data != NULL ? text.data : "", timeline, ret);
-	buf_done(&text);
-	return rc;
+	int rc = file_read_tail(path, HISTORY_MAX_BYTES, &text, e);
+	if (rc != ERR_NOTFOUND)
+		TRY(rc);
+	pg_history_parse(text.data != NULL ? text.data : "", timeline, ret);
+	return ERR_OK;
 }
 
 int pg_history_find(const struct pg_history *h, uint32_t timeline)

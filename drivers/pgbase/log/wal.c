@@ -2,8 +2,10 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/host/crc32c.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -136,14 +138,13 @@ static bool open_file(struct reader *r, uint64_t position)
 /* A recycled file holds pages with older addresses. */
 static bool load_page(struct reader *r, uint64_t position)
 {
+	assert(r->wal->page_bytes <= sizeof r->page);
 	uint64_t start = position - position % r->wal->page_bytes;
-	ssize_t n;
-
 	if (!open_file(r, position))
 		return false;
 	if (r->page_start == start)
 		return true;
-	n = pread(r->fd, r->page, r->wal->page_bytes, (off_t)(start - r->file_start));
+	ssize_t n = pread(r->fd, r->page, r->wal->page_bytes, (off_t)(start - r->file_start));
 	if (n < 0)
 		r->error = errno;
 	memcpy(&r->header, r->page, sizeof r->header);
@@ -262,9 +263,9 @@ static int64_t commit_ms(const struct pg_wal *w, const struct record *record)
 /* Store the changed header and bytes of the record that was just read. */
 static bool write_record(struct reader *r, struct record *record)
 {
+	assert(r->may_write && record->length < sizeof record->bytes);
 	uint32_t header = header_bytes(r->wal), crc = crc32c_add(0, record->bytes + header, record->length - header);
 	uint64_t at = record->start;
-
 	memcpy(record->bytes + header - sizeof record->header, &record->header, sizeof record->header);
 	crc = crc32c_add(crc, record->bytes, header - sizeof crc);
 	memcpy(record->bytes + header - sizeof crc, &crc, sizeof crc);
@@ -362,14 +363,8 @@ bool pg_wal_read_header(const char *path, struct pg_segment *ret)
 		uint64_t system_id;
 		uint32_t segment_bytes, page_bytes;
 	} h;
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t n;
-
-	if (fd < 0)
-		return false;
-	n = read(fd, &h, sizeof h);
-	close(fd);
-	if (n != sizeof h || (h.page.flags & PAGE_LONG_HEADER) == 0)
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0 || read(fd, &h, sizeof h) != sizeof h || (h.page.flags & PAGE_LONG_HEADER) == 0)
 		return false;
 	*ret = (struct pg_segment){h.page.address, h.system_id, h.segment_bytes, h.page_bytes};
 	return is_supported(&(struct pg_wal){.segment_bytes = h.segment_bytes, .page_bytes = h.page_bytes});
@@ -401,7 +396,9 @@ int pg_wal_scan(const struct pg_wal *w, int limit_ms, struct pg_scan *scan, stru
 	if (w->fetch == NULL && scan->end != begin && open_file(&r, scan->end - 1) && fdatasync(r.fd) != 0 && errno != EROFS)
 		r.error = errno;
 	close_file(&r);
-	return r.error == 0 ? ERR_OK : err_sys(e, r.error, "read the WAL in \"%s\"", pg_wal_dir(w, dir));
+	if (r.error != 0)
+		return err_sys(e, r.error, "read the WAL in \"%s\"", pg_wal_dir(w, dir));
+	return ERR_OK;
 }
 
 /* Where the first record that starts on the page begins, or the page's end; 0 if one record covers more than the page. */

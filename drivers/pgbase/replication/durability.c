@@ -4,6 +4,8 @@
  * are reported and left alone. */
 #include "drivers/pgbase/replication/durability.h"
 
+#include "core/base/try.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/connect.h"
@@ -20,13 +22,11 @@
 static bool is_weak(const char *line, bool is_sync)
 {
 	char name[PG_CONF_NAME_SIZE];
-	struct buf value = {0};
-	bool is_on, is_applied;
+	AUTO(buf_done) struct buf value = {};
 
 	pg_conf_parse(line, name, &value);
-	is_on = strcasecmp(value.data, "on") == 0;
-	is_applied = strcasecmp(value.data, "remote_apply") == 0;
-	buf_done(&value);
+	bool is_on = strcasecmp(value.data, "on") == 0;
+	bool is_applied = strcasecmp(value.data, "remote_apply") == 0;
 	if (strcmp(name, "fsync") == 0 || strcmp(name, "full_page_writes") == 0)
 		return !is_on;
 	if (strcmp(name, "synchronous_commit") == 0)
@@ -37,41 +37,38 @@ static bool is_weak(const char *line, bool is_sync)
 static int split_auto_conf(const struct driver_ctx *ctx, bool is_sync, struct buf *kept, struct buf *weak, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	size_t len;
 	int rc = file_read_tail(pg_data_path(ctx, "postgresql.auto.conf", path), AUTO_CONF_MAX, &text, e);
 
-	for (const char *line = text.data; rc == ERR_OK && line != NULL && *line != '\0'; line += len) {
+	if (rc == ERR_NOTFOUND)
+		return ERR_OK;
+	TRY(rc);
+	for (const char *line = text.data; line != NULL && *line != '\0'; line += len) {
 		len = strcspn(line, "\n");
 		len += line[len] == '\n';
 		buf_add(is_weak(line, is_sync) ? weak : kept, line, len);
 	}
-	buf_done(&text);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	return ERR_OK;
 }
 
 bool pg_durability_is_overridden(const struct driver_ctx *ctx, bool is_sync)
 {
-	struct buf kept = {0}, weak = {0};
-	bool is_overridden = split_auto_conf(ctx, is_sync, &kept, &weak, NULL) == ERR_OK && weak.len > 0;
+	AUTO(buf_done) struct buf kept = {}, weak = {};
 
-	buf_done(&kept);
-	buf_done(&weak);
-	return is_overridden;
+	return split_auto_conf(ctx, is_sync, &kept, &weak, NULL) == ERR_OK && weak.len > 0;
 }
 
 /* For a server that refuses ALTER SYSTEM. This takes no lock, so it can undo a concurrent change of another setting. */
 static int remove_weak_lines(const struct driver_ctx *ctx, bool is_sync, struct err *e)
 {
-	struct buf kept = {0}, weak = {0};
+	AUTO(buf_done) struct buf kept = {}, weak = {};
 	char path[DRIVER_PATH_SIZE];
-	int rc = split_auto_conf(ctx, is_sync, &kept, &weak, e);
 
-	if (rc == ERR_OK && weak.len > 0)
-		rc = file_write(pg_data_path(ctx, "postgresql.auto.conf", path), kept.len > 0 ? kept.data : "", kept.len, e);
-	buf_done(&kept);
-	buf_done(&weak);
-	return rc;
+	TRY(split_auto_conf(ctx, is_sync, &kept, &weak, e));
+	if (weak.len > 0)
+		TRY(file_write(pg_data_path(ctx, "postgresql.auto.conf", path), kept.len > 0 ? kept.data : "", kept.len, e));
+	return ERR_OK;
 }
 
 static bool reset_by_sql(struct driver_ctx *ctx, const char *line)
@@ -85,19 +82,16 @@ static bool reset_by_sql(struct driver_ctx *ctx, const char *line)
 
 int pg_durability_reset(struct driver_ctx *ctx, bool is_sync, struct err *e)
 {
-	struct buf kept = {0}, weak = {0};
+	AUTO(buf_done) struct buf kept = {}, weak = {};
 	char *rest;
-	int rc = split_auto_conf(ctx, is_sync, &kept, &weak, e);
 
-	for (char *line = weak.len > 0 ? strtok_r(weak.data, "\n", &rest) : NULL; rc == ERR_OK && line != NULL;
-	     line = strtok_r(NULL, "\n", &rest)) {
-		if (reset_by_sql(ctx, line) || (rc = remove_weak_lines(ctx, is_sync, e)) == ERR_OK)
-			driver_note(ctx, ERR_REFUSED, "reverted ALTER SYSTEM SET %.80s: acknowledged commits could be lost",
-			            line);
+	TRY(split_auto_conf(ctx, is_sync, &kept, &weak, e));
+	for (char *line = text_first_line(&weak, &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+		if (!reset_by_sql(ctx, line))
+			TRY(remove_weak_lines(ctx, is_sync, e));
+		driver_note(ctx, ERR_REFUSED, "reverted ALTER SYSTEM SET %.80s: acknowledged commits could be lost", line);
 	}
-	buf_done(&kept);
-	buf_done(&weak);
-	return rc;
+	return ERR_OK;
 }
 
 void pg_durability_report(struct driver_ctx *ctx, const char *weak, struct dbd_report *ret)
@@ -121,7 +115,7 @@ static void find_override(struct driver_ctx *ctx)
 	        "(SELECT concat('database ', quote_ident(datname)) FROM pg_database WHERE oid = setdatabase), 'all roles')) "
 	        "FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL " HAVING count(*) > 0";
 	struct pg *pg = pg_of(ctx);
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (pg_query(ctx, sql, PROBE_LIMIT_MS, &r, NULL) != ERR_OK)
 		return;
@@ -129,24 +123,19 @@ static void find_override(struct driver_ctx *ctx)
 		STR_COPY(pg->override.sessions, PQgetvalue(r, 0, 0));
 		STR_COPY(pg->override.owner, PQgetvalue(r, 0, 1));
 	}
-	PQclear(r);
 }
 
 /* A session keeps the value that it started with. True if the server does not answer. */
 static bool has_old_sessions(struct driver_ctx *ctx)
 {
-	struct buf sql = {0};
-	PGresult *r = NULL;
-	bool has_any;
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	buf_printf(&sql,
 	           "SELECT 1 FROM pg_stat_activity WHERE %s AND datid IS NOT NULL AND application_name NOT IN ('mha-dbd', "
 	           "'gs_ctl')",
 	           pg_of(ctx)->override.sessions);
-	has_any = pg_query(ctx, sql.data, PROBE_LIMIT_MS, &r, NULL) != ERR_OK || PQntuples(r) > 0;
-	PQclear(r);
-	buf_done(&sql);
-	return has_any;
+	return pg_query(ctx, sql.data, PROBE_LIMIT_MS, &r, NULL) != ERR_OK || PQntuples(r) > 0;
 }
 
 void pg_durability_check_overrides(struct driver_ctx *ctx, bool is_set, struct dbd_report *ret)

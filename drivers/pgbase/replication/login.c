@@ -1,5 +1,6 @@
 #include "drivers/pgbase/replication/login.h"
 
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
@@ -23,18 +24,18 @@ static int check_upstream(struct driver_ctx *ctx, struct err *e)
 	char path[DRIVER_PATH_SIZE + 64], reason[REASON_SIZE];
 	struct pg_role role;
 	bool is_streaming;
-	int rc = pg_role_read(ctx, &role, e);
 
-	if (rc != ERR_OK || role.upstream[0] == '\0')
-		return rc;
-	rc = pg_query_true(ctx, "SELECT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')", &is_streaming,
-	                   e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_role_read(ctx, &role, e));
+	if (role.upstream[0] == '\0')
+		return ERR_OK;
+	TRY(pg_query_true(ctx, "SELECT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')", &is_streaming,
+	                  e));
 	refusal_path(ctx, role.upstream, path, sizeof path);
 	if (!is_streaming && pg_is_login_refused(ctx, &role, reason, sizeof reason))
 		return file_update(path, reason, NULL, e);
-	return file_exists(path) ? file_remove(path, e) : ERR_OK;
+	if (file_exists(path))
+		return file_remove(path, e);
+	return ERR_OK;
 }
 
 /* What pg_rewind needs. Before PostgreSQL 15, only a superuser may request a checkpoint: see checkpoint_peer in rewind.c. */
@@ -53,7 +54,7 @@ static int check_upstream(struct driver_ctx *ctx, struct err *e)
 /* PL/pgSQL may have been dropped, so CREATE ROLE is simply allowed to fail. */
 void pg_login_add_statements(struct driver_ctx *ctx, unsigned major, struct buf *b)
 {
-	struct buf owner = {0}, user = {0};
+	AUTO(buf_done) struct buf owner = {}, user = {};
 
 	text_add_quoted(&owner, '"', '"', pg_of(ctx)->user);
 	text_add_quoted(&user, '"', '"', ctx->inst->replication_user);
@@ -64,15 +65,13 @@ void pg_login_add_statements(struct driver_ctx *ctx, unsigned major, struct buf 
 	buf_printf(b, "ALTER ROLE %s LOGIN SUPERUSER;\nALTER ROLE %s LOGIN REPLICATION;\n", owner.data, user.data);
 	buf_printf(b, "GRANT EXECUTE ON FUNCTION " FILE_FUNCTIONS(", ") " TO %s;\n", user.data);
 	buf_printf(b, "GRANT %s TO %s;\n", major >= 15 ? "pg_checkpoint" : "EXECUTE ON FUNCTION " BACKUP_FUNCTION, user.data);
-	buf_done(&owner);
-	buf_done(&user);
 }
 
 /* A role that has a password, or anything outside the system catalogs, is also the user's and stays. A line is one
  * transaction, which the division by zero then aborts. */
 void pg_login_add_removal(const struct driver_ctx *ctx, struct buf *b)
 {
-	struct buf name = {0}, user = {0};
+	AUTO(buf_done) struct buf name = {}, user = {};
 
 	text_add_quoted(&name, '\'', '\'', ctx->inst->replication_user);
 	text_add_quoted(&user, '"', '"', ctx->inst->replication_user);
@@ -86,8 +85,6 @@ void pg_login_add_removal(const struct driver_ctx *ctx, struct buf *b)
 	buf_printf(b, "REVOKE pg_checkpoint FROM %s;\n", user.data);
 	if (pg_has_login_triggers(ctx))
 		buf_printf(b, "ALTER ROLE %s IN DATABASE postgres RESET event_triggers;\n", user.data);
-	buf_done(&name);
-	buf_done(&user);
 }
 
 /* A query for the statements that the roles lack. Most of the privileges are PUBLIC's unless a DBA has revoked them. */
@@ -126,43 +123,40 @@ static int run_without_triggers(struct driver_ctx *ctx, const char *statements, 
 	        "SELECT string_agg(format('ALTER EVENT TRIGGER %I DISABLE;', evtname), ''), "
 	        "string_agg(format(';ALTER EVENT TRIGGER %I ENABLE %s', evtname, CASE evtenabled WHEN 'A' THEN 'ALWAYS' "
 	        "ELSE 'REPLICA' END), '') FROM pg_event_trigger WHERE evtenabled IN ('A', 'R')";
-	struct buf sql = {0};
-	PGresult *r;
-	int rc = pg_query(ctx, triggers_sql, LIMIT_MS, &r, e);
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx, triggers_sql, LIMIT_MS, &r, e));
 	buf_printf(&sql, "%s%s%s", PQgetvalue(r, 0, 0), statements, PQgetvalue(r, 0, 1));
-	PQclear(r);
-	rc = pg_query(ctx, sql.data, LIMIT_MS, NULL, e);
-	buf_done(&sql);
-	return rc;
+	return pg_query(ctx, sql.data, LIMIT_MS, NULL, e);
 }
 
-/* Open replication connections outlive the role, so its loss would show only at the next switchover or failover. A role that
- * had to be created gets its privileges in the second round. */
+/* A role that had to be created gets its privileges in the second round. */
+static int complete_role(struct driver_ctx *ctx, bool *has_changed, struct err *e)
+{
+	AUTO(buf_done) struct buf sql = {};
+
+	add_missing_query(ctx, (unsigned)PQserverVersion(pg_of(ctx)->conn) / 10000, &sql);
+	for (int round = 0; round < 2; round++) {
+		AUTO(PQclear_local) PGresult *missing = nullptr;
+
+		TRY(pg_query(ctx, sql.data, LIMIT_MS, &missing, e));
+		if (PQgetlength(missing, 0, 0) == 0)
+			break;
+		*has_changed = true;
+		TRY(run_without_triggers(ctx, PQgetvalue(missing, 0, 0), e));
+	}
+	return ERR_OK;
+}
+
+/* Open replication connections outlive the role, so its loss would show only at the next switchover or failover. */
 static int keep_role(struct driver_ctx *ctx, struct err *e)
 {
-	bool is_complete = false, has_changed = false;
-	struct buf sql = {0};
-	int rc = ERR_OK;
+	bool has_changed = false;
 
 	if (!pg_database_is_lasting(PQdb(pg_of(ctx)->conn)))
 		return ERR_OK;
-	add_missing_query(ctx, (unsigned)PQserverVersion(pg_of(ctx)->conn) / 10000, &sql);
-	for (int round = 0; rc == ERR_OK && !is_complete && round < 2; round++) {
-		PGresult *r;
-
-		if ((rc = pg_query(ctx, sql.data, LIMIT_MS, &r, e)) != ERR_OK)
-			break;
-		is_complete = PQgetlength(r, 0, 0) == 0;
-		has_changed = has_changed || !is_complete;
-		if (!is_complete)
-			rc = run_without_triggers(ctx, PQgetvalue(r, 0, 0), e);
-		PQclear(r);
-	}
-	buf_done(&sql);
-	if (rc != ERR_OK)
+	if (complete_role(ctx, &has_changed, e) != ERR_OK)
 		return err_wrap(e, "replication role \"%s\"", ctx->inst->replication_user);
 	if (has_changed)
 		driver_note(ctx, ERR_REFUSED, "restored the replication role \"%.63s\": it was missing or had lost privileges",
@@ -175,9 +169,8 @@ static int keep_role(struct driver_ctx *ctx, struct err *e)
 static int keep_triggers_off(struct driver_ctx *ctx, struct err *e)
 {
 	PGconn *conn = pg_of(ctx)->conn;
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	char statement[384];
-	int rc;
 
 	if (PQserverVersion(conn) < 170000 || !pg_database_is_lasting(PQdb(conn)))
 		return ERR_OK;
@@ -186,10 +179,9 @@ static int keep_triggers_off(struct driver_ctx *ctx, struct err *e)
 	               "pg_db_role_setting WHERE setrole = r.oid AND setdatabase = d.oid AND 'event_triggers=off' = ANY "
 	               "(setconfig)) AND rolname = ");
 	text_add_quoted(&sql, '\'', '\'', ctx->inst->replication_user);
-	rc = pg_query_text(ctx, sql.data, statement, sizeof statement, e);
-	buf_done(&sql);
-	if (rc != ERR_OK || statement[0] == '\0')
-		return rc;
+	TRY(pg_query_text(ctx, sql.data, statement, sizeof statement, e));
+	if (statement[0] == '\0')
+		return ERR_OK;
 	if (pg_query(ctx, statement, LIMIT_MS, NULL, e) != ERR_OK)
 		return err_wrap(e, "could not exempt the role \"%s\" from login triggers", ctx->inst->replication_user);
 	return ERR_OK;
@@ -200,9 +192,8 @@ static int keep_triggers_off(struct driver_ctx *ctx, struct err *e)
 static int keep_owner(struct driver_ctx *ctx, struct err *e)
 {
 	const char *name = pg_of(ctx)->user;
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	char statements[512];
-	int rc;
 
 	buf_puts(&sql, "SELECT concat((SELECT format('SET LOCAL SESSION AUTHORIZATION %I;', rolname) FROM pg_roles WHERE "
 	               "rolsuper AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) ORDER BY oid LIMIT 1), "
@@ -211,10 +202,9 @@ static int keep_owner(struct driver_ctx *ctx, struct err *e)
 	text_add_quoted(&sql, '\'', '\'', name);
 	buf_puts(&sql,
 	         "::name AS name) wanted LEFT JOIN pg_roles ON rolname = name WHERE (rolsuper AND rolcanlogin) IS NOT TRUE");
-	rc = pg_query_text(ctx, sql.data, statements, sizeof statements, e);
-	buf_done(&sql);
-	if (rc != ERR_OK || statements[0] == '\0')
-		return rc;
+	TRY(pg_query_text(ctx, sql.data, statements, sizeof statements, e));
+	if (statements[0] == '\0')
+		return ERR_OK;
 	if (pg_query(ctx, statements, LIMIT_MS, NULL, e) != ERR_OK)
 		return err_wrap(e, "cannot restore the superuser role \"%s\"", name);
 	driver_note(ctx, ERR_REFUSED, "restored the superuser role \"%s\", which mha-dbd needs", name);
@@ -224,28 +214,23 @@ static int keep_owner(struct driver_ctx *ctx, struct err *e)
 int pg_login_keep(struct driver_ctx *ctx, struct err *e)
 {
 	bool is_standby;
-	int rc = pg_is_standby(ctx, &is_standby, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_is_standby(ctx, &is_standby, e));
 	if (is_standby)
 		return check_upstream(ctx, e);
-	if ((rc = keep_owner(ctx, e)) != ERR_OK)
-		return rc;
-	if ((rc = keep_role(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(keep_owner(ctx, e));
+	TRY(keep_role(ctx, e));
 	return keep_triggers_off(ctx, e);
 }
 
 void pg_login_report(struct driver_ctx *ctx, const struct dbd_report *r)
 {
 	char path[DRIVER_PATH_SIZE + 64];
-	struct buf reason = {0};
+	AUTO(buf_done) struct buf reason = {};
 
 	if (file_read_tail(refusal_path(ctx, r->upstream, path, sizeof path), REASON_SIZE, &reason, NULL) == ERR_OK &&
 	    reason.data != NULL) {
 		ctx->replica.is_login_refused = true;
 		STR_COPY(ctx->replica.receiver_error, reason.data);
 	}
-	buf_done(&reason);
 }

@@ -1,6 +1,7 @@
 /* The WAL receiver exits when it fails, and only the server's log says why. The wording is used for display only. */
 #include "drivers/pgbase/replication/receiver.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/replication/login.h"
 #include "drivers/pgbase/server/server.h"
@@ -28,7 +29,7 @@ void pg_receiver_report(struct driver_ctx *ctx, const struct dbd_report *r)
 {
 	char path[DRIVER_PATH_SIZE];
 	const char *error = NULL;
-	struct buf log = {0};
+	AUTO(buf_done) struct buf log = {};
 
 	if (r->is_receiving || r->upstream[0] == '\0')
 		return;
@@ -40,5 +41,4 @@ void pg_receiver_report(struct driver_ctx *ctx, const struct dbd_report *r)
 	if (error != NULL)
 		snprintf(ctx->replica.receiver_error, sizeof ctx->replica.receiver_error, "%.*s", (int)strcspn(error, "\n"),
 		         error);
-	buf_done(&log);
 }

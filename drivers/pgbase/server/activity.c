@@ -1,6 +1,7 @@
 #include "drivers/pgbase/server/activity.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/sessions.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/subscriptions.h"
@@ -36,22 +37,18 @@ static const char closed_sql[] =
 
 int pg_observe_clients(struct driver_ctx *ctx, const char *connections_sql, struct observed_service *ret, struct err *e)
 {
-	PGresult *r;
-	int rc = pg_query(ctx, "SELECT sum(pg_stat_get_db_xact_commit(oid)), pg_is_in_recovery() FROM pg_database",
-	                  QUERY_LIMIT_MS, &r, e);
+	static const char commits_sql[] = "SELECT sum(pg_stat_get_db_xact_commit(oid)), pg_is_in_recovery() FROM pg_database";
+	AUTO(PQclear_local) PGresult *server = nullptr, *connections = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	ret->commits = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
-	ret->is_primary = !pg_is_true(PQgetvalue(r, 0, 1));
-	PQclear(r);
+	TRY(pg_query(ctx, commits_sql, QUERY_LIMIT_MS, &server, e));
+	ret->commits = strtoull(PQgetvalue(server, 0, 0), NULL, 10);
+	ret->is_primary = !pg_is_true(PQgetvalue(server, 0, 1));
 	if (!ret->is_primary)
 		return ERR_OK;
 	/* What a derivative cannot answer stays unknown. */
-	if (pg_query(ctx, connections_sql, QUERY_LIMIT_MS, &r, NULL) == ERR_OK) {
-		ret->connections = (unsigned)strtoul(PQgetvalue(r, 0, 0), NULL, 10);
-		ret->connection_limit = (unsigned)strtoul(PQgetvalue(r, 0, 1), NULL, 10);
-		PQclear(r);
+	if (pg_query(ctx, connections_sql, QUERY_LIMIT_MS, &connections, NULL) == ERR_OK) {
+		ret->connections = (unsigned)strtoul(PQgetvalue(connections, 0, 0), NULL, 10);
+		ret->connection_limit = (unsigned)strtoul(PQgetvalue(connections, 0, 1), NULL, 10);
 	}
 	(void)!pg_query_text(ctx, read_only_sql, ret->read_only_setting, sizeof ret->read_only_setting, NULL);
 	(void)!pg_query_text(ctx, read_only_databases_sql, ret->write_error, sizeof ret->write_error, NULL);
@@ -66,8 +63,7 @@ static void try_login(struct driver_ctx *ctx, struct observed_service *ret)
 	static const char preamble_end[] = " failed: "; /* libpq names the socket first */
 	struct pg *pg = pg_of(ctx);
 	struct err why = ERR_INIT;
-	PGconn *conn = NULL;
-	const char *cause;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
 	if (clock_now_ms() < pg->login_due_ms || pg->conn == NULL)
 		return;
@@ -76,10 +72,9 @@ static void try_login(struct driver_ctx *ctx, struct observed_service *ret)
 			STR_COPY(ret->write_error, why.text);
 		else
 			pg->login_due_ms = clock_now_ms() + LOGIN_EVERY_MS;
-		PQfinish(conn);
 		return;
 	}
-	cause = strstr(why.text, preamble_end);
+	const char *cause = strstr(why.text, preamble_end);
 	STR_COPY(ret->login_error, cause != NULL ? cause + strlen(preamble_end) : why.text);
 }
 
@@ -89,10 +84,10 @@ int pg_observe_service(struct driver_ctx *ctx, struct observed_service *ret, str
 	                          " - current_setting('superuser_reserved_connections')::int"
 	                          " - coalesce(current_setting('reserved_connections', true)::int, 0)"
 	                          " FROM pg_stat_get_activity(NULL) WHERE backend_type = 'client backend'";
-	int rc = pg_observe_clients(ctx, sql, ret, e);
 
-	if (rc != ERR_OK || !ret->is_primary)
-		return rc;
+	TRY(pg_observe_clients(ctx, sql, ret, e));
+	if (!ret->is_primary)
+		return ERR_OK;
 	try_login(ctx, ret);
 	pg_wraparound_observe(ctx, ret);
 	return ERR_OK;
@@ -109,30 +104,24 @@ int pg_list_sessions(struct driver_ctx *ctx, struct sessions *ret, struct err *e
 	        " AND pid NOT IN (SELECT pid FROM pg_stat_replication) AND (xact_start < now() - '2 seconds'::interval"
 	        " OR application_name IS DISTINCT FROM current_setting('application_name'))";
 	const char *row[SESSION_COLUMNS];
-	PGresult *r;
-	int rc = pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e));
 	for (int i = 0; i < PQntuples(r); i++) {
 		for (int column = 0; column < SESSION_COLUMNS; column++)
 			row[column] = PQgetvalue(r, i, column);
 		sessions_add(ret, row);
 	}
-	PQclear(r);
 	return ERR_OK;
 }
 
 /* An idle session in the thread pool of openGauss has the pid 0. */
 int pg_end_sessions(struct driver_ctx *ctx, const char *ids, struct err *e)
 {
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_printf(&sql, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> 0 AND pid IN (%s)", ids);
-	rc = pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e);
-	buf_done(&sql);
-	return rc;
+	return pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e);
 }
 
 /* The smart shutdown, which the fast one may follow at any time. It refuses us too, so our session has to last. */

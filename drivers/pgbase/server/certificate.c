@@ -6,6 +6,7 @@
  * with the name of the file. Only may_substitute knows exceptions. */
 #include "drivers/pgbase/server/certificate.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/connect.h"
@@ -75,17 +76,17 @@ static int take_revocations(const struct driver_ctx *ctx, struct err *e)
 int pg_certificate_take(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc;
 
 	if (pg_auth(ctx) == AUTH_OFF)
 		return ERR_OK;
 	if (strlen(driver_path(ctx, PG_CERT, path)) > PATH_MAX_LEN)
 		return err_set(e, ERR_INVAL, "state_dir is too long for encrypted replication: \"%s\" exceeds %d bytes", path,
 		               PATH_MAX_LEN);
-	rc = auth_copy_certificate(ctx, PG_CERT, NULL, e);
-	if (rc == ERR_OK)
-		return take_revocations(ctx, e);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	int rc = auth_copy_certificate(ctx, PG_CERT, NULL, e);
+	if (rc == ERR_NOTFOUND)
+		return ERR_OK;
+	TRY(rc);
+	return take_revocations(ctx, e);
 }
 
 static void find_file(const struct driver_ctx *ctx, const struct buf *conf, const char *setting, const char *standard,
@@ -108,7 +109,7 @@ static bool is_dormant(const struct driver_ctx *ctx, const struct buf *conf)
 {
 	static const char *const names[] = {"ssl_cert_file", "ssl_key_file", "ssl_ca_file"};
 	char path[DRIVER_PATH_SIZE];
-	struct buf file = {0};
+	AUTO(buf_done) struct buf file = {};
 	bool is_only_there = true;
 
 	if (pg_conf_get(conf, "ssl") != NULL)
@@ -123,7 +124,6 @@ static bool is_dormant(const struct driver_ctx *ctx, const struct buf *conf)
 		if (!pg_conf_is(&file, names[i], value))
 			is_only_there = false;
 	}
-	buf_done(&file);
 	return is_only_there;
 }
 
@@ -205,16 +205,12 @@ static void add_file_setting(const struct driver_ctx *ctx, const char *name, con
 static int write_authorities(const struct driver_ctx *ctx, const char *users, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf pem = {0};
-	int rc = file_read_tail(users, PEM_MAX, &pem, e);
+	AUTO(buf_done) struct buf pem = {};
 
+	TRY(file_read_tail(users, PEM_MAX, &pem, e));
 	buf_puts(&pem, "\n");
-	if (rc == ERR_OK)
-		rc = file_read_tail(driver_path(ctx, PG_CERT, path), PEM_MAX, &pem, e);
-	if (rc == ERR_OK)
-		rc = file_update(driver_path(ctx, AUTHORITIES, path), pem.data, NULL, e);
-	buf_done(&pem);
-	return rc;
+	TRY(file_read_tail(driver_path(ctx, PG_CERT, path), PEM_MAX, &pem, e));
+	return file_update(driver_path(ctx, AUTHORITIES, path), pem.data, NULL, e);
 }
 
 static void add_certificate(const struct driver_ctx *ctx, const struct tls_state *s, struct buf *b)
@@ -254,19 +250,6 @@ static int add_authorities(const struct driver_ctx *ctx, const struct tls_state 
 	return ERR_OK;
 }
 
-static int add_tls_settings(const struct driver_ctx *ctx, const struct buf *conf, struct buf *b, struct err *e)
-{
-	struct tls_state s;
-	int rc;
-
-	state_init(ctx, conf, &s);
-	buf_puts(b, "ssl = on\n");
-	add_certificate(ctx, &s, b);
-	rc = add_authorities(ctx, &s, b, e);
-	state_done(&s);
-	return rc;
-}
-
 static int check_file(const struct driver_ctx *ctx, const struct tls_state *s, const struct user_file *f, struct err *e)
 {
 	const char *effect = "the server cannot reload its TLS files or start again";
@@ -285,27 +268,21 @@ static int check_file(const struct driver_ctx *ctx, const struct tls_state *s, c
 static int check_files(const struct driver_ctx *ctx, const struct tls_state *s, struct err *e)
 {
 	const struct user_file *const files[] = {&s->cert, &s->key, &s->ca};
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && s->text.len > 0 && i < sizeof files / sizeof files[0]; i++)
-		rc = check_file(ctx, s, files[i], e);
-	return rc;
+	for (size_t i = 0; s->text.len > 0 && i < sizeof files / sizeof files[0]; i++)
+		TRY(check_file(ctx, s, files[i], e));
+	return ERR_OK;
 }
 
 int pg_certificate_check(const struct driver_ctx *ctx, struct err *e)
 {
-	struct buf conf = {};
-	struct tls_state s;
-	int rc;
+	AUTO(state_done) struct tls_state s = {};
 
 	if (pg_auth(ctx) == AUTH_OFF)
 		return ERR_OK;
-	pg_conf_add_all(&conf, ctx);
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx);
 	state_init(ctx, &conf, &s);
-	rc = check_files(ctx, &s, e);
-	state_done(&s);
-	buf_done(&conf);
-	return rc;
+	return check_files(ctx, &s, e);
 }
 
 /* Without replication_auth the server gets the user's settings as they are. */
@@ -322,28 +299,26 @@ static bool would_stop_start(const struct driver_ctx *ctx, const struct tls_stat
 static int check_start(const struct driver_ctx *ctx, const struct buf *conf, enum replication_auth mode, bool has_data,
                        struct err *e)
 {
-	struct tls_state s;
+	AUTO(state_done) struct tls_state s = {};
 	const struct user_file *const files[] = {&s.cert, &s.key, &s.ca};
-	const char *flaw = NULL;
-	int rc = ERR_OK;
 
 	if (mode == AUTH_OFF && !pg_conf_is(conf, "ssl", "on"))
 		return ERR_OK;
 	state_init(ctx, conf, &s);
-	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++) {
+	for (size_t i = 0; i < countof(files); i++) {
 		const struct user_file *f = files[i];
 
 		if (would_stop_start(ctx, &s, mode, f) &&
 		    (has_data || strncmp(f->path, ctx->inst->data_dir, strlen(ctx->inst->data_dir)) != 0))
-			rc = err_set(e, ERR_REFUSED, "cannot read %s \"%.200s\" (%s): the server cannot start", f->setting,
-			             f->path, strerror(f->error));
+			return err_set(e, ERR_REFUSED, "cannot read %s \"%.200s\" (%s): the server cannot start", f->setting,
+			               f->path, strerror(f->error));
 	}
-	if (rc == ERR_OK && s.cert.path[0] != '\0' && s.cert.error == 0 && s.key.error == 0)
-		flaw = pg_key_pair_flaw(s.cert.path, s.key.path);
+	if (s.cert.path[0] == '\0' || s.cert.error != 0 || s.key.error != 0)
+		return ERR_OK;
+	const char *flaw = pg_key_pair_flaw(s.cert.path, s.key.path);
 	if (flaw != NULL)
-		rc = err_set(e, ERR_REFUSED, "cannot use ssl_cert_file \"%.200s\" and its key: %s", s.cert.path, flaw);
-	state_done(&s);
-	return rc;
+		return err_set(e, ERR_REFUSED, "cannot use ssl_cert_file \"%.200s\" and its key: %s", s.cert.path, flaw);
+	return ERR_OK;
 }
 
 int pg_certificate_check_start(const struct driver_ctx *ctx, const struct buf *conf, bool has_data, struct err *e)
@@ -351,79 +326,50 @@ int pg_certificate_check_start(const struct driver_ctx *ctx, const struct buf *c
 	return check_start(ctx, conf, pg_auth(ctx), has_data, e);
 }
 
-/* conf: all of the user's settings. */
-static int check_settings(const struct driver_ctx *ctx, const struct buf *conf, struct err *e)
+int pg_tls_check(const struct driver_ctx *ctx, const struct buf *conf, struct err *e)
 {
 	static const char *const lists[] = {"ssl_crl_file", "ssl_crl_dir"};
-	struct buf altered = {};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf altered = {};
 
 	if (node_mode(ctx) > AUTH_OFF)
 		return ERR_OK;
 	pg_conf_add_auto(&altered, ctx);
 	if (pg_conf_is(&altered, "ssl", "off") || pg_conf_get(&altered, "ssl_ca_file") != NULL)
-		rc = err_set(e, ERR_REFUSED,
-		             "ALTER SYSTEM has set %s, so replicas cannot authenticate: reset it, or move it to "
-		             "postgresql.conf",
-		             pg_conf_is(&altered, "ssl", "off") ? "ssl = off" : "ssl_ca_file");
-	buf_done(&altered);
-	for (size_t i = 0; rc == ERR_OK && i < sizeof lists / sizeof lists[0]; i++)
+		return err_set(e, ERR_REFUSED,
+		               "ALTER SYSTEM has set %s, so replicas cannot authenticate: reset it, or move it to "
+		               "postgresql.conf",
+		               pg_conf_is(&altered, "ssl", "off") ? "ssl = off" : "ssl_ca_file");
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		if (pg_conf_get(conf, lists[i]) != NULL && !pg_conf_is(conf, lists[i], ""))
-			rc = err_set(e, ERR_REFUSED,
-			             "%s is set, so the server would refuse the cluster's certificates: remove it, or turn "
-			             "authenticated replication off",
-			             lists[i]);
-	return rc;
+			return err_set(e, ERR_REFUSED,
+			               "%s is set, so the server would refuse the cluster's certificates: remove it, or turn "
+			               "authenticated replication off",
+			               lists[i]);
+	return ERR_OK;
 }
 
-int pg_tls_check(const struct driver_ctx *ctx, struct err *e)
+int pg_certificate_check_auth(const struct driver_ctx *ctx, const struct buf *conf, struct err *e)
 {
-	struct buf conf = {};
-	int rc;
-
-	pg_conf_add_all(&conf, ctx);
-	rc = check_settings(ctx, &conf, e);
-	buf_done(&conf);
-	return rc;
+	TRY(check_start(ctx, conf, AUTH_PREFERRED, true, e));
+	return pg_tls_check(ctx, conf, e);
 }
 
-int pg_certificate_check_auth(const struct driver_ctx *ctx, struct err *e)
-{
-	struct buf conf = {};
-	int rc;
-
-	pg_conf_add_all(&conf, ctx);
-	rc = check_start(ctx, &conf, AUTH_PREFERRED, true, e);
-	if (rc == ERR_OK)
-		rc = check_settings(ctx, &conf, e);
-	buf_done(&conf);
-	return rc;
-}
-
-static int write_conf(const struct driver_ctx *ctx, const struct buf *conf, struct err *e)
+int pg_tls_conf_write(const struct driver_ctx *ctx, const struct buf *conf, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf b = {0};
-	int rc = pg_certificate_take(ctx, e);
+	AUTO(buf_done) struct buf b = {};
 
+	TRY(pg_certificate_take(ctx, e));
 	buf_puts(&b, "");
-	if (rc == ERR_OK && pg_auth(ctx) != AUTH_OFF && file_exists(driver_path(ctx, PG_CERT, path)))
-		rc = add_tls_settings(ctx, conf, &b, e);
-	if (rc == ERR_OK)
-		rc = file_update(driver_path(ctx, PG_TLS_CONF, path), b.data, NULL, e);
-	buf_done(&b);
-	return rc;
-}
+	if (pg_auth(ctx) != AUTH_OFF && file_exists(driver_path(ctx, PG_CERT, path))) {
+		AUTO(state_done) struct tls_state s = {};
 
-int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e)
-{
-	struct buf conf = {};
-	int rc;
-
-	pg_conf_add_all(&conf, ctx);
-	rc = write_conf(ctx, &conf, e);
-	buf_done(&conf);
-	return rc;
+		state_init(ctx, conf, &s);
+		buf_puts(&b, "ssl = on\n");
+		add_certificate(ctx, &s, &b);
+		TRY(add_authorities(ctx, &s, &b, e));
+	}
+	return file_update(driver_path(ctx, PG_TLS_CONF, path), b.data, NULL, e);
 }
 
 /* Changes whenever one of the files is replaced. 0: the server uses none. */
@@ -431,7 +377,7 @@ static uint64_t stamp_files(const struct driver_ctx *ctx, const struct buf *conf
 {
 	static const char *const names[] = {PG_CERT, PG_TLS_CONF, AUTHORITIES, REVOKED};
 	char path[DRIVER_PATH_SIZE];
-	struct tls_state s;
+	AUTO(state_done) struct tls_state s = {};
 	uint64_t stamp = 0;
 
 	state_init(ctx, conf, &s);
@@ -440,37 +386,25 @@ static uint64_t stamp_files(const struct driver_ctx *ctx, const struct buf *conf
 	/* A reload fails as a whole while a file cannot be read, so it is repeated when they all can. */
 	if (has_auth && check_files(ctx, &s, NULL) != ERR_OK)
 		stamp++;
-	state_done(&s);
 	for (size_t i = 0; has_auth && i < sizeof names / sizeof names[0]; i++)
 		stamp += file_stamp(driver_path(ctx, names[i], path));
 	return stamp;
 }
 
-static int keep_loaded(struct driver_ctx *ctx, const struct buf *conf, struct err *e)
-{
-	bool has_auth = pg_auth(ctx) != AUTH_OFF;
-	int rc = has_auth ? write_conf(ctx, conf, e) : ERR_OK;
-	uint64_t stamp;
-
-	if (rc != ERR_OK)
-		return rc;
-	stamp = stamp_files(ctx, conf, has_auth);
-	if (stamp != pg_of(ctx)->tls_stamp &&
-	    (rc = pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e)) != ERR_OK)
-		return rc;
-	pg_of(ctx)->tls_stamp = stamp;
-	return has_auth ? check_settings(ctx, conf, e) : ERR_OK;
-}
-
 int pg_certificate_keep(struct driver_ctx *ctx, struct err *e)
 {
-	struct buf conf = {};
-	int rc;
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx);
+	bool has_auth = pg_auth(ctx) != AUTH_OFF;
 
-	pg_conf_add_all(&conf, ctx);
-	rc = keep_loaded(ctx, &conf, e);
-	buf_done(&conf);
-	return rc;
+	if (has_auth)
+		TRY(pg_tls_conf_write(ctx, &conf, e));
+	uint64_t stamp = stamp_files(ctx, &conf, has_auth);
+	if (stamp != pg_of(ctx)->tls_stamp)
+		TRY(pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e));
+	pg_of(ctx)->tls_stamp = stamp;
+	if (has_auth)
+		TRY(pg_tls_check(ctx, &conf, e));
+	return ERR_OK;
 }
 
 void pg_tls_add_conninfo(const struct driver_ctx *ctx, const char *host, struct buf *out)

@@ -1,5 +1,6 @@
 #include "drivers/pgbase/server/conf_file.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -108,7 +109,7 @@ static void add_line(const struct visitor *v, const char *line, const char *file
 	const char *slash = strrchr(file, '/');
 	char name[PG_CONF_NAME_SIZE] = "", path[PATH_MAX];
 	struct pg_conf_line seen = {.file = file, .text = line, .name = name, .number = number};
-	struct buf value = {0};
+	AUTO(buf_done) struct buf value = {};
 
 	pg_conf_parse(line, name, &value);
 	seen.value = value.data;
@@ -122,17 +123,15 @@ static void add_line(const struct visitor *v, const char *line, const char *file
 		add_dir(v, path, depth + 1);
 	else if (seen.is_include)
 		add_file(v, path, depth + 1);
-	buf_done(&value);
 }
 
 static void add_file(const struct visitor *v, const char *path, int depth)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	const char *at = depth <= DEPTH_MAX && file_read_tail(path, FILE_MAX, &text, NULL) == ERR_OK ? text.data : NULL;
 
 	for (unsigned number = 1; at != NULL && *at != '\0'; at = (at = strchr(at, '\n')) != NULL ? at + 1 : NULL)
 		add_line(v, at, path, number++, depth);
-	buf_done(&text);
 }
 /* NOLINTEND(misc-no-recursion) */
 
@@ -181,13 +180,15 @@ void pg_conf_add_auto(struct buf *conf, const struct driver_ctx *ctx)
 	pg_conf_add_file(conf, pg_data_path(ctx, "postgresql.auto.conf", path));
 }
 
-void pg_conf_add_all(struct buf *conf, const struct driver_ctx *ctx)
+struct buf pg_conf_read_all(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
+	struct buf conf = {};
 
-	pg_conf_add_user(conf, ctx);
-	pg_conf_add_file(conf, driver_path(ctx, PG_GROUP_CONF, path));
-	pg_conf_add_auto(conf, ctx);
+	pg_conf_add_user(&conf, ctx);
+	pg_conf_add_file(&conf, driver_path(ctx, PG_GROUP_CONF, path));
+	pg_conf_add_auto(&conf, ctx);
+	return conf;
 }
 
 const char *pg_conf_get(const struct buf *conf, const char *name)

@@ -44,8 +44,8 @@ void pg_conf_add_node(struct buf *conf, const struct driver_ctx *ctx);
 /* Append those of ALTER SYSTEM. */
 void pg_conf_add_auto(struct buf *conf, const struct driver_ctx *ctx);
 
-/* Append both, and between them those of the group. */
-void pg_conf_add_all(struct buf *conf, const struct driver_ctx *ctx);
+/* Both, and between them those of the group. The result is returned: buf_done. */
+[[nodiscard]] struct buf pg_conf_read_all(const struct driver_ctx *ctx);
 
 /* name: in lower case. The unquoted value, borrowed from conf; NULL if it is not set. */
 const char *pg_conf_get(const struct buf *conf, const char *name);

@@ -1,10 +1,12 @@
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/text.h"
 #include "drivers/host/abandoned.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/database.h"
 
 #include <poll.h>
@@ -105,16 +107,13 @@ static int drive_connect(PGconn *conn, int limit_ms, struct err *e)
 	return err_set(e, ERR_UNREACHABLE, "%s", text);
 }
 
-/* conn is taken. */
-static int finish_open(PGconn *conn, int limit_ms, PGconn **ret, struct err *e)
+/* started is taken. */
+static int finish_open(PGconn *started, int limit_ms, PGconn **ret, struct err *e)
 {
-	int rc = drive_connect(conn, limit_ms, e);
+	AUTO(PQfinish_local) PGconn *conn = started;
 
-	if (rc == ERR_OK)
-		*ret = conn;
-	else
-		PQfinish(conn);
-	return rc;
+	TRY(drive_connect(conn, limit_ms, e));
+	return pg_hand_over(&conn, ret);
 }
 
 bool pg_has_login_triggers(const struct driver_ctx *ctx)
@@ -173,14 +172,10 @@ static int set_up_session(PGconn *conn, int limit_ms, struct err *e)
  * statements. ERR_NOTFOUND: another database may work. */
 static int open_local(struct driver_ctx *ctx, const char *database, int limit_ms, PGconn **ret, struct err *e)
 {
-	PGconn *conn;
-	int rc = abandoned_wait(ctx->socket_dir, limit_ms, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	conn = begin_session(ctx, database, "false");
+	TRY(abandoned_wait(ctx->socket_dir, limit_ms, e));
+	AUTO(PQfinish_local) PGconn *conn = begin_session(ctx, database, "false");
 	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
-	rc = drive_connect(conn, limit_ms, e);
+	int rc = drive_connect(conn, limit_ms, e);
 	if (rc == ERR_UNREACHABLE && has_state(conn, "53300")) {
 		PQfinish(conn);
 		conn = begin_session(ctx, database, "database");
@@ -188,15 +183,11 @@ static int open_local(struct driver_ctx *ctx, const char *database, int limit_ms
 		rc = drive_connect(conn, limit_ms, e);
 	}
 	if (rc == ERR_UNREACHABLE && is_database_unusable(conn))
-		rc = ERR_NOTFOUND;
+		return ERR_NOTFOUND;
+	TRY(rc);
 	PQsetErrorVerbosity(conn, PQERRORS_DEFAULT);
-	if (rc == ERR_OK)
-		rc = set_up_session(conn, limit_ms, e);
-	if (rc == ERR_OK)
-		*ret = conn;
-	else
-		PQfinish(conn);
-	return rc;
+	TRY(set_up_session(conn, limit_ms, e));
+	return pg_hand_over(&conn, ret);
 }
 
 int pg_connect_database(struct driver_ctx *ctx, const char *database, int limit_ms, PGconn **ret, struct err *e)
@@ -221,14 +212,11 @@ bool pg_is_connected(struct driver_ctx *ctx)
 static bool has_status(const struct driver_ctx *ctx, const char *line)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	bool says_so;
+	AUTO(buf_done) struct buf text = {};
 
 	snprintf(path, sizeof path, "%s/postmaster.pid", ctx->inst->data_dir);
-	says_so = file_read_tail(path, PID_FILE_BYTES, &text, NULL) == ERR_OK && text.len > 0 &&
-	          strtol(text.data, NULL, 10) == ctx->server_pid && strstr(text.data, line) != NULL;
-	buf_done(&text);
-	return says_so;
+	return file_read_tail(path, PID_FILE_BYTES, &text, NULL) == ERR_OK && text.len > 0 &&
+	       strtol(text.data, NULL, 10) == ctx->server_pid && strstr(text.data, line) != NULL;
 }
 
 bool pg_is_stopping(const struct driver_ctx *ctx)
@@ -265,33 +253,11 @@ int pg_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 		return err_set(e, ERR_UNREACHABLE, "the database system is starting up");
 	for (unsigned i = 0; rc == ERR_NOTFOUND && pg_database_candidate(ctx, i, database); i++)
 		rc = open_local(ctx, database, limit_ms, &pg->conn, e);
-	if (rc != ERR_OK)
-		return rc == ERR_NOTFOUND ? ERR_UNREACHABLE : rc;
+	if (rc == ERR_NOTFOUND)
+		return ERR_UNREACHABLE;
+	TRY(rc);
 	pg->conn_pid = ctx->server_pid;
 	pg->conn_until_ms = pg_database_is_lasting(database) ? 0 : clock_now_ms() + VISIT_MS;
-	return ERR_OK;
-}
-
-static int take_result(PGconn *conn, int64_t until_ms, PGresult **ret, struct err *e)
-{
-	PGresult *last = NULL, *r;
-
-	for (;;) {
-		while (PQisBusy(conn)) {
-			if (!wait_socket(conn, POLLIN, until_ms)) {
-				PQclear(last);
-				return err_set(e, ERR_TIMEOUT, "a statement timed out");
-			}
-			if (PQconsumeInput(conn) == 0)
-				break;
-		}
-		r = PQgetResult(conn);
-		if (r == NULL)
-			break;
-		PQclear(last);
-		last = r;
-	}
-	*ret = last;
 	return ERR_OK;
 }
 
@@ -307,74 +273,70 @@ int pg_send(PGconn *conn, const char *sql, struct err *e)
 
 int pg_await(PGconn *conn, int limit_ms, PGresult **ret, struct err *e)
 {
-	PGresult *r = NULL;
-	char text[256];
-	int rc = take_result(conn, clock_now_ms() + limit_ms, &r, e);
+	int64_t until_ms = clock_now_ms() + limit_ms;
+	AUTO(PQclear_local) PGresult *last = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	if (r == NULL || (PQresultStatus(r) != PGRES_TUPLES_OK && PQresultStatus(r) != PGRES_COMMAND_OK)) {
-		copy_message(text, sizeof text, r != NULL ? PQresultErrorMessage(r) : PQerrorMessage(conn));
-		PQclear(r);
+	for (;;) {
+		while (PQisBusy(conn)) {
+			if (!wait_socket(conn, POLLIN, until_ms))
+				return err_set(e, ERR_TIMEOUT, "a statement timed out");
+			if (PQconsumeInput(conn) == 0)
+				break;
+		}
+		PGresult *next = PQgetResult(conn);
+		if (next == NULL)
+			break;
+		PQclear(last);
+		last = next;
+	}
+	if (last == NULL || (PQresultStatus(last) != PGRES_TUPLES_OK && PQresultStatus(last) != PGRES_COMMAND_OK)) {
+		char text[256];
+
+		copy_message(text, sizeof text, last != NULL ? PQresultErrorMessage(last) : PQerrorMessage(conn));
 		return err_set(e, PQstatus(conn) == CONNECTION_OK ? ERR_SQL : ERR_UNREACHABLE, "%s", text);
 	}
-	if (ret != NULL)
-		*ret = r;
-	else
-		PQclear(r);
+	if (ret != NULL) {
+		*ret = last;
+		last = nullptr;
+	}
 	return ERR_OK;
 }
 
 int pg_run(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct err *e)
 {
-	int rc = pg_send(conn, sql, e);
-
-	return rc == ERR_OK ? pg_await(conn, limit_ms, ret, e) : rc;
-}
-
-static int prepare(struct pg *pg, const char *sql, int limit_ms, struct err *e)
-{
-	struct buf text = {0};
-	int rc;
-
-	buf_printf(&text, "PREPARE mha_%u AS %s", pg->repeated.count, sql);
-	rc = pg_run(pg->conn, text.data, limit_ms, NULL, e);
-	if (rc == ERR_OK)
-		pg_repeated_add(&pg->repeated, sql);
-	buf_done(&text);
-	return rc;
+	TRY(pg_send(conn, sql, e));
+	return pg_await(conn, limit_ms, ret, e);
 }
 
 /* In SQL, because a replication session has no extended query protocol. */
 static int run_repeated(struct pg *pg, const char *sql, int limit_ms, PGresult **ret, struct err *e)
 {
 	int number = pg_repeated_find(&pg->repeated, sql);
-	struct buf execute = {0};
-	int rc;
+	AUTO(buf_done) struct buf prepare = {}, execute = {};
 
 	if (number < 0) {
 		if (!pg_repeated_note(&pg->repeated, sql))
 			return pg_run(pg->conn, sql, limit_ms, ret, e);
 		number = (int)pg->repeated.count;
-		rc = prepare(pg, sql, limit_ms, e);
-		if (rc != ERR_OK)
-			return rc;
+		buf_printf(&prepare, "PREPARE mha_%d AS %s", number, sql);
+		TRY(pg_run(pg->conn, prepare.data, limit_ms, NULL, e));
+		pg_repeated_add(&pg->repeated, sql);
 	}
 	/* The comment is for pg_stat_activity and the server's log. */
 	buf_printf(&execute, "EXECUTE mha_%d -- %.*s", number, (int)strcspn(sql, "\r\n"), sql);
-	rc = pg_run(pg->conn, execute.data, limit_ms, ret, e);
-	buf_done(&execute);
-	return rc;
+	return pg_run(pg->conn, execute.data, limit_ms, ret, e);
 }
 
 int pg_query(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **ret, struct err *e)
 {
 	struct pg *pg = pg_of(ctx);
-	int rc = pg_connect(ctx, limit_ms, e);
+	int rc;
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = pg->connect == NULL ? run_repeated(pg, sql, limit_ms, ret, e) : pg_run(pg->conn, sql, limit_ms, ret, e);
+	TRY(pg_connect(ctx, limit_ms, e));
+	if (pg->connect == NULL)
+		rc = run_repeated(pg, sql, limit_ms, ret, e);
+	else
+		rc = pg_run(pg->conn, sql, limit_ms, ret, e);
 	if (rc == ERR_TIMEOUT || rc == ERR_UNREACHABLE)
 		pg_disconnect(pg);
 	return rc;
@@ -382,13 +344,10 @@ int pg_query(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **r
 
 int pg_query_text(struct driver_ctx *ctx, const char *sql, char *buf, size_t cap, struct err *e)
 {
-	PGresult *r;
-	int rc = pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e));
 	str_copy(buf, cap, PQntuples(r) > 0 && PQnfields(r) > 0 ? PQgetvalue(r, 0, 0) : "");
-	PQclear(r);
 	return ERR_OK;
 }
 
@@ -400,23 +359,21 @@ bool pg_is_true(const char *field)
 int pg_query_true(struct driver_ctx *ctx, const char *sql, bool *ret, struct err *e)
 {
 	char value[8];
-	int rc = pg_query_text(ctx, sql, value, sizeof value, e);
 
-	if (rc == ERR_OK)
-		*ret = pg_is_true(value);
-	return rc;
+	TRY(pg_query_text(ctx, sql, value, sizeof value, e));
+	*ret = pg_is_true(value);
+	return ERR_OK;
 }
 
 int pg_wait_true(struct driver_ctx *ctx, const char *sql, int limit_ms, int every_ms, const char *failure, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	bool is_true;
-	int rc;
 
 	for (;;) {
-		rc = pg_query_true(ctx, sql, &is_true, e);
-		if (rc != ERR_OK || is_true)
-			return rc;
+		TRY(pg_query_true(ctx, sql, &is_true, e));
+		if (is_true)
+			return ERR_OK;
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "%s", failure);
 		usleep(every_ms * 1000);
@@ -444,7 +401,7 @@ void pg_peer_conninfo(const struct driver_ctx *ctx, const char *host, uint16_t p
 void pg_session_conninfo(const struct driver_ctx *ctx, const struct dbd_msg *peer, const char *options, struct buf *out)
 {
 	const struct pg *pg = ctx->own;
-	struct buf settings = {0};
+	AUTO(buf_done) struct buf settings = {};
 
 	buf_puts(&settings, SESSION_OPTIONS " -c lock_timeout=0 -c default_transaction_read_only=off -c wal_sender_timeout=0 "
 	                                    "-c tcp_user_timeout=0 -c tcp_keepalives_idle=10 -c tcp_keepalives_interval=5 "
@@ -456,54 +413,44 @@ void pg_session_conninfo(const struct driver_ctx *ctx, const struct dbd_msg *pee
 	pg_peer_conninfo(ctx, peer->peer_host, peer->peer_port, options, out);
 	pg_conninfo_add(out, "dbname", pg_database_of_peers(ctx, false));
 	pg_conninfo_add(out, "options", settings.data);
-	buf_done(&settings);
 }
 
 /* Clients may hold every connection that an ordinary user can have. Those for replication are counted separately, and take the
  * same plain statements. The second attempt also shows whether the database is the obstacle. */
 static int open_peer_again(struct driver_ctx *ctx, const struct buf *source, int limit_ms, PGconn **ret)
 {
-	struct buf other = {0};
-	PGconn *conn;
-	int rc;
+	AUTO(buf_done) struct buf other = {};
 
 	buf_printf(&other, "%s replication=database", source->data);
-	conn = PQconnectStart(other.data);
+	AUTO(PQfinish_local) PGconn *conn = PQconnectStart(other.data);
 	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
-	rc = drive_connect(conn, limit_ms, NULL);
+	int rc = drive_connect(conn, limit_ms, NULL);
 	if (rc == ERR_UNREACHABLE && (is_database_unusable(conn) || has_state(conn, "42501"))) {
 		PQfinish(conn);
 		buf_clear(&other);
 		buf_printf(&other, "%s dbname=%s", source->data, pg_database_of_peers(ctx, true));
 		conn = PQconnectStart(other.data);
-		if ((rc = drive_connect(conn, limit_ms, NULL)) == ERR_OK)
-			rc = pg_database_switch_peers(ctx, NULL);
+		TRY(drive_connect(conn, limit_ms, NULL));
+		rc = pg_database_switch_peers(ctx, NULL);
 	}
+	TRY(rc);
 	PQsetErrorVerbosity(conn, PQERRORS_DEFAULT);
-	buf_done(&other);
-	if (rc == ERR_OK)
-		*ret = conn;
-	else
-		PQfinish(conn);
-	return rc;
+	return pg_hand_over(&conn, ret);
 }
 
 int pg_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, int limit_ms, PGconn **ret, struct err *e)
 {
 	static const char options[] = "application_name=mha-dbd tcp_user_timeout=5000 keepalives_idle=5 keepalives_interval=2";
 	struct err why = ERR_INIT;
-	struct buf source = {0};
-	int rc = pg_certificate_take(ctx, e);
+	AUTO(buf_done) struct buf source = {};
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_certificate_take(ctx, e));
 	pg_session_conninfo(ctx, order, options, &source);
-	rc = finish_open(PQconnectStart(source.data), limit_ms, ret, &why);
+	int rc = finish_open(PQconnectStart(source.data), limit_ms, ret, &why);
 	if (rc == ERR_UNREACHABLE)
 		rc = open_peer_again(ctx, &source, limit_ms, ret);
-	buf_done(&source);
 	if (rc == ERR_OK)
-		return rc;
+		return ERR_OK;
 	/* A timeout too: who gets ERR_TIMEOUT may take the work itself for hopeless. */
 	return err_set(e, ERR_UNREACHABLE, "node \"%s\" at %s:%u: %s", order->peer_node, order->peer_host, order->peer_port,
 	               why.text);
@@ -511,37 +458,31 @@ int pg_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, int lim
 
 int pg_check_auth(struct driver_ctx *ctx, enum replication_auth next, struct err *e)
 {
-	struct buf source = {};
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx), source = {};
 	char library[32] = "";
-	PGconn *conn = nullptr;
-	int rc = pg_certificate_check_auth(ctx, e);
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
-	if (rc == ERR_OK)
-		rc = pg_query_text(ctx, "SHOW ssl_library", library, sizeof library, e);
-	if (rc == ERR_OK && library[0] == '\0')
+	TRY(pg_certificate_check_auth(ctx, &conf, e));
+	TRY(pg_query_text(ctx, "SHOW ssl_library", library, sizeof library, e));
+	if (library[0] == '\0')
 		return err_set(e, ERR_REFUSED, "the server was built without TLS");
-	if (rc != ERR_OK || next != AUTH_REQUIRED)
-		return rc;
+	if (next != AUTH_REQUIRED)
+		return ERR_OK;
 	/* A server that could not load its files goes on without TLS, and so do its replicas. */
 	pg_peer_conninfo(ctx, ctx->cfg->address, ctx->inst->port, "replication=true application_name=mha-dbd", &source);
 	buf_puts(&source, " sslmode=require");
-	rc = finish_open(PQconnectStart(source.data), LOGIN_LIMIT_MS, &conn, e);
-	PQfinish(conn);
-	buf_done(&source);
-	return rc;
+	return finish_open(PQconnectStart(source.data), LOGIN_LIMIT_MS, &conn, e);
 }
 
 /* SQLSTATEs: invalid authorization, invalid password, insufficient privilege. */
 bool pg_is_login_refused(const struct driver_ctx *ctx, const struct pg_role *role, char *reason, size_t size)
 {
 	static const char *const states[] = {" 28000: ", " 28P01: ", " 42501: "};
-	struct buf source = {0};
+	AUTO(buf_done) struct buf source = {};
 	const char *found = NULL;
-	PGconn *conn;
 
 	pg_peer_conninfo(ctx, role->host, role->port, "replication=true application_name=mha-dbd", &source);
-	conn = PQconnectStart(source.data);
-	buf_done(&source);
+	AUTO(PQfinish_local) PGconn *conn = PQconnectStart(source.data);
 	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
 	if (drive_connect(conn, LOGIN_LIMIT_MS, NULL) == ERR_UNREACHABLE) {
 		for (size_t i = 0; found == NULL && i < sizeof states / sizeof states[0]; i++)
@@ -552,20 +493,17 @@ bool pg_is_login_refused(const struct driver_ctx *ctx, const struct pg_role *rol
 	}
 	if (found != NULL)
 		copy_message(reason, size, found);
-	PQfinish(conn);
 	return found != NULL;
 }
 
 int pg_open(const char *const *keys, const char *const *values, int limit_ms, PGconn **ret, struct err *e)
 {
 	PGconn *conn = PQconnectStartParams(keys, values, 0);
-	int rc;
 
 	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
-	rc = finish_open(conn, limit_ms, ret, e);
-	if (rc == ERR_OK)
-		PQsetErrorVerbosity(*ret, PQERRORS_DEFAULT);
-	return rc;
+	TRY(finish_open(conn, limit_ms, ret, e));
+	PQsetErrorVerbosity(*ret, PQERRORS_DEFAULT);
+	return ERR_OK;
 }
 
 int pg_stop_and_wait(struct driver_ctx *ctx, int limit_ms, struct err *e)

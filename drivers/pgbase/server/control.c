@@ -1,4 +1,5 @@
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/server.h"
@@ -121,9 +122,9 @@ static int ask_control(struct driver_ctx *ctx, const char *data_dir, int limit_m
 	char program[DRIVER_PATH_SIZE];
 	const char *argv[] = {program, data_dir, NULL};
 	struct tool t = {.argv = argv, .limit_ms = limit_ms};
-	int rc = pg_find_program_of(ctx, bin_dir_data_major(data_dir), "pg_controldata", program, e);
 
-	return rc == ERR_OK ? tool_run(&t, out, e) : rc;
+	TRY(pg_find_program_of(ctx, bin_dir_data_major(data_dir), "pg_controldata", program, e));
+	return tool_run(&t, out, e);
 }
 
 int pg_ask_control(struct driver_ctx *ctx, const char *data_dir, struct buf *out, struct err *e)
@@ -138,13 +139,10 @@ int pg_read_control(struct driver_ctx *ctx, const char *data_dir, struct pg_cont
 
 int pg_read_control_within(struct driver_ctx *ctx, const char *data_dir, int limit_ms, struct pg_control *ret, struct err *e)
 {
-	struct buf out = {0};
-	int rc = ask_control(ctx, data_dir, limit_ms, &out, e);
+	AUTO(buf_done) struct buf out = {};
 
-	if (rc == ERR_OK)
-		rc = pg_parse_control(out.data != NULL ? out.data : "", ret, e);
-	buf_done(&out);
-	return rc;
+	TRY(ask_control(ctx, data_dir, limit_ms, &out, e));
+	return pg_parse_control(out.data != NULL ? out.data : "", ret, e);
 }
 
 /* The identifier is the first field of the control file in every version. This saves a failover the run of pg_controldata. */
@@ -152,30 +150,23 @@ static bool runs_on_system(const struct driver_ctx *ctx, const char *system_id)
 {
 	char path[DRIVER_PATH_SIZE];
 	uint64_t own;
-	bool is_same;
-	int fd;
 
 	if (ctx->server_pid == 0)
 		return false;
-	fd = open(pg_data_path(ctx, "global/pg_control", path), O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	is_same = read(fd, &own, sizeof own) == (ssize_t)sizeof own && own == strtoull(system_id, NULL, 10);
-	close(fd);
-	return is_same;
+	AUTO(close_local) int fd = open(pg_data_path(ctx, "global/pg_control", path), O_RDONLY | O_CLOEXEC);
+	return fd >= 0 && read(fd, &own, sizeof own) == (ssize_t)sizeof own && own == strtoull(system_id, NULL, 10);
 }
 
 int pg_check_system_id(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_control c;
-	int rc;
 
 	if (order->system_id[0] == '\0' || runs_on_system(ctx, order->system_id))
 		return ERR_OK;
-	rc = pg_read_control(ctx, ctx->inst->data_dir, &c, e);
-	if (rc == ERR_OK && strcmp(c.system_id, order->system_id) != 0)
+	TRY(pg_read_control(ctx, ctx->inst->data_dir, &c, e));
+	if (strcmp(c.system_id, order->system_id) != 0)
 		return err_set(e, ERR_REFUSED, DBD_FOREIGN_DATA, c.system_id, order->system_id);
-	return rc;
+	return ERR_OK;
 }
 
 int pg_program_major(struct driver_ctx *ctx, unsigned wanted, unsigned *ret, struct err *e)
@@ -183,37 +174,31 @@ int pg_program_major(struct driver_ctx *ctx, unsigned wanted, unsigned *ret, str
 	char program[DRIVER_PATH_SIZE];
 	const char *argv[] = {program, "--version", NULL};
 	struct tool t = {.argv = argv, .limit_ms = VERSION_LIMIT_MS};
-	struct buf out = {0};
+	AUTO(buf_done) struct buf out = {};
 	unsigned major = 0;
-	int rc;
 
-	rc = pg_find_program_of(ctx, wanted, "postgres", program, e);
-	if (rc == ERR_OK)
-		rc = tool_run(&t, &out, e);
+	TRY(pg_find_program_of(ctx, wanted, "postgres", program, e));
+	TRY(tool_run(&t, &out, e));
 	buf_puts(&out, "");
-	if (rc == ERR_OK &&
-	    (sscanf(out.data, "postgres (PostgreSQL) %u", &major) != 1 || major < MAJOR_MIN || major > MAJOR_MAX))
-		rc = err_set(e, ERR_REFUSED, "\"%.*s\" is not supported: set bin_dir to PostgreSQL %d to %d (%s)",
-		             (int)strcspn(out.data, "\n"), out.data, MAJOR_MIN, MAJOR_MAX, program);
-	buf_done(&out);
-	if (rc == ERR_OK)
-		*ret = pg_of(ctx)->major = major;
-	return rc;
+	if (sscanf(out.data, "postgres (PostgreSQL) %u", &major) != 1 || major < MAJOR_MIN || major > MAJOR_MAX)
+		return err_set(e, ERR_REFUSED, "\"%.*s\" is not supported: set bin_dir to PostgreSQL %d to %d (%s)",
+		               (int)strcspn(out.data, "\n"), out.data, MAJOR_MIN, MAJOR_MAX, program);
+	*ret = pg_of(ctx)->major = major;
+	return ERR_OK;
 }
 
 int pg_check_version(struct driver_ctx *ctx, unsigned *ret_major, struct err *e)
 {
 	unsigned major = 0, have = bin_dir_data_major(ctx->inst->data_dir);
-	int rc = pg_program_major(ctx, have, &major, e);
 
-	if (rc == ERR_OK && have != 0 && have != major)
-		rc = err_set(e, ERR_REFUSED,
-		             "data directory \"%s\" is for PostgreSQL %u, but the programs in \"%s\" are version %u: "
-		             "install version %u",
-		             ctx->inst->data_dir, have, ctx->inst->bin_dir, major, have);
-	if (rc == ERR_OK)
-		*ret_major = major;
-	return rc;
+	TRY(pg_program_major(ctx, have, &major, e));
+	if (have != 0 && have != major)
+		return err_set(e, ERR_REFUSED,
+		               "data directory \"%s\" is for PostgreSQL %u, but the programs in \"%s\" are version %u: "
+		               "install version %u",
+		               ctx->inst->data_dir, have, ctx->inst->bin_dir, major, have);
+	*ret_major = major;
+	return ERR_OK;
 }
 
 int pg_read_lsn(const char *text, uint64_t *ret, struct err *e)

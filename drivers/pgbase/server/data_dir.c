@@ -1,5 +1,6 @@
 /* The files and markers that say what state a data directory is in. */
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "drivers/common/own_logs.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
@@ -55,10 +56,11 @@ int pg_mark_standby(const char *data_dir, struct err *e)
 	char path[DRIVER_PATH_SIZE];
 
 	snprintf(path, sizeof path, "%s/recovery.signal", data_dir);
-	if (file_remove(path, e) != ERR_OK)
-		return (int)e->code;
+	TRY(file_remove(path, e));
 	snprintf(path, sizeof path, "%s/standby.signal", data_dir);
-	return file_exists(path) ? save_sync_parent(path, e) : file_write(path, "", 0, e);
+	if (file_exists(path))
+		return save_sync_parent(path, e);
+	return file_write(path, "", 0, e);
 }
 
 /* The marker in the data directory covers a state directory that was restored without it. */
@@ -105,11 +107,10 @@ char *pg_server_log_path(const struct driver_ctx *ctx, char *buf)
 {
 	char name[DRIVER_PATH_SIZE] = "", collected[DRIVER_PATH_SIZE];
 	struct stat ours, theirs;
-	struct buf list = {0};
+	AUTO(buf_done) struct buf list = {};
 
 	if (file_read_tail(pg_data_path(ctx, "current_logfiles", buf), LOG_TAIL, &list, NULL) == ERR_OK && list.len > 0)
 		(void)!sscanf(list.data, "stderr %255[^\n]", name);
-	buf_done(&list);
 	if (name[0] == '/')
 		STR_COPY(collected, name);
 	else
@@ -124,7 +125,7 @@ char *pg_server_log_path(const struct driver_ctx *ctx, char *buf)
 static void add_open_logs(const struct driver_ctx *ctx, struct buf *list)
 {
 	char path[DRIVER_PATH_SIZE];
-	FILE *current = fopen(pg_data_path(ctx, "current_logfiles", path), "re");
+	AUTO(fclose_local) FILE *current = fopen(pg_data_path(ctx, "current_logfiles", path), "re");
 
 	if (current == NULL)
 		return;
@@ -136,7 +137,6 @@ static void add_open_logs(const struct driver_ctx *ctx, struct buf *list)
 		*slash = '\0';
 		own_logs_add(ctx, list, OWN_LOG_SINGLE, path, slash + 1);
 	}
-	fclose(current);
 }
 
 /* The files of a log_filename such as "server_log.%a". Not directly in the data directory, where "pg_%a" matches too much. */
@@ -144,55 +144,52 @@ static void add_named_logs(const struct driver_ctx *ctx, struct buf *list, enum 
                            const char *name)
 {
 	char version[PATH_MAX];
-	struct buf pattern = {0};
+	AUTO(buf_done) struct buf pattern = {};
 
 	snprintf(version, sizeof version, "%s/%s/PG_VERSION", dir[0] == '/' ? "" : ctx->inst->data_dir, dir);
 	if (name == NULL || !isalpha((unsigned char)name[0]) || strchr(name, '/') != NULL || file_exists(version))
 		return;
-	for (; *name != '\0'; name++)
+	for (; *name != '\0'; name++) {
 		if (name[0] == '%' && name[1] != '\0') {
 			buf_puts(&pattern, "*");
 			name++;
 		} else {
 			buf_printf(&pattern, "\\%c", *name);
 		}
+	}
 	buf_puts(&pattern, "?(.old)");
 	own_logs_add(ctx, list, kind, dir, pattern.data);
-	buf_done(&pattern);
 }
 
 /* The default directories count too: they keep their files after a setting has changed. */
 void pg_list_own_logs(const struct driver_ctx *ctx, struct buf *list)
 {
 	static const char logs[] = "@(*.log|*.log.*|*.@(csv|json)?(.old)|postgresql-*)", audit[] = "@(*_adt*|index_table*)";
-	struct buf conf = {0};
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx);
 	enum own_log_kind kind = OWN_LOG_SERIES;
-	const char *dir, *libraries;
 
-	pg_conf_add_all(&conf, ctx);
 	own_logs_add(ctx, list, OWN_LOG_AUDIT, "pg_audit", audit);
 	if (pg_conf_get(&conf, "audit_directory") != NULL)
 		own_logs_add(ctx, list, OWN_LOG_AUDIT, pg_conf_get(&conf, "audit_directory"), audit);
-	libraries = pg_conf_get(&conf, "shared_preload_libraries");
+	const char *libraries = pg_conf_get(&conf, "shared_preload_libraries");
 	if (libraries != NULL && strstr(libraries, "pgaudit") != NULL) /* it writes to the ordinary log */
 		kind = OWN_LOG_AUDIT;
 	else
 		add_open_logs(ctx, list);
 	own_logs_add(ctx, list, kind, "log", logs);
 	own_logs_add(ctx, list, kind, "pg_log", logs);
-	dir = pg_conf_get(&conf, "log_directory");
+	const char *dir = pg_conf_get(&conf, "log_directory");
 	if (dir == NULL)
 		dir = "log";
 	own_logs_add(ctx, list, kind, dir, logs);
 	add_named_logs(ctx, list, kind, dir, pg_conf_get(&conf, "log_filename"));
-	buf_done(&conf);
 }
 
 /* A server that mha-dbd has never started has its socket elsewhere: its own file says where. */
 void pg_use_own_socket(struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	const char *at;
 	int line;
 
@@ -203,10 +200,11 @@ void pg_use_own_socket(struct driver_ctx *ctx)
 		if (at != NULL && *at == '/')
 			snprintf(ctx->socket_dir, sizeof ctx->socket_dir, "%.*s", (int)strcspn(at, "\n"), at);
 	}
-	buf_done(&text);
 }
 
 int pg_set_aside_unfinished(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	return pg_has_cluster(ctx) ? set_aside_data_dir(ctx, order, pg_linked_dirs, e) : ERR_OK;
+	if (pg_has_cluster(ctx))
+		return set_aside_data_dir(ctx, order, pg_linked_dirs, e);
+	return ERR_OK;
 }

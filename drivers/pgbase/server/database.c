@@ -1,5 +1,6 @@
 #include "drivers/pgbase/server/database.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 
@@ -30,11 +31,10 @@ enum column { C_BEST, C_SPARE, C_HAS_OWN, C_IS_STANDBY };
 static void read_name(const struct driver_ctx *ctx, const char *file, char *ret)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf name = {0};
+	AUTO(buf_done) struct buf name = {};
 
 	if (file_read_tail(driver_path(ctx, file, path), PG_DATABASE_SIZE, &name, NULL) == ERR_OK && name.len > 0)
 		str_copy(ret, PG_DATABASE_SIZE, name.data);
-	buf_done(&name);
 }
 
 /* A locked database comes last. */
@@ -70,17 +70,18 @@ int pg_database_switch_peers(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 
-	return file_exists(driver_path(ctx, PEERS_FILE, path)) ? file_remove(path, e) : file_write(path, "", 0, e);
+	if (file_exists(driver_path(ctx, PEERS_FILE, path)))
+		return file_remove(path, e);
+	return file_write(path, "", 0, e);
 }
 
 static int create_own(struct driver_ctx *ctx, bool exists, struct err *e)
 {
-	int rc = pg_query(ctx,
-	                  exists ? "ALTER DATABASE " PG_OWN_DATABASE " ALLOW_CONNECTIONS true"
-	                         : "CREATE DATABASE " PG_OWN_DATABASE " TEMPLATE template0",
-	                  CREATE_LIMIT_MS, NULL, e);
+	const char *sql = "CREATE DATABASE " PG_OWN_DATABASE " TEMPLATE template0";
 
-	if (rc != ERR_OK)
+	if (exists)
+		sql = "ALTER DATABASE " PG_OWN_DATABASE " ALLOW_CONNECTIONS true";
+	if (pg_query(ctx, sql, CREATE_LIMIT_MS, NULL, e) != ERR_OK)
 		return err_wrap(e, "the database \"postgres\" is unavailable; create \"" PG_OWN_DATABASE "\"");
 	driver_note(ctx, ERR_OK,
 	            "the database \"postgres\" is unavailable: mha-dbd uses the database \"" PG_OWN_DATABASE "\" instead");
@@ -96,16 +97,15 @@ static int leave_locked(struct driver_ctx *ctx, struct err *e)
 	        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'mha-dbd' AND "
 	        "pid <> pg_backend_pid() AND datname IN (" LOCKED_SQL ")";
 	char path[DRIVER_PATH_SIZE], name[PG_DATABASE_SIZE];
-	int rc = pg_query_text(ctx, LOCKED_SQL, name, sizeof name, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query_text(ctx, LOCKED_SQL, name, sizeof name, e));
 	driver_path(ctx, LOCKED_FILE, path);
+	if (name[0] == '\0' && file_exists(path))
+		return file_remove(path, e);
 	if (name[0] == '\0')
-		return file_exists(path) ? file_remove(path, e) : ERR_OK;
-	if ((rc = file_update(path, name, NULL, e)) != ERR_OK)
-		return rc;
-	rc = pg_query(ctx, leave_sql, QUERY_LIMIT_MS, NULL, e);
+		return ERR_OK;
+	TRY(file_update(path, name, NULL, e));
+	int rc = pg_query(ctx, leave_sql, QUERY_LIMIT_MS, NULL, e);
 	pg_disconnect(pg_of(ctx));
 	return rc;
 }
@@ -113,19 +113,16 @@ static int leave_locked(struct driver_ctx *ctx, struct err *e)
 int pg_database_keep(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	const char *best;
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if ((rc = leave_locked(ctx, e)) != ERR_OK || (rc = pg_query(ctx, survey_sql, QUERY_LIMIT_MS, &r, e)) != ERR_OK)
-		return rc;
-	best = PQgetvalue(r, 0, C_BEST);
+	TRY(leave_locked(ctx, e));
+	TRY(pg_query(ctx, survey_sql, QUERY_LIMIT_MS, &r, e));
+	const char *best = PQgetvalue(r, 0, C_BEST);
 	if (best[0] == '\0' && PQgetvalue(r, 0, C_IS_STANDBY)[0] != 't')
-		rc = create_own(ctx, PQgetvalue(r, 0, C_HAS_OWN)[0] == 't', e);
+		TRY(create_own(ctx, PQgetvalue(r, 0, C_HAS_OWN)[0] == 't', e));
 	else if (best[0] != '\0' && strcmp(best, PQdb(pg_of(ctx)->conn)) != 0)
 		pg_disconnect(pg_of(ctx));
-	if (rc == ERR_OK && !PQgetisnull(r, 0, C_SPARE))
-		rc = file_update(driver_path(ctx, SPARE_FILE, path), PQgetvalue(r, 0, C_SPARE), NULL, e);
-	PQclear(r);
-	return rc;
+	if (!PQgetisnull(r, 0, C_SPARE))
+		TRY(file_update(driver_path(ctx, SPARE_FILE, path), PQgetvalue(r, 0, C_SPARE), NULL, e));
+	return ERR_OK;
 }

@@ -1,5 +1,7 @@
 #include "drivers/pgbase/server/key_pair.h"
 
+#include "core/base/try.h"
+
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdio.h>
@@ -14,13 +16,16 @@ static int refuse_passphrase(char *buf, int size, int is_writing, void *is_encry
 	return -1;
 }
 
-static const char *compare(FILE *cert_file, FILE *key_file)
+static const char *compare(const char *cert_path, const char *key_path)
 {
+	AUTO(fclose_local) FILE *cert_file = fopen(cert_path, "re"), *key_file = fopen(key_path, "re");
 	bool is_encrypted = false;
+
+	if (cert_file == NULL || key_file == NULL)
+		return NULL;
 	X509 *cert = PEM_read_X509_AUX(cert_file, NULL, refuse_passphrase, &is_encrypted);
 	EVP_PKEY *key = PEM_read_PrivateKey(key_file, NULL, refuse_passphrase, &is_encrypted);
 	const char *flaw = NULL;
-
 	if (cert == NULL)
 		flaw = "the file has no certificate";
 	else if (key == NULL && !is_encrypted)
@@ -30,18 +35,6 @@ static const char *compare(FILE *cert_file, FILE *key_file)
 	X509_free(cert);
 	EVP_PKEY_free(key);
 	ERR_clear_error();
-	return flaw;
-}
-
-static const char *read_pair(const char *cert_path, const char *key_path)
-{
-	FILE *cert = fopen(cert_path, "re"), *key = fopen(key_path, "re");
-	const char *flaw = cert != NULL && key != NULL ? compare(cert, key) : NULL;
-
-	if (cert != NULL)
-		fclose(cert);
-	if (key != NULL)
-		fclose(key);
 	return flaw;
 }
 
@@ -62,7 +55,7 @@ const char *pg_key_pair_flaw(const char *cert_path, const char *key_path)
 	if ((key.st_mode & (key.st_uid == 0 ? 0037 : 0077)) != 0)
 		return "other users can access the key file";
 	if (!is_same(&cert, &last_cert) || !is_same(&key, &last_key))
-		flaw = read_pair(cert_path, key_path);
+		flaw = compare(cert_path, key_path);
 	last_cert = cert;
 	last_key = key;
 	return flaw;

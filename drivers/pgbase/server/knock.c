@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <errno.h>
@@ -16,18 +17,17 @@ static const unsigned char request[] = {0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f};
 int pg_knock(struct driver_ctx *ctx, struct err *e)
 {
 	struct sockaddr_un a = {.sun_family = AF_UNIX};
-	struct pollfd p = {socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), POLLIN, 0};
+	AUTO(close_local) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	struct pollfd p = {fd, POLLIN, 0};
 	char answer;
-	int rc = ERR_OK;
 
 	if (p.fd < 0)
 		return err_sys(e, errno, "socket");
 	snprintf(a.sun_path, sizeof a.sun_path, "%.80s/.s.PGSQL.%u", ctx->socket_dir, ctx->inst->port);
 	/* A queue that is full fails at once: nobody takes sessions out of it. */
 	if (connect(p.fd, (struct sockaddr *)&a, sizeof a) != 0 || send(p.fd, request, sizeof request, MSG_NOSIGNAL) < 0)
-		rc = err_sys(e, errno, "new session at \"%s\"", a.sun_path);
-	else if (poll(&p, 1, ANSWER_LIMIT_MS) <= 0 || recv(p.fd, &answer, 1, 0) != 1)
-		rc = err_set(e, ERR_TIMEOUT, "the server does not respond to new sessions");
-	close(p.fd);
-	return rc;
+		return err_sys(e, errno, "new session at \"%s\"", a.sun_path);
+	if (poll(&p, 1, ANSWER_LIMIT_MS) <= 0 || recv(p.fd, &answer, 1, 0) != 1)
+		return err_set(e, ERR_TIMEOUT, "the server does not respond to new sessions");
+	return ERR_OK;
 }

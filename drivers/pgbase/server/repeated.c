@@ -2,6 +2,7 @@
 
 #include "core/base/str.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,6 +45,7 @@ bool pg_repeated_note(struct pg_repeated *r, const char *sql)
 
 void pg_repeated_add(struct pg_repeated *r, const char *sql)
 {
+	assert(r->count < PG_REPEATED_MAX);
 	r->prepared[r->count++] = mem_strdup(sql);
 }
 

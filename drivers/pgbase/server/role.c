@@ -1,4 +1,5 @@
 /* The upstream and the synchronous replicas of a server, as role.conf has them. */
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -26,11 +27,12 @@ int pg_role_read(const struct driver_ctx *ctx, struct pg_role *ret, struct err *
 {
 	char path[DRIVER_PATH_SIZE], number[16] = "";
 	struct pg_role role = {0};
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
+	int rc = file_read_tail(driver_path(ctx, PG_ROLE_CONF, path), ROLE_FILE_MAX, &text, e);
 
-	rc = file_read_tail(driver_path(ctx, PG_ROLE_CONF, path), ROLE_FILE_MAX, &text, e);
-	if (rc == ERR_OK && text.data != NULL) {
+	if (rc != ERR_NOTFOUND)
+		TRY(rc);
+	if (text.data != NULL) {
 		take_value(text.data, "mha.upstream ", role.upstream, sizeof role.upstream);
 		take_value(text.data, "mha.host ", role.host, sizeof role.host);
 		take_value(text.data, "primary_slot_name ", role.slot, sizeof role.slot);
@@ -43,10 +45,8 @@ int pg_role_read(const struct driver_ctx *ctx, struct pg_role *ret, struct err *
 		take_value(text.data, "mha.timeline ", number, sizeof number);
 		role.timeline = (uint32_t)strtoul(number, NULL, 10);
 	}
-	buf_done(&text);
-	if (rc == ERR_OK || rc == ERR_NOTFOUND)
-		*ret = role;
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	*ret = role;
+	return ERR_OK;
 }
 
 int pg_role_set_upstream(struct pg_role *role, const struct dbd_msg *order, struct err *e)

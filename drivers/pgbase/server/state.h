@@ -3,12 +3,17 @@
 #define DRIVERS_PGBASE_SERVER_STATE_H
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "drivers/common/driver.h"
 #include "drivers/pgbase/log/wal.h"
 #include "drivers/pgbase/server/repeated.h"
 
 #include <libpq-fe.h>
 #include <sys/stat.h>
+
+DEFINE_RELEASE(PGresult *, PQclear)
+DEFINE_RELEASE(PGconn *, PQfinish)
+DEFINE_RELEASE(unsigned char *, PQfreemem)
 
 #define PG_CONF        "server.conf" /* config_file: includes the data directory's postgresql.conf, then overrides it */
 #define PG_ROLE_CONF   "role.conf"   /* included by it: whom to receive from, whom commits wait for */
@@ -117,6 +122,10 @@ struct pg {
 	int64_t starting_until_ms; /* pg_connect: believes postmaster.pid so long; 0: it does not say "starting" */
 	int64_t login_due_ms;      /* pg_observe_service: when to try a new session again */
 	struct {
+		bool is_fresh;
+		uint32_t value;
+	} xid_age; /* see wraparound.h */
+	struct {
 		pid_t pid;
 		char file[PG_WAL_NAME]; /* without its timeline; "": it does not wait */
 		int64_t since_ms, looked_ms;
@@ -137,6 +146,14 @@ struct pg_role {
 static inline struct pg *pg_of(struct driver_ctx *ctx)
 {
 	return ctx->own;
+}
+
+/* The last step of a function that opens a connection: passes it from an AUTO local to the caller. Returns ERR_OK. */
+static inline int pg_hand_over(PGconn **conn, PGconn **ret)
+{
+	*ret = *conn;
+	*conn = nullptr;
+	return ERR_OK;
 }
 
 #endif

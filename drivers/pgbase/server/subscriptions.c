@@ -1,5 +1,6 @@
 #include "drivers/pgbase/server/subscriptions.h"
 
+#include "core/base/try.h"
 #include "drivers/pgbase/server/connect.h"
 
 #include <stdio.h>
@@ -43,7 +44,7 @@ void pg_subscriptions_make_durable(struct driver_ctx *ctx)
 	                    "UPDATE pg_catalog.pg_subscription SET subsynccommit = 'on' WHERE subenabled AND " IS_WEAK
 	                    " RETURNING oid, subname";
 	char found[8];
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (pg_query_text(ctx, find_sql, found, sizeof found, NULL) != ERR_OK || !pg_is_true(found))
 		return;
@@ -55,7 +56,6 @@ void pg_subscriptions_make_durable(struct driver_ctx *ctx)
 		            "subscription \"%s\" now has synchronous_commit = on, so that a failover keeps its rows",
 		            PQgetvalue(r, i, 1));
 	}
-	PQclear(r);
 }
 
 /* A failure must not stop the failover. */
@@ -65,13 +65,12 @@ void pg_subscriptions_stop_at_gap(struct driver_ctx *ctx, enum dbd_loss loss)
 	static const char weak_sql[] = BEGIN_LOCAL PG_DISABLE_SUBSCRIPTIONS_SQL " AND " IS_WEAK " RETURNING subname";
 	struct err why = ERR_INIT;
 	char found[8];
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (loss == DBD_LOSS_NONE)
 		return;
 	/* openGauss has the catalog only from version 3 on. */
-	rc = pg_query_text(ctx, "SELECT 1 FROM pg_subscription WHERE subenabled LIMIT 1", found, sizeof found, NULL);
+	int rc = pg_query_text(ctx, "SELECT 1 FROM pg_subscription WHERE subenabled LIMIT 1", found, sizeof found, NULL);
 	if (rc == ERR_SQL || (rc == ERR_OK && found[0] == '\0'))
 		return;
 	if (pg_query(ctx, loss == DBD_LOSS_ANY ? all_sql : weak_sql, DISABLE_MS, &r, &why) != ERR_OK) {
@@ -85,5 +84,4 @@ void pg_subscriptions_stop_at_gap(struct driver_ctx *ctx, enum dbd_loss loss)
 		            "tables and "
 		            "create it again",
 		            PQgetvalue(r, i, 0));
-	PQclear(r);
 }

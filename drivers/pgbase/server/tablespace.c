@@ -1,5 +1,6 @@
 /* Tablespaces have the same path on every member, because WAL names it. A clone's are written beside the old ones, in the
  * tablespace's own file system, and change places with them by renames, as the data directory does. */
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
@@ -33,48 +34,44 @@ int pg_space_check(const char *path, unsigned index, struct err *e)
 int pg_spaces_check(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], target[PATH_MAX];
-	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_tblspc", path));
+	AUTO(closedir_local) DIR *dir = file_open_dir(pg_data_path(ctx, "pg_tblspc", path));
 	size_t len = strlen(ctx->inst->data_dir);
 	const struct dirent *d;
 	unsigned count = 0;
-	int rc = ERR_OK;
 
-	while (rc == ERR_OK && dir != NULL && (d = file_next_entry(dir)) != NULL) {
+	while (dir != NULL && (d = file_next_entry(dir)) != NULL) {
 		ssize_t n = readlinkat(dirfd(dir), d->d_name, target, sizeof target - 1);
 
 		if (n <= 0)
 			continue;
 		target[n] = '\0';
-		rc = pg_space_check(target, count++, e);
-		if (rc == ERR_OK && strncmp(target, ctx->inst->data_dir, len) == 0 && target[len] == '/')
-			rc = err_set(e, ERR_REFUSED, "cannot copy tablespace at \"%.200s\": move it out of the data directory",
-			             target);
+		TRY(pg_space_check(target, count++, e));
+		if (strncmp(target, ctx->inst->data_dir, len) == 0 && target[len] == '/')
+			return err_set(e, ERR_REFUSED,
+			               "cannot copy tablespace at \"%.200s\": move it out of the data directory", target);
 	}
-	if (dir != NULL)
-		closedir(dir);
-	return rc;
+	return ERR_OK;
 }
 
-static int list_spaces(PGconn *conn, struct pg_spaces *ret, struct err *e)
+static int list_spaces(struct driver_ctx *ctx, const struct dbd_msg *peer, struct pg_spaces *ret, struct err *e)
 {
-	PGresult *r;
-	int i, rc;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
+	TRY(pg_connect_peer(ctx, peer, PG_PEER_LIMIT_MS, &conn, e));
 	/* A CREATE TABLESPACE that did not commit leaves a link, which a base backup follows too. */
-	rc = pg_run(conn, LOCATIONS("pg_ls_dir('pg_tblspc', true, false) oid"), PG_PEER_LIMIT_MS, &r, e);
+	int rc = pg_run(conn, LOCATIONS("pg_ls_dir('pg_tblspc', true, false) oid"), PG_PEER_LIMIT_MS, &r, e);
 	if (rc == ERR_SQL)
 		rc = pg_run(conn, LOCATIONS("pg_tablespace"), PG_PEER_LIMIT_MS, &r, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	ret->count = 0;
-	for (i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+	for (int i = 0; i < PQntuples(r); i++) {
 		const char *path = PQgetvalue(r, i, 0);
 
-		if ((rc = pg_space_check(path, (unsigned)i, e)) == ERR_OK)
-			str_copy(ret->path[ret->count++], PG_SPACE_SIZE, path);
+		TRY(pg_space_check(path, (unsigned)i, e));
+		str_copy(ret->path[ret->count++], PG_SPACE_SIZE, path);
 	}
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
 /* Does the database in data_dir use it, under any name? */
@@ -82,17 +79,15 @@ static bool is_used_by(const char *data_dir, const char *space)
 {
 	char path[PATH_MAX];
 	struct stat wanted, st;
-	bool is_found = false;
-	struct dirent *d;
-	DIR *dir;
 
-	snprintf(path, sizeof path, "%s/pg_tblspc", data_dir);
-	if (stat(space, &wanted) != 0 || (dir = file_open_dir(path)) == NULL)
+	if (stat(space, &wanted) != 0)
 		return false;
-	while (!is_found && (d = file_next_entry(dir)) != NULL)
-		is_found = fstatat(dirfd(dir), d->d_name, &st, 0) == 0 && st.st_dev == wanted.st_dev && st.st_ino == wanted.st_ino;
-	closedir(dir);
-	return is_found;
+	snprintf(path, sizeof path, "%s/pg_tblspc", data_dir);
+	AUTO(closedir_local) DIR *dir = file_open_dir(path);
+	for (const struct dirent *d; dir != NULL && (d = file_next_entry(dir)) != NULL;)
+		if (fstatat(dirfd(dir), d->d_name, &st, 0) == 0 && st.st_dev == wanted.st_dev && st.st_ino == wanted.st_ino)
+			return true;
+	return false;
 }
 
 bool pg_space_is_available(const struct driver_ctx *ctx, const char *space)
@@ -104,13 +99,11 @@ bool pg_space_is_available(const struct driver_ctx *ctx, const char *space)
 static int prepare_space(const struct driver_ctx *ctx, const char *space, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc = file_make_dirs(space, 0700, e);
 
-	if (rc != ERR_OK)
+	if (file_make_dirs(space, 0700, e) != ERR_OK)
 		return err_wrap(e, "tablespace: create \"%s\" for the server's user, as on the primary's node", space);
 	snprintf(path, sizeof path, "%s/" NEW_DIR, space);
-	if ((rc = file_remove_tree(path, true, e)) != ERR_OK)
-		return rc;
+	TRY(file_remove_tree(path, true, e));
 	if (!pg_space_is_available(ctx, space) && !file_exists(driver_path(ctx, PG_REBUILDING, path)))
 		return err_set(e, ERR_REFUSED,
 		               "tablespace: \"%s\" contains files that do not belong to this instance: empty it", space);
@@ -119,22 +112,15 @@ static int prepare_space(const struct driver_ctx *ctx, const char *space, struct
 
 int pg_spaces_prepare(struct driver_ctx *ctx, const struct dbd_msg *peer, struct pg_spaces *ret, struct err *e)
 {
-	PGconn *conn;
-	unsigned i;
-	int rc = pg_connect_peer(ctx, peer, PG_PEER_LIMIT_MS, &conn, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	rc = list_spaces(conn, ret, e);
-	PQfinish(conn);
-	for (i = 0; rc == ERR_OK && i < ret->count; i++) {
+	TRY(list_spaces(ctx, peer, ret, e));
+	for (unsigned i = 0; i < ret->count; i++) {
 		char space[PG_SPACE_SIZE];
 
 		str_copy(space, sizeof space, ret->path[i]);
-		rc = prepare_space(ctx, space, e);
+		TRY(prepare_space(ctx, space, e));
 		snprintf(ret->option[i], sizeof ret->option[i], "--tablespace-mapping=%s=%s/" NEW_DIR, space, space);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 void pg_spaces_discard(const struct pg_spaces *s)
@@ -167,23 +153,18 @@ static int exchange_version(const char *space, const char *version, struct err *
 static int exchange_space(const char *space, struct err *e)
 {
 	char new_dir[DRIVER_PATH_SIZE + 16], old_dir[DRIVER_PATH_SIZE + 16];
-	struct dirent *d;
-	DIR *dir;
-	int rc;
 
 	snprintf(new_dir, sizeof new_dir, "%s/" NEW_DIR, space);
 	snprintf(old_dir, sizeof old_dir, "%s/" OLD_DIR, space);
-	if ((rc = file_remove_tree(old_dir, true, e)) != ERR_OK || (rc = file_make_dirs(old_dir, 0700, e)) != ERR_OK)
-		return rc;
-	dir = file_open_dir(new_dir);
+	TRY(file_remove_tree(old_dir, true, e));
+	TRY(file_make_dirs(old_dir, 0700, e));
+	AUTO(closedir_local) DIR *dir = file_open_dir(new_dir);
 	if (dir == NULL)
 		return err_sys(e, errno, "open \"%s\"", new_dir);
-	while (rc == ERR_OK && (d = file_next_entry(dir)) != NULL)
+	for (const struct dirent *d; (d = file_next_entry(dir)) != NULL;)
 		if (d->d_name[0] != '.')
-			rc = exchange_version(space, d->d_name, e);
-	closedir(dir);
-	if (rc != ERR_OK || (rc = file_remove_tree(new_dir, true, e)) != ERR_OK)
-		return rc;
+			TRY(exchange_version(space, d->d_name, e));
+	TRY(file_remove_tree(new_dir, true, e));
 	return file_remove_tree(old_dir, true, e);
 }
 
@@ -191,28 +172,21 @@ static int exchange_space(const char *space, struct err *e)
 int pg_spaces_exchange(const char *clone, struct err *e)
 {
 	char folder[DRIVER_PATH_SIZE], link[DRIVER_PATH_SIZE * 2], target[DRIVER_PATH_SIZE];
-	struct dirent *d;
-	int rc = ERR_OK;
-	DIR *dir;
 
 	snprintf(folder, sizeof folder, "%s/pg_tblspc", clone);
-	dir = file_open_dir(folder);
-	while (rc == ERR_OK && dir != NULL && (d = file_next_entry(dir)) != NULL) {
+	AUTO(closedir_local) DIR *dir = file_open_dir(folder);
+	for (const struct dirent *d; dir != NULL && (d = file_next_entry(dir)) != NULL;) {
 		size_t tail = strlen("/" NEW_DIR);
-		ssize_t n;
 
 		snprintf(link, sizeof link, "%s/%s", folder, d->d_name);
-		n = readlink(link, target, sizeof target - 1);
+		ssize_t n = readlink(link, target, sizeof target - 1);
 		if (n <= (ssize_t)tail || memcmp(target + (size_t)n - tail, "/" NEW_DIR, tail) != 0)
 			continue;
 		target[(size_t)n - tail] = '\0';
-		rc = exchange_space(target, e);
-		if (rc == ERR_OK)
-			rc = file_set_link(link, target, e);
+		TRY(exchange_space(target, e));
+		TRY(file_set_link(link, target, e));
 	}
-	if (dir != NULL)
-		closedir(dir);
-	return rc;
+	return ERR_OK;
 }
 
 /* A location that several servers share stays as it is. */
@@ -221,7 +195,7 @@ static int release_space(const char *link, const char *oid, const void *clone, s
 	char path[PATH_MAX];
 	const struct dirent *d;
 	unsigned versions = 0;
-	DIR *dir;
+	AUTO(closedir_local) DIR *dir = nullptr;
 
 	(void)oid;
 	if (is_used_by(clone, link) || (dir = file_open_dir(link)) == NULL)
@@ -229,8 +203,9 @@ static int release_space(const char *link, const char *oid, const void *clone, s
 	while ((d = file_next_entry(dir)) != NULL)
 		if (strncmp(d->d_name, "PG_", 3) == 0 && versions++ == 0)
 			snprintf(path, sizeof path, "%s/%s", link, d->d_name);
-	closedir(dir);
-	return versions == 1 ? file_remove_tree(path, true, e) : ERR_OK;
+	if (versions == 1)
+		return file_remove_tree(path, true, e);
+	return ERR_OK;
 }
 
 int pg_spaces_release(const struct driver_ctx *ctx, const char *clone, struct err *e)

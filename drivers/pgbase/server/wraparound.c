@@ -1,13 +1,12 @@
 #include "drivers/pgbase/server/wraparound.h"
 
-#include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/pgbase/server/connect.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define QUERY_LIMIT_MS 2000
-#define AGES_EVERY_MS  10000 /* while no age is alarming: the warning comes millions of IDs before the end */
 #define STOP_AGE       (INT32_MAX - 3000000)
 #define WARN_AGE_MIN   1000000000
 #define WARN_AGE_MAX   2050000000
@@ -68,16 +67,12 @@ static void describe(struct driver_ctx *ctx, const PGresult *r, int row, struct 
 
 void pg_wraparound_observe(struct driver_ctx *ctx, struct observed_service *ret)
 {
-	static struct {
-		pid_t pid;
-		int64_t due_ms;
-		uint32_t xid_age;
-	} last;
+	struct pg *pg = pg_of(ctx);
 	int64_t worst = 0;
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (last.pid == ctx->server_pid && clock_now_ms() < last.due_ms) {
-		ret->xid_age = last.xid_age;
+	if (pg->xid_age.is_fresh) {
+		ret->xid_age = pg->xid_age.value;
 		return;
 	}
 	if (pg_query(ctx, ages_sql, QUERY_LIMIT_MS, &r, NULL) != ERR_OK)
@@ -91,9 +86,9 @@ void pg_wraparound_observe(struct driver_ctx *ctx, struct observed_service *ret)
 		worst = age;
 		describe(ctx, r, row, ret);
 	}
-	PQclear(r);
-	if (worst == 0)
-		last = (typeof(last)){ctx->server_pid, clock_now_ms() + AGES_EVERY_MS, ret->xid_age};
+	/* The warning comes millions of IDs before the end, so only an alarming age is read in every round. */
+	pg->xid_age.is_fresh = worst == 0;
+	pg->xid_age.value = ret->xid_age;
 }
 
 int pg_wraparound_keep(struct driver_ctx *ctx, struct err *e)
@@ -103,10 +98,11 @@ int pg_wraparound_keep(struct driver_ctx *ctx, struct err *e)
 	        " AND slot_name ^@ 'mha_' AND NOT active AND greatest(age(xmin), age(catalog_xmin)) >"
 	        " greatest(current_setting('autovacuum_freeze_max_age')::int, 200000000) LIMIT 1";
 	char slot[PG_SLOT_SIZE];
-	int rc = pg_query_text(ctx, sql, slot, sizeof slot, e);
 
-	if (rc == ERR_OK && slot[0] != '\0')
+	pg_of(ctx)->xid_age.is_fresh = false;
+	TRY(pg_query_text(ctx, sql, slot, sizeof slot, e));
+	if (slot[0] != '\0')
 		driver_note(ctx, ERR_EXISTS, "dropped the unused replication slot \"%s\", which kept VACUUM from freezing",
 		            slot);
-	return rc;
+	return ERR_OK;
 }

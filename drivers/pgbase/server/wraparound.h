@@ -5,10 +5,11 @@
 #include "drivers/common/driver.h"
 
 /* On a primary: fill in xid_age and the finding, and write_error if no IDs are left. Taking an ID would write WAL, so
- * this applies the server's limits instead. */
+ * this applies the server's limits instead. Ages that give no cause for alarm are read once after each pg_wraparound_keep. */
 void pg_wraparound_observe(struct driver_ctx *ctx, struct observed_service *ret);
 
-/* Maintenance: drop the slots of absent replicas whose last feedback keeps VACUUM from freezing. */
+/* Maintenance, every few seconds and first of all on a new server: drop the slots of absent replicas whose last feedback keeps
+ * VACUUM from freezing. */
 [[nodiscard]] int pg_wraparound_keep(struct driver_ctx *ctx, struct err *e);
 
 #endif

@@ -1,5 +1,6 @@
 #include "drivers/postgresql/backup/backup.h"
 
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/persisted.h"
 #include "drivers/host/file.h"
@@ -49,30 +50,24 @@ static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err
 	static const char sql[] = "SELECT system_identifier, pg_current_wal_lsn(), bytes_per_wal_segment, "
 	                          "left(pg_walfile_name(pg_current_wal_lsn()), 8), wal_block_size "
 	                          "FROM pg_control_system(), pg_control_init()";
-	PGresult *r;
-	int rc = pg_query(ctx, sql, BACKUP_SQL_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx, sql, BACKUP_SQL_MS, &r, e));
 	STR_COPY(ret->system_id, PQgetvalue(r, 0, 0));
 	ret->written = pg_parse_lsn(PQgetvalue(r, 0, 1));
 	ret->wal = (struct pg_wal){.data_dir = ctx->inst->data_dir};
 	ret->wal.segment_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 2), NULL, 10);
 	ret->wal.page_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 4), NULL, 10);
-	rc = pg_history_read(ctx, (uint32_t)strtoul(PQgetvalue(r, 0, 3), NULL, 16), &ret->wal.history, e);
-	PQclear(r);
-	return rc;
+	return pg_history_read(ctx, (uint32_t)strtoul(PQgetvalue(r, 0, 3), NULL, 16), &ret->wal.history, e);
 }
 
 static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e)
 {
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	bool is_standby;
-	PGresult *r;
-	int rc = pg_is_standby(ctx, &is_standby, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_is_standby(ctx, &is_standby, e));
 	if (!is_standby)
 		pg_slot_add_create(&sql, PG_BACKUP_SLOT);
 	if (!is_standby && position != NULL) {
@@ -85,12 +80,9 @@ static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret
 	}
 	buf_printf(&sql, "SELECT greatest(max(%s() - restart_lsn), 0)" OUR_SLOT,
 	           is_standby ? "pg_last_wal_replay_lsn" : "pg_current_wal_lsn");
-	if ((rc = pg_query(ctx, sql.data, BACKUP_SQL_MS, &r, e)) == ERR_OK) {
-		*ret_bytes = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
-		PQclear(r);
-	}
-	buf_done(&sql);
-	return rc;
+	TRY(pg_query(ctx, sql.data, BACKUP_SQL_MS, &r, e));
+	*ret_bytes = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+	return ERR_OK;
 }
 
 static int release_logs(struct driver_ctx *ctx, struct err *e)
@@ -101,37 +93,29 @@ static int release_logs(struct driver_ctx *ctx, struct err *e)
 static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
 {
 	struct pg_source s;
-	int rc = pg_backup_await_write(ctx, "SELECT pg_current_wal_insert_lsn()", "SELECT pg_current_wal_lsn()", e);
 
-	if (rc == ERR_OK)
-		rc = read_source(ctx, &s, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_backup_await_write(ctx, "SELECT pg_current_wal_insert_lsn()", "SELECT pg_current_wal_lsn()", e));
+	TRY(read_source(ctx, &s, e));
 	return pg_backup_close_log(&s, last, mark, ret_end, e);
 }
 
 static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct pg_source s;
-	int rc = read_source(ctx, &s, e);
 
-	if (rc == ERR_OK)
-		pg_backup_list_segments(&s, after, files);
-	return rc;
+	TRY(read_source(ctx, &s, e));
+	pg_backup_list_segments(&s, after, files);
+	return ERR_OK;
 }
 
 static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct pg_source s = {.wal.data_dir = ctx->inst->data_dir};
 	uint32_t timeline = pg_timelines_newest_begun(ctx);
-	int rc = ERR_OK;
 
 	if (timeline > 1) /* an adopted server may be on a later one without its history file */
-		rc = pg_history_read(ctx, timeline, &s.wal.history, e);
-	if (rc == ERR_OK)
-		rc = pg_backup_read_files(&s, e);
-	if (rc != ERR_OK)
-		return rc;
+		TRY(pg_history_read(ctx, timeline, &s.wal.history, e));
+	TRY(pg_backup_read_files(&s, e));
 	return pg_backup_last_logs(&s, after, files, e);
 }
 
@@ -165,22 +149,17 @@ static int begin_base(struct driver_ctx *ctx, const char *, struct backup_files 
 	struct buf *names = &ret->names;
 	struct pg_source s;
 	uint64_t start;
-	int rc = pg_links_check(ctx, e);
 
-	if (rc == ERR_OK)
-		rc = read_source(ctx, &s, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_links_check(ctx, e));
+	TRY(read_source(ctx, &s, e));
 	if (PQserverVersion(pg_of(ctx)->conn) < 150000)
 		sql = "SELECT pg_start_backup('mha4rdb', true, false)";
-	if ((rc = pg_backup_query_lsn(ctx, sql, DRIVER_COPY_MS, &start, e)) != ERR_OK)
-		return rc;
+	TRY(pg_backup_query_lsn(ctx, sql, DRIVER_COPY_MS, &start, e));
 	pg_position_format(&s, start, &ret->from);
 	STR_COPY(ret->dir, ctx->inst->data_dir);
 	ret->excluded = excluded;
 	ret->may_vanish = true;
-	if ((rc = file_each_entry(ret->dir, add_entry, &(struct listing){ctx, names}, e)) != ERR_OK)
-		return rc;
+	TRY(file_each_entry(ret->dir, add_entry, &(struct listing){ctx, names}, e));
 	return pg_backup_spaces_list(ctx, names, e);
 }
 
@@ -188,26 +167,23 @@ static int end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup
 {
 	char sql[1024], path[PATH_MAX];
 	struct pg_source s;
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	snprintf(sql, sizeof sql,
 	         "SELECT lsn, labelfile, %s || format(E'max_prepared_transactions = %%s\\n', "
 	         "current_setting('max_prepared_transactions')::int + 1000) FROM %s",
 	         PG_SCRATCH_SETTINGS_SQL,
 	         PQserverVersion(pg_of(ctx)->conn) < 150000 ? "pg_stop_backup(false, false)" : "pg_backup_stop(false)");
-	if ((rc = pg_backup_spaces_record(ctx, extra_dir, e)) != ERR_OK ||
-	    (rc = pg_backup_conf_copy_linked(ctx, extra_dir, e)) != ERR_OK ||
-	    (rc = pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e)) != ERR_OK)
-		return rc;
-	if ((rc = file_update(backup_path(extra_dir, "backup_label", path), PQgetvalue(r, 0, 1), NULL, e)) == ERR_OK &&
-	    (rc = file_update(backup_path(extra_dir, RECOVERY_CONF, path), PQgetvalue(r, 0, 2), NULL, e)) == ERR_OK &&
-	    (rc = read_source(ctx, &s, e)) == ERR_OK)
-		pg_position_format(&s, pg_parse_lsn(PQgetvalue(r, 0, 0)), &files->to);
-	PQclear(r);
-	for (const char *const *name = emptied; rc == ERR_OK && *name != NULL; name++)
-		rc = file_make_dirs(backup_path(extra_dir, *name, path), 0700, e);
-	return rc;
+	TRY(pg_backup_spaces_record(ctx, extra_dir, e));
+	TRY(pg_backup_conf_copy_linked(ctx, extra_dir, e));
+	TRY(pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e));
+	TRY(file_update(backup_path(extra_dir, "backup_label", path), PQgetvalue(r, 0, 1), NULL, e));
+	TRY(file_update(backup_path(extra_dir, RECOVERY_CONF, path), PQgetvalue(r, 0, 2), NULL, e));
+	TRY(read_source(ctx, &s, e));
+	pg_position_format(&s, pg_parse_lsn(PQgetvalue(r, 0, 0)), &files->to);
+	for (const char *const *name = emptied; *name != NULL; name++)
+		TRY(file_make_dirs(backup_path(extra_dir, *name, path), 0700, e));
+	return ERR_OK;
 }
 
 /* PostgreSQL fails at a target time that no commit follows, and without a target it takes damaged WAL for the end. So the last
@@ -231,46 +207,40 @@ static int run_scratch(struct driver_ctx *ctx, const struct backup_recovery *r, 
 	                            .options = options,
 	                            .database = "template0",
 	                            .tool = {.input = pg_isolate_sql, .limit_ms = DRIVER_COPY_MS}};
-	int rc;
 
 	snprintf(lsn, sizeof lsn, "--recovery_target_lsn=" PG_LSN, PG_LSN_PARTS(feed->last));
 	snprintf(timeline, sizeof timeline, "--recovery_target_timeline=%u", feed->timeline);
-	if ((rc = file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e)) != ERR_OK ||
-	    (rc = wal_feed_run(feed, ctx, server, out, e)) != ERR_OK)
-		return rc;
+	/* The settings of ALTER SYSTEM may name libraries, commands or another target. */
+	if (pg_data_has(ctx, AUTO_CONF))
+		TRY(file_move_into(pg_data_path(ctx, AUTO_CONF, path), r->data_dir, HIDDEN_CONF, e));
+	TRY(file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e));
+	TRY(wal_feed_run(feed, ctx, server, out, e));
 	if (file_exists(path)) /* a server that is interrupted exits with 0 too */
 		return err_set(e, ERR_IO, "the recovery stopped before its target");
 	return ERR_OK;
 }
 
-/* The scratch server must not read the settings of ALTER SYSTEM, which may name libraries, commands or another target. */
 static int replay(struct driver_ctx *scratch, const struct backup_recovery *r, struct wal_feed *feed, unsigned major,
                   struct err *e)
 {
 	bool has_settings = pg_data_has(scratch, AUTO_CONF);
 	char path[PATH_MAX];
-	struct buf out = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf out = {};
 
 	buf_puts(&out, "");
-	if (has_settings)
-		rc = file_move_into(pg_data_path(scratch, AUTO_CONF, path), r->data_dir, HIDDEN_CONF, e);
-	if (rc == ERR_OK)
-		rc = run_scratch(scratch, r, feed, major, &out, e);
-	if (rc != ERR_OK)
-		pg_backup_classify(r, e);
-	if (rc == ERR_OK && has_settings)
-		rc = file_move_into(pg_data_path(scratch, HIDDEN_CONF, path), r->data_dir, AUTO_CONF, e);
-	if (rc == ERR_OK)
-		rc = persisted_rebase(scratch, r->is_copy, r->is_foreign, e);
-	pg_data_path(scratch, RECOVERY_CONF, path);
+	int rc = run_scratch(scratch, r, feed, major, &out, e);
 	pg_isolate_warn(r, out.data);
-	if (rc == ERR_OK && r->is_copy)
-		rc = pg_isolate(scratch, path, r->outcome, e);
-	if (rc == ERR_OK)
-		rc = file_remove(path, e);
-	buf_done(&out);
-	return rc;
+	if (rc != ERR_OK) {
+		pg_backup_classify(r, e);
+		return rc;
+	}
+	if (has_settings)
+		TRY(file_move_into(pg_data_path(scratch, HIDDEN_CONF, path), r->data_dir, AUTO_CONF, e));
+	TRY(persisted_rebase(scratch, r->is_copy, r->is_foreign, e));
+	pg_data_path(scratch, RECOVERY_CONF, path);
+	if (r->is_copy)
+		TRY(pg_isolate(scratch, path, r->outcome, e));
+	return file_remove(path, e);
 }
 
 /* The archiver would offer it once more, and an archive that refuses duplicates would block all later WAL. */
@@ -302,25 +272,28 @@ static int explain_settings(struct err *e)
 	return err_wrap(e, "the new server would not start with its settings");
 }
 
+static int try_settings(const struct driver_ctx *ctx, struct driver_ctx *future, const char *copy, struct err *e)
+{
+	TRY(file_remove_tree(future->state_dir, true, e));
+	TRY(file_make_dirs(future->state_dir, 0700, e));
+	TRY(pg_layout_check_wal(ctx, e));
+	TRY(pg_check_access(future, e));
+	TRY(pg_conf_write(future, e));
+	if (pg_trial_copy(future, PG_CONF, copy, e) == ERR_CONFIG)
+		return explain_settings(e);
+	return ERR_OK;
+}
+
 /* Checks the settings that the copy will run under: the present ones if there are any. The files that mha-dbd generates go to
  * a directory of their own, because the instance's server may be running. */
 static int check_settings(const struct driver_ctx *ctx, const struct driver_ctx *scratch, struct err *e)
 {
 	struct driver_ctx future = *scratch;
-	int rc = file_remove_tree(driver_path(ctx, "try", future.state_dir), true, e);
 
+	driver_path(ctx, "try", future.state_dir);
 	if (pg_data_has(ctx, "postgresql.conf"))
 		future.inst = ctx->inst;
-	if (rc == ERR_OK)
-		rc = file_make_dirs(future.state_dir, 0700, e);
-	if (rc == ERR_OK)
-		rc = pg_layout_check_wal(ctx, e);
-	if (rc == ERR_OK)
-		rc = pg_check_access(&future, e);
-	if (rc == ERR_OK)
-		rc = pg_conf_write(&future, e);
-	if (rc == ERR_OK && pg_trial_copy(&future, PG_CONF, scratch->inst->data_dir, e) == ERR_CONFIG)
-		rc = explain_settings(e);
+	int rc = try_settings(ctx, &future, scratch->inst->data_dir, e);
 	(void)!file_remove_tree(future.state_dir, true, NULL); /* the next check removes what is left */
 	return rc;
 }
@@ -334,15 +307,14 @@ static int check_programs(struct driver_ctx *ctx, unsigned version, struct err *
 {
 	static const char *const names[] = {"postgres", "pg_controldata", NULL};
 	char path[PATH_MAX];
-	int rc = ERR_OK;
 
 	if (version == 0)
 		version = data_version(ctx);
 	if (version != 0)
-		rc = bin_dir_find(ctx->cfg, ctx->inst, version, path, e);
-	for (const char *const *name = names; rc == ERR_OK && *name != NULL; name++)
-		rc = pg_find_program_of(ctx, version, *name, path, e);
-	return rc;
+		TRY(bin_dir_find(ctx->cfg, ctx->inst, version, path, e));
+	for (const char *const *name = names; *name != NULL; name++)
+		TRY(pg_find_program_of(ctx, version, *name, path, e));
+	return ERR_OK;
 }
 
 static int refuse_page(const struct pg_bad_page *page, void *outcome, struct err *e)
@@ -359,7 +331,6 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 	char dir[DRIVER_PATH_SIZE - 64], wal_dir[PATH_MAX];
 	struct wal_feed feed;
 	unsigned major;
-	int rc;
 
 	if (!STR_COPY(dir, r->data_dir))
 		return err_set(e, ERR_INVAL, "the path of set_aside_dir is too long");
@@ -367,22 +338,21 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 	scratch.inst = &inst;
 	if (used < pg_position_parse(r->end).timeline)
 		used = pg_position_parse(r->end).timeline;
-	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = pg_backup_confine(&scratch, r, e)) != ERR_OK)
-		return rc;
-	if (r->kept != NULL)
-		rc = pg_kept_replay(&scratch, r, used, e);
-	else if ((rc = wal_feed_init(&feed, &scratch, r, e)) == ERR_OK &&
-	         (rc = pg_timelines_take(&scratch, used + 1, e)) == ERR_OK)
-		rc = replay(&scratch, r, &feed, major, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_check_version(&scratch, &major, e));
+	TRY(pg_backup_confine(&scratch, r, e));
+	if (r->kept != NULL) {
+		TRY(pg_kept_replay(&scratch, r, used, e));
+	} else {
+		TRY(wal_feed_init(&feed, &scratch, r, e));
+		TRY(pg_timelines_take(&scratch, used + 1, e));
+		TRY(replay(&scratch, r, &feed, major, e));
+	}
 	used = pg_timelines_newest(&scratch);
-	if ((rc = file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e)) != ERR_OK)
-		return rc;
-	if (r->must_check && (rc = pg_pages_check(&scratch, dir, refuse_page, r->outcome, e)) != ERR_OK)
-		return rc;
-	if ((rc = pg_backup_spaces_check_limits(dir, e)) != ERR_OK || (rc = check_settings(ctx, &scratch, e)) != ERR_OK)
-		return rc;
+	TRY(file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e));
+	if (r->must_check)
+		TRY(pg_pages_check(&scratch, dir, refuse_page, r->outcome, e));
+	TRY(pg_backup_spaces_check_limits(dir, e));
+	TRY(check_settings(ctx, &scratch, e));
 	if (r->is_drill)
 		return ERR_OK;
 	return pg_backup_spaces_choose(ctx, dir, e);
@@ -395,10 +365,9 @@ static int prepare_upgrade(struct driver_ctx *ctx, struct backup_upgrade *u, str
 
 static int install(struct driver_ctx *ctx, const char *copy, struct err *e)
 {
-	int rc = pg_backup_conf_keep(ctx, copy, e);
-
-	if (rc != ERR_OK || (rc = pg_backup_spaces_stage(copy, e)) != ERR_OK || (rc = pg_exchange(ctx, copy, e)) != ERR_OK)
-		return rc;
+	TRY(pg_backup_conf_keep(ctx, copy, e));
+	TRY(pg_backup_spaces_stage(copy, e));
+	TRY(pg_exchange(ctx, copy, e));
 	return pg_role_write(ctx, &(struct pg_role){0}, NULL, e);
 }
 

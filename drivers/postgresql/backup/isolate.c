@@ -1,5 +1,6 @@
 #include "drivers/postgresql/backup/isolate.h"
 
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/common/persisted.h"
 #include "drivers/host/file.h"
@@ -62,81 +63,74 @@ static void match_rules(void *arg, const struct pg_conf_line *line)
 static void match_text(const char *text, bool applies[RULE_COUNT])
 {
 	char name[PG_CONF_NAME_SIZE];
-	struct buf value = {0};
+	AUTO(buf_done) struct buf value = {};
 
 	buf_puts(&value, "");
 	pg_conf_parse(text, name, &value);
 	match_rules(applies, &(struct pg_conf_line){.name = name, .value = value.data});
-	buf_done(&value);
 }
 
 static int find_rules(const struct driver_ctx *copy, const char *recorded, bool applies[RULE_COUNT], struct err *e)
 {
 	static const char kind[] = " set ";
 	char path[DRIVER_PATH_SIZE];
-	struct buf document = {0};
-	int rc = document_read(copy, "current", &document, e);
+	AUTO(buf_done) struct buf document = {};
 
-	for (const char *at = document.data; rc == ERR_OK && (at = strstr(at, kind)) != NULL; at++)
+	TRY(document_read(copy, "current", &document, e));
+	for (const char *at = document.data; (at = strstr(at, kind)) != NULL; at++)
 		match_text(at + strlen(kind), applies);
-	buf_done(&document);
 	for (unsigned i = 0; i < copy->inst->settings_count; i++)
 		match_text(copy->inst->settings[i], applies);
 	if (recorded != NULL)
 		pg_conf_visit(recorded, match_rules, applies);
 	pg_conf_visit(pg_data_path(copy, "postgresql.conf", path), match_rules, applies);
 	pg_conf_visit(pg_data_path(copy, "postgresql.auto.conf", path), match_rules, applies);
-	return rc;
+	return ERR_OK;
 }
 
 static int append_setting(const struct driver_ctx *copy, const char *name, const char *value, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0}, present = {0};
+	AUTO(buf_done) struct buf text = {}, present = {};
 	int rc = file_read_tail(pg_data_path(copy, "postgresql.auto.conf", path), CONF_BYTES, &text, e);
 
+	if (rc != ERR_NOTFOUND)
+		TRY(rc);
 	pg_conf_add_auto(&present, copy);
 	buf_printf(&text, "\n%s = ", name);
 	pg_add_setting(&text, value);
 	buf_puts(&text, "\n");
-	if (rc == ERR_NOTFOUND || (rc == ERR_OK && !pg_conf_is(&present, name, value)))
-		rc = file_write(path, text.data, text.len, e);
-	if (rc == ERR_OK) /* the group's configuration may lack it */
-		rc = persisted_mark_changed(copy, name, e);
-	buf_done(&present);
-	buf_done(&text);
-	return rc;
+	if (rc == ERR_NOTFOUND || !pg_conf_is(&present, name, value))
+		TRY(file_write(path, text.data, text.len, e));
+	return persisted_mark_changed(copy, name, e); /* the group's configuration may lack it */
 }
 
 int pg_isolate(const struct driver_ctx *copy, const char *recorded, struct backup_outcome *outcome, struct err *e)
 {
 	bool applies[RULE_COUNT] = {false};
-	struct buf names = {0};
-	int rc = find_rules(copy, recorded, applies, e);
+	AUTO(buf_done) struct buf names = {};
 
-	for (size_t i = 0; rc == ERR_OK && i < RULE_COUNT; i++) {
+	TRY(find_rules(copy, recorded, applies, e));
+	for (size_t i = 0; i < RULE_COUNT; i++) {
 		if (!applies[i])
 			continue;
 		buf_printf(&names, ", %s", rules[i].setting);
-		rc = append_setting(copy, rules[i].setting, rules[i].value, e);
+		TRY(append_setting(copy, rules[i].setting, rules[i].value, e));
 	}
 	if (names.len > 0)
 		backup_warn(outcome,
 		            "postgresql.auto.conf turns off %s: if the source is gone, undo that with ALTER SYSTEM on the "
 		            "primary, and restart the group",
 		            names.data + 2);
-	buf_done(&names);
-	return rc;
+	return ERR_OK;
 }
 
 /* A clone's servers start as standbys, which refuse a lower max_worker_processes than the original had. */
 static int unload_libraries(const struct driver_ctx *ctx, struct err *e)
 {
-	struct buf conf = {0}, list = {0}, kept = {0};
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx), list = {}, kept = {};
 	const char *name;
-	int rc = ERR_OK;
 
-	pg_conf_add_all(&conf, ctx);
 	if (pg_conf_get(&conf, LIBRARIES) != NULL)
 		buf_puts(&list, pg_conf_get(&conf, LIBRARIES));
 	buf_puts(&kept, "");
@@ -147,13 +141,8 @@ static int unload_libraries(const struct driver_ctx *ctx, struct err *e)
 			driver_note(ctx, ERR_REFUSED, "this is a clone: postgresql.auto.conf removes %s from " LIBRARIES, name);
 	}
 	if (strstr(kept.data, "timescaledb") != NULL)
-		rc = append_setting(ctx, "timescaledb.max_background_workers", "0", e);
-	if (rc == ERR_OK)
-		rc = append_setting(ctx, LIBRARIES, kept.data, e);
-	buf_done(&conf);
-	buf_done(&list);
-	buf_done(&kept);
-	return rc;
+		TRY(append_setting(ctx, "timescaledb.max_background_workers", "0", e));
+	return append_setting(ctx, LIBRARIES, kept.data, e);
 }
 
 /* Only a primary can disable the subscriptions, and their workers would start before it has done so. */
@@ -161,29 +150,24 @@ int pg_isolate_clone(struct driver_ctx *ctx, struct err *e)
 {
 	bool applies[RULE_COUNT] = {false};
 	char path[DRIVER_PATH_SIZE];
-	struct buf names = {0};
-	int rc;
+	AUTO(buf_done) struct buf names = {};
 
 	if (!pg_has_cluster(ctx))
 		return ERR_OK;
 	buf_puts(&names, PG_SUBSCRIPTION_WORKERS);
-	rc = append_setting(ctx, PG_SUBSCRIPTION_WORKERS, "0", e);
-	if (rc == ERR_OK)
-		rc = file_write(driver_path(ctx, PG_CLONED_SUBSCRIPTIONS, path), "", 0, e);
-	if (rc == ERR_OK)
-		rc = find_rules(ctx, NULL, applies, e);
-	for (size_t i = 0; rc == ERR_OK && i < RULE_COUNT; i++) {
+	TRY(append_setting(ctx, PG_SUBSCRIPTION_WORKERS, "0", e));
+	TRY(file_write(driver_path(ctx, PG_CLONED_SUBSCRIPTIONS, path), "", 0, e));
+	TRY(find_rules(ctx, NULL, applies, e));
+	for (size_t i = 0; i < RULE_COUNT; i++) {
 		if (!applies[i])
 			continue;
 		if (strcmp(rules[i].name, LIBRARIES) == 0) {
-			rc = unload_libraries(ctx, e);
+			TRY(unload_libraries(ctx, e));
 		} else {
 			buf_printf(&names, ", %s", rules[i].setting);
-			rc = append_setting(ctx, rules[i].setting, rules[i].value, e);
+			TRY(append_setting(ctx, rules[i].setting, rules[i].value, e));
 		}
 	}
-	if (rc == ERR_OK)
-		driver_note(ctx, ERR_REFUSED, "this is a clone: postgresql.auto.conf turns off %s", names.data);
-	buf_done(&names);
-	return rc;
+	driver_note(ctx, ERR_REFUSED, "this is a clone: postgresql.auto.conf turns off %s", names.data);
+	return ERR_OK;
 }

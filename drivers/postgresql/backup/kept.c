@@ -1,5 +1,6 @@
 #include "drivers/postgresql/backup/kept.h"
 
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_kept.h"
@@ -10,6 +11,7 @@
 #include "drivers/postgresql/log/log_end.h"
 #include "drivers/postgresql/server/scratch.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,7 +25,9 @@ static int hide(const char *path, const char *, const void *, struct err *e)
 	char hidden[PATH_MAX];
 
 	snprintf(hidden, sizeof hidden, "%s" HIDDEN, path);
-	return rename(path, hidden) == 0 ? ERR_OK : err_sys(e, errno, "rename \"%s\"", path);
+	if (rename(path, hidden) != 0)
+		return err_sys(e, errno, "rename \"%s\"", path);
+	return ERR_OK;
 }
 
 static int reveal(const char *hidden, const char *, const void *, struct err *e)
@@ -31,14 +35,15 @@ static int reveal(const char *hidden, const char *, const void *, struct err *e)
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof path, "%.*s", (int)(strlen(hidden) - strlen(HIDDEN)), hidden);
-	return rename(hidden, path) == 0 ? ERR_OK : err_sys(e, errno, "rename \"%s\"", hidden);
+	if (rename(hidden, path) != 0)
+		return err_sys(e, errno, "rename \"%s\"", hidden);
+	return ERR_OK;
 }
 
 static int write_conf(const struct backup_recovery *r, const struct pg_control *control, const char *path, struct err *e)
 {
 	char spaces[PATH_MAX];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	buf_puts(&text, "restore_command = 'false'\nhot_standby = off\nfsync = off\nshared_buffers = 64MB\n"
 	                "lc_messages = 'C'\nlog_min_messages = fatal\nexit_on_error = on\nlock_timeout = 10s\n");
@@ -52,9 +57,7 @@ static int write_conf(const struct backup_recovery *r, const struct pg_control *
 	if (!file_is_empty_dir(backup_path(r->data_dir, PG_LOCATIONS, spaces)) ||
 	    !file_is_empty_dir(backup_path(r->data_dir, "pg_tblspc", spaces)))
 		buf_puts(&text, "allow_in_place_tablespaces = on\n");
-	rc = file_write(path, text.data, text.len, e);
-	buf_done(&text);
-	return rc;
+	return file_write(path, text.data, text.len, e);
 }
 
 /* Only a recovery begins a new timeline, which the user's archive needs. It empties every relation that has an init fork, but
@@ -68,23 +71,18 @@ static int run_recovery(struct driver_ctx *scratch, const struct backup_recovery
 	                                  .conf = backup_path(r->work_dir, "recovery.conf", conf),
 	                                  .database = "template0",
 	                                  .tool = {.input = pg_isolate_sql, .limit_ms = DRIVER_COPY_MS}};
-	struct buf out = {0};
-	int rc = write_conf(r, control, conf, e);
+	AUTO(buf_done) struct buf out = {};
 
+	TRY(write_conf(r, control, conf, e));
+	TRY(backup_each_match(r->data_dir, AUTO_CONF, hide, NULL, e));
+	if (strcmp(control->state, PG_SHUT_DOWN) == 0)
+		TRY(backup_each_match(r->data_dir, INIT_FORKS, hide, NULL, e));
+	TRY(file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e));
 	buf_puts(&out, "");
-	if (rc == ERR_OK)
-		rc = backup_each_match(r->data_dir, AUTO_CONF, hide, NULL, e);
-	if (rc == ERR_OK && strcmp(control->state, PG_SHUT_DOWN) == 0)
-		rc = backup_each_match(r->data_dir, INIT_FORKS, hide, NULL, e);
-	if (rc == ERR_OK)
-		rc = file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e);
-	if (rc == ERR_OK)
-		rc = pg_scratch_run(scratch, &server, &out, e);
+	int rc = pg_scratch_run(scratch, &server, &out, e);
 	pg_isolate_warn(r, out.data);
-	buf_done(&out);
-	if (rc == ERR_OK)
-		rc = backup_each_match(r->data_dir, "{" AUTO_CONF "," INIT_FORKS "}" HIDDEN, reveal, NULL, e);
-	return rc;
+	TRY(rc);
+	return backup_each_match(r->data_dir, "{" AUTO_CONF "," INIT_FORKS "}" HIDDEN, reveal, NULL, e);
 }
 
 static int warn_of_unlogged(const char *, const char *, const void *recovery, struct err *)
@@ -101,21 +99,16 @@ int pg_kept_replay(struct driver_ctx *scratch, const struct backup_recovery *r, 
 {
 	struct pg_control control;
 	struct pg_log log;
-	int rc = pg_read_control_within(scratch, r->data_dir, BACKUP_SQL_MS, &control, e);
 
+	assert(r->kept != nullptr);
 	if (r->kept->is_live) /* this node has not seen the timeline of the data that replaced it */
 		used++;
-	if (rc == ERR_OK)
-		rc = pg_log_open(scratch, &control, &log, e);
-	if (rc == ERR_OK)
-		rc = pg_kept_prepare(r->kept, &log.wal, &control, e);
-	if (rc == ERR_OK)
-		rc = pg_timelines_take(scratch, used + 1, e);
-	if (rc == ERR_OK)
-		rc = run_recovery(scratch, r, &control, e);
-	if (rc == ERR_OK && strcmp(control.state, PG_SHUT_DOWN) != 0)
-		rc = backup_each_match(r->data_dir, INIT_FORKS, warn_of_unlogged, r, e);
-	if (rc == ERR_OK)
-		rc = pg_kept_check_recovered(scratch, r->kept, e);
-	return rc;
+	TRY(pg_read_control_within(scratch, r->data_dir, BACKUP_SQL_MS, &control, e));
+	TRY(pg_log_open(scratch, &control, &log, e));
+	TRY(pg_kept_prepare(r->kept, &log.wal, &control, e));
+	TRY(pg_timelines_take(scratch, used + 1, e));
+	TRY(run_recovery(scratch, r, &control, e));
+	if (strcmp(control.state, PG_SHUT_DOWN) != 0)
+		TRY(backup_each_match(r->data_dir, INIT_FORKS, warn_of_unlogged, r, e));
+	return pg_kept_check_recovered(scratch, r->kept, e);
 }

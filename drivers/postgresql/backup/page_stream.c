@@ -1,5 +1,6 @@
 #include "drivers/postgresql/backup/page_stream.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/server.h"
@@ -50,18 +51,15 @@ static enum verdict judge(const struct check *c, const union page *page, size_t 
 {
 	const char *name = c->file->name;
 	char path[PATH_MAX];
-	union page own;
-	ssize_t n;
-	int fd;
 
+	union page own;
 	snprintf(path, sizeof path, "%s/%.*s_init", c->ctx->inst->data_dir, (int)strcspn(name, "."), name);
 	if ((lsn_of(page) > c->from && lsn_of(page) <= c->to) || file_exists(path))
 		return SOUND;
-	fd = open(pg_data_path(c->ctx, name, path), O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(pg_data_path(c->ctx, name, path), O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return DOUBTFUL;
-	n = pread(fd, &own, sizeof own, (off_t)block * PAGE_BYTES);
-	close(fd);
+	ssize_t n = pread(fd, &own, sizeof own, (off_t)block * PAGE_BYTES);
 	if (n == (ssize_t)len && memcmp(own.bytes, page->bytes, len) == 0)
 		return DAMAGED;
 	if (n == PAGE_BYTES && lsn_of(&own) != 0 && lsn_of(&own) <= c->from)
@@ -88,13 +86,10 @@ static int check_relation(struct check *c, struct err *e)
 
 	for (uint32_t block = 0; c->file->left > 0; block++) {
 		size_t len = MIN(c->file->left, PAGE_BYTES);
-		union page page = {.bytes = {0}};
-		int rc = tar_stream_read(c->file, &page, len, e);
-		bool is_valid;
 
-		if (rc != ERR_OK)
-			return rc;
-		is_valid = pg_page_is_valid(page.bytes, PAGE_BYTES);
+		union page page = {.bytes = {0}};
+		TRY(tar_stream_read(c->file, &page, len, e));
+		bool is_valid = pg_page_is_valid(page.bytes, PAGE_BYTES);
 		if (!is_valid)
 			note(c, &c->without_checksums, &page, len, block);
 		if (!is_valid || !pg_page_has_right_checksum(page.bytes, PAGE_BYTES, first + block))
@@ -107,10 +102,8 @@ static int conclude(const struct check *c, struct backup_stream *s, struct err *
 {
 	const struct worst *worst = &c->without_checksums;
 	struct pg_control control;
-	int rc = pg_read_control_within(c->ctx, s->work_dir, BACKUP_SQL_MS, &control, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_read_control_within(c->ctx, s->work_dir, BACKUP_SQL_MS, &control, e));
 	if (control.block_bytes != PAGE_BYTES || control.file_blocks != FILE_BLOCKS)
 		return err_set(e, ERR_REFUSED, "the server was built with another size of pages or files");
 	if (control.has_checksums)
@@ -127,20 +120,19 @@ int pg_page_stream_check(struct driver_ctx *ctx, struct backup_stream *s, struct
 {
 	struct check c = {.ctx = ctx, .file = s->files};
 	char path[PATH_MAX];
-	int rc = file_make_dirs(backup_path(s->work_dir, "global", path), 0700, e);
 
+	TRY(file_make_dirs(backup_path(s->work_dir, "global", path), 0700, e));
 	c.from = pg_position_parse(s->from).position;
 	c.to = pg_position_parse(s->to).position;
-	while (rc == ERR_OK) {
-		rc = tar_stream_next(c.file, e);
+	for (;;) {
+		int rc = tar_stream_next(c.file, e);
+
 		if (rc == ERR_NOTFOUND)
 			return conclude(&c, s, e);
-		if (rc != ERR_OK)
-			break;
+		TRY(rc);
 		if (fnmatch(PG_CHECKED_FILE, c.file->name, FNM_EXTMATCH) == 0)
-			rc = check_relation(&c, e);
+			TRY(check_relation(&c, e));
 		else if (fnmatch("@(PG_VERSION|global/pg_control)", c.file->name, FNM_EXTMATCH) == 0)
-			rc = tar_stream_save(c.file, backup_path(s->work_dir, c.file->name, path), e);
+			TRY(tar_stream_save(c.file, backup_path(s->work_dir, c.file->name, path), e));
 	}
-	return rc;
 }

@@ -1,5 +1,6 @@
 #include "drivers/postgresql/backup/wal_feed.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/space.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
@@ -81,16 +82,15 @@ static uint64_t replaced_from(const struct wal_feed *f)
 static int fetch_file(struct wal_feed *f, struct err *e)
 {
 	char path[PATH_MAX], dir[PG_WAL_PATH_SIZE];
-	uint64_t start, limit = replaced_from(f);
+	uint64_t limit = replaced_from(f);
 	int rc = f->r->logs->fetch(f->r->logs, f->batch, path, e);
 
 	if (rc == ERR_NOTFOUND) {
 		f->batch++;
 		return ERR_OK;
 	}
-	if (rc != ERR_OK)
-		return rc;
-	start = segment_start(f, basename(path));
+	TRY(rc);
+	uint64_t start = segment_start(f, basename(path));
 	if (!is_needed(f, start))
 		return file_remove(path, e);
 	if (start != 0)
@@ -121,44 +121,43 @@ static int outcome(const struct wal_feed *f, int rc, struct err *e)
 	return err_set(e, f->error.code, "%s", f->error.text);
 }
 
-/* The scan must know the forks in advance. Every batch has the history of its last timeline. */
+/* The scan must know the forks in advance. Every batch has the history of its last timeline. The caller rewinds the logs. */
 static int fetch_history(const struct wal_feed *f, uint32_t timeline, struct err *e)
 {
 	char path[PATH_MAX], dir[PG_WAL_PATH_SIZE], name[32];
 	struct backup_logs *logs = f->r->logs;
-	int rc;
 
 	snprintf(name, sizeof name, "%08X.history", timeline);
-	while ((rc = logs->fetch(logs, f->r->batch_count - 1, path, e)) == ERR_OK && strcmp(basename(path), name) != 0)
+	for (;;) {
+		TRY(logs->fetch(logs, f->r->batch_count - 1, path, e));
+		if (strcmp(basename(path), name) == 0)
+			return file_move_into(path, pg_wal_dir(&f->wal, dir), name, e);
 		(void)unlink(path);
-	if (rc == ERR_OK)
-		rc = file_move_into(path, pg_wal_dir(&f->wal, dir), name, e);
-	logs->rewind(logs);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	}
 }
 
 int wal_feed_init(struct wal_feed *f, struct driver_ctx *copy, const struct backup_recovery *r, struct err *e)
 {
 	uint32_t newest = pg_position_parse(r->end).timeline;
 	struct pg_control control;
-	int rc = pg_read_control_within(copy, r->data_dir, BACKUP_SQL_MS, &control, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_read_control_within(copy, r->data_dir, BACKUP_SQL_MS, &control, e));
 	if (control.segment_bytes == 0)
 		return err_set(e, ERR_PROTOCOL, "pg_controldata does not show the size of a WAL segment");
 	*f = (struct wal_feed){.r = r, .spill_bytes = space_spare_bytes(r->data_dir) / 4 * 3};
 	f->wal = (struct pg_wal){r->data_dir, control.segment_bytes, control.page_bytes, .fetch = fetch_cb, .fetch_arg = f};
 	f->floor = base_start(f);
-	if (newest != pg_position_parse(r->base_from).timeline)
-		rc = fetch_history(f, newest, e);
-	if (rc == ERR_OK)
-		rc = pg_history_read(copy, newest, &f->wal.history, e);
-	if (rc == ERR_OK)
-		rc = pg_backup_find_last(&f->wal, r, &f->last, e);
-	if (rc == ERR_OK)
-		f->timeline = f->wal.history.part[pg_history_at(&f->wal.history, f->last)].timeline;
-	return outcome(f, rc, e);
+	if (newest != pg_position_parse(r->base_from).timeline) {
+		int rc = fetch_history(f, newest, e);
+
+		r->logs->rewind(r->logs);
+		if (rc != ERR_NOTFOUND)
+			TRY(rc);
+	}
+	TRY(pg_history_read(copy, newest, &f->wal.history, e));
+	TRY(outcome(f, pg_backup_find_last(&f->wal, r, &f->last, e), e));
+	f->timeline = f->wal.history.part[pg_history_at(&f->wal.history, f->last)].timeline;
+	return ERR_OK;
 }
 
 /* The server sees no record before the scan has passed it, because the scan keeps new tablespaces inside the copy. */
@@ -166,16 +165,15 @@ static int scan_through(struct wal_feed *f, uint64_t start, struct err *e)
 {
 	char from[PG_WAL_PATH_SIZE], to[PG_WAL_PATH_SIZE];
 	struct pg_scan *scan = &f->scan;
-	int rc;
 
 	scan->stop_at = MIN(f->last, start + f->wal.segment_bytes);
 	if (scan->last >= scan->stop_at)
 		return ERR_OK;
-	rc = pg_wal_scan(&f->wal, DRIVER_COPY_MS, scan, e);
-	if (rc == ERR_OK && scan->last < scan->stop_at)
+	TRY(pg_wal_scan(&f->wal, DRIVER_COPY_MS, scan, e));
+	if (scan->last < scan->stop_at)
 		return err_set(e, ERR_IO, "could not read the WAL at " PG_LSN " again", PG_LSN_PARTS(scan->end));
-	if (rc != ERR_OK || scan->last != f->last)
-		return rc;
+	if (scan->last != f->last)
+		return ERR_OK;
 	if (f->r->time_ms != 0)
 		f->r->outcome->commit_ms = scan->last_commit == f->last ? scan->commit_ms : 0;
 	/* A target just before a fork is in the next timeline's file. */
@@ -218,7 +216,9 @@ static bool output_cb(void *arg, const struct buf *out)
 
 static int remove_segment(const char *path, const char *name, const void *feed, struct err *e)
 {
-	return segment_start(feed, name) != 0 ? file_remove(path, e) : ERR_OK;
+	if (segment_start(feed, name) != 0)
+		return file_remove(path, e);
+	return ERR_OK;
 }
 
 static int rewind_feed(struct wal_feed *f, struct err *e)
@@ -239,10 +239,8 @@ static int rewind_feed(struct wal_feed *f, struct err *e)
 int wal_feed_run(struct wal_feed *f, const struct driver_ctx *copy, struct pg_scratch server, struct buf *out, struct err *e)
 {
 	char gate[PATH_MAX], locations[PATH_MAX];
-	int rc = rewind_feed(f, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rewind_feed(f, e));
 	if (mkfifo(backup_path(f->r->data_dir, GATE, gate), 0600) != 0)
 		return err_sys(e, errno, "could not create \"%s\"", gate);
 	f->gate_fd = open(gate, O_RDWR | O_CLOEXEC);
@@ -254,11 +252,10 @@ int wal_feed_run(struct wal_feed *f, const struct driver_ctx *copy, struct pg_sc
 	server.tool.arg = f;
 	server.tool.output_max = SIZE_MAX;
 	buf_puts(out, "");
-	rc = pg_scratch_run(copy, &server, out, e);
+	int rc = pg_scratch_run(copy, &server, out, e);
 	f->scan.locations = NULL;
 	close(f->gate_fd);
 	buf_done(&f->pinned);
-	if (rc == ERR_OK)
-		rc = file_remove(gate, e);
-	return outcome(f, rc, e);
+	TRY(outcome(f, rc, e));
+	return file_remove(gate, e);
 }

@@ -2,10 +2,12 @@
  * after everything has been looked at that could keep the next one from starting. */
 #include "core/base/log.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/flush.h"
 #include "drivers/host/procs.h"
 #include "drivers/pgbase/server/certificate.h"
+#include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/layout.h"
 #include "drivers/pgbase/server/server.h"
@@ -28,7 +30,7 @@
 static bool find_settings(const struct driver_ctx *ctx, char *ret, size_t size)
 {
 	static const char mark[] = "config_file=";
-	struct buf options = {0};
+	AUTO(buf_done) struct buf options = {};
 	char path[DRIVER_PATH_SIZE];
 	const char *at = NULL;
 
@@ -36,7 +38,6 @@ static bool find_settings(const struct driver_ctx *ctx, char *ret, size_t size)
 	if (file_read_tail(path, OPTIONS_MAX, &options, NULL) == ERR_OK && options.data != NULL &&
 	    (at = strstr(options.data, mark)) != NULL)
 		snprintf(ret, size, "%.*s", (int)strcspn(at + strlen(mark), "\"\n"), at + strlen(mark));
-	buf_done(&options);
 	return at != NULL;
 }
 
@@ -49,15 +50,16 @@ static int copy_folder(const struct driver_ctx *ctx, const char *settings, struc
 	const char *slash = strrchr(settings, '/');
 
 	snprintf(from, sizeof from, "%.*s/conf.d", slash != NULL ? (int)(slash - settings) : 0, settings);
-	return file_exists(from) ? tool_run(&t, NULL, e) : ERR_OK;
+	if (file_exists(from))
+		return tool_run(&t, NULL, e);
+	return ERR_OK;
 }
 
 /* Debian keeps the settings in /etc, where no copy of the database would have them. */
 static int bring_settings(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], from[DRIVER_PATH_SIZE - 16];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	if (file_exists(pg_data_path(ctx, "postgresql.conf", path)))
 		return ERR_OK;
@@ -65,17 +67,12 @@ static int bring_settings(const struct driver_ctx *ctx, struct err *e)
 		return err_set(e, ERR_REFUSED,
 		               "no postgresql.conf in %s: copy the database's configuration there, or create an empty file",
 		               ctx->inst->data_dir);
-	rc = file_read_tail(from, SETTINGS_MAX, &text, e);
-	if (rc == ERR_OK)
-		rc = copy_folder(ctx, from, e);
-	if (rc == ERR_OK)
-		rc = flush_disks(ctx->inst->data_dir, NULL, e);
-	if (rc == ERR_OK)
-		rc = file_write(path, text.data != NULL ? text.data : "", text.len, e);
-	if (rc == ERR_OK)
-		log_info(ctx->obj, "copied %s to the data directory; only the copy is used from now on", from);
-	buf_done(&text);
-	return rc;
+	TRY(file_read_tail(from, SETTINGS_MAX, &text, e));
+	TRY(copy_folder(ctx, from, e));
+	TRY(flush_disks(ctx->inst->data_dir, NULL, e));
+	TRY(file_write(path, text.data != NULL ? text.data : "", text.len, e));
+	log_info(ctx->obj, "copied %s to the data directory; only the copy is used from now on", from);
+	return ERR_OK;
 }
 
 /* No acknowledged commit depends on how it ends. */
@@ -102,24 +99,23 @@ static bool will_authenticate(const struct driver_ctx *ctx)
 
 int pg_check_access(const struct driver_ctx *ctx, struct err *e)
 {
-	int rc = pg_hba_check(ctx, e);
-
-	if (rc != ERR_OK || !will_authenticate(ctx))
-		return rc;
-	return pg_tls_check(ctx, e);
+	TRY(pg_hba_check(ctx, e));
+	if (!will_authenticate(ctx))
+		return ERR_OK;
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx);
+	return pg_tls_check(ctx, &conf, e);
 }
 
 int pg_check_hazards(struct driver_ctx *ctx, bool may_repair, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc;
 
 	if (pg_data_has(ctx, "standby.signal") && !file_exists(driver_path(ctx, PG_CONF, path)))
 		return err_set(e, ERR_REFUSED,
 		               "\"%s\" is a replica of another server: promote it first, or use the primary's data directory",
 		               ctx->inst->data_dir);
-	if ((rc = pg_layout_check(ctx, may_repair, e)) != ERR_OK || (rc = pg_spaces_check(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(pg_layout_check(ctx, may_repair, e));
+	TRY(pg_spaces_check(ctx, e));
 	return pg_check_access(ctx, e);
 }
 
@@ -134,30 +130,29 @@ static pid_t find_server(const struct driver_ctx *ctx)
 int pg_check_adoption(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	unsigned major;
-	int rc;
 
 	if (!pg_has_cluster(ctx) || pg_interrupted(ctx) != NULL)
 		return ERR_OK;
-	if ((rc = pg_check_version(ctx, &major, e)) != ERR_OK || (rc = bring_settings(ctx, e)) != ERR_OK ||
-	    (rc = pg_check_hazards(ctx, true, e)) != ERR_OK || find_server(ctx) == 0 || (rc = pg_conf_write(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(pg_check_version(ctx, &major, e));
+	TRY(bring_settings(ctx, e));
+	TRY(pg_check_hazards(ctx, true, e));
+	if (find_server(ctx) == 0)
+		return ERR_OK;
+	TRY(pg_conf_write(ctx, e));
 	return pg_config_try(ctx, order, e);
 }
 
 int pg_adopt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	struct buf replaced = {0};
+	AUTO(buf_done) struct buf replaced = {};
 	pid_t pid = find_server(ctx);
-	int rc = pg_check_adoption(ctx, order, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_check_adoption(ctx, order, e));
 	pg_server_conf_list_replaced(ctx, &replaced);
 	if (replaced.len > 0)
 		driver_note(ctx, ERR_OK, "the adoption replaces these settings with managed values: %s", replaced.data);
-	buf_done(&replaced);
-	if (pid != 0 && (rc = end_server(ctx, pid, e)) != ERR_OK)
-		return rc;
+	if (pid != 0)
+		TRY(end_server(ctx, pid, e));
 	snprintf(ctx->note, sizeof ctx->note,
 	         "adopted the existing database%s; client access is now controlled by hba in node.yaml, not by its pg_hba.conf",
 	         pid != 0 ? " after a clean shutdown" : "");

@@ -1,6 +1,7 @@
 /* Would the server take a configuration document? Its own program reads the values (`postgres -C`), the running server the
  * access rules; nothing is put into force. */
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/certificate.h"
@@ -63,59 +64,44 @@ static int ask_program(struct driver_ctx *ctx, const char *variable, struct buf 
 	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
 	const char *argv[] = {program, "-D", ctx->inst->data_dir, "-c", conf, "--lc_messages=C", "-C", variable, NULL};
 	struct tool t = {.argv = argv, .limit_ms = TOOL_LIMIT_MS};
-	int rc = pg_find_program(ctx, "postgres", program, e);
 
+	TRY(pg_find_program(ctx, "postgres", program, e));
 	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, CANDIDATE, path));
 	buf_clear(said);
-	return rc == ERR_OK ? tool_run(&t, said, e) : rc;
+	return tool_run(&t, said, e);
 }
 
 /* The value is its last line; what it logs stands before. */
 static int ask_number(struct driver_ctx *ctx, const char *variable, struct buf *said, unsigned long *ret, struct err *e)
 {
-	int rc = ask_program(ctx, variable, said, e);
-	const char *end;
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(ask_program(ctx, variable, said, e));
 	if (said->len == 0)
 		return err_set(e, ERR_PROTOCOL, "postgres -C %s printed nothing", variable);
-	end = memrchr(said->data, '\n', said->len - 1);
+	const char *end = memrchr(said->data, '\n', said->len - 1);
 	*ret = strtoul(end != NULL ? end + 1 : said->data, NULL, 10);
 	return ERR_OK;
 }
 
-/* All that a start before PostgreSQL 15 checks of settings together, but for wal_level, which is ours. */
-static int try_reserved(struct driver_ctx *ctx, unsigned long connections, struct buf *said, struct err *e)
-{
-	unsigned long reserved = 0;
-	int rc = ask_number(ctx, "superuser_reserved_connections", said, &reserved, e);
-
-	if (rc == ERR_OK && reserved >= connections)
-		return err_set(e, ERR_INVAL, "superuser_reserved_connections (%lu) must be less than max_connections (%lu)",
-		               reserved, connections);
-	return rc;
-}
-
 /* Values first. Then as far into a start as it goes: to the lock of the running server, behind the check of what does not go
  * together. That variable came with PostgreSQL 15; older programs do not know it. */
-static int try_values(struct driver_ctx *ctx, struct err *e)
+static int try_values(struct driver_ctx *ctx, struct buf *said, struct err *e)
 {
-	struct buf said = {0};
-	unsigned long connections = 0;
-	int rc = ask_number(ctx, "max_connections", &said, &connections, e);
+	unsigned long connections = 0, reserved = 0;
 
-	if (rc == ERR_OK) {
-		rc = ask_program(ctx, "shared_memory_size", &said, e);
-		if (rc == ERR_IO && said.data != NULL && strstr(said.data, "lock file") != NULL)
-			rc = ERR_OK;
-		else if (rc == ERR_IO && said.data != NULL && strstr(said.data, "\"shared_memory_size\"") != NULL)
-			rc = try_reserved(ctx, connections, &said, e);
-	}
-	if (rc == ERR_IO)
-		rc = explain(&said, e);
-	buf_done(&said);
-	return rc;
+	TRY(ask_number(ctx, "max_connections", said, &connections, e));
+	int rc = ask_program(ctx, "shared_memory_size", said, e);
+	if (rc != ERR_IO || said->data == NULL)
+		return rc;
+	if (strstr(said->data, "lock file") != NULL)
+		return ERR_OK;
+	if (strstr(said->data, "\"shared_memory_size\"") == NULL)
+		return rc;
+	/* All that a start before PostgreSQL 15 checks of settings together, but for wal_level, which is ours. */
+	TRY(ask_number(ctx, "superuser_reserved_connections", said, &reserved, e));
+	if (reserved >= connections)
+		return err_set(e, ERR_INVAL, "superuser_reserved_connections (%lu) must be less than max_connections (%lu)",
+		               reserved, connections);
+	return ERR_OK;
 }
 
 /* The one of them that may be raised. */
@@ -154,28 +140,25 @@ static int refuse_ours(const struct driver_ctx *ctx, const char *text, const cha
 static int write_candidate(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf conf = {0};
-	int rc;
+	AUTO(buf_done) struct buf conf = {};
 
 	buf_printf(&conf, "include_if_exists '%s'\n", driver_path(ctx, PG_CONF, path));
 	document_pick(text, "all", "set", &conf);
 	if (strcmp(scope, "all") != 0)
 		document_pick(text, scope, "set", &conf);
-	rc = file_update(driver_path(ctx, CANDIDATE, path), conf.data, NULL, e);
-	buf_done(&conf);
-	return rc;
+	return file_update(driver_path(ctx, CANDIDATE, path), conf.data, NULL, e);
 }
 
 static int try_settings(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
 {
-	struct buf own = {0};
-	int rc;
+	AUTO(buf_done) struct buf own = {}, said = {};
 
 	document_pick(text, scope, "set", &own);
-	if ((rc = refuse_ours(ctx, text, own.data != NULL ? own.data : "", e)) == ERR_OK &&
-	    (rc = write_candidate(ctx, text, scope, e)) == ERR_OK)
-		rc = try_values(ctx, e);
-	buf_done(&own);
+	TRY(refuse_ours(ctx, text, own.data != NULL ? own.data : "", e));
+	TRY(write_candidate(ctx, text, scope, e));
+	int rc = try_values(ctx, &said, e);
+	if (rc == ERR_IO)
+		return explain(&said, e);
 	return rc;
 }
 
@@ -183,22 +166,19 @@ static int try_settings(struct driver_ctx *ctx, const char *text, const char *sc
 static int refuse_fixed_at_start(struct driver_ctx *ctx, const char *text, const char *role, struct err *e)
 {
 	char sql[200], name[64], context[32] = "";
-	struct buf own = {0};
-	const char *at;
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf own = {};
 
 	document_pick(text, role, "set", &own);
-	for (at = own.data != NULL ? own.data : ""; rc == ERR_OK && *at != '\0'; at += strcspn(at, "\n") + 1) {
+	for (const char *at = own.data != NULL ? own.data : ""; *at != '\0'; at += strcspn(at, "\n") + 1) {
 		if (sscanf(at, "%63[a-z0-9_.]", name) != 1)
 			continue;
 		snprintf(sql, sizeof sql, "SELECT context FROM pg_settings WHERE name = '%s'", name);
-		rc = pg_query_text(ctx, sql, context, sizeof context, e);
-		if (rc == ERR_OK && strcmp(context, "postmaster") == 0)
-			rc = err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
-			             role, name);
+		TRY(pg_query_text(ctx, sql, context, sizeof context, e));
+		if (strcmp(context, "postmaster") == 0)
+			return err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
+			               role, name);
 	}
-	buf_done(&own);
-	return rc;
+	return ERR_OK;
 }
 
 /* Refuses to lower a parameter below what is in use. The candidate file is that of `scope`. */
@@ -213,11 +193,10 @@ static int try_minimums(struct driver_ctx *ctx, const char *text, const char *sc
 	             {"max_wal_senders",
 	              "greatest(count(*) + 2, 4) FROM pg_replication_slots WHERE NOT temporary AND NOT slot_name ^@ 'mha__'",
 	              "the replicas, the other consumers of slots and a base backup need it"}};
-	struct buf said = {0}, settings = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf said = {}, settings = {};
 
 	document_pick(text, scope, "set", &settings);
-	for (size_t i = 0; rc == ERR_OK && i < sizeof rules / sizeof rules[0]; i++) {
+	for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
 		char sql[256], minimum[16] = "";
 		unsigned long wanted = 0;
 
@@ -225,21 +204,19 @@ static int try_minimums(struct driver_ctx *ctx, const char *text, const char *sc
 			continue;
 		snprintf(sql, sizeof sql, "SELECT least(current_setting('%s')::int, (SELECT %s))", rules[i].name,
 		         rules[i].minimum);
-		if ((rc = pg_query_text(ctx, sql, minimum, sizeof minimum, e)) == ERR_OK &&
-		    (rc = ask_number(ctx, rules[i].name, &said, &wanted, e)) == ERR_OK && wanted < strtoul(minimum, NULL, 10))
-			rc = err_set(e, ERR_INVAL, "%s must be at least %s: %s", rules[i].name, minimum, rules[i].reason);
+		TRY(pg_query_text(ctx, sql, minimum, sizeof minimum, e));
+		TRY(ask_number(ctx, rules[i].name, &said, &wanted, e));
+		if (wanted < strtoul(minimum, NULL, 10))
+			return err_set(e, ERR_INVAL, "%s must be at least %s: %s", rules[i].name, minimum, rules[i].reason);
 	}
-	buf_done(&settings);
-	buf_done(&said);
-	return rc;
+	return ERR_OK;
 }
 
 /* list: an SQL literal that ends its line. A bare name is in `dir` below the server's library directory. */
 static int try_library_list(struct driver_ctx *ctx, const char *name, const char *dir, const char *list, struct err *e)
 {
 	char missing[80] = "";
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_printf(&sql,
 	           "SELECT coalesce(min(lib), '') FROM (SELECT lib, CASE WHEN lib !~ '/' THEN c.setting || '/%s' || lib WHEN "
@@ -247,12 +224,11 @@ static int try_library_list(struct driver_ctx *ctx, const char *name, const char
 	           "unnest(string_to_array(%.*s, ',')) l, btrim(l, ' \"') lib, pg_config c WHERE c.name = 'PKGLIBDIR') x "
 	           "WHERE lib <> '' AND pg_stat_file(path, true) IS NULL AND pg_stat_file(path || '.so', true) IS NULL",
 	           dir, (int)strcspn(list, "\n"), list);
-	rc = pg_query_text(ctx, sql.data, missing, sizeof missing, e);
-	buf_done(&sql);
-	if (rc == ERR_OK && missing[0] != '\0')
+	TRY(pg_query_text(ctx, sql.data, missing, sizeof missing, e));
+	if (missing[0] != '\0')
 		return err_set(e, ERR_INVAL, "%s: library \"%s\" not found on node %s: install it first", name, missing,
 		               ctx->cfg->node);
-	return rc;
+	return ERR_OK;
 }
 
 /* The program does not look for them before it starts, or before a session does. */
@@ -264,15 +240,21 @@ static int try_libraries(struct driver_ctx *ctx, const char *text, struct err *e
 	             {"session_preload_libraries", ""},
 	             {"local_preload_libraries", "plugins/"}};
 	char mark[64];
-	int rc = ERR_OK;
-
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
 		int len = snprintf(mark, sizeof mark, " set %s = ", lists[i].name);
 
-		for (const char *at = text; rc == ERR_OK && (at = strstr(at, mark)) != NULL; at += len)
-			rc = try_library_list(ctx, lists[i].name, lists[i].dir, at + len, e);
+		for (const char *at = text; (at = strstr(at, mark)) != NULL; at += len)
+			TRY(try_library_list(ctx, lists[i].name, lists[i].dir, at + len, e));
 	}
-	return rc;
+	return ERR_OK;
+}
+
+static int find_hba_error(struct driver_ctx *ctx, const char *rules, char *error, size_t size, struct err *e)
+{
+	static const char sql[] = "SELECT error FROM pg_hba_file_rules WHERE error IS NOT NULL ORDER BY line_number LIMIT 1";
+
+	TRY(pg_hba_write(ctx, rules, e));
+	return pg_query_text(ctx, sql, error, size, e);
 }
 
 /* The server can judge the file that it is set to read only: for a moment that is the new one. Nobody but this process lets it
@@ -280,16 +262,14 @@ static int try_libraries(struct driver_ctx *ctx, const char *text, struct err *e
 static int try_hba(struct driver_ctx *ctx, const char *rules, struct err *e)
 {
 	char error[160] = "";
-	int rc = pg_hba_write(ctx, rules, e), restored;
+	int rc = find_hba_error(ctx, rules, error, sizeof error, e);
+	int restored = pg_hba_write(ctx, NULL, rc == ERR_OK ? e : NULL);
 
-	if (rc == ERR_OK)
-		rc = pg_query_text(ctx,
-		                   "SELECT error FROM pg_hba_file_rules WHERE error IS NOT NULL ORDER BY line_number LIMIT 1",
-		                   error, sizeof error, e);
-	restored = pg_hba_write(ctx, NULL, rc == ERR_OK ? e : NULL);
-	if (rc != ERR_OK || restored != ERR_OK)
-		return rc != ERR_OK ? rc : restored;
-	return error[0] != '\0' ? err_set(e, ERR_INVAL, "hba: %s", error) : ERR_OK;
+	TRY(rc);
+	TRY(restored);
+	if (error[0] != '\0')
+		return err_set(e, ERR_INVAL, "hba: %s", error);
+	return ERR_OK;
 }
 
 /* A failure that the current settings have too, such as for huge pages that the running server holds, says nothing. */
@@ -297,12 +277,11 @@ static int try_start(struct driver_ctx *ctx, const char *text, struct err *e)
 {
 	struct err why = ERR_INIT, current = ERR_INIT;
 	char scope[DOCUMENT_SCOPE_SIZE];
-	int rc;
 
 	snprintf(scope, sizeof scope, "node:%s", ctx->cfg->node);
-	rc = write_candidate(ctx, text, scope, e);
-	if (rc != ERR_OK || pg_trial_candidate(ctx, CANDIDATE, &why) != ERR_CONFIG)
-		return rc;
+	TRY(write_candidate(ctx, text, scope, e));
+	if (pg_trial_candidate(ctx, CANDIDATE, &why) != ERR_CONFIG)
+		return ERR_OK;
 	if (pg_trial(ctx, PG_CONF, &current) == ERR_CONFIG && strcmp(why.text, current.text) == 0)
 		return ERR_OK;
 	return err_set(e, ERR_INVAL, "the server would not start: %.300s", why.text);
@@ -310,43 +289,37 @@ static int try_start(struct driver_ctx *ctx, const char *text, struct err *e)
 
 static int try_on_server(struct driver_ctx *ctx, const char *text, const struct buf *rules, struct err *e)
 {
-	int rc;
-
-	if (ctx->server_pid == 0)
-		return rules->len == 0
-		               ? ERR_OK
-		               : err_set(e, ERR_REFUSED, "hba: the rules cannot be validated while the server is stopped");
-	if ((rc = refuse_fixed_at_start(ctx, text, "primary", e)) != ERR_OK ||
-	    (rc = refuse_fixed_at_start(ctx, text, "replica", e)) != ERR_OK || (rc = try_libraries(ctx, text, e)) != ERR_OK ||
-	    (rc = pg_logical_try(ctx, text, e)) != ERR_OK)
-		return rc;
-	return rules->len == 0 ? ERR_OK : try_hba(ctx, rules->data, e);
+	if (ctx->server_pid == 0) {
+		if (rules->len != 0)
+			return err_set(e, ERR_REFUSED, "hba: the rules cannot be validated while the server is stopped");
+		return ERR_OK;
+	}
+	TRY(refuse_fixed_at_start(ctx, text, "primary", e));
+	TRY(refuse_fixed_at_start(ctx, text, "replica", e));
+	TRY(try_libraries(ctx, text, e));
+	TRY(pg_logical_try(ctx, text, e));
+	if (rules->len == 0)
+		return ERR_OK;
+	return try_hba(ctx, rules->data, e);
 }
 
 int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE];
-	struct buf text = {0}, rules = {0};
-	unsigned count, i;
-	int rc = document_read(ctx, "candidate", &text, e);
+	AUTO(buf_done) struct buf text = {}, rules = {};
 
 	(void)order;
-	if (rc == ERR_OK)
-		rc = pg_hba_check_removal(ctx, text.data, e);
-	count = rc == ERR_OK ? document_scopes(text.data, scopes) : 0;
-	for (i = 0; rc == ERR_OK && i < count; i++) {
-		rc = try_settings(ctx, text.data, scopes[i], e);
-		if (rc == ERR_OK && ctx->server_pid != 0)
-			rc = try_minimums(ctx, text.data, scopes[i], e);
+	TRY(document_read(ctx, "candidate", &text, e));
+	TRY(pg_hba_check_removal(ctx, text.data, e));
+	unsigned count = document_scopes(text.data, scopes);
+	for (unsigned i = 0; i < count; i++) {
+		TRY(try_settings(ctx, text.data, scopes[i], e));
+		if (ctx->server_pid != 0)
+			TRY(try_minimums(ctx, text.data, scopes[i], e));
 		document_pick(text.data, scopes[i], "hba", &rules);
 	}
-	if (rc == ERR_OK)
-		rc = try_on_server(ctx, text.data, &rules, e);
-	if (rc == ERR_OK && count > 0 && file_exists(driver_path(ctx, PG_CONF, path)))
-		rc = try_start(ctx, text.data, e);
-	if (rc == ERR_OK)
-		rc = file_remove(driver_path(ctx, CANDIDATE, path), e);
-	buf_done(&text);
-	buf_done(&rules);
-	return rc;
+	TRY(try_on_server(ctx, text.data, &rules, e));
+	if (count > 0 && file_exists(driver_path(ctx, PG_CONF, path)))
+		TRY(try_start(ctx, text.data, e));
+	return file_remove(driver_path(ctx, CANDIDATE, path), e);
 }

@@ -1,6 +1,7 @@
 /* The running server's settings and access rules, with their sources. */
 #include "drivers/check/effective.h"
 
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
@@ -56,27 +57,22 @@ static const char *name_source(const struct driver_ctx *ctx, const char *name, c
 
 static int list_settings(struct driver_ctx *ctx, struct effective *ret, struct err *e)
 {
-	struct buf document = {0}, of_node = {0};
-	PGresult *r = NULL;
-	int rc = document_read(ctx, "current", &document, e);
+	AUTO(buf_done) struct buf document = {}, of_node = {};
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc == ERR_OK)
-		rc = pg_query(ctx, settings_sql, EFFECTIVE_LIMIT_MS, &r, e);
+	TRY(document_read(ctx, "current", &document, e));
+	TRY(pg_query(ctx, settings_sql, EFFECTIVE_LIMIT_MS, &r, e));
 	pg_conf_add_node(&of_node, ctx);
-	for (int row = 0; rc == ERR_OK && row < PQntuples(r); row++) {
+	for (int row = 0; row < PQntuples(r); row++) {
 		const char *name = PQgetvalue(r, row, NAME);
-		struct buf source = {0};
+		AUTO(buf_done) struct buf source = {};
 
 		buf_puts(&source, name_source(ctx, name, PQgetvalue(r, row, SOURCE), document.data, &of_node));
 		if (PQgetvalue(r, row, IS_PENDING)[0] == 't')
 			buf_puts(&source, "; a new value waits for a restart");
 		effective_add_setting(ret, name, PQgetvalue(r, row, VALUE), source.data);
-		buf_done(&source);
 	}
-	PQclear(r);
-	buf_done(&document);
-	buf_done(&of_node);
-	return rc;
+	return ERR_OK;
 }
 
 static bool is_rule_of_node(const struct driver_ctx *ctx, const char *rule)
@@ -91,16 +87,13 @@ static bool is_rule_of_node(const struct driver_ctx *ctx, const char *rule)
 static int list_rules(const struct driver_ctx *ctx, struct effective *ret, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf file = {0}, of_group = {0};
-	int rc = file_read_tail(driver_path(ctx, PG_HBA, path), FILE_MAX, &file, e);
-	char *group_rest;
-	const char *expected;
+	AUTO(buf_done) struct buf file = {}, of_group = {};
 
-	if (rc == ERR_OK)
-		rc = group_conf_hba(ctx, &of_group, e);
-	group_rest = of_group.data;
-	expected = strsep(&group_rest, "\n");
-	for (char *rest = file.data; rc == ERR_OK && rest != NULL;) {
+	TRY(file_read_tail(driver_path(ctx, PG_HBA, path), FILE_MAX, &file, e));
+	TRY(group_conf_hba(ctx, &of_group, e));
+	char *group_rest = of_group.data;
+	const char *expected = strsep(&group_rest, "\n");
+	for (char *rest = file.data; rest != NULL;) {
 		const char *rule = strsep(&rest, "\n"), *source = is_rule_of_node(ctx, rule) ? EFFECTIVE_NODE : EFFECTIVE_OURS;
 
 		if (expected != NULL && strcmp(rule, expected) == 0) {
@@ -110,14 +103,11 @@ static int list_rules(const struct driver_ctx *ctx, struct effective *ret, struc
 		if (rule[0] != '\0' && rule[0] != '#')
 			effective_add_rule(ret, rule, source);
 	}
-	buf_done(&file);
-	buf_done(&of_group);
-	return rc;
+	return ERR_OK;
 }
 
 int pg_list_effective(struct driver_ctx *ctx, struct effective *ret, struct err *e)
 {
-	int rc = list_settings(ctx, ret, e);
-
-	return rc == ERR_OK ? list_rules(ctx, ret, e) : rc;
+	TRY(list_settings(ctx, ret, e));
+	return list_rules(ctx, ret, e);
 }

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/check/doctor_note.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/check/links.h"
@@ -10,18 +11,21 @@
 #define STATEMENT_MS 5000
 
 /* On a managed server, the maintenance worker has already repaired what can be repaired. */
+static int check_files(struct driver_ctx *ctx, bool is_managed, struct err *e)
+{
+	TRY(pg_check_hazards(ctx, false, e));
+	if (is_managed && ctx->server_pid != 0)
+		TRY(pg_layout_check_lost(ctx, e));
+	return pg_links_check(ctx, e);
+}
 static void examine_files(struct driver_ctx *ctx, struct doctor *d)
 {
 	char path[DRIVER_PATH_SIZE];
 	bool is_managed = !file_exists(driver_path(ctx, "unused", path)) && file_exists(driver_path(ctx, PG_CONF, path));
 	struct err e = ERR_INIT;
-	struct buf text = {0};
-	int rc = pg_check_hazards(ctx, false, &e);
+	AUTO(buf_done) struct buf text = {};
+	int rc = check_files(ctx, is_managed, &e);
 
-	if (rc == ERR_OK && is_managed && ctx->server_pid != 0)
-		rc = pg_layout_check_lost(ctx, &e);
-	if (rc == ERR_OK)
-		rc = pg_links_check(ctx, &e);
 	doctor_note(d, rc == ERR_OK, "the disk layout, tablespaces, hba rules and TLS settings allow replicas",
 	            rc == ERR_OK ? NULL : e.text);
 	pg_server_conf_list_replaced(ctx, &text);
@@ -31,13 +35,12 @@ static void examine_files(struct driver_ctx *ctx, struct doctor *d)
 		buf_puts(&text, "\nThe Unix socket moves, and hba in node.yaml replaces pg_hba.conf. See \"Managed "
 		                "parameters\" in the manual.");
 	doctor_note(d, true, "settings of this database that are replaced by managed values", text.data);
-	buf_done(&text);
 }
 
 void pg_examine(struct driver_ctx *ctx, struct doctor *d)
 {
 	struct err e = ERR_INIT;
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 	unsigned major;
 
 	pg_use_own_socket(ctx);
@@ -52,5 +55,4 @@ void pg_examine(struct driver_ctx *ctx, struct doctor *d)
 		return;
 	}
 	doctor_note_rows(d, "SELECT version()", r);
-	PQclear(r);
 }

@@ -1,8 +1,10 @@
 #include "drivers/postgresql/check/pages.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/server.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -112,22 +114,22 @@ static int check_file(const struct walk *w, const char *path, struct err *e)
 	struct pg_bad_page bad = {.relative = path + w->root_len, .bytes = page};
 	uint32_t first = pg_pages_segment(bad.relative) * w->control->file_blocks;
 	size_t size = w->control->block_bytes;
-	int fd = open(path, O_RDONLY | O_CLOEXEC), rc = ERR_OK;
-	ssize_t n = 0;
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n;
 
+	assert(size <= sizeof page);
 	if (fd < 0)
 		return err_sys(e, errno, "open \"%s\"", path);
-	for (; rc == ERR_OK && (n = read(fd, page, size)) > 0; bad.block++, bad.offset += size) {
+	for (; (n = read(fd, page, size)) > 0; bad.block++, bad.offset += size) {
 		bad.len = (size_t)n;
 		memset(page + bad.len, 0, size - bad.len);
 		if (!pg_page_is_valid(page, size) ||
 		    (w->control->has_checksums && !pg_page_has_right_checksum(page, size, first + bad.block)))
-			rc = w->fn(&bad, w->arg, e);
+			TRY(w->fn(&bad, w->arg, e));
 	}
 	if (n < 0)
-		rc = err_sys(e, errno, "read \"%s\"", path);
-	close(fd);
-	return rc;
+		return err_sys(e, errno, "read \"%s\"", path);
+	return ERR_OK;
 }
 
 static int check_entry(const char *path, const char *, const void *arg, struct err *e)
@@ -145,10 +147,8 @@ static int check_entry(const char *path, const char *, const void *arg, struct e
 int pg_pages_check(struct driver_ctx *ctx, const char *dir, pg_bad_page_fn *fn, void *arg, struct err *e)
 {
 	struct pg_control control;
-	int rc = pg_read_control_within(ctx, dir, DRIVER_STALL_MS, &control, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_read_control_within(ctx, dir, DRIVER_STALL_MS, &control, e));
 	if (control.block_bytes < sizeof(uint32_t[LANES]) || control.block_bytes > PG_PAGE_MAX_BYTES)
 		return err_set(e, ERR_PROTOCOL, "pg_controldata does not show the size of a page");
 	return file_each_entry(dir, check_entry, &(struct walk){strlen(dir) + 1, &control, fn, arg}, e);

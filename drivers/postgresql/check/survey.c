@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/check/survey_conf.h"
 #include "drivers/pgbase/server/conf_file.h"
@@ -62,8 +63,7 @@ static int add_included(const char *file, const char *line, int depth, struct bu
 {
 	const char *token = line + token_length(line);
 	char path[PATH_MAX];
-	glob_t found;
-	int rc = ERR_OK;
+	AUTO(globfree) glob_t found = {};
 
 	token += strspn(token, BLANKS);
 	if (strncmp(line, "include_dir", strlen("include_dir")) != 0) {
@@ -72,10 +72,9 @@ static int add_included(const char *file, const char *line, int depth, struct bu
 		return read_rules(path, depth + 1, false, out, e);
 	}
 	if (glob(token_path(file, token, "/*.conf", path), 0, NULL, &found) == 0)
-		for (size_t i = 0; rc == ERR_OK && i < found.gl_pathc; i++)
-			rc = read_rules(found.gl_pathv[i], depth + 1, false, out, e);
-	globfree(&found);
-	return rc;
+		for (size_t i = 0; i < found.gl_pathc; i++)
+			TRY(read_rules(found.gl_pathv[i], depth + 1, false, out, e));
+	return ERR_OK;
 }
 
 /* Every token is written with a comma after it. The last comma of a field or line is then replaced. */
@@ -88,12 +87,10 @@ static void end_with(struct buf *out, char separator)
 static int add_rule(const char *file, const char *line, int depth, bool is_list, struct buf *out, struct err *e)
 {
 	char path[PATH_MAX];
-	size_t len;
-	int rc = ERR_OK;
 
-	for (; rc == ERR_OK && (len = token_length(line)) > 0; line += len + strspn(line + len, BLANKS ",")) {
+	for (size_t len; (len = token_length(line)) > 0; line += len + strspn(line + len, BLANKS ",")) {
 		if (line[0] == '@' && len > 1)
-			rc = read_rules(token_path(file, line + 1, "", path), depth + 1, true, out, e);
+			TRY(read_rules(token_path(file, line + 1, "", path), depth + 1, true, out, e));
 		else
 			buf_printf(out, "%.*s,", (int)len, line);
 		if (!is_list && line[len] != ',')
@@ -101,7 +98,7 @@ static int add_rule(const char *file, const char *line, int depth, bool is_list,
 	}
 	if (!is_list)
 		end_with(out, '\n');
-	return rc;
+	return ERR_OK;
 }
 
 static bool is_include(const char *line)
@@ -115,24 +112,22 @@ static bool is_include(const char *line)
 /* Append one line for each rule, without references to other files. is_list: the file has the names for an @FILE. */
 static int read_rules(const char *file, int depth, bool is_list, struct buf *out, struct err *e)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	char *line, *rest;
-	int rc;
 
 	if (depth > DEPTH_MAX)
 		return err_set(e, ERR_INVAL, "%s includes itself", file);
 	buf_puts(&text, "");
-	rc = file_read_tail(file, FILE_MAX, &text, e);
+	TRY(file_read_tail(file, FILE_MAX, &text, e));
 	join_continued_lines(text.data);
-	for (rest = text.data; rc == ERR_OK && (line = strsep(&rest, "\n")) != NULL;) {
+	for (rest = text.data; (line = strsep(&rest, "\n")) != NULL;) {
 		line += strspn(line, BLANKS ",");
 		if (!is_list && is_include(line))
-			rc = add_included(file, line, depth, out, e);
+			TRY(add_included(file, line, depth, out, e));
 		else
-			rc = add_rule(file, line, depth, is_list, out, e);
+			TRY(add_rule(file, line, depth, is_list, out, e));
 	}
-	buf_done(&text);
-	return rc;
+	return ERR_OK;
 }
 /* NOLINTEND(misc-no-recursion) */
 
@@ -151,51 +146,44 @@ static char *find_rules(const struct survey_conf *c, const char *setting, const 
 static int carry_hba(struct survey *s, const struct survey_conf *c, struct err *e)
 {
 	char path[PATH_MAX], *rest, *line;
-	struct buf rules = {0};
-	int rc;
+	AUTO(buf_done) struct buf rules = {};
 
 	if (!file_exists(find_rules(c, "hba_file", "pg_hba.conf", path)) && s->pid == 0) {
 		survey_add(s, s->differences, "%s does not exist, so only the networks of --clients can connect", path);
 		survey_conf_add_logins(s, NULL);
 		return ERR_OK;
 	}
-	rc = read_rules(path, 0, false, &rules, e);
+	TRY(read_rules(path, 0, false, &rules, e));
 	survey_conf_add_logins(s, rules.data);
 	for (rest = rules.data; (line = strsep(&rest, "\n")) != NULL && line[0] != '\0';)
 		survey_add(s, s->hba, "%s", line);
 	survey_add(s, s->differences, "the rules of %s move to `hba` in node.yaml", path);
-	buf_done(&rules);
-	return rc;
+	return ERR_OK;
 }
 
 static int carry_ident(const struct driver_ctx *ctx, struct survey *s, const struct survey_conf *c, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf maps = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf maps = {};
 
 	if (file_exists(find_rules(c, "ident_file", "pg_ident.conf", path)))
-		rc = read_rules(path, 0, false, &maps, e);
+		TRY(read_rules(path, 0, false, &maps, e));
 	if (maps.len > 0 || survey_inside(ctx, path) == NULL)
 		survey_add_file(s, "pg_ident.conf", &maps);
-	buf_done(&maps);
-	return rc;
+	return ERR_OK;
 }
 
 static bool holds_huge_pages(pid_t pid)
 {
 	static const char key[] = "HugetlbPages:";
 	char text[128];
-	bool holds = false;
-	FILE *f;
 
 	snprintf(text, sizeof text, "/proc/%d/status", (int)pid);
-	if ((f = fopen(text, "re")) == NULL)
-		return false;
-	while (!holds && fgets(text, sizeof text, f) != NULL)
-		holds = strncmp(text, key, strlen(key)) == 0 && strpbrk(text, "123456789") != NULL;
-	fclose(f);
-	return holds;
+	AUTO(fclose_local) FILE *f = fopen(text, "re");
+	while (f != NULL && fgets(text, sizeof text, f) != NULL)
+		if (strncmp(text, key, strlen(key)) == 0 && strpbrk(text, "123456789") != NULL)
+			return true;
+	return false;
 }
 
 /* The files may have been edited since the server was started. A running server may hold the huge pages that a trial needs. */
@@ -203,35 +191,34 @@ static int check_start(struct driver_ctx *ctx, const struct survey *s, struct er
 {
 	char path[DRIVER_PATH_SIZE];
 	struct err why = ERR_INIT;
-	struct buf conf = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf conf = {};
 
 	pg_conf_add_file(&conf, driver_path(ctx, PG_CONF, path));
 	pg_conf_add_auto(&conf, ctx);
 	if (!(pg_conf_is(&conf, "huge_pages", "on") && holds_huge_pages(s->pid)) && pg_trial(ctx, PG_CONF, &why) == ERR_CONFIG)
-		rc = err_set(e, ERR_REFUSED, "the server would not start with its current settings: %.300s", why.text);
-	buf_done(&conf);
-	return rc;
+		return err_set(e, ERR_REFUSED, "the server would not start with its current settings: %.300s", why.text);
+	return ERR_OK;
 }
 
 /* The checks of an adoption. A temporary entry of `settings` includes the new postgresql.conf. */
 static int check(struct driver_ctx *ctx, struct survey *s, const struct survey_conf *c, struct err *e)
 {
-	struct buf replaced = {0};
+	AUTO(buf_done) struct buf replaced = {};
 	unsigned major;
-	int rc;
 
 	survey_add(s, s->settings, "include '%s'", c->staged);
-	if ((rc = survey_apply(s, ctx, e)) != ERR_OK || (rc = pg_check_version(ctx, &major, e)) != ERR_OK ||
-	    (rc = pg_check_hazards(ctx, false, e)) != ERR_OK || (rc = pg_conf_write(ctx, e)) != ERR_OK)
-		return rc;
-	if (pg_config_try(ctx, NULL, e) != ERR_OK || check_start(ctx, s, e) != ERR_OK)
+	TRY(survey_apply(s, ctx, e));
+	TRY(pg_check_version(ctx, &major, e));
+	TRY(pg_check_hazards(ctx, false, e));
+	TRY(pg_conf_write(ctx, e));
+	if (pg_config_try(ctx, NULL, e) != ERR_OK)
+		return survey_conf_locate(c, e);
+	if (check_start(ctx, s, e) != ERR_OK)
 		return survey_conf_locate(c, e);
 	pg_server_conf_list_replaced(ctx, &replaced);
 	if (replaced.len > 0)
 		survey_add(s, s->differences, "managed values replace your %s", replaced.data);
 	survey_add(s, s->differences, "hot_standby and wal_log_hints are on, and restart_after_crash is off");
-	buf_done(&replaced);
 	s->instance.settings_count = 0;
 	json_array_clear(s->settings);
 	return ERR_OK;
@@ -239,12 +226,10 @@ static int check(struct driver_ctx *ctx, struct survey *s, const struct survey_c
 
 int pg_survey(struct driver_ctx *ctx, struct survey *s, struct err *e)
 {
-	struct survey_conf c = {0};
-	int rc;
+	AUTO(survey_conf_done) struct survey_conf c = {};
 
-	if ((rc = survey_conf_read(ctx, s, &c, e)) == ERR_OK && (rc = carry_hba(s, &c, e)) == ERR_OK &&
-	    (rc = carry_ident(ctx, s, &c, e)) == ERR_OK)
-		rc = check(ctx, s, &c, e);
-	survey_conf_done(&c);
-	return rc;
+	TRY(survey_conf_read(ctx, s, &c, e));
+	TRY(carry_hba(s, &c, e));
+	TRY(carry_ident(ctx, s, &c, e));
+	return check(ctx, s, &c, e);
 }

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/host/file.h"
@@ -49,8 +50,7 @@ static void add_paths(const struct driver_ctx *ctx, const struct buf *conf, stru
 static int write_settings(const struct driver_ctx *ctx, const char *conf_name, const char *copy, bool has_auto, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf conf = {0}, b = {0};
-	int rc;
+	AUTO(buf_done) struct buf conf = {}, b = {};
 
 	pg_conf_add_file(&conf, driver_path(ctx, conf_name, path));
 	if (has_auto) {
@@ -63,10 +63,7 @@ static int write_settings(const struct driver_ctx *ctx, const char *conf_name, c
 	if (strcmp(copy, ctx->inst->data_dir) != 0) /* the server that it will replace has them now */
 		buf_puts(&b, "huge_pages = off\n");
 	add_line(&b, "external_pid_file", driver_path(ctx, TRIAL "/pid", path));
-	rc = file_write(driver_path(ctx, TRIAL_CONF, path), b.data, b.len, e);
-	buf_done(&conf);
-	buf_done(&b);
-	return rc;
+	return file_write(driver_path(ctx, TRIAL_CONF, path), b.data, b.len, e);
 }
 
 /* With a recovery.conf the startup process exits in good order, where it would panic for lack of a checkpoint. */
@@ -75,17 +72,16 @@ static int prepare(struct driver_ctx *ctx, const char *conf, const char *copy, b
 	static const char *const dirs[] = {TRIAL, TRIAL "/global", TRIAL "/pg_wal", TRIAL "/pg_notify", TRIAL "/pg_dynshmem"};
 	static const char *const files[] = {TRIAL "/PG_VERSION", TRIAL "/global/pg_control"};
 	char from[DRIVER_PATH_SIZE], to[DRIVER_PATH_SIZE];
-	int rc = file_remove_tree(driver_path(ctx, TRIAL, to), true, e);
 
-	for (size_t i = 0; rc == ERR_OK && i < countof(dirs); i++)
-		rc = file_make_dirs(driver_path(ctx, dirs[i], to), 0700, e);
-	for (size_t i = 0; rc == ERR_OK && i < countof(files); i++) {
+	TRY(file_remove_tree(driver_path(ctx, TRIAL, to), true, e));
+	for (size_t i = 0; i < countof(dirs); i++)
+		TRY(file_make_dirs(driver_path(ctx, dirs[i], to), 0700, e));
+	for (size_t i = 0; i < countof(files); i++) {
 		snprintf(from, sizeof from, "%s%s", copy, files[i] + strlen(TRIAL));
-		rc = file_copy(from, driver_path(ctx, files[i], to), e);
+		TRY(file_copy(from, driver_path(ctx, files[i], to), e));
 	}
-	if (rc == ERR_OK)
-		rc = file_write(driver_path(ctx, TRIAL "/recovery.conf", to), "", 0, e);
-	return rc == ERR_OK ? write_settings(ctx, conf, copy, has_auto, e) : rc;
+	TRY(file_write(driver_path(ctx, TRIAL "/recovery.conf", to), "", 0, e));
+	return write_settings(ctx, conf, copy, has_auto, e);
 }
 
 static const char *find_cause(const struct buf *said)
@@ -105,37 +101,43 @@ static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbos
 	                            .conf = driver_path(ctx, conf_name, path),
 	                            .options = options,
 	                            .tool = {.limit_ms = TRIAL_LIMIT_MS, .is_session = true}};
-	struct buf said = {0};
-	const char *cause;
+	AUTO(buf_done) struct buf said = {};
 	int rc = pg_scratch_run(ctx, &server, &said, e);
 
 	if (file_exists(driver_path(ctx, TRIAL "/pg_wal/archive_status", path)))
-		rc = ERR_OK;
-	else if (rc == ERR_IO && (cause = find_cause(&said)) != NULL)
-		rc = err_set(e, ERR_CONFIG, "%.*s", (int)strcspn(cause, "\n"), cause);
-	else if (rc == ERR_IO)
-		rc = e->code = ERR_CONFIG;
-	buf_done(&said);
-	return rc;
+		return ERR_OK;
+	if (rc != ERR_IO)
+		return rc;
+	const char *cause = find_cause(&said);
+	if (cause != NULL)
+		return err_set(e, ERR_CONFIG, "%.*s", (int)strcspn(cause, "\n"), cause);
+	return e->code = ERR_CONFIG;
 }
 
 /* The first run is silent, so that a trial that succeeds leaves no errors in the user's log directory. The logging
  * collector would hide the cause, so it runs again only if it is the cause. */
-static int try_start(struct driver_ctx *ctx, const char *conf, const char *copy, bool has_auto, struct err *e)
+static int run_trials(struct driver_ctx *ctx, const char *conf, const char *copy, bool has_auto, struct err *e)
 {
-	char path[DRIVER_PATH_SIZE];
 	const char *verbosity = "--log_min_messages=fatal";
 	struct pg_control control;
-	int rc;
 
 	if (bin_dir_data_major(copy) != bin_dir_data_major(ctx->inst->data_dir)) /* names the parameters that it lacks */
 		verbosity = "--log_min_messages=log";
-	if ((rc = pg_read_control(ctx, copy, &control, e)) == ERR_OK &&
-	    (rc = prepare(ctx, conf, copy, has_auto, e)) == ERR_OK &&
-	    (rc = run(ctx, conf, "--log_min_messages=panic", NULL, e)) == ERR_CONFIG &&
-	    (rc = run(ctx, conf, verbosity, "--logging_collector=off", e)) == ERR_OK &&
-	    (rc = prepare(ctx, conf, copy, has_auto, e)) == ERR_OK)
-		rc = run(ctx, conf, "--log_min_messages=fatal", NULL, e);
+	TRY(pg_read_control(ctx, copy, &control, e));
+	TRY(prepare(ctx, conf, copy, has_auto, e));
+	int rc = run(ctx, conf, "--log_min_messages=panic", NULL, e);
+	if (rc != ERR_CONFIG)
+		return rc;
+	TRY(run(ctx, conf, verbosity, "--logging_collector=off", e));
+	TRY(prepare(ctx, conf, copy, has_auto, e));
+	return run(ctx, conf, "--log_min_messages=fatal", NULL, e);
+}
+
+static int try_start(struct driver_ctx *ctx, const char *conf, const char *copy, bool has_auto, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = run_trials(ctx, conf, copy, has_auto, e);
+
 	(void)!file_remove_tree(driver_path(ctx, TRIAL, path), true, NULL); /* the next trial removes what is left */
 	return rc;
 }

@@ -3,9 +3,11 @@
  * yet PostgreSQL reads the newer: promoted in that moment it panics, restarted without an upstream it waits for the rest for
  * ever. So such a half file is removed before the server has to do without its upstream. */
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/postgresql/log/log.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -33,7 +35,7 @@ struct wal {
 
 static void read_dir(struct wal *w, uint32_t *ret_newest)
 {
-	DIR *d = file_open_dir(w->dir);
+	AUTO(closedir_local) DIR *d = file_open_dir(w->dir);
 	const struct dirent *entry;
 	struct stat st;
 
@@ -47,15 +49,13 @@ static void read_dir(struct wal *w, uint32_t *ret_newest)
 		else if (strlen(entry->d_name) == 16 && strcmp(entry->d_name + 8, ".history") == 0 && t > *ret_newest)
 			*ret_newest = t;
 	}
-	if (d != NULL)
-		closedir(d);
 }
 
 /* The forks before the newest timeline; of a long history its end will do. */
 static void read_wal(const struct driver_ctx *ctx, struct wal *w)
 {
-	char path[DRIVER_PATH_SIZE + 32], *line, *rest;
-	struct buf text = {0};
+	char path[DRIVER_PATH_SIZE + 32], *rest;
+	AUTO(buf_done) struct buf text = {};
 	unsigned high, low;
 	uint32_t newest;
 
@@ -65,12 +65,11 @@ static void read_wal(const struct driver_ctx *ctx, struct wal *w)
 	snprintf(path, sizeof path, "%s/%08X.history", w->dir, newest);
 	if (w->size < PAGE || file_read_tail(path, HISTORY_TAIL, &text, NULL) != ERR_OK || text.data == NULL)
 		return;
-	line = text.len == HISTORY_TAIL ? strchr(text.data, '\n') : text.data;
+	char *line = text.len == HISTORY_TAIL ? strchr(text.data, '\n') : text.data;
 	for (line = line != NULL ? strtok_r(line, "\n", &rest) : NULL; line != NULL; line = strtok_r(NULL, "\n", &rest))
 		if (w->count < FORKS_MAX - 1 && sscanf(line, "%u\t%X/%X", &w->forks[w->count].timeline, &high, &low) == 3)
 			w->forks[w->count++].end = (uint64_t)high << 32 | low;
 	w->forks[w->count++] = (struct fork){newest, UINT64_MAX};
-	buf_done(&text);
 }
 
 static const char *file_of(const struct wal *w, uint32_t timeline, uint64_t at, char *buf)
@@ -92,14 +91,12 @@ static uint64_t written_until(const struct wal *w, uint32_t timeline, uint64_t a
 	} page;
 	char path[DRIVER_PATH_SIZE + 32];
 	uint64_t start = at - at % w->size, offset = 0;
-	int fd = open(file_of(w, timeline, at, path), O_RDONLY | O_CLOEXEC);
-
+	AUTO(close_local) int fd = open(file_of(w, timeline, at, path), O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return 0;
 	while (offset < w->size && pread(fd, &page, sizeof page, (off_t)offset) == sizeof page && page.magic != 0 &&
 	       page.address == start + offset)
 		offset += PAGE;
-	close(fd);
 	return start + offset;
 }
 
@@ -126,8 +123,8 @@ static uint64_t best_before(const struct wal *w, int i, uint64_t at)
  * older one has more. */
 static bool is_half(const struct wal *w, int i, uint64_t at)
 {
+	assert(i > 0 && i < w->count);
 	uint64_t until = written_until(w, w->forks[i].timeline, at);
-
 	return until != 0 && until < page_after(w->forks[i - 1].end) && until < best_before(w, i, at);
 }
 
@@ -143,19 +140,17 @@ int pg_drop_half_wal(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE + 32];
 	struct wal w;
-	uint64_t at;
-	int i, rc = ERR_OK;
 
 	read_wal(ctx, &w);
 	if (w.count < 2)
 		return ERR_OK;
-	at = w.forks[w.count - 2].end;
+	uint64_t at = w.forks[w.count - 2].end;
 	/* Several forks in a row may lie in one file. */
-	for (i = w.count - 1; rc == ERR_OK && i > 0 && w.forks[i - 1].end / w.size == at / w.size && is_half(&w, i, at); i--) {
+	for (int i = w.count - 1; i > 0 && w.forks[i - 1].end / w.size == at / w.size && is_half(&w, i, at); i--) {
 		file_of(&w, w.forks[i].timeline, at, path);
 		log_info(ctx->obj, "%s was only partly received and timeline %u has more of it -> removing it",
 		         path + strlen(w.dir) + 1, w.forks[i - 1].timeline);
-		rc = file_remove(path, e);
+		TRY(file_remove(path, e));
 	}
-	return rc;
+	return ERR_OK;
 }

@@ -4,6 +4,7 @@
  * occupy the skipped numbers. They also stand in for histories that a clone never received, because a standby asks its upstream
  * for each. */
 #include "core/base/err.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
@@ -37,29 +38,24 @@ static void path_of(const struct driver_ctx *ctx, uint32_t timeline, char *buf)
 /* Not synced: the server syncs the directory with its own file behind it. */
 static int take(const char *path, struct err *e)
 {
-	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	bool is_written = fd >= 0 && write(fd, TAKEN, strlen(TAKEN)) == (ssize_t)strlen(TAKEN);
+	AUTO(close_local) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
 	if (fd < 0 && errno == EEXIST)
 		return ERR_OK;
-	if (!is_written)
-		(void)err_sys(e, errno, "%s", path);
-	if (fd >= 0)
-		close(fd);
-	return is_written ? ERR_OK : (int)e->code;
+	if (fd < 0 || write(fd, TAKEN, strlen(TAKEN)) != (ssize_t)strlen(TAKEN))
+		return err_sys(e, errno, "%s", path);
+	return ERR_OK;
 }
 
 int pg_timelines_take(const struct driver_ctx *ctx, uint32_t wanted, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc = ERR_OK;
-	uint32_t t;
 
-	for (t = 2; t < wanted && rc == ERR_OK; t++) {
+	for (uint32_t t = 2; t < wanted; t++) {
 		path_of(ctx, t, path);
-		rc = take(path, e);
+		TRY(take(path, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 uint32_t pg_timelines_newest(const struct driver_ctx *ctx)
@@ -67,28 +63,23 @@ uint32_t pg_timelines_newest(const struct driver_ctx *ctx)
 	char dir[DRIVER_PATH_SIZE];
 	const struct dirent *entry;
 	uint32_t newest = 0, t;
-	DIR *d;
 
 	snprintf(dir, sizeof dir, "%.480s/pg_wal", ctx->inst->data_dir);
-	d = file_open_dir(dir);
+	AUTO(closedir_local) DIR *d = file_open_dir(dir);
 	while (d != NULL && (entry = file_next_entry(d)) != NULL) {
 		t = (uint32_t)strtoul(entry->d_name, NULL, 16);
 		if (strlen(entry->d_name) == 16 && strcmp(entry->d_name + 8, ".history") == 0 && t > newest)
 			newest = t;
 	}
-	if (d != NULL)
-		closedir(d);
 	return newest;
 }
 
 /* PostgreSQL begins a history with a number. */
 static bool is_taken_only(const char *path)
 {
-	struct buf text = {0};
-	bool is = file_read_tail(path, HISTORY_MAX, &text, NULL) == ERR_OK && (text.len == 0 || text.data[0] == '#');
+	AUTO(buf_done) struct buf text = {};
 
-	buf_done(&text);
-	return is;
+	return file_read_tail(path, HISTORY_MAX, &text, NULL) == ERR_OK && (text.len == 0 || text.data[0] == '#');
 }
 
 bool pg_timelines_is_begun(const struct driver_ctx *ctx, uint32_t timeline)
@@ -111,21 +102,19 @@ uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx)
 int pg_timelines_discard(const struct driver_ctx *ctx, uint32_t timeline, struct err *e)
 {
 	char dir[DRIVER_PATH_SIZE], prefix[16], path[2 * DRIVER_PATH_SIZE];
-	DIR *d = file_open_dir(pg_data_path(ctx, "pg_wal", dir));
+	AUTO(closedir_local) DIR *d = file_open_dir(pg_data_path(ctx, "pg_wal", dir));
 	const struct dirent *entry;
-	int rc = ERR_OK;
 
 	if (d == NULL)
 		return err_sys(e, errno, "open \"%s\"", dir);
 	snprintf(prefix, sizeof prefix, "%08X", timeline);
-	while (rc == ERR_OK && (entry = file_next_entry(d)) != NULL) {
+	while ((entry = file_next_entry(d)) != NULL) {
 		snprintf(path, sizeof path, "%s/%s", dir, entry->d_name);
 		if (strlen(entry->d_name) == 24 && strncmp(entry->d_name, prefix, 8) == 0)
-			rc = file_remove(path, e);
+			TRY(file_remove(path, e));
 	}
-	closedir(d);
 	path_of(ctx, timeline, path);
-	return rc == ERR_OK ? file_remove(path, e) : rc;
+	return file_remove(path, e);
 }
 
 /* Each history is that of the timeline's parent, word for word, and one line more after an empty one. */
@@ -142,45 +131,28 @@ static size_t find_parent(const char *history, uint32_t timeline)
 int pg_timelines_complete(const struct driver_ctx *ctx, uint32_t timeline, uint32_t newest, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	size_t len;
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	path_of(ctx, newest, path);
-	rc = file_read_tail(path, HISTORY_MAX, &text, e);
+	TRY(file_read_tail(path, HISTORY_MAX, &text, e));
 	path_of(ctx, timeline, path);
-	if (rc == ERR_OK && (!file_exists(path) || is_taken_only(path))) {
-		len = text.len > 0 ? find_parent(text.data, timeline) : 0;
-		rc = len > 0 ? file_write(path, text.data, len, e) : file_update(path, TAKEN_ALONE, NULL, e);
-	}
-	buf_done(&text);
-	return rc;
-}
-
-/* Where timeline left another one; {0}: its history does not say. */
-static int pg_timelines_fork(const struct driver_ctx *ctx, uint32_t timeline, struct pg_fork *ret, struct err *e)
-{
-	struct pg_history h;
-	int rc = pg_history_read(ctx, timeline, &h, e);
-
-	memset(ret, 0, sizeof *ret);
-	if (rc == ERR_OK && h.count > 1)
-		*ret = (struct pg_fork){h.part[h.count - 2].timeline, h.part[h.count - 2].end};
-	return rc;
+	if (file_exists(path) && !is_taken_only(path))
+		return ERR_OK;
+	size_t len = text.len > 0 ? find_parent(text.data, timeline) : 0;
+	if (len > 0)
+		return file_write(path, text.data, len, e);
+	return file_update(path, TAKEN_ALONE, NULL, e);
 }
 
 /* Not synced: the next start forgets it. */
 static int put_fork_conf(const struct driver_ctx *ctx, const char *text, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	FILE *f = fopen(driver_path(ctx, PG_FORK_CONF, path), "we");
-	int rc = ERR_OK;
+	AUTO(fclose_local) FILE *f = fopen(driver_path(ctx, PG_FORK_CONF, path), "we");
 
 	if (f == NULL || fputs(text, f) < 0 || fflush(f) != 0)
-		rc = err_sys(e, errno, "%s", path);
-	if (f != NULL)
-		fclose(f);
-	return rc;
+		return err_sys(e, errno, "%s", path);
+	return ERR_OK;
 }
 
 int pg_timelines_expect(const struct driver_ctx *ctx, struct err *e)
@@ -191,19 +163,16 @@ int pg_timelines_expect(const struct driver_ctx *ctx, struct err *e)
 int pg_timelines_stop_expecting(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	struct stat st;
-	bool is_due;
-	int rc;
+	bool is_due = stat(driver_path(ctx, PG_FORK_CONF, path), &st) == 0 && llabs(time(NULL) - st.st_mtime) > EXPECTING_S &&
+	              file_read_tail(path, sizeof EXPECTING, &text, NULL) == ERR_OK && text.len > 0 &&
+	              strcmp(text.data, EXPECTING) == 0;
 
-	is_due = stat(driver_path(ctx, PG_FORK_CONF, path), &st) == 0 && llabs(time(NULL) - st.st_mtime) > EXPECTING_S &&
-	         file_read_tail(path, sizeof EXPECTING, &text, NULL) == ERR_OK && text.len > 0 &&
-	         strcmp(text.data, EXPECTING) == 0;
-	buf_done(&text);
 	if (!is_due)
 		return ERR_OK;
-	rc = put_fork_conf(ctx, "", e);
-	return rc == ERR_OK ? pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e) : rc;
+	TRY(put_fork_conf(ctx, "", e));
+	return pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e);
 }
 
 static int write_fork_conf(const struct driver_ctx *ctx, uint32_t parent, const char *more, struct err *e)
@@ -231,23 +200,19 @@ int pg_timelines_tell(struct driver_ctx *ctx, struct err *e)
 	        "FROM concat(current_setting('mha.parent', true)) parent WHERE CASE WHEN NOT pg_is_in_recovery() THEN "
 	        "(parent = '' OR current_setting('mha.awaits_checkpoint', true) = 'on') AND "
 	        "pg_walfile_name(pg_current_wal_lsn()) NOT LIKE '00000001%' END";
-	bool has_checkpoint = false, is_outdated = false;
-	uint32_t timeline = 0;
-	struct pg_fork fork;
-	PGresult *r;
-	int rc = pg_query(ctx, sql, 2000, &r, e);
+	struct pg_history h;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	if (PQntuples(r) > 0) {
-		timeline = (uint32_t)strtoul(PQgetvalue(r, 0, 0), NULL, 16);
-		has_checkpoint = strtoul(PQgetvalue(r, 0, 1), NULL, 10) == timeline;
-		is_outdated = has_checkpoint || PQgetvalue(r, 0, 2)[0] == '\0';
-	}
-	PQclear(r);
-	if (!is_outdated || (rc = pg_timelines_fork(ctx, timeline, &fork, e)) != ERR_OK ||
-	    (rc = write_fork_conf(ctx, fork.timeline, has_checkpoint ? "" : until_checkpoint, e)) != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx, sql, 2000, &r, e));
+	if (PQntuples(r) == 0)
+		return ERR_OK;
+	uint32_t timeline = (uint32_t)strtoul(PQgetvalue(r, 0, 0), NULL, 16);
+	bool has_checkpoint = strtoul(PQgetvalue(r, 0, 1), NULL, 10) == timeline;
+	if (!has_checkpoint && PQgetvalue(r, 0, 2)[0] != '\0')
+		return ERR_OK;
+	TRY(pg_history_read(ctx, timeline, &h, e));
+	uint32_t parent = h.count > 1 ? h.part[h.count - 2].timeline : 0;
+	TRY(write_fork_conf(ctx, parent, has_checkpoint ? "" : until_checkpoint, e));
 	return pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e);
 }
 

@@ -12,6 +12,7 @@
  * All that is known stands in archive_status. The server renames x.ready to x.done when it has archived x. Ours hold a text, by
  * which they are told from those of files that came from the upstream: nobody knows whether the archive has these. */
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/pgbase/server/connect.h"
@@ -64,11 +65,9 @@ static const char archiver_sql[] =
 
 static int ask_archiver(struct driver_ctx *ctx, struct archiver *ret, struct err *e)
 {
-	PGresult *r;
-	int rc = pg_query(ctx, archiver_sql, QUERY_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx, archiver_sql, QUERY_LIMIT_MS, &r, e));
 	memset(ret, 0, sizeof *ret);
 	ret->is_on = PQntuples(r) == 1;
 	if (ret->is_on) {
@@ -79,7 +78,6 @@ static int ask_archiver(struct driver_ctx *ctx, struct archiver *ret, struct err
 		ret->is_always = PQgetvalue(r, 0, 4)[0] == 't';
 		ret->is_stuck = PQgetvalue(r, 0, 5)[0] == 't';
 	}
-	PQclear(r);
 	return ERR_OK;
 }
 
@@ -98,7 +96,7 @@ static void wake(const struct driver_ctx *ctx, const struct archiver *a)
 
 static void read_status(const struct driver_ctx *ctx, const char *name, struct status *ret)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	struct stat st;
 
 	snprintf(ret->ready, sizeof ret->ready, "%.430s/pg_wal/archive_status/%.47s.ready", ctx->inst->data_dir, name);
@@ -107,7 +105,6 @@ static void read_status(const struct driver_ctx *ctx, const char *name, struct s
 	ret->refusals = 0;
 	ret->is_ours = file_read_tail(ret->done, TEXT_MAX, &text, NULL) == ERR_OK && text.len > 0 &&
 	               sscanf(text.data, REFUSED, &ret->refusals) != 1;
-	buf_done(&text);
 }
 
 /* On a full disk without the text: WAL has to go on all the more. */
@@ -115,16 +112,16 @@ static int set_aside(struct driver_ctx *ctx, const struct archiver *a, struct er
 {
 	char text[TEXT_MAX];
 	struct status s;
-	int rc, removed;
 
 	read_status(ctx, a->refused, &s);
 	snprintf(text, sizeof text, REFUSED, s.refusals + 1);
-	rc = file_write(s.done, text, strlen(text), e);
-	removed = file_remove(s.ready, rc == ERR_OK ? e : NULL);
+	int rc = file_write(s.done, text, strlen(text), e);
+	int removed = file_remove(s.ready, rc == ERR_OK ? e : NULL);
 	if (removed == ERR_OK && s.refusals == 0)
 		log_info(ctx->obj, "the archive rejected %s -> skipping it, so that WAL archiving continues", a->refused);
 	wake(ctx, a);
-	return rc == ERR_OK ? removed : rc;
+	TRY(rc);
+	return removed;
 }
 
 /* A standby that archives (archive_mode = always) has given its archiver by itself what came from the upstream. */
@@ -161,36 +158,43 @@ static uint32_t choose(const struct driver_ctx *ctx, const struct archiver *a, u
 
 static int offer_next(struct driver_ctx *ctx, const struct archiver *a, struct err *e)
 {
-	uint32_t newest = pg_timelines_newest(ctx), t;
+	uint32_t newest = pg_timelines_newest(ctx);
 	struct status s;
-	int rc = ERR_OK;
 
 	/* A primary's own, archived by the server itself: later nothing else will tell. */
 	read_history_status(ctx, newest, &s);
 	if (!a->is_standby && s.age_s >= 0 && s.refusals == 0)
-		rc = file_update(s.done, OFFERED, NULL, e);
-	if (rc != ERR_OK || (t = choose(ctx, a, newest)) == 0 || (rc = pg_timelines_complete(ctx, t, newest, e)) != ERR_OK)
-		return rc;
+		TRY(file_update(s.done, OFFERED, NULL, e));
+	uint32_t t = choose(ctx, a, newest);
+	if (t == 0)
+		return ERR_OK;
+	TRY(pg_timelines_complete(ctx, t, newest, e));
 	read_history_status(ctx, t, &s);
-	rc = file_write(s.ready, OFFERED, strlen(OFFERED), e);
+	int rc = file_write(s.ready, OFFERED, strlen(OFFERED), e);
 	wake(ctx, a);
 	return rc;
+}
+
+static int keep_queue(struct driver_ctx *ctx, const struct archiver *a, bool *ret_has_changed, struct err *e)
+{
+	if (a->refused[0] != '\0')
+		TRY(set_aside(ctx, a, e));
+	else if (!a->is_failing)
+		TRY(offer_next(ctx, a, e));
+	if (!a->is_always)
+		TRY(pg_backlog_keep(ctx, ret_has_changed, e));
+	return ERR_OK;
 }
 
 int pg_archive_keep(struct driver_ctx *ctx, struct err *e)
 {
 	struct archiver a;
 	bool has_changed = false;
-	int rc = ask_archiver(ctx, &a, e);
 
-	if (rc != ERR_OK || !a.is_on)
-		return rc;
-	if (a.refused[0] != '\0')
-		rc = set_aside(ctx, &a, e);
-	else if (!a.is_failing)
-		rc = offer_next(ctx, &a, e);
-	if (rc == ERR_OK && !a.is_always)
-		rc = pg_backlog_keep(ctx, &has_changed, e);
+	TRY(ask_archiver(ctx, &a, e));
+	if (!a.is_on)
+		return ERR_OK;
+	int rc = keep_queue(ctx, &a, &has_changed, e);
 	if (has_changed)
 		wake(ctx, &a);
 	if (a.is_stuck)

@@ -6,6 +6,7 @@
 #include "drivers/postgresql/replication/archive_backlog.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
@@ -64,15 +65,16 @@ int pg_backlog_compare(struct driver_ctx *ctx, const char *position, struct err 
 {
 	char sql[512], path[DRIVER_PATH_SIZE];
 	bool is_incomplete;
-	int rc;
 
 	snprintf(sql, sizeof sql,
 	         "SELECT div(restart_lsn - '0/0', bytes) > div(%s - '0/0', bytes) FROM " SEGMENT_BYTES " bytes, " SLOT,
 	         position);
-	if ((rc = pg_query_true(ctx, sql, &is_incomplete, e)) != ERR_OK ||
-	    is_incomplete == file_exists(driver_path(ctx, INCOMPLETE, path)))
-		return rc;
-	return is_incomplete ? file_write(path, "", 0, e) : file_remove(path, e);
+	TRY(pg_query_true(ctx, sql, &is_incomplete, e));
+	if (is_incomplete == file_exists(driver_path(ctx, INCOMPLETE, path)))
+		return ERR_OK;
+	if (is_incomplete)
+		return file_write(path, "", 0, e);
+	return file_remove(path, e);
 }
 
 /* Segments that are still ready date from its own time as the primary, and another primary may have archived them since.
@@ -85,17 +87,14 @@ static int inherit(struct driver_ctx *ctx, struct err *e)
 	        "(SELECT redo_lsn FROM pg_control_checkpoint())) - '0/0' AND NOT EXISTS (SELECT FROM "
 	        "pg_ls_waldir() WHERE substr(name, 9) = substr(segment, 9) AND name > segment COLLATE \"C\"))";
 	char path[DRIVER_PATH_SIZE];
-	PGresult *r;
-	int rc = pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++)
-		rc = change_state(ctx, PQgetvalue(r, i, 0), PQgetvalue(r, i, 1), "inherited", e);
-	PQclear(r);
-	if (rc == ERR_OK && remove(driver_path(ctx, INCOMPLETE, path)) == 0)
+	TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e));
+	for (int i = 0; i < PQntuples(r); i++)
+		TRY(change_state(ctx, PQgetvalue(r, i, 0), PQgetvalue(r, i, 1), "inherited", e));
+	if (remove(driver_path(ctx, INCOMPLETE, path)) == 0)
 		return err_set(e, ERR_NOTFOUND, "this node lacks WAL that the former primary had not archived");
-	return rc;
+	return ERR_OK;
 }
 
 void pg_backlog_inherit(struct driver_ctx *ctx)
@@ -119,20 +118,19 @@ static int keep_segment(struct driver_ctx *ctx, const PGresult *r, int row, bool
 	static const char marks[REJECTIONS] = {0};
 	const char *segment = PQgetvalue(r, row, C_SEGMENT);
 	size_t rejections = strtoul(PQgetvalue(r, row, C_REJECTIONS), NULL, 10);
-	bool has_accepted = is_true(r, row, C_HAS_ACCEPTED), is_ready;
+	bool has_accepted = is_true(r, row, C_HAS_ACCEPTED);
 	char marker[DRIVER_PATH_SIZE], ready[DRIVER_PATH_SIZE], done[DRIVER_PATH_SIZE], file[48];
-	int rc;
 
 	snprintf(file, sizeof file, "pg_wal/%.24s", segment);
 	status_path(ctx, segment, "inherited", marker);
-	is_ready = file_exists(status_path(ctx, segment, "ready", ready));
+	bool is_ready = file_exists(status_path(ctx, segment, "ready", ready));
 	if (file_exists(status_path(ctx, segment, "done", done)) || !pg_data_has(ctx, file))
 		return file_remove(marker, e);
 	if (is_true(r, row, C_IS_REJECTED)) {
 		*ret_has_changed = true;
 		rejections += has_accepted;
-		rc = file_remove(ready, e);
-		return rc == ERR_OK ? file_write(marker, marks, rejections < REJECTIONS ? rejections : REJECTIONS, e) : rc;
+		TRY(file_remove(ready, e));
+		return file_write(marker, marks, rejections < REJECTIONS ? rejections : REJECTIONS, e);
 	}
 	if (is_ready || (!has_accepted && (rejections > 0 || !is_true(r, row, C_IS_OLD))))
 		return ERR_OK;
@@ -146,13 +144,10 @@ static int keep_segment(struct driver_ctx *ctx, const PGresult *r, int row, bool
 
 int pg_backlog_keep(struct driver_ctx *ctx, bool *ret_has_changed, struct err *e)
 {
-	PGresult *r;
-	int rc = pg_query(ctx, inherited_sql, QUERY_LIMIT_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++)
-		rc = keep_segment(ctx, r, i, ret_has_changed, e);
-	PQclear(r);
-	return rc == ERR_OK ? pg_query(ctx, advance_sql, QUERY_LIMIT_MS, NULL, e) : rc;
+	TRY(pg_query(ctx, inherited_sql, QUERY_LIMIT_MS, &r, e));
+	for (int i = 0; i < PQntuples(r); i++)
+		TRY(keep_segment(ctx, r, i, ret_has_changed, e));
+	return pg_query(ctx, advance_sql, QUERY_LIMIT_MS, NULL, e);
 }

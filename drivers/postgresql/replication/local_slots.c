@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
@@ -24,56 +25,50 @@ static const char on_replica[] =
 static int list_slots(struct driver_ctx *ctx, struct buf *names, struct err *e)
 {
 	struct pg_slots permanent = {0};
-	struct buf document = {0};
-	PGresult *r;
-	int rc = pg_query(ctx, slots_sql, QUERY_LIMIT_MS, &r, e);
+	AUTO(buf_done) struct buf document = {};
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	if (PQntuples(r) > 0 && (rc = document_read(ctx, "current", &document, e)) == ERR_OK)
+	TRY(pg_query(ctx, slots_sql, QUERY_LIMIT_MS, &r, e));
+	if (PQntuples(r) > 0) {
+		TRY(document_read(ctx, "current", &document, e));
 		permanent.count = pg_slots_parse(document.data, permanent.slot);
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+	}
+	for (int i = 0; i < PQntuples(r); i++) {
 		const char *name = PQgetvalue(r, i, 0);
 
 		if (pg_slots_find(&permanent, name) == NULL && !pg_permanent_has(&pg_of(ctx)->permanent, name))
 			buf_printf(names, "%s%s", names->len > 0 ? ", " : "", name);
 	}
-	buf_done(&document);
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
 int pg_local_slots_find(struct driver_ctx *ctx, struct local_data *ret, struct err *e)
 {
-	struct buf names = {0};
-	int rc = list_slots(ctx, &names, e);
+	AUTO(buf_done) struct buf names = {};
 
+	TRY(list_slots(ctx, &names, e));
 	if (names.len > 0) {
 		ret->kinds |= LOCAL_SLOTS;
 		local_data_add_name(ret->slots, sizeof ret->slots, names.data);
 	}
-	buf_done(&names);
-	return rc;
+	return ERR_OK;
 }
 
 int pg_local_slots_warn(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE + 16];
-	struct buf names = {0}, warning = {0};
+	AUTO(buf_done) struct buf names = {}, warning = {};
 	bool has_changed = false;
 	struct pg_role role;
-	int rc = pg_role_read(ctx, &role, e);
 
-	if (rc == ERR_OK)
-		rc = list_slots(ctx, &names, e);
-	if (rc == ERR_OK && names.len > 0)
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(list_slots(ctx, &names, e));
+	if (names.len > 0)
 		buf_printf(&warning, "%s: %s", role.upstream[0] != '\0' ? on_replica : on_primary, names.data);
 	snprintf(path, sizeof path, "%s/local-slots", ctx->socket_dir);
-	if (rc == ERR_OK && (warning.len > 0 || file_exists(path)))
-		rc = file_update(path, warning.len > 0 ? warning.data : "", &has_changed, e);
-	if (rc == ERR_OK && has_changed && warning.len > 0)
+	if (warning.len > 0 || file_exists(path))
+		TRY(file_update(path, warning.len > 0 ? warning.data : "", &has_changed, e));
+	if (has_changed && warning.len > 0)
 		driver_note(ctx, ERR_REFUSED, "%s", warning.data);
-	buf_done(&warning);
-	buf_done(&names);
-	return rc;
+	return ERR_OK;
 }

@@ -2,6 +2,7 @@
  * and never again for the same entry: one that was made anew would begin later, and its consumer would miss in silence what was
  * written between. Replicas have copies (logical_copy.c). A change of the primary that finds none which can be trusted
  * (logical_ready.c) ends the slot, and its consumer must hear of that. */
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/document.h"
 #include "drivers/common/epoch.h"
@@ -33,50 +34,47 @@ struct keeping {
 int pg_logical_read_made(const struct driver_ctx *ctx, struct pg_slots *ret, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	int rc = file_read_tail(driver_path(ctx, MADE_FILE, path), MADE_FILE_MAX, &text, e);
-	const char *at;
 
 	ret->count = 0;
-	for (at = text.data != NULL ? text.data : ""; *at != '\0' && ret->count < PG_SLOTS_MAX; at += strcspn(at, "\n") + 1) {
+	if (rc != ERR_NOTFOUND)
+		TRY(rc);
+	for (const char *at = text.data != NULL ? text.data : ""; *at != '\0' && ret->count < PG_SLOTS_MAX;
+	     at += strcspn(at, "\n") + 1) {
 		struct pg_slot *s = &ret->slot[ret->count];
 
 		ret->count += sscanf(at, "%63s %" SCNu64, s->name, &s->epoch) == 2;
 	}
-	buf_done(&text);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	return ERR_OK;
 }
 
 int pg_logical_write_made(const struct driver_ctx *ctx, const struct pg_slots *made, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	unsigned i;
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
-	for (i = 0; i < made->count; i++)
+	for (unsigned i = 0; i < made->count; i++)
 		buf_printf(&text, "%s %" PRIu64 "\n", made->slot[i].name, made->slot[i].epoch);
-	rc = file_update(driver_path(ctx, MADE_FILE, path), text.data != NULL ? text.data : "", NULL, e);
-	buf_done(&text);
-	return rc;
+	return file_update(driver_path(ctx, MADE_FILE, path), text.data != NULL ? text.data : "", NULL, e);
 }
 
 static int create(struct driver_ctx *ctx, const struct pg_slot *s, struct err *e)
 {
-	PGconn *conn;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 	char sql[256];
-	int rc = pg_connect_database(ctx, s->database, QUERY_LIMIT_MS, &conn, e);
 
-	if (rc != ERR_OK)
+	if (pg_connect_database(ctx, s->database, QUERY_LIMIT_MS, &conn, e) != ERR_OK)
 		return err_wrap(e, "slot \"%s\"", s->name);
 	/* The server's own limit: a session that is only left behind would go on and make it later. */
 	snprintf(sql, sizeof sql, "SET statement_timeout = %d; SELECT pg_create_logical_replication_slot('%s', '%s')",
 	         CREATE_MS, s->name, s->plugin);
-	rc = pg_run(conn, sql, 2 * CREATE_MS, NULL, e);
-	PQfinish(conn);
+	int rc = pg_run(conn, sql, 2 * CREATE_MS, NULL, e);
 	if (rc == ERR_SQL && strstr(e->text, "statement timeout") != NULL)
 		return err_set(e, ERR_SQL, "slot \"%s\" is waiting for open transactions to finish", s->name);
-	return rc == ERR_OK ? rc : err_wrap(e, "slot \"%s\"", s->name);
+	if (rc != ERR_OK)
+		return err_wrap(e, "slot \"%s\"", s->name);
+	return ERR_OK;
 }
 
 /* Only what is ours: of a document that is over, or not to be trusted since the last promotion (pg_logical_judge). It holds
@@ -84,18 +82,17 @@ static int create(struct driver_ctx *ctx, const struct pg_slot *s, struct err *e
 static int drop_stale(struct driver_ctx *ctx, const struct keeping *k, struct err *e)
 {
 	char sql[160];
-	int i, rc = ERR_OK;
 
-	for (i = 0; rc == ERR_OK && i < PQntuples(k->there); i++) {
+	for (int i = 0; i < PQntuples(k->there); i++) {
 		const struct pg_slot *made = pg_slots_find(&k->made, PQgetvalue(k->there, i, 0)),
 		                     *wanted = made != NULL ? pg_slots_find(&k->wanted, made->name) : NULL;
 
 		if (made == NULL || (wanted != NULL && wanted->epoch == made->epoch))
 			continue;
 		snprintf(sql, sizeof sql, "SELECT pg_drop_replication_slot('%s')", made->name);
-		rc = pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e);
+		TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* Is it there, and not stale? *ret_has_wal: nothing that it needs is gone. */
@@ -129,84 +126,67 @@ static int keep_one(struct driver_ctx *ctx, const struct pg_slot *s, struct keep
 {
 	const struct pg_slot *made = pg_slots_find(&k->made, s->name);
 	bool was_made = made != NULL && made->epoch == s->epoch, has_wal, is_here = is_there(k, s, &has_wal);
-	int rc = ERR_OK;
 
 	if (k->is_standby && !k->is_delayed) {
 		check_copy(k, s, is_here && has_wal, ret);
 	} else if (!k->is_standby && !is_here && !was_made && s->epoch == k->epoch) {
-		rc = create(ctx, s, e);
-		is_here = rc == ERR_OK;
+		TRY(create(ctx, s, e));
+		is_here = true;
 	} else if (!k->is_standby && !(is_here && has_wal)) {
 		tell(ret, s->name,
 		     " is lost, with any unread changes: resynchronize its consumer, then remove and re-add the slot", false);
 	}
 	if (is_here || was_made)
 		k->left.slot[k->left.count++] = *s;
-	return rc;
-}
-
-static int work(struct driver_ctx *ctx, struct keeping *k, struct dbd_report *ret, struct err *e)
-{
-	int rc =
-	        pg_query(ctx,
-	                 "SELECT slot_name, coalesce(wal_status, '') FROM pg_replication_slots WHERE slot_type = 'logical' AND "
-	                 "NOT temporary",
-	                 QUERY_LIMIT_MS, &k->there, e);
-	unsigned i;
-
-	if (rc != ERR_OK)
-		return rc;
-	rc = drop_stale(ctx, k, e);
-	if (rc == ERR_OK && k->is_standby)
-		rc = pg_logical_read_ready(ctx, &k->ready, e);
-	for (i = 0; rc == ERR_OK && i < k->wanted.count; i++)
-		rc = keep_one(ctx, &k->wanted.slot[i], k, ret, e);
-	PQclear(k->there);
-	return rc == ERR_OK ? pg_logical_write_made(ctx, &k->left, e) : rc;
+	return ERR_OK;
 }
 
 int pg_logical_keep(struct driver_ctx *ctx, bool is_standby, struct dbd_report *ret, struct err *e)
 {
+	static const char sql[] = "SELECT slot_name, coalesce(wal_status, '') FROM pg_replication_slots WHERE slot_type = "
+	                          "'logical' AND NOT temporary";
+	AUTO(PQclear_local) PGresult *there = nullptr;
 	char path[DRIVER_PATH_SIZE];
 	struct keeping k = {.is_standby = is_standby};
 	struct epochs epochs = {0};
-	struct buf text = {0};
-	int rc = document_read(ctx, "current", &text, e);
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_OK)
-		rc = epoch_read(driver_path(ctx, "epoch", path), &epochs, e);
-	if (rc == ERR_OK)
-		rc = pg_logical_read_made(ctx, &k.made, e);
-	if (rc == ERR_OK && text.len > 0) {
-		pg_logical_want(text.data, &k.wanted);
-		k.epoch = epochs.promoted;
-		k.is_delayed = group_conf_is_delayed(ctx, text.data);
-		if (k.wanted.count > 0 || k.made.count > 0)
-			rc = work(ctx, &k, ret, e);
-	}
-	buf_done(&text);
-	return rc;
+	TRY(document_read(ctx, "current", &text, e));
+	TRY(epoch_read(driver_path(ctx, "epoch", path), &epochs, e));
+	TRY(pg_logical_read_made(ctx, &k.made, e));
+	if (text.len == 0)
+		return ERR_OK;
+	pg_logical_want(text.data, &k.wanted);
+	if (k.wanted.count == 0 && k.made.count == 0)
+		return ERR_OK;
+	k.epoch = epochs.promoted;
+	k.is_delayed = group_conf_is_delayed(ctx, text.data);
+	TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, &there, e));
+	k.there = there;
+	TRY(drop_stale(ctx, &k, e));
+	if (is_standby)
+		TRY(pg_logical_read_ready(ctx, &k.ready, e));
+	for (unsigned i = 0; i < k.wanted.count; i++)
+		TRY(keep_one(ctx, &k.wanted.slot[i], &k, ret, e));
+	return pg_logical_write_made(ctx, &k.left, e);
 }
 
 static int try_one(struct driver_ctx *ctx, const struct pg_slot *s, struct err *e)
 {
 	char missing[80] = "";
-	struct buf sql = {0};
-	const char *p;
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	buf_printf(&sql,
 	           "SELECT CASE WHEN current_setting('wal_level') <> 'logical' THEN 'wal_level' WHEN pg_stat_file(setting || "
 	           "'/%s.so', true) IS NULL THEN 'plugin' WHEN NOT EXISTS (SELECT FROM pg_database WHERE datallowconn AND "
 	           "datname = '",
 	           s->plugin);
-	for (p = s->database; *p != '\0'; p++)
+	for (const char *p = s->database; *p != '\0'; p++)
 		buf_printf(&sql, "%s%c", *p == '\'' ? "'" : "", *p);
 	buf_puts(&sql, "') THEN 'database' ELSE '' END FROM pg_config WHERE name = 'PKGLIBDIR'");
-	rc = pg_query_text(ctx, sql.data, missing, sizeof missing, e);
-	buf_done(&sql);
-	if (rc != ERR_OK || missing[0] == '\0')
-		return rc;
+	TRY(pg_query_text(ctx, sql.data, missing, sizeof missing, e));
+	if (missing[0] == '\0')
+		return ERR_OK;
 	if (strcmp(missing, "wal_level") == 0)
 		return err_set(e, ERR_REFUSED, "logical slot \"%s\": set wal_level=logical and restart the group first",
 		               s->name);
@@ -216,39 +196,34 @@ static int try_one(struct driver_ctx *ctx, const struct pg_slot *s, struct err *
 
 static bool stays_logical(const struct driver_ctx *ctx, const char *document)
 {
-	struct buf own = {0};
-	bool is_logical;
+	AUTO(buf_done) struct buf own = {};
 
 	if (strstr(document, " set wal_level = 'logical'\n") != NULL)
 		return true;
 	if (strstr(document, " set wal_level = ") == NULL)
 		pg_conf_add_user(&own, ctx);
 	pg_conf_add_auto(&own, ctx);
-	is_logical = pg_conf_is(&own, "wal_level", "logical");
-	buf_done(&own);
-	return is_logical;
+	return pg_conf_is(&own, "wal_level", "logical");
 }
 
 int pg_logical_try(struct driver_ctx *ctx, const char *text, struct err *e)
 {
 	struct pg_slots wanted;
 	char slot[PG_SLOT_SIZE] = "";
-	unsigned i;
-	int rc = ERR_OK;
 
 	pg_logical_want(text, &wanted);
-	for (i = 0; rc == ERR_OK && i < wanted.count; i++)
-		rc = try_one(ctx, &wanted.slot[i], e);
-	if (rc != ERR_OK || stays_logical(ctx, text))
-		return rc;
+	for (unsigned i = 0; i < wanted.count; i++)
+		TRY(try_one(ctx, &wanted.slot[i], e));
+	if (stays_logical(ctx, text))
+		return ERR_OK;
 	/* Before version 19, no server starts with such a slot and less than wal_level=logical. The group's own slots always
 	 * need that level: without it, their copies become invalid whenever the primary has no logical slot. */
 	if (bin_dir_data_major(ctx->inst->data_dir) < 19)
-		rc = pg_query_text(ctx,
-		                   "SELECT coalesce(min(slot_name), '') FROM pg_replication_slots WHERE slot_type = 'logical'",
-		                   slot, sizeof slot, e);
-	if (rc == ERR_OK && (slot[0] != '\0' || wanted.count > 0))
+		TRY(pg_query_text(ctx,
+		                  "SELECT coalesce(min(slot_name), '') FROM pg_replication_slots WHERE slot_type = 'logical'",
+		                  slot, sizeof slot, e));
+	if (slot[0] != '\0' || wanted.count > 0)
 		return err_set(e, ERR_REFUSED, "logical slots require wal_level=logical: drop \"%s\" first",
 		               slot[0] != '\0' ? slot : wanted.slot[0].name);
-	return rc;
+	return ERR_OK;
 }

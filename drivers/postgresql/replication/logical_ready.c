@@ -8,6 +8,7 @@
  * what is noted for one timeline is void as soon as a file of the next one has arrived. A replica that was away for so long
  * that its physical slot may have been dropped is not believed either, until it has looked again. */
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/common/epoch.h"
 #include "drivers/host/file.h"
@@ -36,14 +37,11 @@
 
 static int read_wanted(const struct driver_ctx *ctx, struct pg_slots *ret, struct err *e)
 {
-	struct buf text = {0};
-	int rc = document_read(ctx, "current", &text, e);
+	AUTO(buf_done) struct buf text = {};
 
-	ret->count = 0;
-	if (rc == ERR_OK)
-		pg_logical_want(text.data, ret);
-	buf_done(&text);
-	return rc;
+	TRY(document_read(ctx, "current", &text, e));
+	pg_logical_want(text.data, ret);
+	return ERR_OK;
 }
 
 /* buf, 48 bytes: when the server started, and the newest timeline that it has anything of. */
@@ -66,6 +64,12 @@ struct look {
 	struct buf ready;
 };
 
+static void look_done(struct look *l)
+{
+	PQclear(l->slots);
+	buf_done(&l->ready);
+}
+
 static uint32_t read_xmin(PGresult *r, int row)
 {
 	return (uint32_t)strtoul(PQgetvalue(r, row, 1), NULL, 10);
@@ -82,8 +86,7 @@ static bool is_older(uint32_t xmin, uint32_t than)
 static int ask_primary(const struct pg_role *role, struct look *l, bool *ret_is_known, struct err *e)
 {
 	char sql[384];
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	*ret_is_known = false;
 	snprintf(sql, sizeof sql,
@@ -91,20 +94,17 @@ static int ask_primary(const struct pg_role *role, struct look *l, bool *ret_is_
 	         "FROM "
 	         "pg_replication_slots WHERE slot_name = '%s' AND active AND NOT pg_is_in_recovery()",
 	         role->slot);
-	if ((rc = pg_run(l->peer, sql, PEER_LIMIT_MS, &r, e)) != ERR_OK)
-		return rc;
-	if (PQntuples(r) == 1) {
-		*ret_is_known = true;
-		l->xmin = read_xmin(r, 0);
-		if (!PQgetisnull(r, 0, 1))
-			str_copy(l->since, sizeof l->since, PQgetvalue(r, 0, 0));
-	}
-	PQclear(r);
-	return !*ret_is_known ? ERR_OK
-	                      : pg_run(l->peer,
-	                               "SELECT slot_name, catalog_xmin, confirmed_flush_lsn FROM pg_replication_slots WHERE "
-	                               "slot_type = 'logical' AND NOT temporary AND wal_status <> 'lost'",
-	                               PEER_LIMIT_MS, &l->slots, e);
+	TRY(pg_run(l->peer, sql, PEER_LIMIT_MS, &r, e));
+	if (PQntuples(r) != 1)
+		return ERR_OK;
+	*ret_is_known = true;
+	l->xmin = read_xmin(r, 0);
+	if (!PQgetisnull(r, 0, 1))
+		str_copy(l->since, sizeof l->since, PQgetvalue(r, 0, 0));
+	return pg_run(l->peer,
+	              "SELECT slot_name, catalog_xmin, confirmed_flush_lsn FROM pg_replication_slots WHERE "
+	              "slot_type = 'logical' AND NOT temporary AND wal_status <> 'lost'",
+	              PEER_LIMIT_MS, &l->slots, e);
 }
 
 static struct pg_goal *find_goal(struct pg *pg, const char *name, const struct look *l, int row)
@@ -128,12 +128,10 @@ static struct pg_goal *find_goal(struct pg *pg, const char *name, const struct l
 static int follow_one(struct driver_ctx *ctx, const struct pg_slot *s, const char *until, struct pg_goal *g, struct err *e)
 {
 	char sql[1280];
-	PGresult *r;
-	PGconn *conn;
-	int rc = pg_connect_database(ctx, s->database, QUERY_LIMIT_MS, &conn, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_connect_database(ctx, s->database, QUERY_LIMIT_MS, &conn, e));
 	snprintf(sql, sizeof sql,
 	         "SELECT pg_replication_slot_advance(slot_name, x.lsn) FROM pg_replication_slots, (SELECT least('%s'::pg_lsn, "
 	         "pg_last_wal_replay_lsn()) AS lsn) x WHERE slot_name = '%s' AND NOT active AND confirmed_flush_lsn < x.lsn;"
@@ -143,14 +141,12 @@ static int follow_one(struct driver_ctx *ctx, const struct pg_slot *s, const cha
 	         "current_database() AND wal_status <> 'lost' AND confirmed_flush_lsn BETWEEN '%s' AND "
 	         "pg_last_wal_replay_lsn()",
 	         until, s->name, s->name, s->name, s->plugin, g->flushed);
-	rc = pg_run(conn, sql, ADVANCE_LIMIT_MS, &r, e);
-	PQfinish(conn);
+	int rc = pg_run(conn, sql, ADVANCE_LIMIT_MS, &r, e);
 	if (rc != ERR_OK) {
 		g->is_reached = g->is_reached && rc == ERR_TIMEOUT;
 		return rc;
 	}
 	g->is_reached = PQntuples(r) == 1 && !is_older((uint32_t)strtoul(PQgetvalue(r, 0, 0), NULL, 10), g->xmin);
-	PQclear(r);
 	return ERR_OK;
 }
 
@@ -185,44 +181,41 @@ static int note_ready(struct driver_ctx *ctx, const char *stamp, const struct lo
 {
 	const char *names = l->ready.data != NULL ? l->ready.data : "", *timeline = strchr(stamp, ' ');
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	bool has_changed;
-	int rc;
 
 	if (timeline == NULL || strncmp(timeline + 1, l->since, 8) != 0)
 		names = "";
 	buf_printf(&text, "%s\n%s", stamp, names);
-	rc = file_update(driver_path(ctx, READY_FILE, path), text.data, &has_changed, e);
-	buf_done(&text);
-	if (rc == ERR_OK && has_changed)
+	TRY(file_update(driver_path(ctx, READY_FILE, path), text.data, &has_changed, e));
+	if (has_changed)
 		log_info(ctx->obj, "logical slots that are ready for a failover to this replica: %.*s",
 		         names[0] != '\0' ? (int)strlen(names) - 1 : 4, names[0] != '\0' ? names : "none");
-	if (rc == ERR_OK && !has_changed && utimensat(AT_FDCWD, path, NULL, 0) != 0)
-		rc = err_set(e, ERR_IO, "could not set the modification time of \"%s\"", path);
-	return rc;
+	if (!has_changed && utimensat(AT_FDCWD, path, NULL, 0) != 0)
+		return err_set(e, ERR_IO, "could not set the modification time of \"%s\"", path);
+	return ERR_OK;
 }
 
 int pg_logical_track(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
 	struct pg_slots wanted;
-	struct look l = {0};
+	AUTO(look_done) struct look l = {};
 	bool is_known = false;
 	char stamp[48];
-	int rc = read_wanted(ctx, &wanted, e), noted;
 
-	if (rc != ERR_OK || wanted.count == 0 || (rc = read_stamp(ctx, stamp, e)) != ERR_OK)
-		return rc;
-	if ((rc = pg_upstream_session(ctx, role, &l.peer, e)) != ERR_OK)
-		return rc;
-	rc = ask_primary(role, &l, &is_known, e);
-	if (rc == ERR_OK && is_known) {
-		rc = follow_all(ctx, &wanted, &l, e);
-		noted = note_ready(ctx, stamp, &l, rc == ERR_OK ? e : NULL);
-		rc = rc == ERR_OK ? noted : rc;
-	}
-	PQclear(l.slots);
-	buf_done(&l.ready);
-	return rc;
+	TRY(read_wanted(ctx, &wanted, e));
+	if (wanted.count == 0)
+		return ERR_OK;
+	TRY(read_stamp(ctx, stamp, e));
+	TRY(pg_upstream_session(ctx, role, &l.peer, e));
+	TRY(ask_primary(role, &l, &is_known, e));
+	if (!is_known)
+		return ERR_OK;
+	/* The slots that could be followed are noted even if another one has failed. */
+	int rc = follow_all(ctx, &wanted, &l, e);
+	int noted = note_ready(ctx, stamp, &l, rc == ERR_OK ? e : NULL);
+	TRY(rc);
+	return noted;
 }
 
 /* --- of promotions --- */
@@ -230,25 +223,21 @@ int pg_logical_track(struct driver_ctx *ctx, const struct pg_role *role, struct 
 int pg_logical_read_ready(struct driver_ctx *ctx, struct pg_slots *ret, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], stamp[48];
-	struct buf text = {0};
-	const char *at;
+	AUTO(buf_done) struct buf text = {};
 	struct stat st;
-	int rc = read_stamp(ctx, stamp, e);
 
 	ret->count = 0;
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_stamp(ctx, stamp, e));
 	driver_path(ctx, READY_FILE, path);
 	if (stat(path, &st) != 0 ||
 	    llabs((long long)(time(NULL) - st.st_mtim.tv_sec)) >= MIN(ctx->inst->slot_ttl_s, READY_MAX_S))
 		return ERR_OK;
-	rc = file_read_tail(path, READY_FILE_MAX, &text, e);
-	at = text.data != NULL ? text.data : "";
-	if (rc == ERR_OK && strncmp(at, stamp, strlen(stamp)) == 0 && at[strlen(stamp)] == '\n')
+	TRY(file_read_tail(path, READY_FILE_MAX, &text, e));
+	const char *at = text.data != NULL ? text.data : "";
+	if (strncmp(at, stamp, strlen(stamp)) == 0 && at[strlen(stamp)] == '\n')
 		for (at += strlen(stamp) + 1; *at != '\0' && ret->count < PG_SLOTS_MAX; at += strcspn(at, "\n") + 1)
 			ret->count += sscanf(at, "%63[^\n]", ret->slot[ret->count].name) == 1;
-	buf_done(&text);
-	return rc;
+	return ERR_OK;
 }
 
 void pg_logical_wait(struct driver_ctx *ctx)
@@ -298,12 +287,11 @@ static int is_concerned(const struct driver_ctx *ctx, uint64_t epoch, struct pg_
 {
 	struct epochs epochs = {0};
 	char path[DRIVER_PATH_SIZE];
-	int rc = read_wanted(ctx, ret_wanted, e);
 
-	if (rc == ERR_OK)
-		rc = epoch_read(driver_path(ctx, "epoch", path), &epochs, e);
-	*ret = rc == ERR_OK && ret_wanted->count > 0 && epochs.promoted != epoch;
-	return rc;
+	TRY(read_wanted(ctx, ret_wanted, e));
+	TRY(epoch_read(driver_path(ctx, "epoch", path), &epochs, e));
+	*ret = ret_wanted->count > 0 && epochs.promoted != epoch;
+	return ERR_OK;
 }
 
 /* Drops the slots that are not in `ready`. No entry of the document has epoch 0: pg_logical_keep drops what could not be
@@ -311,17 +299,16 @@ static int is_concerned(const struct driver_ctx *ctx, uint64_t epoch, struct pg_
 static int drop_others(struct driver_ctx *ctx, struct pg_slots *wanted, const struct pg_slots *ready, struct err *e)
 {
 	bool has_bad = false;
-	unsigned i;
-	int rc;
 
-	for (i = 0; i < wanted->count; i++)
+	for (unsigned i = 0; i < wanted->count; i++) {
 		if (pg_slots_find(ready, wanted->slot[i].name) == NULL) {
 			wanted->slot[i].epoch = 0;
 			has_bad = true;
 		}
-	if (has_bad && (rc = pg_logical_write_made(ctx, wanted, e)) != ERR_OK)
-		return rc;
-	for (i = 0; i < wanted->count; i++)
+	}
+	if (has_bad)
+		TRY(pg_logical_write_made(ctx, wanted, e));
+	for (unsigned i = 0; i < wanted->count; i++)
 		if (wanted->slot[i].epoch == 0 && pg_logical_is_here(ctx, wanted->slot[i].name))
 			drop(ctx, wanted->slot[i].name);
 	return ERR_OK;
@@ -331,11 +318,11 @@ int pg_logical_judge(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 {
 	struct pg_slots wanted, ready;
 	bool has_any;
-	int rc;
 
-	if ((rc = is_concerned(ctx, epoch, &wanted, &has_any, e)) != ERR_OK || !has_any ||
-	    (rc = pg_logical_read_ready(ctx, &ready, e)) != ERR_OK)
-		return rc;
+	TRY(is_concerned(ctx, epoch, &wanted, &has_any, e));
+	if (!has_any)
+		return ERR_OK;
+	TRY(pg_logical_read_ready(ctx, &ready, e));
 	return drop_others(ctx, &wanted, &ready, e);
 }
 

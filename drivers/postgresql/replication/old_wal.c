@@ -2,6 +2,7 @@
 
 #include "core/base/fs_space.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
@@ -29,16 +30,13 @@ static int remove_if_old(const char *path, const char *name, const void *arg, st
 {
 	const struct removal *r = arg;
 	char status[DRIVER_PATH_SIZE + 64];
-	int rc;
 
 	if (strlen(name) != NAME_LEN || strspn(name, "0123456789ABCDEF") != NAME_LEN || strcmp(name + 8, r->first_needed) >= 0)
 		return ERR_OK;
 	snprintf(status, sizeof status, "%s/archive_status/%s.ready", r->dir, name);
 	if (file_exists(status))
 		return ERR_OK;
-	rc = file_remove(path, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_remove(path, e));
 	++*r->count;
 	snprintf(status, sizeof status, "%s/archive_status/%s.done", r->dir, name);
 	return file_remove(status, e);
@@ -49,22 +47,17 @@ int pg_old_wal_remove(struct driver_ctx *ctx, struct err *e)
 	char dir[DRIVER_PATH_SIZE];
 	unsigned count = 0;
 	struct removal removal = {.dir = pg_data_path(ctx, "pg_wal", dir), .count = &count};
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (fs_free_bytes(dir) >= DISK_FULL_BYTES)
 		return ERR_OK;
-	rc = pg_query(ctx, needed_sql, QUERY_LIMIT_MS, &r, e);
-	if (rc != ERR_OK)
-		return rc;
-	if (PQntuples(r) == 1) {
-		uint64_t segment = strtoull(PQgetvalue(r, 0, 0), NULL, 10), per_log = strtoull(PQgetvalue(r, 0, 1), NULL, 10);
-
-		snprintf(removal.first_needed, sizeof removal.first_needed, "%08X%08X", (unsigned)(segment / per_log),
-		         (unsigned)(segment % per_log));
-		rc = file_each_entry(dir, remove_if_old, &removal, e);
-	}
-	PQclear(r);
+	TRY(pg_query(ctx, needed_sql, QUERY_LIMIT_MS, &r, e));
+	if (PQntuples(r) != 1)
+		return ERR_OK;
+	uint64_t segment = strtoull(PQgetvalue(r, 0, 0), NULL, 10), per_log = strtoull(PQgetvalue(r, 0, 1), NULL, 10);
+	snprintf(removal.first_needed, sizeof removal.first_needed, "%08X%08X", (unsigned)(segment / per_log),
+	         (unsigned)(segment % per_log));
+	int rc = file_each_entry(dir, remove_if_old, &removal, e);
 	if (count > 0)
 		log_warn(ctx->obj, "the disk of the WAL is full -> removed %u segments that are no longer needed", count);
 	return rc;

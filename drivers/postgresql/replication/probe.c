@@ -1,14 +1,19 @@
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/pgbase/replication/durability.h"
 #include "drivers/pgbase/replication/receiver.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/log/log.h"
+#include "drivers/postgresql/log/log_end.h"
 #include "drivers/postgresql/replication/replication.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define PROBE_BUDGET_MS 500
 
 /* clang-format off */
 /* One row. The CASEs keep functions from being called in
@@ -204,17 +209,64 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 	}
 }
 
+/* Resumes at the last record that the previous probe found. Reading it again shows that the files are still the same. */
+static int scan_log(struct driver_ctx *ctx, int limit_ms, struct pg_log *log, struct err *e)
+{
+	struct pg *pg = pg_of(ctx);
+	struct pg_scan resumed = {.end = pg->scan.last, .timeline = pg->scan.timeline};
+
+	pg->scan = (struct pg_scan){0};
+	TRY(pg_log_open(ctx, &pg->control, log, e));
+	if (resumed.end != 0 && pg_wal_scan(&log->wal, 0, &resumed, NULL) == ERR_OK && resumed.last != 0)
+		log->scan = resumed;
+	if (!log->scan.is_complete)
+		TRY(pg_log_scan(log, limit_ms, e));
+	pg->scan = log->scan;
+	return ERR_OK;
+}
+
+/* The control file, and the end of the WAL. A long scan continues with the next call. */
+static void probe_stopped(struct driver_ctx *ctx, const struct pg_role *role, struct dbd_report *ret)
+{
+	int64_t until_ms = clock_now_ms() + PROBE_BUDGET_MS;
+	struct err e = ERR_INIT;
+	struct pg_log log;
+
+	if (!pg_probe_control(ctx, ret))
+		return;
+	/* A promotion writes its history file before the control file or any record names the new timeline. */
+	uint32_t begun = pg_timelines_newest_begun(ctx);
+	if (begun > ret->timeline && (begun == role->timeline || !pg_data_has(ctx, "standby.signal")))
+		ret->timeline = begun;
+	int rc = scan_log(ctx, (int)(until_ms - clock_now_ms()), &log, &e);
+	if (rc != ERR_OK && rc != ERR_NOTFOUND)
+		driver_fault(ret, DBD_FAULT_NO_POSITION, "%s", e.text);
+	if (rc != ERR_OK)
+		return;
+	if (pg_log_is_short(&log)) {
+		driver_fault(ret, DBD_FAULT_INCOMPLETE,
+		             "the WAL ends at " PG_LSN ", but the data is not consistent before " PG_LSN,
+		             PG_LSN_PARTS(log.scan.end), PG_LSN_PARTS(log.control.position));
+		return;
+	}
+	ret->durable_position = log.scan.end;
+	ret->durable_timeline = log.scan.timeline;
+	ret->is_log_end = log.scan.is_complete;
+	if (log.scan.timeline > ret->timeline)
+		ret->timeline = log.scan.timeline;
+}
+
 void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct pg_role role = {0};
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (pg_role_read(ctx, &role, NULL) != ERR_OK)
 		role.upstream[0] = '\0';
 	str_copy(ret->upstream, sizeof ret->upstream, role.upstream);
 	if (ctx->server_pid == 0) {
 		pg_disconnect(pg_of(ctx));
-		pg_probe_stopped(ctx, &role, ret);
+		probe_stopped(ctx, &role, ret);
 		return;
 	}
 	pg_of(ctx)->has_control = false;
@@ -226,5 +278,4 @@ void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 	ret->major = (uint8_t)(PQserverVersion(pg_of(ctx)->conn) / 10000);
 	if (PQntuples(r) == 1)
 		take_row(ctx, r, &role, ret);
-	PQclear(r);
 }

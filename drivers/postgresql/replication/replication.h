@@ -53,11 +53,6 @@ void pg_logical_wait(struct driver_ctx *ctx);
  * is left empty. */
 void pg_logical_leap(struct driver_ctx *ctx, uint64_t epoch);
 
-/* paused.c */
-/* Of pg_upkeep: PostgreSQL has paused a replica's replay because of settings that are lower than the primary's: it starts again
- * with higher ones. */
-[[nodiscard]] int pg_replay_keep(struct driver_ctx *ctx, struct err *e);
-
 /* permanent.c */
 [[nodiscard]] int pg_permanent_read(struct driver_ctx *ctx, struct pg_permanent *ret, struct err *e);
 bool pg_permanent_has(const struct pg_permanent *p, const char *name);
@@ -89,9 +84,5 @@ uint64_t pg_awaited_position(struct driver_ctx *ctx, uint32_t segment_bytes);
 #define PG_AWAITS_WAL_SQL                                                                                                      \
 	"EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup'"                                        \
 	" AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream'))"
-
-/* stopped.c: the probe of a stopped server. */
-/* pg_probe_control, and the end of the WAL. A long scan continues with the next call. */
-void pg_probe_stopped(struct driver_ctx *ctx, const struct pg_role *role, struct dbd_report *ret);
 
 #endif

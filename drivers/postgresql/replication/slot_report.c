@@ -1,4 +1,5 @@
 /* Which of the document's permanent slots this server has, and which a promotion would keep. */
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/common/epoch.h"
 #include "drivers/pgbase/server/connect.h"
@@ -19,20 +20,21 @@ struct slot_state {
 	bool is_standby;
 };
 
+static void state_done(struct slot_state *s)
+{
+	PQclear(s->usable);
+}
+
 static int read_state(struct driver_ctx *ctx, struct slot_state *s, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc = pg_is_standby(ctx, &s->is_standby, e);
 
+	TRY(pg_is_standby(ctx, &s->is_standby, e));
 	/* Before the slots: one is created first, and then remembered. */
-	if (rc == ERR_OK)
-		rc = pg_logical_read_made(ctx, &s->made, e);
-	if (rc == ERR_OK)
-		rc = epoch_read(driver_path(ctx, "epoch", path), &s->epochs, e);
-	if (rc == ERR_OK && s->is_standby)
-		rc = pg_logical_read_ready(ctx, &s->ready, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_logical_read_made(ctx, &s->made, e));
+	TRY(epoch_read(driver_path(ctx, "epoch", path), &s->epochs, e));
+	if (s->is_standby)
+		TRY(pg_logical_read_ready(ctx, &s->ready, e));
 	return pg_query(ctx, "SELECT slot_name FROM pg_replication_slots WHERE wal_status <> 'lost' AND NOT temporary",
 	                QUERY_LIMIT_MS, &s->usable, e);
 }
@@ -91,17 +93,14 @@ static void report_slot(const struct slot_state *s, const struct pg_slot *slot, 
 int pg_observe_slots(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 {
 	struct pg_slots wanted = {0};
-	struct slot_state s = {0};
-	struct buf text = {0};
-	int rc = document_read(ctx, "current", &text, e);
+	AUTO(state_done) struct slot_state s = {};
+	AUTO(buf_done) struct buf text = {};
 
-	if (rc == ERR_OK)
-		wanted.count = pg_slots_parse(text.data, wanted.slot);
-	buf_done(&text);
+	TRY(document_read(ctx, "current", &text, e));
+	wanted.count = pg_slots_parse(text.data, wanted.slot);
 	if (wanted.count > 0)
-		rc = read_state(ctx, &s, e);
-	for (unsigned i = 0; rc == ERR_OK && i < wanted.count; i++)
+		TRY(read_state(ctx, &s, e));
+	for (unsigned i = 0; i < wanted.count; i++)
 		report_slot(&s, &wanted.slot[i], UINT32_C(1) << i, ret);
-	PQclear(s.usable);
-	return rc;
+	return ERR_OK;
 }

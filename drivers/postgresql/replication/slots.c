@@ -4,6 +4,7 @@
  * dropped, and so is an unused one whose WAL takes too much of the disk. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/log_space.h"
 #include "drivers/pgbase/replication/login.h"
 #include "drivers/pgbase/server/certificate.h"
@@ -18,6 +19,7 @@
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/replication/upstream_session.h"
 #include "drivers/postgresql/server/hba.h"
+#include "drivers/postgresql/server/limits.h"
 #include "drivers/postgresql/server/lost_clients.h"
 #include "drivers/postgresql/server/restore_command.h"
 
@@ -75,14 +77,13 @@ void pg_slot_add_create(struct buf *sql, const char *slot)
 
 static int create_at(PGconn *conn, const char *slot, struct err *e)
 {
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	int rc, tries = 2; /* two of our processes may create it at once: the second time it is there */
 
 	pg_slot_add_create(&sql, slot);
 	do
 		rc = pg_run(conn, sql.data, CLAIM_LIMIT_MS, NULL, e);
 	while (rc == ERR_SQL && --tries > 0);
-	buf_done(&sql);
 	return rc;
 }
 
@@ -91,29 +92,16 @@ static int create_at(PGconn *conn, const char *slot, struct err *e)
 void pg_slot_claim(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_role *role)
 {
 	struct err e = ERR_INIT;
-	PGconn *conn;
-	int rc;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
 	pg_slot_name(ctx->cfg->node, role->slot);
 	if (pg_connect_peer(ctx, order, CLAIM_LIMIT_MS, &conn, &e) != ERR_OK)
 		return;
-	rc = create_at(conn, role->slot, &e);
-	PQfinish(conn);
-	if (rc != ERR_SQL)
+	if (create_at(conn, role->slot, &e) != ERR_SQL)
 		return;
 	log_warn(ctx->obj, "could not create a replication slot on node \"%s\": %s -> streaming without one", order->peer_node,
 	         e.text);
 	role->slot[0] = '\0';
-}
-
-/* Create slot here if need be, and let go of WAL before until, an SQL expression. */
-static void add_mirror(struct buf *sql, const char *slot, const char *until)
-{
-	pg_slot_add_create(sql, slot);
-	buf_printf(sql,
-	           "SELECT pg_replication_slot_advance(slot_name, x.lsn) FROM pg_replication_slots, (SELECT least(%s, "
-	           "pg_last_wal_replay_lsn()) AS lsn) x WHERE slot_name = '%s' AND NOT active AND restart_lsn < x.lsn;",
-	           until, slot);
 }
 
 static struct pg_slot_seen *find_seen(struct pg *pg, const char *slot)
@@ -133,19 +121,23 @@ static struct pg_slot_seen *find_seen(struct pg *pg, const char *slot)
 	return oldest;
 }
 
-/* Each in a statement of its own: one that fails must not keep the others from being made. */
+/* Create slot here if need be, and let go of WAL before until, an SQL expression. Each in a statement of its own: one that
+ * fails must not keep the others from being made. */
 static int mirror_one(struct driver_ctx *ctx, const char *slot, const char *until, struct err *e)
 {
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
-	add_mirror(&sql, slot, until);
-	rc = pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e);
-	buf_done(&sql);
+	pg_slot_add_create(&sql, slot);
+	buf_printf(&sql,
+	           "SELECT pg_replication_slot_advance(slot_name, x.lsn) FROM pg_replication_slots, (SELECT least(%s, "
+	           "pg_last_wal_replay_lsn()) AS lsn) x WHERE slot_name = '%s' AND NOT active AND restart_lsn < x.lsn;",
+	           until, slot);
+	int rc = pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e);
 	find_seen(pg_of(ctx), slot)->used_ms = clock_now_ms();
-	if (rc == ERR_OK && strcmp(slot, PG_ARCHIVE_SLOT) == 0)
-		rc = pg_backlog_compare(ctx, until, e);
-	return rc;
+	TRY(rc);
+	if (strcmp(slot, PG_ARCHIVE_SLOT) == 0)
+		TRY(pg_backlog_compare(ctx, until, e));
+	return ERR_OK;
 }
 
 /* The upstream's own way back begins at the last checkpoint that both have. */
@@ -175,7 +167,7 @@ static void release_cascaded(struct driver_ctx *ctx, PGconn *upstream)
 {
 	static int64_t due_ms;
 	char sql[256];
-	PGresult *r;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (clock_now_ms() < due_ms)
 		return;
@@ -190,99 +182,71 @@ static void release_cascaded(struct driver_ctx *ctx, PGconn *upstream)
 		if (is_ours(PQgetvalue(r, i, 0)) && pg_run(upstream, sql, PEER_LIMIT_MS, NULL, NULL) != ERR_OK)
 			break;
 	}
-	PQclear(r);
 }
 
 /* The upstream comes first: the server here may need WAL, and with it the slot, before it answers. *ret is returned:
  * PQclear. */
 static int ask_upstream(struct driver_ctx *ctx, const struct pg_role *role, PGresult **ret, struct err *e)
 {
+	static const char sql[] = "SELECT slot_name, restart_lsn FROM pg_replication_slots WHERE slot_type = 'physical' AND "
+	                          "NOT temporary AND restart_lsn IS NOT NULL";
 	PGconn *conn;
-	int rc;
 
-	rc = pg_upstream_session(ctx, role, &conn, e);
-	if (rc != ERR_OK)
-		return rc;
-	if (role->slot[0] != '\0')
-		rc = create_at(conn, role->slot, e);
-	if (rc == ERR_OK)
-		rc = pg_run(conn,
-		            "SELECT slot_name, restart_lsn FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT "
-		            "temporary "
-		            "AND restart_lsn IS NOT NULL",
-		            PEER_LIMIT_MS, ret, e);
-	if (rc == ERR_OK)
-		release_cascaded(ctx, conn);
-	return rc == ERR_OK ? rc : err_wrap(e, "slots of node \"%s\"", role->upstream);
+	TRY(pg_upstream_session(ctx, role, &conn, e));
+	if (role->slot[0] != '\0' && create_at(conn, role->slot, e) != ERR_OK)
+		return err_wrap(e, "slots of node \"%s\"", role->upstream);
+	if (pg_run(conn, sql, PEER_LIMIT_MS, ret, e) != ERR_OK)
+		return err_wrap(e, "slots of node \"%s\"", role->upstream);
+	release_cascaded(ctx, conn);
+	return ERR_OK;
 }
 
 static int drop_if_on_peer(struct driver_ctx *ctx, PGconn *peer, const char *slot, struct err *e)
 {
 	char sql[256];
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	snprintf(sql, sizeof sql, "SELECT FROM pg_replication_slots WHERE slot_name = '%s' AND failover", slot);
-	if ((rc = pg_run(peer, sql, PEER_LIMIT_MS, &r, e)) != ERR_OK)
-		return rc;
+	TRY(pg_run(peer, sql, PEER_LIMIT_MS, &r, e));
 	snprintf(sql, sizeof sql, "SELECT pg_drop_replication_slot('%s')", slot);
-	if (PQntuples(r) > 0 && (rc = pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e)) == ERR_OK)
+	if (PQntuples(r) > 0) {
+		TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e));
 		driver_note(ctx, ERR_OK, "dropped the outdated failover slot \"%s\", so that the primary's can be synchronized",
 		            slot);
-	PQclear(r);
-	return rc;
+	}
+	return ERR_OK;
 }
 
 /* PostgreSQL 17 synchronizes no slot to a former primary while it still has its original of one. */
 static int drop_stale_failover_slots(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
 	PGconn *conn = NULL;
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (PQserverVersion(pg_of(ctx)->conn) < 170000)
 		return ERR_OK;
-	rc = pg_query(ctx,
-	              "SELECT slot_name FROM pg_replication_slots WHERE failover AND NOT synced AND NOT active AND "
-	              "pg_is_in_recovery() AND current_setting('sync_replication_slots')::bool",
-	              QUERY_LIMIT_MS, &r, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx,
+	             "SELECT slot_name FROM pg_replication_slots WHERE failover AND NOT synced AND NOT active AND "
+	             "pg_is_in_recovery() AND current_setting('sync_replication_slots')::bool",
+	             QUERY_LIMIT_MS, &r, e));
 	if (PQntuples(r) > 0)
-		rc = pg_upstream_session(ctx, role, &conn, e);
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++)
-		rc = drop_if_on_peer(ctx, conn, PQgetvalue(r, i, 0), e);
-	PQclear(r);
-	return rc;
+		TRY(pg_upstream_session(ctx, role, &conn, e));
+	for (int i = 0; i < PQntuples(r); i++)
+		TRY(drop_if_on_peer(ctx, conn, PQgetvalue(r, i, 0), e));
+	return ERR_OK;
 }
 
 static int keep_permanent(struct driver_ctx *ctx, struct err *e)
 {
 	const struct pg_permanent *p = &pg_of(ctx)->permanent;
-	struct buf sql = {0};
-	unsigned i;
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
-	for (i = 0; i < p->count; i++)
+	for (unsigned i = 0; i < p->count; i++)
 		if (is_permanent(ctx, p->slot[i].name))
 			pg_slot_add_create(&sql, p->slot[i].name);
-	rc = sql.len > 0 ? pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e) : ERR_OK;
-	buf_done(&sql);
-	return rc;
-}
-
-static int drop(struct driver_ctx *ctx, const char *slot, int64_t unused_ms, uint64_t held_bytes, struct err *e)
-{
-	char sql[256];
-	int rc;
-
-	snprintf(sql, sizeof sql, DROP_UNUSED, slot);
-	rc = pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e);
-	if (rc == ERR_OK)
-		log_warn(ctx->obj,
-		         "replication slot \"%s\" was not used for %" PRId64 " s and keeps %" PRIu64 " MB of WAL -> dropped",
-		         slot, unused_ms / 1000, held_bytes >> 20);
-	return rc;
+	if (sql.len > 0)
+		TRY(pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e));
+	return ERR_OK;
 }
 
 /* The list may be newer than this process. */
@@ -304,19 +268,16 @@ static bool is_members(const struct driver_ctx *ctx, const char *slot)
 static int drop_unused(struct driver_ctx *ctx, int64_t orphan_ms, struct err *e)
 {
 	int64_t ttl_ms = (int64_t)ctx->inst->slot_ttl_s * 1000;
-	PGresult *r;
-	int i, rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	rc = pg_query(ctx,
-	              "SELECT slot_name, active OR (slot_name = '" PG_ARCHIVE_SLOT "' AND NOT pg_is_in_recovery() AND "
-	              "current_setting('archive_mode') = 'on'), greatest(0, CASE WHEN pg_is_in_recovery() "
-	              "THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn), "
-	              "pg_size_bytes(current_setting('wal_keep_size'))"
-	              " FROM pg_replication_slots WHERE slot_type = 'physical' AND slot_name ^@ 'mha_'",
-	              QUERY_LIMIT_MS, &r, e);
-	if (rc != ERR_OK)
-		return rc;
-	for (i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+	TRY(pg_query(ctx,
+	             "SELECT slot_name, active OR (slot_name = '" PG_ARCHIVE_SLOT "' AND NOT pg_is_in_recovery() AND "
+	             "current_setting('archive_mode') = 'on'), greatest(0, CASE WHEN pg_is_in_recovery() "
+	             "THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn), "
+	             "pg_size_bytes(current_setting('wal_keep_size'))"
+	             " FROM pg_replication_slots WHERE slot_type = 'physical' AND slot_name ^@ 'mha_'",
+	             QUERY_LIMIT_MS, &r, e));
+	for (int i = 0; i < PQntuples(r); i++) {
 		const char *slot = PQgetvalue(r, i, 0);
 		struct pg_slot_seen *seen = find_seen(pg_of(ctx), slot);
 		int64_t unused_ms = clock_now_ms() - seen->used_ms, limit_ms = seen->was_active ? ttl_ms : orphan_ms;
@@ -330,11 +291,17 @@ static int drop_unused(struct driver_ctx *ctx, int64_t orphan_ms, struct err *e)
 			seen->used_ms = clock_now_ms();
 			seen->was_active = true;
 		} else if ((unused_ms > limit_ms || is_too_large) && !is_permanent(ctx, slot)) {
-			rc = drop(ctx, slot, unused_ms, held_bytes, e);
+			char sql[256];
+
+			snprintf(sql, sizeof sql, DROP_UNUSED, slot);
+			TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e));
+			log_warn(ctx->obj,
+			         "replication slot \"%s\" was not used for %" PRId64 " s and keeps %" PRIu64
+			         " MB of WAL -> dropped",
+			         slot, unused_ms / 1000, held_bytes >> 20);
 		}
 	}
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
 /* drop_unused decides how long our slots stay. A permanent slot may expire on the primary, where its consumer uses it. */
@@ -343,14 +310,13 @@ static int renew_idle(struct driver_ctx *ctx, bool is_standby, struct err *e)
 	static const char idle_sql[] = "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical' AND "
 	                               "(NOT pg_is_in_recovery() OR restart_lsn <= pg_last_wal_replay_lsn()) AND "
 	                               PG_SLOT_IS_EXPIRING_SQL;
-	PGresult *r = nullptr;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 	char sql[256];
-	int rc;
 
 	if (PQserverVersion(pg_of(ctx)->conn) < 180000)
 		return ERR_OK;
-	rc = pg_query(ctx, idle_sql, QUERY_LIMIT_MS, &r, e);
-	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+	TRY(pg_query(ctx, idle_sql, QUERY_LIMIT_MS, &r, e));
+	for (int i = 0; i < PQntuples(r); i++) {
 		const char *slot = PQgetvalue(r, i, 0);
 
 		if (!is_ours(slot) && !(is_standby && is_permanent(ctx, slot)))
@@ -359,50 +325,71 @@ static int renew_idle(struct driver_ctx *ctx, bool is_standby, struct err *e)
 		         "SELECT pg_replication_slot_advance(slot_name, restart_lsn) FROM pg_replication_slots "
 		         "WHERE slot_name = '%s' AND NOT active AND restart_lsn IS NOT NULL",
 		         slot);
-		rc = pg_query(ctx, sql, QUERY_LIMIT_MS, nullptr, e);
+		TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, nullptr, e));
 	}
-	PQclear(r);
-	return rc;
+	return ERR_OK;
+}
+
+/* A server that demands more than a replica has (max_connections and its like) says so in its WAL. From version 14 on the
+ * replica pauses its replay there. It goes on receiving, so nobody would notice until its disk is full. Told to go on it ends,
+ * and the next start takes what is demanded (server/limits.h). Whoever has paused replay for another reason is left alone. */
+static int resume_replay(struct driver_ctx *ctx, struct err *e)
+{
+	const char *low = NULL;
+	bool is_paused;
+
+	TRY(pg_query_true(ctx, "SELECT pg_is_wal_replay_paused()", &is_paused, e));
+	if (is_paused)
+		TRY(pg_limits_find_low(ctx, &low, e));
+	if (low == NULL)
+		return ERR_OK;
+	log_warn(ctx->obj, "recovery paused: %s is lower than on the primary -> restarting with the primary's value", low);
+	return pg_query(ctx, "SELECT pg_wal_replay_resume()", QUERY_LIMIT_MS, NULL, e);
+}
+
+/* theirs: the upstream's slots, or NULL if they are unknown. */
+static int keep_for_role(struct driver_ctx *ctx, const struct pg_role *role, PGresult *theirs, bool *ret_is_standby,
+                         struct err *e)
+{
+	TRY(pg_is_standby(ctx, ret_is_standby, e));
+	if (!*ret_is_standby) {
+		/* It is never active, so only its size limits it. */
+		find_seen(pg_of(ctx), PG_BACKUP_SLOT)->used_ms = clock_now_ms();
+		return keep_permanent(ctx, e);
+	}
+	TRY(resume_replay(ctx, e));
+	if (theirs == NULL)
+		return ERR_OK;
+	TRY(mirror_all(ctx, role, theirs, e));
+	TRY(pg_logical_track(ctx, role, e));
+	return drop_stale_failover_slots(ctx, role, e);
 }
 
 static int keep_slots(struct driver_ctx *ctx, struct err *e)
 {
 	int64_t orphan_ms = (int64_t)ctx->inst->slot_ttl_s * 1000;
-	PGresult *theirs = NULL;
+	AUTO(PQclear_local) PGresult *theirs = nullptr;
 	struct err why = ERR_INIT;
 	struct pg_role role;
 	bool is_standby = false;
-	int rc, asked = ERR_OK;
+	int asked = ERR_OK;
 
-	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_permanent_read(ctx, &pg_of(ctx)->permanent, e)) != ERR_OK)
-		return rc;
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(pg_permanent_read(ctx, &pg_of(ctx)->permanent, e));
 	if (role.upstream[0] != '\0')
 		asked = ask_upstream(ctx, &role, &theirs, &why);
-	rc = pg_is_standby(ctx, &is_standby, e);
-	if (rc == ERR_OK && is_standby)
-		rc = pg_replay_keep(ctx, e);
-	if (rc == ERR_OK && !is_standby) /* it is never active, so only its size limits it */
-		find_seen(pg_of(ctx), PG_BACKUP_SLOT)->used_ms = clock_now_ms();
-	if (rc == ERR_OK && !is_standby)
-		rc = keep_permanent(ctx, e);
-	else if (rc == ERR_OK && theirs != NULL)
-		rc = mirror_all(ctx, &role, theirs, e);
-	if (rc == ERR_OK && is_standby && theirs != NULL)
-		rc = pg_logical_track(ctx, &role, e);
-	if (rc == ERR_OK && is_standby && theirs != NULL)
-		rc = drop_stale_failover_slots(ctx, &role, e);
+	int rc = keep_for_role(ctx, &role, theirs, &is_standby, e);
+	pg_upstream_release(ctx, &role);
+	TRY(rc);
 	/* Only who has just seen the upstream's slots knows which of its own are nobody's. */
 	if (theirs != NULL && is_standby && orphan_ms > ORPHAN_MS)
 		orphan_ms = ORPHAN_MS;
-	PQclear(theirs);
-	pg_upstream_release(ctx, &role);
-	if (rc == ERR_OK)
-		rc = pg_permanent_drop(ctx, &pg_of(ctx)->permanent, e);
-	if (rc == ERR_OK)
-		rc = drop_unused(ctx, orphan_ms, e);
-	if (rc == ERR_OK)
-		rc = renew_idle(ctx, is_standby, e);
-	return rc == ERR_OK && asked != ERR_OK ? err_set(e, (enum err_code)asked, "%s", why.text) : rc;
+	TRY(pg_permanent_drop(ctx, &pg_of(ctx)->permanent, e));
+	TRY(drop_unused(ctx, orphan_ms, e));
+	TRY(renew_idle(ctx, is_standby, e));
+	if (asked != ERR_OK)
+		return err_set(e, (enum err_code)asked, "%s", why.text);
+	return ERR_OK;
 }
 
 static int keep_layout(struct driver_ctx *ctx, struct err *e)
@@ -413,7 +400,9 @@ static int keep_layout(struct driver_ctx *ctx, struct err *e)
 /* After a new error the guard has the configuration applied again, which restores the file. */
 static int check_hba(struct driver_ctx *ctx, struct err *e)
 {
-	return pg_hba_is_modified(ctx) ? err_set(e, ERR_REFUSED, PG_HBA " was changed") : ERR_OK;
+	if (pg_hba_is_modified(ctx))
+		return err_set(e, ERR_REFUSED, PG_HBA " was changed");
+	return ERR_OK;
 }
 
 typedef int task_fn(struct driver_ctx *ctx, struct err *e);

@@ -1,6 +1,7 @@
 #include "drivers/postgresql/replication/upstream_session.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -52,12 +53,9 @@ int pg_upstream_session(struct driver_ctx *ctx, const struct pg_role *role, PGco
 	pg_upstream_release(ctx, role);
 	if (pg->upstream == NULL) {
 		struct dbd_msg peer = {0};
-		int rc;
 
 		pg_role_get_upstream(role, &peer);
-		rc = pg_connect_peer(ctx, &peer, LOGIN_LIMIT_MS, &pg->upstream, e);
-		if (rc != ERR_OK)
-			return rc;
+		TRY(pg_connect_peer(ctx, &peer, LOGIN_LIMIT_MS, &pg->upstream, e));
 		pg->upstream_until_ms = is_replication_session(pg->upstream) ? 0 : clock_now_ms() + LIFETIME_MS;
 	}
 	*ret = pg->upstream;

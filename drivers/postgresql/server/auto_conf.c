@@ -1,6 +1,7 @@
 #include "drivers/postgresql/server/auto_conf.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
@@ -25,24 +26,23 @@ static bool is_shared(const struct driver_ctx *ctx, const char *name, const char
 static bool read_entries(const struct driver_ctx *ctx, json_t *entries)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf conf = {};
+	AUTO(buf_done) struct buf conf = {};
 
 	if (!pg_has_cluster(ctx) || pg_interrupted(ctx) != nullptr)
 		return false;
 	/* A file that cannot be read must not pass for ALTER SYSTEM RESET ALL. */
 	int rc = file_read_tail(pg_data_path(ctx, AUTO_CONF, path), AUTO_CONF_MAX, &conf, nullptr);
-
-	for (char *rest = conf.data; rc == ERR_OK && rest != nullptr;) {
+	if (rc != ERR_OK)
+		return rc == ERR_NOTFOUND;
+	for (char *rest = conf.data; rest != nullptr;) {
 		char name[PG_CONF_NAME_SIZE];
-		struct buf value = {};
+		AUTO(buf_done) struct buf value = {};
 
 		pg_conf_parse(strsep(&rest, "\n"), name, &value);
 		if (name[0] != '\0' && is_shared(ctx, name, value.data))
 			json_object_set_new(entries, name, json_string(value.data));
-		buf_done(&value);
 	}
-	buf_done(&conf);
-	return rc == ERR_OK || rc == ERR_NOTFOUND;
+	return true;
 }
 
 /* After the undo of an upgrade, the group may have parameters with which the earlier version would not start. */
@@ -53,14 +53,11 @@ static bool is_unknown(struct driver_ctx *ctx, const char *name)
 	                      "-C",    name, nullptr};
 	struct tool t = {.argv = argv, .limit_ms = TOOL_LIMIT_MS};
 	struct err why = ERR_INIT;
-	struct buf said = {};
+	AUTO(buf_done) struct buf said = {};
 
 	if (strchr(name, '.') != nullptr || pg_find_program(ctx, "postgres", program, &why) != ERR_OK)
 		return false;
-	bool is_refused = tool_run(&t, &said, &why) == ERR_IO && said.len > 0 && strstr(said.data, name) != nullptr;
-
-	buf_done(&said);
-	return is_refused;
+	return tool_run(&t, &said, &why) == ERR_IO && said.len > 0 && strstr(said.data, name) != nullptr;
 }
 
 static void add_unchanged(const char *text, const json_t *changes, struct buf *out)
@@ -81,7 +78,7 @@ static void add_unchanged(const char *text, const json_t *changes, struct buf *o
  * so the slow checks come before the file is read. */
 static int write_entries(struct driver_ctx *ctx, json_t *changes, struct err *e)
 {
-	struct buf added = {}, old = {}, text = {};
+	AUTO(buf_done) struct buf added = {}, old = {}, text = {};
 	char path[DRIVER_PATH_SIZE];
 	const char *name;
 	json_t *value;
@@ -95,18 +92,13 @@ static int write_entries(struct driver_ctx *ctx, json_t *changes, struct err *e)
 		buf_puts(&added, "\n");
 	}
 	buf_puts(&old, "");
-	int rc = file_read_tail(pg_data_path(ctx, AUTO_CONF, path), AUTO_CONF_MAX, &old, e);
-
-	if (rc == ERR_OK || rc == ERR_NOTFOUND) {
-		add_unchanged(old.data, changes, &text);
-		buf_puts(&text, added.data);
-		rc = file_update(path, text.data, nullptr, e);
-	}
 	pg_of(ctx)->applied[0] = '\0'; /* a reload is due */
-	buf_done(&added);
-	buf_done(&old);
-	buf_done(&text);
-	return rc;
+	int rc = file_read_tail(pg_data_path(ctx, AUTO_CONF, path), AUTO_CONF_MAX, &old, e);
+	if (rc != ERR_NOTFOUND)
+		TRY(rc);
+	add_unchanged(old.data, changes, &text);
+	buf_puts(&text, added.data);
+	return file_update(path, text.data, nullptr, e);
 }
 
 const struct persisted_steps pg_persisted_steps = {.file = AUTO_CONF, .read = read_entries, .write = write_entries};

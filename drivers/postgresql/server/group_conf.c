@@ -1,5 +1,6 @@
 #include "drivers/postgresql/server/group_conf.h"
 
+#include "core/base/try.h"
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/certificate.h"
@@ -80,50 +81,25 @@ static const char *own_scope(const struct driver_ctx *ctx, char *buf, size_t siz
 	return buf;
 }
 
-static void add_delay(const char *text, const char *scope, struct buf *conf)
-{
-	struct buf delay = {0};
-
-	document_pick(text, scope, "delay", &delay);
-	if (delay.len > 0)
-		buf_printf(conf, "recovery_min_apply_delay = '%.*s'\n", (int)strcspn(delay.data, "\n"), delay.data);
-	buf_done(&delay);
-}
-
 bool group_conf_is_delayed(const struct driver_ctx *ctx, const char *text)
 {
-	struct buf delay = {0};
+	AUTO(buf_done) struct buf delay = {};
 	char scope[64];
-	bool is_delayed;
 
 	document_pick(text, own_scope(ctx, scope, sizeof scope), "delay", &delay);
-	is_delayed = delay.len > 0;
-	buf_done(&delay);
-	return is_delayed;
-}
-
-/* The primary must keep the rows of its catalogue that the replicas' copies of logical slots are decoded with. */
-static void add_feedback(const char *text, struct buf *conf)
-{
-	struct pg_slots logical;
-
-	pg_logical_want(text, &logical);
-	if (logical.count > 0)
-		buf_puts(conf, "hot_standby_feedback = on\n");
+	return delay.len > 0;
 }
 
 int group_conf_write(struct driver_ctx *ctx, bool is_primary, char *ret_mark, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], scope[64], mark[64];
 	const char *role = is_primary ? "primary" : "replica";
-	struct buf text = {0}, conf = {0};
-	uint64_t version;
-	int rc = document_read(ctx, "current", &text, e);
+	AUTO(buf_done) struct buf text = {}, conf = {}, delay = {};
+	struct pg_slots logical;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(document_read(ctx, "current", &text, e));
 	document_remove_persisted(&text); /* they are in postgresql.auto.conf, where a RESET takes effect immediately */
-	version = document_version(text.data);
+	uint64_t version = document_version(text.data);
 	snprintf(mark, sizeof mark, "%llu %s %s%s", (unsigned long long)version, role, replication_auth_name(pg_auth(ctx)),
 	         file_exists(driver_path(ctx, PG_CERT, path)) ? " certificate" : "");
 	buf_printf(&conf, "# Written by mha-dbd: `mha-shell group edit-config %s` changes it.\nmha.config = '%s'\n",
@@ -131,51 +107,47 @@ int group_conf_write(struct driver_ctx *ctx, bool is_primary, char *ret_mark, st
 	document_pick(text.data, "all", "set", &conf);
 	document_pick(text.data, role, "set", &conf);
 	document_pick(text.data, own_scope(ctx, scope, sizeof scope), "set", &conf);
-	add_delay(text.data, scope, &conf);
-	if (!group_conf_is_delayed(ctx, text.data))
-		add_feedback(text.data, &conf);
+	document_pick(text.data, scope, "delay", &delay);
+	pg_logical_want(text.data, &logical);
+	if (delay.len > 0)
+		buf_printf(&conf, "recovery_min_apply_delay = '%.*s'\n", (int)strcspn(delay.data, "\n"), delay.data);
+	else if (logical.count > 0) /* the primary must keep the catalog rows that the copies of the slots are decoded with */
+		buf_puts(&conf, "hot_standby_feedback = on\n");
 	if (!is_primary)
 		buf_puts(&conf, replica_settings);
-	rc = file_update(driver_path(ctx, PG_GROUP_CONF, path), conf.data, NULL, e);
-	if (rc == ERR_OK && ret_mark != NULL)
+	TRY(file_update(driver_path(ctx, PG_GROUP_CONF, path), conf.data, NULL, e));
+	if (ret_mark != NULL)
 		str_copy(ret_mark, sizeof mark, mark);
-	buf_done(&text);
-	buf_done(&conf);
-	return rc;
+	return ERR_OK;
 }
 
 int group_conf_hba(const struct driver_ctx *ctx, struct buf *out, struct err *e)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	char scope[64];
-	int rc = document_read(ctx, "current", &text, e);
 
-	if (rc == ERR_OK) {
-		document_pick(text.data, own_scope(ctx, scope, sizeof scope), "hba", out);
-		document_pick(text.data, "all", "hba", out);
-	}
-	buf_done(&text);
-	return rc;
+	TRY(document_read(ctx, "current", &text, e));
+	document_pick(text.data, own_scope(ctx, scope, sizeof scope), "hba", out);
+	document_pick(text.data, "all", "hba", out);
+	return ERR_OK;
 }
 
 unsigned pg_slots_parse(const char *text, struct pg_slot *ret)
 {
-	struct buf lines = {0};
+	AUTO(buf_done) struct buf lines = {};
 	unsigned count = 0;
-	const char *at;
 
 	document_pick(text, "all", "slot", &lines);
-	for (at = lines.data != NULL ? lines.data : ""; *at != '\0' && count < PG_SLOTS_MAX; at += strcspn(at, "\n") + 1) {
+	for (const char *at = lines.data != NULL ? lines.data : ""; *at != '\0' && count < PG_SLOTS_MAX;
+	     at += strcspn(at, "\n") + 1) {
 		struct pg_slot *s = &ret[count];
 		char type[16];
-		int n;
 
 		memset(s, 0, sizeof *s);
-		n = sscanf(at, "%63s %15s %63s %" SCNu64 " %63[^\n]", s->name, type, s->plugin, &s->epoch, s->database);
+		int n = sscanf(at, "%63s %15s %63s %" SCNu64 " %63[^\n]", s->name, type, s->plugin, &s->epoch, s->database);
 		s->is_logical = n == 5;
 		count += s->is_logical || (n >= 2 && strcmp(type, "physical") == 0);
 	}
-	buf_done(&lines);
 	return count;
 }
 

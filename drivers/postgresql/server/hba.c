@@ -1,5 +1,6 @@
 #include "drivers/postgresql/server/hba.h"
 
+#include "core/base/try.h"
 #include "core/config/default_rule.h"
 #include "drivers/common/document.h"
 #include "drivers/host/file.h"
@@ -28,50 +29,44 @@ static void add_peer(const struct driver_ctx *ctx, const char *address, bool nee
 
 static bool has_group_rules(const char *document)
 {
-	struct buf rules = {0};
-	bool has_rules;
+	AUTO(buf_done) struct buf rules = {};
 
 	document_pick(document, "all", "hba", &rules);
-	has_rules = rules.len > 0;
-	buf_done(&rules);
-	return has_rules;
+	return rules.len > 0;
 }
 
 int pg_hba_add_node_rules(const struct driver_ctx *ctx, struct buf *out, struct err *e)
 {
-	struct buf document = {0};
-	int rc = document_read(ctx, "current", &document, e);
-	bool has_rules = has_group_rules(document.data);
+	AUTO(buf_done) struct buf document = {};
 
+	TRY(document_read(ctx, "current", &document, e));
+	bool has_rules = has_group_rules(document.data);
 	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
 		if (!has_rules || strstr(ctx->inst->hba[i], DEFAULT_RULE_FALLBACK) == NULL)
 			buf_printf(out, "%s\n", ctx->inst->hba[i]);
-	buf_done(&document);
-	return rc;
+	return ERR_OK;
 }
 
 int pg_hba_check_removal(const struct driver_ctx *ctx, const char *candidate, struct err *e)
 {
-	struct buf current = {0};
-	int rc = document_read(ctx, "current", &current, e);
-	bool is_emptied = has_group_rules(current.data) && !has_group_rules(candidate);
+	AUTO(buf_done) struct buf current = {};
 
-	buf_done(&current);
-	for (unsigned i = 0; rc == ERR_OK && is_emptied && i < ctx->inst->hba_count; i++)
+	TRY(document_read(ctx, "current", &current, e));
+	if (!has_group_rules(current.data) || has_group_rules(candidate))
+		return ERR_OK;
+	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
 		if (strstr(ctx->inst->hba[i], DEFAULT_RULE_FALLBACK) != NULL)
-			rc = err_set(e, ERR_INVAL,
-			             "hba: without any rule, the initial rules in node.yaml would apply again: keep one, such "
-			             "as "
-			             "\"host all all all reject\"");
-	return rc;
+			return err_set(e, ERR_INVAL,
+			               "hba: without any rule, the initial rules in node.yaml would apply again: keep one, "
+			               "such as \"host all all all reject\"");
+	return ERR_OK;
 }
 
 int pg_hba_write(struct driver_ctx *ctx, const char *rules, struct err *e)
 {
 	bool needs_certificate = pg_auth(ctx) == AUTH_REQUIRED;
 	char path[DRIVER_PATH_SIZE];
-	struct buf b = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf b = {};
 
 	buf_printf(&b, "# Written by mha-dbd, which undoes changes: use `mha-shell group edit-config %s`.\n", ctx->inst->group);
 	buf_printf(&b, "local all \"%s\" peer\n", pg_of(ctx)->user);
@@ -81,29 +76,22 @@ int pg_hba_write(struct driver_ctx *ctx, const char *rules, struct err *e)
 	if (rules != NULL)
 		buf_puts(&b, rules);
 	else
-		rc = group_conf_hba(ctx, &b, e);
-	if (rc == ERR_OK)
-		rc = pg_hba_add_node_rules(ctx, &b, e);
-	if (rc == ERR_OK)
-		rc = file_update(driver_path(ctx, PG_HBA, path), b.data, NULL, e);
-	if (rc == ERR_OK)
-		rc = file_update(driver_path(ctx, WRITTEN, path), b.data, NULL, e);
-	buf_done(&b);
-	return rc;
+		TRY(group_conf_hba(ctx, &b, e));
+	TRY(pg_hba_add_node_rules(ctx, &b, e));
+	TRY(file_update(driver_path(ctx, PG_HBA, path), b.data, NULL, e));
+	return file_update(driver_path(ctx, WRITTEN, path), b.data, NULL, e);
 }
 
 bool pg_hba_is_modified(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf written = {0}, found = {0};
-	bool is_modified = file_read_tail(driver_path(ctx, WRITTEN, path), FILE_MAX, &written, NULL) == ERR_OK &&
-	                   written.len > 0 &&
-	                   (file_read_tail(driver_path(ctx, PG_HBA, path), FILE_MAX, &found, NULL) != ERR_OK ||
-	                    found.len == 0 || strcmp(found.data, written.data) != 0);
+	AUTO(buf_done) struct buf written = {}, found = {};
 
-	buf_done(&written);
-	buf_done(&found);
-	return is_modified;
+	if (file_read_tail(driver_path(ctx, WRITTEN, path), FILE_MAX, &written, NULL) != ERR_OK || written.len == 0)
+		return false;
+	if (file_read_tail(driver_path(ctx, PG_HBA, path), FILE_MAX, &found, NULL) != ERR_OK || found.len == 0)
+		return true;
+	return strcmp(found.data, written.data) != 0;
 }
 
 static bool is_among(const char *word, const char *const *words)
@@ -118,7 +106,8 @@ static bool is_plausible(const char *rule)
 	static const char *const types[] = {"local", "host", "hostssl", "hostnossl", "hostgssenc", "hostnogssenc", NULL};
 	static const char *const methods[] = {"trust", "reject", "scram-sha-256", "md5",  "password", "gss",   "ident",
 	                                      "peer",  "ldap",   "radius",        "cert", "pam",      "oauth", NULL};
-	char *copy = mem_strdup(rule), *rest = NULL, *word = strtok_r(copy, " \t", &rest);
+	AUTO(free_local) char *copy = mem_strdup(rule);
+	char *rest = NULL, *word = strtok_r(copy, " \t", &rest);
 	bool is_valid = word == NULL || word[0] == '#' || strncmp(word, "include", 7) == 0 || strchr(rule, '"') != NULL;
 
 	if (!is_valid && is_among(word, types)) {
@@ -127,7 +116,6 @@ static bool is_plausible(const char *rule)
 		while (!is_valid && (word = strtok_r(NULL, " \t#", &rest)) != NULL)
 			is_valid = before_method-- <= 0 && is_among(word, methods);
 	}
-	free(copy);
 	return is_valid;
 }
 
@@ -142,10 +130,9 @@ int pg_hba_check(const struct driver_ctx *ctx, struct err *e)
 
 int pg_peers(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = pg_hba_write(ctx, NULL, e);
-
+	TRY(pg_hba_write(ctx, NULL, e));
 	/* Also when the file is unchanged: an earlier attempt may have failed before the reload. */
-	if (rc == ERR_OK && ctx->server_pid != 0)
-		rc = pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e);
-	return rc;
+	if (ctx->server_pid != 0)
+		TRY(pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e));
+	return ERR_OK;
 }

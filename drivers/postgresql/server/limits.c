@@ -1,6 +1,7 @@
 #include "drivers/postgresql/server/limits.h"
 
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/conf_file.h"
@@ -58,38 +59,45 @@ static long get_number(const struct buf *conf, const char *name, long otherwise)
 	return strtol(rounded, NULL, 10);
 }
 
+static int read_recorded(struct driver_ctx *ctx, struct limits *ret, struct err *e)
+{
+	AUTO(buf_done) struct buf text = {};
+	struct pg_control control;
+
+	TRY(pg_ask_control(ctx, ctx->inst->data_dir, &text, e));
+	buf_puts(&text, "");
+	TRY(pg_parse_control(text.data, &control, e));
+	ret->is_clean = control.is_clean;
+	for (int i = 0; i < PG_LIMITS; i++) {
+		const char *line = strstr(text.data, parameters[i].label);
+
+		if (line != NULL)
+			ret->recorded[i] = strtol(line + strlen(parameters[i].label), NULL, 10);
+	}
+	return ERR_OK;
+}
+
 /* If the control file is unreadable, *ret has the other values. */
 static int read_files(struct driver_ctx *ctx, struct limits *ret, struct err *e)
 {
-	struct buf text = {0}, conf = {0}, floors = {0};
+	AUTO(buf_done) struct buf conf = {}, floors = {};
 	char path[DRIVER_PATH_SIZE];
-	struct pg_control control = {0};
 	unsigned major = bin_dir_data_major(ctx->inst->data_dir);
-	int rc = pg_ask_control(ctx, ctx->inst->data_dir, &text, e);
 
-	buf_puts(&text, "");
-	if (rc == ERR_OK)
-		rc = pg_parse_control(text.data, &control, e);
 	(void)remove(driver_path(ctx, OLD_FLOOR_FILE, path));
 	pg_conf_add_file(&conf, driver_path(ctx, PG_CONF, path));
 	pg_conf_add_auto(&conf, ctx);
 	pg_conf_add_file(&floors, driver_path(ctx, FLOOR_FILE, path));
-	*ret = (struct limits){.is_clean = control.is_clean, .slots = pg_count_slots(ctx, true)};
+	*ret = (struct limits){.slots = pg_count_slots(ctx, true)};
 	ret->reserved_connections =
 	        get_number(&conf, "superuser_reserved_connections", 0) + get_number(&conf, "reserved_connections", 0);
 	for (int i = 0; i < PG_LIMITS; i++) {
-		const char *line = strstr(text.data, parameters[i].label);
 		long otherwise = major >= 19 ? parameters[i].default_since_19 : parameters[i].default_value;
 
 		ret->configured[i] = get_number(&conf, parameters[i].name, otherwise);
 		ret->floor[i] = get_number(&floors, parameters[i].name, 0);
-		if (rc == ERR_OK && line != NULL)
-			ret->recorded[i] = strtol(line + strlen(parameters[i].label), NULL, 10);
 	}
-	buf_done(&text);
-	buf_done(&conf);
-	buf_done(&floors);
-	return rc;
+	return read_recorded(ctx, ret, e);
 }
 
 static int read_running(struct driver_ctx *ctx, struct limits *ret, struct err *e)
@@ -97,11 +105,10 @@ static int read_running(struct driver_ctx *ctx, struct limits *ret, struct err *
 	static const char sql[] = "SELECT name, setting, source, (SELECT count(*) FROM pg_prepared_xacts), "
 	                          "(SELECT count(*) FROM pg_locks WHERE pid IS NULL AND EXISTS (TABLE pg_prepared_xacts)) "
 	                          "FROM pg_settings WHERE name LIKE 'max%'";
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if ((rc = read_files(ctx, ret, e)) != ERR_OK || (rc = pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e)) != ERR_OK)
-		return rc;
+	TRY(read_files(ctx, ret, e));
+	TRY(pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e));
 	for (int row = 0; row < PQntuples(r); row++) {
 		for (int i = 0; i < PG_LIMITS; i++) {
 			if (strcmp(PQgetvalue(r, row, 0), parameters[i].name) != 0)
@@ -112,7 +119,6 @@ static int read_running(struct driver_ctx *ctx, struct limits *ret, struct err *
 			ret->prepared_locks = strtol(PQgetvalue(r, row, 4), NULL, 10);
 		}
 	}
-	PQclear(r);
 	return ERR_OK;
 }
 
@@ -120,24 +126,21 @@ static int read_running(struct driver_ctx *ctx, struct limits *ret, struct err *
 static int update_floor(struct driver_ctx *ctx, struct limits *l, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	for (int i = 0; i < PG_LIMITS; i++) {
 		if (l->floor[i] < l->recorded[i])
 			l->floor[i] = l->recorded[i];
 		buf_printf(&text, "%s = %ld\n", parameters[i].name, l->floor[i]);
 	}
-	rc = file_update(driver_path(ctx, FLOOR_FILE, path), text.data, NULL, e);
-	buf_done(&text);
-	return rc;
+	return file_update(driver_path(ctx, FLOOR_FILE, path), text.data, NULL, e);
 }
 
 /* After a clean shutdown, each prepared transaction has a file. Its size gives an upper bound for the locks. */
 static void count_prepared(const struct driver_ctx *ctx, struct limits *l)
 {
 	char path[DRIVER_PATH_SIZE];
-	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_twophase", path));
+	AUTO(closedir_local) DIR *dir = file_open_dir(pg_data_path(ctx, "pg_twophase", path));
 	const struct dirent *d;
 	struct stat st;
 
@@ -149,7 +152,6 @@ static void count_prepared(const struct driver_ctx *ctx, struct limits *l)
 		l->prepared_count++;
 		l->prepared_locks += st.st_size / LOCK_BYTES;
 	}
-	closedir(dir);
 }
 
 /* All five limits add to the size of the lock table; these two give a lower bound. */
@@ -221,10 +223,8 @@ int pg_limits_forget(struct driver_ctx *ctx, struct err *e)
 int pg_limits_find_low(struct driver_ctx *ctx, const char **ret, struct err *e)
 {
 	struct limits l;
-	int rc = read_running(ctx, &l, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_running(ctx, &l, e));
 	*ret = NULL;
 	for (int i = 0; i < PG_LIMITS; i++)
 		if (l.running[i] < l.recorded[i])
@@ -237,10 +237,8 @@ int pg_limits_report(struct driver_ctx *ctx, bool is_standby, struct buf *pendin
 {
 	struct err ignored = ERR_INIT;
 	struct limits l;
-	int rc = read_running(ctx, &l, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_running(ctx, &l, e));
 	(void)update_floor(ctx, &l, &ignored);
 	ret->limits_id = str_hash((const char *)l.recorded, sizeof l.recorded) | 1;
 	for (int i = 0; i < PG_LIMITS; i++) {

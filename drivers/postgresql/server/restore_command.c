@@ -1,5 +1,6 @@
 #include "drivers/postgresql/server/restore_command.h"
 
+#include "core/base/try.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
@@ -26,12 +27,10 @@ int pg_restore_command_prepare(const struct driver_ctx *ctx, bool has_peer, stru
 bool pg_restore_command_is_needed(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	bool is_needed = file_read_tail(driver_path(ctx, PG_RESTORE_CONF, path), sizeof NEEDED, &text, NULL) == ERR_OK &&
-	                 text.len > 0 && strcmp(text.data, NEEDED) == 0;
+	AUTO(buf_done) struct buf text = {};
 
-	buf_done(&text);
-	return is_needed;
+	return file_read_tail(driver_path(ctx, PG_RESTORE_CONF, path), sizeof NEEDED, &text, NULL) == ERR_OK && text.len > 0 &&
+	       strcmp(text.data, NEEDED) == 0;
 }
 
 /* Backup tools write the command to postgresql.auto.conf, which overrides our files. PostgreSQL 13 keeps it until a restart. */
@@ -41,11 +40,12 @@ int pg_restore_command_keep(struct driver_ctx *ctx, struct err *e)
 	                          "'streaming' AND latest_end_lsn IS NOT NULL)";
 	char path[DRIVER_PATH_SIZE];
 	bool has_recovered = false;
-	int rc = pg_restore_command_is_needed(ctx) ? pg_query_true(ctx, sql, &has_recovered, e) : ERR_OK;
 
-	if (rc != ERR_OK || !has_recovered)
-		return rc;
+	if (pg_restore_command_is_needed(ctx))
+		TRY(pg_query_true(ctx, sql, &has_recovered, e));
+	if (!has_recovered)
+		return ERR_OK;
 	(void)!pg_query(ctx, "ALTER SYSTEM RESET restore_command", QUERY_LIMIT_MS, NULL, NULL); /* it may be forbidden */
-	rc = file_update(driver_path(ctx, PG_RESTORE_CONF, path), SWITCHED_OFF, NULL, e);
-	return rc == ERR_OK ? pg_query(ctx, "SELECT pg_reload_conf()", QUERY_LIMIT_MS, NULL, e) : rc;
+	TRY(file_update(driver_path(ctx, PG_RESTORE_CONF, path), SWITCHED_OFF, NULL, e));
+	return pg_query(ctx, "SELECT pg_reload_conf()", QUERY_LIMIT_MS, NULL, e);
 }

@@ -1,5 +1,6 @@
 #include "drivers/postgresql/server/scratch.h"
 
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -33,11 +34,9 @@ struct command {
 static int build_command(const struct driver_ctx *ctx, const struct pg_scratch *s, struct command *c, struct err *e)
 {
 	size_t count = 1;
-	int rc = pg_find_program_of(ctx, bin_dir_data_major(s->data_dir), "postgres", c->program, e);
 
 	assert(s->kind != PG_SCRATCH_OWN || s->database != NULL);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_find_program_of(ctx, bin_dir_data_major(s->data_dir), "postgres", c->program, e));
 	c->argv[0] = c->program;
 	if (s->database != NULL)
 		c->argv[count++] = "--single";
@@ -65,10 +64,8 @@ int pg_scratch_run(const struct driver_ctx *ctx, const struct pg_scratch *s, str
 {
 	struct tool t = s->tool;
 	struct command c;
-	int rc = build_command(ctx, s, &c, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(build_command(ctx, s, &c, e));
 	t.argv = c.argv;
 	return tool_run(&t, out, e);
 }
@@ -81,10 +78,8 @@ int pg_scratch_start(const struct driver_ctx *ctx, const struct pg_scratch *s, i
 	                       .stderr_fd = log_fd,
 	                       .parent_death_signal = SIGQUIT};
 	struct command c;
-	int rc = build_command(ctx, s, &c, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(build_command(ctx, s, &c, e));
 	o.argv = c.argv;
 	return spawn_start(&o, ret, e);
 }

@@ -1,5 +1,6 @@
 #include "drivers/postgresql/server/server_conf.h"
 
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/document.h"
 #include "drivers/host/clients.h"
@@ -50,7 +51,7 @@ static void add_line(struct buf *b, const char *name, const char *value)
 long pg_count_slots(const struct driver_ctx *ctx, bool only_streamed)
 {
 	char path[DRIVER_PATH_SIZE];
-	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_replslot", path));
+	AUTO(closedir_local) DIR *dir = file_open_dir(pg_data_path(ctx, "pg_replslot", path));
 	const struct dirent *d;
 	long count = 0;
 
@@ -58,7 +59,6 @@ long pg_count_slots(const struct driver_ctx *ctx, bool only_streamed)
 		return 0;
 	while ((d = file_next_entry(dir)) != NULL)
 		count += d->d_name[0] != '.' && !(only_streamed && strncmp(d->d_name, "mha__", 5) == 0);
-	closedir(dir);
 	return count;
 }
 
@@ -71,7 +71,7 @@ static bool is_below(const struct buf *conf, const char *name, long minimum)
 static void add_corrections(const struct driver_ctx *ctx, struct buf *b)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf conf = {0};
+	AUTO(buf_done) struct buf conf = {};
 	long slots = pg_count_slots(ctx, false);
 
 	pg_conf_add_file(&conf, pg_data_path(ctx, "postgresql.conf", path));
@@ -82,29 +82,19 @@ static void add_corrections(const struct driver_ctx *ctx, struct buf *b)
 	for (size_t i = 0; i < countof(recovery_leftovers); i++)
 		if (pg_conf_get(&conf, recovery_leftovers[i]) != NULL && !pg_data_has(ctx, "recovery.signal"))
 			add_line(b, recovery_leftovers[i], "");
-	buf_done(&conf);
-}
-
-static void add_keepalives(struct buf *b)
-{
-	add_line(b, "tcp_keepalives_idle", KEEPALIVE_IDLE_S);
-	add_line(b, "tcp_keepalives_interval", KEEPALIVE_INTERVAL_S);
-	add_line(b, "tcp_keepalives_count", KEEPALIVE_COUNT);
 }
 
 /* Whether the user may have let the server log in to itself over TCP, in one of the ways of pg_cron's manual. */
 static bool has_own_login(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf rules = {0};
-	bool has_rule;
+	AUTO(buf_done) struct buf rules = {};
 
 	buf_puts(&rules, "");
 	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
 		buf_printf(&rules, "%s\n", ctx->inst->hba[i]);
-	has_rule = group_conf_hba(ctx, &rules, NULL) != ERR_OK || strstr(rules.data, "trust") != NULL ||
-	           strstr(rules.data, "ident") != NULL || strstr(rules.data, "cert") != NULL;
-	buf_done(&rules);
+	bool has_rule = group_conf_hba(ctx, &rules, NULL) != ERR_OK || strstr(rules.data, "trust") != NULL ||
+	                strstr(rules.data, "ident") != NULL || strstr(rules.data, "cert") != NULL;
 	snprintf(path, sizeof path, "%s/.pgpass", getenv("HOME") != NULL ? getenv("HOME") : "");
 	return has_rule || access(path, F_OK) == 0 || driver_variable(ctx, "PGPASSFILE") != NULL ||
 	       driver_variable(ctx, "PGPASSWORD") != NULL;
@@ -113,14 +103,11 @@ static bool has_own_login(const struct driver_ctx *ctx)
 /* pg_cron connects to localhost without a password, so every job would fail. The socket admits the superuser's jobs. */
 static void add_cron_host(const struct driver_ctx *ctx, struct buf *b)
 {
-	struct buf conf = {0};
-	const char *libraries;
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx);
+	const char *libraries = pg_conf_get(&conf, "shared_preload_libraries");
 
-	pg_conf_add_all(&conf, ctx);
-	libraries = pg_conf_get(&conf, "shared_preload_libraries");
 	if (libraries != NULL && strstr(libraries, "pg_cron") != NULL && !has_own_login(ctx))
 		add_line(b, "cron.host", ctx->socket_dir);
-	buf_done(&conf);
 }
 
 /* A session that runs a statement or waits for a lock does not read its socket. From version 14 on it can look at it. */
@@ -157,14 +144,12 @@ static int refuse_logical_slot(const char *dir, const char *, const void *, stru
 {
 	char path[PATH_MAX];
 	uint32_t database = 0;
-	int fd;
 
 	snprintf(path, sizeof path, "%s/state", dir);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return ERR_OK;
 	(void)!pread(fd, &database, sizeof database, 16 + 64);
-	close(fd);
 	return database != 0 ? ERR_EXISTS : ERR_OK;
 }
 
@@ -173,15 +158,13 @@ static int refuse_logical_slot(const char *dir, const char *, const void *, stru
 static bool needs_logical(const struct driver_ctx *ctx, const struct buf *user)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf document = {0};
-	bool has_document;
+	AUTO(buf_done) struct buf document = {};
 
 	if (pg_conf_is(user, "wal_level", "logical"))
 		return true;
 	if (bin_dir_data_major(ctx->inst->data_dir) >= 19)
 		return false;
-	has_document = document_read(ctx, "current", &document, NULL) != ERR_OK || document.len > 0;
-	buf_done(&document);
+	bool has_document = document_read(ctx, "current", &document, NULL) != ERR_OK || document.len > 0;
 	return !has_document &&
 	       file_each_entry(pg_data_path(ctx, "pg_replslot", path), refuse_logical_slot, NULL, NULL) == ERR_EXISTS;
 }
@@ -190,15 +173,16 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 {
 	const struct config_instance *inst = ctx->inst;
 	char path[DRIVER_PATH_SIZE];
-	struct buf b = {0}, user = {0};
-	int rc;
+	AUTO(buf_done) struct buf b = {}, user = {};
 
 	pg_conf_add_user(&user, ctx);
 	buf_puts(&b, "# Written by mha-dbd at every start. Put settings into node.yaml (instances: settings) or "
 	             "postgresql.conf.\n");
 	buf_printf(&b, "max_replication_slots = %d\nwal_keep_size = 256MB\nsuperuser_reserved_connections = 6\n", SLOTS);
 	buf_printf(&b, "cluster_name = '%s/%s'\n", inst->group, ctx->cfg->node);
-	add_keepalives(&b);
+	add_line(&b, "tcp_keepalives_idle", KEEPALIVE_IDLE_S);
+	add_line(&b, "tcp_keepalives_interval", KEEPALIVE_INTERVAL_S);
+	add_line(&b, "tcp_keepalives_count", KEEPALIVE_COUNT);
 	add_cron_host(ctx, &b);
 	add_line(&b, "include_if_exists", driver_path(ctx, VERSION_CONF, path));
 	add_line(&b, "include_if_exists", driver_path(ctx, PG_FORK_CONF, path));
@@ -210,10 +194,7 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 	buf_printf(&b, "wal_level = %s\n", needs_logical(ctx, &user) ? "logical" : "replica");
 	add_line(&b, "include_if_exists", driver_path(ctx, PG_GROUP_CONF, path));
 	add_managed(ctx, &user, &b);
-	rc = file_update(driver_path(ctx, PG_CONF, path), b.data, NULL, e);
-	buf_done(&b);
-	buf_done(&user);
-	return rc;
+	return file_update(driver_path(ctx, PG_CONF, path), b.data, NULL, e);
 }
 
 static void list_if_replaced(const struct buf *user, const char *name, const char *value, struct buf *out)
@@ -225,7 +206,7 @@ static void list_if_replaced(const struct buf *user, const char *name, const cha
 void pg_server_conf_list_replaced(const struct driver_ctx *ctx, struct buf *out)
 {
 	static const char *const emptied[] = {"synchronous_standby_names", "primary_conninfo", "primary_slot_name"};
-	struct buf user = {0};
+	AUTO(buf_done) struct buf user = {};
 	char port[8];
 
 	snprintf(port, sizeof port, "%u", ctx->inst->port);
@@ -240,5 +221,4 @@ void pg_server_conf_list_replaced(const struct driver_ctx *ctx, struct buf *out)
 		list_if_replaced(&user, "synchronous_commit", "on", out);
 	if (!pg_conf_is(&user, "wal_level", "logical"))
 		list_if_replaced(&user, "wal_level", "replica", out);
-	buf_done(&user);
 }

@@ -1,4 +1,5 @@
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "drivers/common/persisted.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/certificate.h"
@@ -37,9 +38,8 @@ void pg_role_conninfo(const struct driver_ctx *ctx, const struct pg_role *role, 
 
 int pg_role_write(struct driver_ctx *ctx, const struct pg_role *role, bool *ret_changed, struct err *e)
 {
-	struct buf text = {0}, value = {0};
+	AUTO(buf_done) struct buf text = {}, value = {};
 	char path[DRIVER_PATH_SIZE];
-	int rc;
 
 	buf_puts(&text, "# Written by mha-dbd with every order; changes are lost.\n");
 	buf_printf(&text, "mha.upstream = '%s'\nmha.host = '%s'\nmha.port = '%u'\n", role->upstream, role->host, role->port);
@@ -54,10 +54,7 @@ int pg_role_write(struct driver_ctx *ctx, const struct pg_role *role, bool *ret_
 	buf_puts(&text, "\nsynchronous_standby_names = ");
 	pg_add_setting(&text, value.data != NULL ? value.data : "");
 	buf_puts(&text, "\n");
-	rc = file_update(driver_path(ctx, PG_ROLE_CONF, path), text.data, ret_changed, e);
-	buf_done(&text);
-	buf_done(&value);
-	return rc;
+	return file_update(driver_path(ctx, PG_ROLE_CONF, path), text.data, ret_changed, e);
 }
 
 /* postgresql.auto.conf is read last, so what is ours must not stand there. More than replication needs may. */
@@ -90,21 +87,19 @@ bool pg_strip_auto_conf(const struct driver_ctx *ctx, const char *text, struct b
 
 static int clean_auto_conf(struct driver_ctx *ctx, struct err *e)
 {
-	struct buf text = {0}, kept = {0};
+	AUTO(buf_done) struct buf text = {}, kept = {};
 	char path[DRIVER_PATH_SIZE];
-	int rc;
 
 	/* A recovery to a point in time is still to be done: its target stands there. */
 	if (file_exists(pg_data_path(ctx, "recovery.signal", path)))
 		return ERR_OK;
-	rc = file_read_tail(pg_data_path(ctx, "postgresql.auto.conf", path), 1 << 20, &text, e);
-	if (rc == ERR_OK && text.data != NULL && pg_strip_auto_conf(ctx, text.data, &kept)) {
-		log_warn(ctx->obj, "removed parameters that mha-dbd manages from %s", path);
-		rc = file_write(path, kept.data != NULL ? kept.data : "", kept.len, e);
-	}
-	buf_done(&text);
-	buf_done(&kept);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	int rc = file_read_tail(pg_data_path(ctx, "postgresql.auto.conf", path), 1 << 20, &text, e);
+	if (rc != ERR_NOTFOUND)
+		TRY(rc);
+	if (text.data == NULL || !pg_strip_auto_conf(ctx, text.data, &kept))
+		return ERR_OK;
+	log_warn(ctx->obj, "removed parameters that mha-dbd manages from %s", path);
+	return file_write(path, kept.data != NULL ? kept.data : "", kept.len, e);
 }
 
 /* The rules stay, for a copy that is started without mha4rdb. A link leads to a file that may have other readers. */
@@ -114,7 +109,7 @@ static void mark_hba_unused(const struct driver_ctx *ctx)
 	                             "# Change the access rules with `mha-shell group edit-config GROUP`, under \"hba\".\n"
 	                             "# `mha-shell group show-config GROUP --effective` lists those in effect.\n\n";
 	char path[DRIVER_PATH_SIZE];
-	struct buf text = {};
+	AUTO(buf_done) struct buf text = {};
 	struct stat st;
 
 	if (lstat(pg_data_path(ctx, "pg_hba.conf", path), &st) != 0 || !S_ISREG(st.st_mode))
@@ -122,31 +117,28 @@ static void mark_hba_unused(const struct driver_ctx *ctx)
 	buf_puts(&text, notice);
 	if (file_read_tail(path, SIZE_MAX, &text, nullptr) == ERR_OK && strstr(text.data + 1, notice) == nullptr)
 		(void)!file_write(path, text.data, text.len, nullptr); /* no reason to keep the server from starting */
-	buf_done(&text);
 }
 
 int pg_conf_write(struct driver_ctx *ctx, struct err *e)
 {
 	struct pg_role role;
-	int rc;
 
-	if ((rc = group_conf_write(ctx, false, NULL, e)) != ERR_OK || (rc = pg_server_conf_write(ctx, e)) != ERR_OK ||
-	    (rc = pg_tls_conf_write(ctx, e)) != ERR_OK || (rc = pg_hba_write(ctx, NULL, e)) != ERR_OK ||
-	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(group_conf_write(ctx, false, NULL, e));
+	TRY(pg_server_conf_write(ctx, e));
+	AUTO(buf_done) struct buf conf = pg_conf_read_all(ctx);
+	TRY(pg_tls_conf_write(ctx, &conf, e));
+	TRY(pg_hba_write(ctx, NULL, e));
+	TRY(pg_role_read(ctx, &role, e));
 	return pg_role_write(ctx, &role, NULL, e);
 }
 
 int pg_settings_write(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = persisted_sync(ctx, false, e);
-
-	if (rc == ERR_OK)
-		rc = pg_conf_write(ctx, e);
-	if (rc == ERR_OK)
-		rc = pg_server_conf_write_versioned(ctx, e);
 	mark_hba_unused(ctx);
-	return rc == ERR_OK ? clean_auto_conf(ctx, e) : rc;
+	TRY(persisted_sync(ctx, false, e));
+	TRY(pg_conf_write(ctx, e));
+	TRY(pg_server_conf_write_versioned(ctx, e));
+	return clean_auto_conf(ctx, e);
 }
 
 static bool has_value(PGresult *r, int column, const struct buf *wanted)
@@ -156,25 +148,19 @@ static bool has_value(PGresult *r, int column, const struct buf *wanted)
 
 static int is_role_in_force(struct driver_ctx *ctx, const struct pg_role *role, bool *ret, struct err *e)
 {
-	struct buf written = {0}, names = {0};
+	AUTO(buf_done) struct buf written = {}, names = {};
 	char path[DRIVER_PATH_SIZE];
-	PGresult *r;
-	int rc;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	rc = pg_query(ctx,
-	              "SELECT current_setting('primary_conninfo'), current_setting('synchronous_standby_names'), "
-	              "current_setting('primary_slot_name')",
-	              2000, &r, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_query(ctx,
+	             "SELECT current_setting('primary_conninfo'), current_setting('synchronous_standby_names'), "
+	             "current_setting('primary_slot_name')",
+	             2000, &r, e));
 	/* How the upstream is verified may have changed since the file was written. */
 	pg_conf_add_file(&written, driver_path(ctx, PG_ROLE_CONF, path));
 	pg_role_sync_names(role, &names);
 	*ret = pg_conf_is(&written, "primary_conninfo", PQgetvalue(r, 0, 0)) && has_value(r, 1, &names) &&
 	       strcmp(PQgetvalue(r, 0, 2), role->upstream[0] != '\0' ? role->slot : "") == 0;
-	PQclear(r);
-	buf_done(&written);
-	buf_done(&names);
 	return ERR_OK;
 }
 
@@ -182,18 +168,18 @@ int pg_role_reload(struct driver_ctx *ctx, const struct pg_role *role, struct er
 {
 	/* Also when it seems to be in force: this session may have read the new file because of somebody's reload for which the
 	 * others read the old one. */
-	int i, rc = pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e);
 	bool is_in_force = false;
 
-	for (i = 0; rc == ERR_OK && !is_in_force && i < RELOAD_LIMIT_POLLS; i++) {
+	TRY(pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e));
+	for (int i = 0; !is_in_force && i < RELOAD_LIMIT_POLLS; i++) {
 		if (i > 0)
 			usleep(PG_POLL_MS * 1000);
-		rc = is_role_in_force(ctx, role, &is_in_force, e);
+		TRY(is_role_in_force(ctx, role, &is_in_force, e));
 	}
-	if (rc == ERR_OK && !is_in_force)
+	if (!is_in_force)
 		return err_set(e, ERR_TIMEOUT,
 		               "the server has not applied its new settings: check %s/" PG_CONF
 		               " for errors and for ALTER SYSTEM overrides; the log is in the same directory",
 		               ctx->state_dir);
-	return rc;
+	return ERR_OK;
 }

@@ -1,5 +1,6 @@
 #include "drivers/postgresql/upgrade/upgrade.h"
 
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
@@ -20,10 +21,8 @@
 static int link_space(const char *path, const char *oid, const void *work, struct err *e)
 {
 	char location[PATH_MAX];
-	int rc = file_move_into(path, work, oid, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_move_into(path, work, oid, e));
 	return file_set_link(path, backup_path(work, oid, location), e);
 }
 
@@ -32,36 +31,18 @@ static int gather_space(const char *path, const char *oid, const void *arg, stru
 {
 	const struct upgrade *u = arg;
 	char files[PATH_MAX], name[PATH_MAX], link[PATH_MAX], location[PATH_MAX];
-	glob_t found = {0};
-	int rc;
+	AUTO(globfree) glob_t found = {};
 
 	snprintf(name, sizeof name, "PG_%u_*", bin_dir_data_major(u->copy));
 	if (!file_read_link(path, files) || glob(backup_path(files, name, link), 0, NULL, &found) != 0)
 		return err_set(e, ERR_IO, "the upgraded tablespace %s is missing", oid);
-	rc = file_remove(path, e);
-	if (rc == ERR_OK)
-		rc = file_make_dirs(path, 0700, e);
-	if (rc == ERR_OK)
-		rc = file_move_into(found.gl_pathv[0], path, strrchr(found.gl_pathv[0], '/') + 1, e);
-	globfree(&found);
+	TRY(file_remove(path, e));
+	TRY(file_make_dirs(path, 0700, e));
+	TRY(file_move_into(found.gl_pathv[0], path, strrchr(found.gl_pathv[0], '/') + 1, e));
 	backup_path("pg_tblspc", strrchr(files, '/') + 1, name);
-	if (rc != ERR_OK || !file_read_link(pg_data_path(u->ctx, name, link), location))
-		return rc;
+	if (!file_read_link(pg_data_path(u->ctx, name, link), location))
+		return ERR_OK;
 	return file_set_link(backup_path(u->copy, backup_path(PG_LOCATIONS, oid, name), link), location, e);
-}
-
-/* pg_upgrade starts the old server as a primary, so it gets a copy. */
-static int copy_old(const struct upgrade *u, const struct pg_control *control, const char *old, struct err *e)
-{
-	char path[PATH_MAX], work[PATH_MAX];
-	int rc = upgrade_copy_finish(u, control, old, e);
-
-	if (rc == ERR_OK)
-		rc = upgrade_copy_settings(u, old, e);
-	if (rc == ERR_OK)
-		rc = file_each_entry(backup_path(old, "pg_tblspc", path), link_space, backup_path(u->copy, UPGRADE_WORK, work),
-		                     e);
-	return rc;
 }
 
 /* Our own grant (login.c) names a function that version 15 has removed. pg_upgrade reports it if it remains. */
@@ -77,15 +58,13 @@ static void revoke_grant(struct driver_ctx *server, const char *database)
 static int prepare_old(const struct upgrade *u, const char *old, struct buf *subscriptions, struct err *e)
 {
 	struct upgrade_server s;
-	int rc = upgrade_server_start(u, old, &s, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(upgrade_server_start(u, old, &s, e));
 	if (bin_dir_data_major(old) < 15) {
 		revoke_grant(&s.ctx, "postgres");
 		revoke_grant(&s.ctx, PG_OWN_DATABASE);
 	}
-	rc = upgrade_subscriptions_read(&s.ctx, subscriptions, e);
+	int rc = upgrade_subscriptions_read(&s.ctx, subscriptions, e);
 	return upgrade_server_stop(&s, rc, e);
 }
 
@@ -93,45 +72,36 @@ static int prepare_old(const struct upgrade *u, const char *old, struct buf *sub
 static int take_user_settings(const struct upgrade *u, struct err *e)
 {
 	char from[DRIVER_PATH_SIZE], to[PATH_MAX];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	buf_puts(&text, "");
-	rc = file_read_tail(backup_path(u->copy, "postgresql.auto.conf", to), INT32_MAX, &text, e);
-	if (rc == ERR_OK && file_exists(pg_data_path(u->ctx, "postgresql.auto.conf", from)))
-		rc = file_read_tail(from, INT32_MAX, &text, e);
-	if (rc == ERR_OK)
-		rc = file_write(to, text.data, text.len, e);
-	buf_done(&text);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_read_tail(backup_path(u->copy, "postgresql.auto.conf", to), INT32_MAX, &text, e));
+	if (file_exists(pg_data_path(u->ctx, "postgresql.auto.conf", from)))
+		TRY(file_read_tail(from, INT32_MAX, &text, e));
+	TRY(file_write(to, text.data, text.len, e));
 	return upgrade_copy_text(u->ctx->inst->data_dir, u->copy, "postgresql.conf", e);
 }
 
 static int convert(const struct upgrade *u, const struct pg_control *control, struct err *e)
 {
-	char old[PATH_MAX], path[PATH_MAX];
-	struct buf subscriptions = {0};
-	int rc = copy_old(u, control, backup_path(u->copy, OLD, old), e);
+	char old[PATH_MAX], path[PATH_MAX], work[PATH_MAX];
+	AUTO(buf_done) struct buf subscriptions = {};
 
-	if (rc == ERR_OK && bin_dir_data_major(old) < 17)
-		rc = prepare_old(u, old, &subscriptions, e);
-	if (rc == ERR_OK)
-		rc = upgrade_run_pg_upgrade(u, old, "--link", "--jobs=2", e);
-	if (rc == ERR_OK)
-		rc = upgrade_subscriptions_write(u, &subscriptions, e);
-	buf_done(&subscriptions);
-	if (rc == ERR_OK)
-		rc = file_each_entry(backup_path(u->copy, "pg_tblspc", path), gather_space, u, e);
-	if (rc == ERR_OK)
-		rc = take_user_settings(u, e);
-	if (rc == ERR_OK) /* it need not be flushed */
-		rc = file_remove_tree(old, true, e);
-	if (rc == ERR_OK)
-		rc = tree_sync(&(struct tree){u->copy, NULL}, e);
-	if (rc == ERR_OK) /* from here on the copy can be installed */
-		rc = file_remove_tree(backup_path(u->copy, UPGRADE_WORK, path), true, e);
-	return rc;
+	backup_path(u->copy, OLD, old);
+	backup_path(u->copy, UPGRADE_WORK, work);
+	/* pg_upgrade starts the old server as a primary, so it gets a copy. */
+	TRY(upgrade_copy_finish(u, control, old, e));
+	TRY(upgrade_copy_settings(u, old, e));
+	TRY(file_each_entry(backup_path(old, "pg_tblspc", path), link_space, work, e));
+	if (bin_dir_data_major(old) < 17)
+		TRY(prepare_old(u, old, &subscriptions, e));
+	TRY(upgrade_run_pg_upgrade(u, old, "--link", "--jobs=2", e));
+	TRY(upgrade_subscriptions_write(u, &subscriptions, e));
+	TRY(file_each_entry(backup_path(u->copy, "pg_tblspc", path), gather_space, u, e));
+	TRY(take_user_settings(u, e));
+	TRY(file_remove_tree(old, true, e)); /* it need not be flushed */
+	TRY(tree_sync(&(struct tree){u->copy, NULL}, e));
+	return file_remove_tree(work, true, e); /* from here on the copy can be installed */
 }
 
 /* Promise 2: the data has every commit if it is that of this epoch's primary, after a clean shutdown. */
@@ -139,17 +109,13 @@ int pg_upgrade_finish(struct driver_ctx *ctx, const char *copy, uint64_t epoch, 
 {
 	struct pg_control control;
 	char path[PATH_MAX];
-	int rc;
 
 	if (!file_exists(backup_path(copy, UPGRADE_WORK, path)))
 		return ERR_OK;
 	if (rmdir(upgrade_epoch_path(copy, epoch, path)) != 0)
 		return err_set(e, ERR_REFUSED, "the upgrade was interrupted, or the primary has changed");
-	rc = file_sync(backup_path(copy, UPGRADE_WORK, path), e);
-	if (rc == ERR_OK)
-		rc = pg_read_control_within(ctx, ctx->inst->data_dir, BACKUP_SQL_MS, &control, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_sync(backup_path(copy, UPGRADE_WORK, path), e));
+	TRY(pg_read_control_within(ctx, ctx->inst->data_dir, BACKUP_SQL_MS, &control, e));
 	if (strcmp(control.state, PG_SHUT_DOWN) != 0)
 		return err_set(e, ERR_REFUSED, "the primary did not shut down cleanly for the upgrade");
 	return convert(&(struct upgrade){ctx, copy}, &control, e);

@@ -1,6 +1,7 @@
 #include "drivers/postgresql/upgrade/copy.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/meter.h"
 #include "drivers/common/progress.h"
@@ -97,17 +98,16 @@ static int open_copy(struct copy *c, const struct pg_control *control, struct er
 static int copy_wal(const struct copy *c, uint64_t from, uint64_t until, const char *dir, struct err *e)
 {
 	char source[PG_WAL_PATH_SIZE], target[PATH_MAX];
-	int rc = ERR_OK;
 
-	for (from -= from % c->wal.segment_bytes; rc == ERR_OK && from < until; from += c->wal.segment_bytes) {
+	for (from -= from % c->wal.segment_bytes; from < until; from += c->wal.segment_bytes) {
 		pg_backup_segment(&c->wal, from, source);
-		rc = file_remove(backup_path(dir, source + strlen(c->wal.data_dir) + 1, target), e);
-		if (rc == ERR_OK)
-			rc = tree_copy_rest(source, target, e);
+		TRY(file_remove(backup_path(dir, source + strlen(c->wal.data_dir) + 1, target), e));
+		int rc = tree_copy_rest(source, target, e);
 		if (rc == ERR_NOTFOUND && until - from < CHECKPOINT_BYTES)
-			return ERR_OK;
+			break;
+		TRY(rc);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* Replaying the creation of a tablespace would write into the instance's own directory for it. */
@@ -116,14 +116,11 @@ static int check_wal(const struct copy *c, uint64_t checkpoint, struct err *e)
 	struct pg_scan scan = pg_backup_scan_from(&c->wal, c->replayed);
 	struct pg_wal wal = c->wal;
 	char locations[PATH_MAX];
-	int rc = file_make_dirs(backup_path(c->early, "mha.created", locations), 0700, e);
 
+	TRY(file_make_dirs(backup_path(c->early, "mha.created", locations), 0700, e));
 	wal.data_dir = c->early;
 	scan.locations = locations;
-	if (rc == ERR_OK)
-		rc = pg_wal_scan(&wal, DRIVER_COPY_MS, &scan, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_wal_scan(&wal, DRIVER_COPY_MS, &scan, e));
 	if (scan.last < checkpoint)
 		return err_set(e, ERR_IO, "the WAL is incomplete at " PG_LSN, PG_LSN_PARTS(scan.end));
 	if (!file_is_empty_dir(locations))
@@ -140,14 +137,11 @@ static int run_recovery(const struct copy *c, uint64_t checkpoint, struct err *e
 	                         "--restore_command=echo %f; false", "--hot_standby=off", "--unix_socket_directories=.",
 	                         /* Releases before August 2022 lack this setting. */
 	                         has_spaces ? "--allow_in_place_tablespaces=on" : NULL, NULL};
-	int rc = upgrade_copy_settings(c->u, c->early, e);
 
 	snprintf(target, sizeof target, "--recovery_target_lsn=" PG_LSN, PG_LSN_PARTS(checkpoint));
-	if (rc == ERR_OK)
-		rc = file_write(backup_path(c->early, "recovery.signal", path), "", 0, e);
-	if (rc == ERR_OK)
-		rc = upgrade_run_server(c->u, c->early, options, e);
-	return rc;
+	TRY(upgrade_copy_settings(c->u, c->early, e));
+	TRY(file_write(backup_path(c->early, "recovery.signal", path), "", 0, e));
+	return upgrade_run_server(c->u, c->early, options, e);
 }
 
 /* Promise 2: the early copy counts only if PostgreSQL has shut it down at the very checkpoint of the instance's control file.
@@ -155,16 +149,11 @@ static int run_recovery(const struct copy *c, uint64_t checkpoint, struct err *e
 static int replay_to(struct copy *c, const struct pg_control *wanted, struct err *e)
 {
 	struct pg_control reached;
-	int rc = copy_wal(c, c->fetched, wanted->checkpoint + CHECKPOINT_BYTES, c->early, e);
 
-	if (rc == ERR_OK)
-		rc = check_wal(c, wanted->checkpoint, e);
-	if (rc == ERR_OK)
-		rc = run_recovery(c, wanted->checkpoint, e);
-	if (rc == ERR_OK)
-		rc = pg_read_control_within(c->u->ctx, c->early, BACKUP_SQL_MS, &reached, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(copy_wal(c, c->fetched, wanted->checkpoint + CHECKPOINT_BYTES, c->early, e));
+	TRY(check_wal(c, wanted->checkpoint, e));
+	TRY(run_recovery(c, wanted->checkpoint, e));
+	TRY(pg_read_control_within(c->u->ctx, c->early, BACKUP_SQL_MS, &reached, e));
 	if (strcmp(reached.state, PG_SHUT_DOWN " in recovery") != 0 || strcmp(reached.system_id, wanted->system_id) != 0 ||
 	    reached.checkpoint != wanted->checkpoint || reached.checkpoint_timeline != wanted->checkpoint_timeline)
 		return err_set(e, ERR_IO, "its recovery did not reach the checkpoint at " PG_LSN,
@@ -188,21 +177,15 @@ static int query(const struct copy *c, const char *sql, PGresult **ret, struct e
 static int fetch_wal(struct copy *c, struct err *e)
 {
 	char sql[128];
-	uint64_t until;
-	PGresult *r;
-	int rc = query(c, "SELECT pg_current_wal_flush_lsn()", &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	until = pg_parse_lsn(PQgetvalue(r, 0, 0));
+	TRY(query(c, "SELECT pg_current_wal_flush_lsn()", &r, e));
+	uint64_t until = pg_parse_lsn(PQgetvalue(r, 0, 0));
 	until -= until % c->wal.segment_bytes;
-	PQclear(r);
 	c->fetch_ms = clock_now_ms() + FETCH_MS;
 	if (until <= c->fetched)
 		return ERR_OK;
-	rc = copy_wal(c, c->fetched, until, c->early, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(copy_wal(c, c->fetched, until, c->early, e));
 	c->fetched = until;
 	snprintf(sql, sizeof sql, "SELECT pg_replication_slot_advance(" SLOT ", '" PG_LSN "')", PG_LSN_PARTS(until));
 	return query(c, sql, NULL, e);
@@ -212,24 +195,22 @@ static int copy_live_entry(const struct tree_entry *entry, void *arg, struct err
 {
 	struct copy *c = arg;
 	char to[PATH_MAX];
-	int rc;
 
 	backup_path(c->early, entry->relative, to);
 	if (entry->is_dir)
 		return file_make_dirs(to, 0700, e);
 	if (is_unlogged(entry))
 		return ERR_OK;
-	rc = tree_copy_rest(entry->path, to, e);
+	int rc = tree_copy_rest(entry->path, to, e);
 	if (rc == ERR_NOTFOUND)
 		return ERR_OK;
-	if (rc == ERR_OK && entry->bytes > c->wal.segment_bytes) /* one large flush would hold up the server's commits */
-		rc = file_sync(to, e);
+	TRY(rc);
+	if (entry->bytes > c->wal.segment_bytes) /* one large flush would hold up the server's commits */
+		TRY(file_sync(to, e));
 	c->bytes = MIN(c->bytes + entry->bytes, c->total_bytes);
-	if (rc != ERR_OK || clock_now_ms() < c->fetch_ms)
-		return rc;
-	rc = c->order->progress("copying", c->bytes, c->total_bytes, e);
-	if (rc != ERR_OK)
-		return rc;
+	if (clock_now_ms() < c->fetch_ms)
+		return ERR_OK;
+	TRY(c->order->progress("copying", c->bytes, c->total_bytes, e));
 	return fetch_wal(c, e);
 }
 
@@ -238,73 +219,64 @@ static int take_base(struct copy *c, struct err *e)
 	const struct tree_visitor visitor = {.visit = copy_live_entry, .arg = c, .skipped = NOT_IN_BASE, .may_vanish = true};
 	const char *start = "SELECT pg_backup_start('mha4rdb upgrade', true), " DATABASES;
 	const char *stop = "SELECT labelfile, " DATABASES " FROM pg_backup_stop(false)";
-	PGresult *before = NULL, *after = NULL;
+	AUTO(PQclear_local) PGresult *before = nullptr, *after = nullptr;
 	char path[PATH_MAX];
-	int rc = file_make_dirs(c->early, 0700, e);
 
 	if (bin_dir_data_major(c->wal.data_dir) < 15) {
 		start = "SELECT pg_start_backup('mha4rdb upgrade', true, false), " DATABASES;
 		stop = "SELECT labelfile, " DATABASES " FROM pg_stop_backup(false, false)";
 	}
-	if (rc == ERR_OK)
-		rc = file_make_dirs(backup_path(c->early, "pg_wal", path), 0700, e);
-	if (rc == ERR_OK)
-		rc = query(c, start, &before, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_make_dirs(c->early, 0700, e));
+	TRY(file_make_dirs(backup_path(c->early, "pg_wal", path), 0700, e));
+	TRY(query(c, start, &before, e));
 	c->fetched = c->replayed = pg_parse_lsn(PQgetvalue(before, 0, 0));
-	rc = tree_visit(&(struct tree){c->wal.data_dir, pg_linked_dirs}, &visitor, e);
-	if (rc == ERR_OK)
-		rc = query(c, stop, &after, e);
+	TRY(tree_visit(&(struct tree){c->wal.data_dir, pg_linked_dirs}, &visitor, e));
+	TRY(query(c, stop, &after, e));
 	/* Replay would create a database from its template as that was copied, which may be later. */
-	if (rc == ERR_OK && strcmp(PQgetvalue(before, 0, 1), PQgetvalue(after, 0, 1)) != 0)
-		rc = err_set(e, ERR_REFUSED, "a database was created, altered or dropped meanwhile");
-	if (rc == ERR_OK)
-		rc = file_update(backup_path(c->early, "backup_label", path), PQgetvalue(after, 0, 0), NULL, e);
-	PQclear(before);
-	PQclear(after);
-	return rc;
+	if (strcmp(PQgetvalue(before, 0, 1), PQgetvalue(after, 0, 1)) != 0)
+		return err_set(e, ERR_REFUSED, "a database was created, altered or dropped meanwhile");
+	return file_update(backup_path(c->early, "backup_label", path), PQgetvalue(after, 0, 0), NULL, e);
 }
 
 static int catch_up(struct copy *c, struct err *e)
 {
 	struct pg_control control;
-	int rc = c->order->progress("replaying", 0, 0, e);
 
+	TRY(c->order->progress("replaying", 0, 0, e));
 	progress_assume(true); /* a flush shows in no counter */
-	if (rc == ERR_OK)
-		rc = tree_sync(&(struct tree){c->u->copy, NULL}, e);
+	int rc = tree_sync(&(struct tree){c->u->copy, NULL}, e);
 	progress_assume(false);
-	if (rc == ERR_OK)
-		rc = fetch_wal(c, e);
-	if (rc == ERR_OK)
-		rc = query(c, "CHECKPOINT", NULL, e);
-	if (rc == ERR_OK)
-		rc = pg_read_control_within(c->u->ctx, c->wal.data_dir, BACKUP_SQL_MS, &control, e);
-	if (rc == ERR_OK)
-		rc = replay_to(c, &control, e);
-	return rc;
+	TRY(rc);
+	TRY(fetch_wal(c, e));
+	TRY(query(c, "CHECKPOINT", NULL, e));
+	TRY(pg_read_control_within(c->u->ctx, c->wal.data_dir, BACKUP_SQL_MS, &control, e));
+	return replay_to(c, &control, e);
+}
+
+static int copy_running(struct copy *c, struct err *e)
+{
+	struct driver_ctx *ctx = c->u->ctx;
+	struct pg_control control;
+
+	TRY(pg_query(ctx, "SELECT pg_create_physical_replication_slot(" SLOT ", true, true)", BACKUP_SQL_MS, NULL, e));
+	TRY(pg_read_control_within(ctx, ctx->inst->data_dir, BACKUP_SQL_MS, &control, e));
+	TRY(open_copy(c, &control, e));
+	TRY(take_base(c, e));
+	for (int round = 0; round < ROUNDS_MAX; round++) {
+		uint64_t from = c->replayed;
+
+		TRY(catch_up(c, e));
+		if (c->replayed - from <= CAUGHT_UP_BYTES)
+			break;
+	}
+	return ERR_OK;
 }
 
 int upgrade_copy_early(const struct upgrade *u, struct backup_upgrade *order, uint64_t total_bytes, struct err *e)
 {
 	struct copy c = {.u = u, .order = order, .total_bytes = total_bytes};
-	struct pg_control control;
-	int rc = pg_query(u->ctx, "SELECT pg_create_physical_replication_slot(" SLOT ", true, true)", BACKUP_SQL_MS, NULL, e);
+	int rc = copy_running(&c, e);
 
-	if (rc == ERR_OK)
-		rc = pg_read_control_within(u->ctx, u->ctx->inst->data_dir, BACKUP_SQL_MS, &control, e);
-	if (rc == ERR_OK)
-		rc = open_copy(&c, &control, e);
-	if (rc == ERR_OK)
-		rc = take_base(&c, e);
-	for (int round = 0; rc == ERR_OK && round < ROUNDS_MAX; round++) {
-		uint64_t from = c.replayed;
-
-		rc = catch_up(&c, e);
-		if (c.replayed - from <= CAUGHT_UP_BYTES)
-			break;
-	}
 	pg_disconnect(pg_of(u->ctx)); /* drops the slot */
 	if (rc == ERR_OK)
 		return ERR_OK;
@@ -337,10 +309,8 @@ static int copy_stopped_entry(const struct tree_entry *entry, void *arg, struct 
 static int replay_rest(struct copy *c, const struct pg_control *wanted, struct err *e)
 {
 	struct pg_control early;
-	int rc = pg_read_control_within(c->u->ctx, c->early, BACKUP_SQL_MS, &early, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_read_control_within(c->u->ctx, c->early, BACKUP_SQL_MS, &early, e));
 	c->fetched = c->replayed = early.checkpoint;
 	return replay_to(c, wanted, e);
 }
@@ -349,23 +319,18 @@ int upgrade_copy_finish(const struct upgrade *u, const struct pg_control *contro
 {
 	struct copy c = {.u = u, .dir = dir};
 	const struct tree_visitor visitor = {.visit = copy_stopped_entry, .arg = &c, .skipped = UNUSED};
-	int rc = open_copy(&c, control, e);
 
-	if (rc == ERR_OK && file_exists(c.early) && replay_rest(&c, control, e) != ERR_OK) {
+	TRY(open_copy(&c, control, e));
+	if (file_exists(c.early) && replay_rest(&c, control, e) != ERR_OK) {
 		driver_note(u->ctx, ERR_EXISTS, "the upgrade copies all data again, because its early copy is out of date: %s",
 		            e->text);
-		rc = file_remove_tree(c.early, true, e);
+		TRY(file_remove_tree(c.early, true, e));
 	}
-	if (rc == ERR_OK)
-		rc = file_make_dirs(dir, 0700, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_make_dirs(dir, 0700, e));
 	meter_start(dir, "pg_wal", 0);
-	rc = tree_visit(&(struct tree){c.wal.data_dir, pg_linked_dirs}, &visitor, e);
+	int rc = tree_visit(&(struct tree){c.wal.data_dir, pg_linked_dirs}, &visitor, e);
 	meter_stop();
-	if (rc == ERR_OK)
-		rc = copy_wal(&c, control->checkpoint, control->checkpoint + CHECKPOINT_BYTES, dir, e);
-	if (rc == ERR_OK)
-		rc = file_remove_tree(c.early, true, e);
-	return rc;
+	TRY(rc);
+	TRY(copy_wal(&c, control->checkpoint, control->checkpoint + CHECKPOINT_BYTES, dir, e));
+	return file_remove_tree(c.early, true, e);
 }

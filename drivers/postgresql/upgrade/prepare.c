@@ -1,6 +1,7 @@
 #include "drivers/postgresql/upgrade/upgrade.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
@@ -79,10 +80,8 @@ static int run_initdb(struct driver_ctx *ctx, const struct backup_upgrade *u, co
 	                      NULL,
 	                      NULL};
 	const char **more = argv + countof(argv) - 3;
-	int rc = pg_find_program_of(ctx, u->major, "initdb", program, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_find_program_of(ctx, u->major, "initdb", program, e));
 	if (file_is_group_dir(ctx->inst->data_dir))
 		*more++ = "--allow-group-access";
 	if (PQgetvalue(source, 0, C_CHECKSUMS)[0] == 't')
@@ -108,32 +107,21 @@ static int check_old_package(const struct driver_ctx *ctx, struct err *e)
 static int create_database(struct driver_ctx *ctx, struct backup_upgrade *u, struct err *e)
 {
 	char path[PATH_MAX];
-	PGresult *source;
-	int rc = bin_dir_find(ctx->cfg, ctx->inst, u->major, path, e);
+	AUTO(PQclear_local) PGresult *source = nullptr;
 
-	if (rc == ERR_OK) /* refuses an unsupported one */
-		rc = pg_program_major(ctx, u->major, &u->major, e);
-	if (rc == ERR_OK)
-		rc = check_old_package(ctx, e);
-	if (rc == ERR_OK)
-		rc = pg_spaces_check(ctx, e);
-	if (rc == ERR_OK)
-		rc = pg_query(ctx, source_sql, DRIVER_STALL_MS, &source, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = run_initdb(ctx, u, source, e);
-	if (rc == ERR_OK) /* the conversion replaces it by the user's */
-		rc = file_update(backup_path(u->dir, "postgresql.conf", path), PQgetvalue(source, 0, C_SETTINGS), NULL, e);
+	TRY(bin_dir_find(ctx->cfg, ctx->inst, u->major, path, e));
+	TRY(pg_program_major(ctx, u->major, &u->major, e)); /* refuses an unsupported one */
+	TRY(check_old_package(ctx, e));
+	TRY(pg_spaces_check(ctx, e));
+	TRY(pg_query(ctx, source_sql, DRIVER_STALL_MS, &source, e));
+	TRY(run_initdb(ctx, u, source, e));
+	/* The conversion replaces this file by the user's. */
+	TRY(file_update(backup_path(u->dir, "postgresql.conf", path), PQgetvalue(source, 0, C_SETTINGS), NULL, e));
 	/* Version 18 limits subscriptions to 10 by a new setting, which the old version would not accept. */
-	if (rc == ERR_OK)
-		rc = file_update(backup_path(u->dir, "postgresql.auto.conf", path),
-		                 u->major >= 18 ? PQgetvalue(source, 0, C_ORIGINS) : "", NULL, e);
-	if (rc == ERR_OK)
-		rc = file_make_dirs(backup_path(u->dir, PG_LOCATIONS, path), 0700, e);
-	if (rc == ERR_OK)
-		rc = file_make_dirs(upgrade_epoch_path(u->dir, u->epoch, path), 0700, e);
-	PQclear(source);
-	return rc;
+	TRY(file_update(backup_path(u->dir, "postgresql.auto.conf", path),
+	                u->major >= 18 ? PQgetvalue(source, 0, C_ORIGINS) : "", NULL, e));
+	TRY(file_make_dirs(backup_path(u->dir, PG_LOCATIONS, path), 0700, e));
+	return file_make_dirs(upgrade_epoch_path(u->dir, u->epoch, path), 0700, e);
 }
 
 static int check_node(const struct upgrade *u, struct backup_upgrade *order, pg_settings_check_fn *check_settings,
@@ -141,28 +129,23 @@ static int check_node(const struct upgrade *u, struct backup_upgrade *order, pg_
 {
 	struct config_instance inst = *u->ctx->inst;
 	struct driver_ctx new = *u->ctx;
-	int rc = create_database(u->ctx, order, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(create_database(u->ctx, order, e));
 	inst.data_dir = order->dir;
 	new.inst = &inst;
-	rc = check_settings(u->ctx, &new, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(check_settings(u->ctx, &new, e));
 	/* Promise 3: pg_upgrade would start the instance's server if that has just stopped. The unknown option prevents it. */
 	return upgrade_run_pg_upgrade(u, u->ctx->inst->data_dir, "--check", "--old-options=--must_not_start=on", e);
 }
 
 static int describe_losses(struct driver_ctx *ctx, struct backup_upgrade *order, struct err *e)
 {
-	PGresult *r = NULL;
-	int rc = pg_query(ctx, losses_sql, DRIVER_STALL_MS, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
+	TRY(pg_query(ctx, losses_sql, DRIVER_STALL_MS, &r, e));
 	for (int i = 0; i < PQntuples(r); i++)
 		upgrade_warn(order, PQgetvalue(r, i, 0));
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
 /* In version 19, the same max_locks_per_transaction provides about half as many locks. Its default has doubled. */
@@ -170,18 +153,17 @@ static int describe_locks(struct driver_ctx *ctx, struct backup_upgrade *order, 
 {
 	static const char sql[] = "SELECT source <> 'default' FROM pg_settings WHERE name = 'max_locks_per_transaction'";
 	bool is_set = false;
-	int rc = ERR_OK;
 
 	if (order->major >= 19 && bin_dir_data_major(ctx->inst->data_dir) < 19)
-		rc = pg_query_true(ctx, sql, &is_set, e);
+		TRY(pg_query_true(ctx, sql, &is_set, e));
 	if (is_set)
 		upgrade_warn(order, "double max_locks_per_transaction to keep the same number of locks in PostgreSQL 19");
-	return rc;
+	return ERR_OK;
 }
 
 struct strangers {
 	const char *copy;
-	struct buf kept, *names;
+	struct buf *kept, *names;
 };
 
 static int note_stranger(const char *path, const char *name, const void *arg, struct err *)
@@ -190,7 +172,7 @@ static int note_stranger(const char *path, const char *name, const void *arg, st
 	char other[PATH_MAX];
 
 	if (fnmatch(SERVER_FILES, name, FNM_EXTMATCH) == 0 || file_exists(backup_path(s->copy, name, other)) ||
-	    text_has_item(s->kept.data, '/', name) || file_read_link(path, other))
+	    text_has_item(s->kept->data, '/', name) || file_read_link(path, other))
 		return ERR_OK;
 	buf_printf(s->names, "%s%s", s->names->len > 0 ? ", " : "", name);
 	return ERR_OK;
@@ -199,21 +181,18 @@ static int note_stranger(const char *path, const char *name, const void *arg, st
 /* What the data directory has and the new one will lack. Links and configuration files are carried over. */
 static int describe_strangers(const struct upgrade *u, struct backup_upgrade *order, struct err *e)
 {
-	struct buf names = {0};
-	struct strangers s = {.copy = u->copy, .names = &names};
+	AUTO(buf_done) struct buf kept = {}, names = {};
+	struct strangers s = {.copy = u->copy, .kept = &kept, .names = &names};
 	char text[NAMES_MAX + 80];
-	int rc;
 
-	pg_backup_conf_list(u->ctx, &s.kept);
-	rc = file_each_entry(u->ctx->inst->data_dir, note_stranger, &s, e);
+	pg_backup_conf_list(u->ctx, &kept);
+	TRY(file_each_entry(u->ctx->inst->data_dir, note_stranger, &s, e));
 	if (names.len > 0) {
 		snprintf(text, sizeof text, "these files in the data directory are not kept: %.*s%s", NAMES_MAX, names.data,
 		         names.len > NAMES_MAX ? "..." : "");
 		upgrade_warn(order, text);
 	}
-	buf_done(&s.kept);
-	buf_done(&names);
-	return rc;
+	return ERR_OK;
 }
 
 /* From the time that it takes to copy and flush one WAL segment. */
@@ -221,18 +200,13 @@ static int estimate_copy(const struct upgrade *u, uint64_t bytes, int64_t *ret_m
 {
 	char from[PATH_MAX], to[PATH_MAX];
 	int64_t begun_ms = clock_now_ms();
-	glob_t segments = {0};
+	AUTO(globfree) glob_t segments = {};
 	struct stat st;
-	int rc;
 
 	if (glob(backup_path(u->copy, "pg_wal/0*", from), 0, NULL, &segments) == 0)
 		STR_COPY(from, segments.gl_pathv[0]);
-	globfree(&segments);
-	rc = file_copy(from, backup_path(u->copy, UPGRADE_WORK "/sample", to), e);
-	if (rc == ERR_OK)
-		rc = file_sync(to, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_copy(from, backup_path(u->copy, UPGRADE_WORK "/sample", to), e));
+	TRY(file_sync(to, e));
 	if (stat(to, &st) == 0 && st.st_size > 0)
 		*ret_ms = (clock_now_ms() - begun_ms) * (int64_t)bytes / st.st_size;
 	return file_remove(to, e);
@@ -248,11 +222,11 @@ static int flush_entry(const struct tree_entry *entry, void *count, struct err *
 static int estimate_flush(const struct upgrade *u, uint64_t file_count, int64_t *ret_ms, struct err *e)
 {
 	int64_t begun_ms = clock_now_ms(), count = 0;
-	int rc = tree_visit(&(struct tree){u->copy, NULL}, &(struct tree_visitor){.visit = flush_entry, .arg = &count}, e);
 
-	if (rc == ERR_OK && count > 0)
+	TRY(tree_visit(&(struct tree){u->copy, NULL}, &(struct tree_visitor){.visit = flush_entry, .arg = &count}, e));
+	if (count > 0)
 		*ret_ms = (clock_now_ms() - begun_ms) * (int64_t)file_count / count;
-	return rc;
+	return ERR_OK;
 }
 
 /* The checks since begun_ms have done about the same work as the conversion will. */
@@ -261,25 +235,18 @@ static int check_primary(const struct upgrade *u, struct backup_upgrade *order, 
 {
 	uint64_t catalog_bytes = 0;
 	int64_t copy_ms = 0, flush_ms = 0;
-	int rc = order->progress("rehearsing", 0, 0, e);
 
-	if (rc == ERR_OK && bin_dir_data_major(u->ctx->inst->data_dir) < 17)
-		rc = upgrade_subscriptions_check(u->ctx, e);
-	if (rc == ERR_OK)
-		rc = upgrade_rehearse(u, order, &catalog_bytes, e);
-	if (rc == ERR_OK)
-		rc = describe_losses(u->ctx, order, e);
-	if (rc == ERR_OK)
-		rc = describe_locks(u->ctx, order, e);
-	if (rc == ERR_OK)
-		rc = upgrade_space_check(u, true, catalog_bytes, sizes, e);
-	if (rc == ERR_OK)
-		rc = estimate_copy(u, sizes->outage_bytes, &copy_ms, e);
-	if (rc == ERR_OK)
-		rc = estimate_flush(u, sizes->file_count, &flush_ms, e);
-	if (rc == ERR_OK)
-		order->outage_ms = SWITCH_MS + clock_now_ms() - begun_ms + copy_ms + flush_ms;
-	return rc;
+	TRY(order->progress("rehearsing", 0, 0, e));
+	if (bin_dir_data_major(u->ctx->inst->data_dir) < 17)
+		TRY(upgrade_subscriptions_check(u->ctx, e));
+	TRY(upgrade_rehearse(u, order, &catalog_bytes, e));
+	TRY(describe_losses(u->ctx, order, e));
+	TRY(describe_locks(u->ctx, order, e));
+	TRY(upgrade_space_check(u, true, catalog_bytes, sizes, e));
+	TRY(estimate_copy(u, sizes->outage_bytes, &copy_ms, e));
+	TRY(estimate_flush(u, sizes->file_count, &flush_ms, e));
+	order->outage_ms = SWITCH_MS + clock_now_ms() - begun_ms + copy_ms + flush_ms;
+	return ERR_OK;
 }
 
 int pg_upgrade_prepare(struct driver_ctx *ctx, struct backup_upgrade *order, pg_settings_check_fn *check_settings,
@@ -289,22 +256,19 @@ int pg_upgrade_prepare(struct driver_ctx *ctx, struct backup_upgrade *order, pg_
 	struct upgrade_sizes sizes = {0};
 	int64_t begun_ms = clock_now_ms();
 	bool is_standby;
-	int rc = order->progress("checking", 0, 0, e);
+	int rc;
 
-	if (rc == ERR_OK)
-		rc = check_node(&u, order, check_settings, e);
-	if (rc == ERR_OK)
-		rc = describe_strangers(&u, order, e);
-	if (rc == ERR_OK)
-		rc = pg_is_standby(ctx, &is_standby, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(order->progress("checking", 0, 0, e));
+	TRY(check_node(&u, order, check_settings, e));
+	TRY(describe_strangers(&u, order, e));
+	TRY(pg_is_standby(ctx, &is_standby, e));
 	if (is_standby)
 		rc = upgrade_space_check(&u, false, 0, &sizes, e);
 	else
 		rc = check_primary(&u, order, begun_ms, &sizes, e);
 	order->needed_bytes = sizes.needed_bytes;
-	if (rc != ERR_OK || is_standby || !order->is_staged)
-		return rc;
+	TRY(rc);
+	if (is_standby || !order->is_staged)
+		return ERR_OK;
 	return upgrade_copy_early(&u, order, sizes.copy_bytes, e);
 }

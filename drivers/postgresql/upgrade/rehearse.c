@@ -1,6 +1,7 @@
 #include "drivers/postgresql/upgrade/rehearse.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
@@ -30,8 +31,10 @@
 /* The upgrade runs neither of these: it keeps the first superuser, and revokes our grant beforehand (convert.c). */
 static int filter_dump(const struct upgrade *u, const char *from, const char *to, struct err *e)
 {
-	FILE *in = fopen(from, "re"), *out = fopen(to, "we");
-	char drop[128], grant[192], *line = NULL;
+	AUTO(fclose_local) FILE *in = fopen(from, "re");
+	FILE *out = fopen(to, "we");
+	AUTO(free_local) char *line = NULL;
+	char drop[128], grant[192];
 	bool is_ok = in != NULL && out != NULL;
 	size_t size = 0;
 
@@ -41,10 +44,7 @@ static int filter_dump(const struct upgrade *u, const char *from, const char *to
 	while (is_ok && getline(&line, &size, in) > 0)
 		if (strcmp(line, drop) != 0 && fnmatch(grant, line, 0) != 0)
 			is_ok = fputs(line, out) >= 0;
-	free(line);
 	is_ok = is_ok && feof(in);
-	if (in != NULL)
-		(void)fclose(in);
 	if ((out != NULL && fclose(out) != 0) || !is_ok)
 		return err_sys(e, errno, "copy \"%s\"", from);
 	return ERR_OK;
@@ -65,7 +65,7 @@ static int dump(const struct upgrade *u, const char *script, struct err *e)
 	                      "--file",
 	                      backup_path(u->copy, REHEARSAL "/dump.sql", path),
 	                      NULL};
-	struct buf said = {0};
+	AUTO(buf_done) struct buf said = {};
 	int64_t begun_ms;
 	int rc, attempts = 0;
 
@@ -78,7 +78,6 @@ static int dump(const struct upgrade *u, const char *script, struct err *e)
 	} while (rc == ERR_IO && ++attempts < DUMP_ATTEMPTS && clock_now_ms() - begun_ms < LOCK_WAIT_MS);
 	if (rc != ERR_OK && said.len > 0)
 		(void)err_set(e, rc, "%.*s", (int)strcspn(said.data, "\n"), said.data);
-	buf_done(&said);
 	if (rc != ERR_OK)
 		return err_wrap(e, "could not read the schema (pause any DDL, and try again)");
 	return filter_dump(u, path, script, e);
@@ -111,21 +110,6 @@ static int explain(const struct upgrade *u, const char *said, struct err *e)
 	return err_wrap(e, "change or drop what PostgreSQL %u rejects", bin_dir_data_major(u->copy));
 }
 
-static int load(const struct upgrade *u, const struct upgrade_server *s, const char *script, struct err *e)
-{
-	const char *args[] = {"--no-psqlrc",   "--set=ON_ERROR_STOP=1",
-	                      "--echo-errors", "--tuples-only",
-	                      "--file",        script,
-	                      "postgres",      NULL};
-	struct buf said = {0};
-	int rc = upgrade_run_client(u, &s->ctx, "psql", args, &said, e);
-
-	if (rc != ERR_OK && said.len > 0)
-		rc = explain(u, said.data, e);
-	buf_done(&said);
-	return rc;
-}
-
 static bool has_changed(const PGresult *old, int row, const PGresult *new)
 {
 	const char *before = PQgetvalue(old, row, PQgetisnull(old, row, 1) ? 2 : 1);
@@ -140,29 +124,25 @@ static int list_changed(const struct upgrade *u, struct upgrade_server *s, const
                         struct err *e)
 {
 	const char *sql = bin_dir_data_major(u->ctx->inst->data_dir) >= 15 ? COLLATIONS DEFAULT_COLLATION : COLLATIONS;
-	PGresult *old = NULL, *new = NULL;
-	int rc = upgrade_query(u->ctx, database, sql, &old, e);
+	AUTO(PQclear_local) PGresult *old = nullptr, *new = nullptr;
 
-	if (rc == ERR_OK)
-		rc = upgrade_query(&s->ctx, database, sql, &new, e);
-	for (int i = 0; rc == ERR_OK && i < PQntuples(old); i++)
+	TRY(upgrade_query(u->ctx, database, sql, &old, e));
+	TRY(upgrade_query(&s->ctx, database, sql, &new, e));
+	for (int i = 0; i < PQntuples(old); i++)
 		if (has_changed(old, i, new))
 			buf_printf(names, ", %s in %s", PQgetvalue(old, i, 0), database);
-	PQclear(old);
-	PQclear(new);
-	return rc;
+	return ERR_OK;
 }
 
 /* The new server would not warn of predefined collations, because it records their versions again. */
 static int compare_collations(const struct upgrade *u, struct upgrade_server *s, struct backup_upgrade *order, struct err *e)
 {
-	struct buf names = {0};
-	PGresult *databases = NULL;
-	int rc = pg_query(u->ctx, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1", DRIVER_STALL_MS, &databases,
-	                  e);
+	AUTO(buf_done) struct buf names = {};
+	AUTO(PQclear_local) PGresult *databases = nullptr;
 
-	for (int i = 0; rc == ERR_OK && i < PQntuples(databases); i++)
-		rc = list_changed(u, s, PQgetvalue(databases, i, 0), &names, e);
+	TRY(pg_query(u->ctx, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1", DRIVER_STALL_MS, &databases, e));
+	for (int i = 0; i < PQntuples(databases); i++)
+		TRY(list_changed(u, s, PQgetvalue(databases, i, 0), &names, e));
 	if (names.len > 0) {
 		char text[NAMES_MAX + 128];
 
@@ -172,9 +152,23 @@ static int compare_collations(const struct upgrade *u, struct upgrade_server *s,
 		         NAMES_MAX, names.data + 2, names.len - 2 > NAMES_MAX ? "..." : "");
 		upgrade_warn(order, text);
 	}
-	PQclear(databases);
-	buf_done(&names);
-	return rc;
+	return ERR_OK;
+}
+
+static int try_schema(const struct upgrade *u, struct upgrade_server *s, const char *script, struct backup_upgrade *order,
+                      struct err *e)
+{
+	const char *args[] = {"--no-psqlrc",   "--set=ON_ERROR_STOP=1",
+	                      "--echo-errors", "--tuples-only",
+	                      "--file",        script,
+	                      "postgres",      NULL};
+	AUTO(buf_done) struct buf said = {};
+	int rc = upgrade_run_client(u, &s->ctx, "psql", args, &said, e);
+
+	if (rc != ERR_OK && said.len > 0)
+		return explain(u, said.data, e);
+	TRY(rc);
+	return compare_collations(u, s, order, e);
 }
 
 static int copy_entry(const struct tree_entry *entry, void *dir, struct err *e)
@@ -192,23 +186,13 @@ int upgrade_rehearse(const struct upgrade *u, struct backup_upgrade *order, uint
 	char dir[PATH_MAX], script[PATH_MAX];
 	const struct tree_visitor visitor = {.visit = copy_entry, .arg = dir, .skipped = UPGRADE_WORK};
 	struct upgrade_server s;
-	int rc = file_make_dirs(backup_path(u->copy, REHEARSAL, dir), 0700, e);
 
-	if (rc == ERR_OK)
-		rc = tree_visit(&(struct tree){u->copy, NULL}, &visitor, e);
-	if (rc == ERR_OK)
-		rc = dump(u, backup_path(dir, "schema.sql", script), e);
-	if (rc == ERR_OK)
-		rc = upgrade_server_start(u, dir, &s, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = load(u, &s, script, e);
-	if (rc == ERR_OK)
-		rc = compare_collations(u, &s, order, e);
-	rc = upgrade_server_stop(&s, rc, e);
-	if (rc == ERR_OK)
-		rc = tree_measure(&(struct tree){dir, NULL}, NULL, ret_bytes, e);
-	if (rc == ERR_OK)
-		rc = file_remove_tree(dir, true, e);
-	return rc;
+	TRY(file_make_dirs(backup_path(u->copy, REHEARSAL, dir), 0700, e));
+	TRY(tree_visit(&(struct tree){u->copy, NULL}, &visitor, e));
+	TRY(dump(u, backup_path(dir, "schema.sql", script), e));
+	TRY(upgrade_server_start(u, dir, &s, e));
+	int rc = try_schema(u, &s, script, order, e);
+	TRY(upgrade_server_stop(&s, rc, e));
+	TRY(tree_measure(&(struct tree){dir, NULL}, NULL, ret_bytes, e));
+	return file_remove_tree(dir, true, e);
 }

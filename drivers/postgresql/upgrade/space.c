@@ -1,6 +1,7 @@
 #include "drivers/postgresql/upgrade/space.h"
 
 #include "core/base/fs_space.h"
+#include "core/base/try.h"
 #include "drivers/host/space.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/upgrade/copy.h"
@@ -26,6 +27,11 @@ struct census {
 	size_t count;
 	struct upgrade_sizes sizes;
 };
+
+static void census_done(struct census *c)
+{
+	free(c->disks);
+}
 
 /* Valid until the next call. */
 static struct disk *find_disk(struct census *c, const struct tree_entry *entry)
@@ -97,22 +103,18 @@ static int check_disk(const struct disk *d, struct err *e)
 int upgrade_space_check(const struct upgrade *u, bool is_primary, uint64_t catalog_bytes, struct upgrade_sizes *ret,
                         struct err *e)
 {
-	struct census c = {.ctx = u->ctx, .is_primary = is_primary};
+	AUTO(census_done) struct census c = {.ctx = u->ctx, .is_primary = is_primary};
 	const struct tree_visitor visitor = {.visit = add_entry, .arg = &c, .target = u->copy, .may_vanish = true};
 	const char *data_dir = u->ctx->inst->data_dir;
 	char aside[PATH_MAX];
-	int rc = add_root(&c, backup_path(u->copy, "../..", aside), catalog_bytes, e);
 
-	if (rc == ERR_OK)
-		rc = add_root(&c, data_dir, catalog_bytes, e);
-	if (rc == ERR_OK)
-		rc = tree_visit(&(struct tree){data_dir, pg_linked_dirs}, &visitor, e);
-	for (size_t i = 0; rc == ERR_OK && i < c.count; i++) {
-		rc = check_disk(&c.disks[i], e);
+	TRY(add_root(&c, backup_path(u->copy, "../..", aside), catalog_bytes, e));
+	TRY(add_root(&c, data_dir, catalog_bytes, e));
+	TRY(tree_visit(&(struct tree){data_dir, pg_linked_dirs}, &visitor, e));
+	for (size_t i = 0; i < c.count; i++) {
+		TRY(check_disk(&c.disks[i], e));
 		c.sizes.needed_bytes += c.disks[i].bytes;
 	}
-	free(c.disks);
-	if (rc == ERR_OK)
-		*ret = c.sizes;
-	return rc;
+	*ret = c.sizes;
+	return ERR_OK;
 }

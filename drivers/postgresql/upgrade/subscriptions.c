@@ -1,5 +1,8 @@
 #include "drivers/postgresql/upgrade/subscriptions.h"
 
+#include "core/base/try.h"
+#include "drivers/pgbase/server/state.h"
+
 #include <string.h>
 
 #define HERE "subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
@@ -18,59 +21,56 @@ static const char state_sql[] =
 
 static int read_database(struct driver_ctx *server, const char *database, struct buf *state, struct err *e)
 {
-	PGresult *r;
-	int rc = upgrade_query(server, database, state_sql, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	if (!PQgetisnull(r, 0, 0)) {
-		rc = err_set(e, ERR_REFUSED,
-		             "subscription \"%s\" in database \"%s\" is still copying a table: let it finish, or drop it",
-		             PQgetvalue(r, 0, 0), database);
-	} else if (!PQgetisnull(r, 0, 1)) {
+	TRY(upgrade_query(server, database, state_sql, &r, e));
+	if (!PQgetisnull(r, 0, 0))
+		return err_set(e, ERR_REFUSED,
+		               "subscription \"%s\" in database \"%s\" is still copying a table: let it finish, or drop it",
+		               PQgetvalue(r, 0, 0), database);
+	if (!PQgetisnull(r, 0, 1)) {
 		buf_add(state, database, strlen(database) + 1);
 		buf_add(state, PQgetvalue(r, 0, 1), (size_t)PQgetlength(r, 0, 1) + 1);
 	}
-	PQclear(r);
-	return rc;
+	return ERR_OK;
 }
 
 int upgrade_subscriptions_read(struct driver_ctx *server, struct buf *state, struct err *e)
 {
 	static const char sql[] = "SELECT datname FROM pg_database WHERE oid IN (SELECT subdbid FROM pg_subscription)";
-	PGresult *databases = NULL;
-	int rc = upgrade_query(server, "template1", sql, &databases, e);
+	AUTO(PQclear_local) PGresult *databases = nullptr;
 
-	for (int i = 0; rc == ERR_OK && i < PQntuples(databases); i++)
-		rc = read_database(server, PQgetvalue(databases, i, 0), state, e);
-	PQclear(databases);
-	return rc;
+	TRY(upgrade_query(server, "template1", sql, &databases, e));
+	for (int i = 0; i < PQntuples(databases); i++)
+		TRY(read_database(server, PQgetvalue(databases, i, 0), state, e));
+	return ERR_OK;
 }
 
 int upgrade_subscriptions_check(struct driver_ctx *server, struct err *e)
 {
-	struct buf state = {0};
-	int rc = upgrade_subscriptions_read(server, &state, e);
+	AUTO(buf_done) struct buf state = {};
 
-	buf_done(&state);
-	return rc;
+	return upgrade_subscriptions_read(server, &state, e);
+}
+
+static int write_databases(struct driver_ctx *server, const struct buf *state, struct err *e)
+{
+	for (const char *database = state->data; database < state->data + state->len;) {
+		const char *sql = database + strlen(database) + 1;
+
+		TRY(upgrade_query(server, database, sql, NULL, e));
+		database = sql + strlen(sql) + 1;
+	}
+	return ERR_OK;
 }
 
 int upgrade_subscriptions_write(const struct upgrade *u, const struct buf *state, struct err *e)
 {
 	struct upgrade_server s;
-	int rc;
 
 	if (state->len == 0)
 		return ERR_OK;
-	rc = upgrade_server_start(u, u->copy, &s, e);
-	if (rc != ERR_OK)
-		return rc;
-	for (const char *database = state->data; rc == ERR_OK && database < state->data + state->len;) {
-		const char *sql = database + strlen(database) + 1;
-
-		rc = upgrade_query(&s.ctx, database, sql, NULL, e);
-		database = sql + strlen(sql) + 1;
-	}
+	TRY(upgrade_server_start(u, u->copy, &s, e));
+	int rc = write_databases(&s.ctx, state, e);
 	return upgrade_server_stop(&s, rc, e);
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
@@ -58,29 +59,24 @@ void upgrade_warn(struct backup_upgrade *u, const char *text)
 int upgrade_copy_text(const char *from, const char *to, const char *name, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	buf_puts(&text, "");
-	rc = file_read_tail(backup_path(from, name, path), TEXT_MAX, &text, e);
-	if (rc == ERR_OK || rc == ERR_NOTFOUND)
-		rc = file_write(backup_path(to, name, path), text.data, text.len, e);
-	buf_done(&text);
-	return rc;
+	int rc = file_read_tail(backup_path(from, name, path), TEXT_MAX, &text, e);
+	if (rc != ERR_NOTFOUND)
+		TRY(rc);
+	return file_write(backup_path(to, name, path), text.data, text.len, e);
 }
 
 int upgrade_copy_settings(const struct upgrade *u, const char *dir, struct err *e)
 {
 	char path[PATH_MAX];
-	int rc = file_remove(backup_path(dir, "postgresql.auto.conf", path), e);
 
-	if (rc == ERR_OK)
-		rc = upgrade_copy_text(u->copy, dir, "postgresql.conf", e);
-	if (rc == ERR_OK)
-		rc = upgrade_copy_text(u->copy, dir, "pg_hba.conf", e);
-	if (rc == ERR_OK) /* the instance's may be a link, which is not copied */
-		rc = file_make_dirs(backup_path(dir, "pg_stat_tmp", path), 0700, e);
-	return rc;
+	TRY(file_remove(backup_path(dir, "postgresql.auto.conf", path), e));
+	TRY(upgrade_copy_text(u->copy, dir, "postgresql.conf", e));
+	TRY(upgrade_copy_text(u->copy, dir, "pg_hba.conf", e));
+	/* The instance's may be a link, which is not copied. */
+	return file_make_dirs(backup_path(dir, "pg_stat_tmp", path), 0700, e);
 }
 
 /* The files that pg_upgrade refers to are about to be removed. The message names the step that follows the last good one. */
@@ -88,7 +84,7 @@ static int report_failure(const struct upgrade *u, struct buf *said, struct err 
 {
 	const char *step = said->data;
 	char path[PATH_MAX];
-	glob_t files = {0};
+	AUTO(globfree) glob_t files = {};
 
 	for (const char *at = step; (at = strstr(at, " ok\n")) != NULL; at++)
 		step = at + strlen(" ok\n");
@@ -104,7 +100,6 @@ static int report_failure(const struct upgrade *u, struct buf *said, struct err 
 		buf_printf(said, "\n--- %s\n", strrchr(files.gl_pathv[i], '/') + 1);
 		(void)!file_read_tail(files.gl_pathv[i], LOG_TAIL, said, NULL);
 	}
-	globfree(&files);
 	(void)!file_write(driver_path(u->ctx, REPORT, path), said->data, said->len, NULL);
 	return ERR_REFUSED;
 }
@@ -161,10 +156,8 @@ int upgrade_run_client(const struct upgrade *u, const struct driver_ctx *server,
 	const char *options = upgrade_session_options(u->ctx);
 	const char *argv[ARGS_MAX] = {"/usr/bin/env", options, program, "-h", server->socket_dir, "-p", port};
 	size_t count = 7;
-	int rc = pg_find_program_of(u->ctx, bin_dir_data_major(u->copy), name, program, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_find_program_of(u->ctx, bin_dir_data_major(u->copy), name, program, e));
 	snprintf(port, sizeof port, "%u", server->inst->port);
 	for (; *args != NULL; args++) {
 		assert(count < ARGS_MAX - 1);
@@ -182,14 +175,10 @@ static uint16_t choose_port(const struct driver_ctx *ctx)
 
 int upgrade_query(struct driver_ctx *server, const char *database, const char *sql, PGresult **ret, struct err *e)
 {
-	PGconn *conn;
-	int rc = pg_connect_database(server, database, DRIVER_STALL_MS, &conn, e);
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = pg_run(conn, sql, DRIVER_STALL_MS, ret, e);
-	PQfinish(conn);
-	return rc;
+	TRY(pg_connect_database(server, database, DRIVER_STALL_MS, &conn, e));
+	return pg_run(conn, sql, DRIVER_STALL_MS, ret, e);
 }
 
 static int await_server(struct upgrade_server *s, const char *log, struct err *e)
@@ -210,21 +199,17 @@ int upgrade_server_start(const struct upgrade *u, const char *dir, struct upgrad
 	char log[PATH_MAX], port[8];
 	const char *options[] = {"-b", "-k", u->ctx->socket_dir, "-p", port, "--log_min_messages=fatal", NULL};
 	const struct pg_scratch s = {.kind = PG_SCRATCH_COPY, .data_dir = dir, .options = options};
-	int fd, rc;
 
 	*ret = (struct upgrade_server){.ctx = *u->ctx, .inst = *u->ctx->inst};
 	ret->ctx.inst = &ret->inst;
 	ret->inst.port = choose_port(u->ctx);
 	snprintf(port, sizeof port, "%u", ret->inst.port);
 	backup_path(u->copy, UPGRADE_WORK "/server.out", log);
-	fd = open(log, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	AUTO(close_local) int fd = open(log, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return err_sys(e, errno, "create \"%s\"", log);
-	rc = pg_scratch_start(u->ctx, &s, fd, &ret->process, e);
-	close(fd);
-	if (rc != ERR_OK)
-		return rc;
-	rc = await_server(ret, log, e);
+	TRY(pg_scratch_start(u->ctx, &s, fd, &ret->process, e));
+	int rc = await_server(ret, log, e);
 	if (rc != ERR_OK)
 		return upgrade_server_stop(ret, rc, e);
 	return ERR_OK;
@@ -248,47 +233,42 @@ int upgrade_run_pg_upgrade(const struct upgrade *u, const char *old, const char 
 {
 	char program[DRIVER_PATH_SIZE], old_bin[PATH_MAX], work[PATH_MAX], old_port[16], new_port[16];
 	const char *no_sync = bin_dir_data_major(u->copy) >= 15 ? "--no-sync" : NULL;
-	struct buf isolation = {0};
+	AUTO(buf_done) struct buf isolation = {}, said = {};
 	unsigned port = u->ctx->inst->port, other = choose_port(u->ctx);
-	struct buf said = {0};
-	int rc = pg_find_program_of(u->ctx, bin_dir_data_major(u->copy), "pg_upgrade", program, e);
 
+	TRY(pg_find_program_of(u->ctx, bin_dir_data_major(u->copy), "pg_upgrade", program, e));
 	STR_COPY(old_bin, pg_bin_dir(u->ctx, bin_dir_data_major(old)));
 	snprintf(old_port, sizeof old_port, "%u", old == u->ctx->inst->data_dir ? port : other);
 	snprintf(new_port, sizeof new_port, "%u", other);
 	pg_scratch_add_options(&isolation);
-	if (rc == ERR_OK) {
-		const char *argv[] = {"/usr/bin/env",
-		                      "-C",
-		                      backup_path(u->copy, UPGRADE_WORK, work),
-		                      upgrade_session_options(u->ctx),
-		                      program,
-		                      "-b",
-		                      old_bin,
-		                      "-d",
-		                      old,
-		                      "-D",
-		                      u->copy,
-		                      "-s",
-		                      u->ctx->socket_dir,
-		                      "-p",
-		                      old_port,
-		                      "-P",
-		                      new_port,
-		                      "-o",
-		                      isolation.data,
-		                      "-O",
-		                      isolation.data,
-		                      mode,
-		                      option,
-		                      no_sync,
-		                      NULL};
+	const char *argv[] = {"/usr/bin/env",
+	                      "-C",
+	                      backup_path(u->copy, UPGRADE_WORK, work),
+	                      upgrade_session_options(u->ctx),
+	                      program,
+	                      "-b",
+	                      old_bin,
+	                      "-d",
+	                      old,
+	                      "-D",
+	                      u->copy,
+	                      "-s",
+	                      u->ctx->socket_dir,
+	                      "-p",
+	                      old_port,
+	                      "-P",
+	                      new_port,
+	                      "-o",
+	                      isolation.data,
+	                      "-O",
+	                      isolation.data,
+	                      mode,
+	                      option,
+	                      no_sync,
+	                      NULL};
 
-		rc = run_program("pg_upgrade", argv, &said, e);
-	}
-	buf_done(&isolation);
+	int rc = run_program("pg_upgrade", argv, &said, e);
 	if (rc != ERR_OK && said.len > 0)
-		rc = report_failure(u, &said, e);
-	buf_done(&said);
+		return report_failure(u, &said, e);
 	return rc;
 }

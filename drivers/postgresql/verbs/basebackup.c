@@ -1,6 +1,7 @@
 #include "drivers/postgresql/verbs/basebackup.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/check/links.h"
@@ -10,6 +11,7 @@
 #include "drivers/postgresql/log/log_end.h"
 #include "drivers/postgresql/replication/replication.h"
 
+#include <assert.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -36,14 +38,16 @@ struct copy {
 	PGconn *conn;    /* NULL until it is needed */
 };
 
+static void copy_done(struct copy *c)
+{
+	PQclear(c->files);
+	PQfinish(c->conn);
+}
+
 static int ask_peer(struct copy *c, const char *sql, PGresult **ret, struct err *e)
 {
-	int rc = ERR_OK;
-
 	if (c->conn == NULL)
-		rc = pg_connect_peer(c->ctx, c->peer, PG_PEER_LIMIT_MS, &c->conn, e);
-	if (rc != ERR_OK)
-		return rc;
+		TRY(pg_connect_peer(c->ctx, c->peer, PG_PEER_LIMIT_MS, &c->conn, e));
 	if (pg_run(c->conn, sql, DRIVER_COPY_MS, ret, e) != ERR_OK)
 		return pg_peer_failed(c->peer, "files of", e);
 	return ERR_OK;
@@ -51,13 +55,10 @@ static int ask_peer(struct copy *c, const char *sql, PGresult **ret, struct err 
 
 static int ask_whether(struct copy *c, const char *sql, bool *ret, struct err *e)
 {
-	PGresult *r;
-	int rc = ask_peer(c, sql, &r, e);
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(ask_peer(c, sql, &r, e));
 	*ret = PQgetvalue(r, 0, 0)[0] == 't';
-	PQclear(r);
 	return ERR_OK;
 }
 
@@ -77,12 +78,11 @@ static int run(const struct copy *c, const struct pg_spaces *spaces, bool must_v
 	const char *argv[PG_SPACES_MAX + 12] = {program,         "-D", c->dir, "-d", NULL, "-X", "stream", "--checkpoint=fast",
 	                                        "--no-password", slot};
 	struct pg_role role = {0};
-	struct buf source = {0};
+	AUTO(buf_done) struct buf source = {};
 	size_t count = 10;
-	int rc = pg_find_program_of(c->ctx, pg_of(c->ctx)->major, "pg_basebackup", program, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_find_program_of(c->ctx, pg_of(c->ctx)->major, "pg_basebackup", program, e));
+	assert(spaces->count <= PG_SPACES_MAX);
 	for (unsigned i = 0; i < spaces->count; i++)
 		argv[count++] = spaces->option[i];
 	if (!must_verify)
@@ -91,9 +91,7 @@ static int run(const struct copy *c, const struct pg_spaces *spaces, bool must_v
 	snprintf(slot, sizeof slot, role.slot[0] != '\0' ? "--slot=%s" : "--no-slot", role.slot);
 	pg_session_conninfo(c->ctx, c->peer, "connect_timeout=5 tcp_user_timeout=30000", &source);
 	argv[4] = source.data;
-	rc = tool_run(&(struct tool){.argv = argv, .limit_ms = DRIVER_COPY_MS}, NULL, e);
-	buf_done(&source);
-	return rc;
+	return tool_run(&(struct tool){.argv = argv, .limit_ms = DRIVER_COPY_MS}, NULL, e);
 }
 
 /* Of an unlogged table, only the init fork is copied. */
@@ -110,11 +108,9 @@ static bool is_in_copy(const struct copy *c, const char *relative)
  * The file of a dropped table stays, empty, until the next checkpoint. */
 static int require_files(struct copy *c, struct err *e)
 {
-	int rc = ERR_OK;
-
-	for (int i = 0; rc == ERR_OK && i < PQntuples(c->files); i++) {
+	for (int i = 0; i < PQntuples(c->files); i++) {
 		const char *relative = PQgetvalue(c->files, i, C_PATH);
-		struct buf sql = {0};
+		AUTO(buf_done) struct buf sql = {};
 		bool is_skipped = false;
 
 		if (PQgetvalue(c->files, i, C_IS_SERVERS)[0] != 't' || is_in_copy(c, relative))
@@ -122,14 +118,14 @@ static int require_files(struct copy *c, struct err *e)
 		buf_puts(&sql, "SELECT size > 0 OR isdir FROM pg_stat_file(");
 		text_add_quoted(&sql, '\'', '\'', relative);
 		buf_puts(&sql, ", true)");
-		rc = ask_whether(c, sql.data, &is_skipped, e);
-		buf_done(&sql);
+		TRY(ask_whether(c, sql.data, &is_skipped, e));
 		if (is_skipped)
-			rc = err_set(e, ERR_REFUSED,
-			             "pg_basebackup skipped \"%s\" of node \"%s\", as it does a symbolic link: " PG_LINK_ADVICE,
-			             relative, c->peer->peer_node);
+			return err_set(e, ERR_REFUSED,
+			               "pg_basebackup skipped \"%s\" of node \"%s\", as it does a symbolic "
+			               "link: " PG_LINK_ADVICE,
+			               relative, c->peer->peer_node);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* A page that the peer has written since the copy began may be torn, and the recovery takes it from the WAL. */
@@ -137,52 +133,41 @@ static int judge_page(const struct pg_bad_page *page, void *copy, struct err *e)
 {
 	char hex[2 * PG_PAGE_MAX_BYTES + 1];
 	struct copy *c = copy;
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	bool is_unchanged = false;
-	int rc;
 
 	buf_printf(&sql, "SELECT encode(pg_read_binary_file('%s', %zu, %zu, true), 'hex') = '%s'", page->relative, page->offset,
 	           page->len, str_hex(page->bytes, page->len, hex));
-	rc = ask_whether(c, sql.data, &is_unchanged, e);
-	buf_done(&sql);
+	TRY(ask_whether(c, sql.data, &is_unchanged, e));
 	if (is_unchanged)
 		return err_set(e, ERR_IO, "node \"%s\" has an invalid page in block %u of \"%s\"", c->peer->peer_node,
 		               page->block, page->relative);
-	return rc;
+	return ERR_OK;
 }
 
 static int copy_and_check(struct copy *c, const struct pg_spaces *spaces, struct err *e)
 {
-	bool can_peer_verify;
-	int rc = ask_peer(c, files_sql, &c->files, e);
-
+	TRY(ask_peer(c, files_sql, &c->files, e));
 	PQfinish(c->conn); /* the copy may take longer than an idle session may last */
 	c->conn = NULL;
-	if (rc != ERR_OK)
-		return rc;
 
 	/* Before version 17, the peer's check of the pages fails at the files of an extension. */
-	can_peer_verify = !has_foreign_files(c->files);
-	rc = run(c, spaces, can_peer_verify, e);
-	if (rc == ERR_OK)
-		rc = require_files(c, e);
-	if (rc == ERR_OK && !can_peer_verify)
-		rc = pg_pages_check(c->ctx, c->dir, judge_page, c, e);
-	return rc;
+	bool can_peer_verify = !has_foreign_files(c->files);
+	TRY(run(c, spaces, can_peer_verify, e));
+	TRY(require_files(c, e));
+	if (!can_peer_verify)
+		TRY(pg_pages_check(c->ctx, c->dir, judge_page, c, e));
+	return ERR_OK;
 }
 
 int pg_basebackup(struct driver_ctx *ctx, const struct dbd_msg *peer, const char *dir, struct err *e)
 {
-	struct copy c = {.ctx = ctx, .peer = peer, .dir = dir};
+	AUTO(copy_done) struct copy c = {.ctx = ctx, .peer = peer, .dir = dir};
 	struct pg_spaces spaces = {0};
-	int rc = pg_spaces_prepare(ctx, peer, &spaces, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = copy_and_check(&c, &spaces, e);
+	TRY(pg_spaces_prepare(ctx, peer, &spaces, e));
+	int rc = copy_and_check(&c, &spaces, e);
 	if (rc != ERR_OK)
 		pg_spaces_discard(&spaces);
-	PQclear(c.files);
-	PQfinish(c.conn);
 	return rc;
 }

@@ -1,5 +1,6 @@
 /* Commands of the configuration that make a data directory: `bootstrap` the group's first, `clone` that of another member. */
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/common/progress.h"
 #include "drivers/host/file.h"
 #include "drivers/host/flush.h"
@@ -35,20 +36,20 @@ static int set_credentials(const struct driver_ctx *ctx, const struct dbd_msg *o
 	char cert[DRIVER_PATH_SIZE];
 	const struct variable tls[] = {{"PGSSLCERT", driver_path(ctx, PG_CERT, cert)}, {"PGSSLKEY", cert}};
 	bool has_peer = order->peer_host[0] != '\0';
-	struct buf b = {0};
-	int rc;
+	AUTO(buf_done) struct buf b = {};
 
 	buf_puts(&b, "");
 	if (has_peer)
 		pg_session_conninfo(ctx, order, "connect_timeout=5", &b);
-	rc = set_variables(&(struct variable){"MHA_PEER_CONNINFO", b.data}, 1, e);
-	buf_done(&b);
-	return rc == ERR_OK && has_peer && pg_auth(ctx) != AUTH_OFF ? set_variables(tls, sizeof tls / sizeof tls[0], e) : rc;
+	TRY(set_variables(&(struct variable){"MHA_PEER_CONNINFO", b.data}, 1, e));
+	if (has_peer && pg_auth(ctx) != AUTH_OFF)
+		return set_variables(tls, sizeof tls / sizeof tls[0], e);
+	return ERR_OK;
 }
 
 static void add_last_line(const char *log, int status, struct err *e)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	char how[48], *nl;
 
 	if (file_read_tail(log, TAIL_SIZE, &text, NULL) == ERR_OK && text.len > 0) {
@@ -58,7 +59,6 @@ static void add_last_line(const char *log, int status, struct err *e)
 		err_set(e, e->code, "%.120s; last output: %.120s (%.160s)",
 		        status != -1 ? spawn_describe_status(status, how) : e->text, nl != NULL ? nl + 1 : text.data, log);
 	}
-	buf_done(&text);
 }
 
 /* It writes to its log itself, so that hours of work can be watched. What it leaves running when it ends or is over its limit
@@ -69,7 +69,7 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 	static const char script[] =
 	        "exec </dev/null >>\"$MHA_LOG\" 2>&1; echo \"$(date -u +%FT%TZ) $1\"; exec /bin/sh -c \"$1\"";
 	const char *argv[] = {"/bin/sh", "-c", script, "sh", c->command, NULL};
-	int rc, status;
+	int status;
 	struct tool t = {.argv = argv, .limit_ms = (int)c->limit_s * 1000, .ret_status = &status};
 	char log[DRIVER_PATH_SIZE], port[8], peer_port[8];
 	const struct variable variables[] = {
@@ -87,11 +87,10 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 
 	snprintf(port, sizeof port, "%u", ctx->inst->port);
 	snprintf(peer_port, sizeof peer_port, "%u", order->peer_port);
-	if ((rc = set_variables(variables, sizeof variables / sizeof variables[0], e)) != ERR_OK ||
-	    (rc = set_credentials(ctx, order, e)) != ERR_OK)
-		return rc;
+	TRY(set_variables(variables, sizeof variables / sizeof variables[0], e));
+	TRY(set_credentials(ctx, order, e));
 	progress_assume(true); /* it may wait for an archive, or do its work on another host */
-	rc = tool_run(&t, NULL, e);
+	int rc = tool_run(&t, NULL, e);
 	progress_assume(false);
 	for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
 		unsetenv(variables[i].name);

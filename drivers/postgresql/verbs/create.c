@@ -1,4 +1,5 @@
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "drivers/common/persisted.h"
 #include "drivers/host/file.h"
 #include "drivers/host/flush.h"
@@ -18,12 +19,10 @@
 static int run_bootstrap(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc = file_make_dirs(ctx->inst->data_dir, 0700, e);
 
-	if (rc == ERR_OK)
-		rc = pg_run_command(ctx, &ctx->inst->bootstrap, ctx->inst->data_dir, order, e);
-
-	if (rc != ERR_OK)
+	if (file_make_dirs(ctx->inst->data_dir, 0700, e) != ERR_OK)
+		return err_wrap(e, "bootstrap command");
+	if (pg_run_command(ctx, &ctx->inst->bootstrap, ctx->inst->data_dir, order, e) != ERR_OK)
 		return err_wrap(e, "bootstrap command");
 	if (!pg_has_cluster(ctx))
 		return err_set(e, ERR_INVAL,
@@ -50,42 +49,30 @@ static int run_initdb(struct driver_ctx *ctx, const struct pg_layout *layout, st
 	                      "--auth-host=reject",
 	                      NULL};
 	struct tool t = {.argv = argv, .limit_ms = INITDB_LIMIT_MS};
-	int rc;
 
-	if ((rc = pg_find_program(ctx, "initdb", program, e)) != ERR_OK ||
-	    (rc = file_make_dirs(ctx->inst->data_dir, 0700, e)) != ERR_OK || (rc = tool_run(&t, NULL, e)) != ERR_OK ||
-	    (rc = pg_take_copy(ctx, layout, dir, e)) != ERR_OK)
-		return rc;
+	TRY(pg_find_program(ctx, "initdb", program, e));
+	TRY(file_make_dirs(ctx->inst->data_dir, 0700, e));
+	TRY(tool_run(&t, NULL, e));
+	TRY(pg_take_copy(ctx, layout, dir, e));
 	return swap_remove_old(ctx->inst->data_dir, e);
 }
 
 static int make_database(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE];
-	struct pg_layout layout;
-	int rc;
+	AUTO(pg_layout_done) struct pg_layout layout = {};
 
 	driver_path(ctx, PG_CREATING, marker);
-	if ((rc = pg_find_program(ctx, "initdb", program, e)) != ERR_OK || (rc = pg_layout_check_wal(ctx, e)) != ERR_OK ||
-	    (rc = pg_set_aside_unfinished(ctx, order, e)) != ERR_OK)
-		return rc;
+	TRY(pg_find_program(ctx, "initdb", program, e));
+	TRY(pg_layout_check_wal(ctx, e));
+	TRY(pg_set_aside_unfinished(ctx, order, e));
 	pg_layout_read(ctx, &layout);
-	rc = swap_claim(ctx->inst->data_dir, marker, e);
-	if (rc == ERR_OK)
-		rc = ctx->inst->bootstrap.command != NULL ? run_bootstrap(ctx, order, e) : run_initdb(ctx, &layout, e);
-	pg_layout_done(&layout);
-	return rc == ERR_OK ? file_remove(marker, e) : rc;
-}
-
-static int add_roles(struct driver_ctx *ctx, unsigned major, struct err *e)
-{
-	struct buf sql = {0};
-	int rc;
-
-	pg_login_add_statements(ctx, major, &sql);
-	rc = pg_single_run(ctx, sql.data, SINGLE_LIMIT_MS, e);
-	buf_done(&sql);
-	return rc == ERR_OK ? rc : err_wrap(e, "create the replication roles");
+	TRY(swap_claim(ctx->inst->data_dir, marker, e));
+	if (ctx->inst->bootstrap.command != NULL)
+		TRY(run_bootstrap(ctx, order, e));
+	else
+		TRY(run_initdb(ctx, &layout, e));
+	return file_remove(marker, e);
 }
 
 /* Single-user mode instead of a server that listens somewhere: nobody can connect while the roles are made, and nothing is left
@@ -93,27 +80,26 @@ static int add_roles(struct driver_ctx *ctx, unsigned major, struct err *e)
 int pg_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char marker[DRIVER_PATH_SIZE];
-	bool is_new;
+	AUTO(buf_done) struct buf roles = {};
 	unsigned major;
-	int rc;
 
 	if (ctx->server_pid != 0) /* somebody else's may run: it is adopted */
 		return err_set(e, ERR_REFUSED, "the server is running: stop it first");
-	if ((rc = pg_check_version(ctx, &major, e)) != ERR_OK)
-		return rc;
-	is_new = !pg_has_cluster(ctx) || file_exists(driver_path(ctx, PG_CREATING, marker));
-	if (is_new)
-		rc = make_database(ctx, order, e);
-	else /* it may have just been copied here */
-		rc = flush_disks(ctx->inst->data_dir, NULL, e);
-	if (rc != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK)
-		return rc;
+	TRY(pg_check_version(ctx, &major, e));
+	bool is_new = !pg_has_cluster(ctx) || file_exists(driver_path(ctx, PG_CREATING, marker));
+	if (is_new) /* it may have just been copied here */
+		TRY(make_database(ctx, order, e));
+	else
+		TRY(flush_disks(ctx->inst->data_dir, NULL, e));
+	TRY(pg_check_whole(ctx, e));
+	TRY(pg_check_system_id(ctx, order, e));
 	if (pg_data_has(ctx, "standby.signal") && file_exists(driver_path(ctx, PG_CONF, marker)))
 		return ERR_OK;
-	rc = persisted_adopt(ctx, order, e);
-	if (rc != ERR_OK)
-		return rc;
-	if ((!is_new && (rc = pg_adopt(ctx, order, e)) != ERR_OK) || (rc = add_roles(ctx, major, e)) != ERR_OK)
-		return rc;
+	TRY(persisted_adopt(ctx, order, e));
+	if (!is_new)
+		TRY(pg_adopt(ctx, order, e));
+	pg_login_add_statements(ctx, major, &roles);
+	if (pg_single_run(ctx, roles.data, SINGLE_LIMIT_MS, e) != ERR_OK)
+		return err_wrap(e, "create the replication roles");
 	return pg_mark_standby(ctx->inst->data_dir, e);
 }

@@ -1,5 +1,6 @@
 /* Evidence that a replica needs repair. PostgreSQL starts its receiver only when it has replayed the WAL that it has, so
  * nothing is judged before that. */
+#include "core/base/try.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/log/log_end.h"
@@ -26,12 +27,12 @@ static int check_upstream(struct driver_ctx *ctx, const struct dbd_msg *order, u
 {
 	struct dbd_msg upstream = *order;
 	struct pg_role role;
-	int rc = pg_role_read(ctx, &role, e);
 
-	if (rc != ERR_OK || role.upstream[0] == '\0')
-		return rc;
+	TRY(pg_role_read(ctx, &role, e));
+	if (role.upstream[0] == '\0')
+		return ERR_OK;
 	pg_role_get_upstream(&role, &upstream);
-	rc = pg_log_check_kept(ctx, &upstream, need, e);
+	int rc = pg_log_check_kept(ctx, &upstream, need, e);
 	if (rc == ERR_REFUSED)
 		rc = e->code = ERR_STRANDED;
 	return rc;
@@ -42,19 +43,14 @@ int pg_diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	struct pg_control control;
 	struct pg_log log;
 	uint64_t need = 0;
-	int rc = pg_read_control(ctx, ctx->inst->data_dir, &control, e);
 
-	if (rc == ERR_OK)
-		rc = find_need(ctx, &control, &need, e);
-	if (rc != ERR_OK || need == 0)
-		return rc;
-	rc = check_upstream(ctx, order, need, e);
-	if (rc == ERR_OK)
-		rc = pg_log_open(ctx, &control, &log, e);
-	if (rc == ERR_OK)
-		rc = pg_log_scan(&log, INT_MAX, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_read_control(ctx, ctx->inst->data_dir, &control, e));
+	TRY(find_need(ctx, &control, &need, e));
+	if (need == 0)
+		return ERR_OK;
+	TRY(check_upstream(ctx, order, need, e));
+	TRY(pg_log_open(ctx, &control, &log, e));
+	TRY(pg_log_scan(&log, INT_MAX, e));
 	/* The primary is asked after the scan: it is then ahead of whatever it has sent meanwhile. */
 	return pg_log_check_contained(ctx, order, &log, e);
 }

@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/log/log.h"
@@ -18,42 +19,35 @@
 static int require_standby(struct driver_ctx *ctx, const char *why, struct err *e)
 {
 	bool is_standby;
-	int rc = pg_is_standby(ctx, &is_standby, e);
 
-	if (rc == ERR_OK && !is_standby)
+	TRY(pg_is_standby(ctx, &is_standby, e));
+	if (!is_standby)
 		return err_set(e, ERR_REFUSED, "the server is a primary: %s", why);
-	return rc;
-}
-
-/* Wait until no receiver is connected to anybody but the peer. Whether the peer can be reached is for the reports to show. */
-static int wait_repointed(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
-{
-	char sql[512];
-
-	snprintf(sql, sizeof sql,
-	         "SELECT NOT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE sender_host <> '%s' OR sender_port <> %u)",
-	         role->host, role->port);
-	return pg_wait_true(ctx, sql, FOLLOW_LIMIT_MS, QUIET_POLL_MS,
-	                    "the server is still streaming from its previous upstream", e);
+	return ERR_OK;
 }
 
 int pg_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
-	int rc;
+	char sql[512];
 
 	if (ctx->server_pid == 0)
 		return pg_start(ctx, order, e);
-	if ((rc = require_standby(ctx, "stop it first, and rewind it if it has diverged", e)) != ERR_OK ||
-	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = pg_timelines_release(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(require_standby(ctx, "stop it first, and rewind it if it has diverged", e));
+	TRY(pg_check_system_id(ctx, order, e));
+	TRY(pg_role_read(ctx, &role, e));
+	TRY(pg_role_set_upstream(&role, order, e));
+	TRY(pg_timelines_release(ctx, e));
 	pg_slot_claim(ctx, order, &role);
-	if ((rc = pg_timelines_expect(ctx, e)) != ERR_OK)
-		return rc;
-	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)
-		return rc;
-	return wait_repointed(ctx, &role, e);
+	TRY(pg_timelines_expect(ctx, e));
+	TRY(pg_role_write(ctx, &role, NULL, e));
+	TRY(pg_role_reload(ctx, &role, e));
+	/* Wait until no receiver is connected to anybody but the peer. Whether it can be reached is for the reports to show. */
+	snprintf(sql, sizeof sql,
+	         "SELECT NOT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE sender_host <> '%s' OR sender_port <> %u)",
+	         role.host, role.port);
+	return pg_wait_true(ctx, sql, FOLLOW_LIMIT_MS, QUIET_POLL_MS,
+	                    "the server is still streaming from its previous upstream", e);
 }
 
 /* Nothing more can arrive: no receiver, seen several times in a row because recovery may have been about to start one when it
@@ -64,13 +58,11 @@ static int wait_final(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	static const char sql[] = "SELECT NOT EXISTS (SELECT FROM pg_stat_wal_receiver) AND (pg_last_wal_receive_lsn() IS NOT "
 	                          "NULL OR " PG_AWAITS_WAL_SQL ")";
 	int64_t until_ms = clock_now_ms() + limit_ms;
-	int quiet = 0, rc;
+	int quiet = 0;
 	bool is_quiet;
 
 	while (quiet < QUIET_POLLS) {
-		rc = pg_query_true(ctx, sql, &is_quiet, e);
-		if (rc != ERR_OK)
-			return rc;
+		TRY(pg_query_true(ctx, sql, &is_quiet, e));
 		quiet = is_quiet ? quiet + 1 : 0;
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "the server has not finished replaying the received WAL");
@@ -84,27 +76,25 @@ static int wait_final(struct driver_ctx *ctx, int limit_ms, struct err *e)
 static int end_receiver(struct driver_ctx *ctx, struct err *e)
 {
 	char text[16] = "";
-	int rc = pg_query_text(ctx, "SELECT pid FROM pg_stat_wal_receiver", text, sizeof text, e);
-	pid_t pid = (pid_t)strtol(text, NULL, 10);
 
+	TRY(pg_query_text(ctx, "SELECT pid FROM pg_stat_wal_receiver", text, sizeof text, e));
+	pid_t pid = (pid_t)strtol(text, NULL, 10);
 	if (pid > 0)
 		kill(pid, SIGTERM);
-	return rc;
+	return ERR_OK;
 }
 
 int pg_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
-	int rc;
 
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped and is not streaming");
-	if ((rc = require_standby(ctx, "it has no upstream", e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(require_standby(ctx, "it has no upstream", e));
+	TRY(pg_role_read(ctx, &role, e));
 	role.upstream[0] = '\0';
-	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)
-		return rc;
-	if ((rc = end_receiver(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(pg_role_write(ctx, &role, NULL, e));
+	TRY(pg_role_reload(ctx, &role, e));
+	TRY(end_receiver(ctx, e));
 	return wait_final(ctx, order->grace_ms, e);
 }

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
@@ -73,7 +74,9 @@ static uint64_t fork_position(struct search *s)
 	if (s->fork != 0)
 		return s->fork;
 	s->fork = UINT64_MAX;
-	if (pg_log_read(s->ctx, &log, &e) == ERR_OK && pg_log_fork(s->ctx, s->order, &log, &fork, &e) == ERR_OK)
+	if (pg_log_read(s->ctx, &log, &e) != ERR_OK)
+		return s->fork;
+	if (pg_log_fork(s->ctx, s->order, &log, &fork, &e) == ERR_OK)
 		s->fork = fork.position;
 	return s->fork;
 }
@@ -82,7 +85,7 @@ static uint64_t fork_position(struct search *s)
 static bool has_common_page(struct search *s, const char *path, off_t from, off_t size)
 {
 	const off_t page_bytes = 8192;
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC);
 	bool is_found = fd < 0;
 
 	for (off_t at = from - from % page_bytes; !is_found && at < size; at += page_bytes) {
@@ -93,8 +96,6 @@ static bool has_common_page(struct search *s, const char *path, off_t from, off_
 		else if (lsn[0] != 0 || lsn[1] != 0)
 			is_found = ((uint64_t)lsn[0] << 32 | lsn[1]) <= fork_position(s);
 	}
-	if (fd >= 0)
-		close(fd);
 	return is_found;
 }
 
@@ -127,9 +128,8 @@ static int search_entry(const char *path, const char *name, const void *arg, str
 static int search_dir(struct search *s, const char *path, const char *relative, struct err *e)
 {
 	char *literal = PQescapeLiteral(s->peer, relative, strlen(relative));
-	struct listing l = {s, NULL};
-	struct buf sql = {0};
-	int rc;
+	AUTO(PQclear_local) PGresult *theirs = nullptr;
+	AUTO(buf_done) struct buf sql = {};
 
 	if (literal == NULL)
 		return err_set(e, ERR_INVAL, "the name of \"%s\" is not valid in the database's encoding", path);
@@ -137,23 +137,17 @@ static int search_dir(struct search *s, const char *path, const char *relative, 
 	           "SELECT f, coalesce((pg_stat_file(%s || '/' || f, true)).size, -1) FROM pg_ls_dir(%s, true, false) f "
 	           "ORDER BY f COLLATE \"C\"",
 	           literal, literal);
-	rc = pg_run(s->peer, sql.data, DRIVER_COPY_MS, &l.theirs, e);
 	PQfreemem(literal);
-	buf_done(&sql);
-	if (rc == ERR_TIMEOUT)
-		e->code = ERR_UNREACHABLE;
-	if (rc != ERR_OK)
-		return err_wrap(e, "list the files of node \"%s\"", s->order->peer_node);
-	rc = file_each_entry(path, search_entry, &l, e);
-	PQclear(l.theirs);
-	return rc;
+	if (pg_run(s->peer, sql.data, DRIVER_COPY_MS, &theirs, e) != ERR_OK)
+		return pg_peer_failed(s->order, "list the files of", e);
+	return file_each_entry(path, search_entry, &(struct listing){s, theirs}, e);
 }
 
 /* *conn is a session in the database `oid` on the peer, or NULL if that database is gone. False: the peer does not say. */
 static bool enter_database(const struct search *s, unsigned oid, PGconn **conn)
 {
-	struct buf source = {0};
-	PGresult *r;
+	AUTO(buf_done) struct buf source = {};
+	AUTO(PQclear_local) PGresult *r = nullptr;
 	char sql[80];
 
 	PQfinish(*conn);
@@ -166,25 +160,20 @@ static bool enter_database(const struct search *s, unsigned oid, PGconn **conn)
 		pg_conninfo_add(&source, "dbname", PQgetvalue(r, 0, 0));
 		*conn = PQconnectdb(source.data);
 	}
-	buf_done(&source);
-	PQclear(r);
 	return *conn == NULL || PQstatus(*conn) == CONNECTION_OK;
 }
 
 static bool is_filenode_unused(PGconn *conn, unsigned tablespace, const char *name)
 {
 	char sql[96];
-	PGresult *r;
-	bool is_unused;
+	AUTO(PQclear_local) PGresult *r = nullptr;
 
 	if (!isdigit((unsigned char)name[0]))
 		return false;
 	snprintf(sql, sizeof sql, "SELECT pg_catalog.pg_filenode_relation(%u, %lu)", tablespace, strtoul(name, NULL, 10));
 	if (pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, NULL) != ERR_OK)
 		return false;
-	is_unused = PQgetisnull(r, 0, 0);
-	PQclear(r);
-	return is_unused;
+	return PQgetisnull(r, 0, 0);
 }
 
 /* Whether the peer's catalogs show that each file belongs to a table or a database that was dropped or rewritten. */
@@ -193,7 +182,7 @@ static bool are_all_unused(const struct search *s)
 	const struct buf *list = &s->found.removed;
 	bool is_unused = s->found.changed.len == 0;
 	unsigned entered = 0;
-	PGconn *conn = NULL;
+	AUTO(PQfinish_local) PGconn *conn = nullptr;
 
 	for (size_t at = 0; is_unused && at < list->len; at += strlen(list->data + at) + 1) {
 		const char *path = list->data + at;
@@ -207,23 +196,24 @@ static bool are_all_unused(const struct search *s)
 		if (is_unused && conn != NULL)
 			is_unused = is_filenode_unused(conn, tablespace, strrchr(path, '/') + 1);
 	}
-	PQfinish(conn);
 	return is_unused;
+}
+
+static void search_done(struct search *s)
+{
+	PQfinish(s->peer);
+	buf_done(&s->found.removed);
+	buf_done(&s->found.changed);
 }
 
 int pg_only_copy_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	struct search s = {.ctx = ctx, .order = order};
-	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &s.peer, e);
+	AUTO(search_done) struct search s = {.ctx = ctx, .order = order};
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = search_dir(&s, ctx->inst->data_dir, ".", e);
-	s.found.are_unused = rc == ERR_OK && are_all_unused(&s);
-	PQfinish(s.peer);
-	if (rc == ERR_OK)
-		rc = set_aside_files(ctx, order, ctx->inst->data_dir, &s.found, e);
-	buf_done(&s.found.removed);
-	buf_done(&s.found.changed);
-	return rc;
+	TRY(pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &s.peer, e));
+	TRY(search_dir(&s, ctx->inst->data_dir, ".", e));
+	s.found.are_unused = are_all_unused(&s);
+	PQfinish(s.peer); /* the copies may take long */
+	s.peer = nullptr;
+	return set_aside_files(ctx, order, ctx->inst->data_dir, &s.found, e);
 }

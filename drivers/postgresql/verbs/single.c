@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/server/limits.h"
@@ -41,22 +42,20 @@ static int run_in(struct driver_ctx *ctx, const char *database, const char *stat
 	                            .tool = {.input = statements, .limit_ms = limit_ms}};
 	struct pg_limit_options limits;
 	size_t count = 0;
-	struct buf said = {0};
-	int rc;
+	AUTO(buf_done) struct buf said = {};
 
-	if ((rc = pg_settings_write(ctx, e)) != ERR_OK || (rc = pg_restore_command_prepare(ctx, false, e)) != ERR_OK ||
-	    (rc = pg_remove_stale_pid_file(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(pg_settings_write(ctx, e));
+	TRY(pg_restore_command_prepare(ctx, false, e));
+	TRY(pg_remove_stale_pid_file(ctx, e));
 	while (options[count] != NULL)
 		count++;
 	assert(count + PG_LIMITS < OPTIONS_MAX);
 	pg_limits_prepare(ctx, false, options + count, &limits);
-	rc = pg_scratch_run(ctx, &server, &said, e);
+	int rc = pg_scratch_run(ctx, &server, &said, e);
 	if (rc == ERR_IO && said.data != NULL && strstr(said.data, NO_SUCH_DATABASE) != NULL)
 		rc = ERR_EXISTS;
 	else if (rc == ERR_IO)
 		rc = pg_trial_classify(ctx, e);
-	buf_done(&said);
 	if (rc == ERR_OK || rc == ERR_EXISTS) /* the recovery is complete */
 		(void)remove(driver_path(ctx, PG_RESTORE_CONF, path));
 	return rc;
@@ -77,6 +76,6 @@ int pg_single_run(struct driver_ctx *ctx, const char *statements, int limit_ms, 
 
 	if (rc != ERR_EXISTS)
 		return rc;
-	rc = run_in(ctx, "template0", create, NULL, limit_ms, e);
-	return rc == ERR_OK ? run_in(ctx, PG_OWN_DATABASE, statements, NULL, limit_ms, e) : rc;
+	TRY(run_in(ctx, "template0", create, NULL, limit_ms, e));
+	return run_in(ctx, PG_OWN_DATABASE, statements, NULL, limit_ms, e);
 }

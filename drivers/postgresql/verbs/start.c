@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/common/persisted.h"
 #include "drivers/host/disk_work.h"
@@ -44,7 +45,7 @@ static int on_death(struct driver_ctx *ctx, struct err *e)
 {
 	char own[DRIVER_PATH_SIZE], collected[DRIVER_PATH_SIZE];
 	const char *path = driver_path(ctx, PG_LOG, own);
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 
 	failed_start_read(&text);
 	if (failed_start_cause(text.data) == NULL && strcmp(pg_server_log_path(ctx, collected), own) != 0) {
@@ -52,7 +53,6 @@ static int on_death(struct driver_ctx *ctx, struct err *e)
 		read_collected(path, &text);
 	}
 	failed_start_describe(ctx, &text, path, e);
-	buf_done(&text);
 	return pg_trial_classify(ctx, e);
 }
 
@@ -94,26 +94,28 @@ static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, bool has
 	char path[DRIVER_PATH_SIZE];
 	struct pg_role role;
 	unsigned major;
-	int rc;
 
-	if ((rc = pg_check_version(ctx, &major, e)) != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK ||
-	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(pg_check_version(ctx, &major, e));
+	TRY(pg_check_whole(ctx, e));
+	TRY(pg_check_system_id(ctx, order, e));
+	TRY(pg_role_read(ctx, &role, e));
 	role.upstream[0] = '\0';
-	if (has_peer && (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK)
-		return rc;
-	if (has_peer)
+	if (has_peer) {
+		TRY(pg_role_set_upstream(&role, order, e));
 		pg_slot_claim(ctx, order, &role);
-	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_settings_write(ctx, e)) != ERR_OK ||
-	    (rc = file_update(driver_path(ctx, PG_FORK_CONF, path), "", NULL, e)) != ERR_OK ||
-	    (rc = pg_restore_command_prepare(ctx, has_peer, e)) != ERR_OK ||
-	    (rc = pg_mark_standby(ctx->inst->data_dir, e)) != ERR_OK || (rc = pg_timelines_release(ctx, e)) != ERR_OK ||
-	    (rc = pg_drop_half_wal(ctx, e)) != ERR_OK || (rc = pg_logical_load(ctx, has_peer ? order : NULL, e)) != ERR_OK)
-		return rc;
+	}
+	TRY(pg_role_write(ctx, &role, NULL, e));
+	TRY(pg_settings_write(ctx, e));
+	TRY(file_update(driver_path(ctx, PG_FORK_CONF, path), "", NULL, e));
+	TRY(pg_restore_command_prepare(ctx, has_peer, e));
+	TRY(pg_mark_standby(ctx->inst->data_dir, e));
+	TRY(pg_timelines_release(ctx, e));
+	TRY(pg_drop_half_wal(ctx, e));
+	TRY(pg_logical_load(ctx, has_peer ? order : NULL, e));
 	return pg_remove_stale_pid_file(ctx, e);
 }
 
-static int run_server(struct driver_ctx *ctx, struct err *e)
+static int run_server(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
 	struct pg_limit_options limits;
@@ -121,65 +123,60 @@ static int run_server(struct driver_ctx *ctx, struct err *e)
 	const char *argv[9 + PG_LIMITS + 1] = {program, "-D",         ctx->inst->data_dir,     "-c",
 	                                       conf,    "--fsync=on", "--full_page_writes=on", "--restart_after_crash=off"};
 	size_t count = 8;
-	int rc = pg_find_program(ctx, "postgres", program, e);
 
+	TRY(pg_find_program(ctx, "postgres", program, e));
 	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, PG_CONF, path));
 	if (!pg_restore_command_is_needed(ctx))
 		argv[count++] = "--restore_command=";
 	pg_limits_prepare(ctx, pg_data_has(ctx, "standby.signal"), argv + count, &limits);
 	failed_start_mark(driver_path(ctx, PG_LOG, path));
-	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
+	TRY(ctx->run_server(ctx, argv, e));
+	return wait_answer(ctx, limit_ms, e);
 }
 
 int pg_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, bool has_peer, int limit_ms, struct err *e)
 {
-	int i, rc = prepare(ctx, order, has_peer, e);
+	TRY(prepare(ctx, order, has_peer, e));
+	for (int i = 0; i <= PG_LIMITS; i++) {
+		int rc = run_server(ctx, limit_ms, e);
 
-	for (i = 0; rc == ERR_OK && i <= PG_LIMITS; i++) {
-		rc = run_server(ctx, e);
-		if (rc == ERR_OK)
-			rc = wait_answer(ctx, limit_ms, e);
 		if (rc == ERR_OK || ctx->server_pid != 0 || !pg_limits_have_risen(ctx))
 			return rc;
-		rc = ERR_OK;
 	}
-	return rc == ERR_OK ? err_set(e, ERR_IO, "the server repeatedly rejected its settings: see %s/" PG_LOG, ctx->state_dir)
-	                    : rc;
+	return err_set(e, ERR_IO, "the server repeatedly rejected its settings: see %s/" PG_LOG, ctx->state_dir);
 }
 
 int pg_start_primary(struct driver_ctx *ctx, const struct dbd_msg *order, uint32_t timeline, int limit_ms, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct pg_role role;
-	int rc;
 
-	if ((rc = prepare(ctx, order, false, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(prepare(ctx, order, false, e));
+	TRY(pg_role_read(ctx, &role, e));
 	role.timeline = timeline;
-	if ((rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK ||
-	    (rc = group_conf_write(ctx, true, NULL, e)) != ERR_OK || (rc = pg_timelines_set_parent(ctx, timeline, e)) != ERR_OK)
-		return rc;
-	rc = persisted_sync(ctx, true, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(pg_role_set_sync(&role, order, e));
+	TRY(pg_role_write(ctx, &role, NULL, e));
+	TRY(group_conf_write(ctx, true, NULL, e));
+	TRY(pg_timelines_set_parent(ctx, timeline, e));
+	TRY(persisted_sync(ctx, true, e));
 	ctx->is_committed = true;
-	if ((rc = file_remove(pg_data_path(ctx, "standby.signal", path), e)) != ERR_OK || (rc = run_server(ctx, e)) != ERR_OK)
-		return rc;
-	return wait_answer(ctx, limit_ms, e);
+	TRY(file_remove(pg_data_path(ctx, "standby.signal", path), e));
+	return run_server(ctx, limit_ms, e);
 }
 
 int pg_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	bool has_peer = order->peer_node[0] != '\0', is_standby;
-	int rc;
 
 	if (ctx->server_pid != 0) {
-		rc = pg_is_standby(ctx, &is_standby, e);
-		if (rc == ERR_OK && !is_standby)
+		TRY(pg_is_standby(ctx, &is_standby, e));
+		if (!is_standby)
 			return err_set(e, ERR_REFUSED, "the server is running as a primary: stop it first");
-		return rc == ERR_OK && has_peer ? pg_follow(ctx, order, e) : rc;
+		if (has_peer)
+			return pg_follow(ctx, order, e);
+		return ERR_OK;
 	}
-	rc = pg_start_fenced(ctx, order, has_peer, START_ANSWER_MS, e);
+	int rc = pg_start_fenced(ctx, order, has_peer, START_ANSWER_MS, e);
 	if (rc != ERR_TIMEOUT)
 		return rc;
 	/* Fenced and running is what was asked for; a standby becomes readable when it has received enough. */
@@ -192,18 +189,16 @@ int pg_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	struct dbd_msg again = *order;
 	struct pg_role role;
 	bool is_standby;
-	int rc;
 
 	if (ctx->server_pid == 0)
 		return ERR_OK;
-	if ((rc = pg_is_standby(ctx, &is_standby, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
-		return rc;
+	TRY(pg_is_standby(ctx, &is_standby, e));
+	TRY(pg_role_read(ctx, &role, e));
 	if (!is_standby)
 		return err_set(e, ERR_REFUSED, "the server is running as a primary: restart it with a switchover");
 	pg_role_get_upstream(&role, &again);
-	if ((rc = pg_stop_and_wait(ctx, RESTART_STOP_MS, e)) != ERR_OK)
-		return rc;
-	rc = pg_start_fenced(ctx, &again, role.upstream[0] != '\0', START_ANSWER_MS, e);
+	TRY(pg_stop_and_wait(ctx, RESTART_STOP_MS, e));
+	int rc = pg_start_fenced(ctx, &again, role.upstream[0] != '\0', START_ANSWER_MS, e);
 	if (rc == ERR_OK)
 		pg_logical_wait(ctx);
 	if (rc != ERR_TIMEOUT)

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "drivers/common/persisted.h"
 #include "drivers/common/standalone.h"
 #include "drivers/host/file.h"
@@ -27,34 +28,29 @@ static const char *const carried[] = {
 
 static int drop_objects(struct driver_ctx *ctx, struct err *e)
 {
-	struct buf sql = {0};
-	int rc;
+	AUTO(buf_done) struct buf sql = {};
 
 	pg_login_add_removal(ctx, &sql);
 	buf_puts(&sql, "SET exit_on_error = on;\nSELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE "
 	               "slot_type = 'physical' AND slot_name ^@ 'mha_';\n");
-	rc = pg_single_run(ctx, sql.data, SINGLE_LIMIT_MS, e);
-	buf_done(&sql);
-	return rc;
+	return pg_single_run(ctx, sql.data, SINGLE_LIMIT_MS, e);
 }
 
 static int carry_over(const struct driver_ctx *ctx, struct buf *conf, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], copy[DRIVER_PATH_SIZE];
-	struct buf managed = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf managed = {};
 
 	pg_conf_add_file(&managed, driver_path(ctx, PG_CONF, path));
 	for (size_t i = 0; i < countof(carried); i++)
 		if (pg_conf_get(&managed, carried[i]) != NULL)
 			pg_conf_add(conf, carried[i], pg_conf_get(&managed, carried[i]));
 	if (pg_conf_is(&managed, "ssl_cert_file", driver_path(ctx, PG_CERT, path))) {
-		rc = standalone_keep_certificate(ctx, path, copy, e);
+		TRY(standalone_keep_certificate(ctx, path, copy, e));
 		pg_conf_add(conf, "ssl_cert_file", copy);
 		pg_conf_add(conf, "ssl_key_file", copy);
 	}
-	buf_done(&managed);
-	return rc;
+	return ERR_OK;
 }
 
 static bool is_dropped(const char *name)
@@ -69,16 +65,14 @@ static bool is_dropped(const char *name)
 static int write_settings(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf conf = {0}, text = {0};
-	int rc = group_conf_write(ctx, true, NULL, e);
+	AUTO(buf_done) struct buf conf = {}, text = {};
 
-	if (rc == ERR_OK && pg_data_has(ctx, PERSISTED_BASE)) /* an earlier attempt may have removed it */
-		rc = persisted_sync(ctx, true, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(group_conf_write(ctx, true, NULL, e));
+	if (pg_data_has(ctx, PERSISTED_BASE)) /* an earlier attempt may have removed it */
+		TRY(persisted_sync(ctx, true, e));
 	pg_conf_add_user(&conf, ctx);
 	pg_conf_add_file(&conf, driver_path(ctx, PG_GROUP_CONF, path));
-	rc = carry_over(ctx, &conf, e);
+	TRY(carry_over(ctx, &conf, e));
 	buf_puts(&text, "# The previous file, with its comments, is postgresql.conf.managed in the data directory.\n");
 	for (const char *name = NULL; (name = pg_conf_next(&conf, name)) != NULL;) {
 		if (is_dropped(name))
@@ -87,33 +81,23 @@ static int write_settings(struct driver_ctx *ctx, struct err *e)
 		pg_add_setting(&text, pg_conf_get(&conf, name));
 		buf_puts(&text, "\n");
 	}
-	if (rc == ERR_OK)
-		rc = standalone_write(ctx, "postgresql.conf", text.data, e);
-	buf_done(&conf);
-	buf_done(&text);
-	return rc;
+	return standalone_write(ctx, "postgresql.conf", text.data, e);
 }
 
 static int write_hba(struct driver_ctx *ctx, struct err *e)
 {
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {};
 
 	buf_printf(&text, "local all \"%s\" peer\n", pg_of(ctx)->user);
-	rc = group_conf_hba(ctx, &text, e);
-	if (rc == ERR_OK)
-		rc = pg_hba_add_node_rules(ctx, &text, e);
-	if (rc == ERR_OK)
-		rc = standalone_write(ctx, "pg_hba.conf", text.data, e);
-	buf_done(&text);
-	return rc;
+	TRY(group_conf_hba(ctx, &text, e));
+	TRY(pg_hba_add_node_rules(ctx, &text, e));
+	return standalone_write(ctx, "pg_hba.conf", text.data, e);
 }
 
 /* In the format of Debian's pg_ctlcluster. */
 static int write_environment(const struct driver_ctx *ctx, struct err *e)
 {
-	struct buf text = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf text = {};
 
 	for (unsigned i = 0; i < ctx->inst->environment_count; i++) {
 		const char *variable = ctx->inst->environment[i];
@@ -124,25 +108,24 @@ static int write_environment(const struct driver_ctx *ctx, struct err *e)
 		buf_puts(&text, "\n");
 	}
 	if (text.len > 0)
-		rc = standalone_write(ctx, "environment", text.data, e);
-	buf_done(&text);
-	return rc;
+		TRY(standalone_write(ctx, "environment", text.data, e));
+	return ERR_OK;
 }
 
 int pg_unmanage(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	unsigned major;
-	int rc;
 
-	if ((rc = pg_check_version(ctx, &major, e)) != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK ||
-	    (rc = file_remove(pg_data_path(ctx, "standby.signal", path), e)) != ERR_OK ||
-	    (rc = drop_objects(ctx, e)) != ERR_OK || (rc = write_settings(ctx, e)) != ERR_OK ||
-	    (rc = write_hba(ctx, e)) != ERR_OK || (rc = write_environment(ctx, e)) != ERR_OK)
-		return rc;
+	TRY(pg_check_version(ctx, &major, e));
+	TRY(pg_check_whole(ctx, e));
+	TRY(file_remove(pg_data_path(ctx, "standby.signal", path), e));
+	TRY(drop_objects(ctx, e));
+	TRY(write_settings(ctx, e));
+	TRY(write_hba(ctx, e));
+	TRY(write_environment(ctx, e));
 	/* `pg_ctl restart` would repeat our command line. */
-	if ((rc = file_remove(pg_data_path(ctx, "postmaster.opts", path), e)) != ERR_OK)
-		return rc;
+	TRY(file_remove(pg_data_path(ctx, "postmaster.opts", path), e));
 	return standalone_remove_markers(ctx, e);
 }
 
@@ -150,9 +133,7 @@ int pg_unmanage(struct driver_ctx *ctx, struct err *e)
 int pg_revert(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	int rc = file_remove(pg_data_path(ctx, "standby.signal", path), e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(file_remove(pg_data_path(ctx, "standby.signal", path), e));
 	return drop_objects(ctx, e);
 }

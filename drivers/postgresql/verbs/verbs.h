@@ -26,12 +26,6 @@ driver_verb_fn pg_checkpoint;
 /* configure.c */
 int pg_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
 
-/* direct.c: starts a primary on the timeline that it already has, without a promotion. */
-/* The first step of a promotion. Starts the server as a primary if it was shut down cleanly as one and the order says to
- * continue, or if an earlier attempt has already begun the ordered timeline. Otherwise the caller promotes it as usual; it may
- * have been stopped. */
-[[nodiscard]] int pg_direct_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
-
 /* only_copy.c: files that this server has and the primary lacks. The primary may have dropped them, or it may have lost
  * them. */
 /* Before a rewind or a new copy: set aside the files that the order's peer lacks, and the tables that are shorter there.

@@ -305,7 +305,7 @@ static void the_address_of_a_peer_is_enough_only_where_nothing_is_required(void 
 	assert_int_equal(file_make_dirs(given, 0700, NULL), ERR_OK);
 	snprintf(given, sizeof given, "%s/config/main/" PG_CERT, dir);
 	assert_int_equal(file_write(given, "PEM", 3, NULL), ERR_OK);
-	assert_int_equal(pg_tls_conf_write(&ctx, NULL), ERR_OK);
+	assert_int_equal(pg_tls_conf_write(&ctx, &(struct buf){0}, NULL), ERR_OK);
 	assert_holds(PG_CERT, "PEM", true);
 	assert_holds(PG_TLS_CONF, "ssl = on", true);
 	inst.replication_tls = "off";
@@ -333,12 +333,9 @@ static void an_override_is_judged_by_its_value(void **state)
 		const char *text;
 		bool is_weak;
 	} cases[] = {
-	        {"synchronous_commit = off # was 'on'\n", true},
-	        {"synchronous_commit = 'local' # not remote_apply", true},
-	        {"work_mem = 1\n\tFSYNC off\r\n", true},
-	        {"synchronous_commit=on\r\n", false},
-	        {"synchronous_commit = 'REMOTE_APPLY'\n", false},
-	        {"# fsync = off\n\nfsync.x = off\n", false},
+	        {"synchronous_commit = off # was 'on'\n", true},  {"synchronous_commit = 'local' # not remote_apply", true},
+	        {"work_mem = 1\n\tFSYNC off\r\n", true},          {"synchronous_commit=on\r\n", false},
+	        {"synchronous_commit = 'REMOTE_APPLY'\n", false}, {"# fsync = off\n\nfsync.x = off\n", false},
 	};
 	struct config_instance own = {.data_dir = dir};
 	const struct driver_ctx here = {.inst = &own};
