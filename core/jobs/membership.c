@@ -11,8 +11,8 @@
 #include "core/host/member.h"
 #include "core/host/peers.h"
 #include "core/jobs/membership_job.h"
+#include "core/leader/group_rows.h"
 #include "core/leader/leadership.h"
-#include "core/leader/state_rows.h"
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
 #include "core/node/outbox.h"
@@ -160,7 +160,7 @@ static void register_instances(int node)
 		if (b.len == 0)
 			txn_begin(&b);
 		sql_add(&b, "INSERT OR IGNORE INTO db_instance (group_name, node) VALUES (?, ?);", g->name, node_name(node));
-		state_rows_drop_been_sync(&b, g->name, node_name(node));
+		group_rows_drop_been_sync(&b, g->name, node_name(node));
 		if (node_set_count(g->instances) >= 3)
 			done = membership_committed;
 		log_info("membership", "node %s joined group %s", node_name(node), g->name);

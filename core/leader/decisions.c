@@ -3,10 +3,9 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/leader/leadership.h"
-#include "core/leader/persist.h"
 #include "core/leader/state_rows.h"
-#include "core/link/codec.h"
 #include "core/node/node.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
@@ -74,72 +73,30 @@ static void write_phase(struct buf *b, const struct commit *k, int64_t now)
 	buf_puts(b, ";");
 }
 
-/* "n2,n3", or "n2,n3/2" when two of them have each commit: a build that cannot read that trusts nobody. */
-static const char *format_sync(const struct group_record *r, char *buf, size_t size)
+static void write_columns(struct buf *b, const struct commit *k, json_t *columns)
 {
-	size_t len;
-
-	codec_set_format(this_node->config, r->sync_set, buf, size);
-	len = strlen(buf);
-	if (r->sync_need > 1)
-		snprintf(buf + len, size - len, "/%d", r->sync_need);
-	return buf;
-}
-
-static void write_group(struct buf *b, const struct commit *k)
-{
-	const struct group_record *r = &k->record;
-	char names[MAX_NODES * NAME_SIZE];
+	const char *column;
+	json_t *value;
 
 	/* A leader of 0.5.0 would take a 1 that is left in `early` as permission to promote before the lease. */
-	sql_add(b,
-	        "UPDATE db_group SET state = ?, epoch = ?, step = ?, primary_node = ?, target_node = ?, sync_set = ?, paused = "
-	        "?, early = 0, rule = ?, reason = ?, system_id = ?",
-	        group_state_name(r->state), r->epoch, r->step, node_name(r->primary), node_name(r->target),
-	        format_sync(r, names, sizeof names), r->is_paused, r->rule, r->reason, r->system_id);
+	buf_puts(b, "UPDATE db_group SET early = 0");
+	json_object_foreach(columns, column, value) {
+		if (json_is_string(value))
+			sql_add(b, ", ? = ?", SQL_IDENTIFIER(column), json_string_value(value));
+		else
+			sql_add(b, ", ? = ?", SQL_IDENTIFIER(column), json_integer_value(value));
+	}
 	if (k->is_op_begin)
 		buf_puts(b, ", operation = (SELECT max(id) FROM operation)");
 	else if (k->is_op_end)
 		buf_puts(b, ", operation = 0");
-	sql_add(b, " WHERE name = ?;", r->name);
-	if (r->reason[0] != '\0')
-		policy_put(b, policy_name(r->name, NULL, "message"), "%s", r->message);
-	state_rows_write(b, r, ROW_TIMELINE);
-	state_rows_write(b, r, ROW_PROMOTION);
-	state_rows_write_marks(b, r->name, r->marks);
-	state_rows_write_been_sync(b, r->name, k->newly_sync);
-	if (r->epoch != k->old_epoch)
-		state_rows_write(b, r, ROW_HISTORY);
-	if (r->state == STATE_CREATING || (r->epoch != k->old_epoch && r->replaced_history != 0))
-		state_rows_write(b, r, ROW_EARLIER_HISTORIES);
-	if (r->state == STATE_CREATING || group_is_halted(r))
-		state_rows_write(b, r, ROW_GOAL);
-	if (r->goal.kind == GOAL_RESTORE)
-		state_rows_write(b, r, ROW_COPY);
-	if (r->goal.kind == GOAL_STOP_UNTIL_BOOT)
-		state_rows_write(b, r, ROW_BOOTS);
-	if (r->epoch != k->old_epoch && r->unfit_epoch != 0)
-		state_rows_write(b, r, ROW_LAST_RESORT);
-	if (r->epoch != k->old_epoch && r->lossless.to == r->epoch)
-		state_rows_write(b, r, ROW_LOSSLESS);
-	if (group_has_unlogged_commits(r))
-		state_rows_write(b, r, ROW_UNLOGGED);
-	if (r->handover.origin != 0)
-		state_rows_write(b, r, ROW_HANDOVER);
-	if (r->vip_moves > 0)
-		state_rows_write(b, r, ROW_VIP_MOVES);
-	if (r->backoff.seen_ms != 0 || r->backoff.failed_ms != 0)
-		state_rows_write(b, r, ROW_BACKOFF);
-	if (k->is_op_end)
-		state_rows_write(b, r, ROW_FORK);
+	sql_add(b, " WHERE name = ?;", k->record.name);
 }
 
 static void write_event(struct buf *b, const struct commit *k)
 {
 	static const char *const severities[] = {"info", "warning", "critical"};
 
-	if (k->is_plan_done)
-		policy_drop(b, policy_name(k->record.name, NULL, "switchover_at"));
 	if (!k->is_event)
 		return;
 	sql_add(b,
@@ -147,9 +104,6 @@ static void write_event(struct buf *b, const struct commit *k)
 	        "?, ?, ?, ?, ?);",
 	        clock_wall_ms(), this_node->generation, k->record.name, k->record.epoch, k->record.rule,
 	        severities[k->severity], k->event_text, notice_name(k->notice), node_name(k->node));
-	if (k->notice == NOTICE_PREPARE) /* for the next controller, which waits for the same acknowledgements */
-		sql_add(b, "INSERT OR REPLACE INTO policy (name, value) SELECT ?, max(id) || ' ' || ? FROM event;",
-		        policy_name(k->record.name, NULL, "prepare"), k->record.prepare_ms);
 }
 
 /* Adds the message to the rows that have just got its text. */
@@ -220,20 +174,24 @@ static void committed(void *arg, const struct store_answer *got)
 	free(d);
 }
 
-static void write_decision(struct buf *b, const struct commit *k)
+static void write_decision(struct buf *b, const struct group_record *before, const struct commit *k)
 {
+	AUTO(state_rows_done) struct state_rows rows = state_rows_of_commit(this_node->config, before, k);
 	int64_t now = clock_wall_ms();
 
 	txn_require(b, "EXISTS (SELECT 1 FROM db_group WHERE name = ? AND epoch = ?)", k->record.name, k->old_epoch);
 	write_event(b, k);
-	if (k->is_reader) {
-		state_rows_write(b, &k->record, ROW_READER);
-	} else {
+	if (!k->is_reader) {
 		write_operation(b, k, now);
 		write_phase(b, k, now);
-		write_group(b, k);
+		write_columns(b, k, rows.group);
 		write_message(b, k);
 	}
+	policy_put_rows(b, rows.policy);
+	/* Only the store knows the number of the event. The next controller waits for its acknowledgements too. */
+	if (k->notice == NOTICE_PREPARE)
+		sql_add(b, "INSERT OR REPLACE INTO policy (name, value) SELECT ?, max(id) || ' ' || ? FROM event;",
+		        policy_name(k->record.name, NULL, PREPARE_ROW), k->record.prepare_ms);
 	log_decision(k);
 }
 
@@ -282,7 +240,7 @@ void decisions_add(const struct commit *k)
 	d = unsent;
 	d->ids[d->count] = k->id;
 	str_copy(d->groups[d->count++], sizeof d->groups[0], k->record.name);
-	write_decision(&d->sql, k);
+	write_decision(&d->sql, ctl_find_group(leader_view(), k->record.name), k);
 	if (is_alone || d->count == TOGETHER_MAX)
 		decisions_flush();
 }

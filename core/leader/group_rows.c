@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/leader/state_rows.h"
+#include "core/node/node.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
@@ -9,16 +10,29 @@
 
 #define NEEDS_DATABASE_KEY "restored"
 
+void group_rows_put(struct buf *sql, const struct group_record *g, const char *key)
+{
+	json_auto_t *row = json_object();
+
+	state_rows_add(this_node->config, g, key, row);
+	policy_put_rows(sql, row);
+}
+
+void group_rows_drop_been_sync(struct buf *sql, const char *group, const char *node)
+{
+	sql_add(sql, "DELETE FROM policy WHERE name GLOB ?;", policy_name(group, node, BEEN_SYNC_ROW));
+}
+
 void group_rows_insert(struct buf *sql, const struct new_group *g)
 {
 	/* What the controller recorded about the servers of an earlier group of this name. */
-	static const char *const stale_keys[] = {"marks",     "timeline", "fork",          "promotion",   "handover",
-	                                         "vip_moves", "prepare",  "switchover_at", "last_resort", "goal",
+	static const char *const stale_keys[] = {MARKS_ROW,     "timeline", "fork",          "promotion",   "handover",
+	                                         "vip_moves", PREPARE_ROW, PLAN_ROW, "last_resort", "goal",
 	                                         "boots",     "unlogged", "backoff"};
 
 	for (size_t i = 0; i < countof(stale_keys); i++)
 		policy_drop(sql, policy_name(g->name, NULL, stale_keys[i]));
-	state_rows_drop_been_sync(sql, g->name, "*");
+	group_rows_drop_been_sync(sql, g->name, "*");
 	sql_add(sql,
 	        "INSERT INTO db_group (name, engine, state, epoch, step, primary_node, durability, on_failure, paused) "
 	        "VALUES (?, ?, 'new', coalesce((SELECT number FROM number_floor WHERE name = 'epoch:' || ?), 0), 0, ?, ?, ?, "

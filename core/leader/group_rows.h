@@ -1,4 +1,4 @@
-/* Adds and deletes the records of a group. In between, only the controller's decisions change its state (decisions.h). */
+/* Adds and deletes the records of a group. In between, the controller's decisions change its state (decisions.h). */
 #ifndef LEADER_GROUP_ROWS_H
 #define LEADER_GROUP_ROWS_H
 
@@ -15,5 +15,9 @@ struct new_group {
 void group_rows_insert(struct buf *sql, const struct new_group *g);
 void group_rows_delete(struct buf *sql, const struct group_record *g);
 void group_rows_allow_empty(struct buf *sql, const char *group);
+/* Stores one row of state_rows.h outside a decision. */
+void group_rows_put(struct buf *sql, const struct group_record *g, const char *key);
+/* For a new instance: an earlier node or group may have had the name. node may be "*". */
+void group_rows_drop_been_sync(struct buf *sql, const char *group, const char *node);
 
 #endif

@@ -32,8 +32,8 @@ const char *persist_load_sql(void)
 	       "1),"
 	       "'groups', (SELECT json_group_array(json_object('name', name, 'engine', engine, 'state', state, 'epoch', epoch, "
 	       "'step', step,"
-	       " 'primary', primary_node, 'target', target_node, 'sync_set', sync_set, 'durability', durability, 'on_failure', "
-	       "on_failure,"
+	       " 'primary_node', primary_node, 'target_node', target_node, 'sync_set', sync_set,"
+	       " 'durability', durability, 'on_failure', on_failure,"
 	       " 'paused', paused, 'operation', operation, 'kind', (SELECT kind FROM operation o WHERE o.id = "
 	       "g.operation),"
 	       " 'system_id', system_id, 'rule', rule, 'reason', reason,"
@@ -60,44 +60,21 @@ static enum op_kind parse_kind(const char *name)
 	return (enum op_kind)k;
 }
 
-static bool parse_sync(const char *text, struct group_record *r)
+static void read_record(const json_t *all, json_t *o, struct group_record *r)
 {
-	char names[MAX_NODES * NAME_SIZE];
-	char *need;
+	const struct state_rows rows = {.group = o, .policy = json_object_get(all, "policies")};
+	struct err e = ERR_INIT;
 
-	str_copy(names, sizeof names, text);
-	need = strchr(names, '/');
-	if (need != NULL)
-		*need++ = '\0';
-	if (!codec_set_parse(this_node->config, names, &r->sync_set))
-		return false;
-	r->sync_need = r->sync_set == 0 ? 0 : need != NULL ? atoi(need) : 1;
-	return true;
-}
-
-static void read_record(const json_t *o, struct group_record *r)
-{
-	memset(r, 0, sizeof *r);
+	*r = (struct group_record){.planned_target = NODE_NONE};
 	str_copy(r->name, sizeof r->name, object_text(o, "name"));
 	str_copy(r->engine, sizeof r->engine, object_text(o, "engine"));
-	r->state = group_state_parse(object_text(o, "state"));
-	r->epoch = object_number(o, "epoch");
-	r->step = object_number(o, "step");
-	r->primary = codec_node(this_node->config, object_text(o, "primary"));
-	r->target = codec_node(this_node->config, object_text(o, "target"));
-	r->planned_target = NODE_NONE;
-	/* Nobody can be trusted with acknowledged commits when somebody in the set is unknown. */
-	if (!parse_sync(object_text(o, "sync_set"), r))
-		log_error("controller", "group \"%s\": its synchronous set names an unknown node: %s", r->name,
-		          object_text(o, "sync_set"));
 	r->is_sync = strcmp(object_text(o, "durability"), "sync") == 0;
 	r->is_restart_first = strcmp(object_text(o, "on_failure"), "restart") == 0;
-	r->is_paused = object_number(o, "paused") != 0;
 	r->op_id = object_number(o, "operation");
 	r->op = r->op_id != 0 ? parse_kind(object_text(o, "kind")) : OP_NONE;
-	str_copy(r->system_id, sizeof r->system_id, object_text(o, "system_id"));
-	r->rule = (int)object_number(o, "rule");
-	str_copy(r->reason, sizeof r->reason, object_text(o, "reason"));
+	/* Only a controller can write these rows, so refusing to start would stop the cluster for good. */
+	if (state_rows_parse(this_node->config, &rows, r, &e) != ERR_OK)
+		log_error("controller", "%s -> continuing without it", e.text);
 }
 
 static node_set read_leaving(const json_t *all)
@@ -280,7 +257,7 @@ static void read_leader_vips(const json_t *all)
 
 int persist_view(const json_t *all, struct ctl *ctl, struct err *e)
 {
-	const json_t *list = json_object_get(all, "groups"), *o;
+	json_t *list = json_object_get(all, "groups"), *o;
 	size_t i;
 
 	if (list != NULL) /* the store was read */
@@ -292,13 +269,8 @@ int persist_view(const json_t *all, struct ctl *ctl, struct err *e)
 	json_array_foreach(list, i, o)
 	{
 		struct group_record r;
-		struct err why = ERR_INIT;
 
-		read_record(o, &r);
-		/* Only a controller can write these rows, so refusing to start would stop the cluster for good. */
-		if (state_rows_read(json_object_get(all, "policies"), &r, &why) != ERR_OK)
-			log_error("controller", "%s -> continuing without that row", why.text);
-		str_copy(r.message, sizeof r.message, group_row(&r, "message"));
+		read_record(all, o, &r);
 		read_members_of(all, &r);
 		r.leaving = read_leaving(all);
 		read_tags(&r);

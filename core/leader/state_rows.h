@@ -1,46 +1,40 @@
-/* The parts of a group's record that are stored in the table policy, as "group:NAME:KEY" with fields separated by spaces.
- * Releases ignore the rows and the trailing fields that they do not know. New state gets a new row. */
+/* A group's record as rows of the store, and back. These functions are pure, and the simulator stores what they return.
+ *
+ * The table policy has the rows "group:NAME:KEY", with fields separated by spaces. Releases ignore the rows and the trailing
+ * fields that they do not know. New state gets a new row. */
 #ifndef LEADER_STATE_ROWS_H
 #define LEADER_STATE_ROWS_H
 
-#include "core/base/str.h"
+#include "core/config/config.h"
 #include "core/control/control.h"
 
 #include <jansson.h>
 
-enum state_row {
-	ROW_TIMELINE,
-	ROW_PROMOTION,
-	ROW_VIP_MOVES,
-	ROW_BACKOFF,
-	ROW_FORK,
-	ROW_HISTORY,
-	ROW_LAST_RESORT,
-	ROW_LOSSLESS,
-	ROW_UNLOGGED,
-	ROW_RESTORED,
-	ROW_HANDOVER,
-	ROW_READER,
-	ROW_PREPARE,
-	ROW_PLAN,
-	ROW_GOAL,
-	ROW_COPY,
-	ROW_BOOTS,
-	ROW_EARLIER_HISTORIES,
-	STATE_ROW_COUNT
+#define MARKS_ROW     "marks"
+#define PLAN_ROW      "switchover_at"
+#define PREPARE_ROW   "prepare"
+#define BEEN_SYNC_ROW "been_sync" /* of an instance that has been synchronous */
+
+struct state_rows {
+	json_t *group;  /* the columns of db_group that decisions change; nullptr: none */
+	json_t *policy; /* names and values; null: there is no such row */
 };
 
-/* Append the statement that stores one row. */
-void state_rows_write(struct buf *sql, const struct group_record *r, enum state_row row);
-void state_rows_write_marks(struct buf *sql, const char *group, const struct mark *marks);
+void state_rows_done(struct state_rows *rows);
 
-/* An instance that has been synchronous has the row "instance:GROUP:NODE:been_sync". Whoever adds an instance drops that row,
- * because an earlier node or group may have had the name. node may be "*". */
-void state_rows_write_been_sync(struct buf *sql, const char *group, node_set nodes);
-void state_rows_drop_been_sync(struct buf *sql, const char *group, const char *node);
+/* All rows of r. c has the names of the nodes. Returned: state_rows_done. */
+[[nodiscard]] struct state_rows state_rows_format(const struct config *c, const struct group_record *r);
 
-/* Reads every row and the marks from policies, an object of names and values, into r, which has its name, epoch and step.
- * A missing or malformed row leaves all its fields as they are. ERR_INVAL names a malformed row; the others are still read. */
-[[nodiscard]] int state_rows_read(const json_t *policies, struct group_record *r, struct err *e);
+/* The inverse, for an r that has its name. A missing or malformed row counts as zeros. ERR_INVAL names what is malformed; the
+ * rest is still read. */
+[[nodiscard]] int state_rows_parse(const struct config *c, const struct state_rows *rows, struct group_record *r,
+                                   struct err *e);
+
+/* Sets the one row of r with this key in `policy`. */
+void state_rows_add(const struct config *c, const struct group_record *r, const char *key, json_t *policy);
+
+/* The rows that a commit writes. before: the record that it replaces. Returned: state_rows_done. */
+[[nodiscard]] struct state_rows state_rows_of_commit(const struct config *c, const struct group_record *before,
+                                                     const struct commit *k);
 
 #endif

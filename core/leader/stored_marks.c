@@ -1,9 +1,12 @@
 #include "core/leader/stored_marks.h"
 
 #include "core/base/clock.h"
+#include "core/leader/group_rows.h"
 #include "core/leader/leadership.h"
 #include "core/leader/state_rows.h"
 #include "core/records/txn.h"
+
+#include <string.h>
 
 #define EVERY_MS  1000
 #define COMMIT_MS 3000
@@ -34,7 +37,10 @@ void stored_marks_tick(void)
 			continue;
 		if (sql.len == 0)
 			txn_begin(&sql);
-		state_rows_write_marks(&sql, g->name, marks);
+		struct group_record marked = *g;
+
+		memcpy(marked.marks, marks, sizeof marked.marks);
+		group_rows_put(&sql, &marked, MARKS_ROW);
 	}
 	if (sql.len == 0)
 		return;

@@ -47,6 +47,19 @@ void policy_drop(struct buf *b, const char *name)
 	sql_add(b, "DELETE FROM policy WHERE name = ?;", name);
 }
 
+void policy_put_rows(struct buf *b, json_t *rows)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(rows, name, value) {
+		if (json_is_null(value))
+			policy_drop(b, name);
+		else
+			policy_put(b, name, "%s", json_string_value(value));
+	}
+}
+
 void policy_rows_load(json_t *rows)
 {
 	json_decref(kept);

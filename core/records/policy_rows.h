@@ -14,6 +14,8 @@ const char *policy_name(const char *group, const char *node, const char *key);
 void policy_put(struct buf *b, const char *name, const char *format, ...) __attribute__((format(printf, 3, 4)));
 void policy_put_json(struct buf *b, const char *name, const json_t *value);
 void policy_drop(struct buf *b, const char *name);
+/* The same for an object of names and values, in which null deletes. */
+void policy_put_rows(struct buf *b, json_t *rows);
 
 /* This node keeps the rows that it has read last: an object of names and values, which is borrowed. */
 void policy_rows_load(json_t *rows);

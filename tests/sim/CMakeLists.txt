@@ -26,8 +26,12 @@ foreach(name access audit base dispatch expire restore ship snapshots contents/l
              contents/summary ../common/crossing)
   list(APPEND SIM_CORE ${CMAKE_SOURCE_DIR}/drivers/backup/${name}.c)
 endforeach()
+# The rows that the product stores.
+foreach(name leader/state_rows records/policy_rows records/sql)
+  list(APPEND SIM_CORE ${CMAKE_SOURCE_DIR}/core/${name}.c)
+endforeach()
 file(GLOB SIM_BACKUP CONFIGURE_DEPENDS backup/*.c)
-set(SIM_SOURCES ${SIM_BACKUP} world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c redundancy.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c gray.c pauses.c programs.c watchdog.c check.c lifecycle.c liveness.c lost_log.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
+set(SIM_SOURCES ${SIM_BACKUP} world.c engine.c net.c raft.c rows.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c redundancy.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c gray.c pauses.c programs.c watchdog.c check.c lifecycle.c liveness.c lost_log.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})
 target_link_libraries(sim_objects PUBLIC core_config core_ipc)
 target_compile_options(sim_objects PUBLIC ${SIM_OPTION})
@@ -156,6 +160,8 @@ sim_caught(plan_proof SYNC_BREAK_PROOF sync_count_is_raised ${LOST})
 sim_caught(plan_lower SYNC_BREAK_LOWER sync_count_is_lowered ${LOST})
 # The group forgets which of its replicas have been synchronous.
 sim_caught(redundancy STANDBY_LOSS_BREAK_MEMORY random ".* that only its disk has")
+# A part of the group's record has no row in the store.
+sim_caught(row STATE_ROWS_BREAK_ROW random "the store forgets")
 # Restored disks, clones and the faults that drivers report.
 sim_caught(replica_mark MARKS_BREAK_REPLICA freshest_replica_is_restored ${LOST})
 sim_caught(primary_mark MARKS_BREAK_PRIMARY blackout_with_a_late_replica ${LOST})

@@ -4,6 +4,7 @@
 #include "tests/sim/gray.h"
 #include "tests/sim/lifecycle.h"
 #include "tests/sim/redundancy.h"
+#include "tests/sim/rows.h"
 #include "tests/sim/stalls.h"
 #include "tests/sim/world.h"
 
@@ -26,6 +27,7 @@ struct flight {
 	uint64_t run, term;
 	uint64_t generation;
 	struct commit commit;
+	struct group_record before; /* as its controller had it */
 	struct voter_set set;
 	enum commit_outcome outcome;
 	uint64_t op_id, event_id;
@@ -80,18 +82,15 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 	struct store *s = &w->store;
 	int group = c->record.name[1] - '1';
 	struct group_record *rec = &s->rec[group];
-	struct instance_tags tags;
-	int sync_count, planned_target;
-	int64_t planned_ms;
-	uint64_t max_lag;
-	bool is_sync, was_promised = check_is_promised(rec);
+	struct commit stored = *c;
+	bool was_promised = check_is_promised(rec);
 
 	if (f->generation != s->generation && (w->broken & BROKEN_GENERATION) == 0)
 		return COMMIT_LOST;
 	if (c->old_epoch != rec->epoch && (w->broken & BROKEN_GENERATION) == 0)
 		return COMMIT_LOST;
 	if (c->is_reader) {
-		rec->reader = c->record.reader;
+		rows_commit(w, group, &f->before, c);
 		s->last_event++;
 		LOG(w, f->node, "commits for %s: %s", rec->name, c->event_text);
 		return COMMIT_DONE;
@@ -129,39 +128,22 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 		        rec->name);
 	if (group == 0)
 		trials_committed(w, c);
-	tags = rec->tags;
-	max_lag = rec->max_lag;
-	is_sync = rec->is_sync;
-	sync_count = rec->sync_count;
-	planned_ms = rec->planned_ms;
-	planned_target = rec->planned_target;
 	if (c->record.is_paused && !rec->is_paused)
 		operator_paused(w, group);
-	*rec = c->record;
-	rec->resumed = 0; /* not stored */
-	rec->tags = tags; /* operators' to write, not the controller's */
-	rec->sync_count = sync_count;
-	rec->max_lag = max_lag;
-	rec->is_sync = is_sync;
+	if (c->is_op_begin)
+		*ret_op = stored.record.op_id = ++s->next_op;
+	s->last_event += c->is_event;
+	if (c->notice == NOTICE_PREPARE)
+		stored.record.prepare_id = s->last_event;
+	rows_commit(w, group, &f->before, &stored);
 	if (was_promised && !check_is_promised(rec))
 		check_forget(w, group, &(struct content){.tl = -1});
 	if (!was_promised && check_is_promised(rec)) /* a stop promises what an asynchronous primary has */
 		check_forget(w, group, &w->hosts[rec->primary].servers[group].has);
-	if (!c->is_plan_done) {
-		rec->planned_ms = planned_ms;
-		rec->planned_target = planned_target;
-	}
-	if (c->is_op_begin)
-		*ret_op = rec->op_id = ++s->next_op;
-	if (c->is_op_end && rec->op_id != 0)
-		rec->op_id = 0;
-	s->last_event += c->is_event;
-	if (c->notice == NOTICE_PREPARE) {
-		rec->prepare_id = s->last_event;
+	if (c->notice == NOTICE_PREPARE)
 		programs_told(w, group);
-	} else if (c->record.rule == RULE_PREPARED) {
+	else if (c->record.rule == RULE_PREPARED)
 		check_prepared(w, f->node, group);
-	}
 	redundancy_committed(w, group, c);
 	stalls_check_commit(w, c);
 	w->commits++;
@@ -213,6 +195,8 @@ static enum commit_outcome win(struct world *w, struct flight *f)
 {
 	f->generation = ++w->store.generation;
 	w->store.last_leader = f->node;
+	for (int g = 0; g < w->group_count; g++)
+		rows_load(w, g);
 	memcpy(f->rec, w->store.rec, sizeof f->rec);
 	LOG(w, f->node, "commits generation %llu", (unsigned long long)f->generation);
 	return COMMIT_DONE;
@@ -272,6 +256,7 @@ void raft_commit(struct world *w, int node, const struct commit *c)
 	if (w->store.leader != node)
 		f.term = 0;
 	f.commit = *c;
+	f.before = *ctl_find_group(w->hosts[node].ctl, c->record.name);
 	post_flight(w, &f);
 }
 
@@ -483,6 +468,7 @@ void raft_start(struct world *w)
 
 	memset(flights, 0, sizeof flights);
 	memset(s, 0, sizeof *s);
+	rows_start(w);
 	s->leader = NODE_NONE;
 	s->term = 1;
 	memset(s->owner, 0xff, sizeof s->owner); /* NODE_NONE */

@@ -21,5 +21,5 @@ mha_unit_test(test_job SOURCES unit/core/jobs/runner/test_job.c LIBS core_jobs_r
 mha_unit_test(test_restore_job SOURCES unit/core/jobs/data/test_restore_job.c unit/core/control/control_fixture.c LIBS core_jobs_data)
 mha_unit_test(test_repo_jobs SOURCES unit/core/jobs/data/test_repo_jobs.c unit/core/control/control_fixture.c LIBS core_jobs_data)
 mha_unit_test(test_rolling SOURCES unit/core/control/model/test_rolling.c LIBS control)
-mha_unit_test(test_state_rows SOURCES unit/core/leader/test_state_rows.c unit/core/node/node_fixture.c ${CMAKE_SOURCE_DIR}/core/leader/state_rows.c LIBS core_records)
+mha_unit_test(test_state_rows SOURCES unit/core/leader/test_state_rows.c ${CMAKE_SOURCE_DIR}/core/leader/state_rows.c LIBS core_records)
 mha_unit_test(test_message_id SOURCES unit/core/link/test_message_id.c LIBS core_link)

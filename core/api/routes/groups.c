@@ -13,8 +13,10 @@
 #include "core/jobs/group_config.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/jobs/verification.h"
+#include "core/leader/group_rows.h"
 #include "core/leader/leadership.h"
 #include "core/leader/persist.h"
+#include "core/leader/state_rows.h"
 #include "core/link/codec.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
@@ -181,7 +183,11 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 		           g->tags.delay[target][0] != '\0' ? "is a delayed replica" : "is tagged nofailover");
 		return;
 	}
-	policy_put(&b, policy_name(g->name, NULL, "switchover_at"), "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
+	struct group_record planned = *g;
+
+	planned.planned_ms = at_ms;
+	planned.planned_target = target;
+	group_rows_put(&b, &planned, PLAN_ROW);
 	if (is_forced)
 		policy_put(&b, policy_name(g->name, nullptr, FORCED_PLAN_ROW), "%" PRId64, at_ms);
 	else
@@ -204,7 +210,7 @@ static const char *cancel_one(const struct group_record *g, struct buf *b)
 	if (verification_cancel(g->name, VERIFICATION_REQUESTED, b))
 		return "verification";
 	if (g->planned_ms != 0) {
-		policy_drop(b, policy_name(g->name, NULL, "switchover_at"));
+		policy_drop(b, policy_name(g->name, NULL, PLAN_ROW));
 		return "scheduled switchover";
 	}
 	if (restarts_planned_ms(g->name) != 0) {
