@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/host/own_catalog.h"
 #include "core/host/own_config.h"
@@ -12,6 +13,7 @@
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/node/outbox.h"
+#include "core/node/pending.h"
 #include "core/records/txn.h"
 #include "core/records/group_secrets.h"
 
@@ -39,15 +41,12 @@ struct document {
 	int64_t sent_ms[MAX_NODES];
 };
 
-/* A question that a node has not answered. */
-struct
-try {
-	uint64_t id; /* 0: free */
-	int64_t until_ms;
-	char node[NAME_SIZE];
+/* A validation or a restart that a node has been asked for. */
+struct question {
+	int judge; /* the others that are asked are replicas */
 	bool is_restart;
-	bool is_accepted;  /* by that node */
-	node_set replicas; /* asked too, and have not answered */
+	bool is_accepted; /* by the judge */
+	struct err refusal;
 	group_try_cb cb;
 	void *arg;
 };
@@ -66,13 +65,9 @@ static struct {
 	bool is_reported; /* same: a document could not be read */
 	int64_t read_ms;
 	int64_t default_ms[MAX_GROUPS];
-	uint64_t last_id;
-	struct try tries[TRIES_MAX];
 } group_configs;
 
-static const struct err accepted = ERR_INIT;
-
-static void forget(void)
+void group_configs_end(void)
 {
 	unsigned i;
 
@@ -84,53 +79,45 @@ static void forget(void)
 	group_configs.is_read = group_configs.is_reported = false;
 }
 
-static void end_try(struct try *t, const struct err *e)
-{
-	struct try done = *t;
-
-	t->id = 0;
-	done.cb(done.arg, e, done.node);
-}
-
 /* A replica can object to a value. If it is unable to validate, that does not hold up the change. */
-static void take_answer(struct try *t, int node, const struct err *e)
+static void take_answer(struct pending *p, int node, const json_t *o)
 {
-	bool is_judge = strcmp(t->node, node_name(node)) == 0;
-
-	if (!is_judge && (t->replicas & node_bit(node)) == 0)
-		return;
-	if (e->code == ERR_INVAL || (is_judge && e->code != ERR_OK)) {
-		str_copy(t->node, sizeof t->node, node_name(node));
-		end_try(t, e);
-		return;
-	}
-	t->replicas &= (node_set)~node_bit(node);
-	if (is_judge) {
-		t->is_accepted = true;
-		t->until_ms = clock_now_ms() + REPLICAS_MS;
-	}
-	if (t->is_accepted && t->replicas == 0)
-		end_try(t, &accepted);
-}
-
-void group_configs_frame(int node, const char *type, const json_t *o)
-{
-	uint64_t id = (uint64_t)object_number(o, "id");
+	struct question *q = p->arg;
 	json_int_t code = object_number(o, "code");
-	struct err e = ERR_INIT;
-	unsigned i;
 
-	(void)type;
-	for (i = 0; i < TRIES_MAX; i++) {
-		if (group_configs.tries[i].id == 0 || group_configs.tries[i].id != id)
-			continue;
-		if (code != ERR_OK)
-			(void)err_set(&e, code > 0 && code <= ERR_AMBIGUOUS ? (enum err_code)code : ERR_PROTOCOL, "%s",
-			              object_text(o, "text"));
-		take_answer(&group_configs.tries[i], node, &e);
-		return;
+	p->asked &= (node_set)~node_bit(node);
+	if (code == ERR_INVAL || (node == q->judge && code != ERR_OK)) {
+		(void)err_set(&q->refusal, code > 0 && code <= ERR_AMBIGUOUS ? (enum err_code)code : ERR_PROTOCOL, "%s",
+		              object_text(o, "text"));
+		q->judge = node;
+		p->asked = 0;
+	} else if (node == q->judge) {
+		q->is_accepted = true;
+		p->deadline_ms = clock_now_ms() + REPLICAS_MS;
 	}
+	if (p->asked == 0)
+		pending_end(p, PENDING_READY);
 }
+
+static void end_question(const struct pending *p, enum pending_outcome outcome)
+{
+	AUTO(free_local) struct question *q = p->arg;
+	bool is_late = outcome == PENDING_TIMEOUT && !q->is_accepted;
+
+	if (outcome == PENDING_DEPOSED)
+		(void)err_set(&q->refusal, ERR_NOQUORUM, "this node is no longer the leader: try again");
+	else if (is_late && q->is_restart)
+		(void)err_set(&q->refusal, ERR_TIMEOUT, "the restart made no progress for %d s: see the server's log",
+		              GROUP_RESTART_MS / 1000);
+	else if (is_late)
+		(void)err_set(&q->refusal, ERR_TIMEOUT, "the node validating the settings is not responding");
+	q->cb(q->arg, &q->refusal, node_name(q->judge));
+}
+
+static const struct pending_kind questions = {.scope = PENDING_IN_CONTROLLER,
+                                              .reply = "config-tried",
+                                              .on_reply = take_answer,
+                                              .on_end = end_question};
 
 static int find_judge(const struct group_record *r)
 {
@@ -145,28 +132,21 @@ static int find_judge(const struct group_record *r)
 	return NODE_NONE;
 }
 
-/* Keep who asks; NULL: there is no room for more. */
-static struct try *new_try(int node, int64_t limit_ms, group_try_cb cb, void *arg)
+/* NULL: there is no room for more. */
+static struct pending *begin_question(struct question question, int64_t limit_ms)
 {
-	unsigned i;
+	if (pending_count(&questions) == TRIES_MAX)
+		return NULL;
 
-	for (i = 0; i < TRIES_MAX; i++) {
-		if (group_configs.tries[i].id != 0)
-			continue;
-		group_configs.tries[i] = (struct try){.id = ++group_configs.last_id,
-		                                      .until_ms = clock_now_ms() + limit_ms,
-		                                      .cb = cb,
-		                                      .arg = arg};
-		str_copy(group_configs.tries[i].node, sizeof group_configs.tries[i].node, node_name(node));
-		return &group_configs.tries[i];
-	}
-	return NULL;
+	struct question *q = mem_alloc(sizeof *q);
+
+	*q = question;
+	return pending_begin(&questions, q, clock_now_ms() + limit_ms);
 }
 
-static void ask(const struct try *t, int node, const char *group, const char *text)
+static void ask(struct pending *p, int node, const char *group, const char *text)
 {
-	outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:s}", "t", "config-try", "id", (json_int_t)t->id, "group", group,
-	                                   "text", text));
+	pending_ask(p, node, json_pack("{s:s,s:s,s:s}", "t", "config-try", "group", group, "text", text));
 }
 
 /* Append the document without the sections of other nodes. */
@@ -187,7 +167,7 @@ static void pick_for_node(const char *text, int node, struct buf *out)
 }
 
 /* Libraries, files and memory differ from host to host. */
-static void ask_replicas(struct try *t, const struct group_record *r, int judge, const char *text)
+static void ask_replicas(struct pending *p, const struct group_record *r, int judge, const char *text)
 {
 	struct buf own = {0};
 	size_t index = 0;
@@ -200,10 +180,9 @@ static void ask_replicas(struct try *t, const struct group_record *r, int judge,
 		if (node == judge || (r->instances & node_bit(node)) == 0 || report == NULL ||
 		    report->process != DBD_PROC_RUNNING || !ctl_is_online(leader_view(), node, clock_now_ms()))
 			continue;
-		t->replicas |= node_bit(node);
 		buf_clear(&own);
 		pick_for_node(text, node, &own);
-		ask(t, node, r->name, own.data);
+		ask(p, node, r->name, own.data);
 	}
 	buf_done(&own);
 }
@@ -212,11 +191,14 @@ void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, vo
 {
 	const struct group_record *r = leader_view() != NULL ? ctl_find_group(leader_view(), group) : NULL;
 	int node = r != NULL ? find_judge(r) : NODE_NONE;
-	struct try *t = node != NODE_NONE ? new_try(node, GROUP_TRY_MS, cb, arg) : NULL;
-	struct err e = ERR_INIT;
-	struct buf text = {0};
+	struct pending *p = NULL;
+	AUTO(buf_done) struct buf text = {};
 
-	if (t == NULL) {
+	if (node != NODE_NONE)
+		p = begin_question((struct question){.judge = node, .cb = cb, .arg = arg}, GROUP_TRY_MS);
+	if (p == NULL) {
+		struct err e = ERR_INIT;
+
 		(void)err_set(&e, ERR_REFUSED,
 		              node == NODE_NONE ? "no node of the group is online to validate the settings"
 		                                : "too many configurations are being validated");
@@ -224,21 +206,21 @@ void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, vo
 		return;
 	}
 	group_doc_render(doc, 0, &text);
-	ask_replicas(t, r, node, text.data);
-	ask(t, node, group, text.data);
-	buf_done(&text);
+	ask_replicas(p, r, node, text.data);
+	ask(p, node, group, text.data);
 }
 
 bool group_configs_restart(const char *group, int node, bool is_primary, bool is_checkpoint, group_try_cb cb, void *arg)
 {
 	int drain_ms = is_checkpoint ? (int)ctl_find_group(leader_view(), group)->drain_limit_ms : 0;
-	struct try *t = new_try(node, GROUP_RESTART_MS + drain_ms, cb, arg);
+	struct pending *p = begin_question((struct question){.judge = node, .is_restart = true, .cb = cb, .arg = arg},
+	                                   GROUP_RESTART_MS + drain_ms);
 
-	if (t == NULL)
+	if (p == NULL)
 		return false;
-	t->is_restart = true;
-	outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:b,s:b,s:i}", "t", "config-restart", "id", (json_int_t)t->id, "group",
-	                                   group, "stop", is_primary, "checkpoint", is_checkpoint, "drain", drain_ms));
+	pending_ask(p, node,
+	            json_pack("{s:s,s:s,s:b,s:b,s:i}", "t", "config-restart", "group", group, "stop", is_primary, "checkpoint",
+	                      is_checkpoint, "drain", drain_ms));
 	return true;
 }
 
@@ -363,20 +345,8 @@ static void documents_read(void *arg, const struct store_answer *got)
 void group_configs_begin(const json_t *records)
 {
 	(void)records;
-	forget();
+	group_configs_end();
 	group_configs.read_ms = 0;
-}
-
-void group_configs_end(void)
-{
-	struct err e = ERR_INIT;
-	unsigned i;
-
-	(void)err_set(&e, ERR_NOQUORUM, "this node is no longer the leader: try again");
-	forget();
-	for (i = 0; i < TRIES_MAX; i++)
-		if (group_configs.tries[i].id != 0)
-			end_try(&group_configs.tries[i], &e);
 }
 
 static void distribute(struct document *d, size_t index, int64_t now)
@@ -475,28 +445,11 @@ static void store_default(const struct group_record *r, size_t index, int64_t no
 
 void group_configs_extend_restart(const void *arg)
 {
-	for (unsigned i = 0; i < TRIES_MAX; i++)
-		if (group_configs.tries[i].arg == arg)
-			group_configs.tries[i].until_ms = clock_now_ms() + GROUP_RESTART_MS;
-}
+	struct pending *p;
 
-static void end_late_tries(int64_t now)
-{
-	struct err e = ERR_INIT;
-	unsigned i;
-
-	for (i = 0; i < TRIES_MAX; i++) {
-		struct try *t = &group_configs.tries[i];
-
-		if (t->id == 0 || now <= t->until_ms)
-			continue;
-		if (t->is_restart)
-			(void)err_set(&e, ERR_TIMEOUT, "the restart made no progress for %d s: see the server's log",
-			              GROUP_RESTART_MS / 1000);
-		else
-			(void)err_set(&e, ERR_TIMEOUT, "the node validating the settings is not responding");
-		end_try(t, t->is_accepted ? &accepted : &e);
-	}
+	PENDING_FOREACH(p, &questions)
+		if (((const struct question *)p->arg)->arg == arg)
+			p->deadline_ms = clock_now_ms() + GROUP_RESTART_MS;
 }
 
 void group_configs_tick(void)
@@ -505,7 +458,6 @@ void group_configs_tick(void)
 	int64_t now = clock_now_ms();
 	size_t i;
 
-	end_late_tries(now);
 	if (!node_is_controller() || leader_view() == NULL)
 		return;
 	if (!group_configs.is_read && (group_configs.read_ms == 0 || now - group_configs.read_ms > REREAD_MS)) {

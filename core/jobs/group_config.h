@@ -17,8 +17,6 @@ void group_configs_tick(void);
 void group_configs_begin(const json_t *records);
 void group_configs_end(void);
 
-void group_configs_frame(int node, const char *type, const json_t *o); /* a node answers a question */
-
 /* --- controller only --- */
 
 /* This version has been committed. */

@@ -17,7 +17,4 @@ bool proposals_is_busy(void);
 /* request: "group", "owner" and "vips" of the frame; taken. cb is called once, from a later tick. */
 void proposals_begin(json_t *request, proposal_cb cb, void *arg);
 
-void proposals_frame(int node, const char *type, const json_t *frame);
-void proposals_tick(void);
-
 #endif

@@ -1,48 +1,54 @@
 #include "core/leader/commands.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/leader/leadership.h"
+#include "core/node/pending.h"
 
 #define WAITING_MAX 64
 
-static struct waiting {
-	uint64_t id; /* 0: free */
+struct waiting {
 	command_cb cb;
 	void *arg;
 	int64_t since_ms;
-} waiting[WAITING_MAX];
+};
+
+/* Only finish() ends them: it has the reply or the reason. */
+static const struct pending_kind commands = {};
 
 bool commands_give(struct event *e, command_cb cb, void *arg)
 {
-	static uint64_t last_id;
+	if (pending_count(&commands) == WAITING_MAX)
+		return false;
 
-	for (size_t i = 0; i < WAITING_MAX; i++) {
-		if (waiting[i].id != 0)
-			continue;
-		waiting[i] = (struct waiting){++last_id, cb, arg, clock_now_ms()};
-		e->u.command.request_id = last_id;
-		leader_step(e);
-		return true;
-	}
-	return false;
+	struct waiting *w = mem_alloc(sizeof *w);
+
+	*w = (struct waiting){cb, arg, clock_now_ms()};
+	e->u.command.request_id = pending_begin(&commands, w, PENDING_FOREVER)->id;
+	leader_step(e);
+	return true;
 }
 
-static void finish(struct waiting *w, const struct action *reply, const char *lost)
+static void finish(struct pending *p, const struct action *reply, const char *lost)
 {
-	w->id = 0;
+	AUTO(free_local) struct waiting *w = pending_cancel(p);
+
 	w->cb(w->arg, reply, lost, clock_now_ms() - w->since_ms);
 }
 
 void commands_reply(const struct action *a)
 {
-	for (size_t i = 0; i < WAITING_MAX; i++)
-		if (waiting[i].id != 0 && waiting[i].id == a->request_id)
-			finish(&waiting[i], a, NULL);
+	struct pending *p;
+
+	PENDING_FOREACH(p, &commands)
+		if (p->id == a->request_id)
+			finish(p, a, NULL);
 }
 
 void commands_fail(const char *why)
 {
-	for (size_t i = 0; i < WAITING_MAX; i++)
-		if (waiting[i].id != 0)
-			finish(&waiting[i], NULL, why);
+	struct pending *p;
+
+	PENDING_FOREACH(p, &commands)
+		finish(p, NULL, why);
 }

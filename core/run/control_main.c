@@ -23,6 +23,7 @@
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
 #include "core/node/node.h"
+#include "core/node/pending.h"
 #include "core/node/restart.h"
 #include "core/os/open_files.h"
 #include "core/records/records.h"
@@ -62,7 +63,7 @@ static void peer_down(void *arg, const char *peer, const char *reason)
 {
 	(void)arg;
 	log_info("peer", "lost the connection to %s: %s", peer, reason);
-	forward_link_down(peer);
+	forward_link_down(codec_node(this_node->config, peer));
 	known_link_down(codec_node(this_node->config, peer));
 	task_relay_link_down(codec_node(this_node->config, peer));
 }
@@ -165,6 +166,8 @@ static void prepare_to_wait(uv_prepare_t *p)
 		when = agent_deadline(host_agent());
 	if (leader_deadline(now) < when)
 		when = leader_deadline(now);
+	if (pending_deadline() < when)
+		when = pending_deadline();
 	run.is_hurried |= node_take_hurry();
 	if (run.is_hurried && run.worked_ms + HURRY_MS < when)
 		when = run.worked_ms + HURRY_MS;

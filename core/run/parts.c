@@ -7,13 +7,13 @@
 #include "core/api/request/postpone.h"
 #include "core/api/request/revocation.h"
 #include "core/api/routes/handlers.h"
-#include "core/api/routes/reinit.h"
 #include "core/backup/backups.h"
 #include "core/backup/repo.h"
 #include "core/backup/repo_exposed.h"
 #include "core/backup/repo_init.h"
 #include "core/backup/repo_password.h"
 #include "core/base/object.h"
+#include "core/base/str.h"
 #include "core/host/clones.h"
 #include "core/host/logins.h"
 #include "core/host/member.h"
@@ -41,7 +41,6 @@
 #include "core/jobs/kept_data.h"
 #include "core/jobs/membership.h"
 #include "core/jobs/persisted.h"
-#include "core/jobs/proposals.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/jobs/standing.h"
 #include "core/jobs/store_state.h"
@@ -52,6 +51,7 @@
 #include "core/leader/fencing.h"
 #include "core/leader/leadership.h"
 #include "core/leader/stored_marks.h"
+#include "core/node/pending.h"
 #include "core/run/removal.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/metrics.h"
@@ -65,13 +65,12 @@
 #include "core/trust/trust.h"
 
 #include <stdcountof.h>
-#include <string.h>
 
 /* Any slot may be NULL. */
 struct part {
 	void (*start)(void);
 	void (*tick)(void);
-	const char *frames; /* the types of its frames begin with this */
+	const char *frames; /* the types of its frames, separated by "|"; each type has one part */
 	void (*frame)(int node, const char *type, const json_t *frame);
 	void (*begin)(const json_t *records); /* this node becomes the controller */
 	void (*end)(void);                    /* it is the controller no more */
@@ -92,11 +91,10 @@ static const struct part parts[] = {
         {.tick = own_instances_tick},
         {.tick = vip_claims_tick},
         {.frames = "propose", .frame = proposal_check_frame},
-        {.tick = proposals_tick, .frames = "proposal-checked", .frame = proposals_frame},
         {.tick = catalog_records_tick, .begin = catalog_records_begin},
         {.tick = peers_tick},
         {.tick = removal_tick},
-        {.tick = key_sharing_tick, .frames = "keys", .frame = key_sharing_frame},
+        {.tick = key_sharing_tick, .frames = "keys|keys-saved", .frame = key_sharing_frame},
         {.start = start_leader, .tick = leader_tick},
         {.tick = store_state_watch},
         {.tick = membership_tick,
@@ -105,16 +103,16 @@ static const struct part parts[] = {
          .begin = membership_begin,
          .end = membership_end},
         {.start = nodes_start, .tick = nodes_tick, .frames = "roster", .frame = nodes_frame},
-        {.tick = server_crl_tick, .frames = "cert-list", .frame = server_crl_frame},
-        {.tick = upstreams_tick, .frames = "cert-served", .frame = upstreams_frame},
-        {.start = trust_start, .tick = trust_tick, .frames = "cert", .frame = trust_frame, .stop = trust_stop},
+        {.tick = server_crl_tick, .frames = "cert-list|cert-list-request", .frame = server_crl_frame},
+        {.tick = upstreams_tick, .frames = "cert-served|cert-served-request", .frame = upstreams_frame},
+        {.start = trust_start,
+         .tick = trust_tick,
+         .frames = "cert|cert-refused|cert-rotate|cert-request|cert-ends",
+         .frame = trust_frame,
+         .stop = trust_stop},
         {.tick = presented_tick, .frames = "cert-in-use", .frame = presented_frame},
-        {.tick = own_configs_tick, .frames = "config", .frame = own_config_frame},
-        {.tick = group_configs_tick,
-         .frames = "config-tried",
-         .frame = group_configs_frame,
-         .begin = group_configs_begin,
-         .end = group_configs_end},
+        {.tick = own_configs_tick, .frames = "config|config-auth|config-try|config-restart", .frame = own_config_frame},
+        {.tick = group_configs_tick, .begin = group_configs_begin, .end = group_configs_end},
         {.tick = persisted_tick, .begin = persisted_begin},
         {.tick = auth_move_tick},
         {.tick = logins_tick, .frames = "config-login", .frame = logins_frame},
@@ -126,7 +124,7 @@ static const struct part parts[] = {
         {.tick = repo_tick, .begin = repo_begin},
         {.tick = job_rows_tick, .begin = job_rows_begin},
         {.tick = tasks_tick, .frames = "worker", .frame = tasks_frame},
-        {.tick = task_relay_tick, .frames = "task-", .frame = task_relay_frame},
+        {.tick = task_relay_tick, .frames = "task-run|task-send|task-end", .frame = task_relay_frame},
         {.tick = upgrade_tick, .begin = upgrade_begin},
         {.tick = encryption_tick, .begin = encryption_begin},
         {.tick = ca_files_tick, .frames = "cert-ca-files", .frame = ca_files_frame},
@@ -146,15 +144,18 @@ static const struct part parts[] = {
         {.tick = history_tick},
         {.start = watchdog_run_start, .tick = watchdog_run_tick},
         {.tick = fencing_tick, .stop = fencing_stop},
-        {.tick = forward_tick, .frames = "api", .frame = forward_frame},
+        {.frames = "api", .frame = forward_frame},
         {.tick = known_tick, .frames = "api-access", .frame = known_frame},
-        {.tick = revocation_tick, .frames = "api-revocation", .frame = revocation_frame},
+        {.frames = "api-revocation", .frame = revocation_frame},
         {.start = gauge_start, .tick = gauge_tick},
         {.tick = tracer_tick},
         {.start = alerts_start, .tick = alerts_tick},
         {.start = api_start},
-        {.tick = reinit_tick, .end = reinit_end},
         {.tick = goals_tick},
+        {.tick = pending_tick,
+         .frames = "api-reply|api-revocation-applied|config-tried|proposal-checked",
+         .frame = pending_frame,
+         .end = pending_controller_ended},
         {.tick = kept_data_tick},
         {.tick = postponed_tick},
         {.tick = audit_tick},
@@ -200,13 +201,12 @@ void parts_stop(void)
 bool parts_frame(int node, const json_t *frame)
 {
 	const char *type = object_text(frame, "t");
-	bool is_read = false;
 
 	for (const struct part *p = parts; p < parts_end; p++) {
-		if (p->frames == NULL || strncmp(type, p->frames, strlen(p->frames)) != 0)
-			continue;
-		p->frame(node, type, frame);
-		is_read = true;
+		if (p->frames != NULL && str_is_one_of(type, p->frames)) {
+			p->frame(node, type, frame);
+			return true;
+		}
 	}
-	return is_read;
+	return false;
 }

@@ -17,15 +17,16 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/node/node.h"
 #include "core/node/old_peers.h"
+#include "core/node/pending.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LANE_MAX        64 /* except for followers */
-#define FORWARDS_MAX    (2 * LANE_MAX + LANE_FOLLOWERS_MAX)
 #define GET_MS          45000  /* a long poll takes up to 30 s */
 #define POST_MS         175000 /* mha-shell waits 180 s for a switchover */
 #define BACKUP_MS       1795000 /* and 1800 s for a backup of the store */
@@ -34,27 +35,12 @@
 #define LINK_FILLED_MAX (1024 * 1024) /* beyond 2 MiB the link is dropped, and heartbeats need room too */
 #define ROOT_FILLED_MAX (1536 * 1024)
 
-/* A request of ours that the controller works on. */
-struct forwarded {
-	uint64_t id; /* 0: free */
-	struct http_request *http;
-	char node[33];
-	enum lane lane;
-	bool is_post;
-	int64_t until_ms;
-};
-
 /* A request of a peer that we work on as the controller. */
 struct foreign {
 	char node[33];
 	json_int_t id;
 	bool is_root;
 };
-
-static struct {
-	struct forwarded list[FORWARDS_MAX];
-	uint64_t last_id;
-} forwards;
 
 static const char *const who_names[] = {[HTTP_NOBODY] = "nobody",
                                         [HTTP_NODE] = "node",
@@ -80,27 +66,50 @@ static json_t *error_reply(int status, enum err_code code, const char *text)
 	return o;
 }
 
-static void fail(struct forwarded *w, int status, enum err_code code, const char *text)
+static void fail(struct http_request *r, int status, enum err_code code, const char *text)
 {
-	json_t *o = error_reply(status, code, text);
+	json_auto_t *o = error_reply(status, code, text);
 
-	w->id = 0;
-	http_reply(w->http, status, "application/json", object_text(o, "body"));
-	json_decref(o);
+	http_reply(r, status, "application/json", object_text(o, "body"));
 }
 
 /* It was sent, and there will be no answer. */
-static void give_up(struct forwarded *w, const char *why)
+static void give_up(struct http_request *r, const char *what, const char *node)
 {
+	bool is_post = strcmp(http_method(r), "POST") == 0;
 	char text[256];
 
-	if (w->is_post) {
-		snprintf(text, sizeof text, "%s: the request may have completed or may still be running", why);
-		fail(w, 504, ERR_AMBIGUOUS, text);
-	} else {
-		fail(w, 503, ERR_UNREACHABLE, why);
-	}
+	snprintf(text, sizeof text, "%s the leader, %s%s", what, node,
+	         is_post ? ": the request may have completed or may still be running" : "");
+	if (is_post)
+		fail(r, 504, ERR_AMBIGUOUS, text);
+	else
+		fail(r, 503, ERR_UNREACHABLE, text);
 }
+
+static void reply_came(struct pending *p, int node, const json_t *o)
+{
+	const char *type = json_string_value(json_object_get(o, "type")), *body = json_string_value(json_object_get(o, "body"));
+	json_int_t status = object_number(o, "status");
+
+	if (status < 100 || status > 599 || type == NULL || body == NULL) {
+		log_warn("peer", "invalid response from %s", node_name(node));
+		return;
+	}
+
+	struct http_request *r = pending_cancel(p);
+
+	if (!json_is_true(json_object_get(o, "again")) || !postpone(r))
+		http_reply(r, (int)status, type, body);
+}
+
+static void timed_out(const struct pending *p, enum pending_outcome)
+{
+	give_up(p->arg, "timed out waiting for", node_name(__builtin_ctz(p->asked)));
+}
+
+/* A request of ours that another node works on. arg is its struct http_request. */
+static const struct pending_kind forwarded = {.reply = "api-reply", .on_reply = reply_came, .on_end = timed_out};
 
 static char *encode(const struct http_copy *h, uint64_t id)
 {
@@ -123,133 +132,70 @@ static char *encode(const struct http_copy *h, uint64_t id)
 	return text;
 }
 
-static void fail_unsent(struct forwarded *w)
+static bool is_lane_full(enum lane lane)
 {
-	char text[128];
-
-	if (postpone(w->http)) {
-		w->id = 0;
-		return;
-	}
-	snprintf(text, sizeof text, "not connected to the leader, %s", w->node);
-	fail(w, 503, ERR_UNREACHABLE, text);
-}
-
-static void send_request(struct forwarded *w)
-{
-	struct http_copy h;
-	char *json;
-
-	http_describe(w->http, &h);
-	json = encode(&h, w->id);
-	if (json == NULL)
-		fail(w, 400, ERR_INVAL, "the request is not valid UTF-8");
-	else if (strlen(json) > REQUEST_MAX)
-		fail(w, 413, ERR_INVAL, "the request is too large");
-	else if (is_link_full(w->node, json, http_is_root(w->http)))
-		fail(w, 503, ERR_UNREACHABLE, "the connection to the leader is busy: try again");
-	else if (!link_send(this_node->hub, w->node, json, strlen(json)))
-		fail_unsent(w);
-	free(json);
-}
-
-/* nullptr: the lane is full. */
-static struct forwarded *find_free(enum lane lane)
-{
-	struct forwarded *unused = nullptr;
+	const struct pending *p;
 	unsigned count = 0;
 
-	for (struct forwarded *w = forwards.list; w < forwards.list + FORWARDS_MAX; w++) {
-		if (w->id == 0)
-			unused = w;
-		else if (w->lane == lane)
-			count++;
-	}
-	return count < (lane == LANE_FOLLOWER ? LANE_FOLLOWERS_MAX : LANE_MAX) ? unused : nullptr;
+	PENDING_FOREACH(p, &forwarded)
+		count += lane_of(p->arg) == lane;
+	return count >= (lane == LANE_FOLLOWER ? LANE_FOLLOWERS_MAX : LANE_MAX);
+}
+
+static int64_t limit_ms(const struct http_request *r)
+{
+	if (strcmp(http_path(r), "/v1/store/backup") == 0)
+		return BACKUP_MS;
+	return strcmp(http_method(r), "POST") == 0 ? POST_MS : GET_MS;
 }
 
 void forward_request(struct http_request *r, int node)
 {
-	struct forwarded *w = find_free(lane_of(r));
+	const char *peer = node_name(node);
+	struct http_copy h;
+	char text[256];
 
-	if (w == nullptr) {
-		fail(&(struct forwarded){.http = r}, 503, ERR_REFUSED,
-		     "too many requests are waiting for the leader: try again");
+	if (is_lane_full(lane_of(r))) {
+		fail(r, 503, ERR_REFUSED, "too many requests are waiting for the leader: try again");
 		return;
 	}
-	w->lane = lane_of(r);
-	w->id = ++forwards.last_id;
-	w->http = r;
-	w->is_post = strcmp(http_method(r), "POST") == 0;
-	w->until_ms = clock_now_ms() + (w->is_post ? POST_MS : GET_MS);
-	if (strcmp(http_path(r), "/v1/store/backup") == 0)
-		w->until_ms = clock_now_ms() + BACKUP_MS;
-	str_copy(w->node, sizeof w->node, node_name(node));
 	if (old_peers_is_ignored(node)) {
-		char text[256];
-
-		snprintf(text, sizeof text, OLD_PEER_TEXT, w->node);
-		fail(w, 503, ERR_UNREACHABLE, text);
+		snprintf(text, sizeof text, OLD_PEER_TEXT, peer);
+		fail(r, 503, ERR_UNREACHABLE, text);
 		return;
 	}
-	send_request(w);
-}
+	http_describe(r, &h);
 
-static void reply_came(const char *peer, const json_t *o)
-{
-	const char *type = json_string_value(json_object_get(o, "type")), *body = json_string_value(json_object_get(o, "body"));
-	json_int_t id = object_number(o, "id"), status = object_number(o, "status");
-	unsigned i;
+	/* Not by pending_ask: the client is told why a frame cannot be sent. */
+	struct pending *p = pending_begin(&forwarded, r, clock_now_ms() + limit_ms(r));
+	AUTO(free_local) char *json = encode(&h, p->id);
 
-	if (id <= 0 || status < 100 || status > 599 || type == NULL || body == NULL) {
-		log_warn("peer", "invalid response from %s", peer);
-		return;
-	}
-	for (i = 0; i < FORWARDS_MAX; i++) {
-		struct forwarded *w = &forwards.list[i];
-
-		/* An answer that comes too late belongs to nobody. */
-		if (w->id != (uint64_t)id || strcmp(w->node, peer) != 0)
-			continue;
-		w->id = 0;
-		if (!json_is_true(json_object_get(o, "again")) || !postpone(w->http))
-			http_reply(w->http, (int)status, type, body);
-		return;
+	if (json == NULL) {
+		fail(pending_cancel(p), 400, ERR_INVAL, "the request is not valid UTF-8");
+	} else if (strlen(json) > REQUEST_MAX) {
+		fail(pending_cancel(p), 413, ERR_INVAL, "the request is too large");
+	} else if (is_link_full(peer, json, http_is_root(r))) {
+		fail(pending_cancel(p), 503, ERR_UNREACHABLE, "the connection to the leader is busy: try again");
+	} else if (link_send(this_node->hub, peer, json, strlen(json))) {
+		p->asked = node_bit(node);
+	} else if (!postpone(pending_cancel(p))) {
+		snprintf(text, sizeof text, "not connected to the leader, %s", peer);
+		fail(r, 503, ERR_UNREACHABLE, text);
 	}
 }
 
-void forward_link_down(const char *peer)
+void forward_link_down(int node)
 {
-	char why[128];
-	unsigned i;
+	struct pending *p;
 
-	snprintf(why, sizeof why, "lost the connection to the leader, %s", peer);
-	for (i = 0; i < FORWARDS_MAX; i++) {
-		struct forwarded *w = &forwards.list[i];
-
-		if (w->id == 0 || strcmp(w->node, peer) != 0)
+	PENDING_FOREACH(p, &forwarded) {
+		if ((p->asked & node_bit(node)) == 0)
 			continue;
 		/* Revoking a replaced certificate closes the links that were opened with it. The response uses the next one. */
-		if (strcmp(http_path(w->http), "/v1/certs/revoke") == 0)
-			w->until_ms = clock_now_ms() + RELINK_MS;
+		if (strcmp(http_path(p->arg), "/v1/certs/revoke") == 0)
+			p->deadline_ms = clock_now_ms() + RELINK_MS;
 		else
-			give_up(w, why);
-	}
-}
-
-void forward_tick(void)
-{
-	int64_t now = clock_now_ms();
-	char why[128];
-	unsigned i;
-
-	for (i = 0; i < FORWARDS_MAX; i++) {
-		struct forwarded *w = &forwards.list[i];
-
-		if (w->id == 0 || now < w->until_ms)
-			continue;
-		snprintf(why, sizeof why, "timed out waiting for the leader, %s", w->node);
-		give_up(w, why);
+			give_up(pending_cancel(p), "lost the connection to", node_name(node));
 	}
 }
 
@@ -332,8 +278,9 @@ static bool decode(const json_t *o, struct http_copy *ret)
 	       kind != NULL && strcmp(kind, who_names[ret->who]) == 0;
 }
 
-static void request_came(const char *peer, const json_t *o)
+void forward_frame(int node, const char *, const json_t *o)
 {
+	const char *peer = node_name(node);
 	json_int_t id = object_number(o, "id");
 	struct http_request *r;
 	struct http_copy h;
@@ -374,12 +321,4 @@ void forward_refuse_old(int node, const json_t *o)
 		return;
 	snprintf(text, sizeof text, OLD_PEER_TEXT, node_name(node));
 	send_reply(node_name(node), object_number(o, "id"), error_reply(503, ERR_UNREACHABLE, text));
-}
-
-void forward_frame(int node, const char *type, const json_t *o)
-{
-	if (strcmp(type, "api") == 0)
-		request_came(node_name(node), o);
-	else if (strcmp(type, "api-reply") == 0)
-		reply_came(node_name(node), o);
 }

@@ -1,6 +1,6 @@
 #include "core/api/request/known.h"
 
-#include "core/api/request/waiting.h"
+#include "core/api/request/postpone.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
@@ -28,7 +28,6 @@
 #define LIST_MAX_BYTES (LINK_FRAME_MAX / 2)
 
 struct response {
-	struct response *next;
 	struct http_request *http;
 	json_t *body;
 };
@@ -44,9 +43,6 @@ static struct {
 	uint64_t asked_generation;       /* 0: that read is of the local copy */
 	int64_t read_ms;
 	bool is_asking;
-	int64_t until_ms;
-	struct waiting waiting;
-	struct response *responses;
 	void (*next)(struct http_request *r);
 } known = {.source = NODE_NONE};
 
@@ -175,24 +171,29 @@ static void take_access(json_t *access)
 	}
 }
 
+static void send_response(const struct pending *p, enum pending_outcome)
+{
+	struct response *held = p->arg;
+
+	api_json(held->http, 200, held->body);
+	free(held);
+}
+
+static void serve_request(const struct pending *p, enum pending_outcome)
+{
+	known.next(p->arg);
+}
+
+/* Both wait for the running read. */
+static const struct pending_kind responses = {.on_end = send_response}, requests = {.on_end = serve_request};
+
 void known_respond(struct http_request *r, json_t *response)
 {
 	struct response *held = mem_alloc(sizeof *held);
 
 	assert(known.is_asking);
-	*held = (struct response){known.responses, r, response};
-	known.responses = held;
-}
-
-static void send_responses(void)
-{
-	while (known.responses != NULL) {
-		struct response *held = known.responses;
-
-		known.responses = held->next;
-		api_json(held->http, 200, held->body);
-		free(held);
-	}
+	*held = (struct response){r, response};
+	pending_begin(&responses, held, PENDING_FOREVER);
 }
 
 static void ask(void);
@@ -215,8 +216,8 @@ static void read_cb(void *arg, const struct store_answer *got)
 		          got->message);
 	}
 	known.read_ms = clock_now_ms();
-	send_responses();
-	waiting_serve(&known.waiting, known.next);
+	pending_end_all(&responses, PENDING_READY);
+	pending_end_all(&requests, PENDING_READY);
 }
 
 /* The controller sees what was committed last; others go by the copy of their own node, which needs no leader. */
@@ -287,10 +288,10 @@ bool known_wait(struct http_request *r, void (*next)(struct http_request *r))
 	/* A load balancer takes a late answer for a bad one: it is told what was read last, while that is read anew. */
 	bool is_waiting = needs_access_list(r) || (needs_tags && (has_tag_filter(r) || known.read_ms == 0));
 
-	if ((!is_waiting && !needs_tags) || !this_node->member.is_member || (is_waiting && !waiting_add(&known.waiting, r)))
+	if ((!is_waiting && !needs_tags) || !this_node->member.is_member)
 		return false;
-	if (is_waiting && known.waiting.count == 1)
-		known.until_ms = clock_now_ms() + PATIENCE_MS;
+	if (is_waiting && !request_hold(&requests, r, clock_now_ms() + PATIENCE_MS))
+		return false;
 	known.next = next;
 	ask();
 	return is_waiting;
@@ -302,8 +303,6 @@ void known_tick(void)
 		ask();
 	send_access();
 	save_access();
-	if (known.waiting.count > 0 && clock_now_ms() >= known.until_ms)
-		waiting_serve(&known.waiting, known.next);
 }
 
 void known_forget(void)

@@ -7,8 +7,7 @@
 
 #include <jansson.h>
 
-void revocation_tick(void);
-void revocation_frame(int node, const char *type, const json_t *o);
+void revocation_frame(int node, const char *type, const json_t *question);
 
 /* Answers r within a few seconds with `response` (taken), to which it adds "unconfirmed" and "warnings". serial is that of the
  * revoked certificate, or "" for an API token. */

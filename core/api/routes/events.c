@@ -4,10 +4,10 @@
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/link/message_id.h"
+#include "core/node/pending.h"
 #include "core/records/records.h"
 
 #include <stdlib.h>
-#include <sys/queue.h>
 
 #define DEFAULT_LIMIT 50
 #define MAX_LIMIT     1000
@@ -18,7 +18,6 @@
 #define FILTER        "at >= ? AND ? IN ('', group_name)"
 
 struct events_job {
-	LIST_ENTRY(events_job) link;
 	struct http_request *http;
 	const char *group; /* borrowed from http; "": any */
 	bool has_after;
@@ -29,46 +28,47 @@ struct events_job {
 
 /* The long polls that have found nothing. One query tells whether any of them has to ask again. */
 static struct {
-	LIST_HEAD(, events_job) list;
 	int64_t newest; /* the highest event ID as last read */
 	bool is_polling;
-	uv_timer_t timer;
 } followers;
 
 static void ask(struct events_job *j);
 static void poll_later(void);
 
+static void ask_again(const struct pending *p, enum pending_outcome)
+{
+	ask(p->arg);
+}
+
+static const struct pending_kind follower = {.on_end = ask_again};
+
 static void polled_cb(void *, const struct store_answer *got)
 {
 	bool is_failed = !store_has_row(got);
-	struct events_job *next;
+	struct pending *p;
 
 	if (!is_failed)
 		followers.newest = records_number(got->res, 0, 0);
-	for (struct events_job *j = LIST_FIRST(&followers.list); j != nullptr; j = next) {
-		next = LIST_NEXT(j, link);
-		if (!is_failed && j->newest == followers.newest && clock_now_ms() < j->until_ms)
-			continue;
-		LIST_REMOVE(j, link);
-		ask(j);
-	}
+	PENDING_FOREACH(p, &follower)
+		if (is_failed || ((const struct events_job *)p->arg)->newest != followers.newest)
+			pending_end(p, PENDING_READY);
 	followers.is_polling = false;
 	poll_later();
 }
 
-static void poll_cb(uv_timer_t *)
+static void poll_now(const struct pending *, enum pending_outcome)
 {
 	records_look("SELECT max(id) FROM event", QUERY_MS, polled_cb, nullptr);
 }
 
 static void poll_later(void)
 {
-	if (followers.is_polling || LIST_EMPTY(&followers.list))
+	static const struct pending_kind next_poll = {.on_end = poll_now};
+
+	if (followers.is_polling || pending_count(&follower) == 0)
 		return;
-	if (followers.timer.loop == nullptr)
-		uv_timer_init(this_node->loop, &followers.timer);
 	followers.is_polling = true;
-	uv_timer_start(&followers.timer, poll_cb, POLL_MS, 0);
+	pending_begin(&next_poll, nullptr, clock_now_ms() + POLL_MS);
 }
 
 static json_t *event_json(const PGresult *res, int row)
@@ -92,7 +92,7 @@ static void answered(void *arg, const struct store_answer *got)
 	struct events_job *j = arg;
 
 	if (got->outcome == STORE_DONE && PQntuples(got->res) == 0 && clock_now_ms() < j->until_ms) {
-		LIST_INSERT_HEAD(&followers.list, j, link);
+		pending_begin(&follower, j, j->until_ms);
 		poll_later();
 		return;
 	}

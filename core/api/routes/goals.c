@@ -14,6 +14,7 @@
 #include "core/leader/group_rows.h"
 #include "core/leader/leadership.h"
 #include "core/leader/persist.h"
+#include "core/node/pending.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
@@ -44,7 +45,6 @@ struct pursuit {
 };
 
 struct request {
-	struct request *next;
 	struct http_request *http; /* NULL: nobody is waiting */
 	enum goal_kind goal;
 	char text[200]; /* the answer after a success */
@@ -56,7 +56,10 @@ struct request {
 	struct pursuit groups[MAX_GROUPS];
 };
 
-static struct request *requests;
+static bool advance(struct pending *pending);
+static void finish(const struct pending *pending, enum pending_outcome outcome);
+
+static const struct pending_kind requests = {.scope = PENDING_IN_LEADERSHIP, .is_ready = advance, .on_end = finish};
 
 static size_t index_of(const struct group_record *g)
 {
@@ -245,10 +248,13 @@ static void delete_records(struct request *q, const struct group_record *g)
 }
 
 /* Returns whether the request has ended. */
-static bool advance(struct request *q)
+static bool advance(struct pending *pending)
 {
+	struct request *q = pending->arg;
 	bool is_reached = true;
 
+	if (!node_is_controller())
+		return false;
 	for (size_t i = 0; i < q->count; i++)
 		if (!pursue(q, &q->groups[i]))
 			is_reached = false;
@@ -262,32 +268,26 @@ static bool advance(struct request *q)
 	return false;
 }
 
-static void finish(struct request *q)
+static void finish(const struct pending *pending, enum pending_outcome outcome)
 {
+	struct request *q = pending->arg;
+
+	if (outcome == PENDING_TIMEOUT) {
+		api_errorf(q->http, ERR_TIMEOUT, "repeat the command to keep waiting", "still in progress: %s", q->awaited.text);
+		q->http = NULL;
+		if (q->goal != GOAL_SERVE) { /* a start needs no request once it has begun */
+			pending_begin(&requests, q, PENDING_FOREVER);
+			return;
+		}
+	}
+	if (outcome == PENDING_DEPOSED && q->failure.code == ERR_OK)
+		(void)err_set(&q->failure, ERR_AMBIGUOUS, "the leader changed before the request had finished: repeat it");
 	if (q->http != NULL && q->failure.code != ERR_OK)
 		api_error(q->http, q->failure.code, q->failure.text, "see `mha-shell cluster status`");
 	else if (q->http != NULL)
 		api_json(q->http, 200, json_pack("{s:s,s:O}", "text", q->text, "warnings", q->warnings));
 	json_decref(q->warnings);
 	free(q);
-}
-
-/* Returns whether the request has ended. A start needs no request once it has begun. */
-static bool run(struct request *q)
-{
-	if (!node_has_generation()) {
-		if (q->failure.code == ERR_OK)
-			(void)err_set(&q->failure, ERR_AMBIGUOUS,
-			              "the leader changed before the request had finished: repeat it");
-		return true;
-	}
-	if (node_is_controller() && advance(q))
-		return true;
-	if (q->http == NULL || clock_now_ms() - http_since_ms(q->http) < ANSWER_MS)
-		return false;
-	api_errorf(q->http, ERR_TIMEOUT, "repeat the command to keep waiting", "still in progress: %s", q->awaited.text);
-	q->http = NULL;
-	return q->goal == GOAL_SERVE;
 }
 
 static struct pursuit *find_pursuit(struct request *q, const char *group)
@@ -306,10 +306,12 @@ static void supersede(const char *group, enum goal_kind goal)
 	                                    [GOAL_STOP_UNTIL_BOOT] = "stop",
 	                                    [GOAL_REMOVE] = "remove"};
 	struct err e = ERR_INIT;
+	struct pending *pending;
 
 	assert(goal != GOAL_RESTORE);
 	(void)err_set(&e, ERR_REFUSED, "superseded by a later request to %s group %s", verbs[goal], group);
-	for (struct request *q = requests; q != NULL; q = q->next) {
+	PENDING_FOREACH(pending, &requests) {
+		struct request *q = pending->arg;
 		struct pursuit *p = find_pursuit(q, group);
 
 		if (p == NULL || p->goal == goal)
@@ -323,8 +325,10 @@ static void supersede(const char *group, enum goal_kind goal)
 
 static enum goal_kind wanted_goal(const struct group_record *g)
 {
-	for (struct request *q = requests; q != NULL; q = q->next) {
-		const struct pursuit *p = find_pursuit(q, g->name);
+	struct pending *pending;
+
+	PENDING_FOREACH(pending, &requests) {
+		const struct pursuit *p = find_pursuit(pending->arg, g->name);
 
 		if (p != NULL)
 			return p->goal;
@@ -336,8 +340,8 @@ static struct request *add_request(struct http_request *r, enum goal_kind goal)
 {
 	struct request *q = mem_alloc(sizeof *q);
 
-	*q = (struct request){.next = requests, .http = r, .goal = goal, .warnings = json_array()};
-	requests = q;
+	*q = (struct request){.http = r, .goal = goal, .warnings = json_array()};
+	pending_begin(&requests, q, r != NULL ? http_since_ms(r) + ANSWER_MS : PENDING_FOREVER);
 	node_wake();
 	return q;
 }
@@ -417,9 +421,14 @@ void api_cluster_start(struct http_request *r, const json_t *)
 
 static bool has_removal(const char *group)
 {
-	for (struct request *q = requests; q != NULL; q = q->next)
+	struct pending *pending;
+
+	PENDING_FOREACH(pending, &requests) {
+		struct request *q = pending->arg;
+
 		if (q->goal == GOAL_REMOVE && find_pursuit(q, group) != NULL)
 			return true;
+	}
 	return false;
 }
 
@@ -431,12 +440,4 @@ void goals_tick(void)
 	for (size_t i = 0; node_is_controller() && (g = ctl_group(leader_view(), i)) != NULL; i++)
 		if (g->state == STATE_REMOVING && !has_removal(g->name))
 			ask_group(NULL, g, GOAL_REMOVE, "removed");
-	for (struct request **at = &requests, *q; (q = *at) != NULL;) {
-		if (!run(q)) {
-			at = &q->next;
-			continue;
-		}
-		*at = q->next;
-		finish(q);
-	}
 }

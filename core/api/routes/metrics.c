@@ -3,6 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/jobs/history.h"
+#include "core/node/pending.h"
 #include "core/records/records.h"
 #include "core/telemetry/metrics.h"
 
@@ -13,32 +14,15 @@
 #define READ_MS     5000
 
 struct scrape {
-	struct http_request *http; /* NULL: answered */
+	struct http_request *http;
+	struct pending *pending; /* NULL: answered */
 	json_t *stats, *operations;
 	unsigned asked;
-	uv_timer_t timer;
-	bool is_timer_closed;
 };
 
-static void free_scrape(struct scrape *x)
+static void answer(const struct pending *p, enum pending_outcome)
 {
-	if (x->asked > 0 || !x->is_timer_closed)
-		return;
-	json_decref(x->stats);
-	json_decref(x->operations);
-	free(x);
-}
-
-static void timer_closed(uv_handle_t *h)
-{
-	struct scrape *x = h->data;
-
-	x->is_timer_closed = true;
-	free_scrape(x);
-}
-
-static void answer(struct scrape *x)
-{
+	struct scrape *x = p->arg;
 	const char *format = http_query(x->http, "format");
 	struct samples s = {0};
 	struct buf b = {0};
@@ -51,22 +35,20 @@ static void answer(struct scrape *x)
 	else
 		samples_write_prometheus(&s, &b);
 	http_reply(x->http, 200, "text/plain; version=0.0.4", b.data);
-	x->http = NULL;
+	x->pending = NULL;
 	samples_done(&s);
 	buf_done(&b);
-	uv_close((uv_handle_t *)&x->timer, timer_closed);
-}
-
-static void patience_ended(uv_timer_t *t)
-{
-	answer(t->data);
 }
 
 static void came(struct scrape *x)
 {
-	if (--x->asked == 0 && x->http != NULL)
-		answer(x);
-	free_scrape(x);
+	if (--x->asked > 0)
+		return;
+	if (x->pending != NULL)
+		pending_end(x->pending, PENDING_READY);
+	json_decref(x->stats);
+	json_decref(x->operations);
+	free(x);
 }
 
 static void stats_came(void *arg, const struct store_answer *got)
@@ -87,12 +69,11 @@ static void operations_came(void *arg, const struct store_answer *got)
 
 void api_metrics(struct http_request *r)
 {
+	static const struct pending_kind scrape = {.on_end = answer};
 	struct scrape *x = mem_alloc(sizeof *x);
 
 	x->http = r;
-	uv_timer_init(this_node->loop, &x->timer);
-	x->timer.data = x;
-	uv_timer_start(&x->timer, patience_ended, PATIENCE_MS, 0);
+	x->pending = pending_begin(&scrape, x, clock_now_ms() + PATIENCE_MS);
 	x->asked = node_is_controller() ? 2 : 1;
 	records_look("SHOW mha.stats", READ_MS, stats_came, x);
 	if (x->asked == 2)

@@ -11,6 +11,7 @@
 #include "core/leader/persist.h"
 #include "core/node/heartbeats.h"
 #include "core/node/old_peers.h"
+#include "core/node/pending.h"
 #include "core/records/records.h"
 
 #include <inttypes.h>
@@ -20,9 +21,9 @@
 #define PATIENCE_MS 1000 /* mha-shell waits 3 s for the answer */
 
 struct look {
-	struct http_request *http; /* NULL: answered */
-	uv_timer_t timer;
-	bool is_store_due;
+	struct http_request *http;
+	struct pending *pending; /* NULL: answered */
+	const char *records;     /* borrowed */
 };
 
 /* --- who is missing --- */
@@ -117,22 +118,21 @@ static json_t *view_json(const char *records, const char *why)
 	return o;
 }
 
-static void answer(struct look *l, const char *records)
+static void answer(const struct pending *p, enum pending_outcome)
 {
+	struct look *l = p->arg;
 	struct http_request *r = l->http;
 	struct buf b = {0};
 	const char *hint;
 	json_t *o;
 
-	l->http = NULL;
-	if (r == NULL)
-		return;
+	l->pending = NULL;
 	if (node_is_controller()) { /* since a moment ago */
 		api_status(r);
 		return;
 	}
 	hint = explain(&b);
-	o = view_json(records, b.data);
+	o = view_json(l->records, b.data);
 	json_object_set_new(o, "error", json_string(err_name(ERR_NOQUORUM)));
 	json_object_set_new(o, "message", json_string(b.data));
 	json_object_set_new(o, "hint", json_string(hint));
@@ -141,45 +141,25 @@ static void answer(struct look *l, const char *records)
 	buf_done(&b);
 }
 
-static void free_look(uv_handle_t *h)
-{
-	free(h->data);
-}
-
-static void end_look(struct look *l)
-{
-	if (l->http == NULL && !l->is_store_due && !uv_is_closing((uv_handle_t *)&l->timer))
-		uv_close((uv_handle_t *)&l->timer, free_look);
-}
-
-static void store_is_late(uv_timer_t *t)
-{
-	struct look *l = t->data;
-
-	answer(l, "{}");
-	end_look(l);
-}
-
 static void store_answered(void *arg, const struct store_answer *got)
 {
 	struct look *l = arg;
 
-	l->is_store_due = false;
 	if (got->outcome != STORE_DONE)
 		log_debug("api", "could not read the local copy of the store: %s %s", got->sqlstate, got->message);
-	answer(l, store_has_row(got) ? PQgetvalue(got->res, 0, 0) : "{}");
-	end_look(l);
+	if (store_has_row(got))
+		l->records = PQgetvalue(got->res, 0, 0);
+	if (l->pending != NULL)
+		pending_end(l->pending, PENDING_READY);
+	free(l);
 }
 
 static void look(struct http_request *r)
 {
+	static const struct pending_kind local_read = {.on_end = answer};
 	struct look *l = mem_alloc(sizeof *l);
 
-	l->http = r;
-	l->is_store_due = true;
-	l->timer.data = l;
-	uv_timer_init(this_node->loop, &l->timer);
-	uv_timer_start(&l->timer, store_is_late, PATIENCE_MS, 0);
+	*l = (struct look){r, pending_begin(&local_read, l, clock_now_ms() + PATIENCE_MS), "{}"};
 	records_look_local(persist_load_sql(), store_answered, l);
 }
 

@@ -1,29 +1,25 @@
-#include "core/api/routes/reinit.h"
+/* `group reinit`. The controller keeps the request only in memory, so it is answered once the node has acted on it. */
+#include "core/api/routes/handlers.h"
 
 #include "core/api/request/postpone.h"
-#include "core/api/routes/handlers.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
+#include "core/node/pending.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 
 #define BEGIN_MS 3000 /* by then the node has had several orders, and it remembers the request */
 
 struct request {
-	SLIST_ENTRY(request) link;
 	struct http_request *http;
 	char group[NAME_SIZE], text[200];
 	int node;
 	uint32_t rebuilds; /* that the instance had finished */
-	int64_t until_ms;
 };
-
-static SLIST_HEAD(, request) requests;
 
 /* NULL: this controller has no report of the instance. */
 static const struct instance_report *find_report(const char *group, int node)
@@ -34,53 +30,37 @@ static const struct instance_report *find_report(const char *group, int node)
 	return NULL;
 }
 
-static bool has_begun(const struct request *q)
+static bool has_begun(struct pending *p)
 {
+	const struct request *q = p->arg;
 	const struct instance_report *r = find_report(q->group, q->node);
 
 	return r != NULL && (r->rebuilds != q->rebuilds || strcmp(r->verb, "stop") == 0 || strcmp(r->verb, "rebuild") == 0);
 }
 
-void reinit_tick(void)
+/* If the controller has ended, the next one serves the request. */
+static void finish(const struct pending *p, enum pending_outcome outcome)
 {
-	struct request **at = &SLIST_FIRST(&requests), *q;
+	struct request *q = p->arg;
 
-	while ((q = *at) != NULL) {
-		if (!has_begun(q) && clock_now_ms() < q->until_ms) {
-			at = &SLIST_NEXT(q, link);
-			continue;
-		}
-		*at = SLIST_NEXT(q, link);
+	if (outcome != PENDING_DEPOSED)
 		api_json(q->http, 200, json_pack("{s:s}", "text", q->text));
-		free(q);
-	}
-}
-
-void reinit_end(void)
-{
-	struct request *q;
-
-	while ((q = SLIST_FIRST(&requests)) != NULL) {
-		SLIST_REMOVE_HEAD(&requests, link);
-		if (!postpone(q->http))
-			api_error(q->http, ERR_NOQUORUM, "the leader changed before the reinitialization began", "try again");
-		free(q);
-	}
+	else if (!postpone(q->http))
+		api_error(q->http, ERR_NOQUORUM, "the leader changed before the reinitialization began", "try again");
+	free(q);
 }
 
 static void await_begin(struct http_request *r, const char *group, int node)
 {
+	static const struct pending_kind reinit = {.scope = PENDING_IN_CONTROLLER, .is_ready = has_begun, .on_end = finish};
 	const struct instance_report *report = find_report(group, node);
 	struct request *q = mem_alloc(sizeof *q);
 
-	*q = (struct request){.http = r,
-	                      .node = node,
-	                      .rebuilds = report != NULL ? report->rebuilds : 0,
-	                      .until_ms = clock_now_ms() + BEGIN_MS};
+	*q = (struct request){.http = r, .node = node, .rebuilds = report != NULL ? report->rebuilds : 0};
 	str_copy(q->group, sizeof q->group, group);
 	snprintf(q->text, sizeof q->text, "reinitializing the instance of group %s on node %s", group, node_name(node));
 	log_info("operator", "%s", q->text);
-	SLIST_INSERT_HEAD(&requests, q, link);
+	pending_begin(&reinit, q, clock_now_ms() + BEGIN_MS);
 }
 
 /* A new controller has no reports for a moment. */
