@@ -256,11 +256,9 @@ bool group_configs_are_read(void)
 int group_configs_begin_commit(const struct group_version *v, const json_t *doc, struct buf *sql, struct buf *event,
                                struct err *e)
 {
-	char *text = nullptr;
-	int rc = group_secrets_encrypt(v->group, doc, &text, e);
+	AUTO(free_local) char *text = nullptr;
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(group_secrets_encrypt(v->group, doc, &text, e));
 	txn_begin(sql);
 	txn_require(sql, "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = ?) = ?", v->group,
 	            v->number - 1);
@@ -270,7 +268,6 @@ int group_configs_begin_commit(const struct group_version *v, const json_t *doc,
 	        v->group, v->number, clock_wall_ms(), v->who, v->summary, text, v->group, (int64_t)v->number - KEEP_VERSIONS);
 	buf_printf(event, "group %s: configuration version %" PRIu64 " saved by %s: %s", v->group, v->number, v->who,
 	           v->summary);
-	free(text);
 	return ERR_OK;
 }
 

@@ -1,6 +1,7 @@
 #include "core/jobs/group_doc.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/config_spelling.h"
 #include "core/config/secret.h"
 #include "core/jobs/topology.h"
@@ -35,26 +36,22 @@ static int each_part(const json_t *doc, part_fn *fn, void *arg, struct err *e)
 	struct part p = {.scope = "all", .body = doc};
 	const char *node;
 	json_t *body;
-	size_t i;
-	int rc = fn(&p, arg, e);
 
-	for (i = 0; rc == ERR_OK && i < countof(roles); i++) {
+	TRY(fn(&p, arg, e));
+	for (size_t i = 0; i < countof(roles); i++) {
 		if ((p.body = json_object_get(doc, roles[i])) == NULL)
 			continue;
 		snprintf(p.scope, sizeof p.scope, "%s", roles[i]);
 		snprintf(p.title, sizeof p.title, "%s:", roles[i]);
-		rc = fn(&p, arg, e);
+		TRY(fn(&p, arg, e));
 	}
-	json_object_foreach(json_object_get(doc, "nodes"), node, body)
-	{
-		if (rc != ERR_OK)
-			break;
+	json_object_foreach(json_object_get(doc, "nodes"), node, body) {
 		p.body = body;
 		snprintf(p.scope, sizeof p.scope, "node:%.32s", node);
 		snprintf(p.title, sizeof p.title, "%.32s:", node);
-		rc = fn(&p, arg, e);
+		TRY(fn(&p, arg, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* --- the form --- */
@@ -183,26 +180,22 @@ static int check_part(const struct part *p, void *arg, struct err *e)
 	bool is_all = strcmp(p->scope, "all") == 0, is_role = !is_all && strncmp(p->scope, "node:", 5) != 0;
 	const char *key;
 	json_t *v;
-	int rc = ERR_OK;
 
 	(void)arg;
 	if (!json_is_object(p->body))
 		return err_set(e, ERR_INVAL, "%s must be a JSON object", p->title[0] != '\0' ? p->title : "the document");
-	json_object_foreach((json_t *)(uintptr_t)p->body, key, v)
-	{
+	json_object_foreach((json_t *)(uintptr_t)p->body, key, v) {
 		if (strcmp(key, "settings") == 0)
-			rc = check_settings(p, v, e);
+			TRY(check_settings(p, v, e));
 		else if (strcmp(key, "hba") == 0 && !is_role)
-			rc = check_hba(p, v, e);
+			TRY(check_hba(p, v, e));
 		else if (!is_role && topology_is_key(key, !is_all))
 			continue; /* looked at as a whole */
 		else if (!is_all || !str_is_one_of(key, "primary|replica|persisted|nodes"))
-			rc = err_set(e, ERR_INVAL, "%sunknown key \"%.40s\": valid keys are %s", p->title, key,
-			             is_role  ? "settings"
-			             : is_all ? "settings, hba, primary, replica, persisted, nodes, slots, max_lag"
-			                      : "settings, hba, follow, delay");
-		if (rc != ERR_OK)
-			return rc;
+			return err_set(e, ERR_INVAL, "%sunknown key \"%.40s\": valid keys are %s", p->title, key,
+			               is_role  ? "settings"
+			               : is_all ? "settings, hba, primary, replica, persisted, nodes, slots, max_lag"
+			                        : "settings, hba, follow, delay");
 	}
 	return ERR_OK;
 }
@@ -210,21 +203,19 @@ static int check_part(const struct part *p, void *arg, struct err *e)
 int group_doc_check(const json_t *doc, struct err *e)
 {
 	const json_t *nodes = json_object_get(doc, "nodes");
-	char *text = json_dumps(doc, JSON_COMPACT);
-	size_t len = text != NULL ? strlen(text) : 0;
+	size_t len = json_dumpb(doc, NULL, 0, JSON_COMPACT);
 	const char *name;
 	json_t *v;
-	int rc;
 
-	free(text);
 	if (len > GROUP_DOC_MAX)
 		return err_set(e, ERR_INVAL, "the document has %zu bytes; the maximum is %d", len, GROUP_DOC_MAX);
 	if (nodes != NULL && !json_is_object(nodes))
 		return err_set(e, ERR_INVAL, "nodes must be an object: {\"n1\": {\"settings\": ...}}");
-	json_object_foreach((json_t *)(uintptr_t)nodes, name,
-	                    v) if (!str_is_name(name)) return err_set(e, ERR_INVAL, "nodes: invalid node name \"%.40s\"", name);
-	rc = each_part(doc, check_part, NULL, e);
-	return rc == ERR_OK ? topology_check(doc, e) : rc;
+	json_object_foreach((json_t *)(uintptr_t)nodes, name, v)
+		if (!str_is_name(name))
+			return err_set(e, ERR_INVAL, "nodes: invalid node name \"%.40s\"", name);
+	TRY(each_part(doc, check_part, NULL, e));
+	return topology_check(doc, e);
 }
 
 /* --- values --- */

@@ -1,6 +1,7 @@
 #include "core/jobs/topology.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/base/units.h"
 #include "core/records/policy_rows.h"
 #include "core/records/sql.h"
@@ -71,14 +72,14 @@ static int check_slots(const json_t *slots, struct err *e)
 {
 	const char *name;
 	json_t *slot;
-	int rc = ERR_OK;
 
 	if (slots != NULL && !json_is_object(slots))
 		return err_set(e, ERR_INVAL, "slots must be an object: {\"archive\": {\"type\": \"physical\"}}");
 	if (json_object_size(slots) > SLOTS_MAX)
 		return err_set(e, ERR_INVAL, "slots: at most %d are allowed", SLOTS_MAX);
-	json_object_foreach((json_t *)(uintptr_t)slots, name, slot) if (rc == ERR_OK) rc = check_slot(name, slot, e);
-	return rc;
+	json_object_foreach((json_t *)(uintptr_t)slots, name, slot)
+		TRY(check_slot(name, slot, e));
+	return ERR_OK;
 }
 
 static int check_node(const json_t *nodes, const char *name, const json_t *node, struct err *e)
@@ -105,15 +106,16 @@ static int check_node(const json_t *nodes, const char *name, const json_t *node,
 int topology_check(const json_t *doc, struct err *e)
 {
 	const json_t *max_lag = json_object_get(doc, "max_lag"), *nodes = json_object_get(doc, "nodes");
-	int rc = check_slots(json_object_get(doc, "slots"), e);
 	const char *name;
 	uint64_t bytes;
 	json_t *node;
 
-	if (rc == ERR_OK && max_lag != NULL && !(units_bytes(object_text(doc, "max_lag"), &bytes) && bytes > 0))
-		rc = err_set(e, ERR_INVAL, "max_lag must be a size such as 16MB");
-	json_object_foreach((json_t *)(uintptr_t)nodes, name, node) if (rc == ERR_OK) rc = check_node(nodes, name, node, e);
-	return rc;
+	TRY(check_slots(json_object_get(doc, "slots"), e));
+	if (max_lag != NULL && !(units_bytes(object_text(doc, "max_lag"), &bytes) && bytes > 0))
+		return err_set(e, ERR_INVAL, "max_lag must be a size such as 16MB");
+	json_object_foreach((json_t *)(uintptr_t)nodes, name, node)
+		TRY(check_node(nodes, name, node, e));
+	return ERR_OK;
 }
 
 /* --- one entry by its name --- */

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/control/fitness.h"
 #include "core/control/health/health.h"
 #include "core/jobs/job_rows.h"
@@ -502,16 +503,16 @@ int verification_request(const char *group, int64_t at_ms, const char *rate, str
 	struct verification *v = verification_of(group);
 	struct policy_value bytes = {0};
 
-	if (rate[0] != '\0' && policy_parse(policy_find(POLICY_GROUP, "verify_rate", NULL), rate, &bytes, e) != ERR_OK)
-		return ERR_INVAL;
+	if (rate[0] != '\0')
+		TRY(policy_parse(policy_find(POLICY_GROUP, "verify_rate", NULL), rate, &bytes, e));
 	if (strlen(rate) >= RATE_SIZE)
 		return err_set(e, ERR_INVAL, "the rate must be a size, such as 50MB");
 	if (at_ms != 0 && at_ms <= clock_wall_ms())
 		return err_set(e, ERR_INVAL, "the scheduled time is in the past");
-	if (at_ms == 0 && job_rows_check_group(group, e) != ERR_OK)
-		return ERR_REFUSED;
-	if (at_ms == 0)
+	if (at_ms == 0) {
+		TRY(job_rows_check_group(group, e));
 		yield(v);
+	}
 	if (job_is_running(&v->job) && !v->is_periodic)
 		return err_set(e, ERR_REFUSED, "group %s is already being verified: wait, or run `mha-shell group cancel %s`",
 		               group, group);

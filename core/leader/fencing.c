@@ -6,6 +6,7 @@
 #include "core/base/log.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/node/notes.h"
@@ -89,26 +90,22 @@ static int start(const char *name, struct fence_run *r, struct err *e)
 {
 	const char *argv[] = {this_node->config->fence.command, NULL};
 	struct spawn_opts o = SPAWN_INIT;
-	struct buf b = {0};
-	int rc = ERR_OK, in = memfd_create("fence", MFD_CLOEXEC);
+	AUTO(buf_done) struct buf b = {};
+	AUTO(close_local) int in = memfd_create("fence", MFD_CLOEXEC);
+	AUTO(close_local) int out = memfd_create("fence", MFD_CLOEXEC);
 
-	r->out_fd = memfd_create("fence", MFD_CLOEXEC);
 	write_input(name, &b);
-	if (in < 0 || r->out_fd < 0 || write(in, b.data, b.len) != (ssize_t)b.len || lseek(in, 0, SEEK_SET) != 0)
-		rc = err_sys(e, errno, "could not prepare the input of the fence command");
+	if (in < 0 || out < 0 || write(in, b.data, b.len) != (ssize_t)b.len || lseek(in, 0, SEEK_SET) != 0)
+		return err_sys(e, errno, "could not prepare the input of the fence command");
 	o.argv = argv;
 	o.cwd = "/";
 	o.stdin_fd = in;
-	o.stdout_fd = o.stderr_fd = r->out_fd;
+	o.stdout_fd = o.stderr_fd = out;
 	o.new_session = true;
-	if (rc == ERR_OK)
-		rc = spawn_start(&o, &r->proc, e);
-	buf_done(&b);
-	if (in >= 0)
-		close(in);
-	if (rc != ERR_OK && r->out_fd >= 0)
-		close(r->out_fd);
-	return rc;
+	TRY(spawn_start(&o, &r->proc, e));
+	r->out_fd = out;
+	out = -1;
+	return ERR_OK;
 }
 
 /* error "": the host is off. */

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/mapping.h"
 #include "core/host/nodes.h"
 #include "core/records/group_secrets.h"
@@ -37,34 +38,35 @@ static void add_updates(struct buf *sql, const char *moved)
 	        moved);
 }
 
-/* A lost key must not keep the cluster from having a controller. */
-static void add_document(struct buf *sql, const char *pending, const char *group, const char *stored)
+static int put_document(struct buf *sql, const char *pending, const char *group, const char *stored, struct err *e)
 {
-	char *plain = NULL, *moved = NULL, *encrypted = NULL;
-	struct err e = ERR_INIT;
-	json_t *doc = NULL;
-	int rc = group_secrets_decrypt(group, stored, &doc, &e);
+	json_auto_t *doc = nullptr;
+	AUTO(free_local) char *encrypted = nullptr;
 
-	if (rc == ERR_OK) {
-		plain = json_dumps(doc, JSON_COMPACT);
-		moved = mapping_apply(pending, plain);
-		json_decref(doc);
-		doc = json_loads(moved, 0, NULL);
-		rc = group_secrets_encrypt(group, doc, &encrypted, &e);
-	}
-	if (rc != ERR_OK) {
-		(void)err_wrap(&e, "the group's configuration keeps its old addresses");
-		txn_event(sql, "critical", group, e.text);
-	} else if (strcmp(plain, moved) != 0) {
+	TRY(group_secrets_decrypt(group, stored, &doc, e));
+
+	AUTO(mem_free_secret_local) char *plain = json_dumps(doc, JSON_COMPACT);
+	AUTO(mem_free_secret_local) char *moved = mapping_apply(pending, plain);
+	json_auto_t *moved_doc = json_loads(moved, 0, NULL);
+
+	TRY(group_secrets_encrypt(group, moved_doc, &encrypted, e));
+	if (strcmp(plain, moved) != 0)
 		sql_add(sql,
 		        "INSERT INTO group_config (group_name, version, at, who, summary, document) SELECT group_name,"
 		        " max(version) + 1, ?, 'readdress', 'new addresses', ? FROM group_config WHERE group_name = ?;",
 		        clock_wall_ms(), encrypted, group);
-	}
-	json_decref(doc);
-	mem_free_secret(plain);
-	mem_free_secret(moved);
-	free(encrypted);
+	return ERR_OK;
+}
+
+/* A lost key must not keep the cluster from having a controller. */
+static void add_document(struct buf *sql, const char *pending, const char *group, const char *stored)
+{
+	struct err e = ERR_INIT;
+
+	if (put_document(sql, pending, group, stored, &e) == ERR_OK)
+		return;
+	(void)err_wrap(&e, "the group's configuration keeps its old addresses");
+	txn_event(sql, "critical", group, e.text);
 }
 
 /* Only nodes with this history reach this store, and none of them is a controller before the commit. So the values that were

@@ -61,7 +61,7 @@ static const struct row layout[] = {
     {"restored", {RECORD(U64, restored_epoch)}},
     {"handover", {RECORD(STAMP, epoch), RECORD(STAMP, step), RECORD(U32, handover.start.timeline),
         RECORD(U64, handover.start.position), RECORD(BOOL, handover.is_clean), RECORD(NODE_BIT, handover.origin)}},
-    {"reader", {RECORD(U64, reader.lease), RECORD(NODE_BIT, reader.node)}},
+    {READER_ROW, {RECORD(U64, reader.lease), RECORD(NODE_BIT, reader.node)}},
     {PREPARE_ROW, {RECORD(U64, prepare_id), RECORD(MS, prepare_ms)}},
     {PLAN_ROW, {RECORD(MS, planned_ms), RECORD(NODE, planned_target)}},
     {"goal", {RECORD(INT, goal.kind), RECORD(INT, halted_from), RECORD(INT, source), RECORD(U64, goal.copy),

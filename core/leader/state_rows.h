@@ -13,6 +13,7 @@
 #define MARKS_ROW     "marks"
 #define PLAN_ROW      "switchover_at"
 #define PREPARE_ROW   "prepare"
+#define READER_ROW    "reader"
 #define BEEN_SYNC_ROW "been_sync" /* of an instance that has been synchronous */
 
 struct state_rows {

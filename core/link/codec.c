@@ -1,6 +1,7 @@
 #include "core/link/codec.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/ipc/field_rows.h"
 #include "core/ipc/report_fields.h"
 
@@ -343,6 +344,14 @@ static void complete(const struct config *c, const char *peer, struct frame *f)
 		f->reply.voter = codec_node(c, peer);
 }
 
+static int read_fields(const struct config *c, const json_t *o, struct frame *f, struct err *e)
+{
+	TRY(fields_read(c, layouts[f->type].fields, o, (char *)f + layouts[f->type].offset, e));
+	if (f->type == FRAME_HEARTBEAT)
+		TRY(fields_read(c, extra_fields, o, &f->extra, e));
+	return ERR_OK;
+}
+
 int codec_read(const struct config *c, const char *peer, const json_t *o, struct frame *ret, struct err *e)
 {
 	const char *type = json_string_value(json_object_get(o, "t"));
@@ -357,9 +366,7 @@ int codec_read(const struct config *c, const char *peer, const json_t *o, struct
 	if (l->name == NULL)
 		return err_set(e, ERR_PROTOCOL, "unknown frame type \"%s\"", type);
 	ret->type = (enum frame_type)(l - layouts);
-	rc = fields_read(c, l->fields, o, (char *)ret + l->offset, e);
-	if (rc == ERR_OK && ret->type == FRAME_HEARTBEAT)
-		rc = fields_read(c, extra_fields, o, &ret->extra, e);
+	rc = read_fields(c, o, ret, e);
 	if (rc == ERR_OK)
 		complete(c, peer, ret);
 	else

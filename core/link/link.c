@@ -3,6 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -182,6 +183,13 @@ void link_hurry(struct link_hub *l)
 		uv_timer_start(&l->tick, on_tick, LINK_TICK_MS, 0);
 }
 
+static int open_ports(struct link_hub *l, struct err *e)
+{
+	TRY(create_context(l, e));
+	TRY(link_listen_local(l, e));
+	return link_open(l, e);
+}
+
 int link_start(uv_loop_t *loop, const struct config *c, const struct link_handlers *h, struct link_hub **ret, struct err *e)
 {
 	struct link_hub *l = mem_alloc(sizeof *l);
@@ -198,11 +206,7 @@ int link_start(uv_loop_t *loop, const struct config *c, const struct link_handle
 	l->tick.data = l;
 	backlog_init(l);
 	link_peers_changed(l);
-	rc = create_context(l, e);
-	if (rc == ERR_OK)
-		rc = link_listen_local(l, e);
-	if (rc == ERR_OK)
-		rc = link_open(l, e);
+	rc = open_ports(l, e);
 	if (rc != ERR_OK && (rc != ERR_NOTFOUND || l->is_tls_off)) {
 		link_stop(l);
 		return rc;

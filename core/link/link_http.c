@@ -1,6 +1,8 @@
 /* The HTTP side of the port: a request is collected, handed to the owner and answered whenever the owner likes. */
 #include "core/link/link_internal.h"
 
+#include "core/base/try.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -241,13 +243,12 @@ static bool has_body(const struct http_request *r)
 
 static int write_head(const struct http_request *r, size_t len)
 {
-	unsigned char *head = mem_alloc(LWS_PRE + HEAD_MAX), *p = head + LWS_PRE, *end = p + HEAD_MAX;
-	int rc = add_headers(r, len, &p, end);
+	AUTO(free_local) unsigned char *head = mem_alloc(LWS_PRE + HEAD_MAX);
+	unsigned char *p = head + LWS_PRE, *end = p + HEAD_MAX;
 
-	if (rc == 0)
-		rc = lws_finalize_write_http_header(r->wsi, head + LWS_PRE, &p, end);
-	free(head);
-	return rc;
+	if (add_headers(r, len, &p, end) != 0)
+		return -1;
+	return lws_finalize_write_http_header(r->wsi, head + LWS_PRE, &p, end);
 }
 
 static int write_body(const struct http_request *r, size_t len)

@@ -4,6 +4,7 @@
 
 #include "core/base/listen.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -120,32 +121,28 @@ static int watch(struct link_hub *l, struct listener *ln, struct err *e)
 
 static int start_listener(struct link_hub *l, struct listener *ln, const char *address, struct err *e)
 {
-	int rc = open_socket(address, l->config->ports.peer, &ln->fd, e);
-
-	return rc == ERR_OK ? watch(l, ln, e) : rc;
+	TRY(open_socket(address, l->config->ports.peer, &ln->fd, e));
+	return watch(l, ln, e);
 }
 
 int link_listen_local(struct link_hub *l, struct err *e)
 {
 	struct listener *ln = &l->listeners[2];
 	char path[108];
-	int rc;
 
 	if (l->config->run_dir == NULL)
 		return ERR_OK;
-	rc = open_local(config_path_api(l->config, path), &ln->fd, e);
 	ln->is_local = true;
-	return rc == ERR_OK ? watch(l, ln, e) : rc;
+	TRY(open_local(config_path_api(l->config, path), &ln->fd, e));
+	return watch(l, ln, e);
 }
 
 int link_listen(struct link_hub *l, struct err *e)
 {
 	const char *address = l->config->address;
 	struct err second = ERR_INIT;
-	int rc = start_listener(l, &l->listeners[0], address, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(start_listener(l, &l->listeners[0], address, e));
 	/* For programs on this host; several nodes on one machine cannot all have it, and do not need it. */
 	if (strcmp(address, "127.0.0.1") != 0 && strcmp(address, "0.0.0.0") != 0 && strcmp(address, "::") != 0 &&
 	    start_listener(l, &l->listeners[1], "127.0.0.1", &second) != ERR_OK)

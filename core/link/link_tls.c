@@ -4,6 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/os/resolve.h"
 
 #include <stdio.h>
@@ -59,41 +60,37 @@ int link_tls_server_context(struct link_hub *l, SSL_CTX *ctx)
 
 static int make_contexts(struct link_hub *l, struct err *e)
 {
-	int rc;
-
 	if (l->client_ctx == NULL)
 		l->client_ctx = SSL_CTX_new(TLS_client_method());
 	if (l->client_ctx == NULL)
 		return err_set(e, ERR_NOMEM, "out of memory for an OpenSSL context");
-	rc = tls_setup_client(l->tls, l->client_ctx, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(tls_setup_client(l->tls, l->client_ctx, e));
 	SSL_CTX_set_app_data(l->client_ctx, l);
 	SSL_CTX_set_info_callback(l->client_ctx, on_info);
 	return link_make_vhost(l, &l->secure, e);
 }
 
+static int open_credentials(struct link_hub *l, struct err *e)
+{
+	int rc = tls_open(l->config, &l->tls, e);
+
+	if (rc == ERR_OK) {
+		l->tls_number = tls_refresh(l->tls);
+	} else if (rc == ERR_NOTFOUND && strcmp(l->problem, e->text) != 0) {
+		str_copy(l->problem, sizeof l->problem, e->text);
+		log_warn("link", "port %u stays closed: %s", l->config->ports.peer, e->text);
+	}
+	return rc;
+}
+
 /* Until it is open: with the credentials, listen and dial. */
 int link_open(struct link_hub *l, struct err *e)
 {
-	int rc = ERR_OK;
-
-	if (!l->is_tls_off && l->tls == NULL) {
-		rc = tls_open(l->config, &l->tls, e);
-		if (rc == ERR_NOTFOUND && strcmp(l->problem, e->text) != 0) {
-			str_copy(l->problem, sizeof l->problem, e->text);
-			log_warn("link", "port %u stays closed: %s", l->config->ports.peer, e->text);
-		}
-		if (rc != ERR_OK)
-			return rc;
-		l->tls_number = tls_refresh(l->tls);
-	}
+	if (!l->is_tls_off && l->tls == NULL)
+		TRY(open_credentials(l, e));
 	if (!l->is_tls_off && l->secure == NULL)
-		rc = make_contexts(l, e);
-	if (rc == ERR_OK)
-		rc = link_listen(l, e);
-	if (rc != ERR_OK)
-		return rc;
+		TRY(make_contexts(l, e));
+	TRY(link_listen(l, e));
 	if (l->problem[0] != '\0')
 		log_info("link", "port %u is open: a certificate is now available", l->config->ports.peer);
 	l->is_open = true;
@@ -202,13 +199,10 @@ int link_tls_peer(struct conn *c, const char *expected, struct err *e)
 	SSL *ssl = c->wsi != NULL ? lws_get_ssl(c->wsi) : NULL;
 	const struct config_node *node;
 	bool is_at_home;
-	int rc;
 
 	if (ssl == NULL)
 		return err_set(e, ERR_REFUSED, "the connection is not encrypted");
-	rc = tls_peer(c->hub->tls, ssl, expected, &info, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(tls_peer(c->hub->tls, ssl, expected, &info, e));
 	/* A host that was restored from a snapshot asks for a new certificate over its peer link, and gets nothing else. */
 	node = config_find_node(c->hub->config, info.subject.name);
 	is_at_home = node != NULL && resolve_is_same(node->address, c->from);

@@ -2,6 +2,7 @@
 
 #include "core/base/random.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/node/node.h"
 
 #include <stdlib.h>
@@ -19,36 +20,35 @@ const struct keyring *secrets_keys(void)
 
 int secrets_sync(struct err *e)
 {
-	int rc = keyring_load(this_node->config, &secrets.keyring, e);
+	TRY(keyring_load(this_node->config, &secrets.keyring, e));
+	return keyring_save(this_node->config, &secrets.keyring, e);
+}
 
-	return rc == ERR_OK ? keyring_save(this_node->config, &secrets.keyring, e) : rc;
+static void wipe_keyring(struct keyring *keyring)
+{
+	explicit_bzero(keyring, sizeof *keyring);
 }
 
 int secrets_add_keys(const char *text, struct err *e)
 {
-	struct keyring next = secrets.keyring;
-	int rc = keyring_parse(&next, text, e);
+	AUTO(wipe_keyring) struct keyring next = secrets.keyring;
 
-	if (rc == ERR_OK)
-		rc = keyring_save(this_node->config, &next, e);
-	if (rc == ERR_OK)
-		secrets.keyring = next;
-	explicit_bzero(&next, sizeof next);
-	return rc;
+	TRY(keyring_parse(&next, text, e));
+	TRY(keyring_save(this_node->config, &next, e));
+	secrets.keyring = next;
+	return ERR_OK;
 }
 
 int secrets_new_key(const struct keyring_key **ret, struct err *e)
 {
-	char hex[KEYRING_KEY_LEN + 1];
-	int rc = secrets_sync(e);
+	AUTO(mem_free_secret_local) char *hex = mem_alloc(KEYRING_KEY_LEN + 1);
 
 	random_hex(KEYRING_KEY_LEN / 2, hex);
-	if (rc == ERR_OK && secrets.keyring.count < KEYRING_MAX)
-		rc = secrets_add_keys(hex, e);
-	explicit_bzero(hex, sizeof hex);
-	if (rc == ERR_OK)
-		*ret = &secrets.keyring.keys[secrets.keyring.count - 1];
-	return rc;
+	TRY(secrets_sync(e));
+	if (secrets.keyring.count < KEYRING_MAX)
+		TRY(secrets_add_keys(hex, e));
+	*ret = &secrets.keyring.keys[secrets.keyring.count - 1];
+	return ERR_OK;
 }
 
 void secrets_use_key(const char *id)

@@ -275,7 +275,9 @@ void api_audit(struct http_request *r)
 {
 	uint64_t after = 0, limit = DEFAULT_LIMIT;
 
-	if (!api_query_number(r, "after", INT64_MAX, &after) || !api_query_number(r, "limit", MAX_LIMIT, &limit))
+	if (!api_query_number(r, "after", INT64_MAX, &after))
+		return;
+	if (!api_query_number(r, "limit", MAX_LIMIT, &limit))
 		return;
 	records_look(sql_bind("SELECT * FROM (SELECT id, at, who, origin, request, action, detail, status, result, operation, "
 	                      "took_ms FROM audit WHERE id > ? ORDER BY id DESC LIMIT ?) ORDER BY id",

@@ -5,6 +5,7 @@
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/random.h"
+#include "core/base/try.h"
 #include "core/http/url.h"
 #include "core/records/secrets.h"
 #include "core/records/txn.h"
@@ -165,21 +166,17 @@ static int check_target(const struct config *c, const char *target, struct err *
 /* A webhook gets a new secret. Its URL is encrypted too, because it often contains a token. */
 static int add_sink(struct buf *sql, const char *name, const char *target, char ret_secret[65], struct err *e)
 {
-	char *url = NULL, *secret = NULL;
-	int rc = ERR_OK;
+	AUTO(free_local) char *url = nullptr;
+	AUTO(free_local) char *secret = nullptr;
 
 	if (is_url(target)) {
 		random_hex(32, ret_secret);
-		rc = secrets_encrypt(SECRETS_CONTEXT_SINK, target, &url, e);
-		if (rc == ERR_OK)
-			rc = secrets_encrypt(SECRETS_CONTEXT_SINK, ret_secret, &secret, e);
+		TRY(secrets_encrypt(SECRETS_CONTEXT_SINK, target, &url, e));
+		TRY(secrets_encrypt(SECRETS_CONTEXT_SINK, ret_secret, &secret, e));
 	}
-	if (rc == ERR_OK)
-		sql_add(sql, "INSERT OR REPLACE INTO secret_alert_sink (name, secret, target) VALUES (?, ?, ?);", name,
-		        secret != NULL ? secret : "", url != NULL ? url : target);
-	free(url);
-	free(secret);
-	return rc;
+	sql_add(sql, "INSERT OR REPLACE INTO secret_alert_sink (name, secret, target) VALUES (?, ?, ?);", name,
+	        secret != NULL ? secret : "", url != NULL ? url : target);
+	return ERR_OK;
 }
 
 static void set_sink(struct http_request *r, const char *name, const char *target)

@@ -9,6 +9,7 @@
 #include "core/backup/store_restore.h"
 #include "core/base/clock.h"
 #include "core/base/downgrade.h"
+#include "core/base/try.h"
 #include "core/jobs/data/group_restore.h"
 #include "core/jobs/data/major_upgrade.h"
 #include "core/jobs/data/repo_jobs.h"
@@ -49,21 +50,28 @@ void api_backup(struct http_request *r)
 
 /* --- settings --- */
 
+static int put_settings(struct buf *sql, json_t *settings, struct err *e)
+{
+	TRY(repo_put_settings(sql, settings, e));
+	if (repo_has_long_term(settings))
+		TRY(upgrade_put_version(sql, LONG_TERM_SCHEMA, "long_term_backups", e));
+	/* The cluster that writes to the original's repository has replaced it, and so inherits its sinks. */
+	if (strcmp(object_text(settings, "mode"), "on") == 0)
+		sql_add(sql, "DELETE FROM policy WHERE name GLOB '" SINK_HOLD "*' AND value = ?;",
+		        object_text(settings, "repository"));
+	return ERR_OK;
+}
+
 /* sql: further statements; taken. */
 static void record_settings_with(struct http_request *r, json_t *settings, struct buf sql, const char *text)
 {
 	struct err e = ERR_INIT;
 
-	if (repo_put_settings(&sql, settings, &e) != ERR_OK ||
-	    (repo_has_long_term(settings) && upgrade_put_version(&sql, LONG_TERM_SCHEMA, "long_term_backups", &e) != ERR_OK)) {
+	if (put_settings(&sql, settings, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, NULL);
 		buf_done(&sql);
 		return;
 	}
-	/* The cluster that writes to the original's repository has replaced it, and so inherits its sinks. */
-	if (strcmp(object_text(settings, "mode"), "on") == 0)
-		sql_add(&sql, "DELETE FROM policy WHERE name GLOB '" SINK_HOLD "*' AND value = ?;",
-		        object_text(settings, "repository"));
 	change_record(r, &sql, "", text, CHANGE_BARRIER);
 }
 
@@ -192,26 +200,30 @@ static int check_choice(const json_t *body, bool is_cancel, struct err *e)
 	return is_cancel ? ERR_OK : repo_require(e);
 }
 
-static void begin_jobs(struct http_request *r, const json_t *body, enum repo_kind kind)
+static int add_jobs(const json_t *body, enum repo_kind kind, json_t *jobs, struct err *e)
 {
 	const struct repo_details details = {.kind = kind};
-	struct err e = ERR_INIT;
-	int rc = check_choice(body, false, &e);
 	struct repo_subject *s;
-	json_t *jobs;
 
-	for (size_t i = 0; rc == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
+	TRY(check_choice(body, false, e));
+	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
 		if (is_chosen(s, body))
-			rc = repo_jobs_check(s, kind, &e);
-	if (rc != ERR_OK) {
-		api_error(r, e.code, e.text, NULL);
-		return;
-	}
-	jobs = json_array();
+			TRY(repo_jobs_check(s, kind, e));
 	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
 		if (is_chosen(s, body))
 			json_array_append_new(jobs, job_json(s, repo_jobs_add(s, &details, NODE_NONE, false)));
-	record_jobs(r, jobs, repo_kind_name(kind));
+	return ERR_OK;
+}
+
+static void begin_jobs(struct http_request *r, const json_t *body, enum repo_kind kind)
+{
+	json_auto_t *jobs = json_array();
+	struct err e = ERR_INIT;
+
+	if (add_jobs(body, kind, jobs, &e) == ERR_OK)
+		record_jobs(r, json_incref(jobs), repo_kind_name(kind));
+	else
+		api_error(r, e.code, e.text, NULL);
 }
 
 void api_backup_create(struct http_request *r, const json_t *body)
@@ -224,38 +236,50 @@ void api_backup_drill(struct http_request *r, const json_t *body)
 	begin_jobs(r, body, REPO_DRILL);
 }
 
-void api_backup_cancel(struct http_request *r, const json_t *body)
+static int cancel_jobs(const json_t *body, json_t *jobs, struct err *e)
 {
-	struct err e = ERR_INIT;
-	int rc = check_choice(body, true, &e);
-	json_t *jobs = json_array();
 	struct repo_subject *s;
 
-	for (size_t i = 0; rc == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
+	TRY(check_choice(body, true, e));
+	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
 		if (is_chosen(s, body) && job_is_running(&s->state.job))
-			rc = repo_jobs_check_cancel(s, &e);
-	for (size_t i = 0; rc == ERR_OK && (s = repo_subject_at(i)) != NULL; i++) {
+			TRY(repo_jobs_check_cancel(s, e));
+	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++) {
 		if (!is_chosen(s, body) || !job_is_running(&s->state.job))
 			continue;
 		repo_jobs_cancel(s);
 		json_array_append_new(jobs, job_json(s, s->state.id));
 	}
-	if (rc == ERR_OK && json_array_size(jobs) == 0)
-		rc = err_set(&e, ERR_REFUSED, "no backup, drill, restore or upgrade is in progress");
-	if (rc == ERR_OK)
+	if (json_array_size(jobs) == 0)
+		return err_set(e, ERR_REFUSED, "no backup, drill, restore or upgrade is in progress");
+	return ERR_OK;
+}
+
+void api_backup_cancel(struct http_request *r, const json_t *body)
+{
+	json_auto_t *jobs = json_array();
+	struct err e = ERR_INIT;
+
+	if (cancel_jobs(body, jobs, &e) == ERR_OK)
 		record_jobs(r, json_incref(jobs), "cancellation");
 	else
 		api_error(r, e.code, e.text, NULL);
-	json_decref(jobs);
 }
 
-static int check_in_place(const struct group_record *g, const json_t *body, int node, struct err *e)
+/* Sets details->target, also if a later check fails. */
+static int check_restore(const struct group_record *g, const json_t *body, int node, struct repo_details *details,
+                         struct err *e)
 {
+	if (repo_settings() != NULL)
+		TRY(repo_require(e));
+	details->target = backup_target_read_request(json_object_get(body, "target"), e);
+	if (details->target == NULL)
+		return ERR_INVAL;
+	TRY(group_restore_check(repo_subject(details->source), details, e));
 	if (json_object_get(body, "node") != NULL && (g->instances & node_bit(node)) == 0)
 		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%.40s\"", g->name,
 		               object_text(body, "node"));
-	if (ctl_check_goal(leader_view(), g->name, GOAL_RESTORE, e) != ERR_OK)
-		return e->code;
+	TRY(ctl_check_goal(leader_view(), g->name, GOAL_RESTORE, e));
 	if (restore_job_find_node(leader_view(), g->name, node, clock_now_ms(), e) == NODE_NONE)
 		return e->code;
 	return repo_jobs_check(repo_subject(g->name), REPO_RESTORE, e);
@@ -270,16 +294,19 @@ void api_group_restore(struct http_request *r, const struct group_record *g, con
 
 	/* Another attempt after `--as` has failed reads the same backups. */
 	STR_COPY(details.source, group_has_served(g) ? g->name : repo_last_source(s));
-	if (repo_settings() == NULL || repo_require(&e) == ERR_OK)
-		details.target = backup_target_read_request(json_object_get(body, "target"), &e);
-	if (details.target == NULL || group_restore_check(repo_subject(details.source), &details, &e) != ERR_OK ||
-	    check_in_place(g, body, node, &e) != ERR_OK)
+	if (check_restore(g, body, node, &details, &e) != ERR_OK)
 		api_error(r, e.code, e.text, "nothing was changed; see `mha-shell backup list`");
 	else if (json_object_get(body, "check") != NULL && !json_is_false(json_object_get(body, "check")))
 		api_json(r, 200, json_pack("{s:[]}", "jobs"));
 	else
 		record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, node, false))), "restore");
 	backup_target_set(&details.target, NULL);
+}
+
+static int check_upgrade(const struct repo_subject *s, unsigned major, struct err *e)
+{
+	TRY(repo_jobs_check(s, REPO_UPGRADE, e));
+	return major_upgrade_check(s, major, e);
 }
 
 void api_group_upgrade(struct http_request *r, const struct group_record *g, const json_t *body)
@@ -295,7 +322,7 @@ void api_group_upgrade(struct http_request *r, const struct group_record *g, con
 	STR_COPY(details.source, g->name);
 	if (major < 1 || major > UINT8_MAX)
 		api_error(r, ERR_INVAL, "\"to\" must be a major version, such as 17", NULL);
-	else if (repo_jobs_check(s, REPO_UPGRADE, &e) != ERR_OK || major_upgrade_check(s, details.major, &e) != ERR_OK)
+	else if (check_upgrade(s, details.major, &e) != ERR_OK)
 		api_error(r, e.code, e.text, "nothing was changed");
 	else
 		record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, NODE_NONE, false))),
@@ -336,7 +363,9 @@ void api_store_download(struct http_request *r)
 	struct err e = ERR_INIT;
 	json_t *piece;
 
-	if (!api_query_number(r, "id", INT64_MAX, &id) || !api_query_number(r, "offset", INT64_MAX / 2, &offset))
+	if (!api_query_number(r, "id", INT64_MAX, &id))
+		return;
+	if (!api_query_number(r, "offset", INT64_MAX / 2, &offset))
 		return;
 	if (store_export_read((int64_t)id, (int64_t)offset, &piece, &e) == ERR_OK)
 		api_json(r, 200, piece);

@@ -3,6 +3,7 @@
 #include "core/api/request/change.h"
 #include "core/api/request/postpone.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/config/vip_owner.h"
 #include "core/host/leader_lease.h"
@@ -72,7 +73,6 @@ static size_t max_vips(const char *owner)
 int catalog_change_add_vip(json_t *vips, const char *address, const char *owner, struct err *e)
 {
 	const struct config *c = this_node->config;
-	int rc;
 	size_t owned = json_array_size(vips), max = max_vips(owner);
 	char text[INET6_ADDRSTRLEN];
 	struct vip_addr ip;
@@ -80,9 +80,7 @@ int catalog_change_add_vip(json_t *vips, const char *address, const char *owner,
 	if (!vip_addr_parse(address, &ip))
 		return err_set(e, ERR_INVAL, "VIP \"%.60s\" is not a numeric IP address without a prefix length", address);
 	vip_addr_text(ip, text);
-	rc = check_unused(vips, text, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(check_unused(vips, text, e));
 	for (unsigned i = 0; i < c->vips_count; i++)
 		owned += strcmp(c->vips[i].owner, owner) == 0;
 	if (owned >= max)

@@ -121,8 +121,13 @@ void api_events(struct http_request *r)
 	struct events_job *j;
 	uint64_t after = UINT64_MAX, since_ms = 0, limit = DEFAULT_LIMIT, wait = 0;
 
-	if (!api_query_number(r, "after", INT64_MAX, &after) || !api_query_number(r, "limit", MAX_LIMIT, &limit) ||
-	    !api_query_number(r, "since", INT64_MAX, &since_ms) || !api_query_number(r, "wait", MAX_WAIT_S, &wait))
+	if (!api_query_number(r, "after", INT64_MAX, &after))
+		return;
+	if (!api_query_number(r, "limit", MAX_LIMIT, &limit))
+		return;
+	if (!api_query_number(r, "since", INT64_MAX, &since_ms))
+		return;
+	if (!api_query_number(r, "wait", MAX_WAIT_S, &wait))
 		return;
 	j = mem_alloc(sizeof *j);
 	j->http = r;

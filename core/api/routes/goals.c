@@ -347,15 +347,20 @@ static struct request *add_request(struct http_request *r, enum goal_kind goal)
 }
 
 /* A removal cannot be superseded: the controller may already be storing it. */
+static int check_goal(const struct group_record *g, enum goal_kind goal, struct err *e)
+{
+	if (goal != GOAL_REMOVE && wanted_goal(g) == GOAL_REMOVE)
+		return err_set(e, ERR_REFUSED, "group %s is being removed", g->name);
+	return ctl_check_goal(leader_view(), g->name, goal, e);
+}
+
 static void add_group(struct request *q, const struct group_record *g, enum goal_kind goal)
 {
 	struct pursuit p = {.goal = goal};
 	struct err e = ERR_INIT;
 
 	STR_COPY(p.group, g->name);
-	if (goal != GOAL_REMOVE && wanted_goal(g) == GOAL_REMOVE)
-		(void)err_set(&e, ERR_REFUSED, "group %s is being removed", g->name);
-	if (e.code != ERR_OK || ctl_check_goal(leader_view(), g->name, goal, &e) != ERR_OK)
+	if (check_goal(g, goal, &e) != ERR_OK)
 		fail(q, &p, &e);
 	else
 		supersede(g->name, goal);

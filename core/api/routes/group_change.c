@@ -2,6 +2,7 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/postpone.h"
+#include "core/base/try.h"
 #include "core/config/config_spelling.h"
 #include "core/control/standby_loss.h"
 #include "core/jobs/group_config.h"
@@ -160,26 +161,29 @@ static int check_nodes(const struct change *g, struct err *e)
 	const char *name;
 	json_t *entry;
 
-	json_object_foreach(json_object_get(g->doc, "nodes"), name, entry)
-	{
+	json_object_foreach(json_object_get(g->doc, "nodes"), name, entry) {
 		const json_t *old = json_object_get(json_object_get(g->old, "nodes"), name);
 		const char *follow = object_text(entry, "follow");
 
-		if (old == NULL && check_instance(g, name, e) != ERR_OK)
-			return e->code;
-		if (follow[0] != '\0' && strcmp(follow, object_text(old, "follow")) != 0 &&
-		    check_instance(g, follow, e) != ERR_OK)
-			return e->code;
+		if (old == NULL)
+			TRY(check_instance(g, name, e));
+		if (follow[0] != '\0' && strcmp(follow, object_text(old, "follow")) != 0)
+			TRY(check_instance(g, follow, e));
 	}
 	return ERR_OK;
 }
 
 static int make_document(struct change *g, struct err *e)
 {
-	const json_t *set = json_object_get(g->body, "set"), *one;
+	const json_t *base = json_object_get(g->body, "base"), *set = json_object_get(g->body, "set");
+	const struct group_record *group = ctl_find_group(leader_view(), g->group);
 	json_t *config = json_object_get(g->body, "config");
-	int rc = ERR_OK;
-	size_t i;
+
+	if (base == NULL && config != NULL)
+		return err_set(e, ERR_INVAL, "\"base\" is required: the version this document is based on");
+	if (base != NULL && (!json_is_integer(base) || (uint64_t)json_integer_value(base) != g->old_version))
+		return err_set(e, ERR_REFUSED, "concurrent change: the document is not based on the latest version, %" PRIu64,
+		               g->old_version);
 
 	if (g->is_rollback) {
 		if (g->back_to == 0)
@@ -188,52 +192,40 @@ static int make_document(struct change *g, struct err *e)
 			return err_set(e, ERR_NOTFOUND, "group %s has no configuration version %" PRIu64, g->group, g->back_to);
 	} else if (config != NULL) {
 		g->doc = json_incref(config);
-		rc = group_doc_normalize(g->doc, e);
-		if (rc == ERR_OK && json_object_get(g->doc, PERSISTED_PART) == NULL) /* as a file on a server would stay */
+		TRY(group_doc_normalize(g->doc, e));
+		if (json_object_get(g->doc, PERSISTED_PART) == NULL) /* as a file on a server would stay */
 			json_object_set_new(g->doc, PERSISTED_PART, json_deep_copy(json_object_get(g->old, PERSISTED_PART)));
 	} else {
 		g->doc = json_deep_copy(g->old);
-		json_array_foreach(set, i, one) if (rc == ERR_OK) rc =
-		        group_doc_set(g->doc, json_string_value(one) != NULL ? json_string_value(one) : "", e);
+		for (size_t i = 0; i < json_array_size(set); i++) {
+			const char *text = json_string_value(json_array_get(set, i));
+
+			TRY(group_doc_set(g->doc, text != NULL ? text : "", e));
+		}
 	}
-	if (rc == ERR_OK)
-		rc = group_doc_check(g->doc, e);
-	if (rc == ERR_OK && !g->is_rollback)
+
+	TRY(group_doc_check(g->doc, e));
+	if (!g->is_rollback)
 		group_doc_replace_persisted(g->doc, g->old);
-	if (rc == ERR_OK && g->has_default_charset)
+	if (g->has_default_charset)
 		group_doc_add_character_set(g->doc);
-	if (rc == ERR_OK && !g->is_rollback)
-		rc = check_nodes(g, e);
-	if (rc == ERR_OK && ctl_find_group(leader_view(), g->group) == NULL)
-		rc = err_set(e, ERR_NOTFOUND, "group \"%s\" was removed", g->group);
-	if (rc == ERR_OK)
-		topology_stamp(g->doc, g->old, ctl_find_group(leader_view(), g->group)->epoch);
-	return rc;
-}
-
-static int check_base(const struct change *g, struct err *e)
-{
-	const json_t *base = json_object_get(g->body, "base");
-
-	if (base == NULL && json_object_get(g->body, "config") != NULL)
-		return err_set(e, ERR_INVAL, "\"base\" is required: the version this document is based on");
-	if (base != NULL && (!json_is_integer(base) || (uint64_t)json_integer_value(base) != g->old_version))
-		return err_set(e, ERR_REFUSED, "concurrent change: the document is not based on the latest version, %" PRIu64,
-		               g->old_version);
+	if (!g->is_rollback)
+		TRY(check_nodes(g, e));
+	if (group == NULL)
+		return err_set(e, ERR_NOTFOUND, "group \"%s\" was removed", g->group);
+	topology_stamp(g->doc, g->old, group->epoch);
 	return ERR_OK;
 }
 
 /* One row: newest version, its document, the document to go back to, whether a version has the default character set. */
 static int take_documents(struct change *g, const PGresult *res, struct err *e)
 {
-	int rc;
-
 	g->old_version = records_number(res, 0, 0);
 	g->has_default_charset = records_number(res, 0, 3) > 0;
-	rc = group_secrets_decrypt(g->group, g->old_version > 0 ? PQgetvalue(res, 0, 1) : "{}", &g->old, e);
-	if (rc == ERR_OK && PQgetvalue(res, 0, 2)[0] != '\0')
-		rc = group_secrets_decrypt(g->group, PQgetvalue(res, 0, 2), &g->doc, e);
-	return rc;
+	TRY(group_secrets_decrypt(g->group, g->old_version > 0 ? PQgetvalue(res, 0, 1) : "{}", &g->old, e));
+	if (PQgetvalue(res, 0, 2)[0] != '\0')
+		TRY(group_secrets_decrypt(g->group, PQgetvalue(res, 0, 2), &g->doc, e));
+	return ERR_OK;
 }
 
 static const char *hint_for(const struct change *g, const struct err *e)
@@ -257,7 +249,7 @@ static void current_read(void *arg, const struct store_answer *got)
 		refuse(g, &e, "the configuration is unchanged");
 		return;
 	}
-	if (check_base(g, &e) != ERR_OK || make_document(g, &e) != ERR_OK) {
+	if (make_document(g, &e) != ERR_OK) {
 		refuse(g, &e, hint_for(g, &e));
 		return;
 	}

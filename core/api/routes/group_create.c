@@ -5,6 +5,7 @@
 #include "core/api/routes/catalog_change.h"
 #include "core/api/routes/group_auth.h"
 #include "core/backup/repo_restore.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/config/config_conflicts.h"
 #include "core/config/vip_owner.h"
@@ -225,24 +226,20 @@ static int take_server(json_t *group, const json_t *body, const struct config_in
 		json_object_set_new(group, "port", json_integer(source->port));
 	else if (source != NULL && source->port == 0 && object_number(group, "port") == 0)
 		json_object_set_new(group, "port", json_integer(config_counts_transactions(source->engine) ? 3306 : 5432));
-	if (take_choice(group, body, "durability",
-	                (const char *[]){"sync", "async", source != NULL ? source->durability : NULL}, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(take_choice(group, body, "durability",
+	                (const char *[]){"sync", "async", source != NULL ? source->durability : NULL}, e));
 	return take_choice(group, body, "on_failure",
 	                   (const char *[]){"failover", "restart", source != NULL ? source->on_failure : NULL}, e);
 }
 
 static int refuse_engine(const struct config *c, const char *engine, struct err *e)
 {
-	struct buf names = {0};
-	int rc;
+	AUTO(buf_done) struct buf names = {};
 
 	for (unsigned i = 0; i < c->engines_count; i++)
 		buf_printf(&names, "%s%s", i == 0 ? ", or choose from: " : ", ", c->engines[i].group);
-	rc = err_set(e, ERR_NOTFOUND, "node %s: `engines` in node.yaml has no entry named \"%s\": add one and restart mhad%s",
-	             c->node, engine, names.len > 0 ? names.data : "");
-	buf_done(&names);
-	return rc;
+	return err_set(e, ERR_NOTFOUND, "node %s: `engines` in node.yaml has no entry named \"%s\": add one and restart mhad%s",
+	               c->node, engine, names.len > 0 ? names.data : "");
 }
 
 /* group begins as the removed group's entry, or with the name only. The request overrides it, and node.yaml fills the gaps. */
@@ -255,9 +252,8 @@ static int take_group(json_t *group, const json_t *body, struct err *e)
 
 	if (json_object_del(group, "removed") == 0)
 		json_object_set_new(group, "id", json_integer(object_number(own_catalog(), "number") + 1));
-	if (take_text(group, "engine_name", json_object_get(body, "engine"), "", e) != ERR_OK ||
-	    take_text(group, "node", json_object_get(body, "node"), c->node, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(take_text(group, "engine_name", json_object_get(body, "engine"), "", e));
+	TRY(take_text(group, "node", json_object_get(body, "node"), c->node, e));
 	engine = object_text(group, "engine_name");
 	source = catalog_source(c, group);
 	if (removed != NULL)
@@ -277,18 +273,19 @@ static int take_group(json_t *group, const json_t *body, struct err *e)
 static int take_vips(json_t *vips, const json_t *given, const char *owner, struct err *e)
 {
 	const struct config *c = this_node->config;
-	int rc = given == NULL || json_is_array(given) ? ERR_OK : err_set(e, ERR_INVAL, "\"vips\" must be a list of addresses");
 
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(given); i++) {
+	if (given != NULL && !json_is_array(given))
+		return err_set(e, ERR_INVAL, "\"vips\" must be a list of addresses");
+	for (size_t i = 0; i < json_array_size(given); i++) {
 		const char *address = json_string_value(json_array_get(given, i));
 
-		rc = catalog_change_add_vip(vips, address != NULL ? address : "", owner, e);
+		TRY(catalog_change_add_vip(vips, address != NULL ? address : "", owner, e));
 	}
-	for (unsigned i = 0; rc == ERR_OK && given == NULL && i < c->listed.vips_count; i++)
+	for (unsigned i = 0; given == NULL && i < c->listed.vips_count; i++)
 		if (strcmp(c->listed.vips[i].owner, owner) == 0 &&
 		    catalog_find_vip(c->vips, c->vips_count, c->listed.vips[i].address) == NULL)
-			rc = catalog_change_add_vip(vips, c->listed.vips[i].address, owner, e);
-	return rc;
+			TRY(catalog_change_add_vip(vips, c->listed.vips[i].address, owner, e));
+	return ERR_OK;
 }
 
 /* A group that is restored from another one has that one's engine. It is its own source when a cluster is rebuilt. */
@@ -305,8 +302,8 @@ static int take_restore(json_t *group, const json_t *restore, struct err *e)
 	}
 	if (strcmp(from, name) != 0 && source == NULL) /* the catalog also has removed groups */
 		return err_set(e, ERR_NOTFOUND, "group \"%.40s\" does not exist", from);
-	if (repo_require(e) != ERR_OK || repo_restore_check(repo_subject(from), restore, e) != ERR_OK)
-		return e->code;
+	TRY(repo_require(e));
+	TRY(repo_restore_check(repo_subject(from), restore, e));
 	json_object_del(group, "node");
 	if (strcmp(from, name) == 0)
 		return ERR_OK;
@@ -322,25 +319,23 @@ static int take_restore(json_t *group, const json_t *restore, struct err *e)
 	return ERR_OK;
 }
 
-static void propose(struct http_request *r, const char *name, const json_t *body, const char *owner)
+static int propose(struct http_request *r, const char *name, const json_t *body, struct err *e)
 {
 	json_t *group = find_removed(name) != NULL ? json_deep_copy(find_removed(name)) : json_pack("{s:s}", "name", name);
-	json_t *vips = json_array(),
-	       *proposal = json_pack("{s:o,s:O,s:s,s:o}", "group", group, "adopt", group, "owner", owner, "vips", vips);
-	struct err e = ERR_INIT;
+	json_t *vips = json_array();
+	json_auto_t *proposal =
+	        json_pack("{s:o,s:O,s:s+,s:o}", "group", group, "adopt", group, "owner", "group:", name, "vips", vips);
 
 	json_object_set(proposal, "wanted_node", json_object_get(body, "node"));
 	json_object_set(proposal, "force", json_object_get(body, "force"));
 	json_object_set(proposal, "restore", json_object_get(body, "restore"));
-	if (take_restore(group, json_object_get(body, "restore"), &e) == ERR_OK && take_group(group, body, &e) == ERR_OK &&
-	    take_vips(vips, json_object_get(body, "vips"), owner, &e) == ERR_OK) {
-		if (json_object_get(group, "copy_of") != NULL && json_object_get(body, "port") == NULL)
-			json_object_set_new(proposal, "any_port", json_true());
-		catalog_change_propose(r, proposal, accepted);
-		return;
-	}
-	api_error(r, e.code, e.text, NULL);
-	json_decref(proposal);
+	TRY(take_restore(group, json_object_get(body, "restore"), e));
+	TRY(take_group(group, body, e));
+	TRY(take_vips(vips, json_object_get(body, "vips"), object_text(proposal, "owner"), e));
+	if (json_object_get(group, "copy_of") != NULL && json_object_get(body, "port") == NULL)
+		json_object_set_new(proposal, "any_port", json_true());
+	catalog_change_propose(r, json_incref(proposal), accepted);
+	return ERR_OK;
 }
 
 static bool has_options(const json_t *body)
@@ -356,9 +351,8 @@ static bool has_options(const json_t *body)
 void api_group_create(struct http_request *r, const struct api_route *route, const json_t *body)
 {
 	const char *group = route->name;
-	char owner[NAME_SIZE + 8];
+	struct err e = ERR_INIT;
 
-	snprintf(owner, sizeof owner, "group:%s", group);
 	if (ctl_find_group(leader_view(), group) != NULL)
 		api_errorf(r, ERR_EXISTS, "see `mha-shell group list`", "group \"%s\" already exists", group);
 	else if (ctl_group(leader_view(), MAX_GROUPS - 1) != NULL)
@@ -366,6 +360,6 @@ void api_group_create(struct http_request *r, const struct api_route *route, con
 		           "the cluster already has the maximum of %d groups", MAX_GROUPS);
 	else if (!has_options(body) && find_removed(group) == NULL)
 		create_listed(r, group, object_text(body, "node"));
-	else if (catalog_change_may_begin(r))
-		propose(r, group, body, owner);
+	else if (catalog_change_may_begin(r) && propose(r, group, body, &e) != ERR_OK)
+		api_error(r, e.code, e.text, NULL);
 }

@@ -5,6 +5,7 @@
 #include "core/api/request/change.h"
 #include "core/api/request/postpone.h"
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/control/objection.h"
 #include "core/jobs/job_rows.h"
 #include "core/jobs/rolling_restart.h"
@@ -43,8 +44,8 @@ static int choose(const char *group, const char *name, int64_t at, node_set *ret
 		return err_set(e, ERR_INVAL, "the scheduled restart time is in the past");
 	if (g->is_paused && at == 0)
 		return err_set(e, ERR_REFUSED, "the group is paused: resume it first");
-	if (at == 0 && job_rows_check_group(group, e) != ERR_OK)
-		return ERR_REFUSED;
+	if (at == 0)
+		TRY(job_rows_check_group(group, e));
 	if (restarts_is_running(group))
 		return err_set(e, ERR_REFUSED, "a rolling restart of group %s is already in progress", group);
 	if (at == 0 && node == NODE_NONE && check_files(g, e) != ERR_OK)

@@ -6,6 +6,7 @@
 #include "core/api/routes/catalog_change.h"
 #include "core/api/routes/group_auth.h"
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/config/replication_auth.h"
 #include "core/control/objection.h"
 #include "core/control/standby_loss.h"
@@ -115,19 +116,20 @@ static int set_policy(const struct group_record *g, const char *key, const char 
 	const struct policy *p = policy_find(POLICY_GROUP, key, e);
 	struct policy_value v;
 
-	if (p == NULL || policy_parse(p, value, &v, e) != ERR_OK)
+	if (p == NULL)
 		return e->code;
+	TRY(policy_parse(p, value, &v, e));
 	if (strcmp(key, "durability") == 0)
 		return write_durability(g, value, b, e);
-	if (strcmp(key, "sync_count") == 0 && check_sync_count(g, &v, e) != ERR_OK)
-		return e->code;
-	if (strcmp(key, REPLICATION_AUTH_POLICY) == 0 && group_auth_check(g, value, e) != ERR_OK)
-		return e->code;
-	if (strcmp(key, REPLICATION_AUTH_POLICY) == 0 && strcmp(value, "off") == 0 &&
-	    group_client_tls_check_unneeded(g->name, g->engine, group_configs_text(g->name), e) != ERR_OK)
-		return e->code;
+	if (strcmp(key, "sync_count") == 0)
+		TRY(check_sync_count(g, &v, e));
+	if (strcmp(key, REPLICATION_AUTH_POLICY) == 0) {
+		TRY(group_auth_check(g, value, e));
+		if (strcmp(value, "off") == 0)
+			TRY(group_client_tls_check_unneeded(g->name, g->engine, group_configs_text(g->name), e));
+	}
 	if (strcmp(key, "replica_reads") == 0) /* a port may be open for a moment after the policy is off: see struct reader */
-		sql_add(b, "INSERT OR IGNORE INTO policy (name, value) VALUES (?, '1');", policy_name(g->name, NULL, "reader"));
+		sql_add(b, "INSERT OR IGNORE INTO policy (name, value) VALUES (?, '1');", policy_name(g->name, NULL, READER_ROW));
 	if (strcmp(key, "on_failure") == 0)
 		sql_add(b, "UPDATE db_group SET on_failure = ? WHERE name = ?;", value, g->name);
 	else

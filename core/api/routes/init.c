@@ -8,11 +8,12 @@
 
 #include "core/api/request/audit.h"
 #include "core/api/request/postpone.h"
-#include "core/api/routes/init_check.h"
 #include "core/base/clock.h"
 #include "core/base/listen.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/config/client_tls.h"
+#include "core/host/own_config.h"
 #include "core/os/uuid.h"
 #include "core/config/config_conflicts.h"
 #include "core/config/roster.h"
@@ -51,6 +52,7 @@ struct init_job {
 	char uuid[40];
 	char *restore;            /* the backup to begin with, NULL */
 	char *ca, *ca_key, *cert; /* PEM, until add_key encrypts ca_key; NULL unless managed */
+	unsigned checked;         /* instances, for adoption */
 };
 
 static void free_job(struct init_job *j)
@@ -65,68 +67,53 @@ static void free_job(struct init_job *j)
 
 /* --- certificates --- */
 
-static int write_files(struct init_job *j, const char *key, struct err *e)
-{
-	const struct trust_pair pair = {j->cert, key, j->ca};
-	const struct config *c = this_node->config;
-	int rc = trust_files_make_dirs(c, e);
-
-	if (rc == ERR_OK)
-		rc = trust_files_save(c, TRUST_INIT, j->ca_key, e);
-	if (rc == ERR_OK)
-		rc = trust_files_save(c, TRUST_CA, j->ca, e);
-	if (rc == ERR_OK)
-		rc = trust_files_save_pair(c, &pair, e);
-	return rc;
-}
-
 static int make_certificates(struct init_job *j, struct err *e)
 {
 	const struct config *c = this_node->config;
 	struct pki_subject self = {.kind = PKI_NODE, .rotation = 1};
-	int64_t now_s = clock_wall_ms() / 1000;
-	char *request = NULL, *key = NULL;
-	int rc;
+	int64_t now_s = clock_wall_ms() / 1000, lifetime = policy_read(POLICY_CLUSTER, TRUST_LIFETIME_POLICY, "").number;
+	AUTO(free_local) char *request = nullptr;
+	AUTO(mem_free_secret_local) char *key = nullptr;
 
 	STR_COPY(self.name, c->node);
 	STR_COPY(self.uuid, j->uuid);
 	STR_COPY(self.address, c->address);
 	trust_name_vips(c, &self);
-	rc = pki_ca_new(c->cluster, j->uuid, &j->ca, &j->ca_key, e);
-	if (rc == ERR_OK)
-		rc = pki_request_new(c->node, &request, &key, e);
-	if (rc == ERR_OK)
-		rc = pki_sign(j->ca, j->ca_key, request, &self, now_s,
-		              policy_read(POLICY_CLUSTER, TRUST_LIFETIME_POLICY, "").number, &j->cert, e);
-	if (rc == ERR_OK)
-		rc = write_files(j, key, e);
-	mem_free_secret(key);
-	free(request);
-	return rc;
+	TRY(pki_ca_new(c->cluster, j->uuid, &j->ca, &j->ca_key, e));
+	TRY(pki_request_new(c->node, &request, &key, e));
+	TRY(pki_sign(j->ca, j->ca_key, request, &self, now_s, lifetime, &j->cert, e));
+
+	TRY(trust_files_make_dirs(c, e));
+	TRY(trust_files_save(c, TRUST_INIT, j->ca_key, e));
+	TRY(trust_files_save(c, TRUST_CA, j->ca, e));
+	return trust_files_save_pair(c, &(struct trust_pair){j->cert, key, j->ca}, e);
 }
 
 /* What an init has left that got as far as the store. */
 static int reload_certificates(struct init_job *j, struct err *e)
 {
 	const struct config *c = this_node->config;
-	int rc = trust_files_load(c, TRUST_CA, &j->ca, e);
 
-	if (rc == ERR_OK)
-		rc = trust_files_load(c, TRUST_INIT, &j->ca_key, e);
-	if (rc == ERR_OK)
-		rc = trust_files_load(c, TRUST_CERT, &j->cert, e);
-	return rc;
+	TRY(trust_files_load(c, TRUST_CA, &j->ca, e));
+	TRY(trust_files_load(c, TRUST_INIT, &j->ca_key, e));
+	return trust_files_load(c, TRUST_CERT, &j->cert, e);
 }
 
-/* The operator's own: they must be there and fit before anything is made. */
-static int check_own_files(const struct config *c, struct err *e)
+/* The operator's own certificates must be there and fit before anything is made. */
+static int prepare_identity(struct init_job *j, struct err *e)
 {
-	struct creds *k;
-	int rc = creds_load(c, true, &k, e);
+	const struct config *c = this_node->config;
+	struct creds *own;
 
-	if (rc == ERR_OK)
-		creds_unref(k);
-	return rc;
+	TRY(config_check_addresses(c, e));
+	uuid_make(j->uuid);
+	if (trust_is_managed())
+		return make_certificates(j, e);
+	if (tls_is_off(c))
+		return ERR_OK;
+	TRY(creds_load(c, true, &own, e));
+	creds_unref(own);
+	return ERR_OK;
 }
 
 static void remove_files(const struct config *c)
@@ -227,12 +214,10 @@ static int add_key(struct init_job *j, struct buf *b, struct err *e)
 {
 	const struct keyring_key *key;
 	char *stored = NULL;
-	int rc = secrets_new_key(&key, e);
 
-	if (rc == ERR_OK && j->ca_key != NULL)
-		rc = cipher_encrypt(key, CIPHER_CONTEXT_CA, j->ca_key, &stored, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(secrets_new_key(&key, e));
+	if (j->ca_key != NULL)
+		TRY(cipher_encrypt(key, CIPHER_CONTEXT_CA, j->ca_key, &stored, e));
 	mem_free_secret(j->ca_key);
 	j->ca_key = stored;
 	policy_put(b, SECRETS_KEY_POLICY, "%s", key->id);
@@ -330,13 +315,8 @@ static void init_fresh(struct init_job *j)
 {
 	const struct config *c = this_node->config;
 	struct err e = ERR_INIT;
-	int rc = config_check_addresses(c, &e);
+	int rc = prepare_identity(j, &e);
 
-	uuid_make(j->uuid);
-	if (rc == ERR_OK && trust_is_managed())
-		rc = make_certificates(j, &e);
-	else if (rc == ERR_OK && !tls_is_off(c))
-		rc = check_own_files(c, &e);
 	if (rc == ERR_OK) {
 		bootstrap(j);
 		return;
@@ -347,12 +327,18 @@ static void init_fresh(struct init_job *j)
 	free_job(j);
 }
 
-static void adoption_checked(void *arg, const struct err *e)
+/* The node's database ports are fenced as soon as it is a member, so each driver is first asked whether its database can be
+ * adopted. e: the answer for the previous instance. */
+static void check_adoption(void *arg, const struct err *e)
 {
+	const struct config *c = this_node->config;
 	struct init_job *j = arg;
 
 	if (e->code == ERR_OK) {
-		init_fresh(j);
+		if (j->checked < c->instances_count)
+			own_config_check_adoption(c->instances[j->checked++].group, check_adoption, j);
+		else
+			init_fresh(j);
 		return;
 	}
 	api_error(j->http, e->code, e->text, "the server keeps running: fix the cause and run `mha-shell cluster init` again");
@@ -445,7 +431,7 @@ static void start_init(struct http_request *r)
 		if (j->restore != NULL)
 			init_fresh(j);
 		else
-			init_check(adoption_checked, j);
+			check_adoption(j, &(struct err)ERR_INIT);
 		return;
 	}
 	STR_COPY(j->uuid, this_node->member.uuid);

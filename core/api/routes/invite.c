@@ -3,6 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/random.h"
+#include "core/base/try.h"
 #include "core/crypto/join_secret.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
@@ -168,25 +169,28 @@ static int choose_member(struct invite_job *j, const struct config_node *n, stru
 	return ERR_OK;
 }
 
+static int prepare(struct invite_job *j, const json_t *body, struct err *e)
+{
+	TRY(read_body(j, body, e));
+
+	const struct config_node *n = config_find_node(this_node->config, j->token.node);
+
+	if (j->is_renewal)
+		TRY(choose_member(j, n, e));
+	else if (n != NULL && !n->is_removed)
+		return err_set(e, ERR_EXISTS, "node \"%s\" is already a member of the cluster, at %s", n->name, n->address);
+	/* A token that names the old CA could be intercepted with its key. */
+	TRY(replacement_require(REPLACEMENT_OVERLAP, e));
+	return fill_token(&j->token, e);
+}
+
 void api_invite(struct http_request *r, const json_t *body)
 {
-	struct invite_job *j;
+	struct invite_job *j = mem_alloc(sizeof *j);
 	struct err e = ERR_INIT;
-	const struct config_node *n;
-	int rc;
+	int rc = prepare(j, body, &e);
 
-	j = mem_alloc(sizeof *j);
 	j->http = r;
-	rc = read_body(j, body, &e);
-	n = rc == ERR_OK ? config_find_node(this_node->config, j->token.node) : NULL;
-	if (rc == ERR_OK && j->is_renewal)
-		rc = choose_member(j, n, &e);
-	else if (n != NULL && !n->is_removed)
-		rc = err_set(&e, ERR_EXISTS, "node \"%s\" is already a member of the cluster, at %s", n->name, n->address);
-	if (rc == ERR_OK) /* a token that names the old CA could be intercepted with its key */
-		rc = replacement_require(REPLACEMENT_OVERLAP, &e);
-	if (rc == ERR_OK)
-		rc = fill_token(&j->token, &e);
 	if (rc == ERR_OK) {
 		record(j);
 		return;

@@ -42,7 +42,9 @@ void api_operations(struct http_request *r, const struct api_route *route)
 {
 	uint64_t id = 0, limit = DEFAULT_LIMIT;
 
-	if (!api_query_number(r, "id", INT64_MAX, &id) || !api_query_number(r, "limit", MAX_LIMIT, &limit))
+	if (!api_query_number(r, "id", INT64_MAX, &id))
+		return;
+	if (!api_query_number(r, "limit", MAX_LIMIT, &limit))
 		return;
 	records_look(id != 0 ? sql_bind(OPERATIONS_SQL("group_name = ? AND id = ?"), route->name, id)
 	                     : sql_bind(OPERATIONS_SQL("group_name = ? ORDER BY id DESC LIMIT ?"), route->name, limit),

@@ -2,6 +2,7 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/backup/repo_exposed.h"
+#include "core/base/try.h"
 #include "core/leader/decisions.h"
 #include "core/leader/leadership.h"
 #include "core/records/txn.h"
@@ -33,16 +34,15 @@ static int put_request(struct buf *sql, const json_t *body, struct err *e)
 	const json_t *overlap = json_object_get(body, "overlap_s");
 	int64_t overlap_s = json_integer_value(overlap);
 
-	if (replacement_is_running() && repo_exposed_check_repeated(object_text(body, "password"), e) != ERR_OK)
-		return e->code;
+	if (replacement_is_running())
+		TRY(repo_exposed_check_repeated(object_text(body, "password"), e));
 	if (replacement_is_running() && overlap == nullptr)
 		return ERR_OK;
 	if (!json_is_integer(overlap) || overlap_s < 0 || overlap_s > OVERLAP_MAX_S)
 		return err_set(e, ERR_INVAL, "overlap_s must be between 0 and %d seconds", OVERLAP_MAX_S);
 	if (replacement_is_running())
 		return replacement_put_overlap(sql, overlap_s * 1000, e);
-	if (replacement_put_start(sql, overlap_s * 1000, e) != ERR_OK)
-		return e->code;
+	TRY(replacement_put_start(sql, overlap_s * 1000, e));
 	return repo_exposed_put_start(sql, object_text(body, "password"), e);
 }
 

@@ -1,6 +1,7 @@
 #include "core/jobs/data/group_restore.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/jobs/data/replaced.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
@@ -173,12 +174,11 @@ static int resolve_latest(struct repo_subject *s, const struct repo_subject *sou
 		               "the latest state of group %s has no base backup yet: run `mha-shell backup create`, or give "
 		               "--time",
 		               source->name);
-	if (check_abandoned(source, e) != ERR_OK)
-		return ERR_REFUSED;
-	if (loss != NULL && accept_loss(s, loss, "give a --time from `backup list`", e) != ERR_OK)
-		return ERR_REFUSED;
-	if (lag != NULL && may_have_commits(source) && accept_lag(s, source, lag, find_shipped_ms(source), e) != ERR_OK)
-		return ERR_REFUSED;
+	TRY(check_abandoned(source, e));
+	if (loss != NULL)
+		TRY(accept_loss(s, loss, "give a --time from `backup list`", e));
+	if (lag != NULL && may_have_commits(source))
+		TRY(accept_lag(s, source, lag, find_shipped_ms(source), e));
 	/* The repository may not know yet that a restore has replaced its newest data. */
 	if (source->state.origin != NULL && repo_logs_range(source) == NULL)
 		*ret = *source->state.origin;
@@ -216,8 +216,8 @@ static int resolve(struct repo_subject *s, const struct repo_subject *source, st
 			return err_wrap(e, "%s", find_lag(s, source));
 		return ERR_REFUSED;
 	}
-	if (ret->has_time && check_salvaged(s, source, ret, e) != ERR_OK)
-		return ERR_REFUSED;
+	if (ret->has_time)
+		TRY(check_salvaged(s, source, ret, e));
 	ret->has_history = ret->has_time;
 	if (ret->is_undo)
 		*ret = end_of_history(replaced_undo_history(source));

@@ -1,5 +1,6 @@
 #include "core/jobs/data/major_upgrade.h"
 
+#include "core/base/try.h"
 #include "core/jobs/data/group_restore.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
@@ -16,8 +17,7 @@ int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err
 	if (strcmp(g->engine, "postgresql") != 0)
 		return err_set(e, ERR_REFUSED, "group %s runs %s, and only PostgreSQL is upgraded in this way", g->name,
 		               g->engine);
-	if (ctl_check_goal(s->context->view, g->name, GOAL_RESTORE, e) != ERR_OK)
-		return ERR_REFUSED;
+	TRY(ctl_check_goal(s->context->view, g->name, GOAL_RESTORE, e));
 	if (offline != 0)
 		return err_set(e, ERR_REFUSED, "node %s is offline: start or remove it",
 		               repo_node_name(s->context, __builtin_ctz(offline)));
@@ -28,11 +28,12 @@ int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err
 	return ERR_OK;
 }
 
-/* Each node's check asks its own server. */
-static int check_servers(const struct repo_subject *s, struct err *e)
+/* Each node's check asks its own server, so all of them must run. */
+static int check_ready(const struct repo_subject *s, struct err *e)
 {
 	const struct group_record *g = repo_group(s);
 
+	TRY(major_upgrade_check(s, s->state.details.major, e));
 	for (int node = 0; node < MAX_NODES; node++) {
 		const struct instance_report *r = repo_instance(s, node);
 
@@ -48,7 +49,7 @@ static enum step_outcome await_group(void *owner, struct err *e)
 
 	s->state.restore.wanted_node = repo_group(s)->primary;
 	s->state.restore.origin = COPY_UPGRADED;
-	if (major_upgrade_check(s, s->state.details.major, e) != ERR_OK || check_servers(s, e) != ERR_OK)
+	if (check_ready(s, e) != ERR_OK)
 		return STEP_WAITING;
 	return STEP_DONE;
 }

@@ -1,5 +1,6 @@
 #include "core/jobs/data/repo_jobs.h"
 
+#include "core/base/try.h"
 #include "core/jobs/data/drill.h"
 #include "core/jobs/data/group_backup.h"
 #include "core/jobs/data/group_restore.h"
@@ -265,12 +266,10 @@ int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct er
 
 	if (kind == REPO_BACKUP && !repo_is_on(s->context))
 		return err_set(e, ERR_REFUSED, "backups are turned off: run `mha-shell backup init` to turn them on");
-	if (repo_check_group(repo_group(s), e) != ERR_OK)
-		return ERR_REFUSED;
+	TRY(repo_check_group(repo_group(s), e));
 	if (!job_is_running(j) || j->record.is_scheduled || (kind == REPO_RESTORE && yields_to_restore(s)))
 		return ERR_OK;
-	if (repo_jobs_check_cancel(s, e) != ERR_OK)
-		return ERR_REFUSED;
+	TRY(repo_jobs_check_cancel(s, e));
 	return err_set(e, ERR_REFUSED, "%s %s of %s is in progress: wait, or run `mha-shell backup cancel%s%s`",
 	               strchr("aeiou", running[0]) != NULL ? "an" : "a", running, s->label, !s->is_store ? " " : "", s->name);
 }
