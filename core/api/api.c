@@ -121,7 +121,7 @@ static int find_node(struct http_request *r, const char *name)
 static void call_with_group(struct http_request *r, const struct route_rule *rule, const char *name)
 {
 	const struct group_record *g = ctl_find_group(leader_view(), name);
-	json_t *body;
+	json_auto_t *body = nullptr;
 
 	if (g == NULL && rule->with_body == api_group_restore &&
 	    object_find(json_object_get(own_catalog(), "groups"), "name", name) != NULL) {
@@ -133,13 +133,12 @@ static void call_with_group(struct http_request *r, const struct route_rule *rul
 		rule->with_group(r, g);
 	} else if ((body = api_body(r)) != NULL) {
 		rule->with_body(r, g, body);
-		json_decref(body);
 	}
 }
 
 static void call_handler(struct http_request *r, const struct route_rule *rule, const struct api_route *route)
 {
-	json_t *body;
+	json_auto_t *body = nullptr;
 	int node;
 
 	if (rule->serve != NULL) {
@@ -156,7 +155,6 @@ static void call_handler(struct http_request *r, const struct route_rule *rule, 
 			rule->with_json(r, body);
 		else
 			rule->with_name(r, route, body);
-		json_decref(body);
 	}
 }
 

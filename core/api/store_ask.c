@@ -6,6 +6,7 @@
 #include "core/api/api.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/host/effects.h"
 #include "core/node/heartbeats.h"
 #include "core/records/records.h"
@@ -17,12 +18,11 @@
 static void answered(void *arg, int status, const char *content_type, const char *body)
 {
 	json_int_t *id = arg;
-	struct buf value = {0};
+	AUTO(buf_done) struct buf value = {};
 
 	(void)content_type;
 	buf_printf(&value, "%" JSON_INTEGER_FORMAT " %d %s", *id, status, body);
 	records_query(sql_bind("SET mha.answer = ?", value.data), ANSWER_MS, NULL, NULL);
-	buf_done(&value);
 	free(id);
 }
 
@@ -65,14 +65,13 @@ static void take_subscribers(const json_t *list)
 
 void store_ask_came(const char *payload)
 {
-	json_t *o = json_loads(payload, 0, NULL);
+	json_auto_t *o = json_loads(payload, 0, NULL);
 	const json_t *list = json_object_get(o, "subscribers"), *id = json_object_get(o, "ask");
 
 	if (json_is_array(list))
 		take_subscribers(list);
 	if (json_is_integer(id))
 		ask_status(json_integer_value(id));
-	json_decref(o);
 }
 
 void store_ask_forget(void)

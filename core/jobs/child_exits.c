@@ -1,6 +1,7 @@
 #include "core/jobs/child_exits.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/host/vip_monitor.h"
 #include "core/jobs/store_state.h"
 #include "core/node/node.h"
@@ -11,7 +12,7 @@
 
 static void report(const struct exit_msg *m)
 {
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 
 	buf_printf(&text, "node %s: ", this_node->config->node);
 	if (strcmp(m->name, "control") == 0)
@@ -23,7 +24,6 @@ static void report(const struct exit_msg *m)
 	else
 		buf_printf(&text, " failed and is being restarted: %s", m->cause);
 	notes_say_about(strncmp(m->name, "dbd ", 4) == 0 ? m->name + 4 : "", text.data, true);
-	buf_done(&text);
 }
 
 void child_exits_tick(void)

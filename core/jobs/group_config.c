@@ -169,7 +169,7 @@ static void pick_for_node(const char *text, int node, struct buf *out)
 /* Libraries, files and memory differ from host to host. */
 static void ask_replicas(struct pending *p, const struct group_record *r, int judge, const char *text)
 {
-	struct buf own = {0};
+	AUTO(buf_done) struct buf own = {};
 	size_t index = 0;
 
 	while (ctl_group(leader_view(), index) != r)
@@ -184,7 +184,6 @@ static void ask_replicas(struct pending *p, const struct group_record *r, int ju
 		pick_for_node(text, node, &own);
 		ask(p, node, r->name, own.data);
 	}
-	buf_done(&own);
 }
 
 void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, void *arg)
@@ -327,7 +326,7 @@ static void documents_read(void *arg, const struct store_answer *got)
 		const char *group = PQgetvalue(got->res, row, 0);
 		uint64_t version = records_number(got->res, row, 1);
 		struct err e = ERR_INIT;
-		json_t *doc = NULL;
+		json_auto_t *doc = NULL;
 
 		/* The servers keep the document that they have until this one can be read. */
 		if (group_secrets_decrypt(group, PQgetvalue(got->res, row, 2), &doc, &e) != ERR_OK)
@@ -335,7 +334,6 @@ static void documents_read(void *arg, const struct store_answer *got)
 		/* One that was committed while this answer was on its way is newer. */
 		else if (group_configs_version(group) < version)
 			group_configs_set(group, version, doc);
-		json_decref(doc);
 	}
 }
 
@@ -391,7 +389,7 @@ static void default_read(void *arg, const struct store_answer *got)
 	struct draft *d = arg;
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
-	char *text = NULL;
+	AUTO(free_local) char *text = NULL;
 	bool is_changed;
 
 	if (!store_has_row(got) || !node_is_controller() ||
@@ -419,7 +417,6 @@ static void default_read(void *arg, const struct store_answer *got)
 	        "VALUES (?, ?, ?, 'mha4rdb', 'the defaults of a new database', ?);",
 	        d->group, d->version, clock_wall_ms(), text);
 	txn_commit(&sql, READ_MS, default_written, d);
-	free(text);
 }
 
 static void store_default(const struct group_record *r, size_t index, int64_t now)

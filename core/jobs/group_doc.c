@@ -112,13 +112,12 @@ static int normalize_part(const struct part *p, void *arg, struct err *e)
 	json_object_clear(settings);
 	json_object_foreach(given, key, v)
 	{
-		char *name = mem_strdup(key);
+		AUTO(free_local) char *name = mem_strdup(key);
 
 		replace_dashes(name);
 		if (json_object_get(settings, name) != NULL)
 			rc = err_set(e, ERR_INVAL, "%s%.64s is set twice: - and _ are the same in a name", p->title, name);
 		json_object_set(settings, name, v);
-		free(name);
 	}
 	return rc;
 }
@@ -386,7 +385,7 @@ bool group_doc_add_character_set(json_t *doc)
 static int flatten_part(const struct part *p, void *arg, struct err *e)
 {
 	const json_t *settings = json_object_get(p->body, "settings"), *hba = json_object_get(p->body, "hba"), *line;
-	struct buf value = {0};
+	AUTO(buf_done) struct buf value = {};
 	char key[128];
 	const char *name;
 	json_t *v;
@@ -406,7 +405,6 @@ static int flatten_part(const struct part *p, void *arg, struct err *e)
 	snprintf(key, sizeof key, "%shba", p->title);
 	if (value.len > 0)
 		json_object_set_new(arg, key, json_string(value.data));
-	buf_done(&value);
 	return ERR_OK;
 }
 
@@ -431,14 +429,14 @@ static void add_change(json_t *list, const char *name, json_t *from, json_t *to)
 
 json_t *group_doc_diff(const json_t *from, const json_t *to)
 {
-	json_t *a = flatten(from), *b = flatten(to), *list = json_array(), *v;
+	json_auto_t *a = flatten(from);
+	json_auto_t *b = flatten(to);
+	json_t *list = json_array(), *v;
 	const char *name;
 
 	json_object_foreach(a, name, v) if (!json_equal(v, json_object_get(b, name)))
 	        add_change(list, name, v, json_object_get(b, name));
 	json_object_foreach(b, name, v) if (json_object_get(a, name) == NULL) add_change(list, name, NULL, v);
-	json_decref(a);
-	json_decref(b);
 	return list;
 }
 
@@ -475,7 +473,7 @@ static void describe_rules(struct buf *b, const char *from, const char *to)
 
 void group_doc_summary(const json_t *changes, char *buf, size_t size)
 {
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	const json_t *o;
 	size_t i;
 
@@ -497,7 +495,6 @@ void group_doc_summary(const json_t *changes, char *buf, size_t size)
 	}
 	if (!str_copy(buf, size, b.data != NULL ? b.data : "nothing") && size > 4)
 		memcpy(buf + str_border(buf, size - 4), "...", 4);
-	buf_done(&b);
 }
 
 /* --- for drivers --- */
@@ -524,7 +521,8 @@ static int render_part(const struct part *p, void *arg, struct err *e)
 {
 	const json_t *settings = json_object_get(p->body, "settings"), *hba = json_object_get(p->body, "hba"), *line;
 	bool is_persisted = strcmp(p->scope, PERSISTED_PART) == 0;
-	struct buf *out = arg, value = {0};
+	struct buf *out = arg;
+	AUTO(buf_done) struct buf value = {};
 	char lower[NAME_MAX_LEN + 1];
 	const char *name;
 	json_t *v;
@@ -542,7 +540,6 @@ static int render_part(const struct part *p, void *arg, struct err *e)
 		add_setting_line(out, is_persisted ? "all" : p->scope, lower, &value);
 	}
 	json_array_foreach(hba, i, line) buf_printf(out, "%s hba %s\n", p->scope, json_string_value(line));
-	buf_done(&value);
 	return ERR_OK;
 }
 

@@ -4,6 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/node/node.h"
 #include "core/records/operations.h"
 #include "core/records/txn.h"
@@ -70,7 +71,7 @@ static void remove_operations(struct buf *b, const char *ids)
 /* Read first, so that nobody's write waits for the search. */
 static void found(void *arg, const struct store_answer *got)
 {
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 
 	(void)arg;
 	if (!store_has_row(got)) {
@@ -87,7 +88,6 @@ static void found(void *arg, const struct store_answer *got)
 		remove_operations(&b, PQgetvalue(got->res, 0, 1));
 	buf_puts(&b, "SELECT 1");
 	records_look(b.data, WRITE_MS, removed, NULL);
-	buf_done(&b);
 }
 
 void history_tick(void)

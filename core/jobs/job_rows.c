@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/jobs/data/repo_subject.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
@@ -76,12 +77,11 @@ void job_rows_forget(const struct job_row_type *type, bool (*is_outdated)(const 
 
 void job_rows_add_event(struct job_row *row, bool is_warning, const char *text)
 {
-	char *utf8 = str_utf8(text);
+	AUTO(free_local) char *utf8 = str_utf8(text);
 
 	log_info("jobs", "%s", utf8);
 	txn_event(&row->events, is_warning ? "warning" : "info", row->group, utf8);
 	job_mark_unsaved(&row->saving);
-	free(utf8);
 }
 
 static void saved(void *arg, const struct store_answer *got)

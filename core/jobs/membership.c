@@ -7,6 +7,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/control/model/voters.h"
 #include "core/host/member.h"
 #include "core/host/peers.h"
@@ -151,7 +152,7 @@ static void register_instances(int node)
 {
 	const struct group_record *g;
 	store_cb done = instances_registered;
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	size_t i;
 
 	for (i = 0; !membership.nodes[node].is_leaving && (g = ctl_group(leader_view(), i)) != NULL; i++) {
@@ -170,7 +171,6 @@ static void register_instances(int node)
 		membership.is_busy = true;
 		records_query(b.data, MEMBERSHIP_CHANGE_MS, done, NULL);
 	}
-	buf_done(&b);
 }
 
 static bool is_heard(int node, int64_t now)

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/secret.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
@@ -122,11 +123,10 @@ static void finish_round(struct watch *w)
 	if (g != nullptr && g->primary == w->node)
 		w->checked_ms = w->began_ms;
 	if (g != nullptr && w->refusal[0] != '\0' && strcmp(w->refusal, v->refusal) != 0) {
-		struct buf event = {};
+		AUTO(buf_done) struct buf event = {};
 
 		buf_printf(&event, "group %s: %s", w->group, w->refusal);
 		txn_note("warning", w->group, event.data, STORE_MS);
-		buf_done(&event);
 	}
 	if (w->refusal[0] != '\0')
 		v->again_ms = clock_now_ms() + REFUSED_MS;
@@ -161,7 +161,8 @@ static void commit(struct watch *w, const struct group_record *g)
 {
 	char who[64];
 	struct group_version version = {.group = w->group, .number = w->version + 1, .who = who, .summary = w->summary};
-	struct buf sql = {}, event = {};
+	struct buf sql = {};
+	AUTO(buf_done) struct buf event = {};
 	struct err e = ERR_INIT;
 
 	snprintf(who, sizeof who, "%s on %s", statement_of(g), node_name(w->node));
@@ -169,7 +170,6 @@ static void commit(struct watch *w, const struct group_record *g)
 		txn_submit(&sql, w->group, event.data, nullptr, committed, w);
 	else
 		finish_round(w);
-	buf_done(&event);
 }
 
 /* Makes w->doc of the group's document and the changes that are being tried. False: it would be the same. */
@@ -254,7 +254,8 @@ static void tried(void *arg, const struct err *e, const char *node)
 
 static void note_reverted(const struct watch *w, const struct group_record *g)
 {
-	struct buf names = {}, event = {};
+	AUTO(buf_done) struct buf names = {};
+	AUTO(buf_done) struct buf event = {};
 	const char *name;
 	json_t *value;
 
@@ -269,8 +270,6 @@ static void note_reverted(const struct watch *w, const struct group_record *g)
 		           w->group, node_name(w->node), statement_of(g), names.data, w->group, node_name(w->node));
 		txn_note("warning", w->group, event.data, STORE_MS);
 	}
-	buf_done(&names);
-	buf_done(&event);
 }
 
 static void take_changes(struct watch *w, const struct group_record *g, const json_t *answer)

@@ -4,6 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/control/model/rolling.h"
 #include "core/control/objection.h"
 #include "core/jobs/group_config.h"
@@ -89,11 +90,10 @@ bool restarts_is_whole(size_t index)
 
 static void add_event(struct restart *s, bool is_warning, const char *subject, const char *text)
 {
-	struct buf event = {0};
+	AUTO(buf_done) struct buf event = {};
 
 	buf_printf(&event, "group %s, rolling restart: %s%s", s->row.group, subject, text);
 	job_rows_add_event(&s->row, is_warning, event.data);
-	buf_done(&event);
 }
 
 static bool is_catching_up(const struct restart *s)
@@ -208,7 +208,9 @@ static void noticed(void *arg, const struct err *e, const char *id)
 static void notify(struct restart *s, enum notice notice, const char *text)
 {
 	const char *node = node_name(s->command.node);
-	struct buf sql = {0}, event = {0}, last = {0};
+	struct buf sql = {0};
+	AUTO(buf_done) struct buf event = {};
+	AUTO(buf_done) struct buf last = {};
 
 	s->is_announced = notice == NOTICE_PREPARE;
 	s->prepare_id = 0;
@@ -217,8 +219,6 @@ static void notify(struct restart *s, enum notice notice, const char *text)
 	        notice_name(notice), node);
 	txn_begin(&sql);
 	txn_submit(&sql, s->row.group, event.data, last.data, noticed, s);
-	buf_done(&event);
-	buf_done(&last);
 }
 
 /* After an announced restart that did not take place. Any operation of the controller ends with such an event of its own. */
@@ -379,7 +379,7 @@ static void put(const void *state, struct buf *sql)
 {
 	const struct restart *s = state;
 	char names[MAX_NODES * NAME_SIZE], current[MAX_NODES * NAME_SIZE];
-	json_t *row = to_json(s);
+	json_auto_t *row = to_json(s);
 
 	sql_add(sql,
 	        "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes, result) VALUES (?, ?, ?, ?, ?);",
@@ -391,7 +391,6 @@ static void put(const void *state, struct buf *sql)
 	           codec_set_format(this_node->config, s->planned_nodes, names, sizeof names),
 	           codec_set_format(this_node->config, s->nodes, current, sizeof current), s->lowerings, s->is_forced,
 	           s->is_plan_forced);
-	json_decref(row);
 }
 
 static void load(void *state)

@@ -4,6 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/host/nodes.h"
 #include "core/host/own_catalog.h"
 #include "core/jobs/rolling_restart.h"
@@ -27,7 +28,7 @@ static struct standing {
 /* is_said is an SQL condition: the newest event of the family says the same already. */
 static void say(const char *kind, const char *group, const char *node, const char *text, const char *is_said)
 {
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 
 	sql_add(&b,
 	        "INSERT INTO event (at, generation, group_name, kind, node, must_ack, severity, text) SELECT ?, ?, ?, ?, ?, ?, "
@@ -36,7 +37,6 @@ static void say(const char *kind, const char *group, const char *node, const cha
 	        strcmp(kind, "node_down") == 0 ? "warning" : "info", text, this_node->generation);
 	buf_puts(&b, is_said);
 	records_query(b.data, EVENT_MS, NULL, NULL);
-	buf_done(&b);
 }
 
 static void say_leader(void)

@@ -114,7 +114,7 @@ static void record_event(struct verification *v, const json_t *last)
 {
 	static const char *const kinds[] = {"damaged", "different", "unchecked"};
 	const json_t *worst = NULL;
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 
 	for (size_t i = 0; worst == NULL && i < countof(kinds); i++)
 		worst = object_find(json_object_get(last, "findings"), "kind", kinds[i]);
@@ -126,7 +126,6 @@ static void record_event(struct verification *v, const json_t *last)
 	/* A busy table or a stopped replica is no reason to warn of a run that nobody has asked for. */
 	job_rows_add_event(&v->row, v->is_periodic ? strcmp(object_text(last, "result"), "failed") == 0 : worst != NULL,
 	                   text.data);
-	buf_done(&text);
 }
 
 static bool is_delayed(const struct group_record *g, int node)
@@ -320,8 +319,8 @@ static void put(const void *state, struct buf *sql)
 {
 	const struct verification *v = state;
 	json_t *failed = json_object();
-	json_t *o = json_pack("{s:I,s:I,s:I,s:O*,s:o}", "id", (json_int_t)v->id, "ok_at", (json_int_t)v->ok_at, "since",
-	                      (json_int_t)v->since_at, "last", v->last, "failed", failed);
+	json_auto_t *o = json_pack("{s:I,s:I,s:I,s:O*,s:o}", "id", (json_int_t)v->id, "ok_at", (json_int_t)v->ok_at, "since",
+	                           (json_int_t)v->since_at, "last", v->last, "failed", failed);
 	bool is_running = job_is_running(&v->job) && !v->is_periodic;
 
 	for (int node = 0; node < MAX_NODES; node++)
@@ -335,7 +334,6 @@ static void put(const void *state, struct buf *sql)
 		json_object_set_new(o, is_running ? "planned" : "request",
 		                    json_pack("{s:I,s:s}", "at", (json_int_t)v->planned_at, "rate", v->planned_rate));
 	policy_put_json(sql, policy_name(v->row.group, NULL, VERIFY_ROW), o);
-	json_decref(o);
 }
 
 /* The schedule counts from the last result. */

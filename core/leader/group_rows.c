@@ -26,9 +26,9 @@ void group_rows_drop_been_sync(struct buf *sql, const char *group, const char *n
 void group_rows_insert(struct buf *sql, const struct new_group *g)
 {
 	/* What the controller recorded about the servers of an earlier group of this name. */
-	static const char *const stale_keys[] = {MARKS_ROW,     "timeline", "fork",          "promotion",   "handover",
+	static const char *const stale_keys[] = {MARKS_ROW,   "timeline",  "fork",   "promotion",   "handover",
 	                                         "vip_moves", PREPARE_ROW, PLAN_ROW, "last_resort", "goal",
-	                                         "boots",     "unlogged", "backoff"};
+	                                         "boots",     "unlogged",  "backoff"};
 
 	for (size_t i = 0; i < countof(stale_keys); i++)
 		policy_drop(sql, policy_name(g->name, NULL, stale_keys[i]));

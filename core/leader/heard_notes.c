@@ -1,6 +1,7 @@
 #include "core/leader/heard_notes.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/host/member.h"
 #include "core/node/node.h"
 #include "core/records/txn.h"
@@ -25,7 +26,7 @@ static uint64_t heard_count;
 /* A retry goes through the ledger session, so that a new controller's first decisions do not wait behind it. */
 static void write_event(struct heard_note *h, bool is_retry)
 {
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 
 	h->generation = this_node->generation;
 	txn_begin(&b);
@@ -39,7 +40,6 @@ static void write_event(struct heard_note *h, bool is_retry)
 	}
 	buf_puts(&b, ";SELECT 1");
 	(is_retry ? records_look : records_query)(b.data, EVENT_MS, NULL, NULL);
-	buf_done(&b);
 }
 
 /* The oldest one that this generation has not written. The ledger session works only under the controller's lease. */

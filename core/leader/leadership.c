@@ -235,7 +235,6 @@ static void become_controller(const json_t *records, uint64_t generation)
 static void won(void *arg, const struct store_answer *got)
 {
 	bool is_current = *(uint64_t *)arg == leader.attempt && this_node->leadership == LEADERSHIP_WINNING;
-	json_t *o;
 
 	free(arg);
 	if (!is_current)
@@ -250,12 +249,13 @@ static void won(void *arg, const struct store_answer *got)
 	}
 	if (!this_node->is_leader)
 		return;
-	o = records_value(got);
+
+	json_auto_t *o = records_value(got);
+
 	if (migration_update(o) || readdressed_update(o))
 		leader.retry_ms = clock_now_ms() + REWRITE_MS;
 	else
 		become_controller(o, (uint64_t)object_number(o, "generation"));
-	json_decref(o);
 }
 
 /* Ends the transaction in b with the read of everything that a controller starts from. */
@@ -321,14 +321,13 @@ void leadership_lost(const char *why)
 static void refreshed(void *arg, const struct store_answer *got)
 {
 	bool is_current = *(uint64_t *)arg == leader.attempt && this_node->leadership == LEADERSHIP_REFRESHING;
-	json_t *records = records_value(got);
+	json_auto_t *records = records_value(got);
 
 	free(arg);
 	if (is_current && records != NULL && records_unknowns() == leader.unknowns)
 		become_controller(records, this_node->generation);
 	else if (is_current)
 		leadership_lost("the cluster state could not be read again");
-	json_decref(records);
 }
 
 void leader_refresh(const char *why)
@@ -377,14 +376,13 @@ void leadership_store_lost(void)
 
 void leadership_notified(const char *payload)
 {
-	json_t *o = json_loads(payload, 0, NULL);
+	json_auto_t *o = json_loads(payload, 0, NULL);
 	bool is_self = json_is_true(json_object_get(o, "self"));
 	uint64_t change = (uint64_t)object_number(o, "change");
 	bool is_news = change != this_node->leader_change;
 
 	node_set_raft_leader(is_self, change);
 	STR_COPY(leader.raft_id, object_text(o, "id"));
-	json_decref(o);
 	if (this_node->leadership != LEADERSHIP_NONE && (!is_self || is_news))
 		leadership_lost(is_self ? "leadership was lost and regained" : "this node no longer leads the store");
 	if (is_self)

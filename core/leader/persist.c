@@ -131,13 +131,12 @@ static const char *group_row(const struct group_record *r, const char *key)
 
 static node_set read_failed_verify(const struct group_record *r)
 {
-	json_t *state = json_loads(group_row(r, VERIFY_ROW), 0, NULL);
+	json_auto_t *state = json_loads(group_row(r, VERIFY_ROW), 0, NULL);
 	node_set nodes = 0;
 
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
 		if (json_object_get(json_object_get(state, "failed"), node_name(node)) != NULL)
 			nodes |= node_bit(node);
-	json_decref(state);
 	return nodes;
 }
 

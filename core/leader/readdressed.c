@@ -74,14 +74,16 @@ static void add_document(struct buf *sql, const char *pending, const char *group
 static void read_cb(void *arg, const struct store_answer *got)
 {
 	const char *pending = nodes_history() + applied_len;
-	struct buf sql = {0}, event = {0};
-	char *moved;
+	struct buf sql = {0};
+	AUTO(buf_done) struct buf event = {};
 
 	if (got->outcome != STORE_DONE) {
 		finished_cb(arg, got);
 		return;
 	}
-	moved = mapping_apply(pending, PQgetvalue(got->res, 0, 0));
+
+	AUTO(free_local) char *moved = mapping_apply(pending, PQgetvalue(got->res, 0, 0));
+
 	txn_require(&sql, "length(" NODES_HISTORY_SQL ") = ?", applied_len);
 	add_updates(&sql, moved);
 	for (int row = 1; row < PQntuples(got->res); row++)
@@ -92,8 +94,6 @@ static void read_cb(void *arg, const struct store_answer *got)
 	buf_printf(&event, "the cluster was readdressed: %.*s", (int)strlen(pending) - 1, pending);
 	txn_event(&sql, "info", "", event.data);
 	txn_commit(&sql, STORE_MS, finished_cb, NULL);
-	buf_done(&event);
-	free(moved);
 }
 
 bool readdressed_update(const json_t *records)

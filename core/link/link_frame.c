@@ -7,6 +7,7 @@
 #include "core/link/link_internal.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -31,12 +32,10 @@ char *frame_welcome(void)
 
 char *frame_refused(const char *reason)
 {
-	char *utf8 = str_utf8(reason), *text; /* a reason may quote what came from outside, and be cut */
-	json_t *o = json_pack("{s:s}", "refused", utf8[0] != '\0' ? utf8 : "unknown reason");
+	AUTO(free_local) char *utf8 = str_utf8(reason); /* a reason may quote what came from outside, and be cut */
+	json_auto_t *o = json_pack("{s:s}", "refused", utf8[0] != '\0' ? utf8 : "unknown reason");
+	char *text = json_dumps(o, JSON_COMPACT);
 
-	text = json_dumps(o, JSON_COMPACT);
-	json_decref(o);
-	free(utf8);
 	if (text == NULL)
 		abort(); /* no memory */
 	return text;
@@ -44,7 +43,7 @@ char *frame_refused(const char *reason)
 
 enum frame_kind frame_parse(const char *text, size_t len, struct greeting *ret)
 {
-	json_t *o = json_loadb(text, len, 0, NULL);
+	json_auto_t *o = json_loadb(text, len, 0, NULL);
 	const char *name = json_string_value(json_object_get(o, "node"));
 	const char *refused = json_string_value(json_object_get(o, "refused"));
 	json_t *hello = json_object_get(o, "hello");
@@ -61,7 +60,6 @@ enum frame_kind frame_parse(const char *text, size_t len, struct greeting *ret)
 		ret->takes_bundles = json_is_true(json_object_get(o, "bundles"));
 		kind = ret->text != NULL ? FRAME_HELLO : FRAME_OTHER;
 	}
-	json_decref(o);
 	return kind;
 }
 

@@ -3,6 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -123,7 +124,7 @@ static void note_connected(struct conn *c, int64_t now)
 static void refuse(struct conn *c, const char *name, const char *reason)
 {
 	struct peer *p = c->peer != NULL ? c->peer : find_peer(c->hub, name);
-	char *text = frame_refused(reason);
+	AUTO(free_local) char *text = frame_refused(reason);
 
 	if (p == NULL || (c->is_secure && strcmp(c->name, p->name) != 0)) {
 		refusal_note(c->hub, c->from, reason); /* not the peer: what others say must not fill the log */
@@ -137,7 +138,6 @@ static void refuse(struct conn *c, const char *name, const char *reason)
 	c->peer = NULL;
 	c->is_closing = true;
 	conn_queue(c, text, strlen(text));
-	free(text);
 }
 
 static void go_up_if_agreed(struct conn *c)
@@ -157,7 +157,6 @@ static void receive_hello(struct conn *c, const char *name, const char *hello)
 	struct link_hub *l = c->hub;
 	struct peer *p = find_peer(l, name);
 	char reason[256] = "";
-	char *welcome;
 
 	if (strcmp(name, l->config->node) == 0)
 		snprintf(reason, sizeof reason, "the name \"%s\" is already used by this node: node names must be unique",
@@ -198,9 +197,10 @@ static void receive_hello(struct conn *c, const char *name, const char *hello)
 	c->peer = p;
 	c->is_accepted = true;
 	conn_enter(c, POOL_PEER);
-	welcome = frame_welcome();
+
+	AUTO(free_local) char *welcome = frame_welcome();
+
 	conn_queue(c, welcome, strlen(welcome));
-	free(welcome);
 	go_up_if_agreed(c);
 }
 
@@ -250,7 +250,6 @@ static void receive_text(struct conn *c, char *text, size_t len)
 static void receive(struct conn *c, const void *in, size_t len)
 {
 	char nothing[1] = "";
-	struct buf whole;
 
 	if (c->is_dropped || c->is_closing)
 		return;
@@ -263,26 +262,25 @@ static void receive(struct conn *c, const void *in, size_t len)
 	if (!lws_is_final_fragment(c->wsi))
 		return;
 	/* Taken out of c, because the handler may end the connection. */
-	whole = c->rx;
+	AUTO(buf_done) struct buf whole = c->rx;
+
 	memset(&c->rx, 0, sizeof c->rx);
 	if (lws_frame_is_binary(c->wsi) || u8_check((const uint8_t *)whole.data, whole.len) != NULL)
 		conn_drop_and_log(c, "it sent a frame that is not valid UTF-8");
 	else
 		receive_text(c, whole.data != NULL ? whole.data : nothing, whole.len);
-	buf_done(&whole);
 }
 
 static void start_handshake(struct conn *c)
 {
 	int64_t now = clock_now_ms();
-	char *hello = frame_hello(c->hub);
+	AUTO(free_local) char *hello = frame_hello(c->hub);
 
 	link_set_socket_options(lws_get_socket_fd(c->wsi));
 	c->is_open = true;
 	c->deadline_ms = now + LINK_HANDSHAKE_MS;
 	c->received_ms = now;
 	conn_queue(c, hello, strlen(hello));
-	free(hello);
 }
 
 /* An upgrade is accepted at the one path and with our subprotocol only. */

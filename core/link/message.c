@@ -1,6 +1,7 @@
 #include "core/link/message.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/link/message_id.h"
 
 #include <stdarg.h>
@@ -9,25 +10,23 @@
 
 void api_json(struct http_request *r, int status, json_t *body)
 {
-	char *text;
-
 	json_object_set_new(body, "version", json_integer(1));
-	text = json_dumps(body, JSON_COMPACT | JSON_PRESERVE_ORDER);
+
+	AUTO(free_local) char *text = json_dumps(body, JSON_COMPACT | JSON_PRESERVE_ORDER);
+
 	json_decref(body);
 	if (text != NULL)
 		http_reply(r, status, "application/json", text);
 	else
 		http_reply(r, 500, "application/json",
 		           "{\"error\":\"io\",\"message\":\"the response is not valid UTF-8\",\"version\":1}");
-	free(text);
 }
 
 json_t *api_text(const char *text)
 {
-	char *utf8 = str_utf8(text);
+	AUTO(free_local) char *utf8 = str_utf8(text);
 	json_t *s = json_string(utf8);
 
-	free(utf8);
 	return s;
 }
 

@@ -1,6 +1,7 @@
 #include "core/link/message_id.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/control/rules.h"
 
 #include <fnmatch.h>
@@ -10,17 +11,18 @@
 
 bool message_id_add(json_t *o, const char *text, const char *message)
 {
-	char *at, *utf8, name[16];
+	char *at, name[16];
 	long id = strtol(message, &at, 10);
 	size_t size = strlen(text);
-	json_t *args;
 
 	if (*at == '/' && strtoul(at + 1, &at, 16) != str_hash(text, size))
 		return false;
 	if (id == 0)
 		return at != message;
-	args = json_object();
-	utf8 = str_utf8(text);
+
+	json_t *args = json_object();
+	AUTO(free_local) char *utf8 = str_utf8(text);
+
 	size = strlen(utf8);
 	for (int used = 0; sscanf(at, " %15[a-z_]:%n", name, &used) == 1 && used > 0; used = 0) {
 		size_t offset = strtoul(at + used, &at, 10);
@@ -29,7 +31,6 @@ bool message_id_add(json_t *o, const char *text, const char *message)
 		if (offset <= size)
 			json_object_set_new(args, name, json_stringn(utf8 + offset, strnlen(utf8 + offset, len)));
 	}
-	free(utf8);
 	json_object_set_new(o, "message_id", json_sprintf("rule.%ld", id));
 	json_object_set_new(o, "message_args", args);
 	return true;
@@ -86,7 +87,7 @@ void message_id_add_stored(json_t *o, const char *key, const char *message)
 		return;
 	for (size_t i = 0; i < rule_count && text[0] != '\0'; i++) {
 		size_t taken = 0;
-		json_t *args = read_arguments(rules[i].reason, text, &taken);
+		json_auto_t *args = read_arguments(rules[i].reason, text, &taken);
 
 		if (args != NULL && (taken < least || (taken == least && rules[i].number < number))) {
 			least = taken;
@@ -94,6 +95,5 @@ void message_id_add_stored(json_t *o, const char *key, const char *message)
 			json_object_set_new(o, "message_id", json_sprintf("rule.%d", number));
 			json_object_set(o, "message_args", args);
 		}
-		json_decref(args);
 	}
 }

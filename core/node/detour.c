@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/node/node.h"
 #include "core/node/outbox.h"
 
@@ -29,10 +30,9 @@ void detour_send_heartbeat(node_set recipients, int from, const char *json, size
 
 void detour_send_order(int via, int to, const struct order *o)
 {
-	char *json = codec_order(this_node->config, o);
+	AUTO(free_local) char *json = codec_order(this_node->config, o);
 
 	send_through(via, DETOUR_ORDER, to, json, strlen(json));
-	free(json);
 }
 
 struct detour detour_read(const json_t *outer)

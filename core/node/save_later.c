@@ -2,6 +2,7 @@
 
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <fcntl.h>
 #include <stdbool.h>
@@ -21,13 +22,12 @@ struct saving {
 static bool has_text(const char *path, const char *text)
 {
 	size_t len = strlen(text);
-	char *there = mem_alloc(len + 1);
+	AUTO(free_local) char *there = mem_alloc(len + 1);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	bool is_same = fd >= 0 && read(fd, there, len + 1) == (ssize_t)len && memcmp(there, text, len) == 0;
 
 	if (fd >= 0)
 		close(fd);
-	free(there);
 	return is_same;
 }
 

@@ -1,6 +1,7 @@
 #include "core/records/policy_rows.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/records/sql.h"
 
 #include <stdarg.h>
@@ -23,7 +24,7 @@ const char *policy_name(const char *group, const char *node, const char *key)
 
 void policy_put(struct buf *b, const char *name, const char *format, ...)
 {
-	char *value;
+	AUTO(free_local) char *value = nullptr;
 	va_list ap;
 
 	va_start(ap, format);
@@ -31,15 +32,13 @@ void policy_put(struct buf *b, const char *name, const char *format, ...)
 		abort(); /* no memory */
 	va_end(ap);
 	sql_add(b, "INSERT OR REPLACE INTO policy (name, value) VALUES (?, ?);", name, value);
-	free(value);
 }
 
 void policy_put_json(struct buf *b, const char *name, const json_t *value)
 {
-	char *text = json_dumps(value, JSON_COMPACT);
+	AUTO(free_local) char *text = json_dumps(value, JSON_COMPACT);
 
 	policy_put(b, name, "%s", text);
-	free(text);
 }
 
 void policy_drop(struct buf *b, const char *name)

@@ -24,14 +24,9 @@ int secrets_sync(struct err *e)
 	return keyring_save(this_node->config, &secrets.keyring, e);
 }
 
-static void wipe_keyring(struct keyring *keyring)
-{
-	explicit_bzero(keyring, sizeof *keyring);
-}
-
 int secrets_add_keys(const char *text, struct err *e)
 {
-	AUTO(wipe_keyring) struct keyring next = secrets.keyring;
+	AUTO(keyring_done) struct keyring next = secrets.keyring;
 
 	TRY(keyring_parse(&next, text, e));
 	TRY(keyring_save(this_node->config, &next, e));

@@ -8,6 +8,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/secret.h"
 #include "core/link/message.h"
 #include "core/records/txn.h"
@@ -89,8 +90,8 @@ static struct entry *add_entry(struct http_request *r)
 static void add_row(const struct entry *e, struct buf *sql)
 {
 	const struct http_request *r = e->http;
-	char *detail = audit_detail(http_body(r));
-	struct buf action = {0};
+	AUTO(free_local) char *detail = audit_detail(http_body(r));
+	AUTO(buf_done) struct buf action = {};
 
 	buf_printf(&action, "%s %s", http_method(r), http_path(r));
 	sql_add(sql,
@@ -98,8 +99,6 @@ static void add_row(const struct entry *e, struct buf *sql)
 	        "EXISTS (SELECT 1 FROM audit WHERE at = ? AND request = ?);",
 	        e->at_ms, e->id, http_trace(r), http_name(r), http_from(r), action.data, detail != NULL ? detail : "", e->at_ms,
 	        e->id);
-	buf_done(&action);
-	free(detail);
 }
 
 void audit_put(struct http_request *r, struct buf *sql)
@@ -134,7 +133,7 @@ static void written(void *arg, const struct store_answer *got)
 bool audit_begin(struct http_request *r)
 {
 	struct entry *e = find_entry(r);
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 
 	if (e != NULL && e->is_written)
 		return true;
@@ -144,7 +143,6 @@ bool audit_begin(struct http_request *r)
 	add_row(e, &b);
 	buf_puts(&b, "DELETE FROM audit WHERE id <= (SELECT max(id) FROM audit) - " KEEP_ROWS);
 	records_query(b.data, WRITE_MS, written, e);
-	buf_done(&b);
 	return false;
 }
 
@@ -240,7 +238,7 @@ static void complete(struct entry *e, int status, const json_t *answer)
 void audit_end(const struct http_request *r, int status, const char *body)
 {
 	bool is_post = strcmp(http_method(r), "POST") == 0;
-	json_t *answer = is_post || status >= 400 ? json_loads(body, 0, NULL) : NULL;
+	json_auto_t *answer = is_post || status >= 400 ? json_loads(body, 0, NULL) : NULL;
 	struct entry *e = find_entry(r);
 
 	log_request(http_id(r));
@@ -248,7 +246,6 @@ void audit_end(const struct http_request *r, int status, const char *body)
 	log_request("");
 	if (e != NULL)
 		complete(e, status, answer);
-	json_decref(answer);
 }
 
 /* --- reading --- */

@@ -1,6 +1,7 @@
 #include "core/api/request/audit_detail.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/secret.h"
 #include "core/http/url.h"
 
@@ -53,15 +54,14 @@ static json_t *filter(const char *name, json_t *value)
 /* The path of a webhook is usually its secret, so only the host remains. */
 static json_t *filter_sink(const char *target)
 {
-	json_t *shown;
-	char *origin;
-
 	if (target[0] == '\0' || str_is_one_of(target, "syslog|command"))
 		return json_string(target);
-	origin = strchr(target, '@') == NULL ? url_origin(target) : NULL; /* a "/" in a password makes it look like a host */
-	shown = origin != NULL ? json_sprintf("%s/" HIDDEN, origin) : json_string(HIDDEN);
-	free(origin);
-	return shown;
+
+	AUTO(free_local)
+	char *origin =
+	        strchr(target, '@') == NULL ? url_origin(target) : NULL; /* a "/" in a password makes it look like a host */
+
+	return origin != NULL ? json_sprintf("%s/" HIDDEN, origin) : json_string(HIDDEN);
 }
 
 /* NULL: the field is left out. */

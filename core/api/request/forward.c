@@ -57,12 +57,10 @@ static bool is_link_full(const char *node, const char *json, bool is_root)
 
 static json_t *error_reply(int status, enum err_code code, const char *text)
 {
-	json_t *body = json_pack("{s:i,s:s,s:s}", "version", 1, "error", err_name(code), "message", text);
-	char *json = json_dumps(body, JSON_COMPACT);
+	json_auto_t *body = json_pack("{s:i,s:s,s:s}", "version", 1, "error", err_name(code), "message", text);
+	AUTO(free_local) char *json = json_dumps(body, JSON_COMPACT);
 	json_t *o = json_pack("{s:i,s:s,s:s}", "status", status, "type", "application/json", "body", json);
 
-	free(json);
-	json_decref(body);
 	return o;
 }
 
@@ -114,21 +112,22 @@ static const struct pending_kind forwarded = {.reply = "api-reply", .on_reply = 
 static char *encode(const struct http_copy *h, uint64_t id)
 {
 	const struct credential *c = &h->credential;
-	json_t *args = json_array(), *o;
+	json_t *args = json_array();
 	char *text;
 	unsigned i;
 
 	for (i = 0; i < h->args_count; i++)
 		json_array_append_new(args, json_string(h->args[i]));
-	o = json_pack("{s:s,s:I,s:s,s:s,s:o,s:s,s:s,s:[s,s],s:s,s:s,s:I}", "t", "api", "id", (json_int_t)id, "method",
-	              h->method, "path", h->path, "args", args, "body", h->body, "from", h->from, "who", who_names[h->who],
-	              h->name, "request", h->id, "trace", h->trace, "at", (json_int_t)h->at_ms);
+
+	json_auto_t *o = json_pack("{s:s,s:I,s:s,s:s,s:o,s:s,s:s,s:[s,s],s:s,s:s,s:I}", "t", "api", "id", (json_int_t)id,
+	                           "method", h->method, "path", h->path, "args", args, "body", h->body, "from", h->from, "who",
+	                           who_names[h->who], h->name, "request", h->id, "trace", h->trace, "at", (json_int_t)h->at_ms);
+
 	if (!node_is_controller()) /* which has authorized what it passes on */
 		json_object_set_new(o, "credential",
 		                    json_pack("{s:s,s:s,s:s,s:I}", "token", c->token, "serial", c->serial, "fingerprint",
 		                              c->fingerprint, "not_after", (json_int_t)c->not_after_s));
 	text = o != NULL ? json_dumps(o, JSON_COMPACT) : NULL; /* NULL: not UTF-8 */
-	json_decref(o);
 	return text;
 }
 
@@ -215,17 +214,17 @@ static char *encode_reply(json_int_t id, json_t *o)
 
 static void send_reply(const char *node, json_int_t id, json_t *o)
 {
-	char *json = encode_reply(id, o);
+	AUTO(free_local) char *json = encode_reply(id, o);
 
 	/* A link that is down has told the other side all it will hear. */
 	if (json != NULL)
 		(void)link_send(this_node->hub, node, json, strlen(json));
-	free(json);
 }
 
 static void answered(void *arg, int status, const char *content_type, const char *body)
 {
 	struct foreign *x = arg;
+	AUTO(free_local)
 	char *json = encode_reply(x->id, json_pack("{s:i,s:s,s:s}", "status", status, "type", content_type, "body", body));
 	json_t *error = NULL;
 
@@ -242,7 +241,6 @@ static void answered(void *arg, int status, const char *content_type, const char
 		send_reply(x->node, x->id, error);
 	else
 		(void)link_send(this_node->hub, x->node, json, strlen(json));
-	free(json);
 	free(x);
 }
 

@@ -4,6 +4,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/crypto/digest.h"
 #include "core/crypto/tls.h"
 #include "core/crypto/trust_files.h"
@@ -101,11 +102,9 @@ static void save_access(void)
 		return;
 	if (!is_saved("tokens") || !is_saved("admins")) {
 		json_auto_t *file = json_pack("{s:s,s:O}", "uuid", this_node->member.uuid, "access", known.access);
-		char *text = json_dumps(file, JSON_COMPACT);
-		int rc = trust_files_save(this_node->config, TRUST_ACCESS, text, &e);
+		AUTO(free_local) char *text = json_dumps(file, JSON_COMPACT);
 
-		free(text);
-		if (rc != ERR_OK) {
+		if (trust_files_save(this_node->config, TRUST_ACCESS, text, &e) != ERR_OK) {
 			if (known.save_retry_ms == 0)
 				log_warn("api", "could not save the access list: %s -> retrying", e.text);
 			known.save_retry_ms = clock_now_ms() + SAVE_RETRY_MS;

@@ -29,13 +29,13 @@ static void hide_urls(const json_t *sinks)
 	for (size_t i = 0; i < json_array_size(sinks); i++) {
 		json_t *sink = json_array_get(sinks, i);
 		const char *target = object_text(sink, "target");
-		char *origin;
 
 		if (!is_url(target))
 			continue;
-		origin = url_origin(target);
+
+		AUTO(free_local) char *origin = url_origin(target);
+
 		json_object_set_new(sink, "target", json_string(origin != NULL ? origin : "(hidden)"));
-		free(origin);
 	}
 }
 
@@ -43,11 +43,10 @@ static void decrypt_urls(const json_t *sinks)
 {
 	for (size_t i = 0; i < json_array_size(sinks); i++) {
 		json_t *sink = json_array_get(sinks, i);
-		char *target = NULL;
+		AUTO(mem_free_secret_local) char *target = NULL;
 		int rc = secrets_decrypt(SECRETS_CONTEXT_SINK, object_text(sink, "target"), &target, NULL);
 
 		json_object_set_new(sink, "target", json_string(rc == ERR_OK ? target : "(encrypted)"));
-		mem_free_secret(target);
 	}
 }
 

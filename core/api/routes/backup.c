@@ -101,16 +101,16 @@ void api_backup_init(struct http_request *r, const json_t *body)
 void api_backup_set(struct http_request *r, const json_t *body)
 {
 	struct err e = ERR_INIT;
-	json_t *settings;
 
 	if (!is_set_up(r))
 		return;
-	settings = json_copy(repo_settings());
+
+	json_auto_t *settings = json_copy(repo_settings());
+
 	if (repo_init_set(settings, json_object_get(body, "settings"), &e) == ERR_OK)
 		record_settings(r, settings, "changed the backup settings");
 	else
 		api_error(r, e.code, e.text, NULL);
-	json_decref(settings);
 }
 
 void api_backup_password(struct http_request *r, const json_t *body)
@@ -134,8 +134,6 @@ void api_backup_password(struct http_request *r, const json_t *body)
 
 void api_backup_stop(struct http_request *r, const json_t *)
 {
-	json_t *settings;
-
 	if (repo_former_settings() != NULL) {
 		struct buf sql = {0};
 
@@ -145,10 +143,11 @@ void api_backup_stop(struct http_request *r, const json_t *)
 	}
 	if (!is_set_up(r))
 		return;
-	settings = json_copy(repo_settings());
+
+	json_auto_t *settings = json_copy(repo_settings());
+
 	json_object_set_new(settings, "mode", json_string("stopped"));
 	record_settings(r, settings, STOPPED);
-	json_decref(settings);
 }
 
 /* --- jobs --- */

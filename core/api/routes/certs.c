@@ -8,6 +8,7 @@
 #include "core/backup/repo_password.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/crypto/tls_creds.h"
 #include "core/crypto/trust_files.h"
 #include "core/host/nodes.h"
@@ -71,20 +72,18 @@ static json_t *row_json(const PGresult *res, int row)
 /* What clients should trust; NULL without TLS. Returned: json_decref. */
 static json_t *read_ca_file(void)
 {
-	char path[256], *pem = NULL;
-	json_t *text;
+	char path[256];
+	AUTO(free_local) char *pem = NULL;
 
 	if (trust_read_file(creds_path(this_node->config, CREDS_CA, path), &pem, NULL) != ERR_OK)
 		return NULL;
-	text = json_string(pem);
-	free(pem);
-	return text;
+	return json_string(pem);
 }
 
 static json_t *describe_replacement(void)
 {
 	json_t *o = replacement_json();
-	struct buf problem = {0};
+	AUTO(buf_done) struct buf problem = {};
 
 	if (o == NULL)
 		return NULL;
@@ -93,7 +92,6 @@ static json_t *describe_replacement(void)
 		repo_password_problem(&problem);
 	json_object_set_new(o, "password", json_string(repo_exposed_state()));
 	json_object_set_new(o, "password_error", api_text(problem.data));
-	buf_done(&problem);
 	return o;
 }
 
@@ -192,7 +190,6 @@ void api_certs_renew(struct http_request *r)
 	struct pki_subject s = {.kind = PKI_NODE};
 	const struct config_node *n;
 	const char *name;
-	json_t *body;
 
 	if (http_who(r, &name) != HTTP_NODE || (n = config_find_node(this_node->config, name)) == NULL || n->is_removed) {
 		api_json(r, 403,
@@ -200,20 +197,22 @@ void api_certs_renew(struct http_request *r)
 		                   "only a node can renew a certificate, and only its own"));
 		return;
 	}
-	body = api_body(r);
+
+	json_auto_t *body = api_body(r);
+
 	if (body == NULL)
 		return;
 	str_copy(s.name, sizeof s.name, n->name);
 	str_copy(s.address, sizeof s.address, n->address);
 	issue(r, &s, body);
-	json_decref(body);
 }
 
 /* --- rotating --- */
 
 void api_certs_rotate(struct http_request *r, const json_t *body)
 {
-	json_t *asked = json_array(), *missed = json_array();
+	json_auto_t *asked = json_array();
+	json_auto_t *missed = json_array();
 	const char *only;
 	unsigned i;
 
@@ -234,8 +233,6 @@ void api_certs_rotate(struct http_request *r, const json_t *body)
 		}
 		api_json(r, 200, json_pack("{s:O,s:O}", "asked", asked, "unreachable", missed));
 	}
-	json_decref(asked);
-	json_decref(missed);
 }
 
 /* --- revoking --- */

@@ -6,6 +6,7 @@
 #include "core/backup/repo.h"
 #include "core/backup/repo_flush.h"
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/control/vip.h"
 #include "core/jobs/catalog_records.h"
 #include "core/jobs/kept_data.h"
@@ -80,14 +81,13 @@ static void fail(struct request *q, struct pursuit *p, const struct err *e)
 
 static void warn(struct request *q, const char *group, const char *text)
 {
-	struct buf line = {0};
+	AUTO(buf_done) struct buf line = {};
 
 	if (group[0] != '\0')
 		buf_printf(&line, "group %s: ", group);
 	buf_puts(&line, text);
 	json_array_append_new(q->warnings, api_text(line.data));
 	txn_note("warning", group, text, COMMIT_MS);
-	buf_done(&line);
 }
 
 /* Names this stop of the group, and the repository's settings. Valid until the next call. */
@@ -273,7 +273,8 @@ static void finish(const struct pending *pending, enum pending_outcome outcome)
 	struct request *q = pending->arg;
 
 	if (outcome == PENDING_TIMEOUT) {
-		api_errorf(q->http, ERR_TIMEOUT, "repeat the command to keep waiting", "still in progress: %s", q->awaited.text);
+		api_errorf(q->http, ERR_TIMEOUT, "repeat the command to keep waiting", "still in progress: %s",
+		           q->awaited.text);
 		q->http = NULL;
 		if (q->goal != GOAL_SERVE) { /* a start needs no request once it has begun */
 			pending_begin(&requests, q, PENDING_FOREVER);

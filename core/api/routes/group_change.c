@@ -96,15 +96,14 @@ static void committed(void *arg, const struct err *e, const char *result)
 /* The policies that follow from the document, when they are others than before. */
 static void add_policies(struct change *g, struct buf *sql)
 {
-	struct buf old = {0}, new = {0};
+	AUTO(buf_done) struct buf old = {};
+	AUTO(buf_done) struct buf new = {};
 
 	topology_policies(g->group, g->old, &old);
 	topology_policies(g->group, g->doc, &new);
 	g->is_rewired = strcmp(old.data, new.data) != 0;
 	if (g->is_rewired)
 		buf_puts(sql, new.data);
-	buf_done(&old);
-	buf_done(&new);
 }
 
 static void commit(struct change *g)
@@ -113,7 +112,8 @@ static void commit(struct change *g)
 	                                      .who = g->who,
 	                                      .summary = g->summary,
 	                                      .number = g->old_version + 1};
-	struct buf sql = {0}, event = {0};
+	struct buf sql = {0};
+	AUTO(buf_done) struct buf event = {};
 	struct err e = ERR_INIT;
 
 	if (group_configs_begin_commit(&version, g->doc, &sql, &event, &e) != ERR_OK) {
@@ -122,7 +122,6 @@ static void commit(struct change *g)
 	}
 	add_policies(g, &sql);
 	txn_submit(&sql, g->group, event.data, NULL, committed, g);
-	buf_done(&event);
 }
 
 static void tried(void *arg, const struct err *e, const char *node)

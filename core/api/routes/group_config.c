@@ -122,20 +122,19 @@ static json_t *document_of(const struct reading *g, const PGresult *res, uint64_
 static void diff_read(void *arg, const struct store_answer *got)
 {
 	struct reading *g = arg;
-	json_t *from, *to;
 
 	if (!api_has_answer(g->http, got)) {
 		free(g);
 		return;
 	}
-	from = document_of(g, got->res, g->from);
-	to = from != NULL ? document_of(g, got->res, g->to) : NULL;
+
+	json_auto_t *from = document_of(g, got->res, g->from);
+	json_auto_t *to = from != NULL ? document_of(g, got->res, g->to) : NULL;
+
 	if (to != NULL)
 		api_json(g->http, 200,
 		         json_pack("{s:s,s:I,s:I,s:o}", "group", g->group, "from", (json_int_t)g->from, "to", (json_int_t)g->to,
 		                   "changes", group_doc_diff(from, to)));
-	json_decref(from);
-	json_decref(to);
 	free(g);
 }
 

@@ -57,12 +57,11 @@ static void put_group(struct buf *b, const json_t *group, const struct config_in
 
 void api_group_add_rows(struct buf *b, const struct config_instance *inst, const char *node, bool is_everywhere)
 {
-	json_t *group = json_pack("{s:s,s:s,s:s,s:i,s:s,s:s,s:s}", "name", inst->group, "engine", inst->engine, "engine_name",
-	                          is_everywhere ? inst->engine : "", "port", is_everywhere ? inst->port : 0, "node", node,
-	                          "durability", inst->durability, "on_failure", inst->on_failure);
+	json_auto_t *group = json_pack("{s:s,s:s,s:s,s:i,s:s,s:s,s:s}", "name", inst->group, "engine", inst->engine,
+	                               "engine_name", is_everywhere ? inst->engine : "", "port", is_everywhere ? inst->port : 0,
+	                               "node", node, "durability", inst->durability, "on_failure", inst->on_failure);
 
 	put_group(b, group, inst, (struct new_group){0});
-	json_decref(group);
 }
 
 static void commit(struct http_request *r, struct buf *b, const char *group, const char *node)
@@ -115,7 +114,6 @@ static void create_listed(struct http_request *r, const char *group, const char 
 	const struct config *c = this_node->config;
 	const struct config_instance *inst = config_find_instance(c, group);
 	int node = named[0] != '\0' ? codec_node(c, named) : this_node->self;
-	json_t *proposal;
 
 	if (inst == NULL) {
 		api_errorf(r, ERR_NOTFOUND, LISTING_HINT, "the node.yaml of the leader, %s, has no instance of group \"%s\"",
@@ -126,12 +124,13 @@ static void create_listed(struct http_request *r, const char *group, const char 
 		api_errorf(r, ERR_NOTFOUND, LISTING_HINT, "node \"%.40s\" has no instance of group \"%s\"", named, group);
 		return;
 	}
-	proposal = json_pack("{s:{s:s,s:s}}", "adopt", "name", group, "node", node_name(node));
+
+	json_auto_t *proposal = json_pack("{s:{s:s,s:s}}", "adopt", "name", group, "node", node_name(node));
+
 	if (own_catalog() == NULL) /* before the first catalog, the nodes have nothing to check a proposal against */
 		commit_listed(r, proposal, 0);
 	else if (catalog_change_may_begin(r))
 		catalog_change_propose(r, json_incref(proposal), commit_listed);
-	json_decref(proposal);
 }
 
 /* --- any other group: the nodes check it first --- */

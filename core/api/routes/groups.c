@@ -129,7 +129,8 @@ static int set_policy(const struct group_record *g, const char *key, const char 
 			TRY(group_client_tls_check_unneeded(g->name, g->engine, group_configs_text(g->name), e));
 	}
 	if (strcmp(key, "replica_reads") == 0) /* a port may be open for a moment after the policy is off: see struct reader */
-		sql_add(b, "INSERT OR IGNORE INTO policy (name, value) VALUES (?, '1');", policy_name(g->name, NULL, READER_ROW));
+		sql_add(b, "INSERT OR IGNORE INTO policy (name, value) VALUES (?, '1');",
+		        policy_name(g->name, NULL, READER_ROW));
 	if (strcmp(key, "on_failure") == 0)
 		sql_add(b, "UPDATE db_group SET on_failure = ? WHERE name = ?;", value, g->name);
 	else
@@ -168,7 +169,8 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 	const char *to = object_text(body, "to");
 	int target = codec_node(this_node->config, to);
 	bool is_forced = json_is_true(json_object_get(body, "force"));
-	struct buf b = {0}, text = {0};
+	struct buf b = {0};
+	AUTO(buf_done) struct buf text = {};
 	struct err e = ERR_INIT;
 
 	if (at_ms <= clock_wall_ms()) {
@@ -185,6 +187,7 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 		           g->tags.delay[target][0] != '\0' ? "is a delayed replica" : "is tagged nofailover");
 		return;
 	}
+
 	struct group_record planned = *g;
 
 	planned.planned_ms = at_ms;
@@ -203,7 +206,6 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 	if (!is_forced && objection_check_switchover(leader_view(), g->name, target, &e) != ERR_OK)
 		buf_printf(&text, "; at present it would be refused: %s", e.text);
 	change_record(r, &b, g->name, text.data, CHANGE_REPEATABLE);
-	buf_done(&text);
 }
 
 /* Returns what it has cancelled, or NULL. */

@@ -228,10 +228,9 @@ static int add_key(struct init_job *j, struct buf *b, struct err *e)
 /* `mhad init --from` creates the groups and VIPs itself, because the groups must wait for their data. */
 static bool wants_groups(const struct http_request *r)
 {
-	json_t *body = json_loads(http_body(r), 0, NULL);
+	json_auto_t *body = json_loads(http_body(r), 0, NULL);
 	bool is_wanted = !json_is_false(json_object_get(body, "groups"));
 
-	json_decref(body);
 	return is_wanted;
 }
 
@@ -239,7 +238,7 @@ static void register_all(struct init_job *j)
 {
 	const struct config *c = this_node->config;
 	int64_t now = clock_wall_ms();
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	struct err e = ERR_INIT;
 	bool has_groups = wants_groups(j->http);
 	unsigned i;
@@ -269,7 +268,6 @@ static void register_all(struct init_job *j)
 	buf_puts(&b, "SELECT (" RESTORE_WARNINGS_SQL "), (" DIALECT_SQL ")");
 	records_query(b.data, INIT_MS, registered, j);
 	explicit_bzero(b.data, b.len);
-	buf_done(&b);
 }
 
 /* --- a fresh node --- */
@@ -301,14 +299,13 @@ static void bootstrap(struct init_job *j)
 {
 	const struct config *c = this_node->config;
 	json_auto_t *body = json_loads(http_body(j->http), 0, NULL);
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 
 	if (j->restore != NULL)
 		sql_add(&b, "CALL mha_init(?, ?, ?, ?)", c->cluster, j->uuid, c->profile, j->restore);
 	else
 		sql_add(&b, "CALL mha_create(?, ?, ?, ?)", c->cluster, j->uuid, c->profile, object_text(body, "dialect"));
 	records_query(b.data, j->restore != NULL ? RESTORE_MS : INIT_MS, bootstrapped, j);
-	buf_done(&b);
 }
 
 static void init_fresh(struct init_job *j)
@@ -372,11 +369,10 @@ static void counted(void *arg, const struct store_answer *got)
 /* {"restore": FILE}; NULL otherwise. Returned: free(). */
 static char *restore_of(const struct http_request *r)
 {
-	json_t *body = json_loads(http_body(r), 0, NULL);
+	json_auto_t *body = json_loads(http_body(r), 0, NULL);
 	const char *path = json_string_value(json_object_get(body, "restore"));
 	char *copy = path != NULL ? mem_strdup(path) : NULL;
 
-	json_decref(body);
 	return copy;
 }
 

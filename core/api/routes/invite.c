@@ -40,7 +40,6 @@ static void invited(void *arg, const struct err *e, const char *result)
 {
 	struct invite_job *j = arg;
 	char when[32];
-	char *text;
 
 	(void)result;
 	if (e->code == ERR_REFUSED && !j->is_renewal) {
@@ -48,11 +47,11 @@ static void invited(void *arg, const struct err *e, const char *result)
 	} else if (e->code != ERR_OK) {
 		api_error(j->http, e->code, e->text, NULL);
 	} else {
-		text = j->is_derived ? mem_strdup("") : token_format(&j->token);
+		AUTO(mem_free_secret_local) char *text = j->is_derived ? mem_strdup("") : token_format(&j->token);
+
 		api_json(j->http, 200,
 		         json_pack("{s:s,s:s,s:s,s:s}", "node", j->token.node, "role", j->token.role, "token", text,
 		                   "expires_at", clock_format_wall(j->expires_ms, when)));
-		mem_free_secret(text);
 	}
 	free_job(j);
 }

@@ -7,6 +7,7 @@
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/crypto/join_secret.h"
 #include "core/host/nodes.h"
 #include "core/jobs/join_layout.h"
@@ -127,7 +128,7 @@ static void refuse(struct http_request *r, const char *reason)
 static void let_in(void *arg, const struct err *e, const struct trust_issued *issued)
 {
 	struct join_job *j = arg;
-	json_t *all = issued != NULL ? json_loads(issued->result, 0, NULL) : NULL;
+	json_auto_t *all = issued != NULL ? json_loads(issued->result, 0, NULL) : NULL;
 
 	if (issued == NULL && e->code == ERR_REFUSED)
 		refuse(j->http, "the join token was used by another request, or a member already has this name");
@@ -142,7 +143,6 @@ static void let_in(void *arg, const struct err *e, const struct trust_issued *is
 		trust_revoke_earlier(&issued->info.subject);
 		roster_refresh();
 	}
-	json_decref(all);
 	free_job(j);
 }
 
@@ -150,7 +150,7 @@ static void record_renewal(struct join_job *j)
 {
 	struct trust_issue i = {.subject.kind = PKI_NODE, .request = j->request, .is_joining = true};
 	const struct config_node *n = config_find_node(this_node->config, j->node);
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	char event[160];
 
 	txn_require(&sql,
@@ -165,13 +165,12 @@ static void record_renewal(struct join_job *j)
 	i.event = event;
 	i.select = "SELECT json_object(" NODES_SQL ")";
 	trust_issue(&i, let_in, j);
-	buf_done(&sql);
 }
 
 static void record(struct join_job *j)
 {
 	struct trust_issue i = {.subject.kind = PKI_NODE, .request = j->request, .is_joining = true};
-	struct buf sql = {0};
+	AUTO(buf_done) struct buf sql = {};
 	char event[160];
 
 	txn_require(&sql,
@@ -196,7 +195,6 @@ static void record(struct join_job *j)
 	i.event = event;
 	i.select = "SELECT json_object(" NODES_SQL ")";
 	trust_issue(&i, let_in, j);
-	buf_done(&sql);
 }
 
 /* --- checking --- */
@@ -285,7 +283,6 @@ static void invitation_read(void *arg, const struct store_answer *got)
 {
 	struct join_job *j = arg;
 	const char *fault;
-	json_t *row;
 
 	if (got->outcome != STORE_DONE || !node_is_controller()) {
 		api_error(j->http, ERR_NOQUORUM,
@@ -293,7 +290,9 @@ static void invitation_read(void *arg, const struct store_answer *got)
 		free_job(j);
 		return;
 	}
-	row = PQntuples(got->res) == 1 ? records_value(got) : NULL;
+
+	json_auto_t *row = PQntuples(got->res) == 1 ? records_value(got) : NULL;
+
 	if (object_text(row, "node")[0] != '\0')
 		str_copy(j->node, sizeof j->node, object_text(row, "node"));
 	fault = find_fault(j, row);
@@ -303,10 +302,8 @@ static void invitation_read(void *arg, const struct store_answer *got)
 		api_json(j->http, 200,
 		         json_pack("{s:o}", "layout", join_layout(strcmp(object_text(row, "role"), "data") == 0)));
 	else if (audit_begin(j->http) /* not before: strangers could fill it */ && receive(j, row))
-		j = NULL;
-	json_decref(row);
-	if (j != NULL)
-		free_job(j);
+		return;
+	free_job(j);
 }
 
 static bool take_port(const json_t *body, const char *key, uint16_t *ret)

@@ -2,6 +2,7 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/jobs/history.h"
 #include "core/node/pending.h"
 #include "core/records/records.h"
@@ -25,7 +26,7 @@ static void answer(const struct pending *p, enum pending_outcome)
 	struct scrape *x = p->arg;
 	const char *format = http_query(x->http, "format");
 	struct samples s = {0};
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 
 	metrics_collect_node(x->stats, &s);
 	if (node_is_controller())
@@ -37,7 +38,6 @@ static void answer(const struct pending *p, enum pending_outcome)
 	http_reply(x->http, 200, "text/plain; version=0.0.4", b.data);
 	x->pending = NULL;
 	samples_done(&s);
-	buf_done(&b);
 }
 
 static void came(struct scrape *x)

@@ -148,7 +148,7 @@ static const char *user_of_address(const char *address, int node)
 void api_node_move(struct http_request *r, int node)
 {
 	const struct config_node *n = &this_node->config->nodes[node];
-	json_t *body = api_body(r);
+	json_auto_t *body = api_body(r);
 	const char *address = json_string_value(json_object_get(body, "address")), *user;
 	char text[256];
 
@@ -167,7 +167,6 @@ void api_node_move(struct http_request *r, int node)
 		snprintf(text, sizeof text, "moved node %s from %s to %s", n->name, n->address, address);
 		commit_change(r, n, sql_bind("UPDATE roster SET address = ? WHERE name = ?;", address, n->name), text);
 	}
-	json_decref(body);
 }
 
 /* False: r has been answered or postponed. */
@@ -199,7 +198,7 @@ static bool may_switch_over(struct http_request *r, size_t index)
 void api_node_maintain(struct http_request *r, int node)
 {
 	const struct config_node *n = &this_node->config->nodes[node];
-	json_t *body = api_body(r);
+	json_auto_t *body = api_body(r);
 	bool is_on = json_is_true(json_object_get(body, "on")), is_forced = json_is_true(json_object_get(body, "force"));
 	const struct group_record *g;
 	char text[512];
@@ -208,7 +207,6 @@ void api_node_maintain(struct http_request *r, int node)
 
 	if (body == NULL)
 		return;
-	json_decref(body);
 	for (i = 0; is_on && !is_forced && (g = ctl_group(leader_view(), i)) != NULL; i++)
 		if (g->primary == node && !health_is_stopped(g) && !may_switch_over(r, i))
 			return;

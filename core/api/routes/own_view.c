@@ -6,6 +6,7 @@
 #include "core/base/clock.h"
 #include "core/base/downgrade.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/host/member.h"
 #include "core/leader/leadership.h"
 #include "core/leader/persist.h"
@@ -99,7 +100,8 @@ static const char *explain(struct buf *b)
 /* A controller's view that decides nothing. */
 static json_t *view_json(const char *records, const char *why)
 {
-	json_t *all = json_loads(records, 0, NULL), *o;
+	json_auto_t *all = json_loads(records, 0, NULL);
+	json_t *o;
 	int64_t now = clock_now_ms();
 	struct ctl *ctl = ctl_new(this_node->member.profile, this_node->self, 0, now);
 	struct err e = ERR_INIT;
@@ -114,7 +116,6 @@ static json_t *view_json(const char *records, const char *why)
 	json_object_set_new(o, "leader", json_string(""));
 	json_object_set_new(o, "generation", json_integer(object_number(all, "generation")));
 	json_object_set_new(o, "seen_by", json_string(this_node->config->node));
-	json_decref(all);
 	return o;
 }
 
@@ -122,7 +123,7 @@ static void answer(const struct pending *p, enum pending_outcome)
 {
 	struct look *l = p->arg;
 	struct http_request *r = l->http;
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	const char *hint;
 	json_t *o;
 
@@ -138,7 +139,6 @@ static void answer(const struct pending *p, enum pending_outcome)
 	json_object_set_new(o, "hint", json_string(hint));
 	json_object_set_new(o, "request", json_string(http_id(r)));
 	api_json(r, 503, o); /* another node may know more */
-	buf_done(&b);
 }
 
 static void store_answered(void *arg, const struct store_answer *got)
@@ -165,7 +165,7 @@ static void look(struct http_request *r)
 
 void api_without_controller(struct http_request *r, const struct api_route *route)
 {
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	const char *hint;
 
 	if (api_route_is(route, "status", "") && strcmp(http_method(r), "GET") == 0) {
@@ -174,5 +174,4 @@ void api_without_controller(struct http_request *r, const struct api_route *rout
 	}
 	hint = explain(&b);
 	api_error(r, ERR_NOQUORUM, b.data, hint);
-	buf_done(&b);
 }

@@ -4,6 +4,7 @@
 #include "core/base/clock.h"
 #include "core/base/downgrade.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/compatibility.h"
 #include "core/node/heartbeats.h"
 #include "core/node/old_peers.h"
@@ -67,7 +68,7 @@ void releases_note_schema(json_t *downgrade, int64_t version)
 
 json_t *releases_downgrade(const struct ctl *ctl)
 {
-	struct buf reason = {0};
+	AUTO(buf_done) struct buf reason = {};
 	json_t *downgrade;
 
 	buf_puts(&reason, "");
@@ -75,7 +76,6 @@ json_t *releases_downgrade(const struct ctl *ctl)
 		explain_group(ctl, group, &reason);
 	downgrade =
 	        json_pack("{s:s,s:b,s:s}", "release", DOWNGRADE_RELEASE, "possible", reason.len == 0, "reason", reason.data);
-	buf_done(&reason);
 	releases_note_schema(downgrade, (int64_t)heartbeats_own()->schema_store);
 	return downgrade;
 }

@@ -75,12 +75,11 @@ static void read_cb(void *arg, const struct store_answer *got)
 static void stats_cb(void *arg, const struct store_answer *got)
 {
 	struct status_job *j = arg;
-	json_t *o = records_value(got);
+	json_auto_t *o = records_value(got);
 
 	j->bytes = object_number(o, "disk_bytes");
 	j->database_bytes = object_number(o, "database_bytes");
 	j->database_limit_bytes = object_number(o, "database_limit_bytes");
-	json_decref(o);
 	records_look("SELECT json_object('schema', (SELECT max(version) FROM schema_version), 'last_backup', (SELECT "
 	             "json_object('at_ms', at, 'node', node, 'path', path, 'bytes', bytes, 'result', result, 'reason', reason) "
 	             "FROM backup ORDER BY id DESC LIMIT 1), 'last_good_ms', (SELECT at FROM backup WHERE result = 'ok' ORDER "

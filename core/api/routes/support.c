@@ -4,6 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/config/secret.h"
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
@@ -73,7 +74,8 @@ static json_t *link_list(void)
 /* One text for each line. */
 static json_t *log_list(void)
 {
-	char *text = mem_alloc(LOG_BYTES), *at, *end;
+	AUTO(free_local) char *text = mem_alloc(LOG_BYTES);
+	char *at, *end;
 	json_t *list = json_array();
 
 	log_recent(text, LOG_BYTES);
@@ -81,7 +83,6 @@ static json_t *log_list(void)
 		*end = '\0';
 		json_array_append_new(list, api_text(at));
 	}
-	free(text);
 	return list;
 }
 

@@ -25,11 +25,12 @@ void api_vips_add(struct http_request *r, const json_t *body)
 {
 	const char *owner = object_text(body, "owner"), *group = vip_owner_group(owner);
 	struct err e = ERR_INIT;
-	json_t *vips;
 
 	if (!catalog_change_may_begin(r))
 		return;
-	vips = json_array();
+
+	json_auto_t *vips = json_array();
+
 	if (group == NULL && strcmp(owner, "leader") != 0)
 		api_error(r, ERR_INVAL, "\"owner\" must be \"leader\", \"group:NAME\" or \"replica:NAME\"", NULL);
 	else if (group != NULL && ctl_find_group(leader_view(), group) == NULL)
@@ -38,7 +39,6 @@ void api_vips_add(struct http_request *r, const json_t *body)
 		api_error(r, e.code, e.text, NULL);
 	else
 		catalog_change_propose(r, json_pack("{s:s,s:O}", "owner", owner, "vips", vips), add_accepted);
-	json_decref(vips);
 }
 
 void api_vips_remove(struct http_request *r, const json_t *body)

@@ -20,9 +20,8 @@ static int find_history(const struct repo_subject *s, int64_t at, int64_t *ret, 
 {
 	const struct backup_range *ranges = repo_summary(s)->ranges;
 	size_t count = repo_summary(s)->range_count;
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 	char from[32], to[32];
-	int rc;
 
 	for (size_t i = count; i-- > 0;) {
 		if (at >= ranges[i].from_ms && at <= ranges[i].to_ms) {
@@ -37,10 +36,8 @@ static int find_history(const struct repo_subject *s, int64_t at, int64_t *ret, 
 		           clock_format_wall(ranges[i].to_ms, to));
 	if (count > RANGES_SHOWN)
 		buf_printf(&text, ", and %zu earlier: see `backup list`", count - RANGES_SHOWN);
-	rc = err_set(e, ERR_REFUSED, "%s is outside the restorable range of group %s: %s", clock_format_wall(at, from), s->name,
-	             text.data);
-	buf_done(&text);
-	return rc;
+	return err_set(e, ERR_REFUSED, "%s is outside the restorable range of group %s: %s", clock_format_wall(at, from),
+	               s->name, text.data);
 }
 
 static int check_without_backups(const struct repo_subject *s, const struct backup_target *target, struct err *e)

@@ -76,7 +76,7 @@ static void add_findings(const struct repo_subject *s, int node, struct buf *all
 static void take_results(struct repo_subject *s)
 {
 	int primary = repo_group(s)->primary;
-	struct buf findings = {0};
+	AUTO(buf_done) struct buf findings = {};
 
 	s->state.details.outage_ms = s->run.answers[primary]->outage_ms;
 	s->state.details.needed_bytes = s->run.answers[primary]->needed_bytes;
@@ -85,7 +85,6 @@ static void take_results(struct repo_subject *s)
 		add_findings(s, node, &findings);
 	if (findings.len > 0)
 		repo_steps_warn(s, findings.data);
-	buf_done(&findings);
 }
 
 /* Except in a check, the primary's node also stages the new database. */

@@ -87,7 +87,7 @@ static void record_event(struct repo_subject *s)
 {
 	const struct job_record *r = &s->state.job.record;
 	enum repo_kind kind = s->state.details.kind;
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {};
 
 	if (s->is_store && r->is_scheduled && kind == REPO_BACKUP && r->result == s->state.last[kind].record.result)
 		return;
@@ -96,7 +96,6 @@ static void record_event(struct repo_subject *s)
 	if (r->error[0] != '\0')
 		buf_printf(&text, ": %s", r->error);
 	repo_report(s, r->error[0] != '\0' ? REPO_EVENT_WARNING : REPO_EVENT_INFO, "%s", text.data);
-	buf_done(&text);
 }
 
 const char *repo_jobs_failure(const struct repo_subject *s, enum repo_kind kind)

@@ -1,5 +1,6 @@
 #include "core/jobs/data/repo_steps.h"
 
+#include "core/base/try.h"
 #include "core/jobs/data/repo_doubt.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_ticket.h"
@@ -48,11 +49,10 @@ static enum step_outcome retry_backup(struct repo_subject *s, enum step_outcome 
 void repo_steps_warn(struct repo_subject *s, const char *text)
 {
 	struct job_record *r = &s->state.job.record;
-	struct buf all = {0};
+	AUTO(buf_done) struct buf all = {};
 
 	buf_printf(&all, "%s%s%s", text, r->error[0] != '\0' ? "; " : "", r->error);
 	STR_COPY(r->error, all.data);
-	buf_done(&all);
 }
 
 enum step_outcome repo_steps_follow(struct repo_subject *s, struct err *e)

@@ -103,9 +103,10 @@ static void rows_of_other_releases_and_removed_nodes_are_accepted(void **)
 static void columns_are_written_as_they_are_read(void **)
 {
 	AUTO(state_rows_done)
-	struct state_rows stored = {.group = json_pack("{s:s,s:i,s:i,s:s,s:s,s:s,s:i,s:i,s:s,s:s}", "state", "steady", "epoch", 4,
-	                                               "step", 9, "primary_node", "n2", "target_node", "", "sync_set", "n1,n2/2",
-	                                               "paused", 1, "rule", 370, "reason", "why", "system_id", "71")};
+	struct state_rows stored = {.group =
+	                                    json_pack("{s:s,s:i,s:i,s:s,s:s,s:s,s:i,s:i,s:s,s:s}", "state", "steady", "epoch",
+	                                              4, "step", 9, "primary_node", "n2", "target_node", "", "sync_set",
+	                                              "n1,n2/2", "paused", 1, "rule", 370, "reason", "why", "system_id", "71")};
 
 	assert_int_equal(state_rows_parse(&config, &stored, &r, &e), ERR_OK);
 	assert_true(r.primary == 1 && r.target == NODE_NONE && r.sync_set == 3 && r.sync_need == 2);
