@@ -5,7 +5,6 @@
 #include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
-#include "core/jobs/data/repo_timetable.h"
 
 #include <assert.h>
 #include <sys/param.h>
@@ -15,7 +14,47 @@
 #define REPEATS_MAX    5      /* base backups in quick succession that are taken without a rest */
 #define REST_FACTOR    9      /* later ones take at most a tenth of the time */
 #define LOST_LEADER_MS 120000 /* the pause after a job that has cost its leaders; each further one quadruples it */
-#define DAY_MS         86400000
+#define DAY_MS         INT64_C(86400000)
+#define HOUR_MS        3600000
+
+/* --- the timetable --- */
+
+/* Counts the times that the local clock has passed the time of day and, with a shorter interval, its multiples from there. */
+static int64_t count_slots(const struct repo_subject *s, int64_t at, int64_t time_ms, int64_t every_ms)
+{
+	return (s->context->effects->local_ms(at) - time_ms) / MIN(every_ms, DAY_MS);
+}
+
+/* A time that was missed or skipped has passed too. One that summer time repeats belongs to the same slot. */
+static bool has_time_passed(const struct repo_subject *s, int64_t since_at, int64_t time_ms, int64_t every_ms)
+{
+	int64_t now = repo_wall_ms(s);
+
+	if (now < since_at - HOUR_MS) /* the clock was set back */
+		return true;
+	return count_slots(s, now, time_ms, every_ms) - count_slots(s, since_at, time_ms, every_ms) >=
+	       MAX(every_ms / DAY_MS, 1);
+}
+
+/* kind: REPO_BACKUP or REPO_DRILL. The first drill is due within a day. */
+static bool is_regularly_due(const struct repo_subject *s, enum repo_kind kind)
+{
+	const struct repo_settings *settings = &s->context->settings;
+	const struct job_record *last = &s->state.last[kind].record;
+	int64_t every_ms = kind == REPO_DRILL ? settings->drill_interval_ms : settings->interval_ms;
+	int64_t minute = kind == REPO_DRILL ? settings->drill_minute : settings->minute, time_ms = (minute - 1) * 60000;
+	bool has_time = minute != 0 && every_ms != 0;
+
+	if (kind == REPO_DRILL && last->result == JOB_NONE) {
+		every_ms = MIN(every_ms, DAY_MS);
+		return has_time ? has_time_passed(s, s->state.since, time_ms, every_ms)
+		                : job_has_passed(s->state.since, every_ms, repo_wall_ms(s));
+	}
+	/* The end of summer time would lengthen a short interval by an hour. */
+	if ((!has_time || every_ms < DAY_MS) && job_is_due(last, every_ms, repo_wall_ms(s)))
+		return true;
+	return has_time && has_time_passed(s, last->ended_at, time_ms, every_ms);
+}
 
 /* --- chores --- */
 
@@ -185,7 +224,7 @@ static bool is_backup_due(const struct repo_subject *s)
 		return true;
 	if (!s->is_store && repo_summary(s)->needs_base && (s->backup.repeats < REPEATS_MAX || has_rested(s)))
 		return true;
-	return repo_timetable_is_due(s, REPO_BACKUP);
+	return is_regularly_due(s, REPO_BACKUP);
 }
 
 /* A drill that has failed, or that a new base had no space for, is repeated once a node seems able. */
@@ -207,7 +246,7 @@ static bool is_drill_due(const struct repo_subject *s)
 		return false;
 	if (s->shipping.error.code != ERR_OK) /* that has its own alert */
 		return false;
-	return is_drill_owed(s) || repo_timetable_is_due(s, REPO_DRILL);
+	return is_drill_owed(s) || is_regularly_due(s, REPO_DRILL);
 }
 
 static bool is_turn_taken(struct repo_context *c)
