@@ -351,12 +351,10 @@ struct commit {
 	uint64_t id;
 	struct group_record record; /* as it will be */
 	uint64_t old_epoch;         /* the row must still have it */
-	node_set newly_sync;        /* in record.been_sync, and not stored yet */
 	bool is_op_begin, is_op_end;
 	bool is_op_failed;
 	bool is_reader;       /* only record.reader and the event are written */
 	int64_t detection_ms; /* is_op_begin: how long ago the failure happened that the operation answers */
-	bool is_plan_done;    /* the planned switchover has begun or is given up */
 	bool is_event;        /* write an event row: rule, severity, text = record.reason or event_text */
 	int severity;         /* 0 info, 1 warning, 2 critical */
 	enum notice notice;

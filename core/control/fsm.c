@@ -166,12 +166,6 @@ static void end_op(struct group *g, bool is_failed)
 	g->pending.is_op_failed = is_failed;
 }
 
-static void end_plan(struct group *g)
-{
-	g->next.planned_ms = 0;
-	g->pending.is_plan_done = true;
-}
-
 static void begin_switchover(const struct ctl *c, struct group *g, const struct rule *rule)
 {
 	g->next.target = facts_target(c, g);
@@ -180,7 +174,7 @@ static void begin_switchover(const struct ctl *c, struct group *g, const struct 
 	g->asked_for = g->cmd.request_id != 0 ? node_bit(g->cmd.target) : 0;
 	if (g->cmd.request_id == 0 && g->rec.planned_ms != 0 && g->rec.planned_ms <= c->now_ms + c->wall_ahead_ms) {
 		g->asked_for = node_bit(g->rec.planned_target);
-		end_plan(g);
+		g->next.planned_ms = 0;
 	}
 	g->next.prepare_ms = rule->action == DO_CHECKPOINT ? c->now_ms + c->wall_ahead_ms : 0;
 	if ((rule->need & F_VIP_MOVABLE) != 0)
@@ -334,7 +328,7 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 		end_op(g, true);
 		break;
 	case DO_DROP_PLAN:
-		end_plan(g);
+		next->planned_ms = 0;
 		break;
 	case DO_PAUSE:
 		next->is_paused = true;
@@ -414,7 +408,6 @@ static void make_commit(struct ctl *c, struct group *g, const struct rule *rule,
 	g->pending.id = ++c->last_commit;
 	g->pending.record = g->next;
 	g->pending.old_epoch = g->rec.epoch;
-	g->pending.newly_sync = g->next.been_sync & ~g->rec.been_sync;
 	g->pending.is_event = rule->action != DO_STAY || (rule->number != g->rec.rule && strcmp(reason, g->rec.reason) != 0);
 	g->pending.severity = rule->severity;
 	g->pending.notice = rule_notice(rule);
