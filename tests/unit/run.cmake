@@ -16,6 +16,7 @@ mha_unit_test(test_store_watch SOURCES unit/core/host/system/test_store_watch.c 
   ${CMAKE_SOURCE_DIR}/core/host/system/process_state.c ${CMAKE_SOURCE_DIR}/core/node/restart.c LIBS core_ipc)
 mha_unit_test(test_save_later SOURCES unit/core/node/test_save_later.c ${CMAKE_SOURCE_DIR}/core/node/save_later.c LIBS base PkgConfig::UV)
 mha_unit_test(test_revoked SOURCES unit/core/host/test_revoked.c unit/core/node/node_fixture.c ${CMAKE_SOURCE_DIR}/core/host/revoked.c LIBS core_link PkgConfig::PQ)
+mha_unit_test(test_pending SOURCES unit/core/node/test_pending.c ${CMAKE_SOURCE_DIR}/core/node/pending.c LIBS core_link)
 mha_unit_test(test_release SOURCES unit/core/host/test_release.c unit/core/node/node_fixture.c LIBS core_records)
 mha_unit_test(test_majority SOURCES unit/core/leader/test_majority.c unit/core/node/node_fixture.c LIBS core_records)
 mha_unit_test(test_upgrade SOURCES unit/core/jobs/test_upgrade.c unit/core/node/node_fixture.c ${CMAKE_SOURCE_DIR}/core/jobs/upgrade.c LIBS core_records)
