@@ -88,18 +88,17 @@ static int keep_conninfo(struct driver_ctx *ctx, struct err *e)
 static int configure_running(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 {
 	char mark[64], now[64] = "";
-	bool is_standby;
+	bool is_standby, is_edited = pg_hba_is_modified(ctx);
 	int rc = ERR_OK;
 
+	if (is_edited) /* the reload is due even if this call fails */
+		pg_of(ctx)->applied[0] = '\0';
 	TRY(pg_is_standby(ctx, &is_standby, e));
 	TRY(group_conf_write(ctx, !is_standby, mark, e));
 	TRY(persisted_sync(ctx, !is_standby, e)); /* afterwards, so that the reported version is never ahead of the file */
 	TRY(pg_query_text(ctx, "SELECT current_setting('mha.config', true)", now, sizeof now, e));
 	if (is_standby)
 		TRY(keep_conninfo(ctx, e));
-	bool is_edited = pg_hba_is_modified(ctx);
-	if (is_edited) /* the reload is due even if this call fails after it has restored the file */
-		pg_of(ctx)->applied[0] = '\0';
 	/* A reload for another reason can pick up the mark before the other files are written, so the mode is remembered too.
 	 */
 	if (strcmp(now, mark) != 0 || strcmp(pg_of(ctx)->applied, mark) != 0)

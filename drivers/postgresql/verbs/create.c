@@ -87,9 +87,9 @@ int pg_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 		return err_set(e, ERR_REFUSED, "the server is running: stop it first");
 	TRY(pg_check_version(ctx, &major, e));
 	bool is_new = !pg_has_cluster(ctx) || file_exists(driver_path(ctx, PG_CREATING, marker));
-	if (is_new) /* it may have just been copied here */
+	if (is_new)
 		TRY(make_database(ctx, order, e));
-	else
+	else /* it may have just been copied here */
 		TRY(flush_disks(ctx->inst->data_dir, NULL, e));
 	TRY(pg_check_whole(ctx, e));
 	TRY(pg_check_system_id(ctx, order, e));

@@ -140,7 +140,7 @@ int pg_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, bool ha
 	for (int i = 0; i <= PG_LIMITS; i++) {
 		int rc = run_server(ctx, limit_ms, e);
 
-		if (rc == ERR_OK || ctx->server_pid != 0 || !pg_limits_have_risen(ctx))
+		if (rc == ERR_OK || rc == ERR_NOTFOUND || ctx->server_pid != 0 || !pg_limits_have_risen(ctx))
 			return rc;
 	}
 	return err_set(e, ERR_IO, "the server repeatedly rejected its settings: see %s/" PG_LOG, ctx->state_dir);
