@@ -99,10 +99,10 @@ void guest_accept(struct link_hub *l, int fd, bool is_local)
 	char from[64];
 
 	describe_end(fd, is_local, from, sizeof from);
-	if (is_local || l->is_tls_off || (is_peer_address(l, from) && count_guests_from(l, from) < PEER_GUESTS))
+	if (is_local || l->is_tls_off)
 		guest_admit(l, fd, is_local);
 	else
-		backlog_add(l, fd, from);
+		backlog_add(l, fd, from, is_peer_address(l, from));
 }
 
 void guest_admit(struct link_hub *l, int fd, bool is_local)

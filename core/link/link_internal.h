@@ -214,11 +214,11 @@ void link_keep_neighbor(const char *address, uint16_t port);
 
 /* link_backlog.c */
 void backlog_init(struct link_hub *l);
-void backlog_add(struct link_hub *l, int fd, const char *from); /* fd is taken */
+void backlog_add(struct link_hub *l, int fd, const char *from, bool is_from_peer); /* fd is taken */
 void backlog_close(struct link_hub *l);
 
 /* link_guest.c */
-/* fd is taken: handed to libwebsockets, or closed. A client's connection passes through the backlog first. */
+/* fd is taken: handed to libwebsockets, or closed. A TLS connection passes through the backlog first. */
 void guest_accept(struct link_hub *l, int fd, bool is_local);
 void guest_admit(struct link_hub *l, int fd, bool is_local);
 /* Look at who is at the other end, once; afterwards who, name and why of c are set. */

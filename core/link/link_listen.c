@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #define BACKLOG        1024
-#define ACCEPTS_A_TURN 64
+#define ACCEPTS_A_TURN 16
 
 void link_set_socket_options(int fd)
 {

@@ -74,7 +74,7 @@ static void dial(struct link_hub *l, struct peer *p, int64_t now, int64_t timeou
 		/* The name is checked by link_tls_peer, against the node's, not the host's. */
 		i.vhost = l->secure;
 		i.ssl_connection = LCCSCF_USE_SSL | LCCSCF_SKIP_SERVER_CERT_HOSTNAME_CHECK;
-		i.alpn = "http/1.1";
+		i.alpn = "http/1.1," LINK_PROTOCOL; /* the second name is never chosen: see link_backlog.c */
 		c->is_secure = true;
 	}
 

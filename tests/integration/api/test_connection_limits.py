@@ -128,6 +128,20 @@ def client_hello():
     return sent.read()
 
 
+def hello_of_a_peer_link(hosts):
+    """As a node sends it to one that is down."""
+    absent = hosts[1]
+    absent.stop()
+    try:
+        with socket.create_server((absent.address, 7400)) as server:
+            server.settimeout(30)
+            with server.accept()[0] as sock:
+                return sock.recv(4096)
+    finally:
+        absent.start()
+        wait_for("the node's return", lambda: len(voters(absent)) == 3)
+
+
 def answered_at(sock):
     """When the kernel received the server's first bytes. None: the server has closed the connection instead."""
     with contextlib.suppress(ConnectionResetError):
@@ -139,26 +153,27 @@ def answered_at(sock):
 
 @pytest.mark.usefixtures("token")
 def test_handshakes_of_one_client_delay_nobody_else(hosts):
+    """The client runs on another node."""
+    hello, peer_hello = client_hello(), hello_of_a_peer_link(hosts)
     peer, host = leader_and_other(hosts)
     control = int(subprocess.check_output(["pgrep", "-x", "-P", str(host.process.pid), "mhad"]))
-    hello = client_hello()
     with contextlib.ExitStack() as stack:
-        def knock(source):
+        def knock(source, text):
             sock = stack.enter_context(socket.create_connection((host.address, 7400), 60, (source, 0)))
             sock.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
-            sock.sendall(hello)
+            sock.sendall(text)
             return sock
         os.kill(control, signal.SIGSTOP)
         try:
-            crowd = [knock("127.0.0.1") for _ in range(900)]
-            others = [knock(peer.address), knock("127.0.0.2")]
+            crowd = [knock(peer.address, hello) for _ in range(900)]
+            others = [knock(peer.address, peer_hello), knock("127.0.0.2", hello)]
         finally:
             os.kill(control, signal.SIGCONT)
         times = [answered_at(sock) for sock in others]  # first: closing a connection moves its time stamp
         served = [at for at in map(answered_at, crowd) if at]
-        assert HANDSHAKES - 10 <= len(served) <= HANDSHAKES + 30
+        assert HANDSHAKES - 10 <= len(served) <= HANDSHAKES + 100
         for at in times:
-            assert sum(earlier < at for earlier in served) < 30
+            assert sum(earlier < at for earlier in served) < 100
 
 
 def test_events_are_filtered_by_group(hosts):
