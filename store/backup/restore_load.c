@@ -169,16 +169,18 @@ static bool is_same_value(sqlite3_value *a, sqlite3_value *b)
 	return bytes == 0 || memcmp(sqlite3_value_blob(a), sqlite3_value_blob(b), (size_t)bytes) == 0;
 }
 
-static bool has_row(sqlite3_stmt *lookup, sqlite3_stmt *row)
+static int find_row(sqlite3_stmt *lookup, sqlite3_stmt *row, bool *ret_is_found, struct err *e)
 {
 	sqlite3_reset(lookup);
 	sqlite3_bind_int64(lookup, 1, sqlite3_column_int64(row, 0));
-	if (sqlite3_step(lookup) != SQLITE_ROW)
-		return false;
-	for (int i = 1; i < sqlite3_column_count(row); i++)
-		if (!is_same_value(sqlite3_column_value(lookup, i), sqlite3_column_value(row, i)))
-			return false;
-	return true;
+
+	int step = sqlite3_step(lookup);
+	if (step != SQLITE_ROW && step != SQLITE_DONE)
+		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(sqlite3_db_handle(lookup)));
+	*ret_is_found = step == SQLITE_ROW;
+	for (int i = 1; *ret_is_found && i < sqlite3_column_count(row); i++)
+		*ret_is_found = is_same_value(sqlite3_column_value(lookup, i), sqlite3_column_value(row, i));
+	return ERR_OK;
 }
 
 /* Sends the rows of `from` that `except` does not have. except may be NULL. */
@@ -193,9 +195,14 @@ static int select_rows(struct load *l, struct batch *b, const char *sql, sqlite3
 	buf_printf(&lookup_sql, "%s WHERE rowid = ?", sql);
 	if (except != NULL && sqlite3_prepare_v2(except, lookup_sql.data, -1, &lookup, NULL) != SQLITE_OK)
 		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(except));
-	while ((step = sqlite3_step(st)) == SQLITE_ROW)
-		if (lookup == NULL || !has_row(lookup, st))
+	while ((step = sqlite3_step(st)) == SQLITE_ROW) {
+		bool is_found = false;
+
+		if (lookup != NULL)
+			TRY(find_row(lookup, st, &is_found, l->e));
+		if (!is_found)
 			TRY(add_row(l, b, st));
+	}
 	if (step != SQLITE_DONE)
 		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(from));
 	return flush(l, b);
@@ -242,15 +249,18 @@ static int copy_table(struct load *l, const char *table)
 static int each_object(struct load *l, const char *list, int (*one)(struct load *l, const char *name, const char *sql))
 {
 	AUTO(sqlite3_finalize_local) sqlite3_stmt *st = NULL;
+	int step;
 
 	if (sqlite3_prepare_v2(l->from, list, -1, &st, NULL) != SQLITE_OK)
 		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(l->from));
-	while (sqlite3_step(st) == SQLITE_ROW) {
+	while ((step = sqlite3_step(st)) == SQLITE_ROW) {
 		const char *name = (const char *)sqlite3_column_text(st, 0);
 
 		if (one(l, name, (const char *)sqlite3_column_text(st, 1)) != ERR_OK)
 			return err_wrap(l->e, "%s", name);
 	}
+	if (step != SQLITE_DONE)
+		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(l->from));
 	return ERR_OK;
 }
 
@@ -287,13 +297,24 @@ static int fill(struct load *l, const char *table, const char *definition)
 	return copy_table(l, table);
 }
 
+static int read_number(struct load *l, const char *sql, int64_t *ret)
+{
+	AUTO(sqlite3_finalize_local) sqlite3_stmt *st = NULL;
+
+	if (sqlite3_prepare_v2(l->from, sql, -1, &st, NULL) != SQLITE_OK || sqlite3_step(st) != SQLITE_ROW)
+		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(l->from));
+	*ret = sqlite3_column_int64(st, 0);
+	return ERR_OK;
+}
+
 static int set_pragma(struct load *l, const char *name)
 {
-	const struct backup_db d = {.db = l->from};
 	char sql[64];
+	int64_t value;
 
 	snprintf(sql, sizeof sql, "PRAGMA %s", name);
-	snprintf(sql, sizeof sql, "PRAGMA %s = %" PRId64, name, backup_db_number(&d, sql, 0));
+	TRY(read_number(l, sql, &value));
+	snprintf(sql, sizeof sql, "PRAGMA %s = %" PRId64, name, value);
 	return dq_sync_exec(l->to, sql, NULL, 0, l->e);
 }
 
@@ -301,11 +322,14 @@ static int set_pragma(struct load *l, const char *name)
 
 static int load_all(struct load *l)
 {
-	const struct backup_db d = {.db = l->from};
+	int64_t has_sequences, has_statistics;
+
+	TRY(read_number(l, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_sequence'", &has_sequences));
+	TRY(read_number(l, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'", &has_statistics));
 
 	TRY(each_object(l, TABLES "name NOT GLOB 'sqlite_*'", create_unless_kept));
 	/* sqlite_sequence outlives the last table that uses it, and cannot be created directly. */
-	if (backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_sequence'", 0) > 0)
+	if (has_sequences)
 		TRY(create(l, "", "CREATE TABLE mha_counted (id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE mha_counted"));
 	TRY(each_object(l, TABLES "rootpage <> 0 AND name NOT GLOB 'sqlite_*'", fill));
 	TRY(each_object(l, TABLES "name = 'sqlite_sequence'", empty_and_fill));
@@ -315,7 +339,7 @@ static int load_all(struct load *l)
 	                "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'trigger') ORDER BY type DESC, "
 	                "rowid",
 	                create));
-	if (backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'", 0) > 0) {
+	if (has_statistics) {
 		TRY(create(l, "sqlite_stat1", "ANALYZE sqlite_schema"));
 		TRY(each_object(l, TABLES "name GLOB 'sqlite_stat*'", empty_and_fill));
 	}

@@ -1,5 +1,7 @@
 # The SQL front end lists its own tests in store_frontend.cmake.
 mha_unit_test(test_dq_codec SOURCES unit/store/dq/test_dq_codec.c LIBS store)
+mha_unit_test(test_restore_load SOURCES unit/store/backup/test_restore_load.c LIBS store)
+target_link_options(test_restore_load PRIVATE -Wl,--wrap=dq_sync_exec)
 mha_unit_test(test_raft_copies SOURCES unit/store/raft/test_raft_copies.c LIBS store)
 mha_unit_test(test_raft_incumbent SOURCES unit/store/raft/test_raft_incumbent.c LIBS store)
 mha_unit_test(test_raft_lag SOURCES unit/store/raft/test_raft_lag.c LIBS store)
