@@ -22,7 +22,7 @@ static int follow_file(struct event_track *t, const char *path, bool is_skipped,
 		AUTO(statement_done) struct statement s = {};
 		unsigned type = f.data[at + 4];
 
-		t->offset = (json_int_t)(at + size); /* a statement that fails is not followed again */
+		t->offset = (json_int_t)at + (json_int_t)size; /* a statement that fails is not followed again */
 		if (is_skipped || (type != EVENT_QUERY && type != EVENT_QUERY_COMPRESSED_MARIADB))
 			continue;
 		TRY(statement_read(t->log.conn, &f, at, &s, e));

@@ -63,7 +63,7 @@ static int scan_file(struct scan *scan, const char *path, struct err *e)
 	for (; at < f.size && (size = binlog_event_size(f.data, f.size, at)) > 0; at += size) {
 		unsigned type = f.data[at + 4];
 
-		scan->offset = (json_int_t)(at + size);
+		scan->offset = (json_int_t)at + (json_int_t)size;
 		if (!scan->is_first && (type == EVENT_QUERY || type == EVENT_QUERY_COMPRESSED_MARIADB))
 			TRY(examine(scan, &f, at, e));
 	}
