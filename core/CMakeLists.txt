@@ -15,7 +15,7 @@ mha_layer(crypto LIBS PkgConfig::OPENSSL)
 # They are part of libmha4rdb too, which shows nothing but its own calls.
 set_target_properties(base core_os core_config core_ipc core_sql core_crypto PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
 if(MHA_TESTS) # accept the engine "fake"
-  set_source_files_properties(config/config_check.c PROPERTIES COMPILE_DEFINITIONS MHA_TESTS)
+  set_source_files_properties(config/engine.c PROPERTIES COMPILE_DEFINITIONS MHA_TESTS)
 endif()
 
 mha_layer(control/model)

@@ -140,7 +140,7 @@ static void begin(struct repo_subject *s, const char *source, json_t *added)
 	STR_COPY(c->group, s->name);
 	c->subject = s;
 	s->restore.config_copy = c;
-	c->has_scheduler = config_counts_transactions(repo_group(s)->engine); /* MariaDB and MySQL */
+	c->has_scheduler = engine_of(repo_group(s)->engine)->has_scheduler;
 	records_query(sql_bind("SELECT (SELECT document FROM group_config WHERE group_name = ? ORDER BY version DESC LIMIT 1), "
 	                       "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = ?) "
 	                       "WHERE ? = ? OR NOT EXISTS (SELECT 1 FROM group_config WHERE group_name = ? AND who = '" WHO

@@ -4,6 +4,7 @@
 #include "core/base/str.h"
 #include "core/base/tool.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -235,6 +236,7 @@ bool bin_dir_has_successor(const char *dir)
 
 int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct err *e)
 {
+	const struct engine *engine = engine_of(inst->engine);
 	char dir[PATH_MAX];
 	int rc = ERR_OK;
 
@@ -243,12 +245,12 @@ int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct
 		set_bin_dir(inst, dir);
 	if (inst->bin_dir[0] != '\0')
 		return ERR_OK;
-	if (strcmp(inst->engine, "postgresql") == 0)
+	if (engine->has_majors)
 		rc = find_postgresql(c, inst, e);
-	else if (strcmp(inst->engine, "opengauss") == 0 || strcmp(inst->engine, "vastbase") == 0)
+	else if (engine->default_bin_dir == NULL)
 		rc = err_set(e, ERR_NOTFOUND, "engine %s has no default location; set bin_dir", inst->engine);
 	else
-		set_bin_dir(inst, "/usr/bin");
+		set_bin_dir(inst, engine->default_bin_dir);
 	if (rc != ERR_OK)
 		err_wrap(e, "instances: group \"%s\"", inst->group);
 	return rc;
@@ -267,24 +269,14 @@ void bin_dir_list(struct buf *ret)
 bool bin_dir_find_program(const struct config_instance *inst, const char *name, char ret[PATH_MAX])
 {
 	static const char *const places[] = {"", "/../bin", "/../sbin"};
-	bool is_mysql = strcmp(inst->engine, "mariadb") == 0 || strcmp(inst->engine, "mysql") == 0;
+	size_t count = engine_of(inst->engine)->has_split_bin_dir ? countof(places) : 1;
 
-	for (size_t i = 0; i < (is_mysql ? countof(places) : 1); i++) {
+	for (size_t i = 0; i < count; i++) {
 		snprintf(ret, PATH_MAX, "%s%s/%s", inst->bin_dir, places[i], name);
 		if (access(ret, X_OK) == 0)
 			return true;
 	}
 	return false;
-}
-
-static const char *server_name(const char *engine)
-{
-	static const char *const servers[][2] = {{"postgresql", "postgres"}, {"mariadb", "mariadbd"}, {"mysql", "mysqld"}};
-
-	for (size_t i = 0; i < countof(servers); i++)
-		if (strcmp(engine, servers[i][0]) == 0)
-			return servers[i][1];
-	return "gaussdb";
 }
 
 static int check_data_version(const struct config_instance *inst, struct err *e)
@@ -300,18 +292,21 @@ static int check_data_version(const struct config_instance *inst, struct err *e)
 
 int bin_dir_check(const struct config_instance *inst, struct err *e)
 {
+	const struct engine *engine = engine_of(inst->engine), *imitator = engine_of(engine->imitator);
 	char path[PATH_MAX], real[PATH_MAX];
 
-	if (strcmp(inst->engine, "vastbase") == 0 && bin_dir_find_program(inst, "vastbase", path))
+	if (engine->is_simulated || (engine->other_server != NULL && bin_dir_find_program(inst, engine->other_server, path)))
 		return ERR_OK;
-	if (!bin_dir_find_program(inst, server_name(inst->engine), path))
+	assert(engine->server != NULL); /* config_check has refused an unknown engine */
+	if (!bin_dir_find_program(inst, engine->server, path))
 		return err_set(e, ERR_NOTFOUND,
 		               "the program %s is not in bin_dir \"%s\": install %s or set bin_dir to the directory of its "
 		               "programs",
-		               server_name(inst->engine), inst->bin_dir, inst->engine);
-	if (strcmp(inst->engine, "mysql") == 0 && realpath(path, real) != NULL && strcmp(strrchr(real, '/'), "/mariadbd") == 0)
-		return err_set(e, ERR_NOTFOUND, "\"%s\" is MariaDB's server: use the engine mariadb", real);
-	return strcmp(inst->engine, "postgresql") == 0 ? check_data_version(inst, e) : ERR_OK;
+		               engine->server, inst->bin_dir, inst->engine);
+	if (imitator->server != NULL && realpath(path, real) != NULL && strcmp(strrchr(real, '/') + 1, imitator->server) == 0)
+		return err_set(e, ERR_NOTFOUND, "\"%s\" is %s's server: use the engine %s", real, imitator->title,
+		               imitator->name);
+	return engine->has_majors ? check_data_version(inst, e) : ERR_OK;
 }
 
 int bin_dir_remember(const struct config *c, const struct config_instance *inst, struct err *e)

@@ -4,7 +4,6 @@
 #include "core/base/object.h"
 #include "core/base/str.h"
 #include "core/config/config_lists.h"
-#include "core/config/config_conflicts.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -120,14 +119,14 @@ static const struct config_instance *find_overlap(const struct config *c, const 
 static bool is_port_used(const struct config *c, unsigned port)
 {
 	for (const struct config_instance *i = c->instances; i < c->instances + c->instances_count; i++)
-		if (port >= i->port && port < i->port + config_port_span(i->engine))
+		if (port >= i->port && port < i->port + engine_of(i->engine)->port_span)
 			return true;
 	return port == c->ports.peer || port == c->ports.raft || port == c->ports.sql;
 }
 
 uint16_t catalog_free_port(const struct config *c, const char *engine, unsigned first)
 {
-	for (unsigned port = first; port < first + config_port_span(engine); port++) {
+	for (unsigned port = first; port < first + engine_of(engine)->port_span; port++) {
 		if (port > UINT16_MAX)
 			return catalog_free_port(c, engine, IPPORT_RESERVED);
 		if (is_port_used(c, port))

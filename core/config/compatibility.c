@@ -16,15 +16,17 @@ const char *compatibility_of(const struct config_instance *server)
 	return nullptr;
 }
 
-/* The names differ between the versions of Vastbase, so vb_initdb has the last word on them. */
+/* Without a list, the program that creates the database has the last word. */
 int compatibility_check(const char *engine, const char *mode, struct err *e)
 {
+	const struct engine *row = engine_of(engine);
 	size_t len = strspn(mode, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+	bool is_valid = len > 0 && len <= MODE_MAX_BYTES && mode[len] == '\0';
 
-	if (strcmp(engine, "opengauss") == 0 && !str_is_one_of(mode, "A|B|C|D|PG"))
-		return err_set(e, ERR_INVAL, "\"%.40s\" is not a compatibility mode of openGauss: use A, B, C, D or PG", mode);
-	if (strcmp(engine, "vastbase") == 0 && (len == 0 || len > MODE_MAX_BYTES || mode[len] != '\0'))
-		return err_set(e, ERR_INVAL,
-		               "\"%.40s\" is not a compatibility mode of Vastbase: use a name such as A, B, PG or MSSQL", mode);
-	return ERR_OK;
+	if (row->compatibility_list != nullptr)
+		is_valid = str_is_one_of(mode, row->compatibility_list);
+	if (is_valid || !row->has_compatibility)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "\"%.40s\" is not a compatibility mode of %s: use %s", mode, row->title,
+	               row->compatibility_hint);
 }

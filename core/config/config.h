@@ -57,6 +57,8 @@
 
 #include "core/base/err.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
+#include "core/config/engine.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -217,6 +219,7 @@ int config_load_fresh(const char *path, struct config **ret, struct err *e) MUST
 /* The same from YAML in memory, without host names; name stands for the path in errors. */
 int config_parse(const char *yaml, const char *name, struct config **ret, struct err *e) MUST_USE;
 void config_free(struct config *c);
+DEFINE_RELEASE(struct config *, config_free)
 
 /* Append a node; strings are copied. NULL when there are CONFIG_NODES_MAX already. Borrowed. */
 struct config_node *config_add_node(struct config *c, const char *name, const char *address, const char *role);
@@ -231,11 +234,6 @@ void config_settle_instance(struct config_instance *inst);
 int config_check_instance(const struct config_instance *inst, struct err *e) MUST_USE;
 /* Its servers show a certificate of the cluster's CA to each other. */
 bool config_needs_server_cert(const struct config_instance *inst);
-/* Commits of an engine can wait for so many standbys. */
-int config_sync_max(const char *engine);
-
-/* Whether an engine's positions and lag count transactions; those of the others count bytes of WAL. */
-bool config_counts_transactions(const char *engine);
 
 /* config_backup.c: the defaults and checks of `backup`. */
 int config_settle_backup(struct config *c, struct err *e) MUST_USE;

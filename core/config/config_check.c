@@ -1,4 +1,5 @@
 /* What a node.yaml leaves out, and what is wrong with it. */
+#include "core/base/try.h"
 #include "core/config/config.h"
 
 #include "core/base/str.h"
@@ -10,6 +11,7 @@
 #include <string.h>
 
 #define SQL_CONNECTIONS 12000
+#define INSTANCE_PORT   5432 /* of every engine */
 
 static void default_str(char **s, const char *value)
 {
@@ -68,7 +70,7 @@ void config_fill_defaults(struct config *c)
 	for (i = 0; i < c->instances_count; i++) {
 		default_str(&c->instances[i].durability, "sync");
 		default_str(&c->instances[i].on_failure, "failover");
-		default_port(&c->instances[i].port, 5432);
+		default_port(&c->instances[i].port, INSTANCE_PORT);
 		default_server(&c->instances[i]);
 	}
 	for (i = 0; i < c->engines_count; i++) {
@@ -154,16 +156,13 @@ static int check_nodes(const struct config *c, int *ret_item, struct err *e)
 /* The keys that entries of `instances` and of `engines` share. The caller prefixes the error with the list's key. */
 static int check_server(const struct config *c, const struct config_instance *inst, struct err *e)
 {
-	static const char *const engines[] = {"postgresql", "mariadb", "mysql", "opengauss", "vastbase", NULL};
-#ifdef MHA_TESTS
-	bool is_test_engine = strcmp(inst->engine, "fake") == 0;
-#else
-	bool is_test_engine = false;
-#endif
+	if (engine_of(inst->engine)->name == NULL) {
+		AUTO(buf_done) struct buf names = {};
 
-	if ((!is_test_engine && check_choice("engine", inst->engine, engines, e) != ERR_OK) ||
-	    config_check_instance(inst, e) != ERR_OK)
-		return ERR_INVAL;
+		engine_list(&names);
+		return err_set(e, ERR_INVAL, "engine: \"%s\" is not one of %s", inst->engine, names.data);
+	}
+	TRY(config_check_instance(inst, e));
 	if (config_needs_server_cert(inst) && strcmp(c->tls.mode, "managed") != 0 && c->tls.server == NULL)
 		return err_set(e, ERR_INVAL,
 		               "replication_tls: %s needs certificates for the servers: with tls mode files, set tls: server",

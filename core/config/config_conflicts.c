@@ -65,14 +65,11 @@ int config_check_owners(const struct config *c, struct err *e)
 	return ERR_OK;
 }
 
-unsigned config_port_span(const char *engine)
-{
-	return strcmp(engine, "opengauss") == 0 || strcmp(engine, "vastbase") == 0 ? 2 : 1;
-}
-
 static bool uses_port(const struct config_instance *inst, unsigned port)
 {
-	return strcmp(inst->engine, "fake") != 0 && port >= inst->port && port < inst->port + config_port_span(inst->engine);
+	const struct engine *engine = engine_of(inst->engine);
+
+	return !engine->is_simulated && port >= inst->port && port < inst->port + engine->port_span;
 }
 
 static int check_ports(const struct config *c, struct err *e)

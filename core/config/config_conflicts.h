@@ -14,7 +14,4 @@
 /* Each VIP of a group has an instance of that group here. */
 [[nodiscard]] int config_check_owners(const struct config *c, struct err *e);
 
-/* How many consecutive ports a server of this engine uses. */
-unsigned config_port_span(const char *engine);
-
 #endif

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "core/config/compatibility.h"
 #include "core/config/config.h"
 #include "core/config/replication_auth.h"
@@ -38,17 +39,7 @@ int64_t config_stop_ms(const struct config *c)
 
 bool config_needs_server_cert(const struct config_instance *inst)
 {
-	return strcmp(inst->engine, "postgresql") == 0 && replication_auth_parse(inst->replication_tls) > AUTH_OFF;
-}
-
-int config_sync_max(const char *engine)
-{
-	return strcmp(engine, "mariadb") == 0 ? 1 : CONFIG_NODES_MAX - 1;
-}
-
-bool config_counts_transactions(const char *engine)
-{
-	return engine != NULL && (strcmp(engine, "mariadb") == 0 || strcmp(engine, "mysql") == 0);
+	return engine_of(inst->engine)->verifies_primary && replication_auth_parse(inst->replication_tls) > AUTH_OFF;
 }
 
 static int check_slots(const struct config_instance *inst, struct err *e)
@@ -70,15 +61,14 @@ static int check_slots(const struct config_instance *inst, struct err *e)
 
 static int check_replication_tls(const struct config_instance *inst, struct err *e)
 {
-	bool is_preferred = strcmp(inst->replication_tls, "preferred") == 0;
-	bool is_mysql = strcmp(inst->engine, "mariadb") == 0 || strcmp(inst->engine, "mysql") == 0;
+	const char *supported = engine_of(inst->engine)->replication_tls;
 
-	if (strcmp(inst->replication_tls, "auto") == 0 || strcmp(inst->replication_tls, "off") == 0)
+	if (str_is_one_of(inst->replication_tls, "auto|off"))
 		return ERR_OK;
-	if (!is_preferred && strcmp(inst->replication_tls, "required") != 0)
+	if (!str_is_one_of(inst->replication_tls, "preferred|required"))
 		return err_set(e, ERR_INVAL, "replication_tls must be off, preferred or required, or auto, not \"%.40s\"",
 		               inst->replication_tls);
-	if (strcmp(inst->engine, "postgresql") == 0 || (is_mysql && !is_preferred))
+	if (supported != NULL && str_is_one_of(inst->replication_tls, supported))
 		return ERR_OK;
 	return err_set(e, ERR_INVAL, "replication_tls: %s is not supported with %.40s", inst->replication_tls, inst->engine);
 }
@@ -108,8 +98,8 @@ int config_check_instance(const struct config_instance *inst, struct err *e)
 		return err_set(e, ERR_INVAL,
 		               "bootstrap: `from` is not valid under `bootstrap`: use `clone` to copy from another "
 		               "node");
-	if (check_replication_tls(inst, e) != ERR_OK || check_set_aside_dir(inst, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(check_replication_tls(inst, e));
+	TRY(check_set_aside_dir(inst, e));
 	for (unsigned i = 0; i < inst->environment_count; i++) {
 		size_t len = strcspn(inst->environment[i], "= \t");
 

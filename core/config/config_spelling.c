@@ -10,19 +10,6 @@
 #include <string.h>
 #include <strings.h>
 
-const char *config_spell_engine(const char *word)
-{
-	static const char *const names[][2] = {
-	        {"postgresql", "postgresql"}, {"postgres", "postgresql"}, {"pgsql", "postgresql"},  {"mariadb", "mariadb"},
-	        {"mysql", "mysql"},           {"opengauss", "opengauss"}, {"vastbase", "vastbase"},
-	};
-
-	for (size_t i = 0; i < countof(names); i++)
-		if (strcasecmp(word, names[i][0]) == 0)
-			return names[i][1];
-	return NULL;
-}
-
 static void replace(char **field, const char *value)
 {
 	free(*field);
@@ -40,7 +27,7 @@ static void respell_domain(char **domain)
 
 static void respell_server(struct config_instance *inst)
 {
-	const char *engine = config_spell_engine(inst->engine);
+	const char *engine = engine_spell(inst->engine);
 
 	if (engine != NULL)
 		replace(&inst->engine, engine);

@@ -7,9 +7,6 @@
 /* Called before the defaults are filled in. Paths, commands, OS users and database users keep their case. */
 void config_respell(struct config *c);
 
-/* The engine that a word stands for, such as "postgresql" for "Postgres"; NULL if there is none. Static. */
-const char *config_spell_engine(const char *word);
-
 /* --- the server character set of MariaDB and MySQL --- */
 
 #define CHARACTER_SET_OPTION "character_set_server"

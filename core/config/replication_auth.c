@@ -1,10 +1,8 @@
 #include "core/config/replication_auth.h"
 
-#include <stdcountof.h>
 #include <string.h>
 
 static const char *const names[] = {"off", "off", "preferred", "required"};
-static const char *const engines[] = {"postgresql", "mariadb", "mysql", "opengauss", "vastbase"};
 
 const char *replication_auth_name(enum replication_auth mode)
 {
@@ -19,16 +17,8 @@ enum replication_auth replication_auth_parse(const char *name)
 	return AUTH_UNKNOWN;
 }
 
-bool replication_auth_has_engine(const char *engine)
-{
-	for (size_t i = 0; i < countof(engines); i++)
-		if (strcmp(engine, engines[i]) == 0)
-			return true;
-	return false;
-}
-
 bool replication_auth_is_possible(const struct config *c, const char *engine)
 {
-	return replication_auth_has_engine(engine) &&
+	return engine_of(engine)->has_replication_auth &&
 	       (strcmp(c->tls.mode, "managed") == 0 || (strcmp(c->tls.mode, "files") == 0 && c->tls.server != NULL));
 }

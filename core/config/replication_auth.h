@@ -36,7 +36,6 @@ const char *replication_auth_name(enum replication_auth mode);
 /* AUTH_UNKNOWN for anything but a mode's name. */
 enum replication_auth replication_auth_parse(const char *name);
 
-bool replication_auth_has_engine(const char *engine);
 /* The engine's driver supports it, and this node can obtain a certificate for its servers. */
 bool replication_auth_is_possible(const struct config *c, const char *engine);
 

@@ -6,7 +6,6 @@
 
 #include <fnmatch.h>
 #include <glob.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,26 +13,15 @@
 #define OPTION_FILES    "/etc/{my.cnf,my.cnf.d/*.cnf,mysql/*.cnf,mysql/*.d/*.cnf}"
 #define OPTION_FILE_MAX (1 << 20)
 
-/* PostgreSQL's Debian and RPM packages agree. Debian has /var/lib/mysql too, but its clients do not look there. */
-static const struct usual_socket sockets[] = {
-        {"postgresql", 5432, "/run/postgresql/.s.PGSQL.5432", ".s.PGSQL.5432", nullptr},
-        {"mariadb|mysql", 3306, "/run/mysqld/mysqld.sock", "mysql.sock", nullptr},         /* Debian */
-        {"mariadb|mysql", 3306, "/run/mysql/mysql.sock", "mysql.sock", nullptr},           /* SUSE */
-        {"mariadb|mysql", 3306, "/var/lib/mysql/mysql.sock", "mysql.sock", "/etc/my.cnf"}, /* RHEL, openEuler, vendors' RPMs */
-};
-
 const struct usual_socket *usual_socket_next(const struct usual_socket *previous, const struct config *c, const char *group,
                                              const char *engine, unsigned port, char ret_own[PATH_MAX])
 {
-	if (strcmp(c->run_dir, CONFIG_RUN_DIR) != 0)
+	const struct usual_socket *s = previous != nullptr ? previous + 1 : engine_of(engine)->sockets;
+
+	if (strcmp(c->run_dir, CONFIG_RUN_DIR) != 0 || port != engine_of(engine)->port || s == nullptr || s->path == nullptr)
 		return nullptr;
-	for (const struct usual_socket *s = previous != nullptr ? previous + 1 : sockets; s < sockets + countof(sockets); s++) {
-		if (port != s->port || !str_is_one_of(engine, s->engines))
-			continue;
-		snprintf(ret_own, PATH_MAX, "%s/%s/%s", c->run_dir, group, s->own_name);
-		return s;
-	}
-	return nullptr;
+	snprintf(ret_own, PATH_MAX, "%s/%s/%s", c->run_dir, group, s->own_name);
+	return s;
 }
 
 static bool leaves_port_free(const char *line, unsigned port)
@@ -50,7 +38,7 @@ bool usual_socket_is_reserved(const char *engine, unsigned port)
 	struct buf text = {0};
 	glob_t files = {0};
 
-	if (!config_counts_transactions(engine))
+	if (!engine_of(engine)->has_option_files)
 		return false;
 	glob(OPTION_FILES, GLOB_BRACE, NULL, &files);
 	for (size_t i = 0; i < files.gl_pathc; i++)

@@ -6,13 +6,6 @@
 
 #include <limits.h>
 
-struct usual_socket {
-	const char *engines;
-	unsigned port;
-	const char *path, *own_name;
-	const char *needed_file; /* clients look in `path` only on a host with this file; may be NULL */
-};
-
 /* The places of the packaged server's socket, static, for a group on its engine's usual port: the one after `previous`, or the
  * first after NULL. ret_own gets the group's own socket. NULL after the last one, for other groups, and for a node with its own
  * run_dir, which may be one of several on the host. */

@@ -367,7 +367,7 @@ static uint64_t flushed_of(const struct ctl *c, const struct group *g, const str
 {
 	const struct instance_report *r;
 
-	if (s->flushed != 0 || !config_counts_transactions(g->rec.engine) || !view_is_fresh(c, g, s->node))
+	if (s->flushed != 0 || !engine_of(g->rec.engine)->counts_transactions || !view_is_fresh(c, g, s->node))
 		return s->flushed;
 	r = &g->inst[s->node].r;
 	if (r->step != g->rec.step || !r->is_receiving || r->is_async || r->upstream != g->rec.primary)

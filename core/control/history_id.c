@@ -83,7 +83,7 @@ static bool is_comparable(const struct ctl *c, const struct group *g, int node)
 	    g->marks[g->rec.primary].is_rolled_back)
 		return false;
 	return view_is_fresh(c, g, node) && r->step == g->rec.step && r->process == DBD_PROC_RUNNING &&
-	       r->role == DBD_ROLE_REPLICA && r->timeline == p->timeline && !config_counts_transactions(g->rec.engine);
+	       r->role == DBD_ROLE_REPLICA && r->timeline == p->timeline && !engine_of(g->rec.engine)->counts_transactions;
 }
 
 /* A replica often seems ahead, because its report is the newer one. Only a position that the primary had later proves it.

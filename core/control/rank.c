@@ -129,7 +129,7 @@ bool rank_has_caught_up(const struct ctl *c, const struct group *g, int node)
 
 const char *rank_lag_text(const struct group *g, int64_t n, char *buf, size_t size)
 {
-	if (config_counts_transactions(g->rec.engine))
+	if (engine_of(g->rec.engine)->counts_transactions)
 		snprintf(buf, size, "%" PRId64 " transaction%s", n, n == 1 ? "" : "s");
 	else if (n < 1024)
 		snprintf(buf, size, "%" PRId64 " bytes", n);

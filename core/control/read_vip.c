@@ -42,7 +42,7 @@ static void take_sample(const struct ctl *c, struct group *g)
 
 static uint64_t applied_position(const struct group *g, const struct instance_report *r)
 {
-	uint64_t backlog = (uint64_t)r->backlog * (config_counts_transactions(g->rec.engine) ? 1 : 1024);
+	uint64_t backlog = (uint64_t)r->backlog * (engine_of(g->rec.engine)->counts_transactions ? 1 : 1024);
 
 	return r->position > backlog ? r->position - backlog : 0;
 }

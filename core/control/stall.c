@@ -119,13 +119,13 @@ static bool is_confirming(const struct group *g, const struct standby_report *s,
 	const struct view_instance *v = &g->inst[s->node];
 
 	/* MySQL goes on listing a half-open connection, and may wait for the acknowledgement of a commit that has arrived. */
-	if (config_counts_transactions(g->rec.engine) && v->r.replication == DBD_REPLICATION_RECEIVER_FAILED &&
+	if (engine_of(g->rec.engine)->counts_transactions && v->r.replication == DBD_REPLICATION_RECEIVER_FAILED &&
 	    now_ms - v->seen_ms <= RECENT_MS)
 		return false;
 	if (s->flushed >= g->inst[g->rec.primary].r.position ||
 	    (s->flushed != 0 && v->flushed != 0 && s->flushed != v->flushed))
 		return true;
-	if (config_counts_transactions(g->rec.engine))
+	if (engine_of(g->rec.engine)->counts_transactions)
 		return v->r.received_age_ms >= 0 && v->r.received_age_ms + (now_ms - v->seen_ms) <= RECENT_MS;
 	return s->flushed == 0;
 }
@@ -162,7 +162,7 @@ bool stall_is_catching_up(const struct group *g, int node)
 {
 	const struct view_instance *v = &g->inst[node];
 
-	return v->is_far || (v->r.is_async && v->r.apply_delay_s > 0 && strcmp(g->rec.engine, "mariadb") == 0);
+	return v->is_far || (v->r.is_async && v->r.apply_delay_s > 0 && engine_of(g->rec.engine)->applies_before_receiving);
 }
 
 /* A primary that hangs sends nothing. Blaming its replicas would empty the synchronous set just before a failover needs it. */

@@ -1,5 +1,6 @@
 #include "core/control/timeline.h"
 
+#include "core/config/engine.h"
 #include "core/control/handover.h"
 
 #include <stdlib.h>
@@ -46,7 +47,7 @@ void timeline_assign(const struct ctl *c, const struct group *g, struct group_re
 		next->is_skipping = false;
 	else
 		next->timeline = (seen > g->rec.timeline ? seen : g->rec.timeline) + 1;
-	if (strcmp(g->rec.engine, "postgresql") == 0 && own != 0 && next->timeline > own + 1)
+	if (engine_of(g->rec.engine)->can_skip_timelines && own != 0 && next->timeline > own + 1)
 		next->is_skipping = true;
 }
 

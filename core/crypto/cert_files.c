@@ -114,10 +114,9 @@ static int verify_for(const struct config_instance *servers, unsigned count, STA
 	int result = X509_V_OK;
 
 	for (unsigned i = 0; result == X509_V_OK && i < count; i++) {
-		if (str_is_one_of(servers[i].engine, "postgresql|mariadb|mysql"))
+		if (engine_of(servers[i].engine)->verifies_replicas)
 			result = verify(certs, X509_PURPOSE_SSL_CLIENT);
-		if (result == X509_V_OK && strcmp(servers[i].engine, "postgresql") == 0 &&
-		    config_needs_server_cert(&servers[i]))
+		if (result == X509_V_OK && config_needs_server_cert(&servers[i]))
 			result = verify(certs, X509_PURPOSE_SSL_SERVER);
 	}
 	return result;

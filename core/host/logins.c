@@ -146,7 +146,7 @@ static void keep_admitted(struct group *g)
 
 static bool needs_windows(const struct config_instance *inst)
 {
-	return inst != nullptr && str_is_one_of(inst->engine, "opengauss|vastbase");
+	return inst != nullptr && engine_of(inst->engine)->trusts_tools_by_address;
 }
 
 void logins_frame(int node, const char *, const json_t *frame)

@@ -110,7 +110,7 @@ void auth_move_tick(void)
 	if (!node_is_controller() || leader_view() == nullptr)
 		return;
 	for (size_t i = 0; (r = ctl_group(leader_view(), i)) != nullptr; i++) {
-		if (!replication_auth_has_engine(r->engine))
+		if (!engine_of(r->engine)->has_replication_auth)
 			continue;
 		distribute(r, i, now);
 		if (r->auth == AUTH_UNKNOWN && now - moves.submitted_ms >= RESEND_MS && is_ready_for(r, i, AUTH_REQUIRED))

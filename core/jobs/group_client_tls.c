@@ -85,7 +85,7 @@ bool group_client_tls_add(json_t *doc, const char *group, const char *engine, co
 		return false;
 	if (replication_auth_parse(policy_of_group(group, REPLICATION_AUTH_POLICY).text) < AUTH_PREFERRED)
 		return false;
-	if (strcmp(engine, "postgresql") == 0)
+	if (engine_of(engine)->has_group_rules)
 		return add_rules(doc, entry);
 	return add_setting(doc, entry);
 }
@@ -96,7 +96,7 @@ int group_client_tls_check_unneeded(const char *group, const char *engine, const
 	const struct config_instance *inst = config_find_instance(this_node->config, group);
 	bool is_required = client_tls_is_required_by(document);
 
-	if (config_counts_transactions(engine) && is_required)
+	if (engine_of(engine)->has_host_accounts && is_required)
 		return err_set(e, ERR_REFUSED,
 		               "the group accepts only connections with TLS, which needs replication_auth: first run "
 		               "`mha-shell "

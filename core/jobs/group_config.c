@@ -423,7 +423,7 @@ static void store_default(const struct group_record *r, size_t index, int64_t no
 {
 	struct draft *d;
 
-	if (r->state != STATE_CREATING || r->source != SOURCE_EMPTY || !str_is_one_of(r->engine, "postgresql|mariadb|mysql") ||
+	if (r->state != STATE_CREATING || r->source != SOURCE_EMPTY || !engine_of(r->engine)->has_first_document ||
 	    now < group_configs.default_ms[index])
 		return;
 	group_configs.default_ms[index] = now + DEFAULT_MS;

@@ -34,9 +34,9 @@ bool group_defaults_add(json_t *doc, const char *engine, const struct config_ins
 {
 	bool is_changed = false;
 
-	if (strcmp(engine, "postgresql") == 0)
+	if (engine_of(engine)->has_group_rules)
 		return is_first && add_rules(doc, inst);
-	if (strcmp(engine, "mariadb") != 0)
+	if (!engine_of(engine)->needs_modern_defaults)
 		return false;
 	if (inst == NULL || !character_set_is_configured(inst)) /* the server's own default may be latin1 */
 		is_changed = group_doc_add_character_set(doc);

@@ -97,7 +97,7 @@ static const struct instance_report *primary_of(const struct group_record *g)
 
 static const char *statement_of(const struct group_record *g)
 {
-	return strcmp(g->engine, "mysql") == 0 ? "SET PERSIST" : "ALTER SYSTEM";
+	return engine_of(g->engine)->has_set_persist ? "SET PERSIST" : "ALTER SYSTEM";
 }
 
 static void end_round(struct watch *w)

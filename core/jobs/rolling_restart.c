@@ -143,7 +143,7 @@ static bool must_stay(const struct restart *s)
 /* No later check would save the MEMORY tables of the first server that restarts. */
 static bool awaits_check(const struct restart *s, const struct group_record *g)
 {
-	if (s->is_forced || s->left != s->nodes || !str_is_one_of(g->engine, "mariadb|mysql"))
+	if (s->is_forced || s->left != s->nodes || !engine_of(g->engine)->has_memory_tables)
 		return false;
 	return objection_is_outdated(leader_view(), g->name, s->job.step_ms) &&
 	       s->job.now_ms - s->job.step_ms < CHECK_MS;

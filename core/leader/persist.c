@@ -165,7 +165,7 @@ static void read_limit(const char *value, const json_t *times, int64_t since_ms,
 static void read_sync_count(struct group_record *r)
 {
 	const char *value = group_row(r, "sync_count");
-	int max = config_sync_max(r->engine), want;
+	int max = engine_of(r->engine)->sync_max, want;
 
 	r->is_majority = strcmp(value, "majority") == 0;
 	if (strcmp(value, "auto") == 0)

@@ -38,7 +38,7 @@ int check_servers(struct config *c, struct err *e)
 	for (i = 0; i < c->instances_count; i++) {
 		struct config_instance *inst = &c->instances[i];
 
-		if (strcmp(inst->engine, "fake") == 0)
+		if (engine_of(inst->engine)->is_simulated)
 			continue;
 		rc = bin_dir_resolve(c, inst, e);
 		/* mha-dbd decides again, as the server's user. */

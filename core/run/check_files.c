@@ -112,10 +112,10 @@ static int check_server(const struct config *c, struct config_instance *inst, bo
 	unsigned major = 0;
 	int rc;
 
-	if (strcmp(inst->engine, "fake") == 0)
+	if (engine_of(inst->engine)->is_simulated)
 		return ERR_OK;
 	rc = is_engine ? bin_dir_resolve(c, inst, e) : ERR_OK;
-	if (strcmp(inst->engine, "postgresql") == 0)
+	if (engine_of(inst->engine)->has_majors)
 		major = bin_dir_data_major(inst->data_dir);
 	if (rc == ERR_OK && inst->bin_dir[0] != '\0' && (major == 0 || bin_dir_find(c, inst, major, dir, NULL) != ERR_OK))
 		rc = bin_dir_check(inst, e);
@@ -191,29 +191,31 @@ static unsigned long read_keepalive(const char *name)
 	return value;
 }
 
-static bool has_mysql(const struct config_instance *servers, unsigned count)
+static const struct engine *find_keepalive_user(const struct config_instance *servers, unsigned count)
 {
 	for (unsigned i = 0; i < count; i++)
-		if (strcmp(servers[i].engine, "mysql") == 0)
-			return true;
-	return false;
+		if (engine_of(servers[i].engine)->uses_host_keepalives)
+			return engine_of(servers[i].engine);
+	return NULL;
 }
 
-/* MySQL has no settings for its keepalives. They must find a lost client soon, and outlast a suspension. */
+/* Keepalives must find a lost client soon, and outlast a suspension. */
 static void warn_about_keepalives(const struct config *c)
 {
 	unsigned long idle_s = read_keepalive("time"), probing_s = read_keepalive("intvl") * read_keepalive("probes");
+	const struct engine *engine = find_keepalive_user(c->instances, c->instances_count);
 
-	if (idle_s == 0 || (!has_mysql(c->instances, c->instances_count) && !has_mysql(c->engines, c->engines_count)))
+	if (engine == NULL)
+		engine = find_keepalive_user(c->engines, c->engines_count);
+	if (idle_s == 0 || engine == NULL)
 		return;
 	if (idle_s <= KEEPALIVE_IDLE_MAX_S && probing_s >= KEEPALIVE_PROBING_MIN_S && idle_s + probing_s <= KEEPALIVE_MAX_S)
 		return;
 	fprintf(stderr,
-	        "mhad: warning: MySQL uses this host's TCP keepalives, which check a client after %lu s and give up %lu s "
-	        "later; "
+	        "mhad: warning: %s uses this host's TCP keepalives, which check a client after %lu s and give up %lu s later; "
 	        "to free the locks of lost clients and keep live sessions through an outage, set the sysctls "
 	        "net.ipv4.tcp_keepalive_time=10, net.ipv4.tcp_keepalive_intvl=5 and net.ipv4.tcp_keepalive_probes=20\n",
-	        idle_s, probing_s);
+	        engine->title, idle_s, probing_s);
 }
 
 /* mhad creates the default backup directory itself. */

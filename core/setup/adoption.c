@@ -126,10 +126,9 @@ static void show(const json_t *survey, json_int_t port)
 		dialog_say("  %s", json_string_value(json_array_get(differences, i)));
 }
 
-/* The PostgreSQL driver stops a running server itself, after its last checks. */
 static bool is_stopped_by_driver(const json_t *instance)
 {
-	return strcmp(object_text(instance, "engine"), "postgresql") == 0;
+	return engine_of(object_text(instance, "engine"))->is_stopped_by_driver;
 }
 
 static int plan_stop(const struct plan *p, const json_t *instance, pid_t pid, struct err *e)
@@ -279,7 +278,7 @@ int adoption_secure(const struct config *c, const char *config_path, bool can_un
 	for (unsigned i = 0; rc == ERR_OK && i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i];
 
-		if (strcmp(inst->engine, "postgresql") == 0 && !needs_debian_settings(inst))
+		if (engine_of(inst->engine)->has_debian_clusters && !needs_debian_settings(inst))
 			rc = packaged_unregister(inst->data_dir, can_undo, e);
 	}
 	return rc;

@@ -3,7 +3,7 @@
 #include "core/setup/init.h"
 
 #include "core/base/object.h"
-#include "core/config/config_spelling.h"
+#include "core/config/engine.h"
 #include "core/config/roster.h"
 #include "core/os/kernel.h"
 #include "core/setup/adoption.h"
@@ -12,7 +12,6 @@
 #include "core/setup/files.h"
 #include "core/setup/init_plan.h"
 #include "core/setup/rebuild.h"
-#include "core/setup/server.h"
 #include "core/setup/summary.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/service.h"
@@ -52,7 +51,7 @@ static bool has_other_nodes(const struct init *n)
 static int use_existing(struct init *n, struct err *e)
 {
 	const struct setup_options *o = &n->options;
-	const char *engine = o->engine != NULL ? config_spell_engine(o->engine) : NULL;
+	const char *engine = o->engine != NULL ? engine_spell(o->engine) : NULL;
 	const struct config *c = n->config;
 	const struct config_instance *server = c->engines_count > 0 ? c->engines : c->instances;
 
@@ -67,7 +66,7 @@ static int use_existing(struct init *n, struct err *e)
 		               "group create`",
 		               engine, o->config);
 	if (c->engines_count > 0 && c->instances_count == 0 && o->vip != NULL)
-		n->group.engine = config_spell_engine(server->engine);
+		n->group.engine = engine_spell(server->engine);
 	/* A first host that has rejoined keeps its copy below the data root, like the others. */
 	if (o->data_dir != NULL && o->hosts != NULL && has_other_nodes(n) && server != NULL &&
 	    init_compare(o, c, server, n->group.name, NULL) != ERR_OK) {
@@ -83,7 +82,7 @@ static int create_group(const struct init *n, const struct progress *progress, s
 {
 	const struct first_group *g = &n->group;
 	json_t *body = json_pack("{s:s,s:i,s:s,s:s,s:[s*]}", "engine", g->engine, "port",
-	                         n->options.port != 0 ? n->options.port : server_default_port(g->engine), "durability",
+	                         n->options.port != 0 ? n->options.port : engine_of(g->engine)->port, "durability",
 	                         g->durability, "node", n->config->node, "vips", g->vip[0] != '\0' ? g->vip : NULL);
 	char path[128];
 	int rc;

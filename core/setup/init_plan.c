@@ -1,9 +1,9 @@
 #include "core/setup/init_plan.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "core/config/compatibility.h"
-#include "core/config/config_conflicts.h"
 #include "core/config/default_rule.h"
 #include "core/os/resolve.h"
 #include "core/setup/adoption.h"
@@ -93,8 +93,10 @@ static int add_client_rules(json_t *hba, const char *type, const char *nets, con
 
 static const char *method_of(const json_t *server, bool is_adopted)
 {
-	if (strcmp(object_text(server, "engine"), "postgresql") != 0)
-		return "sha256";
+	const char *method = engine_of(object_text(server, "engine"))->password_method;
+
+	if (method != NULL)
+		return method;
 	return is_adopted || bin_dir_major(object_text(server, "bin_dir")) < SCRAM_DEFAULT_SINCE ? "md5" : "scram-sha-256";
 }
 
@@ -103,7 +105,7 @@ int init_add_rules(const struct plan *p, json_t *server, json_t *adopted, const 
 	const char *engine = object_text(server, "engine"), *method, *type = "host";
 	json_t *hba;
 
-	if (config_counts_transactions(engine))
+	if (engine_of(engine)->has_host_accounts)
 		return p->options->clients == NULL
 		               ? ERR_OK
 		               : err_set(e, ERR_INVAL, "--clients is not valid for %s, whose accounts name their hosts",
@@ -197,7 +199,7 @@ static int refuse_dir(const struct plan *p, const char *engine, const char *dir,
 		               service.description, service.data_dir);
 	rc = err_set(e, ERR_REFUSED,
 	             "%s is not empty and holds no %s database: give --data-dir an empty directory, or the one that `%s` shows",
-	             dir, engine, config_counts_transactions(engine) ? "SELECT @@datadir" : "SHOW data_directory");
+	             dir, engine, engine_of(engine)->data_dir_query);
 	snprintf(path, sizeof path, "%s/{*,*/*}", dir);
 	if (glob(path, GLOB_BRACE | GLOB_ONLYDIR, NULL, &children) == 0)
 		for (size_t i = children.gl_pathc; i-- > 0;)
@@ -228,11 +230,16 @@ static int examine_data(struct plan *p, struct first_group *g, const char *dir, 
 
 static int check_compatibility(const char *mode, const char *engine, struct err *e)
 {
+	AUTO(buf_done) struct buf names = {};
+
 	if (mode == NULL)
 		return ERR_OK;
-	if (engine == NULL || !str_is_one_of(engine, "opengauss|vastbase"))
-		return err_set(e, ERR_INVAL, "--compatibility needs --engine opengauss or vastbase");
-	return compatibility_check(engine, mode, e) == ERR_OK ? ERR_OK : err_wrap(e, "--compatibility");
+	if (engine_of(engine)->has_compatibility)
+		return compatibility_check(engine, mode, e) == ERR_OK ? ERR_OK : err_wrap(e, "--compatibility");
+	for (const struct engine *other = engine_next(NULL); other != NULL; other = engine_next(other))
+		if (other->has_compatibility)
+			buf_printf(&names, "%s%s", names.len > 0 ? " or " : "", other->name);
+	return err_set(e, ERR_INVAL, "--compatibility needs --engine %s", names.data);
 }
 
 static int claim_ports(struct plan *p, const struct first_group *g, uint16_t port, struct err *e)
@@ -240,7 +247,7 @@ static int claim_ports(struct plan *p, const struct first_group *g, uint16_t por
 	int rc = ERR_OK;
 
 	plan_permit_port(p, port);
-	for (unsigned next = port; rc == ERR_OK && next < port + config_port_span(g->engine); next++) {
+	for (unsigned next = port; rc == ERR_OK && next < port + engine_of(g->engine)->port_span; next++) {
 		if (next == p->ports.peer || next == p->ports.raft || next == p->ports.sql)
 			return err_set(e, ERR_INVAL, "port %u is one of the node's own: change --port or --ports", next);
 		if (!adoption_frees_port(p, port))
@@ -254,8 +261,8 @@ static int claim_ports(struct plan *p, const struct first_group *g, uint16_t por
 static int plan_database(struct plan *p, struct first_group *g, const char *net, struct err *e)
 {
 	const struct setup_options *o = p->options;
-	const char *root = o->data_root != NULL ? o->data_root : server_default_root(g->engine);
-	uint16_t port = o->port != 0 ? o->port : server_default_port(g->engine);
+	const char *root = o->data_root != NULL ? o->data_root : engine_of(g->engine)->data_root;
+	uint16_t port = o->port != 0 ? o->port : engine_of(g->engine)->port;
 	char standard[PATH_MAX / 2];
 	const char *dir = o->data_dir != NULL ? o->data_dir : standard;
 	json_t *server, *instance = NULL;
@@ -285,7 +292,7 @@ static int plan_database(struct plan *p, struct first_group *g, const char *net,
 	if ((rc = init_add_rules(p, server, g->is_adopted ? instance : NULL, net, e)) != ERR_OK ||
 	    (rc = claim_ports(p, g, port, e)) != ERR_OK)
 		return rc;
-	if (!g->is_adopted && strcmp(g->engine, "postgresql") == 0 && (rc = make_default_rules(server, e)) != ERR_OK)
+	if (!g->is_adopted && engine_of(g->engine)->has_group_rules && (rc = make_default_rules(server, e)) != ERR_OK)
 		return rc;
 	json_object_update(instance, server);
 	json_object_set_new(server, "data_root", json_string(root));
@@ -330,7 +337,7 @@ int init_plan(struct plan *p, struct first_group *g, struct err *e)
 	    (rc = plan_choose_name(p, NULL, e)) != ERR_OK || (rc = plan_network(p, g, &net, e)) != ERR_OK ||
 	    (g->engine != NULL && (rc = plan_database(p, g, net, e)) != ERR_OK))
 		return rc;
-	if (o->dry_run != NULL && g->engine != NULL && config_counts_transactions(g->engine) &&
+	if (o->dry_run != NULL && engine_of(g->engine)->has_option_files &&
 	    strcmp(g->durability, "sync") == 0)
 		dialog_say("synchronous replicas use sync_relay_log=1 unless you set it: two disk flushes per statement, which "
 		           "can "

@@ -2,8 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/config/bin_dir.h"
-#include "core/config/config_conflicts.h"
-#include "core/config/config_spelling.h"
+#include "core/config/engine.h"
 #include "core/os/resolve.h"
 #include "core/setup/server.h"
 #include "core/setup/system/dialog.h"
@@ -73,7 +72,7 @@ static int choose_identity(struct plan *p, const struct token *t, const json_t *
  * goes below --data-root or the engine's default. */
 static void choose_root(const struct plan *p, const char *engine, const char *name, char ret[PATH_MAX])
 {
-	const char *root = p->options->data_root != NULL ? p->options->data_root : server_default_root(engine);
+	const char *root = p->options->data_root != NULL ? p->options->data_root : engine_of(engine)->data_root;
 	bool is_taken = object_find(p->engines, "data_root", root) != NULL;
 
 	snprintf(ret, PATH_MAX, "%s%s%s", root, is_taken ? "-" : "", is_taken ? name : "");
@@ -81,7 +80,7 @@ static void choose_root(const struct plan *p, const char *engine, const char *na
 
 static int read_engine(const json_t *o, const char **ret, struct err *e)
 {
-	*ret = config_spell_engine(object_text(o, "engine"));
+	*ret = engine_spell(object_text(o, "engine"));
 	if (*ret != NULL && str_is_name(object_text(o, "name")))
 		return ERR_OK;
 	return err_set(e, ERR_NOTFOUND, "this version does not support the cluster's engine \"%.40s\"",
@@ -96,7 +95,7 @@ static int find_server(const struct plan *p, const char *engine, const json_t *m
 	const char *dir = object_text(model, "bin_dir");
 	int major = (int)object_number(group, "major");
 
-	if (major != 0 && strcmp(engine, "postgresql") == 0 && (bin_dir_is_packaged(dir) || access(dir, F_OK) != 0))
+	if (major != 0 && engine_of(engine)->has_majors && (bin_dir_is_packaged(dir) || access(dir, F_OK) != 0))
 		json_object_set_new(current, "bin_dir", json_sprintf("/usr/lib/postgresql/%d/bin", major));
 	return server_find(p->options, engine, current, ret, e);
 }
@@ -130,7 +129,7 @@ static int add_engine(struct plan *p, const json_t *model, const json_t *groups,
 	json_object_set_new(server, "name", json_string(name));
 	json_object_set_new(server, "data_root", json_string(root));
 	json_array_append_new(p->engines, server);
-	plan_permit_port(p, server_default_port(engine));
+	plan_permit_port(p, engine_of(engine)->port);
 	dialog_say("%s: programs in %s, data below %s", name, object_text(server, "bin_dir"), root);
 	return ERR_OK;
 }
@@ -144,7 +143,7 @@ static int add_instance(struct plan *p, const json_t *model, const json_t *recor
 	if (rc != ERR_OK || (rc = find_server(p, engine, model, record, &server, e)) != ERR_OK)
 		return rc;
 	instance = json_pack("{s:s,s:s++,s:I}", "group", group, "data_dir",
-	                     p->options->data_root != NULL ? p->options->data_root : server_default_root(engine), "/", group,
+	                     p->options->data_root != NULL ? p->options->data_root : engine_of(engine)->data_root, "/", group,
 	                     "port", object_number(model, "port"));
 	json_object_update(instance, server);
 	json_decref(server);
@@ -230,9 +229,9 @@ static int add_group(struct plan *p, const json_t *layout, const json_t *group, 
 	rc = examine_data(p, dir, e);
 	if (port > 0)
 		plan_permit_port(p, (uint16_t)port);
-	for (json_int_t next = port; rc == ERR_OK && port > 0 && next < port + config_port_span(engine); next++)
+	for (json_int_t next = port; rc == ERR_OK && port > 0 && next < port + engine_of(engine)->port_span; next++)
 		rc = plan_claim_port(p, (uint16_t)next, NULL, e);
-	if (rc == ERR_OK && p->packaged_count > 0 && config_counts_transactions(engine) && host_is_empty(dir, NULL))
+	if (rc == ERR_OK && p->packaged_count > 0 && engine_of(engine)->has_outside_logs && host_is_empty(dir, NULL))
 		rc = refuse_used_logs(listed != NULL ? listed : server, e);
 	return rc;
 }

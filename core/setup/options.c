@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/base/units.h"
 #include "core/config/client_tls.h"
 #include "core/config/name.h"
@@ -29,8 +30,7 @@ static const struct row {
 	const char *help;
 } rows[] = {
         {SETUP_INIT, "vip", "ADDRESS", AT(vip), "unused address or host name at which clients reach the primary, or none"},
-        {SETUP_INIT, "engine", "NAME", AT(engine),
-         "postgresql, mariadb, mysql, opengauss, vastbase, or none for only the store"},
+        {SETUP_INIT, "engine", "NAME", AT(engine), ", or none for only the store" /* follows the names */},
         {SETUP_INIT, "cluster", "NAME", AT(cluster), "the cluster's name (default: mha4rdb)"},
         {SETUP_INIT, "group", "NAME", AT(group), "the database group's name (default: main)"},
         {SETUP_INIT, "port", "PORT", AT(port_text), "the database's port (default: the engine's usual one)"},
@@ -82,9 +82,14 @@ static int print_usage(enum setup_command command, FILE *to)
 	                "TOKEN; - reads it from standard input.\n",
 	      to);
 	for (const struct row *r = rows; r < rows + ROW_COUNT; r++) {
+		AUTO(buf_done) struct buf help = {};
+
+		if (r->offset == AT(engine))
+			engine_list(&help);
+		buf_puts(&help, r->help);
 		snprintf(left, sizeof left, "%s %s", r->name, r->value != NULL ? r->value : "");
 		if ((r->commands & command) != 0)
-			fprintf(to, "  --%-20s %s\n", left, r->help);
+			fprintf(to, "  --%-20s %s\n", left, help.data);
 	}
 	return to == stdout ? 0 : dialog_exit_code(ERR_INVAL);
 }

@@ -275,7 +275,7 @@ static int update_rules(const struct rebuild *r, const struct plan *p, json_t *s
 		json_t *server = json_array_get(servers, i), *rules;
 		const char *first = json_string_value(json_array_get(json_object_get(server, "hba"), 0));
 
-		if (config_counts_transactions(object_text(server, "engine"))) {
+		if (engine_of(object_text(server, "engine"))->has_host_accounts) {
 			if (p->options->clients != NULL)
 				dialog_say("warning: --clients does not apply to %s, whose accounts name their hosts",
 				           object_text(server, "engine"));
@@ -471,8 +471,9 @@ static int update_group_rules(const struct rebuild *r, const struct progress *p,
 	size_t i;
 	int length;
 
-	if (server == NULL)
-		server = config_find_engine(p->config, "postgresql");
+	for (const struct engine *engine = engine_next(NULL); server == NULL && engine != NULL; engine = engine_next(engine))
+		if (engine->has_group_rules)
+			server = config_find_engine(p->config, engine->name);
 	if (server != NULL && server->hba_count > 0)
 		first = default_rule_find(server->hba[0], &length);
 	if (first == NULL || sscanf(first, "%*[hostl] all all %49s", net) != 1)

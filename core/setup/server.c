@@ -1,8 +1,9 @@
 #include "core/setup/server.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
-#include "core/config/config_spelling.h"
+#include "core/config/engine.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 
@@ -15,45 +16,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The data roots are outside the state directory, which `apt purge` and several runbooks empty. */
-static const struct engine {
-	const char *name, *os_user, *data_root;
-	const char *marker;  /* a file of every database */
-	const char *bin_dir; /* the usual one; NULL: PostgreSQL has many */
-	uint16_t port;
-} engines[] = {
-        {"postgresql", "postgres", "/var/lib/postgresql/mha", "PG_VERSION", NULL, 5432},
-        {"mariadb", "mysql", "/var/lib/mariadb-mha", "ibdata1", "/usr/sbin", 3306},
-        {"mysql", "mysql", "/var/lib/mysql-mha", "ibdata1", "/usr/sbin", 3306},
-        {"opengauss", "omm", "/var/lib/opengauss-mha", "PG_VERSION", "/usr/local/opengauss/bin", 26000},
-        {"vastbase", "vastbase", "/var/lib/vastbase-mha", "PG_VERSION", "/usr/local/vastbase/bin", 26000},
-};
-#define ENGINE_COUNT (countof(engines))
-
-static const struct engine *find_engine(const char *name)
-{
-	const struct engine *engine = engines;
-
-	while (engine < engines + ENGINE_COUNT - 1 && strcmp(engine->name, name) != 0)
-		engine++;
-	return engine;
-}
-
-uint16_t server_default_port(const char *engine)
-{
-	return find_engine(engine)->port;
-}
-
-const char *server_default_root(const char *engine)
-{
-	return find_engine(engine)->data_root;
-}
-
 bool server_has_database(const char *engine, const char *dir)
 {
+	const char *marker = engine_of(engine)->marker;
 	char path[PATH_MAX];
 
-	snprintf(path, sizeof path, "%s/%s", dir, find_engine(engine)->marker);
+	if (marker == NULL)
+		return false;
+	snprintf(path, sizeof path, "%s/%s", dir, marker);
 	return access(path, F_OK) == 0;
 }
 
@@ -61,51 +31,45 @@ bool server_has_database(const char *engine, const char *dir)
 
 static int check_programs(const struct engine *engine, const char *bin_dir, const char *data_dir, struct err *e)
 {
-	struct config_instance inst = {.engine = mem_strdup(engine->name),
-	                               .bin_dir = mem_strdup(bin_dir),
-	                               .data_dir = mem_strdup(data_dir != NULL ? data_dir : "/nonexistent")};
+	AUTO(free_local) char *name = mem_strdup(engine->name);
+	AUTO(free_local) char *programs = mem_strdup(bin_dir);
+	AUTO(free_local) char *data = mem_strdup(data_dir != NULL ? data_dir : "/nonexistent");
+	const struct config_instance inst = {.engine = name, .bin_dir = programs, .data_dir = data};
 	char path[PATH_MAX];
-	int rc = bin_dir_check(&inst, e);
 
-	if (rc == ERR_OK && strcmp(engine->name, "mariadb") == 0 &&
-	    (!bin_dir_find_program(&inst, "mariabackup", path) || HOST_RUN(NULL, "socat", "-V") != ERR_OK))
-		rc = err_set(e, ERR_REFUSED,
-		             "MariaDB replicas need mariabackup and socat: install the packages mariadb-backup and socat");
-	free(inst.engine);
-	free(inst.bin_dir);
-	free(inst.data_dir);
-	return rc;
+	TRY(bin_dir_check(&inst, e));
+	if (engine->copy_program != NULL &&
+	    (!bin_dir_find_program(&inst, engine->copy_program, path) || HOST_RUN(NULL, "socat", "-V") != ERR_OK))
+		return err_set(e, ERR_REFUSED, "%s", engine->copy_advice);
+	return ERR_OK;
 }
 
 /* Keeps the installations that fit the existing data and the major version, unless that is 0. */
-static int find_postgresql(const char *data_dir, unsigned major, char ret[PATH_MAX], struct err *e)
+static int find_major(const struct engine *engine, const char *data_dir, unsigned major, char ret[PATH_MAX], struct err *e)
 {
-	struct buf all = {0}, list = {0};
+	AUTO(buf_done) struct buf all = {};
+	AUTO(buf_done) struct buf list = {};
 	unsigned count = 0;
-	char *dir, *rest;
-	int rc = ERR_OK;
 
 	bin_dir_list(&all);
-	for (rest = all.data; (dir = strsep(&rest, "\n")) != NULL && dir[0] != '\0';) {
-		if ((major != 0 && bin_dir_major(dir) != major) || check_programs(engines, dir, data_dir, e) != ERR_OK)
+	for (char *rest = all.data, *dir; (dir = strsep(&rest, "\n")) != NULL && dir[0] != '\0';) {
+		if ((major != 0 && bin_dir_major(dir) != major) || check_programs(engine, dir, data_dir, e) != ERR_OK)
 			continue;
 		buf_printf(&list, "%s%s", count++ > 0 ? ", " : "", dir);
 		str_copy(ret, PATH_MAX, dir);
 	}
+	if (count == 1)
+		return ERR_OK;
 	if (count > 1)
-		rc = err_set(e, ERR_INVAL, "several PostgreSQL servers are installed (%.300s): choose one with --bin-dir",
-		             list.data);
-	else if (count == 0 && major != 0)
-		rc = err_set(e, ERR_NOTFOUND,
-		             "the cluster runs PostgreSQL %u, which was not found here: install it, or give --bin-dir", major);
-	else if (count == 0 && all.len == 0)
-		rc = err_set(e, ERR_NOTFOUND,
-		             "no PostgreSQL server was found: install one, or give its directory with --bin-dir");
-	else if (count == 0)
-		rc = ERR_NOTFOUND; /* e names the version that the data needs */
-	buf_done(&all);
-	buf_done(&list);
-	return rc;
+		return err_set(e, ERR_INVAL, "several %s servers are installed (%.300s): choose one with --bin-dir",
+		               engine->title, list.data);
+	if (major != 0)
+		return err_set(e, ERR_NOTFOUND, "the cluster runs %s %u, which was not found here: install it, or give --bin-dir",
+		               engine->title, major);
+	if (all.len == 0)
+		return err_set(e, ERR_NOTFOUND, "no %s server was found: install one, or give its directory with --bin-dir",
+		               engine->title);
+	return ERR_NOTFOUND; /* e names the version that the data needs */
 }
 
 static int find_programs(const struct engine *engine, const char *data_dir, const char *model_dir, char ret[PATH_MAX],
@@ -117,17 +81,17 @@ static int find_programs(const struct engine *engine, const char *data_dir, cons
 	str_copy(ret, PATH_MAX, model_dir);
 	if (model_dir[0] == '/' && check_programs(engine, ret, data_dir, NULL) == ERR_OK)
 		return ERR_OK;
-	if (engine->bin_dir == NULL)
-		return find_postgresql(data_dir, model_dir[0] == '/' ? bin_dir_major(model_dir) : 0, ret, e);
+	if (engine->has_majors)
+		return find_major(engine, data_dir, model_dir[0] == '/' ? bin_dir_major(model_dir) : 0, ret, e);
 	snprintf(ret, PATH_MAX, "%s/bin", home != NULL ? home : "");
 	if (home != NULL && check_programs(engine, ret, data_dir, NULL) == ERR_OK)
 		return ERR_OK;
-	str_copy(ret, PATH_MAX, engine->bin_dir);
+	str_copy(ret, PATH_MAX, engine->usual_bin_dir);
 	rc = check_programs(engine, ret, data_dir, e);
 	if (rc != ERR_NOTFOUND)
 		return rc;
 	return err_set(e, ERR_NOTFOUND, "no %s server was found in %s: install one, or give its directory with --bin-dir",
-	               engine->name, engine->bin_dir);
+	               engine->name, engine->usual_bin_dir);
 }
 
 static int take_bin_dir(const struct engine *engine, const char *dir, const char *data_dir, char ret[PATH_MAX], struct err *e)
@@ -157,11 +121,13 @@ static int choose_programs(const struct setup_options *o, const struct engine *e
 
 static int take_engine(const char *text, const char **ret, struct err *e)
 {
-	*ret = config_spell_engine(text);
+	AUTO(buf_done) struct buf names = {};
+
+	*ret = engine_spell(text);
 	if (*ret != NULL || strcasecmp(text, "none") == 0)
 		return ERR_OK;
-	return err_set(e, ERR_INVAL, "--engine: \"%.40s\" is not one of postgresql, mariadb, mysql, opengauss, vastbase, none",
-	               text);
+	engine_list(&names);
+	return err_set(e, ERR_INVAL, "--engine: \"%.40s\" is not one of %s, none", text, names.data);
 }
 
 int server_choose_engine(const struct setup_options *o, const char **ret, struct err *e)
@@ -173,7 +139,7 @@ int server_choose_engine(const struct setup_options *o, const char **ret, struct
 
 	if (o->engine != NULL)
 		return take_engine(o->engine, ret, e);
-	for (const struct engine *engine = engines; engine < engines + ENGINE_COUNT; engine++) {
+	for (const struct engine *engine = engine_next(NULL); engine != NULL; engine = engine_next(engine)) {
 		if ((o->bin_dir != NULL ? check_programs(engine, o->bin_dir, NULL, NULL)
 		                        : find_programs(engine, NULL, "", text, NULL)) == ERR_NOTFOUND)
 			continue;
@@ -227,11 +193,11 @@ static void copy_settings(json_t *to, const json_t *model)
 int server_find(const struct setup_options *o, const char *engine, const json_t *model, json_t **ret, struct err *e)
 {
 	char bin_dir[PATH_MAX], user[DIALOG_ANSWER_BYTES];
-	int rc = choose_programs(o, find_engine(engine), object_text(model, "bin_dir"), bin_dir, e);
+	int rc = choose_programs(o, engine_of(engine), object_text(model, "bin_dir"), bin_dir, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	STR_COPY(user, choose_user(o, find_engine(engine), model));
+	STR_COPY(user, choose_user(o, engine_of(engine), model));
 	if (getpwnam(user) == NULL)
 		return err_set(e, ERR_INVAL, "the OS user \"%s\" does not exist: name the server's user with --os-user", user);
 	*ret = json_pack("{s:s,s:s,s:s}", "engine", engine, "bin_dir", bin_dir, "os_user", user);

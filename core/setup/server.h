@@ -9,10 +9,6 @@
 /* *ret: the engine of --engine or else the only one installed, static; NULL for "none". */
 [[nodiscard]] int server_choose_engine(const struct setup_options *o, const char **ret, struct err *e);
 
-/* The following take a known engine. */
-uint16_t server_default_port(const char *engine);
-const char *server_default_root(const char *engine);
-
 /* Whether dir holds a database of this engine. */
 bool server_has_database(const char *engine, const char *dir);
 

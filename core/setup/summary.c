@@ -83,14 +83,14 @@ static bool has_socket_link(const struct config *c, const char *group, const cha
 	return false;
 }
 
-/* By the group's configuration, or for openGauss by node.yaml. */
+/* By the group's configuration, or by node.yaml. */
 static bool requires_tls(const struct config *c, const struct config_instance *server, const json_t *group)
 {
 	json_auto_t *reply = nullptr;
 	char path[128], *document;
 	bool is_required;
 
-	if (server != NULL && server->hba_count > 0 && str_is_one_of(server->engine, "opengauss|vastbase"))
+	if (server != NULL && server->hba_count > 0 && engine_of(server->engine)->has_node_rules)
 		return client_tls_is_required_by(server->hba[0]);
 	snprintf(path, sizeof path, "/v1/groups/%.64s/config", object_text(group, "name"));
 	if (local_api_call(c, path, NULL, &reply, NULL) != ERR_OK)
@@ -104,7 +104,7 @@ static bool requires_tls(const struct config *c, const struct config_instance *s
 /* The user's own certificates need not name the VIP, and gsql has its own rules for verifying. */
 static bool can_verify(const struct config *c, const struct config_instance *server)
 {
-	if (strcmp(c->tls.mode, "managed") != 0 || server == NULL || str_is_one_of(server->engine, "opengauss|vastbase"))
+	if (strcmp(c->tls.mode, "managed") != 0 || server == NULL || !engine_of(server->engine)->can_client_verify)
 		return false;
 	for (unsigned i = 0; i < server->settings_count; i++)
 		if (fnmatch("*ssl?cert*", server->settings[i], FNM_CASEFOLD) == 0)
@@ -119,23 +119,23 @@ static void add_verifying_psql(struct buf *b, const struct config *c, const char
 	           address, port, database, c->state_dir);
 }
 
-static void add_connect(struct buf *b, const struct config *c, const json_t *status, const json_t *group, const char *client,
-                        int port)
+static void add_connect(struct buf *b, const struct config *c, const json_t *status, const json_t *group, int port)
 {
+	const struct engine *engine = engine_of(object_text(group, "engine"));
 	const struct config_instance *server = find_server(c, group);
 	const char *address = address_of(status, group);
 	bool is_required = requires_tls(c, server, group), is_verified = is_required && can_verify(c, server);
 
-	if (config_counts_transactions(object_text(group, "engine"))) {
-		buf_printf(b, "  Connect:  %s -h %s -P %d -u USER -p", client, address, port);
+	if (engine->has_host_accounts) {
+		buf_printf(b, "  Connect:  %s -h %s -P %d -u USER -p", engine->client, address, port);
 		if (is_verified)
 			buf_printf(b, " --ssl-ca=%s/" CA_FILE " %s", c->state_dir,
-			           strcmp(client, "mysql") == 0 ? "--ssl-mode=VERIFY_IDENTITY" : "--ssl-verify-server-cert");
+			           engine->verify_option);
 		buf_puts(b, "\n");
 	} else if (is_verified) {
 		add_verifying_psql(b, c, address, port, "postgres");
 	} else {
-		buf_printf(b, "  Connect:  %s -h %s -p %d -U USER -d postgres\n", client, address, port);
+		buf_printf(b, "  Connect:  %s -h %s -p %d -U USER -d postgres\n", engine->client, address, port);
 	}
 	if (is_required)
 		buf_puts(b, is_verified ? TLS_NOTE COPY_NOTE "\n" : TLS_NOTE "\n");
@@ -143,33 +143,29 @@ static void add_connect(struct buf *b, const struct config *c, const json_t *sta
 
 static void add_commands(struct buf *b, const struct config *c, const json_t *status, const json_t *group)
 {
-	const char *name = object_text(group, "name"), *engine = object_text(group, "engine"),
-	           *primary = object_text(group, "primary");
+	const char *name = object_text(group, "name"), *primary = object_text(group, "primary");
+	const struct engine *engine = engine_of(object_text(group, "engine"));
 	int port = (int)object_number(object_find(json_object_get(group, "instances"), "node", primary), "port");
 	const struct config_instance *server = find_server(c, group);
-	const char *client = strcmp(engine, "postgresql") == 0 ? "psql" : strcmp(engine, "vastbase") == 0 ? "vsql" : "gsql";
-	bool is_linked = has_socket_link(c, name, engine, (unsigned)port);
+	bool is_linked = engine->uses_usual_socket && has_socket_link(c, name, engine->name, (unsigned)port);
+	const char *client = engine->client;
 
-	if (config_counts_transactions(engine)) {
-		if (is_linked && strcmp(engine, "mariadb") == 0) /* MySQL's own builds look in /tmp */
-			buf_printf(b, "  Create users on %s:  mariadb\n", primary);
+	if (engine->has_host_accounts) {
+		if (is_linked)
+			buf_printf(b, "  Create users on %s:  %s\n", primary, client);
 		else if (server != NULL)
-			buf_printf(b, "  Create users on %s:  %s --socket %s/%s/mysql.sock\n", primary, engine, c->run_dir,
-			           name);
-		add_connect(b, c, status, group, engine, port);
-		return;
+			buf_printf(b, "  Create users on %s:  %s --socket %s/%s/%s\n", primary, client, c->run_dir, name,
+			           engine->sockets->own_name);
+	} else if (server != NULL && server->os_user != NULL) {
+		buf_printf(b, "  Create users on %s:  runuser -u %s -- ", primary, server->os_user);
+		if (engine->is_client_in_bin_dir)
+			buf_printf(b, "env LD_LIBRARY_PATH=%s/../lib %s/", server->bin_dir, server->bin_dir);
+		buf_puts(b, client);
+		if (!is_linked)
+			buf_printf(b, " -h %s/%s -p %d", c->run_dir, name, port);
+		buf_puts(b, " -d postgres\n");
 	}
-	if (server != NULL && server->os_user != NULL && server->bin_dir != NULL && strcmp(engine, "postgresql") != 0)
-		buf_printf(b,
-		           "  Create users on %s:  runuser -u %s -- env LD_LIBRARY_PATH=%s/../lib %s/%s -h %s/%s -p %d -d "
-		           "postgres\n",
-		           primary, server->os_user, server->bin_dir, server->bin_dir, client, c->run_dir, name, port);
-	else if (server != NULL && server->os_user != NULL && is_linked)
-		buf_printf(b, "  Create users on %s:  runuser -u %s -- psql -d postgres\n", primary, server->os_user);
-	else if (server != NULL && server->os_user != NULL)
-		buf_printf(b, "  Create users on %s:  runuser -u %s -- %s -h %s/%s -p %d -d postgres\n", primary,
-		           server->os_user, client, c->run_dir, name, port);
-	add_connect(b, c, status, group, client, port);
+	add_connect(b, c, status, group, port);
 }
 
 static void add_fitness(struct buf *b, const json_t *instance)

@@ -94,7 +94,7 @@ static int run(struct job *j, struct err *e)
 		return distro_service_start(j->inst, &service, e);
 	if (j->inst->environment_count > 0)
 		printf("It needs the variables under `environment` in %s.\n", j->config_path);
-	if (config_counts_transactions(j->inst->engine))
+	if (engine_of(j->inst->engine)->has_option_files)
 		printf("Start it with --defaults-file=%s/" STANDALONE_OPTIONS ".\n", j->inst->data_dir);
 	else
 		printf("Start it with -D %s.\n", j->inst->data_dir);

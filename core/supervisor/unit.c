@@ -1,5 +1,7 @@
 #include "core/supervisor/unit.h"
 
+#include "core/config/engine.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
@@ -131,10 +133,9 @@ int unit_confine(struct err *e)
 	return filter_calls(e);
 }
 
-/* MariaDB needs CAP_IPC_LOCK for its options memlock and large_pages. */
 uint64_t unit_server_caps(const char *engine)
 {
-	if (can_lock_memory && strcmp(engine, "mariadb") == 0)
+	if (can_lock_memory && engine_of(engine)->can_lock_memory)
 		return UINT64_C(1) << CAP_IPC_LOCK;
 	return 0;
 }

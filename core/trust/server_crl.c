@@ -124,7 +124,7 @@ static void take_lists(const json_t *frame)
 	if (crl.cas == nullptr || object_number(frame, "serial") != crl.serial)
 		return;
 	for (unsigned i = 0; i < c->instances_count; i++)
-		if (replication_auth_has_engine(c->instances[i].engine) &&
+		if (engine_of(c->instances[i].engine)->has_replication_auth &&
 		    save_for(&c->instances[i], object_text(frame, "lists"), &e) != ERR_OK)
 			is_saved = false;
 	if (is_saved)

@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/config/engine.h"
 #include "shell/client/api.h"
 
 #include <string.h>
@@ -76,7 +77,7 @@ void commit_wait_warn_of_copy(struct shell *sh, const char *group)
 	if (!needs_replica(found))
 		return;
 	warn(found, "until the first replica has been reinitialized");
-	if (str_is_one_of(api_string(found, "engine"), "mariadb|mysql"))
+	if (engine_of(api_string(found, "engine"))->is_copy_held_by_commits)
 		shell_say("warning: sessions whose commits keep that copy from starting will be disconnected");
 }
 

@@ -4,7 +4,7 @@
 #include "core/base/file.h"
 #include "core/base/object.h"
 #include "core/base/try.h"
-#include "core/config/config_spelling.h"
+#include "core/config/engine.h"
 #include "core/crypto/pki.h"
 #include "core/os/resolve.h"
 #include "shell/client/api.h"
@@ -76,7 +76,7 @@ static int compare_group(const struct request *r, struct err *e)
 	char port[32];
 
 	if (o->engine != NULL &&
-	    compare("engine", api_string(r->item, "engine"), config_spell_engine(o->engine), e) != ERR_EXISTS)
+	    compare("engine", api_string(r->item, "engine"), engine_spell(o->engine), e) != ERR_EXISTS)
 		return e->code;
 	if (api_int(primary, "port", 0) != 0 && compare("port", api_text(primary, "port", port), o->port, e) != ERR_EXISTS)
 		return e->code;

@@ -110,7 +110,7 @@ void server_logs_find(const struct config_instance *inst, const char *state_dir,
 {
 	struct newest n = {.data_dir = inst->data_dir};
 
-	if (config_counts_transactions(inst->engine)) {
+	if (engine_of(inst->engine)->has_option_files) {
 		offer_dir(&n, ".", "*.err");
 		offer_lines(&n, state_dir, "server.cnf");
 	} else {

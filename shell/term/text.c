@@ -112,7 +112,7 @@ char *text_bytes(uint64_t bytes, char *buf)
 
 char *text_lag(const char *engine, uint64_t lag, char *buf)
 {
-	if (!config_counts_transactions(engine))
+	if (!engine_of(engine)->counts_transactions)
 		return text_bytes(lag, buf);
 	snprintf(buf, TEXT_LAG_SIZE, "%" PRIu64 " transaction%s", lag, lag == 1 ? "" : "s");
 	return buf;

@@ -43,7 +43,7 @@ int group_auth_check(const struct group_record *g, const char *name, struct err 
 
 	if (to == from)
 		return ERR_OK;
-	if (!replication_auth_has_engine(g->engine))
+	if (!engine_of(g->engine)->has_replication_auth)
 		return err_set(e, ERR_REFUSED, "replication_auth is not supported with %s", g->engine);
 	if (to > from && !replication_auth_is_possible(this_node->config, g->engine))
 		return err_set(e, ERR_REFUSED,

@@ -224,7 +224,7 @@ static int take_server(json_t *group, const json_t *body, const struct config_in
 	else if (source != NULL && source->port != 0 && object_text(group, "engine_name")[0] != '\0')
 		json_object_set_new(group, "port", json_integer(source->port));
 	else if (source != NULL && source->port == 0 && object_number(group, "port") == 0)
-		json_object_set_new(group, "port", json_integer(config_counts_transactions(source->engine) ? 3306 : 5432));
+		json_object_set_new(group, "port", json_integer(engine_of(source->engine)->create_port));
 	TRY(take_choice(group, body, "durability",
 	                (const char *[]){"sync", "async", source != NULL ? source->durability : NULL}, e));
 	return take_choice(group, body, "on_failure",

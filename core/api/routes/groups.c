@@ -82,7 +82,7 @@ void api_group_tag(struct http_request *r, const struct group_record *g, const j
 static int check_sync_count(const struct group_record *g, const struct policy_value *v, struct err *e)
 {
 	int n = strcmp(v->text, "majority") == 0 ? node_set_count(g->instances) / 2 : (int)v->number;
-	int max = config_sync_max(g->engine);
+	int max = engine_of(g->engine)->sync_max;
 
 	if (n > max)
 		return err_set(e, ERR_REFUSED, "%s supports at most %d synchronous replica, not %d", g->engine, max, n);

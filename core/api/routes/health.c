@@ -116,7 +116,7 @@ static bool is_near(struct question *q, const struct instance_report *r)
 		return say_no(q, r->group, r->replication_text);
 	lag = p->position > r->position ? p->position - r->position : 0;
 	snprintf(text, sizeof text, "the local replica is %" PRIu64 " %s behind", lag,
-	         local != NULL && config_counts_transactions(local->engine) ? "transactions" : "bytes");
+	         local != NULL && engine_of(local->engine)->counts_transactions ? "transactions" : "bytes");
 	return lag <= q->lag || say_no(q, r->group, text);
 }
 

@@ -21,36 +21,27 @@ json_t *releases_of_node(int node)
 	return api_text(heartbeats_of(node)->extra.release);
 }
 
-/* The newest major version of each engine that DOWNGRADE_RELEASE starts. */
-static const struct {
-	const char *engine;
-	unsigned long major;
-} newest_servers[] = {{"postgresql", 18}, {"mariadb", 11}, {"mysql", 9}};
-
 /* Appends why DOWNGRADE_RELEASE could not run the group, if it could not. */
 static void explain_group(const struct ctl *ctl, size_t group, struct buf *reason)
 {
 	const struct group_record *g = ctl_group(ctl, group);
 	const struct config_instance *own = config_find_instance(this_node->config, g->name);
-	const char *mode = own != nullptr && str_is_one_of(g->engine, "opengauss|vastbase") ? compatibility_of(own) : nullptr;
+	const struct engine *engine = engine_of(g->engine);
+	const char *mode = own != nullptr && engine->has_compatibility ? compatibility_of(own) : nullptr;
 
 	if (mode != nullptr && !str_is_one_of(mode, "A|C|PG")) {
 		buf_printf(reason, "group %s has the compatibility mode %s, which that release does not support", g->name,
 		           mode);
 		return;
 	}
-	for (size_t i = 0; i < countof(newest_servers); i++) {
-		if (strcmp(g->engine, newest_servers[i].engine) != 0)
-			continue;
-		for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
-			const struct instance_report *r = ctl_instance(ctl, group, node);
+	for (int node = 0; engine->downgrade_major != 0 && node < (int)this_node->config->nodes_count; node++) {
+		const struct instance_report *r = ctl_instance(ctl, group, node);
 
-			if (r == nullptr || strtoul(r->version, nullptr, 10) <= newest_servers[i].major)
-				continue;
-			buf_printf(reason, "group %s runs %s %s on %s, which that release refuses", g->name, g->engine,
-			           r->version, node_name(node));
-			return;
-		}
+		if (r == nullptr || strtoul(r->version, nullptr, 10) <= engine->downgrade_major)
+			continue;
+		buf_printf(reason, "group %s runs %s %s on %s, which that release refuses", g->name, g->engine, r->version,
+		           node_name(node));
+		return;
 	}
 }
 

@@ -55,7 +55,7 @@ static const char *sync_limit_cause(const struct group *g, int able)
 {
 	if (able < node_set_count(g->rec.sync_set))
 		return ", and not all are available";
-	if (g->rec.sync_need >= config_sync_max(g->rec.engine))
+	if (g->rec.sync_need >= engine_of(g->rec.engine)->sync_max)
 		return "; this engine cannot wait for more replicas";
 	return g->rec.sync_need >= g->rec.sync_count ? "; raise sync_count with `group policy`" : "";
 }

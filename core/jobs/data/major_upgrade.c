@@ -14,7 +14,7 @@ int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err
 	const struct group_record *g = repo_group(s);
 	node_set offline = g->instances & ~repo_nodes(s);
 
-	if (strcmp(g->engine, "postgresql") != 0)
+	if (!engine_of(g->engine)->has_majors)
 		return err_set(e, ERR_REFUSED, "group %s runs %s, and only PostgreSQL is upgraded in this way", g->name,
 		               g->engine);
 	TRY(ctl_check_goal(s->context->view, g->name, GOAL_RESTORE, e));

@@ -36,11 +36,6 @@ static const char disable_rivals[] = "pg_lsclusters --no-header | while read -r 
                                      "grep -qsE '^(manual|disabled)' \"$conf\" || echo manual >\"$conf\"\n"
                                      "done\n";
 
-static bool has_owner(const struct config_instance *inst, const char *user)
-{
-	return inst->os_user != NULL && strcmp(inst->os_user, user) == 0;
-}
-
 /* Root does not follow the links that the server's user may have put there. */
 static int read_data_file(const struct config_instance *inst, const char *name, struct buf *out, struct err *e)
 {
@@ -110,12 +105,15 @@ static int plan_unit(const struct config_instance *inst, struct distro_service *
 
 int distro_service_plan(const struct config_instance *inst, struct distro_service *ret, struct err *e)
 {
+	const struct engine *engine = engine_of(inst->engine);
+	bool is_usual_user = inst->os_user != NULL && engine->os_user != NULL && strcmp(inst->os_user, engine->os_user) == 0;
+
 	*ret = (struct distro_service){0};
 	if (geteuid() != 0)
 		return err_set(e, ERR_REFUSED, "--service requires root");
-	if (strcmp(inst->engine, "postgresql") == 0 && has_owner(inst, "postgres"))
+	if (engine->has_debian_clusters && is_usual_user)
 		return plan_cluster(inst, ret, e);
-	if (config_counts_transactions(inst->engine) && has_owner(inst, "mysql"))
+	if (engine->has_option_files && is_usual_user)
 		return plan_unit(inst, ret, e);
 	return err_set(e, ERR_REFUSED, "the distribution has no service that runs %s as this server's OS user" BY_HAND,
 	               inst->engine);
@@ -136,7 +134,7 @@ static int start_cluster(const struct config_instance *inst, const struct distro
 	if (HOST_RUN(e, "runuser", "-u", inst->os_user, "--", "sh", "-ec", disable_rivals, "sh", port, name) != ERR_OK)
 		return err_wrap(e, "could not keep other clusters with port %s from starting at boot", port);
 	if (host_has_systemd() && (rc = HOST_RUN(e, "systemctl", "daemon-reload")) == ERR_OK)
-		rc = HOST_RUN(e, "systemctl", "enable", "postgresql");
+		rc = HOST_RUN(e, "systemctl", "enable", PACKAGED_CLUSTERS_UNIT);
 	if (rc == ERR_OK)
 		rc = host_flush(s->path, e);
 	if (rc == ERR_OK && !p->is_running)

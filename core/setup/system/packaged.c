@@ -1,6 +1,7 @@
 #include "core/setup/system/packaged.h"
 
 #include "core/base/save.h"
+#include "core/config/engine.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 #include "core/setup/system/network.h"
@@ -16,9 +17,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define POSTGRESQL_PORT 5432
-#define MYSQL_PORT      3306
-#define MYSQL_DIR       "/var/lib/mysql"
 #define LINE_BYTES      8192
 #define PGDG_OLDEST     10
 #define PGDG_NEWEST     24
@@ -67,7 +65,7 @@ static bool read_cluster(const char *line, uint16_t port, const char *data_dir, 
 		return host_is_same_file(data_dir, ret->data_dir) || host_is_same_file(data_dir, conf_dir);
 	return strcmp(port_text, wanted) == 0 &&
 	       (ret->is_running ||
-	        (ret->is_enabled && host_has_systemd() && HOST_RUN(NULL, "systemctl", "is-enabled", "postgresql") == ERR_OK));
+	        (ret->is_enabled && host_has_systemd() && HOST_RUN(NULL, "systemctl", "is-enabled", PACKAGED_CLUSTERS_UNIT) == ERR_OK));
 }
 
 static bool find_cluster(uint16_t port, const char *data_dir, struct packaged *ret)
@@ -107,18 +105,18 @@ static bool find_unit(const char *unit, uint16_t port, struct packaged *ret)
 	return ret->is_running;
 }
 
-/* On Debian the unit "postgresql" stands for all clusters. */
-static bool find_postgresql_unit(struct packaged *ret)
+/* The service of an RPM package. */
+static bool find_versioned_unit(uint16_t port, struct packaged *ret)
 {
 	char unit[PACKAGED_NAME_BYTES], prefix[PACKAGED_NAME_BYTES];
 
 	for (int major = PGDG_OLDEST; major <= PGDG_NEWEST; major++) {
 		snprintf(prefix, sizeof prefix, "/usr/pgsql-%d", major);
 		snprintf(unit, sizeof unit, "postgresql-%d", major);
-		if (access(prefix, F_OK) == 0 && find_unit(unit, POSTGRESQL_PORT, ret))
+		if (access(prefix, F_OK) == 0 && find_unit(unit, port, ret))
 			return true;
 	}
-	return access("/usr/bin/pg_lsclusters", F_OK) != 0 && find_unit("postgresql", POSTGRESQL_PORT, ret);
+	return access("/usr/bin/pg_lsclusters", F_OK) != 0 && find_unit(PACKAGED_CLUSTERS_UNIT, port, ret);
 }
 
 bool packaged_find_by_port(uint16_t port, struct packaged *ret)
@@ -127,25 +125,34 @@ bool packaged_find_by_port(uint16_t port, struct packaged *ret)
 		return true;
 	if (!host_has_systemd())
 		return false;
-	if (port == POSTGRESQL_PORT)
-		return find_postgresql_unit(ret);
-	return port == MYSQL_PORT &&
-	       (find_unit("mariadb", port, ret) || find_unit("mysql", port, ret) || find_unit("mysqld", port, ret));
+	for (const struct engine *engine = engine_next(NULL); engine != NULL; engine = engine_next(engine)) {
+		if (engine->port != port)
+			continue;
+		if (engine->has_debian_clusters && find_versioned_unit(port, ret))
+			return true;
+		for (size_t i = 0; i < countof(engine->units) && engine->units[i] != NULL; i++)
+			if (find_unit(engine->units[i], port, ret))
+				return true;
+	}
+	return false;
 }
 
 bool packaged_find_by_dir(const char *data_dir, struct packaged *ret)
 {
-	static const char *const units[] = {"mariadb", "mysql", "mysqld"};
+	bool is_unit_dir = false;
 
-	if (!host_has_systemd() || !host_is_same_file(data_dir, MYSQL_DIR))
-		return find_cluster(0, data_dir, ret);
-	for (size_t i = 0; i < countof(units); i++) {
-		if (HOST_RUN(NULL, "systemctl", "cat", units[i]) == ERR_OK) {
-			read_unit(units[i], ret);
-			return true;
+	for (const struct engine *engine = engine_next(NULL); engine != NULL; engine = engine_next(engine)) {
+		if (!host_has_systemd() || !host_is_same_file(data_dir, engine->unit_data_dir))
+			continue;
+		is_unit_dir = true;
+		for (size_t i = 0; i < countof(engine->units) && engine->units[i] != NULL; i++) {
+			if (HOST_RUN(NULL, "systemctl", "cat", engine->units[i]) == ERR_OK) {
+				read_unit(engine->units[i], ret);
+				return true;
+			}
 		}
 	}
-	return false;
+	return !is_unit_dir && find_cluster(0, data_dir, ret);
 }
 
 /* out gets "" if systemd does not answer. */
@@ -188,8 +195,9 @@ bool packaged_find_by_pid(pid_t pid, struct packaged *ret)
 		return false;
 	snprintf(number, sizeof number, "%d", (int)pid);
 	read_property(unit, "MainPID", &main_pid);
-	is_found = strcmp(main_pid.data, number) == 0 ||
-	           fnmatch("*@(mysql|maria|postgres|gauss|vastbase)*", unit, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+	is_found = strcmp(main_pid.data, number) == 0;
+	for (const struct engine *engine = engine_next(NULL); engine != NULL; engine = engine_next(engine))
+		is_found |= fnmatch(engine->unit_pattern, unit, FNM_CASEFOLD) == 0;
 	buf_done(&main_pid);
 	read_unit(unit, ret);
 	return is_found && ret->is_running;

@@ -15,6 +15,7 @@ def root(tmp_path):
     (tmp_path / "contrib").mkdir()
     for name in ("include-rules", "call-rules", "layers.py", "layers.txt"):
         shutil.copy(Path(REPO, "contrib", name), tmp_path / "contrib")
+    write(tmp_path / "core/config/engine.c", Path(REPO, "core/config/engine.c").read_text())
     return tmp_path
 
 
@@ -63,6 +64,21 @@ def test_includes_go_down_only(root, source, header, is_allowed):
     done = run(root, "include-rules", source)
     assert done.returncode == (0 if is_allowed else 1), done.stderr
     assert (f"{source}:1: " in done.stdout) != is_allowed
+
+
+@pytest.mark.parametrize("source, line, is_allowed", [
+    ("core/jobs/a.c", 'return strcmp(engine, "mariadb") == 0;', False),
+    ("shell/commands/a.c", 'return c == \'"\' && str_is_one_of(engine, "other|vastbase");', False),
+    ("drivers/backup/restic/a.c", 'return strcmp(engine, "postgresql") == 0;', False),
+    ("drivers/mysql/server/a.c", 'return strcmp(engine, "mariadb") == 0;', True),
+    ("core/jobs/a.c", '/* such as "mysql" */ puts("/etc/mysql");', True),
+    ("store/admin/a.c", 'return strcmp(dialect, "postgresql") == 0;', True),
+])
+def test_only_the_table_and_the_drivers_name_an_engine(root, source, line, is_allowed):
+    write(root / source, "\n" + line + "\n")
+    done = run(root, "include-rules", source, "core/config/engine.c")
+    assert done.returncode == (0 if is_allowed else 1), done.stderr
+    assert (f"{source}:2: names the engine" in done.stdout) != is_allowed
 
 
 @pytest.mark.parametrize("folder, count, is_allowed", [("core/jobs", 40, True), ("core/jobs", 41, False), ("tests/sim", 41, True)])
