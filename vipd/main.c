@@ -181,7 +181,7 @@ static unsigned list_peers(const struct config *c, struct vip_addr peers[CONFIG_
 	unsigned i, count = 0;
 
 	for (i = 0; i < c->nodes_count && count < CONFIG_NODES_MAX; i++)
-		if (!c->nodes[i].is_removed && strcmp(c->nodes[i].role, "arbiter") != 0 &&
+		if (!c->nodes[i].is_removed && c->nodes[i].role != NODE_ARBITER &&
 		    vip_addr_parse(c->nodes[i].address, &peers[count]))
 			count++;
 	return count;

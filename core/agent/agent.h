@@ -5,6 +5,7 @@
 #define AGENT_AGENT_H
 
 #include "core/agent/boots.h"
+#include "core/config/choice.h"
 #include "core/control/control.h"
 #include "core/control/model/quorum_lease.h"
 #include "core/control/model/report.h"
@@ -25,12 +26,6 @@ struct agent_instance {
 	char group[NAME_SIZE];
 	uint16_t port;
 	enum failsafe failsafe; /* as AGENT_SAVE_FAILSAFE had it kept */
-};
-
-enum watchdog_mode {
-	WATCHDOG_OFF,
-	WATCHDOG_AUTOMATIC, /* used when the device works */
-	WATCHDOG_REQUIRED   /* no promotion here without it */
 };
 
 struct agent_setup {

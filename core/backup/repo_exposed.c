@@ -100,7 +100,7 @@ int repo_exposed_put_start(struct buf *sql, const char *password, struct err *e)
 	for (int node = 0; is_on && node < (int)this_node->config->nodes_count; node++) {
 		const struct config_node *n = &this_node->config->nodes[node];
 
-		if (!n->is_removed && strcmp(n->role, "arbiter") != 0)
+		if (!n->is_removed && n->role != NODE_ARBITER)
 			outbox_send_object(node,
 			                   json_pack("{s:s,s:s,s:s}", "t", "repo-password", "id", id, "password", password));
 	}

@@ -3,14 +3,9 @@
 #include <fnmatch.h>
 #include <string.h>
 
-bool client_tls_is_set_to(const struct config *c, const char *value)
-{
-	return c->sql.tls != nullptr && strcmp(c->sql.tls, value) == 0;
-}
-
 bool client_tls_is_possible(const struct config *c)
 {
-	return c->sql.cert != nullptr || strcmp(c->tls.mode, "insecure-plaintext") != 0;
+	return c->sql.cert != nullptr || c->tls.mode != TLS_PLAINTEXT;
 }
 
 bool client_tls_is_required_by(const char *text)

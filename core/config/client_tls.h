@@ -7,9 +7,6 @@
 /* The cluster's policy, for the store's port and for new groups. Only a new store begins with `required`. */
 #define CLIENT_TLS_POLICY "client_tls"
 
-/* Whether node.yaml has this value for `sql: tls`. An omitted key is neither `offered` nor `required`. */
-[[nodiscard]] bool client_tls_is_set_to(const struct config *c, const char *value);
-
 /* The store's port has a certificate. Without one, the policy is ignored. */
 [[nodiscard]] bool client_tls_is_possible(const struct config *c);
 

@@ -22,9 +22,9 @@ static const struct config_key ports_keys[] = {
 };
 
 static const struct config_key sql_keys[] = {
-        KEY_STRING("auth", struct config_sql, auth),
+        KEY_CHOICE("auth", struct config_sql, auth, sql_auth_names),
         KEY_STRING("listen", struct config_sql, listen),
-        KEY_STRING("tls", struct config_sql, tls),
+        KEY_CHOICE("tls", struct config_sql, tls, sql_tls_names),
         KEY_STRING("cert", struct config_sql, cert),
         KEY_STRING("key", struct config_sql, key),
         KEY_NUMBER("max_connections", struct config_sql, max_connections),
@@ -32,7 +32,7 @@ static const struct config_key sql_keys[] = {
 };
 
 static const struct config_key tls_keys[] = {
-        KEY_STRING("mode", struct config_tls, mode),
+        KEY_CHOICE("mode", struct config_tls, mode, tls_mode_names),
         KEY_STRING("ca", struct config_tls, ca),
         KEY_STRING("cert", struct config_tls, cert),
         KEY_STRING("key", struct config_tls, key),
@@ -63,7 +63,7 @@ static const struct config_key backup_keys[] = {
 static const struct config_key node_keys[] = {
         KEY_REQUIRED("name", struct config_node, name),
         KEY_REQUIRED("address", struct config_node, address),
-        KEY_STRING("role", struct config_node, role),
+        KEY_CHOICE("role", struct config_node, role, node_role_names),
         KEY_STRING("failure_domain", struct config_node, failure_domain),
         KEY_NUMBER("peer_port", struct config_node, peer_port),
         KEY_NUMBER("raft_port", struct config_node, raft_port),
@@ -123,7 +123,7 @@ static const struct config_key instance_keys[] = {
 static const struct config_key config_keys[] = {
         KEY_REQUIRED("cluster", struct config, cluster),
         KEY_REQUIRED("node", struct config, node),
-        KEY_STRING("role", struct config, role),
+        KEY_CHOICE("role", struct config, role, node_role_names),
         KEY_REQUIRED("address", struct config, address),
         KEY_STRING("state_dir", struct config, state_dir),
         KEY_STRING("run_dir", struct config, run_dir),
@@ -147,7 +147,7 @@ static const struct config_key config_keys[] = {
         {},
 };
 
-struct config_node *config_add_node(struct config *c, const char *name, const char *address, const char *role)
+struct config_node *config_add_node(struct config *c, const char *name, const char *address, enum node_role role)
 {
 	struct config_node *n = &c->nodes[c->nodes_count];
 
@@ -156,7 +156,7 @@ struct config_node *config_add_node(struct config *c, const char *name, const ch
 	memset(n, 0, sizeof *n);
 	n->name = mem_strdup(name);
 	n->address = mem_strdup(address);
-	n->role = mem_strdup(role);
+	n->role = role;
 	n->failure_domain = mem_strdup("");
 	n->peer_port = c->ports.peer;
 	n->raft_port = c->ports.raft;
@@ -285,7 +285,7 @@ bool config_needs_vipd(const struct config *c)
 
 bool config_is_arbiter(const struct config *c)
 {
-	return strcmp(c->role, "arbiter") == 0;
+	return c->role == NODE_ARBITER;
 }
 
 char *config_path_dbd(const struct config *c, const char *group, char *buf)

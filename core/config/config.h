@@ -58,6 +58,7 @@
 #include "core/base/err.h"
 #include "core/base/str.h"
 #include "core/base/try.h"
+#include "core/config/choice.h"
 #include "core/config/engine.h"
 
 #include <stdbool.h>
@@ -70,15 +71,15 @@ struct config_ports {
 };
 
 struct config_sql {
-	char *auth;       /* "scram", "insecure-trust" or "off" */
+	enum sql_auth auth;
 	char *listen;     /* numeric address of the TCP listener */
-	char *tls;        /* "offered" or "required" */
+	enum client_tls tls;
 	char *cert, *key; /* NULL: the node's own */
 	unsigned max_connections;
 };
 
 struct config_tls {
-	char *mode; /* "managed", "files" or "insecure-plaintext" */
+	enum tls_mode mode;
 	char *ca, *cert, *key;
 	char *server; /* of the database servers: certificate and key */
 };
@@ -116,7 +117,7 @@ struct config_fence_node {
 };
 
 struct config_fence {
-	char *mode;    /* "optional" or "required" */
+	enum fence_mode mode;
 	char *command; /* a path; NULL: none */
 	uint32_t limit_s;
 	char **options; /* for every node */
@@ -126,14 +127,14 @@ struct config_fence {
 };
 
 struct config_watchdog {
-	char *mode; /* "off", "automatic" or "required" */
+	enum watchdog_mode mode;
 	char *device;
 };
 
 struct config_node {
 	char *name;
 	char *address;
-	char *role;           /* "data" (default) or "arbiter" */
+	enum node_role role;
 	char *failure_domain; /* "" when not said */
 	uint16_t peer_port, raft_port, sql_port;
 	bool is_removed; /* was a member of the cluster (core/config/roster.h): neither dialled nor listened to */
@@ -182,7 +183,8 @@ struct config_instance {
 /* After config_load every string that has a default is set, and every port too. nodes has room for CONFIG_NODES_MAX, so that
  * pointers into it stay good while the cluster grows, and this node is always among them. */
 struct config {
-	char *cluster, *node, *role, *address, *state_dir, *run_dir, *user, *profile, *vip_allow, *failure_domain;
+	char *cluster, *node, *address, *state_dir, *run_dir, *user, *profile, *vip_allow, *failure_domain;
+	enum node_role role;
 	struct config_ports ports;
 	struct config_sql sql;
 	struct config_tls tls;
@@ -222,7 +224,7 @@ void config_free(struct config *c);
 DEFINE_RELEASE(struct config *, config_free)
 
 /* Append a node; strings are copied. NULL when there are CONFIG_NODES_MAX already. Borrowed. */
-struct config_node *config_add_node(struct config *c, const char *name, const char *address, const char *role);
+struct config_node *config_add_node(struct config *c, const char *name, const char *address, enum node_role role);
 
 /* config_check.c: defaults for what was left out; then ERR_INVAL names the keys ("sql: auth: ..."), what is wrong and what
  * would be right. *ret_item: the entry of nodes, instances or vips that is wrong, or -1. */

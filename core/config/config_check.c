@@ -45,23 +45,19 @@ void config_fill_defaults(struct config *c)
 {
 	unsigned i;
 
-	default_str(&c->role, "data");
 	default_str(&c->state_dir, CONFIG_STATE_DIR);
 	default_str(&c->run_dir, CONFIG_RUN_DIR);
 	default_str(&c->profile, "default");
 	default_str(&c->vip_allow, "/etc/mha4rdb/vip.allow");
 	default_str(&c->failure_domain, "");
-	default_str(&c->tls.mode, "managed");
 	default_port(&c->ports.peer, CONFIG_PEER_PORT);
 	default_port(&c->ports.raft, CONFIG_RAFT_PORT);
 	default_port(&c->ports.sql, CONFIG_SQL_PORT);
-	default_str(&c->sql.auth, "scram");
 	default_str(&c->sql.listen, "0.0.0.0");
 	if (c->sql.max_connections == 0)
 		c->sql.max_connections = SQL_CONNECTIONS;
 	settle_nodes(c);
 	for (i = 0; i < c->nodes_count; i++) {
-		default_str(&c->nodes[i].role, "data");
 		default_str(&c->nodes[i].failure_domain, "");
 		default_port(&c->nodes[i].peer_port, c->ports.peer);
 		default_port(&c->nodes[i].raft_port, c->ports.raft);
@@ -79,22 +75,16 @@ void config_fill_defaults(struct config *c)
 	}
 }
 
+/* For a word that is only passed on. NULL: the key was omitted. */
 static int check_choice(const char *key, const char *value, const char *const *choices, struct err *e)
 {
-	struct buf list = {0};
-	unsigned i;
-	int rc;
+	AUTO(buf_done) struct buf list = {};
 
-	for (i = 0; choices[i] != NULL; i++) {
-		if (strcmp(value, choices[i]) == 0) {
-			buf_done(&list);
-			return ERR_OK;
-		}
+	if (value == NULL || choice_find(choices, value) >= 0)
+		return ERR_OK;
+	for (unsigned i = 0; choices[i] != NULL; i++)
 		buf_printf(&list, "%s%s", i > 0 ? ", " : "", choices[i]);
-	}
-	rc = err_set(e, ERR_INVAL, "%s: \"%s\" is not one of %s", key, value, list.data);
-	buf_done(&list);
-	return rc;
+	return err_set(e, ERR_INVAL, "%s: \"%s\" is not one of %s", key, value, list.data);
 }
 
 static int check_address(const char *key, const char *address, struct err *e)
@@ -116,25 +106,19 @@ static int check_name(const char *key, const char *name, struct err *e)
 	               key, name);
 }
 
-static const char *const roles[] = {"data", "arbiter", NULL};
-
 static int check_nodes(const struct config *c, int *ret_item, struct err *e)
 {
 	const struct config_node *self = config_find_node(c, c->node);
-	unsigned i, j;
-	int rc;
 
-	if (c->nodes_count > 1 && strcmp(c->tls.mode, "managed") == 0)
+	if (c->nodes_count > 1 && c->tls.mode == TLS_MANAGED)
 		return err_set(e, ERR_INVAL,
 		               "nodes: with tls mode managed, hosts join with a join token from `mha-shell node add`: remove "
 		               "nodes, or provide your own certificates (tls: {mode: files, ...})");
-	for (i = 0; i < c->nodes_count; i++) {
+	for (unsigned i = 0; i < c->nodes_count; i++) {
 		*ret_item = (int)i;
-		if ((rc = check_name("nodes: name", c->nodes[i].name, e)) != ERR_OK ||
-		    (rc = check_address("nodes: address", c->nodes[i].address, e)) != ERR_OK ||
-		    (rc = check_choice("nodes: role", c->nodes[i].role, roles, e)) != ERR_OK)
-			return rc;
-		for (j = 0; j < i; j++)
+		TRY(check_name("nodes: name", c->nodes[i].name, e));
+		TRY(check_address("nodes: address", c->nodes[i].address, e));
+		for (unsigned j = 0; j < i; j++)
 			if (strcmp(c->nodes[i].name, c->nodes[j].name) == 0)
 				return err_set(e, ERR_INVAL,
 				               "nodes: two nodes are named \"%s\" (%s and %s): node names must be unique",
@@ -147,9 +131,8 @@ static int check_nodes(const struct config *c, int *ret_item, struct err *e)
 	if (strcmp(self->address, c->address) != 0)
 		return err_set(e, ERR_INVAL, "address: %s differs from %s under nodes for \"%s\": they must match", c->address,
 		               self->address, c->node);
-	if (strcmp(self->role, c->role) != 0)
-		return err_set(e, ERR_INVAL, "role: %s differs from %s under nodes for \"%s\": they must match", c->role,
-		               self->role, c->node);
+	if (self->role != c->role)
+		return err_set(e, ERR_INVAL, "role: %s differs from %s under nodes for \"%s\": they must match", node_role_names[c->role], node_role_names[self->role], c->node);
 	return ERR_OK;
 }
 
@@ -163,7 +146,7 @@ static int check_server(const struct config *c, const struct config_instance *in
 		return err_set(e, ERR_INVAL, "engine: \"%s\" is not one of %s", inst->engine, names.data);
 	}
 	TRY(config_check_instance(inst, e));
-	if (config_needs_server_cert(inst) && strcmp(c->tls.mode, "managed") != 0 && c->tls.server == NULL)
+	if (config_needs_server_cert(inst) && c->tls.mode != TLS_MANAGED && c->tls.server == NULL)
 		return err_set(e, ERR_INVAL,
 		               "replication_tls: %s needs certificates for the servers: with tls mode files, set tls: server",
 		               inst->replication_tls);
@@ -178,8 +161,9 @@ static int check_engines(const struct config *c, int *ret_item, struct err *e)
 		const struct config_instance *engine = &c->engines[i];
 
 		*ret_item = (int)i;
-		if (check_server(c, engine, e) != ERR_OK || check_name("name", engine->group, e) != ERR_OK)
+		if (check_server(c, engine, e) != ERR_OK)
 			return err_wrap(e, "engines");
+		TRY(check_name("engines: name", engine->group, e));
 		if (engine->data_dir[0] != '/')
 			return err_set(e, ERR_INVAL, "engines: data_root: \"%s\" is not an absolute path", engine->data_dir);
 		if (config_find_engine(c, engine->group) != engine)
@@ -193,36 +177,32 @@ static int check_instances(const struct config *c, int *ret_item, struct err *e)
 {
 	static const char *const durabilities[] = {"sync", "quorum", "async", NULL};
 	static const char *const policies[] = {"failover", "restart", NULL};
-	unsigned i, j;
-	int rc;
 
 	if (config_is_arbiter(c) && (c->instances_count > 0 || c->vips_count > 0))
 		return err_set(e, ERR_INVAL, "role: an arbiter cannot have instances or vips: remove them or use role: data");
-	for (i = 0; i < c->instances_count; i++) {
+	for (unsigned i = 0; i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i];
 
 		*ret_item = (int)i;
-		if ((rc = check_name("instances: group", inst->group, e)) != ERR_OK ||
-		    (rc = check_choice("instances: durability", inst->durability, durabilities, e)) != ERR_OK ||
-		    (rc = check_choice("instances: on_failure", inst->on_failure, policies, e)) != ERR_OK)
-			return rc;
+		TRY(check_name("instances: group", inst->group, e));
+		TRY(check_choice("instances: durability", inst->durability, durabilities, e));
+		TRY(check_choice("instances: on_failure", inst->on_failure, policies, e));
 		if (check_server(c, inst, e) != ERR_OK)
 			return err_wrap(e, "instances");
 		if (inst->data_dir[0] != '/')
 			return err_set(e, ERR_INVAL, "instances: data_dir: \"%s\" is not an absolute path", inst->data_dir);
-		for (j = 0; j < i; j++)
+		for (unsigned j = 0; j < i; j++)
 			if (strcmp(inst->group, c->instances[j].group) == 0)
 				return err_set(e, ERR_INVAL,
 				               "instances: two instances of group \"%s\": a node can have only one instance "
 				               "per group",
 				               inst->group);
 	}
-	for (i = 0; i < c->vips_count; i++) {
+	for (unsigned i = 0; i < c->vips_count; i++) {
 		const char *owner = c->vips[i].owner;
 
 		*ret_item = (int)i;
-		if ((rc = check_address("vips: address", c->vips[i].address, e)) != ERR_OK)
-			return rc;
+		TRY(check_address("vips: address", c->vips[i].address, e));
 		if (strcmp(owner, "leader") != 0 && (vip_owner_group(owner) == NULL || !str_is_name(vip_owner_group(owner))))
 			return err_set(e, ERR_INVAL,
 			               "vips: owner: \"%s\" must be \"leader\", \"group:NAME\" or \"replica:NAME\"", owner);
@@ -247,36 +227,24 @@ static int check_dirs(const struct config *c, struct err *e)
 
 static int check_tls(const struct config *c, struct err *e)
 {
-	static const char *const modes[] = {"managed", "files", "insecure-plaintext", NULL};
-	bool has_files = c->tls.ca != NULL || c->tls.cert != NULL || c->tls.key != NULL || c->tls.server != NULL;
-	int rc = check_choice("tls: mode", c->tls.mode, modes, e);
+	const struct config_tls *t = &c->tls;
 
-	if (rc != ERR_OK)
-		return rc;
-	if (strcmp(c->tls.mode, "files") != 0)
-		return has_files ? err_set(e, ERR_INVAL,
-		                           "tls: ca, cert, key and server are valid only with mode: files, not \"%s\"",
-		                           c->tls.mode)
-		                 : ERR_OK;
-	if (c->tls.ca == NULL || c->tls.cert == NULL || c->tls.key == NULL)
+	if (t->mode != TLS_FILES && (t->ca != NULL || t->cert != NULL || t->key != NULL || t->server != NULL))
+		return err_set(e, ERR_INVAL, "tls: ca, cert, key and server are valid only with mode: files, not \"%s\"",
+		               tls_mode_names[t->mode]);
+	if (t->mode == TLS_FILES && (t->ca == NULL || t->cert == NULL || t->key == NULL))
 		return err_set(e, ERR_INVAL, "tls: mode: files requires ca, cert and key, the paths of three PEM files");
 	return ERR_OK;
 }
 
 static int check_sql(const struct config *c, struct err *e)
 {
-	static const char *const auths[] = {"scram", "insecure-trust", "off", NULL};
-	static const char *const offers[] = {"offered", "required", NULL};
 	const struct config_sql *s = &c->sql;
-	int rc;
 
-	if ((rc = check_choice("sql: auth", s->auth, auths, e)) != ERR_OK ||
-	    (s->tls != NULL && (rc = check_choice("sql: tls", s->tls, offers, e)) != ERR_OK) ||
-	    (rc = check_address("sql: listen", s->listen, e)) != ERR_OK)
-		return rc;
+	TRY(check_address("sql: listen", s->listen, e));
 	if ((s->cert == NULL) != (s->key == NULL))
 		return err_set(e, ERR_INVAL, "sql: cert and key must be set together; omit both to use the node's certificate");
-	if (client_tls_is_set_to(c, "required") && !client_tls_is_possible(c))
+	if (c->sql.tls == SQL_TLS_REQUIRED && !client_tls_is_possible(c))
 		return err_set(e, ERR_INVAL,
 		               "sql: tls: required needs a certificate: with tls mode insecure-plaintext, set sql: cert and "
 		               "key");
@@ -289,24 +257,20 @@ int config_check(struct config *c, int *ret_item, struct err *e)
 	static const char *const healths[] = {"insecure-open", NULL};
 	static const char *const levels[] = {"debug", "info", "warn", "error", NULL};
 	static const char *const formats[] = {"json", "text", "journald", NULL};
-	int rc;
 
 	*ret_item = -1;
-	if ((rc = check_name("cluster", c->cluster, e)) != ERR_OK || (rc = check_name("node", c->node, e)) != ERR_OK ||
-	    (rc = check_address("address", c->address, e)) != ERR_OK ||
-	    (rc = check_choice("role", c->role, roles, e)) != ERR_OK ||
-	    (rc = check_choice("profile", c->profile, profiles, e)) != ERR_OK)
-		return rc;
-	if (c->api.health != NULL && (rc = check_choice("api: health", c->api.health, healths, e)) != ERR_OK)
-		return rc;
-	if (c->log.level != NULL && (rc = check_choice("log: level", c->log.level, levels, e)) != ERR_OK)
-		return rc;
-	if (c->log.format != NULL && (rc = check_choice("log: format", c->log.format, formats, e)) != ERR_OK)
-		return rc;
-	if ((rc = check_tls(c, e)) != ERR_OK || (rc = check_sql(c, e)) != ERR_OK)
-		return rc;
-	if ((rc = check_dirs(c, e)) != ERR_OK || (rc = config_settle_backup(c, e)) != ERR_OK ||
-	    (rc = check_nodes(c, ret_item, e)) != ERR_OK || (rc = check_engines(c, ret_item, e)) != ERR_OK)
-		return rc;
+	TRY(check_name("cluster", c->cluster, e));
+	TRY(check_name("node", c->node, e));
+	TRY(check_address("address", c->address, e));
+	TRY(check_choice("profile", c->profile, profiles, e));
+	TRY(check_choice("api: health", c->api.health, healths, e));
+	TRY(check_choice("log: level", c->log.level, levels, e));
+	TRY(check_choice("log: format", c->log.format, formats, e));
+	TRY(check_tls(c, e));
+	TRY(check_sql(c, e));
+	TRY(check_dirs(c, e));
+	TRY(config_settle_backup(c, e));
+	TRY(check_nodes(c, ret_item, e));
+	TRY(check_engines(c, ret_item, e));
 	return check_instances(c, ret_item, e);
 }

@@ -77,7 +77,7 @@ static int check_ports(const struct config *c, struct err *e)
 	static const char *const keys[] = {"peer", "raft", "sql"};
 	const unsigned ports[] = {c->ports.peer, c->ports.raft, c->ports.sql};
 
-	for (unsigned i = 0; i < (strcmp(c->sql.auth, "off") == 0 ? 2U : 3U); i++) {
+	for (unsigned i = 0; i < (c->sql.auth == SQL_AUTH_OFF ? 2U : 3U); i++) {
 		for (unsigned k = 0; k < i; k++)
 			if (ports[k] == ports[i])
 				return err_set(e, ERR_INVAL, "ports: %s and %s are both %u", keys[k], keys[i], ports[i]);

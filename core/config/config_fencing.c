@@ -1,6 +1,7 @@
 #include "core/config/config_fencing.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -37,7 +38,7 @@ static const struct config_key fence_node_keys[] = {
 
 const struct config_key config_fence_keys[] = {
         KEY_REQUIRED("command", struct config_fence, command),
-        KEY_STRING("mode", struct config_fence, mode),
+        KEY_CHOICE("mode", struct config_fence, mode, fence_mode_names),
         KEY_NUMBER("limit_s", struct config_fence, limit_s),
         KEY_STRINGS("options", struct config_fence, options),
         KEY_LIST("nodes", struct config_fence, nodes, fence_node_keys, CONFIG_NODES_MAX),
@@ -45,21 +46,10 @@ const struct config_key config_fence_keys[] = {
 };
 
 const struct config_key config_watchdog_keys[] = {
-        KEY_STRING("mode", struct config_watchdog, mode),
+        KEY_CHOICE("mode", struct config_watchdog, mode, watchdog_mode_names),
         KEY_STRING("device", struct config_watchdog, device),
         {},
 };
-
-static int settle_watchdog(struct config_watchdog *w, struct err *e)
-{
-	if (w->mode == NULL)
-		w->mode = mem_strdup("off");
-	if (w->device == NULL)
-		w->device = mem_strdup("/dev/watchdog");
-	if (strcmp(w->mode, "off") != 0 && strcmp(w->mode, "automatic") != 0 && strcmp(w->mode, "required") != 0)
-		return err_set(e, ERR_INVAL, "watchdog: mode: \"%s\" is not one of off, automatic, required", w->mode);
-	return ERR_OK;
-}
 
 static int check_options(const char *key, char *const *options, unsigned count, struct err *e)
 {
@@ -78,23 +68,18 @@ static int check_options(const char *key, char *const *options, unsigned count, 
 
 static int settle_fence(struct config_fence *f, struct err *e)
 {
-	unsigned i;
-	int rc;
-
-	if (f->mode == NULL)
-		f->mode = mem_strdup("optional");
-	if (strcmp(f->mode, "optional") != 0 && strcmp(f->mode, "required") != 0)
-		return err_set(e, ERR_INVAL, "fence: mode: \"%s\" is not one of optional, required", f->mode);
+	if (f->mode == FENCE_NONE)
+		f->mode = FENCE_OPTIONAL;
 	if (f->command != NULL && f->command[0] != '/')
 		return err_set(e, ERR_INVAL, "fence: command: \"%s\" is not the absolute path of a program", f->command);
 	if (f->limit_s == 0)
 		f->limit_s = FENCE_S;
 	if (f->limit_s > FENCE_MAX_S)
 		return err_set(e, ERR_INVAL, "fence: limit_s: %u exceeds the maximum of %d", f->limit_s, FENCE_MAX_S);
-	rc = check_options("fence: options", f->options, f->options_count, e);
-	for (i = 0; rc == ERR_OK && i < f->nodes_count; i++)
-		rc = check_options("fence: nodes: options", f->nodes[i].options, f->nodes[i].options_count, e);
-	return rc;
+	TRY(check_options("fence: options", f->options, f->options_count, e));
+	for (unsigned i = 0; i < f->nodes_count; i++)
+		TRY(check_options("fence: nodes: options", f->nodes[i].options, f->nodes[i].options_count, e));
+	return ERR_OK;
 }
 
 static int settle_hook(struct config_hook *h, const char *name, uint32_t standard_s, uint32_t max_s, struct err *e)
@@ -120,15 +105,14 @@ static int check_owner(const char *path, struct err *e)
 int config_settle_fencing(struct config *c, const char *path, struct err *e)
 {
 	struct config_hooks *h = &c->hooks;
-	int rc;
 
-	if ((rc = settle_hook(&h->before_promote, "before_promote", CHECK_S, CHECK_MAX_S, e)) != ERR_OK ||
-	    (rc = settle_hook(&h->before_stop, "before_stop", STOP_S, STOP_MAX_S, e)) != ERR_OK ||
-	    (rc = settle_hook(&h->on_role_change, "on_role_change", CHECK_S, NEWS_MAX_S, e)) != ERR_OK ||
-	    (rc = settle_hook(&h->on_alert, "on_alert", CHECK_S, ALERT_MAX_S, e)) != ERR_OK)
-		return rc;
-	if ((rc = settle_fence(&c->fence, e)) != ERR_OK || (rc = settle_watchdog(&c->watchdog, e)) != ERR_OK)
-		return rc;
+	TRY(settle_hook(&h->before_promote, "before_promote", CHECK_S, CHECK_MAX_S, e));
+	TRY(settle_hook(&h->before_stop, "before_stop", STOP_S, STOP_MAX_S, e));
+	TRY(settle_hook(&h->on_role_change, "on_role_change", CHECK_S, NEWS_MAX_S, e));
+	TRY(settle_hook(&h->on_alert, "on_alert", CHECK_S, ALERT_MAX_S, e));
+	TRY(settle_fence(&c->fence, e));
+	if (c->watchdog.device == NULL)
+		c->watchdog.device = mem_strdup("/dev/watchdog");
 	if (c->fence.command != NULL || h->before_promote.command != NULL || h->before_stop.command != NULL ||
 	    h->on_role_change.command != NULL || h->on_alert.command != NULL)
 		return check_owner(path, e);

@@ -53,8 +53,7 @@ static void respell_owner(char *owner)
 
 void config_respell(struct config *c)
 {
-	char *const words[] = {c->cluster,    c->role,      c->profile,    c->tls.mode,   c->sql.auth,     c->sql.tls,
-	                       c->api.health, c->log.level, c->log.format, c->fence.mode, c->watchdog.mode};
+	char *const words[] = {c->cluster, c->profile, c->api.health, c->log.level, c->log.format};
 
 	for (size_t i = 0; i < countof(words); i++)
 		name_fold(words[i]);
@@ -62,7 +61,6 @@ void config_respell(struct config *c)
 	respell_domain(&c->failure_domain);
 	for (unsigned i = 0; i < c->nodes_count; i++) {
 		name_fold_host(c->nodes[i].name);
-		name_fold(c->nodes[i].role);
 		respell_domain(&c->nodes[i].failure_domain);
 	}
 	for (unsigned i = 0; i < c->fence.nodes_count; i++)

@@ -1,8 +1,12 @@
 #include "core/config/config_yaml.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/base/units.h"
+#include "core/config/choice.h"
+#include "core/config/name.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -128,7 +132,7 @@ static int refuse_form(size_t line, const struct config_key *k, struct err *e)
 		buf_puts(&form, units_describe(base));
 	} else if (is_number) {
 		buf_printf(&form, "a whole number from 0 to %" PRIu64 ", without a unit or leading zeros", max_of(k));
-	} else if (k->form == FORM_STRING) {
+	} else if (k->form == FORM_STRING || k->form == FORM_CHOICE) {
 		buf_puts(&form, "a non-empty string; quote it if it begins with [ or {");
 	} else if (k->form == FORM_MAPPING) {
 		buf_puts(&form, "a mapping with the keys ");
@@ -191,31 +195,51 @@ static int refuse_key(const yaml_node_t *key, const struct config_key *keys, str
 	return ERR_INVAL;
 }
 
-static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const struct config_key *keys, char *target,
-                        struct err *e);
+static int read_choice(const yaml_node_t *value, const struct config_key *parent, const struct config_key *k, void *member, struct err *e)
+{
+	AUTO(free_local) char *word = mem_strdup(text_of(value));
+	AUTO(buf_done) struct buf names = {};
+
+	name_fold(word);
+	int choice = choice_find(k->names, word);
+
+	if (choice >= 0) {
+		assert(k->size == sizeof choice);
+		memcpy(member, &choice, sizeof choice);
+		return ERR_OK;
+	}
+	for (const char *const *name = k->names; *name != NULL; name++)
+		buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", *name);
+	(void)err_set(e, ERR_INVAL, "%s: \"%s\" is not one of %s", k->name, word, names.data);
+	if (parent->name != NULL)
+		(void)err_wrap(e, "%s", parent->name);
+	(void)err_wrap(e, "line %zu", line_of(value));
+	return ERR_INVAL;
+}
+
+static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const struct config_key *parent, char *target, struct err *e);
 
 static int read_list(yaml_document_t *doc, const yaml_node_t *list, const struct config_key *k, char *target, struct err *e)
 {
 	size_t count = item_count(list);
 	char *entries = count > 0 ? mem_alloc(count * k->size) : NULL;
-	int rc = ERR_OK;
 
 	memcpy(target + k->offset, (void *)&entries, sizeof entries);
 	*(unsigned *)(target + k->count_offset) = (unsigned)count;
-	for (size_t i = 0; rc == ERR_OK && i < count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		const yaml_node_t *item = item_at(doc, list, i);
 
 		if (item->type != (k->keys != NULL ? YAML_MAPPING_NODE : YAML_SCALAR_NODE))
-			rc = refuse_form(line_of(item), k, e);
-		else if (k->keys != NULL)
-			rc = read_mapping(doc, item, k->keys, entries + i * k->size, e);
+			return refuse_form(line_of(item), k, e);
+		if (k->keys != NULL)
+			TRY(read_mapping(doc, item, k, entries + i * k->size, e));
 		else
 			((char **)entries)[i] = mem_strdup(text_of(item));
 	}
-	return rc;
+	return ERR_OK;
 }
 
-static int read_value(yaml_document_t *doc, const yaml_node_pair_t *pair, const struct config_key *k, char *target,
+static int read_value(yaml_document_t *doc, const yaml_node_pair_t *pair, const struct config_key *parent, const struct config_key *k, char *target,
                       struct err *e)
 {
 	const yaml_node_t *value = yaml_document_get_node(doc, pair->value);
@@ -228,6 +252,10 @@ static int read_value(yaml_document_t *doc, const yaml_node_pair_t *pair, const 
 			break;
 		*(char **)(target + k->offset) = mem_strdup(text);
 		return ERR_OK;
+	case FORM_CHOICE:
+		if (value->type != YAML_SCALAR_NODE)
+			break;
+		return read_choice(value, parent, k, target + k->offset, e);
 	case FORM_NUMBER:
 	case FORM_NUMBER_POINTER:
 		if (!read_number(text, k, target + k->offset))
@@ -238,7 +266,7 @@ static int read_value(yaml_document_t *doc, const yaml_node_pair_t *pair, const 
 			return refuse_unspaced(line_of(value), text, e);
 		if (value->type != YAML_MAPPING_NODE)
 			break;
-		return read_mapping(doc, value, k->keys, target + k->offset, e);
+		return read_mapping(doc, value, k, target + k->offset, e);
 	case FORM_LIST:
 		if (value->type != YAML_SEQUENCE_NODE)
 			break;
@@ -251,10 +279,10 @@ static int read_value(yaml_document_t *doc, const yaml_node_pair_t *pair, const 
 }
 
 /* The recursion follows the tables, so aliases cannot make it endless. */
-static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const struct config_key *keys, char *target,
-                        struct err *e)
+static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const struct config_key *parent, char *target,
+ struct err *e)
 {
-	const struct config_key *k;
+	const struct config_key *keys = parent->keys, *k;
 
 	for (const yaml_node_pair_t *p = map->data.mapping.pairs.start; p < map->data.mapping.pairs.top; p++) {
 		const yaml_node_t *key = yaml_document_get_node(doc, p->key);
@@ -268,8 +296,7 @@ static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const stru
 		if (first != p)
 			return err_set(e, ERR_INVAL, "line %zu: duplicate key `%s`, first set on line %zu", line_of(key),
 			               k->name, line_of(yaml_document_get_node(doc, first->key)));
-		if (read_value(doc, p, k, target, e) != ERR_OK)
-			return ERR_INVAL;
+		TRY(read_value(doc, p, parent, k, target, e));
 	}
 	for (k = keys; k->name != NULL; k++)
 		if (k->is_required && find_pair(doc, map, k->name, strlen(k->name)) == NULL)
@@ -288,7 +315,7 @@ static int read_root(yaml_document_t *doc, const struct config_key *keys, void *
 		return refuse_unspaced(line_of(root), text_of(root), e);
 	if (root->type != YAML_MAPPING_NODE)
 		return err_set(e, ERR_INVAL, "line %zu: expected lines of the form `key: value`", line_of(root));
-	return read_mapping(doc, root, keys, target, e);
+	return read_mapping(doc, root, &(struct config_key){.keys = keys}, target, e);
 }
 
 /* The document also ends at a line that is indented less than its first. Only the next event shows that as an error. */
@@ -326,7 +353,7 @@ void config_yaml_done(const struct config_key *keys, void *target)
 
 		if (k->form == FORM_MAPPING)
 			config_yaml_done(k->keys, member);
-		if (k->form == FORM_MAPPING || k->form == FORM_NUMBER)
+		if (k->form == FORM_MAPPING || k->form == FORM_NUMBER || k->form == FORM_CHOICE)
 			continue;
 		memcpy((void *)&owned, member, sizeof owned);
 		for (size_t i = 0; k->form == FORM_LIST && i < *(unsigned *)((char *)target + k->count_offset); i++) {

@@ -10,6 +10,7 @@
 
 enum config_form {
 	FORM_STRING,         /* char * */
+	FORM_CHOICE,         /* an enum of choice.h, written in any case */
 	FORM_NUMBER,         /* uint16_t or uint32_t; it may have a unit if the key ends in _s or _days */
 	FORM_NUMBER_POINTER, /* uint32_t *, where 0 differs from a missing key */
 	FORM_MAPPING,        /* a struct */
@@ -24,6 +25,7 @@ struct config_key {
 	size_t offset;
 	size_t size;                   /* of the member, or of a list's entry */
 	const struct config_key *keys; /* of a mapping, or of a list's entries; nullptr for a list of strings */
+	const char *const *names;      /* of a choice */
 	size_t count_offset;
 	uint32_t max_count;
 };
@@ -32,6 +34,7 @@ struct config_key {
 
 #define KEY_STRING(key, type, member)         {KEY_AT(key, type, member), .form = FORM_STRING}
 #define KEY_REQUIRED(key, type, member)       {KEY_AT(key, type, member), .form = FORM_STRING, .is_required = true}
+#define KEY_CHOICE(key, type, member, words)  {KEY_AT(key, type, member), .form = FORM_CHOICE, .names = (words)}
 #define KEY_NUMBER(key, type, member)         {KEY_AT(key, type, member), .form = FORM_NUMBER}
 #define KEY_NUMBER_POINTER(key, type, member) {KEY_AT(key, type, member), .form = FORM_NUMBER_POINTER}
 #define KEY_MAPPING(key, type, member, table) {KEY_AT(key, type, member), .form = FORM_MAPPING, .keys = (table)}

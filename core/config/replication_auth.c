@@ -20,5 +20,5 @@ enum replication_auth replication_auth_parse(const char *name)
 bool replication_auth_is_possible(const struct config *c, const char *engine)
 {
 	return engine_of(engine)->has_replication_auth &&
-	       (strcmp(c->tls.mode, "managed") == 0 || (strcmp(c->tls.mode, "files") == 0 && c->tls.server != NULL));
+	       (c->tls.mode == TLS_MANAGED || (c->tls.mode == TLS_FILES && c->tls.server != NULL));
 }

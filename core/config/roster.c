@@ -3,6 +3,7 @@
 #include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -36,16 +37,28 @@ static int take_port(const json_t *o, const char *key, uint16_t *ret, struct err
 	return ERR_OK;
 }
 
-static int check_node(const struct roster_node *n, struct err *e)
+static int take_node(const json_t *o, struct roster_node *n, struct err *e)
 {
+	char role[12];
 	unsigned char ip[16];
+
+	TRY(take_text(o, "name", n->name, sizeof n->name, e));
+	TRY(take_text(o, "address", n->address, sizeof n->address, e));
+	TRY(take_text(o, "role", role, sizeof role, e));
+	TRY(take_text(o, "failure_domain", n->failure_domain, sizeof n->failure_domain, e));
+	TRY(take_text(o, "raft_id", n->raft_id, sizeof n->raft_id, e));
+	TRY(take_port(o, "peer_port", &n->peer_port, e));
+	TRY(take_port(o, "raft_port", &n->raft_port, e));
+	TRY(take_port(o, "sql_port", &n->sql_port, e));
+	n->role = node_role_of(role);
+	n->is_removed = json_is_true(json_object_get(o, "removed"));
 
 	if (!str_is_name(n->name))
 		return err_set(e, ERR_INVAL, "member list: invalid node name \"%s\"", n->name);
 	if (inet_pton(AF_INET, n->address, ip) != 1 && inet_pton(AF_INET6, n->address, ip) != 1)
 		return err_set(e, ERR_INVAL, "member list: node \"%s\": \"%s\" is not a numeric address", n->name, n->address);
-	if (strcmp(n->role, "data") != 0 && strcmp(n->role, "arbiter") != 0)
-		return err_set(e, ERR_INVAL, "member list: node \"%s\": role \"%s\" must be data or arbiter", n->name, n->role);
+	if (choice_find(node_role_names, role) < 0)
+		return err_set(e, ERR_INVAL, "member list: node \"%s\": role \"%s\" must be data or arbiter", n->name, role);
 	if (n->failure_domain[0] != '\0' && !str_is_name(n->failure_domain))
 		return err_set(e, ERR_INVAL, "member list: node \"%s\": invalid failure domain \"%s\"", n->name,
 		               n->failure_domain);
@@ -54,80 +67,29 @@ static int check_node(const struct roster_node *n, struct err *e)
 	return ERR_OK;
 }
 
-static int take_node(const json_t *o, struct roster_node *n, struct err *e)
-{
-	int rc = take_text(o, "name", n->name, sizeof n->name, e);
-
-	if (rc == ERR_OK)
-		rc = take_text(o, "address", n->address, sizeof n->address, e);
-	if (rc == ERR_OK)
-		rc = take_text(o, "role", n->role, sizeof n->role, e);
-	if (rc == ERR_OK)
-		rc = take_text(o, "failure_domain", n->failure_domain, sizeof n->failure_domain, e);
-	if (rc == ERR_OK)
-		rc = take_text(o, "raft_id", n->raft_id, sizeof n->raft_id, e);
-	if (rc == ERR_OK)
-		rc = take_port(o, "peer_port", &n->peer_port, e);
-	if (rc == ERR_OK)
-		rc = take_port(o, "raft_port", &n->raft_port, e);
-	if (rc == ERR_OK)
-		rc = take_port(o, "sql_port", &n->sql_port, e);
-	n->is_removed = json_is_true(json_object_get(o, "removed"));
-	return rc == ERR_OK ? check_node(n, e) : rc;
-}
-
-static int take_nodes(const json_t *list, struct roster *r, struct err *e)
-{
-	const json_t *o;
-	size_t i;
-	unsigned j;
-	int rc;
-
-	if (!json_is_array(list) || json_array_size(list) > ROSTER_NODES_MAX)
-		return err_set(e, ERR_INVAL, "member list: \"nodes\" must be a list of at most %d entries", ROSTER_NODES_MAX);
-	json_array_foreach(list, i, o)
-	{
-		rc = take_node(o, &r->nodes[r->count], e);
-		if (rc != ERR_OK)
-			return rc;
-		for (j = 0; j < r->count; j++)
-			if (strcmp(r->nodes[j].name, r->nodes[r->count].name) == 0)
-				return err_set(e, ERR_INVAL, "member list: node \"%s\" is listed twice", r->nodes[j].name);
-		r->count++;
-	}
-	return ERR_OK;
-}
-
-static int take_all(const json_t *o, struct roster *r, struct err *e)
-{
-	const json_t *number = json_object_get(o, "number");
-	int rc = take_text(o, "uuid", r->uuid, sizeof r->uuid, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	if (!json_is_integer(number) || json_integer_value(number) < 1)
-		return err_set(e, ERR_INVAL, "member list: \"number\" must be a positive integer");
-	if (!str_copy(r->readdressed, sizeof r->readdressed, object_text(o, "readdressed")))
-		return err_set(e, ERR_INVAL, "member list: \"readdressed\" is too long");
-	r->number = (uint64_t)json_integer_value(number);
-	return take_nodes(json_object_get(o, "nodes"), r, e);
-}
-
 int roster_parse(const char *json, struct roster *ret, struct err *e)
 {
-	json_t *o = json_loads(json, JSON_REJECT_DUPLICATES, NULL);
-	struct roster r = {0};
-	int rc;
+	json_auto_t *o = json_loads(json, JSON_REJECT_DUPLICATES, NULL);
+	const json_t *number = json_object_get(o, "number"), *list = json_object_get(o, "nodes");
+	struct roster r = {.number = (uint64_t)json_integer_value(number)};
 
-	if (!json_is_object(o)) {
-		json_decref(o);
+	if (!json_is_object(o))
 		return err_set(e, ERR_INVAL, "member list: not a JSON object");
+	TRY(take_text(o, "uuid", r.uuid, sizeof r.uuid, e));
+	if (!json_is_integer(number) || json_integer_value(number) < 1)
+		return err_set(e, ERR_INVAL, "member list: \"number\" must be a positive integer");
+	if (!STR_COPY(r.readdressed, object_text(o, "readdressed")))
+		return err_set(e, ERR_INVAL, "member list: \"readdressed\" is too long");
+	if (!json_is_array(list) || json_array_size(list) > ROSTER_NODES_MAX)
+		return err_set(e, ERR_INVAL, "member list: \"nodes\" must be a list of at most %d entries", ROSTER_NODES_MAX);
+	for (; r.count < json_array_size(list); r.count++) {
+		TRY(take_node(json_array_get(list, r.count), &r.nodes[r.count], e));
+		for (unsigned j = 0; j < r.count; j++)
+			if (strcmp(r.nodes[j].name, r.nodes[r.count].name) == 0)
+				return err_set(e, ERR_INVAL, "member list: node \"%s\" is listed twice", r.nodes[j].name);
 	}
-	rc = take_all(o, &r, e);
-	json_decref(o);
-	if (rc == ERR_OK)
-		*ret = r;
-	return rc;
+	*ret = r;
+	return ERR_OK;
 }
 
 /* --- writing --- */
@@ -143,7 +105,7 @@ char *roster_format(const struct roster *r)
 
 		json_array_append_new(json_object_get(o, "nodes"),
 		                      json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:i,s:i,s:b}", "name", n->name, "address", n->address,
-		                                "role", n->role, "failure_domain", n->failure_domain, "raft_id", n->raft_id,
+		                                "role", node_role_names[n->role], "failure_domain", n->failure_domain, "raft_id", n->raft_id,
 		                                "peer_port", n->peer_port, "raft_port", n->raft_port, "sql_port", n->sql_port,
 		                                "removed", n->is_removed));
 	}
@@ -215,7 +177,7 @@ int roster_merge(const struct roster *r, struct config *c, struct err *e)
 			to->raft_port = from->raft_port;
 			to->sql_port = from->sql_port;
 		}
-		replace(&to->role, from->role);
+		to->role = from->role;
 		replace(&to->failure_domain, from->failure_domain);
 		to->is_removed = from->is_removed;
 	}

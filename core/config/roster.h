@@ -15,7 +15,7 @@
 struct roster_node {
 	char name[33];
 	char address[48];
-	char role[12]; /* "data" or "arbiter" */
+	enum node_role role;
 	char failure_domain[33];
 	char raft_id[24]; /* "" while it has only been invited */
 	uint16_t peer_port, raft_port, sql_port;

@@ -5,6 +5,7 @@
 #define CONTROL_CONTROL_H
 
 #include "core/base/err.h"
+#include "core/config/choice.h"
 #include "core/control/model/limits.h"
 #include "core/control/model/names.h"
 #include "core/control/model/profile.h"
@@ -254,13 +255,6 @@ bool group_is_halted(const struct group_record *g);
 bool group_has_served(const struct group_record *g);
 /* Its primary has lost its log, and has not come up with a new one yet. */
 bool group_has_unlogged_commits(const struct group_record *g);
-
-/* The command that ends a host, as the controller's node.yaml has it. */
-enum fence_mode {
-	FENCE_NONE,
-	FENCE_OPTIONAL, /* run it; the lease's deadline decides */
-	FENCE_REQUIRED  /* nobody takes over from a primary that has not given up its lease before the command confirms */
-};
 
 struct ctl_node {
 	char name[NAME_SIZE];

@@ -90,7 +90,8 @@ void join_secret_derive(const char *secret, struct token *t)
 {
 	unsigned char derived[ID_BYTES + SECRET_BYTES];
 	char salt[sizeof *t];
-	int len = snprintf(salt, sizeof salt, "mha4rdb join\n%s\n%s\n%s\n%s\n%s", t->cluster, t->uuid, t->ca, t->node, t->role);
+	int len = snprintf(salt, sizeof salt, "mha4rdb join\n%s\n%s\n%s\n%s\n%s", t->cluster, t->uuid, t->ca, t->node,
+	                   node_role_names[t->role]);
 
 	if (PKCS5_PBKDF2_HMAC(secret, -1, (unsigned char *)salt, len, ITERATIONS, EVP_sha512(), sizeof derived, derived) != 1)
 		abort(); /* no memory */

@@ -38,7 +38,7 @@ struct tls {
 
 bool tls_is_off(const struct config *c)
 {
-	return c->tls.mode != NULL && strcmp(c->tls.mode, "insecure-plaintext") == 0;
+	return c->tls.mode == TLS_PLAINTEXT;
 }
 
 static struct creds *creds_now(struct tls *t)

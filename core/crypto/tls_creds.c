@@ -30,7 +30,7 @@ char *creds_path(const struct config *c, int file, char *buf)
 	static const char *const names[] = {"ca.pem", "node.pem", "node.key", "revoked", TRUST_PINNED, TRUST_PREVIOUS};
 	const char *own[CREDS_FILES] = {c->tls.ca, c->tls.cert, c->tls.key};
 
-	if (strcmp(c->tls.mode, "files") == 0 && own[file] != NULL)
+	if (c->tls.mode == TLS_FILES && own[file] != NULL)
 		snprintf(buf, PATH_CAP, "%s", own[file]);
 	else
 		snprintf(buf, PATH_CAP, "%s/tls/%s", c->state_dir, names[file]);
@@ -377,7 +377,7 @@ static int load_files(const struct config *c, struct creds *k, struct err *e)
 
 int creds_load(const struct config *c, bool needs_valid_dates, struct creds **ret, struct err *e)
 {
-	struct creds *k = creds_new(strcmp(c->tls.mode, "managed") == 0);
+	struct creds *k = creds_new(c->tls.mode == TLS_MANAGED);
 	int rc = load_files(c, k, e);
 
 	if (rc == ERR_OK) {

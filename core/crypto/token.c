@@ -64,8 +64,8 @@ char *token_format(const struct token *t)
 	for (i = 0; i < t->address_count; i++)
 		json_array_append_new(addresses, json_string(t->addresses[i]));
 	o = json_pack("{s:i,s:s,s:s,s:s,s:s,s:o,s:s,s:s,s:s,s:s}", "v", VERSION, "cluster", t->cluster, "uuid", t->uuid, "mode",
-	              t->mode, "ca", t->ca, "addresses", addresses, "node", t->node, "role", t->role, "id", t->id, "secret",
-	              t->secret);
+	              tls_mode_names[t->mode], "ca", t->ca, "addresses", addresses, "node", t->node, "role",
+	              node_role_names[t->role], "id", t->id, "secret", t->secret);
 	json = json_dumps(o, JSON_COMPACT | JSON_PRESERVE_ORDER);
 	json_decref(o);
 	body = token_base64_encode(json, strlen(json));
@@ -137,7 +137,7 @@ static int take_addresses(const json_t *o, struct token *t, struct err *e)
 	return ERR_OK;
 }
 
-static int check_fields(const struct token *t, struct err *e)
+static int check_fields(const struct token *t, const char *mode, const char *role, struct err *e)
 {
 	const char *wrong = NULL;
 
@@ -145,14 +145,14 @@ static int check_fields(const struct token *t, struct err *e)
 		wrong = "cluster";
 	else if (!uuid_is_canonical(t->uuid))
 		wrong = "uuid";
-	else if (!str_is_one_of(t->mode, "managed|files|insecure-plaintext"))
+	else if (choice_find(tls_mode_names, mode) < 0)
 		wrong = "mode";
 	/* Without the fingerprint anybody could pretend to be the cluster: only a cluster with no CA of its own has none. */
-	else if (strcmp(t->mode, "managed") == 0 ? !is_hex(t->ca, 64, 64) : t->ca[0] != '\0')
+	else if (t->mode == TLS_MANAGED ? !is_hex(t->ca, 64, 64) : t->ca[0] != '\0')
 		wrong = "ca";
 	else if (t->node[0] != '\0' && !str_is_name(t->node))
 		wrong = "node";
-	else if (!str_is_one_of(t->role, "data|arbiter"))
+	else if (choice_find(node_role_names, role) < 0)
 		wrong = "role";
 	else if (!is_hex(t->id, 1, 32))
 		wrong = "id";
@@ -169,6 +169,7 @@ static void wipe(struct token *t)
 static int read_object(const json_t *o, struct token *ret, struct err *e)
 {
 	AUTO(wipe) struct token t = {};
+	char mode[24], role[12];
 
 	if (!json_is_object(o))
 		return err_set(e, ERR_INVAL, "the join token is damaged: copy the complete token again");
@@ -176,14 +177,16 @@ static int read_object(const json_t *o, struct token *ret, struct err *e)
 		return err_set(e, ERR_INVAL, "unsupported join token version: install the same release as the cluster");
 	TRY(take_text(o, "cluster", t.cluster, sizeof t.cluster, e));
 	TRY(take_text(o, "uuid", t.uuid, sizeof t.uuid, e));
-	TRY(take_text(o, "mode", t.mode, sizeof t.mode, e));
+	TRY(take_text(o, "mode", mode, sizeof mode, e));
 	TRY(take_text(o, "ca", t.ca, sizeof t.ca, e));
 	TRY(take_text(o, "node", t.node, sizeof t.node, e));
-	TRY(take_text(o, "role", t.role, sizeof t.role, e));
+	TRY(take_text(o, "role", role, sizeof role, e));
 	TRY(take_text(o, "id", t.id, sizeof t.id, e));
 	TRY(take_text(o, "secret", t.secret, sizeof t.secret, e));
 	TRY(take_addresses(o, &t, e));
-	TRY(check_fields(&t, e));
+	t.mode = (enum tls_mode)choice_find(tls_mode_names, mode);
+	t.role = node_role_of(role);
+	TRY(check_fields(&t, mode, role, e));
 	*ret = t;
 	return ERR_OK;
 }

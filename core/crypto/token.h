@@ -9,6 +9,7 @@
 #define BASE_TOKEN_H
 
 #include "core/base/err.h"
+#include "core/config/choice.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,10 +20,10 @@
 
 struct token {
 	char cluster[33], uuid[40];
-	char mode[24]; /* of tls: "managed", "files", "insecure-plaintext" */
+	enum tls_mode mode;
 	char ca[65];   /* SHA-256 of the CA certificate's DER form, hexadecimal, lower case; "" unless managed */
 	char node[33]; /* "": any */
-	char role[12];   /* "data" or "arbiter" */
+	enum node_role role;
 	char id[33];     /* of the invitation, hexadecimal */
 	char secret[65]; /* 256 bits, hexadecimal */
 	unsigned address_count;

@@ -35,7 +35,7 @@ static uint64_t own_safeguards(const struct config *c)
 		return 0;
 	if (c->fence.command != NULL)
 		set |= SAFEGUARD_FENCE;
-	if (c->fence.command != NULL && strcmp(c->fence.mode, "required") == 0)
+	if (c->fence.command != NULL && c->fence.mode == FENCE_REQUIRED)
 		set |= SAFEGUARD_FENCE_REQUIRED;
 	if (c->hooks.before_promote.command != NULL)
 		set |= SAFEGUARD_BEFORE_PROMOTE;
@@ -45,7 +45,7 @@ static uint64_t own_safeguards(const struct config *c)
 		set |= SAFEGUARD_ON_ROLE_CHANGE;
 	if (c->hooks.on_alert.command != NULL)
 		set |= SAFEGUARD_ON_ALERT;
-	if (strcmp(c->watchdog.mode, "off") != 0)
+	if (c->watchdog.mode != WATCHDOG_OFF)
 		set |= SAFEGUARD_WATCHDOG;
 	return set;
 }

@@ -57,7 +57,7 @@ static void start_agent(void)
 	                        .nodes = nodes,
 	                        .boot = this_node->boot,
 	                        .has_vipd = helpers_vipd() != NULL,
-	                        .watchdog = watchdog_run_mode()};
+	                        .watchdog = this_node->config->watchdog.mode};
 
 	nodes_fill_agent(nodes);
 	random_fill(&s.incarnation, sizeof s.incarnation);

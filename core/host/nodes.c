@@ -39,7 +39,7 @@ static void fill_peers(struct dbd_msg *d, struct vip_msg *v)
 	for (i = 0; i < this_node->config->nodes_count && d->peer_count < DBD_MAX_PEERS; i++) {
 		const struct config_node *n = &this_node->config->nodes[i];
 
-		if (n->is_removed || strcmp(n->role, "arbiter") == 0)
+		if (n->is_removed || n->role == NODE_ARBITER)
 			continue;
 		str_copy(d->peers[d->peer_count++], sizeof d->peers[0], n->address);
 		dbd_msg_add_name(d->sync_members, sizeof d->sync_members, n->name);
@@ -132,7 +132,7 @@ void nodes_fill_agent(struct agent_node *nodes)
 	for (i = 0; i < this_node->config->nodes_count; i++) {
 		str_copy(nodes[i].name, sizeof nodes[i].name, node_name(i));
 		str_copy(nodes[i].host, sizeof nodes[i].host, this_node->config->nodes[i].address);
-		nodes[i].is_arbiter = strcmp(this_node->config->nodes[i].role, "arbiter") == 0;
+		nodes[i].is_arbiter = this_node->config->nodes[i].role == NODE_ARBITER;
 		nodes[i].is_outside = !nodes_is_member(node_name(i));
 	}
 }
@@ -368,7 +368,8 @@ void nodes_forget_others(void)
 
 void nodes_add_row(struct buf *b, const char *insert, const struct config_node *n)
 {
-	sql_add(b, insert, n->name, n->address, n->peer_port, n->raft_port, n->sql_port, n->role, n->failure_domain);
+	sql_add(b, insert, n->name, n->address, n->peer_port, n->raft_port, n->sql_port, node_role_names[n->role],
+	        n->failure_domain);
 }
 
 void nodes_read(const json_t *all)

@@ -57,7 +57,7 @@ static bool is_other_data_node(int node)
 {
 	const struct config_node *n = &this_node->config->nodes[node];
 
-	return node != this_node->self && !n->is_removed && strcmp(n->role, "arbiter") != 0;
+	return node != this_node->self && !n->is_removed && n->role != NODE_ARBITER;
 }
 
 /* --- this node's server --- */
@@ -76,7 +76,7 @@ static bool is_of_cluster(const char *chain)
 	struct err e = ERR_INIT;
 	struct pki_info info;
 
-	return strcmp(this_node->config->tls.mode, "managed") == 0 && pki_describe(chain, &info, &e) == ERR_OK &&
+	return this_node->config->tls.mode == TLS_MANAGED && pki_describe(chain, &info, &e) == ERR_OK &&
 	       strcmp(info.subject.uuid, this_node->member.uuid) == 0 && info.subject.kind == PKI_SERVER &&
 	       pki_is_undated(&info) && strcmp(info.subject.name, this_node->config->node) == 0;
 }

@@ -177,7 +177,7 @@ static void scan_if_changed(int64_t now_ms)
 
 static bool is_receiver(int node)
 {
-	return node != this_node->self && strcmp(this_node->config->nodes[node].role, "arbiter") != 0 &&
+	return node != this_node->self && this_node->config->nodes[node].role != NODE_ARBITER &&
 	       link_is_up(this_node->hub, node_name(node));
 }
 

@@ -121,7 +121,7 @@ static uint16_t store_port(const struct config *config, const char *address)
 	const char *listen = config->sql.listen;
 	bool is_bound = strcmp(listen, "0.0.0.0") == 0 || strcmp(listen, "::") == 0 || strcmp(listen, address) == 0;
 
-	return is_bound && strcmp(config->sql.auth, "off") != 0 ? config->ports.sql : 0;
+	return is_bound && config->sql.auth != SQL_AUTH_OFF ? config->ports.sql : 0;
 }
 
 /* NULL if the VIP belongs to no group of this node. */

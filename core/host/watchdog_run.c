@@ -27,15 +27,6 @@ static void close_watchdog(void)
 	dog.fd = -1;
 }
 
-enum watchdog_mode watchdog_run_mode(void)
-{
-	const char *mode = this_node->config->watchdog.mode;
-
-	return strcmp(mode, "required") == 0    ? WATCHDOG_REQUIRED
-	       : strcmp(mode, "automatic") == 0 ? WATCHDOG_AUTOMATIC
-	                                        : WATCHDOG_OFF;
-}
-
 static int check_timeout(int timeout_s, struct err *e)
 {
 	if (timeout_s >= 1)
@@ -93,7 +84,7 @@ static void check_required(void)
 	struct hb_extra *own = heartbeats_own();
 	struct err e = ERR_INIT;
 
-	if (clock_now_ms() < dog.check_ms || watchdog_run_mode() != WATCHDOG_REQUIRED || this_node->member.profile == NULL)
+	if (clock_now_ms() < dog.check_ms || this_node->config->watchdog.mode != WATCHDOG_REQUIRED || this_node->member.profile == NULL)
 		return;
 	dog.check_ms = clock_now_ms() + CHECK_EVERY_MS;
 	own->lacks_watchdog = dog.fd < 0 && !config_is_arbiter(this_node->config) && check_unarmed(&e) != ERR_OK;
@@ -122,7 +113,7 @@ void watchdog_run_start(void)
 
 	/* A process before this one may have left it counting; a primary that still runs has it armed again at once. */
 	dog.has_failed =
-	        watchdog_run_mode() != WATCHDOG_OFF && watchdog_disarm(this_node->config->watchdog.device, &e) != ERR_OK;
+	        this_node->config->watchdog.mode != WATCHDOG_OFF && watchdog_disarm(this_node->config->watchdog.device, &e) != ERR_OK;
 	if (dog.has_failed)
 		log_warn("watchdog", "%s -> not used", e.text);
 }

@@ -5,7 +5,6 @@
 #include "core/agent/agent.h"
 
 void watchdog_run_start(void);
-enum watchdog_mode watchdog_run_mode(void);
 void watchdog_run_action(const struct agent_action *x);
 /* The agent hears the outcome of arming in the next tick, never from inside a step. */
 bool watchdog_run_is_due(void);

@@ -83,10 +83,10 @@ json_t *join_layout(bool has_servers)
 	for (const struct config_node *n = c->nodes; n < c->nodes + c->nodes_count; n++)
 		if (!n->is_removed)
 			json_array_append_new(nodes, json_pack("{s:s,s:s}", "name", n->name, "address", n->address));
-	if (strcmp(c->tls.mode, "managed") == 0)
+	if (c->tls.mode == TLS_MANAGED)
 		json_object_set_new(layout, "now", json_integer(clock_wall_ms() / 1000));
-	if (c->sql.tls != NULL)
-		json_object_set_new(layout, "sql_tls", json_string(c->sql.tls));
+	if (c->sql.tls != SQL_TLS_OMITTED)
+		json_object_set_new(layout, "sql_tls", json_string(sql_tls_names[c->sql.tls]));
 	json_object_set_new(layout, "has_listen_allow", json_boolean(access(listen_allow_path(c->vip_allow, path), F_OK) == 0));
 	add_groups(layout);
 	if (has_servers) {

@@ -36,7 +36,7 @@ static node_set find_nodes(const json_t *entry, bool only_complete)
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
 		const char *kept = "partial";
 
-		if (!nodes_is_member(node_name(node)) || strcmp(this_node->config->nodes[node].role, "arbiter") == 0)
+		if (!nodes_is_member(node_name(node)) || this_node->config->nodes[node].role == NODE_ARBITER)
 			continue;
 		if (json_is_true(json_object_get(entry, "has_kept_rows")))
 			kept = policy_row(row_name(entry, node));

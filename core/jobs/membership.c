@@ -236,7 +236,7 @@ static void fill_voters(int64_t now, struct voters_node *list)
 
 		list[i].is_member = membership.nodes[i].is_member;
 		list[i].is_voter = (membership.voters.members & node_bit((int)i)) != 0;
-		list[i].is_arbiter = strcmp(config->nodes[i].role, "arbiter") == 0;
+		list[i].is_arbiter = config->nodes[i].role == NODE_ARBITER;
 		list[i].is_leaving = membership.nodes[i].is_leaving;
 		list[i].is_ready = membership_is_ready((int)i, now);
 		list[i].silent_ms = is_heard((int)i, now) ? 0 : now - heard;

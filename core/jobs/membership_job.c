@@ -43,7 +43,7 @@ static void put_taken_in(struct buf *b)
 
 	nodes_add_row(b, "INSERT " ROSTER_ROW " ON CONFLICT (name) DO UPDATE SET removed_at = 0, leaving_at = 0;", n);
 	sql_add(b, "INSERT INTO node (name, raft_id, address, raft_address, role, joined_at) VALUES (?, ?, ?, ?, ?, ?);",
-	        n->name, x->raft_id, n->address, x->raft_address, strcmp(n->role, "arbiter") == 0 ? "arbiter" : "standby",
+	        n->name, x->raft_id, n->address, x->raft_address, n->role == NODE_ARBITER ? "arbiter" : "standby",
 	        clock_wall_ms());
 }
 

@@ -53,7 +53,7 @@ static bool may_be_held(int64_t now_ms)
 {
 	for (int node = 0; proposal.has_vips && node < (int)this_node->config->nodes_count; node++)
 		if ((proposal.answered & node_bit(node)) == 0 && nodes_is_member(node_name(node)) &&
-		    strcmp(this_node->config->nodes[node].role, "arbiter") != 0)
+		    this_node->config->nodes[node].role != NODE_ARBITER)
 			return now_ms - proposal.answered_ms <= this_node->member.profile->lease_ms;
 	return false;
 }

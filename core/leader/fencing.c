@@ -56,7 +56,7 @@ enum fence_mode fencing_mode(int node)
 
 	if (f->command == NULL || node == this_node->self)
 		return FENCE_NONE;
-	return strcmp(f->mode, "required") == 0 ? FENCE_REQUIRED : FENCE_OPTIONAL;
+	return f->mode;
 }
 
 static bool add_options(struct buf *b, char *const *options, unsigned count)

@@ -61,7 +61,7 @@ static void hand_to_old_peer(int64_t now_ms)
 	node_set candidates = old_peers_running(now_ms) & agent_voters(host_agent())->members;
 
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
-		if ((candidates & node_bit(node)) == 0 || strcmp(this_node->config->nodes[node].role, "arbiter") == 0)
+		if ((candidates & node_bit(node)) == 0 || this_node->config->nodes[node].role == NODE_ARBITER)
 			continue;
 		log_info("controller", "too many voters run an old release -> transferring leadership to %s", node_name(node));
 		begin_transfer(old_peers_raft_id(node), now_ms);

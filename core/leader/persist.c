@@ -228,7 +228,7 @@ static void read_nodes(const json_t *all, struct ctl *ctl)
 	size_t i;
 
 	for (n = 0; n < this_node->config->nodes_count; n++) {
-		struct ctl_node node = {.is_arbiter = strcmp(this_node->config->nodes[n].role, "arbiter") == 0,
+		struct ctl_node node = {.is_arbiter = this_node->config->nodes[n].role == NODE_ARBITER,
 		                        .fence = fencing_mode((int)n)};
 
 		str_copy(node.name, sizeof node.name, node_name(n));

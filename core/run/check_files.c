@@ -246,7 +246,7 @@ int check_files(struct config *c, struct err *e)
 		rc = check_certificates(c, e);
 	if (rc == ERR_OK)
 		rc = check_access("fence: command", c->fence.command, c->user, X_OK, e);
-	if (rc == ERR_OK && strcmp(c->watchdog.mode, "required") == 0)
+	if (rc == ERR_OK && c->watchdog.mode == WATCHDOG_REQUIRED)
 		rc = check_access("watchdog: device", c->watchdog.device, NULL, F_OK, e);
 	if (rc == ERR_OK)
 		warn_about_host(c);

@@ -157,7 +157,7 @@ static int run_check(struct config *c, const struct options *o)
 static bool is_arbiter(const struct config *c)
 {
 	for (unsigned i = 0; i < c->nodes_count; i++)
-		if (strcmp(c->nodes[i].name, c->node) == 0 && strcmp(c->nodes[i].role, "arbiter") == 0)
+		if (strcmp(c->nodes[i].name, c->node) == 0 && c->nodes[i].role == NODE_ARBITER)
 			return c->instances_count + c->engines_count == 0;
 	return false;
 }

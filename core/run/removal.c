@@ -46,7 +46,7 @@ static void describe_cluster(struct token *t)
 	*t = (struct token){};
 	STR_COPY(t->node, c->node);
 	STR_COPY(t->uuid, this_node->member.uuid);
-	STR_COPY(t->mode, c->tls.mode);
+	t->mode = c->tls.mode;
 	if (trust_is_managed() && pki_describe(trust_first_ca(), &ca, nullptr) == ERR_OK)
 		STR_COPY(t->ca, ca.fingerprint);
 	for (int node = 0; node < (int)c->nodes_count && t->address_count < TOKEN_ADDRESSES_MAX; node++) {

@@ -143,7 +143,7 @@ static char *make_body(const struct config *c, const struct token *t, const char
 {
 	json_t *o = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:i,s:i,s:s,s:s}", "node", c->node, "id", t->id, "secret", t->secret,
 	                      "request", request, "address", c->address, "peer_port", c->ports.peer, "raft_port", c->ports.raft,
-	                      "sql_port", c->ports.sql, "role", c->role, "failure_domain", c->failure_domain);
+	                      "sql_port", c->ports.sql, "role", node_role_names[c->role], "failure_domain", c->failure_domain);
 	char *body;
 
 	if (is_renewal)
@@ -162,7 +162,7 @@ int admit_node(const struct config *c, const struct token *t, struct join_reply 
 		rc = config_check_addresses(c, e);
 	if (rc == ERR_OK)
 		rc = trust_files_make_dirs(c, e);
-	if (rc == ERR_OK && strcmp(t->mode, "managed") == 0)
+	if (rc == ERR_OK && t->mode == TLS_MANAGED)
 		rc = pki_request_new(c->node, &request, &key, e);
 	if (rc == ERR_OK) {
 		body = make_body(c, t, request != NULL ? request : "", false);
@@ -171,7 +171,7 @@ int admit_node(const struct config *c, const struct token *t, struct join_reply 
 	if (rc == ERR_AMBIGUOUS)
 		snprintf(reply->hint, sizeof reply->hint,
 		         "if `mha-shell node list` shows this node, remove it and use a new join token%s",
-		         strcmp(t->mode, "files") == 0
+		         t->mode == TLS_FILES
 		                 ? "; otherwise check whether tls.cert has expired or is revoked (`mha-shell cert show`)"
 		                 : "");
 	if (rc == ERR_OK) {

@@ -231,16 +231,16 @@ static int write_config(const struct plan *p, const char *allow_path, struct err
 	buf_puts(&b, HEADER "# See node.yaml(5). After a change, run `mhad --check` and restart mhad.\n");
 	add_text(&b, "cluster", p->cluster);
 	add_text(&b, "node", p->node);
-	add_text(&b, "role", p->role);
+	add_text(&b, "role", node_role_names[p->role]);
 	add_text(&b, "address", p->address);
 	add_text(&b, "user", PLAN_USER);
 	add_text(&b, "failure_domain", p->options->failure_domain);
 	add_text(&b, "profile", p->options->profile);
 	add_text(&b, "vip_allow", allow_path);
 	buf_printf(&b, "ports: {peer: %u, raft: %u, sql: %u}\ntls: {mode: %s}\n", p->ports.peer, p->ports.raft, p->ports.sql,
-	           p->tls_mode);
-	if (p->sql_tls != NULL)
-		buf_printf(&b, "sql: {tls: %s}\n", p->sql_tls);
+	           tls_mode_names[p->tls_mode]);
+	if (p->sql_tls != SQL_TLS_OMITTED)
+		buf_printf(&b, "sql: {tls: %s}\n", sql_tls_names[p->sql_tls]);
 	add_list(&b, "engines", p->engines);
 	add_list(&b, "instances", p->instances);
 	add_list(&b, "vips", p->vips);

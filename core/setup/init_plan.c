@@ -111,7 +111,7 @@ int init_add_rules(const struct plan *p, json_t *server, json_t *adopted, const 
 		               : err_set(e, ERR_INVAL, "--clients is not valid for %s, whose accounts name their hosts",
 		                         engine);
 	method = method_of(server, adopted != NULL);
-	if (adopted == NULL && p->sql_tls != NULL && strcmp(p->sql_tls, "required") == 0)
+	if (adopted == NULL && p->sql_tls == SQL_TLS_REQUIRED)
 		type = "hostssl";
 	hba = json_array();
 	json_object_set_new(server, "hba", hba);
@@ -328,7 +328,7 @@ int init_plan(struct plan *p, struct first_group *g, struct err *e)
 	const char *net = NULL;
 	int rc;
 
-	p->sql_tls = o->client_tls != NULL ? o->client_tls : "required";
+	p->sql_tls = o->client_tls != SQL_TLS_OMITTED ? o->client_tls : SQL_TLS_REQUIRED;
 	p->listen = json_object();
 	if ((rc = plan_check_host(e)) != ERR_OK ||
 	    (rc = plan_read_name("--cluster", o->cluster != NULL ? o->cluster : "mha4rdb", p->cluster, e)) != ERR_OK ||

@@ -87,9 +87,9 @@ static int write_minimal(struct join *j, struct err *e)
 
 	if (resolve_address(j->options.address, address, e) != ERR_OK)
 		return err_wrap(e, "--address");
-	buf_printf(&b, "cluster: %s\nnode: %s\nrole: %s\naddress: %s\n", t->cluster, t->node, t->role, address);
+	buf_printf(&b, "cluster: %s\nnode: %s\nrole: %s\naddress: %s\n", t->cluster, t->node, node_role_names[t->role], address);
 	buf_printf(&b, "%stls: {mode: %s}\n", geteuid() == 0 && getpwnam(PLAN_USER) != NULL ? "user: " PLAN_USER "\n" : "",
-	           t->mode);
+	           tls_mode_names[t->mode]);
 	rc = save_file(j->options.config, b.data, b.len, 0644, e);
 	buf_done(&b);
 	if (rc != ERR_OK)
@@ -131,7 +131,7 @@ static int install(struct join *j, struct err *e)
 	bool is_explicit = has_named_token(j) && j->options.address != NULL;
 	int rc;
 
-	if (strcmp(j->token.mode, "files") == 0)
+	if (j->token.mode == TLS_FILES)
 		return err_set(e, ERR_INVAL,
 		               "%s does not exist, and this cluster uses externally issued certificates: create it with `tls: "
 		               "{mode: files, ca: ..., cert: ..., key: ...}`",
@@ -161,14 +161,14 @@ static int compare(const struct join *j, struct err *e)
 	if (is_named && strcmp(c->node, t->node) != 0)
 		return err_set(e, ERR_INVAL, "the join token is for node \"%s\", but %s has node: %s", t->node, o->config,
 		               c->node);
-	if (strcmp(c->role, t->role) != 0 && (is_named || !config_is_arbiter(c)))
+	if (c->role != t->role && (is_named || !config_is_arbiter(c)))
 		return err_set(e, ERR_INVAL, "the join token of node \"%s\" is for role %s, but %s has role: %s", c->node,
-		               t->role, o->config, c->role);
-	if (o->role != NULL && strcasecmp(o->role, c->role) != 0)
-		return err_set(e, ERR_INVAL, "node \"%s\" has role %s, but --role is %s", c->node, c->role, o->role);
-	if (strcmp(c->tls.mode, t->mode) != 0)
-		return err_set(e, ERR_INVAL, "the cluster's tls mode is \"%s\", but %s has \"%s\"", t->mode, o->config,
-		               c->tls.mode);
+		               node_role_names[t->role], o->config, node_role_names[c->role]);
+	if (o->role != NULL && strcasecmp(o->role, node_role_names[c->role]) != 0)
+		return err_set(e, ERR_INVAL, "node \"%s\" has role %s, but --role is %s", c->node, node_role_names[c->role], o->role);
+	if (c->tls.mode != t->mode)
+		return err_set(e, ERR_INVAL, "the cluster's tls mode is \"%s\", but %s has \"%s\"", tls_mode_names[t->mode], o->config,
+		               tls_mode_names[c->tls.mode]);
 	if (options_compare(o, c, e) != ERR_OK)
 		return ERR_INVAL;
 	/* The cluster would look for the node there. */

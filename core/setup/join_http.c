@@ -158,7 +158,7 @@ static void set_options(CURL *curl, struct contact *k)
 /* *ret_status: of HTTP. */
 static int send_one(struct contact *k, const char *address, const char *body, long *ret_status, struct err *e)
 {
-	bool is_plain = strcmp(k->token->mode, "insecure-plaintext") == 0;
+	bool is_plain = k->token->mode == TLS_PLAINTEXT;
 	CURL *curl = curl_easy_init();
 	curl_off_t sending_us = 0;
 	long verified = X509_V_OK;
@@ -241,7 +241,7 @@ int join_post(const struct config *c, const struct token *t, const char *body, s
 	int round, rc = ERR_OK;
 
 	curl_global_init(CURL_GLOBAL_ALL);
-	if (strcmp(t->mode, "files") == 0)
+	if (t->mode == TLS_FILES)
 		rc = tls_open(c, &k.tls, e);
 	for (round = 0; rc == ERR_OK && round < ROUNDS; round++) {
 		is_alive = false;
@@ -270,7 +270,7 @@ bool join_is_removed(const struct config *c, const struct token *t, const char *
 	json_auto_t *answer = NULL;
 	char *body;
 
-	if (strcmp(t->mode, "files") == 0 && tls_open(c, &k.tls, NULL) != ERR_OK)
+	if (t->mode == TLS_FILES && tls_open(c, &k.tls, NULL) != ERR_OK)
 		return false;
 	body = json_dumps(question, JSON_COMPACT);
 	for (unsigned i = 0; answer == NULL && i < t->address_count; i++) {

@@ -12,22 +12,26 @@
 #include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 /* The arbiter's package has no mha-dbd. */
 static int choose_role(struct plan *p, const struct token *t, struct err *e)
 {
-	const char *role = p->options->role;
-	char dbd[PATH_MAX];
+	bool is_named = t->node[0] != '\0';
+	char dbd[PATH_MAX], word[DIALOG_ANSWER_BYTES];
 
-	if (role == NULL)
-		role = t->node[0] == '\0' && access(host_program("mha-dbd", dbd), X_OK) != 0 ? "arbiter" : t->role;
-	p->role = strcasecmp(role, "arbiter") == 0 ? "arbiter" : "data";
-	if (strcasecmp(role, p->role) != 0)
-		return err_set(e, ERR_INVAL, "--role must be data or arbiter");
-	if (strcmp(p->role, t->role) != 0 && (t->node[0] != '\0' || strcmp(p->role, "arbiter") != 0))
-		return err_set(e, ERR_INVAL, "the join token is for role %s, but --role is %s", t->role, p->role);
+	p->role = t->role;
+	if (p->options->role != NULL) {
+		STR_COPY(word, p->options->role);
+		name_fold(word);
+		if (choice_find(node_role_names, word) < 0)
+			return err_set(e, ERR_INVAL, "--role must be data or arbiter");
+		p->role = node_role_of(word);
+	} else if (!is_named && access(host_program("mha-dbd", dbd), X_OK) != 0) {
+		p->role = NODE_ARBITER;
+	}
+	if (p->role != t->role && (is_named || p->role != NODE_ARBITER))
+		return err_set(e, ERR_INVAL, "the join token is for role %s, but --role is %s", node_role_names[t->role], node_role_names[p->role]);
 	return ERR_OK;
 }
 
@@ -62,7 +66,7 @@ static int choose_identity(struct plan *p, const struct token *t, const json_t *
 	if (rc == ERR_OK)
 		rc = plan_choose_address(p, object_text(json_array_get(members, 0), "address"), NULL, e);
 	if (rc == ERR_OK)
-		dialog_say("node %s (%s) at %s", p->node, p->role, p->address);
+		dialog_say("node %s (%s) at %s", p->node, node_role_names[p->role], p->address);
 	return rc;
 }
 
@@ -255,8 +259,8 @@ int join_plan_servers(struct plan *p, const json_t *layout, struct err *e)
 	struct err first = ERR_INIT;
 	bool has_engines;
 
-	if (strcmp(object_text(layout, "sql_tls"), "required") == 0)
-		p->sql_tls = "required";
+	if (choice_find(sql_tls_names, object_text(layout, "sql_tls")) == SQL_TLS_REQUIRED)
+		p->sql_tls = SQL_TLS_REQUIRED;
 	for (size_t i = 0; i < json_array_size(engines); i++)
 		dialog_collect(add_engine(p, json_array_get(engines, i), groups, e), e, &first);
 	has_engines = first.code == ERR_OK;
@@ -277,7 +281,7 @@ int join_plan(struct plan *p, const struct token *t, const json_t *layout, struc
 
 	if (rc != ERR_OK)
 		return rc;
-	if (strcmp(p->role, "arbiter") == 0)
+	if (p->role == NODE_ARBITER)
 		return plan_claim_node_ports(p, e);
 	return join_plan_servers(p, layout, e);
 }

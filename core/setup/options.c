@@ -4,7 +4,6 @@
 #include "core/base/str.h"
 #include "core/base/try.h"
 #include "core/base/units.h"
-#include "core/config/client_tls.h"
 #include "core/config/name.h"
 #include "core/os/resolve.h"
 #include "core/setup/system/dialog.h"
@@ -37,7 +36,7 @@ static const struct row {
         {SETUP_INIT, "data-dir", "DIR", AT(data_dir),
          "the group's data directory on this host; an existing database is adopted"},
         {SETUP_INIT, "clients", "NET,...", AT(clients), "PostgreSQL: networks that may log in, besides that of the VIP"},
-        {SETUP_INIT, "client-tls", "MODE", AT(client_tls), "TLS for SQL clients on other hosts: required (default) or offered"},
+        {SETUP_INIT, "client-tls", "MODE", AT(client_tls_text), "TLS for SQL clients on other hosts: required (default) or offered"},
         {SETUP_INIT, "compatibility", "MODE", AT(compatibility),
          "openGauss, Vastbase: permanent SQL mode of new databases, such as A, B or PG"},
         {SETUP_INIT, "durability", "MODE", AT(durability), "sync (default) or async"},
@@ -136,10 +135,15 @@ static int read_values(struct setup_options *o, struct err *e)
 	if (units_time(o->timeout != NULL ? o->timeout : "5m", "1s", "7d", &ms, e) != ERR_OK)
 		return err_wrap(e, "--timeout");
 	o->timeout_ms = (int64_t)ms;
-	if (o->client_tls != NULL && !str_is_one_of(o->client_tls, "required|offered"))
-		return err_set(e, ERR_INVAL, "--client-tls must be required or offered");
-	if (o->client_tls != NULL && o->from != NULL)
-		return err_set(e, ERR_INVAL, "--from takes no --client-tls: a restored cluster keeps its setting");
+	if (o->client_tls_text != NULL) {
+		int choice = choice_find(sql_tls_names, o->client_tls_text);
+
+		if (choice < 0)
+			return err_set(e, ERR_INVAL, "--client-tls must be required or offered");
+		if (o->from != NULL)
+			return err_set(e, ERR_INVAL, "--from takes no --client-tls: a restored cluster keeps its setting");
+		o->client_tls = (enum client_tls)choice;
+	}
 	if ((o->port_text != NULL && read_port(o->port_text, "--port", &o->port, e) != ERR_OK) ||
 	    (o->ports_text != NULL && read_ports(o->ports_text, &o->ports, e) != ERR_OK) ||
 	    check_path("--data-dir", o->data_dir, e) != ERR_OK || check_path("--data-root", o->data_root, e) != ERR_OK)
@@ -246,8 +250,8 @@ static int compare_node(const struct setup_options *o, const struct config *c, s
 	if (o->failure_domain != NULL && o->failure_domain[0] != '\0' &&
 	    strcmp(name_from_text(o->failure_domain, name), domain) != 0)
 		return refuse_change(o, "failure_domain", domain, o->failure_domain, e);
-	if (o->client_tls != NULL && !client_tls_is_set_to(c, o->client_tls))
-		return refuse_change(o, "sql: tls", c->sql.tls != NULL ? c->sql.tls : "no value", o->client_tls, e);
+	if (o->client_tls != SQL_TLS_OMITTED && o->client_tls != c->sql.tls)
+		return refuse_change(o, "sql: tls", c->sql.tls != SQL_TLS_OMITTED ? sql_tls_names[c->sql.tls] : "no value", o->client_tls_text, e);
 	return compare_profile(o, c, e);
 }
 

@@ -21,8 +21,6 @@ struct plan *plan_new(const struct setup_options *o)
 	struct plan *p = mem_alloc(sizeof *p);
 
 	p->options = o;
-	p->role = "data";
-	p->tls_mode = "managed";
 	p->ports = o->ports.peer != 0 ? o->ports : (struct config_ports){CONFIG_PEER_PORT, CONFIG_RAFT_PORT, CONFIG_SQL_PORT};
 	p->engines = json_array();
 	p->instances = json_array();

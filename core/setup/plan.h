@@ -18,8 +18,9 @@ struct plan {
 	const struct setup_options *options;
 	struct network network;
 	char cluster[NAME_BYTES], node[NAME_BYTES], address[INET6_ADDRSTRLEN];
-	const char *role, *tls_mode;
-	const char *sql_tls; /* `sql: tls`; NULL: omitted */
+	enum node_role role;
+	enum tls_mode tls_mode;
+	enum client_tls sql_tls;
 	struct config_ports ports;
 	json_t *engines, *instances, *vips;          /* arrays of objects with the keys of node.yaml */
 	json_t *permits;                             /* the lines of vip.allow, as keys */

@@ -104,7 +104,7 @@ static bool requires_tls(const struct config *c, const struct config_instance *s
 /* The user's own certificates need not name the VIP, and gsql has its own rules for verifying. */
 static bool can_verify(const struct config *c, const struct config_instance *server)
 {
-	if (strcmp(c->tls.mode, "managed") != 0 || server == NULL || !engine_of(server->engine)->can_client_verify)
+	if (c->tls.mode != TLS_MANAGED || server == NULL || !engine_of(server->engine)->can_client_verify)
 		return false;
 	for (unsigned i = 0; i < server->settings_count; i++)
 		if (fnmatch("*ssl?cert*", server->settings[i], FNM_CASEFOLD) == 0)
@@ -215,7 +215,7 @@ static bool store_requires_tls(const struct config *c)
 	json_auto_t *reply = nullptr;
 	const json_t *policy;
 
-	if (client_tls_is_set_to(c, "required"))
+	if (c->sql.tls == SQL_TLS_REQUIRED)
 		return true;
 	if (!client_tls_is_possible(c) || local_api_call(c, "/v1/policy", NULL, &reply, NULL) != ERR_OK)
 		return false;
@@ -228,7 +228,7 @@ static void add_store(struct buf *b, const struct config *c, const json_t *statu
 	const json_t *vip = json_array_get(json_object_get(status, "vips"), 0);
 	const char *address = vip != NULL ? object_text(vip, "address") : c->address;
 	bool is_required = store_requires_tls(c);
-	bool is_verified = is_required && strcmp(c->tls.mode, "managed") == 0 && c->sql.cert == NULL;
+	bool is_verified = is_required && c->tls.mode == TLS_MANAGED && c->sql.cert == NULL;
 
 	buf_puts(b, "\nThe built-in SQL store:\n  Create users:  mha-shell user add USER\n");
 	if (is_verified)

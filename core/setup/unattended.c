@@ -46,10 +46,10 @@ static int add_host(struct unattended *u, char *entry, struct err *e)
 	str_copy(u->addresses[u->count], sizeof u->addresses[0], entry != NULL ? entry : name);
 	name_fold_host(name);
 	name_fold(text);
-	if (!str_is_name(name) || (text != NULL && !str_is_one_of(text, "data|arbiter")))
+	if (!str_is_name(name) || (text != NULL && choice_find(node_role_names, text) < 0))
 		return err_set(e, ERR_INVAL, "--hosts: invalid entry \"%.80s\": give node names, such as n2,n3:arbiter", name);
 	STR_COPY(t->node, name);
-	STR_COPY(t->role, text != NULL ? text : "data");
+	t->role = text != NULL ? node_role_of(text) : NODE_DATA;
 	u->count++;
 	return ERR_OK;
 }
@@ -85,8 +85,8 @@ static int invite(const struct progress *p, const struct token *t, struct err *e
 	char hash[sizeof t->secret];
 
 	token_hash(t->secret, true, hash);
-	body = json_pack("{s:s,s:s,s:s,s:s}", "name", t->node, "role", t->role, "proof", t->id, "hash", hash);
-	dialog_say("the secret admits node %s (%s)", t->node, t->role);
+	body = json_pack("{s:s,s:s,s:s,s:s}", "name", t->node, "role", node_role_names[t->role], "proof", t->id, "hash", hash);
+	dialog_say("the secret admits node %s (%s)", t->node, node_role_names[t->role]);
 	return progress_post(p, "/v1/nodes", body, e);
 }
 
@@ -163,7 +163,7 @@ static int look_up(const char *host, uint16_t port, struct token *t, json_t **re
 /* Any host could have answered. Only the proof makes the CA trusted, and all later requests verify that CA. */
 static int authenticate(const char *secret, const json_t *identity, struct token *t, struct err *e)
 {
-	STR_COPY(t->role, object_text(identity, "role"));
+	t->role = node_role_of(object_text(identity, "role"));
 	derive(secret, identity, t);
 	if (strcmp(t->id, object_text(identity, "proof")) != 0)
 		return err_set(e, ERR_REFUSED,
@@ -201,7 +201,7 @@ static int describe_member(const char *host, const struct config *c, const struc
 		return e->code;
 	STR_COPY(t->cluster, c->cluster);
 	STR_COPY(t->uuid, r->uuid);
-	STR_COPY(t->role, c->role);
+	t->role = c->role;
 	if (join_identify(address, c->ports.peer, &found, e) == ERR_OK)
 		return strcmp(found.uuid, r->uuid) == 0 ? ERR_OK
 		                                        : unattended_refuse_other_cluster(r->uuid, host, found.uuid, e);
@@ -225,7 +225,7 @@ static int find_token(const struct setup_options *o, const char *secret, struct 
 	else if ((rc = plan_check_host(e)) == ERR_OK)
 		rc = plan_choose_name(p, NULL, e);
 	STR_COPY(t->node, c != NULL ? c->node : p->node);
-	STR_COPY(t->mode, "managed");
+	t->mode = TLS_MANAGED;
 	if (c != NULL && roster_load(c, &roster, NULL) == ERR_OK)
 		rc = describe_member(o->token[0], c, &roster, t, e);
 	else if (rc == ERR_OK)

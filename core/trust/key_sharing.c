@@ -46,7 +46,7 @@ static bool is_data_node(int node)
 {
 	const struct config_node *n = &this_node->config->nodes[node];
 
-	return !n->is_removed && strcmp(n->role, "arbiter") != 0 && !heartbeats_of(node)->heartbeat.is_arbiter;
+	return !n->is_removed && n->role != NODE_ARBITER && !heartbeats_of(node)->heartbeat.is_arbiter;
 }
 
 bool key_sharing_is_due(int node)

@@ -32,7 +32,7 @@ static struct {
 
 static bool is_enabled(void)
 {
-	return strcmp(this_node->config->tls.mode, "files") == 0;
+	return this_node->config->tls.mode == TLS_FILES;
 }
 
 static void note(struct certificate *c, enum pki_kind kind, const char *name, const char *serial, int64_t not_after_s)

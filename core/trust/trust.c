@@ -90,7 +90,7 @@ void trust_stop(void)
 
 bool trust_is_managed(void)
 {
-	return strcmp(this_node->config->tls.mode, "managed") == 0;
+	return this_node->config->tls.mode == TLS_MANAGED;
 }
 
 const struct pki_info *trust_own(void)

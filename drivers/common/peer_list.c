@@ -77,7 +77,7 @@ void peer_list_from_config(const struct config *cfg, struct peer_list *ret)
 
 	memset(ret, 0, sizeof *ret);
 	for (i = 0; i < cfg->nodes_count; i++)
-		if (!cfg->nodes[i].is_removed && strcmp(cfg->nodes[i].role, "arbiter") != 0 &&
+		if (!cfg->nodes[i].is_removed && cfg->nodes[i].role != NODE_ARBITER &&
 		    add(ret, cfg->nodes[i].address, NULL) == ERR_OK)
 			dbd_msg_add_name(ret->names, sizeof ret->names, cfg->nodes[i].name);
 }

@@ -4,6 +4,7 @@
 #include "core/base/file.h"
 #include "core/base/object.h"
 #include "core/base/try.h"
+#include "core/config/choice.h"
 #include "core/config/engine.h"
 #include "core/crypto/pki.h"
 #include "core/os/resolve.h"
@@ -34,9 +35,7 @@ static int compare(const char *what, const char *found, const char *wanted, stru
 
 static int compare_node(const struct request *r, struct err *e)
 {
-	bool is_arbiter = strcmp(api_string(r->item, "role"), "arbiter") == 0;
-
-	return compare("role", is_arbiter ? "arbiter" : "data", r->options->role, e);
+	return compare("role", node_role_names[node_role_of(api_string(r->item, "role"))], r->options->role, e);
 }
 
 static int compare_token(const struct request *r, struct err *e)

@@ -1,6 +1,7 @@
 /* node remove, keep, move, maintenance: what is wanted is recorded at once, the controller carries it out. */
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/config/choice.h"
 #include "core/os/resolve.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
@@ -42,7 +43,7 @@ static void warn_of_outdated_nodes(const json_t *reply, const char *removed)
 /* A node that is online deletes its keys. An arbiter has only its own, which the removal revokes. */
 static void note_keys(struct waiting *w, const json_t *node)
 {
-	w->keeps_keys = !states_is_linked(node) && strcmp(api_string(node, "role"), "arbiter") != 0;
+	w->keeps_keys = !states_is_linked(node) && node_role_of(api_string(node, "role")) != NODE_ARBITER;
 }
 
 /* Until the node is listed no more; what keeps it is said once. */

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/config/choice.h"
 #include "store/client/internal.h"
 
 #include <jansson.h>
@@ -98,7 +99,7 @@ static void add_learnt(struct mha *m, const json_t *status, const json_t *node)
 
 	/* A store that listens for others names itself as it is for its own host. */
 	if (address == NULL || strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0 || role == NULL ||
-	    strcmp(role, "arbiter") == 0 || port == 0 || (m->options.group != NULL && db_port == 0))
+	    node_role_of(role) == NODE_ARBITER || port == 0 || (m->options.group != NULL && db_port == 0))
 		return;
 	str_copy(h.name, sizeof h.name, address);
 	snprintf(h.port, sizeof h.port, "%hu", (unsigned short)port);

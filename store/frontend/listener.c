@@ -150,7 +150,7 @@ int listener_start(struct frontend *f, struct listener **ret, struct err *e)
 	admission_start(f);
 	f->roles = roles_new(f);
 	f->tls = tls_server_new(f);
-	if (strcmp(f->config->sql.auth, "off") != 0 && !config_is_arbiter(f->config))
+	if (f->config->sql.auth != SQL_AUTH_OFF && !config_is_arbiter(f->config))
 		rc = tcp_listener_start(f, &l->tcp, e);
 	if (rc == ERR_OK)
 		rc = listen_nodes(l, e);

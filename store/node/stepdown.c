@@ -64,7 +64,7 @@ static bool is_arbiter(const struct config *c, const char *address)
 
 	for (unsigned i = 0; i < c->nodes_count; i++)
 		if (strcmp(net_format(c->nodes[i].address, c->nodes[i].raft_port, text), address) == 0)
-			return c->nodes[i].role != NULL && strcmp(c->nodes[i].role, "arbiter") == 0;
+			return c->nodes[i].role == NODE_ARBITER;
 	return false;
 }
 

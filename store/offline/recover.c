@@ -58,7 +58,7 @@ int recover_parse(const char *json, struct recover_entry *ret, struct err *e)
 		str_copy(ret->uuid, sizeof ret->uuid, uuid);
 		ret->term = (uint64_t)json_integer_value(term);
 		ret->index = (uint64_t)json_integer_value(entry);
-		ret->is_arbiter = strcmp(object_text(o, "role"), "arbiter") == 0;
+		ret->is_arbiter = node_role_of(object_text(o, "role")) == NODE_ARBITER;
 	}
 	json_decref(o);
 	return is_good ? 0 : err_set(e, ERR_INVAL, "not output of `mhad recover --compare`: %.60s", json);
@@ -168,7 +168,7 @@ static int save_roster(const struct config *c, const struct identity *id, int64_
 			return err_set(e, ERR_INVAL, "the member list is full");
 		str_copy(n->name, sizeof n->name, from->name);
 		str_copy(n->address, sizeof n->address, from->address);
-		str_copy(n->role, sizeof n->role, from->role);
+		n->role = from->role;
 		str_copy(n->failure_domain, sizeof n->failure_domain, from->failure_domain);
 		n->peer_port = from->peer_port;
 		n->raft_port = from->raft_port;

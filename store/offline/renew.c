@@ -162,7 +162,7 @@ static int run(struct config *c, struct err *e)
 	struct ca *ca;
 	int rc;
 
-	if (strcmp(c->tls.mode, "managed") != 0)
+	if (c->tls.mode != TLS_MANAGED)
 		return err_set(e, ERR_REFUSED,
 		               "this cluster does not issue certificates: replace the files listed under `tls` in node.yaml");
 	rc = offline_open(&d, c, e);

@@ -37,7 +37,7 @@ void front_set_nodes(struct front *f, const struct config *c)
 		str_copy(n->name, sizeof n->name, c->nodes[i].name);
 		net_format(c->nodes[i].address, c->nodes[i].raft_port, n->address);
 		n->is_removed = c->nodes[i].is_removed;
-		n->is_arbiter = c->nodes[i].role != NULL && strcmp(c->nodes[i].role, "arbiter") == 0;
+		n->is_arbiter = c->nodes[i].role == NODE_ARBITER;
 	}
 	f->nodes_number++;
 	pthread_mutex_unlock(&f->lock);

@@ -16,14 +16,13 @@
 
 #define TURNS_MAX 400
 
-static char trust[] = "insecure-trust", scram[] = "scram", offered[] = "offered";
 static uv_loop_t loop;
 static uv_pipe_t server;
 static struct sockaddr_un address;
 static socklen_t address_len = sizeof address;
 static struct frontend frontend;
 static char own_name[] = "n1";
-static struct config config = {.node = own_name, .sql = {.auth = trust, .tls = offered, .max_connections = 10}};
+static struct config config = {.node = own_name, .sql = {.auth = trust, .tls = SQL_TLS_OFFERED, .max_connections = 10}};
 static bool is_unix;
 
 static void connected_cb(uv_stream_t *s, int status)
@@ -115,7 +114,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	init();
 	(void)fuzz_bytes(&in, script, sizeof script);
 	is_unix = (script[0] & 1) != 0;
-	config.sql.auth = (script[0] & 16) != 0 ? scram : trust; /* nobody gets past a password here */
+	config.sql.auth = (script[0] & 16) != 0 ? SQL_AUTH_SCRAM : SQL_AUTH_TRUST; /* nobody gets past a password here */
 	world_reset(&frontend, script);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	FUZZ_CHECK(connect(fd, (struct sockaddr *)&address, address_len) == 0);

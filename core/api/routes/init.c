@@ -205,7 +205,7 @@ static void relax_client_tls(const struct init_job *j, struct buf *b)
 {
 	const struct config *c = this_node->config;
 
-	if (j->restore == NULL && (client_tls_is_set_to(c, "offered") || !client_tls_is_possible(c)))
+	if (j->restore == NULL && (c->sql.tls == SQL_TLS_OFFERED || !client_tls_is_possible(c)))
 		policy_drop(b, CLIENT_TLS_POLICY);
 }
 

@@ -50,7 +50,7 @@ static void invited(void *arg, const struct err *e, const char *result)
 		AUTO(mem_free_secret_local) char *text = j->is_derived ? mem_strdup("") : token_format(&j->token);
 
 		api_json(j->http, 200,
-		         json_pack("{s:s,s:s,s:s,s:s}", "node", j->token.node, "role", j->token.role, "token", text,
+		         json_pack("{s:s,s:s,s:s,s:s}", "node", j->token.node, "role", node_role_names[j->token.role], "token", text,
 		                   "expires_at", clock_format_wall(j->expires_ms, when)));
 	}
 	free_job(j);
@@ -81,7 +81,7 @@ static int fill_token(struct token *t, struct err *e)
 
 	str_copy(t->cluster, sizeof t->cluster, this_node->config->cluster);
 	str_copy(t->uuid, sizeof t->uuid, this_node->member.uuid);
-	str_copy(t->mode, sizeof t->mode, this_node->config->tls.mode);
+	t->mode = this_node->config->tls.mode;
 	list_addresses(t);
 	if (!trust_is_managed())
 		return ERR_OK;
@@ -108,9 +108,9 @@ static void record(struct invite_job *j)
 	sql_add(&sql, "DELETE FROM secret_join WHERE (node = ? AND node != '') OR expires_at < ?;", j->token.node,
 	        clock_wall_ms());
 	sql_add(&sql, "INSERT INTO secret_join (id, node, role, secret_hash, expires_at) VALUES (?, ?, ?, ?, ?);", j->token.id,
-	        j->token.node, j->token.role, j->hash, j->expires_ms);
+	        j->token.node, node_role_names[j->token.role], j->hash, j->expires_ms);
 	snprintf(event, sizeof event, "created a %s token for %s%s (%s), valid until %s", j->is_renewal ? "renewal" : "join",
-	         j->token.node[0] != '\0' ? "node " : "a new node", j->token.node, j->token.role,
+	         j->token.node[0] != '\0' ? "node " : "a new node", j->token.node, node_role_names[j->token.role],
 	         clock_format_wall(j->expires_ms, when));
 	txn_submit(&sql, "", event, NULL, invited, j);
 }
@@ -143,15 +143,15 @@ static int read_body(struct invite_job *j, const json_t *body, struct err *e)
 	const char *name = object_text(body, "name"), *role = object_text(body, "role");
 
 	if (role[0] == '\0')
-		role = "data";
+		role = node_role_names[NODE_DATA];
 	if (json_object_get(body, "name") != NULL && !str_is_name(name))
 		return err_set(e, ERR_INVAL, "invalid name \"%.40s\": " NAME_RULE, name);
-	if (strcmp(role, "data") != 0 && strcmp(role, "arbiter") != 0)
+	if (choice_find(node_role_names, role) < 0)
 		return err_set(e, ERR_INVAL, "role must be data or arbiter, not \"%.20s\"", role);
 	if ((ttl != NULL && !json_is_integer(ttl)) || ttl_s < 1 || ttl_s > TTL_MAX_S)
 		return err_set(e, ERR_INVAL, "ttl_s must be between 1 and %d seconds", TTL_MAX_S);
 	str_copy(j->token.node, sizeof j->token.node, name);
-	str_copy(j->token.role, sizeof j->token.role, role);
+	j->token.role = node_role_of(role);
 	j->expires_ms = clock_wall_ms() + ttl_s * 1000;
 	return choose_secret(j, body, e);
 }
@@ -164,7 +164,7 @@ static int choose_member(struct invite_job *j, const struct config_node *n, stru
 		return err_set(e, ERR_NOTFOUND, "node \"%s\" is not a member of the cluster", j->token.node);
 	if (ctl_is_online(leader_view(), codec_node(this_node->config, n->name), clock_now_ms()))
 		return err_set(e, ERR_REFUSED, "node %s is online: `mha-shell cert rotate %s` renews its certificate", n->name, n->name);
-	STR_COPY(j->token.role, n->role);
+	j->token.role = n->role;
 	return ERR_OK;
 }
 

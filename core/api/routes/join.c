@@ -181,7 +181,7 @@ static void record(struct join_job *j)
 	nodes_add_row(&sql, "INSERT OR REPLACE " ROSTER_ROW ";",
 	              &(struct config_node){.name = j->node,
 	                                    .address = j->address,
-	                                    .role = j->role,
+	                                    .role = node_role_of(j->role),
 	                                    .failure_domain = j->failure_domain,
 	                                    .peer_port = j->peer_port,
 	                                    .raft_port = j->raft_port,
@@ -240,12 +240,12 @@ static int check_guest(const struct join_job *j, const json_t *row, struct err *
 		return err_set(e, ERR_REFUSED, "node \"%s\" is already a member of the cluster, at %s: choose another name",
 		               j->node, namesake->address);
 	/* An arbiter is trusted with less than a data node. */
-	if (strcmp(role, j->role) != 0 && (is_named || strcmp(j->role, "arbiter") != 0))
+	if (strcmp(role, j->role) != 0 && (is_named || node_role_of(j->role) != NODE_ARBITER))
 		return err_set(e, ERR_REFUSED, "the join token of node \"%s\" is for role %s, but its node.yaml has role: %s",
 		               j->node, role, j->role);
 	if (trust_is_managed() != (j->request != NULL))
 		return err_set(e, ERR_REFUSED, "the cluster's tls mode is \"%s\": set the same mode in the node.yaml of \"%s\"",
-		               c->tls.mode, j->node);
+		               tls_mode_names[c->tls.mode], j->node);
 	for (i = 0; i < c->nodes_count; i++) {
 		const struct config_node *n = &c->nodes[i];
 
@@ -300,7 +300,7 @@ static void invitation_read(void *arg, const struct store_answer *got)
 		refuse(j->http, fault);
 	else if (j->is_preview)
 		api_json(j->http, 200,
-		         json_pack("{s:o}", "layout", join_layout(strcmp(object_text(row, "role"), "data") == 0)));
+		         json_pack("{s:o}", "layout", join_layout(node_role_of(object_text(row, "role")) == NODE_DATA)));
 	else if (audit_begin(j->http) /* not before: strangers could fill it */ && receive(j, row))
 		return;
 	free_job(j);

@@ -32,7 +32,7 @@ static const char *node_role(int node)
 {
 	const struct voter_set *v = agent_voters(host_agent());
 
-	if (strcmp(this_node->config->nodes[node].role, "arbiter") == 0)
+	if (this_node->config->nodes[node].role == NODE_ARBITER)
 		return "arbiter";
 	return (v->members & node_bit(node)) != 0 ? "voter" : "standby";
 }
@@ -65,7 +65,8 @@ static json_t *node_json(const struct ctl *ctl, const struct health *h, int node
 
 static bool comes_before(int a, int b)
 {
-	bool is_arbiter = strcmp(node_role(a), "arbiter") == 0, is_other = strcmp(node_role(b), "arbiter") == 0;
+	bool is_arbiter = this_node->config->nodes[a].role == NODE_ARBITER;
+	bool is_other = this_node->config->nodes[b].role == NODE_ARBITER;
 
 	return is_arbiter != is_other ? is_other : strverscmp(node_name(a), node_name(b)) < 0;
 }

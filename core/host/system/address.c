@@ -44,7 +44,7 @@ void address_tick(void)
 		return;
 	addresses.looked_ms = now;
 	look("address", config->address, now, &addresses.said_ms);
-	if (strcmp(config->sql.auth, "off") != 0 && !config_is_arbiter(config))
+	if (config->sql.auth != SQL_AUTH_OFF && !config_is_arbiter(config))
 		look("sql: listen:", config->sql.listen, now, &addresses.sql_said_ms);
 }
 

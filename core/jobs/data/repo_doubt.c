@@ -17,7 +17,7 @@ static node_set members_of(const struct repo_subject *s)
 	node_set nodes = 0;
 
 	for (int node = 0; node < (int)config->nodes_count; node++)
-		if (!config->nodes[node].is_removed && !str_is_one_of(config->nodes[node].role, "arbiter"))
+		if (!config->nodes[node].is_removed && config->nodes[node].role != NODE_ARBITER)
 			nodes |= node_bit(node);
 	return g != NULL ? nodes & g->instances : nodes;
 }

@@ -133,7 +133,7 @@ node_set repo_nodes(const struct repo_subject *s)
 	node_set nodes = 0;
 
 	for (int node = 0; node < (int)c->config->nodes_count; node++)
-		if (ctl_is_online(c->view, node, c->time.now_ms) && strcmp(c->config->nodes[node].role, "arbiter") != 0)
+		if (ctl_is_online(c->view, node, c->time.now_ms) && c->config->nodes[node].role != NODE_ARBITER)
 			nodes |= node_bit(node);
 	return g != NULL ? nodes & g->instances : nodes;
 }

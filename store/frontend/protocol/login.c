@@ -238,7 +238,7 @@ void login_start(struct session *s, void (*welcome)(struct session *s))
 		welcome(s);
 		return;
 	}
-	if (strcmp(s->f->config->sql.auth, "insecure-trust") == 0) {
+	if (s->f->config->sql.auth == SQL_AUTH_TRUST) {
 		s->right = RIGHT_READWRITE;
 		welcome(s);
 		return;

@@ -153,7 +153,7 @@ static void begin(struct session *s, struct msg_in *m)
 		                 : "no user name specified in startup packet");
 		return;
 	}
-	if (client_tls_is_set_to(s->f->config, "required") && plaintext_refuse(s, "sql: tls in node.yaml"))
+	if (s->f->config->sql.tls == SQL_TLS_REQUIRED && plaintext_refuse(s, "sql: tls in node.yaml"))
 		return;
 	if (database == NULL || database[0] == '\0')
 		database = s->user;

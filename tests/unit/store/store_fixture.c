@@ -144,7 +144,7 @@ void fixture_config(struct config *c, const char *name, const char *address, uin
 	c->ports.raft = port;
 	c->state_dir = mem_strdup(path);
 	c->run_dir = mem_strdup(path);
-	c->tls.mode = mem_strdup("insecure-plaintext");
+	c->tls.mode = TLS_PLAINTEXT;
 }
 
 void fixture_config_done(struct config *c)
@@ -154,7 +154,6 @@ void fixture_config_done(struct config *c)
 	free(c->address);
 	free(c->state_dir);
 	free(c->run_dir);
-	free(c->tls.mode);
 	memset(c, 0, sizeof *c);
 }
 

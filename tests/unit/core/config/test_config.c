@@ -50,8 +50,8 @@ static void a_short_file_gets_its_defaults(void **state)
 	assert_int_equal(load(good, "", &c, &e), ERR_OK);
 	assert_int_equal(c->ports.peer, 7400);
 	assert_int_equal(c->nodes[1].raft_port, 7401);
-	assert_string_equal(c->role, "data");
-	assert_string_equal(c->sql.auth, "scram");
+	assert_int_equal(c->role, NODE_DATA);
+	assert_int_equal(c->sql.auth, SQL_AUTH_SCRAM);
 	assert_true(c->sql.max_connections >= 10000);
 	config_free(c);
 }
@@ -171,7 +171,7 @@ static void what_guards_a_primary_is_read_and_checked(void **state)
 	                      &c, &e),
 	                 ERR_OK);
 	assert_int_equal(c->hooks.before_promote.limit_s, 10);
-	assert_string_equal(c->fence.mode, "optional");
+	assert_int_equal(c->fence.mode, FENCE_OPTIONAL);
 	assert_string_equal(c->watchdog.device, "/dev/watchdog");
 	config_free(c);
 	assert_refused(good, "hooks:\n  before_stop: {command: x, limit_s: 9}\n", "before_stop: limit_s: 9");

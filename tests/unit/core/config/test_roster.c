@@ -159,7 +159,7 @@ static void more_nodes_than_there_is_room_for_are_refused_whole(void **state)
 	(void)state;
 	for (i = 0; i < r.count; i++) {
 		snprintf(r.nodes[i].name, sizeof r.nodes[i].name, "m%u", i);
-		strcpy(r.nodes[i].role, "data");
+		r.nodes[i].role = NODE_DATA;
 	}
 	assert_int_equal(roster_merge(&r, c, &e), ERR_INVAL);
 	assert_int_equal(c->nodes_count, 1);

@@ -431,8 +431,7 @@ static void use_files(struct tls_host *h)
 {
 	char path[160];
 
-	free(h->config.tls.mode);
-	h->config.tls.mode = mem_strdup("files");
+	h->config.tls.mode = TLS_FILES;
 	snprintf(path, sizeof path, "%s/tls/ca.pem", h->dir);
 	h->config.tls.ca = mem_strdup(path);
 	snprintf(path, sizeof path, "%s/tls/node.pem", h->dir);

@@ -21,10 +21,10 @@ static struct token sample(void)
 	memset(&t, 0, sizeof t);
 	strcpy(t.cluster, "lab");
 	strcpy(t.uuid, UUID);
-	strcpy(t.mode, "managed");
+	t.mode = TLS_MANAGED;
 	strcpy(t.ca, CA);
 	strcpy(t.node, "n4");
-	strcpy(t.role, "data");
+	t.role = NODE_DATA;
 	strcpy(t.id, "0123456789abcdef");
 	strcpy(t.secret, SECRET);
 	strcpy(t.addresses[0], "10.77.0.11:7400");

@@ -169,7 +169,7 @@ void tls_host_init(struct tls_host *h, const char *name)
 	h->config.cluster = mem_strdup("lab");
 	h->config.node = mem_strdup(name);
 	h->config.state_dir = mem_strdup(h->dir);
-	h->config.tls.mode = mem_strdup("managed");
+	h->config.tls.mode = TLS_MANAGED;
 }
 
 static int remove_cb(const char *path, const struct stat *st, int flag, struct FTW *ftw)
@@ -188,7 +188,6 @@ void tls_host_done(struct tls_host *h)
 	free(c->cluster);
 	free(c->node);
 	free(c->state_dir);
-	free(c->tls.mode);
 	free(c->tls.ca);
 	free(c->tls.cert);
 	free(c->tls.key);

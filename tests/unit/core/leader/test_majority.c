@@ -15,10 +15,10 @@
 
 enum { N1, N2, N3, NODES };
 
-static struct config_node nodes[NODES] = {{.name = "n1", .role = "data"},
-                                          {.name = "n2", .role = "data"},
-                                          {.name = "n3", .role = "data"}};
-static struct config config = {.node = "n1", .role = "data", .nodes = nodes, .nodes_count = NODES};
+static struct config_node nodes[NODES] = {{.name = "n1", .role = NODE_DATA},
+                                          {.name = "n2", .role = NODE_DATA},
+                                          {.name = "n3", .role = NODE_DATA}};
+static struct config config = {.node = "n1", .role = NODE_DATA, .nodes = nodes, .nodes_count = NODES};
 static const char *const raft_ids[NODES] = {"11", "22", "33"};
 static char query[256];
 static int64_t now_ms;

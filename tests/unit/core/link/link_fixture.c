@@ -45,7 +45,7 @@ void fixture_config(struct fixture_node *n, unsigned self, const char *const *na
 		n->nodes[i].address = (char *)(uintptr_t)addresses[i];
 		n->nodes[i].peer_port = fixture_port();
 	}
-	n->config.tls.mode = (char *)(uintptr_t) "insecure-plaintext";
+	n->config.tls.mode = TLS_PLAINTEXT;
 	n->config.node = n->nodes[self].name;
 	n->config.address = n->nodes[self].address;
 	n->config.ports.peer = fixture_port();

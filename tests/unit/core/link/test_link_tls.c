@@ -47,7 +47,7 @@ static int start_loop(void **state)
 		tls_host_init(&hosts[i], names[i]);
 		leaves[i] = tls_leaf(&ca, PKI_NODE, names[i], TLS_UUID);
 		tls_host_give(&hosts[i], &ca, &leaves[i]);
-		nodes[i].config.tls.mode = (char *)(uintptr_t) "managed";
+		nodes[i].config.tls.mode = TLS_MANAGED;
 		nodes[i].config.state_dir = hosts[i].dir;
 	}
 	return 0;

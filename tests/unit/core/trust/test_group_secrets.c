@@ -24,7 +24,7 @@ static const char document[] =
         "\"nodes\":{\"n1\":{\"settings\":{\"primary_conninfo\":\"hidden\"},\"hba\":[\"hidden\"]}}}";
 
 static char dir[] = "/tmp/mha-secrets-XXXXXX";
-static struct config config = {.node = (char *)"n1", .role = (char *)"data", .state_dir = dir};
+static struct config config = {.node = (char *)"n1", .role = NODE_DATA, .state_dir = dir};
 static const struct node node = {.config = &config};
 const struct node *const this_node = &node;
 

@@ -101,10 +101,10 @@ static void a_saved_list_is_read_back_and_a_damaged_one_refused(void **state)
 static void the_configuration_s_data_nodes_count_until_others_are_named(void **state)
 {
 	struct config_node nodes[] = {
-	        {.name = "n1", .address = "10.77.0.11", .role = "data"},
-	        {.name = "n2", .address = "10.77.0.12", .role = "data", .is_removed = true},
-	        {.name = "arb", .address = "10.77.0.13", .role = "arbiter"},
-	        {.name = "n3", .address = "10.77.0.14", .role = "data"},
+	        {.name = "n1", .address = "10.77.0.11", .role = NODE_DATA},
+	        {.name = "n2", .address = "10.77.0.12", .role = NODE_DATA, .is_removed = true},
+	        {.name = "arb", .address = "10.77.0.13", .role = NODE_ARBITER},
+	        {.name = "n3", .address = "10.77.0.14", .role = NODE_DATA},
 	};
 	struct config c = {.nodes = nodes, .nodes_count = 4};
 	struct peer_list l;

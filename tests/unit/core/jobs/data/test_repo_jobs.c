@@ -19,9 +19,9 @@
 #define MINUTE_MS INT64_C(60000)
 #define HOUR_MS   (60 * MINUTE_MS)
 
-static struct config_node nodes[] = {{.name = "n1", .role = "data"},
-                                     {.name = "n2", .role = "data"},
-                                     {.name = "n3", .role = "data"}};
+static struct config_node nodes[] = {{.name = "n1", .role = NODE_DATA},
+                                     {.name = "n2", .role = NODE_DATA},
+                                     {.name = "n3", .role = NODE_DATA}};
 static const struct config config = {.nodes = nodes, .nodes_count = NODES};
 
 static struct world {
