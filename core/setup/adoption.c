@@ -3,6 +3,7 @@
 #include "core/base/file.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/setup/exposure.h"
 #include "core/setup/server.h"
 #include "core/setup/system/dialog.h"
@@ -30,36 +31,32 @@ static json_t *restore_request;  /* NULL: the server has no run-time settings */
 
 static json_t *make_request(const struct plan *p, json_t *instance, json_t *variables)
 {
-	json_t *config =
+	json_auto_t *config =
 	        json_pack("{s:s,s:s,s:s,s:{s:i,s:i,s:i},s:[O]}", "cluster", p->cluster, "node", p->node, "address", p->address,
 	                  "ports", "peer", p->ports.peer, "raft", p->ports.raft, "sql", p->ports.sql, "instances", instance);
-	char *text = json_dumps(config, 0);
-	json_t *request = json_pack("{s:s,s:b,s:O}", "config", text, "has_port", p->options->port != 0, "variables", variables);
+	AUTO(free_local) char *text = json_dumps(config, 0);
 
-	free(text);
-	json_decref(config);
-	return request;
+	return json_pack("{s:s,s:b,s:O}", "config", text, "has_port", p->options->port != 0, "variables", variables);
 }
 
 /* The answer may have passwords, so it is kept in memory. */
 static int run_survey(const json_t *request, json_t **ret, struct err *e)
 {
+	AUTO(close_local) int fd = memfd_create("survey", MFD_CLOEXEC);
 	char dbd[PATH_MAX], path[DIALOG_ANSWER_BYTES];
-	int fd = memfd_create("survey", MFD_CLOEXEC), rc;
 
 	if (fd < 0)
 		return err_sys(e, errno, "memfd_create");
 	snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)getpid(), fd);
 	if (json_dumpfd(request, fd, 0) != 0)
-		rc = err_sys(e, errno, "could not write the request for mha-dbd");
-	else
-		rc = HOST_RUN(e, host_program("mha-dbd", dbd), "--survey", path);
-	if (rc == ERR_OK && (*ret = json_loadfd(fd, 0, NULL)) == NULL)
-		rc = err_set(e, ERR_PROTOCOL, "invalid response from mha-dbd");
-	close(fd);
-	if (rc == ERR_OK && json_object_get(*ret, "error") != NULL)
+		return err_sys(e, errno, "could not write the request for mha-dbd");
+	TRY(HOST_RUN(e, host_program("mha-dbd", dbd), "--survey", path));
+	*ret = json_loadfd(fd, 0, NULL);
+	if (*ret == NULL)
+		return err_set(e, ERR_PROTOCOL, "invalid response from mha-dbd");
+	if (json_object_get(*ret, "error") != NULL)
 		return err_set(e, ERR_REFUSED, "%s", object_text(*ret, "error"));
-	return rc;
+	return ERR_OK;
 }
 
 static const char *survey_path(const char *config_path, char ret[PATH_MAX])
@@ -71,17 +68,15 @@ static const char *survey_path(const char *config_path, char ret[PATH_MAX])
 int adoption_save_survey(const struct plan *p, struct err *e)
 {
 	json_auto_t *saved = json_copy(p->survey);
-	char path[PATH_MAX], *text;
-	int rc;
+	char path[PATH_MAX];
 
 	json_object_set(saved, "data_dir", json_object_get(json_array_get(p->instances, 0), "data_dir"));
-	text = json_dumps(saved, 0);
+	AUTO(free_local) char *text = json_dumps(saved, 0);
+
 	if (text == NULL)
 		return err_set(e, ERR_NOMEM, "could not save the settings of the existing server");
 	undo_remove(survey_path(p->options->config, path));
-	rc = save_file(path, text, strlen(text), 0600, e);
-	free(text);
-	return rc;
+	return save_file(path, text, strlen(text), 0600, e);
 }
 
 /* An interrupted run may have stopped the server, with its command line and SET GLOBAL values, and replaced its files. A server
@@ -131,41 +126,38 @@ static bool is_stopped_by_driver(const json_t *instance)
 	return engine_of(object_text(instance, "engine"))->is_stopped_by_driver;
 }
 
-static int plan_stop(const struct plan *p, const json_t *instance, pid_t pid, struct err *e)
+static int plan_stop(const struct plan *p, const json_t *instance, const json_t *survey, struct err *e)
 {
-	int rc;
+	pid_t pid = (pid_t)object_number(survey, "pid");
 
 	dialog_say("warning: no known service runs the server (process %d): make sure that nothing starts it again", (int)pid);
-	rc = err_set(e, ERR_REFUSED, "the server is running: give --stop-existing to have it restarted as the group's primary");
+	(void)err_set(e, ERR_REFUSED, "the server is running: give --stop-existing to have it restarted as the group's primary");
 	if (!is_stopped_by_driver(instance) && p->options->stop_existing == NULL && p->options->dry_run == NULL &&
 	    !dialog_confirm(e, "restart it?"))
-		return rc;
-	return manual_server_record(pid, object_text(instance, "os_user"), (uint16_t)object_number(p->survey, "port"),
-	                            (int)object_number(p->survey, "stop_signal"), e);
+		return ERR_REFUSED;
+	return manual_server_record(pid, object_text(instance, "os_user"), (uint16_t)object_number(survey, "port"),
+	                            (int)object_number(survey, "stop_signal"), e);
 }
 
 int adoption_plan(struct plan *p, json_t *instance, const char *vip, struct err *e)
 {
 	static const char *const lists[] = {"hba", "settings", "environment", "required_paths"};
 	const char *dir = object_text(instance, "data_dir");
-	json_t *variables = json_array(), *request;
+	json_auto_t *variables = json_array();
 	struct packaged service;
 	bool has_service = packaged_find_by_dir(dir, &service);
-	pid_t pid;
-	int rc;
 
 	/* The database may already have an account with the default name, whose password and privileges must not change. */
 	json_object_set_new(instance, "replication_user", json_string("mha_replicator"));
 	if (has_service)
 		packaged_add_environment(&service, variables);
-	request = make_request(p, instance, variables);
-	rc = run_survey(request, &p->survey, e);
+	json_auto_t *request = make_request(p, instance, variables);
+	int rc = run_survey(request, &p->survey, e);
+
 	if (json_array_size(json_object_get(p->survey, "statements")) > 0) {
 		json_object_set(request, "statements", json_object_get(p->survey, "statements"));
 		restore_request = json_incref(request);
 	}
-	json_decref(request);
-	json_decref(variables);
 	if (rc != ERR_OK)
 		return err_wrap(e, "cannot adopt the database in %s", dir);
 	prefer_saved_survey(p, dir);
@@ -177,26 +169,26 @@ int adoption_plan(struct plan *p, json_t *instance, const char *vip, struct err 
 	show(p->survey, object_number(instance, "port"));
 	if (exposure_plan(p, vip, (uint16_t)object_number(instance, "port"), e) != ERR_OK)
 		return err_wrap(e, "cannot adopt the database in %s", dir);
-	pid = (pid_t)object_number(p->survey, "pid");
+
+	pid_t pid = (pid_t)object_number(p->survey, "pid");
+
 	if (has_service && (service.unit[0] == '\0' || !service.is_running))
 		plan_disable(p, &service);
 	if (pid == 0 || (has_service && service.unit[0] == '\0'))
 		return ERR_OK;
 	if (!packaged_find_by_pid(pid, &service))
-		return plan_stop(p, instance, pid, e);
+		return plan_stop(p, instance, p->survey, e);
 	plan_disable(p, &service);
 	return ERR_OK;
 }
 
 int adoption_restore_settings(struct err *e)
 {
-	json_t *reply = NULL;
-	int rc = ERR_OK;
+	json_auto_t *reply = NULL;
 
 	if (restore_request != NULL && run_survey(restore_request, &reply, e) != ERR_OK)
-		rc = err_wrap(e, "could not restore the values of SET GLOBAL");
-	json_decref(reply);
-	return rc;
+		return err_wrap(e, "could not restore the values of SET GLOBAL");
+	return ERR_OK;
 }
 
 bool adoption_frees_port(const struct plan *p, uint16_t port)
@@ -232,28 +224,34 @@ static int replace_file(const char *user, const char *path, const char *hex, mod
 	return rc;
 }
 
-/* As the directory's owner, who could otherwise direct root's writes with links. */
+/* Becomes the directory's owner, who could otherwise direct root's writes with links. The caller changes back. */
+static int write_as_owner(const json_t *instance, json_t *files, struct err *e)
+{
+	const char *dir = object_text(instance, "data_dir"), *user = object_text(instance, "os_user"), *name;
+	const struct passwd *pw = getpwnam(user);
+	struct stat st;
+	json_t *hex;
+
+	if (pw == NULL || stat(dir, &st) != 0 || setegid(pw->pw_gid) != 0 || seteuid(pw->pw_uid) != 0)
+		return err_sys(e, errno, "could not write to %s as \"%s\"", dir, user);
+	json_object_foreach(files, name, hex) {
+		char path[PATH_MAX];
+
+		snprintf(path, sizeof path, "%s/%s", dir, name);
+		TRY(replace_file(user, path, json_string_value(hex), st.st_mode & 0640, e));
+	}
+	return ERR_OK;
+}
+
 int adoption_write_files(const struct plan *p, struct err *e)
 {
-	const json_t *instance = json_array_get(p->instances, 0);
-	const char *dir = object_text(instance, "data_dir"), *user = object_text(instance, "os_user"), *name;
-	json_t *files = json_object_get(p->survey, "files"), *hex;
-	const struct passwd *pw = getpwnam(user);
-	char path[PATH_MAX];
-	struct stat st = {0};
-	int rc = ERR_OK;
-
 	if (p->survey != NULL)
 		undo_try(manual_server_restart);
-	if (json_object_size(files) == 0)
+	if (json_object_size(json_object_get(p->survey, "files")) == 0)
 		return ERR_OK;
-	if (pw == NULL || stat(dir, &st) != 0 || setegid(pw->pw_gid) != 0 || seteuid(pw->pw_uid) != 0)
-		rc = err_sys(e, errno, "could not write to %s as \"%s\"", dir, user);
-	json_object_foreach(files, name, hex) {
-		snprintf(path, sizeof path, "%s/%s", dir, name);
-		if (rc == ERR_OK)
-			rc = replace_file(user, path, json_string_value(hex), st.st_mode & 0640, e);
-	}
+
+	int rc = write_as_owner(json_array_get(p->instances, 0), json_object_get(p->survey, "files"), e);
+
 	if (seteuid(0) != 0 || setegid(getgid()) != 0)
 		abort();
 	return rc;
@@ -271,47 +269,40 @@ static bool needs_debian_settings(const struct config_instance *inst)
 int adoption_secure(const struct config *c, const char *config_path, bool can_undo, struct err *e)
 {
 	char path[PATH_MAX];
-	int rc = ERR_OK;
 
 	if (!save_is_absent(survey_path(config_path, path))) /* the directory may have become read-only */
-		rc = file_remove(path, e);
-	for (unsigned i = 0; rc == ERR_OK && i < c->instances_count; i++) {
+		TRY(file_remove(path, e));
+	for (unsigned i = 0; i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i];
 
 		if (engine_of(inst->engine)->has_debian_clusters && !needs_debian_settings(inst))
-			rc = packaged_unregister(inst->data_dir, can_undo, e);
+			TRY(packaged_unregister(inst->data_dir, can_undo, e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* The survey only has to find the process. If it fails, the node says what is wrong with the database. */
 int adoption_continue(struct plan *p, const struct config *c, struct err *e)
 {
 	const struct config_instance *inst = c->instances;
-	json_auto_t *instance = NULL;
-	json_auto_t *variables = json_array();
-	json_auto_t *request = NULL;
-	int rc = ERR_OK;
 
-	if (c->instances_count == 0 || !server_has_database(inst->engine, inst->data_dir))
-		return ERR_OK;
-	instance = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:s}", "group", inst->group, "engine", inst->engine, "bin_dir",
-	                     inst->bin_dir, "os_user", inst->os_user, "data_dir", inst->data_dir, "port", inst->port,
-	                     "replication_user", inst->replication_user);
-	if (is_stopped_by_driver(instance))
+	if (c->instances_count == 0 || !server_has_database(inst->engine, inst->data_dir) || engine_of(inst->engine)->is_stopped_by_driver)
 		return ERR_OK;
 	STR_COPY(p->cluster, c->cluster);
 	STR_COPY(p->node, c->node);
 	STR_COPY(p->address, c->address);
 	p->ports = c->ports;
-	request = make_request(p, instance, variables);
-	if (run_survey(request, &p->survey, NULL) == ERR_OK && object_number(p->survey, "pid") != 0)
-		rc = plan_stop(p, instance, (pid_t)object_number(p->survey, "pid"), e);
-	if (rc == ERR_OK)
-		rc = manual_server_stop(p->options->timeout_ms, e);
-	json_decref(p->survey);
-	p->survey = NULL;
-	return rc;
+
+	json_auto_t *instance = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:s}", "group", inst->group, "engine", inst->engine, "bin_dir",
+	                     inst->bin_dir, "os_user", inst->os_user, "data_dir", inst->data_dir, "port", inst->port,
+	                     "replication_user", inst->replication_user);
+	json_auto_t *variables = json_array();
+	json_auto_t *request = make_request(p, instance, variables);
+	json_auto_t *survey = NULL;
+
+	if (run_survey(request, &survey, NULL) == ERR_OK && object_number(survey, "pid") != 0)
+		TRY(plan_stop(p, instance, survey, e));
+	return manual_server_stop(p->options->timeout_ms, e);
 }
 
 /* The database stays where it is, so it keeps whatever clients have written meanwhile. */
@@ -321,8 +312,7 @@ static int revert(struct err *e)
 
 	if (begun == NULL)
 		return ERR_OK;
-	if (manual_server_stop(INT64_MAX, e) != ERR_OK)
-		return ERR_IO;
+	TRY(manual_server_stop(INT64_MAX, e));
 	if (service_run_and_show((const char *const[]){host_program("mha-dbd", dbd), "--config", begun->options->config,
 	                                               "--group", object_text(json_array_get(begun->instances, 0), "group"),
 	                                               "--revert", NULL},
@@ -343,8 +333,7 @@ int adoption_begin(const struct plan *p, struct err *e)
 	begun = p;
 	if (is_stopped_by_driver(json_array_get(p->instances, 0)))
 		return ERR_OK;
-	if (manual_server_stop(p->options->timeout_ms, e) != ERR_OK)
-		return e->code;
+	TRY(manual_server_stop(p->options->timeout_ms, e));
 	return dialog_check_interrupt(e);
 }
 

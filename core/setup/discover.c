@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/listen.h"
 #include "core/base/member_probe.h"
+#include "core/base/try.h"
 #include "core/config/roster.h"
 #include "core/crypto/trust_files.h"
 #include "core/os/resolve.h"
@@ -87,9 +88,8 @@ static int examine(const struct discovery *d, const char *name, const char *host
 {
 	char address[INET6_ADDRSTRLEN];
 	const char *source = d->address;
-	int rc, error;
+	int rc = ask(d, host, e);
 
-	rc = ask(d, host, e);
 	if (rc == ERR_EXISTS)
 		return rc;
 	if (rc == ERR_UNREACHABLE)
@@ -102,7 +102,8 @@ static int examine(const struct discovery *d, const char *name, const char *host
 
 	if ((strchr(source, ':') == NULL) != (strchr(address, ':') == NULL))
 		source = strchr(address, ':') == NULL ? "0.0.0.0" : "::";
-	error = network_connect_from(source, MEMBER_PROBE_PORT, address, d->ports.peer);
+	int error = network_connect_from(source, MEMBER_PROBE_PORT, address, d->ports.peer);
+
 	if (error == ECONNREFUSED)
 		return ERR_OK;
 	if (error == EINPROGRESS)
@@ -156,8 +157,7 @@ static int ask_named_hosts(const struct discovery *d, struct err *e)
 			shown = *e;
 			booted_ms = clock_now_ms() + BOOT_MS;
 		}
-		if (dialog_check_interrupt(e) != ERR_OK)
-			return e->code;
+		TRY(dialog_check_interrupt(e));
 	}
 }
 

@@ -1,6 +1,7 @@
 #include "core/setup/exposure.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/os/resolve.h"
 #include "core/setup/system/dialog.h"
 
@@ -81,8 +82,7 @@ static int ask_to_open(const struct plan *p, const struct err *e)
 static int check_logins(const struct plan *p, struct opening opening, struct err *e)
 {
 	const json_t *logins = json_object_get(p->survey, "logins");
-	struct buf names = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf names = {0};
 
 	if (logins == NULL && opening.network) {
 		(void)err_set(e, ERR_REFUSED,
@@ -92,21 +92,18 @@ static int check_logins(const struct plan *p, struct opening opening, struct err
 	}
 	list_opened(logins, false, opening, &names);
 	if (names.len > 0)
-		rc = err_set(e, ERR_REFUSED,
+		return err_set(e, ERR_REFUSED,
 		             "it would answer at more addresses, where these need no password: %s; require a password, or "
 		             "remove them",
 		             names.data);
-	else
-		list_opened(logins, true, opening, &names);
-	if (rc == ERR_OK && names.len > 0) {
-		(void)err_set(e, ERR_REFUSED,
-		              "hosts that cannot reach it now could log in with a password: %s; limit these to localhost, or "
-		              "give --open-accounts",
-		              names.data);
-		rc = ask_to_open(p, e);
-	}
-	buf_done(&names);
-	return rc;
+	list_opened(logins, true, opening, &names);
+	if (names.len == 0)
+		return ERR_OK;
+	(void)err_set(e, ERR_REFUSED,
+	              "hosts that cannot reach it now could log in with a password: %s; limit these to localhost, or "
+	              "give --open-accounts",
+	              names.data);
+	return ask_to_open(p, e);
 }
 
 int exposure_plan(struct plan *p, const char *vip, uint16_t port, struct err *e)

@@ -3,6 +3,7 @@
 #include "core/base/file.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/config/listen_allow.h"
 #include "core/setup/adoption.h"
 #include "core/setup/readers.h"
@@ -29,13 +30,10 @@
 
 bool files_is_generated(const char *config_path)
 {
+	AUTO(fclose_local) FILE *f = fopen(config_path, "re");
 	char line[sizeof HEADER];
-	FILE *f = fopen(config_path, "re");
-	bool is_generated = f != NULL && fgets(line, sizeof line, f) != NULL && strcmp(line, HEADER) == 0;
 
-	if (f != NULL)
-		fclose(f);
-	return is_generated;
+	return f != NULL && fgets(line, sizeof line, f) != NULL && strcmp(line, HEADER) == 0;
 }
 
 int files_lock(struct err *e)
@@ -75,10 +73,9 @@ static int make_dir_for(const char *path, const char *user, struct err *e)
 	struct stat st;
 
 	if (pw == NULL)
-		return err_set(e, ERR_NOTFOUND, "the OS user \"%s\" does not exist", user);
+		return err_set(e, ERR_IO, "the OS user \"%s\" does not exist", user);
 	if (stat(path, &st) != 0) {
-		if (make_parents(path, e) != ERR_OK)
-			return ERR_IO;
+		TRY(make_parents(path, e));
 		if (mkdir(path, 0700) != 0)
 			return err_sys(e, errno, "could not create directory %s", path);
 		undo_remove(path);
@@ -88,7 +85,9 @@ static int make_dir_for(const char *path, const char *user, struct err *e)
 	} else {
 		return ERR_OK;
 	}
-	return chown(path, pw->pw_uid, pw->pw_gid) == 0 ? ERR_OK : err_sys(e, errno, "could not change the owner of %s", path);
+	if (chown(path, pw->pw_uid, pw->pw_gid) != 0)
+		return err_sys(e, errno, "could not change the owner of %s", path);
+	return ERR_OK;
 }
 
 /* A reinitialization creates its copy beside the data directory, so a missing parent belongs to the server's user too. */
@@ -96,12 +95,12 @@ static int make_instance_dir(const json_t *instance, struct err *e)
 {
 	const char *dir = object_text(instance, "data_dir"), *user = object_text(instance, "os_user");
 	char copy[PATH_MAX];
-	const char *parent;
 
 	STR_COPY(copy, dir);
-	parent = dirname(copy);
-	if (access(parent, F_OK) != 0 && make_dir_for(parent, user, e) != ERR_OK)
-		return ERR_IO;
+	const char *parent = dirname(copy);
+
+	if (access(parent, F_OK) != 0)
+		TRY(make_dir_for(parent, user, e));
 	return make_dir_for(dir, user, e);
 }
 
@@ -115,14 +114,12 @@ static int make_data_dirs(const struct plan *p, struct err *e)
 		const char *root = object_text(entry, "data_root");
 		bool is_new = access(root, F_OK) != 0;
 
-		if (make_dir_for(root, object_text(entry, "os_user"), e) != ERR_OK)
-			return ERR_IO;
+		TRY(make_dir_for(root, object_text(entry, "os_user"), e));
 		if (is_new)
 			undo_new_entries(root); /* a replica that does not start is set aside there */
 	}
 	json_array_foreach(p->instances, i, entry) {
-		if (make_instance_dir(entry, e) != ERR_OK)
-			return ERR_IO;
+		TRY(make_instance_dir(entry, e));
 	}
 	json_object_foreach(p->new_dirs, dir, entry) {
 		undo_new_entries(dir);
@@ -132,40 +129,33 @@ static int make_data_dirs(const struct plan *p, struct err *e)
 
 /* --- files --- */
 
-static int write_file(const char *path, struct buf *text, mode_t mode, struct err *e)
+static int write_file(const char *path, const struct buf *text, mode_t mode, struct err *e)
 {
-	int rc = make_parents(path, e);
-
-	if (rc == ERR_OK) {
-		dialog_say("writing %s", path);
-		undo_content(path);
-		rc = save_file(path, text->data, text->len, mode, e);
-	}
-	buf_done(text);
-	return rc;
+	TRY(make_parents(path, e));
+	dialog_say("writing %s", path);
+	undo_content(path);
+	return save_file(path, text->data, text->len, mode, e);
 }
 
 /* A JSON value is also valid YAML. */
 static void add_value(struct buf *b, const json_t *value)
 {
 	const char *text = json_string_value(value);
-	char *quoted = json_dumps(value, JSON_ENCODE_ANY);
+	AUTO(free_local) char *quoted = json_dumps(value, JSON_ENCODE_ANY);
 
 	if (text == NULL || strspn(text, PLAIN) == 0 || text[strspn(text, PLAIN "-")] != '\0')
 		text = quoted != NULL ? quoted : "";
 	buf_printf(b, " %s\n", text);
-	free(quoted);
 }
 
 static void add_text(struct buf *b, const char *key, const char *text)
 {
-	json_t *value = text != NULL ? json_string(text) : NULL;
+	json_auto_t *value = text != NULL ? json_string(text) : NULL;
 
 	if (value != NULL) {
 		buf_printf(b, "%s:", key);
 		add_value(b, value);
 	}
-	json_decref(value);
 }
 
 static void add_lines(struct buf *b, const json_t *lines)
@@ -200,24 +190,18 @@ static void add_list(struct buf *b, const char *name, const json_t *list)
 }
 
 /* The file gets its name only with its readers, because a second run would not add them. */
-static int write_limited(const struct plan *p, struct buf *text, struct err *e)
+static int write_limited(const struct plan *p, const struct buf *text, struct err *e)
 {
 	const char *path = p->options->config;
 	char draft[PATH_MAX];
-	int rc = make_parents(path, e);
 
+	TRY(make_parents(path, e));
 	dialog_say("writing %s", path);
 	snprintf(draft, sizeof draft, "%s.draft", path);
 	undo_remove(draft);
-	if (rc == ERR_OK)
-		rc = save_file(draft, text->data, text->len, 0600, e);
-	buf_done(text);
-	if (rc == ERR_OK)
-		rc = readers_admit(p, draft, e);
-	if (rc == ERR_OK)
-		rc = file_sync(draft, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(save_file(draft, text->data, text->len, 0600, e));
+	TRY(readers_admit(p, draft, e));
+	TRY(file_sync(draft, e));
 	undo_remove(path);
 	if (rename(draft, path) != 0)
 		return err_sys(e, errno, "could not rename %s", draft);
@@ -226,7 +210,7 @@ static int write_limited(const struct plan *p, struct buf *text, struct err *e)
 
 static int write_config(const struct plan *p, const char *allow_path, struct err *e)
 {
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 
 	buf_puts(&b, HEADER "# See node.yaml(5). After a change, run `mhad --check` and restart mhad.\n");
 	add_text(&b, "cluster", p->cluster);
@@ -254,8 +238,7 @@ static int locate_permits(const struct plan *p, char ret_path[PATH_MAX], struct 
 	char copy[PATH_MAX], dir[PATH_MAX];
 
 	STR_COPY(copy, p->options->config);
-	if (make_parents(copy, e) != ERR_OK)
-		return ERR_IO;
+	TRY(make_parents(copy, e));
 	if (realpath(dirname(copy), dir) == NULL || snprintf(ret_path, PATH_MAX, "%s/vip.allow", dir) >= PATH_MAX)
 		return err_sys(e, errno, "could not use the directory of %s", p->options->config);
 	return ERR_OK;
@@ -264,7 +247,7 @@ static int locate_permits(const struct plan *p, char ret_path[PATH_MAX], struct 
 /* A file that somebody has prepared is root's decision, and is kept. */
 static int write_lines(const char *path, const char *comment, json_t *lines, struct err *e)
 {
-	struct buf b = {0};
+	AUTO(buf_done) struct buf b = {};
 	const char *line;
 	json_t *value;
 
@@ -284,40 +267,33 @@ int files_install(const struct plan *p, struct err *e)
 {
 	bool has_permits = json_object_size(p->permits) > 0;
 	char allow_path[PATH_MAX], listen_path[PATH_MAX];
-	int rc;
 
-	if (has_permits && service_check_fence(e) != ERR_OK)
-		return ERR_REFUSED;
+	if (has_permits)
+		TRY(service_check_fence(e));
 	umask(022);
 	dialog_catch_interrupts();
-	rc = make_data_dirs(p, e);
-	if (rc == ERR_OK)
-		rc = required_provide(p->engines, e);
-	if (rc == ERR_OK)
-		rc = required_provide(p->instances, e);
-	if (rc == ERR_OK)
-		rc = locate_permits(p, allow_path, e);
-	if (rc == ERR_OK && has_permits)
-		rc = write_lines(allow_path, "The addresses, interfaces and ports that the cluster may use here", p->permits,
-		                 e);
-	if (rc == ERR_OK && p->listen != NULL)
-		rc = write_lines(listen_allow_path(allow_path, listen_path),
+	TRY(make_data_dirs(p, e));
+	TRY(required_provide(p->engines, e));
+	TRY(required_provide(p->instances, e));
+	TRY(locate_permits(p, allow_path, e));
+	if (has_permits)
+		TRY(write_lines(allow_path, "The addresses, interfaces and ports that the cluster may use here", p->permits, e));
+	if (p->listen != NULL)
+		TRY(write_lines(listen_allow_path(allow_path, listen_path),
 		                 "The SQL ports answer only at loopback, the node's address, the VIPs and the addresses below",
-		                 p->listen, e);
-	if (rc == ERR_OK)
-		rc = dialog_check_interrupt(e);
-	if (rc == ERR_OK && p->survey != NULL)
-		rc = adoption_save_survey(p, e);
-	if (rc == ERR_OK && p->survey != NULL)
+		                 p->listen, e));
+	TRY(dialog_check_interrupt(e));
+
+	if (p->survey != NULL) {
+		TRY(adoption_save_survey(p, e));
 		undo_try(adoption_restore_settings);
-	for (size_t i = 0; rc == ERR_OK && i < p->packaged_count; i++)
-		rc = packaged_disable(&p->packaged[i], e);
-	if (rc == ERR_OK) /* after the stop, so that the undo restores them before the start */
-		rc = adoption_write_files(p, e);
-	if (rc == ERR_OK)
-		rc = write_config(p, allow_path, e);
-	if (rc != ERR_OK)
-		return rc;
+	}
+	for (size_t i = 0; i < p->packaged_count; i++)
+		TRY(packaged_disable(&p->packaged[i], e));
+
+	/* After the stop, so that the undo restores them before the start. */
+	TRY(adoption_write_files(p, e));
+	TRY(write_config(p, allow_path, e));
 	undo_new_entries(CONFIG_STATE_DIR);
 	undo_new_entries(CONFIG_RUN_DIR);
 	adoption_prepare_undo();

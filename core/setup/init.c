@@ -3,6 +3,7 @@
 #include "core/setup/init.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/engine.h"
 #include "core/config/roster.h"
 #include "core/os/kernel.h"
@@ -73,25 +74,24 @@ static int use_existing(struct init *n, struct err *e)
 		dialog_say("warning: ignoring --data-dir, which applies only when the cluster is created");
 		n->options.data_dir = NULL;
 	}
-	if (options_compare(o, c, e) != ERR_OK || (server != NULL && init_compare(o, c, server, n->group.name, e) != ERR_OK))
+	if (options_compare(o, c, e) != ERR_OK)
 		return ERR_REFUSED;
+	if (server != NULL)
+		TRY(init_compare(o, c, server, n->group.name, e));
 	return service_check(o->config, e);
 }
 
 static int create_group(const struct init *n, const struct progress *progress, struct err *e)
 {
 	const struct first_group *g = &n->group;
-	json_t *body = json_pack("{s:s,s:i,s:s,s:s,s:[s*]}", "engine", g->engine, "port",
+	json_auto_t *body = json_pack("{s:s,s:i,s:s,s:s,s:[s*]}", "engine", g->engine, "port",
 	                         n->options.port != 0 ? n->options.port : engine_of(g->engine)->port, "durability",
 	                         g->durability, "node", n->config->node, "vips", g->vip[0] != '\0' ? g->vip : NULL);
 	char path[128];
-	int rc;
 
 	dialog_say("creating group %s", g->name);
 	snprintf(path, sizeof path, "/v1/groups/%s/create", g->name);
-	rc = progress_post(progress, path, body, e);
-	json_decref(body);
-	return rc;
+	return progress_post(progress, path, body, e);
 }
 
 /* A second run must not report success for what it was asked and has not done. */
@@ -121,59 +121,41 @@ static void keep(struct init *n)
 	n->is_kept = true;
 }
 
-/* A refusal that has created no cluster has not touched the database. */
-static bool is_untouched(const struct init *n, int rc)
-{
-	return rc == ERR_REFUSED && !has_cluster(n);
-}
-
-static int rebuild_cluster(struct init *n, const struct progress *progress, struct err *e)
-{
-	int rc = rebuild_store(&n->rebuild, progress, n->is_fresh, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	keep(n);
-	return rebuild_groups(&n->rebuild, progress, e);
-}
-
 static int create_cluster(struct init *n, const struct progress *progress, struct err *e)
 {
-	json_t *body = json_pack("{s:s*}", "dialect", n->options.dialect), *status;
-	int rc;
+	json_auto_t *body = json_pack("{s:s*}", "dialect", n->options.dialect);
+	json_auto_t *status = NULL;
 
 	if (n->is_fresh)
 		dialog_say("creating cluster %s", n->config->cluster);
-	rc = progress_post(progress, "/v1/cluster/init", body, e);
-	json_decref(body);
-	if (is_untouched(n, rc))
+	int rc = progress_post(progress, "/v1/cluster/init", body, e);
+
+	/* A refusal that has created no cluster has not touched the database. */
+	if (rc == ERR_REFUSED && !has_cluster(n))
 		adoption_set_untouched();
-	if (rc != ERR_OK || (rc = progress_wait(progress, PROGRESS_LEADER, &status, e)) != ERR_OK)
-		return rc;
+	TRY(rc);
+	TRY(progress_wait(progress, PROGRESS_LEADER, &status, e));
 	if (n->group.engine != NULL && n->config->instances_count == 0 &&
 	    json_array_size(json_object_get(status, "groups")) == 0) {
-		rc = rebuild_check_finished(n->config, e);
-		if (rc == ERR_OK)
-			rc = create_group(n, progress, e);
-	} else if (!n->is_fresh && (rc = compare_cluster(n, status, e)) != ERR_OK) {
-		n->is_kept = false;
+		TRY(rebuild_check_finished(n->config, e));
+		return create_group(n, progress, e);
 	}
-	json_decref(status);
+	if (n->is_fresh)
+		return ERR_OK;
+	rc = compare_cluster(n, status, e);
+	if (rc != ERR_OK)
+		n->is_kept = false;
 	return rc;
 }
 
 static int make_plan(struct init *n, struct err *e)
 {
-	int rc;
-
 	if (n->options.from == NULL && (n->options.credentials != NULL || n->options.backup != NULL))
 		return err_set(e, ERR_INVAL, "--credentials and --backup are valid only with --from");
 	if (n->options.from == NULL)
 		return n->is_fresh ? init_plan(n->plan, &n->group, e) : ERR_OK;
-	rc = rebuild_fetch(&n->rebuild, &n->options, e);
-	if (rc != ERR_OK || !n->is_fresh)
-		return rc;
-	return rebuild_plan(&n->rebuild, n->plan, e);
+	TRY(rebuild_fetch(&n->rebuild, &n->options, e));
+	return n->is_fresh ? rebuild_plan(&n->rebuild, n->plan, e) : ERR_OK;
 }
 
 /* A reinstalled host must rejoin. That advice replaces a refusal of the plan, whose VIP or data would be the cluster's. */
@@ -186,11 +168,10 @@ static int plan_unless_cluster_exists(struct init *n, struct err *e)
 	if (n->group.vip[0] != '\0' && (rc != ERR_OK || !n->is_fresh))
 		d.vip = n->group.vip;
 	if (!n->is_fresh) {
-		if (rc == ERR_OK)
-			rc = config_load(n->options.config, &n->config, e);
-		if (rc == ERR_OK)
-			rc = admit_check_not_removed(n->config, e);
-		return rc == ERR_OK ? discover_from_config(d, n->config, e) : rc;
+		TRY(rc);
+		TRY(config_load(n->options.config, &n->config, e));
+		TRY(admit_check_not_removed(n->config, e));
+		return discover_from_config(d, n->config, e);
 	}
 	if ((rc != ERR_OK && rc != ERR_REFUSED) || n->plan->address[0] == '\0')
 		return rc;
@@ -207,66 +188,65 @@ static int plan_unless_cluster_exists(struct init *n, struct err *e)
 	return ERR_EXISTS;
 }
 
-/* The other hosts are admitted last: they copy the groups and VIPs, and an adoption cannot be undone once they have joined. */
-static int finish(struct init *n, const struct progress *progress, struct err *e)
-{
-	int rc = summary_wait_and_print(progress, n->options.config, e);
-
-	if (rc != ERR_OK || !progress->is_unattended)
-		return rc;
-	keep(n);
-	return unattended_invite(&n->unattended, progress, e);
-}
-
 static int run(struct init *n, struct err *e)
 {
 	const struct setup_options *o = &n->options;
-	struct progress progress = {.timeout_ms = o->timeout_ms, .is_unattended = o->secret_file != NULL};
-	int rc;
 
-	if ((rc = init_read_flags(o, &n->group, e)) != ERR_OK || (rc = kernel_check(e)) != ERR_OK ||
-	    (rc = files_lock(e)) != ERR_OK)
-		return rc;
+	TRY(unattended_read(&n->unattended, o, e));
+	TRY(init_read_flags(o, &n->group, e));
+	TRY(kernel_check(e));
+	TRY(files_lock(e));
 	n->is_fresh = access(o->config, F_OK) != 0;
-	if ((rc = plan_unless_cluster_exists(n, e)) != ERR_OK)
-		return rc;
+	TRY(plan_unless_cluster_exists(n, e));
 	if (o->dry_run != NULL) {
-		if (n->is_fresh && json_object_size(n->plan->permits) > 0 && service_check_fence(e) != ERR_OK)
-			return ERR_REFUSED;
+		if (n->is_fresh && json_object_size(n->plan->permits) > 0)
+			TRY(service_check_fence(e));
 		dialog_say("%snothing was changed", n->is_fresh ? "" : "this host is already set up; ");
 		return ERR_OK;
 	}
-	if (!n->is_fresh)
-		rc = use_existing(n, e);
-	else if ((rc = files_install(n->plan, e)) == ERR_OK)
-		rc = config_load(o->config, &n->config, e);
-	if (rc == ERR_OK && o->from == NULL && !has_cluster(n))
-		rc = rebuild_check_finished(n->config, e);
-	if (rc == ERR_OK && files_is_generated(o->config))
-		rc = adoption_secure(n->config, o->config, n->is_fresh, e);
-	if (rc == ERR_OK && !n->is_fresh && o->from == NULL && files_is_generated(o->config) && !has_cluster(n))
-		rc = adoption_continue(n->plan, n->config, e);
-	if (rc != ERR_OK)
-		return rc;
-	progress.config = n->config;
-	progress.is_repeated = !n->is_fresh;
-	if ((rc = service_start(n->config, o->config, n->is_fresh, e)) != ERR_OK ||
-	    (rc = progress_wait_for_node(&progress, e)) != ERR_OK || (rc = dialog_check_interrupt(e)) != ERR_OK)
-		return rc;
+
+	if (n->is_fresh) {
+		TRY(files_install(n->plan, e));
+		TRY(config_load(o->config, &n->config, e));
+	} else {
+		TRY(use_existing(n, e));
+	}
+	if (o->from == NULL && !has_cluster(n))
+		TRY(rebuild_check_finished(n->config, e));
+	if (files_is_generated(o->config)) {
+		TRY(adoption_secure(n->config, o->config, n->is_fresh, e));
+		if (!n->is_fresh && o->from == NULL && !has_cluster(n))
+			TRY(adoption_continue(n->plan, n->config, e));
+	}
+
+	struct progress progress = {.config = n->config, .timeout_ms = o->timeout_ms, .is_repeated = !n->is_fresh, .is_unattended = o->secret_file != NULL};
+
+	TRY(service_start(n->config, o->config, n->is_fresh, e));
+	TRY(progress_wait_for_node(&progress, e));
+	TRY(dialog_check_interrupt(e));
 	if (!n->is_fresh)
 		keep(n);
-	if (o->from != NULL)
-		rc = rebuild_cluster(n, &progress, e);
-	else if ((rc = adoption_begin(n->plan, e)) == ERR_OK)
-		rc = create_cluster(n, &progress, e);
-	if (rc != ERR_OK)
-		return rc;
-	progress.group = n->group.engine != NULL && n->is_fresh ? n->group.name : NULL;
-	if ((rc = progress_wait(&progress, PROGRESS_SERVERS, NULL, e)) != ERR_OK)
-		return rc;
+
+	if (o->from != NULL) {
+		TRY(rebuild_store(&n->rebuild, &progress, n->is_fresh, e));
+		keep(n);
+		TRY(rebuild_groups(&n->rebuild, &progress, e));
+	} else {
+		TRY(adoption_begin(n->plan, e));
+		TRY(create_cluster(n, &progress, e));
+	}
+	if (n->group.engine != NULL && n->is_fresh)
+		progress.group = n->group.name;
+	TRY(progress_wait(&progress, PROGRESS_SERVERS, NULL, e));
 	if (!n->group.is_adopted)
 		keep(n);
-	return finish(n, &progress, e);
+	TRY(summary_wait_and_print(&progress, o->config, e));
+	if (!progress.is_unattended)
+		return ERR_OK;
+
+	/* The other hosts come last: they copy the groups and VIPs, and an adoption cannot be undone once they have joined. */
+	keep(n);
+	return unattended_invite(&n->unattended, &progress, e);
 }
 
 int init_main(int argc, char **argv)
@@ -278,9 +258,7 @@ int init_main(int argc, char **argv)
 	if (rc >= 0)
 		return rc;
 	n.plan = plan_new(&n.options);
-	rc = unattended_read(&n.unattended, &n.options, &e);
-	if (rc == ERR_OK)
-		rc = run(&n, &e);
+	rc = run(&n, &e);
 	explicit_bzero(&n.unattended, sizeof n.unattended);
 	if (rc != ERR_OK) {
 		dialog_say("mhad: %s", e.text);

@@ -40,8 +40,9 @@ int init_read_vip(const char *text, char ret[INET6_ADDRSTRLEN], struct err *e)
 
 int init_read_flags(const struct setup_options *o, struct first_group *ret, struct err *e)
 {
-	*ret = (struct first_group){.durability = o->durability != NULL && strcasecmp(o->durability, "async") == 0 ? "async"
-	                                                                                                           : "sync"};
+	*ret = (struct first_group){.durability = "sync"};
+	if (o->durability != NULL && strcasecmp(o->durability, "async") == 0)
+		ret->durability = "async";
 	if (o->durability != NULL && strcasecmp(o->durability, ret->durability) != 0)
 		return err_set(e, ERR_INVAL,
 		               "--durability must be sync or async; `mha-shell group policy` sets other modes later");
@@ -54,8 +55,7 @@ int init_read_flags(const struct setup_options *o, struct first_group *ret, stru
 		return err_set(e, ERR_INVAL, "--from takes no --dialect: a restored store keeps its dialect");
 	if (o->compatibility != NULL && o->from != NULL)
 		return err_set(e, ERR_INVAL, "--from takes no --compatibility: a restored database keeps its mode");
-	if (plan_read_name("--group", o->group != NULL ? o->group : "main", ret->name, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(plan_read_name("--group", o->group != NULL ? o->group : "main", ret->name, e));
 	return o->vip != NULL && o->from == NULL ? init_read_vip(o->vip, ret->vip, e) : ERR_OK;
 }
 
@@ -69,26 +69,26 @@ static int choose_vip(const struct plan *p, struct first_group *g, struct err *e
 		             "clients reach the primary at a virtual IP address: give an unused one with --vip, or --vip none");
 	while (rc != ERR_OK && dialog_ask(e, "VIP", text))
 		rc = init_read_vip(text, g->vip, e);
-	if (rc == ERR_OK && network_find(&p->network, g->vip) != NULL)
+	TRY(rc);
+	if (network_find(&p->network, g->vip) != NULL)
 		return err_set(e, ERR_INVAL, "--vip: %s is an address of this host: a VIP needs an unused address", g->vip);
-	return rc;
+	return ERR_OK;
 }
 
 /* --- access rules --- */
 
 static int add_client_rules(json_t *hba, const char *type, const char *nets, const char *method, struct err *e)
 {
-	char *copy = mem_strdup(nets), *rest = copy, *word, net[NETWORK_NET_BYTES];
-	int rc = ERR_OK;
+	AUTO(free_local) char *copy = mem_strdup(nets);
+	char net[NETWORK_NET_BYTES];
 
-	while (rc == ERR_OK && (word = strsep(&rest, ", ")) != NULL) {
+	for (char *rest = copy, *word; (word = strsep(&rest, ", ")) != NULL;) {
 		if (network_parse(word, net))
 			json_array_append_new(hba, json_sprintf("%s all all %s %s", type, net, method));
 		else if (word[0] != '\0')
-			rc = err_set(e, ERR_INVAL, "--clients: \"%.60s\" is not a network such as 10.0.0.0/8", word);
+			return err_set(e, ERR_INVAL, "--clients: \"%.60s\" is not a network such as 10.0.0.0/8", word);
 	}
-	free(copy);
-	return rc;
+	return ERR_OK;
 }
 
 static const char *method_of(const json_t *server, bool is_adopted)
@@ -102,38 +102,37 @@ static const char *method_of(const json_t *server, bool is_adopted)
 
 int init_add_rules(const struct plan *p, json_t *server, json_t *adopted, const char *net, struct err *e)
 {
-	const char *engine = object_text(server, "engine"), *method, *type = "host";
-	json_t *hba;
+	const char *engine = object_text(server, "engine"), *clients = p->options->clients;
 
-	if (engine_of(engine)->has_host_accounts)
-		return p->options->clients == NULL
-		               ? ERR_OK
-		               : err_set(e, ERR_INVAL, "--clients is not valid for %s, whose accounts name their hosts",
-		                         engine);
-	method = method_of(server, adopted != NULL);
-	if (adopted == NULL && p->sql_tls == SQL_TLS_REQUIRED)
-		type = "hostssl";
-	hba = json_array();
-	json_object_set_new(server, "hba", hba);
-	if (adopted != NULL) {
-		json_array_extend(hba, json_object_get(adopted, "hba"));
-	} else if (add_client_rules(hba, type, net, method, e) != ERR_OK) {
-		return ERR_INVAL;
+	if (engine_of(engine)->has_host_accounts) {
+		if (clients != NULL)
+			return err_set(e, ERR_INVAL, "--clients is not valid for %s, whose accounts name their hosts", engine);
+		return ERR_OK;
 	}
-	return p->options->clients != NULL ? add_client_rules(hba, type, p->options->clients, method, e) : ERR_OK;
+
+	const char *method = method_of(server, adopted != NULL);
+	const char *type = adopted == NULL && p->sql_tls == SQL_TLS_REQUIRED ? "hostssl" : "host";
+	json_t *hba = json_array();
+
+	json_object_set_new(server, "hba", hba);
+	if (adopted != NULL)
+		json_array_extend(hba, json_object_get(adopted, "hba"));
+	else
+		TRY(add_client_rules(hba, type, net, method, e));
+	return clients != NULL ? add_client_rules(hba, type, clients, method, e) : ERR_OK;
 }
 
 /* Other OS users cannot use the server's socket, so they log in through localhost. */
 static int make_default_rules(json_t *server, struct err *e)
 {
 	json_t *hba = json_object_get(server, "hba"), *rule;
-	int rc = add_client_rules(hba, "host", "127.0.0.1/32,::1/128", method_of(server, false), e);
 	size_t i;
 
+	TRY(add_client_rules(hba, "host", "127.0.0.1/32,::1/128", method_of(server, false), e));
 	json_array_foreach(hba, i, rule) {
 		json_array_set_new(hba, i, json_sprintf(DEFAULT_RULE_PREFIX "%s", json_string_value(rule)));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 static bool has_rule_for(const struct config_instance *server, const char *net)
@@ -149,15 +148,14 @@ static bool has_rule_for(const struct config_instance *server, const char *net)
 
 static int compare_clients(const struct setup_options *o, const struct config_instance *server, struct err *e)
 {
-	char *copy = mem_strdup(o->clients), *rest = copy, *word, net[NETWORK_NET_BYTES];
-	int rc = ERR_OK;
+	AUTO(free_local) char *copy = mem_strdup(o->clients);
+	char net[NETWORK_NET_BYTES];
 
-	while (rc == ERR_OK && (word = strsep(&rest, ", ")) != NULL)
+	for (char *rest = copy, *word; (word = strsep(&rest, ", ")) != NULL;)
 		if (word[0] != '\0' && (!network_parse(word, net) || !has_rule_for(server, net)))
-			rc = err_set(e, ERR_REFUSED, "%s has no hba rule for %.60s: add one with `mha-shell group edit-config`",
+			return err_set(e, ERR_REFUSED, "%s has no hba rule for %.60s: add one with `mha-shell group edit-config`",
 			             o->config, word);
-	free(copy);
-	return rc;
+	return ERR_OK;
 }
 
 int init_compare(const struct setup_options *o, const struct config *c, const struct config_instance *server, const char *group,
@@ -186,8 +184,7 @@ static int refuse_dir(const struct plan *p, const char *engine, const char *dir,
 {
 	char path[PATH_MAX];
 	struct packaged service;
-	glob_t children;
-	int rc;
+	AUTO(globfree) glob_t children = {};
 
 	if (p->options->data_dir == NULL)
 		return err_set(e, ERR_REFUSED,
@@ -197,24 +194,19 @@ static int refuse_dir(const struct plan *p, const char *engine, const char *dir,
 	if (packaged_find_by_dir(dir, &service) && server_has_database(engine, service.data_dir))
 		return err_set(e, ERR_REFUSED, "%s holds the configuration of %s: to adopt it, give --data-dir %s", dir,
 		               service.description, service.data_dir);
-	rc = err_set(e, ERR_REFUSED,
+	snprintf(path, sizeof path, "%s/{*,*/*}", dir);
+	(void)glob(path, GLOB_BRACE | GLOB_ONLYDIR, NULL, &children);
+	for (size_t i = 0; i < children.gl_pathc; i++)
+		if (server_has_database(engine, children.gl_pathv[i]))
+			return err_set(e, ERR_REFUSED, "%s is not a data directory: to adopt the database below it, give --data-dir %s",
+			             dir, children.gl_pathv[i]);
+	return err_set(e, ERR_REFUSED,
 	             "%s is not empty and holds no %s database: give --data-dir an empty directory, or the one that `%s` shows",
 	             dir, engine, engine_of(engine)->data_dir_query);
-	snprintf(path, sizeof path, "%s/{*,*/*}", dir);
-	if (glob(path, GLOB_BRACE | GLOB_ONLYDIR, NULL, &children) == 0)
-		for (size_t i = children.gl_pathc; i-- > 0;)
-			if (server_has_database(engine, children.gl_pathv[i]))
-				rc = err_set(e, ERR_REFUSED,
-				             "%s is not a data directory: to adopt the database below it, give --data-dir %s",
-				             dir, children.gl_pathv[i]);
-	globfree(&children);
-	return rc;
 }
 
 static int examine_data(struct plan *p, struct first_group *g, const char *dir, struct err *e)
 {
-	int rc;
-
 	g->is_adopted = !host_is_empty(dir, NULL);
 	if (!g->is_adopted) {
 		json_object_set_new(p->new_dirs, dir, json_true());
@@ -222,9 +214,9 @@ static int examine_data(struct plan *p, struct first_group *g, const char *dir, 
 	}
 	if (!server_has_database(g->engine, dir))
 		return refuse_dir(p, g->engine, dir, e);
-	rc = err_set(e, ERR_REFUSED, "%s already holds a database: give --data-dir %s to adopt it, or move it away", dir, dir);
+	(void)err_set(e, ERR_REFUSED, "%s already holds a database: give --data-dir %s to adopt it, or move it away", dir, dir);
 	if (p->options->data_dir == NULL && !dialog_confirm(e, "adopt it?"))
-		return rc;
+		return ERR_REFUSED;
 	return ERR_OK;
 }
 
@@ -244,16 +236,14 @@ static int check_compatibility(const char *mode, const char *engine, struct err 
 
 static int claim_ports(struct plan *p, const struct first_group *g, uint16_t port, struct err *e)
 {
-	int rc = ERR_OK;
-
 	plan_permit_port(p, port);
-	for (unsigned next = port; rc == ERR_OK && next < port + engine_of(g->engine)->port_span; next++) {
+	for (unsigned next = port; next < port + engine_of(g->engine)->port_span; next++) {
 		if (next == p->ports.peer || next == p->ports.raft || next == p->ports.sql)
 			return err_set(e, ERR_INVAL, "port %u is one of the node's own: change --port or --ports", next);
 		if (!adoption_frees_port(p, port))
-			rc = plan_claim_port(p, (uint16_t)next, "--port", e);
+			TRY(plan_claim_port(p, (uint16_t)next, "--port", e));
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* The group is created from `engines`. An adopted database, whose settings are not for later groups, and a data directory
@@ -266,11 +256,10 @@ static int plan_database(struct plan *p, struct first_group *g, const char *net,
 	char standard[PATH_MAX / 2];
 	const char *dir = o->data_dir != NULL ? o->data_dir : standard;
 	json_t *server, *instance = NULL;
-	int rc;
 
 	snprintf(standard, sizeof standard, "%s/%s", root, g->name);
-	if ((rc = examine_data(p, g, dir, e)) != ERR_OK || (rc = server_find(o, g->engine, NULL, &server, e)) != ERR_OK)
-		return rc;
+	TRY(examine_data(p, g, dir, e));
+	TRY(server_find(o, g->engine, NULL, &server, e));
 	json_array_append_new(p->engines, server);
 	if (o->compatibility != NULL && g->is_adopted)
 		return err_set(e, ERR_INVAL, "--compatibility is for a new database: an adopted one keeps its mode");
@@ -283,17 +272,15 @@ static int plan_database(struct plan *p, struct first_group *g, const char *net,
 		json_array_append_new(p->instances, instance);
 	}
 	if (g->is_adopted) {
-		if ((rc = adoption_plan(p, instance, g->vip, e)) != ERR_OK)
-			return rc;
+		TRY(adoption_plan(p, instance, g->vip, e));
 		port = (uint16_t)object_number(instance, "port");
 		/* A copy from `group restore --as` has the adopted accounts, but is created from `engines`. */
 		json_object_set(server, "replication_user", json_object_get(instance, "replication_user"));
 	}
-	if ((rc = init_add_rules(p, server, g->is_adopted ? instance : NULL, net, e)) != ERR_OK ||
-	    (rc = claim_ports(p, g, port, e)) != ERR_OK)
-		return rc;
-	if (!g->is_adopted && engine_of(g->engine)->has_group_rules && (rc = make_default_rules(server, e)) != ERR_OK)
-		return rc;
+	TRY(init_add_rules(p, server, g->is_adopted ? instance : NULL, net, e));
+	TRY(claim_ports(p, g, port, e));
+	if (!g->is_adopted && engine_of(g->engine)->has_group_rules)
+		TRY(make_default_rules(server, e));
 	json_object_update(instance, server);
 	json_object_set_new(server, "data_root", json_string(root));
 	dialog_say("%s: programs in %s, port %u, %s %s", g->engine, object_text(server, "bin_dir"), port,
@@ -303,17 +290,16 @@ static int plan_database(struct plan *p, struct first_group *g, const char *net,
 
 static int plan_network(struct plan *p, struct first_group *g, const char **ret_net, struct err *e)
 {
-	const struct network_link *own;
 	bool has_vip = g->vip[0] != '\0';
-	int rc = has_vip ? plan_permit_vip(p, g->vip, ret_net, e) : ERR_OK;
 
-	if (rc == ERR_OK)
-		rc = plan_choose_address(p, NULL, has_vip ? g->vip : NULL, e);
-	if (rc != ERR_OK)
-		return rc;
+	if (has_vip)
+		TRY(plan_permit_vip(p, g->vip, ret_net, e));
+	TRY(plan_choose_address(p, NULL, has_vip ? g->vip : NULL, e));
 	if (has_vip && network_is_answering(g->vip, p->ports.peer))
 		return err_set(e, ERR_REFUSED, "--vip: another host answers at %s: a VIP needs an unused address", g->vip);
-	own = network_find(&p->network, p->address);
+
+	const struct network_link *own = network_find(&p->network, p->address);
+
 	if (*ret_net == NULL)
 		*ret_net = own != NULL ? own->net : p->address;
 	if (has_vip || g->engine != NULL)
@@ -326,17 +312,18 @@ int init_plan(struct plan *p, struct first_group *g, struct err *e)
 {
 	const struct setup_options *o = p->options;
 	const char *net = NULL;
-	int rc;
 
 	p->sql_tls = o->client_tls != SQL_TLS_OMITTED ? o->client_tls : SQL_TLS_REQUIRED;
 	p->listen = json_object();
-	if ((rc = plan_check_host(e)) != ERR_OK ||
-	    (rc = plan_read_name("--cluster", o->cluster != NULL ? o->cluster : "mha4rdb", p->cluster, e)) != ERR_OK ||
-	    (rc = choose_vip(p, g, e)) != ERR_OK || (rc = server_choose_engine(o, &g->engine, e)) != ERR_OK ||
-	    (rc = check_compatibility(o->compatibility, g->engine, e)) != ERR_OK ||
-	    (rc = plan_choose_name(p, NULL, e)) != ERR_OK || (rc = plan_network(p, g, &net, e)) != ERR_OK ||
-	    (g->engine != NULL && (rc = plan_database(p, g, net, e)) != ERR_OK))
-		return rc;
+	TRY(plan_check_host(e));
+	TRY(plan_read_name("--cluster", o->cluster != NULL ? o->cluster : "mha4rdb", p->cluster, e));
+	TRY(choose_vip(p, g, e));
+	TRY(server_choose_engine(o, &g->engine, e));
+	TRY(check_compatibility(o->compatibility, g->engine, e));
+	TRY(plan_choose_name(p, NULL, e));
+	TRY(plan_network(p, g, &net, e));
+	if (g->engine != NULL)
+		TRY(plan_database(p, g, net, e));
 	if (o->dry_run != NULL && engine_of(g->engine)->has_option_files &&
 	    strcmp(g->durability, "sync") == 0)
 		dialog_say("synchronous replicas use sync_relay_log=1 unless you set it: two disk flushes per statement, which "

@@ -5,6 +5,7 @@
 
 #include "core/base/listen.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/os/kernel.h"
 #include "core/os/resolve.h"
 #include "core/setup/admit.h"
@@ -82,18 +83,14 @@ static int write_minimal(struct join *j, struct err *e)
 {
 	const struct token *t = &j->token;
 	char address[INET6_ADDRSTRLEN];
-	struct buf b = {0};
-	int rc;
+	AUTO(buf_done) struct buf b = {0};
 
 	if (resolve_address(j->options.address, address, e) != ERR_OK)
 		return err_wrap(e, "--address");
 	buf_printf(&b, "cluster: %s\nnode: %s\nrole: %s\naddress: %s\n", t->cluster, t->node, node_role_names[t->role], address);
 	buf_printf(&b, "%stls: {mode: %s}\n", geteuid() == 0 && getpwnam(PLAN_USER) != NULL ? "user: " PLAN_USER "\n" : "",
 	           tls_mode_names[t->mode]);
-	rc = save_file(j->options.config, b.data, b.len, 0644, e);
-	buf_done(&b);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(save_file(j->options.config, b.data, b.len, 0644, e));
 	undo_remove(j->options.config);
 	dialog_say("created %s; add groups and VIPs there", j->options.config);
 	j->is_manual = true;
@@ -102,21 +99,16 @@ static int write_minimal(struct join *j, struct err *e)
 
 static int install_from_layout(struct join *j, struct err *e)
 {
-	json_t *layout;
-	struct plan *p;
-	int rc = admit_preview(&j->token, &layout, &j->reply, e);
+	json_auto_t *layout = NULL;
 
-	if (rc != ERR_OK)
-		return rc;
-	p = plan_new(&j->options);
-	rc = join_plan(p, &j->token, layout, e);
-	if (rc == ERR_OK)
-		rc = files_install(p, e);
+	TRY(admit_preview(&j->token, &layout, &j->reply, e));
+	AUTO(plan_free_local) struct plan *p = plan_new(&j->options);
+
+	TRY(join_plan(p, &j->token, layout, e));
+	TRY(files_install(p, e));
 	for (size_t i = 0; i < p->packaged_count; i++)
 		j->has_stopped_service |= p->packaged[i].is_running;
-	plan_free(p);
-	json_decref(layout);
-	return rc;
+	return ERR_OK;
 }
 
 static bool has_named_token(const struct join *j)
@@ -129,7 +121,6 @@ static bool has_named_token(const struct join *j)
 static int install(struct join *j, struct err *e)
 {
 	bool is_explicit = has_named_token(j) && j->options.address != NULL;
-	int rc;
 
 	if (j->token.mode == TLS_FILES)
 		return err_set(e, ERR_INVAL,
@@ -139,9 +130,11 @@ static int install(struct join *j, struct err *e)
 	j->is_manual = is_explicit && !service_uses_systemd(j->options.config);
 	if (plan_check_host(e) != ERR_OK)
 		return is_explicit ? write_minimal(j, e) : (int)e->code;
-	if ((rc = kernel_check(e)) != ERR_OK || (rc = files_lock(e)) != ERR_OK)
-		return rc;
-	rc = install_from_layout(j, e);
+	TRY(kernel_check(e));
+	TRY(files_lock(e));
+
+	int rc = install_from_layout(j, e);
+
 	if (rc != ERR_NOTFOUND || !is_explicit)
 		return rc;
 	dialog_say("warning: this node will run no database server: %s", e->text);
@@ -169,8 +162,7 @@ static int compare(const struct join *j, struct err *e)
 	if (c->tls.mode != t->mode)
 		return err_set(e, ERR_INVAL, "the cluster's tls mode is \"%s\", but %s has \"%s\"", tls_mode_names[t->mode], o->config,
 		               tls_mode_names[c->tls.mode]);
-	if (options_compare(o, c, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(options_compare(o, c, e));
 	/* The cluster would look for the node there. */
 	if (!listen_is_here(c->address))
 		return err_set(e, ERR_INVAL, "%s has address: %s, which is not configured on any interface of this host",
@@ -180,10 +172,7 @@ static int compare(const struct join *j, struct err *e)
 
 static int admit_only(struct join *j, struct err *e)
 {
-	int rc = admit_node(j->config, &j->token, &j->reply, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(admit_node(j->config, &j->token, &j->reply, e));
 	undo_commit();
 	printf("node \"%s\" was admitted to cluster \"%s\". A running mhad continues automatically; otherwise start it: mhad "
 	       "--config %s\n",
@@ -198,14 +187,14 @@ static int replace_service(struct join *j, const struct progress *progress, stru
 	char path[NAME_BYTES + sizeof "/v1/nodes//remove"];
 	int rc = progress_wait(progress, PROGRESS_LEADER, NULL, e);
 	bool has_seen_leader = rc == ERR_OK;
-	json_t *body;
 
 	if (has_seen_leader)
 		rc = progress_wait(progress, PROGRESS_SERVERS, NULL, e);
 	if (rc == ERR_OK)
 		return ERR_OK;
 	snprintf(path, sizeof path, "/v1/nodes/%s/remove", j->config->node);
-	body = json_object();
+	json_auto_t *body = json_object();
+
 	if (local_api_call(j->config, path, body, NULL, NULL) == ERR_OK)
 		str_copy(j->reply.hint, sizeof j->reply.hint,
 		         "this host leaves the cluster; get a new token with `mha-shell node add`");
@@ -215,7 +204,6 @@ static int replace_service(struct join *j, const struct progress *progress, stru
 		         j->config->node);
 	else
 		undo_commit();
-	json_decref(body);
 	return rc;
 }
 
@@ -226,25 +214,24 @@ static int start_and_admit(struct join *j, struct err *e)
 	                                  .is_repeated = !j->is_fresh,
 	                                  .is_unattended = j->options.secret_file != NULL};
 	const char *path = j->options.config;
-	int rc = admit_check_not_removed(j->config, e);
 
-	if (rc == ERR_OK && !j->is_fresh)
-		rc = service_check(path, e);
-	if (rc != ERR_OK || (rc = service_start(j->config, path, j->is_fresh, e)) != ERR_OK ||
-	    (rc = progress_wait_for_node(&progress, e)) != ERR_OK || (rc = dialog_check_interrupt(e)) != ERR_OK)
-		return rc;
+	TRY(admit_check_not_removed(j->config, e));
+	if (!j->is_fresh)
+		TRY(service_check(path, e));
+	TRY(service_start(j->config, path, j->is_fresh, e));
+	TRY(progress_wait_for_node(&progress, e));
+	TRY(dialog_check_interrupt(e));
 	if (admit_is_member(j->config, &j->token)) {
 		dialog_say("this host is already a member of cluster %s; the token is not needed", j->config->cluster);
 	} else {
 		dialog_say("joining cluster %s", j->config->cluster);
-		if ((rc = admit_node(j->config, &j->token, &j->reply, e)) != ERR_OK)
-			return rc;
+		TRY(admit_node(j->config, &j->token, &j->reply, e));
 	}
 	snprintf(j->reply.hint, sizeof j->reply.hint,
 	         "this host is a member and keeps trying; see `mha-shell cluster status` and %s, then run this command again",
 	         service_log());
-	if (j->has_stopped_service && (rc = replace_service(j, &progress, e)) != ERR_OK)
-		return rc;
+	if (j->has_stopped_service)
+		TRY(replace_service(j, &progress, e));
 	undo_commit();
 	return summary_wait_and_print(&progress, path, e);
 }
@@ -252,22 +239,19 @@ static int start_and_admit(struct join *j, struct err *e)
 static int run(struct join *j, struct err *e)
 {
 	const char *path = j->options.config;
-	int rc;
 
 	if (j->options.secret_file != NULL)
-		rc = unattended_token(&j->options, &j->token, e);
+		TRY(unattended_token(&j->options, &j->token, e));
 	else
-		rc = read_token(j->options.token, &j->token, e);
-	if (rc != ERR_OK)
-		return rc;
+		TRY(read_token(j->options.token, &j->token, e));
 	j->is_fresh = access(path, F_OK) != 0;
 	j->is_manual = !j->is_fresh && has_named_token(j) && !files_is_generated(path);
 	if (j->is_fresh)
-		rc = install(j, e);
+		TRY(install(j, e));
 	else if (!j->is_manual)
-		rc = files_lock(e);
-	if (rc != ERR_OK || (rc = config_load_fresh(path, &j->config, e)) != ERR_OK || (rc = compare(j, e)) != ERR_OK)
-		return rc;
+		TRY(files_lock(e));
+	TRY(config_load_fresh(path, &j->config, e));
+	TRY(compare(j, e));
 	return j->is_manual ? admit_only(j, e) : start_and_admit(j, e);
 }
 

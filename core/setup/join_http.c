@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/crypto/pki.h"
 #include "core/base/str.h"
 #include "core/crypto/tls.h"
@@ -35,6 +36,12 @@ struct contact {
 	char fault[256]; /* why the server was not believed */
 };
 
+static void contact_done(struct contact *k)
+{
+	tls_free(k->tls);
+	buf_done(&k->answer);
+}
+
 /* --- is it the cluster? --- */
 
 static char *pem_of(X509 *x)
@@ -51,11 +58,9 @@ static char *pem_of(X509 *x)
 
 static bool describe(X509 *x, struct pki_info *ret)
 {
-	char *pem = pem_of(x);
-	bool is_read = pem != NULL && pki_describe(pem, ret, NULL) == ERR_OK;
+	AUTO(free_local) char *pem = pem_of(x);
 
-	free(pem);
-	return is_read;
+	return pem != NULL && pki_describe(pem, ret, NULL) == ERR_OK;
 }
 
 /* The CA among what the server has sent; only its fingerprint counts. */
@@ -159,7 +164,7 @@ static void set_options(CURL *curl, struct contact *k)
 static int send_one(struct contact *k, const char *address, const char *body, long *ret_status, struct err *e)
 {
 	bool is_plain = k->token->mode == TLS_PLAINTEXT;
-	CURL *curl = curl_easy_init();
+	AUTO(curl_easy_cleanup_local) CURL *curl = curl_easy_init();
 	curl_off_t sending_us = 0;
 	long verified = X509_V_OK;
 	char url[128];
@@ -168,97 +173,89 @@ static int send_one(struct contact *k, const char *address, const char *body, lo
 	                     .timeout_ms = CONNECT_MS + ANSWER_MS,
 	                     .max_bytes = ANSWER_MAX,
 	                     .response = &k->answer};
-	CURLcode code;
-	int rc = ERR_OK;
 
 	if (curl == NULL)
 		return err_set(e, ERR_NOMEM, "could not initialize libcurl");
 	snprintf(url, sizeof url, "%s://%s/v1/join", is_plain ? "http" : "https", address);
 	k->fault[0] = '\0';
 	set_options(curl, k);
-	code = transfer_run(curl, &t, ret_status);
+	CURLcode code = transfer_run(curl, &t, ret_status);
+
 	curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sending_us);
 	curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &verified);
 	explain_dates(k, verified);
-	if (code != CURLE_OK && k->fault[0] != '\0')
-		rc = err_set(e, ERR_REFUSED, "%s is not trusted: %s", address, k->fault);
-	else if (code != CURLE_OK)
-		rc = err_set(e, sending_us == 0 ? ERR_UNREACHABLE : ERR_AMBIGUOUS, "%s: %s", address, curl_easy_strerror(code));
-	curl_easy_cleanup(curl);
-	return rc;
+	if (code == CURLE_OK)
+		return ERR_OK;
+	if (k->fault[0] != '\0')
+		return err_set(e, ERR_REFUSED, "%s is not trusted: %s", address, k->fault);
+	return err_set(e, sending_us == 0 ? ERR_UNREACHABLE : ERR_AMBIGUOUS, "%s: %s", address, curl_easy_strerror(code));
 }
 
 /* --- the addresses in turn --- */
 
 static int read_refusal(const struct contact *k, long status, char *hint, struct err *e)
 {
-	json_t *o = json_loadb(k->answer.data != NULL ? k->answer.data : "", k->answer.len, 0, NULL);
+	json_auto_t *o = json_loadb(k->answer.data != NULL ? k->answer.data : "", k->answer.len, 0, NULL);
 	const char *message = json_string_value(json_object_get(o, "message"));
 	const char *way_out = json_string_value(json_object_get(o, "hint"));
-	/* 429: too many ask from this address just now; the next second is another one. */
-	enum err_code code = status == 503 || status == 429 ? ERR_UNREACHABLE : status == 504 ? ERR_AMBIGUOUS : ERR_REFUSED;
-	int rc;
+	enum err_code code = status == 504 ? ERR_AMBIGUOUS : ERR_REFUSED;
 
+	/* 429: too many ask from this address just now; the next second is another one. */
+	if (status == 503 || status == 429)
+		code = ERR_UNREACHABLE;
 	if (way_out != NULL)
 		str_copy(hint, JOIN_HINT_BYTES, way_out);
-	rc = err_set(e, code, "%.300s", message != NULL ? message : "the cluster returned an error without a message");
-	json_decref(o);
-	return rc;
+	return err_set(e, code, "%.300s", message != NULL ? message : "the cluster returned an error without a message");
 }
 
 /* Every address once. ERR_UNREACHABLE: none has decided anything. */
 static int try_all(struct contact *k, const char *body, struct join_reply *reply, bool *is_alive, struct err *e)
 {
-	struct buf all = {0};
-	unsigned i;
-	int rc = ERR_UNREACHABLE;
+	AUTO(buf_done) struct buf all = {0};
 
-	for (i = 0; i < k->token->address_count; i++) {
+	for (unsigned i = 0; i < k->token->address_count; i++) {
 		struct err one = ERR_INIT;
 		long status = 0;
+		int rc = send_one(k, k->token->addresses[i], body, &status, &one);
 
-		rc = send_one(k, k->token->addresses[i], body, &status, &one);
 		if (rc == ERR_OK && status != 200)
 			rc = read_refusal(k, status, reply->hint, &one);
 		reply->status = status;
 		*is_alive |= status != 0;
-		if (rc != ERR_UNREACHABLE) {
-			buf_done(&all);
+		if (rc != ERR_UNREACHABLE)
 			return rc == ERR_OK ? rc : err_set(e, (enum err_code)rc, "%s", one.text);
-		}
 		buf_printf(&all, "%s%s", all.len > 0 ? "; " : "", one.text);
 	}
-	rc = err_set(e, ERR_UNREACHABLE, "no member is reachable: %s", all.data);
-	buf_done(&all);
-	return rc;
+	return err_set(e, ERR_UNREACHABLE, "no member is reachable: %s", all.data);
+}
+
+static int post_in_rounds(const struct config *c, const struct token *t, const char *body, struct join_reply *ret, struct err *e)
+{
+	AUTO(contact_done) struct contact k = {.token = t};
+	int64_t start_ms = clock_now_ms();
+
+	if (t->mode == TLS_FILES)
+		TRY(tls_open(c, &k.tls, e));
+	for (int round = 0; round < ROUNDS; round++) {
+		bool is_alive = false;
+		int rc = try_all(&k, body, ret, &is_alive, e);
+
+		if (rc == ERR_OK) {
+			ret->text = mem_strdup(k.answer.data != NULL ? k.answer.data : "");
+			ret->hint[0] = '\0'; /* of an earlier round */
+		}
+		if (rc != ERR_UNREACHABLE || (!is_alive && clock_now_ms() - start_ms >= DEAF_MS))
+			return rc;
+		sleep(1); /* the cluster has no leader just now, or the port is not open yet */
+	}
+	return ERR_UNREACHABLE;
 }
 
 int join_post(const struct config *c, const struct token *t, const char *body, struct join_reply *ret, struct err *e)
 {
-	struct contact k = {.token = t};
-	int64_t start_ms = clock_now_ms();
-	bool is_alive = true;
-	int round, rc = ERR_OK;
-
 	curl_global_init(CURL_GLOBAL_ALL);
-	if (t->mode == TLS_FILES)
-		rc = tls_open(c, &k.tls, e);
-	for (round = 0; rc == ERR_OK && round < ROUNDS; round++) {
-		is_alive = false;
-		rc = try_all(&k, body, ret, &is_alive, e);
-		if (rc != ERR_UNREACHABLE || (!is_alive && clock_now_ms() - start_ms >= DEAF_MS))
-			break;
-		rc = ERR_OK; /* somebody lives, but nobody leads just now; or the port is not open yet */
-		sleep(1);
-	}
-	if (rc == ERR_OK && round == ROUNDS)
-		rc = ERR_UNREACHABLE;
-	if (rc == ERR_OK) {
-		ret->text = mem_strdup(k.answer.data != NULL ? k.answer.data : "");
-		ret->hint[0] = '\0'; /* of an earlier round */
-	}
-	tls_free(k.tls);
-	buf_done(&k.answer);
+	int rc = post_in_rounds(c, t, body, ret, e);
+
 	curl_global_cleanup();
 	return rc;
 }
@@ -266,13 +263,13 @@ int join_post(const struct config *c, const struct token *t, const char *body, s
 bool join_is_removed(const struct config *c, const struct token *t, const char *serial)
 {
 	json_auto_t *question = json_pack("{s:s,s:s}", "member", t->node, "serial", serial);
-	struct contact k = {.token = t};
+	AUTO(contact_done) struct contact k = {.token = t};
 	json_auto_t *answer = NULL;
-	char *body;
 
 	if (t->mode == TLS_FILES && tls_open(c, &k.tls, NULL) != ERR_OK)
 		return false;
-	body = json_dumps(question, JSON_COMPACT);
+	AUTO(free_local) char *body = json_dumps(question, JSON_COMPACT);
+
 	for (unsigned i = 0; answer == NULL && i < t->address_count; i++) {
 		struct err e = ERR_INIT;
 		long status = 0;
@@ -280,48 +277,41 @@ bool join_is_removed(const struct config *c, const struct token *t, const char *
 		if (send_one(&k, t->addresses[i], body, &status, &e) == ERR_OK && status == 200)
 			answer = json_loadb(k.answer.data, k.answer.len, 0, NULL);
 	}
-	free(body);
-	tls_free(k.tls);
-	buf_done(&k.answer);
 	return json_is_true(json_object_get(answer, "removed")) && strcmp(object_text(answer, "uuid"), t->uuid) == 0;
 }
 
 int join_look_up(const struct token *t, json_t **ret, struct err *e)
 {
-	struct contact k = {.token = t, .is_unverified = true};
+	AUTO(contact_done) struct contact k = {.token = t, .is_unverified = true};
 	char body[2 * sizeof t->node], hint[JOIN_HINT_BYTES];
 	long status = 0;
-	int rc;
 
 	snprintf(body, sizeof body, "{\"lookup\":\"%s\"}", t->node);
-	rc = send_one(&k, t->addresses[0], body, &status, e);
-	if (rc == ERR_OK && status != 200)
-		rc = read_refusal(&k, status, hint, e);
-	if (rc == ERR_OK)
-		*ret = json_loadb(k.answer.data, k.answer.len, JSON_REJECT_DUPLICATES, NULL);
-	buf_done(&k.answer);
-	return rc;
+	TRY(send_one(&k, t->addresses[0], body, &status, e));
+	if (status != 200)
+		return read_refusal(&k, status, hint, e);
+	*ret = json_loadb(k.answer.data, k.answer.len, JSON_REJECT_DUPLICATES, NULL);
+	return ERR_OK;
 }
 
 int join_identify(const char *host, uint16_t port, struct pki_subject *ret, struct err *e)
 {
-	struct contact k = {.is_unverified = true};
+	AUTO(contact_done) struct contact k = {.is_unverified = true};
 	char url[NI_MAXHOST];
 	const struct transfer t = {.url = url, .timeout_ms = CONNECT_MS, .max_bytes = ANSWER_MAX, .response = &k.answer};
-	CURL *curl;
 	long status = 0, os_error = 0;
-	CURLcode code;
 
 	/* libcurl would read a node name such as "2" as an address. */
 	if (!resolve_is_host_name(host) && !resolve_is_unicast(host))
 		return err_set(e, ERR_INVAL, "it is neither a host name nor an address");
-	curl = curl_easy_init();
+
+	AUTO(curl_easy_cleanup_local) CURL *curl = curl_easy_init();
+
 	snprintf(url, sizeof url, strchr(host, ':') != NULL ? "https://[%s]:%u/" : "https://%s:%u/", host, port);
 	set_options(curl, &k);
-	code = transfer_run(curl, &t, &status);
+	CURLcode code = transfer_run(curl, &t, &status);
+
 	curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &os_error);
-	curl_easy_cleanup(curl);
-	buf_done(&k.answer);
 	if (k.presented.subject.kind == PKI_NODE) {
 		*ret = k.presented.subject;
 		return ERR_OK;

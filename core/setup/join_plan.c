@@ -1,6 +1,7 @@
 #include "core/setup/join_plan.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "core/config/engine.h"
 #include "core/os/resolve.h"
@@ -50,24 +51,20 @@ void join_plan_ports(struct plan *p, const json_t *layout)
 static int choose_identity(struct plan *p, const struct token *t, const json_t *layout, struct err *e)
 {
 	const json_t *members = json_object_get(layout, "nodes");
-	int rc = ERR_OK;
 
 	STR_COPY(p->cluster, t->cluster);
 	p->tls_mode = t->mode;
 	join_plan_ports(p, layout);
 	if (t->node[0] == '\0' || p->options->name != NULL)
-		rc = plan_choose_name(p, members, e);
-	if (rc == ERR_OK && t->node[0] != '\0' && p->options->name != NULL && strcmp(p->node, t->node) != 0)
+		TRY(plan_choose_name(p, members, e));
+	if (t->node[0] != '\0' && p->options->name != NULL && strcmp(p->node, t->node) != 0)
 		return err_set(e, ERR_INVAL, "the join token is for node \"%s\", but --name is %s", t->node, p->node);
 	if (t->node[0] != '\0')
 		STR_COPY(p->node, t->node);
-	if (rc == ERR_OK)
-		rc = choose_role(p, t, e);
-	if (rc == ERR_OK)
-		rc = plan_choose_address(p, object_text(json_array_get(members, 0), "address"), NULL, e);
-	if (rc == ERR_OK)
-		dialog_say("node %s (%s) at %s", p->node, node_role_names[p->role], p->address);
-	return rc;
+	TRY(choose_role(p, t, e));
+	TRY(plan_choose_address(p, object_text(json_array_get(members, 0), "address"), NULL, e));
+	dialog_say("node %s (%s) at %s", p->node, node_role_names[p->role], p->address);
+	return ERR_OK;
 }
 
 /* --- servers --- */
@@ -92,13 +89,13 @@ static int read_engine(const json_t *o, const char **ret, struct err *e)
 }
 
 /* After an upgrade, the model still names the old version. Any packager's directory makes server_find look for its version. */
-static int find_server(const struct plan *p, const char *engine, const json_t *model, const json_t *group, json_t **ret,
-                       struct err *e)
+static int find_server(const struct plan *p, const json_t *model, const json_t *group, json_t **ret, struct err *e)
 {
 	json_auto_t *current = json_deep_copy(model);
-	const char *dir = object_text(model, "bin_dir");
+	const char *dir = object_text(model, "bin_dir"), *engine;
 	int major = (int)object_number(group, "major");
 
+	TRY(read_engine(model, &engine, e));
 	if (major != 0 && engine_of(engine)->has_majors && (bin_dir_is_packaged(dir) || access(dir, F_OK) != 0))
 		json_object_set_new(current, "bin_dir", json_sprintf("/usr/lib/postgresql/%d/bin", major));
 	return server_find(p->options, engine, current, ret, e);
@@ -118,17 +115,18 @@ static const json_t *find_user(const json_t *model, const json_t *groups)
 /* model is an entry of the leader's `engines`. One that no group uses is optional. */
 static int add_engine(struct plan *p, const json_t *model, const json_t *groups, struct err *e)
 {
-	const char *name = object_text(model, "name"), *engine;
+	const char *name = object_text(model, "name");
+	const json_t *user = find_user(model, groups);
 	char root[PATH_MAX];
 	json_t *server;
-	int rc = read_engine(model, &engine, e);
+	int rc = find_server(p, model, user, &server, e);
 
-	if (rc == ERR_OK)
-		rc = find_server(p, engine, model, find_user(model, groups), &server, e);
-	if (rc == ERR_NOTFOUND && find_user(model, groups) == NULL)
+	if (rc == ERR_NOTFOUND && user == NULL)
 		return ERR_OK;
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
+
+	const char *engine = object_text(server, "engine");
+
 	choose_root(p, engine, name, root);
 	json_object_set_new(server, "name", json_string(name));
 	json_object_set_new(server, "data_root", json_string(root));
@@ -140,17 +138,16 @@ static int add_engine(struct plan *p, const json_t *model, const json_t *groups,
 
 static int add_instance(struct plan *p, const json_t *model, const json_t *record, struct err *e)
 {
-	const char *group = object_text(model, "name"), *engine;
-	json_t *server, *instance;
-	int rc = read_engine(model, &engine, e);
+	const char *group = object_text(model, "name");
+	json_auto_t *server = NULL;
 
-	if (rc != ERR_OK || (rc = find_server(p, engine, model, record, &server, e)) != ERR_OK)
-		return rc;
-	instance = json_pack("{s:s,s:s++,s:I}", "group", group, "data_dir",
+	TRY(find_server(p, model, record, &server, e));
+	const char *engine = object_text(server, "engine");
+	json_t *instance = json_pack("{s:s,s:s++,s:I}", "group", group, "data_dir",
 	                     p->options->data_root != NULL ? p->options->data_root : engine_of(engine)->data_root, "/", group,
 	                     "port", object_number(model, "port"));
+
 	json_object_update(instance, server);
-	json_decref(server);
 	json_array_append_new(p->instances, instance);
 	dialog_say("group %s: programs in %s, data in %s", group, object_text(instance, "bin_dir"),
 	           object_text(instance, "data_dir"));
@@ -159,17 +156,15 @@ static int add_instance(struct plan *p, const json_t *model, const json_t *recor
 
 static int examine_data(struct plan *p, const char *dir, struct err *e)
 {
-	int rc;
-
 	if (host_is_empty(dir, NULL)) {
 		json_object_set_new(p->new_dirs, dir, json_true());
 		return ERR_OK;
 	}
-	rc = err_set(e, ERR_REFUSED,
+	(void)err_set(e, ERR_REFUSED,
 	             "%s is not empty: move it away, or give --reuse-data if it is this host's earlier copy of the cluster's "
 	             "database",
 	             dir);
-	return p->options->reuse_data != NULL || dialog_confirm(e, "reuse it?") ? ERR_OK : rc;
+	return p->options->reuse_data != NULL || dialog_confirm(e, "reuse it?") ? ERR_OK : ERR_REFUSED;
 }
 
 /* A new replica replaces the logs that it finds outside its data directory, and the old service could not start again. */
@@ -177,19 +172,17 @@ static int refuse_used_logs(const json_t *server, struct err *e)
 {
 	static const char logs[] = "{ib_logfile0,#innodb_redo,undo*001,aria_log_control,*.0[0-9][0-9][0-9][0-9][0-9]}";
 	const json_t *paths = json_object_get(server, "required_paths");
-	int rc = ERR_OK;
 
-	for (size_t i = 0; rc == ERR_OK && json_is_string(json_array_get(paths, i)); i++) {
+	for (size_t i = 0; json_is_string(json_array_get(paths, i)); i++) {
 		char pattern[PATH_MAX];
-		glob_t found = {0};
+		AUTO(globfree) glob_t found = {0};
 
 		snprintf(pattern, sizeof pattern, "%s%s", json_string_value(json_array_get(paths, i)), logs);
 		if (glob(pattern, GLOB_BRACE, NULL, &found) == 0)
-			rc = err_set(e, ERR_REFUSED, "%s would be replaced: stop the old server and move its logs away",
+			return err_set(e, ERR_REFUSED, "%s would be replaced: stop the old server and move its logs away",
 			             found.gl_pathv[0]);
-		globfree(&found);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* A group that is listed under the leader's `instances` is listed here too, unless `engines` has an entry with the same
@@ -212,16 +205,13 @@ static int add_group(struct plan *p, const json_t *layout, const json_t *group, 
 	const json_t *listed = object_find(json_object_get(layout, "instances"), "name", name), *server;
 	json_int_t port = object_number(group, "port");
 	char dir[PATH_MAX];
-	int rc = read_engine(group, &engine, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(read_engine(group, &engine, e));
 	server = object_find(p->engines, "engine", engine);
 	if (server != NULL && (listed == NULL || has_template(layout, listed))) {
 		snprintf(dir, sizeof dir, "%s/%s", object_text(server, "data_root"), name);
 	} else if (listed != NULL) {
-		if ((rc = add_instance(p, listed, group, e)) != ERR_OK)
-			return rc;
+		TRY(add_instance(p, listed, group, e));
 		STR_COPY(dir, object_text(object_find(p->instances, "group", name), "data_dir"));
 		port = object_number(listed, "port");
 	} else {
@@ -230,14 +220,14 @@ static int add_group(struct plan *p, const json_t *layout, const json_t *group, 
 		               "again",
 		               name);
 	}
-	rc = examine_data(p, dir, e);
 	if (port > 0)
 		plan_permit_port(p, (uint16_t)port);
-	for (json_int_t next = port; rc == ERR_OK && port > 0 && next < port + engine_of(engine)->port_span; next++)
-		rc = plan_claim_port(p, (uint16_t)next, NULL, e);
-	if (rc == ERR_OK && p->packaged_count > 0 && engine_of(engine)->has_outside_logs && host_is_empty(dir, NULL))
-		rc = refuse_used_logs(listed != NULL ? listed : server, e);
-	return rc;
+	TRY(examine_data(p, dir, e));
+	for (json_int_t next = port; port > 0 && next < port + engine_of(engine)->port_span; next++)
+		TRY(plan_claim_port(p, (uint16_t)next, NULL, e));
+	if (p->packaged_count > 0 && engine_of(engine)->has_outside_logs && host_is_empty(dir, NULL))
+		return refuse_used_logs(listed != NULL ? listed : server, e);
+	return ERR_OK;
 }
 
 static int add_vip(struct plan *p, json_t *vip, struct err *e)
@@ -277,10 +267,7 @@ int join_plan_servers(struct plan *p, const json_t *layout, struct err *e)
 
 int join_plan(struct plan *p, const struct token *t, const json_t *layout, struct err *e)
 {
-	int rc = choose_identity(p, t, layout, e);
-
-	if (rc != ERR_OK)
-		return rc;
+	TRY(choose_identity(p, t, layout, e));
 	if (p->role == NODE_ARBITER)
 		return plan_claim_node_ports(p, e);
 	return join_plan_servers(p, layout, e);

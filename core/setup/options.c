@@ -96,11 +96,10 @@ static int print_usage(enum setup_command command, FILE *to)
 static int read_port(const char *text, const char *flag, uint16_t *ret, struct err *e)
 {
 	uint64_t n;
-	int rc = str_to_u64(text, flag, 1, UINT16_MAX, &n, e);
 
-	if (rc == ERR_OK)
-		*ret = (uint16_t)n;
-	return rc;
+	TRY(str_to_u64(text, flag, 1, UINT16_MAX, &n, e));
+	*ret = (uint16_t)n;
+	return ERR_OK;
 }
 
 static int read_ports(const char *text, struct config_ports *ret, struct err *e)
@@ -109,8 +108,8 @@ static int read_ports(const char *text, struct config_ports *ret, struct err *e)
 
 	if (sscanf(text, "%7[^,],%7[^,],%7[^,]%c", peer, raft, sql, &rest) != 3)
 		return err_set(e, ERR_INVAL, "--ports takes three port numbers, such as 7400,7401,5433");
-	if (read_port(peer, "--ports", &ret->peer, e) != ERR_OK || read_port(raft, "--ports", &ret->raft, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(read_port(peer, "--ports", &ret->peer, e));
+	TRY(read_port(raft, "--ports", &ret->raft, e));
 	return read_port(sql, "--ports", &ret->sql, e);
 }
 
@@ -144,10 +143,12 @@ static int read_values(struct setup_options *o, struct err *e)
 			return err_set(e, ERR_INVAL, "--from takes no --client-tls: a restored cluster keeps its setting");
 		o->client_tls = (enum client_tls)choice;
 	}
-	if ((o->port_text != NULL && read_port(o->port_text, "--port", &o->port, e) != ERR_OK) ||
-	    (o->ports_text != NULL && read_ports(o->ports_text, &o->ports, e) != ERR_OK) ||
-	    check_path("--data-dir", o->data_dir, e) != ERR_OK || check_path("--data-root", o->data_root, e) != ERR_OK)
-		return ERR_INVAL;
+	if (o->port_text != NULL)
+		TRY(read_port(o->port_text, "--port", &o->port, e));
+	if (o->ports_text != NULL)
+		TRY(read_ports(o->ports_text, &o->ports, e));
+	TRY(check_path("--data-dir", o->data_dir, e));
+	TRY(check_path("--data-root", o->data_root, e));
 	return check_path("--bin-dir", o->bin_dir, e);
 }
 
@@ -268,5 +269,6 @@ int options_compare(const struct setup_options *o, const struct config *c, struc
 	if (o->address != NULL &&
 	    (resolve_address(o->address, address, NULL) != ERR_OK || !resolve_is_same(address, c->address)))
 		return refuse_change(o, "address", c->address, o->address, e);
-	return compare_node(o, c, e) == ERR_OK ? compare_servers(o, c, e) : ERR_INVAL;
+	TRY(compare_node(o, c, e));
+	return compare_servers(o, c, e);
 }

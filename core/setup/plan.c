@@ -2,13 +2,13 @@
 
 #include "core/base/listen.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/os/resolve.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 
 #include <pwd.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -82,8 +82,7 @@ static int take_name(struct plan *p, const char *text, const json_t *members, st
 {
 	const json_t *namesake;
 
-	if (plan_read_name("--name", text, p->node, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(plan_read_name("--name", text, p->node, e));
 	if (strcmp(p->node, "localhost") == 0)
 		return err_set(e, ERR_INVAL, "this host has no name of its own: give the node one with --name");
 	namesake = object_find(members, "name", p->node);
@@ -141,9 +140,8 @@ static unsigned rank(const struct plan *p, const struct network_link *link, cons
 
 static int find_address(struct plan *p, const char *vip, struct err *e)
 {
-	struct buf list = {0};
+	AUTO(buf_done) struct buf list = {0};
 	unsigned best = 0, count = 0;
-	int rc = ERR_OK;
 
 	for (size_t i = 0; i < p->network.count; i++)
 		if (rank(p, &p->network.links[i], vip) > best)
@@ -155,13 +153,12 @@ static int find_address(struct plan *p, const char *vip, struct err *e)
 		STR_COPY(p->address, link->address);
 	}
 	if (count == 0)
-		rc = err_set(e, ERR_INVAL, "this host has no network address: configure one, or give --address");
-	else if (count > 1)
-		rc = err_set(e, ERR_INVAL,
+		return err_set(e, ERR_INVAL, "this host has no network address: configure one, or give --address");
+	if (count > 1)
+		return err_set(e, ERR_INVAL,
 		             "this host has several addresses (%.300s): choose the one for the other nodes with --address",
 		             list.data);
-	buf_done(&list);
-	return rc;
+	return ERR_OK;
 }
 
 int plan_choose_address(struct plan *p, const char *member, const char *vip, struct err *e)
@@ -231,8 +228,7 @@ int plan_permit_vip(struct plan *p, const char *vip, const char **ret_net, struc
 		interface = text;
 		rc = find_vip_link(p, vip, interface, &link, e);
 	}
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	if (link != NULL && network_is_reserved(link->net, vip))
 		return err_set(e, ERR_INVAL, "the VIP %s is the network or broadcast address of %s", vip, link->net);
 	if (link != NULL && interface == NULL)
@@ -295,7 +291,6 @@ int plan_claim_port(struct plan *p, uint16_t port, const char *flag, struct err 
 	char other[DIALOG_ANSWER_BYTES] = "";
 	struct packaged service;
 	bool is_found = packaged_find_by_port(port, &service);
-	int rc;
 
 	if (flag != NULL)
 		snprintf(other, sizeof other, ", or choose another port with %s", flag);
@@ -304,21 +299,18 @@ int plan_claim_port(struct plan *p, uint16_t port, const char *flag, struct err 
 		               port, other);
 	if (!is_found)
 		return ERR_OK;
-	rc = err_set(e, ERR_REFUSED, "%s %s port %u: give --stop-existing to stop and disable it (its data is kept)%s",
+	(void)err_set(e, ERR_REFUSED, "%s %s port %u: give --stop-existing to stop and disable it (its data is kept)%s",
 	             service.description, service.is_running ? "uses" : "starts at boot and would use", port, other);
 	if (p->options->stop_existing == NULL && !host_is_same_file(service.data_dir, p->options->data_dir) &&
 	    !dialog_confirm(e, "stop and disable it?"))
-		return rc;
+		return ERR_REFUSED;
 	plan_disable(p, &service);
 	return ERR_OK;
 }
 
 int plan_claim_node_ports(struct plan *p, struct err *e)
 {
-	const uint16_t ports[] = {p->ports.peer, p->ports.raft, p->ports.sql};
-	int rc = ERR_OK;
-
-	for (size_t i = 0; rc == ERR_OK && i < countof(ports); i++)
-		rc = plan_claim_port(p, ports[i], "--ports", e);
-	return rc;
+	TRY(plan_claim_port(p, p->ports.peer, "--ports", e));
+	TRY(plan_claim_port(p, p->ports.raft, "--ports", e));
+	return plan_claim_port(p, p->ports.sql, "--ports", e);
 }

@@ -3,6 +3,7 @@
 #ifndef SETUP_PLAN_H
 #define SETUP_PLAN_H
 
+#include "core/base/try.h"
 #include "core/config/config_defaults.h"
 #include "core/config/name.h"
 #include "core/setup/options.h"
@@ -34,6 +35,7 @@ struct plan {
 /* Returned: plan_free. */
 struct plan *plan_new(const struct setup_options *o);
 void plan_free(struct plan *p);
+DEFINE_RELEASE(struct plan *, plan_free)
 
 /* This is root, the user mha exists, and no earlier node has left its state. */
 [[nodiscard]] int plan_check_host(struct err *e);

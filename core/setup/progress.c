@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/setup/local_api.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/service.h"
@@ -53,8 +54,9 @@ static int wait_a_moment(const struct progress *p, struct waiting *w, const stru
 		STR_COPY(w->shown, reason->text);
 		w->shown_ms = now;
 	}
-	if (dialog_check_interrupt(e) != ERR_OK || (reason->code == ERR_UNREACHABLE && service_check_running(e) != ERR_OK))
-		return ERR_IO;
+	TRY(dialog_check_interrupt(e));
+	if (reason->code == ERR_UNREACHABLE)
+		TRY(service_check_running(e));
 	if (reason->code == ERR_IO && now - w->failing_ms > (p->timeout_ms < ERROR_LIMIT_MS ? p->timeout_ms : ERROR_LIMIT_MS))
 		return err_set(e, ERR_IO, "%s", reason->text);
 	if (now - w->changed_ms > p->timeout_ms)
@@ -69,8 +71,7 @@ int progress_wait_for_node(const struct progress *p, struct err *e)
 	struct err reason = ERR_INIT;
 
 	while (local_api_call(p->config, "/v1/routes", NULL, NULL, &reason) == ERR_UNREACHABLE)
-		if (wait_a_moment(p, &w, &reason, e) != ERR_OK)
-			return e->code;
+		TRY(wait_a_moment(p, &w, &reason, e));
 	return ERR_OK;
 }
 
@@ -83,8 +84,7 @@ int progress_post(const struct progress *p, const char *path, const json_t *body
 	int rc;
 
 	while ((rc = local_api_call(p->config, path, body, &reply, &reason)) == ERR_UNREACHABLE || rc == ERR_NOQUORUM)
-		if (wait_a_moment(p, &w, &reason, e) != ERR_OK)
-			return e->code;
+		TRY(wait_a_moment(p, &w, &reason, e));
 	warnings = json_object_get(reply, "warnings");
 	for (size_t i = 0; i < json_array_size(warnings); i++)
 		dialog_say("warning: %s", json_string_value(json_array_get(warnings, i)));
@@ -198,8 +198,7 @@ static int check_settled(const json_t *status, struct err *why)
 	    json_array_size(nodes) - count_with(nodes, "role", "standby") < wanted)
 		return err_set(why, ERR_TIMEOUT, "waiting for %zu nodes to become voters", wanted);
 	for (size_t i = 0; i < json_array_size(groups); i++)
-		if (check_sync(json_array_get(groups, i), why) != ERR_OK)
-			return why->code;
+		TRY(check_sync(json_array_get(groups, i), why));
 	if (vip != NULL)
 		return err_set(why, ERR_TIMEOUT, "waiting for the VIP %s: %s", object_text(vip, "address"),
 		               object_text(json_array_get(json_object_get(json_object_get(vip, "health"), "reasons"), 0),
@@ -226,8 +225,8 @@ static int check_goal(const struct progress *p, const json_t *status, enum progr
 
 		if (p->is_repeated && has_text(group, "state", "stopped"))
 			continue;
-		if (runs_here(c, group) && check_server(c, group, why) != ERR_OK)
-			return why->code;
+		if (runs_here(c, group))
+			TRY(check_server(c, group, why));
 	}
 	return goal == PROGRESS_SETTLED ? check_settled(status, why) : ERR_OK;
 }
@@ -276,10 +275,10 @@ int progress_wait(const struct progress *p, enum progress_goal goal, json_t **re
 {
 	struct waiting w = {0};
 	struct err why = ERR_INIT;
-	json_t *status = NULL;
 	int64_t reached_ms = 0;
 
 	for (;;) {
+		json_auto_t *status = NULL;
 		int rc = local_api_call(p->config, "/v1/status", NULL, &status, &why);
 
 		if (rc == ERR_OK)
@@ -290,20 +289,16 @@ int progress_wait(const struct progress *p, enum progress_goal goal, json_t **re
 		if (rc == ERR_OK && reached_ms == 0)
 			reached_ms = clock_now_ms();
 		if (rc == ERR_OK && (goal != PROGRESS_SETTLED || !is_verdict_due(p->config, status) ||
-		                     clock_now_ms() - reached_ms > VERDICT_MS))
-			break;
+		                     clock_now_ms() - reached_ms > VERDICT_MS)) {
+			if (ret != NULL)
+				*ret = json_incref(status);
+			return ERR_OK;
+		}
 		if (is_own_server_progressing(p->config, status))
 			w.changed_ms = clock_now_ms();
-		json_decref(status);
-		status = NULL;
 		if (rc == ERR_OK)
 			usleep(POLL_US);
-		else if (wait_a_moment(p, &w, &why, e) != ERR_OK)
-			return e->code;
+		else
+			TRY(wait_a_moment(p, &w, &why, e));
 	}
-	if (ret != NULL)
-		*ret = status;
-	else
-		json_decref(status);
-	return ERR_OK;
 }

@@ -6,6 +6,7 @@
 #include "core/base/listen.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/config/listen_allow.h"
 #include "core/config/mapping.h"
@@ -59,11 +60,9 @@ struct job {
 
 static int load(struct job *j, struct err *e)
 {
-	int rc = config_load(j->config_path, &j->config, e);
 	char listen[PATH_MAX];
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(config_load(j->config_path, &j->config, e));
 	snprintf(j->files[ROSTER].path, PATH_MAX, "%s/roster/nodes.json", j->config->state_dir);
 	snprintf(j->files[HOSTS].path, PATH_MAX, "%s/hosts", j->config->state_dir);
 	catalog_path(j->config, j->files[CATALOG].path, PATH_MAX);
@@ -76,7 +75,9 @@ static int load(struct job *j, struct err *e)
 	for (struct file *f = j->files; f < j->files + FILE_COUNT; f++)
 		if (f->path[0] != '\0')
 			snprintf(f->before, sizeof f->before, "%.*s.before", PATH_MAX, f->path);
-	rc = roster_load(j->config, &j->roster, e);
+
+	int rc = roster_load(j->config, &j->roster, e);
+
 	if (rc == ERR_NOTFOUND)
 		return err_set(e, ERR_REFUSED, "this host belongs to no cluster yet: edit %s instead", j->config_path);
 	return rc;
@@ -90,13 +91,11 @@ static bool is_pending(const struct file *f)
 /* The number of the member list before the last mapping. 0: the files FILE.before belong to no committed mapping. */
 static uint64_t number_before(const struct job *j)
 {
-	json_t *before = json_load_file(j->files[ROSTER].before, 0, NULL);
-	uint64_t number = 0;
+	json_auto_t *before = json_load_file(j->files[ROSTER].before, 0, NULL);
 
-	if (strcmp(object_text(before, "readdressed"), j->roster.readdressed) != 0)
-		number = (uint64_t)object_number(before, "number");
-	json_decref(before);
-	return number;
+	if (strcmp(object_text(before, "readdressed"), j->roster.readdressed) == 0)
+		return 0;
+	return (uint64_t)object_number(before, "number");
 }
 
 static bool is_interrupted(const struct job *j)
@@ -110,60 +109,54 @@ static bool is_interrupted(const struct job *j)
 static bool is_permitted(const struct job *j, const char *mapping, const char *kind, const char *address)
 {
 	char line[256], word[16], value[64], net[NETWORK_NET_BYTES];
-	FILE *f = fopen(j->files[PERMITS].path, "re");
+	AUTO(fclose_local) FILE *f = fopen(j->files[PERMITS].path, "re");
 	bool is_found = false;
 
 	if (f == NULL)
 		return false;
 	while (!is_found && fgets(line, sizeof line, f) != NULL) {
-		char *mapped = mapping_apply(mapping, line);
+		AUTO(free_local) char *mapped = mapping_apply(mapping, line);
 
 		if (sscanf(mapped, "%15s %63s", word, value) == 2 && strncmp(word, kind, strlen(kind)) == 0)
 			is_found = network_parse(value, net) && network_contains(net, address);
-		free(mapped);
 	}
-	fclose(f);
 	return is_found;
 }
 
 /* moves has the old addresses by the new ones. */
 static int add_move(const struct job *j, const char *kind, const char *old, json_t *moves, struct err *e)
 {
-	char *moved = mapping_apply(j->mapping.data, old);
+	AUTO(free_local) char *moved = mapping_apply(j->mapping.data, old);
 	const char *other = object_text(moves, moved);
-	int rc = ERR_OK;
 
 	if (other[0] != '\0' && strcmp(other, old) != 0)
-		rc = err_set(e, ERR_INVAL, "both %s and %s would have the address %s", other, old, moved);
-	else if (j->is_clone && strcmp(old, moved) == 0)
-		rc = err_set(e, ERR_INVAL, "the clone would share %s with its original: add %s=NEW", old, old);
-	else if (is_permitted(j, "", kind, old) && !is_permitted(j, j->mapping.data, kind, moved))
-		rc = err_set(e, ERR_INVAL, "%s would not permit the %s %s: map both the subnet and %s", j->config->vip_allow,
+		return err_set(e, ERR_INVAL, "both %s and %s would have the address %s", other, old, moved);
+	if (j->is_clone && strcmp(old, moved) == 0)
+		return err_set(e, ERR_INVAL, "the clone would share %s with its original: add %s=NEW", old, old);
+	if (is_permitted(j, "", kind, old) && !is_permitted(j, j->mapping.data, kind, moved))
+		return err_set(e, ERR_INVAL, "%s would not permit the %s %s: map both the subnet and %s", j->config->vip_allow,
 		             kind, moved, old);
 	json_object_set_new(moves, moved, json_string(old));
-	free(moved);
-	return rc;
+	return ERR_OK;
 }
 
 static int check_own_address(const struct job *j, const struct roster_node *own, const json_t *moves, struct err *e)
 {
-	char *moved = mapping_apply(j->mapping.data, own->address);
+	AUTO(free_local) char *moved = mapping_apply(j->mapping.data, own->address);
 	bool is_vacated = json_object_get(moves, own->address) == NULL && !listen_is_here(own->address);
 	struct err used = ERR_INIT;
-	int rc = ERR_OK;
 
 	if (!listen_is_here(moved))
-		rc = err_set(e, ERR_REFUSED,
+		return err_set(e, ERR_REFUSED,
 		             "node %s would be at %s, which this host does not have: configure it first, or add %s=NEW",
 		             own->name, moved, own->address);
-	else if (is_vacated && !j->is_clone && network_connect(own->address, own->peer_port) == 0)
-		rc = err_set(e, ERR_REFUSED,
+	if (is_vacated && !j->is_clone && network_connect(own->address, own->peer_port) == 0)
+		return err_set(e, ERR_REFUSED,
 		             "a node is running at %s: give --clone if this host is a copy of it, otherwise --force",
 		             own->address);
-	else if (strcmp(moved, own->address) != 0 && address_probe(moved, NULL, &used) == ERR_EXISTS)
-		rc = err_set(e, ERR_REFUSED, "%s: give this host an unused address", used.text);
-	free(moved);
-	return rc;
+	if (strcmp(moved, own->address) != 0 && address_probe(moved, NULL, &used) == ERR_EXISTS)
+		return err_set(e, ERR_REFUSED, "%s: give this host an unused address", used.text);
+	return ERR_OK;
 }
 
 /* The hosts that were readdressed earlier may have raised the VIP already. Its holder listens on the peer port there too. */
@@ -172,11 +165,10 @@ static bool may_be_ours(const struct job *j, const char *vip)
 	bool is_found = false;
 
 	for (const struct roster_node *n = j->roster.nodes; !is_found && n < j->roster.nodes + j->roster.count; n++) {
-		char *moved = mapping_apply(j->mapping.data, n->address);
+		AUTO(free_local) char *moved = mapping_apply(j->mapping.data, n->address);
 
 		if (!n->is_removed && strcmp(n->name, j->config->node) != 0 && network_connect(moved, n->peer_port) == 0)
 			is_found = strcmp(moved, n->address) != 0 || network_connect(vip, n->peer_port) != ECONNREFUSED;
-		free(moved);
 	}
 	return is_found;
 }
@@ -185,79 +177,76 @@ static bool may_be_ours(const struct job *j, const char *vip)
 static int probe_vip(const struct job *j, const char *vip, struct err *e)
 {
 	char path[] = "/run/mhad-vip.allow.XXXXXX";
-	struct buf text = {0};
-	int rc, fd = mkostemp(path, O_CLOEXEC);
+	AUTO(buf_done) struct buf text = {};
+
+	TRY(file_read_tail(j->files[PERMITS].path, TEXT_MAX, &text, e));
+	if (text.len == 0)
+		return ERR_OK;
+
+	AUTO(free_local) char *mapped = mapping_apply(j->mapping.data, text.data);
+	AUTO(close_local) int fd = mkostemp(path, O_CLOEXEC);
 
 	if (fd < 0)
 		return err_sys(e, errno, "could not create a file in /run");
-	rc = file_read_tail(j->files[PERMITS].path, TEXT_MAX, &text, e);
-	if (rc == ERR_OK && text.len > 0) {
-		char *mapped = mapping_apply(j->mapping.data, text.data);
-		int errnum = save_write(fd, mapped, strlen(mapped));
 
-		rc = errnum == 0 ? address_probe(vip, path, e) : err_sys(e, errnum, "could not write %s", path);
-		free(mapped);
-	}
-	close(fd);
+	int errnum = save_write(fd, mapped, strlen(mapped));
+	int rc = errnum == 0 ? address_probe(vip, path, e) : err_sys(e, errnum, "could not write %s", path);
+
 	(void)unlink(path);
-	buf_done(&text);
 	return rc;
 }
 
 static int check_new_vip(const struct job *j, const json_t *vips, const char *old, struct err *e)
 {
 	static struct network network;
-	char *vip = mapping_apply(j->mapping.data, old);
+	AUTO(free_local) char *vip = mapping_apply(j->mapping.data, old);
 	bool is_served = is_permitted(j, j->mapping.data, "vip", vip);
 	bool is_new = j->is_clone || object_find(vips, "address", vip) == NULL;
 	struct err why = ERR_INIT;
-	int rc = ERR_OK, found = is_served ? probe_vip(j, vip, &why) : address_probe(vip, NULL, &why);
+	int found = is_served ? probe_vip(j, vip, &why) : address_probe(vip, NULL, &why);
 
 	network_scan(&network);
 	if (is_new && network_find(&network, vip) != NULL)
-		rc = err_set(e, ERR_REFUSED, "%s is an address of this host: add %s=NEW with an unused address", vip, old);
-	else if (found == ERR_EXISTS && is_new && !may_be_ours(j, vip))
-		rc = err_set(e, ERR_REFUSED, "%s: add %s=NEW with an unused address, or --force if that machine is a member",
+		return err_set(e, ERR_REFUSED, "%s is an address of this host: add %s=NEW with an unused address", vip, old);
+	if (found == ERR_EXISTS && is_new && !may_be_ours(j, vip))
+		return err_set(e, ERR_REFUSED, "%s: add %s=NEW with an unused address, or --force if that machine is a member",
 		             why.text, old);
-	else if (found == ERR_NOTFOUND && is_served)
-		rc = err_set(e, ERR_REFUSED, "VIP %s; configure the network first, or correct `dev` in %s", why.text,
+	if (found == ERR_NOTFOUND && is_served)
+		return err_set(e, ERR_REFUSED, "VIP %s; configure the network first, or correct `dev` in %s", why.text,
 		             j->config->vip_allow);
-	else if (found != ERR_OK && found != ERR_EXISTS && is_served)
+	if (found != ERR_OK && found != ERR_EXISTS && is_served)
 		dialog_say("warning: could not check that the VIP is unused: %s", why.text);
-	free(vip);
-	return rc;
+	return ERR_OK;
 }
 
 static int check_addresses(const struct job *j, struct err *e)
 {
-	json_t *vips = catalog_read_vips(j->config), *moves = json_object(), *old;
+	json_auto_t *vips = catalog_read_vips(j->config);
+	json_auto_t *moves = json_object();
 	const struct roster_node *own = NULL;
 	bool has_change = false;
 	const char *moved;
-	int rc = ERR_OK;
+	json_t *old;
 
-	for (const struct roster_node *n = j->roster.nodes; rc == ERR_OK && n < j->roster.nodes + j->roster.count; n++) {
+	for (const struct roster_node *n = j->roster.nodes; n < j->roster.nodes + j->roster.count; n++) {
 		if (strcmp(n->name, j->config->node) == 0)
 			own = n;
 		if (!n->is_removed)
-			rc = add_move(j, "peer", n->address, moves, e);
+			TRY(add_move(j, "peer", n->address, moves, e));
 	}
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(vips); i++)
-		rc = add_move(j, "vip", object_text(json_array_get(vips, i), "address"), moves, e);
-	if (rc == ERR_OK && own != NULL && !j->is_forced)
-		rc = check_own_address(j, own, moves, e);
-	for (size_t i = 0; rc == ERR_OK && !j->is_forced && i < json_array_size(vips); i++)
-		rc = check_new_vip(j, vips, object_text(json_array_get(vips, i), "address"), e);
+	for (size_t i = 0; i < json_array_size(vips); i++)
+		TRY(add_move(j, "vip", object_text(json_array_get(vips, i), "address"), moves, e));
+	if (own != NULL && !j->is_forced)
+		TRY(check_own_address(j, own, moves, e));
+	for (size_t i = 0; !j->is_forced && i < json_array_size(vips); i++)
+		TRY(check_new_vip(j, vips, object_text(json_array_get(vips, i), "address"), e));
 	json_object_foreach(moves, moved, old) {
 		has_change |= strcmp(json_string_value(old), moved) != 0;
-		if (rc == ERR_OK)
-			dialog_say("%s -> %s", json_string_value(old), moved);
+		dialog_say("%s -> %s", json_string_value(old), moved);
 	}
-	if (rc == ERR_OK && !has_change && !j->is_forced)
-		rc = err_set(e, ERR_REFUSED, "the mapping changes the address of no node and no VIP");
-	json_decref(vips);
-	json_decref(moves);
-	return rc;
+	if (!has_change && !j->is_forced)
+		return err_set(e, ERR_REFUSED, "the mapping changes the address of no node and no VIP");
+	return ERR_OK;
 }
 
 static int check_mapping(const struct job *j, struct err *e)
@@ -307,22 +296,21 @@ static int replace(const struct file *f, const char *text, struct err *e)
 /* The node's user could make the catalog a link to a file that only root may read. */
 static int rewrite(const struct job *j, const struct file *f, struct err *e)
 {
+	AUTO(close_local) int fd = open(f->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	char text[TEXT_MAX];
-	int rc, fd = open(f->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-	char *mapped;
-	ssize_t len;
 
 	if (fd < 0)
 		return err_sys(e, errno, "could not open %s", f->path);
-	len = read(fd, text, sizeof text);
-	close(fd);
+
+	ssize_t len = read(fd, text, sizeof text);
+
 	if (len < 0 || len == sizeof text)
 		return err_sys(e, len < 0 ? errno : EFBIG, "could not read %s", f->path);
 	text[len] = '\0';
-	mapped = mapping_apply(j->mapping.data, text);
-	rc = replace(f, mapped, e);
-	free(mapped);
-	return rc;
+
+	AUTO(free_local) char *mapped = mapping_apply(j->mapping.data, text);
+
+	return replace(f, mapped, e);
 }
 
 static int keep(const struct file *f, struct err *e)
@@ -338,7 +326,7 @@ static int keep(const struct file *f, struct err *e)
 /* The database's user owns the directory, so no link is followed. */
 static int mark_instance(const char *dir, const char *group, const void *is_clone, struct err *e)
 {
-	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), rc = ERR_OK;
+	AUTO(close_local) int fd = open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	bool is_done;
 
 	if (fd < 0)
@@ -348,9 +336,8 @@ static int mark_instance(const char *dir, const char *group, const void *is_clon
 	else
 		is_done = unlinkat(fd, MAPPING_CLONE_MARK, 0) == 0 || errno == ENOENT;
 	if (!is_done || fsync(fd) != 0)
-		rc = err_sys(e, errno, "could not record whether group \"%s\" is a clone", group);
-	close(fd);
-	return rc;
+		return err_sys(e, errno, "could not record whether group \"%s\" is a clone", group);
+	return ERR_OK;
 }
 
 static int mark_instances(const struct job *j, bool is_clone, struct err *e)
@@ -367,123 +354,103 @@ static int mark_instances(const struct job *j, bool is_clone, struct err *e)
 static int commit(struct job *j, struct err *e)
 {
 	struct roster *r = &j->roster;
-	int rc = roster_load(j->config, r, e); /* again, now that mhad has stopped */
-	size_t len = strlen(r->readdressed);
-	char *text;
 
-	for (int i = 0; rc == ERR_OK && i < FILE_COUNT; i++)
-		rc = keep(&j->files[i], e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(roster_load(j->config, r, e)); /* again, now that mhad has stopped */
+	for (int i = 0; i < FILE_COUNT; i++)
+		TRY(keep(&j->files[i], e));
 	for (struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
-		text = mapping_apply(j->mapping.data, n->address);
-		STR_COPY(n->address, text);
-		free(text);
+		AUTO(free_local) char *moved = mapping_apply(j->mapping.data, n->address);
+
+		STR_COPY(n->address, moved);
 	}
+
+	size_t len = strlen(r->readdressed);
+
 	str_copy(r->readdressed + len, sizeof r->readdressed - len, j->mapping.data);
-	text = roster_format(r);
-	rc = replace(&j->files[ROSTER], text, e);
-	free(text);
-	return rc;
+	AUTO(free_local) char *text = roster_format(r);
+
+	return replace(&j->files[ROSTER], text, e);
 }
 
 static int apply(struct job *j, struct err *e)
 {
 	bool is_new = strcmp(mapping_last(j->roster.readdressed), j->mapping.data) != 0;
-	int rc = ERR_OK;
 
 	if (!is_new && !is_interrupted(j)) {
 		dialog_say("this host has that mapping already");
 		return ERR_OK;
 	}
 	if (is_new)
-		rc = check_mapping(j, e);
-	if (rc == ERR_OK)
-		rc = service_stop(j->config, j->config_path, e);
-	if (rc == ERR_OK && is_new && j->is_clone) /* first, because the commit lets the servers start */
-		rc = mark_instances(j, true, e);
-	if (rc == ERR_OK && is_new)
-		rc = commit(j, e);
-	if (rc == ERR_OK) /* during a replacement of the CA, clients would get this certificate with the old addresses */
-		trust_files_remove(j->config, TRUST_PREVIOUS);
-	for (int i = ROSTER + 1; rc == ERR_OK && i < FILE_COUNT; i++)
+		TRY(check_mapping(j, e));
+	TRY(service_stop(j->config, j->config_path, e));
+	if (is_new && j->is_clone) /* first, because the commit lets the servers start */
+		TRY(mark_instances(j, true, e));
+	if (is_new)
+		TRY(commit(j, e));
+
+	/* During a replacement of the CA, clients would get this certificate with the old addresses. */
+	trust_files_remove(j->config, TRUST_PREVIOUS);
+	for (int i = ROSTER + 1; i < FILE_COUNT; i++)
 		if (is_pending(&j->files[i]))
-			rc = rewrite(j, &j->files[i], e);
-	return rc;
+			TRY(rewrite(j, &j->files[i], e));
+	return ERR_OK;
 }
 
 /* The commit in the store raises the number of the member list. */
 static int undo(const struct job *j, struct err *e)
 {
 	uint64_t number = number_before(j);
-	int rc;
 
 	if (number == 0)
 		return err_set(e, ERR_REFUSED, "this host has no mapping to take back");
 	if (number != j->roster.number)
 		return err_set(e, ERR_REFUSED,
 		               "the cluster has applied the mapping: run `mhad readdress NEW=OLD` on every host");
-	rc = service_stop(j->config, j->config_path, e);
-	for (int i = FILE_COUNT - 1; rc == ERR_OK && i >= 0; i--) {
+	TRY(service_stop(j->config, j->config_path, e));
+	for (int i = FILE_COUNT - 1; i >= 0; i--) {
 		const struct file *f = &j->files[i];
 
 		if (is_pending(f))
-			rc = file_remove(f->before, e);
+			TRY(file_remove(f->before, e));
 		else if (rename(f->before, f->path) == 0)
-			rc = save_sync_parent(f->path, e);
+			TRY(save_sync_parent(f->path, e));
 		else if (errno != ENOENT)
-			rc = err_sys(e, errno, "could not restore %s", f->path);
+			return err_sys(e, errno, "could not restore %s", f->path);
 	}
-	if (rc == ERR_OK && strstr(mapping_last(j->roster.readdressed), MAPPING_CLONE) != NULL)
-		rc = mark_instances(j, false, e);
-	return rc;
+	if (strstr(mapping_last(j->roster.readdressed), MAPPING_CLONE) != NULL)
+		return mark_instances(j, false, e);
+	return ERR_OK;
 }
 
 /* --- the command --- */
 
-/* status is NULL in a cluster of several nodes. */
-static void print_result(const struct job *j, const json_t *status)
+static int run(struct job *j, const char *pairs, struct err *e)
 {
+	TRY(files_lock(e));
+	if (j->is_undo) {
+		TRY(load(j, e));
+		TRY(undo(j, e));
+		printf("The mapping is taken back, and mhad is stopped. Run `mhad readdress` again, or start mhad.\n");
+		return ERR_OK;
+	}
+	TRY(mapping_parse(pairs, j->is_clone, &j->mapping, e));
+	TRY(load(j, e));
+	TRY(apply(j, e));
+
+	const struct progress progress = {.config = j->config, .timeout_ms = WAIT_MS};
+	json_auto_t *status = NULL;
+
+	TRY(service_start(j->config, j->config_path, false, e));
+	TRY(progress_wait_for_node(&progress, e));
+	if (j->roster.count == 1) /* other hosts may come much later */
+		TRY(progress_wait(&progress, PROGRESS_LEADER, &status, e));
+
 	printf("Node %s is readdressed.\n", j->config->node);
 	if (status == NULL)
 		printf("The cluster has a leader once most of its hosts are.\n");
 	if (status == NULL || object_find(json_object_get(status, "groups"), "state", "stopped") != NULL)
 		printf("If no host has booted since a `cluster stop`, run `mha-shell cluster start`.\n");
 	printf("`mha-shell cluster status` shows whether clients are served.\n");
-}
-
-/* It does not wait for the other hosts, which may come much later. */
-static int start(const struct job *j, struct err *e)
-{
-	const struct progress progress = {.config = j->config, .timeout_ms = WAIT_MS};
-	json_t *status = NULL;
-	int rc = service_start(j->config, j->config_path, false, e);
-
-	if (rc == ERR_OK)
-		rc = progress_wait_for_node(&progress, e);
-	if (rc == ERR_OK && j->roster.count == 1)
-		rc = progress_wait(&progress, PROGRESS_LEADER, &status, e);
-	if (rc == ERR_OK)
-		print_result(j, status);
-	json_decref(status);
-	return rc;
-}
-
-static int run(struct job *j, const char *pairs, struct err *e)
-{
-	int rc = files_lock(e);
-
-	if (rc == ERR_OK && !j->is_undo)
-		rc = mapping_parse(pairs, j->is_clone, &j->mapping, e);
-	if (rc == ERR_OK)
-		rc = load(j, e);
-	if (rc == ERR_OK)
-		rc = j->is_undo ? undo(j, e) : apply(j, e);
-	if (rc != ERR_OK)
-		return rc;
-	if (!j->is_undo)
-		return start(j, e);
-	printf("The mapping is taken back, and mhad is stopped. Run `mhad readdress` again, or start mhad.\n");
 	return ERR_OK;
 }
 
@@ -495,7 +462,7 @@ int readdress_main(int argc, char **argv)
 	        {"force", no_argument, &j.is_forced, 1},  {"undo", no_argument, &j.is_undo, 1},
 	        {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
 	};
-	struct buf pairs = {0};
+	AUTO(buf_done) struct buf pairs = {0};
 	struct err e = ERR_INIT;
 	int option, rc;
 
@@ -511,7 +478,6 @@ int readdress_main(int argc, char **argv)
 	rc = run(&j, pairs.data, &e);
 	if (rc != ERR_OK)
 		dialog_say("mhad: %s", e.text);
-	buf_done(&pairs);
 	buf_done(&j.mapping);
 	config_free(j.config);
 	return dialog_exit_code(rc);

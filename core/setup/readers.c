@@ -1,6 +1,7 @@
 #include "core/setup/readers.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/compatibility.h"
 #include "core/config/secret.h"
 #include "core/setup/system/dialog.h"
@@ -63,8 +64,7 @@ static void add_user(struct buf *acl, const char *name)
 int readers_admit(const struct plan *p, const char *path, struct err *e)
 {
 	const struct posix_acl_xattr_header header = {htole32(POSIX_ACL_XATTR_VERSION)};
-	struct buf acl = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf acl = {0};
 
 	dialog_say("%s may contain secrets: an access control list limits it to " PLAN_USER " and the servers' users",
 	           p->options->config);
@@ -79,7 +79,6 @@ int readers_admit(const struct plan *p, const char *path, struct err *e)
 	add_entry(&acl, ACL_MASK, ACL_READ, 0);
 	add_entry(&acl, ACL_OTHER, 0, 0);
 	if (setxattr(path, "system.posix_acl_access", acl.data, acl.len, 0) != 0)
-		rc = err_sys(e, errno, "could not set the access control list of %s", p->options->config);
-	buf_done(&acl);
-	return rc;
+		return err_sys(e, errno, "could not set the access control list of %s", p->options->config);
+	return ERR_OK;
 }

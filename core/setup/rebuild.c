@@ -5,6 +5,7 @@
 #include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/base/spawn.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/config/default_rule.h"
 #include "core/config/mapping.h"
@@ -36,7 +37,7 @@ static struct backup_answer *exchange(int fd, const struct backup_order *order)
 {
 	json_auto_t *request = backup_order_json(order);
 	struct backup_answer *answer = NULL;
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {0};
 	struct task_msg m;
 	bool is_up = true;
 
@@ -53,7 +54,6 @@ static struct backup_answer *exchange(int fd, const struct backup_order *order)
 			break;
 		backup_answer_set(&answer, NULL);
 	}
-	buf_done(&text);
 	return answer;
 }
 
@@ -75,9 +75,8 @@ static int ask_worker(const struct backup_order *order, struct backup_answer **r
 	close(pair[1]);
 	if (rc == ERR_OK)
 		*ret = exchange(pair[0], order);
-	close(pair[0]);
-	if (rc != ERR_OK)
-		return rc;
+	close(pair[0]); /* which ends the worker */
+	TRY(rc);
 	close(worker.pidfd);
 	waitpid(worker.pid, NULL, 0);
 	if (*ret == NULL)
@@ -89,17 +88,15 @@ static int ask_worker(const struct backup_order *order, struct backup_answer **r
 
 static int map_vips(json_t *vips, const char *pairs, struct err *e)
 {
-	struct buf mapping = {0};
+	AUTO(buf_done) struct buf mapping = {0};
 
 	if (mapping_parse(pairs, false, &mapping, e) != ERR_OK)
 		return err_wrap(e, "--vip");
 	for (size_t i = 0; i < json_array_size(vips); i++) {
-		char *moved = mapping_apply(mapping.data, object_text(json_array_get(vips, i), "address"));
+		AUTO(free_local) char *moved = mapping_apply(mapping.data, object_text(json_array_get(vips, i), "address"));
 
 		json_object_set_new(json_array_get(vips, i), "address", json_string(moved));
-		free(moved);
 	}
-	buf_done(&mapping);
 	return ERR_OK;
 }
 
@@ -111,8 +108,7 @@ static int replace_vips(json_t *layout, const char *option, struct err *e)
 
 	if (strchr(option, '=') != NULL)
 		return map_vips(vips, option, e);
-	if (init_read_vip(option, address, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(init_read_vip(option, address, e));
 	if (address[0] == '\0')
 		json_array_clear(vips);
 	else if (json_array_size(vips) > 1)
@@ -130,28 +126,26 @@ int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 	char dir[] = "/var/tmp/mha4rdb-rebuild-XXXXXX", path[PATH_MAX], at[32];
 	struct backup_order order = {.op = BACKUP_OP_GET, .work_dir = dir, .dir = path, .name = o->backup};
 	struct backup_answer *answer = NULL;
-	int rc;
 
 	if (o->engine != NULL || o->cluster != NULL || o->group != NULL || o->port_text != NULL || o->data_dir != NULL ||
 	    o->durability != NULL)
 		return err_set(e, ERR_INVAL,
 		               "--from takes the cluster's name and groups from the backup: omit the options for them");
 	r->credentials = json_object();
-	if ((rc = repository_read_credentials(o->credentials, r->credentials, NULL, e)) != ERR_OK ||
-	    (rc = repository_check(o->from, r->credentials, r->address, e)) != ERR_OK)
-		return rc;
+	TRY(repository_read_credentials(o->credentials, r->credentials, NULL, e));
+	TRY(repository_check(o->from, r->credentials, r->address, e));
 	if (mkdtemp(dir) == NULL)
 		return err_sys(e, errno, "could not create a directory in /var/tmp");
 	STR_COPY(r->dir, dir);
 	snprintf(path, sizeof path, "%s/files", dir);
 	order.repo = repository_for(r->address, r->credentials, "");
-	rc = ask_worker(&order, &answer, e);
+	int rc = ask_worker(&order, &answer, e);
+
 	if (rc == ERR_OK)
 		clock_format_wall(answer->at_ms, at);
 	backup_repo_set(&order.repo, NULL);
 	backup_answer_set(&answer, NULL);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(rc);
 	snprintf(path, sizeof path, "%s/files/" REPOSITORY_LAYOUT_FILE, dir);
 	r->layout = json_load_file(path, 0, NULL);
 	if (!str_is_name(object_text(r->layout, "cluster")))
@@ -159,8 +153,8 @@ int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 	dialog_say("cluster %s, from the store's backup of %s", object_text(r->layout, "cluster"), at);
 	r->old_places = json_deep_copy(json_object_get(r->layout, "vips"));
 	json_array_extend(r->old_places, json_object_get(r->layout, "nodes"));
-	if (o->vip != NULL && (rc = replace_vips(r->layout, o->vip, e)) != ERR_OK)
-		return rc;
+	if (o->vip != NULL)
+		TRY(replace_vips(r->layout, o->vip, e));
 	if (o->profile == NULL && access(o->config, F_OK) != 0)
 		o->profile = object_text(r->layout, "profile");
 	return ERR_OK;
@@ -217,8 +211,7 @@ static int check_owners(const struct rebuild *r, const struct config *c, const s
 {
 	const json_t *groups = json_object_get(r->layout, "groups");
 	char path[PATH_MAX];
-	struct buf commands = {0};
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf commands = {0};
 
 	for (size_t i = 0; r->address[0] == '/' && i <= json_array_size(groups); i++) {
 		const json_t *group = json_array_get(groups, i);
@@ -233,13 +226,12 @@ static int check_owners(const struct rebuild *r, const struct config *c, const s
 			buf_printf(&commands, "%s\"%s\" to %s", commands.len > 0 ? ", " : "", path, name);
 	}
 	if (commands.len > 0)
-		rc = err_set(e, ERR_REFUSED,
+		return err_set(e, ERR_REFUSED,
 		             "this host's users have other IDs than the old cluster's: use `chown -R` to give %s (in a copy, "
 		             "if the old cluster "
 		             "still runs), and repeat this command",
 		             commands.data);
-	buf_done(&commands);
-	return rc;
+	return ERR_OK;
 }
 
 /* Whether this is the rule that `mhad init` wrote for the old cluster's subnet, which `address` has left. */
@@ -269,10 +261,8 @@ static json_t *move_rule(const char *rule, const char *net)
 
 static int update_rules(const struct rebuild *r, const struct plan *p, json_t *servers, const char *net, struct err *e)
 {
-	int rc = ERR_OK;
-
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(servers); i++) {
-		json_t *server = json_array_get(servers, i), *rules;
+	for (size_t i = 0; i < json_array_size(servers); i++) {
+		json_t *server = json_array_get(servers, i);
 		const char *first = json_string_value(json_array_get(json_object_get(server, "hba"), 0));
 
 		if (engine_of(object_text(server, "engine"))->has_host_accounts) {
@@ -281,17 +271,19 @@ static int update_rules(const struct rebuild *r, const struct plan *p, json_t *s
 				           object_text(server, "engine"));
 			continue;
 		}
-		rules = json_array();
+
+		json_auto_t *rules = json_array();
+
 		json_array_extend(rules, json_object_get(server, "hba"));
 		if (net != NULL && is_outdated(r, first, net)) {
 			dialog_say("the access rule \"%s\" now admits %s instead", first, net);
 			json_array_set_new(rules, 0, move_rule(first, net));
 		}
-		rc = init_add_rules(p, server, NULL, "", e);
+		TRY(init_add_rules(p, server, NULL, "", e));
 		json_array_extend(rules, json_object_get(server, "hba"));
-		json_object_set_new(server, "hba", rules);
+		json_object_set(server, "hba", rules);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 /* Clients come from the subnet of the VIP, or else from that of this host. */
@@ -337,10 +329,9 @@ int rebuild_plan(const struct rebuild *r, struct plan *p, struct err *e)
 /* body is taken. */
 static int post(const struct progress *p, const char *path, json_t *body, struct err *e)
 {
-	int rc = progress_post(p, path, body, e);
+	json_auto_t *taken = body;
 
-	json_decref(body);
-	return rc;
+	return progress_post(p, path, taken, e);
 }
 
 int rebuild_check_finished(const struct config *c, struct err *e)
@@ -361,66 +352,54 @@ int rebuild_store(const struct rebuild *r, const struct progress *p, bool is_pla
 	const struct passwd *user;
 	struct roster roster;
 	bool is_member = roster_load(c, &roster, NULL) != ERR_NOTFOUND;
-	int rc;
 
 	snprintf(from, sizeof from, "%s/files/" REPOSITORY_STORE_FILE, r->dir);
 	snprintf(copy, sizeof copy, STORE_COPY, c->state_dir);
 	if (is_member && save_is_absent(copy))
 		return err_set(e, ERR_REFUSED, "this host already belongs to a cluster: use `mha-shell group restore`");
-	if (!is_planned && (rc = check_owners(r, c, NULL, e)) != ERR_OK)
-		return rc;
-	if (!is_planned && !is_member && (rc = check_vips(r, c->ports.peer, e)) != ERR_OK)
-		return rc;
-	if ((rc = file_remove(copy, e)) != ERR_OK || (rc = file_copy(from, copy, e)) != ERR_OK)
-		return rc;
+	if (!is_planned)
+		TRY(check_owners(r, c, NULL, e));
+	if (!is_planned && !is_member)
+		TRY(check_vips(r, c->ports.peer, e));
+	TRY(file_remove(copy, e));
+	TRY(file_copy(from, copy, e));
 	if (c->user != NULL && (user = getpwnam(c->user)) != NULL && lchown(copy, user->pw_uid, user->pw_gid) != 0)
 		return err_sys(e, errno, "could not change the owner of %s", copy);
 	dialog_say("restoring the store");
-	rc = post(p, "/v1/cluster/init", json_pack("{s:s,s:s,s:b}", "restore", copy, "repository", r->address, "groups", false),
-	          e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(post(p, "/v1/cluster/init", json_pack("{s:s,s:s,s:b}", "restore", copy, "repository", r->address, "groups", false), e));
 	return progress_wait(p, PROGRESS_LEADER, NULL, e);
 }
 
 static int await_restore(const struct progress *p, const char *name, struct err *e)
 {
-	int64_t progress_ms = clock_now_ms();
-	int rc = ERR_TIMEOUT;
-	char at[32];
-
-	while (rc == ERR_TIMEOUT && clock_now_ms() - progress_ms < p->timeout_ms) {
-		const json_t *group, *last, *running;
-		struct err ignored = ERR_INIT;
-		json_t *status;
+	for (int64_t progress_ms = clock_now_ms(); clock_now_ms() - progress_ms < p->timeout_ms;) {
+		json_auto_t *status = NULL;
+		char at[32];
 
 		usleep(POLL_US);
-		if (dialog_check_interrupt(e) != ERR_OK)
-			return e->code;
-		if (local_api_call(p->config, "/v1/backup", NULL, &status, &ignored) != ERR_OK)
+		TRY(dialog_check_interrupt(e));
+		if (local_api_call(p->config, "/v1/backup", NULL, &status, NULL) != ERR_OK)
 			continue;
-		group = object_find(json_object_get(status, "groups"), "name", name);
-		last = json_object_get(json_object_get(group, "last"), "restore");
-		running = json_object_get(group, "running");
+
+		const json_t *group = object_find(json_object_get(status, "groups"), "name", name);
+		const json_t *last = json_object_get(json_object_get(group, "last"), "restore");
+		const json_t *running = json_object_get(group, "running");
+
 		if (running != NULL && json_object_get(running, "switched") == NULL)
 			progress_ms = clock_now_ms();
-		else if (running == NULL && strcmp(object_text(last, "result"), "ok") == 0)
-			rc = ERR_OK;
-		else if (running == NULL && last != NULL)
-			rc = err_set(e, ERR_REFUSED,
+		if (running != NULL || last == NULL)
+			continue;
+		if (strcmp(object_text(last, "result"), "ok") != 0)
+			return err_set(e, ERR_REFUSED,
 			             "group %s was not restored (%s): continue with `mha-shell group restore %s` and a target, "
 			             "or remove the group",
 			             name, object_text(last, "error"), name);
-		if (rc == ERR_OK)
-			dialog_say("group %s is restored to %s", name,
-			           clock_format_wall(object_number(last, "reached_at"), at));
-		if (rc == ERR_OK && object_text(last, "error")[0] != '\0')
+		dialog_say("group %s is restored to %s", name, clock_format_wall(object_number(last, "reached_at"), at));
+		if (object_text(last, "error")[0] != '\0')
 			dialog_say("warning: group %s: %s", name, object_text(last, "error"));
-		json_decref(status);
+		return ERR_OK;
 	}
-	if (rc == ERR_TIMEOUT)
-		return err_set(e, rc, "the restored group %s has not started", name);
-	return rc;
+	return err_set(e, ERR_TIMEOUT, "the restored group %s has not started", name);
 }
 
 /* A group that cannot be restored does not keep the others from being reported. */
@@ -479,8 +458,7 @@ static int update_group_rules(const struct rebuild *r, const struct progress *p,
 	if (first == NULL || sscanf(first, "%*[hostl] all all %49s", net) != 1)
 		return ERR_OK;
 	snprintf(path, sizeof path, "/v1/groups/%s/config", group);
-	if (local_api_call(p->config, path, NULL, &current, e) != ERR_OK)
-		return e->code;
+	TRY(local_api_call(p->config, path, NULL, &current, e));
 	rules = json_object_get(json_object_get(current, "config"), "hba");
 	json_array_foreach(rules, i, rule) {
 		const char *text = json_string_value(rule);
@@ -501,18 +479,17 @@ static int update_group_rules(const struct rebuild *r, const struct progress *p,
 int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err *e)
 {
 	const json_t *groups = json_object_get(r->layout, "groups"), *vips = json_object_get(r->layout, "vips");
-	int rc = post(p, "/v1/backup/init",
-	              json_pack("{s:s,s:O,s:O*,s:b}", "repository", r->address, "credentials", r->credentials, "settings",
-	                        json_object_get(r->layout, "settings"), "read_only", true),
-	              e);
 	char copy[PATH_MAX];
 
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(groups); i++)
-		rc = create_group(p, json_array_get(groups, i), e);
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(vips); i++)
-		rc = progress_post(p, "/v1/vips/add", json_array_get(vips, i), e);
-	if (rc != ERR_OK || (rc = await_restores(p, groups, e)) != ERR_OK)
-		return rc;
+	TRY(post(p, "/v1/backup/init",
+	              json_pack("{s:s,s:O,s:O*,s:b}", "repository", r->address, "credentials", r->credentials, "settings",
+	                        json_object_get(r->layout, "settings"), "read_only", true),
+	              e));
+	for (size_t i = 0; i < json_array_size(groups); i++)
+		TRY(create_group(p, json_array_get(groups, i), e));
+	for (size_t i = 0; i < json_array_size(vips); i++)
+		TRY(progress_post(p, "/v1/vips/add", json_array_get(vips, i), e));
+	TRY(await_restores(p, groups, e));
 	for (size_t i = 0; i < json_array_size(groups); i++) {
 		const char *name = object_text(json_array_get(groups, i), "name");
 

@@ -1,6 +1,7 @@
 #include "core/setup/renew_token.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/os/secrecy.h"
 #include "core/setup/admit.h"
 
@@ -24,24 +25,18 @@ bool renew_token_is_given(int argc, char **argv)
 static int renew(const char *path, const char *text, struct join_reply *reply, struct err *e)
 {
 	char line[TOKEN_TEXT_MAX + 2];
-	struct config *c = nullptr;
+	AUTO(config_free_local) struct config *c = nullptr;
 	struct token token;
-	int rc;
 
 	if (strcmp(text, "-") == 0)
 		text = fgets(line, sizeof line, stdin);
 	if (text == nullptr)
 		return err_set(e, ERR_INVAL, "standard input has no token");
-	rc = token_parse(text, &token, e);
-	if (rc == ERR_OK)
-		rc = config_load(path, &c, e);
-	if (rc != ERR_OK)
-		return rc;
-	rc = admit_renew(c, &token, reply, e);
-	if (rc == ERR_OK)
-		printf("node %s has a new certificate and trusts the cluster's present CA: start mhad\n", c->node);
-	config_free(c);
-	return rc;
+	TRY(token_parse(text, &token, e));
+	TRY(config_load(path, &c, e));
+	TRY(admit_renew(c, &token, reply, e));
+	printf("node %s has a new certificate and trusts the cluster's present CA: start mhad\n", c->node);
+	return ERR_OK;
 }
 
 int renew_token_main(int argc, char **argv)

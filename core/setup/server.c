@@ -76,7 +76,6 @@ static int find_programs(const struct engine *engine, const char *data_dir, cons
                          struct err *e)
 {
 	const char *home = getenv("GAUSSHOME");
-	int rc;
 
 	str_copy(ret, PATH_MAX, model_dir);
 	if (model_dir[0] == '/' && check_programs(engine, ret, data_dir, NULL) == ERR_OK)
@@ -87,7 +86,8 @@ static int find_programs(const struct engine *engine, const char *data_dir, cons
 	if (home != NULL && check_programs(engine, ret, data_dir, NULL) == ERR_OK)
 		return ERR_OK;
 	str_copy(ret, PATH_MAX, engine->usual_bin_dir);
-	rc = check_programs(engine, ret, data_dir, e);
+	int rc = check_programs(engine, ret, data_dir, e);
+
 	if (rc != ERR_NOTFOUND)
 		return rc;
 	return err_set(e, ERR_NOTFOUND, "no %s server was found in %s: install one, or give its directory with --bin-dir",
@@ -133,7 +133,7 @@ static int take_engine(const char *text, const char **ret, struct err *e)
 int server_choose_engine(const struct setup_options *o, const char **ret, struct err *e)
 {
 	char text[PATH_MAX];
-	struct buf list = {0};
+	AUTO(buf_done) struct buf list = {0};
 	unsigned count = 0;
 	int rc = ERR_OK;
 
@@ -151,7 +151,6 @@ int server_choose_engine(const struct setup_options *o, const char **ret, struct
 		             "no database server was found: install one, or give --engine none to run only the store");
 	else if (count > 1)
 		rc = err_set(e, ERR_INVAL, "several database servers are installed (%s): choose one with --engine", list.data);
-	buf_done(&list);
 	while (rc != ERR_OK && dialog_ask(e, "engine", text))
 		rc = take_engine(text, ret, e);
 	return rc;
@@ -193,10 +192,8 @@ static void copy_settings(json_t *to, const json_t *model)
 int server_find(const struct setup_options *o, const char *engine, const json_t *model, json_t **ret, struct err *e)
 {
 	char bin_dir[PATH_MAX], user[DIALOG_ANSWER_BYTES];
-	int rc = choose_programs(o, engine_of(engine), object_text(model, "bin_dir"), bin_dir, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(choose_programs(o, engine_of(engine), object_text(model, "bin_dir"), bin_dir, e));
 	STR_COPY(user, choose_user(o, engine_of(engine), model));
 	if (getpwnam(user) == NULL)
 		return err_set(e, ERR_INVAL, "the OS user \"%s\" does not exist: name the server's user with --os-user", user);

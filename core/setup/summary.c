@@ -1,6 +1,7 @@
 #include "core/setup/summary.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/client_tls.h"
 #include "core/config/usual_socket.h"
 #include "core/crypto/trust_files.h"
@@ -87,18 +88,16 @@ static bool has_socket_link(const struct config *c, const char *group, const cha
 static bool requires_tls(const struct config *c, const struct config_instance *server, const json_t *group)
 {
 	json_auto_t *reply = nullptr;
-	char path[128], *document;
-	bool is_required;
+	char path[128];
 
 	if (server != NULL && server->hba_count > 0 && engine_of(server->engine)->has_node_rules)
 		return client_tls_is_required_by(server->hba[0]);
 	snprintf(path, sizeof path, "/v1/groups/%.64s/config", object_text(group, "name"));
 	if (local_api_call(c, path, NULL, &reply, NULL) != ERR_OK)
 		return false;
-	document = json_dumps(json_object_get(reply, "config"), 0);
-	is_required = document != nullptr && client_tls_is_required_by(document);
-	free(document);
-	return is_required;
+	AUTO(free_local) char *document = json_dumps(json_object_get(reply, "config"), 0);
+
+	return document != nullptr && client_tls_is_required_by(document);
 }
 
 /* The user's own certificates need not name the VIP, and gsql has its own rules for verifying. */
@@ -241,7 +240,8 @@ static void add_store(struct buf *b, const struct config *c, const json_t *statu
 
 static void add_next_host(struct buf *b, const struct config *c, const json_t *status)
 {
-	json_t *body = json_object(), *reply = NULL;
+	json_auto_t *reply = NULL;
+	json_auto_t *body = json_object();
 
 	if (json_array_size(json_object_get(status, "nodes")) < REDUNDANT_NODES && !config_is_arbiter(c) &&
 	    local_api_call(c, "/v1/nodes", body, &reply, NULL) == ERR_OK)
@@ -253,18 +253,17 @@ static void add_next_host(struct buf *b, const struct config *c, const json_t *s
 		           object_text(reply, "token"));
 	buf_puts(b, "\n`mha-shell node add` prints a join token for another host, and `mha-shell cluster status` shows the "
 	            "cluster.\n");
-	json_decref(body);
-	json_decref(reply);
 }
 
 int summary_wait_and_print(const struct progress *p, const char *config_path, struct err *e)
 {
-	struct buf text = {0}, escaped = {0};
-	json_t *status, *group;
+	AUTO(buf_done) struct buf escaped = {0};
+	AUTO(buf_done) struct buf text = {0};
+	json_t *group;
+	json_auto_t *status = NULL;
 	size_t i;
 
-	if (progress_wait(p, PROGRESS_SETTLED, &status, e) != ERR_OK)
-		return e->code;
+	TRY(progress_wait(p, PROGRESS_SETTLED, &status, e));
 	add_nodes(&text, status);
 	json_array_foreach(json_object_get(status, "groups"), i, group) {
 		add_group(&text, p->config, status, group);
@@ -282,8 +281,5 @@ int summary_wait_and_print(const struct progress *p, const char *config_path, st
 		add_next_host(&text, p->config, status);
 	buf_add_escaped(&escaped, text.data, "\n");
 	fputs(escaped.data, stdout);
-	buf_done(&text);
-	buf_done(&escaped);
-	json_decref(status);
 	return ERR_OK;
 }

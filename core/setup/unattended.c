@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/roster.h"
 #include "core/os/resolve.h"
 #include "core/setup/join_http.h"
@@ -56,15 +57,13 @@ static int add_host(struct unattended *u, char *entry, struct err *e)
 
 int unattended_read(struct unattended *u, const struct setup_options *o, struct err *e)
 {
-	char *list = mem_strdup(o->hosts != NULL ? o->hosts : ""), *rest = list, *host;
-	int rc = ERR_OK;
+	AUTO(free_local) char *list = mem_strdup(o->hosts != NULL ? o->hosts : "");
 
-	while (rc == ERR_OK && (host = strsep(&rest, ", \t\r\n")) != NULL)
+	for (char *rest = list, *host; (host = strsep(&rest, ", \t\r\n")) != NULL;)
 		if (host[0] != '\0')
-			rc = add_host(u, host, e);
-	free(list);
-	if (rc != ERR_OK || (o->secret_file == NULL && o->hosts == NULL))
-		return rc;
+			TRY(add_host(u, host, e));
+	if (o->secret_file == NULL && o->hosts == NULL)
+		return ERR_OK;
 	if (o->secret_file == NULL || u->count == 0)
 		return err_set(e, ERR_INVAL,
 		               "give both --secret-file and --hosts, which names the hosts that the secret admits");
@@ -119,19 +118,17 @@ int unattended_invite(struct unattended *u, const struct progress *p, struct err
 	json_auto_t *body = json_pack("{s:s}", "lookup", p->config->node);
 	json_auto_t *identity = NULL;
 	struct roster roster;
-	int rc = roster_load(p->config, &roster, e);
 
-	if (rc == ERR_OK)
-		rc = local_api_call(p->config, "/v1/join", body, &identity, e);
-	for (struct token *t = u->hosts; rc == ERR_OK && t < u->hosts + u->count; t++) {
+	TRY(roster_load(p->config, &roster, e));
+	TRY(local_api_call(p->config, "/v1/join", body, &identity, e));
+	for (struct token *t = u->hosts; t < u->hosts + u->count; t++) {
 		if (unattended_was_admitted(&roster, t->node))
 			continue;
 		derive(u->secret, identity, t);
-		rc = invite(p, t, e);
+		TRY(invite(p, t, e));
 	}
-	if (rc == ERR_OK)
-		warn_about_other_names(u, p);
-	return rc;
+	warn_about_other_names(u, p);
+	return ERR_OK;
 }
 
 /* --- a joining host --- */
@@ -145,8 +142,7 @@ static int look_up(const char *host, uint16_t port, struct token *t, json_t **re
 		return e->code = resolve_is_host_name(host) ? ERR_UNREACHABLE : ERR_INVAL;
 	snprintf(t->addresses[0], sizeof t->addresses[0], strchr(address, ':') != NULL ? "[%s]:%u" : "%s:%u", address, port);
 	t->address_count = 1;
-	if (join_look_up(t, ret, e) != ERR_OK)
-		return e->code;
+	TRY(join_look_up(t, ret, e));
 	if (object_text(*ret, "proof")[0] != '\0')
 		return ERR_OK;
 	if (json_is_true(json_object_get(*ret, "admitted")))
@@ -197,8 +193,7 @@ static int describe_member(const char *host, const struct config *c, const struc
 	char address[INET6_ADDRSTRLEN];
 	struct pki_subject found;
 
-	if (resolve_address(host, address, e) != ERR_OK)
-		return e->code;
+	TRY(resolve_address(host, address, e));
 	STR_COPY(t->cluster, c->cluster);
 	STR_COPY(t->uuid, r->uuid);
 	t->role = c->role;
@@ -215,36 +210,35 @@ static int describe_member(const char *host, const struct config *c, const struc
 
 static int find_token(const struct setup_options *o, const char *secret, struct token *t, struct err *e)
 {
-	struct plan *p = plan_new(o);
-	struct config *c = NULL;
+	AUTO(plan_free_local) struct plan *p = plan_new(o);
+	AUTO(config_free_local) struct config *c = NULL;
 	struct roster roster;
-	int rc;
 
-	if (access(o->config, F_OK) == 0)
-		rc = config_load_fresh(o->config, &c, e);
-	else if ((rc = plan_check_host(e)) == ERR_OK)
-		rc = plan_choose_name(p, NULL, e);
-	STR_COPY(t->node, c != NULL ? c->node : p->node);
 	t->mode = TLS_MANAGED;
-	if (c != NULL && roster_load(c, &roster, NULL) == ERR_OK)
-		rc = describe_member(o->token[0], c, &roster, t, e);
-	else if (rc == ERR_OK)
-		rc = wait_for_cluster(o, c != NULL ? c->ports.peer : p->ports.peer, secret, t, e);
-	config_free(c);
-	plan_free(p);
-	return rc;
+	if (access(o->config, F_OK) != 0) {
+		TRY(plan_check_host(e));
+		TRY(plan_choose_name(p, NULL, e));
+		STR_COPY(t->node, p->node);
+		return wait_for_cluster(o, p->ports.peer, secret, t, e);
+	}
+	TRY(config_load_fresh(o->config, &c, e));
+	STR_COPY(t->node, c->node);
+	if (roster_load(c, &roster, NULL) == ERR_OK)
+		return describe_member(o->token[0], c, &roster, t, e);
+	return wait_for_cluster(o, c->ports.peer, secret, t, e);
+}
+
+static void wipe_secret(char (*secret)[JOIN_SECRET_BYTES])
+{
+	explicit_bzero(secret, sizeof *secret);
 }
 
 int unattended_token(const struct setup_options *o, struct token *t, struct err *e)
 {
-	char secret[JOIN_SECRET_BYTES];
-	int rc;
+	AUTO(wipe_secret) char secret[JOIN_SECRET_BYTES] = "";
 
 	if (o->token[1] != NULL || token_parse(o->token[0], t, NULL) == ERR_OK)
 		return err_set(e, ERR_INVAL, "with --secret-file, give the address or name of the first host, and no token");
-	rc = join_secret_read(o->secret_file, false, secret, e);
-	if (rc == ERR_OK)
-		rc = find_token(o, secret, t, e);
-	explicit_bzero(secret, sizeof secret);
-	return rc;
+	TRY(join_secret_read(o->secret_file, false, secret, e));
+	return find_token(o, secret, t, e);
 }

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "core/config/catalog_removed.h"
 #include "core/setup/local_api.h"
 #include "core/setup/system/dialog.h"
@@ -30,32 +31,27 @@ struct job {
 };
 
 /* This node's copy of the catalog may be outdated, so the leader is asked. */
-static int check_removed(const struct job *j, struct err *e)
+static int take_if_removed(struct job *j, struct err *e)
 {
-	json_t *answer = NULL;
-	int rc = local_api_call(j->config, "/v1/groups", NULL, &answer, e);
+	json_auto_t *answer = NULL;
+	long long id;
 
-	if (rc != ERR_OK)
+	if (local_api_call(j->config, "/v1/groups", NULL, &answer, e) != ERR_OK)
 		return err_wrap(e, "the cluster must be running to confirm that group %s was removed", j->group);
 	if (object_find(json_object_get(answer, "groups"), "name", j->group) != NULL)
-		rc = err_set(e, ERR_REFUSED, "group %s is still managed: run `mha-shell group remove %s` first", j->group,
+		return err_set(e, ERR_REFUSED, "group %s is still managed: run `mha-shell group remove %s` first", j->group,
 		             j->group);
-	json_decref(answer);
-	return rc;
+	return catalog_removed_take(j->config, j->group, &j->inst, &id, e);
 }
 
 static int find_instance(struct job *j, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + REMOVAL_MS;
-	long long id;
-	int rc;
 
 	for (;;) {
-		if ((rc = config_load(j->config_path, &j->config, e)) != ERR_OK)
-			return rc;
-		rc = check_removed(j, e);
-		if (rc == ERR_OK)
-			rc = catalog_removed_take(j->config, j->group, &j->inst, &id, e);
+		TRY(config_load(j->config_path, &j->config, e));
+		int rc = take_if_removed(j, e);
+
 		if ((rc != ERR_TIMEOUT && rc != ERR_NOQUORUM) || clock_now_ms() >= until_ms)
 			return rc;
 		config_free(j->config);
@@ -70,24 +66,22 @@ static int convert(const struct job *j, struct err *e)
 	const char *argv[] =
 	        {host_program("mha-dbd", program), "--config", j->config_path, "--group", j->group, "--unmanage", NULL};
 	const struct tool t = {.argv = argv, .limit_ms = INT32_MAX, .name = "mha-dbd"};
-	struct buf output = {0};
-	int rc = tool_run(&t, &output, e);
+	AUTO(buf_done) struct buf output = {0};
 
-	if (rc == ERR_OK && output.len > 0)
+	TRY(tool_run(&t, &output, e));
+	if (output.len > 0)
 		fputs(output.data, stdout);
-	buf_done(&output);
-	return rc;
+	return ERR_OK;
 }
 
 static int run(struct job *j, struct err *e)
 {
 	struct distro_service service;
-	int rc = find_instance(j, e);
 
-	if (rc == ERR_OK && j->wants_service)
-		rc = distro_service_plan(j->inst, &service, e);
-	if (rc != ERR_OK || (rc = convert(j, e)) != ERR_OK)
-		return rc;
+	TRY(find_instance(j, e));
+	if (j->wants_service)
+		TRY(distro_service_plan(j->inst, &service, e));
+	TRY(convert(j, e));
 	printf("The database of group %s is now a standalone server on %s (%s, port %u), in %s.\n", j->group, j->config->node,
 	       j->config->address, j->inst->port, j->inst->data_dir);
 	if (j->wants_service)

@@ -1,6 +1,7 @@
 #include "core/setup/system/address_probe.h"
 
 #include "core/base/tool.h"
+#include "core/base/try.h"
 #include "core/ipc/vip_msg.h"
 #include "core/setup/system/host.h"
 
@@ -14,7 +15,7 @@ int address_probe(const char *address, const char *allow_path, struct err *e)
 	char vipd[PATH_MAX];
 	const char *option = allow_path != NULL ? "--allow" : NULL;
 	const char *const argv[] = {host_program("mha-vipd", vipd), "--probe", address, option, allow_path, NULL};
-	struct buf out = {0};
+	AUTO(buf_done) struct buf out = {0};
 	int status = -1;
 	int rc = tool_run(&(struct tool){.argv = argv, .limit_ms = RUN_LIMIT_MS, .ret_status = &status}, &out, e);
 
@@ -25,6 +26,5 @@ int address_probe(const char *address, const char *allow_path, struct err *e)
 			rc = ERR_NOTFOUND;
 		rc = err_set(e, rc, "%.*s", (int)strcspn(out.data, "\n"), out.data);
 	}
-	buf_done(&out);
 	return rc;
 }

@@ -1,6 +1,7 @@
 #include "core/setup/system/dialog.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <signal.h>
 #include <stdarg.h>
@@ -18,8 +19,8 @@ static volatile sig_atomic_t is_interrupted;
 
 void dialog_say(const char *fmt, ...)
 {
-	struct buf line = {0};
-	char *text;
+	AUTO(buf_done) struct buf line = {0};
+	AUTO(free_local) char *text = NULL;
 	va_list ap;
 
 	va_start(ap, fmt);
@@ -27,10 +28,8 @@ void dialog_say(const char *fmt, ...)
 		abort(); /* no memory */
 	va_end(ap);
 	buf_add_escaped(&line, text, "\n");
-	free(text);
 	buf_puts(&line, "\n");
 	fputs(line.data, stderr);
-	buf_done(&line);
 }
 
 bool dialog_ask(const struct err *e, const char *what, char ret[DIALOG_ANSWER_BYTES])

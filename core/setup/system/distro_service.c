@@ -1,6 +1,7 @@
 #include "core/setup/system/distro_service.h"
 
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/config/catalog_removed.h"
 #include "core/setup/system/host.h"
 
@@ -56,20 +57,16 @@ static const char *set_cluster_path(struct distro_service *s)
 static int plan_cluster(const struct config_instance *inst, struct distro_service *s, struct err *e)
 {
 	struct packaged *p = &s->server;
-	struct buf version = {0};
+	AUTO(buf_done) struct buf version = {0};
 	char *name = p->cluster;
-	int rc;
 
 	if (packaged_find_by_dir(inst->data_dir, p)) {
 		set_cluster_path(s);
 		return ERR_OK;
 	}
 	*p = (struct packaged){0};
-	rc = read_data_file(inst, "PG_VERSION", &version, e);
+	TRY(read_data_file(inst, "PG_VERSION", &version, e));
 	snprintf(p->version, sizeof p->version, "%.*s", (int)strspn(version.data, "0123456789"), version.data);
-	buf_done(&version);
-	if (rc != ERR_OK)
-		return rc;
 	snprintf(s->path, sizeof s->path, "/usr/lib/postgresql/%s/bin/postgres", p->version);
 	if (access(s->path, X_OK) != 0)
 		return err_set(e, ERR_REFUSED, "Debian's package postgresql-%s is not installed" BY_HAND, p->version);
@@ -123,7 +120,6 @@ static int start_cluster(const struct config_instance *inst, const struct distro
 {
 	const struct packaged *p = &s->server;
 	char pid_file[PATH_MAX], port[16], name[2 * PACKAGED_NAME_BYTES];
-	int rc = ERR_OK;
 
 	snprintf(pid_file, sizeof pid_file, "/var/run/postgresql/%s-%s.pid", p->version, p->cluster);
 	if (HOST_RUN(e, "runuser", "-u", inst->os_user, "--", "sh", "-ec", move_settings, "sh", inst->data_dir, s->path,
@@ -133,15 +129,15 @@ static int start_cluster(const struct config_instance *inst, const struct distro
 	snprintf(name, sizeof name, "%s/%s", p->version, p->cluster);
 	if (HOST_RUN(e, "runuser", "-u", inst->os_user, "--", "sh", "-ec", disable_rivals, "sh", port, name) != ERR_OK)
 		return err_wrap(e, "could not keep other clusters with port %s from starting at boot", port);
-	if (host_has_systemd() && (rc = HOST_RUN(e, "systemctl", "daemon-reload")) == ERR_OK)
-		rc = HOST_RUN(e, "systemctl", "enable", PACKAGED_CLUSTERS_UNIT);
-	if (rc == ERR_OK)
-		rc = host_flush(s->path, e);
-	if (rc == ERR_OK && !p->is_running)
-		rc = HOST_RUN(e, "pg_ctlcluster", p->version, p->cluster, "start");
-	if (rc == ERR_OK)
-		printf("It runs as the service postgresql@%s-%s, with its settings in %s.\n", p->version, p->cluster, s->path);
-	return rc;
+	if (host_has_systemd()) {
+		TRY(HOST_RUN(e, "systemctl", "daemon-reload"));
+		TRY(HOST_RUN(e, "systemctl", "enable", PACKAGED_CLUSTERS_UNIT));
+	}
+	TRY(host_flush(s->path, e));
+	if (!p->is_running)
+		TRY(HOST_RUN(e, "pg_ctlcluster", p->version, p->cluster, "start"));
+	printf("It runs as the service postgresql@%s-%s, with its settings in %s.\n", p->version, p->cluster, s->path);
+	return ERR_OK;
 }
 
 /* Not Environment=, whose values every user can ask systemd for. */
@@ -149,8 +145,7 @@ static int write_environment(const struct config_instance *inst, const struct di
 {
 	static const char drop_in[] = "[Service]\nEnvironmentFile=" ENVIRONMENT_FILE "\n";
 	char dir[sizeof s->path], path[PATH_MAX];
-	struct buf text = {0};
-	int rc;
+	AUTO(buf_done) struct buf text = {0};
 
 	for (unsigned i = 0; i < inst->environment_count; i++) {
 		for (const char *at = inst->environment[i]; *at != '\0'; at++) {
@@ -160,46 +155,37 @@ static int write_environment(const struct config_instance *inst, const struct di
 		}
 		buf_puts(&text, "\n");
 	}
-	rc = save_file(ENVIRONMENT_FILE, text.data, text.len, 0600, e);
-	buf_done(&text);
+	TRY(save_file(ENVIRONMENT_FILE, text.data, text.len, 0600, e));
 	snprintf(dir, sizeof dir, "/etc/systemd/system/%s.service.d", s->server.unit);
 	snprintf(path, sizeof path, "%s/zz-server.conf", dir);
-	if (rc != ERR_OK || (rc = HOST_RUN(e, "install", "-d", dir)) != ERR_OK ||
-	    (rc = save_file(path, drop_in, strlen(drop_in), 0644, e)) != ERR_OK)
-		return rc;
+	TRY(HOST_RUN(e, "install", "-d", dir));
+	TRY(save_file(path, drop_in, strlen(drop_in), 0644, e));
 	return HOST_RUN(e, "systemctl", "daemon-reload");
 }
 
 static int start_unit(const struct config_instance *inst, const struct distro_service *s, struct err *e)
 {
-	struct buf options = {0};
 	char path[PATH_MAX];
-	int rc = ERR_OK;
 
-	snprintf(path, sizeof path, "%s/" STANDALONE_OPTIONS, inst->data_dir);
-	if (access(path, F_OK) == 0 || access(s->path, F_OK) != 0) {
-		rc = read_data_file(inst, STANDALONE_OPTIONS, &options, e);
-		if (rc == ERR_OK)
-			rc = save_file(s->path, options.data, options.len, 0640, e);
-		if (rc == ERR_OK)
-			rc = HOST_RUN(e, "chgrp", inst->os_user, s->path);
-		if (rc == ERR_OK && inst->environment_count > 0)
-			rc = write_environment(inst, s, e);
-		if (rc == ERR_OK && unlink(path) != 0)
-			rc = err_sys(e, errno, "could not remove \"%s\"", path);
-		buf_done(&options);
-	}
 	snprintf(path, sizeof path, "/etc/mysql/%s.conf.d/" PACKAGED_UNUSED_FILE, s->server.unit);
 	(void)unlink(path);
-	if (rc == ERR_OK)
-		rc = HOST_RUN(e, "systemctl", "enable", s->server.unit);
-	if (rc == ERR_OK)
-		rc = host_flush(HOST_UNITS_DIR, e);
-	if (rc == ERR_OK)
-		rc = HOST_RUN(e, "systemctl", "start", s->server.unit);
-	if (rc == ERR_OK)
-		printf("It runs as the service %s, with its settings in %s.\n", s->server.unit, s->path);
-	return rc;
+	snprintf(path, sizeof path, "%s/" STANDALONE_OPTIONS, inst->data_dir);
+	if (access(path, F_OK) == 0 || access(s->path, F_OK) != 0) {
+		AUTO(buf_done) struct buf options = {};
+
+		TRY(read_data_file(inst, STANDALONE_OPTIONS, &options, e));
+		TRY(save_file(s->path, options.data, options.len, 0640, e));
+		TRY(HOST_RUN(e, "chgrp", inst->os_user, s->path));
+		if (inst->environment_count > 0)
+			TRY(write_environment(inst, s, e));
+		if (unlink(path) != 0)
+			return err_sys(e, errno, "could not remove \"%s\"", path);
+	}
+	TRY(HOST_RUN(e, "systemctl", "enable", s->server.unit));
+	TRY(host_flush(HOST_UNITS_DIR, e));
+	TRY(HOST_RUN(e, "systemctl", "start", s->server.unit));
+	printf("It runs as the service %s, with its settings in %s.\n", s->server.unit, s->path);
+	return ERR_OK;
 }
 
 int distro_service_start(const struct config_instance *inst, const struct distro_service *s, struct err *e)

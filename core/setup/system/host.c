@@ -2,6 +2,7 @@
 
 #include "core/base/locate.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -50,7 +51,7 @@ bool host_is_virtual_machine(void)
 
 bool host_is_empty(const char *dir, const char *except)
 {
-	DIR *d = opendir(dir);
+	AUTO(closedir_local) DIR *d = opendir(dir);
 	const struct dirent *entry;
 	bool is_empty = true;
 
@@ -59,7 +60,6 @@ bool host_is_empty(const char *dir, const char *except)
 	while (is_empty && (entry = readdir(d)) != NULL)
 		is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
 		           strcmp(entry->d_name, "lost+found") == 0 || (except != NULL && strcmp(entry->d_name, except) == 0);
-	closedir(d);
 	return is_empty;
 }
 

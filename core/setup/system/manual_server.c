@@ -4,6 +4,7 @@
 #include "core/base/process.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 #include "core/setup/system/network.h"
@@ -32,12 +33,13 @@ static struct {
 /* The strings of /proc/PID/NAME, followed by NULL. */
 static char **read_strings(pid_t pid, const char *name)
 {
-	char path[PATH_MAX], **list = mem_alloc(sizeof *list), *text = NULL;
+	char path[PATH_MAX], **list = mem_alloc(sizeof *list);
+	AUTO(free_local) char *text = NULL;
 	size_t count = 0, size = 0;
-	FILE *f;
 
 	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
-	f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
+
 	if (f == NULL)
 		return list;
 	while (getdelim(&text, &size, '\0', f) > 1) {
@@ -45,8 +47,6 @@ static char **read_strings(pid_t pid, const char *name)
 		list[count++] = mem_strdup(text);
 		list[count] = NULL;
 	}
-	free(text);
-	fclose(f);
 	return list;
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/base/listen.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/os/resolve.h"
 #include "core/os/subnet.h"
 #include "core/setup/system/address_probe.h"
@@ -106,18 +107,14 @@ bool network_source(const char *to, char ret[INET6_ADDRSTRLEN])
 {
 	struct sockaddr_storage at;
 	socklen_t len = sizeof at;
-	int fd = listen_fill(to, 1, &at) ? socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
-	bool is_found;
+	AUTO(close_local) int fd = listen_fill(to, 1, &at) ? socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
 
 	if (fd < 0)
 		return false;
-	is_found = connect(fd, (struct sockaddr *)&at, len) == 0 && getsockname(fd, (struct sockaddr *)&at, &len) == 0 &&
+	return connect(fd, (struct sockaddr *)&at, len) == 0 && getsockname(fd, (struct sockaddr *)&at, &len) == 0 &&
 	           getnameinfo((struct sockaddr *)&at, len, ret, INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) == 0;
-	close(fd);
-	return is_found;
 }
 
-/* Closes fd. */
 static int try_connection(int fd, const struct sockaddr_storage *to)
 {
 	struct pollfd p = {.fd = fd, .events = POLLOUT};
@@ -126,7 +123,6 @@ static int try_connection(int fd, const struct sockaddr_storage *to)
 
 	if (error == EINPROGRESS && poll(&p, 1, ANSWER_MS) > 0)
 		(void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
-	close(fd);
 	return error;
 }
 
@@ -139,7 +135,7 @@ static int open_socket(const char *address, uint16_t port, struct sockaddr_stora
 int network_connect(const char *address, uint16_t port)
 {
 	struct sockaddr_storage to;
-	int fd = open_socket(address, port, &to);
+	AUTO(close_local) int fd = open_socket(address, port, &to);
 
 	return fd < 0 ? EINVAL : try_connection(fd, &to);
 }
@@ -147,17 +143,14 @@ int network_connect(const char *address, uint16_t port)
 int network_connect_from(const char *source, uint16_t source_port, const char *address, uint16_t port)
 {
 	struct sockaddr_storage from, to;
-	int fd = listen_fill(address, port, &to) ? open_socket(source, source_port, &from) : -1;
-	int error;
+	AUTO(close_local) int fd = listen_fill(address, port, &to) ? open_socket(source, source_port, &from) : -1;
 
 	if (fd < 0)
 		return EINVAL;
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
-	if (bind(fd, (struct sockaddr *)&from, sizeof from) == 0)
-		return try_connection(fd, &to);
-	error = errno;
-	close(fd);
-	return error;
+	if (bind(fd, (struct sockaddr *)&from, sizeof from) != 0)
+		return errno;
+	return try_connection(fd, &to);
 }
 
 bool network_is_answering(const char *address, uint16_t port)
@@ -174,13 +167,13 @@ void network_announce(const char *address)
 	        .ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN, sizeof arp.arp_spa, htons(ARPOP_REQUEST)}};
 	struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ARP)};
 	const struct network_link *link;
-	int fd;
 
 	network_scan(&network);
 	link = network_find(&network, address);
 	if (link == NULL || inet_pton(AF_INET, address, arp.arp_spa) != 1)
 		return;
-	fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	AUTO(close_local) int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
 	if (fd < 0)
 		return;
 	at.sll_ifindex = (int)if_nametoindex(link->interface);
@@ -191,7 +184,6 @@ void network_announce(const char *address)
 		memset(at.sll_addr, 0xff, ETH_ALEN);
 		(void)sendto(fd, &arp, sizeof arp, 0, (struct sockaddr *)&at, sizeof at);
 	}
-	close(fd);
 }
 
 bool network_is_port_used(uint16_t port)

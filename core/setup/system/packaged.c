@@ -1,6 +1,7 @@
 #include "core/setup/system/packaged.h"
 
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/config/engine.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
@@ -33,7 +34,7 @@ static const char *start_conf(const struct packaged *p, char buf[PATH_MAX])
 static bool starts_at_boot(const struct packaged *p)
 {
 	char path[PATH_MAX], line[DIALOG_ANSWER_BYTES];
-	FILE *f = fopen(start_conf(p, path), "re");
+	AUTO(fclose_local) FILE *f = fopen(start_conf(p, path), "re");
 	bool is_auto = true;
 
 	if (f == NULL)
@@ -44,7 +45,6 @@ static bool starts_at_boot(const struct packaged *p)
 		if (strncmp(word, "manual", strlen("manual")) == 0 || strncmp(word, "disabled", strlen("disabled")) == 0)
 			is_auto = false;
 	}
-	fclose(f);
 	return is_auto;
 }
 
@@ -70,7 +70,7 @@ static bool read_cluster(const char *line, uint16_t port, const char *data_dir, 
 
 static bool find_cluster(uint16_t port, const char *data_dir, struct packaged *ret)
 {
-	struct buf out = {0};
+	AUTO(buf_done) struct buf out = {0};
 	bool is_found = false;
 	char *line, *rest;
 
@@ -78,7 +78,6 @@ static bool find_cluster(uint16_t port, const char *data_dir, struct packaged *r
 	    host_run((const char *const[]){"pg_lsclusters", "--no-header", NULL}, &out, NULL) == ERR_OK)
 		for (rest = out.data; !is_found && (line = strsep(&rest, "\n")) != NULL;)
 			is_found = read_cluster(line, port, data_dir, ret);
-	buf_done(&out);
 	return is_found;
 }
 
@@ -168,10 +167,10 @@ static bool read_service_name(pid_t pid, char ret[PACKAGED_NAME_BYTES])
 {
 	char line[PATH_MAX];
 	bool is_found = false;
-	FILE *f;
 
 	snprintf(line, sizeof line, "/proc/%d/cgroup", (int)pid);
-	f = fopen(line, "re");
+	AUTO(fclose_local) FILE *f = fopen(line, "re");
+
 	if (f == NULL)
 		return false;
 	while (!is_found && fgets(line, sizeof line, f) != NULL) {
@@ -180,7 +179,6 @@ static bool read_service_name(pid_t pid, char ret[PACKAGED_NAME_BYTES])
 			is_found = str_copy(ret, PACKAGED_NAME_BYTES, strrchr(line, '/') + 1);
 		}
 	}
-	fclose(f);
 	return is_found;
 }
 
@@ -188,7 +186,7 @@ static bool read_service_name(pid_t pid, char ret[PACKAGED_NAME_BYTES])
 bool packaged_find_by_pid(pid_t pid, struct packaged *ret)
 {
 	char unit[PACKAGED_NAME_BYTES], number[16];
-	struct buf main_pid = {0};
+	AUTO(buf_done) struct buf main_pid = {0};
 	bool is_found;
 
 	if (!host_has_systemd() || !read_service_name(pid, unit))
@@ -198,7 +196,6 @@ bool packaged_find_by_pid(pid_t pid, struct packaged *ret)
 	is_found = strcmp(main_pid.data, number) == 0;
 	for (const struct engine *engine = engine_next(NULL); engine != NULL; engine = engine_next(engine))
 		is_found |= fnmatch(engine->unit_pattern, unit, FNM_CASEFOLD) == 0;
-	buf_done(&main_pid);
 	read_unit(unit, ret);
 	return is_found && ret->is_running;
 }
@@ -224,12 +221,12 @@ static const char *read_word(const char *at, struct buf *out)
 static void add_environment_file(const char *path, json_t *variables)
 {
 	char line[LINE_BYTES], name[PACKAGED_NAME_BYTES];
-	FILE *f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
 
 	if (f == NULL)
 		return;
 	while (fgets(line, sizeof line, f) != NULL) {
-		struct buf variable = {0};
+		AUTO(buf_done) struct buf variable = {0};
 		int value_at = 0;
 
 		if (sscanf(line, " %63[A-Za-z0-9_] = %n", name, &value_at) != 1 || value_at == 0)
@@ -237,14 +234,13 @@ static void add_environment_file(const char *path, json_t *variables)
 		buf_printf(&variable, "%s=", name);
 		read_word(line + value_at, &variable);
 		json_array_append_new(variables, json_string(variable.data));
-		buf_done(&variable);
 	}
-	fclose(f);
 }
 
 void packaged_add_environment(const struct packaged *p, json_t *variables)
 {
-	struct buf text = {0}, variable = {0};
+	AUTO(buf_done) struct buf variable = {0};
+	AUTO(buf_done) struct buf text = {0};
 
 	if (p->unit[0] == '\0') {
 		buf_printf(&text, "/etc/postgresql/%s/%s/environment", p->version, p->cluster);
@@ -256,8 +252,6 @@ void packaged_add_environment(const struct packaged *p, json_t *variables)
 			json_array_append_new(variables, json_string(variable.data));
 		}
 	}
-	buf_done(&text);
-	buf_done(&variable);
 }
 
 static int disable_cluster(const struct packaged *p, struct err *e)
@@ -268,8 +262,7 @@ static int disable_cluster(const struct packaged *p, struct err *e)
 
 	if (p->is_running) {
 		UNDO_COMMAND("pg_ctlcluster", p->version, p->cluster, "start");
-		if (HOST_RUN(e, "pg_ctlcluster", p->version, p->cluster, "stop") != ERR_OK)
-			return ERR_IO;
+		TRY(HOST_RUN(e, "pg_ctlcluster", p->version, p->cluster, "stop"));
 	}
 	if (!p->is_enabled) /* perhaps by an interrupted run */
 		return host_flush(start_conf(p, path), e);
@@ -280,8 +273,7 @@ static int disable_cluster(const struct packaged *p, struct err *e)
 	is_written = f != NULL && fputs("# Set by mhad, which runs its own server in the place of this one.\nmanual\n", f) >= 0;
 	if ((f != NULL && fclose(f) != 0) || !is_written)
 		return err_sys(e, errno, "could not write %s", path);
-	if (host_flush(path, e) != ERR_OK)
-		return ERR_IO;
+	TRY(host_flush(path, e));
 	return host_has_systemd() ? HOST_RUN(e, "systemctl", "daemon-reload") : ERR_OK;
 }
 
@@ -296,19 +288,17 @@ static void prepare_undo(const struct packaged *p)
 /* A socket unit, such as Debian 12's mariadb.socket, would keep the port and start the server for the next client. */
 static int disable_triggers(const char *unit, struct err *e)
 {
-	struct packaged trigger;
-	struct buf names = {0};
-	char *name, *rest;
-	int rc = ERR_OK;
+	AUTO(buf_done) struct buf names = {};
 
 	read_property(unit, "TriggeredBy", &names);
-	for (rest = names.data; rc == ERR_OK && (name = strsep(&rest, " ")) != NULL && name[0] != '\0';) {
+	for (char *rest = names.data, *name; (name = strsep(&rest, " ")) != NULL && name[0] != '\0';) {
+		struct packaged trigger;
+
 		read_unit(name, &trigger);
 		prepare_undo(&trigger);
-		rc = HOST_RUN(e, "systemctl", "disable", "--now", name);
+		TRY(HOST_RUN(e, "systemctl", "disable", "--now", name));
 	}
-	buf_done(&names);
-	return rc;
+	return ERR_OK;
 }
 
 /* Beside the option files and not in them, because a package upgrade would stop at each edited one. */
@@ -335,10 +325,8 @@ int packaged_disable(const struct packaged *p, struct err *e)
 		return disable_cluster(p, e);
 	/* The undo runs backwards, and systemd starts a socket only while its service is stopped. */
 	prepare_undo(p);
-	if (disable_triggers(p->unit, e) != ERR_OK)
-		return ERR_IO;
-	if (HOST_RUN(e, "systemctl", "disable", "--now", p->unit) != ERR_OK)
-		return ERR_IO;
+	TRY(disable_triggers(p->unit, e));
+	TRY(HOST_RUN(e, "systemctl", "disable", "--now", p->unit));
 	mark_options_unused(p->unit);
 	return host_flush(HOST_UNITS_DIR, e);
 }
@@ -383,24 +371,20 @@ int packaged_unregister(const char *data_dir, bool can_undo, struct err *e)
 
 static bool names_data_dir(const char *conf, const char *data_dir)
 {
-	struct buf value = {0};
-	bool is_named = false;
+	AUTO(buf_done) struct buf value = {};
 
 	buf_puts(&value, "");
-	if (host_run((const char *const[]){"pg_conftool", "-s", conf, "show", "data_directory", NULL}, &value, NULL) ==
-	    ERR_OK) {
-		value.data[strcspn(value.data, "\n")] = '\0';
-		is_named = host_is_same_file(value.data, data_dir);
-	}
-	buf_done(&value);
-	return is_named;
+	if (host_run((const char *const[]){"pg_conftool", "-s", conf, "show", "data_directory", NULL}, &value, NULL) != ERR_OK)
+		return false;
+	value.data[strcspn(value.data, "\n")] = '\0';
+	return host_is_same_file(value.data, data_dir);
 }
 
 bool packaged_find_unregistered(const char *data_dir, struct packaged *p)
 {
 	char path[PATH_MAX];
 	bool is_found = false;
-	glob_t files = {0};
+	AUTO(globfree) glob_t files = {0};
 
 	snprintf(path, sizeof path, "/etc/postgresql/%s/*/" FORMER_CONF, p->version);
 	glob(path, 0, NULL, &files);
@@ -410,6 +394,5 @@ bool packaged_find_unregistered(const char *data_dir, struct packaged *p)
 		snprintf(path, sizeof path, "/etc/postgresql/%s/%s/postgresql.conf", p->version, p->cluster);
 		is_found = access(path, F_OK) != 0 && names_data_dir(files.gl_pathv[i], data_dir);
 	}
-	globfree(&files);
 	return is_found;
 }

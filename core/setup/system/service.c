@@ -3,6 +3,7 @@
 #include "core/base/file.h"
 #include "core/base/log.h"
 #include "core/base/spawn.h"
+#include "core/base/try.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 #include "core/setup/system/undo.h"
@@ -47,14 +48,13 @@ const char *service_log(void)
 
 int service_run_and_show(const char *const *argv, bool is_always_shown)
 {
-	struct buf out = {0};
+	AUTO(buf_done) struct buf out = {0};
 	int rc = host_run(argv, &out, NULL);
 	char *line, *rest = out.data;
 
 	while ((rc != ERR_OK || is_always_shown) && (line = strsep(&rest, "\n")) != NULL)
 		if (line[0] != '\0')
 			dialog_say("  %s", line);
-	buf_done(&out);
 	return rc;
 }
 
@@ -80,16 +80,13 @@ int service_check(const char *config_path, struct err *e)
 static bool is_locked(void)
 {
 	char path[PATH_MAX];
-	bool is_held;
-	int fd;
 
 	snprintf(path, sizeof path, "%s/mhad.lock", service.config->run_dir);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC);
+
 	if (fd < 0)
 		return false;
-	is_held = flock(fd, LOCK_SH | LOCK_NB) != 0;
-	close(fd);
-	return is_held;
+	return flock(fd, LOCK_SH | LOCK_NB) != 0;
 }
 
 static bool has_exited(int wait_ms)
@@ -121,8 +118,8 @@ static int stop(struct err *e)
 	char vipd[PATH_MAX];
 
 	dialog_say("stopping mhad; see %s for its messages", service_log());
-	if (service.is_systemd && HOST_RUN(e, "systemctl", "stop", "mhad") != ERR_OK)
-		return ERR_IO;
+	if (service.is_systemd)
+		TRY(HOST_RUN(e, "systemctl", "stop", "mhad"));
 	if (service_is_background() && (kill(service.child.pid, SIGTERM) != 0 || !has_exited(STOP_LIMIT_MS)))
 		return err_set(e, ERR_TIMEOUT, "mhad (pid %d) did not stop", (int)service.child.pid);
 	if (config_needs_vipd(service.config) && HOST_RUN(e, host_program("mha-vipd", vipd), "--unload") != ERR_OK)
@@ -137,11 +134,12 @@ static int start_unit(bool can_undo, struct err *e)
 		UNDO_COMMAND("systemctl", "disable", "mhad");
 	if (can_undo)
 		undo_call(stop);
-	if (HOST_RUN(e, "systemctl", "enable", "mhad") != ERR_OK || host_flush(HOST_UNITS_DIR, e) != ERR_OK)
-		return ERR_IO;
+	TRY(HOST_RUN(e, "systemctl", "enable", "mhad"));
+	TRY(host_flush(HOST_UNITS_DIR, e));
 	if (HOST_RUN(e, "systemctl", "start", "mhad") == ERR_OK)
 		return ERR_OK;
-	return service_check_running(e) == ERR_OK ? err_wrap(e, "could not start the service") : ERR_IO;
+	TRY(service_check_running(e));
+	return err_wrap(e, "could not start the service");
 }
 
 static int start_background(const char *config_path, bool can_undo, struct err *e)
@@ -149,27 +147,24 @@ static int start_background(const char *config_path, bool can_undo, struct err *
 	char mhad[PATH_MAX], config[PATH_MAX];
 	const char *const argv[] = {host_program("mhad", mhad), "--config", config, NULL};
 	struct spawn_opts o = SPAWN_INIT;
-	int rc;
 
 	dialog_say("starting mhad in the background; its log is " SERVICE_LOG);
+	AUTO(close_local) int null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int log_fd = open(SERVICE_LOG, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
+
+	if (log_fd < 0)
+		return err_sys(e, errno, "could not open " SERVICE_LOG);
+	if (realpath(config_path, config) == NULL)
+		return err_sys(e, errno, "%s", config_path);
 	o.argv = argv;
 	o.cwd = "/";
 	o.new_session = true;
-	o.stdin_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-	o.stdout_fd = o.stderr_fd = open(SERVICE_LOG, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
-	if (o.stdout_fd < 0)
-		rc = err_sys(e, errno, "could not open " SERVICE_LOG);
-	else if (realpath(config_path, config) == NULL)
-		rc = err_sys(e, errno, "%s", config_path);
-	else
-		rc = spawn_start(&o, &service.child, e);
-	if (o.stdin_fd >= 0)
-		close(o.stdin_fd);
-	if (o.stdout_fd >= 0)
-		close(o.stdout_fd);
-	if (rc == ERR_OK && can_undo)
+	o.stdin_fd = null_fd;
+	o.stdout_fd = o.stderr_fd = log_fd;
+	TRY(spawn_start(&o, &service.child, e));
+	if (can_undo)
 		undo_call(stop);
-	return rc;
+	return ERR_OK;
 }
 
 int service_start(const struct config *c, const char *config_path, bool can_undo, struct err *e)
@@ -185,20 +180,19 @@ int service_start(const struct config *c, const char *config_path, bool can_undo
 int service_stop(const struct config *c, const char *config_path, struct err *e)
 {
 	char path[PATH_MAX];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {0};
 	pid_t pid = 0;
 	struct stat st;
 
 	service.config = c;
 	dialog_say("stopping mhad");
-	if (service_uses_systemd(config_path) && HOST_RUN(e, "systemctl", "stop", "mhad") != ERR_OK)
-		return ERR_IO;
+	if (service_uses_systemd(config_path))
+		TRY(HOST_RUN(e, "systemctl", "stop", "mhad"));
 	snprintf(path, sizeof path, "%s/mhad.lock", c->run_dir);
 	/* The node's user owns the directory, and must not choose whom root signals. */
 	if (lstat(path, &st) == 0 && st.st_uid == geteuid() &&
 	    file_read_tail(path, sizeof "2147483647", &text, NULL) == ERR_OK && text.len > 0)
 		pid = (pid_t)strtol(text.data, NULL, 10);
-	buf_done(&text);
 	if (is_locked() && (pid <= 1 || kill(pid, SIGTERM) != 0))
 		return err_set(e, ERR_REFUSED, "could not stop mhad: stop it, and repeat this command as root");
 	while (is_locked())

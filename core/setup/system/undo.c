@@ -1,5 +1,6 @@
 #include "core/setup/system/undo.h"
 
+#include "core/base/try.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 
@@ -37,8 +38,9 @@ static struct entry *add(int (*undo)(const struct entry *entry, struct err *e), 
 
 static int remove_path(const struct entry *entry, struct err *e)
 {
-	return remove(entry->argv[0]) == 0 || errno == ENOENT ? ERR_OK
-	                                                      : err_sys(e, errno, "could not remove %s", entry->argv[0]);
+	if (remove(entry->argv[0]) != 0 && errno != ENOENT)
+		return err_sys(e, errno, "could not remove %s", entry->argv[0]);
+	return ERR_OK;
 }
 
 void undo_remove(const char *path)
@@ -53,7 +55,7 @@ static int remove_cb(const char *path, const struct stat *, int, struct FTW *)
 
 static int remove_new_entries(const struct entry *entry, struct err *e)
 {
-	DIR *d = opendir(entry->argv[0]);
+	AUTO(closedir_local) DIR *d = opendir(entry->argv[0]);
 	const struct dirent *child;
 	char text[PATH_MAX];
 	int rc = ERR_OK;
@@ -68,13 +70,12 @@ static int remove_new_entries(const struct entry *entry, struct err *e)
 		if (nftw(text, remove_cb, OPEN_DIRS_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
 			rc = err_sys(e, errno, "could not remove %s", text);
 	}
-	closedir(d);
 	return rc;
 }
 
 void undo_new_entries(const char *dir)
 {
-	DIR *d = opendir(dir);
+	AUTO(closedir_local) DIR *d = opendir(dir);
 	const struct dirent *child;
 	struct entry *entry;
 
@@ -88,7 +89,6 @@ void undo_new_entries(const char *dir)
 		return;
 	while ((child = readdir(d)) != NULL)
 		buf_printf(&entry->before, "%s/", child->d_name);
-	closedir(d);
 }
 
 static int restore_content(const struct entry *entry, struct err *e)
@@ -103,7 +103,7 @@ static int restore_content(const struct entry *entry, struct err *e)
 
 void undo_content(const char *path)
 {
-	FILE *f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
 	struct entry *entry;
 	char line[DIALOG_ANSWER_BYTES];
 
@@ -116,7 +116,6 @@ void undo_content(const char *path)
 	buf_puts(&entry->before, "");
 	while (fgets(line, sizeof line, f) != NULL)
 		buf_puts(&entry->before, line);
-	fclose(f);
 }
 
 static int run_command(const struct entry *entry, struct err *e)
