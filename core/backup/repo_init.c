@@ -212,8 +212,7 @@ static int check_cluster(const char *address, struct err *e)
 		return err_set(e, ERR_REFUSED, "another `backup init` is in progress");
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
 		if (node != this_node->self && nodes_is_member(node_name(node)) &&
-		    (repo_nodes(repo_subject("")) & node_bit(node)) == 0 &&
-		    this_node->config->nodes[node].role != NODE_ARBITER)
+		    (repo_nodes(repo_subject("")) & node_bit(node)) == 0 && this_node->config->nodes[node].role != NODE_ARBITER)
 			return err_set(e, ERR_REFUSED, "node %s is offline, and every data node must check the repository",
 			               node_name(node));
 	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)

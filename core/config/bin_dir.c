@@ -3,6 +3,7 @@
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "core/base/tool.h"
+#include "core/base/try.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -28,6 +29,11 @@ struct installations {
 	size_t count;
 	glob_t matches; /* owns the strings */
 };
+
+static void installations_done(struct installations *all)
+{
+	globfree(&all->matches);
+}
 
 /* A client-only package does not count, and neither does a link to a server that is listed already. */
 static void list_installations(struct installations *all)
@@ -63,26 +69,21 @@ unsigned bin_dir_major(const char *dir)
 	const char *const argv[] = {program, "--version", NULL};
 	const struct tool t = {.argv = argv, .limit_ms = VERSION_TIMEOUT_MS};
 	const char *digits = bin_dir_is_packaged(dir) ? strpbrk(dir, "0123456789") : NULL;
-	struct buf out = {0};
-	unsigned major;
+	AUTO(buf_done) struct buf out = {0};
 
 	snprintf(program, sizeof program, "%s/postgres", dir);
 	if (digits == NULL && tool_run(&t, &out, NULL) == ERR_OK && out.data != NULL)
 		digits = strpbrk(out.data, "0123456789");
-	major = digits != NULL ? (unsigned)strtoul(digits, NULL, 10) : 0;
-	buf_done(&out);
-	return major;
+	return digits != NULL ? (unsigned)strtoul(digits, NULL, 10) : 0;
 }
 
 /* Returns 0 or an errno. Root reads files of the server's user here, so a FIFO must not block it. */
 static int read_line(const char *path, char *buf, size_t size)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	ssize_t n = fd >= 0 ? read(fd, buf, size - 1) : -1;
 	int error = n < 0 ? errno : 0;
 
-	if (fd >= 0)
-		close(fd);
 	buf[n > 0 ? n : 0] = '\0';
 	buf[strcspn(buf, "\n")] = '\0';
 	return error;
@@ -110,7 +111,7 @@ static bool is_roots(const char *dir, const char *name)
 /* The newest one in this range of versions. node.yaml does not name it, so root must have put it there. */
 static bool find_installed(unsigned min, unsigned max, char ret[PATH_MAX])
 {
-	struct installations all = {0};
+	AUTO(installations_done) struct installations all = {};
 	unsigned best = 0;
 
 	list_installations(&all);
@@ -122,7 +123,6 @@ static bool find_installed(unsigned min, unsigned max, char ret[PATH_MAX])
 		if (major > best && major >= min && major <= max && str_copy(ret, PATH_MAX, all.dirs[i]))
 			best = major;
 	}
-	globfree(&all.matches);
 	return best != 0;
 }
 
@@ -162,22 +162,19 @@ static void set_bin_dir(struct config_instance *inst, const char *dir)
 
 static int report_no_match(const struct config_instance *inst, const struct installations *all, unsigned major, struct err *e)
 {
-	struct buf list = {0};
+	AUTO(buf_done) struct buf list = {0};
 	size_t i;
-	int rc;
 
 	for (i = 0; i < all->count; i++)
 		buf_printf(&list, "%s%s", i > 0 ? ", " : "", all->dirs[i]);
 	if (major != 0)
-		rc = err_set(e, ERR_NOTFOUND, "data directory \"%s\" needs PostgreSQL %u; install it or set bin_dir (found %s)",
-		             inst->data_dir, major, list.data);
-	else
-		rc = err_set(e, ERR_NOTFOUND,
-		             "several PostgreSQL versions are installed and \"%s\" has no valid PG_VERSION; "
-		             "set bin_dir to one of %s",
-		             inst->data_dir, list.data);
-	buf_done(&list);
-	return rc;
+		return err_set(e, ERR_NOTFOUND,
+		               "data directory \"%s\" needs PostgreSQL %u; install it or set bin_dir (found %s)",
+		               inst->data_dir, major, list.data);
+	return err_set(e, ERR_NOTFOUND,
+	               "several PostgreSQL versions are installed and \"%s\" has no valid PG_VERSION; "
+	               "set bin_dir to one of %s",
+	               inst->data_dir, list.data);
 }
 
 static int choose(const struct config *c, struct config_instance *inst, const struct installations *all, struct err *e)
@@ -206,23 +203,20 @@ static int choose(const struct config *c, struct config_instance *inst, const st
 
 static int find_postgresql(const struct config *c, struct config_instance *inst, struct err *e)
 {
-	struct installations all = {0};
-	int rc = ERR_OK;
+	AUTO(installations_done) struct installations all = {};
 
 	list_installations(&all);
 	if (all.count == 0)
-		rc = err_set(e, ERR_NOTFOUND, "no PostgreSQL server was found in " LOCATIONS "; install one or set bin_dir");
-	else if (all.count == 1)
-		set_bin_dir(inst, all.dirs[0]);
-	else
-		rc = choose(c, inst, &all, e);
-	globfree(&all.matches);
-	return rc;
+		return err_set(e, ERR_NOTFOUND, "no PostgreSQL server was found in " LOCATIONS "; install one or set bin_dir");
+	if (all.count > 1)
+		return choose(c, inst, &all, e);
+	set_bin_dir(inst, all.dirs[0]);
+	return ERR_OK;
 }
 
 bool bin_dir_has_successor(const char *dir)
 {
-	struct installations all = {0};
+	AUTO(installations_done) struct installations all = {};
 	bool is_found = false;
 
 	if (!bin_dir_is_packaged(dir))
@@ -230,7 +224,6 @@ bool bin_dir_has_successor(const char *dir)
 	list_installations(&all);
 	for (size_t i = 0; i < all.count; i++)
 		is_found |= bin_dir_is_packaged(all.dirs[i]) && bin_dir_major(all.dirs[i]) > bin_dir_major(dir);
-	globfree(&all.matches);
 	return is_found;
 }
 
@@ -258,12 +251,11 @@ int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct
 
 void bin_dir_list(struct buf *ret)
 {
-	struct installations all = {0};
+	AUTO(installations_done) struct installations all = {};
 
 	list_installations(&all);
 	for (size_t i = 0; i < all.count; i++)
 		buf_printf(ret, "%s\n", all.dirs[i]);
-	globfree(&all.matches);
 }
 
 bool bin_dir_find_program(const struct config_instance *inst, const char *name, char ret[PATH_MAX])

@@ -3,6 +3,7 @@
 #include "core/base/listen.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/config_lists.h"
 
 #include <errno.h>
@@ -139,9 +140,6 @@ int catalog_check_room(const struct config *c, const json_t *group, struct err *
 {
 	const char *name = object_text(group, "name");
 	uint16_t port = catalog_port(c, group);
-	const struct config_instance *other;
-	char *dir;
-	int rc = ERR_OK;
 
 	if (port == c->ports.peer || port == c->ports.raft || port == c->ports.sql)
 		return err_set(e, ERR_REFUSED, "port %u is used by mha4rdb itself: choose another with --port", port);
@@ -149,13 +147,13 @@ int catalog_check_room(const struct config *c, const json_t *group, struct err *
 		if (c->instances[i].port == port && strcmp(c->instances[i].group, name) != 0)
 			return err_set(e, ERR_REFUSED, "port %u is used by group %s: choose another with --port", port,
 			               c->instances[i].group);
-	dir = catalog_data_dir(c, group);
-	other = find_overlap(c, name, dir);
+	AUTO(free_local) char *dir = catalog_data_dir(c, group);
+	const struct config_instance *other = find_overlap(c, name, dir);
+
 	if (other != NULL)
-		rc = err_set(e, ERR_REFUSED, "data directory \"%s\" overlaps that of group %s, \"%s\"", dir, other->group,
-		             other->data_dir);
-	free(dir);
-	return rc;
+		return err_set(e, ERR_REFUSED, "data directory \"%s\" overlaps that of group %s, \"%s\"", dir, other->group,
+		               other->data_dir);
+	return ERR_OK;
 }
 
 json_t *catalog_wanted(const struct config *c, const json_t *catalog)
@@ -182,10 +180,9 @@ bool catalog_awaits_creation(const json_t *catalog, const char *group)
 
 struct config_instance *catalog_add_instance(struct config *c, const json_t *group)
 {
-	char *dir = catalog_data_dir(c, group);
+	AUTO(free_local) char *dir = catalog_data_dir(c, group);
 	struct config_instance *inst = config_add_instance(c, catalog_source(c, group), object_text(group, "name"), dir);
 
-	free(dir);
 	if (inst != NULL)
 		inst->port = catalog_port(c, group);
 	return inst;
@@ -203,37 +200,39 @@ void catalog_set_vips(struct config *c, const json_t *catalog)
 		config_add_vip(c, c->listed.vips[i].address, c->listed.vips[i].owner);
 }
 
+static int check_file(const json_t *file, struct err *e)
+{
+	TRY(catalog_check(json_object_get(file, "catalog"), e));
+	return check_groups(json_object_get(file, "running"), e);
+}
+
 /* A missing file is no error, and leaves *ret unchanged. */
 static int load(const struct config *c, json_t **ret, struct err *e)
 {
 	char path[PATH_MAX];
 	json_error_t why;
-	json_t *file;
 
 	if (access(catalog_path(c, path, sizeof path), F_OK) != 0 && errno == ENOENT)
 		return ERR_OK;
-	file = json_load_file(path, JSON_REJECT_DUPLICATES, &why);
+	json_auto_t *file = json_load_file(path, JSON_REJECT_DUPLICATES, &why);
+
 	if (file == NULL)
 		return err_set(e, ERR_INVAL, "could not read \"%s\": %s", path, why.text);
-	if (catalog_check(json_object_get(file, "catalog"), e) != ERR_OK ||
-	    check_groups(json_object_get(file, "running"), e) != ERR_OK) {
-		json_decref(file);
+	if (check_file(file, e) != ERR_OK)
 		return err_wrap(e, "\"%s\"", path);
-	}
-	*ret = file;
+	*ret = json_incref(file);
 	return ERR_OK;
 }
 
 json_t *catalog_read_vips(const struct config *c)
 {
-	json_t *file = NULL, *vips;
+	json_auto_t *file = NULL;
 
-	if (load(c, &file, NULL) == ERR_OK && file != NULL) {
-		vips = json_incref(json_object_get(json_object_get(file, "catalog"), "vips"));
-		json_decref(file);
-		return vips;
-	}
-	vips = json_array();
+	if (load(c, &file, NULL) == ERR_OK && file != NULL)
+		return json_incref(json_object_get(json_object_get(file, "catalog"), "vips"));
+
+	json_t *vips = json_array();
+
 	for (unsigned i = 0; i < c->vips_count; i++)
 		json_array_append_new(vips, json_pack("{s:s,s:s}", "address", c->vips[i].address, "owner", c->vips[i].owner));
 	return vips;
@@ -253,20 +252,19 @@ static void add_running(struct config *c, const json_t *groups, bool may_use_tem
 
 int catalog_apply(struct config *c, json_t **ret, struct err *e)
 {
-	json_t *file = NULL, *running = json_array(), *wanted;
+	json_auto_t *running = json_array();
+	json_auto_t *file = NULL;
 	int rc = load(c, &file, e);
 
 	config_clear_lists(c);
-	wanted = catalog_wanted(c, json_object_get(file, "catalog"));
+	json_auto_t *wanted = catalog_wanted(c, json_object_get(file, "catalog"));
+
 	add_running(c, json_object_get(file, "running"), true, running);
 	/* mha-vipd does not start unless it may fence these ports. Those of other new instances must be claimed first. */
 	add_running(c, wanted, false, running);
-	json_decref(wanted);
 	catalog_set_vips(c, json_object_get(file, "catalog"));
 	if (ret != NULL)
 		*ret = json_pack("{s:O*,s:O}", "catalog", json_object_get(file, "catalog"), "running", running);
-	json_decref(running);
-	json_decref(file);
 	return rc;
 }
 

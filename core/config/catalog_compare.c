@@ -1,6 +1,7 @@
 #include "core/config/catalog_compare.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 
 #include <string.h>
@@ -100,19 +101,17 @@ int catalog_compare(const struct config *c, const json_t *catalog, struct err *e
 	if (catalog == NULL)
 		return ERR_OK;
 	for (unsigned i = 0; i < c->listed.vips_count; i++)
-		if (compare_vip(c, groups, &c->listed.vips[i], e) != ERR_OK)
-			return ERR_INVAL;
+		TRY(compare_vip(c, groups, &c->listed.vips[i], e));
 	for (unsigned i = 0; i < c->listed.instances_count; i++) {
 		const struct config_instance *listed = &c->listed.instances[i];
 		const json_t *group = object_find(groups, "name", listed->group);
 
 		if (group == NULL)
 			pending = listed->group;
-		else if (compare_instance(c, group, listed, e) != ERR_OK)
-			return ERR_INVAL;
+		else
+			TRY(compare_instance(c, group, listed, e));
 	}
-	if (find_missing_engine(c, groups, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(find_missing_engine(c, groups, e));
 	if (pending != NULL)
 		return err_set(e, ERR_NOTFOUND,
 		               "node.yaml lists an instance of group %s, which does not exist yet: run `mha-shell group create "

@@ -1,12 +1,17 @@
 #include "core/config/catalog_removed.h"
 
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 
 #include <string.h>
 
-static int check_entry(const struct config *c, const char *group, const json_t *entry, struct err *e)
+int catalog_removed_take(struct config *c, const char *group, struct config_instance **ret, long long *ret_id, struct err *e)
 {
+	json_auto_t *file = NULL;
+
+	TRY(catalog_apply(c, &file, e));
+	const json_t *entry = object_find(json_object_get(json_object_get(file, "catalog"), "groups"), "name", group);
 	const char *node = object_text(entry, "node");
 
 	if (entry == NULL)
@@ -25,23 +30,9 @@ static int check_entry(const struct config *c, const char *group, const json_t *
 	if (catalog_source(c, entry) == NULL)
 		return err_set(e, ERR_NOTFOUND, "node.yaml no longer describes the server of group %s: restore its entry",
 		               group);
+	*ret = catalog_add_instance(c, entry);
+	*ret_id = object_number(entry, "id");
+	if (*ret == NULL)
+		return err_set(e, ERR_REFUSED, "this node has too many instances");
 	return ERR_OK;
-}
-
-int catalog_removed_take(struct config *c, const char *group, struct config_instance **ret, long long *ret_id, struct err *e)
-{
-	json_t *file = NULL;
-	int rc = catalog_apply(c, &file, e);
-	const json_t *entry = object_find(json_object_get(json_object_get(file, "catalog"), "groups"), "name", group);
-
-	if (rc == ERR_OK)
-		rc = check_entry(c, group, entry, e);
-	if (rc == ERR_OK) {
-		*ret = catalog_add_instance(c, entry);
-		*ret_id = object_number(entry, "id");
-		if (*ret == NULL)
-			rc = err_set(e, ERR_REFUSED, "this node has too many instances");
-	}
-	json_decref(file);
-	return rc;
 }

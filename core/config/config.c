@@ -1,11 +1,12 @@
 #include "core/config/config.h"
 
-#include "core/config/config_fencing.h"
+#include "core/base/try.h"
 #include "core/config/config_hosts.h"
 #include "core/config/config_lists.h"
 #include "core/config/config_spelling.h"
 #include "core/config/config_yaml.h"
 #include "core/base/str.h"
+#include "core/config/replication_auth.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -57,6 +58,41 @@ static const struct config_key backup_keys[] = {
         KEY_STRING("every", struct config_backup, every),
         KEY_STRING("command", struct config_backup, command),
         KEY_NUMBER("keep", struct config_backup, keep),
+        {},
+};
+
+static const struct config_key hook_keys[] = {
+        KEY_REQUIRED("command", struct config_hook, command),
+        KEY_NUMBER("limit_s", struct config_hook, limit_s),
+        {},
+};
+
+static const struct config_key hooks_keys[] = {
+        KEY_MAPPING("before_promote", struct config_hooks, before_promote, hook_keys),
+        KEY_MAPPING("before_stop", struct config_hooks, before_stop, hook_keys),
+        KEY_MAPPING("on_role_change", struct config_hooks, on_role_change, hook_keys),
+        KEY_MAPPING("on_alert", struct config_hooks, on_alert, hook_keys),
+        {},
+};
+
+static const struct config_key fence_node_keys[] = {
+        KEY_REQUIRED("node", struct config_fence_node, node),
+        KEY_STRINGS("options", struct config_fence_node, options, .is_required = true),
+        {},
+};
+
+static const struct config_key fence_keys[] = {
+        KEY_REQUIRED("command", struct config_fence, command),
+        KEY_CHOICE("mode", struct config_fence, mode, fence_mode_names),
+        KEY_NUMBER("limit_s", struct config_fence, limit_s),
+        KEY_STRINGS("options", struct config_fence, options),
+        KEY_LIST("nodes", struct config_fence, nodes, fence_node_keys, CONFIG_NODES_MAX),
+        {},
+};
+
+static const struct config_key watchdog_keys[] = {
+        KEY_CHOICE("mode", struct config_watchdog, mode, watchdog_mode_names),
+        KEY_STRING("device", struct config_watchdog, device),
         {},
 };
 
@@ -137,9 +173,9 @@ static const struct config_key config_keys[] = {
         KEY_MAPPING("api", struct config, api, api_keys),
         KEY_MAPPING("log", struct config, log, log_keys),
         KEY_MAPPING("backup", struct config, backup, backup_keys),
-        KEY_MAPPING("hooks", struct config, hooks, config_hooks_keys),
-        KEY_MAPPING("fence", struct config, fence, config_fence_keys),
-        KEY_MAPPING("watchdog", struct config, watchdog, config_watchdog_keys),
+        KEY_MAPPING("hooks", struct config, hooks, hooks_keys),
+        KEY_MAPPING("fence", struct config, fence, fence_keys),
+        KEY_MAPPING("watchdog", struct config, watchdog, watchdog_keys),
         KEY_LIST("nodes", struct config, nodes, node_keys, CONFIG_NODES_MAX),
         KEY_LIST("vips", struct config, vips, vip_keys, 8),
         KEY_LIST("instances", struct config, instances, instance_keys, CONFIG_INSTANCES_MAX),
@@ -165,48 +201,39 @@ struct config_node *config_add_node(struct config *c, const char *name, const ch
 	return n;
 }
 
-/* Applies the defaults and checks the values. */
-static int settle_config(struct config *c, yaml_document_t *doc, const char *path, enum config_lookup lookup, struct err *e)
+/* Applies the defaults and checks the values. *ret_item as in config_check. */
+static int settle_config(struct config *c, const char *path, enum config_lookup lookup, int *ret_item, struct err *e)
 {
-	int item = -1, rc;
-
 	config_respell(c);
 	config_fill_defaults(c);
-	rc = config_resolve_hosts(c, lookup, &item, e);
-	if (rc == ERR_OK)
-		rc = config_check(c, &item, e);
-	if (rc == ERR_OK)
-		rc = config_settle_fencing(c, path, e);
-	if (rc != ERR_OK && e != NULL)
-		config_yaml_locate(doc, item, e);
-	return rc;
+	TRY(config_resolve_hosts(c, lookup, ret_item, e));
+	return config_check(c, path, ret_item, e);
 }
 
 static int parse(const char *yaml, size_t len, const char *path, enum config_lookup lookup, struct config **ret, struct err *e)
 {
-	struct config *c = mem_alloc(sizeof *c);
-	yaml_document_t doc;
-	int rc = config_yaml_read(yaml, len, config_keys, c, &doc, e);
+	AUTO(config_free_local) struct config *c = mem_alloc(sizeof *c);
+	AUTO(yaml_document_delete) yaml_document_t doc = {};
+	int item = -1;
 
-	if (rc == ERR_OK) {
-		rc = settle_config(c, &doc, path, lookup, e);
-		yaml_document_delete(&doc);
-	}
-	if (rc != ERR_OK) {
-		config_free(c);
+	if (config_yaml_read(yaml, len, config_keys, c, &doc, e) != ERR_OK)
+		return err_wrap(e, "%s", path);
+	if (settle_config(c, path, lookup, &item, e) != ERR_OK) {
+		if (e != NULL)
+			config_yaml_locate(&doc, item, e);
 		return err_wrap(e, "%s", path);
 	}
 	*ret = c;
+	c = NULL;
 	return ERR_OK;
 }
 
 static int load(const char *path, enum config_lookup lookup, struct config **ret, struct err *e)
 {
-	FILE *f = fopen(path, "re");
-	struct buf text = {0};
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
+	AUTO(buf_done) struct buf text = {0};
 	char chunk[4096];
 	size_t n;
-	int rc;
 
 	if (f == NULL)
 		return err_set(e, ERR_NOTFOUND, "could not open configuration file \"%s\" (%s): specify its path with --config",
@@ -215,14 +242,10 @@ static int load(const char *path, enum config_lookup lookup, struct config **ret
 	while (text.len <= FILE_MAX_BYTES && (n = fread(chunk, 1, sizeof chunk, f)) > 0)
 		buf_add(&text, chunk, n);
 	if (ferror(f))
-		rc = err_set(e, ERR_INVAL, "could not read configuration file \"%s\": %s", path, strerror(errno));
-	else if (text.len > FILE_MAX_BYTES)
-		rc = err_set(e, ERR_INVAL, "%s: the file is larger than %d MB", path, FILE_MAX_BYTES >> 20);
-	else
-		rc = parse(text.data, text.len, path, lookup, ret, e);
-	fclose(f);
-	buf_done(&text);
-	return rc;
+		return err_set(e, ERR_INVAL, "could not read configuration file \"%s\": %s", path, strerror(errno));
+	if (text.len > FILE_MAX_BYTES)
+		return err_set(e, ERR_INVAL, "%s: the file is larger than %d MB", path, FILE_MAX_BYTES >> 20);
+	return parse(text.data, text.len, path, lookup, ret, e);
 }
 
 int config_load(const char *path, struct config **ret, struct err *e)
@@ -281,6 +304,25 @@ const struct config_instance *config_find_engine(const struct config *c, const c
 bool config_needs_vipd(const struct config *c)
 {
 	return c->vips_count + c->instances_count + c->engines_count + c->listed.vips_count + c->listed.instances_count > 0;
+}
+
+int64_t config_stop_ms(const struct config *c)
+{
+	uint32_t longest = 0;
+	unsigned i;
+
+	for (i = 0; i < c->instances_count; i++)
+		if (c->instances[i].stop_limit_s > longest)
+			longest = c->instances[i].stop_limit_s;
+	for (i = 0; i < c->engines_count; i++)
+		if (c->engines[i].stop_limit_s > longest)
+			longest = c->engines[i].stop_limit_s;
+	return (int64_t)longest * 1000;
+}
+
+bool config_needs_server_cert(const struct config_instance *inst)
+{
+	return engine_of(inst->engine)->verifies_primary && replication_auth_parse(inst->replication_tls) > AUTH_OFF;
 }
 
 bool config_is_arbiter(const struct config *c)

@@ -227,18 +227,13 @@ DEFINE_RELEASE(struct config *, config_free)
 struct config_node *config_add_node(struct config *c, const char *name, const char *address, enum node_role role);
 
 /* config_check.c: defaults for what was left out; then ERR_INVAL names the keys ("sql: auth: ..."), what is wrong and what
- * would be right. *ret_item: the entry of nodes, instances or vips that is wrong, or -1. */
+ * would be right. *ret_item: the entry of nodes, instances or vips that is wrong, or -1. ERR_REFUSED: the file at path has
+ * commands, and others may write to it. */
 void config_fill_defaults(struct config *c);
-int config_check(struct config *c, int *ret_item, struct err *e) MUST_USE;
+int config_check(struct config *c, const char *path, int *ret_item, struct err *e) MUST_USE;
 
-/* config_instance.c: defaults and checks of what only drivers read. */
-void config_settle_instance(struct config_instance *inst);
-int config_check_instance(const struct config_instance *inst, struct err *e) MUST_USE;
 /* Its servers show a certificate of the cluster's CA to each other. */
 bool config_needs_server_cert(const struct config_instance *inst);
-
-/* config_backup.c: the defaults and checks of `backup`. */
-int config_settle_backup(struct config *c, struct err *e) MUST_USE;
 
 /* Borrowed; NULL when there is none of that name. */
 int64_t config_stop_ms(const struct config *c); /* the longest stop_limit_s */

@@ -1,5 +1,7 @@
 /* What a node.yaml leaves out, and what is wrong with it. */
 #include "core/base/try.h"
+#include "core/base/units.h"
+#include "core/config/compatibility.h"
 #include "core/config/config.h"
 
 #include "core/base/str.h"
@@ -8,10 +10,33 @@
 #include "core/config/vip_owner.h"
 
 #include <arpa/inet.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define SQL_CONNECTIONS 12000
 #define INSTANCE_PORT   5432 /* of every engine */
+#define BACKUP_KEEP     7
+#define BACKUP_KEEP_MAX 10000
+
+/* Of a server. */
+#define SLOT_TTL_S      (3 * 86400)
+#define STOP_LIMIT_S    60
+#define COMMAND_LIMIT_S (23 * 3600) /* just below the time that a driver has for the whole of it */
+#define SLOT_NAME_MAX   63
+#define DIR_MAX_BYTES   384
+
+/* Of the hooks and the fence command. */
+#define CHECK_S     10
+#define CHECK_MAX_S 15 /* a promotion that takes 20 s is given up */
+#define STOP_S      3
+#define STOP_MAX_S  5 /* a switchover that has not stopped the old primary within 8 s is given up */
+#define NEWS_MAX_S  600
+#define ALERT_MAX_S 60 /* alerts are told one after the other */
+#define FENCE_S     20
+#define FENCE_MAX_S 300
 
 static void default_str(char **s, const char *value)
 {
@@ -38,7 +63,14 @@ static void default_server(struct config_instance *inst)
 	default_str(&inst->replication_user, "replicator");
 	default_str(&inst->replication_tls, "auto");
 	default_str(&inst->bin_dir, ""); /* see bin_dir_resolve */
-	config_settle_instance(inst);
+	if (inst->slot_ttl_s == 0)
+		inst->slot_ttl_s = SLOT_TTL_S;
+	if (inst->stop_limit_s == 0)
+		inst->stop_limit_s = STOP_LIMIT_S;
+	if (inst->bootstrap.limit_s == 0)
+		inst->bootstrap.limit_s = COMMAND_LIMIT_S;
+	if (inst->clone.limit_s == 0)
+		inst->clone.limit_s = COMMAND_LIMIT_S;
 }
 
 void config_fill_defaults(struct config *c)
@@ -132,7 +164,55 @@ static int check_nodes(const struct config *c, int *ret_item, struct err *e)
 		return err_set(e, ERR_INVAL, "address: %s differs from %s under nodes for \"%s\": they must match", c->address,
 		               self->address, c->node);
 	if (self->role != c->role)
-		return err_set(e, ERR_INVAL, "role: %s differs from %s under nodes for \"%s\": they must match", node_role_names[c->role], node_role_names[self->role], c->node);
+		return err_set(e, ERR_INVAL, "role: %s differs from %s under nodes for \"%s\": they must match",
+		               node_role_names[c->role], node_role_names[self->role], c->node);
+	return ERR_OK;
+}
+
+static int check_slots(const struct config_instance *inst, struct err *e)
+{
+	unsigned i;
+
+	for (i = 0; i < inst->slots_count; i++) {
+		const char *name = inst->slots[i];
+		size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_");
+
+		if (len == 0 || name[len] != '\0' || len > SLOT_NAME_MAX)
+			return err_set(e, ERR_INVAL, "slots: \"%s\" is not a valid replication slot name: use a-z, 0-9 and _",
+			               name);
+		if (strncmp(name, "mha_", 4) == 0)
+			return err_set(e, ERR_INVAL, "slots: \"%s\": the prefix mha_ is reserved", name);
+	}
+	return ERR_OK;
+}
+
+static int check_replication_tls(const struct config_instance *inst, struct err *e)
+{
+	const char *supported = engine_of(inst->engine)->replication_tls;
+
+	if (str_is_one_of(inst->replication_tls, "auto|off"))
+		return ERR_OK;
+	if (!str_is_one_of(inst->replication_tls, "preferred|required"))
+		return err_set(e, ERR_INVAL, "replication_tls must be off, preferred or required, or auto, not \"%.40s\"",
+		               inst->replication_tls);
+	if (supported != NULL && str_is_one_of(inst->replication_tls, supported))
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "replication_tls: %s is not supported with %.40s", inst->replication_tls, inst->engine);
+}
+
+static int check_set_aside_dir(const struct config_instance *inst, struct err *e)
+{
+	const char *dir = inst->set_aside_dir;
+	size_t len = strlen(inst->data_dir);
+
+	if (dir == NULL)
+		return ERR_OK;
+	if (dir[0] != '/' || strlen(dir) > DIR_MAX_BYTES)
+		return err_set(e, ERR_INVAL, "set_aside_dir must be an absolute path of at most %d bytes", DIR_MAX_BYTES);
+	while (len > 1 && inst->data_dir[len - 1] == '/')
+		len--;
+	if (strncmp(dir, inst->data_dir, len) == 0 && (dir[len] == '/' || dir[len] == '\0'))
+		return err_set(e, ERR_INVAL, "set_aside_dir \"%s\" must be outside data_dir", dir);
 	return ERR_OK;
 }
 
@@ -145,7 +225,24 @@ static int check_server(const struct config *c, const struct config_instance *in
 		engine_list(&names);
 		return err_set(e, ERR_INVAL, "engine: \"%s\" is not one of %s", inst->engine, names.data);
 	}
-	TRY(config_check_instance(inst, e));
+	if (inst->bootstrap.limit_s > COMMAND_LIMIT_S || inst->clone.limit_s > COMMAND_LIMIT_S)
+		return err_set(e, ERR_INVAL, "%s: limit_s must be at most %d",
+		               inst->clone.limit_s > COMMAND_LIMIT_S ? "clone" : "bootstrap", COMMAND_LIMIT_S);
+	if (inst->bootstrap.from != NULL)
+		return err_set(e, ERR_INVAL,
+		               "bootstrap: `from` is not valid under `bootstrap`: use `clone` to copy from another "
+		               "node");
+	TRY(check_replication_tls(inst, e));
+	TRY(check_set_aside_dir(inst, e));
+	for (unsigned i = 0; i < inst->environment_count; i++) {
+		size_t len = strcspn(inst->environment[i], "= \t");
+
+		if (len == 0 || inst->environment[i][len] != '=')
+			return err_set(e, ERR_INVAL, "environment: entry %u must have the form NAME=VALUE", i + 1);
+	}
+	if (compatibility_of(inst) != NULL && compatibility_check(inst->engine, compatibility_of(inst), e) != ERR_OK)
+		return err_wrap(e, "environment: " COMPATIBILITY_VARIABLE);
+	TRY(check_slots(inst, e));
 	if (config_needs_server_cert(inst) && c->tls.mode != TLS_MANAGED && c->tls.server == NULL)
 		return err_set(e, ERR_INVAL,
 		               "replication_tls: %s needs certificates for the servers: with tls mode files, set tls: server",
@@ -251,7 +348,98 @@ static int check_sql(const struct config *c, struct err *e)
 	return ERR_OK;
 }
 
-int config_check(struct config *c, int *ret_item, struct err *e)
+static int settle_backup(struct config *c, struct err *e)
+{
+	struct config_backup *b = &c->backup;
+	uint64_t every_ms = 0;
+	char dir[PATH_MAX];
+
+	if (b->dir == NULL) {
+		snprintf(dir, sizeof dir, "%s/backup", c->state_dir);
+		b->dir = mem_strdup(dir);
+	}
+	if (b->dir[0] != '/')
+		return err_set(e, ERR_INVAL, "backup: dir: \"%s\" is not an absolute path", b->dir);
+	if (b->keep == 0)
+		b->keep = BACKUP_KEEP;
+	if (b->keep > BACKUP_KEEP_MAX)
+		return err_set(e, ERR_INVAL, "backup: keep: %u exceeds the maximum of %d", b->keep, BACKUP_KEEP_MAX);
+	if (b->every != NULL && units_time(b->every, "1m", "366d", &every_ms, e) != ERR_OK)
+		return err_wrap(e, "backup: every");
+	b->every_s = (unsigned)(every_ms / 1000);
+	return ERR_OK;
+}
+
+static int check_options(const char *key, char *const *options, unsigned count, struct err *e)
+{
+	unsigned i;
+
+	for (i = 0; i < count; i++) {
+		const char *eq = strchr(options[i], '=');
+
+		if (eq == NULL || eq == options[i] || strchr(options[i], '\n') != NULL)
+			return err_set(e, ERR_INVAL, "%s: \"%s\" must have the form KEY=VALUE", key, options[i]);
+		if (strncmp(options[i], "action=", 7) == 0)
+			return err_set(e, ERR_INVAL, "%s: the action is always off: remove \"%s\"", key, options[i]);
+	}
+	return ERR_OK;
+}
+
+static int settle_fence(struct config_fence *f, struct err *e)
+{
+	if (f->mode == FENCE_NONE)
+		f->mode = FENCE_OPTIONAL;
+	if (f->command != NULL && f->command[0] != '/')
+		return err_set(e, ERR_INVAL, "fence: command: \"%s\" is not the absolute path of a program", f->command);
+	if (f->limit_s == 0)
+		f->limit_s = FENCE_S;
+	if (f->limit_s > FENCE_MAX_S)
+		return err_set(e, ERR_INVAL, "fence: limit_s: %u exceeds the maximum of %d", f->limit_s, FENCE_MAX_S);
+	TRY(check_options("fence: options", f->options, f->options_count, e));
+	for (unsigned i = 0; i < f->nodes_count; i++)
+		TRY(check_options("fence: nodes: options", f->nodes[i].options, f->nodes[i].options_count, e));
+	return ERR_OK;
+}
+
+static int settle_hook(struct config_hook *h, const char *name, uint32_t standard_s, uint32_t max_s, struct err *e)
+{
+	if (h->limit_s == 0)
+		h->limit_s = standard_s;
+	if (h->limit_s > max_s)
+		return err_set(e, ERR_INVAL, "hooks: %s: limit_s: %u exceeds the maximum of %u", name, h->limit_s, max_s);
+	return ERR_OK;
+}
+
+/* Whoever can write to the file can run its commands. */
+static int check_owner(const char *path, struct err *e)
+{
+	struct stat st;
+
+	if (stat(path, &st) != 0 || (st.st_uid != 0 && st.st_uid != geteuid()) || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+		return err_set(e, ERR_REFUSED,
+		               "the file contains commands, so it must be owned by root and writable only by root: chown root, "
+		               "chmod go-w");
+	return ERR_OK;
+}
+
+static int settle_fencing(struct config *c, const char *path, struct err *e)
+{
+	struct config_hooks *h = &c->hooks;
+
+	TRY(settle_hook(&h->before_promote, "before_promote", CHECK_S, CHECK_MAX_S, e));
+	TRY(settle_hook(&h->before_stop, "before_stop", STOP_S, STOP_MAX_S, e));
+	TRY(settle_hook(&h->on_role_change, "on_role_change", CHECK_S, NEWS_MAX_S, e));
+	TRY(settle_hook(&h->on_alert, "on_alert", CHECK_S, ALERT_MAX_S, e));
+	TRY(settle_fence(&c->fence, e));
+	if (c->watchdog.device == NULL)
+		c->watchdog.device = mem_strdup("/dev/watchdog");
+	if (c->fence.command != NULL || h->before_promote.command != NULL || h->before_stop.command != NULL ||
+	    h->on_role_change.command != NULL || h->on_alert.command != NULL)
+		return check_owner(path, e);
+	return ERR_OK;
+}
+
+int config_check(struct config *c, const char *path, int *ret_item, struct err *e)
 {
 	static const char *const profiles[] = {"fast", "default", "relaxed", NULL};
 	static const char *const healths[] = {"insecure-open", NULL};
@@ -269,8 +457,9 @@ int config_check(struct config *c, int *ret_item, struct err *e)
 	TRY(check_tls(c, e));
 	TRY(check_sql(c, e));
 	TRY(check_dirs(c, e));
-	TRY(config_settle_backup(c, e));
+	TRY(settle_backup(c, e));
 	TRY(check_nodes(c, ret_item, e));
 	TRY(check_engines(c, ret_item, e));
-	return check_instances(c, ret_item, e);
+	TRY(check_instances(c, ret_item, e));
+	return settle_fencing(c, path, e);
 }

@@ -1,5 +1,6 @@
 #include "core/config/config_conflicts.h"
 
+#include "core/base/try.h"
 #include "core/os/resolve.h"
 
 #include <stdcountof.h>
@@ -42,13 +43,11 @@ static int check_node(const struct config *c, unsigned index, struct err *e)
 
 int config_check_addresses(const struct config *c, struct err *e)
 {
-	int rc = ERR_OK;
-
-	for (unsigned i = 0; rc == ERR_OK && i < c->nodes_count; i++)
-		rc = check_node(c, i, e);
-	for (unsigned i = 0; rc == ERR_OK && i < c->vips_count; i++)
-		rc = check_vip(c, i, e);
-	return rc;
+	for (unsigned i = 0; i < c->nodes_count; i++)
+		TRY(check_node(c, i, e));
+	for (unsigned i = 0; i < c->vips_count; i++)
+		TRY(check_vip(c, i, e));
+	return ERR_OK;
 }
 
 int config_check_owners(const struct config *c, struct err *e)
@@ -129,11 +128,9 @@ static int check_data_dir(const struct config *c, const struct config_instance *
 
 int config_check_conflicts(const struct config *c, struct err *e)
 {
-	int rc = config_check_addresses(c, e);
-
-	if (rc == ERR_OK)
-		rc = check_ports(c, e);
-	for (unsigned i = 0; rc == ERR_OK && i < c->instances_count; i++)
-		rc = check_data_dir(c, &c->instances[i], e);
-	return rc;
+	TRY(config_check_addresses(c, e));
+	TRY(check_ports(c, e));
+	for (unsigned i = 0; i < c->instances_count; i++)
+		TRY(check_data_dir(c, &c->instances[i], e));
+	return ERR_OK;
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/os/resolve.h"
 
 #include <limits.h>
@@ -19,14 +20,13 @@ static const char *saved_path(const struct config *c, char buf[PATH_MAX])
 static bool find_saved(const struct config *c, const char *name, char ret[INET6_ADDRSTRLEN])
 {
 	char path[PATH_MAX], address[INET6_ADDRSTRLEN], saved[256];
-	FILE *f = fopen(saved_path(c, path), "re");
+	AUTO(fclose_local) FILE *f = fopen(saved_path(c, path), "re");
 	bool is_found = false;
 
 	if (f == NULL)
 		return false;
 	while (!is_found && fscanf(f, "%45s %255s", address, saved) == 2)
 		is_found = strcasecmp(saved, name) == 0 && str_copy(ret, INET6_ADDRSTRLEN, address);
-	fclose(f);
 	return is_found;
 }
 
@@ -58,20 +58,18 @@ static void respell_numeric(char **field)
 
 int config_resolve_hosts(struct config *c, enum config_lookup lookup, int *ret_item, struct err *e)
 {
-	int rc = resolve(c, lookup, "address", &c->address, e);
-
-	if (rc == ERR_OK)
-		rc = resolve(c, lookup, "sql: listen", &c->sql.listen, e);
-	for (unsigned i = 0; rc == ERR_OK && i < c->nodes_count; i++) {
+	TRY(resolve(c, lookup, "address", &c->address, e));
+	TRY(resolve(c, lookup, "sql: listen", &c->sql.listen, e));
+	for (unsigned i = 0; i < c->nodes_count; i++) {
 		*ret_item = (int)i;
-		rc = resolve(c, lookup, "nodes: address", &c->nodes[i].address, e);
+		TRY(resolve(c, lookup, "nodes: address", &c->nodes[i].address, e));
 	}
-	for (unsigned i = 0; rc == ERR_OK && i < c->vips_count; i++) {
+	for (unsigned i = 0; i < c->vips_count; i++) {
 		*ret_item = (int)i;
-		rc = resolve(c, lookup, "vips: address", &c->vips[i].address, e);
+		TRY(resolve(c, lookup, "vips: address", &c->vips[i].address, e));
 		respell_numeric(&c->vips[i].address);
 	}
-	return rc;
+	return ERR_OK;
 }
 
 int config_save_hosts(const struct config *c, struct err *e)

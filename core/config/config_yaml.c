@@ -125,7 +125,7 @@ static bool is_duration(const char *key, enum units_base *ret)
 static int refuse_form(size_t line, const struct config_key *k, struct err *e)
 {
 	bool is_number = k->form == FORM_NUMBER || k->form == FORM_NUMBER_POINTER;
-	struct buf form = {0};
+	AUTO(buf_done) struct buf form = {0};
 	enum units_base base;
 
 	if (is_number && is_duration(k->name, &base)) {
@@ -146,9 +146,7 @@ static int refuse_form(size_t line, const struct config_key *k, struct err *e)
 		           : strcmp(k->name, "options") == 0 ? "\"KEY=VALUE\" "
 		                                             : "");
 	}
-	(void)err_set(e, ERR_INVAL, "line %zu: `%s` must be %s", line, k->name, form.data);
-	buf_done(&form);
-	return ERR_INVAL;
+	return err_set(e, ERR_INVAL, "line %zu: `%s` must be %s", line, k->name, form.data);
 }
 
 /* Decimal or hexadecimal. "010" is refused, because some readers of YAML take it for 8. */
@@ -184,18 +182,17 @@ static bool read_number(const char *text, const struct config_key *k, void *memb
 
 static int refuse_key(const yaml_node_t *key, const struct config_key *keys, struct err *e)
 {
-	struct buf names = {0};
+	AUTO(buf_done) struct buf names = {0};
 
 	if (unspaced_key(text_of(key)) > 0)
 		return refuse_unspaced(line_of(key), text_of(key), e);
 	add_keys(&names, keys);
-	(void)err_set(e, ERR_INVAL, "line %zu: unknown key `%.60s`; valid keys here: %s", line_of(key), text_of(key),
-	              names.data);
-	buf_done(&names);
-	return ERR_INVAL;
+	return err_set(e, ERR_INVAL, "line %zu: unknown key `%.60s`; valid keys here: %s", line_of(key), text_of(key),
+	               names.data);
 }
 
-static int read_choice(const yaml_node_t *value, const struct config_key *parent, const struct config_key *k, void *member, struct err *e)
+static int read_choice(const yaml_node_t *value, const struct config_key *parent, const struct config_key *k, void *member,
+                       struct err *e)
 {
 	AUTO(free_local) char *word = mem_strdup(text_of(value));
 	AUTO(buf_done) struct buf names = {};
@@ -217,7 +214,8 @@ static int read_choice(const yaml_node_t *value, const struct config_key *parent
 	return ERR_INVAL;
 }
 
-static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const struct config_key *parent, char *target, struct err *e);
+static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const struct config_key *parent, char *target,
+                        struct err *e);
 
 static int read_list(yaml_document_t *doc, const yaml_node_t *list, const struct config_key *k, char *target, struct err *e)
 {
@@ -239,8 +237,8 @@ static int read_list(yaml_document_t *doc, const yaml_node_t *list, const struct
 	return ERR_OK;
 }
 
-static int read_value(yaml_document_t *doc, const yaml_node_pair_t *pair, const struct config_key *parent, const struct config_key *k, char *target,
-                      struct err *e)
+static int read_value(yaml_document_t *doc, const yaml_node_pair_t *pair, const struct config_key *parent,
+                      const struct config_key *k, char *target, struct err *e)
 {
 	const yaml_node_t *value = yaml_document_get_node(doc, pair->value);
 	size_t line = line_of(yaml_document_get_node(doc, pair->key));
@@ -280,7 +278,7 @@ static int read_value(yaml_document_t *doc, const yaml_node_pair_t *pair, const 
 
 /* The recursion follows the tables, so aliases cannot make it endless. */
 static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const struct config_key *parent, char *target,
- struct err *e)
+                        struct err *e)
 {
 	const struct config_key *keys = parent->keys, *k;
 
@@ -305,9 +303,19 @@ static int read_mapping(yaml_document_t *doc, const yaml_node_t *map, const stru
 	return ERR_OK;
 }
 
-static int read_root(yaml_document_t *doc, const struct config_key *keys, void *target, struct err *e)
+int config_yaml_read(const char *text, size_t len, const struct config_key *keys, void *target, yaml_document_t *ret,
+                     struct err *e)
 {
-	const yaml_node_t *root = yaml_document_get_root_node(doc);
+	AUTO(yaml_parser_delete) yaml_parser_t parser = {};
+	AUTO(yaml_event_delete) yaml_event_t next = {};
+
+	if (yaml_parser_initialize(&parser) == 0)
+		return err_set(e, ERR_NOMEM, "out of memory");
+	yaml_parser_set_input_string(&parser, (const unsigned char *)text, len);
+	if (yaml_parser_load(&parser, ret) == 0)
+		return explain_syntax(&parser, text, e);
+
+	const yaml_node_t *root = yaml_document_get_root_node(ret);
 
 	if (root == NULL)
 		return err_set(e, ERR_INVAL, "the file is empty");
@@ -315,35 +323,12 @@ static int read_root(yaml_document_t *doc, const struct config_key *keys, void *
 		return refuse_unspaced(line_of(root), text_of(root), e);
 	if (root->type != YAML_MAPPING_NODE)
 		return err_set(e, ERR_INVAL, "line %zu: expected lines of the form `key: value`", line_of(root));
-	return read_mapping(doc, root, &(struct config_key){.keys = keys}, target, e);
-}
+	TRY(read_mapping(ret, root, &(struct config_key){.keys = keys}, target, e));
 
-/* The document also ends at a line that is indented less than its first. Only the next event shows that as an error. */
-static int check_end(yaml_parser_t *parser, const char *text, struct err *e)
-{
-	yaml_event_t event;
-
-	if (yaml_parser_parse(parser, &event) == 0)
-		return explain_syntax(parser, text, e);
-	yaml_event_delete(&event);
+	/* The document also ends at a line that is indented less than its first. Only the next event shows that as an error. */
+	if (yaml_parser_parse(&parser, &next) == 0)
+		return explain_syntax(&parser, text, e);
 	return ERR_OK;
-}
-
-int config_yaml_read(const char *text, size_t len, const struct config_key *keys, void *target, yaml_document_t *ret,
-                     struct err *e)
-{
-	yaml_parser_t parser;
-	int rc;
-
-	if (yaml_parser_initialize(&parser) == 0)
-		return err_set(e, ERR_NOMEM, "out of memory");
-	yaml_parser_set_input_string(&parser, (const unsigned char *)text, len);
-	if (yaml_parser_load(&parser, ret) == 0)
-		rc = explain_syntax(&parser, text, e);
-	else if ((rc = read_root(ret, keys, target, e)) != ERR_OK || (rc = check_end(&parser, text, e)) != ERR_OK)
-		yaml_document_delete(ret);
-	yaml_parser_delete(&parser);
-	return rc;
 }
 
 void config_yaml_done(const struct config_key *keys, void *target)

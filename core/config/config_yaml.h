@@ -49,8 +49,8 @@ struct config_key {
 	 __VA_ARGS__}
 #define KEY_STRINGS(key, type, member, ...) KEY_LIST(key, type, member, nullptr, UINT32_MAX, __VA_ARGS__)
 
-/* Fills the zeroed struct at target, which needs config_yaml_done also after a failure. On success the caller frees *ret with
- * yaml_document_delete. ERR_INVAL: the message begins with "line N: " unless the text is empty. */
+/* Fills the zeroed struct at target, which needs config_yaml_done also after a failure. The same holds for *ret, which starts
+ * zeroed too, and yaml_document_delete. ERR_INVAL: the message begins with "line N: " unless the text is empty. */
 [[nodiscard]] int config_yaml_read(const char *text, size_t len, const struct config_key *keys, void *target,
                                    yaml_document_t *ret, struct err *e);
 

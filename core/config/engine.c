@@ -20,18 +20,18 @@ static const struct usual_socket mysql_sockets[] = {
 };
 
 /* The columns that the engines of one driver share. */
-#define MYSQL_FAMILY \
-	.default_bin_dir = "/usr/bin", .usual_bin_dir = "/usr/sbin", .has_split_bin_dir = true, .os_user = "mysql", \
-	.marker = "ibdata1", .data_dir_query = "SELECT @@datadir", .port = 3306, .create_port = 3306, .port_span = 1, \
-	.sockets = mysql_sockets, .has_option_files = true, .has_outside_logs = true, .unit_data_dir = "/var/lib/mysql", \
-	.counts_transactions = true, .has_replication_auth = true, .replication_tls = "required", .verifies_replicas = true, \
-	.is_copy_held_by_commits = true, .has_first_document = true, .has_memory_tables = true, .has_scheduler = true, \
+#define MYSQL_FAMILY                                                                                                           \
+	.default_bin_dir = "/usr/bin", .usual_bin_dir = "/usr/sbin", .has_split_bin_dir = true, .os_user = "mysql",            \
+	.marker = "ibdata1", .data_dir_query = "SELECT @@datadir", .port = 3306, .create_port = 3306, .port_span = 1,          \
+	.sockets = mysql_sockets, .has_option_files = true, .has_outside_logs = true, .unit_data_dir = "/var/lib/mysql",       \
+	.counts_transactions = true, .has_replication_auth = true, .replication_tls = "required", .verifies_replicas = true,   \
+	.is_copy_held_by_commits = true, .has_first_document = true, .has_memory_tables = true, .has_scheduler = true,         \
 	.has_host_accounts = true, .can_client_verify = true
 
-#define OPENGAUSS_FAMILY \
-	.server = "gaussdb", .marker = "PG_VERSION", .data_dir_query = "SHOW data_directory", .port = 26000, \
-	.create_port = 5432, .port_span = 2, .sync_max = ANY_NUMBER, .has_replication_auth = true, \
-	.trusts_tools_by_address = true, .has_compatibility = true, .has_node_rules = true, .password_method = "sha256", \
+#define OPENGAUSS_FAMILY                                                                                                       \
+	.server = "gaussdb", .marker = "PG_VERSION", .data_dir_query = "SHOW data_directory", .port = 26000,                   \
+	.create_port = 5432, .port_span = 2, .sync_max = ANY_NUMBER, .has_replication_auth = true,                             \
+	.trusts_tools_by_address = true, .has_compatibility = true, .has_node_rules = true, .password_method = "sha256",       \
 	.is_client_in_bin_dir = true
 
 static const struct engine engines[] = {

@@ -1,6 +1,7 @@
 #include "core/config/listen_allow.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -30,8 +31,8 @@ static int add_entry(struct listen_allow *a, const char *address, const char *po
 		return err_set(e, ERR_INVAL, "more than %d addresses", LISTEN_ALLOW_MAX - 1);
 	if (inet_pton(family, address, &binary) != 1)
 		return err_set(e, ERR_INVAL, "\"%.60s\" is not an IPv4 or IPv6 address", address);
-	if (port != NULL && str_to_u64(port, "the port", 1, UINT16_MAX, &number, e) != ERR_OK)
-		return ERR_INVAL;
+	if (port != NULL)
+		TRY(str_to_u64(port, "the port", 1, UINT16_MAX, &number, e));
 	inet_ntop(family, &binary, entry->address, sizeof entry->address);
 	entry->port = (uint16_t)number;
 	a->count++;
@@ -55,23 +56,21 @@ static int add_line(struct listen_allow *a, char *line, struct err *e)
 
 int listen_allow_load(const struct config *c, struct listen_allow *ret, struct err *e)
 {
-	char path[PATH_MAX], *line = NULL;
-	FILE *f;
+	char path[PATH_MAX];
+	AUTO(free_local) char *line = NULL;
 	size_t size = 0;
-	int rc;
 
 	/* A directory that this user cannot enter is another installation's. */
 	*ret = (struct listen_allow){.is_present = access(listen_allow_path(c->vip_allow, path), F_OK) == 0};
 	if (!ret->is_present)
 		return ERR_OK;
-	f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
+
 	if (f == NULL)
 		return err_sys(e, errno, "could not read \"%s\"", path);
-	rc = add_entry(ret, c->address, NULL, e);
-	for (unsigned number = 1; rc == ERR_OK && getline(&line, &size, f) >= 0; number++)
+	TRY(add_entry(ret, c->address, NULL, e));
+	for (unsigned number = 1; getline(&line, &size, f) >= 0; number++)
 		if (add_line(ret, line, e) != ERR_OK)
-			rc = err_wrap(e, "\"%s\" line %u", path, number);
-	free(line);
-	fclose(f);
-	return rc;
+			return err_wrap(e, "\"%s\" line %u", path, number);
+	return ERR_OK;
 }

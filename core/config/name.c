@@ -1,6 +1,7 @@
 #include "core/config/name.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -51,7 +52,7 @@ static bool make_slug(const char *text, char ret[NAME_BYTES])
 
 char *name_from_text(const char *text, char ret[NAME_BYTES])
 {
-	char *folded = mem_strdup(text);
+	AUTO(free_local) char *folded = mem_strdup(text);
 
 	name_fold(folded);
 	if (str_is_name(folded)) {
@@ -61,6 +62,5 @@ char *name_from_text(const char *text, char ret[NAME_BYTES])
 
 		snprintf(ret + len, NAME_BYTES - len, "%s%08" PRIx32, len > 0 ? "-" : "", str_hash(folded, strlen(folded)));
 	}
-	free(folded);
 	return ret;
 }

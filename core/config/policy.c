@@ -1,6 +1,7 @@
 #include "core/config/policy.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/base/units.h"
 
 #include <assert.h>
@@ -82,7 +83,7 @@ const struct policy *policy_find(enum policy_scope scope, const char *name, stru
 {
 	static const char *const nouns[] = {"policy", "policy", [POLICY_INSTANCE] = "tag", [POLICY_BACKUP] = "setting"};
 	const struct policy *p = NULL;
-	struct buf names = {0};
+	AUTO(buf_done) struct buf names = {0};
 
 	while ((p = policy_next(scope, p)) != NULL)
 		if (strcmp(p->name, name) == 0)
@@ -90,7 +91,6 @@ const struct policy *policy_find(enum policy_scope scope, const char *name, stru
 	while ((p = policy_next(scope, p)) != NULL)
 		buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", p->name);
 	(void)err_set(e, ERR_NOTFOUND, "unknown %s \"%.40s\": valid names are %s", nouns[scope], name, names.data);
-	buf_done(&names);
 	return NULL;
 }
 
@@ -135,8 +135,7 @@ static int parse_number(const struct policy *p, char *text, uint64_t *ret, struc
 	case POLICY_TIME:
 		return parse_time(text, ret, e);
 	case POLICY_LIMIT:
-		if (str_to_u64(strsep(&text, "/"), "the count", min, max, ret, e) != ERR_OK)
-			return ERR_INVAL;
+		TRY(str_to_u64(strsep(&text, "/"), "the count", min, max, ret, e));
 		return units_time(text != NULL ? text : "", strchr(p->min, '/') + 1, strchr(p->max, '/') + 1, ret, e);
 	default:
 		if (p->type == POLICY_PERCENT)
@@ -148,7 +147,7 @@ static int parse_number(const struct policy *p, char *text, uint64_t *ret, struc
 /* Writes "a|b|c" as "a, b or c". */
 static int refuse_choice(const struct policy *p, const char *typed, struct err *e)
 {
-	struct buf words = {0};
+	AUTO(buf_done) struct buf words = {0};
 
 	for (const char *at = p->words; *at != '\0'; at++) {
 		if (*at == '|')
@@ -156,9 +155,7 @@ static int refuse_choice(const struct policy *p, const char *typed, struct err *
 		else
 			buf_add(&words, at, 1);
 	}
-	(void)err_set(e, ERR_INVAL, "%s must be %s, not \"%.40s\"", p->name, words.data, typed);
-	buf_done(&words);
-	return ERR_INVAL;
+	return err_set(e, ERR_INVAL, "%s must be %s, not \"%.40s\"", p->name, words.data, typed);
 }
 
 /* Releases up to 0.5.0 accepted this value. */

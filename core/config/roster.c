@@ -96,8 +96,8 @@ int roster_parse(const char *json, struct roster *ret, struct err *e)
 
 char *roster_format(const struct roster *r)
 {
-	json_t *o = json_pack("{s:i,s:I,s:s,s:[]}", "version", 1, "number", (json_int_t)r->number, "uuid", r->uuid, "nodes");
-	char *text;
+	json_auto_t *o =
+	        json_pack("{s:i,s:I,s:s,s:[]}", "version", 1, "number", (json_int_t)r->number, "uuid", r->uuid, "nodes");
 	unsigned i;
 
 	for (i = 0; i < r->count; i++) {
@@ -105,45 +105,39 @@ char *roster_format(const struct roster *r)
 
 		json_array_append_new(json_object_get(o, "nodes"),
 		                      json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:i,s:i,s:b}", "name", n->name, "address", n->address,
-		                                "role", node_role_names[n->role], "failure_domain", n->failure_domain, "raft_id", n->raft_id,
-		                                "peer_port", n->peer_port, "raft_port", n->raft_port, "sql_port", n->sql_port,
-		                                "removed", n->is_removed));
+		                                "role", node_role_names[n->role], "failure_domain", n->failure_domain,
+		                                "raft_id", n->raft_id, "peer_port", n->peer_port, "raft_port", n->raft_port,
+		                                "sql_port", n->sql_port, "removed", n->is_removed));
 	}
 	if (r->readdressed[0] != '\0')
 		json_object_set_new(o, "readdressed", json_string(r->readdressed));
-	text = json_dumps(o, JSON_COMPACT);
-	json_decref(o);
-	return text;
+	return json_dumps(o, JSON_COMPACT);
 }
 
 int roster_save(const struct config *c, const struct roster *r, struct err *e)
 {
 	char path[PATH_MAX];
-	char *text = roster_format(r);
-	int rc;
+	AUTO(free_local) char *text = roster_format(r);
 
 	PATH_OF(c, path);
-	rc = save_file(path, text, strlen(text), FILE_MODE, e);
-	free(text);
-	return rc;
+	return save_file(path, text, strlen(text), FILE_MODE, e);
 }
 
 int roster_load(const struct config *c, struct roster *ret, struct err *e)
 {
-	char path[PATH_MAX], *text;
-	ssize_t n;
-	int fd, rc;
+	char path[PATH_MAX];
 
 	PATH_OF(c, path);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 && errno == ENOENT)
+		return err_set(e, ERR_NOTFOUND, "%s does not exist", path);
 	if (fd < 0)
-		return errno == ENOENT ? err_set(e, ERR_NOTFOUND, "%s does not exist", path)
-		                       : err_sys(e, errno, "cannot read %s", path);
-	text = mem_alloc(TEXT_MAX);
-	n = read(fd, text, TEXT_MAX - 1);
-	rc = n < 0 ? err_sys(e, errno, "cannot read %s", path) : roster_parse(text, ret, e);
-	close(fd);
-	free(text);
+		return err_sys(e, errno, "cannot read %s", path);
+
+	AUTO(free_local) char *text = mem_alloc(TEXT_MAX);
+	int rc = read(fd, text, TEXT_MAX - 1) < 0 ? err_sys(e, errno, "cannot read %s", path) : roster_parse(text, ret, e);
+
 	return rc == ERR_OK ? rc : err_wrap(e, "%s", path);
 }
 
@@ -186,13 +180,11 @@ int roster_merge(const struct roster *r, struct config *c, struct err *e)
 
 int roster_apply(struct config *c, struct err *e)
 {
-	struct roster *r = mem_alloc(sizeof *r);
+	AUTO(free_local) struct roster *r = mem_alloc(sizeof *r);
 	int rc = roster_load(c, r, e);
 
-	if (rc == ERR_OK)
-		rc = roster_merge(r, c, e);
-	else if (rc == ERR_NOTFOUND)
-		rc = ERR_OK;
-	free(r);
-	return rc;
+	if (rc == ERR_NOTFOUND)
+		return ERR_OK;
+	TRY(rc);
+	return roster_merge(r, c, e);
 }

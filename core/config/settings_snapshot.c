@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/secret.h"
 
 #include <stdio.h>
@@ -33,11 +34,10 @@ void settings_snapshot_add(json_t *snapshot, const char *name, const char *value
 	if ((flags & SETTING_SECRET) != 0) {
 		snprintf(text, sizeof text, "%08x", hash);
 	} else if (!STR_COPY(text, value) || !str_is_utf8(text)) {
-		char *valid = str_utf8(text);
+		AUTO(free_local) char *valid = str_utf8(text);
 
 		snprintf(text, sizeof text, "%.*s... (%08x)", (int)str_border(valid, strnlen(valid, VALUE_SIZE / 2)), valid,
 		         hash);
-		free(valid);
 	}
 	json_object_set_new(json_object_get(snapshot, "settings"), name,
 	                    json_pack("{s:s,s:i,s:s*}", "value", text, "flags", (int)flags, "remedy", remedy));
@@ -45,10 +45,9 @@ void settings_snapshot_add(json_t *snapshot, const char *name, const char *value
 
 uint32_t settings_snapshot_id(const json_t *snapshot)
 {
-	char *text = json_dumps(snapshot, JSON_COMPACT | JSON_SORT_KEYS);
+	AUTO(free_local) char *text = json_dumps(snapshot, JSON_COMPACT | JSON_SORT_KEYS);
 	uint32_t hash = text != nullptr ? str_hash(text, strlen(text)) : 0;
 
-	free(text);
 	return hash != 0 ? hash : 1;
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/base/file.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/config_defaults.h"
 
 #include <fnmatch.h>
@@ -35,8 +36,8 @@ static bool leaves_port_free(const char *line, unsigned port)
 bool usual_socket_is_reserved(const char *engine, unsigned port)
 {
 	bool is_reserved = false;
-	struct buf text = {0};
-	glob_t files = {0};
+	AUTO(buf_done) struct buf text = {0};
+	AUTO(globfree) glob_t files = {0};
 
 	if (!engine_of(engine)->has_option_files)
 		return false;
@@ -46,7 +47,5 @@ bool usual_socket_is_reserved(const char *engine, unsigned port)
 			buf_puts(&text, "\n");
 	for (char *rest = text.data; rest != NULL && !is_reserved;)
 		is_reserved = leaves_port_free(strsep(&rest, "\n"), port);
-	globfree(&files);
-	buf_done(&text);
 	return is_reserved;
 }

@@ -4,6 +4,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/control/model/safeguard.h"
 #include "core/host/helpers.h"
 #include "core/host/leader_lease.h"
@@ -69,14 +70,13 @@ void effects_heartbeat(const struct heartbeat *hb)
 {
 	struct hb_extra x;
 	struct frame own;
-	char *json;
 
 	fill_extra(&x);
 	for (size_t i = 0; i < hb->report_count; i++)
 		port_probe_fill(&hb->reports[i]);
-	json = codec_heartbeat(this_node->config, hb, &x);
+	AUTO(free_local) char *json = codec_heartbeat(this_node->config, hb, &x);
+
 	outbox_send_peers(json);
-	free(json);
 	if (!this_node->member.is_member)
 		return;
 	codec_copy(hb, &x, &own);

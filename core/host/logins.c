@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/replication_auth.h"
 #include "core/host/helpers.h"
 #include "core/host/mailbox.h"
@@ -113,7 +114,7 @@ static void reserve(struct group *g, const struct config_instance *inst)
 
 static void read_request(struct group *g)
 {
-	struct buf text = {};
+	AUTO(buf_done) struct buf text = {};
 
 	if (mailbox_read(g->name, AUTH_LOGIN_FILE, &g->stamp, &text) && strcmp(text.data, g->request) != 0) {
 		STR_COPY(g->request, text.data);
@@ -121,7 +122,6 @@ static void read_request(struct group *g)
 		tell_host(g, false);
 		g->host = NODE_NONE;
 	}
-	buf_done(&text);
 }
 
 /* --- the peers' tools --- */
@@ -129,7 +129,7 @@ static void read_request(struct group *g)
 /* The previous release does not ask. */
 static void keep_admitted(struct group *g)
 {
-	struct buf addresses = {};
+	AUTO(buf_done) struct buf addresses = {};
 
 	buf_puts(&addresses, "");
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
@@ -141,7 +141,6 @@ static void keep_admitted(struct group *g)
 		g->admitted = mem_strdup(addresses.data);
 		own_config_changed(g->name);
 	}
-	buf_done(&addresses);
 }
 
 static bool needs_windows(const struct config_instance *inst)

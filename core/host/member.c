@@ -5,6 +5,7 @@
 #include "core/base/object.h"
 #include "core/base/random.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/host/effects.h"
 #include "core/host/helpers.h"
 #include "core/host/nodes.h"
@@ -29,14 +30,12 @@ struct agent *host_agent(void)
 
 void member_set_hello(void)
 {
-	json_t *o = json_pack("{s:s,s:s,s:s,s:s,s:I,s:s}", "cluster", this_node->config->cluster, "node",
-	                      this_node->config->node, "address", this_node->config->address, "uuid", this_node->member.uuid,
-	                      "boot", (json_int_t)this_node->boot, "readdressed", nodes_history());
-	char *json = json_dumps(o, JSON_COMPACT);
+	json_auto_t *o = json_pack("{s:s,s:s,s:s,s:s,s:I,s:s}", "cluster", this_node->config->cluster, "node",
+	                           this_node->config->node, "address", this_node->config->address, "uuid",
+	                           this_node->member.uuid, "boot", (json_int_t)this_node->boot, "readdressed", nodes_history());
+	AUTO(free_local) char *json = json_dumps(o, JSON_COMPACT);
 
 	link_set_hello(this_node->hub, json);
-	free(json);
-	json_decref(o);
 }
 
 void member_add_instance(unsigned index)
@@ -91,10 +90,10 @@ bool member_load(struct err *e)
 	char path[512];
 	struct member m = this_node->member;
 	const char *uuid, *profile, *address, *state;
-	json_t *o;
 
 	snprintf(path, sizeof path, "%s/store/node.json", this_node->config->state_dir);
-	o = json_load_file(path, 0, NULL);
+	json_auto_t *o = json_load_file(path, 0, NULL);
+
 	if (o == NULL) {
 		if (save_is_absent(path))
 			(void)err_set(e, ERR_NOTFOUND, "%s does not exist yet", path);
@@ -128,7 +127,6 @@ bool member_load(struct err *e)
 		start_agent();
 		tell_agent_what_is_up();
 	}
-	json_decref(o);
 	return this_node->member.is_member;
 }
 

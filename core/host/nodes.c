@@ -6,6 +6,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/roster.h"
 #include "core/host/helpers.h"
 #include "core/host/member.h"
@@ -141,23 +142,20 @@ void nodes_fill_agent(struct agent_node *nodes)
 
 static char *make_frame(void)
 {
-	char *roster = roster_format(&taken);
+	AUTO(free_local) char *roster = roster_format(&taken);
 	struct buf b = {0};
 
 	buf_printf(&b, "{\"t\":\"roster\",\"roster\":%s,\"revoked\":%s}", roster, revoked.list != NULL ? revoked.list : "[]");
-	free(roster);
 	return b.data;
 }
 
 void nodes_link_up(const char *peer)
 {
-	char *frame;
-
 	if (taken.number == 0)
 		return;
-	frame = make_frame();
+	AUTO(free_local) char *frame = make_frame();
+
 	(void)link_send(this_node->hub, peer, frame, strlen(frame));
-	free(frame);
 }
 
 static void tell_peers(void)
@@ -256,7 +254,7 @@ static bool is_removed_linked(void)
 
 static void update_links(void)
 {
-	char *unsaved = NULL;
+	AUTO(free_local) char *unsaved = NULL;
 
 	if (relink_ms == 0 || clock_now_ms() < relink_ms || this_node->hub == NULL)
 		return;
@@ -265,7 +263,6 @@ static void update_links(void)
 	if (revoked.is_unsaved)
 		unsaved = revoked_lines(&revoked);
 	link_revocations_changed(this_node->hub, unsaved);
-	free(unsaved);
 }
 
 static void take(const struct roster *r, const json_t *serials)
@@ -325,11 +322,10 @@ void nodes_tick(void)
 
 void nodes_revoke_before(const char *mark)
 {
-	json_t *list = json_pack("[s]", mark);
+	json_auto_t *list = json_pack("[s]", mark);
 
 	if (revoked_take(&revoked, list))
 		tell_peers();
-	json_decref(list);
 }
 
 unsigned nodes_revocations(void)
@@ -337,25 +333,18 @@ unsigned nodes_revocations(void)
 	return revoked.saves;
 }
 
-void nodes_frame(int node, const char *type, const json_t *o)
+void nodes_frame(int node, const char *, const json_t *o)
 {
+	AUTO(free_local) char *text = json_dumps(json_object_get(o, "roster"), JSON_COMPACT);
+	AUTO(free_local) struct roster *r = mem_alloc(sizeof *r);
 	struct err e = ERR_INIT;
-	struct roster *r;
-	char *text;
-	int rc;
 
-	(void)type;
-	text = json_dumps(json_object_get(o, "roster"), JSON_COMPACT);
-	r = mem_alloc(sizeof *r);
-	rc = roster_parse(text != NULL ? text : "", r, &e);
-	free(text);
-	if (rc == ERR_OK && this_node->member.is_member && strcmp(r->uuid, this_node->member.uuid) != 0)
-		rc = err_set(&e, ERR_REFUSED, "it belongs to another cluster");
-	if (rc != ERR_OK)
+	if (roster_parse(text != NULL ? text : "", r, &e) != ERR_OK)
 		log_warn("peer", "ignored the member list from %s: %s", node_name(node), e.text);
+	else if (this_node->member.is_member && strcmp(r->uuid, this_node->member.uuid) != 0)
+		log_warn("peer", "ignored the member list from %s: it belongs to another cluster", node_name(node));
 	else if (r->number >= taken.number) /* an old one says nothing about what is revoked now either */
 		take(r, json_object_get(o, "revoked"));
-	free(r);
 }
 
 void nodes_forget_others(void)
@@ -374,8 +363,8 @@ void nodes_add_row(struct buf *b, const char *insert, const struct config_node *
 
 void nodes_read(const json_t *all)
 {
-	char *text = json_dumps(json_object_get(all, "roster"), JSON_COMPACT);
-	struct roster *r = mem_alloc(sizeof *r);
+	AUTO(free_local) char *text = json_dumps(json_object_get(all, "roster"), JSON_COMPACT);
+	AUTO(free_local) struct roster *r = mem_alloc(sizeof *r);
 	struct err e = ERR_INIT;
 
 	if (text == NULL || roster_parse(text, r, &e) != ERR_OK) {
@@ -384,21 +373,17 @@ void nodes_read(const json_t *all)
 	} else {
 		take(r, json_object_get(all, "revoked"));
 	}
-	free(text);
-	free(r);
 }
 
 static void refreshed(void *arg, const struct store_answer *got)
 {
-	json_t *all;
-
 	(void)arg;
-	all = records_value(got);
+	json_auto_t *all = records_value(got);
+
 	if (all != NULL)
 		nodes_read(all);
 	else
 		log_warn("membership", "could not read the member list: %s %s", got->sqlstate, got->message);
-	json_decref(all);
 }
 
 void roster_refresh(void)
@@ -408,14 +393,12 @@ void roster_refresh(void)
 
 void nodes_look(void)
 {
-	struct roster *r;
-
 	if (this_node->member.is_member || taken.number > 0)
 		return;
-	r = mem_alloc(sizeof *r);
+	AUTO(free_local) struct roster *r = mem_alloc(sizeof *r);
+
 	if (roster_load(this_node->config, r, NULL) == ERR_OK)
 		take(r, NULL);
-	free(r);
 }
 
 void nodes_start(void)

@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/host/own_instances.h"
 #include "core/host/vip_claims.h"
@@ -59,15 +60,15 @@ static void saved(void *, const struct err *e)
 
 void own_catalog_save(void)
 {
-	char path[PATH_MAX], *text;
+	char path[PATH_MAX];
 
 	copy.is_changed = copy.is_saving;
 	if (copy.is_saving)
 		return;
 	copy.is_saving = true;
-	text = json_dumps(copy.file, JSON_COMPACT);
+	AUTO(free_local) char *text = json_dumps(copy.file, JSON_COMPACT);
+
 	save_later(this_node->loop, catalog_path(this_node->config, path, sizeof path), text, 0644, saved, NULL);
-	free(text);
 }
 
 bool own_catalog_is_saved(void)
@@ -77,11 +78,9 @@ bool own_catalog_is_saved(void)
 
 static char *make_frame(void)
 {
-	json_t *frame = json_pack("{s:s,s:O}", "t", "catalog", "catalog", json_object_get(copy.file, "catalog"));
-	char *text = json_dumps(frame, JSON_COMPACT);
+	json_auto_t *frame = json_pack("{s:s,s:O}", "t", "catalog", "catalog", json_object_get(copy.file, "catalog"));
 
-	json_decref(frame);
-	return text;
+	return json_dumps(frame, JSON_COMPACT);
 }
 
 void own_catalog_link_up(const char *peer)
@@ -103,7 +102,6 @@ static bool is_newer(const json_t *a, const json_t *b)
 void own_catalog_take(json_t *catalog)
 {
 	struct err e = ERR_INIT;
-	char *frame;
 
 	if (strcmp(object_text(catalog, "uuid"), this_node->member.uuid) != 0 || !is_newer(catalog, own_catalog()) ||
 	    catalog_check(catalog, &e) != ERR_OK) {
@@ -113,9 +111,9 @@ void own_catalog_take(json_t *catalog)
 		return;
 	}
 	json_object_set_new(copy.file, "catalog", catalog);
-	frame = make_frame();
+	AUTO(free_local) char *frame = make_frame();
+
 	outbox_send_peers(frame);
-	free(frame);
 	catalog_set_vips(this_node->config, catalog);
 	vip_claims_send();
 	own_instances_follow();

@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/replication_auth.h"
 #include "core/host/helpers.h"
 #include "core/host/member.h"
@@ -160,11 +161,10 @@ static void take_document(const json_t *frame, bool is_auth)
 
 static void answer(int node, uint64_t id, int code, const char *text)
 {
-	char *utf8 = str_utf8(text);
+	AUTO(free_local) char *utf8 = str_utf8(text);
 
 	outbox_send_object(node, json_pack("{s:s,s:I,s:i,s:s}", "t", "config-tried", "id", (json_int_t)id, "code", code, "text",
 	                                   utf8));
-	free(utf8);
 }
 
 /* --- questions --- */

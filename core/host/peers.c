@@ -98,7 +98,7 @@ static bool is_readdressed_alike(int node, const char *history, char *reason, si
 
 bool peers_hello(void *arg, const char *peer, const char *json, char *reason, size_t size)
 {
-	json_t *o = json_loads(json, 0, NULL);
+	json_auto_t *o = json_loads(json, 0, NULL);
 	const char *cluster = json_string_value(json_object_get(o, "cluster"));
 	const char *uuid = json_string_value(json_object_get(o, "uuid"));
 	const char *address = json_string_value(json_object_get(o, "address"));
@@ -111,10 +111,8 @@ bool peers_hello(void *arg, const char *peer, const char *json, char *reason, si
 		note_uuid(node, uuid);
 	if (n != NULL && !n->is_removed && this_node->member.is_member &&
 	    strcmp(object_text(o, "uuid"), this_node->member.uuid) == 0 &&
-	    !is_readdressed_alike(node, object_text(o, "readdressed"), reason, size)) {
-		json_decref(o);
+	    !is_readdressed_alike(node, object_text(o, "readdressed"), reason, size))
 		return false;
-	}
 	if (cluster == NULL || uuid == NULL || address == NULL || n == NULL)
 		snprintf(reason, size, "node \"%s\" did not identify itself", peer);
 	else if (n->is_removed)
@@ -136,7 +134,6 @@ bool peers_hello(void *arg, const char *peer, const char *json, char *reason, si
 		note_refusal(peer);
 	if (reason[0] == '\0')
 		(void)clones_admit(node, (uint64_t)object_number(o, "boot"), reason, size);
-	json_decref(o);
 	return reason[0] == '\0';
 }
 

@@ -3,6 +3,7 @@
 #include "core/base/listen.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "core/config/catalog.h"
 #include "core/host/helpers.h"
@@ -76,9 +77,10 @@ static int check_instance(const json_t *group, const struct config_instance *sou
 		               object_text(group, "engine"));
 	if (port != 0 && port != catalog_port(c, group))
 		return err_set(e, ERR_REFUSED, "node.yaml lists the instance with port %u, not %d", source->port, (int)port);
-	if (catalog_check_room(c, group, e) != ERR_OK || check_user(source, object_text(group, "name"), e) != ERR_OK ||
-	    (!bin_dir_has_successor(source->bin_dir) && check_directory("bin_dir", source->bin_dir, e) != ERR_OK))
-		return ERR_REFUSED;
+	TRY(catalog_check_room(c, group, e));
+	TRY(check_user(source, object_text(group, "name"), e));
+	if (!bin_dir_has_successor(source->bin_dir))
+		TRY(check_directory("bin_dir", source->bin_dir, e));
 	/* A removed group has no mha-dbd that could check a running server, and its next one would stop that server at once. */
 	if (known != NULL && !catalog_is_template(c, source) && listen_is_in_use("0.0.0.0", source->port))
 		return err_set(e, ERR_REFUSED, "a server is running on port %u: stop it before you bring back a removed group",
@@ -114,13 +116,12 @@ static int check_group(const json_t *group, struct check *k)
 
 static void answer(struct check *k)
 {
-	char *text = str_utf8(k->e.text);
+	AUTO(free_local) char *text = str_utf8(k->e.text);
 
 	if (k->has_asked)
 		vip_claims_send(); /* ends the claims of this check */
 	outbox_send_object(k->leader, json_pack("{s:s,s:I,s:s,s:b,s:i}", "t", "proposal-checked", "id", k->id, "refusal", text,
 	                                        "runs", k->runs_group, "other_port", k->other_port));
-	free(text);
 	json_decref(k->frame);
 	free(k);
 }
@@ -197,22 +198,27 @@ static int check_addresses(const json_t *vips, struct err *e)
 	return ERR_OK;
 }
 
-static void check(const json_t *frame, struct check *k)
+/* The result is also in k->e, to which mha-vipd's replies may add. */
+static int check(const json_t *frame, struct check *k)
 {
 	const json_t *group = json_object_get(frame, "group"), *vips = json_object_get(frame, "vips");
 	char owner[NAME_SIZE + 16];
 
-	if (vips == NULL || check_addresses(vips, &k->e) != ERR_OK || (group != NULL && check_group(group, k) != ERR_OK))
-		return;
+	if (vips == NULL)
+		return ERR_OK;
+	TRY(check_addresses(vips, &k->e));
+	if (group != NULL)
+		TRY(check_group(group, k));
 	STR_COPY(owner, object_text(frame, "owner"));
 	if (group != NULL ? !k->runs_group : !catalog_is_served(this_node->config, &(struct config_vip){.owner = owner}))
-		return;
+		return ERR_OK;
 	if (helpers_vipd() != NULL)
 		ask_vipd(k, vips);
 	else if (json_array_size(vips) > 0)
-		(void)err_set(&k->e, ERR_REFUSED,
-		              "VIP support is off: it requires root, and an entry of `engines`, `instances` or `vips` in "
-		              "node.yaml");
+		return err_set(&k->e, ERR_REFUSED,
+		               "VIP support is off: it requires root, and an entry of `engines`, `instances` or `vips` in "
+		               "node.yaml");
+	return k->e.code;
 }
 
 static void adoption_checked(void *arg, const struct err *e)
@@ -221,7 +227,7 @@ static void adoption_checked(void *arg, const struct err *e)
 
 	k->e = *e;
 	if (e->code == ERR_OK)
-		check(k->frame, k);
+		(void)check(k->frame, k);
 	if (k->pending == 0)
 		answer(k);
 }

@@ -6,6 +6,7 @@
 #include "core/base/log.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/crypto/rotation.h"
 #include "core/node/node.h"
 #include "core/node/notes.h"
@@ -35,7 +36,7 @@ char *revoked_lines(const struct revoked *r)
 
 void revoked_save(struct revoked *r)
 {
-	char *lines = revoked_lines(r);
+	AUTO(free_local) char *lines = revoked_lines(r);
 	bool was_unsaved = r->is_unsaved;
 	char dir[512], path[528];
 	struct err e = ERR_INIT;
@@ -46,7 +47,6 @@ void revoked_save(struct revoked *r)
 	r->saves++;
 	if (r->is_unsaved && !was_unsaved)
 		log_error("trust", "could not save the revoked certificates: %s -> retrying", e.text);
-	free(lines);
 }
 
 /* Keeps only the newest mark of each node. False: `mark` is not newer. */
@@ -68,7 +68,8 @@ static bool merge(json_t *known, const json_t *heard, bool *ret_is_full)
 {
 	bool is_new = false;
 	size_t i;
-	json_t *set = json_object(), *o;
+	json_t *o;
+	json_auto_t *set = json_object();
 
 	json_array_foreach(known, i, o) json_object_set_new(set, json_string_value(o), json_null());
 	json_array_foreach(heard, i, o)
@@ -86,7 +87,6 @@ static bool merge(json_t *known, const json_t *heard, bool *ret_is_full)
 		json_object_set_new(set, json_string_value(o), json_null());
 		json_array_append(known, o);
 	}
-	json_decref(set);
 	return is_new;
 }
 
@@ -104,14 +104,14 @@ static void say_full(struct revoked *r)
 bool revoked_take(struct revoked *r, const json_t *heard)
 {
 	const json_t *o;
-	json_t *known;
 	bool is_new, is_full = false;
 	size_t i;
 
 	if (!json_is_array(heard))
 		return false;
 	json_array_foreach(heard, i, o) if (!is_serial(json_string_value(o))) return false;
-	known = r->list != NULL ? json_loads(r->list, 0, NULL) : json_array();
+	json_auto_t *known = r->list != NULL ? json_loads(r->list, 0, NULL) : json_array();
+
 	is_new = merge(known, heard, &is_full);
 	if (is_full)
 		say_full(r);
@@ -120,19 +120,18 @@ bool revoked_take(struct revoked *r, const json_t *heard)
 		r->list = json_dumps(known, JSON_COMPACT);
 		revoked_save(r);
 	}
-	json_decref(known);
 	return is_new;
 }
 
 void revoked_load(struct revoked *r)
 {
 	char path[512], line[64];
-	json_t *list = json_array();
+	json_auto_t *list = json_array();
 	bool is_damaged = false;
-	FILE *f;
 
 	snprintf(path, sizeof path, "%s/tls/revoked", this_node->config->state_dir);
-	f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
+
 	while (f != NULL && fgets(line, sizeof line, f) != NULL) {
 		line[strcspn(line, "\n")] = '\0';
 		for (char *c = line; *c != '\0'; c++)
@@ -144,8 +143,5 @@ void revoked_load(struct revoked *r)
 	}
 	if (is_damaged || (f != NULL && ferror(f)) || (f == NULL && !save_is_absent(path)))
 		log_error("trust", "%s is unreadable or damaged: copy it from another node", path);
-	if (f != NULL)
-		fclose(f);
 	r->list = json_dumps(list, JSON_COMPACT);
-	json_decref(list);
 }

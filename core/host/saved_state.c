@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/host/member.h"
 #include "core/link/codec.h"
 #include "core/node/heartbeats.h"
@@ -26,17 +27,15 @@ void saved_voters_load(void)
 {
 	char path[512], line[1024] = "", names[900];
 	struct voter_set v = {0};
-	FILE *f;
 
 	voters_path(path, sizeof path);
-	f = fopen(path, "re");
+	AUTO(fclose_local) FILE *f = fopen(path, "re");
+
 	if (f == NULL && errno == ENOENT)
 		return;
 	is_set_lost = f == NULL || fgets(line, sizeof line, f) == NULL || strchr(line, '\n') == NULL ||
 	              sscanf(line, "%" SCNu64 " %899s", &v.number, names) != 2 ||
 	              !codec_set_parse(this_node->config, names, &v.members);
-	if (f != NULL)
-		(void)fclose(f);
 	is_set_saved = !is_set_lost;
 	if (is_set_lost)
 		log_error("membership",
@@ -92,7 +91,7 @@ enum failsafe saved_failsafe_load(const char *group)
 {
 	enum failsafe f = FAILSAFE_COUNT;
 	char path[512], line[32] = "";
-	FILE *file = fopen(failsafe_path(group, path, sizeof path), "re");
+	AUTO(fclose_local) FILE *file = fopen(failsafe_path(group, path, sizeof path), "re");
 
 	if (file == NULL && errno == ENOENT)
 		return FAILSAFE_DEFAULT;
@@ -100,8 +99,6 @@ enum failsafe saved_failsafe_load(const char *group)
 		line[strcspn(line, "\n")] = '\0';
 		f = failsafe_parse(line);
 	}
-	if (file != NULL)
-		(void)fclose(file);
 	if (f != FAILSAFE_COUNT)
 		return f;
 	log_error("node", "%s is unreadable or damaged -> failsafe is off until the leader sends the setting", path);

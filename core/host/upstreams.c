@@ -5,6 +5,7 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
+#include "core/base/try.h"
 #include "core/config/replication_auth.h"
 #include "core/crypto/chain.h"
 #include "core/crypto/pki.h"
@@ -83,12 +84,11 @@ static bool is_of_cluster(const char *chain)
 
 static void look_at_own(struct group *g)
 {
-	struct buf served = {};
+	AUTO(buf_done) struct buf served = {};
 	char *chain = nullptr;
 
 	if (mailbox_read(g->name, AUTH_SERVED_FILE, &g->stamp, &served))
 		chain = chain_complete(served.data);
-	buf_done(&served);
 	if (chain == nullptr)
 		return;
 	if (is_of_cluster(chain))
@@ -137,9 +137,8 @@ static enum verdict judge(const struct upstream *u, int node)
 static int save_verdict(const struct group *g, int node, enum verdict verdict, struct err *e)
 {
 	const struct upstream *u = &g->upstreams[node];
-	struct buf text = {};
+	AUTO(buf_done) struct buf text = {};
 	char path[PATH_MAX];
-	int rc;
 
 	snprintf(path, sizeof path, "%s/config/%s/" AUTH_UPSTREAM_FILE, this_node->config->state_dir, g->name,
 	         this_node->config->nodes[node].address);
@@ -153,9 +152,7 @@ static int save_verdict(const struct group *g, int node, enum verdict verdict, s
 		buf_puts(&text, AUTH_UNVERIFIED "its certificate is not valid at this host's time: renew it, or set the clock");
 	else
 		buf_puts(&text, AUTH_UNVERIFIED "its node runs an earlier release: upgrade it");
-	rc = save_file(path, text.data, text.len, 0640, e);
-	buf_done(&text);
-	return rc;
+	return save_file(path, text.data, text.len, 0640, e);
 }
 
 static void keep_verdict(struct group *g, int node)

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/crypto/token.h"
 #include "core/host/helpers.h"
@@ -184,11 +185,10 @@ static bool is_receiver(int node)
 static void send_block(const struct vip *v, size_t index, int node)
 {
 	struct connection_block block = connection_table_block(&v->table, index);
-	char *data = token_base64_encode(&block, sizeof block);
+	AUTO(free_local) char *data = token_base64_encode(&block, sizeof block);
 
 	outbox_send_object(node, json_pack("{s:s,s:s,s:b,s:i,s:i,s:s}", "t", "vip-clients", "vip", v->text, "held", v->is_held,
 	                                   "block", (int)index, "blocks", (int)v->table.blocks, "data", data));
-	free(data);
 }
 
 static void send_changes(struct vip *v)
@@ -218,12 +218,11 @@ static bool read_block(const json_t *frame, struct connection_block *ret)
 {
 	const char *text = object_text(frame, "data");
 	size_t size = 0;
-	char *data = token_base64_decode(text, strlen(text), &size);
+	AUTO(free_local) char *data = token_base64_decode(text, strlen(text), &size);
 	bool is_valid = data != NULL && size == sizeof *ret;
 
 	if (is_valid)
 		memcpy(ret, data, size);
-	free(data);
 	return is_valid;
 }
 

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/listen.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/host/helpers.h"
 #include "core/host/system/syn_probe.h"
 #include "core/node/child_sock.h"
@@ -50,15 +51,13 @@ static bool is_unbound(const struct vip_report *report)
 {
 	struct sockaddr_storage at;
 	const int on = 1;
+	AUTO(close_local)
 	int fd = listen_fill(report->address, report->port, &at) ? socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
-	bool is_free;
 
 	if (fd < 0)
 		return false;
-	is_free = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-	          bind(fd, (struct sockaddr *)&at, sizeof at) == 0;
-	close(fd);
-	return is_free;
+	return setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+	       bind(fd, (struct sockaddr *)&at, sizeof at) == 0;
 }
 
 static void end_link_probes(struct vip_probe *p, struct vip_report *report)

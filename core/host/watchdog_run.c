@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/host/effects.h"
 #include "core/host/system/watchdog.h"
 #include "core/node/heartbeats.h"
@@ -35,14 +36,18 @@ static int check_timeout(int timeout_s, struct err *e)
 	               this_node->member.profile->name);
 }
 
+static int reopen_watchdog(int timeout_s, struct err *e)
+{
+	close_watchdog();
+	TRY(check_timeout(timeout_s, e));
+	return watchdog_open(this_node->config->watchdog.device, timeout_s, &dog.fd, e);
+}
+
 static void arm_watchdog(int timeout_s)
 {
 	struct err e = ERR_INIT;
-	int rc = check_timeout(timeout_s, &e);
+	int rc = reopen_watchdog(timeout_s, &e);
 
-	close_watchdog();
-	if (rc == ERR_OK)
-		rc = watchdog_open(this_node->config->watchdog.device, timeout_s, &dog.fd, &e);
 	dog.has_failed = rc != ERR_OK;
 	snprintf(dog.error, sizeof dog.error, "%s%.180s", rc != ERR_OK ? "watchdog: " : "", e.text);
 	if (rc == ERR_OK)
@@ -68,15 +73,13 @@ static int check_unarmed(struct err *e)
 {
 	const char *device = this_node->config->watchdog.device;
 	int timeout_s = watchdog_timeout_s(this_node->member.profile);
-	int rc = check_timeout(timeout_s, e);
 
-	if (rc == ERR_OK)
-		rc = watchdog_inspect(device, timeout_s, e);
-	if (rc != ERR_OK || !dog.has_failed)
-		return rc;
-	rc = watchdog_disarm(device, e);
-	dog.has_failed = rc != ERR_OK;
-	return rc;
+	TRY(check_timeout(timeout_s, e));
+	TRY(watchdog_inspect(device, timeout_s, e));
+	if (dog.has_failed)
+		TRY(watchdog_disarm(device, e));
+	dog.has_failed = false;
+	return ERR_OK;
 }
 
 static void check_required(void)
@@ -84,7 +87,8 @@ static void check_required(void)
 	struct hb_extra *own = heartbeats_own();
 	struct err e = ERR_INIT;
 
-	if (clock_now_ms() < dog.check_ms || this_node->config->watchdog.mode != WATCHDOG_REQUIRED || this_node->member.profile == NULL)
+	if (clock_now_ms() < dog.check_ms || this_node->config->watchdog.mode != WATCHDOG_REQUIRED ||
+	    this_node->member.profile == NULL)
 		return;
 	dog.check_ms = clock_now_ms() + CHECK_EVERY_MS;
 	own->lacks_watchdog = dog.fd < 0 && !config_is_arbiter(this_node->config) && check_unarmed(&e) != ERR_OK;
@@ -112,8 +116,8 @@ void watchdog_run_start(void)
 	struct err e = ERR_INIT;
 
 	/* A process before this one may have left it counting; a primary that still runs has it armed again at once. */
-	dog.has_failed =
-	        this_node->config->watchdog.mode != WATCHDOG_OFF && watchdog_disarm(this_node->config->watchdog.device, &e) != ERR_OK;
+	dog.has_failed = this_node->config->watchdog.mode != WATCHDOG_OFF &&
+	                 watchdog_disarm(this_node->config->watchdog.device, &e) != ERR_OK;
 	if (dog.has_failed)
 		log_warn("watchdog", "%s -> not used", e.text);
 }

@@ -3,8 +3,11 @@
 #define HTTP_TRANSFER_H
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <curl/curl.h>
+
+DEFINE_RELEASE(CURL *, curl_easy_cleanup)
 
 struct transfer {
 	const char *url;

@@ -399,8 +399,8 @@ static int find_successor(int64_t now)
 	for (i = 0; i < this_node->config->nodes_count; i++) {
 		const struct last_heartbeat *l = heartbeats_of(i);
 
-		if ((int)i == this_node->self || this_node->config->nodes[i].role == NODE_ARBITER ||
-		    l->heartbeat.is_leaving || now - l->at_ms > this_node->member.profile->silence_ms)
+		if ((int)i == this_node->self || this_node->config->nodes[i].role == NODE_ARBITER || l->heartbeat.is_leaving ||
+		    now - l->at_ms > this_node->member.profile->silence_ms)
 			continue;
 		/* The last leader sends the leadership through the arbiter if it cannot reach the primary's node. Raft brings
 		 * that node's store up to date before it hands over. */

@@ -1,5 +1,6 @@
 #include "core/run/check.h"
 
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "core/config/catalog.h"
 #include "core/config/catalog_compare.h"
@@ -10,8 +11,8 @@
 #include "core/base/object.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
+#include "core/os/resolve.h"
 #include "core/run/check_files.h"
-#include "core/run/check_identity.h"
 #include "core/setup/local_api.h"
 #include "core/setup/system/address_probe.h"
 #include "core/setup/system/network.h"
@@ -46,8 +47,7 @@ int check_servers(struct config *c, struct err *e)
 			fprintf(stderr, "mhad: not checked: %s\n", e->text);
 			continue;
 		}
-		if (rc != ERR_OK)
-			return rc;
+		TRY(rc);
 		if (stat(inst->bin_dir, &st) != 0 || !S_ISDIR(st.st_mode))
 			return err_set(e, ERR_NOTFOUND,
 			               "instances: bin_dir \"%s\" of group \"%s\" is not a directory: install %s or set "
@@ -64,7 +64,7 @@ static int ask_vipd(const struct config *c, const char *bin_dir, const char *con
 	const char *const argv[] = {path, "--config", config_path, "--check", NULL};
 	struct spawn_opts o = SPAWN_INIT;
 	struct spawned proc;
-	int rc, status = 0;
+	int status = 0;
 
 	snprintf(path, sizeof path, "%s/mha-vipd", bin_dir);
 	o.argv = argv;
@@ -72,9 +72,7 @@ static int ask_vipd(const struct config *c, const char *bin_dir, const char *con
 	if (supervise_has_vipd_caps())
 		o.ambient_caps = UINT64_C(1) << CAP_NET_ADMIN | UINT64_C(1) << CAP_NET_RAW;
 	o.parent_death_signal = SIGTERM; /* lets it remove its temporary tables */
-	rc = spawn_start(&o, &proc, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(spawn_start(&o, &proc, e));
 	while (waitpid(proc.pid, &status, 0) < 0 && errno == EINTR)
 		;
 	close(proc.pidfd);
@@ -94,12 +92,66 @@ static int check_owners(const struct config *c, struct err *e)
 	return ERR_OK;
 }
 
+static int compare_name(const struct config *c, const char *key, const char *recorded, const char *given, struct err *e)
+{
+	if (recorded[0] == '\0' || strcmp(recorded, given) == 0)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "%s: the state in %s belongs to %s \"%s\", not \"%s\": correct %s or state_dir", key,
+	               c->state_dir, key, recorded, given, key);
+}
+
+/* The cluster has registered the address of node.yaml. */
+static bool is_moved(const struct config *c)
+{
+	static struct roster roster;
+
+	if (roster_load(c, &roster, NULL) != ERR_OK)
+		return false;
+	for (const struct roster_node *n = roster.nodes; n < roster.nodes + roster.count; n++)
+		if (strcmp(n->name, c->node) == 0 && resolve_is_same(n->address, c->address) && n->raft_port == c->ports.raft)
+			return true;
+	return false;
+}
+
+static void warn_about_address(const struct config *c, const char *recorded)
+{
+	char given[INET6_ADDRSTRLEN + sizeof "[]:65535"];
+
+	snprintf(given, sizeof given, strchr(c->address, ':') != NULL ? "[%s]:%u" : "%s:%u", c->address, c->ports.raft);
+	if (strcmp(recorded, given) != 0 && !is_moved(c))
+		fprintf(stderr,
+		        "mhad: warning: node \"%s\" is registered at %s, not %s: it cannot rejoin until you restore address "
+		        "and "
+		        "ports, or run `mha-shell node move %s %s` on another node, or `mhad readdress` on all\n",
+		        c->node, recorded, given, c->node, c->address);
+}
+
+/* Refuses a renamed node or cluster. A changed address is only a warning, because the node starts as soon as the cluster has
+ * registered it. A node without state passes. */
+static int check_identity(const struct config *c, struct err *e)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/store/node.json", c->state_dir);
+	json_auto_t *identity = json_load_file(path, 0, NULL);
+	const char *state = object_text(identity, "state");
+
+	if (identity == NULL && access(path, R_OK) == 0)
+		return err_set(e, ERR_INVAL, "%s is damaged: restore it, or replace the node", path);
+	if (strcmp(state, "embedded") == 0) /* it takes the name that node.yaml gives it */
+		return ERR_OK;
+	TRY(compare_name(c, "node", object_text(identity, "name"), c->node, e));
+	if (!str_is_one_of(state, "member|joining"))
+		return ERR_OK;
+	warn_about_address(c, object_text(identity, "address"));
+	return compare_name(c, "cluster", object_text(identity, "cluster"), c->cluster, e);
+}
+
 static int check_catalog(struct config *c, struct err *e)
 {
-	json_t *copy;
+	json_auto_t *copy = NULL;
 	int rc = catalog_apply(c, &copy, e) == ERR_OK ? catalog_compare(c, json_object_get(copy, "catalog"), e) : ERR_IO;
 
-	json_decref(copy);
 	config_restore_listed(c);
 	if (rc != ERR_OK && rc != ERR_INVAL)
 		fprintf(stderr, "mhad: warning: %s\n", e->text);
@@ -155,28 +207,21 @@ static int check_vips_are_free(const struct config *c, struct err *e)
 
 int check_host(struct config *c, const char *bin_dir, const char *config_path, struct err *e)
 {
-	int rc = config_check_conflicts(c, e);
-
-	if (rc == ERR_OK)
-		rc = check_owners(c, e);
-	if (rc == ERR_OK)
-		rc = check_servers(c, e);
-	if (rc == ERR_OK)
-		rc = supervise_find_users(c, e);
-	if (rc == ERR_OK)
-		rc = check_files(c, e);
-	if (rc == ERR_OK)
-		rc = check_identity(c, e);
-	if (rc == ERR_OK)
-		rc = check_catalog(c, e);
-	if (rc != ERR_OK || !config_needs_vipd(c))
-		return rc;
+	TRY(config_check_conflicts(c, e));
+	TRY(check_owners(c, e));
+	TRY(check_servers(c, e));
+	TRY(supervise_find_users(c, e));
+	TRY(check_files(c, e));
+	TRY(check_identity(c, e));
+	TRY(check_catalog(c, e));
+	if (!config_needs_vipd(c))
+		return ERR_OK;
 	/* Who may not run mha-vipd does without it, and needs no vip.allow. */
 	if (!supervise_has_vipd_caps() && access(c->vip_allow, R_OK) != 0) {
 		fprintf(stderr, "mhad: could not check that \"%s\" lists the VIPs and ports: %s\n", c->vip_allow,
 		        strerror(errno));
 		return ERR_OK;
 	}
-	rc = ask_vipd(c, bin_dir, config_path, e);
-	return rc == ERR_OK ? check_vips_are_free(c, e) : rc;
+	TRY(ask_vipd(c, bin_dir, config_path, e));
+	return check_vips_are_free(c, e);
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/file.h"
 #include "core/base/listen.h"
+#include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "core/crypto/cert_files.h"
 #include "core/crypto/trust_files.h"
@@ -74,8 +75,7 @@ static int check_writable(const char *key, const char *dir, const char *user, st
 {
 	char path[PATH_MAX];
 
-	if (find_existing(key, dir, path, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(find_existing(key, dir, path, e));
 	if (strcmp(path, dir) == 0 || access_as(user, path, W_OK | X_OK) == 0)
 		return check_access(key, path, user, W_OK | X_OK, e);
 	return err_set(e, ERR_INVAL, "%s: the OS user \"%s\" cannot create \"%s\": run `install -d -m 700 -o %s %s`", key, user,
@@ -101,8 +101,7 @@ static int check_data_root(const struct config_instance *engine, struct err *e)
 {
 	char path[PATH_MAX];
 
-	if (find_existing("data_root", engine->data_dir, path, e) != ERR_OK)
-		return ERR_INVAL;
+	TRY(find_existing("data_root", engine->data_dir, path, e));
 	return check_access("data_root", path, engine->os_user, access(engine->data_dir, F_OK) == 0 ? W_OK | X_OK : X_OK, e);
 }
 
@@ -110,48 +109,29 @@ static int check_server(const struct config *c, struct config_instance *inst, bo
 {
 	char dir[PATH_MAX];
 	unsigned major = 0;
-	int rc;
 
 	if (engine_of(inst->engine)->is_simulated)
 		return ERR_OK;
-	rc = is_engine ? bin_dir_resolve(c, inst, e) : ERR_OK;
+	if (is_engine)
+		TRY(bin_dir_resolve(c, inst, e));
 	if (engine_of(inst->engine)->has_majors)
 		major = bin_dir_data_major(inst->data_dir);
-	if (rc == ERR_OK && inst->bin_dir[0] != '\0' && (major == 0 || bin_dir_find(c, inst, major, dir, NULL) != ERR_OK))
-		rc = bin_dir_check(inst, e);
-	if (rc == ERR_OK)
-		rc = check_os_user(c, inst, e);
-	if (rc == ERR_OK)
-		rc = is_engine ? check_data_root(inst, e) : check_writable("data_dir", inst->data_dir, inst->os_user, e);
-	return rc == ERR_OK ? rc : err_wrap(e, is_engine ? "engines: \"%s\"" : "instances: group \"%s\"", inst->group);
-}
-
-static int check_node_certificate(const struct config *c, struct err *e)
-{
-	struct pki_expiry expiry;
-	struct err dates = ERR_INIT;
-	int rc = cert_files_check_node(c, false, &expiry, e);
-
-	if (rc == ERR_OK && cert_files_check_node(c, true, &expiry, &dates) != ERR_OK)
-		fprintf(stderr, "mhad: warning: %s\n", dates.text); /* a node starts with a certificate that is out of date */
-	return rc;
+	if (inst->bin_dir[0] != '\0' && (major == 0 || bin_dir_find(c, inst, major, dir, NULL) != ERR_OK))
+		TRY(bin_dir_check(inst, e));
+	TRY(check_os_user(c, inst, e));
+	return is_engine ? check_data_root(inst, e) : check_writable("data_dir", inst->data_dir, inst->os_user, e);
 }
 
 static int check_server_certificate(const struct config *c, struct err *e)
 {
-	char *server = NULL, *ca = NULL, *joined = NULL;
-	int rc = trust_read_file(c->tls.server, &server, e);
+	AUTO(mem_free_secret_local) char *server = NULL;
+	AUTO(mem_free_secret_local) char *joined = NULL;
+	AUTO(free_local) char *ca = NULL;
 
-	if (rc == ERR_OK)
-		rc = trust_read_file(c->tls.ca, &ca, e);
-	if (rc == ERR_OK)
-		rc = cert_files_join_server(server, ca, &joined, e);
-	if (rc == ERR_OK)
-		rc = cert_files_check_server(c, joined, e);
-	mem_free_secret(joined);
-	mem_free_secret(server);
-	free(ca);
-	return rc == ERR_OK ? rc : err_wrap(e, "tls: server: \"%s\"", c->tls.server);
+	TRY(trust_read_file(c->tls.server, &server, e));
+	TRY(trust_read_file(c->tls.ca, &ca, e));
+	TRY(cert_files_join_server(server, ca, &joined, e));
+	return cert_files_check_server(c, joined, e);
 }
 
 static bool can_read(const char *path)
@@ -164,30 +144,32 @@ static int check_certificates(const struct config *c, struct err *e)
 	const char *const files[][2] = {{"tls: ca", c->tls.ca},         {"tls: cert", c->tls.cert}, {"tls: key", c->tls.key},
 	                                {"tls: server", c->tls.server}, {"sql: cert", c->sql.cert}, {"sql: key", c->sql.key}};
 	struct pki_expiry expiry;
-	int rc = ERR_OK;
+	struct err dates = ERR_INIT;
 
-	for (size_t i = 0; rc == ERR_OK && i < countof(files); i++)
-		rc = check_access(files[i][0], files[i][1], c->user, R_OK, e);
-	if (rc == ERR_OK && can_read(c->tls.key))
-		rc = check_node_certificate(c, e);
-	if (rc == ERR_OK && can_read(c->tls.server) && c->instances_count + c->engines_count > 0)
-		rc = check_server_certificate(c, e);
-	if (rc == ERR_OK && can_read(c->sql.key))
-		rc = cert_files_check_sql(c, &expiry, e);
-	return rc;
+	for (size_t i = 0; i < countof(files); i++)
+		TRY(check_access(files[i][0], files[i][1], c->user, R_OK, e));
+	if (can_read(c->tls.key)) {
+		TRY(cert_files_check_node(c, false, &expiry, e));
+		if (cert_files_check_node(c, true, &expiry, &dates) != ERR_OK) /* a node starts with one that is out of date */
+			fprintf(stderr, "mhad: warning: %s\n", dates.text);
+	}
+	if (can_read(c->tls.server) && c->instances_count + c->engines_count > 0 && check_server_certificate(c, e) != ERR_OK)
+		return err_wrap(e, "tls: server: \"%s\"", c->tls.server);
+	if (can_read(c->sql.key))
+		TRY(cert_files_check_sql(c, &expiry, e));
+	return ERR_OK;
 }
 
 /* 0: unknown. */
 static unsigned long read_keepalive(const char *name)
 {
 	char path[64];
-	struct buf text = {0};
+	AUTO(buf_done) struct buf text = {0};
 	unsigned long value = 0;
 
 	snprintf(path, sizeof path, "/proc/sys/net/ipv4/tcp_keepalive_%s", name);
 	if (file_read_tail(path, 32, &text, NULL) == ERR_OK && text.len > 0)
 		value = strtoul(text.data, NULL, 10);
-	buf_done(&text);
 	return value;
 }
 
@@ -234,21 +216,18 @@ static void warn_about_host(const struct config *c)
 
 int check_files(struct config *c, struct err *e)
 {
-	int rc = check_writable("state_dir", c->state_dir, NULL, e);
-
-	if (rc == ERR_OK)
-		rc = check_writable("run_dir", c->run_dir, NULL, e);
-	for (unsigned i = 0; rc == ERR_OK && i < c->instances_count; i++)
-		rc = check_server(c, &c->instances[i], false, e);
-	for (unsigned i = 0; rc == ERR_OK && i < c->engines_count; i++)
-		rc = check_server(c, &c->engines[i], true, e);
-	if (rc == ERR_OK)
-		rc = check_certificates(c, e);
-	if (rc == ERR_OK)
-		rc = check_access("fence: command", c->fence.command, c->user, X_OK, e);
-	if (rc == ERR_OK && c->watchdog.mode == WATCHDOG_REQUIRED)
-		rc = check_access("watchdog: device", c->watchdog.device, NULL, F_OK, e);
-	if (rc == ERR_OK)
-		warn_about_host(c);
-	return rc;
+	TRY(check_writable("state_dir", c->state_dir, NULL, e));
+	TRY(check_writable("run_dir", c->run_dir, NULL, e));
+	for (unsigned i = 0; i < c->instances_count; i++)
+		if (check_server(c, &c->instances[i], false, e) != ERR_OK)
+			return err_wrap(e, "instances: group \"%s\"", c->instances[i].group);
+	for (unsigned i = 0; i < c->engines_count; i++)
+		if (check_server(c, &c->engines[i], true, e) != ERR_OK)
+			return err_wrap(e, "engines: \"%s\"", c->engines[i].group);
+	TRY(check_certificates(c, e));
+	TRY(check_access("fence: command", c->fence.command, c->user, X_OK, e));
+	if (c->watchdog.mode == WATCHDOG_REQUIRED)
+		TRY(check_access("watchdog: device", c->watchdog.device, NULL, F_OK, e));
+	warn_about_host(c);
+	return ERR_OK;
 }

@@ -9,6 +9,7 @@
 #include "core/backup/repo_flush.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/crypto/trust_files.h"
 #include "core/host/effects.h"
 #include "core/host/helpers.h"
@@ -210,10 +211,8 @@ static int start(struct config *config, bool has_vipd, struct err *e)
 {
 	struct link_handlers lh = {NULL, deliver, peers_up, peer_down, peers_refused, peers_hello, api_request, api_answered};
 	struct store_handlers sh = {NULL, store_connected, store_disconnected, store_notified};
-	int rc = node_start(config, has_vipd && config_needs_vipd(config), begin_stop, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(node_start(config, has_vipd && config_needs_vipd(config), begin_stop, e));
 	uv_timer_init(this_node->loop, &run.timer);
 	uv_prepare_init(this_node->loop, &run.before_wait);
 	uv_signal_init(this_node->loop, &run.sigterm);
@@ -221,9 +220,7 @@ static int start(struct config *config, bool has_vipd, struct err *e)
 	trust_files_repair(config);
 	deliver_start();
 	parts_start();
-	rc = node_listen(&lh, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(node_listen(&lh, e));
 	member_set_hello();
 	helpers_connect();
 	records_start(&sh, lease_connected);

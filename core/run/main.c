@@ -5,6 +5,7 @@
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/config.h"
 #include "core/config/config_hosts.h"
 #include "core/config/roster.h"
@@ -162,6 +163,23 @@ static bool is_arbiter(const struct config *c)
 	return false;
 }
 
+static int prepare_host(struct config *c, struct err *e)
+{
+	/* Said before anything is started or changed: a server that is not installed would be missed in the middle of a
+	 * failover. */
+	TRY(check_servers(c, e));
+	return supervise_make_dirs(c, e);
+}
+
+/* The launcher starts first, so that the database servers stay outside the sandbox. */
+static int confine(bool needs_launcher, bool may_chown, struct err *e)
+{
+	if (needs_launcher)
+		TRY(launcher_start(e));
+	TRY(unit_confine(e));
+	return privileges_reduce(may_chown, e);
+}
+
 static int run_parent(struct config *c, const struct options *o)
 {
 	static struct supervisor s;
@@ -169,7 +187,8 @@ static int run_parent(struct config *c, const struct options *o)
 	const char *bin_dir = bin_dir_of(o, buf);
 	struct err e = ERR_INIT;
 	bool has_data = !is_arbiter(c);
-	int lock_fd, code;
+	int code;
+	AUTO(close_local) int lock_fd = -1;
 
 	if (bin_dir == NULL)
 		return EX_FAILED;
@@ -181,9 +200,7 @@ static int run_parent(struct config *c, const struct options *o)
 	backup_mounts_make_writable();
 	if (has_data && unit_enter_host_mounts(&e) != ERR_OK)
 		log_warn("node", "%s -> database servers can write only to the ReadWritePaths= of mhad.service", e.text);
-	/* Said before anything is started or changed: a server that is not installed would be missed in the middle of a
-	 * failover. */
-	if (check_servers(c, &e) != ERR_OK || supervise_make_dirs(c, &e) != ERR_OK) {
+	if (prepare_host(c, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
 		return EXIT_CONFIG;
 	}
@@ -191,20 +208,16 @@ static int run_parent(struct config *c, const struct options *o)
 		log_error("node", "%s", e.text);
 		return EX_FAILED;
 	}
-	if (removed_keys_delete(c)) {
-		close(lock_fd);
+	if (removed_keys_delete(c))
 		return EXIT_CONFIG;
-	}
 	if (config_save_hosts(c, &e) != ERR_OK)
 		log_warn("node", "host names will be resolved by each process: %s", e.text);
 	if (log_level_share(c->run_dir, &e) != ERR_OK)
 		log_warn("node", "the log level cannot be changed at run time: %s", e.text);
 	priority_permit();
 	memory_lock_permit();
-	if ((has_data && launcher_start(&e) != ERR_OK) || unit_confine(&e) != ERR_OK ||
-	    privileges_reduce(c->engines_count > 0, &e) != ERR_OK) {
+	if (confine(has_data, c->engines_count > 0, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
-		close(lock_fd);
 		return EX_FAILED;
 	}
 	log_writer_start();
@@ -216,7 +229,6 @@ static int run_parent(struct config *c, const struct options *o)
 		supervise_done(&s);
 		(void)removed_keys_delete(c);
 	}
-	close(lock_fd);
 	return code;
 }
 
@@ -240,7 +252,7 @@ static int exec_task(char **argv)
 {
 	struct err e = ERR_INIT;
 
-	if (unit_confine(&e) == ERR_OK && privileges_reduce(false, &e) == ERR_OK)
+	if (confine(false, false, &e) == ERR_OK)
 		return exec_program("mha-dbd", argv);
 	fprintf(stderr, "mhad: %s\n", e.text);
 	return EX_FAILED;

@@ -2,6 +2,7 @@
 
 #include "core/base/file.h"
 #include "core/base/log.h"
+#include "core/base/try.h"
 #include "core/setup/admit.h"
 
 #include <errno.h>
@@ -61,7 +62,7 @@ bool removed_keys_delete(const struct config *c)
 		return false;
 	for (const struct place *p = places; p < places + countof(places); p++) {
 		char pattern[PATH_MAX];
-		glob_t dirs = {};
+		AUTO(globfree) glob_t dirs = {};
 
 		snprintf(pattern, sizeof pattern, "%s/%s", c->state_dir, p->dirs);
 		(void)glob(pattern, GLOB_ONLYDIR, nullptr, &dirs);
@@ -73,7 +74,6 @@ bool removed_keys_delete(const struct config *c)
 			log_error("membership", "could not delete the cluster's keys: %s: start mhad to try again", e.text);
 			is_complete = false;
 		}
-		globfree(&dirs);
 	}
 	if (is_complete)
 		log_info("membership", "deleted the cluster's keys from this host; the databases' files are kept");

@@ -123,9 +123,10 @@ static int take_answer(const struct config *c, const struct token *t, const char
 
 static char *make_body(const struct config *c, const struct token *t, const char *request, bool is_renewal)
 {
-	json_auto_t *o = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:i,s:i,s:s,s:s}", "node", c->node, "id", t->id, "secret", t->secret,
-	                      "request", request, "address", c->address, "peer_port", c->ports.peer, "raft_port", c->ports.raft,
-	                      "sql_port", c->ports.sql, "role", node_role_names[c->role], "failure_domain", c->failure_domain);
+	json_auto_t *o =
+	        json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:i,s:i,s:s,s:s}", "node", c->node, "id", t->id, "secret", t->secret,
+	                  "request", request, "address", c->address, "peer_port", c->ports.peer, "raft_port", c->ports.raft,
+	                  "sql_port", c->ports.sql, "role", node_role_names[c->role], "failure_domain", c->failure_domain);
 
 	if (is_renewal)
 		json_object_set_new(o, "renew", json_true());

@@ -131,7 +131,8 @@ static int plan_stop(const struct plan *p, const json_t *instance, const json_t 
 	pid_t pid = (pid_t)object_number(survey, "pid");
 
 	dialog_say("warning: no known service runs the server (process %d): make sure that nothing starts it again", (int)pid);
-	(void)err_set(e, ERR_REFUSED, "the server is running: give --stop-existing to have it restarted as the group's primary");
+	(void)err_set(e, ERR_REFUSED,
+	              "the server is running: give --stop-existing to have it restarted as the group's primary");
 	if (!is_stopped_by_driver(instance) && p->options->stop_existing == NULL && p->options->dry_run == NULL &&
 	    !dialog_confirm(e, "restart it?"))
 		return ERR_REFUSED;
@@ -286,16 +287,17 @@ int adoption_continue(struct plan *p, const struct config *c, struct err *e)
 {
 	const struct config_instance *inst = c->instances;
 
-	if (c->instances_count == 0 || !server_has_database(inst->engine, inst->data_dir) || engine_of(inst->engine)->is_stopped_by_driver)
+	if (c->instances_count == 0 || !server_has_database(inst->engine, inst->data_dir) ||
+	    engine_of(inst->engine)->is_stopped_by_driver)
 		return ERR_OK;
 	STR_COPY(p->cluster, c->cluster);
 	STR_COPY(p->node, c->node);
 	STR_COPY(p->address, c->address);
 	p->ports = c->ports;
 
-	json_auto_t *instance = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:s}", "group", inst->group, "engine", inst->engine, "bin_dir",
-	                     inst->bin_dir, "os_user", inst->os_user, "data_dir", inst->data_dir, "port", inst->port,
-	                     "replication_user", inst->replication_user);
+	json_auto_t *instance = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i,s:s}", "group", inst->group, "engine", inst->engine,
+	                                  "bin_dir", inst->bin_dir, "os_user", inst->os_user, "data_dir", inst->data_dir,
+	                                  "port", inst->port, "replication_user", inst->replication_user);
 	json_auto_t *variables = json_array();
 	json_auto_t *request = make_request(p, instance, variables);
 	json_auto_t *survey = NULL;

@@ -93,9 +93,9 @@ static int check_logins(const struct plan *p, struct opening opening, struct err
 	list_opened(logins, false, opening, &names);
 	if (names.len > 0)
 		return err_set(e, ERR_REFUSED,
-		             "it would answer at more addresses, where these need no password: %s; require a password, or "
-		             "remove them",
-		             names.data);
+		               "it would answer at more addresses, where these need no password: %s; require a password, or "
+		               "remove them",
+		               names.data);
 	list_opened(logins, true, opening, &names);
 	if (names.len == 0)
 		return ERR_OK;

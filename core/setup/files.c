@@ -277,11 +277,12 @@ int files_install(const struct plan *p, struct err *e)
 	TRY(required_provide(p->instances, e));
 	TRY(locate_permits(p, allow_path, e));
 	if (has_permits)
-		TRY(write_lines(allow_path, "The addresses, interfaces and ports that the cluster may use here", p->permits, e));
+		TRY(write_lines(allow_path, "The addresses, interfaces and ports that the cluster may use here", p->permits,
+		                e));
 	if (p->listen != NULL)
 		TRY(write_lines(listen_allow_path(allow_path, listen_path),
-		                 "The SQL ports answer only at loopback, the node's address, the VIPs and the addresses below",
-		                 p->listen, e));
+		                "The SQL ports answer only at loopback, the node's address, the VIPs and the addresses below",
+		                p->listen, e));
 	TRY(dialog_check_interrupt(e));
 
 	if (p->survey != NULL) {

@@ -85,8 +85,8 @@ static int create_group(const struct init *n, const struct progress *progress, s
 {
 	const struct first_group *g = &n->group;
 	json_auto_t *body = json_pack("{s:s,s:i,s:s,s:s,s:[s*]}", "engine", g->engine, "port",
-	                         n->options.port != 0 ? n->options.port : engine_of(g->engine)->port, "durability",
-	                         g->durability, "node", n->config->node, "vips", g->vip[0] != '\0' ? g->vip : NULL);
+	                              n->options.port != 0 ? n->options.port : engine_of(g->engine)->port, "durability",
+	                              g->durability, "node", n->config->node, "vips", g->vip[0] != '\0' ? g->vip : NULL);
 	char path[128];
 
 	dialog_say("creating group %s", g->name);
@@ -219,7 +219,10 @@ static int run(struct init *n, struct err *e)
 			TRY(adoption_continue(n->plan, n->config, e));
 	}
 
-	struct progress progress = {.config = n->config, .timeout_ms = o->timeout_ms, .is_repeated = !n->is_fresh, .is_unattended = o->secret_file != NULL};
+	struct progress progress = {.config = n->config,
+	                            .timeout_ms = o->timeout_ms,
+	                            .is_repeated = !n->is_fresh,
+	                            .is_unattended = o->secret_file != NULL};
 
 	TRY(service_start(n->config, o->config, n->is_fresh, e));
 	TRY(progress_wait_for_node(&progress, e));

@@ -153,8 +153,9 @@ static int compare_clients(const struct setup_options *o, const struct config_in
 
 	for (char *rest = copy, *word; (word = strsep(&rest, ", ")) != NULL;)
 		if (word[0] != '\0' && (!network_parse(word, net) || !has_rule_for(server, net)))
-			return err_set(e, ERR_REFUSED, "%s has no hba rule for %.60s: add one with `mha-shell group edit-config`",
-			             o->config, word);
+			return err_set(e, ERR_REFUSED,
+			               "%s has no hba rule for %.60s: add one with `mha-shell group edit-config`", o->config,
+			               word);
 	return ERR_OK;
 }
 
@@ -198,11 +199,13 @@ static int refuse_dir(const struct plan *p, const char *engine, const char *dir,
 	(void)glob(path, GLOB_BRACE | GLOB_ONLYDIR, NULL, &children);
 	for (size_t i = 0; i < children.gl_pathc; i++)
 		if (server_has_database(engine, children.gl_pathv[i]))
-			return err_set(e, ERR_REFUSED, "%s is not a data directory: to adopt the database below it, give --data-dir %s",
-			             dir, children.gl_pathv[i]);
+			return err_set(e, ERR_REFUSED,
+			               "%s is not a data directory: to adopt the database below it, give --data-dir %s", dir,
+			               children.gl_pathv[i]);
 	return err_set(e, ERR_REFUSED,
-	             "%s is not empty and holds no %s database: give --data-dir an empty directory, or the one that `%s` shows",
-	             dir, engine, engine_of(engine)->data_dir_query);
+	               "%s is not empty and holds no %s database: give --data-dir an empty directory, or the one that `%s` "
+	               "shows",
+	               dir, engine, engine_of(engine)->data_dir_query);
 }
 
 static int examine_data(struct plan *p, struct first_group *g, const char *dir, struct err *e)
@@ -324,8 +327,7 @@ int init_plan(struct plan *p, struct first_group *g, struct err *e)
 	TRY(plan_network(p, g, &net, e));
 	if (g->engine != NULL)
 		TRY(plan_database(p, g, net, e));
-	if (o->dry_run != NULL && engine_of(g->engine)->has_option_files &&
-	    strcmp(g->durability, "sync") == 0)
+	if (o->dry_run != NULL && engine_of(g->engine)->has_option_files && strcmp(g->durability, "sync") == 0)
 		dialog_say("synchronous replicas use sync_relay_log=1 unless you set it: two disk flushes per statement, which "
 		           "can "
 		           "cut the write rate to a fraction\nsync_relay_log=10000 avoids that, but the last commits can be "

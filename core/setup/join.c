@@ -87,7 +87,8 @@ static int write_minimal(struct join *j, struct err *e)
 
 	if (resolve_address(j->options.address, address, e) != ERR_OK)
 		return err_wrap(e, "--address");
-	buf_printf(&b, "cluster: %s\nnode: %s\nrole: %s\naddress: %s\n", t->cluster, t->node, node_role_names[t->role], address);
+	buf_printf(&b, "cluster: %s\nnode: %s\nrole: %s\naddress: %s\n", t->cluster, t->node, node_role_names[t->role],
+	           address);
 	buf_printf(&b, "%stls: {mode: %s}\n", geteuid() == 0 && getpwnam(PLAN_USER) != NULL ? "user: " PLAN_USER "\n" : "",
 	           tls_mode_names[t->mode]);
 	TRY(save_file(j->options.config, b.data, b.len, 0644, e));
@@ -158,10 +159,11 @@ static int compare(const struct join *j, struct err *e)
 		return err_set(e, ERR_INVAL, "the join token of node \"%s\" is for role %s, but %s has role: %s", c->node,
 		               node_role_names[t->role], o->config, node_role_names[c->role]);
 	if (o->role != NULL && strcasecmp(o->role, node_role_names[c->role]) != 0)
-		return err_set(e, ERR_INVAL, "node \"%s\" has role %s, but --role is %s", c->node, node_role_names[c->role], o->role);
+		return err_set(e, ERR_INVAL, "node \"%s\" has role %s, but --role is %s", c->node, node_role_names[c->role],
+		               o->role);
 	if (c->tls.mode != t->mode)
-		return err_set(e, ERR_INVAL, "the cluster's tls mode is \"%s\", but %s has \"%s\"", tls_mode_names[t->mode], o->config,
-		               tls_mode_names[c->tls.mode]);
+		return err_set(e, ERR_INVAL, "the cluster's tls mode is \"%s\", but %s has \"%s\"", tls_mode_names[t->mode],
+		               o->config, tls_mode_names[c->tls.mode]);
 	TRY(options_compare(o, c, e));
 	/* The cluster would look for the node there. */
 	if (!listen_is_here(c->address))

@@ -229,7 +229,8 @@ static int try_all(struct contact *k, const char *body, struct join_reply *reply
 	return err_set(e, ERR_UNREACHABLE, "no member is reachable: %s", all.data);
 }
 
-static int post_in_rounds(const struct config *c, const struct token *t, const char *body, struct join_reply *ret, struct err *e)
+static int post_in_rounds(const struct config *c, const struct token *t, const char *body, struct join_reply *ret,
+                          struct err *e)
 {
 	AUTO(contact_done) struct contact k = {.token = t};
 	int64_t start_ms = clock_now_ms();

@@ -32,7 +32,8 @@ static int choose_role(struct plan *p, const struct token *t, struct err *e)
 		p->role = NODE_ARBITER;
 	}
 	if (p->role != t->role && (is_named || p->role != NODE_ARBITER))
-		return err_set(e, ERR_INVAL, "the join token is for role %s, but --role is %s", node_role_names[t->role], node_role_names[p->role]);
+		return err_set(e, ERR_INVAL, "the join token is for role %s, but --role is %s", node_role_names[t->role],
+		               node_role_names[p->role]);
 	return ERR_OK;
 }
 
@@ -144,8 +145,8 @@ static int add_instance(struct plan *p, const json_t *model, const json_t *recor
 	TRY(find_server(p, model, record, &server, e));
 	const char *engine = object_text(server, "engine");
 	json_t *instance = json_pack("{s:s,s:s++,s:I}", "group", group, "data_dir",
-	                     p->options->data_root != NULL ? p->options->data_root : engine_of(engine)->data_root, "/", group,
-	                     "port", object_number(model, "port"));
+	                             p->options->data_root != NULL ? p->options->data_root : engine_of(engine)->data_root, "/",
+	                             group, "port", object_number(model, "port"));
 
 	json_object_update(instance, server);
 	json_array_append_new(p->instances, instance);
@@ -161,9 +162,9 @@ static int examine_data(struct plan *p, const char *dir, struct err *e)
 		return ERR_OK;
 	}
 	(void)err_set(e, ERR_REFUSED,
-	             "%s is not empty: move it away, or give --reuse-data if it is this host's earlier copy of the cluster's "
-	             "database",
-	             dir);
+	              "%s is not empty: move it away, or give --reuse-data if it is this host's earlier copy of the cluster's "
+	              "database",
+	              dir);
 	return p->options->reuse_data != NULL || dialog_confirm(e, "reuse it?") ? ERR_OK : ERR_REFUSED;
 }
 
@@ -180,7 +181,7 @@ static int refuse_used_logs(const json_t *server, struct err *e)
 		snprintf(pattern, sizeof pattern, "%s%s", json_string_value(json_array_get(paths, i)), logs);
 		if (glob(pattern, GLOB_BRACE, NULL, &found) == 0)
 			return err_set(e, ERR_REFUSED, "%s would be replaced: stop the old server and move its logs away",
-			             found.gl_pathv[0]);
+			               found.gl_pathv[0]);
 	}
 	return ERR_OK;
 }

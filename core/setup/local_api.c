@@ -27,7 +27,7 @@ static int read_answer(long status, const struct buf *text, json_t **ret, struct
 		return err_set(e, ERR_NOQUORUM, "%s", message[0] != '\0' ? message : "the cluster has no leader");
 	if (status < HTTP_OK || status >= HTTP_REDIRECTION || answer == NULL)
 		return err_set(e, code, "%s%s%s", message[0] != '\0' ? message : "invalid response from mhad",
-		             hint[0] != '\0' ? ": " : "", hint);
+		               hint[0] != '\0' ? ": " : "", hint);
 	if (ret != NULL)
 		*ret = json_incref(answer);
 	return ERR_OK;

@@ -36,7 +36,8 @@ static const struct row {
         {SETUP_INIT, "data-dir", "DIR", AT(data_dir),
          "the group's data directory on this host; an existing database is adopted"},
         {SETUP_INIT, "clients", "NET,...", AT(clients), "PostgreSQL: networks that may log in, besides that of the VIP"},
-        {SETUP_INIT, "client-tls", "MODE", AT(client_tls_text), "TLS for SQL clients on other hosts: required (default) or offered"},
+        {SETUP_INIT, "client-tls", "MODE", AT(client_tls_text),
+         "TLS for SQL clients on other hosts: required (default) or offered"},
         {SETUP_INIT, "compatibility", "MODE", AT(compatibility),
          "openGauss, Vastbase: permanent SQL mode of new databases, such as A, B or PG"},
         {SETUP_INIT, "durability", "MODE", AT(durability), "sync (default) or async"},
@@ -252,7 +253,8 @@ static int compare_node(const struct setup_options *o, const struct config *c, s
 	    strcmp(name_from_text(o->failure_domain, name), domain) != 0)
 		return refuse_change(o, "failure_domain", domain, o->failure_domain, e);
 	if (o->client_tls != SQL_TLS_OMITTED && o->client_tls != c->sql.tls)
-		return refuse_change(o, "sql: tls", c->sql.tls != SQL_TLS_OMITTED ? sql_tls_names[c->sql.tls] : "no value", o->client_tls_text, e);
+		return refuse_change(o, "sql: tls", c->sql.tls != SQL_TLS_OMITTED ? sql_tls_names[c->sql.tls] : "no value",
+		                     o->client_tls_text, e);
 	return compare_profile(o, c, e);
 }
 

@@ -15,7 +15,7 @@ struct setup_options {
 	const char *bin_dir, *os_user, *data_root, *stop_existing, *secret_file;
 	const char *vip, *engine, *cluster, *group, *port_text, *data_dir, *clients, *profile, *durability; /* init */
 	const char *dry_run, *from, *credentials, *backup, *hosts, *compatibility, *dialect;                /* init */
-	const char *client_tls_text;                                                                             /* init */
+	const char *client_tls_text;                                                                        /* init */
 	const char *role, *reuse_data;                                                                      /* join */
 	const char *open_accounts;                                                                          /* init */
 	char **token;              /* its pieces, up to a NULL; with secret_file, the first host */

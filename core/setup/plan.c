@@ -156,8 +156,8 @@ static int find_address(struct plan *p, const char *vip, struct err *e)
 		return err_set(e, ERR_INVAL, "this host has no network address: configure one, or give --address");
 	if (count > 1)
 		return err_set(e, ERR_INVAL,
-		             "this host has several addresses (%.300s): choose the one for the other nodes with --address",
-		             list.data);
+		               "this host has several addresses (%.300s): choose the one for the other nodes with --address",
+		               list.data);
 	return ERR_OK;
 }
 
@@ -300,7 +300,7 @@ int plan_claim_port(struct plan *p, uint16_t port, const char *flag, struct err 
 	if (!is_found)
 		return ERR_OK;
 	(void)err_set(e, ERR_REFUSED, "%s %s port %u: give --stop-existing to stop and disable it (its data is kept)%s",
-	             service.description, service.is_running ? "uses" : "starts at boot and would use", port, other);
+	              service.description, service.is_running ? "uses" : "starts at boot and would use", port, other);
 	if (p->options->stop_existing == NULL && !host_is_same_file(service.data_dir, p->options->data_dir) &&
 	    !dialog_confirm(e, "stop and disable it?"))
 		return ERR_REFUSED;

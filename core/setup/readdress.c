@@ -135,7 +135,7 @@ static int add_move(const struct job *j, const char *kind, const char *old, json
 		return err_set(e, ERR_INVAL, "the clone would share %s with its original: add %s=NEW", old, old);
 	if (is_permitted(j, "", kind, old) && !is_permitted(j, j->mapping.data, kind, moved))
 		return err_set(e, ERR_INVAL, "%s would not permit the %s %s: map both the subnet and %s", j->config->vip_allow,
-		             kind, moved, old);
+		               kind, moved, old);
 	json_object_set_new(moves, moved, json_string(old));
 	return ERR_OK;
 }
@@ -148,12 +148,12 @@ static int check_own_address(const struct job *j, const struct roster_node *own,
 
 	if (!listen_is_here(moved))
 		return err_set(e, ERR_REFUSED,
-		             "node %s would be at %s, which this host does not have: configure it first, or add %s=NEW",
-		             own->name, moved, own->address);
+		               "node %s would be at %s, which this host does not have: configure it first, or add %s=NEW",
+		               own->name, moved, own->address);
 	if (is_vacated && !j->is_clone && network_connect(own->address, own->peer_port) == 0)
 		return err_set(e, ERR_REFUSED,
-		             "a node is running at %s: give --clone if this host is a copy of it, otherwise --force",
-		             own->address);
+		               "a node is running at %s: give --clone if this host is a copy of it, otherwise --force",
+		               own->address);
 	if (strcmp(moved, own->address) != 0 && address_probe(moved, NULL, &used) == ERR_EXISTS)
 		return err_set(e, ERR_REFUSED, "%s: give this host an unused address", used.text);
 	return ERR_OK;
@@ -210,10 +210,10 @@ static int check_new_vip(const struct job *j, const json_t *vips, const char *ol
 		return err_set(e, ERR_REFUSED, "%s is an address of this host: add %s=NEW with an unused address", vip, old);
 	if (found == ERR_EXISTS && is_new && !may_be_ours(j, vip))
 		return err_set(e, ERR_REFUSED, "%s: add %s=NEW with an unused address, or --force if that machine is a member",
-		             why.text, old);
+		               why.text, old);
 	if (found == ERR_NOTFOUND && is_served)
 		return err_set(e, ERR_REFUSED, "VIP %s; configure the network first, or correct `dev` in %s", why.text,
-		             j->config->vip_allow);
+		               j->config->vip_allow);
 	if (found != ERR_OK && found != ERR_EXISTS && is_served)
 		dialog_say("warning: could not check that the VIP is unused: %s", why.text);
 	return ERR_OK;

@@ -227,10 +227,10 @@ static int check_owners(const struct rebuild *r, const struct config *c, const s
 	}
 	if (commands.len > 0)
 		return err_set(e, ERR_REFUSED,
-		             "this host's users have other IDs than the old cluster's: use `chown -R` to give %s (in a copy, "
-		             "if the old cluster "
-		             "still runs), and repeat this command",
-		             commands.data);
+		               "this host's users have other IDs than the old cluster's: use `chown -R` to give %s (in a copy, "
+		               "if the old cluster "
+		               "still runs), and repeat this command",
+		               commands.data);
 	return ERR_OK;
 }
 
@@ -366,7 +366,8 @@ int rebuild_store(const struct rebuild *r, const struct progress *p, bool is_pla
 	if (c->user != NULL && (user = getpwnam(c->user)) != NULL && lchown(copy, user->pw_uid, user->pw_gid) != 0)
 		return err_sys(e, errno, "could not change the owner of %s", copy);
 	dialog_say("restoring the store");
-	TRY(post(p, "/v1/cluster/init", json_pack("{s:s,s:s,s:b}", "restore", copy, "repository", r->address, "groups", false), e));
+	TRY(post(p, "/v1/cluster/init", json_pack("{s:s,s:s,s:b}", "restore", copy, "repository", r->address, "groups", false),
+	         e));
 	return progress_wait(p, PROGRESS_LEADER, NULL, e);
 }
 
@@ -391,9 +392,10 @@ static int await_restore(const struct progress *p, const char *name, struct err 
 			continue;
 		if (strcmp(object_text(last, "result"), "ok") != 0)
 			return err_set(e, ERR_REFUSED,
-			             "group %s was not restored (%s): continue with `mha-shell group restore %s` and a target, "
-			             "or remove the group",
-			             name, object_text(last, "error"), name);
+			               "group %s was not restored (%s): continue with `mha-shell group restore %s` and a "
+			               "target, "
+			               "or remove the group",
+			               name, object_text(last, "error"), name);
 		dialog_say("group %s is restored to %s", name, clock_format_wall(object_number(last, "reached_at"), at));
 		if (object_text(last, "error")[0] != '\0')
 			dialog_say("warning: group %s: %s", name, object_text(last, "error"));
@@ -482,9 +484,9 @@ int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err
 	char copy[PATH_MAX];
 
 	TRY(post(p, "/v1/backup/init",
-	              json_pack("{s:s,s:O,s:O*,s:b}", "repository", r->address, "credentials", r->credentials, "settings",
-	                        json_object_get(r->layout, "settings"), "read_only", true),
-	              e));
+	         json_pack("{s:s,s:O,s:O*,s:b}", "repository", r->address, "credentials", r->credentials, "settings",
+	                   json_object_get(r->layout, "settings"), "read_only", true),
+	         e));
 	for (size_t i = 0; i < json_array_size(groups); i++)
 		TRY(create_group(p, json_array_get(groups, i), e));
 	for (size_t i = 0; i < json_array_size(vips); i++)

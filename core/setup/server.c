@@ -64,8 +64,9 @@ static int find_major(const struct engine *engine, const char *data_dir, unsigne
 		return err_set(e, ERR_INVAL, "several %s servers are installed (%.300s): choose one with --bin-dir",
 		               engine->title, list.data);
 	if (major != 0)
-		return err_set(e, ERR_NOTFOUND, "the cluster runs %s %u, which was not found here: install it, or give --bin-dir",
-		               engine->title, major);
+		return err_set(e, ERR_NOTFOUND,
+		               "the cluster runs %s %u, which was not found here: install it, or give --bin-dir", engine->title,
+		               major);
 	if (all.len == 0)
 		return err_set(e, ERR_NOTFOUND, "no %s server was found: install one, or give its directory with --bin-dir",
 		               engine->title);

@@ -128,8 +128,7 @@ static void add_connect(struct buf *b, const struct config *c, const json_t *sta
 	if (engine->has_host_accounts) {
 		buf_printf(b, "  Connect:  %s -h %s -P %d -u USER -p", engine->client, address, port);
 		if (is_verified)
-			buf_printf(b, " --ssl-ca=%s/" CA_FILE " %s", c->state_dir,
-			           engine->verify_option);
+			buf_printf(b, " --ssl-ca=%s/" CA_FILE " %s", c->state_dir, engine->verify_option);
 		buf_puts(b, "\n");
 	} else if (is_verified) {
 		add_verifying_psql(b, c, address, port, "postgres");

@@ -40,7 +40,7 @@ static int take_if_removed(struct job *j, struct err *e)
 		return err_wrap(e, "the cluster must be running to confirm that group %s was removed", j->group);
 	if (object_find(json_object_get(answer, "groups"), "name", j->group) != NULL)
 		return err_set(e, ERR_REFUSED, "group %s is still managed: run `mha-shell group remove %s` first", j->group,
-		             j->group);
+		               j->group);
 	return catalog_removed_take(j->config, j->group, &j->inst, &id, e);
 }
 

@@ -4,6 +4,7 @@
 #include "core/base/err.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -108,12 +109,8 @@ static void make_writable(const char *path)
 void backup_mounts_make_writable(void)
 {
 	const char *value = getenv("MHA_UNIT_BACKUP_PATHS");
-	char *paths, *rest;
+	AUTO(free_local) char *paths = value != NULL ? mem_strdup(value) : NULL;
 
-	if (value == NULL)
-		return;
-	paths = rest = mem_strdup(value);
-	while (rest != NULL)
+	for (char *rest = paths; rest != NULL;)
 		make_writable(strsep(&rest, ":"));
-	free(paths);
 }

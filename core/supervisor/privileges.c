@@ -1,5 +1,7 @@
 #include "core/supervisor/privileges.h"
 
+#include "core/base/try.h"
+
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -45,7 +47,6 @@ int privileges_reduce(bool may_chown, struct err *e)
 {
 	uint64_t kept = BIT(CAP_SETUID) | BIT(CAP_SETGID) | BIT(CAP_KILL) | BIT(CAP_NET_ADMIN) | BIT(CAP_NET_RAW);
 	cap_value_t cap;
-	int rc;
 
 	if (may_chown)
 		kept |= BIT(CAP_CHOWN);
@@ -54,9 +55,7 @@ int privileges_reduce(bool may_chown, struct err *e)
 	for (cap = 0; cap_get_bound(cap) >= 0; cap++)
 		if (!is_kept(cap, kept) && cap_drop_bound(cap) != 0)
 			break;
-	rc = keep(kept, e);
-	if (rc != ERR_OK)
-		return rc;
+	TRY(keep(kept, e));
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
 		return err_sys(e, errno, "no_new_privs");
 	umask(077);

@@ -5,6 +5,7 @@
 #include "core/base/file.h"
 #include "core/base/log.h"
 #include "core/base/log_level.h"
+#include "core/base/try.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
@@ -381,7 +382,7 @@ static void run_task(const struct supervisor *s, const char *uid, int fd)
 	const char *argv[] = {"mhad", "--key-task", NULL}, *user = find_server_user(s->config, uid);
 	struct spawn_opts o = SPAWN_INIT;
 	struct err e = ERR_INIT;
-	struct buf program = {0};
+	AUTO(buf_done) struct buf program = {0};
 	struct spawned worker;
 	int rc;
 
@@ -403,7 +404,6 @@ static void run_task(const struct supervisor *s, const char *uid, int fd)
 		close(worker.pidfd);
 	else
 		log_error("backup", "could not start a worker: %s", e.text);
-	buf_done(&program);
 }
 
 /* A compromised control process can only restart its own node's children, and start or stop what node.yaml permits. */
@@ -543,34 +543,29 @@ static void notify_ready(void)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un sa = {.sun_family = AF_UNIX};
-	int fd;
 
 	if (path == NULL || !str_copy(sa.sun_path, sizeof sa.sun_path, path))
 		return;
 	if (sa.sun_path[0] == '@')
 		sa.sun_path[0] = '\0';
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	AUTO(close_local) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
 	if (fd < 0)
 		return;
 	if (sendto(fd, "READY=1", 7, MSG_NOSIGNAL, (struct sockaddr *)&sa,
 	           (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) < 0)
 		log_warn("node", "could not notify the service manager (NOTIFY_SOCKET) that the node is ready: %s",
 		         strerror(errno));
-	close(fd);
 }
 
 /* Ready is who answers mha-shell: what is typed after `systemctl start` must find the control process. */
 static bool is_answering(const struct supervisor *s)
 {
 	struct sockaddr_un sa = {.sun_family = AF_UNIX};
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	bool is_open;
+	AUTO(close_local) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	config_path_api(s->config, sa.sun_path);
-	is_open = fd >= 0 && connect(fd, (struct sockaddr *)&sa, sizeof sa) == 0;
-	if (fd >= 0)
-		close(fd);
-	return is_open;
+	return fd >= 0 && connect(fd, (struct sockaddr *)&sa, sizeof sa) == 0;
 }
 
 /* A node whose control process does not come up runs all the same, and says why in its log. Returns when to look again. */

@@ -1,3 +1,4 @@
+#include "core/base/try.h"
 #include "core/supervisor/supervise.h"
 
 #include "core/base/file.h"
@@ -51,24 +52,21 @@ int supervise_find_users(const struct config *c, struct err *e)
 static int make_dir(const char *path, uid_t uid, gid_t gid, mode_t mode, struct err *e)
 {
 	struct stat st;
-	int fd, rc;
 
 	/* With reduced privileges another user's directory cannot be opened. */
 	if (lstat(path, &st) == 0 && st.st_mode == (S_IFDIR | mode) && st.st_uid == uid && st.st_gid == gid)
 		return ERR_OK;
-	rc = file_make_dirs(path, 0755, e);
-	if (rc != ERR_OK)
-		return rc;
-	fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	TRY(file_make_dirs(path, 0755, e));
+	AUTO(close_local) int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
 	if (fd < 0)
 		return err_sys(e, errno, "directory \"%s\"", path);
 	/* The mode comes first: without CAP_FOWNER it cannot be changed after the directory has been given away. */
 	if (fstat(fd, &st) != 0 ||
 	    ((geteuid() == 0 || st.st_uid == geteuid()) && (st.st_mode & 07777) != mode && fchmod(fd, mode) != 0) ||
 	    (geteuid() == 0 && (st.st_uid != uid || st.st_gid != gid) && fchown(fd, uid, gid) != 0))
-		rc = err_sys(e, errno, "could not set owner and mode of directory \"%s\"", path);
-	close(fd);
-	return rc;
+		return err_sys(e, errno, "could not set owner and mode of directory \"%s\"", path);
+	return ERR_OK;
 }
 
 /* run_dir: an instance's guard makes its socket there. If it runs as another user than ours, its group may write, with the
@@ -105,25 +103,25 @@ static const struct {
         {"roster", 0755},
 };
 
+static void restore_umask(const mode_t *old)
+{
+	umask(*old);
+}
+
 int supervise_make_group_dirs(const struct config *c, const char *group, const char *os_user, struct err *e)
 {
-	mode_t old = umask(022);
+	AUTO(restore_umask) const mode_t old = umask(022);
 	uid_t uid, dbd_uid;
 	gid_t gid, dbd_gid;
 	char path[512];
-	int rc = find_ids(c->user, &uid, &gid, e);
 
-	if (rc == ERR_OK)
-		rc = find_ids(os_user, &dbd_uid, &dbd_gid, e);
+	TRY(find_ids(c->user, &uid, &gid, e));
+	TRY(find_ids(os_user, &dbd_uid, &dbd_gid, e));
 	snprintf(path, sizeof path, "%s/dbd/%s", c->state_dir, group);
-	if (rc == ERR_OK)
-		rc = make_dir(path, dbd_uid, dbd_gid, 0700, e);
+	TRY(make_dir(path, dbd_uid, dbd_gid, 0700, e));
 	/* The group's configuration: written by the control process, read by the server's group, which the files inherit. */
 	snprintf(path, sizeof path, "%s/config/%s", c->state_dir, group);
-	if (rc == ERR_OK)
-		rc = make_dir(path, uid, dbd_gid, 02750, e);
-	umask(old);
-	return rc;
+	return make_dir(path, uid, dbd_gid, 02750, e);
 }
 
 /* An existing one is left as its administrator made it. */
@@ -135,9 +133,8 @@ static int make_data_root(const struct config_instance *engine, struct err *e)
 
 	if (lstat(engine->data_dir, &st) == 0)
 		return ERR_OK;
-	if (find_ids(engine->os_user, &uid, &gid, e) != ERR_OK || make_dir(engine->data_dir, uid, gid, 0755, e) != ERR_OK)
-		return err_wrap(e, "engines: data_root");
-	return ERR_OK;
+	TRY(find_ids(engine->os_user, &uid, &gid, e));
+	return make_dir(engine->data_dir, uid, gid, 0755, e);
 }
 
 /* A store without a member list may be an application's, which could not open it again once it had another owner. */
@@ -158,41 +155,29 @@ static int check_store_owner(const struct config *c, uid_t uid, struct err *e)
 	               c->state_dir, (unsigned)st.st_uid, (unsigned)uid, (unsigned)uid, c->state_dir);
 }
 
-static int make_all(const struct config *c, struct err *e)
-{
-	uid_t uid;
-	gid_t gid;
-	char path[512];
-	unsigned i;
-	int rc;
-
-	rc = find_ids(c->user, &uid, &gid, e);
-	if (rc != ERR_OK)
-		return err_wrap(e, "user");
-	rc = check_store_owner(c, uid, e);
-	if (rc == ERR_OK)
-		rc = make_run_dir(c, uid, gid, e);
-	if (rc == ERR_OK)
-		rc = make_dir(c->state_dir, geteuid(), getegid(), 0755, e);
-	for (i = 0; rc == ERR_OK && i < sizeof state_dirs / sizeof state_dirs[0]; i++) {
-		snprintf(path, sizeof path, "%s/%s", c->state_dir, state_dirs[i].name);
-		rc = make_dir(path, uid, gid, state_dirs[i].mode, e);
-	}
-	for (i = 0; rc == ERR_OK && i < c->instances_count; i++)
-		rc = supervise_make_group_dirs(c, c->instances[i].group, c->instances[i].os_user, e);
-	for (i = 0; rc == ERR_OK && i < c->engines_count; i++)
-		rc = make_data_root(&c->engines[i], e);
-	return rc;
-}
-
 int supervise_make_dirs(const struct config *c, struct err *e)
 {
 	/* Parents that other users pass through: a stricter umask of whoever starts us would lock these out. */
-	mode_t old = umask(022);
-	int rc = make_all(c, e);
+	AUTO(restore_umask) const mode_t old = umask(022);
+	uid_t uid;
+	gid_t gid;
+	char path[512];
 
-	umask(old);
-	return rc;
+	if (find_ids(c->user, &uid, &gid, e) != ERR_OK)
+		return err_wrap(e, "user");
+	TRY(check_store_owner(c, uid, e));
+	TRY(make_run_dir(c, uid, gid, e));
+	TRY(make_dir(c->state_dir, geteuid(), getegid(), 0755, e));
+	for (size_t i = 0; i < countof(state_dirs); i++) {
+		snprintf(path, sizeof path, "%s/%s", c->state_dir, state_dirs[i].name);
+		TRY(make_dir(path, uid, gid, state_dirs[i].mode, e));
+	}
+	for (unsigned i = 0; i < c->instances_count; i++)
+		TRY(supervise_make_group_dirs(c, c->instances[i].group, c->instances[i].os_user, e));
+	for (unsigned i = 0; i < c->engines_count; i++)
+		if (make_data_root(&c->engines[i], e) != ERR_OK)
+			return err_wrap(e, "engines: data_root");
+	return ERR_OK;
 }
 
 int supervise_lock(const struct config *c, int *ret_fd, struct err *e)
@@ -240,8 +225,7 @@ int supervise_refill_run_dir(const struct config *c, int *lock_fd, struct err *e
 	uid_t uid;
 	gid_t gid;
 
-	if ((rc = find_ids(c->user, &uid, &gid, e)) != ERR_OK)
-		return rc;
+	TRY(find_ids(c->user, &uid, &gid, e));
 	setfsuid(uid);
 	rc = supervise_lock(c, lock_fd, e);
 	if (rc == ERR_OK) {

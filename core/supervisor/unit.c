@@ -1,5 +1,6 @@
 #include "core/supervisor/unit.h"
 
+#include "core/base/try.h"
 #include "core/config/engine.h"
 
 #include <errno.h>
@@ -40,24 +41,20 @@ static bool is_in_unit(void)
 
 int unit_enter_host_mounts(struct err *e)
 {
-	int own, host, rc = ERR_OK;
-
 	if (!is_in_unit())
 		return ERR_OK;
 	can_lock_memory = geteuid() == 0 && cap_get_bound(CAP_IPC_LOCK) > 0;
-	own = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
+	AUTO(close_local) int own = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
+
 	if (own < 0)
 		return err_sys(e, errno, "could not open /proc/self/ns/mnt");
-	host = open("/proc/1/ns/mnt", O_RDONLY | O_CLOEXEC);
-	if (host >= 0 && setns(host, CLONE_NEWNS) == 0) {
-		unit_mounts_fd = own;
-	} else {
-		rc = err_sys(e, errno, "could not enter the host's mount namespace");
-		close(own);
-	}
-	if (host >= 0)
-		close(host);
-	return rc;
+	AUTO(close_local) int host = open("/proc/1/ns/mnt", O_RDONLY | O_CLOEXEC);
+
+	if (host < 0 || setns(host, CLONE_NEWNS) != 0)
+		return err_sys(e, errno, "could not enter the host's mount namespace");
+	unit_mounts_fd = own;
+	own = -1;
+	return ERR_OK;
 }
 
 bool unit_is_in_host_mounts(void)

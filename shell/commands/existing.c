@@ -74,8 +74,7 @@ static int compare_group(const struct request *r, struct err *e)
 	const json_t *primary = object_find(json_object_get(r->item, "instances"), "node", api_string(r->item, "primary"));
 	char port[32];
 
-	if (o->engine != NULL &&
-	    compare("engine", api_string(r->item, "engine"), engine_spell(o->engine), e) != ERR_EXISTS)
+	if (o->engine != NULL && compare("engine", api_string(r->item, "engine"), engine_spell(o->engine), e) != ERR_EXISTS)
 		return e->code;
 	if (api_int(primary, "port", 0) != 0 && compare("port", api_text(primary, "port", port), o->port, e) != ERR_EXISTS)
 		return e->code;

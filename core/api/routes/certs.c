@@ -108,8 +108,8 @@ static void listed(void *arg, const struct store_answer *got)
 	list = json_array();
 	for (i = 0; i < PQntuples(got->res); i++)
 		json_array_append_new(list, row_json(got->res, i));
-	o = json_pack("{s:s,s:s,s:o}", "mode", tls_mode_names[this_node->config->tls.mode], "node", this_node->config->node, "certificates",
-	              list);
+	o = json_pack("{s:s,s:s,s:o}", "mode", tls_mode_names[this_node->config->tls.mode], "node", this_node->config->node,
+	              "certificates", list);
 	if (own != NULL)
 		json_object_set_new(o, "own", info_json(own));
 	if (trust_ca(&ca))

@@ -48,9 +48,10 @@ static json_t *instance_list(const struct config *c)
 
 static json_t *config_json(const struct config *c)
 {
-	return json_pack("{s:s,s:s,s:{s:i,s:i,s:i},s:s,s:s,s:s,s:s,s:o}", "role", node_role_names[c->role], "address", c->address, "ports",
-	                 "peer", c->ports.peer, "raft", c->ports.raft, "sql", c->ports.sql, "state_dir", c->state_dir,
-	                 "run_dir", c->run_dir, "tls", tls_mode_names[c->tls.mode], "sql_auth", sql_auth_names[c->sql.auth], "instances", instance_list(c));
+	return json_pack("{s:s,s:s,s:{s:i,s:i,s:i},s:s,s:s,s:s,s:s,s:o}", "role", node_role_names[c->role], "address",
+	                 c->address, "ports", "peer", c->ports.peer, "raft", c->ports.raft, "sql", c->ports.sql, "state_dir",
+	                 c->state_dir, "run_dir", c->run_dir, "tls", tls_mode_names[c->tls.mode], "sql_auth",
+	                 sql_auth_names[c->sql.auth], "instances", instance_list(c));
 }
 
 static json_t *link_list(void)

@@ -1,6 +1,7 @@
 #include "core/host/system/connection_table.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -83,7 +84,7 @@ static size_t sort_unique(struct vip_connection *list, size_t count)
 /* Removes from the sorted list what the table has already, and expires the other entries. Returns the new count. */
 static size_t match_slots(struct connection_table *t, struct vip_connection *open, size_t count, int64_t now_ms)
 {
-	bool *is_listed = mem_alloc(count + 1);
+	AUTO(free_local) bool *is_listed = mem_alloc(count + 1);
 	size_t kept = 0;
 
 	for (size_t i = 0; i < slot_count(t); i++) {
@@ -105,7 +106,6 @@ static size_t match_slots(struct connection_table *t, struct vip_connection *ope
 	for (size_t i = 0; i < count; i++)
 		if (!is_listed[i])
 			open[kept++] = open[i];
-	free(is_listed);
 	return kept;
 }
 

@@ -1,6 +1,7 @@
 #include "core/host/system/process_state.h"
 
 #include "core/base/process_stat.h"
+#include "core/base/try.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -25,10 +26,10 @@ struct process_state process_state_read(pid_t pid)
 	struct process_state all = {0};
 	const struct dirent *entry;
 	char path[300];
-	DIR *tasks;
 
 	snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
-	tasks = opendir(path);
+	AUTO(closedir_local) DIR *tasks = opendir(path);
+
 	if (tasks == NULL)
 		return all;
 	while ((entry = readdir(tasks)) != NULL) {
@@ -42,6 +43,5 @@ struct process_state process_state_read(pid_t pid)
 			all.activity = activity_of(thread.state);
 		all.cpu_ms += thread.cpu_ms;
 	}
-	closedir(tasks);
 	return all;
 }

@@ -1,5 +1,7 @@
 #include "core/host/system/watchdog.h"
 
+#include "core/base/try.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -76,11 +78,10 @@ static int check_stoppable(const char *device, struct stat *ret, struct err *e)
 static int open_device(const char *device, int *ret_fd, struct err *e)
 {
 	struct stat st;
-	int fd, rc = check_stoppable(device, &st, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	fd = open(device, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
+	TRY(check_stoppable(device, &st, e));
+	int fd = open(device, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
+
 	if (fd < 0)
 		return err_sys(e, errno, "%s", device);
 	*ret_fd = fd;
@@ -91,10 +92,8 @@ int watchdog_inspect(const char *device, int timeout_s, struct err *e)
 {
 	char text[ATTRIBUTE_SIZE];
 	struct stat st;
-	int rc = check_stoppable(device, &st, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(check_stoppable(device, &st, e));
 	if (access(device, W_OK) != 0)
 		return err_sys(e, errno, "%s", device);
 	if (!S_ISCHR(st.st_mode) && !S_ISFIFO(st.st_mode))
@@ -108,11 +107,11 @@ int watchdog_inspect(const char *device, int timeout_s, struct err *e)
 
 int watchdog_open(const char *device, int timeout_s, int *ret_fd, struct err *e)
 {
-	int fd, rc = open_device(device, &fd, e);
+	int fd = -1;
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = set_timeout(fd, device, timeout_s, e);
+	TRY(open_device(device, &fd, e));
+	int rc = set_timeout(fd, device, timeout_s, e);
+
 	if (rc != ERR_OK) {
 		watchdog_close(fd);
 		return rc;
@@ -134,11 +133,11 @@ void watchdog_feed(int fd)
 
 int watchdog_disarm(const char *device, struct err *e)
 {
-	int fd, rc = open_device(device, &fd, e);
+	int fd = -1;
 
-	if (rc == ERR_OK)
-		watchdog_close(fd);
-	return rc;
+	TRY(open_device(device, &fd, e));
+	watchdog_close(fd);
+	return ERR_OK;
 }
 
 void watchdog_close(int fd)

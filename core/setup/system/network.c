@@ -112,7 +112,7 @@ bool network_source(const char *to, char ret[INET6_ADDRSTRLEN])
 	if (fd < 0)
 		return false;
 	return connect(fd, (struct sockaddr *)&at, len) == 0 && getsockname(fd, (struct sockaddr *)&at, &len) == 0 &&
-	           getnameinfo((struct sockaddr *)&at, len, ret, INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) == 0;
+	       getnameinfo((struct sockaddr *)&at, len, ret, INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) == 0;
 }
 
 static int try_connection(int fd, const struct sockaddr_storage *to)

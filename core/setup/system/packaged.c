@@ -18,11 +18,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LINE_BYTES      8192
-#define PGDG_OLDEST     10
-#define PGDG_NEWEST     24
-#define FORMER_CONF     "before-mha.conf" /* pg_conftool requires the suffix */
-#define UNUSED_NOTICE   "# While mha4rdb runs this database, this file is NOT READ: use `mha-shell group edit-config`."
+#define LINE_BYTES    8192
+#define PGDG_OLDEST   10
+#define PGDG_NEWEST   24
+#define FORMER_CONF   "before-mha.conf" /* pg_conftool requires the suffix */
+#define UNUSED_NOTICE "# While mha4rdb runs this database, this file is NOT READ: use `mha-shell group edit-config`."
 
 static const char *start_conf(const struct packaged *p, char buf[PATH_MAX])
 {
@@ -64,8 +64,8 @@ static bool read_cluster(const char *line, uint16_t port, const char *data_dir, 
 	if (data_dir != NULL)
 		return host_is_same_file(data_dir, ret->data_dir) || host_is_same_file(data_dir, conf_dir);
 	return strcmp(port_text, wanted) == 0 &&
-	       (ret->is_running ||
-	        (ret->is_enabled && host_has_systemd() && HOST_RUN(NULL, "systemctl", "is-enabled", PACKAGED_CLUSTERS_UNIT) == ERR_OK));
+	       (ret->is_running || (ret->is_enabled && host_has_systemd() &&
+	                            HOST_RUN(NULL, "systemctl", "is-enabled", PACKAGED_CLUSTERS_UNIT) == ERR_OK));
 }
 
 static bool find_cluster(uint16_t port, const char *data_dir, struct packaged *ret)

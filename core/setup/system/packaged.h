@@ -8,9 +8,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define PACKAGED_NAME_BYTES  64
-#define PACKAGED_CLUSTERS_UNIT "postgresql" /* on Debian it stands for all clusters */
-#define PACKAGED_UNUSED_FILE "00-NOT-READ-by-mha4rdb.txt" /* beside the option files of a disabled MariaDB or MySQL */
+#define PACKAGED_NAME_BYTES    64
+#define PACKAGED_CLUSTERS_UNIT "postgresql"                 /* on Debian it stands for all clusters */
+#define PACKAGED_UNUSED_FILE   "00-NOT-READ-by-mha4rdb.txt" /* beside the option files of a disabled MariaDB or MySQL */
 
 struct packaged {
 	char description[3 * PACKAGED_NAME_BYTES];

@@ -218,8 +218,8 @@ void jobs_forget(int group)
 void jobs_start(struct world *w)
 {
 	for (int node = 0; node < w->node_count; node++)
-		jobs.nodes[node] =
-		        (struct config_node){.name = w->hosts[node].name, .role = w->hosts[node].is_arbiter ? NODE_ARBITER : NODE_DATA};
+		jobs.nodes[node] = (struct config_node){.name = w->hosts[node].name,
+		                                        .role = w->hosts[node].is_arbiter ? NODE_ARBITER : NODE_DATA};
 	jobs.config = (struct config){.nodes = jobs.nodes, .nodes_count = (unsigned)w->node_count};
 	sim_post(&w->q, w->q.now_us + TICK, (struct sim_event){.fn = on_tick});
 }
