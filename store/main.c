@@ -1,5 +1,6 @@
 /* mha-stored: the store of one host. Runs until SIGTERM or SIGINT; ends with 0 after a clean stop, 78 when the
  * configuration or the certificates do not let it start, 1 when something else does not. */
+#include "core/base/option.h"
 #include "core/config/config.h"
 #include "core/base/log.h"
 #include "core/base/log_writer.h"
@@ -20,27 +21,20 @@
 #include "store/offline/repair.h"
 #include "store/shim/workers.h"
 
-#include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <uv.h>
 
-#define EXIT_USAGE 2
-
-static const struct {
-	const char *name, *arg, *help;
-	char letter;
-} options[] = {
-        {"config", "FILE", "the node's configuration (node.yaml)", 'c'},
-        {"verify", "FILE", "verify a backup and list its contents; needs no configuration", 'v'},
-        {"extract", "FILE", "write a backup's database config to --output as a SQLite file", 'x'},
-        {"output", "FILE", "with --extract: the file to create or replace", 'o'},
-        {"json", NULL, "with --verify: print JSON", 'j'},
-        {"help", NULL, "print this help", 'h'},
-};
-#define OPTION_COUNT (sizeof options / sizeof *options)
+static const char usage[] = "mha-stored: the replicated store of an mha4rdb node\n\n"
+                            "  --config FILE       the node's configuration (node.yaml)\n"
+                            "  --verify FILE       verify a backup and list its contents; needs no configuration\n"
+                            "  --extract FILE      write a backup's database config to --output as a SQLite file\n"
+                            "  --output FILE       with --extract: the file to create or replace\n"
+                            "  --json              with --verify: print JSON\n"
+                            "  --help              print this help\n";
 
 struct program {
 	uv_loop_t loop;
@@ -52,14 +46,6 @@ struct program {
 	struct watch *watch;
 	bool is_stopping;
 };
-
-static void print_usage(FILE *f)
-{
-	fprintf(f, "mha-stored: the replicated store of an mha4rdb node\n\n");
-	for (size_t i = 0; i < OPTION_COUNT; i++)
-		fprintf(f, "  --%s %-*s %s\n", options[i].name, (int)(16 - strlen(options[i].name)),
-		        options[i].arg != NULL ? options[i].arg : "", options[i].help);
-}
 
 /* Verifies it, or with output extracts it. */
 static int read_backup(const char *path, const char *output, bool is_json)
@@ -75,39 +61,26 @@ static int read_backup(const char *path, const char *output, bool is_json)
 /* Returns the configuration's path, or NULL with *ret_exit set. */
 static const char *parse_options(int argc, char **argv, int *ret_exit)
 {
-	struct option longs[OPTION_COUNT + 1] = {0};
 	const char *path = NULL, *backup = NULL, *output = NULL;
 	bool is_json = false, is_extract = false;
-	int c;
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &path},
+	        {.name = "verify", .text = &backup},
+	        {.name = "extract", .text = &backup, .is_given = &is_extract},
+	        {.name = "output", .text = &output},
+	        {.name = "json", .is_given = &is_json},
+	        {.name = "help", .result = OPTION_HELP},
+	        {},
+	};
+	enum option_result result = option_parse(argc, argv, rows);
 
-	for (size_t i = 0; i < OPTION_COUNT; i++)
-		longs[i] = (struct option){options[i].name, options[i].arg != NULL, NULL, options[i].letter};
-	while ((c = getopt_long(argc, argv, "", longs, NULL)) != -1) {
-		is_extract = is_extract || c == 'x';
-		if (c == 'c')
-			path = optarg;
-		else if (c == 'v' || c == 'x')
-			backup = optarg;
-		else if (c == 'o')
-			output = optarg;
-		else if (c == 'j')
-			is_json = true;
-		else {
-			print_usage(c == 'h' ? stdout : stderr);
-			*ret_exit = c == 'h' ? 0 : EXIT_USAGE;
-			return NULL;
-		}
-	}
-	if (backup != NULL && path == NULL && optind == argc && is_extract == (output != NULL)) {
+	if (result == OPTION_OK && optind == argc && path != NULL)
+		return path;
+	if (result == OPTION_OK && optind == argc && backup != NULL && is_extract == (output != NULL))
 		*ret_exit = read_backup(backup, output, is_json);
-		return NULL;
-	}
-	if (path == NULL || optind != argc) {
-		print_usage(stderr);
-		*ret_exit = EXIT_USAGE;
-		return NULL;
-	}
-	return path;
+	else
+		*ret_exit = option_usage(result, usage);
+	return NULL;
 }
 
 /* --- stop: front end, leadership, admin commands, dqlite; each needs the ones after it --- */

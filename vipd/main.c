@@ -1,3 +1,4 @@
+#include "core/base/option.h"
 #include "core/base/try.h"
 #include "core/config/catalog.h"
 #include "core/config/config.h"
@@ -9,7 +10,6 @@
 #include "vipd/protocol.h"
 #include "vipd/sandbox.h"
 
-#include <getopt.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,22 +17,7 @@
 
 #define PROG          "mha-vipd"
 #define EXIT_WRONG    1
-#define EXIT_USAGE    2
 #define LOOK_EVERY_US 100000
-
-enum option_code { OPT_CONFIG = 1, OPT_ALLOW, OPT_TABLE, OPT_WAIT, OPT_UNLOAD, OPT_CHECK, OPT_PROBE, OPT_HELP };
-
-static const struct option options[] = {
-        {"config", required_argument, NULL, OPT_CONFIG},
-        {"allow", required_argument, NULL, OPT_ALLOW},
-        {"table", required_argument, NULL, OPT_TABLE},
-        {"wait", no_argument, NULL, OPT_WAIT},
-        {"unload", no_argument, NULL, OPT_UNLOAD},
-        {"check", no_argument, NULL, OPT_CHECK},
-        {"probe", required_argument, NULL, OPT_PROBE},
-        {"help", no_argument, NULL, OPT_HELP},
-        {NULL, 0, NULL, 0},
-};
 
 static const char usage[] = "usage: mha-vipd --config node.yaml [--allow FILE] [--table NAME] [--wait | --check]\n"
                             "       mha-vipd --unload [--table NAME] | --check\n"
@@ -49,34 +34,27 @@ static const char usage[] = "usage: mha-vipd --config node.yaml [--allow FILE] [
 
 struct arguments {
 	const char *config, *allow, *table, *probe;
-	int is_waiting, is_unload, is_check, is_help;
+	bool is_waiting, is_unload, is_check;
 };
 
-static int parse_arguments(int argc, char **argv, struct arguments *a)
+static enum option_result parse_arguments(int argc, char **argv, struct arguments *a)
 {
-	int opt;
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &a->config},
+	        {.name = "allow", .text = &a->allow},
+	        {.name = "table", .text = &a->table},
+	        {.name = "probe", .text = &a->probe},
+	        {.name = "wait", .is_given = &a->is_waiting},
+	        {.name = "unload", .is_given = &a->is_unload},
+	        {.name = "check", .is_given = &a->is_check},
+	        {.name = "help", .result = OPTION_HELP},
+	        {},
+	};
+	enum option_result result = option_parse(argc, argv, rows);
 
-	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {
-		if (opt == OPT_CONFIG)
-			a->config = optarg;
-		else if (opt == OPT_ALLOW)
-			a->allow = optarg;
-		else if (opt == OPT_TABLE)
-			a->table = optarg;
-		else if (opt == OPT_WAIT)
-			a->is_waiting = 1;
-		else if (opt == OPT_UNLOAD)
-			a->is_unload = 1;
-		else if (opt == OPT_CHECK)
-			a->is_check = 1;
-		else if (opt == OPT_PROBE)
-			a->probe = optarg;
-		else if (opt == OPT_HELP)
-			a->is_help = 1;
-		else
-			return -1;
-	}
-	return optind == argc && (a->config != NULL || a->probe != NULL || a->is_unload || a->is_check || a->is_help) ? 0 : -1;
+	if (result == OPTION_OK && (optind != argc || (a->config == NULL && a->probe == NULL && !a->is_unload && !a->is_check)))
+		return OPTION_WRONG;
+	return result;
 }
 
 /* The name becomes part of a script for nft. */
@@ -285,11 +263,10 @@ int main(int argc, char **argv)
 	struct allow allow;
 	bool is_configuration = false;
 	int rc;
+	enum option_result result = parse_arguments(argc, argv, &a);
 
-	if (parse_arguments(argc, argv, &a) != 0 || a.is_help) {
-		fputs(usage, a.is_help ? stdout : stderr);
-		return a.is_help ? 0 : EXIT_USAGE;
-	}
+	if (result != OPTION_OK)
+		return option_usage(result, usage);
 	log_init(PROG, "");
 	if (a.probe != NULL)
 		return probe(&a);

@@ -4,12 +4,12 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/option.h"
 #include "core/base/str.h"
 #include "core/base/units.h"
 #include "store/client/mha4rdb.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <netdb.h>
 #include <poll.h>
 #include <signal.h>
@@ -249,53 +249,34 @@ static int run(struct subscriber *s, struct err *e)
 	return rc;
 }
 
-static int take_option(struct subscriber *s, int option, struct err *e)
-{
-	switch (option) {
-	case 'g':
-		s->group = optarg;
-		return ERR_OK;
-	case 'c':
-		s->cluster = optarg;
-		return ERR_OK;
-	case 'p':
-		s->console.conninfo = optarg;
-		return ERR_OK;
-	case 'd':
-		if (optarg[0] == '\0' || s->console.database_count == CONSOLE_DATABASES)
-			return err_set(e, ERR_INVAL, "--database takes a name, at most %d times", CONSOLE_DATABASES);
-		s->console.databases[s->console.database_count++] = optarg;
-		return ERR_OK;
-	case 't':
-		return units_time(optarg, "1s", "90s", &s->timeout_ms, e) == ERR_OK ? ERR_OK : err_wrap(e, "--timeout");
-	case 'r':
-		s->is_resume_only = true;
-		return ERR_OK;
-	case 'h':
-	case 'V':
-		fputs(option == 'h' ? usage : "mha-pgbouncer " MHA_VERSION "\n", stdout);
-		exit(EXIT_SUCCESS);
-	default:
-		return err_set(e, ERR_INVAL, "see mha-pgbouncer --help");
-	}
-}
-
 static int read_options(struct subscriber *s, int argc, char **argv, struct err *e)
 {
-	static const struct option options[] = {{"group", required_argument, NULL, 'g'},
-	                                        {"cluster", required_argument, NULL, 'c'},
-	                                        {"pgbouncer", required_argument, NULL, 'p'},
-	                                        {"database", required_argument, NULL, 'd'},
-	                                        {"timeout", required_argument, NULL, 't'},
-	                                        {"resume", no_argument, NULL, 'r'},
-	                                        {"help", no_argument, NULL, 'h'},
-	                                        {"version", no_argument, NULL, 'V'},
-	                                        {NULL, 0, NULL, 0}};
-	int option, rc;
+	struct console *console = &s->console;
+	const char *timeout = NULL;
+	const struct option_row rows[] = {
+	        {.name = "group", .text = &s->group},
+	        {.name = "cluster", .text = &s->cluster},
+	        {.name = "pgbouncer", .text = &console->conninfo},
+	        {.name = "database", .text = console->databases, .count = &console->database_count, .max = CONSOLE_DATABASES},
+	        {.name = "timeout", .text = &timeout},
+	        {.name = "resume", .is_given = &s->is_resume_only},
+	        {.name = "help", .letter = 'h', .result = OPTION_HELP},
+	        {.name = "version", .result = OPTION_VERSION},
+	        {},
+	};
+	enum option_result result = option_parse(argc, argv, rows);
 
-	while ((option = getopt_long(argc, argv, "h", options, NULL)) != -1)
-		if ((rc = take_option(s, option, e)) != ERR_OK)
-			return rc;
+	if (result == OPTION_WRONG)
+		return err_set(e, ERR_INVAL, "see mha-pgbouncer --help");
+	if (result != OPTION_OK) {
+		fputs(result == OPTION_HELP ? usage : "mha-pgbouncer " MHA_VERSION "\n", stdout);
+		exit(EXIT_SUCCESS);
+	}
+	for (size_t i = 0; i < console->database_count; i++)
+		if (i == CONSOLE_DATABASES || console->databases[i][0] == '\0')
+			return err_set(e, ERR_INVAL, "--database takes a name, at most %d times", CONSOLE_DATABASES);
+	if (timeout != NULL && units_time(timeout, "1s", "90s", &s->timeout_ms, e) != ERR_OK)
+		return err_wrap(e, "--timeout");
 	if (optind < argc)
 		return err_set(e, ERR_INVAL, "unexpected argument \"%s\"", argv[optind]);
 	if (s->console.conninfo == NULL)

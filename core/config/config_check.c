@@ -1,11 +1,11 @@
 /* What a node.yaml leaves out, and what is wrong with it. */
-#include "core/base/try.h"
-#include "core/base/units.h"
-#include "core/config/compatibility.h"
 #include "core/config/config.h"
 
 #include "core/base/str.h"
+#include "core/base/try.h"
+#include "core/base/units.h"
 #include "core/config/client_tls.h"
+#include "core/config/compatibility.h"
 #include "core/config/config_defaults.h"
 #include "core/config/vip_owner.h"
 

@@ -3,6 +3,7 @@
 #include "core/base/log.h"
 #include "core/base/log_level.h"
 #include "core/base/log_writer.h"
+#include "core/base/option.h"
 #include "core/base/priority.h"
 #include "core/base/str.h"
 #include "core/base/try.h"
@@ -27,7 +28,6 @@
 #include "core/supervisor/unit.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -36,20 +36,12 @@
 #include <unistd.h>
 
 #define EX_FAILED 1
-#define EX_USAGE  2
 
 struct options {
 	const char *config_path;
 	const char *bin_dir;
 	bool is_control, is_without_vipd;
 	bool is_check;
-};
-
-static const struct option long_options[] = {
-        {"config", required_argument, NULL, 'c'}, {"bin-dir", required_argument, NULL, 'b'},
-        {"control", no_argument, NULL, 'C'},      {"no-vipd", no_argument, NULL, 'N'},
-        {"check", no_argument, NULL, 'k'},        {"version", no_argument, NULL, 'V'},
-        {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
 };
 
 static const char usage[] = "usage: mhad --config FILE [--check] [--bin-dir DIR]    run the node\n"
@@ -71,42 +63,26 @@ static const char usage[] = "usage: mhad --config FILE [--check] [--bin-dir DIR]
 /* Returns -1 to go on, else the exit code. */
 static int parse(int argc, char **argv, struct options *o)
 {
-	int c;
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &o->config_path, .letter = 'c'},
+	        {.name = "bin-dir", .text = &o->bin_dir},
+	        {.name = "control", .is_given = &o->is_control},
+	        {.name = "no-vipd", .is_given = &o->is_without_vipd},
+	        {.name = "check", .is_given = &o->is_check},
+	        {.name = "version", .result = OPTION_VERSION},
+	        {.name = "help", .letter = 'h', .result = OPTION_HELP},
+	        {},
+	};
+	enum option_result result = option_parse(argc, argv, rows);
 
-	while ((c = getopt_long(argc, argv, "c:h", long_options, NULL)) != -1) {
-		switch (c) {
-		case 'c':
-			o->config_path = optarg;
-			break;
-		case 'b':
-			o->bin_dir = optarg;
-			break;
-		case 'C':
-			o->is_control = true;
-			break;
-		case 'N':
-			o->is_without_vipd = true;
-			break;
-		case 'k':
-			o->is_check = true;
-			break;
-		case 'V':
-			printf("mhad %s\n", MHA_VERSION);
-			return 0;
-		case 'h':
-			fputs(usage, stdout);
-			return 0;
-		default:
-			fputs(usage, stderr);
-			return EX_USAGE;
-		}
+	if (result == OPTION_VERSION) {
+		printf("mhad %s\n", MHA_VERSION);
+		return 0;
 	}
 	if (o->config_path == NULL && o->is_check)
 		o->config_path = CONFIG_DEFAULT_PATH;
-	if (o->config_path == NULL || optind < argc) {
-		fputs(usage, stderr);
-		return EX_USAGE;
-	}
+	if (result != OPTION_OK || o->config_path == NULL || optind < argc)
+		return option_usage(result, usage);
 	return -1;
 }
 

@@ -133,7 +133,7 @@ static int plan_stop(const struct plan *p, const json_t *instance, const json_t 
 	dialog_say("warning: no known service runs the server (process %d): make sure that nothing starts it again", (int)pid);
 	(void)err_set(e, ERR_REFUSED,
 	              "the server is running: give --stop-existing to have it restarted as the group's primary");
-	if (!is_stopped_by_driver(instance) && p->options->stop_existing == NULL && p->options->dry_run == NULL &&
+	if (!is_stopped_by_driver(instance) && !p->options->stop_existing && !p->options->dry_run &&
 	    !dialog_confirm(e, "restart it?"))
 		return ERR_REFUSED;
 	return manual_server_record(pid, object_text(instance, "os_user"), (uint16_t)object_number(survey, "port"),

@@ -74,7 +74,7 @@ static void list_opened(const json_t *logins, bool has_credential, struct openin
 /* e has the refusal. */
 static int ask_to_open(const struct plan *p, const struct err *e)
 {
-	if (p->options->open_accounts != NULL || dialog_confirm(e, "let other hosts reach them?"))
+	if (p->options->open_accounts || dialog_confirm(e, "let other hosts reach them?"))
 		return ERR_OK;
 	return ERR_REFUSED;
 }

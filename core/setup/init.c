@@ -198,7 +198,7 @@ static int run(struct init *n, struct err *e)
 	TRY(files_lock(e));
 	n->is_fresh = access(o->config, F_OK) != 0;
 	TRY(plan_unless_cluster_exists(n, e));
-	if (o->dry_run != NULL) {
+	if (o->dry_run) {
 		if (n->is_fresh && json_object_size(n->plan->permits) > 0)
 			TRY(service_check_fence(e));
 		dialog_say("%snothing was changed", n->is_fresh ? "" : "this host is already set up; ");

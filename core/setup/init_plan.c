@@ -327,7 +327,7 @@ int init_plan(struct plan *p, struct first_group *g, struct err *e)
 	TRY(plan_network(p, g, &net, e));
 	if (g->engine != NULL)
 		TRY(plan_database(p, g, net, e));
-	if (o->dry_run != NULL && engine_of(g->engine)->has_option_files && strcmp(g->durability, "sync") == 0)
+	if (o->dry_run && engine_of(g->engine)->has_option_files && strcmp(g->durability, "sync") == 0)
 		dialog_say("synchronous replicas use sync_relay_log=1 unless you set it: two disk flushes per statement, which "
 		           "can "
 		           "cut the write rate to a fraction\nsync_relay_log=10000 avoids that, but the last commits can be "

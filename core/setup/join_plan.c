@@ -165,7 +165,7 @@ static int examine_data(struct plan *p, const char *dir, struct err *e)
 	              "%s is not empty: move it away, or give --reuse-data if it is this host's earlier copy of the cluster's "
 	              "database",
 	              dir);
-	return p->options->reuse_data != NULL || dialog_confirm(e, "reuse it?") ? ERR_OK : ERR_REFUSED;
+	return p->options->reuse_data || dialog_confirm(e, "reuse it?") ? ERR_OK : ERR_REFUSED;
 }
 
 /* A new replica replaces the logs that it finds outside its data directory, and the old service could not start again. */

@@ -1,6 +1,7 @@
 #include "core/setup/options.h"
 
 #include "core/base/object.h"
+#include "core/base/option.h"
 #include "core/base/str.h"
 #include "core/base/try.h"
 #include "core/base/units.h"
@@ -9,19 +10,19 @@
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 
-#include <getopt.h>
 #include <jansson.h>
 #include <stdcountof.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #define BOTH           (SETUP_INIT | SETUP_JOIN)
 #define AT(member)     offsetof(struct setup_options, member)
-#define FIRST_CODE     256
 #define PATH_MAX_BYTES 300 /* the drivers allow 384, with the group's name */
 
+/* An option without a value sets a bool, and any other a string. */
 static const struct row {
 	unsigned commands;
 	const char *name, *value;
@@ -155,33 +156,37 @@ static int read_values(struct setup_options *o, struct err *e)
 
 int options_parse(enum setup_command command, int argc, char **argv, struct setup_options *ret)
 {
-	struct option longs[ROW_COUNT + 3] = {{"help", no_argument, NULL, 'h'}, {"time", required_argument, NULL, 't'}};
+	bool has_time = false; /* it abbreviates --timeout, but with --from it is meant as in `group restore` */
+	struct option_row table[ROW_COUNT + 3] = {{.name = "help", .letter = 'h', .result = OPTION_HELP},
+	                                          {.name = "time", .text = &ret->timeout, .is_given = &has_time}};
+	struct option_row *end = table + 2;
 	struct err e = ERR_INIT;
-	const char *time = NULL; /* abbreviates --timeout, but with --from it is meant as in `group restore` */
-	size_t count = 2;
-	int code;
 
 	*ret = (struct setup_options){.config = CONFIG_DEFAULT_PATH};
-	for (size_t i = 0; i < ROW_COUNT; i++)
-		if ((rows[i].commands & command) != 0)
-			longs[count++] = (struct option){rows[i].name, rows[i].value != NULL ? required_argument : no_argument,
-			                                 NULL, FIRST_CODE + (int)i};
-	while ((code = getopt_long(argc, argv, "c:h", longs, NULL)) != -1) {
-		if (code == 'c')
-			ret->config = optarg;
-		else if (code == 't')
-			ret->timeout = time = optarg;
-		else if (code < FIRST_CODE)
-			return print_usage(command, code == 'h' ? stdout : stderr);
-		else if (optarg != NULL && rows[code - FIRST_CODE].offset != AT(config) && !str_is_utf8(optarg))
-			(void)err_set(&e, ERR_INVAL, "--%s: the value is not valid UTF-8", rows[code - FIRST_CODE].name);
+	for (const struct row *r = rows; r < rows + ROW_COUNT; r++) {
+		void *member = (char *)ret + r->offset;
+
+		if ((r->commands & command) == 0)
+			continue;
+		if (r->value == NULL)
+			*end++ = (struct option_row){.name = r->name, .is_given = member};
 		else
-			*(const char **)((char *)ret + rows[code - FIRST_CODE].offset) = optarg != NULL ? optarg : "";
+			*end++ = (struct option_row){.name = r->name,
+			                             .text = (const char **)member,
+			                             .letter = r->offset == AT(config) ? 'c' : 0};
 	}
+
+	enum option_result result = option_parse(argc, argv, table);
+
+	if (result != OPTION_OK)
+		return print_usage(command, result == OPTION_HELP ? stdout : stderr);
+	for (const struct option_row *r = table; r < end; r++)
+		if (r->text != NULL && r->text != &ret->config && *r->text != NULL && !str_is_utf8(*r->text))
+			(void)err_set(&e, ERR_INVAL, "--%s: the value is not valid UTF-8", r->name);
 	if ((optind < argc) != (command == SETUP_JOIN))
 		return print_usage(command, stderr);
 	ret->token = argv + optind;
-	if (time != NULL && ret->from != NULL)
+	if (has_time && ret->from != NULL)
 		(void)err_set(&e, ERR_INVAL,
 		              "--from takes no --time: it restores the latest data; afterwards, go back with `mha-shell group "
 		              "restore GROUP --time TIME`");

@@ -9,15 +9,15 @@
 
 enum setup_command { SETUP_INIT = 1, SETUP_JOIN = 2 };
 
-/* The strings are borrowed from argv; NULL: not given. A flag without a value is "" when given. */
+/* The strings are borrowed from argv; NULL: not given. */
 struct setup_options {
 	const char *config, *name, *address, *interface, *failure_domain, *ports_text, *timeout;
-	const char *bin_dir, *os_user, *data_root, *stop_existing, *secret_file;
+	const char *bin_dir, *os_user, *data_root, *secret_file;
 	const char *vip, *engine, *cluster, *group, *port_text, *data_dir, *clients, *profile, *durability; /* init */
-	const char *dry_run, *from, *credentials, *backup, *hosts, *compatibility, *dialect;                /* init */
+	const char *from, *credentials, *backup, *hosts, *compatibility, *dialect;                          /* init */
 	const char *client_tls_text;                                                                        /* init */
-	const char *role, *reuse_data;                                                                      /* join */
-	const char *open_accounts;                                                                          /* init */
+	const char *role;                                                                                   /* join */
+	bool stop_existing, dry_run, open_accounts, reuse_data;
 	char **token;              /* its pieces, up to a NULL; with secret_file, the first host */
 	struct config_ports ports; /* 0: not given */
 	uint16_t port;

@@ -301,7 +301,7 @@ int plan_claim_port(struct plan *p, uint16_t port, const char *flag, struct err 
 		return ERR_OK;
 	(void)err_set(e, ERR_REFUSED, "%s %s port %u: give --stop-existing to stop and disable it (its data is kept)%s",
 	              service.description, service.is_running ? "uses" : "starts at boot and would use", port, other);
-	if (p->options->stop_existing == NULL && !host_is_same_file(service.data_dir, p->options->data_dir) &&
+	if (!p->options->stop_existing && !host_is_same_file(service.data_dir, p->options->data_dir) &&
 	    !dialog_confirm(e, "stop and disable it?"))
 		return ERR_REFUSED;
 	plan_disable(p, &service);

@@ -5,6 +5,7 @@
 #include "core/base/file.h"
 #include "core/base/listen.h"
 #include "core/base/object.h"
+#include "core/base/option.h"
 #include "core/base/save.h"
 #include "core/base/try.h"
 #include "core/config/catalog.h"
@@ -21,7 +22,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,7 +51,7 @@ struct file {
 
 struct job {
 	const char *config_path;
-	int is_clone, is_forced, is_undo; /* set by getopt_long */
+	bool is_clone, is_forced, is_undo;
 	struct buf mapping;
 	struct config *config;
 	struct roster roster;
@@ -457,25 +457,25 @@ static int run(struct job *j, const char *pairs, struct err *e)
 int readdress_main(int argc, char **argv)
 {
 	static struct job j = {.config_path = CONFIG_DEFAULT_PATH};
-	static const struct option options[] = {
-	        {"config", required_argument, NULL, 'c'}, {"clone", no_argument, &j.is_clone, 1},
-	        {"force", no_argument, &j.is_forced, 1},  {"undo", no_argument, &j.is_undo, 1},
-	        {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &j.config_path, .letter = 'c'},
+	        {.name = "clone", .is_given = &j.is_clone},
+	        {.name = "force", .is_given = &j.is_forced},
+	        {.name = "undo", .is_given = &j.is_undo},
+	        {.name = "help", .letter = 'h', .result = OPTION_HELP},
+	        {},
 	};
 	AUTO(buf_done) struct buf pairs = {0};
 	struct err e = ERR_INIT;
-	int option, rc;
+	enum option_result result = option_parse(argc, argv, rows);
 
-	while ((option = getopt_long(argc, argv, "c:h", options, NULL)) == 'c' || option == 0)
-		if (option == 'c')
-			j.config_path = optarg;
-	if (option != -1 || (optind == argc) != j.is_undo) {
-		fputs(usage, option == 'h' ? stdout : stderr);
-		return option == 'h' ? 0 : dialog_exit_code(ERR_INVAL);
-	}
+	if (result != OPTION_OK || (optind == argc) != j.is_undo)
+		return option_usage(result, usage);
 	for (int i = optind; i < argc; i++)
 		buf_printf(&pairs, "%s ", argv[i]);
-	rc = run(&j, pairs.data, &e);
+
+	int rc = run(&j, pairs.data, &e);
+
 	if (rc != ERR_OK)
 		dialog_say("mhad: %s", e.text);
 	buf_done(&j.mapping);

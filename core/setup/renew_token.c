@@ -1,18 +1,16 @@
 #include "core/setup/renew_token.h"
 
+#include "core/base/option.h"
 #include "core/base/str.h"
 #include "core/base/try.h"
 #include "core/os/secrecy.h"
 #include "core/setup/admit.h"
 
-#include <getopt.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define EX_FAILED 1
-#define EX_USAGE  2
-
-static const struct option long_options[] = {{"config", required_argument, nullptr, 'c'}, {}};
 
 bool renew_token_is_given(int argc, char **argv)
 {
@@ -44,14 +42,10 @@ int renew_token_main(int argc, char **argv)
 	const char *path = CONFIG_DEFAULT_PATH;
 	struct join_reply reply = {};
 	struct err e = ERR_INIT;
-	int option;
+	const struct option_row rows[] = {{.name = "config", .text = &path}, {}};
 
-	while ((option = getopt_long(argc, argv, "", long_options, nullptr)) == 'c')
-		path = optarg;
-	if (option != -1 || optind + 1 != argc) {
-		fputs("usage: mhad renew TOKEN | - [--config FILE]\n", stderr);
-		return EX_USAGE;
-	}
+	if (option_parse(argc, argv, rows) != OPTION_OK || optind + 1 != argc)
+		return option_usage(OPTION_WRONG, "usage: mhad renew TOKEN | - [--config FILE]\n");
 	secrecy_begin();
 	if (renew(path, argv[optind], &reply, &e) == ERR_OK)
 		return 0;

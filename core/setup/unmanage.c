@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/option.h"
 #include "core/base/tool.h"
 #include "core/base/try.h"
 #include "core/config/catalog_removed.h"
@@ -10,11 +11,9 @@
 #include "core/setup/system/distro_service.h"
 #include "core/setup/system/host.h"
 
-#include <getopt.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#define EX_USAGE   2
 #define REMOVAL_MS 15000 /* for this node to save the catalog, and for an election */
 #define POLL_MS    200
 
@@ -97,32 +96,21 @@ static int run(struct job *j, struct err *e)
 
 int unmanage_main(int argc, char **argv)
 {
-	static const struct option options[] = {
-	        {"config", required_argument, NULL, 'c'},
-	        {"service", no_argument, NULL, 's'},
-	        {"help", no_argument, NULL, 'h'},
-	        {NULL, 0, NULL, 0},
-	};
 	struct job j = {.config_path = CONFIG_DEFAULT_PATH};
 	struct err e = ERR_INIT;
-	int option, rc;
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &j.config_path, .letter = 'c'},
+	        {.name = "service", .is_given = &j.wants_service},
+	        {.name = "help", .letter = 'h', .result = OPTION_HELP},
+	        {},
+	};
+	enum option_result result = option_parse(argc, argv, rows);
 
-	while ((option = getopt_long(argc, argv, "c:h", options, NULL)) == 'c' || option == 's') {
-		if (option == 'c')
-			j.config_path = optarg;
-		else
-			j.wants_service = true;
-	}
-	if (option == 'h') {
-		fputs(usage, stdout);
-		return 0;
-	}
-	if (option != -1 || optind != argc - 1 || !str_is_name(argv[optind])) {
-		fputs(usage, stderr);
-		return EX_USAGE;
-	}
+	if (result != OPTION_OK || optind != argc - 1 || !str_is_name(argv[optind]))
+		return option_usage(result, usage);
 	j.group = argv[optind];
-	rc = run(&j, &e);
+	int rc = run(&j, &e);
+
 	if (rc != ERR_OK)
 		dialog_say("%s", e.text);
 	config_free(j.config);

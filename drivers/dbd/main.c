@@ -1,4 +1,5 @@
 #include "core/base/log.h"
+#include "core/base/option.h"
 #include "core/base/try.h"
 #include "core/config/bin_dir.h"
 #include "core/config/catalog.h"
@@ -14,9 +15,9 @@
 #include "drivers/dbd/unmanage.h"
 #include "drivers/dbd/worker.h"
 
-#include <getopt.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor]\n"
                             "\n"
@@ -41,54 +42,28 @@ struct options {
 
 static int parse_options(int argc, char **argv, struct options *ret)
 {
-	static const struct option table[] = {
-	        {"config", required_argument, NULL, 'c'},
-	        {"group", required_argument, NULL, 'g'},
-	        {"worker", required_argument, NULL, 'w'},
-	        {"survey", required_argument, NULL, 's'},
-	        {"version", no_argument, NULL, 'V'},
-	        {"help", no_argument, NULL, 'h'},
-	        {"doctor", no_argument, NULL, 'd'},
-	        {"unmanage", no_argument, NULL, 'u'},
-	        {"revert", no_argument, NULL, 'r'},
-	        {"store-task", no_argument, NULL, 't'},
-	        {"key-task", no_argument, NULL, 'k'},
-	        {"effective", no_argument, NULL, 'e'},
-	        {NULL, 0, NULL, 0},
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &ret->config},
+	        {.name = "group", .text = &ret->group},
+	        {.name = "worker", .text = &ret->worker},
+	        {.name = "survey", .text = &ret->survey},
+	        {.name = "doctor", .is_given = &ret->is_doctor},
+	        {.name = "unmanage", .is_given = &ret->is_unmanage},
+	        {.name = "revert", .is_given = &ret->is_revert},
+	        {.name = "store-task", .is_given = &ret->is_store_task},
+	        {.name = "key-task", .is_given = &ret->is_key_task},
+	        {.name = "effective", .is_given = &ret->is_effective},
+	        {.name = "version", .result = OPTION_VERSION},
+	        {.name = "help", .result = OPTION_HELP},
+	        {},
 	};
-	int opt;
+	enum option_result result = option_parse(argc, argv, rows);
 
-	while ((opt = getopt_long(argc, argv, "", table, NULL)) != -1) {
-		if (opt == 'c')
-			ret->config = optarg;
-		else if (opt == 'g')
-			ret->group = optarg;
-		else if (opt == 'w')
-			ret->worker = optarg;
-		else if (opt == 's')
-			ret->survey = optarg;
-		else if (opt == 'd')
-			ret->is_doctor = true;
-		else if (opt == 'e')
-			ret->is_effective = true;
-		else if (opt == 'u')
-			ret->is_unmanage = true;
-		else if (opt == 'r')
-			ret->is_revert = true;
-		else if (opt == 't')
-			ret->is_store_task = true;
-		else if (opt == 'k')
-			ret->is_key_task = true;
-		else if (opt == 'V')
-			return puts("mha-dbd " MHA_VERSION) >= 0 ? 0 : 1;
-		else
-			return fputs(usage, opt == 'h' ? stdout : stderr) >= 0 && opt == 'h' ? 0 : 2;
-	}
-	if ((ret->survey == NULL && !ret->is_store_task && !ret->is_key_task && (ret->config == NULL || ret->group == NULL)) ||
-	    optind != argc) {
-		fputs(usage, stderr);
-		return 2;
-	}
+	if (result == OPTION_VERSION)
+		return puts("mha-dbd " MHA_VERSION) >= 0 ? 0 : 1;
+	if (result != OPTION_OK || optind != argc ||
+	    (ret->survey == NULL && !ret->is_store_task && !ret->is_key_task && (ret->config == NULL || ret->group == NULL)))
+		return option_usage(result, usage);
 	return -1;
 }
 

@@ -22,6 +22,5 @@ void offline_stop(struct offline_store *s);
 
 /* Say what went wrong; returns the exit code: 0 done, 1 failed, 5 refused. */
 int offline_end(int rc, const struct err *e);
-#define OFFLINE_EX_USAGE 2
 
 #endif

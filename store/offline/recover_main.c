@@ -1,4 +1,5 @@
 /* The command line of `mhad recover`. */
+#include "core/base/option.h"
 #include "store/offline/recover.h"
 
 #include "core/base/log.h"
@@ -6,7 +7,6 @@
 #include "store/offline/offline.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,18 +20,8 @@ struct request {
 	const char *config, *known_cluster;
 	const char *with[WITH_MAX];
 	FILE *lines[WITH_MAX];
-	unsigned with_count;
+	size_t with_count;
 	bool is_compare, is_repair;
-};
-
-static const struct option longs[] = {
-        {"config", required_argument, NULL, 'c'},
-        {"compare", no_argument, NULL, 'p'},
-        {"with", required_argument, NULL, 'w'},
-        {"yes-i-know-the-cluster", required_argument, NULL, 'y'},
-        {"help", no_argument, NULL, 'h'},
-        {"repair", no_argument, NULL, 'r'},
-        {NULL, 0, NULL, 0},
 };
 
 static const char usage[] =
@@ -45,27 +35,6 @@ static const char usage[] =
         "  --with FILE    --compare output of the other survivors; recovery is refused if one of them is ahead\n"
         "  --repair       also repair corrupt databases; `mhad repair` shows what that keeps\n"
         "  --yes-i-know-the-cluster NAME   do not prompt for confirmation\n";
-
-static int parse(int argc, char **argv, struct request *r)
-{
-	int c;
-
-	while ((c = getopt_long(argc, argv, "", longs, NULL)) != -1) {
-		if (c == 'c')
-			r->config = optarg;
-		else if (c == 'p')
-			r->is_compare = true;
-		else if (c == 'w' && r->with_count < WITH_MAX)
-			r->with[r->with_count++] = optarg;
-		else if (c == 'r')
-			r->is_repair = true;
-		else if (c == 'y')
-			r->known_cluster = optarg;
-		else
-			return c == 'h' ? 0 : OFFLINE_EX_USAGE;
-	}
-	return optind != argc ? OFFLINE_EX_USAGE : -1;
-}
 
 /* As the caller, who may read more than the node's user. */
 static int open_lines(struct request *r, struct err *e)
@@ -107,7 +76,7 @@ static int ask(const struct request *r, const struct recover_entry *own, struct 
 	char answer[64] = "";
 
 	fprintf(stderr,
-	        "Node %s is at term %" PRIu64 ", entry %" PRIu64 " of cluster %s (compared with %u other survivors).\n"
+	        "Node %s is at term %" PRIu64 ", entry %" PRIu64 " of cluster %s (compared with %zu other survivors).\n"
 	        "Writes that exist only on the lost nodes will be lost, even if acknowledged.\n"
 	        "The other members will be removed and their certificates refused.\n"
 	        "To rejoin them, empty their state directories and run `mha-shell node add`.\n",
@@ -167,13 +136,22 @@ int recover_main(int argc, char **argv)
 	struct request r = {.config = CONFIG_DEFAULT_PATH};
 	struct config *c;
 	struct err e = ERR_INIT;
-	int rc = parse(argc, argv, &r);
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &r.config},
+	        {.name = "compare", .is_given = &r.is_compare},
+	        {.name = "with", .text = r.with, .count = &r.with_count, .max = WITH_MAX},
+	        {.name = "yes-i-know-the-cluster", .text = &r.known_cluster},
+	        {.name = "repair", .is_given = &r.is_repair},
+	        {.name = "help", .result = OPTION_HELP},
+	        {},
+	};
+	enum option_result result = option_parse(argc, argv, rows);
 
-	if (rc >= 0) {
-		fputs(usage, rc == 0 ? stdout : stderr);
-		return rc;
-	}
-	rc = config_load(r.config, &c, &e);
+	if (result != OPTION_OK || optind != argc || r.with_count > WITH_MAX)
+		return option_usage(result, usage);
+
+	int rc = config_load(r.config, &c, &e);
+
 	if (rc == 0) {
 		log_init("mhad recover", c->node);
 		rc = run(&r, c, &e);

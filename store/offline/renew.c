@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/option.h"
 #include "core/base/try.h"
 #include "core/crypto/cipher.h"
 #include "core/crypto/pki.h"
@@ -12,17 +13,13 @@
 #include "store/dq/dq_sync.h"
 #include "store/offline/offline.h"
 
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define AGED_S 3600 /* its key is due at once */
-
-static const struct option longs[] = {{"config", required_argument, NULL, 'c'},
-                                      {"help", no_argument, NULL, 'h'},
-                                      {NULL, 0, NULL, 0}};
 
 static const char usage[] =
         "usage: mhad renew [TOKEN | -] [--config FILE]\n"
@@ -184,16 +181,18 @@ int renew_main(int argc, char **argv)
 	const char *path = CONFIG_DEFAULT_PATH;
 	struct err e = ERR_INIT;
 	struct config *c;
-	int option, rc;
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &path},
+	        {.name = "help", .result = OPTION_HELP},
+	        {},
+	};
+	enum option_result result = option_parse(argc, argv, rows);
 
-	while ((option = getopt_long(argc, argv, "", longs, NULL)) == 'c')
-		path = optarg;
-	if (option != -1 || optind != argc) {
-		fputs(usage, option == 'h' ? stdout : stderr);
-		return option == 'h' ? 0 : OFFLINE_EX_USAGE;
-	}
+	if (result != OPTION_OK || optind != argc)
+		return option_usage(result, usage);
 	secrecy_begin();
-	rc = config_load(path, &c, &e);
+	int rc = config_load(path, &c, &e);
+
 	if (rc == 0) {
 		log_init("mhad renew", c->node);
 		rc = run(c, &e);

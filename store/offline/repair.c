@@ -1,11 +1,11 @@
 #include "store/offline/repair.h"
 
 #include "core/base/log.h"
+#include "core/base/option.h"
 #include "store/backup/rebuild.h"
 #include "store/offline/offline.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <grp.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -18,41 +18,11 @@ struct request {
 	bool is_applied;
 };
 
-static const struct option longs[] = {
-        {"config", required_argument, NULL, 'c'},
-        {"directory", required_argument, NULL, 'd'},
-        {"apply", no_argument, NULL, 'a'},
-        {"help", no_argument, NULL, 'h'},
-        {NULL, 0, NULL, 0},
-};
-
 static const char usage[] = "usage: mhad repair [--config FILE | --directory DIR] [--apply]\n"
                             "Check the files and databases of a stopped store, and show what a repair would drop.\n"
                             "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH ")\n"
                             "  --directory DIR  an application's embedded store, as passed to mha_open\n"
                             "  --apply          repair the store; the original files are kept\n";
-
-/* Returns -1 to go on, else the exit code. */
-static int parse(int argc, char **argv, struct request *r)
-{
-	int c;
-
-	while ((c = getopt_long(argc, argv, "", longs, NULL)) != -1) {
-		if (c == 'c')
-			r->config = optarg;
-		else if (c == 'd')
-			r->directory = optarg;
-		else if (c == 'a')
-			r->is_applied = true;
-		else
-			return c == 'h' ? 0 : OFFLINE_EX_USAGE;
-	}
-	if (optind != argc || (r->config != NULL && r->directory != NULL))
-		return OFFLINE_EX_USAGE;
-	if (r->config == NULL)
-		r->config = CONFIG_DEFAULT_PATH;
-	return -1;
-}
 
 /* The application must be able to open the repaired files. */
 static int become_owner(const char *state_dir, struct err *e)
@@ -134,12 +104,20 @@ int repair_main(int argc, char **argv)
 	struct node_disk d = {.lock_fd = -1};
 	struct config *c = NULL;
 	struct err e = ERR_INIT;
-	int rc = parse(argc, argv, &r);
+	int rc;
+	const struct option_row rows[] = {
+	        {.name = "config", .text = &r.config},
+	        {.name = "directory", .text = &r.directory},
+	        {.name = "apply", .is_given = &r.is_applied},
+	        {.name = "help", .result = OPTION_HELP},
+	        {},
+	};
+	enum option_result result = option_parse(argc, argv, rows);
 
-	if (rc >= 0) {
-		fputs(usage, rc == 0 ? stdout : stderr);
-		return rc;
-	}
+	if (result != OPTION_OK || optind != argc || (r.config != NULL && r.directory != NULL))
+		return option_usage(result, usage);
+	if (r.config == NULL)
+		r.config = CONFIG_DEFAULT_PATH;
 	log_init("mhad repair", "");
 	if (r.directory != NULL)
 		rc = open_embedded(r.directory, &c, &d, &e);
