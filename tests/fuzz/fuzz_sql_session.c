@@ -22,7 +22,8 @@ static struct sockaddr_un address;
 static socklen_t address_len = sizeof address;
 static struct frontend frontend;
 static char own_name[] = "n1";
-static struct config config = {.node = own_name, .sql = {.auth = trust, .tls = SQL_TLS_OFFERED, .max_connections = 10}};
+static struct config config = {.node = own_name,
+                               .sql = {.auth = SQL_AUTH_TRUST, .tls = SQL_TLS_OFFERED, .max_connections = 10}};
 static bool is_unix;
 
 static void connected_cb(uv_stream_t *s, int status)

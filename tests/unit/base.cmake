@@ -1,5 +1,7 @@
 mha_unit_test(test_str SOURCES unit/core/base/test_str.c LIBS base)
 mha_unit_test(test_config SOURCES unit/core/config/test_config.c LIBS core_config)
+mha_unit_test(test_engine SOURCES unit/core/config/test_engine.c LIBS core_config)
+mha_unit_test(test_option SOURCES unit/core/base/test_option.c LIBS base)
 mha_unit_test(test_group_catalog SOURCES unit/core/config/test_group_catalog.c LIBS core_config)
 mha_unit_test(test_roster SOURCES unit/core/config/test_roster.c LIBS core_config)
 mha_unit_test(test_mapping SOURCES unit/core/config/test_mapping.c LIBS core_config)

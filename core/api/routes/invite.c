@@ -50,8 +50,8 @@ static void invited(void *arg, const struct err *e, const char *result)
 		AUTO(mem_free_secret_local) char *text = j->is_derived ? mem_strdup("") : token_format(&j->token);
 
 		api_json(j->http, 200,
-		         json_pack("{s:s,s:s,s:s,s:s}", "node", j->token.node, "role", node_role_names[j->token.role], "token", text,
-		                   "expires_at", clock_format_wall(j->expires_ms, when)));
+		         json_pack("{s:s,s:s,s:s,s:s}", "node", j->token.node, "role", node_role_names[j->token.role], "token",
+		                   text, "expires_at", clock_format_wall(j->expires_ms, when)));
 	}
 	free_job(j);
 }

@@ -229,6 +229,9 @@ static void errors_give_the_line_and_the_expected_form(void **state)
 	         "line 9: instances: clone: limit_s must be at most"},
 	        {"cluster: lab\nnode: 10.0.0.1\naddress: 127.0.0.1\n", "line 2: node: \"10.0.0.1\" is not a valid name"},
 	        {HEAD "sql:\n  tls: offered\n  auth: md5\n", "line 6: sql: auth: \"md5\" is not one of scram"},
+	        {HEAD "role: King\n", "line 4: role: \"king\" is not one of data, arbiter"},
+	        {HEAD "sql: {tls: ''}\n", "line 4: sql: tls: \"\" is not one of offered, required"},
+	        {HEAD "nodes:\n  - name: n1\n    role: voter\n", "line 6: nodes: role: \"voter\" is not one of data, arbiter"},
 	        {HEAD "fence:\n  command: /x\n  options: [a=b]\n  nodes:\n    - node: n1\n      options: [c]\n",
 	         "line 9: fence: nodes: options"},
 	};
@@ -297,6 +300,7 @@ static void durations_are_read_with_their_units(void **state)
 static void names_and_keywords_may_have_upper_case(void **state)
 {
 	struct config *c = must_load("cluster: Site-A\nnode: DB1.Example.COM\naddress: 127.0.0.1\nprofile: Relaxed\n",
+	                             "sql: {auth: OFF, tls: Offered}\n"
 	                             "failure_domain: Bob's rack\nvips: [{address: 10.0.0.9, owner: \"Group: Main\"}]\n"
 	                             "instances: [{group: MAIN, engine: Postgres, data_dir: /Data, durability: Quorum}]\n");
 
@@ -304,6 +308,8 @@ static void names_and_keywords_may_have_upper_case(void **state)
 	assert_string_equal(c->cluster, "site-a");
 	assert_string_equal(c->node, "db1");
 	assert_string_equal(c->profile, "relaxed");
+	assert_int_equal(c->sql.auth, SQL_AUTH_OFF);
+	assert_int_equal(c->sql.tls, SQL_TLS_OFFERED);
 	assert_string_equal(c->failure_domain, "bob-s-rack");
 	assert_string_equal(c->vips[0].owner, "group:main");
 	assert_string_equal(c->instances[0].group, "main");
