@@ -23,13 +23,7 @@ bool request_hold(const struct pending_kind *kind, struct http_request *r, int64
 	return true;
 }
 
-/* The request finds its way again, or comes back here. */
-static void serve_again(const struct pending *p, enum pending_outcome)
-{
-	dispatcher.serve(p->arg);
-}
-
-static const struct pending_kind postponed = {.on_end = serve_again};
+static const struct pending_kind postponed = {}; /* postponed_tick ends them */
 
 /* Leadership follows the primary after every switchover. A read in that moment must not report the cluster as down. */
 static bool may_be_transferring(const struct http_request *r)
@@ -54,7 +48,16 @@ bool postpone_for(struct http_request *r, int64_t limit_ms)
 
 void postponed_tick(void)
 {
+	struct http_request *held[HELD_MAX];
+	size_t count = 0;
+	struct pending *p;
+
 	if (node_has_generation() || heartbeats_controller() != NODE_NONE)
 		led_ms = clock_now_ms();
-	pending_end_all(&postponed, PENDING_READY);
+
+	/* Each request finds its way again, or comes back here. All leave first, so that none loses its place. */
+	PENDING_FOREACH(p, &postponed)
+		held[count++] = pending_cancel(p);
+	for (size_t i = 0; i < count; i++)
+		dispatcher.serve(held[i]);
 }

@@ -49,9 +49,12 @@ static void polled_cb(void *, const struct store_answer *got)
 
 	if (!is_failed)
 		followers.newest = records_number(got->res, 0, 0);
-	PENDING_FOREACH(p, &follower)
-		if (is_failed || ((const struct events_job *)p->arg)->newest != followers.newest)
+	PENDING_FOREACH(p, &follower) {
+		const struct events_job *j = p->arg;
+
+		if (is_failed || j->newest != followers.newest || clock_now_ms() >= j->until_ms)
 			pending_end(p, PENDING_READY);
+	}
 	followers.is_polling = false;
 	poll_later();
 }
@@ -92,7 +95,7 @@ static void answered(void *arg, const struct store_answer *got)
 	struct events_job *j = arg;
 
 	if (got->outcome == STORE_DONE && PQntuples(got->res) == 0 && clock_now_ms() < j->until_ms) {
-		pending_begin(&follower, j, j->until_ms);
+		pending_begin(&follower, j, PENDING_FOREVER); /* a deadline for each would wake the controller as often */
 		poll_later();
 		return;
 	}
