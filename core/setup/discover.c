@@ -26,10 +26,8 @@
 static int ask(const struct discovery *d, const char *host, struct err *e)
 {
 	struct pki_subject found;
-	int rc = join_identify(host, d->ports.peer, &found, e);
 
-	if (rc != ERR_OK)
-		return rc;
+	TRY(join_identify(host, d->ports.peer, &found, e));
 	return err_set(e, ERR_EXISTS,
 	               "not creating a second cluster: node %s of an existing one answers at %.64s; a separate cluster needs "
 	               "other addresses\n" UNATTENDED_REJOIN_HINT,

@@ -219,20 +219,23 @@ bool supervise_is_run_dir_emptied(const struct config *c)
 	return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
+static void restore_fsuid(const uid_t *own)
+{
+	setfsuid(*own);
+}
+
 int supervise_refill_run_dir(const struct config *c, int *lock_fd, struct err *e)
 {
-	int old_fd = *lock_fd, rc;
+	int old_fd = *lock_fd;
 	uid_t uid;
 	gid_t gid;
 
 	TRY(find_ids(c->user, &uid, &gid, e));
+	AUTO(restore_fsuid) const uid_t own = geteuid();
+
 	setfsuid(uid);
-	rc = supervise_lock(c, lock_fd, e);
-	if (rc == ERR_OK) {
-		if (old_fd >= 0)
-			close(old_fd);
-		rc = log_level_share(c->run_dir, e);
-	}
-	setfsuid(geteuid());
-	return rc;
+	TRY(supervise_lock(c, lock_fd, e));
+	if (old_fd >= 0)
+		close(old_fd);
+	return log_level_share(c->run_dir, e);
 }
