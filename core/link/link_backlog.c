@@ -61,7 +61,7 @@ void backlog_init(struct link_hub *l)
 	l->open_handles++;
 }
 
-/* The oldest connection of the busiest address: its client is the most likely to have given up, and the newest may be a peer's. */
+/* The oldest connection of the busiest address: its client has most likely given up, and the newest may be a peer's. */
 static void close_one(struct link_hub *l)
 {
 	struct backlog *b = &l->backlog;

@@ -48,7 +48,7 @@ struct backup_outcome {
 	/* Set only if the backup is the cause of the failure, and not the host, a setting or the target. */
 	enum { BACKUP_NO_FAULT, BACKUP_BAD_PAGES, BACKUP_BAD_REPLAY, BACKUP_MISSING_FILES } fault;
 	char warning[1024]; /* for the user: what is turned off in a copy, and how to turn it on */
-	json_t *settings;  /* after a success, returned: what a copy needs in its group's configuration; NULL: nothing */
+	json_t *settings;   /* after a success, returned: what a copy needs in its group's configuration; NULL: nothing */
 };
 
 /* Fetches the logs of a recovery, which may be far larger than the disk. */

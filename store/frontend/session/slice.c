@@ -65,8 +65,7 @@ bool slice_is_late(struct session *s)
 {
 	int64_t now_ms = read_now_ms();
 
-	return slice_is_over(s) &&
-	       MAX(now_ms - (int64_t)uv_now(s->f->loop), s->f->slices.paused_until_ms - now_ms) >= LATE_MS;
+	return slice_is_over(s) && MAX(now_ms - (int64_t)uv_now(s->f->loop), s->f->slices.paused_until_ms - now_ms) >= LATE_MS;
 }
 
 static void serve_cb(uv_idle_t *next);

@@ -13,7 +13,7 @@
 /* A change is measured in bytes of definitions, and each object counts as some more. */
 #define OBJECT_BYTES 512
 #define SMALL_BYTES  (64 * 1024) /* a larger change is not tried on the event loop */
-#define DROPS_MAX    64          /* more than are kept; each DROP reads all of sqlite_master, so starting from scratch is faster */
+#define DROPS_MAX    64          /* more than are kept; each DROP reads all of sqlite_master, so a new load is faster */
 
 /* Most schema changes bring all rows again, so a row has no allocation of its own. */
 struct shadow_load {
