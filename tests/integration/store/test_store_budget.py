@@ -118,6 +118,15 @@ def test_other_long_work_ends_at_the_timeout(node, connect, dialect, sql):
     wait_for(lambda: is_at_rest(node), "the threads to stop", 20)
 
 
+@LONG
+def test_gathering_statistics_compiles_no_view(node, connect):
+    c = connect("sqlite", f"CREATE VIEW slow AS {SLOW}", "CREATE VIRTUAL TABLE words USING fts5(text)",
+                f"INSERT INTO words VALUES {joined('({i})', 300)}", "CREATE TABLE words_seen AS SELECT text FROM words")
+    wait_for(lambda: value(c, "SELECT count(*) FROM sqlite_stat1 WHERE tbl = 'words_seen'") == 1, "the statistics", 40)
+    assert value(c, "SELECT count(*) FROM sqlite_stat1 WHERE tbl LIKE 'words%'") == 1
+    connect("sqlite", "DROP VIEW slow", "DROP TABLE words", "DROP TABLE words_seen")
+
+
 def test_converting_a_parameter_ends_at_the_timeout(connect):
     document = "[" * 190 + "1," * 7000000 + "1" + "]" * 190
     c = connect("postgresql", "SET statement_timeout = 500")
