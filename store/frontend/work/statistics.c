@@ -20,15 +20,10 @@
 /* Only a text that begins with its verb is tried on the event loop, where one step of these queries could take too long. */
 #define OFF_LOOP "/**/"
 
-/* Their names, and the megabytes that the whole database uses. Not from pragma_table_list, which compiles every view, however
- * long that takes. The tables that hold the contents of a virtual table are left out. */
+/* Their names, and the megabytes that the whole database uses. */
 #define TABLES                                                                                                                 \
 	OFF_LOOP "SELECT name, (SELECT (page_count - freelist_count) / 256 FROM pragma_page_count, pragma_freelist_count)"     \
-	         " FROM (SELECT 'sqlite_schema' AS name UNION ALL"                                                             \
-	         " SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0 AND name <> 'mha_change')"             \
-	         " WHERE name NOT IN (SELECT v.name || '_' || part.column1 FROM sqlite_schema v CROSS JOIN"                    \
-	         " (VALUES ('config'), ('content'), ('data'), ('docsize'), ('idx'), ('node'), ('parent'), ('rowid'),"          \
-	         " ('segdir'), ('segments'), ('stat')) part WHERE v.type = 'table' AND v.rootpage = 0)"
+	         " FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND name <> 'mha_change'"
 
 /* The number of rows, that number according to the statistics, and whether they lack an index. */
 #define SURVEY                                                                                                                 \

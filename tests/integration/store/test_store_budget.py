@@ -2,6 +2,7 @@
 import contextlib
 import re
 import select
+import subprocess
 import threading
 
 import psycopg
@@ -10,8 +11,9 @@ import pytest
 import memorylimit
 from sqlclient import is_running, outcome, start, value
 from sqlfixtures import ENDLESS, cancelling, cpu_time, is_at_rest, memory_mb, trio  # noqa: F401 (fixture)
+from storebackups import restore, save
 from storecluster import store_cluster
-from storenode import NEEDS_STORED, STORED, wait_for
+from storenode import BIN, NEEDS_STORED, STORED, wait_for
 
 pytestmark = NEEDS_STORED
 DIALECTS = ["sqlite", "postgresql"]
@@ -125,6 +127,19 @@ def test_gathering_statistics_compiles_no_view(node, connect):
     wait_for(lambda: value(c, "SELECT count(*) FROM sqlite_stat1 WHERE tbl = 'words_seen'") == 1, "the statistics", 40)
     assert value(c, "SELECT count(*) FROM sqlite_stat1 WHERE tbl LIKE 'words%'") == 1
     connect("sqlite", "DROP VIEW slow", "DROP TABLE words", "DROP TABLE words_seen")
+
+
+def test_backups_restores_and_exports_compile_no_view():
+    with store_cluster(1) as cluster:
+        node, = cluster.form()
+        with node.pg3() as c:
+            c.execute(f"CREATE VIEW slow AS {SLOW}; CREATE TABLE note(a); INSERT INTO note VALUES ('saved')")
+            path = save(node)
+            c.execute("UPDATE note SET a = 'changed'")
+        restore(node, path)
+        command = [BIN / "mha-shell", "--sql-host", node.run, "--sql-port", str(node.port), "store", "export", "-"]
+        script = subprocess.run(command, capture_output=True, text=True, timeout=30, check=True).stdout
+        assert "CREATE VIEW slow" in script and "'saved'" in script
 
 
 def test_converting_a_parameter_ends_at_the_timeout(connect):
