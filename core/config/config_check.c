@@ -410,7 +410,7 @@ static int settle_hook(struct config_hook *h, const char *name, uint32_t standar
 	return ERR_OK;
 }
 
-/* Whoever can write to the file can run its commands. */
+/* A user who can write to the file can run its commands. */
 static int check_owner(const char *path, struct err *e)
 {
 	struct stat st;

@@ -132,7 +132,7 @@ static int find_judge(const struct group_record *r)
 	return NODE_NONE;
 }
 
-/* NULL: there is no room for more. */
+/* NULL: too many questions are pending. */
 static struct pending *begin_question(struct question question, int64_t limit_ms)
 {
 	if (pending_count(&questions) == TRIES_MAX)

@@ -157,7 +157,7 @@ static int check_store_owner(const struct config *c, uid_t uid, struct err *e)
 
 int supervise_make_dirs(const struct config *c, struct err *e)
 {
-	/* Parents that other users pass through: a stricter umask of whoever starts us would lock these out. */
+	/* Parents that other users pass through: a stricter inherited umask would lock them out. */
 	AUTO(restore_umask) const mode_t old = umask(022);
 	uid_t uid;
 	gid_t gid;

@@ -331,8 +331,8 @@ static int renew_idle(struct driver_ctx *ctx, bool is_standby, struct err *e)
 }
 
 /* A server that demands more than a replica has (max_connections and its like) says so in its WAL. From version 14 on the
- * replica pauses its replay there. It goes on receiving, so nobody would notice until its disk is full. Told to go on it ends,
- * and the next start takes what is demanded (server/limits.h). Whoever has paused replay for another reason is left alone. */
+ * replica pauses its replay there. It keeps streaming, so nothing shows until its disk is full. If replay is resumed, it exits,
+ * and the next start uses the required values (server/limits.h). A replay that is paused for another reason stays paused. */
 static int resume_replay(struct driver_ctx *ctx, struct err *e)
 {
 	const char *low = NULL;
