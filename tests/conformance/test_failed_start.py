@@ -18,10 +18,12 @@ REFUSED = {"postgresql": {"shared_buffers = '8000GB'": "shared memory", "ssl = '
                           "logging_collector = 'on'; log_directory = '/nowhere/log'": "/nowhere/log",
                           "logging_collector = 'on'; unix_socket_group = 'nothing'": "Unix-domain",
                           "shared_preload_libraries = '/etc/passwd'": "could not load library"},
-           "mariadb": {**MYSQL, "innodb_encrypt_log = 'ON'": "encryption", "ssl_cipher = 'nothing'": "SSL"},
+           "mariadb": {**MYSQL, "innodb_encrypt_log = 'ON'": "encryption", "ssl_cipher = 'nothing'": "SSL",
+                       "innodb_buffer_pool_size = '1'": "innodb_buffer_pool_size >="},
            "mysql": {**MYSQL, "lower_case_table_names = '1'": "created with 0"}}
 ACCEPTED = {"postgresql": "shared_preload_libraries = 'pg_stat_statements'; logging_collector = 'on'; shared_buffers = '20MB'",
-            "mariadb": "innodb_page_size = '16K'; default_time_zone = '+08:00'; log_error = 'own'; default_storage_engine = 'InnoDB'"}
+            "mariadb": "innodb_page_size = '16K'; default_time_zone = '+08:00'; log_error = 'own'; default_storage_engine = 'InnoDB'; "
+                       "innodb_buffer_pool_size = '8M'"}
 ACCEPTED["mysql"] = ACCEPTED["mariadb"]
 
 

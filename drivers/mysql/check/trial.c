@@ -17,6 +17,7 @@
 #define TRIAL_DATA     TRIAL "/data"
 #define TRIAL_LIMIT_MS 12000
 #define CONF_MAX_BYTES (1 << 20)
+#define POOL_MAX_BYTES (32 << 20)
 
 /* The server only reads what these options name. Any other path may be a file of the running server. */
 #define READ_PATHS "?(loose?)@(basedir|*plugin?@(dir|load)|lc?messages?dir|character?sets?dir|ssl|*key?management)*"
@@ -24,7 +25,7 @@
 
 /* What needs the database or much space. startable.c checks these options. */
 static const char replacements[] = "default_storage_engine=InnoDB\ndefault_tmp_storage_engine=InnoDB\n"
-                                   "innodb_buffer_pool_size=32M\ninnodb_log_buffer_size=2M\nloose_innodb_log_file_size=8M\n"
+                                   "innodb_log_buffer_size=2M\nloose_innodb_log_file_size=8M\n"
                                    "loose_innodb_redo_log_capacity=8M\ninnodb_data_file_path=ibdata1:12M:autoextend\n"
                                    "large_pages=OFF\nmemlock=OFF\nsocket=trial.sock\n";
 
@@ -56,6 +57,16 @@ static int add_options(struct driver_ctx *ctx, json_t *settings, struct buf *b, 
 	return ERR_OK;
 }
 
+/* A small size is kept, because the server may refuse it. */
+static double pool_bytes(const json_t *settings)
+{
+	const char *value = json_string_value(json_object_get(settings, "innodb_buffer_pool_size"));
+
+	if (value == nullptr || options_parse_size(value) > POOL_MAX_BYTES)
+		return POOL_MAX_BYTES;
+	return options_parse_size(value);
+}
+
 static int prepare(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
 {
 	static const char plugins[] = "SELECT GROUP_CONCAT(DISTINCT 'plugin_load_add=', dl SEPARATOR '\n') FROM mysql.plugin";
@@ -69,6 +80,7 @@ static int prepare(struct driver_ctx *ctx, MYSQL *server, json_t *settings, stru
 	TRY(file_update(driver_path(ctx, TRIAL_SQL, path), is_mariadb ? "SHUTDOWN;\n" : "DO 1;\n", NULL, e));
 	TRY(add_options(ctx, settings, &b, e));
 	buf_puts(&b, replacements);
+	buf_printf(&b, "innodb_buffer_pool_size=%.0f\n", pool_bytes(settings));
 	buf_printf(&b, "tmpdir=%s\n", driver_path(ctx, TRIAL, path));
 	buf_printf(&b, "datadir=%s\n", driver_path(ctx, TRIAL_DATA, path));
 	if (is_mariadb && server != NULL)
