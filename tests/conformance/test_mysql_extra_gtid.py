@@ -140,7 +140,7 @@ def test_a_crash_between_logging_and_recording_a_statement_repeats_nothing(user,
         run(n, "STOP SLAVE")
         last, *marks = sorted(run(n, "SELECT @@gtid_slave_pos")[0][0].split(","))
         server, number = last.rsplit("-", 1)
-        run(n, "SET GLOBAL gtid_slave_pos = '%s'" % ",".join(["%s-%d" % (server, int(number) - 1), *marks]))
+        write_on_replica(n, "SET GLOBAL gtid_slave_pos = '%s'" % ",".join(["%s-%d" % (server, int(number) - 1), *marks]))
         crash(n)
     report = n.do(START).report
     assert (report.position, report.replication == ERRANT) == (position, has_extra)

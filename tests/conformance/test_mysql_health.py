@@ -40,7 +40,8 @@ def test_an_applier_error_is_reported_until_its_cause_is_gone(user, node):
         c.execute("UNLOCK TABLES")
         n.wait(lambda r: r.replication == APPLIER_STOPPED and b"Duplicate entry" in r.replication_text and not r.is_receiving)
         n.wait_note("Duplicate entry")
-        n.wait(lambda r: r.has_activity and r.sessions == 1)
+        with admin(n):  # on MariaDB, c has the account of mha-dbd, which is not counted
+            n.wait(lambda r: r.has_activity and r.sessions == (1 if n.engine == "mariadb" else 2))
         c.execute("DELETE FROM app.t WHERE node = 'in the way'")
     wait_holds(user, n, held)
     n.wait(lambda r: r.replication == REPLICATION_OK and r.is_receiving and r.commits == r.position)
