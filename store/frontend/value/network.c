@@ -14,7 +14,7 @@
 struct network network_fill(struct network n, bool is_set)
 {
 	for (int i = n.bits / 8; i < n.size; i++) {
-		unsigned char mask = i == n.bits / 8 ? (unsigned char)(0xff >> n.bits % 8) : 0xff;
+		unsigned char mask = (unsigned char)(i == n.bits / 8 ? 0xff >> n.bits % 8 : 0xff);
 
 		n.bytes[i] = is_set ? n.bytes[i] | mask : n.bytes[i] & (unsigned char)~mask;
 	}
