@@ -11,6 +11,8 @@ from mysql_nodes import run
 from node_tls import require_certificates, text_of
 from nodecerts import Authority
 
+pytestmark = pytest.mark.parametrize("user", ["postgresql", "mariadb", "mysql"], indirect=True)  # the others cannot verify their upstream
+
 
 def serve_from(other, ca, p):
     """The primary presents a certificate of another CA, and still accepts those of the cluster."""
@@ -19,9 +21,7 @@ def serve_from(other, ca, p):
 
 
 @pytest.fixture(name="cas")
-def two_authorities(user, tmp_path):
-    if user.engine not in ("postgresql", "mariadb", "mysql"):
-        pytest.skip("the engine cannot verify its upstream")
+def two_authorities(tmp_path):
     return Authority(str(tmp_path / "ca"), "cluster"), Authority(str(tmp_path / "other"), "other")
 
 
