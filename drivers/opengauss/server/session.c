@@ -82,6 +82,7 @@ int og_connect_database(struct driver_ctx *ctx, const char *database, int limit_
 
 	snprintf(port, sizeof port, "%u", socket_port(ctx));
 	TRY(open_session(keys, values, limit_ms, &conn, e));
+	TRY(pg_run(conn, SETUP_SQL, limit_ms, NULL, e));
 	TRY(pg_run(conn, mode_sql, limit_ms, NULL, e));
 	return pg_hand_over(&conn, ret);
 }
@@ -120,12 +121,6 @@ int og_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, PGconn 
 	return rc;
 }
 
-static int open_kept(struct driver_ctx *ctx, int limit_ms, struct err *e)
-{
-	TRY(og_connect_database(ctx, "postgres", limit_ms, &pg_of(ctx)->conn, e));
-	return pg_run(pg_of(ctx)->conn, SETUP_SQL, limit_ms, NULL, e);
-}
-
 int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	struct pg *pg = pg_of(ctx);
@@ -135,8 +130,7 @@ int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 		return ERR_OK;
 	pg_disconnect(pg);
 	TRY(abandoned_wait(ctx->socket_dir, limit_ms, e));
-	if (open_kept(ctx, limit_ms, &why) != ERR_OK) {
-		pg_disconnect(pg);
+	if (og_connect_database(ctx, "postgres", limit_ms, &pg->conn, &why) != ERR_OK) {
 		og_explain_refusal(ctx, &why);
 		return err_set(e, why.code, "%s", why.text);
 	}
