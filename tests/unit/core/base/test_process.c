@@ -20,15 +20,14 @@
 #define LIMIT_MS (LIMIT_S * 1000)
 #define BRIEF_MS 50
 
-static pthread_t first_thread;
+static pthread_mutex_t first_thread; /* robust, and held until that thread exits. ASan cannot join the first thread. */
 static int ready[2];
 
 static void *outlive_first_thread(void *)
 {
 	pid_t pid = getpid();
 
-	pthread_join(first_thread, NULL);
-	if (write(ready[1], &pid, sizeof pid) > 0)
+	if (pthread_mutex_lock(&first_thread) == EOWNERDEAD && write(ready[1], &pid, sizeof pid) > 0)
 		sleep(LIMIT_S);
 	_exit(0);
 }
@@ -36,6 +35,7 @@ static void *outlive_first_thread(void *)
 /* Returns a process that /proc shows as a zombie, with a misleading name, although its second thread runs. */
 static pid_t start(bool is_grandchild, pid_t *ret_child)
 {
+	pthread_mutexattr_t robust;
 	pthread_t second;
 	pid_t pid;
 
@@ -45,7 +45,10 @@ static pid_t start(bool is_grandchild, pid_t *ret_child)
 		if (is_grandchild && fork() != 0)
 			_exit((int)sleep(LIMIT_S));
 		prctl(PR_SET_NAME, "a) X 1");
-		first_thread = pthread_self();
+		pthread_mutexattr_init(&robust);
+		pthread_mutexattr_setrobust(&robust, PTHREAD_MUTEX_ROBUST);
+		pthread_mutex_init(&first_thread, &robust);
+		pthread_mutex_lock(&first_thread);
 		pthread_create(&second, NULL, outlive_first_thread, NULL);
 		pthread_exit(NULL);
 	}
