@@ -103,6 +103,7 @@ def test_the_lease_suspends_the_server_without_its_guard(user, node, fault):
     else:
         p.proc.send_signal(signal.SIGCONT)
     assert p.lease(40000, mode=LEASE_SUSPEND).report.is_suspended
+    sentinel_of(p)  # one that is still acting on the expiry would suspend the server until the next renewal
     p.lease(40000, mode=LEASE_RESUME)
     wait_for("the server to be resumed", lambda: not p.lease(40000, mode=LEASE_RESUME).report.is_suspended)
     user.write(p)
