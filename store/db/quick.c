@@ -129,18 +129,15 @@ bool quick_may_try(const struct quick_history *h, const char *sql, const struct 
 sqlite3_stmt *quick_find(sqlite3 *db, const char *sql)
 {
 	size_t count = 0, prefix = strlen(INTERRUPT_GUEST);
+	sqlite3_stmt *last_kept = NULL;
 
-	for (sqlite3_stmt *stmt = sqlite3_next_stmt(db, NULL), *next; stmt != NULL; stmt = next) {
-		const char *text = sqlite3_sql(stmt);
-
-		next = sqlite3_next_stmt(db, stmt);
-		if (text == NULL || strncmp(text, INTERRUPT_GUEST, prefix) != 0) /* NULL: a virtual table's blob handle */
-			continue;
-		if (strcmp(text + prefix, sql) == 0)
+	for (sqlite3_stmt *stmt = NULL; (stmt = interrupt_next_guest(db, stmt)) != NULL;) {
+		if (strcmp(sqlite3_sql(stmt) + prefix, sql) == 0)
 			return stmt;
-		if (++count >= STATEMENTS_MAX)
-			sqlite3_finalize(stmt);
+		if (++count < STATEMENTS_MAX)
+			last_kept = stmt;
 	}
+	interrupt_finalize_guests(db, last_kept);
 	return NULL;
 }
 

@@ -121,16 +121,23 @@ static void note_end(sqlite3_stmt *stmt)
 	}
 }
 
-/* dqlite is closing it: what is left on it would keep it alive behind dqlite's back. */
-static void finalize_guests(sqlite3 *db)
+sqlite3_stmt *interrupt_next_guest(sqlite3 *db, sqlite3_stmt *stmt)
 {
-	sqlite3_stmt *stmt, *next;
+	while ((stmt = sqlite3_next_stmt(db, stmt)) != NULL) {
+		const char *text = sqlite3_sql(stmt); /* NULL for a virtual table's blob handle */
 
-	for (stmt = sqlite3_next_stmt(db, NULL); stmt != NULL; stmt = next) {
-		next = sqlite3_next_stmt(db, stmt);
-		if (sqlite3_sql(stmt) != NULL && strncmp(sqlite3_sql(stmt), INTERRUPT_GUEST, strlen(INTERRUPT_GUEST)) == 0)
-			sqlite3_finalize(stmt);
+		if (text != NULL && strncmp(text, INTERRUPT_GUEST, strlen(INTERRUPT_GUEST)) == 0)
+			break;
 	}
+	return stmt;
+}
+
+/* Finalizing a statement can close a virtual table, which finalizes its own. So only a guest that stays is a safe place to
+ * continue from. */
+void interrupt_finalize_guests(sqlite3 *db, sqlite3_stmt *last_kept)
+{
+	for (sqlite3_stmt *stmt; (stmt = interrupt_next_guest(db, last_kept)) != NULL;)
+		sqlite3_finalize(stmt);
 }
 
 static int trace_cb(unsigned event, void *context, void *p, void *x)
@@ -146,8 +153,8 @@ static int trace_cb(unsigned event, void *context, void *p, void *x)
 	else
 		remove_running(p); /* closed: the handle is about to go */
 	pthread_mutex_unlock(&registry.lock);
-	if (event == SQLITE_TRACE_CLOSE)
-		finalize_guests(p);
+	if (event == SQLITE_TRACE_CLOSE) /* what is left on it would keep it alive behind dqlite's back */
+		interrupt_finalize_guests(p, NULL);
 	return 0;
 }
 

@@ -48,6 +48,12 @@ bool interrupt_take_count(uint64_t id, uint64_t *ret);
 sqlite3 *interrupt_borrow(uint64_t id);
 void interrupt_give_back(sqlite3 *db);
 
+/* The statements that begin with INTERRUPT_GUEST, the newest first: NULL starts and ends the list. */
+sqlite3_stmt *interrupt_next_guest(sqlite3 *db, sqlite3_stmt *stmt);
+
+/* Finalizes those after last_kept, or all if it is NULL. */
+void interrupt_finalize_guests(sqlite3 *db, sqlite3_stmt *last_kept);
+
 /* The same for a connection whose last request has been answered: it waits if dqlite is still cleaning up. NULL also unless
  * an explicit transaction is open there, in this state of sqlite3_txn_state. */
 sqlite3 *interrupt_borrow_in_tx(uint64_t id, int txn_state);
