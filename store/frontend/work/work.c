@@ -248,6 +248,7 @@ void work_run(struct work *w, const struct work_stmt *st, work_cb cb, void *arg)
 void work_finish(struct work *w, bool is_commit, work_cb cb, void *arg)
 {
 	assert(w->is_tx);
+	w->st.repeat_count = 0; /* the last statement's, whose parameters are gone */
 	ask(w, is_commit ? WORK_COMMIT : WORK_ROLLBACK, NULL, cb, arg);
 	w->place->start(w);
 }
