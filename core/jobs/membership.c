@@ -73,9 +73,11 @@ void membership_begin(const json_t *all)
 		membership.begun_ms = now;
 	membership.voters.number = number;
 	membership.is_active = codec_set_parse(this_node->config, object_text(voters, "members"), &membership.voters.members);
-	if (!membership.is_active && number > 0)
+	if (number == 0) /* `cluster init` has not finished, and writes the first member itself */
+		membership.is_active = false;
+	else if (!membership.is_active)
 		log_error("membership", "the voter set names an unknown node: %s", object_text(voters, "members"));
-	if (membership.is_active && number > 0 && host_agent() != NULL)
+	if (membership.is_active && host_agent() != NULL)
 		agent_set_voters(host_agent(), &membership.voters);
 	membership.is_busy = false;
 	membership.aligned_ms = 0;

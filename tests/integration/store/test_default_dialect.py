@@ -6,6 +6,8 @@ import os
 import signal
 import subprocess
 import threading
+import time
+import uuid
 
 import psycopg
 import pytest
@@ -27,8 +29,8 @@ each_dialect = pytest.mark.parametrize("dialect", CHOICES)
 def nodes(tmp_path_factory):
     base, made = tmp_path_factory.mktemp("d"), []
 
-    def make(number=1):
-        made.append(Node(base, number, next(PORTS)))
+    def make(number=1, **options):
+        made.append(Node(base, number, next(PORTS), **options))
         return made[-1]
     yield make
     for node in made:
@@ -170,6 +172,24 @@ def test_no_client_gets_the_sqlite_dialect_during_an_init(make, killed_in):
             first.join()
             node.start()
         node.init()
+
+
+def test_an_init_that_stopped_before_its_records_can_be_resumed_later(make):
+    node = make(tls="tls: {mode: insecure-plaintext}\n")
+    wait_for("the store", lambda: store_state(node))
+    node.stop()
+    with subprocess.Popen([BIN + "/mha-stored", "--config", node.config]) as store:
+        try:
+            wait_for("its socket", lambda: ask(node, "SHOW mha.node", user="mha", application_name="mha-control"))
+            with connect(node, user="mha", application_name="mha-control") as c:
+                c.execute(f"CALL mha_create('t', '{uuid.uuid4()}', 'default', '')")
+        finally:
+            store.terminate()
+    node.start()
+    wait_for("the controller", lambda: "this node is the leader" in node.log.read_text())
+    time.sleep(1)  # several rounds of its membership checks
+    node.shell("-y", "cluster", "init")
+    assert dialect_of(node) == "postgresql"
 
 
 def test_no_client_gets_the_sqlite_dialect_from_a_node_that_joins(make):
