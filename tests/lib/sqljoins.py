@@ -104,7 +104,9 @@ class Generator:
         conditions = [self.condition(self.pick(tables)) for _ in range(self.pick([0, 1, 1, 2]))]
         if self.maybe(0.15):  # SQLite substitutes such a constant in the other conditions
             column = self.pick(re.findall(r"\w+\.\w+", " ".join(keys)))
-            conditions.append(f"{column} = '{self.pick(self.pool[:25])}'")
+            # In SQLite, a computed number has no affinity and never equals a text.
+            quote = "" if column.endswith(".k") and f"1 AS n FROM {column.removesuffix('.k')})" in source else "'"
+            conditions.append(f"{column} = {quote}{self.pick(self.pool[:25])}{quote}")
         if others and self.maybe(0.35):
             conditions.append(self.semijoin(self.pick(tables), others))
         elif others == ["small"] and self.maybe(0.1):
