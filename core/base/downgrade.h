@@ -17,6 +17,9 @@
 #define LONG_TERM_SCHEMA        14 /* weekly or monthly backups have been set */
 #define STORED_FUNCTIONS_SCHEMA 15
 #define KEY_REPLACEMENT_SCHEMA  16
+#define LEASES_SCHEMA           17
+#define HISTORY_SCHEMA          18
+#define TABLE_PRIVILEGES_SCHEMA 19
 
 /* One that DOWNGRADE_RELEASE lacks. */
 struct downgrade_feature {

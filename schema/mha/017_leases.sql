@@ -1,0 +1,2 @@
+-- Changes no table, and is never applied automatically. The first named lease records this version, because an earlier release
+-- would neither expire leases nor check their tokens.

@@ -1,0 +1,2 @@
+-- Changes no table, and is never applied automatically. The first table with a history records this version, because an earlier
+-- release would change its rows without recording them.

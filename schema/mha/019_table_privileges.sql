@@ -1,0 +1,2 @@
+-- Changes no table, and is never applied automatically. The first privilege on a table records this version, because an earlier
+-- release would not enforce it.
