@@ -93,6 +93,7 @@ const char *mha_strerror(int code)
 	        [MHA_EBUSY] = "in use by another process",
 	        [MHA_ESYSTEM] = "system call failed",
 	        [MHA_ECLOSED] = "the handle is closed",
+	        [MHA_ELOST] = "the lease is lost",
 	};
 
 	if (code < 0 || (size_t)code >= sizeof texts / sizeof *texts)

@@ -50,9 +50,10 @@ enum mha_code {
 	MHA_ECONFLICT = 5,    /* the transaction was rolled back because of others or a failover: run it again */
 	MHA_EAMBIGUOUS = 6,   /* the connection was lost during the commit: it may have been applied */
 	MHA_ESQL = 7,         /* the statement failed; mha_sqlstate tells why; nothing was done */
-	MHA_EBUSY = 8,        /* another process has the directory open */
+	MHA_EBUSY = 8,        /* another process has the directory open, or holds the lease */
 	MHA_ESYSTEM = 9,      /* memory, disk, threads */
-	MHA_ECLOSED = 10      /* the handle is being closed; nothing was done, unless mha_sqlstate is 08007: it may have been */
+	MHA_ECLOSED = 10,     /* the handle is being closed; nothing was done, unless mha_sqlstate is 08007: it may have been */
+	MHA_ELOST = 11        /* the lease has expired, or was released or revoked; nothing was done */
 };
 
 /* What a code means, in a few words (static). */
@@ -251,6 +252,41 @@ MHA_API void mha_rollback(mha_tx *tx); /* NULL is fine */
  * do harm outside of tx. */
 typedef int (*mha_work)(mha_tx *tx, void *arg);
 MHA_API int mha_transact(mha *m, mha_work work, void *arg);
+
+/* --- leases and elections (docs/leases.md) --- */
+
+typedef struct mha_lease mha_lease;
+
+/* Stop acting as the holder: another one can have the lease a tenth of its time to live later. It runs once, on the lease's own
+ * thread, also when the store is unreachable and when the handle is shut down, and perhaps before mha_lease_acquire returns.
+ * It may call every function but mha_lease_release of this lease and mha_close. reason is borrowed until it returns. */
+typedef void (*mha_lease_cb)(void *arg, const char *reason);
+
+/* Acquires the named lease in the store, and renews it every third of ttl_ms until it is released or lost. A lost lease stays
+ * lost: release it and acquire it again. name and holder have 1 to 128 bytes; holder is only a label, NULL for "host:pid".
+ * ttl_ms is from four of the profile's leases (6000 by default) to a day. wait_ms: how long to wait while another holds it; the
+ * handle's timeout applies in addition, to an unreachable store. lost may be NULL.
+ * Beside the pool, a handle keeps one connection for all renewals, and one for each call that waits.
+ * *ret: returned, free with mha_lease_release. MHA_EBUSY: another holds it, whom the message names. */
+#define MHA_WAIT_FOREVER 0xffffffffu
+MHA_API int mha_lease_acquire(mha *m, const char *name, const char *holder, unsigned ttl_ms, unsigned wait_ms,
+                              mha_lease_cb lost, void *arg, mha_lease **ret);
+
+/* Greater than every token that the store has given out before. */
+MHA_API int64_t mha_lease_token(const mha_lease *l);
+
+/* How long the lease is certain to last without another renewal; 0: it is lost, for good. This only reads the clock, so it is
+ * right even when the process was paused and the callback is late. It is 0 in a child after fork. */
+MHA_API unsigned mha_lease_remaining_ms(const mha_lease *l);
+
+/* The transaction commits only before any later holder gets the lease. It takes the write slot, so call it first. The store
+ * decides by the token: MHA_ELOST if that is no longer current. In a batch, use CALL mha_lease_require($1, $2) with the name
+ * and the token. */
+MHA_API int mha_tx_require(mha_tx *tx, const mha_lease *l);
+
+/* Call it when you have stopped acting as the holder, also after a loss. The callback does not run once this has returned. It
+ * frees l whatever it returns, also after mha_close; after an error the lease expires by itself. NULL is fine. */
+MHA_API int mha_lease_release(mha_lease *l);
 
 /* --- the cluster --- */
 
