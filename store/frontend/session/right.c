@@ -25,3 +25,8 @@ int right_check(const struct session *s, const struct statement *st, struct sqle
 	sqlerr_hint(e, "An administrator can GRANT %s ON DATABASE %s TO \"%s\".", right_name(needed), s->db->name, s->user);
 	return ERR_SQL;
 }
+
+bool right_may_read(const struct session *s, const char *)
+{
+	return s->is_admin || s->right >= RIGHT_READONLY;
+}
