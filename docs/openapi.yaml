@@ -1417,6 +1417,7 @@ components:
         cluster: {type: string}
         quorum: {type: boolean}
         leader: {type: string}
+        backup_mode: {type: string, enum: [none, "on", stopped, read_only], description: "none: backups were never set up; read_only: after a rebuild. Absent without a leader."}
         next_leader: {type: string, description: "present while the leadership is following a switchover or failover to this node"}
         generation: {type: integer}
         nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}

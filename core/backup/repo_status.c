@@ -34,6 +34,11 @@ void repo_status_problem(const char *name, struct buf *ret)
 		buf_puts(ret, "backups are off since the store was restored: run `mha-shell backup init`");
 }
 
+const char *repo_status_mode(void)
+{
+	return repo_settings() != NULL ? object_text(repo_settings(), "mode") : "none";
+}
+
 bool repo_status_is_copy(const char *name)
 {
 	return repo_settings() != NULL && leader_view() != NULL && strcmp(repo_last_source(repo_subject(name)), name) != 0;

@@ -13,4 +13,7 @@ void repo_status_problem(const char *name, struct buf *ret);
 /* Is the group's running or last restore from the backups of another group? */
 bool repo_status_is_copy(const char *name);
 
+/* "none" before `backup init`; then "on", "stopped", or "read_only" after a rebuild. */
+const char *repo_status_mode(void);
+
 #endif

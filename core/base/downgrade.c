@@ -10,6 +10,7 @@ static const struct downgrade_feature features[] = {
         {LEASES_SCHEMA, "leases", "a named lease"},
         {HISTORY_SCHEMA, "history", "the history of a table"},
         {TABLE_PRIVILEGES_SCHEMA, "table_privileges", "a privilege on a table"},
+        {RESTORE_POINTS_SCHEMA, "restore_points", "a restore point"},
 };
 
 const struct downgrade_feature *downgrade_feature(long long version)

@@ -20,6 +20,7 @@
 #define LEASES_SCHEMA           17
 #define HISTORY_SCHEMA          18
 #define TABLE_PRIVILEGES_SCHEMA 19
+#define RESTORE_POINTS_SCHEMA   20
 
 /* One that DOWNGRADE_RELEASE lacks. */
 struct downgrade_feature {

@@ -231,6 +231,17 @@ static void print_group(const struct out *o, const json_t *group)
 	backup_print_status(o, json_object_get(group, "backup"));
 }
 
+/* Not a matter of health, because an operator may use other tools. After a rebuild, the health has its own reason. */
+static void print_backup_mode(const struct out *o, const json_t *status)
+{
+	const char *mode = api_string(status, "backup_mode");
+
+	if (strcmp(mode, "none") == 0)
+		fputs("\nbackups: not set up; run `mha-shell backup init REPOSITORY`\n", o->stream);
+	if (strcmp(mode, "stopped") == 0)
+		fputs("\nbackups: stopped; run `mha-shell backup init REPOSITORY` to continue\n", o->stream);
+}
+
 static void print_status(const struct out *o, const json_t *status)
 {
 	const json_t *group;
@@ -249,6 +260,7 @@ static void print_status(const struct out *o, const json_t *status)
 	}
 	table_done(&t);
 	json_array_foreach(json_object_get(status, "groups"), i, group) print_group(o, group);
+	print_backup_mode(o, status);
 }
 
 /* One line per instance, with what its group and cluster say. */

@@ -485,6 +485,8 @@ json_t *status_json(const struct ctl *ctl, const char *no_leader)
 	              "nodes", node_list(ctl, &h), "vips", vip_list(ctl, &h), "groups", group_list(ctl, &h), "health",
 	              verdict_json(ctl, &h, (struct health_subject){.kind = HEALTH_OF_CLUSTER}), "store", "health",
 	              verdict_json(ctl, &h, (struct health_subject){.kind = HEALTH_OF_STORE}), "alerts", alerts_firing());
+	if (ctl != NULL)
+		json_object_set_new(o, "backup_mode", json_string(repo_status_mode()));
 	if (ctl != NULL && ctl_next_leader(ctl) != NODE_NONE)
 		json_object_set_new(o, "next_leader", json_string(node_name(ctl_next_leader(ctl))));
 	health_done(&h);

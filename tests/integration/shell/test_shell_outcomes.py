@@ -24,6 +24,15 @@ def health(status, tolerated, *reasons):
             "reasons": [{"code": "x", "status": level, "group": group, "node": "", "text": text} for level, group, text in reasons]}
 
 
+@pytest.mark.parametrize("mode, line", [("none", "backups: not set up"), ("stopped", "backups: stopped"), ("on", None), (None, None)])
+def test_the_status_says_that_there_are_no_backups(node, mode, line):
+    if mode is not None:
+        node.status["backup_mode"] = mode
+    done = at(node, "cluster", "status")
+    said = [text.partition(";")[0] for text in done.stdout.splitlines() if text.startswith("backups:")]
+    assert (done.returncode, said) == (0, [line] if line else [])
+
+
 def test_the_status_begins_with_the_verdict_its_reasons_and_the_alerts(node):
     node.status["health"] = health("degraded", 0, ("degraded", "", "the store on n2 is down"), ("ok", "main", "only one replica is synchronous"))
     node.status["alerts"] = [{"id": 7, "rule": "store-failed", "labels": "node=n2", "severity": "warning", "acked_by": "joe"}]

@@ -57,6 +57,11 @@ bool repo_status_is_copy(const char *)
 	return fake.is_copy;
 }
 
+const char *repo_status_mode(void)
+{
+	return "none";
+}
+
 json_t *repo_status_json(const char *, bool)
 {
 	return NULL;

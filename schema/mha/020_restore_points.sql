@@ -1,0 +1,2 @@
+-- Changes no table, and is never applied automatically. The first restore point records this version, because an earlier release
+-- would remove its backups.
