@@ -347,6 +347,42 @@ MHA_API int mha_watch_table(mha *m, const char *table, mha_event_cb cb, void *ar
 MHA_API int mha_acknowledge(mha_subscription *s, int64_t id);
 MHA_API void mha_unsubscribe(mha_subscription *s); /* NULL is fine */
 
+/* --- following the rows of a table --- */
+
+typedef struct mha_change {
+	/* column_count values each, as they are stored; text is NUL-terminated. */
+	const mha_value *old_row; /* NULL: the row was inserted */
+	const mha_value *new_row; /* NULL: the row was deleted */
+	const char *user;         /* who changed it; "" in MHA_ROWS_RESET */
+	int64_t at_us;            /* when; 0 in MHA_ROWS_RESET */
+} mha_change;
+
+enum mha_rows_kind {
+	MHA_ROWS_RESET = 1,   /* forget all rows: the changes insert the whole table as it was at this revision */
+	MHA_ROWS_CHANGED = 2, /* all changes of one commit, in the order in which they were made */
+	MHA_ROWS_ENDED = 3    /* the table, its history or the privilege is gone, and no call follows: see text */
+};
+
+/* All of it is borrowed until the callback returns. */
+typedef struct mha_rows {
+	int kind;         /* enum mha_rows_kind */
+	int64_t revision; /* the table's, once the changes are applied */
+	int column_count;
+	const char *const *columns; /* their names, in the order of SELECT *. Only MHA_ROWS_RESET changes them */
+	size_t change_count;
+	const mha_change *changes;
+	const char *text; /* why the watch has ended; else "" */
+} mha_rows;
+
+/* Follows a table that has a history (ALTER TABLE name ENABLE HISTORY, docs/watch.md). A copy to which the callback applies
+ * each call equals the table at that call's revision: no change is lost or repeated, whatever happens to connections and leaders.
+ * after: 0 to begin with MHA_ROWS_RESET, or the revision of an earlier call to go on behind it. MHA_ROWS_RESET also comes
+ * whenever the history cannot bridge a gap, as after a schema change, a restore or a very large transaction.
+ * cb runs as for mha_subscribe, and the watch keeps one connection. MHA_ENOTFOUND: there is no such table with a history.
+ * MHA_ESQL with SQLSTATE 42501: the user may not read it. *ret: returned, free with mha_unsubscribe, also after MHA_ROWS_ENDED. */
+typedef void (*mha_rows_cb)(void *arg, const mha_rows *rows);
+MHA_API int mha_watch_rows(mha *m, const char *table, int64_t after, mha_rows_cb cb, void *arg, mha_subscription **ret);
+
 #ifdef __cplusplus
 }
 #endif
