@@ -4,6 +4,7 @@
 #include "core/base/clock.h"
 #include "core/base/str.h"
 #include "store/client/internal.h"
+#include "store/frontend/pg/settings.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -13,6 +14,8 @@
 #include <string.h>
 
 #define HEAD_START_MS 150
+#define ALL_BEGUN_MS  300 /* however many hosts there are */
+#define BETTER_MS     250 /* to find a node that has a leader, after one without has let us in */
 #define AGAIN_MS      100 /* after a failure */
 #define CONNECT_MS    600 /* a fence that opens, or a queue that empties, does not answer the old attempt; then twice as long */
 #define LOGIN_MS      4000 /* of one who has taken the connection */
@@ -38,6 +41,9 @@ struct race {
 	bool has_answered;                  /* some server has, though not one that we can use */
 	bool is_refused;                    /* a server does not accept us: trying again will not help */
 	char reason[512];
+	PGconn *leaderless; /* a session that no leader has confirmed; it wins unless a better one comes. NULL: none */
+	unsigned leaderless_host;
+	int64_t settles_ms; /* it wins then */
 };
 
 /* libpq has no call for the SQLSTATE of a failed login, but a verbose message has it after the severity, in any language:
@@ -243,6 +249,25 @@ static bool has_answered(const PGconn *pg)
 	return find_sqlstate(PQerrorMessage(pg)) != NULL || PQparameterStatus(pg, "server_version") != NULL;
 }
 
+/* A node that is cut off lets us in as fast as any, but cannot write. The other hosts get their turn now. */
+static void set_aside(struct race *r, unsigned host)
+{
+	struct attempt *a = &r->attempts[host];
+	int64_t now_ms = clock_now_ms();
+
+	if (r->leaderless == nullptr) {
+		r->leaderless = a->pg;
+		r->leaderless_host = host;
+		r->settles_ms = now_ms + BETTER_MS;
+	} else {
+		PQfinish(a->pg);
+	}
+	*a = (struct attempt){.at_ms = INT64_MAX, .is_heard = true};
+	for (unsigned i = 0; i < r->count; i++)
+		if (!is_running(&r->attempts[i]) && !r->attempts[i].is_heard)
+			r->attempts[i].at_ms = now_ms;
+}
+
 /* True: this one is it. */
 static bool advance(struct race *r, unsigned host)
 {
@@ -260,7 +285,12 @@ static bool advance(struct race *r, unsigned host)
 		end_attempt(r, host, AGAIN_MS);
 		return false;
 	}
-	return a->wants == PGRES_POLLING_OK;
+	if (a->wants != PGRES_POLLING_OK)
+		return false;
+	if (r->target != TO_STORE || PQparameterStatus(a->pg, SETTING_UNCONFIRMED) == nullptr)
+		return true;
+	set_aside(r, host);
+	return false;
 }
 
 /* --- the race --- */
@@ -318,34 +348,45 @@ static int64_t turn(struct race *r, int64_t until_ms)
 }
 
 /* Waiting would not help, and everybody was asked. A replica is a convenience: whoever wants one has the primary to go to.
- * So is a second session. */
+ * So is a second session, and a better one than that of a node without a leader. */
 static bool is_hopeless(const struct race *r, int64_t begun_ms)
 {
 	bool are_heard = true;
 
 	for (unsigned i = 0; i < r->count; i++)
 		are_heard &= r->attempts[i].is_heard;
-	return (r->is_refused || r->target == TO_REPLICA || r->detour != NULL) &&
+	return (r->is_refused || r->target == TO_REPLICA || r->detour != NULL || r->leaderless != nullptr) &&
 	       (are_heard || clock_now_ms() - begun_ms > HEARD_MS);
 }
 
 static int run_race(struct race *r, int64_t deadline_ms, unsigned *ret)
 {
 	struct mha *m = r->mha;
-	int64_t begun_ms = clock_now_ms();
+	int64_t begun_ms = clock_now_ms(), head_start_ms = HEAD_START_MS;
 	int rc = MHA_OK, turns = 0;
 
+	if (r->count > 1 + ALL_BEGUN_MS / HEAD_START_MS)
+		head_start_ms = ALL_BEGUN_MS / (r->count - 1);
 	for (unsigned i = 0; i < r->count; i++) {
 		unsigned host = (m->last_good[r->target] + i) % r->count;
 
-		r->attempts[host] = (struct attempt){.at_ms = begun_ms + turns * HEAD_START_MS, .patience_ms = CONNECT_MS};
+		r->attempts[host] = (struct attempt){.at_ms = begun_ms + turns * head_start_ms, .patience_ms = CONNECT_MS};
 		if (m->hosts[host].is_gone || (r->detour != NULL && host == r->detour->host))
 			r->attempts[host] = (struct attempt){.at_ms = INT64_MAX, .is_heard = true};
 		else
 			turns++;
 	}
-	while (rc == MHA_OK && *ret == HOSTS_MAX && clock_now_ms() < deadline_ms && !is_hopeless(r, begun_ms))
+	while (rc == MHA_OK && *ret == HOSTS_MAX && clock_now_ms() < deadline_ms && !is_hopeless(r, begun_ms)) {
 		rc = step(r, turn(r, deadline_ms), ret);
+		if (r->leaderless != nullptr && r->settles_ms < deadline_ms)
+			deadline_ms = r->settles_ms;
+	}
+	if (rc == MHA_OK && *ret == HOSTS_MAX && r->leaderless != nullptr) {
+		*ret = r->leaderless_host;
+		r->attempts[*ret].pg = r->leaderless;
+	} else {
+		PQfinish(r->leaderless);
+	}
 	for (unsigned i = 0; i < r->count; i++) {
 		lookup_end(m, r->attempts[i].lookup);
 		if (i != *ret)
@@ -391,6 +432,8 @@ int session_open(struct mha *m, enum target target, int64_t deadline_ms, struct 
 		return give_up(&r);
 	s = session_of(&r, winner);
 	m->last_good[target] = winner;
+	if (target == TO_STORE)
+		m->last_good[TO_COPY] = winner;
 	rc = target == TO_COPY ? session_do(s, "SET mha.read_consistency = 'stale'", deadline_ms, NULL) : MHA_OK;
 	if (rc != MHA_OK) {
 		session_free(s);

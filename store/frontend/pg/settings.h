@@ -27,6 +27,7 @@
 #define SETTING_DEFAULT_ISOLATION "default_transaction_isolation"
 #define SETTING_TIME_ZONE         "TimeZone"
 #define SETTING_VALUE_TYPES       "mha_value_types" /* it is there: FORMAT_TAGGED is understood */
+#define SETTING_UNCONFIRMED       "mha_unconfirmed" /* it is there: the login had no leader's answer */
 #define SETTING_STATEMENT_TIMEOUT "statement_timeout"
 #define SETTING_IDLE_TX_TIMEOUT   "idle_in_transaction_session_timeout"
 

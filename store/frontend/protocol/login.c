@@ -24,6 +24,7 @@
 
 struct login {
 	struct scram scram;
+	char verifier[SCRAM_VERIFIER_SIZE]; /* that the password is checked with; "": the user had none */
 	bool has_begun;
 	bool is_unknown; /* asked all the same: nobody can tell which names exist */
 	void (*welcome)(struct session *s);
@@ -54,12 +55,89 @@ static void tell_failure(struct session *s)
 	refuse(s, "28P01", "password authentication failed");
 }
 
+/* The password may be newer than the local copy, so the client must not give up. */
+static void tell_doubt(struct session *s)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	sqlerr_set(&e, "57P03",
+	           "password authentication failed for user \"%s\" against this node's copy of the users, which may be "
+	           "outdated",
+	           s->user);
+	sqlerr_hint(&e, "If the user or the password is new, retry when the node has reached the store's leader.");
+	session_end(s, &e);
+}
+
+/* Whether the leader's last answer has the password that the login was checked with. */
+static bool is_verifier_current(const struct session *s)
+{
+	const struct role *role = role_find(s->f, s->user);
+
+	return strcmp(s->login->verifier, role != nullptr ? role->verifier : "") == 0;
+}
+
+static void failure_checked_cb(struct session *s, const struct sqlerr *e)
+{
+	session_timer_start(s, REGRET_MS, e == nullptr && is_verifier_current(s) ? tell_failure : tell_doubt);
+}
+
 /* The client learns that it failed, and nothing else; the log says why. */
 static void fail(struct session *s, const char *why)
 {
 	login_log_failure(s, why);
 	s->is_busy = true;
-	session_timer_start(s, REGRET_MS, tell_failure);
+	if (!s->is_unconfirmed)
+		session_timer_start(s, REGRET_MS, tell_failure);
+	else if (s->f->roles != nullptr && role_expects_leader(s->f))
+		role_read(s, failure_checked_cb);
+	else
+		session_timer_start(s, REGRET_MS, tell_doubt);
+}
+
+static bool is_expired(const struct role *role)
+{
+	return role->valid_until_ms != 0 && clock_wall_ms() >= role->valid_until_ms;
+}
+
+/* Of a session to which role_apply has given its privileges. */
+static bool has_privileges(const struct session *s)
+{
+	return s->right != RIGHT_NONE;
+}
+
+/* The same checks as at a login, apart from the password itself. */
+static bool admits(struct session *s, const struct role *role)
+{
+	if (role == nullptr || role->verifier[0] == '\0' || !role->can_login || is_expired(role))
+		return false;
+	role_apply(s, role);
+	return has_privileges(s);
+}
+
+static bool refuse_plaintext(struct session *s)
+{
+	return role_requires_tls(s) && client_tls_is_possible(s->f->config) && plaintext_refuse(s, "policy " CLIENT_TLS_POLICY);
+}
+
+static void confirm_cb(struct session *s, const struct sqlerr *failure)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	if (failure != nullptr) {
+		role_read(s, confirm_cb);
+		return;
+	}
+	if (!is_verifier_current(s) || !admits(s, role_find(s->f, s->user))) {
+		sqlerr_set(&e, "57P01",
+		           "terminating connection because user \"%s\" has been dropped, has another password, or is no longer "
+		           "permitted to log in",
+		           s->user);
+		session_end(s, &e);
+		return;
+	}
+	s->is_unconfirmed = false;
+	if (!refuse_plaintext(s))
+		login_drop(s);
 }
 
 static bool is_within_limit(const struct session *s, const struct role *role)
@@ -70,7 +148,7 @@ static bool is_within_limit(const struct session *s, const struct role *role)
 	if (role->connection_limit < 0 || role->is_superuser)
 		return true;
 	TAILQ_FOREACH(other, &s->f->sessions, link)
-	count += other->is_role && other != s && strcmp(other->user, s->user) == 0 ? 1 : 0;
+		count += other->is_role && other != s && strcmp(other->user, s->user) == 0 ? 1 : 0;
 	return count < role->connection_limit;
 }
 
@@ -89,7 +167,7 @@ static void enter(struct session *s, const struct role *role)
 		return;
 	}
 	role_apply(s, role);
-	if (s->right == RIGHT_NONE) {
+	if (!has_privileges(s)) {
 		sqlerr_set(&e, "42501",
 		           "permission denied for database \"%s\": user \"%s\" needs a GRANT (mha-shell user grant)",
 		           s->db->name, s->user);
@@ -101,7 +179,10 @@ static void enter(struct session *s, const struct role *role)
 		return;
 	}
 	s->is_role = true;
-	login_drop(s);
+	if (s->is_unconfirmed)
+		role_read(s, confirm_cb);
+	else
+		login_drop(s);
 	welcome(s);
 }
 
@@ -162,15 +243,10 @@ static void begin_exchange(struct session *s, struct msg_in *m)
 	session_flush(s);
 }
 
-static bool is_expired(const struct role *role)
-{
-	return role->valid_until_ms != 0 && clock_wall_ms() >= role->valid_until_ms;
-}
-
 /* All checks have been made before the answer depends on one. */
 static void end_exchange(struct session *s, struct msg_in *m)
 {
-	const struct role *role = role_find(s->f, s->user);
+	const struct role *role = role_of(s);
 	char text[SCRAM_MESSAGE_SIZE], reply[SCRAM_MESSAGE_SIZE];
 	struct err e = ERR_INIT;
 	int rc;
@@ -208,7 +284,7 @@ void login_message(struct session *s, struct msg_in *m)
 
 static void ask(struct session *s, const struct sqlerr *e)
 {
-	const struct role *role = role_find(s->f, s->user);
+	const struct role *role = role_of(s);
 	struct login *l = s->login;
 	struct err why = ERR_INIT;
 
@@ -216,15 +292,33 @@ static void ask(struct session *s, const struct sqlerr *e)
 		session_end(s, e);
 		return;
 	}
-	if (role_requires_tls(s->f) && client_tls_is_possible(s->f->config) && plaintext_refuse(s, "policy " CLIENT_TLS_POLICY))
+	if (refuse_plaintext(s))
 		return;
+	if (role != nullptr)
+		STR_COPY(l->verifier, role->verifier);
 	l->is_unknown = role == NULL || scram_verifier_parse(role->verifier, &l->scram.verifier, &why) != ERR_OK;
 	if (l->is_unknown)
-		scram_verifier_mock(s->user, role_mock_secret(s->f), &l->scram.verifier);
+		scram_verifier_mock(s->user, role_mock_secret(s), &l->scram.verifier);
 	l->scram.binding_len = sql_tls_binding(s, l->scram.binding);
 	put_offer(s);
 	session_flush(s);
 	session_resume(s);
+}
+
+static void ask_either_cb(struct session *s, const struct sqlerr *e)
+{
+	s->is_unconfirmed = e != nullptr;
+	ask(s, nullptr);
+}
+
+/* The user may have been created or changed a moment ago. So the local copy refuses only if no leader is to be expected. */
+static void ask_locally_cb(struct session *s)
+{
+	s->is_unconfirmed = true;
+	if (role_expects_leader(s->f) && (!admits(s, role_of(s)) || role_may_lag(s)))
+		role_read(s, ask_either_cb);
+	else
+		ask(s, nullptr);
 }
 
 static void login_late(struct session *s)
@@ -252,5 +346,5 @@ void login_start(struct session *s, void (*welcome)(struct session *s))
 	s->phase = SESSION_LOGIN;
 	s->is_busy = true;
 	session_timer_start(s, LOGIN_MS, login_late);
-	role_read(s, ask);
+	role_read_or_local(s, ask, ask_locally_cb);
 }

@@ -31,6 +31,8 @@ static void greet(struct session *s)
 	msg_end(&s->out, start);
 	settings_begin(&s->settings);
 	settings_report(&s->settings, &s->out);
+	if (s->is_unconfirmed)
+		msg_put_parameter_status(&s->out, SETTING_UNCONFIRMED, "on");
 	start = msg_begin(&s->out, 'K');
 	msg_put_i32(&s->out, s->pid);
 	msg_put_i32(&s->out, s->secret);

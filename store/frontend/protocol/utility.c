@@ -5,6 +5,7 @@
 #include "store/frontend/protocol/role_run.h"
 #include "store/frontend/protocol/set.h"
 #include "store/frontend/session/cluster.h"
+#include "store/frontend/session/confirm.h"
 #include "store/frontend/session/dialect_setting.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/notify.h"
@@ -302,7 +303,7 @@ static void discard(struct session *s)
 	local_finish(s, "DISCARD ALL");
 }
 
-void utility_start(struct session *s)
+static void run(struct session *s)
 {
 	switch (s->op.in.st->kind) {
 	case STATEMENT_EMPTY:
@@ -338,4 +339,9 @@ void utility_start(struct session *s)
 	default:
 		set_run(s);
 	}
+}
+
+void utility_start(struct session *s)
+{
+	confirm_statement(s, run);
 }

@@ -6,6 +6,7 @@
 #include "store/dq/kept_rows.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/types.h"
+#include "store/frontend/session/confirm.h"
 #include "store/frontend/session/dialect_setting.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/right.h"
@@ -38,6 +39,8 @@ struct work_for exec_who(const struct session *s)
 {
 	struct work_for who = {.ws = &s->f->works, .db = s->db, .is_control = s->is_control, .is_stale = is_stale(s)};
 
+	if (s->is_unconfirmed)
+		who.is_held = &s->is_unconfirmed;
 	return who;
 }
 
@@ -843,7 +846,7 @@ void exec_start(struct session *s, const struct exec_input *in, void (*done)(str
 	if (!exec_begin(s, in, done))
 		return;
 	if (in->st->kind == STATEMENT_SQL)
-		start_sql(s);
+		confirm_statement(s, start_sql);
 	else
 		transaction_start(s);
 }

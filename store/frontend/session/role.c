@@ -5,6 +5,8 @@
 #include "core/config/client_tls.h"
 #include "store/frontend/session/session.h"
 
+#include <assert.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,22 +14,36 @@
 #define AGAIN_MS    100
 #define SLICE_NS    (2 * CLOCK_NS_PER_MS)
 #define PATIENCE_MS 4000 /* while there is a leader that does not answer well */
+#define SLOW_MS     500  /* a leader that takes longer may be unreachable */
+#define RECENT_MS   5000 /* for so long, the leader's answer may be newer than the local copy */
 #define MOCK_SIZE   80
 
-struct roles {
-	struct frontend *f;
+/* The result of one query. */
+struct role_set {
 	struct role *list; /* by name */
 	size_t count;
 	char mock[MOCK_SIZE]; /* "": nothing has been read yet */
 	bool requires_tls;
-	struct role *next;    /* what is being read */
-	size_t next_count;
+};
+
+/* The leader, or this node's copy of the database. */
+struct role_source {
+	struct role_set users, next; /* next: what is being read */
 	struct work *job;
-	struct session_list asking, reading; /* reading: the query that runs began after they asked */
+	int64_t began_ms, read_ms; /* of the last query, and the last that succeeded */
+	uv_timer_t timer;
+};
+
+struct roles {
+	struct frontend *f;
+	struct role_source leader, local;
+	struct session_list asking, reading; /* reading: the leader's query that runs began after they asked */
 	bool is_answering; /* those in reading have their answer; a crowd is told in slices, so that it does not hold up the
 	                      loop */
 	int64_t gives_up_ms;
-	uv_timer_t timer;
+	bool has_failed;
+	uint64_t failed_leadership; /* (change_count) under which the leader's query last failed */
+	unsigned closed_count;      /* of the two timers */
 	void (*done_cb)(void *arg);
 	void *done_arg;
 };
@@ -35,33 +51,69 @@ struct roles {
 static void fetch(struct roles *r);
 static void timer_cb(uv_timer_t *timer);
 
-/* --- the copy --- */
+/* --- the users --- */
 
 static int compare_name(const void *name, const void *role)
 {
 	return strcmp(name, ((const struct role *)role)->name);
 }
 
+static const struct role *find(const struct role_set *set, const char *name)
+{
+	return set->count == 0 ? nullptr : bsearch(name, set->list, set->count, sizeof(*set->list), compare_name);
+}
+
+static bool is_same_role(const struct role *a, const struct role *b)
+{
+	if (a == nullptr || b == nullptr)
+		return a == b;
+	return memcmp(a, b, sizeof(*a)) == 0;
+}
+
+/* An unconfirmed session reads local data, so it goes by the users of that age. */
+static const struct role_set *users_of(const struct session *s)
+{
+	return s->is_unconfirmed ? &s->f->roles->local.users : &s->f->roles->leader.users;
+}
+
 const struct role *role_find(const struct frontend *f, const char *name)
 {
-	const struct roles *r = f->roles;
-
-	return r == NULL || r->count == 0 ? NULL : bsearch(name, r->list, r->count, sizeof(*r->list), compare_name);
+	return f->roles == nullptr ? nullptr : find(&f->roles->leader.users, name);
 }
 
-const struct role *role_at(const struct frontend *f, size_t index)
+const struct role *role_of(const struct session *s)
 {
-	return index < f->roles->count ? &f->roles->list[index] : NULL;
+	return s->f->roles == nullptr ? nullptr : find(users_of(s), s->user);
 }
 
-const char *role_mock_secret(const struct frontend *f)
+const struct role *role_at(const struct session *s, size_t index)
 {
-	return f->roles->mock;
+	return index < users_of(s)->count ? &users_of(s)->list[index] : nullptr;
 }
 
-bool role_requires_tls(const struct frontend *f)
+const char *role_mock_secret(const struct session *s)
 {
-	return f->roles->requires_tls;
+	return users_of(s)->mock;
+}
+
+bool role_requires_tls(const struct session *s)
+{
+	return users_of(s)->requires_tls;
+}
+
+bool role_may_lag(const struct session *s)
+{
+	const struct roles *r = s->f->roles;
+	bool is_recent = r->leader.read_ms != 0 && clock_now_ms() - r->leader.read_ms < RECENT_MS;
+
+	return is_recent && !is_same_role(find(&r->leader.users, s->user), find(&r->local.users, s->user));
+}
+
+bool role_expects_leader(const struct frontend *f)
+{
+	const struct node_leader *l = node_leader(f->node);
+
+	return l->id != 0 || !f->roles->has_failed || f->roles->failed_leadership != l->change_count;
 }
 
 void role_apply(struct session *s, const struct role *role)
@@ -74,16 +126,16 @@ void role_apply(struct session *s, const struct role *role)
 
 /* --- open sessions follow --- */
 
-static void follow(struct roles *r)
+static void follow(struct roles *r, const struct role_set *set)
 {
 	struct session *s, *next;
 	struct sqlerr e = SQLERR_INIT;
 
 	for (s = TAILQ_FIRST(&r->f->sessions); s != NULL; s = next) {
-		const struct role *role = s->is_role ? role_find(r->f, s->user) : NULL;
+		const struct role *role = s->is_role ? find(set, s->user) : NULL;
 
 		next = TAILQ_NEXT(s, link);
-		if (!s->is_role || s->phase != SESSION_READY)
+		if (!s->is_role || s->phase != SESSION_READY || users_of(s) != set)
 			continue;
 		if (role != NULL && role->can_login) {
 			role_apply(s, role);
@@ -95,21 +147,7 @@ static void follow(struct roles *r)
 	}
 }
 
-/* --- reading --- */
-
-static void answer(struct roles *r, const struct sqlerr *e)
-{
-	int64_t end_ns = clock_now_ns() + SLICE_NS;
-	struct session *s;
-
-	r->is_answering = true;
-	while ((s = TAILQ_FIRST(&r->reading)) != NULL && (e != NULL || clock_now_ns() < end_ns)) {
-		role_forget(s);
-		s->role_wait.cb(s, e);
-	}
-	r->is_answering = s != NULL;
-	uv_timer_start(&r->timer, timer_cb, r->is_answering || !TAILQ_EMPTY(&r->asking) ? 1 : FOLLOW_MS, 0);
-}
+/* --- the query --- */
 
 static const char *text_at(const struct dq_value *v)
 {
@@ -134,17 +172,17 @@ static const char select_all[] =
         "r.config_right, r.mha_right, (SELECT value FROM policy WHERE name = '" CLIENT_TLS_POLICY "') "
         "FROM secret_login l LEFT JOIN secret_role r ORDER BY r.name";
 
-static void add_row(struct roles *r, const struct dq_value *v)
+static void add_row(struct role_set *set, const struct dq_value *v)
 {
 	struct role *role;
 
-	str_copy(r->mock, sizeof(r->mock), text_at(&v[0]));
-	r->requires_tls = strcmp(text_at(&v[9]), "required") == 0;
+	str_copy(set->mock, sizeof(set->mock), text_at(&v[0]));
+	set->requires_tls = strcmp(text_at(&v[9]), "required") == 0;
 	if (v[1].type != DQ_TEXT) /* there are no users */
 		return;
-	if (r->next_count % 16 == 0)
-		r->next = mem_resize(r->next, (r->next_count + 16) * sizeof(*r->next));
-	role = &r->next[r->next_count++];
+	if (set->count % 16 == 0)
+		set->list = mem_resize(set->list, (set->count + 16) * sizeof(*set->list));
+	role = &set->list[set->count++];
 	memset(role, 0, sizeof(*role)); /* compared as a whole */
 	str_copy(role->name, sizeof(role->name), text_at(&v[1]));
 	str_copy(role->verifier, sizeof(role->verifier), text_at(&v[2]));
@@ -156,42 +194,88 @@ static void add_row(struct roles *r, const struct dq_value *v)
 	role->rights[1] = right_at(&v[8]);
 }
 
-static void forget_next(struct roles *r)
+static void set_done(struct role_set *set)
 {
-	free(r->next);
-	r->next = NULL;
-	r->next_count = 0;
+	free(set->list);
+	*set = (struct role_set){};
+}
+
+static bool has_same_roles(const struct role_set *a, const struct role_set *b)
+{
+	if (a->count != b->count)
+		return false;
+	for (size_t i = 0; i < a->count; i++)
+		if (!is_same_role(&a->list[i], &b->list[i]))
+			return false;
+	return true;
 }
 
 /* pg_roles and its like. */
-static void show_in_catalogs(const struct roles *r)
+static void show_in_catalogs(const struct roles *r, const struct role_set *set)
 {
-	struct shadow_role *list = mem_alloc((r->count + 1) * sizeof(*list));
+	struct shadow_role *list = mem_alloc((set->count + 1) * sizeof(*list));
 	size_t i;
 
-	for (i = 0; i < r->count; i++)
-		list[i] = (struct shadow_role){.name = r->list[i].name, .is_admin = r->list[i].is_superuser};
+	for (i = 0; i < set->count; i++)
+		list[i] = (struct shadow_role){.name = set->list[i].name, .is_admin = set->list[i].is_superuser};
 	for (i = 0; i < FRONTEND_DATABASES; i++)
-		shadow_set_roles(r->f->works.databases[i].shadow, list, r->count);
+		shadow_set_roles(r->f->works.databases[i].shadow, list, set->count);
 	free(list);
 }
 
-static void take_over(struct roles *r)
+static void take_over(struct roles *r, struct role_source *from)
 {
-	bool is_same =
-	        r->next_count == r->count && (r->count == 0 || memcmp(r->next, r->list, r->count * sizeof(*r->list)) == 0);
+	bool is_same = from->read_ms != 0 && has_same_roles(&from->users, &from->next);
 
-	if (is_same) {
-		forget_next(r);
+	set_done(&from->users);
+	from->users = from->next;
+	from->next = (struct role_set){};
+	from->read_ms = clock_now_ms();
+	if (is_same)
 		return;
+	if (from == &r->leader || r->leader.read_ms == 0)
+		show_in_catalogs(r, &from->users);
+	follow(r, &from->users);
+}
+
+/* Returns whether the query has ended. */
+static bool take_rows(struct roles *r, struct role_source *from, const struct work_result *result)
+{
+	for (size_t i = 0; result->error == NULL && result->column_count == COLUMNS && i < result->row_count; i++)
+		add_row(&from->next, &result->values[i * COLUMNS]);
+	if (!result->is_last)
+		return false;
+	from->job = nullptr;
+	if (result->error == nullptr)
+		take_over(r, from);
+	else
+		set_done(&from->next);
+	return true;
+}
+
+static void start_query(struct roles *r, struct role_source *from, work_cb cb)
+{
+	static const struct work_stmt stmt = {.sql = select_all, .returns_rows = true};
+	struct work_for who = {.ws = &r->f->works, .db = &r->f->works.databases[1], .is_stale = from == &r->local};
+
+	from->began_ms = clock_now_ms();
+	from->job = work_read(&who, &stmt, cb, r);
+}
+
+/* --- asking the leader --- */
+
+static void answer(struct roles *r, const struct sqlerr *e)
+{
+	int64_t end_ns = clock_now_ns() + SLICE_NS;
+	struct session *s;
+
+	r->is_answering = true;
+	while ((s = TAILQ_FIRST(&r->reading)) != NULL && (e != NULL || clock_now_ns() < end_ns)) {
+		role_forget(s);
+		s->role_wait.cb(s, e);
 	}
-	free(r->list);
-	r->list = r->next;
-	r->count = r->next_count;
-	r->next = NULL;
-	r->next_count = 0;
-	show_in_catalogs(r);
-	follow(r);
+	r->is_answering = s != NULL;
+	uv_timer_start(&r->leader.timer, timer_cb, r->is_answering || !TAILQ_EMPTY(&r->asking) ? 1 : FOLLOW_MS, 0);
 }
 
 static bool has_role_sessions(const struct roles *r)
@@ -199,8 +283,8 @@ static bool has_role_sessions(const struct roles *r)
 	const struct session *s;
 
 	TAILQ_FOREACH(s, &r->f->sessions, link)
-	if (s->is_role)
-		return true;
+		if (s->is_role)
+			return true;
 	return false;
 }
 
@@ -210,54 +294,40 @@ static void timer_cb(uv_timer_t *timer)
 
 	if (r->is_answering)
 		answer(r, NULL);
-	else if (r->job == NULL && (!TAILQ_EMPTY(&r->asking) || !TAILQ_EMPTY(&r->reading) || has_role_sessions(r)))
+	else if (r->leader.job == NULL && (!TAILQ_EMPTY(&r->asking) || !TAILQ_EMPTY(&r->reading) || has_role_sessions(r)))
 		fetch(r);
 	else
 		uv_timer_start(timer, timer_cb, FOLLOW_MS, 0);
 }
 
-/* Without a leader the last copy has to do: whoever logs in by it can read what is old, and nothing else. */
 static void fetch_failed(struct roles *r, const struct work_result *result)
 {
-	bool is_known = r->mock[0] != '\0', has_leader = node_leader(r->f->node)->id != 0;
 	struct sqlerr e = SQLERR_INIT;
 
-	forget_next(r);
-	if (TAILQ_EMPTY(&r->reading)) {
-		uv_timer_start(&r->timer, timer_cb, FOLLOW_MS, 0);
-		return;
-	}
-	if ((has_leader || !is_known) && clock_now_ms() < r->gives_up_ms) {
-		uv_timer_start(&r->timer, timer_cb, AGAIN_MS, 0);
+	r->has_failed = true;
+	r->failed_leadership = node_leader(r->f->node)->change_count;
+	if (!TAILQ_EMPTY(&r->reading) && clock_now_ms() < r->gives_up_ms) {
+		uv_timer_start(&r->leader.timer, timer_cb, AGAIN_MS, 0);
 		return;
 	}
 	sqlerr_set(&e, "57P03", "could not read the store's users: %s", result->error->text);
-	answer(r, is_known ? NULL : &e);
+	answer(r, &e);
 }
 
-static void rows_cb(void *arg, const struct work_result *result)
+static void leader_rows_cb(void *arg, const struct work_result *result)
 {
 	struct roles *r = arg;
-	size_t i;
 
-	if (result->is_last)
-		r->job = NULL;
-	for (i = 0; result->error == NULL && result->column_count == COLUMNS && i < result->row_count; i++)
-		add_row(r, &result->values[i * COLUMNS]);
-	if (!result->is_last)
+	if (!take_rows(r, &r->leader, result))
 		return;
-	if (result->error != NULL) {
+	if (result->error != NULL)
 		fetch_failed(r, result);
-		return;
-	}
-	take_over(r);
-	answer(r, NULL);
+	else
+		answer(r, NULL);
 }
 
 static void fetch(struct roles *r)
 {
-	static const struct work_stmt stmt = {.sql = select_all, .returns_rows = true};
-	struct work_for who = {.ws = &r->f->works, .db = &r->f->works.databases[1]};
 	struct session *s;
 
 	if (TAILQ_EMPTY(&r->reading))
@@ -267,17 +337,19 @@ static void fetch(struct roles *r)
 		TAILQ_INSERT_TAIL(&r->reading, s, role_wait.link);
 		s->role_wait.list = &r->reading;
 	}
-	r->job = work_read(&who, &stmt, rows_cb, r);
+	start_query(r, &r->leader, leader_rows_cb);
 }
 
 void role_read(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
 {
 	struct roles *r = s->f->roles;
 
+	assert(s->role_wait.list == nullptr);
 	s->role_wait.cb = cb;
+	s->role_wait.local_cb = nullptr;
 	s->role_wait.list = &r->asking;
 	TAILQ_INSERT_TAIL(&r->asking, s, role_wait.link);
-	if (r->job == NULL && !r->is_answering && TAILQ_EMPTY(&r->reading))
+	if (r->leader.job == NULL && !r->is_answering && TAILQ_EMPTY(&r->reading))
 		fetch(r);
 }
 
@@ -286,6 +358,81 @@ void role_forget(struct session *s)
 	if (s->role_wait.list != NULL)
 		TAILQ_REMOVE(s->role_wait.list, s, role_wait.link);
 	s->role_wait.list = NULL;
+}
+
+/* --- falling back to the local copy --- */
+
+static void fallback_cb(uv_timer_t *timer);
+
+/* The first session for which the local copy will do, or nullptr. */
+static struct session *first_login(const struct roles *r)
+{
+	const struct session_list *const lists[] = {&r->reading, &r->asking};
+	struct session *s;
+
+	for (size_t i = r->is_answering ? 1 : 0; i < countof(lists); i++)
+		TAILQ_FOREACH(s, lists[i], role_wait.link)
+			if (s->role_wait.local_cb != nullptr)
+				return s;
+	return nullptr;
+}
+
+/* When the session stops waiting for the leader. A query that was already overdue tells enough. */
+static int64_t fallback_ms(const struct roles *r, const struct session *s)
+{
+	int64_t since_ms = s->role_wait.asked_ms;
+
+	if (node_leader(r->f->node)->id == 0)
+		return since_ms;
+	if (r->leader.job != nullptr && r->leader.began_ms < since_ms)
+		since_ms = r->leader.began_ms;
+	return since_ms + SLOW_MS;
+}
+
+static void local_rows_cb(void *arg, const struct work_result *result)
+{
+	struct roles *r = arg;
+	int64_t end_ns = clock_now_ns() + SLICE_NS;
+	struct session *s;
+
+	if (!take_rows(r, &r->local, result))
+		return;
+	while ((s = first_login(r)) != nullptr && fallback_ms(r, s) <= clock_now_ms()) {
+		void (*cb)(struct session *) = s->role_wait.local_cb;
+
+		s->role_wait.local_cb = nullptr;
+		if (result->error != nullptr) /* it goes on waiting for the leader */
+			continue;
+		role_forget(s);
+		cb(s);
+		if (clock_now_ns() >= end_ns)
+			break;
+	}
+	uv_timer_start(&r->local.timer, fallback_cb, 0, 0);
+}
+
+static void fallback_cb(uv_timer_t *timer)
+{
+	struct roles *r = timer->data;
+	const struct session *s = first_login(r);
+	int64_t left_ms;
+
+	if (s == nullptr || r->local.job != nullptr)
+		return;
+	left_ms = fallback_ms(r, s) - clock_now_ms();
+	if (left_ms > 0)
+		uv_timer_start(timer, fallback_cb, (uint64_t)left_ms, 0);
+	else
+		start_query(r, &r->local, local_rows_cb);
+}
+
+void role_read_or_local(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e),
+                        void (*local_cb)(struct session *s))
+{
+	role_read(s, cb);
+	s->role_wait.local_cb = local_cb;
+	s->role_wait.asked_ms = clock_now_ms();
+	fallback_cb(&s->f->roles->local.timer);
 }
 
 /* --- life --- */
@@ -297,18 +444,30 @@ struct roles *roles_new(struct frontend *f)
 	r->f = f;
 	TAILQ_INIT(&r->asking);
 	TAILQ_INIT(&r->reading);
-	uv_timer_init(f->loop, &r->timer);
-	r->timer.data = r;
-	uv_timer_start(&r->timer, timer_cb, FOLLOW_MS, 0);
+	uv_timer_init(f->loop, &r->leader.timer);
+	uv_timer_init(f->loop, &r->local.timer);
+	r->leader.timer.data = r->local.timer.data = r;
+	uv_timer_start(&r->leader.timer, timer_cb, FOLLOW_MS, 0);
 	return r;
+}
+
+static void source_close(struct role_source *source, uv_close_cb cb)
+{
+	work_abandon(source->job);
+	source->job = nullptr;
+	set_done(&source->next);
+	uv_close((uv_handle_t *)&source->timer, cb);
 }
 
 static void closed_cb(uv_handle_t *handle)
 {
 	struct roles *r = handle->data;
 
+	if (++r->closed_count < 2)
+		return;
 	r->done_cb(r->done_arg);
-	free(r->list);
+	set_done(&r->leader.users);
+	set_done(&r->local.users);
 	free(r);
 }
 
@@ -318,10 +477,8 @@ void roles_close(struct roles *r, void (*done_cb)(void *arg), void *arg)
 
 	while ((s = TAILQ_FIRST(&r->asking)) != NULL || (s = TAILQ_FIRST(&r->reading)) != NULL)
 		role_forget(s);
-	work_abandon(r->job);
-	r->job = NULL;
-	forget_next(r);
 	r->done_cb = done_cb;
 	r->done_arg = arg;
-	uv_close((uv_handle_t *)&r->timer, closed_cb);
+	source_close(&r->leader, closed_cb);
+	source_close(&r->local, closed_cb);
 }

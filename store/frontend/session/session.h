@@ -77,10 +77,12 @@ struct session {
 	struct sql_tls *tls; /* NULL: not encrypted */
 	TAILQ_ENTRY(session) turn_link;
 	bool is_in_turn;            /* waits for its slice of the loop */
-	struct login *login;        /* while in SESSION_LOGIN */
+	struct login *login;        /* while in SESSION_LOGIN, or unconfirmed */
 	struct role_wait role_wait; /* for the users' table */
 	bool is_role, is_superuser; /* is_role: logged in as a user of the store, whose changes it follows */
-	enum right right;           /* for db; of no interest when is_admin */
+	bool is_unconfirmed;        /* only the local copy has checked its password (confirm.h) */
+	void (*confirmed_cb)(struct session *s);
+	enum right right; /* for db; of no interest when is_admin */
 	struct database *db;
 	int32_t pid, secret;
 	int64_t owner_id; /* unique in the cluster: service.h */

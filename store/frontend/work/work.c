@@ -139,15 +139,27 @@ static void known_cb(struct gate_waiter *g, bool is_open)
 	work_answer_error(w, &e, false, false);
 }
 
+static void held_cb(struct gate_waiter *g, bool)
+{
+	struct work *w = work_of(g);
+
+	known_cb(g, w->is_canceled || clock_now_ms() < w->until_ms);
+}
+
 static void choose(struct work *w)
 {
 	struct works *ws = w->who.ws;
+	bool is_local = w->who.is_stale && w->kind == WORK_READ;
 
 	if (w->is_canceled) { /* while it had no place */
 		work_answer_canceled(w);
 		return;
 	}
-	if (w->who.is_stale && w->kind == WORK_READ)
+	if (!is_local && w->who.is_held != nullptr && *w->who.is_held) {
+		gate_wait(ws, &w->waiter, GATE_NOTHING, clock_now_ms() + FRONTEND_PAUSE_MS, w->until_ms, held_cb);
+		return;
+	}
+	if (is_local)
 		w->place = &work_mirror;
 	else if (gate_is_open(ws, GATE_LEADER | GATE_CONTROL))
 		w->place = &work_here;

@@ -42,8 +42,8 @@ struct work_stmt {
 	/* Of work_commit (work_frame_get_notification); copied. */
 	const char *notifications;
 	size_t notification_bytes;
-	/* Of a forwarded work_run without rows: the parameters of further executions (work_frame_put_values); copied. The leader
-	 * runs as many as it likes, in order, and none after an error. Release 0.5 runs none. */
+	/* Of a forwarded work_run without rows: the parameters of further executions (work_frame_put_values); copied. The
+	 * leader runs as many as it likes, in order, and none after an error. Release 0.5 runs none. */
 	const char *repeats;
 	size_t repeat_count, repeat_bytes;
 };
@@ -79,6 +79,9 @@ struct work_for {
 	struct database *db;
 	bool is_control; /* the control process: this node only, without a lease, without waiting */
 	bool is_stale;   /* reads are answered by this node, from what it has (mirror.h) */
+	/* While this is true, the work waits as if there were no leader. nullptr: never. Borrowed; not for work that commits.
+	 */
+	const bool *is_held;
 };
 
 /* One statement outside a transaction. st and what it points to are borrowed until the last answer; then the work is gone. */
