@@ -7,9 +7,9 @@
 import ctypes as c
 import os
 
-INVAL, NOTFOUND, UNREACHABLE, NOLEADER, CONFLICT, AMBIGUOUS, SQL, BUSY, SYSTEM, CLOSED = range(1, 11)
+INVAL, NOTFOUND, UNREACHABLE, NOLEADER, CONFLICT, AMBIGUOUS, SQL, BUSY, SYSTEM, CLOSED, LOST = range(1, 12)
 NULL, INTEGER, REAL, TEXT, BLOB = range(5)
-ANY_AGE = 0xFFFFFFFF
+ANY_AGE = WAIT_FOREVER = 0xFFFFFFFF
 
 lib = c.CDLL(os.environ.get("MHA_LIB", "libmha4rdb.so.0"))
 
@@ -28,7 +28,7 @@ class Statement(c.Structure):
 
 for name in ("mha_errmsg", "mha_sqlstate", "mha_column_name"):
     getattr(lib, name).restype = c.c_char_p
-lib.mha_get_int.restype = lib.mha_changes.restype = c.c_int64
+lib.mha_get_int.restype = lib.mha_changes.restype = lib.mha_lease_token.restype = c.c_int64
 lib.mha_get_real.restype = c.c_double
 lib.mha_get_text.restype = c.c_char_p
 lib.mha_get_blob.restype = c.c_void_p
@@ -88,6 +88,30 @@ def take(result):
     return rows
 
 
+class Lease:
+    """A context manager that releases the lease. lost(reason) is called on a thread of the library."""
+
+    def __init__(self, handle, name, ttl_ms, wait_ms, holder, lost):
+        self.lease = c.c_void_p()
+        self.callback = c.CFUNCTYPE(None, c.c_void_p, c.c_char_p)(lambda _, reason: lost and lost(reason.decode()))
+        check(lib.mha_lease_acquire(handle, name.encode(), holder and holder.encode(), c.c_uint(ttl_ms), c.c_uint(wait_ms), self.callback, None,
+                                    c.byref(self.lease)))
+        self.token = lib.mha_lease_token(self.lease)
+
+    def remaining_ms(self):
+        return lib.mha_lease_remaining_ms(self.lease) if self.lease else 0
+
+    def release(self):
+        lease, self.lease = self.lease, None
+        check(lib.mha_lease_release(lease))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.release()
+
+
 class Transaction:
     """A context manager that commits on success and rolls back on an exception."""
 
@@ -99,6 +123,9 @@ class Transaction:
         result = c.c_void_p()
         check(lib.mha_tx_exec(self.tx, sql.encode(), values_of(args), len(args), c.byref(result)))
         return take(result)
+
+    def require(self, lease):
+        check(lib.mha_tx_require(self.tx, lease.lease) if lease.lease else LOST)
 
     def __enter__(self):
         return self
@@ -133,6 +160,9 @@ class Handle:
 
     def transaction(self):
         return Transaction(self.m)
+
+    def lease(self, name, ttl_ms, wait_ms=0, holder=None, lost=None):
+        return Lease(self.m, name, ttl_ms, wait_ms, holder, lost)
 
     def backup(self, file):
         check(lib.mha_backup(self.m, os.fsencode(file)))

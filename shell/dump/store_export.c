@@ -2,6 +2,7 @@
 
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/sql/lease_terms.h"
 #include "core/sql/own_functions.h"
 #include "shell/dump/store_download.h"
 #include "shell/dump/store_fetch.h"
@@ -161,14 +162,16 @@ static int warn_of_functions(void *, sqlite3_stmt *row, struct err *)
 /* VACUUM removes what deleted rows have left in a backup's pages. With our patch of SQLite, it keeps the rowids. */
 static int make_copy(struct shell *sh, const struct options *o, const char *backup, const char *path, struct err *e)
 {
+	static const char tidy[] = "DROP TABLE IF EXISTS mha_change;"
+	                           "DROP TABLE IF EXISTS " LEASE_TABLE "; DROP TABLE IF EXISTS " LEASE_TOKEN_TABLE ";"
+	                           "VACUUM";
 	sqlite3 *db = NULL;
 	int rc = backup != NULL ? extract(sh, o, backup, path, e) : ERR_OK;
 
 	if (rc == ERR_OK && sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
 		rc = err_set(e, ERR_IO, "%s", sqlite3_errmsg(db));
 	if (rc == ERR_OK)
-		rc = backup != NULL ? script_exec(db, "DROP TABLE IF EXISTS mha_change; VACUUM", e)
-		                    : fetch_database(sh, o, db, e);
+		rc = backup != NULL ? script_exec(db, tidy, e) : fetch_database(sh, o, db, e);
 	if (rc == ERR_OK)
 		rc = script_query(db,
 		                  sqlite3_mprintf("SELECT type || ' ' || name, sql FROM sqlite_schema WHERE sql IS NOT NULL"),

@@ -17,7 +17,8 @@
 /* The last row holds the PRAGMAs and the version of the schema. */
 static const char schema_query[] =
         "SELECT type = 'table', name, sql FROM (SELECT rowid AS n, type, name, sql FROM sqlite_schema WHERE sql NOTNULL AND "
-        "name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name <> 'mha_change' UNION ALL SELECT 1 << 62, '', schema_version, 'PRAGMA "
+        "name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND NOT (type = 'table' AND name GLOB 'mha_*') "
+        "UNION ALL SELECT 1 << 62, '', schema_version, 'PRAGMA "
         "user_version = ' || user_version || '; PRAGMA application_id = ' || application_id FROM pragma_schema_version, "
         "pragma_user_version, pragma_application_id) ORDER BY n";
 

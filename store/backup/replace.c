@@ -1,6 +1,7 @@
 #include "store/backup/replace.h"
 
 #include "core/base/try.h"
+#include "core/sql/lease_terms.h"
 #include "core/sql/own_functions.h"
 #include "store/backup/backup_extract.h"
 #include "store/backup/backup_source.h"
@@ -25,6 +26,7 @@ static const char objects_sql[] =
         " FROM sqlite_schema s LEFT JOIN pragma_table_list(s.name) t ON s.type = 'table'"
         " WHERE s.type <> 'index' AND s.name <> 'sqlite_sequence'"
         " AND NOT (s.type = 'table' AND s.name IN ('mha_change', '" REPLACE_RECEIPT "'))"
+        " AND s.name NOT IN ('" LEASE_TABLE "', '" LEASE_TOKEN_TABLE "')"
         " ORDER BY s.type = 'table', s.rootpage > 0";
 
 struct plan {
@@ -115,6 +117,7 @@ static int load(struct replace *r, const char *path, struct err *e)
 	TRY(backup_extract_open(path, &p.backup, e));
 	TRY(backup_source_pin(r->node, "config", &p.present, e));
 	names_add_all(&p.ignored, "mha_change\0" REPLACE_RECEIPT "\0");
+	names_add_all(&p.ignored, LEASE_TABLE "\0" LEASE_TOKEN_TABLE "\0"); /* their holders are still running */
 	TRY(visit_objects(&p, p.backup.db, note_definition, e));
 	TRY(visit_objects(&p, p.present.db, keep_or_drop, e));
 

@@ -5,6 +5,7 @@
 #include "core/config/mapping.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/sql/lease_terms.h"
 #include "store/backup/backup_keys.h"
 #include "store/backup/backup_source.h"
 #include "store/node/node_dqlite.h"
@@ -91,6 +92,18 @@ static int settle_mha(struct dq_sync *s, const struct backup_info *info, struct 
 	return dq_sync_exec(s, "COMMIT", NULL, 0, e);
 }
 
+/* A lease may have passed to another holder since the backup, so its token must not be accepted again. It stays taken for its
+ * time to live, as its last holder may still be acting. */
+static int revoke_leases(struct dq_sync *s, struct err *e)
+{
+	int64_t count;
+
+	TRY(dq_sync_number(s, "SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = '" LEASE_TABLE "'", &count, e));
+	if (count == 0)
+		return ERR_OK;
+	return dq_sync_exec(s, "UPDATE " LEASE_TABLE " SET is_revoked = 1", NULL, 0, e);
+}
+
 /* What came out must hold what went in. */
 int restore_compare(struct dqlite_node *n, const struct backup_db *from, const char *name, struct err *e)
 {
@@ -119,8 +132,8 @@ static int load_database(struct restore *r, const struct backup_info *info, unsi
 	TRY(restore_load(from, s, &r->progress, e));
 	TRY(restore_compare(node_dqlite_node(node), from, name, e));
 	if (i == 1)
-		TRY(settle_mha(s, info, e));
-	return ERR_OK;
+		return settle_mha(s, info, e);
+	return revoke_leases(s, e);
 }
 
 static int load_databases(struct restore *r, const struct backup_info *info, struct err *e)

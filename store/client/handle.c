@@ -94,6 +94,7 @@ static int attach_process(struct mha *m)
 	m->lookups = NULL;
 	m->idle = m->pinned = NULL;
 	m->open_count = 0;
+	m->renewals = (struct renewals){};
 	m->pid = getpid();
 	return MHA_OK;
 }

@@ -68,6 +68,14 @@ struct lookup;
 struct session;
 struct supervisor;
 
+/* lease.c: what the leases of a handle share. */
+struct renewals {
+	struct session *session; /* outside the pool; NULL: none is open */
+	bool is_lent;
+	unsigned lease_count;
+	int64_t patience_ms; /* with one host */
+};
+
 struct mha {
 	_Atomic pid_t pid; /* of the process that owns the lock and the sessions */
 	pthread_mutex_t lock;
@@ -91,6 +99,8 @@ struct mha {
 	struct session *idle; /* newest first */
 	int open_count;       /* sessions of the pool, idle or lent */
 	struct session *pinned; /* outside the pool, idle or lent; oldest first */
+
+	struct renewals renewals;
 
 	json_t *settings; /* state.c: name -> value; NULL: none */
 	_Atomic uint64_t settings_version;

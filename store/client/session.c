@@ -1,5 +1,6 @@
 /* Statements on one session: sent together, answered one by one. */
 #include "core/base/clock.h"
+#include "core/sql/lease_terms.h"
 #include "store/client/internal.h"
 #include "store/frontend/pg/settings.h"
 #include "store/frontend/pg/types.h"
@@ -30,6 +31,7 @@ static int code_of(const char *sqlstate)
 	        {"57P03", MHA_ENOLEADER},  /* no leader within the server's patience */
 	        {"08007", MHA_EAMBIGUOUS}, /* the leader was lost during the commit */
 	        {"40003", MHA_EAMBIGUOUS},
+	        {LEASE_SQLSTATE_LOST, MHA_ELOST},
 	};
 
 	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)

@@ -8,6 +8,7 @@
 #include "store/frontend/session/cluster.h"
 #include "store/frontend/session/schema.h"
 #include "store/frontend/statement/statement_cache.h"
+#include "store/frontend/work/leases.h"
 #include "store/frontend/work/link.h"
 #include "store/frontend/work/news.h"
 #include "store/frontend/work/notify_source.h"
@@ -34,6 +35,7 @@ static void leader_changed(void *arg, const struct node_leader *l)
 	gate_poll(&f->works);
 	notify_source_poll(f->works.notify);
 	news_poll(&f->works);
+	leases_poll(f->works.leases);
 	notify_leader(f);
 }
 
@@ -43,6 +45,7 @@ static void lease_changed(void *arg)
 
 	gate_poll(&f->works);
 	notify_source_poll(f->works.notify);
+	leases_poll(f->works.leases);
 }
 
 static void describe_blocker(void *arg, char *text, size_t size)
@@ -122,6 +125,7 @@ int frontend_start(uv_loop_t *loop, const struct config *c, struct node *n, stru
 	writer_set_pace(f->works.databases[0].writer, room_bytes, f);
 	f->works.news = news_new(&f->works);
 	f->works.statistics = statistics_new(&f->works, &f->works.databases[0]);
+	f->works.leases = leases_new(&f->works);
 	node_on_leader_change(n, leader_changed, f);
 	admin_on_lease(a, lease_changed, f);
 	admin_set_blocker_source(a, describe_blocker, f);
@@ -181,6 +185,7 @@ static void close_parts(struct frontend *f)
 	notify_source_stop(f->works.notify);
 	f->closing = 3 * FRONTEND_DATABASES + 4;
 	guest_close_all(&f->works);
+	leases_close(f->works.leases);
 	work_drop_abandoned(&f->works);
 	link_close_all(&f->works);
 	slices_close(&f->slices, slices_closed_cb);

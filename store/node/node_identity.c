@@ -22,7 +22,16 @@ static const char *const state_names[] = {"fresh", "initialising", "joining", "m
 static const struct {
 	const char *profile;
 	unsigned latency_ms;
-} latencies[] = {{"fast", 20}, {"default", 40}, {"relaxed", 100}};
+	int64_t lease_ms;
+} latencies[] = {{"fast", 20, 800}, {"default", 40, 1500}, {"relaxed", 100, 4000}};
+
+int64_t identity_lease_ms(const char *profile)
+{
+	for (size_t i = 0; i < sizeof latencies / sizeof *latencies; i++)
+		if (strcmp(profile, latencies[i].profile) == 0)
+			return latencies[i].lease_ms;
+	return 0;
+}
 
 int identity_latency_ms(const char *profile, unsigned *ret, struct err *e)
 {

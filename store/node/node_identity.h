@@ -36,4 +36,7 @@ int identity_check_uuid(const char *uuid, struct err *e) MUST_USE;
 /* dqlite's network latency setting of a profile (fast, default, relaxed); the election timeout is 15 times that. */
 int identity_latency_ms(const char *profile, unsigned *ret, struct err *e) MUST_USE;
 
+/* The controller's lease of a profile (core/control/model/profile.c); 0: there is no such profile. */
+int64_t identity_lease_ms(const char *profile) MUST_USE;
+
 #endif

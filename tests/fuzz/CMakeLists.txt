@@ -53,7 +53,7 @@ mha_fuzz(sql_session SOURCES fuzz_sql_world.c LIBS store)
 foreach(name reader_run reader_pause reader_cancel reader_abandon mirror_run mirror_pause mirror_abandon writer_is_wanted writer_submit writer_cancel
         writer_is_migrating reader_expedite reader_expect_schema writer_is_waiting writer_list_waiting tx_begin tx_execute tx_finish tx_cancel tx_abandon tx_effect tx_is_waiting
         writer_abandon writer_effect admin_show admin_call admin_lease_is_valid admin_lease_seen_since_leader admin_set_lease news_listen notify_last
-        node_leader node_cluster_uuid clock_now_ms node_connect session_timer_start session_timer_stop)
+        node_leader node_profile leases_is_request node_cluster_uuid clock_now_ms node_connect session_timer_start session_timer_stop)
   target_link_options(fuzz_sql_session PRIVATE -Wl,--wrap=${name})
 endforeach()
 

@@ -376,6 +376,19 @@ const char *__wrap_node_cluster_uuid(const struct node *n)
 	return (world.script[0] & 2) != 0 ? "" : "6f1f9a0e-52a9-4d6b-9a40-0c5d3f1b2a77";
 }
 
+const char *__wrap_node_profile(const struct node *n);
+const char *__wrap_node_profile(const struct node *)
+{
+	return "fast";
+}
+
+/* The calls are read and checked, and then refused as by a leader without leases. */
+bool __wrap_leases_is_request(const struct work *w);
+bool __wrap_leases_is_request(const struct work *)
+{
+	return false;
+}
+
 bool __wrap_admin_lease_is_valid(const struct admin *a);
 bool __wrap_admin_lease_is_valid(const struct admin *a)
 {

@@ -408,7 +408,8 @@ static void executed_cb(struct session *s, const struct sqlerr *e)
 static void open_implicit_tx(struct session *s, const struct statement *st)
 {
 	bool is_alone = s->in.len > s->in_at && s->in.data[s->in_at] == 'S';
-	bool can_write = (st->kind == STATEMENT_SQL && !st->info.is_readonly) || st->kind == STATEMENT_EXECUTE;
+	bool can_write = (st->kind == STATEMENT_SQL && !st->info.is_readonly) || st->kind == STATEMENT_EXECUTE ||
+	                 (st->kind == STATEMENT_CALL && statement_needs_slot(st));
 
 	if (is_alone)
 		return;

@@ -7,6 +7,7 @@
 #include "store/frontend/session/cluster.h"
 #include "store/frontend/session/confirm.h"
 #include "store/frontend/session/dialect_setting.h"
+#include "store/frontend/session/lease.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/notify.h"
 #include "store/frontend/session/restoring.h"
@@ -313,7 +314,8 @@ static void run(struct session *s)
 		show(s);
 		break;
 	case STATEMENT_CALL:
-		call(s);
+		if (!lease_run(s))
+			call(s);
 		break;
 	case STATEMENT_ROLE:
 		role_run(s);

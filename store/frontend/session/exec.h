@@ -6,6 +6,7 @@
 #include "store/dq/dq.h"
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/session/feature.h"
+#include "store/frontend/session/lease.h"
 #include "store/frontend/session/playback.h"
 #include "store/frontend/statement/bind.h"
 #include "store/frontend/work/work.h"
@@ -57,6 +58,7 @@ struct op {
 	struct slow_query *slow_query;
 	struct playback playback;
 	struct feature_use feature;
+	struct lease_op lease;
 	json_t *facts; /* of shadow_session; the next two are for facts.c */
 	size_t facts_step;
 	void (*facts_cb)(struct session *s);

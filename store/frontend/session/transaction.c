@@ -41,10 +41,11 @@ void transaction_forget(struct session *s)
 
 void exec_lose_tx(struct session *s, struct sqlerr *e)
 {
-	transaction_forget(s);
 	sqlerr_set(e, "40001", "the leader changed or the network was interrupted: the transaction was rolled back");
 	sqlerr_hint(e, "Retry the transaction.%s",
 	            s->db->is_system ? " In this database, that also happens to one that blocks the leader for 2 s." : "");
+	leases_explain_rollback(s->tx_work, e);
+	transaction_forget(s);
 }
 
 /* --- the end --- */

@@ -1,5 +1,6 @@
 #include "store/frontend/statement/admission.h"
 
+#include "core/sql/lease_terms.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
@@ -7,6 +8,7 @@
 
 #include <stdcountof.h>
 #include <string.h>
+#include <strings.h>
 #include <unistr.h>
 
 /* Earlier releases stored names that are not UTF-8. Such an object can still be read, exported and renamed. */
@@ -78,4 +80,20 @@ int admission_check_verb(const char *sql, const struct token *first, struct sqle
 	           (int)str_border(first->at, first->len < 64 ? first->len : 64), first->at);
 	e->position = token_position(sql, (size_t)(first->at - sql));
 	return ERR_SQL;
+}
+
+/* A foreign key could keep a lease from ending, and a renamed table or a view could take the place of its rows. */
+int admission_check_leases(const struct token *first, const char *stop, struct sqlerr *e)
+{
+	char name[sizeof(LEASE_TOKEN_TABLE)];
+
+	if (!token_is_word(first, "CREATE") && !token_is_word(first, "ALTER"))
+		return ERR_OK;
+	for (struct token t = *first; t.kind != TOKEN_END; t = token_after(&t, stop)) {
+		if (t.len < strlen(LEASE_TABLE) || !token_value(&t, name, sizeof(name)))
+			continue;
+		if (strcasecmp(name, LEASE_TABLE) == 0 || strcasecmp(name, LEASE_TOKEN_TABLE) == 0)
+			return sqlerr_set(e, "42501", "%s is reserved for the store's leases: a definition cannot name it", name);
+	}
+	return ERR_OK;
 }

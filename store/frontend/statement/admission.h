@@ -11,4 +11,7 @@
 /* The first word of a STATEMENT_SQL in sql is one that the front end knows. Errors: 42601. */
 [[nodiscard]] int admission_check_verb(const char *sql, const struct token *first, struct sqlerr *e);
 
+/* 42501: the statement from first to stop defines something, and names a table of the leases. */
+[[nodiscard]] int admission_check_leases(const struct token *first, const char *stop, struct sqlerr *e);
+
 #endif

@@ -13,6 +13,7 @@
 #include "store/frontend/statement/columns.h"
 #include "store/frontend/statement/dialect.h"
 #include "store/frontend/statement/infer.h"
+#include "store/frontend/statement/lease_syntax.h"
 #include "store/frontend/statement/quoted_names.h"
 #include "store/frontend/statement/schema_change.h"
 #include "store/frontend/statement/session_needs.h"
@@ -474,6 +475,7 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 	TRY(admission_check_text(sh, cx, sql, stop, e));
 	if (st.kind == STATEMENT_SQL) {
 		TRY(admission_check_verb(sql, &first, e));
+		TRY(admission_check_leases(&first, stop, e));
 		TRY(read_any_sql(sh, cx, sql, len, &first, &st, e));
 		if (check_prepared(sh, cx, &st, e) != ERR_OK) {
 			statement_done(&st);
@@ -491,6 +493,10 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 		}
 		if (st.kind == STATEMENT_SHOW)
 			describe_show(&st);
+		if (st.kind == STATEMENT_CALL && lease_syntax_describe(&st, e) != ERR_OK) {
+			statement_done(&st);
+			return ERR_SQL;
+		}
 	}
 	st.start = (size_t)(first.at - sql);
 	*ret = st;

@@ -23,6 +23,7 @@
 
 struct feed;
 struct guest;
+struct leases;
 struct link;
 struct news;
 struct notify_source;
@@ -77,6 +78,7 @@ struct works {
 	struct notify_source *notify;
 	struct news *news;
 	struct statistics *statistics;
+	struct leases *leases;
 	struct gate gate;
 	struct service service;
 	TAILQ_HEAD(, work) held;    /* transactions that have begun on this node */

@@ -32,6 +32,7 @@ static void answer_lost(struct work *w)
 
 	sqlerr_set(&e, "40001", "the leader changed: the transaction was rolled back");
 	sqlerr_hint(&e, "Retry the transaction.");
+	leases_explain_rollback(w, &e);
 	work_answer_error(w, &e, true, false);
 }
 
@@ -63,7 +64,9 @@ static void answer_failure(struct work *w, const struct dq_result *r)
 	     is_broken = is_unapplied || r->code == DQ_DISCONNECTED || r->code == DQ_LEADERSHIP_LOST;
 	struct sqlerr e = SQLERR_INIT;
 
-	if (r->code == TX_CONFLICT) {
+	if (w->has_lost_lease) {
+		answer_lost(w);
+	} else if (r->code == TX_CONFLICT) {
 		sqlerr_set(&e, "40001",
 		           "could not serialize access due to a concurrent write: the transaction was rolled back");
 		sqlerr_hint(&e, "Retry the transaction, or read with FOR UPDATE.");
@@ -116,7 +119,7 @@ static void answer_done(struct work *w)
 
 static bool has_lost_leadership(const struct work *w)
 {
-	return w->is_lost || w->change != node_leader(w->who.ws->node)->change_count;
+	return w->is_lost || w->has_lost_lease || w->change != node_leader(w->who.ws->node)->change_count;
 }
 
 static void admitted_cb(struct gate_waiter *g, bool is_open)
@@ -393,7 +396,10 @@ static void run(struct work *w)
 	case WORK_READ:
 		w->is_accepted = false;
 		if (service_is_request(w)) {
-			service_start(w);
+			if (leases_is_request(w))
+				leases_start(w);
+			else
+				service_start(w);
 			break;
 		}
 		w->job = reader_run(w->who.db->reader, w->st.sql, w->st.params, w->st.param_count, read_cb, w);
@@ -412,6 +418,7 @@ static void run(struct work *w)
 		break;
 	case WORK_RUN:
 		start_lock_timeout(w);
+		leases_note_statement(w);
 		tx_execute(w->tx, &stmt, ran_cb, w);
 		break;
 	default:
@@ -457,6 +464,9 @@ static void here_cancel(struct work *w)
 		tx_cancel(w->tx);
 	} else if (w->request.kind != REQUEST_NONE) {
 		service_wake(&w->who.ws->service);
+	} else if (w->lease.queue != NULL) {
+		leases_leave(w);
+		work_answer_canceled(w);
 	}
 }
 
@@ -481,6 +491,8 @@ static void here_leave(struct work *w)
 {
 	let_go(w);
 	service_leave(w);
+	leases_leave(w);
+	buf_done(&w->required_tokens);
 	if (w->change != 0)
 		TAILQ_REMOVE(&w->who.ws->held, w, held);
 	w->change = 0;

@@ -3,6 +3,7 @@
 #define STORE_FRONTEND_WORK_PLACE_H
 
 #include "store/frontend/work/gate.h"
+#include "store/frontend/work/leases.h"
 #include "store/frontend/work/service.h"
 #include "store/frontend/work/work.h"
 
@@ -61,6 +62,9 @@ struct work {
 	bool has_timed_out;     /* its wait for the writer's slot */
 	struct mirror_job *mirror_job;
 	struct service_request request;
+	struct lease_request lease;
+	struct buf required_tokens; /* of a transaction: int64_t */
+	bool has_lost_lease;        /* one of those has ended, so it must be rolled back */
 	/* there */
 	struct link *link;
 	uint32_t id;
