@@ -389,3 +389,10 @@ groups:
         annotations:
           summary: "a setting of group {{ $labels.group }} on {{ $labels.node }} differs from the primary's"
           runbook: docs/runbooks/alerts.md#mhasettingsdiffer-settings-differ
+      - alert: MhaSinkFailing
+        expr: max without (instance) (mha_health_reason{reason="sink_failing"} > 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "an alert sink does not accept notifications: see mha-shell cluster status"
+          runbook: docs/runbooks/alerts.md#mhasinkfailing-sink-failing

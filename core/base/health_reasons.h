@@ -109,7 +109,9 @@ enum health_reach {
 	X(HEALTH_CLIENTS_REFUSED, "clients_refused", HEALTH_DEGRADED, REACH_NONE, "clients-refused", "1m", "warning", \
 	  "group {group} admits no client from another host") \
 	X(HEALTH_SETTINGS_DIFFER, "settings_differ", HEALTH_DEGRADED, REACH_NONE, "settings-differ", "5m", "warning", \
-	  "a setting of group {group} on {node} differs from the primary's")
+	  "a setting of group {group} on {node} differs from the primary's") \
+	X(HEALTH_SINK_FAILING, "sink_failing", HEALTH_OK, REACH_NONE, "sink-failing", "2m", "warning", \
+	  "an alert sink does not accept notifications: see mha-shell cluster status")
 /* clang-format on */
 
 enum health_reason {

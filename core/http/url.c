@@ -23,3 +23,16 @@ char *url_origin(const char *url)
 	curl_url_cleanup(parts);
 	return origin.data;
 }
+
+char *url_path(const char *url)
+{
+	char *path = nullptr, *copy = nullptr;
+	CURLU *parts = curl_url();
+
+	if (curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK &&
+	    curl_url_get(parts, CURLUPART_PATH, &path, 0) == CURLUE_OK)
+		copy = mem_strdup(path);
+	curl_free(path);
+	curl_url_cleanup(parts);
+	return copy;
+}

@@ -5,4 +5,7 @@
  * Returned: free. nullptr if it is not a URL. */
 [[nodiscard]] char *url_origin(const char *url);
 
+/* "/a/b", without the query. Returned: free. nullptr if it is not a URL. */
+[[nodiscard]] char *url_path(const char *url);
+
 #endif

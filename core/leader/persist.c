@@ -47,7 +47,7 @@ const char *persist_load_sql(void)
 	       " 'nodes', nodes, 'result', result)) FROM group_restart),"
 	       "'instances', (SELECT json_group_array(json_object('group', group_name, 'node', node)) FROM db_instance),"
 	       "'vips', (SELECT json_group_array(json_object('address', address, 'owner', owner)) FROM vip)," NODES_SQL
-	       ",'policies', (SELECT json_group_object(name, value) FROM policy)) AS state";
+	       ",'policies', (SELECT json_group_object(name, value) FROM policy WHERE name NOT GLOB 'notify:*')) AS state";
 }
 
 static enum op_kind parse_kind(const char *name)

@@ -31,7 +31,7 @@
 #include "core/run/deliver.h"
 #include "core/run/parts.h"
 #include "core/run/removal.h"
-#include "core/telemetry/alerts.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/tracer.h"
 
 #include <signal.h>
@@ -250,7 +250,7 @@ int control_main(struct config *config, bool has_vipd)
 	records_stop(); /* before the hub: the requests that wait for it are still there */
 	link_stop(this_node->hub);
 	parts_stop();
-	if (alerts_is_telling() || tracer_is_sending() || removal_is_asking())
+	if (alert_queue_is_sending() || tracer_is_sending() || removal_is_asking())
 		_exit(this_node->exit_code); /* exit() would wait for their threads, which may take minutes */
 	return this_node->exit_code;
 }

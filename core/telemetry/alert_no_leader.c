@@ -6,41 +6,15 @@
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/records/records.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/alert_rows.h"
 #include "core/telemetry/alert_rule.h"
-#include "core/telemetry/alerts.h"
 
 #define EVERY_MS 2000 /* an ordinary election is over before the first read */
 
-/* The command comes last because it may take a minute. */
 static const char read_sql[] =
         "SELECT json_object('rules', (SELECT json_group_array(json_array(name, expression)) FROM alert_rule), 'sinks', "
-        "(SELECT json_group_array(json_array(name, target, secret)) FROM (SELECT * FROM secret_alert_sink "
-        "WHERE NOT " SINK_IS_HELD " ORDER BY target = 'command')))";
-
-static void send_work(uv_work_t *work)
-{
-	struct no_leader_alert *a = work->data;
-
-	a->missed = alert_sinks_tell(&this_node->config->hooks.on_alert, a->sinks, a->batch);
-}
-
-static void sent_cb(uv_work_t *work, int)
-{
-	struct no_leader_alert *a = work->data;
-
-	alert_sinks_report(a->missed);
-	json_decref(a->batch);
-	a->is_sending = false;
-}
-
-static void send_alert(struct no_leader_alert *a)
-{
-	a->batch = json_pack("[o]", json_deep_copy(a->alert));
-	a->is_sending = true;
-	a->work.data = a;
-	uv_queue_work(this_node->loop, &a->work, send_work, sent_cb);
-}
+        "(SELECT json_group_array(json_array(name, target, secret)) FROM secret_alert_sink WHERE NOT " SINK_IS_HELD "))";
 
 /* The name of the first rule that fires now; NULL: none does. */
 static const char *find_rule(const struct no_leader_alert *a, const json_t *rules, struct alert_rule *ret)
@@ -78,15 +52,15 @@ static void fire(struct no_leader_alert *a, const json_t *all)
 	                     "cluster", this_node->config->cluster, "state", "firing");
 	json_object_set_new(a->alert, "text", json_sprintf("%s has no leader", this_node->config->node));
 	json_decref(a->sinks);
-	a->sinks = alert_sinks_decrypt(json_object_get(all, "sinks"));
-	send_alert(a);
+	a->sinks = json_incref(json_object_get(all, "sinks"));
+	alert_queue_add_local(a->sinks, a->alert);
 }
 
 static void resolve(struct no_leader_alert *a)
 {
 	json_object_set_new(a->alert, "state", json_string("over"));
 	json_object_set_new(a->alert, "ended_ms", json_integer(clock_wall_ms()));
-	send_alert(a);
+	alert_queue_add_local(a->sinks, a->alert);
 	json_decref(a->alert);
 	a->alert = NULL;
 }
@@ -108,7 +82,7 @@ void no_leader_alert_tick(struct no_leader_alert *a, int64_t now_ms)
 		return;
 	if (leader_is_known()) {
 		a->since_ms = 0;
-		if (a->alert != NULL && !a->is_sending)
+		if (a->alert != NULL)
 			resolve(a);
 		return;
 	}
@@ -116,7 +90,7 @@ void no_leader_alert_tick(struct no_leader_alert *a, int64_t now_ms)
 		a->since_ms = now_ms;
 		a->next_ms = now_ms + EVERY_MS;
 	}
-	if (a->alert != NULL || a->is_reading || a->is_sending || now_ms < a->next_ms)
+	if (a->alert != NULL || a->is_reading || now_ms < a->next_ms)
 		return;
 	a->next_ms = now_ms + EVERY_MS;
 	a->is_reading = true;

@@ -4,12 +4,14 @@
 
 #include "core/base/str.h"
 
-/* The alerts that a SELECT of whole rows returns, as the API shows them. */
-#define ALERTS_JSON(rows)                                                                                                      \
-	"(SELECT json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, 'severity', severity, "                \
-	"'value', value, 'state', iif(ended_at > 0, 'over', 'firing'), 'started_ms', started_at, 'ended_ms', ended_at, "       \
-	"'acked_by', acked_by, 'text', coalesce((SELECT p.value FROM policy p WHERE p.name = 'alert:' || id), ''))) "          \
-	"FROM (" rows "))"
+/* A row of the table as the API shows it, given an expression for the time of its resolution. */
+#define ALERT_JSON(ended_at)                                                                                                   \
+	"json_object('id', id, 'rule', rule, 'labels', labels, 'severity', severity, 'value', value, "                         \
+	"'state', iif(" ended_at " > 0, 'over', 'firing'), 'started_ms', started_at, 'ended_ms', " ended_at ", "               \
+	"'acked_by', acked_by, 'text', coalesce((SELECT p.value FROM policy p WHERE p.name = 'alert:' || id), ''))"
+
+/* The alerts that a SELECT of whole rows returns. */
+#define ALERTS_JSON(rows) "(SELECT json_group_array(" ALERT_JSON("ended_at") ") FROM (" rows "))"
 
 /* The condition that a row of secret_alert_sink is held back. It was inherited from the backups of a cluster that may still
  * run, and the policy row's value is their repository. */

@@ -7,12 +7,11 @@
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/node/node.h"
-#include "core/node/notes.h"
 #include "core/records/records.h"
-#include "core/records/secrets.h"
 #include "core/telemetry/alert_defaults.h"
 #include "core/telemetry/alert_events.h"
 #include "core/telemetry/alert_no_leader.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/alert_rows.h"
 #include "core/telemetry/alert_rule.h"
 #include "core/telemetry/verdict.h"
@@ -25,8 +24,6 @@
 #define QUERY_MS   5000
 #define LABEL_SIZE 200
 
-#define LANES 2
-
 /* A rule and a thing for which it is true. */
 struct watch {
 	char rule[NAME_SIZE], labels[LABEL_SIZE];
@@ -35,35 +32,16 @@ struct watch {
 	bool is_kept; /* in this round it is true, or nobody can tell yet */
 };
 
-/* The way to some of the sinks, one batch of alerts at a time. The command may take a minute for each alert: nobody else waits
- * for it. */
-struct lane {
-	const char *column; /* of the table alert: what these sinks were told */
-	const char *update; /* SQL that sets it */
-	bool is_telling;
-	uv_work_t work;
-	json_t *sinks, *due; /* what the worker thread tells */
-	json_t *missed;      /* and to whom it could not */
-};
-
 static struct {
 	int64_t next_ms;
 	bool is_reading;
 	struct watch *list;
 	size_t count, cap;
-	struct lane lanes[LANES];
 	json_t *firing; /* as last read; NULL: this node is not the leader */
 	struct no_leader_alert no_leader;
 } alerts;
 
-/* due: alerts whose begin or end these sinks were not told yet. */
-#define LANE_SQL(column, targets)                                                                                              \
-	"json_object('sinks', (SELECT json_group_array(json_array(name, target, secret)) FROM secret_alert_sink "              \
-	"WHERE " targets " AND NOT " SINK_IS_HELD                                                                              \
-	"), 'due', " ALERTS_JSON("SELECT * FROM alert WHERE " column " < iif(ended_at > 0, 2, 1) "                             \
-	                         "ORDER BY severity = 'critical' DESC, id LIMIT 32") ")"
-
-/* All that a round needs, with a member for each lane. */
+/* All that a round needs. */
 /* clang-format off */
 static const char read_sql[] =
         "SELECT json_object("
@@ -73,8 +51,7 @@ static const char read_sql[] =
         "'events', " ALERT_EVENTS_SQL ", "
         "'firing', " ALERTS_JSON("SELECT * FROM alert WHERE ended_at = 0 ORDER BY severity = 'critical' DESC, id LIMIT 100") ", "
         "'held', (SELECT group_concat(name, ', ') FROM secret_alert_sink WHERE " SINK_IS_HELD "), "
-        "'told', " LANE_SQL("told", "target <> 'command'") ", "
-        "'commanded', " LANE_SQL("commanded", "target = 'command'") ")";
+        "'queue', " ALERT_QUEUE_SQL ")";
 /* clang-format on */
 
 void alerts_start(void)
@@ -83,15 +60,6 @@ void alerts_start(void)
 	json_decref(alerts.firing);
 	free(alerts.list);
 	memset(&alerts, 0, sizeof alerts);
-	alerts.lanes[0] = (struct lane){.column = "told", .update = "UPDATE alert SET told = ? WHERE id = ?"};
-	alerts.lanes[1] = (struct lane){.column = "commanded", .update = "UPDATE alert SET commanded = ? WHERE id = ?"};
-	for (size_t i = 0; i < LANES; i++)
-		alerts.lanes[i].work.data = &alerts.lanes[i];
-}
-
-bool alerts_is_telling(void)
-{
-	return alerts.lanes[0].is_telling || alerts.lanes[1].is_telling || alerts.no_leader.is_sending;
 }
 
 json_t *alerts_firing(void)
@@ -103,49 +71,6 @@ json_t *alerts_firing(void)
 	if (alerts.firing != NULL)
 		json_array_extend(list, alerts.firing);
 	return list;
-}
-
-void alert_sinks_report(json_t *missed)
-{
-	const json_t *sentence;
-	size_t i;
-
-	json_array_foreach(missed, i, sentence)
-	{
-		log_warn("alerts", "%s", json_string_value(sentence));
-		notes_say(json_string_value(sentence), true);
-	}
-	json_decref(missed);
-}
-
-int alert_sink_decrypt(const json_t *row, json_t *sinks, struct err *e)
-{
-	char *target = NULL, *secret = NULL;
-	int rc = secrets_decrypt(SECRETS_CONTEXT_SINK, json_string_value(json_array_get(row, 1)), &target, e);
-
-	if (rc == ERR_OK)
-		rc = secrets_decrypt(SECRETS_CONTEXT_SINK, json_string_value(json_array_get(row, 2)), &secret, e);
-	if (rc == ERR_OK)
-		json_array_append_new(sinks, json_pack("[O,s,s]", json_array_get(row, 0), target, secret));
-	mem_free_secret(target);
-	mem_free_secret(secret);
-	return rc;
-}
-
-json_t *alert_sinks_decrypt(const json_t *rows)
-{
-	json_t *sinks = json_array(), *missed = json_array();
-
-	for (size_t i = 0; i < json_array_size(rows); i++) {
-		const json_t *row = json_array_get(rows, i);
-		struct err e = ERR_INIT;
-
-		if (alert_sink_decrypt(row, sinks, &e) != ERR_OK)
-			json_array_append_new(missed, json_sprintf("could not deliver an alert to sink %s: %s",
-			                                           json_string_value(json_array_get(row, 0)), e.text));
-	}
-	alert_sinks_report(missed);
-	return sinks;
 }
 
 static struct watch *find_watch(const char *rule, const char *labels)
@@ -300,64 +225,6 @@ static void compare(const json_t *all)
 	sweep();
 }
 
-/* --- telling, in a worker thread --- */
-
-static void tell_work(uv_work_t *work)
-{
-	struct lane *l = work->data;
-
-	l->missed = alert_sinks_tell(&this_node->config->hooks.on_alert, l->sinks, l->due);
-}
-
-/* Only now: a round that was read before this was written still names the same alerts as due. */
-static void noted(void *arg, const struct store_answer *got)
-{
-	struct lane *l = arg;
-
-	(void)got;
-	l->is_telling = false;
-}
-
-static bool is_over(const json_t *alert)
-{
-	return object_number(alert, "ended_ms") > 0;
-}
-
-static void told(uv_work_t *work, int status)
-{
-	struct lane *l = work->data;
-	const json_t *alert;
-	struct buf sql = {0};
-	size_t i;
-
-	(void)status;
-	alert_sinks_report(l->missed);
-	json_array_foreach(l->due, i, alert)
-	{
-		buf_puts(&sql, i > 0 ? ";" : "");
-		sql_add(&sql, l->update, is_over(alert) ? 2 : 1, object_number(alert, "id"));
-	}
-	records_look(sql.data, QUERY_MS, noted, l);
-	buf_done(&sql);
-	json_decref(l->due);
-	json_decref(l->sinks);
-}
-
-/* all: what put_lane has asked for; NULL: nothing */
-static void tell(struct lane *l, const json_t *all)
-{
-	const json_t *due = json_object_get(all, "due");
-
-	if (l->is_telling || json_array_size(due) == 0)
-		return;
-	l->is_telling = true;
-	l->due = json_deep_copy(due);
-	for (size_t i = 0; i < json_array_size(l->due); i++)
-		json_object_set_new(json_array_get(l->due, i), "cluster", json_string(this_node->config->cluster));
-	l->sinks = alert_sinks_decrypt(json_object_get(all, "sinks"));
-	uv_queue_work(this_node->loop, &l->work, tell_work, told);
-}
-
 /* names: NULL or "" if no sink is held back. */
 static void report_held(const char *names)
 {
@@ -374,7 +241,6 @@ static void report_held(const char *names)
 static void read_cb(void *arg, const struct store_answer *got)
 {
 	json_t *all = records_value(got);
-	size_t i;
 
 	(void)arg;
 	alerts.is_reading = false;
@@ -385,8 +251,7 @@ static void read_cb(void *arg, const struct store_answer *got)
 		report_held(object_text(all, "held"));
 		compare(all);
 		alert_events_write(json_object_get(all, "events"));
-		for (i = 0; i < LANES; i++)
-			tell(&alerts.lanes[i], json_object_get(all, alerts.lanes[i].column));
+		alert_queue_fill(json_object_get(all, "queue"));
 	}
 	json_decref(all);
 }
@@ -396,6 +261,7 @@ void alerts_tick(void)
 	int64_t now_ms = clock_now_ms();
 
 	no_leader_alert_tick(&alerts.no_leader, now_ms);
+	alert_queue_tick();
 	if (!node_is_controller()) {
 		json_decref(alerts.firing);
 		alerts.firing = NULL;

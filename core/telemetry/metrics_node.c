@@ -9,7 +9,7 @@
 #include "core/node/child_sock.h"
 #include "core/node/heartbeats.h"
 #include "core/os/open_files.h"
-#include "core/telemetry/alerts.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/tracer.h"
 
@@ -175,7 +175,7 @@ void metrics_collect_node(const json_t *stats, struct samples *s)
 	samples_add(s, METRIC_CONTROLLER, node_is_controller(), NULL);
 	add_links(s);
 	samples_add(s, METRIC_DROPPED_SPANS, (double)tracer_dropped_spans(), NULL);
-	samples_add(s, METRIC_DROPPED_ALERTS, (double)alert_sinks_dropped(), NULL);
+	samples_add(s, METRIC_DROPPED_ALERTS, (double)alert_queue_dropped(), NULL);
 	if (!s->is_without_processes)
 		add_processes(stats, s);
 	add_store(stats, s);

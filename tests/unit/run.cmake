@@ -28,7 +28,8 @@ mha_unit_test(test_alert_rule SOURCES unit/core/telemetry/test_alert_rule.c LIBS
 mha_unit_test(test_health SOURCES unit/core/api/routes/test_health.c unit/core/node/node_fixture.c ${CMAKE_SOURCE_DIR}/core/api/routes/health.c LIBS core_records)
 set(ALERTS ${CMAKE_SOURCE_DIR}/core/telemetry)
 mha_unit_test(test_otlp SOURCES unit/core/telemetry/test_otlp.c ${ALERTS}/otlp.c LIBS core_link)
-mha_unit_test(test_alert_sink SOURCES unit/core/telemetry/test_alert_sink.c ${ALERTS}/alert_sink.c LIBS core_records)
+mha_unit_test(test_alert_queue SOURCES unit/core/telemetry/test_alert_queue.c unit/core/node/node_fixture.c ${ALERTS}/alert_queue.c ${ALERTS}/alert_sink.c
+    ${ALERTS}/alert_format.c LIBS core_records core_http sqlite)
 set(ALERT_SOURCES ${ALERTS}/alerts.c ${ALERTS}/alert_events.c ${ALERTS}/alert_no_leader.c ${ALERTS}/alert_rows.c ${ALERTS}/alert_rule.c ${ALERTS}/gauge.c ${ALERTS}/metrics_cluster.c ${ALERTS}/metric_table.c)
 mha_unit_test(test_alerts SOURCES unit/core/telemetry/test_alerts.c unit/core/node/node_fixture.c ${ALERT_SOURCES} LIBS core_control_health core_records m)
 mha_unit_test(test_verdict SOURCES unit/core/telemetry/test_verdict.c unit/core/node/node_fixture.c ${ALERT_SOURCES} ${ALERTS}/alert_defaults.c ${ALERTS}/verdict.c LIBS core_control_health core_records m)

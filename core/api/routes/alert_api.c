@@ -9,6 +9,8 @@
 #include "core/http/url.h"
 #include "core/records/secrets.h"
 #include "core/records/txn.h"
+#include "core/telemetry/alert_format.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/alert_rows.h"
 #include "core/telemetry/alert_rule.h"
 
@@ -108,6 +110,7 @@ static void drop(struct http_request *r, bool is_rule, const char *name)
 		txn_require(&sql, "EXISTS (SELECT 1 FROM secret_alert_sink WHERE name = ?)", name);
 		sql_add(&sql, "DELETE FROM secret_alert_sink WHERE name = ?;", name);
 		release_sink(&sql, name);
+		alert_queue_clear(&sql, name);
 	}
 	submit(r, &sql, what, thing, "");
 }
@@ -153,7 +156,9 @@ void api_alerts_rule(struct http_request *r, const json_t *body)
 
 static int check_target(const struct config *c, const char *target, struct err *e)
 {
-	if (strcmp(target, "syslog") == 0 || is_url(target))
+	if (is_url(target))
+		return alert_format_check(target, e);
+	if (strcmp(target, "syslog") == 0)
 		return ERR_OK;
 	if (strcmp(target, "command") != 0)
 		return err_set(e, ERR_INVAL, "invalid target: expected syslog, command or a URL");
@@ -185,7 +190,8 @@ static void set_sink(struct http_request *r, const char *name, const char *targe
 	char what[80], secret[65] = "";
 
 	if (check_target(this_node->config, target, &e) != ERR_OK) {
-		api_error(r, e.code, e.text, "set the command in node.yaml on every node that can become the leader");
+		api_error(r, e.code, e.text,
+		          is_url(target) ? NULL : "set the command in node.yaml on every node that can become the leader");
 		return;
 	}
 	snprintf(what, sizeof what, "set sink %s", name);
@@ -196,7 +202,7 @@ static void set_sink(struct http_request *r, const char *name, const char *targe
 		return;
 	}
 	release_sink(&sql, name);
-	submit(r, &sql, what, "", secret);
+	submit(r, &sql, what, "", alert_format_is_generic(target) ? secret : "");
 }
 
 void api_alerts_sink(struct http_request *r, const json_t *body)

@@ -4,8 +4,9 @@
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/records/records.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/alert_rows.h"
-#include "core/telemetry/alerts.h"
+#include "core/telemetry/alert_sink.h"
 
 #include <stdlib.h>
 
@@ -15,12 +16,16 @@ struct test {
 	struct http_request *http;
 	char name[NAME_SIZE]; /* of the sink; "": all */
 	uv_work_t work;
-	json_t *sinks, *alert, *results;
+	struct alert_sink *sinks;
+	size_t count;
+	json_t *alert, *results;
 };
 
 static void free_test(struct test *t)
 {
-	json_decref(t->sinks);
+	for (size_t i = 0; i < t->count; i++)
+		alert_sink_done(&t->sinks[i]);
+	free(t->sinks);
 	json_decref(t->alert);
 	json_decref(t->results);
 	free(t);
@@ -36,12 +41,11 @@ static void send_work(uv_work_t *work)
 {
 	struct test *t = work->data;
 
-	for (size_t i = 0; i < json_array_size(t->sinks); i++) {
-		const json_t *sink = json_array_get(t->sinks, i);
+	for (size_t i = 0; i < t->count; i++) {
 		struct err e = ERR_INIT;
-		int rc = alert_sink_test(&this_node->config->hooks.on_alert, sink, t->alert, &e);
+		int rc = alert_sink_test(&t->sinks[i], t->alert, &e);
 
-		add_result(t, json_string_value(json_array_get(sink, 0)), rc == ERR_OK ? "" : e.text);
+		add_result(t, t->sinks[i].name, rc == ERR_OK ? "" : e.text);
 	}
 }
 
@@ -49,6 +53,12 @@ static void sent_cb(uv_work_t *work, int)
 {
 	struct test *t = work->data;
 
+	for (size_t i = 0; i < json_array_size(t->results); i++) {
+		const json_t *result = json_array_get(t->results, i);
+
+		if (json_is_true(json_object_get(result, "delivered")))
+			alert_queue_retry_now(object_text(result, "name"));
+	}
 	api_json(t->http, 200, json_pack("{s:s,s:O}", "node", this_node->config->node, "sinks", t->results));
 	free_test(t);
 }
@@ -59,17 +69,21 @@ static void take_sink(struct test *t, const json_t *row)
 	const char *name = json_string_value(json_array_get(row, 0));
 	struct err e = ERR_INIT;
 
-	if (json_integer_value(json_array_get(row, 3)) != 0)
+	if (json_integer_value(json_array_get(row, 3)) != 0) {
 		add_result(t, name, "it belongs to the cluster that this one was rebuilt from: see `mha-shell cluster status`");
-	else if (alert_sink_decrypt(row, t->sinks, &e) != ERR_OK)
+	} else if (alert_sink_init(&t->sinks[t->count], row, &e) != ERR_OK) {
 		add_result(t, name, e.text);
+		alert_sink_done(&t->sinks[t->count]);
+	} else {
+		t->count++;
+	}
 }
 
 static void start(struct test *t, const json_t *rows)
 {
 	json_int_t now_ms = clock_wall_ms();
 
-	t->sinks = json_array();
+	t->sinks = mem_alloc(json_array_size(rows) * sizeof *t->sinks);
 	t->results = json_array();
 	t->alert =
 	        json_pack("{s:I,s:s,s:s,s:s,s:f,s:s,s:I,s:i,s:s,s:o,s:s}", "id", now_ms, "rule", "test", "labels", "",

@@ -29,6 +29,7 @@
 #include "core/records/secrets.h"
 #include "core/trust/presented.h"
 #include "core/trust/trust.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/alert_rows.h"
 
 #include <stdcountof.h>
@@ -194,6 +195,7 @@ static void hold_sinks(const struct init_job *j, struct buf *b)
 	json_auto_t *body = json_loads(http_body(j->http), 0, NULL);
 	const char *repository = object_text(body, "repository");
 
+	alert_queue_clear(b, "*"); /* what a dump has queued is the original cluster's to send */
 	if (repository[0] != '\0')
 		sql_add(b,
 		        "INSERT OR REPLACE INTO policy (name, value) SELECT '" SINK_HOLD "' || name, ? FROM secret_alert_sink;",

@@ -690,6 +690,7 @@ export const alertTitles = new Map(Object.entries({
   'program-replaced': '数据库程序已更新，等待重启',
   'data-set-aside': '留存数据待处理',
   'settings-differ': '备库的参数与主库不一致',
+  'sink-failing': '告警接收端不接受通知',
   'clients-refused': '其他主机的客户端无法登录',
   'certificate-expired': '数据库证书已过期',
   'stuttering': '反复卡顿或掉线', 'link-broken': '节点间链路不通', 'profile-differs': '超时方案不一致',

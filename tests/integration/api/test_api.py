@@ -298,10 +298,11 @@ def test_a_throttled_trace_waits_and_a_rejected_one_does_not_block_later_ones(ho
 
 
 PAGE = """#!/bin/sh
-cat >>"%s/paged"
-echo >>"%s/paged"
-echo the modem is busy
-exit 3
+if [ -e "%s/busy" ]; then
+  echo the modem is busy
+  exit 3
+fi
+echo "$(cat)" >>"%s/paged"
 """
 
 
@@ -322,12 +323,15 @@ def test_an_alert_runs_the_command_that_node_yaml_names(hosts):
         with open(leader.dir + "/paged", encoding="utf-8") as f:
             return [json.loads(line) for line in f.read().splitlines()]
 
+    busy = pathlib.Path(leader.dir, "busy")
+    busy.touch()
     assert leader.shell("alert", "rule", "there", 'mha_node_online > 0 critical').returncode == 0
+    wait_for("its failure among the events", lambda: "alert sink sms, and will keep trying: on_alert: exit 3: the modem is busy"
+             in leader.shell("-f", "json", "cluster", "events").stdout)
+    busy.unlink()
     wait_for("the command", lambda: len(told()) == 3)
     assert leader.shell("alert", "rule", "there").returncode == 0
     wait_for("the command again", lambda: len(told()) == 6)
-    wait_for("its failure among the events", lambda: "alert sink sms missed 3 alerts: on_alert: exit 3: the modem is busy"
-             in leader.shell("-f", "json", "cluster", "events").stdout)
     assert leader.shell("alert", "sink", "sms").returncode == 0
     assert sorted((t["state"], t["labels"], t["rule"], t["severity"]) for t in told()) == [
         (state, "node=" + h.name, "there", "critical") for state in ("firing", "over") for h in hosts]
@@ -362,7 +366,7 @@ def test_an_alert_is_told_once_when_it_begins_and_once_when_it_is_over(hosts):
         assert "unknown metric" in hosts[1].shell("alert", "rule", "busy", "mha_bogus > 1").stderr
         assert hosts[1].shell("alert", "rule", "busy", 'mha_node_online{node="%s"} > 0 for 1s critical' % away).returncode == 0
         wait_for("the alert", lambda: Webhook.seen)
-        assert set(Webhook.paths[:2]) == {"/", "/slow"}  # nobody waits until another one has been tried four times
+        assert set(Webhook.paths[:2]) == {"/", "/slow"}  # no sink waits for the retries of another
         mine = [a for a in json.loads(hosts[2].shell("-f", "json", "alert", "list").stdout)["alerts"] if a["rule"] == "busy"]
         assert [(a["rule"], a["labels"], a["state"]) for a in mine] == [("busy", "node=" + away, "firing")]
         assert hosts[0].shell("alert", "ack", str(mine[0]["id"])).returncode == 0
@@ -407,7 +411,7 @@ def test_nobody_waits_for_a_command_that_hangs(hosts):
         wait_for("the command", lambda: any(os.path.exists(h.dir + "/begun") for h in hosts))
         assert hosts[0].shell("alert", "rule", "second", rule).returncode == 0
         wait_for("the second alert", lambda: any(a["rule"] == "second" for a, _, _ in Webhook.seen))
-        assert "to sink hangs" not in hosts[0].shell("-f", "json", "cluster", "events").stdout, "it has not been killed yet"
+        assert "sink hangs, and" not in hosts[0].shell("-f", "json", "cluster", "events").stdout, "it has not been killed yet"
         busy = next(h for h in hosts if os.path.exists(h.dir + "/begun"))
         before = len(busy.log())  # tests before this one had commands too
         busy.stop()

@@ -5,9 +5,9 @@
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/node/node.h"
-#include "core/node/notes.h"
 #include "core/records/records.h"
 #include "core/telemetry/alert_defaults.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/verdict.h"
@@ -29,7 +29,6 @@ static struct {
 	struct group_record groups[MAX_GROUPS];
 	size_t group_count;
 	struct instance_report reports[2];
-	uv_sem_t command; /* until then it runs */
 } t;
 
 /* --- the clock --- */
@@ -228,19 +227,16 @@ void metrics_collect_node(const json_t *stats, struct samples *s)
 
 /* --- the sinks --- */
 
-json_t *alert_sinks_tell(const struct config_hook *command, const json_t *sinks, const json_t *alerts)
+void alert_queue_fill(const json_t *)
 {
-	(void)command;
-	(void)alerts;
-	if (strcmp(json_string_value(json_array_get(json_array_get(sinks, 0), 1)), "command") == 0)
-		uv_sem_wait(&t.command);
-	return json_array();
 }
 
-void notes_say(const char *text, bool is_bad)
+void alert_queue_add_local(const json_t *, const json_t *)
 {
-	(void)text;
-	(void)is_bad;
+}
+
+void alert_queue_tick(void)
+{
 }
 
 /* --- --- */
@@ -395,42 +391,6 @@ static void as_many_alerts_begin_as_there_are_reasons(void **state)
 	assert_int_equal(count_written("'critical'"), 2);
 }
 
-static void run_until(const char *text)
-{
-	int turns;
-
-	for (turns = 0; count_written(text) == 0; turns++) {
-		assert_int_not_equal(turns, 100);
-		uv_run(fake.node.loop, UV_RUN_ONCE);
-	}
-}
-
-/* Both lanes have the same alert to tell. */
-static void nobody_waits_for_a_command_that_hangs(void **state)
-{
-	static const char *const lane = "{\"sinks\": [[\"x\", \"%s\", \"\"]], \"due\": [{\"id\": 7, \"ended_ms\": %d}]}";
-	char text[128];
-
-	(void)state;
-	assert_int_equal(uv_sem_init(&t.command, 0), 0);
-	say("[]", "[]");
-	snprintf(text, sizeof text, lane, "command", 0);
-	json_object_set_new(t.all, "commanded", json_loads(text, 0, NULL));
-	snprintf(text, sizeof text, lane, "syslog", 0);
-	json_object_set_new(t.all, "told", json_loads(text, 0, NULL));
-	pass(1);
-	run_until("SET told = 1 WHERE id = 7");
-	snprintf(text, sizeof text, lane, "syslog", 5);
-	json_object_set_new(t.all, "told", json_loads(text, 0, NULL));
-	pass(2);
-	run_until("SET told = 2 WHERE id = 7");
-	assert_int_equal(count_written("commanded"), 0);
-	json_object_clear(t.all);
-	uv_sem_post(&t.command);
-	run_until("SET commanded = 1 WHERE id = 7");
-	uv_sem_destroy(&t.command);
-}
-
 #define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
 
 int main(void)
@@ -442,7 +402,6 @@ int main(void)
 	        TEST(a_lag_of_hours_is_known_to_an_eighth),
 	        TEST(an_alert_ends_with_its_rule_or_its_subject),
 	        TEST(as_many_alerts_begin_as_there_are_reasons),
-	        TEST(nobody_waits_for_a_command_that_hangs),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,6 +14,7 @@
 #include "core/records/policy_rows.h"
 #include "core/records/records.h"
 #include "core/telemetry/alert_defaults.h"
+#include "core/telemetry/alert_queue.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/verdict.h"
@@ -166,13 +167,16 @@ void metrics_collect_node(const json_t *, struct samples *)
 {
 }
 
-json_t *alert_sinks_tell(const struct config_hook *, const json_t *, const json_t *alerts)
+void alert_queue_fill(const json_t *)
 {
-	json_array_append_new(t.sent, json_deep_copy(json_array_get(alerts, 0)));
-	return json_array();
 }
 
-void notes_say(const char *, bool)
+void alert_queue_add_local(const json_t *, const json_t *alert)
+{
+	json_array_append_new(t.sent, json_deep_copy(alert));
+}
+
+void alert_queue_tick(void)
 {
 }
 
