@@ -647,12 +647,12 @@ paths:
   /v1/nodes/{node}/maintenance:
     parameters: [{$ref: "#/components/parameters/node"}]
     post:
-      summary: Turn maintenance mode on or off; on switches over the node's primaries and excludes it from failover
+      summary: Turn maintenance mode on or off; the host may go down once the node's shutdown.ready is true
       x-role: operate
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {on: {type: boolean}, force: {type: boolean}}}
+            schema: {type: object, properties: {on: {type: boolean}, accept_outage: {type: boolean, description: "Required if the node's shutdown.outage is not empty"}, force: {type: boolean, description: "Overrules shutdown.refusal and shutdown.outage, and discards data that does not replicate"}}}
       responses:
         "200":
           description: success
@@ -1463,11 +1463,20 @@ components:
       required: [name, role, state, address, maintenance]
       properties:
         name: {type: string}
-        role: {type: string, enum: [voter, standby, arbiter]}
+        role: {type: string, enum: [voter, standby, arbiter], description: "standby is a non-voter"}
         state: {type: string, enum: [online, offline]}
         relayed: {type: boolean, description: "It is online, but the leader reaches it only through another node"}
         address: {type: string}
         maintenance: {type: boolean}
+        shutdown:
+          type: object
+          description: Whether the host may go down. /v1/nodes has it for every node, and /v1/status for those in maintenance. A leader of release 0.5.0 omits it.
+          required: [ready, refusal, outage, pending]
+          properties:
+            ready: {type: boolean, description: "The node is in maintenance, and refusal and pending are empty"}
+            refusal: {type: string, description: "Why the cluster could not serve without the host now; empty if it could"}
+            outage: {type: string, description: "What stops with the host even while the cluster is healthy; empty if nothing does"}
+            pending: {type: string, description: "The roles that maintenance has yet to move away; empty if there are none"}
         store: {type: string, description: "Why the node's store is not a normal member (for example down, lagging, restored or diverged); empty if it is"}
         store_state: {type: string, description: "ok, starting, down, unresponsive, no_leader, lagging, rolled_back, damaged, corrupt, disputed, disk_full, disk_error, diverged, peer_diverged, peer_cloned or unknown"}
         catalog:

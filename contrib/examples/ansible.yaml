@@ -1,6 +1,10 @@
 # Sets up a cluster on the hosts of the inventory group mha4rdb, which have the packages installed. See docs/automation.md.
 #
 #   ansible-playbook -i inventory -e mha_vip=10.77.0.100 -e mha_secret_file=$PWD/cluster.secret ansible.yaml
+#
+# With the tag update, it updates and reboots them in turn instead:
+#
+#   ansible-playbook -i inventory --tags update -e '{"mha_update_command": "apt-get update && apt-get -y upgrade"}' ansible.yaml
 - name: Set up an mha4rdb cluster
   hosts: mha4rdb
   become: true
@@ -65,3 +69,68 @@
       run_once: true
       register: vip
       changed_when: vip.rc == 0 and 'unchanged' not in vip.stdout | from_json
+
+- name: Update the hosts in turn
+  hosts: mha4rdb
+  tags: [never, update]
+  become: true
+  gather_facts: false
+  serial: 1
+  any_errors_fatal: true
+  vars:
+    seconds: "{{ mha_timeout | default(900) }}"
+    is_rebooting: "{{ mha_reboot | default(true) }}"
+    check: mha-shell cluster check --wait --timeout {{ seconds }}s
+    enter: mha-shell -y node maintenance on {{ inventory_hostname }}
+    leave: mha-shell node maintenance off {{ inventory_hostname }}
+  tasks:
+    - name: Wait until the cluster is healthy
+      ansible.builtin.command: "{{ check }}"
+      changed_when: false
+
+    - name: Prepare the host
+      block:
+        - name: Enter maintenance
+          ansible.builtin.command: "{{ enter }}"
+
+        - name: Update the host
+          ansible.builtin.shell: "{{ mha_update_command | default('true') }}"
+          register: update
+
+        - name: Check that mhad will start
+          ansible.builtin.command: mhad --check
+          changed_when: false
+          register: startable
+
+        - name: Check that no other host has failed meanwhile
+          ansible.builtin.command: "{{ enter }}"
+          changed_when: false
+      rescue:
+        # The cluster may need this node, unless the update has broken it.
+        - name: Leave maintenance after a refusal
+          ansible.builtin.command: "{{ leave }}"
+          when: update.rc | default(0) == 0 and startable.rc | default(0) == 0
+
+        - name: Stop the update
+          ansible.builtin.fail:
+            msg: "{{ inventory_hostname }} was not restarted, and the remaining hosts were not updated."
+
+    - name: Reboot the host
+      ansible.builtin.reboot:
+        reboot_timeout: "{{ seconds }}"
+      when: is_rebooting | bool
+
+    - name: Restart mhad
+      ansible.builtin.command: systemctl restart mhad
+      when: not is_rebooting | bool
+
+    - name: Leave maintenance once the node has started
+      ansible.builtin.command: "{{ leave }}"
+      register: left
+      until: left.rc == 0
+      retries: "{{ seconds | int // 2 }}"
+      delay: 2
+
+    - name: Wait until the cluster is healthy again
+      ansible.builtin.command: "{{ check }}"
+      changed_when: false

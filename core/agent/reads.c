@@ -155,7 +155,7 @@ void reads_fill_report(const struct agent *a, const struct instance *in, struct 
 	bool is_port_open = in->is_open_for_reads && in->vip_until_ms > a->now_ms && !in->is_vip_released && a->is_vipd_up;
 
 	r->is_readable = reads_is_readable(a, in);
-	r->is_read_port_closed = a->has_vipd && in->is_ordered && in->order.is_readable && !(r->is_readable && is_port_open);
+	r->is_read_port_closed = a->has_vipd && !(r->is_readable && is_port_open);
 	if (in->reads.is_leased && are_addresses_open(a, in) && in->reads.release_seq == 0)
 		r->read_lease = in->reads.lease.value;
 }

@@ -122,7 +122,7 @@ static int find_roomy(int64_t now)
 		const struct last_heartbeat *l = heartbeats_of(i);
 
 		if ((int)i == this_node->self || !l->is_heard || (v->members & node_bit((int)i)) == 0 ||
-		    this_node->config->nodes[i].role == NODE_ARBITER ||
+		    this_node->config->nodes[i].role == NODE_ARBITER || ctl_is_maintenance(leader_view(), (int)i) ||
 		    now - l->at_ms > this_node->member.profile->silence_ms || l->extra.disk_free_mb < enough_mb)
 			continue;
 		if (best == NODE_NONE || l->extra.disk_free_mb > heartbeats_of(best)->extra.disk_free_mb)

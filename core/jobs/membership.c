@@ -274,12 +274,15 @@ static void change_voters(int64_t now)
 		membership_start(JOB_UNVOTE, step.node, step.reason);
 	} else if (step.change == VOTERS_REMOVE) {
 		/* Nobody takes his own vote away: another voter leads first and does it. */
+		int next = NODE_NONE;
+
 		for (other = 0; other < (int)this_node->config->nodes_count; other++)
 			if (other != this_node->self && list[other].is_voter && list[other].is_ready &&
-			    !list[other].is_leaving && !list[other].is_arbiter)
-				break;
-		if (other < (int)this_node->config->nodes_count)
-			leadership_transfer(other, "this node loses its vote");
+			    !list[other].is_leaving && !list[other].is_arbiter &&
+			    (next == NODE_NONE || ctl_is_maintenance(leader_view(), next)))
+				next = other;
+		if (next != NODE_NONE)
+			leadership_transfer(next, "this node loses its vote");
 	}
 }
 

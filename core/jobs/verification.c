@@ -553,6 +553,13 @@ bool verification_dismiss(const char *group, struct buf *sql)
 	return true;
 }
 
+bool verification_is_requested(const char *group)
+{
+	const struct verification *v = verification_of(group);
+
+	return job_is_running(&v->job) && !v->is_periodic;
+}
+
 json_t *verification_json(const char *group)
 {
 	const struct verification *v = verification_of(group);

@@ -24,6 +24,9 @@ bool verification_cancel(const char *group, enum verification_kind kind, struct 
 /* No node counts as failed any more. False: none did. */
 bool verification_dismiss(const char *group, struct buf *sql);
 
+/* One that an operator has asked for is running. */
+bool verification_is_requested(const char *group);
+
 /* The group's member "verify" of the API. Returned: json_decref. */
 json_t *verification_json(const char *group);
 

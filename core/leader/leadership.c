@@ -390,6 +390,14 @@ void leadership_notified(const char *payload)
 	seek_generation();
 }
 
+/* Only a controller knows which nodes are in maintenance. */
+static bool is_better_successor(int node, int best)
+{
+	if (leader.ctl != NULL && ctl_is_maintenance(leader.ctl, node) != ctl_is_maintenance(leader.ctl, best))
+		return ctl_is_maintenance(leader.ctl, best);
+	return heartbeats_of(node)->at_ms > heartbeats_of(best)->at_ms;
+}
+
 /* The data node that was heard last, and is not about to stop itself; NODE_NONE: there is none. */
 static int find_successor(int64_t now)
 {
@@ -409,7 +417,7 @@ static int find_successor(int64_t now)
 			return (int)i;
 		if (!can_lead((int)i))
 			continue;
-		if (best == NODE_NONE || l->at_ms > heartbeats_of(best)->at_ms)
+		if (best == NODE_NONE || is_better_successor((int)i, best))
 			best = (int)i;
 	}
 	return best;

@@ -39,6 +39,16 @@ bool states_is_linked(const json_t *node)
 	return strcmp(api_string(node, "state"), "offline") != 0 && !api_bool(node, "relayed");
 }
 
+void states_node_role(struct table *t, const json_t *node)
+{
+	char text[32];
+
+	if (strcmp(api_string(node, "role"), "standby") == 0)
+		table_cell(t, "non-voter");
+	else
+		table_cell(t, api_text(node, "role", text));
+}
+
 void states_node(struct table *t, const json_t *node)
 {
 	char text[32], all[128];

@@ -14,6 +14,9 @@ void states_cell(struct table *t, const char *state);
 /* A cell with the state of a node, whether it is in maintenance, and the state of its store unless that works. */
 void states_node(struct table *t, const json_t *node);
 
+/* A cell with the role of a node. The API says "standby" for a non-voter. */
+void states_node_role(struct table *t, const json_t *node);
+
 /* The leader can send requests to the node: it is neither offline nor relayed. */
 [[nodiscard]] bool states_is_linked(const json_t *node);
 

@@ -1,13 +1,20 @@
 #include "shell/commands/check.h"
 
+#include "core/base/clock.h"
+#include "core/base/try.h"
+#include "core/base/units.h"
 #include "shell/client/api.h"
 #include "shell/client/verdict.h"
+#include "shell/term/interrupt.h"
 #include "shell/term/text.h"
 
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
-#define REASONS_MAX 3
+#define REASONS_MAX     3
+#define DEFAULT_TIMEOUT "10m"
+#define EVERY_US        500000
 
 /* The exit codes of the Monitoring Plugins guidelines. */
 enum check_state { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
@@ -93,20 +100,78 @@ static enum check_state describe(struct buf *b, const json_t *status)
 	return strcmp(verdict, "down") == 0 ? CHECK_CRITICAL : CHECK_UNKNOWN;
 }
 
-int cluster_check(struct shell *sh, const struct options *, const char *const *, struct err *e)
-{
-	struct buf message = {0};
+/* One look at the cluster. */
+struct result {
 	enum check_state state;
-	json_t *status;
+	struct buf message;
+	json_t *status; /* owned; NULL if there is none */
+};
 
-	if (api_get(sh, "/v1/status", &status, e) != ERR_OK) {
+static void result_done(struct result *r)
+{
+	buf_done(&r->message);
+	json_decref(r->status);
+	*r = (struct result){};
+}
+
+static void look(struct shell *sh, struct result *ret)
+{
+	struct err e = ERR_INIT;
+
+	if (api_get(sh, "/v1/status", &ret->status, &e) == ERR_OK) {
+		ret->state = describe(&ret->message, ret->status);
+		return;
+	}
+	ret->state = CHECK_UNKNOWN;
+	buf_puts(&ret->message, e.text);
+	buf_clear(&sh->hint);
+}
+
+/* The local node's socket appears only once mhad has started. */
+static void choose_node_again(struct shell *sh, const struct options *o)
+{
+	struct err ignored = ERR_INIT;
+	struct http *http;
+
+	if (sh->is_prompt || (o->given & OPT_NODE) != 0)
+		return;
+	if (http_new(options_default_nodes(), o->tls_dir, &http, &ignored) != ERR_OK)
+		return;
+	http_free(sh->http);
+	sh->http = http;
+}
+
+static int read_timeout(const struct options *o, uint64_t *ret_ms, struct err *e)
+{
+	*ret_ms = 0;
+	if (!o->wait && o->timeout != NULL)
+		return err_set(e, ERR_INVAL, "--timeout needs --wait");
+	if (o->wait && units_time(o->timeout != NULL ? o->timeout : DEFAULT_TIMEOUT, "1s", "7d", ret_ms, e) != ERR_OK)
+		return err_wrap(e, "--timeout");
+	return ERR_OK;
+}
+
+int cluster_check(struct shell *sh, const struct options *o, const char *const *, struct err *e)
+{
+	AUTO(result_done) struct result r = {};
+	int64_t begun_ms = clock_now_ms();
+	uint64_t timeout_ms;
+
+	if (read_timeout(o, &timeout_ms, e) != ERR_OK) {
 		sh->exit_code = check_report_unknown(sh, e);
 		return ERR_OK;
 	}
-	state = describe(&message, status);
-	print_result(&sh->out, state, message.data, status);
-	sh->exit_code = (int)state;
-	buf_done(&message);
-	json_decref(status);
+
+	/* No failure ends the wait: a node that is starting may lack even its socket and its list of tokens. */
+	look(sh, &r);
+	while (r.state != CHECK_OK && clock_now_ms() - begun_ms < (int64_t)timeout_ms && !interrupt_is_set()) {
+		usleep(EVERY_US);
+		if (r.state == CHECK_UNKNOWN)
+			choose_node_again(sh, o);
+		result_done(&r);
+		look(sh, &r);
+	}
+	print_result(&sh->out, r.state, r.message.data, r.status);
+	sh->exit_code = (int)r.state;
 	return ERR_OK;
 }

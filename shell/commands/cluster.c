@@ -132,7 +132,7 @@ static void print_nodes(const struct out *o, const json_t *status)
 	{
 		name = api_text(node, "name", text);
 		table_cell(&t, name);
-		table_cell(&t, api_text(node, "role", text));
+		states_node_role(&t, node);
 		states_node(&t, node);
 		table_cell(&t, api_text(node, "address", text));
 		table_cell(&t, leader != NULL && name != NULL && strcmp(leader, name) == 0 ? "leader" : "");

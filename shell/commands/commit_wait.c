@@ -20,8 +20,7 @@ static void warn(const json_t *group, const char *until)
 	          api_string(group, "name"), until);
 }
 
-/* nodes: those of the status, if the ones in maintenance do not count. */
-static void warn_if_last(const json_t *group, const char *node, const json_t *nodes, const char *until)
+void commit_wait_warn(const json_t *group, const char *node, const char *until)
 {
 	const json_t *replicas = json_object_get(group, "confirming_replicas"), *replica;
 	int left = 0;
@@ -35,9 +34,7 @@ static void warn_if_last(const json_t *group, const char *node, const json_t *no
 	json_array_foreach(replicas, i, replica) {
 		const char *name = json_string_value(replica);
 
-		if (name == nullptr || (node != nullptr && strcmp(name, node) == 0))
-			continue;
-		if (!api_bool(object_find(nodes, "name", name), "maintenance"))
+		if (name != nullptr && (node == nullptr || strcmp(name, node) != 0))
 			left++;
 	}
 	if (node == nullptr || strcmp(node, api_string(group, "primary")) == 0)
@@ -57,11 +54,6 @@ static json_t *read_status(struct shell *sh)
 	return nullptr;
 }
 
-void commit_wait_warn(const json_t *group, const char *node, const char *until)
-{
-	warn_if_last(group, node, nullptr, until);
-}
-
 void commit_wait_warn_of_stop(struct shell *sh, const char *group, const char *node, const char *until)
 {
 	json_auto_t *status = read_status(sh);
@@ -79,14 +71,4 @@ void commit_wait_warn_of_copy(struct shell *sh, const char *group)
 	warn(found, "until the first replica has been reinitialized");
 	if (engine_of(api_string(found, "engine"))->is_copy_held_by_commits)
 		shell_say("warning: sessions whose commits keep that copy from starting will be disconnected");
-}
-
-void commit_wait_warn_of_maintenance(struct shell *sh, const char *node)
-{
-	json_auto_t *status = read_status(sh);
-	const json_t *group;
-	size_t i;
-
-	json_array_foreach(json_object_get(status, "groups"), i, group)
-		warn_if_last(group, node, json_object_get(status, "nodes"), "while this node's server is stopped");
 }

@@ -16,7 +16,4 @@ void commit_wait_warn_of_stop(struct shell *sh, const char *group, const char *n
 /* Every replica of the group is reinitialized. */
 void commit_wait_warn_of_copy(struct shell *sh, const char *group);
 
-/* For every group. Nodes that are in maintenance already may be stopped at any time, and do not count. */
-void commit_wait_warn_of_maintenance(struct shell *sh, const char *node);
-
 #endif

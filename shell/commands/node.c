@@ -46,7 +46,7 @@ static void print_table(const struct out *o, const json_t *reply)
 	json_array_foreach(nodes, i, node)
 	{
 		table_cell(&t, api_text(node, "name", text));
-		table_cell(&t, api_text(node, "role", text));
+		states_node_role(&t, node);
 		states_node(&t, node);
 		table_cell(&t, api_text(node, "address", text));
 		table_cell(&t, heartbeat_text(node, text));

@@ -1,4 +1,4 @@
-/* node remove, keep, move, maintenance: what is wanted is recorded at once, the controller carries it out. */
+/* node remove, keep and move: what is wanted is recorded at once, the controller carries it out. */
 #include "core/base/object.h"
 #include "core/base/str.h"
 #include "core/config/choice.h"
@@ -8,7 +8,6 @@
 #include "shell/client/poll.h"
 #include "shell/client/states.h"
 #include "shell/commands/commands.h"
-#include "shell/commands/commit_wait.h"
 #include "shell/term/interrupt.h"
 
 #include <stdio.h>
@@ -176,84 +175,4 @@ int node_move(struct shell *sh, const struct options *o, const char *const *args
 	rc = confirm(sh, o, effect.data, NULL, e);
 	buf_done(&effect);
 	return rc == ERR_OK ? api_post(sh, api_path("nodes", args[0], "move"), json_pack("{s:s}", "address", to), NULL, e) : rc;
-}
-
-static bool has_left_maintenance(const struct waiting *w)
-{
-	struct err ignored = ERR_INIT;
-	json_auto_t *reply = NULL;
-
-	if (api_get(w->sh, "/v1/nodes", &reply, &ignored) != ERR_OK)
-		return false;
-	return json_is_false(json_object_get(object_find(json_object_get(reply, "nodes"), "name", w->node), "maintenance"));
-}
-
-/* Until no group has its primary there. A switchover that has not finished may still return to it. */
-static enum poll_state look_at_primaries(const json_t *reply, void *arg, struct err *e)
-{
-	const struct waiting *w = arg;
-	const json_t *group;
-	size_t i;
-
-	json_array_foreach(json_object_get(reply, "groups"), i, group)
-	{
-		const char *why = api_string(group, "reason");
-
-		if (poll_is_stopped(group))
-			continue;
-		if (strcmp(api_string(group, "primary"), w->node) != 0 &&
-		    strcmp(api_string(json_object_get(group, "operation"), "kind"), "switchover") != 0)
-			continue;
-		if (has_left_maintenance(w)) {
-			(void)err_set(e, ERR_REFUSED, "node %s has left maintenance again", w->node);
-			return POLL_FINISHED;
-		}
-		(void)err_set(e, ERR_TIMEOUT, "node %s is in maintenance, but group %s has not been switched over%s%s", w->node,
-		              api_string(group, "name"), why[0] != '\0' ? ": " : "", why);
-		return POLL_WAITING;
-	}
-	return POLL_FINISHED;
-}
-
-static int wait_until_free(struct shell *sh, const char *name, struct err *e)
-{
-	struct waiting w = {.sh = sh, .node = name};
-	struct poll p = {.path = "/v1/groups",
-	                 .limit_ms = LEAVE_MS,
-	                 .look = look_at_primaries,
-	                 .arg = &w,
-	                 .what = "the switchover"};
-	int rc = poll_while_progressing(sh, p, NULL, e);
-
-	if (rc == ERR_TIMEOUT)
-		shell_hint(sh,
-		           "the switchover is still pending; check `mha-shell cluster status`, or cancel with `mha-shell node "
-		           "maintenance off %s`",
-		           name);
-	return rc;
-}
-
-int node_maintenance(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
-{
-	bool is_on = strcmp(args[0], "on") == 0;
-	struct buf effect = {0};
-	int rc = ERR_OK;
-
-	if (!is_on && strcmp(args[0], "off") != 0)
-		return err_set(e, ERR_INVAL, "invalid maintenance mode \"%s\": expected on or off", args[0]);
-	if (is_on) {
-		buf_printf(&effect,
-		           "maintenance of node %s: its primaries are switched over, which briefly interrupts their clients\n"
-		           "  its replicas keep running, but are excluded from failover, and synchronous only if commits need them\n",
-		           args[1]);
-		if (o->force)
-			buf_puts(&effect, "  FORCED: data of its primaries that does not replicate is LOST\n");
-		commit_wait_warn_of_maintenance(sh, args[1]);
-		rc = confirm(sh, o, effect.data, NULL, e);
-		buf_done(&effect);
-	}
-	if (rc == ERR_OK)
-		rc = api_post(sh, api_path("nodes", args[1], "maintenance"),
-		              json_pack("{s:b,s:b}", "on", is_on, "force", o->force), NULL, e);
-	return rc == ERR_OK && is_on && !o->force ? wait_until_free(sh, args[1], e) : rc;
 }

@@ -61,6 +61,9 @@ static const struct option_row rows[] = {
         {OPT_CHECK, 0, 0, "--check", "", "only check, and change nothing", FLAG(check)},
         {OPT_AS, 0, 1, "--as", "NAME", "restore into a new group of this name", TEXT(as)},
         {OPT_NO_WAIT, 0, 0, "--no-wait", "", "return once the request is accepted, without its outcome", FLAG(no_wait)},
+        {OPT_WAIT, 0, 0, "--wait", "", "wait until the health is ok, also for a node that is starting", FLAG(wait)},
+        {OPT_TIMEOUT, 0, 1, "--timeout", "TIME", "with --wait: give up after this time, such as 90s or 1h (default: 10m)",
+         TEXT(timeout)},
         {OPT_ENGINE, 0, 1, "--engine", "NAME", "an entry of `engines` in node.yaml (default: the group's entry of `instances`)",
          TEXT(engine)},
         {OPT_PORT, 0, 1, "--port", "PORT", "port of the group's servers (default: 5432 or 3306; with --as, the next free one)",
@@ -104,12 +107,17 @@ static const char *from_environment(const char *name, const char *otherwise)
 	return value != NULL && value[0] != '\0' ? value : otherwise;
 }
 
+const char *options_default_nodes(void)
+{
+	return from_environment("MHA_NODE", access(DEFAULT_SOCKET, F_OK) == 0 ? "unix:" DEFAULT_SOCKET : DEFAULT_NODE);
+}
+
 void options_init(struct options *o)
 {
 	static char tls_dir[512];
 
 	memset(o, 0, sizeof *o);
-	o->nodes = from_environment("MHA_NODE", access(DEFAULT_SOCKET, F_OK) == 0 ? "unix:" DEFAULT_SOCKET : DEFAULT_NODE);
+	o->nodes = options_default_nodes();
 	snprintf(tls_dir, sizeof tls_dir, "%s/" DEFAULT_TLS_DIR, from_environment("HOME", "/root"));
 	o->tls_dir = from_environment("MHA_TLS_DIR", tls_dir);
 	o->database = "config";

@@ -62,6 +62,8 @@ enum option_bit {
 #define OPT_DIALECT       (UINT64_C(1) << 43)
 #define OPT_EFFECTIVE     (UINT64_C(1) << 48)
 #define OPT_OVERLAP       (UINT64_C(1) << 52)
+#define OPT_WAIT          (UINT64_C(1) << 56)
+#define OPT_TIMEOUT       (UINT64_C(1) << 57)
 
 /* Taken by every command. */
 #define OPT_GLOBAL                                                                                                             \
@@ -74,10 +76,10 @@ struct options {
 	const char *nodes;   /* comma-separated URLs */
 	const char *tls_dir; /* ca.pem, admin.pem, admin.key */
 	enum out_format format;
-	bool yes, force, follow, no_wait, latest, undo, check;
+	bool yes, force, follow, no_wait, latest, undo, check, wait;
 	unsigned watch_seconds; /* 0: run once */
 	const char *to;
-	const char *at, *since, *rate;
+	const char *at, *since, *rate, *timeout;
 	const char *confirm; /* the name that a forced failover asks for */
 	const char *role, *ttl, *out_dir, *overlap;
 	unsigned days; /* 0: not said */
@@ -94,6 +96,9 @@ struct options {
 	const char *words[OPTIONS_MAX_WORDS + 1]; /* noun, verb, arguments; NULL after the last */
 	unsigned word_count;
 };
+
+/* $MHA_NODE, or the local node: its socket if that exists now, else its port. Borrowed. */
+const char *options_default_nodes(void);
 
 /* Defaults, with what the environment says. */
 void options_init(struct options *o);

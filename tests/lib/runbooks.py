@@ -154,8 +154,11 @@ class Operator(Guide):
         if verb != "stop":
             host.run("sh", "-c", "mhad --config /etc/mha4rdb/node.yaml >>/var/log/mhad.log 2>&1 &")
             wait_for("mhad to start", lambda: "api.sock" in host.run("ss", "-xl"), WAIT_S, 0.2)
-        if verb == "restart":
+        if verb == "restart" and not self.is_in_maintenance(host):  # then the runbook itself waits for health
             self.check()
+
+    def is_in_maintenance(self, host):
+        return "maintenance on" in self.typed[host.name][-1] if self.typed[host.name] else False
 
     def check(self):
         """Every host serves, and no acknowledged row is missing."""

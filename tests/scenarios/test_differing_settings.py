@@ -83,7 +83,8 @@ def test_a_change_on_the_primary_refuses_a_switchover_until_it_is_forced(group):
     assert refused.returncode != 0 and texts[0] in refused.stderr and "--force" in refused.stderr, refused
     wait_differences(group, **{one: [*texts, group.first], other: texts})
     assert group.group()["health"]["status"] == "degraded" and group.group()["health"]["failures_tolerated"] == 1
-    assert shell(group, "-y", "node", "maintenance", group.first, "on", check=False).returncode != 0
+    refused = shell(group, "-y", "node", "maintenance", "on", group.first, check=False)
+    assert refused.returncode == 5 and texts[0] in refused.stderr, refused
     assert group.primary() == group.first
     for host in group.replicas:
         change_timeout(group, host)

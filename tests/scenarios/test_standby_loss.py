@@ -114,3 +114,5 @@ def test_commands_that_leave_no_replica_say_so_and_one_in_maintenance_can_confir
     wait_for("the replica in maintenance to confirm", lambda: group.instance(last).get("sync"), every=0.2)
     for command in commands:
         assert "commits of group main will wait" in said(group, *command), command
+    for command in commands[-2:]:
+        assert group.shell(group.first, "-y", *command, check=False).returncode == 5, command

@@ -10,6 +10,7 @@
 #include "tests/sim/liveness.h"
 #include "tests/sim/lost_log.h"
 #include "tests/sim/stalls.h"
+#include "tests/sim/truth.h"
 #include "tests/sim/unfit.h"
 
 #include <stdcountof.h>
@@ -1013,6 +1014,58 @@ static void primary_has_unlogged_rows(struct world *w)
 	UNTIL(w, group(w)->primary != N1);
 }
 
+static bool may_go_down(struct world *w, int node)
+{
+	struct shutdown s = truth_shutdown(w, node);
+
+	return s.refusal[0] == '\0' && s.pending[0] == '\0';
+}
+
+/* Each host in turn is lost at the moment that it may go down. That costs no election, no failover and no wait for a commit. */
+static void hosts_are_maintained_in_turn(struct world *w)
+{
+	for (int node = 0; node < w->node_count && w->violation[0] == '\0'; node++) {
+		int leader;
+		uint64_t epoch;
+
+		UNTIL(w, truth_verdict(w, 0).level == HEALTH_OK && truth_shutdown(w, node).refusal[0] == '\0');
+		w->store.maintenance = node_bit(node);
+		w->store.wishes++;
+		UNTIL(w, w->store.leader != NODE_NONE && w->hosts[w->store.leader].wishes == w->store.wishes && may_go_down(w, node));
+		leader = w->store.leader;
+		epoch = group(w)->epoch;
+		if (leader == node || group(w)->primary == node || (group(w)->sync_set & node_bit(node)) != 0)
+			violate(w, "%s may go down, but still has a role", w->hosts[node].name);
+		if (w->node_count == 3 && truth_shutdown(w, (node + 1) % 3).refusal[0] == '\0')
+			violate(w, "a second of three voters may go down");
+		liveness_lose_host(w, node);
+		run(w, REACTION);
+		if (w->store.leader == NODE_NONE || group(w)->epoch != epoch || truth_verdict(w, 0).level == HEALTH_DOWN)
+			violate(w, "the loss of %s in maintenance was noticed", w->hosts[node].name);
+		liveness_repair(w);
+		upkeep_heal(w);
+		run(w, REACTION);
+	}
+}
+
+/* The primary stays, because it has unlogged rows. The leadership leaves it all the same, also when Raft elects it again. */
+static void leader_avoids_a_node_in_maintenance(struct world *w)
+{
+	w->hosts[N1].has_unlogged_rows = true;
+	run(w, 5 * SECOND);
+	w->store.maintenance = node_bit(N1);
+	apply_policies(w);
+	for (int round = 0; round < 2; round++) {
+		UNTIL(w, w->store.leader != N1 && w->store.leader != NODE_NONE);
+		for (int64_t end_us = w->q.now_us + 2 * REACTION; world_step(w, end_us) && w->violation[0] == '\0';)
+			if (w->store.leader == N1)
+				violate(w, "the leadership has returned to a node in maintenance");
+		lead_from(w, N1);
+		w->store.is_pinned = false;
+	}
+	require_primary(w, N1, 1);
+}
+
 static void unfit_replica_is_ahead(struct world *w)
 {
 	commit_only_on(w, node_bit(N2));
@@ -1900,6 +1953,8 @@ const struct script scripts[] = {
         {SCRIPT(stale_replicas_boot_first, 3)},
         {SCRIPT(paused_group_boots_without_its_data, 3), .has_backups = true},
         {SCRIPT(unheard_host_appears_after_a_stop, 3)},
+        {SCRIPT(hosts_are_maintained_in_turn, 3)},
+        {SCRIPT(leader_avoids_a_node_in_maintenance, 3)},
         {SCRIPT(switch_is_away, 3)},
         {SCRIPT(switch_is_away_under_a_watchdog, 3), .watchdog = WATCHDOG_REQUIRED},
         {SCRIPT(replicas_reconnect_late, 3)},

@@ -16,20 +16,42 @@ static void break_verdict(const struct world *w, int group, struct verdict *v)
 		v->tolerance = (node_set_count(w->voters.members) - 1) / 2;
 }
 
-struct verdict truth_verdict(const struct world *w, int group)
+/* Returns the leader's controller, and then *ret needs health_done; NULL if there is no leader to ask. */
+static const struct ctl *judge(const struct world *w, struct health *ret)
 {
 	int leader = w->store.leader;
 	const struct host *h = &w->hosts[leader == NODE_NONE ? 0 : leader];
 	struct health_input in = {.members = (node_set)(1U << w->node_count) - 1, .voters = w->voters.members};
+
+	if (leader == NODE_NONE || h->ctl == NULL || h->control.frozen_until > w->q.now_us ||
+	    !agent_lease_is_valid(h->agent, "controller", local_ms(w, leader)))
+		return NULL;
+	in.now_ms = local_ms(w, leader);
+	health_judge(h->ctl, &in, ret);
+	return h->ctl;
+}
+
+struct shutdown truth_shutdown(const struct world *w, int node)
+{
+	struct shutdown s = {.refusal = "there is no leader"};
+	struct health health;
+	const struct ctl *ctl = judge(w, &health);
+
+	if (ctl == NULL)
+		return s;
+	health_judge_shutdown(ctl, &health, node, &s);
+	health_done(&health);
+	return s;
+}
+
+struct verdict truth_verdict(const struct world *w, int group)
+{
 	struct health_subject subject = {group == HEALTH_NO_INDEX ? HEALTH_OF_VIP : HEALTH_OF_GROUP, group, 0};
 	struct verdict v = {HEALTH_DOWN, 0};
 	struct health health;
 
-	if (leader == NODE_NONE || h->ctl == NULL || h->control.frozen_until > w->q.now_us ||
-	    !agent_lease_is_valid(h->agent, "controller", local_ms(w, leader)))
+	if (judge(w, &health) == NULL)
 		return v;
-	in.now_ms = local_ms(w, leader);
-	health_judge(h->ctl, &in, &health);
 	v.level = health_level_of(&health, subject);
 	v.tolerance = health_tolerance_of(&health, subject);
 	health_done(&health);

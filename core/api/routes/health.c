@@ -161,10 +161,11 @@ static bool is_replica(struct question *q, const struct instance_report *r)
 	/* An operator who pauses replay wants to read the old state. */
 	if (!health_is_applying(r) && r->replication != DBD_REPLICATION_APPLIER_PAUSED)
 		return say_no(q, r->group, r->replication_text);
-	if (r->is_read_port_closed)
-		return say_no(q, r->group, "the port of the local replica is not open to clients");
 	if (strcmp(known_tag(r->group, this_node->config->node, "noloadbalance"), "yes") == 0)
 		return say_no(q, r->group, "the local replica is tagged noloadbalance");
+	if (r->is_read_port_closed)
+		return say_no(q, r->group,
+		              "the port of the local replica is not open to clients: see the policy replica_reads");
 	return (!q->has_lag || is_near(q, r)) && has_tags(q, r);
 }
 

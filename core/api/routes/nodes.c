@@ -15,11 +15,16 @@
 #include "core/leader/persist.h"
 #include "core/records/policy_rows.h"
 #include "core/records/sql.h"
+#include "core/telemetry/shutdown.h"
+#include "core/telemetry/verdict.h"
 #include "core/trust/presented.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
+
+#define EVIDENCE_WAIT_MS 8000 /* longer than any profile takes to count a node as offline */
+#define REFUSAL_WAIT_MS  3000
 
 /* update: the statement that changes the node's row, which is made first if it is missing. */
 static void commit_change(struct http_request *r, const struct config_node *n, const char *update, const char *text)
@@ -169,20 +174,23 @@ void api_node_move(struct http_request *r, int node)
 	}
 }
 
-/* False: r has been answered or postponed. */
-static bool may_switch_over(struct http_request *r, size_t index)
+/* A node that has just failed still counts as online for a moment. */
+static bool has_heard_all_since(int64_t since_ms)
 {
-	const struct group_record *g = ctl_group(leader_view(), index);
-	struct err e = ERR_INIT;
-	char hint[512], why[256];
+	int64_t now_ms = clock_now_ms();
 
-	if (!ctl_can_hand_over(leader_view(), index, why, sizeof why)) {
-		snprintf(hint, sizeof hint, "%s; or use --force to enter maintenance while remaining the primary",
-		         way_to_move(index));
-		api_errorf(r, ERR_REFUSED, hint, "node %s is the primary of group %s, and no replica can be promoted: %s",
-		           node_name(g->primary), g->name, why);
-		return false;
-	}
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
+		if (ctl_is_heard(leader_view(), node, now_ms) &&
+		    ctl_heartbeat_age(leader_view(), node, now_ms) > now_ms - since_ms)
+			return false;
+	return true;
+}
+
+/* False: r has been answered or postponed. */
+static bool may_switch_over(struct http_request *r, const struct group_record *g)
+{
+	struct err e = ERR_INIT;
+
 	if (objection_is_outdated(leader_view(), g->name, http_since_ms(r)) && postpone_for(r, OBJECTION_WAIT_MS))
 		return false;
 	if (comparison_is_pending(g->name, http_since_ms(r)) && postpone_for(r, COMPARISON_WAIT_MS))
@@ -194,7 +202,40 @@ static bool may_switch_over(struct http_request *r, size_t index)
 	return true;
 }
 
-/* A primary there is handed over by the rules (348); here it is only refused what cannot come true. */
+/* The same. */
+static bool may_go_down(struct http_request *r, int node, bool accepts_outage)
+{
+	const struct group_record *g;
+	struct shutdown s;
+	struct health h;
+
+	if (!has_heard_all_since(http_since_ms(r)) && postpone_for(r, EVIDENCE_WAIT_MS))
+		return false;
+	verdict_judge(leader_view(), nullptr, &h);
+	shutdown_judge(&h, node, &s);
+	health_done(&h);
+
+	/* A controller that has just started lacks some evidence, which must not be the ground for a refusal. */
+	if (s.refusal[0] != '\0' && postpone_for(r, REFUSAL_WAIT_MS))
+		return false;
+	if (s.refusal[0] != '\0') {
+		api_errorf(r, ERR_REFUSED,
+		           "remove the cause (see `mha-shell cluster status`), or accept an outage with --force",
+		           "node %s cannot go down now: %s", node_name(node), s.refusal);
+		return false;
+	}
+	if (s.outage[0] != '\0' && !accepts_outage) {
+		api_errorf(r, ERR_REFUSED, "confirm the outage with \"accept_outage\": true", "while node %s is down, %s",
+		           node_name(node), s.outage);
+		return false;
+	}
+	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != nullptr; i++)
+		if (g->primary == node && g->state == STATE_STEADY && g->instances != node_bit(node) && !may_switch_over(r, g))
+			return false;
+	return true;
+}
+
+/* The controller then moves the node's roles, and its "shutdown" in the status shows how far that has come. */
 void api_node_maintain(struct http_request *r, int node)
 {
 	const struct config_node *n = &this_node->config->nodes[node];
@@ -207,14 +248,15 @@ void api_node_maintain(struct http_request *r, int node)
 
 	if (body == NULL)
 		return;
-	for (i = 0; is_on && !is_forced && (g = ctl_group(leader_view(), i)) != NULL; i++)
-		if (g->primary == node && !health_is_stopped(g) && !may_switch_over(r, i))
-			return;
+	if (is_on && !is_forced && !may_go_down(r, node, json_is_true(json_object_get(body, "accept_outage"))))
+		return;
 	sql_add(&b, "DELETE FROM policy WHERE name GLOB ?;", policy_name("*", n->name, FORCED_AWAY_ROW));
 	for (i = 0; is_on && is_forced && (g = ctl_group(leader_view(), i)) != NULL; i++)
 		if (g->primary == node)
 			policy_put(&b, policy_name(g->name, n->name, FORCED_AWAY_ROW), "yes");
 	snprintf(text, sizeof text, is_on ? "node %s entered maintenance" : "node %s left maintenance", n->name);
 	sql_add(&b, "UPDATE node SET maintenance = ? WHERE name = ?;", is_on, n->name);
-	change_record(r, &b, "", text, CHANGE_REPEATABLE);
+
+	/* The barrier makes a concurrent request wait, and then count this node as down. */
+	change_record(r, &b, "", text, CHANGE_REPEATABLE | CHANGE_BARRIER);
 }

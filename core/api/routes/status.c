@@ -22,6 +22,7 @@
 #include "core/node/heartbeats.h"
 #include "core/records/policy_rows.h"
 #include "core/telemetry/alerts.h"
+#include "core/telemetry/shutdown.h"
 #include "core/telemetry/verdict.h"
 
 #include <inttypes.h>
@@ -52,15 +53,19 @@ static json_t *node_json(const struct ctl *ctl, const struct health *h, int node
 	bool is_online = ctl_is_heard(ctl, node, now_ms);
 	bool is_relayed = is_online && !ctl_is_online(ctl, node, now_ms);
 	const struct store_state *store = heartbeats_store(node);
+	json_t *o;
 
-	return json_pack("{s:s,s:s,s:s,s:b,s:s,s:i,s:b,s:o,s:o,s:o,s:o}", "name", node_name(node), "role", node_role(node),
-	                 "state", is_online ? "online" : "offline", "relayed", is_relayed, "address",
-	                 this_node->config->nodes[node].address, "sql_port", this_node->config->nodes[node].sql_port,
-	                 "maintenance", ctl_is_maintenance(ctl, node) && !membership_is_leaving(node), "store",
-	                 api_text(is_online && strcmp(store->name, "ok") != 0 ? store->detail : ""), "store_state",
-	                 api_text(is_online && store->name[0] != '\0' ? store->name : "unknown"), "health",
-	                 verdict_json(ctl, h, (struct health_subject){HEALTH_OF_NODE, node, 0}), "catalog",
-	                 catalog_json(node, is_online));
+	o = json_pack("{s:s,s:s,s:s,s:b,s:s,s:i,s:b,s:o,s:o,s:o,s:o}", "name", node_name(node), "role", node_role(node),
+	              "state", is_online ? "online" : "offline", "relayed", is_relayed, "address",
+	              this_node->config->nodes[node].address, "sql_port", this_node->config->nodes[node].sql_port,
+	              "maintenance", ctl_is_maintenance(ctl, node) && !membership_is_leaving(node), "store",
+	              api_text(is_online && strcmp(store->name, "ok") != 0 ? store->detail : ""), "store_state",
+	              api_text(is_online && store->name[0] != '\0' ? store->name : "unknown"), "health",
+	              verdict_json(ctl, h, (struct health_subject){HEALTH_OF_NODE, node, 0}), "catalog",
+	              catalog_json(node, is_online));
+	if (ctl == leader_view() && ctl_is_maintenance(ctl, node))
+		json_object_set_new(o, "shutdown", shutdown_json(h, node));
+	return o;
 }
 
 static bool comes_before(int a, int b)
@@ -511,9 +516,12 @@ static json_t *judged_list(json_t *(*make)(const struct ctl *ctl, const struct h
 
 void api_nodes(struct http_request *r)
 {
-	json_t *list = judged_list(node_list), *o;
+	struct health h;
+	json_t *list, *o;
 	size_t i;
 
+	verdict_judge(leader_view(), NULL, &h);
+	list = node_list(leader_view(), &h);
 	json_array_foreach(list, i, o)
 	{
 		int node = codec_node(this_node->config, json_string_value(json_object_get(o, "name")));
@@ -526,7 +534,9 @@ void api_nodes(struct http_request *r)
 		json_object_set_new(o, "leaving", json_boolean(membership_is_leaving(node)));
 		json_object_set_new(o, "reason", api_text(membership_obstacle(node)));
 		json_object_set_new(o, "release", releases_of_node(node));
+		json_object_set_new(o, "shutdown", shutdown_json(&h, node));
 	}
+	health_done(&h);
 	api_json(r, 200, json_pack("{s:o,s:o}", "nodes", list, "downgrade", releases_downgrade(leader_view())));
 }
 

@@ -4,6 +4,7 @@
 #include "core/base/downgrade.h"
 #include "core/control/health/health_finding.h"
 #include "core/control/health/health_group.h"
+#include "core/control/health/health_tolerance.h"
 #include "core/control/health/health_vip.h"
 #include "core/control/model/safeguard.h"
 #include "core/control/state.h"
@@ -137,9 +138,10 @@ static void judge_links(const struct ctl *c, int node, struct health *h)
 	}
 }
 
-static void judge_store(const struct health_input *in, int working, struct health *h)
+static void judge_store(const struct health_input *in, struct health *h)
 {
-	int voters = node_set_count(in->voters), spare = working - (voters / 2 + 1);
+	int voters = node_set_count(in->voters), working = node_set_count(h->working & in->voters);
+	int spare = health_spare_voters(in->voters, h->working);
 
 	if (in->no_leader != NULL) {
 		health_add(h, HEALTH_NO_LEADER, HEALTH_NO_INDEX, NODE_NONE, "%s", in->no_leader);
@@ -199,7 +201,9 @@ void health_judge(const struct ctl *c, const struct health_input *in, struct hea
 			health_add_reported(ret, in->nodes[node].findings, HEALTH_NO_INDEX, node, view_node_name(c, node));
 	}
 	judge_dates(&now, in, ret);
-	judge_store(in, node_set_count(working & in->voters), ret);
+	ret->voters = in->voters;
+	ret->working = working;
+	judge_store(in, ret);
 	for (size_t i = 0; i < ret->group_count; i++)
 		health_judge_group(&now, (int)i, in, ret);
 	if (in->no_leader == NULL && c->leader_vip_count > 0)

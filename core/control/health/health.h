@@ -86,6 +86,7 @@ struct health {
 	int group_tolerance[MAX_GROUPS];
 	int read_tolerance[MAX_GROUPS]; /* of its read-only VIPs */
 	int store_tolerance;
+	node_set voters, working; /* working: the nodes that can take part in a quorum */
 };
 
 /* Overwrites *ret; release it with health_done. */

@@ -88,13 +88,25 @@ static void limit_by_sync_set(const struct ctl *c, const struct group *g, struct
 		         committed.need, node_set_count(committed.of), asked, sync_limit_cause(g, able));
 }
 
-/* With on_standby_loss: block, the next primary commits only if it has a synchronous replica of its own. */
-static void limit_by_blocking(const struct ctl *c, const struct group *g, struct tolerance *t)
+int health_spare_voters(node_set voters, node_set working)
+{
+	return node_set_count(voters & working) - (node_set_count(voters) / 2 + 1);
+}
+
+int health_count_confirming(const struct ctl *c, const struct group *g, int without)
 {
 	int count = 0;
 
 	for (int node = 0; node < c->node_count; node++)
-		count += node != g->rec.primary && rank_may_sync(c, g, node) && upstream_reaches(c, g, node, NODE_NONE);
+		count += node != g->rec.primary && rank_may_sync(c, g, node) && upstream_reaches(c, g, node, without);
+	return count;
+}
+
+/* With on_standby_loss: block, the next primary commits only if it has a synchronous replica of its own. */
+static void limit_by_blocking(const struct ctl *c, const struct group *g, struct tolerance *t)
+{
+	int count = health_count_confirming(c, g, NODE_NONE);
+
 	if (lower_to(t, count - 1))
 		snprintf(t->why, sizeof t->why, "on_standby_loss is block, and only %d replica%s can confirm commits", count,
 		         count == 1 ? "" : "s");

@@ -12,4 +12,10 @@ struct tolerance {
 
 void health_group_tolerance(const struct ctl *c, const struct group *g, struct tolerance *ret);
 
+/* The replicas that could confirm commits without that node, which may be NODE_NONE. */
+int health_count_confirming(const struct ctl *c, const struct group *g, int without);
+
+/* How many of the working voters a quorum does not need; negative if there is no quorum. */
+int health_spare_voters(node_set voters, node_set working);
+
 #endif

@@ -75,7 +75,7 @@ struct instance_report {
 	node_set ports_reached, ports_missed; /* the group's other servers, as this node's probes find their ports */
 
 	bool is_readable;         /* a read-only replica with the group's history */
-	bool is_read_port_closed; /* it should admit clients, but does not; not sent to other nodes */
+	bool is_read_port_closed; /* mha-vipd keeps clients from it as a replica; not sent to other nodes */
 	uint64_t read_lease;      /* the value under which it holds the read-only VIPs; 0: it does not */
 };
 

@@ -49,8 +49,19 @@ def test_the_verdict_follows_a_pause(lab):
     wait_for("a healthy cluster", lambda: health(lab) == ("ok", 1, set()))
 
 
+def admits_clients(lab, host):
+    return lab.psql(lab.env["LAB_ADDRESS_" + host], "SELECT 1", check=False) == "1"
+
+
 def test_load_balancers_find_primary_and_replicas(lab):
     primary, replica = both(lab)
+    assert admits_clients(lab, primary) and not admits_clients(lab, replica)
+    for path in ("/replica", "/read-only", "/synchronous"):
+        code, body = ask(lab, replica, path)
+        assert code == 503 and "replica_reads" in body, path
+    lab.shell(primary, "group", "policy", "main", "replica_reads=on")
+    wait_for("200 from /replica", lambda: ask(lab, replica, "/replica")[0] == 200, every=0.2)
+    assert admits_clients(lab, replica)
     yes = {primary: ["/primary", "/primary?group=main", "/read-only", "/leader?group=main", "/readiness", "/health?group=main"],
            replica: ["/replica", "/replica?lag=1GB&group=main", "/replica?tag_nofailover=no", "/synchronous", "/read-only", "/readiness"],
            "arb": ["/health", "/liveness"]}
@@ -75,7 +86,9 @@ def test_load_balancers_find_primary_and_replicas(lab):
 
 def test_a_replica_that_hangs_gets_no_clients(lab):
     lab.wait_redundant()
-    _, replica = both(lab)
+    primary, replica = both(lab)
+    lab.shell(primary, "group", "policy", "main", "replica_reads=on")
+    wait_for("200 from /replica", lambda: ask(lab, replica, "/replica")[0] == 200, every=0.2)
     frozen = lab.pids(replica, "postgres")
     lab.signal(frozen, signal.SIGSTOP)
     try:

@@ -42,6 +42,7 @@ def test_a_primary_in_maintenance_is_handed_over_and_nothing_is_lost(lab):
         probe.wait_writing()
         done = shell(lab, "node", "maintenance", "on", old, timeout=90)
         assert "entered maintenance" in done.stdout + done.stderr
+        assert lab.status()["leader"] != old
         assert lab.primary() not in (None, old) and node(lab, old)["maintenance"]
         new = lab.primary()
         third = next(h for h in lab.data_hosts if h not in (old, new))
@@ -90,11 +91,14 @@ def test_a_change_during_an_election_waits_for_the_next_controller(lab):
 def test_maintenance_that_leaves_nobody_is_refused_with_the_reason(lab):
     primary = lab.wait_primary()
     away = [h for h in lab.data_hosts if h != primary]
-    for host in away:
-        shell(lab, "node", "maintenance", "on", host)
+    lab.wait_redundant()
+    shell(lab, "node", "maintenance", "on", away[0])
+    refused = shell(lab, "node", "maintenance", "on", away[1], check=False)
+    assert refused.returncode == 5 and "voter %s is in maintenance" % away[0] in refused.stderr
+    assert "cannot serve without" in shell(lab, "node", "maintenance", "on", away[1], "--force").stderr
     refused = shell(lab, "node", "maintenance", "on", primary, check=False)
     assert refused.returncode == 5
-    assert "%s is in maintenance" % away[0] in refused.stderr and not node(lab, primary)["maintenance"]
+    assert "no replica can be promoted: %s is in maintenance" % away[0] in refused.stderr and not node(lab, primary)["maintenance"]
     shell(lab, "node", "maintenance", "on", primary, "--force")
     lab.wait_reason("remains the primary")
     for host in lab.data_hosts:

@@ -113,11 +113,52 @@ def test_a_reinit_reports_its_own_outcome_even_if_no_poll_saw_the_copy(node, err
     assert at(node, "-y", "group", "reinit", "main", "n2", "--no-wait").returncode == 0
 
 
-def test_maintenance_waits_until_the_switchover_has_finished(node):
-    group = dict(node.status["groups"][0], primary="n2", state="promoting", operation={"kind": "switchover"})
-    node.answers["GET", "/v1/groups"] = 200, {"version": 1, "groups": [group]}
+def enter_maintenance(node, **more):
     node.answers["POST", "/v1/nodes/n1/maintenance"] = 200, {"version": 1, "text": "entered"}
-    assert follow(node, ["node", "maintenance", "on", "n1"], lambda: group.update(state="steady", operation=None))[0] == 0
+    node.status["nodes"][0].update(maintenance=True, **more)
+
+
+def test_maintenance_waits_until_the_leader_says_that_the_host_may_go_down(node):
+    shutdown = {"refusal": "", "outage": "", "pending": "it is the leader"}
+    enter_maintenance(node, shutdown=shutdown)
+    status, said = follow(node, ["node", "maintenance", "on", "n1"], lambda: shutdown.update(refusal="voter n2 is offline", pending=""),
+                          lambda: (node.status.update(quorum=False), shutdown.update(refusal="")), lambda: node.status.update(quorum=True))
+    assert status == 0 and said.splitlines()[1:] == ["waiting: it is the leader", "waiting: voter n2 is offline",
+                                                     "waiting: the cluster has no leader", "node n1 may go down now"]
+
+
+def test_maintenance_under_a_leader_of_0_5_0_is_judged_by_the_shell(node):
+    group = node.status["groups"][0]
+    enter_maintenance(node)
+    node.status["health"] = health("degraded", 0, ("degraded", "", "arb is unreachable"))
+    done = at(node, "-y", "node", "maintenance", "on", "n1")
+    assert done.returncode == 5 and "arb is unreachable" in done.stderr and "POST" not in [request[0] for request in node.requests]
+    node.status["health"] = health("ok", 1)
+    assert follow(node, ["node", "maintenance", "on", "n1"], lambda: group.update(primary="n2", operation={"kind": "switchover"}),
+                  lambda: group.update(operation=None), lambda: node.status["vips"][0].update(holder="n2"),
+                  lambda: node.status.update(leader="n2"))[0] == 0
+
+
+def test_check_waits_for_the_node_a_leader_and_health(node):
+    answers = [(503, {"version": 1, "error": "no_quorum", "message": "starting"}),
+               (503, dict(node.status, quorum=False, seen_by="n1", health=health("down", 0))), (200, dict(node.status, health=health("degraded", 0)))]
+    node.canned = lambda *_: answers.pop(0) if answers else (200, node.status)
+    done = at(node, "cluster", "check", "--wait")
+    assert (done.returncode, done.stdout.count("\n"), answers) == (0, 1, []) and done.stdout.startswith("MHA OK")
+    node.status["health"] = health("degraded", 0, ("degraded", "", "n2 is unreachable"))
+    done = at(node, "cluster", "check", "--wait", "--timeout", "1s")
+    assert done.returncode == 1 and "n2 is unreachable" in done.stdout
+    for options, cause in ((["--timeout", "1s"], "needs --wait"), (["--wait", "--timeout", "soon"], "soon")):
+        done = at(node, "cluster", "check", *options)
+        assert done.returncode == 3 and cause in done.stdout
+
+
+def test_tables_say_non_voter_and_programs_still_read_standby(node):
+    node.status["nodes"][1]["role"] = "standby"
+    for words in ("cluster", "status"), ("node", "list"):
+        assert "non-voter" in at(node, *words).stdout and "standby" not in at(node, *words).stdout
+        assert '"standby"' in at(node, "-f", "json", *words).stdout
+    assert "n2,standby," in at(node, "-f", "csv", "node", "list").stdout
 
 
 def test_a_creation_waits_for_its_own_vip_and_warns_if_that_stays_down(node):
@@ -163,6 +204,7 @@ def test_a_goal_is_asked_for_again_after_a_change_of_leader(node, verb, answer, 
 @pytest.mark.parametrize("words, path, flag", [(["remove"], "remove", "leaving"), (["maintenance", "on"], "maintenance", "maintenance")])
 def test_a_change_of_a_node_that_another_operator_takes_back_fails(node, words, path, flag):
     node.answers["POST", "/v1/nodes/n1/" + path] = 200, {"version": 1, "text": "accepted"}
+    node.status["nodes"][0][flag] = True
     assert follow(node, ["node", *words, "n1"], lambda: node.status["nodes"][0].update({flag: False}))[0] == 5
 
 

@@ -124,6 +124,8 @@ def test_the_vip_leaves_a_replica_that_lags_or_is_in_maintenance():
         second = wait_holder(lab, address, not_this=first)
         assert is_disconnected(blocker)
         assert first + " is further behind than read_lag_limit" in lab.shell("n1", "-f", "json", "cluster", "events").stdout
+        wait_for(first + " to catch up", lambda: not any(node["shutdown"]["refusal"] for node in json.loads(
+            lab.shell("n1", "-f", "json", "node", "list").stdout)["nodes"]), every=0.5)
         lab.shell("n1", "-y", "node", "maintenance", "on", second)
         assert wait_holder(lab, address, not_this=second) == first
 

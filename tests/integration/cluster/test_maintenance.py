@@ -1,0 +1,217 @@
+"""`node maintenance on` means that the host may go down, and the script that updates hosts in turn relies on that."""
+
+import http.server
+import json
+import os
+import shlex
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lab import REPO, Lab, wait_for
+
+pytestmark = pytest.mark.lab
+REFUSED = 5
+LEADER_VIP, READ_VIP = "10.77.0.101", "10.77.0.102"
+
+
+def maintain(lab, mode, node, *options, via=None):
+    return lab.shell(via or node, "-y", "node", "maintenance", mode, node, *options, check=False, timeout=180)
+
+
+def succeeds(done):
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stderr
+
+
+def refused(done, *causes):
+    assert done.returncode == REFUSED and all(cause in done.stderr for cause in causes), done.stdout + done.stderr
+
+
+def in_maintenance(lab):
+    status = wait_for("a leader", lambda: (found := lab.status()).get("quorum") and found)
+    return {node["name"] for node in status["nodes"] if node["maintenance"]}
+
+
+def await_health(lab, host="n1"):
+    succeeds(lab.shell(host, "cluster", "check", "--wait", "--timeout", "2m", check=False, timeout=180))
+
+
+def vips_on(lab, host):
+    return {vip for vip in (lab.vip, LEADER_VIP, READ_VIP) if f" {vip}/" in lab.run("exec", host, "ip", "-o", "address").stdout}
+
+
+def test_the_leader_of_a_store_moves_and_one_voter_goes_at_a_time():
+    with Lab(engine="none") as lab:
+        await_health(lab)
+        old = lab.status()["leader"]
+        one, other = (host for host in lab.data_hosts if host != old)
+        wait_for("the leader's VIP", lambda: vips_on(lab, old))
+        assert "may go down now" in succeeds(maintain(lab, "on", old))
+        assert not vips_on(lab, old) and lab.status()["leader"] in (one, other)
+        refused(maintain(lab, "on", one), "quorum", f"voter {old} is in maintenance")
+        succeeds(maintain(lab, "off", old))
+
+        leader = lab.status()["leader"]
+        followers = [host for host in lab.data_hosts if host != leader]
+        with ThreadPoolExecutor() as pool:
+            results = dict(zip(followers, pool.map(lambda host: maintain(lab, "on", host).returncode, followers)))
+        assert sorted(results.values()) == [0, REFUSED]
+        passed, = in_maintenance(lab)
+        assert results[passed] == 0
+        succeeds(maintain(lab, "off", passed))
+
+        lab.crash(followers[0])  # the leader still counts it as online
+        refused(maintain(lab, "on", followers[1]), "quorum", f"voter {followers[0]} is offline")
+        assert not in_maintenance(lab)
+
+
+@pytest.mark.long
+def test_every_role_leaves_and_each_obstacle_is_named():
+    with Lab(more_groups=True) as lab:
+        lab.shell("n1", "vip", "add", LEADER_VIP, "leader")
+        lab.shell("n1", "vip", "add", READ_VIP, "replica:main")
+        lab.wait_redundant()
+        await_health(lab)
+        primary = lab.wait_primary_leads()["leader"]
+        one, other = (host for host in lab.data_hosts if host != primary)
+
+        lab.shell(one, "group", "pause", "main")
+        refused(maintain(lab, "on", primary), "primary of group main, which is paused")
+        lab.shell(one, "group", "resume", "main")
+
+        lab.shell(one, "group", "policy", "main", "on_standby_loss=block")
+        lab.shell(one, "group", "tag", "main", other, "follow=" + one)
+        wait_for("the cascade", lambda: any(i.get("upstream") == one for i in lab.group().get("instances", [])))
+        refused(maintain(lab, "on", one), "commits of group main will wait")
+        lab.shell(one, "group", "tag", "main", other, "follow=" + primary, "noloadbalance=yes")
+        wait_for("the read-only VIP", lambda: READ_VIP in vips_on(lab, one))
+        refused(maintain(lab, "on", one), "read-only VIP")
+        lab.shell(one, "group", "tag", "main", other, "noloadbalance=no")
+
+        lab.psql(lab.vip, "CREATE TABLE big AS SELECT repeat('x', 500) FROM generate_series(1, 200000)")
+        lab.shell(one, "group", "verify", "main", "--rate", "1MB", "--no-wait")
+        refused(maintain(lab, "on", one), "verification of group main is in progress")
+        lab.shell(one, "group", "cancel", "main")
+        assert not in_maintenance(lab)
+
+        for host in one, primary:
+            await_health(lab)
+            wait_for("no refusal", lambda h=host: not shutdown_of(lab, h).get("refusal", "unknown"))
+            assert vips_on(lab, host)
+            succeeds(maintain(lab, "on", host))
+            assert not vips_on(lab, host)
+            status = lab.status()
+            assert host not in (status["leader"], lab.group(status)["primary"])
+            assert not next(i for i in lab.group(status)["instances"] if i["node"] == host)["sync"]
+            succeeds(maintain(lab, "off", host))
+
+
+def shutdown_of(lab, host):
+    nodes = json.loads(lab.shell(host, "-f", "json", "node", "list", check=False).stdout or "{}").get("nodes", [])
+    return next((node["shutdown"] for node in nodes if node["name"] == host), {})
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("nodes, outages", [(1, ["only 1 voter", "group main stops"]), (2, ["only 1 voter"])])
+def test_a_cluster_that_never_tolerates_the_loss_asks_for_confirmation(nodes, outages):
+    with Lab(nodes=nodes) as lab:
+        lab.wait_redundant()
+        unconfirmed = lab.shell("n1", "node", "maintenance", "on", "n1", check=False)
+        assert unconfirmed.returncode == 2 and "confirmation required" in unconfirmed.stderr
+        answer = lab.run("exec", "n1", "curl", "-s", "--unix-socket", os.path.join(lab.dir, "n1", "run", "api.sock"), "-d", '{"on": true}',
+                         "http://x/v1/nodes/n1/maintenance").stdout
+        assert "accept_outage" in json.loads(answer)["hint"] and not in_maintenance(lab)
+        for said in unconfirmed.stderr, answer, succeeds(maintain(lab, "on", "n1")):
+            assert all(outage in said for outage in outages), said
+        assert lab.primary() == lab.data_hosts[-1] and in_maintenance(lab) == {"n1"}
+
+
+class Hosts(http.server.BaseHTTPRequestHandler):
+    """Stands in for what the lab's hosts lack: an update, and a reboot."""
+
+    def do_GET(self):  # pylint: disable=invalid-name
+        _, verb, host = self.path.split("/")
+        site = self.server
+        if verb == "boot":
+            answer = str(site.done.count(("reboot", host)))
+        else:
+            site.done.append((verb, host))
+            if verb == "reboot":
+                site.lab.crash(host)  # no orderly stop may make up for what maintenance has left there
+            if victim := site.failures.get((verb, host)):
+                site.lab.crash(victim)
+            if verb == "reboot":
+                site.lab.start(host)
+            answer = ""
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(answer.encode())
+
+    def log_message(self, *_):
+        pass
+
+
+def update(lab, folder, hosts, failures, timeout_s=240):
+    """Runs the shipped script. failures: {(step, host): the host that fails then}. Returns its result and the steps that it took."""
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Hosts) as site:
+        site.lab, site.failures, site.done = lab, failures, []
+        threading.Thread(target=site.serve_forever, daemon=True).start()
+        ask = f"exec curl -fsS --noproxy '*' http://127.0.0.1:{site.server_port}"
+        ssh = folder / "ssh"
+        ssh.write_text(f"""#!/bin/sh
+case $2 in
+  update) {ask}/update/$1 ;;
+  "systemctl reboot") {ask}/reboot/$1 ;;
+  "cat /proc/sys/kernel/random/boot_id") {ask}/boot/$1 ;;
+  *) exec {shlex.join(lab.command("exec"))} "$1" $2 ;;
+esac
+""")
+        ssh.chmod(0o755)
+        done = subprocess.run([f"{REPO}/contrib/examples/rolling-update", "update", *hosts], text=True, check=False, stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={**os.environ, "MHA_SSH": str(ssh), "MHA_TIMEOUT": str(timeout_s)})
+        site.shutdown()
+    print(done.stdout)
+    return done, site.done
+
+
+def no_row_is_lost(lab, probe):
+    probe.wait_writing(rows=100)
+    probe.stop()
+    assert probe.missing("postgresql", lab.primary()) == set() and probe.missing("store", lab.status()["leader"]) == set()
+
+
+def failovers(lab):
+    operations = json.loads(lab.shell(lab.primary(), "-f", "json", "group", "operations", "main").stdout)["operations"]
+    return [operation for operation in operations if operation["kind"] == "failover"]
+
+
+@pytest.mark.long
+def test_the_script_updates_and_reboots_three_hosts_under_a_writer(tmp_path):
+    with Lab() as lab:
+        lab.wait_redundant()
+        with lab.probe("update", interval_ms=50) as probe:
+            probe.wait_writing()
+            done, steps = update(lab, tmp_path, lab.data_hosts, {})
+            assert done.returncode == 0 and steps == [(step, host) for host in lab.data_hosts for step in ("update", "reboot")]
+            no_row_is_lost(lab, probe)
+        assert not failovers(lab) and not in_maintenance(lab)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("step, steps_taken, why", [("update", 1, "updated, but not rebooted"), ("reboot", 2, "the cluster is not healthy")])
+def test_the_script_stops_when_another_host_fails(tmp_path, step, steps_taken, why):
+    with Lab() as lab:
+        lab.wait_redundant()
+        await_health(lab)
+        with lab.probe("update", interval_ms=50) as probe:
+            probe.wait_writing()
+            primary = lab.primary()
+            first, victim = (host for host in lab.data_hosts if host != primary)
+            done, steps = update(lab, tmp_path, [first, primary, victim], {(step, first): victim}, timeout_s=60)
+            assert done.returncode == 1 and f"stopped at {first}: " in done.stdout and why in done.stdout
+            assert steps == [("update", first), ("reboot", first)][:steps_taken]
+            no_row_is_lost(lab, probe)
+        assert not in_maintenance(lab)
