@@ -54,12 +54,14 @@ static const char *find_robot_secret(const char *url)
 
 int alert_format_check(const char *url, struct err *e)
 {
-	AUTO(free_local) char *path = url_path(url);
+	const char *host = strstr(url, "//") + strlen("//");
+	AUTO(free_local) char *server = strndup(url, host - url + strcspn(host, "/?#"));
+	AUTO(free_local) char *origin = url_origin(server);
 	const char *secret = find_robot_secret(url);
 	enum format f = find_format(url);
 
-	if (path == nullptr)
-		return err_set(e, ERR_INVAL, "invalid target: the URL is malformed");
+	if (origin == nullptr)
+		return err_set(e, ERR_INVAL, "invalid target: the URL's host or port is malformed");
 	if (secret != nullptr && f != FORMAT_DINGTALK && f != FORMAT_FEISHU)
 		return err_set(e, ERR_INVAL, "invalid target: only DingTalk and Feishu robots take " SECRET_MARK);
 	if (secret != nullptr && secret[0] == '\0')

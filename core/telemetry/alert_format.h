@@ -12,7 +12,7 @@ struct alert_request {
 	struct buf url, header, body; /* header is empty if there is none */
 };
 
-/* Whether url can be a sink. */
+/* Whether url, which begins with http:// or https://, can be a sink. */
 [[nodiscard]] int alert_format_check(const char *url, struct err *e);
 /* Whether url receives the generic document, signed with the sink's secret. */
 [[nodiscard]] bool alert_format_is_generic(const char *url);
