@@ -266,12 +266,17 @@ static void arm_tick(struct guard *g)
 	timerfd_settime(g->tick_fd, TFD_TIMER_ABSTIME, &t, NULL);
 }
 
+static bool may_exit(struct guard *g)
+{
+	return g->is_exiting && g->server.pid == 0 && g->server.leftovers_at_ns == GUARD_NEVER && !hook_delays_exit(g);
+}
+
 static void run_loop(struct guard *g)
 {
 	struct epoll_event events[MAX_EVENTS];
 	int i, n;
 
-	while (!(g->is_exiting && g->server.pid == 0 && g->server.leftovers_at_ns == GUARD_NEVER)) {
+	while (!may_exit(g)) {
 		int64_t now_ns = clock_now_ns();
 
 		server_tick(g, now_ns);

@@ -77,9 +77,11 @@ struct chore {
 
 /* The hook that runs, or ran last, and what on_role_change was told last. */
 struct hook_state {
-	enum hook_kind kind;
-	enum dbd_role told_role;
+	struct hook_call call;
 	int64_t since_ns;
+	enum dbd_role told_role;
+	pid_t told_pid; /* the server that had it; 0: none */
+	bool is_lost;   /* the role in the lease file is, and on_role_change has not finished hearing of it */
 };
 
 struct guard {
@@ -261,6 +263,8 @@ bool hook_is_wanted(const struct guard *g); /* there are hooks that the guard se
 bool hook_before_stop(struct guard *g);
 void hook_ended(struct guard *g, int rc, const char *text);
 void hook_tick(struct guard *g);
+/* Of an exiting guard: tells on_role_change that the role is lost, and returns whether that is still in progress. */
+bool hook_delays_exit(struct guard *g);
 
 /* guard_control.c: the control process */
 /* Go on with the stop that is the verb in progress. */

@@ -507,15 +507,15 @@ static void tick_one(struct guard *g, struct helper *h, int64_t now_ns)
 
 void helper_tick(struct guard *g, int64_t now_ns)
 {
+	if (hook_is_wanted(g))
+		tick_one(g, &g->hooker, now_ns);
+	hook_tick(g);
 	if (suspend_is_active(g))
 		return;
 	overload_tick(g, now_ns);
 	tick_one(g, &g->prober, now_ns);
 	tick_one(g, &g->worker, now_ns);
 	tick_one(g, &g->keeper, now_ns);
-	if (hook_is_wanted(g))
-		tick_one(g, &g->hooker, now_ns);
-	hook_tick(g);
 	if (helper_is_up(&g->prober) && g->prober.seq == 0 && now_ns >= g->next_probe_ns)
 		send_probe(g, now_ns);
 	chores_tick(g, now_ns);
@@ -535,7 +535,7 @@ int64_t helper_due_ns(const struct guard *g)
 	int64_t hooker = hook_is_wanted(g) ? due_of(g, &g->hooker) : GUARD_NEVER;
 
 	if (suspend_is_active(g))
-		return GUARD_NEVER;
+		return hooker;
 	if (helper_is_up(&g->prober) && g->prober.seq == 0 && g->next_probe_ns < due)
 		due = g->next_probe_ns;
 	due = keeper < due ? keeper : due;

@@ -32,6 +32,8 @@ struct lease {
 
 	_Atomic uint32_t sentinel_serial; /* of the sentinel that is on duty */
 	_Atomic int32_t overdue_pid;      /* the sentinel has signalled this server since the guard last looked */
+
+	uint32_t hook_role; /* enum dbd_role: on_role_change has been told it, and not yet that it is lost */
 };
 
 struct lease_file {

@@ -1,12 +1,14 @@
 """Hooks of node.yaml: the guard's and its workers' business whatever the engine, so the simulated server will do."""
 
+import contextlib
 import os
+import signal
 import time
 
 import pytest
 
-from dbd import FAST, IMMEDIATE, OK, PRIMARY, PROMOTE, STOP, STOPPED, TIMEOUT, ms_since, now_ns
-from dbd_steps import standby
+from dbd import FAST, IMMEDIATE, LEASE_RESUME, LEASE_SUSPEND, LONG_LEASE_MS, OK, PRIMARY, PROMOTE, START, STOP, STOPPED, TIMEOUT, ms_since, now_ns
+from dbd_steps import standby, wait_exit, wait_for_file
 from stopwatch import Stopwatch
 
 pytestmark = pytest.mark.parametrize("user", ["fake"], indirect=True)
@@ -82,6 +84,62 @@ def test_a_change_of_role_is_told_and_nobody_waits_for_it(user, node, file):
     assert watch.is_within(2900)
     assert note(n, "on_role_change failed").rc == TIMEOUT
     assert file.read_text() == "none replica\nreplica primary\n"
+
+
+TELL = "echo $MHA_OLD_ROLE $MHA_ROLE >>$MHA_TEST"
+
+
+def told(file, *roles):
+    """Waits until the hook has been told exactly these roles, each with the one before."""
+    lines = "".join(f"{old} {new}\n" for old, new in zip(("none", *roles), roles))
+    wait_for_file(file, lines)
+    assert file.read_text() == lines
+
+
+def primary_with(node, file, command):
+    n = standby(node, on_role_change=(command, 600))
+    note(n, "on_role_change succeeded")
+    n.promote(1)
+    told(file, "replica", "primary")
+    return n
+
+
+@pytest.mark.parametrize("loss", ["stop", "crash", "expiry", "suspension", "exit", "crash beside a dead guard"])
+def test_a_lost_role_is_told_while_the_last_hook_still_runs(user, node, file, loss):
+    n = primary_with(node, file, TELL + "; test $MHA_ROLE != primary || sleep 600")
+    pid = n.server_pid()
+    if loss == "stop":
+        n.do(STOP, mode=FAST)
+    elif loss == "crash":
+        os.kill(pid, signal.SIGKILL)
+    elif loss == "expiry":
+        n.lease(100)
+    elif loss == "suspension":
+        n.lease(100, mode=LEASE_SUSPEND)
+    elif loss == "exit":
+        n.proc.terminate()
+        assert n.proc.wait(60) == 0 and file.read_text().endswith("primary none\n")
+    else:
+        n.kill_guard()
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+        wait_exit(pid)
+        n.start()
+    told(file, "replica", "primary", "none")
+
+
+def test_a_regained_role_is_told_after_its_loss(user, node, file):
+    n = primary_with(node, file, TELL + "; while test -e $MHA_TEST.hold; do sleep 0.05; done")
+    hold = file.with_suffix(".hold")
+    hold.touch()
+    n.lease(100, mode=LEASE_SUSPEND)
+    told(file, "replica", "primary", "none")
+    assert not n.lease(LONG_LEASE_MS, mode=LEASE_RESUME).report.is_suspended
+    hold.unlink()
+    told(file, "replica", "primary", "none", "primary")
+    n.do(STOP, mode=FAST)
+    n.do(START)
+    told(file, "replica", "primary", "none", "primary", "none", "replica")
 
 
 @pytest.mark.may_skip
