@@ -89,7 +89,7 @@ static void event_cb(void *arg, const mha_event *event)
 
 	if (event->kind == MHA_EVENT_LOST)
 		resume_pooler(s, "events were missed");
-	else if (event->kind == MHA_EVENT_PRIMARY && is_ours)
+	else if (event->kind == MHA_EVENT_PRIMARY && is_ours && event->node[0] != '\0')
 		resume_pooler(s, "the group has a primary");
 	else if (event->kind == MHA_EVENT_PREPARE && is_ours)
 		pause_pooler(s, event->id);

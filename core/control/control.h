@@ -56,7 +56,7 @@ enum notice {
 	NOTICE_OTHER,
 	NOTICE_FAILOVER, /* it has begun */
 	NOTICE_PREPARE,  /* a switchover or a planned restart is about to stop writes */
-	NOTICE_PRIMARY,  /* one serves, another than before or the same: the end of what the two above began */
+	NOTICE_PRIMARY,  /* one serves, another or the same, which ends what the two above began; no node: the group stops */
 	NOTICE_COUNT
 };
 const char *notice_name(enum notice n);

@@ -349,8 +349,9 @@ static int node_of_notice(const struct group *g)
 	case NOTICE_PREPARE:
 		return g->next.target;
 	case NOTICE_FAILOVER:
-	case NOTICE_PRIMARY:
 		return g->rec.primary;
+	case NOTICE_PRIMARY:
+		return g->next.state == STATE_HALTING ? NODE_NONE : g->rec.primary;
 	default:
 		return NODE_NONE;
 	}

@@ -323,6 +323,8 @@ enum notice rule_notice(const struct rule *r)
 		return NOTICE_PREPARE;
 	if ((r->action == DO_FINISH || r->action == DO_ABANDON) && r->next == STATE_STEADY)
 		return NOTICE_PRIMARY;
+	if (r->action == DO_HALT && r->state != STATE_STOPPED)
+		return NOTICE_PRIMARY;
 	return NOTICE_OTHER;
 }
 

@@ -30,15 +30,10 @@ static int kind_of(const char *name)
 	return MHA_EVENT_OTHER;
 }
 
-static bool is_wanted(const struct mha_subscription *s, int kind)
-{
-	return s->kinds == 0 || (s->kinds & 1u << kind) != 0;
-}
-
 /* A switchover waits for those only who have asked for it by name. */
 static bool prepares(const struct mha_subscription *s)
 {
-	return is_wanted(s, MHA_EVENT_PREPARE);
+	return subscription_wants(s, MHA_EVENT_PREPARE);
 }
 
 static void tell(struct mha_subscription *s, const json_t *o)
@@ -61,7 +56,8 @@ static void tell(struct mha_subscription *s, const json_t *o)
 		s->prepare = 0; /* nobody waits any more */
 	}
 	pthread_mutex_unlock(&s->lock);
-	if (is_wanted(s, e.kind))
+	role_events_note(s, &e);
+	if (subscription_wants(s, e.kind))
 		subscription_tell(s, &e);
 }
 
@@ -172,7 +168,7 @@ static int read_on(struct mha_subscription *s, PGresult **ret)
 	char sql[64];
 
 	snprintf(sql, sizeof sql, "SHOW mha.events %lld", (long long)(s->last > 0 ? s->last - 1 : 0));
-	return subscription_do(s, sql, clock_now_ms() + CATCH_UP_MS, ret);
+	return subscription_do(s, sql, subscription_deadline(s, CATCH_UP_MS), ret);
 }
 
 /* Numbers have no gaps but where old events were removed. One word about them is enough for all that were gone when this was
@@ -248,6 +244,7 @@ int mha_subscribe(mha *m, const char *name, unsigned kinds, int64_t after, mha_e
 	s->cb = cb;
 	s->arg = arg;
 	s->kinds = kinds;
+	s->tells_roles = m->embedded == nullptr; /* a store in this process cannot be cut off */
 	s->last = after;
 	str_copy(s->name, sizeof s->name, name);
 	return subscription_start(s, m, ret);

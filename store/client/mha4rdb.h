@@ -307,9 +307,9 @@ MHA_API void mha_free(void *p);
 /* --- events --- */
 
 enum mha_event_kind {
-	MHA_EVENT_LEADER = 1,    /* another node leads the store: node */
+	MHA_EVENT_LEADER = 1,    /* node leads the store. "": no leader is reachable, until the next such event */
 	MHA_EVENT_FAILOVER = 2,  /* a group's failover has begun */
-	MHA_EVENT_PRIMARY = 3,   /* a group has a new primary, after a failover or a switchover: node */
+	MHA_EVENT_PRIMARY = 3,   /* node is the group's primary. "": it is being stopped, or no leader is reachable */
 	MHA_EVENT_PREPARE = 4,   /* a switchover is about to stop writes and waits for mha_acknowledge */
 	MHA_EVENT_NODE_UP = 5,   /* node */
 	MHA_EVENT_NODE_DOWN = 6, /* same */
@@ -323,7 +323,7 @@ enum mha_event_kind {
 typedef struct mha_event {
 	int kind;          /* enum mha_event_kind */
 	int must_ack;      /* somebody waits for mha_acknowledge(s, id) */
-	int64_t id;        /* grows; what was seen before is not told again after a reconnection */
+	int64_t id;        /* grows, so nothing is told twice; events that the library itself adds repeat the last one */
 	int64_t at_us;     /* when it was committed */
 	const char *group; /* "" when it is about none; all text is borrowed until the callback returns */
 	const char *node;  /* same */

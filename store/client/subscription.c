@@ -1,17 +1,21 @@
 #include "store/client/subscription.h"
 
 #include "core/base/clock.h"
+#include "store/node/node_identity.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define PING_MS       150 /* of silence. A host that is gone says nothing, and its successor may lead 300 ms later */
 #define PING_LIMIT_MS 1000
 #define LONE_MS       2000 /* a node that knows no leader for so long hears no news either */
+#define ELECTION      45   /* latencies of the profile: three of Raft's election timeouts */
+#define OTHERS_MS     1000 /* to try the other hosts, before the roles are told as unknown */
 #define ATTACH_MS     6000 /* a node waits five seconds for a leader */
 #define SPARE_MS      1000 /* to find one; as long until the next try, */
 #define DOUBLINGS     5    /* and twice that, failure by failure */
@@ -26,6 +30,18 @@ int subscription_do(struct mha_subscription *s, const char *sql, int64_t deadlin
 		rc = session_do(s->session, sql, deadline_ms, ret);
 	pthread_mutex_unlock(&s->lock);
 	return rc;
+}
+
+int64_t subscription_deadline(const struct mha_subscription *s, int64_t limit_ms)
+{
+	int64_t deadline_ms = clock_now_ms() + limit_ms;
+
+	return s->cut_off_ms != 0 && s->cut_off_ms < deadline_ms ? s->cut_off_ms : deadline_ms;
+}
+
+bool subscription_wants(const struct mha_subscription *s, int kind)
+{
+	return s->kinds == 0 || (s->kinds & 1U << kind) != 0;
 }
 
 void subscription_tell(struct mha_subscription *s, const mha_event *e)
@@ -139,6 +155,16 @@ static bool wait_for_news(struct mha_subscription *s, int fd)
 	return rc != 0;
 }
 
+static void note_profile(struct mha_subscription *s, const PGresult *node)
+{
+	int column = PQfnumber(node, "profile");
+	unsigned latency_ms;
+
+	if (column >= 0 && PQntuples(node) == 1 &&
+	    identity_latency_ms(PQgetvalue(node, 0, column), &latency_ms, nullptr) == ERR_OK)
+		s->election_ms = (int64_t)ELECTION * latency_ms;
+}
+
 /* Does the host answer, and does it know a leader? *lone_ms: since when it does not; 0: it does. */
 static bool ping(struct mha_subscription *s, int64_t *lone_ms)
 {
@@ -151,6 +177,7 @@ static bool ping(struct mha_subscription *s, int64_t *lone_ms)
 		return false;
 	column = PQfnumber(res, "leader_id");
 	has_leader = column >= 0 && PQntuples(res) == 1 && strcmp(PQgetvalue(res, 0, column), "0") != 0;
+	note_profile(s, res);
 	PQclear(res);
 	if (has_leader)
 		*lone_ms = 0;
@@ -173,11 +200,13 @@ static void turn_away(struct mha_subscription *s)
 /* Until the session is lost or the subscription over. */
 static void follow(struct mha_subscription *s)
 {
-	bool is_alive = s->feed->catch_up(s);
+	bool is_alive = s->feed->catch_up(s), has_heard_leader = is_alive;
 	int64_t lone_ms = 0;
 	PGnotify *n;
 	int fd;
 
+	if (has_heard_leader)
+		s->cut_off_ms = 0;
 	while (is_alive && !is_over(s)) {
 		is_alive = next_notice(s, &n, &fd);
 		if (n != NULL) {
@@ -192,10 +221,28 @@ static void follow(struct mha_subscription *s)
 				hosts_refresh(s->mha);
 			keep_spare(s, fd);
 			is_alive = ping(s, &lone_ms);
+			if (is_alive && lone_ms == 0 && s->tells_roles)
+				role_events_restore(s);
 		}
 	}
 	if (!is_alive)
 		turn_away(s);
+	if (s->tells_roles && has_heard_leader)
+		s->cut_off_ms = (lone_ms != 0 ? lone_ms : clock_now_ms()) + MAX(LONE_MS, s->election_ms) + OTHERS_MS;
+}
+
+/* Until there is a new session, or the subscription is over. */
+static void reattach(struct mha_subscription *s)
+{
+	while (!is_over(s)) {
+		if (s->cut_off_ms != 0 && clock_now_ms() >= s->cut_off_ms) {
+			s->cut_off_ms = 0;
+			role_events_lose(s);
+		}
+		if (attach(s, subscription_deadline(s, ATTACH_MS)) == MHA_OK)
+			return;
+		(void)pause_for(s->mha, PAUSE_MS);
+	}
 }
 
 static void *run(void *arg)
@@ -205,8 +252,7 @@ static void *run(void *arg)
 
 	while (!is_over(s)) {
 		follow(s);
-		while (!is_over(s) && attach(s, clock_now_ms() + ATTACH_MS) != MHA_OK)
-			(void)pause_for(m, PAUSE_MS);
+		reattach(s);
 	}
 	drop_sessions(s);
 	call_end(m);
@@ -224,6 +270,7 @@ static void free_subscription(struct mha_subscription *s)
 		close(s->wake_fd);
 	pthread_mutex_destroy(&s->lock);
 	json_decref(s->first);
+	json_decref(s->roles.groups);
 	buf_done(&s->told);
 	free(s);
 	handle_release(m);

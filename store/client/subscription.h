@@ -5,6 +5,7 @@
 
 #include "core/base/str.h"
 #include "store/client/internal.h"
+#include "store/client/role_events.h"
 
 #include <jansson.h>
 
@@ -25,8 +26,9 @@ struct mha_subscription {
 	const struct feed *feed;
 	mha_event_cb cb;
 	void *arg;
-	char name[33];  /* of the subscriber */
-	unsigned kinds; /* bits; 0: all */
+	char name[33];    /* of the subscriber */
+	unsigned kinds;   /* bits; 0: all */
+	bool tells_roles; /* role_events.h */
 	char table[256];
 
 	pid_t pid; /* of the process that has the thread */
@@ -42,10 +44,13 @@ struct mha_subscription {
 	struct session *spare;   /* logged in at another host, and idle; NULL: none */
 	int64_t spare_at_ms;     /* not looked for before */
 	unsigned spare_failures; /* in a row */
-	bool is_begun;           /* there is a last */
-	json_t *first;           /* events that somebody must acknowledge, as they were at the beginning; owned */
-	struct buf told;         /* tables of revision `last` that were told (store/dq/names.h) */
-	bool is_whole_told;      /* all of them */
+	int64_t cut_off_ms;      /* then the roles are told as unknown, unless a leader is heard before; 0: not due */
+	int64_t election_ms;     /* the longest that an ordinary one takes; 0: not known yet */
+	struct role_events roles;
+	bool is_begun;      /* there is a last */
+	json_t *first;      /* events that somebody must acknowledge, as they were at the beginning; owned */
+	struct buf told;    /* tables of revision `last` that were told (store/dq/names.h) */
+	bool is_whole_told; /* all of them */
 };
 
 /* Starts it; the first session is made before this returns. s: taken, also on failure. *ret: returned, mha_unsubscribe. */
@@ -54,6 +59,10 @@ int subscription_start(struct mha_subscription *s, struct mha *m, mha_subscripti
 /* One statement on its session, whoever else uses that. *ret (may be NULL): returned, PQclear. */
 int subscription_do(struct mha_subscription *s, const char *sql, int64_t deadline_ms, PGresult **ret) MUST_USE;
 
+/* In limit_ms, or sooner if the application must be told of lost roles by then. */
+int64_t subscription_deadline(const struct mha_subscription *s, int64_t limit_ms);
+
+bool subscription_wants(const struct mha_subscription *s, int kind);
 void subscription_tell(struct mha_subscription *s, const mha_event *e);
 
 #endif
