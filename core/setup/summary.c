@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/base/try.h"
+#include "core/config/choice.h"
 #include "core/config/client_tls.h"
 #include "core/config/usual_socket.h"
 #include "core/crypto/trust_files.h"
@@ -111,11 +112,17 @@ static bool can_verify(const struct config *c, const struct config_instance *ser
 	return true;
 }
 
+/* Without a timeout, psql would wait for a dead host of the list. */
+static const char *timeout_for(const char *hosts)
+{
+	return strchr(hosts, ',') != nullptr ? " connect_timeout=3" : "";
+}
+
 static void add_verifying_psql(struct buf *b, const struct config *c, const char *address, int port, const char *database)
 {
-	buf_printf(b,
-	           "  Connect:  psql \"host=%s port=%d user=USER dbname=%s sslmode=verify-full sslrootcert=%s/" CA_FILE "\"\n",
-	           address, port, database, c->state_dir);
+	buf_printf(b, "  Connect:  psql \"host=%s port=%d user=USER dbname=%s%s", address, port, database,
+	           timeout_for(address));
+	buf_printf(b, " sslmode=verify-full sslrootcert=%s/" CA_FILE "\"\n", c->state_dir);
 }
 
 static void add_connect(struct buf *b, const struct config *c, const json_t *status, const json_t *group, int port)
@@ -221,18 +228,45 @@ static bool store_requires_tls(const struct config *c)
 	return strcmp(object_text(policy, "value"), "required") == 0;
 }
 
+/* This node's address, and those of the others that serve the store on the same port. */
+static void list_store_hosts(const struct config *c, const json_t *status, struct buf *ret)
+{
+	const json_t *node;
+	size_t i;
+
+	buf_puts(ret, c->address);
+	json_array_foreach(json_object_get(status, "nodes"), i, node) {
+		bool is_arbiter = node_role_of(object_text(node, "role")) == NODE_ARBITER;
+
+		if (!is_arbiter && object_number(node, "sql_port") == c->ports.sql &&
+		    strcmp(object_text(node, "name"), c->node) != 0)
+			buf_printf(ret, ",%s", object_text(node, "address"));
+	}
+}
+
+/* A group's VIP will not do: nobody holds it while the group has no primary. */
 static void add_store(struct buf *b, const struct config *c, const json_t *status)
 {
-	const json_t *vip = json_array_get(json_object_get(status, "vips"), 0);
-	const char *address = vip != NULL ? object_text(vip, "address") : c->address;
+	const json_t *vip = object_find(json_object_get(status, "vips"), "owner", "leader");
+	AUTO(buf_done) struct buf hosts = {};
 	bool is_required = store_requires_tls(c);
 	bool is_verified = is_required && c->tls.mode == TLS_MANAGED && c->sql.cert == NULL;
 
+	if (vip != nullptr)
+		buf_puts(&hosts, object_text(vip, "address"));
+	else
+		list_store_hosts(c, status, &hosts);
 	buf_puts(b, "\nThe built-in SQL store:\n  Create users:  mha-shell user add USER\n");
 	if (is_verified)
-		add_verifying_psql(b, c, address, c->ports.sql, "config");
+		add_verifying_psql(b, c, hosts.data, c->ports.sql, "config");
+	else if (timeout_for(hosts.data)[0] == '\0')
+		buf_printf(b, "  Connect:  psql -h %s -p %u -U USER -d config\n", hosts.data, c->ports.sql);
 	else
-		buf_printf(b, "  Connect:  psql -h %s -p %u -U USER -d config\n", address, c->ports.sql);
+		buf_printf(b, "  Connect:  psql \"host=%s port=%u user=USER dbname=config%s\"\n", hosts.data, c->ports.sql,
+		           timeout_for(hosts.data));
+	if (vip == nullptr)
+		buf_puts(b, "  Give clients the address of every node, or add a VIP for the store:  mha-shell vip add ADDRESS "
+		            "leader\n");
 	if (is_required)
 		buf_puts(b, is_verified ? TLS_NOTE COPY_NOTE "\n" : TLS_NOTE "\n");
 }

@@ -1,6 +1,6 @@
 -- An example of what an HCI appliance keeps in the store's `config` database: hosts, their disks, networks, virtual machines, volumes.
 -- It is valid in both SQL dialects, but only the postgresql dialect enforces the columns' types. Load it through the VIP:
---   psql -v ON_ERROR_STOP=1 -1 -f schema/hci/schema.sql -f schema/hci/seed.sql "host=VIP port=5433 dbname=config"
+--   psql -v ON_ERROR_STOP=1 -1 -f schema/hci/schema.sql -f schema/hci/seed.sql "host=NODE port=5433 dbname=config"
 -- Sizes are bytes. Loading it twice changes nothing.
 
 CREATE TABLE IF NOT EXISTS settings (

@@ -182,7 +182,9 @@ def test_postgresql_requires_tls_on_every_node_and_in_later_groups(boot):
     if shutil.which("pgbouncer"):
         assert_pgbouncer_connects(client)
 
-    assert printed_commands(n2.run("mhad", "join", TOKEN.search(said)[1])) == commands
+    group, store = printed_commands(n2.run("mhad", "join", TOKEN.search(said)[1]))
+    assert group == commands[0] and "host=10.77.0.12,10.77.0.11 " in store[1]
+    commands.append(store)
     assert "sql: {tls: required}" in n2.run("cat", NODE_YAML), "release 0.5.0 knows only this setting"
     n1.run("mha-shell", "-y", "group", "switchover", "main", "--to", "n2")
     for command in commands:
@@ -195,6 +197,22 @@ def test_postgresql_requires_tls_on_every_node_and_in_later_groups(boot):
     n1.run("mha-shell", "group", "create", "shop", "--engine", "postgresql", "--port", "5440")
     shown = json.loads(n1.run("mha-shell", "-f", "json", "group", "show-config", "shop"))
     assert shown["config"]["hba"][0] == "hostssl all all 10.77.0.0/24 scram-sha-256"
+
+
+@pytest.mark.long
+def test_the_printed_address_of_the_store_works_while_the_group_is_stopped(boot):
+    n1, n2, client = boot(1), boot(2), boot(9)
+    said = n1.run(*POSTGRESQL)
+    add_store_user(n1)
+    copy_ca(n1, client)
+    n1.run(*re.search(r"(mha-shell vip add .*)", said)[1].replace("ADDRESS", "10.77.0.101").split())
+    joined = n2.run("mhad", "join", TOKEN.search(said)[1])
+    by_node, by_vip = printed_commands(said)[1], printed_commands(joined)[1]
+    assert "host=10.77.0.101 " in by_vip[1] and "vip add" not in joined
+    n1.run("mha-shell", "-y", "group", "stop", "main")
+    wait_for("the group's VIP to go", lambda: VIP not in n1.run("ip", "address"))
+    for command in by_node, by_vip:
+        assert client.run(*NOBODY, *command, "-XAtc", "SELECT 1") == "1"
 
 
 def assert_a_copy_requires_tls(n1, client):

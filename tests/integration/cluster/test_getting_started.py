@@ -119,7 +119,7 @@ def test_the_demo_waits_until_the_cluster_is_healthy(tmp_path):
     (contrib / "lab").write_text(textwrap.dedent("""\
         #!/bin/sh
         case $1 in
-          env) echo LAB_VIP=vip LAB_SQL_PORT=port LAB_USER=user ;;
+          env) echo LAB_ADDRESS_n1=a LAB_ADDRESS_n2=b LAB_ADDRESS_n3=c LAB_SQL_PORT=port LAB_USER=user ;;
           status) if rm asked 2>/dev/null; then echo 'health: ok'; else touch asked; echo 'health: degraded'; fi ;;
         esac
         """))
