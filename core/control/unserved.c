@@ -211,10 +211,13 @@ void unserved_watch(const struct ctl *c, struct group *g)
 
 void unserved_note_restart(struct group *g, int node)
 {
+	struct account *a = &g->inst[node].unserved;
+
+	/* The symptom outlasts the restart by a moment, and must not be charged again from its beginning. */
 	if (node == g->rec.primary)
-		g->inst[node].unserved.episodes = 0;
+		a->episodes = 0;
 	else
-		g->inst[node].unserved = (struct account){0};
+		*a = (struct account){.charged_ms = a->charged_ms};
 }
 
 /* The primary may have acknowledged commits that no replica has. */

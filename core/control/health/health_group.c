@@ -214,6 +214,14 @@ static void judge_instance(const struct subject *s, int node)
 		           r->disk == DBD_DISK_FULL ? "full" : "not responding");
 }
 
+/* A host that goes down after one earlier stall is just unreachable. */
+static bool keeps_stalling(const struct subject *s, int node)
+{
+	const struct account *a = &s->g->inst[node].unserved;
+
+	return a->is_stuttering && (a->episodes > 2 || view_is_online(s->c, node));
+}
+
 static void judge_instances(const struct subject *s, bool has_primary)
 {
 	for (int node = 0; node < s->c->node_count; node++) {
@@ -222,7 +230,7 @@ static void judge_instances(const struct subject *s, bool has_primary)
 
 		if ((s->g->rec.instances & node_bit(node)) == 0)
 			continue;
-		if (s->g->inst[node].unserved.is_stuttering)
+		if (keeps_stalling(s, node))
 			health_add(s->h, HEALTH_STUTTERING, s->index, node,
 			           "%s keeps stalling or dropping out: check its disks, its network and its host", name);
 		if (has_report(s, node))

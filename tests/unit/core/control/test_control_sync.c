@@ -334,10 +334,60 @@ static void a_stalled_replica_gets_no_second_grace_period_by_disconnecting(void 
 	health_done(&health);
 }
 
+static void cut_off(struct bench *b, int node, int64_t ms)
+{
+	b->is_cut[node] = true;
+	bench_run(b, ms);
+	b->is_cut[node] = false;
+}
+
+static bool is_stutter_reported(const struct bench *b)
+{
+	struct health_input in = {.members = 7, .voters = 7, .now_ms = b->now_ms};
+	struct health h;
+	bool is_reported = false;
+
+	health_judge(b->ctl, &in, &h);
+	for (size_t i = 0; i < h.count; i++)
+		is_reported |= h.findings[i].reason == HEALTH_STUTTERING;
+	health_done(&h);
+	return is_reported;
+}
+
+static void a_power_off_after_one_dropout_is_not_reported_as_a_stutter(void **state)
+{
+	struct bench *b = *state;
+
+	cut_off(b, N3, 2000);
+	bench_run(b, 2000);
+	cut_off(b, N3, 10000);
+	assert_false(is_stutter_reported(b));
+	bench_run(b, 2000);
+	cut_off(b, N3, 2000);
+	assert_true(is_stutter_reported(b));
+}
+
+/* After a boot, mhad sends heartbeats before mha-dbd has a report. */
+static void a_reboot_leaves_no_unserved_time(void **state)
+{
+	struct bench *b = *state;
+
+	cut_off(b, N3, 15000);
+	bench_restart_agent(b, N3);
+	bench_run(b, 400);
+	b->is_unknown[N3] = false;
+	bench_run(b, 2000);
+	cut_off(b, N3, 2000);
+	bench_run(b, 400);
+	assert_false(is_stutter_reported(b));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        CTL_TEST(a_stalled_replica_gets_no_second_grace_period_by_disconnecting),
+	        CTL_TEST(a_power_off_after_one_dropout_is_not_reported_as_a_stutter),
+	        CTL_TEST(a_reboot_leaves_no_unserved_time),
 	        CTL_TEST(sync_set_shrinks_only_when_no_older_order_can_come),
 	        CTL_TEST(sync_set_does_not_shrink_on_a_report_from_before_a_restart_of_the_agent),
 	        CTL_TEST(a_replica_that_stops_confirming_leaves_until_it_confirms_again),
