@@ -101,8 +101,8 @@ static void add_nodes(const struct health *h, struct samples *s)
 	for (i = 0; i < this_node->config->nodes_count; i++) {
 		const char *const *node = METRIC_LABELS("node", node_name(i));
 		int64_t age_ms = ctl_heartbeat_age(leader_view(), (int)i, now);
-		uint64_t free_mb =
-		        (int)i == this_node->self ? heartbeats_own()->disk_free_mb : heartbeats_of(i)->extra.disk_free_mb;
+		const struct hb_extra *x = (int)i == this_node->self ? heartbeats_own() : &heartbeats_of(i)->extra;
+		bool is_disk_known = x->disk_free_mb != 0 || x->disk_percent != 0;
 
 		if (this_node->config->nodes[i].is_removed)
 			continue;
@@ -112,7 +112,7 @@ static void add_nodes(const struct health *h, struct samples *s)
 		samples_add(s, METRIC_NODE_CLONED, agent_is_duplicated(host_agent(), (int)i, now), node);
 		samples_add(s, METRIC_NODE_DIVERGED, strcmp(heartbeats_store((int)i)->name, "diverged") == 0, node);
 		samples_add(s, METRIC_NODE_HEARD, age_ms > 0 ? (double)age_ms / 1000 : 0, node)->is_least = age_ms < 0;
-		samples_add(s, METRIC_NODE_FREE, (double)free_mb * 1048576, node)->is_least = free_mb == 0;
+		samples_add(s, METRIC_NODE_FREE, (double)x->disk_free_mb * 1048576, node)->is_least = !is_disk_known;
 		if (verdict_clock_s((int)i) != 0)
 			samples_add(s, METRIC_NODE_CLOCK, (double)(verdict_clock_s((int)i) - verdict_clock_s(this_node->self)),
 			            node);

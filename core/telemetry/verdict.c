@@ -178,6 +178,21 @@ static bool is_cause(const struct health_finding *f, const char *rule, const str
 	       (group[0] != '\0' || f->group == HEALTH_NO_INDEX);
 }
 
+/* The metrics of the default rules get a sentence. */
+static void describe_sample(const struct sample *s, char ret[HEALTH_TEXT_SIZE])
+{
+	const char *node = label_of(s, "node");
+
+	if (s->metric == METRIC_NODE_FREE)
+		snprintf(ret, HEALTH_TEXT_SIZE, "the store's disk on %s has %.0f MB free", node, s->value / (1 << 20));
+	else if (s->metric == METRIC_REPLICA_LAG_TIME)
+		snprintf(ret, HEALTH_TEXT_SIZE, "the replica on %s is %.0f s behind", node, s->value);
+	else if (s->metric == METRIC_GROUP_STEADY && s->value == 0)
+		snprintf(ret, HEALTH_TEXT_SIZE, "an operation of group %s has not finished", label_of(s, "group"));
+	else
+		snprintf(ret, HEALTH_TEXT_SIZE, "%s is %.12g", metric_name(s->metric), s->value);
+}
+
 void verdict_explain_alert(const char *rule, const struct sample *s, char ret[HEALTH_TEXT_SIZE])
 {
 	struct health h;
@@ -189,6 +204,6 @@ void verdict_explain_alert(const char *rule, const struct sample *s, char ret[HE
 	if (i < h.count)
 		str_copy(ret, HEALTH_TEXT_SIZE, h.findings[i].text);
 	else
-		snprintf(ret, HEALTH_TEXT_SIZE, "%s is %.12g", metric_name(s->metric), s->value);
+		describe_sample(s, ret);
 	health_done(&h);
 }
