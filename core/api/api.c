@@ -9,6 +9,7 @@
 #include "core/api/request/lane.h"
 #include "core/api/request/postpone.h"
 #include "core/api/routes.h"
+#include "core/api/routes/expect.h"
 #include "core/api/routes/handlers.h"
 #include "core/api/routes/persisted_gate.h"
 #include "core/base/log.h"
@@ -164,7 +165,9 @@ static void answer_as_controller(struct http_request *r, const struct route_rule
 
 	if (persisted_gate_postpone(r, route))
 		return;
-	if ((!is_audited || audit_begin(r)) && !persisted_gate_refuse(r, route))
+	if (is_audited && (!audit_begin(r) || expect_refuse(r)))
+		return;
+	if (!persisted_gate_refuse(r, route))
 		call_handler(r, rule, route);
 }
 
@@ -192,7 +195,7 @@ static void ask_node(struct http_request *r, const struct route_rule *rule, cons
 		refuse_unverified(r);
 		return;
 	}
-	if (is_post && is_controller && !audit_begin(r))
+	if (is_post && is_controller && (!audit_begin(r) || expect_refuse(r)))
 		return;
 	if (is_ours(http_method(r), http_path(r)))
 		call_handler(r, rule, route);

@@ -1,5 +1,6 @@
 #include "shell/client/api.h"
 
+#include "shell/client/expect.h"
 #include "shell/client/shell.h"
 
 #include <inttypes.h>
@@ -155,9 +156,13 @@ int api_call(struct shell *sh, const struct api_call *c, json_t **ret, struct er
 	                         .is_first_only = c->is_first_only,
 	                         .tick = c->tick,
 	                         .tick_arg = c->tick_arg};
-	char *body = c->body != NULL ? json_dumps(c->body, JSON_COMPACT) : NULL;
+	char *body = NULL;
 	int rc;
 
+	if (c->body != NULL) {
+		expect_attach(sh, c->path, c->body);
+		body = json_dumps(c->body, JSON_COMPACT);
+	}
 	r.body = body;
 	rc = http_send(sh->http, &r, &reply, e);
 	if (rc == ERR_OK)

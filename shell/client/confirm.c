@@ -1,5 +1,8 @@
 #include "shell/client/confirm.h"
 
+#include "core/base/try.h"
+#include "shell/client/api.h"
+#include "shell/client/expect.h"
 #include "shell/client/shell.h"
 
 #include <stdbool.h>
@@ -10,6 +13,7 @@
 
 int confirm(struct shell *sh, const struct options *o, const char *effect, const char *typed, struct err *e)
 {
+	json_auto_t *status = NULL;
 	char answer[128];
 	bool yes;
 
@@ -29,6 +33,8 @@ int confirm(struct shell *sh, const struct options *o, const char *effect, const
 			shell_hint(sh, "review the effects above, then pass -y (--yes) to proceed");
 		return err_set(e, ERR_INVAL, "confirmation required, but standard input is not a terminal");
 	}
+	TRY(api_get(sh, "/v1/status", &status, e));
+	expect_remember(sh, status);
 	if (typed != NULL)
 		fprintf(stderr, "type \"%s\" to continue: ", typed);
 	else

@@ -1,5 +1,6 @@
 #include "shell/client/shell.h"
 
+#include "shell/client/expect.h"
 #include "shell/client/sql_session.h"
 #include "shell/term/text.h"
 
@@ -22,6 +23,7 @@ void shell_done(struct shell *sh)
 	buf_done(&sh->detail);
 	buf_done(&sh->hint);
 	buf_done(&sh->sql_last);
+	expect_forget(sh);
 	memset(sh, 0, sizeof *sh);
 }
 
@@ -102,5 +104,6 @@ enum shell_exit shell_report(struct shell *sh, const struct err *e)
 		fprintf(stderr, "hint: %s\n", sh->hint.data);
 	buf_clear(&sh->detail);
 	buf_clear(&sh->hint);
+	expect_forget(sh);
 	return shell_exit_of(e->code);
 }

@@ -8,6 +8,8 @@
 #include "shell/term/options.h"
 #include "shell/term/output.h"
 
+#include <jansson.h>
+
 #define SHELL_PROGRAM "mha-shell"
 
 struct sql;
@@ -33,6 +35,7 @@ struct shell {
 	struct out out;
 	struct buf detail; /* what a failing command has to show below its message (position of an SQL error) */
 	struct buf hint;   /* the way out of a failure, shown as "hint: ..." */
+	json_t *expected;  /* see expect.h; NULL unless a person has just confirmed */
 	bool is_prompt;    /* commands come from the prompt or a pipe, not from argv */
 	int exit_code;     /* set by a command that has exit codes of its own */
 };

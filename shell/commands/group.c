@@ -3,6 +3,7 @@
 #include "core/base/str.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
+#include "shell/client/expect.h"
 #include "shell/client/operation.h"
 #include "shell/commands/group_policy.h"
 #include "shell/commands/commands.h"
@@ -363,8 +364,9 @@ static int change_primary(struct shell *sh, const struct options *o, const char 
 		warn_of_transactions(group);
 	commit_wait_warn(group, nullptr, "until the old primary or another node is a replica again");
 	str_copy(from, sizeof from, api_string(group, "primary"));
-	json_decref(group);
 	rc = confirm(sh, o, effect.data, may_lose_commits ? name : NULL, e);
+	expect_replace_group(sh, group);
+	json_decref(group);
 	buf_done(&effect);
 	if (rc != ERR_OK)
 		return rc;
