@@ -6,8 +6,10 @@
 #include "core/base/clock.h"
 #include "core/base/downgrade.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
 #include "core/base/try.h"
 #include "core/host/member.h"
+#include "core/host/own_catalog.h"
 #include "core/leader/leadership.h"
 #include "core/leader/persist.h"
 #include "core/node/heartbeats.h"
@@ -97,6 +99,25 @@ static const char *explain(struct buf *b)
 
 /* --- what is known all the same --- */
 
+/* The groups and VIPs of the catalog that the view lacks. After a restart, the local copy of the store may be unreadable or
+ * older than they are. */
+static json_t *unknown_json(const json_t *view)
+{
+	json_t *groups = json_array(), *vips = json_array(), *one;
+	size_t i;
+
+	json_array_foreach(json_object_get(own_catalog(), "groups"), i, one) {
+		bool is_shown = object_find(json_object_get(view, "groups"), "name", object_text(one, "name")) != nullptr;
+
+		if (!is_shown && !json_is_true(json_object_get(one, "removed")))
+			json_array_append(groups, json_object_get(one, "name"));
+	}
+	json_array_foreach(json_object_get(own_catalog(), "vips"), i, one)
+		if (object_find(json_object_get(view, "vips"), "address", object_text(one, "address")) == nullptr)
+			json_array_append(vips, one);
+	return json_pack("{s:o,s:o}", "groups", groups, "vips", vips);
+}
+
 /* A controller's view that decides nothing. */
 static json_t *view_json(const char *records, const char *why)
 {
@@ -116,6 +137,8 @@ static json_t *view_json(const char *records, const char *why)
 	json_object_set_new(o, "leader", json_string(""));
 	json_object_set_new(o, "generation", json_integer(object_number(all, "generation")));
 	json_object_set_new(o, "seen_by", json_string(this_node->config->node));
+	json_object_set_new(o, "unknown", unknown_json(o));
+	json_object_del(o, "backup_mode"); /* only the leader has read the settings */
 	return o;
 }
 

@@ -18,9 +18,13 @@ export class Failure extends Error {
   }
 }
 
-/* body: given for a POST. Waits seconds for the answer. */
-export async function ask(path, body, seconds = 5) {
-  const headers = token.get() ? { Authorization: `Bearer ${token.get()}` } : {};
+export const sleep = ms => new Promise(go => setTimeout(go, ms));
+
+/* body: given for a POST. id: the request's ID in the logs. Waits seconds for the answer. */
+export async function ask(path, { body, id, seconds = 5 } = {}) {
+  /* No header could carry it, and the failure would look like the node's. */
+  if (!/^[!-~]{0,256}$/.test(token.get())) throw new Failure(401, { message: 'this is not an API token: check for quotes or punctuation that were copied with it' });
+  const headers = { ...token.get() && { Authorization: `Bearer ${token.get()}` }, ...id && { 'X-Request-Id': id } };
   const post = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) };
   let reply, answer;
   try {

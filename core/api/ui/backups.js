@@ -25,13 +25,14 @@ export function upgrade(job) {
   return el('section', { class: 'upgrade' }, el('h3', {}, `${nameOf(job)}: PostgreSQL ${job.to}`), el('p', { class: 'faint' }, lines.join(' · ')));
 }
 
-/* backup: the group's member of that name; before `backup init`, undefined unless a job runs. */
-export function backups(backup, now_ms) {
+/* backup: the group's member of that name; before `backup init`, undefined unless a job runs. mode: the status's backup_mode. */
+export function backups(backup, mode, now_ms) {
   const isUpgrading = backup?.running?.kind === 'upgrade';
   if (!backup || (isUpgrading && !backup.listed)) return null;
   const ranges = backup.ranges.slice(-SHOWN), start = Math.min(...ranges.map(r => r.from)), lines = [];
   const whole = Math.max(start + 1, now_ms, ...ranges.map(r => r.to)) - start;
-  if (backup.listed && ranges.length === 0) lines.push(t('noBackup'));
+  if (mode === 'stopped' || mode === 'read_only') lines.push(t('backups:stopped'));
+  if (ranges.length === 0) lines.push(t(backup.listed ? 'noBackup' : 'backupsUnlisted'));
   if (backup.running && !isUpgrading) lines.push(`${t(`job:${backup.running.kind}`)}: ${t('running')}`);
   for (const job of Object.values(backup.last)) lines.push(`${nameOf(job)} ${time(job.ended_at)}: ${t(`job:${job.result}`)}`);
   return el('section', { class: 'backups' }, el('h3', {}, t('backups')), ranges.map(r => rangeRow(r, start, whole)), el('p', { class: 'faint' }, lines.join(' · ')));

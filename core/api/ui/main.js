@@ -1,21 +1,24 @@
 /* The status page: asks the API again and again, and shows what it said. */
-import { begin, menu } from '/ui/actions.js';
-import { ask, token } from '/ui/api.js';
+import { menu } from '/ui/actions.js';
+import { ask, sleep, token } from '/ui/api.js';
 import { backups, upgrade } from '/ui/backups.js';
+import { begin, dismiss, resultList, review } from '/ui/dialog.js';
 import { el, icon, patch } from '/ui/dom.js';
 import { alertList, diskList, eventList, nodeTable, tiles } from '/ui/panels.js';
 import { age, t, word, message, time, languageName, otherLanguage } from '/ui/text.js';
 import { timeline } from '/ui/timeline.js';
 import { topology } from '/ui/topology.js';
-import { findings, healthOf, levelOf, tolerance } from '/ui/verdict.js';
+import { findings, healthOf, levelOf, localFindings, markUnknown, tolerance } from '/ui/verdict.js';
 
 const STATUS_MS = 2000, BUSY_MS = 400, TROUBLE_MS = 1000, DETAILS_MS = 15000, EVENT_WAIT_S = 10, EVENTS_SHOWN = 100;
 const PATIENCE_MS = 3000; /* an election takes a second or two, and what was known still holds */
+const STALE_MS = STATUS_MS + PATIENCE_MS;
 const TOKEN_MS = 15000;   /* a node that has just started knows no tokens yet */
 
-/* me: who is signed in and what the routes take. trouble: why there is no news. The rest is as the API gives it. */
+/* me: who is signed in and what the routes take. trouble: why there is no news. at: when the leader last answered.
+ * skew: the leader's clock less the browser's. The rest is as the API gives it, and null while it is unknown. */
 const data = {
-  me: null, status: null, store: null, certs: null, operations: {}, events: [], seen: 0, at: 0, trouble: null, refused: '',
+  me: null, status: null, store: null, certs: null, nodes: null, operations: {}, events: null, seen: 0, at: 0, skew: null, trouble: null, refused: '',
 };
 
 /* --- colours and language --- */
@@ -46,31 +49,49 @@ function header() {
     el('h1', {}, 'mha4rdb', status ? el('span', {}, status.cluster) : null),
     el('div', { class: 'who' }, me ? [el('span', {}, t('via', me)), el('span', {}, t('signedIn', { ...me, role: word(me.role) }))] : null),
     el('nav', {}, toggle('language', language, language), toggle('theme', t(isDark ? 'light' : 'dark'), isDark ? '☀' : '☾'),
-      me && token.get() ? toggle('signOut', t('signOut'), t('signOut')) : null),
+      token.get() ? toggle('signOut', t('signOut'), t('signOut')) : null),
   ];
 }
 
 function signIn() {
   return el('form', { class: 'card sign-in', id: 'sign-in' }, el('h2', {}, t('signIn')), el('p', {}, t('signInText')),
     el('label', { for: 'token' }, t('token')), el('input', { id: 'token', type: 'password', autocomplete: 'off', required: true, spellcheck: 'false' }),
-    data.refused ? el('p', { class: 'refused', role: 'alert' }, icon('critical'), data.refused) : null, el('button', { class: 'confirm' }, t('signIn')),
+    data.refused ? el('p', { class: 'refused', role: 'alert' }, icon('critical', t('critical')), message(data.refused)) : null, el('button', { class: 'confirm' }, t('signIn')),
     el('p', { class: 'faint' }, t('tokenHint'), el('code', {}, 'mha-shell token add NAME'), t('tokenRoles')));
 }
 
 /* Why there is no news; null: there is, or it has not been long. */
 const silence = () => data.trouble && Date.now() - data.at > PATIENCE_MS ? data.trouble : null;
 
-function verdict() {
-  const { status, at } = data, trouble = silence();
-  const found = status && !trouble ? findings(data) : [], health = status ? healthOf(status) : 'unknown';
-  const level = trouble ? 'critical' : levelOf(health);
-  const title = trouble ? t({ 0: 'lost', 401: 'refused' }[trouble.status] || 'noController') : !status ? t('loading') : word(health, 'health:');
-  const shown = () => trouble.ownView ? t('ownView', { node: status.seen_by }) : t('stale', { time: time(at) });
-  const why = trouble ? [message(trouble.message), status ? shown() : ''].filter(Boolean) : [];
-  const lines = [...why.map(text => ({ level: 'critical', text })), ...found];
+/* A tab in the background asks nothing, so the status can be old without any trouble. */
+const isOld = () => Boolean(silence()) || Date.now() - data.at > STALE_MS;
+
+/* The leader's time when it sent the status; null: unknown. */
+const clusterTime = () => data.skew === null ? null : data.at + data.skew;
+
+function banner(level, title, lines = [], subtitle = null) {
   return el('section', { class: `verdict ${level}`, role: 'status' }, icon(level, t(level)), el('div', {}, el('h2', {}, title),
-    status && !trouble && health !== 'down' ? el('p', {}, summary(status)) : null,
-    lines.length ? el('ul', {}, lines.map(p => el('li', { class: p.level }, p.text))) : null));
+    subtitle && el('p', {}, subtitle), lines.length ? el('ul', {}, lines.map(p => el('li', { class: p.level }, p.text))) : null));
+}
+
+function troubleBanner(trouble) {
+  const { status, at } = data, host = location.hostname.replace(/^\[|\]$/g, '');
+  const isVip = trouble.status === 0 && status?.vips.some(v => v.address === host);
+  const title = isVip ? 'lostVip' : { 0: 'lost', 401: 'refused' }[trouble.status] ?? (trouble.answer.error === 'no_quorum' ? 'noController' : 'noStatus');
+  const texts = [message(trouble.message), message(trouble.hint)];
+  if (trouble.status === 0 && status) texts.push(t('tryNodes', { addresses: status.nodes.map(n => n.address).filter(a => a !== host).join(', ') || '–' }));
+  if (trouble.ownView && status?.seen_by) texts.push(...localFindings(status));
+  else if (at) texts.push(t('stale', { time: time(at) }));
+  return banner('critical', t(title), texts.filter(Boolean).map(text => ({ level: 'critical', text })));
+}
+
+function verdict() {
+  const { status, at } = data;
+  if (silence()) return troubleBanner(silence());
+  if (!status) return banner('info', t('loading'));
+  if (isOld()) return banner('info', t('health:unknown'), [], t('stale', { time: time(at) }));
+  const health = healthOf(status);
+  return banner(levelOf(health), word(health, 'health:'), findings(data), health === 'down' ? null : summary(status));
 }
 
 function summary(status) {
@@ -89,28 +110,34 @@ function verification({ last, running } = {}) {
   return lines.length ? el('p', { class: 'faint verify' }, lines.join(' · ')) : null;
 }
 
-function groupCard(group, width) {
-  const { status, me, operations } = data, health = healthOf(group);
+function groupCard(group, width, { status, me, operations, now_ms }) {
+  const health = healthOf(group);
   const activity = group.paused && group.state !== 'stopped' ? t('paused') : group.state !== 'steady' ? word(group.state) : null;
   const distinct = key => [...new Set(group.instances.map(i => i[key]).filter(Boolean))].join(', ');
   const server = `${engines[group.engine] || group.engine} ${distinct('server_version')}`.trim(), port = distinct('port');
   const facts = [server, ...port ? [t('port', { port })] : [], t(group.durability === 'sync' ? 'durabilitySync' : 'durabilityAsync'), t('epoch', { n: group.epoch })];
-  if (health !== 'down') facts.push(tolerance(group));
+  if (health !== 'down' && !status.seen_by) facts.push(tolerance(group));
   return el('section', { class: 'card group', 'data-key': `group ${group.name}` },
     el('header', {}, el('h2', {}, group.name), el('span', { class: `pill ${levelOf(health)}` }, word(health, 'health:')),
       activity ? el('span', { class: 'pill busy' }, activity) : null,
       el('span', { class: 'faint' }, facts.join(' · ')), menu(me, 'group', group)),
     group.reason ? el('p', { class: 'reason' }, message(group.reason, group)) : null,
     topology(group, status.vips, width), upgrade(group.backup?.running), verification(group.verify), diskList(group, status),
-    backups(group.backup, Date.now()), timeline(operations[group.name], Date.now()));
+    backups(group.backup, status.backup_mode, now_ms), timeline(operations[group.name], now_ms));
 }
+
+const unknownGroupCard = name => el('section', { class: 'card group', 'data-key': `group ${name}` },
+  el('header', {}, el('h2', {}, name), el('span', { class: 'pill info' }, t('health:unknown'))));
 
 function content() {
   if (!data.me) return data.refused === null ? [verdict()] : [signIn()];
   if (!data.status) return [verdict()];
   const room = document.querySelector('.topology'), width = room ? room.clientWidth : 700;
-  return [verdict(), el('div', { class: silence() ? 'known old' : 'known' }, alertList(data), tiles(data), el('div', { class: 'columns' },
-    el('div', { class: 'left' }, data.status.groups.map(g => groupCard(g, width)), nodeTable(data)), eventList(data.events, data.seen)))];
+  const view = { ...data, now_ms: clusterTime(), me: isOld() ? { ...data.me, routes: [] } : data.me }; /* no action is decided on an old state */
+  const groups = [data.status.groups.map(g => groupCard(g, width, view)), data.status.unknown?.groups.map(unknownGroupCard)];
+  const known = el('div', { class: isOld() ? 'known old' : 'known', 'data-key': 'known' }, alertList(view), tiles(view),
+    el('div', { class: 'columns' }, el('div', { class: 'left' }, groups, nodeTable(view)), eventList(data.events, data.seen)));
+  return [verdict(), resultList(), known].filter(Boolean);
 }
 
 function show() {
@@ -124,7 +151,7 @@ function show() {
 
 /* --- asking --- */
 
-let wake = () => {};
+let wake = () => {}, staleTimer;
 const isSeen = () => new Promise(go => document.hidden ? document.addEventListener('visibilitychange', go, { once: true }) : go());
 const pause = ms => new Promise(go => {
   const timer = setTimeout(go, ms);
@@ -154,48 +181,54 @@ async function askStatus() {
     keep(await ask('/v1/status'));
     data.at = Date.now();
     data.trouble = null;
+    review(data.status);
+    clearTimeout(staleTimer);
+    staleTimer = setTimeout(show, STALE_MS + 100);
   } catch (failure) {
     data.trouble = failed(failure);
-    if (failure.ownView && silence()) keep(failure.ownView);
+    data.isNews = true; /* a VIP may be answered by another node next */
+    if (failure.ownView && silence()) keep(markUnknown(failure.ownView));
   }
 }
 
-async function askDetails() {
-  const take = async (path, put) => ask(path).then(put, () => {}); /* what is missing comes with the next round; the status tells why */
-  await Promise.all([take('/v1/store', r => data.store = r), take('/v1/certs', r => data.certs = r),
-    ...(data.status ? data.status.groups : []).map(g => take(`/v1/groups/${g.name}/operations?limit=12`, r => data.operations[g.name] = r.operations))]);
+async function askDetails(me) {
+  const take = (path, put) => ask(path).then(put, () => data.isNews = true); /* what is missing comes with the next round; the status tells why */
+  await Promise.all([
+    take('/v1/routes', r => Object.assign(me, r)), take('/v1/certs', r => data.certs = r), take('/v1/nodes', r => data.nodes = r.nodes),
+    take('/v1/store', r => Object.assign(data, { store: r, skew: r.now_ms - Date.now() })),
+    ...data.status.groups.map(g => take(`/v1/groups/${g.name}/operations?limit=12`, r => data.operations[g.name] = r.operations))]);
+  show();
 }
 
 async function followStatus(me) {
-  let detailed = 0;
+  let detailed = 0, details = null; /* they must not hold up the status */
   while (data.me === me) {
     await isSeen();
     await askStatus();
     if (data.me !== me) return;
     show();
-    if (!data.trouble && Date.now() - detailed > DETAILS_MS) {
-      await askDetails();
+    if (!data.trouble && !details && (data.isNews || Date.now() - detailed > DETAILS_MS)) {
+      data.isNews = false;
       detailed = Date.now();
-      show();
+      details = askDetails(me).finally(() => details = null);
     }
     await pause(data.trouble ? TROUBLE_MS : data.status.groups.some(g => !['steady', 'stopped'].includes(g.state)) ? BUSY_MS : STATUS_MS);
-    if (data.isNews) detailed = data.isNews = 0;
   }
 }
 
 async function followEvents(me) {
   while (data.me === me) {
     await isSeen();
-    const last = data.events.length ? data.events[0].id : 0;
+    const last = data.events?.[0]?.id;
     try {
-      const { events } = await ask(last ? `/v1/events?after=${last}&wait=${EVENT_WAIT_S}` : '/v1/events?limit=50', undefined, EVENT_WAIT_S + 5);
+      const { events } = await ask(last ? `/v1/events?after=${last}&wait=${EVENT_WAIT_S}` : '/v1/events?limit=50', { seconds: EVENT_WAIT_S + 5 });
       data.seen = last || Infinity;
-      data.events = [...events.reverse(), ...data.events].slice(0, EVENTS_SHOWN);
-      data.isNews = events.length > 0;
+      data.events = [...events.reverse(), ...data.events ?? []].slice(0, EVENTS_SHOWN);
+      data.isNews ||= events.length > 0;
       wake();
-      if (events.length === 0) await new Promise(go => setTimeout(go, 500));
+      if (events.length === 0) await sleep(500);
     } catch {
-      await new Promise(go => setTimeout(go, 1000));
+      await sleep(1000);
     }
   }
 }
@@ -215,7 +248,7 @@ async function start() {
         return;
       }
       data.trouble = failure;
-      await new Promise(go => setTimeout(go, 1000));
+      await sleep(1000);
     }
   }
   data.trouble = null;
@@ -230,12 +263,17 @@ document.addEventListener('click', event => {
   for (const open of document.querySelectorAll('details.menu[open]'))
     if (!open.contains(event.target) || hit) open.open = false;
   if (!hit) return;
+  hit.closest('details.menu')?.querySelector('summary').focus(); /* where a dialog returns the focus */
   if (hit.dataset.switch) {
     switches[hit.dataset.switch]();
+    show();
+  } else if (hit.dataset.dismiss) {
+    dismiss(hit.dataset.dismiss);
     show();
   } else if (hit.dataset.action) {
     begin(hit.dataset.action, hit.dataset.subject, data.status, () => {
       data.isNews = true;
+      show();
       wake();
     });
   }
@@ -253,5 +291,6 @@ document.addEventListener('submit', event => {
 });
 
 dark.addEventListener('change', show);
+document.addEventListener('visibilitychange', show);
 addEventListener('resize', show);
 start();

@@ -24,10 +24,16 @@ const texts = {
   'health:unknown': ['Health unknown', '健康状态未知'],
   loading: ['Loading …', '正在加载……'],
   lost: ['This node is not responding', '此节点无响应'],
+  lostVip: ['The VIP is not responding', 'VIP 无响应'],
+  tryNodes: ['The page is also served at {addresses}.', '也可以通过 {addresses} 打开本页。'],
+  noStatus: ['This node cannot get the status from the leader', '此节点无法从 Leader 获取状态'],
   refused: ['This node rejected the API token', '此节点拒绝了 API 令牌'],
   noController: ['The cluster has no leader', '集群当前没有 Leader'],
   stale: ['Showing the state as of {time}. This page refreshes automatically.', '以下为 {time} 的状态，本页会自动刷新。'],
   ownView: ['Local view from {node}; information on other nodes may be stale. This page refreshes automatically.', '以下为 {node} 的本地视图，其他节点的信息可能已过时。本页会自动刷新。'],
+  noPrimarySeen: ['Group {group}: no primary that {node} can reach is serving clients', '组 {group}：{node} 能连通的节点中，没有主库对外提供服务'],
+  groupUnknown: ['Group {group}: {node} does not know its state until there is a leader', '组 {group}：选出 Leader 之前，{node} 无法得知其状态'],
+  unknown: ['unknown', '未知'], needsLeader: ['until there is a leader', '需等待选出 Leader'], unread: ['Could not be read yet.', '暂时无法读取。'],
   summary: ['{nodes} · {groups} · {tolerance}', '{nodes} · {groups} · {tolerance}'],
   toleratesNone: ['cannot tolerate a host failure', '无法容忍主机故障'], toleratesOne: ['tolerates 1 host failure', '可容忍 1 台主机故障'],
   tolerates: ['tolerates {n} host failures', '可容忍 {n} 台主机故障'],
@@ -52,12 +58,15 @@ const texts = {
   controller: ['Leader', 'Leader'], controls: ['leader', 'Leader'], leaseHeld: ['lease held · generation {n}', '持有租约 · generation {n}'],
   leaseNot: ['no lease', '未持有租约'],
   address: ['VIP', 'VIP'], readAddress: ['Read-only VIP', '只读 VIP'], heldBy: ['held by {node}', '由 {node} 持有'], heldByNone: ['not assigned', '未分配'],
+  heldByUnknown: ['holder unknown', '持有者未知'],
   databases: ['Databases', '数据库'], databasesServing: ['{serving} of {all} serving', '{serving}/{all} 提供服务'],
   databasesRunning: ['{running} of {all} instances running', '{running}/{all} 个实例运行中'],
   fullestDisk: ['Fullest database disk', '最满的数据库磁盘'], diskSpace: ['{free} of {total} free', '剩余 {free}，共 {total}'],
   diskOf: ['{path} on {node}, group {group}', '{node} 的 {path}，组 {group}'], disks: ['Disks', '磁盘'],
   groupBackup: ['Database backup', '数据库备份'], groupBackupTo: ['{group} is restorable to then', '{group} 可恢复到该时刻'],
-  groupBackupNone: ['{group} cannot be restored', '{group} 无法恢复'],
+  groupBackupNone: ['{group} has no backup yet', '{group} 尚无备份'], groupBackupDoubt: ['a restore of {group} may fail', '{group} 的恢复可能失败'],
+  groupBackupUnlisted: ['the backups of {group} have not been listed yet', '尚未列出 {group} 的备份'],
+  'backups:none': ['No backups are set up', '未设置备份'], 'backups:stopped': ['Backups are stopped', '备份已停止'],
   store: ['Store', '内置存储'], storeRoom: ['{n} % of the disk free', '磁盘剩余 {n}%'],
   backup: ['Store backup', '内置存储备份'],
   never: ['none', '无'], ago: ['{age} ago', '{age}前'], backupBytes: ['{size} on {node}', '{size}，位于 {node}'],
@@ -81,6 +90,7 @@ const texts = {
   halting: ['shutting down', '正在关闭'], stopped: ['stopped', '已停止'], removing: ['removing', '正在移除'], restoring: ['restoring', '正在恢复'],
   stop: ['stop', '停止'], start: ['start', '启动'], restore: ['restore', '恢复'], upgrade: ['upgrade', '升级'], upgrading: ['upgrading', '正在升级'],
   backups: ['Backups', '备份'], noBackup: ['No backup yet', '尚无备份'], restorable: ['Restorable from {from} to {to}', '可恢复范围：{from} 至 {to}'],
+  backupsUnlisted: ['The repository has not been read yet', '尚未读取备份仓库'],
   unrestorable: ['Backed up from {from} to {to}, but a restore may fail', '已备份 {from} 至 {to}，但恢复可能失败'],
   'job:backup': ['Base backup', '基础备份'], 'job:drill': ['Drill', '恢复演练'], 'job:restore': ['Restore', '恢复'], 'job:upgrade': ['Upgrade', '升级'],
   'job:check': ['Upgrade check', '升级检查'], outageEstimate: ['estimated outage: about {time}', '预计中断：约 {time}'],
@@ -121,11 +131,17 @@ const texts = {
   actions: ['Actions', '操作'], actionsOn: ['Actions on {name}', '对 {name} 的操作'], cancel: ['Cancel', '取消'], close: ['Close', '关闭'],
   working: ['In progress …', '正在执行……'], done: ['Done.', '完成。'],
   unknownOutcome: [
-    'This node did not respond in time. The request may still complete: check the events.',
-    '此节点未及时响应，请求可能仍在执行，请查看事件。',
+    'The result is unknown. The request may still complete: check the events.',
+    '结果未知，请求可能仍在执行，请查看事件。',
   ],
+  notCancelled: ['Closing this dialog does not cancel the action. The page will show its result.', '关闭此对话框不会取消操作，结果将显示在页面上。'],
+  outdated: ['The cluster has changed since this dialog opened. Close it and check the present state.', '此对话框打开后集群状态已变化，请关闭并查看当前状态。'],
+  results: ['Your actions', '你的操作'],
   target: ['New primary', '新主库'], best: ['best candidate', '最合适的备库'], instance: ['On node', '所在节点'],
-  seconds: ['The primary is now {node}, after {n} s.', '主库现为 {node}，用时 {n} 秒。'],
+  primaryNow: ['The primary is now {primary}.', '主库现为 {primary}。'],
+  primaryAfter: ['The primary is now {primary}, after {n} s.', '主库现为 {primary}，用时 {n} 秒。'],
+  primaryStays: ['{primary} is still the primary. The events show why.', '{primary} 仍是主库，原因见事件。'],
+  primaryOther: ['The primary is now {primary} instead of {to}. The events show why.', '主库现为 {primary}，而不是 {to}，原因见事件。'],
   commitsWait: [
     'Group {group} has no spare replica: its commits will wait while none can confirm them.',
     '组 {group} 没有多余的备库：没有备库能确认提交时，提交会等待。',
@@ -137,6 +153,7 @@ const texts = {
     '{primary} 停止接受写入；备库追平后被提升为主库并接管 VIP。|客户端会短暂断开；已确认的写入不会丢失，但在强制执行或已声明为可丢弃时，不参与复制的数据会丢失。',
   ],
   forceSwitchover: ['Force: lose unlogged tables and replication slots, and accept different settings', '强制：丢弃 unlogged 表的数据和复制槽，并接受参数差异'],
+  forceMaintain: ['Force: accept an outage, and lose unlogged tables and replication slots', '强制：接受服务中断，并丢弃 unlogged 表的数据和复制槽'],
   forceRestart: ['Force: empty MEMORY tables', '强制：清空 MEMORY 表'],
   doFailover: ['Fail over', '故障切换'],
   doFailoverText: [
@@ -152,25 +169,34 @@ const texts = {
       'The rolling restart stops if a server fails to start.',
     '组 {group} 的实例逐个重启，备库在前。|主库先做主备切换再重启，或为保留不参与复制的数据、调低参数而原地重启，客户端会断开一次。|若有实例启动失败，滚动重启即中止。',
   ],
-  restartBegan: ['Started. The events show its progress.', '已开始，进展见事件。'],
+  restartLeft: ['Still to restart: {left}', '尚待重启：{left}'], restartDone: ['All servers have restarted.', '所有实例均已重启。'],
+  restartStopped: ['The rolling restart has stopped: {why}', '滚动重启已中止：{why}'],
   doReinit: ['Reinitialize replica', '重新初始化备库'],
   doReinitText: [
     'The server on the selected node is stopped, and its data is replaced once a new base backup is complete.|' +
       'Until then the group has one replica fewer.',
     '所选节点上的实例将停止，待新的基础备份完成后替换其数据。|在此期间该组少一个备库。',
   ],
+  reinitDone: ['{node} has been reinitialized and is replicating.', '{node} 已重新初始化，正在复制。'],
   doPause: ['Pause', '暂停自动管理'],
   doPauseText: [
     'Automatic actions on {group} are suspended until it is resumed: there is NO FAILOVER if its primary fails.',
     '恢复之前，组 {group} 的自动操作全部暂停：主库故障时不会自动切换。',
   ],
   doResume: ['Resume', '恢复自动管理'], doResumeText: ['Automatic failover of {group} is enabled again.', '重新启用组 {group} 的自动故障切换。'],
+  pauseDone: ['Group {name} is paused.', '组 {name} 已暂停。'], resumeDone: ['Group {name} is resumed.', '组 {name} 已恢复自动管理。'],
   doMaintain: ['Begin maintenance', '开始维护'],
   doMaintainText: [
-    'Primaries on {node} are switched over, which briefly interrupts their clients.|' +
+    'The primaries, the leadership and the VIPs move away from {node}, which briefly interrupts their clients.|' +
       'Its replicas keep running, but are excluded from failover, and synchronous only if commits need them.',
-    '{node} 上的主库将切换到其他节点，客户端会短暂中断。|其备库继续运行，但不会被提升为主库，且只在提交需要时才作为同步备库。',
+    '{node} 上的主库、Leader 和 VIP 将转移到其他节点，客户端会短暂中断。|其备库继续运行，但不会被提升为主库，且只在提交需要时才作为同步备库。',
   ],
+  shutdownRefusal: ['The cluster cannot do without this host now: {why}', '集群目前不能缺少此主机：{why}'],
+  shutdownOutage: ['There will be an OUTAGE while this host is down: {why}', '此主机关机期间服务将中断：{why}'],
+  shutdownReady: ['{name} may go down now.', '{name} 现在可以关机。'],
+  shutdownNotYet: ['{name} must not go down yet: {why}', '{name} 暂时不能关机：{why}'],
+  shutdownUnknown: ['{name} is in maintenance, but the leader does not say whether it may go down.', '{name} 已进入维护模式，但 Leader 未说明其能否关机。'],
+  maintenanceEnded: ['{name} has left maintenance.', '{name} 已退出维护模式。'],
   doReturn: ['End maintenance', '结束维护'], doReturnText: ['{node} can run primaries again.', '{node} 可以重新担任主库。'],
   doBackup: ['Back up', '备份'],
   doBackupText: [
@@ -198,7 +224,7 @@ export const word = (key, prefix = '') => texts[prefix + key] ? t(prefix + key) 
 const isChinese = () => languageName() === 'zh-CN';
 
 /* A reason or an event of the API. */
-export const message = (text, source) => isChinese() ? toChinese(text, source) : text;
+export const message = (text, source) => text && isChinese() ? toChinese(text, source) : text;
 
 /* What an alert rule's name means, for a reader who may not read English. */
 export const alertTitle = rule => isChinese() && alertTitles.has(rule) ? `${alertTitles.get(rule)} ` : '';
@@ -212,10 +238,11 @@ export function age(ms) {
   return new Intl.NumberFormat(languageName(), { style: 'unit', unit, unitDisplay: 'long', maximumFractionDigits: 0 }).format(Math.floor(seconds / size));
 }
 
+/* Rounded down, like the sizes in the API's texts. */
 export function bytes(n) {
   let i = 0;
   for (; n >= 1024 && i < 4; i++) n /= 1024;
-  return `${n < 10 && i > 0 ? n.toFixed(1) : Math.round(n)} ${['B', 'KB', 'MB', 'GB', 'TB'][i]}`;
+  return `${n < 10 && i > 0 ? (Math.floor(10 * n) / 10).toFixed(1) : Math.floor(n)} ${['B', 'KB', 'MB', 'GB', 'TB'][i]}`;
 }
 
 /* Replication lag in the engine's unit. */

@@ -11,6 +11,15 @@ export const isVoter = node => node.role !== 'standby';
 export const healthOf = thing => thing.health ? thing.health.status : 'unknown';
 export const levelOf = health => ({ ok: 'ok', degraded: 'warning', down: 'critical' })[health] || 'info';
 
+export function holderText(vip) {
+  if (healthOf(vip) === 'unknown') return t('heldByUnknown');
+  return vip.holder ? t('heldBy', { node: vip.holder }) : t('heldByNone');
+}
+
+/* Of a node in maintenance. */
+export const shutdownText = ({ name, shutdown: { ready, refusal, pending } }) =>
+  t(ready ? 'shutdownReady' : 'shutdownNotYet', { name, why: message(refusal || pending) });
+
 export function tolerance({ health }) {
   const n = health.failures_tolerated;
   return t(['toleratesNone', 'toleratesOne'][n] || 'tolerates', { n });
@@ -54,10 +63,24 @@ function certProblems(certs, nodes, now_ms) {
 }
 
 /* [{level, text}]: the verdict's reasons, then the reminders. data: see main.js. */
-export function findings({ status, store, certs }) {
+export function findings({ status, store, certs, nodes }) {
   const found = [...reasons(status), ...status.groups.flatMap(groupReminders)];
-  found.push(...status.nodes.filter(n => n.leaving).map(n => ['info', t('nodeLeaving', { node: n.name })]));
+  found.push(...(nodes ?? []).filter(n => n.leaving).map(n => ['info', t('nodeLeaving', { node: n.name })]));
+  if (['none', 'stopped'].includes(status.backup_mode) && status.groups.length > 0) found.push(['info', t(`backups:${status.backup_mode}`)]);
   if (store) found.push(...storeProblems(store));
   if (certs && store) found.push(...certProblems(certs, status.nodes, store.now_ms));
   return found.map(([level, text]) => ({ level, text }));
+}
+
+/* A node without a leader reports as down what it cannot reach, although the other nodes may be serving. Returns the status. */
+export function markUnknown(status) {
+  const groups = status.nodes.some(n => n.state !== 'online') ? status.groups.filter(g => healthOf(g) === 'down') : [];
+  for (const thing of [...groups, ...status.vips.filter(v => !v.holder)]) delete thing.health;
+  return status;
+}
+
+/* What such a node can say about the groups. */
+export function localFindings({ seen_by: node, groups, unknown }) {
+  const unserved = groups.filter(g => ['down', 'unknown'].includes(healthOf(g))).map(g => t('noPrimarySeen', { group: g.name, node }));
+  return [...unserved, ...unknown.groups.map(group => t('groupUnknown', { group, node })), t('ownView', { node })];
 }

@@ -1,17 +1,18 @@
 """The status page in a real browser, while the lab changes under it. With MHA_SCREENSHOTS=docs/img all of it makes the pictures of
 docs/status-page.md anew."""
 
-import os
+import contextlib
+import copy
 import re
+import signal
 
 import pytest
 
-from browser import Browser, why_no_browser
+from browser import Browser
 from lab import Lab, wait_for
+from pages import DESKTOP, MARKS, PHONE, PICTURES, act, add_token, assert_clean, keep_picture, open_dialog, open_page, sign_in, url_of
 
-pytestmark = [pytest.mark.lab, pytest.mark.skipif(why_no_browser() is not None, reason=str(why_no_browser()))]
-DESKTOP, PHONE = {"width": 1280, "height": 900}, {"width": 360, "height": 780}
-PICTURES = os.environ.get("MHA_SCREENSHOTS")
+pytestmark = MARKS
 
 
 @pytest.fixture(scope="module", name="lab")
@@ -28,17 +29,7 @@ def a_browser(lab):
 
 @pytest.fixture(scope="module", name="tokens")
 def a_token_for_each_role(lab):
-    return {role: lab.run("exec", "n1", "mha-shell", "token", "add", "page-" + role, "--role", role).stdout.strip() for role in ("read", "operate")}
-
-
-def url_of(lab, host):
-    return "https://%s:%s/" % (lab.env["LAB_ADDRESS_" + host], lab.env["LAB_PEER_PORT"])
-
-
-def open_page(browser, name, url, token, **options):
-    page = browser.page(name, **{"viewport": DESKTOP, "locale": "en-US", **options})
-    page.run("await page.goto(url); await page.fill('#token', token); await page.press('#token', 'Enter'); await page.waitForSelector('.box')", url=url, token=token)
-    return page
+    return {role: add_token(lab, role) for role in ("read", "operate")}
 
 
 @pytest.fixture(scope="module", name="page")
@@ -49,12 +40,6 @@ def an_operators_page(lab, browser, tokens):
     yield page
     assert page.run("return page.evaluate(() => window.isSame)")
     assert_clean(page, lab, "n3")
-
-
-def keep_picture(page, name):
-    if PICTURES:
-        page.run("await page.mouse.move(0, 0); await page.screenshot({ path, fullPage: page.viewportSize().width > 360, animations: 'disabled' })",
-                 path=os.path.join(os.path.abspath(PICTURES), "status-%s.png" % name))
 
 
 def take_pictures(lab, page):
@@ -69,11 +54,14 @@ def take_pictures(lab, page):
         keep_picture(page, name)
 
 
-def assert_clean(page, lab, host):
-    """No error but what the API refuses for want of a token or of a controller, and nothing from elsewhere."""
-    said = [s for s in page.run("return page.said") if not re.search(r"status of (401|503) ", s)]
-    assert said == []
-    assert page.run("return [...page.asked]") == [url_of(lab, host).split("/")[2]]
+@contextlib.contextmanager
+def answering(page, path, answer):
+    """The page gets this answer instead of the node's."""
+    page.run("await page.route('**' + path, route => route.fulfill({ json }))", path=path, json=answer)
+    try:
+        yield
+    finally:
+        page.run("await page.unrouteAll({ behavior: 'wait' })")
 
 
 def test_a_reader_sees_everything_and_may_change_nothing(lab, browser, tokens):
@@ -102,6 +90,7 @@ def test_an_alert_is_shown_and_acknowledged(lab, page):
     lab.run("exec", "n1", "mha-shell", "alert", "rule", "paged", 'mha_node_online{node="n2"} > 0 info')
     page.wait(".alerts li", "paged node=n2")
     page.run("await page.locator('.alerts li', { hasText: 'paged' }).locator('[data-action=ack]').click()")
+    page.wait("dialog h2 small", "paged")
     page.click("dialog .confirm")
     page.wait("dialog output", "Done.")
     page.click("dialog .cancel")
@@ -157,6 +146,88 @@ def test_an_upgrade_shows_the_progress_of_each_node(lab, page):
         page.run("await page.unrouteAll({ behavior: 'wait' })")
 
 
+def test_a_token_that_no_header_can_carry_is_refused(lab, browser, tokens):
+    page = browser.page("pasting", locale="zh-CN")
+    page.run("await page.goto(url)", url=url_of(lab, "n1"))
+    for token, refusal in ((tokens["read"] + "。", "这不是 API 令牌"), ("wrong", "API 令牌无效或已过期"), ("x" * 9000, "这不是 API 令牌")):
+        sign_in(page, token)
+        page.wait(".refused", refusal)
+    sign_in(page, tokens["read"])
+    page.wait(".box")
+    page.run("await page.close()")
+
+
+HOUR_MS = 3600000
+RANGE = {"history": 1, "from": -9 * HOUR_MS, "to": -3 * HOUR_MS}
+
+
+@pytest.mark.long
+def test_the_backups_are_described_by_what_is_known_and_by_the_clusters_clock(lab, browser, tokens):
+    page = browser.page("skewed", locale="en-US")
+    page.run("await page.addInitScript(() => { const { now } = Date; Date.now = () => now() + 864e6 })")
+    open_page(browser, "skewed", url_of(lab, "n1"), tokens["read"])
+    page.wait("[data-key=groupBackup]", "No backups are set up")
+    status, now_ms = lab.wait_redundant(), page.run("return Date.now()")
+    for mode, listed, ranges, value, text in (
+            ("on", False, [], "unknown", "have not been listed yet"),
+            ("on", True, [], "none", "main has no backup yet"),
+            ("on", True, [RANGE], "3 hours ago", "main is restorable to then"),
+            ("on", True, [dict(RANGE, obstacle="no space")], "none", "a restore of main may fail"),
+            ("stopped", True, [RANGE], "3 hours ago", "Backups are stopped")):
+        ranges = [{**r, "from": now_ms + r["from"], "to": now_ms + r["to"] - 60000} for r in ranges]
+        status["groups"][0]["backup"] = {"listed": listed, "ranges": ranges, "last": {}}
+        with answering(page, "/v1/status", dict(status, backup_mode=mode)):
+            page.wait("[data-key=groupBackup] .more", text)
+            page.wait("[data-key=groupBackup] .value", value)
+    page.run("await page.close()")
+
+
+@pytest.mark.long
+def test_a_full_disk_and_an_offline_node_are_shown_as_such(lab, page):
+    status = lab.wait_redundant()
+    status["nodes"][1].update(state="offline", maintenance=True)
+    store = {"now_ms": 0, "nodes": [{"node": "n1", "free_mb": 0, "free_percent": 1}, {"node": "n2", "free_mb": 900, "free_percent": 50}]}
+    with answering(page, "/v1/status", status), answering(page, "/v1/store", store):
+        page.wait(".nodes [data-key=n1]", "0 B · 0 %")
+        page.wait(".nodes [data-key=n2]", "offline · maintenance")
+        assert page.texts(".nodes [data-key=n2] td")[3] == "unknown"
+        open_dialog(page, "switchover")
+        assert page.texts("#choice option:disabled") == ["n2 (offline, maintenance)"]
+        page.click("dialog .cancel")
+    assert page.run("return page.evaluate(async () => (await import('/ui/text.js')).bytes(517840000))") == "493 MB"  # as in the reason disk_low
+
+
+@pytest.mark.long
+def test_a_tab_that_returns_from_the_background_does_not_show_an_old_verdict(page):
+    hide = "await page.evaluate(value => { Object.defineProperty(document, 'hidden', { value, configurable: true }) }, value);"
+    page.wait(".verdict", "Healthy")
+    page.run(hide, value=True)
+    page.wait(".known.old")
+    assert page.run(hide + """return page.evaluate(() => {
+        document.dispatchEvent(new Event('visibilitychange'));
+        return [document.querySelector('.verdict h2').textContent, document.querySelectorAll('[data-action]').length];
+    })""", value=False) == ["Health unknown", 0]
+    page.wait(".verdict", "Healthy")
+
+
+@pytest.mark.long
+def test_every_vip_of_a_group_is_readable(lab, page):
+    status = lab.wait_redundant()
+    status["vips"] = [dict(copy.deepcopy(status["vips"][0]), address=a) for a in ("192.168.200.200", "fd00:1234:5678:9abc::100")]
+    with answering(page, "/v1/status", status):
+        page.wait(".box.address", "::100")
+        for size in PHONE, DESKTOP:
+            page.run("""await page.setViewportSize(size); await page.waitForFunction(() => [...document.querySelectorAll('.box.address, .box.address b')]
+                .every(e => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight && e.getBoundingClientRect().right <= innerWidth))""", size=size)
+
+
+@pytest.mark.long
+def test_the_focus_returns_from_a_dialog(page):
+    act(page, "pause", "Group main is paused.")
+    act(page, "resume", "Group main is resumed.")
+    assert page.run("return page.evaluate(() => document.activeElement.ariaLabel)") == "Actions on main"
+
+
 def test_lag_is_shown_in_the_unit_of_the_engine(page):
     assert page.run("""return page.evaluate(async () => {
         const { lagText } = await import('/ui/text.js');
@@ -210,8 +281,14 @@ def test_a_failover_is_seen_as_it_happens(lab, page):
     keep_picture(page, "failover")
 
 
+def assert_nothing_is_claimed(page):
+    page.wait(".verdict li", "Group main: no primary that n3 can reach is serving clients")
+    assert page.texts("[data-key=groupBackup] .value, [data-key=databases] .value") == ["unknown", "unknown"]
+    assert page.texts("[data-action]") == []
+
+
 @pytest.mark.long
-def test_a_node_without_a_majority_says_so_and_recovers_by_itself(lab, page):
+def test_a_node_without_a_majority_says_so_and_recovers_by_itself(lab, browser, tokens, page):
     for host in ("n1", "n2"):
         if lab.pids(host, "mhad"):  # the test before has left one behind
             lab.crash(host)
@@ -219,6 +296,24 @@ def test_a_node_without_a_majority_says_so_and_recovers_by_itself(lab, page):
     page.wait(".verdict li", "n3 can reach 1 of 3 voters, n1 has been unreachable for")
     page.wait(".known.old")
     page.wait(".verdict li", "Local view from n3")
+    assert_nothing_is_claimed(page)
+
+    fresh = open_page(browser, "late", url_of(lab, "n3"), tokens["operate"])
+    assert_nothing_is_claimed(fresh)
+    assert fresh.texts(".events p") == ["Could not be read yet."]
+    assert "backups:" not in lab.run("exec", "n3", "mha-shell", "cluster", "status", check=False).stdout
+
+    # A store that does not answer, as after a reboot, leaves the node only its list of groups and VIPs.
+    stores = lab.pids("n3", "mha-stored")
+    lab.signal(stores, signal.SIGSTOP)
+    try:
+        fresh.wait(".verdict li", "Group main: n3 does not know its state")
+        fresh.wait(".group header", "Health unknown")
+        fresh.wait(".tile:has-text('%s')" % lab.vip, "holder unknown")
+    finally:
+        lab.signal(stores, signal.SIGCONT)
+    assert_clean(fresh, lab, "n3")
+    fresh.run("await page.close()")
     for host in ("n1", "n2"):
         lab.start(host)
     page.wait(".verdict", "Healthy", 90)
