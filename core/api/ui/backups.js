@@ -10,7 +10,7 @@ function rangeRow({ from, to, obstacle }, start, whole) {
   return el('div', {}, el('div', { class: 'track' }, el('div', { style })), el('p', { class: 'faint' }, text));
 }
 
-const nameOf = job => t(job.check ? 'job:check' : `job:${job.kind}`);
+const nameOf = job => job.point ? t('job:point', job) : word(job.check ? 'check' : job.kind, 'job:');
 
 function progressOf({ node, phase, bytes, total_bytes }) {
   const percent = total_bytes > 0 ? `${Math.min(100, Math.floor(100 * bytes / total_bytes))}%` : null;
@@ -33,7 +33,7 @@ export function backups(backup, mode, now_ms) {
   const whole = Math.max(start + 1, now_ms, ...ranges.map(r => r.to)) - start;
   if (mode === 'stopped' || mode === 'read_only') lines.push(t('backups:stopped'));
   if (ranges.length === 0) lines.push(t(backup.listed ? 'noBackup' : 'backupsUnlisted'));
-  if (backup.running && !isUpgrading) lines.push(`${t(`job:${backup.running.kind}`)}: ${t('running')}`);
+  if (backup.running && !isUpgrading) lines.push(`${nameOf(backup.running)}: ${t('running')}`);
   for (const job of Object.values(backup.last)) lines.push(`${nameOf(job)} ${time(job.ended_at)}: ${t(`job:${job.result}`)}`);
   return el('section', { class: 'backups' }, el('h3', {}, t('backups')), ranges.map(r => rangeRow(r, start, whole)), el('p', { class: 'faint' }, lines.join(' · ')));
 }

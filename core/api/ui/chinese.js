@@ -462,11 +462,16 @@ const health = [
   ['group {}: the {+} is in progress on {}', '组 {1}：正在 {3} 上执行{2}'],
   ['restore', '恢复'],
   ['upgrade', '升级'],
-  ['backup', '备份'], ['drill', '恢复演练'], ['export', '导出'], ['upgrade check', '升级检查'], ['cancellation', '取消'],
+  ['cancellation requested by {*}', '{1} 发起了取消'],
   ['ok', '成功'], ['failed', '失败'], ['cancelled', '已取消'], ['skipped', '已跳过'], ['failed: {*}', '失败：{1}'], ['cancelled: {*}', '已取消：{1}'],
   ['ok: {*}', '成功：{1}'], ['skipped: {*}', '已跳过：{1}'],
   ['{+}: backup {} of the replaced data did not pass its check: {*}', '{1}：被替换数据的备份 {2} 未通过检查：{3}'],
   ['the backup repository of {+} was damaged, and its index was rebuilt: {*}', '备份仓库（{1}）曾损坏，其索引已重建：{2}'],
+  ['creation of restore point {} requested by {*}', '{2} 发起创建恢复点 {1}'],
+  ['deletion of restore point {} requested by {*}', '{2} 发起删除恢复点 {1}'],
+  ['restore point {} is complete', '恢复点 {1} 已完成'],
+  ['restore point {} is incomplete: {+}', '恢复点 {1} 不完整：{2}'],
+  ['restore point {} is damaged: {+}', '恢复点 {1} 已损坏：{2}'],
   ['began to change the password of the backup repository', '已开始修改备份仓库的密码'],
   ['changed the password of the backup repository', '已修改备份仓库的密码'],
   ['set up the backup repository', '已设置备份仓库'],
@@ -688,11 +693,53 @@ const administration = [
   ['{+} (certificate {})', '{1}（证书 {2}）'],
 ];
 
+/* core/control/health/health_shutdown.c: whether a host may go down. */
+const shutdowns = [
+  ['node {} cannot go down now: {+}', '节点 {1} 现在不能关机：{2}'],
+  ['while node {} is down, {+}', '节点 {1} 关机期间，{2}'],
+  ['remove the cause (see `{*}`), or accept an outage with --force', '请消除原因（参见 `{1}`），或强制执行并接受服务中断'],
+  ['confirm the outage with "accept_outage": true', '请重新打开此对话框，确认服务中断'],
+  ['the store and automatic failover stop, because the cluster has only {} voter', '集群只有 {1} 个投票节点，内置存储和自动故障切换将停止'],
+  ['the store and automatic failover stop, because the cluster has only {} voters', '集群只有 {1} 个投票节点，内置存储和自动故障切换将停止'],
+  ['automatic failover stops, because an arbiter cannot be the leader', '仲裁节点不能担任 Leader，自动故障切换将停止'],
+  ['the store would lose its quorum', '内置存储将失去多数派'],
+  ['voter {} has a store that is not working', '投票节点 {1} 的内置存储不正常'],
+  ['voter {} is in maintenance', '投票节点 {1} 处于维护模式'],
+  ['voter {} is offline', '投票节点 {1} 离线'],
+  ['no other node could be the leader', '没有其他节点能担任 Leader'],
+  ['no other node could be the leader and serve its VIPs', '没有其他节点能担任 Leader 并承载其 VIP'],
+  ['it is the leader', '它是 Leader'],
+  ['it holds VIP {}', '它持有 VIP {1}'],
+  ['it is the primary of group {}', '它是组 {1} 的主库'],
+  ['it is the primary of group {}: {+}', '它是组 {1} 的主库：{2}'],
+  ['it is the primary of group {}, which is paused', '它是组 {1} 的主库，而该组已暂停'],
+  ['it is the primary of group {}, and no replica can be promoted: {+}', '它是组 {1} 的主库，且没有可提升的备库：{2}'],
+  ['it is the primary of group {}, and no replica both streams from it and can serve its clients', '它是组 {1} 的主库，且没有既在从它复制、又能服务其客户端的备库'],
+  ['it is a synchronous replica of group {}', '它是组 {1} 的同步备库'],
+  ['the primary of group {} is on {}, which is in maintenance', '组 {1} 的主库位于处于维护模式的 {2} 上'],
+  ['group {} is not serving its clients', '组 {1} 未对外提供服务'],
+  ['group {} is switching over', '组 {1} 正在主备切换'],
+  ['group {} stops, because it has no other instance', '组 {1} 没有其他实例，将停止服务'],
+  ['commits of group {} will wait, because on_standby_loss is block and it has no other replica', '组 {1} 的 on_standby_loss 为 block 且没有其他备库，提交将会等待'],
+  ['commits of group {} will wait, because no other replica can confirm them', '组 {1} 没有其他备库能确认提交，提交将会等待'],
+  ['the read-only VIP of group {} stops, because it has no other replica', '组 {1} 没有其他备库，其只读 VIP 将停止服务'],
+  ['no other replica of group {} can serve its read-only VIP', '组 {1} 没有其他备库能承载其只读 VIP'],
+  ['an operation of group {} is in progress ({})', '组 {1} 有操作正在进行（{2}）'],
+  ['the rolling restart of group {} is in progress', '组 {1} 的滚动重启正在进行'],
+  ['the verification of group {} is in progress', '组 {1} 的校验正在进行'],
+];
+
 const alerts = [
   ['alerts: {+}, by {*}', '告警：{1}，操作人 {2}'],
   ['set rule {}', '已设置规则 {1}'], ['removed rule {}', '已删除规则 {1}'], ['it is evaluated for the leader node only', '仅对 Leader 节点求值'],
   ['set sink {}', '已设置接收端 {1}'], ['removed sink {}', '已删除接收端 {1}'], ['acknowledged alert {}', '已确认告警 {1}'],
-  ['could not deliver an alert to sink {}: {*}', '无法向接收端 {1} 发送告警：{2}'],
+  ['alert sink {} is failing ({} waiting): {*}', '告警接收端 {1} 持续失败（{2} 条待发送）：{3}'],
+  ['cannot deliver to alert sink {}, and will keep trying: {*}', '无法向告警接收端 {1} 发送通知，将继续重试：{2}'],
+  ['alert sink {} accepts notifications again', '告警接收端 {1} 已恢复接收通知'],
+  ['dropped {} notification for alert sink {}: {+}', '已丢弃发往告警接收端 {2} 的 {1} 条通知：{3}'],
+  ['dropped {} notifications for alert sink {}: {+}', '已丢弃发往告警接收端 {2} 的 {1} 条通知：{3}'],
+  ['its queue is full', '其队列已满'],
+  ['it accepts later ones, but not alert {} ({}): {*}', '它接受之后的通知，但不接受告警 {1}（{2}）：{3}'],
 ];
 
 /* The API's refusals and their hints, as far as the page can cause them. */
@@ -735,12 +782,17 @@ const refusals = [
   ['try again', '请重试'],
 ];
 
-const lists = [
-  ['{+} of {+}: {+}', '{1}（{2}）：{3}'], ['{+} requested by {*}', '{2} 发起了{1}'], /* jobs of the backups */
-  ['{+}; {+}', '{1}；{2}'], ['{+}, {+}', '{1}，{2}'],
-];
+/* The jobs of a group or of the store. */
+const jobs = Object.entries({ backup: '备份', drill: '恢复演练', restore: '恢复', export: '导出', upgrade: '升级', 'upgrade check': '升级检查' })
+  .flatMap(([english, chinese]) => [
+    [`${english} requested by {*}`, `{1} 发起了${chinese}`],
+    [`the ${english} of {+} is in progress`, `${chinese}（{1}）正在进行`],
+    [`${english} of {+}: {+}`, `${chinese}（{1}）：{2}`],
+  ]);
 
-export const messages = [...causes, ...vips, ...health, ...store, ...instances, ...nodes, ...administration, ...alerts, ...refusals, ...lists];
+const lists = [['{+}; {+}', '{1}；{2}'], ['{+}, {+}', '{1}，{2}']];
+
+export const messages = [...causes, ...vips, ...health, ...store, ...instances, ...shutdowns, ...nodes, ...administration, ...alerts, ...refusals, ...jobs, ...lists];
 
 /* The default alert rules. Rules that users add have only their names. */
 export const alertTitles = new Map(Object.entries({

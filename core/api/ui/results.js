@@ -37,10 +37,12 @@ export function reinitialization({ before, now, body }) {
   return working(parts.filter(Boolean).join(' · '));
 }
 
-export function maintenance({ now, reply }) {
+export function maintenance({ now, body, reply }) {
   if (!now.maintenance) return reply ? failed(t('maintenanceEnded', now)) : null;
   if (!now.shutdown) return { level: 'warning', text: t('shutdownUnknown', now) };
-  return now.shutdown.ready ? succeeded(shutdownText(now)) : working(shutdownText(now));
+  if (now.shutdown.ready) return succeeded(shutdownText(now));
+  const isOutageAccepted = body.force && !now.shutdown.pending;
+  return isOutageAccepted ? { level: 'warning', text: shutdownText(now) } : working(shutdownText(now));
 }
 
 export const storeBackup = ({ reply }) => reply ? succeeded(t('backupDone', { ...reply, size: bytes(reply.bytes) })) : unknown();

@@ -93,6 +93,7 @@ const texts = {
   backupsUnlisted: ['The repository has not been read yet', '尚未读取备份仓库'],
   unrestorable: ['Backed up from {from} to {to}, but a restore may fail', '已备份 {from} 至 {to}，但恢复可能失败'],
   'job:backup': ['Base backup', '基础备份'], 'job:drill': ['Drill', '恢复演练'], 'job:restore': ['Restore', '恢复'], 'job:upgrade': ['Upgrade', '升级'],
+  'job:point': ['Backup for restore point {point}', '恢复点 {point} 的备份'],
   'job:check': ['Upgrade check', '升级检查'], outageEstimate: ['estimated outage: about {time}', '预计中断：约 {time}'],
   'phase:waiting': ['waiting', '正在等待'], 'phase:shipping': ['shipping logs', '正在传送日志'], 'phase:checking': ['checking', '正在检查'],
   'phase:rehearsing': ['rehearsing', '正在演练'], 'phase:copying': ['copying', '正在复制'], 'phase:replaying': ['replaying', '正在重放'],

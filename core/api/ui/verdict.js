@@ -18,7 +18,7 @@ export function holderText(vip) {
 
 /* Of a node in maintenance. */
 export const shutdownText = ({ name, shutdown: { ready, refusal, pending } }) =>
-  t(ready ? 'shutdownReady' : 'shutdownNotYet', { name, why: message(refusal || pending) });
+  t(ready ? 'shutdownReady' : 'shutdownNotYet', { name, why: message(pending || refusal) });
 
 export function tolerance({ health }) {
   const n = health.failures_tolerated;

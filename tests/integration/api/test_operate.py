@@ -10,6 +10,7 @@ import pytest
 
 from lab import REPO, Lab, wait_for
 from openapi import Description
+from terminal import Terminal
 
 pytestmark = pytest.mark.lab
 PROMETHEUS = os.path.join(REPO, "contrib", "prometheus")
@@ -115,6 +116,40 @@ def test_a_switchover_is_measured_phase_by_phase(lab):
     assert listed[0]["phases"][0]["started_ms"] == listed[0]["started_ms"] and listed[0]["phases"][-1]["ended_ms"] == listed[0]["ended_ms"]
     shown = lab.shell(new, "group", "history", "main", str(done["operation"])).stdout
     assert parent[3:35] in shown and "promoting" in shown
+
+
+@pytest.mark.parametrize("expect, code, text", [
+    ({"groups": {"main": {"epoch": 0}}}, 412, '"epoch" of group main is'),
+    ({"nodes": {"arb": {"state": "offline"}}}, 412, '"state" of node arb is "online", not "offline"'),
+    ({"groups": {"gone": {}}}, 412, "group gone does not exist"),
+    ({"groups": {"main": {"primray": "n1"}}}, 400, '"primray", which the status of a group does not have'),
+    ({"groups": {"main": "n1"}}, 400, "needs an object"),
+    ({"group": {}}, 400, "may only have"),
+    ([], 400, "must be an object"),
+])
+def test_a_change_is_refused_unless_its_precondition_holds(lab, expect, code, text):
+    lab.wait_primary_leads()
+    status, body = ask(lab, "arb", "/v1/groups/main/pause", "-d", json.dumps({"expect": expect}))
+    assert status == code and text in json.loads(body)["message"], body
+    assert not lab.group()["paused"]
+
+
+def test_the_shell_does_not_act_on_a_confirmation_that_has_become_stale(lab):
+    def prompt():
+        lab.wait_primary_leads()
+        terminal = Terminal(lab.command("exec", "arb", "mha-shell", "group", "switchover", "main"))
+        terminal.expect("continue? [y/N] ")
+        return terminal
+
+    old, new = both(lab)
+    stale, current = prompt(), prompt()
+    current.type("y\n")
+    current.expect("primary is now " + new)
+    assert current.close() == 0
+    lab.wait_primary_leads()
+    stale.type("y\n")
+    stale.expect('"primary" of group main is "%s", not "%s"' % (new, old))
+    assert stale.close() == 5 and lab.primary() == new
 
 
 def test_every_route_of_a_group_answers_as_described(lab):

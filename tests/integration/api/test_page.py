@@ -217,8 +217,10 @@ def test_every_vip_of_a_group_is_readable(lab, page):
     with answering(page, "/v1/status", status):
         page.wait(".box.address", "::100")
         for size in PHONE, DESKTOP:
-            page.run("""await page.setViewportSize(size); await page.waitForFunction(() => [...document.querySelectorAll('.box.address, .box.address b')]
-                .every(e => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight && e.getBoundingClientRect().right <= innerWidth))""", size=size)
+            page.run("""await page.setViewportSize(size);
+                await page.waitForFunction(() => [...document.querySelectorAll('.box.address, .box.address b')].every(e =>
+                    e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight && e.getBoundingClientRect().right <= innerWidth))""",
+                     size=size)
 
 
 @pytest.mark.long
@@ -257,7 +259,8 @@ def test_a_switchover_is_confirmed_first_and_seen_as_it_happens(lab, page):
 def test_it_fits_a_phone_and_has_dark_colours_and_speaks_chinese(page):
     light = page.run("return page.evaluate(() => getComputedStyle(document.body).backgroundColor)")
     page.run("""await page.setViewportSize(size);
-        await page.waitForFunction(() => document.documentElement.scrollWidth === 360 && document.querySelector('.lag.narrow'), null, { timeout: 60000 })""", size=PHONE)
+        await page.waitForFunction(() => document.documentElement.scrollWidth === 360 && document.querySelector('.lag.narrow'),
+            null, { timeout: 60000 })""", size=PHONE)
     page.run("""await page.setViewportSize(size);
         await page.emulateMedia({ colorScheme: 'dark' });
         await page.waitForFunction(light => getComputedStyle(document.body).backgroundColor !== light, light, { timeout: 60000 })""",

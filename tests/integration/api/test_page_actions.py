@@ -6,7 +6,7 @@ import pytest
 
 from browser import Browser
 from lab import Lab, wait_for, why_not
-from pages import MARKS, PHONE, act, add_token, assert_clean, keep_picture, open_dialog, open_page, url_of
+from pages import MARKS, PHONE, act, add_token, assert_clean, open_dialog, open_page, url_of
 
 pytestmark = [*MARKS, pytest.mark.long, pytest.mark.skipif(why_not("mariadb") is not None, reason=str(why_not("mariadb")))]
 FAILED_REQUESTS = r"status of (401|409|412|503|504) |net::ERR_"
@@ -148,7 +148,6 @@ def test_it_works_in_chinese_on_a_phone(lab, page):
     open_dialog(page, "maintain", primary)
     page.click("dialog .confirm")
     page.wait("dialog output:has(.icon.critical)", "投票节点 arb")
-    keep_picture(page, "refusal")
     assert english(page, "dialog li, dialog output") == []
     page.click("dialog .cancel")
 

@@ -115,6 +115,12 @@ def test_assembled_texts_are_translated_in_all_parts(evaluate):
             "没有 Leader：3 个投票节点中，n1 能连通 1 个，n2 已失联 42 秒，n3 已失联 5 分钟",
         "node n2: its store's files were damaged or missing; it does not vote until it has copied the store from the leader":
             "节点 n2：内置存储的文件损坏或丢失；从 Leader 复制完成之前不参与投票",
+        "the last backup of group main failed: no space left; try later": "最近一次备份（组 main）失败：no space left; try later",
+        "drill of the store: failed: a page is damaged": "恢复演练（内置存储）：失败：a page is damaged",
+        "backup requested by root": "root 发起了备份",
+        "alerts: acknowledged alert 7, by joe": "告警：已确认告警 7，操作人 joe",
+        "node n1 cannot go down now: the store would lose its quorum; voter n2 is offline; the rolling restart of group main is in progress":
+            "节点 n1 现在不能关机：内置存储将失去多数派；投票节点 n2 离线；组 main 的滚动重启正在进行",
         "node n2 renewed its certificate (certificate 0A1B)": "节点 n2 已更新证书（证书 0A1B）",
     }
     assert translate(evaluate, expected) == list(expected.values())

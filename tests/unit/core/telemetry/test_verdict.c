@@ -544,6 +544,18 @@ static void a_stopped_group_fires_one_alert(void **)
 	end();
 }
 
+static void a_full_disk_of_the_store_fires_an_alert_in_words(void **)
+{
+	begin(3);
+	fake.last[N2].extra.disk_free_mb = 0;
+	fake.last[N2].extra.disk_percent = 1;
+	pass(DAY_MS);
+	pass(DAY_MS);
+	assert_non_null(t.written.data);
+	assert_non_null(strstr(t.written.data, "s disk on n2 has 0 MB free'"));
+	end();
+}
+
 static const char *sent_member(size_t i, const char *key)
 {
 	return json_string_value(json_object_get(json_array_get(t.sent, i), key));
@@ -725,6 +737,7 @@ int main(void)
 	        cmocka_unit_test(every_problem_fires_its_default_alert),
 	        cmocka_unit_test(a_switchover_fires_no_alert),
 	        cmocka_unit_test(a_stopped_group_fires_one_alert),
+	        cmocka_unit_test(a_full_disk_of_the_store_fires_an_alert_in_words),
 	        cmocka_unit_test(a_node_without_a_leader_notifies_the_sinks_itself),
 	        cmocka_unit_test(a_primary_counts_only_while_it_is_leased_and_responds),
 	        cmocka_unit_test(a_majority_of_full_disks_is_not_called_one_failure_away),
