@@ -97,6 +97,7 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 
 static void print_headline(const struct out *o, const json_t *status)
 {
+	const json_t *unknown = json_object_get(json_object_get(status, "unknown"), "groups");
 	char name[32], leader[32];
 	const char *who = api_text(status, "leader", leader);
 	bool quorum = api_bool(status, "quorum");
@@ -111,6 +112,9 @@ static void print_headline(const struct out *o, const json_t *status)
 	if (api_text(status, "seen_by", name) != NULL)
 		fprintf(o->stream, "Local view from %s; information on other nodes may be stale.\n",
 		        api_text(status, "seen_by", name));
+	for (size_t i = 0; json_is_string(json_array_get(unknown, i)); i++)
+		fprintf(o->stream, "The state of group %s is unknown until there is a leader.\n",
+		        json_string_value(json_array_get(unknown, i)));
 }
 
 static void print_nodes(const struct out *o, const json_t *status)

@@ -75,16 +75,21 @@ function storeDisk(store, name) {
   return disk?.free_mb || disk?.free_percent ? { size: bytes(disk.free_mb * 1048576), n: disk.free_mb ? disk.free_percent : 0 } : null;
 }
 
+/* [value, details] of the store's newest backup, in a file or in the repository. */
+function storeBackup({ now_ms, last_good_ms, last_backup: last, backup_every_s, repository }) {
+  const job = repository?.last.backup, shipped_ms = Math.max(repository?.checked_at ?? 0, job?.result === 'ok' ? job.started_at : 0);
+  const rhythm = backup_every_s ? t('backupEvery', { age: age(backup_every_s * 1000) }) : t('backupByHand');
+  const ago = ms => t('ago', { age: age(now_ms - ms) });
+  if (shipped_ms > (last_good_ms ?? 0)) return [ago(shipped_ms), t('backupShipped')];
+  if (last_good_ms) return [ago(last_good_ms), last.result === 'ok' ? t('backupBytes', { size: bytes(last.bytes), node: last.node }) : rhythm];
+  if (repository && !repository.listed) return [t('unknown'), t('backupsUnlisted')];
+  return job ? [t('unknown'), `${t('job:backup')}: ${t(`job:${job.result}`)}`] : [t('never'), rhythm];
+}
+
 function storeTiles(store, me) {
-  const last = store.last_backup, room = storeDisk(store, store.leader);
-  const shipped = store.repository?.last.backup, isShipped = shipped?.result === 'ok' && shipped.started_at > (store.last_good_ms || 0);
-  const rhythm = store.backup_every_s ? t('backupEvery', { age: age(store.backup_every_s * 1000) }) : t('backupByHand');
-  return [
-    tile('store', store.bytes ? bytes(store.bytes) : t('unknown'), room ? t('storeRoom', room) : ''),
-    isShipped ? tile('backup', t('ago', { age: age(store.now_ms - shipped.started_at) }), t('backupShipped'), button(me, 'backup')) :
-    tile('backup', store.last_good_ms ? t('ago', { age: age(store.now_ms - store.last_good_ms) }) : t('never'),
-      last && last.result === 'ok' ? t('backupBytes', { size: bytes(last.bytes), node: last.node }) : rhythm, button(me, 'backup')),
-  ];
+  const room = storeDisk(store, store.leader);
+  return [tile('store', store.bytes ? bytes(store.bytes) : t('unknown'), room ? t('storeRoom', room) : ''),
+    tile('backup', ...storeBackup(store), button(me, 'backup'))];
 }
 
 function certLeft(cert, now_ms) {

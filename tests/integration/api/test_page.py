@@ -224,6 +224,20 @@ def test_every_vip_of_a_group_is_readable(lab, page):
 
 
 @pytest.mark.long
+def test_only_an_outage_that_the_dialog_has_shown_is_accepted(lab, page):
+    for outage in "", "group main stops, because it has no other instance":
+        nodes = [dict(node, shutdown={"ready": False, "refusal": "", "pending": "", "outage": outage}) for node in lab.status()["nodes"]]
+        with answering(page, "/v1/nodes", {"nodes": nodes}):
+            open_dialog(page, "maintain", "n2")
+            assert ("OUTAGE" in page.texts("dialog")[0]) == bool(outage)
+            page.run("""await page.route('**/maintenance', route =>
+                route.fulfill({ status: 503, json: { message: 'accepted: ' + route.request().postDataJSON().accept_outage } }))""")
+            page.click("dialog .confirm")
+            page.wait("dialog output", "accepted: true" if outage else "accepted: false")
+            page.click("dialog .cancel")
+
+
+@pytest.mark.long
 def test_the_focus_returns_from_a_dialog(page):
     act(page, "pause", "Group main is paused.")
     act(page, "resume", "Group main is resumed.")
@@ -313,6 +327,7 @@ def test_a_node_without_a_majority_says_so_and_recovers_by_itself(lab, browser, 
         fresh.wait(".verdict li", "Group main: n3 does not know its state")
         fresh.wait(".group header", "Health unknown")
         fresh.wait(".tile:has-text('%s')" % lab.vip, "holder unknown")
+        assert "The state of group main is unknown" in lab.run("exec", "n3", "mha-shell", "cluster", "status", check=False).stdout
     finally:
         lab.signal(stores, signal.SIGCONT)
     assert_clean(fresh, lab, "n3")

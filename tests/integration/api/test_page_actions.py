@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+import backups
 from browser import Browser
 from lab import Lab, wait_for, why_not
 from pages import MARKS, PHONE, act, add_token, assert_clean, open_dialog, open_page, url_of
@@ -126,6 +127,16 @@ def test_the_result_of_a_closed_dialog_appears_on_the_page(lab, page):
 def test_a_rolling_restart_is_followed_to_its_end(lab, page):
     act(page, "restart", "All servers have restarted.")
     assert lab.group()["restart"]["result"] == "ok"
+
+
+def test_real_backups_are_shown_also_once_they_are_stopped(lab, page):
+    backups.init(lab)
+    page.wait("[data-key=groupBackup]", "main is restorable", backups.WAIT_S)
+    page.wait("[data-key=backup]", "in the repository", backups.WAIT_S)
+    lab.shell("arb", "-y", "backup", "stop")
+    for place in ".verdict li", "[data-key=groupBackup]", ".backups":
+        page.wait(place, "Backups are stopped")
+    assert page.texts("[data-key=groupBackup] .value, [data-key=backup] .value").count("none") == 0
 
 
 def english(page, selector):
