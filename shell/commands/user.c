@@ -3,6 +3,7 @@
 #include "core/crypto/password_text.h"
 #include "core/crypto/scram.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "shell/client/api.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
@@ -15,13 +16,39 @@
 
 #define PASSWORD_SIZE 256
 
-static const char *const keys[] = {"name", "login", "superuser", "config", "mha", "connection_limit", "valid_until", NULL};
+static const char *const keys[] = {"name", "login", "superuser", "config", "mha", "connection_limit", "valid_until", "tables",
+                                   NULL};
 
-int user_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+/* "vm: select,insert; disk: select" */
+static void flatten_tables(json_t *user)
 {
-	(void)o;
-	(void)args;
-	return states_show(sh, "/v1/users", "users", keys, e);
+	struct buf text = {0};
+	const char *table;
+	json_t *privileges;
+
+	buf_puts(&text, "");
+	json_object_foreach(json_object_get(user, "tables"), table, privileges) {
+		buf_printf(&text, "%s%s: ", text.len > 0 ? "; " : "", table);
+		for (size_t i = 0; json_is_string(json_array_get(privileges, i)); i++)
+			buf_printf(&text, "%s%s", i > 0 ? "," : "", json_string_value(json_array_get(privileges, i)));
+	}
+	json_object_set_new(user, "tables", json_string(text.data));
+	buf_done(&text);
+}
+
+int user_list(struct shell *sh, const struct options *, const char *const *, struct err *e)
+{
+	json_auto_t *reply = NULL;
+	json_t *user;
+	size_t i;
+
+	TRY(api_get(sh, "/v1/users", &reply, e));
+	json_array_foreach(json_object_get(reply, "users"), i, user) {
+		if (sh->out.format != OUT_JSON)
+			flatten_tables(user);
+	}
+	states_list(&sh->out, reply, "users", keys);
+	return ERR_OK;
 }
 
 /* --- passwords --- */
@@ -117,7 +144,13 @@ int user_passwd(struct shell *sh, const struct options *o, const char *const *ar
 
 static json_t *right_body(const struct options *o, const char *const *args)
 {
-	return json_pack("{s:s,s:s,s:s}", "name", args[0], "right", args[1], "database", o->database);
+	json_t *body = json_pack("{s:s,s:s,s:s}", "name", args[0], "right", args[1], "database", o->database);
+
+	if (args[2] != NULL)
+		json_object_set_new(body, "tables", json_array());
+	for (size_t i = 2; args[i] != NULL; i++) /* a name that is not UTF-8 is refused, not left out */
+		json_array_append_new(json_object_get(body, "tables"), json_string(str_is_utf8(args[i]) ? args[i] : ""));
+	return body;
 }
 
 int user_grant(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

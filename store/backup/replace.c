@@ -10,9 +10,12 @@
 #include "store/shim/size_limit.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 
 /* The definition of the table s with its indexes. */
-#define DEFINITION "(SELECT json_group_array(sql) FROM sqlite_schema WHERE tbl_name = s.name AND type <> 'trigger')"
+#define DEFINITION                                                                                                             \
+	"(SELECT json_group_array(iif(type = 'table', without_grants(sql), sql)) FROM sqlite_schema"                           \
+	" WHERE tbl_name = s.name AND type <> 'trigger')"
 
 /* In an order in which they can be dropped. Only a table whose rows can be compared by rowid has a definition. */
 enum { OBJECT_IS_WATCHED, OBJECT_NAME, OBJECT_DROP, OBJECT_DEFINITION, OBJECT_IS_OUTCOMES, OBJECT_TEXTS };
@@ -71,12 +74,26 @@ static int keep_or_drop(struct plan *p, sqlite3_stmt *object, struct err *e)
 	return ERR_OK;
 }
 
+static void without_grants_function(sqlite3_context *ctx, int, sqlite3_value **args)
+{
+	const struct replace *r = sqlite3_user_data(ctx);
+	const char *sql = (const char *)sqlite3_value_text(args[0]);
+	struct buf text = {};
+
+	if (sql == NULL)
+		return;
+	r->keep_grants(&text, sql, NULL);
+	sqlite3_result_text(ctx, text.data, -1, free);
+}
+
 static int visit_objects(struct plan *p, sqlite3 *db, int (*visit)(struct plan *p, sqlite3_stmt *object, struct err *e),
                          struct err *e)
 {
 	AUTO(sqlite3_finalize_local) sqlite3_stmt *object = NULL;
 	int step;
 
+	sqlite3_create_function(db, "without_grants", 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, p->replace, without_grants_function,
+	                        NULL, NULL);
 	if (sqlite3_prepare_v2(db, objects_sql, -1, &object, NULL) != SQLITE_OK)
 		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
 	while ((step = sqlite3_step(object)) == SQLITE_ROW) {
@@ -121,7 +138,7 @@ static int load(struct replace *r, const char *path, struct err *e)
 	TRY(visit_objects(&p, p.backup.db, note_definition, e));
 	TRY(visit_objects(&p, p.present.db, keep_or_drop, e));
 
-	const struct restore_kept kept = {&p.present, p.compared.data, p.ignored.data};
+	const struct restore_kept kept = {&p.present, p.compared.data, p.ignored.data, r->keep_grants};
 	TRY(restore_load_over(&p.backup, &kept, r->to, &r->progress, e));
 	if (p.present.source->has_failed) /* its rows would have counted as missing */
 		return err_set(e, ERR_IO, "the present data became unreadable");

@@ -10,11 +10,13 @@
 #define REPLACE_RECEIPT      "mha_restore"
 #define REPLACE_DROP_RECEIPT "DROP TABLE IF EXISTS " REPLACE_RECEIPT
 
-/* The caller sets `address`, `node` and `tightest_peer`, and zeroes the rest. After an error, only replace_done may follow. */
+/* The caller sets `address`, `node`, `tightest_peer` and `keep_grants`, and zeroes the rest. After an error, only replace_done
+ * may follow. */
 struct replace {
 	const char *address; /* of the leader in this process; borrowed */
 	struct dqlite_node *node;
 	struct memory_of_node tightest_peer;
+	restore_keep_grants *keep_grants;
 	struct dq_sync *to;
 	struct restore_progress progress;
 	struct buf tables;     /* the users' tables and views, old and new (store/dq/names.h) */

@@ -264,9 +264,34 @@ static int each_object(struct load *l, const char *list, int (*one)(struct load 
 	return ERR_OK;
 }
 
-static int create(struct load *l, const char *, const char *sql)
+/* A restore must neither bring back a revoked privilege nor take a newer one away. */
+static int create_with_present_grants(struct load *l, const char *name, const char *sql)
 {
+	static const char query[] = "SELECT sql FROM sqlite_schema WHERE type IN ('table', 'view') AND name = ? COLLATE NOCASE";
+	sqlite3 *present = l->kept.present->db;
+	AUTO(sqlite3_finalize_local) sqlite3_stmt *st = NULL;
+	AUTO(buf_done) struct buf text = {};
+	int step;
+
+	if (sqlite3_prepare_v2(present, query, -1, &st, NULL) != SQLITE_OK)
+		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(present));
+	sqlite3_bind_text(st, 1, name, -1, SQLITE_STATIC);
+	step = sqlite3_step(st);
+	if (step != SQLITE_ROW && step != SQLITE_DONE)
+		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(present));
+	l->kept.keep_grants(&text, sql, step == SQLITE_ROW ? (const char *)sqlite3_column_text(st, 0) : NULL);
+	return dq_sync_exec(l->to, text.data, NULL, 0, l->e);
+}
+
+/* name is "" if sql defines nothing that stays. */
+static int create(struct load *l, const char *name, const char *sql)
+{
+	bool is_relation = strncmp(sql, "CREATE TABLE", 12) == 0 || strncmp(sql, "CREATE VIEW", 11) == 0 ||
+	                   strncmp(sql, "CREATE VIRTUAL", 14) == 0;
+
 	TRY(ensure_transaction(l));
+	if (l->kept.keep_grants != NULL && is_relation && name[0] != '\0')
+		return create_with_present_grants(l, name, sql);
 	return dq_sync_exec(l->to, sql, NULL, 0, l->e);
 }
 

@@ -18,11 +18,16 @@ struct restore_progress {
  * content tables; foreign keys are not enforced meanwhile. In transactions of some MB. ERR_SQL and ERR_INVAL name the table. */
 int restore_load(const struct backup_db *from, struct dq_sync *to, struct restore_progress *p, struct err *e) MUST_USE;
 
+/* Appends the definition of a table or view with the privileges of the definition `present`, which may be NULL, in the place of
+ * its own. */
+typedef void restore_keep_grants(struct buf *out, const char *sql, const char *present);
+
 /* The tables that were not dropped before restore_load_over, as sets (store/dq/names.h). They keep their indexes. */
 struct restore_kept {
 	const struct backup_db *present; /* a copy of the store's database */
 	const char *compared;            /* rowid tables that are defined as in the backup: only rows that differ are written */
 	const char *ignored;
+	restore_keep_grants *keep_grants;
 };
 
 /* restore_load inside the caller's transaction, which must have begun after RESTORE_LOAD_PRAGMAS. */

@@ -7,6 +7,7 @@
 #include "core/base/clock.h"
 #include "core/base/random.h"
 #include "core/base/str.h"
+#include "core/sql/client_commit.h"
 #include "store/client/internal.h"
 
 #include <inttypes.h>
@@ -20,18 +21,6 @@
 /* The statements on client_commit are SQLite's, whatever the session speaks. A table that the postgresql dialect had created
  * would be closed to the sessions of the other one. */
 #define DIALECT_SQL "SET LOCAL mha.dialect = 'sqlite'"
-#define CREATE_SQL                                                                                                             \
-	"CREATE TABLE IF NOT EXISTS client_commit (key TEXT PRIMARY KEY, is_applied INTEGER NOT NULL, at INTEGER NOT NULL) "   \
-	"WITHOUT ROWID"
-/* Rows of programs that ended in between, a day old. By the store's clock: those of its clients may be a day apart. That
- * clock may jump too, and a missing row reads as "not applied", so the newest rows always stay. */
-#define TIDY_SQL                                                                                                               \
-	"DELETE FROM client_commit WHERE at < unixepoch() - 86400 AND at < (SELECT at FROM client_commit "                     \
-	"WHERE at < unixepoch() - 86400 ORDER BY at DESC LIMIT 1 OFFSET 10000)"
-#define APPLY_SQL  "INSERT INTO client_commit (key, is_applied, at) VALUES (?, 1, unixepoch())"
-#define FORGET_SQL "DELETE FROM client_commit WHERE key = ?"
-#define BAR_SQL    "INSERT INTO client_commit (key, is_applied, at) VALUES (?, 0, unixepoch()) ON CONFLICT (key) DO NOTHING"
-#define LOOK_SQL   "SELECT is_applied FROM client_commit WHERE key = ?"
 
 /* A number, which no session's settings can word differently. */
 #define SERVER_SQL "(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint"
@@ -73,7 +62,9 @@ static void make_key(char *buf, size_t size)
 
 int commit_prepare(struct mha *m)
 {
-	static const mha_statement statements[] = {{DIALECT_SQL, NULL, 0}, {CREATE_SQL, NULL, 0}, {TIDY_SQL, NULL, 0}};
+	static const mha_statement statements[] = {{DIALECT_SQL, NULL, 0},
+	                                           {CLIENT_COMMIT_CREATE, NULL, 0},
+	                                           {CLIENT_COMMIT_TIDY, NULL, 0}};
 	int rc;
 
 	if (!m->options.is_certain || m->options.group != NULL)
@@ -98,7 +89,7 @@ static int judge(const char *fate)
 static int ask_store(struct session *s, const struct proof *p, int64_t deadline_ms, PGresult **ret)
 {
 	const mha_value key = mha_text(p->key);
-	const mha_statement bar = {BAR_SQL, &key, 1}, look = {LOOK_SQL, &key, 1};
+	const mha_statement bar = {CLIENT_COMMIT_BAR, &key, 1}, look = {CLIENT_COMMIT_LOOK, &key, 1};
 	const struct run first = {&bar, 1, 0, deadline_ms, false}, second = {&look, 1, 0, deadline_ms, false};
 	int rc = session_do(s, "SET mha.dialect = 'sqlite'", deadline_ms, NULL);
 
@@ -179,10 +170,10 @@ static struct list make_list(const struct session *s, const struct run *r, bool 
 		l.items[l.count++] = r->statements[i];
 	if (has_key) {
 		add(&l, DIALECT_SQL, NULL, 0);
-		add(&l, APPLY_SQL, &keys[0], 1);
+		add(&l, CLIENT_COMMIT_APPLY, &keys[0], 1);
 	}
 	if (has_key && s->last_key[0] != '\0')
-		add(&l, FORGET_SQL, &keys[1], 1);
+		add(&l, CLIENT_COMMIT_FORGET, &keys[1], 1);
 	if (has_key) /* the dialect words the error of a deferred constraint */
 		add(&l, "SET LOCAL mha.dialect = DEFAULT", NULL, 0);
 	return l;

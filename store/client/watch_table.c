@@ -97,6 +97,8 @@ static bool catch_up(struct mha_subscription *s)
 	for (int row = 0; is_complete && row < PQntuples(res); row++) {
 		const char *table = PQgetvalue(res, row, 1);
 
+		if (PQgetisnull(res, row, 1)) /* the user may not read that table */
+			continue;
 		if (strcmp(s->table, "*") == 0 || sqlite3_stricmp(s->table, table) == 0)
 			take(s, strtoll(PQgetvalue(res, row, 0), NULL, 10), table);
 	}

@@ -12,6 +12,7 @@
 #include "core/config/secret.h"
 #include "core/link/message.h"
 #include "core/records/txn.h"
+#include "core/sql/audit_trim.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,6 @@
 #define WRITE_MS      5000
 #define READ_MS       3000
 #define COMPLETE_MS   600000 /* so long after a request came its outcome is tried to be written */
-#define KEEP_ROWS     "10000"
 #define DEFAULT_LIMIT 50
 #define MAX_LIMIT     1000
 
@@ -141,7 +141,7 @@ bool audit_begin(struct http_request *r)
 		e = add_entry(r);
 	credential_require(r, &b);
 	add_row(e, &b);
-	buf_puts(&b, "DELETE FROM audit WHERE id <= (SELECT max(id) FROM audit) - " KEEP_ROWS);
+	buf_puts(&b, AUDIT_TRIM_SQL);
 	records_query(b.data, WRITE_MS, written, e);
 	return false;
 }

@@ -17,7 +17,7 @@
 	"name|role|node|to|from|force|at|on|address|key|value|right|ttl_s|days|database|serial|check|base|id|level|restore|"   \
 	"group|engine|port|durability|on_failure|owner|expression|rate|preview|failure_domain|peer_port|raft_port|sql_port|"   \
 	"overlap_s|renew"
-#define FILTERED_FIELDS "restore|target|vips|settings|set|config|repository"
+#define FILTERED_FIELDS "restore|target|vips|settings|set|config|repository|tables"
 
 /* Of NAME=VALUE, the name remains. Refused requests are recorded too, so an address may have a password. */
 static json_t *filter_text(const char *text)

@@ -7,6 +7,7 @@
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/drop.h"
 #include "store/frontend/ddl/enums.h"
+#include "store/frontend/ddl/grant_plan.h"
 #include "store/frontend/ddl/planner.h"
 #include "store/frontend/ddl/rebuild.h"
 #include "store/frontend/ddl/sequence.h"
@@ -77,6 +78,8 @@ static const struct {
         {"DROP TRIGGER", "DROP TRIGGER", drop_trigger, true},
         {"TRUNCATE", "TRUNCATE TABLE", drop_rows, false},
         {"COMMENT ON", "COMMENT", comment_on, true},
+        {"GRANT", "GRANT", grant_plan_grant, true},
+        {"REVOKE", "REVOKE", grant_plan_revoke, true},
         {"LOCK", "LOCK TABLE", transactional_lock, false},
         {"SET CONSTRAINTS", "SET CONSTRAINTS", transactional_set_constraints, false},
 };
@@ -161,15 +164,15 @@ static bool is_sqlites_create(struct words w, bool is_postgresql)
 
 bool ddl_plan_is_wanted(const struct shadow *sh, const char *sql, size_t len, bool is_postgresql)
 {
-	static const char *const always[] = {"TRUNCATE", "COMMENT", "LOCK", "SET"}, *const verbs[] = {"CREATE", "ALTER",
-	                                                                                              "DROP"};
+	static const char *const always[] = {"TRUNCATE", "COMMENT", "LOCK", "SET", "GRANT", "REVOKE"};
+	static const char *const verbs[] = {"CREATE", "ALTER", "DROP"};
 	static const char *const droppable[] = {"INDEX", "VIEW", "TRIGGER"}, *const for_drop[] = {"CASCADE", "RESTRICT", "ON"};
 	struct words w = {token_next_solid(sql, sql + len), sql + len};
 
 	if (is_postgresql && words_eat(&w, "VACUUM"))
 		return w.t.kind != TOKEN_END && !token_is_symbol(&w.t, ';');
 	if (!token_is_one_of(&w.t, verbs, 3))
-		return token_is_one_of(&w.t, always, 4);
+		return token_is_one_of(&w.t, always, countof(always));
 	w.end = token_statement_end(sql, w.end);
 	if (words_eat(&w, "CREATE"))
 		return !is_sqlites_create(w, is_postgresql);
@@ -186,7 +189,7 @@ bool ddl_plan_is_wanted(const struct shadow *sh, const char *sql, size_t len, bo
 /* An expression can become part of a step, where the functions of script.h exist and no authorizer is asked. */
 static bool calls_script_function(struct planner *p, struct words w)
 {
-	static const char *const names[] = {"mha_script", "mha_delete", "mha_nextval", "mha_setval"};
+	static const char *const names[] = {"mha_script", "mha_delete", "mha_nextval", "mha_setval", "mha_grant"};
 	struct token next = token_after(&w.t, w.end);
 	const char *name;
 
@@ -221,7 +224,7 @@ static int refuse_statement(struct planner *p)
 		return planner_syntax_error(p);
 	if (planner_eat(p, "DEFAULT PRIVILEGES"))
 		return planner_refuse(p, "ALTER DEFAULT PRIVILEGES",
-		                      "Privileges apply to a whole database. pg_dump --no-privileges leaves them out.");
+		                      "Run GRANT after CREATE TABLE. pg_dump --no-privileges leaves it out.");
 	sqlerr_set(p->e, "0A000", "%.*s %.*s is not supported", (int)verb.len, verb.at, (int)p->w.t.len, p->w.t.at);
 	sqlerr_hint(p->e, "The store has tables, indexes, views, enums, and triggers in SQLite's syntax. For more, use a "
 	                  "PostgreSQL group.");
@@ -288,4 +291,6 @@ void ddl_plan_done(struct ddl_plan *plan)
 	buf_done(&plan->sql);
 	buf_done(&plan->tables);
 	buf_done(&plan->advice);
+	needs_done(&plan->needs);
+	json_decref(plan->grant);
 }

@@ -30,6 +30,8 @@ struct ddl_plan {
 	/* Of a script: */
 	struct buf tables; /* that it writes (store/dq/names.h) */
 	struct buf advice; /* for a table that is too large to be rebuilt */
+	struct needs needs;
+	json_t *grant; /* grant_plan.h */
 	bool is_ddl, is_secret, is_nowait;
 };
 

@@ -4,6 +4,7 @@
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/identity.h"
 #include "store/frontend/ddl/name_case.h"
+#include "store/frontend/text/grant.h"
 
 #include <string.h>
 
@@ -180,8 +181,10 @@ int drop_rows(struct planner *p)
 			return ERR_SQL;
 		planner_step(p, "run", planner_format(p, "DELETE FROM \"%w\"", def_text(object, "name")), NULL);
 		planner_note_written(p, def_text(object, "name"));
+		needs_add(&p->out->needs, p->in->shadow, def_text(object, "name"), PRIVILEGE_TRUNCATE);
 		if (restarts)
 			identity_restart(planner_def(object));
 	}
+	p->out->needs.is_complete = !restarts; /* in PostgreSQL, only the owner restarts a sequence */
 	return names != NULL ? ERR_OK : ERR_SQL;
 }

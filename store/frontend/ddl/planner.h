@@ -45,7 +45,7 @@ const char *planner_expression(struct planner *p, const char *stop);
 
 /* An optional CASCADE (true) or RESTRICT. */
 bool planner_eat_cascade(struct planner *p);
-/* OWNER TO role changes nothing: privileges apply to the whole database. */
+/* OWNER TO role changes nothing: tables have no owners. */
 bool planner_eat_owner(struct planner *p);
 
 /* Read what IF [NOT] EXISTS leaves undone. `read` plans it for a table that has every column, and the plan is discarded. Only

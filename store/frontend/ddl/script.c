@@ -1,9 +1,12 @@
 #include "store/frontend/ddl/script.h"
 
+#include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/sql/token.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/text/ddl.h"
+#include "store/frontend/text/grant.h"
 #include "store/frontend/text/table_def.h"
 #include "store/shim/memory_limit.h"
 #include "store/shim/size_limit.h"
@@ -104,15 +107,11 @@ static void set_bare(sqlite3 *db, bool is_bare)
 	sqlite3_db_config(db, SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, (int)is_bare, NULL);
 }
 
-/* The procedure that SQLite documents under ALTER TABLE. The last query makes it parse the result. The version is
- * set after the reset, which would make SQLite forget that a rollback must discard the parsed schema. */
-static bool edit(sqlite3_context *ctx, const char *name, const char *sql)
+/* With reload(), the procedure that SQLite documents under ALTER TABLE. */
+static bool store_definition(sqlite3_context *ctx, const char *name, const char *sql)
 {
 	sqlite3 *db = sqlite3_context_db_handle(ctx);
-	struct answer version, none;
-
-	if (!query(ctx, "PRAGMA schema_version", &version))
-		return false;
+	struct answer none;
 
 	sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
 	bool is_updated = query_taken(ctx,
@@ -120,14 +119,27 @@ static bool edit(sqlite3_context *ctx, const char *name, const char *sql)
 	                                              sql, name),
 	                              &none);
 	sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 0, NULL);
-	if (!is_updated)
-		return false;
+	return is_updated;
+}
 
+/* The last query makes SQLite parse the result. The version is set after the reset, which would make SQLite forget that a
+ * rollback must discard the parsed schema. */
+static bool reload(sqlite3_context *ctx)
+{
+	struct answer version, none;
+
+	if (!query(ctx, "PRAGMA schema_version", &version))
+		return false;
 	if (!query(ctx, "PRAGMA writable_schema = RESET", &none))
 		return false;
 	if (!query_taken(ctx, sqlite3_mprintf("PRAGMA schema_version = %lld", (long long)version.value + 1), &none))
 		return false;
 	return query(ctx, "SELECT 1 FROM sqlite_master", &none);
+}
+
+static bool edit(sqlite3_context *ctx, const char *name, const char *sql)
+{
+	return store_definition(ctx, name, sql) && reload(ctx);
 }
 
 static bool run_step(sqlite3_context *ctx, const json_t *step)
@@ -277,6 +289,70 @@ static void delete_function(sqlite3_context *ctx, int, sqlite3_value **args)
 		sqlite3_result_int(ctx, 1);
 }
 
+/* --- privileges --- */
+
+/* Adds the table's new definition to `changed`, unless it stays as it is. */
+static void change_grants(const json_t *change, const char *name, const char *sql, json_t *changed)
+{
+	const json_t *ids = json_object_get(change, "ids");
+	unsigned privileges = (unsigned)object_number(change, "privileges");
+	bool is_grant = json_is_true(json_object_get(change, "is_grant"));
+	json_auto_t *grants = grant_read(sql);
+	AUTO(buf_done) struct buf text = {};
+
+	if (grants == NULL)
+		grants = json_object();
+	for (size_t i = 0; i < json_array_size(ids); i++) {
+		int64_t id = json_integer_value(json_array_get(ids, i));
+		unsigned held = grant_of(grants, id);
+
+		grant_set(grants, id, is_grant ? held | privileges : held & ~privileges);
+	}
+	grant_write(&text, sql, grants);
+	if (strcmp(text.data, sql) != 0)
+		def_set(changed, name, text.data);
+}
+
+static bool list_changed_grants(sqlite3_context *ctx, const char *argument, json_t *changed)
+{
+	static const char sql[] = "SELECT name, sql FROM sqlite_master WHERE type IN ('table', 'view')"
+	                          " AND name IN (SELECT value FROM json_each(?, '$.tables'))";
+	json_auto_t *change = json_loads(argument, 0, NULL);
+	sqlite3_stmt *stmt = NULL;
+	int rc;
+
+	if (sqlite3_prepare_v2(sqlite3_context_db_handle(ctx), sql, -1, &stmt, NULL) != SQLITE_OK)
+		return fail_nested(ctx, NULL);
+	sqlite3_bind_text(stmt, 1, argument, -1, SQLITE_STATIC);
+	while ((rc = sqlite3_step(stmt)) == SQLITE_ROW) {
+		const char *name = (const char *)sqlite3_column_text(stmt, 0), *text = (const char *)sqlite3_column_text(stmt, 1);
+
+		if (name == NULL || text == NULL) /* out of memory */
+			break;
+		change_grants(change, name, text, changed);
+	}
+	if (rc != SQLITE_DONE)
+		return fail_nested(ctx, stmt);
+	sqlite3_finalize(stmt);
+	return true;
+}
+
+static void grant_function(sqlite3_context *ctx, int, sqlite3_value **args)
+{
+	json_auto_t *changed = json_object();
+	const char *name;
+	json_t *sql;
+
+	if (!is_in_transaction(ctx) || !list_changed_grants(ctx, (const char *)sqlite3_value_text(args[0]), changed))
+		return;
+	json_object_foreach(changed, name, sql) {
+		if (!store_definition(ctx, name, json_string_value(sql)))
+			return;
+	}
+	if (json_object_size(changed) > 0)
+		(void)reload(ctx);
+}
+
 /* --- sequences: the counters of AUTOINCREMENT --- */
 
 static bool read_highest_key(sqlite3_context *ctx, const unsigned char *table, struct answer *ret)
@@ -388,6 +464,7 @@ void script_add_functions(sqlite3 *db)
 
 	sqlite3_create_function(db, "mha_script", 2, flags, NULL, script_function, NULL, NULL);
 	sqlite3_create_function(db, "mha_delete", 2, flags, NULL, delete_function, NULL, NULL);
+	sqlite3_create_function(db, "mha_grant", 1, flags, NULL, grant_function, NULL, NULL);
 	sqlite3_create_function(db, "mha_nextval", 1, flags, NULL, nextval_function, NULL, NULL);
 	sqlite3_create_function(db, "mha_setval", 2, flags, NULL, setval_function, NULL, NULL);
 	sqlite3_create_function(db, "mha_setval", 3, flags, NULL, setval_function, NULL, NULL);

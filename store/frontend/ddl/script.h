@@ -16,6 +16,7 @@
  *       skip          the number of steps that either replaces
  *   mha_nextval(table), mha_setval(table, value [, is_called])
  *   mha_delete(table, rowids) rowids is a JSON array
+ *   mha_grant(change)         a JSON object with is_grant, privileges (text/grant.h), tables, and the users' ids
  *
  * A failed script is half done: the caller must roll back. */
 #ifndef STORE_FRONTEND_SCRIPT_H

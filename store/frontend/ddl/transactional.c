@@ -1,5 +1,7 @@
 #include "store/frontend/ddl/transactional.h"
 
+#include "store/frontend/text/grant.h"
+
 #include <stdcountof.h>
 
 /* Even an empty script holds the writer's slot until its transaction ends, which excludes all that any mode excludes from
@@ -19,9 +21,12 @@ int transactional_lock(struct planner *p)
 
 		if (planner_require(p, object != NULL ? def_text(object, "name") : name, "table") == NULL)
 			return ERR_SQL;
+		needs_add(&p->out->needs, p->in->shadow, def_text(object, "name"),
+		          PRIVILEGE_UPDATE | PRIVILEGE_DELETE | PRIVILEGE_TRUNCATE); /* as for PostgreSQL's strongest mode */
 	}
 	if (names == NULL)
 		return ERR_SQL;
+	p->out->needs.is_complete = p->out->needs.takes_any = true;
 	if (planner_eat(p, "IN")) {
 		for (i = 0; i < count && !planner_eat(p, modes[i]);)
 			i++;
@@ -64,6 +69,7 @@ int transactional_set_constraints(struct planner *p)
 
 	if (!is_all && names == NULL)
 		return ERR_SQL;
+	p->out->needs.is_complete = true;
 	defers = planner_eat(p, "DEFERRED");
 	if (!defers && !planner_eat(p, "IMMEDIATE"))
 		return planner_syntax_error(p);

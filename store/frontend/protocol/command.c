@@ -117,6 +117,7 @@ static void unwind(struct session *s, size_t depth, bool is_kept)
 {
 	advisory_unwind(s, depth, is_kept && depth > 0);
 	channel_unwind(s, depth, is_kept);
+	audit_unwind(s, depth, is_kept);
 }
 
 void command_end_tx(struct session *s, bool is_committed)

@@ -6,6 +6,7 @@
 #include "store/frontend/protocol/connection.h"
 #include "store/frontend/protocol/copy.h"
 #include "store/frontend/protocol/copy_internal.h"
+#include "store/frontend/session/right.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/statement/literal.h"
@@ -205,7 +206,8 @@ static void prepared_again_cb(struct session *s, const struct sqlerr *e)
 static void inserted_cb(struct session *s, const struct sqlerr *e)
 {
 	static char savepoint[] = "SAVEPOINT mha_copy";
-	static const struct statement st = {.kind = STATEMENT_SQL, .sql = savepoint, .tag = "SAVEPOINT"};
+	static const struct statement st = {.kind = STATEMENT_SQL, .sql = savepoint,
+	                                    .tag = "SAVEPOINT", .info.needs.is_complete = true};
 	struct exec_input in = {.st = &st, .sink = &s->out};
 	struct copy *c = s->command.copy;
 
@@ -483,6 +485,11 @@ static void checked_cb(struct session *s, const struct sqlerr *e)
 	struct copy *c = s->command.copy;
 	struct sqlerr own = SQLERR_INIT;
 
+	if (e == NULL && right_may_be_outdated(s, &s->command.inner) && right_check(s, &s->command.inner, &own) != ERR_OK &&
+	    schema_retry(s, &s->command.inner)) {
+		prepare_insert(s, checked_cb);
+		return;
+	}
 	if (e == NULL && check_and_find_types(s, &own) != ERR_OK)
 		e = &own;
 	if (e != NULL) {

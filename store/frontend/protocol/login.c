@@ -102,7 +102,7 @@ static bool is_expired(const struct role *role)
 /* Of a session to which role_apply has given its privileges. */
 static bool has_privileges(const struct session *s)
 {
-	return s->right != RIGHT_NONE;
+	return s->right != RIGHT_NONE || s->table_privileges != 0;
 }
 
 /* The same checks as at a login, apart from the password itself. */

@@ -1,5 +1,6 @@
 #include "store/frontend/protocol/role_run.h"
 
+#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/try.h"
 #include "store/frontend/session/role.h"
@@ -84,6 +85,9 @@ static void add_number(struct role_change *w, bool is_given, int64_t n)
 /* The limit of is_within_reach once more, in the statement itself: the user may have changed since it was read. */
 #define WITHIN_REACH " AND (?2 OR (is_superuser = 0 AND mha_right = 0))"
 
+/* Privileges on tables name a user by its rowid. SQLite would give that of a dropped user to the next one. */
+#define NEW_ID "random() & 0x1fffffffffffffff | 0x2000000000000000"
+
 static void fill_role(const struct role_command *c, const char *verifier, struct role_change *w)
 {
 	bool is_new = c->verb == ROLE_CREATE;
@@ -121,9 +125,9 @@ static void fill(const struct session *s, const struct role_command *c, const ch
 		                      "is_superuser = coalesce(?5, is_superuser), connection_limit = coalesce(?6, "
 		                      "connection_limit), "
 		                      "valid_until = coalesce(?7, valid_until) WHERE name = ?1" WITHIN_REACH
-		                    : "INSERT INTO secret_role (name, verifier, can_login, is_superuser, "
+		                    : "INSERT INTO secret_role (rowid, name, verifier, can_login, is_superuser, "
 		                      "connection_limit, valid_until) "
-		                      "SELECT ?1, ?3, ?4, ?5, ?6, ?7 WHERE ?2 OR ?5 = 0";
+		                      "SELECT " NEW_ID ", ?1, ?3, ?4, ?5, ?6, ?7 WHERE ?2 OR ?5 = 0";
 	}
 }
 
@@ -214,14 +218,19 @@ static int make_verifier(struct role_command *c, char *ret, struct sqlerr *e)
 	return ERR_SQL;
 }
 
-static void write_change(struct session *s, const struct role_command *c)
+static void write_change(struct session *s, const struct sqlerr *failure)
 {
-	struct role_change *w = mem_alloc(sizeof(*w));
 	struct work_for who = {.ws = &s->f->works, .db = &s->f->works.databases[1]};
 	struct sqlerr e = SQLERR_INIT;
 
+	if (failure != NULL) {
+		exec_finish(s, failure);
+		return;
+	}
+
+	struct role_change *w = mem_alloc(sizeof(*w));
 	w->s = s;
-	w->command = *c;
+	w->command = command_of(s);
 	if (make_verifier(&w->command, w->verifier, &e) != ERR_OK) {
 		free(w);
 		exec_finish(s, &e);
@@ -231,6 +240,31 @@ static void write_change(struct session *s, const struct role_command *c)
 	w->st.params = w->params;
 	s->refs++;
 	(void)work_write(&who, &w->st, written_cb, w);
+}
+
+/* Returned. Of a password it tells only that there is one. */
+static json_t *describe(const struct role_command *c)
+{
+	json_t *detail = json_pack("{s:s}", "name", c->name);
+	char until[32] = "infinity";
+
+	if (c->verb >= ROLE_GRANT) {
+		json_object_set_new(detail, "right", json_string(right_name(c->right)));
+		json_object_set_new(detail, "database", json_string(c->database));
+	}
+	if ((c->given & ROLE_PASSWORD) != 0)
+		json_object_set_new(detail, "has_password", json_boolean(c->password[0] != '\0'));
+	if ((c->given & ROLE_LOGIN) != 0)
+		json_object_set_new(detail, "login", json_boolean(c->can_login));
+	if ((c->given & ROLE_SUPERUSER) != 0)
+		json_object_set_new(detail, "superuser", json_boolean(c->is_superuser));
+	if ((c->given & ROLE_LIMIT) != 0)
+		json_object_set_new(detail, "connection_limit", json_integer(c->connection_limit));
+	if (c->valid_until_ms != 0)
+		clock_format_wall(c->valid_until_ms, until);
+	if ((c->given & ROLE_UNTIL) != 0)
+		json_object_set_new(detail, "valid_until", json_string(until));
+	return detail;
 }
 
 static void read_cb(struct session *s, const struct sqlerr *e)
@@ -253,7 +287,7 @@ static void read_cb(struct session *s, const struct sqlerr *e)
 	} else if (c.verb == ROLE_DROP && s->is_role && strcmp(c.name, s->user) == 0) {
 		fail(s, "55006", "the current user cannot be dropped", "Connect as another administrator.");
 	} else {
-		write_change(s, &c);
+		audit_begin(s, describe(&c), is_own_password(s, &c) ? AUDIT_OWN_PASSWORD : AUDIT_IMMEDIATE, write_change);
 	}
 }
 

@@ -11,6 +11,7 @@
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/notify.h"
 #include "store/frontend/session/restoring.h"
+#include "store/frontend/session/right.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/words.h"
 #include "store/frontend/work/news.h"
@@ -217,6 +218,23 @@ static void listen_to(struct session *s)
 	}
 }
 
+static void users_read_cb(struct session *s, const struct sqlerr *e)
+{
+	if (e != NULL)
+		exec_finish(s, e);
+	else
+		listen_to(s);
+}
+
+/* This node may not have heard of the latest GRANT or REVOKE. */
+static void check_and_listen(struct session *s)
+{
+	if (right_reads_all(s) || s->f->roles == NULL || strcasestr(s->op.in.st->sql, NOTIFY_TABLE) == NULL)
+		listen_to(s);
+	else
+		role_read(s, users_read_cb);
+}
+
 /* UNLISTEN *, or of one channel. */
 static void unlisten(struct session *s)
 {
@@ -324,7 +342,7 @@ static void run(struct session *s)
 		dialect_alter(s);
 		break;
 	case STATEMENT_LISTEN:
-		listen_to(s);
+		check_and_listen(s);
 		break;
 	case STATEMENT_UNLISTEN:
 		unlisten(s);

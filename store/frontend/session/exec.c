@@ -8,6 +8,7 @@
 #include "store/frontend/pg/types.h"
 #include "store/frontend/session/confirm.h"
 #include "store/frontend/session/dialect_setting.h"
+#include "store/frontend/session/granting.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/right.h"
 #include "store/frontend/session/schema.h"
@@ -16,6 +17,7 @@
 #include "store/frontend/session/transaction.h"
 #include "store/frontend/session/vacuum.h"
 #include "store/frontend/statement/constraint_error.h"
+#include "store/frontend/text/grant.h"
 #include "store/frontend/value/datetime.h"
 
 #include <stdio.h>
@@ -84,6 +86,7 @@ static void end_statement(struct session *s)
 	s->op.slow_query = NULL;
 	json_decref(s->op.facts);
 	s->op.facts = NULL;
+	buf_done(&s->own_sql);
 	activity_end_statement(&s->activity);
 }
 
@@ -113,6 +116,8 @@ void exec_finish(struct session *s, const struct sqlerr *e)
 		sqlerr_set(&unstable, "40001", "the schema keeps changing: retry the statement");
 		e = &unstable;
 	}
+	if (!s->schema.is_outdated)
+		audit_end_statement(s, e);
 	end_statement(s);
 	if (s->op.is_limited)
 		session_timer_stop(s);
@@ -372,7 +377,9 @@ static void read_committed(struct session *s)
 
 bool exec_may_write(const struct session *s)
 {
-	return (s->is_admin || (s->right >= RIGHT_READWRITE && !s->db->is_system)) && !settings_is_readonly(&s->settings);
+	bool has_privilege = s->right >= RIGHT_READWRITE || (s->table_privileges & PRIVILEGE_WRITES) != 0;
+
+	return (s->is_admin || (has_privilege && !s->db->is_system)) && !settings_is_readonly(&s->settings);
 }
 
 /* The only BEGIN that goes to the leader is BEGIN IMMEDIATE. */
@@ -784,8 +791,10 @@ static void bound_cb(struct session *s, const struct sqlerr *failure)
 	}
 	s->op.in.params = s->op.bound.params;
 	s->op.in.param_count = s->op.bound.count;
-	if (counters_apply(s, &s->op.sql, &e) != ERR_OK)
+	if (counters_apply(s, &s->op.sql, &e) != ERR_OK || right_restrict(s, &e) != ERR_OK)
 		exec_finish(s, &e);
+	else if (s->cancel_text == NULL && s->op.in.st->info.grant != NULL)
+		granting_start(s, run_sql);
 	else if (s->cancel_text == NULL && feature_stores_functions(s))
 		feature_require(s, STORED_FUNCTIONS_SCHEMA, run_sql);
 	else
@@ -794,7 +803,10 @@ static void bound_cb(struct session *s, const struct sqlerr *failure)
 
 static int check_sql(struct session *s, const struct statement *st, struct sqlerr *e)
 {
-	TRY(exec_check(s, st, e));
+	if (exec_check(s, st, e) != ERR_OK) {
+		s->op.is_outdated = strcmp(e->sqlstate, "42501") == 0 && right_may_be_outdated(s, st);
+		return ERR_SQL;
+	}
 	if (misreads_date(s))
 		return datetime_refuse_year_last(e);
 	return ERR_OK;
@@ -896,5 +908,6 @@ void exec_drop(struct session *s)
 	snapshot_close(s);
 	repeat_forget(&s->repeats);
 	transaction_forget(s);
+	audit_forget(s);
 	end_statement(s);
 }

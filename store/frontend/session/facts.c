@@ -1,5 +1,6 @@
 #include "store/frontend/session/facts.h"
 
+#include "store/frontend/session/right.h"
 #include "store/frontend/session/session.h"
 
 #include <netdb.h>
@@ -100,6 +101,12 @@ static struct database *database_of(const struct session *s)
 	return &s->f->works.databases[s->op.facts_step % FRONTEND_DATABASES];
 }
 
+/* As in PostgreSQL, sizes are public and the values of sequences are not. */
+static bool may_know(const struct session *s, const char *table)
+{
+	return strcmp(query_of(s)->key, SHADOW_COUNTERS) != 0 || right_may_read(s, table);
+}
+
 static void ask(struct session *s);
 
 static void rows_cb(void *arg, const struct work_result *r)
@@ -110,7 +117,7 @@ static void rows_cb(void *arg, const struct work_result *r)
 	for (size_t i = 0; r->error == NULL && r->column_count == 2 && i < r->row_count; i++) {
 		const struct dq_value *row = &r->values[2 * i];
 
-		if (row[0].type == DQ_TEXT && row[1].type == DQ_INTEGER)
+		if (row[0].type == DQ_TEXT && row[1].type == DQ_INTEGER && may_know(s, row[0].u.s.data))
 			json_object_set_new(numbers, is_for_each_database(query_of(s)) ? database_of(s)->name : row[0].u.s.data,
 			                    json_integer(row[1].u.i));
 	}

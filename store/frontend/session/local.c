@@ -89,10 +89,38 @@ bool local_is_waiting(const struct session *s)
 	return s->slice.cb == run_sql || s->slice.cb == waited_cb;
 }
 
+/* Without an answer, the users that this node saw last will do. */
+static void users_read_cb(struct session *s, const struct sqlerr *)
+{
+	s->op.is_outdated = s->cancel_text == NULL && !schema_is_current(s);
+	if (s->cancel_text != NULL)
+		local_fail(s, "57014", s->cancel_text);
+	else if (s->op.is_outdated)
+		local_fail(s, "40001", "the schema has changed");
+	else
+		facts_collect(s, collected_cb);
+}
+
+/* A node reads the users only for its own logins, so the catalog may not know a grantee yet. */
+static bool needs_present_users(const struct session *s)
+{
+	static const char *const words[] = {"relacl", "_privilege", "_grants"};
+
+	if (s->f->roles == NULL || s->is_unconfirmed || exec_who(s).is_stale || node_leader(s->f->node)->id == 0)
+		return false;
+	for (size_t i = 0; i < countof(words); i++)
+		if (strcasestr(s->op.sql, words[i]) != NULL)
+			return true;
+	return false;
+}
+
 void local_run_sql(struct session *s)
 {
 	advisory_begin_statement(s);
-	facts_collect(s, collected_cb);
+	if (needs_present_users(s))
+		role_read(s, users_read_cb);
+	else
+		facts_collect(s, collected_cb);
 }
 
 void local_finish(struct session *s, const char *tag)

@@ -3,6 +3,7 @@
 #include "store/db/writer_log.h"
 #include "store/dq/names.h"
 #include "store/frontend/pg/messages.h"
+#include "store/frontend/session/right.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/work/notify_source.h"
 
@@ -11,6 +12,7 @@
 #include <string.h>
 
 #define PENDING_MAX_BYTES ((size_t)64 << 10) /* for one session; beyond, it reads everything again */
+#define HELD_MAX_BYTES    ((size_t)1 << 20)
 #define SENT_MAX_BYTES    ((size_t)16 << 20)
 
 /* --- channels --- */
@@ -18,6 +20,13 @@
 static bool is_table_channel(const char *channel)
 {
 	return strncmp(channel, NOTIFY_TABLE, strlen(NOTIFY_TABLE)) == 0 && channel[strlen(NOTIFY_TABLE)] != '\0';
+}
+
+/* "table:*" is open to all, and leaves out the tables that the session may not read. */
+static bool may_listen(const struct session *s, const char *channel)
+{
+	return !is_table_channel(channel) || strcmp(channel, NOTIFY_TABLE "*") == 0 ||
+	       right_may_read(s, channel + strlen(NOTIFY_TABLE));
 }
 
 static bool is_event_channel(const char *channel)
@@ -76,6 +85,10 @@ bool notify_listen(struct session *s, const char *channel, struct sqlerr *e)
 		sqlerr_hint(e, "Available channels: \"table:<name>\", \"table:*\", " NOTIFY_EVENT " and " NOTIFY_LEADER ".");
 		return false;
 	}
+	if (!may_listen(s, channel)) {
+		right_refuse_reading(s, channel + strlen(NOTIFY_TABLE), e);
+		return false;
+	}
 	names_add(&s->listening.channels, channel);
 	if (strcmp(channel, NOTIFY_LEADER) == 0)
 		s->listening.has_leader_news = true; /* who leads now */
@@ -92,8 +105,10 @@ void notify_unlisten(struct session *s, const char *channel)
 			names_add(&left, c);
 	buf_done(&s->listening.channels);
 	s->listening.channels = left;
-	if (left.len == 0)
+	if (left.len == 0) {
 		buf_done(&s->listening.pending);
+		buf_done(&s->listening.held);
+	}
 	if (channel == NULL)
 		buf_done(&s->listening.sent);
 }
@@ -190,6 +205,69 @@ static void add_table(struct session *s, uint64_t revision, const char *table)
 	add(s, NOTIFY_TABLE "*", payload);
 }
 
+/* A schema change may have changed who can read the table. */
+static void add_or_hold(struct session *s, uint64_t revision, const char *table)
+{
+	struct buf *held = &s->listening.held;
+
+	if (held->len == 0 && (right_reads_all(s) || role_has_current_privileges(s))) {
+		if (right_may_read(s, table))
+			add_table(s, revision, table);
+		return;
+	}
+	buf_add(held, (const char *)&revision, sizeof(revision));
+	buf_add(held, table, strlen(table) + 1);
+	if (held->len > HELD_MAX_BYTES) {
+		buf_done(held);
+		lose(s);
+	}
+}
+
+static void release_held(struct session *s)
+{
+	struct buf *held = &s->listening.held;
+
+	for (size_t at = 0; at < held->len;) {
+		const char *table = held->data + at + sizeof(uint64_t);
+		uint64_t revision;
+
+		memcpy(&revision, held->data + at, sizeof(revision));
+		if (right_may_read(s, table))
+			add_table(s, revision, table);
+		at += sizeof(revision) + strlen(table) + 1;
+	}
+	buf_done(held);
+}
+
+/* Silence would let the client believe that the table has not changed. */
+static void recheck(struct session *s)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	for (const char *c = names_first(s->listening.channels.data); c != NULL; c = names_next(c)) {
+		if (may_listen(s, c))
+			continue;
+		sqlerr_set(&e, "57P01", "terminating connection because user \"%s\" may no longer listen to \"%s\"", s->user, c);
+		s->protocol->end(s, &e);
+		return;
+	}
+	release_held(s);
+	notify_idle(s);
+}
+
+void notify_recheck(struct frontend *f)
+{
+	struct session *s, *next;
+
+	for (s = TAILQ_FIRST(&f->sessions); s != NULL; s = next) {
+		next = TAILQ_NEXT(s, link);
+		if (s->phase != SESSION_READY || s->listening.channels.len == 0)
+			continue;
+		if (right_reads_all(s) ? s->listening.held.len > 0 : role_has_current_privileges(s))
+			recheck(s);
+	}
+}
+
 void notify_tell(void *arg, const struct change *c)
 {
 	struct frontend *f = arg;
@@ -204,7 +282,7 @@ void notify_tell(void *arg, const struct change *c)
 			lose(s);
 		for (table = names_first(c->tables); table != NULL; table = names_next(table))
 			if (strcmp(table, WRITER_LOG_TABLE) != 0) /* the row that began the log */
-				add_table(s, c->revision, table);
+				add_or_hold(s, c->revision, table);
 		if (c->payload != NULL)
 			add(s, NOTIFY_EVENT, c->payload);
 		notify_idle(s);

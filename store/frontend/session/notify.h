@@ -37,6 +37,7 @@ struct listening {
 	struct buf channels; /* a set of names */
 	struct buf pending;  /* messages that wait for the protocol */
 	struct buf sent;     /* the same for notifications of sessions */
+	struct buf held;     /* changes that wait for the user's privileges: a revision and a table's name, in turn */
 	bool has_leader_news, is_lost;
 };
 
@@ -58,6 +59,10 @@ void notify_idle(struct session *s);
 
 /* Tell the control process. False: it does not listen. */
 bool notify_control(struct frontend *f, const char *payload);
+
+/* The privileges on tables have been read: delivers what waited for them, and closes the sessions that listen to a table which
+ * they may no longer read. */
+void notify_recheck(struct frontend *f);
 
 /* The leader has changed: tell all that listen. */
 void notify_leader(struct frontend *f);

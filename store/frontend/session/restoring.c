@@ -6,6 +6,7 @@
 #include "store/frontend/session/feature.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/session.h"
+#include "store/frontend/text/grant.h"
 #include "store/shim/workers.h"
 
 #include <limits.h>
@@ -158,6 +159,13 @@ static void slot_cb(void *arg, const struct dq_result *result)
 		writer_run(s->restoring->unit, &(struct writer_stmt){.sql = "ROLLBACK"}, unlocked_cb, s);
 }
 
+static void keep_grants(struct buf *out, const char *sql, const char *present)
+{
+	json_auto_t *grants = present != NULL ? grant_read(present) : NULL;
+
+	grant_write(out, sql, grants);
+}
+
 static void start(struct session *s)
 {
 	static const struct writer_stmt forget = {.sql = REPLACE_DROP_RECEIPT, .is_alone = true, .is_ddl = true};
@@ -172,6 +180,7 @@ static void start(struct session *s)
 		r->replace.address = node_local_address(s->f->node);
 		r->replace.node = node_engine(s->f->node);
 		r->replace.tightest_peer = node_status(s->f->node).tightest_peer;
+		r->replace.keep_grants = keep_grants;
 		r->unit = writer_begin(db->writer, slot_cb, s);
 		writer_set_client(r->unit, &(struct writer_client){.label = "store restore"});
 	} else if (r->procedure == COMMIT && !writer_prepare_external(r->unit, r->replace.tables.data, &r->log)) {

@@ -2,10 +2,13 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/config/client_tls.h"
 #include "store/frontend/session/session.h"
+#include "store/frontend/text/grant.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,12 +21,14 @@
 #define RECENT_MS   5000 /* for so long, the leader's answer may be newer than the local copy */
 #define MOCK_SIZE   80
 
-/* The result of one query. */
+/* The result of one query, and of a second one in a store that uses privileges on tables. */
 struct role_set {
 	struct role *list; /* by name */
 	size_t count;
 	char mock[MOCK_SIZE]; /* "": nothing has been read yet */
-	bool requires_tls;
+	bool requires_tls, uses_grants;
+	json_t *grants;                      /* text/grant.h, by the table's name in lower case; nullptr: not read */
+	uint64_t schema_changes, leadership; /* of config, before they were read */
 };
 
 /* The leader, or this node's copy of the database. */
@@ -41,6 +46,7 @@ struct roles {
 	bool is_answering; /* those in reading have their answer; a crowd is told in slices, so that it does not hold up the
 	                      loop */
 	int64_t gives_up_ms;
+	bool is_wanted; /* notifications wait for the next query */
 	bool has_failed;
 	uint64_t failed_leadership; /* (change_count) under which the leader's query last failed */
 	unsigned closed_count;      /* of the two timers */
@@ -122,6 +128,60 @@ void role_apply(struct session *s, const struct role *role)
 
 	s->is_superuser = role->is_superuser;
 	s->right = role->is_superuser ? RIGHT_ADMIN : role->rights[index];
+	s->role_id = role->id;
+	s->table_privileges = s->db->is_system ? 0 : role->table_privileges;
+}
+
+/* --- their privileges on tables --- */
+
+/* Returned. */
+static char *fold(const char *table)
+{
+	char *key = mem_strdup(table);
+
+	for (char *c = key; *c != '\0'; c++)
+		*c = (char)tolower((unsigned char)*c);
+	return key;
+}
+
+unsigned role_privileges_on(const struct session *s, const char *table)
+{
+	if (s->f->roles == nullptr || s->table_privileges == 0)
+		return 0;
+
+	AUTO(free_local) char *key = fold(table);
+	return grant_of(json_object_get(users_of(s)->grants, key), s->role_id);
+}
+
+static bool has_current_schema(const struct frontend *f, const struct role_set *set)
+{
+	return set->schema_changes == f->works.databases[0].schema_changes &&
+	       set->leadership == node_leader(f->node)->change_count;
+}
+
+bool role_has_current_privileges(const struct session *s)
+{
+	struct roles *r = s->f->roles;
+
+	if (r == nullptr)
+		return false;
+	if (has_current_schema(s->f, &r->leader.users))
+		return true;
+	r->is_wanted = true;
+	if (r->leader.job == nullptr)
+		uv_timer_start(&r->leader.timer, timer_cb, 0, 0);
+	return false;
+}
+
+static void sum_up_grants(struct role_set *set)
+{
+	const char *table;
+	json_t *grants;
+
+	json_object_foreach(set->grants, table, grants) {
+		for (size_t i = 0; i < set->count; i++)
+			set->list[i].table_privileges |= grant_of(grants, set->list[i].id);
+	}
 }
 
 /* --- open sessions follow --- */
@@ -137,6 +197,8 @@ static void follow(struct roles *r, const struct role_set *set)
 		next = TAILQ_NEXT(s, link);
 		if (!s->is_role || s->phase != SESSION_READY || users_of(s) != set)
 			continue;
+		if (role != NULL && role->id != s->role_id) /* a new user has the name */
+			role = NULL;
 		if (role != NULL && role->can_login) {
 			role_apply(s, role);
 			continue;
@@ -166,11 +228,24 @@ static enum right right_at(const struct dq_value *v)
 	return n >= RIGHT_NONE && n <= RIGHT_ADMIN ? (enum right)n : RIGHT_NONE;
 }
 
-#define COLUMNS 10
+#define COLUMNS 12
 static const char select_all[] =
         "SELECT l.mock, r.name, r.verifier, r.can_login, r.is_superuser, r.connection_limit, r.valid_until, "
-        "r.config_right, r.mha_right, (SELECT value FROM policy WHERE name = '" CLIENT_TLS_POLICY "') "
-        "FROM secret_login l LEFT JOIN secret_role r ORDER BY r.name";
+        "r.config_right, r.mha_right, (SELECT value FROM policy WHERE name = '" CLIENT_TLS_POLICY "'), r.rowid, "
+        "EXISTS (SELECT 1 FROM schema_version WHERE version = ?) FROM secret_login l LEFT JOIN secret_role r ORDER BY r.name";
+
+#define GRANT_COLUMNS 2
+static const char select_grants[] = "SELECT name, sql FROM sqlite_master WHERE type IN ('table', 'view')"
+                                    " AND instr(sql, '\"" GRANT_MEMBER "\"')";
+
+static void add_grants(struct role_set *set, const struct dq_value *v)
+{
+	AUTO(free_local) char *key = fold(text_at(&v[0]));
+	json_t *grants = grant_read(text_at(&v[1]));
+
+	if (grants != nullptr)
+		json_object_set_new_nocheck(set->grants, key, grants);
+}
 
 static void add_row(struct role_set *set, const struct dq_value *v)
 {
@@ -178,6 +253,7 @@ static void add_row(struct role_set *set, const struct dq_value *v)
 
 	str_copy(set->mock, sizeof(set->mock), text_at(&v[0]));
 	set->requires_tls = strcmp(text_at(&v[9]), "required") == 0;
+	set->uses_grants = number_at(&v[11]) != 0;
 	if (v[1].type != DQ_TEXT) /* there are no users */
 		return;
 	if (set->count % 16 == 0)
@@ -192,11 +268,13 @@ static void add_row(struct role_set *set, const struct dq_value *v)
 	role->valid_until_ms = number_at(&v[6]);
 	role->rights[0] = right_at(&v[7]);
 	role->rights[1] = right_at(&v[8]);
+	role->id = number_at(&v[10]);
 }
 
 static void set_done(struct role_set *set)
 {
 	free(set->list);
+	json_decref(set->grants);
 	*set = (struct role_set){};
 }
 
@@ -217,7 +295,7 @@ static void show_in_catalogs(const struct roles *r, const struct role_set *set)
 	size_t i;
 
 	for (i = 0; i < set->count; i++)
-		list[i] = (struct shadow_role){.name = set->list[i].name, .is_admin = set->list[i].is_superuser};
+		list[i] = (struct shadow_role){set->list[i].name, set->list[i].is_superuser, set->list[i].id};
 	for (i = 0; i < FRONTEND_DATABASES; i++)
 		shadow_set_roles(r->f->works.databases[i].shadow, list, set->count);
 	free(list);
@@ -225,8 +303,9 @@ static void show_in_catalogs(const struct roles *r, const struct role_set *set)
 
 static void take_over(struct roles *r, struct role_source *from)
 {
-	bool is_same = from->read_ms != 0 && has_same_roles(&from->users, &from->next);
+	sum_up_grants(&from->next);
 
+	bool is_same = from->read_ms != 0 && has_same_roles(&from->users, &from->next);
 	set_done(&from->users);
 	from->users = from->next;
 	from->next = (struct role_set){};
@@ -238,14 +317,40 @@ static void take_over(struct roles *r, struct role_source *from)
 	follow(r, &from->users);
 }
 
-/* Returns whether the query has ended. */
-static bool take_rows(struct roles *r, struct role_source *from, const struct work_result *result)
+/* Returns whether a query for them has begun. The leader's answer with the users came behind its news of schema changes. */
+static bool query_grants(struct roles *r, struct role_source *from, work_cb cb)
 {
-	for (size_t i = 0; result->error == NULL && result->column_count == COLUMNS && i < result->row_count; i++)
-		add_row(&from->next, &result->values[i * COLUMNS]);
+	static const struct work_stmt stmt = {.sql = select_grants, .returns_rows = true, .is_readonly = true};
+	struct work_for who = {.ws = &r->f->works, .db = &r->f->works.databases[0], .is_stale = from == &r->local};
+	struct role_set *next = &from->next;
+
+	next->schema_changes = who.db->schema_changes;
+	next->leadership = node_leader(r->f->node)->change_count;
+	if (!next->uses_grants)
+		return false;
+	if (!who.is_stale && from->users.grants != nullptr && has_current_schema(r->f, &from->users)) {
+		next->grants = json_incref(from->users.grants);
+		return false;
+	}
+	next->grants = json_object();
+	from->job = work_read(&who, &stmt, cb, r);
+	return true;
+}
+
+/* Returns whether the queries have ended. cb is the caller. */
+static bool take_rows(struct roles *r, struct role_source *from, const struct work_result *result, work_cb cb)
+{
+	for (size_t i = 0; result->error == NULL && i < result->row_count; i++) {
+		if (result->column_count == COLUMNS)
+			add_row(&from->next, &result->values[i * COLUMNS]);
+		else if (result->column_count == GRANT_COLUMNS)
+			add_grants(&from->next, &result->values[i * GRANT_COLUMNS]);
+	}
 	if (!result->is_last)
 		return false;
 	from->job = nullptr;
+	if (result->error == nullptr && from->next.grants == nullptr && query_grants(r, from, cb))
+		return false;
 	if (result->error == nullptr)
 		take_over(r, from);
 	else
@@ -255,7 +360,8 @@ static bool take_rows(struct roles *r, struct role_source *from, const struct wo
 
 static void start_query(struct roles *r, struct role_source *from, work_cb cb)
 {
-	static const struct work_stmt stmt = {.sql = select_all, .returns_rows = true};
+	static const struct dq_value version = {DQ_INTEGER, .u.i = TABLE_PRIVILEGES_SCHEMA};
+	static const struct work_stmt stmt = {.sql = select_all, .params = &version, .param_count = 1, .returns_rows = true};
 	struct work_for who = {.ws = &r->f->works, .db = &r->f->works.databases[1], .is_stale = from == &r->local};
 
 	from->began_ms = clock_now_ms();
@@ -275,7 +381,9 @@ static void answer(struct roles *r, const struct sqlerr *e)
 		s->role_wait.cb(s, e);
 	}
 	r->is_answering = s != NULL;
-	uv_timer_start(&r->leader.timer, timer_cb, r->is_answering || !TAILQ_EMPTY(&r->asking) ? 1 : FOLLOW_MS, 0);
+
+	bool is_urgent = r->is_answering || !TAILQ_EMPTY(&r->asking) || r->is_wanted;
+	uv_timer_start(&r->leader.timer, timer_cb, is_urgent ? 1 : FOLLOW_MS, 0);
 }
 
 static bool has_role_sessions(const struct roles *r)
@@ -318,12 +426,14 @@ static void leader_rows_cb(void *arg, const struct work_result *result)
 {
 	struct roles *r = arg;
 
-	if (!take_rows(r, &r->leader, result))
+	if (!take_rows(r, &r->leader, result, leader_rows_cb))
 		return;
-	if (result->error != NULL)
+	if (result->error != NULL) {
 		fetch_failed(r, result);
-	else
-		answer(r, NULL);
+		return;
+	}
+	notify_recheck(r->f);
+	answer(r, NULL);
 }
 
 static void fetch(struct roles *r)
@@ -337,6 +447,7 @@ static void fetch(struct roles *r)
 		TAILQ_INSERT_TAIL(&r->reading, s, role_wait.link);
 		s->role_wait.list = &r->reading;
 	}
+	r->is_wanted = false;
 	start_query(r, &r->leader, leader_rows_cb);
 }
 
@@ -395,7 +506,7 @@ static void local_rows_cb(void *arg, const struct work_result *result)
 	int64_t end_ns = clock_now_ns() + SLICE_NS;
 	struct session *s;
 
-	if (!take_rows(r, &r->local, result))
+	if (!take_rows(r, &r->local, result, local_rows_cb))
 		return;
 	while ((s = first_login(r)) != nullptr && fallback_ms(r, s) <= clock_now_ms()) {
 		void (*cb)(struct session *) = s->role_wait.local_cb;

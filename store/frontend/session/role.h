@@ -19,9 +19,11 @@ struct session;
 struct role {
 	char name[ROLE_NAME_SIZE];
 	char verifier[SCRAM_VERIFIER_SIZE];
+	int64_t id; /* its rowid, which no later user gets (role_run.c) */
 	bool can_login, is_superuser;
 	int64_t connection_limit, valid_until_ms;
 	enum right rights[2]; /* in the order of the frontend's databases */
+	unsigned table_privileges; /* that it has on any table of config (text/grant.h) */
 };
 
 /* A session's place among those who wait for the users. */
@@ -57,6 +59,11 @@ const struct role *role_of(const struct session *s);
 const struct role *role_at(const struct session *s, size_t index);
 const char *role_mock_secret(const struct session *s);
 bool role_requires_tls(const struct session *s); /* the policy client_tls, which is read with the users */
+
+/* The privileges of the session's user on a table. They are read with the users. Statements go by their own (shadow/needs.h). */
+unsigned role_privileges_on(const struct session *s, const char *table);
+/* False: the schema has changed since then. They are read again, and notify_recheck() follows. */
+bool role_has_current_privileges(const struct session *s);
 
 /* What a user may do in the session's database. */
 void role_apply(struct session *s, const struct role *role);

@@ -335,6 +335,16 @@ static void remove_rows(struct catalog *c, const char *schema, const char *const
 	buf_done(&sql);
 }
 
+static void update_grants(struct catalog *c)
+{
+	bool has_grants = false;
+
+	for (size_t i = 0; i < c->rows->count && !has_grants; i++)
+		has_grants = c->rows->items[i]->grants != nullptr;
+	if (has_grants || count_rows(c, "SELECT count(*) FROM pg_catalog.mha_grant") > 0)
+		run(c, catalog_grants_sql);
+}
+
 static void update_pg_catalog(struct catalog *c)
 {
 	static const char *const views[] = {"pg_tables",  "pg_statio_all_tables", "pg_views",
@@ -350,6 +360,7 @@ static void update_pg_catalog(struct catalog *c)
 	}
 	add_objects(c, keys);
 	run(c, catalog_sql);
+	update_grants(c);
 }
 
 static void update_information(struct catalog *c)
@@ -443,8 +454,11 @@ bool catalog_is_truth(const char *name, size_t len)
 void catalog_fill_roles(struct catalog *c, const json_t *roles)
 {
 	c->roles = roles;
-	if (c->is_attached)
-		run(c, roles_sql);
+	if (!c->is_attached)
+		return;
+	run(c, roles_sql);
+	if (c->state != CATALOG_OUTDATED)
+		update_grants(c);
 }
 
 void catalog_set_session(struct catalog *c, struct shadow_session *session, const char *sql, size_t len)

@@ -92,6 +92,7 @@ INSERT INTO pg_catalog.pg_tables (schemaname, tablename, tableowner)
 CREATE TABLE pg_catalog.mha_object (oid INTEGER PRIMARY KEY, kind, name COLLATE NOCASE, tbl, sql, notes);
 CREATE TABLE pg_catalog.mha_column (relid INTEGER, attnum INTEGER, name TEXT COLLATE NOCASE, decl, is_notnull, dflt, pk, generated, is_rowid, note,
   PRIMARY KEY (relid, attnum)) WITHOUT ROWID;
+CREATE TABLE pg_catalog.mha_grant (relid INTEGER, grantee TEXT, privilege TEXT, letter, bit, PRIMARY KEY (relid, grantee, privilege)) WITHOUT ROWID;
 CREATE TABLE pg_catalog.mha_sequence (oid INTEGER PRIMARY KEY, name, relid INTEGER, tbl, attnum, attname COLLATE NOCASE, type, start, is_relation, is_serial, note);
 CREATE TABLE pg_catalog.mha_constraint (oid INTEGER PRIMARY KEY, relid INTEGER, n, type, name, columns, info, keys, refid INTEGER, refs, indexid INTEGER);
 CREATE TABLE pg_catalog.mha_index (oid INTEGER PRIMARY KEY, relid INTEGER, name, source, is_unique, is_primary, pred, sql);

@@ -136,6 +136,19 @@ static void needed_right_function(sqlite3_context *ctx, int, sqlite3_value **arg
 		sqlite3_result_int(ctx, right);
 }
 
+/* mha_lists(privileges, privilege): it is among them, without the grant option. */
+static void lists_function(sqlite3_context *ctx, int, sqlite3_value **args)
+{
+	struct words w = words_start(text_of(args[0]), 0);
+	bool is_listed = false;
+
+	do {
+		is_listed |= words_eat(&w, text_of(args[1])) && words_at_item_end(&w);
+		words_skip_item(&w);
+	} while (words_eat_symbol(&w, ','));
+	sqlite3_result_int(ctx, is_listed);
+}
+
 static const struct {
 	const char *name;
 	int args;
@@ -144,6 +157,7 @@ static const struct {
         {"mha_fact", 1, fact_function},
         {"mha_size", 2, size_function},
         {"pg_size_pretty", 1, pretty_function},
+        {"mha_lists", 2, lists_function},
         {"mha_right", 2, right_function},
         {"mha_needed_right", 1, needed_right_function},
 };

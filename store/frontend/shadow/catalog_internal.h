@@ -28,6 +28,7 @@ extern const size_t catalog_table_count;
 
 /* The files of these names. */
 extern const char catalog_base_sql[], catalog_outdated_sql[], catalog_remove_sql[], catalog_sql[], catalog_information_sql[];
+extern const char catalog_grants_sql[];
 
 #define CATALOG_MACROS_MAX 100
 

@@ -32,7 +32,7 @@
 #define DATABASE(x) "coalesce((SELECT datname FROM pg_catalog.pg_database WHERE oid = " x "), " x ")"
 #define ROLE(x)     "coalesce((SELECT rolname FROM pg_catalog.pg_authid WHERE oid = " x "), " x ")"
 
-/* ([user,] object, privileges), and the same with a column before the privileges. Privileges apply to a whole database. */
+/* ([user,] object, privileges), and the same with a column before the privileges. */
 #define OBJECT "iif(?3 IS NULL, ?1, ?2)"
 #define HAS_RIGHT(user, database, privileges)                                                                                  \
 	"SELECT mha_right(" ROLE(user) ", " database ") >= mha_needed_right(" privileges ")"
@@ -40,6 +40,14 @@
 #define IS_USER(role)           role " = coalesce(" USER ", current_user())"
 #define RIGHT_OF(role)          "mha_needed_right(iif(" role " = 'mha', 'CREATE', 'CREATE WITH GRANT OPTION'))"
 #define HAS_PRIVILEGE(database) HAS_RIGHT("iif(?3 IS NULL, NULL, ?1)", database, "coalesce(?3, ?2)")
+
+/* What a user has through privileges on tables. With any of them it can connect, use the schema and read the catalog. */
+#define OR_GRANTED(user, condition)                                                                                            \
+	" OR EXISTS (SELECT 1 FROM pg_catalog.mha_grant WHERE grantee = coalesce(" user ", current_user()) AND " condition ")"
+#define LISTS(privilege) "mha_lists(coalesce(?3, ?2), " privilege ")"
+#define OR_ON_TABLE(user, table, privileges)                                                                                   \
+	OR_GRANTED(user, "relid = regclass(" table ") AND mha_lists(" privileges ", privilege)")                               \
+	OR_GRANTED(user, "regclass(" table ") < 16384 AND mha_lists(" privileges ", 'SELECT')")
 
 /* A missing object gives NULL if it was given by its number, and an error if by its name. */
 #define IF_FOUND(kind, x, rows)                                                                                                \
@@ -161,19 +169,27 @@ static const struct {
         {"inet_server_port", "SELECT mha_fact('server_port')"},
         {"inet_client_addr", "SELECT mha_fact('client_addr')"},
         {"inet_client_port", "SELECT mha_fact('client_port')"},
-        {"has_table_privilege", HAS_PRIVILEGE("current_database()") IF_RELATION("*")},
-        {"has_any_column_privilege", HAS_PRIVILEGE("current_database()") IF_RELATION("*")},
-        {"has_column_privilege", HAS_RIGHT("iif(?4 IS NULL, NULL, ?1)", "current_database()", "coalesce(?4, ?3)")
-                                         IF_FOUND("column", COLUMN,
-                                                  "pg_attribute WHERE attrelid = regclass(iif(?4 IS NULL, ?1, ?2)) AND " COLUMN
-                                                  " IN (attname, attnum)")},
-        {"has_sequence_privilege", HAS_RIGHT("iif(?3 IS NULL, NULL, ?1)", "current_database()",
-                                             "replace(upper(coalesce(?3, ?2)), 'USAGE', 'UPDATE')") IF_RELATION("S")},
-        {"has_schema_privilege",
-         HAS_PRIVILEGE("current_database()") IF_FOUND("schema", OBJECT, "pg_namespace WHERE " OBJECT " IN (oid, nspname)")},
-        {"has_function_privilege",
-         HAS_PRIVILEGE("current_database()") IF_FOUND("function", OBJECT, "pg_proc WHERE oid = " OBJECT)},
-        {"has_database_privilege", HAS_PRIVILEGE(DATABASE(OBJECT))},
+        {"has_table_privilege",
+         HAS_PRIVILEGE("current_database()") OR_ON_TABLE(USER, OBJECT, "coalesce(?3, ?2)") IF_RELATION("*")},
+        {"has_any_column_privilege",
+         HAS_PRIVILEGE("current_database()") OR_ON_TABLE(USER, OBJECT, "coalesce(?3, ?2)") IF_RELATION("*")},
+        {"has_column_privilege",
+         HAS_RIGHT("iif(?4 IS NULL, NULL, ?1)", "current_database()", "coalesce(?4, ?3)")
+                 OR_ON_TABLE(ROLE("iif(?4 IS NULL, NULL, ?1)"), "iif(?4 IS NULL, ?1, ?2)", "coalesce(?4, ?3)")
+                         IF_FOUND("column", COLUMN,
+                                  "pg_attribute WHERE attrelid = regclass(iif(?4 IS NULL, ?1, ?2)) AND " COLUMN
+                                  " IN (attname, attnum)")},
+        {"has_sequence_privilege",
+         HAS_RIGHT("iif(?3 IS NULL, NULL, ?1)", "current_database()", "replace(upper(coalesce(?3, ?2)), 'USAGE', 'UPDATE')")
+                 OR_GRANTED(USER, "relid = (SELECT relid FROM pg_catalog.mha_sequence WHERE oid = regclass(" OBJECT "))"
+                                  " AND " LISTS("CASE privilege WHEN 'INSERT' THEN 'USAGE' WHEN 'SELECT' THEN 'SELECT' ELSE "
+                                                "'NONE' END")) IF_RELATION("S")},
+        {"has_schema_privilege", HAS_PRIVILEGE("current_database()") OR_GRANTED(USER, LISTS("'USAGE'"))
+                                         IF_FOUND("schema", OBJECT, "pg_namespace WHERE " OBJECT " IN (oid, nspname)")},
+        {"has_function_privilege", HAS_PRIVILEGE("current_database()") OR_GRANTED(USER, LISTS("'EXECUTE'"))
+                                           IF_FOUND("function", OBJECT, "pg_proc WHERE oid = " OBJECT)},
+        {"has_database_privilege",
+         HAS_PRIVILEGE(DATABASE(OBJECT)) OR_GRANTED(USER, DATABASE(OBJECT) " = current_database() AND " LISTS("'CONNECT'"))},
         /* No role is a member of another. Whoever may write can change any object, like their owner "mha". */
         {"pg_has_role", "SELECT " IS_USER(ROLE(OBJECT)) " OR mha_right(" USER ", 'config') >= " RIGHT_OF(ROLE(OBJECT))},
         /* Arrays are texts: {a,b}, or "1 2" for the vectors of numbers, whose first element is 0. */

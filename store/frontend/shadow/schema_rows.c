@@ -7,6 +7,7 @@
 #include "core/base/str.h"
 #include "store/frontend/pg/enum_type.h"
 #include "store/frontend/text/ddl.h"
+#include "store/frontend/text/grant.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
@@ -112,11 +113,14 @@ struct schema_row *schema_row_new(int64_t rowid, const char *name, const char *s
 	row->calls_changes_first = row->kind == SCHEMA_TRIGGER && calls_changes_first(sql);
 	if (strncmp(name, ENUM_VIEW, strlen(ENUM_VIEW)) == 0)
 		row->enum_type = note_of_object(sql);
+	if (row->kind == SCHEMA_TABLE || row->kind == SCHEMA_VIEW)
+		row->grants = grant_read(sql);
 	return row;
 }
 
 void schema_row_free(struct schema_row *row)
 {
+	json_decref(row->grants);
 	json_decref(row->enum_type);
 	json_decref(row->listed);
 	json_decref(row->auto_key);

@@ -22,6 +22,7 @@ struct schema_row {
 	bool has_last_id_default;  /* the authorizer does not see the functions of a default */
 	bool calls_changes_first;  /* a trigger that calls changes() before a statement of its own has run */
 	json_t *enum_type;         /* pg/enum_type.h, if it is the view of one */
+	json_t *grants;            /* text/grant.h */
 	json_t *listed, *auto_key; /* kept by objects.c; nullptr until then */
 	UT_hash_handle hh;
 };

@@ -24,6 +24,9 @@
 #include <string.h>
 #include <strings.h>
 
+/* store/sqlite/patches */
+void sqlite3_access_hook(sqlite3 *db, void (*cb)(void *arg, int action, const char *table, const char *database));
+
 /* --- preparing --- */
 
 void shadow_attach_catalog(struct shadow *sh)
@@ -111,7 +114,10 @@ static int compile(struct shadow *sh, const char *sql, size_t len, sqlite3_stmt 
 {
 	struct words w = words_in(sql, len);
 	const char *tail = NULL;
+	int rc;
 
+	needs_done(&sh->needs);
+	sh->needs.is_complete = needs_are_reported(sql, len);
 	sh->is_ddl = sh->is_alone = sh->reads_tables = sh->reads_catalog = sh->uses_local = sh->is_secret = sh->is_refused =
 	        false;
 	sh->needs_catalog = sh->has_effects = sh->fires_triggers = sh->revisits_table = false;
@@ -130,7 +136,10 @@ static int compile(struct shadow *sh, const char *sql, size_t len, sqlite3_stmt 
 		return sqlite3_prepare_v2(sh->db, "ANALYZE main", -1, ret, NULL) == SQLITE_OK ? ERR_OK
 		                                                                              : prepare_error(sh, sql, e);
 	}
-	if (sqlite3_prepare_v2(sh->db, sql, (int)len, ret, &tail) != SQLITE_OK)
+	sqlite3_access_hook(sh->db, shadow_access_cb); /* only now: objects.c sets authorizers with other arguments */
+	rc = sqlite3_prepare_v2(sh->db, sql, (int)len, ret, &tail);
+	sqlite3_access_hook(sh->db, NULL);
+	if (rc != SQLITE_OK)
 		return prepare_error(sh, sql, e);
 	*ret_size = (size_t)(tail - sql);
 	return ERR_OK;
@@ -220,6 +229,8 @@ int shadow_prepare(struct shadow *sh, const char *sql, size_t len, struct shadow
 		info.is_secret = sh->is_secret;
 		info.is_alone = sh->is_alone || sh->is_ddl;
 		info.tables = take_tables(sh);
+		info.needs = sh->needs;
+		sh->needs = (struct needs){};
 		info.param_count = (unsigned)sqlite3_bind_parameter_count(stmt);
 		rc = decide_place(sh, stmt, &info, e);
 		if (rc == ERR_OK && !info.is_local && sqlite3_column_count(stmt) > COLUMN_MAX_COUNT)
@@ -265,6 +276,8 @@ void shadow_info_done(struct shadow_info *info)
 	free(info->tables);
 	free(info->plain_sql);
 	free(info->advice);
+	needs_done(&info->needs);
+	json_decref(info->grant);
 	memset(info, 0, sizeof(*info));
 }
 
@@ -351,7 +364,8 @@ void shadow_set_roles(struct shadow *sh, const struct shadow_role *roles, size_t
 
 	for (i = 0; i < count; i++)
 		if (strcmp(roles[i].name, "mha") != 0)
-			json_array_append_new(list, json_pack("[s, b]", roles[i].name, roles[i].is_admin));
+			json_array_append_new(list, json_pack("[s, b, I]", roles[i].name, roles[i].is_admin,
+			                                      (json_int_t)roles[i].id));
 	sh->is_trusted = true;
 	if (sh->catalog != NULL)
 		catalog_fill_roles(sh->catalog, list);
@@ -471,6 +485,7 @@ void shadow_free(struct shadow *sh)
 	relation_forget_all(sh);
 	shadow_disconnect(sh);
 	buf_done(&sh->tables);
+	needs_done(&sh->needs);
 	schema_rows_done(sh->rows);
 	free(sh->rows);
 	json_decref(sh->facts.enums);

@@ -8,6 +8,7 @@
 #include "store/dq/dq.h"
 #include "store/frontend/pg/settings.h"
 #include "store/frontend/pg/sqlstate.h"
+#include "store/frontend/shadow/needs.h"
 #include "store/shim/column.h"
 
 #include <jansson.h>
@@ -56,6 +57,8 @@ struct shadow_info {
 	enum shadow_slot slot;
 	char *plain_sql; /* the DELETE that runs as a read and a call of mha_delete; returned memory, NULL: none */
 	char *advice;   /* if it copies a table, and that exceeds a limit; the same */
+	struct needs needs;
+	json_t *grant; /* of GRANT and REVOKE on tables (ddl/grant_plan.h); NULL: it is neither */
 	unsigned param_count;
 	struct shadow_column *columns;
 	size_t column_count;
@@ -143,6 +146,7 @@ int shadow_run(struct shadow *sh, const struct shadow_call *call, shadow_row_cb 
 struct shadow_role {
 	const char *name;
 	bool is_admin;
+	int64_t id;
 };
 void shadow_set_roles(struct shadow *sh, const struct shadow_role *roles, size_t count);
 

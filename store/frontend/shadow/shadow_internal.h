@@ -28,7 +28,7 @@ struct shadow {
 	uint64_t epoch;
 	uint32_t version;
 	struct schema_rows *rows;
-	json_t *roles; /* [[name, is_admin], ...] */
+	json_t *roles; /* [[name, is_admin, id], ...] */
 	struct catalog *catalog;
 	struct relation_entry *relations; /* that have been looked up (relation.h) */
 	struct schema_facts facts;
@@ -38,6 +38,7 @@ struct shadow {
 	bool is_refused, has_effects, fires_triggers, revisits_table;
 	unsigned uses;     /* enum shadow_use */
 	struct buf tables; /* written; a set of names */
+	struct needs needs;
 	char function[64]; /* one that only the shadow has */
 	struct guard_refusal refusal;
 };
@@ -54,5 +55,8 @@ void shadow_guard(struct shadow *sh);
 
 /* SQLite's authorizer, arg is the shadow: notes what a statement touches, and refuses what nobody may do. */
 int shadow_authorize_cb(void *arg, int action, const char *a, const char *b, const char *database, const char *trigger);
+
+/* SQLite's access hook, with the same arg. It misses no table, which the authorizer does. */
+void shadow_access_cb(void *arg, int action, const char *table, const char *database);
 
 #endif

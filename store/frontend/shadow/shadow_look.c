@@ -4,6 +4,7 @@
 #include "store/dq/names.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/shadow/session_functions.h"
+#include "store/frontend/text/grant.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -58,6 +59,8 @@ static void note_action(struct shadow *sh, int action, const char *a, const char
 		note_read(sh, a, database);
 		break;
 	case SQLITE_FUNCTION:
+		if (b != NULL && needs_miss_function(b))
+			sh->needs.is_complete = false;
 		if (b != NULL && session_functions_use(b) != 0) {
 			sh->uses |= session_functions_use(b);
 			sh->needs_catalog |= (sh->uses & (USES_SEQUENCE | USES_NEXTVAL)) != 0; /* to find the sequence */
@@ -167,4 +170,21 @@ int shadow_authorize_cb(void *arg, int action, const char *a, const char *b, con
 		return SQLITE_OK;
 	sh->is_refused = true;
 	return SQLITE_DENY;
+}
+
+void shadow_access_cb(void *arg, int action, const char *table, const char *database)
+{
+	static const unsigned privileges[] = {[SQLITE_READ] = PRIVILEGE_SELECT,
+	                                      [SQLITE_INSERT] = PRIVILEGE_INSERT,
+	                                      [SQLITE_UPDATE] = PRIVILEGE_UPDATE,
+	                                      [SQLITE_DELETE] = PRIVILEGE_DELETE};
+	struct shadow *sh = arg;
+
+	if (sh->is_trusted)
+		return;
+	sh->is_secret |= is_secret_name(table);
+	if (action == SQLITE_READ)
+		note_read(sh, table, database);
+	if (!is_catalog(database))
+		needs_add(&sh->needs, sh, table, privileges[action]);
 }

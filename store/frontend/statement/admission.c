@@ -72,7 +72,8 @@ int admission_check_verb(const char *sql, const struct token *first, struct sqle
 {
 	static const char *const verbs[] = {"SELECT",  "INSERT",  "UPDATE", "DELETE",  "WITH",    "VALUES",   "TABLE", "MERGE",
 	                                    "REPLACE", "CREATE",  "ALTER",  "DROP",    "COMMENT", "TRUNCATE", "LOCK",  "SET",
-	                                    "VACUUM",  "ANALYZE", "PRAGMA", "REINDEX", "EXPLAIN", "ATTACH",   "DETACH"};
+	                                    "VACUUM",  "ANALYZE", "PRAGMA", "REINDEX", "EXPLAIN", "ATTACH",   "DETACH", "GRANT",
+	                                    "REVOKE"};
 
 	if (token_is_symbol(first, '(') || token_is_one_of(first, verbs, countof(verbs)))
 		return ERR_OK;

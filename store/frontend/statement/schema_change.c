@@ -40,7 +40,10 @@ static int describe(struct shadow *sh, struct ddl_plan *plan, struct shadow_info
 	                             .slot = plan->is_nowait ? SLOT_NOWAIT : SLOT_HELD,
 	                             .tables = take(&plan->tables),
 	                             .advice = take(&plan->advice),
+	                             .needs = plan->needs,
+	                             .grant = json_incref(plan->grant),
 	                             .epoch = shadow_epoch(sh)};
+	plan->needs = (struct needs){};
 	return ERR_OK;
 }
 

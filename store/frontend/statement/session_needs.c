@@ -2,6 +2,7 @@
 
 #include "store/dq/names.h"
 #include "store/frontend/shadow/objects.h"
+#include "store/frontend/statement/stored_calls.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
 
@@ -103,7 +104,9 @@ int session_needs_read(struct shadow *sh, const struct statement_context *cx, co
 	enum shadow_key written;
 	bool overrides;
 
-	if (st->info.is_local || st->info.is_ddl || st->info.slot == SLOT_HELD)
+	if (st->info.is_ddl && !st->info.is_local)
+		return stored_calls_check(sh, st, e);
+	if (st->info.is_local || st->info.slot == SLOT_HELD)
 		return ERR_OK;
 	if (strcmp(st->tag, "INSERT 0") != 0) {
 		st->info.slot = read_locking_clause(w);

@@ -14,6 +14,7 @@
 #include "store/frontend/statement/dialect.h"
 #include "store/frontend/statement/infer.h"
 #include "store/frontend/statement/lease_syntax.h"
+#include "store/frontend/statement/privileges.h"
 #include "store/frontend/statement/quoted_names.h"
 #include "store/frontend/statement/schema_change.h"
 #include "store/frontend/statement/session_needs.h"
@@ -481,6 +482,7 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 			statement_done(&st);
 			return ERR_SQL;
 		}
+		privileges_read(first.at, stop, &st);
 		st.info.schema = shadow_version(sh);
 	} else {
 		st.sql = copy_text(first.at, (size_t)(stop - first.at));

@@ -246,12 +246,12 @@ static int take_right(struct parser *p, enum right *ret, bool is_grant)
 		return ERR_OK;
 	}
 	(void)fail(p, "a right");
-	sqlerr_hint(p->e, "The privileges readonly, readwrite and admin apply to a whole database: GRANT readwrite ON DATABASE "
-	                  "config TO joe.");
+	sqlerr_hint(p->e, "A database has the privileges readonly, readwrite and admin: GRANT readwrite ON DATABASE config TO "
+	                  "joe. For a table, write GRANT SELECT ON vm TO joe.");
 	return ERR_SQL;
 }
 
-/* ... ON [TABLE] t, ON SCHEMA s, and the like */
+/* ... ON [TABLE] t, ON SCHEMA s, and the like, which are schema changes */
 static bool has_other_object(struct words w)
 {
 	return words_seek(&w, "ON") && !words_eat(&w, "ON DATABASE") && words_eat(&w, "ON") && w.t.kind != TOKEN_END;
@@ -261,11 +261,6 @@ static int parse_right(struct parser *p, struct role_command *c)
 {
 	int rc;
 
-	if (has_other_object(p->w)) {
-		(void)sqlerr_set(p->e, "0A000", "privileges on tables, sequences and schemas are not supported");
-		sqlerr_hint(p->e, "Use GRANT readwrite ON DATABASE config TO joe. pg_dump --no-privileges leaves them out.");
-		return ERR_SQL;
-	}
 	rc = take_right(p, &c->right, c->verb == ROLE_GRANT);
 	if (rc == ERR_OK)
 		rc = expect(p, "ON");
@@ -302,7 +297,9 @@ bool role_is_statement(const struct token *first, const char *end, const char **
 		if (!token_is_word(first, verbs[i].word))
 			continue;
 		*ret_tag = verbs[i].tag;
-		return verbs[i].verb >= ROLE_GRANT || token_is_word(&second, "ROLE") || token_is_word(&second, "USER");
+		if (verbs[i].verb >= ROLE_GRANT)
+			return !has_other_object((struct words){second, token_statement_end(first->at, end)});
+		return token_is_word(&second, "ROLE") || token_is_word(&second, "USER");
 	}
 	return false;
 }

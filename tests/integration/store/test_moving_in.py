@@ -169,7 +169,7 @@ def test_stored_containment(both):
 
 @pytest.mark.parametrize("sql, feature", [
     ("CREATE SEQUENCE q CYCLE", "CYCLE"), ("CREATE SEQUENCE q MINVALUE 0", "starts below 1"), ("CREATE SEQUENCE q INCREMENT BY -1", "INCREMENT"),
-    ("GRANT SELECT, INSERT ON TABLE public.t TO app", "privileges on tables"), ("REVOKE USAGE ON SCHEMA public FROM PUBLIC", "schemas"),
+    ("GRANT SELECT (a) ON TABLE public.t TO app", "privilege on columns"), ("REVOKE USAGE ON SCHEMA public FROM PUBLIC", "privilege on a schema"),
     ("ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO app", "DEFAULT PRIVILEGES"), ("CREATE INDEX ON t ((name ~ '\\w'))", "regular expression"),
     ("CREATE TABLE n (a date CHECK (a < current_date))", "current date"), ("CREATE TABLE n (a serial, b serial)", "second column")])
 def test_a_refusal_names_the_feature(both, sql, feature):

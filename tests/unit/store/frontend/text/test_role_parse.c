@@ -98,7 +98,6 @@ static void what_is_not_meant_is_refused(void **state)
 	refused("CREATE USER joe VALID UNTIL 'geheim'", "42601");
 	refused("CREATE USER joe VALID UNTIL '2027-01-31 12:00 geheim'", "42601");
 	refused("DROP USER joe, jim", "42601");
-	refused("GRANT readwrite ON vm TO joe", "0A000");
 	refused("GRANT boss TO joe", "42601");
 	refused("GRANT readonly ON DATABASE config TO joe, jim", "42601");
 	refused("GRANT readonly ON DATABASE config TO PUBLIC", "0A000");
