@@ -50,6 +50,7 @@ static int run_text(struct shell *sh, const struct options *o, const char *name,
 {
 	int rc;
 
+	sql_split_convert_line_ends(text);
 	if (source_is_dump(text)) {
 		rc = store_import_dump(sh, o, text, e);
 		return rc == ERR_OK ? rc : err_wrap(e, "%s", name);

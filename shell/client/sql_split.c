@@ -1,6 +1,10 @@
 #include "shell/client/sql_split.h"
 
+#include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/sql/token.h"
+
+#include <string.h>
 
 size_t sql_split_first(const char *text, size_t len)
 {
@@ -21,4 +25,24 @@ bool sql_split_is_empty(const char *text, size_t len)
 		t = token_next_solid(text, end);
 	}
 	return !token_comments(text, end).is_open;
+}
+
+void sql_split_convert_line_ends(char *text)
+{
+	if (strchr(text, '\n') != nullptr || strchr(text, '\r') == nullptr)
+		return;
+
+	AUTO(free_local) char *converted = mem_strdup(text);
+	const char *end = converted + strlen(converted);
+	struct token last = {};
+
+	for (char *at = converted; (at = strchr(at, '\r')) != nullptr;)
+		*at++ = '\n';
+	for (struct token t = token_next(converted, end); t.kind != TOKEN_END;
+	     t = token_next_behind(&last, t.at + t.len, end)) {
+		if (t.kind == TOKEN_SPACE)
+			memcpy(text + (t.at - converted), t.at, t.len);
+		else
+			last = t;
+	}
 }

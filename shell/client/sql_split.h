@@ -12,4 +12,8 @@ size_t sql_split_first(const char *text, size_t len);
 /* Nothing but blanks, comments and ';'. */
 bool sql_split_is_empty(const char *text, size_t len);
 
+/* If a script's lines end with CR alone, changes that to LF, which ends a -- comment. Literals and quoted names stay as they
+ * are. So does a text that has an LF, because a CR in its comments may not be meant as the end of a line. */
+void sql_split_convert_line_ends(char *text);
+
 #endif

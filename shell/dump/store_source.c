@@ -2,11 +2,13 @@
 
 #include "core/base/str.h"
 #include "core/sql/token.h"
+#include "shell/client/sql_split.h"
 #include "shell/dump/store_script.h"
 #include "store/frontend/function/function.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -130,13 +132,23 @@ static int run_statement(sqlite3 *db, const char *sql, bool is_strict, const cha
 	return rc;
 }
 
+/* A dump has the definitions as SQLite has read them, so only the comments between its statements count. */
 static int check_line_ends(const char *text, const char *end, struct err *e)
 {
-	for (struct token t = token_next(text, end); t.kind != TOKEN_END; t = token_next(t.at + t.len, end))
-		if (t.kind == TOKEN_SPACE && token_comments(t.at, end).hides_line)
+	const bool is_dump = source_is_dump(text);
+
+	for (const char *at = text; at < end;) {
+		struct token t = token_next(at, end);
+
+		if (t.kind == TOKEN_SPACE && token_comments(at, end).hides_line)
 			return err_set(e, ERR_SQL,
 			               "a -- comment contains a carriage return without a line feed: end the lines with LF or "
 			               "CR LF");
+		if (is_dump && t.kind != TOKEN_SPACE && !token_is_symbol(&t, ';'))
+			at = token_statement_end(at, end);
+		else
+			at += t.len;
+	}
 	return ERR_OK;
 }
 
@@ -145,8 +157,7 @@ static int load_text(const char *text, bool is_strict, sqlite3 **ret, struct err
 	size_t line = 1;
 	const char *tail = text, *end = text + strlen(text);
 
-	/* A dump has the definitions as SQLite has read them. */
-	if (!source_is_dump(text) && check_line_ends(text, end, e) != ERR_OK)
+	if (check_line_ends(text, end, e) != ERR_OK)
 		return ERR_SQL;
 	if (sqlite3_open(":memory:", ret) != SQLITE_OK)
 		return err_set(e, ERR_NOMEM, "out of memory");
@@ -183,6 +194,40 @@ static int open_database(const char *path, sqlite3 **ret, struct err *e)
 	return script_exec(*ret, "BEGIN", e) == ERR_OK ? check(*ret, e) : ERR_SQL;
 }
 
+static bool begins_like_sql(const char *text, const char *end)
+{
+	static const char *const verbs[] = {"ALTER",  "BEGIN",  "CREATE", "DELETE", "DROP",
+	                                    "INSERT", "PRAGMA", "SELECT", "SET",    "UPDATE"};
+	struct token first = token_next_solid(text, end), second = token_next_solid(first.at + first.len, end);
+
+	for (size_t i = 0; i < countof(verbs); i++)
+		if (token_is_word(&first, verbs[i]))
+			return !token_is_symbol(&second, ',');
+	return first.kind == TOKEN_END;
+}
+
+/* For text that could not be loaded: replaces the error if it is rows of data. */
+static int explain_rows(const char *path, const struct buf *content, struct err *e)
+{
+	const char *end = content->data + content->len, *line = skip_blanks(content->data, end);
+	size_t len = strcspn(line, "\r\n");
+	bool has_columns = strcspn(line, ",;\t") + 1 < len && memchr(line, '(', len) == NULL;
+
+	if (begins_like_sql(content->data, end))
+		return e->code;
+	if (*line == '{' || *line == '[')
+		return err_set(e, ERR_SQL,
+		               "this is JSON, not a SQLite file or SQL text: convert it to CSV, as with `jq -r '.[] | [.a, .b] "
+		               "| "
+		               "@csv'`, create the table, and load it with `psql -c \"\\copy TABLE FROM FILE CSV\"`");
+	if (has_columns || fnmatch("*.[ct]sv", path, FNM_CASEFOLD) == 0)
+		return err_set(e, ERR_SQL,
+		               "this looks like CSV, not a SQLite file or SQL text: create the table, and load it with `psql "
+		               "-c "
+		               "\"\\copy TABLE FROM FILE CSV HEADER\"`");
+	return e->code;
+}
+
 static int open_content(const char *path, const struct buf *content, sqlite3 **ret, struct err *e)
 {
 	if (strcmp(content->data, SQLITE_MAGIC) == 0)
@@ -194,7 +239,10 @@ static int open_content(const char *path, const struct buf *content, sqlite3 **r
 		return err_set(e, ERR_SQL, "the text is encoded in UTF-16: convert it with `iconv -f UTF-16 -t UTF-8`");
 	if (strlen(content->data) != content->len)
 		return err_set(e, ERR_SQL, "neither a SQLite file nor SQL text: it contains a NUL byte");
-	return load_text(content->data, false, ret, e);
+	sql_split_convert_line_ends(content->data);
+	if (load_text(content->data, false, ret, e) != ERR_OK)
+		return explain_rows(path, content, e);
+	return ERR_OK;
 }
 
 int source_open(const char *path, sqlite3 **ret, struct err *e)

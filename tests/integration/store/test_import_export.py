@@ -172,3 +172,33 @@ def test_a_subquery_with_many_equal_column_names(node):  # noqa: F811
             assert c.execute("SELECT * FROM (SELECT id, id, id, id, id, id FROM one)", prepare=prepare).fetchall() == [(1,) * 6]
             node.do("CREATE TABLE other(a); DROP TABLE other")
         c.execute("DROP TABLE one")
+
+
+@pytest.mark.parametrize("command", [("store", "import"), ("sql", "--file")])
+@pytest.mark.parametrize("is_piped", [False, True])
+def test_a_script_with_cr_line_ends_runs(node, shell, tmp_path, command, is_piped):  # noqa: F811
+    script = b"-- it's old\rCREATE TABLE notes( -- one column\rv TEXT);\r/* a\r-- b */ INSERT INTO notes VALUES ('x\r-- y');\r-- the end"
+    (tmp_path / "old.sql").write_bytes(script)
+    done = shell(*command, "-", input=script) if is_piped else shell(*command, tmp_path / "old.sql")
+    assert done.returncode == 0, done.stderr
+    with node.pg3() as c:
+        assert c.execute("SELECT v FROM notes").fetchall() == [("x\r-- y",)]
+    assert b"at line 3" in shell(*command, "-", input=b"BEGIN;\r\rSELECT * FROM nonesuch;\r").stderr
+
+
+@pytest.mark.parametrize("command", [("store", "import"), ("sql", "--file")])
+def test_a_comment_in_a_dump_hides_no_statement(node, shell, command):  # noqa: F811
+    text = b"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE notes(v);\n-- added\rINSERT INTO notes VALUES (1);\nCOMMIT;\n"
+    done = shell(*command, "-", input=text)
+    assert done.returncode != 0 and b"carriage return" in done.stderr and "notes" not in tables(node)
+
+
+@pytest.mark.parametrize("name, text, advice", [
+    ("rows", "id,name\n1,web\n", "CSV HEADER"), ("rows", '\ufeff"id";"name"\r\n1;"web"\r\n', "CSV HEADER"), ("rows", "update\t,id\n", "CSV HEADER"),
+    ("rows", "created\tname\n1\tweb\n", "CSV HEADER"), ("ROWS.CSV", "name\nweb\n", "CSV HEADER"), ("rows", '[\n  {"id": 1}\n]\n', "this is JSON"),
+    ("rows", '{"id": 1}\n{"id": 2}\n', "this is JSON"), ("typo.sql", "CRATE TABLE t (a, b);\n", "syntax error"),
+    ("typo.sql", "CREATE\tTABLE t\n(a, b;\n", "syntax error")])
+def test_rows_of_data_are_refused_with_advice(shell, tmp_path, name, text, advice):
+    (tmp_path / name).write_text(text, encoding="utf-8")
+    done = shell("store", "import", tmp_path / name)
+    assert done.returncode != 0 and advice.encode() in done.stderr

@@ -67,7 +67,7 @@ def test_a_comment_hides_no_line(node, dialect, sql, tmp_path):
     for params in (None, []):
         with trial(node, dialect) as c:
             assert answer(c, sql, params).sqlstate == "42601"
-    (tmp_path / "old.sql").write_text(sql, newline="")
+    (tmp_path / "old.sql").write_text(sql + "\n", newline="")
     for command in (["sql", "--file"], ["store", "import"]):
         assert b"carriage return" in shell(node, *command, tmp_path / "old.sql").stderr
 
