@@ -155,6 +155,9 @@ struct dbd_report {
 	char last_error[192]; /* of the last verb or start that failed; "" after one that worked */
 };
 
+/* Begins the text of a successful DBD_CONFIG_TRY on a running server. The changed settings that only a start applies follow. */
+#define DBD_RESTART_NOTE "settings that need a restart: "
+
 #define DBD_REPLY_BUSY 1 /* the mode of a reply: another verb is in progress */
 
 struct dbd_msg {

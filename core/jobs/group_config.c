@@ -93,6 +93,7 @@ static void take_answer(struct pending *p, int node, const json_t *o)
 		p->asked = 0;
 	} else if (node == q->judge) {
 		q->is_accepted = true;
+		STR_COPY(q->refusal.text, object_text(o, "text"));
 		p->deadline_ms = clock_now_ms() + REPLICAS_MS;
 	}
 	if (p->asked == 0)

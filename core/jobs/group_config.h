@@ -43,7 +43,8 @@ uint64_t group_configs_version(const char *group);
 /* The newest, as drivers read it; "": none. Borrowed until the next one is set. */
 const char *group_configs_text(const char *group);
 
-/* node: who tried it, borrowed. e->code: ERR_OK, or why it is not taken. */
+/* node: who tried it, borrowed. e->code: ERR_OK, or why it is not taken. After a validation, e->text may then be
+ * a DBD_RESTART_NOTE. */
 typedef void (*group_try_cb)(void *arg, const struct err *e, const char *node);
 
 /* Ask the primary's node, else one that is online, and the running replicas. cb comes exactly once,

@@ -99,3 +99,60 @@ unsigned document_scopes(const char *text, char scopes[DOCUMENT_SCOPES_MAX][DOCU
 	}
 	return count;
 }
+
+/* Adds the settings of `from` that `to` lacks, or has with another value. */
+static void add_differences(const char *from, const char *to, json_t *names)
+{
+	char scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE];
+	unsigned count = document_scopes(from, scopes);
+
+	for (unsigned i = 0; i < count; i++) {
+		json_auto_t *own = json_object(), *other = json_object();
+		const char *name;
+		json_t *value;
+
+		document_add_settings(from, scopes[i], own);
+		document_add_settings(to, scopes[i], other);
+		json_object_foreach(own, name, value) {
+			if (!json_equal(value, json_object_get(other, name)))
+				json_object_set(names, name, value);
+		}
+	}
+}
+
+static int list_restarts(struct driver_ctx *ctx, const char *candidate, document_restart_fn *ask, struct buf *ret,
+                         struct err *e)
+{
+	AUTO(buf_done) struct buf current = {};
+	json_auto_t *changed = json_object();
+	const char *name, *separator = "";
+	json_t *value;
+
+	TRY(document_read(ctx, "current", &current, e));
+	add_differences(candidate, current.data, changed);
+	add_differences(current.data, candidate, changed);
+	json_object_foreach(changed, name, value) {
+		bool needs_restart = false;
+
+		TRY(ask(ctx, name, &needs_restart, e));
+		if (!needs_restart)
+			continue;
+		if (ret->len + strlen(name) + sizeof ", , ..." > sizeof ctx->note) {
+			buf_puts(ret, ", ...");
+			break;
+		}
+		buf_printf(ret, "%s%s", separator, name);
+		separator = ", ";
+	}
+	return ERR_OK;
+}
+
+void document_note_restarts(struct driver_ctx *ctx, const char *candidate, document_restart_fn *ask)
+{
+	AUTO(buf_done) struct buf note = {};
+	struct err ignored = ERR_INIT;
+
+	buf_puts(&note, DBD_RESTART_NOTE);
+	if (ctx->server_pid != 0 && list_restarts(ctx, candidate, ask, &note, &ignored) == ERR_OK)
+		STR_COPY(ctx->note, note.data);
+}

@@ -33,4 +33,9 @@ void document_remove_persisted(struct buf *text);
 /* The scopes that have entries, in their order. The first is always "all". Returns their number. */
 unsigned document_scopes(const char *text, char scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE]);
 
+typedef int document_restart_fn(struct driver_ctx *ctx, const char *name, bool *ret_needs_restart, struct err *e);
+/* Set ctx->note to DBD_RESTART_NOTE for the settings in which the candidate differs from the document in effect. If the server
+ * cannot be asked, there is no note. */
+void document_note_restarts(struct driver_ctx *ctx, const char *candidate, document_restart_fn *ask);
+
 #endif

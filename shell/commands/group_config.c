@@ -110,6 +110,7 @@ struct saved {
 	const char *group;
 	int64_t version; /* 0: nothing to wait for */
 	int64_t at_ms;
+	bool is_check; /* nothing is saved */
 };
 
 /* A server that is down or does not respond gets the version later, so only one that reports an error is a failure. */
@@ -149,7 +150,24 @@ static int wait_until_applied(struct shell *sh, const struct options *o, struct 
 	                 .what = "the configuration change"};
 
 	s->at_ms = clock_now_ms();
-	return o->no_wait || s->version == 0 ? ERR_OK : poll_until_finished(sh, &p, e);
+	return o->no_wait || s->is_check || s->version == 0 ? ERR_OK : poll_until_finished(sh, &p, e);
+}
+
+static void print_check(struct shell *sh, const char *group, json_t *reply)
+{
+	static const char *const keys[] = {"name", "from", "to", NULL};
+	const char *restart_for = json_string_value(json_object_get(reply, "restart_for"));
+
+	states_list(&sh->out, reply, "changes", keys);
+	if (restart_for == NULL)
+		shell_say("whether it needs a restart is unknown: the server on %s is stopped, or its node runs an earlier "
+		          "release",
+		          api_string(reply, "tried_on"));
+	else if (restart_for[0] != '\0')
+		shell_say("it needs `mha-shell group restart %s` for: %s", group, restart_for);
+	else
+		shell_say("it needs no restart");
+	shell_say("the change is valid, and was not saved");
 }
 
 /* body is taken. */
@@ -160,6 +178,8 @@ static int change(struct shell *sh, struct saved *s, const char *verb, json_t *b
 	json_t *reply;
 	int rc;
 
+	if (s->is_check)
+		json_object_set_new(body, "check", json_true());
 	rc = api_call(sh, &c, &reply, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -168,6 +188,8 @@ static int change(struct shell *sh, struct saved *s, const char *verb, json_t *b
 		out_json(&sh->out, reply);
 	else if (s->version == 0)
 		shell_say("no changes: version %" PRId64 " is identical", api_int(reply, "number", 0));
+	else if (s->is_check)
+		print_check(sh, s->group, reply);
 	else
 		shell_say("saved version %" PRId64 " (%s); `mha-shell cluster status` shows pending restarts",
 		          api_int(reply, "number", 0), api_text(reply, "text", text));
@@ -293,7 +315,9 @@ static int change_whole(struct shell *sh, struct saved *s, const char *file, str
 		if (rc == ERR_REFUSED && file != NULL)
 			rc = replace_if_newer(sh, s, api_int(now, "number", 0), doc, e);
 		json_decref(doc);
-		if (file == NULL && rc == ERR_OK)
+		if (file == NULL && rc == ERR_OK && s->is_check)
+			shell_say("your edits are saved in %s; apply them with --file", path);
+		else if (file == NULL && rc == ERR_OK)
 			unlink(path);
 		else if (file == NULL)
 			shell_hint(sh, "your edits are saved in %s; correct them and apply them with --file", path);
@@ -318,7 +342,7 @@ static int change_some(struct shell *sh, struct saved *s, const struct options *
 
 int group_edit_config(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	struct saved s = {.group = args[0]};
+	struct saved s = {.group = args[0], .is_check = o->check};
 	int rc;
 
 	if (o->set_count > 0 && o->file != NULL)

@@ -5,6 +5,7 @@
 #include "core/base/try.h"
 #include "core/config/config_spelling.h"
 #include "core/control/standby_loss.h"
+#include "core/ipc/dbd_msg.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
 #include "core/jobs/topology.h"
@@ -23,6 +24,7 @@ struct change {
 	struct http_request *http;
 	char group[NAME_SIZE], who[64], tried_on[NAME_SIZE];
 	json_t *body, *old, *doc, *changes; /* owned */
+	json_t *restart_for;                /* the names in a DBD_RESTART_NOTE; NULL: unknown. Owned */
 	uint64_t old_version;
 	bool is_rollback;
 	uint64_t back_to; /* version 0 is the empty document */
@@ -37,6 +39,7 @@ static void free_change(struct change *g)
 	json_decref(g->old);
 	json_decref(g->doc);
 	json_decref(g->changes);
+	json_decref(g->restart_for);
 	free(g);
 }
 
@@ -69,8 +72,8 @@ static void answer(struct change *g, uint64_t number)
 
 	snprintf(text, sizeof text, "%s%s", g->summary, notice_of(g));
 	api_json(g->http, 200,
-	         json_pack("{s:s,s:I,s:O,s:s,s:o}", "group", g->group, "number", (json_int_t)number, "changes", g->changes,
-	                   "tried_on", g->tried_on, "text", api_text(text)));
+	         json_pack("{s:s,s:I,s:O,s:s,s:O*,s:o}", "group", g->group, "number", (json_int_t)number, "changes", g->changes,
+	                   "tried_on", g->tried_on, "restart_for", g->restart_for, "text", api_text(text)));
 	free_change(g);
 }
 
@@ -127,8 +130,11 @@ static void commit(struct change *g)
 static void tried(void *arg, const struct err *e, const char *node)
 {
 	struct change *g = arg;
+	const json_t *check = json_object_get(g->body, "check");
 	struct err why = *e;
 
+	if (why.code == ERR_OK && strncmp(why.text, DBD_RESTART_NOTE, strlen(DBD_RESTART_NOTE)) == 0)
+		g->restart_for = api_text(why.text + strlen(DBD_RESTART_NOTE));
 	str_copy(g->tried_on, sizeof g->tried_on, node);
 	if (why.code == ERR_TIMEOUT) /* which would mean that the change may still take effect */
 		why.code = ERR_REFUSED;
@@ -136,7 +142,7 @@ static void tried(void *arg, const struct err *e, const char *node)
 		if (node[0] != '\0' && (why.code == ERR_INVAL || why.code == ERR_REFUSED))
 			(void)err_wrap(&why, "validation failed on node %s", node);
 		refuse(g, &why, "the configuration is unchanged");
-	} else if (json_is_true(json_object_get(g->body, "check")))
+	} else if (check != NULL && !json_is_false(check))
 		answer(g, g->old_version);
 	else
 		commit(g);

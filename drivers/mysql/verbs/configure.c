@@ -417,7 +417,25 @@ static int try_start(struct driver_ctx *ctx, MYSQL *server, json_t *settings, st
 	return err_set(e, ERR_INVAL, "the server would not start: %.300s", why.text);
 }
 
-int configure_try(struct driver_ctx *ctx, const struct dbd_msg *, struct err *e)
+/* As change() would find. MariaDB lists its dynamic variables, and so is spared a SET. */
+static int is_fixed_at_start(struct driver_ctx *ctx, const char *name, bool *ret, struct err *e)
+{
+	const char *variable = persisted_variable_of(name);
+	AUTO(buf_done) struct buf sql = {};
+	long long count = 0;
+
+	if (my_of(ctx)->f->is_mariadb)
+		buf_puts(&sql, "SELECT COUNT(*) FROM information_schema.system_variables WHERE read_only = 'NO' AND ");
+	else
+		buf_puts(&sql, "SELECT COUNT(*) FROM performance_schema.global_variables WHERE ");
+	buf_puts(&sql, "variable_name = ");
+	my_add_literal(&sql, variable);
+	TRY(my_query_number(ctx, sql.data, &count, e));
+	*ret = count == 0 || (!my_of(ctx)->f->is_mariadb && needs_restart(ctx, name));
+	return ERR_OK;
+}
+
+int configure_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE];
 	AUTO(buf_done) struct buf document = {};
@@ -433,5 +451,7 @@ int configure_try(struct driver_ctx *ctx, const struct dbd_msg *, struct err *e)
 		TRY(try_scope(ctx, document.data, scopes[i], e));
 	if (server != NULL)
 		TRY(try_start(ctx, server, at_start, e));
+	if (server != NULL && order != NULL && order->type == DBD_CONFIG_TRY)
+		document_note_restarts(ctx, document.data, is_fixed_at_start);
 	return ERR_OK;
 }

@@ -162,19 +162,29 @@ static int try_settings(struct driver_ctx *ctx, const char *text, const char *sc
 	return rc;
 }
 
+static int is_fixed_at_start(struct driver_ctx *ctx, const char *name, bool *ret, struct err *e)
+{
+	char sql[200], context[32] = "";
+
+	snprintf(sql, sizeof sql, "SELECT context FROM pg_settings WHERE name = '%.63s'", name);
+	TRY(pg_query_text(ctx, sql, context, sizeof context, e));
+	*ret = strcmp(context, "postmaster") == 0;
+	return ERR_OK;
+}
+
 /* A role changes without a restart, so what needs one cannot depend on it. */
 static int refuse_fixed_at_start(struct driver_ctx *ctx, const char *text, const char *role, struct err *e)
 {
-	char sql[200], name[64], context[32] = "";
 	AUTO(buf_done) struct buf own = {};
+	char name[64];
+	bool is_fixed;
 
 	document_pick(text, role, "set", &own);
 	for (const char *at = own.data != NULL ? own.data : ""; *at != '\0'; at += strcspn(at, "\n") + 1) {
 		if (sscanf(at, "%63[a-z0-9_.]", name) != 1)
 			continue;
-		snprintf(sql, sizeof sql, "SELECT context FROM pg_settings WHERE name = '%s'", name);
-		TRY(pg_query_text(ctx, sql, context, sizeof context, e));
-		if (strcmp(context, "postmaster") == 0)
+		TRY(is_fixed_at_start(ctx, name, &is_fixed, e));
+		if (is_fixed)
 			return err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
 			               role, name);
 	}
@@ -308,7 +318,6 @@ int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	char path[DRIVER_PATH_SIZE], scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE];
 	AUTO(buf_done) struct buf text = {}, rules = {};
 
-	(void)order;
 	TRY(document_read(ctx, "candidate", &text, e));
 	TRY(pg_hba_check_removal(ctx, text.data, e));
 	unsigned count = document_scopes(text.data, scopes);
@@ -321,5 +330,7 @@ int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	TRY(try_on_server(ctx, text.data, &rules, e));
 	if (count > 0 && file_exists(driver_path(ctx, PG_CONF, path)))
 		TRY(try_start(ctx, text.data, e));
+	if (order != NULL && order->type == DBD_CONFIG_TRY)
+		document_note_restarts(ctx, text.data, is_fixed_at_start);
 	return file_remove(driver_path(ctx, CANDIDATE, path), e);
 }
