@@ -1056,6 +1056,47 @@ paths:
       responses:
         "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/restore-points:
+    get:
+      summary: List the restore points; refused until the leader has read the repository
+      x-role: read
+      responses:
+        "200":
+          description: success
+          content:
+            application/json:
+              schema: {type: object, required: [version, points], properties: {version: {type: integer}, points: {type: array, items: {$ref: "#/components/schemas/RestorePoint"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/restore-points/create:
+    post:
+      summary: Begin a restore point, which counts once the list shows its id as complete; the first one ends the way back to release 0.5.0
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, required: [name], properties: {name: {type: string}, check: {type: boolean, description: only validate the request}}}
+      responses:
+        "200":
+          description: success, also if this point is already being created
+          content:
+            application/json:
+              schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}, id: {type: string}, closes_downgrade: {type: boolean}, warnings: {type: array, items: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/restore-points/delete:
+    post:
+      summary: Delete a restore point, so that its backups can expire
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, required: [name], properties: {name: {type: string}}}
+      responses:
+        "200":
+          description: success
+          content:
+            application/json:
+              schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/groups/{group}/restore:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
@@ -1181,7 +1222,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, group, number, changes, text], properties: {version: {type: integer}, group: {type: string}, number: {type: integer}, changes: {type: array}, text: {type: string}}}
+              schema: {type: object, required: [version, group, number, changes, text], properties: {version: {type: integer}, group: {type: string}, number: {type: integer}, changes: {type: array}, restart_for: {type: string, description: "the changed settings that only a restart applies, separated by commas; absent if that is unknown"}, text: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/groups/{group}/rollback:
     parameters: [{$ref: "#/components/parameters/group"}]
@@ -1262,8 +1303,18 @@ components:
       items: {type: object, required: [node, port], properties: {node: {type: string}, port: {type: integer}}}
     RestoreTarget:
       type: object
-      description: at most one of time, backup, position and undo; none for the latest state. base names the backup to start from.
-      properties: {time: {type: integer, description: ms since 1970}, backup: {type: string}, position: {type: string}, undo: {type: boolean}, base: {type: string}}
+      description: at most one of time, backup, point, position and undo; none for the latest state. base names the backup to start from.
+      properties: {time: {type: integer, description: ms since 1970}, backup: {type: string}, point: {type: string, description: "a restore point; the job shows its backup"}, position: {type: string}, undo: {type: boolean}, base: {type: string}}
+    RestorePoint:
+      type: object
+      required: [name, id, state, at, problem, backups]
+      properties:
+        name: {type: string}
+        id: {type: string, description: each attempt has another}
+        state: {type: string, enum: [creating, complete, incomplete, damaged]}
+        at: {type: integer, description: "the time of the store's backup, or of the beginning if there is none; ms since 1970"}
+        problem: {type: string, description: "why it is incomplete or damaged, or what may keep a complete one from being restored now"}
+        backups: {type: array, items: {type: object, properties: {group: {type: string, description: empty for the store}, backup: {type: string}}}}
     BackupJobs:
       type: object
       properties:
@@ -1276,7 +1327,7 @@ components:
         target:
           type: object
           description: exactly one member
-          properties: {time: {type: integer, description: ms since 1970}, backup: {type: string}, undo: {type: boolean}}
+          properties: {time: {type: integer, description: ms since 1970}, backup: {type: string}, point: {type: string, description: a restore point}, undo: {type: boolean}}
         check: {type: boolean, description: only validate the request}
         force: {type: boolean, description: restore to a time although the backups had not kept up until then}
     BackupJob:
@@ -1314,6 +1365,8 @@ components:
         switched: {type: boolean}
         stalled: {type: boolean, description: it failed for lack of progress}
         no_space: {type: boolean}
+        point: {type: string, description: the restore point that a backup is taken for}
+        point_id: {type: string}
         check_ms: {type: integer, description: the part of a base backup's duration that its check took}
     BaseBackup:
       type: object
@@ -1331,6 +1384,7 @@ components:
         abandoned: {type: boolean, description: The backup has commits that a failover lost. It is restored only by name.}
         weekly: {type: boolean, description: The backup is kept for its week.}
         monthly: {type: boolean, description: The backup is kept for its month.}
+        point: {type: string, description: The backup is kept for this restore point.}
     Backups:
       type: object
       properties:

@@ -6,6 +6,7 @@
 #include "shell/commands/check.h"
 #include "shell/commands/commands.h"
 #include "shell/commands/existing.h"
+#include "shell/commands/restore_point.h"
 #include "shell/dump/store_export.h"
 #include "shell/dump/store_import.h"
 #include "shell/term/interrupt.h"
@@ -65,7 +66,7 @@ static const struct command commands[] = {
         {"group", "show-config", "GROUP [VERSION]", "show the group's settings and access rules", 1, 2,
          OPT_EFFECTIVE | OPT_FILE, group_show_config},
         {"group", "edit-config", "GROUP", "edit the configuration in $EDITOR, or with --set or --file; it is validated first",
-         1, 1, OPT_SET | OPT_FILE | OPT_NO_WAIT, group_edit_config},
+         1, 1, OPT_SET | OPT_FILE | OPT_CHECK | OPT_NO_WAIT, group_edit_config},
         {"group", "diff", "GROUP [FROM [TO]]", "compare two configuration versions (default: the last two)", 1, 3, 0,
          group_diff},
         {"group", "history", "GROUP [OPERATION]", "list configuration versions, or the phases of one operation", 1, 2, 0,
@@ -81,7 +82,7 @@ static const struct command commands[] = {
          1, 1, 0, group_unblock},
         {"group", "restore", "GROUP [NODE]", "restore from the backups, in place or into a new group", 1, 2,
          OPT_TIME | OPT_BACKUP | OPT_POSITION | OPT_LATEST | OPT_UNDO | OPT_AS | OPT_ENGINE | OPT_PORT | OPT_VIP | OPT_FORCE |
-                 OPT_NO_WAIT,
+                 OPT_POINT | OPT_NO_WAIT,
          group_restore},
         {"group", "upgrade", "GROUP", "upgrade PostgreSQL to the major version of --to", 1, 1, OPT_TO | OPT_CHECK,
          group_upgrade},
@@ -95,6 +96,12 @@ static const struct command commands[] = {
         {"backup", "password", "", "change the repository's password to the given RESTIC_PASSWORD", 0, 0,
          OPT_CREDENTIALS | OPT_NO_WAIT, backup_password},
         {"backup", "stop", "", "stop all backups and keep the repository", 0, 0, 0, backup_stop},
+        {"restore-point", "create", "NAME", "back up the running groups and the store, and keep these backups until deleted", 1,
+         1, OPT_NO_WAIT | OPT_IF_NOT_EXISTS, restore_point_add},
+        {"restore-point", "list", "", "list the restore points, and whether they are complete", 0, 0, OPT_WATCH,
+         restore_point_list},
+        {"restore-point", "delete", "NAME", "delete a restore point, so that its backups can expire", 1, 1, 0,
+         restore_point_remove},
         {"store", "status", "", "show the size, schema version, last backup and free space per node", 0, 0, OPT_WATCH,
          store_status},
         {"store", "sessions", "", "list the SQL sessions of all nodes, and what blocks them", 0, 0, 0, store_sessions},
@@ -102,7 +109,7 @@ static const struct command commands[] = {
         {"store", "terminate", "PID", "end an SQL session and roll back its transaction", 1, 1, 0, store_terminate},
         {"store", "backup", "", "back up the store on the leader and verify the backup", 0, 0, OPT_TO, store_backup},
         {"store", "restore", "", "restore the database config from a backup in the repository", 0, 0,
-         OPT_TIME | OPT_BACKUP | OPT_UNDO | OPT_FORCE | OPT_NO_WAIT, store_restore},
+         OPT_TIME | OPT_BACKUP | OPT_POINT | OPT_UNDO | OPT_FORCE | OPT_NO_WAIT, store_restore},
         {"store", "normalize", "[apply]", "list stored values that are not in their type's canonical form, or rewrite them", 0,
          1, 0, store_normalize},
         {"store", "verify", "FILE", "verify a local backup file (no cluster required)", 1, 1, 0, store_verify},
@@ -177,6 +184,7 @@ static const struct special_option {
         {group_create, OPT_FORCE, "", "create a removed group again on a node that may lack its latest data"},
         {group_show_config, OPT_FILE, "NODE.YAML", "with --effective: this host's node.yaml, if it is not in /etc/mha4rdb"},
         {group_edit_config, OPT_FILE, "FILE", "replace the configuration with the document in FILE"},
+        {group_edit_config, OPT_CHECK, "", "validate, show the changes and whether they need a restart, and save nothing"},
         {group_restore, OPT_FORCE, "", "restore even if the result may lack commits from before the target"},
         {group_upgrade, OPT_TO, "VERSION", "the new major version, such as 17"},
         {backup_init, OPT_FORCE, "", "take the repository over from another cluster"},

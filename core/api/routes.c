@@ -85,6 +85,9 @@ static const struct route_rule rules[] = {
         {"POST", "/v1/backup/create", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_create},
         {"POST", "/v1/backup/drill", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_drill},
         {"POST", "/v1/backup/cancel", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_cancel},
+        {"GET", "/v1/restore-points", HTTP_READER, ROUTE_CONTROLLER, .serve = api_restore_points},
+        {"POST", "/v1/restore-points/create", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_restore_points_create},
+        {"POST", "/v1/restore-points/delete", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_restore_points_delete},
         {"POST", "/v1/groups/{group}/restore", HTTP_ADMIN, ROUTE_CONTROLLER, .with_body = api_group_restore},
         {"POST", "/v1/groups/{group}/upgrade", HTTP_ADMIN, ROUTE_CONTROLLER, .with_body = api_group_upgrade},
 

@@ -4,6 +4,7 @@
 #include "core/backup/repo_store.h"
 #include "core/backup/repo_tasks.h"
 #include "core/backup/store_restore.h"
+#include "core/base/downgrade.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/random.h"
@@ -12,6 +13,7 @@
 #include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_schedule.h"
 #include "core/jobs/data/repo_ticket.h"
+#include "core/jobs/upgrade.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/node/node.h"
@@ -178,11 +180,19 @@ static void load(void *state)
 	repo_jobs_load(&r->subject, &repo.context, name[0] != '\0' ? name : NULL, &r->row.saving, row, tickets);
 }
 
+int repo_put_points_version(struct buf *sql, struct err *e)
+{
+	return upgrade_put_version(sql, RESTORE_POINTS_SCHEMA, downgrade_feature(RESTORE_POINTS_SCHEMA)->name, e);
+}
+
 void repo_put_state(struct buf *sql, const char *name, const struct repo_state *state)
 {
 	json_auto_t *row = repo_state_json(this_node->config, state);
 
 	put_row(sql, row_of(name), row);
+	/* A job runs once its row is stored, also if its request has failed to commit. That request has checked the nodes. */
+	if (job_is_running(&state->job) && state->details.point.id[0] != '\0')
+		(void)repo_put_points_version(sql, NULL);
 }
 
 static void put(const void *state, struct buf *sql)

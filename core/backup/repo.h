@@ -15,6 +15,8 @@ struct repo_subject *repo_subject(const char *name);
 struct repo_subject *repo_subject_at(size_t index);
 
 void repo_put_state(struct buf *sql, const char *name, const struct repo_state *state);
+/* upgrade_put_version for restore points. */
+[[nodiscard]] int repo_put_points_version(struct buf *sql, struct err *e);
 
 /* --- settings --- */
 

@@ -1,16 +1,19 @@
 #include "core/backup/repo_restore.h"
 
+#include "core/backup/repo_points.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/base/try.h"
 #include "core/jobs/data/group_restore.h"
 #include "core/node/node.h"
 
 int repo_restore_check(const struct repo_subject *source, const json_t *restore, struct err *e)
 {
-	struct repo_details details = {.target = backup_target_read_request(json_object_get(restore, "target"), e),
-	                               .is_forced = json_is_true(json_object_get(restore, "force"))};
+	struct repo_details details = {.is_forced = json_is_true(json_object_get(restore, "force"))};
 	int rc;
 
+	TRY(repo_points_resolve(json_object_get(restore, "target"), source->name, e));
+	details.target = backup_target_read_request(json_object_get(restore, "target"), e);
 	if (details.target == NULL)
 		return ERR_INVAL;
 	rc = group_restore_check(source, &details, e);

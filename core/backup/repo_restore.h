@@ -4,7 +4,7 @@
 
 #include "core/backup/repo.h"
 
-/* As group_restore_check, for a request's {"source", "target", "force"}. */
+/* As group_restore_check, for a request's {"source", "target", "force"}. It passes the target to repo_points_resolve. */
 [[nodiscard]] int repo_restore_check(const struct repo_subject *source, const json_t *restore, struct err *e);
 
 /* Appends the statement that stores the job of a new group. restore: the same. node: NODE_NONE for any. */

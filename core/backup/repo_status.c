@@ -6,6 +6,7 @@
 #include "core/jobs/data/repo_doubt.h"
 #include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_problem.h"
+#include "core/jobs/data/restore_point.h"
 #include "core/leader/leadership.h"
 #include "core/link/message.h"
 
@@ -91,12 +92,16 @@ static json_t *progress_json(const struct repo_subject *s)
 	return o;
 }
 
-/* Marks the backups that no node can restore, and those that a prune may damage. */
-static void add_obstacles(const struct repo_subject *s, json_t *backups)
+/* Marks the backups that no node can restore, those that a prune may damage, and those of restore points. */
+static void add_marks(const struct repo_subject *s, json_t *backups)
 {
 	struct err e = ERR_INIT;
 
 	for (size_t i = 0; i < json_array_size(backups); i++) {
+		const struct backup_pin *pin = restore_point_of_backup(s, repo_summary(s)->backups[i].name);
+
+		if (pin != NULL)
+			json_object_set_new(json_array_get(backups, i), "point", api_text(pin->point.name));
 		if (repo_access_check_base(s, &repo_summary(s)->backups[i], &e) != ERR_OK)
 			json_object_set_new(json_array_get(backups, i), "obstacle", api_text(e.text));
 		if (repo_doubt_covers(s, repo_summary(s)->backups[i].at_ms))
@@ -164,7 +169,7 @@ static void add_lists(const struct repo_subject *s, bool has_backups, json_t *o)
 		return;
 	shown.cursor = NULL;
 	lists = backup_summary_json(&shown);
-	add_obstacles(s, json_object_get(lists, "backups"));
+	add_marks(s, json_object_get(lists, "backups"));
 	json_object_set(o, "refuted", json_object_get(lists, "refuted"));
 	json_object_set(o, "backups", json_object_get(lists, "backups"));
 }

@@ -85,6 +85,14 @@ static const struct field entry_fields[] = {
 };
 #undef RECORD
 
+#define RECORD struct backup_pin
+static const struct field pin_fields[] = {
+        {FIELD("point", point.name, STRING)}, {FIELD("point_id", point.id, STRING)},
+        {FIELD("backup", backup, TEXT)},      {FIELD("at", at_ms, INT)},
+        {FIELD("groups", groups, MAP)},       {0},
+};
+#undef RECORD
+
 #define RECORD struct backup_lack
 static const struct field lack_fields[] = {
         {FIELD("version", version, UINT)},
@@ -110,6 +118,7 @@ static const struct field summary_fields[] = {
         {ELEMENTS("backups", backups, LIST, backup_count), .max = LIST_MAX, .fields = entry_fields, ALWAYS},
         {ELEMENTS("refuted", refuted, LIST, refuted_count), .max = LIST_MAX, .fields = entry_fields, ALWAYS},
         {ELEMENTS("ranges", ranges, LIST, range_count), .max = LIST_MAX, .fields = range_fields, ALWAYS},
+        {ELEMENTS("pins", pins, LIST, pin_count), .max = LIST_MAX, .fields = pin_fields},
         {FIELD("needs_base", needs_base, BOOL), ALWAYS},
         {FIELD("damaged", is_damaged, BOOL), ALWAYS},
         {OBJECT("cursor", cursor, cursor_fields)},
@@ -170,6 +179,8 @@ static const struct field order_fields[] = {
         {FIELD("months", long_term.months, INT)},
         {FIELD("day", long_term.day, INT)},
         {FIELD("trusted_day", long_term.trusted_day, INT)},
+        {FIELD("point", point.name, STRING)},
+        {FIELD("point_id", point.id, STRING)},
         {FIELD("ticket", ticket, STRING)},
         {ELEMENTS("tickets", tickets, LIST, ticket_count), .max = LIST_MAX},
         {FIELD("unlock", may_unlock, BOOL)},
@@ -191,6 +202,7 @@ static const struct field order_fields[] = {
         {FIELD("audit", audit, ENUM), .names = audit_names},
         {FIELD("now", now_ms, INT)},
         {FIELD("spoiling", is_spoiling, BOOL)},
+        {FIELD("deleted_points", deleted_points, HEAP)},
         {OBJECT("target", target, target_fields)},
         {OBJECT("cursor", cursor, cursor_fields)},
         {FIELD("copy_id", copy_id, INT)},
@@ -384,7 +396,7 @@ struct backup_target *backup_target_read_request(const json_t *o, struct err *e)
 	backup_target_set(&t, NULL);
 	(void)err_set(e, ERR_INVAL,
 	              "\"target\" must be {} for the latest state, or have one of \"time\" (ms since 1970), "
-	              "\"backup\", \"position\" and \"undo\"");
+	              "\"backup\", \"point\", \"position\" and \"undo\"");
 	return NULL;
 }
 

@@ -16,6 +16,7 @@
 #define BACKUP_TICKET_SIZE 40
 #define BACKUP_SETUP_SIZE  20
 #define BACKUP_MARK_SIZE   64
+#define BACKUP_POINT_SIZE  17 /* of a restore point's id */
 
 enum backup_op {
 	BACKUP_OP_NONE,
@@ -87,6 +88,20 @@ struct backup_entry {
 	char fault[96]; /* why it is refuted */
 };
 
+/* A restore point (ADR 0131). Each attempt to create one has another id. */
+struct backup_point {
+	char name[BACKUP_NAME_SIZE];
+	char id[BACKUP_POINT_SIZE]; /* "": there is none */
+};
+
+/* A base backup that is kept for a restore point, whether or not it is usable. */
+struct backup_pin {
+	struct backup_point point;
+	char backup[BACKUP_NAME_SIZE];
+	int64_t at_ms;
+	json_t *groups; /* the store's: {GROUP: BACKUP} of the point's other parts */
+};
+
 /* A node cannot restore the base backups of this version that have at least this size. */
 struct backup_lack {
 	unsigned version;
@@ -103,7 +118,8 @@ struct backup_range {
 struct backup_summary {
 	struct backup_entry *backups, *refuted;
 	struct backup_range *ranges;
-	size_t backup_count, refuted_count, range_count;
+	struct backup_pin *pins;
+	size_t backup_count, refuted_count, range_count, pin_count;
 	bool needs_base, is_damaged;
 	struct backup_cursor *cursor; /* only from a round of shipping */
 };
@@ -143,6 +159,7 @@ struct backup_order {
 	int64_t history, epoch;         /* of a group */
 	const char *work_dir;           /* for the store */
 	struct backup_long_term long_term;
+	struct backup_point point; /* LOGS with `base`, PUT: keep the backup for it. GET: fetch the backup of its name */
 
 	/* For orders that write. */
 	char ticket[BACKUP_TICKET_SIZE];
@@ -170,8 +187,9 @@ struct backup_order {
 	bool has_expiry; /* keep_ms is set */
 	int64_t keep_ms;
 	enum backup_audit audit;
-	int64_t now_ms;   /* the controller's calendar; 0: the worker's clock */
-	bool is_spoiling; /* damage in the repository has spoilt a new backup */
+	int64_t now_ms;             /* the controller's calendar; 0: the worker's clock */
+	bool is_spoiling;           /* damage in the repository has spoilt a new backup */
+	const char *deleted_points; /* their ids, each followed by a space */
 
 	/* DRILL, RESTORE, UPGRADE */
 	struct backup_target *target;
@@ -197,7 +215,7 @@ struct backup_order {
 	bool may_be_locked;        /* ACCESS: base backups are failing, perhaps at a lock that this node has left */
 
 	/* OWNERS, REKEY (drivers/backup/keys.h) */
-	json_t *groups;
+	json_t *groups;             /* also for PUT, as in struct backup_pin */
 	struct backup_repo *others; /* only their passwords are used */
 	size_t other_count;
 	bool must_remove, is_required;
@@ -249,7 +267,7 @@ struct backup_answer {
 	char seen[BACKUP_ID_SIZE];       /* ACCESS */
 	struct backup_lack *lacks;       /* ACCESS: for the backups in the order's summary; one for each version at most */
 	size_t lack_count;
-	json_t *groups; /* OWNERS */
+	json_t *groups; /* OWNERS; GET of a restore point: as in struct backup_pin */
 };
 
 /* Replace *p by a deep copy of value, which may be part of it. Both may be NULL, so X_set(&p, NULL) frees. */

@@ -150,8 +150,9 @@ static int create_cluster(struct init *n, const struct progress *progress, struc
 
 static int make_plan(struct init *n, struct err *e)
 {
-	if (n->options.from == NULL && (n->options.credentials != NULL || n->options.backup != NULL))
-		return err_set(e, ERR_INVAL, "--credentials and --backup are valid only with --from");
+	if (n->options.from == NULL &&
+	    (n->options.credentials != NULL || n->options.backup != NULL || n->options.point != NULL))
+		return err_set(e, ERR_INVAL, "--credentials, --backup and --point are valid only with --from");
 	if (n->options.from == NULL)
 		return n->is_fresh ? init_plan(n->plan, &n->group, e) : ERR_OK;
 	TRY(rebuild_fetch(&n->rebuild, &n->options, e));

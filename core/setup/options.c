@@ -50,6 +50,7 @@ static const struct row {
         {SETUP_INIT, "from", "REPOSITORY", AT(from), "rebuild a lost cluster from its backups"},
         {SETUP_INIT, "credentials", "FILE", AT(credentials), "the repository's credentials (default: from the environment)"},
         {SETUP_INIT, "backup", "NAME", AT(backup), "with --from: the backup of the store (default: the newest)"},
+        {SETUP_INIT, "point", "NAME", AT(point), "with --from: the restore point for the store and the groups"},
         {SETUP_INIT, "hosts", "NAME,...", AT(hosts),
          "the hosts that --secret-file admits, once each: NAME[:arbiter][=ADDRESS]"},
         {SETUP_JOIN, "role", "ROLE", AT(role), "data or arbiter (default: that of the token)"},

@@ -14,7 +14,7 @@ struct setup_options {
 	const char *config, *name, *address, *interface, *failure_domain, *ports_text, *timeout;
 	const char *bin_dir, *os_user, *data_root, *secret_file;
 	const char *vip, *engine, *cluster, *group, *port_text, *data_dir, *clients, *profile, *durability; /* init */
-	const char *from, *credentials, *backup, *hosts, *compatibility, *dialect;                          /* init */
+	const char *from, *credentials, *backup, *point, *hosts, *compatibility, *dialect;                  /* init */
 	const char *client_tls_text;                                                                        /* init */
 	const char *role;                                                                                   /* join */
 	bool stop_existing, dry_run, open_accounts, reuse_data;

@@ -131,6 +131,10 @@ int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 	    o->durability != NULL)
 		return err_set(e, ERR_INVAL,
 		               "--from takes the cluster's name and groups from the backup: omit the options for them");
+	if (o->point != NULL && o->backup != NULL)
+		return err_set(e, ERR_INVAL, "give either --point or --backup");
+	if (o->point != NULL && (o->point[0] == '\0' || !STR_COPY(order.point.name, o->point)))
+		return err_set(e, ERR_INVAL, "--point: \"%.70s\" is not the name of a restore point", o->point);
 	r->credentials = json_object();
 	TRY(repository_read_credentials(o->credentials, r->credentials, NULL, e));
 	TRY(repository_check(o->from, r->credentials, r->address, e));
@@ -143,6 +147,10 @@ int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 
 	if (rc == ERR_OK)
 		clock_format_wall(answer->at_ms, at);
+	if (rc == ERR_OK && o->point != NULL) {
+		r->point_groups = json_object();
+		json_object_update(r->point_groups, answer->groups);
+	}
 	backup_repo_set(&order.repo, NULL);
 	backup_answer_set(&answer, NULL);
 	TRY(rc);
@@ -168,6 +176,7 @@ void rebuild_done(struct rebuild *r)
 		dialog_say("warning: %s", e.text);
 	json_decref(r->credentials);
 	json_decref(r->layout);
+	json_decref(r->point_groups);
 	json_decref(r->old_places);
 }
 
@@ -422,11 +431,23 @@ static int await_restores(const struct progress *p, const json_t *groups, struct
 	return ERR_OK;
 }
 
-static int create_group(const struct progress *p, const json_t *group, struct err *e)
+/* Returned: json_decref. */
+static json_t *target_of(const struct rebuild *r, const char *group)
+{
+	json_t *backup = json_object_get(r->point_groups, group);
+
+	if (backup == NULL && r->point_groups != NULL)
+		dialog_say("warning: group %s was not running when the restore point was created, and gets its latest state",
+		           group);
+	return json_pack("{s:O*}", "backup", backup);
+}
+
+static int create_group(const struct rebuild *r, const struct progress *p, const json_t *group, struct err *e)
 {
 	const char *name = object_text(group, "name");
-	json_t *body = json_pack("{s:s,s:s,s:[],s:{s:s,s:{}}}", "durability", object_text(group, "durability"), "on_failure",
-	                         object_text(group, "on_failure"), "vips", "restore", "source", name, "target");
+	json_t *body =
+	        json_pack("{s:s,s:s,s:[],s:{s:s,s:o}}", "durability", object_text(group, "durability"), "on_failure",
+	                  object_text(group, "on_failure"), "vips", "restore", "source", name, "target", target_of(r, name));
 	char path[128];
 
 	if (object_text(group, "engine_name")[0] != '\0')
@@ -488,7 +509,7 @@ int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err
 	                   json_object_get(r->layout, "settings"), "read_only", true),
 	         e));
 	for (size_t i = 0; i < json_array_size(groups); i++)
-		TRY(create_group(p, json_array_get(groups, i), e));
+		TRY(create_group(r, p, json_array_get(groups, i), e));
 	for (size_t i = 0; i < json_array_size(vips); i++)
 		TRY(progress_post(p, "/v1/vips/add", json_array_get(vips, i), e));
 	TRY(await_restores(p, groups, e));

@@ -11,10 +11,11 @@ struct rebuild {
 	char dir[64];       /* temporary */
 	json_t *old_places; /* the old cluster's VIPs and nodes */
 	json_t *credentials;
-	json_t *layout; /* of the old cluster (core/backup/repo_store.c) */
+	json_t *layout;       /* of the old cluster (core/backup/repo_store.c) */
+	json_t *point_groups; /* {GROUP: BACKUP} of the restore point; NULL: none was named */
 };
 
-/* Downloads the newest backup of the store. Changes nothing on the host. */
+/* Downloads the newest or the named backup of the store. Changes nothing on the host. */
 [[nodiscard]] int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e);
 [[nodiscard]] int rebuild_plan(const struct rebuild *r, struct plan *p, struct err *e);
 /* On the started node. Both can be repeated after a failure. is_planned: rebuild_plan has checked the host. */

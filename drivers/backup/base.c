@@ -105,6 +105,7 @@ int base_copy(struct operation *op, struct err *e)
 int base_complete(struct operation *op, const struct backup_base *base, struct err *e)
 {
 	struct manifest m = snapshots_new_manifest(op, MANIFEST_BASE);
+	AUTO(free_local) char *groups = json_dumps(op->order->groups, JSON_COMPACT);
 
 	if (base->data == NULL || base->term != m.term || base->history != m.history)
 		return ERR_OK;
@@ -120,6 +121,12 @@ int base_complete(struct operation *op, const struct backup_base *base, struct e
 	m.day = op->order->long_term.day;
 	m.is_pinned = op->order->is_pinned;
 	m.was_read = op->ctx == NULL;
+	if (op->order->point.id[0] != '\0') {
+		m.format = MANIFEST_POINT_FORMAT;
+		m.point = op->order->point.name;
+		m.point_id = op->order->point.id;
+		m.groups = groups;
+	}
 	if (op->ctx != NULL)
 		m.engine = op->ctx->inst->engine;
 	if (op->ctx != NULL && op->steps->data_version != NULL)

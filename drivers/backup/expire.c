@@ -9,6 +9,7 @@
 #include "drivers/backup/contents/long_term.h"
 #include "drivers/backup/contents/retention.h"
 
+#include <string.h>
 #include <sys/param.h>
 
 #define FORGET_MAX 1000 /* snapshots on one command line */
@@ -44,6 +45,24 @@ static int record_long_term(struct operation *op, struct err *e)
 	return snapshots_add_manifest(op, &owner, e);
 }
 
+static bool is_in_deleted_point(const struct operation *op, const struct manifest *m)
+{
+	return m->is_in_point && op->order->deleted_points != NULL && strstr(op->order->deleted_points, m->point_id) != NULL;
+}
+
+/* The finding is for a rebuilt cluster, which does not know what was deleted. A full repository goes without it. */
+static void release_deleted_points(struct operation *op)
+{
+	for (size_t i = 0; i < op->manifests.count; i++) {
+		struct manifest *m = &op->manifests.all[i];
+
+		if (!is_in_deleted_point(op, m))
+			continue;
+		m->is_in_point = false;
+		audit_record(op, m, FINDING_RELEASED, clock_wall_ms());
+	}
+}
+
 /* A backup must be old both by this host's clock and by the controller's, which ignores jumps. */
 static int forget_old(struct operation *op, size_t *ret_count, struct err *e)
 {
@@ -53,6 +72,7 @@ static int forget_old(struct operation *op, size_t *ret_count, struct err *e)
 	TRY(snapshots_require_complete(&op->manifests, e));
 	if (op->order->now_ms != 0)
 		now_ms = op->order->now_ms;
+	release_deleted_points(op);
 	long_term_mark(&op->manifests, &op->order->long_term);
 	manifests_expire(&op->manifests, MIN(now_ms, clock_wall_ms()) - op->order->keep_ms, now_ms);
 	TRY(forget(&op->restic, &op->manifests, ret_count, e));

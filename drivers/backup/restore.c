@@ -350,9 +350,8 @@ static int plan_store(struct operation *op, const struct backup_target *target, 
 	return manifests_plan(&op->manifests, target, ret, e);
 }
 
-static int fetch_store(struct operation *op, const char *dir, struct err *e)
+static int fetch_store(struct operation *op, const char *name, const char *dir, struct err *e)
 {
-	const char *name = op->order->name;
 	struct backup_target target = {.backup = name, .has_time = op->order->time_ms != 0, .time_ms = op->order->time_ms};
 	struct restore_plan plan;
 	int rc = plan_store(op, &target, &plan, e);
@@ -369,11 +368,40 @@ static int fetch_store(struct operation *op, const char *dir, struct err *e)
 	return ERR_OK;
 }
 
+/* The store's backup is the last part of a restore point, and names the others. */
+static int find_point(struct operation *op, char ret_backup[BACKUP_NAME_SIZE], struct err *e)
+{
+	AUTO(buf_done) struct buf others = {};
+
+	TRY(snapshots_list(op, e));
+	buf_puts(&others, "");
+	for (size_t i = op->manifests.count; i-- > 0;) {
+		const struct manifest *m = &op->manifests.all[i];
+
+		if (!m->is_in_point)
+			continue;
+		if (strcmp(m->point, op->order->point.name) == 0) {
+			str_copy(ret_backup, BACKUP_NAME_SIZE, m->name);
+			op->answer->groups = json_loads(m->groups, 0, NULL);
+			return ERR_OK;
+		}
+		buf_printf(&others, "%s%s", others.len > 0 ? ", " : "; it has: ", m->point);
+	}
+	TRY(snapshots_require_complete(&op->manifests, e));
+	return err_set(e, ERR_NOTFOUND, "the repository has no complete restore point \"%s\"%s", op->order->point.name,
+	               others.data);
+}
+
 int restore_store(struct operation *op, struct err *e)
 {
+	char backup[BACKUP_NAME_SIZE];
+
 	if (op->order->dir == NULL)
 		return err_set(e, ERR_INVAL, "the backup request names no directory");
-	return fetch_store(op, op->order->dir, e);
+	if (op->order->point.name[0] == '\0')
+		return fetch_store(op, op->order->name, op->order->dir, e);
+	TRY(find_point(op, backup, e));
+	return fetch_store(op, backup, op->order->dir, e);
 }
 
 int restore_drill_store(struct operation *op, struct err *e)
@@ -386,7 +414,7 @@ int restore_drill_store(struct operation *op, struct err *e)
 	TRY(locate_sibling("mha-stored", program, e));
 	if (op->order->file == NULL || !STR_COPY(name, op->order->file))
 		return err_set(e, ERR_INVAL, "the backup request names no file");
-	TRY(fetch_store(op, backup_path(op->private_dir, "files", dir), e));
+	TRY(fetch_store(op, op->order->name, backup_path(op->private_dir, "files", dir), e));
 	backup_path(dir, basename(name), file);
 
 	int rc = tool_run(&t, NULL, e);

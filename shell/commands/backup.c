@@ -1,6 +1,7 @@
 #include "shell/commands/backup.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "core/config/policy.h"
 #include "core/crypto/repository.h"
 #include "shell/client/api.h"
@@ -143,11 +144,14 @@ static void print_subject(const struct out *o, const json_t *subject)
 	buf_done(&text);
 }
 
-static const char *kept_as(const json_t *backup)
+/* Why a backup outlives `keep`; empty if it does not. */
+static void describe_kept(const json_t *backup, struct buf *ret)
 {
+	buf_puts(ret, api_bool(backup, "weekly") ? "weekly" : "");
 	if (api_bool(backup, "monthly"))
-		return api_bool(backup, "weekly") ? "weekly, monthly" : "monthly";
-	return api_bool(backup, "weekly") ? "weekly" : "";
+		buf_printf(ret, "%smonthly", ret->len > 0 ? ", " : "");
+	if (api_string(backup, "point")[0] != '\0')
+		buf_printf(ret, "%spoint %s", ret->len > 0 ? ", " : "", api_string(backup, "point"));
 }
 
 static void add_subject(const struct out *o, const json_t *subject, bool has_kept, struct table *t)
@@ -161,8 +165,10 @@ static void add_subject(const struct out *o, const json_t *subject, bool has_kep
 		print_subject(o, subject);
 	for (size_t i = 0; i < count; i++) {
 		const json_t *backup = json_array_get(backups, i);
+		AUTO(buf_done) struct buf kept = {};
 
-		if (o->format == OUT_TABLE && name[0] == '\0' && i + STORE_SHOWN < count && kept_as(backup)[0] == '\0') {
+		describe_kept(backup, &kept);
+		if (o->format == OUT_TABLE && name[0] == '\0' && i + STORE_SHOWN < count && kept.len == 0) {
 			hidden++;
 			continue;
 		}
@@ -180,7 +186,7 @@ static void add_subject(const struct out *o, const json_t *subject, bool has_kep
 		table_cell(t, text_bytes((uint64_t)api_int(backup, "bytes", 0), text));
 		table_cell(t, text_bytes((uint64_t)api_int(backup, "added_bytes", 0), text));
 		if (has_kept)
-			table_cell(t, kept_as(backup));
+			table_cell(t, kept.data);
 	}
 	if (hidden > 0)
 		fprintf(o->stream, "  %zu earlier backups are listed with -f csv or -f json\n", hidden);
@@ -192,13 +198,26 @@ static bool has_long_term(const json_t *settings)
 	       policy_read(POLICY_BACKUP, "keep_monthly", api_string(settings, "keep_monthly")).number != 0;
 }
 
+static bool has_point(const json_t *subject)
+{
+	const json_t *backups = json_object_get(subject, "backups");
+
+	for (size_t i = 0; i < json_array_size(backups); i++)
+		if (json_object_get(json_array_get(backups, i), "point") != NULL)
+			return true;
+	return false;
+}
+
 static void print_list(const struct out *o, const json_t *reply)
 {
 	static const char *const titles[] = {"group", "backup", "time", "size", "added"};
 	const json_t *groups = json_object_get(reply, "groups"), *settings = json_object_get(reply, "settings");
+	bool has_kept = has_long_term(settings) || has_point(subject_of(reply, ""));
 	struct buf text = {0};
 	struct table t;
 
+	for (size_t i = 0; i < json_array_size(groups); i++)
+		has_kept |= has_point(json_array_get(groups, i));
 	buf_printf(&text, "%s (%s;", api_string(reply, "repository"), api_string(reply, "mode"));
 	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;)
 		if (strcmp(p->standard, "none") != 0 ||
@@ -213,12 +232,12 @@ static void print_list(const struct out *o, const json_t *reply)
 	table_init(&t);
 	for (size_t i = 0; i < countof(titles); i++)
 		table_column(&t, titles[i], i >= 3, 0);
-	if (has_long_term(settings))
+	if (has_kept)
 		table_column(&t, "kept", false, 0);
 	for (size_t i = 0; i < json_array_size(groups); i++)
-		add_subject(o, json_array_get(groups, i), has_long_term(settings), &t);
+		add_subject(o, json_array_get(groups, i), has_kept, &t);
 	if (subject_of(reply, "") != NULL)
-		add_subject(o, subject_of(reply, ""), has_long_term(settings), &t);
+		add_subject(o, subject_of(reply, ""), has_kept, &t);
 	if (o->format == OUT_TABLE)
 		fputc('\n', o->stream);
 	table_finish(&t, o, 0);
@@ -491,10 +510,15 @@ static int read_target(const struct options *o, json_t **ret, struct buf *text, 
 	int targets = (o->time != NULL) + (o->position != NULL) + o->latest + o->undo;
 	int64_t at_ms = 0;
 
-	if (targets > 1 || (targets == 0 && o->backup == NULL))
+	if (o->point != NULL && (targets > 0 || o->backup != NULL))
+		return err_set(e, ERR_INVAL, "--point cannot be combined with another target");
+	if (targets > 1 || (targets == 0 && o->backup == NULL && o->point == NULL))
 		return err_set(e, ERR_INVAL,
-		               "give exactly one of --time, --position, --latest and --undo, or --backup, or both");
-	if (o->time != NULL) {
+		               "give exactly one of --time, --position, --latest and --undo, or --backup, or both; or --point");
+	if (o->point != NULL) {
+		*ret = json_pack("{s:s}", "point", o->point);
+		buf_printf(text, "restore point %s", o->point);
+	} else if (o->time != NULL) {
 		if (time_text_parse_past(o->time, clock_wall_ms(), &at_ms, e) != ERR_OK)
 			return ERR_INVAL;
 		*ret = json_pack("{s:I}", "time", (json_int_t)at_ms);
@@ -635,8 +659,8 @@ int store_restore(struct shell *sh, const struct options *o, const char *const *
 	struct buf text = {0};
 	int rc;
 
-	if ((o->time != NULL) + (o->backup != NULL) + o->undo != 1)
-		return err_set(e, ERR_INVAL, "give exactly one of --time, --backup and --undo");
+	if ((o->time != NULL) + (o->backup != NULL) + (o->point != NULL) + o->undo != 1)
+		return err_set(e, ERR_INVAL, "give exactly one of --time, --backup, --point and --undo");
 	rc = read_target(o, &target, &text, e);
 	if (rc == ERR_OK)
 		shell_say("restore the store to %s%s", o->time != NULL ? "its last backup before " : "", text.data);

@@ -10,6 +10,7 @@
 #include "core/os/resolve.h"
 #include "shell/client/api.h"
 #include "shell/commands/backup.h"
+#include "shell/commands/restore_point.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -150,6 +151,7 @@ static const struct kind {
         {token_add, "API token", 1, "/v1/tokens", "tokens", compare_token},
         {cert_issue, "certificate", 1, "/v1/certs", NULL, compare_certificate},
         {backup_init, "backup repository", 1, "/v1/backup", NULL, compare_repository},
+        {restore_point_add, "restore point", 1, NULL, NULL, NULL},
         {alert_rule, "alert rule", 2, "/v1/alerts", "rules", compare_rule},
         {alert_sink, "alert sink", 2, "/v1/alerts", "sinks", compare_sink},
 };

@@ -55,6 +55,7 @@ static const struct option_row rows[] = {
         {OPT_TIME, 0, 1, "--time", "TIME", "restore to 14:30, \"2030-01-31 14:30:05 +08:00\" or \"10 minutes ago\"",
          TEXT(time)},
         {OPT_BACKUP, 0, 1, "--backup", "NAME", "restore this backup; with another target, start from it", TEXT(backup)},
+        {OPT_POINT, 0, 1, "--point", "NAME", "restore the backup of this restore point", TEXT(point)},
         {OPT_POSITION, 0, 1, "--position", "POSITION", "restore to this LSN or GTID", TEXT(position)},
         {OPT_LATEST, 0, 0, "--latest", "", "restore the latest state", FLAG(latest)},
         {OPT_UNDO, 0, 0, "--undo", "", "return to the state before the last restore or upgrade", FLAG(undo)},

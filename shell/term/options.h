@@ -64,6 +64,7 @@ enum option_bit {
 #define OPT_OVERLAP       (UINT64_C(1) << 52)
 #define OPT_WAIT          (UINT64_C(1) << 56)
 #define OPT_TIMEOUT       (UINT64_C(1) << 57)
+#define OPT_POINT         (UINT64_C(1) << 60)
 
 /* Taken by every command. */
 #define OPT_GLOBAL                                                                                                             \
@@ -85,7 +86,7 @@ struct options {
 	unsigned days; /* 0: not said */
 	bool if_not_exists, server_logs, effective;
 	const char *restore, *dialect;
-	const char *credentials, *time, *backup, *position, *as;
+	const char *credentials, *time, *backup, *point, *position, *as;
 	const char *engine, *port, *vip;
 	const char *sets[OPTIONS_MAX_SETS]; /* NAME=VALUE */
 	unsigned set_count;

@@ -5,6 +5,7 @@
 #include "core/backup/repo_exposed.h"
 #include "core/backup/repo_init.h"
 #include "core/backup/repo_password.h"
+#include "core/backup/repo_points.h"
 #include "core/backup/repo_status.h"
 #include "core/backup/store_restore.h"
 #include "core/base/clock.h"
@@ -270,6 +271,7 @@ static int check_restore(const struct group_record *g, const json_t *body, int n
 {
 	if (repo_settings() != NULL)
 		TRY(repo_require(e));
+	TRY(repo_points_resolve(json_object_get(body, "target"), details->source, e));
 	details->target = backup_target_read_request(json_object_get(body, "target"), e);
 	if (details->target == NULL)
 		return ERR_INVAL;
@@ -327,15 +329,21 @@ void api_group_upgrade(struct http_request *r, const struct group_record *g, con
 		            details.is_check ? "upgrade check" : "upgrade");
 }
 
+/* Sets details->target, also if a later check fails. */
+static int check_store_job(const json_t *body, struct repo_details *details, struct err *e)
+{
+	TRY(repo_points_resolve(json_object_get(body, "target"), "", e));
+	details->target = backup_target_read_request(json_object_get(body, "target"), NULL);
+	return store_restore_check(details, e);
+}
+
 static void begin_store_job(struct http_request *r, const json_t *body, enum repo_kind kind)
 {
-	struct repo_details details = {.kind = kind,
-	                               .is_forced = json_is_true(json_object_get(body, "force")),
-	                               .target = backup_target_read_request(json_object_get(body, "target"), NULL)};
+	struct repo_details details = {.kind = kind, .is_forced = json_is_true(json_object_get(body, "force"))};
 	struct repo_subject *s = repo_subject("");
 	struct err e = ERR_INIT;
 
-	if (store_restore_check(&details, &e) != ERR_OK)
+	if (check_store_job(body, &details, &e) != ERR_OK)
 		api_error(r, e.code, e.text, "nothing was changed; see `mha-shell backup list`");
 	else if (json_object_get(body, "check") != NULL && !json_is_false(json_object_get(body, "check")))
 		api_json(r, 200, json_pack("{s:[]}", "jobs"));

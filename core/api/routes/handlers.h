@@ -107,6 +107,10 @@ void api_users_revoke(struct http_request *r, const json_t *body);
 void api_vips_add(struct http_request *r, const json_t *body);
 void api_vips_remove(struct http_request *r, const json_t *body);
 
+/* restore_points.c */
+void api_restore_points(struct http_request *r);
+void api_restore_points_create(struct http_request *r, const json_t *body);
+void api_restore_points_delete(struct http_request *r, const json_t *body);
 /* backup.c */
 void api_backup(struct http_request *r);
 void api_backup_init(struct http_request *r, const json_t *body);

@@ -79,6 +79,7 @@ void repo_logs_add_expiry(struct repo_subject *s, struct backup_order *order)
 	order->now_ms = s->state.calendar.at;
 	order->long_term = repo_long_term(s); /* with the advanced calendar */
 	order->is_spoiling = s->backup.repair == REPAIR_SPOILT;
+	backup_text_set(&order->deleted_points, repo_find_store(s->context)->state.points.deleted);
 }
 
 void repo_logs_take_findings(struct repo_subject *s, const struct backup_answer *answer)
@@ -151,6 +152,8 @@ static void start_shipping(struct repo_subject *s, const struct group_record *g)
 	if ((!order->is_requested || s->backup.repair != REPAIR_NONE) && repo_logs_is_expiry_due(s))
 		repo_logs_add_expiry(s, order);
 	backup_base_set(&order->base, s->backup.base);
+	if (order->base != NULL)
+		order->point = s->state.details.point;
 	if (repo_logs_range(s) == NULL)
 		order->origin = backup_target_format(s->state.origin);
 	repo_ticket_add(s, order);

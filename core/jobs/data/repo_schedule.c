@@ -5,6 +5,7 @@
 #include "core/jobs/data/repo_jobs.h"
 #include "core/jobs/data/repo_logs.h"
 #include "core/jobs/data/repo_steps.h"
+#include "core/jobs/data/restore_point.h"
 
 #include <assert.h>
 #include <sys/param.h>
@@ -349,6 +350,8 @@ void repo_schedule_tick(struct repo_subject *s)
 
 	assert(s->is_store || repo_group(s) != NULL);
 	end_if_stopped(s);
+	if (s->is_store)
+		restore_point_tick(s);
 	/* A round starts only after the job has run: the first one after a switch names the restore's target. */
 	if (s->shipping.run.task != NULL)
 		repo_logs_tick(s);

@@ -37,6 +37,8 @@ static const struct field details_fields[] = {
         {FIELD("switched", is_switched, BOOL)},
         {FIELD("earlier_error", earlier_error, TEXT)},
         {FIELD("undo_backup", undo_backup, TEXT)},
+        {FIELD("point", point.name, STRING)},
+        {FIELD("point_id", point.id, STRING)},
         {0},
 };
 #undef RECORD
@@ -74,6 +76,19 @@ static const struct field replaced_fields[] = {
 };
 #undef RECORD
 
+#define RECORD struct repo_points
+static const struct field points_fields[] = {
+        {FIELD("point", attempt.name, STRING)},
+        {FIELD("point_id", attempt.id, STRING)},
+        {FIELD("point_phase", phase, UINT), .max = POINT_STORE},
+        {FIELD("point_at", started_at, UINT)},
+        {FIELD("point_groups", groups, MAP)},
+        {FIELD("point_error", error, TEXT)},
+        {FIELD("deleted_points", deleted, HEAP)},
+        {0},
+};
+#undef RECORD
+
 #define RECORD struct repo_state
 static const struct field state_fields[] = {
         {FIELD("token", token, STRING)},
@@ -89,6 +104,7 @@ static const struct field state_fields[] = {
         {FIELD("staged_nodes", staged, KNOWN_SET)},
         {FIELD("unaudited_nodes", unaudited, KNOWN_SET)},
         {FIELD("intact_at", intact_at, UINT)},
+        {FIELD("", points, INLINE), .fields = points_fields},
         {0},
 };
 #undef RECORD
@@ -161,6 +177,8 @@ void repo_state_done(struct repo_state *s)
 	backup_target_set(&s->details.target, NULL);
 	backup_target_set(&s->origin, NULL);
 	backup_target_set(&s->staged_target, NULL);
+	backup_text_set(&s->points.deleted, NULL);
+	json_decref(s->points.groups);
 }
 
 json_t *repo_state_job_json(const struct config *c, const struct job_record *record, const struct repo_details *details)

@@ -32,6 +32,8 @@ struct repo_details {
 	bool is_switched;        /* restore: "undo" and "origin" describe it */
 	char earlier_error[512]; /* cancelled or skipped: the failure that still stands */
 	char undo_backup[64];    /* restore of the store: has the data that it replaces. Once set, it may have committed */
+
+	struct backup_point point; /* backup: it is kept for this restore point */
 };
 
 struct repo_result {
@@ -57,6 +59,18 @@ struct replaced_data {
 	bool was_upgraded;
 };
 
+/* restore_point.c. The restore points themselves are in the repository. */
+struct repo_points {
+	/* The last attempt to create one, unless that has succeeded or was deleted. */
+	struct backup_point attempt;
+	enum { POINT_ENDED, POINT_GROUPS, POINT_STORE } phase; /* whose backups it is waiting for */
+	int64_t started_at;
+	json_t *groups; /* {GROUP: its checked backup, or "" until then}; owned */
+	char error[512];
+
+	const char *deleted; /* the last ids, as in struct backup_order; owned */
+};
+
 struct repo_state {
 	char token[40];            /* of the settings that the repository was initialized with */
 	int64_t id;                /* of the newest job */
@@ -80,6 +94,7 @@ struct repo_state {
 	int64_t staged_undo;                 /* the values of undo and origin after the running restore */
 	struct backup_target *staged_target; /* owned */
 	char undo_backup[64];                /* of the store's last restore that has committed */
+	struct repo_points points;           /* only in the store's state */
 };
 
 const char *repo_kind_name(enum repo_kind kind);

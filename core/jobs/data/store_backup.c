@@ -57,6 +57,9 @@ bool store_backup_start_put(struct repo_subject *s, bool is_pinned)
 	order = repo_steps_order(s, BACKUP_OP_PUT);
 	s->context->store->add_dump(s, order);
 	order->is_pinned = is_pinned;
+	order->point = s->state.details.point;
+	if (order->point.id[0] != '\0')
+		order->groups = json_deep_copy(s->state.points.groups);
 	repo_steps_start_on_writer(s, order);
 	return true;
 }

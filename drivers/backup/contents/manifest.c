@@ -11,7 +11,8 @@
 #include <sys/param.h>
 
 static const char *const kinds[MANIFEST_KINDS] = {"owner", "logs", "data", "base", "check"};
-static const char *const findings[FINDING_COUNT] = {"", "proven", "verified", "broken", "limited", "readable", "unreadable"};
+static const char *const findings[FINDING_COUNT] = {"",        "proven",   "verified",   "broken",
+                                                    "limited", "readable", "unreadable", "released"};
 
 int64_t manifest_id_number(const char *id)
 {
@@ -76,6 +77,11 @@ void manifest_format(const struct manifest *m, struct buf *out)
 		buf_printf(out, ",barrier_at=%" PRId64, m->barrier_ms);
 	if (m->setup != NULL && m->setup[0] != '\0')
 		add_text(out, "setup", m->setup);
+	if (m->point != NULL && m->point[0] != '\0') {
+		add_text(out, "point", m->point);
+		add_text(out, "point_id", m->point_id);
+		add_text(out, "groups", m->groups);
+	}
 	add_text(out, "barrier", m->barrier);
 	add_text(out, "name", m->name);
 	add_text(out, "ticket", m->ticket);
@@ -104,7 +110,7 @@ static int add_manifest(struct manifests *s, struct buf texts, struct err *e)
 	while (m.kind < MANIFEST_KINDS && strcmp(tag(&m, "mha="), kinds[m.kind]) != 0)
 		m.kind++;
 	m.format = strtoll(tag(&m, "format="), NULL, 10);
-	if (tag(&m, "mha=")[0] != '\0' && m.format > MANIFEST_LONG_TERM_FORMAT) {
+	if (tag(&m, "mha=")[0] != '\0' && m.format > MANIFEST_POINT_FORMAT) {
 		buf_done(&m.texts);
 		return err_set(e, ERR_REFUSED, "a newer version of mha4rdb has written to the repository: upgrade this node");
 	}
@@ -148,6 +154,10 @@ static int add_manifest(struct manifests *s, struct buf texts, struct err *e)
 	m.origin = tag(&m, "origin=");
 	m.from = tag(&m, "from=");
 	m.to = tag(&m, "to=");
+	m.point = tag(&m, "point=");
+	m.point_id = tag(&m, "point_id=");
+	m.groups = tag(&m, "groups=");
+	m.is_in_point = m.kind == MANIFEST_BASE && m.point_id[0] != '\0';
 	if (s->count % 1024 == 0)
 		s->all = mem_resize(s->all, (s->count + 1024) * sizeof m);
 	s->all[s->count++] = m;
@@ -282,6 +292,10 @@ static void apply_check(const struct manifests *s, const struct manifest *check)
 
 	if (m == NULL || check->finding == FINDING_NONE)
 		return;
+	if (check->finding == FINDING_RELEASED) {
+		m->is_in_point = false;
+		return;
+	}
 #ifdef MANIFEST_BREAK_FINDINGS /* the simulator's self-test must notice */
 	if (m->kind == MANIFEST_LOGS)
 		return;
@@ -323,6 +337,7 @@ static void demote_duplicate(const struct manifests *s, struct manifest *base)
 	base->kind = MANIFEST_CHECK;
 	base->name = base->data;
 	base->data = base->extra = "";
+	base->is_in_point = false;
 }
 
 static void link_all(struct manifests *s)

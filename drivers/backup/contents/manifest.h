@@ -11,6 +11,8 @@
 
 /* An owner of this format keeps the releases away that would remove weekly and monthly backups. */
 #define MANIFEST_LONG_TERM_FORMAT 2
+/* A base of this format does the same for a restore point. */
+#define MANIFEST_POINT_FORMAT 3
 
 enum manifest_kind {
 	MANIFEST_OWNER, /* names the cluster that may write */
@@ -29,6 +31,7 @@ enum finding {
 	FINDING_LIMITED,  /* its logs can be replayed only up to the check's at_ms */
 	FINDING_READABLE, /* these two concern only the repository's files, which can be repaired */
 	FINDING_UNREADABLE,
+	FINDING_RELEASED, /* the base's restore point was deleted */
 	FINDING_COUNT
 };
 
@@ -60,6 +63,10 @@ struct manifest {
 	const char *setup, *barrier; /* as in struct backup_files */
 	int64_t barrier_ms;          /* logs with a barrier or a new setup: they can be replayed up to then */
 
+	/* A base of a restore point. */
+	const char *point, *point_id;
+	const char *groups; /* as in struct backup_pin, as JSON */
+
 	/* The rest is not stored. */
 	const char *id;
 	const char *tree; /* the id of its top directory */
@@ -77,6 +84,7 @@ struct manifest {
 	bool is_abandoned;             /* usable base: it has commits that a failover lost, and is restored only by name */
 	bool is_covered;               /* logs: a later batch has the same files, and replaces this one in the chain */
 	bool is_weekly, is_monthly;    /* usable base: see long_term.h */
+	bool is_in_point;              /* base: it is kept for a restore point that has not been deleted */
 	bool is_expired;
 };
 

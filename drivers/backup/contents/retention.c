@@ -95,6 +95,15 @@ static void keep_clock_steps(struct manifests *s, size_t oldest)
 	}
 }
 
+/* The base lacks a batch. If that was only unreadable, a later check may find it intact. */
+static void keep_overlapping_logs(struct manifests *s, const struct manifest *base)
+{
+	for (struct manifest *m = s->all; m < s->all + s->count; m++)
+		if (m->kind == MANIFEST_LOGS && manifest_is_related(m, base) && s->contains(m->to, base->from) &&
+		    s->contains(base->to, m->from))
+			m->is_expired = false;
+}
+
 static void keep_long_term(struct manifests *s, struct manifest *base)
 {
 	base->is_expired = false;
@@ -103,6 +112,10 @@ static void keep_long_term(struct manifests *s, struct manifest *base)
 #endif
 	if (s->contains == NULL)
 		return;
+	if (base->first == NULL) {
+		keep_overlapping_logs(s, base);
+		return;
+	}
 	for (struct manifest *m = base->first, *end = manifests_own_logs_end(s, base); m != NULL && m != end->next; m = m->next)
 		m->is_expired = false;
 }
@@ -127,7 +140,7 @@ void manifests_expire(struct manifests *s, int64_t cutoff_ms, int64_t now_ms)
 	if (s->contains == NULL)
 		thin_out(s, oldest, now_ms);
 	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].is_weekly || s->all[i].is_monthly)
+		if (s->all[i].is_weekly || s->all[i].is_monthly || s->all[i].is_in_point)
 			keep_long_term(s, &s->all[i]);
 	for (size_t i = 0; i < s->count; i++) {
 		const struct manifest *subject;

@@ -5,7 +5,7 @@
 #include "drivers/backup/contents/manifest.h"
 
 /* Set is_expired for what no restore to cutoff_ms or later needs. The newest base whose pages were checked stays, and so
- * do the marked weekly and monthly ones, with their own logs. */
+ * do the marked weekly and monthly ones and those of restore points, with their own logs. */
 void manifests_expire(struct manifests *s, int64_t cutoff_ms, int64_t now_ms);
 
 /* Set is_expired for the data snapshots in `files` that no base in s names. No backup may be running. */

@@ -25,10 +25,10 @@ static void *append_bounded(size_t limit, void *list, size_t *count, const void 
 
 static bool is_ordinary(const struct manifest *m)
 {
-	return m->is_usable && !m->is_weekly && !m->is_monthly;
+	return m->is_usable && !m->is_weekly && !m->is_monthly && !m->is_in_point;
 }
 
-/* A weekly or monthly backup whose later logs are gone. It is restored by its name. */
+/* A long-term backup whose later logs are gone. It is restored by its name. */
 static bool stands_alone(const struct manifests *s, const struct manifest *base)
 {
 	return !is_ordinary(base) && base->last == manifests_own_logs_end(s, base) && !base->last->is_final &&
@@ -54,6 +54,16 @@ static void add_base(const struct manifests *s, const struct manifest *m, struct
 		STR_COPY(entry.fault, manifest_fault(m));
 		summary->refuted = append_bounded(limit_of(s), summary->refuted, &summary->refuted_count, &entry, sizeof entry);
 	}
+}
+
+static void add_pin(const struct manifest *base, struct backup_summary *summary)
+{
+	struct backup_pin pin = {.at_ms = base->at_ms, .groups = json_loads(base->groups, 0, NULL)};
+
+	STR_COPY(pin.point.name, base->point);
+	STR_COPY(pin.point.id, base->point_id);
+	STR_COPY(pin.backup, base->name);
+	summary->pins = append_bounded(SIZE_MAX, summary->pins, &summary->pin_count, &pin, sizeof pin);
 }
 
 /* As in struct backup_range. */
@@ -99,6 +109,8 @@ struct backup_summary *manifests_summary(const struct manifests *s, int64_t hist
 		summary->is_damaged |= manifests_await_base(s, m);
 		if (m->kind == MANIFEST_BASE && (!is_ordinary(m) || ordinary-- <= limit_of(s)))
 			add_base(s, m, summary);
+		if (m->is_in_point)
+			add_pin(m, summary);
 		if (!m->is_usable || m->is_abandoned || (m->last != NULL && stands_alone(s, m)))
 			continue;
 		if (m->last == newest)

@@ -125,3 +125,34 @@ def test_a_rebuild_from_before_a_change_of_the_password(tmp_path):
         n1.run("tee", "/etc/backup.env", text="RESTIC_PASSWORD=second")
         n1.run(*rebuild)
         assert sql(n1, "TABLE t") == ["1"]
+
+
+@pytest.mark.long
+def test_rebuild_from_a_restore_point(tmp_path):
+    def names(host):
+        done = host.call("mha-shell", "-f", "json", "restore-point", "list")
+        return [(point["name"], point["state"]) for point in json.loads(done.stdout or '{"points": []}')["points"]]
+
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = set_up(guide)
+        n1.run("mha-shell", "sql", "-c", "CREATE TABLE kept (v int); INSERT INTO kept VALUES (41)")
+        n1.run("mha-shell", "-y", "restore-point", "create", "before")
+        sql(n1, "UPDATE t SET v = 2")
+        n1.run("mha-shell", "sql", "-c", "UPDATE kept SET v = 42")
+        for name in "after", "deleted":
+            n1.run("mha-shell", "restore-point", "create", name)
+        n1.run("mha-shell", "-y", "restore-point", "delete", "deleted")
+        findings = "set -a; . /etc/backup.env; restic -r /srv/backup/store snapshots --no-lock --no-cache --json"
+        wait_for("the repository to record the deletion", lambda: "finding=released" in n1.run("sh", "-c", findings), WAIT_S, every=1)
+        credentials = n1.run("cat", "/etc/backup.env")
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1, (first, _, take_over) = guide.hosts["n1"], page("runbooks/rebuild.md")
+        n1.run("tee", "/etc/backup.env", text=credentials)
+        assert "it has: after, before" in n1.run(*first.commands[0].split(), "--point", "deleted", check=False)
+        n1.run("test", "!", "-e", "/etc/mha4rdb/node.yaml")
+        n1.run(*first.commands[0].split(), "--point", "before")
+        assert sql(n1, "TABLE t") == ["1"] and "41" in n1.run("mha-shell", "sql", "-c", "SELECT v FROM kept")
+        follow(guide, take_over)
+        wait_for("the points", lambda: names(n1)[:2] == [("before", "complete"), ("after", "complete")], WAIT_S)
+        n1.run("mha-shell", "-y", "group", "restore", "main", "--point", "after")
+        assert sql(n1, "TABLE t") == ["2"]

@@ -21,6 +21,7 @@ static struct {
 	struct manifests found;
 	struct backup_long_term policy;
 	int64_t serial, position;
+	const char *point; /* of the next base */
 } w;
 
 static bool contains(const char *whole, const char *part)
@@ -57,6 +58,8 @@ static void back_up(int64_t day, enum finding finding)
 	snprintf(data, sizeof data, "d%lld", (long long)w.serial);
 	snprintf(from, sizeof from, "%lld", (long long)w.position + 5);
 	snprintf(to, sizeof to, "%lld", (long long)w.position + 15);
+	base.point = base.point_id = w.point;
+	w.point = NULL;
 	base.from = from;
 	base.to = to;
 	for (int i = 0; i < 2 && w.found.contains != NULL; i++)
@@ -199,6 +202,63 @@ static void a_long_list_does_not_hide_them(void **)
 	backup_summary_set(&summary, NULL);
 }
 
+static const struct manifest *find_in_point(void)
+{
+	for (size_t i = 0; i < w.found.count; i++)
+		if (w.found.all[i].is_in_point)
+			return &w.found.all[i];
+	return NULL;
+}
+
+/* recent: the backups that `keep` covers in the end. */
+static void keep_point_until_it_is_released(const char *recent)
+{
+	struct backup_summary *summary;
+	char all[80];
+
+	snprintf(all, sizeof all, "300104 %s", recent);
+	w.policy = (struct backup_long_term){.is_set = true};
+	pass(NEW_YEAR, 3);
+	w.point = "p";
+	pass(NEW_YEAR + 3, 400);
+	assert_listed(all);
+	summary = manifests_summary(&w.found, 0);
+	assert_int_equal(summary->pin_count, 1);
+	assert_string_equal(summary->pins[0].backup, "300104");
+	backup_summary_set(&summary, NULL);
+
+	add((struct manifest){.kind = MANIFEST_CHECK, .name = find_in_point()->data, .finding = FINDING_RELEASED});
+	assert_listed(all);
+	expire(NEW_YEAR + 402);
+	assert_listed(recent);
+}
+
+static void a_restore_point_stays_until_it_is_released(void **)
+{
+	keep_point_until_it_is_released("310204 310205 310206 310207");
+}
+
+static void the_stores_restore_point_does_too(void **)
+{
+	w.found.contains = NULL;
+	keep_point_until_it_is_released("310205 310206 310207");
+}
+
+static void a_restore_point_outlasts_a_batch_that_was_unreadable_for_a_while(void **)
+{
+	char batch[24];
+
+	w.policy = (struct backup_long_term){.is_set = true};
+	w.point = "p";
+	pass(NEW_YEAR, 1);
+	STR_COPY(batch, find_in_point()->first->id);
+	add((struct manifest){.kind = MANIFEST_CHECK, .name = batch, .finding = FINDING_UNREADABLE});
+	pass(NEW_YEAR + 1, 10);
+	assert_false(find_in_point()->is_usable);
+	add((struct manifest){.kind = MANIFEST_CHECK, .name = batch, .finding = FINDING_READABLE});
+	assert_true(manifest_is_checked(find_in_point()));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -209,6 +269,9 @@ int main(void)
 	        cmocka_unit_test_setup(a_clock_that_jumps_between_months_costs_none, set_up),
 	        cmocka_unit_test_setup(a_cluster_that_never_had_the_setting_follows_the_repository, set_up),
 	        cmocka_unit_test_setup(a_long_list_does_not_hide_them, set_up),
+	        cmocka_unit_test_setup(a_restore_point_stays_until_it_is_released, set_up),
+	        cmocka_unit_test_setup(the_stores_restore_point_does_too, set_up),
+	        cmocka_unit_test_setup(a_restore_point_outlasts_a_batch_that_was_unreadable_for_a_while, set_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, set_up);

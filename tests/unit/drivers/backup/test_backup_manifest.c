@@ -541,7 +541,7 @@ static void a_gap_between_two_crossings_is_ambiguous(void **)
 
 static void a_newer_format_is_refused(void **)
 {
-	assert_int_equal(manifests_parse(&found, "[{\"tags\":[\"mha=new\",\"format=3\"]}]", NULL), ERR_REFUSED);
+	assert_int_equal(manifests_parse(&found, "[{\"tags\":[\"mha=new\",\"format=4\"]}]", NULL), ERR_REFUSED);
 }
 
 static void a_truncated_list_is_an_error(void **)
