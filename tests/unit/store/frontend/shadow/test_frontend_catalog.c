@@ -239,7 +239,7 @@ static void information_schema_tells_the_same(void **state)
 
 static void the_session_is_seen_by_its_functions(void **state)
 {
-	struct shadow_role roles[] = {{"app", false}, {"boss", true}};
+	struct shadow_role roles[] = {{"app", false, 1}, {"boss", true, 2}};
 
 	check(*state, "SELECT current_user, pg_backend_pid(), current_setting('TimeZone'), current_database()",
 	      "app|4711|UTC|config\n");
