@@ -509,6 +509,7 @@ paths:
   /v1/users:
     get:
       summary: List the store's users
+      description: The member tables of a user maps each table to the list of its privileges.
       x-role: admin
       responses:
         "200":
@@ -554,7 +555,14 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, required: [name, right], properties: {name: {type: string}, right: {type: string}, database: {type: string}}}
+            schema:
+              type: object
+              required: [name, right]
+              properties:
+                name: {type: string}
+                right: {type: string, description: "readonly, readwrite, admin or superuser; with tables, all or a list such as select,insert"}
+                database: {type: string}
+                tables: {type: array, items: {type: string}, description: "tables and views of config; a single * stands for all"}
       responses:
         "200":
           description: success
@@ -569,7 +577,14 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, required: [name, right], properties: {name: {type: string}, right: {type: string}, database: {type: string}}}
+            schema:
+              type: object
+              required: [name, right]
+              properties:
+                name: {type: string}
+                right: {type: string, description: "readonly, readwrite, admin or superuser; with tables, all or a list such as select,insert"}
+                database: {type: string}
+                tables: {type: array, items: {type: string}, description: "tables and views of config; a single * stands for all"}
       responses:
         "200":
           description: success

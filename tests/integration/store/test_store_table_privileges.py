@@ -158,7 +158,7 @@ SELECT table_name, privilege_type, is_grantable FROM information_schema.table_pr
 ON_A = [(), *((p,) for p in PRIVILEGES), *(("SELECT", p) for p in PRIVILEGES[1:4]), ("INSERT", "UPDATE"), PRIVILEGES[:3], PRIVILEGES]
 
 
-@pytest.mark.parametrize("dialect", DIALECTS)
+@pytest.mark.parametrize("dialect", ["postgresql", pytest.param("sqlite", marks=pytest.mark.long)])
 def test_postgresql_allows_the_same(node, root, reference, dialect):  # noqa: F811
     name = f"judged_{dialect}"
     run(root, f"SET mha.dialect = {dialect}", f"CREATE USER {name} PASSWORD 'secret'", SCHEMA, "CREATE VIEW v AS SELECT id FROM a")
