@@ -193,6 +193,8 @@ static void keep(struct mha_lease *l)
 			return;
 		STR_COPY(failure, rc == MHA_OK ? "this process did not run" : mha_errmsg());
 		renew_ms = rc == MHA_OK ? lease_renew_at(l->sent_ms, l->ttl_ms) : clock_now_ms() + AGAIN_MS;
+		if (rc == MHA_OK && remaining_ms(l) > l->ttl_ms / 2) /* it takes up to half a second */
+			hosts_refresh(l->mha);
 	}
 }
 
@@ -202,6 +204,10 @@ static void *run(void *arg)
 	struct mha_lease *l = arg;
 	char reason[1024];
 
+	/* The first renewal may already need another host than the only one that was named. */
+	if (l->mha->host_count == 1 && l->mha->learn_failures == 0)
+		l->mha->learn_ms = 0;
+	hosts_refresh(l->mha);
 	keep(l);
 	l->until_ms = 0;
 	STR_COPY(reason, mha_errmsg());
@@ -256,9 +262,9 @@ static int acquire(struct mha_lease *l, const char *holder, unsigned wait_ms, st
 
 		if (rc == MHA_OK && clock_now_ms() <= lease_renew_at(l->sent_ms, l->ttl_ms))
 			return MHA_OK;
-		if (rc == MHA_OK || (rc == MHA_EBUSY && clock_now_ms() < wait_until_ms))
-			continue;
-		if (!may_try_again(m, rc, deadline_ms))
+		if (rc == MHA_EBUSY && clock_now_ms() < wait_until_ms)
+			hosts_refresh(m);
+		else if (rc != MHA_OK && !may_try_again(m, rc, deadline_ms))
 			return call_code(m, rc == MHA_EAMBIGUOUS ? MHA_EUNREACHABLE : rc);
 	}
 }
@@ -272,7 +278,6 @@ static int start(struct mha_lease *l, const char *holder, unsigned wait_ms)
 	l->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (l->wake_fd < 0)
 		return fail(MHA_ESYSTEM, "eventfd failed: %s", strerror(errno));
-	hosts_refresh(l->mha); /* a renewal may need another host than the named ones */
 	rc = acquire(l, holder, wait_ms, &session);
 	if (rc != MHA_OK) {
 		session_free(session);

@@ -115,7 +115,7 @@ def test_closing_the_handle_and_forking_end_the_holders_claim(node):  # noqa: F8
 def test_the_shortest_lease_outlasts_every_change_of_the_leader(profile, ttl_ms):
     """Each fault strikes just before a renewal is due, when the least time is left. Half of the holders begin on the leader."""
     def run(lab):
-        enter_namespace(lab.namespace("client"))
+        enter_namespace("/run/netns/" + lab.namespace("client"))
         for fault, repair in ((lab.crash, lab.start), (lab.cut, lab.heal), (pause, resume)):
             leader = wait_for(lambda: lab.status()["leader"], "a leader")
             follower = next(host for host in ("n1", "n2", "n3") if host != leader)
@@ -141,6 +141,6 @@ def test_the_shortest_lease_outlasts_every_change_of_the_leader(profile, ttl_ms)
 
     def resume(host):
         lab.signal(lab.all_pids(host), signal.SIGCONT)
-    with Lab(engine="fake", profile=profile) as lab, ThreadPoolExecutor(1) as pool:
+    with Lab(engine="none", profile=profile) as lab, ThreadPoolExecutor(1) as pool:
         lab.wait_redundant()
         pool.submit(run, lab).result()

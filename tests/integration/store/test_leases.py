@@ -167,6 +167,36 @@ def test_other_users_cannot_touch_a_lease(connect, name):
     assert value(admin, "CALL mha_lease_revoke('none')") == LOST
 
 
+def test_holding_a_lease_needs_a_privilege_to_write():
+    grants = {"reader": "readonly ON DATABASE config", "viewer": "SELECT ON job", "worker": "INSERT ON job", "boss": "admin ON DATABASE config"}
+    with store_cluster(1) as cluster, contextlib.ExitStack() as stack:
+        (n,) = cluster.nodes
+        n.sql = f"{{auth: scram, listen: {n.address}}}"
+        n.configure([n])
+        cluster.form()
+        root = stack.enter_context(session(n, "root"))
+        root.execute("CREATE TABLE job (id integer)")
+        for user, grant in grants.items():
+            root.execute(f"CREATE USER {user} PASSWORD 'secret'")
+            root.execute(f"GRANT {grant} TO {user}")
+        reader, viewer, worker, boss = (stack.enter_context(session(n, user, password="secret")) for user in grants)
+        assert acquire(reader, "n") == acquire(viewer, "n") == "42501"
+        token = acquire(worker, "n")
+        assert call(worker, "renew", "n", token) is None and write(worker, "n", token) is None and value(root, "SELECT count(*) FROM job") == 1
+        assert write(reader, "n", token) == value(worker, "CALL mha_lease_revoke('n')") == "42501"
+        assert value(boss, "CALL mha_lease_revoke('n')") is None and holders(reader, "n") == holders(viewer, "n") == [("a", "revoked")]
+        assert call(worker, "release", "n", token) is None
+
+
+def test_a_watcher_hears_of_a_new_holder(node):  # noqa: F811
+    with node.pg3() as c, node.pg3() as watcher:
+        heard = []
+        watcher.add_notify_handler(heard.append)
+        watcher.execute('LISTEN "table:mha_lease"')
+        assert acquire(c, "watched") > 0
+        wait_for(lambda: watcher.execute("SELECT 1") and heard, "the notification")
+
+
 @pytest.mark.parametrize("sql, sqlstate", [
     ("acquire('n', 'h', 3199)", "22023"), ("acquire('n', 'h', 86400001)", "22023"), ("acquire('n', 'h', 5000.5)", "22023"),
     ("acquire('', 'h', 5000)", "22023"), (f"acquire('{'é' * 64}x', 'h', 5000)", "22023"), (f"acquire('n', '{'h' * 9999}', 5000)", "22023"),
