@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/etcdserver/etcdserverpb"
 )
 
 const (
@@ -27,19 +28,50 @@ const (
 // What earlier runs wrote goes away, so that each begins with the same database.
 func setUp(ctx context.Context, c *clientv3.Client) error {
 	r, err := c.Delete(ctx, "", clientv3.WithPrefix())
-	if err == nil {
+	if err == nil && r.Deleted > 0 {
 		_, err = c.Compact(ctx, r.Header.Revision)
 	}
 	return err
 }
 
-// Each client waits for its answer before it asks again.
-func serve(ctx context.Context, c *clientv3.Client, client int, start, end time.Time) ([]time.Duration, error) {
-	var took []time.Duration
+// One request and its answer.
+type operation func(number int) error
+
+func insert(ctx context.Context, c *clientv3.Client, client int) (operation, error) {
 	data := strings.Repeat("0123456789abcdef", dataBytes/16)
+	return func(number int) error {
+		_, err := c.Put(ctx, fmt.Sprintf("written/%04d/%08d", client, number), data)
+		return err
+	}, nil
+}
+
+// The stream stays open, as in the client's KeepAlive. Its KeepAliveOnce would open one for each renewal.
+func renew(ctx context.Context, c *clientv3.Client, _ int) (operation, error) {
+	lease, err := c.Grant(ctx, 600)
+	if err != nil {
+		return nil, err
+	}
+	stream, err := etcdserverpb.NewLeaseClient(c.ActiveConnection()).LeaseKeepAlive(ctx)
+	return func(int) error {
+		if err := stream.Send(&etcdserverpb.LeaseKeepAliveRequest{ID: int64(lease.ID)}); err != nil {
+			return err
+		}
+		answer, err := stream.Recv()
+		if err == nil && answer.TTL <= 0 {
+			err = fmt.Errorf("a lease has expired")
+		}
+		return err
+	}, err
+}
+
+var works = map[string]func(context.Context, *clientv3.Client, int) (operation, error){"insert": insert, "renew": renew}
+
+// Each client waits for its answer before it asks again.
+func serve(do operation, start, end time.Time) ([]time.Duration, error) {
+	var took []time.Duration
 	begin := time.Now()
 	for number := 0; begin.Before(end); number++ {
-		if _, err := c.Put(ctx, fmt.Sprintf("written/%04d/%08d", client, number), data); err != nil {
+		if err := do(number); err != nil {
 			return nil, err
 		}
 		now := time.Now()
@@ -57,9 +89,15 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func run(ctx context.Context, conns []*clientv3.Client, clients, seconds int) (all []time.Duration, cpu float64, err error) {
+func run(ctx context.Context, conns []*clientv3.Client, work string, clients, seconds int) (all []time.Duration, cpu float64, err error) {
 	var wait sync.WaitGroup
 	var lock sync.Mutex
+	operations := make([]operation, clients)
+	for i := range operations {
+		if operations[i], err = works[work](ctx, conns[i%len(conns)], i); err != nil {
+			return nil, 0, err
+		}
+	}
 	begin, cpuBefore := time.Now(), cpuTime()
 	start := begin.Add(warmUp)
 	end := start.Add(time.Duration(seconds) * time.Second)
@@ -67,7 +105,7 @@ func run(ctx context.Context, conns []*clientv3.Client, clients, seconds int) (a
 		wait.Add(1)
 		go func(i int) {
 			defer wait.Done()
-			took, failed := serve(ctx, conns[i%len(conns)], i, start, end)
+			took, failed := serve(operations[i], start, end)
 			lock.Lock()
 			defer lock.Unlock()
 			all = append(all, took...)
@@ -122,7 +160,7 @@ func measure(config clientv3.Config, work string, clients, seconds, connections 
 		}
 		return err
 	}
-	all, cpu, err := run(ctx, conns, clients, seconds)
+	all, cpu, err := run(ctx, conns, work, clients, seconds)
 	if err == nil && len(all) == 0 {
 		err = fmt.Errorf("nothing was answered in time")
 	}
@@ -134,7 +172,7 @@ func measure(config clientv3.Config, work string, clients, seconds, connections 
 
 func main() {
 	target := flag.String("target", "", "host:port of the leader")
-	work := flag.String("work", "", "setup or insert")
+	work := flag.String("work", "", "setup, insert or renew")
 	ca := flag.String("ca", "", "the CA's certificate")
 	cert := flag.String("cert", "", "the client's certificate")
 	key := flag.String("key", "", "its key")
@@ -142,7 +180,7 @@ func main() {
 	seconds := flag.Int("seconds", 3, "")
 	connections := flag.Int("connections", 1, "at the most; clients share them")
 	flag.Parse()
-	if *target == "" || (*work != "setup" && *work != "insert") || *clients < 1 || *seconds < 1 || *connections < 1 {
+	if *target == "" || (*work != "setup" && works[*work] == nil) || *clients < 1 || *seconds < 1 || *connections < 1 {
 		flag.Usage()
 		os.Exit(2)
 	}

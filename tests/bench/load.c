@@ -31,6 +31,7 @@ struct work {
 static const struct work works[] = {{"setup", 0, {0}},
                                     {"insert", 1, {LOAD_INSERT}},
                                     {"select", 1, {LOAD_SELECT}},
+                                    {"renew", 1, {LOAD_RENEW}},
                                     {"update", 5, {LOAD_BEGIN, LOAD_SELECT, LOAD_UPDATE, LOAD_LOG, LOAD_COMMIT}}};
 
 struct client {
@@ -266,7 +267,7 @@ static int parse(int argc, char **argv, struct plan *p, struct err *e)
 	}
 	if (rc == 0 && (p->target == NULL || p->work == NULL))
 		rc = err_set(e, ERR_INVAL,
-		             "usage: %s --target T --work setup|insert|update|select [--clients N] "
+		             "usage: %s --target T --work setup|insert|update|select|renew [--clients N] "
 		             "[--seconds S]",
 		             argv[0]);
 	return rc;

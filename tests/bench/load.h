@@ -12,7 +12,7 @@
 #define LOAD_DATA_BYTES 128 /* of one row */
 
 /* One request and its answer. */
-enum load_step { LOAD_BEGIN, LOAD_INSERT, LOAD_COMMIT, LOAD_SELECT, LOAD_UPDATE, LOAD_LOG, LOAD_STEP_COUNT };
+enum load_step { LOAD_BEGIN, LOAD_INSERT, LOAD_COMMIT, LOAD_SELECT, LOAD_UPDATE, LOAD_LOG, LOAD_RENEW, LOAD_STEP_COUNT };
 
 /* The statements, the same for every contestant but for the way parameters are written. */
 #define LOAD_SQL_CREATE(key_type) "CREATE TABLE IF NOT EXISTS bench_written (id " key_type " PRIMARY KEY, data TEXT NOT NULL)"

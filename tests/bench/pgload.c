@@ -5,8 +5,9 @@
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <unistd.h>
 
-static const char *const names[LOAD_STEP_COUNT] = {"begin", "insert", "commit", "select", "update", "log"};
+static const char *const names[LOAD_STEP_COUNT] = {"begin", "insert", "commit", "select", "update", "log", "renew"};
 static const char *const statements[LOAD_STEP_COUNT] = {"BEGIN",
                                                         LOAD_SQL_INSERT "($1)",
                                                         "COMMIT",
@@ -40,8 +41,26 @@ static void pg_close(void *client)
 	PQfinish(client); /* NULL is fine */
 }
 
+/* Each client gets a lease of its own, which outlives the run. */
+static int prepare_renewal(PGconn *conn, struct err *e)
+{
+	char name[32], sql[128];
+	PGresult *r;
+
+	snprintf(name, sizeof name, "bench-%d-%d", (int)getpid(), PQsocket(conn));
+	snprintf(sql, sizeof sql, "CALL mha_lease_acquire('%s', 'bench', 600000)", name);
+	r = PQexec(conn, sql);
+	if (PQresultStatus(r) != PGRES_TUPLES_OK)
+		return fail(conn, r, e);
+	snprintf(sql, sizeof sql, "CALL mha_lease_renew('%s', %s)", name, PQgetvalue(r, 0, 0));
+	PQclear(r);
+	return expect(conn, PQprepare(conn, names[LOAD_RENEW], sql, 0, NULL), PGRES_COMMAND_OK, e);
+}
+
 static int pg_prepare(void *client, enum load_step step, struct err *e)
 {
+	if (step == LOAD_RENEW)
+		return prepare_renewal(client, e);
 	return expect(client, PQprepare(client, names[step], statements[step], 0, NULL), PGRES_COMMAND_OK, e);
 }
 
@@ -62,7 +81,7 @@ static int pg_send(void *client, enum load_step step, const struct load_row *row
 {
 	char key[24];
 	const char *values[] = {step == LOAD_INSERT ? row->data : key};
-	int count = step != LOAD_BEGIN && step != LOAD_COMMIT;
+	int count = step != LOAD_BEGIN && step != LOAD_COMMIT && step != LOAD_RENEW;
 
 	snprintf(key, sizeof key, "%" PRId64, row->key);
 	if (PQsendQueryPrepared(client, names[step], count, values, NULL, NULL, 0) == 0)
