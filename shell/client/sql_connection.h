@@ -13,6 +13,13 @@
  * sql_open. */
 [[nodiscard]] int sql_connection_open_sqlite(struct shell *sh, const struct options *o, PGconn **ret, struct err *e);
 
+/* Begins a connection, for PQconnectPoll, to the host that follows that of `failed`, which is taken. Returned: PQfinish. */
+[[nodiscard]] PGconn *sql_connection_start_next(struct shell *sh, const struct options *o, PGconn *failed);
+
+/* One statement in such a session of its own. param may be NULL. *ret is returned on success: PQclear. */
+[[nodiscard]] int sql_connection_query(struct shell *sh, const struct options *o, const char *sql, const char *param,
+                                       PGresult **ret, struct err *e);
+
 /* ERR_OK, or the error of the statement `text` as sql_run reports it. res is taken. */
 [[nodiscard]] int sql_connection_check(struct shell *sh, PGresult *res, const char *text, struct err *e);
 

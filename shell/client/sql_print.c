@@ -226,3 +226,22 @@ void sql_print_position(struct buf *b, const char *statement, unsigned position)
 	free(before);
 	free(after);
 }
+
+void sql_print_untrusted(const struct out *o, const PGresult *res)
+{
+	struct table table;
+
+	if (o->format != OUT_CSV) {
+		sql_print_result(o, res, false);
+		return;
+	}
+	table_init(&table);
+	table.csv = CSV_NO_FORMULA;
+	for (int column = 0; column < PQnfields(res); column++)
+		table_column(&table, PQfname(res, column), false, 0);
+	for (int row = 0; row < PQntuples(res); row++)
+		for (int column = 0; column < PQnfields(res); column++)
+			table_cell(&table, PQgetvalue(res, row, column));
+	table_print_csv(&table, o, true);
+	table_done(&table);
+}

@@ -14,6 +14,9 @@ struct out;
  * {"version":1,"command":...} in JSON, else its command tag on stderr. */
 void sql_print_result(const struct out *o, const PGresult *res, bool is_expanded);
 
+/* The same for texts that other clients have chosen: none becomes a formula in CSV. */
+void sql_print_untrusted(const struct out *o, const PGresult *res);
+
 /* "LINE 2: select nme from t" and a caret below the character at `position` (from 1, in characters) of statement. Nothing for
  * position 0. */
 void sql_print_position(struct buf *b, const char *statement, unsigned position);

@@ -10,8 +10,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <libpq-fe.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,34 +92,65 @@ static const char *find_port(const struct options *o, const char *host, char *bu
 	return port;
 }
 
+static const char *const keys[] = {
+        "host",       "port", "dbname", "user", "application_name", "connect_timeout", "tcp_user_timeout", "client_encoding",
+        "gssencmode", NULL};
+
+/* For those keys. */
+struct connection_values {
+	const char *values[countof(keys)];
+	char port[16];
+};
+
+static const char *hosts_of(const struct shell *sh, const struct options *o)
+{
+	return o->sql_host != NULL ? o->sql_host : http_hosts(sh->http);
+}
+
+static void fill_values(struct connection_values *v, const struct options *o, const char *host)
+{
+	const char *port = find_port(o, host, v->port, sizeof v->port);
+	const char *const values[countof(keys)] =
+	        {host, port, o->database, o->user, "mha-shell", CONNECT_TIMEOUT_S, SOCKET_TIMEOUT_MS, "UTF8", "disable", NULL};
+
+	memcpy(v->values, values, sizeof values);
+}
+
+PGconn *sql_connection_start_next(struct shell *sh, const struct options *o, PGconn *failed)
+{
+	const char *hosts = hosts_of(sh, o), *last = PQhost(failed), *next = hosts;
+	struct connection_values v;
+	char host[PATH_MAX];
+	PGconn *conn;
+
+	for (const char *at = hosts, *comma; last != NULL && (comma = strchr(at, ',')) != NULL; at = comma + 1)
+		if ((size_t)(comma - at) == strlen(last) && strncmp(at, last, strlen(last)) == 0)
+			next = comma + 1;
+	snprintf(host, sizeof host, "%.*s", (int)strcspn(next, ","), next);
+	PQfinish(failed);
+
+	fill_values(&v, o, host);
+	conn = PQconnectStartParams(keys, v.values, 0);
+	PQsetNoticeProcessor(conn, print_notice, NULL);
+	return conn;
+}
+
 /* A new connection. */
 static int connect_to(struct shell *sh, const struct options *o, PGconn **ret, struct err *e)
 {
-	const char *host = o->sql_host != NULL ? o->sql_host : http_hosts(sh->http);
-	char found[16];
-	const char *port = find_port(o, host, found, sizeof found);
-	const char *const keys[] = {"host",
-	                            "port",
-	                            "dbname",
-	                            "user",
-	                            "application_name",
-	                            "connect_timeout",
-	                            "tcp_user_timeout",
-	                            "client_encoding",
-	                            "gssencmode",
-	                            NULL};
-	const char *const values[] =
-	        {host, port, o->database, o->user, "mha-shell", CONNECT_TIMEOUT_S, SOCKET_TIMEOUT_MS, "UTF8", "disable", NULL};
-	PGconn *conn = PQconnectdbParams(keys, values, 0);
+	struct connection_values v;
+	PGconn *conn;
 	int rc;
 
+	fill_values(&v, o, hosts_of(sh, o));
+	conn = PQconnectdbParams(keys, v.values, 0);
 	if (PQstatus(conn) == CONNECTION_OK) {
 		PQsetNoticeProcessor(conn, print_notice, NULL);
 		*ret = conn;
 		return ERR_OK;
 	}
 	/* libpq keeps the SQLSTATE of a refused connection to itself; its ping tells "not now" (57P03) from "not you". */
-	rc = refuse_connection(sh, conn, PQpingParams(keys, values, 0), e);
+	rc = refuse_connection(sh, conn, PQpingParams(keys, v.values, 0), e);
 	PQfinish(conn);
 	return rc;
 }
@@ -219,6 +252,21 @@ int sql_connection_open_sqlite(struct shell *sh, const struct options *o, PGconn
 
 	if (rc == ERR_OK)
 		PQclear(PQexec(*ret, "SET mha.dialect = 'sqlite'")); /* a node that refuses this has no other dialect */
+	return rc;
+}
+
+int sql_connection_query(struct shell *sh, const struct options *o, const char *sql, const char *param, PGresult **ret,
+                         struct err *e)
+{
+	PGconn *conn = NULL;
+	int rc = sql_connection_open_sqlite(sh, o, &conn, e);
+
+	if (rc == ERR_OK) {
+		*ret = PQexecParams(conn, sql, param != NULL, NULL, &param, NULL, NULL, 0);
+		if (PQresultStatus(*ret) != PGRES_TUPLES_OK && PQresultStatus(*ret) != PGRES_COMMAND_OK)
+			rc = sql_connection_check(sh, *ret, sql, e);
+	}
+	PQfinish(conn);
 	return rc;
 }
 

@@ -15,48 +15,14 @@ static const char list_sessions[] =
         " CAST(nullif(trim(pg_blocking_pids(pid), '{}'), '') AS INTEGER) AS blocked_by, query"
         " FROM pg_stat_activity WHERE pid <> pg_backend_pid() ORDER BY xact_start IS NULL, xact_start, node, pid";
 
-/* param may be NULL. *ret is returned on success: PQclear. */
-static int query(struct shell *sh, const struct options *o, const char *sql, const char *param, PGresult **ret, struct err *e)
-{
-	PGconn *conn = NULL;
-	int rc = sql_connection_open_sqlite(sh, o, &conn, e);
-
-	if (rc == ERR_OK) {
-		*ret = PQexecParams(conn, sql, param != NULL, NULL, &param, NULL, NULL, 0);
-		if (PQresultStatus(*ret) != PGRES_TUPLES_OK)
-			rc = sql_connection_check(sh, *ret, sql, e);
-	}
-	PQfinish(conn);
-	return rc;
-}
-
-/* Other clients have chosen these texts. */
-static void print_csv(const struct shell *sh, const PGresult *res)
-{
-	struct table table;
-
-	table_init(&table);
-	table.csv = CSV_NO_FORMULA;
-	for (int column = 0; column < PQnfields(res); column++)
-		table_column(&table, PQfname(res, column), false, 0);
-	for (int row = 0; row < PQntuples(res); row++)
-		for (int column = 0; column < PQnfields(res); column++)
-			table_cell(&table, PQgetvalue(res, row, column));
-	table_print_csv(&table, &sh->out, true);
-	table_done(&table);
-}
-
 int store_sessions(struct shell *sh, const struct options *o, const char *const *, struct err *e)
 {
 	PGresult *res = NULL;
-	int rc = query(sh, o, list_sessions, NULL, &res, e);
+	int rc = sql_connection_query(sh, o, list_sessions, NULL, &res, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	if (sh->out.format == OUT_CSV)
-		print_csv(sh, res);
-	else
-		sql_print_result(&sh->out, res, false);
+	sql_print_untrusted(&sh->out, res);
 	PQclear(res);
 	return ERR_OK;
 }
@@ -69,7 +35,7 @@ static int send_signal(struct shell *sh, const struct options *o, const char *sq
 
 	if (digits == 0 || digits > PID_DIGITS || pid[digits] != '\0')
 		return err_set(e, ERR_INVAL, "invalid pid \"%s\": use a number from `store sessions`", pid);
-	rc = query(sh, o, sql, pid, &res, e);
+	rc = sql_connection_query(sh, o, sql, pid, &res, e);
 	if (rc != ERR_OK)
 		return rc;
 	if (strcmp(PQgetvalue(res, 0, 0), "t") == 0)

@@ -313,6 +313,11 @@ int options_parse(struct options *o, int argc, char *const *argv, struct err *e)
 		else
 			rc = refuse_unknown(argv[optind - 1], e);
 	}
+	o->program = NULL;
+	if (optind < argc && o->word_count == 3 && strcmp(o->words[0], "lease") == 0 && strcmp(o->words[1], "run") == 0) {
+		o->program = argv + optind;
+		return rc;
+	}
 	while (rc == ERR_OK && optind < argc) /* after "--" */
 		rc = take_word(o, argv[optind++], e);
 	return rc;

@@ -96,6 +96,7 @@ struct options {
 	const char *database, *user, *sql_host, *sql_port;
 	const char *words[OPTIONS_MAX_WORDS + 1]; /* noun, verb, arguments; NULL after the last */
 	unsigned word_count;
+	char *const *program; /* what follows "lease run NAME --", up to argv's NULL; NULL: nothing does */
 };
 
 /* $MHA_NODE, or the local node: its socket if that exists now, else its port. Borrowed. */

@@ -30,7 +30,7 @@ static void nouns_and_verbs_are_offered_where_they_can_stand(void **state)
 	(void)state;
 	OFFERS("cl", NULL, "cluster");
 	OFFERS("", NULL,
-	       "cluster node group backup store vip cert alert token user doctor support-bundle sql complete version help "
+	       "cluster node group backup store lease vip cert alert token user doctor support-bundle sql complete version help "
 	       "quit");
 	OFFERS("cluster ", NULL, "init status check topology events policy set audit stop start");
 	OFFERS("  group p", NULL, "pause policy");
