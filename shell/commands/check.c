@@ -124,7 +124,23 @@ static void look(struct shell *sh, struct result *ret)
 	}
 	ret->state = CHECK_UNKNOWN;
 	buf_puts(&ret->message, e.text);
-	buf_clear(&sh->hint);
+}
+
+/* For a few seconds, the leader judges a host that has crashed or rebooted by its last heartbeat. */
+static bool has_heard_all_since(struct shell *sh, int64_t since_ms)
+{
+	int64_t elapsed_ms = clock_now_ms() - since_ms;
+	struct err ignored = ERR_INIT;
+	json_auto_t *reply = NULL;
+	const json_t *node;
+	size_t i;
+
+	if (api_get(sh, "/v1/nodes", &reply, &ignored) != ERR_OK)
+		return false;
+	json_array_foreach(json_object_get(reply, "nodes"), i, node)
+		if (api_int(node, "heartbeat_age_ms", 0) > elapsed_ms)
+			return false;
+	return true;
 }
 
 /* The local node's socket appears only once mhad has started. */
@@ -156,6 +172,7 @@ int cluster_check(struct shell *sh, const struct options *o, const char *const *
 	AUTO(result_done) struct result r = {};
 	int64_t begun_ms = clock_now_ms();
 	uint64_t timeout_ms;
+	bool is_fresh = false;
 
 	if (read_timeout(o, &timeout_ms, e) != ERR_OK) {
 		sh->exit_code = check_report_unknown(sh, e);
@@ -164,13 +181,15 @@ int cluster_check(struct shell *sh, const struct options *o, const char *const *
 
 	/* No failure ends the wait: a node that is starting may lack even its socket and its list of tokens. */
 	look(sh, &r);
-	while (r.state != CHECK_OK && clock_now_ms() - begun_ms < (int64_t)timeout_ms && !interrupt_is_set()) {
+	while ((r.state != CHECK_OK || !is_fresh) && clock_now_ms() - begun_ms < (int64_t)timeout_ms && !interrupt_is_set()) {
 		usleep(EVERY_US);
 		if (r.state == CHECK_UNKNOWN)
 			choose_node_again(sh, o);
+		is_fresh = is_fresh || has_heard_all_since(sh, begun_ms);
 		result_done(&r);
 		look(sh, &r);
 	}
+	buf_clear(&sh->hint);
 	print_result(&sh->out, r.state, r.message.data, r.status);
 	sh->exit_code = (int)r.state;
 	return ERR_OK;

@@ -83,10 +83,11 @@ def test_every_role_leaves_and_each_obstacle_is_named():
         lab.shell(one, "group", "resume", "main")
 
         lab.shell(one, "group", "policy", "main", "on_standby_loss=block")
-        lab.shell(one, "group", "tag", "main", other, "follow=" + one)
+        lab.shell(one, "group", "edit-config", "main", "--set", f"{other}:follow={one}")
         wait_for("the cascade", lambda: any(i.get("upstream") == one for i in lab.group().get("instances", [])))
         refused(maintain(lab, "on", one), "commits of group main will wait")
-        lab.shell(one, "group", "tag", "main", other, "follow=" + primary, "noloadbalance=yes")
+        lab.shell(one, "group", "edit-config", "main", "--set", f"{other}:follow=")
+        lab.shell(one, "group", "tag", "main", other, "noloadbalance=yes")
         wait_for("the read-only VIP", lambda: READ_VIP in vips_on(lab, one))
         refused(maintain(lab, "on", one), "read-only VIP")
         lab.shell(one, "group", "tag", "main", other, "noloadbalance=no")

@@ -142,9 +142,16 @@ def test_maintenance_under_a_leader_of_0_5_0_is_judged_by_the_shell(node):
 def test_check_waits_for_the_node_a_leader_and_health(node):
     answers = [(503, {"version": 1, "error": "no_quorum", "message": "starting"}),
                (503, dict(node.status, quorum=False, seen_by="n1", health=health("down", 0))), (200, dict(node.status, health=health("degraded", 0)))]
-    node.canned = lambda *_: answers.pop(0) if answers else (200, node.status)
+    ages = [60000] * 5  # a host has just rebooted, and the leader still goes by its last heartbeat
+
+    def answer(_, path, __):
+        if path == "/v1/nodes":
+            return 200, {"version": 1, "nodes": [{"name": "n2", "heartbeat_age_ms": ages.pop() if ages else 0}]}
+        return answers.pop(0) if answers else (200, node.status)
+
+    node.canned = answer
     done = at(node, "cluster", "check", "--wait")
-    assert (done.returncode, done.stdout.count("\n"), answers) == (0, 1, []) and done.stdout.startswith("MHA OK")
+    assert (done.returncode, done.stdout.count("\n"), answers, ages) == (0, 1, [], []) and done.stdout.startswith("MHA OK")
     node.status["health"] = health("degraded", 0, ("degraded", "", "n2 is unreachable"))
     done = at(node, "cluster", "check", "--wait", "--timeout", "1s")
     assert done.returncode == 1 and "n2 is unreachable" in done.stdout
