@@ -321,3 +321,41 @@ def test_the_second_run_of_the_playbook_changes_nothing(boot, tmp_path):
     before = changes(hosts[0])
     assert playbook.changes(SECRET) == [0, 0, 0]
     assert changes(hosts[0]) == before
+
+
+# These hosts have no systemd. Like a boot, this returns before mhad has its socket.
+SYSTEMCTL = """#!/bin/sh
+echo "$*" >>/run/restarts
+pid=$(cat /run/mha4rdb/mhad.lock); kill $pid; while [ -d /proc/$pid ]; do sleep 0.2; done
+rm -f /run/mha4rdb/api.sock
+(sleep 2; exec setsid mhad --config /etc/mha4rdb/node.yaml) </dev/null >>/var/log/mhad.log 2>&1 &
+"""
+
+
+@pytest.mark.long
+def test_the_playbook_updates_the_hosts_in_turn_and_stops_when_another_fails(boot, tmp_path):
+    def restarts():
+        return [host.run("cat", "/run/restarts", check=False).count("restart mhad") for host in hosts]
+
+    hosts = [boot(1), boot(2), boot(3)]
+    playbook = Playbook(tmp_path, hosts, mha_reboot=False)
+    del playbook.variables["mha_read_vip"]
+    playbook.play(SECRET)
+    for host in hosts:
+        host.run("install", "/dev/stdin", "/run/programs/systemctl", text=SYSTEMCTL)
+    playbook.play(SECRET, "--tags", "update")
+    assert restarts() == [1, 1, 1] and not any(node["maintenance"] for node in status(hosts[0])["nodes"])
+
+    hosts[2].run("systemctl", "reboot")
+    assert hosts[2].run("mha-shell", "cluster", "check", "--wait", "--timeout", "3m").startswith("MHA OK")
+
+    playbook.variables["mha_update_command"] = "touch /run/updating; while [ -e /run/updating ]; do sleep 0.2; done"
+    with ThreadPoolExecutor() as pool:
+        played = pool.submit(playbook.play, SECRET, "--tags", "update", code=2)
+        try:
+            wait_for("the update of n1", lambda: hosts[0].call("test", "-e", "/run/updating").returncode == 0 or played.done(), 180)
+            stop_mhad(hosts[2])
+        finally:
+            hosts[0].run("rm", "-f", "/run/updating")
+        assert "voter n3 is offline" in played.result()
+    assert restarts() == [1, 1, 1] and not any(node["maintenance"] for node in status(hosts[0])["nodes"])

@@ -1,16 +1,13 @@
 """`node maintenance on` means that the host may go down, and the script that updates hosts in turn relies on that."""
 
-import http.server
 import json
 import os
-import shlex
-import subprocess
-import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lab import REPO, Lab, wait_for
+from lab import Lab, wait_for
+from updating import failovers, no_row_is_lost, update
 
 pytestmark = pytest.mark.lab
 REFUSED = 5
@@ -128,65 +125,6 @@ def test_a_cluster_that_never_tolerates_the_loss_asks_for_confirmation(nodes, ou
         for said in unconfirmed.stderr, answer, succeeds(maintain(lab, "on", "n1")):
             assert all(outage in said for outage in outages), said
         assert lab.primary() == lab.data_hosts[-1] and in_maintenance(lab) == {"n1"}
-
-
-class Hosts(http.server.BaseHTTPRequestHandler):
-    """Stands in for what the lab's hosts lack: an update, and a reboot."""
-
-    def do_GET(self):  # pylint: disable=invalid-name
-        _, verb, host = self.path.split("/")
-        site = self.server
-        if verb == "boot":
-            answer = str(site.done.count(("reboot", host)))
-        else:
-            site.done.append((verb, host))
-            if verb == "reboot":
-                site.lab.crash(host)  # no orderly stop may make up for what maintenance has left there
-            if victim := site.failures.get((verb, host)):
-                site.lab.crash(victim)
-            if verb == "reboot":
-                site.lab.start(host)
-            answer = ""
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(answer.encode())
-
-    def log_message(self, *_):
-        pass
-
-
-def update(lab, folder, hosts, failures, timeout_s=240):
-    """Runs the shipped script. failures: {(step, host): the host that fails then}. Returns its result and the steps that it took."""
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Hosts) as site:
-        site.lab, site.failures, site.done = lab, failures, []
-        threading.Thread(target=site.serve_forever, daemon=True).start()
-        ask = f"exec curl -fsS --noproxy '*' http://127.0.0.1:{site.server_port}"
-        ssh = folder / "ssh"
-        ssh.write_text(f"""#!/bin/sh
-case $2 in
-  update) {ask}/update/$1 ;;
-  "systemctl reboot") {ask}/reboot/$1 ;;
-  "cat /proc/sys/kernel/random/boot_id") {ask}/boot/$1 ;;
-  *) exec {shlex.join(lab.command("exec"))} "$1" $2 ;;
-esac
-""")
-        ssh.chmod(0o755)
-        done = subprocess.run([f"{REPO}/contrib/examples/rolling-update", "update", *hosts], text=True, check=False, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={**os.environ, "MHA_SSH": str(ssh), "MHA_TIMEOUT": str(timeout_s)})
-        site.shutdown()
-    print(done.stdout)
-    return done, site.done
-
-
-def no_row_is_lost(lab, probe):
-    probe.wait_writing(rows=100)
-    probe.stop()
-    assert probe.missing("postgresql", lab.primary()) == set() and probe.missing("store", lab.status()["leader"]) == set()
-
-
-def failovers(lab):
-    operations = json.loads(lab.shell(lab.primary(), "-f", "json", "group", "operations", "main").stdout)["operations"]
-    return [operation for operation in operations if operation["kind"] == "failover"]
 
 
 @pytest.mark.long
