@@ -115,6 +115,9 @@ static int find_successor(const struct ctl *c)
 {
 	int found = NODE_NONE;
 
+#ifdef PLACEMENT_BREAK_MAINTENANCE /* the simulator's self-test must notice */
+	return NODE_NONE;
+#endif
 	if (!c->nodes[c->self].id.is_maintenance || !is_at_rest(c))
 		return NODE_NONE;
 	for (int node = 0; node < c->node_count; node++) {

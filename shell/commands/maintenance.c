@@ -78,12 +78,25 @@ static const char *find_role(const json_t *status, const char *node)
 	return is_leader && will_leader_move(status) ? "it is the leader" : "";
 }
 
+static bool is_needed_for_quorum(const json_t *status, const char *name)
+{
+	const json_t *node;
+	int voters = 0;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "nodes"), i, node)
+		voters += strcmp(api_string(node, "role"), "standby") != 0;
+	return voters < 3 && strcmp(api_string(find_node(status, name), "role"), "standby") != 0;
+}
+
 static void judge_here(const json_t *status, const char *node, struct judgement *ret)
 {
 	*ret = (struct judgement){.is_own = true};
 	STR_COPY(ret->refusal, find_problem(status, node));
 	STR_COPY(ret->pending, find_role(status, node));
-	if (strcmp(api_string(status, "leader"), node) == 0 && !will_leader_move(status))
+	if (is_needed_for_quorum(status, node))
+		STR_COPY(ret->outage, "the store and all groups stop, because the cluster has fewer than 3 voters");
+	else if (strcmp(api_string(status, "leader"), node) == 0 && !will_leader_move(status))
 		STR_COPY(ret->outage,
 		         "the store is interrupted, because a leader of release 0.5.0 hands over only when mhad stops");
 }

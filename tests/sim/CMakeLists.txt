@@ -213,6 +213,8 @@ sim_caught(hold BACKOFF_BREAK_HOLD stalls_follow_the_primary "a chronic symptom 
 sim_caught(episode ACCOUNT_BREAK_EPISODE each_node_has_one_outage "n. stutters after a single outage")
 sim_caught(bound STALL_BREAK_BOUND primary_dies_beside_a_flapping_voter "a flapping voter postpones the failover")
 sim_caught(relay RELAY_BREAK_ALL gray "(.* served only .* while a link|dead end: .* waiting for n.)" 116632)
+# A leader in maintenance stays.
+sim_caught(maintenance PLACEMENT_BREAK_MAINTENANCE leader_avoids_a_node_in_maintenance "timed out waiting for .*leader != N1")
 # Stopped clocks. yield: the agent ignores a successor; absence: only the primary's own clock tells that it was paused.
 sim_caught(yield YIELD_BREAK_ALL pauses "(two valid holders|.* beside its successor)")
 sim_caught(absence VIEW_BREAK_ABSENCE pauses ".* although it was only paused")

@@ -229,9 +229,14 @@ static bool may_go_down(struct http_request *r, int node, bool accepts_outage)
 		           node_name(node), s.outage);
 		return false;
 	}
-	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != nullptr; i++)
-		if (g->primary == node && g->state == STATE_STEADY && g->instances != node_bit(node) && !may_switch_over(r, g))
+	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != nullptr; i++) {
+		char why[256];
+
+		if (g->primary != node || g->state != STATE_STEADY || !ctl_can_hand_over(leader_view(), i, why, sizeof why))
+			continue;
+		if (!may_switch_over(r, g))
 			return false;
+	}
 	return true;
 }
 

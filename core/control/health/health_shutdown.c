@@ -2,6 +2,7 @@
 
 #include "core/control/facts.h"
 #include "core/control/health/health_tolerance.h"
+#include "core/control/rank.h"
 #include "core/control/read_vip.h"
 #include "core/control/standby_loss.h"
 #include "core/control/vip.h"
@@ -49,8 +50,7 @@ static void judge_quorum(const struct subject *s)
 	int count = node_set_count(voters);
 
 	if (health_spare_voters(voters, voters & ~node_bit(s->node)) < 0) {
-		shutdown_add(s->result->outage,
-		             "the store and automatic failover stop, because the cluster has only %d voter%s", count,
+		shutdown_add(s->result->outage, "the store and all groups stop, because the cluster has only %d voter%s", count,
 		             count == 1 ? "" : "s");
 		return;
 	}
@@ -84,7 +84,7 @@ static void judge_leader(const struct subject *s)
 	}
 	if (others == 0) {
 		if (s->result->outage[0] == '\0')
-			shutdown_add(s->result->outage, "automatic failover stops, because an arbiter cannot be the leader");
+			shutdown_add(s->result->outage, "the cluster has no leader, because an arbiter cannot be one");
 		return;
 	}
 	if ((able & s->h->working & ~s->gone) == 0) {
@@ -99,6 +99,17 @@ static void judge_leader(const struct subject *s)
 }
 
 /* --- a group --- */
+
+/* By the group's configuration, whatever the state of its replicas. */
+static bool has_successor(const struct ctl *c, const struct group *g)
+{
+	node_set replicas = g->rec.instances & ~(node_bit(g->rec.primary) | g->rec.tags.nofailover);
+
+	for (int node = 0; node < c->node_count; node++)
+		if ((replicas & node_bit(node)) != 0 && !rank_is_delayed(g, node))
+			return true;
+	return false;
+}
 
 static void judge_primary(const struct subject *s, size_t index)
 {
@@ -177,8 +188,9 @@ static void judge_group(const struct subject *s, size_t index)
 
 	if ((rec->instances & node_bit(s->node)) == 0 || rec->state == STATE_STOPPED || rec->state == STATE_REMOVING)
 		return;
-	if (rec->instances == node_bit(s->node)) {
-		shutdown_add(s->result->outage, "group %s stops, because it has no other instance", rec->name);
+	if (s->node == rec->primary && !has_successor(s->c, g)) {
+		shutdown_add(s->result->outage, "group %s stops, because it has no other instance that may be promoted",
+		             rec->name);
 		return;
 	}
 	if (rec->op == OP_SWITCHOVER && s->c->nodes[s->node].id.is_maintenance) {

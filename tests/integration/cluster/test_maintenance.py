@@ -79,6 +79,13 @@ def test_every_role_leaves_and_each_obstacle_is_named():
         refused(maintain(lab, "on", primary), "primary of group main, which is paused")
         lab.shell(one, "group", "resume", "main")
 
+        for host in one, other:
+            lab.shell(one, "group", "tag", "main", host, "nofailover=yes")
+        assert "no other instance that may be promoted" in wait_for("the judgement", lambda: shutdown_of(lab, primary))["outage"]
+        for host in one, other:
+            lab.shell(one, "group", "tag", "main", host, "nofailover=no")
+        lab.wait_redundant()
+
         lab.shell(one, "group", "policy", "main", "on_standby_loss=block")
         lab.shell(one, "group", "edit-config", "main", "--set", f"{other}:follow={one}")
         wait_for("the cascade", lambda: any(i.get("upstream") == one for i in lab.group().get("instances", [])))
