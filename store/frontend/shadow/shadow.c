@@ -231,6 +231,8 @@ int shadow_prepare(struct shadow *sh, const char *sql, size_t len, struct shadow
 		info.tables = take_tables(sh);
 		info.needs = sh->needs;
 		sh->needs = (struct needs){};
+		if (sh->facts.is_incomplete && !info.is_readonly) /* the leader may run a trigger that is missing here */
+			info.needs.is_complete = false;
 		info.param_count = (unsigned)sqlite3_bind_parameter_count(stmt);
 		rc = decide_place(sh, stmt, &info, e);
 		if (rc == ERR_OK && !info.is_local && sqlite3_column_count(stmt) > COLUMN_MAX_COUNT)

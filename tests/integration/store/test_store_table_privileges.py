@@ -315,6 +315,14 @@ def test_each_execution_is_checked(cluster, root, user, where):
             run(old, "ROLLBACK")
 
 
+def test_a_stale_read_follows_a_revocation(node, root, user):
+    with log_in(node, user, options=STALE, prepare_threshold=0) as c:
+        wait_for(lambda: value(c, "SELECT count(*) FROM own") == 0, "the node's copy")
+        assert value(c, "SELECT v FROM other") == DENIED
+        run(root, f"REVOKE SELECT ON own FROM {user}", "INSERT INTO own VALUES (1, 'later')")
+        assert wait_for(lambda: value(c, "SELECT count(*) FROM own"), "the revocation") == DENIED
+
+
 def test_copy_is_checked_and_names_a_bad_line(node, root, user):
     with log_in(node, user) as c:
         run(root, f"GRANT INSERT ON other TO {user}")
