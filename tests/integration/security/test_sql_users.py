@@ -52,6 +52,33 @@ def test_what_is_wrong_is_said(lab):
         assert done.returncode != 0 and text in done.stderr, done.stderr
 
 
+def test_privileges_on_tables(lab):
+    def tables():
+        return {u["name"]: u["tables"] for u in json.loads(shell(lab, "-f", "json", "user", "list").stdout)["users"]}["joe"]
+
+    assert shell(lab, "sql", "-c", 'CREATE TABLE vm (a int); CREATE TABLE "it\'s" (a int)').returncode == 0
+    for args, text in ((("select", "missing"), "no such table"), (("select,drop", "vm"), "insert"), (("readonly", "vm"), "select"),
+                       (("select", "vm", "--database", "mha"), "config")):
+        done = shell(lab, "user", "grant", "joe", *args)
+        assert done.returncode != 0 and text in done.stderr, done.stderr
+    assert "permission denied" in log_in(lab, lab.vip, sql="INSERT INTO vm VALUES (1)").stderr
+    done = shell(lab, "user", "grant", "joe", "insert,select", "vm", "it's")
+    assert done.returncode == 0, done.stderr
+    assert log_in(lab, lab.vip, sql="INSERT INTO vm VALUES (1)").returncode == 0
+    assert tables() == {"vm": ["select", "insert"], "it's": ["select", "insert"]}
+    assert "vm: select,insert" in shell(lab, "user", "list").stdout
+    assert shell(lab, "user", "revoke", "joe", "all", "*").returncode == 0
+    assert tables() == {} and "permission denied" in log_in(lab, lab.vip, sql="INSERT INTO vm VALUES (1)").stderr
+
+
+def test_the_audit_shows_each_change_once(lab):
+    assert log_in(lab, lab.vip, sql="ALTER USER joe PASSWORD '%s'" % PASSWORD.replace("'", "''")).returncode == 0
+    requests = json.loads(shell(lab, "-f", "json", "cluster", "audit").stdout)["requests"]
+    assert [r["action"] for r in requests if "joe" in json.dumps(r["detail"]) and r["action"].startswith("SQL")] == ["SQL ALTER ROLE"]
+    assert requests[-1]["who"] == "joe" and ["vm", "it's"] in [r["detail"].get("tables") for r in requests]
+    assert "SCRAM" not in json.dumps(requests)
+
+
 def test_a_dropped_user_is_out(lab):
     assert "permission denied" in log_in(lab, lab.vip, sql="CREATE TABLE joes (a int)").stderr
     assert shell(lab, "user", "drop", "joe").returncode == 0
