@@ -5,6 +5,7 @@ info:
   description: >-
     Every node serves this API on port 7400 (HTTPS) and on its Unix socket, and forwards requests to the leader when necessary. docs/api.md
     describes authentication. x-role is the minimum role that a route requires: nobody, node, read, operate or admin.
+    The body of any change to a running cluster may have the precondition expect (schema Expect).
 servers:
   - url: https://{node}:7400
     variables: {node: {default: 127.0.0.1}}
@@ -667,7 +668,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {on: {type: boolean}, accept_outage: {type: boolean, description: "Required if the node's shutdown.outage is not empty"}, force: {type: boolean, description: "Overrules shutdown.refusal and shutdown.outage, and discards data that does not replicate"}}}
+            schema: {type: object, properties: {expect: {$ref: "#/components/schemas/Expect"}, on: {type: boolean}, accept_outage: {type: boolean, description: "Required if the node's shutdown.outage is not empty"}, force: {type: boolean, description: "Overrules shutdown.refusal and shutdown.outage, and discards data that does not replicate"}}}
       responses:
         "200":
           description: success
@@ -683,7 +684,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {}}
+            schema: {type: object, properties: {expect: {$ref: "#/components/schemas/Expect"}}}
       responses:
         "200":
           description: success
@@ -715,7 +716,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, required: [address], properties: {address: {type: string}}}
+            schema: {type: object, required: [address], properties: {expect: {$ref: "#/components/schemas/Expect"}, address: {type: string}}}
       responses:
         "200":
           description: success
@@ -851,7 +852,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {to: {type: string}, force: {type: boolean}}}
+            schema: {type: object, properties: {expect: {$ref: "#/components/schemas/Expect"}, to: {type: string}, force: {type: boolean}}}
       responses:
         "200":
           description: success
@@ -867,7 +868,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {to: {type: string}, force: {type: boolean}}}
+            schema: {type: object, properties: {expect: {$ref: "#/components/schemas/Expect"}, to: {type: string}, force: {type: boolean}}}
       responses:
         "200":
           description: success
@@ -963,7 +964,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {node: {type: string}, at: {type: integer}, force: {type: boolean}}}
+            schema: {type: object, properties: {expect: {$ref: "#/components/schemas/Expect"}, node: {type: string}, at: {type: integer}, force: {type: boolean}}}
       responses:
         "200":
           description: success
@@ -1170,7 +1171,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, required: [node], properties: {node: {type: string}}}
+            schema: {type: object, required: [node], properties: {expect: {$ref: "#/components/schemas/Expect"}, node: {type: string}}}
       responses:
         "200":
           description: success
@@ -1464,6 +1465,15 @@ components:
         ok: {type: boolean}
         node: {type: string}
         message: {type: string}
+    Expect:
+      type: object
+      description: >-
+        The state that the request was decided on. Each group or node is listed by its name, with any members that it has in the Status. If one
+        differs, or the group or node is missing, the request has no effect and gets status 412. An unknown member gets status 400.
+      properties:
+        groups: {type: object, additionalProperties: {type: object}}
+        nodes: {type: object, additionalProperties: {type: object}}
+      example: {groups: {main: {primary: n1, epoch: 3}}, nodes: {n2: {state: online}}}
     Error:
       type: object
       required: [error, message]
@@ -1502,6 +1512,12 @@ components:
         hint: {type: string}
         request: {type: string}
         seen_by: {type: string, description: "the responding node; information on unreachable nodes and on groups may be stale"}
+        unknown:
+          type: object
+          description: the groups and VIPs that exist, but whose state this node cannot read
+          properties:
+            groups: {type: array, items: {type: string}}
+            vips: {type: array, items: {type: object, properties: {address: {type: string}, owner: {type: string}}}}
         health: {$ref: "#/components/schemas/Verdict"}
         quorum: {type: boolean}
         leader: {type: string}
