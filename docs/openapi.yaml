@@ -1124,6 +1124,7 @@ paths:
             schema:
               type: object
               properties:
+                expect: {$ref: "#/components/schemas/Expect"}
                 target: {$ref: "#/components/schemas/RestoreTarget"}
                 check: {type: boolean, description: only validate the request}
                 force: {type: boolean, description: "accept a result that may lack commits from before the target; otherwise the request or its job fails"}
@@ -1142,6 +1143,7 @@ paths:
             schema:
               type: object
               properties:
+                expect: {$ref: "#/components/schemas/Expect"}
                 to: {type: integer, description: the new major version}
                 check: {type: boolean, description: the job only checks every node}
       responses:

@@ -471,7 +471,6 @@ const health = [
   ['deletion of restore point {} requested by {*}', '{2} 发起删除恢复点 {1}'],
   ['restore point {} is complete', '恢复点 {1} 已完成'],
   ['restore point {} is incomplete: {+}', '恢复点 {1} 不完整：{2}'],
-  ['restore point {} is damaged: {+}', '恢复点 {1} 已损坏：{2}'],
   ['began to change the password of the backup repository', '已开始修改备份仓库的密码'],
   ['changed the password of the backup repository', '已修改备份仓库的密码'],
   ['set up the backup repository', '已设置备份仓库'],
