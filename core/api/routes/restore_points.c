@@ -21,7 +21,9 @@ void api_restore_points(struct http_request *r)
 {
 	struct err e = ERR_INIT;
 
-	if (repo_points_require_listed(&e) == ERR_OK)
+	if (repo_settings() == nullptr)
+		api_json(r, 200, json_pack("{s:[]}", "points"));
+	else if (repo_points_require_listed(&e) == ERR_OK)
 		api_json(r, 200, json_pack("{s:o}", "points", repo_points_list()));
 	else
 		api_error(r, e.code, e.text, nullptr);
