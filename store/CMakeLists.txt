@@ -14,6 +14,7 @@ mha_embed(migrations_mha.c migrations ${CMAKE_SOURCE_DIR}/schema/mha/[0-9][0-9][
 mha_embed(catalog_sql.c texts frontend/shadow/*.sql)
 
 mha_layer(shim LIBS sqlite PkgConfig::UV Threads::Threads)
+target_compile_definitions(store_shim PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK) # sqlite3.h declares it only then
 
 add_library(store_dqlite STATIC ${DQLITE_PRIVATE})
 set_source_files_properties(${DQLITE_PRIVATE} PROPERTIES GENERATED ON EXTERNAL_OBJECT ON)

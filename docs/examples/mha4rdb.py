@@ -4,18 +4,20 @@
         db.execute("INSERT INTO vm (id, name) VALUES ($1, $2)", 7, "web")
         for id, name in db.execute("SELECT id, name FROM vm"): ...
 """
+import collections
 import ctypes as c
 import os
 
 INVAL, NOTFOUND, UNREACHABLE, NOLEADER, CONFLICT, AMBIGUOUS, SQL, BUSY, SYSTEM, CLOSED, LOST = range(1, 12)
 NULL, INTEGER, REAL, TEXT, BLOB = range(5)
+ROWS_RESET, ROWS_CHANGED, ROWS_ENDED = range(1, 4)
 ANY_AGE = WAIT_FOREVER = 0xFFFFFFFF
 
 lib = c.CDLL(os.environ.get("MHA_LIB", "libmha4rdb.so.0"))
 
 
 class Number(c.Union):
-    _fields_ = [("integer", c.c_int64), ("real", c.c_double), ("text", c.c_char_p), ("blob", c.c_char_p)]
+    _fields_ = [("integer", c.c_int64), ("real", c.c_double), ("text", c.c_char_p), ("blob", c.c_void_p)]
 
 
 class Value(c.Structure):
@@ -26,13 +28,25 @@ class Statement(c.Structure):
     _fields_ = [("sql", c.c_char_p), ("values", c.POINTER(Value)), ("count", c.c_int)]
 
 
+class RawChange(c.Structure):
+    _fields_ = [("old_row", c.POINTER(Value)), ("new_row", c.POINTER(Value)), ("user", c.c_char_p), ("at_us", c.c_int64)]
+
+
+class RawRows(c.Structure):
+    _fields_ = [("kind", c.c_int), ("revision", c.c_int64), ("column_count", c.c_int), ("columns", c.POINTER(c.c_char_p)),
+                ("change_count", c.c_size_t), ("changes", c.POINTER(RawChange)), ("text", c.c_char_p)]
+
+
+Change = collections.namedtuple("Change", "old new user at_us")
+Changes = collections.namedtuple("Changes", "kind revision columns changes text")
+
 for name in ("mha_errmsg", "mha_sqlstate", "mha_column_name"):
     getattr(lib, name).restype = c.c_char_p
 lib.mha_get_int.restype = lib.mha_changes.restype = lib.mha_lease_token.restype = c.c_int64
 lib.mha_get_real.restype = c.c_double
 lib.mha_get_text.restype = c.c_char_p
 lib.mha_get_blob.restype = c.c_void_p
-for name in ("mha_close", "mha_result_free", "mha_rollback"):
+for name in ("mha_close", "mha_result_free", "mha_rollback", "mha_unsubscribe"):
     getattr(lib, name).restype = None
     getattr(lib, name).argtypes = [c.c_void_p]
 
@@ -112,6 +126,34 @@ class Lease:
         self.release()
 
 
+def from_value(v: Value) -> int | float | str | bytes | None:
+    if v.type in (TEXT, BLOB):
+        data = c.string_at(v.as_.blob, v.size)
+        return data if v.type == BLOB else data.decode(errors="surrogateescape")
+    return {INTEGER: v.as_.integer, REAL: v.as_.real}.get(v.type)
+
+
+def from_rows(raw: RawRows) -> Changes:
+    def row(values):
+        return tuple(map(from_value, values[:raw.column_count])) if values else None
+
+    changes = [Change(row(each.old_row), row(each.new_row), each.user.decode(), each.at_us) for each in raw.changes[:raw.change_count]]
+    return Changes(raw.kind, raw.revision, [name.decode() for name in raw.columns[:raw.column_count]], changes, raw.text.decode())
+
+
+class RowWatch:
+    """apply(Changes) is called on a thread of the library, until close()."""
+
+    def __init__(self, handle, table, apply, after):
+        self.subscription = c.c_void_p()
+        self.callback = c.CFUNCTYPE(None, c.c_void_p, c.POINTER(RawRows))(lambda _, raw: apply(from_rows(raw.contents)))
+        check(lib.mha_watch_rows(handle, table.encode(), c.c_int64(after), self.callback, None, c.byref(self.subscription)))
+
+    def close(self):
+        subscription, self.subscription = self.subscription, None
+        lib.mha_unsubscribe(subscription)
+
+
 class Transaction:
     """A context manager that commits on success and rolls back on an exception."""
 
@@ -163,6 +205,9 @@ class Handle:
 
     def lease(self, name, ttl_ms, wait_ms=0, holder=None, lost=None):
         return Lease(self.m, name, ttl_ms, wait_ms, holder, lost)
+
+    def watch_rows(self, table, apply, after=0):
+        return RowWatch(self.m, table, apply, after)
 
     def backup(self, file):
         check(lib.mha_backup(self.m, os.fsencode(file)))

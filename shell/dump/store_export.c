@@ -2,6 +2,7 @@
 
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "core/sql/lease_terms.h"
 #include "core/sql/own_functions.h"
 #include "shell/dump/store_download.h"
@@ -159,6 +160,22 @@ static int warn_of_functions(void *, sqlite3_stmt *row, struct err *)
 	return ERR_OK;
 }
 
+static int add_drop(void *sql, sqlite3_stmt *row, struct err *)
+{
+	buf_puts(sql, (const char *)sqlite3_column_text(row, 0));
+	return ERR_OK;
+}
+
+static int drop_histories(sqlite3 *db, struct err *e)
+{
+	static const char list[] = "SELECT printf('DROP TABLE \"%w\";', name) FROM sqlite_schema"
+	                           " WHERE type = 'table' AND name GLOB 'mha_history_*'";
+	AUTO(buf_done) struct buf sql = {};
+
+	TRY(script_query(db, sqlite3_mprintf("%s", list), add_drop, &sql, e));
+	return sql.len > 0 ? script_exec(db, sql.data, e) : ERR_OK;
+}
+
 /* VACUUM removes what deleted rows have left in a backup's pages. With our patch of SQLite, it keeps the rowids. */
 static int make_copy(struct shell *sh, const struct options *o, const char *backup, const char *path, struct err *e)
 {
@@ -170,6 +187,8 @@ static int make_copy(struct shell *sh, const struct options *o, const char *back
 
 	if (rc == ERR_OK && sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
 		rc = err_set(e, ERR_IO, "%s", sqlite3_errmsg(db));
+	if (rc == ERR_OK && backup != NULL)
+		rc = drop_histories(db, e);
 	if (rc == ERR_OK)
 		rc = backup != NULL ? script_exec(db, tidy, e) : fetch_database(sh, o, db, e);
 	if (rc == ERR_OK)

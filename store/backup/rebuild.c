@@ -128,6 +128,8 @@ static int write_store(const struct rebuild *r, struct err *e)
 		TRY(dq_sync_wait_leader(s, r->node.id, LEADER_MS, e));
 		TRY(restore_load(&r->sources[i], s, &progress, e));
 		TRY(restore_compare(node_dqlite_node(node), &r->sources[i], names[i], e));
+		if (i == 0)
+			TRY(restore_interrupt_histories(s, e));
 	}
 	return ERR_OK;
 }

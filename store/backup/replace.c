@@ -7,6 +7,7 @@
 #include "store/backup/backup_source.h"
 #include "store/dq/names.h"
 #include "store/shim/connection.h"
+#include "store/shim/history.h"
 #include "store/shim/size_limit.h"
 
 #include <jansson.h>
@@ -57,15 +58,18 @@ static int note_definition(struct plan *p, sqlite3_stmt *object, struct err *)
 {
 	if (text_of(object, OBJECT_TEXTS) != NULL && own_functions_in(text_of(object, OBJECT_TEXTS)))
 		p->replace->stores_functions = true;
+	if (history_table_of(text_of(object, OBJECT_NAME)) != NULL)
+		p->replace->has_history = true;
 	if (text_of(object, OBJECT_DEFINITION) != NULL)
 		json_object_set_new_nocheck(p->definitions, text_of(object, OBJECT_DEFINITION), json_true());
 	return ERR_OK;
 }
 
-/* The library learns from client_commit whether an interrupted commit was applied, which a restore must not change. */
+/* The library learns from client_commit whether an interrupted commit was applied, which a restore must not change. A
+ * history goes on, and records the restore (HISTORY_INTERRUPT). */
 static int keep_or_drop(struct plan *p, sqlite3_stmt *object, struct err *e)
 {
-	if (sqlite3_column_int(object, OBJECT_IS_OUTCOMES) != 0)
+	if (sqlite3_column_int(object, OBJECT_IS_OUTCOMES) != 0 || history_table_of(text_of(object, OBJECT_NAME)) != NULL)
 		names_add(&p->ignored, text_of(object, OBJECT_NAME));
 	else if (json_object_get(p->definitions, text_of(object, OBJECT_DEFINITION)) != NULL)
 		names_add(&p->compared, text_of(object, OBJECT_NAME));

@@ -21,6 +21,7 @@ struct replace {
 	struct restore_progress progress;
 	struct buf tables;     /* the users' tables and views, old and new (store/dq/names.h) */
 	bool stores_functions; /* the backup's schema needs STORED_FUNCTIONS_SCHEMA */
+	bool has_history;      /* likewise HISTORY_SCHEMA */
 };
 
 /* ERR_EXISTS: the transaction earlier_id has committed. After ERR_OK it never will. */

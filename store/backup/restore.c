@@ -9,6 +9,7 @@
 #include "store/backup/backup_keys.h"
 #include "store/backup/backup_source.h"
 #include "store/node/node_dqlite.h"
+#include "store/shim/history.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -104,6 +105,13 @@ static int revoke_leases(struct dq_sync *s, struct err *e)
 	return dq_sync_exec(s, "UPDATE " LEASE_TABLE " SET is_revoked = 1", NULL, 0, e);
 }
 
+int restore_interrupt_histories(struct dq_sync *config, struct err *e)
+{
+	const struct dq_value no_revision = dq_param_integer(0);
+
+	return dq_sync_exec(config, "BEGIN IMMEDIATE;" HISTORY_INTERRUPT("rebuild") ";COMMIT", &no_revision, 1, e);
+}
+
 /* What came out must hold what went in. */
 int restore_compare(struct dqlite_node *n, const struct backup_db *from, const char *name, struct err *e)
 {
@@ -133,6 +141,7 @@ static int load_database(struct restore *r, const struct backup_info *info, unsi
 	TRY(restore_compare(node_dqlite_node(node), from, name, e));
 	if (i == 1)
 		return settle_mha(s, info, e);
+	TRY(restore_interrupt_histories(s, e));
 	return revoke_leases(s, e);
 }
 

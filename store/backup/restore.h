@@ -31,4 +31,7 @@ int restore_compare(struct dqlite_node *n, const struct backup_db *from, const c
 /* Above everything that the old cluster can have counted since the backup. */
 #define NUMBER_STEP "1000000"
 
+/* Tells the watchers of a database that was loaded from another one to reread. */
+[[nodiscard]] int restore_interrupt_histories(struct dq_sync *config, struct err *e);
+
 #endif

@@ -44,25 +44,32 @@ bool subscription_wants(const struct mha_subscription *s, int kind)
 	return s->kinds == 0 || (s->kinds & 1U << kind) != 0;
 }
 
-void subscription_tell(struct mha_subscription *s, const mha_event *e)
+void subscription_end(struct mha_subscription *s)
 {
-	bool is_over;
-
 	pthread_mutex_lock(&s->lock);
-	is_over = s->is_ending;
+	s->is_ending = true;
 	pthread_mutex_unlock(&s->lock);
-	if (!is_over)
-		s->cb(s->arg, e);
 }
 
-static bool is_over(struct mha_subscription *s)
+bool subscription_is_ending(struct mha_subscription *s)
 {
 	bool is_ending;
 
 	pthread_mutex_lock(&s->lock);
 	is_ending = s->is_ending;
 	pthread_mutex_unlock(&s->lock);
-	return is_ending || !pause_for(s->mha, 0);
+	return is_ending;
+}
+
+void subscription_tell(struct mha_subscription *s, const mha_event *e)
+{
+	if (!subscription_is_ending(s))
+		s->cb(s->arg, e);
+}
+
+static bool is_over(struct mha_subscription *s)
+{
+	return subscription_is_ending(s) || !pause_for(s->mha, 0);
 }
 
 /* --- the session --- */
@@ -128,14 +135,19 @@ static int attach(struct mha_subscription *s, int64_t deadline_ms)
 
 /* --- following --- */
 
-/* False: the session is lost. *ret NULL: there is none now. */
+/* False: the session is lost. *ret NULL: there is none now. The socket is read only when nothing is left, so that what a
+ * slow application has not taken stays with the server. */
 static bool next_notice(struct mha_subscription *s, PGnotify **ret, int *ret_fd)
 {
 	bool is_alive;
 
 	pthread_mutex_lock(&s->lock);
-	is_alive = !s->session->is_broken && PQconsumeInput(s->session->pg) == 1;
+	is_alive = !s->session->is_broken;
 	*ret = is_alive ? PQnotifies(s->session->pg) : NULL;
+	if (is_alive && *ret == NULL) {
+		is_alive = PQconsumeInput(s->session->pg) == 1;
+		*ret = is_alive ? PQnotifies(s->session->pg) : NULL;
+	}
 	*ret_fd = PQsocket(s->session->pg);
 	pthread_mutex_unlock(&s->lock);
 	return is_alive;
@@ -231,6 +243,12 @@ static void follow(struct mha_subscription *s)
 		s->cut_off_ms = (lone_ms != 0 ? lone_ms : clock_now_ms()) + MAX(LONE_MS, s->election_ms) + OTHERS_MS;
 }
 
+/* A server has refused the user, and not just this connection. The message of a failed login has the SQLSTATE (dial.c). */
+static bool is_denied(const struct mha_subscription *s)
+{
+	return s->mha->is_refused && (strstr(mha_errmsg(), ":  28P01: ") != NULL || strstr(mha_errmsg(), ":  42501: ") != NULL);
+}
+
 /* Until there is a new session, or the subscription is over. */
 static void reattach(struct mha_subscription *s)
 {
@@ -241,6 +259,8 @@ static void reattach(struct mha_subscription *s)
 		}
 		if (attach(s, subscription_deadline(s, ATTACH_MS)) == MHA_OK)
 			return;
+		if (s->feed->denied != NULL && is_denied(s))
+			s->feed->denied(s);
 		(void)pause_for(s->mha, PAUSE_MS);
 	}
 }
@@ -270,6 +290,7 @@ static void free_subscription(struct mha_subscription *s)
 		close(s->wake_fd);
 	pthread_mutex_destroy(&s->lock);
 	json_decref(s->first);
+	json_decref(s->commit);
 	json_decref(s->roles.groups);
 	buf_done(&s->told);
 	free(s);
@@ -331,9 +352,7 @@ void mha_unsubscribe(mha_subscription *s)
 
 	if (s == NULL || s->pid != getpid())
 		return;
-	pthread_mutex_lock(&s->lock);
-	s->is_ending = true;
-	pthread_mutex_unlock(&s->lock);
+	subscription_end(s);
 	(void)!write(s->wake_fd, &one, sizeof one);
 	pthread_join(s->thread, NULL);
 	free_subscription(s);

@@ -17,6 +17,8 @@ struct feed {
 	bool (*catch_up)(struct mha_subscription *s);
 	/* A notification. False: something is missing, catch up. */
 	bool (*notice)(struct mha_subscription *s, const json_t *o);
+	/* The user may no longer use the database: mha_errmsg says so. NULL: keep trying. */
+	void (*denied)(struct mha_subscription *s);
 	/* Its news come before a new leader has its lease, while nobody can log in: a second session stands by. */
 	bool has_spare;
 };
@@ -49,6 +51,7 @@ struct mha_subscription {
 	struct role_events roles;
 	bool is_begun;      /* there is a last */
 	json_t *first;      /* events that somebody must acknowledge, as they were at the beginning; owned */
+	json_t *commit;          /* changes of rows whose commit is not complete yet; owned */
 	struct buf told;    /* tables of revision `last` that were told (store/dq/names.h) */
 	bool is_whole_told; /* all of them */
 };
@@ -64,5 +67,9 @@ int64_t subscription_deadline(const struct mha_subscription *s, int64_t limit_ms
 
 bool subscription_wants(const struct mha_subscription *s, int kind);
 void subscription_tell(struct mha_subscription *s, const mha_event *e);
+
+/* For its own thread: no callback follows, and the thread ends. */
+void subscription_end(struct mha_subscription *s);
+bool subscription_is_ending(struct mha_subscription *s) MUST_USE;
 
 #endif

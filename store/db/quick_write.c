@@ -117,12 +117,30 @@ static bool execute(sqlite3 *db, const char *sql, struct quick_written *ret)
 	return quick_execute(db, sql, NULL, 0, ret);
 }
 
+/* dqlite then runs the statement. */
+static bool check_history(int rc, struct quick_written *ret)
+{
+	if (rc != SQLITE_OK && ret->code == SQLITE_OK) {
+		ret->code = rc;
+		STR_COPY(ret->message, sqlite3_errstr(rc));
+	}
+	return rc == SQLITE_OK;
+}
+
 static void step(sqlite3_stmt *prepared, const struct writer_stmt *stmt, uint64_t id, struct kept_rows *rows,
                  struct quick_written *ret)
 {
 	sqlite3 *db = sqlite3_db_handle(prepared);
+	bool has_author = stmt->author[0] != '\0';
 	int rc;
 
+	if (has_author) {
+		struct history_author author = {};
+
+		STR_COPY(author.user, stmt->author);
+		if (!check_history(history_begin(db, &author), ret))
+			return;
+	}
 	sqlite_value_bind(prepared, stmt->params, stmt->param_count);
 	effect_note_start(db, id);
 	rc = hook_sqlite3_step(prepared);
@@ -133,6 +151,8 @@ static void step(sqlite3_stmt *prepared, const struct writer_stmt *stmt, uint64_
 	}
 	if (rc != SQLITE_DONE)
 		note_error(db, ret);
+	if (has_author)
+		(void)check_history(history_end(db, rc == SQLITE_DONE), ret);
 	effect_note_end(db, id);
 	ret->changes = (uint64_t)sqlite3_changes64(db);
 	sqlite3_reset(prepared);
@@ -156,6 +176,8 @@ void quick_write_any(sqlite3 *db, const struct writer_stmt *stmt, uint64_t id, s
 
 	assert(!sqlite3_get_autocommit(db)); /* a commit here would bypass Raft */
 	ret->code = check_schema(db, stmt);
+	if (stmt->author[0] != '\0')
+		history_prepare(db);
 	prepared = ret->code == SQLITE_OK ? prepare(db, stmt->sql, ret) : NULL;
 	if (prepared == NULL)
 		return;

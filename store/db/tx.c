@@ -265,7 +265,7 @@ static bool write_quickly(struct tx *t)
 	if (!is_done)
 		return !give_back(t, db);
 	interrupt_give_back(db);
-	writer_note_tables(t->unit, t->stmt.tables);
+	writer_note_write(t->unit, &t->stmt);
 	if (t->written.code != 0) {
 		writer_finish(t->unit, false, write_failed_cb, t);
 		return true;

@@ -134,6 +134,11 @@ bool writer_log_is_due(const struct writer *w)
 	return w->log.state == WRITER_LOG_ON && w->tables.len > 0;
 }
 
+bool writer_needs_revision(const struct writer *w)
+{
+	return w->has_history || writer_log_is_due(w);
+}
+
 bool writer_take_revision(struct writer *w)
 {
 	const struct writer_unit *first = TAILQ_FIRST(&w->group);
@@ -141,7 +146,17 @@ bool writer_take_revision(struct writer *w)
 	if (first == NULL || w->group_count > 1 || !first->stmt.is_unlogged)
 		w->commit_attempts++;
 	w->revision = w->events.next_revision != NULL ? w->events.next_revision(w->events.arg) : 0;
-	return w->revision != 0 || !writer_log_is_due(w);
+	return w->revision != 0 || !writer_needs_revision(w);
+}
+
+void writer_put_records(struct writer *w, struct writer_text *t)
+{
+	if (w->has_history) {
+		buf_puts(&t->sql, HISTORY_WRITE ";");
+		writer_text_add_params(t, &(struct dq_value){.type = DQ_INTEGER, .u.i = (int64_t)w->revision}, 1);
+	}
+	if (writer_log_is_due(w))
+		writer_log_put(&w->log, t, w->revision, w->tables.data);
 }
 
 void writer_send_commit(struct writer *w, dq_cb cb)
@@ -149,9 +164,8 @@ void writer_send_commit(struct writer *w, dq_cb cb)
 	struct writer_text t = {0};
 
 	assert(w->state == WRITER_GROUP || w->state == WRITER_TX_END);
-	assert(w->revision != 0 || !writer_log_is_due(w));
-	if (writer_log_is_due(w))
-		writer_log_put(&w->log, &t, w->revision, w->tables.data);
+	assert(w->revision != 0 || !writer_needs_revision(w));
+	writer_put_records(w, &t);
 	buf_puts(&t.sql, "COMMIT");
 	dq_exec(w->dq, t.sql.data, t.params, t.param_count, cb, w);
 	writer_text_done(&t);

@@ -8,6 +8,7 @@
 #include "core/base/str.h"
 #include "store/dq/dq.h"
 #include "store/shim/effect.h"
+#include "store/shim/history.h"
 #include "store/shim/schema_check.h"
 
 #include <stdbool.h>
@@ -32,6 +33,8 @@ struct writer_stmt {
 	bool is_readonly;    /* and locks nothing */
 	bool is_unmergeable; /* its effect could not be told from that of the other rows of a merged INSERT */
 	int64_t last_id;     /* what last_insert_rowid() returns when it starts */
+	/* The user, if it can write a table that has a history; else empty. */
+	char author[HISTORY_AUTHOR_SIZE];
 	const struct writer_client *client;                                                 /* of writer_submit; NULL: none */
 	enum writer_log_act { WRITER_LOG_KEEP, WRITER_LOG_START, WRITER_LOG_STOP } log_act; /* writer_log.h */
 };
@@ -117,7 +120,7 @@ bool writer_is_waiting(const struct writer_unit *u);                            
 /* Between two statements of a transaction: its connection, for interrupt_give_back. NULL if the transaction is no longer open
  * or has changed the schema, and after some errors. */
 sqlite3 *writer_borrow(const struct writer_unit *u);
-void writer_note_tables(struct writer_unit *u, const char *tables); /* that the borrower has written */
+void writer_note_write(struct writer_unit *u, const struct writer_stmt *stmt); /* that the borrower has run */
 
 /* One statement inside a transaction that holds the slot; one at a time. */
 void writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb, void *arg);
@@ -130,7 +133,7 @@ struct effect writer_effect(struct writer_unit *u);
 void writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg);
 
 /* For a holder of the slot that has run ROLLBACK, and redefines these tables on a connection of its own. Before its commit,
- * the first call adds what it must write to the change log; false: it must not commit. The second call follows the commit. */
+ * the first call adds what it must write to the change log and the histories; false: it must not commit. The second call follows the commit. */
 bool writer_prepare_external(struct writer_unit *u, const char *tables, struct writer_text *log);
 void writer_tell_external(struct writer_unit *u);
 

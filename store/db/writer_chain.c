@@ -23,6 +23,7 @@
 #define FRAME_BYTES (PAGE_BYTES + 24)
 
 #define CACHE_MAX_BYTES (3 << 20) /* SQLite's cache exceeds its 2 MB only for a transaction that is too large for the loop */
+#define HISTORY_MAX_BYTES (256 << 10) /* likewise, for what a commit adds to histories */
 
 struct writer_chain {
 	struct raft_chain *raft; /* NULL: the connection is not in a chain */
@@ -212,6 +213,7 @@ static bool may_commit(struct writer *w, sqlite3 *db)
 {
 	return status_of(db, SQLITE_DBSTATUS_DEFERRED_FKS) == 0 &&
 	       status_of(db, SQLITE_DBSTATUS_CACHE_USED) < CACHE_MAX_BYTES &&
+	       (!w->has_history || history_pending_bytes(db) < HISTORY_MAX_BYTES) &&
 	       !(writer_log_is_due(w) && writer_log_will_cut(&w->log)) && writer_take_revision(w);
 }
 
@@ -219,6 +221,9 @@ static bool commit(struct writer *w, sqlite3 *db, struct quick_written *ret)
 {
 	struct writer_text log = {0};
 
+	if (w->has_history &&
+	    !quick_execute(db, HISTORY_WRITE, &(struct dq_value){.type = DQ_INTEGER, .u.i = (int64_t)w->revision}, 1, ret))
+		return false;
 	if (writer_log_is_due(w)) {
 		writer_log_put(&w->log, &log, w->revision, w->tables.data);
 		(void)quick_execute(db, log.sql.data, log.params, log.param_count, ret);

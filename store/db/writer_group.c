@@ -350,13 +350,16 @@ void writer_group_start(struct writer *w)
 	uv_timer_stop(&w->split_timer);
 	w->plain_groups -= w->plain_groups > 0 ? 1 : 0;
 	buf_clear(&w->tables);
-	TAILQ_FOREACH(u, &w->group, link)
-	names_add_all(&w->tables, u->stmt.tables);
-	w->has_ddl = false;
+	w->has_ddl = w->has_history = false;
+	TAILQ_FOREACH(u, &w->group, link) {
+		names_add_all(&w->tables, u->stmt.tables);
+		if (u->stmt.author[0] != '\0')
+			w->has_history = true;
+	}
 	writer_note_ddl(w, &w->current->stmt); /* which stands alone */
 	if (w->group_count > 1)
 		run_joined(w);
-	else if (!writer_log_is_due(w))
+	else if (!writer_needs_revision(w))
 		run_single(w);
 	else if (w->current->stmt.returns_rows)
 		run_begin(w);

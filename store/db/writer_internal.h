@@ -52,6 +52,7 @@ struct writer {
 	struct writer_log log;
 	struct buf tables; /* that the group or the transaction writes */
 	bool has_ddl;      /* likewise */
+	bool has_history;  /* likewise: one of its statements has an author */
 	uint64_t schema_changes, commit_attempts;
 	bool has_redefined; /* with has_ddl */
 	LIST_HEAD(, writer_redefinitions) redefinitions;
@@ -93,8 +94,12 @@ bool writer_start_over(struct writer *w, const struct dq_result *r);
 /* Does what is being run belong into the change log? */
 bool writer_log_is_due(const struct writer *w);
 
-/* Take the revision of the commit that comes next. False: the log needs one, and there is none: it must not be made now. */
+/* Must its commit write its revision, to the change log or to a history? */
+bool writer_needs_revision(const struct writer *w);
+
+/* Take the revision of the commit that comes next. False: it needs one, and there is none: it must not be made now. */
 bool writer_take_revision(struct writer *w);
+void writer_put_records(struct writer *w, struct writer_text *t); /* what must precede the COMMIT */
 void writer_send_commit(struct writer *w, dq_cb cb);
 void writer_tell_committed(struct writer *w);
 void writer_note_ddl(struct writer *w, const struct writer_stmt *stmt); /* adds to has_ddl */

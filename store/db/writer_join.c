@@ -23,7 +23,7 @@ static void put_single(struct writer_text *t, struct writer_unit *u)
 	u->run_id = u->id;
 	interrupt_count(u->id);
 	writer_unit_watch(u, u->id, &u->stmt);
-	interrupt_put_mark_for(&t->sql, u->id, u->stmt.schema);
+	writer_unit_put_mark(u, &t->sql, &u->stmt);
 	put_statement(&t->sql, u->stmt.sql);
 	writer_text_add_params(t, u->stmt.params, u->stmt.param_count);
 }
@@ -53,7 +53,7 @@ static struct writer_unit *put_batch(struct writer_text *t, struct writer_unit *
 	struct merge m;
 	unsigned count = 1;
 
-	may_merge = may_merge && !first->stmt.is_unmergeable;
+	may_merge = may_merge && !first->stmt.is_unmergeable && first->stmt.author[0] == '\0'; /* each row has its own */
 	for (; may_merge && u != NULL && u->stmt.param_count == first->stmt.param_count && writer_unit_is_like(u, first);
 	     count++)
 		u = TAILQ_NEXT(u, link);
@@ -75,8 +75,7 @@ bool writer_join_send(struct writer *w, bool may_merge, dq_cb cb)
 	buf_puts(&t.sql, "BEGIN IMMEDIATE;");
 	while (u != NULL)
 		u = put_batch(&t, u, may_merge, &is_merged);
-	if (writer_log_is_due(w))
-		writer_log_put(&w->log, &t, w->revision, w->tables.data);
+	writer_put_records(w, &t);
 	w->commit_id = interrupt_next_id();
 	interrupt_count(w->commit_id);
 	interrupt_put_mark(&t.sql, w->commit_id);

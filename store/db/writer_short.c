@@ -66,6 +66,8 @@ static bool run(struct writer *w, sqlite3 *db, struct writer_unit *u)
 	int64_t total_changes = sqlite3_total_changes64(db);
 	struct quick_written result = {};
 
+	if (u->stmt.author[0] != '\0')
+		w->has_history = true;
 	writer_unit_watch(u, u->id, &u->stmt);
 	quick_write_any(db, &u->stmt, u->id, &u->rows, &result);
 	writer_unit_keep(u, &(struct dq_result){.code = result.code,
@@ -178,7 +180,7 @@ bool writer_short_start(struct writer *w)
 	assert(!writer_is_ahead(w)); /* errors and rows must show only committed data */
 	writer_set_state(w, WRITER_SHORT);
 	buf_clear(&w->tables);
-	w->has_ddl = false;
+	w->has_ddl = w->has_history = false;
 	w->group_count = 0;
 	s->bytes = 0;
 	s->id = writer_chain_continue(w);

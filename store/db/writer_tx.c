@@ -45,7 +45,7 @@ void writer_tx_begun(void *arg, const struct dq_result *r)
 		return;
 	w->busy_limit_ms = 0;
 	buf_clear(&w->tables);
-	w->has_ddl = false;
+	w->has_ddl = w->has_history = false;
 	(void)writer_note_lost(w, r);
 	if (r->code != 0) {
 		w->tx = NULL;
@@ -90,10 +90,12 @@ sqlite3 *writer_borrow(const struct writer_unit *u)
 	return writer_chain_borrow(u->w, u->id);
 }
 
-void writer_note_tables(struct writer_unit *u, const char *tables)
+void writer_note_write(struct writer_unit *u, const struct writer_stmt *stmt)
 {
 	assert(u->w->tx == u);
-	names_add_all(&u->w->tables, tables);
+	names_add_all(&u->w->tables, stmt->tables);
+	if (stmt->author[0] != '\0')
+		u->w->has_history = true;
 }
 
 static void tx_run_cb(void *arg, const struct dq_result *r)
@@ -124,7 +126,7 @@ void writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb,
 	u->cb = cb;
 	u->arg = arg;
 	writer_set_state(w, WRITER_TX_RUN);
-	names_add_all(&w->tables, stmt->tables);
+	writer_note_write(u, stmt);
 	writer_note_ddl(w, stmt);
 	u->id = interrupt_next_id(); /* of this statement; the last one's has had its answer */
 	writer_unit_put_marked(u, &sql, stmt);
@@ -185,10 +187,12 @@ bool writer_prepare_external(struct writer_unit *u, const char *tables, struct w
 
 	assert(w->tx == u && w->state == WRITER_TX_HELD);
 	names_add_all(&w->tables, tables);
-	w->has_ddl = w->has_redefined = true;
+	w->has_ddl = w->has_redefined = w->has_history = true;
 	w->begun_ns = clock_now_ns();
 	if (!writer_take_revision(w))
 		return false;
+	buf_puts(&log->sql, HISTORY_INTERRUPT("restore") ";");
+	writer_text_add_params(log, &(struct dq_value){.type = DQ_INTEGER, .u.i = (int64_t)w->revision}, 1);
 	if (writer_log_is_due(w))
 		writer_log_put(&w->log, log, w->revision, w->tables.data);
 	return true;

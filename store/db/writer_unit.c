@@ -30,11 +30,18 @@ struct effect writer_effect(struct writer_unit *u)
 	return effect_take(&u->watch);
 }
 
+void writer_unit_put_mark(const struct writer_unit *u, struct buf *b, const struct writer_stmt *stmt)
+{
+	interrupt_put_mark_for(b, u->id, stmt->schema);
+	if (stmt->author[0] != '\0')
+		history_sign(b, stmt->author, stmt->is_ddl);
+}
+
 void writer_unit_put_marked(struct writer_unit *u, struct buf *b, const struct writer_stmt *stmt)
 {
 	u->run_id = u->id;
 	writer_unit_watch(u, u->id, stmt);
-	interrupt_put_mark_for(b, u->id, stmt->schema);
+	writer_unit_put_mark(u, b, stmt);
 	buf_puts(b, stmt->sql);
 }
 

@@ -54,7 +54,8 @@ bool writer_unit_is_like(const struct writer_unit *u, const struct writer_unit *
 /* Watch what stmt does when it runs under the mark id. */
 void writer_unit_watch(struct writer_unit *u, uint64_t id, const struct writer_stmt *stmt);
 
-/* The text with a mark that lets it be stopped (interrupt.h). It is noted as running. */
+/* The mark that lets it be stopped (interrupt.h) and names its author; and that with the text, which is noted as running. */
+void writer_unit_put_mark(const struct writer_unit *u, struct buf *b, const struct writer_stmt *stmt);
 void writer_unit_put_marked(struct writer_unit *u, struct buf *b, const struct writer_stmt *stmt);
 
 /* It has got its answer: what was asked of interrupt.h is settled. */

@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "store/frontend/ddl/history_switch.h"
 #include "store/frontend/ddl/script.h"
 #include "store/frontend/listener.h"
 #include "store/frontend/protocol/connection.h"
@@ -109,6 +110,7 @@ int frontend_start(uv_loop_t *loop, const struct config *c, struct node *n, stru
 	           &(struct works_listeners){notify_tell, notify_is_watching, notify_has_listeners, activity_answer, f});
 	interrupt_install();
 	script_install();
+	history_switch_install();
 	rc = listener_start(f, &f->listener, e);
 	if (rc != ERR_OK) {
 		free(f);

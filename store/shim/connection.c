@@ -3,6 +3,7 @@
 #include "store/shim/bounded.h"
 #include "store/shim/budget.h"
 #include "store/shim/dqlite_hooks.h"
+#include "store/shim/history.h"
 #include "store/shim/like.h"
 #include "store/shim/search.h"
 
@@ -32,5 +33,6 @@ bool connection_end_transaction(sqlite3 *db, bool wants_commit)
 
 int hook_sqlite3_open_v2(const char *name, sqlite3 **ret, int flags, const char *vfs)
 {
-	return connection_open(name, ret, flags, vfs);
+	TRY(connection_open(name, ret, flags, vfs));
+	return history_register(*ret);
 }

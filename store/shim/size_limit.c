@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "store/shim/budget.h"
 #include "store/shim/dqlite_hooks.h"
+#include "store/shim/history.h"
 #include "store/shim/interrupt.h"
 #include "store/shim/memory_limit.h"
 #include "store/shim/row_limit.h"
@@ -39,6 +40,7 @@ static const char result_text[] = "the result exceeds the limit of " IN_MB(SIZE_
 static const char commit_text[] =
         "the commit exceeds the memory that is available to the node: split it into smaller transactions";
 static const char outdated_text[] = SCHEMA_CHECK_TEXT;
+static const char history_text[] = "could not record the change in the history of its table";
 static const char row_text[] = "a row of the result exceeds the limit of " IN_MB(ROW_MAX_MB) ": select fewer columns";
 
 /* Follows dqlite's part of a write-ahead log or temporary file. Every connection has a log file object of its own, so that one
@@ -162,11 +164,12 @@ static int start_limiting(struct wrapper *w, sqlite3 *db)
 	return rc;
 }
 
-/* A deletion can need a new page too, for a B-tree or the change log, and must work in a full database. SQLite never lowers the
- * limit below the current size. */
+/* A deletion can need a new page too, for a B-tree, the change log or a history, and must work in a full database. SQLite never
+ * lowers the limit below the current size. */
 static int limit_pages(struct wrapper *w, const char *sql)
 {
-	bool is_exempt = begins_with(sql, "DELETE") || begins_with(sql, "DROP") || begins_with(sql, "INSERT INTO mha_change ");
+	bool is_exempt = begins_with(sql, "DELETE") || begins_with(sql, "DROP") || begins_with(sql, "INSERT INTO mha_change ") ||
+	                 begins_with(sql, HISTORY_WRITE);
 	bool is_control = begins_with(sql, "COMMIT") || begins_with(sql, "ROLLBACK") || begins_with(sql, "SAVEPOINT") ||
 	                  begins_with(sql, "RELEASE");
 	int64_t pages = is_exempt ? INT32_MAX : SIZE_LIMIT_DATABASE_MB * MB / PAGE_BYTES;
@@ -246,6 +249,8 @@ static int prepare(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, 
 		rc = sqlite3_exec(db, INTERRUPT_GUEST "PRAGMA schema_version", NULL, NULL, NULL);
 	if (rc != SQLITE_OK)
 		return rc;
+	if (history_signature(sql, &(struct history_author){}))
+		history_prepare(db);
 	rc = sqlite3_prepare_v2(db, sql, bytes, ret, tail);
 	if (rc == SQLITE_OK || rc == SQLITE_INTERRUPT)
 		return rc;
@@ -366,7 +371,7 @@ static int step_within_limits(sqlite3_stmt *stmt)
 	return rc;
 }
 
-int hook_sqlite3_step(sqlite3_stmt *stmt)
+static int step_on_schema(sqlite3_stmt *stmt)
 {
 	sqlite3 *db = sqlite3_db_handle(stmt);
 	sqlite3_stmt *pin;
@@ -387,6 +392,35 @@ int hook_sqlite3_step(sqlite3_stmt *stmt)
 	if (rc != SQLITE_ROW && rc != SQLITE_DONE)
 		sqlite3_reset(stmt); /* puts its error back on the connection, where dqlite reads it */
 	return rc;
+}
+
+static int fail_history(sqlite3 *db, int rc)
+{
+	struct wrapper *w = state_of(db);
+
+	if (w != nullptr)
+		w->refusal = history_text;
+	return rc;
+}
+
+int hook_sqlite3_step(sqlite3_stmt *stmt)
+{
+	sqlite3 *db = sqlite3_db_handle(stmt);
+	struct history_author author;
+	bool has_author = history_signature(sqlite3_sql(stmt), &author);
+	int history_rc = SQLITE_OK;
+
+	if (has_author && !sqlite3_stmt_busy(stmt))
+		history_rc = history_begin(db, &author);
+	if (history_rc != SQLITE_OK)
+		return fail_history(db, history_rc);
+
+	int rc = step_on_schema(stmt);
+	if (has_author && rc != SQLITE_ROW)
+		history_rc = history_end(db, rc == SQLITE_DONE);
+	else if (rc == SQLITE_DONE)
+		history_note_statement(stmt);
+	return history_rc == SQLITE_OK ? rc : fail_history(db, history_rc);
 }
 
 int hook_sqlite3_extended_errcode(sqlite3 *db)

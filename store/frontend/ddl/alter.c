@@ -4,6 +4,7 @@
 #include "store/frontend/ddl/alter_column.h"
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
+#include "store/frontend/ddl/history_switch.h"
 #include "store/frontend/ddl/identity.h"
 #include "store/frontend/ddl/name_case.h"
 #include "store/frontend/ddl/rebuild.h"
@@ -284,6 +285,10 @@ static int change_table(struct planner *p, json_t *table)
 
 	if (planner_eat(p, "RENAME"))
 		return rename_item(p, table);
+	if (planner_eat(p, "ENABLE HISTORY"))
+		return history_switch_enable(p, table);
+	if (planner_eat(p, "DISABLE HISTORY"))
+		return history_switch_disable(p, table);
 	if (p->in->is_postgresql)
 		name_case_adopt(table);
 	const json_t *before = planner_keep(p, json_deep_copy(table));

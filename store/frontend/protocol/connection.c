@@ -77,6 +77,7 @@ static void leave_leader(struct session *s)
 	advisory_release_all(s);
 	channel_unwind(s, 0, false);
 	channel_unlisten(s, NULL);
+	watch_end_all(s);
 }
 
 void session_close(struct session *s)

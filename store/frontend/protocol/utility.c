@@ -173,7 +173,8 @@ static void call(struct session *s)
 
 	if (!parse_call(&s->op.in, &c)) {
 		local_fail(s, "42601", "syntax error in CALL: expected CALL name(arguments) with string or numeric literals");
-	} else if (cluster_call(s, c.name, c.values, c.count) || restoring_call(s, c.name, c.values, c.count)) {
+	} else if (cluster_call(s, c.name, c.values, c.count) || restoring_call(s, c.name, c.values, c.count) ||
+	           watch_call(s, c.name, c.values, c.count)) {
 		return;
 	} else if (!s->is_admin) {
 		local_fail(s, "42501",
@@ -210,7 +211,7 @@ static void listen_to(struct session *s)
 	} else if (strcmp(channel, NOTIFY_CONTROL) == 0) {
 		local_finish(s, "LISTEN");
 		cluster_tell(s->f);
-	} else if (strcmp(channel, NOTIFY_LEADER) != 0) {
+	} else if (strcmp(channel, NOTIFY_LEADER) != 0 && strcmp(channel, WATCH_CHANNEL) != 0) {
 		s->refs++;
 		news_listen(&s->f->works, listened_cb, s);
 	} else {

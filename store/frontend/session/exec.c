@@ -334,6 +334,8 @@ static struct work_stmt stmt_to_run(const struct session *s)
 	                         .last_id = st->info.is_readonly ? 0 : s->counters.last_id,
 	                         .client.pid = s->pid};
 
+	if (st->has_history && !stmt.is_readonly)
+		STR_COPY(stmt.author, s->user);
 	if (!stmt.is_readonly)
 		stmt.lock_timeout_ms = (int32_t)settings_get_ms(&s->settings, "lock_timeout");
 	if (s->op.in.st->info.slot == SLOT_NOWAIT) /* with the slot, it can still wait for earlier commits */
@@ -795,6 +797,8 @@ static void bound_cb(struct session *s, const struct sqlerr *failure)
 		exec_finish(s, &e);
 	else if (s->cancel_text == NULL && s->op.in.st->info.grant != NULL)
 		granting_start(s, run_sql);
+	else if (s->cancel_text == NULL && feature_enables_history(s))
+		feature_require(s, HISTORY_SCHEMA, run_sql);
 	else if (s->cancel_text == NULL && feature_stores_functions(s))
 		feature_require(s, STORED_FUNCTIONS_SCHEMA, run_sql);
 	else

@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/sql/own_functions.h"
 #include "store/dq/dq_sync.h"
+#include "store/dq/names.h"
 #include "store/frontend/ddl/script.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/shadow/objects.h"
@@ -48,6 +49,16 @@ bool feature_stores_functions(const struct session *s)
 			return true;
 	}
 	return false;
+}
+
+/* --- histories --- */
+
+/* Only turning one on or off writes the history itself. */
+bool feature_enables_history(const struct session *s)
+{
+	const struct statement *st = s->op.in.st;
+
+	return st->has_history && history_table_of(names_first(st->info.tables)) != nullptr;
 }
 
 /* --- recording a version --- */

@@ -23,6 +23,8 @@ struct feature_use {
 /* The session's statement would store a definition that needs STORED_FUNCTIONS_SCHEMA. */
 [[nodiscard]] bool feature_stores_functions(const struct session *s);
 
+[[nodiscard]] bool feature_enables_history(const struct session *s); /* likewise HISTORY_SCHEMA */
+
 /* Record the version, unless that has been done, and tell the client. 55000: a node does not confirm that it knows the feature.
  * cb comes once and later, unless the session's operation ends first. */
 void feature_require(struct session *s, int version, feature_cb cb);

@@ -9,6 +9,7 @@
 #include "store/frontend/session/slice.h"
 #include "store/frontend/session/slow_load.h"
 #include "store/frontend/session/slow_prepare.h"
+#include "store/frontend/session/watch.h"
 #include "store/frontend/shadow/shadow.h"
 #include "store/frontend/work/database.h"
 #include "store/node/node.h"
@@ -42,6 +43,7 @@ struct frontend {
 	struct slow_prepares slow_prepares;
 	struct offload_queue conversions, slow_queries;
 	struct slices slices;
+	struct watch_streams watch_streams;
 	TAILQ_HEAD(, status_ask) status_asks; /* sessions that wait for the control process' answer */
 	uint64_t last_status_ask;
 	bool is_stopping;

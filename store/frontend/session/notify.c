@@ -49,6 +49,8 @@ bool notify_is_watching(const void *arg)
 	const struct frontend *f = arg;
 	const struct session *s;
 
+	if (!LIST_EMPTY(&f->watch_streams))
+		return true;
 	TAILQ_FOREACH(s, &f->sessions, link)
 	if (listens_to(s, is_table_channel))
 		return true;
@@ -79,6 +81,8 @@ bool notify_add(struct session *s, int32_t pid, const char *channel, const char 
 
 bool notify_listen(struct session *s, const char *channel, struct sqlerr *e)
 {
+	if (strcmp(channel, WATCH_CHANNEL) == 0) /* some drivers pass on only what they listen to */
+		return true;
 	if (!is_table_channel(channel) && strcmp(channel, NOTIFY_LEADER) != 0 && strcmp(channel, NOTIFY_EVENT) != 0 &&
 	    (strcmp(channel, NOTIFY_CONTROL) != 0 || !s->is_control)) {
 		sqlerr_set(e, "0A000", "channel \"%s\" does not exist", channel);
@@ -111,6 +115,8 @@ void notify_unlisten(struct session *s, const char *channel)
 	}
 	if (channel == NULL)
 		buf_done(&s->listening.sent);
+	if (channel == NULL || strcmp(channel, WATCH_CHANNEL) == 0)
+		watch_end_all(s);
 }
 
 /* --- to one session --- */
@@ -142,6 +148,7 @@ void notify_deliver(struct session *s)
 
 	if (s->tx == TX_EXPLICIT || s->tx == TX_FAILED)
 		return;
+	watch_resume(s);
 	if (l->has_leader_news && names_have(l->channels.data, NOTIFY_LEADER))
 		put_leader(s);
 	if (l->is_lost)
@@ -162,6 +169,7 @@ void notify_idle(struct session *s)
 
 	if (s->phase != SESSION_READY || s->is_busy || s->simple.is_active || s->is_writing)
 		return; /* with its next ReadyForQuery, or when that is written */
+	watch_resume(s);
 	if (!l->has_leader_news && !l->is_lost && l->pending.len == 0 && l->sent.len == 0)
 		return;
 	notify_deliver(s);
@@ -261,6 +269,7 @@ void notify_recheck(struct frontend *f)
 
 	for (s = TAILQ_FIRST(&f->sessions); s != NULL; s = next) {
 		next = TAILQ_NEXT(s, link);
+		watch_resume(s);
 		if (s->phase != SESSION_READY || s->listening.channels.len == 0)
 			continue;
 		if (right_reads_all(s) ? s->listening.held.len > 0 : role_has_current_privileges(s))
@@ -274,6 +283,7 @@ void notify_tell(void *arg, const struct change *c)
 	struct session *s, *next;
 	const char *table;
 
+	watch_tell(f, c);
 	for (s = TAILQ_FIRST(&f->sessions); s != NULL; s = next) {
 		next = TAILQ_NEXT(s, link); /* a flush may close it */
 		if (s->phase != SESSION_READY || s->listening.channels.len == 0)

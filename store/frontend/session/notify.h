@@ -2,6 +2,7 @@
  *   "table:<name>", "table:*"  {"rev":N,"table":"vm"} for each commit that wrote the table (docs/watch.md)
  *   mha_event                  each new row of the cluster's events, as JSON
  *   mha_leader                 each change of the leader
+ *   mha_rows                   the changed rows of the tables that the session watches (watch.h)
  *   mha_control                the control process of this node alone: what cluster.c wants from it
  * Told as soon as the protocol allows: never inside a transaction, in the order of the revisions. Who takes nothing in is told
  * {"rev":N,"lost":true} in the end: read everything again.
@@ -12,6 +13,7 @@
 
 #include "core/base/str.h"
 #include "store/frontend/pg/sqlstate.h"
+#include "store/frontend/session/watch.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -39,6 +41,8 @@ struct listening {
 	struct buf sent;     /* the same for notifications of sessions */
 	struct buf held;     /* changes that wait for the user's privileges: a revision and a table's name, in turn */
 	bool has_leader_news, is_lost;
+	struct watchers watchers;
+	struct watch_request request;
 };
 
 /* Only the store notifies it; the others are channel.h's. */

@@ -87,12 +87,22 @@ static void thread_cb(uv_work_t *request)
 	r->error.code = (enum err_code)work(r, &r->error);
 }
 
+/* Records each feature that the backup uses. */
 static void loaded_cb(struct session *s, const struct sqlerr *e)
 {
-	if (e != NULL)
+	struct replace *backup = &s->restoring->replace;
+
+	if (e != NULL) {
 		fail(s, e->sqlstate, e->text);
-	else
+	} else if (backup->stores_functions) {
+		backup->stores_functions = false;
+		feature_require(s, STORED_FUNCTIONS_SCHEMA, loaded_cb);
+	} else if (backup->has_history) {
+		backup->has_history = false;
+		feature_require(s, HISTORY_SCHEMA, loaded_cb);
+	} else {
 		local_finish(s, "CALL");
+	}
 }
 
 static void worked_cb(uv_work_t *request, int)
@@ -101,7 +111,7 @@ static void worked_cb(uv_work_t *request, int)
 	struct restoring *r = s->restoring;
 	const struct err e = r->error;
 	bool is_awaited = !r->replace.progress.is_cancelled && s->op.done != NULL;
-	bool stores_functions = r->procedure == LOAD && r->replace.stores_functions;
+	bool has_loaded = r->procedure == LOAD;
 	const char *sqlstate = e.code == ERR_EXISTS ? "42710" : "55000";
 
 	r->is_working = false;
@@ -113,8 +123,8 @@ static void worked_cb(uv_work_t *request, int)
 		restoring_drop(s);
 	if (is_awaited && e.code != ERR_OK)
 		local_fail(s, sqlstate, e.text);
-	else if (is_awaited && stores_functions)
-		feature_require(s, STORED_FUNCTIONS_SCHEMA, loaded_cb);
+	else if (is_awaited && has_loaded)
+		loaded_cb(s, NULL);
 	else if (is_awaited)
 		local_finish(s, "CALL");
 	session_unref(s);

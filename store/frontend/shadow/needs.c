@@ -8,6 +8,7 @@
 #include "store/frontend/text/quote.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
+#include "store/shim/history.h"
 
 #include <stdcountof.h>
 #include <stdlib.h>
@@ -181,8 +182,11 @@ static struct need *find(const struct needs *n, const char *table)
 
 void needs_add(struct needs *n, const struct shadow *sh, const char *table, unsigned privileges)
 {
-	struct need *need = find(n, table);
+	/* Who may read a table may read its history. */
+	if (privileges == PRIVILEGE_SELECT && history_table_of(table) != nullptr && schema_rows_find(sh->rows, table) != nullptr)
+		table = history_table_of(table);
 
+	struct need *need = find(n, table);
 	if (need != nullptr && (privileges & ~need->privileges) == 0)
 		return;
 

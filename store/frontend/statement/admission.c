@@ -1,10 +1,12 @@
 #include "store/frontend/statement/admission.h"
 
+#include "core/base/try.h"
 #include "core/sql/lease_terms.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/value/param.h"
+#include "store/shim/history.h"
 
 #include <stdcountof.h>
 #include <string.h>
@@ -95,6 +97,27 @@ int admission_check_leases(const struct token *first, const char *stop, struct s
 			continue;
 		if (strcasecmp(name, LEASE_TABLE) == 0 || strcasecmp(name, LEASE_TOKEN_TABLE) == 0)
 			return sqlerr_set(e, "42501", "%s is reserved for the store's leases: a definition cannot name it", name);
+	}
+	return ERR_OK;
+}
+
+/* The same for histories. A virtual table names its own tables after itself, and a planned change evaluates its expressions where
+ * HISTORY_FUNCTION exists. */
+int admission_check_histories(const struct token *first, const char *stop, struct sqlerr *e)
+{
+	if (!token_is_word(first, "CREATE") && !token_is_word(first, "ALTER"))
+		return ERR_OK;
+	for (struct token t = *first; t.kind != TOKEN_END; t = token_after(&t, stop)) {
+		if (t.len < strlen(HISTORY_FUNCTION) || memchr(t.at, '_', t.len) == nullptr)
+			continue;
+		AUTO(free_local) char *name = mem_alloc(t.len + 2);
+		if (!token_value(&t, name, t.len + 1))
+			continue;
+		bool is_function = strcasecmp(name, HISTORY_FUNCTION) == 0;
+		name[strlen(name)] = '_';
+		if (is_function || history_table_of(name) != nullptr)
+			return sqlerr_set(e, "42501", "%.*s is reserved for the histories of tables: a definition cannot name it",
+			                  (int)strlen(name) - 1, name);
 	}
 	return ERR_OK;
 }

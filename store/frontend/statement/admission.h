@@ -13,5 +13,6 @@
 
 /* 42501: the statement from first to stop defines something, and names a table of the leases. */
 [[nodiscard]] int admission_check_leases(const struct token *first, const char *stop, struct sqlerr *e);
+[[nodiscard]] int admission_check_histories(const struct token *first, const char *stop, struct sqlerr *e); /* or a history */
 
 #endif

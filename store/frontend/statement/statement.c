@@ -3,6 +3,7 @@
 #include "core/base/str.h"
 #include "core/base/try.h"
 #include "store/frontend/ddl/ddl_plan.h"
+#include "store/frontend/ddl/history_switch.h"
 #include "store/frontend/pg/overrun.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/shadow/catalog.h"
@@ -477,6 +478,7 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 	if (st.kind == STATEMENT_SQL) {
 		TRY(admission_check_verb(sql, &first, e));
 		TRY(admission_check_leases(&first, stop, e));
+		TRY(admission_check_histories(&first, stop, e));
 		TRY(read_any_sql(sh, cx, sql, len, &first, &st, e));
 		if (check_prepared(sh, cx, &st, e) != ERR_OK) {
 			statement_done(&st);
@@ -484,6 +486,7 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 		}
 		privileges_read(first.at, stop, &st);
 		st.info.schema = shadow_version(sh);
+		st.has_history = history_switch_is_on(sh, st.info.tables);
 	} else {
 		st.sql = copy_text(first.at, (size_t)(stop - first.at));
 		st.size = (size_t)(stop - sql) + (stop < end ? 1 : 0);

@@ -50,6 +50,7 @@ struct statement {
 	struct shadow_info info; /* of STATEMENT_SQL */
 	bool has_quoted_strings; /* in double quotes (quoted_names.h) */
 	bool hides_rows;         /* they are only counted */
+	bool has_history;        /* it can write a table that has one (store/shim/history.h) */
 	struct statement_typing *typing; /* of a translated one (translated.h); NULL: it has SQLite's meaning */
 	uint32_t *canonical_oids;    /* else the declared type that each parameter meets (canonical.h); NULL: none has one */
 	struct statement_kept *kept; /* NULL: what this points to is its own; else it is shared, and not to be changed */

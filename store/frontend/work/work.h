@@ -39,6 +39,7 @@ struct work_stmt {
 	/* See struct writer_stmt. */
 	uint32_t schema;
 	bool is_unlogged;
+	char author[HISTORY_AUTHOR_SIZE];
 	/* Of work_commit (work_frame_get_notification); copied. */
 	const char *notifications;
 	size_t notification_bytes;

@@ -16,6 +16,7 @@ enum flag {
 	HAS_LAST_ID = 64,
 	IS_UNLOGGED = 128
 };
+#define HAS_AUTHOR 0x80 /* beside the number of the database: a release without histories must refuse the request */
 enum answer_flag {
 	IS_LAST = 1,
 	IS_LOST = 2,
@@ -177,10 +178,13 @@ void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 {
 	size_t start = msg_begin(out, FRAME_ASK);
 	bool has_text = q->kind <= WORK_RUN && q->kind != WORK_BEGIN;
+	bool has_author = has_text && q->st.author[0] != '\0';
 
 	msg_put_i32(out, (int32_t)q->id);
 	put_byte(out, q->kind);
-	put_byte(out, q->database);
+	put_byte(out, q->database | (has_author ? HAS_AUTHOR : 0));
+	if (has_author)
+		msg_put_string(out, q->st.author);
 	if (has_text) {
 		put_byte(out, (q->st.returns_rows ? RETURNS_ROWS : 0) | (q->st.is_alone ? IS_ALONE : 0) |
 		                      (q->st.is_ddl ? IS_DDL : 0) | (q->st.is_readonly ? IS_READONLY : 0) |
@@ -209,6 +213,9 @@ bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **
 	q->database = (unsigned char)msg_get_byte(m);
 	if (q->kind > WORK_ROLLBACK)
 		return false;
+	if ((q->database & HAS_AUTHOR) != 0 && !STR_COPY(q->st.author, msg_get_string(m)))
+		return false;
+	q->database &= ~(unsigned)HAS_AUTHOR;
 	if (q->kind == WORK_BEGIN || q->kind > WORK_RUN)
 		return get_client(m, &q->st);
 	flags = (unsigned char)msg_get_byte(m);

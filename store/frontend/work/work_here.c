@@ -234,6 +234,7 @@ static struct writer_stmt to_write(const struct work *w)
 	                           .client = &w->st.client,
 	                           .last_id = w->st.last_id};
 
+	STR_COPY(stmt.author, w->st.author);
 	return stmt;
 }
 

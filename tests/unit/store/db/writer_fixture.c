@@ -21,6 +21,11 @@ uint64_t interrupt_next_id(void)
 	return ++ear.last_id;
 }
 
+void history_sign(struct buf *sql, const char *user, bool)
+{
+	buf_printf(sql, "<%s>", user);
+}
+
 void interrupt_put_mark_for(struct buf *sql, uint64_t id, uint32_t schema)
 {
 	(void)schema;
