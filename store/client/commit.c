@@ -67,7 +67,7 @@ int commit_prepare(struct mha *m)
 	                                           {CLIENT_COMMIT_TIDY, NULL, 0}};
 	int rc;
 
-	if (!m->options.is_certain || m->options.group != NULL)
+	if (!m->options.is_certain || m->options.group != NULL || m->began_leaderless)
 		return MHA_OK;
 	m->options.is_certain = false; /* for this transaction */
 	rc = mha_batch(m, statements, countof(statements));
@@ -161,7 +161,7 @@ static struct list make_list(const struct session *s, const struct run *r, bool 
                              int *ret_first)
 {
 	bool has_key = s->mha->options.is_certain && s->mha->options.group == NULL;
-	struct list l = {mem_alloc(((size_t)r->count + 6) * sizeof *l.items), 0};
+	struct list l = {mem_alloc(((size_t)r->count + 7) * sizeof *l.items), 0};
 
 	if (!has_begun)
 		add(&l, "BEGIN", NULL, 0);
@@ -170,6 +170,8 @@ static struct list make_list(const struct session *s, const struct run *r, bool 
 		l.items[l.count++] = r->statements[i];
 	if (has_key) {
 		add(&l, DIALECT_SQL, NULL, 0);
+		if (s->mha->began_leaderless)
+			add(&l, CLIENT_COMMIT_CREATE, NULL, 0);
 		add(&l, CLIENT_COMMIT_APPLY, &keys[0], 1);
 	}
 	if (has_key && s->last_key[0] != '\0')
@@ -236,8 +238,10 @@ static int commit_store(struct session *s, struct list *l, const struct run *r, 
 
 	add(l, "COMMIT", NULL, 0);
 	rc = session_run(s, &all, ret, ret_failed);
-	if (rc == MHA_OK && is_certain)
+	if (rc == MHA_OK && is_certain) {
 		str_copy(s->last_key, sizeof s->last_key, p->key);
+		s->mha->began_leaderless = false;
+	}
 	return rc == MHA_EAMBIGUOUS && is_certain ? find_out(s->mha, p, r->deadline_ms) : rc;
 }
 

@@ -4,6 +4,7 @@
 #include "store/client/internal.h"
 #include "store/client/process.h"
 #include "store/client/supervise.h"
+#include "store/frontend/pg/settings.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -220,9 +221,11 @@ int handle_log_in(struct mha *m)
 	struct session *s = NULL;
 	int rc = pool_take(m, target_of(m), call_deadline(m), &s);
 
-	if (rc == MHA_OK)
-		pool_give(s);
-	return rc;
+	if (rc != MHA_OK)
+		return rc;
+	m->began_leaderless = PQparameterStatus(s->pg, SETTING_UNCONFIRMED) != nullptr;
+	pool_give(s);
+	return MHA_OK;
 }
 
 int mha_connect(const char *options, mha **ret)

@@ -92,6 +92,7 @@ struct mha {
 	_Atomic int64_t learn_ms;            /* when to ask for others */
 	_Atomic unsigned learn_failures;     /* in a row */
 	_Atomic bool is_refused;             /* the store did not let this user in the last time */
+	_Atomic bool began_leaderless;       /* its first login had no leader, and commit=certain has not committed since */
 
 	struct lookup *lookups; /* that run, or whose answer nobody has taken */
 
@@ -281,7 +282,7 @@ int session_do(struct session *s, const char *sql, int64_t deadline_ms, PGresult
  * or MHA_ECONFLICT (it surely has no effect) instead of MHA_EAMBIGUOUS. */
 int commit_run(struct session *s, const struct run *r, bool has_begun, PGresult **ret, int *ret_failed) MUST_USE;
 
-/* What commit=certain needs on the store. */
+/* What commit=certain needs on the store. Without a leader, that is left to the first commit. */
 int commit_prepare(struct mha *m) MUST_USE;
 
 /* --- the rest --- */

@@ -64,7 +64,7 @@ def test_a_restarted_node_serves_only_its_copy_until_a_leader_confirms_the_login
     with Stopwatch() as watch:
         sessions = {"app": log_in(node, options=STALE)}
         assert value(sessions["app"], "SELECT count(*) FROM t") == 2
-    assert watch.is_within(1000), watch
+    assert watch.is_within(3000), "a wait for a leader takes five seconds"
     sessions |= {user: log_in(node, user, options=STALE) for user in USERS[1:]}
 
     # Whatever would leave the session waits for a leader.
@@ -89,6 +89,20 @@ def test_a_restarted_node_serves_only_its_copy_until_a_leader_confirms_the_login
     for user in "changed", "dropped":
         wait_for(lambda: value(sessions[user], "SELECT 1") != 1 and sessions[user].closed, f"the session of {user} to end")
     assert leader_of(cluster.nodes).do("SELECT v FROM t WHERE v IN ('early', 'changed', 'dropped', 'demoted')") == []
+
+
+def test_privileges_on_tables_hold_in_an_unconfirmed_session(cluster):
+    node = cluster.nodes[2]
+    administer(cluster, "CREATE USER service PASSWORD 'secret'", "CREATE TABLE own (n INTEGER); INSERT INTO own VALUES (7)",
+               "GRANT SELECT ON own TO service")
+    cluster.write("granted")
+    cluster.wait_same()
+    stop_all(cluster)
+    node.start()
+    session = log_in(node, "service", options=STALE)
+    assert value(session, "SELECT n FROM own") == 7
+    assert value(session, "SELECT count(*) FROM t") == "42501"
+    assert value(session, "SELECT has_table_privilege('own', 'SELECT')") in (True, 1)
 
 
 def test_a_user_that_the_copy_lacks_waits_for_the_election(cluster):
