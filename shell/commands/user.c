@@ -16,8 +16,8 @@
 
 #define PASSWORD_SIZE 256
 
-static const char *const keys[] = {"name", "login", "superuser", "config", "mha", "connection_limit", "valid_until", "tables",
-                                   NULL};
+static const char *const keys[] = {"name",        "login",  "superuser", "config", "mha", "connection_limit",
+                                   "valid_until", "tables", NULL};
 
 /* "vm: select,insert; disk: select" */
 static void flatten_tables(json_t *user)

@@ -325,7 +325,8 @@ static bool list_changed_grants(sqlite3_context *ctx, const char *argument, json
 		return fail_nested(ctx, NULL);
 	sqlite3_bind_text(stmt, 1, argument, -1, SQLITE_STATIC);
 	while ((rc = sqlite3_step(stmt)) == SQLITE_ROW) {
-		const char *name = (const char *)sqlite3_column_text(stmt, 0), *text = (const char *)sqlite3_column_text(stmt, 1);
+		const char *name = (const char *)sqlite3_column_text(stmt, 0),
+		           *text = (const char *)sqlite3_column_text(stmt, 1);
 
 		if (name == NULL || text == NULL) /* out of memory */
 			break;

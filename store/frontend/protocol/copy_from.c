@@ -206,8 +206,10 @@ static void prepared_again_cb(struct session *s, const struct sqlerr *e)
 static void inserted_cb(struct session *s, const struct sqlerr *e)
 {
 	static char savepoint[] = "SAVEPOINT mha_copy";
-	static const struct statement st = {.kind = STATEMENT_SQL, .sql = savepoint,
-	                                    .tag = "SAVEPOINT", .info.needs.is_complete = true};
+	static const struct statement st = {.kind = STATEMENT_SQL,
+	                                    .sql = savepoint,
+	                                    .tag = "SAVEPOINT",
+	                                    .info.needs.is_complete = true};
 	struct exec_input in = {.st = &st, .sink = &s->out};
 	struct copy *c = s->command.copy;
 

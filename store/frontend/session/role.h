@@ -60,7 +60,8 @@ const struct role *role_at(const struct session *s, size_t index);
 const char *role_mock_secret(const struct session *s);
 bool role_requires_tls(const struct session *s); /* the policy client_tls, which is read with the users */
 
-/* The privileges of the session's user on a table. They are read with the users. Statements go by their own (shadow/needs.h). */
+/* The privileges of the session's user on a table. They are read with the users. Statements go by their own (shadow/needs.h).
+ */
 unsigned role_privileges_on(const struct session *s, const char *table);
 /* False: the schema has changed since then. They are read again, and notify_recheck() follows. */
 bool role_has_current_privileges(const struct session *s);

@@ -84,8 +84,8 @@ struct session {
 	bool is_unconfirmed;        /* only the local copy has checked its password (confirm.h) */
 	void (*confirmed_cb)(struct session *s);
 	enum right right; /* for db; of no interest when is_admin */
-	int64_t role_id;            /* with is_role */
-	unsigned table_privileges;  /* as in struct role */
+	int64_t role_id;  /* with is_role */
+	unsigned table_privileges; /* as in struct role */
 	struct database *db;
 	int32_t pid, secret;
 	int64_t owner_id; /* unique in the cluster: service.h */
@@ -120,9 +120,9 @@ struct session {
 	struct counters counters;
 	struct activity activity;
 	struct advisory advisory;
-	struct audit_entry *audit; /* those without an outcome, the newest first */
+	struct audit_entry *audit;                                     /* those without an outcome, the newest first */
 	void (*granted_cb)(struct session *s, const struct sqlerr *e); /* granting.c */
-	struct buf own_sql;        /* op.sql, if right.c or granting.c has written it */
+	struct buf own_sql;                                            /* op.sql, if right.c or granting.c has written it */
 	struct channels channels;
 	struct listening listening;
 	struct subscriber subscriber;

@@ -97,9 +97,8 @@ static const struct {
          " || (SELECT group_concat(text || iif(is_desc, ' DESC', ''), ', ')"
          "     FROM (SELECT text, is_desc FROM pg_catalog.mha_key WHERE indexid = i.oid ORDER BY n))"
          " || ')' || coalesce(' WHERE ' || i.pred, '') END FROM pg_catalog.mha_index i WHERE i.oid = ?1"},
-        {"pg_get_viewdef",
-         "SELECT ' ' || mha_source(mha_view_query(sql)) || ';' FROM pg_catalog.mha_object"
-         " WHERE oid = regclass(?1) AND kind = 'view'"},
+        {"pg_get_viewdef", "SELECT ' ' || mha_source(mha_view_query(sql)) || ';' FROM pg_catalog.mha_object"
+                           " WHERE oid = regclass(?1) AND kind = 'view'"},
         {"pg_get_triggerdef", "SELECT mha_one_line(sql) FROM pg_catalog.mha_object WHERE oid = ?1 AND kind = 'trigger'"},
         {"pg_get_expr", "SELECT ?1"},
         {"pg_get_userbyid",

@@ -72,10 +72,10 @@ int admission_check_text(const struct shadow *sh, const struct statement_context
 
 int admission_check_verb(const char *sql, const struct token *first, struct sqlerr *e)
 {
-	static const char *const verbs[] = {"SELECT",  "INSERT",  "UPDATE", "DELETE",  "WITH",    "VALUES",   "TABLE", "MERGE",
-	                                    "REPLACE", "CREATE",  "ALTER",  "DROP",    "COMMENT", "TRUNCATE", "LOCK",  "SET",
-	                                    "VACUUM",  "ANALYZE", "PRAGMA", "REINDEX", "EXPLAIN", "ATTACH",   "DETACH", "GRANT",
-	                                    "REVOKE"};
+	static const char *const verbs[] = {"SELECT", "INSERT",  "UPDATE", "DELETE",  "WITH",   "VALUES",  "TABLE",
+	                                    "MERGE",  "REPLACE", "CREATE", "ALTER",   "DROP",   "COMMENT", "TRUNCATE",
+	                                    "LOCK",   "SET",     "VACUUM", "ANALYZE", "PRAGMA", "REINDEX", "EXPLAIN",
+	                                    "ATTACH", "DETACH",  "GRANT",  "REVOKE"};
 
 	if (token_is_symbol(first, '(') || token_is_one_of(first, verbs, countof(verbs)))
 		return ERR_OK;

@@ -152,7 +152,7 @@ SELECT has_table_privilege('a', 'SELECT'), has_table_privilege('a', 'insert, del
 SELECT has_table_privilege('a', 'SELECT WITH GRANT OPTION'), has_column_privilege('a', 'n', 'UPDATE'), has_any_column_privilege('v', 'SELECT')
 SELECT has_database_privilege(current_database(), 'CONNECT'), has_schema_privilege('public', 'USAGE'), has_schema_privilege('public', 'CREATE')
 SELECT has_table_privilege('pg_class', 'SELECT'), has_table_privilege('pg_class', 'UPDATE')
-SELECT table_name, privilege_type, is_grantable FROM information_schema.table_privileges WHERE grantee = current_user AND table_name = 'a' ORDER BY 1, 2
+SELECT privilege_type, is_grantable FROM information_schema.table_privileges WHERE grantee = current_user AND table_name = 'a' ORDER BY 1
 """.strip().splitlines()
 
 ON_A = [(), *((p,) for p in PRIVILEGES), *(("SELECT", p) for p in PRIVILEGES[1:4]), ("INSERT", "UPDATE"), PRIVILEGES[:3], PRIVILEGES]
@@ -172,7 +172,8 @@ def test_postgresql_allows_the_same(node, root, reference, dialect):  # noqa: F8
         for on_a, on_rest in itertools.product(ON_A, (False, True)):
             for c in root, reference:
                 run(c, f"REVOKE ALL PRIVILEGES ON TABLE a, public.b, v FROM {name}")
-                run(c, *[f"GRANT {', '.join(on_a)} ON a TO {name}"] * bool(on_a), *[f"GRANT ALL ON b TO {name}; GRANT SELECT ON v TO {name}"] * on_rest)
+                run(c, *[f"GRANT {', '.join(on_a)} ON a TO {name}"] * bool(on_a))
+                run(c, *[f"GRANT ALL ON b TO {name}; GRANT SELECT ON v TO {name}"] * on_rest)
             assert code(ours, "SELECT count(*) FROM b") == (None if on_rest else DENIED)
             for sql in statements:
                 results = []
@@ -237,30 +238,32 @@ def test_they_add_to_readonly(node, root, user):
 # --- what PostgreSQL lacks ---
 
 def test_what_is_not_known_to_be_harmless_is_denied(node, root, user):
-    run(root, "SET mha.dialect = postgresql", "CREATE TABLE counted (id serial PRIMARY KEY)", "INSERT INTO counted VALUES (77)", "SET mha.dialect = sqlite")
-    run(root, "CREATE VIRTUAL TABLE words USING fts5(w)",
+    run(root, "SET mha.dialect = postgresql", "CREATE TABLE counted (id serial PRIMARY KEY)", "INSERT INTO counted VALUES (77)")
+    run(root, "SET mha.dialect = sqlite", "CREATE VIRTUAL TABLE words USING fts5(w)",
         "CREATE VIRTUAL TABLE terms USING fts5vocab(words, row)", "CREATE VIRTUAL TABLE found USING fts5(v, content=other, content_rowid=k)",
         "CREATE VIRTUAL TABLE boxes USING rtree(id, a, b)", "CREATE TABLE json_notes (a)", "CREATE INDEX other_v ON other (v)", "ANALYZE",
         "CREATE VIEW through AS SELECT * FROM other", f"GRANT SELECT ON found, through TO {user}", f"GRANT SELECT, INSERT ON words TO {user}")
     assert code(root, f"GRANT SELECT ON terms TO {user}") == code(root, f"GRANT SELECT ON words_content TO {user}") == "0A000"
     with log_in(node, user) as c:
-        for table in ("other", "through", "found", "terms", "words_content", "words_data", "boxes", "boxes_node", "json_notes", "dbstat", "sqlite_stmt",
-                      "sqlite_stat1", "sqlite_sequence", "pragma_integrity_check", "pragma_foreign_key_check", "pragma_page_count"):
+        for table in ("other", "through", "found", "terms", "words_content", "words_data", "boxes", "boxes_node", "json_notes", "dbstat",
+                      "sqlite_stmt", "sqlite_stat1", "sqlite_sequence", "pragma_integrity_check", "pragma_foreign_key_check", "pragma_page_count"):
             for sql in "SELECT * FROM {}", "SELECT count(*) FROM {}", "SELECT 1 FROM own NATURAL JOIN main.{}", "INSERT INTO own SELECT 1, 2 FROM {}":
                 assert code(c, sql.format(table)) == DENIED, sql.format(table)
         for sql in ("INSERT INTO own SELECT * FROM other", "SELECT v FROM own FULL JOIN other USING (v)", "SELECT (1, 'hidden') IN other",
-                    "UPDATE own SET v = (SELECT v FROM other)", "DELETE FROM own RETURNING (SELECT v FROM other)", "INSERT INTO words (words) VALUES ('rebuild')",
-                    "PRAGMA integrity_check", "PRAGMA foreign_key_check", "PRAGMA user_version = 3", "PRAGMA main.page_count", "VACUUM", "ANALYZE",
-                    "ANALYZE own", "REINDEX own", "CREATE TABLE mine (a)", "CREATE TABLE IF NOT EXISTS own (a)", "CREATE VIEW mine AS SELECT 1",
-                    "DROP TABLE own", "ALTER TABLE own RENAME TO mine", "COMMENT ON TABLE own IS 'mine'", "SELECT rtreecheck('boxes')",
-                    "CREATE TRIGGER mine AFTER INSERT ON own BEGIN SELECT 1; END", "SELECT setval('counted_id_seq', 99)", "SELECT nextval('counted_id_seq')",
-                    "COPY other FROM STDIN", "DECLARE x CURSOR WITH HOLD FOR SELECT * FROM other",
+                    "UPDATE own SET v = (SELECT v FROM other)", "DELETE FROM own RETURNING (SELECT v FROM other)",
+                    "INSERT INTO words (words) VALUES ('rebuild')", "PRAGMA integrity_check", "PRAGMA foreign_key_check",
+                    "PRAGMA user_version = 3", "PRAGMA main.page_count", "VACUUM", "ANALYZE", "ANALYZE own", "REINDEX own",
+                    "CREATE TABLE mine (a)", "CREATE TABLE IF NOT EXISTS own (a)", "CREATE VIEW mine AS SELECT 1", "DROP TABLE own",
+                    "ALTER TABLE own RENAME TO mine", "COMMENT ON TABLE own IS 'mine'", "SELECT rtreecheck('boxes')",
+                    "CREATE TRIGGER mine AFTER INSERT ON own BEGIN SELECT 1; END", "SELECT setval('counted_id_seq', 99)",
+                    "SELECT nextval('counted_id_seq')", "COPY other FROM STDIN", "DECLARE x CURSOR WITH HOLD FOR SELECT * FROM other",
                     "PREPARE x AS SELECT * FROM other; EXECUTE x", "CREATE USER friend", "ALTER DATABASE config SET mha.dialect = sqlite"):
             assert code(c, sql) == DENIED, sql
         assert value(c, "SELECT last_value FROM pg_sequences") is None
         assert c.execute("SELECT DISTINCT query FROM pg_stat_activity WHERE usename = 'root'").fetchall() == [("<insufficient privilege>",)]
-        run(c, "SELECT 1", "SELECT * FROM sqlite_master", "PRAGMA table_info(other)", "PRAGMA main.index_list(other)", "SELECT * FROM pragma_table_xinfo('other')",
-            "SELECT * FROM own, json_each('[1]')", "SELECT * FROM information_schema.columns", "SELECT * FROM words('a')", "BEGIN IMMEDIATE; SET CONSTRAINTS ALL IMMEDIATE; COMMIT")
+        run(c, "SELECT 1", "SELECT * FROM sqlite_master", "PRAGMA table_info(other)", "PRAGMA main.index_list(other)",
+            "SELECT * FROM pragma_table_xinfo('other')", "SELECT * FROM own, json_each('[1]')", "SELECT * FROM information_schema.columns",
+            "SELECT * FROM words('a')", "BEGIN IMMEDIATE; SET CONSTRAINTS ALL IMMEDIATE; COMMIT")
         run(root, f"GRANT ALL ON ALL TABLES IN SCHEMA public TO {user}")
         run(c, "INSERT INTO words VALUES ('a')", "INSERT INTO boxes VALUES (1, 2, 3)", "SELECT * FROM found, through")
         assert value(c, "SELECT nextval('counted_id_seq')") == 78 and value(c, "SELECT last_value FROM pg_sequences") == 78
@@ -277,8 +280,8 @@ def test_replace_needs_delete(node, root, user):
         "CREATE TABLE by_default (k NOT NULL ON CONFLICT REPLACE DEFAULT 1)", "CREATE TABLE feeding (k)",
         "CREATE TRIGGER feed AFTER INSERT ON feeding BEGIN INSERT INTO own VALUES (new.k, ''); END",
         f"REVOKE ALL ON own FROM {user}", f"GRANT INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO {user}")
-    replacing = ("REPLACE INTO own VALUES (1, '')", "INSERT OR REPLACE INTO own VALUES (1, '')", "UPDATE OR REPLACE own SET k = 1", "INSERT INTO by_key VALUES (1)",
-                 "INSERT INTO by_unique VALUES (1)", "UPDATE by_unique SET k = 1", "REPLACE INTO feeding VALUES (1)")
+    replacing = ("REPLACE INTO own VALUES (1, '')", "INSERT OR REPLACE INTO own VALUES (1, '')", "UPDATE OR REPLACE own SET k = 1",
+                 "INSERT INTO by_key VALUES (1)", "INSERT INTO by_unique VALUES (1)", "UPDATE by_unique SET k = 1", "REPLACE INTO feeding VALUES (1)")
     with log_in(node, user) as c:
         assert [code(c, sql) for sql in replacing] == [DENIED] * len(replacing)
         run(c, "INSERT OR IGNORE INTO by_key VALUES (1)", "INSERT INTO by_default VALUES (NULL)", "INSERT INTO feeding VALUES (1)")
@@ -437,7 +440,8 @@ def test_a_watcher_hears_only_of_its_tables(node, root, user, dialect):
         assert value(every, "SELECT count(*) FROM mha_change WHERE table_name = 'other'") == 0
         run(root, "CREATE VIEW log AS SELECT * FROM mha_change", f"GRANT SELECT ON log TO {user}")
         run(every, "SET mha.dialect = sqlite")
-        for sql in "SELECT * FROM main.mha_change", "SELECT * FROM main.'MHA_change'", "SELECT * FROM log", "INSERT INTO own (v) SELECT table_name FROM mha_change":
+        for sql in ("SELECT * FROM main.mha_change", "SELECT * FROM main.'MHA_change'", "SELECT * FROM log",
+                    "INSERT INTO own (v) SELECT table_name FROM mha_change"):
             assert code(every, sql) == DENIED, sql
 
         run(root, f"REVOKE SELECT ON own FROM {user}", "INSERT INTO own VALUES (2, 'b')", "INSERT INTO later VALUES (1)")
@@ -460,8 +464,9 @@ def test_a_service_uses_the_library_with_an_embedded_store(tmp_path):
             assert joe.execute("SELECT count(*) FROM own") == [(3,)] and db.execute("SELECT count(*) FROM client_commit") != [(0,)]
             joe.execute("INSERT INTO client_commit (key, is_applied, at) VALUES (?, 0, unixepoch()) ON CONFLICT (key) DO NOTHING", "lost")
             assert joe.execute("SELECT is_applied FROM client_commit WHERE key = ?", "lost") == [(0,)]
-            for sql in ("SELECT key FROM client_commit", "DELETE FROM client_commit", "UPDATE client_commit SET is_applied = 0", "SELECT * FROM mha_lease",
-                        "DELETE FROM client_commit WHERE key = key", "SELECT is_applied FROM client_commit WHERE key = 'a' OR 1", "DROP TABLE client_commit"):
+            for sql in ("SELECT key FROM client_commit", "DELETE FROM client_commit", "UPDATE client_commit SET is_applied = 0",
+                        "SELECT * FROM mha_lease", "DELETE FROM client_commit WHERE key = key",
+                        "SELECT is_applied FROM client_commit WHERE key = 'a' OR 1", "DROP TABLE client_commit"):
                 with pytest.raises(mha.Error, match="permission denied"):
                     joe.execute(sql)
 
@@ -496,8 +501,10 @@ def test_a_trigger_or_default_that_needs_the_session_is_refused(root, dialect):
         assert code(root, f"CREATE TRIGGER g AFTER INSERT ON a BEGIN INSERT INTO version VALUES ({call}); END") == "0A000", call
         assert code(root, f"CREATE TRIGGER g AFTER INSERT ON a WHEN {call} = '' BEGIN SELECT 1; END") == "0A000", call
     for default in "current_user", "(version())":
-        assert code(root, f"CREATE TABLE b (n text DEFAULT {default})") == code(root, f"ALTER TABLE a ADD m text DEFAULT {default}") == "0A000", default
+        assert code(root, f"CREATE TABLE b (n text DEFAULT {default})") == "0A000", default
+        assert code(root, f"ALTER TABLE a ADD m text DEFAULT {default}") == "0A000", default
     run(root, 'CREATE TABLE named ("current_user" text)', "INSERT INTO named VALUES ('x')",
-        "CREATE TRIGGER g AFTER INSERT ON a BEGIN INSERT INTO version (n) WITH version (n) AS (SELECT current_user FROM named) SELECT n FROM version; END",
+        "CREATE TRIGGER g AFTER INSERT ON a BEGIN"
+        " INSERT INTO version (n) WITH version (n) AS (SELECT current_user FROM named) SELECT n FROM version; END",
         "INSERT INTO a VALUES ('')")
     assert value(root, "SELECT n FROM version") == "x"
