@@ -246,7 +246,7 @@ static void follow(struct mha_subscription *s)
 /* A server has refused the user, and not just this connection. The message of a failed login has the SQLSTATE (dial.c). */
 static bool is_denied(const struct mha_subscription *s)
 {
-	return s->mha->is_refused && (strstr(mha_errmsg(), ":  28P01: ") != NULL || strstr(mha_errmsg(), ":  42501: ") != NULL);
+	return s->mha->is_refused && (strstr(mha_errmsg(), ":  28") != NULL || strstr(mha_errmsg(), ":  42501: ") != NULL);
 }
 
 /* Until there is a new session, or the subscription is over. */

@@ -161,6 +161,20 @@ def test_cascades_copy_and_pipelines_are_recorded(trio, dialect):  # noqa: F811
             assert before != rows(c, "child") == replay([], history(c, child_start, "child")), sql
 
 
+def test_what_postgresqls_statements_do_by_detours_is_recorded(node):  # noqa: F811
+    with contextlib.closing(session(node, "postgresql")) as c:
+        c.execute("CREATE TYPE mood AS ENUM ('sad', 'glad')")
+        start = fresh(c, "(id serial PRIMARY KEY, up integer REFERENCES t ON DELETE CASCADE, m mood)")
+        for sql in ("INSERT INTO t (up, m) VALUES (NULL, 'sad'), (1, 'sad'), (2, 'glad'), (NULL, 'sad')", "DELETE FROM t WHERE id IN (1, 2)",
+                    "TRUNCATE t RESTART IDENTITY", "INSERT INTO t (m) VALUES ('sad')"):
+            c.execute(sql)
+            assert rows(c) == replay([], history(c, start)), sql
+        for sql in ("ALTER TYPE mood RENAME VALUE 'sad' TO 'blue'", "DROP TYPE mood CASCADE"):
+            before, revision = rows(c), latest(c)
+            if value(c, sql) != "0A000":
+                assert rows(c) != before and [change.op for change in history(c, revision)] == ["reread"], sql
+
+
 def test_what_is_undone_is_not_recorded(c):
     start = fresh(c, "(id integer PRIMARY KEY, v text CHECK (v <> 'bad'), up integer REFERENCES t)")
     failing = ["INSERT INTO t (id, v) VALUES (50, 'a'), (51, 'bad')", "INSERT OR FAIL INTO t (id, v) VALUES (50, 'a'), (51, 'bad')",
@@ -363,6 +377,24 @@ def test_wrong_requests_are_refused(c):
         assert value(c, sql) == code, sql
     c.execute("ROLLBACK")
     c.execute("ALTER TABLE IF EXISTS none ENABLE HISTORY; DROP TABLE words; DROP VIEW seen")
+
+
+def test_the_first_history_closes_the_way_back_also_if_a_restore_brings_it(node, c):  # noqa: F811
+    def version(n):
+        with psycopg.connect(host=str(n.run), port=n.port, dbname="mha", user="root", autocommit=True) as system:
+            return int(value(system, "SELECT max(version) FROM schema_version"))
+
+    fresh(c)
+    assert version(node) == 18
+    with store_cluster(1) as cluster:
+        other, = cluster.form()
+        other.do("ALTER TABLE t DISABLE HISTORY")
+        assert version(other) == 13
+        restore(other, save(node))
+        assert version(other) == 18
+        with contextlib.closing(session(other)) as own, Watch(other) as watch:
+            own.execute("INSERT INTO t VALUES (1, 'a')")
+            assert replay([], watch.until(latest(own))) == rows(own)
 
 
 # --- watches ---
