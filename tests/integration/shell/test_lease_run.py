@@ -66,7 +66,8 @@ def test_the_command_gets_the_token_its_arguments_and_its_input_and_gives_its_st
 
 
 @pytest.mark.parametrize("words, status, text", [
-    (["n"], 2, "requires NAME -- COMMAND"), (["n", "true"], 2, "usage: lease run NAME -- COMMAND"), (["n", "--ttl", "soon", "--", "true"], 2, "--ttl"),
+    (["n"], 2, "requires NAME -- COMMAND"), (["n", "true"], 2, "usage: lease run NAME -- COMMAND"),
+    (["n", "--ttl", "soon", "--", "true"], 2, "--ttl"),
     (["n", "--ttl", "3s", "--", "true"], 1, "at least 3200 ms"), (["n" * 129, "--", "true"], 1, "1 to 128 bytes")])
 def test_bad_arguments(node, words, status, text):  # noqa: F811
     done = shell(node, "run", *words)
