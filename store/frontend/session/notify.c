@@ -255,7 +255,8 @@ static void recheck(struct session *s)
 	for (const char *c = names_first(s->listening.channels.data); c != NULL; c = names_next(c)) {
 		if (may_listen(s, c))
 			continue;
-		sqlerr_set(&e, "57P01", "terminating connection because user \"%s\" may no longer listen to \"%s\"", s->user, c);
+		sqlerr_set(&e, "57P01", "terminating connection because user \"%s\" may no longer listen to \"%s\"", s->user,
+		           c);
 		s->protocol->end(s, &e);
 		return;
 	}

@@ -145,9 +145,11 @@ static struct need *append(struct needs *n, const struct shadow *sh, const char 
 	n->items = mem_resize(n->items, (n->count + 1) * sizeof(*n->items));
 	need = &n->items[n->count++];
 	*need = (struct need){.table = mem_strdup(table), .is_grantable = is_grantable(sh, row)};
+	if (row == nullptr)
+		return need;
 	if (need->is_grantable)
 		need->grants = json_incref(row->grants);
-	n->has_view |= row != nullptr && row->kind == SCHEMA_VIEW;
+	n->has_view |= row->kind == SCHEMA_VIEW;
 	return need;
 }
 
