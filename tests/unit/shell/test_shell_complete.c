@@ -30,8 +30,8 @@ static void nouns_and_verbs_are_offered_where_they_can_stand(void **state)
 	(void)state;
 	OFFERS("cl", NULL, "cluster");
 	OFFERS("", NULL,
-	       "cluster node group backup store lease vip cert alert token user doctor support-bundle sql complete version help "
-	       "quit");
+	       "cluster node group backup restore-point store history lease vip cert alert token user doctor support-bundle "
+	       "sql complete version help quit");
 	OFFERS("cluster ", NULL, "init status check topology events policy set audit stop start");
 	OFFERS("  group p", NULL, "pause policy");
 	OFFERS("nonsense ", NULL, "");
