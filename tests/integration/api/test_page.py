@@ -321,15 +321,16 @@ def test_a_node_without_a_majority_says_so_and_recovers_by_itself(lab, browser, 
     assert "backups:" not in lab.run("exec", "n3", "mha-shell", "cluster", "status", check=False).stdout
 
     # A store that does not answer, as after a reboot, leaves the node only its list of groups and VIPs.
-    stores = lab.pids("n3", "mha-stored")
-    lab.signal(stores, signal.SIGSTOP)
+    store = lab.pids("n3", "mha-stored")[0]
+    frozen = [lab.parent_of(store), store]  # its supervisor would replace it
+    lab.signal(frozen, signal.SIGSTOP)
     try:
         fresh.wait(".verdict li", "Group main: n3 does not know its state")
         fresh.wait(".group header", "Health unknown")
         fresh.wait(".tile:has-text('%s')" % lab.vip, "holder unknown")
         assert "The state of group main is unknown" in lab.run("exec", "n3", "mha-shell", "cluster", "status", check=False).stdout
     finally:
-        lab.signal(stores, signal.SIGCONT)
+        lab.signal(frozen, signal.SIGCONT)
     assert_clean(fresh, lab, "n3")
     fresh.run("await page.close()")
     for host in ("n1", "n2"):
