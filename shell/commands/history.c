@@ -206,7 +206,8 @@ int history_show(struct shell *sh, const struct options *o, const char *const *a
 	if (value != nullptr) {
 		*value++ = '\0';
 		buf_puts(&rest, " AND EXISTS (SELECT 1 FROM json_tree(json_array(json(old_row), json(new_row)))"
-		                " WHERE key = $1 COLLATE NOCASE AND iif(type IN ('true', 'false', 'null'), type, CAST(atom AS TEXT)) = $2)");
+		                " WHERE key = $1 COLLATE NOCASE AND iif(type IN ('true', 'false', 'null'), type, CAST(atom AS "
+		                "TEXT)) = $2)");
 	}
 	/* With --after, the next ones; else the latest. */
 	const char *order = (o->given & OPT_AFTER) != 0 ? "ASC" : "DESC";
@@ -262,7 +263,8 @@ static int catch_up(struct follower *f, struct err *e)
 	TRY(read_changes(f->connection, text, nullptr, &changes, e));
 	print_next(f, changes);
 	snprintf(text, sizeof text, "%" PRId64, f->revision);
-	return query(f->connection, "CALL mha_watch($1, $2)", (const char *[]){f->connection->table, text, nullptr}, nullptr, e);
+	return query(f->connection, "CALL mha_watch($1, $2)", (const char *[]){f->connection->table, text, nullptr}, nullptr,
+	             e);
 }
 
 static int read_latest(struct follower *f, struct err *e)

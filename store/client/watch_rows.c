@@ -1,5 +1,5 @@
-/* Following the rows of a table: a load at one revision, then the commits of its history (docs/watch.md). Only whole commits are
- * passed on, so a new session simply asks for what follows the last one. */
+/* Following the rows of a table: a load at one revision, then the commits of its history (docs/watch.md). Only whole commits
+ * are passed on, so a new session simply asks for what follows the last one. */
 #include "core/base/clock.h"
 #include "store/client/subscription.h"
 #include "store/shim/connection.h"

@@ -1,6 +1,7 @@
-/* The history of a table (docs/adr/0127-history-and-row-watches.md). The table HISTORY_PREFIX + its name is the switch and holds
- * the changes. They are collected in memory while a transaction runs, and written just before its commit, when the revision is
- * known. For dqlite's connections; any thread that holds the connection. Functions that return int return SQLite's codes. */
+/* The history of a table (docs/adr/0127-history-and-row-watches.md). The table HISTORY_PREFIX + its name is the switch and
+ * holds the changes. They are collected in memory while a transaction runs, and written just before its commit, when the
+ * revision is known. For dqlite's connections; any thread that holds the connection. Functions that return int return SQLite's
+ * codes. */
 #ifndef STORE_HISTORY_H
 #define STORE_HISTORY_H
 

@@ -237,7 +237,8 @@ static int open_copy(struct history_layout *l, const char *table, const char *de
 		if (!l->columns[i].is_generated)
 			buf_puts(&values, values.len == 0 ? "?" : ", ?");
 	TRY(connection_open(":memory:", &l->copy, SQLITE_OPEN_READWRITE | SQLITE_OPEN_MEMORY | SQLITE_OPEN_NOMUTEX, nullptr));
-	TRY(sqlite3_exec(l->copy, "PRAGMA foreign_keys = OFF; PRAGMA ignore_check_constraints = ON", nullptr, nullptr, nullptr));
+	TRY(sqlite3_exec(l->copy, "PRAGMA foreign_keys = OFF; PRAGMA ignore_check_constraints = ON", nullptr, nullptr,
+	                 nullptr));
 	TRY(sqlite3_exec(l->copy, definition, nullptr, nullptr, nullptr));
 	TRY(prepare(l->copy, sqlite3_mprintf("DELETE FROM \"%w\"", table), &l->clear));
 	TRY(prepare(l->copy, sqlite3_mprintf("INSERT INTO \"%w\" VALUES (%s)", table, values.data), &l->insert));
@@ -257,13 +258,17 @@ static int read_definition(struct history_layout *l, const char *table, history_
 	if (!has_virtual && !has_float4)
 		return SQLITE_OK;
 
-	TRY(prepare(l->db, sqlite3_mprintf(INTERRUPT_GUEST "SELECT sql FROM sqlite_master WHERE name = %Q COLLATE NOCASE AND type = 'table'", table),
+	TRY(prepare(l->db,
+	            sqlite3_mprintf(INTERRUPT_GUEST
+	                            "SELECT sql FROM sqlite_master WHERE name = %Q COLLATE NOCASE AND type = 'table'",
+	                            table),
 	            &query));
 	const char *definition = sqlite3_step(query) == SQLITE_ROW ? (const char *)sqlite3_column_text(query, 0) : nullptr;
 	if (definition == nullptr)
 		return SQLITE_ERROR;
 	for (int i = 0; i < l->count; i++)
-		l->columns[i].is_float4 = l->columns[i].is_float4 && is_float4 != nullptr && is_float4(definition, l->columns[i].name);
+		l->columns[i].is_float4 =
+		        l->columns[i].is_float4 && is_float4 != nullptr && is_float4(definition, l->columns[i].name);
 	return has_virtual ? open_copy(l, table, definition) : SQLITE_OK;
 }
 

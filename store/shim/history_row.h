@@ -16,7 +16,8 @@ typedef bool history_float4_test(const char *definition, const char *column);
 struct history_layout;
 
 /* Reads the table's columns. *ret: returned, free with history_layout_free. */
-[[nodiscard]] int history_layout_new(sqlite3 *db, const char *table, history_float4_test *is_float4, struct history_layout **ret);
+[[nodiscard]] int history_layout_new(sqlite3 *db, const char *table, history_float4_test *is_float4,
+                                     struct history_layout **ret);
 void history_layout_free(struct history_layout *l);
 
 /* Appends the old or the new row. SQLITE_TOOBIG: json would exceed max_bytes. */

@@ -111,13 +111,14 @@ static int trim(sqlite3 *db, const char *table, const struct tail *t)
 
 	int64_t kept_bytes = t->max_bytes - MIN(TRIM_BYTES, t->max_bytes / 8);
 	return execute(db,
-	               "DELETE FROM \"" HISTORY_PREFIX "%w\" WHERE revision <= min(%lld, (SELECT revision FROM \"" HISTORY_PREFIX
+	               "DELETE FROM \"" HISTORY_PREFIX
+	               "%w\" WHERE revision <= min(%lld, (SELECT revision FROM \"" HISTORY_PREFIX
 	               "%w\" WHERE end_bytes > %lld ORDER BY revision, ordinal LIMIT 1))",
 	               table, (long long)t->revision - 1, table, (long long)(t->end_bytes - kept_bytes));
 }
 
-int history_table_append(sqlite3 *db, const char *table, int64_t revision, const char *time, const struct history_entry *entries,
-                         size_t count)
+int history_table_append(sqlite3 *db, const char *table, int64_t revision, const char *time,
+                         const struct history_entry *entries, size_t count)
 {
 	AUTO(sqlite3_finalize_local) sqlite3_stmt *stmt = nullptr;
 	struct history_entry reread = {entries[0].user, HISTORY_REREAD, nullptr, HISTORY_TOO_LARGE, "", entries[0].ordinal};
@@ -167,7 +168,8 @@ int history_schema_read(sqlite3 *db, struct history_schema *ret)
 {
 	AUTO(sqlite3_finalize_local) sqlite3_stmt *query = nullptr;
 
-	TRY(prepare(db, &query, INTERRUPT_GUEST "SELECT name, sql, rootpage FROM sqlite_master WHERE type = 'table' AND rootpage > 0"));
+	TRY(prepare(db, &query,
+	            INTERRUPT_GUEST "SELECT name, sql, rootpage FROM sqlite_master WHERE type = 'table' AND rootpage > 0"));
 	while (sqlite3_step(query) == SQLITE_ROW) {
 		const char *name = (const char *)sqlite3_column_text(query, 0);
 		const char *definition = (const char *)sqlite3_column_text(query, 1);

@@ -352,9 +352,9 @@ class Etcd(Contestant):
                                "--connections", str(connections)], capture_output=True, text=True, check=False)
         return json.loads(done.stdout)["ops_per_s"] if done.returncode == 0 else 0
 
-    def build_load(self):
-        """Its load program, from Debian's packages alone."""
-        source, program = os.path.join(SOURCES, "etcdload.go"), os.path.join(self.place.tests, "etcdload")
+    def build_load(self, name="etcdload"):
+        """A load program, from Debian's packages alone."""
+        source, program = os.path.join(SOURCES, name + ".go"), os.path.join(self.place.tests, name)
         if os.path.exists(program) and os.path.getmtime(program) > os.path.getmtime(source):
             return program
         if not shutil.which("go"):

@@ -27,7 +27,8 @@ static int read_limit(struct planner *p, int64_t *ret_bytes)
 	if (planner_eat(p, "MB"))
 		unit = MB;
 	else if (!planner_eat(p, "KB"))
-		return sqlerr_set(p->e, "42601", "syntax error in the limit of a history: write it as LIMIT 512 kB or LIMIT 16 MB");
+		return sqlerr_set(p->e, "42601",
+		                  "syntax error in the limit of a history: write it as LIMIT 512 kB or LIMIT 16 MB");
 	if (*end != '\0' || count < MIN_BYTES / unit || count < 1 || count > MAX_BYTES / unit)
 		return sqlerr_set(p->e, "22023", "the limit of a history must be a whole number between 64 kB and 256 MB");
 	*ret_bytes = count * unit;
@@ -47,7 +48,8 @@ static bool belongs_to_module(const struct planner *p, const char *name)
 		    strncasecmp(name, owner, len) != 0)
 			continue;
 		if (name[len] == '\0' ||
-		    str_is_one_of(name + len, "_data|_idx|_content|_docsize|_config|_segments|_segdir|_stat|_node|_parent|_rowid"))
+		    str_is_one_of(name + len,
+		                  "_data|_idx|_content|_docsize|_config|_segments|_segdir|_stat|_node|_parent|_rowid"))
 			return true;
 	}
 	return false;

@@ -181,7 +181,8 @@ void watch_resume(struct session *s)
 {
 	struct watcher *w;
 
-	LIST_FOREACH(w, &s->listening.watchers, session_link) {
+	LIST_FOREACH(w, &s->listening.watchers, session_link)
+	{
 		if (w->queue != &w->stream->queues[QUEUE_BLOCKED])
 			continue;
 		move(w, QUEUE_READY);
@@ -309,7 +310,8 @@ void watch_tell(struct frontend *f, const struct change *c)
 {
 	struct watch_stream *t;
 
-	LIST_FOREACH(t, &f->watch_streams, link) {
+	LIST_FOREACH(t, &f->watch_streams, link)
+	{
 		if (!c->is_lost && !names_have(c->tables, t->table) && !names_have(c->tables, t->history))
 			continue;
 		t->has_news = true;
@@ -325,8 +327,8 @@ static struct watch_stream *stream_of(struct frontend *f, const char *table)
 	struct buf history = {};
 
 	LIST_FOREACH(t, &f->watch_streams, link)
-		if (strcmp(t->table, table) == 0)
-			return t;
+	if (strcmp(t->table, table) == 0)
+		return t;
 
 	t = mem_alloc(sizeof(*t));
 	t->f = f;
@@ -458,8 +460,8 @@ static int read_request(struct session *s, const char *const *args, size_t count
 	buf_clear(&q->table);
 	names_add(&q->table, args[0]);
 
-	AUTO(sqlite3_free_local) char *sql =
-	        sqlite3_mprintf("SELECT coalesce(max(revision), 0) FROM \"" HISTORY_PREFIX "%w\"", args[0]);
+	AUTO(sqlite3_free_local)
+	char *sql = sqlite3_mprintf("SELECT coalesce(max(revision), 0) FROM \"" HISTORY_PREFIX "%w\"", args[0]);
 	buf_clear(&q->query);
 	buf_puts(&q->query, sql);
 	return ERR_OK;

@@ -1,6 +1,6 @@
-/* Row watches (docs/adr/0127-history-and-row-watches.md): CALL mha_watch and mha_unwatch. A node reads each commit's changes from
- * the table's history and encodes them once, for all of its watchers. A watcher is only a place in that history, so a slow one
- * costs no memory. */
+/* Row watches (docs/adr/0127-history-and-row-watches.md): CALL mha_watch and mha_unwatch. A node reads each commit's changes
+ * from the table's history and encodes them once, for all of its watchers. A watcher is only a place in that history, so a slow
+ * one costs no memory. */
 #ifndef STORE_FRONTEND_WATCH_H
 #define STORE_FRONTEND_WATCH_H
 

@@ -79,8 +79,8 @@ static void put_change(struct buf *out, const char *table, const struct dq_value
 	buf_printf(out, ",\"rev\":%" PRId64 ",\"ordinal\":%" PRId64 ",\"last\":%s,\"at\":\"%s\",\"user\":", row[REVISION].u.i,
 	           row[ORDINAL].u.i, row[IS_LAST].u.i != 0 ? "true" : "false", text_of(&row[CHANGED_AT]));
 	history_put_string(out, text_of(&row[USER]));
-	buf_printf(out, ",\"op\":\"%s\",\"old\":%s,\"new\":%s,\"types\":\"%s\"", text_of(&row[OPERATION]), text_of(&row[OLD_ROW]),
-	           text_of(&row[NEW_ROW]), text_of(&row[TYPES]));
+	buf_printf(out, ",\"op\":\"%s\",\"old\":%s,\"new\":%s,\"types\":\"%s\"", text_of(&row[OPERATION]),
+	           text_of(&row[OLD_ROW]), text_of(&row[NEW_ROW]), text_of(&row[TYPES]));
 	msg_put_string(out, "}");
 	msg_end(out, start);
 }

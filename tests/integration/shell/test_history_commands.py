@@ -39,7 +39,8 @@ def c(node):  # noqa: F811
 
 
 def test_an_operator_sees_who_changed_a_setting(node, c):  # noqa: F811
-    for sql in ("INSERT INTO %s VALUES ('mtu', 1500), ('x\033', 1)", "UPDATE %s SET value = 9000 WHERE name = 'mtu'", "DELETE FROM %s WHERE value = 1"):
+    for sql in ("INSERT INTO %s VALUES ('mtu', 1500), ('x\033', 1)", "UPDATE %s SET value = 9000 WHERE name = 'mtu'",
+                "DELETE FROM %s WHERE value = 1"):
         c.execute(sql % TABLE)
     assert [line.split(None, 3)[3] for line in history(node, "show", NAME, "name=mtu").stdout.splitlines()[1:]] == [
         'app       insert     name="mtu" value=1500', 'app       update     name="mtu" value=1500 -> 9000']

@@ -75,7 +75,8 @@ def test_a_history_and_its_watch_need_select_on_the_table(nodes, root, user, dia
 @pytest.mark.parametrize("sql", ["REVOKE SELECT ON own FROM %s", "REVOKE ALL ON own FROM %s", "ALTER USER %s NOLOGIN", "DROP USER %s"])
 def test_a_revocation_ends_the_librarys_watch(nodes, root, user, sql):
     mha, calls = library.load(), []
-    with mha.connect(f"hosts={nodes[1].address}:{nodes[1].port} user={user} password=secret") as db, contextlib.closing(db.watch_rows("own", calls.append)):
+    options = f"hosts={nodes[1].address}:{nodes[1].port} user={user} password=secret"
+    with mha.connect(options) as db, contextlib.closing(db.watch_rows("own", calls.append)):
         wait_for(lambda: calls, "the rows")
         root.execute(sql % user)
         wait_for(lambda: len(calls) > 1, "the end")

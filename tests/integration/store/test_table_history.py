@@ -81,7 +81,7 @@ class Watch:
 
     def until(self, revision):
         """The changes up to the end of that commit."""
-        wait_for(lambda: self.poll() and (self.told[-1]["op"] == "reread" or self.told[-1]["last"] and self.told[-1]["rev"] >= revision), "the changes")
+        wait_for(lambda: any(told["op"] == "reread" or told["last"] and told["rev"] >= revision for told in self.poll()[-1:]), "the changes")
         assert self.told[-1]["op"] != "reread"
         return [Change(*(told[key] for key in Change._fields)) for told in self.told]
 
@@ -220,7 +220,8 @@ def test_statements_that_share_a_commit_keep_their_users(trio, size):  # noqa: F
         start = fresh(c, "(id integer PRIMARY KEY, v text, pad text)")
         holder.execute("BEGIN IMMEDIATE")
         writers = [pool.submit(write, k) for k in range(9)]
-        wait_for(lambda: value(c, "SELECT count(*) FROM pg_stat_activity WHERE usename LIKE 'user_' AND state = 'active'") in (9, "9"), "the writers to queue")
+        waiting = "SELECT pid FROM pg_stat_activity WHERE usename LIKE 'user_' AND state = 'active'"
+        wait_for(lambda: len(c.execute(waiting).fetchall()) == 9, "the writers to queue")
         holder.execute("COMMIT")
         for writer in writers:
             writer.result()
@@ -231,7 +232,8 @@ def test_statements_that_share_a_commit_keep_their_users(trio, size):  # noqa: F
 
 def test_values_look_as_clients_see_them(node):  # noqa: F811
     with contextlib.closing(session(node, "postgresql")) as c:
-        start = fresh(c, '(i bigint, d double precision, r real, n numeric(8, 2), b boolean, y bytea, "a ""é" text, at timestamptz, j jsonb, z integer)')
+        start = fresh(c, '(i bigint, d double precision, r real, n numeric(8, 2), b boolean, y bytea, "a ""é" text,'
+                         ' at timestamptz, j jsonb, z integer)')
         c.execute("""INSERT INTO t VALUES (9223372036854775807, 0.1::float8 + 0.2::float8, 0.1, 12.5, true, '\\x00ff', E'l''é\\n"\\\\',"""
                   """ '2024-02-09T10:00+08', '{"k": [1]}', NULL), (-1, '-Infinity', 2, 3, false, '', '', NULL, NULL, 0)""")
         assert [json.dumps(list(change.new.items())) for change in history(c, start)] == [json.dumps(list(zip(
@@ -254,8 +256,10 @@ def test_a_write_keeps_its_counts_and_its_key(c):
 # --- schema changes ---
 
 @pytest.mark.parametrize("dialect, sql", [
-    ("sqlite", "ALTER TABLE t ADD COLUMN extra real DEFAULT 5"), ("sqlite", "ALTER TABLE t RENAME COLUMN v TO w"), ("sqlite", "ALTER TABLE t DROP COLUMN v"),
-    ("postgresql", "ALTER TABLE t ADD COLUMN extra boolean NOT NULL DEFAULT true"), ("postgresql", "ALTER TABLE t ALTER v TYPE integer USING length(v)"),
+    ("sqlite", "ALTER TABLE t ADD COLUMN extra real DEFAULT 5"), ("sqlite", "ALTER TABLE t RENAME COLUMN v TO w"),
+    ("sqlite", "ALTER TABLE t DROP COLUMN v"),
+    ("postgresql", "ALTER TABLE t ADD COLUMN extra boolean NOT NULL DEFAULT true"),
+    ("postgresql", "ALTER TABLE t ALTER v TYPE integer USING length(v)"),
     ("postgresql", "ALTER TABLE t ALTER v TYPE text USING upper(v)"), ("postgresql", "ALTER TABLE t ADD UNIQUE (v)"),
     ("sqlite", "ALTER TABLE t RENAME TO u; ALTER TABLE u RENAME TO t"), ("postgresql", "ALTER TABLE t RENAME TO u; ALTER TABLE u RENAME TO t")])
 def test_a_schema_change_makes_watchers_reread_and_keeps_the_history(node, dialect, sql):  # noqa: F811
@@ -336,7 +340,8 @@ def test_a_history_stays_within_its_limit(node, c):  # noqa: F811
     ("LIMIT 64 kB", [f"INSERT INTO t {SERIES % 1000} SELECT i, 'x' FROM n"]),
     ("", [f"INSERT INTO t {SERIES % 200_000} SELECT i, 'x' FROM n"]),
     ("", ["INSERT INTO t VALUES (1, zeroblob(2000000))"]),
-    ("", ["BEGIN", "INSERT INTO t VALUES (1, hex(zeroblob(200000)))", *["UPDATE t SET id = id + 1 WHERE id > 0"] * 30, "COMMIT"])], ids=["half", "rows", "value", "statements"])
+    ("", ["BEGIN", "INSERT INTO t VALUES (1, hex(zeroblob(200000)))", *["UPDATE t SET id = id + 1 WHERE id > 0"] * 30, "COMMIT"])],
+    ids=["half", "rows", "value", "statements"])
 def test_a_huge_transaction_makes_watchers_reread(node, c, limit, statements):  # noqa: F811
     start = fresh(c, limit=limit)
     c.execute("INSERT INTO t VALUES (0, 'earlier')")
@@ -356,7 +361,8 @@ def test_sql_cannot_change_a_history(node, dialect):  # noqa: F811
         before = history(c, 0)
         for sql in ("DELETE FROM mha_history_t", "UPDATE mha_history_t SET user_name = 'x'", "INSERT INTO mha_history_t (revision) VALUES (1)",
                     "TRUNCATE mha_history_t", "DROP TABLE mha_history_t", "ALTER TABLE mha_history_t RENAME TO u", "COPY mha_history_t FROM STDIN",
-                    "ALTER TABLE t RENAME TO mha_history_u", 'CREATE VIEW "MHA_history_u" AS SELECT 1', "CREATE VIRTUAL TABLE mha_history USING fts5(a)",
+                    "ALTER TABLE t RENAME TO mha_history_u", 'CREATE VIEW "MHA_history_u" AS SELECT 1',
+                    "CREATE VIRTUAL TABLE mha_history USING fts5(a)",
                     "CREATE TABLE u (a bigint, b integer, FOREIGN KEY (a, b) REFERENCES mha_history_t)",
                     "CREATE TRIGGER x AFTER INSERT ON t BEGIN DELETE FROM mha_history_t; END", "ALTER TABLE t ADD CHECK (mha_record(1) IS NULL)"):
             assert value(c, sql) == "42501", sql
@@ -398,6 +404,10 @@ def test_the_first_history_closes_the_way_back_also_if_a_restore_brings_it(node,
 
 
 # --- watches ---
+
+def next_change(wire):
+    return json.loads(wire.message()[1].split(b"mha_rows\0")[1][:-1])
+
 
 def test_a_watch_resumes_anywhere(trio):  # noqa: F811
     with contextlib.closing(session(trio[0])) as c:
@@ -455,7 +465,7 @@ def test_slow_watchers_cost_no_memory_and_lose_nothing(node, c):  # noqa: F811
             c.execute("UPDATE t SET id = id + 1")
         assert len(quick.until(latest(c))) == 120
     assert memory_mb(node) - before_mb < 200  # their 60 backlogs are 720 MB
-    assert [json.loads(slow[0].message()[1].split(b"mha_rows\0")[1][:-1])["rev"] for _ in range(120)] == [change.rev for change in history(c, start)[1:]]
+    assert [next_change(slow[0])["rev"] for _ in range(120)] == [change.rev for change in history(c, start)[1:]]
     for wire in slow:
         wire.close()
 
@@ -470,7 +480,7 @@ def test_a_thousand_watchers_get_every_change(node, c):  # noqa: F811
         for i in range(50):
             c.execute("INSERT INTO t VALUES (%s, 'a')", [i])
         for wire in wires:
-            assert [json.loads(wire.message()[1].split(b"mha_rows\0")[1][:-1])["new"]["id"] for _ in range(50)] == list(range(50))
+            assert [next_change(wire)["new"]["id"] for _ in range(50)] == list(range(50))
 
 
 @pytest.mark.long
