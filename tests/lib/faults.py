@@ -133,6 +133,7 @@ class Result:
     wrong_verdicts: list = field(default_factory=list)  # as VerdictWatch.violations() returns them
     lost_sessions: list = field(default_factory=list)   # their errors
     stale_reads: list = field(default_factory=list)     # of clients on the data nodes, in a lab with containers
+    of_services: list = field(default_factory=list)     # as Services.violations() returns them
 
     @property
     def lost(self):
@@ -143,7 +144,7 @@ class Result:
     def violations(self):
         """Promises that were broken, in words; empty is the only good result."""
         out = describe(self.missing) + self.wrong_verdicts + ["a session was lost although nothing failed: " + e for e in self.lost_sessions]
-        out += self.stale_reads
+        out += self.stale_reads + self.of_services
         for old, new, seconds in self.overlaps:
             out.append("%s still acknowledged %.3f s after %s had begun to" % (old, seconds, new))
         if self.doubles:

@@ -137,7 +137,7 @@ class Lab:
         self.env = {}
         self.crashes = CrashLog(self.dir)
         self.away = set()  # hosts that were crashed or cut off: whoever asks them waits
-        self.residents = []  # threads of the test that stand for applications on the hosts (residents.py)
+        self.residents = []  # applications on the hosts (residents.py, services.py)
 
     def __enter__(self):
         try:
@@ -186,6 +186,9 @@ class Lab:
             self.away.discard(args[1])
         if check and done.returncode != 0:
             raise RuntimeError("lab %s: exit code %d\n%s%s" % (" ".join(args), done.returncode, done.stdout, done.stderr))
+        if args[0] == "start":
+            for resident in self.residents:
+                resident.boot(args[1])
         return done
 
     def up(self):

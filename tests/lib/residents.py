@@ -58,6 +58,9 @@ class Resident:
         if self.host == host:
             self.end_session()
 
+    def boot(self, host):
+        """The thread is still running."""
+
     @contextlib.contextmanager
     def session(self):
         connection = connect(self.lab, self.address, self.target == "store", self.place, connect_timeout=3)

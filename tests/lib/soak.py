@@ -15,6 +15,7 @@ from faults import CONNECTIONS, trial
 from lab import wait_for
 from ledger import Ledger, describe
 from operators import NO_FAULT, Operators
+from services import Services
 
 # Kinds of fault and their weights: one action on one host, two at once, power lost in a step of a failover or switchover,
 # several hosts, a restored disk, a cloned machine, a power cut on one or all hosts, a full disk, a passing disturbance,
@@ -79,7 +80,7 @@ class Tally:
         self.longest = {}         # target -> (seconds, fault)
         self.slowest = (0.0, "")  # until the cluster was whole again
         self.violations = []
-        self.operators = None
+        self.operators = self.services = None
 
     def add(self, number, result):
         self.faults += result.fault != NO_FAULT
@@ -96,6 +97,7 @@ class Tally:
                  "rows acknowledged        %d" % self.acked, "rows lost                %d" % self.missing]
         lines += ["longest outage           %.2f s, %s: %s" % (seconds, target, fault) for target, (seconds, fault) in sorted(self.longest.items())]
         lines += [str(self.operators)] if self.operators else []
+        lines += ["services                 " + self.services] if self.services else []
         lines += ["slowest to be whole      %.1f s: %s" % self.slowest, "broken promises          %d" % len(self.violations)]
         return "\n".join(lines + ["  " + v for v in self.violations])
 
@@ -108,7 +110,13 @@ def soak(lab, count, seed, emit=None, kinds=tuple(KINDS)):
     """The lab needs disks. `emit` gets what is known of each fault. NotWhole ends it.
 
     Every host is compared with a fault's rows after that fault, and with all rows at the end: a later fault may lose earlier rows.
+    The example service runs on each data host throughout, and is checked after each fault.
     """
+    with Services(lab) as services:
+        return soak_with(services, lab, count, seed, emit, kinds)
+
+
+def soak_with(services, lab, count, seed, emit, kinds):
     rng, tally, ledger = random.Random(seed), Tally(), Ledger(lab)
     blackout = LATE_PRIMARY if is_relaxed(lab) else BLACKOUT
     say("seed %d" % seed)
@@ -117,6 +125,7 @@ def soak(lab, count, seed, emit=None, kinds=tuple(KINDS)):
         say("%s %d/%d %s" % (time.strftime("%H:%M:%S"), number, count, fault.name) + (", %.1f s" % fault.hold_s if fault.hold_s else ""))
         try:
             result = trial(lab, fault, CONNECTIONS, rng.random() < SWITCH_BACK, ledger, check_verdict=True)
+            result.of_services, tally.services = services.violations(), services.summary()
         except (AssertionError, RuntimeError) as error:
             raise NotWhole("fault %d, %s: %s" % (number, fault.name, error), tally) from error
         tally.add(number, result)

@@ -17,8 +17,8 @@ def connect(lab, address=None, to_store=False, via="client", **options):
         enter_namespace("/run/netns/" + env["LAB_NETNS_PREFIX"] + via)
         module = __import__("pymysql" if lab.engine in MYSQL and not to_store else "psycopg2")
         try:
-            made.append(module.connect(host=address or lab.vip, port=int(port), user=env["LAB_USER"], password=env["LAB_PASSWORD"],
-                                       database=database, **options))
+            made.append(module.connect(host=address or lab.vip, port=int(port), password=env["LAB_PASSWORD"], database=database,
+                                       **{"user": env["LAB_USER"], **options}))
         except module.Error as error:
             made.append(error)
     thread = threading.Thread(target=work)
