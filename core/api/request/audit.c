@@ -9,10 +9,10 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/try.h"
+#include "core/config/audit_trim.h"
 #include "core/config/secret.h"
 #include "core/link/message.h"
 #include "core/records/txn.h"
-#include "core/sql/audit_trim.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "core/base/object.h"
 #include "core/base/random.h"
 #include "core/base/try.h"
-#include "core/sql/audit_trim.h"
+#include "core/config/audit_trim.h"
 #include "store/dq/dq_sync.h"
 #include "store/frontend/session/facts.h"
 #include "store/frontend/session/session.h"

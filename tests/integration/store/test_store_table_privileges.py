@@ -1,6 +1,8 @@
 """Privileges on tables (docs/sql-users.md). PostgreSQL judges what is meant to be the same."""
 import itertools
 import json
+import os
+import subprocess
 
 import psycopg
 import pytest
@@ -10,7 +12,7 @@ from sqlclient import value
 from sqlreference import answer, reference  # noqa: F401 (fixture)
 from storebackups import restore, save
 from storecluster import store_cluster
-from storenode import NEEDS_STORED, free_ports, leader_of, wait_for
+from storenode import BIN, NEEDS_STORED, free_ports, leader_of, wait_for
 
 pytestmark = NEEDS_STORED
 
@@ -77,7 +79,7 @@ def root(cluster):
         for kind, pattern in ("view", "*"), ("table", "CREATE VIRTUAL*"), ("table", "*"):
             names = [psycopg.sql.Identifier(name).as_string(c)
                      for name, in c.execute("SELECT name FROM sqlite_master WHERE type = %s AND sql GLOB %s AND name NOT GLOB 'sqlite_*'"
-                                            " AND name NOT GLOB '*mha_*'", [kind, pattern])]
+                                            " AND name NOT GLOB 'mha_*'", [kind, pattern])]
             if names:
                 run(c, f"DROP {kind} {', '.join(names)} CASCADE")
 
@@ -361,6 +363,19 @@ def test_they_stay_with_their_table(node, root, user, dialect):
             stored.replace("own", "IF NOT EXISTS f").replace("INTEGER", "serial"))
         run(root, "SET mha.dialect = sqlite", "SET mha.verbatim = on", stored.replace("own", "g"), "RESET mha.verbatim")
         assert [code(c, f"SELECT * FROM {t}") for t in "bvdefg"] == [DENIED] * 6
+
+
+@pytest.mark.parametrize("dialect", DIALECTS)
+def test_an_import_brings_none(node, root, user, dialect, tmp_path):
+    def store(*args):
+        subprocess.run([BIN / "mha-shell", "--sql-host", node.run, "--sql-port", str(node.port), "-y", "store", *args], check=True,
+                       env={**os.environ, "PGOPTIONS": f"-c mha.dialect={dialect}"})
+    store("export", tmp_path / "export.db")
+    run(root, "DROP TABLE IF EXISTS t, own, other")
+    store("import", tmp_path / "export.db")
+    assert value(root, "SELECT v FROM other") == "hidden"
+    with pytest.raises(psycopg.OperationalError, match="needs a GRANT"):
+        log_in(node, user)
 
 
 def test_a_new_user_inherits_nothing(node, root, user):
