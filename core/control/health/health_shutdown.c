@@ -151,6 +151,8 @@ static void judge_commits(const struct subject *s, const struct group *g)
 	const struct group_record *rec = &g->rec;
 	node_set own = node_bit(s->node), eligible = standby_loss_eligible(rec) | node_bit(rec->primary);
 	bool is_blocking = rec->is_sync && standby_loss_blocks(rec) && (eligible & own) != 0;
+	const struct instance_report *primary = ctl_instance(s->c, (size_t)(g - s->c->groups), rec->primary);
+	node_set awaited = rec->sync_set | (primary != nullptr ? primary->sync_members : 0);
 	int left = health_count_confirming(s->c, g, s->node) - (s->node == rec->primary);
 
 	if (is_blocking && node_set_count(eligible & ~own) < 2)
@@ -160,7 +162,7 @@ static void judge_commits(const struct subject *s, const struct group *g)
 	else if (is_blocking && left < 1)
 		shutdown_add(s->result->refusal, "commits of group %s will wait, because no other replica can confirm them",
 		             rec->name);
-	else if (s->node != rec->primary && ((rec->sync_set | g->inst[rec->primary].r.sync_members) & own) != 0)
+	else if (s->node != rec->primary && (awaited & own) != 0)
 		shutdown_add(s->result->pending, "it is a synchronous replica of group %s", rec->name);
 }
 
