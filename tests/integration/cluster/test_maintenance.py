@@ -1,8 +1,9 @@
 """`node maintenance on` means that the host may go down, and the script that updates hosts in turn relies on that."""
 
+import contextlib
 import json
 import os
-from concurrent.futures import ThreadPoolExecutor
+import socket
 
 import pytest
 
@@ -40,6 +41,19 @@ def vips_on(lab, host):
     return {vip for vip in (lab.vip, LEADER_VIP, READ_VIP) if f" {vip}/" in lab.run("exec", host, "ip", "-o", "address").stdout}
 
 
+def request_at_once(lab, leader, nodes):
+    """The HTTP status for each node. The requests arrive closer together than two shells could send them."""
+    body = json.dumps({"on": True})
+    with contextlib.ExitStack() as stack:
+        clients = {node: stack.enter_context(socket.socket(socket.AF_UNIX)) for node in nodes}
+        for client in clients.values():
+            client.settimeout(60)
+            client.connect(os.path.join(lab.dir, leader, "run", "api.sock"))
+        for node, client in clients.items():
+            client.sendall(f"POST /v1/nodes/{node}/maintenance HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        return {node: int(client.recv(12).split()[1]) for node, client in clients.items()}
+
+
 def test_the_leader_of_a_store_moves_and_one_voter_goes_at_a_time():
     with Lab(engine="none") as lab:
         await_health(lab)
@@ -53,11 +67,10 @@ def test_the_leader_of_a_store_moves_and_one_voter_goes_at_a_time():
 
         leader = lab.status()["leader"]
         followers = [host for host in lab.data_hosts if host != leader]
-        with ThreadPoolExecutor() as pool:
-            results = dict(zip(followers, pool.map(lambda host: maintain(lab, "on", host).returncode, followers)))
-        assert sorted(results.values()) == [0, REFUSED]
+        results = request_at_once(lab, leader, followers)
+        assert sorted(results.values()) == [200, 409]
         passed, = in_maintenance(lab)
-        assert results[passed] == 0
+        assert results[passed] == 200
         succeeds(maintain(lab, "off", passed))
 
         lab.crash(followers[0])  # the leader still counts it as online
