@@ -20,6 +20,13 @@ static void set_locale(void)
 
 static enum shell_exit run(struct shell *sh, struct options *o)
 {
+	struct err e = ERR_INIT;
+
+	if (o->word_count == 0 && (o->given & (OPT_COMMAND | OPT_FILE)) != 0) {
+		o->words[0] = "sql";
+		o->words[1] = nullptr;
+		o->word_count = 1;
+	}
 	if ((o->given & OPT_VERSION) != 0) {
 		o->words[0] = "version";
 		o->words[1] = NULL;
@@ -27,6 +34,10 @@ static enum shell_exit run(struct shell *sh, struct options *o)
 	}
 	if (o->word_count > 0 || (o->given & OPT_HELP) != 0)
 		return shell_run(sh, o);
+	if ((o->given & ~OPT_GLOBAL) != 0) {
+		(void)err_set(&e, ERR_INVAL, "%s requires a command", options_name(o->given & ~OPT_GLOBAL));
+		return shell_report(sh, &e);
+	}
 	return prompt_run(sh, o);
 }
 

@@ -709,6 +709,14 @@ def test_a_file_is_run_up_to_the_first_error_which_names_its_line(server, tmp_pa
     assert done.returncode == 1 and "--format json" in done.stderr
 
 
+def test_options_without_a_command_are_not_ignored(server, node, tmp_path):
+    (tmp_path / "script.sql").write_text("SELECT 40 + 2;")
+    for words in ("-c", "SELECT 40 + 2"), ("--file", str(tmp_path / "script.sql")):
+        assert "42" in run(*server, *words, stdin="").stdout
+    done = at(node, "--force", stdin="")
+    assert (done.returncode, done.stderr.splitlines()[0]) == (2, "mha-shell: --force requires a command")
+
+
 def test_no_sql_port_is_unreachable_and_a_wrong_database_is_an_error(server):
     done = run("--sql-port", str(closed_port()), "sql", "-c", "SELECT 1")
     assert (done.returncode, "hint: " in done.stderr) == (3, True)
