@@ -1031,7 +1031,8 @@ static void hosts_are_maintained_in_turn(struct world *w)
 		UNTIL(w, truth_verdict(w, 0).level == HEALTH_OK && truth_shutdown(w, node).refusal[0] == '\0');
 		w->store.maintenance = node_bit(node);
 		w->store.wishes++;
-		UNTIL(w, w->store.leader != NODE_NONE && w->hosts[w->store.leader].wishes == w->store.wishes && may_go_down(w, node));
+		UNTIL(w, w->store.leader != NODE_NONE && w->hosts[w->store.leader].wishes == w->store.wishes &&
+		                 may_go_down(w, node));
 		leader = w->store.leader;
 		epoch = group(w)->epoch;
 		if (leader == node || group(w)->primary == node || (group(w)->sync_set & node_bit(node)) != 0)
