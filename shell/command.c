@@ -117,7 +117,7 @@ static const struct command commands[] = {
          0, store_import},
         {"store", "export", "FILE [BACKUP]", "write the database or a backup as a SQLite file; as SQL for *.sql or -", 1, 2, 0,
          store_export},
-        {"history", "list", "", "list the store's tables that have a history", 0, 0, 0, history_list},
+        {"history", "list", "", "list the store's tables that have a history", 0, 0, 0, history_tables},
         {"history", "enable", "TABLE [SIZE]", "record the changes of a table, up to SIZE (default: 16MB)", 1, 2, 0,
          history_enable},
         {"history", "disable", "TABLE", "delete a table's history and stop recording", 1, 1, 0, history_disable},

@@ -51,7 +51,7 @@ SHELL_COMMAND(group_rollback);
 SHELL_COMMAND(group_restart);
 SHELL_COMMAND(group_upgrade);
 SHELL_COMMAND(group_verify);
-SHELL_COMMAND(history_list);
+SHELL_COMMAND(history_tables);
 SHELL_COMMAND(history_enable);
 SHELL_COMMAND(history_disable);
 SHELL_COMMAND(history_show);

@@ -16,6 +16,15 @@
 	"json_object('rev', revision, 'ordinal', ordinal, 'at', changed_at, 'user', user_name, 'op', operation,"               \
 	" 'old', json(old_row), 'new', json(new_row))"
 
+/* The values of a change, and whether one is in the column $1 and is written as $2. */
+#define VALUES    "json_tree(json_array(json(old_row), json(new_row)))"
+#define IS_COLUMN "key = $1 COLLATE NOCASE"
+#define IS_VALUE                                                                                                               \
+	"CASE type WHEN 'text' THEN atom = $2 WHEN 'null' THEN lower($2) = 'null'"                                             \
+	" WHEN 'true' THEN lower($2) IN ('true', 't', 'yes', 'on', '1') WHEN 'false' THEN lower($2) IN ('false', 'f', 'no', "  \
+	"'off', '0')"                                                                                                          \
+	" ELSE atom = json_extract(iif(json_valid($2), $2, 'null'), '$') END"
+
 DEFINE_RELEASE(PGconn *, PQfinish)
 DEFINE_RELEASE(PGresult *, PQclear)
 
@@ -101,7 +110,7 @@ int history_disable(struct shell *sh, const struct options *o, const char *const
 	return alter(sh, o, args[0], "DISABLE HISTORY", e);
 }
 
-int history_list(struct shell *sh, const struct options *o, const char *const *, struct err *e)
+int history_tables(struct shell *sh, const struct options *o, const char *const *, struct err *e)
 {
 	AUTO(connection_done) struct connection c = {.sh = sh};
 	AUTO(PQclear_local) PGresult *res = nullptr;
@@ -192,6 +201,21 @@ static int read_changes(const struct connection *c, const char *rest, const char
 	return ERR_OK;
 }
 
+/* One that has been dropped or renamed can still be in the history. */
+static int check_column(const struct connection *c, const char *column, struct err *e)
+{
+	AUTO(PQclear_local) PGresult *res = nullptr;
+	AUTO(buf_done) struct buf sql = {};
+
+	buf_puts(&sql, "SELECT 1 FROM pragma_table_xinfo($2) WHERE name = $1 COLLATE NOCASE UNION ALL SELECT 1 FROM ");
+	put_name(&sql, PREFIX, c->table);
+	buf_puts(&sql, ", " VALUES " WHERE operation <> 'reread' AND " IS_COLUMN " LIMIT 1");
+	TRY(query(c, sql.data, (const char *[]){column, c->table, nullptr}, &res, e));
+	if (PQntuples(res) == 0)
+		return err_set(e, ERR_SQL, "table \"%s\" has no column \"%s\"", c->table, column);
+	return ERR_OK;
+}
+
 int history_show(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	AUTO(connection_done) struct connection c = {.sh = sh, .table = args[0]};
@@ -205,15 +229,15 @@ int history_show(struct shell *sh, const struct options *o, const char *const *a
 	buf_printf(&rest, "WHERE revision > %" PRIu64, o->after);
 	if (value != nullptr) {
 		*value++ = '\0';
-		buf_puts(&rest, " AND EXISTS (SELECT 1 FROM json_tree(json_array(json(old_row), json(new_row)))"
-		                " WHERE key = $1 COLLATE NOCASE AND iif(type IN ('true', 'false', 'null'), type, CAST(atom AS "
-		                "TEXT)) = $2)");
+		buf_puts(&rest, " AND EXISTS (SELECT 1 FROM " VALUES " WHERE " IS_COLUMN " AND " IS_VALUE ")");
 	}
 	/* With --after, the next ones; else the latest. */
 	const char *order = (o->given & OPT_AFTER) != 0 ? "ASC" : "DESC";
 	buf_printf(&rest, " ORDER BY revision %s, ordinal %s LIMIT %u", order, order, o->limit);
 
 	TRY(sql_connection_open_sqlite(sh, o, &c.pg, e));
+	if (column != nullptr)
+		TRY(check_column(&c, column, e));
 	TRY(read_changes(&c, rest.data, (const char *[]){column, value, nullptr}, &changes, e));
 	if (sh->out.format == OUT_JSON) {
 		json_auto_t *all = json_pack("{s:i, s:O}", "version", 1, "changes", changes);

@@ -350,7 +350,7 @@ MHA_API void mha_unsubscribe(mha_subscription *s); /* NULL is fine */
 /* --- following the rows of a table --- */
 
 typedef struct mha_change {
-	/* column_count values each, as they are stored; text is NUL-terminated. */
+	/* column_count values each, as SELECT * gives them in the dialect that the handle had at first. Text is NUL-terminated. */
 	const mha_value *old_row; /* NULL: the row was inserted */
 	const mha_value *new_row; /* NULL: the row was deleted */
 	const char *user;         /* who changed it; "" in MHA_ROWS_RESET */

@@ -2,6 +2,10 @@
  * are passed on, so a new session simply asks for what follows the last one. */
 #include "core/base/clock.h"
 #include "store/client/subscription.h"
+#include "store/frontend/pg/settings.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/value/value.h"
+#include "store/shim/column.h"
 #include "store/shim/connection.h"
 #include "store/shim/history.h"
 
@@ -18,6 +22,8 @@
 struct row_watch {
 	struct mha_subscription subscription; /* first: it is freed as one */
 	mha_rows_cb cb;
+	bool is_postgresql;
+	struct sqltype types[COLUMN_MAX_COUNT]; /* of the columns in that dialect; else zero */
 };
 
 /* What one call of the application borrows. */
@@ -26,7 +32,8 @@ struct delivery {
 	const char **columns;
 	mha_change *changes;
 	mha_value *values;
-	char *bytes; /* decoded */
+	char *bytes;   /* decoded */
+	json_t *texts; /* converted */
 };
 
 static void delivery_init(struct delivery *d, int kind, int64_t revision, size_t column_count, size_t change_count)
@@ -36,6 +43,7 @@ static void delivery_init(struct delivery *d, int kind, int64_t revision, size_t
 	d->columns = mem_alloc((column_count + 1) * sizeof(*d->columns));
 	d->changes = mem_alloc((change_count + 1) * sizeof(*d->changes));
 	d->values = mem_alloc((rows_per_change * change_count * column_count + 1) * sizeof(*d->values));
+	d->texts = json_array();
 	d->rows = (mha_rows){kind, revision, (int)column_count, d->columns, change_count, d->changes, ""};
 }
 
@@ -45,6 +53,7 @@ static void delivery_done(struct delivery *d)
 	free(d->changes);
 	free(d->values);
 	free(d->bytes);
+	json_decref(d->texts);
 }
 
 static void tell(struct mha_subscription *s, const mha_rows *rows)
@@ -60,6 +69,91 @@ static void end(struct mha_subscription *s)
 
 	tell(s, &(mha_rows){.kind = MHA_ROWS_ENDED, .revision = s->last, .text = text});
 	subscription_end(s);
+}
+
+/* --- the postgresql dialect --- */
+
+/* A query there returns text for a numeric, and for a column without a type. Loaded and changed rows both arrive as they are
+ * stored and pass through here, so they always agree. */
+static mha_value as_selected(struct delivery *d, struct sqltype type, mha_value stored)
+{
+	AUTO(value_done) struct value v = {};
+	struct sqlerr ignored;
+	char digits[40];
+
+	if (stored.type != MHA_INTEGER && stored.type != MHA_REAL)
+		return stored;
+	if (stored.type == MHA_INTEGER)
+		value_set_int(&v, stored.as.integer);
+	else
+		value_set_float(&v, stored.as.real);
+
+	if (type.oid == OID_TEXT && stored.type == MHA_REAL) {
+		sqlite3_snprintf(sizeof digits, digits, "%!.15g", stored.as.real);
+		value_set_text(&v, digits, strlen(digits));
+	} else if (type.oid == OID_NUMERIC) {
+		if (value_cast(&v, OID_NUMERIC, &(struct cast){.to = type}, &ignored) != ERR_OK)
+			return stored;
+	} else if (type.oid != OID_TEXT) {
+		return stored;
+	}
+	json_t *text = json_string(value_text(&v));
+	json_array_append_new(d->texts, text);
+	return mha_text(json_string_value(text));
+}
+
+/* The first `count` values, which are whole rows. */
+static void convert(const struct mha_subscription *s, struct delivery *d, size_t count)
+{
+	const struct row_watch *w = (const struct row_watch *)s;
+
+	if (!w->is_postgresql || d->rows.column_count > COLUMN_MAX_COUNT)
+		return;
+	locale_t before = plain_begin();
+	for (size_t i = 0; i < count; i++)
+		d->values[i] = as_selected(d, w->types[i % (size_t)d->rows.column_count], d->values[i]);
+	plain_end(before);
+}
+
+/* The session is in the sqlite dialect before and afterwards. */
+static int read_types(struct mha_subscription *s, int64_t deadline_ms)
+{
+	struct row_watch *w = (struct row_watch *)s;
+	PGresult *pg = nullptr;
+
+	if (!w->is_postgresql)
+		return MHA_OK;
+	AUTO(sqlite3_free_local) char *sql = sqlite3_mprintf("SELECT * FROM \"%w\" WHERE false", s->table);
+	if (sql == nullptr)
+		return fail(MHA_ESYSTEM, "out of memory");
+	TRY(subscription_do(s, "SET " SETTING_DIALECT " = 'postgresql'", deadline_ms, nullptr));
+	TRY(subscription_do(s, sql, deadline_ms, &pg));
+	for (int i = 0; i < PQnfields(pg) && i < COLUMN_MAX_COUNT; i++) {
+		int modifier = PQfmod(pg, i) - 4; /* PostgreSQL's: 16 bits of precision, and 11 of a signed scale */
+
+		w->types[i] = sqltype_of(PQftype(pg, i));
+		if (w->types[i].oid == OID_NUMERIC && modifier >= 0) {
+			w->types[i].precision = modifier >> 16;
+			w->types[i].scale = ((modifier & 0x7ff) ^ 0x400) - 0x400;
+		}
+	}
+	PQclear(pg);
+	return subscription_do(s, "SET " SETTING_DIALECT " = 'sqlite'", deadline_ms, nullptr);
+}
+
+/* The handle's setting, or else the default of a new session. */
+static int read_dialect(struct mha_subscription *s, int64_t deadline_ms)
+{
+	struct row_watch *w = (struct row_watch *)s;
+	PGresult *pg = nullptr;
+
+	TRY(subscription_do(s, "SHOW " SETTING_DIALECT, deadline_ms, &pg));
+	pthread_mutex_lock(&s->mha->lock);
+	const char *chosen = json_string_value(json_object_get(s->mha->settings, SETTING_DIALECT));
+	w->is_postgresql = strcasecmp(chosen != nullptr ? chosen : PQgetvalue(pg, 0, 0), "postgresql") == 0;
+	pthread_mutex_unlock(&s->mha->lock);
+	PQclear(pg);
+	return MHA_OK;
 }
 
 /* --- loading --- */
@@ -128,10 +222,11 @@ static void tell_table(struct mha_subscription *s, int64_t revision, const mha_r
 			values[column] = value_of_result(r, row, column);
 		d.changes[row] = (mha_change){.new_row = values, .user = ""};
 	}
+	convert(s, &d, (size_t)mha_row_count(r) * (size_t)width);
 	tell(s, &d.rows);
 }
 
-/* Both queries read one snapshot. */
+/* All queries read one snapshot. */
 static int load(struct mha_subscription *s)
 {
 	int64_t deadline_ms = MAX(call_deadline(s->mha), clock_now_ms() + LOAD_MS), revision;
@@ -139,6 +234,7 @@ static int load(struct mha_subscription *s)
 
 	TRY(subscription_do(s, "BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY", deadline_ms, nullptr));
 	TRY(read_revision(s, clock_now_ms() + CALL_MS, &revision));
+	TRY(read_types(s, deadline_ms));
 	TRY(query(s, "SELECT * FROM \"%w\"", deadline_ms, &rows));
 	int rc = subscription_do(s, "COMMIT", deadline_ms, nullptr);
 	if (rc == MHA_OK)
@@ -259,6 +355,7 @@ static void tell_commit(struct mha_subscription *s, const json_t *changes)
 		d.changes[i].old_row = decode_row(&in, &d, json_object_get(change, "old"));
 		d.changes[i].new_row = decode_row(&in, &d, json_object_get(change, "new"));
 	}
+	convert(s, &d, (size_t)(in.values - d.values));
 	tell(s, &d.rows);
 }
 
@@ -269,7 +366,9 @@ static int attach(struct mha_subscription *s, int64_t deadline_ms)
 {
 	int64_t revision;
 
-	TRY(subscription_do(s, "SET mha.dialect = 'sqlite'", deadline_ms, nullptr));
+	if (!s->is_begun)
+		TRY(read_dialect(s, deadline_ms));
+	TRY(subscription_do(s, "SET " SETTING_DIALECT " = 'sqlite'", deadline_ms, nullptr));
 	if (!s->is_begun)
 		TRY(read_revision(s, deadline_ms, &revision));
 	s->is_begun = true;
@@ -280,6 +379,8 @@ static int start(struct mha_subscription *s)
 {
 	if (s->last == 0)
 		TRY(load(s));
+	else /* if they have changed since that revision, the watch says so */
+		TRY(read_types(s, clock_now_ms() + CALL_MS));
 
 	const mha_value values[] = {mha_text(s->table), mha_int(s->last)};
 	return run(s, &(mha_statement){"CALL mha_watch($1, $2)", values, countof(values)}, clock_now_ms() + CALL_MS, nullptr);
@@ -324,7 +425,7 @@ int mha_watch_rows(mha *m, const char *table, int64_t after, mha_rows_cb cb, voi
 		return fail(MHA_EINVAL, "invalid revision: use 0, or one that the callback has had");
 
 	w = mem_alloc(sizeof(*w));
-	*w = (struct row_watch){{.feed = &rows, .arg = arg, .last = after, .commit = json_array()}, cb};
+	*w = (struct row_watch){{.feed = &rows, .arg = arg, .last = after, .commit = json_array()}, .cb = cb};
 	STR_COPY(w->subscription.table, table);
 	return subscription_start(&w->subscription, m, ret);
 }

@@ -138,7 +138,7 @@ static void step(sqlite3_stmt *prepared, const struct writer_stmt *stmt, uint64_
 		struct history_author author = {};
 
 		STR_COPY(author.user, stmt->author);
-		if (!check_history(history_begin(db, &author), ret))
+		if (!check_history(history_begin_statement(db, &author), ret))
 			return;
 	}
 	sqlite_value_bind(prepared, stmt->params, stmt->param_count);
@@ -152,7 +152,7 @@ static void step(sqlite3_stmt *prepared, const struct writer_stmt *stmt, uint64_
 	if (rc != SQLITE_DONE)
 		note_error(db, ret);
 	if (has_author)
-		(void)check_history(history_end(db, rc == SQLITE_DONE), ret);
+		(void)check_history(history_end_statement(db, rc == SQLITE_DONE), ret);
 	effect_note_end(db, id);
 	ret->changes = (uint64_t)sqlite3_changes64(db);
 	sqlite3_reset(prepared);

@@ -340,7 +340,7 @@ void history_prepare(sqlite3 *db)
 		sqlite3_preupdate_hook(db, preupdate_cb, r);
 }
 
-int history_begin(sqlite3 *db, const struct history_author *author)
+int history_begin_statement(sqlite3 *db, const struct history_author *author)
 {
 	struct recorder *r = recorder_of(db);
 
@@ -366,7 +366,7 @@ static void redefined_cb(void *arg, const char *name, bool is_new)
 	add_reread(r, find_table(r, name), is_new ? CAUSE_START : CAUSE_SCHEMA, is_new);
 }
 
-int history_end(sqlite3 *db, bool has_succeeded)
+int history_end_statement(sqlite3 *db, bool has_succeeded)
 {
 	struct recorder *r = recorder_of(db);
 

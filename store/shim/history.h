@@ -62,8 +62,8 @@ void history_sign(struct buf *sql, const char *user, bool is_ddl);
 void history_prepare(sqlite3 *db);
 
 /* Around its run, inside a transaction. After an error of either, it has failed and must be rolled back. */
-[[nodiscard]] int history_begin(sqlite3 *db, const struct history_author *author);
-[[nodiscard]] int history_end(sqlite3 *db, bool has_succeeded);
+[[nodiscard]] int history_begin_statement(sqlite3 *db, const struct history_author *author);
+[[nodiscard]] int history_end_statement(sqlite3 *db, bool has_succeeded);
 
 /* For every statement that has succeeded, since it may be about a savepoint. */
 void history_note_statement(sqlite3_stmt *stmt);

@@ -411,13 +411,13 @@ int hook_sqlite3_step(sqlite3_stmt *stmt)
 	int history_rc = SQLITE_OK;
 
 	if (has_author && !sqlite3_stmt_busy(stmt))
-		history_rc = history_begin(db, &author);
+		history_rc = history_begin_statement(db, &author);
 	if (history_rc != SQLITE_OK)
 		return fail_history(db, history_rc);
 
 	int rc = step_on_schema(stmt);
 	if (has_author && rc != SQLITE_ROW)
-		history_rc = history_end(db, rc == SQLITE_DONE);
+		history_rc = history_end_statement(db, rc == SQLITE_DONE);
 	else if (rc == SQLITE_DONE)
 		history_note_statement(stmt);
 	return history_rc == SQLITE_OK ? rc : fail_history(db, history_rc);

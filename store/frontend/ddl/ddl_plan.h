@@ -32,6 +32,7 @@ struct ddl_plan {
 	struct buf advice; /* for a table that is too large to be rebuilt */
 	struct needs needs;
 	json_t *grant; /* grant_plan.h */
+	bool deletes_history;
 	bool is_ddl, is_secret, is_nowait;
 };
 

@@ -35,6 +35,16 @@ static int read_limit(struct planner *p, int64_t *ret_bytes)
 	return ERR_OK;
 }
 
+static int64_t limit_of(const json_t *history)
+{
+	struct words w = words_start(def_text(history, "sql"), 0);
+
+	if (!words_seek(&w, "max_bytes") || !words_seek(&w, "("))
+		return MAX_BYTES;
+	words_next(&w);
+	return strtoll(w.t.at, nullptr, 10);
+}
+
 /* SQLite reports no changes of a virtual table, and a module writes its own tables also while it commits. */
 static bool belongs_to_module(const struct planner *p, const char *name)
 {
@@ -76,6 +86,7 @@ int history_switch_enable(struct planner *p, json_t *table)
 	const char *definition = planner_format(p, HISTORY_DEFINITION, history, (long long)bytes);
 	if (present != nullptr && (!has_limit || strcmp(def_text(present, "sql"), definition) == 0))
 		return ERR_OK;
+	p->out->deletes_history = present != nullptr && bytes < limit_of(present);
 	if (present != nullptr)
 		planner_step(p, "edit", def_text(present, "name"), definition);
 	else
@@ -91,6 +102,7 @@ int history_switch_disable(struct planner *p, json_t *table)
 	TRY(planner_expect_end(p));
 	if (p->is_rehearsal || planner_find(p, history) == nullptr)
 		return ERR_OK;
+	p->out->deletes_history = true;
 	planner_step(p, "run", planner_format(p, "DROP TABLE \"%w\"", history), nullptr);
 	planner_note_written(p, history);
 	return ERR_OK;

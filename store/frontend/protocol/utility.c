@@ -173,8 +173,7 @@ static void call(struct session *s)
 
 	if (!parse_call(&s->op.in, &c)) {
 		local_fail(s, "42601", "syntax error in CALL: expected CALL name(arguments) with string or numeric literals");
-	} else if (cluster_call(s, c.name, c.values, c.count) || restoring_call(s, c.name, c.values, c.count) ||
-	           watch_call(s, c.name, c.values, c.count)) {
+	} else if (cluster_call(s, c.name, c.values, c.count) || restoring_call(s, c.name, c.values, c.count)) {
 		return;
 	} else if (!s->is_admin) {
 		local_fail(s, "42501",
@@ -333,7 +332,7 @@ static void run(struct session *s)
 		show(s);
 		break;
 	case STATEMENT_CALL:
-		if (!lease_run(s))
+		if (!lease_run(s) && !watch_run(s))
 			call(s);
 		break;
 	case STATEMENT_ROLE:

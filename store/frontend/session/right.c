@@ -18,7 +18,7 @@
  */
 static enum right needed_right(const struct shadow_info *info)
 {
-	if (info->grant != nullptr)
+	if (info->grant != nullptr || info->deletes_history)
 		return RIGHT_ADMIN;
 	if (info->is_readonly && info->slot == SLOT_ANY && (info->uses & USES_NEXTVAL) == 0)
 		return RIGHT_READONLY;

@@ -7,6 +7,7 @@
 #include "store/frontend/session/right.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/session/watch_span.h"
+#include "store/frontend/statement/watch_syntax.h"
 #include "store/frontend/work/news.h"
 #include "store/shim/connection.h"
 #include "store/shim/history.h"
@@ -360,7 +361,8 @@ void watch_end_all(struct session *s)
 {
 	end_watch(s, nullptr);
 	buf_done(&s->listening.request.query);
-	buf_done(&s->listening.request.table);
+	free(s->listening.request.call);
+	s->listening.request.call = nullptr;
 }
 
 static void listening_cb(void *arg)
@@ -368,7 +370,7 @@ static void listening_cb(void *arg)
 	struct session *s = arg;
 
 	if (s->phase == SESSION_READY && s->op.done != nullptr) {
-		watch_tell(s->f, &(struct change){.tables = s->listening.request.table.data}); /* commits before now */
+		watch_tell(s->f, &(struct change){.tables = s->listening.request.call->table}); /* commits before now */
 		local_finish(s, "CALL");
 	}
 	session_unref(s);
@@ -376,11 +378,11 @@ static void listening_cb(void *arg)
 
 static void add_watcher(struct session *s, const struct sqlerr *failure)
 {
-	const struct watch_request *q = &s->listening.request;
+	const struct watch_call *q = s->listening.request.call;
 	struct sqlerr e = SQLERR_INIT;
 
-	if (failure == nullptr && !right_may_read(s, q->table.data)) {
-		(void)right_refuse_reading(s, q->table.data, &e);
+	if (failure == nullptr && !right_may_read(s, q->table)) {
+		(void)right_refuse_reading(s, q->table, &e);
 		failure = &e;
 	}
 	if (failure != nullptr) {
@@ -388,9 +390,10 @@ static void add_watcher(struct session *s, const struct sqlerr *failure)
 		return;
 	}
 
-	end_watch(s, q->table.data);
+	end_watch(s, q->table);
 	struct watcher *w = mem_alloc(sizeof(*w));
-	*w = (struct watcher){.session = s, .stream = stream_of(s->f, q->table.data), .place = {q->revision, q->ordinal}};
+	*w = (struct watcher){.session = s, .stream = stream_of(s->f, q->table), .place.revision = q->revision};
+	w->place.ordinal = q->ordinal >= 0 ? q->ordinal : WATCH_WHOLE;
 	w->stream->watcher_count++;
 	LIST_INSERT_HEAD(&s->listening.watchers, w, session_link);
 	move(w, QUEUE_BLOCKED);
@@ -409,7 +412,7 @@ static int refuse_table(const char *table, struct sqlerr *e)
 static void found_cb(void *arg, const struct work_result *r)
 {
 	struct session *s = arg;
-	struct watch_request *q = &s->listening.request;
+	struct watch_call *q = s->listening.request.call;
 	struct sqlerr e = SQLERR_INIT;
 
 	if (r->error == nullptr && r->row_count > 0 && q->revision < 0)
@@ -418,7 +421,7 @@ static void found_cb(void *arg, const struct work_result *r)
 		return;
 	s->op.work = nullptr;
 	if (r->error != nullptr && strcmp(r->error->sqlstate, "42P01") == 0) {
-		(void)refuse_table(q->table.data, &e);
+		(void)refuse_table(q->table, &e);
 		exec_finish(s, &e);
 	} else if (r->error != nullptr) {
 		exec_fail_work(s, r);
@@ -429,70 +432,47 @@ static void found_cb(void *arg, const struct work_result *r)
 	}
 }
 
-static int read_number(const char *text, const char *what, int64_t *ret, struct sqlerr *e)
+static int check_call(const struct session *s, const struct watch_call *call, struct sqlerr *e)
 {
-	struct err cause = {};
-	uint64_t number;
-
-	if (str_to_u64(text, what, 0, INT64_MAX, &number, &cause) != ERR_OK)
-		return sqlerr_set(e, "22023", "%s", cause.text);
-	*ret = (int64_t)number;
-	return ERR_OK;
-}
-
-static int read_request(struct session *s, const char *const *args, size_t count, struct sqlerr *e)
-{
-	struct watch_request *q = &s->listening.request;
-
-	if (count < 1 || count > 3)
-		return sqlerr_set(e, "42883", "wrong arguments: use CALL mha_watch(table [, revision [, ordinal]])");
+	if (call->is_unwatch)
+		return ERR_OK;
 	if (s->tx == TX_EXPLICIT || s->has_slot)
 		return sqlerr_set(e, "25001", "CALL mha_watch cannot run inside a transaction block");
-	if (s->db->is_system || args[0][0] == '\0')
-		return refuse_table(args[0], e);
-
-	q->revision = -1;
-	q->ordinal = WATCH_WHOLE;
-	if (count > 1)
-		TRY(read_number(args[1], "revision", &q->revision, e));
-	if (count > 2)
-		TRY(read_number(args[2], "ordinal", &q->ordinal, e));
-	buf_clear(&q->table);
-	names_add(&q->table, args[0]);
-
-	AUTO(sqlite3_free_local)
-	char *sql = sqlite3_mprintf("SELECT coalesce(max(revision), 0) FROM \"" HISTORY_PREFIX "%w\"", args[0]);
-	buf_clear(&q->query);
-	buf_puts(&q->query, sql);
-	return ERR_OK;
+	return s->db->is_system ? refuse_table(call->table, e) : ERR_OK;
 }
 
-static void start_watch(struct session *s, const char *const *args, size_t count)
+static void find_history(struct session *s)
 {
-	const struct work_for who = {.ws = &s->f->works, .db = s->db};
-	struct sqlerr e = SQLERR_INIT;
+	struct watch_request *q = &s->listening.request;
+	AUTO(sqlite3_free_local)
+	char *sql = sqlite3_mprintf("SELECT coalesce(max(revision), 0) FROM \"" HISTORY_PREFIX "%w\"", q->call->table);
 
-	if (read_request(s, args, count, &e) != ERR_OK) {
-		exec_finish(s, &e);
-		return;
-	}
-	const struct work_stmt query = {.sql = s->listening.request.query.data, .is_readonly = true, .returns_rows = true};
+	buf_clear(&q->query);
+	buf_puts(&q->query, sql);
+
+	const struct work_for who = {.ws = &s->f->works, .db = s->db};
+	const struct work_stmt query = {.sql = q->query.data, .is_readonly = true, .returns_rows = true};
 	s->op.work = work_read(&who, &query, found_cb, s);
 }
 
-bool watch_call(struct session *s, const char *name, const char *const *args, size_t count)
+bool watch_run(struct session *s)
 {
-	if (strcasecmp(name, "mha_watch") == 0) {
-		start_watch(s, args, count);
-		return true;
-	}
-	if (strcasecmp(name, "mha_unwatch") != 0)
+	struct watch_request *q = &s->listening.request;
+	const struct exec_input *in = &s->op.in;
+	struct sqlerr e = SQLERR_INIT;
+
+	if (!watch_syntax_is_call(in->st))
 		return false;
-	if (count == 1) {
-		end_watch(s, args[0]);
+	if (q->call == nullptr)
+		q->call = mem_alloc(sizeof(*q->call));
+	if (watch_syntax_read(in->st, in->params, in->param_count, q->call, &e) != ERR_OK ||
+	    check_call(s, q->call, &e) != ERR_OK) {
+		exec_finish(s, &e);
+	} else if (q->call->is_unwatch) {
+		end_watch(s, q->call->table);
 		local_finish(s, "CALL");
 	} else {
-		local_fail(s, "42883", "wrong arguments: use CALL mha_unwatch(table)");
+		find_history(s);
 	}
 	return true;
 }

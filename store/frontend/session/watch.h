@@ -6,8 +6,6 @@
 
 #include "core/base/str.h"
 
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/queue.h>
 
 #define WATCH_CHANNEL "mha_rows"
@@ -15,19 +13,19 @@
 struct change;
 struct frontend;
 struct session;
+struct watch_call;
 
 LIST_HEAD(watch_streams, watch_stream); /* of a node: one for each watched table */
 LIST_HEAD(watchers, watcher);           /* of a session */
 
 /* Of the CALL that runs. */
 struct watch_request {
-	struct buf table; /* a set of one name (store/dq/names.h) */
+	struct watch_call *call; /* allocated with the session's first */
 	struct buf query;
-	int64_t revision, ordinal; /* revision -1: the latest */
 };
 
-/* False: it is none of these procedures. */
-[[nodiscard]] bool watch_call(struct session *s, const char *name, const char *const *args, size_t count);
+/* Runs the session's CALL. False: it is none of these procedures. */
+[[nodiscard]] bool watch_run(struct session *s);
 
 void watch_end_all(struct session *s);
 

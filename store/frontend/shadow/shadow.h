@@ -51,6 +51,7 @@ struct shadow_info {
 	char *tables;   /* that it writes, triggers and foreign keys included (store/dq/names.h); returned memory, NULL: none */
 	bool has_effects; /* of what is local: it locks, signals, notifies or changes a setting */
 	bool fires_triggers;
+	bool deletes_history; /* it turns one off, or lowers its limit */
 	bool revisits_table; /* of a DELETE: the action of a foreign key leads back to its table */
 	unsigned uses;       /* enum shadow_use */
 	enum shadow_key key;

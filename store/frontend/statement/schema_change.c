@@ -37,6 +37,7 @@ static int describe(struct shadow *sh, struct ddl_plan *plan, struct shadow_info
 	*info = (struct shadow_info){.is_ddl = plan->is_ddl,
 	                             .is_alone = true,
 	                             .is_secret = plan->is_secret,
+	                             .deletes_history = plan->deletes_history,
 	                             .slot = plan->is_nowait ? SLOT_NOWAIT : SLOT_HELD,
 	                             .tables = take(&plan->tables),
 	                             .advice = take(&plan->advice),

@@ -22,6 +22,7 @@
 #include "store/frontend/statement/session_syntax.h"
 #include "store/frontend/statement/statement_cache.h"
 #include "store/frontend/statement/translated.h"
+#include "store/frontend/statement/watch_syntax.h"
 #include "store/frontend/text/rewrite.h"
 #include "store/frontend/text/role_parse.h"
 #include "store/frontend/text/table_def.h"
@@ -498,7 +499,8 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 		}
 		if (st.kind == STATEMENT_SHOW)
 			describe_show(&st);
-		if (st.kind == STATEMENT_CALL && lease_syntax_describe(&st, e) != ERR_OK) {
+		if (st.kind == STATEMENT_CALL &&
+		    (lease_syntax_describe(&st, e) != ERR_OK || watch_syntax_describe(&st, e) != ERR_OK)) {
 			statement_done(&st);
 			return ERR_SQL;
 		}

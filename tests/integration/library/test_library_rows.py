@@ -94,7 +94,29 @@ def test_a_loaded_row_equals_its_old_row_in_every_type(db):
         cache.wait_equal(db)
 
 
-def test_a_cache_follows_schema_changes_and_resumes(db):
+@pytest.mark.parametrize("creator", ["postgresql", "sqlite"])
+def test_values_equal_those_of_a_query_in_the_postgresql_dialect(db, creator):
+    db.execute(f"SET mha.dialect = '{creator}'")
+    create(db, "(r real, n numeric(8, 2), free numeric, whole numeric(5), c char(4), b boolean, at timestamptz, d date, u uuid, j jsonb, y bytea, %s)"
+           % ("untyped" if creator == "sqlite" else "i interval"))
+    inserts = [f"""INSERT INTO t VALUES (0.1, {x}, {x}, 7, 'a', true, '2024-02-09T10:00+08', '2024-02-09', NULL, '{{"a": 1}}', 'x', """
+               f"""{x if creator == "sqlite" else "'1 day'"})""" for x in ("1.5", "5", "-0.25", "1e-7", "NULL")]
+    db.execute(inserts[0])
+    db.execute("SET mha.dialect = 'postgresql'")
+    with Cache(db) as first:
+        first.wait_equal(db)
+    db.execute(f"SET mha.dialect = '{creator}'")
+    for sql in inserts:
+        db.execute(sql)
+    db.execute("SET mha.dialect = 'postgresql'")
+    with Cache(db, after=first.calls[-1].revision, rows=first.rows) as cache:
+        cache.wait_equal(db)
+        db.execute("DELETE FROM t")
+        cache.wait_equal(db)
+    assert first.calls[0].changes[0].new[1] == "1.50" and set(cache.kinds()) == {mha.ROWS_CHANGED}
+
+
+def test_a_cache_follows_schema_changes_and_resumes(db, node, request):  # noqa: F811
     create(db)
     with Cache(db) as first:
         first.wait_equal(db)
@@ -105,7 +127,8 @@ def test_a_cache_follows_schema_changes_and_resumes(db):
         for sql in ("SELECT 1", "ALTER TABLE t ADD COLUMN w DEFAULT 5", "UPDATE t SET w = 6"):
             db.execute(sql)
             cache.wait_equal(db)
-        db.execute("ALTER TABLE t DISABLE HISTORY")
+        as_admin = db.execute if request.node.callspec.id == "embedded" else node.do
+        as_admin("ALTER TABLE t DISABLE HISTORY")
         wait_for(lambda: cache.calls[-1].kind == mha.ROWS_ENDED, "the end")
     assert cache.kinds() == [mha.ROWS_CHANGED, mha.ROWS_RESET, mha.ROWS_CHANGED, mha.ROWS_ENDED] and "no history" in cache.calls[-1].text
     for table, after, code in (("t", 0, mha.NOTFOUND), ("none", 0, mha.NOTFOUND), ("", 0, mha.INVAL), ("t", -1, mha.INVAL)):

@@ -53,11 +53,19 @@ def test_an_operator_sees_who_changed_a_setting(node, c):  # noqa: F811
     assert json.loads(history(node, "list", "-f", "json").stdout)["rows"] == [{"table": NAME, "limit_kb": 2048}]
 
     for words, text in ((["disable", NAME], "-y"), (["enable", NAME, "2"], "invalid size"), (["enable", NAME, "1kB"], "between 64 kB"),
-                        (["show", NAME, "mtu"], "COLUMN=VALUE"), (["enable", "none"], "no such table")):
+                        (["show", NAME, "mtu"], "COLUMN=VALUE"), (["show", NAME, "nope=1"], "no column"),
+                        (["enable", "none"], "no such table")):
         done = history(node, *words)
         assert done.returncode != 0 and text in done.stderr, done.stderr
     assert history(node, "disable", NAME, "-y").returncode == 0
     assert "has no history" in history(node, "show", NAME).stderr
+
+
+def test_a_condition_takes_values_as_people_write_them(node, c):  # noqa: F811
+    c.execute(f"ALTER TABLE {TABLE} ADD b boolean, ADD n numeric(5, 2); INSERT INTO {TABLE} VALUES ('1', NULL, true, 1.5), ('b', 0, false, 2)")
+    c.execute(f"ALTER TABLE {TABLE} DROP b")
+    for condition, names in (("b=t", ["1"]), ("B=false", ["b"]), ("n=1.50", ["1"]), ("name=1", ["1"]), ("value=NULL", ["1"]), ("value=x", [])):
+        assert [change["new"]["name"] for change in shown(node, condition)] == names, condition
 
 
 def test_following_goes_on_behind_a_gap(node, c):  # noqa: F811

@@ -71,8 +71,20 @@ def test_a_history_and_its_watch_need_select_on_the_table(nodes, root, user, dia
         assert next_changes(c) == [("reread", None)]
 
 
+def test_only_an_administrator_deletes_history(nodes, root, user):
+    root.execute(f"GRANT readwrite ON DATABASE config TO {user}")
+    deletions = ("ALTER TABLE own ENABLE HISTORY LIMIT 20 MB", "ALTER TABLE own DISABLE HISTORY")
+    with psycopg.connect(host=nodes[1].address, port=nodes[1].port, dbname="config", user=user, password="secret", autocommit=True) as c:
+        c.execute("CREATE TABLE new (a); ALTER TABLE new ENABLE HISTORY; ALTER TABLE own ENABLE HISTORY LIMIT 32 MB; ALTER TABLE own ENABLE HISTORY")
+        assert [value(c, sql) for sql in deletions] == [DENIED, DENIED]
+    root.execute(f"GRANT admin ON DATABASE config TO {user}")
+    with psycopg.connect(host=nodes[1].address, port=nodes[1].port, dbname="config", user=user, password="secret", autocommit=True) as c:
+        assert [value(c, sql) for sql in deletions] == [None, None]
+
+
 @pytest.mark.skipif(not library.LIBRARY.exists(), reason="the library is not built")
-@pytest.mark.parametrize("sql", ["REVOKE SELECT ON own FROM %s", "REVOKE ALL ON own FROM %s", "ALTER USER %s NOLOGIN", "DROP USER %s"])
+@pytest.mark.parametrize("sql", ["REVOKE SELECT ON own FROM %s", "REVOKE ALL ON own FROM %s", *(
+    pytest.param(sql, marks=pytest.mark.long) for sql in ("ALTER USER %s NOLOGIN", "DROP USER %s"))])
 def test_a_revocation_ends_the_librarys_watch(nodes, root, user, sql):
     mha, calls = library.load(), []
     options = f"hosts={nodes[1].address}:{nodes[1].port} user={user} password=secret"

@@ -26,7 +26,9 @@ Change = collections.namedtuple("Change", "rev ordinal user op old new")
 
 
 def session(n, dialect="sqlite", user="app"):
-    return psycopg.connect(host=n.address, port=n.port, dbname="config", user=user, autocommit=True, options=f"-c mha.dialect={dialect}")
+    """The user root is an administrator."""
+    return psycopg.connect(host=str(n.run) if user == "root" else n.address, port=n.port, dbname="config", user=user, autocommit=True,
+                           options=f"-c mha.dialect={dialect}")
 
 
 def fresh(c, definition="(id integer PRIMARY KEY, v text)", limit=""):
@@ -122,8 +124,9 @@ WRITES = [
 ]
 
 
-@pytest.mark.parametrize("definition", DEFINITIONS)
-@pytest.mark.parametrize("where", ["leader", "follower"])
+@pytest.mark.parametrize("definition, where", [
+    pytest.param(definition, where, marks=[pytest.mark.long] * ((i + k) % 2))
+    for i, definition in enumerate(DEFINITIONS) for k, where in enumerate(["leader", "follower"])])
 def test_every_way_to_change_rows_is_recorded(trio, definition, where):  # noqa: F811
     with contextlib.closing(session(next(n for n in trio if (n is leader_of(trio)) == (where == "leader")))) as c:
         c.execute("DROP TABLE IF EXISTS source; DROP VIEW IF EXISTS front")
@@ -145,7 +148,7 @@ def test_every_way_to_change_rows_is_recorded(trio, definition, where):  # noqa:
 
 @pytest.mark.parametrize("dialect", DIALECTS)
 def test_cascades_copy_and_pipelines_are_recorded(trio, dialect):  # noqa: F811
-    with contextlib.closing(session(next(n for n in trio if n is not leader_of(trio)), dialect)) as c:
+    with contextlib.closing(session(next(n for n in trio if n is not leader_of(trio)), dialect, "root")) as c:
         start = fresh(c)
         c.execute("CREATE TABLE child (id integer REFERENCES t ON DELETE CASCADE ON UPDATE SET NULL, up integer); ALTER TABLE child ENABLE HISTORY")
         child_start = latest(c, "child")
@@ -215,8 +218,7 @@ def test_statements_that_share_a_commit_keep_their_users(trio, size):  # noqa: F
                 assert i % 4 or value(own, "INSERT INTO t (id, v, pad) VALUES (%s, %s, %s)", 100 * k, "again", "x" * size) == "23505"
 
     leader = leader_of(trio)
-    admin = psycopg.connect(host=str(leader.run), port=leader.port, dbname="config", user="root", autocommit=True)
-    with ThreadPoolExecutor(9) as pool, contextlib.closing(admin) as c, contextlib.closing(session(leader)) as holder:
+    with ThreadPoolExecutor(9) as pool, session(leader, user="root") as c, contextlib.closing(session(leader)) as holder:
         start = fresh(c, "(id integer PRIMARY KEY, v text, pad text)")
         holder.execute("BEGIN IMMEDIATE")
         writers = [pool.submit(write, k) for k in range(9)]
@@ -281,8 +283,8 @@ def test_a_schema_change_makes_watchers_reread_and_keeps_the_history(node, diale
 @pytest.mark.parametrize("sql", ["DROP TABLE t", "ALTER TABLE t DISABLE HISTORY", "ALTER TABLE t RENAME TO u", "SET mha.verbatim = on; DROP TABLE t"])
 def test_a_watch_ends_with_its_history(node, c, sql):  # noqa: F811
     fresh(c)
-    with Watch(node) as watch:
-        c.execute(sql)
+    with Watch(node) as watch, session(node, user="root") as root:
+        root.execute(sql)
         watch.assert_reread()
     assert value(c, "CALL mha_watch('t')") == "42P01"
     assert [name for name, in c.execute("SELECT name FROM sqlite_schema WHERE name GLOB 'mha_history_[tu]'")] == ["mha_history_u"] * sql.endswith("u")
@@ -291,14 +293,14 @@ def test_a_watch_ends_with_its_history(node, c, sql):  # noqa: F811
 
 @pytest.mark.parametrize("dialect", DIALECTS)
 def test_what_a_service_repeats_at_its_start_disturbs_no_watcher(node, dialect):  # noqa: F811
-    with contextlib.closing(session(node, dialect)) as c:
+    with contextlib.closing(session(node, dialect, "root")) as c:
         start = fresh(c, limit="LIMIT 1 MB")
         with Watch(node, dialect=dialect) as watch:
             for sql in ("CREATE TABLE IF NOT EXISTS t (id integer)", "ALTER TABLE t ENABLE HISTORY", "ALTER TABLE t ENABLE HISTORY LIMIT 1024 kB",
                         "CREATE INDEX IF NOT EXISTS t_v ON t (v)", "ALTER TABLE t ADD COLUMN IF NOT EXISTS v text", "ANALYZE", "VACUUM",
                         "BEGIN", "ALTER TABLE t DISABLE HISTORY", "INSERT INTO t VALUES (2, 'b')", "ROLLBACK", "INSERT INTO t VALUES (1, 'a')"):
                 c.execute(sql)
-            assert watch.until(latest(c)) == history(c, start) == [Change(latest(c), 1, "app", "insert", None, {"id": 1, "v": "a"})]
+            assert watch.until(latest(c)) == history(c, start) == [Change(latest(c), 1, "root", "insert", None, {"id": 1, "v": "a"})]
 
 
 def test_a_restore_keeps_the_history_and_makes_watchers_reread(node, c):  # noqa: F811
@@ -332,7 +334,7 @@ def test_a_history_stays_within_its_limit(node, c):  # noqa: F811
     assert stored_bytes() > 200 << 10 and set(collections.Counter(change.rev for change in history(c, 0)).values()) == {2}
     with Watch(node, start) as watch:
         watch.assert_reread()
-    c.execute("ALTER TABLE t ENABLE HISTORY LIMIT 64 kB")
+    node.do("ALTER TABLE t ENABLE HISTORY LIMIT 64 kB")
     assert 0 < stored_bytes() <= 64 << 10
 
 
@@ -378,10 +380,13 @@ def test_wrong_requests_are_refused(c):
                       ("ALTER TABLE t ENABLE HISTORY LIMIT 1.5 MB", "22023"), ("ALTER TABLE t ENABLE HISTORY LIMIT 5", "42601"),
                       ("ALTER TABLE none ENABLE HISTORY", "42P01"), ("ALTER TABLE seen ENABLE HISTORY", "42809"),
                       ("ALTER TABLE words ENABLE HISTORY", "0A000"), ("ALTER TABLE words_data ENABLE HISTORY", "0A000"),
-                      ("CALL mha_watch('words')", "42P01"), ("CALL mha_watch('')", "42P01"), ("CALL mha_watch('t', 'x')", "22023"),
-                      ("CALL mha_watch()", "42883"), ("CALL mha_unwatch()", "42883"), ("BEGIN; CALL mha_watch('t')", "25001")]:
+                      ("CALL mha_watch('words')", "42P01"), ("CALL mha_watch('')", "22023"), ("CALL mha_watch('t', 'x')", "22023"),
+                      ("CALL mha_watch()", "42601"), ("CALL mha_unwatch()", "42601"), ("BEGIN; CALL mha_watch('t')", "25001")]:
         assert value(c, sql) == code, sql
     c.execute("ROLLBACK")
+    c.pgconn.prepare(b"watch", b"CALL mha_watch($1, $2, $3)")
+    described = c.pgconn.describe_prepared(b"watch")
+    assert [described.param_type(i) for i in range(described.nparams)] == [25, 20, 20]  # text, bigint, bigint
     c.execute("ALTER TABLE IF EXISTS none ENABLE HISTORY; DROP TABLE words; DROP VIEW seen")
 
 
@@ -447,6 +452,7 @@ def test_a_watch_waits_for_the_end_of_a_transaction_and_can_be_ended(node, c, sq
         assert len(watch.poll()) == 1
 
 
+@pytest.mark.long
 def test_slow_watchers_cost_no_memory_and_lose_nothing(node, c):  # noqa: F811
     def stalled():
         s = socket.socket()
