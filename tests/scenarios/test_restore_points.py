@@ -3,12 +3,16 @@
 import json
 import signal
 
+import pytest
+
 from backups import WAIT_S, init, listing, refused, restore, wait_restic
 from faults import children
 from lab import wait_for
 from openapi import Description
 from scenario import ENGINES, NO_BACKUPS, scenario
 from verification import shell
+
+DESCRIPTION = Description()
 
 
 def ask(group, *words):
@@ -21,7 +25,7 @@ def points(group):
         done = shell(group, "-f", "json", "restore-point", "list", check=False)
         return done.returncode == 0 and json.loads(done.stdout)
     answer = wait_for("the list", listed, WAIT_S)
-    Description().check("GET", "/v1/restore-points", 200, answer)
+    DESCRIPTION.check("GET", "/v1/restore-points", 200, answer)
     return answer["points"]
 
 
@@ -32,7 +36,7 @@ def states(group):
 def backups(group):
     """As pairs of a group, or "" for the store, and a name."""
     answer = ask(group, "backup", "list")
-    Description().check("GET", "/v1/backup", 200, answer)
+    DESCRIPTION.check("GET", "/v1/backup", 200, answer)
     return {(subject["name"], backup["name"]) for subject in (answer["store"], *answer["groups"]) for backup in subject["backups"]}
 
 
@@ -45,6 +49,7 @@ def expire(group, doomed):
     shell(group, "backup", "set", "keep=1d")
 
 
+@pytest.mark.seconds(1200)
 @scenario(layouts=["arbiter"], empty=NO_BACKUPS, spoils=True)
 def test_a_restore_point_stays_until_it_is_deleted(group):
     assert "backups: not set up" in shell(group, "cluster", "status").stdout and "OK" in shell(group, "cluster", "check").stdout

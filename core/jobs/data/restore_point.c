@@ -18,7 +18,7 @@ bool restore_point_is_deleted(const struct repo_subject *s, const char *id)
 const struct backup_pin *restore_point_of_backup(const struct repo_subject *s, const char *backup)
 {
 	for (size_t i = 0; i < repo_summary(s)->pin_count; i++) {
-		const struct backup_pin *pin = &s->summary->pins[i];
+		const struct backup_pin *pin = &repo_summary(s)->pins[i];
 
 		if (strcmp(pin->backup, backup) == 0 && !restore_point_is_deleted(s, pin->point.id))
 			return pin;
@@ -97,7 +97,7 @@ void restore_point_begin(struct repo_subject *store, const char *name)
 static const struct backup_entry *find_checked_part(const struct repo_subject *s, const char *id)
 {
 	for (size_t i = repo_summary(s)->pin_count; i-- > 0;) {
-		const struct backup_pin *pin = &s->summary->pins[i];
+		const struct backup_pin *pin = &repo_summary(s)->pins[i];
 		const struct backup_entry *base = backup_summary_find(s->summary, pin->backup);
 
 		if (strcmp(pin->point.id, id) == 0 && base != nullptr && base->is_checked)
