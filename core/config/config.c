@@ -43,6 +43,7 @@ static const struct config_key tls_keys[] = {
 
 static const struct config_key api_keys[] = {
         KEY_STRING("health", struct config_api, health),
+        KEY_STRING("listen", struct config_api, listen),
         KEY_STRING("traces", struct config_api, traces),
         {},
 };

@@ -86,6 +86,7 @@ struct config_tls {
 
 struct config_api {
 	char *health; /* NULL or "insecure-open" */
+	char *listen; /* one more address of the API, on the peer port; NULL: none */
 	char *traces; /* URL that takes OTLP/JSON; NULL: none */
 };
 

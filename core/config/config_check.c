@@ -8,6 +8,7 @@
 #include "core/config/compatibility.h"
 #include "core/config/config_defaults.h"
 #include "core/config/vip_owner.h"
+#include "core/os/resolve.h"
 
 #include <arpa/inet.h>
 #include <limits.h>
@@ -348,6 +349,26 @@ static int check_sql(const struct config *c, struct err *e)
 	return ERR_OK;
 }
 
+static int check_api_listen(const struct config *c, struct err *e)
+{
+	const char *address = c->api.listen;
+	unsigned char ip[16];
+
+	if (address == NULL)
+		return ERR_OK;
+	if ((inet_pton(AF_INET, address, ip) != 1 && inet_pton(AF_INET6, address, ip) != 1) || !resolve_is_unicast(address))
+		return err_set(e, ERR_INVAL,
+		               "api: listen: \"%s\" is not one numeric address of this host, which its certificate could name",
+		               address);
+	if (resolve_is_same(address, c->address) || strcmp(address, "127.0.0.1") == 0)
+		return err_set(e, ERR_INVAL, "api: listen: the API always listens on %s: remove the key", address);
+	if (c->tls.mode == TLS_PLAINTEXT)
+		return err_set(e, ERR_INVAL,
+		               "api: listen needs TLS: with tls mode insecure-plaintext, everyone on that network would be an "
+		               "administrator");
+	return ERR_OK;
+}
+
 static int settle_backup(struct config *c, struct err *e)
 {
 	struct config_backup *b = &c->backup;
@@ -456,6 +477,7 @@ int config_check(struct config *c, const char *path, int *ret_item, struct err *
 	TRY(check_choice("log: format", c->log.format, formats, e));
 	TRY(check_tls(c, e));
 	TRY(check_sql(c, e));
+	TRY(check_api_listen(c, e));
 	TRY(check_dirs(c, e));
 	TRY(settle_backup(c, e));
 	TRY(check_nodes(c, ret_item, e));

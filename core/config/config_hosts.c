@@ -60,6 +60,8 @@ int config_resolve_hosts(struct config *c, enum config_lookup lookup, int *ret_i
 {
 	TRY(resolve(c, lookup, "address", &c->address, e));
 	TRY(resolve(c, lookup, "sql: listen", &c->sql.listen, e));
+	if (c->api.listen != NULL)
+		respell_numeric(&c->api.listen);
 	for (unsigned i = 0; i < c->nodes_count; i++) {
 		*ret_item = (int)i;
 		TRY(resolve(c, lookup, "nodes: address", &c->nodes[i].address, e));

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #define PKI_PEM_MAX  16384 /* longer texts are refused */
-#define PKI_VIPS_MAX 32
+#define PKI_VIPS_MAX 33    /* the cluster's VIPs, and a node's `api: listen` */
 
 /* A serial that has a rotation: this prefix, and 32 random digits. Such serials sort by their rotation. */
 #define PKI_ROTATION_FORMAT "1%07x"
@@ -34,7 +34,7 @@ struct pki_subject {
 	char name[33];
 	char uuid[40];               /* the cluster's; "" for PKI_OTHER */
 	char address[48];            /* numeric; "" none */
-	char vips[PKI_VIPS_MAX][48]; /* of a node or its servers: virtual addresses that it may hold */
+	char vips[PKI_VIPS_MAX][48]; /* of a node or its servers: VIPs that it may hold, then a node's `api: listen` */
 	uint32_t rotation;           /* of a node or its servers: grows with each new key; 0: issued by 0.2.0 or earlier */
 };
 

@@ -63,6 +63,7 @@ static void fill_extra(struct hb_extra *x)
 	str_copy(x->release, sizeof x->release, MHA_VERSION);
 	x->vips = vip_monitor_reports();
 	x->safeguards = own_safeguards(this_node->config);
+	x->has_api_listen = this_node->config->api.listen != NULL;
 	notes_fill(x);
 }
 

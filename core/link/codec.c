@@ -169,6 +169,7 @@ static const struct field extra_fields[] = {
         {FIELD("note_group", note_group, STRING)},
         {FIELD("clock", clock_s, UINT)},
         {FIELD("safeguards", safeguards, UINT)},
+        {FIELD("api_listen", has_api_listen, BOOL)},
         {FIELD("lacks_watchdog", lacks_watchdog, BOOL)},
         {FIELD("findings", findings.lines, TEXT)},
         {0},

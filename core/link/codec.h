@@ -42,6 +42,7 @@ struct hb_extra {
 	uint64_t catalog_applied;         /* 1 + the number of the catalog that it has carried out; 0: none */
 	char catalog_conflict[NOTE_SIZE]; /* where its files disagree with the catalog */
 	uint64_t clock_s;                 /* its wall clock; 0: it does not say */
+	bool has_api_listen;              /* in its node.yaml, which DOWNGRADE_RELEASE would refuse */
 	bool lacks_watchdog;              /* it is required, and cannot be used */
 	struct finding_list findings;     /* about the node */
 	uint64_t safeguards;              /* a set of enum safeguard */

@@ -169,6 +169,7 @@ static void on_tick(uv_timer_t *timer)
 		go_on_stopping(l);
 	else {
 		link_tls_tick(l, now);
+		link_listen_api(l, now);
 		link_listen_vips(l);
 		link_peers_tick(l, now, was_stalled);
 		refusals_tick(l, now);

@@ -143,6 +143,8 @@ struct link_hub {
 	char problem[512];        /* last one logged that keeps the port closed */
 	char alert[256];          /* why the TLS handshake that has just failed did so; "" not known */
 	struct listener listeners[3];
+	struct listener api_listener; /* on the management network */
+	int64_t api_failed_ms;        /* when it could not be opened; 0: never */
 	struct listener vip_listeners[CATALOG_VIPS_MAX];
 	struct refusals refusals;
 	struct backlog backlog;
@@ -206,6 +208,9 @@ void link_tls_failed(struct conn *c); /* it ends and its handshake was not done:
 /* link_listen.c */
 int link_listen(struct link_hub *l, struct err *e) MUST_USE;
 int link_listen_local(struct link_hub *l, struct err *e) MUST_USE; /* the unix socket */
+void link_listen_api(struct link_hub *l, int64_t now_ms); /* opens `api: listen`, unless it is open */
+/* Whether an accepted connection has come in at `api: listen`. */
+[[nodiscard]] bool link_is_api_only(const struct link_hub *l, int fd);
 void link_listen_vips(struct link_hub *l); /* follows the VIPs of the configuration; at most once in a turn of the loop */
 void link_unlisten(struct link_hub *l);
 void link_set_socket_options(int fd);

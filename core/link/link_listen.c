@@ -5,8 +5,10 @@
 #include "core/base/listen.h"
 #include "core/base/log.h"
 #include "core/base/try.h"
+#include "core/os/resolve.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <string.h>
@@ -17,6 +19,7 @@
 
 #define BACKLOG        1024
 #define ACCEPTS_A_TURN 16
+#define API_RETRY_MS   2000
 
 void link_set_socket_options(int fd)
 {
@@ -150,6 +153,39 @@ int link_listen(struct link_hub *l, struct err *e)
 	return ERR_OK;
 }
 
+/* A socket is bound before its address arrives. A failure here must not keep the node out of the cluster. */
+void link_listen_api(struct link_hub *l, int64_t now_ms)
+{
+	const char *address = l->config->api.listen;
+	struct err e = ERR_INIT;
+
+	if (address == NULL || !l->is_open || l->is_stopping || l->api_listener.is_polled)
+		return;
+	if (l->api_failed_ms != 0 && now_ms - l->api_failed_ms < API_RETRY_MS)
+		return;
+	if (start_listener(l, &l->api_listener, address, &e) == ERR_OK) {
+		log_info("link", "the API also listens on %s", address);
+		return;
+	}
+	if (l->api_failed_ms == 0)
+		log_warn("link", "api: listen: %s -> retrying", e.text);
+	l->api_failed_ms = now_ms;
+}
+
+bool link_is_api_only(const struct link_hub *l, int fd)
+{
+	struct sockaddr_storage at;
+	socklen_t len = sizeof at;
+	char address[NI_MAXHOST];
+
+	if (l->config->api.listen == NULL)
+		return false;
+	if (getsockname(fd, (struct sockaddr *)&at, &len) != 0 ||
+	    getnameinfo((struct sockaddr *)&at, len, address, sizeof address, NULL, 0, NI_NUMERICHOST) != 0)
+		return true;
+	return resolve_is_same(address, l->config->api.listen);
+}
+
 static void on_listener_closed(uv_handle_t *handle)
 {
 	struct listener *ln = handle->data;
@@ -208,6 +244,7 @@ void link_unlisten(struct link_hub *l)
 		(void)unlink(config_path_api(l->config, path));
 	for (i = 0; i < 3; i++)
 		stop_listener(&l->listeners[i]);
+	stop_listener(&l->api_listener);
 	for (i = 0; i < CATALOG_VIPS_MAX; i++)
 		stop_listener(&l->vip_listeners[i]);
 }

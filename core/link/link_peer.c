@@ -293,6 +293,10 @@ static int check_upgrade(struct conn *c)
 		refusal_note(c->hub, c->from, "peer connections require TCP");
 		return -1;
 	}
+	if (link_is_api_only(c->hub, lws_get_socket_fd(c->wsi))) {
+		refusal_note(c->hub, c->from, "the address in api: listen takes no peer connections");
+		return -1;
+	}
 	if (lws_hdr_copy(c->wsi, uri, sizeof uri, WSI_TOKEN_GET_URI) <= 0 || strcmp(uri, LINK_PATH) != 0)
 		return -1;
 	if (c->is_secure && !c->is_node && !c->is_removed) {

@@ -3,6 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/control/health/health.h"
+#include "core/base/downgrade.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/config/catalog.h"
@@ -276,27 +277,54 @@ static bool is_due(const struct pki_info *info, int64_t now_s)
 	return info->serial[0] == '\0' || llabs(now_s - info->key_from_s) * 3 > (info->key_until_s - info->key_from_s) * 2;
 }
 
-/* Clients check the address that they connect to. Without a catalog, the leader's node.yaml decides and may differ from ours.
- */
-static bool has_other_vips(const struct pki_info *info)
-{
-	const struct config *c = this_node->config;
-	unsigned count = 0;
-
-	if (own_catalog() == NULL)
-		return false;
-	for (; count < PKI_VIPS_MAX && info->subject.vips[count][0] != '\0'; count++)
-		if (catalog_find_vip(c->vips, c->vips_count, info->subject.vips[count]) == NULL)
-			return true;
-	return count < c->vips_count && count < PKI_VIPS_MAX;
-}
-
-/* --- asking --- */
-
 static int find_controller(void)
 {
 	return node_is_controller() ? this_node->self : heartbeats_controller();
 }
+
+/* The `api: listen` that this certificate should name, or NULL. */
+static const char *api_address_of(const struct held *h)
+{
+	const struct config *c = this_node->config;
+
+	return h->kind == PKI_NODE && trust_is_api_address(c, c->api.listen) ? c->api.listen : NULL;
+}
+
+/* A leader of DOWNGRADE_RELEASE leaves that address out, however often it is asked. */
+static bool can_get_api_address(void)
+{
+	int controller = find_controller();
+
+	if (controller == this_node->self)
+		return true;
+	return controller != NODE_NONE && heartbeats_of(controller)->extra.schema > DOWNGRADE_SCHEMA;
+}
+
+/* Clients check the address that they connect to. Without a catalog, the leader's node.yaml decides the VIPs and may differ
+ * from ours. */
+static bool has_other_addresses(const struct held *h)
+{
+	const struct config *c = this_node->config;
+	const char *api = api_address_of(h);
+	bool names_api = false, names_other = false;
+	unsigned vips = 0;
+
+	for (unsigned i = 0; i < PKI_VIPS_MAX && h->info.subject.vips[i][0] != '\0'; i++) {
+		const char *named = h->info.subject.vips[i];
+
+		if (catalog_find_vip(c->vips, c->vips_count, named) != NULL)
+			vips++;
+		else if (api != NULL && resolve_is_same(named, api))
+			names_api = true;
+		else
+			names_other = true;
+	}
+	if (api != NULL && !names_api && can_get_api_address())
+		return true;
+	return own_catalog() != NULL && (names_other || vips < c->vips_count);
+}
+
+/* --- asking --- */
 
 static bool needs_renewal(const struct held *h, int64_t now_s)
 {
@@ -308,7 +336,7 @@ static bool needs_renewal(const struct held *h, int64_t now_s)
 		return true;
 	if (h->info.subject.address[0] != '\0' && !resolve_is_same(h->info.subject.address, this_node->config->address))
 		return true;
-	return h->is_wanted || is_due(&h->info, now_s) || has_other_vips(&h->info);
+	return h->is_wanted || is_due(&h->info, now_s) || has_other_addresses(h);
 }
 
 static void ask_for_new(struct held *h, int64_t now)
@@ -328,9 +356,10 @@ static void ask_for_new(struct held *h, int64_t now)
 		h->request_ms = now;
 		log_info("tls", "%s is due for renewal: requesting it from %s", name_of(h), node_name(controller));
 	}
-	outbox_send_object(controller, json_pack("{s:s,s:s,s:I,s:s,s:I}", "t", "cert-request", "kind", pki_kind_name(h->kind),
-	                                         "rotation", (json_int_t)h->info.subject.rotation, "request", h->request, "now",
-	                                         (json_int_t)(clock_wall_ms() / 1000)));
+	outbox_send_object(controller,
+	                   json_pack("{s:s,s:s,s:I,s:s,s:I,s:s*}", "t", "cert-request", "kind", pki_kind_name(h->kind),
+	                             "rotation", (json_int_t)h->info.subject.rotation, "request", h->request, "now",
+	                             (json_int_t)(clock_wall_ms() / 1000), "api", api_address_of(h)));
 }
 
 static bool is_server_waiting(void)

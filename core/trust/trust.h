@@ -57,6 +57,7 @@ struct trust_issue {
 	struct pki_subject subject; /* without uuid; its rotation is that of the certificate to replace, if known */
 	bool is_joining;            /* whatever an earlier node of this name held is to be revoked */
 	int64_t clock_ahead_s;      /* of the subject's host, which decides when the key is due */
+	char api_address[48];       /* of a node: its `api: listen`, or "" */
 	const char *request;        /* PEM; NULL: nothing is signed (external certificates), the rest is recorded */
 	int64_t seconds;            /* valid for; 0: by the policy */
 	const char *sql;            /* statements of the same transaction, each ended by ";"; NULL: none */
@@ -79,6 +80,8 @@ typedef void (*trust_issued_cb)(void *arg, const struct err *e, const struct tru
 void trust_issue(const struct trust_issue *issue, trust_issued_cb cb, void *arg);
 
 /* The cluster's VIPs, for a node's certificate. */
+/* Whether a node's certificate may name this address as its `api: listen`: it is numeric, and no node's address and no VIP. */
+[[nodiscard]] bool trust_is_api_address(const struct config *config, const char *address);
 void trust_name_vips(const struct config *config, struct pki_subject *s);
 
 /* INSERT of one certificate row. */

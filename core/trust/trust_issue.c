@@ -1,11 +1,13 @@
 /* The controller signs: read the CA, sign, and record certificate, event and whatever hangs on it in one guarded transaction. A
  * certificate is handed out only after that. */
 #include "core/base/clock.h"
+#include "core/base/listen.h"
 #include "core/base/object.h"
 #include "core/config/policy.h"
 #include "core/crypto/rotation.h"
 #include "core/crypto/tls_creds.h"
 #include "core/node/node.h"
+#include "core/os/resolve.h"
 #include "core/records/secrets.h"
 #include "core/records/txn.h"
 #include "core/trust/replacement.h"
@@ -109,6 +111,31 @@ void trust_name_vips(const struct config *config, struct pki_subject *s)
 		str_copy(s->vips[i], sizeof s->vips[i], config->vips[i].address);
 }
 
+bool trust_is_api_address(const struct config *config, const char *address)
+{
+	struct sockaddr_storage at;
+
+	if (address == NULL || !listen_fill(address, 0, &at))
+		return false;
+	for (unsigned i = 0; i < config->nodes_count; i++)
+		if (!config->nodes[i].is_removed && resolve_is_same(config->nodes[i].address, address))
+			return false;
+	for (unsigned i = 0; i < config->vips_count; i++)
+		if (resolve_is_same(config->vips[i].address, address))
+			return false;
+	return true;
+}
+
+static void name_api_address(struct pki_subject *s, const char *address)
+{
+	unsigned slot = 0;
+
+	while (slot < PKI_VIPS_MAX - 1 && s->vips[slot][0] != '\0')
+		slot++;
+	if (s->kind == PKI_NODE && trust_is_api_address(this_node->config, address))
+		STR_COPY(s->vips[slot], address);
+}
+
 static uint32_t next_rotation(const struct trust_issue *i)
 {
 	uint32_t last = creds_find_rotation(this_node->config, &i->subject);
@@ -141,6 +168,7 @@ static int sign(struct issue_job *j, const json_t *o, struct err *e)
 	}
 	str_copy(j->issue.subject.uuid, sizeof j->issue.subject.uuid, j->uuid);
 	trust_name_vips(this_node->config, &j->issue.subject);
+	name_api_address(&j->issue.subject, j->issue.api_address);
 	if (j->issue.subject.kind != PKI_ADMIN)
 		j->issue.subject.rotation = next_rotation(&j->issue);
 	rc = pki_sign(ca, plain, j->issue.request, &j->issue.subject, clock_wall_ms() / 1000 + j->issue.clock_ahead_s, seconds,

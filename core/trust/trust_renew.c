@@ -54,6 +54,7 @@ void trust_renew(int node, enum pki_kind kind, const json_t *o, int64_t *signed_
 	i.subject.rotation = (uint32_t)object_number(o, "rotation") & PKI_ROTATION_MAX;
 	str_copy(i.subject.name, sizeof i.subject.name, n->name);
 	str_copy(i.subject.address, sizeof i.subject.address, n->address);
+	STR_COPY(i.api_address, object_text(o, "api"));
 	snprintf(event, sizeof event, "node %s renewed its %scertificate", n->name,
 	         kind == PKI_SERVER ? "database server " : "");
 	i.event = event;

@@ -45,6 +45,17 @@ static void explain_group(const struct ctl *ctl, size_t group, struct buf *reaso
 	}
 }
 
+static void explain_node(int node, struct buf *reason)
+{
+	bool has_api_listen = heartbeats_of(node)->extra.has_api_listen;
+
+	if (node == this_node->self)
+		has_api_listen = this_node->config->api.listen != nullptr;
+	if (has_api_listen && !this_node->config->nodes[node].is_removed)
+		buf_printf(reason, "the node.yaml of %s has `api: listen`, which that release refuses: remove it first",
+		           node_name(node));
+}
+
 void releases_note_schema(json_t *downgrade, int64_t version)
 {
 	const struct downgrade_feature *feature = downgrade_feature(version);
@@ -65,6 +76,8 @@ json_t *releases_downgrade(const struct ctl *ctl)
 	buf_puts(&reason, "");
 	for (size_t group = 0; reason.len == 0 && ctl_group(ctl, group) != nullptr; group++)
 		explain_group(ctl, group, &reason);
+	for (int node = 0; reason.len == 0 && node < (int)this_node->config->nodes_count; node++)
+		explain_node(node, &reason);
 	downgrade =
 	        json_pack("{s:s,s:b,s:s}", "release", DOWNGRADE_RELEASE, "possible", reason.len == 0, "reason", reason.data);
 	releases_note_schema(downgrade, (int64_t)heartbeats_own()->schema_store);

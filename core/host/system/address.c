@@ -16,7 +16,7 @@
 
 /* When the absence of each was said last; 0: it is there. */
 static struct {
-	int64_t looked_ms, said_ms, sql_said_ms;
+	int64_t looked_ms, said_ms, sql_said_ms, api_said_ms;
 } addresses;
 
 static void look(const char *key, const char *address, int64_t now, int64_t *said_ms)
@@ -46,6 +46,8 @@ void address_tick(void)
 	look("address", config->address, now, &addresses.said_ms);
 	if (config->sql.auth != SQL_AUTH_OFF && !config_is_arbiter(config))
 		look("sql: listen:", config->sql.listen, now, &addresses.sql_said_ms);
+	if (config->api.listen != NULL)
+		look("api: listen:", config->api.listen, now, &addresses.api_said_ms);
 }
 
 const char *address_problem(void)
