@@ -113,7 +113,10 @@ static int read_ports(const char *text, struct config_ports *ret, struct err *e)
 		return err_set(e, ERR_INVAL, "--ports takes three port numbers, such as 7400,7401,5433");
 	TRY(read_port(peer, "--ports", &ret->peer, e));
 	TRY(read_port(raft, "--ports", &ret->raft, e));
-	return read_port(sql, "--ports", &ret->sql, e);
+	TRY(read_port(sql, "--ports", &ret->sql, e));
+	if (ret->peer == ret->raft || ret->peer == ret->sql || ret->raft == ret->sql)
+		return err_set(e, ERR_INVAL, "--ports takes three different port numbers, not %s", text);
+	return ERR_OK;
 }
 
 /* These are also written into a systemd unit, which has its own rules for quoting. */

@@ -69,8 +69,8 @@ static int refuse_document(struct driver_ctx *ctx, const struct dbd_msg *order, 
 {
 	(void)order;
 	return err_set(e, ERR_REFUSED,
-	               "group configuration is not supported for %s: put the settings in node.yaml (instances: settings, hba) "
-	               "on each node",
+	               "group configuration is not supported for %s: put settings and hba into the group's entry under engines "
+	               "or instances in each node's node.yaml",
 	               og_flavour(ctx)->title);
 }
 

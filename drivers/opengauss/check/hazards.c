@@ -44,8 +44,8 @@ static int check_nodes(const struct driver_ctx *ctx, struct err *e)
 
 	if (port == p->sql || port == p->peer || port == p->raft)
 		return err_set(e, ERR_INVAL,
-		               "instances: port: %s uses the next port for replication, but this node already uses %u: choose "
-		               "another port",
+		               "%s uses the next port for replication, but this node already uses %u: choose another port for "
+		               "the group",
 		               og_flavour(ctx)->title, port);
 	if (og_replconninfo_peers(ctx) > OG_PEERS_MAX)
 		return err_set(e, ERR_REFUSED, "%s supports at most %d data nodes", og_flavour(ctx)->title, OG_PEERS_MAX + 1);

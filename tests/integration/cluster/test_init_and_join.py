@@ -34,6 +34,8 @@ def test_what_cannot_work_is_refused_with_the_flag_to_give(boot):
         ((*INIT, "--from", "/srv/backup", "--dialect", "sqlite"), USAGE, "keeps its dialect"),
         ((*POSTGRESQL, "--time", "soon"), USAGE, "--timeout"),
         ((*POSTGRESQL, "--port", "5433"), USAGE, "--port"),
+        ((*POSTGRESQL, "--dry-run", "--ports", "7400,7400,5433"), USAGE, "three different"),
+        ((*POSTGRESQL, "--dry-run", "--ports", "7400,5433,5433"), USAGE, "three different"),
         ((*POSTGRESQL, "--port", "5432x"), USAGE, "not a number"),
         ((*POSTGRESQL, "--clients", "10.0.0.0/33"), USAGE, "--clients"),
         ((*POSTGRESQL, "--data-dir", "/srv/other"), REFUSED, "holds no postgresql database"),
