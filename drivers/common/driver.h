@@ -54,6 +54,7 @@ struct driver_ctx {
 	bool is_overloaded;              /* set for a probe */
 	bool needs_repair;               /* set by a probe that finds a durability setting which `repair` can restore */
 	bool is_stopping;                /* set by a probe: the server has begun a shutdown that may wait for its sessions */
+	bool logs_logins;                /* set by the maintenance worker: each knock adds to one of the user's logs */
 	struct observed_replica replica; /* set by a replica's probe */
 	/* Ask the guard to start the server (argv, NULL-terminated); sets server_pid. Returns when it has been exec'ed. */
 	int (*run_server)(struct driver_ctx *ctx, const char *const *argv, struct err *e);

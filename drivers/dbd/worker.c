@@ -50,6 +50,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#define LOGGED_KNOCK_MS 10000
 #define LOGS_EVERY_MS      60000
 #define RUN_LIMIT_MS       10000
 #define DETACH_PATIENCE_MS 2000
@@ -66,6 +67,8 @@ struct worker {
 	struct local_check local;
 	struct disk_verdict disk; /* of this round */
 	int64_t logs_due_ms;
+	int64_t knock_due_ms; /* while the server with this pid logs its logins */
+	pid_t knocked_pid;
 	enum work_watch watch;
 	struct disk_work watched;
 	long long changes;
@@ -427,6 +430,21 @@ static int clean_up(struct worker *w, struct err *e)
 	return own_logs_limit(&w->ctx, e);
 }
 
+/* A server that logs each login is asked less often, as long as it answers. */
+static bool accepts_sessions(struct worker *w)
+{
+	if (w->driver->knock == NULL)
+		return true;
+	if (w->ctx.logs_logins && w->knocked_pid == w->ctx.server_pid && clock_now_ms() < w->knock_due_ms)
+		return true;
+	w->knock_due_ms = 0;
+	if (w->driver->knock(&w->ctx, NULL) != ERR_OK)
+		return false;
+	w->knocked_pid = w->ctx.server_pid;
+	w->knock_due_ms = clock_now_ms() + LOGGED_KNOCK_MS;
+	return true;
+}
+
 static int maintain(struct worker *w, const struct work_msg *ask, struct work_msg *ret, struct err *e)
 {
 	struct dbd_report *r = &ret->order.report;
@@ -434,7 +452,7 @@ static int maintain(struct worker *w, const struct work_msg *ask, struct work_ms
 
 	ret->server_pid = w->ctx.server_pid;
 	socket_link_keep(w->ctx.cfg, w->ctx.inst, w->ctx.server_pid);
-	if (w->driver->knock == NULL || w->driver->knock(&w->ctx, NULL) == ERR_OK) {
+	if (accepts_sessions(w)) {
 		ret->type = WORK_DOOR_OK;
 		TRY(seq_send(WORK_FD, ret, sizeof *ret, e));
 	}

@@ -4,6 +4,7 @@
 #include "drivers/common/text.h"
 #include "drivers/host/abandoned.h"
 #include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/quiet.h"
 #include "drivers/mysql/server/reserve.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/server/tls.h"
@@ -19,7 +20,8 @@
 #define SESSION                                                                                                                \
 	"SET NAMES utf8mb4, SESSION autocommit=1, completion_type='NO_CHAIN', sql_mode='', lc_messages='en_US', "              \
 	"time_zone='+00:00', sql_select_limit=18446744073709551615, sql_big_selects=1, sql_safe_updates=0, "                   \
-	"group_concat_max_len=" MY_SESSION_MARK ", wait_timeout=31536000, lock_wait_timeout=31536000, "
+	"group_concat_max_len=" MY_SESSION_MARK                                                                                \
+	", wait_timeout=31536000, lock_wait_timeout=31536000, long_query_time=31536000, "
 
 /* Each server's headers lack the other's code. */
 #define ACCOUNT_LOCKED_MYSQL   3118
@@ -64,6 +66,7 @@ static int log_in(MYSQL *conn, const struct call_address *to, int64_t until_ms)
 	TRY(call_connect(conn, to, until_ms));
 	if (to->is_plain)
 		return ERR_OK;
+	TRY(quiet_begin(conn, until_ms));
 	const char *engine = strstr(mysql_get_server_info(conn), "MariaDB") != NULL ? "mariadb" : "mysql";
 	snprintf(sql, sizeof sql, SESSION "%s", my_flavour_of(engine)->session);
 	return call_query(conn, sql, until_ms);
@@ -154,6 +157,7 @@ int my_open_admin(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err 
 
 static int exchange(MYSQL *conn, const char *sql, int64_t until_ms, MYSQL_RES **ret)
 {
+	TRY(quiet_announce(conn, sql, until_ms));
 	TRY(call_query(conn, sql, until_ms));
 	return call_result(conn, ret, until_ms);
 }

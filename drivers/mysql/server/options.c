@@ -9,6 +9,7 @@
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/layout.h"
+#include "drivers/mysql/server/quiet.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/server/tls.h"
 
@@ -72,8 +73,8 @@ static const struct managed {
         {"report_user", "", "", NAMES},
         {"server_id", "", "", "a server gets a new one at every start"},
         {"bind_address", "", "", "clients connect to the VIP and replicas to the node's address: use *, 0.0.0.0 or ::"},
-        {"port", "", "", "set it in node.yaml (instances: port)"},
-        {"datadir", "", "", "set it in node.yaml (instances: data_dir)"},
+        {"port", "", "", "it is chosen when the group is created (--port)"},
+        {"datadir", "", "", "node.yaml sets it (engines: data_root, or instances: data_dir)"},
         {"socket", "", "", "mha-dbd connects through it"},
         {"pid_file", "", "", "mha-dbd monitors the server process itself"},
 };
@@ -319,6 +320,9 @@ static void add_defaults(const struct driver_ctx *ctx, const char *tmp, struct b
 	}
 	if (!is_mariadb(ctx) && !file_exists(MYSQL_FILES))
 		buf_puts(b, "secure_file_priv=NULL\n");
+	/* The audit plugin ignores its two lists of users if it is given both. */
+	if (is_mariadb(ctx) && !options_get_for_replica(ctx, "server_audit_incl_users", mode))
+		quiet_add_audit_option(ctx, b);
 	/* MariaDB's applier inherits the default access mode, and its parallel workers do not run init_slave. */
 	if (is_mariadb(ctx) && (options_get(ctx, "transaction_read_only", mode) || options_get(ctx, "tx_read_only", mode)))
 		buf_puts(b, "init_slave=SET SESSION TRANSACTION READ WRITE\nslave_parallel_threads=0\n");

@@ -18,6 +18,7 @@
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/group_files.h"
 #include "drivers/mysql/server/lost_clients.h"
+#include "drivers/mysql/server/quiet.h"
 #include "drivers/mysql/server/read_only.h"
 #include "drivers/mysql/server/reserve.h"
 #include "drivers/mysql/server/server.h"
@@ -145,6 +146,7 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 	int64_t until_ms = clock_now_ms() + ROUND_MS;
 	struct err checks = ERR_INIT;
 	int pause_ms = 0, rc;
+	long long logs_logins;
 
 	my_of(ctx)->is_keeper = true;
 	peer_close_idle(ctx, IDLE_MS);
@@ -162,5 +164,7 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 		err_wrap(&checks, "cannot end the sessions of lost clients");
 	if (rc != ERR_TIMEOUT && my_has_started(ctx) && purge_logs(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot purge the binary logs");
+	if (rc != ERR_TIMEOUT && my_query_number(ctx, QUIET_LOGS_LOGINS_SQL, &logs_logins, NULL) == ERR_OK)
+		ctx->logs_logins = logs_logins != 0;
 	return rc == ERR_OK && checks.code != ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
 }

@@ -26,6 +26,13 @@ static const char mode_sql[] =
         "ELSE 'ansi_quotes,pad_char_to_full_length' END, false) FROM pg_catalog.pg_settings "
         "WHERE name IN ('dolphin.b_compatibility_mode', 'dolphin.sql_mode', 'vastbase_sql_mode')";
 
+/* Keeps our probes, but not our changes, out of the statement log. Not as options: a server that refused one would refuse the
+ * session. */
+static const char quiet_sql[] =
+        "SELECT pg_catalog.set_config(name, CASE name WHEN 'log_statement' THEN 'mod' WHEN 'log_duration' THEN 'off' "
+        "ELSE '-1' END, false) FROM pg_catalog.pg_settings WHERE name IN ('log_duration', 'log_min_duration_statement') "
+        "OR (name = 'log_statement' AND setting = 'all')";
+
 /* SHA256 and MD5_SHA256 passwords have the numbers of PostgreSQL's SASL messages: this is what its libpq makes of them. */
 /* Make libpq's error one that says what to do; true when it was about a password. */
 static bool og_explain_refusal(struct driver_ctx *ctx, struct err *e)
@@ -79,11 +86,15 @@ int og_connect_database(struct driver_ctx *ctx, const char *database, int limit_
 	const char *const values[] = {ctx->socket_dir, port,      pg_of(ctx)->user, database, "gs_ctl",
 	                              OPTIONS,         "disable", "disable",        NULL};
 	AUTO(PQfinish_local) PGconn *conn = nullptr;
+	struct err why = ERR_INIT;
 
 	snprintf(port, sizeof port, "%u", socket_port(ctx));
 	TRY(open_session(keys, values, limit_ms, &conn, e));
 	TRY(pg_run(conn, SETUP_SQL, limit_ms, NULL, e));
 	TRY(pg_run(conn, mode_sql, limit_ms, NULL, e));
+	int rc = pg_run(conn, quiet_sql, limit_ms, NULL, &why);
+	if (rc != ERR_OK && rc != ERR_SQL)
+		return err_set(e, rc, "%s", why.text);
 	return pg_hand_over(&conn, ret);
 }
 

@@ -1,16 +1,19 @@
 #include "drivers/pgbase/replication/login.h"
 
+#include "core/base/clock.h"
 #include "core/base/try.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/database.h"
+#include "drivers/pgbase/server/quiet.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <stdio.h>
 
 #define LIMIT_MS    2000
 #define REASON_SIZE 160
+#define QUIET_MS    10000 /* between two readings of the configuration files */
 
 /* The file passes the upstream's reason from the maintenance worker to the probe. Returns buf. */
 static char *refusal_path(const struct driver_ctx *ctx, const char *upstream, char *buf, size_t size)
@@ -187,6 +190,23 @@ static int keep_triggers_off(struct driver_ctx *ctx, struct err *e)
 	return ERR_OK;
 }
 
+static int keep_role_quiet(struct driver_ctx *ctx, struct err *e)
+{
+	struct pg *pg = pg_of(ctx);
+	AUTO(buf_done) struct buf sql = {};
+	AUTO(PQclear_local) PGresult *r = nullptr;
+
+	if (clock_now_ms() < pg->quiet_due_ms || !pg_database_is_lasting(PQdb(pg->conn)))
+		return ERR_OK;
+	buf_puts(&sql, PG_QUIET_ROLE_SQL);
+	text_add_quoted(&sql, '\'', '\'', ctx->inst->replication_user);
+	TRY(pg_query(ctx, sql.data, LIMIT_MS, &r, e));
+	if (PQgetlength(r, 0, 0) > 0 && pg_query(ctx, PQgetvalue(r, 0, 0), LIMIT_MS, NULL, e) != ERR_OK)
+		return err_wrap(e, "could not exempt the role \"%s\" from statement logging", ctx->inst->replication_user);
+	pg->quiet_due_ms = clock_now_ms() + QUIET_MS;
+	return ERR_OK;
+}
+
 /* Before PostgreSQL 16 even the bootstrap superuser can be demoted. A session that began as a superuser's may then still act as
  * another one. The statements form one transaction. */
 static int keep_owner(struct driver_ctx *ctx, struct err *e)
@@ -220,7 +240,8 @@ int pg_login_keep(struct driver_ctx *ctx, struct err *e)
 		return check_upstream(ctx, e);
 	TRY(keep_owner(ctx, e));
 	TRY(keep_role(ctx, e));
-	return keep_triggers_off(ctx, e);
+	TRY(keep_triggers_off(ctx, e));
+	return keep_role_quiet(ctx, e);
 }
 
 void pg_login_report(struct driver_ctx *ctx, const struct dbd_report *r)

@@ -4,6 +4,7 @@
 #include "core/base/try.h"
 #include "drivers/common/sessions.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/quiet.h"
 #include "drivers/pgbase/server/subscriptions.h"
 #include "drivers/pgbase/server/wraparound.h"
 
@@ -78,6 +79,14 @@ static void try_login(struct driver_ctx *ctx, struct observed_service *ret)
 	STR_COPY(ret->login_error, cause != NULL ? cause + strlen(preamble_end) : why.text);
 }
 
+static void observe_logging(struct driver_ctx *ctx)
+{
+	struct pg *pg = pg_of(ctx);
+
+	if (clock_now_ms() >= pg->logging_due_ms && pg_query_true(ctx, PG_LOGS_LOGINS_SQL, &ctx->logs_logins, NULL) == ERR_OK)
+		pg->logging_due_ms = clock_now_ms() + LOGIN_EVERY_MS;
+}
+
 int pg_observe_service(struct driver_ctx *ctx, struct observed_service *ret, struct err *e)
 {
 	static const char sql[] = "SELECT count(*), current_setting('max_connections')::int"
@@ -86,6 +95,7 @@ int pg_observe_service(struct driver_ctx *ctx, struct observed_service *ret, str
 	                          " FROM pg_stat_get_activity(NULL) WHERE backend_type = 'client backend'";
 
 	TRY(pg_observe_clients(ctx, sql, ret, e));
+	observe_logging(ctx);
 	if (!ret->is_primary)
 		return ERR_OK;
 	try_login(ctx, ret);

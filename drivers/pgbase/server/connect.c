@@ -8,7 +8,9 @@
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/database.h"
+#include "drivers/pgbase/server/quiet.h"
 
+#include <fnmatch.h>
 #include <poll.h>
 #include <pwd.h>
 #include <signal.h>
@@ -126,8 +128,7 @@ static PGconn *begin_session(struct driver_ctx *ctx, const char *database, const
 {
 	static const char options[] =
 	        SESSION_OPTIONS " -c lock_timeout=2000 -c lc_messages=C -c datestyle=ISO "
-	                        "-c log_statement=none -c log_duration=off -c log_min_duration_statement=-1 "
-	                        "-c session_replication_role=replica";
+	                        "-c session_replication_role=replica " PG_QUIET_OPTIONS;
 	char port[8], all[sizeof options + 32];
 	const char *const keys[] = {"host",    "port",    "user",       "dbname",      "application_name",
 	                            "options", "sslmode", "gssencmode", "replication", NULL};
@@ -302,10 +303,42 @@ int pg_await(PGconn *conn, int limit_ms, PGresult **ret, struct err *e)
 	return ERR_OK;
 }
 
-int pg_run(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct err *e)
+static int exchange(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct err *e)
 {
 	TRY(pg_send(conn, sql, e));
 	return pg_await(conn, limit_ms, ret, e);
+}
+
+static bool is_unlogged_change(PGconn *conn, const char *sql)
+{
+	return PQtransactionStatus(conn) == PQTRANS_IDLE && strstr(PQoptions(conn), PG_QUIET_OPTIONS) != NULL &&
+	       fnmatch(PG_CHANGES, sql, FNM_EXTMATCH) == 0;
+}
+
+/* A session that has lost its privileges cannot change how it is logged, and must still be able to restore them. */
+static int set_logging(PGconn *conn, const char *sql, int limit_ms, struct err *e)
+{
+	struct err why = ERR_INIT;
+	int rc = exchange(conn, sql, limit_ms, NULL, &why);
+
+	return rc == ERR_OK || rc == ERR_SQL ? ERR_OK : err_set(e, rc, "%s", why.text);
+}
+
+int pg_run(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct err *e)
+{
+	AUTO(PQclear_local) PGresult *r = nullptr;
+
+	if (!is_unlogged_change(conn, sql))
+		return exchange(conn, sql, limit_ms, ret, e);
+	TRY(set_logging(conn, PG_LOG_CHANGE_SQL, limit_ms, e));
+	int rc = exchange(conn, sql, limit_ms, &r, e);
+	if (rc == ERR_OK || rc == ERR_SQL)
+		TRY(set_logging(conn, PG_QUIET_AGAIN_SQL, limit_ms, e));
+	if (ret != NULL && rc == ERR_OK) {
+		*ret = r;
+		r = nullptr;
+	}
+	return rc;
 }
 
 /* In SQL, because a replication session has no extended query protocol. */

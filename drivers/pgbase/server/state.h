@@ -120,6 +120,8 @@ struct pg {
 	PGconn *upstream; /* see upstream_session.h */
 	int64_t upstream_until_ms;
 	int64_t starting_until_ms; /* pg_connect: believes postmaster.pid so long; 0: it does not say "starting" */
+	int64_t quiet_due_ms;      /* pg_login_keep: when to check the logging of the replication role again */
+	int64_t logging_due_ms;    /* pg_observe_service: when to read log_connections again */
 	int64_t login_due_ms;      /* pg_observe_service: when to try a new session again */
 	struct {
 		bool is_fresh;
