@@ -133,7 +133,8 @@ struct effect writer_effect(struct writer_unit *u);
 void writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg);
 
 /* For a holder of the slot that has run ROLLBACK, and redefines these tables on a connection of its own. Before its commit,
- * the first call adds what it must write to the change log and the histories; false: it must not commit. The second call follows the commit. */
+ * the first call adds what it must write to the change log and the histories; false: it must not commit. The second call
+ * follows the commit. */
 bool writer_prepare_external(struct writer_unit *u, const char *tables, struct writer_text *log);
 void writer_tell_external(struct writer_unit *u);
 

@@ -22,7 +22,7 @@
 #define PAGE_BYTES  4096 /* dqlite's */
 #define FRAME_BYTES (PAGE_BYTES + 24)
 
-#define CACHE_MAX_BYTES (3 << 20) /* SQLite's cache exceeds its 2 MB only for a transaction that is too large for the loop */
+#define CACHE_MAX_BYTES   (3 << 20) /* SQLite's cache exceeds its 2 MB only for a transaction that is too large for the loop */
 #define HISTORY_MAX_BYTES (256 << 10) /* likewise, for what a commit adds to histories */
 
 struct writer_chain {

@@ -168,8 +168,8 @@ static int start_limiting(struct wrapper *w, sqlite3 *db)
  * lowers the limit below the current size. */
 static int limit_pages(struct wrapper *w, const char *sql)
 {
-	bool is_exempt = begins_with(sql, "DELETE") || begins_with(sql, "DROP") || begins_with(sql, "INSERT INTO mha_change ") ||
-	                 begins_with(sql, HISTORY_WRITE);
+	bool is_exempt = begins_with(sql, "DELETE") || begins_with(sql, "DROP") ||
+	                 begins_with(sql, "INSERT INTO mha_change ") || begins_with(sql, HISTORY_WRITE);
 	bool is_control = begins_with(sql, "COMMIT") || begins_with(sql, "ROLLBACK") || begins_with(sql, "SAVEPOINT") ||
 	                  begins_with(sql, "RELEASE");
 	int64_t pages = is_exempt ? INT32_MAX : SIZE_LIMIT_DATABASE_MB * MB / PAGE_BYTES;

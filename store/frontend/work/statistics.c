@@ -23,7 +23,7 @@
 /* Their names, and the megabytes that the whole database uses. */
 #define TABLES                                                                                                                 \
 	OFF_LOOP "SELECT name, (SELECT (page_count - freelist_count) / 256 FROM pragma_page_count, pragma_freelist_count)"     \
-	         " FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND name <> 'mha_change'"                          \
+	         " FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND name <> 'mha_change'"                   \
 	         " AND name NOT GLOB '" HISTORY_PREFIX "*'"
 
 /* The number of rows, that number according to the statistics, and whether they lack an index. */
