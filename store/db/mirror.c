@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/base/try.h"
 #include "store/backup/backup_source.h"
 #include "store/dq/kept_rows.h"
 #include "store/dq/sqlite_value.h"
@@ -22,7 +23,6 @@
 #define SHARE         10 /* copying takes a tenth of the time at the most */
 #define MAX_BYTES     ((size_t)64 << 20)
 #define BATCH_BYTES   ((size_t)64 << 10)
-#define STORED_MS     5000
 #define WAIT_MS       10
 #define RUNNING_MAX   32
 #define OLD_MAX_BYTES ((size_t)512 << 20) /* of outdated copies that long reads still use */
@@ -254,13 +254,12 @@ static void fail_all(struct mirror *m, const char *why)
 	}
 }
 
-/* After a crash, only the log tells what readers may have seen. */
+/* Readers see only what the node can restore by itself after a power failure. */
 static int wait_for_disk(struct mirror *m, struct err *e)
 {
 	int64_t begun_ms = clock_now_ms();
 
-	if (!raft_pages_wait_stored(node_engine(m->node), STORED_MS))
-		return err_set(e, ERR_IO, "its latest commits are not on its disk; check the disk, or read on another node");
+	TRY(node_record_applied(m->node, e));
 	m->copying.waited_ms = clock_now_ms() - begun_ms;
 	return ERR_OK;
 }
@@ -282,8 +281,9 @@ static int copy_database(struct mirror *m, struct copy *ret, struct err *e)
 
 	if (m->age == MIRROR_MONOTONIC && is_copy_older(m))
 		return err_set(e, ERR_REFUSED,
-		               "it may lack commits that it had before a crash or a rollback; retry when the node has caught up with a "
-		               "leader, or read on another node");
+		               "it may lack commits that it had before its files were restored, lost or upgraded; retry when "
+		               "the node "
+		               "has caught up with a leader, or read on another node");
 	rc = backup_source_pin(node_engine(m->node), m->database, &pinned, e);
 	if (rc != ERR_OK)
 		return rc;

@@ -8,14 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 #include <src/raft/log.h>
 #include <src/server.h>
 #include <src/vfs.h>
 
 #define RETAINED_MAX_BYTES ((size_t)192 << 20) /* of later commits, which no checkpoint can absorb meanwhile */
-#define STORED_WAIT_MS     2
 
 /* In the header of a database. */
 #define FREE_PAGES_AT 36
@@ -125,17 +123,6 @@ static void last_index_cb(struct dqlite_node *n, void *arg)
 	*(uint64_t *)arg = n->raft.last_stored;
 }
 
-/* *arg is the entry to wait for, or 0 for the last applied one. It becomes 0 once that entry is stored. */
-static void unstored_cb(struct dqlite_node *n, void *arg)
-{
-	uint64_t *index = arg;
-
-	if (*index == 0)
-		*index = n->raft.last_applied;
-	if (*index <= MAX(n->raft.last_stored, logSnapshotIndex(n->raft.log))) /* last_stored is 0 during an installation */
-		*index = 0;
-}
-
 /* --- on the reader's thread --- */
 
 void raft_pages_call(struct dqlite_node *n, void (*cb)(struct dqlite_node *n, void *arg), void *arg)
@@ -153,18 +140,6 @@ uint64_t raft_pages_last_index(struct dqlite_node *n)
 
 	raft_pages_call(n, last_index_cb, &index);
 	return index;
-}
-
-bool raft_pages_wait_stored(struct dqlite_node *n, unsigned timeout_ms)
-{
-	uint64_t index = 0;
-
-	raft_pages_call(n, unstored_cb, &index);
-	for (unsigned waited_ms = 0; index != 0 && waited_ms < timeout_ms; waited_ms += STORED_WAIT_MS) {
-		usleep(STORED_WAIT_MS * 1000);
-		raft_pages_call(n, unstored_cb, &index);
-	}
-	return index == 0;
 }
 
 struct raft_pages *raft_pages_pin(struct dqlite_node *n, const char *database, uint64_t min_index)

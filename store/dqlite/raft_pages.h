@@ -19,10 +19,6 @@ void raft_pages_measure(struct dqlite_node *n, const char *database, uint64_t *i
 /* The end of the node's log. */
 uint64_t raft_pages_last_index(struct dqlite_node *n);
 
-/* Waits until the node's own log has all entries that it has applied by now. A leader can apply an entry that only its
- * followers have stored. False: the time is over. */
-bool raft_pages_wait_stored(struct dqlite_node *n, unsigned timeout_ms);
-
 /* Returned: raft_pages_free, before n stops. NULL: the node has not applied min_index yet, or is busy. A database that does not
  * exist has no pages. */
 struct raft_pages *raft_pages_pin(struct dqlite_node *n, const char *database, uint64_t min_index);

@@ -593,6 +593,11 @@ bool node_is_copy_older(const struct node *n)
 	return node_dqlite_status(n->dqlite).is_copy_older;
 }
 
+int node_record_applied(const struct node *n, struct err *e)
+{
+	return node_dqlite_record_applied(n->dqlite, e);
+}
+
 char *node_take_stale_table(struct node *n)
 {
 	return node_scrub_take_stale_table(n->scrub);

@@ -74,6 +74,8 @@ const char *node_name(const struct node *n);
 struct raft_status node_status(const struct node *n);
 bool node_is_copy_older(const struct node *n); /* as in struct raft_status; any thread */
 
+[[nodiscard]] int node_record_applied(const struct node *n, struct err *e); /* see voter_record_applied */
+
 /* Leadership, from polling LEADER every 50 ms (a node that is no voter hears of it from the others): id 0 when unknown.
  * on_change is called on the loop after every change, with a stable order. */
 struct node_leader {

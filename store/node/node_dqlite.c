@@ -308,6 +308,13 @@ struct raft_status node_dqlite_status(struct node_dqlite *d)
 	                                     : (struct raft_status){.state = "ok", .is_voting = d != NULL};
 }
 
+int node_dqlite_record_applied(struct node_dqlite *d, struct err *e)
+{
+	if (d->voter == nullptr) /* an embedded store applies only what it has stored, and all of that at its start */
+		return ERR_OK;
+	return voter_record_applied(d->voter, e);
+}
+
 void node_dqlite_set_facts(struct node_dqlite *d, uint64_t intact_index, uint64_t memory_bytes)
 {
 	if (d != NULL && d->voter != NULL)

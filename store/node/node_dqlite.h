@@ -65,6 +65,8 @@ struct raft_status node_dqlite_status(struct node_dqlite *d);              /* NU
 bool node_dqlite_is_busy(const struct node_dqlite *d);                     /* with a large commit; NULL is fine */
 [[nodiscard]] int64_t node_dqlite_room_bytes(const struct node_dqlite *d); /* see node_room_bytes; NULL is fine */
 
+[[nodiscard]] int node_dqlite_record_applied(struct node_dqlite *d, struct err *e); /* see voter_record_applied */
+
 /* For the reports to the peers: see struct raft_storage_facts. */
 void node_dqlite_set_facts(struct node_dqlite *d, uint64_t intact_index, uint64_t memory_bytes);
 

@@ -17,8 +17,10 @@ struct marks_file {
 	char *path;
 	pthread_mutex_t lock; /* of what follows; held during a write */
 	char *text;           /* the newest state */
+	uint64_t text_index;  /* its covered index */
 	bool is_written;
 	_Atomic bool is_failing, is_disk_full; /* read without the lock */
+	_Atomic uint64_t covered_index;        /* same */
 };
 
 struct marks_file *marks_file_new(const char *path)
@@ -46,6 +48,7 @@ static void set_text(struct marks_file *f, const struct raft_marks *m)
 	f->is_written = f->is_written && strcmp(text, f->text) == 0;
 	free(f->text);
 	f->text = text;
+	f->text_index = m->covers_reads ? history_last(&m->self.history) : 0;
 }
 
 static int write_text(struct marks_file *f, struct err *e)
@@ -55,6 +58,8 @@ static int write_text(struct marks_file *f, struct err *e)
 	f->is_disk_full = rc != 0 && raft_disk_is_full_error(errno);
 	f->is_written = rc == 0;
 	f->is_failing = rc != 0;
+	if (rc == 0)
+		f->covered_index = f->text_index;
 	return rc;
 }
 
@@ -79,6 +84,11 @@ static void write_cb(void *arg)
 	if (write_text(f, &e) != 0 && !was_failing)
 		log_warn("store", "could not save the peers' high-water marks: %s", e.text);
 	pthread_mutex_unlock(&f->lock);
+}
+
+uint64_t marks_file_covered_index(const struct marks_file *f)
+{
+	return f->covered_index;
 }
 
 bool marks_file_is_failing(const struct marks_file *f)

@@ -19,6 +19,9 @@ void marks_file_free(struct marks_file *f);
 /* Starts a write. False: another is in progress, so call it again later. A failed write is logged, once until one succeeds. */
 bool marks_file_save_later(struct marks_file *f, const struct raft_marks *m, struct raft_hook *h);
 
+/* The last entry that the file on disk allows a stale read to show; 0: none. */
+uint64_t marks_file_covered_index(const struct marks_file *f);
+
 /* The last write failed and must be repeated. */
 bool marks_file_is_failing(const struct marks_file *f);
 

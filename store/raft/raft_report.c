@@ -145,8 +145,8 @@ static void marks_fields(struct codec *c, json_t *o, struct raft_marks *m)
 	number(c, o, "id", &m->id);
 	saved_fields(c, o, &m->self);
 	/* Versions up to 0.5.0 ignore this key, and drop it at their start. */
-	if (m->is_stopped || json_object_get(o, "stopped") != NULL)
-		flag(c, o, "stopped", &m->is_stopped);
+	if (m->covers_reads || json_object_get(o, "covers_reads") != NULL)
+		flag(c, o, "covers_reads", &m->covers_reads);
 	for (unsigned i = 0; i < m->count; i++) {
 		json_t *item = json_array_get(list, i);
 

@@ -74,7 +74,7 @@ struct raft_record {
 struct raft_marks {
 	uint64_t id;
 	struct raft_self self;
-	bool is_stopped; /* the node stopped cleanly, and no reader has seen an entry after those of the history */
+	bool covers_reads; /* no stale read has shown an entry after those of the history */
 	unsigned count;
 	struct raft_record peers[RAFT_PEERS_MAX];
 };

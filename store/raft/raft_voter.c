@@ -13,15 +13,20 @@
 #include "store/raft/raft_storage.h"
 #include "store/raft/succession.h"
 #include "store/shim/raft_disk.h"
+#include "store/dqlite/raft_pages.h"
 #include "store/dqlite/raft_timer.h"
 
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define SAVE_MS 1000  /* how old the marks on disk may be under load */
 #define NEWS_MS 60000 /* how long the status tells of a rollback that is over */
+
+#define RECORD_MS      5000 /* how long a stale read waits for the disk */
+#define RECORD_POLL_MS 2
 
 #define CLOSE_MS    1500   /* a peer is keeping up if it has what this node had one to two such intervals ago */
 #define PROBE_MS    250    /* after a probe was sent, or its transfer has last advanced */
@@ -49,7 +54,7 @@ struct voter {
 	struct lag lag;
 	unsigned peer_count;
 	struct raft_peer peers[RAFT_PEERS_MAX];
-	bool is_stopped; /* as in struct raft_marks: from the file until the log is loaded, and again at the stop */
+	bool covers_reads; /* as in struct raft_marks */
 	struct {
 		uint64_t index, term;
 	} shown; /* the last entry that readers of earlier runs may have seen; index 0: it has been applied again */
@@ -173,7 +178,7 @@ static bool may_elect(struct voter *v, bool is_candidate_best)
 
 static struct raft_marks marks_of(const struct voter *v)
 {
-	struct raft_marks m = {.id = v->p.id, .self = v->self, .is_stopped = v->is_stopped, .count = v->peer_count};
+	struct raft_marks m = {.id = v->p.id, .self = v->self, .covers_reads = v->covers_reads, .count = v->peer_count};
 
 	for (unsigned i = 0; i < v->peer_count; i++)
 		m.peers[i] = v->peers[i].record;
@@ -193,6 +198,16 @@ static void save_or_warn(const struct voter *v)
 
 	if (save(v, &e) != 0)
 		log_warn("store", "%s", e.text);
+}
+
+/* False: another write is in progress. */
+static bool save_later(struct voter *v)
+{
+	struct raft_marks m = marks_of(v);
+
+	v->is_unsaved = !marks_file_save_later(v->file, &m, v->hook);
+	v->save_ms = v->now_ms;
+	return !v->is_unsaved;
 }
 
 /* With the clock in it, a restored disk does not repeat a number that a peer has seen. */
@@ -299,6 +314,10 @@ static void refresh(struct voter *v)
 	/* An entry of a later term follows all committed entries of earlier ones. */
 	if (v->view.applied_index >= v->shown.index || v->view.applied_term > v->shown.term)
 		v->shown.index = 0;
+	if (v->shown.index == 0 && !v->covers_reads) {
+		v->covers_reads = true;
+		v->is_unsaved = true;
+	}
 }
 
 /* dqlite starts from its last snapshot, and would wait for a leader to say which later entries are committed. */
@@ -443,6 +462,55 @@ void voter_set_facts(struct voter *v, uint64_t intact_index, uint64_t memory_byt
 {
 	v->storage.intact_index = intact_index;
 	v->storage.memory_bytes = memory_bytes;
+}
+
+/* --- stale reads --- */
+
+struct recording {
+	struct voter *v;
+	uint64_t index; /* the last entry that was applied at the first call */
+	bool is_saving, is_done;
+};
+
+static void record_cb(struct dqlite_node *, void *arg)
+{
+	struct recording *r = arg;
+	struct voter *v = r->v;
+
+	refresh(v);
+	if (r->index == 0)
+		r->index = v->view.applied_index;
+
+	/* A leader can apply an entry that only its followers have stored. The history has only what this node has stored. */
+	if (history_last(&v->self.history) < r->index)
+		return;
+
+	/* A sole voter commits its whole log at its start, so it can go on reading when its disk is full. */
+	r->is_done = marks_file_covered_index(v->file) >= r->index || (v->view.is_sole_voter && marks_file_is_failing(v->file));
+	if (!r->is_done && !r->is_saving)
+		r->is_saving = save_later(v);
+}
+
+int voter_record_applied(struct voter *v, struct err *e)
+{
+	struct recording r = {.v = v};
+	int64_t end_ms = clock_now_ms() + RECORD_MS;
+
+	for (;;) {
+		bool was_failing = marks_file_is_failing(v->file);
+
+		raft_pages_call(v->storage.node, record_cb, &r);
+		if (r.is_done)
+			return ERR_OK;
+		if (was_failing && marks_file_lacks_space(v->file))
+			return err_set(e, ERR_IO,
+			               "its disk is too full to record its latest commits; free some space, or read on another "
+			               "node");
+		if (clock_now_ms() >= end_ms)
+			return err_set(e, ERR_IO,
+			               "its latest commits are not on its disk; check the disk, or read on another node");
+		usleep(RECORD_POLL_MS * 1000);
+	}
 }
 
 /* --- flow control --- */
@@ -796,12 +864,8 @@ static bool tick_cb(void *arg)
 	send_reports(v);
 	favor_incumbent(v);
 	tick_pace(v);
-	if ((v->is_unsaved || marks_file_is_failing(v->file)) && v->now_ms - v->save_ms >= SAVE_MS) {
-		struct raft_marks m = marks_of(v);
-
-		v->is_unsaved = !marks_file_save_later(v->file, &m, v->hook);
-		v->save_ms = v->now_ms;
-	}
+	if ((v->is_unsaved || marks_file_is_failing(v->file)) && v->now_ms - v->save_ms >= SAVE_MS)
+		(void)save_later(v);
 	publish_status(v);
 	return v->view.voter_count != 1 || is_electable; /* a sole voter elects itself without a message */
 }
@@ -821,10 +885,9 @@ static bool loaded_cb(void *arg, struct raft_hook *h)
 	s->is_behind |= v->was_emptied || view.last_term > view.term;
 	s->term = s->term > view.last_term ? s->term : view.last_term;
 	history_truncate(&s->history, view.last_index);
-	/* After a crash the history can lack the last commits, so readers may have seen any entry of the log. */
-	v->shown.index = v->is_stopped ? history_last(&s->history) : view.last_index;
+	/* Without marks that cover them, readers may have seen any entry of the log. A sole voter commits all of it anyway. */
+	v->shown.index = v->covers_reads && !view.is_sole_voter ? history_last(&s->history) : view.last_index;
 	v->shown.term = view.last_term;
-	v->is_stopped = false;
 	begin_run(v);
 	/* dqlite lets a sole voter lead its old term again. After a restore that would put different entries under one term. */
 	if (!raft_hook_raise_term(h, (s->term > view.term ? s->term : view.term) + (view.is_sole_voter ? 1 : 0), s->is_behind))
@@ -837,12 +900,10 @@ static bool loaded_cb(void *arg, struct raft_hook *h)
 	return save(v, &v->start_error) == 0;
 }
 
+/* So that the last marks have every commit. */
 static void stopping_cb(void *arg)
 {
-	struct voter *v = arg;
-
-	refresh(v);
-	v->is_stopped = v->shown.index == 0;
+	refresh(arg);
 }
 
 /* --- start and stop --- */
@@ -864,7 +925,7 @@ struct voter *voter_new(const struct voter_params *p)
 	pthread_mutex_init(&v->lock, NULL);
 	if (rc == 0 && m.id == p->id) { /* a recovery gives the node a new id, and the old marks no longer apply */
 		v->self = m.self;
-		v->is_stopped = m.is_stopped;
+		v->covers_reads = m.covers_reads;
 		v->peer_count = m.count;
 		for (unsigned i = 0; i < m.count; i++)
 			v->peers[i].record = m.peers[i];

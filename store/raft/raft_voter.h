@@ -35,6 +35,11 @@ struct raft_hook_params voter_hooks(struct voter *v, struct dqlite_node *n);
 /* After dqlite has failed to start: the reason if it lies here, else NULL. Borrowed. */
 const struct err *voter_start_error(const struct voter *v);
 
+/* Waits until the disk records as committed all entries that the node has applied by now, so that it can apply them again after
+ * a power failure without a leader. ERR_IO: the disk is full, or takes over five seconds. Not on dqlite's thread or a loop's.
+ */
+[[nodiscard]] int voter_record_applied(struct voter *v, struct err *e);
+
 /* From any thread. */
 struct raft_status voter_status(struct voter *v);
 [[nodiscard]] int64_t voter_room_bytes(const struct voter *v); /* the least result of pace_update (raft_pace.h) */

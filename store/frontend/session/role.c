@@ -49,6 +49,7 @@ struct roles {
 	bool is_wanted; /* notifications wait for the next query */
 	bool has_failed;
 	uint64_t failed_leadership; /* (change_count) under which the leader's query last failed */
+	struct sqlerr local_error;  /* of the last query of the local copy */
 	unsigned closed_count;      /* of the two timers */
 	void (*done_cb)(void *arg);
 	void *done_arg;
@@ -418,7 +419,11 @@ static void fetch_failed(struct roles *r, const struct work_result *result)
 		uv_timer_start(&r->leader.timer, timer_cb, AGAIN_MS, 0);
 		return;
 	}
-	sqlerr_set(&e, "57P03", "could not read the store's users: %s", result->error->text);
+	if (r->local_error.text[0] != '\0')
+		sqlerr_set(&e, "57P03", "could not read the store's users: %s, and %s", result->error->text,
+		           r->local_error.text);
+	else
+		sqlerr_set(&e, "57P03", "could not read the store's users: %s", result->error->text);
 	answer(r, &e);
 }
 
@@ -432,6 +437,7 @@ static void leader_rows_cb(void *arg, const struct work_result *result)
 		fetch_failed(r, result);
 		return;
 	}
+	r->local_error = (struct sqlerr){};
 	notify_recheck(r->f);
 	answer(r, NULL);
 }
@@ -508,6 +514,7 @@ static void local_rows_cb(void *arg, const struct work_result *result)
 
 	if (!take_rows(r, &r->local, result, local_rows_cb))
 		return;
+	r->local_error = result->error != nullptr ? *result->error : (struct sqlerr){};
 	while ((s = first_login(r)) != nullptr && fallback_ms(r, s) <= clock_now_ms()) {
 		void (*cb)(struct session *) = s->role_wait.local_cb;
 

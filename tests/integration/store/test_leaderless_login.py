@@ -1,5 +1,6 @@
 """Without a leader, a login is checked against the node's own copy of the users (docs/sql.md)."""
 import concurrent.futures
+import shutil
 import signal
 
 import psycopg
@@ -103,6 +104,15 @@ def test_privileges_on_tables_hold_in_an_unconfirmed_session(cluster):
     assert value(session, "SELECT n FROM own") == 7
     assert value(session, "SELECT count(*) FROM t") == "42501"
     assert value(session, "SELECT has_table_privilege('own', 'SELECT')") in (True, 1)
+
+
+def test_a_login_says_why_the_copy_cannot_be_read(cluster):
+    node = cluster.nodes[2]
+    stop_all(cluster)
+    shutil.rmtree(node.store / "raft")
+    node.start()
+    with pytest.raises(psycopg.OperationalError, match="no leader.* restored, lost or upgraded; .* another node"):
+        log_in(node, options=STALE)
 
 
 def test_a_user_that_the_copy_lacks_waits_for_the_election(cluster):

@@ -12,7 +12,7 @@ import pytest
 from library import load
 from raftfiles import snapshots
 from stall import frozen
-from storecluster import store_cluster
+from storecluster import fill, own_disk, store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 from volume import Volume
 
@@ -101,8 +101,46 @@ def test_a_stale_read_after_a_restart_shows_no_uncommitted_write(cluster):
     assert stale(leader) == value
     leader.kill()
     leader.start()
-    with pytest.raises(psycopg2.errors.CannotConnectNow):
-        stale(leader)
+    assert stale(leader) == value
+
+
+@pytest.mark.parametrize("role", ["leader", "follower", "cut-off leader"])
+def test_a_node_that_loses_power_during_writes_serves_what_it_showed(role):
+    with store_cluster(3, profile="default") as cluster, contextlib.ExitStack() as stack:
+        leader = cluster.nodes[0]
+        node = cluster.nodes[1] if role == "follower" else leader
+        disk = Volume(str(node.dir / "state"), "200M")
+        stack.callback(disk.remove, lazy=True)
+        cluster.form()
+        cluster.lead(leader)
+        cluster.write("second")
+        leader.do("CREATE TABLE counter (n INTEGER); INSERT INTO counter VALUES (0)")
+        with counting(leader):
+            shown = wait_for(lambda: stale(node), "the first counts")
+            if role == "cut-off leader":
+                for n in cluster.nodes[1:]:
+                    n.kill()
+                with pytest.raises(psycopg2.Error):
+                    leader.do("UPDATE counter SET n = 1000000000")
+            else:  # a new copy has just been shown, so the periodic save cannot have covered it
+                shown = wait_for(lambda: (count := stale(node)) > shown and count, "a newer copy")
+            disk.shut_down()
+            cluster.kill()
+        disk.mount_again()
+        node.start()
+        assert shown <= stale(node) < 1000000000
+
+
+def test_a_node_with_a_full_disk_shows_nothing_that_it_could_not_record():
+    with store_cluster(3, profile="default") as cluster, own_disk(cluster.nodes[2].store) as disk:
+        node = cluster.form()[2]
+        fill(disk)
+        cluster.write("second")
+        with pytest.raises(psycopg2.errors.CannotConnectNow, match="too full"):
+            while node.rows() == ["first"]:
+                pass
+        (disk / "ballast").unlink()
+        cluster.wait_same()
 
 
 @pytest.mark.parametrize("end", ["crash", "stop of 0.5.0"])
@@ -116,23 +154,22 @@ def test_each_node_of_a_quiet_store_serves_what_it_showed_before(cluster, end):
             n.kill()
         else:
             n.stop()
-            (n.store / "marks.json").write_text(json.dumps({k: v for k, v in n.marks().items() if k != "stopped"}))
+            (n.store / "marks.json").write_text(json.dumps({k: v for k, v in n.marks().items() if k != "covers_reads"}))
     for n in cluster.nodes:
         n.start()
         assert stale(n) == value, n.name
         n.stop()
 
 
-@pytest.mark.parametrize("loss", ["the last marks", "the log"])
+@pytest.mark.parametrize("loss", ["the marks", "the log"])
 def test_a_node_that_cannot_tell_what_it_showed_refuses_until_it_has_caught_up(cluster, loss):
     node = cluster.nodes[2]
-    marks = (node.store / "marks.json").read_text()
     value = raise_counter(cluster)
     cluster.kill()
     if loss == "the log":
         shutil.rmtree(node.store / "raft")
     else:
-        (node.store / "marks.json").write_text(marks)  # as if it had crashed within a second of the commit
+        (node.store / "marks.json").unlink()
     for _ in range(2):
         node.start()
         for database in "config", "mha":
@@ -161,6 +198,18 @@ def test_a_leader_shows_no_commit_that_its_own_disk_lacks():
             with pytest.raises(psycopg2.errors.CannotConnectNow, match="not on its disk"):
                 leader.rows()
         cluster.wait_same()
+
+
+def test_a_sole_voter_with_a_full_disk_serves_stale_reads():
+    with store_cluster(1, profile="default") as cluster, own_disk(cluster.nodes[0].store) as disk:
+        [node] = cluster.form()
+        fill(disk)
+        cluster.write("second")
+        cluster.wait_same()
+        node.kill()
+        (disk / "ballast").unlink()
+        node.start()
+        assert node.rows() == cluster.written
 
 
 def test_an_embedded_store_shows_its_last_commit_at_once(tmp_path):
