@@ -378,6 +378,8 @@ typedef struct mha_rows {
  * each call equals the table at that call's revision: no change is lost or repeated, whatever happens to connections and leaders.
  * after: 0 to begin with MHA_ROWS_RESET, or the revision of an earlier call to go on behind it. MHA_ROWS_RESET also comes
  * whenever the history cannot bridge a gap, as after a schema change, a restore or a very large transaction.
+ * Without a leader, the first MHA_ROWS_RESET comes from the node's copy, and later commits follow once there is one.
+ * MHA_ENOLEADER: there is none, and the copy lacks the table or the privilege, or cannot be read.
  * cb runs as for mha_subscribe, and the watch keeps one connection. MHA_ENOTFOUND: there is no such table with a history.
  * MHA_ESQL with SQLSTATE 42501: the user may not read it. *ret: returned, free with mha_unsubscribe, also after MHA_ROWS_ENDED. */
 typedef void (*mha_rows_cb)(void *arg, const mha_rows *rows);

@@ -1,6 +1,7 @@
 #include "store/client/subscription.h"
 
 #include "core/base/clock.h"
+#include "core/base/try.h"
 #include "store/node/node_identity.h"
 
 #include <errno.h>
@@ -177,20 +178,26 @@ static void note_profile(struct mha_subscription *s, const PGresult *node)
 		s->election_ms = (int64_t)ELECTION * latency_ms;
 }
 
+int subscription_has_leader(struct mha_subscription *s, int64_t deadline_ms, bool *ret)
+{
+	PGresult *res = nullptr;
+
+	TRY(subscription_do(s, "SHOW mha.node", deadline_ms, &res));
+	int column = PQfnumber(res, "leader_id");
+	*ret = column >= 0 && PQntuples(res) == 1 && strcmp(PQgetvalue(res, 0, column), "0") != 0;
+	note_profile(s, res);
+	PQclear(res);
+	return MHA_OK;
+}
+
 /* Does the host answer, and does it know a leader? *lone_ms: since when it does not; 0: it does. */
 static bool ping(struct mha_subscription *s, int64_t *lone_ms)
 {
 	int64_t now = clock_now_ms();
-	PGresult *res = NULL;
-	int column;
 	bool has_leader;
 
-	if (subscription_do(s, "SHOW mha.node", now + PING_LIMIT_MS, &res) != MHA_OK)
+	if (subscription_has_leader(s, now + PING_LIMIT_MS, &has_leader) != MHA_OK)
 		return false;
-	column = PQfnumber(res, "leader_id");
-	has_leader = column >= 0 && PQntuples(res) == 1 && strcmp(PQgetvalue(res, 0, column), "0") != 0;
-	note_profile(s, res);
-	PQclear(res);
 	if (has_leader)
 		*lone_ms = 0;
 	else if (*lone_ms == 0)

@@ -62,6 +62,9 @@ int subscription_start(struct mha_subscription *s, struct mha *m, mha_subscripti
 /* One statement on its session, whoever else uses that. *ret (may be NULL): returned, PQclear. */
 int subscription_do(struct mha_subscription *s, const char *sql, int64_t deadline_ms, PGresult **ret) MUST_USE;
 
+/* Asks the session's node whether it knows a leader. */
+int subscription_has_leader(struct mha_subscription *s, int64_t deadline_ms, bool *ret) MUST_USE;
+
 /* In limit_ms, or sooner if the application must be told of lost roles by then. */
 int64_t subscription_deadline(const struct mha_subscription *s, int64_t limit_ms);
 

@@ -22,6 +22,7 @@
 struct row_watch {
 	struct mha_subscription subscription; /* first: it is freed as one */
 	mha_rows_cb cb;
+	bool has_rows; /* the application has had some, which a node's copy might be older than */
 	bool is_postgresql;
 	struct sqltype types[COLUMN_MAX_COUNT]; /* of the columns in that dialect; else zero */
 };
@@ -59,6 +60,7 @@ static void delivery_done(struct delivery *d)
 static void tell(struct mha_subscription *s, const mha_rows *rows)
 {
 	s->last = rows->revision;
+	((struct row_watch *)s)->has_rows = true;
 	if (!subscription_is_ending(s))
 		((struct row_watch *)s)->cb(s->arg, rows);
 }
@@ -150,7 +152,7 @@ static int read_dialect(struct mha_subscription *s, int64_t deadline_ms)
 	TRY(subscription_do(s, "SHOW " SETTING_DIALECT, deadline_ms, &pg));
 	pthread_mutex_lock(&s->mha->lock);
 	const char *chosen = json_string_value(json_object_get(s->mha->settings, SETTING_DIALECT));
-	w->is_postgresql = strcasecmp(chosen != nullptr ? chosen : PQgetvalue(pg, 0, 0), "postgresql") == 0;
+	w->is_postgresql = strcasecmp(chosen != nullptr ? chosen : PQgetvalue(pg, 0, 0), "sqlite") != 0;
 	pthread_mutex_unlock(&s->mha->lock);
 	PQclear(pg);
 	return MHA_OK;
@@ -240,6 +242,41 @@ static int load(struct mha_subscription *s)
 	if (rc == MHA_OK)
 		tell_table(s, revision, rows);
 	mha_result_free(rows);
+	return rc;
+}
+
+/* Stale reads cannot share a snapshot. But they never go back, so the rows belong to a revision that is read before and after.
+ */
+static int load_copy(struct mha_subscription *s, int64_t deadline_ms)
+{
+	int64_t before, after;
+	mha_result *rows = nullptr;
+
+	TRY(read_revision(s, deadline_ms, &before));
+	TRY(read_types(s, deadline_ms));
+	TRY(query(s, "SELECT * FROM \"%w\"", deadline_ms, &rows));
+	int rc = read_revision(s, deadline_ms, &after);
+	if (rc == MHA_OK && after == before)
+		tell_table(s, before, rows);
+	mha_result_free(rows);
+	return rc;
+}
+
+static int check_table(struct mha_subscription *s, int64_t deadline_ms)
+{
+	int64_t revision;
+
+	return read_revision(s, deadline_ms, &revision);
+}
+
+/* Runs step with stale reads. */
+static int on_copy(struct mha_subscription *s, int (*step)(struct mha_subscription *s, int64_t deadline_ms),
+                   int64_t deadline_ms)
+{
+	TRY(subscription_do(s, "SET mha.read_consistency = 'stale'", deadline_ms, nullptr));
+	int rc = step(s, deadline_ms);
+	if (!s->session->is_broken)
+		TRY(subscription_do(s, "SET mha.read_consistency = 'linearizable'", deadline_ms, nullptr));
 	return rc;
 }
 
@@ -361,22 +398,58 @@ static void tell_commit(struct mha_subscription *s, const json_t *changes)
 
 /* --- the feed --- */
 
+/* A node's copy may lack a new table or privilege, so only a leader can refuse the watch. */
+static int check_first(struct mha_subscription *s, int64_t deadline_ms)
+{
+	bool has_leader;
+
+	TRY(subscription_has_leader(s, deadline_ms, &has_leader));
+	if (has_leader)
+		return check_table(s, deadline_ms);
+
+	int rc = on_copy(s, check_table, deadline_ms);
+	if (rc == MHA_OK || s->session->is_broken)
+		return rc;
+
+	AUTO(free_local) char *cause = mem_strdup(mha_errmsg());
+	rc = check_table(s, deadline_ms);
+	if (rc == MHA_ENOLEADER || rc == MHA_EAMBIGUOUS)
+		return fail(MHA_ENOLEADER, "the store has no leader, and the watch cannot start from the node's copy: %s",
+		            cause);
+	return rc;
+}
+
 /* In the sqlite dialect, SELECT * shows the values as they are stored. */
 static int attach(struct mha_subscription *s, int64_t deadline_ms)
 {
-	int64_t revision;
-
 	if (!s->is_begun)
 		TRY(read_dialect(s, deadline_ms));
 	TRY(subscription_do(s, "SET " SETTING_DIALECT " = 'sqlite'", deadline_ms, nullptr));
 	if (!s->is_begun)
-		TRY(read_revision(s, deadline_ms, &revision));
+		TRY(check_first(s, deadline_ms));
 	s->is_begun = true;
 	return MHA_OK;
 }
 
+/* A booting service gets its first rows from the node's copy. If that fails, it waits for a leader like any other. */
+static int load_without_leader(struct mha_subscription *s)
+{
+	bool has_leader;
+
+	TRY(subscription_has_leader(s, clock_now_ms() + CALL_MS, &has_leader));
+	if (has_leader)
+		return MHA_OK;
+
+	int rc = on_copy(s, load_copy, clock_now_ms() + LOAD_MS);
+	if (s->session->is_broken)
+		return rc;
+	return subscription_do(s, "SET " SETTING_DIALECT " = 'sqlite'", clock_now_ms() + CALL_MS, nullptr); /* see read_types */
+}
+
 static int start(struct mha_subscription *s)
 {
+	if (!((struct row_watch *)s)->has_rows)
+		TRY(load_without_leader(s));
 	if (s->last == 0)
 		TRY(load(s));
 	else /* if they have changed since that revision, the watch says so */
@@ -425,7 +498,9 @@ int mha_watch_rows(mha *m, const char *table, int64_t after, mha_rows_cb cb, voi
 		return fail(MHA_EINVAL, "invalid revision: use 0, or one that the callback has had");
 
 	w = mem_alloc(sizeof(*w));
-	*w = (struct row_watch){{.feed = &rows, .arg = arg, .last = after, .commit = json_array()}, .cb = cb};
+	*w = (struct row_watch){{.feed = &rows, .arg = arg, .last = after, .commit = json_array()},
+	                        .cb = cb,
+	                        .has_rows = after != 0};
 	STR_COPY(w->subscription.table, table);
 	return subscription_start(&w->subscription, m, ret);
 }

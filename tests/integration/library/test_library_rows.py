@@ -184,3 +184,30 @@ def test_a_cache_survives_the_loss_of_each_node():
                     wait_for(lambda n=n: n.state() == "ok", "the node to vote")
                     cache.wait_equal(db)
             assert cache.kinds() == [mha.ROWS_RESET] + [mha.ROWS_CHANGED] * 3
+
+
+@pytest.mark.parametrize("dialect", ["postgresql", pytest.param("sqlite", marks=pytest.mark.long)])
+def test_a_watch_starts_from_the_copy_of_a_node_without_a_leader(dialect):
+    with store_cluster(3) as cluster:
+        lone = cluster.form()[2]
+        leader_of(cluster.nodes).do("ALTER TABLE t ENABLE HISTORY")
+        cluster.write("second")
+        cluster.wait_same()
+        lone.kill()
+        cluster.write("missed")
+        cluster.kill()
+        lone.start()
+        with mha.connect(f"hosts={lone.address}:{lone.port} user=app timeout=2000") as db:
+            db.execute(f"SET mha.dialect = '{dialect}'")
+            with pytest.raises(mha.Error, match='no leader.*"unknown" does not exist') as refusal:
+                Cache(db, "unknown")
+            assert refusal.value.code == 4  # MHA_ENOLEADER
+            with Cache(db) as cache:
+                wait_for(lambda: cache.calls, "the rows of the copy")
+                assert sorted(cache.rows) == [repr(("first",)), repr(("second",))]
+                for n in cluster.nodes[:2]:
+                    n.start()
+                cluster.write("later")
+                wait_for(lambda: len(cache.rows) >= 4, "the later commits")
+                assert sorted(cache.rows) == sorted(repr((v,)) for v in cluster.written)
+            assert cache.kinds() == [mha.ROWS_RESET, mha.ROWS_CHANGED, mha.ROWS_CHANGED]
