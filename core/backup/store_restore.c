@@ -127,10 +127,19 @@ static void disconnected(void *, const char *reason)
 	log_debug("backup", "lost the session of a restore: %s", reason);
 }
 
+/* An attempt that is repeated warns again. */
+static void warned(void *, const char *text)
+{
+	struct repo_subject *s = repo_subject("");
+
+	if (strstr(s->state.job.record.error, text) == NULL)
+		repo_steps_warn(s, text);
+}
+
 /* Repeat it until it has an outcome. */
 static enum step_outcome call(const char *sql, struct err *e)
 {
-	static const struct store_handlers handlers = {.disconnected = disconnected};
+	static const struct store_handlers handlers = {.disconnected = disconnected, .warned = warned};
 
 	if (job.session == NULL)
 		job.session = store_session_new(this_node->loop, this_node->config, "mha", &handlers);

@@ -174,10 +174,15 @@ static void drop(struct store_session *s, const char *reason)
 		s->h.disconnected(s->h.arg, why);
 }
 
-static void on_notice(void *arg, const char *message)
+/* libpq would print it. */
+static void on_notice(void *arg, const PGresult *notice)
 {
-	(void)arg;
-	(void)message; /* libpq would print it */
+	const struct store_session *s = arg;
+	const char *sqlstate = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
+	const char *text = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+
+	if (s->h.warned != NULL && sqlstate != NULL && text != NULL && strcmp(sqlstate, "01000") == 0)
+		s->h.warned(s->h.arg, text);
 }
 
 static void begin_connect(struct store_session *s)
@@ -191,7 +196,7 @@ static void begin_connect(struct store_session *s)
 		retry_later(s);
 		return;
 	}
-	PQsetNoticeProcessor(s->conn, on_notice, NULL);
+	PQsetNoticeReceiver(s->conn, on_notice, s);
 	s->state = SESSION_CONNECTING;
 	uv_timer_start(&s->retry, on_retry, CONNECT_DEADLINE_MS, 0);
 	watch(s, UV_WRITABLE);

@@ -19,6 +19,7 @@ struct store_handlers {
 	void (*connected)(void *arg);                        /* also after each reconnect: LISTEN again */
 	void (*disconnected)(void *arg, const char *reason); /* after every pending statement was answered */
 	void (*notify)(void *arg, const char *channel, const char *payload);
+	void (*warned)(void *arg, const char *text); /* by a statement; may be NULL */
 };
 
 enum store_outcome {

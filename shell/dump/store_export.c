@@ -5,11 +5,13 @@
 #include "core/base/try.h"
 #include "core/sql/lease_terms.h"
 #include "core/sql/own_functions.h"
+#include "core/sql/revocation.h"
 #include "shell/dump/store_download.h"
 #include "shell/dump/store_fetch.h"
 #include "shell/dump/store_script.h"
 #include "shell/term/program.h"
 #include "store/frontend/function/function.h"
+#include "store/frontend/text/grant.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -176,6 +178,25 @@ static int drop_histories(sqlite3 *db, struct err *e)
 	return sql.len > 0 ? script_exec(db, sql.data, e) : ERR_OK;
 }
 
+static void without_grants_function(sqlite3_context *ctx, int, sqlite3_value **args)
+{
+	struct buf text = {};
+
+	grant_strip(&text, (const char *)sqlite3_value_text(args[0]));
+	sqlite3_result_text(ctx, text.data, -1, free);
+}
+
+static int drop_grants(sqlite3 *db, struct err *e)
+{
+	sqlite3_create_function(db, "without_grants", 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, NULL, without_grants_function, NULL,
+	                        NULL);
+	return script_exec(db,
+	                   "DROP TABLE IF EXISTS " REVOCATION_TABLE "; PRAGMA writable_schema = ON;"
+	                   "UPDATE sqlite_schema SET sql = without_grants(sql) WHERE instr(sql, '\"" GRANT_MEMBER "\"');"
+	                   "PRAGMA writable_schema = RESET",
+	                   e);
+}
+
 /* VACUUM removes what deleted rows have left in a backup's pages. With our patch of SQLite, it keeps the rowids. */
 static int make_copy(struct shell *sh, const struct options *o, const char *backup, const char *path, struct err *e)
 {
@@ -189,6 +210,8 @@ static int make_copy(struct shell *sh, const struct options *o, const char *back
 		rc = err_set(e, ERR_IO, "%s", sqlite3_errmsg(db));
 	if (rc == ERR_OK && backup != NULL)
 		rc = drop_histories(db, e);
+	if (rc == ERR_OK && backup != NULL)
+		rc = drop_grants(db, e);
 	if (rc == ERR_OK)
 		rc = backup != NULL ? script_exec(db, tidy, e) : fetch_database(sh, o, db, e);
 	if (rc == ERR_OK)

@@ -1,9 +1,11 @@
 /* All rows come from one SELECT, which sees one snapshot: a transaction would hold the store's only writer slot. */
 #include "shell/dump/store_fetch.h"
 
+#include "core/base/try.h"
 #include "shell/client/progress.h"
 #include "shell/client/sql_connection.h"
 #include "shell/dump/store_script.h"
+#include "store/frontend/text/grant.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -48,7 +50,10 @@ static int create_objects(struct fetch *f, bool are_tables, struct err *e)
 		if (are_tables &&
 		    sqlite3_table_column_metadata(f->to, "main", name, NULL, NULL, NULL, NULL, NULL, NULL) == SQLITE_OK)
 			continue;
-		if (script_exec(f->to, PQgetvalue(f->schema, i, 2) + 1, e) != ERR_OK)
+
+		AUTO(buf_done) struct buf sql = {};
+		grant_strip(&sql, PQgetvalue(f->schema, i, 2) + 1);
+		if (script_exec(f->to, sql.data, e) != ERR_OK)
 			return err_wrap(e, "%s", name);
 	}
 	return ERR_OK;

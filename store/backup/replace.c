@@ -3,6 +3,7 @@
 #include "core/base/try.h"
 #include "core/sql/lease_terms.h"
 #include "core/sql/own_functions.h"
+#include "core/sql/revocation.h"
 #include "store/backup/backup_extract.h"
 #include "store/backup/backup_source.h"
 #include "store/dq/names.h"
@@ -30,7 +31,7 @@ static const char objects_sql[] =
         " FROM sqlite_schema s LEFT JOIN pragma_table_list(s.name) t ON s.type = 'table'"
         " WHERE s.type <> 'index' AND s.name <> 'sqlite_sequence'"
         " AND NOT (s.type = 'table' AND s.name IN ('mha_change', '" REPLACE_RECEIPT "'))"
-        " AND s.name NOT IN ('" LEASE_TABLE "', '" LEASE_TOKEN_TABLE "')"
+        " AND s.name NOT IN ('" LEASE_TABLE "', '" LEASE_TOKEN_TABLE "', '" REVOCATION_TABLE "')"
         " ORDER BY s.type = 'table', s.rootpage > 0";
 
 struct plan {
@@ -110,6 +111,38 @@ static int visit_objects(struct plan *p, sqlite3 *db, int (*visit)(struct plan *
 	return ERR_OK;
 }
 
+static bool has_no_revocation_since(const struct backup_db *backup, const struct backup_db *present)
+{
+	static const char sql[] = "SELECT mark FROM " REVOCATION_TABLE;
+	int64_t mark = backup_db_number(backup, sql, 0);
+
+	return mark != 0 && mark == backup_db_number(present, sql, 0);
+}
+
+/* Lists the tables and views that have privileges in `db`, and do not exist in `other`. */
+static int list_granted(sqlite3 *db, sqlite3 *other, struct buf *names, struct err *e)
+{
+	static const char list[] =
+	        "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') AND sql <> without_grants(sql)";
+	static const char find[] = "SELECT 1 FROM sqlite_schema WHERE type IN ('table', 'view') AND name = ? COLLATE NOCASE";
+	AUTO(sqlite3_finalize_local) sqlite3_stmt *object = NULL, *twin = NULL;
+	int step;
+
+	if (sqlite3_prepare_v2(db, list, -1, &object, NULL) != SQLITE_OK)
+		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
+	if (sqlite3_prepare_v2(other, find, -1, &twin, NULL) != SQLITE_OK)
+		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(other));
+	while ((step = sqlite3_step(object)) == SQLITE_ROW) {
+		sqlite3_bind_text(twin, 1, text_of(object, 0), -1, SQLITE_TRANSIENT);
+		if (sqlite3_step(twin) != SQLITE_ROW)
+			names_add(names, text_of(object, 0));
+		sqlite3_reset(twin);
+	}
+	if (step != SQLITE_DONE)
+		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
+	return ERR_OK;
+}
+
 int replace_begin(struct replace *r, const char *earlier_id, struct err *e)
 {
 	int64_t count = 0, mode;
@@ -137,12 +170,16 @@ static int load(struct replace *r, const char *path, struct err *e)
 
 	TRY(backup_extract_open(path, &p.backup, e));
 	TRY(backup_source_pin(r->node, "config", &p.present, e));
-	names_add_all(&p.ignored, "mha_change\0" REPLACE_RECEIPT "\0");
+	names_add_all(&p.ignored, "mha_change\0" REPLACE_RECEIPT "\0" REVOCATION_TABLE "\0");
 	names_add_all(&p.ignored, LEASE_TABLE "\0" LEASE_TOKEN_TABLE "\0"); /* their holders are still running */
 	TRY(visit_objects(&p, p.backup.db, note_definition, e));
 	TRY(visit_objects(&p, p.present.db, keep_or_drop, e));
 
-	const struct restore_kept kept = {&p.present, p.compared.data, p.ignored.data, r->keep_grants};
+	const struct restore_kept kept = {&p.present, p.compared.data, p.ignored.data, r->keep_grants,
+	                                  has_no_revocation_since(&p.backup, &p.present)};
+	TRY(list_granted(p.present.db, p.backup.db, &r->removed_granted, e));
+	if (!kept.returns_grants)
+		TRY(list_granted(p.backup.db, p.present.db, &r->returned_bare, e));
 	TRY(restore_load_over(&p.backup, &kept, r->to, &r->progress, e));
 	if (p.present.source->has_failed) /* its rows would have counted as missing */
 		return err_set(e, ERR_IO, "the present data became unreadable");
@@ -169,4 +206,6 @@ void replace_done(struct replace *r)
 {
 	dq_sync_free(r->to);
 	buf_done(&r->tables);
+	buf_done(&r->removed_granted);
+	buf_done(&r->returned_bare);
 }

@@ -22,6 +22,9 @@ struct replace {
 	struct buf tables;     /* the users' tables and views, old and new (store/dq/names.h) */
 	bool stores_functions; /* the backup's schema needs STORED_FUNCTIONS_SCHEMA */
 	bool has_history;      /* likewise HISTORY_SCHEMA */
+
+	struct buf removed_granted; /* the tables that have privileges, and that the backup lacks */
+	struct buf returned_bare;   /* those that come back without the privileges that they have in the backup */
 };
 
 /* ERR_EXISTS: the transaction earlier_id has committed. After ERR_OK it never will. */

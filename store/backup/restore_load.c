@@ -279,6 +279,8 @@ static int create_with_present_grants(struct load *l, const char *name, const ch
 	step = sqlite3_step(st);
 	if (step != SQLITE_ROW && step != SQLITE_DONE)
 		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(present));
+	if (step == SQLITE_DONE && l->kept.returns_grants)
+		return dq_sync_exec(l->to, sql, NULL, 0, l->e);
 	l->kept.keep_grants(&text, sql, step == SQLITE_ROW ? (const char *)sqlite3_column_text(st, 0) : NULL);
 	return dq_sync_exec(l->to, text.data, NULL, 0, l->e);
 }

@@ -28,6 +28,7 @@ struct restore_kept {
 	const char *compared;            /* rowid tables that are defined as in the backup: only rows that differ are written */
 	const char *ignored;
 	restore_keep_grants *keep_grants;
+	bool returns_grants; /* a table that does not exist at present keeps those of the backup */
 };
 
 /* restore_load inside the caller's transaction, which must have begun after RESTORE_LOAD_PRAGMAS. */

@@ -3,6 +3,7 @@
 #include "core/base/object.h"
 #include "core/base/try.h"
 #include "core/sql/token.h"
+#include "core/sql/revocation.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/text/ddl.h"
@@ -338,13 +339,34 @@ static bool list_changed_grants(sqlite3_context *ctx, const char *argument, json
 	return true;
 }
 
+/* A REVOKE counts even if it changes nothing: it may be meant for a table that a restore has removed. */
+static bool mark_revocation(sqlite3_context *ctx, const char *argument)
+{
+	json_auto_t *change = json_loads(argument, 0, NULL);
+	bool is_grant = json_is_true(json_object_get(change, "is_grant"));
+	struct answer table, none;
+	long long mark;
+
+	if (!query(ctx, "SELECT 1 FROM sqlite_master WHERE name = '" REVOCATION_TABLE "' AND type = 'table'", &table))
+		return false;
+	if (is_grant && table.has_row)
+		return true;
+	if (!is_grant && !table.has_row) /* nothing has ever been granted, and the way back stays open */
+		return true;
+	if (is_grant &&
+	    !query(ctx, "CREATE TABLE " REVOCATION_TABLE " (id INTEGER PRIMARY KEY, mark INTEGER NOT NULL) STRICT", &none))
+		return false;
+	sqlite3_randomness(sizeof(mark), &mark);
+	return query_taken(ctx, sqlite3_mprintf("REPLACE INTO " REVOCATION_TABLE " VALUES (1, %lld)", mark | 1), &none);
+}
+
 static void grant_function(sqlite3_context *ctx, int, sqlite3_value **args)
 {
 	json_auto_t *changed = json_object();
-	const char *name;
+	const char *argument = (const char *)sqlite3_value_text(args[0]), *name;
 	json_t *sql;
 
-	if (!is_in_transaction(ctx) || !list_changed_grants(ctx, (const char *)sqlite3_value_text(args[0]), changed))
+	if (!is_in_transaction(ctx) || !mark_revocation(ctx, argument) || !list_changed_grants(ctx, argument, changed))
 		return;
 	json_object_foreach(changed, name, sql) {
 		if (!store_definition(ctx, name, json_string_value(sql)))

@@ -1,5 +1,5 @@
-/* SQL's changes of users and privileges, in the table that `cluster audit` shows. As for a request to the API, the row is
- * committed before the change begins, and gets its outcome afterwards. */
+/* SQL's changes of users, privileges and histories and its revocations of leases, in the table that `cluster audit` shows. As
+ * for a request to the API, the row is committed before the change begins, and gets its outcome afterwards. */
 #ifndef STORE_FRONTEND_AUDIT_H
 #define STORE_FRONTEND_AUDIT_H
 

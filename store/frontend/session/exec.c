@@ -798,7 +798,7 @@ static void bound_cb(struct session *s, const struct sqlerr *failure)
 	else if (s->cancel_text == NULL && s->op.in.st->info.grant != NULL)
 		granting_start(s, run_sql);
 	else if (s->cancel_text == NULL && feature_enables_history(s))
-		feature_require(s, HISTORY_SCHEMA, run_sql);
+		feature_switch_history(s, run_sql);
 	else if (s->cancel_text == NULL && feature_stores_functions(s))
 		feature_require(s, STORED_FUNCTIONS_SCHEMA, run_sql);
 	else

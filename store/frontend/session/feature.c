@@ -61,6 +61,32 @@ bool feature_enables_history(const struct session *s)
 	return st->has_history && history_table_of(names_first(st->info.tables)) != nullptr;
 }
 
+static void audit_history(struct session *s, const struct sqlerr *e)
+{
+	const struct statement *st = s->op.in.st;
+	json_auto_t *statements = script_statements(st->sql);
+	const char *change = "enable";
+
+	if (e != nullptr) {
+		s->granted_cb(s, e);
+		return;
+	}
+	for (size_t i = 0; i < json_array_size(statements); i++) {
+		struct words w = words_start(json_string_value(json_array_get(statements, i)), 0);
+
+		if (words_eat(&w, "DROP"))
+			change = "disable";
+	}
+	audit_begin(s, json_pack("{s:s, s:s?}", "history", change, "table", history_table_of(names_first(st->info.tables))),
+	            AUDIT_IN_TRANSACTION, s->granted_cb);
+}
+
+void feature_switch_history(struct session *s, feature_cb cb)
+{
+	s->granted_cb = cb;
+	feature_require(s, HISTORY_SCHEMA, audit_history);
+}
+
 /* --- recording a version --- */
 
 json_t *feature_answer(const json_t *request)
@@ -82,7 +108,7 @@ static void tell_client(struct session *s)
 	const struct downgrade_feature *feature = s->op.feature.feature;
 	struct sqlerr warning = SQLERR_INIT;
 
-	sqlerr_set(&warning, "01000", "%s has raised the store to schema version %d: it can no longer be downgraded to %s",
+	sqlerr_set(&warning, "01000", "%s needs schema version %d: the store can no longer be downgraded to %s",
 	           feature->description, feature->version, DOWNGRADE_RELEASE);
 	log_warn("store", "%s", warning.text);
 	settings_warn(&s->settings, &warning, &s->out);

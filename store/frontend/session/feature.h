@@ -25,6 +25,9 @@ struct feature_use {
 
 [[nodiscard]] bool feature_enables_history(const struct session *s); /* likewise HISTORY_SCHEMA */
 
+/* For such a statement: feature_require, and then its row in the audit log. */
+void feature_switch_history(struct session *s, feature_cb cb);
+
 /* Record the version, unless that has been done, and tell the client. 55000: a node does not confirm that it knows the feature.
  * cb comes once and later, unless the session's operation ends first. */
 void feature_require(struct session *s, int version, feature_cb cb);

@@ -59,9 +59,19 @@ static int check_ttl(const struct session *s, const struct lease_call *call, str
 	return ERR_SQL;
 }
 
-static int read_call(struct session *s, struct lease_call *call, struct sqlerr *e)
+/* The session's privileges on tables are as of the last reading of the users, and a REVOKE since then is a schema change. */
+static void refresh_privileges(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
 {
-	TRY(lease_syntax_read(s->op.in.st, s->op.in.params, s->op.in.param_count, call, e));
+	bool goes_by_tables = s->is_role && s->right < RIGHT_READWRITE && s->op.lease.call.verb != LEASE_LIST;
+
+	if (goes_by_tables && s->f->roles != nullptr && !role_has_current_privileges(s))
+		role_read(s, cb);
+	else
+		cb(s, nullptr);
+}
+
+static int check_call(const struct session *s, const struct lease_call *call, struct sqlerr *e)
+{
 	TRY(check_right(s, call->verb, e));
 	TRY(check_transaction(s, call->verb, e));
 	return check_ttl(s, call, e);
@@ -73,6 +83,7 @@ static void set_params(struct session *s)
 
 	op->params[LEASE_PARAM_NAME] = dq_param_text(op->call.name);
 	op->params[LEASE_PARAM_USER] = dq_param_text(s->user);
+	op->params[LEASE_PARAM_USER_ID] = dq_param_integer(s->is_role ? s->role_id : 0);
 	op->params[LEASE_PARAM_TOKEN] = dq_param_integer(op->call.token);
 	op->params[LEASE_PARAM_VERB] = dq_param_integer(op->call.verb);
 	op->params[LEASE_PARAM_HOLDER] = dq_param_text(op->call.holder);
@@ -118,6 +129,18 @@ static void require(struct session *s)
 
 static void ask(struct session *s, const struct sqlerr *e);
 
+static void confirm_renewal(struct session *s, const struct sqlerr *failure)
+{
+	struct sqlerr e;
+
+	if (failure != nullptr)
+		exec_finish(s, failure);
+	else if (check_right(s, LEASE_RENEW, &e) != ERR_OK)
+		exec_finish(s, &e);
+	else
+		local_finish(s, "CALL");
+}
+
 static void answer_cb(void *arg, const struct work_result *r)
 {
 	struct session *s = arg;
@@ -130,6 +153,10 @@ static void answer_cb(void *arg, const struct work_result *r)
 	}
 	if (r->error != nullptr) {
 		exec_fail_work(s, r);
+		return;
+	}
+	if (s->op.lease.call.verb == LEASE_RENEW) {
+		refresh_privileges(s, confirm_renewal); /* the answer came behind the leader's news of schema changes */
 		return;
 	}
 	for (size_t i = 0; i < r->row_count; i++) {
@@ -178,20 +205,40 @@ static void acquire(struct session *s)
 	feature_require(s, LEASES_SCHEMA, ask);
 }
 
-bool lease_run(struct session *s)
+static void revoke_lease(struct session *s)
 {
-	struct lease_call *call = &s->op.lease.call;
+	audit_begin(s, json_pack("{s:s, s:s}", "procedure", "mha_lease_revoke", "name", s->op.lease.call.name), AUDIT_IMMEDIATE,
+	            ask);
+}
+
+static void start(struct session *s, const struct sqlerr *failure)
+{
+	const struct lease_call *call = &s->op.lease.call;
 	struct sqlerr e;
 
-	if (!lease_syntax_is_call(s->op.in.st))
-		return false;
-	if (read_call(s, call, &e) != ERR_OK)
+	if (failure != nullptr)
+		exec_finish(s, failure);
+	else if (check_call(s, call, &e) != ERR_OK)
 		exec_finish(s, &e);
 	else if (call->verb == LEASE_REQUIRE)
 		require(s);
 	else if (call->verb == LEASE_ACQUIRE)
 		acquire(s);
+	else if (call->verb == LEASE_REVOKE)
+		revoke_lease(s);
 	else
 		ask(s, nullptr);
+}
+
+bool lease_run(struct session *s)
+{
+	struct sqlerr e;
+
+	if (!lease_syntax_is_call(s->op.in.st))
+		return false;
+	if (lease_syntax_read(s->op.in.st, s->op.in.params, s->op.in.param_count, &s->op.lease.call, &e) != ERR_OK)
+		exec_finish(s, &e);
+	else
+		refresh_privileges(s, start);
 	return true;
 }

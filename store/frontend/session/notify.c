@@ -1,5 +1,6 @@
 #include "store/frontend/session/notify.h"
 
+#include "core/sql/lease_terms.h"
 #include "store/db/writer_log.h"
 #include "store/dq/names.h"
 #include "store/frontend/pg/messages.h"
@@ -22,11 +23,17 @@ static bool is_table_channel(const char *channel)
 	return strncmp(channel, NOTIFY_TABLE, strlen(NOTIFY_TABLE)) == 0 && channel[strlen(NOTIFY_TABLE)] != '\0';
 }
 
+/* Any user can list the leases, and so may know that they have changed. */
+static bool may_hear_of(const struct session *s, const char *table)
+{
+	return strcasecmp(table, LEASE_TABLE) == 0 || right_may_read(s, table);
+}
+
 /* "table:*" is open to all, and leaves out the tables that the session may not read. */
 static bool may_listen(const struct session *s, const char *channel)
 {
 	return !is_table_channel(channel) || strcmp(channel, NOTIFY_TABLE "*") == 0 ||
-	       right_may_read(s, channel + strlen(NOTIFY_TABLE));
+	       may_hear_of(s, channel + strlen(NOTIFY_TABLE));
 }
 
 static bool is_event_channel(const char *channel)
@@ -219,7 +226,7 @@ static void add_or_hold(struct session *s, uint64_t revision, const char *table)
 	struct buf *held = &s->listening.held;
 
 	if (held->len == 0 && (right_reads_all(s) || role_has_current_privileges(s))) {
-		if (right_may_read(s, table))
+		if (may_hear_of(s, table))
 			add_table(s, revision, table);
 		return;
 	}
@@ -240,7 +247,7 @@ static void release_held(struct session *s)
 		uint64_t revision;
 
 		memcpy(&revision, held->data + at, sizeof(revision));
-		if (right_may_read(s, table))
+		if (may_hear_of(s, table))
 			add_table(s, revision, table);
 		at += sizeof(revision) + strlen(table) + 1;
 	}

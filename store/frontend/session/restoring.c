@@ -1,8 +1,10 @@
 #include "store/frontend/session/restoring.h"
 
+#include "core/base/log.h"
 #include "store/backup/backup_extract.h"
 #include "store/backup/replace.h"
 #include "store/db/writer_log.h"
+#include "store/dq/names.h"
 #include "store/frontend/session/feature.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/session.h"
@@ -12,6 +14,8 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define LISTED_BYTES 120 /* of the names in a warning: a job's result has room for two of them */
 
 enum procedure { NONE, BEGIN, LOAD, COMMIT, FORGET, EXTRACT, PROCEDURE_COUNT };
 
@@ -87,6 +91,27 @@ static void thread_cb(uv_work_t *request)
 	r->error.code = (enum err_code)work(r, &r->error);
 }
 
+static void warn_of_tables(struct session *s, const char *fact, const char *tables)
+{
+	AUTO(buf_done) struct buf list = {};
+	struct sqlerr warning = SQLERR_INIT;
+	size_t left = 0;
+
+	for (const char *name = names_first(tables); name != NULL; name = names_next(name)) {
+		log_warn("restore", "%s: \"%s\"", fact, name);
+		if (list.len > 0 && list.len + strlen(name) > LISTED_BYTES)
+			left++;
+		else
+			buf_printf(&list, "%s\"%s\"", list.len > 0 ? ", " : "", name);
+	}
+	if (list.len == 0)
+		return;
+	if (left > 0)
+		buf_printf(&list, " and %zu more (see the leader's log)", left);
+	sqlerr_set(&warning, "01000", "%s: %s", fact, list.data);
+	settings_warn(&s->settings, &warning, &s->out);
+}
+
 /* Records each feature that the backup uses. */
 static void loaded_cb(struct session *s, const struct sqlerr *e)
 {
@@ -101,6 +126,9 @@ static void loaded_cb(struct session *s, const struct sqlerr *e)
 		backup->has_history = false;
 		feature_require(s, HISTORY_SCHEMA, loaded_cb);
 	} else {
+		warn_of_tables(s, "tables that are removed with their privileges", backup->removed_granted.data);
+		warn_of_tables(s, "tables that come back without privileges, because of a REVOKE since the backup",
+		               backup->returned_bare.data);
 		local_finish(s, "CALL");
 	}
 }

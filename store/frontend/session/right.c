@@ -2,6 +2,7 @@
 
 #include "core/base/try.h"
 #include "core/sql/client_commit.h"
+#include "core/sql/lease_terms.h"
 #include "store/db/writer_log.h"
 #include "store/dq/names.h"
 #include "store/frontend/session/session.h"
@@ -132,6 +133,8 @@ static int check_need(const struct session *s, const struct statement *st, const
 	if (need->is_grantable)
 		return refuse_table(s, need->table, missing, e);
 	sqlerr_set(e, "42501", "permission denied for table %s: it requires a privilege on the database", need->table);
+	if (strcmp(need->table, LEASE_TABLE) == 0)
+		sqlerr_hint(e, "Any user can CALL mha_lease_list().");
 	return ERR_SQL;
 }
 

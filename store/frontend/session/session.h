@@ -121,7 +121,7 @@ struct session {
 	struct activity activity;
 	struct advisory advisory;
 	struct audit_entry *audit;                                     /* those without an outcome, the newest first */
-	void (*granted_cb)(struct session *s, const struct sqlerr *e); /* granting.c */
+	void (*granted_cb)(struct session *s, const struct sqlerr *e); /* granting.c, feature.c */
 	struct buf own_sql;                                            /* op.sql, if right.c or granting.c has written it */
 	struct channels channels;
 	struct listening listening;

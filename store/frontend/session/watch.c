@@ -1,6 +1,7 @@
 #include "store/frontend/session/watch.h"
 
 #include "core/base/clock.h"
+#include "core/sql/lease_terms.h"
 #include "store/dq/dq_sync.h"
 #include "store/dq/names.h"
 #include "store/frontend/session/local.h"
@@ -404,7 +405,10 @@ static void add_watcher(struct session *s, const struct sqlerr *failure)
 static int refuse_table(const char *table, struct sqlerr *e)
 {
 	sqlerr_set(e, "42P01", "table \"%s\" does not exist or has no history", table);
-	sqlerr_hint(e, "Turn it on with ALTER TABLE ... ENABLE HISTORY.");
+	if (strcasecmp(table, LEASE_TABLE) == 0)
+		sqlerr_hint(e, "LISTEN \"table:" LEASE_TABLE "\", and CALL mha_lease_list() after each notification.");
+	else
+		sqlerr_hint(e, "Turn it on with ALTER TABLE ... ENABLE HISTORY.");
 	return ERR_SQL;
 }
 

@@ -7,8 +7,8 @@
 
 INSERT INTO pg_catalog.mha_new SELECT oid FROM pg_catalog.mha_object WHERE tbl IN pg_catalog.mha_outdated;
 
--- The leases and histories are no part of the applications' schema, which tools dump, compare and drop.
-DELETE FROM pg_catalog.mha_object WHERE oid IN pg_catalog.mha_new AND +kind = 'table' AND (name IN ('mha_lease', 'mha_lease_token') OR name GLOB 'mha_history_*');
+-- The leases, revocations and histories are no part of the applications' schema, which tools dump, compare and drop.
+DELETE FROM pg_catalog.mha_object WHERE oid IN pg_catalog.mha_new AND +kind = 'table' AND (name IN ('mha_lease', 'mha_lease_token', 'mha_revocation') OR name GLOB 'mha_history_*');
 
 -- An enum, a trigger function, and a sequence that no column uses yet, is the note of a view.
 DELETE FROM pg_catalog.mha_object WHERE oid IN pg_catalog.mha_new AND +kind = 'view' AND name GLOB '_mha_function_*';

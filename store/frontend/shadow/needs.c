@@ -2,6 +2,7 @@
 
 #include "core/base/try.h"
 #include "core/sql/client_commit.h"
+#include "core/sql/lease_terms.h"
 #include "store/frontend/shadow/shadow_internal.h"
 #include "store/frontend/text/grant.h"
 #include "store/frontend/text/note.h"
@@ -123,16 +124,14 @@ unsigned needs_granted(const struct shadow *sh, const char *table, int64_t user_
 
 void needs_put_readable(struct buf *out, const struct shadow *sh, int64_t user_id)
 {
-	const char *separator = "";
-
+	quote_text(out, LEASE_TABLE);
 	for (size_t i = 0; i < sh->rows->count; i++) {
 		const struct schema_row *row = sh->rows->items[i];
 
 		if (row->grants == nullptr || (grant_of(row->grants, user_id) & PRIVILEGE_SELECT) == 0)
 			continue;
-		buf_puts(out, separator);
+		buf_puts(out, ", ");
 		quote_text(out, row->name);
-		separator = ", ";
 	}
 }
 
@@ -168,8 +167,12 @@ static void add_content(struct needs *n, const struct shadow *sh, const struct s
 		const struct schema_row *content = schema_rows_find(sh->rows, json_string_value(name));
 		if (content == nullptr)
 			continue;
-		append(n, sh, content->name, content)->privileges = PRIVILEGE_SELECT;
-		if (content->kind != SCHEMA_TABLE || content->is_virtual) /* what that one reads is not known */
+		if (is_grantable(sh, content))
+			append(n, sh, content->name, content)->privileges = PRIVILEGE_SELECT;
+
+		/* What a view or another module reads is not known, and no rows of an internal table are hidden from the index.
+		 */
+		if (!is_grantable(sh, content) || content->kind != SCHEMA_TABLE || content->is_virtual)
 			append(n, sh, row->name, nullptr)->privileges = PRIVILEGE_SELECT;
 	}
 }
@@ -185,7 +188,8 @@ static struct need *find(const struct needs *n, const char *table)
 void needs_add(struct needs *n, const struct shadow *sh, const char *table, unsigned privileges)
 {
 	/* Who may read a table may read its history. */
-	if (privileges == PRIVILEGE_SELECT && history_table_of(table) != nullptr && schema_rows_find(sh->rows, table) != nullptr)
+	if (privileges == PRIVILEGE_SELECT && history_table_of(table) != nullptr &&
+	    schema_rows_find(sh->rows, table) != nullptr)
 		table = history_table_of(table);
 
 	struct need *need = find(n, table);

@@ -43,7 +43,7 @@ void needs_done(struct needs *n);
 /* The user's privileges on a table, in the shadow's schema. */
 [[nodiscard]] unsigned needs_granted(const struct shadow *sh, const char *table, int64_t user_id);
 
-/* Appends the names of the tables that the user may read, as SQL texts with commas between them. */
+/* Appends the names of the tables that the user may read, and that of the leases, as SQL texts with commas between them. */
 void needs_put_readable(struct buf *out, const struct shadow *sh, int64_t user_id);
 
 #endif

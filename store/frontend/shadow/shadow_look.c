@@ -34,17 +34,18 @@ static bool has_object(const struct shadow *sh, const char *name)
 }
 
 /* The schema is here as well, and json_each() reads no table. */
-static bool is_everywhere(const char *table)
+static bool is_everywhere(const struct shadow *sh, const char *table)
 {
-	return strncasecmp(table, "json_", 5) == 0 || strncasecmp(table, "pragma_", 7) == 0 ||
-	       strcasecmp(table, "sqlite_master") == 0 || strcasecmp(table, "sqlite_schema") == 0;
+	if (strncasecmp(table, "json_", 5) == 0 || strncasecmp(table, "pragma_", 7) == 0)
+		return schema_rows_find(sh->rows, table) == NULL; /* a user's table can have such a name */
+	return strcasecmp(table, "sqlite_master") == 0 || strcasecmp(table, "sqlite_schema") == 0;
 }
 
 static void note_read(struct shadow *sh, const char *table, const char *database)
 {
 	if (is_catalog(database))
 		sh->reads_catalog = true;
-	else if (table != NULL && !is_everywhere(table) && (database != NULL || has_object(sh, table)))
+	else if (table != NULL && (database != NULL || has_object(sh, table)) && !is_everywhere(sh, table))
 		sh->reads_tables = true;
 	else if (table != NULL && database == NULL && catalog_is_wanted(table, strlen(table)))
 		sh->reads_catalog = true;

@@ -2,6 +2,7 @@
 
 #include "core/base/try.h"
 #include "core/sql/lease_terms.h"
+#include "core/sql/revocation.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
@@ -96,13 +97,16 @@ int admission_check_leases(const struct token *first, const char *stop, struct s
 		if (t.len < strlen(LEASE_TABLE) || !token_value(&t, name, sizeof(name)))
 			continue;
 		if (strcasecmp(name, LEASE_TABLE) == 0 || strcasecmp(name, LEASE_TOKEN_TABLE) == 0)
-			return sqlerr_set(e, "42501", "%s is reserved for the store's leases: a definition cannot name it", name);
+			return sqlerr_set(e, "42501", "%s is reserved for the store's leases: a definition cannot name it",
+			                  name);
+		if (strcasecmp(name, REVOCATION_TABLE) == 0)
+			return sqlerr_set(e, "42501", "%s is reserved for the store: a definition cannot name it", name);
 	}
 	return ERR_OK;
 }
 
-/* The same for histories. A virtual table names its own tables after itself, and a planned change evaluates its expressions where
- * HISTORY_FUNCTION exists. */
+/* The same for histories. A virtual table names its own tables after itself, and a planned change evaluates its expressions
+ * where HISTORY_FUNCTION exists. */
 int admission_check_histories(const struct token *first, const char *stop, struct sqlerr *e)
 {
 	if (!token_is_word(first, "CREATE") && !token_is_word(first, "ALTER"))
@@ -116,7 +120,8 @@ int admission_check_histories(const struct token *first, const char *stop, struc
 		bool is_function = strcasecmp(name, HISTORY_FUNCTION) == 0;
 		name[strlen(name)] = '_';
 		if (is_function || history_table_of(name) != nullptr)
-			return sqlerr_set(e, "42501", "%.*s is reserved for the histories of tables: a definition cannot name it",
+			return sqlerr_set(e, "42501",
+			                  "%.*s is reserved for the histories of tables: a definition cannot name it",
 			                  (int)strlen(name) - 1, name);
 	}
 	return ERR_OK;

@@ -62,7 +62,7 @@ static bool parse_argument(struct words *w, struct parsed *p, struct written *re
 	if (words_eat_symbol(w, '?')) {
 		if (!parse_param(w, p, ret))
 			return false;
-	} else if (w->t.kind == TOKEN_STRING || w->t.kind == TOKEN_NUMBER) {
+	} else if (w->t.kind == TOKEN_STRING || w->t.kind == TOKEN_NUMBER || token_is_word(&w->t, "NULL")) {
 		ret->literal = w->t;
 		words_next(w);
 	} else {
@@ -93,7 +93,7 @@ static int parse(const struct statement *st, const struct call_procedure *proced
 	if (parse_arguments(&w, ret))
 		return ERR_OK;
 	sqlerr_set(e, "42601", "syntax error in CALL: expected %s(%s)", procedure->name, procedure->usage);
-	sqlerr_hint(e, "Each argument is a string, a number without a sign, or a parameter.");
+	sqlerr_hint(e, "Each argument is a string, a number without a sign, NULL or a parameter.");
 	return ERR_SQL;
 }
 
@@ -183,9 +183,14 @@ int call_syntax_read(const struct statement *st, const struct call_procedure *pr
 		struct dq_value v = {.type = DQ_NULL};
 		char literal[CALL_LITERAL_SIZE];
 
-		if (written->param > 0 && written->param <= param_count)
+		bool is_null = written->param == 0 && token_is_word(&written->literal, "NULL");
+		if (written->param > 0 && written->param <= param_count) {
 			v = params[written->param - 1];
-		else if (written->param == 0 && token_value(&written->literal, literal, sizeof(literal)))
+			is_null = v.type == DQ_NULL;
+		}
+		if (is_null && i >= procedure->required_count) /* it is not given */
+			continue;
+		if (!is_null && written->param == 0 && token_value(&written->literal, literal, sizeof(literal)))
 			v = (struct dq_value){DQ_TEXT, .u.s = {literal, strlen(literal)}};
 		if (is_text(a))
 			TRY(read_text(a, &v, (char *)ret + a->offset, e));

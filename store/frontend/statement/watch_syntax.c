@@ -44,5 +44,9 @@ int watch_syntax_read(const struct statement *st, const struct dq_value *params,
                       struct sqlerr *e)
 {
 	*ret = (struct watch_call){.is_unwatch = find(st) == &procedures[UNWATCH], .revision = -1, .ordinal = -1};
-	return call_syntax_read(st, find(st), params, param_count, read_table, ret, e);
+	if (call_syntax_read(st, find(st), params, param_count, read_table, ret, e) != ERR_OK)
+		return ERR_SQL;
+	if (ret->revision < 0 && ret->ordinal >= 0)
+		return sqlerr_set(e, "22023", "an ordinal needs a revision");
+	return ERR_OK;
 }

@@ -13,18 +13,28 @@
 
 #define BATCH_MAX 256 /* rows of one transaction */
 
-enum column { COLUMN_NAME, COLUMN_HOLDER, COLUMN_USER, COLUMN_KEY, COLUMN_TOKEN, COLUMN_TTL, COLUMN_IS_REVOKED };
+enum column {
+	COLUMN_NAME,
+	COLUMN_HOLDER,
+	COLUMN_USER,
+	COLUMN_KEY,
+	COLUMN_TOKEN,
+	COLUMN_TTL,
+	COLUMN_IS_REVOKED,
+	COLUMN_USER_ID
+};
 
 static const char *const create_sql[] = {
         "CREATE TABLE IF NOT EXISTS " LEASE_TABLE " (name TEXT NOT NULL PRIMARY KEY, holder TEXT NOT NULL,"
         " user_name TEXT NOT NULL, request_key TEXT NOT NULL, token INTEGER NOT NULL, ttl_ms INTEGER NOT NULL,"
-        " is_revoked INTEGER NOT NULL) STRICT, WITHOUT ROWID",
+        " is_revoked INTEGER NOT NULL, user_id INTEGER NOT NULL) STRICT, WITHOUT ROWID",
         "CREATE TABLE IF NOT EXISTS " LEASE_TOKEN_TABLE " (id INTEGER PRIMARY KEY, token INTEGER NOT NULL) STRICT",
 };
 
 /* The row without a name has the last token. */
-static const char load_sql[] = "SELECT name, holder, user_name, request_key, token, ttl_ms, is_revoked FROM " LEASE_TABLE
-                               " UNION ALL SELECT '', '', '', '', token, 0, 0 FROM " LEASE_TOKEN_TABLE;
+static const char load_sql[] =
+        "SELECT name, holder, user_name, request_key, token, ttl_ms, is_revoked, user_id FROM " LEASE_TABLE
+        " UNION ALL SELECT '', '', '', '', token, 0, 0, 0 FROM " LEASE_TOKEN_TABLE;
 
 /* --- the memory --- */
 
@@ -138,6 +148,7 @@ static void load_row(struct lease_table *t, const struct dq_value *v)
 	l->row.token = l->stored_token = v[COLUMN_TOKEN].u.i;
 	l->row.ttl_ms = v[COLUMN_TTL].u.i;
 	l->row.is_revoked = v[COLUMN_IS_REVOKED].u.i != 0;
+	l->row.user_id = v[COLUMN_USER_ID].u.i;
 	l->may_have_row = true;
 	l->deadline_ms = clock_now_ms() + l->row.ttl_ms;
 }
@@ -248,8 +259,9 @@ static void write_row(struct lease_table *t, struct lease *l)
 	t->params[COLUMN_TOKEN] = dq_param_integer(t->written.token);
 	t->params[COLUMN_TTL] = dq_param_integer(t->written.ttl_ms);
 	t->params[COLUMN_IS_REVOKED] = dq_param_integer(t->written.is_revoked);
+	t->params[COLUMN_USER_ID] = dq_param_integer(t->written.user_id);
 	if (l->row.token != 0)
-		run(t, "REPLACE INTO " LEASE_TABLE " VALUES (?, ?, ?, ?, ?, ?, ?)", LEASE_COLUMNS);
+		run(t, "REPLACE INTO " LEASE_TABLE " VALUES (?, ?, ?, ?, ?, ?, ?, ?)", LEASE_COLUMNS);
 	else
 		run(t, "DELETE FROM " LEASE_TABLE " WHERE name = ?", 1);
 }

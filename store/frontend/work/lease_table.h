@@ -11,7 +11,7 @@
 #include <sys/queue.h>
 #include <uthash.h>
 
-#define LEASE_COLUMNS 7
+#define LEASE_COLUMNS 8
 
 struct work;
 struct works;
@@ -19,7 +19,7 @@ struct works;
 struct lease_row {
 	char name[LEASE_TEXT_SIZE], holder[LEASE_TEXT_SIZE], user[LEASE_TEXT_SIZE], key[LEASE_TEXT_SIZE];
 	int64_t token; /* 0: it is free */
-	int64_t ttl_ms;
+	int64_t ttl_ms, user_id;
 	bool is_revoked;
 };
 

@@ -113,14 +113,21 @@ void leases_explain_rollback(const struct work *tx, struct sqlerr *e)
 		sqlerr_set(e, "40001", "a lease that the transaction requires has ended: the transaction was rolled back");
 }
 
+/* A new user can have the name of a dropped one. */
+static bool is_of_user(const struct lease *l, const struct work *w)
+{
+	return strcmp(l->row.user, text(w, LEASE_PARAM_USER)) == 0 && l->row.user_id == number(w, LEASE_PARAM_USER_ID);
+}
+
 /* True: the lease is another user's, and the request has been refused. */
 static bool refuse_stranger(struct work *w, const struct lease *l)
 {
 	struct sqlerr e;
 
-	if (strcmp(l->row.user, text(w, LEASE_PARAM_USER)) == 0)
+	if (is_of_user(l, w))
 		return false;
-	sqlerr_set(&e, "42501", "permission denied: lease \"%s\" belongs to user \"%s\"", l->row.name, l->row.user);
+	sqlerr_set(&e, "42501", "permission denied: lease \"%s\" belongs to %suser \"%s\"", l->row.name,
+	           strcmp(l->row.user, text(w, LEASE_PARAM_USER)) == 0 ? "an earlier " : "", l->row.user);
 	refuse(w, &e);
 	return true;
 }
@@ -207,9 +214,8 @@ static void list(struct leases *ls, struct work *w)
 /* The holder counts with the time to live that it has asked for, so that must be the same too. */
 static bool is_granted_to(const struct lease *l, const struct work *w)
 {
-	return !l->row.is_revoked && strcmp(l->row.key, text(w, LEASE_PARAM_KEY)) == 0 &&
-	       strcmp(l->row.user, text(w, LEASE_PARAM_USER)) == 0 && strcmp(l->row.holder, text(w, LEASE_PARAM_HOLDER)) == 0 &&
-	       l->row.ttl_ms == number(w, LEASE_PARAM_TTL_MS);
+	return !l->row.is_revoked && strcmp(l->row.key, text(w, LEASE_PARAM_KEY)) == 0 && is_of_user(l, w) &&
+	       strcmp(l->row.holder, text(w, LEASE_PARAM_HOLDER)) == 0 && l->row.ttl_ms == number(w, LEASE_PARAM_TTL_MS);
 }
 
 static void grant(struct leases *ls, struct lease *l, const struct work *w)
@@ -217,6 +223,7 @@ static void grant(struct leases *ls, struct lease *l, const struct work *w)
 	STR_COPY(l->row.holder, text(w, LEASE_PARAM_HOLDER));
 	STR_COPY(l->row.user, text(w, LEASE_PARAM_USER));
 	STR_COPY(l->row.key, text(w, LEASE_PARAM_KEY));
+	l->row.user_id = number(w, LEASE_PARAM_USER_ID);
 	l->row.ttl_ms = number(w, LEASE_PARAM_TTL_MS);
 	l->row.token = lease_table_next_token(&ls->table);
 	l->deadline_ms = NEVER;
@@ -396,7 +403,7 @@ static void review(struct leases *ls)
 
 static bool is_valid(const struct work *w)
 {
-	static const enum dq_type types[LEASE_PARAM_COUNT] = {DQ_TEXT, DQ_TEXT, DQ_INTEGER, DQ_INTEGER,
+	static const enum dq_type types[LEASE_PARAM_COUNT] = {DQ_TEXT, DQ_TEXT, DQ_INTEGER, DQ_INTEGER, DQ_INTEGER,
 	                                                      DQ_TEXT, DQ_TEXT, DQ_INTEGER, DQ_INTEGER};
 
 	if (w->st.param_count != LEASE_PARAM_COUNT)

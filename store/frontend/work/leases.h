@@ -11,15 +11,17 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#define LEASE_REQUEST_SQL SERVICE_PREFIX "lease(?, ?, ?, ?, ?, ?, ?, ?)"
+#define LEASE_REQUEST_SQL SERVICE_PREFIX "lease(?, ?, ?, ?, ?, ?, ?, ?, ?)"
 
-/* For work_run, as a write, with the first three parameters. It returns a row if the token is current. */
-#define LEASE_REQUIRE_SQL "SELECT 1 FROM " LEASE_TABLE " WHERE name = ? AND user_name = ? AND token = ? AND NOT is_revoked"
+/* For work_run, as a write, with the first four parameters. It returns a row if the token is current. */
+#define LEASE_REQUIRE_SQL                                                                                                      \
+	"SELECT 1 FROM " LEASE_TABLE " WHERE name = ? AND user_name = ? AND user_id = ? AND token = ? AND NOT is_revoked"
 
 /* Text that is not used is empty, and such a number 0. */
 enum lease_param {
 	LEASE_PARAM_NAME,
 	LEASE_PARAM_USER,
+	LEASE_PARAM_USER_ID, /* 0: the session has not logged in as one of the store's users */
 	LEASE_PARAM_TOKEN,
 	LEASE_PARAM_VERB,
 	LEASE_PARAM_HOLDER,

@@ -100,7 +100,7 @@ def test_no_acknowledged_write_is_missing_from_the_undo(lab):
             stop.set()
     restored = values(lab)
     assert "later" in shell(lab, "token", "list").stdout
-    assert sql(lab, "SET mha.dialect = sqlite; SELECT name FROM sqlite_schema WHERE name GLOB 'mha_r*'") == ""
+    assert sql(lab, "SET mha.dialect = sqlite; SELECT name FROM sqlite_schema WHERE name GLOB 'mha_res*'") == ""
     restore(lab, "--undo")
     replaced = values(lab)
     assert replaced and restored - replaced == restored == written.result() - replaced | {1}
@@ -108,6 +108,15 @@ def test_no_acknowledged_write_is_missing_from_the_undo(lab):
     assert values(lab) == restored
     audit = shell(lab, "-f", "json", "cluster", "audit").stdout
     assert "store/restore" in audit and before[1:11] in audit
+
+
+def test_a_restore_names_the_tables_that_lose_privileges(lab):
+    name = save(lab)
+    sql(lab, "CREATE USER svc")
+    sql(lab, "CREATE TABLE later (v int); GRANT SELECT ON later TO svc")
+    done = shell(lab, "-y", "store", "restore", "--backup", name)
+    assert 'removed with their privileges: "later"' in done.stdout + done.stderr
+    assert "privileges" not in restore(lab, "--undo") and sql(lab, "SELECT has_table_privilege('svc', 'later', 'SELECT')") == "t"
 
 
 def test_export_and_refusals(lab):

@@ -201,12 +201,19 @@ def test_a_watcher_hears_of_a_new_holder(node):  # noqa: F811
     ("acquire('n', 'h', 3199)", "22023"), ("acquire('n', 'h', 86400001)", "22023"), ("acquire('n', 'h', 5000.5)", "22023"),
     ("acquire('', 'h', 5000)", "22023"), (f"acquire('{'é' * 64}x', 'h', 5000)", "22023"), (f"acquire('n', '{'h' * 9999}', 5000)", "22023"),
     ("acquire('n', 'a\nb', 5000)", "22023"), ("acquire('n', 'h', 5000, 2147483648)", "22023"), ("acquire('n', 'h', 5000, -1)", "42601"),
-    ("acquire('n', 'h')", "42601"), ("acquire('n', NULL, 5000)", "42601"), ("acquire('n', 'h', 5000, 0, 'k', 1)", "42601"),
+    ("acquire('n', 'h')", "42601"), ("acquire('n', NULL, 5000)", "22023"), ("acquire('n', 'h', 5000, 0, 'k', 1)", "42601"),
     ("renew('n', 0)", "22023"), ("renew('n', 99999999999999999999)", "22023"), ("renew('n', 1) x", "42601"), ("renew('n', $1)", "42P02"),
     ("list(,)", "42601"), ("take('n')", "42883")], ids=lambda x: x[:40])
 def test_bad_calls_are_refused(node, sql, sqlstate):  # noqa: F811
     with node.pg3() as c:
         assert value(c, "CALL mha_lease_" + sql) == sqlstate
+
+
+def test_null_for_an_optional_argument_is_not_given(connect, name):
+    c = connect(1)
+    assert value(c, "CALL mha_lease_acquire(%s, 'a', 600000, %s, %s)", name, None, None) > 0
+    assert value(c, "CALL mha_lease_acquire(%s, 'a', 600000, NULL, null::text)", name) == BUSY
+    assert name in [row[0] for row in c.execute("CALL mha_lease_list(NULL)")] and call(c, "renew", name, None) == "22023"
 
 
 def test_a_driver_that_asks_for_the_types(node):  # noqa: F811

@@ -10,7 +10,7 @@ import pytest
 import library
 from sqlclient import value
 from sqlreference import answer, reference  # noqa: F401 (fixture)
-from storebackups import restore, save
+from storebackups import load, restore, save
 from storecluster import store_cluster
 from storenode import BIN, NEEDS_STORED, free_ports, leader_of, wait_for
 
@@ -393,13 +393,54 @@ def test_a_new_user_inherits_nothing(node, root, user):
         log_in(node, user)
 
 
+def restore_warnings(node, path):
+    cursor = load(node, path)
+    cursor.execute("CALL mha_restore_commit('one')")
+    node.do("CALL mha_restore_forget()")
+    return [notice.removeprefix("WARNING:").strip() for notice in cursor.connection.notices]
+
+
+def test_a_restore_and_its_undo_bring_them_back_unless_one_was_revoked(cluster, node, root, user):
+    def readable():
+        with log_in(node, user) as c:
+            return [t for t in ("t", "t2", "dropped", "later") if code(c, f"SELECT * FROM {t}") is None]
+    leader = cluster.nodes[0]
+    run(root, "CREATE TABLE IF NOT EXISTS t (a)", "CREATE VIEW dropped AS SELECT 1", f"GRANT ALL ON t, dropped TO {user}")
+    first = save(leader)
+    run(root, "ALTER TABLE t RENAME TO t2", "DROP VIEW dropped", "CREATE TABLE later (a)", f"GRANT SELECT ON later TO {user}",
+        "BEGIN", f"REVOKE ALL ON t2 FROM {user}", "ROLLBACK")
+    undo = save(leader)
+    assert restore_warnings(leader, first) == ['tables that are removed with their privileges: "t2", "later"']
+    assert readable() == ["t", "dropped"]
+    restore(leader, undo)
+    assert readable() == ["t2", "later"]
+
+    run(root, f"REVOKE ALL ON t2 FROM {user}")
+    for path in first, undo, first:
+        assert "come back without privileges" in restore_warnings(leader, path)[-1] and readable() == []
+    for sql in "UPDATE mha_revocation SET mark = 1", "DROP TABLE mha_revocation", "CREATE TABLE pin (a REFERENCES mha_revocation)":
+        assert code(root, sql) == DENIED
+
+
+@pytest.mark.parametrize("suffix", ["sql", "db"])
+def test_an_export_has_none(cluster, node, root, user, tmp_path, suffix):
+    run(root, "CREATE VIEW shown AS SELECT 1", "COMMENT ON TABLE own IS 'noted'", f"GRANT SELECT ON shown TO {user}")
+    for i, backup in enumerate([[], [save(cluster.nodes[0])]]):
+        path = tmp_path / f"{i}.{suffix}"
+        subprocess.run([BIN / "mha-shell", "--sql-host", node.run, "--sql-port", str(node.port), "store", "export", path, *backup], check=True,
+                       env={**os.environ, "PATH": f"{BIN}:{os.environ['PATH']}"})
+        text = path.read_bytes()
+        assert b"noted" in text and b"shown" in text and b"grants" not in text and b"mha_revocation" not in text
+
+
 def test_a_restore_leaves_them_alone(cluster, node, root, user):
     run(root, "CREATE TABLE altered (a)", "CREATE TABLE dropped (a)", "CREATE VIEW shown AS SELECT 1", "CREATE VIRTUAL TABLE words USING fts5(w)",
         "CREATE TABLE revoked (a PRIMARY KEY) WITHOUT ROWID", f"GRANT SELECT ON dropped, revoked TO {user}")
     path = save(cluster.nodes[0])
     run(root, "ALTER TABLE altered ADD b", "DROP TABLE dropped", f"REVOKE ALL ON own, revoked FROM {user}", "DELETE FROM other",
         f"GRANT SELECT ON other, altered, shown, words TO {user}")
-    restore(cluster.nodes[0], path)
+    assert restore_warnings(cluster.nodes[0], path) == [
+        'tables that come back without privileges, because of a REVOKE since the backup: "dropped"']
     with log_in(node, user) as c:
         assert value(c, "SELECT v FROM other, shown LEFT JOIN altered LEFT JOIN words") == "hidden"
         assert [code(c, f"SELECT * FROM {t}") for t in ("own", "dropped", "revoked")] == [DENIED] * 3
@@ -464,6 +505,51 @@ def test_a_watcher_hears_only_of_its_tables(node, root, user, dialect):
         assert tables_told(one) == ["own"]
 
 
+def test_any_account_follows_an_election(node, root, user):
+    with log_in(node, user) as one, log_in(node, user) as every:
+        run(one, 'LISTEN "table:mha_lease"')
+        run(every, 'LISTEN "table:*"')
+        before = value(one, "SELECT max(revision) FROM mha_change")
+        assert value(root, "CALL mha_lease_acquire(%s, 'h', 60000)", user) > 0
+        assert "mha_lease" in tables_told(one, "mha_lease") and "mha_lease" in tables_told(every, "mha_lease")
+        assert value(one, "SELECT count(*) FROM mha_change WHERE table_name = 'mha_lease' AND revision > %s", before) > 0
+        with pytest.raises(psycopg.errors.InsufficientPrivilege) as refusal:
+            one.execute("SELECT * FROM mha_lease")
+        assert "mha_lease_list" in refusal.value.diag.message_hint
+
+
+@pytest.mark.parametrize("where", [0, 1], ids=["leader", "follower"])
+def test_a_lease_outlives_neither_its_privilege_nor_its_user(cluster, root, user, where):
+    acquire = f"CALL mha_lease_acquire('{user}', 'h', 600000, 0, 'key')"
+    with log_in(cluster.nodes[where], user) as c:
+        token = value(c, acquire)
+        renew, require, release = (f"CALL mha_lease_{verb}('{user}', {token})" for verb in ("renew", "require", "release"))
+        for _ in range(3):
+            run(root, f"GRANT ALL ON own TO {user}")
+            wait_for(lambda: code(c, renew) is None, "the renewal")
+            run(root, f"REVOKE ALL ON own FROM {user}")
+            assert code(c, renew) == trial(c, require) == DENIED
+    run(root, f"DROP USER {user}", f"CREATE USER {user} PASSWORD 'secret'", f"GRANT ALL ON own TO {user}")
+    with log_in(cluster.nodes[where], user) as c:
+        assert [code(c, renew), code(c, release), trial(c, require), code(c, acquire)] == [DENIED, DENIED, "55L01", "55P03"]
+
+
+def test_no_detour_leads_to_another_table(node, root, user):
+    run(root, "CREATE TABLE json_docs (a)", "INSERT INTO json_docs VALUES (1)", "CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT)",
+        "CREATE VIRTUAL TABLE log USING fts5(table_name, content=mha_change, content_rowid=revision)", f"GRANT SELECT ON log TO {user}")
+    assert value(root, "SELECT count(*) FROM json_docs, pg_namespace") != 0
+    with log_in(node, user) as c:
+        for sql in ("SELECT * FROM log", "SELECT * FROM log, mha_change", "SELECT * FROM json_docs", "SELECT * FROM mha_revocation",
+                    "SELECT 1 WHERE (1, 'hidden') IN other", "SELECT * FROM sqlite_sequence", "SELECT nextval('counted_id_seq')",
+                    "SELECT nextval('counted_id_seq') FROM pg_namespace", "INSERT INTO own (k) VALUES (nextval('counted_id_seq'))",
+                    "SELECT setval('counted_id_seq', 9) FROM pg_namespace", "SELECT * FROM main.'mha_change'", "SELECT mha_nextval('counted')",
+                    "SELECT mha_delete('DELETE FROM other', '[]')", "SELECT * FROM pragma_foreign_key_check",
+                    "SELECT * FROM json_each((SELECT v FROM other))",
+                    "INSERT INTO own VALUES (9, '') RETURNING (SELECT v FROM other)", "WITH d AS (DELETE FROM other RETURNING v) SELECT * FROM d"):
+            assert code(c, sql) in (DENIED, "0A000", "42601", "42883"), sql
+    assert value(root, "SELECT count(*) FROM sqlite_sequence WHERE name = 'counted'") == 0 and value(root, "SELECT v FROM other") == "hidden"
+
+
 def test_a_service_uses_the_library_with_an_embedded_store(tmp_path):
     mha, port = library.load(), free_ports("127.0.0.1", 1)[0]
     with mha.open_store(tmp_path / "d", f"listen=127.0.0.1:{port}") as db:
@@ -507,6 +593,23 @@ def test_changes_of_users_and_privileges_are_audited(node, root):
             ("seen", "SQL ALTER ROLE", {"name": "seen", "has_password": True}, 200),
             ("root", "SQL DROP ROLE", {"name": "seen"}, 200)]
         assert len(rows()) <= len(distinct) + 1  # an hour may have ended
+
+
+def test_histories_and_revoked_leases_are_audited(node, root):
+    with as_root(node, database="mha") as system:
+        after = value(system, "SELECT coalesce(max(id), 0) FROM audit")
+        run(root, "CREATE TABLE a (n PRIMARY KEY)", "ALTER TABLE a ENABLE HISTORY", "ALTER TABLE a ENABLE HISTORY", "INSERT INTO a VALUES (1)",
+            "ALTER TABLE a DISABLE HISTORY", "CALL mha_lease_acquire('audited', 'h', 60000)", "CALL mha_lease_revoke('audited')")
+        assert code(root, "CALL mha_lease_revoke('none')") == "55L01"
+
+        def rows():
+            return system.execute("SELECT action, detail, status FROM audit WHERE id > %s ORDER BY id", [after]).fetchall()
+        wait_for(lambda: all(status != 0 for *_, status in rows()), "the outcomes")
+        assert [(action, json.loads(detail), status) for action, detail, status in rows()] == [
+            ("SQL ALTER TABLE", {"history": "enable", "table": "a"}, 200),
+            ("SQL ALTER TABLE", {"history": "disable", "table": "a"}, 200),
+            ("SQL CALL", {"procedure": "mha_lease_revoke", "name": "audited"}, 200),
+            ("SQL CALL", {"procedure": "mha_lease_revoke", "name": "none"}, 409)]
 
 
 @pytest.mark.parametrize("dialect", DIALECTS)
