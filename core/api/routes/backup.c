@@ -44,8 +44,8 @@ void api_backup(struct http_request *r)
 		json_array_append_new(groups, repo_status_json(g->name, true));
 	api_json(r, 200,
 	         json_pack("{s:s,s:s,s:o,s:o*,s:o,s:o*}", "repository", object_text(repo_settings(), "repository"), "mode",
-	                   repo_status_mode(), "settings", repo_durations(), "store", repo_status_json("", true),
-	                   "groups", groups, "password_change", repo_password_json()));
+	                   repo_status_mode(), "settings", repo_durations(), "store", repo_status_json("", true), "groups",
+	                   groups, "password_change", repo_password_json()));
 }
 
 /* --- settings --- */

@@ -82,7 +82,7 @@ static const struct field points_fields[] = {
         {FIELD("point_id", attempt.id, STRING)},
         {FIELD("point_phase", phase, UINT), .max = POINT_STORE},
         {FIELD("point_at", started_at, UINT)},
-        {FIELD("point_groups", groups, MAP)},
+        {FIELD("point_groups", groups, MAP)}, /* NOLINT(bugprone-sizeof-expression) */
         {FIELD("point_error", error, TEXT)},
         {FIELD("deleted_points", deleted, HEAP)},
         {0},
