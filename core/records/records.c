@@ -20,7 +20,7 @@ static void named_lost(void *name, const char *reason)
 void records_start(const struct store_handlers *h, void (*lease_connected)(void *arg))
 {
 	lease = store_session_new(this_node->loop, this_node->config, "mha",
-	                          &(struct store_handlers){"lease", lease_connected, named_lost, NULL});
+	                          &(struct store_handlers){"lease", lease_connected, named_lost, NULL, NULL});
 	session = store_session_new(this_node->loop, this_node->config, "mha", h);
 	ledger = store_session_new(this_node->loop, this_node->config, "mha",
 	                           &(struct store_handlers){.arg = "ledger", .disconnected = named_lost});
