@@ -210,7 +210,7 @@ static void stop_asked(uv_signal_t *s, int signum)
 static int start(struct config *config, bool has_vipd, struct err *e)
 {
 	struct link_handlers lh = {NULL, deliver, peers_up, peer_down, peers_refused, peers_hello, api_request, api_answered};
-	struct store_handlers sh = {NULL, store_connected, store_disconnected, store_notified};
+	struct store_handlers sh = {NULL, store_connected, store_disconnected, store_notified, NULL};
 
 	TRY(node_start(config, has_vipd && config_needs_vipd(config), begin_stop, e));
 	uv_timer_init(this_node->loop, &run.timer);

@@ -192,7 +192,7 @@ static void on_answer(void *arg, const struct store_answer *got)
 
 static int start(void **state)
 {
-	struct store_handlers h = {NULL, on_connected, on_disconnected, on_notify};
+	struct store_handlers h = {NULL, on_connected, on_disconnected, on_notify, NULL};
 
 	(void)state;
 	memset(&seen, 0, sizeof seen);
