@@ -113,7 +113,7 @@ def test_no_acknowledged_write_is_missing_from_the_undo(lab):
 def test_a_restore_names_the_tables_that_lose_privileges(lab):
     name = save(lab)
     sql(lab, "CREATE TABLE later (v int)")
-    shell(lab, "user", "add", "svc", input="secret\n")
+    lab.shell(lab.hosts[0], "user", "add", "svc", input="secret\n")
     shell(lab, "user", "grant", "svc", "select", "later")
     done = shell(lab, "-y", "store", "restore", "--backup", name)
     assert 'removed with their privileges: "later"' in done.stdout + done.stderr
