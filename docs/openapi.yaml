@@ -181,7 +181,7 @@ paths:
       summary: List events
       x-role: read
       parameters:
-        - {name: after, in: query, schema: {type: integer}, description: only entries with a higher ID}
+        - {name: after, in: query, schema: {type: integer}, description: "the entries that follow this ID; without it or with 0, the latest"}
         - {name: limit, in: query, schema: {type: integer}, description: maximum number of entries}
         - {name: since, in: query, schema: {type: integer}, description: "only entries from this time on, in ms since 1970"}
         - {name: group, in: query, schema: {type: string}, description: only the events of this group}
@@ -198,7 +198,7 @@ paths:
       summary: List audit log entries
       x-role: operate
       parameters:
-        - {name: after, in: query, schema: {type: integer}, description: only entries with a higher ID}
+        - {name: after, in: query, schema: {type: integer}, description: "the entries that follow this ID; without it or with 0, the latest"}
         - {name: limit, in: query, schema: {type: integer}, description: maximum number of entries}
       responses:
         "200":

@@ -26,13 +26,6 @@ static void add_request(struct table *t, const json_t *one)
 	free(fields);
 }
 
-static const char *unknown_result(const json_t *one)
-{
-	if (strncmp(api_string(one, "action"), "SQL ", 4) == 0)
-		return "unknown: still in progress, or the session or the leader was lost";
-	return "unknown: the leader changed during the request";
-}
-
 static void fill_audit(struct table *t, const json_t *requests)
 {
 	static const char *const titles[] = {"id", "time", "who", "from", "request", "took"};
@@ -58,7 +51,7 @@ static void fill_audit(struct table *t, const json_t *requests)
 		table_cell(t, status != 0 ? took : NULL);
 		at = api_text(one, "result", text);
 		table_cell_coloured(t,
-		                    status == 0  ? unknown_result(one)
+		                    status == 0  ? "unknown: still in progress, or the session or the leader was lost"
 		                    : at != NULL ? at
 		                                 : "done",
 		                    status == 200 ? COLOUR_NONE : COLOUR_WARN);

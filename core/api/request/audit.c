@@ -268,16 +268,20 @@ static void read_cb(void *arg, const struct store_answer *got)
 	api_rows(arg, got, "requests", row_json);
 }
 
+#define COLUMNS "id, at, who, origin, request, action, detail, status, result, operation, took_ms"
+
 void api_audit(struct http_request *r)
 {
 	uint64_t after = 0, limit = DEFAULT_LIMIT;
+	const char *sql;
 
 	if (!api_query_number(r, "after", INT64_MAX, &after))
 		return;
 	if (!api_query_number(r, "limit", MAX_LIMIT, &limit))
 		return;
-	records_look(sql_bind("SELECT * FROM (SELECT id, at, who, origin, request, action, detail, status, result, operation, "
-	                      "took_ms FROM audit WHERE id > ? ORDER BY id DESC LIMIT ?) ORDER BY id",
-	                      after, limit),
-	             READ_MS, read_cb, r);
+	if (after > 0)
+		sql = sql_bind("SELECT " COLUMNS " FROM audit WHERE id > ? ORDER BY id LIMIT ?", after, limit);
+	else
+		sql = sql_bind("SELECT * FROM (SELECT " COLUMNS " FROM audit ORDER BY id DESC LIMIT ?) ORDER BY id", limit);
+	records_look(sql, READ_MS, read_cb, r);
 }
