@@ -81,12 +81,16 @@ static int write_events(struct dq_sync *s, const struct backup_info *info, struc
 	return dq_sync_exec(s, sql.data, params, 2, e);
 }
 
+/* The generation is the upper half of a revision. Two stores from the same backup must not give out the same revisions, or a
+ * watcher would take a place in the history of one for a place in the other's. */
+#define NEW_GENERATION_SQL                                                                                                     \
+	"UPDATE controller SET generation = generation + " NUMBER_STEP " + abs(random() % 40000), node = '', since = 0"
+
 static int settle_mha(struct dq_sync *s, const struct backup_info *info, struct err *e)
 {
 	TRY(dq_sync_migrate(s, migrations_mha, e));
 	TRY(dq_sync_exec(s, "BEGIN IMMEDIATE", NULL, 0, e));
-	TRY(dq_sync_exec(s, "UPDATE controller SET generation = generation + " NUMBER_STEP ", node = '', since = 0", NULL, 0,
-	                 e));
+	TRY(dq_sync_exec(s, NEW_GENERATION_SQL, NULL, 0, e));
 	TRY(write_events(s, info, e));
 	for (size_t i = 0; i < sizeof settle / sizeof *settle; i++)
 		TRY(dq_sync_exec(s, settle[i], NULL, 0, e));

@@ -201,3 +201,16 @@ def test_a_copy_opens_beside_its_original(db):
         live.execute("INSERT INTO t (v) VALUES ('live')")
         copy.execute("INSERT INTO t (v) VALUES ('copy')")
         assert live.execute("SELECT v FROM t") + copy.execute("SELECT v FROM t") == [("live",), ("copy",)]
+
+
+def test_two_stores_from_one_backup_have_different_revisions(db):
+    """A watcher resumes by revision, and must not take one store for the other."""
+    db.execute("ALTER TABLE t ENABLE HISTORY")
+    db.backup("factory")
+    revisions = set()
+    for name in "abc":
+        mha.restore("factory", name)
+        with mha.open_store(name, "timeout=60000") as restored:
+            restored.execute("INSERT INTO t (v) VALUES (1)")
+            revisions.add(restored.execute("SELECT max(revision) >> 32 FROM mha_history_t")[0][0])
+    assert len(revisions) > 1
