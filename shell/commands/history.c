@@ -1,5 +1,6 @@
 /* history: turning a table's history on and off, and showing who changed what (docs/watch.md). */
 #include "core/base/try.h"
+#include "shell/client/api.h"
 #include "shell/client/confirm.h"
 #include "shell/client/sql_connection.h"
 #include "shell/client/sql_print.h"
@@ -7,13 +8,14 @@
 
 #include <inttypes.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define PREFIX "mha_history_"
 
 /* A row as a watch sends it. */
 #define CHANGE                                                                                                                 \
-	"json_object('rev', revision, 'ordinal', ordinal, 'at', changed_at, 'user', user_name, 'op', operation,"               \
+	"json_object('rev', CAST(revision AS TEXT), 'ordinal', ordinal, 'at', changed_at, 'user', user_name, 'op', operation,"               \
 	" 'old', json(old_row), 'new', json(new_row))"
 
 /* The values of a change, and whether one is in the column $1 and is written as $2. */
@@ -170,7 +172,7 @@ static void print_changes(const struct shell *sh, const json_t *changes, bool ha
 		AUTO(buf_done) struct buf row = {};
 
 		put_row(&row, change);
-		table_cell_uint(&table, (uint64_t)json_integer_value(json_object_get(change, "rev")));
+		table_cell(&table, json_string_value(json_object_get(change, "rev")));
 		table_cell(&table, json_string_value(json_object_get(change, "at")));
 		table_cell(&table, json_string_value(json_object_get(change, "user")));
 		table_cell(&table, json_string_value(json_object_get(change, "op")));
@@ -257,6 +259,12 @@ struct follower {
 	bool has_printed;
 };
 
+/* 0: there is no change. */
+static int64_t revision_of(const json_t *change)
+{
+	return strtoll(api_string(change, "rev"), nullptr, 10);
+}
+
 static void print_next(struct follower *f, json_t *changes)
 {
 	const struct shell *sh = f->connection->sh;
@@ -264,7 +272,7 @@ static void print_next(struct follower *f, json_t *changes)
 	size_t i;
 
 	json_array_foreach(changes, i, change) {
-		f->revision = json_integer_value(json_object_get(change, "rev"));
+		f->revision = revision_of(change);
 		json_object_del(change, "table");
 		json_object_del(change, "last");
 		json_object_del(change, "types");
@@ -296,7 +304,7 @@ static int read_latest(struct follower *f, struct err *e)
 	json_auto_t *changes = nullptr;
 
 	TRY(read_changes(f->connection, "ORDER BY revision DESC, ordinal DESC LIMIT 1", nullptr, &changes, e));
-	int64_t latest = json_integer_value(json_object_get(json_array_get(changes, 0), "rev"));
+	int64_t latest = revision_of(json_array_get(changes, 0));
 	if (latest < f->revision)
 		f->revision = latest;
 	return ERR_OK;

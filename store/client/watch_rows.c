@@ -381,7 +381,7 @@ static void tell_commit(struct mha_subscription *s, const json_t *changes)
 
 	json_array_foreach(changes, i, change)
 		bytes += count_bytes(json_object_get(change, "old")) + count_bytes(json_object_get(change, "new"));
-	delivery_init(&d, MHA_ROWS_CHANGED, json_integer_value(json_object_get(first, "rev")), width, json_array_size(changes));
+	delivery_init(&d, MHA_ROWS_CHANGED, strtoll(text_at(first, "rev"), nullptr, 10), width, json_array_size(changes));
 	d.bytes = mem_alloc(bytes);
 
 	struct decoder in = {.values = d.values, .bytes = d.bytes};

@@ -67,10 +67,18 @@ def replay(start, changes):
     return sorted(table, key=repr)
 
 
+def read_change(payload):
+    told = json.loads(payload)
+    if "rev" in told:
+        assert isinstance(told["rev"], str)  # JavaScript would round a number
+        told["rev"] = int(told["rev"])
+    return told
+
+
 class Watch:
     def __init__(self, n, *place, table="t", dialect="sqlite"):
         self.c, self.told = session(n, dialect), []
-        self.c.add_notify_handler(lambda notice: self.told.append(json.loads(notice.payload)))
+        self.c.add_notify_handler(lambda notice: self.told.append(read_change(notice.payload)))
         self.c.execute(f"CALL mha_watch({', '.join(['%s'] * (1 + len(place)))})", [table, *place])
 
     def poll(self):
@@ -78,7 +86,7 @@ class Watch:
             self.c.pgconn.consume_input()
         while notice := self.c.pgconn.notifies():
             assert notice.relname == b"mha_rows"
-            self.told.append(json.loads(notice.extra))
+            self.told.append(read_change(notice.extra))
         return self.told
 
     def until(self, revision):
@@ -471,7 +479,7 @@ def test_slow_watchers_cost_no_memory_and_lose_nothing(node, c):  # noqa: F811
             c.execute("UPDATE t SET id = id + 1")
         assert len(quick.until(latest(c))) == 120
     assert memory_mb(node) - before_mb < 200  # their 60 backlogs are 720 MB
-    assert [next_change(slow[0])["rev"] for _ in range(120)] == [change.rev for change in history(c, start)[1:]]
+    assert [int(next_change(slow[0])["rev"]) for _ in range(120)] == [change.rev for change in history(c, start)[1:]]
     for wire in slow:
         wire.close()
 
