@@ -151,6 +151,7 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                     "a conflict",
 	                     1798000000,
 	                     true,
+	                     true,
 	                     {"wraparound is near\n"},
 	                     3,
 	                     NULL};
