@@ -60,6 +60,11 @@ def programs_of(release):
     return source_tree(release) / "build/release/bin"
 
 
+def previous_examples():
+    """Their Python binding works with the previous library and with this one."""
+    return source_tree(PREVIOUS) / "docs/examples"
+
+
 def build(release, tree):
     shutil.rmtree(tree, ignore_errors=True)
     tree.mkdir(parents=True)

@@ -151,7 +151,7 @@ with mha4rdb.open_store(directory) as store:
 def test_an_embedded_store(order, tmp_path):
     builds, answers = {"old": released.programs_of(released.PREVIOUS).parent, "new": BIN.resolve().parent}, []
     for step, name in enumerate(order.split()):
-        env = {"MHA_LIB": str(builds[name] / "lib/libmha4rdb.so.0"), "PYTHONPATH": f"{REPO}/docs/examples:{REPO}/tests/compat"}
+        env = {"MHA_LIB": str(builds[name] / "lib/libmha4rdb.so.0"), "PYTHONPATH": f"{released.previous_examples()}:{REPO}/tests/compat"}
         counts, check, *data = json.loads(subprocess.check_output([sys.executable, "-c", EMBEDDED, tmp_path / "store", str(step)], env=env))
         assert counts == [300] * (step + 1) and check == [["ok"]]
         answers.append(data)
@@ -180,7 +180,7 @@ with mha4rdb.open_store(sys.argv[1]) as store:
 
 def test_a_table_that_was_changed_in_place(tmp_path):
     def run(build, step):
-        env = {"MHA_LIB": str(build.parent / "lib/libmha4rdb.so.0"), "PYTHONPATH": f"{REPO}/docs/examples"}
+        env = {"MHA_LIB": str(build.parent / "lib/libmha4rdb.so.0"), "PYTHONPATH": str(released.previous_examples())}
         return subprocess.check_output([sys.executable, "-c", CHANGED_IN_PLACE, tmp_path / "store", step], env=env)
     old, new = released.programs_of(released.PREVIOUS), BIN.resolve()
     run(old, "create")

@@ -8,7 +8,6 @@ import pytest
 
 import released
 from lab import wait_for
-from library import EXAMPLES
 from loopback import BIN, Node
 from storecluster import store_cluster
 from storenode import create
@@ -39,7 +38,7 @@ def test_an_old_node_serves_the_dialect_and_cannot_choose_one(tmp_path_factory):
 
 
 def test_the_old_library_needs_the_sqlite_dialect_only_for_certain_commits():
-    env = {"MHA_LIB": str(released.programs_of(released.PREVIOUS).parent / "lib/libmha4rdb.so.0"), "PYTHONPATH": str(EXAMPLES)}
+    env = {"MHA_LIB": str(released.programs_of(released.PREVIOUS).parent / "lib/libmha4rdb.so.0"), "PYTHONPATH": str(released.previous_examples())}
     with store_cluster(1, profile="relaxed") as cluster:
         node, = cluster.nodes
         node.start()

@@ -14,7 +14,7 @@ import pytest
 import backups
 import contents
 import released
-from lab import REPO, Lab, wait_for
+from lab import Lab, wait_for
 from storebackups import restore, save
 from storecluster import store_cluster
 from storenode import BIN, STORED
@@ -200,7 +200,7 @@ with mha4rdb.open_store(directory) as store:
 
 def test_an_embedded_store_is_closed_to_the_previous_release(tmp_path):
     def run(programs, *args):
-        env = {"MHA_LIB": str(programs.parent / "lib/libmha4rdb.so.0"), "PYTHONPATH": f"{REPO}/docs/examples"}
+        env = {"MHA_LIB": str(programs.parent / "lib/libmha4rdb.so.0"), "PYTHONPATH": str(released.previous_examples())}
         done = subprocess.run([sys.executable, "-c", EMBEDDED, *args], env=env, capture_output=True, text=True)
         return done.stderr if done.returncode else json.loads(done.stdout)
 
