@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define WAIT_MS     120000
+#define OBSTACLE_MS 30000 /* a shorter one is normal: replicas reconnect after a switchover */
 #define ELECTION_MS 5000
 #define EVERY_US    250000
 #define TEXT_SIZE   768
@@ -25,7 +26,8 @@ struct judgement {
 
 struct waiting {
 	const char *node;
-	bool is_forced;
+	bool is_forced, is_refused;
+	int64_t unopposed_ms; /* when the leader last had no refusal, or the wait began */
 	char said[TEXT_SIZE];
 };
 
@@ -167,7 +169,18 @@ static enum poll_state look(const json_t *status, void *arg, struct err *e)
 		shell_say("warning: the cluster cannot serve without node %s: %s", w->node, j.refusal);
 		return POLL_FINISHED;
 	}
-	why = j.pending[0] != '\0' ? j.pending : j.refusal;
+
+	/* The obstacle is named first, because it may be what keeps a role from moving. */
+	why = j.refusal;
+	if (j.refusal[0] == '\0' || w->is_forced || (j.is_own && j.pending[0] != '\0')) {
+		why = j.pending;
+		w->unopposed_ms = clock_now_ms();
+	}
+	if (clock_now_ms() - w->unopposed_ms > OBSTACLE_MS) {
+		(void)err_set(e, ERR_REFUSED, "node %s is in maintenance, but cannot go down now: %s", w->node, why);
+		w->is_refused = true;
+		return POLL_FINISHED;
+	}
 	if (strcmp(why, w->said) != 0)
 		shell_say("waiting: %s", why);
 	STR_COPY(w->said, why);
@@ -177,11 +190,11 @@ static enum poll_state look(const json_t *status, void *arg, struct err *e)
 
 static int wait_until_ready(struct shell *sh, const char *name, bool is_forced, struct err *e)
 {
-	struct waiting w = {.node = name, .is_forced = is_forced};
+	struct waiting w = {.node = name, .is_forced = is_forced, .unopposed_ms = clock_now_ms()};
 	struct poll p = {.path = "/v1/status", .limit_ms = WAIT_MS, .look = look, .arg = &w, .what = "the move of its roles"};
 	int rc = poll_while_progressing(sh, p, nullptr, e);
 
-	if (rc == ERR_TIMEOUT)
+	if (rc == ERR_TIMEOUT || w.is_refused)
 		shell_hint(sh,
 		           "leave the host running; repeat this command, or cancel with `mha-shell node maintenance off %s`",
 		           name);

@@ -4,7 +4,7 @@
 #include "core/api/request/change.h"
 #include "core/api/request/postpone.h"
 #include "core/base/clock.h"
-#include "core/control/health/health.h"
+#include "core/control/health/health_shutdown.h"
 #include "core/control/objection.h"
 #include "core/control/standby_loss.h"
 #include "core/host/member.h"
@@ -24,6 +24,7 @@
 #include <string.h>
 
 #define EVIDENCE_WAIT_MS 8000 /* longer than any profile takes to count a node as offline */
+#define PROOF_WAIT_MS    10000 /* longer than it takes to notice a server or a receiver that hangs */
 #define REFUSAL_WAIT_MS  3000
 
 /* update: the statement that changes the node's row, which is made first if it is missing. */
@@ -237,6 +238,10 @@ static bool may_go_down(struct http_request *r, int node, bool accepts_outage)
 		if (!may_switch_over(r, g))
 			return false;
 	}
+
+	/* This wait comes last, so that it overlaps the others. The request is judged again whenever it returns. */
+	if (!health_are_others_proven(leader_view(), node, http_since_ms(r)) && postpone_for(r, PROOF_WAIT_MS))
+		return false;
 	return true;
 }
 

@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define TRANSIT_MS 500 /* from a server's answer, through mha-dbd and a heartbeat, to the leader */
+
 /* A host that is being judged. */
 struct subject {
 	const struct ctl *c;
@@ -145,6 +147,20 @@ static void judge_replica(const struct subject *s, size_t index)
 		await_release(s, rec->vips[i]);
 }
 
+static void refuse_for_commits(const struct subject *s, const struct group *g)
+{
+	shutdown_add(s->result->refusal, "commits of group %s will wait, because no other replica can confirm them",
+	             g->rec.name);
+	for (int node = 0; node < s->c->node_count; node++) {
+		if (node == s->node || node == g->rec.primary || (standby_loss_eligible(&g->rec) & node_bit(node)) == 0)
+			continue;
+
+		const char *failure = health_stream_failure(s->c, g, node);
+		if (failure != nullptr)
+			shutdown_add(s->result->refusal, "the replica on %s %s", view_node_name(s->c, node), failure);
+	}
+}
+
 /* The host costs one replica: its own, or the one that is promoted. */
 static void judge_commits(const struct subject *s, const struct group *g)
 {
@@ -160,8 +176,7 @@ static void judge_commits(const struct subject *s, const struct group *g)
 		             "commits of group %s will wait, because on_standby_loss is block and it has no other replica",
 		             rec->name);
 	else if (is_blocking && left < 1)
-		shutdown_add(s->result->refusal, "commits of group %s will wait, because no other replica can confirm them",
-		             rec->name);
+		refuse_for_commits(s, g);
 	else if (s->node != rec->primary && (awaited & own) != 0)
 		shutdown_add(s->result->pending, "it is a synchronous replica of group %s", rec->name);
 }
@@ -227,4 +242,38 @@ void health_judge_shutdown(const struct ctl *c, const struct health *h, int node
 	}
 	for (size_t i = 0; i < h->group_count; i++)
 		judge_group(&s, i);
+}
+
+/* --- evidence --- */
+
+/* A server that already counts as failed has nothing to prove. */
+static bool is_instance_proven(const struct ctl *c, const struct group *g, int node, int64_t since_ms)
+{
+	const struct view_instance *v = &g->inst[node];
+	int64_t elapsed_ms = v->seen_ms - since_ms - TRANSIT_MS;
+
+	if (!view_is_fresh(c, g, node) || !rank_is_working(g, node))
+		return true;
+	if (v->r.probe_age_ms > elapsed_ms || v->r.probe_age_ms > LATE_PROBE_MS)
+		return false;
+
+	/* A server answers its probe even if its receiver hangs. */
+	if (g->rec.is_sync && standby_loss_blocks(&g->rec) && health_is_confirming(c, g, node, NODE_NONE))
+		return v->r.received_age_ms <= elapsed_ms;
+	return true;
+}
+
+bool health_are_others_proven(const struct ctl *c, int node, int64_t since_ms)
+{
+	for (size_t i = 0; i < c->group_count; i++) {
+		const struct group *g = &c->groups[i];
+
+		if (g->rec.state != STATE_STEADY || (g->rec.instances & node_bit(node)) == 0)
+			continue;
+		for (int other = 0; other < c->node_count; other++)
+			if (other != node && (g->rec.instances & node_bit(other)) != 0 &&
+			    !is_instance_proven(c, g, other, since_ms))
+				return false;
+	}
+	return true;
 }

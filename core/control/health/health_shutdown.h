@@ -16,6 +16,10 @@ struct shutdown {
 /* h: the verdict on c. Overwrites *ret. */
 void health_judge_shutdown(const struct ctl *c, const struct health *h, int node, struct shutdown *ret);
 
+/* A server that has just hung counts as working for some seconds. True once each other server of the node's groups has either
+ * shown since that time that it works, or counts as failed. */
+[[nodiscard]] bool health_are_others_proven(const struct ctl *c, int node, int64_t since_ms);
+
 /* Appends a sentence to one of the members. */
 void shutdown_add(char text[SHUTDOWN_TEXT_SIZE], const char *format, ...) __attribute__((format(printf, 2, 3)));
 

@@ -6,6 +6,7 @@
 #include "core/control/fitness.h"
 #include "core/control/model/sync_plan.h"
 #include "core/control/rank.h"
+#include "core/control/stall.h"
 #include "core/control/standby_loss.h"
 #include "core/control/upstream.h"
 
@@ -93,12 +94,31 @@ int health_spare_voters(node_set voters, node_set working)
 	return node_set_count(voters & working) - (node_set_count(voters) / 2 + 1);
 }
 
+/* A server or a receiver that hangs keeps its last report, which says that it streams. */
+const char *health_stream_failure(const struct ctl *c, const struct group *g, int node)
+{
+	const struct view_instance *v = &g->inst[node];
+	bool is_dropped = v->r.upstream == g->rec.primary && c->now_ms - v->streamed_ms > c->profile->silence_ms;
+
+	if (!view_is_fresh(c, g, node) || !rank_is_working(g, node))
+		return "is not responding";
+	if (!upstream_reaches(c, g, node, NODE_NONE) || is_dropped || stall_is_unconfirmed(c, g, node))
+		return "is not streaming from the primary";
+	return nullptr;
+}
+
+bool health_is_confirming(const struct ctl *c, const struct group *g, int node, int without)
+{
+	return node != g->rec.primary && rank_may_sync(c, g, node) && upstream_reaches(c, g, node, without) &&
+	       health_stream_failure(c, g, node) == nullptr;
+}
+
 int health_count_confirming(const struct ctl *c, const struct group *g, int without)
 {
 	int count = 0;
 
 	for (int node = 0; node < c->node_count; node++)
-		count += node != g->rec.primary && rank_may_sync(c, g, node) && upstream_reaches(c, g, node, without);
+		count += health_is_confirming(c, g, node, without);
 	return count;
 }
 

@@ -12,7 +12,11 @@ struct tolerance {
 
 void health_group_tolerance(const struct ctl *c, const struct group *g, struct tolerance *ret);
 
-/* The replicas that could confirm commits without that node, which may be NODE_NONE. */
+/* Why the replica does not receive what the primary writes, such as "is not responding"; nullptr if it does. */
+const char *health_stream_failure(const struct ctl *c, const struct group *g, int node);
+
+/* Whether the replica could confirm commits without the other node, which may be NODE_NONE, and how many could. */
+bool health_is_confirming(const struct ctl *c, const struct group *g, int node, int without);
 int health_count_confirming(const struct ctl *c, const struct group *g, int without);
 
 /* How many of the working voters a quorum does not need; negative if there is no quorum. */

@@ -127,6 +127,13 @@ def test_maintenance_waits_until_the_leader_says_that_the_host_may_go_down(node)
                                                      "waiting: the cluster has no leader", "node n1 may go down now"]
 
 
+@pytest.mark.long
+def test_maintenance_ends_in_a_refusal_if_an_obstacle_lasts(node):
+    enter_maintenance(node, shutdown={"refusal": "the replica on n2 is not responding", "outage": "", "pending": "it is a synchronous replica"})
+    done = at(node, "-y", "node", "maintenance", "on", "n1")
+    assert done.returncode == 5 and "cannot go down now: the replica on n2 is not responding" in done.stderr and "maintenance off n1" in done.stderr
+
+
 def test_maintenance_under_a_leader_of_0_5_0_is_judged_by_the_shell(node):
     group = node.status["groups"][0]
     enter_maintenance(node)

@@ -1,6 +1,7 @@
 /* The health verdict from heartbeats to the default alerts, with the real controller view and the schema's rules. */
 #include "core/agent/agent.h"
 #include "core/base/clock.h"
+#include "core/control/health/health_shutdown.h"
 #include "core/host/peers.h"
 #include "core/host/system/address.h"
 #include "core/jobs/comparison.h"
@@ -693,7 +694,7 @@ static void a_replica_must_advance_while_it_is_behind(void **)
 {
 	begin(3);
 	t.reports[N1].standbys[0].flushed = 900;
-	expect_group("degraded 1 replication_broken");
+	expect_group("degraded 0 replication_broken no_failover");
 	t.reports[N1].standbys[1].flushed = 900;
 	expect_group("down 0 commits_blocked replication_broken replication_broken");
 	t.reports[N1].standbys[0].flushed = t.reports[N1].standbys[1].flushed = 0;
@@ -731,6 +732,61 @@ static void one_node_is_ok_and_two_need_an_arbiter(void **)
 	end();
 }
 
+static void expect_refusal(int node, const char *wanted)
+{
+	struct shutdown s;
+	struct health h;
+
+	observe();
+	verdict_judge(fake.ctl, NULL, &h);
+	health_judge_shutdown(fake.ctl, &h, node, &s);
+	health_done(&h);
+	assert_string_equal(s.refusal, wanted);
+}
+
+#define COMMITS_WAIT "commits of group main will wait, because no other replica can confirm them; the replica on n2 "
+
+static void a_replica_that_hangs_lets_no_other_go_down(void **)
+{
+	begin(3);
+	t.group.standby_loss = STANDBY_LOSS_BLOCK;
+	expect_refusal(N3, "");
+	t.reports[N2].probe_age_ms = STUCK_PROBE_MS + 1;
+	expect_refusal(N3, COMMITS_WAIT "is not responding");
+
+	/* Only its receiver hangs: the server answers, and the primary has dropped it. */
+	t.reports[N2].probe_age_ms = 0;
+	t.reports[N1].standbys[0].is_streaming = false;
+	set_sync(node_bit(N3), 1);
+	expect_refusal(N3, COMMITS_WAIT "is not streaming from the primary");
+	expect_group("degraded 0 no_failover");
+	end();
+}
+
+static bool is_proven_for_n3(void)
+{
+	observe();
+	return health_are_others_proven(fake.ctl, N3, t.now_ms - 1000);
+}
+
+static void a_shutdown_needs_evidence_from_after_its_request(void **)
+{
+	begin(3);
+	t.group.standby_loss = STANDBY_LOSS_BLOCK;
+	t.reports[N3].probe_age_ms = 1200;
+	assert_true(is_proven_for_n3());
+	for (int node = N1; node <= N2; node++) {
+		t.reports[node].probe_age_ms = 1200;
+		assert_false(is_proven_for_n3());
+		t.reports[node].probe_age_ms = 0;
+	}
+	t.reports[N2].received_age_ms = 1200;
+	assert_false(is_proven_for_n3());
+	t.reports[N2].probe_age_ms = STUCK_PROBE_MS + 1;
+	assert_true(is_proven_for_n3());
+	end();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -748,6 +804,8 @@ int main(void)
 	        cmocka_unit_test(a_replica_must_advance_while_it_is_behind),
 	        cmocka_unit_test(a_vip_fault_is_an_outage_only_on_the_holder),
 	        cmocka_unit_test(one_node_is_ok_and_two_need_an_arbiter),
+	        cmocka_unit_test(a_replica_that_hangs_lets_no_other_go_down),
+	        cmocka_unit_test(a_shutdown_needs_evidence_from_after_its_request),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
