@@ -67,13 +67,25 @@ int check_report_unknown(struct shell *sh, const struct err *e)
 	return CHECK_UNKNOWN;
 }
 
+/* A group's reason may end with a node's, such as "n3 is in maintenance". */
+static bool is_said(const struct buf *b, const json_t *reason)
+{
+	AUTO(buf_done) struct buf text = {};
+
+	buf_puts(&text, " ");
+	verdict_add_reason(&text, reason);
+
+	const char *at = strstr(b->data, text.data);
+	return at != nullptr && (at[text.len] == '\0' || at[text.len] == ';');
+}
+
 static void add_reasons(struct buf *b, const json_t *status)
 {
 	const json_t *reason;
 	size_t i, count = 0;
 
 	json_array_foreach(json_object_get(json_object_get(status, "health"), "reasons"), i, reason) {
-		if (strcmp(api_string(reason, "status"), "ok") == 0 || ++count > REASONS_MAX)
+		if (strcmp(api_string(reason, "status"), "ok") == 0 || is_said(b, reason) || ++count > REASONS_MAX)
 			continue;
 		buf_puts(b, count == 1 ? ": " : "; ");
 		verdict_add_reason(b, reason);
@@ -100,6 +112,38 @@ static enum check_state describe(struct buf *b, const json_t *status)
 	return strcmp(verdict, "down") == 0 ? CHECK_CRITICAL : CHECK_UNKNOWN;
 }
 
+/* After `group stop`, which no wait ends. The same code stands for a removal and for `cluster stop`, which end by themselves.
+ * Only the text tells them apart, also under a leader of 0.5.0. */
+static bool is_deliberate_stop(const json_t *reason)
+{
+	return strcmp(api_string(reason, "code"), "stopped") == 0 &&
+	       strstr(api_string(reason, "text"), "`group start ") != nullptr;
+}
+
+static bool has_only_deliberate_stops(const json_t *status)
+{
+	const json_t *reason;
+	bool has_stop = false;
+	size_t i;
+
+	json_array_foreach(json_object_get(json_object_get(status, "health"), "reasons"), i, reason) {
+		if (is_deliberate_stop(reason))
+			has_stop = true;
+		else if (strcmp(api_string(reason, "status"), "ok") != 0)
+			return false;
+	}
+	return has_stop;
+}
+
+static enum check_state describe_awaited(struct buf *b, const json_t *status)
+{
+	if (!has_only_deliberate_stops(status))
+		return describe(b, status);
+	buf_printf(b, "cluster %s is ok, except for stopped groups", api_string(status, "cluster"));
+	add_reasons(b, status);
+	return CHECK_OK;
+}
+
 /* One look at the cluster. */
 struct result {
 	enum check_state state;
@@ -114,12 +158,12 @@ static void result_done(struct result *r)
 	*r = (struct result){};
 }
 
-static void look(struct shell *sh, struct result *ret)
+static void look(struct shell *sh, const struct options *o, struct result *ret)
 {
 	struct err e = ERR_INIT;
 
 	if (api_get(sh, "/v1/status", &ret->status, &e) == ERR_OK) {
-		ret->state = describe(&ret->message, ret->status);
+		ret->state = o->wait ? describe_awaited(&ret->message, ret->status) : describe(&ret->message, ret->status);
 		return;
 	}
 	ret->state = CHECK_UNKNOWN;
@@ -180,14 +224,14 @@ int cluster_check(struct shell *sh, const struct options *o, const char *const *
 	}
 
 	/* No failure ends the wait: a node that is starting may lack even its socket and its list of tokens. */
-	look(sh, &r);
+	look(sh, o, &r);
 	while ((r.state != CHECK_OK || !is_fresh) && clock_now_ms() - begun_ms < (int64_t)timeout_ms && !interrupt_is_set()) {
 		usleep(EVERY_US);
 		if (r.state == CHECK_UNKNOWN)
 			choose_node_again(sh, o);
 		is_fresh = is_fresh || has_heard_all_since(sh, begun_ms);
 		result_done(&r);
-		look(sh, &r);
+		look(sh, o, &r);
 	}
 	buf_clear(&sh->hint);
 	print_result(&sh->out, r.state, r.message.data, r.status);

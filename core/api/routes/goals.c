@@ -347,11 +347,28 @@ static struct request *add_request(struct http_request *r, enum goal_kind goal)
 	return q;
 }
 
+/* A start would give clients a host that may go down at any moment. If that host is down already, the group fails over. */
+static int check_start(const struct group_record *g, struct err *e)
+{
+	const struct ctl *view = leader_view();
+
+	if (g->goal.kind != GOAL_STOP && g->goal.kind != GOAL_STOP_UNTIL_BOOT)
+		return ERR_OK;
+	if (g->primary == NODE_NONE || !ctl_is_maintenance(view, g->primary) || !ctl_is_heard(view, g->primary, clock_now_ms()))
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "the primary of group %s is on %s, which is in maintenance and may go down at any moment: run "
+	               "`mha-shell node maintenance off %s` first",
+	               g->name, node_name(g->primary), node_name(g->primary));
+}
+
 /* A removal cannot be superseded: the controller may already be storing it. */
 static int check_goal(const struct group_record *g, enum goal_kind goal, struct err *e)
 {
 	if (goal != GOAL_REMOVE && wanted_goal(g) == GOAL_REMOVE)
 		return err_set(e, ERR_REFUSED, "group %s is being removed", g->name);
+	if (goal == GOAL_SERVE)
+		TRY(check_start(g, e));
 	return ctl_check_goal(leader_view(), g->name, goal, e);
 }
 

@@ -127,6 +127,37 @@ def test_every_role_leaves_and_each_obstacle_is_named():
             succeeds(maintain(lab, "off", host))
 
 
+@pytest.mark.long
+def test_a_replica_that_hangs_and_a_stopped_group():
+    with Lab() as lab:
+        lab.wait_redundant()
+        lab.shell("n1", "group", "policy", "main", "on_standby_loss=block")
+        primary = lab.wait_primary_leads()["leader"]
+        one, other = (host for host in lab.data_hosts if host != primary)
+        lab.run("freeze", other, "postgres")
+        refused(maintain(lab, "on", one), "commits of group main will wait", f"the replica on {other} is not")
+        assert not in_maintenance(lab)
+        lab.run("thaw", other, "postgres")
+
+        await_health(lab)
+        succeeds(maintain(lab, "on", one))
+        assert lab.shell(primary, "cluster", "check", check=False).stdout.count(f"{one} is in maintenance") == 1
+        succeeds(maintain(lab, "off", one))
+
+        lab.shell(one, "-y", "group", "stop", "main")
+        assert lab.shell(one, "cluster", "check", check=False).returncode == 2
+        assert "ok, except for stopped groups: group main" in lab.shell(one, "cluster", "check", "--wait", "--timeout", "50s").stdout
+        succeeds(maintain(lab, "on", primary))
+        assert lab.shell(one, "cluster", "check", "--wait", "--timeout", "1s", check=False).returncode == 2
+        refused(lab.shell(one, "group", "start", "main", check=False), f"is on {primary}, which is in maintenance")
+        assert lab.group()["state"] == "stopped"
+        succeeds(maintain(lab, "off", primary))
+        lab.shell(one, "group", "start", "main", timeout=180)
+
+        lab.shell(one, "-y", "cluster", "stop", timeout=180)
+        assert lab.shell(one, "cluster", "check", "--wait", "--timeout", "1s", check=False).returncode == 2
+
+
 def shutdown_of(lab, host):
     nodes = json.loads(lab.shell(host, "-f", "json", "node", "list", check=False).stdout or "{}").get("nodes", [])
     return next((node["shutdown"] for node in nodes if node["name"] == host), {})
