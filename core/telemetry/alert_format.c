@@ -6,6 +6,7 @@
 #include "core/crypto/base64.h"
 #include "core/http/url.h"
 
+#include <ctype.h>
 #include <curl/curl.h>
 #include <fnmatch.h>
 #include <inttypes.h>
@@ -13,6 +14,7 @@
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define TEXT_MAX_BYTES   2048       /* WeCom's limit. The other robots accept more, even if every byte is escaped. */
 #define SECRET_MARK      "#secret=" /* a URL's fragment is never sent, not even by release 0.5 */
@@ -38,7 +40,11 @@ static enum format find_format(const char *url)
 {
 	AUTO(free_local) char *path = url_path(url);
 
-	for (enum format f = FORMAT_DINGTALK; path != nullptr && f < FORMAT_COUNT; f++)
+	if (path == nullptr)
+		return FORMAT_GENERIC;
+	for (size_t len = strlen(path); len > 0 && path[len - 1] == '/'; len--)
+		path[len - 1] = '\0';
+	for (enum format f = FORMAT_DINGTALK; f < FORMAT_COUNT; f++)
 		if (fnmatch(formats[f].path, path, 0) == 0)
 			return f;
 	return FORMAT_GENERIC;
@@ -79,6 +85,18 @@ int alert_format_gap_ms(const char *url)
 	return formats[find_format(url)].gap_ms;
 }
 
+/* See ALERT_IS_EVENT. */
+static bool is_event(const json_t *alert)
+{
+	return strstr(object_text(alert, "labels"), "event=") != nullptr;
+}
+
+/* The end of an event's alert only closes its record. People would read it as the end of the trouble. */
+bool alert_format_omits(const char *url, const json_t *alert)
+{
+	return is_event(alert) && object_number(alert, "ended_ms") > 0 && find_format(url) != FORMAT_GENERIC;
+}
+
 /* --- requests --- */
 
 static void sign(const char *key, const char *text, unsigned char ret[SHA256_DIGEST_LENGTH])
@@ -101,6 +119,8 @@ static void write_text(const json_t *alert, struct buf *out)
 	           clock_format_wall(object_number(alert, "started_ms"), when));
 	if (ended_ms > 0)
 		buf_printf(out, ", until %s", clock_format_wall(ended_ms, when));
+	if (is_event(alert))
+		buf_puts(out, "\nan event: no resolution follows, see `mha-shell cluster status`");
 	buf_printf(out, "\n%s", object_text(alert, "text"));
 
 	if (out->len > TEXT_MAX_BYTES) {
@@ -227,13 +247,26 @@ static void quote(const char *url, const char *message, struct buf *out)
 	}
 }
 
+/* Some relays write numbers as strings. */
+static json_int_t read_code(const json_t *answer, const char *key)
+{
+	if (json_is_string(json_object_get(answer, key)))
+		return strtoll(object_text(answer, key), nullptr, 10);
+	return object_number(answer, key);
+}
+
 /* A generic webhook need not answer with a document, and may use "code" for its success. So only a robot's way of refusing
  * counts, as a relay passes it on: errcode, one of Feishu's codes, or "ok": false. */
 static int judge_generic(const char *url, const json_t *answer, struct err *e)
 {
-	json_int_t errcode = object_number(answer, "errcode"), code = object_number(answer, "code");
+	json_int_t errcode = read_code(answer, "errcode"), code = read_code(answer, "code");
+	const char *word = object_text(answer, "errcode");
 	AUTO(buf_done) struct buf said = {};
 
+	if (isalpha((unsigned char)word[0]) && strcasecmp(word, "ok") != 0 && strcasecmp(word, "success") != 0) {
+		quote(url, word, &said);
+		return err_set(e, ERR_REFUSED, "rejected in the response%s", said.data);
+	}
 	if (errcode != 0 && errcode != 200) {
 		quote(url, object_text(answer, "errmsg"), &said);
 		return err_set(e, ERR_REFUSED, "rejected with code %" JSON_INTEGER_FORMAT "%s", errcode, said.data);

@@ -19,6 +19,9 @@ struct alert_request {
 /* The pause between two notifications that keeps them within the receiver's rate limit. */
 [[nodiscard]] int alert_format_gap_ms(const char *url);
 
+/* Whether this notification is not meant for that receiver. */
+[[nodiscard]] bool alert_format_omits(const char *url, const json_t *alert);
+
 /* Fills *ret, which starts as zeros. Release it with alert_request_done. */
 void alert_format_request(const char *url, const char *secret, const json_t *alert, struct alert_request *ret);
 void alert_request_done(struct alert_request *r);

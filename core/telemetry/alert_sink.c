@@ -82,6 +82,11 @@ int alert_sink_gap_ms(const struct alert_sink *s)
 	return is_webhook(s) ? alert_format_gap_ms(s->target) : 0;
 }
 
+static bool omits(const struct alert_sink *s, const json_t *alert)
+{
+	return is_webhook(s) && alert_format_omits(s->target, alert);
+}
+
 static int post(const struct alert_sink *s, const json_t *alert, int64_t *ret_retry_after_ms, struct err *e)
 {
 	AUTO(alert_request_done) struct alert_request request = {};
@@ -96,6 +101,8 @@ static int post(const struct alert_sink *s, const json_t *alert, int64_t *ret_re
 /* Returns the codes of alert_format_judge. */
 static int send_one(const struct alert_sink *s, const json_t *alert, int64_t *ret_retry_after_ms, struct err *e)
 {
+	if (omits(s, alert))
+		return ERR_OK;
 	if (is_webhook(s))
 		return post(s, alert, ret_retry_after_ms, e);
 
@@ -120,6 +127,8 @@ static size_t find_accepted(const struct alert_sink *s, const json_t *notificati
 	struct err e = ERR_INIT;
 
 	for (size_t i = 1; i < json_array_size(notifications) && *ret_retry_after_ms == 0; i++) {
+		if (omits(s, json_array_get(notifications, i))) /* it says nothing about the sink */
+			continue;
 		uv_sleep(alert_sink_gap_ms(s));
 
 		int rc = send_one(s, json_array_get(notifications, i), ret_retry_after_ms, &e);

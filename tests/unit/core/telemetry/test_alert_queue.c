@@ -336,6 +336,11 @@ static void a_refusal_in_the_body_is_a_failure(void **)
 	        {"http://a/relay", "{\"errcode\":40008}", "rejected with code 40008"},
 	        {"http://a/relay", "{\"code\":19002,\"msg\":\"no type\"}", "rejected with code 19002: no type"},
 	        {"http://a/relay", "{\"ok\":false,\"error\":\"no_text\"}", "rejected in the response: no_text"},
+	        {"http://a/relay", "{\"errcode\":\"310000\"}", "rejected with code 310000"},
+	        {"http://a/relay", "{\"errcode\":\"BAD_TOKEN\"}", "rejected in the response: BAD_TOKEN"},
+	        {"http://a/relay", "{\"errcode\":\"0\"}", ""},
+	        {"http://a/robot/send/?access_token=k", "thanks", "the response is not a confirmation from DingTalk"},
+	        {"http://a/relay", "{\"errcode\":\"OK\"}", ""},
 	        {"http://a/own", "{\"code\":200}", ""},
 	        {"http://a/own?next=/robot/send", "thanks", ""},
 	};
@@ -353,6 +358,32 @@ static void a_refusal_in_the_body_is_a_failure(void **)
 	}
 }
 
+static void fire_ended_event(void)
+{
+	run("UPDATE secret_alert_sink SET target = '" DINGTALK "' WHERE name = 'a';"
+	    "INSERT INTO alert (rule, labels, severity, value, started_at, ended_at) "
+	    "VALUES ('critical-event', 'group=main,event=7', 'critical', 1, 1, 2)");
+}
+
+static void a_robot_gets_no_all_clear_for_an_event(void **)
+{
+	t.a.body = "{\"errcode\":0}";
+	fire_ended_event();
+	pass(20);
+	assert_string_equal(t.a.times.data, "0 ");
+	assert_non_null(strstr(t.a.last.data, "no resolution follows"));
+	assert_string_equal(t.b.taken.data, "1+ 1- ");
+}
+
+static void an_omitted_resolution_does_not_count_as_accepted(void **)
+{
+	t.a.body = "{\"errcode\":310000}";
+	fire_ended_event();
+	pass(60);
+	assert_non_null(strstr(finding(), "(2 waiting)"));
+	assert_null(strstr(t.events.data, "dropped"));
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
 
 int main(void)
@@ -368,6 +399,8 @@ int main(void)
 	        TEST(a_node_that_does_not_lead_sends_only_its_own),
 	        TEST(a_robot_is_paced_and_gets_no_more_text_than_it_takes),
 	        TEST(a_refusal_in_the_body_is_a_failure),
+	        TEST(a_robot_gets_no_all_clear_for_an_event),
+	        TEST(an_omitted_resolution_does_not_count_as_accepted),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
