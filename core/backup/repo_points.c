@@ -130,8 +130,19 @@ static void add_completed(json_t *points, const struct repo_subject *store)
 	}
 }
 
-static void add_attempt(json_t *points, const struct repo_points *own)
+static void add_attempts(json_t *points, const struct repo_points *own)
 {
+	const char *id;
+	json_t *failed;
+
+	json_object_foreach(own->failed, id, failed) {
+		struct backup_point point = {};
+
+		STR_COPY(point.id, id);
+		STR_COPY(point.name, object_text(failed, "name"));
+		if (object_find(points, "id", id) == nullptr)
+			add_point(points, &point, object_number(failed, "at"), "incomplete", object_text(failed, "error"));
+	}
 	if (own->attempt.id[0] != '\0' && object_find(points, "id", own->attempt.id) == nullptr)
 		add_point(points, &own->attempt, own->started_at, own->phase != POINT_ENDED ? "creating" : "incomplete",
 		          own->error);
@@ -158,7 +169,7 @@ json_t *repo_points_list(void)
 	json_t *points = json_array();
 
 	add_completed(points, store);
-	add_attempt(points, &store->state.points);
+	add_attempts(points, &store->state.points);
 	for (size_t i = 1; (s = repo_subject_at(i)) != nullptr; i++)
 		add_loose_parts(points, s);
 	return points;

@@ -117,6 +117,7 @@ def test_an_interrupted_restore_point_is_not_complete(group):
     assert ask(group, "restore-point", "create", "p", "--no-wait")["id"] == first
     refused(group, "p is being created", "restore-point", "create", "q")
     refused(group, "not complete", "group", "restore", "main", "--point", "p")
+    refused(group, "p is being created", "store", "restore", "--backup", ask(group, "backup", "list")["store"]["backups"][-1]["name"])
     shell(group, "backup", "cancel", "main")
     wait_for("the failure", lambda: states(group) == [("p", "incomplete")], WAIT_S)
     assert "was cancelled" in points(group)[0]["problem"]
@@ -135,3 +136,19 @@ def test_an_interrupted_restore_point_is_not_complete(group):
     assert [backup.get("point") for backup in listing(group)["backups"] if backup["checked"]][-1] == "p"
     assert group.write(3)
     restore(group, [1, 2], "--point", "p")
+
+
+@scenario(layouts=["three"], empty={ENGINES[1:]: "the list does not depend on the engine"}, spoils=True)
+def test_an_incomplete_restore_point_without_backups_stays_listed(group):
+    init(group)
+    for name in "p", "q":
+        shell(group, "-y", "restore-point", "create", name, "--no-wait")
+        shell(group, "backup", "cancel", "main")
+        wait_for("the failure", lambda n=name: (n, "incomplete") in states(group), WAIT_S)
+    generation = group.status()["generation"]
+    group.signal(children(group, group.status()["leader"], "mhad"))
+    wait_for("a new leader", lambda: (group.status() or {}).get("generation", 0) > generation, WAIT_S)
+    assert states(group) == [("p", "incomplete"), ("q", "incomplete")] and "was cancelled" in points(group)[0]["problem"]
+    refused(group, "delete it first", "restore-point", "create", "p")
+    shell(group, "-y", "restore-point", "delete", "p")
+    assert states(group) == [("q", "incomplete")]

@@ -260,12 +260,17 @@ static bool yields_to_restore(const struct repo_subject *s)
 
 int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct err *e)
 {
+	const struct repo_points *points = &repo_find_store(s->context)->state.points;
 	const struct job *j = &s->state.job;
 	const char *running = repo_kind_name(s->state.details.kind);
 
 	if (kind == REPO_BACKUP && !repo_is_on(s->context))
 		return err_set(e, ERR_REFUSED, "backups are turned off: run `mha-shell backup init` to turn them on");
 	TRY(repo_check_group(repo_group(s), e));
+
+	/* The point would get parts from before and after the restore. */
+	if (kind == REPO_RESTORE && points->phase != POINT_ENDED)
+		return err_set(e, ERR_REFUSED, "restore point %s is being created: wait, or delete it", points->attempt.name);
 	if (!job_is_running(j) || j->record.is_scheduled || (kind == REPO_RESTORE && yields_to_restore(s)))
 		return ERR_OK;
 	TRY(repo_jobs_check_cancel(s, e));

@@ -84,6 +84,7 @@ static const struct field points_fields[] = {
         {FIELD("point_at", started_at, UINT)},
         {FIELD("point_groups", groups, MAP)}, /* NOLINT(bugprone-sizeof-expression) */
         {FIELD("point_error", error, TEXT)},
+        {FIELD("failed_points", failed, MAP)}, /* NOLINT(bugprone-sizeof-expression) */
         {FIELD("deleted_points", deleted, HEAP)},
         {0},
 };
@@ -179,6 +180,7 @@ void repo_state_done(struct repo_state *s)
 	backup_target_set(&s->staged_target, NULL);
 	backup_text_set(&s->points.deleted, NULL);
 	json_decref(s->points.groups);
+	json_decref(s->points.failed);
 }
 
 json_t *repo_state_job_json(const struct config *c, const struct job_record *record, const struct repo_details *details)

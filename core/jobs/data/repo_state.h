@@ -68,6 +68,7 @@ struct repo_points {
 	json_t *groups; /* {GROUP: its checked backup, or "" until then}; owned */
 	char error[512];
 
+	json_t *failed;      /* earlier attempts, which may have no backup to show them: {ID: {name, at, error}}; owned */
 	const char *deleted; /* the last ids, as in struct backup_order; owned */
 };
 

@@ -45,8 +45,20 @@ static void forget_attempt(struct repo_subject *store)
 	struct repo_points *points = &store->state.points;
 
 	json_decref(points->groups);
-	*points = (struct repo_points){.deleted = points->deleted};
+	*points = (struct repo_points){.failed = points->failed, .deleted = points->deleted};
 	job_mark_unsaved(store->state.job.saving);
+}
+
+static void keep_failed_attempt(struct repo_points *points)
+{
+	if (points->attempt.id[0] == '\0')
+		return;
+	if (points->failed == nullptr)
+		points->failed = json_object();
+	/* json_string() rejects an error that was cut within a character. */
+	json_object_set_new(points->failed, points->attempt.id,
+	                    json_pack("{s:s,s:I,s:o*}", "name", points->attempt.name, "at", (json_int_t)points->started_at,
+	                              "error", json_string(points->error)));
 }
 
 static bool is_stopped(const struct repo_subject *s)
@@ -79,6 +91,7 @@ void restore_point_begin(struct repo_subject *store, const char *name)
 	struct repo_subject *s;
 
 	assert(points->phase == POINT_ENDED);
+	keep_failed_attempt(points);
 	forget_attempt(store);
 	STR_COPY(points->attempt.name, name);
 	snprintf(points->attempt.id, sizeof points->attempt.id, "%016" PRIx64, c->effects->random(c));
@@ -207,6 +220,7 @@ void restore_point_delete(struct repo_subject *store, const char *id)
 	buf_printf(&ids, "%s%s ", points->deleted != nullptr ? points->deleted : "", id);
 	backup_text_set(&points->deleted, ids.len > limit ? ids.data + ids.len - limit : ids.data);
 	cancel_jobs(store, id);
+	json_object_del(points->failed, id);
 	if (strcmp(points->attempt.id, id) == 0)
 		forget_attempt(store);
 	/* The next expiry records the deletion in each repository. */
