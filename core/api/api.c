@@ -159,13 +159,24 @@ static void call_handler(struct http_request *r, const struct route_rule *rule, 
 	}
 }
 
+static bool begin_audit(struct http_request *r, const struct route_rule *rule)
+{
+	if (!rule->has_dry_run)
+		return audit_begin(r);
+
+	json_auto_t *body = json_loads(http_body(r), JSON_REJECT_DUPLICATES, nullptr);
+	if (json_is_true(json_object_get(body, "check")))
+		return audit_begin_dry_run(r);
+	return audit_begin(r);
+}
+
 static void answer_as_controller(struct http_request *r, const struct route_rule *rule, const struct api_route *route)
 {
 	bool is_audited = strcmp(http_method(r), "POST") == 0 && rule->serve != api_join; /* that looks at the token first */
 
 	if (persisted_gate_postpone(r, route))
 		return;
-	if (is_audited && (!audit_begin(r) || expect_refuse(r)))
+	if (is_audited && (!begin_audit(r, rule) || expect_refuse(r)))
 		return;
 	if (!persisted_gate_refuse(r, route))
 		call_handler(r, rule, route);

@@ -20,6 +20,8 @@ struct route_rule {
 	enum http_who least;       /* who may ask */
 	enum route_place place;
 	bool is_health; /* `api: {health: insecure-open}` opens it to everybody */
+	/* With "check": true, its handler changes nothing. */
+	bool has_dry_run;
 	/* The handler is one of these. A group or node that the path names must exist. */
 	void (*serve)(struct http_request *r);
 	void (*with_json)(struct http_request *r, const json_t *body);

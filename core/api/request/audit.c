@@ -29,7 +29,8 @@ struct entry {
 	struct http_request *http; /* NULL: it is answered */
 	char id[HTTP_ID_SIZE];
 	int64_t at_ms, begun_ms; /* wall clock, and the other */
-	bool is_written;         /* its row is in the store */
+	bool is_written;         /* its credential is verified, and its row is in the store */
+	bool is_dry_run;         /* the row is left out, unless the request fails */
 	char *outcome;           /* the statement that completes the row; NULL: not answered */
 	bool is_due;             /* the outcome has to be sent (again) */
 };
@@ -130,7 +131,7 @@ static void written(void *arg, const struct store_answer *got)
 	           got->sqlstate, got->message);
 }
 
-bool audit_begin(struct http_request *r)
+static bool begin(struct http_request *r, bool is_dry_run)
 {
 	struct entry *e = find_entry(r);
 	AUTO(buf_done) struct buf b = {};
@@ -139,11 +140,23 @@ bool audit_begin(struct http_request *r)
 		return true;
 	if (e == NULL)
 		e = add_entry(r);
+	e->is_dry_run = is_dry_run;
 	credential_require(r, &b);
-	add_row(e, &b);
+	if (!is_dry_run)
+		add_row(e, &b);
 	buf_puts(&b, AUDIT_TRIM_SQL);
 	records_query(b.data, WRITE_MS, written, e);
 	return false;
+}
+
+bool audit_begin(struct http_request *r)
+{
+	return begin(r, false);
+}
+
+bool audit_begin_dry_run(struct http_request *r)
+{
+	return begin(r, true);
 }
 
 bool audit_has_begun(const struct http_request *r)
@@ -224,11 +237,21 @@ void audit_tick(void)
 
 static void complete(struct entry *e, int status, const json_t *answer)
 {
+	AUTO(buf_done) struct buf result = {};
 	struct buf b = {0};
 
+	/* mha-shell checks a restore before it sends it, so a failed dry run may be the only trace of an attempt. */
+	if (e->is_dry_run && (status < 400 || !e->is_written)) {
+		remove_entry(e);
+		return;
+	}
+	if (e->is_dry_run) {
+		add_row(e, &b);
+		buf_puts(&result, "dry run: ");
+	}
+	buf_puts(&result, read_result(e->http, answer));
 	sql_add(&b, "UPDATE audit SET status = ?, operation = ?, took_ms = ?, result = ? WHERE at = ? AND request = ?", status,
-	        object_number(answer, "operation"), clock_now_ms() - e->begun_ms, read_result(e->http, answer), e->at_ms,
-	        e->id);
+	        object_number(answer, "operation"), clock_now_ms() - e->begun_ms, result.data, e->at_ms, e->id);
 	e->outcome = b.data;
 	e->http = NULL;
 	e->is_due = true;

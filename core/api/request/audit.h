@@ -8,6 +8,8 @@
 /* The controller is to carry out r. True: r stands in the audit, go on. False: r is taken, and comes back to api_request as
  * soon as it does; when that cannot be, it is answered and nothing was done. */
 bool audit_begin(struct http_request *r) MUST_USE;
+/* The same for a request that changes nothing. Its credential is verified, but it gets a row only if it then fails. */
+[[nodiscard]] bool audit_begin_dry_run(struct http_request *r);
 bool audit_has_begun(const struct http_request *r);
 bool audit_is_change_running(void);
 

@@ -77,6 +77,20 @@ def test_documents_that_come_at_once_are_tried_in_turn(lab):
             assert value in answer and ("tried_on" if value.endswith("MB") else "invalid value") in answer
 
 
+def test_the_audit_lists_a_dry_run_only_if_it_fails(lab):
+    def results():
+        requests = json.loads(lab.shell("n1", "-f", "json", "cluster", "audit").stdout)["requests"]
+        return [r["result"] for r in requests if "work_mem=77" in json.dumps(r["detail"])]
+    group(lab, "edit-config", "main", "--check", "--set", "work_mem=77MB")
+    assert group(lab, "edit-config", "main", "--check", "--set", "work_mem=77apples", check=False).returncode != 0
+    wait_for("the failure", lambda: any(results()))
+    # Only a route that has a dry run is exempt.
+    lab.run("exec", "n1", "curl", "-s", "--unix-socket", lab.dir + "/n1/run/api.sock", "-d", '{"check": true, "name": "work_mem=77"}',
+            "http://x/v1/restore-points/delete")
+    failed, other = wait_for("both outcomes", lambda: len(found := results()) >= 2 and all(found) and found)
+    assert failed.startswith("dry run: ") and "77apples" in failed and not other.startswith("dry run")
+
+
 def test_history_diff_and_rollback(lab):
     group(lab, "edit-config", "main", "--set", "work_mem=9MB")
     first = newest(lab)
