@@ -1,5 +1,5 @@
-/* A scheduler for virtual machines. One copy runs on each node, and each has a cache that follows the table vm. The copy that holds
- * the lease "scheduler" is active, and places every machine that has no host. SIGUSR1 prints the cache.
+/* A scheduler for virtual machines. One copy runs on each node, and each has a cache that follows the table vm. The copy that
+ * holds the lease "scheduler" is active, and places every machine that has no host. SIGUSR1 prints the cache.
  *
  *	CREATE TABLE vm (id INTEGER PRIMARY KEY, host TEXT, token BIGINT);
  *	ALTER TABLE vm ENABLE HISTORY;

@@ -15,7 +15,7 @@
 
 /* A row as a watch sends it. */
 #define CHANGE                                                                                                                 \
-	"json_object('rev', CAST(revision AS TEXT), 'ordinal', ordinal, 'at', changed_at, 'user', user_name, 'op', operation,"               \
+	"json_object('rev', CAST(revision AS TEXT), 'ordinal', ordinal, 'at', changed_at, 'user', user_name, 'op', operation," \
 	" 'old', json(old_row), 'new', json(new_row))"
 
 /* The values of a change, and whether one is in the column $1 and is written as $2. */

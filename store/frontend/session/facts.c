@@ -56,8 +56,7 @@ static void add_rights(const struct session *s, json_t *facts)
 	for (size_t i = 0; (role = role_at(s, i)) != NULL; i++)
 		json_object_set_new(all, role->name, describe_rights(s->f, false, role));
 	json_object_set_new(facts, SHADOW_RIGHTS, all);
-	json_object_set_new(facts, SHADOW_OWN_RIGHTS,
-	                    describe_rights(s->f, s->is_admin, s->is_role ? role_of(s) : &trusted));
+	json_object_set_new(facts, SHADOW_OWN_RIGHTS, describe_rights(s->f, s->is_admin, s->is_role ? role_of(s) : &trusted));
 }
 
 void facts_add_address(json_t *o, const struct session *s, bool is_client)

@@ -76,7 +76,8 @@ static void put_change(struct buf *out, const char *table, const struct dq_value
 	msg_put_i32(out, 0);
 	msg_put_string(out, WATCH_CHANNEL);
 	put_table(out, table);
-	buf_printf(out, ",\"rev\":\"%" PRId64 "\",\"ordinal\":%" PRId64 ",\"last\":%s,\"at\":\"%s\",\"user\":", row[REVISION].u.i,
+	buf_printf(out,
+	           ",\"rev\":\"%" PRId64 "\",\"ordinal\":%" PRId64 ",\"last\":%s,\"at\":\"%s\",\"user\":", row[REVISION].u.i,
 	           row[ORDINAL].u.i, row[IS_LAST].u.i != 0 ? "true" : "false", text_of(&row[CHANGED_AT]));
 	history_put_string(out, text_of(&row[USER]));
 	buf_printf(out, ",\"op\":\"%s\",\"old\":%s,\"new\":%s,\"types\":\"%s\"", text_of(&row[OPERATION]),

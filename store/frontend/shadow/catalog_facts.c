@@ -154,12 +154,8 @@ static const struct {
 	int args;
 	void (*run)(sqlite3_context *ctx, int n, sqlite3_value **args);
 } functions[] = {
-        {"mha_fact", 1, fact_function},
-        {"mha_size", 2, size_function},
-        {"pg_size_pretty", 1, pretty_function},
-        {"mha_lists", 2, lists_function},
-        {"mha_right", 2, right_function},
-        {"mha_needed_right", 1, needed_right_function},
+        {"mha_fact", 1, fact_function},   {"mha_size", 2, size_function},   {"pg_size_pretty", 1, pretty_function},
+        {"mha_lists", 2, lists_function}, {"mha_right", 2, right_function}, {"mha_needed_right", 1, needed_right_function},
 };
 #define FUNCTION_COUNT (countof(functions))
 
