@@ -38,12 +38,14 @@ def test_the_doctor_says_which_versions_are_untested(user, node, version, verdic
 @mariadb_only
 def test_read_only_may_be_a_word(user, node):
     """MariaDB 12 shows OFF, ON or a stricter mode in place of 0 and 1. Each statement of mha-dbd must give the same answer."""
-    node(1).start_with("general_log=ON").start_with("general_log_file=queries.log")
+    for setting in "=ON", "_max_sql_text_length=16384", "_consumer_events_statements_current=ON", "_consumer_events_statements_history_long=ON":
+        node(1).start_with("performance_schema" + setting)
     p = primary(node)
     user.write(p)
     run(p, "SET GLOBAL read_only=1")
     p.wait(lambda r: b"read_only is on" in r.failure)
-    logged = re.findall(r"Query\t(SELECT .*)", pathlib.Path(p.data, "queries.log").read_text(encoding="utf-8", errors="replace"))
+    history = "SELECT DISTINCT hex(sql_text) FROM performance_schema.events_statements_history_long WHERE sql_text LIKE 'SELECT %'"
+    logged = [bytes.fromhex(text).decode() for text, in run(p, history)]
     statements = {sql for sql in logged if READ_ONLY.search(sql) and "'app'" not in sql}
     assert len(statements) >= 3
     run(p, "SET GLOBAL rpl_semi_sync_master_timeout=4294967294")  # as on a replica, so that read_only decides
