@@ -183,10 +183,11 @@ static int change(struct shell *sh, struct saved *s, const char *verb, json_t *b
 	rc = api_call(sh, &c, &reply, e);
 	if (rc != ERR_OK)
 		return rc;
-	s->version = json_array_size(json_object_get(reply, "changes")) > 0 ? api_int(reply, "number", 0) : 0;
+	bool has_changes = json_array_size(json_object_get(reply, "changes")) > 0;
+	s->version = has_changes ? api_int(reply, "number", 0) : 0;
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
-	else if (s->version == 0)
+	else if (!has_changes)
 		shell_say("no changes: version %" PRId64 " is identical", api_int(reply, "number", 0));
 	else if (s->is_check)
 		print_check(sh, s->group, reply);

@@ -28,6 +28,7 @@ def wait_applied(group):
 @scenario(layouts=["single"], empty={SIMULATED: "it has no group configuration"}, short=["postgresql-single"], spoils=True)
 def test_a_check_predicts_the_restart_and_changes_nothing(group):
     dynamic, fixed = ("wait_timeout", "back_log") if group.is_mysql else ("lock_timeout", "max_files_per_process")
+    assert "not saved" in shell(group, "group", "edit-config", "main", "--check", "--set", dynamic + "=7000").stderr  # still version 0
     shell(group, "group", "edit-config", "main", "--set", dynamic + "=7000")
     before = stored(group)
     answer = check(group, dynamic + "=8000")
