@@ -66,12 +66,13 @@ static void cache_remove(struct service *s, const mha_value *row)
 static void cache_add(struct service *s, const mha_value *row)
 {
 	struct vm vm = {.id = row[0].as.integer};
+	struct vm *vms = realloc(s->vms, (s->vm_count + 1) * sizeof vm);
 
+	if (vms == NULL)
+		abort();
 	if (row[1].type == MHA_TEXT)
 		snprintf(vm.host, sizeof vm.host, "%s", row[1].as.text);
-	s->vms = realloc(s->vms, (s->vm_count + 1) * sizeof vm);
-	if (s->vms == NULL)
-		abort();
+	s->vms = vms;
 	s->vms[s->vm_count++] = vm;
 }
 
