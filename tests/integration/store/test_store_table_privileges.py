@@ -535,6 +535,7 @@ def test_a_lease_outlives_neither_its_privilege_nor_its_user(cluster, root, user
 
 
 def test_no_detour_leads_to_another_table(node, root, user):
+    run(root, 'LISTEN "table:other"', "UNLISTEN *")  # creates mha_change
     run(root, "CREATE TABLE json_docs (a)", "INSERT INTO json_docs VALUES (1)", "CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT)",
         "CREATE VIRTUAL TABLE log USING fts5(table_name, content=mha_change, content_rowid=revision)", f"GRANT SELECT ON log TO {user}")
     assert value(root, "SELECT count(*) FROM json_docs, pg_namespace") != 0
