@@ -53,6 +53,19 @@ def test_a_change_has_its_row_when_the_store_dies_and_the_node_leads_again(folde
         alone.stop()
 
 
+def test_a_collector_gets_every_entry_page_by_page(folder):
+    (folder / "paged").mkdir()
+    alone = Host(folder / "paged", "n1", MORE)
+    try:
+        wait_for("a cluster of one", lambda: alone.shell("cluster", "init").returncode == 0)
+        for number in range(4):
+            wait_for("a token", lambda n=number: alone.shell("token", "add", f"t{n}").returncode == 0)
+        ids = wait_for("the entries", lambda: [found for found in [ask(alone, "/v1/audit")[2]["requests"]] if len(found) >= 4])[0]
+        assert ask(alone, f"/v1/audit?after={ids[0]['id']}&limit=1")[2]["requests"][0]["id"] == ids[1]["id"]
+    finally:
+        alone.stop()
+
+
 @pytest.mark.parametrize("delay", [0.05, 0.2])
 def test_a_change_has_one_row_when_another_node_takes_over(hosts, delay):
     for h in hosts[:2]:
@@ -79,16 +92,3 @@ def test_requests_of_one_name_and_moment_have_a_row_each(hosts):
         assert c.recv(12).startswith(b"HTTP/1.1 "), name
         c.close()
     assert len(wait_for("all rows", lambda: (found := rows(hosts[0], name)) and all(r["status"] for r in found) and found)) == count
-
-
-def test_a_collector_gets_every_entry_page_by_page(folder):
-    (folder / "paged").mkdir()
-    alone = Host(folder / "paged", "n1", MORE)
-    try:
-        wait_for("a cluster of one", lambda: alone.shell("cluster", "init").returncode == 0)
-        for number in range(4):
-            wait_for("a token", lambda n=number: alone.shell("token", "add", f"t{n}").returncode == 0)
-        ids = wait_for("the entries", lambda: [found for found in [ask(alone, "/v1/audit")[2]["requests"]] if len(found) >= 4])[0]
-        assert ask(alone, f"/v1/audit?after={ids[0]['id']}&limit=1")[2]["requests"][0]["id"] == ids[1]["id"]
-    finally:
-        alone.stop()

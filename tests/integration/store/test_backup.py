@@ -116,7 +116,7 @@ def test_members_and_certificates_of_the_old_cluster_do_not_come_back(base):
     again = restore(base, path)
     for table in ("cluster", "node", "voter_set", "db_group", "db_instance", "secret_ca", "secret_join", "certificate", "roster"):
         assert mha(again, "SELECT count(*) FROM " + table) == [(0,)], table
-    assert mha(again, "SELECT generation FROM controller") == [(1000041,)]
+    assert mha(again, "SELECT generation FROM controller")[0][0] in range(1000041, 1040041)  # the step has a random part
     assert sorted(mha(again, "SELECT name, number FROM number_floor")) == [("epoch:main", 1000009), ("voter_set", 1000007)]
     assert mha(again, "SELECT value FROM policy WHERE name = 'kept'") == [("yes",)]
     assert [t for (t,) in mha(again, "SELECT text FROM event ORDER BY id")][0] == "kept"
