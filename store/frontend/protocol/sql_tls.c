@@ -14,6 +14,9 @@
 #define ROOM_BYTES 8192
 #define TLS_RECORD 0x16 /* the first byte of a TLS connection; a startup packet begins with 0 */
 
+/* As PostgreSQL's. libpq may read no more at a time, and then waits on its socket while the rest of the record is in OpenSSL. */
+#define RECORD_BYTES 8192
+
 struct sql_tls {
 	struct session *s;
 	SSL *ssl; /* NULL: its turn has not come */
@@ -265,9 +268,9 @@ void sql_tls_seal(struct session *s, const char *data, size_t len, bool is_last,
 
 	if (!t->is_ready)
 		return;
-	for (size_t at = 0; at < len; at += SSL3_RT_MAX_PLAIN_LENGTH) {
+	for (size_t at = 0; at < len; at += RECORD_BYTES) {
 		/* Into memory; after a failure there is nothing to send. */
-		if (SSL_write(t->ssl, data + at, (int)MIN(len - at, SSL3_RT_MAX_PLAIN_LENGTH)) <= 0)
+		if (SSL_write(t->ssl, data + at, (int)MIN(len - at, RECORD_BYTES)) <= 0)
 			ERR_clear_error();
 		take_sealed(t, ret);
 	}
