@@ -1,9 +1,11 @@
 """Steps with the mha-dbd of a node that are the same for every engine."""
 
 import os
+import pathlib
 import time
 
-from dbd import CONFIG, CREATE, OK, REBUILD, START
+from dbd import CONFIG, CREATE, OK, REBUILD, START, children_of
+from lab import wait_for
 
 DAY_S = 86400
 
@@ -85,3 +87,12 @@ def standby(node, **commands):
 
 def make_older(path, days):
     os.utime(path, (time.time() - days * DAY_S,) * 2)
+
+
+def sentinel_of(p, other_than=None):
+    def find():
+        return next((pid for pid, command in children_of(p.proc.pid).items() if command.startswith("mha-sentinel") and pid != other_than), None)
+    wait_for("a sentinel", find)
+    pid = find()
+    wait_for("the sentinel's timers", lambda: "poll" in pathlib.Path("/proc/%d/wchan" % pid).read_text())
+    return pid

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from dbd import FAST, IMMEDIATE, LEASE_RESUME, LEASE_SUSPEND, LONG_LEASE_MS, OK, PRIMARY, PROMOTE, START, STOP, STOPPED, TIMEOUT, ms_since, now_ns
-from dbd_steps import standby, wait_exit, wait_for_file
+from dbd_steps import sentinel_of, standby, wait_exit, wait_for_file
 from stopwatch import Stopwatch
 
 pytestmark = pytest.mark.parametrize("user", ["fake"], indirect=True)
@@ -134,6 +134,8 @@ def test_a_regained_role_is_told_after_its_loss(user, node, file):
     hold.touch()
     n.lease(100, mode=LEASE_SUSPEND)
     told(file, "replica", "primary", "none")
+    n.lease(LONG_LEASE_MS, mode=LEASE_SUSPEND)
+    sentinel_of(n)  # one that is still acting on the expiry would suspend the server again
     assert not n.lease(LONG_LEASE_MS, mode=LEASE_RESUME).report.is_suspended
     hold.unlink()
     told(file, "replica", "primary", "none", "primary")

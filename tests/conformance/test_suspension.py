@@ -1,13 +1,12 @@
 """mha-dbd suspends a primary whose lease has expired, on every engine. Only a command to resume lets it run again."""
 
 import os
-import pathlib
 import signal
 
 import pytest
 
 from dbd import CHECKPOINT, FAST, LEASE_RESUME, LEASE_SUSPEND, REFUSED, STOP, STOPPED, children_of
-from dbd_steps import primary, wait_exit
+from dbd_steps import primary, sentinel_of, wait_exit
 from lab import wait_for
 from suspension import is_stopped
 
@@ -61,15 +60,6 @@ def test_a_suspended_server_is_killed(user, node, cause):
     assert report.is_lease_expired and not report.is_suspended and not report.is_clean
     for pid in pids:
         wait_exit(pid)
-
-
-def sentinel_of(p, other_than=None):
-    def find():
-        return next((pid for pid, command in children_of(p.proc.pid).items() if command.startswith("mha-sentinel") and pid != other_than), None)
-    wait_for("a sentinel", find)
-    pid = find()
-    wait_for("the sentinel's timers", lambda: "poll" in pathlib.Path("/proc/%d/wchan" % pid).read_text())
-    return pid
 
 
 def serving(user, node):
